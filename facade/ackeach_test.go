@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -15,7 +16,7 @@ func TestIndependentAcksHaveOneResultEach(t *testing.T) {
 	var failed error
 	f.acknowledgeEach = func(_ context.Context, ref dms.GroupRef, k dms.Kind, acks []dms.Ack) ([]error, error) {
 		got = append(got, ref, k, acks)
-		return []error{nil, dms.Errorf(dms.HandleInvalid, "the handler has expired"), nil}, failed
+		return []error{nil, errcode.Errorf(errcode.HandleInvalid, "the handler has expired"), nil}, failed
 	}
 	s := serve(t, f, nil)
 	const body = `{"independent":true,"message":[{"handler":"a"},{"handler":"b"},{"handler":"c","status":"fail"}]}`
@@ -36,7 +37,7 @@ func TestIndependentAcksHaveOneResultEach(t *testing.T) {
 	if a := s.do("POST", groupPath+"/ack", `{"independent":false,"message":[]}`); a.body != `{"success":0,"fail":0}` {
 		t.Errorf("the first rule: %s", a.body)
 	}
-	failed = dms.Errorf(dms.Unavailable, "no leader")
+	failed = errcode.Errorf(errcode.Unavailable, "no leader")
 	if a := s.do("POST", groupPath+"/ack", body); a.status != 503 {
 		t.Errorf("nothing could be settled: %d %s", a.status, a.body)
 	}

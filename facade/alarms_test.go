@@ -18,6 +18,7 @@ import (
 	"dms/monitor/sample"
 	"dms/monitor/watch"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -42,7 +43,7 @@ func (m *monitoring) Alarms(context.Context, tenancy.ProjectID) ([]alarm.Rule, [
 
 func (m *monitoring) Alarm(_ context.Context, _ tenancy.ProjectID, id alarm.ID) (alarm.Rule, alarm.State, error) {
 	if id != alarmID {
-		return alarm.Rule{}, alarm.State{}, &dms.Error{Code: dms.AlarmNotFound}
+		return alarm.Rule{}, alarm.State{}, &errcode.Error{Code: errcode.AlarmNotFound}
 	}
 	return m.rule, m.state, m.note("Alarm")
 }

@@ -15,6 +15,7 @@ import (
 	"dms/monitor/alarm"
 	"dms/tenancy"
 	"dms/tenancy/audit"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/testkit"
 
 	"github.com/google/go-cmp/cmp"
@@ -207,7 +208,9 @@ func TestChangeFailsIfItsAuditRecordIsNotStored(t *testing.T) {
 
 func TestAnUncertainChangeIsRecordedAsSuch(t *testing.T) {
 	f := populated()
-	f.deleteQueue = func(context.Context, dms.QueueRef) error { return dms.Wrap(dms.Unavailable, errors.New("no answer")) }
+	f.deleteQueue = func(context.Context, dms.QueueRef) error {
+		return errcode.Wrap(errcode.Unavailable, errors.New("no answer"))
+	}
 	f.createQueue = func(context.Context, tenancy.ProjectID, dms.NewQueue) (dms.Queue, error) { panic("a handler") }
 	s := serve(t, f, nil)
 	for path, want := range map[string]int{queuePath: 503, base + "/queues": 500} {
@@ -252,7 +255,7 @@ func TestAuditRecordIsWrittenAfterClientDisconnects(t *testing.T) {
 func TestRejectionsAreCountedInTheRightTrail(t *testing.T) {
 	f := populated()
 	f.queue = func(context.Context, dms.QueueRef) (dms.Queue, error) {
-		return dms.Queue{}, &dms.Error{Code: dms.QueueNotFound}
+		return dms.Queue{}, &errcode.Error{Code: errcode.QueueNotFound}
 	}
 	s := serve(t, f, nil)
 	alice := audit.Actor{Issuer: "https://idp.test", Subject: "alice"}

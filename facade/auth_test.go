@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"dms/facade"
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 func TestCredentials(t *testing.T) {
@@ -103,7 +103,7 @@ func TestAdmission(t *testing.T) {
 	}{
 		"no such project":    {fmt.Errorf("look up: %w", tenancy.ErrNoProject), 401, "DMS.10240104"},
 		"registry is silent": {errors.New("no quorum"), 503, "DMS.10250005"},
-		"it knows better":    {&dms.Error{Code: dms.QuotaExceeded}, 400, "DMS.10240020"},
+		"it knows better":    {&errcode.Error{Code: errcode.QuotaExceeded}, 400, "DMS.10240020"},
 	} {
 		var asked string
 		f := populated()
@@ -127,7 +127,7 @@ func TestAdmission(t *testing.T) {
 
 // The test calls every route with every role, without a credential, and with another project's credential.
 func TestEveryRouteChecksTheCaller(t *testing.T) {
-	f := &fake{workbench: fakeWorkbench{err: &dms.Error{Code: dms.QueueNotFound}}} // nothing exists
+	f := &fake{workbench: fakeWorkbench{err: &errcode.Error{Code: errcode.QueueNotFound}}} // nothing exists
 	s := serve(t, f, nil)
 	permissions := map[string]tenancy.Permission{
 		"observe": tenancy.Observe, "produce": tenancy.Produce, "consume": tenancy.Consume, "manage": tenancy.Manage, "inspect": tenancy.Inspect,

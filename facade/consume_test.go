@@ -14,6 +14,7 @@ import (
 
 	"dms/facade"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/testkit"
 )
 
@@ -64,7 +65,7 @@ func TestDrainEndsLongPollsWithAnEmptyResponse(t *testing.T) {
 		t.Errorf("%d polls reached the storage, want %d", n, polls+1)
 	}
 	f.receive = func(context.Context, dms.GroupRef, dms.Receive) (dms.Batch, error) {
-		return dms.Batch{}, &dms.Error{Code: dms.QueueNotFound}
+		return dms.Batch{}, &errcode.Error{Code: errcode.QueueNotFound}
 	}
 	if got := s.do("GET", groupPath+"/messages?time_wait=60", ""); got.status != 404 {
 		t.Errorf("a poll of a queue that does not exist, while draining: got %d %s, want 404", got.status, got.body)

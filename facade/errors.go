@@ -8,7 +8,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/internal/keystone"
 	"dms/facade/internal/rest"
-	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // Published returns the HTTP status and the error code with which the API reports an error.
@@ -19,7 +19,7 @@ func Published(err error) (status int, code string) {
 
 // Unavailable responds with 503 and the message why, in place of an API that has not started or must not serve.
 func Unavailable(w http.ResponseWriter, r *http.Request, why string) {
-	Refuse(w, r, dms.Errorf(dms.Unavailable, "%s", why))
+	Refuse(w, r, errcode.Errorf(errcode.Unavailable, "%s", why))
 }
 
 // Refuse writes an error in the format that the request's client expects. It is for requests that do not reach the API.

@@ -15,19 +15,19 @@ import (
 	"testing"
 
 	"dms/facade/internal/apierror"
-	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
 )
 
-// codes returns every constant of type dms.Code, read from its source.
-func codes(t *testing.T) map[dms.Code]bool {
+// codes returns every constant of type errcode.Code, read from its source.
+func codes(t *testing.T) map[errcode.Code]bool {
 	t.Helper()
-	file, err := parser.ParseFile(token.NewFileSet(), "../mapping/dms/error.go", nil, 0)
+	file, err := parser.ParseFile(token.NewFileSet(), "../tenancy/base/errcode/error.go", nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	all := make(map[dms.Code]bool)
+	all := make(map[errcode.Code]bool)
 	for _, decl := range file.Decls {
 		gen, ok := decl.(*ast.GenDecl)
 		if !ok || gen.Tok != token.CONST {
@@ -46,7 +46,7 @@ func codes(t *testing.T) map[dms.Code]bool {
 			if err != nil {
 				t.Fatal(err)
 			}
-			all[dms.Code(text)] = true
+			all[errcode.Code(text)] = true
 		}
 	}
 	if len(all) < 40 {
@@ -57,7 +57,7 @@ func codes(t *testing.T) map[dms.Code]bool {
 
 func TestEveryCodeIsPublishedOnce(t *testing.T) {
 	missing := codes(t)
-	seen := make(map[dms.Code]bool)
+	seen := make(map[errcode.Code]bool)
 	for _, row := range apierror.Rows() {
 		if seen[row.Code] {
 			t.Errorf("code %s has two rows", row.Code)
@@ -84,10 +84,10 @@ func TestErrorTable(t *testing.T) {
 func TestEveryErrorIsFiveStrings(t *testing.T) {
 	for _, row := range apierror.Rows() {
 		for _, err := range []error{
-			&dms.Error{Code: row.Code},
-			dms.Wrap(row.Code, errors.New("secret cause")),
-			dms.Errorf(row.Code, "quote \" and \x00 and \xff and ünï"),
-			fmt.Errorf("outer: %w", dms.Errorf(row.Code, "inner")),
+			&errcode.Error{Code: row.Code},
+			errcode.Wrap(row.Code, errors.New("secret cause")),
+			errcode.Errorf(row.Code, "quote \" and \x00 and \xff and ünï"),
+			fmt.Errorf("outer: %w", errcode.Errorf(row.Code, "inner")),
 		} {
 			rec := httptest.NewRecorder()
 			req := httptest.NewRequest(http.MethodGet, "/", nil)
@@ -121,12 +121,12 @@ func TestEveryErrorIsFiveStrings(t *testing.T) {
 func TestErrorsWithoutCodeAreTranslated(t *testing.T) {
 	for _, c := range []struct {
 		err  error
-		want dms.Code
+		want errcode.Code
 	}{
-		{errors.New("disk on fire"), dms.Internal},
-		{&dms.Error{Code: "not a code", Message: "hidden"}, dms.Internal},
-		{fmt.Errorf("ask: %w", context.DeadlineExceeded), dms.Unavailable},
-		{context.Canceled, dms.Unavailable},
+		{errors.New("disk on fire"), errcode.Internal},
+		{&errcode.Error{Code: "not a code", Message: "hidden"}, errcode.Internal},
+		{fmt.Errorf("ask: %w", context.DeadlineExceeded), errcode.Unavailable},
+		{context.Canceled, errcode.Unavailable},
 	} {
 		row, message := apierror.Lookup(c.err)
 		if row.Code != c.want || message != row.Message {
@@ -136,22 +136,22 @@ func TestErrorsWithoutCodeAreTranslated(t *testing.T) {
 }
 
 func TestPublishedNumbersThatClientsKnow(t *testing.T) {
-	got := make(map[dms.Code]string)
-	for _, code := range []dms.Code{
-		dms.QueueExists, dms.GroupExists, dms.QueueNotFound, dms.GroupNotFound, dms.MessageTooBig, dms.BadLabelMatch,
-		dms.TooManyRequests, dms.SignatureBad, dms.ProjectMismatch, dms.HandleInvalid, dms.HandleOfOther, dms.HandleOfOtherKind, dms.TagNotFound,
+	got := make(map[errcode.Code]string)
+	for _, code := range []errcode.Code{
+		errcode.QueueExists, errcode.GroupExists, errcode.QueueNotFound, errcode.GroupNotFound, errcode.MessageTooBig, errcode.BadLabelMatch,
+		errcode.TooManyRequests, errcode.SignatureBad, errcode.ProjectMismatch, errcode.HandleInvalid, errcode.HandleOfOther, errcode.HandleOfOtherKind, errcode.TagNotFound,
 	} {
-		row, _ := apierror.Lookup(&dms.Error{Code: code})
+		row, _ := apierror.Lookup(&errcode.Error{Code: code})
 		got[code] = fmt.Sprint(row.Status, " ", row.Text(), " ", row.LegacyText())
 	}
-	want := map[dms.Code]string{
-		dms.QueueExists: "400 DMS.10240017 10240017", dms.GroupExists: "400 DMS.10240018 10240018",
-		dms.QueueNotFound: "404 DMS.10240401 10240401", dms.GroupNotFound: "404 DMS.10240405 10240405",
-		dms.MessageTooBig: "400 DMS.10540011 10540011", dms.BadLabelMatch: "400 DMS.10550035 10550035",
-		dms.TooManyRequests: "429 DMS.10240407 10240407", dms.SignatureBad: "401 APIGW.0301 APIGW.0301",
-		dms.ProjectMismatch: "401 DMS.10240104 10240104", dms.HandleInvalid: "400 DMS.10542209 10542209",
-		dms.HandleOfOther: "400 DMS.10540004 10540004", dms.HandleOfOtherKind: "400 DMS.10542205 10542205",
-		dms.TagNotFound: "404 DMS.10240426 10240426",
+	want := map[errcode.Code]string{
+		errcode.QueueExists: "400 DMS.10240017 10240017", errcode.GroupExists: "400 DMS.10240018 10240018",
+		errcode.QueueNotFound: "404 DMS.10240401 10240401", errcode.GroupNotFound: "404 DMS.10240405 10240405",
+		errcode.MessageTooBig: "400 DMS.10540011 10540011", errcode.BadLabelMatch: "400 DMS.10550035 10550035",
+		errcode.TooManyRequests: "429 DMS.10240407 10240407", errcode.SignatureBad: "401 APIGW.0301 APIGW.0301",
+		errcode.ProjectMismatch: "401 DMS.10240104 10240104", errcode.HandleInvalid: "400 DMS.10542209 10542209",
+		errcode.HandleOfOther: "400 DMS.10540004 10540004", errcode.HandleOfOtherKind: "400 DMS.10542205 10542205",
+		errcode.TagNotFound: "404 DMS.10240426 10240426",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("numbers (-want +got):\n%s", diff)

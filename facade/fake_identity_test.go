@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
 	"dms/tenancy/audit"
+	"dms/tenancy/base/errcode"
 )
 
 func (f *fake) VerifyToken(_ context.Context, token string) (tenancy.Identity, time.Time, error) {
@@ -242,7 +242,7 @@ func (f *fake) VerifySecret(keyID, secret, source string) (tenancy.Identity, tim
 
 func (f *fake) noteKey(name string) error {
 	_ = f.note(name) // its default error is about queues
-	return &dms.Error{Code: dms.AccessKeyNotFound}
+	return &errcode.Error{Code: errcode.AccessKeyNotFound}
 }
 
 func (f *fake) List(ctx context.Context, p tenancy.ProjectID) ([]tenancy.AccessKey, error) {

@@ -11,6 +11,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
 	"dms/tenancy/audit"
+	"dms/tenancy/base/errcode"
 )
 
 // fake is the rest of the service. A method whose function is not set reports that the queue does not exist. The name of every
@@ -64,7 +65,7 @@ func (f *fake) note(name string) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.calls = append(f.calls, name)
-	return &dms.Error{Code: dms.QueueNotFound}
+	return &errcode.Error{Code: errcode.QueueNotFound}
 }
 
 // called returns the names of the calls so far.

@@ -8,6 +8,7 @@ import (
 	"dms/facade"
 	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 type fakeTriage struct{ w *fakeWorkbench }
@@ -33,7 +34,7 @@ type fakeSQS struct {
 }
 
 func (f fakeSQS) QueueNamed(context.Context, tenancy.ProjectID, string, bool) (dms.QueueRef, error) {
-	return dms.QueueRef{}, cmp.Or[error](f.w.err, &dms.Error{Code: dms.QueueNotFound})
+	return dms.QueueRef{}, cmp.Or[error](f.w.err, &errcode.Error{Code: errcode.QueueNotFound})
 }
 
 func (f fakeSQS) SQSQueue(context.Context, dms.QueueRef) (dms.Queue, dms.GroupID, error) {

@@ -17,6 +17,7 @@ import (
 	"dms/facade"
 	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/testkit"
 
 	"github.com/google/go-cmp/cmp"
@@ -125,7 +126,7 @@ func TestOneLinePerRequest(t *testing.T) {
 	var observed []facade.Observation
 	f := populated()
 	f.acknowledge = func(context.Context, dms.GroupRef, dms.Kind, []dms.Ack) (int, error) {
-		return 0, dms.Wrap(dms.Unavailable, context.DeadlineExceeded)
+		return 0, errcode.Wrap(errcode.Unavailable, context.DeadlineExceeded)
 	}
 	s := serve(t, f, func(o *facade.Options, _ *http.Server) {
 		o.Observe = func(_ context.Context, seen facade.Observation) {

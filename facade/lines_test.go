@@ -19,6 +19,7 @@ import (
 	"dms/mapping/dms"
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
+	"dms/tenancy/base/errcode"
 )
 
 const linesPath = queuePath + "/bulk/lines"
@@ -39,7 +40,7 @@ func TestLinesBecomeMessages(t *testing.T) {
 	f, ledger := populated(), tenancy.NewMemoryLedger(64<<20) // the largest requests exceed the project's share
 	f.send = func(_ context.Context, _ dms.QueueRef, s dms.Send) ([]dms.Sent, error) {
 		if string(s.Messages[0].Payload) == `{"body":"full"}` {
-			return nil, &dms.Error{Code: dms.QuotaExceeded}
+			return nil, &errcode.Error{Code: errcode.QuotaExceeded}
 		}
 		if held, part := ledger.Account(project).Held(tenancy.MemoryParsing), s.Series.Parts[s.Part]; held < int64(part.Bytes) {
 			t.Errorf("a part of %d bytes is charged with %d", part.Bytes, held)
@@ -49,7 +50,7 @@ func TestLinesBecomeMessages(t *testing.T) {
 		for i, m := range s.Messages {
 			payloads = append(payloads, strings.TrimSuffix(strings.TrimPrefix(string(m.Payload), `{"body":`), "}"))
 			if payloads[len(payloads)-1] == `"fails"` {
-				sent[i].Err = &dms.Error{Code: dms.Unavailable}
+				sent[i].Err = &errcode.Error{Code: errcode.Unavailable}
 			}
 		}
 		stored.Store(&payloads)

@@ -10,6 +10,7 @@ import (
 	"dms/facade"
 	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
@@ -58,7 +59,7 @@ func populated() *fake {
 				sent[i].ID = "0198c0de-0000-7000-8000-000000000001"
 			}
 			if len(sent) > 1 {
-				sent[1] = dms.Sent{Err: dms.Wrap(dms.Unavailable, context.DeadlineExceeded)}
+				sent[1] = dms.Sent{Err: errcode.Wrap(errcode.Unavailable, context.DeadlineExceeded)}
 			}
 			return sent, nil
 		},

@@ -14,7 +14,7 @@ import (
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/sns"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/testkit"
 )
 
@@ -74,13 +74,13 @@ quota. According to their source code, Fluent Bit and Vector retry the whole col
 
 func retryAdvice(row apierror.Row) string {
 	switch row.Code {
-	case dms.QuotaExceeded:
+	case errcode.QuotaExceeded:
 		return "After freeing or raising the quota"
-	case dms.TokenExpired:
+	case errcode.TokenExpired:
 		return "With a new token"
-	case dms.ConsumeFailed:
+	case errcode.ConsumeFailed:
 		return "With the group's tags, or after acknowledging"
-	case dms.HandleInvalid:
+	case errcode.HandleInvalid:
 		return "No; an unacknowledged message is redelivered"
 	}
 	if row.Status == http.StatusTooManyRequests || row.Status >= http.StatusInternalServerError {

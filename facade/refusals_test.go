@@ -14,6 +14,7 @@ import (
 	"dms/mapping/dms"
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
+	"dms/tenancy/base/errcode"
 )
 
 func TestInvalidInputIsRejectedWithoutSideEffects(t *testing.T) {
@@ -202,7 +203,7 @@ func TestIdempotencyKeyIsValidated(t *testing.T) {
 
 func TestReusedIdempotencyKeyIsAConflict(t *testing.T) {
 	s := serve(t, &fake{send: func(context.Context, dms.QueueRef, dms.Send) ([]dms.Sent, error) {
-		return nil, &dms.Error{Code: dms.KeyReused}
+		return nil, &errcode.Error{Code: errcode.KeyReused}
 	}}, nil)
 	got := s.do("POST", queuePath+"/messages", `{"messages":[{"body":1}]}`, "Idempotency-Key", "k")
 	if got.status != 409 || got.code() != "DMS.10240409" {
@@ -211,20 +212,20 @@ func TestReusedIdempotencyKeyIsAConflict(t *testing.T) {
 }
 
 func TestServiceErrorsReachTheClient(t *testing.T) {
-	codes := map[dms.Code]struct {
+	codes := map[errcode.Code]struct {
 		status int
 		text   string
 	}{
-		dms.QueueNotFound:     {404, "DMS.10240401"},
-		dms.GroupNotFound:     {404, "DMS.10240405"},
-		dms.QuotaExceeded:     {400, "DMS.10240020"},
-		dms.ConsumeFailed:     {400, "DMS.10542204"},
-		dms.HandleOfOther:     {400, "DMS.10540004"},
-		dms.HandleOfOtherKind: {400, "DMS.10542205"},
-		dms.HandleInvalid:     {400, "DMS.10542209"},
-		dms.TooManyRequests:   {429, "DMS.10240407"},
-		dms.Unavailable:       {503, "DMS.10250005"},
-		dms.Internal:          {500, "DMS.10250003"},
+		errcode.QueueNotFound:     {404, "DMS.10240401"},
+		errcode.GroupNotFound:     {404, "DMS.10240405"},
+		errcode.QuotaExceeded:     {400, "DMS.10240020"},
+		errcode.ConsumeFailed:     {400, "DMS.10542204"},
+		errcode.HandleOfOther:     {400, "DMS.10540004"},
+		errcode.HandleOfOtherKind: {400, "DMS.10542205"},
+		errcode.HandleInvalid:     {400, "DMS.10542209"},
+		errcode.TooManyRequests:   {429, "DMS.10240407"},
+		errcode.Unavailable:       {503, "DMS.10250005"},
+		errcode.Internal:          {500, "DMS.10250003"},
 	}
 	var fail error
 	f := &fake{}
@@ -260,7 +261,7 @@ func TestServiceErrorsReachTheClient(t *testing.T) {
 	m, counts := &monitoring{}, &figures{}
 	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Alarms, o.Metrics, o.Figures = m, m, counts })
 	for code, want := range codes {
-		fail = fmt.Errorf("do it: %w", dms.Wrap(code, fmt.Errorf("secret cause")))
+		fail = fmt.Errorf("do it: %w", errcode.Wrap(code, fmt.Errorf("secret cause")))
 		m.err, f.workbench.err = fail, fail
 		counts.set(fail)
 		for _, rt := range readRoutes(t) {
@@ -276,7 +277,7 @@ func TestServiceErrorsReachTheClient(t *testing.T) {
 				path += "?metric=queued_messages"
 			}
 			got, want := s.do(rt.method, path, rt.body()), want
-			if code == dms.QuotaExceeded && strings.HasSuffix(path, "/bulk/lines") {
+			if code == errcode.QuotaExceeded && strings.HasSuffix(path, "/bulk/lines") {
 				want.status = 429
 			}
 			if got.status != want.status || got.code() != want.text || strings.Contains(got.body, "secret") {

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"dms/facade/internal/gate"
-	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 
 	"github.com/go-chi/chi/v5"
 )
@@ -40,11 +40,11 @@ func (a *API) newRouter(console Console) (*chi.Mux, error) {
 		mux.Handle("/console/*", a.gate.ConsoleHandler(console))
 	}
 	mux.NotFound(func(w http.ResponseWriter, r *http.Request) {
-		gate.WriteError(w, r, &dms.Error{Code: dms.NoSuchRoute})
+		gate.WriteError(w, r, &errcode.Error{Code: errcode.NoSuchRoute})
 	})
 	mux.MethodNotAllowed(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Allow", strings.Join(allowedMethods(mux, r), ", "))
-		gate.WriteError(w, r, &dms.Error{Code: dms.MethodNotAllowed})
+		gate.WriteError(w, r, &errcode.Error{Code: errcode.MethodNotAllowed})
 	})
 	return mux, nil
 }

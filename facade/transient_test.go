@@ -15,6 +15,7 @@ import (
 	"dms/facade/sqs"
 	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/testkit"
 )
 
@@ -55,11 +56,11 @@ func TestTransientConditions(t *testing.T) {
 	}
 	for _, c := range []struct {
 		row    string
-		broker dms.Code
+		broker errcode.Code
 		change func(*facade.Options)
 	}{
-		{row: "Storage quota", broker: dms.QuotaExceeded},
-		{row: "Rate or concurrency of a project", broker: dms.TooManyRequests},
+		{row: "Storage quota", broker: errcode.QuotaExceeded},
+		{row: "Rate or concurrency of a project", broker: errcode.TooManyRequests},
 		{row: "Rate or concurrency of a project", change: func(o *facade.Options) {
 			o.Limits.RequestsPerSecond, o.Now = 1, testkit.NewClock(time.Unix(1_000_000, 0)).Now
 		}},
@@ -71,7 +72,7 @@ func TestTransientConditions(t *testing.T) {
 			o.AdmitSend = func(context.Context) error { return errors.New("memory pressure") }
 		}},
 		{row: "Full disks", change: func(o *facade.Options) { o.Room = func() error { return errors.New("full") } }},
-		{row: "Failover", broker: dms.Unavailable},
+		{row: "Failover", broker: errcode.Unavailable},
 	} {
 		t.Run(c.row, func(t *testing.T) {
 			t.Parallel()
@@ -82,7 +83,7 @@ func TestTransientConditions(t *testing.T) {
 			cells, f := strings.Split(strings.ReplaceAll(row, "`", ""), "|"), populated()
 			f.signature = func(*http.Request, []byte) (tenancy.Identity, error) { return identity(project, tenancy.Manager), nil }
 			f.send = func(context.Context, dms.QueueRef, dms.Send) ([]dms.Sent, error) {
-				return nil, &dms.Error{Code: c.broker}
+				return nil, &errcode.Error{Code: c.broker}
 			}
 			s := serve(t, f, func(o *facade.Options, _ *http.Server) {
 				if o.SQS, o.Targets = (anyQueue{}), (struct{ facade.Targets }{}); c.change != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -301,7 +302,7 @@ func TestBatchDeleteReportsEachQueue(t *testing.T) {
 	const missing = "00000000-0000-4000-8000-000000000009"
 	f.deleteQueue = func(_ context.Context, ref dms.QueueRef) error {
 		if ref.Queue == missing {
-			return &dms.Error{Code: dms.QueueNotFound}
+			return &errcode.Error{Code: errcode.QueueNotFound}
 		}
 		return nil
 	}

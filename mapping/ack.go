@@ -11,6 +11,7 @@ import (
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 )
 
 // ackEntry is one delivery in a request that acknowledges or extends messages.
@@ -89,7 +90,7 @@ func (b *Broker) AcknowledgeEach(ctx context.Context, ref dms.GroupRef, kind dms
 		for i, e := range all {
 			refused[i] = e.err
 		}
-		if !slices.ContainsFunc(refused, func(err error) bool { return !errors.Is(err, &dms.Error{Code: dms.Unavailable}) }) {
+		if !slices.ContainsFunc(refused, func(err error) bool { return !errors.Is(err, &errcode.Error{Code: errcode.Unavailable}) }) {
 			return refused[0]
 		}
 		return nil
@@ -118,15 +119,15 @@ func (b *Broker) openHandles(ref dms.GroupRef, kind dms.Kind, acks []dms.Ack, no
 		e := &ackEntry{Receipt: r, Ack: a, index: i, expires: r.Deadline}
 		switch {
 		case err != nil:
-			e.err = dms.Wrap(dms.HandleInvalid, err)
+			e.err = errcode.Wrap(errcode.HandleInvalid, err)
 		case r.Ref != ref:
-			e.err = dms.Errorf(dms.HandleOfOther, "the receipt handle (handler) belongs to another queue or consumer group")
+			e.err = errcode.Errorf(errcode.HandleOfOther, "the receipt handle (handler) belongs to another queue or consumer group")
 		case r.Kind != kind && !(kind == dms.Live && r.Kind == dms.Redriven):
-			e.err = dms.Errorf(dms.HandleOfOtherKind, "message handlers and dead-letter handlers are not interchangeable")
+			e.err = errcode.Errorf(errcode.HandleOfOtherKind, "message handlers and dead-letter handlers are not interchangeable")
 		case now.After(r.Deadline.Add(home.ClocksApart)): // allow for clock skew; the coordinator checks the exact deadline
 			e.err = home.ErrHandleExpired
 		case slices.ContainsFunc(all[:i], func(o *ackEntry) bool { return o.Batch == r.Batch && o.Place == r.Place }):
-			e.err = dms.Errorf(dms.HandleInvalid, "the handler appears twice in the request")
+			e.err = errcode.Errorf(errcode.HandleInvalid, "the handler appears twice in the request")
 		}
 		all[i] = e
 	}
@@ -136,9 +137,9 @@ func (b *Broker) openHandles(ref dms.GroupRef, kind dms.Kind, acks []dms.Ack, no
 // firstRejection returns the first error among the entries, annotated with the message's index in the request.
 func firstRejection(all []*ackEntry) error {
 	for _, e := range all {
-		if own, ok := errors.AsType[*dms.Error](e.err); ok {
+		if own, ok := errors.AsType[*errcode.Error](e.err); ok {
 			named := *own
-			named.At = dms.MessageAt(e.index)
+			named.At = errcode.MessageAt(e.index)
 			return &named
 		}
 		if e.err != nil {

@@ -11,6 +11,7 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -22,7 +23,7 @@ func TestAckRejectionNamesTheMessage(t *testing.T) {
 		send(t, f.b, f.queue, "a", "b", "c")
 		as := acks(receiveExactly(t, f.b, f.group, 3))
 		forged := append([]dms.Ack{as[0], {Handle: "x", Success: true}}, as[1:]...)
-		if _, err := f.b.Acknowledge(t.Context(), f.group, dms.Live, forged); !project.Has(err, dms.HandleInvalid) || !strings.Contains(err.Error(), "message 2: ") {
+		if _, err := f.b.Acknowledge(t.Context(), f.group, dms.Live, forged); !project.Has(err, errcode.HandleInvalid) || !strings.Contains(err.Error(), "message 2: ") {
 			t.Errorf("the refusal of a forged handle is %v", err)
 		}
 		acknowledge(t, f.b, f.group, dms.Live, []dms.Ack{{Handle: as[0].Handle}}, 0)
@@ -32,12 +33,12 @@ func TestAckRejectionNamesTheMessage(t *testing.T) {
 			as = append(as[1:], as[0])
 		}
 		_, err := f.b.Acknowledge(t.Context(), f.group, dms.Live, as)
-		if want := dms.MessageAt(len(as)-1) + ": "; !project.Has(err, dms.HandleInvalid) || !strings.Contains(err.Error(), want) {
+		if want := errcode.MessageAt(len(as)-1) + ": "; !project.Has(err, errcode.HandleInvalid) || !strings.Contains(err.Error(), want) {
 			t.Errorf("the refusal of a used handle is %v, want %q in it", err, want)
 		}
 		if _, err := f.b.Extend(t.Context(), f.group, dms.Live, []dms.Extend{
 			{Handle: as[0].Handle, AckWait: time.Minute}, {Handle: as[len(as)-1].Handle, AckWait: time.Minute},
-		}); !project.Has(err, dms.HandleInvalid) || !strings.Contains(err.Error(), "message 2: ") {
+		}); !project.Has(err, errcode.HandleInvalid) || !strings.Contains(err.Error(), "message 2: ") {
 			t.Errorf("the refusal to extend is %v", err)
 		}
 		acknowledge(t, f.b, f.group, dms.Live, as[:len(as)-1], len(as)-1)
@@ -77,16 +78,16 @@ func awaitCounters(t *testing.T, b *Broker, ref dms.GroupRef, want dms.Counters)
 }
 
 // ackEach calls AcknowledgeEach, and returns the error code of each entry, or "" for success.
-func ackEach(t *testing.T, b *Broker, ref dms.GroupRef, kind dms.Kind, as ...dms.Ack) (codes []dms.Code) {
+func ackEach(t *testing.T, b *Broker, ref dms.GroupRef, kind dms.Kind, as ...dms.Ack) (codes []errcode.Code) {
 	t.Helper()
 	refused, err := b.AcknowledgeEach(t.Context(), ref, kind, as)
 	if err != nil {
 		t.Fatalf("acknowledge each: %v", err)
 	}
 	for _, err := range refused {
-		own, _ := errors.AsType[*dms.Error](err)
+		own, _ := errors.AsType[*errcode.Error](err)
 		if own == nil {
-			own = &dms.Error{}
+			own = &errcode.Error{}
 		}
 		codes = append(codes, own.Code)
 	}
@@ -104,18 +105,18 @@ func TestAcknowledgeEachHandlesEntriesIndependently(t *testing.T) {
 		send(t, a, queue, "a", "b", "c", "d", "e")
 		ds := receiveExactly(t, a, group, 5)
 		as := acks(ds)
-		want := []dms.Code{"", dms.HandleInvalid, "", "", dms.HandleInvalid}
+		want := []errcode.Code{"", errcode.HandleInvalid, "", "", errcode.HandleInvalid}
 		if d := cmp.Diff(want, ackEach(t, a, group, dms.Live, as[4], dms.Ack{Handle: "x"}, fail(as[1]), as[2], as[2])); d != "" {
 			t.Errorf("the first answer (-want +got):\n%s", d)
 		}
 		// A retry on another node, as after a lost response, succeeds and counts the failure only once.
-		if d := cmp.Diff([]dms.Code{"", "", ""}, ackEach(t, b, group, dms.Live, as[2], fail(as[1]), as[4])); d != "" {
+		if d := cmp.Diff([]errcode.Code{"", "", ""}, ackEach(t, b, group, dms.Live, as[2], fail(as[1]), as[4])); d != "" {
 			t.Errorf("the same again (-want +got):\n%s", d)
 		}
-		if d := cmp.Diff([]dms.Code{dms.HandleInvalid}, ackEach(t, b, group, dms.Live, as[1])); d != "" {
+		if d := cmp.Diff([]errcode.Code{errcode.HandleInvalid}, ackEach(t, b, group, dms.Live, as[1])); d != "" {
 			t.Errorf("success after a failure (-want +got):\n%s", d)
 		}
-		if d := cmp.Diff([]dms.Code{"", "", ""}, ackEach(t, b, group, dms.Live, as[3], as[0], as[2])); d != "" {
+		if d := cmp.Diff([]errcode.Code{"", "", ""}, ackEach(t, b, group, dms.Live, as[3], as[0], as[2])); d != "" {
 			t.Errorf("the rest (-want +got):\n%s", d)
 		}
 		ds = receive(t, b, group, short(10, dms.DefaultAckWait))
@@ -126,7 +127,7 @@ func TestAcknowledgeEachHandlesEntriesIndependently(t *testing.T) {
 			t.Errorf("it says that this is delivery %d, want 2", n)
 		}
 		for range 2 { // at the retry, the message is already dead-lettered
-			if d := cmp.Diff([]dms.Code{""}, ackEach(t, a, group, dms.Live, fail(acks(ds)[0]))); d != "" {
+			if d := cmp.Diff([]errcode.Code{""}, ackEach(t, a, group, dms.Live, fail(acks(ds)[0]))); d != "" {
 				t.Errorf("the last failure (-want +got):\n%s", d)
 			}
 		}
@@ -140,7 +141,7 @@ func TestRetriedFailureCountsOnce(t *testing.T) {
 	send(t, f.b, f.queue, "a")
 	a := fail(acks(receiveExactly(t, f.b, f.group, 1))[0])
 	for range 2 { // the second call simulates a retry after a lost response
-		if d := cmp.Diff([]dms.Code{""}, ackEach(t, f.b, f.group, dms.Live, a)); d != "" {
+		if d := cmp.Diff([]errcode.Code{""}, ackEach(t, f.b, f.group, dms.Live, a)); d != "" {
 			t.Errorf("the failure (-want +got):\n%s", d)
 		}
 	}
@@ -186,7 +187,7 @@ func TestDeadLettersAreAcknowledgedIndividually(t *testing.T) {
 		if len(as) != 2 {
 			t.Fatalf("%d redriven messages came, want 2", len(as))
 		}
-		if d := cmp.Diff([]dms.Code{"", ""}, ackEach(t, f.b, f.group, dms.Live, as[1], fail(as[0]))); d != "" {
+		if d := cmp.Diff([]errcode.Code{"", ""}, ackEach(t, f.b, f.group, dms.Live, as[1], fail(as[0]))); d != "" {
 			t.Errorf("given back (-want +got):\n%s", d)
 		}
 		if ds := receive(t, f.b, f.group, live(4, 10*time.Second)); !cmp.Equal(bodies(ds), []string{"e"}) {

@@ -7,6 +7,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 )
 
 // admitSend checks a send against the limits of its queue and project, and reserves storage quota for it. The caller calls
@@ -18,8 +19,8 @@ func (b *Broker) admitSend(ctx context.Context, s *session, q *project.Queue, re
 	check := s.CheckBatch(q)
 	for i, m := range req.Messages {
 		if err := check.Message(ctx, m); err != nil {
-			if refusal, ok := errors.AsType[*dms.Error](err); ok && (refusal.Code == dms.MessageTooBig || refusal.Code == dms.BadLabel) {
-				refusal.At = dms.MessageAt(i)
+			if refusal, ok := errors.AsType[*errcode.Error](err); ok && (refusal.Code == errcode.MessageTooBig || refusal.Code == errcode.BadLabel) {
+				refusal.At = errcode.MessageAt(i)
 			}
 			return nil, err
 		}
@@ -42,7 +43,7 @@ func (b *Broker) admitSend(ctx context.Context, s *session, q *project.Queue, re
 // mayBeRetry reports whether a rejected send could be the retry of a stored one. If so, the caller looks for the stored
 // messages first, because a rejection tells the client that nothing is stored.
 func mayBeRetry(req dms.Send, rejection error) bool {
-	return req.Deduplicated() && (req.Rejection != nil || project.NoSpace(rejection) || project.Has(rejection, dms.BadLabel))
+	return req.Deduplicated() && (req.Rejection != nil || project.NoSpace(rejection) || project.Has(rejection, errcode.BadLabel))
 }
 
 // resolveDuplicates builds the response to a rejected send whose messages have their own deduplication IDs. Messages

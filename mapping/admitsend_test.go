@@ -9,6 +9,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 )
 
 func numberedMessages(n int, change func(i int, m *dms.Message)) []dms.Message {
@@ -81,12 +82,12 @@ func TestTheRetryOfAStoredSendSucceedsInAFullProject(t *testing.T) {
 		}
 		return n
 	}
-	for err := error(nil); !project.Has(err, dms.QuotaExceeded) && t.Context().Err() == nil; {
+	for err := error(nil); !project.Has(err, errcode.QuotaExceeded) && t.Context().Err() == nil; {
 		_, err = b.Send(t.Context(), queue, dms.Send{Messages: numberedMessages(1, plain)})
 	}
 	before := stored()
 
-	for code, rejection := range map[dms.Code]error{dms.QuotaExceeded: nil, dms.Unavailable: dms.Errorf(dms.Unavailable, "the disks are full")} {
+	for code, rejection := range map[errcode.Code]error{errcode.QuotaExceeded: nil, errcode.Unavailable: errcode.Errorf(errcode.Unavailable, "the disks are full")} {
 		for name, request := range requests {
 			retry, fresh := request(name), request("new "+name)
 			retry.Rejection, fresh.Rejection = rejection, rejection
@@ -100,11 +101,11 @@ func TestTheRetryOfAStoredSendSucceedsInAFullProject(t *testing.T) {
 		}
 	}
 	_, err := b.Send(t.Context(), queue, requests["bulk"]("small"))
-	wantCode(t, err, dms.KeyReused)
+	wantCode(t, err, errcode.KeyReused)
 	mixed := requests["deduplication IDs"]("deduplication IDs")
 	mixed.Messages[1].Once = "new"
 	sent, err := b.Send(t.Context(), queue, mixed)
-	if err != nil || sent[2] != first["deduplication IDs"][2] || !project.Has(sent[1].Err, dms.QuotaExceeded) {
+	if err != nil || sent[2] != first["deduplication IDs"][2] || !project.Has(sent[1].Err, errcode.QuotaExceeded) {
 		t.Errorf("a batch with one new message got %v, %v", sent, err)
 	}
 	if after := stored(); after != before || len(streamsOf(t, b, unused)) > 0 {

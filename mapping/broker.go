@@ -17,6 +17,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/panics"
 	"dms/tenancy/seal"
 	"dms/tenancy/stored"
@@ -302,7 +303,7 @@ func (b *Broker) useSession(ctx context.Context, id tenancy.ProjectID, writers i
 	if !ok {
 		if len(b.sessions) >= b.maxSessions && !b.evictOne() {
 			b.mu.Unlock()
-			return nil, nil, dms.Errorf(dms.Unavailable, "too many active projects on this node; retry later")
+			return nil, nil, errcode.Errorf(errcode.Unavailable, "too many active projects on this node; retry later")
 		}
 		s = newSession(b, id)
 		b.sessions[id] = s

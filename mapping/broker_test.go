@@ -8,6 +8,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/home"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/testkit"
 
 	"github.com/google/go-cmp/cmp"
@@ -199,9 +200,9 @@ func TestTagsSelectMessages(t *testing.T) {
 		}
 		req.Match = dms.AnyLabel
 		_, err = f.b.Receive(t.Context(), f.group, req)
-		wantCode(t, err, dms.ConsumeFailed)
+		wantCode(t, err, errcode.ConsumeFailed)
 		_, err = f.b.Receive(t.Context(), f.group, live(1, time.Second))
-		wantCode(t, err, dms.ConsumeFailed)
+		wantCode(t, err, errcode.ConsumeFailed)
 
 		groups, err := f.b.CreateGroups(t.Context(), f.queue, []string{"any"})
 		if err != nil {

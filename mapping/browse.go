@@ -8,6 +8,7 @@ import (
 	"dms/mapping/internal/cores"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 )
 
 // searchSlots returns how many filter expressions a project's requests and jobs may compile or evaluate at once. The
@@ -84,7 +85,7 @@ func (b *Broker) TestFilter(ctx context.Context, ref dms.QueueRef, test dms.Filt
 		case g != nil:
 			test.Routing = g.Routing()
 		case test.Group != "":
-			return dms.Errorf(dms.GroupNotFound, "the consumer group does not exist")
+			return errcode.Errorf(errcode.GroupNotFound, "the consumer group does not exist")
 		default:
 			if err := s.checkRouting(ctx, group, q.Mode, dms.Routing{}, test.Routing); err != nil {
 				return err

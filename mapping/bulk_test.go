@@ -8,6 +8,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/testkit"
 )
 
@@ -71,7 +72,7 @@ func TestBulkSendAboveTheQuotaStoresNothing(t *testing.T) {
 	b := newBroker(t, p, 0, 1)
 	queue, group := newQueue(t, b, p, dms.NewQueue{})
 	_, err := b.Send(t.Context(), queue, dms.Send{Messages: slices.Repeat([]dms.Message{{Payload: make([]byte, 1500)}}, dms.MaxBulkSend)})
-	wantCode(t, err, dms.QuotaExceeded)
+	wantCode(t, err, errcode.QuotaExceeded)
 	send(t, b, queue, "first")
 	if got := bodies(receiveExactly(t, b, group, 1)); got[0] != "first" {
 		t.Errorf("received %.20q", got)
@@ -94,7 +95,7 @@ func TestBulkSendCountsItsOwnTagSets(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 {
-		wantAt(t, sendTagged("b", room+1), dms.BadLabel, dms.MessageAt(room))
+		wantAt(t, sendTagged("b", room+1), errcode.BadLabel, errcode.MessageAt(room))
 	}
 	if err := sendTagged("c", room); err != nil {
 		t.Errorf("the rejected requests used up tag sets: %v", err)

@@ -14,6 +14,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -26,7 +27,7 @@ func (b *Broker) Receive(ctx context.Context, ref dms.GroupRef, req dms.Receive)
 	}
 	poll := b.consumers.Polls(ref, by)
 	batch, err := b.receive(ctx, ref, req)
-	if project.Has(err, dms.GroupNotFound) || project.Has(err, dms.QueueNotFound) {
+	if project.Has(err, errcode.GroupNotFound) || project.Has(err, errcode.QueueNotFound) {
 		poll.Refused()
 		return batch, err
 	}
@@ -74,7 +75,7 @@ func (s *session) idle(ctx context.Context, req dms.Receive) error {
 	case <-req.Until:
 	case <-s.Base.Done():
 	case <-ctx.Done():
-		return dms.Wrap(dms.Unavailable, context.Cause(ctx))
+		return errcode.Wrap(errcode.Unavailable, context.Cause(ctx))
 	}
 	return nil
 }
@@ -138,7 +139,7 @@ func emptyPollError(ctx context.Context) error {
 	if errors.Is(cause, errEmptyPoll) || errors.Is(cause, home.ErrStopping) {
 		return nil
 	}
-	return dms.Wrap(dms.Unavailable, cause)
+	return errcode.Wrap(errcode.Unavailable, cause)
 }
 
 // await requests messages from the queue coordinator. If the caller cancels, any messages leased to the request are

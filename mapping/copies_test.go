@@ -9,6 +9,7 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/testkit"
 
 	"github.com/google/go-cmp/cmp"
@@ -138,7 +139,7 @@ func TestCopiedMessagesAreListedAndCounted(t *testing.T) {
 		t.Errorf("message 3: %+v, %v", h, err)
 	}
 	_, err := b.Message(t.Context(), f.queue, 2)
-	wantCode(t, err, dms.MessageNotFound)
+	wantCode(t, err, errcode.MessageNotFound)
 	if all, err := b.Queues(t.Context(), f.p.ID); err != nil || all[0].Messages != 4 {
 		t.Errorf("queues: %+v, %v", all, err)
 	}
@@ -210,7 +211,7 @@ func TestUnreadableCopyIsNotTreatedAsExpired(t *testing.T) {
 	acknowledge(t, f.b, f.group, dms.Live, acks(f.held), 1)
 	f.stopCoordinator(t)
 	_, err = f.other.Receive(t.Context(), f.group, live(1, time.Minute))
-	wantCode(t, err, dms.Unavailable)
+	wantCode(t, err, errcode.Unavailable)
 	if err := s.StoreCopy(t.Context(), f.queue.Queue, lost); err != nil {
 		t.Fatal(err)
 	}

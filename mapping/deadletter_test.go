@@ -12,6 +12,7 @@ import (
 	"dms/mapping/filter"
 	"dms/mapping/internal/browse"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -225,7 +226,7 @@ func TestSelectedDeadLettersArePurged(t *testing.T) {
 		t.Errorf("%d dead letters are consumed, want 1", len(got))
 	}
 	for _, wrong := range []dms.Purge{{Source: dms.InQueue, Sequences: []uint64{1}}, {Source: dms.InDead, Sequences: []uint64{1}}} {
-		if _, err := f.b.Purge(t.Context(), f.queue, wrong); !errors.Is(err, &dms.Error{Code: dms.BadManageBody}) {
+		if _, err := f.b.Purge(t.Context(), f.queue, wrong); !errors.Is(err, &errcode.Error{Code: errcode.BadManageBody}) {
 			t.Errorf("%+v is answered %v", wrong, err)
 		}
 	}

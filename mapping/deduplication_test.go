@@ -8,6 +8,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/testkit"
 )
 
@@ -99,7 +100,7 @@ func TestConsumedMessagesAreDeduplicatedAcrossRestarts(t *testing.T) {
 		t.Errorf("the retries return the ids %v, want %v", again, first)
 	}
 	_, err := f.b.Send(t.Context(), f.queue, dms.Send{Key: "key", Messages: []dms.Message{{Payload: payload("other")}}})
-	wantCode(t, err, dms.KeyReused)
+	wantCode(t, err, errcode.KeyReused)
 	send(t, f.b, f.queue, "new")
 	for _, group := range []dms.GroupRef{f.group, addGroup(t, f.b, f.queue, "late")} {
 		if got := bodies(receiveExactly(t, f.b, group, 1)); got[0] != "new" {

@@ -10,6 +10,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/home"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/testkit"
 )
 
@@ -173,9 +174,9 @@ func TestDeliveryPolicy(t *testing.T) {
 		},
 		"a policy waits for the data format": func(t *testing.T, ps *pubSub) {
 			g := ps.paced(normal, dms.DeliveryPolicy{})
-			ps.b.allowDelivery = func(context.Context, tenancy.ProjectID) error { return &dms.Error{Code: dms.Unavailable} }
+			ps.b.allowDelivery = func(context.Context, tenancy.ProjectID) error { return &errcode.Error{Code: errcode.Unavailable} }
 			_, err := ps.b.UpdateGroup(t.Context(), g, func(r *dms.Routing) error { r.Delivery.Paused = true; return nil })
-			wantCode(t, err, dms.Unavailable)
+			wantCode(t, err, errcode.Unavailable)
 			ps.update(g, func(r *dms.Routing) { r.Filter = "true" })
 		},
 	} {

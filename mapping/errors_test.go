@@ -11,9 +11,9 @@ import (
 	"strings"
 	"testing"
 
-	"dms/mapping/dms"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -28,45 +28,45 @@ func apiError(c jetstream.ErrorCode) error {
 type codeRow struct {
 	ours      jetstream.ErrorCode
 	theirs    server.ErrorIdentifier // the error's identifier in nats-server
-	meaning   dms.Code
+	meaning   errcode.Code
 	transient bool
 }
 
 func codeRows() map[string]codeRow {
 	return map[string]codeRow{
-		"CodeAccountFull":     {streams.CodeAccountFull, server.JSAccountResourcesExceededErr, dms.Unavailable, false},
-		"CodeNoPeers":         {streams.CodeNoPeers, server.JSClusterNoPeersErrF, dms.Unavailable, true},
-		"CodeNotClustered":    {streams.CodeNotClustered, server.JSClusterNotActiveErr, dms.Unavailable, true},
-		"CodeNotAssigned":     {streams.CodeNotAssigned, server.JSClusterNotAssignedErr, dms.Unavailable, true},
-		"CodeNotRunning":      {streams.CodeNotRunning, server.JSNotEnabledErr, dms.Unavailable, true},
-		"CodeOffline":         {streams.CodeOffline, server.JSStreamOfflineErr, dms.Unavailable, true},
-		"CodeUnavailable":     {streams.CodeUnavailable, server.JSClusterNotAvailErr, dms.Unavailable, true},
-		"CodeNotLeader":       {streams.CodeNotLeader, server.JSClusterNotLeaderErr, dms.Unavailable, true},
-		"CodeNoConsumer":      {streams.CodeNoConsumer, server.JSConsumerNotFoundErr, dms.GroupNotFound, false},
-		"CodeServerFull":      {streams.CodeServerFull, server.JSInsufficientResourcesErr, dms.Unavailable, false},
-		"CodeTooManyStreams":  {streams.CodeTooManyStreams, server.JSMaximumStreamsLimitErr, dms.QuotaExceeded, false},
-		"CodeAccountUnknown":  {streams.CodeAccountUnknown, server.JSNoAccountErr, dms.Unavailable, true},
-		"CodeNoMessage":       {streams.CodeNoMessage, server.JSNoMessageFoundErr, dms.Internal, false},
-		"CodeNoSequence":      {streams.CodeNoSequence, server.JSSequenceNotFoundErrF, dms.Internal, false},
-		"CodeNotMember":       {streams.CodeNotMember, server.JSClusterServerNotMemberErr, dms.Internal, false},
-		"CodeNotMoved":        {streams.CodeNotMoved, server.JSPeerRemapErr, dms.Internal, false},
-		"CodeDeleteFailed":    {streams.CodeDeleteFailed, server.JSStreamMsgDeleteFailedF, dms.Internal, false},
-		"CodeAccountLoading":  {streams.CodeAccountLoading, server.JSNotEnabledForAccountErr, dms.Unavailable, true},
-		"CodeTooLarge":        {streams.CodeTooLarge, server.JSStreamMessageExceedsMaximumErr, dms.MessageTooBig, false},
-		"CodeStorageFull":     {streams.CodeStorageFull, server.JSStorageResourcesExceededErr, dms.Unavailable, false},
-		"CodeNameTaken":       {streams.CodeNameTaken, server.JSStreamNameExistErr, dms.QueueExists, false},
-		"CodeNoStream":        {streams.CodeNoStream, server.JSStreamNotFoundErr, dms.QueueNotFound, false},
-		"CodeOtherStream":     {streams.CodeOtherStream, server.JSStreamNotMatchErr, dms.Internal, false},
-		"CodeSubjectsOverlap": {streams.CodeSubjectsOverlap, server.JSStreamSubjectOverlapErr, dms.QueueExists, false},
-		"CodeWrongSequence":   {streams.CodeWrongSequence, server.JSStreamWrongLastSequenceErrF, dms.Internal, false},
-		"CodeStoreFailed":     {streams.CodeStoreFailed, server.JSStreamStoreFailedF, dms.Unavailable, false},
-		"CodeDuplicateInWork": {streams.CodeDuplicateInWork, server.JSStreamDuplicateMessageConflict, dms.Unavailable, true},
-		"CodeWrongSequence2":  {streams.CodeWrongSequence2, server.JSStreamWrongLastSequenceConstantErr, dms.Internal, false},
-		"CodeTooManyRequests": {streams.CodeTooManyRequests, server.JSStreamTooManyRequests, dms.Unavailable, true},
-		"CodeNoBatches":       {streams.CodeNoBatches, server.JSAtomicPublishDisabledErr, dms.Internal, false},
-		"CodeBatchIncomplete": {streams.CodeBatchIncomplete, server.JSAtomicPublishIncompleteBatchErr, dms.Unavailable, true},
-		"CodeBatchDuplicate":  {streams.CodeBatchDuplicate, server.JSAtomicPublishContainsDuplicateMessageErr, dms.Internal, false},
-		"CodeBatchesInFlight": {streams.CodeBatchesInFlight, server.JSAtomicPublishTooManyInflight, dms.Unavailable, true},
+		"CodeAccountFull":     {streams.CodeAccountFull, server.JSAccountResourcesExceededErr, errcode.Unavailable, false},
+		"CodeNoPeers":         {streams.CodeNoPeers, server.JSClusterNoPeersErrF, errcode.Unavailable, true},
+		"CodeNotClustered":    {streams.CodeNotClustered, server.JSClusterNotActiveErr, errcode.Unavailable, true},
+		"CodeNotAssigned":     {streams.CodeNotAssigned, server.JSClusterNotAssignedErr, errcode.Unavailable, true},
+		"CodeNotRunning":      {streams.CodeNotRunning, server.JSNotEnabledErr, errcode.Unavailable, true},
+		"CodeOffline":         {streams.CodeOffline, server.JSStreamOfflineErr, errcode.Unavailable, true},
+		"CodeUnavailable":     {streams.CodeUnavailable, server.JSClusterNotAvailErr, errcode.Unavailable, true},
+		"CodeNotLeader":       {streams.CodeNotLeader, server.JSClusterNotLeaderErr, errcode.Unavailable, true},
+		"CodeNoConsumer":      {streams.CodeNoConsumer, server.JSConsumerNotFoundErr, errcode.GroupNotFound, false},
+		"CodeServerFull":      {streams.CodeServerFull, server.JSInsufficientResourcesErr, errcode.Unavailable, false},
+		"CodeTooManyStreams":  {streams.CodeTooManyStreams, server.JSMaximumStreamsLimitErr, errcode.QuotaExceeded, false},
+		"CodeAccountUnknown":  {streams.CodeAccountUnknown, server.JSNoAccountErr, errcode.Unavailable, true},
+		"CodeNoMessage":       {streams.CodeNoMessage, server.JSNoMessageFoundErr, errcode.Internal, false},
+		"CodeNoSequence":      {streams.CodeNoSequence, server.JSSequenceNotFoundErrF, errcode.Internal, false},
+		"CodeNotMember":       {streams.CodeNotMember, server.JSClusterServerNotMemberErr, errcode.Internal, false},
+		"CodeNotMoved":        {streams.CodeNotMoved, server.JSPeerRemapErr, errcode.Internal, false},
+		"CodeDeleteFailed":    {streams.CodeDeleteFailed, server.JSStreamMsgDeleteFailedF, errcode.Internal, false},
+		"CodeAccountLoading":  {streams.CodeAccountLoading, server.JSNotEnabledForAccountErr, errcode.Unavailable, true},
+		"CodeTooLarge":        {streams.CodeTooLarge, server.JSStreamMessageExceedsMaximumErr, errcode.MessageTooBig, false},
+		"CodeStorageFull":     {streams.CodeStorageFull, server.JSStorageResourcesExceededErr, errcode.Unavailable, false},
+		"CodeNameTaken":       {streams.CodeNameTaken, server.JSStreamNameExistErr, errcode.QueueExists, false},
+		"CodeNoStream":        {streams.CodeNoStream, server.JSStreamNotFoundErr, errcode.QueueNotFound, false},
+		"CodeOtherStream":     {streams.CodeOtherStream, server.JSStreamNotMatchErr, errcode.Internal, false},
+		"CodeSubjectsOverlap": {streams.CodeSubjectsOverlap, server.JSStreamSubjectOverlapErr, errcode.QueueExists, false},
+		"CodeWrongSequence":   {streams.CodeWrongSequence, server.JSStreamWrongLastSequenceErrF, errcode.Internal, false},
+		"CodeStoreFailed":     {streams.CodeStoreFailed, server.JSStreamStoreFailedF, errcode.Unavailable, false},
+		"CodeDuplicateInWork": {streams.CodeDuplicateInWork, server.JSStreamDuplicateMessageConflict, errcode.Unavailable, true},
+		"CodeWrongSequence2":  {streams.CodeWrongSequence2, server.JSStreamWrongLastSequenceConstantErr, errcode.Internal, false},
+		"CodeTooManyRequests": {streams.CodeTooManyRequests, server.JSStreamTooManyRequests, errcode.Unavailable, true},
+		"CodeNoBatches":       {streams.CodeNoBatches, server.JSAtomicPublishDisabledErr, errcode.Internal, false},
+		"CodeBatchIncomplete": {streams.CodeBatchIncomplete, server.JSAtomicPublishIncompleteBatchErr, errcode.Unavailable, true},
+		"CodeBatchDuplicate":  {streams.CodeBatchDuplicate, server.JSAtomicPublishContainsDuplicateMessageErr, errcode.Internal, false},
+		"CodeBatchesInFlight": {streams.CodeBatchesInFlight, server.JSAtomicPublishTooManyInflight, errcode.Unavailable, true},
 	}
 }
 
@@ -118,31 +118,31 @@ func TestEveryJetStreamErrorCodeIsCovered(t *testing.T) {
 }
 
 func TestOtherErrorsAreMapped(t *testing.T) {
-	own := dms.Errorf(dms.GroupNotFound, "no such group")
+	own := errcode.Errorf(errcode.GroupNotFound, "no such group")
 	for name, row := range map[string]struct {
 		err       error
-		meaning   dms.Code
+		meaning   errcode.Code
 		transient bool
 	}{
-		"own":                         {own, dms.GroupNotFound, false},
-		"own, wrapped":                {fmt.Errorf("consume: %w", own), dms.GroupNotFound, false},
-		"own around one of JetStream": {dms.Wrap(dms.HandleInvalid, apiError(streams.CodeNoConsumer)), dms.HandleInvalid, false},
-		"unknown code":                {apiError(10099), dms.Internal, false},
-		"error without a code":        {apiError(0), dms.Internal, false},
-		"unknown error":               {errors.New("disk on fire"), dms.Internal, false},
-		"no responders":               {nats.ErrNoResponders, dms.Unavailable, true},
-		"no responders, wrapped":      {fmt.Errorf("publish: %w", nats.ErrNoResponders), dms.Unavailable, true},
-		"no stream response":          {jetstream.ErrNoStreamResponse, dms.Unavailable, true},
-		"deadline":                    {context.DeadlineExceeded, dms.Unavailable, true},
-		"timeout":                     {nats.ErrTimeout, dms.Unavailable, true},
-		"disconnected":                {nats.ErrDisconnected, dms.Unavailable, true},
-		"reconnecting":                {nats.ErrConnectionReconnecting, dms.Unavailable, true},
-		"reconnect buffer full":       {nats.ErrReconnectBufExceeded, dms.Unavailable, true},
-		"the caller left":             {context.Canceled, dms.Unavailable, false},
-		"no such project":             {fmt.Errorf("connect: %w", tenancy.ErrNoProject), dms.QueueNotFound, false},
-		"two, one of them known":      {errors.Join(errors.New("x"), apiError(streams.CodeNoStream)), dms.QueueNotFound, false},
-		"stream not found":            {jetstream.ErrStreamNotFound, dms.QueueNotFound, false},
-		"consumer not found":          {jetstream.ErrConsumerNotFound, dms.GroupNotFound, false},
+		"own":                         {own, errcode.GroupNotFound, false},
+		"own, wrapped":                {fmt.Errorf("consume: %w", own), errcode.GroupNotFound, false},
+		"own around one of JetStream": {errcode.Wrap(errcode.HandleInvalid, apiError(streams.CodeNoConsumer)), errcode.HandleInvalid, false},
+		"unknown code":                {apiError(10099), errcode.Internal, false},
+		"error without a code":        {apiError(0), errcode.Internal, false},
+		"unknown error":               {errors.New("disk on fire"), errcode.Internal, false},
+		"no responders":               {nats.ErrNoResponders, errcode.Unavailable, true},
+		"no responders, wrapped":      {fmt.Errorf("publish: %w", nats.ErrNoResponders), errcode.Unavailable, true},
+		"no stream response":          {jetstream.ErrNoStreamResponse, errcode.Unavailable, true},
+		"deadline":                    {context.DeadlineExceeded, errcode.Unavailable, true},
+		"timeout":                     {nats.ErrTimeout, errcode.Unavailable, true},
+		"disconnected":                {nats.ErrDisconnected, errcode.Unavailable, true},
+		"reconnecting":                {nats.ErrConnectionReconnecting, errcode.Unavailable, true},
+		"reconnect buffer full":       {nats.ErrReconnectBufExceeded, errcode.Unavailable, true},
+		"the caller left":             {context.Canceled, errcode.Unavailable, false},
+		"no such project":             {fmt.Errorf("connect: %w", tenancy.ErrNoProject), errcode.QueueNotFound, false},
+		"two, one of them known":      {errors.Join(errors.New("x"), apiError(streams.CodeNoStream)), errcode.QueueNotFound, false},
+		"stream not found":            {jetstream.ErrStreamNotFound, errcode.QueueNotFound, false},
+		"consumer not found":          {jetstream.ErrConsumerNotFound, errcode.GroupNotFound, false},
 	} {
 		got := project.ToError(row.err)
 		if !project.Has(got, row.meaning) {
@@ -155,14 +155,14 @@ func TestOtherErrorsAreMapped(t *testing.T) {
 	if err := project.ToError(nil); err != nil {
 		t.Errorf("toError(nil) = %v", err)
 	}
-	if streams.Passing(nil) || project.Has(nil, dms.Internal) || streams.Code(nil) != 0 {
+	if streams.Passing(nil) || project.Has(nil, errcode.Internal) || streams.Code(nil) != 0 {
 		t.Error("no error is taken for one")
 	}
 }
 
 func TestJetStreamErrorTextIsHiddenFromTenants(t *testing.T) {
-	own, ok := errors.AsType[*dms.Error](project.ToError(apiError(streams.CodeAccountFull)))
-	if !ok || own.Message != dms.ErrNoSpaceYet.Message {
+	own, ok := errors.AsType[*errcode.Error](project.ToError(apiError(streams.CodeAccountFull)))
+	if !ok || own.Message != errcode.ErrNoSpaceYet.Message {
 		t.Errorf("the error says %+v", own)
 	}
 }

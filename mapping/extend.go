@@ -7,6 +7,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/home"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 )
 
 // Extend sets new visibility timeouts, counted from now, and returns a new receipt handle for each delivery. The old
@@ -43,14 +44,14 @@ func (b *Broker) prepareExtensions(ref dms.GroupRef, kind dms.Kind, wanted []dms
 	acks := make([]dms.Ack, len(wanted))
 	for i, w := range wanted {
 		if w.AckWait < 0 || w.AckWait > dms.MaxHold {
-			return nil, &dms.Error{Code: dms.BadAckWait, At: dms.MessageAt(i)}
+			return nil, &errcode.Error{Code: errcode.BadAckWait, At: errcode.MessageAt(i)}
 		}
 		acks[i].Handle = w.Handle
 	}
 	all := b.openHandles(ref, kind, acks, now)
 	for _, e := range validEntries(all, nil) {
 		if e.Kind != all[0].Kind {
-			e.err = dms.Errorf(dms.HandleOfOtherKind, "handlers of redriven messages must be extended in a separate request")
+			e.err = errcode.Errorf(errcode.HandleOfOtherKind, "handlers of redriven messages must be extended in a separate request")
 		}
 		e.Deadline = now.Add(wanted[e.index].AckWait).Truncate(time.Millisecond)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -35,7 +36,7 @@ func TestADeliveryIsExtended(t *testing.T) {
 		if got := receive(t, a, group, live(1, 6*time.Second)); len(got) > 0 {
 			t.Errorf("it was offered again: %v", bodies(got))
 		}
-		if _, err := a.Acknowledge(t.Context(), group, dms.Live, acks(ds)); !project.Has(err, dms.HandleInvalid) {
+		if _, err := a.Acknowledge(t.Context(), group, dms.Live, acks(ds)); !project.Has(err, errcode.HandleInvalid) {
 			t.Errorf("the first handle after its time: %v", err)
 		}
 		acknowledge(t, a, group, dms.Live, []dms.Ack{{Handle: extended[0], Success: true}}, 1)
@@ -54,7 +55,7 @@ func TestTotalVisibilityTimeoutIsLimited(t *testing.T) {
 		_, err := f.b.Extend(t.Context(), f.group, dms.Live, []dms.Extend{{Handle: h, AckWait: wait}})
 		return err
 	}
-	if err := extend(dms.MaxHold + time.Second); !project.Has(err, dms.BadAckWait) {
+	if err := extend(dms.MaxHold + time.Second); !project.Has(err, errcode.BadAckWait) {
 		t.Errorf("more than twelve hours: %v", err)
 	}
 	if err := extend(11 * time.Hour); err != nil {

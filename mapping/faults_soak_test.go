@@ -14,6 +14,7 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/seal"
 	"dms/tenancy/streams"
 	"dms/tenancy/testkit"
@@ -42,7 +43,7 @@ func TestPollFailsWithoutAQuorum(t *testing.T) {
 	c.Kill(1)
 	c.Kill(2)
 	_, err = b.Receive(t.Context(), group, live(1, time.Second))
-	wantCode(t, err, dms.Unavailable)
+	wantCode(t, err, errcode.Unavailable)
 	c.Restart(t, 1)
 	c.Restart(t, 2)
 	enginetest.Wait(t, func() string {

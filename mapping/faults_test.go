@@ -18,6 +18,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/seal"
 )
 
@@ -43,7 +44,7 @@ func TestExpiredHandleIsRejectedAndMessageRedelivered(t *testing.T) {
 			t.Fatalf("second delivery (-want +got):\n%s", d)
 		}
 		_, err := f.b.Acknowledge(t.Context(), f.group, dms.Live, acks(first))
-		wantCode(t, err, dms.HandleInvalid)
+		wantCode(t, err, errcode.HandleInvalid)
 		acknowledge(t, f.b, f.group, dms.Live, acks(second), len(second))
 	})
 }
@@ -107,7 +108,7 @@ func sendWithRetries(t *testing.T, b *Broker, ref dms.QueueRef, req dms.Send) {
 		if err == nil {
 			return
 		}
-		if !project.Has(err, dms.Unavailable) || time.Now().After(end) {
+		if !project.Has(err, errcode.Unavailable) || time.Now().After(end) {
 			t.Fatalf("send: %v", err)
 		}
 	}
@@ -169,7 +170,7 @@ func TestFullProjectRejectsSendsAndStillDelivers(t *testing.T) {
 	stored := 0
 	for range 100 {
 		_, err := b.Send(t.Context(), queue, dms.Send{Messages: []dms.Message{{Payload: payload(big)}}})
-		if project.Has(err, dms.QuotaExceeded) {
+		if project.Has(err, errcode.QuotaExceeded) {
 			break
 		}
 		if err != nil {
@@ -208,9 +209,9 @@ func fillAuditTrail(t *testing.T, p tenancy.Project) {
 	}
 }
 
-func wantAt(t testing.TB, err error, code dms.Code, at string) {
+func wantAt(t testing.TB, err error, code errcode.Code, at string) {
 	t.Helper()
-	if e, ok := errors.AsType[*dms.Error](err); !ok || e.Code != code || e.At != at {
+	if e, ok := errors.AsType[*errcode.Error](err); !ok || e.Code != code || e.At != at {
 		t.Errorf("error is %v, want code %s at %s", err, code, at)
 	}
 }
@@ -221,7 +222,7 @@ func TestRejectedSendNamesTheOversizedMessage(t *testing.T) {
 	_, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{
 		{Payload: payload("m")}, {Payload: payload("m")}, {Payload: payload(strings.Repeat(" ", layout.LargestPayload))},
 	}})
-	wantAt(t, err, dms.MessageTooBig, "message 3")
+	wantAt(t, err, errcode.MessageTooBig, "message 3")
 }
 
 func TestTagSetAboveTheLimitIsRejected(t *testing.T) {
@@ -240,11 +241,11 @@ func TestTagSetAboveTheLimitIsRejected(t *testing.T) {
 		_, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{{Payload: payload("m"), Labels: []string{label}}}})
 		return err
 	}
-	wantCode(t, one("new"), dms.BadLabel)
+	wantCode(t, one("new"), errcode.BadLabel)
 	_, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{
 		{Payload: payload("m"), Labels: []string{"l7"}}, {Payload: payload("m"), Labels: []string{"new"}},
 	}})
-	wantAt(t, err, dms.BadLabel, "message 2")
+	wantAt(t, err, errcode.BadLabel, "message 2")
 	if err := one("l7"); err != nil {
 		t.Errorf("a known label is refused: %v", err)
 	}
@@ -318,7 +319,7 @@ func TestUnreachableJetStreamIsUnavailable(t *testing.T) {
 	}
 	defer b.Close(t.Context())
 	_, err = b.Queues(t.Context(), p.ID)
-	wantCode(t, err, dms.Unavailable)
+	wantCode(t, err, errcode.Unavailable)
 }
 
 // unreachableTenants is a Tenants whose Connect always fails.

@@ -11,6 +11,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/testkit"
 )
 
@@ -70,7 +71,7 @@ func TestFilterFailuresAreDeliveredAndReported(t *testing.T) {
 			t.Errorf("test of message %d: %+v, %v", seq, got, err)
 		}
 	}
-	if _, err := ps.b.TestFilter(t.Context(), source, dms.FilterTest{Group: polled.Group, Sequence: 9}); !project.Has(err, dms.MessageNotFound) {
+	if _, err := ps.b.TestFilter(t.Context(), source, dms.FilterTest{Group: polled.Group, Sequence: 9}); !project.Has(err, errcode.MessageNotFound) {
 		t.Errorf("test of a missing message: %v", err)
 	}
 }
@@ -83,7 +84,7 @@ func TestStoredFiltersBeyondTheLimitsKeepWorking(t *testing.T) {
 	cheap, costly := ps.group(source, "cheap", targeting(few)), ps.group(source, "costly", targeting(all))
 	for _, g := range []dms.GroupRef{cheap, costly} {
 		_, err := ps.b.UpdateGroup(t.Context(), g, func(r *dms.Routing) error { r.Filter = doubling(9); return nil })
-		if !project.Has(err, dms.BadParameters) {
+		if !project.Has(err, errcode.BadParameters) {
 			t.Fatalf("a new filter: %v", err)
 		}
 	}

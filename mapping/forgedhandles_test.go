@@ -9,6 +9,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/seal"
 
 	"github.com/google/go-cmp/cmp"
@@ -31,7 +32,7 @@ func TestTenThousandForgedHandlesHaveNoEffect(t *testing.T) {
 		}
 		good := receiveExactly(t, f.b, f.group, 2)
 		before := counters(t, f.b, f.group)
-		try := func(h dms.Handle, want dms.Code) {
+		try := func(h dms.Handle, want errcode.Code) {
 			t.Helper()
 			for _, success := range []bool{true, false} {
 				_, err := f.b.Acknowledge(t.Context(), f.group, dms.Live, []dms.Ack{{Handle: h, Success: success}})
@@ -42,9 +43,9 @@ func TestTenThousandForgedHandlesHaveNoEffect(t *testing.T) {
 		}
 
 		foreign := receiveExactly(t, other.b, other.group, 2)
-		try(foreign[0].Handle, dms.HandleInvalid)
+		try(foreign[0].Handle, errcode.HandleInvalid)
 		of := receiveExactly(t, f.b, siblings, 2)
-		try(of[0].Handle, dms.HandleOfOther)
+		try(of[0].Handle, errcode.HandleOfOther)
 		sealed, err := base64.RawURLEncoding.DecodeString(string(good[0].Handle))
 		if err != nil {
 			t.Fatal(err)
@@ -52,20 +53,20 @@ func TestTenThousandForgedHandlesHaveNoEffect(t *testing.T) {
 		n := 0
 		for bit := range 8 * len(sealed) {
 			sealed[bit/8] ^= 1 << (bit % 8)
-			try(dms.Handle(base64.RawURLEncoding.EncodeToString(sealed)), dms.HandleInvalid)
+			try(dms.Handle(base64.RawURLEncoding.EncodeToString(sealed)), errcode.HandleInvalid)
 			sealed[bit/8] ^= 1 << (bit % 8)
 			n++
 		}
 		for cut := range good[0].Handle {
-			try(good[0].Handle[:cut], dms.HandleInvalid)
-			try(good[0].Handle[cut+1:], dms.HandleInvalid)
+			try(good[0].Handle[:cut], errcode.HandleInvalid)
+			try(good[0].Handle[cut+1:], errcode.HandleInvalid)
 			n += 2
 		}
 		random := make([]byte, len(sealed))
 		for ; n < forgeries; n++ {
 			rand.Read(random)
 			random[0], random[1] = sealed[0], sealed[1] // keep a valid version and key ID
-			try(dms.Handle(base64.RawURLEncoding.EncodeToString(random)), dms.HandleInvalid)
+			try(dms.Handle(base64.RawURLEncoding.EncodeToString(random)), errcode.HandleInvalid)
 		}
 		open, err := f.b.sealer.Open(f.p.ID, good[0].Handle)
 		if err != nil {
@@ -73,15 +74,15 @@ func TestTenThousandForgedHandlesHaveNoEffect(t *testing.T) {
 		}
 		expired := open
 		expired.Deadline = time.Now().Add(-time.Millisecond)
-		try(f.b.sealer.Seal(expired), dms.HandleInvalid)
+		try(f.b.sealer.Seal(expired), errcode.HandleInvalid)
 		kind := open
 		kind.Kind = dms.Dead
-		try(f.b.sealer.Seal(kind), dms.HandleOfOtherKind)
+		try(f.b.sealer.Seal(kind), errcode.HandleOfOtherKind)
 		rotated, err := seal.New([]seal.Key{{ID: 1, Secret: [32]byte{9}}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		try(layout.Sealer{Sealer: rotated}.Seal(open), dms.HandleInvalid)
+		try(layout.Sealer{Sealer: rotated}.Seal(open), errcode.HandleInvalid)
 
 		if d := cmp.Diff(before, counters(t, f.b, f.group)); d != "" {
 			t.Errorf("counters after the forgeries (-want +got):\n%s", d)
@@ -89,7 +90,7 @@ func TestTenThousandForgedHandlesHaveNoEffect(t *testing.T) {
 		// One invalid receipt handle fails the whole call.
 		mixed := append(acks(good), dms.Ack{Handle: foreign[1].Handle, Success: true})
 		_, err = f.b.Acknowledge(t.Context(), f.group, dms.Live, mixed)
-		wantCode(t, err, dms.HandleInvalid)
+		wantCode(t, err, errcode.HandleInvalid)
 		if d := cmp.Diff(before, counters(t, f.b, f.group)); d != "" {
 			t.Errorf("counters after a mixed call (-want +got):\n%s", d)
 		}

@@ -8,6 +8,7 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/seal"
 	"dms/tenancy/testkit"
 )
@@ -40,7 +41,7 @@ func TestFullClusterRejectsNewQueues(t *testing.T) {
 	refused := func(what string, do func() error) {
 		t.Helper()
 		begin := time.Now()
-		if err := do(); !project.Has(err, dms.QuotaExceeded) {
+		if err := do(); !project.Has(err, errcode.QuotaExceeded) {
 			t.Errorf("%s: %v, want a quota error", what, err)
 		}
 		testkit.AtMost(t, what, time.Since(begin), 5*time.Second)

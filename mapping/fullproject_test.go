@@ -13,6 +13,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/seal"
 	"dms/tenancy/testkit"
 )
@@ -77,12 +78,12 @@ func TestDeadLettersLeaveRoomToConsumePurgeAndRedrive(t *testing.T) {
 		if used > quota+24<<20 {
 			t.Fatalf("dead letters fill the reserve: %d bytes are used", used)
 		}
-		if !project.Has(err, dms.QuotaExceeded) || used+len(largeBody) < quota+16<<20 {
+		if !project.Has(err, errcode.QuotaExceeded) || used+len(largeBody) < quota+16<<20 {
 			return fmt.Sprintf("%d bytes are used: %v", used, err)
 		}
 		return ""
 	})
-	wantCode(t, b.DeadLetterMessage(t.Context(), first, messages, ""), dms.QuotaExceeded)
+	wantCode(t, b.DeadLetterMessage(t.Context(), first, messages, ""), errcode.QuotaExceeded)
 	deadLetterNext(t, b, first, 1)
 	if c := counters(t, b, first); c.DeadAvailable != 2 || c.Available != messages-2 {
 		t.Errorf("a message without room for its dead letter must stay in the queue: %+v", c)
@@ -111,7 +112,7 @@ func awaitQuotaError(t testing.TB, b *Broker, queue dms.QueueRef, want string) {
 	t.Helper()
 	enginetest.Wait(t, func() string {
 		_, err := b.Send(t.Context(), queue, dms.Send{Messages: []dms.Message{{Payload: payload(largeBody)}}})
-		if !project.Has(err, dms.QuotaExceeded) || !strings.Contains(err.Error(), want) {
+		if !project.Has(err, errcode.QuotaExceeded) || !strings.Contains(err.Error(), want) {
 			return fmt.Sprintf("error is %v, want %s", err, want)
 		}
 		return ""
@@ -133,7 +134,7 @@ func TestAQuotaErrorNamesTheQueueAndGroupToCallersWhoMaySeeThem(t *testing.T) {
 	ctx := tenancy.NewContext(t.Context(), tenancy.Identity{Grants: map[tenancy.ProjectID]tenancy.Grant{p.ID: grant}})
 	m := dms.Message{Payload: payload(largeBody)}
 	_, err := b.Send(ctx, other, dms.Send{Messages: []dms.Message{m, m, m, m}})
-	if !project.Has(err, dms.QuotaExceeded) || strings.Contains(err.Error(), "orders") {
+	if !project.Has(err, errcode.QuotaExceeded) || strings.Contains(err.Error(), "orders") {
 		t.Errorf("a caller that is limited to another queue gets: %v", err)
 	}
 }
@@ -173,7 +174,7 @@ func TestDeadLettersWaitWhileTheDisksAreFull(t *testing.T) {
 
 	full.Store(true)
 	_, err = b.Send(t.Context(), queue, dms.Send{Messages: []dms.Message{{Payload: payload("a")}}})
-	wantCode(t, err, dms.Unavailable)
+	wantCode(t, err, errcode.Unavailable)
 	deadLetterNext(t, b, group, 1)
 	acknowledge(t, b, group, dms.Live, acks(receiveExactly(t, b, group, 1)), 1)
 	if c := counters(t, b, group); c.DeadAvailable != 0 {
@@ -199,7 +200,7 @@ func TestRejectedSendsShareTheReadOfTheUsage(t *testing.T) {
 	began := time.Now()
 	for range 200 {
 		_, err := b.Send(t.Context(), queue, dms.Send{Messages: []dms.Message{{Payload: payload(largeBody)}}})
-		wantCode(t, err, dms.QuotaExceeded)
+		wantCode(t, err, errcode.QuotaExceeded)
 	}
 	if took := time.Since(began); reads.Load() > 2+int64(took/(250*time.Millisecond)) {
 		t.Errorf("the usage was read %d times in %v", reads.Load(), took)
@@ -216,7 +217,7 @@ func TestASendGetsNoFinalErrorWhileStorageIsBeingFreed(t *testing.T) {
 	send(t, b, queue, largeBody)
 	b.ReclaimSpace = func(context.Context, tenancy.ProjectID) bool { return true }
 	_, err := b.Send(t.Context(), queue, dms.Send{Messages: []dms.Message{{Payload: payload(largeBody)}}})
-	wantCode(t, err, dms.Unavailable)
+	wantCode(t, err, errcode.Unavailable)
 }
 
 // Far above its quota, a project has no room to copy the message that pins a consumed one, so nothing will be freed.

@@ -8,6 +8,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/testkit"
 
 	"github.com/google/go-cmp/cmp"
@@ -130,7 +131,7 @@ func TestReleaseDoesNotCountAsFailure(t *testing.T) {
 			as := acks(receiveExactly(t, f.b, f.group, 1), false)
 			as[0].Released = true
 			for range 2 { // the second call simulates a retry after a lost response
-				if d := cmp.Diff([]dms.Code{""}, ackEach(t, f.b, f.group, dms.Live, as[0])); d != "" {
+				if d := cmp.Diff([]errcode.Code{""}, ackEach(t, f.b, f.group, dms.Live, as[0])); d != "" {
 					t.Errorf("release (-want +got):\n%s", d)
 				}
 			}

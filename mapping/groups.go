@@ -12,6 +12,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // CreateGroups atomically adds consumer groups to the queue. It writes the queue's metadata record once, however many groups
@@ -178,10 +179,10 @@ func (s *session) lockTagFilter(ctx context.Context, q *project.Queue, id dms.Gr
 		return layout.Group{}, err
 	}
 	if g.Target != nil && g.Target.HTTP != nil {
-		return layout.Group{}, dms.Errorf(dms.BadParameters, "the consumer group delivers to an HTTP target; create another group to consume the messages")
+		return layout.Group{}, errcode.Errorf(errcode.BadParameters, "the consumer group delivers to an HTTP target; create another group to consume the messages")
 	}
 	if g.Target != nil {
-		return layout.Group{}, dms.Errorf(dms.BadParameters, "the consumer group delivers to a target queue; consume from that queue")
+		return layout.Group{}, errcode.Errorf(errcode.BadParameters, "the consumer group delivers to a target queue; consume from that queue")
 	}
 	if g.Used && g.CheckLabels(labels, match) == nil {
 		return g, nil

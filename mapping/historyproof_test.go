@@ -6,6 +6,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/testkit"
 )
 
@@ -105,7 +106,7 @@ func TestOutcomesAreProvenButNeverGuessed(t *testing.T) {
 			for i, want := range strings.Fields(tt.want) {
 				h, err := s.b.Message(t.Context(), s.q, uint64(i+1))
 				if want == "-" {
-					wantCode(t, err, dms.MessageNotFound)
+					wantCode(t, err, errcode.MessageNotFound)
 					continue
 				}
 				if s.check(err); string(h.Groups[0].Outcome) != want {

@@ -14,6 +14,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 func newPushConfig(o Options) (c push.Config, err error) {
@@ -30,7 +31,7 @@ func (b *Broker) CheckHTTPTarget(old, next *dms.GroupTarget) error {
 	case b.Pushing.Pusher == nil, next.IsSubscription() && b.Pushing.Compile == nil:
 		return push.ErrDisabled
 	case next.Queue != dms.Destination{}:
-		return dms.Errorf(dms.BadManageBody, "a target has either a queue or a URL")
+		return errcode.Errorf(errcode.BadManageBody, "a target has either a queue or a URL")
 	case old.IsHTTP() && old.HTTP.URL == t.URL:
 		return t.Validate()
 	default:
@@ -43,7 +44,7 @@ func (b *Broker) CheckHTTPTarget(old, next *dms.GroupTarget) error {
 func checkNewOrigin(old *dms.GroupTarget, next *dms.HTTPTarget) error {
 	keepsValue := old.IsHTTP() && old.HTTP.SealedAuthorization != "" && next.Authorization == nil
 	if keepsValue && push.CanonicalOrigin(old.HTTP.URL) != push.CanonicalOrigin(next.URL) {
-		return dms.Errorf(dms.BadManageBody, "target.url has a new scheme, host or port; set target.authorization again in the same update, or remove it")
+		return errcode.Errorf(errcode.BadManageBody, "target.url has a new scheme, host or port; set target.authorization again in the same update, or remove it")
 	}
 	return nil
 }
@@ -64,7 +65,7 @@ func (b *Broker) HasTargetAuthorization(id tenancy.ProjectID, t *dms.HTTPTarget,
 // returns a copy with encrypted secrets. It returns any other target unchanged.
 func (s *session) sealTarget(old, next *dms.GroupTarget) (*dms.GroupTarget, error) {
 	if old != nil && old.IsHTTP() != next.IsHTTP() {
-		return nil, dms.Errorf(dms.BadManageBody, "a target cannot change between a queue and a URL; create another group")
+		return nil, errcode.Errorf(errcode.BadManageBody, "a target cannot change between a queue and a URL; create another group")
 	}
 	if !next.IsHTTP() {
 		return next, nil
@@ -155,7 +156,7 @@ func (b *Broker) ResealTargets(ctx context.Context, id tenancy.ProjectID) error 
 				return nil
 			})
 		}
-		if !project.Has(failed, dms.QueueNotFound) {
+		if !project.Has(failed, errcode.QueueNotFound) {
 			err = errors.Join(err, failed)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats.go/jetstream"
@@ -67,7 +68,7 @@ func TestIdempotencyKeyRejectsADifferentRequest(t *testing.T) {
 			for i, other := range c.others {
 				node := []*Broker{a, b}[i%2]
 				sent, err := node.Send(t.Context(), queue, dms.Send{Key: c.request, Messages: messagesOf(other)})
-				if !project.Has(err, dms.KeyReused) {
+				if !project.Has(err, errcode.KeyReused) {
 					t.Errorf("%q under the key of %q: %v, %v", other, c.request, sent, err)
 				}
 				repeated := dms.Send{Key: c.request, Messages: messagesOf(c.request)}
@@ -108,7 +109,7 @@ func TestOneOfTwoRacingRequestsClaimsIdempotencyKey(t *testing.T) {
 					want = append(want, strings.Fields(texts[k])...)
 				}
 			}
-			if (errs[0] == nil) == (errs[1] == nil) || !project.Has(errors.Join(errs[:]...), dms.KeyReused) {
+			if (errs[0] == nil) == (errs[1] == nil) || !project.Has(errors.Join(errs[:]...), errcode.KeyReused) {
 				t.Errorf("the requests end with %v", errs)
 			}
 		}
@@ -174,7 +175,7 @@ func TestIdempotencyKeyOutlivesDelay(t *testing.T) {
 		}
 		for _, other := range []string{"b+1", "a", "a+1"} {
 			_, err = node.Send(t.Context(), queue, dms.Send{Key: "soon", Messages: messagesOf(other)})
-			wantCode(t, err, dms.KeyReused)
+			wantCode(t, err, errcode.KeyReused)
 		}
 	}
 	acknowledge(t, a, group, dms.Live, acks(ds), 2)
@@ -215,9 +216,9 @@ func TestIdempotencyKeyOfOlderNodeIsRecognized(t *testing.T) {
 				}
 			}
 			_, err = f.b.Send(t.Context(), f.queue, dms.Send{Key: text, Messages: messagesOf("c")})
-			wantCode(t, err, dms.KeyReused)
+			wantCode(t, err, errcode.KeyReused)
 			_, err = f.b.Send(t.Context(), f.queue, dms.Send{Key: text, Messages: messagesOf("c+600")})
-			wantCode(t, err, dms.KeyReused)
+			wantCode(t, err, errcode.KeyReused)
 		}
 		if c := counters(t, f.b, f.group); c.Produced != 4 {
 			t.Errorf("%d messages are stored, want 4", c.Produced)
@@ -249,7 +250,7 @@ func TestIdempotencyKeyOutlivesDelayOfOlderNode(t *testing.T) {
 		t.Errorf("the repeated request: %+v, %v; want %+v", again, err, want)
 	}
 	again, err = f.b.Send(t.Context(), f.queue, dms.Send{Key: req.Key, Messages: messagesOf("a+1 c+1")})
-	if err != nil || again[0].Err != nil || !project.Has(again[1].Err, dms.KeyReused) {
+	if err != nil || again[0].Err != nil || !project.Has(again[1].Err, errcode.KeyReused) {
 		t.Errorf("a request that differs in its second message: %+v, %v", again, err)
 	}
 	if c := counters(t, f.b, f.group); c.Produced != 2 {
@@ -292,7 +293,7 @@ func TestIdempotencyKeySurvivesPurge(t *testing.T) {
 	for _, c := range []struct{ text, code string }{{"a", ""}, {"b", "idempotency_key_reused"}} {
 		_, err := f.b.Send(t.Context(), f.queue, dms.Send{Key: "k", Messages: messagesOf(c.text)})
 		if c.code != "" {
-			wantCode(t, err, dms.Code(c.code))
+			wantCode(t, err, errcode.Code(c.code))
 		} else if err != nil {
 			t.Fatal(err)
 		}
@@ -315,7 +316,7 @@ func TestIdempotencyKeyOutlivesDelayAfterHibernation(t *testing.T) {
 	receiveExactly(t, nodes[1], group, 1)
 	for _, node := range nodes {
 		_, err = node.Send(t.Context(), queue, dms.Send{Key: "soon", Messages: messagesOf("b+1")})
-		wantCode(t, err, dms.KeyReused)
+		wantCode(t, err, errcode.KeyReused)
 		if again, err := node.Send(t.Context(), queue, req); err != nil || !cmp.Equal(first, again) {
 			t.Errorf("the repeated request: %+v, %v; want %+v", again, err, first)
 		}

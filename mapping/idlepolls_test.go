@@ -12,6 +12,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/testkit"
 )
 
@@ -79,7 +80,7 @@ func TestPollsOnAHibernatedQueueMissNoEvent(t *testing.T) {
 	events := []struct {
 		name string
 		do   func(*testing.T, *idleFixture)
-		want dms.Code // of the poll's error; it gets the message "a" otherwise
+		want errcode.Code // of the poll's error; it gets the message "a" otherwise
 	}{
 		{name: "send through this node", do: func(t *testing.T, f *idleFixture) { send(t, f.b, f.queue, "a") }},
 		{name: "send through another node", do: func(t *testing.T, f *idleFixture) { send(t, f.other, f.queue, "a") }},
@@ -103,9 +104,9 @@ func TestPollsOnAHibernatedQueueMissNoEvent(t *testing.T) {
 			send(t, f.other, f.queue, "a")
 			must(t, f.other.Close(t.Context()))
 		}},
-		{name: "deleted group", want: dms.GroupNotFound, do: func(t *testing.T, f *idleFixture) { must(t, f.other.DeleteGroup(t.Context(), f.group)) }},
-		{name: "deleted queue", want: dms.QueueNotFound, do: func(t *testing.T, f *idleFixture) { must(t, f.other.DeleteQueue(t.Context(), f.queue)) }},
-		{name: "freeze", want: dms.Unavailable, do: func(t *testing.T, f *idleFixture) {
+		{name: "deleted group", want: errcode.GroupNotFound, do: func(t *testing.T, f *idleFixture) { must(t, f.other.DeleteGroup(t.Context(), f.group)) }},
+		{name: "deleted queue", want: errcode.QueueNotFound, do: func(t *testing.T, f *idleFixture) { must(t, f.other.DeleteQueue(t.Context(), f.queue)) }},
+		{name: "freeze", want: errcode.Unavailable, do: func(t *testing.T, f *idleFixture) {
 			f.frozen.Store(true)
 			f.b.CloseProject(t.Context(), f.p.ID)
 		}},
@@ -121,7 +122,7 @@ func TestPollsOnAHibernatedQueueMissNoEvent(t *testing.T) {
 					must(t, errors.Join(s.notifications.Unsubscribe(), s.Conn.Flush()))
 				}
 				event.do(t, f)
-				var none dms.Code
+				var none errcode.Code
 				if r := result(); event.want == none && !slices.Equal(r.bodies, []string{"a"}) || event.want != none && !project.Has(r.err, event.want) {
 					t.Errorf("the poll ended with %v, %v", r.bodies, r.err)
 				}

@@ -11,6 +11,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -117,7 +118,7 @@ func (b *Broker) Jobs(ctx context.Context, ref dms.QueueRef) ([]dms.Job, error) 
 	return all, nil
 }
 
-var errNoJob = dms.Errorf(dms.JobNotFound, "the project has no job with this ID")
+var errNoJob = errcode.Errorf(errcode.JobNotFound, "the project has no job with this ID")
 
 // Job returns the redrive job or SQS move task with the given ID. Only the project in ref is used.
 func (b *Broker) Job(ctx context.Context, ref dms.QueueRef, id dms.JobID) (dms.Job, error) {

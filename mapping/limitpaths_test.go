@@ -12,6 +12,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 )
 
 func tagged(tag string, delay time.Duration) dms.Message {
@@ -30,7 +31,7 @@ func TestTheLimitOfTagSetsHoldsOnEveryPath(t *testing.T) {
 	sendAll(t, b, full, dms.Send{Messages: numberedMessages(layout.MaxLabelSets-1, func(i int, m *dms.Message) { *m = tagged(fmt.Sprint("t", i), time.Hour) })})
 	for _, delay := range []time.Duration{0, time.Hour} {
 		_, err := other.Send(ctx, full, one("new", delay))
-		wantCode(t, err, dms.BadLabel)
+		wantCode(t, err, errcode.BadLabel)
 		sendAll(t, other, full, one("t1", delay))
 	}
 
@@ -83,7 +84,7 @@ func TestConcurrentRequestsKeepToTheLimitOfRunningJobs(t *testing.T) {
 			switch _, err := nodes[i%3].MoveQueued(t.Context(), queue, group.Queue, "", 1); {
 			case err == nil:
 				started.Add(1)
-			case !project.Has(err, dms.TooManyRequests):
+			case !project.Has(err, errcode.TooManyRequests):
 				t.Error(err)
 			}
 		})
@@ -113,7 +114,7 @@ func TestConcurrentQueuesWithStreamsKeepToTheLimit(t *testing.T) {
 	for i := range 6 {
 		clients.Go(func() {
 			if _, err := nodes[i%2].CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: fmt.Sprint("q", i), Mode: dms.Normal}); err != nil {
-				wantCode(t, err, dms.QuotaExceeded)
+				wantCode(t, err, errcode.QuotaExceeded)
 			}
 		})
 	}

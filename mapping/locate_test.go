@@ -8,6 +8,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/internal/browse"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 )
 
 func locate(t *testing.T, b *Broker, queue dms.QueueRef, id dms.MessageID, cursor string) dms.Location {
@@ -91,7 +92,7 @@ func TestSearchingALongQueueByID(t *testing.T) {
 			t.Fatalf("first call: got %+v", got)
 		}
 		_, err := f.b.Locate(t.Context(), f.queue, dms.Locate{ID: random, Cursor: got.Next})
-		wantCode(t, err, dms.BadParameters)
+		wantCode(t, err, errcode.BadParameters)
 		for got.Next != "" {
 			got = locate(t, f.b, f.queue, id, got.Next)
 		}

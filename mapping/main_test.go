@@ -16,6 +16,7 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/seal"
 
 	"github.com/nats-io/nats.go"
@@ -281,7 +282,7 @@ func counters(t testing.TB, b *Broker, ref dms.GroupRef) dms.Counters {
 	return dms.Counters{}
 }
 
-func wantCode(t testing.TB, err error, want dms.Code) {
+func wantCode(t testing.TB, err error, want errcode.Code) {
 	t.Helper()
 	if !project.Has(err, want) {
 		t.Errorf("error is %v, want code %s", err, want)

@@ -10,6 +10,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/sync/errgroup"
@@ -176,7 +177,7 @@ func TestSeekRedeliversOrSkipsMessages(t *testing.T) {
 		}
 		// After the seek, every node rejects the old receipt handles.
 		for i, n := range []*Broker{a, b} {
-			if _, err := n.Acknowledge(t.Context(), group, dms.Live, acks(ds[2:])); !project.Has(err, dms.HandleInvalid) {
+			if _, err := n.Acknowledge(t.Context(), group, dms.Live, acks(ds[2:])); !project.Has(err, errcode.HandleInvalid) {
 				t.Errorf("node %d: an old handle: %v", i, err)
 			}
 		}
@@ -233,7 +234,7 @@ func TestSeekUnlocksTagFilter(t *testing.T) {
 		}
 		acknowledge(t, a, group, dms.Live, acks(ds), 2)
 		_, err := b.Receive(t.Context(), group, y)
-		wantCode(t, err, dms.ConsumeFailed)
+		wantCode(t, err, errcode.ConsumeFailed)
 		listed("x")
 		if _, err := b.MoveGroup(t.Context(), group, dms.Position{To: dms.AtBegin}, false); err != nil {
 			t.Fatal(err)
@@ -248,7 +249,7 @@ func TestSeekUnlocksTagFilter(t *testing.T) {
 		}
 		acknowledge(t, b, group, dms.Live, acks(ds), 2)
 		_, err = a.Receive(t.Context(), group, x)
-		wantCode(t, err, dms.ConsumeFailed)
+		wantCode(t, err, errcode.ConsumeFailed)
 		listed("y", "z")
 	})
 }
@@ -289,7 +290,7 @@ func TestAGroupBeginsAtItsPosition(t *testing.T) {
 		if d := cmp.Diff([]string{"c"}, bodies(receiveExactly(t, f.b, late, 1))); d != "" {
 			t.Errorf("messages (-want +got):\n%s", d)
 		}
-		if _, err := f.b.MoveGroup(t.Context(), late, dms.Position{To: dms.AtSequence, Sequence: 9}, false); !project.Has(err, dms.BadManageBody) {
+		if _, err := f.b.MoveGroup(t.Context(), late, dms.Position{To: dms.AtSequence, Sequence: 9}, false); !project.Has(err, errcode.BadManageBody) {
 			t.Errorf("a place behind the end: %v", err)
 		}
 	})

@@ -12,6 +12,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // SQS uses dead-letter queues instead of per-group dead letters. A move task is a job that empties such a queue: it
@@ -47,7 +48,7 @@ func (b *Broker) MoveQueued(ctx context.Context, from dms.QueueRef, to dms.Queue
 			}
 		}
 		if len(j.Request.Permitted) == 0 {
-			return dms.Job{}, &dms.Error{Code: dms.AccessDenied}
+			return dms.Job{}, &errcode.Error{Code: errcode.AccessDenied}
 		}
 	}
 	// In a FIFO queue, in-flight messages must be moved before later ones with the same key, so the task's total
@@ -66,7 +67,7 @@ func (b *Broker) backlogOf(ctx context.Context, ref dms.GroupRef) (dms.Mode, dms
 	}
 	i := slices.IndexFunc(groups, func(g dms.Group) bool { return g.Ref == ref })
 	if i < 0 {
-		return "", dms.Counters{}, &dms.Error{Code: dms.GroupNotFound}
+		return "", dms.Counters{}, &errcode.Error{Code: errcode.GroupNotFound}
 	}
 	return q.Mode, groups[i].Counters, nil
 }
@@ -126,11 +127,11 @@ func (r *redrive) moveQueued(ctx context.Context) (moved int, err error) {
 		}
 	}
 	moved = int(r.Moved - before)
-	if moved == 0 && project.Has(err, dms.QuotaExceeded) {
+	if moved == 0 && project.Has(err, errcode.QuotaExceeded) {
 		return 0, r.awaitQuota()
 	}
 	r.task.overQuota = time.Time{}
-	if project.Has(err, dms.BadLabel) { // the destination has reached its limit of distinct tag sets
+	if project.Has(err, errcode.BadLabel) { // the destination has reached its limit of distinct tag sets
 		r.State = dms.JobFailed
 		r.task.release()
 		return moved, err
@@ -155,7 +156,7 @@ func (r *redrive) awaitQuota() error {
 	if time.Since(r.task.overQuota) >= maxQuotaWait {
 		r.State = dms.JobFailed
 	}
-	return dms.Errorf(dms.QuotaExceeded, dms.ProblemOverQuota)
+	return errcode.Errorf(errcode.QuotaExceeded, dms.ProblemOverQuota)
 }
 
 // checkRemaining runs after a move task's poll has returned nothing. If the task can no longer receive its remaining
@@ -196,7 +197,7 @@ func (r *redrive) moveSome(ctx context.Context, most int) (found bool, err error
 	for rest := batch.Deliveries; len(rest) > 0; {
 		d, n := rest[0], 1
 		target, err := r.destinationOf(ctx, d)
-		if project.Has(err, dms.QueueNotFound) && r.Request.Other == "" {
+		if project.Has(err, errcode.QueueNotFound) && r.Request.Other == "" {
 			r.task.unroutable[d.Meta.Sequence] = release
 			r.Failed = int64(len(r.task.unroutable))
 			r.Problem = fmt.Sprintf("message %s has no source queue that the task may use: start a task with a destination", d.Meta.ID)
@@ -255,7 +256,7 @@ func (r *redrive) destinationOf(ctx context.Context, d dms.Delivery) (_ *project
 		}
 	}
 	if permitted := r.Request.Permitted; id == "" || len(permitted) > 0 && !slices.Contains(permitted, id) {
-		return nil, &dms.Error{Code: dms.QueueNotFound}
+		return nil, &errcode.Error{Code: errcode.QueueNotFound}
 	}
 	return r.s.AwakeQueue(ctx, dms.QueueRef{Project: r.s.ID, Queue: id})
 }

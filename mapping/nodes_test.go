@@ -10,6 +10,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/testkit"
 
 	"github.com/google/go-cmp/cmp"
@@ -42,7 +43,7 @@ func TestOneOfTwoNodesCreatesAName(t *testing.T) {
 				switch {
 				case err == nil:
 					made++
-				case project.Has(err, dms.QueueExists):
+				case project.Has(err, errcode.QueueExists):
 					refused++
 				default:
 					t.Errorf("create %s: %v", q.Name, err)
@@ -68,7 +69,7 @@ func TestStateIsSharedBetweenNodes(t *testing.T) {
 		acknowledge(t, b, group, dms.Live, acks(ds, false), 0)
 		for _, node := range []*Broker{a, b} {
 			_, err := node.Acknowledge(t.Context(), group, dms.Live, acks(ds))
-			wantCode(t, err, dms.HandleInvalid)
+			wantCode(t, err, errcode.HandleInvalid)
 		}
 		ds = receiveExactly(t, b, group, 1)
 		acknowledge(t, a, group, dms.Live, acks(ds, false), 0)
@@ -91,14 +92,14 @@ func TestStateIsSharedBetweenNodes(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err := b.Receive(t.Context(), group, live(1, time.Second))
-		wantCode(t, err, dms.GroupNotFound)
+		wantCode(t, err, errcode.GroupNotFound)
 		if err := a.DeleteQueue(t.Context(), queue); err != nil {
 			t.Fatal(err)
 		}
 		_, err = b.Send(t.Context(), queue, dms.Send{Messages: []dms.Message{{Payload: payload("x")}}})
-		wantCode(t, err, dms.QueueNotFound)
+		wantCode(t, err, errcode.QueueNotFound)
 		_, err = b.Receive(t.Context(), group, live(1, time.Second))
-		wantCode(t, err, dms.QueueNotFound)
+		wantCode(t, err, errcode.QueueNotFound)
 	})
 }
 
@@ -112,7 +113,7 @@ func TestAQueueDeletedElsewhereIsMissingWithItsUnusedGroups(t *testing.T) {
 		}
 		for range 2 {
 			_, err := b.Receive(t.Context(), group, live(1, time.Second))
-			wantCode(t, err, dms.QueueNotFound)
+			wantCode(t, err, errcode.QueueNotFound)
 		}
 	})
 }
@@ -135,7 +136,7 @@ func TestDelayedSendToQueueDeletedElsewhereIsRejected(t *testing.T) {
 					t.Fatal(err)
 				}
 				_, err := b.Send(t.Context(), queue, dms.Send{Messages: messages})
-				wantCode(t, err, dms.QueueNotFound)
+				wantCode(t, err, errcode.QueueNotFound)
 			})
 		})
 	}
@@ -280,23 +281,23 @@ func TestAForeignProjectsHandleAndIDsAreUnknown(t *testing.T) {
 		send(t, mine.b, mine.queue, "m1")
 		ds := receiveExactly(t, mine.b, mine.group, 1)
 		_, err := theirs.b.Acknowledge(t.Context(), theirs.group, dms.Live, acks(ds))
-		wantCode(t, err, dms.HandleInvalid)
+		wantCode(t, err, errcode.HandleInvalid)
 		foreign := mine.group
 		foreign.Project = theirs.p.ID
 		_, err = theirs.b.Acknowledge(t.Context(), foreign, dms.Live, acks(ds))
-		wantCode(t, err, dms.QueueNotFound)
+		wantCode(t, err, errcode.QueueNotFound)
 		_, err = theirs.b.Receive(t.Context(), foreign, live(1, time.Second))
-		wantCode(t, err, dms.QueueNotFound)
+		wantCode(t, err, errcode.QueueNotFound)
 		_, err = theirs.b.Send(t.Context(), foreign.QueueRef, dms.Send{Messages: []dms.Message{{Payload: payload("x")}}})
-		wantCode(t, err, dms.QueueNotFound)
+		wantCode(t, err, errcode.QueueNotFound)
 		other, err := mine.b.CreateGroups(t.Context(), mine.queue, []string{"other"})
 		if err != nil {
 			t.Fatal(err)
 		}
 		_, err = mine.b.Acknowledge(t.Context(), other[0].Ref, dms.Live, acks(ds))
-		wantCode(t, err, dms.HandleOfOther)
+		wantCode(t, err, errcode.HandleOfOther)
 		_, err = mine.b.Acknowledge(t.Context(), mine.group, dms.Dead, acks(ds))
-		wantCode(t, err, dms.HandleOfOtherKind)
+		wantCode(t, err, errcode.HandleOfOtherKind)
 		acknowledge(t, mine.b, mine.group, dms.Live, acks(ds), 1)
 	})
 }
@@ -348,7 +349,7 @@ func TestAFailedFIFOHandleStaysFailedOnceOthersHaveSettledTheMessage(t *testing.
 		for _, node := range []*Broker{a, b} {
 			for i := range as {
 				_, err := node.Acknowledge(t.Context(), group, dms.Live, as[i:i+1])
-				wantCode(t, err, dms.HandleInvalid)
+				wantCode(t, err, errcode.HandleInvalid)
 			}
 		}
 	}
@@ -377,6 +378,6 @@ func TestPollFailsWhenItsQueueIsDeleted(t *testing.T) {
 		if err := nodes[c.deletes].DeleteQueue(t.Context(), queue); err != nil {
 			t.Fatal(err)
 		}
-		wantCode(t, <-ended, dms.QueueNotFound)
+		wantCode(t, <-ended, errcode.QueueNotFound)
 	}
 }

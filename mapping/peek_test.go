@@ -11,6 +11,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 )
 
 func peekedBodies(ms []dms.Peeked) []string {
@@ -126,7 +127,7 @@ func TestPeekShowsMessageStates(t *testing.T) {
 				t.Errorf("%s (-want +got):\n%s", source, d)
 			}
 		}
-		if _, err := f.b.Message(t.Context(), f.queue, 5); !project.Has(err, dms.MessageNotFound) {
+		if _, err := f.b.Message(t.Context(), f.queue, 5); !project.Has(err, errcode.MessageNotFound) {
 			t.Errorf("a message that was never sent: %v", err)
 		}
 	})

@@ -19,6 +19,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/internal/push"
 	"dms/monitor/webhook"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/seal"
 	"dms/tenancy/testkit"
 )
@@ -121,7 +122,7 @@ func (e testEndpoint) Request(ctx context.Context, m dms.Published) (dms.PushReq
 	case string(m.Payload) == string(payload("unrenderable")):
 		return dms.PushRequest{}, errors.New("secret content")
 	case string(m.Payload) == string(payload("later")) && !e.tried.Swap(true):
-		return dms.PushRequest{}, dms.Errorf(dms.Unavailable, "no key")
+		return dms.PushRequest{}, errcode.Errorf(errcode.Unavailable, "no key")
 	}
 	return e.REST.Request(ctx, m)
 }
@@ -204,7 +205,7 @@ func TestPushDeliversMatchingCopiesAfterHibernation(t *testing.T) {
 		t.Errorf("status: %+v", s)
 	}
 	_, err = ps.b.Receive(t.Context(), g, live(1, 0))
-	wantCode(t, err, dms.BadParameters)
+	wantCode(t, err, errcode.BadParameters)
 }
 
 func TestPushRetriesThroughARestartThenDeadLettersAndRedrives(t *testing.T) {

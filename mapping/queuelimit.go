@@ -8,6 +8,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -44,7 +45,7 @@ func (l queueLimit) kind() string {
 
 // exceeded returns the error for an attempt to create more queues or topics than the project may have.
 func (l queueLimit) exceeded() error {
-	return dms.Errorf(dms.QuotaExceeded, "the project may have at most %d %s; an operator can raise the limit with \"dms project update --%[2]s\"", l.most, l.kind())
+	return errcode.Errorf(errcode.QuotaExceeded, "the project may have at most %d %s; an operator can raise the limit with \"dms project update --%[2]s\"", l.most, l.kind())
 }
 
 // limitFor returns the project's topic limit if q is a topic, and its queue limit otherwise. A project that may have no

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 func TestConcurrentQueueCreationRespectsTheLimit(t *testing.T) {
@@ -20,7 +21,7 @@ func TestConcurrentQueueCreationRespectsTheLimit(t *testing.T) {
 	for i := range 20 {
 		makers.Go(func() {
 			if _, err := b.CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: fmt.Sprint("q", i), Mode: dms.Normal}); err != nil {
-				wantCode(t, err, dms.QuotaExceeded)
+				wantCode(t, err, errcode.QuotaExceeded)
 			}
 		})
 	}
@@ -50,8 +51,8 @@ func TestQueuesOfAnotherNodeCountForTheLimit(t *testing.T) {
 			t.Fatalf("queue %d: %v", i, err)
 		}
 	}
-	wantCode(t, create(slow, p.Limits.Queues), dms.QuotaExceeded)
-	wantCode(t, create(fast, p.Limits.Queues), dms.QuotaExceeded)
+	wantCode(t, create(slow, p.Limits.Queues), errcode.QuotaExceeded)
+	wantCode(t, create(fast, p.Limits.Queues), errcode.QuotaExceeded)
 }
 
 func TestCachedQueueCountOnlyGrowsAndExpires(t *testing.T) {

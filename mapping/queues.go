@@ -17,6 +17,7 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/audit"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -266,7 +267,7 @@ func (b *Broker) UpdateQueue(ctx context.Context, ref dms.QueueRef, c dms.QueueC
 	}
 	defer release()
 	if q.IsTopic() && c.Keep != nil && *c.Keep != q.Keep {
-		return dms.Queue{}, dms.Errorf(dms.BadManageBody, "keep cannot be changed for a topic")
+		return dms.Queue{}, errcode.Errorf(errcode.BadManageBody, "keep cannot be changed for a topic")
 	}
 	if c.MaxConsumeCount != nil && *c.MaxConsumeCount > 0 {
 		if err := s.DeadStore.Ensure(ctx); err != nil {

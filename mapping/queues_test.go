@@ -9,6 +9,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/testkit"
 )
 
@@ -35,7 +36,7 @@ func createOneNameConcurrently(t *testing.T, rounds int) {
 		for i, err := range failed {
 			if err == nil {
 				want = append(want, made[i].Ref)
-			} else if !project.Has(err, dms.QueueExists) {
+			} else if !project.Has(err, errcode.QueueExists) {
 				t.Fatalf("node %d: %v", i, err)
 			}
 		}
@@ -90,7 +91,7 @@ func TestPartlyCreatedQueueIsFound(t *testing.T) {
 	if all, err := b.Queues(t.Context(), p.ID); err != nil || len(all) > 0 {
 		t.Fatalf("there are the queues %v, %v; want none", all, err)
 	}
-	if _, err := b.CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: "orders", Mode: dms.Normal}); !project.Has(err, dms.QueueExists) {
+	if _, err := b.CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: "orders", Mode: dms.Normal}); !project.Has(err, errcode.QueueExists) {
 		t.Errorf("the queue is made again: %v", err)
 	}
 	if all, err := b.Queues(t.Context(), p.ID); err != nil || len(all) != 1 || all[0].Ref != queue {
@@ -131,7 +132,7 @@ func TestNameIsTakenByQueueJustCreatedWithAStream(t *testing.T) {
 		awake := dms.NewQueue{Name: fmt.Sprint("awake", i), Mode: dms.Normal}
 		newQueue(t, nodes[1], p, awake)
 		_, err := nodes[0].CreateQueue(t.Context(), p.ID, awake)
-		wantCode(t, err, dms.QueueExists)
+		wantCode(t, err, errcode.QueueExists)
 	}
 }
 
@@ -151,5 +152,5 @@ func TestNameIsTakenByStreamOfEarlierVersion(t *testing.T) {
 	}
 	f.b.createsHibernated = func() bool { return true }
 	_, err := f.b.CreateQueue(t.Context(), f.p.ID, unmarked)
-	wantCode(t, err, dms.QueueExists)
+	wantCode(t, err, errcode.QueueExists)
 }

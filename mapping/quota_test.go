@@ -8,6 +8,7 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 )
 
 // JetStream's usage omits the storage of a node that is down or has just restarted.
@@ -27,9 +28,9 @@ func TestAQuotaHoldsWhileANodeIsDown(t *testing.T) {
 			switch _, err := b.Send(t.Context(), queue, req); {
 			case err == nil:
 				stored++
-			case project.Has(err, dms.QuotaExceeded):
+			case project.Has(err, errcode.QuotaExceeded):
 				return
-			case !errors.Is(err, dms.ErrNoSpaceYet):
+			case !errors.Is(err, errcode.ErrNoSpaceYet):
 				t.Fatal(err)
 			}
 		}

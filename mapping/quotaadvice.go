@@ -12,6 +12,7 @@ import (
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -47,8 +48,8 @@ func (b *Broker) announceFreeing(id tenancy.ProjectID) (done func()) {
 func (s *session) awaitQuota(ctx context.Context, reserve func() error) error {
 	called := time.Now()
 	err := s.b.Freeing.AwaitRoom(ctx, s.ID, reserve)
-	full, ok := errors.AsType[*dms.Error](err)
-	if !ok || full.Code != dms.QuotaExceeded || s.holder.lock.Take(ctx) != nil {
+	full, ok := errors.AsType[*errcode.Error](err)
+	if !ok || full.Code != errcode.QuotaExceeded || s.holder.lock.Take(ctx) != nil {
 		return err
 	}
 	defer s.holder.lock.End()
@@ -62,7 +63,7 @@ func (s *session) awaitQuota(ctx context.Context, reserve func() error) error {
 	if caller, ok := tenancy.FromContext(ctx); advice == "" || ok && !caller.CanOn(tenancy.Observe, s.ID, string(s.holder.queue)) {
 		advice = genericQuotaAdvice
 	}
-	return dms.Errorf(dms.QuotaExceeded, "%s: %s", full.Message, advice)
+	return errcode.Errorf(errcode.QuotaExceeded, "%s: %s", full.Message, advice)
 }
 
 func (s *session) findHolder(ctx context.Context) (spaceHolder, error) {

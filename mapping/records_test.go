@@ -10,6 +10,7 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/stored"
 	"dms/tenancy/stored/storedtest"
 	"dms/tenancy/streams"
@@ -67,7 +68,7 @@ func testUnreadableRecord(t *testing.T, asleep, woken bool) {
 	_, shown := b.Queue(t.Context(), bad)
 	tagged := b.PutTags(t.Context(), bad, []dms.Tag{{Key: "a"}})
 	for what, err := range map[string]error{"create groups": created, "show": shown, "tag": tagged} {
-		if wantCode(t, err, dms.Unavailable); !errors.Is(err, stored.ErrUnreadable) {
+		if wantCode(t, err, errcode.Unavailable); !errors.Is(err, stored.ErrUnreadable) {
 			t.Errorf("%s: %v, want ErrUnreadable", what, err)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 
 	"github.com/google/uuid"
@@ -111,7 +112,7 @@ func (s *session) checkJobLimits(ctx context.Context) error {
 		}
 	}
 	if running >= dms.MaxRunningJobs || len(ids) >= dms.MaxJobs {
-		return dms.Errorf(dms.TooManyRequests, "job limit reached: a project can have %d running jobs and start %d per week", dms.MaxRunningJobs, dms.MaxJobs)
+		return errcode.Errorf(errcode.TooManyRequests, "job limit reached: a project can have %d running jobs and start %d per week", dms.MaxRunningJobs, dms.MaxJobs)
 	}
 	return nil
 }
@@ -300,12 +301,12 @@ func (r *redrive) run(ctx context.Context) error {
 // errors.
 func (r *redrive) failed(err error) {
 	r.s.Log.LogAttrs(r.s.Base, slog.LevelWarn, "redrive step failed", slog.String("job", string(r.id)), slog.Any("err", err))
-	own, known := errors.AsType[*dms.Error](project.ToError(err))
+	own, known := errors.AsType[*errcode.Error](project.ToError(err))
 	r.Problem = "storage is temporarily unavailable"
 	if known && own.Message != "" {
 		r.Problem = own.Message
 	}
-	final := known && (own.Code == dms.QueueNotFound || own.Code == dms.GroupNotFound || own.Code == dms.BadParameters)
+	final := known && (own.Code == errcode.QueueNotFound || own.Code == errcode.GroupNotFound || own.Code == errcode.BadParameters)
 	if final || r.Request.Stop {
 		r.State = dms.JobFailed
 	}

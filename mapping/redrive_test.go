@@ -11,6 +11,7 @@ import (
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/testkit"
 
 	"github.com/google/go-cmp/cmp"
@@ -298,7 +299,7 @@ func TestAJobStopsAtItsFirstFailure(t *testing.T) {
 	send(t, f.b, f.queue, "a")
 	deadLetterNext(t, f.b, f.group, 1)
 	job, err := f.b.Redrive(t.Context(), f.group, dms.Redrive{Target: dms.ToOther, Other: dms.NewQueueID()})
-	if !project.Has(err, dms.QueueNotFound) {
+	if !project.Has(err, errcode.QueueNotFound) {
 		t.Errorf("a target that is not there: %+v, %v", job, err)
 	}
 	if err := f.b.DeleteQueue(t.Context(), elsewhere); err != nil {

@@ -12,6 +12,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go"
@@ -102,7 +103,7 @@ func (r *redrive) storeBatch(ctx context.Context, redriven *line.Runs) (begun bo
 		r.Moved--
 		r.Failed++
 		r.Problem = fmt.Sprintf("dead letter %d cannot be stored", chosen[i].Seq)
-		if own, ok := errors.AsType[*dms.Error](o.Err); ok && own.Message != "" {
+		if own, ok := errors.AsType[*errcode.Error](o.Err); ok && own.Message != "" {
 			r.Problem += ": " + own.Message
 		}
 		if r.Request.Stop {
@@ -202,7 +203,7 @@ func (s *session) markRedriven(ctx context.Context, q *project.Queue, ref dms.Gr
 	_, err = s.Change(ctx, q, func(r *layout.Record) error {
 		g := r.Find(ref.Group)
 		if g == nil {
-			return dms.Errorf(dms.GroupNotFound, "the consumer group does not exist")
+			return errcode.Errorf(errcode.GroupNotFound, "the consumer group does not exist")
 		}
 		g.Redriven = true
 		return nil

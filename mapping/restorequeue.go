@@ -15,6 +15,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 
 	"github.com/google/uuid"
@@ -77,12 +78,12 @@ func newQueueRestore(s *session, from QueueBackup) (*queueRestore, error) {
 	old, ok := layout.ParseStreamName(from.Config.Name)
 	q, err := layout.ParseQueueConfig(dms.QueueRef{}, from.Config)
 	if !ok || err != nil {
-		return nil, dms.Errorf(dms.BadManageBody, "stream %q is not a queue", from.Config.Name)
+		return nil, errcode.Errorf(errcode.BadManageBody, "stream %q is not a queue", from.Config.Name)
 	}
 	if q.Name != from.Name {
 		wasTopic := q.IsTopic()
 		if q.Name = from.Name; q.IsTopic() != wasTopic {
-			return nil, dms.Errorf(dms.BadQueueName, "the new name must start with %q if and only if the original is a topic", dms.TopicPrefix)
+			return nil, errcode.Errorf(errcode.BadQueueName, "the new name must start with %q if and only if the original is a topic", dms.TopicPrefix)
 		}
 		if err := q.Validate(); err != nil {
 			return nil, err
@@ -203,7 +204,7 @@ func (r *queueRestore) checkLimits(ctx context.Context) error {
 	case err != nil:
 		return err
 	case existing >= limit.most:
-		return dms.Errorf(dms.QuotaExceeded, "the project has reached its limit of %d %s; an operator can raise the limit with \"dms project update --%[2]s\"", limit.most, limit.kind())
+		return errcode.Errorf(errcode.QuotaExceeded, "the project has reached its limit of %d %s; an operator can raise the limit with \"dms project update --%[2]s\"", limit.most, limit.kind())
 	case r.s.b.nearStreamLimit != nil && r.s.b.nearStreamLimit():
 		return project.ErrNoRoom
 	}
@@ -236,7 +237,7 @@ func (r *queueRestore) storeRelated(ctx context.Context, m streams.Message) (err
 	case layout.AsideStream:
 		_, err = r.s.PrepareCopies(ctx)
 	default:
-		err = dms.Errorf(dms.BadManageBody, "unexpected subject %q in the backup of a queue", m.Subject)
+		err = errcode.Errorf(errcode.BadManageBody, "unexpected subject %q in the backup of a queue", m.Subject)
 	}
 	if err != nil {
 		return err

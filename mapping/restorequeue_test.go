@@ -10,6 +10,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 	"dms/tenancy/testkit"
 
@@ -48,7 +49,7 @@ func TestAQueueIsInvisibleUntilItsRestoreIsComplete(t *testing.T) {
 		if monitored(id, stream) {
 			t.Error("the unfinished queue has metrics")
 		}
-		if _, err := s.Queue(t.Context(), id); !project.Has(err, dms.QueueNotFound) { // the scans for pending work use the same lookup
+		if _, err := s.Queue(t.Context(), id); !project.Has(err, errcode.QueueNotFound) { // the scans for pending work use the same lookup
 			t.Errorf("looking up the unfinished queue: %v", err)
 		}
 	})
@@ -61,7 +62,7 @@ func TestAQueueIsInvisibleUntilItsRestoreIsComplete(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	if !project.Has(err, dms.Unavailable) || !strings.Contains(err.Error(), "repeat the restore") {
+	if !project.Has(err, errcode.Unavailable) || !strings.Contains(err.Error(), "repeat the restore") {
 		t.Errorf("the restore of a queue that got a record early: %v", err)
 	}
 	if _, err := f.restoreWith(t, "opened", func(dms.QueueID, string) {}); err != nil {

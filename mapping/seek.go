@@ -7,6 +7,7 @@ import (
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -73,7 +74,7 @@ func (s *session) sequenceOf(ctx context.Context, q *project.Queue, to dms.Posit
 		return end, nil
 	case dms.AtSequence:
 		if to.Sequence > end {
-			return 0, dms.Errorf(dms.BadManageBody, "sequence must be at most %d, the one after the newest message", end)
+			return 0, errcode.Errorf(errcode.BadManageBody, "sequence must be at most %d, the one after the newest message", end)
 		}
 		return max(to.Sequence, first), nil
 	}
@@ -134,7 +135,7 @@ func (s *session) seekTo(ctx context.Context, q *project.Queue, ref dms.GroupRef
 	r, err := s.Change(ctx, q, func(r *layout.Record) error {
 		g := r.Find(ref.Group)
 		if g == nil {
-			return dms.Errorf(dms.GroupNotFound, "the consumer group does not exist")
+			return errcode.Errorf(errcode.GroupNotFound, "the consumer group does not exist")
 		}
 		g.Used, g.Freed, g.Start = false, g.Freed+1, place
 		return nil

@@ -7,6 +7,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // Send stores messages in a queue. A FIFO queue stores the undelayed messages atomically. If the result for any message
@@ -18,7 +19,7 @@ func (b *Broker) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) (_ []
 	}
 	defer release()
 	defer func() {
-		if err != nil && req.Rejection == nil && project.Has(err, dms.BadLabel) {
+		if err != nil && req.Rejection == nil && project.Has(err, errcode.BadLabel) {
 			err = cmp.Or(s.checkNoneConsumed(ctx, q), err)
 		}
 	}()

@@ -7,6 +7,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/panics"
 )
 
@@ -55,7 +56,7 @@ func (b *Broker) sendPart(ctx context.Context, s *session, q *project.Queue, req
 	stored, admitted := s.series.Load(req.Series)
 	switch {
 	case !admitted: // the context or the session has ended
-		return nil, &dms.Error{Code: dms.Unavailable}
+		return nil, &errcode.Error{Code: errcode.Unavailable}
 	case req.Part < stored.(int):
 		return make([]dms.Sent, len(req.Messages)), nil
 	case req.Rejection != nil:
@@ -70,7 +71,7 @@ func (b *Broker) sendPart(ctx context.Context, s *session, q *project.Queue, req
 	}
 	sent, err := b.store(ctx, s, q, b.prepare(q, req, fingerprint))
 	if errors.Is(err, project.ErrKeyPurged) { // return a retryable error; after a conflict error, the client would not retry the other parts
-		return nil, dms.Errorf(dms.Unavailable, "the messages that were stored under this Idempotency-Key have been purged and cannot be compared; retry after two minutes")
+		return nil, errcode.Errorf(errcode.Unavailable, "the messages that were stored under this Idempotency-Key have been purged and cannot be compared; retry after two minutes")
 	}
 	return sent, err
 }
@@ -89,8 +90,8 @@ func (b *Broker) admitSeries(ctx context.Context, s *session, q *project.Queue, 
 		}
 		err = s.awaitQuota(ctx, func() (err error) {
 			settle, err = s.Quota.ReserveSeries(ctx, b.seriesSize(q, req, rest), stored > 0)
-			if stored > 0 && project.Has(err, dms.QuotaExceeded) { // a rejection would imply that nothing is stored
-				return dms.Errorf(dms.Unavailable, "the request is partly stored, and the project's storage quota has no room for the rest; retry it")
+			if stored > 0 && project.Has(err, errcode.QuotaExceeded) { // a rejection would imply that nothing is stored
+				return errcode.Errorf(errcode.Unavailable, "the request is partly stored, and the project's storage quota has no room for the rest; retry it")
 			}
 			return err
 		})

@@ -14,6 +14,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/testkit"
 )
 
@@ -102,12 +103,12 @@ func TestASeriesResumesOnAnotherNode(t *testing.T) {
 	parts := newSeries("key", "", 20, 3, 20, 1)
 	for i, stored := range []uint64{20, 23, 43, 44} {
 		n.must(n.send(i%3, parts[:i+1]))
-		wantCode(t, n.send(1, newSeries("key", "", 20, 3, 20, 2)), dms.KeyReused)
-		wantCode(t, n.send(2, newSeries("key", "", 20)), dms.KeyReused)
+		wantCode(t, n.send(1, newSeries("key", "", 20, 3, 20, 2)), errcode.KeyReused)
+		wantCode(t, n.send(2, newSeries("key", "", 20)), errcode.KeyReused)
 		n.wantStored(stored)
 	}
 	for i := range parts {
-		parts[i].Rejection = &dms.Error{Code: dms.Unavailable} // the disks are full
+		parts[i].Rejection = &errcode.Error{Code: errcode.Unavailable} // the disks are full
 	}
 	n.must(n.send(1, parts))
 	n.wantStored(44)
@@ -146,14 +147,14 @@ func TestASeriesResumesAfterItsPartsWerePurged(t *testing.T) {
 	n.must(n.send(0, one[:1]))
 	n.must(n.session.PurgeFront(t.Context(), layout.StreamName(n.queue.Queue), 61))
 	n.must(n.send(1, two))
-	wantCode(t, n.send(1, one), dms.Unavailable)
+	wantCode(t, n.send(1, one), errcode.Unavailable)
 	n.wantStored(80)
 }
 
 func TestASeriesReservesItsQuotaOnceOnAllNodes(t *testing.T) {
 	n := newSeriesNodes(t, 4<<20)
 	filler := strings.Repeat("x", 50_000)
-	if err := n.send(0, newSeries("", filler, 50, 50)); !project.Has(err, dms.QuotaExceeded) || !strings.Contains(err.Error(), "must be split") {
+	if err := n.send(0, newSeries("", filler, 50, 50)); !project.Has(err, errcode.QuotaExceeded) || !strings.Contains(err.Error(), "must be split") {
 		t.Fatalf("a series above the quota: %v", err)
 	}
 	interrupted := newSeries("key", filler, 1, 1, 68)
@@ -162,10 +163,10 @@ func TestASeriesReservesItsQuotaOnceOnAllNodes(t *testing.T) {
 	n.must(sendParts(running, n.brokers[0], n.queue, interrupted[:2]))
 	var others sync.WaitGroup // the reserved space is not stored yet, so they may retry
 	for node := range 3 {
-		others.Go(func() { wantCode(t, n.send(node, newSeries("", filler, 1, 20)), dms.Unavailable) })
+		others.Go(func() { wantCode(t, n.send(node, newSeries("", filler, 1, 20)), errcode.Unavailable) })
 		others.Go(func() {
 			_, err := n.brokers[node].Send(t.Context(), n.queue, dms.Send{Messages: interrupted[2].Messages[:15]})
-			wantCode(t, err, dms.Unavailable)
+			wantCode(t, err, errcode.Unavailable)
 		})
 	}
 	others.Wait()

@@ -7,6 +7,7 @@ import (
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 )
 
 // SkipMessage removes one message from a group's backlog without a receipt handle. Other groups are not affected.
@@ -31,7 +32,7 @@ func (b *Broker) withdraw(ctx context.Context, ref dms.GroupRef, r home.Withdraw
 		}
 		g := record.Find(ref.Group)
 		if r.DeadLetter && (g == nil || g.Target == nil) && !q.Settings(record).DeadLetters() { // reject the request: clients could neither count nor consume the dead letter
-			return dms.Errorf(dms.BadManageBody, "dead-lettering is disabled for this queue: enable it, or skip the message")
+			return errcode.Errorf(errcode.BadManageBody, "dead-lettering is disabled for this queue: enable it, or skip the message")
 		}
 		found, err := s.locateLive(ctx, q, &r)
 		if err == nil && !found {
@@ -44,7 +45,7 @@ func (b *Broker) withdraw(ctx context.Context, ref dms.GroupRef, r home.Withdraw
 			return err
 		}
 		if !found {
-			return dms.Errorf(dms.MessageNotFound, "the consumer group's backlog has no message %d: it was settled, expired or was never sent", r.Seq)
+			return errcode.Errorf(errcode.MessageNotFound, "the consumer group's backlog has no message %d: it was settled, expired or was never sent", r.Seq)
 		}
 		if !r.DeadLetter {
 			defer b.announceFreeing(ref.Project)()

@@ -12,6 +12,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -39,7 +40,7 @@ func (b *Broker) QueueNamed(ctx context.Context, id tenancy.ProjectID, name stri
 	waiting, cancel := context.WithTimeout(ctx, streams.HoldFor)
 	defer cancel()
 	if err := s.finding.Acquire(waiting, 1); err != nil {
-		return dms.QueueRef{}, dms.Wrap(dms.Unavailable, err)
+		return dms.QueueRef{}, errcode.Wrap(errcode.Unavailable, err)
 	}
 	defer s.finding.Release(1)
 	queue, err := s.FindByName(ctx, name)
@@ -111,11 +112,11 @@ func (b *Broker) MakeSQSGroupNamed(ctx context.Context, ref dms.QueueRef, names 
 			return nil // another node created the group first
 		}
 		for _, g.Name = range names {
-			if err = r.AddGroupsWithin([]layout.Group{g}, limits.Limits); !project.Has(err, dms.GroupExists) {
+			if err = r.AddGroupsWithin([]layout.Group{g}, limits.Limits); !project.Has(err, errcode.GroupExists) {
 				return err
 			}
 		}
-		return cmp.Or[error](err, dms.Errorf(dms.BadManageBody, "the group of SQS clients needs a name"))
+		return cmp.Or[error](err, errcode.Errorf(errcode.BadManageBody, "the group of SQS clients needs a name"))
 	})
 	if err != nil {
 		return "", err
@@ -186,9 +187,9 @@ func (b *Broker) UseHandles(ctx context.Context, ref dms.GroupRef, uses []dms.Ha
 		for i, u := range uses {
 			all[i] = &ackEntry{index: i}
 			if all[i].Receipt, err = b.sealer.Open(ref.Project, u.Handle); err != nil || all[i].Ref != ref {
-				all[i].err = dms.Wrap(dms.HandleOfOther, err)
+				all[i].err = errcode.Wrap(errcode.HandleOfOther, err)
 			} else if q.Restored.Load().Outdates(all[i].Receipt) {
-				all[i].err = dms.Errorf(dms.HandleInvalid, "the receipt handle was issued before the queue was restored")
+				all[i].err = errcode.Errorf(errcode.HandleInvalid, "the receipt handle was issued before the queue was restored")
 			}
 		}
 		for _, kind := range []dms.Kind{dms.Live, dms.Redriven} {

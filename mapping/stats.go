@@ -12,6 +12,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/panics"
 
 	"golang.org/x/sync/semaphore"
@@ -159,7 +160,7 @@ func (f *statsCollector) collect(ctx context.Context, logs map[string]*LogFigure
 			continue
 		}
 		q, err := f.s.Queue(ctx, id)
-		if project.Has(err, dms.QueueNotFound) {
+		if project.Has(err, errcode.QueueNotFound) {
 			continue // the queue was just deleted
 		}
 		if project.Unreadable(err) {

@@ -10,6 +10,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // LogFigures holds the statistics of one stream, as reported by one NATS server. Only the stream leader's statistics
@@ -139,7 +140,7 @@ func (f *statsCollector) selectStreams(ctx context.Context, logs map[string]*Log
 			continue
 		}
 		q, r, err := f.s.SleptQueue(ctx, id)
-		if project.Has(err, dms.QueueNotFound) || project.Unreadable(err) {
+		if project.Has(err, errcode.QueueNotFound) || project.Unreadable(err) {
 			continue // still report the other queues
 		}
 		if err != nil {

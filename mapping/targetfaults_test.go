@@ -13,6 +13,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -259,7 +260,7 @@ func TestTargetsInAFullProjectLeaveRoomForDeadLetters(t *testing.T) {
 	ps.check(err)
 	send(t, ps.b, topic, strings.Repeat("x", 400<<10))
 	ps.await(readers, func(g dms.Group) bool { return g.Available > 4 && ps.b.RoutingTotals().FailedAttempts > 0 })
-	if _, err = ps.b.Send(t.Context(), topic, dms.Send{Messages: []dms.Message{{Payload: payload("m")}}}); !project.Has(err, dms.QuotaExceeded) {
+	if _, err = ps.b.Send(t.Context(), topic, dms.Send{Messages: []dms.Message{{Payload: payload("m")}}}); !project.Has(err, errcode.QuotaExceeded) {
 		t.Fatalf("send to a full project: %v", err)
 	}
 	if n := counters(t, ps.b, readers).Available; n == copies {

@@ -10,6 +10,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -74,14 +75,14 @@ func (b *Broker) UpdateGroup(ctx context.Context, ref dms.GroupRef, change func(
 		r, err := s.Change(ctx, q, func(r *layout.Record) error {
 			g := r.Find(ref.Group)
 			if rejection = nil; g == nil {
-				return dms.Errorf(dms.GroupNotFound, "the consumer group does not exist")
+				return errcode.Errorf(errcode.GroupNotFound, "the consumer group does not exist")
 			}
 			next := g.Routing()
 			if rejection = change(&next); rejection != nil {
 				return rejection
 			}
 			if (next.Target == nil) != (g.Target == nil) {
-				return dms.Errorf(dms.BadManageBody, "a consumer group cannot gain or lose its target; create another group")
+				return errcode.Errorf(errcode.BadManageBody, "a consumer group cannot gain or lose its target; create another group")
 			}
 			if err := s.setRouting(ctx, q, g, next); err != nil {
 				return err
@@ -256,7 +257,7 @@ func (b *Broker) ResumeDelivery(ctx context.Context, ref dms.QueueRef, last uint
 		}
 		return err
 	})
-	if project.Has(err, dms.QueueNotFound) {
+	if project.Has(err, errcode.QueueNotFound) {
 		return false, nil // the queue was deleted, or is still being restored
 	}
 	return caughtUp && err == nil, err

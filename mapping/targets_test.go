@@ -11,6 +11,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/testkit"
 )
 
@@ -31,7 +32,7 @@ func TestTargetReceivesMatchingMessagesWithoutPolls(t *testing.T) {
 		t.Errorf("status: %+v", s)
 	}
 	_, err := other.Receive(t.Context(), g, live(1, 0))
-	wantCode(t, err, dms.BadParameters)
+	wantCode(t, err, errcode.BadParameters)
 
 	_, err = other.MoveGroup(t.Context(), g, dms.Position{To: dms.AtBegin}, false)
 	ps.check(err)
@@ -163,9 +164,9 @@ func TestTargetsRejectInvalidRouting(t *testing.T) {
 		}
 	}
 	_, err := ps.b.UpdateGroup(t.Context(), g, func(r *dms.Routing) error { r.Target = nil; return nil })
-	wantCode(t, err, dms.BadManageBody)
+	wantCode(t, err, errcode.BadManageBody)
 	_, err = ps.b.UpdateQueue(t.Context(), topic, dms.QueueChange{Keep: new(dms.KeepRetained)})
-	wantCode(t, err, dms.BadManageBody)
+	wantCode(t, err, errcode.BadManageBody)
 }
 
 func TestTargetsAndTopicsHaveTheirOwnLimits(t *testing.T) {
@@ -178,7 +179,7 @@ func TestTargetsAndTopicsHaveTheirOwnLimits(t *testing.T) {
 	source := ps.queue("same", dms.Normal)
 	ps.create(newTopic(strings.Repeat("n", 256)))
 	_, err := ps.b.CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: "second", Mode: dms.Normal})
-	wantCode(t, err, dms.QuotaExceeded)
+	wantCode(t, err, errcode.QuotaExceeded)
 
 	var groups []dms.NewGroup
 	for _, name := range series("g", dms.MaxTargetGroups+1) {
@@ -187,7 +188,7 @@ func TestTargetsAndTopicsHaveTheirOwnLimits(t *testing.T) {
 	_, err = ps.b.CreateGroupsAt(t.Context(), source, groups[1:])
 	ps.check(err)
 	_, err = ps.b.CreateGroupsAt(t.Context(), source, groups[:1])
-	wantCode(t, err, dms.TooManyGroups)
+	wantCode(t, err, errcode.TooManyGroups)
 	_, err = ps.b.MakeSQSGroup(t.Context(), source)
 	ps.check(err)
 
@@ -195,23 +196,23 @@ func TestTargetsAndTopicsHaveTheirOwnLimits(t *testing.T) {
 		ps.create(newTopic(name))
 	}
 	_, err = ps.b.CreateQueue(t.Context(), p.ID, newTopic("extra"))
-	wantCode(t, err, dms.QuotaExceeded)
+	wantCode(t, err, errcode.QuotaExceeded)
 }
 
 func TestTargetsNeedTheDataFormat(t *testing.T) {
 	t.Parallel()
 	ps := newPubSub(t)
-	ps.b.allowTargets = func(context.Context, tenancy.ProjectID) error { return &dms.Error{Code: dms.Unavailable} }
+	ps.b.allowTargets = func(context.Context, tenancy.ProjectID) error { return &errcode.Error{Code: errcode.Unavailable} }
 	source := ps.queue("source", dms.Normal)
 	plain := ps.group(source, "plain", dms.Routing{})
 	_, err := ps.b.CreateQueue(t.Context(), ps.p.ID, newTopic("t"))
-	wantCode(t, err, dms.Unavailable)
+	wantCode(t, err, errcode.Unavailable)
 	_, err = ps.b.CreateGroupsAt(t.Context(), source, []dms.NewGroup{{Name: "g", Routing: subscribing("to", "")}})
-	wantCode(t, err, dms.Unavailable)
+	wantCode(t, err, errcode.Unavailable)
 	_, err = ps.b.UpdateGroup(t.Context(), plain, func(r *dms.Routing) error { r.Filter = "true"; return nil })
-	wantCode(t, err, dms.Unavailable)
+	wantCode(t, err, errcode.Unavailable)
 	_, err = ps.b.RestoreQueue(t.Context(), ps.p.ID, QueueBackup{Name: "topic:t", Config: layout.QueueConfig(dms.NewQueueID(), newTopic("t"), time.Now())})
-	wantCode(t, err, dms.Unavailable)
+	wantCode(t, err, errcode.Unavailable)
 }
 
 func TestTargetsAllowHibernation(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 )
 
 func noError(t *testing.T, err error) {
@@ -97,9 +98,9 @@ func TestTriageSkipsExactlyOneMessage(t *testing.T) {
 		other := addGroup(t, a, queue, "other")
 		send(t, a, queue, "a", "b", "c")
 		noError(t, a.SkipMessage(t.Context(), group, 2)) // before the first poll
-		wantCode(t, b.SkipMessage(t.Context(), group, 2), dms.MessageNotFound)
-		wantCode(t, b.SkipMessage(t.Context(), group, 4), dms.MessageNotFound)
-		wantCode(t, b.DeadLetterMessage(t.Context(), group, 3, ""), dms.BadManageBody)
+		wantCode(t, b.SkipMessage(t.Context(), group, 2), errcode.MessageNotFound)
+		wantCode(t, b.SkipMessage(t.Context(), group, 4), errcode.MessageNotFound)
+		wantCode(t, b.DeadLetterMessage(t.Context(), group, 3, ""), errcode.BadManageBody)
 		held := receive(t, a, group, dms.Receive{Kind: dms.Live, Max: 2, Wait: time.Minute, AckWait: time.Hour})
 		noError(t, b.SkipMessage(t.Context(), group, 1))
 		acknowledge(t, a, group, dms.Live, acks(held, false), 0) // requeues the rest of the batch

@@ -11,6 +11,7 @@ import (
 	"dms/mapping/dms"
 	"dms/monitor/sample"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/codes"
@@ -187,7 +188,7 @@ func (m *metered) end(ctx context.Context, span trace.Span, name, kind string, b
 	reason := ""
 	if err != nil {
 		reason = "_OTHER"
-		if own, ok := errors.AsType[*dms.Error](err); ok {
+		if own, ok := errors.AsType[*errcode.Error](err); ok {
 			reason = string(own.Code)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"dms/monitor"
 	"dms/monitor/sample"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/testkit"
 )
 
@@ -66,7 +67,7 @@ func scrapeEverything(t *testing.T) string {
 	requests.Record(ctx, monitor.Request{Method: "GET", Route: "/", Status: 503, Code: "DMS.10250005"})
 	probes.Synced(ctx, time.Second)
 	probes.Committed(ctx, time.Second)
-	for _, messages.err = range []error{nil, &dms.Error{Code: dms.Unavailable}} {
+	for _, messages.err = range []error{nil, &errcode.Error{Code: errcode.Unavailable}} {
 		_, _ = measured.Send(ctx, aQueue(), dms.Send{Messages: make([]dms.Message, 2)})
 		_, _ = measured.Receive(ctx, aGroup(), dms.Receive{})
 	}

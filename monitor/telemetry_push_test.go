@@ -17,6 +17,7 @@ import (
 	"dms/monitor/sample"
 	"dms/monitor/watch"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 
 	"go.opentelemetry.io/otel/trace"
 )
@@ -42,7 +43,7 @@ func (m *moved) Send(_ context.Context, _ dms.QueueRef, s dms.Send) ([]dms.Sent,
 	m.sent = s
 	all := make([]dms.Sent, len(s.Messages))
 	if len(all) > 1 {
-		all[1].Err = &dms.Error{Code: dms.MessageTooBig}
+		all[1].Err = &errcode.Error{Code: errcode.MessageTooBig}
 	}
 	return all, m.err
 }
@@ -56,7 +57,7 @@ func (m *moved) Acknowledge(context.Context, dms.GroupRef, dms.Kind, []dms.Ack) 
 }
 
 func (m *moved) AcknowledgeEach(context.Context, dms.GroupRef, dms.Kind, []dms.Ack) ([]error, error) {
-	return []error{nil, nil, dms.Errorf(dms.HandleInvalid, "it has expired")}, m.err
+	return []error{nil, nil, errcode.Errorf(errcode.HandleInvalid, "it has expired")}, m.err
 }
 
 func TestWhatPassesIsMeasuredAndCounted(t *testing.T) {
@@ -82,7 +83,7 @@ func TestWhatPassesIsMeasuredAndCounted(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	m.err = dms.Errorf(dms.QueueNotFound, "it is gone")
+	m.err = errcode.Errorf(errcode.QueueNotFound, "it is gone")
 	if _, err := measured.Send(ctx, aQueue(), dms.Send{Messages: make([]dms.Message, 1)}); !errors.Is(err, m.err) {
 		t.Errorf("the error is %v", err)
 	}

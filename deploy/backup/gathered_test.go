@@ -10,6 +10,7 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -58,7 +59,7 @@ func gatheredInFullProject(w *world) {
 			for n := sender; ; n += 4 {
 				payload, err := send(n)
 				if err != nil {
-					if !errors.Is(err, &dms.Error{Code: dms.QuotaExceeded}) {
+					if !errors.Is(err, &errcode.Error{Code: errcode.QuotaExceeded}) {
 						w.t.Error(err)
 					}
 					return

@@ -11,9 +11,9 @@ import (
 
 	"dms/facade"
 	"dms/facade/limit"
-	"dms/mapping/dms"
 	"dms/tenancy"
 	"dms/tenancy/audit"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -69,7 +69,7 @@ func (h *server) admit(w http.ResponseWriter, r *http.Request) error {
 	source := limit.Source(h.Proxies.Client(r))
 	if wait, ok := h.failures.Allowed(source, time.Now()); !ok {
 		w.Header().Set("Retry-After", strconv.FormatInt(max(limit.Seconds(wait), 1), 10))
-		return dms.Errorf(dms.TooManyRequests, "too many requests with invalid credentials from this address; retry later")
+		return errcode.Errorf(errcode.TooManyRequests, "too many requests with invalid credentials from this address; retry later")
 	}
 	id, err := h.credential.check(r)
 	if err == nil && !h.firstUse(r.Context(), id) {
@@ -77,7 +77,7 @@ func (h *server) admit(w http.ResponseWriter, r *http.Request) error {
 	}
 	if err != nil {
 		h.failures.Failed(source, time.Now())
-		return dms.Errorf(dms.TokenInvalid, "%v", err)
+		return errcode.Errorf(errcode.TokenInvalid, "%v", err)
 	}
 	return nil
 }
@@ -98,11 +98,11 @@ func (h *server) firstUse(ctx context.Context, id string) bool {
 
 // reject responds with an error, and counts a rejection in the service's audit trail.
 func (h *server) reject(w http.ResponseWriter, r *http.Request, action string, err error) {
-	code := dms.Unavailable
-	if own, ok := errors.AsType[*dms.Error](err); ok {
+	code := errcode.Unavailable
+	if own, ok := errors.AsType[*errcode.Error](err); ok {
 		code = own.Code
 	}
-	err = dms.Errorf(code, "%v", err) // the operator gets the whole cause
+	err = errcode.Errorf(code, "%v", err) // the operator gets the whole cause
 	if status, published := facade.Published(err); h.Audit != nil && status < http.StatusInternalServerError {
 		count := audit.Count{Action: action, Code: published}
 		count.Target, _ = tenancy.ParseProjectID(r.PathValue("project")) // empty if there is none

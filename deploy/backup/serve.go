@@ -10,9 +10,9 @@ import (
 
 	"dms/facade/limit"
 	"dms/mapping"
-	"dms/mapping/dms"
 	"dms/tenancy"
 	"dms/tenancy/audit"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -158,7 +158,7 @@ func readBody(r *http.Request, into any) error {
 		return err
 	}
 	if err := json.Unmarshal(body, into); err != nil {
-		return dms.Errorf(dms.BadManageBody, "%v", err)
+		return errcode.Errorf(errcode.BadManageBody, "%v", err)
 	}
 	return nil
 }
@@ -186,7 +186,7 @@ func (h *server) currentProjects(ctx context.Context) ([]Project, error) {
 func projectOf(r *http.Request) (tenancy.ProjectID, error) {
 	id, err := tenancy.ParseProjectID(r.PathValue("project"))
 	if err != nil {
-		return "", &dms.Error{Code: dms.BadProjectID}
+		return "", &errcode.Error{Code: errcode.BadProjectID}
 	}
 	return id, nil
 }
@@ -201,18 +201,18 @@ func (h *server) projectFor(ctx context.Context, id tenancy.ProjectID, format in
 		switch {
 		case p.ID != id:
 		case p.TargetAuthorization && format < formatAuthorization:
-			return p, dms.Errorf(dms.BadParameters, "the project uses HTTP targets with an Authorization value; back it up with a newer version of dms")
+			return p, errcode.Errorf(errcode.BadParameters, "the project uses HTTP targets with an Authorization value; back it up with a newer version of dms")
 		case (p.Frozen || p.Held) && format < formatAuthorization:
-			return p, dms.Errorf(dms.BadParameters, "the project is frozen or held; back it up with a newer version of dms")
+			return p, errcode.Errorf(errcode.BadParameters, "the project is frozen or held; back it up with a newer version of dms")
 		case p.Delivery && format < formatDelivery:
-			return p, dms.Errorf(dms.BadParameters, "the project uses delivery policies, HTTP targets or compact bulk messages; back it up with a newer version of dms")
+			return p, errcode.Errorf(errcode.BadParameters, "the project uses delivery policies, HTTP targets or compact bulk messages; back it up with a newer version of dms")
 		case p.PubSub && format < formatPubSub:
-			return p, dms.Errorf(dms.BadParameters, "the project uses topics, filters or targets; back it up with a newer version of dms")
+			return p, errcode.Errorf(errcode.BadParameters, "the project uses topics, filters or targets; back it up with a newer version of dms")
 		default:
 			return p, nil
 		}
 	}
-	return Project{}, &dms.Error{Code: dms.ProjectNotFound}
+	return Project{}, &errcode.Error{Code: errcode.ProjectNotFound}
 }
 
 // take answers with everything that a project stores.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"dms/mapping"
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // These paths are below Path. Earlier versions reject them, so they never serve a follower.
@@ -72,7 +72,7 @@ func (h changesServer) beginPass(_ http.ResponseWriter, r *http.Request) (_ any,
 func (h changesServer) checkInstance(ctx context.Context, want string) error {
 	instance, err := h.Instance(ctx)
 	if err == nil && instance != want {
-		return dms.Errorf(dms.BadParameters, "the backup belongs to another cluster")
+		return errcode.Errorf(errcode.BadParameters, "the backup belongs to another cluster")
 	}
 	return err
 }

@@ -8,9 +8,9 @@ import (
 	"net/http"
 	"time"
 
-	"dms/mapping/dms"
 	"dms/tenancy"
 	"dms/tenancy/audit"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/registry"
 	"dms/tenancy/streams"
 )
@@ -93,10 +93,10 @@ func (h *server) move(w http.ResponseWriter, r *http.Request) (any, error) {
 		action = "activateProject"
 		status, err = h.moves.ActivateCopy(ctx, id, req.Copy)
 	default:
-		return nil, &dms.Error{Code: dms.NoSuchRoute}
+		return nil, &errcode.Error{Code: errcode.NoSuchRoute}
 	}
 	if errors.Is(err, tenancy.ErrNoProject) {
-		return nil, dms.Wrap(dms.ProjectNotFound, err)
+		return nil, errcode.Wrap(errcode.ProjectNotFound, err)
 	}
 	if action != "" {
 		h.record(r, action, audit.Object{Project: id}, err)
@@ -125,7 +125,7 @@ func (h *server) fenced(begins bool, serve handler) handler {
 			return nil, err
 		}
 		if (copyID != "" || p.Move == tenancy.MoveIncoming) && p.RestoreID != copyID {
-			return nil, dms.Errorf(dms.ProjectState, "another move or restore has replaced this copy of the project")
+			return nil, errcode.Errorf(errcode.ProjectState, "another move or restore has replaced this copy of the project")
 		}
 		return serve(w, r)
 	}

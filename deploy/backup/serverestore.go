@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"dms/mapping"
-	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy"
 	"dms/tenancy/audit"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -118,7 +118,7 @@ func readUpload(w http.ResponseWriter, r *http.Request, head any) (tenancy.Proje
 		return "", nil, err
 	}
 	if err := json.Unmarshal(line, head); err != nil {
-		return "", nil, dms.Errorf(dms.BadManageBody, "%v", err)
+		return "", nil, errcode.Errorf(errcode.BadManageBody, "%v", err)
 	}
 	return id, io.MultiReader(start, body), nil
 }
@@ -134,7 +134,7 @@ func receiveStream(store storeStream) handler {
 			return nil, err
 		}
 		if name := r.PathValue("stream"); name != "" && name != s.Config.Name {
-			return nil, dms.Errorf(dms.BadManageBody, "the stream name %q does not match the URL", s.Config.Name)
+			return nil, errcode.Errorf(errcode.BadManageBody, "the stream name %q does not match the URL", s.Config.Name)
 		}
 		if err = store(r.Context(), id, s, archive); err == nil {
 			_, err = io.Copy(io.Discard, archive) // which store may not have needed

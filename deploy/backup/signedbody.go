@@ -9,14 +9,14 @@ import (
 	"io"
 	"slices"
 
-	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // A signed body is a series of chunks: length (4 bytes), data, and an HMAC of the chunk's number and data. An empty chunk ends it.
 
 const maxChunk = 64 << 10
 
-var errBodySignature = dms.Errorf(dms.TokenInvalid, "the request body does not match its signature")
+var errBodySignature = errcode.Errorf(errcode.TokenInvalid, "the request body does not match its signature")
 
 // chunks is a body that is produced one chunk at a time.
 type chunks struct {

@@ -24,7 +24,7 @@ func deliveryFaults() []fault {
 		want:  "the next poll gets []",
 	}, {
 		name:  "a group at its limit looks empty",
-		patch: insert("mapping/home/serving.go", "return dms.Errorf(dms.ConsumeFailed", "return nil"),
+		patch: insert("mapping/home/serving.go", "return errcode.Errorf(errcode.ConsumeFailed", "return nil"),
 		test:  "TestPollFailsAtInFlightLimit",
 		want:  "the poll ends with <nil>",
 	}, {

@@ -28,7 +28,7 @@ func queueFaults() []fault {
 		want:  "fitted in 6 MiB",
 	}, {
 		name:  "a full cluster is taken for a transient error",
-		patch: insert("mapping/project/createstream.go", "return ErrNoRoom", "return dms.Wrap(dms.Unavailable, errNoPeers)"),
+		patch: insert("mapping/project/createstream.go", "return ErrNoRoom", "return errcode.Wrap(errcode.Unavailable, errNoPeers)"),
 		test:  "TestFullClusterRejectsNewQueues",
 		want:  "want a quota error",
 	}}

@@ -1,6 +1,10 @@
 package dms
 
-import "time"
+import (
+	"time"
+
+	"dms/tenancy/base/errcode"
+)
 
 // Limits of a delivery policy.
 const (
@@ -23,9 +27,9 @@ type DeliveryPolicy struct {
 func (p DeliveryPolicy) Validate() error {
 	switch {
 	case p.Rate != 0 && !(p.Rate >= MinDeliveryRate && p.Rate <= MaxDeliveryRate):
-		return Errorf(BadManageBody, "delivery.rate must be from %v to %d messages a second, or 0 for no limit", MinDeliveryRate, MaxDeliveryRate)
+		return errcode.Errorf(errcode.BadManageBody, "delivery.rate must be from %v to %d messages a second, or 0 for no limit", MinDeliveryRate, MaxDeliveryRate)
 	case p.MaxInFlight < 0 || p.MaxInFlight > MaxInFlight:
-		return Errorf(BadManageBody, "delivery.max_in_flight must be from 1 to %d, or 0 for no limit", MaxInFlight)
+		return errcode.Errorf(errcode.BadManageBody, "delivery.max_in_flight must be from 1 to %d, or 0 for no limit", MaxInFlight)
 	case p.Retry != Backoff{}:
 		return p.Retry.validate()
 	}
@@ -54,11 +58,11 @@ func NewBackoff(minSeconds, maxSeconds *int) (Backoff, error) {
 func (b Backoff) validate() error {
 	for _, d := range []time.Duration{b.Min, b.Max} {
 		if d < MinRetryDelay || d > MaxRetryDelay || d%time.Second != 0 {
-			return Errorf(BadManageBody, "delivery.retry.min_seconds and max_seconds must be whole numbers from 1 to %d", MaxRetryDelay/time.Second)
+			return errcode.Errorf(errcode.BadManageBody, "delivery.retry.min_seconds and max_seconds must be whole numbers from 1 to %d", MaxRetryDelay/time.Second)
 		}
 	}
 	if b.Min > b.Max {
-		return Errorf(BadManageBody, "delivery.retry.min_seconds must not exceed max_seconds")
+		return errcode.Errorf(errcode.BadManageBody, "delivery.retry.min_seconds must not exceed max_seconds")
 	}
 	return nil
 }

@@ -1,5 +1,7 @@
 package dms
 
+import "dms/tenancy/base/errcode"
+
 // Flow says where the messages of a queue or topic go by themselves. It refers to queues by name.
 type Flow struct {
 	Forwards        bool     // it has a group whose target stores copies
@@ -64,7 +66,7 @@ const forwardedOnce = ", and a message is forwarded only once"
 // CheckSource returns why a queue cannot get a group with a target, or nil.
 func (h Hops) CheckSource(queue string) error {
 	if h.receives[queue] {
-		return Errorf(BadManageBody, "queue %q receives messages from a topic or another queue's target"+forwardedOnce+
+		return errcode.Errorf(errcode.BadManageBody, "queue %q receives messages from a topic or another queue's target"+forwardedOnce+
 			"; add the target to the original source instead", queue)
 	}
 	return nil
@@ -74,9 +76,9 @@ func (h Hops) CheckSource(queue string) error {
 func (h Hops) CheckDestination(queue string) error {
 	switch {
 	case h.flows[queue].Forwards:
-		return Errorf(BadManageBody, "queue %q has targets of its own"+forwardedOnce, queue)
+		return errcode.Errorf(errcode.BadManageBody, "queue %q has targets of its own"+forwardedOnce, queue)
 	case h.forwards[queue]:
-		return Errorf(BadManageBody, "the dead letters of queue %q go to a queue that has targets"+forwardedOnce, queue)
+		return errcode.Errorf(errcode.BadManageBody, "the dead letters of queue %q go to a queue that has targets"+forwardedOnce, queue)
 	}
 	return nil
 }
@@ -84,7 +86,7 @@ func (h Hops) CheckDestination(queue string) error {
 // CheckDeadLetterQueue returns why source cannot get this SQS dead-letter queue, or nil.
 func (h Hops) CheckDeadLetterQueue(source, deadLetterQueue string) error {
 	if source != deadLetterQueue && h.receives[source] && h.forwards[deadLetterQueue] {
-		return Errorf(BadManageBody, "queue %q receives messages from a topic or another queue's target, its dead-letter queue %q "+
+		return errcode.Errorf(errcode.BadManageBody, "queue %q receives messages from a topic or another queue's target, its dead-letter queue %q "+
 			"leads to a target"+forwardedOnce, source, deadLetterQueue)
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 
 	"github.com/google/uuid"
 )
@@ -40,7 +41,7 @@ func NewGroupID() GroupID { return GroupID("g-" + uuid.NewString()) }
 // ParseQueueID accepts only the form of QueueID. Otherwise the error is BadQueueID.
 func ParseQueueID(s string) (QueueID, error) {
 	if !canonicalUUID(s) {
-		return "", Errorf(BadQueueID, "the queue ID is not a UUID of 36 lower-case characters")
+		return "", errcode.Errorf(errcode.BadQueueID, "the queue ID is not a UUID of 36 lower-case characters")
 	}
 	return QueueID(s), nil
 }
@@ -49,7 +50,7 @@ func ParseQueueID(s string) (QueueID, error) {
 func ParseGroupID(s string) (GroupID, error) {
 	rest, ok := strings.CutPrefix(s, "g-")
 	if !ok || !canonicalUUID(rest) {
-		return "", Errorf(BadGroupID, `the group ID is not "g-" and a UUID of 36 lower-case characters`)
+		return "", errcode.Errorf(errcode.BadGroupID, `the group ID is not "g-" and a UUID of 36 lower-case characters`)
 	}
 	return GroupID(s), nil
 }

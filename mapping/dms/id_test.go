@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+
+	"dms/tenancy/base/errcode"
 )
 
 func TestNewIdsAreCanonicalAndDistinct(t *testing.T) {
@@ -33,18 +35,18 @@ func TestIdsOfAnyOtherFormAreRefused(t *testing.T) {
 		id[:9] + "-" + id[10:], "g-" + id, strings.Repeat("-", 36), strings.Repeat("0", 36), id[:35] + ".", id[:35] + "*",
 	} {
 		_, err := ParseQueueID(s)
-		wantCode(t, "queue "+s, err, BadQueueID)
+		wantCode(t, "queue "+s, err, errcode.BadQueueID)
 		if s == "g-"+id {
 			continue
 		}
 		for _, prefix := range []string{"", "g-"} {
 			_, err = ParseGroupID(prefix + s)
-			wantCode(t, "group "+prefix+s, err, BadGroupID)
+			wantCode(t, "group "+prefix+s, err, errcode.BadGroupID)
 		}
 	}
 	for _, s := range []string{id, "G-" + id, "g_" + id, "g" + id, "g-g-" + id, "g- " + id} {
 		_, err := ParseGroupID(s)
-		wantCode(t, "group "+s, err, BadGroupID)
+		wantCode(t, "group "+s, err, errcode.BadGroupID)
 	}
 }
 

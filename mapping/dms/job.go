@@ -1,6 +1,10 @@
 package dms
 
-import "time"
+import (
+	"time"
+
+	"dms/tenancy/base/errcode"
+)
 
 // Limits of moving dead letters.
 const (
@@ -16,7 +20,7 @@ type JobID string
 // ParseJobID accepts only the form of JobID. Any other id is that of an unknown job.
 func ParseJobID(s string) (JobID, error) {
 	if !canonicalUUID(s) {
-		return "", Errorf(JobNotFound, "the project has no job with this ID")
+		return "", errcode.Errorf(errcode.JobNotFound, "the project has no job with this ID")
 	}
 	return JobID(s), nil
 }
@@ -59,20 +63,20 @@ func (r Redrive) Validate() error {
 	switch r.Target {
 	case ToGroup, ToQueue:
 		if r.Other != "" {
-			return Errorf(BadManageBody, `queue_id is only valid with target "other"`)
+			return errcode.Errorf(errcode.BadManageBody, `queue_id is only valid with target "other"`)
 		}
 	case ToOther:
 		if r.Other == "" {
-			return Errorf(BadManageBody, `queue_id is required with target "other"`)
+			return errcode.Errorf(errcode.BadManageBody, `queue_id is required with target "other"`)
 		}
 	default:
-		return Errorf(BadManageBody, `target must be "group", "queue" or "other"`)
+		return errcode.Errorf(errcode.BadManageBody, `target must be "group", "queue" or "other"`)
 	}
 	if len(r.Sequences) > MaxChosen {
-		return Errorf(BadManageBody, "sequences must have at most %d elements", MaxChosen)
+		return errcode.Errorf(errcode.BadManageBody, "sequences must have at most %d elements", MaxChosen)
 	}
 	if r.Rate < 0 || r.Rate > MaxRate {
-		return Errorf(BadManageBody, "rate must be 0 to %d messages per second", MaxRate)
+		return errcode.Errorf(errcode.BadManageBody, "rate must be 0 to %d messages per second", MaxRate)
 	}
 	return r.Search.Validate()
 }

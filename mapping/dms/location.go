@@ -1,5 +1,7 @@
 package dms
 
+import "dms/tenancy/base/errcode"
+
 // Outcomes that only the history of a single message has.
 const (
 	OutcomePending   Outcome = "pending"   // the message is in the group's backlog, or delayed
@@ -10,7 +12,7 @@ const (
 // ParseMessageID accepts only the form of the IDs that a send returns.
 func ParseMessageID(s string) (MessageID, error) {
 	if !canonicalUUID(s) {
-		return "", Errorf(BadParameters, "the message ID is not a UUID of 36 lower-case characters")
+		return "", errcode.Errorf(errcode.BadParameters, "the message ID is not a UUID of 36 lower-case characters")
 	}
 	return MessageID(s), nil
 }

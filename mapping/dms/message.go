@@ -1,6 +1,10 @@
 package dms
 
-import "time"
+import (
+	"time"
+
+	"dms/tenancy/base/errcode"
+)
 
 // Published limits of sending and consuming.
 const (
@@ -35,10 +39,10 @@ type Message struct {
 // ValidateLabel checks one label of a message or of a filter.
 func ValidateLabel(s string) error {
 	if n := len(s); n < 1 || n > maxLabelLen {
-		return Errorf(BadLabel, "a tag must have 1 to 64 characters")
+		return errcode.Errorf(errcode.BadLabel, "a tag must have 1 to 64 characters")
 	}
 	if !plainName(s) {
-		return Errorf(BadLabel, "a tag may contain only letters, digits, hyphens and underscores")
+		return errcode.Errorf(errcode.BadLabel, "a tag may contain only letters, digits, hyphens and underscores")
 	}
 	return nil
 }

@@ -1,6 +1,10 @@
 package dms
 
-import "time"
+import (
+	"time"
+
+	"dms/tenancy/base/errcode"
+)
 
 // Published limits of looking at messages.
 const (
@@ -45,7 +49,7 @@ type Attribute struct {
 // Validate checks one attribute of a search.
 func (a Attribute) Validate() error {
 	if a.Name == "" || len(a.Name)+len(a.Value) > MaxSearchText {
-		return Errorf(BadParameters, "an attribute must have a name, and at most %d bytes with its value", MaxSearchText)
+		return errcode.Errorf(errcode.BadParameters, "an attribute must have a name, and at most %d bytes with its value", MaxSearchText)
 	}
 	return nil
 }
@@ -58,7 +62,7 @@ func (s Search) Empty() bool {
 // Validate checks all but the filter. That is checked when it is compiled.
 func (s Search) Validate() error {
 	if len(s.Labels) > MaxLabels {
-		return Errorf(BadParameters, "a search can have at most %d tags", MaxLabels)
+		return errcode.Errorf(errcode.BadParameters, "a search can have at most %d tags", MaxLabels)
 	}
 	for _, l := range s.Labels {
 		if err := ValidateLabel(l); err != nil {
@@ -66,7 +70,7 @@ func (s Search) Validate() error {
 		}
 	}
 	if len(s.Attributes) > MaxSearchAttributes {
-		return Errorf(BadParameters, "a search can have at most %d attributes", MaxSearchAttributes)
+		return errcode.Errorf(errcode.BadParameters, "a search can have at most %d attributes", MaxSearchAttributes)
 	}
 	for _, a := range s.Attributes {
 		if err := a.Validate(); err != nil {
@@ -74,10 +78,10 @@ func (s Search) Validate() error {
 		}
 	}
 	if len(s.Text) > MaxSearchText {
-		return Errorf(BadParameters, "the text must have at most %d bytes", MaxSearchText)
+		return errcode.Errorf(errcode.BadParameters, "the text must have at most %d bytes", MaxSearchText)
 	}
 	if len(s.Filter) > MaxSearchText {
-		return Errorf(BadParameters, "the filter must have at most %d bytes", MaxSearchText)
+		return errcode.Errorf(errcode.BadParameters, "the filter must have at most %d bytes", MaxSearchText)
 	}
 	return nil
 }
@@ -101,21 +105,21 @@ func (p Peek) Validate() error {
 	switch p.Source {
 	case InQueue, InDelay:
 		if p.Group != "" {
-			return Errorf(BadParameters, "group_id is not allowed with source %q", p.Source)
+			return errcode.Errorf(errcode.BadParameters, "group_id is not allowed with source %q", p.Source)
 		}
 	case InBacklog, InFlight:
 		if p.Group == "" {
-			return Errorf(BadParameters, "group_id is required with source %q", p.Source)
+			return errcode.Errorf(errcode.BadParameters, "group_id is required with source %q", p.Source)
 		}
 	case InDead:
 	default:
-		return Errorf(BadParameters, `source must be "queue", "backlog", "in_flight", "dead_letters" or "delayed"`)
+		return errcode.Errorf(errcode.BadParameters, `source must be "queue", "backlog", "in_flight", "dead_letters" or "delayed"`)
 	}
 	if p.Limit < 1 || p.Limit > MaxPeek {
-		return Errorf(BadParameters, "limit must be 1 to %d", MaxPeek)
+		return errcode.Errorf(errcode.BadParameters, "limit must be 1 to %d", MaxPeek)
 	}
 	if p.FromSequence > 0 && !p.FromTime.IsZero() {
-		return Errorf(BadParameters, "from_sequence and from_time cannot be given together")
+		return errcode.Errorf(errcode.BadParameters, "from_sequence and from_time cannot be given together")
 	}
 	return p.Search.Validate()
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/textfile"
 )
 
@@ -88,9 +89,9 @@ func (t *HTTPTarget) Origin() string {
 func (t *HTTPTarget) Validate() error {
 	switch {
 	case len(t.URL) > MaxTargetURL || t.Origin() == "":
-		return Errorf(BadManageBody, "target.url must be an absolute URL of at most %d bytes", MaxTargetURL)
+		return errcode.Errorf(errcode.BadManageBody, "target.url must be an absolute URL of at most %d bytes", MaxTargetURL)
 	case t.Secret != "" && (len(t.Secret) < minTargetSecret || len(t.Secret) > maxTargetSecret):
-		return Errorf(BadManageBody, "target.secret must have %d to %d bytes", minTargetSecret, maxTargetSecret)
+		return errcode.Errorf(errcode.BadManageBody, "target.secret must have %d to %d bytes", minTargetSecret, maxTargetSecret)
 	}
 	return cmp.Or(t.validateAuthorization(), t.validateNumbers())
 }
@@ -103,7 +104,7 @@ func (t *HTTPTarget) validateAuthorization() error {
 	var problem string
 	switch value := string(*t.Authorization); {
 	case len(value) > maxTargetAuthorization:
-		return Errorf(BadManageBody, "target.authorization must have at most %d bytes", maxTargetAuthorization)
+		return errcode.Errorf(errcode.BadManageBody, "target.authorization must have at most %d bytes", maxTargetAuthorization)
 	case strings.ContainsFunc(value, func(r rune) bool { return r < ' ' || r > '~' }):
 		problem = "must be one line of printable ASCII"
 	case slices.Contains([]string{"basic", "bearer"}, strings.ToLower(strings.TrimSpace(value))):
@@ -117,17 +118,17 @@ func (t *HTTPTarget) validateAuthorization() error {
 	default:
 		return nil
 	}
-	return Errorf(BadManageBody, `target.authorization %s; use a value such as "Bearer TOKEN"`, problem)
+	return errcode.Errorf(errcode.BadManageBody, `target.authorization %s; use a value such as "Bearer TOKEN"`, problem)
 }
 
 func (t *HTTPTarget) validateNumbers() error {
 	switch {
 	case t.Concurrency < 0 || t.Concurrency > MaxTargetConcurrency:
-		return Errorf(BadManageBody, "target.concurrency must be from 1 to %d", MaxTargetConcurrency)
+		return errcode.Errorf(errcode.BadManageBody, "target.concurrency must be from 1 to %d", MaxTargetConcurrency)
 	case t.Timeout < 0 || t.Timeout > MaxTargetTimeout || t.Timeout%time.Second != 0:
-		return Errorf(BadManageBody, "target.timeout must be a whole number of seconds from 1 to %d", MaxTargetTimeout/time.Second)
+		return errcode.Errorf(errcode.BadManageBody, "target.timeout must be a whole number of seconds from 1 to %d", MaxTargetTimeout/time.Second)
 	case t.MaxAttempts < 0 || t.MaxAttempts > MaxTargetAttempts:
-		return Errorf(BadManageBody, "target.max_attempts must be from 1 to %d", MaxTargetAttempts)
+		return errcode.Errorf(errcode.BadManageBody, "target.max_attempts must be from 1 to %d", MaxTargetAttempts)
 	}
 	return nil
 }
@@ -225,16 +226,16 @@ func CheckNewSecret(field, secret string) error {
 	const prefix = "whsec_"
 	switch trimmed := textfile.Trim(secret); {
 	case secret != "" && trimmed == "":
-		return Errorf(BadManageBody, "%s contains only whitespace", field)
+		return errcode.Errorf(errcode.BadManageBody, "%s contains only whitespace", field)
 	case textfile.HasVariable(trimmed):
-		return Errorf(BadManageBody, "%s contains a template variable, which DMS does not expand: replace it with its value", field)
+		return errcode.Errorf(errcode.BadManageBody, "%s contains a template variable, which DMS does not expand: replace it with its value", field)
 	case !strings.Contains(strings.ReplaceAll(secret, "\x00", ""), prefix): // UTF-16 has NULs between its letters
 		return nil
 	}
 	// Base64 has no underscore, so text before the prefix also fails.
 	key, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(strings.TrimPrefix(secret, prefix), "=\r\n"))
 	if err != nil || len(key) == 0 {
-		return Errorf(BadManageBody, `%s contains %q, but is not that prefix followed by standard base64: `+
+		return errcode.Errorf(errcode.BadManageBody, `%s contains %q, but is not that prefix followed by standard base64: `+
 			`remove quotes and spaces, and write "+" and "/" for "-" and "_"`, field, prefix)
 	}
 	return nil

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"dms/tenancy/base/errcode"
 )
 
 // Mode says in which order a queue delivers.
@@ -71,7 +73,7 @@ const (
 
 func (k Keep) validate() error {
 	if k != KeepRetained && k != KeepUnread {
-		return Errorf(BadManageBody, `keep must be "retention" or "until_consumed"`)
+		return errcode.Errorf(errcode.BadManageBody, `keep must be "retention" or "until_consumed"`)
 	}
 	return nil
 }
@@ -85,19 +87,19 @@ func (q NewQueue) Validate() error {
 		return q.validateSQS()
 	}
 	if n := len(q.Name); n < 1 || n > maxNameLen {
-		return Errorf(BadQueueName, "the queue name must have 1 to 64 characters")
+		return errcode.Errorf(errcode.BadQueueName, "the queue name must have 1 to 64 characters")
 	}
 	if !plainName(q.Name) {
-		return Errorf(BadNameChars, "the name may contain only letters, digits, hyphens and underscores")
+		return errcode.Errorf(errcode.BadNameChars, "the name may contain only letters, digits, hyphens and underscores")
 	}
 	if q.Mode != Normal && q.Mode != FIFO {
-		return Errorf(BadManageBody, "queue_mode must be NORMAL or FIFO")
+		return errcode.Errorf(errcode.BadManageBody, "queue_mode must be NORMAL or FIFO")
 	}
 	if err := validateDescription(q.Description); err != nil {
 		return err
 	}
 	if q.MaxConsumeCount < 0 || q.MaxConsumeCount > maxConsume {
-		return Errorf(BadMaxConsume, "max_consume_count must be 1 to 100")
+		return errcode.Errorf(errcode.BadMaxConsume, "max_consume_count must be 1 to 100")
 	}
 	return q.Keep.validate()
 }
@@ -108,15 +110,15 @@ func (q NewQueue) validateSQS() error {
 	name, topic := strings.CutPrefix(name, TopicPrefix)
 	switch {
 	case topic && (len(q.Name) > len(TopicPrefix)+maxTopicName || name == ""):
-		return Errorf(BadQueueName, "the topic name must have 1 to %d characters", maxTopicName)
+		return errcode.Errorf(errcode.BadQueueName, "the topic name must have 1 to %d characters", maxTopicName)
 	case !topic && (len(q.Name) > sqsNameLen || name == ""):
-		return Errorf(BadQueueName, "the queue name must have 1 to %d characters", sqsNameLen)
+		return errcode.Errorf(errcode.BadQueueName, "the queue name must have 1 to %d characters", sqsNameLen)
 	case fifo != (q.Mode == FIFO):
-		return Errorf(BadNameChars, "the name of an SQS queue must end in %q if and only if it is a FIFO queue", sqsFIFO)
+		return errcode.Errorf(errcode.BadNameChars, "the name of an SQS queue must end in %q if and only if it is a FIFO queue", sqsFIFO)
 	case !plainName(name):
-		return &Error{Code: BadNameChars}
+		return &errcode.Error{Code: errcode.BadNameChars}
 	case q.MaxConsumeCount < 0 || q.MaxConsumeCount > sqsConsume:
-		return &Error{Code: BadMaxConsume}
+		return &errcode.Error{Code: errcode.BadMaxConsume}
 	}
 	return q.Keep.validate()
 }
@@ -126,10 +128,10 @@ func validateDescription(d *string) error {
 		return nil
 	}
 	if utf8.RuneCountInString(*d) > maxDescription {
-		return Errorf(BadDescription, "the description must have at most 160 characters")
+		return errcode.Errorf(errcode.BadDescription, "the description must have at most 160 characters")
 	}
 	if strings.ContainsAny(*d, "<>") {
-		return Errorf(BadDescChars, "the description must not contain < or >")
+		return errcode.Errorf(errcode.BadDescChars, "the description must not contain < or >")
 	}
 	return nil
 }
@@ -145,7 +147,7 @@ type QueueChange struct {
 // Validate checks all that needs no look-up.
 func (c QueueChange) Validate() error {
 	if c == (QueueChange{}) {
-		return Errorf(BadManageBody, "the update is empty: set description, redrive_policy, max_consume_count, retention_hours or keep")
+		return errcode.Errorf(errcode.BadManageBody, "the update is empty: set description, redrive_policy, max_consume_count, retention_hours or keep")
 	}
 	if c.Keep != nil {
 		if err := c.Keep.validate(); err != nil {
@@ -156,10 +158,10 @@ func (c QueueChange) Validate() error {
 		return err
 	}
 	if n := c.MaxConsumeCount; n != nil && (*n < 0 || *n > maxConsume) {
-		return Errorf(BadMaxConsume, "max_consume_count must be 1 to 100")
+		return errcode.Errorf(errcode.BadMaxConsume, "max_consume_count must be 1 to 100")
 	}
 	if r := c.Retention; r != nil && (*r < MinRetention || *r > MaxRetention || *r%time.Hour != 0) {
-		return Errorf(BadRetention, "retention_hours must be a whole number from %d to %d", MinRetention/time.Hour, MaxRetention/time.Hour)
+		return errcode.Errorf(errcode.BadRetention, "retention_hours must be a whole number from %d to %d", MinRetention/time.Hour, MaxRetention/time.Hour)
 	}
 	return nil
 }
@@ -177,23 +179,23 @@ type Purge struct {
 // Validate checks all that needs no look-up.
 func (p Purge) Validate() error {
 	if len(p.Sequences) > 0 && (p.Source != InDead || p.Group == "") {
-		return Errorf(BadManageBody, `sequences requires source "dead_letters" and a group_id`)
+		return errcode.Errorf(errcode.BadManageBody, `sequences requires source "dead_letters" and a group_id`)
 	}
 	if p.Cause != "" && (p.Source != InDead || p.Group == "") {
-		return Errorf(BadManageBody, `cause requires source "dead_letters" and a group_id`)
+		return errcode.Errorf(errcode.BadManageBody, `cause requires source "dead_letters" and a group_id`)
 	}
 	switch p.Source {
 	case InQueue, InDelay:
 		if p.Group != "" {
-			return Errorf(BadManageBody, "group_id is not allowed with source %q", p.Source)
+			return errcode.Errorf(errcode.BadManageBody, "group_id is not allowed with source %q", p.Source)
 		}
 	case InBacklog:
 		if p.Group == "" {
-			return Errorf(BadManageBody, "group_id is required with source %q", p.Source)
+			return errcode.Errorf(errcode.BadManageBody, "group_id is required with source %q", p.Source)
 		}
 	case InDead:
 	default:
-		return Errorf(BadManageBody, `source must be "queue", "backlog", "dead_letters" or "delayed"`)
+		return errcode.Errorf(errcode.BadManageBody, `source must be "queue", "backlog", "dead_letters" or "delayed"`)
 	}
 	return nil
 }
@@ -221,17 +223,17 @@ func (p Position) Validate() error {
 	case AtBegin, AtEnd:
 	case AtTime:
 		if p.Time.IsZero() {
-			return Errorf(BadManageBody, `time is required for position "time"`)
+			return errcode.Errorf(errcode.BadManageBody, `time is required for position "time"`)
 		}
 	case AtSequence:
 		if p.Sequence == 0 {
-			return Errorf(BadManageBody, `sequence (1 or more) is required for position "sequence"`)
+			return errcode.Errorf(errcode.BadManageBody, `sequence (1 or more) is required for position "sequence"`)
 		}
 	default:
-		return Errorf(BadManageBody, `the field "to" must be "begin", "end", "time" or "sequence"`)
+		return errcode.Errorf(errcode.BadManageBody, `the field "to" must be "begin", "end", "time" or "sequence"`)
 	}
 	if p.To != AtTime && !p.Time.IsZero() || p.To != AtSequence && p.Sequence != 0 {
-		return Errorf(BadManageBody, `time is only valid for position "time", and sequence for position "sequence"`)
+		return errcode.Errorf(errcode.BadManageBody, `time is only valid for position "time", and sequence for position "sequence"`)
 	}
 	return nil
 }
@@ -295,10 +297,10 @@ type Counters struct {
 // ValidateGroupName checks a group's name: 1 to 32 letters, digits, "-" and "_".
 func ValidateGroupName(name string) error {
 	if n := len(name); n < 1 || n > maxGroupName {
-		return Errorf(BadGroupName, "the group name must have 1 to 32 characters")
+		return errcode.Errorf(errcode.BadGroupName, "the group name must have 1 to 32 characters")
 	}
 	if !plainName(name) {
-		return Errorf(BadNameChars, "the name may contain only letters, digits, hyphens and underscores")
+		return errcode.Errorf(errcode.BadNameChars, "the name may contain only letters, digits, hyphens and underscores")
 	}
 	return nil
 }

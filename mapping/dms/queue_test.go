@@ -4,11 +4,13 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"dms/tenancy/base/errcode"
 )
 
 // wantCode checks that err has the code and a sentence for the caller; an empty code
 // means no error.
-func wantCode(t *testing.T, what string, err error, want Code) {
+func wantCode(t *testing.T, what string, err error, want errcode.Code) {
 	t.Helper()
 	if want == "" {
 		if err != nil {
@@ -16,7 +18,7 @@ func wantCode(t *testing.T, what string, err error, want Code) {
 		}
 		return
 	}
-	own, ok := errors.AsType[*Error](err)
+	own, ok := errors.AsType[*errcode.Error](err)
 	if !ok || own.Code != want || own.Message == "" {
 		t.Errorf("%s: error is %v, want code %s with a message", what, err, want)
 	}
@@ -30,11 +32,11 @@ func TestNamesAndLabelsHoldPlainCharactersOnly(t *testing.T) {
 		what          string
 		check         func(string) error
 		longest       int
-		length, chars Code
+		length, chars errcode.Code
 	}{
-		{"queue name", queueName, 64, BadQueueName, BadNameChars},
-		{"group name", ValidateGroupName, 32, BadGroupName, BadNameChars},
-		{"label", ValidateLabel, 64, BadLabel, BadLabel},
+		{"queue name", queueName, 64, errcode.BadQueueName, errcode.BadNameChars},
+		{"group name", ValidateGroupName, 32, errcode.BadGroupName, errcode.BadNameChars},
+		{"label", ValidateLabel, 64, errcode.BadLabel, errcode.BadLabel},
 	} {
 		wantCode(t, c.what+" left empty", c.check(""), c.length)
 		wantCode(t, c.what+" at its longest", c.check(strings.Repeat("a", c.longest)), "")
@@ -57,22 +59,22 @@ func TestNewQueuesAreChecked(t *testing.T) {
 	text := func(s string) *string { return &s }
 	for what, row := range map[string]struct {
 		q    NewQueue
-		want Code
+		want errcode.Code
 	}{
 		"normal":                       {NewQueue{Name: "q", Mode: Normal}, ""},
 		"fifo":                         {NewQueue{Name: "q", Mode: FIFO, MaxConsumeCount: 1}, ""},
-		"no mode":                      {NewQueue{Name: "q"}, BadManageBody},
-		"mode in lower case":           {NewQueue{Name: "q", Mode: "fifo"}, BadManageBody},
-		"mode of another service":      {NewQueue{Name: "q", Mode: "KAFKA_HA"}, BadManageBody},
+		"no mode":                      {NewQueue{Name: "q"}, errcode.BadManageBody},
+		"mode in lower case":           {NewQueue{Name: "q", Mode: "fifo"}, errcode.BadManageBody},
+		"mode of another service":      {NewQueue{Name: "q", Mode: "KAFKA_HA"}, errcode.BadManageBody},
 		"empty description":            {NewQueue{Name: "q", Mode: Normal, Description: text("")}, ""},
 		"longest description":          {NewQueue{Name: "q", Mode: Normal, Description: text(strings.Repeat("é", 160))}, ""},
-		"description too long":         {NewQueue{Name: "q", Mode: Normal, Description: text(strings.Repeat("a", 161))}, BadDescription},
-		"description with <":           {NewQueue{Name: "q", Mode: Normal, Description: text("a<b")}, BadDescChars},
-		"description with >":           {NewQueue{Name: "q", Mode: Normal, Description: text(">")}, BadDescChars},
+		"description too long":         {NewQueue{Name: "q", Mode: Normal, Description: text(strings.Repeat("a", 161))}, errcode.BadDescription},
+		"description with <":           {NewQueue{Name: "q", Mode: Normal, Description: text("a<b")}, errcode.BadDescChars},
+		"description with >":           {NewQueue{Name: "q", Mode: Normal, Description: text(">")}, errcode.BadDescChars},
 		"description with other signs": {NewQueue{Name: "q", Mode: Normal, Description: text("a & b = \"c\"\n")}, ""},
 		"most failures":                {NewQueue{Name: "q", Mode: Normal, MaxConsumeCount: 100}, ""},
-		"too many failures":            {NewQueue{Name: "q", Mode: Normal, MaxConsumeCount: 101}, BadMaxConsume},
-		"fewer than no failures":       {NewQueue{Name: "q", Mode: Normal, MaxConsumeCount: -1}, BadMaxConsume},
+		"too many failures":            {NewQueue{Name: "q", Mode: Normal, MaxConsumeCount: 101}, errcode.BadMaxConsume},
+		"fewer than no failures":       {NewQueue{Name: "q", Mode: Normal, MaxConsumeCount: -1}, errcode.BadMaxConsume},
 	} {
 		wantCode(t, what, row.q.Validate(), row.want)
 	}

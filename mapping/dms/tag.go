@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"dms/tenancy/base/errcode"
 )
 
 // Published limits of resource tags.
@@ -31,10 +33,10 @@ func (t Tag) Validate() error {
 		return err
 	}
 	if utf8.RuneCountInString(t.Value) > maxTagValue {
-		return Errorf(BadTagValue, "a tag value must have at most 43 characters")
+		return errcode.Errorf(errcode.BadTagValue, "a tag value must have at most 43 characters")
 	}
 	if !tagChars(t.Value) {
-		return Errorf(BadTagValChars, `a tag value must not contain control characters or any of = * < > \ , | /`)
+		return errcode.Errorf(errcode.BadTagValChars, `a tag value must not contain control characters or any of = * < > \ , | /`)
 	}
 	return nil
 }
@@ -42,10 +44,10 @@ func (t Tag) Validate() error {
 // ValidateTagKey checks a tag key: 1 to 36 characters, none of = * < > \ , | / or ASCII 0 to 31.
 func ValidateTagKey(key string) error {
 	if n := utf8.RuneCountInString(key); n < 1 || n > maxTagKey {
-		return Errorf(BadTagKey, "a tag key must have 1 to 36 characters")
+		return errcode.Errorf(errcode.BadTagKey, "a tag key must have 1 to 36 characters")
 	}
 	if !tagChars(key) {
-		return Errorf(BadTagKeyChars, `a tag key must not contain control characters or any of = * < > \ , | /`)
+		return errcode.Errorf(errcode.BadTagKeyChars, `a tag key must not contain control characters or any of = * < > \ , | /`)
 	}
 	return nil
 }
@@ -67,7 +69,7 @@ type TagQuery struct {
 func (q TagQuery) Validate() error {
 	for _, list := range [][]TagValues{q.All, q.Any, q.NotAll, q.NotAny} {
 		if len(list) > MaxTags {
-			return Errorf(TooManyTags, "at most 10 tag keys may be given")
+			return errcode.Errorf(errcode.TooManyTags, "at most 10 tag keys may be given")
 		}
 		seen := make(map[string]bool, len(list))
 		for _, t := range list {
@@ -75,7 +77,7 @@ func (q TagQuery) Validate() error {
 				return err
 			}
 			if seen[t.Key] {
-				return Errorf(DuplicateTag, "tag key %q is given twice", t.Key)
+				return errcode.Errorf(errcode.DuplicateTag, "tag key %q is given twice", t.Key)
 			}
 			seen[t.Key] = true
 		}
@@ -86,14 +88,14 @@ func (q TagQuery) Validate() error {
 // Validate checks one key of a search, and its values.
 func (t TagValues) Validate() error {
 	if n := utf8.RuneCountInString(t.Key); n < 1 || n > maxSearchTagKey {
-		return Errorf(BadTagKey, "a tag key of a search must have 1 to 127 characters")
+		return errcode.Errorf(errcode.BadTagKey, "a tag key of a search must have 1 to 127 characters")
 	}
 	if len(t.Values) > MaxTags {
-		return Errorf(TooManyTags, "at most 10 values may be given for a tag key")
+		return errcode.Errorf(errcode.TooManyTags, "at most 10 values may be given for a tag key")
 	}
 	for _, v := range t.Values {
 		if utf8.RuneCountInString(v) > maxSearchTagVal {
-			return Errorf(BadTagValue, "a tag value of a search must have at most 255 characters")
+			return errcode.Errorf(errcode.BadTagValue, "a tag value of a search must have at most 255 characters")
 		}
 	}
 	return nil

@@ -4,31 +4,33 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"dms/tenancy/base/errcode"
 )
 
 func TestTagsAreChecked(t *testing.T) {
 	for what, row := range map[string]struct {
 		tag  Tag
-		want Code
+		want errcode.Code
 	}{
 		"plain":               {Tag{"env", "prod"}, ""},
 		"empty value":         {Tag{"env", ""}, ""},
-		"empty key":           {Tag{"", "prod"}, BadTagKey},
+		"empty key":           {Tag{"", "prod"}, errcode.BadTagKey},
 		"longest, in letters": {Tag{strings.Repeat("é", 36), strings.Repeat("日", 43)}, ""},
-		"key too long":        {Tag{strings.Repeat("é", 37), ""}, BadTagKey},
-		"value too long":      {Tag{"k", strings.Repeat("日", 44)}, BadTagValue},
-		"key and value wrong": {Tag{"=", strings.Repeat("a", 44)}, BadTagKeyChars},
+		"key too long":        {Tag{strings.Repeat("é", 37), ""}, errcode.BadTagKey},
+		"value too long":      {Tag{"k", strings.Repeat("日", 44)}, errcode.BadTagValue},
+		"key and value wrong": {Tag{"=", strings.Repeat("a", 44)}, errcode.BadTagKeyChars},
 		"spaces and signs":    {Tag{"a b.c:d", "!\"#$%&'()+-;?@[]^_`{}~"}, ""},
-		"no UTF-8 in the key": {Tag{"\xff", ""}, BadTagKeyChars},
-		"nor in the value":    {Tag{"k", "a\xc3"}, BadTagValChars},
+		"no UTF-8 in the key": {Tag{"\xff", ""}, errcode.BadTagKeyChars},
+		"nor in the value":    {Tag{"k", "a\xc3"}, errcode.BadTagValChars},
 	} {
 		wantCode(t, what, row.tag.Validate(), row.want)
 	}
 	for b := range 128 {
 		c := string(rune(b))
-		key, value := Code(""), Code("")
+		key, value := errcode.Code(""), errcode.Code("")
 		if b < 32 || strings.Contains(`=*<>\,|/`, c) {
-			key, value = BadTagKeyChars, BadTagValChars
+			key, value = errcode.BadTagKeyChars, errcode.BadTagValChars
 		}
 		wantCode(t, fmt.Sprintf("key with %q", c), ValidateTagKey("a"+c), key)
 		wantCode(t, fmt.Sprintf("value with %q", c), Tag{"k", c + "a"}.Validate(), value)
@@ -45,21 +47,21 @@ func keys(n int) (list []TagValues) {
 func TestSearchesAreChecked(t *testing.T) {
 	for what, row := range map[string]struct {
 		list []TagValues
-		want Code
+		want errcode.Code
 	}{
 		"none":               {nil, ""},
 		"most keys":          {keys(10), ""},
-		"too many keys":      {keys(11), TooManyTags},
-		"empty key":          {[]TagValues{{Key: ""}}, BadTagKey},
+		"too many keys":      {keys(11), errcode.TooManyTags},
+		"empty key":          {[]TagValues{{Key: ""}}, errcode.BadTagKey},
 		"longest key":        {[]TagValues{{Key: strings.Repeat("é", 127)}}, ""},
-		"key too long":       {[]TagValues{{Key: strings.Repeat("a", 128)}}, BadTagKey},
-		"key twice":          {[]TagValues{{Key: "a"}, {Key: "b"}, {Key: "a"}}, DuplicateTag},
+		"key too long":       {[]TagValues{{Key: strings.Repeat("a", 128)}}, errcode.BadTagKey},
+		"key twice":          {[]TagValues{{Key: "a"}, {Key: "b"}, {Key: "a"}}, errcode.DuplicateTag},
 		"keys apart by case": {[]TagValues{{Key: "a"}, {Key: "A"}}, ""},
 		"most values":        {[]TagValues{{"k", strings.Split("0123456789", "")}}, ""},
-		"too many values":    {[]TagValues{{"k", strings.Split("0123456789a", "")}}, TooManyTags},
+		"too many values":    {[]TagValues{{"k", strings.Split("0123456789a", "")}}, errcode.TooManyTags},
 		"empty value":        {[]TagValues{{"k", []string{""}}}, ""},
 		"longest value":      {[]TagValues{{"k", []string{strings.Repeat("é", 255)}}}, ""},
-		"value too long":     {[]TagValues{{"k", []string{"v", strings.Repeat("a", 256)}}}, BadTagValue},
+		"value too long":     {[]TagValues{{"k", []string{"v", strings.Repeat("a", 256)}}}, errcode.BadTagValue},
 	} {
 		for where, q := range map[string]TagQuery{
 			"all": {All: row.list}, "any": {Any: row.list}, "not all": {NotAll: row.list}, "not any": {NotAny: row.list},

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // TopicPrefix starts the name of the queue that stores an SNS topic. No other queue name contains a colon.
@@ -120,11 +121,11 @@ type SubscriptionCompiler func(group GroupRef, topic Mode, attributes map[string
 func (t *GroupTarget) CheckQueue(source, to Queue) error {
 	switch {
 	case to.Ref == source.Ref:
-		return Errorf(BadManageBody, "a queue cannot be its own target")
+		return errcode.Errorf(errcode.BadManageBody, "a queue cannot be its own target")
 	case to.IsTopic():
-		return Errorf(BadManageBody, "a topic cannot be a target")
+		return errcode.Errorf(errcode.BadManageBody, "a topic cannot be a target")
 	case t.IsSubscription() && source.Mode != FIFO && to.Mode == FIFO:
-		return Errorf(BadManageBody, "a FIFO queue cannot receive messages from a standard topic")
+		return errcode.Errorf(errcode.BadManageBody, "a FIFO queue cannot receive messages from a standard topic")
 	}
 	return nil
 }
@@ -139,4 +140,4 @@ type RoutingTotals struct {
 }
 
 // ErrNoTargetQueue rejects a destination that does not exist, or that the caller may not see.
-var ErrNoTargetQueue = Errorf(BadManageBody, "the target queue does not exist")
+var ErrNoTargetQueue = errcode.Errorf(errcode.BadManageBody, "the target queue does not exist")

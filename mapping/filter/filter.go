@@ -10,6 +10,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/filter/internal/expression"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/textfile"
 )
 
@@ -46,11 +47,11 @@ func prepare(s dms.Search, compile func(string) (*expression.Program, error)) (_
 	}
 	switch f.expr, err = compile(s.Filter); {
 	case errors.As(err, new(expression.NotBoolean)):
-		return nil, dms.Errorf(dms.BadParameters, "%v", err)
+		return nil, errcode.Errorf(errcode.BadParameters, "%v", err)
 	case err != nil && strings.ContainsAny(s.Filter, textfile.TypographicQuotes):
-		return nil, dms.Errorf(dms.BadParameters, `invalid filter: %v; it has typographic quotes, but only " and ' delimit a string`, err)
+		return nil, errcode.Errorf(errcode.BadParameters, `invalid filter: %v; it has typographic quotes, but only " and ' delimit a string`, err)
 	case err != nil:
-		return nil, dms.Errorf(dms.BadParameters, "invalid filter: %v", err)
+		return nil, errcode.Errorf(errcode.BadParameters, "invalid filter: %v", err)
 	}
 	return f, nil
 }
@@ -77,7 +78,7 @@ func (f *Filter) Matches(ctx context.Context, m Message) (bool, error) {
 
 // OverLimit is the error that ends a search whose expression exceeded the cost limit on a message.
 func OverLimit(sequence uint64) error {
-	return dms.Errorf(dms.BadParameters, "%v on message %d", dms.ErrFilterCost, sequence)
+	return errcode.Errorf(errcode.BadParameters, "%v on message %d", dms.ErrFilterCost, sequence)
 }
 
 // Evaluate applies the search to a message, and returns an error only if the context ends. With explain, the verdict also says why

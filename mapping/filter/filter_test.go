@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 func order() Message {
@@ -56,8 +57,8 @@ func TestASearchWantsWhatItSays(t *testing.T) {
 func TestAFilterThatMakesNoSenseIsRefused(t *testing.T) {
 	for _, text := range []string{`body.`, `nothing == 1`, `"a" + 1`, `size`, `1 == `, strings.Repeat("(", 200) + "true" + strings.Repeat(")", 200), strings.Repeat("x", 1025)} {
 		_, err := Compile(dms.Search{Filter: text})
-		own, ok := err.(*dms.Error)
-		if !ok || own.Code != dms.BadParameters || !strings.Contains(own.Message, "filter") {
+		own, ok := err.(*errcode.Error)
+		if !ok || own.Code != errcode.BadParameters || !strings.Contains(own.Message, "filter") {
 			t.Errorf("%.40q: %v", text, err)
 		}
 	}

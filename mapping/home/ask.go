@@ -6,12 +6,12 @@ import (
 	"errors"
 	"time"
 
-	"dms/mapping/dms"
 	"dms/mapping/internal/idle"
 	"dms/mapping/internal/journal"
 	"dms/mapping/internal/peer"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -54,7 +54,7 @@ func Ask[Q, A any](ctx context.Context, s *Homes, q *project.Queue, m method[Q, 
 		case h != nil:
 			r, responded := callLocal(ctx, h, m, request)
 			if !responded {
-				return result, dms.Wrap(dms.Unavailable, context.Cause(ctx))
+				return result, errcode.Wrap(errcode.Unavailable, context.Cause(ctx))
 			}
 			result, err = r.value, r.err
 		default:
@@ -77,14 +77,14 @@ func Ask[Q, A any](ctx context.Context, s *Homes, q *project.Queue, m method[Q, 
 			request = m.retry(original, time.Since(begun), mayBeApplied)
 		}
 		if !backoff.Wait(ctx) {
-			return result, dms.Wrap(dms.Unavailable, err)
+			return result, errcode.Wrap(errcode.Unavailable, err)
 		}
 	}
 }
 
 // isRetryable reports whether another attempt may succeed. located is false if err comes from the search for the coordinator.
 func isRetryable(err error, located bool) bool {
-	if own, ok := errors.AsType[*dms.Error](err); ok && own.Code != dms.Unavailable && own.Code != dms.Internal {
+	if own, ok := errors.AsType[*errcode.Error](err); ok && own.Code != errcode.Unavailable && own.Code != errcode.Internal {
 		return false
 	}
 	return !located || errors.Is(err, peer.ErrElsewhere) || errors.Is(err, journal.ErrFenced) || errors.Is(err, peer.ErrNoResponse) || streams.Passing(err)

@@ -5,6 +5,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/internal/journal"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -12,7 +13,7 @@ import (
 func (s *Homes) AwaitMigrated(ctx context.Context) error {
 	for !s.migrated.Load() {
 		if !streams.Sleep(ctx, streams.LongestPause) {
-			return dms.Errorf(dms.Unavailable, "consumer groups of an earlier version have not been migrated yet")
+			return errcode.Errorf(errcode.Unavailable, "consumer groups of an earlier version have not been migrated yet")
 		}
 	}
 	return nil

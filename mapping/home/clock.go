@@ -1,8 +1,10 @@
 package home
 
-import "dms/mapping/dms"
+import (
+	"dms/tenancy/base/errcode"
+)
 
-var errClockWrong = dms.Errorf(dms.Unavailable, "this node's clock differs from the other nodes; retry the request")
+var errClockWrong = errcode.Errorf(errcode.Unavailable, "this node's clock differs from the other nodes; retry the request")
 
 // SetClockWrong keeps this node from coordinating queues while its clock is wrong, and hands over those that it has.
 // A coordinator journals the times at which leases and retry delays end, and its successors obey them.

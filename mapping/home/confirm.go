@@ -7,6 +7,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/panics"
 	"dms/tenancy/streams"
 )
@@ -125,7 +126,7 @@ func (r *deliveryConfirmer) confirm(q *project.Queue, all []Batch) {
 	if r.s.Base.Err() != nil {
 		return // confirmAll or the local coordinator takes them
 	}
-	if err != nil && !project.Has(err, dms.QueueNotFound) {
+	if err != nil && !project.Has(err, errcode.QueueNotFound) {
 		r.s.LimitedLog.Warn(r.s.Base, "failed to confirm deliveries; their timeouts may not count as failed attempts", project.ErrAttr(err))
 	}
 	r.mu.Lock()

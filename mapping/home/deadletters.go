@@ -11,6 +11,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/panics"
 	"dms/tenancy/streams"
 )
@@ -175,7 +176,7 @@ func (g *servedGroup) readExhausted(ctx context.Context, v *bufferedLine, seq ui
 		return nil, nil
 	}
 	got, err := g.h.readLive(ctx, []uint64{seq})
-	if project.Has(err, dms.QueueNotFound) {
+	if project.Has(err, errcode.QueueNotFound) {
 		return nil, nil
 	}
 	return slices.DeleteFunc(got, func(m streams.Message) bool { return m.Seq != seq }), err

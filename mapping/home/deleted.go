@@ -8,6 +8,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 )
 
 // Deletion of groups and queues.
@@ -48,7 +49,7 @@ func (h *Home) ForgetGroups(deleted []dms.GroupID) {
 			if g.feed != nil { // it may have recreated the consumer since the deletion
 				h.s.DeleteDurable(g.ref)
 			}
-			g.endPolls(dms.Errorf(dms.GroupNotFound, "the consumer group does not exist"))
+			g.endPolls(errcode.Errorf(errcode.GroupNotFound, "the consumer group does not exist"))
 			g.route.Load().stop()
 			delete(h.groups, id)
 		}
@@ -69,7 +70,7 @@ func (s *Homes) EndHome(ctx context.Context, q *project.Queue) {
 	_, _ = callNode(ctx, s, q, node, toEnd, struct{}{}, "")
 }
 
-var errQueueDeleted = dms.Errorf(dms.QueueNotFound, "the queue does not exist")
+var errQueueDeleted = errcode.Errorf(errcode.QueueNotFound, "the queue does not exist")
 
 // deleted stops the coordinator of a deleted queue.
 func (h *Home) deleted(_ struct{}, respond func(struct{}, error)) {

@@ -6,6 +6,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/internal/peer"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/panics"
 	"dms/tenancy/streams"
 )
@@ -20,7 +21,7 @@ var (
 	// errFailed makes the requests that wait at a failed coordinator retry at its successor.
 	errFailed = fmt.Errorf("%w: the previous coordinator has panicked", peer.ErrElsewhere)
 	// errPanicked is not retried by Ask, because the request may have caused the panic.
-	errPanicked = dms.Errorf(dms.Unavailable, "the queue's coordinator is restarting after an internal error; retry the request")
+	errPanicked = errcode.Errorf(errcode.Unavailable, "the queue's coordinator is restarting after an internal error; retry the request")
 )
 
 // maxRestartWait is the longest remaining back-off that a request waits for. Otherwise it fails at once, and frees its slot.

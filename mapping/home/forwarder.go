@@ -10,6 +10,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/internal/forward"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -351,7 +352,7 @@ func (f *forwarder) noteResult(b *forward.Batch, err error) {
 	h.s.n.routed.FailedAttempts.Add(1)
 	h.s.LimitedLog.Warn(f.ctx, "failed to deliver to a target queue; retrying", slog.String("group", string(f.g.ref.Group)), project.ErrAttr(err))
 	f.status.LastError, f.status.LastErrorAt = "the target queue is temporarily unavailable", now
-	if own, ok := errors.AsType[*dms.Error](err); ok && own.Message != "" {
+	if own, ok := errors.AsType[*errcode.Error](err); ok && own.Message != "" {
 		f.status.LastError = own.Message
 	}
 	if f.status.FailingSince.IsZero() {

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/panics"
 	"dms/tenancy/streams"
 
@@ -168,7 +168,7 @@ func (h *Home) sweepCopies(ctx context.Context) error {
 // sweepIfDeleted deletes the copies that an ended coordinator may have stored while its queue was being deleted.
 func (h *Home) sweepIfDeleted() {
 	var due bool
-	h.locked(func() { due = h.space.unlisted && project.Has(h.endedBy, dms.QueueNotFound) })
+	h.locked(func() { due = h.space.unlisted && project.Has(h.endedBy, errcode.QueueNotFound) })
 	if !due {
 		return
 	}

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -17,7 +17,7 @@ import (
 // a repeated transfer would store its messages twice.
 
 // ErrFrozen is the error of operations in a frozen project.
-var ErrFrozen = dms.Wrap(dms.Unavailable, tenancy.ErrFrozen)
+var ErrFrozen = errcode.Wrap(errcode.Unavailable, tenancy.ErrFrozen)
 
 const (
 	// thawCheckEvery is how often suspended work checks whether its project is still frozen.

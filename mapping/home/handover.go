@@ -13,6 +13,7 @@ import (
 	"dms/mapping/internal/peer"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -155,7 +156,7 @@ func extendContext(ctx context.Context, by func() time.Duration) (context.Contex
 func (h *Home) reportLostLeases(cause error) {
 	lost := h.leasesUnwritten + h.leasesInWrite
 	h.leasesUnwritten, h.leasesInWrite = 0, 0
-	if lost == 0 || project.Has(cause, dms.QueueNotFound) {
+	if lost == 0 || project.Has(cause, errcode.QueueNotFound) {
 		return
 	}
 	h.s.n.lostLeases.Add(int64(lost))

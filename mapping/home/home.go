@@ -12,6 +12,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/panics"
 )
 
@@ -187,7 +188,7 @@ func (h *Home) apply(pages []journal.Page) error {
 			}
 			for _, o := range ops {
 				if !o.Known() {
-					return dms.Errorf(dms.Unavailable, "the consumer group's journal was written by a newer version; upgrade this node")
+					return errcode.Errorf(errcode.Unavailable, "the consumer group's journal was written by a newer version; upgrade this node")
 				}
 				v.Apply(o)
 			}

@@ -14,6 +14,7 @@ import (
 	"dms/mapping/internal/journal"
 	"dms/mapping/layout"
 	"dms/mapping/line"
+	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -180,7 +181,7 @@ func TestPollFailsAtInFlightLimit(t *testing.T) {
 		_, err := Ask(t.Context(), b.Homes, b.q, ToConsume, ConsumeRequest{
 			Group: a.group, Kind: dms.Live, Batch: batch[:], Most: 1, AckWait: time.Minute, Labels: line.Labels{Chosen: 1},
 		})
-		if want && !errors.Is(err, &dms.Error{Code: dms.ConsumeFailed}) || !want && err != nil {
+		if want && !errors.Is(err, &errcode.Error{Code: errcode.ConsumeFailed}) || !want && err != nil {
 			t.Errorf("%s: the poll ends with %v", when, err)
 		}
 	}

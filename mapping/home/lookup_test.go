@@ -9,6 +9,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/internal/peer"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 )
 
 func TestCallerWaitsForTakeoverInProgress(t *testing.T) {
@@ -40,7 +41,7 @@ func TestRequestTimesOutDuringAnotherLookup(t *testing.T) {
 	defer search.turn.End()
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if _, err := Ask(ctx, a.Homes, q, ToDelay, DelayRequest{}); !project.Has(err, dms.Unavailable) {
+	if _, err := Ask(ctx, a.Homes, q, ToDelay, DelayRequest{}); !project.Has(err, errcode.Unavailable) {
 		t.Errorf("it ends with %v", err)
 	}
 }
@@ -59,7 +60,7 @@ func TestDeletedQueueGetsNoCoordinator(t *testing.T) {
 	if err != nil || seq == 0 {
 		t.Fatalf("the journal ends at %d: %v", seq, err)
 	}
-	if _, err := b.openCoordinator(ctx, b.q, last, seq); !project.Has(err, dms.QueueNotFound) {
+	if _, err := b.openCoordinator(ctx, b.q, last, seq); !project.Has(err, errcode.QueueNotFound) {
 		t.Errorf("a coordinator opens with %v", err)
 	}
 }

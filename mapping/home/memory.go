@@ -8,6 +8,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/line"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/panics"
 	"dms/tenancy/streams"
 )
@@ -35,7 +36,7 @@ const (
 	idleTimeoutUnderPressure = 15 * time.Second
 )
 
-var errNoRoom = dms.Errorf(dms.TooManyRequests, "the project's in-flight, failed and blocked messages have reached its memory budget; acknowledge some or wait for ack_wait to expire")
+var errNoRoom = errcode.Errorf(errcode.TooManyRequests, "the project's in-flight, failed and blocked messages have reached its memory budget; acknowledge some or wait for ack_wait to expire")
 
 // groupMemory is what a group has charged to its project.
 type groupMemory struct {

@@ -11,6 +11,7 @@ import (
 	"dms/mapping/internal/legacy"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 )
 
 // The migration of consumer groups from version 0.1.0. It begins when no node of that version is running any more.
@@ -39,7 +40,7 @@ func (s *Homes) migrateQueues(ctx context.Context) error {
 		if err == nil {
 			_, err = Ask(ctx, s, q, toConfirmReached, nil) // a no-op that returns once the coordinator is open
 		}
-		if err != nil && !project.Has(err, dms.QueueNotFound) && !project.Unreadable(err) {
+		if err != nil && !project.Has(err, errcode.QueueNotFound) && !project.Unreadable(err) {
 			return err
 		}
 	}

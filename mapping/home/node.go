@@ -14,6 +14,7 @@ import (
 	"dms/mapping/internal/pull"
 	"dms/mapping/internal/push"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go"
@@ -101,7 +102,7 @@ func (n *Node) Serving() bool {
 	}
 }
 
-var errNotServing = dms.Errorf(dms.Unavailable, "this node does not serve consumer groups yet; retry the request")
+var errNotServing = errcode.Errorf(errcode.Unavailable, "this node does not serve consumer groups yet; retry the request")
 
 // awaitServing waits for ServeGroups, for at most streams.HoldFor.
 func (n *Node) awaitServing(ctx context.Context) error {
@@ -115,7 +116,7 @@ func (n *Node) awaitServing(ctx context.Context) error {
 	case <-n.base.Done():
 		return ErrStopping
 	case <-ctx.Done():
-		return dms.Wrap(dms.Unavailable, context.Cause(ctx))
+		return errcode.Wrap(errcode.Unavailable, context.Cause(ctx))
 	}
 }
 

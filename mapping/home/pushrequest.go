@@ -15,6 +15,7 @@ import (
 	"dms/mapping/line"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -221,7 +222,7 @@ func (s *Homes) renderRequest(ctx context.Context, t *pushTarget, kind dms.Kind,
 		defer s.rendering.Release(1)
 	}
 	req, err = e.Request(ctx, forward.Published(m, kind))
-	if err != nil && ctx.Err() == nil && !project.Has(err, dms.Unavailable) {
+	if err != nil && ctx.Err() == nil && !project.Has(err, errcode.Unavailable) {
 		err = errUnconvertible
 	}
 	if req.Header == nil {

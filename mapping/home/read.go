@@ -9,6 +9,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/panics"
 	"dms/tenancy/streams"
 )
@@ -268,8 +269,8 @@ func (g *servedGroup) failPolls(v *bufferedLine, err error) {
 // readError converts a read error for the client. An internal error becomes retryable, because another replica has the
 // messages.
 func readError(err error) error {
-	if err = project.ToError(err); project.Has(err, dms.Internal) {
-		return dms.Wrap(dms.Unavailable, err)
+	if err = project.ToError(err); project.Has(err, errcode.Internal) {
+		return errcode.Wrap(errcode.Unavailable, err)
 	}
 	return err
 }

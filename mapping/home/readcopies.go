@@ -10,6 +10,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -73,7 +74,7 @@ func (h *Home) readCopy(ctx context.Context, seq uint64) (streams.Message, bool,
 			return m, false, err
 		}
 		if attempt > otherLeaders {
-			return m, false, dms.Wrap(dms.Unavailable, missing)
+			return m, false, errcode.Wrap(errcode.Unavailable, missing)
 		}
 		wait, cancel := context.WithTimeout(ctx, electionTime)
 		if attempt > 0 {

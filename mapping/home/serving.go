@@ -7,6 +7,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/internal/peer"
 	"dms/mapping/line"
+	"dms/tenancy/base/errcode"
 )
 
 // recheck is how often a coordinator checks for new messages while a poll waits, in case an announcement was lost.
@@ -155,13 +156,13 @@ func (g *servedGroup) emptyPollError(p *poll) error {
 	for _, v := range g.linesFor(p) {
 		switch {
 		case v.readFailed:
-			return dms.Errorf(dms.Unavailable, "the consumer group's messages are temporarily unreadable; retry the request")
+			return errcode.Errorf(errcode.Unavailable, "the consumer group's messages are temporarily unreadable; retry the request")
 		case v.Ordered() && !v.Keyed(): // nothing is deliverable until the in-flight batch is settled, however many messages wait
 		case v.backsOff() && v.HasDelayed(): // the policy holds back the messages that fill the line
 		case v.Full() && !v.AtLimit():
 			return errNoRoom
 		case v.Full():
-			return dms.Errorf(dms.ConsumeFailed, "the consumer group has reached its limit of %d in-flight or blocked messages; acknowledge some or wait for ack_wait to expire", line.MaxKnown)
+			return errcode.Errorf(errcode.ConsumeFailed, "the consumer group has reached its limit of %d in-flight or blocked messages; acknowledge some or wait for ack_wait to expire", line.MaxKnown)
 		}
 	}
 	return nil

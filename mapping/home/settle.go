@@ -8,6 +8,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/line"
+	"dms/tenancy/base/errcode"
 )
 
 // SettleRequest acknowledges, fails or releases deliveries.
@@ -76,20 +77,20 @@ func (r rejection) Error() error {
 	case handleExpired:
 		return ErrHandleExpired
 	case inFlightTooLong:
-		return dms.Errorf(dms.BadAckWait, "a message can stay in flight for at most %d hours per delivery", int(dms.MaxHold.Hours()))
+		return errcode.Errorf(errcode.BadAckWait, "a message can stay in flight for at most %d hours per delivery", int(dms.MaxHold.Hours()))
 	}
 	return nil
 }
 
 var (
-	ErrHandleExpired = dms.Errorf(dms.HandleInvalid, "the receipt handle (handler) has expired")
-	errHandleUsed    = dms.Errorf(dms.HandleInvalid, "the receipt handle (handler) was already used")
-	errAlreadyFailed = dms.Errorf(dms.HandleInvalid, "the handler has already been used to fail or release the message")
-	errHandleEnded   = dms.Errorf(dms.HandleInvalid, "the receipt handle (handler) was already used, or the message is no longer in flight")
+	ErrHandleExpired = errcode.Errorf(errcode.HandleInvalid, "the receipt handle (handler) has expired")
+	errHandleUsed    = errcode.Errorf(errcode.HandleInvalid, "the receipt handle (handler) was already used")
+	errAlreadyFailed = errcode.Errorf(errcode.HandleInvalid, "the handler has already been used to fail or release the message")
+	errHandleEnded   = errcode.Errorf(errcode.HandleInvalid, "the receipt handle (handler) was already used, or the message is no longer in flight")
 )
 
 // errHandleReset rejects a receipt handle from before a seek.
-var errHandleReset = dms.Errorf(dms.HandleInvalid, "the consumer group's position was reset after the message was delivered")
+var errHandleReset = errcode.Errorf(errcode.HandleInvalid, "the consumer group's position was reset after the message was delivered")
 
 // checkDelivery reports whether a delivery is still in flight, and why it must be rejected. A delivery that its own receipt
 // handle has settled is neither in flight nor rejected, so a retried acknowledgement succeeds.

@@ -6,6 +6,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/internal/peer"
 	"dms/mapping/line"
+	"dms/tenancy/base/errcode"
 )
 
 // WithdrawRequest skips or dead-letters a message. The sender must have read the message: settling an unused sequence would
@@ -23,7 +24,7 @@ type WithdrawRequest struct {
 
 const reasonWithdrawn = "dead-lettered manually"
 
-var errWithdrawReset = dms.Errorf(dms.Unavailable, "the consumer group's position was reset during the request; check the message and retry")
+var errWithdrawReset = errcode.Errorf(errcode.Unavailable, "the consumer group's position was reset during the request; check the message and retry")
 
 // withdraw stores the dead letter before it settles the message, so a failure in between leaves a duplicate and loses nothing.
 func (h *Home) withdraw(r WithdrawRequest, respond func(struct{}, error)) {
@@ -44,7 +45,7 @@ func (h *Home) withdraw(r WithdrawRequest, respond func(struct{}, error)) {
 		case h.endedBy != nil:
 			done(peer.ErrElsewhere)
 		case h.groups[r.Group] != g:
-			done(&dms.Error{Code: dms.GroupNotFound})
+			done(&errcode.Error{Code: errcode.GroupNotFound})
 		case err != nil:
 			done(readError(err))
 		default:

@@ -7,6 +7,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/stored"
 )
 
@@ -172,17 +173,17 @@ func (r *Record) AddGroupsWithin(groups []Group, limits tenancy.Limits) error {
 		}
 		for _, have := range added {
 			if have.Name == g.Name {
-				return dms.Errorf(dms.GroupExists, "a consumer group named %s already exists", g.Name)
+				return errcode.Errorf(errcode.GroupExists, "a consumer group named %s already exists", g.Name)
 			}
 		}
 		added = append(added, g)
 	}
 	targets := countTargets(added)
 	if limit := limits.SubscriptionLimit(); targets > limit && countTargets(groups) > 0 {
-		return dms.Errorf(dms.TooManyGroups, "a topic or queue may have at most %d subscriptions and consumer groups with a target; an operator can raise the limit with \"dms project update --subscriptions-per-topic\"", limit)
+		return errcode.Errorf(errcode.TooManyGroups, "a topic or queue may have at most %d subscriptions and consumer groups with a target; an operator can raise the limit with \"dms project update --subscriptions-per-topic\"", limit)
 	}
 	if limit := limits.GroupsPerQueue; len(added)-targets > limit && countTargets(groups) < len(groups) {
-		return dms.Errorf(dms.TooManyGroups, "a queue may have at most %d consumer groups; an operator can raise the limit with \"dms project update --groups-per-queue\"", limit)
+		return errcode.Errorf(errcode.TooManyGroups, "a queue may have at most %d consumer groups; an operator can raise the limit with \"dms project update --groups-per-queue\"", limit)
 	}
 	r.Groups = added
 	return nil
@@ -202,7 +203,7 @@ func (r *Record) RemoveGroup(id dms.GroupID) error {
 	n := len(r.Groups)
 	r.Groups = slices.DeleteFunc(r.Groups, func(g Group) bool { return g.ID == id })
 	if len(r.Groups) == n {
-		return dms.Errorf(dms.GroupNotFound, "the consumer group does not exist")
+		return errcode.Errorf(errcode.GroupNotFound, "the consumer group does not exist")
 	}
 	return nil
 }
@@ -212,7 +213,7 @@ func (r *Record) RemoveGroup(id dms.GroupID) error {
 func (r *Record) LockLabels(id dms.GroupID, labels []string, match dms.Match) error {
 	g := r.Find(id)
 	if g == nil {
-		return dms.Errorf(dms.GroupNotFound, "the consumer group does not exist")
+		return errcode.Errorf(errcode.GroupNotFound, "the consumer group does not exist")
 	}
 	if g.Used {
 		return g.CheckLabels(labels, match)
@@ -229,9 +230,9 @@ func (g *Group) CheckLabels(labels []string, match dms.Match) error {
 		return nil
 	}
 	if len(g.Labels) == 0 {
-		return dms.Errorf(dms.ConsumeFailed, "the consumer group has no tag filter; reset its position to set one")
+		return errcode.Errorf(errcode.ConsumeFailed, "the consumer group has no tag filter; reset its position to set one")
 	}
-	return dms.Errorf(dms.ConsumeFailed, "the consumer group filters by the tags %s; reset its position to change them", strings.Join(g.Labels, ", "))
+	return errcode.Errorf(errcode.ConsumeFailed, "the consumer group filters by the tags %s; reset its position to change them", strings.Join(g.Labels, ", "))
 }
 
 // PutTags adds queue tags, and overwrites the values of existing keys.
@@ -249,7 +250,7 @@ func (r *Record) PutTagsUpTo(tags []dms.Tag, most int) error {
 		}
 	}
 	if len(r.Tags) > most {
-		return dms.Errorf(dms.TooManyTags, "a queue may have at most %d tags", most)
+		return errcode.Errorf(errcode.TooManyTags, "a queue may have at most %d tags", most)
 	}
 	return nil
 }

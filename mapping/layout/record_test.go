@@ -7,13 +7,14 @@ import (
 	"testing"
 
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
 )
 
-func wantCode(t *testing.T, err error, want dms.Code) {
+func wantCode(t *testing.T, err error, want errcode.Code) {
 	t.Helper()
-	if !errors.Is(err, &dms.Error{Code: want}) {
+	if !errors.Is(err, &errcode.Error{Code: want}) {
 		t.Errorf("it is refused with %v, want %s", err, want)
 	}
 }
@@ -29,15 +30,15 @@ func TestGroupsAreAddedAllOrNone(t *testing.T) {
 	for name, row := range map[string]struct {
 		have, add, want []Group
 		limit           int
-		code            dms.Code
+		code            errcode.Code
 	}{
 		"into an empty record":     {nil, []Group{a, b}, []Group{a, b}, 3, ""},
 		"up to the limit":          {[]Group{a}, []Group{b, c}, []Group{a, b, c}, 3, ""},
-		"beyond the limit":         {[]Group{a}, []Group{b, c}, []Group{a}, 2, dms.TooManyGroups},
-		"more than there may be":   {nil, []Group{a, b, c}, nil, 2, dms.TooManyGroups},
+		"beyond the limit":         {[]Group{a}, []Group{b, c}, []Group{a}, 2, errcode.TooManyGroups},
+		"more than there may be":   {nil, []Group{a, b, c}, nil, 2, errcode.TooManyGroups},
 		"no groups":                {[]Group{a}, nil, []Group{a}, 3, ""},
-		"a name that is there":     {[]Group{a}, []Group{b, groupNamed("g-x", "a")}, []Group{a}, 9, dms.GroupExists},
-		"one name twice":           {nil, []Group{a, groupNamed("g-x", "a")}, nil, 9, dms.GroupExists},
+		"a name that is there":     {[]Group{a}, []Group{b, groupNamed("g-x", "a")}, []Group{a}, 9, errcode.GroupExists},
+		"one name twice":           {nil, []Group{a, groupNamed("g-x", "a")}, nil, 9, errcode.GroupExists},
 		"names apart by case only": {[]Group{a}, []Group{groupNamed("g-x", "A")}, []Group{a, groupNamed("g-x", "A")}, 9, ""},
 		"once more":                {[]Group{a, b}, []Group{a, b}, []Group{a, b}, 2, ""},
 		"once more, used by now":   {[]Group{used}, []Group{a}, []Group{used}, 1, ""},
@@ -46,7 +47,7 @@ func TestGroupsAreAddedAllOrNone(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := &Record{Groups: row.have}
 			err := r.AddGroups(row.add, row.limit)
-			if row.code == "" && err != nil || row.code != "" && !errors.Is(err, &dms.Error{Code: row.code}) {
+			if row.code == "" && err != nil || row.code != "" && !errors.Is(err, &errcode.Error{Code: row.code}) {
 				t.Errorf("error is %v, want code %q", err, row.code)
 			}
 			if d := cmp.Diff(row.want, r.Groups); d != "" {
@@ -61,7 +62,7 @@ func TestAGroupIsRemovedOnce(t *testing.T) {
 	if err := r.RemoveGroup("g-a"); err != nil {
 		t.Fatal(err)
 	}
-	wantCode(t, r.RemoveGroup("g-a"), dms.GroupNotFound)
+	wantCode(t, r.RemoveGroup("g-a"), errcode.GroupNotFound)
 	if r.Find("g-a") != nil || r.Find("g-b") == nil {
 		t.Errorf("groups are %+v, want g-b alone", r.Groups)
 	}
@@ -110,7 +111,7 @@ func TestFirstConsumeLocksTagFilter(t *testing.T) {
 			first := r.Groups[1]
 			err := r.LockLabels("g-a", row.second.labels, row.second.match)
 			if row.refused {
-				wantCode(t, err, dms.ConsumeFailed)
+				wantCode(t, err, errcode.ConsumeFailed)
 			} else if err != nil {
 				t.Errorf("second consume: %v", err)
 			}
@@ -119,7 +120,7 @@ func TestFirstConsumeLocksTagFilter(t *testing.T) {
 			}
 		})
 	}
-	wantCode(t, (&Record{}).LockLabels("g-a", nil, dms.AnyLabel), dms.GroupNotFound)
+	wantCode(t, (&Record{}).LockLabels("g-a", nil, dms.AnyLabel), errcode.GroupNotFound)
 }
 
 func numberedTags(from, to int) (tags []dms.Tag) {
@@ -132,7 +133,7 @@ func numberedTags(from, to int) (tags []dms.Tag) {
 func TestTagsArePutInOrderUpToTheirLimit(t *testing.T) {
 	for name, row := range map[string]struct {
 		have, put, want []dms.Tag
-		code            dms.Code
+		code            errcode.Code
 	}{
 		"new ones":             {nil, []dms.Tag{{Key: "b", Value: "1"}, {Key: "a", Value: "2"}}, []dms.Tag{{Key: "b", Value: "1"}, {Key: "a", Value: "2"}}, ""},
 		"a new value":          {[]dms.Tag{{Key: "b", Value: "1"}, {Key: "a", Value: "2"}}, []dms.Tag{{Key: "b"}}, []dms.Tag{{Key: "b"}, {Key: "a", Value: "2"}}, ""},
@@ -140,8 +141,8 @@ func TestTagsArePutInOrderUpToTheirLimit(t *testing.T) {
 		"none":                 {numberedTags(1, 1), nil, numberedTags(1, 1), ""},
 		"the most":             {numberedTags(1, 9), numberedTags(10, 10), numberedTags(1, 10), ""},
 		"the most, once more":  {numberedTags(1, 10), numberedTags(1, 10), numberedTags(1, 10), ""},
-		"more than there may":  {numberedTags(1, 10), numberedTags(11, 11), nil, dms.TooManyTags},
-		"too many at one time": {nil, numberedTags(1, 11), nil, dms.TooManyTags},
+		"more than there may":  {numberedTags(1, 10), numberedTags(11, 11), nil, errcode.TooManyTags},
+		"too many at one time": {nil, numberedTags(1, 11), nil, errcode.TooManyTags},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := &Record{}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/stored"
 	"dms/tenancy/streams"
 
@@ -108,7 +109,7 @@ func countTargets(groups []Group) (n int) {
 // sent to all nodes.
 func (r *Record) CheckRoutingSize() error {
 	if r.HasRouting() && len(streams.JSON(r.Groups)) > dms.MaxRoutingBytes {
-		return dms.Errorf(dms.QuotaExceeded, "the filters and targets of a queue may have at most %d bytes in total", dms.MaxRoutingBytes)
+		return errcode.Errorf(errcode.QuotaExceeded, "the filters and targets of a queue may have at most %d bytes in total", dms.MaxRoutingBytes)
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 
 	"pgregory.net/rapid"
 )
@@ -107,8 +108,8 @@ func (w *world) put(t *rapid.T, q *refQueue, key string, ms []*refMessage) {
 	sent, err := b.Send(w.ctx, q.Ref, req)
 	w.note("node %d: send to %s %q: %s -> %v", i, q.Name, key, strings.Join(words, " "), err)
 	if known := q.keys[key]; known != nil && len(known) != len(ms) {
-		if got := w.codeOf(err); got != dms.KeyReused {
-			w.deviate("send another request under a key: %q, want %q", got, dms.KeyReused)
+		if got := w.codeOf(err); got != errcode.KeyReused {
+			w.deviate("send another request under a key: %q, want %q", got, errcode.KeyReused)
 		}
 		return
 	}
@@ -167,8 +168,8 @@ func (w *world) take(t *rapid.T, g *refGroup, kind dms.Kind, labels []string, ma
 	if kind == dms.Live && g.lock(labels, match) {
 		_, err := b.Receive(w.ctx, g.Ref, req)
 		w.note("node %d: consume %s with other labels %v %v -> %v", i, g, labels, match, err)
-		if got := w.codeOf(err); got != dms.ConsumeFailed {
-			w.deviate("consume with other labels: %q, want %q", got, dms.ConsumeFailed)
+		if got := w.codeOf(err); got != errcode.ConsumeFailed {
+			w.deviate("consume with other labels: %q, want %q", got, errcode.ConsumeFailed)
 		}
 		return
 	}
@@ -400,7 +401,7 @@ func (w *world) acknowledgeEach(g *refGroup, i int, kind dms.Kind, items []item)
 		w.deviate("acknowledge each: %v", err)
 		return
 	}
-	codes := make([]dms.Code, len(refused))
+	codes := make([]errcode.Code, len(refused))
 	for j, err := range refused {
 		codes[j] = w.codeOf(err)
 	}

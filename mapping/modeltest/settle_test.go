@@ -7,18 +7,19 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // acknowledged takes the outcome of an acknowledgement.
-func (g *refGroup) acknowledged(kind dms.Kind, items []item, from, until time.Time, n int, got dms.Code) error {
+func (g *refGroup) acknowledged(kind dms.Kind, items []item, from, until time.Time, n int, got errcode.Code) error {
 	bad, either := g.refusals(kind, items, from, until)
 	switch {
 	case len(bad) > 0:
-		if bad[got] || either && got == dms.HandleInvalid {
+		if bad[got] || either && got == errcode.HandleInvalid {
 			return nil
 		}
 		return fmt.Errorf("acknowledge: settled %d, error %q, want one of %v", n, got, bad)
-	case either && got == dms.HandleInvalid:
+	case either && got == errcode.HandleInvalid:
 		return nil
 	case got != "":
 		return fmt.Errorf("acknowledge: error %q, want none", got)
@@ -36,19 +37,19 @@ func (g *refGroup) acknowledged(kind dms.Kind, items []item, from, until time.Ti
 }
 
 // refusals are the errors one of which must come, and whether HandleInvalid may.
-func (g *refGroup) refusals(kind dms.Kind, items []item, from, until time.Time) (bad map[dms.Code]bool, either bool) {
-	bad = make(map[dms.Code]bool)
+func (g *refGroup) refusals(kind dms.Kind, items []item, from, until time.Time) (bad map[errcode.Code]bool, either bool) {
+	bad = make(map[errcode.Code]bool)
 	for i, it := range items {
 		d := it.d
 		if d == nil {
-			bad[dms.HandleInvalid] = true
+			bad[errcode.HandleInvalid] = true
 			continue
 		}
 		if d.g != g && g.r.wrong != "takes foreign handles" {
-			bad[dms.HandleOfOther] = true
+			bad[errcode.HandleOfOther] = true
 		}
 		if d.kind != kind {
-			bad[dms.HandleOfOtherKind] = true
+			bad[errcode.HandleOfOtherKind] = true
 		}
 		inLine := kind == dms.Dead || g.q.Mode == dms.FIFO
 		outstanding := inLine && slices.Contains(d.line().lease, d)
@@ -57,7 +58,7 @@ func (g *refGroup) refusals(kind dms.Kind, items []item, from, until time.Time) 
 			slices.ContainsFunc(items[:i], func(o item) bool { return o.d == d }),
 			inLine && !d.settled && !outstanding,
 			inLine && d.settled && !it.success:
-			bad[dms.HandleInvalid] = true
+			bad[errcode.HandleInvalid] = true
 		case !until.Before(d.lo), d.settled && !it.success:
 			either = true
 		}
@@ -161,7 +162,7 @@ func (g *refGroup) chargeAll(out []*delivery, items []item) {
 }
 
 // acknowledgedEach takes the outcome of an acknowledgement whose entries count by themselves.
-func (g *refGroup) acknowledgedEach(kind dms.Kind, items []item, from, until time.Time, got []dms.Code) error {
+func (g *refGroup) acknowledgedEach(kind dms.Kind, items []item, from, until time.Time, got []errcode.Code) error {
 	if len(got) != len(items) {
 		return fmt.Errorf("acknowledge each: %d outcomes, want %d", len(got), len(items))
 	}
@@ -170,14 +171,14 @@ func (g *refGroup) acknowledgedEach(kind dms.Kind, items []item, from, until tim
 		bad, either := g.refusals(kind, items[i:i+1], from, until)
 		again := it.d != nil && it.d.told && !it.success
 		if again && !from.After(it.d.hi) {
-			delete(bad, dms.HandleInvalid)
+			delete(bad, errcode.HandleInvalid)
 			either = either || !until.Before(it.d.lo) // it may have expired
 		}
 		if it.d != nil && slices.ContainsFunc(items[:i], func(o item) bool { return o.d == it.d }) {
-			bad[dms.HandleInvalid] = true
+			bad[errcode.HandleInvalid] = true
 		}
 		switch code := got[i]; {
-		case bad[code], either && code == dms.HandleInvalid:
+		case bad[code], either && code == errcode.HandleInvalid:
 		case len(bad) > 0:
 			return fmt.Errorf("acknowledge each: entry %d: error %q, want one of %v", i, code, bad)
 		case code != "":

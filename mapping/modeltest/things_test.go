@@ -9,6 +9,7 @@ import (
 
 	"dms/mapping"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 
 	"pgregory.net/rapid"
 )
@@ -24,12 +25,12 @@ func (w *world) createQueue(t *rapid.T) {
 	b, i := w.node(t)
 	made, err := b.CreateQueue(w.ctx, w.project.ID, q)
 	w.note("node %d: create queue %+v -> %v", i, q, err)
-	want := dms.Code("")
+	want := errcode.Code("")
 	if slices.ContainsFunc(w.ref.queues, func(o *refQueue) bool { return o.Name == q.Name }) {
-		want = dms.QueueExists
+		want = errcode.QueueExists
 	}
 	if w.ref.wrong == "keeps names" && slices.ContainsFunc(w.gone, func(g *refGroup) bool { return g.q.Name == q.Name && !slices.Contains(w.ref.queues, g.q) }) {
-		want = dms.QueueExists
+		want = errcode.QueueExists
 	}
 	if got := w.codeOf(err); got != want {
 		w.deviate("create queue %s: %q, want %q", q.Name, got, want)
@@ -45,14 +46,14 @@ func (w *world) createGroup(t *rapid.T) {
 	b, i := w.node(t)
 	made, err := b.CreateGroups(w.ctx, q.Ref, names)
 	w.note("node %d: create groups %s %v -> %v", i, q.Name, names, err)
-	want := make(map[dms.Code]bool)
+	want := make(map[errcode.Code]bool)
 	for j, name := range names {
 		if slices.Contains(names[:j], name) || slices.ContainsFunc(q.groups, func(g *refGroup) bool { return g.Name == name }) {
-			want[dms.GroupExists] = true
+			want[errcode.GroupExists] = true
 		}
 	}
 	if len(q.groups)+len(names) > w.project.Limits.GroupsPerQueue {
-		want[dms.TooManyGroups] = true
+		want[errcode.TooManyGroups] = true
 	}
 	if got := w.codeOf(err); got != "" || len(want) > 0 {
 		if !want[got] {
@@ -100,15 +101,15 @@ func (w *world) knock(t *rapid.T) {
 	}
 	g := pick(t, "deleted", w.gone)
 	b, i := w.node(t)
-	want := dms.GroupNotFound
+	want := errcode.GroupNotFound
 	if !slices.Contains(w.ref.queues, g.q) {
-		want = dms.QueueNotFound
+		want = errcode.QueueNotFound
 	}
 	req := dms.Receive{Kind: dms.Live, Max: 1, Wait: 60 * time.Millisecond, AckWait: 30 * time.Second, Labels: g.labels, Match: g.match}
 	message := dms.Message{Payload: []byte(`{"body":"to nobody"}`)}
 	var do func() (did int, err error)
 	what := rapid.SampledFrom([]string{"consume", "consume dead", "ack", "delete", "groups", "send", "send later"}).Draw(t, "what")
-	if want == dms.GroupNotFound && (what == "send" || what == "send later" || what == "groups") {
+	if want == errcode.GroupNotFound && (what == "send" || what == "send later" || what == "groups") {
 		t.SkipNow()
 	}
 	switch what {
@@ -149,7 +150,7 @@ func (w *world) knock(t *rapid.T) {
 		switch {
 		case got == want:
 			return
-		case got == dms.GroupNotFound:
+		case got == errcode.GroupNotFound:
 			// The group is gone and the queue's last member has not heard yet.
 		case err != nil || did > 0:
 			w.deviate("%s on deleted %s: did %d, %q, want %q", what, g, did, got, want)

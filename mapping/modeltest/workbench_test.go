@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 
 	"pgregory.net/rapid"
 )
@@ -121,8 +122,8 @@ func (w *world) move(t *rapid.T) {
 		b, i := w.node(t)
 		_, err := b.Acknowledge(w.ctx, g.Ref, dms.Live, []dms.Ack{{Handle: d.handle, Success: true}})
 		w.note("node %d: ack %s from before the move -> %v", i, d.m.body, err)
-		if got := w.codeOf(err); got != dms.HandleInvalid {
-			w.deviate("a handle from before a move: %q, want %q", got, dms.HandleInvalid)
+		if got := w.codeOf(err); got != errcode.HandleInvalid {
+			w.deviate("a handle from before a move: %q, want %q", got, errcode.HandleInvalid)
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"dms/mapping/dms"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
+	"dms/tenancy/base/errcode"
 
 	"pgregory.net/rapid"
 )
@@ -212,15 +213,15 @@ func pick[T any](t *rapid.T, what string, from []T) T {
 
 func (g *refGroup) String() string { return g.q.Name + "/" + g.Name }
 
-func (w *world) codeOf(err error) dms.Code {
+func (w *world) codeOf(err error) errcode.Code {
 	if err == nil {
 		return ""
 	}
-	if own, ok := errors.AsType[*dms.Error](err); ok {
-		w.open = w.open || own.Code == dms.Unavailable
+	if own, ok := errors.AsType[*errcode.Error](err); ok {
+		w.open = w.open || own.Code == errcode.Unavailable
 		return own.Code
 	}
-	return dms.Code("not an error of the service: " + err.Error())
+	return errcode.Code("not an error of the service: " + err.Error())
 }
 
 // run does a sequence of operations and settles everything at its end.

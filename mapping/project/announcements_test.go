@@ -7,6 +7,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -61,7 +62,7 @@ func TestAnnouncedRecordSavesAReadAndLosesNoUpdate(t *testing.T) {
 	if err := s.Records.Purge(t.Context(), layout.QueueCtlKeys(id)...); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := add("third"); !Has(err, dms.QueueNotFound) {
+	if _, err := add("third"); !Has(err, errcode.QueueNotFound) {
 		t.Errorf("a deleted queue gets a group: %v", err)
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 )
 
 // BatchCheck validates messages that will be stored in a queue together.
@@ -31,7 +32,7 @@ func (s *Project) CheckMessage(ctx context.Context, q *Queue, m dms.Message) err
 func (b *BatchCheck) Message(ctx context.Context, m dms.Message) error {
 	// Whitespace inside a body is stored, but does not count towards the documented size limit.
 	if len(m.Payload) > layout.LargestPayload {
-		return dms.Errorf(dms.MessageTooBig, "the message has %d bytes including whitespace, more than the limit of %d", len(m.Payload), layout.LargestPayload)
+		return errcode.Errorf(errcode.MessageTooBig, "the message has %d bytes including whitespace, more than the limit of %d", len(m.Payload), layout.LargestPayload)
 	}
 	if err := b.Labels(ctx, m.Labels); err != nil || m.Delay == 0 || len(m.Labels) == 0 {
 		return err

@@ -10,6 +10,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -81,8 +82,8 @@ func (q *Queue) AdmitBulk(ctx context.Context) (release func(), err error) {
 	case q.bulk.taken <- struct{}{}:
 		return func() { <-q.bulk.taken }, nil
 	case <-ctx.Done():
-		return nil, dms.Wrap(dms.Unavailable, context.Cause(ctx))
+		return nil, errcode.Wrap(errcode.Unavailable, context.Cause(ctx))
 	case <-time.After(streams.HoldFor):
-		return nil, dms.Errorf(dms.Unavailable, "too many concurrent bulk sends to this queue; nothing was stored, retry the request")
+		return nil, errcode.Errorf(errcode.Unavailable, "too many concurrent bulk sends to this queue; nothing was stored, retry the request")
 	}
 }

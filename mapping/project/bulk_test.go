@@ -9,6 +9,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/testkit"
 )
 
@@ -29,8 +30,8 @@ func withBatchID(ctx context.Context, s *Project, q *Queue, key, fingerprint str
 func storeKeyed(t *testing.T, s *Project, q *Queue, store storeFunc, key string, n int) (ids []dms.MessageID) {
 	t.Helper()
 	var out []*Outgoing
-	err := error(&dms.Error{Code: dms.Unavailable})
-	for ctx := testkit.Context(t); Has(err, dms.Unavailable) && ctx.Err() == nil; {
+	err := error(&errcode.Error{Code: errcode.Unavailable})
+	for ctx := testkit.Context(t); Has(err, errcode.Unavailable) && ctx.Err() == nil; {
 		out, err = store(ctx, s, q, key, "fingerprint", n)
 	}
 	for _, o := range out {
@@ -69,7 +70,7 @@ func TestARetriedBulkRequestReturnsTheStoredIDs(t *testing.T) {
 				t.Errorf("retry %d of request %d returned %v, want %v", j, i, again, ids)
 			}
 		}
-		if _, err := withBatchID(t.Context(), s, q, fmt.Sprint(i), "other", n); !Has(err, dms.KeyReused) {
+		if _, err := withBatchID(t.Context(), s, q, fmt.Sprint(i), "other", n); !Has(err, errcode.KeyReused) {
 			t.Errorf("another request with the key of request %d: %v", i, err)
 		}
 		returned = append(returned, ids...)

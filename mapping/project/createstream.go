@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -56,7 +56,7 @@ func (s *Project) Create(ctx context.Context, c jetstream.StreamConfig) error {
 			return err
 		}
 		if !backoff.Wait(limited) {
-			return dms.Wrap(dms.Unavailable, err)
+			return errcode.Wrap(errcode.Unavailable, err)
 		}
 	}
 	if err == nil || errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) {

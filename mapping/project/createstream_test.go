@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 
 	"golang.org/x/sync/semaphore"
@@ -97,7 +97,7 @@ func TestCreateSlotsAndWaitsTimeOut(t *testing.T) {
 		if had := 100 - len(refused); had < projectCreateSlots*int(streams.HoldFor/slotTimeout) || len(refused) == 0 || time.Since(begin) > streams.HoldFor {
 			t.Fatalf("%d had a turn, and the others have waited for %v", had, time.Since(begin))
 		}
-		if !Has(refused[0], dms.Unavailable) {
+		if !Has(refused[0], errcode.Unavailable) {
 			t.Errorf("who gets no turn hears %v", refused[0])
 		}
 		time.Sleep(2 * slotTimeout)

@@ -10,6 +10,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -27,7 +28,7 @@ func (s *Project) BuryIn(ctx context.Context, target dms.QueueID, from string, l
 		s.expectCurrentStream(target, m)
 		err = s.publishDeadLetter(ctx, m, id)
 	}
-	if Has(err, dms.BadLabel) || err != nil && Has(s.CheckExists(ctx, target), dms.QueueNotFound) {
+	if Has(err, errcode.BadLabel) || err != nil && Has(s.CheckExists(ctx, target), errcode.QueueNotFound) {
 		return s.Bury(ctx, l)
 	}
 	if err != nil {
@@ -93,17 +94,17 @@ func (s *Project) DeadQueueOf(ctx context.Context, q *Queue, group dms.GroupID) 
 		return "", nil
 	}
 	g, err := s.Group(ctx, q, group)
-	if err != nil && !Has(err, dms.GroupNotFound) {
+	if err != nil && !Has(err, errcode.GroupNotFound) {
 		return "", err
 	}
 	if !g.SQS {
 		return "", nil
 	}
-	if _, err := s.PresentInfo(ctx, bound); !Has(ToError(err), dms.QueueNotFound) {
+	if _, err := s.PresentInfo(ctx, bound); !Has(ToError(err), errcode.QueueNotFound) {
 		return bound, err
 	}
 	target, err := s.rebindDeadQueue(ctx, q, source)
-	if Has(err, dms.QueueNotFound) {
+	if Has(err, errcode.QueueNotFound) {
 		return "", nil
 	}
 	return target, err

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -32,11 +32,11 @@ const (
 type delayedTagSets map[string]int64
 
 // ErrTagSetsUncertain rejects a new tag combination while the count at the limit may include messages that have left the queue.
-var ErrTagSetsUncertain = dms.Errorf(dms.TooManyRequests,
+var ErrTagSetsUncertain = errcode.Errorf(errcode.TooManyRequests,
 	"the queue's current and recent messages have reached its limit of %d distinct tag sets; retry later", layout.MaxLabelSets)
 
 func errTooManyTagSets() error {
-	return dms.Errorf(dms.BadLabel, "the queue would exceed its limit of %d distinct tag sets", layout.MaxLabelSets)
+	return errcode.Errorf(errcode.BadLabel, "the queue would exceed its limit of %d distinct tag sets", layout.MaxLabelSets)
 }
 
 func subjectPrefix(q *Queue) string {

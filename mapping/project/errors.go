@@ -6,57 +6,57 @@ import (
 	"errors"
 	"fmt"
 
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/stored"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go"
 )
 
-// ToError converts a JetStream error to a dms.Error. All such conversions go through it.
+// ToError converts a JetStream error to a errcode.Error. All such conversions go through it.
 func ToError(err error) error {
 	if err == nil {
 		return nil
 	}
-	if own, ok := errors.AsType[*dms.Error](err); ok {
+	if own, ok := errors.AsType[*errcode.Error](err); ok {
 		return own
 	}
 	switch streams.Code(err) {
 	case streams.CodeAccountFull: // JetStream's usage lags behind deletions, and its limit behind a raised quota
-		return &dms.Error{Code: dms.Unavailable, Message: dms.ErrNoSpaceYet.Message, Err: errors.Join(dms.ErrNoSpaceYet, err)}
+		return &errcode.Error{Code: errcode.Unavailable, Message: errcode.ErrNoSpaceYet.Message, Err: errors.Join(errcode.ErrNoSpaceYet, err)}
 	case streams.CodeTooManyStreams:
-		return dms.Wrap(dms.QuotaExceeded, err)
+		return errcode.Wrap(errcode.QuotaExceeded, err)
 	case streams.CodeNoStream:
-		return dms.Wrap(dms.QueueNotFound, err)
+		return errcode.Wrap(errcode.QueueNotFound, err)
 	case streams.CodeNoConsumer:
-		return dms.Wrap(dms.GroupNotFound, err)
+		return errcode.Wrap(errcode.GroupNotFound, err)
 	case streams.CodeSubjectsOverlap, streams.CodeNameTaken:
-		return dms.Wrap(dms.QueueExists, err)
+		return errcode.Wrap(errcode.QueueExists, err)
 	case streams.CodeServerFull, streams.CodeStorageFull, streams.CodeStoreFailed:
-		return dms.Wrap(dms.Unavailable, err)
+		return errcode.Wrap(errcode.Unavailable, err)
 	case streams.CodeTooLarge:
-		return dms.Wrap(dms.MessageTooBig, err)
+		return errcode.Wrap(errcode.MessageTooBig, err)
 	}
 	if errors.Is(err, tenancy.ErrNoProject) {
 		// The project was just deleted, and its queues with it.
-		return dms.Wrap(dms.QueueNotFound, err)
+		return errcode.Wrap(errcode.QueueNotFound, err)
 	}
 	if Unreadable(err) || errors.Is(err, tenancy.ErrUnavailable) {
-		return dms.Wrap(dms.Unavailable, err)
+		return errcode.Wrap(errcode.Unavailable, err)
 	}
 	if errors.Is(err, context.Canceled) || errors.Is(err, streams.ErrClosed) || errors.Is(err, nats.ErrConnectionClosed) || streams.Passing(err) {
-		return dms.Wrap(dms.Unavailable, err)
+		return errcode.Wrap(errcode.Unavailable, err)
 	}
-	return dms.Wrap(dms.Internal, err)
+	return errcode.Wrap(errcode.Internal, err)
 }
 
 // ErrNoRoom rejects an operation that would exceed the cluster's limit on replicated streams and consumers.
-var ErrNoRoom = dms.Errorf(dms.QuotaExceeded, "the cluster has reached its limit of active queues: consume or delete some queues, or ask the operator to raise queues.max_active or add nodes")
+var ErrNoRoom = errcode.Errorf(errcode.QuotaExceeded, "the cluster has reached its limit of active queues: consume or delete some queues, or ask the operator to raise queues.max_active or add nodes")
 
-// Has reports whether err is or wraps a dms.Error with code c.
-func Has(err error, c dms.Code) bool {
-	own, ok := errors.AsType[*dms.Error](err)
+// Has reports whether err is or wraps a errcode.Error with code c.
+func Has(err error, c errcode.Code) bool {
+	own, ok := errors.AsType[*errcode.Error](err)
 	return ok && own.Code == c
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -62,7 +63,7 @@ func (s *Project) ReadFromOthers(ctx context.Context, queue dms.QueueRef, from, 
 	s.Log.LogAttrs(ctx, slog.LevelError, "replica is missing messages; reading them from another replica",
 		slog.String("queue", string(queue.Queue)), slog.Uint64("from", from), slog.Uint64("to", to), slog.Int("found", len(all)), ErrAttr(err))
 	if err != nil {
-		return nil, dms.Wrap(dms.Unavailable, err)
+		return nil, errcode.Wrap(errcode.Unavailable, err)
 	}
 	got := slices.Collect(maps.Values(all))
 	slices.SortFunc(got, func(a, b streams.Message) int { return cmp.Compare(a.Seq, b.Seq) })

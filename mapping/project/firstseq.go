@@ -7,6 +7,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -20,7 +21,7 @@ const (
 	minReplicaResponses = 2
 )
 
-var errTooFewReplicas = dms.Wrap(dms.Unavailable, errors.New("too few replicas reported the queue's first sequence"))
+var errTooFewReplicas = errcode.Wrap(errcode.Unavailable, errors.New("too few replicas reported the queue's first sequence"))
 
 // FirstSeq returns the sequence number of a queue's oldest stored message. A stream leader that has lost its first messages
 // to corruption would report them as expired, so all replicas are queried. If a replica still reports a lower number than

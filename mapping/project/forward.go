@@ -5,6 +5,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 )
 
 // FindDestination returns the queue that d identifies by name or ID, or nil and no error if there is no such queue. It
@@ -16,7 +17,7 @@ func (s *Project) FindDestination(ctx context.Context, d dms.Destination) (q *Qu
 	if err == nil && d.ID != "" {
 		q, err = s.ExistingQueue(ctx, dms.QueueRef{Project: s.ID, Queue: d.ID})
 	}
-	if Has(err, dms.QueueNotFound) {
+	if Has(err, errcode.QueueNotFound) {
 		return nil, nil
 	}
 	return q, err

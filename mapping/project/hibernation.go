@@ -10,6 +10,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go"
@@ -191,14 +192,14 @@ func (s *Project) resume(ctx context.Context, id dms.QueueID, r *layout.Record) 
 	}
 	r, err = s.Records.change(ctx, id, func(r *layout.Record) error {
 		if r.Stream.Number < number || r.Stream.Number == number && !r.Stream.Asleep() {
-			return dms.Errorf(dms.QueueNotFound, "the queue does not exist")
+			return errcode.Errorf(errcode.QueueNotFound, "the queue does not exist")
 		}
 		if r.Stream.Number == number {
 			r.Stream.Wake()
 		}
 		return s.addSelf(r)
 	})
-	if Has(err, dms.QueueNotFound) { // the queue was deleted meanwhile
+	if Has(err, errcode.QueueNotFound) { // the queue was deleted meanwhile
 		return nil, errors.Join(err, s.EndStream(ctx, id, config.Name))
 	}
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -96,7 +97,7 @@ func (s *Project) StoreOnce(ctx context.Context, q *Queue, out []*Outgoing) erro
 			begin(ctx)
 		}
 		switch {
-		case Has(first.Err, dms.KeyReused):
+		case Has(first.Err, errcode.KeyReused):
 			return first.Err
 		case first.Err != nil:
 			for _, o := range out {
@@ -132,7 +133,7 @@ func (s *Project) checkOtherStream(ctx context.Context, q *Queue, first *Outgoin
 	}
 	at, err := s.lookupDeduplicationID(ctx, layout.DelaySubject(q.Ref.Queue, first.keyedID, time.Unix(0, 0)), first.keyedID)
 	if at > 0 {
-		return &dms.Error{Code: dms.KeyReused}
+		return &errcode.Error{Code: errcode.KeyReused}
 	}
 	if streams.Code(err) == streams.CodeDuplicateInWork {
 		return err
@@ -173,7 +174,7 @@ func (s *Project) awaitIdempotent(ctx context.Context, o *Outgoing) error {
 
 // ErrKeyPurged is returned when a request repeats an Idempotency-Key, but the earlier request's messages have been purged,
 // so that DMS cannot check whether the two requests are the same.
-var ErrKeyPurged = dms.Errorf(dms.KeyReused, "a request with this Idempotency-Key was accepted in the last two minutes, but its messages have been purged and cannot be compared; nothing new was stored")
+var ErrKeyPurged = errcode.Errorf(errcode.KeyReused, "a request with this Idempotency-Key was accepted in the last two minutes, but its messages have been purged and cannot be compared; nothing new was stored")
 
 // compareStored returns nil if the message stored at the given sequence number came from the same send request as the
 // outgoing message o. It returns KeyReused if that message came from a different request or no longer exists.
@@ -205,7 +206,7 @@ func (s *Project) storedOrCopy(ctx context.Context, stream string, at uint64) (s
 // KeyReused, the error for a reused Idempotency-Key.
 func (o *Outgoing) adoptStored(f streams.Message) error {
 	if !o.sameRequest(f) {
-		return &dms.Error{Code: dms.KeyReused}
+		return &errcode.Error{Code: errcode.KeyReused}
 	}
 	o.ID = layout.IDOf(f)
 	return nil
@@ -242,7 +243,7 @@ func (s *Project) compareMoved(ctx context.Context, o *Outgoing) error {
 	if err := s.compareDue(ctx, o); !errors.Is(err, errNotDue) {
 		return err
 	}
-	return &dms.Error{Code: dms.KeyReused}
+	return &errcode.Error{Code: errcode.KeyReused}
 }
 
 var errNotDue = errors.New("no message with the id has come due")

@@ -8,6 +8,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go"
@@ -40,7 +41,7 @@ func TestDueMessageIsFoundDespiteStaleLeader(t *testing.T) {
 	if err := compare(o); err != nil {
 		t.Errorf("the same request: %v", err)
 	}
-	if err := compare(NewIdempotent(q, m, place, "another request", false)); !Has(err, dms.KeyReused) {
+	if err := compare(NewIdempotent(q, m, place, "another request", false)); !Has(err, errcode.KeyReused) {
 		t.Errorf("another request: %v; want that its key is refused", err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/stored"
 	"dms/tenancy/streams"
 
@@ -58,7 +59,7 @@ func (s *Project) describe(ctx context.Context, names []string, infos []*jetstre
 	queues := make([]Listed, 0, len(ids))
 	for i, id := range ids {
 		q, last, err := s.listed(ctx, dms.QueueRef{Project: s.ID, Queue: id}, present[id], records[i])
-		if Has(err, dms.QueueNotFound) || Unreadable(err) {
+		if Has(err, errcode.QueueNotFound) || Unreadable(err) {
 			continue // skip a deleted or undecodable queue, and list the others
 		}
 		if err != nil {

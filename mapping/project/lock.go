@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -37,7 +37,7 @@ func (s *Project) Lock(ctx context.Context, name string) (unlock func(), err err
 			return nil, ToError(err)
 		}
 		if time.Now().After(deadline) || !backoff.Wait(ctx) {
-			return nil, dms.Errorf(dms.Unavailable, "too many concurrent requests create %s; retry the request", name)
+			return nil, errcode.Errorf(errcode.Unavailable, "too many concurrent requests create %s; retry the request", name)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -114,14 +115,14 @@ func (s *Project) FindByName(ctx context.Context, name string) (dms.QueueID, err
 	}
 	for _, stream := range found {
 		if id, ok := layout.ParseStreamName(stream); ok {
-			if _, err := s.PresentInfo(ctx, id); !Has(ToError(err), dms.QueueNotFound) {
+			if _, err := s.PresentInfo(ctx, id); !Has(ToError(err), errcode.QueueNotFound) {
 				return id, ToError(err)
 			}
 		}
 	}
 	owner, err := s.OwnerOfName(ctx, name)
 	if err == nil && owner == "" {
-		return "", &dms.Error{Code: dms.QueueNotFound}
+		return "", &errcode.Error{Code: errcode.QueueNotFound}
 	}
 	return owner, ToError(err)
 }
@@ -134,7 +135,7 @@ func (s *Project) OwnerOfName(ctx context.Context, name string) (dms.QueueID, er
 	if err != nil || owner == "" {
 		return "", err
 	}
-	if _, _, err = s.ReadQueue(ctx, dms.QueueRef{Project: s.ID, Queue: owner}); Has(err, dms.QueueNotFound) {
+	if _, _, err = s.ReadQueue(ctx, dms.QueueRef{Project: s.ID, Queue: owner}); Has(err, errcode.QueueNotFound) {
 		return "", nil // the queue was deleted
 	}
 	return owner, err
@@ -270,5 +271,5 @@ func (s *Project) claimName(ctx context.Context, name string, id dms.QueueID, pu
 }
 
 func NameTaken(name string) error {
-	return dms.Errorf(dms.QueueExists, "a queue named %s already exists", name)
+	return errcode.Errorf(errcode.QueueExists, "a queue named %s already exists", name)
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/testkit"
 )
 
@@ -13,7 +14,7 @@ func TestStreamCreatedSinceLastCountKeepsItsName(t *testing.T) {
 	if err := s.MarkName(t.Context(), "orders"); err != nil { // every creation of a queue with a stream does this first
 		t.Fatal(err)
 	}
-	if _, err := createHibernated(t, s, "orders"); !Has(err, dms.QueueExists) {
+	if _, err := createHibernated(t, s, "orders"); !Has(err, errcode.QueueExists) {
 		t.Errorf("a second queue gets the name: %v", err)
 	}
 	if n, err := s.CountQueues(t.Context()); err != nil || n != 1 || !s.streamMayHave("orders") {

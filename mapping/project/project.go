@@ -12,6 +12,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/panics"
 	"dms/tenancy/stored"
 	"dms/tenancy/streams"
@@ -199,7 +200,7 @@ func unavailableUnlessDeleted(err error) error {
 	if errors.Is(err, tenancy.ErrNoProject) {
 		return err
 	}
-	return dms.Wrap(dms.Unavailable, err)
+	return errcode.Wrap(errcode.Unavailable, err)
 }
 
 // Spawn runs f in a goroutine that Finish waits for. After Finish it does nothing. A panic ends only f.

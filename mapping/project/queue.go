@@ -9,6 +9,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 )
 
 // Queue is a node's cached state of a queue. The queue's metadata record is reread after another node changes it, or when a
@@ -239,7 +240,7 @@ func (s *Project) Group(ctx context.Context, q *Queue, id dms.GroupID) (layout.G
 	if g := r.Find(id); g != nil {
 		return *g, nil
 	}
-	return layout.Group{}, dms.Errorf(dms.GroupNotFound, "the consumer group does not exist")
+	return layout.Group{}, errcode.Errorf(errcode.GroupNotFound, "the consumer group does not exist")
 }
 
 // LatestRecord is a linearizable read of the queue's metadata record: the result is current even if a replaced leader of the
@@ -253,7 +254,7 @@ func (s *Project) LatestRecord(ctx context.Context, q *Queue) (*layout.Record, e
 // be called more than once, for example after a concurrent update.
 func (s *Project) Change(ctx context.Context, q *Queue, f func(*layout.Record) error) (*layout.Record, error) {
 	r, err := s.changeAudited(ctx, q, f)
-	if Has(err, dms.GroupNotFound) {
+	if Has(err, errcode.GroupNotFound) {
 		// The cached record was stale: the group was deleted, possibly with its queue.
 		q.Forget()
 		if _, err := s.ExistingQueue(ctx, q.Ref); err != nil {

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/panics"
 	"dms/tenancy/streams"
 )
@@ -94,7 +94,7 @@ func (q *quota) Reserve(ctx context.Context, size int64) (settle func(), err err
 	}
 	fitsOnce := q.used+size*nodes > q.limit && q.expected(0)+q.claims.bytes()+size <= q.limit
 	q.mu.Unlock()
-	if fitsOnce && errors.Is(err, dms.ErrNoSpaceYet) {
+	if fitsOnce && errors.Is(err, errcode.ErrNoSpaceYet) {
 		return q.claim(ctx, size, 0)
 	}
 	return nil, err
@@ -102,33 +102,33 @@ func (q *quota) Reserve(ctx context.Context, size int64) (settle func(), err err
 
 // admit returns nil if fits returns true, with the estimated usage or else after a measurement. It returns QuotaExceeded only if
 // size more bytes would take the measured usage above the ceiling, and no storage is being freed. Otherwise the error is
-// dms.ErrNoSpaceYet. The caller holds q.mu, which admit releases while it waits.
+// errcode.ErrNoSpaceYet. The caller holds q.mu, which admit releases while it waits.
 func (q *quota) admit(ctx context.Context, size, eighths int64, fits func() bool) error {
 	if ok, err := q.fitsEstimate(ctx, fits); ok || err != nil {
 		return err
 	}
 	if size > q.ceiling(eighths) {
-		return dms.Errorf(dms.QuotaExceeded, "the request needs %d bytes, more than the project's whole storage quota of %d bytes, so it must be split (%s)", size, q.limit, raiseQuota)
+		return errcode.Errorf(errcode.QuotaExceeded, "the request needs %d bytes, more than the project's whole storage quota of %d bytes, so it must be split (%s)", size, q.limit, raiseQuota)
 	}
 	full := func() bool { return q.measured.bytes+size > q.ceiling(eighths) }
 	for arrived, reclaim := time.Now(), q.used+size > q.ceiling(eighths); !full() || !q.measured.current(); reclaim = true {
 		err := q.unlocked(func() error { return q.measure(ctx, arrived, reclaim) })
 		switch {
 		case err != nil:
-			return dms.Wrap(dms.Unavailable, err)
+			return errcode.Wrap(errcode.Unavailable, err)
 		case fits():
 			return nil
 		case !full():
-			return dms.ErrNoSpaceYet
+			return errcode.ErrNoSpaceYet
 		}
 		if q.measured.reclaimed {
 			break
 		}
 	}
 	if q.measured.freeing {
-		return dms.ErrNoSpaceYet
+		return errcode.ErrNoSpaceYet
 	}
-	return dms.Errorf(dms.QuotaExceeded, "the project's storage quota of %d bytes is exhausted: %d are used, and the request needs %d (%s)", q.limit, q.measured.bytes, size, raiseQuota)
+	return errcode.Errorf(errcode.QuotaExceeded, "the project's storage quota of %d bytes is exhausted: %d are used, and the request needs %d (%s)", q.limit, q.measured.bytes, size, raiseQuota)
 }
 
 // fitsEstimate reports whether fits returns true for the cached usage, or for a refreshed one if the cached usage is old or

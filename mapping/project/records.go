@@ -9,6 +9,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/panics"
 	"dms/tenancy/streams"
 
@@ -44,7 +45,7 @@ func (c *records) Get(ctx context.Context, key string) (value []byte, revision u
 		waiting, cancel := context.WithTimeout(ctx, streams.HoldFor)
 		defer cancel()
 		if err := c.reading.Acquire(waiting, 1); err != nil {
-			return nil, 0, dms.Wrap(dms.Unavailable, err)
+			return nil, 0, errcode.Wrap(errcode.Unavailable, err)
 		}
 	}
 	defer c.reading.Release(1)

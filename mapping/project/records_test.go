@@ -8,6 +8,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -43,7 +44,7 @@ func TestStaleRecordDoesNotHideAGroup(t *testing.T) {
 	if _, err := s.Change(t.Context(), q, func(r *layout.Record) error { return r.LockLabels(second.ID, nil, dms.AnyLabel) }); err != nil {
 		t.Errorf("its labels are not fixed: %v", err)
 	}
-	if _, err := s.Group(t.Context(), q, dms.NewGroupID()); !errors.Is(err, &dms.Error{Code: dms.GroupNotFound}) {
+	if _, err := s.Group(t.Context(), q, dms.NewGroupID()); !errors.Is(err, &errcode.Error{Code: errcode.GroupNotFound}) {
 		t.Errorf("a group that was never made: %v", err)
 	}
 }

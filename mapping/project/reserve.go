@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -35,11 +35,11 @@ func (q *quota) reserveGrowth(ctx context.Context, size, eighths int64) (settle 
 }
 
 // errDisksFull is transient, because the nodes' reports of their disks are cached and other projects can free space.
-var errDisksFull = dms.Errorf(dms.Unavailable, "the service's storage is full (an operator can raise disk.limit); nothing was stored, retry later")
+var errDisksFull = errcode.Errorf(errcode.Unavailable, "the service's storage is full (an operator can raise disk.limit); nothing was stored, retry later")
 
 // NoSpace reports whether a write failed for lack of space, permanently or not.
 func NoSpace(err error) bool {
-	return Has(err, dms.QuotaExceeded) || errors.Is(err, dms.ErrNoSpaceYet) || errors.Is(err, errDisksFull)
+	return Has(err, errcode.QuotaExceeded) || errors.Is(err, errcode.ErrNoSpaceYet) || errors.Is(err, errDisksFull)
 }
 
 // checkSpace fails if the disks have no room for size bytes. With overcommitted quotas, the disks can fill up before a

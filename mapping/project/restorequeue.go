@@ -8,6 +8,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -16,10 +17,10 @@ import (
 // crashed restore has left.
 
 // ErrRestoreReplaced means that another restore of the same queue name has started.
-var ErrRestoreReplaced = dms.Errorf(dms.QueueExists, "another restore of this queue has started")
+var ErrRestoreReplaced = errcode.Errorf(errcode.QueueExists, "another restore of this queue has started")
 
 // errUsedEarly means that a node wrote a queue's metadata record while the queue was still being restored from a backup.
-var errUsedEarly = dms.Errorf(dms.Unavailable, "a node opened the queue before its restore was complete; repeat the restore")
+var errUsedEarly = errcode.Errorf(errcode.Unavailable, "a node opened the queue before its restore was complete; repeat the restore")
 
 // MarkRestore writes a marker record which says that the named queue is being restored from a backup under id, and returns
 // that record's revision. It first deletes the data of any unfinished restore of the same name.

@@ -9,6 +9,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -37,7 +38,7 @@ func (s *Project) ApplyRetention(ctx context.Context, q *Queue) error {
 			return fmt.Errorf("retention of queue %s: %w", q.Ref.Queue, err)
 		}
 	}
-	return dms.Errorf(dms.Unavailable, "the queue is being updated concurrently on another node; retry the request")
+	return errcode.Errorf(errcode.Unavailable, "the queue is being updated concurrently on another node; retry the request")
 }
 
 const retentionTries = 5

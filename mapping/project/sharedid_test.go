@@ -9,6 +9,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 	"dms/tenancy/testkit"
 
@@ -32,8 +33,8 @@ func namedRequest(q *Queue, name, fingerprint string, n int) []*Outgoing {
 func storeNamed(t *testing.T, s *Project, q *Queue, name, fingerprint string, n int) {
 	t.Helper()
 	var out []*Outgoing
-	err := error(&dms.Error{Code: dms.Unavailable})
-	for ctx := testkit.Context(t); Has(err, dms.Unavailable) && ctx.Err() == nil; {
+	err := error(&errcode.Error{Code: errcode.Unavailable})
+	for ctx := testkit.Context(t); Has(err, errcode.Unavailable) && ctx.Err() == nil; {
 		out = namedRequest(q, name, fingerprint, n)
 		err = s.StoreShared(ctx, q, out)
 	}
@@ -79,7 +80,7 @@ func TestSharedIDDetectsAReusedKey(t *testing.T) {
 		"small after bulk":  s.StoreOnce(t.Context(), q, namedRequest(q, "bulk", "other", 3)),
 		"bulk after small":  s.StoreShared(t.Context(), q, namedRequest(q, "small", "other", 20)),
 	} {
-		if !Has(err, dms.KeyReused) {
+		if !Has(err, errcode.KeyReused) {
 			t.Errorf("%s: %v, want KeyReused", name, err)
 		}
 	}
@@ -161,7 +162,7 @@ func TestBulkSendsWaitForASlot(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := q.AdmitBulk(ctx); !Has(err, dms.Unavailable) {
+	if _, err := q.AdmitBulk(ctx); !Has(err, errcode.Unavailable) {
 		t.Fatalf("without a free slot: %v", err)
 	}
 	release()

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 
 	"github.com/nats-io/nats.go"
 )
@@ -17,7 +18,7 @@ func TestUnconfirmedSendIsNotReportedAsFailed(t *testing.T) {
 	if _, err := s.Conn.Subscribe(unanswered, func(*nats.Msg) {}); err != nil {
 		t.Fatal(err)
 	}
-	for _, cause := range []error{context.Canceled, dms.Errorf(dms.Unavailable, "the node is stopping")} {
+	for _, cause := range []error{context.Canceled, errcode.Errorf(errcode.Unavailable, "the node is stopping")} {
 		ended, end := context.WithCancelCause(t.Context())
 		end(cause)
 		for name, store := range map[string]func([]*Outgoing){
@@ -29,7 +30,7 @@ func TestUnconfirmedSendIsNotReportedAsFailed(t *testing.T) {
 				o.Message.Subject = unanswered
 			}
 			store(out)
-			if out[0].Err != nil || out[1].Err != nil || !Has(ToError(Unknown(out)), dms.Unavailable) {
+			if out[0].Err != nil || out[1].Err != nil || !Has(ToError(Unknown(out)), errcode.Unavailable) {
 				t.Errorf("%s, ended by %q: they have failed with %v and %v, and the request with %v", name, cause, out[0].Err, out[1].Err, Unknown(out))
 			}
 		}

@@ -5,8 +5,8 @@ import (
 	"context"
 	"strings"
 
-	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -29,9 +29,9 @@ func (s *Project) StoreInOrder(ctx context.Context, q *Queue, out []*Outgoing) e
 			o.Err = s.storeSequenced(ctx, q, o)
 		}
 		switch {
-		case Has(o.Err, dms.QueueNotFound):
+		case Has(o.Err, errcode.QueueNotFound):
 			return o.Err
-		case Has(o.Err, dms.Unavailable):
+		case Has(o.Err, errcode.Unavailable):
 			for _, later := range out[i+1:] {
 				later.Err = o.Err
 			}

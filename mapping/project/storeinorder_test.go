@@ -8,6 +8,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 )
 
 // once returns one message per letter, with the letter as both payload and deduplication ID.
@@ -51,7 +52,7 @@ func TestNoMessageOvertakesARetryableFailure(t *testing.T) {
 	if err := s.StoreInOrder(t.Context(), q, out); err != nil {
 		t.Fatal(err)
 	}
-	if out[0].Err != nil || !Has(out[1].Err, dms.Unavailable) || !Has(out[2].Err, dms.Unavailable) {
+	if out[0].Err != nil || !Has(out[1].Err, errcode.Unavailable) || !Has(out[2].Err, errcode.Unavailable) {
 		t.Errorf("the outcomes are %v, %v, %v", out[0].Err, out[1].Err, out[2].Err)
 	}
 	if got := bodies(t, s, q); !slices.Equal(got, []string{"a"}) {

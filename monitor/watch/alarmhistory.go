@@ -11,6 +11,7 @@ import (
 	"dms/monitor/alarm"
 	"dms/monitor/webhook"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // Happening is an entry of an alarm's history: a change of a status, or an attempt to send a
@@ -64,7 +65,7 @@ func (r *Rules) TestAlarm(ctx context.Context, project tenancy.ProjectID, id ala
 		all[i] = Delivery{Notice: notice, Webhook: w.URL, Attempt: 1}
 		secret, err := r.sealer.open(project, id, w.Secret)
 		if err != nil {
-			return nil, dms.Wrap(dms.Internal, err)
+			return nil, errcode.Wrap(errcode.Internal, err)
 		}
 		err = r.sender.Send(ctx, webhook.Message{
 			ID: notice, URL: w.URL, Secret: secret, Body: cloudEvent(project, rule, notice, "test", alarm.Target{}, r.now()),

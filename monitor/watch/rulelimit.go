@@ -5,13 +5,13 @@ import (
 	"context"
 	"slices"
 
-	"dms/mapping/dms"
 	"dms/monitor/alarm"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 func (r *Rules) errLimit() error {
-	return dms.Errorf(dms.QuotaExceeded, "the project may have at most %d alarms; an operator can raise monitoring.alarms_per_project", r.most)
+	return errcode.Errorf(errcode.QuotaExceeded, "the project may have at most %d alarms; an operator can raise monitoring.alarms_per_project", r.most)
 }
 
 // spareDeletions is how many deleted rules a project may have beyond its limit of alarms. The monitoring leader removes them one by
@@ -38,7 +38,7 @@ func (r *Rules) admit(ctx context.Context, project tenancy.ProjectID) error {
 	case live >= r.most:
 		return r.errLimit()
 	case deleted >= r.most+spareDeletions:
-		return dms.Errorf(dms.TooManyRequests, "%d deleted alarms of the project are still being removed; retry after the next sample", deleted)
+		return errcode.Errorf(errcode.TooManyRequests, "%d deleted alarms of the project are still being removed; retry after the next sample", deleted)
 	}
 	return nil
 }

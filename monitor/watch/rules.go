@@ -15,6 +15,7 @@ import (
 	"dms/monitor/webhook"
 	"dms/tenancy"
 	"dms/tenancy/audit"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/stored"
 )
 
@@ -214,7 +215,7 @@ func DeleteAlarms(ctx context.Context, records Records, project tenancy.ProjectI
 			continue
 		}
 		err := r.DeleteAlarm(ctx, project, id)
-		if err != nil && !errors.Is(err, &dms.Error{Code: dms.AlarmNotFound}) {
+		if err != nil && !errors.Is(err, &errcode.Error{Code: errcode.AlarmNotFound}) {
 			return fmt.Errorf("delete the alarms of %s: %w", project, err)
 		}
 	}
@@ -249,7 +250,7 @@ func (r *Rules) get(ctx context.Context, project tenancy.ProjectID, id alarm.ID)
 	}
 	stored, err := decodeRule(record)
 	if err == nil && stored.Deleted {
-		err = &dms.Error{Code: dms.AlarmNotFound}
+		err = &errcode.Error{Code: errcode.AlarmNotFound}
 	}
 	audit.NotesOf(ctx).Name(string(id), stored.Name)
 	return stored.Rule, record, unavailable(err)
@@ -298,11 +299,11 @@ func withoutSecrets(rule alarm.Rule) alarm.Rule {
 
 func (r *Rules) check(rule alarm.Rule) error {
 	if err := rule.Validate(); err != nil {
-		return dms.Errorf(dms.BadManageBody, "%s", err)
+		return errcode.Errorf(errcode.BadManageBody, "%s", err)
 	}
 	for i, w := range rule.Webhooks {
 		if err := r.sender.Check(w.URL); err != nil {
-			return dms.Errorf(dms.BadManageBody, "element %d of webhooks: url cannot be used: %s", i+1, err)
+			return errcode.Errorf(errcode.BadManageBody, "element %d of webhooks: url cannot be used: %s", i+1, err)
 		}
 	}
 	return nil
@@ -312,10 +313,10 @@ func unavailable(err error) error {
 	if err == nil {
 		return nil
 	}
-	if own, ok := errors.AsType[*dms.Error](err); ok {
+	if own, ok := errors.AsType[*errcode.Error](err); ok {
 		return own
 	}
-	return dms.Wrap(dms.Unavailable, err)
+	return errcode.Wrap(errcode.Unavailable, err)
 }
 
 func mustJSON(v any) []byte {

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"dms/mapping/dms"
 	"dms/monitor/alarm"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/seal"
 	"dms/tenancy/testkit"
 )
@@ -21,7 +21,7 @@ func TestDeletedAlarmsAreForgotten(t *testing.T) {
 	if err := n.Rules().DeleteAlarm(t.Context(), project, r.ID); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := n.Rules().Alarm(t.Context(), project, r.ID); !errors.Is(err, &dms.Error{Code: dms.AlarmNotFound}) {
+	if _, _, err := n.Rules().Alarm(t.Context(), project, r.ID); !errors.Is(err, &errcode.Error{Code: errcode.AlarmNotFound}) {
 		t.Errorf("a deleted alarm answers %v", err)
 	}
 	testkit.Eventually(t, func() (string, bool) {
@@ -59,7 +59,7 @@ func TestRulesKeepTheirSecrets(t *testing.T) {
 	w.await("firing") // signed with the secret, or the receiver complains
 	other := r
 	other.Webhooks = []alarm.Webhook{{URL: w.hook.URL + "/elsewhere"}}
-	if _, err := rules.ReplaceAlarm(t.Context(), project, r.ID, other); !errors.Is(err, &dms.Error{Code: dms.BadManageBody}) || !strings.Contains(fmt.Sprint(err), "element 1 of webhooks: secret") {
+	if _, err := rules.ReplaceAlarm(t.Context(), project, r.ID, other); !errors.Is(err, &errcode.Error{Code: errcode.BadManageBody}) || !strings.Contains(fmt.Sprint(err), "element 1 of webhooks: secret") {
 		t.Errorf("another address without a secret: %v", err)
 	}
 	results, err := rules.TestAlarm(t.Context(), project, r.ID)
@@ -113,7 +113,7 @@ func TestProjectsHaveALimitedNumberOfAlarms(t *testing.T) {
 	_, err := n.Rules().CreateAlarm(t.Context(), project, alarm.Rule{
 		Name: "one more", Metric: "available_messages", Comparison: alarm.Above, Severity: alarm.Info,
 	})
-	if own, ok := errors.AsType[*dms.Error](err); !ok || own.Code != dms.QuotaExceeded {
+	if own, ok := errors.AsType[*errcode.Error](err); !ok || own.Code != errcode.QuotaExceeded {
 		t.Errorf("one more alarm than allowed: %v", err)
 	}
 	rules, states, err := n.Rules().Alarms(t.Context(), project)
@@ -160,7 +160,7 @@ func TestDeletedAlarmsThatAwaitRemovalAreLimited(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := n.Rules().admit(t.Context(), project); !errors.Is(err, &dms.Error{Code: dms.TooManyRequests}) {
+	if err := n.Rules().admit(t.Context(), project); !errors.Is(err, &errcode.Error{Code: errcode.TooManyRequests}) {
 		t.Errorf("one more: %v", err)
 	}
 	w.node("n2", nil)

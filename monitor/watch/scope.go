@@ -8,6 +8,7 @@ import (
 	"dms/monitor/alarm"
 	"dms/monitor/sample"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // An alarm on one queue or group stores their names, so that it can follow them when they are recreated or restored.
@@ -64,7 +65,7 @@ func (r *watcher) follow(ctx context.Context, a *watchedAlarm, f sample.Frame) (
 	case err == nil:
 		a.rule = next
 		return missing, nil
-	case errors.Is(err, errRuleChanged), errors.Is(err, &dms.Error{Code: dms.AlarmNotFound}):
+	case errors.Is(err, errRuleChanged), errors.Is(err, &errcode.Error{Code: errcode.AlarmNotFound}):
 		err = nil // the next sample uses the current rule
 	}
 	return a.state.Missing, err

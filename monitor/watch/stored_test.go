@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
 	"dms/monitor/alarm"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/stored"
 	"dms/tenancy/stored/storedtest"
 	"dms/tenancy/testkit"
@@ -42,7 +42,7 @@ func TestRecordsThatCannotBeReadStopTheirAlarmsAlone(t *testing.T) {
 	if all, _, err := rules.Alarms(t.Context(), project); err != nil || len(all) != 1 || all[0].ID != whole.ID {
 		t.Errorf("listed are %+v, %v", all, err)
 	}
-	if _, err := rules.ReplaceAlarm(t.Context(), project, rule.ID, rule); !errors.Is(err, &dms.Error{Code: dms.Unavailable}) {
+	if _, err := rules.ReplaceAlarm(t.Context(), project, rule.ID, rule); !errors.Is(err, &errcode.Error{Code: errcode.Unavailable}) {
 		t.Errorf("a rule that cannot be read is replaced: %v", err)
 	}
 	if err := DeleteAlarms(t.Context(), w.m, project); err != nil {

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 const (
@@ -81,7 +82,7 @@ func literalAddresses(host string) []netip.Addr {
 
 // CheckURL rejects a URL to which no request could be sent. It does not resolve names: Push checks their addresses.
 func (p *Pusher) CheckURL(raw string) error {
-	reject := func(problem string) error { return dms.Errorf(dms.BadManageBody, "the URL %s", problem) }
+	reject := func(problem string) error { return errcode.Errorf(errcode.BadManageBody, "the URL %s", problem) }
 	const ask = "; an operator can allow it with targets.allow"
 	u, err := url.Parse(raw)
 	switch {

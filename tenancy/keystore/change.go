@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/records"
 	"dms/tenancy/streams"
 )
@@ -28,7 +28,7 @@ const changeAttempts = 10
 func (s *Store) Create(ctx context.Context, p tenancy.Project, by tenancy.Identity, n tenancy.NewAccessKey) (tenancy.AccessKey, accesskey.Secret, error) {
 	now := s.now()
 	if err := n.Validate(now); err != nil {
-		return tenancy.AccessKey{}, "", dms.Errorf(dms.BadManageBody, "%s", err)
+		return tenancy.AccessKey{}, "", errcode.Errorf(errcode.BadManageBody, "%s", err)
 	}
 	if err := mayGive(by, p.ID, n.KeyScope); err != nil {
 		return tenancy.AccessKey{}, "", err
@@ -67,7 +67,7 @@ func (s *Store) Create(ctx context.Context, p tenancy.Project, by tenancy.Identi
 func (s *Store) room(ctx context.Context, project tenancy.ProjectID, most int) error {
 	ids, err := s.keysOf(ctx, project)
 	if err == nil && len(ids) > most {
-		return &dms.Error{Code: dms.TooManyAccessKeys}
+		return &errcode.Error{Code: errcode.TooManyAccessKeys}
 	}
 	return err
 }
@@ -96,13 +96,13 @@ func (s *Store) Change(ctx context.Context, project tenancy.ProjectID, id string
 		rec.BasicAuth = *cmp.Or(c.BasicAuth, new(rec.BasicAuth && was.SendOnly()))
 		if c.Description != nil {
 			if err := tenancy.ValidateKeyDescription(*c.Description); err != nil {
-				return dms.Errorf(dms.BadManageBody, "%s", err)
+				return errcode.Errorf(errcode.BadManageBody, "%s", err)
 			}
 			rec.Description = *c.Description
 		}
 		if c.Scope != nil {
 			if err := c.Scope.Validate(); err != nil {
-				return dms.Errorf(dms.BadManageBody, "%s", err)
+				return errcode.Errorf(errcode.BadManageBody, "%s", err)
 			}
 			if err := mayGive(by, project, *c.Scope); err != nil {
 				return err
@@ -110,11 +110,11 @@ func (s *Store) Change(ctx context.Context, project tenancy.ProjectID, id string
 			rec.Roles, rec.Queues = c.Scope.Roles, tenancy.PermissionNames(c.Scope.Queues)
 		}
 		if err := cmp.Or(c.Scope, &was).CheckBasicAuth(rec.BasicAuth); err != nil {
-			return dms.Errorf(dms.BadManageBody, "%s", err)
+			return errcode.Errorf(errcode.BadManageBody, "%s", err)
 		}
 		if c.Expires != nil {
 			if !c.Expires.IsZero() && !c.Expires.After(now) {
-				return dms.Errorf(dms.BadManageBody, "the expiry time is in the past: delete the key instead")
+				return errcode.Errorf(errcode.BadManageBody, "the expiry time is in the past: delete the key instead")
 			}
 			var err error
 			if rec.Expires, err = s.boundedEnd(by, *c.Expires, now); err != nil {
@@ -138,7 +138,7 @@ func (s *Store) Change(ctx context.Context, project tenancy.ProjectID, id string
 // still valid from the rotation before, it ends now. A caller cannot rotate a key that outlives its own.
 func (s *Store) Rotate(ctx context.Context, project tenancy.ProjectID, id string, by tenancy.Identity, overlap time.Duration) (tenancy.AccessKey, accesskey.Secret, error) {
 	if overlap < 0 || overlap > MaxOverlap {
-		return tenancy.AccessKey{}, "", dms.Errorf(dms.BadManageBody, "the overlap must be 0 to %d seconds", int(MaxOverlap/time.Second))
+		return tenancy.AccessKey{}, "", errcode.Errorf(errcode.BadManageBody, "the overlap must be 0 to %d seconds", int(MaxOverlap/time.Second))
 	}
 	now := s.now()
 	secret := accesskey.Secret(random(secretLetters, secretLength))
@@ -186,7 +186,7 @@ func (s *Store) DeleteAll(ctx context.Context, project tenancy.ProjectID) error 
 	}
 	for _, id := range ids {
 		err := s.Delete(ctx, project, id)
-		if err != nil && !errors.Is(err, &dms.Error{Code: dms.AccessKeyNotFound}) {
+		if err != nil && !errors.Is(err, &errcode.Error{Code: errcode.AccessKeyNotFound}) {
 			return err
 		}
 	}
@@ -201,7 +201,7 @@ func (s *Store) change(ctx context.Context, project tenancy.ProjectID, id string
 			return entry{}, err
 		}
 		if e.unusable != nil {
-			return entry{}, dms.Errorf(dms.BadManageBody, "the key is corrupt: delete it")
+			return entry{}, errcode.Errorf(errcode.BadManageBody, "the key is corrupt: delete it")
 		}
 		if err := mayGive(by, project, e.scope); err != nil {
 			return entry{}, err
@@ -230,10 +230,10 @@ func (s *Store) find(ctx context.Context, project tenancy.ProjectID, id string) 
 	k, ok := s.configured.AccessKey(id)
 	s.mu.RUnlock()
 	if ok && k.Project == project {
-		return entry{}, &dms.Error{Code: dms.AccessKeyFixed}
+		return entry{}, &errcode.Error{Code: errcode.AccessKeyFixed}
 	}
 	if len(id) != idLength || strings.Trim(id, idLetters) != "" {
-		return entry{}, &dms.Error{Code: dms.AccessKeyNotFound}
+		return entry{}, &errcode.Error{Code: errcode.AccessKeyNotFound}
 	}
 	i, err := s.bucket.Read(ctx, kindKey+id)
 	if err != nil {
@@ -241,7 +241,7 @@ func (s *Store) find(ctx context.Context, project tenancy.ProjectID, id string) 
 	}
 	e := entryOf(s.boxes, id, i)
 	if e.rec == nil || e.rec.Project != project {
-		return entry{}, &dms.Error{Code: dms.AccessKeyNotFound}
+		return entry{}, &errcode.Error{Code: errcode.AccessKeyNotFound}
 	}
 	return e, nil
 }
@@ -285,5 +285,5 @@ func mayGive(by tenancy.Identity, project tenancy.ProjectID, scope tenancy.KeySc
 	if scope.Within(by, project) {
 		return nil
 	}
-	return dms.Errorf(dms.AccessDenied, "an access key cannot have more permissions than the caller")
+	return errcode.Errorf(errcode.AccessDenied, "an access key cannot have more permissions than the caller")
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
+	"dms/tenancy/base/errcode"
 )
 
 func mustCreate(t *testing.T, s *Store, p tenancy.Project, n tenancy.NewAccessKey) (tenancy.AccessKey, accesskey.Secret) {
@@ -36,8 +36,8 @@ func opens(t *testing.T, s *Store, now func() time.Time, id string, secret acces
 	return got, err == nil
 }
 
-func isCode(err error, code dms.Code) bool {
-	e, ok := errors.AsType[*dms.Error](err)
+func isCode(err error, code errcode.Code) bool {
+	e, ok := errors.AsType[*errcode.Error](err)
 	return ok && e.Code == code
 }
 
@@ -83,7 +83,7 @@ func TestAKeyLivesOnEveryNodeUntilItIsDeleted(t *testing.T) {
 	})
 	t.Logf("the other node refused the deleted key after %s", time.Since(deleted).Round(10*time.Millisecond))
 	for _, store := range []*Store{one, two} {
-		if err := store.Delete(t.Context(), p.ID, made.ID); !isCode(err, dms.AccessKeyNotFound) {
+		if err := store.Delete(t.Context(), p.ID, made.ID); !isCode(err, errcode.AccessKeyNotFound) {
 			t.Errorf("deleting it again: %v", err)
 		}
 	}
@@ -127,12 +127,12 @@ func TestKeysOfAnotherProjectDoNotExist(t *testing.T) {
 	_, change := store.Change(t.Context(), other.ID, k.ID, manager(other.ID), tenancy.KeyChange{Description: &text})
 	_, _, rotate := store.Rotate(t.Context(), other.ID, k.ID, manager(other.ID), 0)
 	for what, err := range map[string]error{"change": change, "rotate": rotate, "delete": store.Delete(t.Context(), other.ID, k.ID)} {
-		if !isCode(err, dms.AccessKeyNotFound) {
+		if !isCode(err, errcode.AccessKeyNotFound) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
 	for _, id := range []string{"", "x", "*", ">", k.ID + "x", "k." + k.ID[2:], strings.Repeat("a", 20), strings.Repeat(".", 20), strings.Repeat(">", 20)} {
-		if err := store.Delete(t.Context(), p.ID, id); !isCode(err, dms.AccessKeyNotFound) {
+		if err := store.Delete(t.Context(), p.ID, id); !isCode(err, errcode.AccessKeyNotFound) {
 			t.Errorf("delete %q: %v", id, err)
 		}
 	}
@@ -180,7 +180,7 @@ func TestRotationLeavesTheFormerSecretForItsOverlap(t *testing.T) {
 	fourth := rotate(0)
 	check("without overlap", map[accesskey.Secret]bool{first: false, second: false, third: false, fourth: true})
 	for _, overlap := range []time.Duration{-1, MaxOverlap + 1} {
-		if _, _, err := one.Rotate(t.Context(), p.ID, k.ID, manager(p.ID), overlap); !isCode(err, dms.BadManageBody) {
+		if _, _, err := one.Rotate(t.Context(), p.ID, k.ID, manager(p.ID), overlap); !isCode(err, errcode.BadManageBody) {
 			t.Errorf("an overlap of %s: %v", overlap, err)
 		}
 	}
@@ -192,14 +192,14 @@ func TestAKeyGivesNoMoreThanItsMakerHas(t *testing.T) {
 	p := enginetest.NewProject()
 	operator := manager(p.ID)
 	operator.Grants[p.ID] = tenancy.Grant{Roles: []tenancy.Role{tenancy.Manager, tenancy.Operator}}
-	if _, _, err := store.Create(t.Context(), p, manager(p.ID), roles(tenancy.Operator)); !isCode(err, dms.AccessDenied) {
+	if _, _, err := store.Create(t.Context(), p, manager(p.ID), roles(tenancy.Operator)); !isCode(err, errcode.AccessDenied) {
 		t.Errorf("a manager makes an operator's key: %v", err)
 	}
 	viewer := manager(p.ID)
 	viewer.Grants[p.ID] = tenancy.Grant{Roles: []tenancy.Role{tenancy.Viewer}}
 	queues := tenancy.NewAccessKey{KeyScope: tenancy.KeyScope{Queues: map[string][]tenancy.Permission{"q": {tenancy.Produce}}}}
 	for _, n := range []tenancy.NewAccessKey{roles(tenancy.Producer), queues} {
-		if _, _, err := store.Create(t.Context(), p, viewer, n); !isCode(err, dms.AccessDenied) {
+		if _, _, err := store.Create(t.Context(), p, viewer, n); !isCode(err, errcode.AccessDenied) {
 			t.Errorf("a viewer makes %+v: %v", n, err)
 		}
 	}
@@ -209,15 +209,15 @@ func TestAKeyGivesNoMoreThanItsMakerHas(t *testing.T) {
 	}
 	// Nor does anybody get there by way of a key that is there.
 	less := tenancy.KeyScope{Roles: []tenancy.Role{tenancy.Viewer}}
-	if _, _, err := store.Rotate(t.Context(), p.ID, k.ID, manager(p.ID), 0); !isCode(err, dms.AccessDenied) {
+	if _, _, err := store.Rotate(t.Context(), p.ID, k.ID, manager(p.ID), 0); !isCode(err, errcode.AccessDenied) {
 		t.Errorf("a manager gets the secret of an operator's key: %v", err)
 	}
-	if _, err := store.Change(t.Context(), p.ID, k.ID, manager(p.ID), tenancy.KeyChange{Scope: &less}); !isCode(err, dms.AccessDenied) {
+	if _, err := store.Change(t.Context(), p.ID, k.ID, manager(p.ID), tenancy.KeyChange{Scope: &less}); !isCode(err, errcode.AccessDenied) {
 		t.Errorf("a manager changes an operator's key: %v", err)
 	}
 	small, _ := mustCreate(t, store, p, roles(tenancy.Viewer))
 	more := tenancy.KeyScope{Roles: []tenancy.Role{tenancy.Operator}}
-	if _, err := store.Change(t.Context(), p.ID, small.ID, manager(p.ID), tenancy.KeyChange{Scope: &more}); !isCode(err, dms.AccessDenied) {
+	if _, err := store.Change(t.Context(), p.ID, small.ID, manager(p.ID), tenancy.KeyChange{Scope: &more}); !isCode(err, errcode.AccessDenied) {
 		t.Errorf("a manager makes an operator's key of another: %v", err)
 	}
 	if err := store.Delete(t.Context(), p.ID, k.ID); err != nil {
@@ -243,10 +243,10 @@ func TestAKeyDoesNotOutliveTheKeyThatMadeIt(t *testing.T) {
 	later := parent.Expires.Add(time.Second)
 	long := roles(tenancy.Viewer)
 	long.Expires = later
-	if _, _, err := store.Create(t.Context(), p, by, long); !isCode(err, dms.BadManageBody) {
+	if _, _, err := store.Create(t.Context(), p, by, long); !isCode(err, errcode.BadManageBody) {
 		t.Errorf("a child that ends later: %v", err)
 	}
-	if _, err := store.Change(t.Context(), p.ID, child.ID, by, tenancy.KeyChange{Expires: &later}); !isCode(err, dms.BadManageBody) {
+	if _, err := store.Change(t.Context(), p.ID, child.ID, by, tenancy.KeyChange{Expires: &later}); !isCode(err, errcode.BadManageBody) {
 		t.Errorf("a child that is made to end later: %v", err)
 	}
 	// Whoever is no key is bound by the longest life alone.
@@ -261,7 +261,7 @@ func TestAKeyDoesNotOutliveTheKeyThatMadeIt(t *testing.T) {
 	if _, ok := opens(t, store, s.now, parent.ID, secret); ok {
 		t.Error("the key outlives its end")
 	}
-	if _, _, err := store.Create(t.Context(), p, by, roles(tenancy.Viewer)); !isCode(err, dms.AccessDenied) {
+	if _, _, err := store.Create(t.Context(), p, by, roles(tenancy.Viewer)); !isCode(err, errcode.AccessDenied) {
 		t.Errorf("a key that has ended makes another: %v", err)
 	}
 }
@@ -274,7 +274,7 @@ func TestAProjectHasAHundredKeys(t *testing.T) {
 	for i := range 3 {
 		wg.Go(func() {
 			for range 40 {
-				if _, _, err := nodes[i].Create(t.Context(), p, manager(p.ID), roles(tenancy.Viewer)); err != nil && !isCode(err, dms.TooManyAccessKeys) {
+				if _, _, err := nodes[i].Create(t.Context(), p, manager(p.ID), roles(tenancy.Viewer)); err != nil && !isCode(err, errcode.TooManyAccessKeys) {
 					t.Errorf("node %d: %v", i, err)
 					return
 				}
@@ -292,7 +292,7 @@ func TestAProjectHasAHundredKeys(t *testing.T) {
 	if err != nil || len(list) != tenancy.MaxAccessKeys {
 		t.Fatalf("there are %d keys, %v, want %d", len(list), err, tenancy.MaxAccessKeys)
 	}
-	if _, _, err := nodes[2].Create(t.Context(), p, manager(p.ID), roles(tenancy.Viewer)); !isCode(err, dms.TooManyAccessKeys) {
+	if _, _, err := nodes[2].Create(t.Context(), p, manager(p.ID), roles(tenancy.Viewer)); !isCode(err, errcode.TooManyAccessKeys) {
 		t.Errorf("one more: %v", err)
 	}
 	other := enginetest.NewProject()
@@ -342,12 +342,12 @@ func TestConfiguredKeysAreListedAndStay(t *testing.T) {
 	}
 	_, _, rotate := store.Rotate(t.Context(), p.ID, configured.ID, manager(p.ID), 0)
 	for what, err := range map[string]error{"delete": store.Delete(t.Context(), p.ID, configured.ID), "rotate": rotate} {
-		if !isCode(err, dms.AccessKeyFixed) {
+		if !isCode(err, errcode.AccessKeyFixed) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
 	other := enginetest.NewProject()
-	if err := store.Delete(t.Context(), other.ID, configured.ID); !isCode(err, dms.AccessKeyNotFound) {
+	if err := store.Delete(t.Context(), other.ID, configured.ID); !isCode(err, errcode.AccessKeyNotFound) {
 		t.Errorf("another project learns of the configured key: %v", err)
 	}
 }

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"time"
 
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // No access key, stored or temporary, yields a secret or a permission that outlives it. A token counts as the key or user that it was issued for.
@@ -21,11 +21,11 @@ func (s *Store) callerEnd(by tenancy.Identity, now time.Time) (time.Time, error)
 	}
 	k, ok := s.AccessKey(by.KeyID)
 	if !ok {
-		return time.Time{}, dms.Wrap(dms.AccessDenied, errors.New("the calling access key was deleted"))
+		return time.Time{}, errcode.Wrap(errcode.AccessDenied, errors.New("the calling access key was deleted"))
 	}
 	until, ok := k.Until(by.KeyGeneration, now)
 	if !ok {
-		return time.Time{}, dms.Wrap(dms.AccessDenied, errors.New("the calling access key has expired"))
+		return time.Time{}, errcode.Wrap(errcode.AccessDenied, errors.New("the calling access key has expired"))
 	}
 	return until, nil
 }
@@ -37,7 +37,7 @@ func outlives(a, b time.Time) bool { return !b.IsZero() && (a.IsZero() || a.Afte
 func (s *Store) checkEndsWith(by tenancy.Identity, expires, now time.Time, action string) error {
 	end, err := s.callerEnd(by, now)
 	if err == nil && outlives(expires, end) {
-		return dms.Errorf(dms.AccessDenied, "the caller's secret expires at %s and cannot %s a key that is valid for longer", end.UTC().Format(time.RFC3339), action)
+		return errcode.Errorf(errcode.AccessDenied, "the caller's secret expires at %s and cannot %s a key that is valid for longer", end.UTC().Format(time.RFC3339), action)
 	}
 	return err
 }
@@ -52,7 +52,7 @@ func (s *Store) boundedEnd(by tenancy.Identity, wanted, now time.Time) (time.Tim
 	case err != nil || wanted.IsZero():
 		return latest, err
 	case outlives(wanted, latest):
-		return time.Time{}, dms.Errorf(dms.BadManageBody, "the key must expire by %s", latest.Format(time.RFC3339))
+		return time.Time{}, errcode.Errorf(errcode.BadManageBody, "the key must expire by %s", latest.Format(time.RFC3339))
 	}
 	return wanted, nil
 }

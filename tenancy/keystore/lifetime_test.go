@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 func TestAnExpiringSecretCannotTakeOverALongerLivedKey(t *testing.T) {
@@ -59,7 +59,7 @@ func TestAnExpiringSecretCannotTakeOverALongerLivedKey(t *testing.T) {
 		{"describe a permanent key", expiring, change(tenancy.KeyChange{Description: new("x")}), producer(time.Time{}), true},
 		{"rotate the own key", expiring, rotate, expiring.KeyID, true},
 	} {
-		if err := c.act(c.by, c.key); c.allowed && err != nil || !c.allowed && !isCode(err, dms.AccessDenied) {
+		if err := c.act(c.by, c.key); c.allowed && err != nil || !c.allowed && !isCode(err, errcode.AccessDenied) {
 			t.Errorf("%s: got %v, want allowed = %t", c.name, err, c.allowed)
 		}
 	}

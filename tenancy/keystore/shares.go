@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // The bucket has no total size, so that no number of full projects affects another. These limits bound each project.
@@ -125,7 +125,7 @@ func (s *Store) admitRevocation(tokenID string, by tenancy.Identity) (tenancy.Pr
 	if used(project) < limit {
 		return project, nil
 	}
-	return "", dms.Errorf(dms.TooManyRequests, "the project has reached its limit of %d revoked tokens; delete the access key to revoke all of its tokens, "+
+	return "", errcode.Errorf(errcode.TooManyRequests, "the project has reached its limit of %d revoked tokens; delete the access key to revoke all of its tokens, "+
 		"or, for an identity provider's subject, ask an operator to reject it in claims.rules and to replace the sealing key", maxRevocations)
 }
 
@@ -136,6 +136,6 @@ func (s *Store) admitTombstone(project tenancy.ProjectID) error {
 	if s.mirror.ledger.counts[share{kind: kindKey, project: project}] < maxTombstones {
 		return nil
 	}
-	return dms.Errorf(dms.TooManyRequests, "the project has deleted %d access keys within %.0f hours; rotate an existing key, or retry later",
+	return errcode.Errorf(errcode.TooManyRequests, "the project has deleted %d access keys within %.0f hours; rotate an existing key, or retry later",
 		maxTombstones, markLife.Hours())
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/records"
 	"dms/tenancy/streams"
 )
@@ -60,12 +60,12 @@ func TestRevocationsHaveASharePerProject(t *testing.T) {
 	} {
 		err := one.Revoke(t.Context(), c.token, end, c.by)
 		if (err == nil) != c.ok || one.Revoked(c.token) != c.ok ||
-			!c.ok && (!isCode(err, dms.TooManyRequests) || !strings.Contains(err.Error(), "delete the access key")) {
+			!c.ok && (!isCode(err, errcode.TooManyRequests) || !strings.Contains(err.Error(), "delete the access key")) {
 			t.Errorf("%s: %v", c.token, err)
 		}
 	}
 	assumeRevoked(one, full.ID, tenancy.Identity{Subject: "dave"}, revocationReserve, end)
-	if err := one.Revoke(t.Context(), "beyond-the-reserve", end, bob); !isCode(err, dms.TooManyRequests) {
+	if err := one.Revoke(t.Context(), "beyond-the-reserve", end, bob); !isCode(err, errcode.TooManyRequests) {
 		t.Errorf("beyond the reserve: %v", err)
 	}
 	k, _ := mustCreate(t, one, full, roles(tenancy.Viewer))
@@ -90,7 +90,7 @@ func TestTombstonesLimitOnlyTheCreationOfKeys(t *testing.T) {
 	first, _ := mustCreate(t, one, p, roles(tenancy.Viewer))
 	second, _ := mustCreate(t, one, p, roles(tenancy.Viewer))
 	must(t, two.Delete(t.Context(), p.ID, first.ID))
-	if _, _, err := one.Create(t.Context(), p, manager(p.ID), roles(tenancy.Viewer)); !isCode(err, dms.TooManyRequests) {
+	if _, _, err := one.Create(t.Context(), p, manager(p.ID), roles(tenancy.Viewer)); !isCode(err, errcode.TooManyRequests) {
 		t.Errorf("create: %v", err)
 	}
 	_, _, err := one.Rotate(t.Context(), p.ID, second.ID, manager(p.ID), 0)

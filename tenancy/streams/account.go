@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/panics"
 
 	"github.com/nats-io/nats.go"
@@ -117,7 +117,7 @@ func (a *Account) Infos(ctx context.Context, names []string) ([]*jetstream.Strea
 	for i, name := range names {
 		all.Go(func() error {
 			if ctx.Err() != nil {
-				return dms.Wrap(dms.Unavailable, context.Cause(ctx))
+				return errcode.Wrap(errcode.Unavailable, context.Cause(ctx))
 			}
 			info, err := a.Info(ctx, name, nil)
 			if err != nil && !NoStream(err) {

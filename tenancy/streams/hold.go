@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // While a stream has no leader, Hold repeats a request for up to HoldFor. There is another one soon
@@ -67,14 +67,14 @@ func holdWith(ctx context.Context, limit func(number int, left time.Duration) ti
 		stream, _ := errors.AsType[unled](err)
 		select {
 		case <-ctx.Done():
-			return dms.Wrap(dms.Unavailable, err)
+			return errcode.Wrap(errcode.Unavailable, err)
 		case <-stream.newLeader:
 			pause = FirstPause // it may need a moment
 		case <-time.After(min(pause, time.Until(end))):
 			pause = min(2*pause, LongestPause)
 		}
 		if !time.Now().Before(end) {
-			return dms.Wrap(dms.Unavailable, err)
+			return errcode.Wrap(errcode.Unavailable, err)
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -61,7 +61,7 @@ func TestHoldRepeatsUntilTheLeaderIsBack(t *testing.T) {
 func TestHoldCallsOnceWhenThatIsEnough(t *testing.T) {
 	for _, want := range []error{
 		nil, refuse(CodeAccountFull), refuse(CodeWrongSequence), errors.New("disk on fire"),
-		dms.Errorf(dms.QueueNotFound, "gone"), context.Canceled,
+		errcode.Errorf(errcode.QueueNotFound, "gone"), context.Canceled,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			start, calls := time.Now(), 0
@@ -102,7 +102,7 @@ func TestHoldGivesUpInTime(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			start := time.Now()
 			err := Hold(t.Context(), f)
-			if !errors.Is(err, &dms.Error{Code: dms.Unavailable}) {
+			if !errors.Is(err, &errcode.Error{Code: errcode.Unavailable}) {
 				t.Errorf("%s: hold gives up with %v", name, err)
 			}
 			if !Passing(errors.Unwrap(err)) {
@@ -185,7 +185,7 @@ func TestHoldEndsWithItsCaller(t *testing.T) {
 				if got := time.Since(start); got != time.Second {
 					t.Errorf("%s, %s: hold ended after %v, want the caller's %v", how, name, got, time.Second)
 				}
-				if !errors.Is(err, &dms.Error{Code: dms.Unavailable}) && !errors.Is(err, context.Canceled) {
+				if !errors.Is(err, &errcode.Error{Code: errcode.Unavailable}) && !errors.Is(err, context.Canceled) {
 					t.Errorf("%s, %s: hold ended with %v", how, name, err)
 				}
 			})

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // answerWithin is how long one attempt of Retry waits. A stream without a leader drops requests
@@ -67,7 +67,7 @@ func CompareAndSet(ctx context.Context, publish func() error) error {
 			return err
 		}
 		if time.Now().After(end) || !backoff.Wait(ctx) {
-			return dms.Wrap(dms.Unavailable, errWriteInProgress)
+			return errcode.Wrap(errcode.Unavailable, errWriteInProgress)
 		}
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // Turn is a mutex for those who ask JetStream while they hold it. Each of them may take HoldFor, so the wait for it has to end
@@ -23,7 +23,7 @@ func (t *Turn) Take(ctx context.Context) error {
 	case t.held <- struct{}{}:
 		return nil
 	case <-ctx.Done():
-		return dms.Wrap(dms.Unavailable, context.Cause(ctx))
+		return errcode.Wrap(errcode.Unavailable, context.Cause(ctx))
 	}
 }
 

@@ -11,8 +11,8 @@ import (
 
 	"dms/deploy/backup"
 	"dms/deploy/internal/restoreplan"
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/registry"
 	"dms/tenancy/streams"
 
@@ -30,19 +30,19 @@ func (b Service) checkReplaceable(ctx context.Context, planner *restoreplan.Plan
 	move, now := planner.Request.Move, target.Status
 	switch {
 	case move != nil && move.Copy == "":
-		return dms.Errorf(dms.BadManageBody, "the move has no copy ID")
+		return errcode.Errorf(errcode.BadManageBody, "the move has no copy ID")
 	case move != nil && (now.Move == tenancy.MoveIncoming || now.Move == tenancy.MoveDone && now.MovedTo == move.Source):
 		return nil
 	case move != nil && now.Restoring:
-		return dms.Errorf(dms.ProjectState, "the project is being restored from a backup; complete that restore, or delete the project")
+		return errcode.Errorf(errcode.ProjectState, "the project is being restored from a backup; complete that restore, or delete the project")
 	case now.Freeze != "" && !now.Restoring:
-		return dms.Errorf(dms.ProjectState, "the project exists and is frozen; delete it first")
+		return errcode.Errorf(errcode.ProjectState, "the project exists and is frozen; delete it first")
 	case target.Current == nil || target.Interrupted != nil:
 		return nil
 	}
 	planner.History, err = b.inspectTarget(ctx, planner.Request.ID)
-	if move != nil && (err == nil && planner.History.Changed() || errors.Is(err, &dms.Error{Code: dms.ProjectExists})) {
-		return dms.Errorf(dms.ProjectExists, "the project exists and has been used; delete it first")
+	if move != nil && (err == nil && planner.History.Changed() || errors.Is(err, &errcode.Error{Code: errcode.ProjectExists})) {
+		return errcode.Errorf(errcode.ProjectExists, "the project exists and has been used; delete it first")
 	}
 	return err
 }

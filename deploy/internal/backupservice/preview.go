@@ -9,6 +9,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/registry"
 	"dms/tenancy/seal"
 )
@@ -30,7 +31,7 @@ func (b Service) PreviewRestore(ctx context.Context, id tenancy.ProjectID, req b
 		r.Problems = append(r.Problems, "the project admits only credentials that are bound to a client certificate, and api.client_ca_file is not set")
 	}
 	r.Plan, err = b.previewPlan(ctx, *req.Restore)
-	if own, ok := errors.AsType[*dms.Error](err); ok && own.Code != dms.Unavailable {
+	if own, ok := errors.AsType[*errcode.Error](err); ok && own.Code != errcode.Unavailable {
 		r.Rejection, err = err.Error(), nil
 	}
 	return r, err
@@ -85,7 +86,7 @@ func (b Service) checkTarget(id tenancy.ProjectID, t *dms.GroupTarget) (v backup
 	}
 	if err := b.Broker.CheckHTTPTarget(nil, t); err != nil {
 		v.Problem = err.Error()
-		if own, ok := errors.AsType[*dms.Error](err); ok && own.Message != "" {
+		if own, ok := errors.AsType[*errcode.Error](err); ok && own.Message != "" {
 			v.Problem = own.Message
 		}
 	} else if t.HTTP.Sealed == "" && !t.IsSubscription() {

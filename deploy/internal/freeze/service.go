@@ -11,8 +11,8 @@ import (
 	"dms/deploy/internal/noderpc"
 	"dms/deploy/internal/task"
 	"dms/mapping"
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/panics"
 	"dms/tenancy/registry"
 	"dms/tenancy/streams"
@@ -156,7 +156,7 @@ func behind(r noderpc.Responses[progress], freeze string, want phase) (names []s
 // awaitStopped waits until every member has stopped the project in this freeze.
 func (s *Service) awaitStopped(ctx context.Context, id tenancy.ProjectID, freeze string) error {
 	unconfirmed := func(why string, names []string) error {
-		return dms.Errorf(dms.Unavailable, "the project is frozen, but not all nodes have confirmed that (%s: %s); repeat the freeze when all nodes are up, or unfreeze the project",
+		return errcode.Errorf(errcode.Unavailable, "the project is frozen, but not all nodes have confirmed that (%s: %s); repeat the freeze when all nodes are up, or unfreeze the project",
 			why, strings.Join(names, ", "))
 	}
 	if err := s.Nodes.Members.Refresh(ctx); err != nil {
@@ -170,7 +170,7 @@ func (s *Service) awaitStopped(ctx context.Context, id tenancy.ProjectID, freeze
 		working := behind(r, freeze, stopped)
 		switch {
 		case s.Projects.Status(id).Freeze != freeze:
-			return dms.Errorf(dms.Unavailable, "the project was unfrozen or deleted before all nodes had stopped it")
+			return errcode.Errorf(errcode.Unavailable, "the project was unfrozen or deleted before all nodes had stopped it")
 		case len(r.Missing) == 0 && len(working) == 0:
 			return nil
 		case len(r.Missing) == 0:

@@ -4,8 +4,8 @@ import (
 	"context"
 	"crypto/rand"
 
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/registry"
 )
 
@@ -113,7 +113,9 @@ var (
 		`or use "dms project unfreeze --force" if the source is gone for good`)
 )
 
-func conflict(message string) error { return &dms.Error{Code: dms.ProjectState, Message: message} }
+func conflict(message string) error {
+	return &errcode.Error{Code: errcode.ProjectState, Message: message}
+}
 
 func unfreeze(p *registry.Status) { p.Freeze, p.Move, p.MovedTo = "", "", "" }
 

@@ -11,6 +11,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -32,7 +33,7 @@ const (
 )
 
 // errRoomSoon is the result at the stream limit while some active queues hold no messages.
-var errRoomSoon = dms.Errorf(dms.Unavailable, "the cluster has reached its limit of active queues, and no empty queue can hibernate yet; retry the request")
+var errRoomSoon = errcode.Errorf(errcode.Unavailable, "the cluster has reached its limit of active queues, and no empty queue can hibernate yet; retry the request")
 
 // MakeRoom returns nil once this node is below its stream limit, and hibernates an empty queue if necessary. Projects take turns.
 // It fails within three seconds if every active queue holds messages, and otherwise shortly before ctx ends.
@@ -71,7 +72,7 @@ func (h *Hibernator) allHoldMessages(ctx context.Context, since time.Time) bool 
 	if time.Since(h.emptyChecked) > evictEvery {
 		h.anyEmpty = slices.ContainsFunc(all, func(r servers.QueueReplica) bool {
 			q, err := h.Broker.Queue(ctx, r.Queue)
-			return err == nil && q.Messages == 0 || project.Has(err, dms.QueueNotFound) || ctx.Err() != nil
+			return err == nil && q.Messages == 0 || project.Has(err, errcode.QueueNotFound) || ctx.Err() != nil
 		})
 		h.emptyChecked = time.Now()
 	}

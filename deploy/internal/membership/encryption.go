@@ -3,7 +3,7 @@ package membership
 import (
 	"context"
 
-	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // Encrypted reports whether this node encrypts its data at rest, and no other member has reported that it does not.
@@ -20,7 +20,7 @@ func (p *Tracker) ConfirmEncrypted(ctx context.Context) (bool, error) {
 		encrypted, unknown = p.encryption()
 	}
 	if encrypted && unknown != "" {
-		return false, dms.Errorf(dms.Unavailable, "cannot confirm that every node encrypts its data, because one is down or not upgraded yet; retry later")
+		return false, errcode.Errorf(errcode.Unavailable, "cannot confirm that every node encrypts its data, because one is down or not upgraded yet; retry later")
 	}
 	return encrypted, nil
 }

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"dms/facade"
-	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
-var errIsolated = dms.Errorf(dms.Unavailable, "this node cannot reach any other node; retry on another node")
+var errIsolated = errcode.Errorf(errcode.Unavailable, "this node cannot reach any other node; retry on another node")
 
 // Isolation fails requests while the node has no route to any other. They would otherwise wait for a
 // leader that cannot be reached. The zero value fails none.

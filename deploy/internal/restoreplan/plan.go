@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"dms/deploy/backup"
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/registry"
 )
 
@@ -71,9 +71,9 @@ func (p Planner) kept(t registry.RestoreTarget) registry.Kept {
 func (p Planner) checkFits(l tenancy.Limits) error {
 	switch req := p.Request; {
 	case !holds(l.StoredBytes, req.Bytes):
-		return dms.Errorf(dms.QuotaExceeded, "the backup holds %d bytes and the project's quota is %d; raise the quota first", req.Bytes, l.StoredBytes)
+		return errcode.Errorf(errcode.QuotaExceeded, "the backup holds %d bytes and the project's quota is %d; raise the quota first", req.Bytes, l.StoredBytes)
 	case req.Queues > l.Queues:
-		return dms.Errorf(dms.QuotaExceeded, "the backup holds %d active queues and the project's limit is %d; raise the limit first", req.Queues, l.Queues)
+		return errcode.Errorf(errcode.QuotaExceeded, "the backup holds %d active queues and the project's limit is %d; raise the limit first", req.Queues, l.Queues)
 	}
 	return nil
 }
@@ -103,7 +103,7 @@ func (p Planner) quota(room int64) (int64, error) {
 	}
 	least = min(least, wanted)
 	if footprint(least) > room {
-		return 0, dms.Errorf(dms.QuotaExceeded, "the project needs %d bytes including its reserves and only %d are not reserved by other projects; lower their quotas, or raise tenants.overcommit or disk.limit", footprint(least), room)
+		return 0, errcode.Errorf(errcode.QuotaExceeded, "the project needs %d bytes including its reserves and only %d are not reserved by other projects; lower their quotas, or raise tenants.overcommit or disk.limit", footprint(least), room)
 	}
 	share := max(room-reserved-footprint(least), 0) / int64(len(req.Later)+1)
 	return min(wanted, least+share/11*10, max(p.Defaults.StoredBytes, 2*least)), nil // a footprint grows by up to 11/10 of its quota

@@ -9,10 +9,10 @@ import (
 	"dms/deploy/internal/noderpc"
 	"dms/deploy/internal/servers"
 	"dms/deploy/internal/task"
-	"dms/mapping/dms"
 	"dms/monitor/cluster"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -99,7 +99,7 @@ func (u *Usage) HasSpace(size int64) bool {
 func (u *Usage) CheckRestoreFits(id tenancy.ProjectID, size int64) error {
 	replaced, _ := u.Held(id) // fails for a new project, which has no data
 	if free := max(u.Limit-servers.StoredBytes(u.Servers)+replaced, 0); size > free {
-		return dms.Errorf(dms.QuotaExceeded, "the backup holds %d bytes and only %d are free; raise disk.limit", size, free)
+		return errcode.Errorf(errcode.QuotaExceeded, "the backup holds %d bytes and only %d are free; raise disk.limit", size, free)
 	}
 	return nil
 }

@@ -6,10 +6,11 @@ import (
 
 	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
-var rowsByCode = func() map[dms.Code]Row {
-	byCode := make(map[dms.Code]Row)
+var rowsByCode = func() map[errcode.Code]Row {
+	byCode := make(map[errcode.Code]Row)
 	for _, row := range Rows() {
 		byCode[row.Code] = row
 	}
@@ -19,13 +20,13 @@ var rowsByCode = func() map[dms.Code]Row {
 // Lookup returns the row of an error and the message for the client. No other function turns errors into HTTP statuses.
 func Lookup(err error) (Row, string) {
 	if errors.Is(err, tenancy.ErrFrozen) {
-		err = &dms.Error{Code: dms.ProjectFrozen}
+		err = &errcode.Error{Code: errcode.ProjectFrozen}
 	}
-	row := rowsByCode[dms.Internal]
-	e, ok := errors.AsType[*dms.Error](err)
+	row := rowsByCode[errcode.Internal]
+	e, ok := errors.AsType[*errcode.Error](err)
 	if !ok {
 		if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
-			row = rowsByCode[dms.Unavailable] // the operation may have been applied
+			row = rowsByCode[errcode.Unavailable] // the operation may have been applied
 		}
 		return row, row.Message
 	}
@@ -44,32 +45,32 @@ func Lookup(err error) (Row, string) {
 
 // Cause returns the part of err that only operators may see, or nil.
 func Cause(err error) error {
-	if e, ok := errors.AsType[*dms.Error](err); ok {
+	if e, ok := errors.AsType[*errcode.Error](err); ok {
 		return e.Err
 	}
 	return err
 }
 
 // Is reports whether err has the code.
-func Is(err error, code dms.Code) bool {
-	coded, ok := errors.AsType[*dms.Error](err)
+func Is(err error, code errcode.Code) bool {
+	coded, ok := errors.AsType[*errcode.Error](err)
 	return ok && coded.Code == code
 }
 
 // Unavailable marks an error that has no code as retryable.
 func Unavailable(err error) error {
-	if _, ok := errors.AsType[*dms.Error](err); ok {
+	if _, ok := errors.AsType[*errcode.Error](err); ok {
 		return err
 	}
-	return dms.Wrap(dms.Unavailable, err)
+	return errcode.Wrap(errcode.Unavailable, err)
 }
 
 // SendTooLarge returns the error for a send that exceeds the size limit. size is in bytes, or 0 if it is unknown.
 func SendTooLarge(size int64) error {
 	if size == 0 {
-		return dms.Errorf(dms.MessageTooBig, "the messages are larger than the limit of %d bytes", dms.MaxMessageSize)
+		return errcode.Errorf(errcode.MessageTooBig, "the messages are larger than the limit of %d bytes", dms.MaxMessageSize)
 	}
-	return dms.Errorf(dms.MessageTooBig, "the size of the messages is %d bytes, larger than the limit of %d bytes", size, dms.MaxMessageSize)
+	return errcode.Errorf(errcode.MessageTooBig, "the size of the messages is %d bytes, larger than the limit of %d bytes", size, dms.MaxMessageSize)
 }
 
 // Shorten truncates user input that an error message quotes.

@@ -3,12 +3,12 @@ package apierror
 import (
 	"strconv"
 
-	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // Row defines how one error code is shown to clients. Clients compare the numbers, so they must not change.
 type Row struct {
-	Code    dms.Code
+	Code    errcode.Code
 	Status  int
 	Number  int
 	prefix  string // precedes the number in error_code
@@ -39,83 +39,83 @@ const (
 	gateway = "APIGW."
 )
 
-// Rows returns the error table. Every dms.Code has exactly one row.
+// Rows returns the error table. Every errcode.Code has exactly one row.
 func Rows() []Row {
 	return []Row{
-		{dms.BadProjectID, 400, 10240005, service, "the project ID must be 32 lower-case hexadecimal digits"},
-		{dms.BadQueueID, 400, 10240015, service, "the queue ID is malformed"},
-		{dms.BadGroupID, 400, 10240016, service, "the consumer group ID is malformed"},
-		{dms.BadNameChars, 400, 10240007, service, "the name may contain only letters, digits, hyphens and underscores"},
-		{dms.BadQueueName, 400, 10240011, service, "the queue name must have 1 to 64 characters"},
-		{dms.BadGroupName, 400, 10240012, service, "the consumer group name must have 1 to 32 characters"},
-		{dms.BadDescription, 400, 10240013, service, "the description must have at most 160 characters"},
-		{dms.BadDescChars, 400, 10240010, service, "the description must not contain < or >"},
-		{dms.QueueExists, 400, 10240017, service, "a queue with this name already exists"},
-		{dms.GroupExists, 400, 10240018, service, "a consumer group with this name already exists in the queue"},
-		{dms.QueueNotFound, 404, 10240401, service, "the queue does not exist"},
-		{dms.GroupNotFound, 404, 10240405, service, "the consumer group does not exist"},
-		{dms.MessageNotFound, 404, 10240411, service, "the queue has no such message"},
-		{dms.JobNotFound, 404, 10240412, service, "the project has no such job"},
-		{dms.TooManyGroups, 400, 10240019, service, "the limit of consumer groups per queue is exceeded"},
-		{dms.QuotaExceeded, 400, 10240020, service, "the project's quota is exceeded"},
-		{dms.BadMaxConsume, 400, 10240022, service, "max_consume_count must be 1 to 100"},
-		{dms.BadRetention, 400, 10240027, service, "retention_hours must be a whole number from 1 to 336"},
-		{dms.RetentionNotSet, 400, 10240028, service, "retention_hours cannot be set on creation: update the queue to change the default of 72 hours"},
+		{errcode.BadProjectID, 400, 10240005, service, "the project ID must be 32 lower-case hexadecimal digits"},
+		{errcode.BadQueueID, 400, 10240015, service, "the queue ID is malformed"},
+		{errcode.BadGroupID, 400, 10240016, service, "the consumer group ID is malformed"},
+		{errcode.BadNameChars, 400, 10240007, service, "the name may contain only letters, digits, hyphens and underscores"},
+		{errcode.BadQueueName, 400, 10240011, service, "the queue name must have 1 to 64 characters"},
+		{errcode.BadGroupName, 400, 10240012, service, "the consumer group name must have 1 to 32 characters"},
+		{errcode.BadDescription, 400, 10240013, service, "the description must have at most 160 characters"},
+		{errcode.BadDescChars, 400, 10240010, service, "the description must not contain < or >"},
+		{errcode.QueueExists, 400, 10240017, service, "a queue with this name already exists"},
+		{errcode.GroupExists, 400, 10240018, service, "a consumer group with this name already exists in the queue"},
+		{errcode.QueueNotFound, 404, 10240401, service, "the queue does not exist"},
+		{errcode.GroupNotFound, 404, 10240405, service, "the consumer group does not exist"},
+		{errcode.MessageNotFound, 404, 10240411, service, "the queue has no such message"},
+		{errcode.JobNotFound, 404, 10240412, service, "the project has no such job"},
+		{errcode.TooManyGroups, 400, 10240019, service, "the limit of consumer groups per queue is exceeded"},
+		{errcode.QuotaExceeded, 400, 10240020, service, "the project's quota is exceeded"},
+		{errcode.BadMaxConsume, 400, 10240022, service, "max_consume_count must be 1 to 100"},
+		{errcode.BadRetention, 400, 10240027, service, "retention_hours must be a whole number from 1 to 336"},
+		{errcode.RetentionNotSet, 400, 10240028, service, "retention_hours cannot be set on creation: update the queue to change the default of 72 hours"},
 
-		{dms.BadManageBody, 400, 10240009, service, "the request body is invalid for this operation"},
-		{dms.BadMessageJSON, 400, 10540012, service, "the request body is not valid JSON"},
-		{dms.BadFields, 400, 10540001, service, "the request body has unsupported fields"},
-		{dms.BadRequest, 400, 10540010, service, "the request is invalid for this operation"},
-		{dms.BadParameters, 400, 10540014, service, "a URL parameter has an invalid value"},
-		{dms.MessageTooBig, 400, 10540011, service, "the messages are larger than 524288 bytes"},
-		{dms.BadLabel, 400, 10240004, service, "a message can have at most 3 tags, each of 1 to 64 letters, digits, hyphens and underscores"},
-		{dms.BadLabelMatch, 400, 10550035, service, `tag_type must be "or" or "and"`},
-		{dms.BadMaxMessages, 400, 10240014, service, "max_msgs must be 1 to 10"},
-		{dms.BadTimeWait, 400, 10240021, service, "time_wait must be 1 to 60 seconds"},
-		{dms.BadAckWait, 400, 10542206, service, "ack_wait must be 0 to 43200 seconds"},
-		{dms.BadAckStatus, 400, 10540003, service, `status must be "success", "fail" or "release"`},
-		{dms.KeyReused, 409, 10240409, service, "the Idempotency-Key was used for another request less than two minutes ago: nothing was stored"},
+		{errcode.BadManageBody, 400, 10240009, service, "the request body is invalid for this operation"},
+		{errcode.BadMessageJSON, 400, 10540012, service, "the request body is not valid JSON"},
+		{errcode.BadFields, 400, 10540001, service, "the request body has unsupported fields"},
+		{errcode.BadRequest, 400, 10540010, service, "the request is invalid for this operation"},
+		{errcode.BadParameters, 400, 10540014, service, "a URL parameter has an invalid value"},
+		{errcode.MessageTooBig, 400, 10540011, service, "the messages are larger than 524288 bytes"},
+		{errcode.BadLabel, 400, 10240004, service, "a message can have at most 3 tags, each of 1 to 64 letters, digits, hyphens and underscores"},
+		{errcode.BadLabelMatch, 400, 10550035, service, `tag_type must be "or" or "and"`},
+		{errcode.BadMaxMessages, 400, 10240014, service, "max_msgs must be 1 to 10"},
+		{errcode.BadTimeWait, 400, 10240021, service, "time_wait must be 1 to 60 seconds"},
+		{errcode.BadAckWait, 400, 10542206, service, "ack_wait must be 0 to 43200 seconds"},
+		{errcode.BadAckStatus, 400, 10540003, service, `status must be "success", "fail" or "release"`},
+		{errcode.KeyReused, 409, 10240409, service, "the Idempotency-Key was used for another request less than two minutes ago: nothing was stored"},
 
-		{dms.ConsumeFailed, 400, 10542204, service, "the tag filter differs from the group's, or the group has too many messages in flight"},
-		{dms.HandleOfOther, 400, 10540004, service, "the receipt handle (handler) belongs to another queue or consumer group"},
-		{dms.HandleOfOtherKind, 400, 10542205, service, "the receipt handle (handler) of a message was used for a dead letter, or vice versa"},
-		{dms.HandleInvalid, 400, 10542209, service, "the receipt handle (handler) is unknown, expired or already used"},
+		{errcode.ConsumeFailed, 400, 10542204, service, "the tag filter differs from the group's, or the group has too many messages in flight"},
+		{errcode.HandleOfOther, 400, 10540004, service, "the receipt handle (handler) belongs to another queue or consumer group"},
+		{errcode.HandleOfOtherKind, 400, 10542205, service, "the receipt handle (handler) of a message was used for a dead letter, or vice versa"},
+		{errcode.HandleInvalid, 400, 10542209, service, "the receipt handle (handler) is unknown, expired or already used"},
 
-		{dms.BadTagKey, 400, 10240035, service, "a tag key must have 1 to 36 characters"},
-		{dms.BadTagKeyChars, 400, 10240036, service, `a tag key must not contain control characters or any of = * < > \ , | /`},
-		{dms.BadTagValue, 400, 10240038, service, "a tag value must have at most 43 characters"},
-		{dms.BadTagValChars, 400, 10240039, service, `a tag value must not contain control characters or any of = * < > \ , | /`},
-		{dms.BadTagAction, 400, 10240040, service, `action must be "create" or "delete"`},
-		{dms.BadTagSearch, 400, 10240041, service, `action must be "filter" or "count"`},
-		{dms.BadTagLimit, 400, 10240042, service, "limit must be 1 to 1000"},
-		{dms.BadTagOffset, 400, 10240043, service, "offset must be 0 or more"},
-		{dms.TooManyTags, 400, 10240044, service, "a queue can have at most 10 tags"},
-		{dms.DuplicateTag, 400, 10240045, service, "a tag key is given twice"},
-		{dms.TagNotFound, 404, 10240426, service, "the queue has no tag with this key"},
+		{errcode.BadTagKey, 400, 10240035, service, "a tag key must have 1 to 36 characters"},
+		{errcode.BadTagKeyChars, 400, 10240036, service, `a tag key must not contain control characters or any of = * < > \ , | /`},
+		{errcode.BadTagValue, 400, 10240038, service, "a tag value must have at most 43 characters"},
+		{errcode.BadTagValChars, 400, 10240039, service, `a tag value must not contain control characters or any of = * < > \ , | /`},
+		{errcode.BadTagAction, 400, 10240040, service, `action must be "create" or "delete"`},
+		{errcode.BadTagSearch, 400, 10240041, service, `action must be "filter" or "count"`},
+		{errcode.BadTagLimit, 400, 10240042, service, "limit must be 1 to 1000"},
+		{errcode.BadTagOffset, 400, 10240043, service, "offset must be 0 or more"},
+		{errcode.TooManyTags, 400, 10240044, service, "a queue can have at most 10 tags"},
+		{errcode.DuplicateTag, 400, 10240045, service, "a tag key is given twice"},
+		{errcode.TagNotFound, 404, 10240426, service, "the queue has no tag with this key"},
 
-		{dms.AlarmNotFound, 404, 10240441, service, "the alarm does not exist"},
+		{errcode.AlarmNotFound, 404, 10240441, service, "the alarm does not exist"},
 
-		{dms.TokenInvalid, 401, 10240101, service, "the token is not valid"},
-		{dms.TokenExpired, 401, 10240102, service, "the token has expired"},
-		{dms.TokenMissing, 401, 10240103, service, "the request has no token or signature"},
-		{dms.ProjectMismatch, 401, 10240104, service, "the credential does not belong to this project"},
-		{dms.SignatureBad, 401, 301, gateway, "the signature of the request is not valid"},
-		{dms.AccessDenied, 403, 10240311, service, "the caller's role does not permit this operation"},
+		{errcode.TokenInvalid, 401, 10240101, service, "the token is not valid"},
+		{errcode.TokenExpired, 401, 10240102, service, "the token has expired"},
+		{errcode.TokenMissing, 401, 10240103, service, "the request has no token or signature"},
+		{errcode.ProjectMismatch, 401, 10240104, service, "the credential does not belong to this project"},
+		{errcode.SignatureBad, 401, 301, gateway, "the signature of the request is not valid"},
+		{errcode.AccessDenied, 403, 10240311, service, "the caller's role does not permit this operation"},
 
-		{dms.ProjectNotFound, 404, 10240406, service, "the project does not exist"},
-		{dms.ProjectExists, 409, 10240017, service, "the project already exists"},
+		{errcode.ProjectNotFound, 404, 10240406, service, "the project does not exist"},
+		{errcode.ProjectExists, 409, 10240017, service, "the project already exists"},
 		// These numbers are outside the ranges of the original API.
-		{dms.AccessKeyNotFound, 404, 10240601, service, "the access key does not exist"},
-		{dms.AccessKeyFixed, 403, 10240602, service, "the access key is defined in the configuration file and can only be changed there"},
-		{dms.TooManyAccessKeys, 400, 10240603, service, "a project can have at most 100 access keys"},
-		{dms.ProjectState, 409, 10240604, service, "the operation is not allowed while the project is held, frozen or being moved"},
-		{dms.ProjectFrozen, 503, 10250006, service, "the project is frozen by an operator, for example for a move; retry later"},
+		{errcode.AccessKeyNotFound, 404, 10240601, service, "the access key does not exist"},
+		{errcode.AccessKeyFixed, 403, 10240602, service, "the access key is defined in the configuration file and can only be changed there"},
+		{errcode.TooManyAccessKeys, 400, 10240603, service, "a project can have at most 100 access keys"},
+		{errcode.ProjectState, 409, 10240604, service, "the operation is not allowed while the project is held, frozen or being moved"},
+		{errcode.ProjectFrozen, 503, 10250006, service, "the project is frozen by an operator, for example for a move; retry later"},
 
-		{dms.NoSuchRoute, 404, 10240406, service, "no API route matches this URL"},
-		{dms.MethodNotAllowed, 405, 10240406, service, "method not allowed for this URL"},
-		{dms.BadEncoding, 415, 10540010, service, "request bodies must not be compressed or otherwise encoded"},
-		{dms.TooManyRequests, 429, 10240407, service, "too many requests; retry later"},
-		{dms.Unavailable, 503, 10250005, service, "service temporarily unavailable; the request may have been applied; retry it"},
-		{dms.Internal, 500, 10250003, service, "internal error; report the request ID to the service operator"},
+		{errcode.NoSuchRoute, 404, 10240406, service, "no API route matches this URL"},
+		{errcode.MethodNotAllowed, 405, 10240406, service, "method not allowed for this URL"},
+		{errcode.BadEncoding, 415, 10540010, service, "request bodies must not be compressed or otherwise encoded"},
+		{errcode.TooManyRequests, 429, 10240407, service, "too many requests; retry later"},
+		{errcode.Unavailable, 503, 10250005, service, "service temporarily unavailable; the request may have been applied; retry it"},
+		{errcode.Internal, 500, 10250003, service, "internal error; report the request ID to the service operator"},
 	}
 }

@@ -7,8 +7,8 @@ import (
 
 	"dms/facade/internal/gate"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // maxBody is the largest request: a batch of 1 MiB in which every byte is percent-encoded.
@@ -124,7 +124,7 @@ func (a *Adapter) authenticate(c *gate.Call) (tenancy.Identity, error) {
 func (a *Adapter) respond(c *gate.Call, act action, request sqs.Request) error {
 	result, err := act.handle(a, c, request)
 	if invalid, ok := errors.AsType[*sqs.Error](err); ok {
-		return dms.Wrap(dms.BadRequest, invalid) // so that the gate counts it as a rejection
+		return errcode.Wrap(errcode.BadRequest, invalid) // so that the gate counts it as a rejection
 	}
 	if _, done := result.(written); err != nil || done {
 		return err

@@ -9,9 +9,9 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/internal/sns"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
+	"dms/tenancy/base/errcode"
 )
 
 // Protocol writes errors in the format of the AWS service that a request is for. The zero value writes those of SQS.
@@ -25,7 +25,7 @@ func (p *Protocol) WriteError(w http.ResponseWriter, r *http.Request, err error)
 	if p.version == sqs.SNSVersion {
 		translated = toSNSError(err)
 	}
-	if info.Action == assumeRole && apierror.Is(err, dms.TokenInvalid) {
+	if info.Action == assumeRole && apierror.Is(err, errcode.TokenInvalid) {
 		translated.Kind = invalidIdentityToken
 	}
 	info.Code = translated.Code
@@ -59,27 +59,27 @@ func toSQSError(err error) *sqs.Error {
 }
 
 // sqsKind returns the SQS error kind for an error code.
-func sqsKind(code dms.Code, err error) sqs.Kind {
+func sqsKind(code errcode.Code, err error) sqs.Kind {
 	switch code {
-	case dms.QueueNotFound, dms.GroupNotFound:
+	case errcode.QueueNotFound, errcode.GroupNotFound:
 		return sqs.QueueDoesNotExist
-	case dms.QueueExists:
+	case errcode.QueueExists:
 		return sqs.QueueNameExists
-	case dms.HandleOfOther:
+	case errcode.HandleOfOther:
 		return sqs.ReceiptHandleIsInvalid
-	case dms.QuotaExceeded, dms.TooManyGroups, dms.ConsumeFailed:
+	case errcode.QuotaExceeded, errcode.TooManyGroups, errcode.ConsumeFailed:
 		return sqs.OverLimit
-	case dms.TooManyRequests:
+	case errcode.TooManyRequests:
 		return sqs.RequestThrottled
-	case dms.Unavailable, dms.ProjectFrozen:
+	case errcode.Unavailable, errcode.ProjectFrozen:
 		return sqs.ServiceUnavailable
-	case dms.Internal:
+	case errcode.Internal:
 		return sqs.InternalError
-	case dms.TokenMissing:
+	case errcode.TokenMissing:
 		return sqs.MissingAuthenticationToken
-	case dms.TokenExpired:
+	case errcode.TokenExpired:
 		return expiredIdentityToken
-	case dms.SignatureBad:
+	case errcode.SignatureBad:
 		if _, expired := errors.AsType[*tenancy.SessionExpiredError](err); expired {
 			return expiredCredentials
 		}
@@ -87,7 +87,7 @@ func sqsKind(code dms.Code, err error) sqs.Kind {
 			return sqs.InvalidClientTokenId
 		}
 		return sqs.SignatureKind(err)
-	case dms.AccessDenied, dms.ProjectMismatch, dms.TokenInvalid:
+	case errcode.AccessDenied, errcode.ProjectMismatch, errcode.TokenInvalid:
 		return sqs.AccessDenied
 	}
 	return sqs.InvalidParameterValue
@@ -97,11 +97,11 @@ func sqsKind(code dms.Code, err error) sqs.Kind {
 func toSNSError(err error) *sqs.Error {
 	translated := sns.Translate(toSQSError(err))
 	switch {
-	case apierror.Is(err, dms.GroupNotFound):
+	case apierror.Is(err, errcode.GroupNotFound):
 		translated.Message = "Subscription does not exist"
-	case apierror.Is(err, dms.TooManyGroups):
+	case apierror.Is(err, errcode.TooManyGroups):
 		translated.Kind = sns.SubscriptionLimitExceeded
-	case apierror.Is(err, dms.TooManyTags):
+	case apierror.Is(err, errcode.TooManyTags):
 		return sns.ErrTooManyTags
 	}
 	return translated
@@ -109,7 +109,7 @@ func toSNSError(err error) *sqs.Error {
 
 // quotaAs gives a quota error the kind that SNS has for the limit. Other errors, and nil, are returned unchanged.
 func quotaAs(kind sqs.Kind, err error) error {
-	if apierror.Is(err, dms.QuotaExceeded) {
+	if apierror.Is(err, errcode.QuotaExceeded) {
 		return &sqs.Error{Kind: kind, Message: toSQSError(err).Message}
 	}
 	return err

@@ -10,8 +10,8 @@ import (
 
 	"dms/facade/internal/gate"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // Special cases for clients of a service on their own machine.
@@ -19,7 +19,7 @@ import (
 // anyCaller returns the caller of a request whose credentials are not verified.
 func (a *Adapter) anyCaller(r *http.Request) (tenancy.Identity, error) {
 	if a.mayBeCrossSite(r) {
-		return tenancy.Identity{}, dms.Errorf(dms.AccessDenied, "cross-site requests are rejected with --any-credentials: use an SQS client, or a loopback host name")
+		return tenancy.Identity{}, errcode.Errorf(errcode.AccessDenied, "cross-site requests are rejected with --any-credentials: use an SQS client, or a loopback host name")
 	}
 	if a.o.KeyIdentity != nil {
 		owner := a.o.KeyIdentity(sqs.KeyID(r))

@@ -13,6 +13,7 @@ import (
 	"dms/mapping/dms"
 	"dms/tenancy"
 	"dms/tenancy/audit"
+	"dms/tenancy/base/errcode"
 )
 
 // snsActions returns the actions of Amazon SNS. A topic is a queue whose name starts with dms.TopicPrefix, and a subscription
@@ -72,7 +73,7 @@ func withResource(handle snsHandler) actionHandler {
 	run := withARNParameter("ResourceArn", handle)
 	return func(a *Adapter, c *gate.Call, request sqs.Request) (any, error) {
 		result, err := run(a, c, request)
-		if apierror.Is(err, dms.QueueNotFound) || errors.Is(err, errOtherAccount) {
+		if apierror.Is(err, errcode.QueueNotFound) || errors.Is(err, errOtherAccount) {
 			return nil, sqs.Errorf(sns.ResourceNotFound, "Resource does not exist")
 		}
 		return result, err
@@ -104,7 +105,7 @@ func (a *Adapter) withARN(c *gate.Call, in snsRequest, parameter string, handle 
 			c.Group = dms.GroupRef{QueueRef: c.Queue, Group: group}
 			c.NoteObject(c.Queue.Queue, group)
 		}
-		if result, err = handle(a, c, in); uncached || !apierror.Is(err, dms.QueueNotFound) {
+		if result, err = handle(a, c, in); uncached || !apierror.Is(err, errcode.QueueNotFound) {
 			return result, err
 		}
 	}
@@ -115,7 +116,7 @@ func (a *Adapter) withARN(c *gate.Call, in snsRequest, parameter string, handle 
 func idempotent(remove actionHandler) actionHandler {
 	return func(a *Adapter, c *gate.Call, request sqs.Request) (any, error) {
 		result, err := remove(a, c, request)
-		if apierror.Is(err, dms.GroupNotFound) || apierror.Is(err, dms.QueueNotFound) && !c.QueueScoped {
+		if apierror.Is(err, errcode.GroupNotFound) || apierror.Is(err, errcode.QueueNotFound) && !c.QueueScoped {
 			return nil, nil
 		}
 		return result, err

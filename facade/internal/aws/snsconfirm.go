@@ -11,6 +11,7 @@ import (
 	"dms/facade/sqs"
 	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // The requests that the endpoint of an HTTP subscription makes.
@@ -41,7 +42,7 @@ func confirmSubscription(a *Adapter, c *gate.Call, request sqs.Request) (any, er
 		c.Group = group
 		return sns.SubscribeResult{SubscriptionArn: sns.SubscriptionARN(in.topic.String(), group.Group)}, a.confirm(c, wantsAuthentication(in.Form))
 	})(a, c, request)
-	if apierror.Is(err, dms.QueueNotFound) {
+	if apierror.Is(err, errcode.QueueNotFound) {
 		return nil, sns.Invalid("TopicArn", "Topic does not exist")
 	}
 	return result, err
@@ -55,9 +56,9 @@ func (a *Adapter) runConfirmation(c *gate.Call, request sqs.Request) error {
 	group, valid := a.openToken(in)
 	switch {
 	case !valid:
-		return dms.Wrap(dms.TokenInvalid, errConfirmationToken) // which counts as an authentication failure
+		return errcode.Wrap(errcode.TokenInvalid, errConfirmationToken) // which counts as an authentication failure
 	case wantsAuthentication(in):
-		return dms.Errorf(dms.AccessDenied, "AuthenticateOnUnsubscribe requires a signed request")
+		return errcode.Errorf(errcode.AccessDenied, "AuthenticateOnUnsubscribe requires a signed request")
 	}
 	if err := a.gate.AdmitLink(c, endpointCaller, group.Project); err != nil {
 		return err
@@ -97,8 +98,8 @@ func (a *Adapter) confirm(c *gate.Call, authenticated bool) error {
 }
 
 func missingAsInvalidToken(err error) error {
-	if apierror.Is(err, dms.GroupNotFound) || apierror.Is(err, dms.QueueNotFound) {
-		return dms.Wrap(dms.BadRequest, errConfirmationToken)
+	if apierror.Is(err, errcode.GroupNotFound) || apierror.Is(err, errcode.QueueNotFound) {
+		return errcode.Wrap(errcode.BadRequest, errConfirmationToken)
 	}
 	return err
 }
@@ -121,7 +122,7 @@ func (a *Adapter) serveCertificate(w http.ResponseWriter, r *http.Request) bool 
 		case err != nil:
 			return apierror.Unavailable(err)
 		case pem == nil:
-			return &dms.Error{Code: dms.NoSuchRoute}
+			return &errcode.Error{Code: errcode.NoSuchRoute}
 		}
 		w.Header().Set("Content-Type", "application/x-pem-file")
 		_, _ = w.Write(pem) // the client may have disconnected

@@ -10,6 +10,7 @@ import (
 	"dms/facade/internal/sns"
 	"dms/facade/sqs"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 func (a *Adapter) subscribe(c *gate.Call, in snsRequest) (any, error) {
@@ -86,7 +87,7 @@ func (a *Adapter) ensureSubscription(c *gate.Call, name string, target *dms.Grou
 		if groups, err = a.o.Targets.CreateGroupsAt(c.Context(), c.Queue, []dms.NewGroup{{Name: name, Routing: dms.Routing{Target: target}}}); err == nil {
 			return groups[0], nil
 		}
-		if attempt > 1 || !apierror.Is(err, dms.GroupExists) {
+		if attempt > 1 || !apierror.Is(err, errcode.GroupExists) {
 			return dms.Group{}, err
 		}
 	}
@@ -98,7 +99,7 @@ func (a *Adapter) deleteExpired(c *gate.Call) (remaining []dms.Group, err error)
 	for _, g := range groups {
 		if !sns.SubscriptionOf(g.Routing).Expired(a.o.Now()) {
 			remaining = append(remaining, g)
-		} else if err := a.o.Groups.DeleteGroup(c.Context(), g.Ref); err != nil && !apierror.Is(err, dms.GroupNotFound) {
+		} else if err := a.o.Groups.DeleteGroup(c.Context(), g.Ref); err != nil && !apierror.Is(err, errcode.GroupNotFound) {
 			return nil, err
 		}
 	}

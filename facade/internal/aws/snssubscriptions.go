@@ -10,6 +10,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/internal/sns"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // configureSubscription changes attributes, and checks that the caller may route the topic c.Queue to the resulting queues.
@@ -43,8 +44,8 @@ func (a *Adapter) bindQueue(c *gate.Call, parameter, arn string) (dms.Destinatio
 	if err == nil {
 		_, err = c.ParseQueueID(string(ref.Queue))
 	}
-	if apierror.Is(err, dms.QueueNotFound) {
-		err = &dms.Error{Code: dms.AccessDenied}
+	if apierror.Is(err, errcode.QueueNotFound) {
+		err = &errcode.Error{Code: errcode.AccessDenied}
 	}
 	return dms.Destination{ID: ref.Queue, Name: name}, err
 }
@@ -73,7 +74,7 @@ func (a *Adapter) currentSubscription(c *gate.Call) (sns.Subscription, error) {
 			return sns.SubscriptionOf(g.Routing), nil
 		}
 	}
-	return nil, &dms.Error{Code: dms.GroupNotFound}
+	return nil, &errcode.Error{Code: errcode.GroupNotFound}
 }
 
 func (a *Adapter) unsubscribe(c *gate.Call, _ snsRequest) (any, error) {
@@ -98,7 +99,7 @@ func (a *Adapter) setSubscriptionAttributes(c *gate.Call, in snsRequest) (any, e
 	var set map[string]string
 	_, err := a.o.Targets.UpdateGroup(c.Context(), c.Group, func(r *dms.Routing) error {
 		if !a.isSubscription(*r) {
-			return &dms.Error{Code: dms.GroupNotFound}
+			return &errcode.Error{Code: errcode.GroupNotFound}
 		}
 		err := a.configureSubscription(c, r.Target, in.Attribute())
 		if err == nil {
@@ -139,7 +140,7 @@ func (a *Adapter) subscriptionPage(c *gate.Call, in snsRequest, topics map[strin
 			continue
 		}
 		groups, err := a.subscriptions(c, topics[name])
-		if err != nil && !apierror.Is(err, dms.QueueNotFound) {
+		if err != nil && !apierror.Is(err, errcode.QueueNotFound) {
 			return list, err
 		}
 		arn := a.TopicARN(c, name)

@@ -14,6 +14,7 @@ import (
 	"dms/facade/sqs"
 	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // createTopic also serves callers that may only observe, because frameworks use it to look up a topic's ARN.
@@ -30,10 +31,10 @@ func (a *Adapter) createTopic(c *gate.Call, in snsRequest) (any, error) {
 	}
 	result := sns.TopicResult{TopicArn: arn.String()}
 	switch err := a.matchTopic(c, topic.Name, attributes, tags); {
-	case !apierror.Is(err, dms.QueueNotFound):
+	case !apierror.Is(err, errcode.QueueNotFound):
 		return result, err
 	case c.Route.Needs != tenancy.Manage:
-		return nil, &dms.Error{Code: dms.AccessDenied}
+		return nil, &errcode.Error{Code: errcode.AccessDenied}
 	case topic.FIFO() && attributes[sns.FifoTopic] == "":
 		return nil, sns.ErrFIFOName
 	}
@@ -45,7 +46,7 @@ func (a *Adapter) createTopic(c *gate.Call, in snsRequest) (any, error) {
 		wanted.SQS[creationTags] = digestOf(tags)
 	}
 	q, err := a.o.Queues.CreateQueue(c.Context(), c.Project.ID, wanted)
-	if apierror.Is(err, dms.QueueExists) { // a concurrent request has created it
+	if apierror.Is(err, errcode.QueueExists) { // a concurrent request has created it
 		return result, a.matchTopic(c, topic.Name, attributes, tags)
 	}
 	if err != nil {
@@ -198,7 +199,7 @@ func (a *Adapter) checkInherited(c *gate.Call, attributes []string) error {
 	groups, err := a.subscriptions(c, c.Queue)
 	for _, g := range groups {
 		if slices.ContainsFunc(attributes, sns.SubscriptionOf(g.Routing).Inherits) && c.CheckRouting(c.Queue.Queue, g.Routing) != nil {
-			return dms.Errorf(dms.AccessDenied, "%s requires the permission to change every subscription that inherits it", operation)
+			return errcode.Errorf(errcode.AccessDenied, "%s requires the permission to change every subscription that inherits it", operation)
 		}
 	}
 	return err

@@ -9,6 +9,7 @@ import (
 	"dms/facade/sqs"
 	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 func sqsActions() map[string]action {
@@ -74,7 +75,7 @@ func withQueue[In interface{ URL() string }](handle func(*Adapter, *gate.Call, I
 				return nil, err
 			}
 			result, err := handle(a, c, in)
-			if uncached || !apierror.Is(err, dms.QueueNotFound) {
+			if uncached || !apierror.Is(err, errcode.QueueNotFound) {
 				return result, err
 			}
 		}
@@ -84,7 +85,7 @@ func withQueue[In interface{ URL() string }](handle func(*Adapter, *gate.Call, I
 // findSQSQueue is findQueue for SQS clients, which cannot reach topics.
 func (a *Adapter) findSQSQueue(c *gate.Call, name string, uncached bool) error {
 	if strings.HasPrefix(name, dms.TopicPrefix) {
-		return &dms.Error{Code: dms.QueueNotFound}
+		return &errcode.Error{Code: errcode.QueueNotFound}
 	}
 	return a.findQueue(c, name, uncached)
 }

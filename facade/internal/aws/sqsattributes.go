@@ -16,6 +16,7 @@ import (
 	"dms/mapping/dms"
 	"dms/tenancy"
 	"dms/tenancy/audit"
+	"dms/tenancy/base/errcode"
 )
 
 func (a *Adapter) getQueueAttributes(c *gate.Call, in sqs.QueueInput) (any, error) {
@@ -63,7 +64,7 @@ func (a *Adapter) ChangeAttributes(c *gate.Call, f func(sqs.Attributes) (sqs.Att
 		return err
 	}
 	if q.IsTopic() {
-		return dms.Errorf(dms.BadManageBody, "a topic has no SQS attributes; use the SNS action SetTopicAttributes")
+		return errcode.Errorf(errcode.BadManageBody, "a topic has no SQS attributes; use the SNS action SetTopicAttributes")
 	}
 	var given, stored sqs.Attributes
 	err = a.o.SQS.ChangeSQS(c.Context(), c.Queue, func(have map[string]string) (change dms.SQSChange, err error) {
@@ -104,12 +105,12 @@ func (a *Adapter) CheckMaxConsumeCount(c *gate.Call, count int) error {
 	if name, ok := a.queueOfARN(c, sqsqueue.Attributes(q).Redrive().Target); ok { // the queue may have been recreated
 		if ref, err := a.o.SQS.QueueNamed(c.Context(), c.Project.ID, name, true); err == nil {
 			target = ref.Queue
-		} else if !apierror.Is(err, dms.QueueNotFound) {
+		} else if !apierror.Is(err, errcode.QueueNotFound) {
 			return err
 		}
 	}
 	if !c.May(tenancy.Manage, target) {
-		return dms.Errorf(dms.AccessDenied, `changing max_consume_count requires the "manage" permission on the dead-letter queue`)
+		return errcode.Errorf(errcode.AccessDenied, `changing max_consume_count requires the "manage" permission on the dead-letter queue`)
 	}
 	return c.CheckDeadLetterQueue(target)
 }
@@ -134,7 +135,7 @@ func (a *Adapter) bindDeadLetterQueue(c *gate.Call, attributes sqs.Attributes, s
 	if err == nil {
 		err = c.CheckDeadLetterQueue(ref.Queue)
 	}
-	if apierror.Is(err, dms.QueueNotFound) {
+	if apierror.Is(err, errcode.QueueNotFound) {
 		return invalid("Dead letter target does not exist.")
 	}
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/sqs"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // useHandles deletes messages or changes their visibility, and returns an error or nil for each.
@@ -17,7 +18,7 @@ func (a *Adapter) useHandles(c *gate.Call, all []sqs.HandleInput, remove bool) (
 		return nil, err
 	}
 	rejected, err := a.useHandlesOf(c, group, all, remove)
-	if slices.ContainsFunc(rejected, func(err error) bool { return apierror.Is(err, dms.HandleOfOther) }) {
+	if slices.ContainsFunc(rejected, func(err error) bool { return apierror.Is(err, errcode.HandleOfOther) }) {
 		// Another node may have created the group, or recreated the queue.
 		var current dms.GroupID
 		if _, current, err = a.o.SQS.CurrentSQSQueue(c.Context(), c.Queue); err == nil && current != group {
@@ -45,7 +46,7 @@ func (a *Adapter) useHandlesOf(c *gate.Call, group dms.GroupID, all []sqs.Handle
 		case !remove && in.VisibilityTimeout == nil:
 			rejected[i] = sqs.Errorf(sqs.MissingParameter, "The request must contain the parameter VisibilityTimeout.")
 		case group == "":
-			rejected[i] = &dms.Error{Code: dms.HandleOfOther}
+			rejected[i] = &errcode.Error{Code: errcode.HandleOfOther}
 		}
 		if !remove && rejected[i] == nil {
 			var seconds int
@@ -72,13 +73,13 @@ func (a *Adapter) useHandlesOf(c *gate.Call, group dms.GroupID, all []sqs.Handle
 // handleError translates the error of a receipt handle for SQS clients.
 func handleError(in sqs.HandleInput, err error, remove bool) error {
 	switch {
-	case apierror.Is(err, dms.HandleOfOther):
+	case apierror.Is(err, errcode.HandleOfOther):
 		return sqs.Errorf(sqs.ReceiptHandleIsInvalid, "The input receipt handle %q is not a valid receipt handle.", apierror.Shorten(in.ReceiptHandle))
-	case apierror.Is(err, dms.HandleInvalid) && remove:
+	case apierror.Is(err, errcode.HandleInvalid) && remove:
 		return sqs.Errorf(sqs.InvalidParameterValue, "Value %s for parameter ReceiptHandle is invalid. Reason: The receipt handle has expired.", in.ReceiptHandle)
-	case apierror.Is(err, dms.HandleInvalid):
+	case apierror.Is(err, errcode.HandleInvalid):
 		return sqs.Errorf(sqs.InvalidParameterValue, "Value %s for parameter ReceiptHandle is invalid. Reason: Message does not exist or is not available for visibility timeout change.", in.ReceiptHandle)
-	case apierror.Is(err, dms.BadAckWait):
+	case apierror.Is(err, errcode.BadAckWait):
 		return sqs.Errorf(sqs.InvalidParameterValue, "Value %d for parameter VisibilityTimeout is invalid. Reason: Total VisibilityTimeout for the message is beyond the limit [%d seconds]", *in.VisibilityTimeout, maxVisibilityTimeout)
 	}
 	return err

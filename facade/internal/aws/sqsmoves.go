@@ -11,6 +11,7 @@ import (
 	"dms/facade/sqs"
 	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // moveHandle is the content of a task handle, which is opaque to clients.
@@ -74,7 +75,7 @@ func (a *Adapter) StartMove(c *gate.Call, to dms.QueueRef, name string, rate int
 	}
 	forbidden := func(q dms.Queue) bool { return !c.May(tenancy.Manage, q.Ref.Queue) }
 	if to.Queue == "" && slices.ContainsFunc(sources, forbidden) { // the messages go back there
-		return dms.Job{}, &dms.Error{Code: dms.AccessDenied}
+		return dms.Job{}, &errcode.Error{Code: errcode.AccessDenied}
 	}
 	tasks, err := a.moveTasks(c)
 	if err != nil {
@@ -94,7 +95,7 @@ func (a *Adapter) findQueueByARN(c *gate.Call, parameter, arn string) (string, e
 		return "", missing
 	}
 	err := a.findSQSQueue(c, name, true)
-	if apierror.Is(err, dms.QueueNotFound) {
+	if apierror.Is(err, errcode.QueueNotFound) {
 		return "", missing
 	}
 	return name, err

@@ -11,6 +11,7 @@ import (
 	"dms/facade/internal/sqsqueue"
 	"dms/facade/sqs"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 func (a *Adapter) createQueue(c *gate.Call, in sqs.CreateQueueInput) (any, error) {
@@ -45,7 +46,7 @@ func (a *Adapter) EnsureQueue(c *gate.Call, in sqs.CreateQueueInput) (dms.QueueI
 		return "", err
 	}
 	q, err := a.o.Queues.CreateQueue(c.Context(), c.Project.ID, wanted)
-	if apierror.Is(err, dms.QueueExists) { // a concurrent request has created it
+	if apierror.Is(err, errcode.QueueExists) { // a concurrent request has created it
 		if id, err := a.matchQueue(c, in); id != "" || err != nil {
 			return id, err
 		}
@@ -73,7 +74,7 @@ func (a *Adapter) matchQueue(c *gate.Call, in sqs.CreateQueueInput) (dms.QueueID
 		q, err = a.o.Queues.Queue(c.Context(), ref)
 	}
 	switch {
-	case apierror.Is(err, dms.QueueNotFound):
+	case apierror.Is(err, errcode.QueueNotFound):
 		return "", nil
 	case err != nil:
 		return "", err
@@ -91,7 +92,7 @@ func (a *Adapter) getQueueURL(c *gate.Call, in sqs.QueueInput) (any, error) {
 		return nil, sqs.Errorf(sqs.MissingParameter, "The request must contain the parameter QueueName.")
 	}
 	if in.Account != "" && !a.ownsAccount(c, in.Account) {
-		return nil, &dms.Error{Code: dms.QueueNotFound}
+		return nil, &errcode.Error{Code: errcode.QueueNotFound}
 	}
 	if err := a.findSQSQueue(c, in.QueueName, true); err != nil {
 		return nil, err

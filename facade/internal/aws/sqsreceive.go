@@ -12,6 +12,7 @@ import (
 	"dms/facade/internal/sqsqueue"
 	"dms/facade/sqs"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // maxVisibilityTimeout is in seconds.
@@ -55,7 +56,7 @@ func (a *Adapter) receive(c *gate.Call, request sqs.Request, in sqs.ReceiveInput
 		}
 		return request.Write(c.Writer, response, c.Info.RequestID)
 	})
-	if q.Mode == dms.FIFO && apierror.Is(err, dms.ConsumeFailed) { // too many are in flight
+	if q.Mode == dms.FIFO && apierror.Is(err, errcode.ConsumeFailed) { // too many are in flight
 		return sqs.ReceivedMessages{}, nil
 	}
 	return written{}, err

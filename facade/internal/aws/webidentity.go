@@ -17,8 +17,8 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/internal/sns"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/textfile"
 )
 
@@ -60,7 +60,7 @@ type exchangeResult struct {
 
 // runUnsigned serves a request without a signature. Only the token exchange and the confirmation of a subscription need none.
 func (a *Adapter) runUnsigned(c *gate.Call, protocol *Protocol) error {
-	missing := &dms.Error{Code: dms.TokenMissing}
+	missing := &errcode.Error{Code: errcode.TokenMissing}
 	if a.o.WebIdentity == nil && a.o.Confirmations == nil || sqs.IsJSON(c.Request) || !isRoot(c.Request) {
 		return missing
 	}
@@ -204,18 +204,18 @@ func (a *Adapter) narrowToRole(id tenancy.Identity, account, name string) (tenan
 		}
 	}
 	if len(projects) != 1 {
-		return id, &dms.Error{Code: dms.AccessDenied, Message: denied + "the token does not grant the project in RoleArn"}
+		return id, &errcode.Error{Code: errcode.AccessDenied, Message: denied + "the token does not grant the project in RoleArn"}
 	}
 	var scope tenancy.KeyScope
 	for role := range strings.SplitSeq(name, "+") {
 		scope.Roles = append(scope.Roles, tenancy.Role(role))
 	}
 	if scope.Validate() != nil || slices.Contains(scope.Roles, tenancy.Operator) {
-		return id, &dms.Error{Code: dms.AccessDenied, Message: denied + "the role must be viewer, producer, consumer or manager, or several joined with +"}
+		return id, &errcode.Error{Code: errcode.AccessDenied, Message: denied + "the role must be viewer, producer, consumer or manager, or several joined with +"}
 	}
 	project := projects[0]
 	if !scope.Within(id, project) {
-		return id, &dms.Error{Code: dms.AccessDenied, Message: denied + "the token does not grant the role in RoleArn"}
+		return id, &errcode.Error{Code: errcode.AccessDenied, Message: denied + "the token does not grant the role in RoleArn"}
 	}
 	id.Grants = map[tenancy.ProjectID]tenancy.Grant{project: scope.Grant(id.Grants[project].Name)}
 	return id, nil
@@ -244,7 +244,7 @@ var (
 // The SDK for Go uses credentials until the moment at which they expire, so this happens in normal operation.
 func retryIfExpiredInFlight(err error) error {
 	if expired, ok := errors.AsType[*tenancy.SessionExpiredError](err); ok && expired.InFlight {
-		return dms.Wrap(dms.BadRequest, sqs.Errorf(requestTimeout, "The temporary credentials expired during the request. Renew them and retry."))
+		return errcode.Wrap(errcode.BadRequest, sqs.Errorf(requestTimeout, "The temporary credentials expired during the request. Renew them and retry."))
 	}
 	return err
 }

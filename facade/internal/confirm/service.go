@@ -13,6 +13,7 @@ import (
 	"dms/facade/internal/sns"
 	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/panics"
 	"dms/tenancy/seal"
 
@@ -96,7 +97,7 @@ func (s *Service) Certificate(ctx context.Context, id string) ([]byte, error) {
 func (s *Service) Subscribe(project tenancy.ProjectID, store func() (dms.Group, error)) (g dms.Group, err error) {
 	slots := s.reserve(project)
 	if slots == nil {
-		return g, dms.Errorf(dms.TooManyRequests, "%d subscription confirmations of the project are being sent or retried; retry later", maxOutstanding)
+		return g, errcode.Errorf(errcode.TooManyRequests, "%d subscription confirmations of the project are being sent or retried; retry later", maxOutstanding)
 	}
 	if g, err = store(); err != nil || !sns.SubscriptionOf(g.Routing).Pending() {
 		s.release(project)
@@ -170,7 +171,7 @@ func (s *Service) attempt(c *confirmation) (retry bool, err error) {
 	ctx, cancel := context.WithTimeout(s.ctx, timeout)
 	defer cancel()
 	groups, err := s.o.Routes(ctx, c.group.QueueRef)
-	if err != nil && !errors.Is(err, &dms.Error{Code: dms.QueueNotFound}) {
+	if err != nil && !errors.Is(err, &errcode.Error{Code: errcode.QueueNotFound}) {
 		return true, err
 	}
 	i := slices.IndexFunc(groups, func(g dms.Group) bool { return g.Ref == c.group && sns.SubscriptionOf(g.Routing).Pending() })

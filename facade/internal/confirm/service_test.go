@@ -15,6 +15,7 @@ import (
 	"dms/facade/internal/sns"
 	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/seal"
 )
 
@@ -141,7 +142,7 @@ func TestLimitsOfAProject(t *testing.T) {
 				}
 			}
 			_, err := f.Subscribe("noisy", func() (dms.Group, error) { panic("stored above the limit") })
-			if !errors.Is(err, &dms.Error{Code: dms.TooManyRequests}) {
+			if !errors.Is(err, &errcode.Error{Code: errcode.TooManyRequests}) {
 				t.Errorf("above the limit: got %v", err)
 			}
 			if got := len(f.sentAfter(5 * time.Second)); got != want {

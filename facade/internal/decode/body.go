@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"dms/facade/strictjson"
-	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // Fields lists the fields that an object may have, each with the function that reads its value. The function is not called for
@@ -41,14 +41,14 @@ func (m Fields) Read(r *strictjson.Reader, what string) error {
 
 // BodyError adds the operation's code to a parse error: notJSON for a syntax error, or unsupported for JSON that the operation
 // does not accept. It also names the array element that caused the error.
-func BodyError(err error, notJSON, unsupported dms.Code) error {
-	var coded dms.Error
+func BodyError(err error, notJSON, unsupported errcode.Code) error {
+	var coded errcode.Error
 	if e, ok := errors.AsType[*strictjson.Error](err); ok {
-		coded = dms.Error{Code: unsupported, Message: e.Text}
+		coded = errcode.Error{Code: unsupported, Message: e.Text}
 		if e.Syntax {
 			coded.Code = notJSON
 		}
-	} else if e, ok := errors.AsType[*dms.Error](err); ok {
+	} else if e, ok := errors.AsType[*errcode.Error](err); ok {
 		coded = *e
 	} else {
 		return err
@@ -59,7 +59,7 @@ func BodyError(err error, notJSON, unsupported dms.Code) error {
 
 // ManageError is BodyError for management operations.
 func ManageError(err error) error {
-	return BodyError(err, dms.BadManageBody, dms.BadManageBody)
+	return BodyError(err, errcode.BadManageBody, errcode.BadManageBody)
 }
 
 // elementOf names the array element that caused an error, or returns "" if there is none.
@@ -72,7 +72,7 @@ func elementOf(err error) string {
 		}
 		element := fmt.Sprintf("element %d of %s", e.Index+1, e.Array)
 		if e.Array == "message" || e.Array == "messages" {
-			element = dms.MessageAt(e.Index)
+			element = errcode.MessageAt(e.Index)
 		}
 		elements, err = append(elements, element), e.Err
 	}

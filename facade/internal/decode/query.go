@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // Query reads the parameters of a URL. Unknown parameters are ignored, and an empty one counts as absent. An invalid value
@@ -26,7 +26,7 @@ func (q *Query) Reject(err error) {
 // Single returns the value of a parameter that may be given once.
 func (q *Query) Single(name string) string {
 	if len(q.Values[name]) > 1 {
-		q.Reject(dms.Errorf(dms.BadParameters, "%s is given more than once", name))
+		q.Reject(errcode.Errorf(errcode.BadParameters, "%s is given more than once", name))
 	}
 	return q.Get(name)
 }
@@ -38,7 +38,7 @@ func (q *Query) Choice(name, first, second string) string {
 		return v
 	case "":
 	default:
-		q.Reject(dms.Errorf(dms.BadParameters, "%s must be %q or %q", name, first, second))
+		q.Reject(errcode.Errorf(errcode.BadParameters, "%s must be %q or %q", name, first, second))
 	}
 	return first
 }
@@ -51,13 +51,13 @@ func (q *Query) Flag(name string, fallback bool) bool {
 	}
 	yes := strings.EqualFold(v, "true")
 	if !yes && !strings.EqualFold(v, "false") {
-		q.Reject(dms.Errorf(dms.BadParameters, "%s must be true or false", name))
+		q.Reject(errcode.Errorf(errcode.BadParameters, "%s must be true or false", name))
 	}
 	return yes
 }
 
 // Int reads a whole number from minimum to maximum, and rejects other values with the code.
-func (q *Query) Int(name string, fallback, minimum, maximum int, code dms.Code) int {
+func (q *Query) Int(name string, fallback, minimum, maximum int, code errcode.Code) int {
 	v := q.Single(name)
 	if v == "" {
 		return fallback
@@ -65,16 +65,16 @@ func (q *Query) Int(name string, fallback, minimum, maximum int, code dms.Code) 
 	n, err := strconv.Atoi(v)
 	switch {
 	case err == nil && n >= minimum && n <= maximum:
-	case code == dms.BadParameters, code == dms.BadMaxMessages:
-		q.Reject(dms.Errorf(code, "%s must be %d to %d", name, minimum, maximum))
+	case code == errcode.BadParameters, code == errcode.BadMaxMessages:
+		q.Reject(errcode.Errorf(code, "%s must be %d to %d", name, minimum, maximum))
 	default:
-		q.Reject(&dms.Error{Code: code})
+		q.Reject(&errcode.Error{Code: code})
 	}
 	return n
 }
 
 // Seconds reads a duration in whole seconds.
-func (q *Query) Seconds(name string, fallback time.Duration, minimum, maximum int, code dms.Code) time.Duration {
+func (q *Query) Seconds(name string, fallback time.Duration, minimum, maximum int, code errcode.Code) time.Duration {
 	return time.Duration(q.Int(name, int(fallback/time.Second), minimum, maximum, code)) * time.Second
 }
 
@@ -87,7 +87,7 @@ func (q *Query) Time(name string) time.Time {
 	}
 	t, err := time.Parse(time.RFC3339, strings.ReplaceAll(v, " ", "+"))
 	if err != nil {
-		q.Reject(dms.Errorf(dms.BadParameters, "%s must be a time such as 2026-01-31T12:00:00Z", name))
+		q.Reject(errcode.Errorf(errcode.BadParameters, "%s must be a time such as 2026-01-31T12:00:00Z", name))
 	}
 	return clampTime(t)
 }
@@ -100,7 +100,7 @@ func (q *Query) UnixMillis(name string, fallback time.Time) time.Time {
 	}
 	ms, err := strconv.ParseInt(v, 10, 64)
 	if err != nil || ms < 0 || ms > 1<<50 {
-		q.Reject(dms.Errorf(dms.BadParameters, "%s must be a Unix time in milliseconds", name))
+		q.Reject(errcode.Errorf(errcode.BadParameters, "%s must be a Unix time in milliseconds", name))
 	}
 	return clampTime(time.UnixMilli(ms))
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/facade/strictjson"
-	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // Into reads a value into v.
@@ -39,17 +39,17 @@ func Bool(r *strictjson.Reader, name string) (bool, error) { return r.Bool(name)
 func Number(r *strictjson.Reader, name string) (float64, error) { return r.Float(name) }
 
 // Int returns a function that reads a whole number, and rejects other values with the code.
-func Int(code dms.Code) func(*strictjson.Reader, string) (int, error) {
+func Int(code errcode.Code) func(*strictjson.Reader, string) (int, error) {
 	return func(r *strictjson.Reader, name string) (int, error) {
 		f, err := r.Float(name)
 		if e, ok := errors.AsType[*strictjson.Error](err); ok && !e.Syntax {
-			return 0, dms.Errorf(code, "%s", e.Text)
+			return 0, errcode.Errorf(code, "%s", e.Text)
 		}
 		if err != nil {
 			return 0, err
 		}
 		if f != math.Trunc(f) || math.Abs(f) > math.MaxInt32 {
-			return 0, &dms.Error{Code: code}
+			return 0, &errcode.Error{Code: code}
 		}
 		return int(f), nil
 	}
@@ -64,7 +64,7 @@ func IntBetween[T int | int64 | uint64](minimum, maximum int64) func(*strictjson
 		}
 		n := int64(f)
 		if float64(n) != f || n < minimum || n > maximum {
-			return 0, dms.Errorf(dms.BadManageBody, "%s must be a whole number from %d to %d", name, minimum, maximum)
+			return 0, errcode.Errorf(errcode.BadManageBody, "%s must be a whole number from %d to %d", name, minimum, maximum)
 		}
 		return T(n), nil
 	}
@@ -78,7 +78,7 @@ func Time(r *strictjson.Reader, name string) (time.Time, error) {
 	}
 	t, err := time.Parse(time.RFC3339Nano, text)
 	if err != nil || t.Year() < 1970 || t.Year() > 9999 {
-		return time.Time{}, dms.Errorf(dms.BadManageBody, "%s must be a time like 2026-01-31T12:00:00Z", name)
+		return time.Time{}, errcode.Errorf(errcode.BadManageBody, "%s must be a time like 2026-01-31T12:00:00Z", name)
 	}
 	return clampTime(t), nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/panics"
 )
 
@@ -88,7 +89,7 @@ func (p Project) Apply(ctx context.Context, file []byte, o Options) (Result, err
 	_, before := planned.pending()
 	r.Writes = before > 0
 	r.Queues, err = planned.run(ctx, o.Budget)
-	if errors.Is(err, &dms.Error{Code: dms.QueueExists}) || errors.Is(err, &dms.Error{Code: dms.GroupExists}) {
+	if errors.Is(err, &errcode.Error{Code: errcode.QueueExists}) || errors.Is(err, &errcode.Error{Code: errcode.GroupExists}) {
 		// Another client has just created the object. Continue only if a new plan is shorter, so that callers cannot loop.
 		if next, failure := p.prepare(ctx, file, m, o.Subscriptions); failure == nil {
 			if _, after := next.pending(); after < before {

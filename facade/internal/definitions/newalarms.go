@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 
-	"dms/mapping/dms"
 	"dms/monitor/alarm"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // alarmTurn is the key of the turn in which a node creates a project's alarms.
@@ -32,7 +32,7 @@ func (p *plan) createAlarm(ctx context.Context, rule alarm.Rule, copies int) err
 		return errors.Join(failure, err)
 	}
 	for _, surplus := range found[copies:] {
-		if err := p.Alarms.DeleteAlarm(ctx, p.ID, surplus.ID); err != nil && !errors.Is(err, &dms.Error{Code: dms.AlarmNotFound}) {
+		if err := p.Alarms.DeleteAlarm(ctx, p.ID, surplus.ID); err != nil && !errors.Is(err, &errcode.Error{Code: errcode.AlarmNotFound}) {
 			return err
 		}
 	}

@@ -7,7 +7,7 @@ import (
 
 	"dms/facade/internal/sns"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // maxProblems is how many problems one error lists.
@@ -46,7 +46,7 @@ func (p *problems) err() error {
 	if !p.oneLine {
 		text = "invalid definitions:\n" + text
 	}
-	return dms.Errorf(dms.BadManageBody, "%s", text)
+	return errcode.Errorf(errcode.BadManageBody, "%s", text)
 }
 
 // invalid returns the error of a file with one problem.
@@ -61,7 +61,7 @@ func reason(err error) string {
 	if e, ok := errors.AsType[*sqs.Error](err); ok {
 		return sns.WithoutPrefix(e.Message)
 	}
-	if e, ok := errors.AsType[*dms.Error](err); ok && e.Message != "" {
+	if e, ok := errors.AsType[*errcode.Error](err); ok && e.Message != "" {
 		return e.Message
 	}
 	return err.Error()

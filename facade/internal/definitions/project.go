@@ -13,6 +13,7 @@ import (
 	"dms/mapping/dms"
 	"dms/monitor/alarm"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/panics"
 )
 
@@ -113,7 +114,7 @@ func (p Project) read(ctx context.Context, detailed func(name string) bool) (s s
 			if detailed(q.Name) {
 				err = p.readDetails(ctx, q)
 			}
-			if errors.Is(err, &dms.Error{Code: dms.QueueNotFound}) { // deleted meanwhile
+			if errors.Is(err, &errcode.Error{Code: errcode.QueueNotFound}) { // deleted meanwhile
 				return nil
 			}
 			q.attributes, q.isSQS = sqsqueue.Settings(q.Queue), sqsqueue.Configured(q.Queue)

@@ -13,6 +13,7 @@ import (
 	"dms/mapping/dms"
 	"dms/monitor/alarm"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // noObjects is the store of an empty project. It supports dry runs only.
@@ -98,7 +99,7 @@ func checkCost(t *testing.T, file []byte) error {
 	if most := 100 + int(c.reserved/nodeSize); c.steps > most {
 		t.Errorf("%.60q: took %d steps, want at most %d", file, c.steps, most)
 	}
-	if _, ok := errors.AsType[*dms.Error](err); err != nil && (!ok || len(err.Error()) > 64<<10) {
+	if _, ok := errors.AsType[*errcode.Error](err); err != nil && (!ok || len(err.Error()) > 64<<10) {
 		t.Errorf("%.60q: got %.200v, want a short error for the client", file, err)
 	}
 	return err

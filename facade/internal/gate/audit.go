@@ -12,6 +12,7 @@ import (
 	"dms/mapping/dms"
 	"dms/tenancy"
 	"dms/tenancy/audit"
+	"dms/tenancy/base/errcode"
 )
 
 // auditTimeout limits the write of an audit record. It is long enough for JetStream to elect a leader.
@@ -22,7 +23,7 @@ const auditTimeout = 13 * time.Second
 func (g *Gate) runAudited(c *Call) error {
 	trail := c.AuditTrail()
 	if err := g.o.Audit.Ready(c.Context(), trail); err != nil {
-		return dms.Wrap(dms.Unavailable, fmt.Errorf("change rejected because the audit trail is unavailable: %w", err))
+		return errcode.Wrap(errcode.Unavailable, fmt.Errorf("change rejected because the audit trail is unavailable: %w", err))
 	}
 	c.Request = c.Request.WithContext(audit.WithNotes(c.Context()))
 	buffered := &bufferedResponse{header: make(http.Header)}
@@ -44,7 +45,7 @@ func (g *Gate) runAudited(c *Call) error {
 		}
 	}
 	if failed := g.WriteAuditRecord(c, trail, status, code); err == nil && failed != nil {
-		return dms.Wrap(dms.Unavailable, fmt.Errorf("the change was applied, but its audit record is not stored yet: %w", failed))
+		return errcode.Wrap(errcode.Unavailable, fmt.Errorf("the change was applied, but its audit record is not stored yet: %w", failed))
 	}
 	if err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
 	"dms/tenancy/audit"
+	"dms/tenancy/base/errcode"
 )
 
 // authenticate verifies the first credential that it finds, in this order: X-Auth-Token, a signature, bearer token or
@@ -20,7 +21,7 @@ import (
 func (g *Gate) authenticate(ctx context.Context, c *Call) (tenancy.Identity, error) {
 	h := c.Request.Header
 	if len(h.Values("X-Auth-Token")) > 1 || len(h.Values("Authorization")) > 1 {
-		return tenancy.Identity{}, dms.Wrap(dms.TokenInvalid, errors.New("a credential header is given twice"))
+		return tenancy.Identity{}, errcode.Wrap(errcode.TokenInvalid, errors.New("a credential header is given twice"))
 	}
 	if token := strings.TrimSpace(h.Get("X-Auth-Token")); token != "" {
 		id, _, err := g.VerifyToken(ctx, c.Request, token)
@@ -41,7 +42,7 @@ func (g *Gate) authenticate(ctx context.Context, c *Call) (tenancy.Identity, err
 			return id, err
 		}
 	}
-	return tenancy.Identity{}, &dms.Error{Code: dms.TokenMissing}
+	return tenancy.Identity{}, &errcode.Error{Code: errcode.TokenMissing}
 }
 
 // verifySession verifies the console's cookie, and returns false if there is none. Browsers also send the cookie with cross-site
@@ -54,11 +55,11 @@ func (g *Gate) verifySession(ctx context.Context, c *Call) (tenancy.Identity, bo
 	}
 	site := r.Header.Get("Sec-Fetch-Site")
 	if foreign := g.crossOrigin.Check(r); foreign != nil || site != "" && site != "same-origin" && site != "none" {
-		return tenancy.Identity{}, true, dms.Errorf(dms.AccessDenied, "a console session cannot be used in a cross-site request")
+		return tenancy.Identity{}, true, errcode.Errorf(errcode.AccessDenied, "a console session cannot be used in a cross-site request")
 	}
 	switch {
 	case errors.Is(err, tenancy.ErrExpired):
-		return tenancy.Identity{}, true, &dms.Error{Code: dms.TokenExpired, Message: "the session has ended: sign in again", Err: err}
+		return tenancy.Identity{}, true, &errcode.Error{Code: errcode.TokenExpired, Message: "the session has ended: sign in again", Err: err}
 	case err == nil:
 		err = g.CheckCertificate(r, id)
 	}
@@ -88,9 +89,9 @@ func TokenError(err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, tenancy.ErrExpired):
-		return dms.Wrap(dms.TokenExpired, err)
+		return errcode.Wrap(errcode.TokenExpired, err)
 	case errors.Is(err, tenancy.ErrUnauthenticated):
-		return dms.Wrap(dms.TokenInvalid, err)
+		return errcode.Wrap(errcode.TokenInvalid, err)
 	}
 	return apierror.Unavailable(err)
 }
@@ -98,7 +99,7 @@ func TokenError(err error) error {
 // VerifySignature verifies a signed request, and reads its body if the access key exists.
 func (g *Gate) VerifySignature(c *Call) (tenancy.Identity, error) {
 	if g.o.Signatures == nil {
-		return tenancy.Identity{}, dms.Wrap(dms.SignatureBad, errors.New("signed requests are not supported on this endpoint"))
+		return tenancy.Identity{}, errcode.Wrap(errcode.SignatureBad, errors.New("signed requests are not supported on this endpoint"))
 	}
 	c.Signed = true
 	id, err := g.o.Signatures.VerifyRequest(c.Request, g.signedHosts(c), func() ([]byte, error) {
@@ -111,13 +112,13 @@ func (g *Gate) VerifySignature(c *Call) (tenancy.Identity, error) {
 		err = g.CheckCertificate(c.Request, id) // temporary credentials inherit the binding of their token
 	}
 	if off, ok := errors.AsType[*accesskey.DateError](err); ok {
-		return tenancy.Identity{}, &dms.Error{Code: dms.SignatureBad, Message: off.Error(), Err: err}
+		return tenancy.Identity{}, &errcode.Error{Code: errcode.SignatureBad, Message: off.Error(), Err: err}
 	}
 	switch {
 	case err == nil:
 		return id, nil
 	case errors.Is(err, tenancy.ErrUnauthenticated), errors.Is(err, tenancy.ErrExpired):
-		return tenancy.Identity{}, dms.Wrap(dms.SignatureBad, err)
+		return tenancy.Identity{}, errcode.Wrap(errcode.SignatureBad, err)
 	}
 	return tenancy.Identity{}, apierror.Unavailable(err)
 }
@@ -132,7 +133,7 @@ func (g *Gate) SkipSignature(c *Call) error {
 // messages name both in the URL.
 func (c *Call) checkBodySigned() error {
 	if accesskey.BodyUnsigned(c.Request.Header) && (c.Route.SignedBody || c.Route.Class == Admin && len(c.Body) > 0) {
-		return dms.Errorf(dms.SignatureBad, "UNSIGNED-PAYLOAD is not accepted for this operation: sign the request body")
+		return errcode.Errorf(errcode.SignatureBad, "UNSIGNED-PAYLOAD is not accepted for this operation: sign the request body")
 	}
 	return nil
 }
@@ -198,18 +199,18 @@ func (c *Call) verifyBasic(keys ports.BasicAuth) (tenancy.Identity, error) {
 	keyID, secret, ok := r.BasicAuth()
 	switch {
 	case c.Route.Class != Sends:
-		return tenancy.Identity{}, dms.Errorf(dms.TokenMissing, "Basic authentication is accepted only for sending messages: use a token or a signature")
+		return tenancy.Identity{}, errcode.Errorf(errcode.TokenMissing, "Basic authentication is accepted only for sending messages: use a token or a signature")
 	case !c.Info.confidential:
-		return tenancy.Identity{}, dms.Errorf(dms.TokenInvalid,
+		return tenancy.Identity{}, errcode.Errorf(errcode.TokenInvalid,
 			"Basic authentication requires TLS or a loopback connection; a proxy must be in api.trusted_proxies and send X-Forwarded-Proto: https")
 	case r.Header.Get("Origin") != "" || r.Header.Get("Sec-Fetch-Site") != "":
-		return tenancy.Identity{}, dms.Errorf(dms.TokenInvalid, "Basic authentication is not accepted from browsers")
+		return tenancy.Identity{}, errcode.Errorf(errcode.TokenInvalid, "Basic authentication is not accepted from browsers")
 	case !ok:
-		return tenancy.Identity{}, dms.Errorf(dms.TokenInvalid, "Basic authentication requires ACCESS_KEY_ID:SECRET in base64")
+		return tenancy.Identity{}, errcode.Errorf(errcode.TokenInvalid, "Basic authentication requires ACCESS_KEY_ID:SECRET in base64")
 	}
 	id, err := keys.VerifyBasic(keyID, secret, r.RemoteAddr)
 	if errors.Is(err, tenancy.ErrUnauthenticated) {
-		return id, &dms.Error{Code: dms.SignatureBad, Message: "invalid access key ID or secret, or the key does not have basic_auth", Err: err}
+		return id, &errcode.Error{Code: errcode.SignatureBad, Message: "invalid access key ID or secret, or the key does not have basic_auth", Err: err}
 	}
 	if err != nil {
 		return id, apierror.Unavailable(err)

@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"dms/facade/internal/apierror"
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 
 	"github.com/go-chi/chi/v5"
 )
@@ -29,7 +29,7 @@ func (g *Gate) authorize(c *Call) error {
 func (g *Gate) authorizeProject(ctx context.Context, c *Call) error {
 	id, err := tenancy.ParseProjectID(chi.URLParam(c.Request, "project"))
 	if err != nil {
-		return dms.Wrap(dms.BadProjectID, err)
+		return errcode.Wrap(errcode.BadProjectID, err)
 	}
 	c.Info.project = id
 	caller, err := g.authenticate(ctx, c)
@@ -38,10 +38,10 @@ func (g *Gate) authorizeProject(ctx context.Context, c *Call) error {
 	}
 	g.SetCaller(c, caller)
 	if !caller.Member(id) {
-		return dms.Wrap(dms.ProjectMismatch, errors.New("the caller is not a member of the project"))
+		return errcode.Wrap(errcode.ProjectMismatch, errors.New("the caller is not a member of the project"))
 	}
 	if claimed := c.Request.Header.Get("X-Project-Id"); claimed != "" && claimed != string(id) {
-		return dms.Wrap(dms.ProjectMismatch, errors.New("X-Project-Id does not match the project in the URL"))
+		return errcode.Wrap(errcode.ProjectMismatch, errors.New("X-Project-Id does not match the project in the URL"))
 	}
 	return g.authorizeMember(ctx, c, caller, id)
 }
@@ -53,7 +53,7 @@ func (g *Gate) AuthorizeOwnProject(c *Call) error {
 	caller := c.Caller()
 	id, only := OnlyProject(caller)
 	if !only {
-		return &dms.Error{Code: dms.AccessDenied}
+		return &errcode.Error{Code: errcode.AccessDenied}
 	}
 	return g.authorizeMember(ctx, c, caller, id)
 }
@@ -67,7 +67,7 @@ func (g *Gate) authorizeMember(ctx context.Context, c *Call, caller tenancy.Iden
 	if !c.Route.AnyMember && !caller.Can(c.Route.Needs, id) {
 		// ParseQueueID checks the permissions of a queue-scoped caller once the queue is known.
 		if c.QueueScoped = caller.Limited(id); !c.QueueScoped {
-			return &dms.Error{Code: dms.AccessDenied}
+			return &errcode.Error{Code: errcode.AccessDenied}
 		}
 	}
 	if c.Project, err = g.admit(ctx, caller, id, caller.Grants[id].Name); err != nil {
@@ -92,7 +92,7 @@ func (g *Gate) AdmitLogin(c *Call, id tenancy.ProjectID, name string) (tenancy.P
 // authorizeOperator authorizes a route that acts on the whole service. All operators share one rate limit.
 func (g *Gate) authorizeOperator(ctx context.Context, c *Call) error {
 	if g.o.Tenants == nil {
-		return &dms.Error{Code: dms.NoSuchRoute}
+		return &errcode.Error{Code: errcode.NoSuchRoute}
 	}
 	caller, err := g.authenticate(ctx, c)
 	if err != nil {
@@ -108,7 +108,7 @@ func (g *Gate) authorizeOperator(ctx context.Context, c *Call) error {
 // mayOperate checks that the caller is an operator in a project that accepts this kind of credential. If a project rejects unbound
 // tokens, such a token must not operate the service either.
 func (g *Gate) mayOperate(caller tenancy.Identity, signed bool) error {
-	var rejected error = &dms.Error{Code: dms.AccessDenied}
+	var rejected error = &errcode.Error{Code: errcode.AccessDenied}
 	for id := range caller.Grants {
 		if !caller.Can(tenancy.Operate, id) {
 			continue
@@ -159,7 +159,7 @@ func (g *Gate) admit(ctx context.Context, caller tenancy.Identity, id tenancy.Pr
 	case err == nil:
 		return p, nil
 	case errors.Is(err, tenancy.ErrNoProject):
-		return tenancy.Project{}, dms.Wrap(dms.ProjectMismatch, err)
+		return tenancy.Project{}, errcode.Wrap(errcode.ProjectMismatch, err)
 	}
 	return tenancy.Project{}, apierror.Unavailable(err)
 }
@@ -175,7 +175,7 @@ func OnlyProject(caller tenancy.Identity) (tenancy.ProjectID, bool) {
 // retryWhenFrozen is the Retry-After, in seconds, while a project is frozen.
 const retryWhenFrozen = "5"
 
-var errFrozen = dms.Wrap(dms.ProjectFrozen, tenancy.ErrFrozen)
+var errFrozen = errcode.Wrap(errcode.ProjectFrozen, tenancy.ErrFrozen)
 
 // checkFrozen rejects a call that acts in a frozen project. Signing in and out still works, so that users can learn the state.
 func (g *Gate) checkFrozen(c *Call) error {

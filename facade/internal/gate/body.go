@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dms/facade/internal/apierror"
-	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // ErrIncompleteBody is the cause of the error for an upload that timed out or was interrupted.
@@ -51,7 +51,7 @@ func (g *Gate) ReadBody(c *Call) error {
 		return c.tooLarge(0)
 	}
 	if err != nil {
-		return &dms.Error{Code: dms.BadRequest, Message: "failed to read the complete request body", Err: fmt.Errorf("%w: %w", ErrIncompleteBody, err)}
+		return &errcode.Error{Code: errcode.BadRequest, Message: "failed to read the complete request body", Err: fmt.Errorf("%w: %w", ErrIncompleteBody, err)}
 	}
 	if c.Body = chunks[0]; len(chunks) > 1 {
 		c.Body = bytes.Join(chunks, nil)
@@ -109,7 +109,7 @@ func (g *Gate) endUpload(c *Call) error {
 }
 
 func uploadClosed() error {
-	return dms.Errorf(dms.TooManyRequests,
+	return errcode.Errorf(errcode.TooManyRequests,
 		"the memory for pending uploads of this node or address (limits.uploads_per_source) is full, and this upload was the slowest; retry the request")
 }
 
@@ -124,14 +124,14 @@ func (c *Call) shortenReadTimeout() {
 // tooLarge returns the error for an oversized body. size is 0 if the client did not declare it.
 func (c *Call) tooLarge(size int64) error {
 	if c.Route.Class == Sends && c.Route.Bulk {
-		return dms.Errorf(dms.MessageTooBig, "the request body must have at most %d bytes; split the request", c.Route.MaxBody)
+		return errcode.Errorf(errcode.MessageTooBig, "the request body must have at most %d bytes; split the request", c.Route.MaxBody)
 	}
 	if c.Route.Class == Sends {
 		return apierror.SendTooLarge(size)
 	}
-	code := dms.BadManageBody
+	code := errcode.BadManageBody
 	if c.Route.Messages {
-		code = dms.BadRequest
+		code = errcode.BadRequest
 	}
-	return dms.Errorf(code, "the request body must have at most %d bytes", c.Route.MaxBody)
+	return errcode.Errorf(code, "the request body must have at most %d bytes", c.Route.MaxBody)
 }

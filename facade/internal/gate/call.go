@@ -13,6 +13,7 @@ import (
 	"dms/monitor/alarm"
 	"dms/tenancy"
 	"dms/tenancy/audit"
+	"dms/tenancy/base/errcode"
 
 	"github.com/go-chi/chi/v5"
 )
@@ -65,7 +66,7 @@ func (c *Call) Context() context.Context { return c.Request.Context() }
 func (c *Call) SetTimeout(d time.Duration) (cancel context.CancelFunc, err error) {
 	until := time.Now().Add(d + responseTimeout)
 	if err := http.NewResponseController(c.Writer).SetWriteDeadline(until); err != nil && !errors.Is(err, http.ErrNotSupported) {
-		return nil, dms.Wrap(dms.Internal, err)
+		return nil, errcode.Wrap(errcode.Internal, err)
 	}
 	ctx, cancel := context.WithTimeout(c.Context(), d)
 	c.Request = c.Request.WithContext(ctx)
@@ -78,7 +79,7 @@ func (c *Call) parseURL() error {
 	for _, key := range chi.RouteContext(c.Context()).URLParams.Keys {
 		value, err := c.param(key)
 		if err != nil {
-			return dms.Errorf(dms.BadParameters, "the URL has a malformed escape")
+			return errcode.Errorf(errcode.BadParameters, "the URL has a malformed escape")
 		}
 		switch key {
 		case "project": // already parsed during authorization
@@ -104,7 +105,7 @@ func (c *Call) parseURL() error {
 	}
 	query, err := url.ParseQuery(c.Request.URL.RawQuery)
 	if err != nil {
-		return dms.Errorf(dms.BadParameters, "the query of the URL is malformed")
+		return errcode.Errorf(errcode.BadParameters, "the query of the URL is malformed")
 	}
 	c.Query.Values = query
 	return nil
@@ -121,7 +122,7 @@ func (c *Call) param(name string) (string, error) {
 func parseAlarmID(text string) (alarm.ID, error) {
 	id, ok := alarm.ParseID(text)
 	if !ok {
-		return "", &dms.Error{Code: dms.AlarmNotFound}
+		return "", &errcode.Error{Code: errcode.AlarmNotFound}
 	}
 	return id, nil
 }

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // Capacity is how many requests of each class one node serves concurrently. Further requests get 503 immediately. 0 means the
@@ -88,11 +88,11 @@ func (p *pool) enter(project tenancy.ProjectID, now time.Time) error {
 	reserved := p.running[project] < p.size/32 && p.total < p.size+p.reserve
 	if p.total >= p.size && !reserved {
 		p.rejectedFull++
-		return dms.Errorf(dms.Unavailable, "this node is overloaded; retry the request")
+		return errcode.Errorf(errcode.Unavailable, "this node is overloaded; retry the request")
 	}
 	if p.running[project] >= p.allowance(project) {
 		p.rejectedShare++
-		return dms.Errorf(dms.TooManyRequests, "the project has too many concurrent requests; retry later")
+		return errcode.Errorf(errcode.TooManyRequests, "the project has too many concurrent requests; retry later")
 	}
 	p.total++
 	p.running[project]++

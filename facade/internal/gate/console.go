@@ -6,8 +6,8 @@ import (
 	"net/http"
 
 	"dms/facade/internal/apierror"
-	"dms/mapping/dms"
 	"dms/tenancy/audit"
+	"dms/tenancy/base/errcode"
 )
 
 // ConsoleHandler wraps a handler of the web console. Addresses that guess sessions are limited like those that guess tokens.
@@ -36,7 +36,7 @@ func (g *Gate) admitConsole(c *Call) error {
 		return g.CheckAuthFailures(c, sessionOf(c.Request))
 	}
 	// After any other error the body is empty, which the console reports in its own format.
-	if err := g.ReadBody(c); apierror.Is(err, dms.TooManyRequests) {
+	if err := g.ReadBody(c); apierror.Is(err, errcode.TooManyRequests) {
 		return err
 	}
 	if err := g.endUpload(c); err != nil {

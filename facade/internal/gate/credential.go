@@ -9,8 +9,8 @@ import (
 	"net/http"
 	"strings"
 
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // A Credential is the part of a request by which the gate recognizes a client before verification. It includes the secret wherever
@@ -116,9 +116,9 @@ func checkBound(p tenancy.Project, caller tenancy.Identity, signed bool) error {
 	if !p.BoundOnly || caller.Bound() {
 		return nil
 	}
-	err := &dms.Error{Code: dms.TokenInvalid, Message: "this project accepts only tokens that are bound to a client certificate", Err: errors.New("the token is not bound")}
+	err := &errcode.Error{Code: errcode.TokenInvalid, Message: "this project accepts only tokens that are bound to a client certificate", Err: errors.New("the token is not bound")}
 	if signed {
-		err.Code, err.Err = dms.SignatureBad, errors.New("a signature is not bound")
+		err.Code, err.Err = errcode.SignatureBad, errors.New("a signature is not bound")
 	}
 	return err
 }

@@ -3,6 +3,7 @@ package gate
 import (
 	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // A route's permission says who may call it. The checks in this file add what an operation needs because of the messages that it
@@ -27,9 +28,9 @@ func (c *Call) CheckData(use DataUse, source dms.QueueID, operation string) erro
 	case c.May(tenancy.Consume, source), use == ReadsContents && c.May(tenancy.Inspect, source):
 		return nil
 	case use == ReadsContents:
-		return dms.Errorf(dms.AccessDenied, `%s requires the "inspect" or "consume" permission on the queue`, operation)
+		return errcode.Errorf(errcode.AccessDenied, `%s requires the "inspect" or "consume" permission on the queue`, operation)
 	}
-	return dms.Errorf(dms.AccessDenied, `%s requires the "consume" permission on the source queue`, operation)
+	return errcode.Errorf(errcode.AccessDenied, `%s requires the "consume" permission on the source queue`, operation)
 }
 
 // CheckRouting checks that the caller may set, change or replay a filter and a target. A filter counts as a move, because it
@@ -44,10 +45,10 @@ func (c *Call) CheckRouting(source dms.QueueID, r dms.Routing) error {
 	for _, d := range []dms.Destination{r.Target.Queue, r.Target.DeadLetter} {
 		switch {
 		case d.ByName:
-			return dms.Errorf(dms.AccessDenied, `a target that is bound to a queue name requires the "manage" permission on the project`)
+			return errcode.Errorf(errcode.AccessDenied, `a target that is bound to a queue name requires the "manage" permission on the project`)
 		case d.ID == "" || c.May(tenancy.Manage, d.ID):
 		case c.MayObserve(d.ID):
-			return dms.Errorf(dms.AccessDenied, `a target requires the "manage" permission on the target queue`)
+			return errcode.Errorf(errcode.AccessDenied, `a target requires the "manage" permission on the target queue`)
 		default:
 			return dms.ErrNoTargetQueue
 		}

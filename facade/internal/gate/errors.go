@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/facade/internal/apierror"
-	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // A Protocol writes errors in the format that one API's clients expect.
@@ -23,11 +23,11 @@ func WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	info.authFailed = row.Status == http.StatusUnauthorized
 	switch {
 	case w.Header().Get("Retry-After") != "": // a limit has set a better value
-	case row.Code == dms.QuotaExceeded && info.sends: // waiting does not help with the other quotas
+	case row.Code == errcode.QuotaExceeded && info.sends: // waiting does not help with the other quotas
 		w.Header().Set("Retry-After", retryWhenFull)
-	case row.Code == dms.ProjectFrozen:
+	case row.Code == errcode.ProjectFrozen:
 		w.Header().Set("Retry-After", retryWhenFrozen)
-	case row.Code == dms.TooManyRequests: // whichever status the protocol has for it
+	case row.Code == errcode.TooManyRequests: // whichever status the protocol has for it
 		w.Header().Set("Retry-After", defaultRetryAfter)
 	}
 	info.protocol.WriteError(w, r, err)

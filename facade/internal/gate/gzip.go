@@ -6,8 +6,8 @@ import (
 	"io"
 	"strings"
 
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // checkEncoding rejects a Content-Encoding that the route does not accept.
@@ -16,11 +16,11 @@ func (c *Call) checkEncoding() error {
 	switch {
 	case encoding == "" || encoding == "identity":
 	case c.Route.WorkMemory == nil:
-		return &dms.Error{Code: dms.BadEncoding}
+		return &errcode.Error{Code: errcode.BadEncoding}
 	case encoding == "gzip" || encoding == "x-gzip":
 		c.gzipped = true
 	default:
-		return dms.Errorf(dms.BadEncoding, "Content-Encoding must be gzip or identity")
+		return errcode.Errorf(errcode.BadEncoding, "Content-Encoding must be gzip or identity")
 	}
 	return nil
 }
@@ -59,9 +59,9 @@ func (c *Call) decompress(to io.Writer) (size int64, err error) {
 	c.Info.received = max(c.Info.received, size)
 	switch {
 	case size > c.Route.MaxBody:
-		return 0, dms.Errorf(dms.MessageTooBig, "the request body must have at most %d bytes after decompression; split the request", c.Route.MaxBody)
+		return 0, errcode.Errorf(errcode.MessageTooBig, "the request body must have at most %d bytes after decompression; split the request", c.Route.MaxBody)
 	case err != nil:
-		return 0, dms.Errorf(dms.BadRequest, "the request body is not valid gzip data: %v", err)
+		return 0, errcode.Errorf(errcode.BadRequest, "the request body is not valid gzip data: %v", err)
 	}
 	return size, nil
 }

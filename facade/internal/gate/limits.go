@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"dms/facade/limit"
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // Limits keep callers from using more than their share of this node. 0 means no limit.
@@ -96,7 +96,7 @@ func (g *Gate) CheckAuthFailures(c *Call, presented Credential) error {
 		return nil
 	}
 	c.retryAfter(wait)
-	return dms.Errorf(dms.TooManyRequests, "too many authentication failures from this address (limits.failures_per_second); retry later")
+	return errcode.Errorf(errcode.TooManyRequests, "too many authentication failures from this address (limits.failures_per_second); retry later")
 }
 
 // checkRate applies the project's rate limit.
@@ -111,7 +111,7 @@ func (g *Gate) checkRate(c *Call, project tenancy.ProjectID) error {
 		return nil
 	}
 	c.retryAfter(v.Wait)
-	return dms.Errorf(dms.TooManyRequests, "the project exceeded its rate limit (limits.requests_per_second or limits.bytes_per_second); retry later")
+	return errcode.Errorf(errcode.TooManyRequests, "the project exceeded its rate limit (limits.requests_per_second or limits.bytes_per_second); retry later")
 }
 
 func (c *Call) retryAfter(wait time.Duration) {

@@ -3,8 +3,8 @@ package gate
 import (
 	"time"
 
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // bodyCopies is how many times the content of a request or response is in memory at once: as received, decoded and encoded.
@@ -18,7 +18,7 @@ func (g *Gate) ReserveMemory(c *Call, use tenancy.MemoryUse, bytes int64) (relea
 	release, err = g.o.Memory.Account(c.Project.ID).Reserve(c.Context(), use, bytes)
 	if err != nil {
 		c.retryAfter(time.Second)
-		return nil, &dms.Error{Code: dms.TooManyRequests, Message: "the project's concurrent requests have reached its memory budget; retry later", Err: err}
+		return nil, &errcode.Error{Code: errcode.TooManyRequests, Message: "the project's concurrent requests have reached its memory budget; retry later", Err: err}
 	}
 	return release, nil
 }
@@ -69,8 +69,8 @@ func (c *Call) bodyMemory(size int64) int64 {
 func (g *Gate) admitSend(c *Call) error {
 	if err := g.o.Memory.Account(c.Project.ID).AdmitSend(c.Context()); err != nil {
 		c.retryAfter(time.Second)
-		return &dms.Error{
-			Code: dms.TooManyRequests, Err: err,
+		return &errcode.Error{
+			Code: errcode.TooManyRequests, Err: err,
 			Message: "the project's sends are throttled because it holds the most memory of a node that is short of it; retry later, and send in larger batches",
 		}
 	}
@@ -78,7 +78,7 @@ func (g *Gate) admitSend(c *Call) error {
 		return nil
 	}
 	if err := g.o.AdmitSend(c.Context()); err != nil {
-		return &dms.Error{Code: dms.Unavailable, Message: "the service is short of memory; retry later, and send in larger batches", Err: err}
+		return &errcode.Error{Code: errcode.Unavailable, Message: "the service is short of memory; retry later, and send in larger batches", Err: err}
 	}
 	return nil
 }

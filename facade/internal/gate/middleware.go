@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"dms/facade/limit"
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/panics"
 
 	"github.com/google/uuid"
@@ -69,7 +69,7 @@ func (g *Gate) recoverPanic(w *recorder, r *http.Request) {
 	if v == http.ErrAbortHandler {
 		panic(v)
 	}
-	err := dms.Wrap(dms.Internal, panics.Capture(v))
+	err := errcode.Wrap(errcode.Internal, panics.Capture(v))
 	if w.status != 0 {
 		InfoOf(r.Context()).cause = err.Err // the status has already been sent
 		return

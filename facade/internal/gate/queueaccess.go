@@ -4,6 +4,7 @@ import (
 	"dms/facade/strictjson"
 	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // ParseQueueID parses a queue ID from the URL, the query or the body, and checks that the caller may use that queue. Handlers must not
@@ -19,9 +20,9 @@ func (c *Call) ParseQueueID(text string) (dms.QueueID, error) {
 	case caller.CanOn(c.Route.Needs, project, text):
 		return id, nil
 	case caller.CanOn(tenancy.Observe, project, text):
-		return "", &dms.Error{Code: dms.AccessDenied}
+		return "", &errcode.Error{Code: errcode.AccessDenied}
 	}
-	return "", &dms.Error{Code: dms.QueueNotFound}
+	return "", &errcode.Error{Code: errcode.QueueNotFound}
 }
 
 // ReadQueueID is ParseQueueID for a field of a JSON body.
@@ -36,7 +37,7 @@ func (c *Call) ReadQueueID(r *strictjson.Reader, name string) (dms.QueueID, erro
 // checkQueueScope rejects a queue-scoped caller if the request is not about one queue.
 func (c *Call) checkQueueScope() error {
 	if c.QueueScoped && c.Queue.Queue == "" && !c.Route.QueueScoped {
-		return &dms.Error{Code: dms.AccessDenied}
+		return &errcode.Error{Code: errcode.AccessDenied}
 	}
 	return nil
 }

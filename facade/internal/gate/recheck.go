@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"dms/mapping/dms"
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
+	"dms/tenancy/base/errcode"
 )
 
 // Long polls and event streams can outlast their credential, so they check it again before they send anything.
@@ -20,7 +20,7 @@ func (g *Gate) CurrentCaller(c *Call) (tenancy.Identity, error) {
 	}
 	switch p, err := g.o.Tenants.Project(c.Project.ID); { // Admit would recreate a deleted project
 	case errors.Is(err, tenancy.ErrNoProject) && c.Route.Class == Streams: // a poll ends with its queue
-		return caller, dms.Wrap(dms.ProjectMismatch, err)
+		return caller, errcode.Wrap(errcode.ProjectMismatch, err)
 	case p.Frozen:
 		return caller, errFrozen
 	case err == nil:
@@ -44,7 +44,7 @@ func (g *Gate) reauthenticate(c *Call) (tenancy.Identity, error) {
 		if c.Caller().Session != nil {
 			err = fmt.Errorf("%w: %w", accesskey.ErrSessionToken, err) // as for a new request with these credentials
 		}
-		err = &dms.Error{Code: dms.SignatureBad, Message: "the access key is no longer valid", Err: err}
+		err = &errcode.Error{Code: errcode.SignatureBad, Message: "the access key is no longer valid", Err: err}
 	}
 	return caller, err
 }

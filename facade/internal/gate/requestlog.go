@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"time"
 
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // Observation describes one completed request, for metrics.
@@ -39,7 +39,7 @@ func (g *Gate) finish(r *http.Request, info *Info, rec *recorder, took time.Dura
 	g.chargeRequest(info, counted, rec.sent)
 	g.countCall(info, counted)
 	// A request that the node itself has canceled is a server error.
-	if _, byNode := errors.AsType[*dms.Error](context.Cause(r.Context())); info.clientGone && !byNode {
+	if _, byNode := errors.AsType[*errcode.Error](context.Cause(r.Context())); info.clientGone && !byNode {
 		status = statusClientGone
 	}
 	g.logRejection(r.Context(), info, counted)

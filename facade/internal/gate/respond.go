@@ -5,14 +5,14 @@ import (
 	"net/http"
 	"strconv"
 
-	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // JSON responds with v as JSON. A failed write is not an error of the service.
 func (c *Call) JSON(status int, v any) error {
 	body, err := json.Marshal(v)
 	if err != nil {
-		return dms.Wrap(dms.Internal, err)
+		return errcode.Wrap(errcode.Internal, err)
 	}
 	_ = WriteJSON(c.Writer, status, body)
 	return nil

@@ -5,15 +5,15 @@ import (
 	"context"
 	"net/http"
 
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // Handler returns the handler of a route. The checks run in a fixed order: project ID, caller, membership, permission, queue ID,
 // group ID, query, body.
 func (g *Gate) Handler(rt Route) http.Handler {
 	if rt.Disabled {
-		rt.Handler = func(*Call) error { return &dms.Error{Code: dms.NoSuchRoute} }
+		rt.Handler = func(*Call) error { return &errcode.Error{Code: errcode.NoSuchRoute} }
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { g.Serve(w, r, rt, g.run) })
 }
@@ -121,12 +121,12 @@ func (g *Gate) Execute(c *Call) error {
 	switch rt.Class {
 	case Polls:
 		if !g.limiters.polls.of(project).Enter(source) {
-			return dms.Errorf(dms.TooManyRequests, "too many concurrent long polls from this address (limits.polls_per_source); retry later")
+			return errcode.Errorf(errcode.TooManyRequests, "too many concurrent long polls from this address (limits.polls_per_source); retry later")
 		}
 		defer g.limiters.polls.of(project).Leave(source)
 	case Streams:
 		if !g.limiters.streams.of(project).Enter(source) {
-			return dms.Errorf(dms.TooManyRequests, "too many event streams from this address (limits.streams_per_source); close one and retry")
+			return errcode.Errorf(errcode.TooManyRequests, "too many event streams from this address (limits.streams_per_source); close one and retry")
 		}
 		defer g.limiters.streams.of(project).Leave(source)
 	}
@@ -159,7 +159,7 @@ const retryWhenFull = "5"
 func (g *Gate) CheckRoom(c *Call) error {
 	if err := g.o.Room(); err != nil {
 		c.Writer.Header().Set("Retry-After", retryWhenFull)
-		return &dms.Error{Code: dms.Unavailable, Message: "the service's disks are nearly full; writes are rejected until space is freed", Err: err}
+		return &errcode.Error{Code: errcode.Unavailable, Message: "the service's disks are nearly full; writes are rejected until space is freed", Err: err}
 	}
 	return nil
 }

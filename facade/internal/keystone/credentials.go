@@ -5,7 +5,7 @@ import (
 
 	"dms/facade/internal/decode"
 	"dms/facade/strictjson"
-	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/textfile"
 )
 
@@ -39,7 +39,7 @@ func parseAuth(body []byte) (authRequest, error) {
 		{"methods", func(r *strictjson.Reader, name string) error {
 			return r.Array(name, func(i int) error {
 				if i > 0 {
-					return dms.Errorf(dms.BadManageBody, "auth.identity.methods must name one method")
+					return errcode.Errorf(errcode.BadManageBody, "auth.identity.methods must name one method")
 				}
 				m, err := r.Text("a method")
 				methods = append(methods, m)
@@ -57,18 +57,18 @@ func parseAuth(body []byte) (authRequest, error) {
 		return req, err
 	}
 	if len(methods) != 1 {
-		return req, dms.Errorf(dms.BadManageBody, "auth.identity.methods must name one method")
+		return req, errcode.Errorf(errcode.BadManageBody, "auth.identity.methods must name one method")
 	}
 	switch req.method = methods[0]; req.method {
 	case methodPassword, methodToken, methodKey:
 	default:
-		return req, dms.Errorf(dms.BadManageBody, `the method must be "password", "token" or "application_credential"`)
+		return req, errcode.Errorf(errcode.BadManageBody, `the method must be "password", "token" or "application_credential"`)
 	}
 	if !slices.Equal(given, methods) {
-		return req, dms.Errorf(dms.BadManageBody, "auth.identity must contain methods and %s", req.method)
+		return req, errcode.Errorf(errcode.BadManageBody, "auth.identity must contain methods and %s", req.method)
 	}
 	if req.secret = textfile.Trim(req.secret); req.secret == "" || req.method != methodToken && req.user == "" {
-		return req, dms.Errorf(dms.BadManageBody, "auth.identity.%s is not complete", req.method)
+		return req, errcode.Errorf(errcode.BadManageBody, "auth.identity.%s is not complete", req.method)
 	}
 	return req, nil
 }
@@ -77,7 +77,7 @@ func parseAuth(body []byte) (authRequest, error) {
 func (q *authRequest) parseName(r *strictjson.Reader, what string) error {
 	text, err := r.Text(what)
 	if err == nil && q.user != "" && text != q.user {
-		return dms.Errorf(dms.BadManageBody, "id and name refer to different access keys")
+		return errcode.Errorf(errcode.BadManageBody, "id and name refer to different access keys")
 	}
 	q.user = text
 	return err
@@ -91,7 +91,7 @@ func parseExchange(body []byte) (idToken string, s scope, err error) {
 	}
 	// Clients send the content of a file, including its final newline.
 	if idToken = textfile.Trim(idToken); idToken == "" {
-		err = dms.Errorf(dms.BadManageBody, "auth.id_token.id is missing")
+		err = errcode.Errorf(errcode.BadManageBody, "auth.id_token.id is missing")
 	}
 	return idToken, s, err
 }

@@ -5,13 +5,13 @@ import (
 	"testing"
 
 	"dms/facade/strictjson"
-	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // requireClientError fails unless err is nil or has a message for the client.
 func requireClientError(t *testing.T, err error, body []byte) {
 	t.Helper()
-	_, ours := errors.AsType[*dms.Error](err)
+	_, ours := errors.AsType[*errcode.Error](err)
 	_, syntax := errors.AsType[*strictjson.Error](err)
 	if err != nil && !ours && !syntax {
 		t.Errorf("%q: %v is not an error for clients", body, err)

@@ -9,8 +9,8 @@ import (
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/decode"
 	"dms/facade/internal/gate"
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/textfile"
 	"dms/tenancy/token"
 
@@ -39,7 +39,7 @@ func (a *Adapter) createToken(c *gate.Call) error {
 		id, notAfter, err = a.o.Sessions.VerifySecret(req.user, req.secret, c.Request.RemoteAddr)
 		switch {
 		case errors.Is(err, tenancy.ErrUnauthenticated):
-			err = &dms.Error{Code: dms.SignatureBad, Message: "invalid access key ID or password", Err: err}
+			err = &errcode.Error{Code: errcode.SignatureBad, Message: "invalid access key ID or password", Err: err}
 		case err != nil:
 			err = apierror.Unavailable(err)
 		case notAfter.IsZero():
@@ -57,7 +57,7 @@ func (a *Adapter) createToken(c *gate.Call) error {
 func (a *Adapter) federate(c *gate.Call) error {
 	scheme, raw, _ := strings.Cut(c.Request.Header.Get("Authorization"), " ")
 	if raw = textfile.Trim(raw); !strings.EqualFold(scheme, "Bearer") || raw == "" || len(c.Request.Header.Values("Authorization")) != 1 {
-		return &dms.Error{Code: dms.TokenMissing}
+		return &errcode.Error{Code: errcode.TokenMissing}
 	}
 	return a.exchange(c, raw, chi.URLParam(c.Request, "idp"), chi.URLParam(c.Request, "protocol"), scope{unscoped: true})
 }
@@ -116,13 +116,13 @@ func (a *Adapter) issueToken(c *gate.Call, i tokenInfo, s scope) error {
 	sealed, expires, err := a.o.Exchange.Issue(i.id, i.expires)
 	switch {
 	case errors.Is(err, tenancy.ErrExpired):
-		return dms.Wrap(dms.TokenExpired, err)
+		return errcode.Wrap(errcode.TokenExpired, err)
 	case errors.Is(err, token.ErrTooLarge):
-		return &dms.Error{Code: dms.BadManageBody, Message: "the identity has too many projects for one token: name a project", Err: err}
+		return &errcode.Error{Code: errcode.BadManageBody, Message: "the identity has too many projects for one token: name a project", Err: err}
 	case errors.Is(err, token.ErrTooOften):
-		return &dms.Error{Code: dms.BadManageBody, Message: "the token was exchanged too often: sign in again", Err: err}
+		return &errcode.Error{Code: errcode.BadManageBody, Message: "the token was exchanged too often: sign in again", Err: err}
 	case err != nil:
-		return dms.Wrap(dms.Internal, err)
+		return errcode.Wrap(errcode.Internal, err)
 	}
 	a.gate.NoteIssued(c, gate.Token(sealed))
 	i.issued, i.expires = a.o.Now(), expires

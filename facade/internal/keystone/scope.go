@@ -3,8 +3,8 @@ package keystone
 import (
 	"dms/facade/internal/decode"
 	"dms/facade/strictjson"
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // scope is the scope of a requested token: a project, the domain, or none. The default is the caller's only project.
@@ -39,13 +39,13 @@ func (a *Adapter) chooseProject(s scope, projects map[tenancy.ProjectID]tenancy.
 	case len(found) == 1:
 		return found[0], nil
 	case len(found) > 1 && s.projectName != "":
-		return "", dms.Errorf(dms.BadManageBody, "several projects have this name: set auth.scope.project.id")
+		return "", errcode.Errorf(errcode.BadManageBody, "several projects have this name: set auth.scope.project.id")
 	case len(found) > 1 && s.project:
-		return "", dms.Errorf(dms.BadManageBody, "auth.scope.project requires an id or a name")
+		return "", errcode.Errorf(errcode.BadManageBody, "auth.scope.project requires an id or a name")
 	case len(found) > 1:
 		return "", nil
 	}
-	return "", &dms.Error{Code: dms.ProjectMismatch}
+	return "", &errcode.Error{Code: errcode.ProjectMismatch}
 }
 
 // parse reads auth.scope. "unscoped" requests a token without a project, even if the caller has only one.
@@ -53,7 +53,7 @@ func (s *scope) parse(r *strictjson.Reader, name string) error {
 	if r.Kind() == strictjson.String {
 		text, err := r.Text(name)
 		if err == nil && text != "unscoped" {
-			err = dms.Errorf(dms.BadManageBody, `auth.scope must be an object or "unscoped"`)
+			err = errcode.Errorf(errcode.BadManageBody, `auth.scope must be an object or "unscoped"`)
 		}
 		s.unscoped = true
 		return err
@@ -70,7 +70,7 @@ func (s *scope) parse(r *strictjson.Reader, name string) error {
 		{"unscoped", part(&s.unscoped, nil)},
 	}.Read(r, name)
 	if err == nil && (s.project && (s.domain || s.unscoped) || s.domain && s.unscoped) {
-		err = dms.Errorf(dms.BadManageBody, "auth.scope must name one scope")
+		err = errcode.Errorf(errcode.BadManageBody, "auth.scope must name one scope")
 	}
 	return err
 }

@@ -6,8 +6,8 @@ import (
 
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/gate"
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // showToken describes the token in X-Subject-Token. Any caller who has the token may inspect it, because that caller could also
@@ -55,7 +55,7 @@ func (a *Adapter) revokeToken(c *gate.Call) error {
 func (a *Adapter) subjectToken(c *gate.Call) (tenancy.Token, error) {
 	raw := c.Request.Header.Values(subjectTokenHeader)
 	if len(raw) != 1 {
-		return tenancy.Token{}, dms.Errorf(dms.BadManageBody, "X-Subject-Token must be given once")
+		return tenancy.Token{}, errcode.Errorf(errcode.BadManageBody, "X-Subject-Token must be given once")
 	}
 	t, err := a.o.Sessions.InspectToken(c.Context(), raw[0])
 	if errors.Is(err, tenancy.ErrExpired) || errors.Is(err, tenancy.ErrUnauthenticated) {
@@ -65,5 +65,5 @@ func (a *Adapter) subjectToken(c *gate.Call) (tenancy.Token, error) {
 }
 
 func noSuchToken(why error) error {
-	return &dms.Error{Code: dms.NoSuchRoute, Message: "there is no such token", Err: why}
+	return &errcode.Error{Code: errcode.NoSuchRoute, Message: "there is no such token", Err: why}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // Limits of one request.
@@ -81,7 +82,7 @@ func Parse(body []byte, o Options) (*Batch, error) {
 		return b.Counts.Stored <= MaxMessages
 	})
 	if b.Counts.Stored > MaxMessages {
-		return nil, dms.Errorf(dms.BadRequest, "the request body must have at most %d lines or array elements; split the request", MaxMessages)
+		return nil, errcode.Errorf(errcode.BadRequest, "the request body must have at most %d lines or array elements; split the request", MaxMessages)
 	}
 	if o.Digest {
 		b.Series.Digest = base64.RawURLEncoding.EncodeToString(digest.Sum(nil)[:16])

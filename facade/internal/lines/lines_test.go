@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/charmap"
@@ -177,7 +178,7 @@ func TestOnlyTextIsAccepted(t *testing.T) {
 		}
 	}
 	for name, body := range rejected {
-		if _, err := Parse([]byte(body), Options{}); !errors.Is(err, &dms.Error{Code: dms.BadEncoding}) {
+		if _, err := Parse([]byte(body), Options{}); !errors.Is(err, &errcode.Error{Code: errcode.BadEncoding}) {
 			t.Errorf("%s: got %v, want a rejection", name, err)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 const (
@@ -60,7 +60,7 @@ func checkIsText(body []byte, subtype string) error {
 		}
 	}
 	if cause != "" {
-		return dms.Errorf(dms.BadEncoding, "the request body is %s", cause)
+		return errcode.Errorf(errcode.BadEncoding, "the request body is %s", cause)
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 const (
@@ -57,7 +58,7 @@ func (o *Ops) Deliver(c *gate.Call, rec dms.Receive, write func([]dms.Delivery) 
 	batch, err := o.Messages.Receive(ctx, c.Group, rec)
 	switch {
 	case err != nil && errors.Is(context.Cause(ctx), errDraining):
-		return dms.Wrap(dms.Unavailable, err)
+		return errcode.Wrap(errcode.Unavailable, err)
 	case err != nil:
 		return err
 	case len(batch.Deliveries) == 0:
@@ -72,7 +73,7 @@ func (o *Ops) Deliver(c *gate.Call, rec dms.Receive, write func([]dms.Delivery) 
 		}
 	}()
 	if err := client.Err(); err != nil {
-		return dms.Wrap(dms.Unavailable, err)
+		return errcode.Wrap(errcode.Unavailable, err)
 	}
 	if err := o.checkStillConsumes(c); err != nil {
 		return err
@@ -93,7 +94,7 @@ func (o *Ops) Deliver(c *gate.Call, rec dms.Receive, write func([]dms.Delivery) 
 func (o *Ops) checkStillConsumes(c *gate.Call) error {
 	caller, err := o.Gate.CurrentCaller(c)
 	if err == nil && !caller.CanOn(tenancy.Consume, c.Project.ID, string(c.Queue.Queue)) {
-		return &dms.Error{Code: dms.AccessDenied}
+		return &errcode.Error{Code: errcode.AccessDenied}
 	}
 	return err
 }

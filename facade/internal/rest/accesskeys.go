@@ -14,6 +14,7 @@ import (
 	"dms/mapping/dms"
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
+	"dms/tenancy/base/errcode"
 )
 
 // defaultOverlap is how long the old secret stays valid after a rotation.
@@ -87,7 +88,7 @@ func (a *projectAPI) showAccessKey(c *gate.Call) error {
 			return c.JSON(http.StatusOK, newAccessKeyItem(k, ""))
 		}
 	}
-	return &dms.Error{Code: dms.AccessKeyNotFound}
+	return &errcode.Error{Code: errcode.AccessKeyNotFound}
 }
 
 func (a *projectAPI) createAccessKey(c *gate.Call) error {
@@ -144,7 +145,7 @@ func (a *projectAPI) rotateAccessKey(c *gate.Call) error {
 // deleteAccessKey also revokes temporary credentials, by their access key ID.
 func (a *projectAPI) deleteAccessKey(c *gate.Call) error {
 	err := a.accessKeys.Delete(c.Context(), c.Project.ID, c.Item)
-	if apierror.Is(err, dms.AccessKeyNotFound) && a.temporaryKeys != nil && c.Project.ID.OwnsTemporaryKey(c.Item) {
+	if apierror.Is(err, errcode.AccessKeyNotFound) && a.temporaryKeys != nil && c.Project.ID.OwnsTemporaryKey(c.Item) {
 		err = a.temporaryKeys.RevokeTemporary(c.Context(), c.Item, c.Caller())
 	}
 	if err != nil {
@@ -181,7 +182,7 @@ func parseKeyExpiry(r *strictjson.Reader, name string) (*time.Time, error) {
 	}
 	at, err := time.Parse(time.RFC3339, text)
 	if err != nil || at.Year() > 9999 || at.IsZero() {
-		return nil, dms.Errorf(dms.BadManageBody, "expires_at must be a time such as 2030-01-31T12:00:00Z, or null")
+		return nil, errcode.Errorf(errcode.BadManageBody, "expires_at must be a time such as 2030-01-31T12:00:00Z, or null")
 	}
 	at = at.UTC().Truncate(time.Second)
 	return &at, nil
@@ -197,10 +198,10 @@ func parseRoles(r *strictjson.Reader, name string) ([]tenancy.Role, error) {
 		}
 		role, err := tenancy.ParseRole(text)
 		if err != nil {
-			return dms.Errorf(dms.BadManageBody, "each role must be viewer, producer, consumer, manager or operator")
+			return errcode.Errorf(errcode.BadManageBody, "each role must be viewer, producer, consumer, manager or operator")
 		}
 		if len(roles) == 5 {
-			return dms.Errorf(dms.BadManageBody, "a role is given twice")
+			return errcode.Errorf(errcode.BadManageBody, "a role is given twice")
 		}
 		roles = append(roles, role)
 		return nil
@@ -212,7 +213,7 @@ func parseQueuePermissions(c *gate.Call, r *strictjson.Reader, name string) (map
 	queues := make(map[string][]tenancy.Permission)
 	err := r.Array(name, func(int) error {
 		if len(queues) == tenancy.MaxKeyQueues {
-			return dms.Errorf(dms.BadManageBody, "a key can be limited to at most %d queues", tenancy.MaxKeyQueues)
+			return errcode.Errorf(errcode.BadManageBody, "a key can be limited to at most %d queues", tenancy.MaxKeyQueues)
 		}
 		var queue dms.QueueID
 		var permissions []tenancy.Permission
@@ -221,13 +222,13 @@ func parseQueuePermissions(c *gate.Call, r *strictjson.Reader, name string) (map
 			{"permissions", decode.Into(&permissions, parsePermissions)},
 		}.Read(r, "an entry of queues")
 		if err == nil && queue == "" {
-			err = dms.Errorf(dms.BadManageBody, "an entry of queues has no queue_id")
+			err = errcode.Errorf(errcode.BadManageBody, "an entry of queues has no queue_id")
 		}
 		if err != nil {
 			return err
 		}
 		if _, twice := queues[string(queue)]; twice {
-			return dms.Errorf(dms.BadManageBody, "queue %s is given twice", queue)
+			return errcode.Errorf(errcode.BadManageBody, "queue %s is given twice", queue)
 		}
 		queues[string(queue)] = permissions
 		return nil
@@ -243,7 +244,7 @@ func parsePermissions(r *strictjson.Reader, name string) (all []tenancy.Permissi
 		}
 		p, err := tenancy.ParseQueuePermission(text)
 		if err != nil || slices.Contains(all, p) {
-			return dms.Errorf(dms.BadManageBody, "each permission must be observe, produce, consume, manage or inspect, without duplicates")
+			return errcode.Errorf(errcode.BadManageBody, "each permission must be observe, produce, consume, manage or inspect, without duplicates")
 		}
 		all = append(all, p)
 		return nil
@@ -257,6 +258,6 @@ func parseRotation(body []byte) (time.Duration, error) {
 		return defaultOverlap, nil
 	}
 	seconds := int(defaultOverlap / time.Second)
-	err := decode.Body(body, decode.Fields{{"overlap_seconds", decode.Into(&seconds, decode.Int(dms.BadManageBody))}})
+	err := decode.Body(body, decode.Fields{{"overlap_seconds", decode.Into(&seconds, decode.Int(errcode.BadManageBody))}})
 	return time.Duration(seconds) * time.Second, err
 }

@@ -11,6 +11,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/strictjson"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 type ackResult struct {
@@ -78,7 +79,7 @@ func parseAcks(body []byte) (entries []dms.Ack, independent bool, err error) {
 			given = true
 			return r.Array(name, func(i int) error {
 				if i == maxAcks {
-					return dms.Errorf(dms.BadRequest, "message must have at most %d elements", maxAcks)
+					return errcode.Errorf(errcode.BadRequest, "message must have at most %d elements", maxAcks)
 				}
 				entry, err := parseAck(r)
 				entries = append(entries, entry)
@@ -88,10 +89,10 @@ func parseAcks(body []byte) (entries []dms.Ack, independent bool, err error) {
 		{"independent", decode.Into(&independent, decode.Bool)},
 	})
 	if err != nil {
-		return nil, false, decode.BodyError(err, dms.BadMessageJSON, dms.BadFields)
+		return nil, false, decode.BodyError(err, errcode.BadMessageJSON, errcode.BadFields)
 	}
 	if !given {
-		return nil, false, dms.Errorf(dms.BadFields, "message is missing")
+		return nil, false, errcode.Errorf(errcode.BadFields, "message is missing")
 	}
 	return entries, independent, nil
 }
@@ -110,7 +111,7 @@ func parseAck(r *strictjson.Reader) (dms.Ack, error) {
 			status, err = r.Text(names[i])
 			entry.Success, entry.Released = status == "success", status == "release"
 			if err == nil && !entry.Success && !entry.Released && status != "fail" {
-				err = dms.Errorf(dms.BadAckStatus, `status is %q, must be "success", "fail" or "release"`, apierror.Shorten(status))
+				err = errcode.Errorf(errcode.BadAckStatus, `status is %q, must be "success", "fail" or "release"`, apierror.Shorten(status))
 			}
 		case "delay":
 			delayed = true
@@ -118,16 +119,16 @@ func parseAck(r *strictjson.Reader) (dms.Ack, error) {
 		case "reason":
 			entry.Reason, err = r.Text(names[i])
 			if err == nil && (utf8.RuneCountInString(entry.Reason) > dms.MaxReason || entry.Reason == "") {
-				err = dms.Errorf(dms.BadFields, "reason must have 1 to %d characters", dms.MaxReason)
+				err = errcode.Errorf(errcode.BadFields, "reason must have 1 to %d characters", dms.MaxReason)
 			}
 		}
 		return err
 	})
 	if err == nil && entry.Handle == "" {
-		err = dms.Errorf(dms.BadFields, "an element of message has no handler")
+		err = errcode.Errorf(errcode.BadFields, "an element of message has no handler")
 	}
 	if err == nil && (delayed && entry.Success || entry.Reason != "" && (entry.Success || entry.Released)) {
-		err = dms.Errorf(dms.BadFields, `delay requires status "fail" or "release"; reason requires status "fail"`)
+		err = errcode.Errorf(errcode.BadFields, `delay requires status "fail" or "release"; reason requires status "fail"`)
 	}
 	return entry, err
 }
@@ -137,7 +138,7 @@ func parseRedeliveryDelay(r *strictjson.Reader) (time.Duration, error) {
 	const maximum = int(dms.MaxHold / time.Second)
 	f, err := r.Float("delay")
 	if err == nil && (f != math.Trunc(f) || f < 0 || f > float64(maximum)) {
-		err = dms.Errorf(dms.BadFields, "delay must be a whole number of seconds from 0 to %d", maximum)
+		err = errcode.Errorf(errcode.BadFields, "delay must be a whole number of seconds from 0 to %d", maximum)
 	}
 	return time.Duration(f) * time.Second, err
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -15,32 +16,32 @@ func TestAckBodies(t *testing.T) {
 	for name, c := range map[string]struct {
 		body string
 		want []dms.Ack
-		code dms.Code
+		code errcode.Code
 	}{
 		"three entries": {
 			`{"message":[{"handler":"H1==","status":"success"},{"status":"fail","handler":"H2"},{"handler":"H3"},{"handler":"H4","status":null}]}` + "\n",
 			[]dms.Ack{{Handle: "H1==", Success: true}, {Handle: "H2"}, {Handle: "H3", Success: true}, {Handle: "H4", Success: true}}, "",
 		},
 		"none":                 {`{"message":[]}`, nil, ""},
-		"nothing":              {``, nil, dms.BadMessageJSON},
-		"not JSON":             {`{"message":[}`, nil, dms.BadMessageJSON},
-		"two values":           {`{"message":[]} 1`, nil, dms.BadMessageJSON},
-		"missing":              {`{}`, nil, dms.BadFields},
-		"plural":               {`{"messages":[]}`, nil, dms.BadFields},
-		"not an array":         {`{"message":{}}`, nil, dms.BadFields},
-		"no handler":           {`{"message":[{"status":"fail"}]}`, nil, dms.BadFields},
-		"empty handler":        {`{"message":[{"handler":""}]}`, nil, dms.BadFields},
-		"null handler":         {`{"message":[{"handler":null}]}`, nil, dms.BadFields},
-		"handler is a number":  {`{"message":[{"handler":1}]}`, nil, dms.BadFields},
-		"handler twice":        {`{"message":[{"handler":"a","handler":"b"}]}`, nil, dms.BadFields},
-		"status is a boolean":  {`{"message":[{"handler":"a","status":true}]}`, nil, dms.BadFields},
+		"nothing":              {``, nil, errcode.BadMessageJSON},
+		"not JSON":             {`{"message":[}`, nil, errcode.BadMessageJSON},
+		"two values":           {`{"message":[]} 1`, nil, errcode.BadMessageJSON},
+		"missing":              {`{}`, nil, errcode.BadFields},
+		"plural":               {`{"messages":[]}`, nil, errcode.BadFields},
+		"not an array":         {`{"message":{}}`, nil, errcode.BadFields},
+		"no handler":           {`{"message":[{"status":"fail"}]}`, nil, errcode.BadFields},
+		"empty handler":        {`{"message":[{"handler":""}]}`, nil, errcode.BadFields},
+		"null handler":         {`{"message":[{"handler":null}]}`, nil, errcode.BadFields},
+		"handler is a number":  {`{"message":[{"handler":1}]}`, nil, errcode.BadFields},
+		"handler twice":        {`{"message":[{"handler":"a","handler":"b"}]}`, nil, errcode.BadFields},
+		"status is a boolean":  {`{"message":[{"handler":"a","status":true}]}`, nil, errcode.BadFields},
 		"independent":          {`{"independent":true,"message":[{"handler":"a","status":"fail"}]}`, []dms.Ack{{Handle: "a"}}, ""},
-		"independent is text":  {`{"message":[],"independent":"true"}`, nil, dms.BadFields},
-		"unknown member":       {`{"message":[{"handler":"a","group":"b"}]}`, nil, dms.BadFields},
-		"status in capitals":   {`{"message":[{"handler":"a","status":"Success"}]}`, nil, dms.BadAckStatus},
-		"status is empty":      {`{"message":[{"handler":"a","status":""}]}`, nil, dms.BadAckStatus},
+		"independent is text":  {`{"message":[],"independent":"true"}`, nil, errcode.BadFields},
+		"unknown member":       {`{"message":[{"handler":"a","group":"b"}]}`, nil, errcode.BadFields},
+		"status in capitals":   {`{"message":[{"handler":"a","status":"Success"}]}`, nil, errcode.BadAckStatus},
+		"status is empty":      {`{"message":[{"handler":"a","status":""}]}`, nil, errcode.BadAckStatus},
 		"as many as are taken": {strings.TrimSuffix(long, ",") + `]}`, slicesOf(dms.Ack{Handle: "h", Success: true}, maxAcks), ""},
-		"more than are taken":  {long + `{"handler":"h"}]}`, nil, dms.BadRequest},
+		"more than are taken":  {long + `{"handler":"h"}]}`, nil, errcode.BadRequest},
 	} {
 		got, _, err := parseAcks([]byte(c.body))
 		if codeOf(err) != c.code || (err != nil && c.code == "") {

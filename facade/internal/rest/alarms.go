@@ -10,6 +10,7 @@ import (
 	"dms/facade/strictjson"
 	"dms/mapping/dms"
 	"dms/monitor/alarm"
+	"dms/tenancy/base/errcode"
 )
 
 func (a *monitoringAPI) createAlarm(c *gate.Call) error {
@@ -82,12 +83,12 @@ func (a *monitoringAPI) deleteAlarm(c *gate.Call) error {
 // muteAlarm stops the notifications of an alarm for some seconds; 0 turns them on again.
 func (a *monitoringAPI) muteAlarm(c *gate.Call) error {
 	seconds := -1
-	err := decode.Body(c.Body, decode.Fields{{"seconds", decode.Into(&seconds, decode.Int(dms.BadManageBody))}})
+	err := decode.Body(c.Body, decode.Fields{{"seconds", decode.Into(&seconds, decode.Int(errcode.BadManageBody))}})
 	if err != nil {
 		return decode.ManageError(err)
 	}
 	if maximum := int(alarm.MaxMute / time.Second); seconds < 0 || seconds > maximum {
-		return dms.Errorf(dms.BadManageBody, "seconds must be 0 to %d", maximum)
+		return errcode.Errorf(errcode.BadManageBody, "seconds must be 0 to %d", maximum)
 	}
 	until := a.now().Add(time.Duration(seconds) * time.Second)
 	if _, err := a.alarms.MuteAlarm(c.Context(), c.Project.ID, c.Alarm, until); err != nil {
@@ -98,7 +99,7 @@ func (a *monitoringAPI) muteAlarm(c *gate.Call) error {
 
 func (a *monitoringAPI) testAlarm(c *gate.Call) error {
 	if c.Project.Held {
-		return dms.Errorf(dms.ProjectState, "the project is held, and calls no webhook until an operator activates it")
+		return errcode.Errorf(errcode.ProjectState, "the project is held, and calls no webhook until an operator activates it")
 	}
 	results, err := a.alarms.TestAlarm(c.Context(), c.Project.ID, c.Alarm)
 	if err != nil {
@@ -151,7 +152,7 @@ func parseRule(c *gate.Call) (alarm.Rule, error) {
 		r.Group, err = dms.ParseGroupID(group)
 	}
 	if err == nil && threshold == nil {
-		err = dms.Errorf(dms.BadManageBody, "threshold is missing")
+		err = errcode.Errorf(errcode.BadManageBody, "threshold is missing")
 	}
 	if err != nil {
 		return r, err
@@ -163,7 +164,7 @@ func parseRule(c *gate.Call) (alarm.Rule, error) {
 func parseSeconds(in *strictjson.Reader, name string) (time.Duration, error) {
 	v, err := in.Float(name)
 	if err == nil && (v < 0 || v > alarm.MaxFor.Seconds()) {
-		err = dms.Errorf(dms.BadManageBody, "%s must be 0 to %d", name, int(alarm.MaxFor.Seconds()))
+		err = errcode.Errorf(errcode.BadManageBody, "%s must be 0 to %d", name, int(alarm.MaxFor.Seconds()))
 	}
 	return time.Duration(v * float64(time.Second)).Truncate(time.Millisecond), err
 }
@@ -171,7 +172,7 @@ func parseSeconds(in *strictjson.Reader, name string) (time.Duration, error) {
 func parseWebhooks(in *strictjson.Reader, name string) (all []alarm.Webhook, err error) {
 	err = in.Array(name, func(i int) error {
 		if i == alarm.MaxWebhooks {
-			return dms.Errorf(dms.BadManageBody, "webhooks must have at most %d elements", alarm.MaxWebhooks)
+			return errcode.Errorf(errcode.BadManageBody, "webhooks must have at most %d elements", alarm.MaxWebhooks)
 		}
 		var w alarm.Webhook
 		err := decode.Fields{{"url", decode.Into(&w.URL, decode.Text)}, {"secret", decode.Into(&w.Secret, decode.Text)}}.Read(in, "a webhook")

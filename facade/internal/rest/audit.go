@@ -11,6 +11,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/mapping/dms"
 	"dms/tenancy/audit"
+	"dms/tenancy/base/errcode"
 )
 
 // auditItem is a record with its sequence number. It has exactly the stored fields, because the hash covers them.
@@ -79,25 +80,25 @@ func parseAuditQuery(c *gate.Call) (audit.Query, error) {
 	p := &c.Query
 	q := audit.Query{
 		Action: p.Single("action"), Actor: p.Single("actor"), From: p.Time("from"), To: p.Time("to"),
-		Limit:       p.Int("limit", defaultPage, 1, audit.MaxPage, dms.BadParameters),
+		Limit:       p.Int("limit", defaultPage, 1, audit.MaxPage, errcode.BadParameters),
 		OldestFirst: p.Choice("order", "newest", "oldest") == "oldest",
 	}
 	switch q.Kind = audit.Kind(p.Single("kind")); q.Kind {
 	case "", audit.Change, audit.Refusal, audit.Use:
 	default:
-		p.Reject(dms.Errorf(dms.BadParameters, "kind must be %q, %q or %q", audit.Change, audit.Refusal, audit.Use))
+		p.Reject(errcode.Errorf(errcode.BadParameters, "kind must be %q, %q or %q", audit.Change, audit.Refusal, audit.Use))
 	}
 	if queue := p.Single("queue"); queue != "" {
 		id, err := dms.ParseQueueID(queue)
 		if err != nil {
-			p.Reject(dms.Errorf(dms.BadParameters, "queue must be the ID of a queue"))
+			p.Reject(errcode.Errorf(errcode.BadParameters, "queue must be the ID of a queue"))
 		}
 		q.Queue = string(id)
 	}
 	if cursor := p.Single("cursor"); cursor != "" {
 		oldest, after, ok := parseAuditCursor(cursor)
 		if !ok || oldest != q.OldestFirst {
-			p.Reject(dms.Errorf(dms.BadParameters, "invalid cursor: use the next value of the previous page"))
+			p.Reject(errcode.Errorf(errcode.BadParameters, "invalid cursor: use the next value of the previous page"))
 		}
 		q.After = after
 	}

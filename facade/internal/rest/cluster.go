@@ -6,14 +6,14 @@ import (
 	"net/http"
 
 	"dms/facade/internal/gate"
-	"dms/mapping/dms"
 	"dms/monitor/cluster"
+	"dms/tenancy/base/errcode"
 )
 
 func (a *projectAPI) showCluster(c *gate.Call) error {
 	s, err := a.cluster.Cluster(c.Context())
 	if err != nil {
-		return dms.Wrap(dms.Unavailable, err)
+		return errcode.Wrap(errcode.Unavailable, err)
 	}
 	return c.JSON(http.StatusOK, s)
 }
@@ -31,11 +31,11 @@ func changeMember(c *gate.Call, change func(context.Context, string) error) erro
 	err := change(c.Context(), c.Item)
 	switch {
 	case errors.Is(err, cluster.ErrNoMember):
-		return &dms.Error{Code: dms.NoSuchRoute, Message: "the cluster has no node with this name", Err: err}
+		return &errcode.Error{Code: errcode.NoSuchRoute, Message: "the cluster has no node with this name", Err: err}
 	case errors.Is(err, cluster.ErrNotNow):
-		return dms.Errorf(dms.BadParameters, "%s", err)
+		return errcode.Errorf(errcode.BadParameters, "%s", err)
 	case err != nil:
-		return dms.Wrap(dms.Unavailable, err)
+		return errcode.Wrap(errcode.Unavailable, err)
 	}
 	return c.NoContent()
 }

@@ -7,6 +7,7 @@ import (
 
 	"dms/facade/internal/gate"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // Limits of the consume parameters, in seconds.
@@ -38,13 +39,13 @@ func parseReceive(c *gate.Call, kind dms.Kind) (dms.Receive, error) {
 	}
 	rec := dms.Receive{
 		Kind:    kind,
-		Max:     q.Int("max_msgs", fallback, 1, limit, dms.BadMaxMessages),
-		Wait:    q.Seconds("time_wait", dms.DefaultWait, minWait, maxWait, dms.BadTimeWait),
-		AckWait: q.Seconds("ack_wait", dms.DefaultAckWait, minAckWait, maxAckWait, dms.BadAckWait),
+		Max:     q.Int("max_msgs", fallback, 1, limit, errcode.BadMaxMessages),
+		Wait:    q.Seconds("time_wait", dms.DefaultWait, minWait, maxWait, errcode.BadTimeWait),
+		AckWait: q.Seconds("ack_wait", dms.DefaultAckWait, minAckWait, maxAckWait, errcode.BadAckWait),
 	}
 	include := q.Single("include")
 	if rec.Meta = include == "meta"; include != "" && !rec.Meta {
-		q.Reject(dms.Errorf(dms.BadParameters, `include must be "meta"`))
+		q.Reject(errcode.Errorf(errcode.BadParameters, `include must be "meta"`))
 	}
 	if kind == dms.Dead {
 		return rec, q.Err // dead letters are not filtered
@@ -56,7 +57,7 @@ func parseReceive(c *gate.Call, kind dms.Kind) (dms.Receive, error) {
 	case "and":
 		rec.Match = dms.AllLabels
 	default:
-		q.Reject(&dms.Error{Code: dms.BadLabelMatch})
+		q.Reject(&errcode.Error{Code: errcode.BadLabelMatch})
 	}
 	return rec, q.Err
 }

@@ -12,8 +12,8 @@ import (
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/definitions"
 	"dms/facade/internal/gate"
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 const (
@@ -28,7 +28,7 @@ const (
 func (a *definitionsAPI) definitionsOf(p tenancy.Project) (definitions.Project, error) {
 	project := a.template
 	if project.Broker == nil || project.Alarms == nil {
-		return definitions.Project{}, &dms.Error{Code: dms.NoSuchRoute}
+		return definitions.Project{}, &errcode.Error{Code: errcode.NoSuchRoute}
 	}
 	project.Project, project.Turns = p, &a.turns
 	return project, nil
@@ -55,7 +55,7 @@ func (a *definitionsAPI) applyDefinitions(c *gate.Call) error {
 	restricted := o.Subscriptions == definitions.CreateOnly || o.Subscriptions == definitions.UpdateOnly
 	for name, values := range c.Query.Values {
 		if (name != "dry_run" || values[0] == "") && (name != "subscriptions" || !restricted) { // a mistyped dry run must not apply the file
-			return dms.Errorf(dms.BadParameters, "the only valid parameters are dry_run=true or false, and subscriptions=create or update")
+			return errcode.Errorf(errcode.BadParameters, "the only valid parameters are dry_run=true or false, and subscriptions=create or update")
 		}
 	}
 	if err := c.CheckData(gate.MovesMessages, gate.AllQueues, "a definitions file"); err != nil { // it can set targets
@@ -76,7 +76,7 @@ func (a *definitionsAPI) applyDefinitions(c *gate.Call) error {
 		if row.Status < http.StatusInternalServerError { // the gate does not record a rejected call
 			err = errors.Join(err, a.gate.WriteAuditRecord(c, c.AuditTrail(), row.Status, row.Text()))
 		}
-		return &dms.Error{Code: row.Code, Err: err, Message: fmt.Sprintf("%s: %s; the file may be partly applied: apply it again to finish", step.Object, message)}
+		return &errcode.Error{Code: row.Code, Err: err, Message: fmt.Sprintf("%s: %s; the file may be partly applied: apply it again to finish", step.Object, message)}
 	}
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/strictjson"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/panics"
 )
 
@@ -36,7 +37,7 @@ func (a *queueAPI) deleteQueues(c *gate.Call) error {
 	err := decode.Body(c.Body, decode.Fields{{"queues", func(r *strictjson.Reader, name string) error {
 		return r.Array(name, func(i int) error {
 			if i == maxDeletes {
-				return dms.Errorf(dms.BadManageBody, "queues must have at most %d elements", maxDeletes)
+				return errcode.Errorf(errcode.BadManageBody, "queues must have at most %d elements", maxDeletes)
 			}
 			id, err := r.Text("a queue ID")
 			ids = append(ids, id)
@@ -47,7 +48,7 @@ func (a *queueAPI) deleteQueues(c *gate.Call) error {
 		return decode.ManageError(err)
 	}
 	if len(ids) == 0 {
-		return dms.Errorf(dms.BadManageBody, "queues must have 1 to %d elements", maxDeletes)
+		return errcode.Errorf(errcode.BadManageBody, "queues must have 1 to %d elements", maxDeletes)
 	}
 	response := deletedQueues{Queues: make([]deletedQueue, len(ids))}
 	var deletes panics.Group

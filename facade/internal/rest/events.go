@@ -9,8 +9,8 @@ import (
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/gate"
 	"dms/facade/live"
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 const (
@@ -91,7 +91,7 @@ func streamLifetime(c *gate.Call) (time.Duration, error) {
 	if c.Signed {
 		maximum = maxSignedStreamTime
 	}
-	wanted := c.Query.Seconds("seconds", maximum, 1, int(maxStreamTime/time.Second), dms.BadParameters)
+	wanted := c.Query.Seconds("seconds", maximum, 1, int(maxStreamTime/time.Second), errcode.BadParameters)
 	return min(wanted, maximum), c.Query.Err
 }
 
@@ -130,14 +130,14 @@ func (a *monitoringAPI) recheckStream(c *gate.Call, request *http.Request) (why 
 	caller, err := a.gate.CurrentCaller(c)
 	// If the caller's scope has changed, the stream must restart.
 	if may := caller.Can(tenancy.Observe, c.Project.ID); err == nil && (may == c.QueueScoped || !may && !caller.Limited(c.Project.ID)) {
-		err = &dms.Error{Code: dms.AccessDenied}
+		err = &errcode.Error{Code: errcode.AccessDenied}
 	}
 	if err == nil {
 		c.Request = request.WithContext(tenancy.NewContext(request.Context(), caller))
 		return why, false
 	}
 	row, message := apierror.Lookup(err)
-	if row.Code == dms.ProjectFrozen {
+	if row.Code == errcode.ProjectFrozen {
 		return closeEvent{"draining", message}, true
 	}
 	switch row.Status {

@@ -8,6 +8,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/strictjson"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 type extended struct {
@@ -22,7 +23,7 @@ type extendedItem struct {
 func (a *messageAPI) extend(c *gate.Call, kind dms.Kind) error {
 	wanted, err := parseExtend(c.Body)
 	if err != nil {
-		return decode.BodyError(err, dms.BadMessageJSON, dms.BadFields)
+		return decode.BodyError(err, errcode.BadMessageJSON, errcode.BadFields)
 	}
 	handles, err := a.workbench.Extend(c.Context(), c.Group, kind, wanted)
 	if err != nil {
@@ -39,16 +40,16 @@ func parseExtend(body []byte) (wanted []dms.Extend, err error) {
 	err = decode.Body(body, decode.Fields{{"message", func(r *strictjson.Reader, name string) error {
 		return r.Array(name, func(i int) error {
 			if i == maxAcks {
-				return dms.Errorf(dms.BadRequest, "message must have at most %d elements", maxAcks)
+				return errcode.Errorf(errcode.BadRequest, "message must have at most %d elements", maxAcks)
 			}
 			var e dms.Extend
 			var seconds int
 			err := decode.Fields{
 				{"handler", decode.Into(&e.Handle, decode.Text)},
-				{"ack_wait", decode.Into(&seconds, decode.Int(dms.BadAckWait))},
+				{"ack_wait", decode.Into(&seconds, decode.Int(errcode.BadAckWait))},
 			}.Read(r, "an element of message")
 			if err == nil && e.Handle == "" {
-				err = dms.Errorf(dms.BadFields, "an element of message has no handler")
+				err = errcode.Errorf(errcode.BadFields, "an element of message has no handler")
 			}
 			e.AckWait = time.Duration(seconds) * time.Second
 			wanted = append(wanted, e)
@@ -56,7 +57,7 @@ func parseExtend(body []byte) (wanted []dms.Extend, err error) {
 		})
 	}}})
 	if err == nil && len(wanted) == 0 {
-		err = dms.Errorf(dms.BadFields, "message must have 1 to %d elements", maxAcks)
+		err = errcode.Errorf(errcode.BadFields, "message must have 1 to %d elements", maxAcks)
 	}
 	return wanted, err
 }

@@ -11,6 +11,7 @@ import (
 	"dms/facade/sqs"
 	"dms/facade/strictjson"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 type filterTestResult struct {
@@ -61,17 +62,17 @@ func parseFilterTest(body []byte) (test dms.FilterTest, err error) {
 	case err != nil:
 		return test, err
 	case !exactlyOne(test.Routing.Filter != "", policy != "", test.Group != ""):
-		return test, dms.Errorf(dms.BadManageBody, "set exactly one of filter, filter_policy and group_id")
+		return test, errcode.Errorf(errcode.BadManageBody, "set exactly one of filter, filter_policy and group_id")
 	case !exactlyOne(test.Message.Payload != nil, test.Sequence != 0, test.ID != ""):
-		return test, dms.Errorf(dms.BadManageBody, "set exactly one of message, sequence and message_id")
+		return test, errcode.Errorf(errcode.BadManageBody, "set exactly one of message, sequence and message_id")
 	case policy == "" && scope != "":
-		return test, dms.Errorf(dms.BadManageBody, "filter_policy_scope requires filter_policy")
+		return test, errcode.Errorf(errcode.BadManageBody, "filter_policy_scope requires filter_policy")
 	case policy == "":
 		return test, nil
 	}
 	attributes, err := sns.Subscription{}.With(map[string]string{sns.FilterPolicy: policy, sns.FilterPolicyScope: scope})
 	if invalid, ok := errors.AsType[*sqs.Error](err); ok {
-		return test, dms.Errorf(dms.BadManageBody, "%s", sns.WithoutPrefix(invalid.Message))
+		return test, errcode.Errorf(errcode.BadManageBody, "%s", sns.WithoutPrefix(invalid.Message))
 	}
 	test.Routing.Target = &dms.GroupTarget{SNS: attributes}
 	return test, err

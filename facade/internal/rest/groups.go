@@ -8,6 +8,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/strictjson"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 type createdGroups struct {
@@ -87,12 +88,12 @@ func parseNewGroups(c *gate.Call, maximum int) ([]dms.NewGroup, error) {
 			return err
 		}
 		if slices.ContainsFunc(groups, func(other dms.NewGroup) bool { return other.Name == g.Name }) {
-			return dms.Errorf(dms.GroupExists, "consumer group %s is given twice", g.Name)
+			return errcode.Errorf(errcode.GroupExists, "consumer group %s is given twice", g.Name)
 		}
 		if g.Routing.Target != nil {
 			targets++
 		} else if len(groups)-targets == maximum {
-			return dms.Errorf(dms.TooManyGroups, "a queue can have at most %d consumer groups; an operator can raise the limit with \"dms project update --groups-per-queue\"", maximum)
+			return errcode.Errorf(errcode.TooManyGroups, "a queue can have at most %d consumer groups; an operator can raise the limit with \"dms project update --groups-per-queue\"", maximum)
 		}
 		groups = append(groups, g)
 		return nil
@@ -104,7 +105,7 @@ func parseNewGroups(c *gate.Call, maximum int) ([]dms.NewGroup, error) {
 		return nil, err
 	}
 	if len(groups) == 0 {
-		return nil, dms.Errorf(dms.BadManageBody, "groups must name at least one consumer group")
+		return nil, errcode.Errorf(errcode.BadManageBody, "groups must name at least one consumer group")
 	}
 	return groups, nil
 }

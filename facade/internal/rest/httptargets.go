@@ -9,6 +9,7 @@ import (
 	"dms/facade/internal/sns"
 	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 // httpTargetItem is the part of a response that describes an HTTP target. It never has the secret or the Authorization value.
@@ -56,7 +57,7 @@ type httpTargetFields struct {
 }
 
 func (f *httpTargetFields) fields() decode.Fields {
-	number := decode.Int(dms.BadManageBody)
+	number := decode.Int(errcode.BadManageBody)
 	return decode.Fields{
 		{"url", decode.IntoNew(&f.url, decode.Text[string])}, {"secret", decode.IntoNew(&f.secret, decode.Text[dms.TargetSecret])},
 		{"concurrency", decode.IntoNew(&f.concurrency, number)}, {"timeout", decode.IntoNew(&f.timeout, number)},
@@ -69,7 +70,7 @@ func (f httpTargetFields) given() bool { return f != httpTargetFields{} }
 // validate checks what the broker cannot, because it takes a zero value as absent.
 func (f httpTargetFields) validate() error {
 	if f.secret != nil && *f.secret == "" {
-		return dms.Errorf(dms.BadManageBody, "target.secret must not be empty")
+		return errcode.Errorf(errcode.BadManageBody, "target.secret must not be empty")
 	}
 	return dms.CheckTargetNumbers(f.concurrency, f.timeout, f.maxAttempts)
 }
@@ -103,9 +104,9 @@ func auditAuthorization(c *gate.Call, value *dms.TargetSecret) {
 func (t targetFields) checkKind(target *dms.GroupTarget) error {
 	switch {
 	case target.IsHTTP() && t.queue != "":
-		return dms.Errorf(dms.BadManageBody, "a target with a url cannot have a queue_id; create another group to deliver to a queue")
+		return errcode.Errorf(errcode.BadManageBody, "a target with a url cannot have a queue_id; create another group to deliver to a queue")
 	case !target.IsHTTP() && t.http.given():
-		return dms.Errorf(dms.BadManageBody, "a target with a queue_id cannot have url, secret, authorization, concurrency, timeout or max_attempts; create another group to deliver to a URL")
+		return errcode.Errorf(errcode.BadManageBody, "a target with a queue_id cannot have url, secret, authorization, concurrency, timeout or max_attempts; create another group to deliver to a URL")
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/internal/lines"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // linesTimeout lets a slow cluster finish the largest request. A shipper's retry would store its first parts again.
@@ -42,7 +43,7 @@ func (a *messageAPI) sendLines(c *gate.Call) error {
 		if err != nil && stored > 0 { // a 4xx means that nothing is stored
 			_, cause := apierror.Lookup(err)
 			message := fmt.Sprintf("the request failed after %d of %d messages and can be retried: %s", stored, batch.Counts.Stored, cause)
-			return &dms.Error{Code: dms.Unavailable, Message: message, Err: err}
+			return &errcode.Error{Code: errcode.Unavailable, Message: message, Err: err}
 		}
 		if err != nil {
 			return err
@@ -59,7 +60,7 @@ type shipperProtocol struct{}
 func (shipperProtocol) WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	row, message := apierror.Lookup(err)
 	switch {
-	case row.Code == dms.QuotaExceeded:
+	case row.Code == errcode.QuotaExceeded:
 		row.Status = http.StatusTooManyRequests
 	case errors.Is(err, gate.ErrIncompleteBody):
 		row.Status = http.StatusServiceUnavailable

@@ -10,6 +10,7 @@ import (
 	"dms/facade/internal/sns"
 	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 )
 
 type locationItem struct {
@@ -82,7 +83,7 @@ func (a *messageAPI) explain(c *gate.Call, seq uint64, groups []groupHistory) er
 		}
 		v, err := a.filterTests.TestFilter(c.Context(), c.Queue, dms.FilterTest{Group: g.Group, Sequence: seq})
 		switch {
-		case apierror.Is(err, dms.MessageNotFound), apierror.Is(err, dms.GroupNotFound): // it was deleted just now
+		case apierror.Is(err, errcode.MessageNotFound), apierror.Is(err, errcode.GroupNotFound): // it was deleted just now
 		case err != nil:
 			return err
 		case g.Outcome == dms.OutcomeSkipped && v.Reason != sns.ReasonUnconfirmed:
@@ -135,7 +136,7 @@ func (a *messageAPI) locateMessage(c *gate.Call) error {
 		body = append(body, '}')
 	}
 	if err != nil {
-		return dms.Wrap(dms.Internal, err)
+		return errcode.Wrap(errcode.Internal, err)
 	}
 	_ = gate.WriteJSON(c.Writer, http.StatusOK, body)
 	return nil

@@ -8,6 +8,7 @@ import (
 	"dms/facade/internal/decode"
 	"dms/facade/strictjson"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // maxTagElements limits a list of message tags before duplicates are removed.
@@ -18,7 +19,7 @@ func parseMessageTags(r *strictjson.Reader, name string) ([]string, error) {
 	var tags []string
 	err := r.Array(name, func(i int) error {
 		if i == maxTagElements {
-			return dms.Errorf(dms.BadLabel, "%s must have at most %d elements, including repeated ones", name, maxTagElements)
+			return errcode.Errorf(errcode.BadLabel, "%s must have at most %d elements, including repeated ones", name, maxTagElements)
 		}
 		tag, err := r.Text("a tag")
 		if err != nil {
@@ -53,7 +54,7 @@ func addMessageTag(tags []string, tag string) ([]string, error) {
 		return tags, nil
 	}
 	if len(tags) == dms.MaxLabels {
-		return nil, dms.Errorf(dms.BadLabel, "at most %d tags may be given", dms.MaxLabels)
+		return nil, errcode.Errorf(errcode.BadLabel, "at most %d tags may be given", dms.MaxLabels)
 	}
 	return append(tags, tag), nil
 }

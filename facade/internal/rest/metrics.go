@@ -11,6 +11,7 @@ import (
 	"dms/mapping/dms"
 	"dms/monitor/history"
 	"dms/monitor/sample"
+	"dms/tenancy/base/errcode"
 )
 
 // Limits of a metrics query.
@@ -79,13 +80,13 @@ func parseMetricQuery(c *gate.Call, now time.Time) (q history.Query, err error) 
 		for id := range strings.SplitSeq(value, ",") {
 			m, _, ok := sample.Find(id)
 			if !ok {
-				return q, dms.Errorf(dms.BadParameters, "unknown metric; omit the metric parameter to list the available metrics")
+				return q, errcode.Errorf(errcode.BadParameters, "unknown metric; omit the metric parameter to list the available metrics")
 			}
 			q.Metrics = append(q.Metrics, m)
 		}
 	}
 	if len(q.Metrics) > maxMetrics {
-		return q, dms.Errorf(dms.BadParameters, "metric must name at most %d metrics", maxMetrics)
+		return q, errcode.Errorf(errcode.BadParameters, "metric must name at most %d metrics", maxMetrics)
 	}
 	if v := p.Single("queue"); v != "" {
 		q.Key.Queue, err = c.ParseQueueID(v)
@@ -99,7 +100,7 @@ func parseMetricQuery(c *gate.Call, now time.Time) (q history.Query, err error) 
 			q.Queues[id] = true
 		}
 		if len(q.Queues) > maxQueues {
-			p.Reject(dms.Errorf(dms.BadParameters, "queues must name at most %d queues", maxQueues))
+			p.Reject(errcode.Errorf(errcode.BadParameters, "queues must name at most %d queues", maxQueues))
 		}
 	}
 	if v := p.Single("group"); v != "" {
@@ -110,18 +111,18 @@ func parseMetricQuery(c *gate.Call, now time.Time) (q history.Query, err error) 
 	q.From = p.UnixMillis("from", q.To.Add(-time.Hour))
 	span := q.To.Sub(q.From)
 	if span <= 0 || span > history.CoarseFor {
-		p.Reject(dms.Errorf(dms.BadParameters, "from must be before to, by at most 72 hours"))
+		p.Reject(errcode.Errorf(errcode.BadParameters, "from must be before to, by at most 72 hours"))
 	}
 	q.Step = max((span / defaultPoints).Truncate(10*time.Second), 10*time.Second)
 	if v := p.Single("step"); v != "" {
 		n, err := strconv.Atoi(v)
 		if err != nil || n < int(minStep/time.Second) || n > int(maxStep/time.Second) {
-			p.Reject(dms.Errorf(dms.BadParameters, "step must be 1 to 86400 seconds"))
+			p.Reject(errcode.Errorf(errcode.BadParameters, "step must be 1 to 86400 seconds"))
 		}
 		q.Step = time.Duration(n) * time.Second
 	}
 	if p.Err == nil && q.Points() > history.MostPoints {
-		p.Reject(dms.Errorf(dms.BadParameters, "step is too small: there would be more than %d points", history.MostPoints))
+		p.Reject(errcode.Errorf(errcode.BadParameters, "step is too small: there would be more than %d points", history.MostPoints))
 	}
 	return q, p.Err
 }

@@ -7,6 +7,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/strictjson"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // defaultPage is how many records or projects a page has by default.
@@ -23,7 +24,7 @@ func parseSequenceNumber(r *strictjson.Reader, name string) (uint64, error) {
 func parseSequence(what, text string) (uint64, error) {
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil || n == 0 || n > maxSafeInteger {
-		return 0, dms.Errorf(dms.BadParameters, "%s must be a whole number from 1 to %d", what, uint64(maxSafeInteger))
+		return 0, errcode.Errorf(errcode.BadParameters, "%s must be a whole number from 1 to %d", what, uint64(maxSafeInteger))
 	}
 	return n, nil
 }

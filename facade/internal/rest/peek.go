@@ -10,6 +10,7 @@ import (
 
 	"dms/facade/internal/gate"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // peekMessages shows messages without consuming them.
@@ -25,7 +26,7 @@ func (a *messageAPI) peekMessages(c *gate.Call) error {
 	}
 	body, err := appendPage(page)
 	if err != nil {
-		return dms.Wrap(dms.Internal, err)
+		return errcode.Wrap(errcode.Internal, err)
 	}
 	if withLast {
 		body = fmt.Appendf(body[:len(body)-1], `,"last_sequence":%d}`, page.Last)
@@ -55,7 +56,7 @@ func parsePeek(c *gate.Call) (dms.Peek, error) {
 	for _, value := range q.Values["attribute"] {
 		name, want, ok := strings.Cut(value, "=")
 		if !ok {
-			q.Reject(dms.Errorf(dms.BadParameters, "attribute must have the form name=value"))
+			q.Reject(errcode.Errorf(errcode.BadParameters, "attribute must have the form name=value"))
 		}
 		p.Search.Attributes = append(p.Search.Attributes, dms.Attribute{Name: name, Value: want})
 	}
@@ -160,11 +161,11 @@ func (a *messageAPI) showMessage(c *gate.Call) error {
 	}
 	encoded, err := json.Marshal(groups)
 	if err != nil {
-		return dms.Wrap(dms.Internal, err)
+		return errcode.Wrap(errcode.Internal, err)
 	}
 	body := append(make([]byte, 0, len(h.Message.Payload)+len(encoded)+512), `{"message":`...)
 	if body, err = appendPeeked(body, h.Message); err != nil {
-		return dms.Wrap(dms.Internal, err)
+		return errcode.Wrap(errcode.Internal, err)
 	}
 	body = append(body, `,"groups":`...)
 	body = append(body, encoded...)

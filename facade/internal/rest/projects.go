@@ -14,9 +14,9 @@ import (
 	"dms/facade/internal/decode"
 	"dms/facade/internal/gate"
 	"dms/facade/strictjson"
-	"dms/mapping/dms"
 	"dms/tenancy"
 	"dms/tenancy/audit"
+	"dms/tenancy/base/errcode"
 
 	"github.com/go-chi/chi/v5"
 )
@@ -57,7 +57,7 @@ func newProjectItem(p tenancy.Project) projectItem {
 }
 
 func (a *projectAPI) listProjects(c *gate.Call) error {
-	size, cursor := c.Query.Int("limit", defaultPage, 1, audit.MaxPage, dms.BadParameters), c.Query.Single("cursor")
+	size, cursor := c.Query.Int("limit", defaultPage, 1, audit.MaxPage, errcode.BadParameters), c.Query.Single("cursor")
 	if c.Query.Err != nil {
 		return c.Query.Err
 	}
@@ -66,7 +66,7 @@ func (a *projectAPI) listProjects(c *gate.Call) error {
 	if cursor != "" {
 		after, err := tenancy.ParseProjectID(cursor)
 		if err != nil {
-			return dms.Errorf(dms.BadParameters, "invalid cursor: use the next value of the previous page")
+			return errcode.Errorf(errcode.BadParameters, "invalid cursor: use the next value of the previous page")
 		}
 		var found bool
 		at, found = slices.BinarySearchFunc(all, after, func(p tenancy.Project, id tenancy.ProjectID) int { return cmp.Compare(p.ID, id) })
@@ -127,7 +127,7 @@ func (a *projectAPI) createProject(c *gate.Call) error {
 	if withKey {
 		key, err := a.createFirstKey(c, p)
 		if err != nil {
-			return &dms.Error{Code: dms.Unavailable, Err: err, Message: "project " + string(p.ID) + " was created, but its key was not; delete the project and create it again"}
+			return &errcode.Error{Code: errcode.Unavailable, Err: err, Message: "project " + string(p.ID) + " was created, but its key was not; delete the project and create it again"}
 		}
 		item.AccessKey = &key
 	}
@@ -188,7 +188,7 @@ func (a *projectAPI) deleteProject(c *gate.Call) error {
 func projectOfURL(c *gate.Call) (tenancy.ProjectID, error) {
 	id, err := tenancy.ParseProjectID(chi.URLParam(c.Request, "project"))
 	if err != nil {
-		return "", dms.Wrap(dms.BadProjectID, err)
+		return "", errcode.Wrap(errcode.BadProjectID, err)
 	}
 	c.Info.Object.Project = id
 	return id, nil
@@ -197,17 +197,17 @@ func projectOfURL(c *gate.Call) (tenancy.ProjectID, error) {
 // projectError adds a code to an error of Tenants.
 func projectError(err error) error {
 	if full, ok := errors.AsType[*tenancy.NoRoomError](err); ok {
-		return &dms.Error{Code: dms.QuotaExceeded, Message: full.Error(), Err: err}
+		return &errcode.Error{Code: errcode.QuotaExceeded, Message: full.Error(), Err: err}
 	}
 	switch {
 	case errors.Is(err, tenancy.ErrNoProject):
-		return dms.Wrap(dms.ProjectNotFound, err)
+		return errcode.Wrap(errcode.ProjectNotFound, err)
 	case errors.Is(err, tenancy.ErrExists):
-		return dms.Wrap(dms.ProjectExists, err)
+		return errcode.Wrap(errcode.ProjectExists, err)
 	case errors.Is(err, tenancy.ErrNoRoom):
-		return &dms.Error{Code: dms.QuotaExceeded, Message: "not enough disk space for the project's storage quota; lower the quota or raise disk.limit", Err: err}
+		return &errcode.Error{Code: errcode.QuotaExceeded, Message: "not enough disk space for the project's storage quota; lower the quota or raise disk.limit", Err: err}
 	case errors.Is(err, tenancy.ErrUnavailable):
-		return dms.Wrap(dms.Unavailable, err)
+		return errcode.Wrap(errcode.Unavailable, err)
 	}
 	return err
 }
@@ -229,7 +229,7 @@ func parseProject(c *gate.Call, p *tenancy.Project, extra decode.Fields) error {
 	}
 	p.Limits = p.Limits.WithTopics(topics, subscriptions)
 	if err := p.Limits.Validate(); err != nil {
-		return dms.Errorf(dms.BadManageBody, "%s", err)
+		return errcode.Errorf(errcode.BadManageBody, "%s", err)
 	}
 	return nil
 }
@@ -241,7 +241,7 @@ func parseProjectID(r *strictjson.Reader, name string) (tenancy.ProjectID, error
 	}
 	id, err := tenancy.ParseProjectID(text)
 	if err != nil {
-		return "", dms.Wrap(dms.BadProjectID, err)
+		return "", errcode.Wrap(errcode.BadProjectID, err)
 	}
 	return id, nil
 }
@@ -249,7 +249,7 @@ func parseProjectID(r *strictjson.Reader, name string) (tenancy.ProjectID, error
 func parseProjectName(r *strictjson.Reader, name string) (string, error) {
 	text, err := r.Text(name)
 	if err == nil && (utf8.RuneCountInString(text) > maxProjectName || strings.ContainsFunc(text, unicode.IsControl)) {
-		err = dms.Errorf(dms.BadManageBody, "name must have at most %d characters and no control characters", maxProjectName)
+		err = errcode.Errorf(errcode.BadManageBody, "name must have at most %d characters and no control characters", maxProjectName)
 	}
 	return text, err
 }

@@ -10,6 +10,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/strictjson"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 func (a *queueAPI) createQueue(c *gate.Call) error {
@@ -35,15 +36,15 @@ func parseNewQueue(body []byte) (dms.NewQueue, error) {
 		{"queue_mode", decode.Into(&q.Mode, decode.Text)},
 		{"description", decode.IntoNew(&q.Description, decode.Text)},
 		{"redrive_policy", decode.Into(&policy, decode.Text)},
-		{"max_consume_count", decode.Into(&maxConsume, decode.Int(dms.BadMaxConsume))},
-		{"retention_hours", decode.IntoNew(&retention, decode.Int(dms.BadRetention))},
+		{"max_consume_count", decode.Into(&maxConsume, decode.Int(errcode.BadMaxConsume))},
+		{"retention_hours", decode.IntoNew(&retention, decode.Int(errcode.BadRetention))},
 		{"keep", decode.Into(&q.Keep, parseKeep)},
 	})
 	if err != nil {
 		return q, err
 	}
 	if strings.HasPrefix(string(q.Mode), "KAFKA_") {
-		return q, dms.Errorf(dms.BadManageBody, "Kafka queues are not supported: queue_mode must be NORMAL or FIFO")
+		return q, errcode.Errorf(errcode.BadManageBody, "Kafka queues are not supported: queue_mode must be NORMAL or FIFO")
 	}
 	if q.MaxConsumeCount, err = maxConsumeCount(policy, maxConsume); err != nil {
 		return q, err
@@ -52,7 +53,7 @@ func parseNewQueue(body []byte) (dms.NewQueue, error) {
 		return q, err
 	}
 	if retention != nil {
-		return q, &dms.Error{Code: dms.RetentionNotSet}
+		return q, &errcode.Error{Code: errcode.RetentionNotSet}
 	}
 	return q, nil
 }
@@ -81,15 +82,15 @@ func parseQueueChange(body []byte) (change dms.QueueChange, err error) {
 	err = decode.Body(body, decode.Fields{
 		{"description", decode.IntoNew(&change.Description, decode.Text)},
 		{"redrive_policy", decode.IntoNew(&policy, decode.Text)},
-		{"max_consume_count", decode.IntoNew(&change.MaxConsumeCount, decode.Int(dms.BadMaxConsume))},
-		{"retention_hours", decode.IntoNew(&hours, decode.Int(dms.BadRetention))},
+		{"max_consume_count", decode.IntoNew(&change.MaxConsumeCount, decode.Int(errcode.BadMaxConsume))},
+		{"retention_hours", decode.IntoNew(&hours, decode.Int(errcode.BadRetention))},
 		{"keep", decode.IntoNew(&change.Keep, parseKeep)},
 	})
 	if err != nil {
 		return change, err
 	}
 	if n := change.MaxConsumeCount; n != nil && *n < 1 {
-		return change, &dms.Error{Code: dms.BadMaxConsume}
+		return change, &errcode.Error{Code: errcode.BadMaxConsume}
 	}
 	if hours != nil {
 		change.Retention = new(time.Duration(*hours) * time.Hour)
@@ -114,9 +115,9 @@ func maxConsumeCount(policy string, given int) (int, error) {
 	case policy == "disable":
 		return 0, nil
 	case policy != "enable":
-		return 0, dms.Errorf(dms.BadManageBody, `redrive_policy must be "enable" or "disable"`)
+		return 0, errcode.Errorf(errcode.BadManageBody, `redrive_policy must be "enable" or "disable"`)
 	case given < 1:
-		return 0, dms.Errorf(dms.BadMaxConsume, `max_consume_count (1 to 100) is required when redrive_policy is "enable"`)
+		return 0, errcode.Errorf(errcode.BadMaxConsume, `max_consume_count (1 to 100) is required when redrive_policy is "enable"`)
 	}
 	return given, nil
 }

@@ -8,6 +8,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/panics"
 )
 
@@ -85,7 +86,7 @@ func (a *projectAPI) readUsage(ctx context.Context, id tenancy.ProjectID, withSt
 		return used, err
 	}
 	if used.StoredBytes, err = a.storedBytes(ctx, id); err != nil {
-		return used, dms.Wrap(dms.Unavailable, err)
+		return used, errcode.Wrap(errcode.Unavailable, err)
 	}
 	return used, nil
 }

@@ -7,6 +7,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/strictjson"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // redriveDeadLetters starts to move dead letters, or counts them.
@@ -36,7 +37,7 @@ func (a *messageAPI) redriveDeadLetters(c *gate.Call) error {
 }
 
 // errNoSequences rejects an empty list. Treating it as all dead letters would make a mistake costly.
-var errNoSequences = dms.Errorf(dms.BadManageBody, "sequences must have 1 to %d elements; leave it out for all dead letters", dms.MaxChosen)
+var errNoSequences = errcode.Errorf(errcode.BadManageBody, "sequences must have 1 to %d elements; leave it out for all dead letters", dms.MaxChosen)
 
 func parseRedrive(c *gate.Call) (group dms.GroupID, req dms.Redrive, err error) {
 	var key, cause string
@@ -59,7 +60,7 @@ func parseRedrive(c *gate.Call) (group dms.GroupID, req dms.Redrive, err error) 
 		return "", dms.Redrive{}, err
 	}
 	if group == "" {
-		return "", dms.Redrive{}, dms.Errorf(dms.BadManageBody, "group_id is required")
+		return "", dms.Redrive{}, errcode.Errorf(errcode.BadManageBody, "group_id is required")
 	}
 	req.Search = req.Search.Where("group_key", key).Where("cause", cause)
 	return group, req, req.Validate()
@@ -69,7 +70,7 @@ func parseRedrive(c *gate.Call) (group dms.GroupID, req dms.Redrive, err error) 
 func parseSelector(r *strictjson.Reader, name string) (string, error) {
 	value, err := r.Text(name)
 	if err == nil && value == "" {
-		err = dms.Errorf(dms.BadManageBody, "%s must not be empty; leave it out for all dead letters", name)
+		err = errcode.Errorf(errcode.BadManageBody, "%s must not be empty; leave it out for all dead letters", name)
 	}
 	return value, err
 }
@@ -85,7 +86,7 @@ func parseSequences(r *strictjson.Reader, name string) (all []uint64, err error)
 	}
 	err = r.Array(name, func(i int) error {
 		if i == dms.MaxChosen {
-			return dms.Errorf(dms.BadManageBody, "sequences must have at most %d elements", dms.MaxChosen)
+			return errcode.Errorf(errcode.BadManageBody, "sequences must have at most %d elements", dms.MaxChosen)
 		}
 		n, err := parseSequenceNumber(r, "an element of sequences")
 		all = append(all, n)
@@ -102,7 +103,7 @@ func parseSequences(r *strictjson.Reader, name string) (all []uint64, err error)
 func parseAttributes(r *strictjson.Reader, name string) (all []dms.Attribute, err error) {
 	err = r.Array(name, func(i int) error {
 		if i == dms.MaxSearchAttributes {
-			return dms.Errorf(dms.BadManageBody, "attributes must have at most %d elements", dms.MaxSearchAttributes)
+			return errcode.Errorf(errcode.BadManageBody, "attributes must have at most %d elements", dms.MaxSearchAttributes)
 		}
 		var a dms.Attribute
 		err := decode.Fields{{"name", decode.Into(&a.Name, decode.Text)}, {"value", decode.Into(&a.Value, decode.Text)}}.Read(r, "an element of attributes")

@@ -12,6 +12,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/internal/sqsqueue"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 func (a *messageAPI) sendMessages(c *gate.Call) error { return a.send(c, parseSend) }
@@ -42,7 +43,7 @@ func (a *messageAPI) send(c *gate.Call, parse func([]byte) (sendRequest, error))
 		return err
 	}
 	if len(sent) != len(req.messages) {
-		return dms.Wrap(dms.Internal, errors.New("result count does not match message count"))
+		return errcode.Wrap(errcode.Internal, errors.New("result count does not match message count"))
 	}
 	_ = gate.WriteJSON(c.Writer, http.StatusCreated, appendSent(nil, sent, req.returnIDs))
 	return nil
@@ -59,7 +60,7 @@ func (a *messageAPI) checkEmptyBodies(c *gate.Call, messages []dms.Message) erro
 	if err != nil || sqsGroup == "" && !q.IsTopic() && !sqsqueue.Configured(q) {
 		return err
 	}
-	return dms.Errorf(dms.BadFields, "message %d of the request has an empty body, which SQS queues and topics do not accept", i+1)
+	return errcode.Errorf(errcode.BadFields, "message %d of the request has an empty body, which SQS queues and topics do not accept", i+1)
 }
 
 // idempotencyKey returns the request's idempotency key, or "" if it has none.
@@ -71,7 +72,7 @@ func idempotencyKey(h http.Header) (string, error) {
 	key := values[0]
 	bad := func(r rune) bool { return r < 0x21 || r > 0x7e }
 	if len(values) > 1 || len(key) < 1 || len(key) > 255 || strings.ContainsFunc(key, bad) {
-		return "", dms.Errorf(dms.BadRequest, "Idempotency-Key must be given once, with 1 to 255 visible ASCII characters")
+		return "", errcode.Errorf(errcode.BadRequest, "Idempotency-Key must be given once, with 1 to 255 visible ASCII characters")
 	}
 	return key, nil
 }

@@ -10,6 +10,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/strictjson"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // maxValueDepth is how deeply a message's body or attributes may nest.
@@ -41,7 +42,7 @@ func parseMessages(body []byte, limit int, check func(m dms.Message, size int) e
 	var given, seen bool
 	returnID := func(r *strictjson.Reader, name string) (err error) {
 		if seen {
-			return dms.Errorf(dms.BadFields, "return_id and returnId are both given")
+			return errcode.Errorf(errcode.BadFields, "return_id and returnId are both given")
 		}
 		seen = true
 		req.returnIDs, err = r.Bool(name)
@@ -51,7 +52,7 @@ func parseMessages(body []byte, limit int, check func(m dms.Message, size int) e
 		given = true
 		return r.Array(name, func(i int) error {
 			if i == limit {
-				return dms.Errorf(dms.BadRequest, "messages must have 1 to %d elements", limit)
+				return errcode.Errorf(errcode.BadRequest, "messages must have 1 to %d elements", limit)
 			}
 			m, n, err := parseMessage(r)
 			if err != nil {
@@ -63,11 +64,11 @@ func parseMessages(body []byte, limit int, check func(m dms.Message, size int) e
 	}}})
 	switch {
 	case err != nil:
-		return sendRequest{}, decode.BodyError(err, dms.BadMessageJSON, dms.BadFields)
+		return sendRequest{}, decode.BodyError(err, errcode.BadMessageJSON, errcode.BadFields)
 	case !given:
-		return sendRequest{}, dms.Errorf(dms.BadFields, "messages is missing")
+		return sendRequest{}, errcode.Errorf(errcode.BadFields, "messages is missing")
 	case len(req.messages) == 0:
-		return sendRequest{}, dms.Errorf(dms.BadRequest, "messages must have 1 to %d elements", limit)
+		return sendRequest{}, errcode.Errorf(errcode.BadRequest, "messages must have 1 to %d elements", limit)
 	}
 	return req, nil
 }
@@ -91,7 +92,7 @@ func parseMessage(r *strictjson.Reader) (m dms.Message, size int, err error) {
 			m.GroupKey, err = parseGroupKey(r)
 		default:
 			if seen {
-				return dms.Errorf(dms.BadFields, "delay_time and delayTime are both given")
+				return errcode.Errorf(errcode.BadFields, "delay_time and delayTime are both given")
 			}
 			seen = true
 			m.Delay, err = parseDelay(r, names[i])
@@ -103,7 +104,7 @@ func parseMessage(r *strictjson.Reader) (m dms.Message, size int, err error) {
 		return dms.Message{}, 0, err
 	}
 	if body == nil {
-		return dms.Message{}, 0, dms.Errorf(dms.BadFields, "a message has no body")
+		return dms.Message{}, 0, errcode.Errorf(errcode.BadFields, "a message has no body")
 	}
 	m.Payload = payload(body, attributes, m.GroupKey, m.Labels)
 	return m, size, nil
@@ -115,7 +116,7 @@ func parseMessageAttributes(r *strictjson.Reader) (raw []byte, size int, err err
 		return []byte(`{}`), len(`{}`), nil
 	}
 	if k := r.Kind(); k != strictjson.Object && k != strictjson.End {
-		return nil, 0, dms.Errorf(dms.BadFields, "attributes must be an object, not %v", k)
+		return nil, 0, errcode.Errorf(errcode.BadFields, "attributes must be an object, not %v", k)
 	}
 	return r.Raw(maxValueDepth)
 }
@@ -124,7 +125,7 @@ func parseMessageAttributes(r *strictjson.Reader) (raw []byte, size int, err err
 func parseGroupKey(r *strictjson.Reader) (string, error) {
 	key, err := r.Text("group_key")
 	if n := utf8.RuneCountInString(key); err == nil && (n < 1 || n > dms.MaxGroupKey) {
-		err = dms.Errorf(dms.BadFields, "group_key must have 1 to %d characters", dms.MaxGroupKey)
+		err = errcode.Errorf(errcode.BadFields, "group_key must have 1 to %d characters", dms.MaxGroupKey)
 	}
 	return key, err
 }
@@ -136,7 +137,7 @@ func parseDelay(r *strictjson.Reader, what string) (time.Duration, error) {
 		return 0, err
 	}
 	if ms = math.Trunc(ms); ms < 0 || ms > float64(dms.MaxDelay.Milliseconds()) {
-		return 0, dms.Errorf(dms.BadRequest, "%s must be 0 to %d milliseconds", what, dms.MaxDelay.Milliseconds())
+		return 0, errcode.Errorf(errcode.BadRequest, "%s must be 0 to %d milliseconds", what, dms.MaxDelay.Milliseconds())
 	}
 	return time.Duration(ms) * time.Millisecond, nil
 }
@@ -176,9 +177,9 @@ func parseBulkSend(body []byte) (sendRequest, error) {
 	return parseMessages(body, dms.MaxBulkSend, func(m dms.Message, size int) error {
 		switch {
 		case size > dms.MaxMessageSize:
-			return dms.Errorf(dms.MessageTooBig, "the message has %d bytes, more than the limit of %d", size, dms.MaxMessageSize)
+			return errcode.Errorf(errcode.MessageTooBig, "the message has %d bytes, more than the limit of %d", size, dms.MaxMessageSize)
 		case len(m.Payload) > sendBody:
-			return dms.Errorf(dms.MessageTooBig, "the message has %d bytes including whitespace, more than the limit of %d", len(m.Payload), sendBody)
+			return errcode.Errorf(errcode.MessageTooBig, "the message has %d bytes including whitespace, more than the limit of %d", len(m.Payload), sendBody)
 		}
 		return nil
 	})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -67,47 +68,47 @@ func TestInvalidSendBodiesAreRejected(t *testing.T) {
 	many := func(n int) string {
 		return `{"messages":[` + strings.TrimSuffix(strings.Repeat(`{"body":1},`, n), ",") + `]}`
 	}
-	for body, want := range map[string]dms.Code{
-		``:                                     dms.BadMessageJSON,
-		`{`:                                    dms.BadMessageJSON,
-		`{"messages":[{"body":nope}]}`:         dms.BadMessageJSON,
-		`{"messages":[{"body":1}]}{}`:          dms.BadMessageJSON,
-		"\xef\xbb\xbf" + many(1):               dms.BadMessageJSON,
-		"{\"messages\":[{\"body\":\"\xff\"}]}": dms.BadMessageJSON,
-		`{"messages":[{"body":` + strings.Repeat("[", 1001) + strings.Repeat("]", 1001) + `}]}`:                      dms.BadMessageJSON,
-		`{"messages":[{"body":1,"attributes":{"a":` + strings.Repeat("[", 1000) + strings.Repeat("]", 1000) + `}}]}`: dms.BadMessageJSON,
-		`[]`:                                 dms.BadFields,
-		`{}`:                                 dms.BadFields,
-		`{"messages":null}`:                  dms.BadFields,
-		`{"messages":{}}`:                    dms.BadFields,
-		`{"messages":[1]}`:                   dms.BadFields,
-		`{"messages":[{}]}`:                  dms.BadFields,
-		`{"messages":[{"body":null}]}`:       dms.BadFields,
-		`{"message":[{"body":1}]}`:           dms.BadFields,
-		`{"Messages":[{"body":1}]}`:          dms.BadFields,
-		`{"messages":[{"body":1,"body":2}]}`: dms.BadFields,
-		`{"messages":[{"Body":1}]}`:          dms.BadFields,
-		`{"messages":[{"body":1}],"messages":[{"body":1}]}`:          dms.BadFields,
-		`{"messages":[{"body":1}],"return_id":"true"}`:               dms.BadFields,
-		`{"messages":[{"body":1}],"return_id":true,"returnId":true}`: dms.BadFields,
-		one(`"id":"x"`):                     dms.BadFields,
-		one(`"attributes":[1]`):             dms.BadFields,
-		one(`"attributes":"a"`):             dms.BadFields,
-		one(`"tags":"a"`):                   dms.BadFields,
-		one(`"tags":[1]`):                   dms.BadFields,
-		one(`"delay_time":"1 s"`):           dms.BadFields,
-		one(`"delay_time":1,"delayTime":1`): dms.BadFields,
-		one(`"delay_time":-1`):              dms.BadRequest,
-		one(`"delay_time":604800001`):       dms.BadRequest,
-		one(`"delay_time":1e400`):           dms.BadRequest,
-		one(`"delay_time":-1e400`):          dms.BadRequest,
-		many(0):                             dms.BadRequest,
-		many(11):                            dms.BadRequest,
-		one(`"tags":[""]`):                  dms.BadLabel,
-		one(`"tags":["a b"]`):               dms.BadLabel,
-		one(`"tags":["é"]`):                 dms.BadLabel,
-		one(`"tags":["` + strings.Repeat("x", 65) + `"]`): dms.BadLabel,
-		one(`"tags":["a","b","c","d"]`):                   dms.BadLabel,
+	for body, want := range map[string]errcode.Code{
+		``:                                     errcode.BadMessageJSON,
+		`{`:                                    errcode.BadMessageJSON,
+		`{"messages":[{"body":nope}]}`:         errcode.BadMessageJSON,
+		`{"messages":[{"body":1}]}{}`:          errcode.BadMessageJSON,
+		"\xef\xbb\xbf" + many(1):               errcode.BadMessageJSON,
+		"{\"messages\":[{\"body\":\"\xff\"}]}": errcode.BadMessageJSON,
+		`{"messages":[{"body":` + strings.Repeat("[", 1001) + strings.Repeat("]", 1001) + `}]}`:                      errcode.BadMessageJSON,
+		`{"messages":[{"body":1,"attributes":{"a":` + strings.Repeat("[", 1000) + strings.Repeat("]", 1000) + `}}]}`: errcode.BadMessageJSON,
+		`[]`:                                 errcode.BadFields,
+		`{}`:                                 errcode.BadFields,
+		`{"messages":null}`:                  errcode.BadFields,
+		`{"messages":{}}`:                    errcode.BadFields,
+		`{"messages":[1]}`:                   errcode.BadFields,
+		`{"messages":[{}]}`:                  errcode.BadFields,
+		`{"messages":[{"body":null}]}`:       errcode.BadFields,
+		`{"message":[{"body":1}]}`:           errcode.BadFields,
+		`{"Messages":[{"body":1}]}`:          errcode.BadFields,
+		`{"messages":[{"body":1,"body":2}]}`: errcode.BadFields,
+		`{"messages":[{"Body":1}]}`:          errcode.BadFields,
+		`{"messages":[{"body":1}],"messages":[{"body":1}]}`:          errcode.BadFields,
+		`{"messages":[{"body":1}],"return_id":"true"}`:               errcode.BadFields,
+		`{"messages":[{"body":1}],"return_id":true,"returnId":true}`: errcode.BadFields,
+		one(`"id":"x"`):                     errcode.BadFields,
+		one(`"attributes":[1]`):             errcode.BadFields,
+		one(`"attributes":"a"`):             errcode.BadFields,
+		one(`"tags":"a"`):                   errcode.BadFields,
+		one(`"tags":[1]`):                   errcode.BadFields,
+		one(`"delay_time":"1 s"`):           errcode.BadFields,
+		one(`"delay_time":1,"delayTime":1`): errcode.BadFields,
+		one(`"delay_time":-1`):              errcode.BadRequest,
+		one(`"delay_time":604800001`):       errcode.BadRequest,
+		one(`"delay_time":1e400`):           errcode.BadRequest,
+		one(`"delay_time":-1e400`):          errcode.BadRequest,
+		many(0):                             errcode.BadRequest,
+		many(11):                            errcode.BadRequest,
+		one(`"tags":[""]`):                  errcode.BadLabel,
+		one(`"tags":["a b"]`):               errcode.BadLabel,
+		one(`"tags":["é"]`):                 errcode.BadLabel,
+		one(`"tags":["` + strings.Repeat("x", 65) + `"]`): errcode.BadLabel,
+		one(`"tags":["a","b","c","d"]`):                   errcode.BadLabel,
 	} {
 		_, err := parseSend([]byte(body))
 		if codeOf(err) != want {
@@ -123,8 +124,8 @@ func TestInvalidSendBodiesAreRejected(t *testing.T) {
 	}
 }
 
-func codeOf(err error) dms.Code {
-	if e, ok := errors.AsType[*dms.Error](err); ok {
+func codeOf(err error) errcode.Code {
+	if e, ok := errors.AsType[*errcode.Error](err); ok {
 		return e.Code
 	}
 	return ""
@@ -141,7 +142,7 @@ func TestSizeOfASendIsBoundedToTheByte(t *testing.T) {
 		t.Errorf("the largest send is rejected: %v", err)
 	}
 	_, err := parseSend([]byte(body(dms.MaxMessageSize + 1)))
-	if codeOf(err) != dms.MessageTooBig {
+	if codeOf(err) != errcode.MessageTooBig {
 		t.Fatalf("one byte more: error is %v", err)
 	}
 	for _, part := range []string{"524289", "524288"} {

@@ -13,6 +13,7 @@ import (
 	"dms/facade/sqs"
 	"dms/facade/strictjson"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // REST operations on SQS queues. They call package aws, so both APIs share validation and permission checks.
@@ -24,7 +25,7 @@ func (a *queueAPI) createSQSQueue(c *gate.Call) error {
 	}
 	if sqs.CheckName(in.QueueName, strings.HasSuffix(in.QueueName, sqs.FIFO)) == nil {
 		if _, err := a.sqs.QueueNamed(c.Context(), c.Project.ID, in.QueueName, true); err == nil {
-			return &dms.Error{Code: dms.QueueExists}
+			return &errcode.Error{Code: errcode.QueueExists}
 		}
 	}
 	id, err := a.aws.EnsureQueue(c, in)
@@ -40,7 +41,7 @@ func (a *queueAPI) updateSQSAttributes(c *gate.Call) error {
 		return decode.ManageError(err)
 	}
 	if len(changed) == 0 {
-		return dms.Errorf(dms.BadManageBody, "attributes must name at least one attribute")
+		return errcode.Errorf(errcode.BadManageBody, "attributes must name at least one attribute")
 	}
 	if err := a.aws.ChangeAttributes(c, func(sqs.Attributes) (sqs.Attributes, error) { return changed, nil }); err != nil {
 		return sqsToREST(err)
@@ -62,13 +63,13 @@ func parseQueueAttributes(r *strictjson.Reader, name string) (sqs.Attributes, er
 	}
 	var values map[string]any
 	if json.Unmarshal(raw, &values) != nil {
-		return nil, dms.Errorf(dms.BadManageBody, "%s must be an object", name)
+		return nil, errcode.Errorf(errcode.BadManageBody, "%s must be an object", name)
 	}
 	all := make(sqs.Attributes, len(values))
 	for attribute, value := range values {
 		var ok bool
 		if all[attribute], ok = value.(string); !ok {
-			return nil, dms.Errorf(dms.BadManageBody, "attribute %q must be a string", apierror.Shorten(attribute))
+			return nil, errcode.Errorf(errcode.BadManageBody, "attribute %q must be a string", apierror.Shorten(attribute))
 		}
 	}
 	return all, nil
@@ -96,7 +97,7 @@ func (a *queueAPI) redriveToSource(c *gate.Call) error {
 
 func sqsToREST(err error) error {
 	if invalid, ok := errors.AsType[*sqs.Error](err); ok {
-		return dms.Errorf(dms.BadManageBody, "%s", invalid.Message)
+		return errcode.Errorf(errcode.BadManageBody, "%s", invalid.Message)
 	}
 	return err
 }

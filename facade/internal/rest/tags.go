@@ -8,6 +8,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/strictjson"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 type tagItem struct {
@@ -62,7 +63,7 @@ func (a *queueAPI) addTag(c *gate.Call) error {
 		return decode.ManageError(err)
 	}
 	if tag == nil {
-		return dms.Errorf(dms.BadManageBody, "tag is missing")
+		return errcode.Errorf(errcode.BadManageBody, "tag is missing")
 	}
 	if err := a.tags.PutTags(c.Context(), c.Queue, []dms.Tag{tagToStore(*tag)}); err != nil {
 		return err
@@ -79,7 +80,7 @@ func (a *queueAPI) deleteTag(c *gate.Call) error {
 		return err
 	}
 	if removed == 0 {
-		return &dms.Error{Code: dms.TagNotFound}
+		return &errcode.Error{Code: errcode.TagNotFound}
 	}
 	return c.NoContent()
 }
@@ -109,14 +110,14 @@ func parseTagAction(body []byte) (action string, tags []dms.TagRemoval, err erro
 	err = decode.Body(body, decode.Fields{{"action", decode.Into(&action, decode.Text)}, {"tags", func(r *strictjson.Reader, name string) error {
 		return r.Array(name, func(i int) error {
 			if i == dms.MaxTags {
-				return &dms.Error{Code: dms.TooManyTags}
+				return &errcode.Error{Code: errcode.TooManyTags}
 			}
 			t, err := parseTag(r, "a tag")
 			if err != nil {
 				return err
 			}
 			if slices.ContainsFunc(tags, func(other dms.TagRemoval) bool { return other.Key == t.Key }) {
-				return dms.Errorf(dms.DuplicateTag, "tag key %q is given twice", t.Key)
+				return errcode.Errorf(errcode.DuplicateTag, "tag key %q is given twice", t.Key)
 			}
 			tags = append(tags, t)
 			return nil
@@ -126,9 +127,9 @@ func parseTagAction(body []byte) (action string, tags []dms.TagRemoval, err erro
 	case err != nil:
 		return "", nil, err
 	case action != "create" && action != "delete":
-		return "", nil, &dms.Error{Code: dms.BadTagAction}
+		return "", nil, &errcode.Error{Code: errcode.BadTagAction}
 	case len(tags) == 0:
-		return "", nil, dms.Errorf(dms.BadManageBody, "tags must name at least one tag")
+		return "", nil, errcode.Errorf(errcode.BadManageBody, "tags must name at least one tag")
 	}
 	return action, tags, nil
 }

@@ -7,6 +7,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/strictjson"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 type foundQueues struct {
@@ -62,8 +63,8 @@ func parseTagSearch(body []byte) (tagSearch, error) {
 	var action string
 	err := decode.Body(body, decode.Fields{
 		{"action", decode.Into(&action, decode.Text)},
-		{"limit", decode.Into(&s.limit, decode.Int(dms.BadTagLimit))},
-		{"offset", decode.Into(&s.offset, decode.Int(dms.BadTagOffset))},
+		{"limit", decode.Into(&s.limit, decode.Int(errcode.BadTagLimit))},
+		{"offset", decode.Into(&s.offset, decode.Int(errcode.BadTagOffset))},
 		{"tags", decode.Into(&s.query.All, parseTagValues)},
 		{"tags_any", decode.Into(&s.query.Any, parseTagValues)},
 		{"not_tags", decode.Into(&s.query.NotAll, parseTagValues)},
@@ -74,11 +75,11 @@ func parseTagSearch(body []byte) (tagSearch, error) {
 	case err != nil:
 		return s, err
 	case s.limit < 1 || s.limit > maxPage:
-		return s, &dms.Error{Code: dms.BadTagLimit}
+		return s, &errcode.Error{Code: errcode.BadTagLimit}
 	case s.offset < 0:
-		return s, &dms.Error{Code: dms.BadTagOffset}
+		return s, &errcode.Error{Code: errcode.BadTagOffset}
 	case action != "filter" && action != "count":
-		return s, &dms.Error{Code: dms.BadTagSearch}
+		return s, &errcode.Error{Code: errcode.BadTagSearch}
 	}
 	s.countOnly = action == "count"
 	return s, s.query.Validate()
@@ -88,13 +89,13 @@ func parseTagValues(r *strictjson.Reader, name string) ([]dms.TagValues, error) 
 	var list []dms.TagValues
 	err := r.Array(name, func(i int) error {
 		if i == dms.MaxTags {
-			return dms.Errorf(dms.TooManyTags, "%s may have at most %d keys", name, dms.MaxTags)
+			return errcode.Errorf(errcode.TooManyTags, "%s may have at most %d keys", name, dms.MaxTags)
 		}
 		var t dms.TagValues
 		err := decode.Fields{{"key", decode.Into(&t.Key, decode.Text)}, {"values", func(r *strictjson.Reader, name string) error {
 			return r.Array(name, func(i int) error {
 				if i == dms.MaxTags {
-					return dms.Errorf(dms.TooManyTags, "a key may have at most %d values", dms.MaxTags)
+					return errcode.Errorf(errcode.TooManyTags, "a key may have at most %d values", dms.MaxTags)
 				}
 				v, err := r.Text("a value")
 				t.Values = append(t.Values, v)
@@ -114,12 +115,12 @@ func parseTagValues(r *strictjson.Reader, name string) ([]dms.TagValues, error) 
 func parseMatches(r *strictjson.Reader, name string) (contains string, err error) {
 	err = r.Array(name, func(i int) error {
 		if i > 0 {
-			return dms.Errorf(dms.BadManageBody, "matches may have one element")
+			return errcode.Errorf(errcode.BadManageBody, "matches may have one element")
 		}
 		var key string
 		err := decode.Fields{{"key", decode.Into(&key, decode.Text)}, {"value", decode.Into(&contains, decode.Text)}}.Read(r, "an element of matches")
 		if err == nil && key != "resource_name" {
-			err = dms.Errorf(dms.BadManageBody, "the key of matches must be resource_name")
+			err = errcode.Errorf(errcode.BadManageBody, "the key of matches must be resource_name")
 		}
 		return err
 	})

@@ -7,6 +7,7 @@ import (
 	"dms/facade/internal/decode"
 	"dms/facade/internal/gate"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 type blockedList struct {
@@ -100,7 +101,7 @@ func (a *messageAPI) deadLetterMessage(c *gate.Call) error {
 		return err
 	}
 	if utf8.RuneCountInString(reason) > dms.MaxReason {
-		return dms.Errorf(dms.BadManageBody, "reason must have at most %d characters", dms.MaxReason)
+		return errcode.Errorf(errcode.BadManageBody, "reason must have at most %d characters", dms.MaxReason)
 	}
 	// Otherwise the caller could read any message by redriving it to another queue.
 	if err := c.CheckData(gate.MovesMessages, c.Queue.Queue, "dead-lettering a message"); err != nil {

@@ -18,6 +18,7 @@ import (
 	"dms/facade/internal/ports"
 	"dms/facade/sqs"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -123,7 +124,7 @@ func TestUnsignedAndRawRequests(t *testing.T) {
 
 func TestMissingSigningKeyIsTransient(t *testing.T) {
 	e := Service{Keys: testKeys{err: errors.New("no quorum")}}.Endpoint(testGroup, httpSubscription(t), Topic{})
-	if _, err := e.Request(t.Context(), dms.Published{Payload: []byte(`{"body":"m"}`)}); !errors.Is(err, &dms.Error{Code: dms.Unavailable}) {
+	if _, err := e.Request(t.Context(), dms.Published{Payload: []byte(`{"body":"m"}`)}); !errors.Is(err, &errcode.Error{Code: errcode.Unavailable}) {
 		t.Errorf("got %v", err)
 	}
 }

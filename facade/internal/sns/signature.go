@@ -13,6 +13,7 @@ import (
 	"dms/facade/internal/ports"
 	"dms/facade/sqs"
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 const certificatePrefix, certificateSuffix = "/SimpleNotificationService-", ".pem"
@@ -49,7 +50,7 @@ func newSigner(keys ports.SigningKeys, t Topic, base string) *signer {
 func (s *signer) key(ctx context.Context) (crypto.Signer, string, error) {
 	key, id, err := s.keys.SigningKey(ctx)
 	if err != nil {
-		return nil, "", &dms.Error{Code: dms.Unavailable, Message: "the signing key is temporarily unavailable", Err: err}
+		return nil, "", &errcode.Error{Code: errcode.Unavailable, Message: "the signing key is temporarily unavailable", Err: err}
 	}
 	return key, id, nil
 }

@@ -10,6 +10,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/home"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -81,7 +82,7 @@ func (c *Run) rounds(ctx context.Context) ([]Stream, error) {
 			return all, err
 		}
 	}
-	return nil, dms.Errorf(dms.Unavailable, "no consistent backup after %d attempts: %v during each", maxRounds, errQueuesChanged)
+	return nil, errcode.Errorf(errcode.Unavailable, "no consistent backup after %d attempts: %v during each", maxRounds, errQueuesChanged)
 }
 
 // restart discards the backup's copy of a stream, so that the stream is read from the beginning.
@@ -185,7 +186,7 @@ func (c *Run) follow(ctx context.Context, pending []string) error {
 		name := pending[0]
 		pending = pending[1:]
 		if reads[name]++; reads[name] > maxStreamReads {
-			return dms.Errorf(dms.Unavailable, "messages move between queues faster than the backup can read them; use a faster connection or stop the redrive")
+			return errcode.Errorf(errcode.Unavailable, "messages move between queues faster than the backup can read them; use a faster connection or stop the redrive")
 		}
 		missed, err := c.read(ctx, name)
 		if err != nil {

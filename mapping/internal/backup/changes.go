@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -110,7 +110,7 @@ func (c *Run) isSameStream(ctx context.Context, name string, info *jetstream.Str
 		return false, nil
 	case copied.Last > state.LastSeq && sameCreation:
 		// Starting again would discard the only copy of these messages.
-		return false, dms.Wrap(dms.Unavailable, fmt.Errorf("stream %s ends at sequence %d, but its backup ends at %d", name, state.LastSeq, copied.Last))
+		return false, errcode.Wrap(errcode.Unavailable, fmt.Errorf("stream %s ends at sequence %d, but its backup ends at %d", name, state.LastSeq, copied.Last))
 	case copied.Last > state.LastSeq:
 		return false, nil
 	case copied.Last < state.FirstSeq:

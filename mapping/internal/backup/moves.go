@@ -10,6 +10,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -57,7 +58,7 @@ func (c *Run) receivingStreams(ctx context.Context, id dms.QueueID) ([]string, e
 	if err == nil {
 		record, err = c.FreshRecord(ctx, q)
 	}
-	deleted := project.Has(err, dms.QueueNotFound)
+	deleted := project.Has(err, errcode.QueueNotFound)
 	if err != nil && !deleted && !project.Unreadable(err) {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -36,7 +37,7 @@ func (c *Run) read(ctx context.Context, name string) (missed bool, err error) {
 }
 
 func streamIsGone(err error) bool {
-	return streams.NoStream(err) || project.Has(err, dms.QueueNotFound)
+	return streams.NoStream(err) || project.Has(err, errcode.QueueNotFound)
 }
 
 // noteGone handles a queue stream that disappeared during the backup. If the queue was deleted, the backup drops it. If
@@ -70,7 +71,7 @@ func (c *Run) readExisting(ctx context.Context, name string) (missed bool, err e
 	id, isQueue := layout.ParseStreamName(name)
 	if isQueue {
 		if info.Config.Name != name { // the named stream is gone, so the request was redirected to the queue's current stream
-			return false, &dms.Error{Code: dms.QueueNotFound}
+			return false, &errcode.Error{Code: errcode.QueueNotFound}
 		}
 		c.last[name] = max(c.last[name]+1, info.Config.FirstSeq) - 1 // sequence numbers continue after hibernation
 		if c.watch != nil {

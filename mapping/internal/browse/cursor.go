@@ -8,6 +8,7 @@ import (
 	"fmt"
 
 	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 // A peek cursor holds a stream sequence, so it stays valid as messages arrive and expire. A checksum binds it to its
@@ -32,10 +33,10 @@ func peekCursor(p dms.Peek, place uint64) string {
 func parsePeekCursor(p dms.Peek) (uint64, error) {
 	b, err := base64.RawURLEncoding.Strict().DecodeString(p.Cursor)
 	if err != nil || len(b) != peekCursorSize || b[0] != peekCursorVersion {
-		return 0, dms.Errorf(dms.BadParameters, "invalid cursor: use the next value of the previous page")
+		return 0, errcode.Errorf(errcode.BadParameters, "invalid cursor: use the next value of the previous page")
 	}
 	if string(b[1:9]) != string(peekSum(p)) {
-		return 0, dms.Errorf(dms.BadParameters, "cursor belongs to another request: repeat the parameters of the previous page")
+		return 0, errcode.Errorf(errcode.BadParameters, "cursor belongs to another request: repeat the parameters of the previous page")
 	}
 	return binary.BigEndian.Uint64(b[9:]), nil
 }

@@ -10,6 +10,7 @@ import (
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -260,13 +261,13 @@ func (s *Reader) MessageToTest(ctx context.Context, q *project.Queue, r *layout.
 	switch {
 	case err != nil, l.trace.message.Payload != nil:
 	case l.unfinished:
-		err = dms.Errorf(dms.MessageNotFound, "message %s is not among the newest %d: look it up by its ID, and test its sequence", test.ID, MaxScanned)
+		err = errcode.Errorf(errcode.MessageNotFound, "message %s is not among the newest %d: look it up by its ID, and test its sequence", test.ID, MaxScanned)
 	default:
-		err = dms.Errorf(dms.MessageNotFound, "the queue does not store message %s: it has expired, was consumed or purged, or was sent to another queue", test.ID)
+		err = errcode.Errorf(errcode.MessageNotFound, "the queue does not store message %s: it has expired, was consumed or purged, or was sent to another queue", test.ID)
 	}
 	return l.trace.filterable(), err
 }
 
 func errNoMessage(seq uint64) error {
-	return dms.Errorf(dms.MessageNotFound, "the queue has no message %d: it has expired, was consumed or purged, or was never sent", seq)
+	return errcode.Errorf(errcode.MessageNotFound, "the queue has no message %d: it has expired, was consumed or purged, or was never sent", seq)
 }

@@ -11,6 +11,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 
 	"github.com/google/uuid"
@@ -164,7 +165,7 @@ func ParseLocateCursor(queue dms.QueueID, req dms.Locate) (c LocateCursor, err e
 	b, err := base64.RawURLEncoding.Strict().DecodeString(req.Cursor)
 	b, ok := bytes.CutPrefix(b, locateSum(queue, req.ID))
 	if err != nil || !ok || len(b) != 8*len(c) {
-		return c, dms.Errorf(dms.BadParameters, "invalid cursor: use the next value of the previous response for the same queue and message ID")
+		return c, errcode.Errorf(errcode.BadParameters, "invalid cursor: use the next value of the previous response for the same queue and message ID")
 	}
 	for part := range c {
 		c[part] = binary.BigEndian.Uint64(b[8*part:])

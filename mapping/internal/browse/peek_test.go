@@ -6,6 +6,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -22,7 +23,7 @@ func TestACursorIsForItsRequestOnly(t *testing.T) {
 	other := p
 	other.Newest = true
 	for _, p := range []dms.Peek{other, {Cursor: "", Source: dms.InQueue}, {Cursor: p.Cursor + "A"}, {Cursor: "AAAA"}, {Cursor: p.Cursor}} {
-		if _, err := parsePeekCursor(p); !project.Has(err, dms.BadParameters) {
+		if _, err := parsePeekCursor(p); !project.Has(err, errcode.BadParameters) {
 			t.Errorf("%+v: %v", p, err)
 		}
 	}

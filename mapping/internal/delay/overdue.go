@@ -7,6 +7,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 )
 
 // An OverdueScanner finds a project's delayed messages that should be in their queues by now.
@@ -78,7 +79,7 @@ func (o *OverdueScanner) report(ctx context.Context, filter string, after uint64
 	}
 	for id, due := range first {
 		err := o.Notify(ctx, id, Notice{Due: due.UnixMilli(), Scheduled: filter == layout.AllDue})
-		if err != nil && !project.Has(err, dms.QueueNotFound) && !project.Unreadable(err) {
+		if err != nil && !project.Has(err, errcode.QueueNotFound) && !project.Unreadable(err) {
 			return 0, err
 		}
 	}

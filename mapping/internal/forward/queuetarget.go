@@ -11,6 +11,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -59,7 +60,7 @@ func (t *QueueTarget) Deliver(ctx context.Context, b *Batch, s Selector, target 
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
 	if t.queue != nil && t.resolved == target.Queue {
-		if err := t.store(ctx, b, s, t.queue, Delivered); !project.Has(err, dms.QueueNotFound) {
+		if err := t.store(ctx, b, s, t.queue, Delivered); !project.Has(err, errcode.QueueNotFound) {
 			return err
 		}
 	}
@@ -128,9 +129,9 @@ func (t *QueueTarget) store(ctx context.Context, b *Batch, s Selector, to *proje
 		}
 		rendered.Delay = delay
 		switch err := check.Message(ctx, rendered); {
-		case project.Has(err, dms.MessageTooBig):
+		case project.Has(err, errcode.MessageTooBig):
 			b.reject(i, reasonTooLarge)
-		case project.Has(err, dms.BadLabel):
+		case project.Has(err, errcode.BadLabel):
 			b.reject(i, reasonTagSets)
 		case err != nil:
 			return err

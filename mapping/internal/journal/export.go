@@ -9,6 +9,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 )
 
@@ -51,7 +52,7 @@ func Export(ctx context.Context, p *project.Project, take func([]streams.Message
 		}
 	}
 	p.Host.Damaged()
-	return 0, dms.Wrap(dms.Unavailable, errors.New("journal pages are missing"))
+	return 0, errcode.Wrap(errcode.Unavailable, errors.New("journal pages are missing"))
 }
 
 // allComplete reports whether the journals of the queues were read without gaps. It ignores deleted queues, because a page

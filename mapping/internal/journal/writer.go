@@ -9,6 +9,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/line"
 	"dms/mapping/project"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go"
@@ -89,7 +90,7 @@ func (w *Writer) awaitPages(ctx context.Context) ([]Page, error) {
 		}
 		if time.Now().After(end) {
 			w.project.Host.Damaged()
-			return nil, dms.Wrap(dms.Unavailable, err)
+			return nil, errcode.Wrap(errcode.Unavailable, err)
 		}
 		if !streams.Sleep(ctx, streams.FirstPause) {
 			return nil, context.Cause(ctx)

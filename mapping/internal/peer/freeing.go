@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/dms"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go"
@@ -25,7 +25,7 @@ const (
 	roomRetryEvery = 250 * time.Millisecond
 )
 
-var errQuota = &dms.Error{Code: dms.QuotaExceeded}
+var errQuota = &errcode.Error{Code: errcode.QuotaExceeded}
 
 // Freeing tracks the projects whose storage is being freed through any node. Their usage is overstated for a few seconds.
 type Freeing struct {
@@ -63,13 +63,13 @@ func (f *Freeing) Until(id tenancy.ProjectID) time.Time {
 	return until
 }
 
-// AwaitRoom calls try, and repeats it after dms.ErrNoSpaceYet. It also repeats it after QuotaExceeded while the project's
+// AwaitRoom calls try, and repeats it after errcode.ErrNoSpaceYet. It also repeats it after QuotaExceeded while the project's
 // storage is being freed.
 func (f *Freeing) AwaitRoom(ctx context.Context, id tenancy.ProjectID, try func() error) error {
 	began := time.Now()
 	end, err := began.Add(maxRoomWait), try()
 	transient := func() bool {
-		return errors.Is(err, dms.ErrNoSpaceYet) || errors.Is(err, errQuota) && began.Before(f.Until(id))
+		return errors.Is(err, errcode.ErrNoSpaceYet) || errors.Is(err, errQuota) && began.Before(f.Until(id))
 	}
 	if !transient() {
 		return err
@@ -79,11 +79,11 @@ func (f *Freeing) AwaitRoom(ctx context.Context, id tenancy.ProjectID, try func(
 	case waiters.(chan struct{}) <- struct{}{}:
 		defer func() { <-waiters.(chan struct{}) }()
 	default:
-		return dms.ErrNoSpaceYet
+		return errcode.ErrNoSpaceYet
 	}
 	for transient() && began.Before(end) {
 		if !streams.Sleep(ctx, roomRetryEvery) {
-			return dms.Wrap(dms.Unavailable, context.Cause(ctx))
+			return errcode.Wrap(errcode.Unavailable, context.Cause(ctx))
 		}
 		began, err = time.Now(), try()
 	}

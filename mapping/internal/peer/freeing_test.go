@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 )
 
 func TestAwaitRoomWaitsOnlyWhileStorageIsBeingFreed(t *testing.T) {
@@ -49,8 +49,8 @@ func TestAwaitRoomNeverMakesAnEstimateFinal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var f Freeing
 		began := time.Now()
-		err := f.AwaitRoom(t.Context(), "p", func() error { return dms.ErrNoSpaceYet })
-		if took := time.Since(began); took != maxRoomWait || !errors.Is(err, &dms.Error{Code: dms.Unavailable}) {
+		err := f.AwaitRoom(t.Context(), "p", func() error { return errcode.ErrNoSpaceYet })
+		if took := time.Since(began); took != maxRoomWait || !errors.Is(err, &errcode.Error{Code: errcode.Unavailable}) {
 			t.Errorf("%v after %v", err, took)
 		}
 	})
@@ -72,7 +72,7 @@ func TestAwaitRoomLimitsTheWaitingRequests(t *testing.T) {
 				})
 			}
 			synctest.Wait()
-			if err := await(); !errors.Is(err, dms.ErrNoSpaceYet) {
+			if err := await(); !errors.Is(err, errcode.ErrNoSpaceYet) {
 				t.Errorf("one more request gets %v", err)
 			}
 			waiting.Wait()

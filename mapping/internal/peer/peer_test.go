@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dms/mapping/dms"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/base/errcode"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go"
@@ -23,9 +23,9 @@ func TestErrorsCrossNodes(t *testing.T) {
 		want         error
 	}{
 		"stopping":          {ErrStopping, "elsewhere", "", ErrElsewhere},
-		"stopping, wrapped": {dms.Wrap(dms.Unavailable, ErrStopping), "elsewhere", "", ErrElsewhere},
+		"stopping, wrapped": {errcode.Wrap(errcode.Unavailable, ErrStopping), "elsewhere", "", ErrElsewhere},
 		"stopping, in read": {project.ToError(ErrStopping), "elsewhere", "", ErrElsewhere},
-		"domain error":      {dms.Errorf(dms.QueueNotFound, "gone"), string(dms.QueueNotFound), "gone", &dms.Error{Code: dms.QueueNotFound, Message: "gone"}},
+		"domain error":      {errcode.Errorf(errcode.QueueNotFound, "gone"), string(errcode.QueueNotFound), "gone", &errcode.Error{Code: errcode.QueueNotFound, Message: "gone"}},
 		"not applied":       {ErrNotApplied, "elsewhere", "nothing was done", ErrNotApplied},
 		"starting":          {ErrStarting, "elsewhere", "nothing was done", ErrStarting},
 		"moved":             {ErrMoved, "moved", "", ErrMoved},

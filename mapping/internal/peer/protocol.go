@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
 
 	"github.com/nats-io/nats.go"
 )
@@ -36,7 +36,7 @@ const (
 	responseTimeout = time.Second
 )
 
-// Errors that a handler and a caller exchange, besides *dms.Error.
+// Errors that a handler and a caller exchange, besides *errcode.Error.
 var (
 	// ErrElsewhere means that the node does not coordinate the queue any more. The request may have been applied.
 	ErrElsewhere = errors.New("another node coordinates the queue")
@@ -54,7 +54,7 @@ var (
 	// ErrMoved means that the group's position was reset while a poll waited.
 	ErrMoved = errors.New("the consumer group's position was reset")
 	// ErrStopping means that this node is shutting down. Other nodes receive it as ErrElsewhere.
-	ErrStopping = dms.Errorf(dms.Unavailable, "the node is stopping; try again")
+	ErrStopping = errcode.Errorf(errcode.Unavailable, "the node is stopping; try again")
 )
 
 // Subject is the subject on which a node receives requests.
@@ -63,7 +63,7 @@ func Subject(node string) string { return requestPrefix + node }
 // rejectionOf encodes the error of a handler.
 func rejectionOf(err error) *nats.Msg {
 	m, status := &nats.Msg{Header: nats.Header{}}, statusElsewhere
-	own, known := errors.AsType[*dms.Error](err)
+	own, known := errors.AsType[*errcode.Error](err)
 	switch {
 	case errors.Is(err, ErrStopping): // not an error for the caller, which finds the next coordinator
 	case known:
@@ -91,7 +91,7 @@ func errorOf(m *nats.Msg) error {
 	case status == statusWaiting:
 		return ErrStillWaiting
 	case status != statusElsewhere:
-		return &dms.Error{Code: dms.Code(status), Message: string(m.Data)}
+		return &errcode.Error{Code: errcode.Code(status), Message: string(m.Data)}
 	case m.Header.Get(headerStarting) != "":
 		return ErrStarting
 	case string(m.Data) == bodyNotApplied:

@@ -1,6 +1,9 @@
 package push
 
-import "dms/mapping/dms"
+import (
+	"dms/mapping/dms"
+	"dms/tenancy/base/errcode"
+)
 
 // Config is what a node needs to deliver to HTTP targets.
 type Config struct {
@@ -10,7 +13,7 @@ type Config struct {
 }
 
 // ErrDisabled rejects a target that the node cannot serve.
-var ErrDisabled = dms.Errorf(dms.BadManageBody, "HTTP targets are not enabled on this service")
+var ErrDisabled = errcode.Errorf(errcode.BadManageBody, "HTTP targets are not enabled on this service")
 
 // Endpoint returns the protocol of a group's HTTP target. topic is the Queue.SQS of its queue.
 func (c Config) Endpoint(group dms.GroupRef, r dms.Routing, topic map[string]string) (dms.Endpoint, error) {
