@@ -9,7 +9,7 @@ import (
 	"dms/mapping/internal/browse"
 	"dms/mapping/layout"
 	"dms/mapping/project"
-	"dms/tenancy/panics"
+	"dms/tenancy/base/panics"
 	"dms/tenancy/streams"
 )
 

@@ -8,7 +8,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/panics"
+	"dms/tenancy/base/panics"
 )
 
 // A series is a large send request that is stored in parts. These constants estimate its storage overhead in bytes. The

@@ -6,7 +6,7 @@ import (
 	"io"
 	"time"
 
-	"dms/tenancy/panics"
+	"dms/tenancy/base/panics"
 	"dms/tenancy/streams"
 
 	"github.com/klauspost/compress/s2"

@@ -8,7 +8,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/panics"
+	"dms/tenancy/base/panics"
 	"dms/tenancy/streams"
 )
 

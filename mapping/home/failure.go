@@ -7,7 +7,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/internal/peer"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/panics"
+	"dms/tenancy/base/panics"
 	"dms/tenancy/streams"
 )
 

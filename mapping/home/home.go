@@ -13,7 +13,7 @@ import (
 	"dms/mapping/line"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/panics"
+	"dms/tenancy/base/panics"
 )
 
 // Home is the coordinator of one queue, and serves all its consumer groups. The coordinator is the node that wrote to the

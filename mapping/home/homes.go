@@ -14,7 +14,7 @@ import (
 	"dms/mapping/internal/push"
 	"dms/mapping/layout"
 	"dms/mapping/project"
-	"dms/tenancy/panics"
+	"dms/tenancy/base/panics"
 
 	"golang.org/x/sync/semaphore"
 )

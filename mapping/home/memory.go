@@ -9,7 +9,7 @@ import (
 	"dms/mapping/line"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/panics"
+	"dms/tenancy/base/panics"
 	"dms/tenancy/streams"
 )
 

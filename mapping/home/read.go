@@ -10,7 +10,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/panics"
+	"dms/tenancy/base/panics"
 	"dms/tenancy/streams"
 )
 

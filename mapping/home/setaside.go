@@ -8,7 +8,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
-	"dms/tenancy/panics"
+	"dms/tenancy/base/panics"
 )
 
 // JetStream can purge only a prefix of a stream cheaply, so one unsettled message pins all later ones. The coordinator copies

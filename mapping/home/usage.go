@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"dms/tenancy"
-	"dms/tenancy/panics"
+	"dms/tenancy/base/panics"
 )
 
 // A node that finds a project full asks all coordinators whether space is about to be freed, and shares its measurements.

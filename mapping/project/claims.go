@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dms/mapping/layout"
-	"dms/tenancy/panics"
+	"dms/tenancy/base/panics"
 	"dms/tenancy/streams"
 
 	"github.com/google/uuid"

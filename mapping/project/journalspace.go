@@ -6,7 +6,7 @@ import (
 
 	"dms/mapping/layout"
 	"dms/tenancy"
-	"dms/tenancy/panics"
+	"dms/tenancy/base/panics"
 	"dms/tenancy/streams"
 )
 

@@ -11,7 +11,7 @@ import (
 	"dms/monitor/alarm"
 	"dms/monitor/webhook"
 	"dms/tenancy"
-	"dms/tenancy/panics"
+	"dms/tenancy/base/panics"
 )
 
 // result is the result of an attempt to deliver a notification.

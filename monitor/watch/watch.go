@@ -13,7 +13,7 @@ import (
 	"dms/monitor/sample"
 	"dms/monitor/webhook"
 	"dms/tenancy"
-	"dms/tenancy/panics"
+	"dms/tenancy/base/panics"
 	"dms/tenancy/seal"
 	"dms/tenancy/stored"
 )

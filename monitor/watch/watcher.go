@@ -12,7 +12,7 @@ import (
 	"dms/monitor/history"
 	"dms/monitor/sample"
 	"dms/tenancy"
-	"dms/tenancy/panics"
+	"dms/tenancy/base/panics"
 	"dms/tenancy/stored"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/panics"
+	"dms/tenancy/base/panics"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"

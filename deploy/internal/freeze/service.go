@@ -13,7 +13,7 @@ import (
 	"dms/mapping"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/panics"
+	"dms/tenancy/base/panics"
 	"dms/tenancy/registry"
 	"dms/tenancy/streams"
 )

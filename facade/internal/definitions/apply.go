@@ -10,7 +10,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/panics"
+	"dms/tenancy/base/panics"
 )
 
 // Options control Apply.

@@ -14,7 +14,7 @@ import (
 	"dms/monitor/alarm"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/panics"
+	"dms/tenancy/base/panics"
 )
 
 // concurrency is how many queues are read or changed at a time.

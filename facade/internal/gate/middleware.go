@@ -10,7 +10,7 @@ import (
 	"dms/facade/limit"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/panics"
+	"dms/tenancy/base/panics"
 
 	"github.com/google/uuid"
 )

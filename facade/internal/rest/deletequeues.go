@@ -9,7 +9,7 @@ import (
 	"dms/facade/strictjson"
 	"dms/mapping/dms"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/panics"
+	"dms/tenancy/base/panics"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"dms/mapping/dms"
 	"dms/monitor/sample"
 	"dms/tenancy"
-	"dms/tenancy/panics"
+	"dms/tenancy/base/panics"
 )
 
 // The names of events.

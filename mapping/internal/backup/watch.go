@@ -13,7 +13,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
-	"dms/tenancy/panics"
+	"dms/tenancy/base/panics"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go"

@@ -5,7 +5,7 @@ import (
 	"context"
 	"sync"
 
-	"dms/tenancy/panics"
+	"dms/tenancy/base/panics"
 )
 
 // Load is a number of requests and the bytes of their bodies.
