@@ -8,9 +8,9 @@ import (
 
 	"dms/facade"
 	"dms/tenancy"
+	"dms/tenancy/base/seal"
 	"dms/tenancy/oidc"
 	"dms/tenancy/oidc/oidctest"
-	"dms/tenancy/seal"
 	"dms/tenancy/token"
 )
 

@@ -5,7 +5,7 @@ import (
 	"dms/facade/internal/sns"
 	"dms/mapping/dms"
 	"dms/tenancy"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 )
 
 // HTTPSubscriptions are the dependencies of SNS subscriptions over HTTP.

@@ -19,7 +19,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 	"dms/tenancy/stored"
 
 	"github.com/nats-io/nats.go"

@@ -20,7 +20,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/accounts"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 	"dms/tenancy/streams"
 	"dms/tenancy/testkit"
 )

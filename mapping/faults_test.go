@@ -19,7 +19,7 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 )
 
 // shortly returns a receive request with a visibility timeout of one second.

@@ -10,7 +10,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 
 	"github.com/google/go-cmp/cmp"
 )

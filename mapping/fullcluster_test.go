@@ -9,7 +9,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 	"dms/tenancy/testkit"
 )
 

@@ -14,7 +14,7 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 	"dms/tenancy/testkit"
 )
 

@@ -17,7 +17,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/accounts"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 
 	"github.com/nats-io/nats.go"
 )

@@ -11,7 +11,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/home"
 	"dms/mapping/layout"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 	"dms/tenancy/testkit"
 
 	"github.com/google/go-cmp/cmp"

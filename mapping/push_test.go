@@ -20,7 +20,7 @@ import (
 	"dms/mapping/internal/push"
 	"dms/monitor/webhook"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 	"dms/tenancy/testkit"
 )
 

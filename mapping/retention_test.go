@@ -10,7 +10,7 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
 	"dms/mapping/layout"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 )
 
 // A queue's messages expire while a delayed message waits and a FIFO group is idle. The servers then restart one by

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dms/deploy/keys"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 )
 
 // The cluster's keys give access to all its data, so they are also the credential for backups. Each request carries a sealed box

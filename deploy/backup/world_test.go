@@ -19,7 +19,7 @@ import (
 	"dms/mapping/layout"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go/jetstream"

@@ -16,7 +16,7 @@ import (
 	"dms/tenancy/accesskey"
 	"dms/tenancy/accounts"
 	"dms/tenancy/audit/trail"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 
 	"github.com/nats-io/nats.go"
 )

@@ -12,7 +12,7 @@ import (
 
 	"dms/deploy/disk"
 	"dms/deploy/files"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 	"dms/tenancy/stored"
 )
 

@@ -17,7 +17,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"golang.org/x/sys/unix"
 
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 )
 
 func TestStartRejectsInvalidOptionsAndData(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 
 	"github.com/google/uuid"
 	"github.com/nats-io/nkeys"

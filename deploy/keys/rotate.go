@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dms/deploy/files"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 )
 
 // Rotated names the keys that can be rotated.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 
 	"github.com/google/go-cmp/cmp"
 )

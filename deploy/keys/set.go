@@ -9,7 +9,7 @@ import (
 	"log/slog"
 	"slices"
 
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 
 	"github.com/google/uuid"
 	"github.com/nats-io/jwt/v2"

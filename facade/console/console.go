@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"dms/tenancy"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 
 	"golang.org/x/sync/semaphore"
 )

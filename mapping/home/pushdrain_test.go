@@ -13,7 +13,7 @@ import (
 	"dms/mapping/internal/push"
 	"dms/mapping/layout"
 	"dms/monitor/webhook"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 	"dms/tenancy/testkit"
 )
 

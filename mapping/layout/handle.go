@@ -9,7 +9,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/tenancy"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 )
 
 // A receipt handle is an encrypted record of one delivery. Any node can decrypt it, and clients cannot forge or modify

@@ -11,7 +11,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/tenancy"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 
 	"github.com/google/uuid"
 )

@@ -17,7 +17,7 @@ import (
 	"dms/mapping/dms"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 
 	"github.com/nats-io/nats.go"
 )

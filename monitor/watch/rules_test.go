@@ -8,7 +8,7 @@ import (
 
 	"dms/monitor/alarm"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 	"dms/tenancy/testkit"
 )
 

@@ -14,7 +14,7 @@ import (
 	"dms/monitor/webhook"
 	"dms/tenancy"
 	"dms/tenancy/base/panics"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 	"dms/tenancy/stored"
 )
 

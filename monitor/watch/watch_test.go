@@ -20,7 +20,7 @@ import (
 	"dms/monitor/history"
 	"dms/monitor/webhook"
 	"dms/tenancy"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 	"dms/tenancy/testkit"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"dms/monitor/alarm"
 	"dms/tenancy"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 )
 
 // sealer seals the stored secrets of webhooks.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"dms/tenancy"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 )
 
 func TestKeysOfABackupWorkWhereTheirSecretsCanBeOpened(t *testing.T) {

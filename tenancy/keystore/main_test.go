@@ -7,7 +7,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/tenancy"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 )
 
 var cluster *enginetest.Cluster

@@ -11,8 +11,8 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/tenancy"
+	"dms/tenancy/base/seal"
 	"dms/tenancy/records"
-	"dms/tenancy/seal"
 )
 
 func TestARevokedTokenIsRevokedOnEveryNode(t *testing.T) {

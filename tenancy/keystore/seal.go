@@ -8,8 +8,8 @@ import (
 
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
+	"dms/tenancy/base/seal"
 	"dms/tenancy/records"
-	"dms/tenancy/seal"
 	"dms/tenancy/stored"
 )
 

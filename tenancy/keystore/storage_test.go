@@ -15,8 +15,8 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
+	"dms/tenancy/base/seal"
 	"dms/tenancy/records"
-	"dms/tenancy/seal"
 	"dms/tenancy/stored"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/tenancy"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 	"dms/tenancy/session"
 	"dms/tenancy/testkit"
 

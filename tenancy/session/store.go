@@ -15,8 +15,8 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"dms/tenancy"
+	"dms/tenancy/base/seal"
 	"dms/tenancy/records"
-	"dms/tenancy/seal"
 	"dms/tenancy/stored"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/tenancy"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/tenancy"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dms/tenancy"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 )
 
 const project tenancy.ProjectID = "77b6a44cba5143ab91d13ab9a8ff44fd"

@@ -10,8 +10,8 @@ import (
 	"dms/mapping/layout"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
+	"dms/tenancy/base/seal"
 	"dms/tenancy/registry"
-	"dms/tenancy/seal"
 )
 
 // PreviewRestore runs the checks of a restore, and changes nothing.

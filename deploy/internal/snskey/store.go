@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"dms/mapping/control"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 )
 
 const (

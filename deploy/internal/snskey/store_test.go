@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 
 	"dms/mapping/control"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 )
 
 type oneRecord struct {

@@ -15,7 +15,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 
 	"github.com/google/uuid"
 )

@@ -16,7 +16,7 @@ import (
 	"dms/mapping/dms"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 )
 
 // fixture has one subscription in each project, and records requests instead of sending them.

@@ -9,7 +9,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/tenancy"
-	"dms/tenancy/seal"
+	"dms/tenancy/base/seal"
 )
 
 // Secrets seals the signing secrets and Authorization values of targets. Both open only in their project, whose queue and group IDs a
