@@ -9,7 +9,7 @@ import (
 	"os"
 
 	"dms/tenancy"
-	"dms/tenancy/textfile"
+	"dms/tenancy/base/textfile"
 
 	"github.com/spf13/cobra"
 )

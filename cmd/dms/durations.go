@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"dms/tenancy/textfile"
+	"dms/tenancy/base/textfile"
 )
 
 const day = textfile.Day

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dms/tenancy/textfile"
+	"dms/tenancy/base/textfile"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"

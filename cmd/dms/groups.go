@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/facade/client"
-	"dms/tenancy/textfile"
+	"dms/tenancy/base/textfile"
 
 	"github.com/spf13/cobra"
 )

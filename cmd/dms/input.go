@@ -11,7 +11,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"dms/tenancy/textfile"
+	"dms/tenancy/base/textfile"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/text/encoding/unicode"

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/tenancy/textfile"
+	"dms/tenancy/base/textfile"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"

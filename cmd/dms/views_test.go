@@ -9,7 +9,7 @@ import (
 
 	"dms/deploy/backup"
 	"dms/tenancy/audit"
-	"dms/tenancy/textfile"
+	"dms/tenancy/base/textfile"
 )
 
 func TestDurationsAcceptDays(t *testing.T) {

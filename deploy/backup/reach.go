@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"dms/deploy/keys"
-	"dms/tenancy/textfile"
+	"dms/tenancy/base/textfile"
 )
 
 // Address says where a service is.

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/tenancy/textfile"
+	"dms/tenancy/base/textfile"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )

@@ -12,7 +12,7 @@ import (
 	"regexp"
 	"strings"
 
-	"dms/tenancy/textfile"
+	"dms/tenancy/base/textfile"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )

@@ -13,7 +13,7 @@ import (
 	"dms/deploy/files"
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
-	"dms/tenancy/textfile"
+	"dms/tenancy/base/textfile"
 )
 
 // ReadAccessKeys returns the configured access keys with their secrets.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"dms/facade/strictjson"
-	"dms/tenancy/textfile"
+	"dms/tenancy/base/textfile"
 
 	"go.yaml.in/yaml/v3"
 )

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/tenancy/textfile"
+	"dms/tenancy/base/textfile"
 
 	"go.yaml.in/yaml/v3"
 )

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"strings"
 
+	"dms/tenancy/base/textfile"
 	"dms/tenancy/oidc"
-	"dms/tenancy/textfile"
 )
 
 const (

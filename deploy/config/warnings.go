@@ -5,7 +5,7 @@ import (
 	"os"
 	"strings"
 
-	"dms/tenancy/textfile"
+	"dms/tenancy/base/textfile"
 
 	"go.yaml.in/yaml/v3"
 )

@@ -16,7 +16,7 @@ import (
 	"path/filepath"
 
 	"dms/deploy/files"
-	"dms/tenancy/textfile"
+	"dms/tenancy/base/textfile"
 
 	jose "github.com/go-jose/go-jose/v4"
 )

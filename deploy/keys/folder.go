@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"dms/deploy/files"
-	"dms/tenancy/textfile"
+	"dms/tenancy/base/textfile"
 
 	"github.com/google/uuid"
 	"github.com/nats-io/nkeys"

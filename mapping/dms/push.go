@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/textfile"
+	"dms/tenancy/base/textfile"
 )
 
 // Limits of HTTP targets.

@@ -11,7 +11,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/filter/internal/expression"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/textfile"
+	"dms/tenancy/base/textfile"
 )
 
 // Message is what a search can use of a message.

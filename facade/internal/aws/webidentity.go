@@ -19,7 +19,7 @@ import (
 	"dms/facade/sqs"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/textfile"
+	"dms/tenancy/base/textfile"
 )
 
 const (

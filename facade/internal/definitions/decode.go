@@ -11,7 +11,7 @@ import (
 	"strings"
 	"sync"
 
-	"dms/tenancy/textfile"
+	"dms/tenancy/base/textfile"
 
 	"go.yaml.in/yaml/v3"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/facade/sqs"
-	"dms/tenancy/textfile"
+	"dms/tenancy/base/textfile"
 
 	"go.yaml.in/yaml/v3"
 )

@@ -6,7 +6,7 @@ import (
 	"dms/facade/internal/decode"
 	"dms/facade/strictjson"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/textfile"
+	"dms/tenancy/base/textfile"
 )
 
 // Methods of authentication.

@@ -11,7 +11,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/textfile"
+	"dms/tenancy/base/textfile"
 	"dms/tenancy/token"
 
 	"github.com/go-chi/chi/v5"

@@ -12,7 +12,7 @@ import (
 
 	"dms/facade/sqs"
 	"dms/mapping/dms"
-	"dms/tenancy/textfile"
+	"dms/tenancy/base/textfile"
 )
 
 // maxAttribute limits the bytes of an attribute value, except for Policy and FilterPolicy.

@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dms/tenancy/textfile"
+	"dms/tenancy/base/textfile"
 	"dms/tenancy/tlsreload"
 )
 
