@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"dms/tenancy/base/textfile"
-	"dms/tenancy/tlsreload"
+	"dms/tenancy/base/tlsreload"
 )
 
 const otlpPrefix = "OTEL_EXPORTER_OTLP_"

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"dms/tenancy/tlsreload"
+	"dms/tenancy/base/tlsreload"
 
 	"go.opentelemetry.io/otel/exporters/otlp/otlpmetric/otlpmetricgrpc"
 	"go.opentelemetry.io/otel/exporters/otlp/otlpmetric/otlpmetrichttp"
