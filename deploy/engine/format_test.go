@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/tenancy/stored/storedtest"
+	"dms/tenancy/base/stored/storedtest"
 )
 
 func TestDataDirectoryRecordsFormatAndServerVersion(t *testing.T) {

@@ -3,7 +3,7 @@ package keystore
 import (
 	"testing"
 
-	"dms/tenancy/stored/storedtest"
+	"dms/tenancy/base/stored/storedtest"
 )
 
 func TestWhatALaterVersionAddedIsKept(t *testing.T) { storedtest.Keeps(t, new(record)) }

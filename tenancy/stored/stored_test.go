@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"dms/tenancy/base/stored/storedtest"
 	"dms/tenancy/stored"
-	"dms/tenancy/stored/storedtest"
 )
 
 type thing struct {
