@@ -20,7 +20,7 @@ import (
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/base/seal"
-	"dms/tenancy/stored"
+	"dms/tenancy/base/stored"
 
 	"github.com/nats-io/nats.go"
 )

@@ -11,8 +11,8 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
+	"dms/tenancy/base/stored"
 	"dms/tenancy/base/stored/storedtest"
-	"dms/tenancy/stored"
 	"dms/tenancy/streams"
 )
 

@@ -13,7 +13,7 @@ import (
 	"dms/deploy/disk"
 	"dms/deploy/files"
 	"dms/tenancy/base/seal"
-	"dms/tenancy/stored"
+	"dms/tenancy/base/stored"
 )
 
 const identityFile = "member.json"

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
-	"dms/tenancy/stored"
+	"dms/tenancy/base/stored"
 )
 
 // Delivery is the JSON form in which a consumer group's dms.DeliveryPolicy is stored: pause state, rate limit, in-flight

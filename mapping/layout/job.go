@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 
 	"dms/mapping/dms"
-	"dms/tenancy/stored"
+	"dms/tenancy/base/stored"
 )
 
 // Job is the stored state of a redrive job, which moves dead letters in the background. It is updated only by

@@ -1,7 +1,7 @@
 package layout
 
 import (
-	"dms/tenancy/stored"
+	"dms/tenancy/base/stored"
 )
 
 // JSON encoding of stored records. These methods preserve unknown fields that a newer version has added.

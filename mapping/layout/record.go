@@ -8,7 +8,7 @@ import (
 	"dms/mapping/dms"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/stored"
+	"dms/tenancy/base/stored"
 )
 
 // Record holds a queue's mutable metadata: consumer groups, tags and updated attributes. It is written by

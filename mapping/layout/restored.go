@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
-	"dms/tenancy/stored"
+	"dms/tenancy/base/stored"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go/jetstream"

@@ -8,7 +8,7 @@ import (
 
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/stored"
+	"dms/tenancy/base/stored"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go"

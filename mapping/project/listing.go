@@ -12,7 +12,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/stored"
+	"dms/tenancy/base/stored"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go/jetstream"

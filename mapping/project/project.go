@@ -14,7 +14,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
-	"dms/tenancy/stored"
+	"dms/tenancy/base/stored"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go"

@@ -11,7 +11,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/monitor/sample"
-	"dms/tenancy/stored"
+	"dms/tenancy/base/stored"
 
 	"github.com/google/uuid"
 )

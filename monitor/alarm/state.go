@@ -8,7 +8,7 @@ import (
 
 	"dms/monitor/sample"
 	"dms/tenancy"
-	"dms/tenancy/stored"
+	"dms/tenancy/base/stored"
 )
 
 // Status is the state of an alarm for one queue or group.

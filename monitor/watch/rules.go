@@ -16,7 +16,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/audit"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/stored"
+	"dms/tenancy/base/stored"
 )
 
 func ruleKey(project tenancy.ProjectID, id alarm.ID) string {

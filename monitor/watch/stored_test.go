@@ -11,8 +11,8 @@ import (
 
 	"dms/monitor/alarm"
 	"dms/tenancy/base/errcode"
+	"dms/tenancy/base/stored"
 	"dms/tenancy/base/stored/storedtest"
-	"dms/tenancy/stored"
 	"dms/tenancy/testkit"
 )
 

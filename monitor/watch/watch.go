@@ -15,7 +15,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/base/seal"
-	"dms/tenancy/stored"
+	"dms/tenancy/base/stored"
 )
 
 // Options configure a Watch. Only Alertmanager, Begin, Unreadable and Now may be missing.

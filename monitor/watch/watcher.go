@@ -13,7 +13,7 @@ import (
 	"dms/monitor/sample"
 	"dms/tenancy"
 	"dms/tenancy/base/panics"
-	"dms/tenancy/stored"
+	"dms/tenancy/base/stored"
 )
 
 // watcher takes samples and evaluates the alarms, on the node that holds the lease. It runs in one

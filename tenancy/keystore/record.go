@@ -9,8 +9,8 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
 	"dms/tenancy/base/seal"
+	"dms/tenancy/base/stored"
 	"dms/tenancy/records"
-	"dms/tenancy/stored"
 )
 
 // record is the stored record of an access key, in JSON. A later version may add members. They are

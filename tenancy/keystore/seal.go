@@ -9,8 +9,8 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
 	"dms/tenancy/base/seal"
+	"dms/tenancy/base/stored"
 	"dms/tenancy/records"
-	"dms/tenancy/stored"
 )
 
 // bound returns what a secret is sealed with. It names the place of the secret, so that nobody can

@@ -16,8 +16,8 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
 	"dms/tenancy/base/seal"
+	"dms/tenancy/base/stored"
 	"dms/tenancy/records"
-	"dms/tenancy/stored"
 )
 
 func TestSecretsAreSealedAtRest(t *testing.T) {

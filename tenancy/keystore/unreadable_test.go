@@ -8,7 +8,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/tenancy"
-	"dms/tenancy/stored"
+	"dms/tenancy/base/stored"
 )
 
 // A member that has another kind of value in a later version does not hide whose key it is.

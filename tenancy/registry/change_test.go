@@ -14,8 +14,8 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/tenancy"
+	"dms/tenancy/base/stored"
 	"dms/tenancy/base/stored/storedtest"
-	"dms/tenancy/stored"
 )
 
 func TestStorageThatCannotBeMadeIsTriedAgain(t *testing.T) {

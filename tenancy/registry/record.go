@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/tenancy"
-	"dms/tenancy/stored"
+	"dms/tenancy/base/stored"
 )
 
 // record is the stored record of a project, in JSON. A later version may add members. They are

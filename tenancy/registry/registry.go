@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"dms/tenancy"
+	"dms/tenancy/base/stored"
 	"dms/tenancy/records"
-	"dms/tenancy/stored"
 	"dms/tenancy/streams"
 
 	"github.com/nats-io/nats.go"

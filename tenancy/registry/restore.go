@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/tenancy"
-	"dms/tenancy/stored"
+	"dms/tenancy/base/stored"
 	"dms/tenancy/streams"
 )
 

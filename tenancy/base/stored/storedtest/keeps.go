@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dms/tenancy/stored"
+	"dms/tenancy/base/stored"
 )
 
 // Keeps fills a record with something everywhere, and with a member that nobody knows in

@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"dms/tenancy/base/stored"
 	"dms/tenancy/base/stored/storedtest"
-	"dms/tenancy/stored"
 )
 
 type thing struct {
