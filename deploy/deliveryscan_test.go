@@ -8,8 +8,8 @@ import (
 	"dms/deploy/deploytest"
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/streams"
-	"dms/tenancy/testkit"
 
 	"github.com/nats-io/nats.go"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // expectQuery sends an unsigned request of the Query protocol and checks a part of the response.

@@ -26,7 +26,7 @@ import (
 	"dms/deploy/keys"
 	"dms/deploy/porttest"
 	"dms/tenancy"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 
 	"go.uber.org/goleak"
 )

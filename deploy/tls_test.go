@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"dms/facade"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/certtest"
-	"dms/tenancy/testkit"
 )
 
 // tlsService is a test server that reloads its certificate. It responds with the common name of the client's

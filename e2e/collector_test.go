@@ -16,7 +16,7 @@ import (
 	"testing"
 
 	"dms/deploy/porttest"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // collected is the output of the program in ./collector: one item per span and per gauge value.

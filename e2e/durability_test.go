@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 
 	"github.com/google/go-cmp/cmp"
 )

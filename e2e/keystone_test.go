@@ -10,7 +10,7 @@ import (
 	"github.com/chnsz/golangsdk/openstack/dms/v1/queues"
 	"github.com/chnsz/golangsdk/openstack/identity/v3/tokens"
 
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // discovered returns the older vendor's client after it has found the service by itself:

@@ -8,7 +8,7 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/deploytest"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // The nodes run in the test's process, where "make soak-race" watches them with the race detector.

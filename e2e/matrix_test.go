@@ -16,7 +16,7 @@ import (
 	"dms/deploy/keys"
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/token"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // noBody is the hash of a body without bytes.

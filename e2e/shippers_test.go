@@ -17,7 +17,7 @@ import (
 	"dms/deploy/deploytest"
 	"dms/deploy/porttest"
 	"dms/tenancy"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // shipperShape is the default request of a log shipper. Both Fluent Bit and Vector send one JSON array unless they are configured for lines.

@@ -22,7 +22,7 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 	"github.com/google/go-cmp/cmp"
 
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // sqsClient is the official client of Amazon SQS for a project of the shared service.

@@ -15,7 +15,7 @@ import (
 	"dms/deploy"
 	"dms/deploy/deploytest"
 	"dms/deploy/porttest"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // syslog-ng, configured as in the manual, follows a file while the quota fills up and the node crashes and restarts.

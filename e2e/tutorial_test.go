@@ -22,7 +22,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 
 	"github.com/google/go-cmp/cmp"
 )

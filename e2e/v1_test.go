@@ -12,7 +12,7 @@ import (
 	"github.com/chnsz/golangsdk/openstack/dms/v1/queues"
 	"github.com/google/go-cmp/cmp"
 
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // v1Clients are the older vendor's client for the first project, once with a token and

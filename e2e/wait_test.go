@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // waitLimit is how long a test waits for what has to come about.

@@ -16,7 +16,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/audit"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"

@@ -14,9 +14,9 @@ import (
 	"dms/facade"
 	"dms/facade/openapitest"
 	"dms/tenancy"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/certtest"
 	"dms/tenancy/oidc/oidctest"
-	"dms/tenancy/testkit"
 )
 
 // boundService is an API that requests client certificates and uses real verifiers.

@@ -15,7 +15,7 @@ import (
 	"dms/facade"
 	"dms/mapping/dms"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // waiting blocks each receive until its context ends, and counts the waiting calls.

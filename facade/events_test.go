@@ -17,7 +17,7 @@ import (
 	"dms/facade/openapitest"
 	"dms/mapping/dms"
 	"dms/tenancy"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -13,7 +13,7 @@ import (
 	"dms/facade"
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // webIdentities accepts the tokens that end in secret40.

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")

@@ -13,7 +13,7 @@ import (
 	"dms/facade/openapitest"
 	"dms/mapping/dms"
 	"dms/tenancy"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"dms/facade"
 	"dms/facade/limit"
 	"dms/tenancy"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 func limited(t *testing.T, f *fake, l facade.Limits) (*service, *testkit.Clock) {

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"unicode"
 
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // The test puts line breaks, escape sequences and JSON wherever a caller can send text, and canaries in place of secrets.

@@ -10,7 +10,7 @@ import (
 	"dms/facade"
 	"dms/mapping/dms"
 	"dms/tenancy"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 func serveWithLedger(t *testing.T, f *fake) (*service, *tenancy.MemoryLedger) {

@@ -9,7 +9,7 @@ import (
 	"dms/facade"
 	"dms/facade/openapitest"
 	"dms/tenancy"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // everyPath iterates over the documented paths that have the method, with their parameters filled in.

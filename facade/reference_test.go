@@ -15,7 +15,7 @@ import (
 	"dms/facade/internal/sns"
 	"dms/facade/sqs"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // In this text, ´ stands for a backtick.

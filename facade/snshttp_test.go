@@ -12,7 +12,7 @@ import (
 	"dms/facade/sqs"
 	"dms/mapping/dms"
 	"dms/tenancy"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // oneTopic is a topic with one subscription.

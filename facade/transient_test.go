@@ -16,7 +16,7 @@ import (
 	"dms/mapping/dms"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // anyQueue resolves every name to one standard queue.

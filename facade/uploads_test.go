@@ -20,7 +20,7 @@ import (
 	"dms/facade"
 	"dms/facade/limit"
 	"dms/tenancy"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 const bodySize = 1000 // the length that upload declares

@@ -9,7 +9,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/home"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 
 	"github.com/google/go-cmp/cmp"
 )

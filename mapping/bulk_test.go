@@ -9,7 +9,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 func bulkRequest(n int) (req dms.Send) {

@@ -9,7 +9,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 
 	"github.com/google/go-cmp/cmp"
 )

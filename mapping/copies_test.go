@@ -10,7 +10,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -9,7 +9,7 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 func setRetention(t testing.TB, b *Broker, queue dms.QueueRef, retention time.Duration) {

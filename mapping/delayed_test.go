@@ -21,8 +21,8 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy/accounts"
 	"dms/tenancy/base/seal"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/streams"
-	"dms/tenancy/testkit"
 )
 
 // storeDelayed stores delayed messages without notifying the coordinator, as if a node had crashed.

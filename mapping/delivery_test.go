@@ -11,7 +11,7 @@ import (
 	"dms/mapping/home"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // hourBackoff outlasts every test.

@@ -16,8 +16,8 @@ import (
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/seal"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/streams"
-	"dms/tenancy/testkit"
 )
 
 func TestManyMessagesAreSentDuringHibernation(t *testing.T) { sendDuringHibernation(t, 60) }

@@ -13,8 +13,8 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/internal/cores"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/streams"
-	"dms/tenancy/testkit"
 )
 
 func TestFiltersOfAProjectUseAtMostHalfOfTheCores(t *testing.T) {

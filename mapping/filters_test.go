@@ -12,7 +12,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // storeFilter sets a group's filter as an earlier version could, without the limits for new filters.

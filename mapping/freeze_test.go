@@ -7,7 +7,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/tenancy"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // freezable returns the switch that freezes all projects of a broker that has not opened any yet.

@@ -10,7 +10,7 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/seal"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // A cluster supports a limited number of Raft groups. Each queue uses one, as can each active consumer group of a

@@ -15,7 +15,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/seal"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // largeBody fills a small quota with few messages.

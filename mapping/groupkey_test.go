@@ -9,7 +9,7 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -7,7 +7,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // The coordinator restarts after each scenario, so every outcome is either proven or "settled".

@@ -13,7 +13,7 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // idleWait is the wait of polls that must end early. A lost wake-up shows as a poll that takes this long.

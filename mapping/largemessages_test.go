@@ -7,7 +7,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // Streams created by earlier versions have a lower message size limit.

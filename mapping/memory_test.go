@@ -13,7 +13,7 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // testLedgers holds the memory ledgers that tests have configured, by project.

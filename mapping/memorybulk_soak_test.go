@@ -14,7 +14,7 @@ import (
 	"dms/mapping/line"
 	"dms/mapping/project"
 	"dms/tenancy"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 func TestGroupsOfStandardQueuesShedTheirLookAhead(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/line"
 	"dms/tenancy"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // These tests move thousands of messages each. Under the race detector, they would starve the tests beside them.

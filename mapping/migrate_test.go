@@ -12,7 +12,7 @@ import (
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/tenancy/base/seal"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats.go/jetstream"

@@ -11,7 +11,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -7,7 +7,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 type outcomes = dms.OutcomeCounts

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 func rejectBad(r hookRequest) int {

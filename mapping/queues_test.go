@@ -10,7 +10,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // Nodes concurrently create queues with the same name, some with a stream and some without.

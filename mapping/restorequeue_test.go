@@ -11,8 +11,8 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/streams"
-	"dms/tenancy/testkit"
 
 	"github.com/nats-io/nats.go/jetstream"
 )

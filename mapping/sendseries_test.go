@@ -15,7 +15,7 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // newSeries returns the requests for parts with the given numbers of messages. Each body starts with its position.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"dms/mapping/dms"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // A forwarder reads and leases messages only while it holds a concurrency slot, so memory does not grow with the number

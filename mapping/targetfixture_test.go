@@ -14,8 +14,8 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/streams"
-	"dms/tenancy/testkit"
 )
 
 // pubSub is a project whose subscriptions match the payloads that contain their attribute "contains".

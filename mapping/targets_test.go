@@ -12,7 +12,7 @@ import (
 	"dms/mapping/layout"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 func TestTargetReceivesMatchingMessagesWithoutPolls(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 	"dms/monitor/sample"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"dms/deploy/porttest"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/certtest"
-	"dms/tenancy/testkit"
 )
 
 const testProject = "8f14e45fceea167a5a36dedd4bea2543"

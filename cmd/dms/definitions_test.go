@@ -12,7 +12,7 @@ import (
 	"dms/facade/client"
 	"dms/facade/openapitest"
 	"dms/facade/sqs"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 
 	"github.com/google/go-cmp/cmp"
 )

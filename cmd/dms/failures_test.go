@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // cannedService responds by the last path element, and otherwise with 503. It returns a log of the requests.

@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"dms/deploy/porttest"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/oidc/oidctest"
-	"dms/tenancy/testkit"
 
 	jose "github.com/go-jose/go-jose/v4"
 	"golang.org/x/oauth2"

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"dms/deploy"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 
 	"go.uber.org/goleak"
 )

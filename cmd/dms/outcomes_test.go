@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"dms/facade/client"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 func eventuallyMatches(t *testing.T, pattern string, args ...string) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 
 	"github.com/spf13/cobra"
 )

@@ -11,7 +11,7 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/deploytest"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 func TestTheManualFetchesTheMessagesThatABackupLacked(t *testing.T) {

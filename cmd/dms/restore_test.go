@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"dms/deploy/backup"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/certtest"
-	"dms/tenancy/testkit"
 )
 
 func TestRestoreVerifiesWithoutAService(t *testing.T) {

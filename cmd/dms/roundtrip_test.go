@@ -16,7 +16,7 @@ import (
 	"testing"
 
 	"dms/facade/client"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // TestFilesRoundTrip shares one service between the tests of definitions files and message files.

@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"dms/deploy"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/certtest"
 	"dms/tenancy/oidc/oidctest"
-	"dms/tenancy/testkit"
 
 	jose "github.com/go-jose/go-jose/v4"
 	"github.com/spf13/cobra"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 
 	"golang.org/x/sys/unix"
 )

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // shows checks a command's output with runs of spaces collapsed.

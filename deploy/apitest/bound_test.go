@@ -10,9 +10,9 @@ import (
 	"dms/deploy"
 	"dms/deploy/deploytest"
 	"dms/tenancy"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/certtest"
 	"dms/tenancy/oidc/oidctest"
-	"dms/tenancy/testkit"
 )
 
 // Three nodes with two issuers and client certificates: what a token is bound to and

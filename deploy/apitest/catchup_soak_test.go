@@ -13,7 +13,7 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/deploytest"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 func TestANodeServesThroughItsPeersWhileItCatchesUp(t *testing.T) {

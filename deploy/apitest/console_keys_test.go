@@ -11,8 +11,8 @@ import (
 	"dms/deploy"
 	"dms/deploy/deploytest"
 	"dms/tenancy"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/certtest"
-	"dms/tenancy/testkit"
 )
 
 func TestConsoleSignInWithAccessKey(t *testing.T) {

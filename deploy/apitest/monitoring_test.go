@@ -17,7 +17,7 @@ import (
 	"dms/deploy/deploytest"
 	"dms/monitor/webhook"
 	"dms/tenancy"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // watched lets a cluster sample often, and notify on this machine.

@@ -18,7 +18,7 @@ import (
 	"dms/facade/openapitest"
 	awssqs "dms/facade/sqs"
 	"dms/tenancy/accesskey"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // contents is part of every message, and of every failure reason, that the key must not see.

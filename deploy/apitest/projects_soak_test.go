@@ -10,7 +10,7 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/deploytest"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 func TestHundredsOfTenantsFit(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"dms/deploy/deploytest"
 	"dms/tenancy/accesskey"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // sqs does an action as an SQS client of a node does, and returns the answer.

@@ -18,9 +18,9 @@ import (
 	awssqs "dms/facade/sqs"
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/certtest"
 	"dms/tenancy/oidc/oidctest"
-	"dms/tenancy/testkit"
 )
 
 // workload calls one node like an AWS SDK.

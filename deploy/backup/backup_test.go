@@ -22,8 +22,8 @@ import (
 	"dms/mapping"
 	"dms/mapping/layout"
 	"dms/tenancy"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/streams"
-	"dms/tenancy/testkit"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/klauspost/compress/s2"

@@ -11,7 +11,7 @@ import (
 	"dms/mapping"
 	"dms/mapping/dms"
 	"dms/mapping/layout"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"

@@ -21,8 +21,8 @@ import (
 
 	"dms/deploy/backup"
 	"dms/tenancy"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/certtest"
-	"dms/tenancy/testkit"
 
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/certtest"
-	"dms/tenancy/testkit"
 )
 
 // mockOnly is a transport that reaches one test server and nothing else.

@@ -9,7 +9,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // forwardingHistory is randomHistory with a source whose messages count only once they have reached its target.

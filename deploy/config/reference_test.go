@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"dms/tenancy"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // Caller speaks to one node with a token, on connections of its own.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/mapping"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // Recovery is how long tests wait for nodes that are started anew, replaced or repaired:

@@ -14,7 +14,7 @@ import (
 
 	"dms/deploy/engine"
 	"dms/deploy/engine/enginetest"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 
 	"github.com/nats-io/nats.go/jetstream"
 )

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 
 	"golang.org/x/sys/unix"
 )

@@ -11,7 +11,7 @@ import (
 
 	"dms/deploy/engine"
 	"dms/deploy/engine/enginetest"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 
 	"github.com/nats-io/nats-server/v2/server"
 )

@@ -18,7 +18,7 @@ import (
 	"dms/deploy/engine"
 	"dms/monitor/cluster"
 	"dms/tenancy"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // clusterState asks a node how the cluster is.

@@ -24,8 +24,8 @@ import (
 	"time"
 
 	"dms/e2e"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/certtest"
-	"dms/tenancy/testkit"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // A long run is made by make chaos.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 func TestExpiredMessagesStayExpiredAfterACrashOfAllNodes(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"dms/e2e"
 	"dms/e2e/cluster"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 var consumerReads = regexp.MustCompile(`dms_group_read_messages_total\{[^}]*path="consumer"[^}]*\} (\d+)`)

@@ -14,7 +14,7 @@ import (
 
 	"dms/e2e"
 	"dms/e2e/cluster"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // smallNodes is a cluster whose nodes have the smallest memory budget.

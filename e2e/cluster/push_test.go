@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"dms/e2e/cluster"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 const (

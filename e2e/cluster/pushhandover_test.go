@@ -17,7 +17,7 @@ import (
 	"dms/e2e"
 	"dms/e2e/cluster"
 	"dms/e2e/workload"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // All clients use the first node. The queues begin on the second, so balancing has work until that node restarts, and none afterwards.

@@ -23,7 +23,7 @@ import (
 	"dms/e2e/cluster"
 	"dms/facade/sqs"
 	"dms/tenancy/accesskey"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"testing"
 
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 func TestStatusesAllowOnlyTheirConclusions(t *testing.T) {

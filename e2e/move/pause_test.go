@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/streams"
-	"dms/tenancy/testkit"
 )
 
 var megabytes = flag.Int("move.megabytes", 100, "size of the message bodies in TestMoving100MBPausesBriefly")

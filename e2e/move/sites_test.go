@@ -23,7 +23,7 @@ import (
 
 	"dms/e2e"
 	"dms/e2e/cluster"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 const waitLimit = 3 * time.Minute

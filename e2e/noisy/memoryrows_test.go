@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"dms/e2e"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // memoryRows has a row for each budget that a project has on a node. See projectRows for subscriptions and console sessions.

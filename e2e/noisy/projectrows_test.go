@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dms/e2e"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 const subscriptionsLimit = "Subscriptions per topic; groups with a target per queue"

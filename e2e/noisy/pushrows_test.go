@@ -8,7 +8,7 @@ import (
 	"net/http/httptest"
 	"sync/atomic"
 
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 const projectRequests = 256 // per node

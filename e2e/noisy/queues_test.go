@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"dms/e2e"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // How the noisy tenant creates, fills and drains queues.

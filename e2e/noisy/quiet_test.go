@@ -16,7 +16,7 @@ import (
 
 	"dms/e2e"
 	"dms/e2e/cluster"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 const (

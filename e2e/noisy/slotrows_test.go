@@ -13,7 +13,7 @@ import (
 
 	"dms/e2e"
 	"dms/tenancy/accesskey"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // slotRows fill the limits that precede authentication, and the slots for notifications.

@@ -10,7 +10,7 @@ import (
 
 	"dms/e2e"
 	"dms/tenancy"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 const (

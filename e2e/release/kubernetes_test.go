@@ -16,8 +16,8 @@ import (
 	"testing"
 
 	"dms/deploy/porttest"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/certtest"
-	"dms/tenancy/testkit"
 )
 
 // controlPlane is etcd, kube-apiserver and kube-controller-manager on loopback. It has no kubelet, so tests set the status of pods.

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"dms/e2e"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // run runs a program to its end, and returns what it writes.

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"dms/e2e"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // chartWithoutHooks is the commit of release 0.7.0.

@@ -21,8 +21,8 @@ import (
 	"dms/e2e"
 	"dms/e2e/cluster"
 	"dms/tenancy"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/streams"
-	"dms/tenancy/testkit"
 )
 
 var seedFlag = flag.Uint64("siteloss.seed", 0, "seed of the first run; 0 picks a new one")

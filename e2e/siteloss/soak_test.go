@@ -13,7 +13,7 @@ import (
 
 	"dms/deploy/backup"
 	"dms/e2e"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 func TestFollowedSitesAreLostAtRandomMoments(t *testing.T) {

@@ -22,7 +22,7 @@ import (
 	"dms/e2e/cluster"
 	"dms/e2e/history"
 	"dms/e2e/workload"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 var (

@@ -11,7 +11,7 @@ import (
 
 	"dms/e2e/cluster"
 	"dms/e2e/workload"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 const (

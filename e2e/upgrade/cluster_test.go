@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dms/e2e/cluster"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 const stopLimit = time.Minute

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/e2e/history"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // The clients of the queues with an HTTP target or a delivery policy. These queues are not among a tenant's, so an

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 func (w *World) countStored(status, messages int) {

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"dms/e2e/history"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // tenant is a project and what it has.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 func serve(t *testing.T, h http.HandlerFunc) *Client {

@@ -12,8 +12,8 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/control"
 	"dms/tenancy/accounts"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/streams"
-	"dms/tenancy/testkit"
 
 	"github.com/nats-io/nats.go/jetstream"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 var (

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"dms/mapping/dms"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 func TestNodeWithAWrongClockCoordinatesNothing(t *testing.T) {

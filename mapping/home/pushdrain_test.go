@@ -14,7 +14,7 @@ import (
 	"dms/mapping/layout"
 	"dms/monitor/webhook"
 	"dms/tenancy/base/seal"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // addHTTPTarget adds a group whose endpoint calls hold before it responds. The returned function checks the next request's body.

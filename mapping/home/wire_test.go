@@ -11,8 +11,8 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
 	"dms/mapping/layout"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/streams"
-	"dms/tenancy/testkit"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats.go"

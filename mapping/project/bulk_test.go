@@ -10,7 +10,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // storeFunc makes one attempt to store a request of n messages with an Idempotency-Key.

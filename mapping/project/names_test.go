@@ -5,7 +5,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 func TestStreamCreatedSinceLastCountKeepsItsName(t *testing.T) {

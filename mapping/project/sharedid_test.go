@@ -10,8 +10,8 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/streams"
-	"dms/tenancy/testkit"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"

@@ -6,7 +6,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 
 	"github.com/nats-io/nats.go"
 )

@@ -15,7 +15,7 @@ import (
 
 	"dms/monitor/alarm"
 	"dms/tenancy"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 func TestABacklogIsToldWhenItComesAndWhenItGoes(t *testing.T) {

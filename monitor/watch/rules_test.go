@@ -9,7 +9,7 @@ import (
 	"dms/monitor/alarm"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/seal"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 func TestDeletedAlarmsAreForgotten(t *testing.T) {

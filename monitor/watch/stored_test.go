@@ -13,7 +13,7 @@ import (
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/stored"
 	"dms/tenancy/base/stored/storedtest"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 func TestRecordsThatCannotBeReadStopTheirAlarmsAlone(t *testing.T) {

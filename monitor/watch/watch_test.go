@@ -21,7 +21,7 @@ import (
 	"dms/monitor/webhook"
 	"dms/tenancy"
 	"dms/tenancy/base/seal"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 
 	jose "github.com/go-jose/go-jose/v4"
 
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/oidc/oidctest"
-	"dms/tenancy/testkit"
 )
 
 func TestConformingProvidersAreAccepted(t *testing.T) {

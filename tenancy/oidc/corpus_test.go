@@ -9,8 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dms/tenancy"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/oidc/oidctest"
-	"dms/tenancy/testkit"
 )
 
 // leastBadTokens keeps the corpus from shrinking unnoticed.

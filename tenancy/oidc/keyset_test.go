@@ -16,8 +16,8 @@ import (
 	"go.uber.org/goleak"
 
 	"dms/tenancy"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/oidc/oidctest"
-	"dms/tenancy/testkit"
 )
 
 func ok(t *testing.T, v *Verifier, raw string) {

@@ -8,8 +8,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dms/tenancy"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/oidc/oidctest"
-	"dms/tenancy/testkit"
 )
 
 // remembered returns how many tokens the verifier remembers.

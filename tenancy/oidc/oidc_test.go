@@ -11,8 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dms/tenancy"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/oidc/oidctest"
-	"dms/tenancy/testkit"
 )
 
 func TestAcceptedAlgorithms(t *testing.T) {

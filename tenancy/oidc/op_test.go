@@ -7,9 +7,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dms/tenancy"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/claims"
 	"dms/tenancy/oidc/oidctest"
-	"dms/tenancy/testkit"
 )
 
 // trustOP makes a verifier for a real provider, at the real time and ahead of it.

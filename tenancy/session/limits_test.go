@@ -9,8 +9,8 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/tenancy"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/session"
-	"dms/tenancy/testkit"
 )
 
 func TestLiveSessionsAreBounded(t *testing.T) {

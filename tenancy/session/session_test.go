@@ -12,8 +12,8 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/tenancy"
 	"dms/tenancy/base/seal"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/session"
-	"dms/tenancy/testkit"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats.go/jetstream"

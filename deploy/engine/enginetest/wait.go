@@ -5,7 +5,7 @@ import (
 
 	"dms/deploy/engine"
 	"dms/tenancy"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // Wait polls condition until it returns "". After a minute it fails the test with the last returned problem.

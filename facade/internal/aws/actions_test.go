@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"dms/facade/sqs"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")

@@ -10,7 +10,7 @@ import (
 
 	"dms/facade/sqs"
 	"dms/mapping/dms"
-	"dms/tenancy/testkit"
+	"dms/tenancy/base/testkit"
 )
 
 // stored compiles a body policy as a coordinator does, without the checks for new ones.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/certtest"
-	"dms/tenancy/testkit"
 )
 
 func TestReadKeepsTheValue(t *testing.T) {
