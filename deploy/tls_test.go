@@ -18,7 +18,7 @@ import (
 
 	"dms/facade"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/certtest"
+	"dms/tenancy/base/testkit/certtest"
 )
 
 // tlsService is a test server that reloads its certificate. It responds with the common name of the client's

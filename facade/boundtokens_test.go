@@ -15,7 +15,7 @@ import (
 	"dms/facade/openapitest"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/certtest"
+	"dms/tenancy/base/testkit/certtest"
 	"dms/tenancy/oidc/oidctest"
 )
 

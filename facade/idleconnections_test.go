@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"dms/facade"
-	"dms/tenancy/certtest"
+	"dms/tenancy/base/testkit/certtest"
 )
 
 // pipes is a listener of in-memory connections, which work with a fake clock.

@@ -14,7 +14,7 @@ import (
 
 	"dms/deploy/porttest"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/certtest"
+	"dms/tenancy/base/testkit/certtest"
 )
 
 const testProject = "8f14e45fceea167a5a36dedd4bea2543"

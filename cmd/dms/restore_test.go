@@ -15,7 +15,7 @@ import (
 
 	"dms/deploy/backup"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/certtest"
+	"dms/tenancy/base/testkit/certtest"
 )
 
 func TestRestoreVerifiesWithoutAService(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 
 	"dms/deploy"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/certtest"
+	"dms/tenancy/base/testkit/certtest"
 	"dms/tenancy/oidc/oidctest"
 
 	jose "github.com/go-jose/go-jose/v4"

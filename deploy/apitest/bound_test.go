@@ -11,7 +11,7 @@ import (
 	"dms/deploy/deploytest"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/certtest"
+	"dms/tenancy/base/testkit/certtest"
 	"dms/tenancy/oidc/oidctest"
 )
 

@@ -12,7 +12,7 @@ import (
 	"dms/deploy/deploytest"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/certtest"
+	"dms/tenancy/base/testkit/certtest"
 )
 
 func TestConsoleSignInWithAccessKey(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/certtest"
+	"dms/tenancy/base/testkit/certtest"
 	"dms/tenancy/oidc/oidctest"
 )
 

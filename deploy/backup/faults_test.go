@@ -22,7 +22,7 @@ import (
 	"dms/deploy/backup"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/certtest"
+	"dms/tenancy/base/testkit/certtest"
 
 	"github.com/johannesboyne/gofakes3"
 	"github.com/johannesboyne/gofakes3/backend/s3mem"

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/certtest"
+	"dms/tenancy/base/testkit/certtest"
 )
 
 // mockOnly is a transport that reaches one test server and nothing else.

@@ -118,7 +118,7 @@ func importRules() []importRule {
 		},
 		{
 			packages: []string{"dms/..."},
-			never:    "dms/tenancy/certtest",
+			never:    "dms/tenancy/base/testkit/certtest",
 			why:      "authorities whose keys nobody guards are for tests",
 		},
 	}

@@ -17,7 +17,7 @@ import (
 
 	"dms/deploy/porttest"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/certtest"
+	"dms/tenancy/base/testkit/certtest"
 )
 
 // controlPlane is etcd, kube-apiserver and kube-controller-manager on loopback. It has no kubelet, so tests set the status of pods.

@@ -15,7 +15,7 @@ import (
 	"dms/deploy/config"
 	"dms/deploy/devidp"
 	"dms/tenancy"
-	"dms/tenancy/certtest"
+	"dms/tenancy/base/testkit/certtest"
 	"dms/tenancy/oidc/oidctest"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/certtest"
+	"dms/tenancy/base/testkit/certtest"
 )
 
 func TestReadKeepsTheValue(t *testing.T) {
