@@ -24,9 +24,9 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/deploy/internal/servers"
 	"dms/deploy/keys"
-	"dms/deploy/porttest"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
+	"dms/tenancy/base/testkit/porttest"
 
 	"go.uber.org/goleak"
 )

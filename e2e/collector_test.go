@@ -15,8 +15,8 @@ import (
 	"sync"
 	"testing"
 
-	"dms/deploy/porttest"
 	"dms/tenancy/base/testkit"
+	"dms/tenancy/base/testkit/porttest"
 )
 
 // collected is the output of the program in ./collector: one item per span and per gauge value.

@@ -15,9 +15,9 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/deploytest"
-	"dms/deploy/porttest"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
+	"dms/tenancy/base/testkit/porttest"
 )
 
 // shipperShape is the default request of a log shipper. Both Fluent Bit and Vector send one JSON array unless they are configured for lines.

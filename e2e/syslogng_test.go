@@ -14,8 +14,8 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/deploytest"
-	"dms/deploy/porttest"
 	"dms/tenancy/base/testkit"
+	"dms/tenancy/base/testkit/porttest"
 )
 
 // syslog-ng, configured as in the manual, follows a file while the quota fills up and the node crashes and restarts.

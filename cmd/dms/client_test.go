@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy/porttest"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/base/testkit/certtest"
+	"dms/tenancy/base/testkit/porttest"
 )
 
 const testProject = "8f14e45fceea167a5a36dedd4bea2543"

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"dms/deploy/porttest"
 	"dms/facade/client"
 	"dms/facade/openapitest"
 	"dms/facade/sqs"
 	"dms/tenancy/base/testkit"
+	"dms/tenancy/base/testkit/porttest"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -15,8 +15,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dms/deploy/porttest"
 	"dms/tenancy/base/testkit"
+	"dms/tenancy/base/testkit/porttest"
 	"dms/tenancy/oidc/oidctest"
 
 	jose "github.com/go-jose/go-jose/v4"

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"testing"
 
-	"dms/deploy/porttest"
+	"dms/tenancy/base/testkit/porttest"
 )
 
 // TestCommandsDoWhatWasTyped checks that a command has the effect that its input states, or says why not.

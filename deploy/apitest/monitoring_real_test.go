@@ -22,8 +22,8 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/deploytest"
-	"dms/deploy/porttest"
 	"dms/tenancy"
+	"dms/tenancy/base/testkit/porttest"
 
 	metricspb "go.opentelemetry.io/proto/otlp/collector/metrics/v1"
 	collectorpb "go.opentelemetry.io/proto/otlp/collector/trace/v1"

@@ -18,9 +18,9 @@ import (
 	"dms/deploy/engine"
 	"dms/deploy/internal/servers"
 	"dms/deploy/keys"
-	"dms/deploy/porttest"
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
+	"dms/tenancy/base/testkit/porttest"
 	"dms/tenancy/token"
 )
 

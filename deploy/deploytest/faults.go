@@ -9,7 +9,7 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/engine"
-	"dms/deploy/porttest"
+	"dms/tenancy/base/testkit/porttest"
 
 	"github.com/nats-io/nats-server/v2/server"
 )

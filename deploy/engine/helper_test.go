@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/deploy/keys"
-	"dms/deploy/porttest"
+	"dms/tenancy/base/testkit/porttest"
 )
 
 const waitTimeout = 60 * time.Second

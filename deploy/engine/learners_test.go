@@ -11,7 +11,7 @@ import (
 	"dms/deploy/engine"
 	"dms/deploy/engine/enginetest"
 	"dms/deploy/keys"
-	"dms/deploy/porttest"
+	"dms/tenancy/base/testkit/porttest"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"

@@ -20,9 +20,9 @@ import (
 	"dms/deploy/engine"
 	"dms/deploy/engine/enginetest"
 	"dms/deploy/keys"
-	"dms/deploy/porttest"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
+	"dms/tenancy/base/testkit/porttest"
 
 	"github.com/nats-io/nats.go/jetstream"
 )

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy/porttest"
+	"dms/tenancy/base/testkit/porttest"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"

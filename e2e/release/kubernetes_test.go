@@ -15,9 +15,9 @@ import (
 	"strings"
 	"testing"
 
-	"dms/deploy/porttest"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/base/testkit/certtest"
+	"dms/tenancy/base/testkit/porttest"
 )
 
 // controlPlane is etcd, kube-apiserver and kube-controller-manager on loopback. It has no kubelet, so tests set the status of pods.

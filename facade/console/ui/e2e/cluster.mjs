@@ -10,7 +10,7 @@ import { start as startGate } from './gate.mjs';
 import { start as startProvider } from './idp.mjs';
 import { binary, run } from './world.mjs';
 
-/** freePorts reserves ports until the process ends, as deploy/porttest does: it holds the UDP ports of the same numbers. */
+/** freePorts reserves ports until the process ends, as tenancy/base/testkit/porttest does: it holds the UDP ports of the same numbers. */
 export async function freePorts(n) {
   const ports = [];
   for (let port = 10_100; ports.length < n; port++) {
