@@ -11,7 +11,7 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/config"
-	"dms/deploy/files"
+	"dms/tenancy/base/files"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"

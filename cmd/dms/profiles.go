@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"dms/deploy/config"
-	"dms/deploy/files"
+	"dms/tenancy/base/files"
 
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"

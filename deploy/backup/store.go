@@ -10,7 +10,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"dms/deploy/files"
+	"dms/tenancy/base/files"
 )
 
 // Store is where a backup is kept.

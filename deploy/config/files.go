@@ -10,9 +10,9 @@ import (
 	"syscall"
 	"time"
 
-	"dms/deploy/files"
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
+	"dms/tenancy/base/files"
 	"dms/tenancy/base/textfile"
 )
 

@@ -15,7 +15,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"dms/deploy/files"
+	"dms/tenancy/base/files"
 	"dms/tenancy/base/textfile"
 
 	jose "github.com/go-jose/go-jose/v4"

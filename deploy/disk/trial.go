@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"dms/deploy/files"
+	"dms/tenancy/base/files"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 
 	"dms/deploy/disk"
-	"dms/deploy/files"
+	"dms/tenancy/base/files"
 	"dms/tenancy/base/seal"
 	"dms/tenancy/base/stored"
 )

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"dms/deploy/disk"
-	"dms/deploy/files"
+	"dms/tenancy/base/files"
 
 	"github.com/nats-io/nats.go"
 )

@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"dms/deploy/files"
+	"dms/tenancy/base/files"
 	"dms/tenancy/base/textfile"
 
 	"github.com/google/uuid"

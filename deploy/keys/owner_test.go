@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy/files"
 	"dms/deploy/keys"
+	"dms/tenancy/base/files"
 )
 
 func TestReplacedFilesKeepTheirOwnerAndMode(t *testing.T) {

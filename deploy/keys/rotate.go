@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/deploy/files"
+	"dms/tenancy/base/files"
 	"dms/tenancy/base/seal"
 )
 

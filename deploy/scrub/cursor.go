@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/deploy/files"
+	"dms/tenancy/base/files"
 )
 
 const saveCursorEvery = time.Minute

@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"dms/deploy/files"
 	"dms/mapping/control"
+	"dms/tenancy/base/files"
 )
 
 // departuresKey is the record of the members that leave the cluster, and of those that have left.
