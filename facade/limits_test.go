@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"dms/facade"
-	"dms/facade/limit"
 	"dms/tenancy"
+	"dms/tenancy/base/ratelimit"
 	"dms/tenancy/base/testkit"
 )
 
@@ -21,7 +21,7 @@ func limited(t *testing.T, f *fake, l facade.Limits) (*service, *testkit.Clock) 
 	c := testkit.NewClock(time.Unix(1_000_000, 0))
 	return serve(t, f, func(o *facade.Options, _ *http.Server) {
 		o.Limits, o.Now = l, c.Now
-		o.Proxies = limit.Proxies{netip.MustParsePrefix("127.0.0.1/32")}
+		o.Proxies = ratelimit.Proxies{netip.MustParsePrefix("127.0.0.1/32")}
 	}), c
 }
 
@@ -124,7 +124,7 @@ func TestKeyLockoutUsesTheClientAddress(t *testing.T) {
 	f := populated()
 	var sources []string
 	note := func(source string) {
-		sources = append(sources, limit.Peer(source).String())
+		sources = append(sources, ratelimit.Peer(source).String())
 	}
 	f.secret = func(_, _, source string) (tenancy.Identity, time.Time, error) {
 		note(source)

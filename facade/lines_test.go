@@ -15,11 +15,11 @@ import (
 	"testing"
 
 	"dms/facade"
-	"dms/facade/limit"
 	"dms/mapping/dms"
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
 	"dms/tenancy/base/errcode"
+	"dms/tenancy/base/ratelimit"
 )
 
 const linesPath = queuePath + "/bulk/lines"
@@ -154,7 +154,7 @@ func TestBasicAuthentication(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := serve(t, populated(), func(o *facade.Options, _ *http.Server) {
-		o.Signatures, o.Proxies = keys, limit.Proxies{netip.MustParsePrefix("127.0.0.0/8")}
+		o.Signatures, o.Proxies = keys, ratelimit.Proxies{netip.MustParsePrefix("127.0.0.0/8")}
 	})
 	call := func(method, path, id, secret string, headers ...string) response {
 		credential := "Basic " + base64.StdEncoding.EncodeToString([]byte(id+":"+secret))

@@ -7,9 +7,9 @@ import (
 
 	"dms/facade/internal/gate"
 	"dms/facade/internal/ports"
-	"dms/facade/limit"
 	"dms/facade/sqs"
 	"dms/tenancy"
+	"dms/tenancy/base/ratelimit"
 )
 
 // Options are the dependencies and settings of the API.
@@ -107,7 +107,7 @@ type Options struct {
 	Capacity Capacity
 	Limits   Limits
 	// Proxies are the networks of trusted proxies. The API accepts the client address and the host that they report.
-	Proxies limit.Proxies
+	Proxies ratelimit.Proxies
 
 	// Observe, if set, is called after each response, from the request's goroutine. It must not block.
 	Observe func(context.Context, Observation)

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"dms/facade"
-	"dms/facade/limit"
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
+	"dms/tenancy/base/ratelimit"
 )
 
 // behindProxy runs a service with one access key behind a proxy that rewrites the Host header and forwards the original host.
@@ -65,7 +65,7 @@ func (s *service) signed(to string, at time.Time) response {
 }
 
 func TestSignaturesWorkBehindHostRewritingProxies(t *testing.T) {
-	trust := limit.Proxies{netip.MustParsePrefix("127.0.0.1/32")}
+	trust := ratelimit.Proxies{netip.MustParsePrefix("127.0.0.1/32")}
 	for name, c := range map[string]struct {
 		change func(o *facade.Options, proxy string)
 		status int

@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"dms/facade"
-	"dms/facade/limit"
 	"dms/tenancy"
+	"dms/tenancy/base/ratelimit"
 	"dms/tenancy/base/testkit"
 )
 
@@ -152,7 +152,7 @@ var pendingPaths = map[string][]string{
 func TestAnAddressAtItsLimitLosesItsSlowestUpload(t *testing.T) {
 	s := serve(t, withSignIn(), func(o *facade.Options, _ *http.Server) {
 		o.Limits.UploadsPerSource, o.Console, o.WebIdentity = 2*bodySize, &signedIn{}, webIdentities{}
-		o.Proxies = limit.Proxies{netip.MustParsePrefix("127.0.0.1/32")}
+		o.Proxies = ratelimit.Proxies{netip.MustParsePrefix("127.0.0.1/32")}
 	})
 	other, otherResponses, _ := s.upload("POST", tokensPath)
 	address := netip.MustParseAddr("192.0.2.0")

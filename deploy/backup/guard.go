@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"dms/facade"
-	"dms/facade/limit"
 	"dms/tenancy"
 	"dms/tenancy/audit"
 	"dms/tenancy/base/errcode"
+	"dms/tenancy/base/ratelimit"
 	"dms/tenancy/streams"
 )
 
@@ -30,7 +30,7 @@ type Guard struct {
 	Audit facade.Audit
 	// Spend marks a credential as used on all nodes, and reports whether this is its first use.
 	Spend             func(ctx context.Context, id string, life time.Duration) (bool, error)
-	Proxies           limit.Proxies
+	Proxies           ratelimit.Proxies
 	FailuresPerSecond int // rejected credentials per address; 0 means no limit
 }
 
@@ -66,9 +66,9 @@ var errReplayed = errors.New("the credential has already been used")
 
 // admit authenticates a request.
 func (h *server) admit(w http.ResponseWriter, r *http.Request) error {
-	source := limit.Source(h.Proxies.Client(r))
+	source := ratelimit.Source(h.Proxies.Client(r))
 	if wait, ok := h.failures.Allowed(source, time.Now()); !ok {
-		w.Header().Set("Retry-After", strconv.FormatInt(max(limit.Seconds(wait), 1), 10))
+		w.Header().Set("Retry-After", strconv.FormatInt(max(ratelimit.Seconds(wait), 1), 10))
 		return errcode.Errorf(errcode.TooManyRequests, "too many requests with invalid credentials from this address; retry later")
 	}
 	id, err := h.credential.check(r)
@@ -106,7 +106,7 @@ func (h *server) reject(w http.ResponseWriter, r *http.Request, action string, e
 	if status, published := facade.Published(err); h.Audit != nil && status < http.StatusInternalServerError {
 		count := audit.Count{Action: action, Code: published}
 		count.Target, _ = tenancy.ParseProjectID(r.PathValue("project")) // empty if there is none
-		if source := limit.Source(h.Proxies.Client(r)); source.IsSingleIP() {
+		if source := ratelimit.Source(h.Proxies.Client(r)); source.IsSingleIP() {
 			count.Source = source.Addr().String()
 		} else if source.IsValid() {
 			count.Source = source.String()

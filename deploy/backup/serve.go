@@ -8,11 +8,11 @@ import (
 	"net/http"
 	"time"
 
-	"dms/facade/limit"
 	"dms/mapping"
 	"dms/tenancy"
 	"dms/tenancy/audit"
 	"dms/tenancy/base/errcode"
+	"dms/tenancy/base/ratelimit"
 	"dms/tenancy/streams"
 )
 
@@ -80,7 +80,7 @@ type server struct {
 	moves      moveService // likewise
 	credential *Credential
 	log        *slog.Logger
-	failures   *limit.Failures
+	failures   *ratelimit.Failures
 	spent      recentSet // valid credentials
 	followers  recentSet // runs and projects that are in the audit trails
 }
@@ -92,7 +92,7 @@ func NewHandler(s Service, c *Credential, log *slog.Logger) http.Handler {
 
 // NewGuardedHandler serves the requests of a Client.
 func NewGuardedHandler(s Service, c *Credential, log *slog.Logger, g Guard) http.Handler {
-	h := &server{Guard: g, service: s, credential: c, log: log, failures: limit.NewFailures(g.FailuresPerSecond)}
+	h := &server{Guard: g, service: s, credential: c, log: log, failures: ratelimit.NewFailures(g.FailuresPerSecond)}
 	h.full, _ = s.(FullService)
 	mux := http.NewServeMux()
 	mux.Handle("GET "+Path, h.route(ActionBackup, h.projects))

@@ -20,8 +20,8 @@ import (
 
 	"golang.org/x/oauth2"
 
-	"dms/facade/limit"
 	"dms/tenancy"
+	"dms/tenancy/base/ratelimit"
 )
 
 const (
@@ -170,7 +170,7 @@ func (c *Console) callback(w http.ResponseWriter, r *http.Request) {
 		c.refuse(w, r, http.StatusForbidden, t.Return, "the provider returned "+problem, "The identity provider rejected the sign-in: "+problem+".")
 		return
 	}
-	token, err := p.exchange(ctx, limit.Source(limit.Peer(r.RemoteAddr)), query.Get("code"), t)
+	token, err := p.exchange(ctx, ratelimit.Source(ratelimit.Peer(r.RemoteAddr)), query.Get("code"), t)
 	if err == nil {
 		err = c.begin(ctx, w, r, p, t, token)
 	}

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"dms/facade/limit"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
+	"dms/tenancy/base/ratelimit"
 )
 
 // Limits keep callers from using more than their share of this node. 0 means no limit.
@@ -33,8 +33,8 @@ func (l Limits) validate() error {
 
 // limiters count requests, failures and bytes for Limits.
 type limiters struct {
-	projects *limit.Projects
-	failures *limit.Failures
+	projects *ratelimit.Projects
+	failures *ratelimit.Failures
 	verified *verifiedClients
 	uploads  *uploads
 	polls    *sourceCounts
@@ -44,8 +44,8 @@ type limiters struct {
 func newLimiters(l Limits, memory *tenancy.MemoryLedger) limiters {
 	budget := memory.Account(tenancy.Control).Pool(tenancy.MemoryStorage) // this pool is the node's whole budget
 	return limiters{
-		projects: limit.NewProjects(l.RequestsPerSecond, l.BytesPerSecond),
-		failures: limit.NewFailures(l.FailuresPerSecond),
+		projects: ratelimit.NewProjects(l.RequestsPerSecond, l.BytesPerSecond),
+		failures: ratelimit.NewFailures(l.FailuresPerSecond),
 		verified: newVerifiedClients(),
 		uploads:  newUploads(budget, int64(l.UploadsPerSource)),
 		polls:    &sourceCounts{limit: l.PollsPerSource},
@@ -56,15 +56,15 @@ func newLimiters(l Limits, memory *tenancy.MemoryLedger) limiters {
 // sourceCounts limits concurrent requests per address. Each project has its own count, because projects can share an address.
 type sourceCounts struct {
 	limit     int      // 0 means none
-	byProject sync.Map // of *limit.Counts
+	byProject sync.Map // of *ratelimit.Counts
 }
 
-func (s *sourceCounts) of(project tenancy.ProjectID) *limit.Counts {
+func (s *sourceCounts) of(project tenancy.ProjectID) *ratelimit.Counts {
 	counts, ok := s.byProject.Load(project)
 	if !ok {
-		counts, _ = s.byProject.LoadOrStore(project, limit.NewCounts(s.limit))
+		counts, _ = s.byProject.LoadOrStore(project, ratelimit.NewCounts(s.limit))
 	}
-	return counts.(*limit.Counts)
+	return counts.(*ratelimit.Counts)
 }
 
 // DeferAuthFailures marks a call whose handler finds the credential, and then calls CheckAuthFailures. If the call fails before
@@ -115,7 +115,7 @@ func (g *Gate) checkRate(c *Call, project tenancy.ProjectID) error {
 }
 
 func (c *Call) retryAfter(wait time.Duration) {
-	c.Writer.Header().Set("Retry-After", strconv.FormatInt(max(limit.Seconds(wait), 1), 10))
+	c.Writer.Header().Set("Retry-After", strconv.FormatInt(max(ratelimit.Seconds(wait), 1), 10))
 }
 
 // chargeRequest charges an authentication failure to the address, and the bytes of a completed request to its project.

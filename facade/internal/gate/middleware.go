@@ -7,10 +7,10 @@ import (
 	"net/netip"
 	"time"
 
-	"dms/facade/limit"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
+	"dms/tenancy/base/ratelimit"
 
 	"github.com/google/uuid"
 )
@@ -24,10 +24,10 @@ func (g *Gate) Wrap(next http.Handler) http.Handler {
 			address: g.o.Proxies.Client(r), forwardedHost: g.o.Proxies.Host(r),
 			confidential: usesBasic(r) && g.o.Proxies.Confidential(r),
 		}
-		info.source = limit.Source(info.address)
+		info.source = ratelimit.Source(info.address)
 		r = r.WithContext(context.WithValue(r.Context(), infoKey{}, info))
 		// Wrong secrets lock an access key for an address. That must be the client's address, not a shared proxy's.
-		if info.address.IsValid() && info.address != limit.Peer(r.RemoteAddr) {
+		if info.address.IsValid() && info.address != ratelimit.Peer(r.RemoteAddr) {
 			r.RemoteAddr = netip.AddrPortFrom(info.address, 0).String()
 		}
 		rec := &recorder{ResponseWriter: w, head: r.Method == http.MethodHead, info: info, memory: g.o.Memory}

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/facade/limit"
+	"dms/tenancy/base/ratelimit"
 )
 
 func TestRejectionsAreLoggedAtABoundedRate(t *testing.T) {
@@ -44,7 +44,7 @@ func TestOneIPv6NetworkCannotFillTheRejectionLog(t *testing.T) {
 	now := time.Now()
 	g := &Gate{o: Options{Log: slog.New(slog.NewTextHandler(&log, nil)), Now: func() time.Time { return now }}}
 	reject := func(address netip.Addr, reason int) {
-		info := &Info{address: address, source: limit.Source(address), cause: fmt.Errorf("reason %d", reason)}
+		info := &Info{address: address, source: ratelimit.Source(address), cause: fmt.Errorf("reason %d", reason)}
 		g.logRejection(t.Context(), info, http.StatusUnauthorized)
 	}
 	address := netip.MustParseAddr("2001:db8::")
