@@ -8,8 +8,8 @@ import (
 	"regexp"
 	"strings"
 
-	"dms/facade/internal/strictyaml"
 	"dms/facade/sqs"
+	"dms/tenancy/base/yamlfile"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -112,8 +112,8 @@ func (p *policyWriter) write(node *yaml.Node, depth int) {
 	separator := ""
 	switch node = resolved(node); {
 	case p.stopped:
-	case depth > strictyaml.MaxDepth:
-		p.add(node.Line, "%s is nested more than %d deep", p.name, strictyaml.MaxDepth)
+	case depth > yamlfile.MaxDepth:
+		p.add(node.Line, "%s is nested more than %d deep", p.name, yamlfile.MaxDepth)
 	case node.Kind == yaml.MappingNode:
 		p.WriteByte('{')
 		p.pairs(p.name, node, func(key, value *yaml.Node) {

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"regexp"
 
-	"dms/facade/internal/strictyaml"
+	"dms/tenancy/base/yamlfile"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -39,13 +39,13 @@ func scanJSON(text []byte) (*jsonFile, error) {
 		case '}', ']':
 			depth--
 		case '{', '[':
-			if depth++; depth > strictyaml.MaxDepth {
-				return nil, errorAt(i, fmt.Errorf("values are nested more than %d deep", strictyaml.MaxDepth))
+			if depth++; depth > yamlfile.MaxDepth {
+				return nil, errorAt(i, fmt.Errorf("values are nested more than %d deep", yamlfile.MaxDepth))
 			}
 			fallthrough // a key or a value follows
 		case ',', ':':
-			if f.values++; f.values > strictyaml.MaxValues {
-				return nil, errorAt(i, fmt.Errorf("the file has more than %d keys and values: split it", strictyaml.MaxValues))
+			if f.values++; f.values > yamlfile.MaxValues {
+				return nil, errorAt(i, fmt.Errorf("the file has more than %d keys and values: split it", yamlfile.MaxValues))
 			}
 		}
 	}

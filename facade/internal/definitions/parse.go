@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"reflect"
 
-	"dms/facade/internal/strictyaml"
+	"dms/tenancy/base/yamlfile"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -31,7 +31,7 @@ func parse(ctx context.Context, data []byte, m *meter) (f File, _ error) {
 	switch {
 	case ctx.Err() != nil:
 		return f, ctx.Err()
-	case errors.Is(err, strictyaml.ErrEmpty):
+	case errors.Is(err, yamlfile.ErrEmpty):
 		return f, invalid(`the file is empty: expected "queues", "topics" or "alarms"`)
 	case err != nil:
 		return f, invalid(err.Error())
@@ -51,12 +51,12 @@ func parse(ctx context.Context, data []byte, m *meter) (f File, _ error) {
 }
 
 func scan(data []byte) (source, error) {
-	text, err := strictyaml.Text(data)
+	text, err := yamlfile.Text(data)
 	if err != nil {
 		return nil, err
 	}
 	if startsAsJSON.Match(text) {
 		return scanJSON(text)
 	}
-	return strictyaml.Scan(text)
+	return yamlfile.Scan(text)
 }

@@ -1,4 +1,4 @@
-// Package strictyaml parses the YAML files that DMS reads: definitions, the server configuration and CLI profiles.
+// Package yamlfile parses the YAML files that DMS reads: definitions, the server configuration and CLI profiles.
 //
 // It rejects the syntax that silently changes a value, such as the tag in "filter: ! has(body.test)". It also bounds the YAML
 // library, which has no limits of its own that a caller could set, and whose cost grows with the product of two parts of a file:
@@ -9,4 +9,4 @@
 //
 // Scan therefore reads the text once before the library does. It rejects directives, limits the nesting, and counts the values,
 // so that the caller knows the cost of Parse in advance.
-package strictyaml
+package yamlfile
