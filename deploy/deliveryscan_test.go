@@ -9,7 +9,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 )
@@ -37,7 +37,7 @@ func TestDeliveryScanFindsUnannouncedMessages(t *testing.T) {
 	}
 	_, err = b.CreateGroupsAt(ctx, topic.Ref, []dms.NewGroup{{Name: "g", Routing: dms.Routing{Target: &dms.GroupTarget{Queue: dms.Destination{ID: to.Queue}}}}})
 	check(err)
-	account, err := streams.Open(conn, layout.StreamOf, layout.OwnSubject)
+	account, err := jsclient.Open(conn, layout.StreamOf, layout.OwnSubject)
 	check(err)
 	testkit.Eventually(t, func() (string, bool) {
 		b.LetGoUnused(topic.Ref, 0)

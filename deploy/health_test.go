@@ -14,7 +14,7 @@ import (
 	"dms/deploy/disk"
 	"dms/deploy/engine"
 	"dms/deploy/internal/space"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 func TestReadinessReportsAFailedDisk(t *testing.T) {
@@ -95,7 +95,7 @@ func TestAnIsolatedNodeFailsRequestsAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var n Node
 		var api http.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if !streams.Sleep(r.Context(), streams.HoldFor) {
+			if !jsclient.Sleep(r.Context(), jsclient.HoldFor) {
 				w.WriteHeader(http.StatusServiceUnavailable)
 			}
 		})
@@ -115,9 +115,9 @@ func TestAnIsolatedNodeFailsRequestsAtOnce(t *testing.T) {
 		}
 		want("/v2/p/queues", http.StatusServiceUnavailable, 0)
 		want("/?Action=ListQueues", http.StatusServiceUnavailable, 0)
-		want("/admin/v1/cluster", http.StatusOK, streams.HoldFor)
+		want("/admin/v1/cluster", http.StatusOK, jsclient.HoldFor)
 		n.isolation.Observe(false, time.Now())
-		want("/v2/p/queues", http.StatusOK, streams.HoldFor)
+		want("/v2/p/queues", http.StatusOK, jsclient.HoldFor)
 	})
 }
 

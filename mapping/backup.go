@@ -7,7 +7,7 @@ import (
 	"dms/mapping/internal/backup"
 	"dms/mapping/project"
 	"dms/tenancy"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -25,7 +25,7 @@ type BackedUp struct {
 
 // TakeMessages receives a stream's messages for a backup, in order. If anew is set, it must first discard all messages
 // that it has received for that stream.
-type TakeMessages func(stream string, anew bool, all []streams.Message) error
+type TakeMessages func(stream string, anew bool, all []jsclient.Message) error
 
 // BackupBase describes the copy of a project that the caller of BackupChanges already has.
 type BackupBase struct {
@@ -89,7 +89,7 @@ func (b *Broker) withBackupRun(ctx context.Context, id tenancy.ProjectID, take T
 		return err
 	}
 	defer release()
-	wait, cancel := context.WithTimeout(ctx, streams.HoldFor)
+	wait, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
 	defer cancel()
 	if err := s.AwaitMigrated(wait); err != nil {
 		return err

@@ -9,13 +9,13 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/dms"
 	"dms/mapping/layout"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // memoryBackup is an in-memory backup: message bodies by stream and sequence.
 type memoryBackup map[string]map[uint64]string
 
-func (b memoryBackup) take(stream string, anew bool, all []streams.Message) error {
+func (b memoryBackup) take(stream string, anew bool, all []jsclient.Message) error {
 	if anew || b[stream] == nil {
 		b[stream] = make(map[uint64]string)
 	}
@@ -56,7 +56,7 @@ func TestBackupKeepsDeadLettersRedrivenDuringIt(t *testing.T) {
 		return ""
 	})
 	b := make(memoryBackup)
-	all, err := f.b.Backup(t.Context(), f.p.ID, nil, func(stream string, anew bool, some []streams.Message) error {
+	all, err := f.b.Backup(t.Context(), f.p.ID, nil, func(stream string, anew bool, some []jsclient.Message) error {
 		if stream == layout.DeadStream && len(some) > 0 {
 			if err := s.Remove(t.Context(), stream, []uint64{some[0].Seq}); err != nil {
 				return err

@@ -10,7 +10,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/panics"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // maxBlockedKeyReads limits concurrent message reads when blocked keys are listed. The messages must be read because the
@@ -67,11 +67,11 @@ func (s *session) describeBlocked(ctx context.Context, q *project.Queue, found h
 // describeKey reads the first message of a blocked key to fill in its details. It returns the zero value if that
 // message no longer exists.
 func (s *session) describeKey(ctx context.Context, q *project.Queue, k home.BlockedKey) (_ dms.BlockedKey, err error) {
-	var m streams.Message
+	var m jsclient.Message
 	found, seq := true, k.Seq
 	if k.Kind == dms.Live {
 		m, found, err = s.visibleMessage(ctx, q, k.Seq)
-	} else if m, err = s.Get(ctx, layout.DeadStream, k.Seq); streams.Absent(err) {
+	} else if m, err = s.Get(ctx, layout.DeadStream, k.Seq); jsclient.Absent(err) {
 		return dms.BlockedKey{}, nil
 	} else {
 		seq = browse.SourceOfRedriven(m)

@@ -15,7 +15,7 @@ import (
 	"dms/mapping/line"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Receive waits for messages of the group, or for its dead letters. An empty batch
@@ -109,7 +109,7 @@ func (s *session) consume(ctx context.Context, q *project.Queue, ref dms.GroupRe
 		}
 		if errors.Is(err, home.ErrMoved) {
 			q.Forget()
-			if streams.Sleep(ctx, streams.FirstPause/4) {
+			if jsclient.Sleep(ctx, jsclient.FirstPause/4) {
 				continue
 			}
 		}
@@ -174,7 +174,7 @@ func (s *session) await(ctx context.Context, q *project.Queue, want home.Consume
 // assigned to that poll.
 func (s *session) cancelPoll(q *project.Queue, want home.ConsumeRequest) {
 	s.Spawn(func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(s.Base), streams.HoldFor)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(s.Base), jsclient.HoldFor)
 		defer cancel()
 		_, err := home.Ask(idle.Passive(ctx), s.Homes, q, home.ToCancel, home.Batch{Group: want.Group, Kind: want.Kind, Batch: want.Batch})
 		if err != nil && !errors.Is(err, idle.ErrHibernated) {

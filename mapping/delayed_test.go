@@ -22,7 +22,7 @@ import (
 	"dms/tenancy/accounts"
 	"dms/tenancy/base/seal"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // storeDelayed stores delayed messages without notifying the coordinator, as if a node had crashed.
@@ -81,7 +81,7 @@ func TestDelayedMessageMovedTwiceIsStoredOnce(t *testing.T) {
 	f := newFixture(t, dms.NewQueue{})
 	s, _ := f.opened(t)
 	m := layout.Delayed(f.queue.Queue, "one", layout.MessageSubject(f.queue.Queue, nil), dms.Message{Payload: payload("one")}, time.Now())
-	d, err := layout.NewDueMessage(streams.Message{Subject: m.Subject, Header: m.Header, Payload: m.Data})
+	d, err := layout.NewDueMessage(jsclient.Message{Subject: m.Subject, Header: m.Header, Payload: m.Data})
 	if err == nil {
 		_, err = s.Publish(t.Context(), d.InQueue(), "one")
 	}

@@ -14,7 +14,7 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
@@ -34,39 +34,39 @@ type codeRow struct {
 
 func codeRows() map[string]codeRow {
 	return map[string]codeRow{
-		"CodeAccountFull":     {streams.CodeAccountFull, server.JSAccountResourcesExceededErr, errcode.Unavailable, false},
-		"CodeNoPeers":         {streams.CodeNoPeers, server.JSClusterNoPeersErrF, errcode.Unavailable, true},
-		"CodeNotClustered":    {streams.CodeNotClustered, server.JSClusterNotActiveErr, errcode.Unavailable, true},
-		"CodeNotAssigned":     {streams.CodeNotAssigned, server.JSClusterNotAssignedErr, errcode.Unavailable, true},
-		"CodeNotRunning":      {streams.CodeNotRunning, server.JSNotEnabledErr, errcode.Unavailable, true},
-		"CodeOffline":         {streams.CodeOffline, server.JSStreamOfflineErr, errcode.Unavailable, true},
-		"CodeUnavailable":     {streams.CodeUnavailable, server.JSClusterNotAvailErr, errcode.Unavailable, true},
-		"CodeNotLeader":       {streams.CodeNotLeader, server.JSClusterNotLeaderErr, errcode.Unavailable, true},
-		"CodeNoConsumer":      {streams.CodeNoConsumer, server.JSConsumerNotFoundErr, errcode.GroupNotFound, false},
-		"CodeServerFull":      {streams.CodeServerFull, server.JSInsufficientResourcesErr, errcode.Unavailable, false},
-		"CodeTooManyStreams":  {streams.CodeTooManyStreams, server.JSMaximumStreamsLimitErr, errcode.QuotaExceeded, false},
-		"CodeAccountUnknown":  {streams.CodeAccountUnknown, server.JSNoAccountErr, errcode.Unavailable, true},
-		"CodeNoMessage":       {streams.CodeNoMessage, server.JSNoMessageFoundErr, errcode.Internal, false},
-		"CodeNoSequence":      {streams.CodeNoSequence, server.JSSequenceNotFoundErrF, errcode.Internal, false},
-		"CodeNotMember":       {streams.CodeNotMember, server.JSClusterServerNotMemberErr, errcode.Internal, false},
-		"CodeNotMoved":        {streams.CodeNotMoved, server.JSPeerRemapErr, errcode.Internal, false},
-		"CodeDeleteFailed":    {streams.CodeDeleteFailed, server.JSStreamMsgDeleteFailedF, errcode.Internal, false},
-		"CodeAccountLoading":  {streams.CodeAccountLoading, server.JSNotEnabledForAccountErr, errcode.Unavailable, true},
-		"CodeTooLarge":        {streams.CodeTooLarge, server.JSStreamMessageExceedsMaximumErr, errcode.MessageTooBig, false},
-		"CodeStorageFull":     {streams.CodeStorageFull, server.JSStorageResourcesExceededErr, errcode.Unavailable, false},
-		"CodeNameTaken":       {streams.CodeNameTaken, server.JSStreamNameExistErr, errcode.QueueExists, false},
-		"CodeNoStream":        {streams.CodeNoStream, server.JSStreamNotFoundErr, errcode.QueueNotFound, false},
-		"CodeOtherStream":     {streams.CodeOtherStream, server.JSStreamNotMatchErr, errcode.Internal, false},
-		"CodeSubjectsOverlap": {streams.CodeSubjectsOverlap, server.JSStreamSubjectOverlapErr, errcode.QueueExists, false},
-		"CodeWrongSequence":   {streams.CodeWrongSequence, server.JSStreamWrongLastSequenceErrF, errcode.Internal, false},
-		"CodeStoreFailed":     {streams.CodeStoreFailed, server.JSStreamStoreFailedF, errcode.Unavailable, false},
-		"CodeDuplicateInWork": {streams.CodeDuplicateInWork, server.JSStreamDuplicateMessageConflict, errcode.Unavailable, true},
-		"CodeWrongSequence2":  {streams.CodeWrongSequence2, server.JSStreamWrongLastSequenceConstantErr, errcode.Internal, false},
-		"CodeTooManyRequests": {streams.CodeTooManyRequests, server.JSStreamTooManyRequests, errcode.Unavailable, true},
-		"CodeNoBatches":       {streams.CodeNoBatches, server.JSAtomicPublishDisabledErr, errcode.Internal, false},
-		"CodeBatchIncomplete": {streams.CodeBatchIncomplete, server.JSAtomicPublishIncompleteBatchErr, errcode.Unavailable, true},
-		"CodeBatchDuplicate":  {streams.CodeBatchDuplicate, server.JSAtomicPublishContainsDuplicateMessageErr, errcode.Internal, false},
-		"CodeBatchesInFlight": {streams.CodeBatchesInFlight, server.JSAtomicPublishTooManyInflight, errcode.Unavailable, true},
+		"CodeAccountFull":     {jsclient.CodeAccountFull, server.JSAccountResourcesExceededErr, errcode.Unavailable, false},
+		"CodeNoPeers":         {jsclient.CodeNoPeers, server.JSClusterNoPeersErrF, errcode.Unavailable, true},
+		"CodeNotClustered":    {jsclient.CodeNotClustered, server.JSClusterNotActiveErr, errcode.Unavailable, true},
+		"CodeNotAssigned":     {jsclient.CodeNotAssigned, server.JSClusterNotAssignedErr, errcode.Unavailable, true},
+		"CodeNotRunning":      {jsclient.CodeNotRunning, server.JSNotEnabledErr, errcode.Unavailable, true},
+		"CodeOffline":         {jsclient.CodeOffline, server.JSStreamOfflineErr, errcode.Unavailable, true},
+		"CodeUnavailable":     {jsclient.CodeUnavailable, server.JSClusterNotAvailErr, errcode.Unavailable, true},
+		"CodeNotLeader":       {jsclient.CodeNotLeader, server.JSClusterNotLeaderErr, errcode.Unavailable, true},
+		"CodeNoConsumer":      {jsclient.CodeNoConsumer, server.JSConsumerNotFoundErr, errcode.GroupNotFound, false},
+		"CodeServerFull":      {jsclient.CodeServerFull, server.JSInsufficientResourcesErr, errcode.Unavailable, false},
+		"CodeTooManyStreams":  {jsclient.CodeTooManyStreams, server.JSMaximumStreamsLimitErr, errcode.QuotaExceeded, false},
+		"CodeAccountUnknown":  {jsclient.CodeAccountUnknown, server.JSNoAccountErr, errcode.Unavailable, true},
+		"CodeNoMessage":       {jsclient.CodeNoMessage, server.JSNoMessageFoundErr, errcode.Internal, false},
+		"CodeNoSequence":      {jsclient.CodeNoSequence, server.JSSequenceNotFoundErrF, errcode.Internal, false},
+		"CodeNotMember":       {jsclient.CodeNotMember, server.JSClusterServerNotMemberErr, errcode.Internal, false},
+		"CodeNotMoved":        {jsclient.CodeNotMoved, server.JSPeerRemapErr, errcode.Internal, false},
+		"CodeDeleteFailed":    {jsclient.CodeDeleteFailed, server.JSStreamMsgDeleteFailedF, errcode.Internal, false},
+		"CodeAccountLoading":  {jsclient.CodeAccountLoading, server.JSNotEnabledForAccountErr, errcode.Unavailable, true},
+		"CodeTooLarge":        {jsclient.CodeTooLarge, server.JSStreamMessageExceedsMaximumErr, errcode.MessageTooBig, false},
+		"CodeStorageFull":     {jsclient.CodeStorageFull, server.JSStorageResourcesExceededErr, errcode.Unavailable, false},
+		"CodeNameTaken":       {jsclient.CodeNameTaken, server.JSStreamNameExistErr, errcode.QueueExists, false},
+		"CodeNoStream":        {jsclient.CodeNoStream, server.JSStreamNotFoundErr, errcode.QueueNotFound, false},
+		"CodeOtherStream":     {jsclient.CodeOtherStream, server.JSStreamNotMatchErr, errcode.Internal, false},
+		"CodeSubjectsOverlap": {jsclient.CodeSubjectsOverlap, server.JSStreamSubjectOverlapErr, errcode.QueueExists, false},
+		"CodeWrongSequence":   {jsclient.CodeWrongSequence, server.JSStreamWrongLastSequenceErrF, errcode.Internal, false},
+		"CodeStoreFailed":     {jsclient.CodeStoreFailed, server.JSStreamStoreFailedF, errcode.Unavailable, false},
+		"CodeDuplicateInWork": {jsclient.CodeDuplicateInWork, server.JSStreamDuplicateMessageConflict, errcode.Unavailable, true},
+		"CodeWrongSequence2":  {jsclient.CodeWrongSequence2, server.JSStreamWrongLastSequenceConstantErr, errcode.Internal, false},
+		"CodeTooManyRequests": {jsclient.CodeTooManyRequests, server.JSStreamTooManyRequests, errcode.Unavailable, true},
+		"CodeNoBatches":       {jsclient.CodeNoBatches, server.JSAtomicPublishDisabledErr, errcode.Internal, false},
+		"CodeBatchIncomplete": {jsclient.CodeBatchIncomplete, server.JSAtomicPublishIncompleteBatchErr, errcode.Unavailable, true},
+		"CodeBatchDuplicate":  {jsclient.CodeBatchDuplicate, server.JSAtomicPublishContainsDuplicateMessageErr, errcode.Internal, false},
+		"CodeBatchesInFlight": {jsclient.CodeBatchesInFlight, server.JSAtomicPublishTooManyInflight, errcode.Unavailable, true},
 	}
 }
 
@@ -80,10 +80,10 @@ func TestJetStreamErrorCodesAreMapped(t *testing.T) {
 			if !project.Has(got, row.meaning) || !errors.Is(got, err) {
 				t.Errorf("toError(%s) = %v, want code %s and its cause", name, got, row.meaning)
 			}
-			if got := streams.Passing(err); got != row.transient {
+			if got := jsclient.Passing(err); got != row.transient {
 				t.Errorf("transient(%s) = %t, want %t", name, got, row.transient)
 			}
-			if got, want := streams.WrongSequence(err), strings.HasPrefix(name, "CodeWrongSequence"); got != want {
+			if got, want := jsclient.WrongSequence(err), strings.HasPrefix(name, "CodeWrongSequence"); got != want {
 				t.Errorf("wrongSequence(%s) = %t, want %t", name, got, want)
 			}
 		}
@@ -91,7 +91,7 @@ func TestJetStreamErrorCodesAreMapped(t *testing.T) {
 }
 
 func TestEveryJetStreamErrorCodeIsCovered(t *testing.T) {
-	file, err := parser.ParseFile(token.NewFileSet(), "../tenancy/streams/codes.go", nil, 0)
+	file, err := parser.ParseFile(token.NewFileSet(), "../tenancy/storage/jsclient/codes.go", nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -126,7 +126,7 @@ func TestOtherErrorsAreMapped(t *testing.T) {
 	}{
 		"own":                         {own, errcode.GroupNotFound, false},
 		"own, wrapped":                {fmt.Errorf("consume: %w", own), errcode.GroupNotFound, false},
-		"own around one of JetStream": {errcode.Wrap(errcode.HandleInvalid, apiError(streams.CodeNoConsumer)), errcode.HandleInvalid, false},
+		"own around one of JetStream": {errcode.Wrap(errcode.HandleInvalid, apiError(jsclient.CodeNoConsumer)), errcode.HandleInvalid, false},
 		"unknown code":                {apiError(10099), errcode.Internal, false},
 		"error without a code":        {apiError(0), errcode.Internal, false},
 		"unknown error":               {errors.New("disk on fire"), errcode.Internal, false},
@@ -140,7 +140,7 @@ func TestOtherErrorsAreMapped(t *testing.T) {
 		"reconnect buffer full":       {nats.ErrReconnectBufExceeded, errcode.Unavailable, true},
 		"the caller left":             {context.Canceled, errcode.Unavailable, false},
 		"no such project":             {fmt.Errorf("connect: %w", tenancy.ErrNoProject), errcode.QueueNotFound, false},
-		"two, one of them known":      {errors.Join(errors.New("x"), apiError(streams.CodeNoStream)), errcode.QueueNotFound, false},
+		"two, one of them known":      {errors.Join(errors.New("x"), apiError(jsclient.CodeNoStream)), errcode.QueueNotFound, false},
 		"stream not found":            {jetstream.ErrStreamNotFound, errcode.QueueNotFound, false},
 		"consumer not found":          {jetstream.ErrConsumerNotFound, errcode.GroupNotFound, false},
 	} {
@@ -148,20 +148,20 @@ func TestOtherErrorsAreMapped(t *testing.T) {
 		if !project.Has(got, row.meaning) {
 			t.Errorf("%s: toError(%v) = %v, want code %s", name, row.err, got, row.meaning)
 		}
-		if got := streams.Passing(row.err); got != row.transient {
+		if got := jsclient.Passing(row.err); got != row.transient {
 			t.Errorf("%s: transient(%v) = %t, want %t", name, row.err, got, row.transient)
 		}
 	}
 	if err := project.ToError(nil); err != nil {
 		t.Errorf("toError(nil) = %v", err)
 	}
-	if streams.Passing(nil) || project.Has(nil, errcode.Internal) || streams.Code(nil) != 0 {
+	if jsclient.Passing(nil) || project.Has(nil, errcode.Internal) || jsclient.Code(nil) != 0 {
 		t.Error("no error is taken for one")
 	}
 }
 
 func TestJetStreamErrorTextIsHiddenFromTenants(t *testing.T) {
-	own, ok := errors.AsType[*errcode.Error](project.ToError(apiError(streams.CodeAccountFull)))
+	own, ok := errors.AsType[*errcode.Error](project.ToError(apiError(jsclient.CodeAccountFull)))
 	if !ok || own.Message != errcode.ErrNoSpaceYet.Message {
 		t.Errorf("the error says %+v", own)
 	}

@@ -17,7 +17,7 @@ import (
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/seal"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 func TestManyMessagesAreSentDuringHibernation(t *testing.T) { sendDuringHibernation(t, 60) }
@@ -88,13 +88,13 @@ func TestABackupMissesNothingThatMoves(t *testing.T) {
 	work.Go(func() {
 		for ctx.Err() == nil {
 			job, err := f.b.Redrive(ctx, f.group, dms.Redrive{Target: dms.ToQueue})
-			for err == nil && job.State == dms.JobRunning && streams.Sleep(ctx, 20*time.Millisecond) {
+			for err == nil && job.State == dms.JobRunning && jsclient.Sleep(ctx, 20*time.Millisecond) {
 				job, err = f.b.Job(ctx, f.queue, job.ID)
 			}
 			if err == nil {
 				redriven.Add(job.Moved)
 			}
-			streams.Sleep(ctx, 300*time.Millisecond)
+			jsclient.Sleep(ctx, 300*time.Millisecond)
 		}
 	})
 	for round, end := 0, time.Now().Add(time.Minute); redriven.Load() < 3*n; round++ {

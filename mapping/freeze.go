@@ -6,7 +6,7 @@ import (
 
 	"dms/mapping/home"
 	"dms/tenancy"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Once Options.Suspended reports a project as frozen, it gets no new writer, coordinator, push or transfer. Its running work is then
@@ -36,7 +36,7 @@ func (b *Broker) CloseProject(ctx context.Context, id tenancy.ProjectID) {
 	ctx, cancel := context.WithTimeout(ctx, writersGrace)
 	defer cancel()
 	s.idlePolls.WakeAll()
-	for s.StopCoordinators(); b.hasWriters(s) && streams.Sleep(ctx, streams.FirstPause); {
+	for s.StopCoordinators(); b.hasWriters(s) && jsclient.Sleep(ctx, jsclient.FirstPause); {
 		s.StopCoordinators() // one may have been opening
 	}
 	b.mu.Lock()

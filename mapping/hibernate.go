@@ -10,7 +10,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -55,7 +55,7 @@ func (b *Broker) Rest(q RestQuestion) Rest {
 		}
 		b.LetGoUnused(q.Queue, q.Unused)
 		for end := time.Now().Add(coordinatorStopTimeout); ; {
-			if r.Rests = b.ReleaseStream(q.Queue.Queue, unused); r.Rests || time.Now().After(end) || !streams.Sleep(b.base, streams.FirstPause) {
+			if r.Rests = b.ReleaseStream(q.Queue.Queue, unused); r.Rests || time.Now().After(end) || !jsclient.Sleep(b.base, jsclient.FirstPause) {
 				break
 			}
 		}
@@ -81,7 +81,7 @@ func (b *Broker) Sleep(ctx context.Context, ref dms.QueueRef, unused time.Durati
 	}
 	defer release()
 	info, asleep, err := s.FindStream(ctx, ref.Queue, nil)
-	if asleep != nil || streams.NoStream(err) {
+	if asleep != nil || jsclient.NoStream(err) {
 		return asleep != nil, nil
 	}
 	if err != nil {

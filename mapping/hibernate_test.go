@@ -15,7 +15,7 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 )
@@ -31,7 +31,7 @@ func tryHibernate(ctx context.Context, b *Broker, ref dms.QueueRef) (bool, error
 	if err == nil && info.State.Msgs > 0 {
 		return false, endDeduplicationWindow(ctx, s, ref)
 	}
-	if asleep != nil || streams.NoStream(err) {
+	if asleep != nil || jsclient.NoStream(err) {
 		return asleep != nil, nil
 	}
 	if err == nil {
@@ -64,7 +64,7 @@ func awaitHibernation(t testing.TB, b *Broker, ref dms.QueueRef) {
 		if asleep {
 			return
 		}
-		if !streams.Sleep(ctx, streams.FirstPause) {
+		if !jsclient.Sleep(ctx, jsclient.FirstPause) {
 			t.Fatal("the queue does not fall asleep")
 		}
 	}
@@ -257,7 +257,7 @@ func TestRetentionUpdateRacesWithResume(t *testing.T) {
 		awaitHibernation(t, f.b, f.queue)
 		woken := make(chan error, 1)
 		go func() { woken <- s.CheckExists(t.Context(), f.queue.Queue) }() // exits after sending its result
-		streams.Sleep(t.Context(), time.Duration(random.Int64N(int64(60*time.Millisecond))))
+		jsclient.Sleep(t.Context(), time.Duration(random.Int64N(int64(60*time.Millisecond))))
 		want := time.Duration(i+1) * time.Hour
 		if _, err := f.b.UpdateQueue(t.Context(), f.queue, dms.QueueChange{Retention: &want}); err != nil {
 			t.Fatal(err)
@@ -291,7 +291,7 @@ func deleteDuringResume(t *testing.T, rounds int) {
 			}
 			woken <- err
 		}()
-		streams.Sleep(t.Context(), time.Duration(random.Int64N(int64(100*time.Millisecond))))
+		jsclient.Sleep(t.Context(), time.Duration(random.Int64N(int64(100*time.Millisecond))))
 		if err := nodes[2].DeleteQueue(t.Context(), queue); err != nil {
 			t.Fatal(err)
 		}
@@ -339,11 +339,11 @@ func sendDuringHibernation(t *testing.T, rounds int) {
 		body, poller, polled := fmt.Sprint("m", i), nodes[random.IntN(3)], make(chan []dms.Delivery, 1)
 		pollAfter := time.Duration(random.Int64N(int64(longest)))
 		go func() { // exits after one poll
-			streams.Sleep(t.Context(), pollAfter)
+			jsclient.Sleep(t.Context(), pollAfter)
 			batch, _ := poller.Receive(t.Context(), group, live(1, idleWait))
 			polled <- batch.Deliveries
 		}()
-		streams.Sleep(t.Context(), time.Duration(random.Int64N(int64(longest))))
+		jsclient.Sleep(t.Context(), time.Duration(random.Int64N(int64(longest))))
 		send(t, nodes[random.IntN(3)], queue, body)
 		got := <-polled
 		if !slices.Equal(bodies(got), []string{body}) {

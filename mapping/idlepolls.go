@@ -13,7 +13,7 @@ import (
 	"dms/mapping/internal/idle"
 	"dms/mapping/layout"
 	"dms/mapping/project"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // A poll on a hibernated queue waits here, without a stream or a coordinator. Every resumption changes the queue's record before it
@@ -104,7 +104,7 @@ func (s *session) resumeForDeadLetters(ctx context.Context, q *project.Queue, re
 // watchRecords wakes all polls if a notification may have been lost. It runs while polls wait, and costs one request per check,
 // however many they are.
 func (s *session) watchRecords() {
-	for streams.Sleep(s.Base, recordCheckEvery) && s.idlePolls.KeepWatching() {
+	for jsclient.Sleep(s.Base, recordCheckEvery) && s.idlePolls.KeepWatching() {
 		ctx, cancel := context.WithTimeout(s.Base, trustedFor)
 		info, err := s.Info(ctx, layout.CtlStream, nil)
 		if cancel(); err != nil {

@@ -12,7 +12,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // jobRetention is how long the record of a finished redrive job is retained.
@@ -47,13 +47,13 @@ func (s *session) writeJob(ctx context.Context, id dms.JobID, j *layout.Job, rev
 	if j.Ended() {
 		ttl = jobRetention
 	}
-	return s.Records.Put(ctx, jobKey(id), streams.JSON(j), revision, ttl)
+	return s.Records.Put(ctx, jobKey(id), jsclient.JSON(j), revision, ttl)
 }
 
 // jobIDs returns the IDs of all recorded jobs, in no particular order.
 func (s *session) jobIDs(ctx context.Context) ([]dms.JobID, error) {
-	info, err := s.Info(ctx, layout.CtlStream, streams.JSON(map[string]string{"subjects_filter": layout.CtlPrefix + "job.*"}))
-	if streams.NoStream(err) {
+	info, err := s.Info(ctx, layout.CtlStream, jsclient.JSON(map[string]string{"subjects_filter": layout.CtlPrefix + "job.*"}))
+	if jsclient.NoStream(err) {
 		return nil, nil
 	}
 	if err != nil {

@@ -13,14 +13,14 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/panics"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // jobs tracks a project's running redrive jobs, on this node and on others. It takes over another node's job when the job's
 // record stops changing.
 type jobs struct {
 	s        *session
-	starting streams.Turn // serializes checking the job limits and adding a job
+	starting jsclient.Turn // serializes checking the job limits and adding a job
 
 	mu       sync.Mutex
 	mine     map[dms.JobID]bool

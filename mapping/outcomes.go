@@ -7,7 +7,7 @@ import (
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -29,7 +29,7 @@ func (s *session) addOutcomes(ctx context.Context, q *project.Queue, r *layout.R
 	}
 	if len(redriven) > 0 {
 		info, err := s.Info(ctx, layout.DeadStream, nil)
-		if err != nil && !streams.NoStream(err) {
+		if err != nil && !jsclient.NoStream(err) {
 			return project.ToError(err)
 		}
 		at.DeadFirst = info.State.FirstSeq
@@ -49,7 +49,7 @@ func (s *session) noteOrigin(ctx context.Context, q *project.Queue, wanted dms.N
 	if g.DefaultStart = g.Target != nil && wanted.Position == nil && !q.IsTopic(); g.Start > 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, streams.AttemptFor)
+	ctx, cancel := context.WithTimeout(ctx, jsclient.AttemptFor)
 	defer cancel()
 	// A group can be created while the stream has no leader. Messages missing from the front of the stream then get the
 	// outcome "unknown".

@@ -15,7 +15,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Purge removes the messages that exist when the call starts, and returns their number. A dry run only counts them.
@@ -85,7 +85,7 @@ func (b *Broker) purgeSource(ctx context.Context, ref dms.QueueRef, p dms.Purge)
 	} else {
 		n, last, err = s.purgeUpTo(ctx, stream, filter, p.DryRun)
 	}
-	if streams.NoStream(err) && stream != layout.StreamName(ref.Queue) {
+	if jsclient.NoStream(err) && stream != layout.StreamName(ref.Queue) {
 		return 0, nil // the stream was never created, so there is nothing to purge
 	}
 	if p.Source == dms.InDead {
@@ -184,7 +184,7 @@ func (s *session) countDeadLetters(ctx context.Context, q *project.Queue, group 
 
 // skipPurged makes the coordinator skip the purged messages. Otherwise it could still read them from a lagging replica.
 func (s *session) skipPurged(ctx context.Context, q *project.Queue, p dms.Purge, last uint64) error {
-	ctx, cancel := context.WithTimeout(ctx, streams.HoldFor)
+	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
 	defer cancel()
 	r, err := s.FreshRecord(ctx, q)
 	if err != nil {
@@ -254,7 +254,7 @@ func (b *Broker) purgeRedriven(ctx context.Context, ref dms.QueueRef, p dms.Purg
 		if err == nil {
 			_, err = home.Ask(ctx, s.Homes, q, home.ToMove, home.MoveRequest{Group: g.ID, Kind: dms.Redriven, Seq: last + 1, Purged: true})
 		}
-		if err != nil && !streams.NoStream(err) {
+		if err != nil && !jsclient.NoStream(err) {
 			return 0, err
 		}
 	}

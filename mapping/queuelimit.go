@@ -9,7 +9,7 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // A project's queue count omits queues that are still being created. A node therefore runs fewer creations at once as the
@@ -17,8 +17,8 @@ import (
 // if another node finishes a creation that began while there was more room.
 
 const (
-	maxConcurrentCreates = 16                  // concurrent queue creations per project and node, far from the queue limit
-	createSlotTimeout    = 2 * streams.HoldFor // longest wait for a creation slot; the slots' holders may be busy creating shared streams
+	maxConcurrentCreates = 16                   // concurrent queue creations per project and node, far from the queue limit
+	createSlotTimeout    = 2 * jsclient.HoldFor // longest wait for a creation slot; the slots' holders may be busy creating shared streams
 	// countTTL is how long a cached queue count stays valid after the latest metadata change notification. That
 	// notification's sequence number proves that no earlier one was lost. The count always expires after maxCountAge,
 	// because creating a queue together with its stream sends no notification.
@@ -163,7 +163,7 @@ func (s *session) countUnderLock(ctx context.Context, limit queueLimit, endTurn 
 // hibernation. Every creation then sends a notification, so a cached count suffices except near the limit.
 func (s *session) countQueues(ctx context.Context, limit queueLimit, asleep bool) (int, error) {
 	if asleep { // concurrent calls share the first call's count, unless counting takes too long
-		waiting, cancel := context.WithTimeout(ctx, streams.LongestPause)
+		waiting, cancel := context.WithTimeout(ctx, jsclient.LongestPause)
 		defer cancel()
 		if s.counting.Acquire(waiting, 1) == nil {
 			defer s.counting.Release(1)

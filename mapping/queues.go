@@ -18,7 +18,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/audit"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // CreateQueue creates a queue. When it returns, every node can use the queue.
@@ -104,13 +104,13 @@ func (s *session) createWithStream(ctx context.Context, id dms.QueueID, name str
 				return errors.Join(cmp.Or(err, project.NameTaken(name)), s.EndStream(ctx, id, config.Name))
 			}
 			return nil
-		case streams.Code(err) != streams.CodeSubjectsOverlap:
+		case jsclient.Code(err) != jsclient.CodeSubjectsOverlap:
 			return err
 		case time.Now().After(end):
 			return project.NameTaken(name)
 		}
 		// The name is in use, but no listed stream has it. A stream is being created or deleted, so wait and try again.
-		if !streams.Sleep(ctx, streams.FirstPause) {
+		if !jsclient.Sleep(ctx, jsclient.FirstPause) {
 			return context.Cause(ctx)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"dms/mapping/layout"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 const (
@@ -32,7 +32,7 @@ type spaceHolder struct {
 }
 
 type cachedHolder struct {
-	lock streams.Turn // guards the fields below
+	lock jsclient.Turn // guards the fields below
 	spaceHolder
 	found time.Time // when the search began
 }

@@ -13,7 +13,7 @@ import (
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/stored"
 	"dms/tenancy/base/stored/storedtest"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 func TestUnknownRecordFieldsArePreserved(t *testing.T) {
@@ -27,7 +27,7 @@ func TestUnknownRecordFieldsArePreserved(t *testing.T) {
 	if err := json.Unmarshal([]byte(job), &j); err != nil {
 		t.Fatal(err)
 	}
-	if got := string(streams.JSON(j)); got != job {
+	if got := string(jsclient.JSON(j)); got != job {
 		t.Errorf("the job becomes\n%s, want\n%s", got, job)
 	}
 }

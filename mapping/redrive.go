@@ -15,7 +15,7 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/google/uuid"
 )
@@ -161,7 +161,7 @@ func (r *redrive) prepare(ctx context.Context) (err error) {
 // measure sets the sequence range and the total number of dead letters that the job covers.
 func (r *redrive) measure(ctx context.Context) error {
 	info, err := r.s.Info(ctx, layout.DeadStream, nil)
-	if streams.NoStream(err) {
+	if jsclient.NoStream(err) {
 		return nil
 	}
 	if err != nil {
@@ -208,7 +208,7 @@ func (r *redrive) count(ctx context.Context) error {
 
 // choose reads the next dead letters and returns those that the redrive job must move. It sets r.Through to the last
 // sequence read, and updates r.Skipped and r.Moved.
-func (r *redrive) choose(ctx context.Context) ([]streams.Message, error) {
+func (r *redrive) choose(ctx context.Context) ([]jsclient.Message, error) {
 	batch, err := r.s.ScanToEnd(ctx, layout.DeadStream, layout.DeadFilter(r.ref), r.Through+1, redriveBatch, browse.BatchBytes)
 	if err != nil {
 		return nil, err
@@ -221,7 +221,7 @@ func (r *redrive) choose(ctx context.Context) ([]streams.Message, error) {
 	if err != nil {
 		return nil, err
 	}
-	var chosen []streams.Message
+	var chosen []jsclient.Message
 	began := time.Now()
 	for i, f := range batch {
 		if i > 0 && time.Since(began) > jobStep/8 {
@@ -258,7 +258,7 @@ func (r *redrive) choose(ctx context.Context) ([]streams.Message, error) {
 // run executes the job until it ends or another node takes it over.
 func (r *redrive) run(ctx context.Context) error {
 	defer r.task.release()
-	backoff := streams.NewBackoff(200*time.Millisecond, jobStep/2)
+	backoff := jsclient.NewBackoff(200*time.Millisecond, jobStep/2)
 	for !r.Ended() {
 		var began time.Time
 		var wait time.Duration
@@ -290,7 +290,7 @@ func (r *redrive) run(ctx context.Context) error {
 		if r.Request.Rate > 0 {
 			wait = max(wait, time.Duration(moved)*time.Second/time.Duration(r.Request.Rate)-time.Since(began))
 		}
-		if !streams.Sleep(ctx, wait) {
+		if !jsclient.Sleep(ctx, wait) {
 			return context.Cause(ctx)
 		}
 	}
@@ -328,7 +328,7 @@ func (r *redrive) save(ctx context.Context) error {
 		case err != nil:
 			return err
 		case revision == r.revision:
-			if !streams.Sleep(ctx, streams.FirstPause) { // the conflicting write is not visible yet
+			if !jsclient.Sleep(ctx, jsclient.FirstPause) { // the conflicting write is not visible yet
 				return context.Cause(ctx)
 			}
 		case revision == 0 || now.Owner != r.Owner:

@@ -13,7 +13,7 @@ import (
 	"dms/mapping/line"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -118,7 +118,7 @@ func (r *redrive) storeBatch(ctx context.Context, redriven *line.Runs) (begun bo
 // partly moved batch.
 func (r *redrive) holdDeadLetters(ctx context.Context) (release func(halfway bool, moved, redriven line.Runs), err error) {
 	hold := home.HoldRequest{Group: r.ref.Group, Job: r.id, For: jobStep + time.Second, Redriven: r.target == nil}
-	for backoff := streams.NewBackoff(streams.FirstPause, streams.LongestPause); ; {
+	for backoff := jsclient.NewBackoff(jsclient.FirstPause, jsclient.LongestPause); ; {
 		held, err := home.Ask(ctx, r.s.Homes, r.q, home.ToHold, hold)
 		if err != nil {
 			return nil, err
@@ -131,7 +131,7 @@ func (r *redrive) holdDeadLetters(ctx context.Context) (release func(halfway boo
 		}
 	}
 	return func(halfway bool, moved, redriven line.Runs) {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), streams.AttemptFor)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), jsclient.AttemptFor)
 		defer cancel()
 		if hold.Moved, hold.Stored = moved, redriven; !halfway {
 			hold.For = 0
@@ -163,7 +163,7 @@ func (r *redrive) store(ctx context.Context, out []*project.Outgoing) error {
 }
 
 // forTarget converts a dead letter to the message to publish to the job's destination.
-func (r *redrive) forTarget(f streams.Message) *project.Outgoing {
+func (r *redrive) forTarget(f jsclient.Message) *project.Outgoing {
 	id, past := redriveID(r.id, f.Seq), layout.LineageOf(f)
 	if r.target != nil {
 		o := project.NewOutgoing(r.target, dms.Message{Payload: f.Payload, Labels: layout.LabelsOf(f.Payload), GroupKey: layout.GroupKeyOf(f.Payload)}, id)

@@ -16,7 +16,7 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
@@ -34,10 +34,10 @@ type QueueBackup struct {
 	BatchIDs bool
 	// Load creates the queue's stream from the backed-up messages, and waits until the stream is replicated. It applies
 	// rewrite to each message. RestoreQueue skips Load if State has no messages.
-	Load func(ctx context.Context, a *streams.Account, c jetstream.StreamConfig, rewrite func(*streams.Message)) error
+	Load func(ctx context.Context, a *jsclient.Account, c jetstream.StreamConfig, rewrite func(*jsclient.Message)) error
 	// Related yields the queue's journal (its log of consumer-group progress), followed by its entries in the other
 	// project-wide streams, such as dead letters and delayed messages. It is read after Load.
-	Related iter.Seq2[streams.Message, error]
+	Related iter.Seq2[jsclient.Message, error]
 }
 
 // RestoredQueue gives the new IDs of a restored queue and its consumer groups.
@@ -212,17 +212,17 @@ func (r *queueRestore) checkLimits(ctx context.Context) error {
 }
 
 // rewrite changes a message of the backed-up queue into one of the restored queue, with the same message ID.
-func (r *queueRestore) rewrite(m *streams.Message) {
+func (r *queueRestore) rewrite(m *jsclient.Message) {
 	if _, _, isLetter := layout.LetterSource(*m); isLetter || layout.HasClientID(*m) {
 		layout.Detach(m)
 	}
 	m.Subject = r.tokens.Replace(m.Subject)
 }
 
-func (r *queueRestore) storeRelated(ctx context.Context, m streams.Message) (err error) {
+func (r *queueRestore) storeRelated(ctx context.Context, m jsclient.Message) (err error) {
 	switch layout.StreamOf(m.Subject) {
 	case layout.GroupsStream:
-		ctx, cancel := context.WithTimeout(ctx, streams.HoldFor)
+		ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
 		defer cancel()
 		return r.journal.Add(ctx, m.Payload)
 	case layout.DeadStream:
@@ -248,7 +248,7 @@ func (r *queueRestore) storeRelated(ctx context.Context, m streams.Message) (err
 }
 
 // unsettled reports whether a dead letter or a redriven message still waits for one of the queue's groups.
-func (r *queueRestore) unsettled(m streams.Message) bool {
+func (r *queueRestore) unsettled(m jsclient.Message) bool {
 	filter := m.Subject[:strings.LastIndexByte(m.Subject, '.')] + ".*"
 	for id := range r.groups {
 		switch ref := (dms.GroupRef{QueueRef: dms.QueueRef{Queue: r.old}, Group: id}); filter {
@@ -263,7 +263,7 @@ func (r *queueRestore) unsettled(m streams.Message) bool {
 
 // reschedule addresses a delayed message to the restored queue. An overdue message becomes due now. A coordinator would
 // miss a message whose due time is much earlier than its storage time.
-func (r *queueRestore) reschedule(m *streams.Message) error {
+func (r *queueRestore) reschedule(m *jsclient.Message) error {
 	d, err := layout.NewDueMessage(*m)
 	if err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -21,8 +21,8 @@ import (
 func (f *fixture) restoreWith(t *testing.T, name string, meanwhile func(id dms.QueueID, stream string)) (RestoredQueue, error) {
 	return f.b.RestoreQueue(testkit.Context(t), f.p.ID, QueueBackup{
 		Name: name, Config: layout.QueueConfig(dms.NewQueueID(), dms.NewQueue{Name: name, Mode: dms.Normal}, time.Now()),
-		State: jetstream.StreamState{Msgs: 1}, Related: func(func(streams.Message, error) bool) {},
-		Load: func(ctx context.Context, _ *streams.Account, c jetstream.StreamConfig, _ func(*streams.Message)) error {
+		State: jetstream.StreamState{Msgs: 1}, Related: func(func(jsclient.Message, error) bool) {},
+		Load: func(ctx context.Context, _ *jsclient.Account, c jetstream.StreamConfig, _ func(*jsclient.Message)) error {
 			s, _ := f.opened(t)
 			if err := s.Create(ctx, c); err != nil {
 				return err

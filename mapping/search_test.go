@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // crowdSearches makes each evaluation of a search expression wait about half a second, as behind other costly searches.
@@ -22,7 +22,7 @@ func (ps *pubSub) crowdSearches(ref dms.QueueRef) {
 		others.Go(func() {
 			for s.reader.Slots.Acquire(ctx, searchSlots()) == nil {
 				started()
-				streams.Sleep(ctx, 250*time.Millisecond)
+				jsclient.Sleep(ctx, 250*time.Millisecond)
 				s.reader.Slots.Release(searchSlots())
 			}
 		})

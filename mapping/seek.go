@@ -8,7 +8,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -156,7 +156,7 @@ func (s *session) refreshCoordinator(id dms.QueueID) {
 		return
 	}
 	s.Spawn(func() {
-		ctx, cancel := context.WithTimeout(s.Base, streams.HoldFor)
+		ctx, cancel := context.WithTimeout(s.Base, jsclient.HoldFor)
 		defer cancel()
 		// An error can be ignored, because the next request also reads the queue's record.
 		if r, err := s.FreshRecord(ctx, q); err == nil {

@@ -16,7 +16,7 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/base/panics"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -82,7 +82,7 @@ func (s *session) open(ctx context.Context) error {
 			}
 		}()
 		defer panics.Recover(s.Log, "connection", &s.err)
-		dial, cancel := context.WithTimeout(s.Base, streams.HoldFor)
+		dial, cancel := context.WithTimeout(s.Base, jsclient.HoldFor)
 		defer cancel()
 		if s.err = s.connect(dial); s.err == nil {
 			s.isOpen.Store(true)
@@ -184,7 +184,7 @@ func (s *session) busy() bool { return s.opened() && (s.jobs.busy() || s.Homes.B
 func (s *session) close() {
 	s.Stop(home.ErrStopping)
 	// Wait for a concurrent open to finish, and prevent a later one.
-	s.once.Do(func() { s.err = streams.ErrClosed })
+	s.once.Do(func() { s.err = jsclient.ErrClosed })
 	if s.opened() {
 		s.Homes.Close()
 	}

@@ -13,7 +13,7 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // This file has the operations that only the SQS API uses.
@@ -37,7 +37,7 @@ func (b *Broker) QueueNamed(ctx context.Context, id tenancy.ProjectID, name stri
 		return dms.QueueRef{Project: id, Queue: known.(dms.QueueID)}, nil
 	}
 	s.queueNames.Delete(name)
-	waiting, cancel := context.WithTimeout(ctx, streams.HoldFor)
+	waiting, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
 	defer cancel()
 	if err := s.finding.Acquire(waiting, 1); err != nil {
 		return dms.QueueRef{}, errcode.Wrap(errcode.Unavailable, err)

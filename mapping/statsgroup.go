@@ -9,7 +9,7 @@ import (
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -145,7 +145,7 @@ func (f *statsCollector) storedAt(ctx context.Context, q *project.Queue, g layou
 	}
 	for _, filter := range filters {
 		m, err := f.s.Find(ctx, layout.StreamName(q.Ref.Queue), map[string]any{"seq": from, "next_by_subj": filter})
-		if streams.Absent(err) {
+		if jsclient.Absent(err) {
 			continue
 		}
 		if err != nil {

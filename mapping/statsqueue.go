@@ -8,7 +8,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // scheduledCount caches how many messages a queue has in the stream of delayed messages.
@@ -38,7 +38,7 @@ func (f *statsCollector) countScheduled(ctx context.Context, id dms.QueueID, que
 	if have.confirmed && have.stream == state {
 		return have.messages
 	}
-	ctx, cancel := context.WithTimeout(ctx, streams.AttemptFor)
+	ctx, cancel := context.WithTimeout(ctx, jsclient.AttemptFor)
 	defer cancel()
 	if n, err := f.s.CountToEnd(ctx, layout.DelayStream, layout.DelayFilter(id), 1); err != nil {
 		f.s.LimitedLog.Warn(ctx, "failed to count delayed messages; reporting the previous count", project.ErrAttr(err))

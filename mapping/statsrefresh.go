@@ -7,7 +7,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // The statistics collector updates its cache from change notifications, which can be lost. It therefore also checks each
@@ -57,7 +57,7 @@ func (r *refreshSchedule) begin(ctx context.Context, s *session, logs map[string
 	// one read.
 	var journals *LogFigures
 	if len(logs) > 2*activeRefreshPasses {
-		asking, cancel := context.WithTimeout(ctx, streams.AttemptFor)
+		asking, cancel := context.WithTimeout(ctx, jsclient.AttemptFor)
 		defer cancel()
 		info, err := s.Info(asking, layout.GroupsStream, nil)
 		journals = &LogFigures{Led: err == nil, Last: info.State.LastSeq, Messages: info.State.Msgs}

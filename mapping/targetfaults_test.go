@@ -14,14 +14,14 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // loseJournal restarts the node as if none of the queue's settlements had been journaled.
 func (ps *pubSub) loseJournal(ref dms.QueueRef) {
 	s, q := ps.open(ref)
 	ps.check(ps.b.Close(ps.t.Context()))
-	a, err := streams.Open(cluster.ConnVia(ps.t, 0, s.ID), layout.StreamOf, layout.OwnSubject)
+	a, err := jsclient.Open(cluster.ConnVia(ps.t, 0, s.ID), layout.StreamOf, layout.OwnSubject)
 	ps.check(err)
 	ps.check(a.Purge(ps.t.Context(), layout.GroupsStream, layout.JournalPrefix+layout.QueueToken(q.Ref.Queue), 0))
 	ps.b = ps.start(0, 1)
@@ -304,7 +304,7 @@ func TestTargetCopiesAreBackedUpWhenTheSourceIsTrimmed(t *testing.T) {
 			ps.check(s.Purge(t.Context(), layout.StreamName(source.Queue), "", 0))
 		})
 		b := make(memoryBackup)
-		all, err := ps.b.Backup(t.Context(), ps.p.ID, nil, func(stream string, restart bool, some []streams.Message) error {
+		all, err := ps.b.Backup(t.Context(), ps.p.ID, nil, func(stream string, restart bool, some []jsclient.Message) error {
 			if restart {
 				mark()
 			} else if stream == layout.StreamName(to.Queue) {

@@ -15,7 +15,7 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // pubSub is a project whose subscriptions match the payloads that contain their attribute "contains".
@@ -150,9 +150,9 @@ func (ps *pubSub) stored(ref dms.QueueRef) []string {
 	s, _ := ps.open(ref)
 	var all []dms.Delivery
 	for from := uint64(1); ; {
-		var got []streams.Message
+		var got []jsclient.Message
 		ps.check(testkit.Poll(testkit.Context(ps.t), func() (err error) { // a resuming queue may have no leader yet
-			if got, err = s.ScanToEnd(ps.t.Context(), layout.StreamName(ref.Queue), ">", from, 1000, 4<<20); streams.NoStream(err) {
+			if got, err = s.ScanToEnd(ps.t.Context(), layout.StreamName(ref.Queue), ">", from, 1000, 4<<20); jsclient.NoStream(err) {
 				return nil
 			}
 			return err

@@ -11,7 +11,7 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // defaultDrain limits the wait for a backlog to reach its target queues and URLs. This wait precedes the update or
@@ -229,7 +229,7 @@ func (s *session) drainTargets(ctx context.Context, ref dms.GroupRef) {
 	if err != nil || info.State.Msgs == 0 {
 		return
 	}
-	for backoff := streams.NewBackoff(streams.FirstPause, streams.LongestPause); ; {
+	for backoff := jsclient.NewBackoff(jsclient.FirstPause, jsclient.LongestPause); ; {
 		report, err := s.SyncRoutes(ctx, q, r, info.State.LastSeq)
 		waits := false
 		for id, t := range report.Targets {

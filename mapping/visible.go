@@ -6,7 +6,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/panics"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -44,9 +44,9 @@ func (s *session) visibleInfo(ctx context.Context, q *project.Queue) (jetstream.
 	return info, err
 }
 
-func (s *session) visibleMessage(ctx context.Context, q *project.Queue, seq uint64) (m streams.Message, found bool, err error) {
+func (s *session) visibleMessage(ctx context.Context, q *project.Queue, seq uint64) (m jsclient.Message, found bool, err error) {
 	m, err = s.Get(ctx, layout.StreamName(q.Ref.Queue), seq)
-	if found = err == nil; !found && streams.Code(err) != streams.CodeNoMessage {
+	if found = err == nil; !found && jsclient.Code(err) != jsclient.CodeNoMessage {
 		return m, false, err
 	}
 	c, err := s.ContentsOf(ctx, q) // look for a copy after reading the stream, because the message may be moving out of the stream

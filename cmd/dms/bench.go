@@ -11,7 +11,7 @@ import (
 
 	"dms/facade/client"
 	"dms/mapping/dms"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/spf13/cobra"
 )
@@ -168,7 +168,7 @@ func (s *session) deleteBenchQueue(name string) error {
 		if err == nil {
 			return nil
 		}
-		if !transient(err) || !streams.Sleep(ctx, time.Second) {
+		if !transient(err) || !jsclient.Sleep(ctx, time.Second) {
 			return fmt.Errorf(`the queue was not deleted; run "dms queue delete %s": %w`, name, err)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 	"dms/facade/client"
 	"dms/mapping/dms"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/spf13/cobra"
 )
@@ -105,7 +105,7 @@ func retryTransient[T any](ctx context.Context, request func() (T, error)) (T, e
 		if !transient || time.Until(end) < wait {
 			return result, err
 		}
-		if !streams.Sleep(ctx, wait) {
+		if !jsclient.Sleep(ctx, wait) {
 			return result, err
 		}
 	}

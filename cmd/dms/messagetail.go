@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"dms/facade/client"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/spf13/cobra"
 )
@@ -46,7 +46,7 @@ func newTail() *cobra.Command {
 			if len(page.Messages) > 0 || request.Cursor != "" {
 				continue
 			}
-			if !streams.Sleep(ctx, pollInterval) {
+			if !jsclient.Sleep(ctx, pollInterval) {
 				return nil
 			}
 		}

@@ -7,7 +7,7 @@ import (
 	"net/url"
 
 	"dms/facade/client"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/spf13/cobra"
 )
@@ -106,7 +106,7 @@ func (s *session) awaitJob(job client.Job) (client.Job, error) {
 	ctx, p := s.cmd.Context(), newProgress(s.cmd)
 	defer p.clear()
 	for job.State == "running" {
-		streams.Sleep(ctx, pollInterval)
+		jsclient.Sleep(ctx, pollInterval)
 		latest, err := s.Job(ctx, job.ID)
 		if err != nil {
 			return job, fmt.Errorf(`stopped waiting, but the job continues; see "dms job show %s": %w`, job.ID, err)

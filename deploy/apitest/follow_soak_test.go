@@ -14,7 +14,7 @@ import (
 	"dms/deploy/deploytest"
 	"dms/mapping/layout"
 	"dms/tenancy"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Queues hibernate and resume at any point of a pass, beside a busy topic.
@@ -47,7 +47,7 @@ func TestAFollowerKeepsUpWithHibernation(t *testing.T) {
 	for i := range published {
 		f.rest.Must(200, "POST", queues[i%len(queues)]+"/purge", `{"source":"queue"}`, nil) // resumes the queue
 		f.sns("Publish", "TopicArn", topic, "Message", "a")
-		streams.Sleep(ctx, 200*time.Millisecond)
+		jsclient.Sleep(ctx, 200*time.Millisecond)
 	}
 	var resumed int
 	f.await("the messages in the backup", func() any {

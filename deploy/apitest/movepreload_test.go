@@ -21,7 +21,7 @@ import (
 	"dms/deploy/deploytest"
 	"dms/mapping"
 	"dms/mapping/dms"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // startSites returns clusters with the same keys.
@@ -60,7 +60,7 @@ func (f freezeTest) contents(queue string) (all []string) {
 		f.rest.Must(200, "GET", queue+"/messages"+query, "", &page)
 		for _, m := range page.Messages {
 			delete(m, "sent")
-			all = append(all, fmt.Sprintf("%v:%.4x", m["sequence"], sha256.Sum256(streams.JSON(m))))
+			all = append(all, fmt.Sprintf("%v:%.4x", m["sequence"], sha256.Sum256(jsclient.JSON(m))))
 		}
 		if query = "?cursor=" + url.QueryEscape(page.Next); page.Next == "" {
 			return all
@@ -213,7 +213,7 @@ func TestMoveContinuesPreloadedQueues(t *testing.T) {
 	for _, s := range before.Streams {
 		if mapping.QueueOfLog(s.Config.Name) != "" {
 			i := slices.IndexFunc(after.Streams, func(other *backup.Stream) bool { return other.Config.Name == s.Config.Name })
-			west.equal("the configuration", string(streams.JSON(after.Streams[i].Config)), string(streams.JSON(s.Config)))
+			west.equal("the configuration", string(jsclient.JSON(after.Streams[i].Config)), string(jsclient.JSON(s.Config)))
 		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/tenancy/base/panics"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/klauspost/compress/s2"
 	"github.com/nats-io/nats-server/v2/server/archive"
@@ -20,14 +20,14 @@ import (
 const stateEntry = "state.json"
 
 // writeArchive writes an archive with the messages that fill adds.
-func writeArchive(w io.Writer, state jetstream.StreamState, fill func(add func(streams.Message) error) error) error {
+func writeArchive(w io.Writer, state jetstream.StreamState, fill func(add func(jsclient.Message) error) error) error {
 	zip := s2.NewWriter(w, s2.WriterConcurrency(1))
 	out := archive.NewWriter(zip)
-	encoded := streams.JSON(state)
+	encoded := jsclient.JSON(state)
 	if err := writeEntry(out, archive.Header{Name: stateEntry, PayloadSize: int64(len(encoded))}, encoded); err != nil {
 		return err
 	}
-	if err := fill(func(m streams.Message) error { return writeMessage(out, m, m.StoredHeader()) }); err != nil {
+	if err := fill(func(m jsclient.Message) error { return writeMessage(out, m, m.StoredHeader()) }); err != nil {
 		return err
 	}
 	if err := writeEntry(out, archive.Header{}); err != nil {
@@ -36,7 +36,7 @@ func writeArchive(w io.Writer, state jetstream.StreamState, fill func(add func(s
 	return zip.Close()
 }
 
-func writeMessage(w *archive.Writer, m streams.Message, header []byte) error {
+func writeMessage(w *archive.Writer, m jsclient.Message, header []byte) error {
 	return writeEntry(w, archive.Header{
 		Name: m.Subject, Sequence: m.Seq, Timestamp: m.Stored.UnixNano(), HeaderSize: int64(len(header)), PayloadSize: int64(len(m.Payload)),
 	}, header, m.Payload)
@@ -66,7 +66,7 @@ const maxEntry = 8 << 20
 var errArchiveEnd = errors.New("end of the archive")
 
 // next returns the next message, errArchiveEnd at the empty entry, or io.EOF at the end of the input.
-func (r archiveReader) next() (m streams.Message, err error) {
+func (r archiveReader) next() (m jsclient.Message, err error) {
 	h, err := r.entries.Next()
 	if err == nil && h.Name == stateEntry {
 		if _, err = io.Copy(io.Discard, r.entries); err == nil {
@@ -85,7 +85,7 @@ func (r archiveReader) next() (m streams.Message, err error) {
 	if _, err := io.ReadFull(r.entries, data); err != nil {
 		return m, noEnd(err)
 	}
-	m = streams.Message{Seq: h.Sequence, Subject: h.Name, Stored: time.Unix(0, h.Timestamp), Header: nats.Header{}, Payload: data[h.HeaderSize:]}
+	m = jsclient.Message{Seq: h.Sequence, Subject: h.Name, Stored: time.Unix(0, h.Timestamp), Header: nats.Header{}, Payload: data[h.HeaderSize:]}
 	if h.HeaderSize > 0 {
 		m.Header, err = nats.DecodeHeadersMsg(data[:h.HeaderSize])
 	}
@@ -93,8 +93,8 @@ func (r archiveReader) next() (m streams.Message, err error) {
 }
 
 // copyTo writes the next state.Msgs messages as an archive of their own.
-func (r archiveReader) copyTo(w io.Writer, state jetstream.StreamState, rewrite func(*streams.Message)) error {
-	return writeArchive(w, state, func(add func(streams.Message) error) error {
+func (r archiveReader) copyTo(w io.Writer, state jetstream.StreamState, rewrite func(*jsclient.Message)) error {
+	return writeArchive(w, state, func(add func(jsclient.Message) error) error {
 		for range state.Msgs {
 			m, err := r.next()
 			if err != nil {
@@ -110,7 +110,7 @@ func (r archiveReader) copyTo(w io.Writer, state jetstream.StreamState, rewrite 
 }
 
 // rest yields the remaining messages, and an error if the archive is truncated.
-func (r archiveReader) rest(yield func(streams.Message, error) bool) {
+func (r archiveReader) rest(yield func(jsclient.Message, error) bool) {
 	for {
 		m, err := r.next()
 		if errors.Is(err, errArchiveEnd) || !yield(m, noEnd(err)) || err != nil {

@@ -23,7 +23,7 @@ import (
 	"dms/mapping/layout"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/klauspost/compress/s2"
@@ -48,8 +48,8 @@ func (s *service) BackedUpProjects() []backup.Project {
 	return []backup.Project{{ID: project, Name: "shop", Limits: backup.Limits{GroupsPerQueue: 1}}}
 }
 
-func message(seq int, subject, id string, sent time.Time) streams.Message {
-	return streams.Message{
+func message(seq int, subject, id string, sent time.Time) jsclient.Message {
+	return jsclient.Message{
 		Seq: uint64(seq), Subject: subject, Stored: sent, Header: nats.Header{"Nats-Msg-Id": {id}, "Nats-Stream": {"of the answer"}},
 		Payload: bytes.Repeat([]byte(id+" "), 400),
 	}
@@ -59,7 +59,7 @@ func (s *service) Backup(_ context.Context, _ tenancy.ProjectID, have map[string
 	s.asked = append(s.asked, have)
 	now := time.Now()
 	for seq := int(have[queue]) + 1; seq <= s.n; seq++ {
-		if err := take(queue, false, []streams.Message{message(seq, "q.a", fmt.Sprint("m", seq), now.Add(-time.Hour))}); err != nil {
+		if err := take(queue, false, []jsclient.Message{message(seq, "q.a", fmt.Sprint("m", seq), now.Add(-time.Hour))}); err != nil {
 			return nil, err
 		}
 	}
@@ -67,12 +67,12 @@ func (s *service) Backup(_ context.Context, _ tenancy.ProjectID, have map[string
 		if err := take(layout.DelayStream, true, nil); err != nil {
 			return nil, err
 		}
-		all := []streams.Message{message(again, "dly.1.1.x.moved", "moved", now), message(again+10, "dly.1.1.x.waits", "waits", now)}
+		all := []jsclient.Message{message(again, "dly.1.1.x.moved", "moved", now), message(again+10, "dly.1.1.x.waits", "waits", now)}
 		if err := take(layout.DelayStream, false, all); err != nil {
 			return nil, err
 		}
 	}
-	if err := take(queue, false, []streams.Message{message(s.n+1, "q.a", "moved", now)}); err != nil {
+	if err := take(queue, false, []jsclient.Message{message(s.n+1, "q.a", "moved", now)}); err != nil {
 		return nil, err
 	}
 	return []mapping.BackedUp{

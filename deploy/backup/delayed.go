@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/mapping/layout"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -30,12 +30,12 @@ type delayedEntry struct {
 }
 
 // delayedID returns the message ID of an entry in layout.DelayStream.
-func delayedID(m streams.Message) string { return m.Subject[strings.LastIndexByte(m.Subject, '.')+1:] }
+func delayedID(m jsclient.Message) string { return m.Subject[strings.LastIndexByte(m.Subject, '.')+1:] }
 
 func (v *Verified) indexDelayed(ctx context.Context) error {
 	s := v.stream(layout.DelayStream)
 	v.delayed = delayedIndex{read: s.Begun, byID: make(map[string][]*delayedEntry)}
-	return v.each(ctx, s, func(int64) {}, func(m streams.Message) error {
+	return v.each(ctx, s, func(int64) {}, func(m jsclient.Message) error {
 		millis, _ := strconv.ParseInt(m.Header.Get(layout.HeaderDue), 10, 64) // without a time, the message is due
 		due, limit := time.UnixMilli(millis), maxDelayed
 		if due.Before(v.project.Ended.Add(clocksApart)) {
@@ -50,7 +50,7 @@ func (v *Verified) indexDelayed(ctx context.Context) error {
 }
 
 // sourcesOf returns the entries from which a message of a queue came.
-func (x delayedIndex) sourcesOf(m streams.Message) (sources []*delayedEntry) {
+func (x delayedIndex) sourcesOf(m jsclient.Message) (sources []*delayedEntry) {
 	for _, e := range x.byID[m.Header.Get(jetstream.MsgIDHeader)] {
 		accepted := layout.LineageOf(m).Accepted
 		matches := accepted.UnixNano() == e.stored
@@ -66,11 +66,11 @@ func (x delayedIndex) sourcesOf(m streams.Message) (sources []*delayedEntry) {
 }
 
 // hasMoved reports whether an entry of layout.DelayStream is already in its queue.
-func (x delayedIndex) hasMoved(m streams.Message) bool {
+func (x delayedIndex) hasMoved(m jsclient.Message) bool {
 	return slices.ContainsFunc(x.byID[delayedID(m)], func(e *delayedEntry) bool { return e.moved && e.stored == m.Stored.UnixNano() })
 }
 
 // awaitsSameID reports whether another message with the deduplication ID of a queued message is still delayed.
-func (x delayedIndex) awaitsSameID(m streams.Message) bool {
+func (x delayedIndex) awaitsSameID(m jsclient.Message) bool {
 	return slices.ContainsFunc(x.byID[m.Header.Get(jetstream.MsgIDHeader)], func(e *delayedEntry) bool { return !e.moved })
 }

@@ -6,13 +6,13 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
 
 // savedProject returns a backup that holds each message as the only one of its stream.
-func savedProject(t *testing.T, ended time.Time, configs []jetstream.StreamConfig, messages []streams.Message) (Store, *Project) {
+func savedProject(t *testing.T, ended time.Time, configs []jetstream.StreamConfig, messages []jsclient.Message) (Store, *Project) {
 	t.Helper()
 	folder, p := Folder(t.TempDir()), &Project{Ended: ended}
 	for i, m := range messages {
@@ -35,10 +35,10 @@ func TestADelayedMessageIsRestoredExactlyOnce(t *testing.T) {
 	const id = "2f1c6c0e-7a55-4c58-9f0b-0d7a1b6e2a11"
 	queue, now := dms.NewQueueID(), time.Now()
 	configs := []jetstream.StreamConfig{layout.QueueConfig(queue, dms.NewQueue{Name: "orders"}, now), layout.DelayConfig()}
-	delayed := func(sentAgo time.Duration) streams.Message {
+	delayed := func(sentAgo time.Duration) jsclient.Message {
 		sent := now.Add(-sentAgo)
 		m := layout.Delayed(queue, id, layout.MessageSubject(queue, nil), dms.Message{Delay: 100 * time.Second}, sent)
-		return streams.Message{Subject: m.Subject, Header: m.Header, Stored: sent}
+		return jsclient.Message{Subject: m.Subject, Header: m.Header, Stored: sent}
 	}
 	for name, c := range map[string]struct {
 		queuedAgo, delayedAgo time.Duration // when each was sent
@@ -58,8 +58,8 @@ func TestADelayedMessageIsRestoredExactlyOnce(t *testing.T) {
 		if c.earlierVersion {
 			moved.Header.Del("Dms-Accepted")
 		}
-		queued, waiting := streams.Message{Subject: moved.Subject, Header: moved.Header, Stored: due.Due}, delayed(c.delayedAgo)
-		from, p := savedProject(t, now, configs, []streams.Message{queued, waiting})
+		queued, waiting := jsclient.Message{Subject: moved.Subject, Header: moved.Header, Stored: due.Due}, delayed(c.delayedAgo)
+		from, p := savedProject(t, now, configs, []jsclient.Message{queued, waiting})
 		v, err := Verify(t.Context(), from, p, "", func(string) {})
 		if err != nil {
 			t.Fatal(err)

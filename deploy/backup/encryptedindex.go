@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -76,7 +76,7 @@ func (x *Index) encrypt(key *Key) (_ *Index, err error) {
 	if len(x.Revocations) > 0 {
 		stored.EncryptedRevocations, err = key.encryptJSON(x.Revocations)
 	}
-	stored.MAC = key.mac("index", streams.JSON(stored))
+	stored.MAC = key.mac("index", jsclient.JSON(stored))
 	return &stored, err
 }
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"dms/tenancy"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 const (
@@ -93,7 +93,7 @@ func (c *Client) Follow(ctx context.Context, to Store, version string, only []te
 			return err
 		}
 		f.report(ctx, "pass", err)
-		if !streams.Sleep(ctx, time.Until(next)) {
+		if !jsclient.Sleep(ctx, time.Until(next)) {
 			f.storeTimes(ctx)
 			return nil
 		}

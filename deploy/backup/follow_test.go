@@ -18,7 +18,7 @@ import (
 	"dms/deploy/backup"
 	"dms/mapping"
 	"dms/tenancy"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats.go/jetstream"
@@ -132,12 +132,12 @@ func (s *site) BackupChanges(_ context.Context, id tenancy.ProjectID, base mappi
 	for seq := max(base.Streams[queue].Last+1, p.first); seq <= p.last; seq++ {
 		m := message(int(seq), "q.a", "m", time.Unix(int64(seq), 0))
 		m.Payload = []byte(randomText(4000 + int(seq)))
-		err = errors.Join(err, take(queue, false, []streams.Message{m}))
+		err = errors.Join(err, take(queue, false, []jsclient.Message{m}))
 	}
 	// Like the journals, this stream is replaced in each pass.
 	journal := message(1, "n.groups", "j", time.Unix(int64(p.last), 0))
 	journal.Payload = []byte(randomText(20_000 + int(p.last)))
-	err = errors.Join(err, take("groups", true, []streams.Message{journal}))
+	err = errors.Join(err, take("groups", true, []jsclient.Message{journal}))
 	if p.midway != nil {
 		err = errors.Join(err, p.midway())
 	}

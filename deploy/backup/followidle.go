@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // idleIndexEvery is how often an index is stored in which only the times have changed. A versioned bucket keeps each one.
@@ -26,7 +26,7 @@ func (x *Index) content() string {
 		p.Begun, p.Ended = time.Time{}, time.Time{}
 		timeless.Projects = append(timeless.Projects, p)
 	}
-	return sum(streams.JSON(timeless))
+	return sum(jsclient.JSON(timeless))
 }
 
 // storeIfChanged makes the location as current as the index. Either way, the times of the index are then true of the location.
@@ -51,7 +51,7 @@ func (f *follower) storeIndex(ctx context.Context, index *Index) error {
 // storeTimes records the last idle pass when the cluster is lost or the follower stops, so that a restore reports the exact time.
 // If it fails, the location only appears older than it is.
 func (f *follower) storeTimes(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), streams.HoldFor)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), jsclient.HoldFor)
 	defer cancel()
 	if f.stored.newer != nil && f.checkOwner(ctx) == nil {
 		_ = f.storeIndex(ctx, f.stored.newer)

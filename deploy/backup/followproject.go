@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/mapping/layout"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // projectPass brings the copy of one project up to date, on a goroutine of its own.
@@ -150,7 +150,7 @@ func (pp *projectPass) merge(ctx context.Context, s *Stream, from, to int) error
 		if err != nil {
 			return err
 		}
-		err = readPart(data, func(m streams.Message) error {
+		err = readPart(data, func(m jsclient.Message) error {
 			if m.Seq < s.First {
 				return nil
 			}

@@ -9,7 +9,7 @@ import (
 	"maps"
 	"time"
 
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"golang.org/x/sync/errgroup"
 )
@@ -145,7 +145,7 @@ func (f *follower) deleteUnused(ctx context.Context, files iter.Seq[string]) err
 	}
 	err := removals.Wait()
 	if changed = changed || len(unused) != len(f.sweeper.unused); changed {
-		err = errors.Join(err, f.to.Write(ctx, unusedName, streams.JSON(unused)))
+		err = errors.Join(err, f.to.Write(ctx, unusedName, jsclient.JSON(unused)))
 	}
 	f.sweeper.unused = unused
 	return err

@@ -11,7 +11,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // gather makes the present broker hold back its writes to all streams, as it does while a follower lags.
@@ -29,7 +29,7 @@ func (w *world) gather() {
 	announce()
 	var announcing sync.WaitGroup
 	announcing.Go(func() {
-		for streams.Sleep(ctx, 500*time.Millisecond) {
+		for jsclient.Sleep(ctx, 500*time.Millisecond) {
 			announce()
 		}
 	})

@@ -14,7 +14,7 @@ import (
 	"dms/tenancy/audit"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/ratelimit"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Actions in the audit trail.
@@ -87,7 +87,7 @@ func (h *server) firstUse(ctx context.Context, id string) bool {
 	if first := h.spent.add(id, spentFor); !first || h.Spend == nil {
 		return first
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), streams.HoldFor)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), jsclient.HoldFor)
 	defer cancel()
 	first, err := h.Spend(ctx, id, spentFor)
 	if err != nil {
@@ -137,7 +137,7 @@ func (h *server) record(r *http.Request, action string, object audit.Object, out
 	if address := h.Proxies.Client(r); address.IsValid() {
 		record.Source = address.String()
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), streams.HoldFor)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), jsclient.HoldFor)
 	defer cancel()
 	err := h.Audit.Write(ctx, audit.Service, record)
 	if closed := action == ActionStartRestore || action == ActionRestore && outcome != nil; !closed {

@@ -7,7 +7,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // A restore moves the stored times of messages, but must not change the IDs that derive from them. See DESIGN.md.
@@ -25,7 +25,7 @@ func (v *Verified) hasTargets() bool {
 }
 
 // drainedQueue returns the source queue if a record is that of a running SQS move task.
-func drainedQueue(record streams.Message) (dms.QueueID, bool) {
+func drainedQueue(record jsclient.Message) (dms.QueueID, bool) {
 	var job layout.Job
 	if !strings.HasPrefix(record.Subject, layout.CtlPrefix+"job.") || json.Unmarshal(record.Payload, &job) != nil {
 		return "", false
@@ -34,7 +34,7 @@ func drainedQueue(record streams.Message) (dms.QueueID, bool) {
 }
 
 // recordTime adds the headers that keep the IDs of a message when a restore that began at the given time moves its time.
-func (v *Verified) recordTime(m *streams.Message, began time.Time) {
+func (v *Verified) recordTime(m *jsclient.Message, began time.Time) {
 	q := v.queues[layout.QueueInSubject(m.Subject)]
 	if q == nil || v.only != nil { // a single queue gets new IDs anyway
 		return
@@ -52,7 +52,7 @@ func (v *Verified) recordTime(m *streams.Message, began time.Time) {
 }
 
 // moveTime keeps a message of a stream with a retention period from expiring on arrival.
-func (r *rewriter) moveTime(m *streams.Message) {
+func (r *rewriter) moveTime(m *jsclient.Message) {
 	r.recordTime(m, r.now)
 	m.Stored = m.Stored.Add(r.age)
 	if !r.keepsIDs {

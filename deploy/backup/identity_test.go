@@ -9,7 +9,7 @@ import (
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 )
@@ -22,18 +22,18 @@ func TestRestoredMessagesKeepTheirIDs(t *testing.T) {
 	saved.record.Groups = []layout.Group{{ID: ref.Group, Target: &layout.Target{}, Redriven: true}}
 	v := &Verified{project: &Project{Ended: time.Now().Add(-age)}, queues: map[dms.QueueID]*savedQueue{ref.Queue: saved}}
 
-	id := func(m streams.Message) dms.MessageID { return home.CopyID(ref.Group, 0, dms.Live, m, "") }
-	releasedID := func(m streams.Message) dms.MessageID { // as 0.5.0 derives it
+	id := func(m jsclient.Message) dms.MessageID { return home.CopyID(ref.Group, 0, dms.Live, m, "") }
+	releasedID := func(m jsclient.Message) dms.MessageID { // as 0.5.0 derives it
 		return project.DerivedID(fmt.Appendf(nil, "forward\n%s\n0\n%d\n%d\n%d\n", ref.Group, dms.Live, m.Seq, m.Stored.UnixNano()))
 	}
-	restore := func(s *Stream, m streams.Message) streams.Message {
+	restore := func(s *Stream, m jsclient.Message) jsclient.Message {
 		r := newRewriter(v)
 		if s.Config.Name != layout.AsideStream {
 			r.rewrite(s, &m)
 			return m
 		}
 		aside := layout.CopyOf(ref.Queue, m)
-		m = streams.Message{Subject: aside.Subject, Header: aside.Header}
+		m = jsclient.Message{Subject: aside.Subject, Header: aside.Header}
 		r.rewrite(s, &m)
 		m, err := layout.OriginalOf(m)
 		if err != nil {
@@ -58,7 +58,7 @@ func TestRestoredMessagesKeepTheirIDs(t *testing.T) {
 			{71 * time.Hour, 3},
 		} {
 			name := fmt.Sprintf("%s, %v", place.stream.Config.Name, c)
-			m := streams.Message{Seq: 7, Subject: place.subject, Stored: v.project.Ended.Add(-c.used), Header: nats.Header{}}
+			m := jsclient.Message{Seq: 7, Subject: place.subject, Stored: v.project.Ended.Add(-c.used), Header: nats.Header{}}
 			want, sent := releasedID(m), m.Stored
 			if id(m) != want {
 				t.Errorf("%s: the ID differs from that of 0.5.0 before any restore", name)

@@ -14,7 +14,7 @@ import (
 	"dms/mapping"
 	"dms/mapping/layout"
 	"dms/tenancy"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -238,8 +238,8 @@ func (x *Index) encode(key *Key) (_ []byte, err error) {
 			return nil, err
 		}
 	}
-	stored.Sum = sum(streams.JSON(stored))
-	return streams.JSON(stored), nil
+	stored.Sum = sum(jsclient.JSON(stored))
+	return jsclient.JSON(stored), nil
 }
 
 // write stores the index under a name.

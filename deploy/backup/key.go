@@ -11,7 +11,7 @@ import (
 	"io"
 
 	"dms/deploy/keys"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"filippo.io/age"
 	"github.com/klauspost/compress/s2"
@@ -104,7 +104,7 @@ func (k *Key) decrypt(data []byte) ([]byte, error) {
 
 func (k *Key) encryptJSON(value any) ([]byte, error) {
 	var out bytes.Buffer
-	err := k.encrypt(&out, s2.Encode(nil, streams.JSON(value)))
+	err := k.encrypt(&out, s2.Encode(nil, jsclient.JSON(value)))
 	return out.Bytes(), err
 }
 

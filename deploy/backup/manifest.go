@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/klauspost/compress/s2"
 	"golang.org/x/sync/errgroup"
@@ -40,7 +40,7 @@ func (m manifest) encode(key *Key) (part Part, data []byte, err error) {
 			return part, nil, err
 		}
 	}
-	data = s2.Encode(nil, streams.JSON(m))
+	data = s2.Encode(nil, jsclient.JSON(m))
 	part.Sum = sum(data)
 	return part, data, nil
 }
@@ -48,7 +48,7 @@ func (m manifest) encode(key *Key) (part Part, data []byte, err error) {
 // contentID returns the Part.contentID of the stored manifest.
 func (m manifest) contentID(key *Key) string {
 	m.Summary = nil // it derives from the rest
-	return key.contentID(sum(s2.Encode(nil, streams.JSON(m))))
+	return key.contentID(sum(s2.Encode(nil, jsclient.JSON(m))))
 }
 
 // withoutManifest returns the project as a follower's index lists it.

@@ -17,7 +17,7 @@ import (
 	"dms/mapping/layout"
 	"dms/tenancy"
 	"dms/tenancy/registry"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -236,7 +236,7 @@ func (r *restoring) continueStream(ctx context.Context, tail *Stream) error {
 }
 
 // prepareAppend adapts a message of a tail to being published, which gives it a new time and a new batch.
-func prepareAppend(s *Stream, m *streams.Message) {
+func prepareAppend(s *Stream, m *jsclient.Message) {
 	m.Header[layout.HeaderFirstStored] = layout.OriginHeader(layout.FirstStored(*m))
 	m.Header[layout.HeaderOrigin] = layout.OriginHeader(layout.OriginOf(*m))
 	if time.Since(m.Stored) > s.Config.Duplicates {
@@ -296,10 +296,10 @@ func (m Move) abandon(ctx context.Context) string {
 // step retries a step after transient failures.
 func (m Move) step(ctx context.Context, c *Client, step string, req moveRequest) (registry.Status, error) {
 	for attempt := 1; ; attempt++ {
-		limited, cancel := context.WithTimeout(ctx, 2*streams.HoldFor)
+		limited, cancel := context.WithTimeout(ctx, 2*jsclient.HoldFor)
 		status, err := m.stepOnce(limited, c, step, req)
 		cancel()
-		if err == nil || errors.Is(err, errRefused) || attempt == stepAttempts || !streams.Sleep(ctx, takePause/4) {
+		if err == nil || errors.Is(err, errRefused) || attempt == stepAttempts || !jsclient.Sleep(ctx, takePause/4) {
 			return status, err
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // owner identifies the writer of a follower's location.
@@ -119,7 +119,7 @@ func (f *follower) checkOwner(ctx context.Context) error {
 	if f.Key != nil {
 		format = formatEncrypted
 	}
-	want := fmt.Appendf(nil, `{"format":%d,"follower":%s`, format, streams.JSON(f.owner))
+	want := fmt.Appendf(nil, `{"format":%d,"follower":%s`, format, jsclient.JSON(f.owner))
 	head, err := f.to.Read(ctx, indexName, 0, int64(len(want)))
 	if errors.Is(err, ErrAbsent) && !f.finished {
 		head, err = f.to.Read(ctx, unfinishedName, 0, int64(len(want)))

@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"io"
 
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/klauspost/compress/s2"
 	"github.com/nats-io/nats-server/v2/server/archive"
@@ -37,7 +37,7 @@ func newPartWriter() *partWriter {
 	return w
 }
 
-func (w *partWriter) add(m streams.Message) error {
+func (w *partWriter) add(m jsclient.Message) error {
 	header := m.StoredHeader()
 	w.size += len(m.Subject) + len(header) + len(m.Payload) + 32
 	w.last, w.stored = m.Seq, m.Stored.UnixNano()
@@ -95,7 +95,7 @@ func (p *Project) explainAbsent(err error) error {
 func IsCorrupt(err error) bool { return errors.Is(err, ErrAbsent) || errors.Is(err, errChecksum) }
 
 // readPart calls f with each message of a part.
-func readPart(part []byte, f func(streams.Message) error) error {
+func readPart(part []byte, f func(jsclient.Message) error) error {
 	r := newArchiveReader(bytes.NewReader(part))
 	for {
 		m, err := r.next()

@@ -12,7 +12,7 @@ import (
 	"dms/mapping"
 	"dms/mapping/layout"
 	"dms/tenancy"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"golang.org/x/sync/errgroup"
 )
@@ -243,7 +243,7 @@ func (r *restoring) sendStream(ctx context.Context, method, path string, s *Stre
 		if err == nil {
 			return nil
 		}
-		if isFinal(err) || attempt == restoreAttempts || !streams.Sleep(ctx, takePause) {
+		if isFinal(err) || attempt == restoreAttempts || !jsclient.Sleep(ctx, takePause) {
 			return fmt.Errorf("stream %s: %w", s.Config.Name, err)
 		}
 		r.tell("stream %s: %v; retrying", s.Config.Name, err)
@@ -253,12 +253,12 @@ func (r *restoring) sendStream(ctx context.Context, method, path string, s *Stre
 // upload sends a line of JSON, followed by one archive with the messages of the streams.
 func (r *restoring) upload(ctx context.Context, method, path string, head any, all []*Stream, out any) error {
 	write := func(w io.Writer) error {
-		if _, err := w.Write(append(streams.JSON(head), '\n')); err != nil {
+		if _, err := w.Write(append(jsclient.JSON(head), '\n')); err != nil {
 			return err
 		}
-		return writeArchive(w, all[0].State(), func(add func(streams.Message) error) error {
+		return writeArchive(w, all[0].State(), func(add func(jsclient.Message) error) error {
 			for _, s := range all {
-				err := r.each(ctx, s, r.progress.add, func(m streams.Message) error {
+				err := r.each(ctx, s, r.progress.add, func(m jsclient.Message) error {
 					if !r.rewrite(s, &m) {
 						return nil
 					}

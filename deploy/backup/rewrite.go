@@ -6,7 +6,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // rewriter adapts the messages of a backup to the time of the restore, and reconciles streams that were read at different times.
@@ -34,7 +34,7 @@ func newRewriter(v *Verified) *rewriter {
 }
 
 // rewrite changes a message of a stream, and reports whether to restore it.
-func (r *rewriter) rewrite(s *Stream, m *streams.Message) bool {
+func (r *rewriter) rewrite(s *Stream, m *jsclient.Message) bool {
 	switch s.Config.Name {
 	case layout.AuditStream, layout.GroupsStream:
 	case layout.CtlStream:
@@ -58,7 +58,7 @@ func (r *rewriter) rewrite(s *Stream, m *streams.Message) bool {
 }
 
 // couldMatchNew reports whether a different message could be discarded as a duplicate of m after the restore.
-func (r *rewriter) couldMatchNew(s *Stream, m streams.Message) bool {
+func (r *rewriter) couldMatchNew(s *Stream, m jsclient.Message) bool {
 	if group, seq, isLetter := layout.LetterSource(m); isLetter {
 		return seq > r.last[group]
 	}
@@ -70,7 +70,7 @@ func (r *rewriter) couldMatchNew(s *Stream, m streams.Message) bool {
 }
 
 // rewriteRecord marks a queue's record as restored. It also removes the processes that used the queue, which would prevent hibernation.
-func (r *rewriter) rewriteRecord(m *streams.Message) {
+func (r *rewriter) rewriteRecord(m *jsclient.Message) {
 	var record layout.Record
 	id, _ := layout.QueueOfRecord(m.Subject)
 	if q := r.queues[id]; q != nil && json.Unmarshal(m.Payload, &record) == nil {
@@ -79,7 +79,7 @@ func (r *rewriter) rewriteRecord(m *streams.Message) {
 		if r.isCopy {
 			pauseHTTPTargets(&record)
 		}
-		m.Payload = streams.JSON(record)
+		m.Payload = jsclient.JSON(record)
 	}
 }
 
@@ -105,7 +105,7 @@ func (r *rewriter) httpTargets() (n int) {
 }
 
 // rewriteCopy drops the copy of a message that was sent after its queue was read, because its sequence will be used again.
-func (r *rewriter) rewriteCopy(m *streams.Message) bool {
+func (r *rewriter) rewriteCopy(m *jsclient.Message) bool {
 	original, err := layout.OriginalOf(*m)
 	q := r.queues[layout.QueueInSubject(m.Subject)]
 	if err != nil || q == nil || original.Seq > q.stream.Last {

@@ -13,7 +13,7 @@ import (
 	"dms/tenancy/audit"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/ratelimit"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Path is below which a node answers requests for backups.
@@ -298,7 +298,7 @@ func (f *frames) send(line frame, part []byte) error {
 }
 
 // take implements mapping.TakeMessages.
-func (f *frames) take(stream string, anew bool, all []streams.Message) error {
+func (f *frames) take(stream string, anew bool, all []jsclient.Message) error {
 	if stream != f.stream || anew {
 		if err := f.flush(); err != nil {
 			return err

@@ -12,7 +12,7 @@ import (
 	"dms/tenancy/audit"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/registry"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // IncomingMove makes a restore the copy of a move, which stays frozen until the move activates it.
@@ -26,7 +26,7 @@ type IncomingMove struct {
 type moveService interface {
 	PreviewRestore(context.Context, tenancy.ProjectID, PreviewRequest) (PreviewResponse, error)
 	PreloadStream(ctx context.Context, id tenancy.ProjectID, s Stream, archive io.Reader) error
-	ContinueStream(ctx context.Context, id tenancy.ProjectID, s Stream, tail iter.Seq2[streams.Message, error]) error
+	ContinueStream(ctx context.Context, id tenancy.ProjectID, s Stream, tail iter.Seq2[jsclient.Message, error]) error
 	DiscardStream(ctx context.Context, id tenancy.ProjectID, s Stream, archive io.Reader) error
 	MoveStatus(ctx context.Context, id tenancy.ProjectID) (registry.Status, error)
 	FreezeSource(ctx context.Context, id tenancy.ProjectID) (registry.Status, error)

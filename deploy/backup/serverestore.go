@@ -14,7 +14,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/audit"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -171,7 +171,7 @@ func (h *server) restoreQueue(w http.ResponseWriter, r *http.Request) (any, erro
 		return nil, err
 	}
 	in, state := newArchiveReader(body), head.Stream.State()
-	load := func(ctx context.Context, a *streams.Account, c jetstream.StreamConfig, rewrite func(*streams.Message)) error {
+	load := func(ctx context.Context, a *jsclient.Account, c jetstream.StreamConfig, rewrite func(*jsclient.Message)) error {
 		write := func(w io.Writer) error { return in.copyTo(w, state, rewrite) }
 		if err := pipe(write, func(archive io.Reader) error { return a.Restore(ctx, c, state, archive) }); err != nil {
 			return err

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // storeLimit ends a request to a store that has stopped responding.
@@ -66,7 +66,7 @@ func (s *limitedStore) Write(ctx context.Context, name string, data []byte) erro
 func (s *limitedStore) Read(ctx context.Context, name string, at, size int64) ([]byte, error) {
 	for attempt := 1; ; attempt++ {
 		data, err := callLimited(ctx, s, func(ctx context.Context) ([]byte, error) { return s.listingStore.Read(ctx, name, at, size) })
-		if !errors.Is(err, errInterrupted) || attempt == readAttempts || !streams.Sleep(ctx, time.Duration(attempt-1)*takePause) {
+		if !errors.Is(err, errInterrupted) || attempt == readAttempts || !jsclient.Sleep(ctx, time.Duration(attempt-1)*takePause) {
 			return data, err
 		}
 	}

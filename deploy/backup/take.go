@@ -13,7 +13,7 @@ import (
 
 	"dms/mapping/layout"
 	"dms/tenancy"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 var (
@@ -268,7 +268,7 @@ func (t *taking) retry(ctx context.Context, p *Project, fetch func(context.Conte
 			return err
 		}
 		t.Tell(fmt.Sprintf("project %s: %v; retrying", p.ID, err))
-		if !streams.Sleep(ctx, takePause) {
+		if !jsclient.Sleep(ctx, takePause) {
 			return context.Cause(ctx)
 		}
 	}
@@ -293,7 +293,7 @@ func (p *Project) copiedUpTo() map[string]uint64 {
 
 // fetch requests the missing data of a project once.
 func (t *taking) fetch(ctx context.Context, p *Project) error {
-	answer, err := t.do(ctx, "POST", "/"+string(p.ID), bytes.NewReader(streams.JSON(map[string]any{"have": p.copiedUpTo(), "format": newestFormat})))
+	answer, err := t.do(ctx, "POST", "/"+string(p.ID), bytes.NewReader(jsclient.JSON(map[string]any{"have": p.copiedUpTo(), "format": newestFormat})))
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 	"dms/deploy/backup"
 	"dms/mapping"
 	"dms/tenancy"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // twoProjects is a service with a second project like the first.
@@ -30,8 +30,8 @@ func (s *twoProjects) BackedUpProjects() []backup.Project {
 }
 
 func (s *twoProjects) Backup(ctx context.Context, id tenancy.ProjectID, have map[string]uint64, take mapping.TakeMessages) ([]mapping.BackedUp, error) {
-	all, err := s.service.Backup(ctx, id, have, func(stream string, anew bool, some []streams.Message) error {
-		return take(stream, anew, slices.DeleteFunc(some, func(m streams.Message) bool { return m.Seq == s.purged }))
+	all, err := s.service.Backup(ctx, id, have, func(stream string, anew bool, some []jsclient.Message) error {
+		return take(stream, anew, slices.DeleteFunc(some, func(m jsclient.Message) bool { return m.Seq == s.purged }))
 	})
 	if err == nil {
 		all[0].Created = s.created

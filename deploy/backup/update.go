@@ -11,7 +11,7 @@ import (
 	"dms/mapping"
 	"dms/mapping/layout"
 	"dms/tenancy"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Update brings all projects of a finished backup up to date. It copies the new messages of each queue, and all other streams whole.
@@ -55,7 +55,7 @@ func (t *taking) update(ctx context.Context, p *Project) error {
 
 // fetchChanges brings the copy p up to date with one request. After a failure p cannot be restored, but the next call continues it.
 func (c *Client) fetchChanges(ctx context.Context, p *Project, follower *owner, add addPart) error {
-	body := streams.JSON(changesRequest{Base: p.base(), Format: newestFormat, Follower: follower})
+	body := jsclient.JSON(changesRequest{Base: p.base(), Format: newestFormat, Follower: follower})
 	response, err := c.do(ctx, http.MethodPost, "/"+string(p.ID)+changesPath, bytes.NewReader(body))
 	if err != nil {
 		return err
@@ -101,7 +101,7 @@ func (c *Client) reportStored(ctx context.Context, instance string, projects []*
 			req.AsOf[p.ID] = p.AsOf()
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*streams.HoldFor)
+	ctx, cancel := context.WithTimeout(ctx, 2*jsclient.HoldFor)
 	defer cancel()
 	return c.ask(ctx, http.MethodPost, storedPath, req, &struct{}{})
 }

@@ -11,7 +11,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Verified is a project of a backup, or one of its queues, whose data has passed verification.
@@ -94,7 +94,7 @@ func (v *Verified) stream(name string) *Stream {
 // findQueues collects the queues from their streams and records.
 func (v *Verified) findQueues(ctx context.Context) error {
 	records, draining := make(map[dms.QueueID]layout.Record), make(map[dms.QueueID]bool)
-	err := v.each(ctx, v.stream(layout.CtlStream), func(int64) {}, func(m streams.Message) error {
+	err := v.each(ctx, v.stream(layout.CtlStream), func(int64) {}, func(m jsclient.Message) error {
 		var r layout.Record
 		if id, ok := layout.QueueOfRecord(m.Subject); ok && json.Unmarshal(m.Payload, &r) == nil {
 			records[id] = r
@@ -166,7 +166,7 @@ func (v *Verified) measure(ctx context.Context, s *Stream, progress *progress) e
 			moved = nil
 		}
 	}
-	err := v.each(ctx, s, progress.add, func(m streams.Message) error {
+	err := v.each(ctx, s, progress.add, func(m jsclient.Message) error {
 		expect(m.Seq)
 		s.Messages++
 		v.batchIDs = v.batchIDs || layout.HasBatchID(m)
@@ -191,7 +191,7 @@ func (v *Verified) measure(ctx context.Context, s *Stream, progress *progress) e
 }
 
 // each calls f with the messages of a stream that belong to the selection, and read with the size of each part.
-func (v *Verified) each(ctx context.Context, s *Stream, read func(int64), f func(streams.Message) error) error {
+func (v *Verified) each(ctx context.Context, s *Stream, read func(int64), f func(jsclient.Message) error) error {
 	next := s.First
 	for _, p := range s.Parts {
 		if err := ctx.Err(); err != nil {
@@ -201,7 +201,7 @@ func (v *Verified) each(ctx context.Context, s *Stream, read func(int64), f func
 		if err != nil {
 			return err
 		}
-		err = readPart(part, func(m streams.Message) error {
+		err = readPart(part, func(m jsclient.Message) error {
 			if m.Seq < next || m.Seq > s.Last || v.only != nil && layout.QueueInSubject(m.Subject) != v.only.id {
 				return nil
 			}

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // silenceLimit is how long a node may neither send nor accept data. For a backup, it exceeds the node's own limits.
@@ -66,7 +66,7 @@ func (c *Client) responds(ctx context.Context, limit time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for !c.probe(ctx) {
-		if !streams.Sleep(ctx, limit/10) {
+		if !jsclient.Sleep(ctx, limit/10) {
 			return false
 		}
 	}

@@ -20,7 +20,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/accounts"
 	"dms/tenancy/base/seal"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -32,7 +32,7 @@ type world struct {
 	t       *testing.T
 	project tenancy.Project
 	broker  *mapping.Broker
-	account *streams.Account
+	account *jsclient.Account
 	reads   chan string // the backup sends the stream that it has read, and then waits to send again
 
 	x, y, rest dms.GroupRef    // x and y are each other's dead-letter queue; rest keeps its own dead letters
@@ -62,7 +62,7 @@ func (w *world) BackupChanges(ctx context.Context, id tenancy.ProjectID, base ma
 }
 
 func (w *world) pausing(ctx context.Context, take mapping.TakeMessages) mapping.TakeMessages {
-	return func(stream string, restart bool, all []streams.Message) error {
+	return func(stream string, restart bool, all []jsclient.Message) error {
 		for i := 0; i < 2 && !restart; i++ {
 			select {
 			case w.reads <- stream:
@@ -99,7 +99,7 @@ func (w *world) RestoreStream(ctx context.Context, _ tenancy.ProjectID, s backup
 }
 
 func (w *world) FinishRestore(ctx context.Context, id tenancy.ProjectID, _ []backup.Setting) (int, error) {
-	for w.Replicated(ctx, id, 3) != nil && streams.Sleep(ctx, 20*time.Millisecond) {
+	for w.Replicated(ctx, id, 3) != nil && jsclient.Sleep(ctx, 20*time.Millisecond) {
 	}
 	return 0, ctx.Err()
 }
@@ -126,7 +126,7 @@ func newWorld(t *testing.T, cluster *enginetest.Cluster) *world {
 	w.project.Limits.StoredBytes = 1 << 20 // so small that coordinators free space at once
 	cluster.Provision(t, w.project)
 	var err error
-	w.account, err = streams.Open(cluster.Conn(t, w.project.ID), layout.StreamOf, layout.OwnSubject)
+	w.account, err = jsclient.Open(cluster.Conn(t, w.project.ID), layout.StreamOf, layout.OwnSubject)
 	must(t, err)
 	w.startBroker()
 	create := func(name string) dms.QueueRef {
@@ -215,7 +215,7 @@ func (w *world) failAll(g dms.GroupRef) {
 }
 
 func (w *world) await(job dms.Job, err error) {
-	for err == nil && job.State == dms.JobRunning && streams.Sleep(w.t.Context(), 5*time.Millisecond) {
+	for err == nil && job.State == dms.JobRunning && jsclient.Sleep(w.t.Context(), 5*time.Millisecond) {
 		job, err = w.broker.Job(w.t.Context(), job.Group.QueueRef, job.ID)
 	}
 	must(w.t, err)

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
@@ -182,7 +182,7 @@ func rawCursor(ctx context.Context, s *service) (result, error) {
 						rev = ack.Sequence
 					}
 					// The leader may have answered the write before, and still have it in work.
-					if streams.Code(err) != streams.CodeWrongSequence2 {
+					if jsclient.Code(err) != jsclient.CodeWrongSequence2 {
 						return err
 					}
 				}

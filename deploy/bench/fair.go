@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 const (
@@ -114,5 +114,5 @@ func withKey(n int, key, body string) []byte {
 		Body string `json:"body"`
 		Key  string `json:"group_key"`
 	}
-	return streams.JSON(map[string]any{"messages": slices.Repeat([]message{{body, key}}, n)})
+	return jsclient.JSON(map[string]any{"messages": slices.Repeat([]message{{body, key}}, n)})
 }

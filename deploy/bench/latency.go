@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"golang.org/x/sync/errgroup"
 )
@@ -60,7 +60,7 @@ func openLoop(plan schedule) load {
 			all.Go(func() error {
 				defer close(due)
 				for n := range latencies {
-					if wait := time.Until(scheduled(n)); wait > 0 && !streams.Sleep(ctx, wait) {
+					if wait := time.Until(scheduled(n)); wait > 0 && !jsclient.Sleep(ctx, wait) {
 						break
 					}
 					due <- n

@@ -3,7 +3,7 @@ package mutation
 func sendingFaults() []fault {
 	return []fault{{
 		name:  "a send to a stream without a leader is confirmed",
-		patch: insert("mapping/project/store.go", "if errors.Is(err, nats.ErrNoResponders) {", "if streams.Passing(err) { return nil }"),
+		patch: insert("mapping/project/store.go", "if errors.Is(err, nats.ErrNoResponders) {", "if jsclient.Passing(err) { return nil }"),
 		test:  "TestSendsSurviveLeaderChanges",
 		want:  "of 200 messages arrived",
 		flags: untilFailure,
@@ -14,7 +14,7 @@ func sendingFaults() []fault {
 		want:  "they have failed with",
 	}, {
 		name:  "retries ignore the measured response times",
-		patch: insert("tenancy/streams/responsetimes.go", "return min(p.mean+4*p.spread", "return 0"),
+		patch: insert("tenancy/storage/jsclient/responsetimes.go", "return min(p.mean+4*p.spread", "return 0"),
 		test:  "TestSlowStorageIsNotAskedAgain",
 		want:  "times in the end",
 	}, {

@@ -13,7 +13,7 @@ import (
 	"dms/mapping/control"
 	"dms/tenancy/accounts"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -355,7 +355,7 @@ func TestARequestThatAReconnectInterruptsCanBeRetried(t *testing.T) {
 			running = false
 		default:
 		}
-		if _, err := s.Ask(t.Context(), "nobody", 0, time.Minute); err != nil && !streams.Passing(err) {
+		if _, err := s.Ask(t.Context(), "nobody", 0, time.Minute); err != nil && !jsclient.Passing(err) {
 			t.Errorf("permanent error: %v", err)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/mod/semver"
 
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // formatKey is the record of the format of the cluster's data. Data folders have it, too, but that
@@ -36,7 +36,7 @@ func (s *Store) CheckFormat(ctx context.Context, format int, engine string) erro
 			return err
 		}
 		if r.Revision == 0 {
-			if _, err = s.Put(ctx, formatKey, streams.JSON(firstNeeds()), 0); errors.Is(err, ErrConflict) {
+			if _, err = s.Put(ctx, formatKey, jsclient.JSON(firstNeeds()), 0); errors.Is(err, ErrConflict) {
 				continue // another node was first
 			}
 			return err
@@ -80,7 +80,7 @@ func (s *Store) RaiseFormat(ctx context.Context, format int) error {
 			return nil
 		}
 		n.Format = format
-		if _, err = s.Put(ctx, formatKey, streams.JSON(n), r.Revision); !errors.Is(err, ErrConflict) {
+		if _, err = s.Put(ctx, formatKey, jsclient.JSON(n), r.Revision); !errors.Is(err, ErrConflict) {
 			return err
 		}
 	}

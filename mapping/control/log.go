@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -73,7 +73,7 @@ func dedupe(age time.Duration) time.Duration {
 // Append stores an entry under the key. If it has the same id as another one of the last two
 // minutes, it is not stored again.
 func (l *Log) Append(ctx context.Context, key, id string, value []byte) error {
-	err := streams.Retry(ctx, func(ctx context.Context) error {
+	err := jsclient.Retry(ctx, func(ctx context.Context) error {
 		_, err := l.s.js.Publish(ctx, logSubjects+l.name+"."+key, value, jetstream.WithMsgID(id))
 		return err
 	})
@@ -108,9 +108,9 @@ func (l *Log) Read(ctx context.Context, key string, from time.Time, f func(Entry
 
 // Last returns the newest entry of the key. ok is false if there is none.
 func (l *Log) Last(ctx context.Context, key string) (e Entry, ok bool, err error) {
-	err = streams.Retry(ctx, func(ctx context.Context) error {
+	err = jsclient.Retry(ctx, func(ctx context.Context) error {
 		// The library would ask any replica, and one may not have the last change yet.
-		m, err := l.s.conn.RequestWithContext(ctx, "$JS.API.STREAM.MSG.GET.log_"+l.name, streams.JSON(map[string]any{"last_by_subj": logSubjects + l.name + "." + key}))
+		m, err := l.s.conn.RequestWithContext(ctx, "$JS.API.STREAM.MSG.GET.log_"+l.name, jsclient.JSON(map[string]any{"last_by_subj": logSubjects + l.name + "." + key}))
 		if err != nil {
 			return err
 		}
@@ -120,13 +120,13 @@ func (l *Log) Last(ctx context.Context, key string) (e Entry, ok bool, err error
 				Time time.Time `json:"time"`
 			} `json:"message"`
 		}
-		if err := streams.Reply(m, &found); err != nil {
+		if err := jsclient.Reply(m, &found); err != nil {
 			return err
 		}
 		e, ok = Entry{At: found.Message.Time, Value: found.Message.Data}, true
 		return nil
 	})
-	if streams.Absent(err) {
+	if jsclient.Absent(err) {
 		return e, false, nil
 	}
 	if err != nil {
@@ -137,7 +137,7 @@ func (l *Log) Last(ctx context.Context, key string) (e Entry, ok bool, err error
 
 // Forget removes all entries of the keys that match a pattern.
 func (l *Log) Forget(ctx context.Context, pattern string) error {
-	err := streams.Retry(ctx, func(ctx context.Context) error {
+	err := jsclient.Retry(ctx, func(ctx context.Context) error {
 		stream, err := l.s.js.Stream(ctx, "log_"+l.name)
 		if err != nil {
 			return err
@@ -160,7 +160,7 @@ func (l *Log) batch(ctx context.Context, request map[string]any, f func(Entry) e
 		return 0, false, err
 	}
 	defer func() { err = errors.Join(err, sub.Unsubscribe()) }()
-	if err := l.s.conn.PublishMsg(&nats.Msg{Subject: "$JS.API.DIRECT.GET.log_" + l.name, Reply: sub.Subject, Data: streams.JSON(request)}); err != nil {
+	if err := l.s.conn.PublishMsg(&nats.Msg{Subject: "$JS.API.DIRECT.GET.log_" + l.name, Reply: sub.Subject, Data: jsclient.JSON(request)}); err != nil {
 		return 0, false, err
 	}
 	for {

@@ -12,7 +12,7 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 var errNoCoordinator = errors.New("timed out waiting for a queue coordinator")
@@ -36,7 +36,7 @@ func Ask[Q, A any](ctx context.Context, s *Homes, q *project.Queue, m method[Q, 
 			return result, err
 		}
 	}
-	timeout := streams.HoldFor
+	timeout := jsclient.HoldFor
 	if m.poll != nil {
 		timeout += m.poll.wait(request)
 	}
@@ -44,7 +44,7 @@ func Ask[Q, A any](ctx context.Context, s *Homes, q *project.Queue, m method[Q, 
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errNoCoordinator)
 	defer cancel()
 	// The pauses grow slowly, because a successor usually serves within half a second.
-	for backoff := streams.NewSlowBackoff(streams.FirstPause, streams.LongestPause); ; {
+	for backoff := jsclient.NewSlowBackoff(jsclient.FirstPause, jsclient.LongestPause); ; {
 		var h *Home
 		var node string
 		h, node, err = s.locate(ctx, q)
@@ -87,7 +87,7 @@ func isRetryable(err error, located bool) bool {
 	if own, ok := errors.AsType[*errcode.Error](err); ok && own.Code != errcode.Unavailable && own.Code != errcode.Internal {
 		return false
 	}
-	return !located || errors.Is(err, peer.ErrElsewhere) || errors.Is(err, journal.ErrFenced) || errors.Is(err, peer.ErrNoResponse) || streams.Passing(err)
+	return !located || errors.Is(err, peer.ErrElsewhere) || errors.Is(err, journal.ErrFenced) || errors.Is(err, peer.ErrNoResponse) || jsclient.Passing(err)
 }
 
 // callLocal makes one attempt at a coordinator on this node. It returns false if ctx ends first.
@@ -120,12 +120,12 @@ func callLocal[Q, A any](ctx context.Context, h *Home, m method[Q, A], request Q
 
 // callNode makes one attempt at the coordinator on another node. All attempts of a request have the same id.
 func callNode[Q, A any](ctx context.Context, s *Homes, q *project.Queue, node string, m method[Q, A], request Q, id string) (result A, err error) {
-	r := peer.Request{Queue: q.Ref, Method: m.name, Body: streams.JSON(request)}
+	r := peer.Request{Queue: q.Ref, Method: m.name, Body: jsclient.JSON(request)}
 	if m.once {
 		r.ID = id
 	}
 	if m.poll != nil {
-		r.StatusCheck = func() []byte { return streams.JSON(m.poll.statusCheck(request)) }
+		r.StatusCheck = func() []byte { return jsclient.JSON(m.poll.statusCheck(request)) }
 	}
 	body, stale, err := s.n.peers.Call(ctx, node, r)
 	if stale {

@@ -10,7 +10,7 @@ import (
 	"dms/mapping/line"
 	"dms/mapping/project"
 	"dms/tenancy/base/panics"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Topics and queues with targets need a coordinator although no consumer polls them.
@@ -63,7 +63,7 @@ func (s *Homes) startIfNeeded(id dms.QueueID, last uint64) {
 			if q, r, err := s.SleptQueue(s.Base, id); err == nil && NeedsCoordinator(q, r) {
 				_, _ = s.SyncRoutes(s.Base, q, r, last)
 			}
-			if !streams.Sleep(s.Base, startCheckEvery) {
+			if !jsclient.Sleep(s.Base, startCheckEvery) {
 				return
 			}
 		}

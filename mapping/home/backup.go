@@ -6,13 +6,13 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/internal/journal"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // AwaitMigrated returns when all groups of version 0.1.0 have been migrated.
 func (s *Homes) AwaitMigrated(ctx context.Context) error {
 	for !s.migrated.Load() {
-		if !streams.Sleep(ctx, streams.LongestPause) {
+		if !jsclient.Sleep(ctx, jsclient.LongestPause) {
 			return errcode.Errorf(errcode.Unavailable, "consumer groups of an earlier version have not been migrated yet")
 		}
 	}
@@ -21,7 +21,7 @@ func (s *Homes) AwaitMigrated(ctx context.Context) error {
 
 // CopyJournals passes the pages of all the project's journals to take, and returns the last sequence. Each journal is
 // complete as of some moment after the call began.
-func (s *Homes) CopyJournals(ctx context.Context, take func([]streams.Message) error) (last uint64, err error) {
+func (s *Homes) CopyJournals(ctx context.Context, take func([]jsclient.Message) error) (last uint64, err error) {
 	return journal.Export(ctx, s.Project, take)
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/tenancy"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Messages that were read ahead are a cache with a byte budget per group, project and node. An evicted message is read again when it is
@@ -29,7 +29,7 @@ const (
 
 // body is a cached message.
 type body struct {
-	streams.Message
+	jsclient.Message
 	read time.Time // when the read that returned it ended
 }
 
@@ -146,7 +146,7 @@ func (g *servedGroup) startRefill(v *bufferedLine) {
 // holds h.mu, which is released during the read.
 func (g *servedGroup) refill(v *bufferedLine) error {
 	position, from := v.refillFrom, max(v.refillFrom, v.Floor()+1)
-	var got []streams.Message
+	var got []jsclient.Message
 	err := g.h.withoutLock(func(ctx context.Context) (err error) {
 		got, err = g.h.s.Scan(ctx, v.stream, v.filter, from, readAhead, dms.MaxMessageSize)
 		return err

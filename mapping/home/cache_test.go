@@ -8,7 +8,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/project"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 func TestGroupsShareTheNodeBudgetAndReturnIt(t *testing.T) {
@@ -22,7 +22,7 @@ func TestGroupsShareTheNodeBudgetAndReturnIt(t *testing.T) {
 		for v := g.line(dms.Live); v.ReadFrom() < 60; {
 			seq := v.ReadFrom()
 			v.Read(seq, 0, true)
-			v.cache([]streams.Message{{Seq: seq, Payload: payload}})
+			v.cache([]jsclient.Message{{Seq: seq, Payload: payload}})
 		}
 		if g.evict(); g.cached > groupBudget {
 			t.Errorf("a group caches %d bytes", g.cached)

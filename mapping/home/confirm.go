@@ -9,7 +9,7 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // reachedAfter is the longest that the API takes to return a batch that it could not send to its client. After that the
@@ -94,7 +94,7 @@ func (r *deliveryConfirmer) confirmAll(ctx context.Context) {
 
 // confirmLoop confirms batches as they become due, until none are left.
 func (r *deliveryConfirmer) confirmLoop() {
-	for streams.Sleep(r.s.Base, confirmEvery) {
+	for jsclient.Sleep(r.s.Base, confirmEvery) {
 		now := time.Now()
 		due := make(map[dms.QueueID][]Batch)
 		queues := make(map[dms.QueueID]*project.Queue)

@@ -8,7 +8,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -94,7 +94,7 @@ func (s *Homes) ContentsOf(ctx context.Context, q *project.Queue) (Contents, err
 	return Contents{e, s, q}, err
 }
 
-func (c Contents) read(ctx context.Context, seq uint64) (streams.Message, bool, error) {
+func (c Contents) read(ctx context.Context, seq uint64) (jsclient.Message, bool, error) {
 	m, err := c.s.ReadCopy(ctx, c.q.Ref.Queue, seq)
 	if errors.Is(err, project.ErrNoCopy) { // settled since the snapshot
 		return m, false, nil
@@ -103,7 +103,7 @@ func (c Contents) read(ctx context.Context, seq uint64) (streams.Message, bool, 
 }
 
 // ScanCopies reads up to maxCount of the copies from first to last. It returns none only if there are none.
-func (c Contents) ScanCopies(ctx context.Context, first, last uint64, maxCount int) ([]streams.Message, error) {
+func (c Contents) ScanCopies(ctx context.Context, first, last uint64, maxCount int) ([]jsclient.Message, error) {
 	return copyReader(c.read).scan(ctx, c.Copies.Within(first, last), maxCount)
 }
 

@@ -13,7 +13,7 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Dead-lettering of messages that have used up their attempts.
@@ -47,7 +47,7 @@ func (g *servedGroup) deadLetterAll(v *bufferedLine) {
 	h.mu.Lock()
 	defer h.unlock()
 	defer func() { v.deadLettering = false }()
-	backoff := streams.NewBackoff(streams.FirstPause, streams.LongestPause)
+	backoff := jsclient.NewBackoff(jsclient.FirstPause, jsclient.LongestPause)
 	endTransfer := func() {}
 	defer func() { endTransfer() }()
 	batchSize, unordered := deadLettersInOrder, v.kind == dms.Live && h.Q.Mode == dms.Normal
@@ -103,7 +103,7 @@ func (g *servedGroup) deadLetterAll(v *bufferedLine) {
 			}
 			h.unlocked(func() {
 				h.s.LimitedLog.Warn(h.s.Base, "cannot dead-letter a message; it stays in its queue and is retried", project.ErrAttr(err))
-				streams.Sleep(h.s.Base, pause)
+				jsclient.Sleep(h.s.Base, pause)
 			})
 			continue
 		}
@@ -142,7 +142,7 @@ func (g *servedGroup) deadLetterOne(ctx context.Context, v *bufferedLine, gen ui
 	return line.DeadLettered, g.storeDeadLetter(ctx, v, gen, got[0], failures, reason)
 }
 
-func (g *servedGroup) storeDeadLetter(ctx context.Context, v *bufferedLine, gen uint32, f streams.Message, failures int, reason string) error {
+func (g *servedGroup) storeDeadLetter(ctx context.Context, v *bufferedLine, gen uint32, f jsclient.Message, failures int, reason string) error {
 	seq := f.Seq
 	l := layout.Letter{At: layout.GroupGeneration{GroupRef: g.ref, Gen: gen}, Seq: seq, ID: layout.IDOf(f), Sent: layout.OriginOf(f), Payload: f.Payload, Failures: failures, Reason: reason}
 	l.Lineage = layout.LineageOf(f)
@@ -165,13 +165,13 @@ func (g *servedGroup) storeDeadLetter(ctx context.Context, v *bufferedLine, gen 
 }
 
 // readExhausted reads a message from whichever replica has it. It returns none if the message has expired or was purged.
-func (g *servedGroup) readExhausted(ctx context.Context, v *bufferedLine, seq uint64) ([]streams.Message, error) {
-	ctx, cancel := context.WithTimeout(ctx, streams.HoldFor)
+func (g *servedGroup) readExhausted(ctx context.Context, v *bufferedLine, seq uint64) ([]jsclient.Message, error) {
+	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
 	defer cancel()
 	f, err := g.h.s.readOne(ctx, v.stream, seq)
 	switch {
-	case !streams.Absent(err):
-		return []streams.Message{f}, err
+	case !jsclient.Absent(err):
+		return []jsclient.Message{f}, err
 	case v.kind != dms.Live:
 		return nil, nil
 	}
@@ -179,5 +179,5 @@ func (g *servedGroup) readExhausted(ctx context.Context, v *bufferedLine, seq ui
 	if project.Has(err, errcode.QueueNotFound) {
 		return nil, nil
 	}
-	return slices.DeleteFunc(got, func(m streams.Message) bool { return m.Seq != seq }), err
+	return slices.DeleteFunc(got, func(m jsclient.Message) bool { return m.Seq != seq }), err
 }

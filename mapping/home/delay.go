@@ -8,7 +8,7 @@ import (
 	"dms/mapping/internal/delay"
 	"dms/mapping/layout"
 	"dms/mapping/project"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // DelayRequest reports a change to a queue's delayed messages. The zero value means that some are about to be stored.
@@ -59,7 +59,7 @@ func (s *Homes) TellDelayed(q *project.Queue, later []*project.Outgoing) {
 		}
 	}
 	s.Spawn(func() {
-		ctx, cancel := context.WithTimeout(s.Base, streams.HoldFor)
+		ctx, cancel := context.WithTimeout(s.Base, jsclient.HoldFor)
 		defer cancel()
 		if _, err := Ask(ctx, s, q, ToDelay, d); err != nil {
 			s.LimitedLog.Warn(ctx, "failed to notify the queue coordinator; delayed messages may be delivered late", project.ErrAttr(err))

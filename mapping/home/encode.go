@@ -8,7 +8,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/line"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 )
@@ -41,7 +41,7 @@ func encodeGranted(g Granted) []byte {
 		head.Messages = append(head.Messages, grantHeadMessage{m.Delivery, m.Found.Subject, m.Found.Header, m.Found.Stored, len(m.Found.Payload)})
 		size += len(m.Found.Payload)
 	}
-	text := streams.JSON(head)
+	text := jsclient.JSON(head)
 	out := make([]byte, 0, 4+len(text)+size)
 	out = binary.BigEndian.AppendUint32(out, uint32(len(text)))
 	out = append(out, text...)
@@ -71,7 +71,7 @@ func decodeGranted(data []byte, g *Granted) error {
 		if m.Size < 0 || m.Size > len(rest) {
 			return errTruncated
 		}
-		g.Messages = append(g.Messages, grantedMessage{m.Delivery, streams.Message{Seq: m.Seq, Subject: m.Subject, Header: m.Header, Stored: m.Sent, Payload: rest[:m.Size:m.Size]}})
+		g.Messages = append(g.Messages, grantedMessage{m.Delivery, jsclient.Message{Seq: m.Seq, Subject: m.Subject, Header: m.Header, Stored: m.Sent, Payload: rest[:m.Size:m.Size]}})
 		rest = rest[m.Size:]
 	}
 	return nil

@@ -7,7 +7,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/line"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats.go"
@@ -17,15 +17,15 @@ func TestGrantedBatchSurvivesEncoding(t *testing.T) {
 	t.Parallel()
 	sent := time.UnixMilli(1769860800123).UTC()
 	g := Granted{Kind: dms.Live, Gen: 2, Deadline: 7, Messages: []grantedMessage{
-		{line.Delivery{Seq: 3, Failures: 1, First: 5}, streams.Message{Seq: 3, Subject: "q.a", Header: nats.Header{layout.HeaderTrace: {"t"}}, Stored: sent, Payload: []byte(`{"body":"<a> \n"}`)}},
-		{line.Delivery{Seq: 4}, streams.Message{Seq: 4, Subject: "q.b", Stored: sent, Payload: []byte{}}},
+		{line.Delivery{Seq: 3, Failures: 1, First: 5}, jsclient.Message{Seq: 3, Subject: "q.a", Header: nats.Header{layout.HeaderTrace: {"t"}}, Stored: sent, Payload: []byte(`{"body":"<a> \n"}`)}},
+		{line.Delivery{Seq: 4}, jsclient.Message{Seq: 4, Subject: "q.b", Stored: sent, Payload: []byte{}}},
 	}}
 	data := encodeGranted(g)
 	var got Granted
 	if err := decodeGranted(data, &got); err != nil {
 		t.Fatal(err)
 	}
-	if d := cmp.Diff(g, got, cmp.AllowUnexported(grantedMessage{}, streams.Message{})); d != "" {
+	if d := cmp.Diff(g, got, cmp.AllowUnexported(grantedMessage{}, jsclient.Message{})); d != "" {
 		t.Errorf("a batch (-sent +got):\n%s", d)
 	}
 	for n := 1; n < len(data); n++ {

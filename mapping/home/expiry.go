@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // JetStream does not announce expiry. The clock tells a coordinator when to check, and the stream decides.
@@ -103,7 +103,7 @@ func (g *servedGroup) skipUnreadExpired(v *bufferedLine) error {
 }
 
 // dropMissing drops the wanted messages that a read by sequence did not find.
-func (v *bufferedLine) dropMissing(wanted []uint64, got []streams.Message, begun time.Time) {
+func (v *bufferedLine) dropMissing(wanted []uint64, got []jsclient.Message, begun time.Time) {
 	oldest, _ := v.Oldest()
 	for _, seq := range wanted {
 		switch found := hasSeq(got, seq); {
@@ -120,6 +120,6 @@ func (v *bufferedLine) dropMissing(wanted []uint64, got []streams.Message, begun
 	}
 }
 
-func hasSeq(all []streams.Message, seq uint64) bool {
-	return slices.ContainsFunc(all, func(f streams.Message) bool { return f.Seq == seq })
+func hasSeq(all []jsclient.Message, seq uint64) bool {
+	return slices.ContainsFunc(all, func(f jsclient.Message) bool { return f.Seq == seq })
 }

@@ -8,7 +8,7 @@ import (
 	"dms/mapping/internal/peer"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // A panic fails one coordinator, as a crash of its node would: the coordinator starts no further write, and a successor replays
@@ -118,7 +118,7 @@ func (h *Home) failLocked(v any) {
 	h.releaseAll()
 	s.orphaned.Store(true)
 	s.Spawn(func() {
-		if streams.Sleep(s.Base, pause) {
+		if jsclient.Sleep(s.Base, pause) {
 			_, _, _ = s.locate(s.Base, h.Q) // after an error, the scan for orphans retries
 		}
 	})

@@ -10,7 +10,7 @@ import (
 	"dms/mapping/internal/pull"
 	"dms/mapping/project"
 	"dms/tenancy"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // An active group receives new messages from its durable consumer. Only the message that the line needs next is accepted, so
@@ -210,7 +210,7 @@ func (f *feed) startPositioning() {
 	f.positioning = true
 	s := f.v.g.h.s
 	f.v.g.h.spawn(func() {
-		for backoff := streams.NewBackoff(time.Second, feedTick); ; {
+		for backoff := jsclient.NewBackoff(time.Second, feedTick); ; {
 			err := f.position()
 			if err == nil || !backoff.Wait(f.ctx) {
 				return
@@ -225,7 +225,7 @@ func (f *feed) startPositioning() {
 // replace and pullFailed. The caller does not hold h.mu.
 func (f *feed) position() error {
 	h := f.v.g.h
-	if f.pullFailed && !streams.Sleep(f.ctx, time.Second) {
+	if f.pullFailed && !jsclient.Sleep(f.ctx, time.Second) {
 		return nil
 	}
 	f.pullFailed = false
@@ -343,7 +343,7 @@ func (f *feed) await() bool {
 }
 
 // noteDirect records the messages that a sequential direct read got before the consumer.
-func (f *feed) noteDirect(got []streams.Message) {
+func (f *feed) noteDirect(got []jsclient.Message) {
 	if hasSeq(got, f.gap) {
 		f.gaps++
 	}

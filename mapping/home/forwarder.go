@@ -11,7 +11,7 @@ import (
 	"dms/mapping/internal/forward"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // A group with a target has one consumer, inside the coordinator: it leases a batch, stores the copies, and then settles the batch.
@@ -113,7 +113,7 @@ func (g *servedGroup) waitingConsumers() int {
 
 // run delivers batches until no work is left.
 func (f *forwarder) run() {
-	failing, idle := streams.NewBackoff(2*streams.FirstPause, maxRetryPause), streams.NewBackoff(2*streams.FirstPause, maxIdlePause)
+	failing, idle := jsclient.NewBackoff(2*jsclient.FirstPause, maxRetryPause), jsclient.NewBackoff(2*jsclient.FirstPause, maxIdlePause)
 	var err error
 	for failures := 0; f.continues(); {
 		if wait := f.tokenWait(); wait > 0 {
@@ -290,7 +290,7 @@ func (f *forwarder) lease() (*forward.Batch, error) {
 		if o.err != nil || len(o.value.Messages) == 0 {
 			return nil, o.err
 		}
-		messages := make([]streams.Message, len(o.value.Messages))
+		messages := make([]jsclient.Message, len(o.value.Messages))
 		for i, m := range o.value.Messages {
 			messages[i] = m.Found
 		}

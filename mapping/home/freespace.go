@@ -9,7 +9,7 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -113,7 +113,7 @@ func (h *Home) lastStoredBefore(ctx context.Context, info jetstream.StreamInfo, 
 		return state.FirstSeq - 1, nil
 	}
 	m, err := h.s.Find(ctx, info.Config.Name, map[string]any{"start_time": at.UTC().Format(time.RFC3339Nano), "next_by_subj": ">"})
-	if streams.Absent(err) { // purged meanwhile
+	if jsclient.Absent(err) { // purged meanwhile
 		return info.State.FirstSeq - 1, nil
 	}
 	return max(m.Seq, 1) - 1, err

@@ -9,7 +9,7 @@ import (
 
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // A transfer stores messages at their destination and then settles or removes them at their source: forwarding, dead-lettering, the
@@ -23,7 +23,7 @@ const (
 	// thawCheckEvery is how often suspended work checks whether its project is still frozen.
 	thawCheckEvery = 250 * time.Millisecond
 	// transfersGrace is how long Drain waits for transfers. They take longer only while storage is unavailable.
-	transfersGrace = 2 * streams.HoldFor
+	transfersGrace = 2 * jsclient.HoldFor
 )
 
 func (s *Homes) frozen() bool {
@@ -40,7 +40,7 @@ func (s *Homes) mayPush() bool {
 // awaitThaw waits while the project is frozen. It returns false if ctx ends first.
 func (s *Homes) awaitThaw(ctx context.Context) bool {
 	for s.frozen() {
-		if !streams.Sleep(ctx, thawCheckEvery) {
+		if !jsclient.Sleep(ctx, thawCheckEvery) {
 			return false
 		}
 	}
@@ -79,7 +79,7 @@ func (s *Homes) Drain(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, transfersGrace)
 	defer cancel()
 	for s.transfers.Load() > 0 {
-		if !streams.Sleep(ctx, streams.FirstPause) {
+		if !jsclient.Sleep(ctx, jsclient.FirstPause) {
 			return context.Cause(ctx)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // A planned handover keeps every lease. A successor's first write fences the coordinator, so the coordinator stays visible to
@@ -134,9 +134,9 @@ func (h *Home) gracePeriod() time.Duration {
 	h.mu.Lock()
 	defer h.unlock()
 	if h.leasesUnwritten+h.leasesInWrite > 0 {
-		return streams.HoldFor
+		return jsclient.HoldFor
 	}
-	return streams.AttemptFor
+	return jsclient.AttemptFor
 }
 
 // extendContext returns a context that ends some time after the given one. It calls by when the given one ends.
@@ -196,7 +196,7 @@ func (s *Homes) awaitHandover(ctx context.Context, queue dms.QueueID) error {
 
 // awaitAllEnded waits until all coordinators of a stopping project have ended, for at most one write and the last one.
 func (s *Homes) awaitAllEnded(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, streams.HoldFor+streams.AttemptFor)
+	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor+jsclient.AttemptFor)
 	defer cancel()
 	s.mu.Lock()
 	homes := slices.AppendSeq(slices.Collect(maps.Values(s.all)), maps.Values(s.ending))

@@ -7,7 +7,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/internal/idle"
 	"dms/mapping/project"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // closingTimeout is how long a poll waits for an attempt to hibernate its queue. An attempt takes a few writes, unless its node fails.
@@ -21,7 +21,7 @@ func (s *Homes) checkAwake(ctx context.Context, q *project.Queue) error {
 		if r, err = s.FreshRecord(ctx, q); err == nil && r.Stream.Asleep() {
 			return idle.ErrHibernated
 		}
-		if err == nil && r.Stream.Closing != "" && !streams.Sleep(ctx, streams.FirstPause) {
+		if err == nil && r.Stream.Closing != "" && !jsclient.Sleep(ctx, jsclient.FirstPause) {
 			return context.Cause(ctx)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"dms/mapping/internal/journal"
 	"dms/mapping/layout"
 	"dms/mapping/line"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -79,7 +79,7 @@ func (k *lastKey) note(seq, key uint64) {
 	}
 }
 
-func (k *lastKey) noteAll(read []streams.Message) {
+func (k *lastKey) noteAll(read []jsclient.Message) {
 	for _, f := range read {
 		k.note(f.Seq, layout.GroupKeyHash(f))
 	}
@@ -108,7 +108,7 @@ func (s *Homes) HearMessage(queue string, header nats.Header) {
 			if seq >= h.lastKey.last() {
 				h.lastKey.checked = time.Now()
 			}
-			h.lastKey.note(seq, layout.GroupKeyHash(streams.Message{Header: header}))
+			h.lastKey.note(seq, layout.GroupKeyHash(jsclient.Message{Header: header}))
 		})
 		h.announce(seq)
 	}
@@ -142,7 +142,7 @@ func (h *Home) canSkipScan(v *bufferedLine, now time.Time) bool {
 // readKeys reads messages whose announcements were lost, or were sent while the queue had no coordinator. If that fails, the
 // groups scan.
 func (h *Home) readKeys(from uint64) {
-	ctx, cancel := context.WithTimeout(h.base, streams.HoldFor)
+	ctx, cancel := context.WithTimeout(h.base, jsclient.HoldFor)
 	defer cancel()
 	read, _ := h.s.ScanToEnd(ctx, layout.StreamName(h.Q.Ref.Queue), ">", from, readAhead, dms.MaxMessageSize)
 	h.locked(func() {
@@ -157,14 +157,14 @@ func (h *Home) readKeys(from uint64) {
 
 // checkLastKey looks for messages after the last known one. If their announcements were lost, no gap would show it.
 func (h *Home) checkLastKey(known uint64) {
-	ctx, cancel := context.WithTimeout(h.base, streams.HoldFor)
+	ctx, cancel := context.WithTimeout(h.base, jsclient.HoldFor)
 	defer cancel()
 	stream := layout.StreamName(h.Q.Ref.Queue)
 	info, err := h.s.Info(ctx, stream, nil)
 	if err == nil && info.State.LastSeq <= known {
 		return
 	}
-	var last streams.Message
+	var last jsclient.Message
 	if err == nil {
 		last, err = h.s.Get(ctx, stream, info.State.LastSeq)
 	}

@@ -11,12 +11,12 @@ import (
 	"dms/mapping/internal/peer"
 	"dms/mapping/project"
 	"dms/tenancy"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // coordinatorLookup caches the location of one queue's coordinator.
 type coordinatorLookup struct {
-	turn        streams.Turn              // held during a lookup, and while a coordinator opens on this node
+	turn        jsclient.Turn             // held during a lookup, and while a coordinator opens on this node
 	node        atomic.Value              // a string: the name of the coordinator's node; empty if unknown
 	takingOver  atomic.Bool               // this node is taking the queue over
 	yieldsUntil atomic.Pointer[time.Time] // see yieldFor

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/mapping/internal/peer"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // A method is a kind of request to a coordinator. Its name, and the encoding of Q and A, are exchanged between nodes of
@@ -117,7 +117,7 @@ func (m method[Q, A]) encode(a A) []byte {
 	if m.codec != nil {
 		return m.codec.encode(a)
 	}
-	return streams.JSON(a)
+	return jsclient.JSON(a)
 }
 
 func (m method[Q, A]) decode(data []byte, into *A) error {

@@ -15,7 +15,7 @@ import (
 	"dms/mapping/internal/push"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 	"golang.org/x/sync/semaphore"
@@ -104,9 +104,9 @@ func (n *Node) Serving() bool {
 
 var errNotServing = errcode.Errorf(errcode.Unavailable, "this node does not serve consumer groups yet; retry the request")
 
-// awaitServing waits for ServeGroups, for at most streams.HoldFor.
+// awaitServing waits for ServeGroups, for at most jsclient.HoldFor.
 func (n *Node) awaitServing(ctx context.Context) error {
-	timer := time.NewTimer(streams.HoldFor)
+	timer := time.NewTimer(jsclient.HoldFor)
 	defer timer.Stop()
 	select {
 	case <-n.served:

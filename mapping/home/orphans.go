@@ -11,7 +11,7 @@ import (
 	"dms/mapping/internal/journal"
 	"dms/mapping/internal/peer"
 	"dms/mapping/project"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // A queue with pending work needs a coordinator even without requests: visibility timeouts must expire, and delayed messages
@@ -33,7 +33,7 @@ func (s *Homes) ResumeHomes(ctx context.Context) {
 		if ctx.Err() == nil {
 			s.LimitedLog.Warn(ctx, "failed to migrate consumer groups; retrying", project.ErrAttr(err))
 		}
-		if !streams.Sleep(ctx, time.Second) {
+		if !jsclient.Sleep(ctx, time.Second) {
 			return
 		}
 	}
@@ -48,7 +48,7 @@ func (s *Homes) ResumeHomes(ctx context.Context) {
 				s.LimitedLog.Warn(ctx, "failed to scan for overdue delayed messages", project.ErrAttr(err))
 			}
 		}
-		if !streams.Sleep(ctx, orphanScanEvery) {
+		if !jsclient.Sleep(ctx, orphanScanEvery) {
 			return
 		}
 	}

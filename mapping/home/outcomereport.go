@@ -8,7 +8,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Reading the outcome counts of a queue's groups, and announcing a purge or seek, on any node.
@@ -80,7 +80,7 @@ func (s *Homes) AnnounceRemoval(ctx context.Context, q *project.Queue, groups []
 	if len(groups) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, streams.HoldFor/2)
+	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor/2)
 	defer cancel()
 	if _, err := Ask(ctx, s, q, toReportTargets, reportRequest{Groups: originsOf(groups), Removal: &r}); err != nil {
 		s.LimitedLog.Warn(ctx, "failed to announce a purge or seek to the queue coordinator; skipped and expired messages may be miscounted", project.ErrAttr(err))
@@ -146,7 +146,7 @@ func (h *Home) needsExpiryCount(first uint64) bool {
 // counts the messages before it. Then it calls done with h.mu held. The caller holds h.mu.
 func (h *Home) countExpired(done func()) {
 	h.spawn(func() {
-		ctx, cancel := context.WithTimeout(h.base, streams.AttemptFor)
+		ctx, cancel := context.WithTimeout(h.base, jsclient.AttemptFor)
 		defer cancel()
 		first, err := h.firstSeq(ctx)
 		h.mu.Lock()

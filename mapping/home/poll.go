@@ -10,7 +10,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/internal/peer"
 	"dms/mapping/line"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // poll is a ConsumeRequest that waits for messages.
@@ -72,7 +72,7 @@ type Granted struct {
 
 type grantedMessage struct {
 	line.Delivery
-	Found streams.Message `json:"Found"`
+	Found jsclient.Message `json:"Found"`
 }
 
 // consume responds with messages as soon as there are some, or with none when the poll times out.
@@ -138,7 +138,7 @@ func (g *servedGroup) repeatBatch(v *bufferedLine, p *poll, all []line.Delivery,
 	}
 	out := Granted{Kind: v.kind, Gen: v.Gen(), Deadline: until}
 	g.h.spawn(func() {
-		ctx, cancel := context.WithTimeout(g.h.s.Base, streams.HoldFor)
+		ctx, cancel := context.WithTimeout(g.h.s.Base, jsclient.HoldFor)
 		defer cancel()
 		got, err := g.readBySeq(ctx, v, seqs)
 		if err != nil {

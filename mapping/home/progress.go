@@ -12,7 +12,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -182,7 +182,7 @@ func (s *Homes) UnreadDelayed(ctx context.Context, q *project.Queue, read, last 
 	}
 	since := time.Now().Add(-delay).UTC().Format(time.RFC3339Nano)
 	first, err := s.Find(ctx, layout.StreamName(q.Ref.Queue), map[string]any{"start_time": since, "next_by_subj": ">"})
-	if streams.Absent(err) {
+	if jsclient.Absent(err) {
 		return 0, nil
 	}
 	if err != nil {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Before a planned handover or a graceful stop, the running requests to HTTP targets finish, so that no successor repeats them. The
@@ -49,7 +49,7 @@ func drainRequests(ctx context.Context, homes func() []*Home, limit func(time.Du
 		if allowed = 0; slowest > shortDrain {
 			allowed = max(min(slowest, time.Until(lastStart))/2, 0)
 		}
-		if limit(allowed); !streams.Sleep(ctx, drainCheckEvery) {
+		if limit(allowed); !jsclient.Sleep(ctx, drainCheckEvery) {
 			return
 		}
 	}

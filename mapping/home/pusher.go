@@ -12,7 +12,7 @@ import (
 	"dms/mapping/line"
 	"dms/mapping/project"
 	"dms/tenancy"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // A group with an HTTP target has a dispatcher, which leases one message at a time, and a goroutine for each request.
@@ -93,7 +93,7 @@ func (p *pusher) concurrent() (n int) {
 
 // run starts requests until no work is left.
 func (p *pusher) run() {
-	idle := streams.NewBackoff(2*streams.FirstPause, maxPushPause)
+	idle := jsclient.NewBackoff(2*jsclient.FirstPause, maxPushPause)
 	for p.continues() {
 		started, wake := p.dispatch()
 		if started {

@@ -16,7 +16,7 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // ownFailurePause is how long a request that cannot be prepared keeps its lease, so that the dispatcher does not run through the backlog.
@@ -137,7 +137,7 @@ func (r *pushRequest) send() (settle func(*bufferedLine, time.Time)) {
 		}
 	case err != nil && r.ctx.Err() == nil:
 		r.noteOwnFailure(err)
-		streams.Sleep(r.ctx, ownFailurePause)
+		jsclient.Sleep(r.ctx, ownFailurePause)
 		return nil
 	case err != nil, time.Until(time.UnixMilli(r.grant.Deadline)) < t.Timeout: // the request must not outlast its lease
 		return nil
@@ -208,7 +208,7 @@ func (p *pusher) countOutcome(run line.Run, o dms.Outcome) {
 }
 
 // renderRequest builds the headers and body for a message. The subscriptions of a project share a part of the cores for signing.
-func (s *Homes) renderRequest(ctx context.Context, t *pushTarget, kind dms.Kind, m streams.Message) (e dms.Endpoint, req dms.PushRequest, err error) {
+func (s *Homes) renderRequest(ctx context.Context, t *pushTarget, kind dms.Kind, m jsclient.Message) (e dms.Endpoint, req dms.PushRequest, err error) {
 	if e, err = t.endpoint(); err != nil {
 		return nil, req, err
 	}
@@ -233,7 +233,7 @@ func (s *Homes) renderRequest(ctx context.Context, t *pushTarget, kind dms.Kind,
 
 // redirect stores the dead letter of an HTTP subscription in the queue of its redrive policy. It returns false if the group has to keep
 // the dead letter. The caller does not hold h.mu.
-func (g *servedGroup) redirect(ctx context.Context, kind dms.Kind, gen uint32, m streams.Message) (stored bool, err error) {
+func (g *servedGroup) redirect(ctx context.Context, kind dms.Kind, gen uint32, m jsclient.Message) (stored bool, err error) {
 	var t *pushTarget
 	var p *pusher
 	g.h.locked(func() {
@@ -257,7 +257,7 @@ func (g *servedGroup) redirect(ctx context.Context, kind dms.Kind, gen uint32, m
 	return to != "", nil
 }
 
-func (p *pusher) storeRedirected(ctx context.Context, t *pushTarget, kind dms.Kind, gen uint32, m streams.Message) (dms.QueueID, error) {
+func (p *pusher) storeRedirected(ctx context.Context, t *pushTarget, kind dms.Kind, gen uint32, m jsclient.Message) (dms.QueueID, error) {
 	endpoint, req, err := p.g.h.s.renderRequest(ctx, t, kind, m)
 	if errors.Is(err, errUnconvertible) {
 		return "", nil
@@ -269,5 +269,5 @@ func (p *pusher) storeRedirected(ctx context.Context, t *pushTarget, kind dms.Ki
 	if err != nil {
 		return "", nil // it is permanent, and the group can keep the original
 	}
-	return p.target.Redirect(ctx, forward.NewBatch(0, kind, gen, []streams.Message{m}), t.routing.Target, letter.Payload)
+	return p.target.Redirect(ctx, forward.NewBatch(0, kind, gen, []jsclient.Message{m}), t.routing.Target, letter.Payload)
 }

@@ -11,7 +11,7 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Reading messages ahead of the polls that need them.
@@ -93,7 +93,7 @@ func (g *servedGroup) readWhileNeeded(v *bufferedLine) {
 // meanwhile, so callers must recheck the state that they rely on.
 func (h *Home) withoutLock(read func(context.Context) error) (err error) {
 	h.unlocked(func() {
-		ctx, cancel := context.WithTimeout(h.s.Base, streams.HoldFor)
+		ctx, cancel := context.WithTimeout(h.s.Base, jsclient.HoldFor)
 		defer cancel()
 		err = read(ctx)
 	})
@@ -112,7 +112,7 @@ func (g *servedGroup) readNext(v *bufferedLine) error {
 // h.mu.
 func (g *servedGroup) readDirectly(v *bufferedLine) error {
 	h, from, limit, begun := g.h, v.ReadFrom(), v.directLimit(), time.Now()
-	var got []streams.Message
+	var got []jsclient.Message
 	var evaluated int
 	var verdicts filtered
 	revision := g.revision()
@@ -144,7 +144,7 @@ func (g *servedGroup) readDirectly(v *bufferedLine) error {
 }
 
 // unread omits the leading messages that the line has passed.
-func (v *bufferedLine) unread(got []streams.Message) []streams.Message {
+func (v *bufferedLine) unread(got []jsclient.Message) []jsclient.Message {
 	for from := v.ReadFrom(); len(got) > 0 && got[0].Seq < from; {
 		got = got[1:]
 	}
@@ -158,7 +158,7 @@ func (v *bufferedLine) countDirect(messages int) {
 }
 
 // admit adds the next messages of the stream to the line and its cache.
-func (g *servedGroup) admit(v *bufferedLine, got []streams.Message, verdicts filtered, begun time.Time) {
+func (g *servedGroup) admit(v *bufferedLine, got []jsclient.Message, verdicts filtered, begun time.Time) {
 	if v.kind == dms.Live && g.h.Q.Mode == dms.FIFO {
 		g.h.lastKey.noteAll(got)
 	}
@@ -184,7 +184,7 @@ func (g *servedGroup) readBodies(v *bufferedLine) error {
 	if skipped, err := g.skipExpired(v); skipped || err != nil {
 		return err
 	}
-	var got []streams.Message
+	var got []jsclient.Message
 	var first uint64
 	err := h.withoutLock(func(ctx context.Context) (err error) {
 		if got, err = g.readBySeq(ctx, v, wanted); err == nil && v.kind == dms.Live && !hasSeq(got, slices.Min(wanted)) {
@@ -207,7 +207,7 @@ func (g *servedGroup) readBodies(v *bufferedLine) error {
 }
 
 // cache keeps the messages that wait for delivery. The next serve enforces the budget.
-func (v *bufferedLine) cache(got []streams.Message) {
+func (v *bufferedLine) cache(got []jsclient.Message) {
 	if len(got) == 0 {
 		return
 	}
@@ -221,7 +221,7 @@ func (v *bufferedLine) cache(got []streams.Message) {
 }
 
 // dueOf returns when the queue's delay of a message ends, in Unix milliseconds, or 0 if it has ended.
-func (v *bufferedLine) dueOf(f streams.Message, now time.Time) int64 {
+func (v *bufferedLine) dueOf(f jsclient.Message, now time.Time) int64 {
 	delay := time.Duration(v.q.Delay.Load())
 	if due := f.Stored.Add(delay); delay > 0 && v.kind == dms.Live && due.After(now) {
 		return due.UnixMilli()
@@ -229,7 +229,7 @@ func (v *bufferedLine) dueOf(f streams.Message, now time.Time) int64 {
 	return 0
 }
 
-func sizeOf(all []streams.Message) (n int) {
+func sizeOf(all []jsclient.Message) (n int) {
 	for _, f := range all {
 		n += len(f.Payload)
 	}
@@ -237,7 +237,7 @@ func sizeOf(all []streams.Message) (n int) {
 }
 
 // keyOf returns the key by which the line schedules a message. Redriven messages have theirs only in the payload.
-func (v *bufferedLine) keyOf(f streams.Message) uint64 {
+func (v *bufferedLine) keyOf(f jsclient.Message) uint64 {
 	switch {
 	case v.kind == dms.Live:
 		return layout.GroupKeyHash(f)
@@ -247,7 +247,7 @@ func (v *bufferedLine) keyOf(f streams.Message) uint64 {
 	return 0
 }
 
-func wantsLabels(v *bufferedLine, f streams.Message) bool {
+func wantsLabels(v *bufferedLine, f jsclient.Message) bool {
 	l := v.Chosen()
 	match := dms.AnyLabel
 	if l.All {
@@ -276,7 +276,7 @@ func readError(err error) error {
 }
 
 // readBySeq reads messages of a line by sequence, from any replica that has them. The caller does not hold h.mu.
-func (g *servedGroup) readBySeq(ctx context.Context, v *bufferedLine, seqs []uint64) ([]streams.Message, error) {
+func (g *servedGroup) readBySeq(ctx context.Context, v *bufferedLine, seqs []uint64) ([]jsclient.Message, error) {
 	if v.kind == dms.Live {
 		return g.h.readLive(ctx, seqs)
 	}
@@ -284,7 +284,7 @@ func (g *servedGroup) readBySeq(ctx context.Context, v *bufferedLine, seqs []uin
 }
 
 // readMessages reads messages of a stream by sequence. It omits those that were deleted, and may add neighbours.
-func (s *Homes) readMessages(ctx context.Context, stream, filter string, seqs []uint64) (got []streams.Message, err error) {
+func (s *Homes) readMessages(ctx context.Context, stream, filter string, seqs []uint64) (got []jsclient.Message, err error) {
 	first, last := seqs[0], seqs[0]
 	for _, seq := range seqs {
 		first, last = min(first, seq), max(last, seq)
@@ -292,7 +292,7 @@ func (s *Homes) readMessages(ctx context.Context, stream, filter string, seqs []
 	has := make(map[uint64]bool)
 	if last-first < maxReadSpan && stream != layout.DelayStream { // there, a batch costs time in proportion to the stream
 		got, err = s.Scan(ctx, stream, filter, first, int(last-first)+1, dms.MaxMessageSize)
-		if err != nil && !streams.NoStream(err) {
+		if err != nil && !jsclient.NoStream(err) {
 			return nil, err
 		}
 		for _, f := range got {
@@ -300,11 +300,11 @@ func (s *Homes) readMessages(ctx context.Context, stream, filter string, seqs []
 		}
 	}
 	left := slices.DeleteFunc(slices.Clone(seqs), func(seq uint64) bool { return has[seq] })
-	single := make([]streams.Message, len(left))
+	single := make([]jsclient.Message, len(left))
 	var reads panics.Group
 	for i, seq := range left {
 		reads.Go(func() (err error) {
-			if single[i], err = s.readOne(ctx, stream, seq); streams.Absent(err) {
+			if single[i], err = s.readOne(ctx, stream, seq); jsclient.Absent(err) {
 				return nil
 			}
 			return err
@@ -321,11 +321,11 @@ func (s *Homes) readMessages(ctx context.Context, stream, filter string, seqs []
 
 // readOne reads a message from the nearest replica, and from the leader only if that lacks it. The leader responds in JSON,
 // with workers that all projects share.
-func (s *Homes) readOne(ctx context.Context, stream string, seq uint64) (streams.Message, error) {
+func (s *Homes) readOne(ctx context.Context, stream string, seq uint64) (jsclient.Message, error) {
 	got, err := s.Scan(ctx, stream, ">", seq, 1, 1)
 	switch {
 	case err != nil:
-		return streams.Message{}, err
+		return jsclient.Message{}, err
 	case len(got) == 1 && got[0].Seq == seq:
 		return got[0], nil
 	case len(got) == 0 && (stream == layout.DeadStream || stream == layout.DelayStream): // for a queue's stream, AddMissing confirms absence
@@ -335,9 +335,9 @@ func (s *Homes) readOne(ctx context.Context, stream string, seq uint64) (streams
 }
 
 // readFrom reads the next messages of a line. Only the leader can confirm that there are none.
-func (s *Homes) readFrom(ctx context.Context, queue dms.QueueRef, v *bufferedLine, from uint64, limit int) ([]streams.Message, error) {
+func (s *Homes) readFrom(ctx context.Context, queue dms.QueueRef, v *bufferedLine, from uint64, limit int) ([]jsclient.Message, error) {
 	got, err := s.Scan(ctx, v.stream, v.filter, from, limit, dms.MaxMessageSize)
-	if v.kind != dms.Live && streams.NoStream(err) {
+	if v.kind != dms.Live && jsclient.NoStream(err) {
 		return nil, nil // the project has never had a dead letter
 	}
 	if err != nil {
@@ -354,7 +354,7 @@ func (s *Homes) readFrom(ctx context.Context, queue dms.QueueRef, v *bufferedLin
 		case err != nil:
 			return nil, err
 		case f != nil:
-			got = []streams.Message{*f}
+			got = []jsclient.Message{*f}
 		case v.kind == dms.Live: // the leader cannot read messages that it lists
 			return s.ReadFromOthers(ctx, queue, from, from)
 		default:

@@ -11,7 +11,7 @@ import (
 	"dms/mapping/line"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Reads of a queue through its Extent. The extent changes before the stream is purged, so checking it again after a read
@@ -26,10 +26,10 @@ const (
 )
 
 // copyReader reads one copy. It returns false if the message is no longer in the queue.
-type copyReader func(ctx context.Context, seq uint64) (streams.Message, bool, error)
+type copyReader func(ctx context.Context, seq uint64) (jsclient.Message, bool, error)
 
 // scan reads the first of the copies. It returns none only if all are gone.
-func (read copyReader) scan(ctx context.Context, copies line.Runs, maxCount int) (got []streams.Message, err error) {
+func (read copyReader) scan(ctx context.Context, copies line.Runs, maxCount int) (got []jsclient.Message, err error) {
 	for seq := range copies.All() {
 		m, found, err := read(ctx, seq)
 		if err != nil {
@@ -64,7 +64,7 @@ func (read copyReader) search(ctx context.Context, copies line.Runs, at time.Tim
 }
 
 // readCopy is a copyReader. A copy that the journal lists is never taken for expired: a replica that lacks it is corrupt.
-func (h *Home) readCopy(ctx context.Context, seq uint64) (streams.Message, bool, error) {
+func (h *Home) readCopy(ctx context.Context, seq uint64) (jsclient.Message, bool, error) {
 	for attempt := 0; ; attempt++ {
 		m, missing := h.s.ReadCopy(ctx, h.Q.Ref.Queue, seq)
 		if !errors.Is(missing, project.ErrNoCopy) {
@@ -87,7 +87,7 @@ func (h *Home) readCopy(ctx context.Context, seq uint64) (streams.Message, bool,
 }
 
 // readSequential reads the next messages of a line, starting at from. The caller does not hold h.mu.
-func (h *Home) readSequential(ctx context.Context, v *bufferedLine, from uint64, limit int) ([]streams.Message, error) {
+func (h *Home) readSequential(ctx context.Context, v *bufferedLine, from uint64, limit int) ([]jsclient.Message, error) {
 	if v.kind != dms.Live {
 		return h.s.readFrom(ctx, h.Q.Ref, v, from, limit)
 	}
@@ -105,7 +105,7 @@ func (h *Home) readSequential(ctx context.Context, v *bufferedLine, from uint64,
 }
 
 // readLive reads messages of the queue by sequence. It omits those that have expired or were purged, and may add neighbours.
-func (h *Home) readLive(ctx context.Context, seqs []uint64) (got []streams.Message, err error) {
+func (h *Home) readLive(ctx context.Context, seqs []uint64) (got []jsclient.Message, err error) {
 	e := h.currentExtent()
 	if inStream := slices.DeleteFunc(slices.Clone(seqs), func(seq uint64) bool { return seq <= e.Removed }); len(inStream) > 0 {
 		if got, err = h.s.readMessages(ctx, layout.StreamName(h.Q.Ref.Queue), ">", inStream); err != nil {

@@ -11,7 +11,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // If a queue keeps messages only until they are consumed, its coordinator removes those that all groups have settled. Each
@@ -94,14 +94,14 @@ func (h *Home) runRounds() {
 			func(ctx context.Context) (err error) { pinned, err = h.setAside(ctx); return err },
 			h.removeUnsubscribed, h.expireSpared, h.purgeRemoved, h.expireCopies, h.sweepCopies, h.purgeRedriven,
 		} {
-			ctx, cancel := context.WithTimeout(h.base, streams.HoldFor)
+			ctx, cancel := context.WithTimeout(h.base, jsclient.HoldFor)
 			failed = errors.Join(failed, step(ctx))
 			cancel()
 		}
 		if failed != nil && h.base.Err() == nil {
 			h.s.LimitedLog.Warn(h.base, "cannot free the space of consumed messages; retrying", project.ErrAttr(failed))
 		}
-		if !streams.Sleep(h.base, removeEvery) {
+		if !jsclient.Sleep(h.base, removeEvery) {
 			h.sweepIfDeleted()
 			return
 		}

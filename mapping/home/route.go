@@ -8,7 +8,7 @@ import (
 	"dms/mapping/internal/forward"
 	"dms/mapping/internal/proof"
 	"dms/mapping/line"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // route is one revision of a group's filter and target. It is compiled and evaluated without Home.mu.
@@ -65,7 +65,7 @@ type filtered struct {
 // filterRead applies the filter of a group to the first n messages. The other messages must be read again. A group with a target
 // queue filters after the lease instead, so that a change covers its whole backlog.
 // The caller does not hold h.mu.
-func (v *bufferedLine) filterRead(got []streams.Message) (n int, f filtered, err error) {
+func (v *bufferedLine) filterRead(got []jsclient.Message) (n int, f filtered, err error) {
 	r := v.g.route.Load()
 	f.route = r
 	if r == nil || !r.Target.IsHTTP() && (r.Filter == "" || r.Target != nil) || v.kind != dms.Live {
@@ -83,7 +83,7 @@ func (v *bufferedLine) filterRead(got []streams.Message) (n int, f filtered, err
 
 // skipUnconfirmed counts the messages that an unconfirmed subscription has rejected as skipped, because no filter has seen them.
 // The caller holds h.mu.
-func (v *bufferedLine) skipUnconfirmed(got []streams.Message, f filtered) {
+func (v *bufferedLine) skipUnconfirmed(got []jsclient.Message, f filtered) {
 	if f.route == nil || !f.route.Target.Unconfirmed() {
 		return
 	}
@@ -120,9 +120,9 @@ func (n *Node) TestRouting(ctx context.Context, group dms.GroupRef, source dms.M
 }
 
 // Filterable returns a message of a queue as a group's filter sees it.
-func Filterable(m streams.Message) filter.Message { return forward.Filterable(m) }
+func Filterable(m jsclient.Message) filter.Message { return forward.Filterable(m) }
 
 // CopyID returns the ID under which a group forwards a message to a queue.
-func CopyID(group dms.GroupID, gen uint32, kind dms.Kind, m streams.Message, to dms.QueueID) dms.MessageID {
+func CopyID(group dms.GroupID, gen uint32, kind dms.Kind, m jsclient.Message, to dms.QueueID) dms.MessageID {
 	return forward.CopyID(group, gen, kind, m, to)
 }

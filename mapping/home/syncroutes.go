@@ -8,7 +8,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Applying changes of filters and targets. Record announcements can be lost, so every change is also sent as a request.
@@ -64,7 +64,7 @@ func (h *Home) syncRoutes(req syncRequest, respond func(RouteReport, error)) {
 		return
 	}
 	h.spawn(func() {
-		ctx, cancel := context.WithTimeout(h.s.Base, streams.HoldFor)
+		ctx, cancel := context.WithTimeout(h.s.Base, jsclient.HoldFor)
 		defer cancel()
 		r, err := h.s.LatestRecord(ctx, h.Q)
 		if err == nil {

@@ -12,7 +12,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats.go"
@@ -120,7 +120,7 @@ func statusMessages(t *testing.T) string {
 			Header: nats.Header{"Project": {string(a.ID)}, "Queue": {string(a.q.Ref.Queue)}, "Topic": {method}},
 		}
 	}
-	client, err := streams.NewClient(a.control, "node.test."+a.n.Name()+".", nil)
+	client, err := jsclient.NewClient(a.control, "node.test."+a.n.Name()+".", nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/google/uuid"
 )
@@ -59,19 +59,19 @@ func BatchIDOf(message dms.MessageID) (b BatchID, ok bool) {
 
 // HasBatchID reports whether a stored message was sent in a bulk request, so that its message ID is computed from the
 // BatchID in its headers.
-func HasBatchID(m streams.Message) bool {
+func HasBatchID(m jsclient.Message) bool {
 	_, ok := idFromBatch(m)
 	return ok
 }
 
-func idFromBatch(m streams.Message) (dms.MessageID, bool) {
-	header := m.Header.Get(streams.HeaderBatchID)
+func idFromBatch(m jsclient.Message) (dms.MessageID, bool) {
+	header := m.Header.Get(jsclient.HeaderBatchID)
 	if len(header) != batchHeaderLength {
 		return "", false
 	}
 	var decoded [len(BatchID{}) + 1]byte
 	n, _ := base64.RawURLEncoding.Decode(decoded[:], []byte(header))
-	position, err := strconv.ParseUint(m.Header.Get(streams.HeaderBatchSequence), 10, 16)
+	position, err := strconv.ParseUint(m.Header.Get(jsclient.HeaderBatchSequence), 10, 16)
 	if n != len(decoded) || err != nil || position == 0 {
 		return "", false
 	}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
@@ -27,14 +27,14 @@ func TestMessageIDComesFromTheFirstHeaderThatHasOne(t *testing.T) {
 		"without a position":      {map[string]string{"Nats-Batch-Id": batch, "Nats-Msg-Id": deduplication}, deduplication},
 		"not base64":              {map[string]string{"Nats-Batch-Id": "................", "Nats-Batch-Sequence": "1", "Nats-Msg-Id": deduplication}, deduplication},
 	} {
-		m := streams.Message{Seq: 7, Subject: MessageSubject(dms.NewQueueID(), nil), Header: nats.Header{}, Stored: time.Now()}
+		m := jsclient.Message{Seq: 7, Subject: MessageSubject(dms.NewQueueID(), nil), Header: nats.Header{}, Stored: time.Now()}
 		for name, value := range c.header {
 			m.Header.Set(name, value)
 		}
 		if got := IDOf(m); got != c.want {
 			t.Errorf("%s: the ID is %q, want %q", name, got, c.want)
 		}
-		if got := IDOf(streams.Message{Header: CopyOf(dms.NewQueueID(), m).Header}); got != c.want {
+		if got := IDOf(jsclient.Message{Header: CopyOf(dms.NewQueueID(), m).Header}); got != c.want {
 			t.Errorf("%s: the ID of a copy is %q, want %q", name, got, c.want)
 		}
 		if Detach(&m); IDOf(m) != c.want {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -86,7 +86,7 @@ func QueueConfig(id dms.QueueID, q dms.NewQueue, created time.Time) jetstream.St
 		c.Metadata[metaKeep] = string(q.Keep)
 	}
 	if q.SQS != nil {
-		c.Metadata[metaSQS] = string(streams.JSON(q.SQS))
+		c.Metadata[metaSQS] = string(jsclient.JSON(q.SQS))
 	}
 	c = WithRetention(c, cmp.Or(q.KeepFor, dms.Retention))
 	if q.Mode == dms.FIFO {

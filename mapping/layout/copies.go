@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -69,7 +69,7 @@ func ParseCopySubject(subject string) (seq uint64, original string, ok bool) {
 
 // CopyOf returns a copy of queue message m for publishing to AsideStream. A header makes JetStream reject the publish if
 // that stream already has a copy of m.
-func CopyOf(id dms.QueueID, m streams.Message) *nats.Msg {
+func CopyOf(id dms.QueueID, m jsclient.Message) *nats.Msg {
 	c := nats.NewMsg(copyPrefix(id, m.Seq) + strings.TrimPrefix(m.Subject, "q."+QueueToken(id)+"."))
 	c.Data = m.Payload
 	for name, values := range m.Header {
@@ -84,11 +84,11 @@ func CopyOf(id dms.QueueID, m streams.Message) *nats.Msg {
 }
 
 // OriginalOf reconstructs the original queue message from its copy in AsideStream. It is the inverse of CopyOf.
-func OriginalOf(c streams.Message) (streams.Message, error) {
+func OriginalOf(c jsclient.Message) (jsclient.Message, error) {
 	seq, subject, ok := ParseCopySubject(c.Subject)
 	stored, err := strconv.ParseInt(c.Header.Get(headerStored), 10, 64)
 	if !ok || err != nil {
-		return streams.Message{}, fmt.Errorf("message %d of stream %q is not a valid copy", c.Seq, AsideStream)
+		return jsclient.Message{}, fmt.Errorf("message %d of stream %q is not a valid copy", c.Seq, AsideStream)
 	}
-	return streams.Message{Seq: seq, Subject: subject, Header: c.Header, Stored: time.Unix(0, stored).UTC(), Payload: c.Payload}, nil
+	return jsclient.Message{Seq: seq, Subject: subject, Header: c.Header, Stored: time.Unix(0, stored).UTC(), Payload: c.Payload}, nil
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -56,13 +56,13 @@ func Schedule(queue dms.QueueID, id dms.MessageID, m *nats.Msg) {
 
 // DueMessage is a delayed message that is being moved from DelayStream to its queue.
 type DueMessage struct {
-	streams.Message
+	jsclient.Message
 	Queue dms.QueueID
 	Due   time.Time
 	Moved bool
 }
 
-func NewDueMessage(f streams.Message) (*DueMessage, error) {
+func NewDueMessage(f jsclient.Message) (*DueMessage, error) {
 	at, err := strconv.ParseInt(f.Header.Get(HeaderDue), 10, 64)
 	if err != nil {
 		return nil, fmt.Errorf("delayed message %d: due time: %w", f.Seq, err)

@@ -14,14 +14,14 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"dms/mapping/dms"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Accessors for the headers of stored messages.
 
 // TraceOf returns the message's W3C traceparent header, or "" if it has none, as is usual. It is cheap, because headers
 // are already parsed.
-func TraceOf(f streams.Message) string {
+func TraceOf(f jsclient.Message) string {
 	if v := f.Header[HeaderTrace]; len(v) == 1 {
 		return v[0]
 	}
@@ -31,7 +31,7 @@ func TraceOf(f streams.Message) string {
 // IDOf returns the ID of a stored message. Batched messages, delayed messages and dead letters carry the ID in the HeaderID
 // header. Messages of bulk requests derive the ID from their BatchID. Messages with an SQS deduplication ID derive the ID
 // from their sequence number. All other messages use their JetStream deduplication ID.
-func IDOf(f streams.Message) dms.MessageID {
+func IDOf(f jsclient.Message) dms.MessageID {
 	if id := f.Header.Get(HeaderID); id != "" {
 		return dms.MessageID(id)
 	}
@@ -63,7 +63,7 @@ func SequenceID(queue dms.QueueID, seq uint64) dms.MessageID {
 
 // OriginOf returns the time at which a message was originally sent. Dead letters carry that time in a header. For other
 // messages, and dead letters of earlier versions, OriginOf returns the time at which f was stored.
-func OriginOf(f streams.Message) time.Time {
+func OriginOf(f jsclient.Message) time.Time {
 	if at, err := strconv.ParseInt(f.Header.Get(HeaderOrigin), 10, 64); err == nil {
 		return time.Unix(0, at)
 	}
@@ -74,7 +74,7 @@ func OriginHeader(sent time.Time) []string { return []string{strconv.FormatInt(s
 
 // GroupKeyHash returns the 64-bit hash of the message's group key (like an SQS MessageGroupId), read from the HeaderKey header. It
 // returns 0 if the message has no such header.
-func GroupKeyHash(f streams.Message) uint64 {
+func GroupKeyHash(f jsclient.Message) uint64 {
 	text := f.Header[HeaderKey]
 	if len(text) != 1 {
 		return 0

@@ -8,7 +8,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/tenancy/base/stored"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -67,7 +67,7 @@ func (s *Stream) Sleep(id dms.QueueID, last jetstream.StreamConfig, seq uint64) 
 		}
 	}
 	last.Metadata = kept
-	*s = Stream{Number: s.Number, First: s.First, Next: streams.JSON(last), Members: s.Members}
+	*s = Stream{Number: s.Number, First: s.First, Next: jsclient.JSON(last), Members: s.Members}
 }
 
 // Unused returns the Stream value for a new queue that gets no stream until its first use. first is the configuration for

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 )
@@ -31,7 +31,7 @@ type Lineage struct {
 
 // LineageOf reads a stored message's history (the send time of a delayed message, and previous message IDs) from its
 // headers. Missing headers give zero fields.
-func LineageOf(m streams.Message) Lineage {
+func LineageOf(m jsclient.Message) Lineage {
 	l := Lineage{FormerIDs: m.Header.Get(headerFormerIDs)}
 	if text := m.Header.Get(headerAccepted); text != "" {
 		if at, err := strconv.ParseInt(text, 10, 64); err == nil {
@@ -64,6 +64,6 @@ func (l Lineage) Put(h nats.Header) {
 
 // HasID reports whether id is the current ID of message m, or an ID that m had before it was forwarded or redriven. id must
 // be a complete UUID.
-func HasID(m streams.Message, id dms.MessageID) bool {
+func HasID(m jsclient.Message, id dms.MessageID) bool {
 	return IDOf(m) == id || strings.Contains(m.Header.Get(headerFormerIDs), string(id))
 }

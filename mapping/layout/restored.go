@@ -8,7 +8,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/tenancy/base/stored"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -51,7 +51,7 @@ const HeaderFirstStored = "Dms-First-Stored"
 
 // FirstStored returns the time at which m got its sequence number. Unlike m.Stored, it stays the same in every restore, so IDs can
 // derive from it.
-func FirstStored(m streams.Message) time.Time {
+func FirstStored(m jsclient.Message) time.Time {
 	if text := m.Header.Get(HeaderFirstStored); text != "" {
 		if at, err := strconv.ParseInt(text, 10, 64); err == nil {
 			return time.Unix(0, at)
@@ -72,7 +72,7 @@ func QueueOfRecord(subject string) (dms.QueueID, bool) {
 
 // LetterSource returns the consumer group that dead-lettered m, and the sequence number that m had in its source queue. m
 // may be from DeadStream or from a dead-letter queue. ok is false if m is not a dead letter.
-func LetterSource(m streams.Message) (group dms.GroupID, seq uint64, ok bool) {
+func LetterSource(m jsclient.Message) (group dms.GroupID, seq uint64, ok bool) {
 	parts := strings.SplitN(m.Header.Get(jetstream.MsgIDHeader), "-", 4)
 	if len(parts) < 3 || parts[0] != "dead" || len(parts[1]) != 32 {
 		return ParseDeadSubject(m.Subject)
@@ -85,7 +85,7 @@ const restoredSuffix = "-restored"
 
 // Detach removes the deduplication ID of a message that is being restored from a backup, so that later messages are not
 // discarded as its duplicates. The message ID that clients see does not change.
-func Detach(m *streams.Message) {
+func Detach(m *jsclient.Message) {
 	if id := IDOf(*m); id != "" {
 		m.Header.Set(HeaderID, string(id))
 	}
@@ -97,7 +97,7 @@ func Detach(m *streams.Message) {
 
 // HasClientID reports whether the message is deduplicated by an ID that its sender may use again: an Idempotency-Key or an
 // SQS deduplication ID.
-func HasClientID(m streams.Message) bool {
+func HasClientID(m jsclient.Message) bool {
 	return m.Header.Get(HeaderRequest) != "" || strings.HasPrefix(m.Header.Get(jetstream.MsgIDHeader), OncePrefix)
 }
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/mapping/dms"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -26,7 +26,7 @@ const (
 func IDAlias(id string) string { return id + aliasSuffix }
 
 // AliasClientID replaces the sender's deduplication ID of m by its alias, if its window had not ended when the restore began.
-func AliasClientID(m *streams.Message, window time.Duration, began time.Time) {
+func AliasClientID(m *jsclient.Message, window time.Duration, began time.Time) {
 	id, end := m.Header.Get(jetstream.MsgIDHeader), m.Stored.Add(window)
 	switch {
 	case id == "" || began.After(end) || !HasClientID(*m) || strings.HasSuffix(id, aliasSuffix):
@@ -39,7 +39,7 @@ func AliasClientID(m *streams.Message, window time.Duration, began time.Time) {
 }
 
 // AliasIsValid reports whether a restored message is still within its original deduplication window.
-func AliasIsValid(m streams.Message) bool {
+func AliasIsValid(m jsclient.Message) bool {
 	end, err := strconv.ParseInt(m.Header.Get(headerIDExpiry), 10, 64)
 	return err == nil && time.Now().UnixNano() < end
 }

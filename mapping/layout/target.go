@@ -9,7 +9,7 @@ import (
 	"dms/mapping/dms"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/stored"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -108,7 +108,7 @@ func countTargets(groups []Group) (n int) {
 // applies only if a group has a filter, a push target or a delivery policy. The size is limited because every change of r is
 // sent to all nodes.
 func (r *Record) CheckRoutingSize() error {
-	if r.HasRouting() && len(streams.JSON(r.Groups)) > dms.MaxRoutingBytes {
+	if r.HasRouting() && len(jsclient.JSON(r.Groups)) > dms.MaxRoutingBytes {
 		return errcode.Errorf(errcode.QuotaExceeded, "the filters and targets of a queue may have at most %d bytes in total", dms.MaxRoutingBytes)
 	}
 	return nil

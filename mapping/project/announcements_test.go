@@ -8,7 +8,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // announce notifies the project of a queue's current record, and returns a counter of subsequent record reads.
@@ -20,7 +20,7 @@ func announce(t *testing.T, s *Project, id dms.QueueID) (reads *int) {
 	}
 	s.RecordChanged(id, value, revision)
 	reads = new(int)
-	s.Records.find = func(ctx context.Context, stream string, request map[string]any) (streams.Message, error) {
+	s.Records.find = func(ctx context.Context, stream string, request map[string]any) (jsclient.Message, error) {
 		*reads++
 		return s.Find(ctx, stream, request)
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"dms/mapping/layout"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 )
@@ -13,7 +13,7 @@ import (
 type atomicBatch struct {
 	s        *Project
 	out      []*Outgoing
-	call     *streams.Call   // receives JetStream's response to the batch; nil until the first publish
+	call     *jsclient.Call  // receives JetStream's response to the batch; nil until the first publish
 	oneByOne bool            // the batch was rejected as a duplicate, so each message is published and confirmed individually
 	id       *layout.BatchID // the batch ID from which the message IDs are computed; nil if the messages carry their own IDs
 	attempts int
@@ -29,14 +29,14 @@ func (t *atomicBatch) store(ctx context.Context) {
 	if t.out[0].Stored || t.out[0].Err != nil {
 		return
 	}
-	var last streams.Ack
+	var last jsclient.Ack
 	err := t.publish(ctx, &last)
 	switch {
 	case err == nil:
 		for _, o := range t.out {
 			o.Stored, o.storedBy = true, last.Sequence
 		}
-	case streams.Code(err) == streams.CodeBatchDuplicate:
+	case jsclient.Code(err) == jsclient.CodeBatchDuplicate:
 		// Publish the messages individually, in order. JetStream confirms a stored message as a duplicate, and stores
 		// any that was not in the earlier batch.
 		t.oneByOne = true

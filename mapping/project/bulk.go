@@ -11,7 +11,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Bulk is a large send request that is stored as one atomic batch. Its message IDs are computed from the batch's ID and each
@@ -83,7 +83,7 @@ func (q *Queue) AdmitBulk(ctx context.Context) (release func(), err error) {
 		return func() { <-q.bulk.taken }, nil
 	case <-ctx.Done():
 		return nil, errcode.Wrap(errcode.Unavailable, context.Cause(ctx))
-	case <-time.After(streams.HoldFor):
+	case <-time.After(jsclient.HoldFor):
 		return nil, errcode.Errorf(errcode.Unavailable, "too many concurrent bulk sends to this queue; nothing was stored, retry the request")
 	}
 }

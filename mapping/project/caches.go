@@ -10,7 +10,7 @@ import (
 
 	"dms/mapping/layout"
 	"dms/tenancy"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Approximate heap sizes, in bytes, of one cached queue, one cached combination of tags, and one cached message count.
@@ -29,7 +29,7 @@ type cacheCharge struct {
 	bytes int64
 }
 
-func recordCost(r *layout.Record) int { return 2 * len(streams.JSON(r)) }
+func recordCost(r *layout.Record) int { return 2 * len(jsclient.JSON(r)) }
 
 // TrimCaches measures this node's caches for the project (queue metadata, tag combinations and message counts) and counts
 // their size against the project's memory budget. It evicts entries if the budget is exceeded.

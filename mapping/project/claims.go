@@ -10,7 +10,7 @@ import (
 
 	"dms/mapping/layout"
 	"dms/tenancy/base/panics"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
@@ -79,7 +79,7 @@ func (q *quota) receiveClaims(m *nats.Msg) {
 // putClaim adds or replaces the cluster-wide reservation id, which holds size bytes of storage quota for ttl. If admit is
 // not nil, it is first called with the bytes already reserved, and can reject the reservation by returning an error.
 func (q *quota) putClaim(ctx context.Context, id string, size int64, ttl time.Duration, admit func(claimed int64) error) error {
-	ctx, cancel := context.WithTimeout(ctx, streams.HoldFor)
+	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
 	defer cancel()
 	if err := q.claiming.Take(ctx); err != nil {
 		return ToError(err)
@@ -98,8 +98,8 @@ func (q *quota) putClaim(ctx context.Context, id string, size int64, ttl time.Du
 		}
 		all[id] = claim{size, time.Now().Add(ttl)}
 		// Reread at once if the record is being written. A node that waited would always lose to one that writes continuously.
-		_, err = q.s.Records.tryPut(ctx, uuid.NewString(), write{claimsKey, streams.JSON(all), revision}, claimTTL)
-		if !streams.WrongSequence(err) {
+		_, err = q.s.Records.tryPut(ctx, uuid.NewString(), write{claimsKey, jsclient.JSON(all), revision}, claimTTL)
+		if !jsclient.WrongSequence(err) {
 			return ToError(err)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Most of the time of a send is spent waiting for replication. While one send to a queue is in progress, the node
@@ -98,14 +98,14 @@ func (j *sendCombiner) lead(s *Project, own *waitingSend) {
 	}()
 	begun := time.Now()
 	pace := &s.Paces.Sends
-	ctx, cancel := context.WithTimeout(s.Base, pace.Limit(0, streams.HoldFor))
+	ctx, cancel := context.WithTimeout(s.Base, pace.Limit(0, jsclient.HoldFor))
 	defer cancel()
 	if len(all) == 1 {
 		s.StoreEach(ctx, all)
 	} else {
 		t := &atomicBatch{s: s, out: all}
 		defer t.release()
-		var last streams.Ack
+		var last jsclient.Ack
 		if t.publish(ctx, &last) != nil {
 			return
 		}

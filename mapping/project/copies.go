@@ -7,7 +7,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/google/uuid"
 )
@@ -32,8 +32,8 @@ type StoredCopies struct {
 // ListCopies lists the messages of a queue that were copied to layout.AsideStream so that the originals could be purged. It
 // asks that stream's leader, and returns the zero value if the stream does not exist.
 func (s *Project) ListCopies(ctx context.Context, id dms.QueueID) (StoredCopies, error) {
-	info, err := s.Info(ctx, layout.AsideStream, streams.JSON(map[string]string{"subjects_filter": layout.CopiesFilter(id)}))
-	if streams.NoStream(err) {
+	info, err := s.Info(ctx, layout.AsideStream, jsclient.JSON(map[string]string{"subjects_filter": layout.CopiesFilter(id)}))
+	if jsclient.NoStream(err) {
 		return StoredCopies{}, nil
 	}
 	if err != nil {
@@ -52,7 +52,7 @@ func (s *Project) ListCopies(ctx context.Context, id dms.QueueID) (StoredCopies,
 // stream's latest restore from a backup, and is "" if there was none. Creation fails if Host.AllowCopies does.
 func (s *Project) PrepareCopies(ctx context.Context) (epoch string, err error) {
 	info, err := s.Info(ctx, layout.AsideStream, nil)
-	if !streams.NoStream(err) {
+	if !jsclient.NoStream(err) {
 		return layout.AsideEpoch(info.Config), err
 	}
 	if s.Host.AllowCopies != nil {
@@ -69,14 +69,14 @@ func (s *Project) PrepareCopies(ctx context.Context) (epoch string, err error) {
 
 // StoreCopy copies message m of queue id to layout.AsideStream, so that the original can be purged. It returns nil once a
 // quorum of replicas has the copy, from this call or an earlier one.
-func (s *Project) StoreCopy(ctx context.Context, id dms.QueueID, m streams.Message) error {
+func (s *Project) StoreCopy(ctx context.Context, id dms.QueueID, m jsclient.Message) error {
 	settle, err := s.Quota.ReserveMove(ctx, int64(len(m.Payload))+RecordOverhead)
 	if err != nil {
 		return err
 	}
 	defer settle()
 	_, err = s.Publish(ctx, layout.CopyOf(id, m), uuid.NewString())
-	if streams.WrongSequence(err) {
+	if jsclient.WrongSequence(err) {
 		// A conflict does not prove that the copy exists: JetStream also reports one for a write that is only proposed and
 		// may never be committed. Read the copy to be sure.
 		_, err = s.ReadCopy(ctx, id, m.Seq)
@@ -86,13 +86,13 @@ func (s *Project) StoreCopy(ctx context.Context, id dms.QueueID, m streams.Messa
 
 // ReadCopy reads the copy of the queue's message seq from layout.AsideStream, and returns the message as the queue stored
 // it. The error wraps ErrNoCopy if there is no copy.
-func (s *Project) ReadCopy(ctx context.Context, id dms.QueueID, seq uint64) (streams.Message, error) {
+func (s *Project) ReadCopy(ctx context.Context, id dms.QueueID, seq uint64) (jsclient.Message, error) {
 	got, err := s.ScanToEnd(ctx, layout.AsideStream, layout.CopyFilter(id, seq), 1, 1, 1)
-	if err != nil && !streams.NoStream(err) {
-		return streams.Message{}, err
+	if err != nil && !jsclient.NoStream(err) {
+		return jsclient.Message{}, err
 	}
 	if len(got) == 0 {
-		return streams.Message{}, fmt.Errorf("message %d of queue %s: %w", seq, id, ErrNoCopy)
+		return jsclient.Message{}, fmt.Errorf("message %d of queue %s: %w", seq, id, ErrNoCopy)
 	}
 	return layout.OriginalOf(got[0])
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/semaphore"
@@ -44,9 +44,9 @@ func (s *Project) Create(ctx context.Context, c jetstream.StreamConfig) error {
 	if err := s.Host.Tenants.Settle(ctx, s.ID); err != nil {
 		return unavailableUnlessDeleted(err)
 	}
-	limited, cancel := context.WithTimeout(ctx, streams.HoldFor)
+	limited, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
 	defer cancel()
-	for backoff := streams.NewBackoff(streams.FirstPause, streams.LongestPause); ; {
+	for backoff := jsclient.NewBackoff(jsclient.FirstPause, jsclient.LongestPause); ; {
 		if err = s.requestStream(limited, c); !errors.Is(err, errNoPeers) {
 			break
 		}
@@ -70,10 +70,10 @@ var errNoPeers = errors.New("too few servers can take another stream")
 func (s *Project) requestStream(ctx context.Context, c jetstream.StreamConfig) error {
 	return s.Host.creations.Hold(ctx, func(ctx context.Context) error {
 		_, err := s.JS.CreateStream(ctx, c)
-		switch streams.Code(err) {
-		case streams.CodeNoStream: // an earlier attempt is still in progress; see confirmMissing in tenancy/streams
+		switch jsclient.Code(err) {
+		case jsclient.CodeNoStream: // an earlier attempt is still in progress; see confirmMissing in tenancy/storage/jsclient
 			return fmt.Errorf("%w: %v", jetstream.ErrNoStreamResponse, err)
-		case streams.CodeNoPeers:
+		case jsclient.CodeNoPeers:
 			return fmt.Errorf("%w: %v", errNoPeers, err)
 		}
 		return err
@@ -96,9 +96,9 @@ func (s *Project) makeRoom(ctx context.Context) error {
 func acquireCreateSlot(ctx context.Context, project, node *semaphore.Weighted, overloaded bool) (done func(), err error) {
 	ofProject, ofNode, longest := int64(1), int64(1), slotTimeout
 	if overloaded {
-		ofProject, ofNode, longest = projectCreateSlots, nodeCreateSlots/overloadedCreateSlots, streams.HoldFor/2
+		ofProject, ofNode, longest = projectCreateSlots, nodeCreateSlots/overloadedCreateSlots, jsclient.HoldFor/2
 	}
-	ctx, cancel := context.WithTimeout(ctx, streams.HoldFor)
+	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
 	defer cancel()
 	if err := project.Acquire(ctx, ofProject); err != nil {
 		return nil, ToError(err)
@@ -121,7 +121,7 @@ func acquireCreateSlot(ctx context.Context, project, node *semaphore.Weighted, o
 // ensure creates a stream unless it exists. Like Create, it returns once the stream is listed by the JetStream meta leader
 // (the server that manages the cluster's streams).
 func (s *Project) ensure(ctx context.Context, c jetstream.StreamConfig) error {
-	err := streams.Hold(ctx, func(ctx context.Context) error {
+	err := jsclient.Hold(ctx, func(ctx context.Context) error {
 		_, err := s.JS.Stream(ctx, c.Name)
 		return err
 	})
@@ -141,7 +141,7 @@ func (s *Project) ensure(ctx context.Context, c jetstream.StreamConfig) error {
 type lazyStream struct {
 	create func(context.Context) error
 
-	lock     streams.Turn // mutex with a cancellable wait; guards done, failure and failedAt
+	lock     jsclient.Turn // mutex with a cancellable wait; guards done, failure and failedAt
 	done     bool
 	failure  error // error of the last failed attempt to create the stream, ignoring cancelled attempts
 	failedAt time.Time

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"golang.org/x/sync/semaphore"
 )
@@ -94,7 +94,7 @@ func TestCreateSlotsAndWaitsTimeOut(t *testing.T) {
 		}
 		all.Wait()
 		refused := slices.DeleteFunc(errs, func(err error) bool { return err == nil })
-		if had := 100 - len(refused); had < projectCreateSlots*int(streams.HoldFor/slotTimeout) || len(refused) == 0 || time.Since(begin) > streams.HoldFor {
+		if had := 100 - len(refused); had < projectCreateSlots*int(jsclient.HoldFor/slotTimeout) || len(refused) == 0 || time.Since(begin) > jsclient.HoldFor {
 			t.Fatalf("%d had a turn, and the others have waited for %v", had, time.Since(begin))
 		}
 		if !Has(refused[0], errcode.Unavailable) {
@@ -112,7 +112,7 @@ func TestLazyStreamWaitersShareOneFailure(t *testing.T) {
 		unled := errors.New("nobody leads")
 		outcome := unled
 		stream := lazyStream{create: func(ctx context.Context) error {
-			if !streams.Sleep(ctx, streams.HoldFor) {
+			if !jsclient.Sleep(ctx, jsclient.HoldFor) {
 				return ctx.Err()
 			}
 			return outcome
@@ -121,7 +121,7 @@ func TestLazyStreamWaitersShareOneFailure(t *testing.T) {
 		var all sync.WaitGroup
 		for range 10 {
 			all.Go(func() {
-				if err := stream.Ensure(t.Context()); !errors.Is(err, unled) || time.Since(begin) > streams.HoldFor {
+				if err := stream.Ensure(t.Context()); !errors.Is(err, unled) || time.Since(begin) > jsclient.HoldFor {
 					t.Errorf("after %v: %v", time.Since(begin), err)
 				}
 			})

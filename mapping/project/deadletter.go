@@ -11,13 +11,13 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // BuryIn moves a failed message to a dead-letter queue. target is that queue's ID, from is the source queue's name, l
 // describes the failure, and f is the stored message. BuryIn falls back to the consumer group's own dead letters if target
 // no longer exists or has reached its limit on tag sets (distinct combinations of message tags).
-func (s *Project) BuryIn(ctx context.Context, target dms.QueueID, from string, l layout.Letter, f streams.Message) error {
+func (s *Project) BuryIn(ctx context.Context, target dms.QueueID, from string, l layout.Letter, f jsclient.Message) error {
 	done, err := s.Use(ctx, target)
 	if err == nil {
 		defer done()
@@ -37,7 +37,7 @@ func (s *Project) BuryIn(ctx context.Context, target dms.QueueID, from string, l
 	return nil
 }
 
-func (s *Project) checkDeadLetterTags(ctx context.Context, target dms.QueueID, m streams.Message) error {
+func (s *Project) checkDeadLetterTags(ctx context.Context, target dms.QueueID, m jsclient.Message) error {
 	labels := layout.SubjectLabels(m.Subject)
 	if len(labels) == 0 {
 		return nil
@@ -58,7 +58,7 @@ func (s *Project) Bury(ctx context.Context, l layout.Letter) error {
 	}
 	m, id := l.Message()
 	err := s.publishDeadLetter(ctx, m, id)
-	if streams.WrongSequence(err) {
+	if jsclient.WrongSequence(err) {
 		return nil // the dead letter is already stored
 	}
 	if err != nil {
@@ -75,7 +75,7 @@ func (s *Project) publishDeadLetter(ctx context.Context, m *nats.Msg, id string)
 	defer settle()
 	for {
 		_, err := s.Publish(ctx, m, id)
-		if err = s.raiseSizeLimit(ctx, m.Subject, err); !errors.Is(err, errSizeLimitRaised) || !streams.Sleep(ctx, streams.FirstPause) {
+		if err = s.raiseSizeLimit(ctx, m.Subject, err); !errors.Is(err, errSizeLimitRaised) || !jsclient.Sleep(ctx, jsclient.FirstPause) {
 			return err
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // A queue has a limit on its tag sets (distinct combinations of message tags). A delayed message cannot be rejected when it
@@ -73,7 +73,7 @@ func (s *Project) scanDelayedSubjects(ctx context.Context, q *Queue, subjects ma
 	untagged, from := layout.MessageSubject(q.Ref.Queue, nil), uint64(1)
 	for range delayedScanBatches {
 		got, err := s.ScanToEnd(ctx, layout.DelayStream, layout.DelayFilter(q.Ref.Queue), from, 500, 1<<20)
-		if streams.NoStream(err) {
+		if jsclient.NoStream(err) {
 			return nil
 		}
 		for _, m := range got {
@@ -132,12 +132,12 @@ func (b *BatchCheck) RecordDelayed(ctx context.Context) error {
 					return err
 				}
 			}
-			_, err = b.s.Records.Put(ctx, layout.DelayedLabelsKey(b.q.Ref.Queue), streams.JSON(all), revision, all.lifetime())
+			_, err = b.s.Records.Put(ctx, layout.DelayedLabelsKey(b.q.Ref.Queue), jsclient.JSON(all), revision, all.lifetime())
 		}
 		if err == nil {
 			sets.delayed, sets.delayedRead = all, time.Now()
 		}
-		if !errors.Is(err, ErrConflict) || !streams.Sleep(ctx, streams.FirstPause) {
+		if !errors.Is(err, ErrConflict) || !jsclient.Sleep(ctx, jsclient.FirstPause) {
 			return ToError(err)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/stored"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 )
@@ -22,20 +22,20 @@ func ToError(err error) error {
 	if own, ok := errors.AsType[*errcode.Error](err); ok {
 		return own
 	}
-	switch streams.Code(err) {
-	case streams.CodeAccountFull: // JetStream's usage lags behind deletions, and its limit behind a raised quota
+	switch jsclient.Code(err) {
+	case jsclient.CodeAccountFull: // JetStream's usage lags behind deletions, and its limit behind a raised quota
 		return &errcode.Error{Code: errcode.Unavailable, Message: errcode.ErrNoSpaceYet.Message, Err: errors.Join(errcode.ErrNoSpaceYet, err)}
-	case streams.CodeTooManyStreams:
+	case jsclient.CodeTooManyStreams:
 		return errcode.Wrap(errcode.QuotaExceeded, err)
-	case streams.CodeNoStream:
+	case jsclient.CodeNoStream:
 		return errcode.Wrap(errcode.QueueNotFound, err)
-	case streams.CodeNoConsumer:
+	case jsclient.CodeNoConsumer:
 		return errcode.Wrap(errcode.GroupNotFound, err)
-	case streams.CodeSubjectsOverlap, streams.CodeNameTaken:
+	case jsclient.CodeSubjectsOverlap, jsclient.CodeNameTaken:
 		return errcode.Wrap(errcode.QueueExists, err)
-	case streams.CodeServerFull, streams.CodeStorageFull, streams.CodeStoreFailed:
+	case jsclient.CodeServerFull, jsclient.CodeStorageFull, jsclient.CodeStoreFailed:
 		return errcode.Wrap(errcode.Unavailable, err)
-	case streams.CodeTooLarge:
+	case jsclient.CodeTooLarge:
 		return errcode.Wrap(errcode.MessageTooBig, err)
 	}
 	if errors.Is(err, tenancy.ErrNoProject) {
@@ -45,7 +45,7 @@ func ToError(err error) error {
 	if Unreadable(err) || errors.Is(err, tenancy.ErrUnavailable) {
 		return errcode.Wrap(errcode.Unavailable, err)
 	}
-	if errors.Is(err, context.Canceled) || errors.Is(err, streams.ErrClosed) || errors.Is(err, nats.ErrConnectionClosed) || streams.Passing(err) {
+	if errors.Is(err, context.Canceled) || errors.Is(err, jsclient.ErrClosed) || errors.Is(err, nats.ErrConnectionClosed) || jsclient.Passing(err) {
 		return errcode.Wrap(errcode.Unavailable, err)
 	}
 	return errcode.Wrap(errcode.Internal, err)

@@ -5,7 +5,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -66,7 +66,7 @@ func (s *Project) FindStream(ctx context.Context, id dms.QueueID, request []byte
 		if info, err = s.Info(ctx, asked, request); err == nil && s.forceExpiry(ctx, id, &info) {
 			info, err = s.Info(ctx, asked, request)
 		}
-		if !streams.NoStream(err) {
+		if !jsclient.NoStream(err) {
 			return info, nil, err
 		}
 		r, exists, failed := s.resolveMissingStream(ctx, id, asked)

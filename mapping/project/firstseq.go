@@ -8,7 +8,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 const (
@@ -37,7 +37,7 @@ func (s *Project) FirstSeq(ctx context.Context, queue dms.QueueRef) (uint64, err
 		if err != nil || least >= first {
 			return first, err
 		}
-		if !streams.Sleep(ctx, firstSeqPause) {
+		if !jsclient.Sleep(ctx, firstSeqPause) {
 			return 0, context.Cause(ctx)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -96,7 +96,7 @@ func (s *Project) Use(ctx context.Context, id dms.QueueID) (done func(), err err
 			s.Host.uses.end(u)
 		}
 	}()
-	ctx, cancel := context.WithTimeout(ctx, streams.HoldFor)
+	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
 	defer cancel()
 	select {
 	case u.registering <- struct{}{}:
@@ -168,7 +168,7 @@ func (s *Project) resume(ctx context.Context, id dms.QueueID, r *layout.Record) 
 		config = layout.WithRetention(config, kept)
 	}
 	for {
-		if err = s.Create(ctx, config); streams.Code(err) != streams.CodeSubjectsOverlap {
+		if err = s.Create(ctx, config); jsclient.Code(err) != jsclient.CodeSubjectsOverlap {
 			break
 		}
 		// Another stream has the queue's subjects. Record r may have come from a replaced leader of the metadata store, so
@@ -183,7 +183,7 @@ func (s *Project) resume(ctx context.Context, id dms.QueueID, r *layout.Record) 
 		if err != nil {
 			return nil, err
 		}
-		if !streams.Sleep(ctx, streams.FirstPause) {
+		if !jsclient.Sleep(ctx, jsclient.FirstPause) {
 			return nil, context.Cause(ctx)
 		}
 	}
@@ -253,7 +253,7 @@ func (s *Project) EndStreams(ctx context.Context, id dms.QueueID, endHome func()
 		}
 		endHome()
 		_, err = s.Records.Put(ctx, layout.RecordKey(id), []byte(emptyRecord), revision, time.Minute)
-		if errors.Is(err, ErrConflict) && streams.Sleep(ctx, streams.FirstPause) {
+		if errors.Is(err, ErrConflict) && jsclient.Sleep(ctx, jsclient.FirstPause) {
 			continue
 		}
 		return err
@@ -272,7 +272,7 @@ func (s *Project) EndStream(ctx context.Context, id dms.QueueID, stream string) 
 
 // DeleteStream deletes a stream. A missing stream is not an error.
 func (s *Project) DeleteStream(ctx context.Context, name string) error {
-	err := streams.Hold(ctx, func(ctx context.Context) error { return s.JS.DeleteStream(ctx, name) })
+	err := jsclient.Hold(ctx, func(ctx context.Context) error { return s.JS.DeleteStream(ctx, name) })
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		return nil
 	}
@@ -322,4 +322,4 @@ func (s *Project) expectCurrentStream(id dms.QueueID, m *nats.Msg) {
 }
 
 // isOutdated reports whether err means that a message was rejected because it reached an obsolete stream of the queue.
-func isOutdated(err error) bool { return streams.Code(err) == streams.CodeOtherStream }
+func isOutdated(err error) bool { return jsclient.Code(err) == jsclient.CodeOtherStream }

@@ -17,7 +17,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // A request with an Idempotency-Key is stored once, however often it is sent. Each message's deduplication ID, which
@@ -135,7 +135,7 @@ func (s *Project) checkOtherStream(ctx context.Context, q *Queue, first *Outgoin
 	if at > 0 {
 		return &errcode.Error{Code: errcode.KeyReused}
 	}
-	if streams.Code(err) == streams.CodeDuplicateInWork {
+	if jsclient.Code(err) == jsclient.CodeDuplicateInWork {
 		return err
 	}
 	return nil // ignore other errors: sends without a delay must work while the stream of delayed messages has no leader
@@ -147,15 +147,15 @@ func (s *Project) checkOtherStream(ctx context.Context, q *Queue, first *Outgoin
 func (s *Project) lookupDeduplicationID(ctx context.Context, subject string, id dms.MessageID) (at uint64, err error) {
 	c, err := s.Calls.Start(&nats.Msg{Subject: subject, Header: nats.Header{
 		jetstream.MsgIDHeader:           {string(id)},
-		jetstream.ExpectedLastSeqHeader: {strconv.FormatUint(streams.NoSequence, 10)},
+		jetstream.ExpectedLastSeqHeader: {strconv.FormatUint(jsclient.NoSequence, 10)},
 	}})
 	if err != nil {
 		return 0, err
 	}
 	defer c.Forget()
-	var ack streams.Ack
+	var ack jsclient.Ack
 	err = c.Committed(ctx, &ack)
-	if streams.WrongSequence(err) {
+	if jsclient.WrongSequence(err) {
 		return 0, nil
 	}
 	return ack.Sequence, err
@@ -164,7 +164,7 @@ func (s *Project) lookupDeduplicationID(ctx context.Context, subject string, id 
 // awaitIdempotent waits for the publish acknowledgement of a message with an Idempotency-Key. It returns KeyReused if a
 // different request has used the key.
 func (s *Project) awaitIdempotent(ctx context.Context, o *Outgoing) error {
-	var ack streams.Ack
+	var ack jsclient.Ack
 	if err := o.call.Committed(ctx, &ack); err != nil || !ack.Duplicate {
 		o.storedBy = ack.Sequence
 		return err
@@ -181,9 +181,9 @@ var ErrKeyPurged = errcode.Errorf(errcode.KeyReused, "a request with this Idempo
 func (s *Project) compareStored(ctx context.Context, o *Outgoing, stream string, at uint64) error {
 	m, err := s.storedOrCopy(ctx, stream, at)
 	switch {
-	case streams.Code(err) == streams.CodeNoMessage && stream == layout.DelayStream:
+	case jsclient.Code(err) == jsclient.CodeNoMessage && stream == layout.DelayStream:
 		return s.compareMoved(ctx, o)
-	case streams.Code(err) == streams.CodeNoMessage:
+	case jsclient.Code(err) == jsclient.CodeNoMessage:
 		return ErrKeyPurged
 	case err != nil:
 		return err
@@ -192,9 +192,9 @@ func (s *Project) compareStored(ctx context.Context, o *Outgoing, stream string,
 }
 
 // storedOrCopy is GetStored, but also finds a queue's message that has been copied out of its stream.
-func (s *Project) storedOrCopy(ctx context.Context, stream string, at uint64) (streams.Message, error) {
+func (s *Project) storedOrCopy(ctx context.Context, stream string, at uint64) (jsclient.Message, error) {
 	m, err := s.GetStored(ctx, stream, at)
-	if queue, ok := layout.ParseStreamName(stream); ok && streams.Code(err) == streams.CodeNoMessage {
+	if queue, ok := layout.ParseStreamName(stream); ok && jsclient.Code(err) == jsclient.CodeNoMessage {
 		if copied, failed := s.ReadCopy(ctx, queue, at); !errors.Is(failed, ErrNoCopy) {
 			return copied, failed
 		}
@@ -204,7 +204,7 @@ func (s *Project) storedOrCopy(ctx context.Context, stream string, at uint64) (s
 
 // adoptStored sets o.ID to the ID of the stored message f if o and f came from the same send request. Otherwise it returns
 // KeyReused, the error for a reused Idempotency-Key.
-func (o *Outgoing) adoptStored(f streams.Message) error {
+func (o *Outgoing) adoptStored(f jsclient.Message) error {
 	if !o.sameRequest(f) {
 		return &errcode.Error{Code: errcode.KeyReused}
 	}
@@ -214,7 +214,7 @@ func (o *Outgoing) adoptStored(f streams.Message) error {
 
 // sameRequest reports whether a stored message came from the same send request as o, by comparing the hashes of the
 // requests' content. Earlier DMS versions store no such hash, so their messages are compared by subject and payload.
-func (o *Outgoing) sameRequest(f streams.Message) bool {
+func (o *Outgoing) sameRequest(f jsclient.Message) bool {
 	if request := f.Header.Get(layout.HeaderRequest); request != "" {
 		return request == o.fingerprint
 	}
@@ -235,8 +235,8 @@ func (s *Project) compareMoved(ctx context.Context, o *Outgoing) error {
 		return err
 	}
 	switch err := s.ConfirmLeader(ctx, layout.StreamName(queue)); {
-	case streams.NoStream(err): // the queue has a newer stream, or was deleted
-		return cmp.Or(s.CheckExists(ctx, queue), streams.MayPass(err))
+	case jsclient.NoStream(err): // the queue has a newer stream, or was deleted
+		return cmp.Or(s.CheckExists(ctx, queue), jsclient.MayPass(err))
 	case err != nil:
 		return err
 	}
@@ -260,7 +260,7 @@ func (s *Project) compareDue(ctx context.Context, o *Outgoing) error {
 		if err == nil {
 			return o.adoptStored(m)
 		}
-		if streams.Code(err) != streams.CodeNoMessage {
+		if jsclient.Code(err) != jsclient.CodeNoMessage {
 			return err
 		}
 		at, err := s.lookupDeduplicationID(ctx, subject, id)
@@ -281,7 +281,7 @@ func (s *Project) FindDuplicate(ctx context.Context, q *Queue, o *Outgoing) (seq
 	if err != nil {
 		return 0, err
 	}
-	err = streams.Hold(ctx, func(ctx context.Context) (err error) {
+	err = jsclient.Hold(ctx, func(ctx context.Context) (err error) {
 		if seq, err = s.lookupDeduplicationID(ctx, o.Message.Subject, dms.MessageID(id)); !errors.Is(err, nats.ErrNoResponders) {
 			return err
 		}
@@ -299,7 +299,7 @@ func (s *Project) hasStreamFor(ctx context.Context, q *Queue, o *Outgoing) (bool
 		return asleep == nil, err
 	}
 	_, err := s.Info(ctx, layout.DelayStream, nil)
-	if streams.NoStream(err) {
+	if jsclient.NoStream(err) {
 		return false, nil
 	}
 	return true, err

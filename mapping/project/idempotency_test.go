@@ -9,7 +9,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 )
@@ -36,7 +36,7 @@ func TestDueMessageIsFoundDespiteStaleLeader(t *testing.T) {
 		return present(stream)
 	}
 	compare := func(o *Outgoing) error { // retries as a send does, because a new stream may not respond yet
-		return streams.Hold(t.Context(), func(ctx context.Context) error { return s.compareMoved(ctx, o) })
+		return jsclient.Hold(t.Context(), func(ctx context.Context) error { return s.compareMoved(ctx, o) })
 	}
 	if err := compare(o); err != nil {
 		t.Errorf("the same request: %v", err)
@@ -61,7 +61,7 @@ func TestDueMessageLookupRetriesAfterStreamChange(t *testing.T) {
 		s.Present = present
 		return "deleted"
 	}
-	if err := s.compareMoved(t.Context(), o); !streams.Passing(err) {
+	if err := s.compareMoved(t.Context(), o); !jsclient.Passing(err) {
 		t.Errorf("%v; want an error that may pass", err)
 	}
 }

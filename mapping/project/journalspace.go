@@ -7,7 +7,7 @@ import (
 	"dms/mapping/layout"
 	"dms/tenancy"
 	"dms/tenancy/base/panics"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // These thresholds decide when a node remeasures a project's journals (the stored logs of consumer-group state changes). A
@@ -84,7 +84,7 @@ func (j *journalSpace) measure(counted int64) {
 		p, err = j.s.Host.Tenants.Project(j.s.Base, j.s.ID)
 	}
 	if err != nil {
-		streams.Sleep(j.s.Base, streams.LongestPause)
+		jsclient.Sleep(j.s.Base, jsclient.LongestPause)
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()

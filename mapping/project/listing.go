@@ -13,7 +13,7 @@ import (
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/stored"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -126,8 +126,8 @@ func parseInfo(ref dms.QueueRef, info jetstream.StreamInfo) (dms.Queue, jetstrea
 // Slept returns the IDs of the queues that have ever been hibernating (idle and without a stream). Some may since have
 // become active again or been deleted.
 func (s *Project) Slept(ctx context.Context) (ids []dms.QueueID, err error) {
-	info, err := s.Info(ctx, layout.CtlStream, streams.JSON(map[string]any{"subjects_filter": layout.CtlPrefix + layout.SleptPrefix + "*"}))
-	if streams.NoStream(err) {
+	info, err := s.Info(ctx, layout.CtlStream, jsclient.JSON(map[string]any{"subjects_filter": layout.CtlPrefix + layout.SleptPrefix + "*"}))
+	if jsclient.NoStream(err) {
 		return nil, nil
 	}
 	for subject := range info.State.Subjects {
@@ -145,7 +145,7 @@ func (s *Project) Slept(ctx context.Context) (ids []dms.QueueID, err error) {
 func (s *Project) AwaitListed(ctx context.Context, stream, subject string, exists bool) {
 	ctx, cancel := context.WithTimeout(ctx, listingTimeout)
 	defer cancel()
-	for backoff := streams.NewBackoff(streams.FirstPause, streams.LongestPause); ; { // back off, because each request adds load to the JetStream meta leader
+	for backoff := jsclient.NewBackoff(jsclient.FirstPause, jsclient.LongestPause); ; { // back off, because each request adds load to the JetStream meta leader
 		names, err := s.Names(ctx, subject)
 		if err != nil || slices.Contains(names, stream) == exists {
 			return // best effort: the next request will report a persistent error
@@ -162,7 +162,7 @@ func (s *Project) AwaitDeleted(ctx context.Context, stream string) {
 	ctx, cancel := context.WithTimeout(ctx, listingTimeout)
 	defer cancel()
 	for {
-		if _, err := s.Info(ctx, stream, nil); err != nil || !streams.Sleep(ctx, streams.FirstPause) {
+		if _, err := s.Info(ctx, stream, nil); err != nil || !jsclient.Sleep(ctx, jsclient.FirstPause) {
 			return
 		}
 	}

@@ -7,7 +7,7 @@ import (
 
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // lockTTL is the time after which a cluster-wide lock expires, so that a node that crashes cannot hold it forever.
@@ -22,8 +22,8 @@ const (
 // The lock expires after lockTTL, even if it is still in use, so it must not be relied on to keep data consistent.
 func (s *Project) Lock(ctx context.Context, name string) (unlock func(), err error) {
 	key := layout.LockKey(name)
-	deadline := time.Now().Add(lockTTL + streams.HoldFor)
-	for backoff := streams.NewBackoff(streams.FirstPause, streams.LongestPause); ; {
+	deadline := time.Now().Add(lockTTL + jsclient.HoldFor)
+	for backoff := jsclient.NewBackoff(jsclient.FirstPause, jsclient.LongestPause); ; {
 		value, revision, err := s.Records.Get(ctx, key)
 		if err == nil && string(value) != lockHeld {
 			if revision, err = s.Records.Put(ctx, key, []byte(lockHeld), revision, lockTTL); err == nil {

@@ -11,7 +11,7 @@ import (
 	"dms/mapping/layout"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 var cluster *enginetest.Cluster
@@ -49,7 +49,7 @@ func open(t testing.TB, q dms.NewQueue) (*Project, *Queue) {
 		t.Fatal(err)
 	}
 	// Some tests make a single attempt, so wait until the new stream responds.
-	if err := streams.Hold(t.Context(), func(ctx context.Context) error {
+	if err := jsclient.Hold(t.Context(), func(ctx context.Context) error {
 		_, err := s.lookupDeduplicationID(ctx, layout.MessageSubject(id, nil), "probe")
 		return err
 	}); err != nil {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/mapping/layout"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // The estimate in quota.go can only admit a write. If it leaves no room, the node measures the usage.
@@ -43,7 +43,7 @@ func (m measurement) current() bool {
 // measure updates q.measured with a measurement that began after the given time. Concurrent calls share one. With reclaim,
 // the coordinators on all nodes first start to delete consumed messages.
 func (q *quota) measure(ctx context.Context, after time.Time, reclaim bool) error {
-	ctx, cancel := context.WithTimeout(ctx, streams.HoldFor)
+	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
 	defer cancel()
 	if err := q.reading.Take(ctx); err != nil {
 		return err
@@ -53,7 +53,7 @@ func (q *quota) measure(ctx context.Context, after time.Time, reclaim bool) erro
 	if last.began.After(after) && (last.reclaimed || !reclaim) {
 		return nil
 	}
-	if !streams.Sleep(ctx, time.Until(last.ended.Add(last.pause))) {
+	if !jsclient.Sleep(ctx, time.Until(last.ended.Add(last.pause))) {
 		return context.Cause(ctx)
 	}
 	m := measurement{began: time.Now(), reclaimed: reclaim}

@@ -9,7 +9,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -43,13 +43,13 @@ func (s *Project) CheckNoStreamHas(ctx context.Context, name string) error {
 			return ToError(err)
 		}
 		// After a project is deleted and recreated, a lagging JetStream meta leader may list a stream that no longer exists.
-		asked, cancel := context.WithTimeout(ctx, streams.AttemptFor)
+		asked, cancel := context.WithTimeout(ctx, jsclient.AttemptFor)
 		_, err = s.Info(asked, taken[0], nil)
 		cancel()
 		if err == nil || time.Now().After(end) {
 			return NameTaken(name)
 		}
-		if !streams.Sleep(ctx, streams.FirstPause) {
+		if !jsclient.Sleep(ctx, jsclient.FirstPause) {
 			return ToError(context.Cause(ctx))
 		}
 	}
@@ -159,7 +159,7 @@ func (s *Project) ReleaseName(ctx context.Context, name string, id dms.QueueID) 
 	}
 	// Overwrite the name's record by compare-and-set instead of purging it, because another queue may have taken the name
 	// meanwhile.
-	_, err = s.Records.Put(ctx, layout.NameKey(name), streams.JSON(""), revision, namePlaceholderTTL)
+	_, err = s.Records.Put(ctx, layout.NameKey(name), jsclient.JSON(""), revision, namePlaceholderTTL)
 	if errors.Is(err, ErrConflict) {
 		return nil
 	}
@@ -175,14 +175,14 @@ const namePlaceholderTTL = 5 * time.Minute
 // streams, relies on this: it need not search for a new stream if the name has no record.
 func (s *Project) MarkName(ctx context.Context, name string) error {
 	for revision := uint64(0); ; {
-		if _, err := s.Records.Put(ctx, layout.NameKey(name), streams.JSON(""), revision, namePlaceholderTTL); !errors.Is(err, ErrConflict) {
+		if _, err := s.Records.Put(ctx, layout.NameKey(name), jsclient.JSON(""), revision, namePlaceholderTTL); !errors.Is(err, ErrConflict) {
 			return err
 		}
 		claimed, now, err := s.claimOf(ctx, name)
 		if err != nil || claimed != "" { // an assigned name needs no mark: it has a record, and ReleaseName leaves a temporary one
 			return err
 		}
-		if now == revision && !streams.Sleep(ctx, streams.FirstPause) {
+		if now == revision && !jsclient.Sleep(ctx, jsclient.FirstPause) {
 			return context.Cause(ctx)
 		}
 		revision = now
@@ -199,7 +199,7 @@ func (s *Project) MakeAsleep(ctx context.Context, q dms.Queue, first jetstream.S
 		}
 	}
 	r := layout.Record{Stream: layout.Unused(id, first)}
-	own, listed := write{layout.RecordKey(id), streams.JSON(r), 0}, write{layout.SleptKey(id), []byte("{}"), 0}
+	own, listed := write{layout.RecordKey(id), jsclient.JSON(r), 0}, write{layout.SleptKey(id), []byte("{}"), 0}
 	var marked bool // the name had a record, so a stream created since the last CountQueues may reserve it
 	err := s.claimName(ctx, name, id, func(claim write) error {
 		marked = marked || claim.revision > 0
@@ -251,7 +251,7 @@ func (s *Project) ClaimName(ctx context.Context, name string, id dms.QueueID) er
 // It returns QueueExists if another queue has the name.
 func (s *Project) claimName(ctx context.Context, name string, id dms.QueueID, put func(write) error) error {
 	for revision := uint64(0); ; { // assume at first that the name has no record
-		if err := put(write{layout.NameKey(name), streams.JSON(id), revision}); !errors.Is(err, ErrConflict) {
+		if err := put(write{layout.NameKey(name), jsclient.JSON(id), revision}); !errors.Is(err, ErrConflict) {
 			return err
 		}
 		claimed, now, err := s.claimOf(ctx, name)
@@ -263,7 +263,7 @@ func (s *Project) claimName(ctx context.Context, name string, id dms.QueueID, pu
 				return err
 			}
 		}
-		if now == revision && !streams.Sleep(ctx, streams.FirstPause) { // a concurrent write of the name's record is not visible yet
+		if now == revision && !jsclient.Sleep(ctx, jsclient.FirstPause) { // a concurrent write of the name's record is not visible yet
 			return context.Cause(ctx)
 		}
 		revision = now

@@ -15,7 +15,7 @@ import (
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/base/stored"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -72,7 +72,7 @@ type Host struct {
 
 	createSlots *semaphore.Weighted // limits concurrent stream creations
 	upgrades    *semaphore.Weighted // serializes configuration upgrades of streams that earlier versions created
-	creations   *streams.ResponseTimes
+	creations   *jsclient.ResponseTimes
 }
 
 // NewHost initializes a Host, with defaults for unset callbacks.
@@ -100,7 +100,7 @@ func NewHost(h Host) *Host {
 	}
 	h.started, h.purgedEarly = time.Now(), new(atomic.Uint64)
 	h.uses = &streamUses{all: make(map[dms.QueueID]*streamUse)}
-	h.createSlots, h.upgrades, h.creations = semaphore.NewWeighted(nodeCreateSlots), semaphore.NewWeighted(1), &streams.ResponseTimes{}
+	h.createSlots, h.upgrades, h.creations = semaphore.NewWeighted(nodeCreateSlots), semaphore.NewWeighted(1), &jsclient.ResponseTimes{}
 	return &h
 }
 
@@ -115,12 +115,12 @@ func (h *Host) NodeCount() int {
 // Project is a node's connection to one project's (tenant's) streams and metadata records, with its caches. All of its state
 // can be discarded and reloaded.
 type Project struct {
-	*streams.Account // access to the streams in the project's NATS account; nil until Connect is called
-	Host             *Host
-	ID               tenancy.ProjectID
-	Log              *slog.Logger
-	LimitedLog       *limitedLog // rate-limited logger for warnings that a tenant can trigger at will
-	Memory           *tenancy.MemoryAccount
+	*jsclient.Account // access to the streams in the project's NATS account; nil until Connect is called
+	Host              *Host
+	ID                tenancy.ProjectID
+	Log               *slog.Logger
+	LimitedLog        *limitedLog // rate-limited logger for warnings that a tenant can trigger at will
+	Memory            *tenancy.MemoryAccount
 
 	JS          jetstream.JetStream
 	Records     *records
@@ -179,11 +179,11 @@ func (s *Project) Connect(ctx context.Context) (err error) {
 		}
 	}()
 	streamOf := func(subject string) string { return s.resolveStream(layout.StreamOf(subject)) }
-	if s.Account, err = streams.Open(conn, streamOf, layout.OwnSubject); err != nil {
+	if s.Account, err = jsclient.Open(conn, streamOf, layout.OwnSubject); err != nil {
 		return err
 	}
 	s.Account.Present, s.Calls.Published = s.resolveStream, s.chargeWrite
-	if s.JS, err = jetstream.New(conn, jetstream.WithDefaultTimeout(streams.AttemptFor)); err != nil {
+	if s.JS, err = jetstream.New(conn, jetstream.WithDefaultTimeout(jsclient.AttemptFor)); err != nil {
 		return err
 	}
 	s.Records = newRecords(s)
@@ -191,7 +191,7 @@ func (s *Project) Connect(ctx context.Context) (err error) {
 	if _, err = conn.Subscribe(layout.WakeCtl+claimsKey, s.Quota.receiveClaims); err != nil {
 		return err
 	}
-	_, err = conn.Subscribe(streams.LedPrefix+layout.DelayStream, func(*nats.Msg) { s.Delays.Store(true) }) // notice when another node creates the delay stream
+	_, err = conn.Subscribe(jsclient.LedPrefix+layout.DelayStream, func(*nats.Msg) { s.Delays.Store(true) }) // notice when another node creates the delay stream
 	return err
 }
 

@@ -11,7 +11,7 @@ import (
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // RecordOverhead is the maximum number of bytes that JetStream stores in addition to a message's payload: the record header,
@@ -52,8 +52,8 @@ type quota struct {
 	s        *Project
 	replicas replicaUsage
 	journals journalSpace
-	reading  streams.Turn // serializes refreshes and measurements
-	claiming streams.Turn // lock that serializes this node's updates of the cluster-wide quota reservations
+	reading  jsclient.Turn // serializes refreshes and measurements
+	claiming jsclient.Turn // lock that serializes this node's updates of the cluster-wide quota reservations
 
 	pressedUntil atomic.Pointer[time.Time] // see Press
 
@@ -184,7 +184,7 @@ func (q *quota) unlocked(f func() error) error {
 // in-flight sends, so they remain counted locally. Reading it visits every stream of the project and every write near the quota asks for it,
 // so a result is reused for recentSlot.
 func (q *quota) refresh(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, streams.HoldFor)
+	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
 	defer cancel()
 	if err := q.reading.Take(ctx); err != nil {
 		return err
@@ -243,7 +243,7 @@ func (q *quota) refresh(ctx context.Context) error {
 func (q *quota) readExempt(ctx context.Context) (all int64, err error) {
 	for _, stream := range []string{layout.AuditStream, layout.GroupsStream} {
 		info, err := q.s.Info(ctx, stream, nil)
-		if err != nil && !streams.NoStream(err) {
+		if err != nil && !jsclient.NoStream(err) {
 			return 0, err
 		}
 		all += int64(info.State.Bytes)

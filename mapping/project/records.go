@@ -11,7 +11,7 @@ import (
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
@@ -27,7 +27,7 @@ import (
 type records struct {
 	s             *Project
 	bucket        *lazyStream
-	find          func(ctx context.Context, stream string, request map[string]any) (streams.Message, error) // reads one message from the stream leader
+	find          func(ctx context.Context, stream string, request map[string]any) (jsclient.Message, error) // reads one message from the stream leader
 	announcements announcementCache
 	reading       *semaphore.Weighted // see maxConcurrentReads
 }
@@ -42,7 +42,7 @@ var ErrConflict = errors.New("the record has changed")
 // Get returns the metadata record stored under key, and its revision. Revision 0 means that there is no such record.
 func (c *records) Get(ctx context.Context, key string) (value []byte, revision uint64, err error) {
 	if !c.reading.TryAcquire(1) {
-		waiting, cancel := context.WithTimeout(ctx, streams.HoldFor)
+		waiting, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
 		defer cancel()
 		if err := c.reading.Acquire(waiting, 1); err != nil {
 			return nil, 0, errcode.Wrap(errcode.Unavailable, err)
@@ -50,7 +50,7 @@ func (c *records) Get(ctx context.Context, key string) (value []byte, revision u
 	}
 	defer c.reading.Release(1)
 	m, err := c.find(ctx, layout.CtlStream, map[string]any{"last_by_subj": layout.CtlPrefix + key})
-	if streams.Absent(err) {
+	if jsclient.Absent(err) {
 		return nil, 0, nil
 	}
 	return m.Payload, m.Seq, err
@@ -60,18 +60,18 @@ func (c *records) Get(ctx context.Context, key string) (value []byte, revision u
 // the new revision, or ErrConflict on a mismatch. A ttl of 0 means no expiry.
 func (c *records) Put(ctx context.Context, key string, value []byte, revision uint64, ttl time.Duration) (next uint64, err error) {
 	id := uuid.NewString()
-	err = streams.CompareAndSet(ctx, func() (err error) {
+	err = jsclient.CompareAndSet(ctx, func() (err error) {
 		next, err = c.tryPut(ctx, id, write{key, value, revision}, ttl)
 		return err
 	})
-	if streams.WrongSequence(err) {
+	if jsclient.WrongSequence(err) {
 		return 0, ErrConflict
 	}
 	return next, err
 }
 
 // tryPut is Put without the wait for other writes to the record. id is the write's deduplication ID. If the record has changed
-// or is being written, streams.WrongSequence is true for the error.
+// or is being written, jsclient.WrongSequence is true for the error.
 func (c *records) tryPut(ctx context.Context, id string, w write, ttl time.Duration) (uint64, error) {
 	if err := c.bucket.Ensure(ctx); err != nil {
 		return 0, err
@@ -110,16 +110,16 @@ func (c *records) putAtomic(ctx context.Context, writes ...write) error {
 		all[i].Header.Set(jetstream.MsgIDHeader, uuid.NewString())
 	}
 	for {
-		err := streams.CompareAndSet(ctx, func() error { return c.s.PublishTogether(ctx, all) })
-		if streams.Code(err) == streams.CodeNoBatches {
+		err := jsclient.CompareAndSet(ctx, func() error { return c.s.PublishTogether(ctx, all) })
+		if jsclient.Code(err) == jsclient.CodeNoBatches {
 			if err := c.allowBatches(ctx); err != nil {
 				return err
 			}
-			if streams.Sleep(ctx, streams.FirstPause) { // pause, because the bucket's leader may not have applied the new configuration yet
+			if jsclient.Sleep(ctx, jsclient.FirstPause) { // pause, because the bucket's leader may not have applied the new configuration yet
 				continue
 			}
 		}
-		if streams.WrongSequence(err) {
+		if jsclient.WrongSequence(err) {
 			return ErrConflict
 		}
 		return err
@@ -157,7 +157,7 @@ func (c *records) Purge(ctx context.Context, keys ...string) error {
 // error from f is returned only once the record is confirmed to be current.
 func (c *records) change(ctx context.Context, id dms.QueueID, f func(*layout.Record) error) (*layout.Record, error) {
 	if r, revision, ok := c.announced(id); ok && f(r) == nil {
-		if _, err := c.Put(ctx, layout.RecordKey(id), streams.JSON(r), revision, 0); err == nil {
+		if _, err := c.Put(ctx, layout.RecordKey(id), jsclient.JSON(r), revision, 0); err == nil {
 			return r, nil
 		} else if !errors.Is(err, ErrConflict) {
 			return nil, err
@@ -174,7 +174,7 @@ func (c *records) change(ctx context.Context, id dms.QueueID, f func(*layout.Rec
 			read, latest = c.latest, true
 			continue
 		}
-		_, err = c.Put(ctx, layout.RecordKey(id), streams.JSON(r), revision, 0)
+		_, err = c.Put(ctx, layout.RecordKey(id), jsclient.JSON(r), revision, 0)
 		if errors.Is(err, ErrConflict) && ctx.Err() == nil {
 			continue
 		}
@@ -189,7 +189,7 @@ func (c *records) change(ctx context.Context, id dms.QueueID, f func(*layout.Rec
 const emptyRecord = "{}"
 
 func isEmptyRecord(r *layout.Record, revision uint64) bool {
-	return revision == 0 || string(streams.JSON(r)) == emptyRecord
+	return revision == 0 || string(jsclient.JSON(r)) == emptyRecord
 }
 
 // latest is a linearizable read of a queue's metadata record and its revision. A replaced leader of the metadata store can
@@ -205,7 +205,7 @@ func (c *records) latest(ctx context.Context, id dms.QueueID) (*layout.Record, u
 			value, ttl = []byte(emptyRecord), time.Minute
 		}
 		revision, err = c.Put(ctx, layout.RecordKey(id), value, revision, ttl)
-		if errors.Is(err, ErrConflict) && streams.Sleep(ctx, streams.FirstPause) {
+		if errors.Is(err, ErrConflict) && jsclient.Sleep(ctx, jsclient.FirstPause) {
 			continue
 		}
 		if err != nil {

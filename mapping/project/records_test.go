@@ -9,7 +9,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // A stale leader returns outdated records until it steps down. That must not make an existing group appear missing.
@@ -29,7 +29,7 @@ func TestStaleRecordDoesNotHideAGroup(t *testing.T) {
 	}
 	add(second)
 	old := 0 // number of stale responses still to return
-	s.Records.find = func(ctx context.Context, stream string, request map[string]any) (streams.Message, error) {
+	s.Records.find = func(ctx context.Context, stream string, request map[string]any) (jsclient.Message, error) {
 		if old--; old >= 0 {
 			return before, nil
 		}

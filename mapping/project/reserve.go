@@ -7,7 +7,7 @@ import (
 
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // A project's NATS account may store more than the project's quota; this headroom is called the reserve. Dead letters may
@@ -57,7 +57,7 @@ func (q *quota) checkSpace(size int64) error {
 func (q *quota) ReserveMove(ctx context.Context, size int64) (settle func(), err error) {
 	for end := time.Now().Add(2 * usageLag); ; {
 		settle, err = q.reserveAbove(ctx, size, moveEighths)
-		if !NoSpace(err) || time.Now().After(end) || !streams.Sleep(ctx, recentSlot) {
+		if !NoSpace(err) || time.Now().After(end) || !jsclient.Sleep(ctx, recentSlot) {
 			return settle, err
 		}
 	}

@@ -7,7 +7,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -35,7 +35,7 @@ func (s *Project) presentID(ctx context.Context, q *Queue, o *Outgoing, id strin
 		return id, err
 	}
 	alias := layout.IDAlias(id)
-	err = streams.Hold(ctx, func(ctx context.Context) error {
+	err = jsclient.Hold(ctx, func(ctx context.Context) error {
 		at, err := s.lookupDeduplicationID(ctx, o.Message.Subject, dms.MessageID(alias))
 		if errors.Is(err, nats.ErrNoResponders) {
 			if exists, failed := s.hasStreamFor(ctx, q, o); failed != nil || !exists {
@@ -46,7 +46,7 @@ func (s *Project) presentID(ctx context.Context, q *Queue, o *Outgoing, id strin
 			return err
 		}
 		m, err := s.storedOrCopy(ctx, layout.StreamName(q.Ref.Queue), at)
-		if streams.Code(err) == streams.CodeNoMessage {
+		if jsclient.Code(err) == jsclient.CodeNoMessage {
 			return nil
 		}
 		if err == nil && layout.AliasIsValid(m) {

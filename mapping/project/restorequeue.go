@@ -9,7 +9,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // A queue is restored from a backup under a new ID that no client can see, and then made visible by one atomic write.
@@ -40,7 +40,7 @@ func (s *Project) MarkRestore(ctx context.Context, name string, id dms.QueueID) 
 }
 
 func (s *Project) putMarker(ctx context.Context, name string, id dms.QueueID, revision uint64) (uint64, error) {
-	revision, err := s.Records.Put(ctx, layout.RestoringKey(name), streams.JSON(id), revision, 0)
+	revision, err := s.Records.Put(ctx, layout.RestoringKey(name), jsclient.JSON(id), revision, 0)
 	if errors.Is(err, ErrConflict) {
 		return 0, ErrRestoreReplaced
 	}
@@ -87,7 +87,7 @@ func (s *Project) PublishRestore(ctx context.Context, name string, id dms.QueueI
 		if _, used, err := s.Records.Get(ctx, layout.RecordKey(id)); err != nil || used > 0 {
 			return cmp.Or[error](err, errUsedEarly)
 		}
-		return s.Records.putAtomic(ctx, claim, write{layout.RecordKey(id), streams.JSON(r), 0},
-			write{layout.SleptKey(id), []byte("{}"), 0}, write{layout.RestoringKey(name), streams.JSON(""), revision})
+		return s.Records.putAtomic(ctx, claim, write{layout.RecordKey(id), jsclient.JSON(r), 0},
+			write{layout.SleptKey(id), []byte("{}"), 0}, write{layout.RestoringKey(name), jsclient.JSON(""), revision})
 	})
 }

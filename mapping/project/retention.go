@@ -10,7 +10,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // ApplyRetention sets the retention period of the queue's stream to the value in the queue's metadata record. Another node
@@ -44,7 +44,7 @@ func (s *Project) ApplyRetention(ctx context.Context, q *Queue) error {
 const retentionTries = 5
 
 func (s *Project) updateStream(ctx context.Context, c jetstream.StreamConfig) error {
-	return streams.Hold(ctx, func(ctx context.Context) error {
+	return jsclient.Hold(ctx, func(ctx context.Context) error {
 		_, err := s.JS.UpdateStream(ctx, c)
 		return err
 	})
@@ -80,12 +80,12 @@ func (s *Project) forceExpiry(ctx context.Context, id dms.QueueID, info *jetstre
 	if last != nil && now.Sub(*last) < forceExpiryEvery || !q.expiryForced.CompareAndSwap(last, &now) {
 		return false
 	}
-	update, cancelUpdate := context.WithTimeout(ctx, streams.AttemptFor)
+	update, cancelUpdate := context.WithTimeout(ctx, jsclient.AttemptFor)
 	defer cancelUpdate()
 	err := s.updateStream(update, info.Config)
 	// The stream update may have overwritten a concurrent change of the retention, so apply the stored retention again, even
 	// if ctx is cancelled.
-	correction, cancel := context.WithTimeout(context.WithoutCancel(ctx), streams.HoldFor)
+	correction, cancel := context.WithTimeout(context.WithoutCancel(ctx), jsclient.HoldFor)
 	defer cancel()
 	return s.ApplyRetention(correction, q) == nil && err == nil
 }

@@ -7,7 +7,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -84,15 +84,15 @@ func (b *sharedBatch) attempt(ctx context.Context) error {
 		}
 	}
 	ack, err := b.submit(ctx)
-	if streams.Code(err) == streams.CodeBatchDuplicate {
+	if jsclient.Code(err) == jsclient.CodeBatchDuplicate {
 		if b.idempotent() {
-			return streams.MayPass(err) // the next attempt finds the stored request
+			return jsclient.MayPass(err) // the next attempt finds the stored request
 		}
 		err = nil
 	}
 	switch {
 	case isOutdated(err):
-		return streams.MayPass(err)
+		return jsclient.MayPass(err)
 	case err != nil && mayBeStored(ctx, err):
 		return err
 	case err != nil:
@@ -133,7 +133,7 @@ func (b *sharedBatch) adoptStored(ctx context.Context, seq uint64) error {
 // submit publishes the batch and waits for JetStream's acknowledgement. On a retry, a batch of more than dms.MaxBatch
 // messages is published again only if the stream leader does not know its deduplication ID. A repeated batch would overload
 // a leader that is merely slow.
-func (b *sharedBatch) submit(ctx context.Context) (ack streams.Ack, err error) {
+func (b *sharedBatch) submit(ctx context.Context) (ack jsclient.Ack, err error) {
 	if b.call != nil && len(b.out) > dms.MaxBatch {
 		last := b.out[len(b.out)-1].Message
 		at, err := b.s.lookupDeduplicationID(ctx, last.Subject, dms.MessageID(last.Header.Get(jetstream.MsgIDHeader)))
@@ -144,7 +144,7 @@ func (b *sharedBatch) submit(ctx context.Context) (ack streams.Ack, err error) {
 			err = b.call.Committed(ctx, &ack)
 			return ack, err
 		case at > 0:
-			return streams.Ack{Sequence: at, Duplicate: true}, nil
+			return jsclient.Ack{Sequence: at, Duplicate: true}, nil
 		}
 	}
 	err = b.publish(ctx, &ack)

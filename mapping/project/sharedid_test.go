@@ -11,7 +11,7 @@ import (
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -107,7 +107,7 @@ func TestSharedIDIsNotUsedUpByAnIncompleteBatch(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := streams.Reply(reply, nil); streams.Code(err) != streams.CodeBatchIncomplete {
+	if err := jsclient.Reply(reply, nil); jsclient.Code(err) != jsclient.CodeBatchIncomplete {
 		t.Fatalf("a batch with a gap: %v", err)
 	}
 	storeNamed(t, s, q, "a", "", 3)

@@ -11,7 +11,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
@@ -23,15 +23,15 @@ type Outgoing struct {
 	Message         *nats.Msg
 	ID              dms.MessageID
 	Delayed         bool
-	fingerprint     string        // hash of the send request's content; empty if the request has no Idempotency-Key
-	keyedID         dms.MessageID // deduplication ID, derived from the Idempotency-Key and the index in the request
-	call            *streams.Call // receives JetStream's response to the message; nil until the first publish
-	isProbe         bool          // the message only tests whether the queue exists; the stream leader is expected to reject it
-	likelyDuplicate bool          // the atomic batch that contained the message was not confirmed
-	needsSequence   bool          // the stored message's sequence number must be recorded in the Sequence field
-	Sequence        uint64        // the stored message's sequence number in the queue; 0 unless it was stored by an ordered send
-	storedBy        uint64        // sequence of the message, or of the last message in its atomic batch; 0 if unknown
-	batch           *sync.Once    // shared by all send requests that were stored in the same atomic batch, or nil; see OncePerBatch
+	fingerprint     string         // hash of the send request's content; empty if the request has no Idempotency-Key
+	keyedID         dms.MessageID  // deduplication ID, derived from the Idempotency-Key and the index in the request
+	call            *jsclient.Call // receives JetStream's response to the message; nil until the first publish
+	isProbe         bool           // the message only tests whether the queue exists; the stream leader is expected to reject it
+	likelyDuplicate bool           // the atomic batch that contained the message was not confirmed
+	needsSequence   bool           // the stored message's sequence number must be recorded in the Sequence field
+	Sequence        uint64         // the stored message's sequence number in the queue; 0 unless it was stored by an ordered send
+	storedBy        uint64         // sequence of the message, or of the last message in its atomic batch; 0 if unknown
+	batch           *sync.Once     // shared by all send requests that were stored in the same atomic batch, or nil; see OncePerBatch
 	Stored          bool
 	Err             error // permanent error from publishing; the message is not retried
 	Last            error // retryable error from the latest attempt to publish the message
@@ -147,21 +147,21 @@ func (s *Project) awaitStored(ctx context.Context, o *Outgoing) {
 	var err error
 	switch {
 	case o.needsSequence:
-		var ack streams.Ack
+		var ack jsclient.Ack
 		err = o.call.Committed(ctx, &ack)
 		o.Sequence = ack.Sequence
 	case o.fingerprint == "":
-		var ack streams.Ack
+		var ack jsclient.Ack
 		err = o.call.Committed(ctx, &ack)
 		o.storedBy = ack.Sequence
 	default:
 		err = s.awaitIdempotent(ctx, o)
 	}
 	if err = s.raiseSizeLimit(ctx, o.Message.Subject, err); errors.Is(err, errSizeLimitRaised) || !o.isProbe && isOutdated(err) {
-		err = streams.MayPass(err)
+		err = jsclient.MayPass(err)
 	}
 	switch {
-	case err == nil, o.isProbe && streams.Code(err) == streams.CodeOtherStream:
+	case err == nil, o.isProbe && jsclient.Code(err) == jsclient.CodeOtherStream:
 		o.Stored = true
 	case mayBeStored(ctx, err):
 		o.Last = err
@@ -173,7 +173,7 @@ func (s *Project) awaitStored(ctx context.Context, o *Outgoing) {
 // mayBeStored reports whether a message may have been stored despite err. Only a rejection by JetStream is a definite
 // failure. If the wait ends without a response, as during shutdown, the result is unknown.
 func mayBeStored(ctx context.Context, err error) bool {
-	return streams.Passing(err) || errors.Is(err, nats.ErrConnectionClosed) || ctx.Err() != nil && errors.Is(err, context.Cause(ctx))
+	return jsclient.Passing(err) || errors.Is(err, nats.ErrConnectionClosed) || ctx.Err() != nil && errors.Is(err, context.Cause(ctx))
 }
 
 var errSizeLimitRaised = errors.New("the stream takes the message now")
@@ -182,7 +182,7 @@ var errSizeLimitRaised = errors.New("the stream takes the message now")
 // message as too large. refused is the error from publishing to subject. raiseSizeLimit returns errSizeLimitRaised if the
 // caller should retry. If the old limit did not cause the rejection, it returns refused unchanged.
 func (s *Project) raiseSizeLimit(ctx context.Context, subject string, refused error) error {
-	if streams.Code(refused) != streams.CodeTooLarge {
+	if jsclient.Code(refused) != jsclient.CodeTooLarge {
 		return refused
 	}
 	info, err := s.Info(ctx, layout.StreamOf(subject), nil)

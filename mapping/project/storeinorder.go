@@ -7,7 +7,7 @@ import (
 
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -46,11 +46,11 @@ func (s *Project) StoreInOrder(ctx context.Context, q *Queue, out []*Outgoing) e
 // tryAtomic makes one attempt to store the messages as an atomic batch, which fails if any is a duplicate. If the
 // batch is applied after the timeout, deduplication prevents a retry from storing the messages twice.
 func (s *Project) tryAtomic(ctx context.Context, out []*Outgoing) {
-	ctx, cancel := context.WithTimeout(ctx, s.Paces.Sends.Limit(0, streams.HoldFor))
+	ctx, cancel := context.WithTimeout(ctx, s.Paces.Sends.Limit(0, jsclient.HoldFor))
 	defer cancel()
 	t := &atomicBatch{s: s, out: out}
 	defer t.release()
-	var last streams.Ack
+	var last jsclient.Ack
 	stored := t.publish(ctx, &last) == nil
 	for i, o := range out {
 		if o.likelyDuplicate = !stored; stored {

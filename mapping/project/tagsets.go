@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"dms/mapping/layout"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // tagSets caches the distinct combinations of tags on a queue's messages. Their number is limited, because each is a stream
 // subject, and JetStream needs memory for every subject.
 type tagSets struct {
-	lock      streams.Turn // mutex with a cancellable wait; guards the fields from known to delayedRead
+	lock      jsclient.Turn // mutex with a cancellable wait; guards the fields from known to delayedRead
 	known     map[string]struct{}
 	refreshed time.Time // when the tag combinations in use were last read from the queue's stream
 	spare     int       // how many new tag combinations this node may accept before it queries the stream again
@@ -51,7 +51,7 @@ func (s *Project) CheckLabels(ctx context.Context, q *Queue, labels []string) er
 // number of combinations (layout.MaxLabelSets). pending lists the subjects of accepted messages that are not stored yet,
 // which count too.
 func (s *Project) admitTagSet(ctx context.Context, q *Queue, subject string, pending []string) error {
-	end := time.Now().Add(streams.HoldFor) // start the timeout before waiting for the lock; earlier lock holders time out sooner
+	end := time.Now().Add(jsclient.HoldFor) // start the timeout before waiting for the lock; earlier lock holders time out sooner
 	if err := q.tagSets.lock.Take(ctx); err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (s *Project) admitTagSet(ctx context.Context, q *Queue, subject string, pen
 
 // addStoredSubjects adds the subjects of the messages in q's stream to the given set.
 func (s *Project) addStoredSubjects(ctx context.Context, q *Queue, subjects map[string]struct{}) error {
-	request := streams.JSON(map[string]string{"subjects_filter": layout.QueueSubjects(q.Ref.Queue)})
+	request := jsclient.JSON(map[string]string{"subjects_filter": layout.QueueSubjects(q.Ref.Queue)})
 	info, err := s.StreamInfo(ctx, q.Ref.Queue, request)
 	if err != nil {
 		return ToError(err)

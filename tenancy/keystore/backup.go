@@ -10,7 +10,7 @@ import (
 
 	"dms/tenancy"
 	"dms/tenancy/records"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Records returns the records of a project's access keys by their ids, as they are stored: with sealed secrets.
@@ -79,7 +79,7 @@ func (s *Store) Revocations(ctx context.Context) (map[string][]byte, error) {
 	all := make(map[string][]byte)
 	for id, r := range s.mirror.revoked {
 		if r.until.After(s.opts.Now()) {
-			all[id] = streams.JSON(revoked{Until: r.until, By: r.by, Project: r.project})
+			all[id] = jsclient.JSON(revoked{Until: r.until, By: r.by, Project: r.project})
 		}
 	}
 	return all, nil
@@ -106,7 +106,7 @@ func (s *Store) RestoreRevocation(ctx context.Context, tokenID string, data []by
 // consists of letters and digits.
 func (s *Store) Spend(ctx context.Context, id string, life time.Duration) (first bool, err error) {
 	// The random value lets a retried write recognise its own record.
-	_, err = s.bucket.Write(ctx, kindSpent+id, streams.JSON(rand.Text()), 0, life)
+	_, err = s.bucket.Write(ctx, kindSpent+id, jsclient.JSON(rand.Text()), 0, life)
 	if errors.Is(err, records.ErrConflict) {
 		return false, nil
 	}

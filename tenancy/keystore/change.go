@@ -13,7 +13,7 @@ import (
 	"dms/tenancy/accesskey"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/records"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // MaxOverlap is the longest time for which the old secret stays valid after a rotation.
@@ -217,7 +217,7 @@ func (s *Store) change(ctx context.Context, project tenancy.ProjectID, id string
 			return entry{}, explain(fmt.Errorf("change access key: %w", err))
 		}
 		// The other write may be agreed on but not readable yet.
-		if !streams.Sleep(ctx, rereadEvery) {
+		if !jsclient.Sleep(ctx, rereadEvery) {
 			return entry{}, explain(context.Cause(ctx))
 		}
 	}

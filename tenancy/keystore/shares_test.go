@@ -12,7 +12,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/records"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 func must(t *testing.T, err error) {
@@ -24,7 +24,7 @@ func must(t *testing.T, err error) {
 
 // assumeRevoked adds revocations to one node's mirror.
 func assumeRevoked(s *Store, project tenancy.ProjectID, by tenancy.Identity, n int, until time.Time) {
-	data := streams.JSON(revoked{Until: until, By: callerOf(by), Project: project})
+	data := jsclient.JSON(revoked{Until: until, By: callerOf(by), Project: project})
 	for i := range n {
 		s.learn(records.Item{Key: fmt.Sprint(kindRevoked, project, by.Subject, i), Data: data})
 	}
@@ -130,7 +130,7 @@ func TestABucketThatAnEarlierVersionFilledOpensWhole(t *testing.T) {
 	js, err := jetstream.New(conn, jetstream.WithPublishAsyncTimeout(time.Minute))
 	must(t, err)
 	end := s.now().Add(time.Hour)
-	data := streams.JSON(revoked{Until: end, By: callerOf(manager(p.ID))})
+	data := jsclient.JSON(revoked{Until: end, By: callerOf(manager(p.ID))})
 	var stored []string
 	for sent, full := 0, false; !full; {
 		batch := make(map[string]jetstream.PubAckFuture)
@@ -144,7 +144,7 @@ func TestABucketThatAnEarlierVersionFilledOpensWhole(t *testing.T) {
 			case <-ack.Ok():
 				stored = append(stored, id)
 			case err := <-ack.Err():
-				if full = streams.Code(err) == streams.CodeStoreFailed; !full {
+				if full = jsclient.Code(err) == jsclient.CodeStoreFailed; !full {
 					t.Fatal(err)
 				}
 			}

@@ -18,7 +18,7 @@ import (
 	"dms/tenancy/base/seal"
 	"dms/tenancy/base/stored"
 	"dms/tenancy/records"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 const (
@@ -67,7 +67,7 @@ type Store struct {
 	done   chan struct{} // closed when the background goroutines have ended
 
 	// scanning lets only one scan run at a time. It is taken before mu, and mu before usage.mu.
-	scanning streams.Turn
+	scanning jsclient.Turn
 	scanned  time.Time // when the last successful scan began; guarded by scanning
 
 	mu         sync.RWMutex

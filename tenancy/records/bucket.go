@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -65,11 +65,11 @@ func Open(ctx context.Context, conn *nats.Conn, c Config) (*Bucket, error) {
 		return nil, err
 	}
 	var b *Bucket
-	err = streams.Retry(ctx, func(ctx context.Context) (err error) {
+	err = jsclient.Retry(ctx, func(ctx context.Context) (err error) {
 		if b, err = tryOpen(ctx, js, c); err == nil || errors.Is(err, ErrUnsafe) {
 			return err
 		}
-		return streams.MayPass(err)
+		return jsclient.MayPass(err)
 	})
 	return b, err
 }
@@ -80,7 +80,7 @@ func Made(ctx context.Context, conn *nats.Conn, name string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	err = streams.Retry(ctx, func(ctx context.Context) error {
+	err = jsclient.Retry(ctx, func(ctx context.Context) error {
 		_, err := js.Stream(ctx, "KV_"+name)
 		return err
 	})
@@ -132,7 +132,7 @@ func tryOpen(ctx context.Context, js jetstream.JetStream, c Config) (*Bucket, er
 // bucket whose records can expire, unless they need that themselves. JetStream cannot undo this
 // setting.
 func (b *Bucket) ShutOut(ctx context.Context) error {
-	return streams.Retry(ctx, func(ctx context.Context) error {
+	return jsclient.Retry(ctx, func(ctx context.Context) error {
 		info, err := b.stream.Info(ctx)
 		if err != nil || info.Config.AllowMsgTTL {
 			return err
@@ -169,7 +169,7 @@ func (b *Bucket) Next(ctx context.Context, from uint64) (i Item, ok bool, err er
 
 func (b *Bucket) ask(ctx context.Context, f func(context.Context) (*jetstream.RawStreamMsg, error)) (i Item, ok bool, err error) {
 	var m *jetstream.RawStreamMsg
-	err = streams.RetryNew(ctx, b.opened, func(ctx context.Context) (err error) {
+	err = jsclient.RetryNew(ctx, b.opened, func(ctx context.Context) (err error) {
 		m, err = f(ctx)
 		return err
 	})
@@ -224,18 +224,18 @@ func (b *Bucket) publish(ctx context.Context, key string, data []byte, note stri
 	}
 	var i Item
 	unanswered := false
-	err := streams.RetryEach(ctx, writtenWithin, func(ctx context.Context) error {
+	err := jsclient.RetryEach(ctx, writtenWithin, func(ctx context.Context) error {
 		m := &nats.Msg{Subject: b.subjects + key, Data: data, Header: nats.Header{}}
 		if data == nil {
 			m.Header.Set(operation, "DEL")
 			m.Data = []byte(note)
 		}
 		var ack *jetstream.PubAck
-		err := streams.CompareAndSet(ctx, func() (err error) {
+		err := jsclient.CompareAndSet(ctx, func() (err error) {
 			ack, err = b.js.PublishMsg(ctx, m, opts...)
 			return err
 		})
-		if streams.WrongSequence(err) {
+		if jsclient.WrongSequence(err) {
 			if unanswered {
 				there, err := b.Read(ctx, key)
 				if err == nil && there.Revision > *at && bytes.Equal(there.Data, data) {
@@ -262,4 +262,4 @@ func (b *Bucket) publish(ctx context.Context, key string, data []byte, note stri
 }
 
 // Passing reports whether an error may pass with time.
-func Passing(err error) bool { return streams.PassesInTime(err) }
+func Passing(err error) bool { return jsclient.PassesInTime(err) }

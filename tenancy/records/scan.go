@@ -9,7 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 const (
@@ -95,7 +95,7 @@ func (b *Bucket) nextInTime(ctx context.Context, from uint64) (Item, bool, error
 func (b *Bucket) info(ctx context.Context) (info *jetstream.StreamInfo, err error) {
 	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
 	defer cancel()
-	err = streams.RetryNew(ctx, b.opened, func(ctx context.Context) error {
+	err = jsclient.RetryNew(ctx, b.opened, func(ctx context.Context) error {
 		stream, err := b.js.Stream(ctx, b.name) // b.stream.Info is not safe for concurrent use
 		if err != nil {
 			return fmt.Errorf("read the state of %s: %w", b.name, err)

@@ -13,7 +13,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/base/stored"
 	"dms/tenancy/records"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 )
@@ -69,7 +69,7 @@ type Registry struct {
 	locks  locks
 
 	// scanning lets only one scan run at a time. It is taken before mu.
-	scanning streams.Turn
+	scanning jsclient.Turn
 	scanned  time.Time // when the last successful scan began; guarded by scanning
 	next     uint64    // first revision that was not scanned yet; guarded by scanning
 

@@ -9,7 +9,7 @@ import (
 
 	"dms/tenancy"
 	"dms/tenancy/base/stored"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // ErrRestoring means that a project is being restored from a backup, and cannot be used yet.
@@ -115,7 +115,7 @@ func (e entry) restoreTarget(id tenancy.ProjectID, unreserved int64) RestoreTarg
 }
 
 func confirmClosed(ctx context.Context, steps Restore) error {
-	if !streams.Sleep(ctx, 2*refreshEvery) { // other nodes admit callers until they have read the record
+	if !jsclient.Sleep(ctx, 2*refreshEvery) { // other nodes admit callers until they have read the record
 		return context.Cause(ctx)
 	}
 	if steps.Confirm == nil {

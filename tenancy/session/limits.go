@@ -11,7 +11,7 @@ import (
 
 	"dms/tenancy"
 	"dms/tenancy/records"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Limits of live sessions, for the whole cluster. An owner is an access key or a user. A sign-in beyond a limit ends other sessions
@@ -148,7 +148,7 @@ func (s *Store) changeIndex(ctx context.Context, project tenancy.ProjectID, f fu
 // projectTurn lets one of a project's sign-ins proceed at a time on this node, so that concurrent ones neither compete for the index
 // nor exceed the limits together.
 type projectTurn struct {
-	streams.Turn
+	jsclient.Turn
 	users int // guarded by Store.mu
 }
 

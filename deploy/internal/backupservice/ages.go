@@ -11,7 +11,7 @@ import (
 	"dms/monitor/cluster"
 	"dms/tenancy"
 	"dms/tenancy/registry"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 const (
@@ -50,7 +50,7 @@ func (a *Ages) read(ctx context.Context) (times backupTimes, revision uint64, er
 
 // NoteBackups records backups, and forgets deleted projects.
 func (a *Ages) NoteBackups(ctx context.Context, asOf map[tenancy.ProjectID]time.Time) error {
-	ctx, cancel := context.WithTimeout(ctx, streams.HoldFor)
+	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
 	defer cancel()
 	for {
 		old, revision, err := a.read(ctx)
@@ -63,7 +63,7 @@ func (a *Ages) NoteBackups(ctx context.Context, asOf map[tenancy.ProjectID]time.
 				times[p.ID] = at
 			}
 		}
-		if _, err = a.control.Put(ctx, agesKey, streams.JSON(times), revision); !errors.Is(err, control.ErrConflict) {
+		if _, err = a.control.Put(ctx, agesKey, jsclient.JSON(times), revision); !errors.Is(err, control.ErrConflict) {
 			return err
 		}
 	}

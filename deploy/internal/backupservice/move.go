@@ -14,7 +14,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/registry"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -62,7 +62,7 @@ const appendedMessages, appendedBytes = 500, 1 << 20
 // request of another move cannot damage a finished copy.
 func (b Service) PreloadStream(ctx context.Context, id tenancy.ProjectID, s backup.Stream, archive io.Reader) error {
 	s.Config.MaxAge = 0
-	return b.whileRestoring(ctx, id, s, func(a *streams.Account) error {
+	return b.whileRestoring(ctx, id, s, func(a *jsclient.Account) error {
 		if err := a.Restore(ctx, s.Config, s.State(), archive); err != nil {
 			return err
 		}
@@ -71,9 +71,9 @@ func (b Service) PreloadStream(ctx context.Context, id tenancy.ProjectID, s back
 }
 
 // ContinueStream turns a preloaded stream into s. It succeeds only if the stream then has exactly the sequences of s.
-func (b Service) ContinueStream(ctx context.Context, id tenancy.ProjectID, s backup.Stream, tail iter.Seq2[streams.Message, error]) error {
+func (b Service) ContinueStream(ctx context.Context, id tenancy.ProjectID, s backup.Stream, tail iter.Seq2[jsclient.Message, error]) error {
 	name := s.Config.Name
-	return b.whileRestoring(ctx, id, s, func(a *streams.Account) error {
+	return b.whileRestoring(ctx, id, s, func(a *jsclient.Account) error {
 		info, err := a.Info(ctx, name, nil)
 		if err != nil || info.Config.MaxAge > 0 {
 			return cmp.Or(err, errors.New("the stream is not preloaded"))
@@ -90,7 +90,7 @@ func (b Service) ContinueStream(ctx context.Context, id tenancy.ProjectID, s bac
 		if got := info.State; err != nil || got.FirstSeq != s.First || got.LastSeq != s.Last || got.Msgs != s.Last+1-s.First {
 			return cmp.Or(err, fmt.Errorf("the stream has %d messages from sequence %d to %d, want all from %d to %d", got.Msgs, got.FirstSeq, got.LastSeq, s.First, s.Last))
 		}
-		js, err := jetstream.New(a.Conn, jetstream.WithDefaultTimeout(streams.HoldFor))
+		js, err := jetstream.New(a.Conn, jetstream.WithDefaultTimeout(jsclient.HoldFor))
 		if err == nil {
 			_, err = js.UpdateStream(ctx, s.Config)
 		}
@@ -99,7 +99,7 @@ func (b Service) ContinueStream(ctx context.Context, id tenancy.ProjectID, s bac
 }
 
 // appendTail publishes consecutive messages. A batch is stored only if its first message gets its original sequence.
-func appendTail(ctx context.Context, a *streams.Account, tail iter.Seq2[streams.Message, error]) error {
+func appendTail(ctx context.Context, a *jsclient.Account, tail iter.Seq2[jsclient.Message, error]) error {
 	var batch []*nats.Msg
 	var size int
 	for m, err := range tail {
@@ -122,5 +122,5 @@ func appendTail(ctx context.Context, a *streams.Account, tail iter.Seq2[streams.
 
 // DiscardStream deletes a preloaded stream.
 func (b Service) DiscardStream(ctx context.Context, id tenancy.ProjectID, s backup.Stream, _ io.Reader) error {
-	return b.whileRestoring(ctx, id, s, func(a *streams.Account) error { return deleteStream(ctx, a, s.Config.Name) })
+	return b.whileRestoring(ctx, id, s, func(a *jsclient.Account) error { return deleteStream(ctx, a, s.Config.Name) })
 }

@@ -10,7 +10,7 @@ import (
 	"dms/deploy/internal/noderpc"
 	"dms/deploy/internal/task"
 	"dms/tenancy/registry"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // peersStartFor limits the wait for connected nodes that have not reported their setting, so that a stuck node blocks no other.
@@ -85,7 +85,7 @@ func (h *StartHold) decide(ctx context.Context) (hold bool, err error) {
 			return false, nil
 		case silent == 0 || time.Now().After(until):
 			return wanted, nil
-		case !streams.Sleep(ctx, askEvery):
+		case !jsclient.Sleep(ctx, askEvery):
 			return false, context.Cause(ctx)
 		}
 	}

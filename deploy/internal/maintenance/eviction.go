@@ -12,7 +12,7 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Near its stream limit, a node hibernates the longest-idle empty queues without waiting for queues.sleep_after.
@@ -44,16 +44,16 @@ func (h *Hibernator) MakeRoom(ctx context.Context, id tenancy.ProjectID) error {
 		defer cancel()
 	}
 	asked := time.Now()
-	turn, _ := h.projectTurns.LoadOrStore(id, new(streams.Turn))
-	if turn.(*streams.Turn).Take(ctx) != nil {
+	turn, _ := h.projectTurns.LoadOrStore(id, new(jsclient.Turn))
+	if turn.(*jsclient.Turn).Take(ctx) != nil {
 		return errRoomSoon
 	}
-	defer turn.(*streams.Turn).End()
+	defer turn.(*jsclient.Turn).End()
 	for servers.AtStreamLimit(h.Servers, 100) && !h.evictOne(ctx, 100, false) {
 		if !h.Enabled() || h.allHoldMessages(ctx, asked) && servers.AtStreamLimit(h.Servers, 100) {
 			return project.ErrNoRoom
 		}
-		if !streams.Sleep(ctx, streams.LongestPause) {
+		if !jsclient.Sleep(ctx, jsclient.LongestPause) {
 			return errRoomSoon
 		}
 	}
@@ -76,7 +76,7 @@ func (h *Hibernator) allHoldMessages(ctx context.Context, since time.Time) bool 
 		})
 		h.emptyChecked = time.Now()
 	}
-	return !h.anyEmpty && h.emptyChecked.After(since) && time.Since(h.emptyChecked) >= streams.LongestPause
+	return !h.anyEmpty && h.emptyChecked.After(since) && time.Since(h.emptyChecked) >= jsclient.LongestPause
 }
 
 // Crowded reports whether the node must reject new queues. With hibernation it never does, because they get no stream.
@@ -125,7 +125,7 @@ func (h *Hibernator) evictOne(ctx context.Context, percent int, onlyLed bool) bo
 }
 
 func (h *Hibernator) evict(q dms.QueueRef) bool {
-	ctx, cancel := context.WithTimeout(h.Tasks.Context, streams.HoldFor)
+	ctx, cancel := context.WithTimeout(h.Tasks.Context, jsclient.HoldFor)
 	defer cancel()
 	hibernated, err := h.hibernate(ctx, q, evictUnused)
 	if err != nil && h.Tasks.Context.Err() == nil {

@@ -7,7 +7,7 @@ import (
 
 	"dms/deploy/engine"
 	"dms/monitor/cluster"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 const (
@@ -48,7 +48,7 @@ func (m *Mover) balance(ctx context.Context, member *engine.Member) error {
 			}
 			break
 		}
-		if time.Now().After(end) || !streams.Sleep(ctx, currentEvery) {
+		if time.Now().After(end) || !jsclient.Sleep(ctx, currentEvery) {
 			return nil
 		}
 	}

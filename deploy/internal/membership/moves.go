@@ -14,7 +14,7 @@ import (
 	"dms/monitor/cluster"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -146,7 +146,7 @@ func (m *Mover) evacuate(ctx context.Context, r engine.Replica) error {
 	}
 	defer conn.Close()
 	err = requestJetStream(ctx, conn, evacuateSubject+r.Stream, map[string]string{"peer": m.o.Node})
-	if streams.Code(err) == streams.CodeNotMoved {
+	if jsclient.Code(err) == jsclient.CodeNotMoved {
 		return nil // the move is in progress, or no member has reported free space yet; it is retried later
 	}
 	return err

@@ -14,7 +14,7 @@ import (
 	"dms/deploy/engine"
 	"dms/mapping/control"
 	"dms/tenancy"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 const (
@@ -79,10 +79,10 @@ func (r *Roster) Poll(ctx context.Context) {
 
 // Refresh brings the list up to date, and waits for an election if necessary. Its error wraps tenancy.ErrUnavailable.
 func (r *Roster) Refresh(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, streams.HoldFor)
+	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
 	defer cancel()
 	err := r.update(ctx)
-	for errors.Is(err, errNoLeader) && streams.Sleep(ctx, streams.LongestPause) {
+	for errors.Is(err, errNoLeader) && jsclient.Sleep(ctx, jsclient.LongestPause) {
 		err = r.update(ctx)
 	}
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"dms/deploy/internal/memory"
 	"dms/deploy/internal/noderpc"
 	"dms/monitor/cluster"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 )
@@ -198,7 +198,7 @@ func (p *Tracker) RetireMember(ctx context.Context, name string) error {
 // removePeer removes a member from the meta group.
 func (p *Tracker) removePeer(ctx context.Context, name string) error {
 	err := requestRemoval(ctx, p.o.System, name)
-	if streams.Code(err) == streams.CodeNotMember {
+	if jsclient.Code(err) == jsclient.CodeNotMember {
 		return cluster.ErrNoMember
 	}
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 
 	"dms/deploy/engine"
 	"dms/deploy/internal/memory"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // A replica that catches up remembers the deduplication ID of every message it copies, however old, and sweeps them only once
@@ -29,7 +29,7 @@ func (r *Repairer) BoundCatchUps(guard *memory.Guard) (stop func(), err error) {
 
 func (r *Repairer) boundCatchUp(ctx context.Context, one *engine.Supervisor, guard *memory.Guard) {
 	var atRestart []engine.CatchUp
-	for streams.Sleep(ctx, time.Second) {
+	for jsclient.Sleep(ctx, time.Second) {
 		m := one.Member()
 		if m == nil || !guard.UnderPressure() {
 			continue

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/mapping/control"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 const (
@@ -70,7 +70,7 @@ func (l *clusterLock) claim(ctx context.Context) (uint64, error) {
 				return held, err
 			}
 		}
-		if !streams.Sleep(ctx, repairLook) {
+		if !jsclient.Sleep(ctx, repairLook) {
 			return 0, context.Cause(ctx)
 		}
 	}

@@ -18,7 +18,7 @@ import (
 	"dms/mapping/control"
 	"dms/monitor/cluster"
 	"dms/tenancy"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 const (
@@ -232,7 +232,7 @@ func (r *Repairer) forwardSuspicions(ctx context.Context, nodes *noderpc.Endpoin
 		if _, err := suspectTopic.Ask(ctx, nodes, nil); err != nil && ctx.Err() == nil {
 			r.o.Log.Warn("failed to request a scrub on all nodes", "err", err)
 		}
-		if !streams.Sleep(ctx, suspectEvery) {
+		if !jsclient.Sleep(ctx, suspectEvery) {
 			return
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dms/deploy/engine"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 const (
@@ -27,7 +27,7 @@ const (
 // watchRecovery restarts the member when a replica is stuck in recovery mode, until ctx ends. See engine.StuckReplica.
 func (b *scrubbing) watchRecovery(ctx context.Context, log *slog.Logger) {
 	var since time.Time // when a stuck replica was first seen
-	for streams.Sleep(ctx, stuckCheckInterval) {
+	for jsclient.Sleep(ctx, stuckCheckInterval) {
 		if err := b.lock.releaseAbandoned(ctx); err != nil {
 			log.Debug("failed to release an abandoned repair lock", "err", err)
 		}

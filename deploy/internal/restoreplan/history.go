@@ -9,7 +9,7 @@ import (
 	"dms/deploy/backup"
 	"dms/mapping/layout"
 	"dms/tenancy/audit"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // maxHistory is the size in bytes of the longest audit trail that can belong to a placeholder.
@@ -22,7 +22,7 @@ type History struct {
 }
 
 // ReadHistory reads the audit trail in a project's account. It does not verify the chain, which may come from another cluster.
-func ReadHistory(ctx context.Context, a *streams.Account) (h History, err error) {
+func ReadHistory(ctx context.Context, a *jsclient.Account) (h History, err error) {
 	names, err := a.Names(ctx, ">")
 	if err != nil || !slices.Contains(names, layout.AuditStream) {
 		return h, err

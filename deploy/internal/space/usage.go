@@ -13,7 +13,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/accounts"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Usage keeps a node within disk.limit, and reports how much each project stores.
@@ -33,7 +33,7 @@ func (u *Usage) Watch(tasks *task.Group, peers func() int) {
 	u.peers.Store(&peers)
 	wait := u.refreshStoreUsage()
 	tasks.Go(func(ctx context.Context) {
-		for streams.Sleep(ctx, wait) {
+		for jsclient.Sleep(ctx, wait) {
 			wait = u.refreshStoreUsage()
 		}
 	})

@@ -10,7 +10,7 @@ import (
 	"dms/deploy/engine"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 const (
@@ -33,7 +33,7 @@ func Retry(ctx context.Context, log *slog.Logger, what string, step func(context
 		if !logged { // log only the first failure
 			log.LogAttrs(ctx, slog.LevelWarn, "startup step failed; retrying", slog.String("step", what), slog.Any("err", err))
 		}
-		if !streams.Sleep(ctx, RetryInterval) {
+		if !jsclient.Sleep(ctx, RetryInterval) {
 			return fmt.Errorf("%s: %w: %w", what, context.Cause(ctx), err)
 		}
 	}
@@ -41,5 +41,5 @@ func Retry(ctx context.Context, log *slog.Logger, what string, step func(context
 
 // Transient reports whether an error means that there is no quorum at the moment, or that the local server is restarting.
 func Transient(err error) bool {
-	return errors.Is(err, engine.ErrStopped) || streams.PassesInTime(err) || errors.Is(err, tenancy.ErrUnavailable) || errors.Is(err, accounts.ErrUnavailable)
+	return errors.Is(err, engine.ErrStopped) || jsclient.PassesInTime(err) || errors.Is(err, tenancy.ErrUnavailable) || errors.Is(err, accounts.ErrUnavailable)
 }

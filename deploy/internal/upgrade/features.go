@@ -9,7 +9,7 @@ import (
 	"dms/deploy/internal/task"
 	"dms/tenancy"
 	"dms/tenancy/registry"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Features records which features each project uses. The flags select the format of the project's backups, so that no release
@@ -57,7 +57,7 @@ func (f *Features) UsesBatchIDs(id tenancy.ProjectID) bool {
 			defer f.enablingBatchIDs.Store(false)
 			if err := f.change(ctx, id, func(p *tenancy.Project) { p.Delivery = true }); err != nil && ctx.Err() == nil {
 				f.Log.LogAttrs(ctx, slog.LevelInfo, "cannot enable compact bulk messages yet; will retry", slog.String("project", string(id)), slog.Any("err", err))
-				streams.Sleep(ctx, batchIDsRetry)
+				jsclient.Sleep(ctx, batchIDsRetry)
 			}
 		})
 	}

@@ -11,7 +11,7 @@ import (
 	"dms/deploy/internal/noderpc"
 	"dms/deploy/internal/task"
 	"dms/tenancy/registry"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"golang.org/x/mod/semver"
 )
@@ -61,7 +61,7 @@ func (m *Migration) Serve() (stop func(), err error) {
 // it finds such a release. A node that is connected but still starting has an unknown version, so it waits for that node.
 func (m *Migration) AwaitPeers(ctx context.Context) error {
 	lastSeen := make(map[string]time.Time)
-	for timeout := streams.FirstPause; ; timeout = min(2*timeout, time.Second) { // nodes that start together respond soon
+	for timeout := jsclient.FirstPause; ; timeout = min(2*timeout, time.Second) { // nodes that start together respond soon
 		var waiting []string
 		err := task.Retry(ctx, m.Nodes.Log, "check the versions of the other nodes", func(ctx context.Context) (err error) {
 			waiting, err = m.unconfirmedPeers(ctx, lastSeen, timeout)
@@ -71,7 +71,7 @@ func (m *Migration) AwaitPeers(ctx context.Context) error {
 			return err
 		}
 		m.Progress("waiting until " + strings.Join(waiting, " and ") + " reports its version, or has been stopped for " + absentFor.String())
-		if !streams.Sleep(ctx, streams.FirstPause) {
+		if !jsclient.Sleep(ctx, jsclient.FirstPause) {
 			return context.Cause(ctx)
 		}
 	}

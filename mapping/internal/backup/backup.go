@@ -11,7 +11,7 @@ import (
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -39,7 +39,7 @@ type ReadJobs func(ctx context.Context, skip map[dms.JobID]bool) (map[dms.JobID]
 type Run struct {
 	*home.Homes
 	readJobs ReadJobs
-	take     func(stream string, anew bool, all []streams.Message) error
+	take     func(stream string, anew bool, all []jsclient.Message) error
 	last     map[string]uint64  // the last sequence read, by stream
 	copied   map[string]*Stream // metadata of the copied streams, by name
 	gone     map[string]bool    // queue streams that were deleted during the backup
@@ -54,7 +54,7 @@ type Run struct {
 }
 
 // NewRun prepares one call of Full or Changes. take receives the messages; see mapping.TakeMessages.
-func NewRun(h *home.Homes, jobs ReadJobs, take func(string, bool, []streams.Message) error) *Run {
+func NewRun(h *home.Homes, jobs ReadJobs, take func(string, bool, []jsclient.Message) error) *Run {
 	return &Run{Homes: h, readJobs: jobs, take: take, last: make(map[string]uint64), copied: make(map[string]*Stream), gone: make(map[string]bool)}
 }
 

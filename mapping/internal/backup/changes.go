@@ -10,7 +10,7 @@ import (
 
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -92,7 +92,7 @@ func (c *Run) inspect(ctx context.Context) (_ map[string]*jetstream.StreamInfo, 
 		if info.Config.Name == names[i] {
 			infos[names[i]] = info
 		}
-		hash.Write(streams.JSON([]any{names[i], info.Config, info.Created, info.State.FirstSeq, info.State.LastSeq, info.State.Msgs}))
+		hash.Write(jsclient.JSON([]any{names[i], info.Config, info.Created, info.State.FirstSeq, info.State.LastSeq, info.State.Msgs}))
 	}
 	return infos, hex.EncodeToString(hash.Sum(nil)), nil
 }
@@ -121,7 +121,7 @@ func (c *Run) isSameStream(ctx context.Context, name string, info *jetstream.Str
 		return true, nil
 	}
 	last, err := c.Get(ctx, name, copied.Last)
-	if streams.Absent(err) || streamIsGone(err) {
+	if jsclient.Absent(err) || streamIsGone(err) {
 		return sameCreation, nil
 	}
 	return last.Stored.UnixNano() == copied.Stored, err

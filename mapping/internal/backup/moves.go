@@ -11,7 +11,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // destinations returns the streams to which messages may have moved from the named stream during this backup round.
@@ -23,7 +23,7 @@ func (c *Run) destinations(ctx context.Context, name string) (next []string, err
 		return c.queues, nil
 	}
 	records, err := c.Info(ctx, layout.CtlStream, nil)
-	if err != nil && !streams.NoStream(err) {
+	if err != nil && !jsclient.NoStream(err) {
 		return nil, err
 	}
 	c.watched = c.watch.await(ctx, c.recordsAsOf, records.State.LastSeq)

@@ -9,7 +9,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -37,7 +37,7 @@ func (c *Run) read(ctx context.Context, name string) (missed bool, err error) {
 }
 
 func streamIsGone(err error) bool {
-	return streams.NoStream(err) || project.Has(err, errcode.QueueNotFound)
+	return jsclient.NoStream(err) || project.Has(err, errcode.QueueNotFound)
 }
 
 // noteGone handles a queue stream that disappeared during the backup. If the queue was deleted, the backup drops it. If
@@ -86,7 +86,7 @@ func (c *Run) readExisting(ctx context.Context, name string) (missed bool, err e
 	one.Config, one.Created, one.Messages, one.Bytes = info.Config, info.Created, info.State.Msgs, info.State.Bytes
 	switch name {
 	case layout.GroupsStream:
-		one.Last, err = c.CopyJournals(ctx, func(all []streams.Message) error { return c.take(name, false, all) })
+		one.Last, err = c.CopyJournals(ctx, func(all []jsclient.Message) error { return c.take(name, false, all) })
 	case layout.CtlStream:
 		one.Last, err = c.readRecords(ctx)
 		c.recordsAsOf = max(one.Last, info.State.LastSeq)
@@ -117,7 +117,7 @@ func (c *Run) readRecords(ctx context.Context) (last uint64, err error) {
 			c.records[id] = r
 			c.watch.update(id, func(h *queueHistory) { h.addRecord(id, r) })
 		}
-		if err := c.take(layout.CtlStream, false, []streams.Message{*next}); err != nil {
+		if err := c.take(layout.CtlStream, false, []jsclient.Message{*next}); err != nil {
 			return 0, err
 		}
 		last = next.Seq
@@ -132,7 +132,7 @@ func (c *Run) readMessages(ctx context.Context, name string, state jetstream.Str
 		if err != nil {
 			return 0, err
 		}
-		got = slices.DeleteFunc(got, func(m streams.Message) bool { return m.Seq > state.LastSeq })
+		got = slices.DeleteFunc(got, func(m jsclient.Message) bool { return m.Seq > state.LastSeq })
 		if len(got) == 0 {
 			c.last[name] = state.LastSeq
 			return state.LastSeq, nil
@@ -151,7 +151,7 @@ func (c *Run) readMessages(ctx context.Context, name string, state jetstream.Str
 }
 
 // readBatch reads the next messages of a stream. In a queue it skips only messages that all replicas have removed.
-func (c *Run) readBatch(ctx context.Context, name string, from, last uint64) ([]streams.Message, error) {
+func (c *Run) readBatch(ctx context.Context, name string, from, last uint64) ([]jsclient.Message, error) {
 	id, isQueue := layout.ParseStreamName(name)
 	queue := dms.QueueRef{Project: c.ID, Queue: id}
 	for from <= last {

@@ -14,7 +14,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/base/panics"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -152,11 +152,11 @@ func (w *recordWatch) streamsOf(queues []dms.Destination) (names []string) {
 // await reports whether the histories include every record with a sequence in (from, to]. A lost change notification
 // makes them incomplete.
 func (w *recordWatch) await(ctx context.Context, from, to uint64) (complete bool) {
-	for deadline := time.Now().Add(streams.AttemptFor); to > from; {
+	for deadline := time.Now().Add(jsclient.AttemptFor); to > from; {
 		w.mu.Lock()
 		first, last := w.first, w.last
 		w.mu.Unlock()
-		if last >= to || time.Now().After(deadline) || !streams.Sleep(ctx, streams.FirstPause) {
+		if last >= to || time.Now().After(deadline) || !jsclient.Sleep(ctx, jsclient.FirstPause) {
 			return last >= to && first <= from+1
 		}
 	}

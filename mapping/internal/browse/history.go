@@ -11,7 +11,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // History returns the message with a sequence, and its state and outcome in every group.
@@ -127,7 +127,7 @@ func (h *groupHistory) addDeadLetter(ctx context.Context) (err error) {
 	if !found && h.t.inQueue() && h.State != dms.Unwanted && h.State != dms.Skipped {
 		subject := layout.DeadSubject(layout.GroupGeneration{GroupRef: h.ref, Gen: h.progress.Gen}, h.t.seq)
 		f, err = h.s.Find(ctx, layout.DeadStream, map[string]any{"last_by_subj": subject})
-		if found = err == nil; !found && !streams.Absent(err) {
+		if found = err == nil; !found && !jsclient.Absent(err) {
 			return err
 		}
 	} else if found && h.t.inQueue() && h.Outcome != dms.OutcomeDeadLettered && h.Outcome != dms.OutcomeSettled {

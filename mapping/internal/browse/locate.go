@@ -11,7 +11,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // locator finds one message. Lookups and filter tests share it, so that each can read whatever the other finds.
@@ -64,7 +64,7 @@ func (l *locator) findFirstLetter(ctx context.Context) error {
 			m, err := l.s.Find(ctx, layout.DeadStream, map[string]any{"last_by_subj": layout.DeadSubject(at, l.seq)})
 			if err == nil {
 				l.trace.addLetter(m)
-			} else if !streams.Absent(err) {
+			} else if !jsclient.Absent(err) {
 				return err
 			}
 		}
@@ -100,7 +100,7 @@ func (s *Reader) Locate(ctx context.Context, q *project.Queue, r *layout.Record,
 func (l *locator) findMessage(ctx context.Context) error {
 	delayed, err := l.s.Find(ctx, layout.DelayStream, map[string]any{"last_by_subj": layout.DelayedWithID(l.q.Ref.Queue, l.id)})
 	isDelayed := err == nil
-	if !isDelayed && !streams.Absent(err) {
+	if !isDelayed && !jsclient.Absent(err) {
 		return err
 	}
 	if m, _ := inDelay(delayed); !isDelayed || time.Until(m.Due) < home.ClocksApart {
@@ -209,7 +209,7 @@ func (l *locator) searchDeadQueue(ctx context.Context, one *dms.GroupHistory) er
 	if l.trace.presence != dms.PresenceUnknown {
 		l.cursor[partDeadQueue] = atNewest
 	}
-	err = l.scan(ctx, partDeadQueue, v, func(m streams.Message) bool {
+	err = l.scan(ctx, partDeadQueue, v, func(m jsclient.Message) bool {
 		from, failures := layout.FailedElsewhere(m)
 		if from != l.q.Name || l.trace.inQueue() && layout.IDOf(m) != layout.IDOf(l.trace.message) {
 			return true

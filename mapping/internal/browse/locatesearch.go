@@ -12,7 +12,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/google/uuid"
 )
@@ -40,7 +40,7 @@ type idSearch struct {
 
 // scan calls match for each message with the searched ID, newest first, until match returns false or the cost limits of
 // Peek are reached.
-func (l *idSearch) scan(ctx context.Context, part int, v *view, match func(streams.Message) bool) error {
+func (l *idSearch) scan(ctx context.Context, part int, v *view, match func(jsclient.Message) bool) error {
 	v.limit(true, l.cursor[part])
 	w := &walk{view: v, deadline: time.Now().Add(peekTime)}
 	for !w.over() {
@@ -62,7 +62,7 @@ func (l *idSearch) scan(ctx context.Context, part int, v *view, match func(strea
 	return nil
 }
 
-func (l *idSearch) wants(m streams.Message) bool {
+func (l *idSearch) wants(m jsclient.Message) bool {
 	if l.id != "" {
 		return layout.HasID(m, l.id)
 	}
@@ -73,8 +73,8 @@ func (l *idSearch) wants(m streams.Message) bool {
 }
 
 // newest returns the newest message in v with the searched ID.
-func (l *idSearch) newest(ctx context.Context, part int, v *view) (first streams.Message, found bool, err error) {
-	err = l.scan(ctx, part, v, func(m streams.Message) bool {
+func (l *idSearch) newest(ctx context.Context, part int, v *view) (first jsclient.Message, found bool, err error) {
+	err = l.scan(ctx, part, v, func(m jsclient.Message) bool {
 		first, found = m, true
 		return false
 	})
@@ -90,7 +90,7 @@ const (
 
 // nearCreation searches the messages that were stored around the timestamp in the searched ID, if that is a version 7
 // UUID.
-func (l *idSearch) nearCreation(ctx context.Context, v *view) (m streams.Message, found bool, err error) {
+func (l *idSearch) nearCreation(ctx context.Context, v *view) (m jsclient.Message, found bool, err error) {
 	id := uuid.MustParse(string(l.id))
 	if id.Version() != 7 || v.low > v.high {
 		return m, false, nil

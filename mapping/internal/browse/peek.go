@@ -10,7 +10,7 @@ import (
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Cost limits for one peek. A peek that reaches a limit returns a cursor, so that the next request can continue the scan.
@@ -35,7 +35,7 @@ type view struct {
 	high     uint64        // the last sequence of the range; less than low if the range is empty
 	last     uint64        // the stream's last sequence when the view was taken
 	contents home.Contents // which messages users can see; set only when viewing the queue's own stream
-	describe func(streams.Message) (dms.Peeked, bool)
+	describe func(jsclient.Message) (dms.Peeked, bool)
 	cursors  map[dms.GroupID]*home.Progress // each group's cached progress through its dead letters
 }
 
@@ -65,11 +65,11 @@ func (s *Reader) view(ctx context.Context, q *project.Queue, source dms.Source, 
 		}
 	}
 	info, err := s.Info(ctx, v.stream, nil)
-	if streams.NoStream(err) && v.stream != layout.StreamName(q.Ref.Queue) {
+	if jsclient.NoStream(err) && v.stream != layout.StreamName(q.Ref.Queue) {
 		v.low, v.high = 1, 0 // the stream was never created, so the view is empty
 		return v, nil
 	}
-	if streams.NoStream(err) { // an idle, empty queue has no stream while it hibernates
+	if jsclient.NoStream(err) { // an idle, empty queue has no stream while it hibernates
 		info, err = s.PresentInfo(ctx, q.Ref.Queue)
 	}
 	if err != nil {
@@ -131,7 +131,7 @@ func (s *Reader) narrow(ctx context.Context, v *view, q *project.Queue, g layout
 		}
 		v.high = min(v.high, last)
 	}
-	v.describe = func(f streams.Message) (dms.Peeked, bool) {
+	v.describe = func(f jsclient.Message) (dms.Peeked, bool) {
 		m, _ := inQueue(f)
 		m.State, m.Until = progress{p, g}.state(f.Seq, m.Labels)
 		if source == dms.InFlight {
@@ -142,11 +142,11 @@ func (s *Reader) narrow(ctx context.Context, v *view, q *project.Queue, g layout
 	return nil
 }
 
-func inQueue(f streams.Message) (dms.Peeked, bool) {
+func inQueue(f jsclient.Message) (dms.Peeked, bool) {
 	return dms.Peeked{Sequence: f.Seq, ID: layout.IDOf(f), Sent: f.Stored, Payload: f.Payload, Labels: layout.SubjectLabels(f.Subject)}, true
 }
 
-func inDelay(f streams.Message) (dms.Peeked, bool) {
+func inDelay(f jsclient.Message) (dms.Peeked, bool) {
 	m, _ := inQueue(f)
 	m.Labels = layout.SubjectLabels(f.Header.Get(layout.HeaderSubject))
 	if at, err := strconv.ParseInt(f.Header.Get(layout.HeaderDue), 10, 64); err == nil {
@@ -156,7 +156,7 @@ func inDelay(f streams.Message) (dms.Peeked, bool) {
 }
 
 // InDead describes a message of the dead-letter stream, and reports whether it is a dead letter.
-func InDead(f streams.Message) (dms.Peeked, bool) {
+func InDead(f jsclient.Message) (dms.Peeked, bool) {
 	m, _ := inQueue(f)
 	m.ID, m.Sent, m.Labels = dms.MessageID(f.Header.Get(layout.HeaderID)), layout.OriginOf(f), layout.LabelsOf(f.Payload)
 	letter, ok := layout.DeadLetterOf(f)
@@ -237,11 +237,11 @@ func (s *Reader) sequenceAt(ctx context.Context, stream string, at time.Time) (u
 	if err == nil {
 		return m.Seq, nil
 	}
-	if !streams.Absent(err) {
+	if !jsclient.Absent(err) {
 		return 0, err
 	}
 	info, err := s.Info(ctx, stream, nil)
-	if streams.NoStream(err) {
+	if jsclient.NoStream(err) {
 		return 1, nil
 	}
 	return info.State.LastSeq + 1, err

@@ -10,7 +10,7 @@ import (
 	"dms/mapping/filter"
 	"dms/mapping/layout"
 	"dms/mapping/project"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // A group's backlog has two parts in different streams: its redriven messages, then the queue's.
@@ -100,7 +100,7 @@ func (s *Reader) redrivenView(ctx context.Context, q *project.Queue, p dms.Peek)
 	}
 	ref := dms.GroupRef{QueueRef: v.q.Ref, Group: p.Group}
 	info, err := s.Info(ctx, v.stream, nil)
-	if streams.NoStream(err) {
+	if jsclient.NoStream(err) {
 		return v, nil
 	}
 	if err != nil {
@@ -111,7 +111,7 @@ func (s *Reader) redrivenView(ctx context.Context, q *project.Queue, p dms.Peek)
 		return nil, err
 	}
 	v.filter, v.low, v.high = layout.RedrivenFilter(ref), max(info.State.FirstSeq, line.Floor+1), info.State.LastSeq
-	v.describe = func(f streams.Message) (dms.Peeked, bool) {
+	v.describe = func(f jsclient.Message) (dms.Peeked, bool) {
 		m := dms.Peeked{ID: dms.MessageID(f.Header.Get(layout.HeaderID)), Sent: layout.OriginOf(f), Payload: f.Payload, Labels: layout.LabelsOf(f.Payload)}
 		m.Sequence = SourceOfRedriven(f)
 		m.State, m.Until = progress{Progress: line}.state(f.Seq, nil)

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // walk scans a view and tracks how many messages and bytes it has scanned. The view's bounds shrink to cover only the
@@ -25,7 +25,7 @@ func (w *walk) over() bool {
 }
 
 // advance counts a message as scanned, and moves the view's bound past it.
-func (w *walk) advance(f streams.Message, newest bool) {
+func (w *walk) advance(f jsclient.Message, newest bool) {
 	w.messages++
 	w.bytes += len(f.Payload)
 	if newest {
@@ -36,7 +36,7 @@ func (w *walk) advance(f streams.Message, newest bool) {
 }
 
 // next reads the next messages in scan order. If a range has none, it advances past that range.
-func (w *walk) next(ctx context.Context, newest bool, most int, all bool) ([]streams.Message, error) {
+func (w *walk) next(ctx context.Context, newest bool, most int, all bool) ([]jsclient.Message, error) {
 	w.begun = true
 	if !all {
 		most = BatchMessages
@@ -53,7 +53,7 @@ func (w *walk) next(ctx context.Context, newest bool, most int, all bool) ([]str
 }
 
 // read reads messages starting at sequence from, up to the end of the view.
-func (w *walk) read(ctx context.Context, from uint64, most int) ([]streams.Message, error) {
+func (w *walk) read(ctx context.Context, from uint64, most int) ([]jsclient.Message, error) {
 	if copies, err := w.contents.ScanCopies(ctx, from, w.high, most); err != nil || len(copies) > 0 {
 		return copies, err
 	}
@@ -61,18 +61,18 @@ func (w *walk) read(ctx context.Context, from uint64, most int) ([]streams.Messa
 		return nil, nil
 	}
 	batch, err := w.s.ScanToEnd(ctx, w.stream, w.filter, from, most, BatchBytes)
-	if streams.NoStream(err) {
+	if jsclient.NoStream(err) {
 		return nil, nil // the stream was just deleted
 	}
 	if err != nil {
 		return nil, err
 	}
-	return slices.DeleteFunc(batch, func(f streams.Message) bool { return f.Seq > w.high }), nil
+	return slices.DeleteFunc(batch, func(f jsclient.Message) bool { return f.Seq > w.high }), nil
 }
 
 // readBackward reads the last messages of the view, newest first. JetStream reads only forwards, so this reads a whole window
 // at the end of the view, and widens the next window if it finds few messages.
-func (w *walk) readBackward(ctx context.Context, most int, read func(context.Context, uint64, int) ([]streams.Message, error)) ([]streams.Message, error) {
+func (w *walk) readBackward(ctx context.Context, most int, read func(context.Context, uint64, int) ([]jsclient.Message, error)) ([]jsclient.Message, error) {
 	if w.window == 0 {
 		w.window = min(uint64(most), initialScanWindow)
 	}
@@ -80,7 +80,7 @@ func (w *walk) readBackward(ctx context.Context, most int, read func(context.Con
 	if w.high-w.low >= w.window {
 		from = w.high - w.window + 1
 	}
-	var batch []streams.Message
+	var batch []jsclient.Message
 	size := 0
 	for at := from; at <= w.high; {
 		part, err := read(ctx, at, BatchMessages)
@@ -113,12 +113,12 @@ func (w *walk) readBackward(ctx context.Context, most int, read func(context.Con
 }
 
 // all yields the view's stored messages, oldest first, without the size and time limits of Peek. It ends after an error.
-func (v *view) all(ctx context.Context) iter.Seq2[streams.Message, error] {
-	return func(yield func(streams.Message, error) bool) {
+func (v *view) all(ctx context.Context) iter.Seq2[jsclient.Message, error] {
+	return func(yield func(jsclient.Message, error) bool) {
 		for w := (&walk{view: v}); w.low <= w.high; {
 			batch, err := w.next(ctx, false, BatchMessages, true)
 			if err != nil {
-				yield(streams.Message{}, err)
+				yield(jsclient.Message{}, err)
 				return
 			}
 			for _, f := range batch {

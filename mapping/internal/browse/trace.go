@@ -7,18 +7,18 @@ import (
 	"dms/mapping/filter"
 	"dms/mapping/home"
 	"dms/mapping/layout"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // trace collects the stored forms of one message: the original, its dead letters and its redriven copies.
 type trace struct {
 	id       dms.MessageID
 	presence dms.Presence
-	seq      uint64          // sequence in the queue; 0 if unknown
-	message  streams.Message // the queued or delayed message; otherwise the first dead letter or redriven copy found
+	seq      uint64           // sequence in the queue; 0 if unknown
+	message  jsclient.Message // the queued or delayed message; otherwise the first dead letter or redriven copy found
 
 	// letters and redriven hold each group's latest dead letter and redriven copy, without payloads.
-	letters, redriven map[dms.GroupID]streams.Message
+	letters, redriven map[dms.GroupID]jsclient.Message
 }
 
 func (t *trace) inQueue() bool {
@@ -27,7 +27,7 @@ func (t *trace) inQueue() bool {
 
 // setMessage records that m was found in its queue. The extent e shows whether m is still visible, or has been consumed
 // and awaits deletion.
-func (t *trace) setMessage(m streams.Message, e home.Extent) {
+func (t *trace) setMessage(m jsclient.Message, e home.Extent) {
 	t.presence, t.seq, t.message = dms.PresenceStored, m.Seq, m
 	if m.Seq <= e.Removed && !e.Copies.Has(m.Seq) {
 		t.presence = dms.PresenceConsumed
@@ -37,7 +37,7 @@ func (t *trace) setMessage(m streams.Message, e home.Extent) {
 // addLetter adds a dead letter or redriven copy to the trace. Callers pass these newest first. Two messages can share an
 // ID, for example after a redrive to the same queue. addLetter then ignores the copies of the earlier message. It always
 // returns true, to continue the scan.
-func (t *trace) addLetter(m streams.Message) bool {
+func (t *trace) addLetter(m jsclient.Message) bool {
 	into := &t.letters
 	group, seq, isLetter := layout.ParseDeadSubject(m.Subject)
 	if !isLetter {
@@ -53,7 +53,7 @@ func (t *trace) addLetter(m streams.Message) bool {
 		t.message = m
 	}
 	if *into == nil {
-		*into = make(map[dms.GroupID]streams.Message)
+		*into = make(map[dms.GroupID]jsclient.Message)
 	}
 	m.Payload = nil
 	(*into)[group] = m
@@ -89,7 +89,7 @@ func (t *trace) filterable() filter.Message {
 }
 
 // SourceOfRedriven returns the sequence that a redriven message had in its queue, or 0 if that is unknown.
-func SourceOfRedriven(m streams.Message) uint64 {
+func SourceOfRedriven(m jsclient.Message) uint64 {
 	seq, _ := strconv.ParseUint(m.Header.Get(layout.HeaderSource), 10, 64)
 	return seq
 }

@@ -10,7 +10,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // quotaRetryPause is when a move is retried that failed because the project is full.
@@ -26,7 +26,7 @@ type Config struct {
 	// Spawn starts a goroutine. It must not block.
 	Spawn func(func())
 	// ReadBySeq reads messages by sequence, and omits those that were deleted.
-	ReadBySeq func(ctx context.Context, stream, filter string, seqs []uint64) ([]streams.Message, error)
+	ReadBySeq func(ctx context.Context, stream, filter string, seqs []uint64) ([]jsclient.Message, error)
 	// OnStored is called after each attempt to store messages in the queue.
 	OnStored func(dms.QueueID, []*project.Outgoing)
 	// Transfer, if set, runs the move of each batch. It may postpone it.
@@ -95,7 +95,7 @@ func (m *Mover) Notify(ctx context.Context, n Notice) {
 // Resume activates the mover if the queue already has delayed messages. It blocks until it knows, or ctx ends.
 func (m *Mover) Resume(ctx context.Context) {
 	c := &m.config
-	for backoff := streams.NewBackoff(streams.FirstPause, streams.LongestPause); ; {
+	for backoff := jsclient.NewBackoff(jsclient.FirstPause, jsclient.LongestPause); ; {
 		first, err := c.Storage.Next(ctx, layout.DelayStream, layout.DelayFilter(c.Queue.Ref.Queue), 1)
 		if err == nil {
 			err = moveScheduled(ctx, c)

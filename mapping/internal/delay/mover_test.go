@@ -16,7 +16,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/project"
 	"dms/tenancy"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -28,7 +28,7 @@ type memoryStorage struct {
 
 	mu         sync.Mutex
 	lastSeq    uint64
-	delayed    []streams.Message
+	delayed    []jsclient.Message
 	moved      map[string]time.Time // by message ID
 	failStores int
 }
@@ -38,11 +38,11 @@ func (s *memoryStorage) add(id string, delay time.Duration) Notice {
 	defer s.mu.Unlock()
 	m := project.NewOutgoing(s.queue, dms.Message{Payload: []byte(id), Delay: delay}, dms.MessageID(id)).Message
 	s.lastSeq++
-	s.delayed = append(s.delayed, streams.Message{Seq: s.lastSeq, Subject: m.Subject, Header: m.Header, Payload: m.Data, Stored: time.Now()})
+	s.delayed = append(s.delayed, jsclient.Message{Seq: s.lastSeq, Subject: m.Subject, Header: m.Header, Payload: m.Data, Stored: time.Now()})
 	return Notice{Due: time.Now().Add(delay).UnixMilli()}
 }
 
-func (s *memoryStorage) ScanToEnd(_ context.Context, _, filter string, from uint64, _, _ int) (got []streams.Message, _ error) {
+func (s *memoryStorage) ScanToEnd(_ context.Context, _, filter string, from uint64, _, _ int) (got []jsclient.Message, _ error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	pattern := regexp.MustCompile("^" + strings.NewReplacer(".", `\.`, "*", `[^.]+`, ">", ".+").Replace(filter) + "$")
@@ -59,7 +59,7 @@ func (s *memoryStorage) Count(ctx context.Context, stream, filter string, from u
 	return uint64(len(got)), err
 }
 
-func (s *memoryStorage) Next(ctx context.Context, stream, filter string, from uint64) (*streams.Message, error) {
+func (s *memoryStorage) Next(ctx context.Context, stream, filter string, from uint64) (*jsclient.Message, error) {
 	if got, _ := s.ScanToEnd(ctx, stream, filter, from, 0, 0); len(got) > 0 {
 		return &got[0], nil
 	}
@@ -84,7 +84,7 @@ func (s *memoryStorage) Store(_ context.Context, _ *project.Queue, out, _ []*pro
 func (s *memoryStorage) Remove(_ context.Context, _ string, seqs []uint64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.delayed = slices.DeleteFunc(s.delayed, func(m streams.Message) bool { return slices.Contains(seqs, m.Seq) })
+	s.delayed = slices.DeleteFunc(s.delayed, func(m jsclient.Message) bool { return slices.Contains(seqs, m.Seq) })
 	return nil
 }
 

@@ -7,7 +7,7 @@ import (
 
 	"dms/mapping/layout"
 	"dms/mapping/project"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -30,8 +30,8 @@ const (
 type Storage interface {
 	Info(ctx context.Context, stream string, request []byte) (jetstream.StreamInfo, error)
 	Count(ctx context.Context, stream, filter string, from uint64) (uint64, error)
-	Next(ctx context.Context, stream, filter string, from uint64) (*streams.Message, error)
-	ScanToEnd(ctx context.Context, stream, filter string, from uint64, batch, bytes int) ([]streams.Message, error)
+	Next(ctx context.Context, stream, filter string, from uint64) (*jsclient.Message, error)
+	ScanToEnd(ctx context.Context, stream, filter string, from uint64, batch, bytes int) ([]jsclient.Message, error)
 	Store(ctx context.Context, q *project.Queue, now, later []*project.Outgoing) error
 	Remove(ctx context.Context, stream string, seqs []uint64) error
 }
@@ -46,7 +46,7 @@ type Logger interface {
 func scan(ctx context.Context, s Storage, log Logger, filter string, from uint64, found func(*layout.DueMessage)) (last uint64, err error) {
 	for last = from - 1; ; {
 		got, err := s.ScanToEnd(ctx, layout.DelayStream, filter, last+1, readSize, readBytes)
-		if streams.NoStream(err) {
+		if jsclient.NoStream(err) {
 			return last, nil
 		}
 		if err != nil || len(got) == 0 {

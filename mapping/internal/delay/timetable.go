@@ -13,7 +13,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 const (
@@ -203,7 +203,7 @@ func (t *timetable) fetch(ctx context.Context, batch []*layout.DueMessage) error
 		return err
 	}
 	for _, d := range batch {
-		if i := slices.IndexFunc(got, func(m streams.Message) bool { return m.Seq == d.Seq }); d.Payload == nil && i >= 0 {
+		if i := slices.IndexFunc(got, func(m jsclient.Message) bool { return m.Seq == d.Seq }); d.Payload == nil && i >= 0 {
 			d.Header, d.Subject = got[i].Header, got[i].Subject
 			d.Payload = append([]byte{}, got[i].Payload...) // never nil, which means purged
 		}

@@ -7,7 +7,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/line"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Result is the result of an attempt to deliver one message.
@@ -32,7 +32,7 @@ type Batch struct {
 	ID       uint64 // of the lease
 	Kind     dms.Kind
 	Gen      uint32 // of the group
-	Messages []streams.Message
+	Messages []jsclient.Message
 
 	Results       []Result
 	Reasons       []string    // why a message did not reach the target; never contains message content
@@ -43,12 +43,12 @@ type Batch struct {
 }
 
 // NewBatch returns a batch whose messages are all Undelivered.
-func NewBatch(id uint64, kind dms.Kind, gen uint32, messages []streams.Message) *Batch {
+func NewBatch(id uint64, kind dms.Kind, gen uint32, messages []jsclient.Message) *Batch {
 	return &Batch{ID: id, Kind: kind, Gen: gen, Messages: messages, Results: make([]Result, len(messages)), Reasons: make([]string, len(messages))}
 }
 
 // remaining yields the Undelivered messages.
-func (b *Batch) remaining(yield func(int, streams.Message) bool) {
+func (b *Batch) remaining(yield func(int, jsclient.Message) bool) {
 	for i, m := range b.Messages {
 		if b.Results[i] == Undelivered && !yield(i, m) {
 			return

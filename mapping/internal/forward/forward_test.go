@@ -11,7 +11,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 	"golang.org/x/sync/semaphore"
@@ -36,7 +36,7 @@ func TestSlowFilterLeavesNodeSlotToOtherProjects(t *testing.T) {
 	slot.TryAcquire(1)
 	done := make(chan error, 1)
 	go func() {
-		done <- NewSlots(slot, nil).FilterBatch(ctx, Selector{subscription: policy}, NewBatch(1, dms.Live, 0, make([]streams.Message, 1)))
+		done <- NewSlots(slot, nil).FilterBatch(ctx, Selector{subscription: policy}, NewBatch(1, dms.Live, 0, make([]jsclient.Message, 1)))
 	}()
 	<-policy.started
 	if err := slot.Acquire(testkit.Context(t), 1); err != nil {
@@ -74,7 +74,7 @@ func (payloadPolicy) Matches(payload []byte) bool { return string(payload) == "y
 
 func TestForwardedCopiesAreFilteredButGetNoSecondHop(t *testing.T) {
 	forwarded := nats.Header{layout.HeaderForwarded: {"1"}}
-	messages := []streams.Message{{Seq: 1, Payload: []byte("no"), Header: forwarded}, {Seq: 2, Payload: []byte("yes"), Header: forwarded}}
+	messages := []jsclient.Message{{Seq: 1, Payload: []byte("no"), Header: forwarded}, {Seq: 2, Payload: []byte("yes"), Header: forwarded}}
 	for kind, want := range map[dms.Kind]dms.RoutingTotals{dms.Live: {Filtered: 1, DeadLettered: 1}, dms.Redriven: {DeadLettered: 2}} {
 		b, by, slots := NewBatch(1, kind, 0, messages), Selector{subscription: payloadPolicy{}}, NewSlots(NewNodeSlots(), nil)
 		release, err := slots.AcquireNode(t.Context())
@@ -110,7 +110,7 @@ func TestUnsignedMessagesStayInTheirGroup(t *testing.T) {
 		node := NewNodeSlots()
 		node.TryAcquire(1)
 		for keyError, want := range map[error]int{nil: 5, errors.New("no key"): 100} {
-			b := NewBatch(1, dms.Live, 0, make([]streams.Message, 100))
+			b := NewBatch(1, dms.Live, 0, make([]jsclient.Message, 100))
 			err := NewSlots(node, nil).SignBatch(t.Context(), Selector{subscription: slowSigner{keyError: keyError}}, b, nil)
 			if !errors.Is(err, keyError) || !slices.Equal(b.Results, slices.Repeat([]Result{Undelivered}, want)) {
 				t.Errorf("got %v and %v, want %v and %d undelivered messages", err, b.Results, keyError, want)

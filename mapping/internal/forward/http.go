@@ -6,13 +6,13 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // What delivery to HTTP targets shares with delivery to queues.
 
 // Published returns a live or redriven message as it was first stored.
-func Published(m streams.Message, kind dms.Kind) dms.Published {
+func Published(m jsclient.Message, kind dms.Kind) dms.Published {
 	original := dms.Published{ID: layout.IDOf(m), Sequence: m.Seq, Sent: layout.OriginOf(m), Payload: m.Payload}
 	if kind == dms.Redriven {
 		original.Sequence, _ = strconv.ParseUint(m.Header.Get(layout.HeaderSource), 10, 64) // 0 if unknown

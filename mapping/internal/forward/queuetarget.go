@@ -12,7 +12,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // attemptTimeout limits one attempt to find the target queue and store a batch.
@@ -184,6 +184,6 @@ func (t *QueueTarget) publish(ctx context.Context, to *project.Queue, out []*pro
 
 // CopyID returns the ID of a message's copy, which is the same for every attempt on any coordinator, and after a restore. It includes
 // the time because a restore reuses sequences, and the destination because all queues share the deduplication window of the delay stream.
-func CopyID(group dms.GroupID, gen uint32, kind dms.Kind, m streams.Message, to dms.QueueID) dms.MessageID {
+func CopyID(group dms.GroupID, gen uint32, kind dms.Kind, m jsclient.Message, to dms.QueueID) dms.MessageID {
 	return project.DerivedID(fmt.Appendf(nil, "forward\n%s\n%d\n%d\n%d\n%d\n%s", group, gen, kind, m.Seq, layout.FirstStored(m).UnixNano(), to))
 }

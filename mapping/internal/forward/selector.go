@@ -8,7 +8,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/filter"
 	"dms/mapping/layout"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // A Selector decides which messages a group gets, and in which format. The zero value passes all messages unchanged.
@@ -60,12 +60,12 @@ func (s Selector) Evaluate(ctx context.Context, m filter.Message, explain bool) 
 }
 
 // Filterable returns a message of a queue as a group's filter sees it.
-func Filterable(m streams.Message) filter.Message {
+func Filterable(m jsclient.Message) filter.Message {
 	return filter.Message{Sequence: m.Seq, ID: string(layout.IDOf(m)), Sent: layout.OriginOf(m), Labels: layout.SubjectLabels(m.Subject), Payload: m.Payload}
 }
 
 // matches reports whether the group gets a message. It gets those that its filter cannot evaluate, so that they are not lost.
-func (s Selector) matches(ctx context.Context, m streams.Message) (bool, error) {
+func (s Selector) matches(ctx context.Context, m jsclient.Message) (bool, error) {
 	v, err := s.Evaluate(ctx, Filterable(m), false)
 	if err = cmp.Or(err, context.Cause(ctx)); err != nil {
 		return false, err
@@ -77,7 +77,7 @@ func (s Selector) matches(ctx context.Context, m streams.Message) (bool, error) 
 }
 
 // render returns the copy of a message for a queue of the given mode.
-func (s Selector) render(m streams.Message, kind dms.Kind, target dms.Mode) (dms.Message, error) {
+func (s Selector) render(m jsclient.Message, kind dms.Kind, target dms.Mode) (dms.Message, error) {
 	out := dms.Message{Payload: m.Payload, Trace: layout.TraceOf(m)}
 	switch {
 	case s.subscription != nil:

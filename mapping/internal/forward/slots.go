@@ -7,7 +7,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/internal/cores"
 	"dms/tenancy"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"golang.org/x/sync/semaphore"
 )
@@ -77,7 +77,7 @@ func acquire(ctx context.Context, slots *semaphore.Weighted) (release func(), er
 
 // FilterPrefix evaluates the first n messages: all of them unless that takes too long, and at least one. It returns the
 // sequences of those that do not match.
-func (s *Slots) FilterPrefix(ctx context.Context, by Selector, all []streams.Message) (n int, rejected map[uint64]bool, err error) {
+func (s *Slots) FilterPrefix(ctx context.Context, by Selector, all []jsclient.Message) (n int, rejected map[uint64]bool, err error) {
 	if len(all) == 0 || by.passesAll() {
 		return len(all), nil, nil
 	}
@@ -92,7 +92,7 @@ func (s *Slots) FilterPrefix(ctx context.Context, by Selector, all []streams.Mes
 
 // filterSome evaluates messages for one time slice, at least the first, and returns the rest. It adds the sequences of
 // those that do not match to rejected.
-func (s *Slots) filterSome(ctx context.Context, by Selector, all []streams.Message, rejected map[uint64]bool) (rest []streams.Message, err error) {
+func (s *Slots) filterSome(ctx context.Context, by Selector, all []jsclient.Message, rejected map[uint64]bool) (rest []jsclient.Message, err error) {
 	if err := s.filter.Acquire(ctx, 1); err != nil {
 		return all, err
 	}

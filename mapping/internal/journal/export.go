@@ -10,7 +10,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // exportAttempts limits how often Export continues because a snapshot replaced pages that it had not read yet.
@@ -18,7 +18,7 @@ const exportAttempts = 20
 
 // Export passes the pages of all the project's journals to take, and returns the last sequence. Each journal is complete as
 // of some moment after the call began, and may include obsolete pages.
-func Export(ctx context.Context, p *project.Project, take func([]streams.Message) error) (last uint64, err error) {
+func Export(ctx context.Context, p *project.Project, take func([]jsclient.Message) error) (last uint64, err error) {
 	chains := make(map[string]*chain)
 	for range exportAttempts {
 		ids, end, err := Queues(ctx, p)
@@ -62,7 +62,7 @@ func allComplete(ctx context.Context, p *project.Project, ids []dms.QueueID, cha
 		if c := chains[subjectOf(id)]; c != nil && !c.broken {
 			continue
 		}
-		if _, err := p.PresentInfo(ctx, id); !streams.NoStream(err) {
+		if _, err := p.PresentInfo(ctx, id); !jsclient.NoStream(err) {
 			return false, err
 		}
 	}
@@ -75,7 +75,7 @@ type chain struct {
 	broken bool   // a page is missing after the latest snapshot
 }
 
-func (c *chain) add(m streams.Message) error {
+func (c *chain) add(m jsclient.Message) error {
 	var p struct { // decoding the operations would be wasted work
 		After    uint64 `json:"after"`
 		Part     int    `json:"part"`

@@ -9,7 +9,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/panics"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // listConcurrency is how many last pages are read at once. Concurrent reads share system calls and wakeups.
@@ -17,8 +17,8 @@ const listConcurrency = 16
 
 // Queues returns the project's queues that have a journal, and the last sequence of the journals' stream.
 func Queues(ctx context.Context, p *project.Project) (ids []dms.QueueID, end uint64, err error) {
-	info, err := p.Info(ctx, layout.GroupsStream, streams.JSON(map[string]any{"subjects_filter": layout.JournalPrefix + "*"}))
-	if streams.NoStream(err) {
+	info, err := p.Info(ctx, layout.GroupsStream, jsclient.JSON(map[string]any{"subjects_filter": layout.JournalPrefix + "*"}))
+	if jsclient.NoStream(err) {
 		return nil, 0, nil
 	}
 	for subject := range info.State.Subjects {

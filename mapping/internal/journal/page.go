@@ -7,7 +7,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/line"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 const (
@@ -92,7 +92,7 @@ func splitPages(lines map[string][]line.Op, header Page) []Page {
 	add := func(name string, o line.Op) {
 		n := 200 + 24*(len(o.Seqs)+len(o.Keys)+2*len(o.Runs)+2*len(o.Longer))
 		if o.Reason != "" {
-			n += len(streams.JSON(o.Reason))
+			n += len(jsclient.JSON(o.Reason))
 		}
 		if size += n; size > maxPage {
 			header.Part++

@@ -8,7 +8,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/line"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 func TestLargestStateFitsIntoOneAtomicBatch(t *testing.T) {
@@ -23,7 +23,7 @@ func TestLargestStateFitsIntoOneAtomicBatch(t *testing.T) {
 	pages := splitPages(map[string][]line.Op{"a": ops}, Page{})
 	var runs []line.Run
 	for _, p := range pages {
-		if size := len(streams.JSON(p)); size > layout.FormerMaxStored {
+		if size := len(jsclient.JSON(p)); size > layout.FormerMaxStored {
 			t.Errorf("page %d has %d bytes", p.Part, size)
 		}
 		for _, o := range p.Lines["a"] {

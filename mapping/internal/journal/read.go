@@ -10,7 +10,7 @@ import (
 	"dms/mapping/dms"
 	"dms/mapping/layout"
 	"dms/mapping/project"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 const (
@@ -26,7 +26,7 @@ var errMissingPage = errors.New("a page of the journal is missing")
 // LastPage reads the last page of a queue's journal from the stream's leader. The sequence is 0 if there is none.
 func LastPage(ctx context.Context, p *project.Project, queue dms.QueueID) (last Page, seq uint64, err error) {
 	m, err := p.Find(ctx, layout.GroupsStream, map[string]any{"last_by_subj": subjectOf(queue)})
-	if streams.Absent(err) {
+	if jsclient.Absent(err) {
 		return Page{}, 0, nil
 	}
 	if err != nil {
@@ -46,7 +46,7 @@ func Read(ctx context.Context, p *project.Project, queue dms.QueueID, known uint
 		}
 		pages, err = newReader(p, queue, last.snapshotSeq(seq), seq).readAll(ctx)
 		retry := errors.Is(err, errMissingPage) || errors.Is(err, ErrFenced)
-		if !retry || time.Now().After(end) || !streams.Sleep(ctx, streams.FirstPause) {
+		if !retry || time.Now().After(end) || !jsclient.Sleep(ctx, jsclient.FirstPause) {
 			return pages, seq, err
 		}
 	}
@@ -55,9 +55,9 @@ func Read(ctx context.Context, p *project.Project, queue dms.QueueID, known uint
 // source is the stream that holds the journals.
 type source interface {
 	// Scan reads from the nearest replica, which answers even if it lags or is corrupt.
-	Scan(ctx context.Context, stream, filter string, from uint64, batch, bytes int) ([]streams.Message, error)
+	Scan(ctx context.Context, stream, filter string, from uint64, batch, bytes int) ([]jsclient.Message, error)
 	// Next reads one message from the leader.
-	Next(ctx context.Context, stream, filter string, from uint64) (*streams.Message, error)
+	Next(ctx context.Context, stream, filter string, from uint64) (*jsclient.Message, error)
 }
 
 // reader reads a journal once, from a snapshot up to a known page.
@@ -109,7 +109,7 @@ func (r *reader) addFromLeader(ctx context.Context) error {
 }
 
 // add appends pages up to the first gap.
-func (r *reader) add(batch ...streams.Message) error {
+func (r *reader) add(batch ...jsclient.Message) error {
 	for _, m := range batch {
 		if m.Seq > r.end {
 			return ErrFenced

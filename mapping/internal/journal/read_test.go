@@ -7,16 +7,16 @@ import (
 	"slices"
 	"testing"
 
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // laggingSource has a complete leader, and a replica with only some of the pages.
 type laggingSource struct {
-	pages   []streams.Message
+	pages   []jsclient.Message
 	replica int // a bit for each page, the first one lowest
 }
 
-func (s laggingSource) Scan(_ context.Context, _, _ string, from uint64, _, _ int) (got []streams.Message, _ error) {
+func (s laggingSource) Scan(_ context.Context, _, _ string, from uint64, _, _ int) (got []jsclient.Message, _ error) {
 	for i, m := range s.pages {
 		if m.Seq >= from && s.replica>>i&1 == 1 {
 			got = append(got, m)
@@ -25,8 +25,8 @@ func (s laggingSource) Scan(_ context.Context, _, _ string, from uint64, _, _ in
 	return got, nil
 }
 
-func (s laggingSource) Next(_ context.Context, _, _ string, from uint64) (*streams.Message, error) {
-	if i := slices.IndexFunc(s.pages, func(m streams.Message) bool { return m.Seq >= from }); i >= 0 {
+func (s laggingSource) Next(_ context.Context, _, _ string, from uint64) (*jsclient.Message, error) {
+	if i := slices.IndexFunc(s.pages, func(m jsclient.Message) bool { return m.Seq >= from }); i >= 0 {
 		return &s.pages[i], nil
 	}
 	return nil, nil
@@ -34,9 +34,9 @@ func (s laggingSource) Next(_ context.Context, _, _ string, from uint64) (*strea
 
 func TestPagesMissingOnReplicaAreReadFromLeader(t *testing.T) {
 	want := []Page{{Snapshot: true, After: 1}, {Snapshot: true, Part: 1}, {After: 3, From: 2}, {Part: 1, From: 2}, {After: 5, From: 2}}
-	var stored []streams.Message
+	var stored []jsclient.Message
 	for i, p := range want {
-		stored = append(stored, streams.Message{Seq: uint64(2 + i), Payload: streams.JSON(p)})
+		stored = append(stored, jsclient.Message{Seq: uint64(2 + i), Payload: jsclient.JSON(p)})
 	}
 	for replica := range 1 << len(stored) {
 		corrupt := false

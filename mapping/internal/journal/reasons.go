@@ -2,7 +2,7 @@ package journal
 
 import (
 	"dms/mapping/line"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Failure reasons are the only content of a journal that a client can inflate, and the only optional content. A
@@ -36,7 +36,7 @@ func reasonSize(o line.Op) int {
 	if o.Reason == "" {
 		return 0
 	}
-	return reasonOverhead + len(streams.JSON(o.Reason))
+	return reasonOverhead + len(jsclient.JSON(o.Reason))
 }
 
 // reasonBytes returns the size of the reasons, but stops counting above maxReasonBytes.

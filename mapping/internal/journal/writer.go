@@ -10,7 +10,7 @@ import (
 	"dms/mapping/line"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -74,7 +74,7 @@ func (w *Writer) Claim(ctx context.Context, last Page, seq uint64) error {
 // last write began before the claim, so ExclusiveFor since the claim is enough.
 func (w *Writer) TakeOver(ctx context.Context, predecessorMayServe bool) ([]Page, error) {
 	pages, err := w.awaitPages(ctx)
-	if err == nil && predecessorMayServe && !streams.Sleep(ctx, ExclusiveFor-time.Since(w.claimed)) {
+	if err == nil && predecessorMayServe && !jsclient.Sleep(ctx, ExclusiveFor-time.Since(w.claimed)) {
 		err = context.Cause(ctx)
 	}
 	return pages, err
@@ -92,7 +92,7 @@ func (w *Writer) awaitPages(ctx context.Context) ([]Page, error) {
 			w.project.Host.Damaged()
 			return nil, errcode.Wrap(errcode.Unavailable, err)
 		}
-		if !streams.Sleep(ctx, streams.FirstPause) {
+		if !jsclient.Sleep(ctx, jsclient.FirstPause) {
 			return nil, context.Cause(ctx)
 		}
 	}
@@ -140,7 +140,7 @@ func (w *Writer) put(ctx context.Context, pages []Page, snapshot bool) error {
 		if !snapshot {
 			p.From = w.snapshot
 		}
-		all[i] = &nats.Msg{Subject: subject, Data: streams.JSON(p), Header: nats.Header{}}
+		all[i] = &nats.Msg{Subject: subject, Data: jsclient.JSON(p), Header: nats.Header{}}
 		bytes += len(all[i].Data)
 	}
 	all[0].Header.Set(jetstream.ExpectedLastSubjSeqHeader, strconv.FormatUint(w.last, 10))
@@ -165,14 +165,14 @@ func (w *Writer) put(ctx context.Context, pages []Page, snapshot bool) error {
 func (w *Writer) store(ctx context.Context, all []*nats.Msg) (uint64, error) {
 	c := w.project.Calls.Expect()
 	defer c.Forget()
-	for backoff := streams.NewBackoff(streams.FirstPause/4, 2*streams.FirstPause); ; { // retries add load to slow storage
+	for backoff := jsclient.NewBackoff(jsclient.FirstPause/4, 2*jsclient.FirstPause); ; { // retries add load to slow storage
 		ack, err := w.publish(ctx, c, all)
 		switch {
 		case err == nil:
 			return ack.Sequence, nil
 		case ctx.Err() != nil:
 			return 0, context.Cause(ctx)
-		case !streams.WrongSequence(err):
+		case !jsclient.WrongSequence(err):
 			w.project.LimitedLog.Warn(ctx, "failed to write the consumer-group journal; retrying", project.ErrAttr(err))
 		default:
 			// Either another node has written, or an earlier attempt was stored or is about to be.
@@ -197,15 +197,15 @@ func (w *Writer) store(ctx context.Context, all []*nats.Msg) (uint64, error) {
 }
 
 // publish makes one attempt, and waits for the reply to this or an earlier attempt.
-func (w *Writer) publish(ctx context.Context, c *streams.Call, all []*nats.Msg) (ack streams.Ack, err error) {
+func (w *Writer) publish(ctx context.Context, c *jsclient.Call, all []*nats.Msg) (ack jsclient.Ack, err error) {
 	if len(all) > 1 { // a batch takes much longer than a single page, and an early retry would slow it further
-		ctx, cancel := context.WithTimeout(ctx, streams.AttemptFor+time.Duration(len(all))*timePerPage)
+		ctx, cancel := context.WithTimeout(ctx, jsclient.AttemptFor+time.Duration(len(all))*timePerPage)
 		defer cancel()
 		if err = c.PutTogether(all); err == nil {
 			err = c.Committed(ctx, &ack)
 		}
 		if err != nil {
-			streams.Sleep(ctx, streams.LongestPause)
+			jsclient.Sleep(ctx, jsclient.LongestPause)
 		}
 		return ack, err
 	}

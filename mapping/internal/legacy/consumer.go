@@ -11,7 +11,7 @@ import (
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -76,14 +76,14 @@ func readConsumer(ctx context.Context, p *project.Project, q *project.Queue, at 
 func findConsumer(ctx context.Context, name string, get func() (jetstream.ConsumerInfo, error), list func() ([]string, error)) (info jetstream.ConsumerInfo, found bool, err error) {
 	for {
 		info, err = get()
-		if streams.Code(err) != streams.CodeNoConsumer {
+		if jsclient.Code(err) != jsclient.CodeNoConsumer {
 			return info, err == nil, err
 		}
 		names, err := list()
 		if err != nil || !slices.Contains(names, name) {
 			return info, false, err
 		}
-		if !streams.Sleep(ctx, streams.FirstPause) {
+		if !jsclient.Sleep(ctx, jsclient.FirstPause) {
 			return info, false, context.Cause(ctx)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/mapping/line"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -18,7 +18,7 @@ func TestConsumerIsFoundBeforeItIsLoaded(t *testing.T) {
 		requests := 0
 		get := func() (jetstream.ConsumerInfo, error) {
 			if requests++; requests == 1 || !exists {
-				return jetstream.ConsumerInfo{}, &jetstream.APIError{ErrorCode: streams.CodeNoConsumer}
+				return jetstream.ConsumerInfo{}, &jetstream.APIError{ErrorCode: jsclient.CodeNoConsumer}
 			}
 			return jetstream.ConsumerInfo{Name: "c"}, nil
 		}

@@ -7,7 +7,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 )
@@ -60,7 +60,7 @@ type Load struct {
 }
 
 // AnnounceLoad sends this node's load to all nodes.
-func (c *Client) AnnounceLoad(l Load) { _ = c.calls.Conn.Publish(loadSubject, streams.JSON(l)) }
+func (c *Client) AnnounceLoad(l Load) { _ = c.calls.Conn.Publish(loadSubject, jsclient.JSON(l)) }
 
 // OnLoad calls f for each AnnounceLoad, including this node's own.
 func (c *Client) OnLoad(f func(Load)) (*nats.Subscription, error) {

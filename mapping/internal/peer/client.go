@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"dms/mapping/dms"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 )
@@ -14,7 +14,7 @@ import (
 // A Client sends requests to other nodes. It is safe for concurrent use.
 type Client struct {
 	base  context.Context // ends when this node stops
-	calls *streams.Client
+	calls *jsclient.Client
 
 	// mu guards watched. No other lock is taken under it.
 	mu      sync.Mutex
@@ -23,7 +23,7 @@ type Client struct {
 
 // NewClient returns the client of the named node. The caller closes it.
 func NewClient(base context.Context, conn *nats.Conn, node string) (*Client, error) {
-	calls, err := streams.NewClient(conn, Subject(node)+responseInfix, nil)
+	calls, err := jsclient.NewClient(conn, Subject(node)+responseInfix, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -11,7 +11,7 @@ import (
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 )
@@ -43,7 +43,7 @@ func TestErrorsCrossNodes(t *testing.T) {
 }
 
 func TestLoadKeepsItsReleasedFormat(t *testing.T) {
-	if got := loadSubject + " " + string(streams.JSON(Load{"n", 3})); got != `node.homes {"node":"n","homes":3}` {
+	if got := loadSubject + " " + string(jsclient.JSON(Load{"n", 3})); got != `node.homes {"node":"n","homes":3}` {
 		t.Error(got)
 	}
 }

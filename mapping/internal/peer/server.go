@@ -7,7 +7,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/tenancy"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 )
@@ -39,7 +39,7 @@ const (
 	// exchangeCost is the approximate heap size of an exchange, in bytes.
 	exchangeCost = 500
 	// retryWindow is how long after its first attempt a request can be retried.
-	retryWindow = streams.HoldFor + responseTimeout
+	retryWindow = jsclient.HoldFor + responseTimeout
 )
 
 // NewServer returns a server that sends its responses with publish. The handler must not block, and may respond later.

@@ -6,7 +6,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -68,16 +68,16 @@ func (c Consumer) Delete(ctx context.Context) { _ = c.JS.DeleteConsumer(ctx, c.S
 // Reset makes the consumer continue at seq, and returns how many messages it has from there on. It retries quickly,
 // because a new consumer may miss the first request.
 func (c Consumer) Reset(ctx context.Context, seq uint64) (pending uint64, err error) {
-	for timeout := 100 * time.Millisecond; timeout < streams.AttemptFor && ctx.Err() == nil; timeout *= 2 {
+	for timeout := 100 * time.Millisecond; timeout < jsclient.AttemptFor && ctx.Err() == nil; timeout *= 2 {
 		attempt, cancel := context.WithTimeout(ctx, timeout)
 		var reply *nats.Msg
-		if reply, err = c.Conn.RequestWithContext(attempt, c.api("RESET"), streams.JSON(map[string]uint64{"seq": seq})); err != nil {
+		if reply, err = c.Conn.RequestWithContext(attempt, c.api("RESET"), jsclient.JSON(map[string]uint64{"seq": seq})); err != nil {
 			<-attempt.Done()
 		}
 		cancel()
 		if err == nil {
 			var info jetstream.ConsumerInfo
-			err = streams.Reply(reply, &info)
+			err = jsclient.Reply(reply, &info)
 			return info.NumPending, err
 		}
 	}

@@ -7,7 +7,7 @@ import (
 
 	"dms/mapping/dms"
 	"dms/mapping/layout"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 )
@@ -17,7 +17,7 @@ const Expiry = 30 * time.Second
 
 // Result is what a pull delivered until it ended or the consumer had no more messages.
 type Result struct {
-	Messages    []streams.Message
+	Messages    []jsclient.Message
 	Delivery    uint64 // consumer sequence of the last message
 	Pending     uint64 // number of messages behind it
 	Redelivered bool   // the consumer's ack wait expired for some messages; they are omitted
@@ -64,7 +64,7 @@ func (p *Puller) PullOne() { p.request(1, 2*layout.MaxStored) }
 
 func (p *Puller) request(batch, bytes int64) {
 	p.limit.Store(bytes)
-	request := streams.JSON(map[string]int64{"batch": batch, "max_bytes": bytes, "expires": int64(Expiry)})
+	request := jsclient.JSON(map[string]int64{"batch": batch, "max_bytes": bytes, "expires": int64(Expiry)})
 	_ = p.consumer.Conn.PublishRequest(p.consumer.api("MSG.NEXT"), p.sub.Subject, request)
 }
 
@@ -95,7 +95,7 @@ func (p *Puller) collect(m *nats.Msg) {
 		p.got.Redelivered = true
 		return
 	}
-	p.got.Messages = append(p.got.Messages, streams.Message{
+	p.got.Messages = append(p.got.Messages, jsclient.Message{
 		Seq: meta.Sequence.Stream, Subject: m.Subject, Header: m.Header, Stored: meta.Timestamp.UTC(), Payload: m.Data,
 	})
 }

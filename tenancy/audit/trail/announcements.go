@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -58,9 +58,9 @@ func (a *announcements) forget() {
 }
 
 // recordAt returns the record at a sequence, if it is among those that were announced last.
-func (a *announcements) recordAt(sequence uint64) (m streams.Message, ok bool) {
+func (a *announcements) recordAt(sequence uint64) (m jsclient.Message, ok bool) {
 	if one := a.kept[sequence%announcementsKept].Load(); one != nil && one.sequence == sequence {
-		return streams.Message{Seq: sequence, Header: one.header, Payload: one.data}, true
+		return jsclient.Message{Seq: sequence, Header: one.header, Payload: one.data}, true
 	}
 	return m, false
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/tenancy/audit"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
@@ -80,7 +80,7 @@ func (l *projectTrail) append(ctx context.Context, p *pendingRecord) error {
 			if errors.Is(err, errOtherWriter) {
 				break
 			}
-			if streams.WrongSequence(err) {
+			if jsclient.WrongSequence(err) {
 				err = l.yield(ctx, p.sealed.after)
 			}
 			if err != nil {
@@ -98,7 +98,7 @@ func (l *projectTrail) append(ctx context.Context, p *pendingRecord) error {
 // yield waits for the records of another node that has taken the place behind a sequence. Until they are stored they cannot be
 // read, and every attempt would be refused again. If they are not announced, the end has to be read.
 func (l *projectTrail) yield(ctx context.Context, after uint64) error {
-	l.endKnown = l.announced.Load().await(ctx, after, min(2*l.writeTook+streams.FirstPause, longestYield))
+	l.endKnown = l.announced.Load().await(ctx, after, min(2*l.writeTook+jsclient.FirstPause, longestYield))
 	return context.Cause(ctx)
 }
 
@@ -129,7 +129,7 @@ func (l *projectTrail) tryAppend(ctx context.Context, p *pendingRecord) error {
 	l.endKnown = false // until JetStream has confirmed the records
 	begun := time.Now()
 	if err := publish(ctx, l.account, p.sealed); err != nil {
-		if streams.Code(err) == streams.CodeNoBatches {
+		if jsclient.Code(err) == jsclient.CodeNoBatches {
 			l.streamMade = false // its configuration is looked at again
 		}
 		return err
@@ -203,19 +203,19 @@ func (l *projectTrail) learnOutcome(ctx context.Context, b *sealedBatch) error {
 }
 
 // storedAt returns the record at a sequence that is not behind the end. It is empty if it has expired.
-func (l *projectTrail) storedAt(ctx context.Context, sequence uint64) (streams.Message, error) {
+func (l *projectTrail) storedAt(ctx context.Context, sequence uint64) (jsclient.Message, error) {
 	if m, ok := l.announced.Load().recordAt(sequence); ok {
 		return m, nil
 	}
 	m, err := l.account.GetStored(ctx, streamName, sequence)
-	if streams.Code(err) == streams.CodeNoMessage {
-		return streams.Message{Seq: sequence}, nil
+	if jsclient.Code(err) == jsclient.CodeNoMessage {
+		return jsclient.Message{Seq: sequence}, nil
 	}
 	return m, err
 }
 
 // publish stores a batch if the stream ends just before its place.
-func publish(ctx context.Context, a *streams.Account, b *sealedBatch) error {
+func publish(ctx context.Context, a *jsclient.Account, b *sealedBatch) error {
 	all := b.records
 	all[0].Header.Set(jetstream.ExpectedLastSeqHeader, strconv.FormatUint(b.after, 10))
 	if len(all) > 1 {

@@ -12,7 +12,7 @@ import (
 
 	"dms/tenancy"
 	"dms/tenancy/audit"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 )
@@ -70,7 +70,7 @@ type run struct {
 
 // otherNodes is the line to the other nodes.
 type otherNodes struct {
-	calls *streams.Client
+	calls *jsclient.Client
 	sub   *nats.Subscription
 
 	mu     sync.Mutex
@@ -85,7 +85,7 @@ func randomID() string { return strconv.FormatUint(rand.Uint64(), 36) }
 func (t *Trail) joinNodes(conn *nats.Conn) (err error) {
 	n := &otherNodes{}
 	// A writer that has hung answers late, perhaps to the next life of this node.
-	if n.calls, err = streams.NewClient(conn, writerPrefix+t.o.Node+answersInfix+randomID()+".", nil); err != nil {
+	if n.calls, err = jsclient.NewClient(conn, writerPrefix+t.o.Node+answersInfix+randomID()+".", nil); err != nil {
 		return err
 	}
 	t.nodes = n
@@ -161,7 +161,7 @@ func (l *projectTrail) handOver(ctx context.Context, p *pendingRecord, w *announ
 	defer cancel()
 	h := handover{ID: randomID(), Project: l.project, After: w.sequence, Record: p.record}
 	var answer *nats.Msg
-	c, err := l.t.nodes.calls.Start(&nats.Msg{Subject: writerPrefix + w.writer(), Data: streams.JSON(h)})
+	c, err := l.t.nodes.calls.Start(&nats.Msg{Subject: writerPrefix + w.writer(), Data: jsclient.JSON(h)})
 	if err == nil {
 		answer, err = c.Wait(ctx)
 	}
@@ -198,7 +198,7 @@ func (l *projectTrail) findUnanswered(ctx context.Context, p *pendingRecord) err
 }
 
 // recordsBehind returns at least the record behind a sequence, which is not the end, and perhaps those that follow it without a gap.
-func (l *projectTrail) recordsBehind(ctx context.Context, sequence uint64) ([]streams.Message, error) {
+func (l *projectTrail) recordsBehind(ctx context.Context, sequence uint64) ([]jsclient.Message, error) {
 	if l.end.sequence-sequence > announcementsKept {
 		got, err := l.account.Scan(ctx, streamName, subject, sequence+1, handoverReach, handoverReach<<10)
 		if err == nil && len(got) > 0 && got[len(got)-1].Seq == sequence+uint64(len(got)) {
@@ -206,5 +206,5 @@ func (l *projectTrail) recordsBehind(ctx context.Context, sequence uint64) ([]st
 		}
 	}
 	m, err := l.storedAt(ctx, sequence+1)
-	return []streams.Message{m}, err
+	return []jsclient.Message{m}, err
 }

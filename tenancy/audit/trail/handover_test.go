@@ -14,7 +14,7 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/tenancy"
 	"dms/tenancy/audit"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -216,7 +216,7 @@ func TestARecordIsStoredByItsNodeWhenTheWriterHasEnded(t *testing.T) {
 
 func TestARecordOfALaterVersionIsLeftToItsNode(t *testing.T) {
 	n := newTwoNodes(t)
-	question := string(streams.JSON(handover{ID: "1", Project: n.project, After: uint64(n.written), Record: change(n.written)}))
+	question := string(jsclient.JSON(handover{ID: "1", Project: n.project, After: uint64(n.written), Record: change(n.written)}))
 	later := strings.Replace(question, `"record":{`, `"record":{"mood":"fine",`, 1)
 	if !json.Valid([]byte(later)) || later == question {
 		t.Fatal(later)

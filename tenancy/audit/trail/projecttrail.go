@@ -10,7 +10,7 @@ import (
 
 	"dms/tenancy"
 	"dms/tenancy/audit"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -29,12 +29,12 @@ type projectTrail struct {
 	announced atomic.Pointer[announcements] // to the latest connection
 
 	// The fields below belong to whoever has taken the value out of lock.
-	account    *streams.Account // nil without a connection
-	streamMade bool             // the stream is known to exist, and waits for no upgrade
-	batches    bool             // it takes several records at once
-	refreshed  time.Time        // when the latest successful read of the end began
-	writeTook  time.Duration    // the latest one that succeeded
-	endKnown   bool             // end is up to date, unless another node has written since
+	account    *jsclient.Account // nil without a connection
+	streamMade bool              // the stream is known to exist, and waits for no upgrade
+	batches    bool              // it takes several records at once
+	refreshed  time.Time         // when the latest successful read of the end began
+	writeTook  time.Duration     // the latest one that succeeded
+	endKnown   bool              // end is up to date, unless another node has written since
 	end        chainEnd
 	run        run // the latest
 }
@@ -144,7 +144,7 @@ func (l *projectTrail) refresh(ctx context.Context) error {
 	}
 	l.announced.Load().forget() // the stream may be another one by now
 	end, err := l.readEnd(ctx)
-	if streams.NoStream(err) {
+	if jsclient.NoStream(err) {
 		l.streamMade = false // the account was deleted and made again
 	}
 	if err != nil {
@@ -156,13 +156,13 @@ func (l *projectTrail) refresh(ctx context.Context) error {
 
 func (l *projectTrail) readEnd(ctx context.Context) (chainEnd, error) {
 	m, err := l.account.Find(ctx, streamName, map[string]any{"last_by_subj": subject})
-	if streams.Code(err) == streams.CodeNoMessage { // nothing was written yet, or all has expired
+	if jsclient.Code(err) == jsclient.CodeNoMessage { // nothing was written yet, or all has expired
 		var last uint64
 		if _, last, err = bounds(ctx, l.account); err != nil || last == 0 {
 			return chainEnd{}, err
 		}
 		// Another node may have written the last record between the two questions.
-		if m, err = l.account.Get(ctx, streamName, last); streams.Code(err) == streams.CodeNoMessage {
+		if m, err = l.account.Get(ctx, streamName, last); jsclient.Code(err) == jsclient.CodeNoMessage {
 			return chainEnd{sequence: last}, nil
 		}
 	}

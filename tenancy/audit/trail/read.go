@@ -8,7 +8,7 @@ import (
 
 	"dms/tenancy"
 	"dms/tenancy/audit"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 )
 
 const (
@@ -28,7 +28,7 @@ const (
 // project has no trail, the page is empty.
 func (t *Trail) Page(ctx context.Context, project tenancy.ProjectID, q audit.Query) (audit.Page, error) {
 	var page audit.Page
-	err := t.withBounds(ctx, project, func(ctx context.Context, l *projectTrail, account *streams.Account, first, last uint64) (err error) {
+	err := t.withBounds(ctx, project, func(ctx context.Context, l *projectTrail, account *jsclient.Account, first, last uint64) (err error) {
 		page, err = l.page(ctx, account, q, first, last)
 		return err
 	})
@@ -41,7 +41,7 @@ func (t *Trail) Page(ctx context.Context, project tenancy.ProjectID, q audit.Que
 // Verify checks the whole chain of the project's trail.
 func (t *Trail) Verify(ctx context.Context, project tenancy.ProjectID) (audit.Report, error) {
 	var report audit.Report
-	err := t.withBounds(ctx, project, func(ctx context.Context, l *projectTrail, account *streams.Account, first, last uint64) error {
+	err := t.withBounds(ctx, project, func(ctx context.Context, l *projectTrail, account *jsclient.Account, first, last uint64) error {
 		v := l.chain.Verify()
 		for at := first; at <= last && last > 0; {
 			some, err := nextBlock(ctx, account, at, last)
@@ -73,13 +73,13 @@ func (t *Trail) Verify(ctx context.Context, project tenancy.ProjectID) (audit.Re
 
 // withBounds calls f with the first and the last sequence of the trail. Other nodes can write while f
 // reads.
-func (t *Trail) withBounds(ctx context.Context, project tenancy.ProjectID, f func(ctx context.Context, l *projectTrail, account *streams.Account, first, last uint64) error) error {
+func (t *Trail) withBounds(ctx context.Context, project tenancy.ProjectID, f func(ctx context.Context, l *projectTrail, account *jsclient.Account, first, last uint64) error) error {
 	l, err := t.acquire(project)
 	if err != nil {
 		return err
 	}
 	defer t.release(l)
-	var account *streams.Account
+	var account *jsclient.Account
 	var first, last uint64
 	err = t.with(ctx, project, func(ctx context.Context, l *projectTrail) error {
 		return retry(ctx, func(ctx context.Context) error {
@@ -89,7 +89,7 @@ func (t *Trail) withBounds(ctx context.Context, project tenancy.ProjectID, f fun
 			account = l.account
 			var err error
 			first, last, err = bounds(ctx, account)
-			if streams.NoStream(err) {
+			if jsclient.NoStream(err) {
 				l.streamMade = false
 			}
 			return err
@@ -103,7 +103,7 @@ func (t *Trail) withBounds(ctx context.Context, project tenancy.ProjectID, f fun
 
 // nextBlock reads the next records, up to the sequence last, which the leader has. A replica that is
 // behind is asked again. The result is empty if the records are missing.
-func nextBlock(ctx context.Context, account *streams.Account, from, last uint64) (some []streams.Message, err error) {
+func nextBlock(ctx context.Context, account *jsclient.Account, from, last uint64) (some []jsclient.Message, err error) {
 	tries := 0
 	err = retry(ctx, func(ctx context.Context) error {
 		some, err = account.Scan(ctx, streamName, subject, from, int(min(blockSize, last-from+1)), blockSize*maxRecord)
@@ -123,7 +123,7 @@ func nextBlock(ctx context.Context, account *streams.Account, from, last uint64)
 }
 
 // wholeBlock is nextBlock, but continues where a lagging replica's response ends. A page that is read backwards would skip the rest.
-func wholeBlock(ctx context.Context, account *streams.Account, from, last uint64) (all []streams.Message, err error) {
+func wholeBlock(ctx context.Context, account *jsclient.Account, from, last uint64) (all []jsclient.Message, err error) {
 	for from <= last && len(all) < blockSize {
 		some, err := nextBlock(ctx, account, from, last)
 		if err != nil || len(some) == 0 {
@@ -134,7 +134,7 @@ func wholeBlock(ctx context.Context, account *streams.Account, from, last uint64
 	return all, nil
 }
 
-func (l *projectTrail) page(ctx context.Context, account *streams.Account, q audit.Query, first, last uint64) (page audit.Page, err error) {
+func (l *projectTrail) page(ctx context.Context, account *jsclient.Account, q audit.Query, first, last uint64) (page audit.Page, err error) {
 	end := first // the last record that the query can reach
 	if q.OldestFirst {
 		first, end = max(first, q.After+1), last
@@ -177,7 +177,7 @@ func (l *projectTrail) page(ctx context.Context, account *streams.Account, q aud
 
 // openSelected returns the record if the query selects it. A record that was tampered with is left
 // out here; Verify reports it.
-func (l *projectTrail) openSelected(m streams.Message, q audit.Query) (audit.Entry, bool) {
+func (l *projectTrail) openSelected(m jsclient.Message, q audit.Query) (audit.Entry, bool) {
 	e, _, err := l.chain.Open(m.Seq, m.Payload)
 	if err != nil || !q.Selects(e.Record) {
 		return audit.Entry{}, false

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/tenancy"
-	"dms/tenancy/streams"
+	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -47,13 +47,13 @@ func streamConfig(keep time.Duration) jetstream.StreamConfig {
 }
 
 // openAccount takes over a connection to the account of a project.
-func openAccount(conn *nats.Conn) (*streams.Account, error) {
-	return streams.Open(conn, nil, func(string) string { return "" })
+func openAccount(conn *nats.Conn) (*jsclient.Account, error) {
+	return jsclient.Open(conn, nil, func(string) string { return "" })
 }
 
 // bounds returns the first and the last sequence of the stream, as its leader knows them.
 // The first is one more than the last while the stream is empty.
-func bounds(ctx context.Context, a *streams.Account) (first, last uint64, err error) {
+func bounds(ctx context.Context, a *jsclient.Account) (first, last uint64, err error) {
 	info, err := a.Info(ctx, streamName, nil)
 	return info.State.FirstSeq, info.State.LastSeq, err
 }
@@ -69,12 +69,12 @@ const (
 func retry(ctx context.Context, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, retryFor)
 	defer cancel()
-	err := streams.RetryEach(ctx, attemptFor, func(ctx context.Context) error {
+	err := jsclient.RetryEach(ctx, attemptFor, func(ctx context.Context) error {
 		err := f(ctx)
 		if err == nil || errors.Is(err, tenancy.ErrNoProject) {
 			return err
 		}
-		return streams.MayPass(err)
+		return jsclient.MayPass(err)
 	})
 	if err == nil || errors.Is(err, tenancy.ErrNoProject) {
 		return err

@@ -1,0 +1,95 @@
+package jsclient
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"dms/tenancy/base/errcode"
+)
+
+// While a stream has no leader, Hold repeats a request for up to HoldFor. There is another one soon
+// when a node has died, and after 4 to 9 seconds when JetStream is left to itself. So the client gets
+// a late answer instead of an error.
+const (
+	HoldFor        = 12 * time.Second
+	AttemptFor     = 3 * time.Second
+	FirstPause     = 20 * time.Millisecond
+	LongestPause   = 250 * time.Millisecond
+	longestAttempt = 1500 * time.Millisecond
+	// From electionsFrom on there may be a new leader at any moment. It does not answer requests
+	// that were sent before, so the attempts are short then.
+	electionsFrom   = 3500 * time.Millisecond
+	electionAttempt = 600 * time.Millisecond
+	leastAttempt    = 100 * time.Millisecond
+	lastAttempt     = AttemptFor + LongestPause // with the pause before it
+)
+
+// firstAttempts are the time limits of the first attempts. When a leader hands over, requests on
+// their way are lost and nobody answers them. The next leader is there soon, so these attempts are
+// short.
+var firstAttempts = [...]time.Duration{300 * time.Millisecond, 300 * time.Millisecond, 600 * time.Millisecond, 1200 * time.Millisecond}
+
+// attemptLimit returns the time limit of an attempt. number counts from 0, and left is what remains
+// of HoldFor. The last attempt is long and begins when an election must be over. It succeeds if
+// storage has a leader and is only slow.
+func attemptLimit(number int, left time.Duration) time.Duration {
+	switch {
+	case left < lastAttempt+leastAttempt:
+		return left
+	case left <= HoldFor-electionsFrom:
+		return min(electionAttempt, left-lastAttempt)
+	case number < len(firstAttempts):
+		return firstAttempts[number]
+	}
+	return longestAttempt
+}
+
+// Hold calls f until it succeeds, fails for good, or HoldFor is over. f must be safe to repeat: what
+// it stores must have the same id each time.
+func Hold(ctx context.Context, f func(context.Context) error) error {
+	return holdWith(ctx, attemptLimit, f)
+}
+
+// holdWith is Hold with other time limits for the attempts.
+func holdWith(ctx context.Context, limit func(number int, left time.Duration) time.Duration, f func(context.Context) error) error {
+	end := time.Now().Add(HoldFor)
+	pause := FirstPause
+	for number := 0; ; number++ {
+		// Only the attempts have a context with a deadline. Most requests need just one attempt, and
+		// a second context would cost time.
+		attempt, done := context.WithTimeout(ctx, limit(number, time.Until(end)))
+		err := f(attempt)
+		done()
+		if err == nil || !Passing(err) {
+			return err
+		}
+		stream, _ := errors.AsType[unled](err)
+		select {
+		case <-ctx.Done():
+			return errcode.Wrap(errcode.Unavailable, err)
+		case <-stream.newLeader:
+			pause = FirstPause // it may need a moment
+		case <-time.After(min(pause, time.Until(end))):
+			pause = min(2*pause, LongestPause)
+		}
+		if !time.Now().Before(end) {
+			return errcode.Wrap(errcode.Unavailable, err)
+		}
+	}
+}
+
+// Sleep reports whether the context is still good after the time.
+func Sleep(ctx context.Context, d time.Duration) bool {
+	if d <= 0 {
+		return ctx.Err() == nil
+	}
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

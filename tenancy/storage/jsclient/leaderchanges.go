@@ -1,0 +1,99 @@
+package jsclient
+
+import (
+	"errors"
+	"strings"
+	"sync"
+
+	"github.com/nats-io/nats.go"
+)
+
+// When the leader of a stream changes, requests to the former leader are lost and nobody answers
+// them. The server publishes an event about each new leader. With that event a request can be sent
+// again at once, without waiting for the end of its time limit.
+
+// LedPrefix begins the subjects of these events. The name of the stream follows.
+// Source: nats-server v2.15.3, server/jetstream_api.go, JSAdvisoryStreamLeaderElectedPre.
+const LedPrefix = "$JS.EVENT.ADVISORY.STREAM.LEADER_ELECTED."
+
+// errNewLeader ends the wait for a reply of the former leader.
+var errNewLeader = errors.New("the stream's leader has changed")
+
+// unled is an error that the next leader of a stream may end. Hold does not pause for longer than until then.
+type unled struct {
+	error
+	newLeader <-chan struct{}
+}
+
+// Unwrap returns the error as it was before.
+func (e unled) Unwrap() error { return e.error }
+
+// untilLed marks an error as unled if it may pass.
+func untilLed(err error, newLeader <-chan struct{}) error {
+	if err == nil || newLeader == nil || !Passing(err) {
+		return err
+	}
+	return unled{err, newLeader}
+}
+
+// mostWatchedStreams limits the memory for streams, some of which may not exist any more.
+const mostWatchedStreams = 100_000
+
+// leaderChanges tells callers that wait for a reply when the stream gets another leader.
+type leaderChanges struct {
+	streamOf func(subject string) string // which stream stores what is published there; empty is none
+
+	mu     sync.Mutex
+	change map[string]chan struct{} // by the name of the stream
+}
+
+// streamAsked returns the stream whose leader answers a request to the subject. It is empty for
+// requests that must not be repeated.
+func (l *leaderChanges) streamAsked(subject string) string {
+	for _, question := range [...]string{infoPrefix, msgGetPrefix} {
+		if stream, ok := strings.CutPrefix(subject, question); ok {
+			return stream
+		}
+	}
+	if l.streamOf == nil {
+		return ""
+	}
+	return l.streamOf(subject)
+}
+
+// nextChange returns a channel that is closed when another leader begins to answer requests to the
+// subject. It is nil for requests that must not be repeated.
+func (l *leaderChanges) nextChange(subject string) <-chan struct{} {
+	stream := l.streamAsked(subject)
+	if stream == "" {
+		return nil
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	c := l.change[stream]
+	if c == nil {
+		if len(l.change) >= mostWatchedStreams { // callers that wait repeat their request once without need
+			for _, c := range l.change {
+				close(c)
+			}
+			clear(l.change)
+		}
+		if l.change == nil {
+			l.change = make(map[string]chan struct{})
+		}
+		c = make(chan struct{})
+		l.change[stream] = c
+	}
+	return c
+}
+
+// leaderElected handles the event that a stream has a new leader.
+func (l *leaderChanges) leaderElected(m *nats.Msg) {
+	stream := strings.TrimPrefix(m.Subject, LedPrefix)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if c := l.change[stream]; c != nil {
+		close(c)
+		delete(l.change, stream)
+	}
+}

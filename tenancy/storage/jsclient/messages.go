@@ -1,0 +1,236 @@
+package jsclient
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// Message is one message of a stream.
+type Message struct {
+	Seq     uint64      `json:"Seq"`
+	Subject string      `json:"Subject"`
+	Header  nats.Header `json:"Header"`
+	Stored  time.Time   `json:"Stored"` // when it was stored
+	Payload []byte      `json:"Payload"`
+}
+
+// replyHeaders are what JetStream adds to the headers of a message that it hands out.
+var replyHeaders = []string{jetstream.StreamHeader, jetstream.SubjectHeader, jetstream.SequenceHeader, jetstream.TimeStampHeaer, "Nats-Num-Pending", "Nats-Last-Sequence"}
+
+// StoredHeader is the header as it was stored, in the form of the protocol. Without one it is empty.
+func (m Message) StoredHeader() []byte {
+	var b []byte
+	for _, name := range slices.Sorted(maps.Keys(m.Header)) {
+		if slices.Contains(replyHeaders, name) {
+			continue
+		}
+		for _, value := range m.Header[name] {
+			b = fmt.Appendf(b, "%s: %s\r\n", name, value)
+		}
+	}
+	if b == nil {
+		return nil
+	}
+	return slices.Concat([]byte("NATS/1.0\r\n"), b, []byte("\r\n"))
+}
+
+// Scan reads up to batch messages that match the filter, beginning with the sequence from. It stops
+// after most bytes, but always reads one message. Any replica may answer; it can be behind the leader.
+func (a *Account) Scan(ctx context.Context, stream, filter string, from uint64, batch, most int) (got []Message, err error) {
+	stream = a.present(stream)
+	request := map[string]any{"seq": from, "next_by_subj": filter}
+	if batch > 1 { // JetStream counts the remaining messages for each request that has a batch size
+		request["batch"], request["max_bytes"] = batch, most
+	}
+	replies, err := a.readBatch(ctx, stream, JSON(request), batch <= 1)
+	got = slices.Grow(got, len(replies))
+	for _, m := range replies {
+		seq, err := strconv.ParseUint(m.Header.Get(jetstream.SequenceHeader), 10, 64)
+		if err != nil {
+			return nil, fmt.Errorf("read %s: sequence: %w", stream, err)
+		}
+		sent, err := time.Parse(time.RFC3339Nano, m.Header.Get(jetstream.TimeStampHeaer))
+		if err != nil {
+			return nil, fmt.Errorf("read %s: time: %w", stream, err)
+		}
+		got = append(got, Message{Seq: seq, Subject: m.Header.Get(jetstream.SubjectHeader), Header: m.Header, Stored: sent, Payload: m.Data})
+	}
+	return got, err
+}
+
+// ScanToEnd is Scan that returns no message only if the leader has none either.
+func (a *Account) ScanToEnd(ctx context.Context, stream, filter string, from uint64, batch, most int) ([]Message, error) {
+	got, err := a.Scan(ctx, stream, filter, from, batch, most)
+	if err != nil || len(got) > 0 {
+		return got, err
+	}
+	next, err := a.Next(ctx, stream, filter, from)
+	if err != nil || next == nil {
+		return nil, err
+	}
+	return []Message{*next}, nil
+}
+
+// batchReply is all that a replica sends for one request: messages, and then a status.
+type batchReply struct {
+	messages []*nats.Msg
+	status   nats.Header
+}
+
+// expectBatch collects the replies to the returned subject, and sends them to whole when their status has come. No status
+// follows a single message.
+func (w *Client) expectBatch(whole chan<- batchReply, single bool) (reply string, forget func()) {
+	var messages []*nats.Msg
+	return w.expect(func(m *nats.Msg) {
+		if m.Header.Get(statusHeader) == "" {
+			if messages = append(messages, m); !single {
+				return
+			}
+		}
+		select {
+		case whole <- batchReply{messages, m.Header}:
+		default: // another attempt was answered first
+		}
+	})
+}
+
+// readBatch requests several messages from any replica. The first whole reply counts, also if it is a late one to an earlier attempt.
+func (a *Account) readBatch(ctx context.Context, stream string, request []byte, single bool) (got []*nats.Msg, err error) {
+	whole := make(chan batchReply, 1)
+	var attempts []func()
+	defer func() {
+		for _, forget := range attempts {
+			forget()
+		}
+	}()
+	err = Hold(ctx, func(ctx context.Context) error {
+		if len(whole) == 0 {
+			inbox, forget := a.Calls.expectBatch(whole, single)
+			attempts = append(attempts, forget)
+			if err := a.Conn.PublishMsg(&nats.Msg{Subject: directPrefix + stream, Reply: inbox, Data: request}); err != nil {
+				return err
+			}
+		}
+		select {
+		case r := <-whole:
+			switch status := r.status.Get(statusHeader); status {
+			case "", "204", "404":
+				got = r.messages
+				return nil
+			case "503": // no replica serves the stream: is it there at all?
+				_, err := a.Info(ctx, stream, nil)
+				return cmp.Or(err, nats.ErrNoResponders)
+			default:
+				return fmt.Errorf("read %s: %s %s", stream, status, r.status.Get("Description"))
+			}
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	})
+	return got, err
+}
+
+// Next reads from the leader the first message that matches the filter, beginning with the sequence
+// from. It returns nil if there is none.
+func (a *Account) Next(ctx context.Context, stream, filter string, from uint64) (*Message, error) {
+	f, err := a.Find(ctx, stream, map[string]any{"seq": from, "next_by_subj": filter})
+	if Absent(err) {
+		return nil, nil
+	}
+	return &f, err
+}
+
+// Get reads the message with the sequence from the leader of the stream.
+func (a *Account) Get(ctx context.Context, stream string, seq uint64) (Message, error) {
+	return a.Find(ctx, stream, map[string]any{"seq": seq})
+}
+
+var errBehind = MayPass(errors.New("the responding leader lacks a committed message"))
+
+// GetStored is Get for a sequence at which a message is known to have been stored. A leader that has hung or was cut off answers
+// until it hears of its successor, and lacks what that has stored. So its word that the message is gone is not enough.
+func (a *Account) GetStored(ctx context.Context, stream string, seq uint64) (m Message, err error) {
+	confirmed := false
+	err = holdWith(ctx, untilAnswered, func(ctx context.Context) (gone error) {
+		if m, gone = a.Get(ctx, stream, seq); Code(gone) != CodeNoMessage {
+			return gone
+		}
+		info, err := a.Info(ctx, stream, nil)
+		switch {
+		case err != nil:
+			return err
+		case seq < info.State.FirstSeq:
+			return gone
+		case seq > info.State.LastSeq:
+			return errBehind
+		}
+		next, err := a.Next(ctx, stream, ">", seq)
+		switch hasGaps := info.State.Msgs <= info.State.LastSeq-info.State.FirstSeq; {
+		case err != nil:
+			return err
+		case next == nil && !hasGaps:
+			return errBehind
+		case next == nil && !confirmed: // a removed end looks the same as one that a former leader lacks
+			if err := a.ConfirmLeader(ctx, stream); err != nil {
+				return err
+			}
+			confirmed = true
+			return errBehind
+		case next == nil || next.Seq > seq:
+			return gone
+		}
+		m = *next
+		return nil
+	})
+	return m, err
+}
+
+// NoSequence is one that no stream will ever come to.
+const NoSequence uint64 = 1e15
+
+// ConfirmLeader has a quorum agree to a write that changes nothing. A former leader that still answers proposes it too, and so hears
+// of its successor. A stream that denies the removal of messages is not confirmed.
+func (a *Account) ConfirmLeader(ctx context.Context, stream string) error {
+	request := JSON(map[string]any{"seq": NoSequence, "no_erase": true})
+	return a.Calls.read(ctx, msgDeletePrefix+a.present(stream), request, func(_ context.Context, answer *nats.Msg) error {
+		if err := Reply(answer, nil); Code(err) != CodeDeleteFailed {
+			return err
+		}
+		return nil
+	})
+}
+
+// Find reads one message from the leader of the stream. The request is that of JetStream's API.
+func (a *Account) Find(ctx context.Context, stream string, request map[string]any) (f Message, err error) {
+	err = a.Calls.read(ctx, msgGetPrefix+a.present(stream), JSON(request), func(_ context.Context, answer *nats.Msg) (err error) {
+		var m struct {
+			Message struct {
+				Subject string    `json:"subject"`
+				Seq     uint64    `json:"seq"`
+				Header  []byte    `json:"hdrs"`
+				Data    []byte    `json:"data"`
+				Time    time.Time `json:"time"`
+			} `json:"message"`
+		}
+		if err := Reply(answer, &m); err != nil {
+			return err
+		}
+		f = Message{Seq: m.Message.Seq, Subject: m.Message.Subject, Header: nats.Header{}, Stored: m.Message.Time, Payload: m.Message.Data}
+		if len(m.Message.Header) > 0 {
+			if f.Header, err = nats.DecodeHeadersMsg(m.Message.Header); err != nil {
+				return fmt.Errorf("message %d: headers: %w", f.Seq, err)
+			}
+		}
+		return nil
+	})
+	return f, err
+}

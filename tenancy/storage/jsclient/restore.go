@@ -1,0 +1,100 @@
+package jsclient
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+const (
+	restorePrefix = "$JS.API.STREAM.RESTORE."
+	// restoreChunk is how much of an archive one message carries. restoreAhead is how many are on their way: JetStream answers
+	// each when it has stored it.
+	restoreChunk = 256 << 10
+	restoreAhead = 16
+)
+
+// Restore makes a stream of an archive in JetStream's format, with the sequences and times that the messages had. It returns
+// when the stream's leader has all of them. If it fails, a part of the stream may be there.
+func (a *Account) Restore(ctx context.Context, c jetstream.StreamConfig, s jetstream.StreamState, archive io.Reader) error {
+	m, err := a.Calls.ask(ctx, restorePrefix+c.Name, JSON(map[string]any{"config": c, "state": s}))
+	var to struct {
+		Subject string `json:"deliver_subject"`
+	}
+	if err == nil {
+		err = Reply(m, &to)
+	}
+	if err != nil {
+		return fmt.Errorf("restore stream %s: %w", c.Name, err)
+	}
+	if err := a.sendArchive(ctx, to.Subject, archive); err != nil {
+		return fmt.Errorf("restore stream %s: %w", c.Name, err)
+	}
+	return nil
+}
+
+func (a *Account) sendArchive(ctx context.Context, subject string, archive io.Reader) error {
+	var sent []*Call
+	defer func() {
+		for _, c := range sent {
+			c.Forget()
+		}
+	}()
+	for first := true; ; first = false {
+		chunk := make([]byte, restoreChunk) // a message in the connection's buffer may still need the last one
+		n, err := io.ReadFull(archive, chunk)
+		if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
+			return err
+		}
+		m := &nats.Msg{Subject: subject, Data: chunk[:n]}
+		if first {
+			if err := a.sendFirst(ctx, m); err != nil {
+				return err
+			}
+			continue
+		}
+		c, err := a.Calls.Start(m)
+		if err != nil {
+			return err
+		}
+		sent = append(sent, c)
+		for len(sent) > restoreAhead || n == 0 && len(sent) > 0 { // an empty chunk says that this was all
+			if err := restored(sent[0].Hear(ctx)); err != nil {
+				return err
+			}
+			sent[0].Forget()
+			sent = sent[1:]
+		}
+		if n == 0 {
+			return nil
+		}
+	}
+}
+
+// sendFirst sends the first chunk of an archive, again until somebody hears it: other members learn with a delay which one
+// restores the stream.
+func (a *Account) sendFirst(ctx context.Context, m *nats.Msg) error {
+	for end := time.Now().Add(HoldFor); ; {
+		c, err := a.Calls.Start(m)
+		if err != nil {
+			return err
+		}
+		err = restored(c.Wait(ctx))
+		if !errors.Is(err, nats.ErrNoResponders) || time.Now().After(end) || !Sleep(ctx, FirstPause) {
+			return err
+		}
+	}
+}
+
+// restored reads the answer to a chunk. It is empty if the chunk was taken, and describes the stream after the last one.
+func restored(m *nats.Msg, err error) error {
+	if err != nil || len(m.Data) == 0 {
+		return err
+	}
+	return Reply(m, nil)
+}

@@ -1,0 +1,105 @@
+package jsclient
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"dms/tenancy/base/errcode"
+)
+
+// answerWithin is how long one attempt of Retry waits. A stream without a leader drops requests
+// and never answers them, so they must be sent again.
+const answerWithin = 2 * time.Second
+
+// Retry calls f until it succeeds, fails for good, or ctx ends. Each attempt has a time limit of
+// its own. f may be called several times, so it must be safe to repeat.
+func Retry(ctx context.Context, f func(context.Context) error) error {
+	return RetryEach(ctx, answerWithin, f)
+}
+
+// newFor is how long a node that lags behind may deny that a new stream exists.
+const newFor = 30 * time.Second
+
+// RetryNew is Retry for a stream that is never deleted, and may have been created as late as opened.
+func RetryNew(ctx context.Context, opened time.Time, f func(context.Context) error) error {
+	return Retry(ctx, func(ctx context.Context) error {
+		err := f(ctx)
+		if NoStream(err) && time.Since(opened) < newFor {
+			return MayPass(err)
+		}
+		return err
+	})
+}
+
+// RetryEach is Retry with another time limit for each attempt.
+func RetryEach(ctx context.Context, within time.Duration, f func(context.Context) error) error {
+	for backoff := NewBackoff(FirstPause, LongestPause); ; {
+		attempt, cancel := context.WithTimeout(ctx, within)
+		err := f(attempt)
+		cancel()
+		if err == nil || !PassesInTime(err) {
+			return err
+		}
+		if !backoff.Wait(ctx) {
+			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
+		}
+	}
+}
+
+// PassesInTime is Passing for callers who can wait longer. They can also wait until new members
+// with free space have joined the cluster.
+func PassesInTime(err error) bool { return Passing(err) || Code(err) == CodeServerFull }
+
+var errWriteInProgress = MayPass(errors.New("another write to the record is in progress"))
+
+// CompareAndSet calls publish, which expects a last sequence for its subject, and returns its error. If WrongSequence is true
+// for that error, the subject has changed.
+//
+// While the leader processes a write to the subject, it rejects other writes without comparing their sequences. That write may
+// never be committed, or may be the caller's previous one, which the leader acknowledges before it has finished processing it.
+// CompareAndSet retries in that case, for up to HoldFor.
+func CompareAndSet(ctx context.Context, publish func() error) error {
+	end := time.Now().Add(HoldFor)
+	for backoff := NewBackoff(time.Millisecond, FirstPause); ; {
+		if err := publish(); Code(err) != CodeWrongSequence2 {
+			return err
+		}
+		if time.Now().After(end) || !backoff.Wait(ctx) {
+			return errcode.Wrap(errcode.Unavailable, errWriteInProgress)
+		}
+	}
+}
+
+// Backoff spaces out retries: each pause is longer than the previous one, up to a limit.
+type Backoff struct {
+	first, pause, longest time.Duration
+	slow                  bool
+}
+
+// NewBackoff returns a Backoff whose pauses double from first to longest.
+func NewBackoff(first, longest time.Duration) *Backoff {
+	return &Backoff{first: first, pause: first, longest: longest}
+}
+
+// NewSlowBackoff is NewBackoff with pauses that grow by a quarter.
+func NewSlowBackoff(first, longest time.Duration) *Backoff {
+	return &Backoff{first: first, pause: first, longest: longest, slow: true}
+}
+
+// Next returns the next pause, for a caller that does its own waiting.
+func (b *Backoff) Next() time.Duration {
+	pause, growth := b.pause, b.pause
+	if b.slow {
+		growth /= 4
+	}
+	b.pause = min(pause+growth, b.longest)
+	return pause
+}
+
+// Wait sleeps for the next pause. It reports false if ctx ends first.
+func (b *Backoff) Wait(ctx context.Context) bool { return Sleep(ctx, b.Next()) }
+
+// Reset starts again from the first pause.
+func (b *Backoff) Reset() { b.pause = b.first }

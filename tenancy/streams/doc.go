@@ -1,3 +1,0 @@
-// Package streams is the JetStream client of the service: it reads and writes the streams of one
-// account. It repeats a request until the leader of the stream answers.
-package streams
