@@ -11,7 +11,7 @@ import (
 	"dms/mapping/control"
 	"dms/mapping/dms"
 	"dms/mapping/project"
-	"dms/tenancy/records"
+	"dms/tenancy/storage/kv"
 )
 
 // recordStore is one record in a store that is changed by compare-and-set.
@@ -54,7 +54,7 @@ func controlRecord(t *testing.T) recordStore {
 }
 
 func bucketRecord(t *testing.T) recordStore {
-	b, err := records.Open(t.Context(), cluster.ConnVia(t, 0, newProject(t).ID), records.Config{Name: "things"})
+	b, err := kv.Open(t.Context(), cluster.ConnVia(t, 0, newProject(t).ID), kv.Config{Name: "things"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,7 +67,7 @@ func bucketRecord(t *testing.T) recordStore {
 			i, err := b.Write(ctx, "contended", value, revision, 0)
 			return i.Revision, err
 		},
-		conflict: records.ErrConflict,
+		conflict: kv.ErrConflict,
 	}
 }
 

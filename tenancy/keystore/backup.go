@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"dms/tenancy"
-	"dms/tenancy/records"
 	"dms/tenancy/storage/jsclient"
+	"dms/tenancy/storage/kv"
 )
 
 // Records returns the records of a project's access keys by their ids, as they are stored: with sealed secrets.
@@ -36,7 +36,7 @@ func (s *Store) Records(ctx context.Context, project tenancy.ProjectID) (map[str
 
 // CheckRecord returns the reason why Restore would skip a record from Records.
 func (s *Store) CheckRecord(project tenancy.ProjectID, id string, data []byte) error {
-	e := entryOf(s.boxes, id, records.Item{Data: data})
+	e := entryOf(s.boxes, id, kv.Item{Data: data})
 	if e.unusable == nil && (e.rec == nil || e.rec.Project != project) {
 		return errors.New("the key does not belong to the project")
 	}
@@ -63,7 +63,7 @@ func (s *Store) Restore(ctx context.Context, project tenancy.ProjectID, id strin
 			s.learn(i)
 			return true, nil
 		}
-		if !errors.Is(err, records.ErrConflict) || ctx.Err() != nil {
+		if !errors.Is(err, kv.ErrConflict) || ctx.Err() != nil {
 			return false, explain(fmt.Errorf("restore access key %s: %w", id, err))
 		}
 	}
@@ -107,7 +107,7 @@ func (s *Store) RestoreRevocation(ctx context.Context, tokenID string, data []by
 func (s *Store) Spend(ctx context.Context, id string, life time.Duration) (first bool, err error) {
 	// The random value lets a retried write recognise its own record.
 	_, err = s.bucket.Write(ctx, kindSpent+id, jsclient.JSON(rand.Text()), 0, life)
-	if errors.Is(err, records.ErrConflict) {
+	if errors.Is(err, kv.ErrConflict) {
 		return false, nil
 	}
 	return err == nil, err

@@ -12,8 +12,8 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/records"
 	"dms/tenancy/storage/jsclient"
+	"dms/tenancy/storage/kv"
 )
 
 // MaxOverlap is the longest time for which the old secret stays valid after a rotation.
@@ -171,11 +171,11 @@ func (s *Store) Delete(ctx context.Context, project tenancy.ProjectID, id string
 		if err = s.remove(ctx, project, id, e.revision); err == nil {
 			return nil
 		}
-		if !errors.Is(err, records.ErrConflict) {
+		if !errors.Is(err, kv.ErrConflict) {
 			return explain(fmt.Errorf("delete access key: %w", err))
 		}
 	}
-	return explain(records.ErrConflict)
+	return explain(kv.ErrConflict)
 }
 
 // DeleteAll deletes all keys of a project that is being deleted. It may be called again.
@@ -213,7 +213,7 @@ func (s *Store) change(ctx context.Context, project tenancy.ProjectID, id string
 		if e, err = s.save(ctx, id, e.revision, rec); err == nil {
 			return e, nil
 		}
-		if !errors.Is(err, records.ErrConflict) {
+		if !errors.Is(err, kv.ErrConflict) {
 			return entry{}, explain(fmt.Errorf("change access key: %w", err))
 		}
 		// The other write may be agreed on but not readable yet.
@@ -221,7 +221,7 @@ func (s *Store) change(ctx context.Context, project tenancy.ProjectID, id string
 			return entry{}, explain(context.Cause(ctx))
 		}
 	}
-	return entry{}, explain(records.ErrConflict)
+	return entry{}, explain(kv.ErrConflict)
 }
 
 // find reads a key from the leader. For a project, the keys of other projects do not exist.
@@ -271,7 +271,7 @@ func (s *Store) remove(ctx context.Context, project tenancy.ProjectID, id string
 
 // learn puts a record that this node has written into the mirror. If a scan replaces the mirror
 // meanwhile, it reads the record from the bucket.
-func (s *Store) learn(i records.Item) {
+func (s *Store) learn(i kv.Item) {
 	s.mu.RLock()
 	m := s.mirror
 	s.mu.RUnlock()

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/tenancy/records"
+	"dms/tenancy/storage/kv"
 )
 
 const (
@@ -110,7 +110,7 @@ func (s *Store) orphanedUsage() (ids []string) {
 	return ids
 }
 
-func usedOf(i records.Item) time.Time {
+func usedOf(i kv.Item) time.Time {
 	n, err := strconv.ParseInt(string(i.Data), 10, 64)
 	if err != nil {
 		return time.Time{}

@@ -10,7 +10,7 @@ import (
 	"dms/tenancy/accesskey"
 	"dms/tenancy/base/seal"
 	"dms/tenancy/base/stored"
-	"dms/tenancy/records"
+	"dms/tenancy/storage/kv"
 )
 
 // record is the stored record of an access key, in JSON. A later version may add members. They are
@@ -50,8 +50,8 @@ const (
 	kindSpent   = "s."
 )
 
-func bucket() records.Config {
-	return records.Config{
+func bucket() kv.Config {
+	return kv.Config{
 		Name: "credentials", Description: "access keys and revoked tokens of the service", Lives: true,
 	}
 }
@@ -75,7 +75,7 @@ type entry struct {
 
 // entryOf reads a record. If the record is damaged, or sealed with a key that is gone, it can still
 // be listed and deleted, but nobody can use the key.
-func entryOf(boxes *seal.Sealer, id string, i records.Item) entry {
+func entryOf(boxes *seal.Sealer, id string, i kv.Item) entry {
 	e := entry{revision: i.Revision, written: i.Written, size: int64(len(i.Data))}
 	if i.Data == nil {
 		return e

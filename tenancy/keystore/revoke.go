@@ -10,7 +10,7 @@ import (
 
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
-	"dms/tenancy/records"
+	"dms/tenancy/storage/kv"
 )
 
 type revocation struct {
@@ -29,7 +29,7 @@ type revoked struct {
 
 // revocationOf reads a record. If that is impossible, the token is revoked until the record
 // expires.
-func revocationOf(i records.Item) revocation {
+func revocationOf(i kv.Item) revocation {
 	var r revoked
 	if i.Data == nil || json.Unmarshal(i.Data, &r) != nil {
 		return revocation{until: i.Ends}
@@ -77,7 +77,7 @@ func (s *Store) prolong(ctx context.Context) error {
 	s.mu.Unlock()
 	for n, i := range short {
 		there, err := s.bucket.Write(ctx, i.Key, i.Data, i.Revision, s.revokedLife(revocationOf(i).until))
-		if errors.Is(err, records.ErrConflict) {
+		if errors.Is(err, kv.ErrConflict) {
 			continue // another node was faster
 		}
 		if err != nil {

@@ -10,7 +10,7 @@ import (
 	"dms/tenancy/accesskey"
 	"dms/tenancy/base/seal"
 	"dms/tenancy/base/stored"
-	"dms/tenancy/records"
+	"dms/tenancy/storage/kv"
 )
 
 // bound returns what a secret is sealed with. It names the place of the secret, so that nobody can
@@ -54,7 +54,7 @@ func (s *Store) Reseal(ctx context.Context) error {
 			continue
 		}
 		_, err := s.save(ctx, id, e.revision, rec)
-		if errors.Is(err, records.ErrConflict) {
+		if errors.Is(err, kv.ErrConflict) {
 			return s.Reseal(ctx) // another node was faster, and may have sealed all of them
 		}
 		if err != nil {

@@ -11,8 +11,8 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/records"
 	"dms/tenancy/storage/jsclient"
+	"dms/tenancy/storage/kv"
 )
 
 func must(t *testing.T, err error) {
@@ -26,7 +26,7 @@ func must(t *testing.T, err error) {
 func assumeRevoked(s *Store, project tenancy.ProjectID, by tenancy.Identity, n int, until time.Time) {
 	data := jsclient.JSON(revoked{Until: until, By: callerOf(by), Project: project})
 	for i := range n {
-		s.learn(records.Item{Key: fmt.Sprint(kindRevoked, project, by.Subject, i), Data: data})
+		s.learn(kv.Item{Key: fmt.Sprint(kindRevoked, project, by.Subject, i), Data: data})
 	}
 }
 
@@ -85,7 +85,7 @@ func TestTombstonesLimitOnlyTheCreationOfKeys(t *testing.T) {
 	one, two := s.open(t, 0, nil), s.open(t, 1, nil)
 	p := enginetest.NewProject()
 	for i := range maxTombstones - 1 {
-		one.learn(records.Item{Key: fmt.Sprint(kindKey, i), Note: string(p.ID), Revision: 1, Ends: s.now().Add(markLife)})
+		one.learn(kv.Item{Key: fmt.Sprint(kindKey, i), Note: string(p.ID), Revision: 1, Ends: s.now().Add(markLife)})
 	}
 	first, _ := mustCreate(t, one, p, roles(tenancy.Viewer))
 	second, _ := mustCreate(t, one, p, roles(tenancy.Viewer))
@@ -125,7 +125,7 @@ func TestABucketThatAnEarlierVersionFilledOpensWhole(t *testing.T) {
 	s, p := newService(), enginetest.NewProject()
 	conn, earlier := cluster.ConnVia(t, 0, s.account), bucket()
 	earlier.MaxBytes = 2 << 20 // more records than one project may now have
-	_, err := records.Open(t.Context(), conn, earlier)
+	_, err := kv.Open(t.Context(), conn, earlier)
 	must(t, err)
 	js, err := jetstream.New(conn, jetstream.WithPublishAsyncTimeout(time.Minute))
 	must(t, err)
@@ -159,7 +159,7 @@ func TestABucketThatAnEarlierVersionFilledOpensWhole(t *testing.T) {
 			t.Fatalf("token %s is valid again", id)
 		}
 	}
-	old, err := records.Open(t.Context(), conn, earlier) // as a node of that version does when it restarts
+	old, err := kv.Open(t.Context(), conn, earlier) // as a node of that version does when it restarts
 	must(t, err)
 	must(t, store.Revoke(t.Context(), "another", end, manager(p.ID)))
 	k, _ := mustCreate(t, store, p, roles(tenancy.Viewer))
@@ -185,7 +185,7 @@ func TestTheMirrorIsChargedToItsProjects(t *testing.T) {
 	}
 	assumeRevoked(store, p.ID, manager(p.ID), 100, s.now().Add(time.Hour))
 	assumeRevoked(store, other.ID, manager(other.ID), 7, s.now().Add(time.Hour))
-	store.learn(records.Item{Key: kindKey + "deleted", Note: string(p.ID), Revision: 1, Ends: s.now().Add(markLife)})
+	store.learn(kv.Item{Key: kindKey + "deleted", Note: string(p.ID), Revision: 1, Ends: s.now().Add(markLife)})
 	if got := heldAfter(pruneEvery) - key; got != 101*512 {
 		t.Errorf("100 revocations and a tombstone are charged %d bytes", got)
 	}

@@ -17,7 +17,7 @@ import (
 	"dms/tenancy/accesskey"
 	"dms/tenancy/base/seal"
 	"dms/tenancy/base/stored"
-	"dms/tenancy/records"
+	"dms/tenancy/storage/kv"
 )
 
 func TestSecretsAreSealedAtRest(t *testing.T) {
@@ -251,7 +251,7 @@ func TestOpenRefusesWhatCannotWork(t *testing.T) {
 		}
 		return ""
 	})
-	if store, err := Open(t.Context(), Options{Conn: conn, Sealing: []seal.Key{sealing(1)}}); !errors.Is(err, records.ErrUnsafe) {
+	if store, err := Open(t.Context(), Options{Conn: conn, Sealing: []seal.Key{sealing(1)}}); !errors.Is(err, kv.ErrUnsafe) {
 		if err == nil {
 			store.Close()
 		}

@@ -17,8 +17,8 @@ import (
 	"dms/tenancy/accesskey"
 	"dms/tenancy/base/seal"
 	"dms/tenancy/base/stored"
-	"dms/tenancy/records"
 	"dms/tenancy/storage/jsclient"
+	"dms/tenancy/storage/kv"
 )
 
 const (
@@ -61,7 +61,7 @@ type Options struct {
 type Store struct {
 	opts   Options
 	log    *slog.Logger
-	bucket *records.Bucket
+	bucket *kv.Bucket
 	boxes  *seal.Sealer
 	stop   context.CancelFunc
 	done   chan struct{} // closed when the background goroutines have ended
@@ -73,7 +73,7 @@ type Store struct {
 	mu         sync.RWMutex
 	configured accesskey.Set // replaced as a whole
 	mirror     *mirror
-	short      []records.Item              // revocations that would end before their token
+	short      []kv.Item                   // revocations that would end before their token
 	charged    map[tenancy.ProjectID]int64 // see chargeMemory
 
 	usage usage
@@ -120,7 +120,7 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 	}
 	opening, cancel := context.WithTimeout(ctx, openWithin)
 	defer cancel()
-	b, err := records.Open(opening, o.Conn, bucket())
+	b, err := kv.Open(opening, o.Conn, bucket())
 	if err != nil {
 		return nil, fmt.Errorf("open keystore: %w", err)
 	}
@@ -185,7 +185,7 @@ func (s *Store) scan(ctx context.Context) (err error) {
 	if !s.scanned.IsZero() && time.Since(s.scanned) > startOverAfter {
 		m = newMirror()
 	}
-	if m.next, err = s.bucket.Scan(ctx, m.next, func(i records.Item) { s.note(m, i) }); err != nil {
+	if m.next, err = s.bucket.Scan(ctx, m.next, func(i kv.Item) { s.note(m, i) }); err != nil {
 		return err
 	}
 	s.mu.Lock()
@@ -276,7 +276,7 @@ func (s *Store) maintain(ctx context.Context) {
 }
 
 // note puts a record into the mirror, unless the mirror has a newer one.
-func (s *Store) note(m *mirror, i records.Item) {
+func (s *Store) note(m *mirror, i kv.Item) {
 	kind, id := "", ""
 	if len(i.Key) > 2 {
 		kind, id = i.Key[:2], i.Key[2:]

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/tenancy"
-	"dms/tenancy/records"
+	"dms/tenancy/storage/kv"
 )
 
 // Put creates a project, or changes its name and limits. It returns when the project's storage has
@@ -84,7 +84,7 @@ func (r *Registry) change(ctx context.Context, id tenancy.ProjectID, f func(entr
 }
 
 // editAny calls f with the record of a project. Only one f at a time runs for a project on this node.
-// If another node has changed the record meanwhile, f returns records.ErrConflict and is called again.
+// If another node has changed the record meanwhile, f returns kv.ErrConflict and is called again.
 func (r *Registry) editAny(ctx context.Context, id tenancy.ProjectID, f func(context.Context, entry) error) error {
 	ctx, cancel := context.WithTimeout(ctx, changeWithin)
 	defer cancel()
@@ -95,7 +95,7 @@ func (r *Registry) editAny(ctx context.Context, id tenancy.ProjectID, f func(con
 	defer unlock()
 	e, err := r.read(ctx, id)
 	for err == nil || e.unreadable != nil {
-		if err = f(ctx, e); !errors.Is(err, records.ErrConflict) {
+		if err = f(ctx, e); !errors.Is(err, kv.ErrConflict) {
 			return err
 		}
 		e, err = r.reread(ctx, id, e.revision)
@@ -138,7 +138,7 @@ func (r *Registry) put(ctx context.Context, p tenancy.Project, e entry) error {
 		// The old record is restored, unless another node has changed the record since.
 		old := *e.rec
 		old.Delivery, old.TargetAuthorization = rec.Delivery, rec.TargetAuthorization // other nodes may have acted on them already
-		if _, undo := r.write(ctx, p.ID, written.revision, old); undo != nil && !errors.Is(undo, records.ErrConflict) {
+		if _, undo := r.write(ctx, p.ID, written.revision, old); undo != nil && !errors.Is(undo, kv.ErrConflict) {
 			return fmt.Errorf("%w; and the record could not be restored: %w", err, undo)
 		}
 	}
@@ -160,7 +160,7 @@ func (r *Registry) settle(ctx context.Context, id tenancy.ProjectID, e entry) (e
 		}
 		if full := r.checkRoom(e); full != nil {
 			if e.rec.Applied == nil {
-				if err := r.forget(ctx, id, e.revision); err != nil && !errors.Is(err, records.ErrConflict) {
+				if err := r.forget(ctx, id, e.revision); err != nil && !errors.Is(err, kv.ErrConflict) {
 					return entry{}, fmt.Errorf("%w; and the record could not be removed: %w", ErrFull, err)
 				}
 			}
@@ -181,7 +181,7 @@ func (r *Registry) settle(ctx context.Context, id tenancy.ProjectID, e entry) (e
 		if err == nil {
 			return done, nil
 		}
-		if !errors.Is(err, records.ErrConflict) {
+		if !errors.Is(err, kv.ErrConflict) {
 			return entry{}, err
 		}
 		was := e.rec.Limits
@@ -253,7 +253,7 @@ func (r *Registry) delete(ctx context.Context, id tenancy.ProjectID, begun bool)
 			return err
 		}
 		// After a conflict, another node has finished the same deletion or is working on it.
-		if err := r.forget(ctx, id, e.revision); !errors.Is(err, records.ErrConflict) {
+		if err := r.forget(ctx, id, e.revision); !errors.Is(err, kv.ErrConflict) {
 			return err
 		}
 		return nil

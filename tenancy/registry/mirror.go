@@ -8,15 +8,15 @@ import (
 	"time"
 
 	"dms/tenancy"
-	"dms/tenancy/records"
+	"dms/tenancy/storage/kv"
 )
 
 // bucket has one record for each project, by its id.
-func bucket() records.Config {
-	return records.Config{Name: "projects", Description: "projects of the service"}
+func bucket() kv.Config {
+	return kv.Config{Name: "projects", Description: "projects of the service"}
 }
 
-func entryOf(i records.Item) entry {
+func entryOf(i kv.Item) entry {
 	e := entry{revision: i.Revision}
 	if i.Data != nil {
 		e.rec, e.unreadable = decode(i.Data)
@@ -117,7 +117,7 @@ func (r *Registry) scan(ctx context.Context) (err error) {
 		return nil
 	}
 	began := time.Now()
-	if r.next, err = r.bucket.Scan(ctx, r.next, func(i records.Item) { r.note(tenancy.ProjectID(i.Key), entryOf(i)) }); err == nil {
+	if r.next, err = r.bucket.Scan(ctx, r.next, func(i kv.Item) { r.note(tenancy.ProjectID(i.Key), entryOf(i)) }); err == nil {
 		r.scanned = began
 	}
 	return err

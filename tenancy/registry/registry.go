@@ -12,8 +12,8 @@ import (
 
 	"dms/tenancy"
 	"dms/tenancy/base/stored"
-	"dms/tenancy/records"
 	"dms/tenancy/storage/jsclient"
+	"dms/tenancy/storage/kv"
 
 	"github.com/nats-io/nats.go"
 )
@@ -63,7 +63,7 @@ type Options struct {
 type Registry struct {
 	opts   Options
 	log    *slog.Logger
-	bucket *records.Bucket
+	bucket *kv.Bucket
 	stop   context.CancelFunc
 	done   chan struct{} // closed when the refreshing goroutine has ended
 	locks  locks
@@ -92,7 +92,7 @@ func Open(ctx context.Context, o Options) (*Registry, error) {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	ctx, cancel := context.WithTimeout(ctx, openWithin)
 	defer cancel()
-	b, err := records.Open(ctx, o.Conn, bucket())
+	b, err := kv.Open(ctx, o.Conn, bucket())
 	if err != nil {
 		return nil, fmt.Errorf("open registry: %w", err)
 	}
@@ -111,7 +111,7 @@ func Open(ctx context.Context, o Options) (*Registry, error) {
 
 // Made reports whether the service has a list of projects. It has one from its first start on.
 func Made(ctx context.Context, conn *nats.Conn) (bool, error) {
-	made, err := records.Made(ctx, conn, bucket().Name)
+	made, err := kv.Made(ctx, conn, bucket().Name)
 	if err != nil {
 		return false, fmt.Errorf("look for the list of projects: %w", err)
 	}

@@ -14,7 +14,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/tenancy"
-	"dms/tenancy/records"
+	"dms/tenancy/storage/kv"
 )
 
 func TestFirstUseMakesAProjectOnceOnAllNodes(t *testing.T) {
@@ -199,7 +199,7 @@ func TestUnsafeBucketIsRefused(t *testing.T) {
 	_, err := Open(t.Context(), Options{
 		Conn: s.conn(t, 0), Provision: s.storage.provision, Remove: s.storage.remove, Defaults: small(), TotalBytes: footprint,
 	})
-	if !errors.Is(err, records.ErrUnsafe) {
+	if !errors.Is(err, kv.ErrUnsafe) {
 		t.Errorf("got %v, want ErrUnsafe", err)
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"dms/tenancy"
-	"dms/tenancy/records"
 	"dms/tenancy/storage/jsclient"
+	"dms/tenancy/storage/kv"
 )
 
 // Limits of live sessions, for the whole cluster. An owner is an access key or a user. A sign-in beyond a limit ends other sessions
@@ -139,7 +139,7 @@ func (s *Store) changeIndex(ctx context.Context, project tenancy.ProjectID, f fu
 			return err
 		}
 		_, err = s.bucket.Write(ctx, key, data, stored.Revision, s.life.Truncate(time.Second)+markLife)
-		if !errors.Is(err, records.ErrConflict) || ctx.Err() != nil {
+		if !errors.Is(err, kv.ErrConflict) || ctx.Err() != nil {
 			return err
 		}
 	}

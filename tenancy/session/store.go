@@ -17,7 +17,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/base/seal"
 	"dms/tenancy/base/stored"
-	"dms/tenancy/records"
+	"dms/tenancy/storage/kv"
 )
 
 const (
@@ -47,7 +47,7 @@ type Options struct {
 
 // Store keeps sessions. It is safe for concurrent use, and need not be closed.
 type Store struct {
-	bucket     *records.Bucket
+	bucket     *kv.Bucket
 	boxes      *seal.Sealer
 	idle, life time.Duration
 	now        func() time.Time
@@ -77,7 +77,7 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, openWithin)
 	defer cancel()
-	s.bucket, err = records.Open(ctx, o.Conn, records.Config{
+	s.bucket, err = kv.Open(ctx, o.Conn, kv.Config{
 		Name: "sessions", Description: "who has signed in to the console", Lives: true,
 	})
 	if err != nil {
@@ -143,10 +143,10 @@ type plainRecord record
 func (r *record) UnmarshalJSON(b []byte) error { return stored.Read(b, (*plainRecord)(r), &r.Members) }
 func (r record) MarshalJSON() ([]byte, error)  { return stored.Write(plainRecord(r), r.Members) }
 
-func (s *Store) write(ctx context.Context, key string, one record, at uint64) (records.Item, error) {
+func (s *Store) write(ctx context.Context, key string, one record, at uint64) (kv.Item, error) {
 	plain, err := json.Marshal(one)
 	if err != nil {
-		return records.Item{}, err
+		return kv.Item{}, err
 	}
 	// JetStream counts the life of a record in whole seconds.
 	life := max(s.ends(one.Session).Sub(s.now()), time.Second).Round(time.Second) + time.Second
@@ -155,7 +155,7 @@ func (s *Store) write(ctx context.Context, key string, one record, at uint64) (r
 
 // read returns the session and its record, or tenancy.ErrNoSession if there is none or it has
 // ended.
-func (s *Store) read(ctx context.Context, key string) (record, records.Item, error) {
+func (s *Store) read(ctx context.Context, key string) (record, kv.Item, error) {
 	i, err := s.bucket.Read(ctx, key)
 	if err != nil {
 		return record{}, i, err
@@ -197,7 +197,7 @@ func (s *Store) Change(ctx context.Context, secret string, f func(tenancy.Sessio
 			}
 			return one.Session, nil
 		}
-		if !errors.Is(err, records.ErrConflict) || ctx.Err() != nil {
+		if !errors.Is(err, kv.ErrConflict) || ctx.Err() != nil {
 			return tenancy.Session{}, unavailable("change session", err)
 		}
 	}
@@ -231,7 +231,7 @@ func (s *Store) Once(ctx context.Context, name string, life time.Duration) (firs
 	switch {
 	case err == nil:
 		return true, nil
-	case errors.Is(err, records.ErrConflict):
+	case errors.Is(err, kv.ErrConflict):
 		return false, nil
 	}
 	return false, unavailable("use once", err)
