@@ -31,7 +31,7 @@ export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS 2>/dev/null)) -t
 test-race sample-race soak-race: export CGO_ENABLED := 1
 GOTEST := go test -vet=off -count=1 -shuffle=on -timeout 20m
 # CONCURRENT are the packages of "make test-race". "make soak-race" runs the race detector on the others.
-CONCURRENT := ./facade ./facade/internal/gate ./tenancy/base/ratelimit ./facade/live ./mapping ./mapping/consumers ./mapping/control ./mapping/home \
+CONCURRENT := ./facade ./facade/internal/gate ./tenancy/base/ratelimit ./facade/live ./mapping ./mapping/consumers ./tenancy/storage/control ./mapping/home \
 	./mapping/internal/... ./mapping/project ./monitor/... ./tenancy/storage/jsclient
 
 # RACE has the race detector watch all code but the engine's, which has a harmless race (deploy/engine/testdata/race.supp),

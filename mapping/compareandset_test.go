@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dms/mapping/control"
 	"dms/mapping/dms"
 	"dms/mapping/project"
+	"dms/tenancy/storage/control"
 	"dms/tenancy/storage/kv"
 )
 

@@ -7,10 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/mapping/control"
 	"dms/monitor/cluster"
 	"dms/tenancy"
 	"dms/tenancy/registry"
+	"dms/tenancy/storage/control"
 	"dms/tenancy/storage/jsclient"
 )
 

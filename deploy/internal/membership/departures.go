@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"dms/mapping/control"
 	"dms/tenancy/base/files"
+	"dms/tenancy/storage/control"
 )
 
 // departuresKey is the record of the members that leave the cluster, and of those that have left.

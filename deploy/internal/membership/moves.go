@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"dms/deploy/engine"
-	"dms/mapping/control"
 	"dms/monitor/cluster"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
+	"dms/tenancy/storage/control"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"dms/deploy/engine"
-	"dms/mapping/control"
 	"dms/tenancy"
+	"dms/tenancy/storage/control"
 	"dms/tenancy/storage/jsclient"
 )
 

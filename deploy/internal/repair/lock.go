@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/control"
+	"dms/tenancy/storage/control"
 	"dms/tenancy/storage/jsclient"
 )
 

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/control"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
+	"dms/tenancy/storage/control"
 )
 
 func TestRepairLockIsExclusiveAndReleasedAfterACrash(t *testing.T) {

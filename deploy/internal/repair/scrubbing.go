@@ -15,9 +15,9 @@ import (
 	"dms/deploy/engine"
 	"dms/deploy/internal/noderpc"
 	"dms/deploy/scrub"
-	"dms/mapping/control"
 	"dms/monitor/cluster"
 	"dms/tenancy"
+	"dms/tenancy/storage/control"
 	"dms/tenancy/storage/jsclient"
 )
 

@@ -16,8 +16,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/mapping/control"
 	"dms/tenancy/base/seal"
+	"dms/tenancy/storage/control"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dms/mapping/control"
 	"dms/tenancy/base/seal"
+	"dms/tenancy/storage/control"
 )
 
 type oneRecord struct {

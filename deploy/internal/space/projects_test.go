@@ -8,9 +8,9 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/deploy/internal/noderpc"
-	"dms/mapping/control"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
+	"dms/tenancy/storage/control"
 )
 
 // A node that is down, or runs an earlier version, does not report its usage.

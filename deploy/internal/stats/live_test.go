@@ -8,9 +8,9 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/deploy/internal/noderpc"
-	"dms/mapping/control"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
+	"dms/tenancy/storage/control"
 )
 
 func TestLiveStatisticsAreRequestedAgainIfNoNodeResponds(t *testing.T) {

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"dms/mapping/control"
 	"dms/monitor/history"
 	"dms/monitor/watch"
+	"dms/tenancy/storage/control"
 )
 
 // Samples are the streams that store queue samples and alarm events.

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/control"
 	"dms/tenancy/accounts"
 	"dms/tenancy/base/testkit"
+	"dms/tenancy/storage/control"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
