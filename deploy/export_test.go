@@ -4,11 +4,11 @@ import (
 	"context"
 
 	"dms/deploy/internal/maintenance"
-	"dms/deploy/internal/noderpc"
 	"dms/deploy/internal/repair"
 	"dms/deploy/internal/stats"
 	"dms/mapping"
 	"dms/tenancy"
+	"dms/tenancy/storage/noderpc"
 
 	"github.com/nats-io/nats.go"
 )

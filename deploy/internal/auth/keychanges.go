@@ -3,9 +3,9 @@ package auth
 import (
 	"context"
 
-	"dms/deploy/internal/noderpc"
 	"dms/tenancy"
 	"dms/tenancy/keystore"
+	"dms/tenancy/storage/noderpc"
 )
 
 // keysChanged makes each node read the changed access keys before it responds.

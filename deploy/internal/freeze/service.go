@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"dms/deploy/internal/noderpc"
 	"dms/deploy/internal/task"
 	"dms/mapping"
 	"dms/tenancy"
@@ -16,6 +15,7 @@ import (
 	"dms/tenancy/base/panics"
 	"dms/tenancy/registry"
 	"dms/tenancy/storage/jsclient"
+	"dms/tenancy/storage/noderpc"
 )
 
 const (

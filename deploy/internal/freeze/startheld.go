@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"dms/deploy/internal/membership"
-	"dms/deploy/internal/noderpc"
 	"dms/deploy/internal/task"
 	"dms/tenancy/registry"
 	"dms/tenancy/storage/jsclient"
+	"dms/tenancy/storage/noderpc"
 )
 
 // peersStartFor limits the wait for connected nodes that have not reported their setting, so that a stuck node blocks no other.

@@ -5,9 +5,9 @@ import (
 	"context"
 	"slices"
 
-	"dms/deploy/internal/noderpc"
 	"dms/tenancy"
 	"dms/tenancy/registry"
+	"dms/tenancy/storage/noderpc"
 )
 
 // Tenants is the registry as operators see it. It includes the incomplete copies of moves, so that they can be found and deleted.

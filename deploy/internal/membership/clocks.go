@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/deploy/internal/noderpc"
+	"dms/tenancy/storage/noderpc"
 )
 
 const (

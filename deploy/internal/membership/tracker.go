@@ -11,9 +11,9 @@ import (
 
 	"dms/deploy/engine"
 	"dms/deploy/internal/memory"
-	"dms/deploy/internal/noderpc"
 	"dms/monitor/cluster"
 	"dms/tenancy/storage/jsclient"
+	"dms/tenancy/storage/noderpc"
 
 	"github.com/nats-io/nats.go"
 )

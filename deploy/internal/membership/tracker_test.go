@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/deploy/disk"
-	"dms/deploy/internal/noderpc"
+	"dms/tenancy/storage/noderpc"
 )
 
 func TestSendsNeedAQuorumWithFreeSpace(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 	"dms/deploy/disk"
 	"dms/deploy/engine"
-	"dms/deploy/internal/noderpc"
+	"dms/tenancy/storage/noderpc"
 )
 
 // Options configure a Repairer.

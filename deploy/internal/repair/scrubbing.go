@@ -13,12 +13,12 @@ import (
 
 	"dms/deploy/disk"
 	"dms/deploy/engine"
-	"dms/deploy/internal/noderpc"
 	"dms/deploy/scrub"
 	"dms/monitor/cluster"
 	"dms/tenancy"
 	"dms/tenancy/storage/control"
 	"dms/tenancy/storage/jsclient"
+	"dms/tenancy/storage/noderpc"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dms/deploy/engine"
-	"dms/deploy/internal/noderpc"
+	"dms/tenancy/storage/noderpc"
 
 	"github.com/nats-io/nats.go"
 )

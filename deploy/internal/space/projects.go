@@ -9,9 +9,9 @@ import (
 
 	"dms/deploy/config"
 	"dms/deploy/engine"
-	"dms/deploy/internal/noderpc"
 	"dms/mapping/layout"
 	"dms/tenancy"
+	"dms/tenancy/storage/noderpc"
 )
 
 var (

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/deploy/internal/noderpc"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
 	"dms/tenancy/storage/control"
+	"dms/tenancy/storage/noderpc"
 )
 
 // A node that is down, or runs an earlier version, does not report its usage.

@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/deploy/internal/noderpc"
 	"dms/deploy/internal/servers"
 	"dms/deploy/internal/task"
 	"dms/monitor/cluster"
@@ -14,6 +13,7 @@ import (
 	"dms/tenancy/accounts"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
+	"dms/tenancy/storage/noderpc"
 )
 
 // Usage keeps a node within disk.limit, and reports how much each project stores.

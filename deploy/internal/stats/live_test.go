@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"dms/deploy/engine/enginetest"
-	"dms/deploy/internal/noderpc"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
 	"dms/tenancy/storage/control"
+	"dms/tenancy/storage/noderpc"
 )
 
 func TestLiveStatisticsAreRequestedAgainIfNoNodeResponds(t *testing.T) {

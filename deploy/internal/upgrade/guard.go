@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"dms/deploy/internal/membership"
-	"dms/deploy/internal/noderpc"
 	"dms/deploy/internal/task"
 	"dms/tenancy/registry"
 	"dms/tenancy/storage/jsclient"
+	"dms/tenancy/storage/noderpc"
 
 	"golang.org/x/mod/semver"
 )
