@@ -12,7 +12,7 @@ import (
 	"dms/deploy"
 	"dms/deploy/deploytest"
 	"dms/facade/sqs"
-	"dms/tenancy/oidc/oidctest"
+	"dms/tenancy/auth/oidc/oidctest"
 )
 
 // Each SDK has only a token file and the variables of the manual.

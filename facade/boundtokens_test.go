@@ -14,9 +14,9 @@ import (
 	"dms/facade"
 	"dms/facade/openapitest"
 	"dms/tenancy"
+	"dms/tenancy/auth/oidc/oidctest"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/base/testkit/certtest"
-	"dms/tenancy/oidc/oidctest"
 )
 
 // boundService is an API that requests client certificates and uses real verifiers.

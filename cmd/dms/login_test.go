@@ -15,9 +15,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"dms/tenancy/auth/oidc/oidctest"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/base/testkit/porttest"
-	"dms/tenancy/oidc/oidctest"
 
 	jose "github.com/go-jose/go-jose/v4"
 	"golang.org/x/oauth2"

@@ -11,9 +11,9 @@ import (
 	"testing"
 
 	"dms/deploy"
+	"dms/tenancy/auth/oidc/oidctest"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/base/testkit/certtest"
-	"dms/tenancy/oidc/oidctest"
 
 	jose "github.com/go-jose/go-jose/v4"
 	"github.com/spf13/cobra"

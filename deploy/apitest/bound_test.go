@@ -10,9 +10,9 @@ import (
 	"dms/deploy"
 	"dms/deploy/deploytest"
 	"dms/tenancy"
+	"dms/tenancy/auth/oidc/oidctest"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/base/testkit/certtest"
-	"dms/tenancy/oidc/oidctest"
 )
 
 // Three nodes with two issuers and client certificates: what a token is bound to and

@@ -18,9 +18,9 @@ import (
 	awssqs "dms/facade/sqs"
 	"dms/tenancy"
 	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/oidc/oidctest"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/base/testkit/certtest"
-	"dms/tenancy/oidc/oidctest"
 )
 
 // workload calls one node like an AWS SDK.

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"dms/tenancy"
+	"dms/tenancy/auth/oidc/oidctest"
 	"dms/tenancy/claims"
-	"dms/tenancy/oidc/oidctest"
 
 	"github.com/google/go-cmp/cmp"
 )

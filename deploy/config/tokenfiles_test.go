@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"dms/tenancy/oidc/oidctest"
+	"dms/tenancy/auth/oidc/oidctest"
 
 	jose "github.com/go-jose/go-jose/v4"
 )

@@ -113,7 +113,7 @@ func importRules() []importRule {
 		},
 		{
 			packages: []string{"dms/..."},
-			never:    "dms/tenancy/oidc/oidctest",
+			never:    "dms/tenancy/auth/oidc/oidctest",
 			why:      "identity providers that lie, and keys that everyone has, are for tests",
 		},
 		{

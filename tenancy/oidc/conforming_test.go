@@ -10,8 +10,8 @@ import (
 
 	jose "github.com/go-jose/go-jose/v4"
 
+	"dms/tenancy/auth/oidc/oidctest"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/oidc/oidctest"
 )
 
 func TestConformingProvidersAreAccepted(t *testing.T) {

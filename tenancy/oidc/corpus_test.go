@@ -9,8 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dms/tenancy"
+	"dms/tenancy/auth/oidc/oidctest"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/oidc/oidctest"
 )
 
 // leastBadTokens keeps the corpus from shrinking unnoticed.

@@ -8,7 +8,7 @@ import (
 
 	jose "github.com/go-jose/go-jose/v4"
 
-	"dms/tenancy/oidc/oidctest"
+	"dms/tenancy/auth/oidc/oidctest"
 )
 
 // insideSet returns a provider and a set that trusts it, without any network, at noon.

@@ -16,8 +16,8 @@ import (
 	"go.uber.org/goleak"
 
 	"dms/tenancy"
+	"dms/tenancy/auth/oidc/oidctest"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/oidc/oidctest"
 )
 
 func ok(t *testing.T, v *Verifier, raw string) {

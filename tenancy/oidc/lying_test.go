@@ -15,8 +15,8 @@ import (
 	jose "github.com/go-jose/go-jose/v4"
 
 	"dms/tenancy"
+	"dms/tenancy/auth/oidc/oidctest"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/oidc/oidctest"
 )
 
 // answer is a fixed answer.

@@ -7,9 +7,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dms/tenancy"
+	"dms/tenancy/auth/oidc/oidctest"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/claims"
-	"dms/tenancy/oidc/oidctest"
 )
 
 // trustOP makes a verifier for a real provider, at the real time and ahead of it.

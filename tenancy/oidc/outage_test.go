@@ -13,7 +13,7 @@ import (
 	jose "github.com/go-jose/go-jose/v4"
 
 	"dms/tenancy"
-	"dms/tenancy/oidc/oidctest"
+	"dms/tenancy/auth/oidc/oidctest"
 )
 
 // inside is a transport that hands requests to a handler in the same goroutine, so that

@@ -5,8 +5,8 @@ import (
 
 	jose "github.com/go-jose/go-jose/v4"
 
+	"dms/tenancy/auth/oidc/oidctest"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/oidc/oidctest"
 )
 
 const (

@@ -15,8 +15,8 @@ import (
 	"dms/deploy/config"
 	"dms/deploy/devidp"
 	"dms/tenancy"
+	"dms/tenancy/auth/oidc/oidctest"
 	"dms/tenancy/base/testkit/certtest"
-	"dms/tenancy/oidc/oidctest"
 )
 
 const (
