@@ -8,9 +8,9 @@ import (
 
 	"dms/facade"
 	"dms/tenancy"
+	"dms/tenancy/auth/oidc"
 	"dms/tenancy/auth/oidc/oidctest"
 	"dms/tenancy/base/seal"
-	"dms/tenancy/oidc"
 	"dms/tenancy/token"
 )
 

@@ -12,7 +12,7 @@ import (
 	"dms/deploy"
 	"dms/deploy/config"
 	"dms/tenancy"
-	"dms/tenancy/oidc"
+	"dms/tenancy/auth/oidc"
 
 	"github.com/spf13/cobra"
 )

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/tenancy/oidc"
+	"dms/tenancy/auth/oidc"
 	"dms/tenancy/storage/jsclient"
 
 	gooidc "github.com/coreos/go-oidc/v3/oidc"

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/tenancy/oidc"
+	"dms/tenancy/auth/oidc"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/oauth2"

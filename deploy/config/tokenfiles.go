@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"strings"
 
+	"dms/tenancy/auth/oidc"
 	"dms/tenancy/base/textfile"
-	"dms/tenancy/oidc"
 )
 
 const (

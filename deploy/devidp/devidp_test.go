@@ -16,7 +16,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"dms/tenancy"
-	"dms/tenancy/oidc"
+	"dms/tenancy/auth/oidc"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"dms/tenancy/accesskey"
-	"dms/tenancy/oidc"
+	"dms/tenancy/auth/oidc"
 
 	gooidc "github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"

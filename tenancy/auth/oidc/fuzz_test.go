@@ -76,7 +76,7 @@ func otherECDSA(signed map[string]bool, raw string) bool {
 
 func FuzzReadHeader(f *testing.F) {
 	f.Add(oidctest.B64(`{"alg":"RS256","kid":"a","typ":"at+jwt"}`) + "." + oidctest.B64(`{}`) + ".AAAA")
-	f.Add(oidctest.B64(`{"alg":"none"}`) + "..")
+	f.Add(oidctest.B64(`{"alg":"none"}`) + "../..")
 	f.Add("....")
 	f.Fuzz(func(t *testing.T, raw string) {
 		h, err := readHeader(raw)
