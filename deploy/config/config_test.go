@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dms/tenancy"
-	"dms/tenancy/claims"
+	"dms/tenancy/auth/claims"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"dms/tenancy"
+	"dms/tenancy/auth/claims"
 	"dms/tenancy/auth/oidc/oidctest"
-	"dms/tenancy/claims"
 
 	"github.com/google/go-cmp/cmp"
 )

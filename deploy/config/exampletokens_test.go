@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"dms/tenancy"
+	"dms/tenancy/auth/claims"
 	"dms/tenancy/auth/oidc"
 	"dms/tenancy/auth/oidc/oidctest"
-	"dms/tenancy/claims"
 
 	jose "github.com/go-jose/go-jose/v4"
 	"github.com/google/go-cmp/cmp"

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"dms/deploy/devidp"
+	"dms/tenancy/auth/claims"
 	"dms/tenancy/auth/oidc"
-	"dms/tenancy/claims"
 )
 
 // CLIClient is "dms login" as a public client of an identity provider. It uses the device authorization grant.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dms/tenancy"
-	"dms/tenancy/claims"
+	"dms/tenancy/auth/claims"
 )
 
 // Explanation shows why a token is accepted or rejected. It quotes claims, so it must not be logged or sent to the caller.

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"dms/tenancy"
-	"dms/tenancy/claims"
+	"dms/tenancy/auth/claims"
 
 	gooidc "github.com/coreos/go-oidc/v3/oidc"
 )

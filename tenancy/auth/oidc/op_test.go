@@ -7,9 +7,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dms/tenancy"
+	"dms/tenancy/auth/claims"
 	"dms/tenancy/auth/oidc/oidctest"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/claims"
 )
 
 // trustOP makes a verifier for a real provider, at the real time and ahead of it.

@@ -17,9 +17,9 @@ import (
 	jose "github.com/go-jose/go-jose/v4"
 
 	"dms/tenancy"
+	"dms/tenancy/auth/claims"
 	"dms/tenancy/auth/oidc/oidctest"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/claims"
 )
 
 func TestEachKeyVerifiesOnlyItsAlgorithms(t *testing.T) {
