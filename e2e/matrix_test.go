@@ -15,7 +15,7 @@ import (
 
 	"dms/deploy/keys"
 	"dms/tenancy"
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/token"
 )

@@ -10,7 +10,7 @@ import (
 
 	"dms/facade"
 	"dms/tenancy"
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 
 	"github.com/google/go-cmp/cmp"
 )

@@ -17,7 +17,7 @@ import (
 	"dms/facade"
 	"dms/mapping/dms"
 	"dms/tenancy"
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/ratelimit"
 )

@@ -13,7 +13,7 @@ import (
 	"dms/facade"
 	"dms/mapping/dms"
 	"dms/tenancy"
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/base/errcode"
 )
 

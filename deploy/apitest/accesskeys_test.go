@@ -12,7 +12,7 @@ import (
 
 	"dms/deploy/deploytest"
 	"dms/tenancy"
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 )
 
 // madeKey is what a client knows of an access key.

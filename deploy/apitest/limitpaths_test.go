@@ -12,7 +12,7 @@ import (
 	"dms/deploy"
 	"dms/deploy/deploytest"
 	"dms/tenancy"
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 )
 
 // creationPath tries to create one object with the name, and reports whether it has.

@@ -16,7 +16,7 @@ import (
 	"dms/deploy/deploytest"
 	"dms/facade/client"
 	"dms/tenancy"
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 )
 
 func TestFindingMessagesByID(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"dms/deploy"
 	"dms/deploy/deploytest"
 	"dms/tenancy"
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 )
 
 func TestPermissionsAlarmsAndAudit(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 	"dms/deploy/deploytest"
 	"dms/facade/openapitest"
 	awssqs "dms/facade/sqs"
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/base/testkit"
 )
 

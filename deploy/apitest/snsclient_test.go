@@ -11,7 +11,7 @@ import (
 	"time"
 
 	awssqs "dms/facade/sqs"
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 )
 
 type snsResult struct {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 )
 
 // batchOf returns the parameters of PublishBatch. Each entry is a message and, after a space, its subject.

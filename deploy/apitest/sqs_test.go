@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/deploy/deploytest"
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/base/testkit"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"dms/deploy/deploytest"
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 )
 
 // twoAPIs uses one project through the SQS API and the REST API.

@@ -17,7 +17,7 @@ import (
 	"dms/deploy/deploytest"
 	awssqs "dms/facade/sqs"
 	"dms/tenancy"
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/auth/oidc/oidctest"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/base/testkit/certtest"

@@ -13,9 +13,9 @@ import (
 	"dms/mapping"
 	"dms/monitor/webhook"
 	"dms/tenancy"
-	"dms/tenancy/accesskey"
 	"dms/tenancy/accounts"
 	"dms/tenancy/audit/trail"
+	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/base/seal"
 
 	"github.com/nats-io/nats.go"

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"dms/tenancy"
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 )
 
 // sqsPairs are things that clients of the REST API and of SQS do alike.

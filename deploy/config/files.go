@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dms/tenancy"
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/base/files"
 	"dms/tenancy/base/textfile"
 )

@@ -19,7 +19,7 @@ import (
 	"dms/deploy/internal/servers"
 	"dms/deploy/keys"
 	"dms/tenancy"
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/base/testkit/porttest"
 	"dms/tenancy/token"
 )

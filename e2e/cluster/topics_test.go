@@ -22,7 +22,7 @@ import (
 	"dms/e2e"
 	"dms/e2e/cluster"
 	"dms/facade/sqs"
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/base/testkit"
 )
 

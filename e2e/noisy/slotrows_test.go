@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"dms/e2e"
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/base/testkit"
 )
 

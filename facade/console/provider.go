@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/auth/oidc"
 
 	gooidc "github.com/coreos/go-oidc/v3/oidc"

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 )
 
 // Kind is a kind of error. Clients go by its shape in the JSON protocol, and by its code in both.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/tenancy"
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 	"dms/tenancy/storage/kv"

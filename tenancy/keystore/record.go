@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/tenancy"
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/base/seal"
 	"dms/tenancy/base/stored"
 	"dms/tenancy/storage/kv"

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dms/tenancy"
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/storage/kv"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/tenancy"
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/base/seal"
 	"dms/tenancy/base/stored"
 	"dms/tenancy/storage/kv"

@@ -14,7 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"dms/tenancy"
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/base/seal"
 	"dms/tenancy/base/stored"
 	"dms/tenancy/storage/jsclient"

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"dms/tenancy"
-	"dms/tenancy/accesskey"
 	"dms/tenancy/audit"
+	"dms/tenancy/auth/accesskey"
 )
 
 // projectRefresh limits the wait for the project list while a request is authenticated.

@@ -10,7 +10,7 @@ import (
 	"dms/facade/internal/sns"
 	"dms/facade/sqs"
 	"dms/tenancy"
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/base/errcode"
 )
 

@@ -11,8 +11,8 @@ import (
 	"dms/facade/internal/ports"
 	"dms/mapping/dms"
 	"dms/tenancy"
-	"dms/tenancy/accesskey"
 	"dms/tenancy/audit"
+	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/base/errcode"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"dms/tenancy"
-	"dms/tenancy/accesskey"
+	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/base/errcode"
 )
 
