@@ -16,8 +16,8 @@ import (
 	"dms/deploy/keys"
 	"dms/tenancy"
 	"dms/tenancy/auth/accesskey"
+	"dms/tenancy/auth/token"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/token"
 )
 
 var fullMatrix = flag.Bool("matrix.full", false, "call every operation below every version, with every trick")

@@ -10,8 +10,8 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/auth/oidc"
 	"dms/tenancy/auth/oidc/oidctest"
+	"dms/tenancy/auth/token"
 	"dms/tenancy/base/seal"
-	"dms/tenancy/token"
 )
 
 // verifiers holds real verifiers for an identity provider and for sealed tokens, with the clock at noon.

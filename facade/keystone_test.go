@@ -12,7 +12,7 @@ import (
 
 	"dms/facade"
 	"dms/tenancy"
-	"dms/tenancy/token"
+	"dms/tenancy/auth/token"
 
 	"github.com/google/go-cmp/cmp"
 )

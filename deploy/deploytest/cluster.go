@@ -20,8 +20,8 @@ import (
 	"dms/deploy/keys"
 	"dms/tenancy"
 	"dms/tenancy/auth/accesskey"
+	"dms/tenancy/auth/token"
 	"dms/tenancy/base/testkit/porttest"
-	"dms/tenancy/token"
 )
 
 // Size is the number of nodes, unless a test asks for more.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dms/tenancy"
-	"dms/tenancy/token"
+	"dms/tenancy/auth/token"
 )
 
 const (

@@ -10,9 +10,9 @@ import (
 	"dms/facade/internal/decode"
 	"dms/facade/internal/gate"
 	"dms/tenancy"
+	"dms/tenancy/auth/token"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/textfile"
-	"dms/tenancy/token"
 
 	"github.com/go-chi/chi/v5"
 )
