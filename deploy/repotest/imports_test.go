@@ -54,7 +54,7 @@ func importRules() []importRule {
 			packages: []string{"dms/facade/...", "dms/monitor/...", "dms/mapping/dms", "dms/tenancy",
 				"dms/tenancy/auth/oidc", "dms/tenancy/auth/claims", "dms/tenancy/auth/token", "dms/tenancy/auth/accesskey", "dms/tenancy/audit", "dms/deploy/devidp"},
 			never: "github.com/nats-io",
-			why:   "the storage engine is spoken to in mapping, tenancy/accounts, tenancy/registry, tenancy/keystore and tenancy/audit/trail only",
+			why:   "the storage engine is spoken to in mapping, tenancy/accounts, tenancy/registry, tenancy/auth/keystore and tenancy/audit/trail only",
 		},
 		{
 			packages: []string{"dms/..."},

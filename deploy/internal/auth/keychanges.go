@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"dms/tenancy"
-	"dms/tenancy/keystore"
+	"dms/tenancy/auth/keystore"
 	"dms/tenancy/storage/noderpc"
 )
 
