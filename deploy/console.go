@@ -12,8 +12,8 @@ import (
 	"dms/deploy/internal/auth"
 	"dms/deploy/internal/task"
 	"dms/facade/console"
+	"dms/tenancy/auth/session"
 	"dms/tenancy/registry"
-	"dms/tenancy/session"
 )
 
 // openSessions opens the store of the console's sessions.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/tenancy/session"
+	"dms/tenancy/auth/session"
 )
 
 // ConsoleOptions configure console sign-in and sessions.

@@ -9,8 +9,8 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/tenancy"
+	"dms/tenancy/auth/session"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/session"
 )
 
 func TestLiveSessionsAreBounded(t *testing.T) {

@@ -11,9 +11,9 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/tenancy"
+	"dms/tenancy/auth/session"
 	"dms/tenancy/base/seal"
 	"dms/tenancy/base/testkit"
-	"dms/tenancy/session"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats.go/jetstream"
