@@ -6,7 +6,7 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/deploytest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/storage/jsclient"
@@ -30,12 +30,12 @@ func TestDeliveryScanFindsUnannouncedMessages(t *testing.T) {
 	defer conn.Close()
 	to, err := b.QueueNamed(ctx, id, "orders", true)
 	check(err)
-	var topic dms.Queue
+	var topic domain.Queue
 	for i := range 5 { // more streams than the queue limit alone allows
-		topic, err = b.CreateQueue(ctx, id, dms.NewQueue{Name: fmt.Sprint(dms.TopicPrefix, i), Mode: dms.Normal, SQS: map[string]string{"sns.Region": "r"}})
+		topic, err = b.CreateQueue(ctx, id, domain.NewQueue{Name: fmt.Sprint(domain.TopicPrefix, i), Mode: domain.Normal, SQS: map[string]string{"sns.Region": "r"}})
 		check(err)
 	}
-	_, err = b.CreateGroupsAt(ctx, topic.Ref, []dms.NewGroup{{Name: "g", Routing: dms.Routing{Target: &dms.GroupTarget{Queue: dms.Destination{ID: to.Queue}}}}})
+	_, err = b.CreateGroupsAt(ctx, topic.Ref, []domain.NewGroup{{Name: "g", Routing: domain.Routing{Target: &domain.GroupTarget{Queue: domain.Destination{ID: to.Queue}}}}})
 	check(err)
 	account, err := jsclient.Open(conn, layout.StreamOf, layout.OwnSubject)
 	check(err)

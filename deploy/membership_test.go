@@ -14,7 +14,7 @@ import (
 	"dms/deploy/deploytest"
 	"dms/deploy/internal/membership"
 	"dms/mapping"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/cluster"
 	"dms/tenancy"
 )
@@ -23,7 +23,7 @@ import (
 type resizedCluster struct {
 	*deploytest.Cluster
 	deploy.Services
-	queue   dms.QueueRef
+	queue   domain.QueueRef
 	group   string // URL path of the consumer group
 	members int
 	down    []string
@@ -36,7 +36,7 @@ func TestRequestsToAllNodesFollowTheMembers(t *testing.T) {
 	queue, group := c.Manager(t, 0).MakeQueue()
 	c.Manager(t, 0).Must(201, "POST", queue+"/messages", `{"messages":[{"body":"`+strings.Repeat("x", storedBytes)+`"}]}`, nil)
 	c.Services, c.group = c.Node(t, 0).Services(), group
-	c.queue = dms.QueueRef{Project: c.AccessKey(0).Project, Queue: dms.QueueID(strings.TrimPrefix(queue, "/queues/"))}
+	c.queue = domain.QueueRef{Project: c.AccessKey(0).Project, Queue: domain.QueueID(strings.TrimPrefix(queue, "/queues/"))}
 
 	states := []struct {
 		name    string

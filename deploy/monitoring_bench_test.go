@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/deploy/internal/stats"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor"
 	"dms/monitor/history"
 	"dms/monitor/sample"
@@ -58,7 +58,7 @@ func BenchmarkFullPass(b *testing.B) {
 		b.Fatal(err)
 	}
 	for i := range queues {
-		q, err := broker.CreateQueue(b.Context(), project.ID, dms.NewQueue{Name: fmt.Sprintf("q%d", i), Mode: dms.Normal})
+		q, err := broker.CreateQueue(b.Context(), project.ID, domain.NewQueue{Name: fmt.Sprintf("q%d", i), Mode: domain.Normal})
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -66,11 +66,11 @@ func BenchmarkFullPass(b *testing.B) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		if _, err := broker.Send(b.Context(), q.Ref, dms.Send{Messages: []dms.Message{{Payload: []byte(`{"body":1}`)}}}); err != nil {
+		if _, err := broker.Send(b.Context(), q.Ref, domain.Send{Messages: []domain.Message{{Payload: []byte(`{"body":1}`)}}}); err != nil {
 			b.Fatal(err)
 		}
 		for _, g := range groups { // the first receive creates the consumer
-			got, err := broker.Receive(b.Context(), g.Ref, dms.Receive{Kind: dms.Live, Max: 1, Wait: 30 * time.Second, AckWait: 5 * time.Minute})
+			got, err := broker.Receive(b.Context(), g.Ref, domain.Receive{Kind: domain.Live, Max: 1, Wait: 30 * time.Second, AckWait: 5 * time.Minute})
 			if err != nil || len(got.Deliveries) != 1 {
 				b.Fatal(len(got.Deliveries), err)
 			}
@@ -135,7 +135,7 @@ func BenchmarkDataPath(b *testing.B) {
 		b.Fatal(err)
 	}
 	for i, m := range []monitor.Messages{s.Broker, measured, s.Broker, measured} {
-		q, err := s.Broker.CreateQueue(b.Context(), project.ID, dms.NewQueue{Name: fmt.Sprintf("q%d", i), Mode: dms.Normal})
+		q, err := s.Broker.CreateQueue(b.Context(), project.ID, domain.NewQueue{Name: fmt.Sprintf("q%d", i), Mode: domain.Normal})
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -154,24 +154,24 @@ func BenchmarkDataPath(b *testing.B) {
 }
 
 // round sends, receives and acknowledges ten messages.
-func round(b *testing.B, m monitor.Messages, q dms.QueueRef, g dms.GroupRef) {
-	messages := make([]dms.Message, dms.MaxBatch)
+func round(b *testing.B, m monitor.Messages, q domain.QueueRef, g domain.GroupRef) {
+	messages := make([]domain.Message, domain.MaxBatch)
 	for i := range messages {
 		messages[i].Payload = []byte(`{"body":"some text of a usual length"}`)
 	}
-	if _, err := m.Send(b.Context(), q, dms.Send{Messages: messages}); err != nil {
+	if _, err := m.Send(b.Context(), q, domain.Send{Messages: messages}); err != nil {
 		b.Fatal(err)
 	}
 	for left := len(messages); left > 0; {
-		batch, err := m.Receive(b.Context(), g, dms.Receive{Kind: dms.Live, Max: left, Wait: 10 * time.Second, AckWait: dms.DefaultAckWait})
+		batch, err := m.Receive(b.Context(), g, domain.Receive{Kind: domain.Live, Max: left, Wait: 10 * time.Second, AckWait: domain.DefaultAckWait})
 		if err != nil || len(batch.Deliveries) == 0 {
 			b.Fatal(len(batch.Deliveries), err)
 		}
-		acks := make([]dms.Ack, len(batch.Deliveries))
+		acks := make([]domain.Ack, len(batch.Deliveries))
 		for i, d := range batch.Deliveries {
-			acks[i] = dms.Ack{Handle: d.Handle, Success: true}
+			acks[i] = domain.Ack{Handle: d.Handle, Success: true}
 		}
-		if _, err := m.Acknowledge(b.Context(), g, dms.Live, acks); err != nil {
+		if _, err := m.Acknowledge(b.Context(), g, domain.Live, acks); err != nil {
 			b.Fatal(err)
 		}
 		left -= len(acks)
@@ -181,16 +181,16 @@ func round(b *testing.B, m monitor.Messages, q dms.QueueRef, g dms.GroupRef) {
 // noopBroker is a fake broker whose operations return immediately.
 type noopBroker struct{}
 
-func (noopBroker) Send(_ context.Context, _ dms.QueueRef, s dms.Send) ([]dms.Sent, error) {
-	return make([]dms.Sent, len(s.Messages)), nil
+func (noopBroker) Send(_ context.Context, _ domain.QueueRef, s domain.Send) ([]domain.Sent, error) {
+	return make([]domain.Sent, len(s.Messages)), nil
 }
-func (noopBroker) Receive(context.Context, dms.GroupRef, dms.Receive) (dms.Batch, error) {
-	return dms.Batch{Deliveries: make([]dms.Delivery, 10)}, nil
+func (noopBroker) Receive(context.Context, domain.GroupRef, domain.Receive) (domain.Batch, error) {
+	return domain.Batch{Deliveries: make([]domain.Delivery, 10)}, nil
 }
-func (noopBroker) Acknowledge(_ context.Context, _ dms.GroupRef, _ dms.Kind, acks []dms.Ack) (int, error) {
+func (noopBroker) Acknowledge(_ context.Context, _ domain.GroupRef, _ domain.Kind, acks []domain.Ack) (int, error) {
 	return len(acks), nil
 }
-func (noopBroker) AcknowledgeEach(_ context.Context, _ dms.GroupRef, _ dms.Kind, acks []dms.Ack) ([]error, error) {
+func (noopBroker) AcknowledgeEach(_ context.Context, _ domain.GroupRef, _ domain.Kind, acks []domain.Ack) ([]error, error) {
 	return make([]error, len(acks)), nil
 }
 
@@ -204,19 +204,19 @@ func BenchmarkInstrumentation(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	q := dms.QueueRef{Project: "d3500000000000000000000000000001", Queue: dms.NewQueueID()}
-	g := dms.GroupRef{QueueRef: q, Group: dms.NewGroupID()}
+	q := domain.QueueRef{Project: "d3500000000000000000000000000001", Queue: domain.NewQueueID()}
+	g := domain.GroupRef{QueueRef: q, Group: domain.NewGroupID()}
 	for name, m := range map[string]monitor.Messages{"without": noopBroker{}, "with": measured} {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				if _, err := m.Send(b.Context(), q, dms.Send{Messages: make([]dms.Message, 10)}); err != nil {
+				if _, err := m.Send(b.Context(), q, domain.Send{Messages: make([]domain.Message, 10)}); err != nil {
 					b.Fatal(err)
 				}
-				if _, err := m.Receive(b.Context(), g, dms.Receive{Kind: dms.Live}); err != nil {
+				if _, err := m.Receive(b.Context(), g, domain.Receive{Kind: domain.Live}); err != nil {
 					b.Fatal(err)
 				}
-				if _, err := m.Acknowledge(b.Context(), g, dms.Live, make([]dms.Ack, 10)); err != nil {
+				if _, err := m.Acknowledge(b.Context(), g, domain.Live, make([]domain.Ack, 10)); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
@@ -14,19 +14,19 @@ func TestIndependentAcksHaveOneResultEach(t *testing.T) {
 	f := populated()
 	var got []any
 	var failed error
-	f.acknowledgeEach = func(_ context.Context, ref dms.GroupRef, k dms.Kind, acks []dms.Ack) ([]error, error) {
+	f.acknowledgeEach = func(_ context.Context, ref domain.GroupRef, k domain.Kind, acks []domain.Ack) ([]error, error) {
 		got = append(got, ref, k, acks)
 		return []error{nil, errcode.Errorf(errcode.HandleInvalid, "the handler has expired"), nil}, failed
 	}
 	s := serve(t, f, nil)
 	const body = `{"independent":true,"message":[{"handler":"a"},{"handler":"b"},{"handler":"c","status":"fail"}]}`
 	const want = `{"success":2,"fail":1,"results":[{"status":"success"},{"status":"fail","error_code":"DMS.10542209","error_msg":"the handler has expired"},{"status":"success"}]}`
-	for path, kind := range map[string]dms.Kind{"/ack": dms.Live, "/deadletters/ack": dms.Dead} {
+	for path, kind := range map[string]domain.Kind{"/ack": domain.Live, "/deadletters/ack": domain.Dead} {
 		got = nil
 		if a := s.do("POST", groupPath+path, body); a.status != 200 || a.body != want {
 			t.Errorf("%s: %d %s, want 200 %s", path, a.status, a.body, want)
 		}
-		asked := []any{aGroup(), kind, []dms.Ack{{Handle: "a", Success: true}, {Handle: "b", Success: true}, {Handle: "c"}}}
+		asked := []any{aGroup(), kind, []domain.Ack{{Handle: "a", Success: true}, {Handle: "b", Success: true}, {Handle: "c"}}}
 		if d := cmp.Diff(asked, got); d != "" {
 			t.Errorf("%s is understood as (-want +got):\n%s", path, d)
 		}

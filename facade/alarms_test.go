@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"dms/facade"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/alarm"
 	"dms/monitor/history"
 	"dms/monitor/sample"
@@ -269,7 +269,7 @@ func TestMetricsAreListedAndQueried(t *testing.T) {
 		t.Errorf("the query is %+v", m.query)
 	}
 	const another = "00000000-0000-4000-8000-000000000000"
-	if got := s.do(http.MethodGet, base+"/metrics?metric=available_messages&queues="+queueID+","+another, ""); got.status != 200 || !maps.Equal(m.query.Queues, map[dms.QueueID]bool{queueID: true, another: true}) {
+	if got := s.do(http.MethodGet, base+"/metrics?metric=available_messages&queues="+queueID+","+another, ""); got.status != 200 || !maps.Equal(m.query.Queues, map[domain.QueueID]bool{queueID: true, another: true}) {
 		t.Errorf("two queues: %d, the query is %+v", got.status, m.query)
 	}
 	if got := s.do(http.MethodGet, base+"/metrics?metric=available_messages", ""); got.status != 200 || m.query.Queues != nil || m.query.Step != 30*time.Second || m.query.To.Sub(m.query.From) != time.Hour {

@@ -15,7 +15,7 @@ import (
 	"dms/facade/internal/keystone"
 	"dms/facade/internal/rest"
 	"dms/facade/internal/sns"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 )
 
@@ -94,7 +94,7 @@ func (a *API) Close() {
 	a.confirmations.Close()
 }
 
-// CompileSubscription is the dms.SubscriptionCompiler of NewCompilers without keys, so it rejects SignMessages for queues.
-func CompileSubscription(group dms.GroupRef, topic dms.Mode, attributes map[string]string) (dms.Subscription, error) {
+// CompileSubscription is the domain.SubscriptionCompiler of NewCompilers without keys, so it rejects SignMessages for queues.
+func CompileSubscription(group domain.GroupRef, topic domain.Mode, attributes map[string]string) (domain.Subscription, error) {
 	return sns.Service{}.Compile(group, topic, attributes)
 }

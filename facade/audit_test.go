@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"dms/facade"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/alarm"
 	"dms/tenancy"
 	"dms/tenancy/audit"
@@ -39,7 +39,7 @@ func TestEveryChangeIsRecordedOnce(t *testing.T) {
 	withKey(f)
 	withDeadLetterSource(f)
 	f.revoke = func(context.Context, tenancy.Token, tenancy.Identity) error { return nil }
-	f.removeTags = func(context.Context, dms.QueueRef, []dms.TagRemoval) (int, error) { return 1, nil }
+	f.removeTags = func(context.Context, domain.QueueRef, []domain.TagRemoval) (int, error) { return 1, nil }
 	f.tenants = []tenancy.Project{{ID: project, Limits: tenancy.DefaultLimits()}}
 	m := &monitoring{rule: alarm.Rule{ID: alarmID, Name: "a", Metric: "queued_messages", Comparison: alarm.Above, Severity: alarm.Major}}
 	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Alarms, o.Metrics, o.Figures = m, m, &figures{} })
@@ -208,10 +208,10 @@ func TestChangeFailsIfItsAuditRecordIsNotStored(t *testing.T) {
 
 func TestAnUncertainChangeIsRecordedAsSuch(t *testing.T) {
 	f := populated()
-	f.deleteQueue = func(context.Context, dms.QueueRef) error {
+	f.deleteQueue = func(context.Context, domain.QueueRef) error {
 		return errcode.Wrap(errcode.Unavailable, errors.New("no answer"))
 	}
-	f.createQueue = func(context.Context, tenancy.ProjectID, dms.NewQueue) (dms.Queue, error) { panic("a handler") }
+	f.createQueue = func(context.Context, tenancy.ProjectID, domain.NewQueue) (domain.Queue, error) { panic("a handler") }
 	s := serve(t, f, nil)
 	for path, want := range map[string]int{queuePath: 503, base + "/queues": 500} {
 		method, body := "DELETE", ""
@@ -231,7 +231,7 @@ func TestAuditRecordIsWrittenAfterClientDisconnects(t *testing.T) {
 	f := populated()
 	ctx, cancel := context.WithCancel(t.Context())
 	entered := make(chan struct{})
-	f.deleteQueue = func(ctx context.Context, _ dms.QueueRef) error {
+	f.deleteQueue = func(ctx context.Context, _ domain.QueueRef) error {
 		cancel()
 		close(entered)
 		<-ctx.Done() // until the server has noticed
@@ -254,8 +254,8 @@ func TestAuditRecordIsWrittenAfterClientDisconnects(t *testing.T) {
 
 func TestRejectionsAreCountedInTheRightTrail(t *testing.T) {
 	f := populated()
-	f.queue = func(context.Context, dms.QueueRef) (dms.Queue, error) {
-		return dms.Queue{}, &errcode.Error{Code: errcode.QueueNotFound}
+	f.queue = func(context.Context, domain.QueueRef) (domain.Queue, error) {
+		return domain.Queue{}, &errcode.Error{Code: errcode.QueueNotFound}
 	}
 	s := serve(t, f, nil)
 	alice := audit.Actor{Issuer: "https://idp.test", Subject: "alice"}

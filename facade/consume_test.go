@@ -13,21 +13,21 @@ import (
 	"time"
 
 	"dms/facade"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
 )
 
 // waiting blocks each receive until its context ends, and counts the waiting calls.
-func waiting(parked *atomic.Int64) func(context.Context, dms.GroupRef, dms.Receive) (dms.Batch, error) {
-	return func(ctx context.Context, _ dms.GroupRef, req dms.Receive) (dms.Batch, error) {
+func waiting(parked *atomic.Int64) func(context.Context, domain.GroupRef, domain.Receive) (domain.Batch, error) {
+	return func(ctx context.Context, _ domain.GroupRef, req domain.Receive) (domain.Batch, error) {
 		parked.Add(1)
 		defer parked.Add(-1)
 		select {
 		case <-req.Until:
-			return dms.Batch{}, nil
+			return domain.Batch{}, nil
 		case <-ctx.Done():
-			return dms.Batch{}, fmt.Errorf("wait for messages: %w", ctx.Err())
+			return domain.Batch{}, fmt.Errorf("wait for messages: %w", ctx.Err())
 		}
 	}
 }
@@ -64,8 +64,8 @@ func TestDrainEndsLongPollsWithAnEmptyResponse(t *testing.T) {
 	if n := strings.Count(f.called(), "Receive"); n != polls+1 {
 		t.Errorf("%d polls reached the storage, want %d", n, polls+1)
 	}
-	f.receive = func(context.Context, dms.GroupRef, dms.Receive) (dms.Batch, error) {
-		return dms.Batch{}, &errcode.Error{Code: errcode.QueueNotFound}
+	f.receive = func(context.Context, domain.GroupRef, domain.Receive) (domain.Batch, error) {
+		return domain.Batch{}, &errcode.Error{Code: errcode.QueueNotFound}
 	}
 	if got := s.do("GET", groupPath+"/messages?time_wait=60", ""); got.status != 404 {
 		t.Errorf("a poll of a queue that does not exist, while draining: got %d %s, want 404", got.status, got.body)
@@ -75,10 +75,10 @@ func TestDrainEndsLongPollsWithAnEmptyResponse(t *testing.T) {
 // The node drains before the broker has confirmed that the queue exists. An empty response would wrongly imply that it does.
 func TestDrainFailsPollsOfUnverifiedQueues(t *testing.T) {
 	started := make(chan struct{})
-	f := &fake{receive: func(ctx context.Context, _ dms.GroupRef, _ dms.Receive) (dms.Batch, error) {
+	f := &fake{receive: func(ctx context.Context, _ domain.GroupRef, _ domain.Receive) (domain.Batch, error) {
 		close(started)
 		<-ctx.Done()
-		return dms.Batch{}, fmt.Errorf("look the queue up: %w", context.Cause(ctx))
+		return domain.Batch{}, fmt.Errorf("look the queue up: %w", context.Cause(ctx))
 	}}
 	s := serve(t, f, nil)
 	answers := make(chan response, 1)
@@ -92,11 +92,11 @@ func TestDrainFailsPollsOfUnverifiedQueues(t *testing.T) {
 
 func TestDrainDeliversReceivedMessages(t *testing.T) {
 	started := make(chan struct{})
-	f := &fake{receive: func(ctx context.Context, _ dms.GroupRef, _ dms.Receive) (dms.Batch, error) {
+	f := &fake{receive: func(ctx context.Context, _ domain.GroupRef, _ domain.Receive) (domain.Batch, error) {
 		close(started)
 		<-ctx.Done()
-		return dms.Batch{
-			Deliveries: []dms.Delivery{{Payload: []byte(`{"body":1}`), Handle: "h"}},
+		return domain.Batch{
+			Deliveries: []domain.Delivery{{Payload: []byte(`{"body":1}`), Handle: "h"}},
 			Return:     func() { t.Error("the deliveries were returned") },
 		}, nil
 	}}
@@ -114,11 +114,11 @@ func TestDrainDeliversReceivedMessages(t *testing.T) {
 func TestDeliveriesAreRequeuedAfterDisconnect(t *testing.T) {
 	parked := make(chan struct{})
 	returned := make(chan struct{})
-	f := &fake{receive: func(ctx context.Context, _ dms.GroupRef, _ dms.Receive) (dms.Batch, error) {
+	f := &fake{receive: func(ctx context.Context, _ domain.GroupRef, _ domain.Receive) (domain.Batch, error) {
 		close(parked)
 		<-ctx.Done()
-		return dms.Batch{
-			Deliveries: []dms.Delivery{{Payload: []byte(`{"body":1}`), Handle: "h"}},
+		return domain.Batch{
+			Deliveries: []domain.Delivery{{Payload: []byte(`{"body":1}`), Handle: "h"}},
 			Return:     func() { close(returned) },
 		}, nil
 	}}
@@ -157,9 +157,9 @@ func (w brokenWriter) Write([]byte) (int, error) { return 0, net.ErrClosed }
 
 func TestDeliveriesAreRequeuedAfterWriteError(t *testing.T) {
 	returned := 0
-	f := &fake{receive: func(context.Context, dms.GroupRef, dms.Receive) (dms.Batch, error) {
-		return dms.Batch{
-			Deliveries: []dms.Delivery{{Payload: []byte(`{"body":1}`), Handle: "h"}},
+	f := &fake{receive: func(context.Context, domain.GroupRef, domain.Receive) (domain.Batch, error) {
+		return domain.Batch{
+			Deliveries: []domain.Delivery{{Payload: []byte(`{"body":1}`), Handle: "h"}},
 			Return:     func() { returned++ },
 		}, nil
 	}}
@@ -180,9 +180,9 @@ func TestDeliveriesAreRequeuedAfterWriteError(t *testing.T) {
 
 func TestWrittenDeliveriesStayInFlight(t *testing.T) {
 	f := populated()
-	f.receive = func(context.Context, dms.GroupRef, dms.Receive) (dms.Batch, error) {
-		return dms.Batch{
-			Deliveries: []dms.Delivery{{Payload: []byte(`{"body":1}`), Handle: "h"}},
+	f.receive = func(context.Context, domain.GroupRef, domain.Receive) (domain.Batch, error) {
+		return domain.Batch{
+			Deliveries: []domain.Delivery{{Payload: []byte(`{"body":1}`), Handle: "h"}},
 			Return:     func() { t.Error("the deliveries were returned") },
 		}, nil
 	}
@@ -195,12 +195,12 @@ func TestWrittenDeliveriesStayInFlight(t *testing.T) {
 // A silently waiting client must not be treated as disconnected.
 func TestLongPollsOutlastTheReadTimeout(t *testing.T) {
 	const readTimeout = 100 * time.Millisecond
-	f := &fake{receive: func(ctx context.Context, _ dms.GroupRef, _ dms.Receive) (dms.Batch, error) {
+	f := &fake{receive: func(ctx context.Context, _ domain.GroupRef, _ domain.Receive) (domain.Batch, error) {
 		select {
 		case <-ctx.Done():
-			return dms.Batch{}, ctx.Err()
+			return domain.Batch{}, ctx.Err()
 		case <-time.After(5 * readTimeout):
-			return dms.Batch{}, nil
+			return domain.Batch{}, nil
 		}
 	}}
 	s := serve(t, f, func(_ *facade.Options, server *http.Server) { server.ReadTimeout = readTimeout })
@@ -211,13 +211,13 @@ func TestLongPollsOutlastTheReadTimeout(t *testing.T) {
 
 func TestReceivingEndsSoonAfterTheWait(t *testing.T) {
 	var wait time.Duration
-	f := &fake{receive: func(ctx context.Context, _ dms.GroupRef, _ dms.Receive) (dms.Batch, error) {
+	f := &fake{receive: func(ctx context.Context, _ domain.GroupRef, _ domain.Receive) (domain.Batch, error) {
 		deadline, ok := ctx.Deadline()
 		if !ok {
 			t.Error("receiving has no deadline")
 		}
 		wait = time.Until(deadline)
-		return dms.Batch{}, nil
+		return domain.Batch{}, nil
 	}}
 	s := serve(t, f, nil)
 	s.do("GET", groupPath+"/messages?time_wait=60", "")
@@ -230,12 +230,12 @@ func TestReceivingEndsSoonAfterTheWait(t *testing.T) {
 func TestBodiesAreDeliveredByteForByte(t *testing.T) {
 	var stored []byte
 	f := &fake{
-		send: func(_ context.Context, _ dms.QueueRef, s dms.Send) ([]dms.Sent, error) {
+		send: func(_ context.Context, _ domain.QueueRef, s domain.Send) ([]domain.Sent, error) {
 			stored = bytes.Clone(s.Messages[0].Payload)
-			return make([]dms.Sent, 1), nil
+			return make([]domain.Sent, 1), nil
 		},
-		receive: func(context.Context, dms.GroupRef, dms.Receive) (dms.Batch, error) {
-			return dms.Batch{Deliveries: []dms.Delivery{{Payload: stored, Handle: "h"}}}, nil
+		receive: func(context.Context, domain.GroupRef, domain.Receive) (domain.Batch, error) {
+			return domain.Batch{Deliveries: []domain.Delivery{{Payload: stored, Handle: "h"}}}, nil
 		},
 	}
 	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.SQS = anyQueue{} }) // a REST queue, which accepts ""
@@ -276,16 +276,16 @@ func TestBodiesAreDeliveredByteForByte(t *testing.T) {
 
 func TestLargestSendOverHTTP(t *testing.T) {
 	var size int
-	f := &fake{send: func(_ context.Context, _ dms.QueueRef, s dms.Send) ([]dms.Sent, error) {
+	f := &fake{send: func(_ context.Context, _ domain.QueueRef, s domain.Send) ([]domain.Sent, error) {
 		size = len(s.Messages[0].Payload)
-		return make([]dms.Sent, len(s.Messages)), nil
+		return make([]domain.Sent, len(s.Messages)), nil
 	}}
 	s := serve(t, f, nil)
-	text := strings.Repeat("x", dms.MaxMessageSize-2)
+	text := strings.Repeat("x", domain.MaxMessageSize-2)
 	if got := s.do("POST", queuePath+"/messages", `{"messages":[{"body":"`+text+`"}]}`); got.status != 201 {
 		t.Errorf("524288 bytes: got %d %s", got.status, got.body)
 	}
-	if want := dms.MaxMessageSize + len(`{"body":}`); size != want {
+	if want := domain.MaxMessageSize + len(`{"body":}`); size != want {
 		t.Errorf("the payload has %d bytes, want %d", size, want)
 	}
 	got := s.do("POST", queuePath+"/messages", `{"messages":[{"body":"x`+text+`"}]}`)

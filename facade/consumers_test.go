@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/facade"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/audit"
 
 	"github.com/google/go-cmp/cmp"
@@ -16,12 +16,12 @@ import (
 func TestOnlyManagersSeeConsumerAddresses(t *testing.T) {
 	f := populated()
 	at := func(s int) time.Time { return time.Unix(1_800_000_000+int64(s), 0) }
-	f.workbench.present = dms.Consumers{Since: at(0), Complete: true, Consumers: []dms.Consumer{
+	f.workbench.present = domain.Consumers{Since: at(0), Complete: true, Consumers: []domain.Consumer{
 		{
-			Caller:  dms.Caller{Actor: audit.Actor{Issuer: "access-key", Subject: "KEY1", KeyID: "KEY1"}, Address: "192.0.2.7", UserAgent: "billing/2"},
+			Caller:  domain.Caller{Actor: audit.Actor{Issuer: "access-key", Subject: "KEY1", KeyID: "KEY1"}, Address: "192.0.2.7", UserAgent: "billing/2"},
 			Waiting: 1, Polled: at(3), Acked: at(2), InFlight: 4, Since: at(1), Until: at(31),
 		},
-		{Caller: dms.Caller{Actor: audit.Actor{Subject: "alice"}, Address: "192.0.2.8"}, Acked: at(1)},
+		{Caller: domain.Caller{Actor: audit.Actor{Subject: "alice"}, Address: "192.0.2.8"}, Acked: at(1)},
 	}}
 	s := serve(t, f, nil)
 	const told = `{"consumers":[{"actor":{"issuer":"access-key","subject":"KEY1","key_id":"KEY1"},"address":"192.0.2.7","user_agent":"billing/2","waiting_polls":1,` +
@@ -36,7 +36,7 @@ func TestOnlyManagersSeeConsumerAddresses(t *testing.T) {
 	if d := cmp.Diff(aGroup(), f.workbench.asked[0]); d != "" {
 		t.Errorf("calls (-want +got):\n%s", d)
 	}
-	f.workbench.present = dms.Consumers{Since: at(0)}
+	f.workbench.present = domain.Consumers{Since: at(0)}
 	if got := s.do("GET", groupPath+"/consumers", ""); strings.TrimSpace(got.body) != `{"consumers":[],"since":"2027-01-15T08:00:00Z","complete":false}` {
 		t.Errorf("of nobody: %s", got.body)
 	}
@@ -44,16 +44,16 @@ func TestOnlyManagersSeeConsumerAddresses(t *testing.T) {
 
 func TestBrokerReceivesTheCaller(t *testing.T) {
 	f := populated()
-	var heard []dms.Caller
+	var heard []domain.Caller
 	hear := func(ctx context.Context) {
-		by, _ := dms.CallerOf(ctx)
+		by, _ := domain.CallerOf(ctx)
 		heard = append(heard, by)
 	}
-	f.receive = func(ctx context.Context, _ dms.GroupRef, _ dms.Receive) (dms.Batch, error) {
+	f.receive = func(ctx context.Context, _ domain.GroupRef, _ domain.Receive) (domain.Batch, error) {
 		hear(ctx)
-		return dms.Batch{}, nil
+		return domain.Batch{}, nil
 	}
-	f.acknowledge = func(ctx context.Context, _ dms.GroupRef, _ dms.Kind, acks []dms.Ack) (int, error) {
+	f.acknowledge = func(ctx context.Context, _ domain.GroupRef, _ domain.Kind, acks []domain.Ack) (int, error) {
 		hear(ctx)
 		return len(acks), nil
 	}
@@ -62,7 +62,7 @@ func TestBrokerReceivesTheCaller(t *testing.T) {
 	s.do("POST", groupPath+"/ack", `{"message":[{"handler":"h"}]}`, "X-Forwarded-For", "192.0.2.8")
 	alice := audit.Actor{Issuer: "https://idp.test", Subject: "alice"}
 	agent := "billing????" + strings.Repeat("x", 117)
-	if d := cmp.Diff([]dms.Caller{{Actor: alice, Address: "192.0.2.7", UserAgent: agent}, {Actor: alice, Address: "192.0.2.8"}}, heard); d != "" {
+	if d := cmp.Diff([]domain.Caller{{Actor: alice, Address: "192.0.2.7", UserAgent: agent}, {Actor: alice, Address: "192.0.2.8"}}, heard); d != "" {
 		t.Errorf("callers (-want +got):\n%s", d)
 	}
 }

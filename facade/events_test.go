@@ -15,7 +15,7 @@ import (
 
 	"dms/facade"
 	"dms/facade/openapitest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
 
@@ -25,17 +25,17 @@ import (
 // figures fakes the statistics of a project's queues; tests change them.
 type figures struct {
 	mu     sync.Mutex
-	queues []dms.QueueFigures
+	queues []domain.QueueFigures
 	err    error
 }
 
-func (f *figures) Figures(context.Context, tenancy.ProjectID) ([]dms.QueueFigures, error) {
+func (f *figures) Figures(context.Context, tenancy.ProjectID) ([]domain.QueueFigures, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return append([]dms.QueueFigures(nil), f.queues...), f.err
+	return append([]domain.QueueFigures(nil), f.queues...), f.err
 }
 
-func (f *figures) set(err error, queues ...dms.QueueFigures) {
+func (f *figures) set(err error, queues ...domain.QueueFigures) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.queues, f.err = queues, err
@@ -43,10 +43,10 @@ func (f *figures) set(err error, queues ...dms.QueueFigures) {
 
 const otherQueue = "1c1e3b54-7b3f-4f2e-8d3b-0d5b9e3a1f00"
 
-func queueOf(id dms.QueueID, messages int64) dms.QueueFigures {
-	return dms.QueueFigures{
-		Ref: dms.QueueRef{Project: project, Queue: id}, Name: "orders", Mode: dms.Normal, Complete: true, Messages: messages, Bytes: 10 * messages, Last: uint64(messages),
-		Groups: []dms.GroupFigures{{ID: dms.GroupID("g-" + id), Name: "billing", Available: messages, Oldest: time.Unix(1_800_000_000, 0)}},
+func queueOf(id domain.QueueID, messages int64) domain.QueueFigures {
+	return domain.QueueFigures{
+		Ref: domain.QueueRef{Project: project, Queue: id}, Name: "orders", Mode: domain.Normal, Complete: true, Messages: messages, Bytes: 10 * messages, Last: uint64(messages),
+		Groups: []domain.GroupFigures{{ID: domain.GroupID("g-" + id), Name: "billing", Available: messages, Oldest: time.Unix(1_800_000_000, 0)}},
 	}
 }
 

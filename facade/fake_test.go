@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/audit"
 	"dms/tenancy/auth/accesskey"
@@ -17,22 +17,22 @@ import (
 // fake is the rest of the service. A method whose function is not set reports that the queue does not exist. The name of every
 // call is recorded.
 type fake struct {
-	createQueue     func(context.Context, tenancy.ProjectID, dms.NewQueue) (dms.Queue, error)
-	queues          func(context.Context, tenancy.ProjectID) ([]dms.Queue, error)
-	queue           func(context.Context, dms.QueueRef) (dms.Queue, error)
-	deleteQueue     func(context.Context, dms.QueueRef) error
-	createGroups    func(context.Context, dms.QueueRef, []string) ([]dms.Group, error)
-	groups          func(context.Context, dms.QueueRef, dms.GroupView) (dms.Queue, []dms.Group, error)
-	deleteGroup     func(context.Context, dms.GroupRef) error
-	send            func(context.Context, dms.QueueRef, dms.Send) ([]dms.Sent, error)
-	receive         func(context.Context, dms.GroupRef, dms.Receive) (dms.Batch, error)
-	acknowledge     func(context.Context, dms.GroupRef, dms.Kind, []dms.Ack) (int, error)
-	acknowledgeEach func(context.Context, dms.GroupRef, dms.Kind, []dms.Ack) ([]error, error)
-	queueTags       func(context.Context, dms.QueueRef) ([]dms.Tag, error)
-	putTags         func(context.Context, dms.QueueRef, []dms.Tag) error
-	removeTags      func(context.Context, dms.QueueRef, []dms.TagRemoval) (int, error)
-	projectTags     func(context.Context, tenancy.ProjectID) ([]dms.TagValues, error)
-	findQueues      func(context.Context, tenancy.ProjectID, dms.TagQuery) ([]dms.TaggedQueue, error)
+	createQueue     func(context.Context, tenancy.ProjectID, domain.NewQueue) (domain.Queue, error)
+	queues          func(context.Context, tenancy.ProjectID) ([]domain.Queue, error)
+	queue           func(context.Context, domain.QueueRef) (domain.Queue, error)
+	deleteQueue     func(context.Context, domain.QueueRef) error
+	createGroups    func(context.Context, domain.QueueRef, []string) ([]domain.Group, error)
+	groups          func(context.Context, domain.QueueRef, domain.GroupView) (domain.Queue, []domain.Group, error)
+	deleteGroup     func(context.Context, domain.GroupRef) error
+	send            func(context.Context, domain.QueueRef, domain.Send) ([]domain.Sent, error)
+	receive         func(context.Context, domain.GroupRef, domain.Receive) (domain.Batch, error)
+	acknowledge     func(context.Context, domain.GroupRef, domain.Kind, []domain.Ack) (int, error)
+	acknowledgeEach func(context.Context, domain.GroupRef, domain.Kind, []domain.Ack) ([]error, error)
+	queueTags       func(context.Context, domain.QueueRef) ([]domain.Tag, error)
+	putTags         func(context.Context, domain.QueueRef, []domain.Tag) error
+	removeTags      func(context.Context, domain.QueueRef, []domain.TagRemoval) (int, error)
+	projectTags     func(context.Context, tenancy.ProjectID) ([]domain.TagValues, error)
+	findQueues      func(context.Context, tenancy.ProjectID, domain.TagQuery) ([]domain.TaggedQueue, error)
 	admit           func(context.Context, tenancy.ProjectID, string) (tenancy.Project, error)
 	signature       func(*http.Request, []byte) (tenancy.Identity, error)
 	tenants         []tenancy.Project
@@ -75,112 +75,112 @@ func (f *fake) called() string {
 	return strings.Join(f.calls, " ")
 }
 
-func (f *fake) CreateQueue(ctx context.Context, p tenancy.ProjectID, q dms.NewQueue) (dms.Queue, error) {
+func (f *fake) CreateQueue(ctx context.Context, p tenancy.ProjectID, q domain.NewQueue) (domain.Queue, error) {
 	if err := f.note("CreateQueue"); f.createQueue == nil {
-		return dms.Queue{}, err
+		return domain.Queue{}, err
 	}
 	return f.createQueue(ctx, p, q)
 }
 
-func (f *fake) Queues(ctx context.Context, p tenancy.ProjectID) ([]dms.Queue, error) {
+func (f *fake) Queues(ctx context.Context, p tenancy.ProjectID) ([]domain.Queue, error) {
 	if err := f.note("Queues"); f.queues == nil {
 		return nil, err
 	}
 	return f.queues(ctx, p)
 }
 
-func (f *fake) Queue(ctx context.Context, ref dms.QueueRef) (dms.Queue, error) {
+func (f *fake) Queue(ctx context.Context, ref domain.QueueRef) (domain.Queue, error) {
 	if err := f.note("Queue"); f.queue == nil {
-		return dms.Queue{}, err
+		return domain.Queue{}, err
 	}
 	return f.queue(ctx, ref)
 }
 
-func (f *fake) DeleteQueue(ctx context.Context, ref dms.QueueRef) error {
+func (f *fake) DeleteQueue(ctx context.Context, ref domain.QueueRef) error {
 	if err := f.note("DeleteQueue"); f.deleteQueue == nil {
 		return err
 	}
 	return f.deleteQueue(ctx, ref)
 }
 
-func (f *fake) CreateGroups(ctx context.Context, ref dms.QueueRef, names []string) ([]dms.Group, error) {
+func (f *fake) CreateGroups(ctx context.Context, ref domain.QueueRef, names []string) ([]domain.Group, error) {
 	if err := f.note("CreateGroups"); f.createGroups == nil {
 		return nil, err
 	}
 	return f.createGroups(ctx, ref, names)
 }
 
-func (f *fake) Groups(ctx context.Context, ref dms.QueueRef, v dms.GroupView) (dms.Queue, []dms.Group, error) {
+func (f *fake) Groups(ctx context.Context, ref domain.QueueRef, v domain.GroupView) (domain.Queue, []domain.Group, error) {
 	if err := f.note("Groups"); f.groups == nil {
-		return dms.Queue{}, nil, err
+		return domain.Queue{}, nil, err
 	}
 	return f.groups(ctx, ref, v)
 }
 
-func (f *fake) DeleteGroup(ctx context.Context, ref dms.GroupRef) error {
+func (f *fake) DeleteGroup(ctx context.Context, ref domain.GroupRef) error {
 	if err := f.note("DeleteGroup"); f.deleteGroup == nil {
 		return err
 	}
 	return f.deleteGroup(ctx, ref)
 }
 
-func (f *fake) Send(ctx context.Context, ref dms.QueueRef, s dms.Send) ([]dms.Sent, error) {
+func (f *fake) Send(ctx context.Context, ref domain.QueueRef, s domain.Send) ([]domain.Sent, error) {
 	if err := f.note("Send"); f.send == nil {
 		return nil, err
 	}
 	return f.send(ctx, ref, s)
 }
 
-func (f *fake) Receive(ctx context.Context, ref dms.GroupRef, r dms.Receive) (dms.Batch, error) {
+func (f *fake) Receive(ctx context.Context, ref domain.GroupRef, r domain.Receive) (domain.Batch, error) {
 	if err := f.note("Receive"); f.receive == nil {
-		return dms.Batch{}, err
+		return domain.Batch{}, err
 	}
 	return f.receive(ctx, ref, r)
 }
 
-func (f *fake) Acknowledge(ctx context.Context, ref dms.GroupRef, k dms.Kind, acks []dms.Ack) (int, error) {
+func (f *fake) Acknowledge(ctx context.Context, ref domain.GroupRef, k domain.Kind, acks []domain.Ack) (int, error) {
 	if err := f.note("Acknowledge"); f.acknowledge == nil {
 		return 0, err
 	}
 	return f.acknowledge(ctx, ref, k, acks)
 }
 
-func (f *fake) AcknowledgeEach(ctx context.Context, ref dms.GroupRef, k dms.Kind, acks []dms.Ack) ([]error, error) {
+func (f *fake) AcknowledgeEach(ctx context.Context, ref domain.GroupRef, k domain.Kind, acks []domain.Ack) ([]error, error) {
 	if err := f.note("AcknowledgeEach"); f.acknowledgeEach == nil {
 		return make([]error, len(acks)), err
 	}
 	return f.acknowledgeEach(ctx, ref, k, acks)
 }
 
-func (f *fake) QueueTags(ctx context.Context, ref dms.QueueRef) ([]dms.Tag, error) {
+func (f *fake) QueueTags(ctx context.Context, ref domain.QueueRef) ([]domain.Tag, error) {
 	if err := f.note("QueueTags"); f.queueTags == nil {
 		return nil, err
 	}
 	return f.queueTags(ctx, ref)
 }
 
-func (f *fake) PutTags(ctx context.Context, ref dms.QueueRef, tags []dms.Tag) error {
+func (f *fake) PutTags(ctx context.Context, ref domain.QueueRef, tags []domain.Tag) error {
 	if err := f.note("PutTags"); f.putTags == nil {
 		return err
 	}
 	return f.putTags(ctx, ref, tags)
 }
 
-func (f *fake) RemoveTags(ctx context.Context, ref dms.QueueRef, tags []dms.TagRemoval) (int, error) {
+func (f *fake) RemoveTags(ctx context.Context, ref domain.QueueRef, tags []domain.TagRemoval) (int, error) {
 	if err := f.note("RemoveTags"); f.removeTags == nil {
 		return 0, err
 	}
 	return f.removeTags(ctx, ref, tags)
 }
 
-func (f *fake) ProjectTags(ctx context.Context, p tenancy.ProjectID) ([]dms.TagValues, error) {
+func (f *fake) ProjectTags(ctx context.Context, p tenancy.ProjectID) ([]domain.TagValues, error) {
 	if err := f.note("ProjectTags"); f.projectTags == nil {
 		return nil, err
 	}
 	return f.projectTags(ctx, p)
 }
 
-func (f *fake) FindQueues(ctx context.Context, p tenancy.ProjectID, q dms.TagQuery) ([]dms.TaggedQueue, error) {
+func (f *fake) FindQueues(ctx context.Context, p tenancy.ProjectID, q domain.TagQuery) ([]domain.TaggedQueue, error) {
 	if err := f.note("FindQueues"); f.findQueues == nil {
 		return nil, err
 	}

@@ -6,24 +6,24 @@ import (
 	"time"
 
 	"dms/facade"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
 
 type fakeTriage struct{ w *fakeWorkbench }
 
-func (f fakeTriage) BlockedKeys(context.Context, dms.GroupRef) (dms.Blocked, error) {
-	return dms.Blocked{Total: 1, Keys: []dms.BlockedKey{{Key: "a", Sequence: 1, Since: time.Unix(1_700_000_000, 0)}}}, f.w.err
+func (f fakeTriage) BlockedKeys(context.Context, domain.GroupRef) (domain.Blocked, error) {
+	return domain.Blocked{Total: 1, Keys: []domain.BlockedKey{{Key: "a", Sequence: 1, Since: time.Unix(1_700_000_000, 0)}}}, f.w.err
 }
 
-func (f fakeTriage) DeadLetterCauses(context.Context, dms.QueueRef, dms.GroupID) (dms.Causes, error) {
-	return dms.Causes{Counted: 1, Causes: []dms.Cause{{Cause: "unknown", Count: 1, Last: time.Unix(1_700_000_000, 0)}}}, f.w.err
+func (f fakeTriage) DeadLetterCauses(context.Context, domain.QueueRef, domain.GroupID) (domain.Causes, error) {
+	return domain.Causes{Counted: 1, Causes: []domain.Cause{{Cause: "unknown", Count: 1, Last: time.Unix(1_700_000_000, 0)}}}, f.w.err
 }
 
-func (f fakeTriage) SkipMessage(context.Context, dms.GroupRef, uint64) error { return f.w.err }
+func (f fakeTriage) SkipMessage(context.Context, domain.GroupRef, uint64) error { return f.w.err }
 
-func (f fakeTriage) DeadLetterMessage(context.Context, dms.GroupRef, uint64, string) error {
+func (f fakeTriage) DeadLetterMessage(context.Context, domain.GroupRef, uint64, string) error {
 	return f.w.err
 }
 
@@ -33,37 +33,37 @@ type fakeSQS struct {
 	w *fakeWorkbench
 }
 
-func (f fakeSQS) QueueNamed(context.Context, tenancy.ProjectID, string, bool) (dms.QueueRef, error) {
-	return dms.QueueRef{}, cmp.Or[error](f.w.err, &errcode.Error{Code: errcode.QueueNotFound})
+func (f fakeSQS) QueueNamed(context.Context, tenancy.ProjectID, string, bool) (domain.QueueRef, error) {
+	return domain.QueueRef{}, cmp.Or[error](f.w.err, &errcode.Error{Code: errcode.QueueNotFound})
 }
 
-func (f fakeSQS) SQSQueue(context.Context, dms.QueueRef) (dms.Queue, dms.GroupID, error) {
-	return dms.Queue{}, groupID, f.w.err
+func (f fakeSQS) SQSQueue(context.Context, domain.QueueRef) (domain.Queue, domain.GroupID, error) {
+	return domain.Queue{}, groupID, f.w.err
 }
 
-func (f fakeSQS) MakeSQSGroup(context.Context, dms.QueueRef) (dms.GroupID, error) {
+func (f fakeSQS) MakeSQSGroup(context.Context, domain.QueueRef) (domain.GroupID, error) {
 	return groupID, f.w.err
 }
 
-func (f fakeSQS) ChangeSQS(_ context.Context, _ dms.QueueRef, change func(map[string]string) (dms.SQSChange, error)) error {
+func (f fakeSQS) ChangeSQS(_ context.Context, _ domain.QueueRef, change func(map[string]string) (domain.SQSChange, error)) error {
 	_, err := change(nil)
 	return err
 }
 
-func (f fakeSQS) MoveQueued(context.Context, dms.QueueRef, dms.QueueID, string, int) (dms.Job, error) {
+func (f fakeSQS) MoveQueued(context.Context, domain.QueueRef, domain.QueueID, string, int) (domain.Job, error) {
 	return f.w.job(), f.w.err
 }
 
 // withDeadLetterSource makes the usual queue a dead-letter queue.
 func withDeadLetterSource(f *fake) {
 	list := f.queues
-	f.queues = func(ctx context.Context, p tenancy.ProjectID) ([]dms.Queue, error) {
+	f.queues = func(ctx context.Context, p tenancy.ProjectID) ([]domain.Queue, error) {
 		all, err := list(ctx, p)
-		all[1].MaxConsumeCount, all[1].SQS = 1, map[string]string{dms.SQSDeadQueue: queueID}
+		all[1].MaxConsumeCount, all[1].SQS = 1, map[string]string{domain.SQSDeadQueue: queueID}
 		return all, err
 	}
 }
 
-func (f fakeTriage) Locate(context.Context, dms.QueueRef, dms.Locate) (dms.Location, error) {
-	return dms.Location{Presence: dms.PresenceUnknown}, f.w.err
+func (f fakeTriage) Locate(context.Context, domain.QueueRef, domain.Locate) (domain.Location, error) {
+	return domain.Location{Presence: domain.PresenceUnknown}, f.w.err
 }

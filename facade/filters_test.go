@@ -7,14 +7,14 @@ import (
 	"testing"
 
 	"dms/facade"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 )
 
 type fakeFilterTests struct{ w *fakeWorkbench }
 
-func (f fakeFilterTests) TestFilter(_ context.Context, ref dms.QueueRef, test dms.FilterTest) (dms.Verdict, error) {
-	return dms.Verdict{Reason: "body.total is missing"}, f.w.note(ref, test)
+func (f fakeFilterTests) TestFilter(_ context.Context, ref domain.QueueRef, test domain.FilterTest) (domain.Verdict, error) {
+	return domain.Verdict{Reason: "body.total is missing"}, f.w.note(ref, test)
 }
 
 func TestFilterTestRequests(t *testing.T) {

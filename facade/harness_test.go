@@ -11,7 +11,7 @@ import (
 
 	"dms/facade"
 	"dms/facade/openapitest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
 )
@@ -28,8 +28,8 @@ const (
 	tagsPath  = base + "/queue/" + queueID + "/tags"
 )
 
-func aQueue() dms.QueueRef { return dms.QueueRef{Project: project, Queue: queueID} }
-func aGroup() dms.GroupRef { return dms.GroupRef{QueueRef: aQueue(), Group: groupID} }
+func aQueue() domain.QueueRef { return domain.QueueRef{Project: project, Queue: queueID} }
+func aGroup() domain.GroupRef { return domain.GroupRef{QueueRef: aQueue(), Group: groupID} }
 
 func identity(p tenancy.ProjectID, roles ...tenancy.Role) tenancy.Identity {
 	return tenancy.Identity{

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"dms/facade"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
@@ -106,7 +106,7 @@ func TestEncodedBodiesAreRejected(t *testing.T) {
 
 func TestPanicReturns500AndIsLogged(t *testing.T) {
 	f := populated()
-	f.queue = func(context.Context, dms.QueueRef) (dms.Queue, error) { panic("secret state") }
+	f.queue = func(context.Context, domain.QueueRef) (domain.Queue, error) { panic("secret state") }
 	s := serve(t, f, nil)
 	got := s.do("GET", queuePath, "")
 	if got.status != 500 || got.code() != "DMS.10250003" || strings.Contains(got.body, "secret") {
@@ -125,7 +125,7 @@ func TestOneLinePerRequest(t *testing.T) {
 	var mu sync.Mutex
 	var observed []facade.Observation
 	f := populated()
-	f.acknowledge = func(context.Context, dms.GroupRef, dms.Kind, []dms.Ack) (int, error) {
+	f.acknowledge = func(context.Context, domain.GroupRef, domain.Kind, []domain.Ack) (int, error) {
 		return 0, errcode.Wrap(errcode.Unavailable, context.DeadlineExceeded)
 	}
 	s := serve(t, f, func(o *facade.Options, _ *http.Server) {
@@ -294,7 +294,7 @@ func TestTruncatedBodyIsRejected(t *testing.T) {
 func TestOperationsHaveADeadline(t *testing.T) {
 	var left time.Duration
 	f := populated()
-	f.queues = func(ctx context.Context, _ tenancy.ProjectID) ([]dms.Queue, error) {
+	f.queues = func(ctx context.Context, _ tenancy.ProjectID) ([]domain.Queue, error) {
 		if deadline, ok := ctx.Deadline(); ok {
 			left = time.Until(deadline)
 		}

@@ -3,14 +3,14 @@ package facade
 import (
 	"dms/facade/internal/confirm"
 	"dms/facade/internal/sns"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/seal"
 )
 
 // HTTPSubscriptions are the dependencies of SNS subscriptions over HTTP.
 type HTTPSubscriptions struct {
-	Pusher    dms.Pusher // sends the confirmation requests
+	Pusher    domain.Pusher // sends the confirmation requests
 	Keys      SigningKeys
 	TokenKeys []seal.Key // seal the confirmation tokens
 	// LocalURL is the scheme and host of the API for the subscriptions that Preload creates without Options.PublicURL.
@@ -18,16 +18,16 @@ type HTTPSubscriptions struct {
 }
 
 // NewEndpointCompiler returns the second result of NewCompilers, with derived account numbers.
-func NewEndpointCompiler(keys SigningKeys, publicURL string) dms.EndpointCompiler {
+func NewEndpointCompiler(keys SigningKeys, publicURL string) domain.EndpointCompiler {
 	_, endpoints := NewCompilers(keys, publicURL, nil)
 	return endpoints
 }
 
 // NewCompilers returns the compilers for the subscriptions that this API creates. publicURL and accounts are those of Options.
-func NewCompilers(keys SigningKeys, publicURL string, accounts map[tenancy.ProjectID]string) (dms.SubscriptionCompiler, dms.EndpointCompiler) {
+func NewCompilers(keys SigningKeys, publicURL string, accounts map[tenancy.ProjectID]string) (domain.SubscriptionCompiler, domain.EndpointCompiler) {
 	service := sns.Service{Keys: keys, PublicURL: publicURL, Accounts: accounts}
-	return service.Compile, func(group dms.GroupRef, attributes, topic map[string]string) (dms.Endpoint, error) {
-		return service.Endpoint(group, attributes, sns.TopicOf(dms.NewQueue{SQS: topic})), nil
+	return service.Compile, func(group domain.GroupRef, attributes, topic map[string]string) (domain.Endpoint, error) {
+		return service.Endpoint(group, attributes, sns.TopicOf(domain.NewQueue{SQS: topic})), nil
 	}
 }
 

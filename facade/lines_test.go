@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"dms/facade"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/base/errcode"
@@ -38,7 +38,7 @@ func TestLinesBecomeMessages(t *testing.T) {
 	const invalidJSON = `,"attributes":{"invalid_json":"true"}`
 	var stored atomic.Pointer[[]string]
 	f, ledger := populated(), tenancy.NewMemoryLedger(64<<20) // the largest requests exceed the project's share
-	f.send = func(_ context.Context, _ dms.QueueRef, s dms.Send) ([]dms.Sent, error) {
+	f.send = func(_ context.Context, _ domain.QueueRef, s domain.Send) ([]domain.Sent, error) {
 		if string(s.Messages[0].Payload) == `{"body":"full"}` {
 			return nil, &errcode.Error{Code: errcode.QuotaExceeded}
 		}
@@ -46,7 +46,7 @@ func TestLinesBecomeMessages(t *testing.T) {
 			t.Errorf("a part of %d bytes is charged with %d", part.Bytes, held)
 		}
 		payloads := *stored.Load()
-		sent := make([]dms.Sent, len(s.Messages))
+		sent := make([]domain.Sent, len(s.Messages))
 		for i, m := range s.Messages {
 			payloads = append(payloads, strings.TrimSuffix(strings.TrimPrefix(string(m.Payload), `{"body":`), "}"))
 			if payloads[len(payloads)-1] == `"fails"` {
@@ -57,7 +57,7 @@ func TestLinesBecomeMessages(t *testing.T) {
 		return sent, nil
 	}
 	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Memory = ledger })
-	ab, largest := []string{`"a"`, `"b"`}, strings.Repeat("x", dms.MaxMessageSize-2)
+	ab, largest := []string{`"a"`, `"b"`}, strings.Repeat("x", domain.MaxMessageSize-2)
 	full := strings.Repeat(largest+"\r\n", 32)
 	for _, c := range []struct {
 		name, contentType, encoding, body string

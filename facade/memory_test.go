@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"dms/facade"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
 )
@@ -16,9 +16,11 @@ import (
 func serveWithLedger(t *testing.T, f *fake) (*service, *tenancy.MemoryLedger) {
 	ledger := tenancy.NewMemoryLedger(256 << 20)
 	f.signature = func(*http.Request, []byte) (tenancy.Identity, error) { return identity(project, tenancy.Manager), nil }
-	f.send = func(context.Context, dms.QueueRef, dms.Send) ([]dms.Sent, error) { return []dms.Sent{{ID: "m"}}, nil }
-	f.acknowledge = func(context.Context, dms.GroupRef, dms.Kind, []dms.Ack) (int, error) { return 1, nil }
-	f.deleteQueue = func(context.Context, dms.QueueRef) error { return nil }
+	f.send = func(context.Context, domain.QueueRef, domain.Send) ([]domain.Sent, error) {
+		return []domain.Sent{{ID: "m"}}, nil
+	}
+	f.acknowledge = func(context.Context, domain.GroupRef, domain.Kind, []domain.Ack) (int, error) { return 1, nil }
+	f.deleteQueue = func(context.Context, domain.QueueRef) error { return nil }
 	return serve(t, f, func(o *facade.Options, _ *http.Server) { o.Memory = ledger }), ledger
 }
 
@@ -36,7 +38,9 @@ func TestAProjectWithoutMemoryIsThrottledOnEveryAPI(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s, ledger := serveWithLedger(t, &fake{receive: func(context.Context, dms.GroupRef, dms.Receive) (dms.Batch, error) { return dms.Batch{}, nil }})
+			s, ledger := serveWithLedger(t, &fake{receive: func(context.Context, domain.GroupRef, domain.Receive) (domain.Batch, error) {
+				return domain.Batch{}, nil
+			}})
 			c.limit(ledger)
 			var all sync.WaitGroup
 			defer all.Wait()
@@ -80,8 +84,8 @@ func exhaust(l *tenancy.MemoryLedger, id tenancy.ProjectID) {
 func TestAResponseIsChargedUntilTheClientHasReadIt(t *testing.T) {
 	t.Parallel()
 	large := []byte(`{"body":"` + strings.Repeat("x", 32<<20) + `"}`) // beyond the buffers of a connection
-	s, ledger := serveWithLedger(t, &fake{receive: func(context.Context, dms.GroupRef, dms.Receive) (dms.Batch, error) {
-		return dms.Batch{Deliveries: []dms.Delivery{{Payload: large, Handle: "h"}}}, nil
+	s, ledger := serveWithLedger(t, &fake{receive: func(context.Context, domain.GroupRef, domain.Receive) (domain.Batch, error) {
+		return domain.Batch{Deliveries: []domain.Delivery{{Payload: large, Handle: "h"}}}, nil
 	}})
 	req, err := http.NewRequestWithContext(t.Context(), "GET", s.server.URL+groupPath+"/messages", nil)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/facade"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 
@@ -20,56 +20,58 @@ import (
 func populated() *fake {
 	text := "for <nobody>"
 	empty := ""
-	normal := dms.Queue{
-		NewQueue: dms.NewQueue{Name: "orders", Description: &empty, Mode: dms.Normal, MaxConsumeCount: 3},
+	normal := domain.Queue{
+		NewQueue: domain.NewQueue{Name: "orders", Description: &empty, Mode: domain.Normal, MaxConsumeCount: 3},
 		Ref:      aQueue(), Created: time.Unix(1495701557, 999_999_999), Messages: 1 << 40, Groups: 2,
 	}
-	fifo := dms.Queue{
-		NewQueue: dms.NewQueue{Name: "events", Mode: dms.FIFO},
-		Ref:      dms.QueueRef{Project: project, Queue: "00000000-0000-4000-8000-000000000000"}, Created: time.Unix(1495701556, 0),
+	fifo := domain.Queue{
+		NewQueue: domain.NewQueue{Name: "events", Mode: domain.FIFO},
+		Ref:      domain.QueueRef{Project: project, Queue: "00000000-0000-4000-8000-000000000000"}, Created: time.Unix(1495701556, 0),
 	}
 	described := normal
 	described.Description = &text
-	counters := dms.Counters{Produced: 10, Consumed: 1, Available: 9, DeadProduced: 2, DeadAvailable: 1, OutstandingNow: 2}
-	groups := []dms.Group{
+	counters := domain.Counters{Produced: 10, Consumed: 1, Available: 9, DeadProduced: 2, DeadAvailable: 1, OutstandingNow: 2}
+	groups := []domain.Group{
 		{Ref: aGroup(), Name: "g1", Counters: counters},
-		{Ref: dms.GroupRef{QueueRef: aQueue(), Group: "g-00000000-0000-4000-8000-000000000000"}, Name: "g2", Labels: []string{"eu", "new"}, Match: dms.AllLabels},
+		{Ref: domain.GroupRef{QueueRef: aQueue(), Group: "g-00000000-0000-4000-8000-000000000000"}, Name: "g2", Labels: []string{"eu", "new"}, Match: domain.AllLabels},
 	}
 	return &fake{
-		createQueue: func(_ context.Context, p tenancy.ProjectID, q dms.NewQueue) (dms.Queue, error) {
-			return dms.Queue{NewQueue: q, Ref: dms.QueueRef{Project: p, Queue: queueID}}, nil
+		createQueue: func(_ context.Context, p tenancy.ProjectID, q domain.NewQueue) (domain.Queue, error) {
+			return domain.Queue{NewQueue: q, Ref: domain.QueueRef{Project: p, Queue: queueID}}, nil
 		},
-		queues:      func(context.Context, tenancy.ProjectID) ([]dms.Queue, error) { return []dms.Queue{normal, fifo}, nil },
-		queue:       func(context.Context, dms.QueueRef) (dms.Queue, error) { return described, nil },
-		deleteQueue: func(context.Context, dms.QueueRef) error { return nil },
-		createGroups: func(_ context.Context, ref dms.QueueRef, names []string) ([]dms.Group, error) {
+		queues: func(context.Context, tenancy.ProjectID) ([]domain.Queue, error) {
+			return []domain.Queue{normal, fifo}, nil
+		},
+		queue:       func(context.Context, domain.QueueRef) (domain.Queue, error) { return described, nil },
+		deleteQueue: func(context.Context, domain.QueueRef) error { return nil },
+		createGroups: func(_ context.Context, ref domain.QueueRef, names []string) ([]domain.Group, error) {
 			return groups[:len(names)], nil
 		},
-		groups: func(_ context.Context, _ dms.QueueRef, v dms.GroupView) (dms.Queue, []dms.Group, error) {
-			shown := append([]dms.Group(nil), groups...)
+		groups: func(_ context.Context, _ domain.QueueRef, v domain.GroupView) (domain.Queue, []domain.Group, error) {
+			shown := append([]domain.Group(nil), groups...)
 			if !v.Counters {
 				shown[0].Produced, shown[0].Consumed, shown[0].Available = 0, 0, 0
 			}
 			return normal, shown, nil
 		},
-		deleteGroup: func(context.Context, dms.GroupRef) error { return nil },
-		send: func(_ context.Context, _ dms.QueueRef, s dms.Send) ([]dms.Sent, error) {
-			sent := make([]dms.Sent, len(s.Messages))
+		deleteGroup: func(context.Context, domain.GroupRef) error { return nil },
+		send: func(_ context.Context, _ domain.QueueRef, s domain.Send) ([]domain.Sent, error) {
+			sent := make([]domain.Sent, len(s.Messages))
 			for i := range sent {
 				sent[i].ID = "0198c0de-0000-7000-8000-000000000001"
 			}
 			if len(sent) > 1 {
-				sent[1] = dms.Sent{Err: errcode.Wrap(errcode.Unavailable, context.DeadlineExceeded)}
+				sent[1] = domain.Sent{Err: errcode.Wrap(errcode.Unavailable, context.DeadlineExceeded)}
 			}
 			return sent, nil
 		},
-		receive: func(_ context.Context, _ dms.GroupRef, r dms.Receive) (dms.Batch, error) {
-			return dms.Batch{Deliveries: []dms.Delivery{
+		receive: func(_ context.Context, _ domain.GroupRef, r domain.Receive) (domain.Batch, error) {
+			return domain.Batch{Deliveries: []domain.Delivery{
 				{Payload: []byte(`{"body":{"foo": "123="},"attributes":{"a":1e400},"tags":["t1"]}`), Handle: "eyJ-_1"},
 				{Payload: []byte(`{"body":"x"}`), Handle: "h2"},
 			}, Return: func() {}}, nil
 		},
-		acknowledge: func(_ context.Context, _ dms.GroupRef, _ dms.Kind, acks []dms.Ack) (int, error) {
+		acknowledge: func(_ context.Context, _ domain.GroupRef, _ domain.Kind, acks []domain.Ack) (int, error) {
 			for i, a := range acks {
 				if !a.Success {
 					return i, nil
@@ -77,14 +79,16 @@ func populated() *fake {
 			}
 			return len(acks), nil
 		},
-		queueTags:  func(context.Context, dms.QueueRef) ([]dms.Tag, error) { return []dms.Tag{{Key: "k", Value: "v"}}, nil },
-		putTags:    func(context.Context, dms.QueueRef, []dms.Tag) error { return nil },
-		removeTags: func(_ context.Context, _ dms.QueueRef, r []dms.TagRemoval) (int, error) { return len(r), nil },
-		projectTags: func(context.Context, tenancy.ProjectID) ([]dms.TagValues, error) {
-			return []dms.TagValues{{Key: "k", Values: []string{"v1", "v2"}}, {Key: "bare"}}, nil
+		queueTags: func(context.Context, domain.QueueRef) ([]domain.Tag, error) {
+			return []domain.Tag{{Key: "k", Value: "v"}}, nil
 		},
-		findQueues: func(context.Context, tenancy.ProjectID, dms.TagQuery) ([]dms.TaggedQueue, error) {
-			return []dms.TaggedQueue{{Queue: queueID, Name: "orders", Tags: []dms.Tag{{Key: "k", Value: "v"}}}, {Queue: queueID, Name: "events"}}, nil
+		putTags:    func(context.Context, domain.QueueRef, []domain.Tag) error { return nil },
+		removeTags: func(_ context.Context, _ domain.QueueRef, r []domain.TagRemoval) (int, error) { return len(r), nil },
+		projectTags: func(context.Context, tenancy.ProjectID) ([]domain.TagValues, error) {
+			return []domain.TagValues{{Key: "k", Values: []string{"v1", "v2"}}, {Key: "bare"}}, nil
+		},
+		findQueues: func(context.Context, tenancy.ProjectID, domain.TagQuery) ([]domain.TaggedQueue, error) {
+			return []domain.TaggedQueue{{Queue: queueID, Name: "orders", Tags: []domain.Tag{{Key: "k", Value: "v"}}}, {Queue: queueID, Name: "events"}}, nil
 		},
 	}
 }
@@ -175,13 +179,15 @@ func TestOperationsRespondAsPublished(t *testing.T) {
 
 func TestEmptyListsAreArrays(t *testing.T) {
 	f := populated()
-	f.queues = func(context.Context, tenancy.ProjectID) ([]dms.Queue, error) { return nil, nil }
-	f.groups = func(context.Context, dms.QueueRef, dms.GroupView) (dms.Queue, []dms.Group, error) {
-		return dms.Queue{Ref: aQueue()}, nil, nil
+	f.queues = func(context.Context, tenancy.ProjectID) ([]domain.Queue, error) { return nil, nil }
+	f.groups = func(context.Context, domain.QueueRef, domain.GroupView) (domain.Queue, []domain.Group, error) {
+		return domain.Queue{Ref: aQueue()}, nil, nil
 	}
-	f.queueTags = func(context.Context, dms.QueueRef) ([]dms.Tag, error) { return nil, nil }
-	f.projectTags = func(context.Context, tenancy.ProjectID) ([]dms.TagValues, error) { return nil, nil }
-	f.receive = func(context.Context, dms.GroupRef, dms.Receive) (dms.Batch, error) { return dms.Batch{}, nil }
+	f.queueTags = func(context.Context, domain.QueueRef) ([]domain.Tag, error) { return nil, nil }
+	f.projectTags = func(context.Context, tenancy.ProjectID) ([]domain.TagValues, error) { return nil, nil }
+	f.receive = func(context.Context, domain.GroupRef, domain.Receive) (domain.Batch, error) {
+		return domain.Batch{}, nil
+	}
 	s := serve(t, f, nil)
 	for path, want := range map[string]string{
 		base + "/queues":           `{"total":0,"queues":[]}`,
@@ -200,31 +206,31 @@ func TestEmptyListsAreArrays(t *testing.T) {
 func TestRequestsReachTheService(t *testing.T) {
 	var got []any
 	f := populated()
-	f.createQueue = func(_ context.Context, p tenancy.ProjectID, q dms.NewQueue) (dms.Queue, error) {
+	f.createQueue = func(_ context.Context, p tenancy.ProjectID, q domain.NewQueue) (domain.Queue, error) {
 		got = append(got, p, q)
-		return dms.Queue{NewQueue: q, Ref: aQueue()}, nil
+		return domain.Queue{NewQueue: q, Ref: aQueue()}, nil
 	}
-	f.receive = func(_ context.Context, ref dms.GroupRef, r dms.Receive) (dms.Batch, error) {
+	f.receive = func(_ context.Context, ref domain.GroupRef, r domain.Receive) (domain.Batch, error) {
 		got = append(got, ref, r)
-		return dms.Batch{}, nil
+		return domain.Batch{}, nil
 	}
-	f.acknowledge = func(_ context.Context, ref dms.GroupRef, k dms.Kind, acks []dms.Ack) (int, error) {
+	f.acknowledge = func(_ context.Context, ref domain.GroupRef, k domain.Kind, acks []domain.Ack) (int, error) {
 		got = append(got, ref, k, acks)
 		return 0, nil
 	}
-	f.send = func(_ context.Context, ref dms.QueueRef, s dms.Send) ([]dms.Sent, error) {
+	f.send = func(_ context.Context, ref domain.QueueRef, s domain.Send) ([]domain.Sent, error) {
 		got = append(got, ref, s.Key)
-		return make([]dms.Sent, len(s.Messages)), nil
+		return make([]domain.Sent, len(s.Messages)), nil
 	}
-	f.groups = func(_ context.Context, _ dms.QueueRef, v dms.GroupView) (dms.Queue, []dms.Group, error) {
+	f.groups = func(_ context.Context, _ domain.QueueRef, v domain.GroupView) (domain.Queue, []domain.Group, error) {
 		got = append(got, v)
-		return dms.Queue{Ref: aQueue()}, nil, nil
+		return domain.Queue{Ref: aQueue()}, nil, nil
 	}
-	f.removeTags = func(_ context.Context, ref dms.QueueRef, r []dms.TagRemoval) (int, error) {
+	f.removeTags = func(_ context.Context, ref domain.QueueRef, r []domain.TagRemoval) (int, error) {
 		got = append(got, ref, r)
 		return 1, nil
 	}
-	f.findQueues = func(_ context.Context, p tenancy.ProjectID, q dms.TagQuery) ([]dms.TaggedQueue, error) {
+	f.findQueues = func(_ context.Context, p tenancy.ProjectID, q domain.TagQuery) ([]domain.TaggedQueue, error) {
 		got = append(got, p, q)
 		return nil, nil
 	}
@@ -238,37 +244,37 @@ func TestRequestsReachTheService(t *testing.T) {
 		want               []any
 	}{
 		{"POST", base + "/queues", `{"name":"q","queue_mode":"FIFO","description":"tab\t","redrive_policy":"enable","max_consume_count":100}`, nil,
-			[]any{pid, dms.NewQueue{Name: "q", Mode: dms.FIFO, Description: &description, MaxConsumeCount: 100}}},
+			[]any{pid, domain.NewQueue{Name: "q", Mode: domain.FIFO, Description: &description, MaxConsumeCount: 100}}},
 		{"POST", base + "/queues", `{"name":"q","description":null,"redrive_policy":"disable","max_consume_count":0,"queue_mode":null,"retention_hours":null}`, nil,
-			[]any{pid, dms.NewQueue{Name: "q", Mode: dms.Normal}}},
+			[]any{pid, domain.NewQueue{Name: "q", Mode: domain.Normal}}},
 		{"GET", groupPath + "/messages", ``, nil,
-			[]any{aGroup(), dms.Receive{Kind: dms.Live, Max: 10, Wait: 3 * time.Second, AckWait: 30 * time.Second}}},
+			[]any{aGroup(), domain.Receive{Kind: domain.Live, Max: 10, Wait: 3 * time.Second, AckWait: 30 * time.Second}}},
 		{"GET", groupPath + "/messages?max_msgs=&time_wait=&ack_wait=&tag=&tag_type=", ``, nil,
-			[]any{aGroup(), dms.Receive{Kind: dms.Live, Max: 10, Wait: 3 * time.Second, AckWait: 30 * time.Second}}},
+			[]any{aGroup(), domain.Receive{Kind: domain.Live, Max: 10, Wait: 3 * time.Second, AckWait: 30 * time.Second}}},
 		{"GET", groupPath + "/messages?max_msgs=1&time_wait=60&ack_wait=300&tag=a,b&tag=c&tag=a&tag_type=and", ``, nil,
-			[]any{aGroup(), dms.Receive{Kind: dms.Live, Max: 1, Wait: time.Minute, AckWait: 5 * time.Minute, Labels: []string{"a", "b", "c"}, Match: dms.AllLabels}}},
+			[]any{aGroup(), domain.Receive{Kind: domain.Live, Max: 1, Wait: time.Minute, AckWait: 5 * time.Minute, Labels: []string{"a", "b", "c"}, Match: domain.AllLabels}}},
 		{"GET", groupPath + "/deadletters?max_msgs=5&time_wait=1&ack_wait=15&tag=a", ``, nil,
-			[]any{aGroup(), dms.Receive{Kind: dms.Dead, Max: 5, Wait: time.Second, AckWait: 15 * time.Second}}},
+			[]any{aGroup(), domain.Receive{Kind: domain.Dead, Max: 5, Wait: time.Second, AckWait: 15 * time.Second}}},
 		{"POST", groupPath + "/ack", `{"message":[{"handler":"h","status":"fail"}]}`, nil,
-			[]any{aGroup(), dms.Live, []dms.Ack{{Handle: "h"}}}},
+			[]any{aGroup(), domain.Live, []domain.Ack{{Handle: "h"}}}},
 		{"POST", groupPath + "/deadletters/ack", `{"message":[{"handler":"h"}]}`, nil,
-			[]any{aGroup(), dms.Dead, []dms.Ack{{Handle: "h", Success: true}}}},
+			[]any{aGroup(), domain.Dead, []domain.Ack{{Handle: "h", Success: true}}}},
 		{"POST", queuePath + "/messages", `{"messages":[{"body":1}]}`, nil, []any{aQueue(), ""}},
 		{"POST", queuePath + "/messages", `{"messages":[{"body":1}]}`, []string{"Idempotency-Key", "a!~"}, []any{aQueue(), "a!~"}},
-		{"GET", queuePath + "/groups", ``, nil, []any{dms.GroupView{Counters: true}}},
-		{"GET", queuePath + "/groups?include_messages_num=false&include_deadletter=true", ``, nil, []any{dms.GroupView{DeadLetters: true}}},
+		{"GET", queuePath + "/groups", ``, nil, []any{domain.GroupView{Counters: true}}},
+		{"GET", queuePath + "/groups?include_messages_num=false&include_deadletter=true", ``, nil, []any{domain.GroupView{DeadLetters: true}}},
 		{"POST", tagsPath + "/action", `{"action":"delete","tags":[{"key":"a"},{"key":"b","value":"v"}]}`, nil,
-			[]any{aQueue(), []dms.TagRemoval{{Key: "a"}, {Key: "b", Value: &value}}}},
-		{"DELETE", tagsPath + "/a%20b%C3%A9%25", ``, nil, []any{aQueue(), []dms.TagRemoval{{Key: "a bé%"}}}},
+			[]any{aQueue(), []domain.TagRemoval{{Key: "a"}, {Key: "b", Value: &value}}}},
+		{"DELETE", tagsPath + "/a%20b%C3%A9%25", ``, nil, []any{aQueue(), []domain.TagRemoval{{Key: "a bé%"}}}},
 		{"POST", base + "/queue/resource_instances/action",
 			`{"action":"filter","tags":[{"key":"a","values":["1","2"]}],"tags_any":[{"key":"b"}],"not_tags":[],"not_tags_any":[{"key":"c","values":[]}],"matches":[{"key":"resource_name","value":"ord"}]}`, nil,
-			[]any{pid, dms.TagQuery{All: []dms.TagValues{{Key: "a", Values: []string{"1", "2"}}}, Any: []dms.TagValues{{Key: "b"}}, NotAny: []dms.TagValues{{Key: "c"}}, NameContains: "ord"}}},
+			[]any{pid, domain.TagQuery{All: []domain.TagValues{{Key: "a", Values: []string{"1", "2"}}}, Any: []domain.TagValues{{Key: "b"}}, NotAny: []domain.TagValues{{Key: "c"}}, NameContains: "ord"}}},
 	} {
 		got = nil
 		if a := s.do(c.method, c.path, c.body, c.header...); a.status >= 300 {
 			t.Errorf("%s %s %s: %d %s", c.method, c.path, c.body, a.status, a.body)
 		}
-		if diff := cmp.Diff(c.want, got, cmpopts.IgnoreFields(dms.Receive{}, "Until")); diff != "" {
+		if diff := cmp.Diff(c.want, got, cmpopts.IgnoreFields(domain.Receive{}, "Until")); diff != "" {
 			t.Errorf("%s %s %s (-want +got):\n%s", c.method, c.path, c.body, diff)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dms/facade"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/base/errcode"
@@ -202,7 +202,7 @@ func TestIdempotencyKeyIsValidated(t *testing.T) {
 }
 
 func TestReusedIdempotencyKeyIsAConflict(t *testing.T) {
-	s := serve(t, &fake{send: func(context.Context, dms.QueueRef, dms.Send) ([]dms.Sent, error) {
+	s := serve(t, &fake{send: func(context.Context, domain.QueueRef, domain.Send) ([]domain.Sent, error) {
 		return nil, &errcode.Error{Code: errcode.KeyReused}
 	}}, nil)
 	got := s.do("POST", queuePath+"/messages", `{"messages":[{"body":1}]}`, "Idempotency-Key", "k")
@@ -229,23 +229,29 @@ func TestServiceErrorsReachTheClient(t *testing.T) {
 	}
 	var fail error
 	f := &fake{}
-	f.createQueue = func(context.Context, tenancy.ProjectID, dms.NewQueue) (dms.Queue, error) { return dms.Queue{}, fail }
-	f.queues = func(context.Context, tenancy.ProjectID) ([]dms.Queue, error) { return nil, fail }
-	f.queue = func(context.Context, dms.QueueRef) (dms.Queue, error) { return dms.Queue{}, fail }
-	f.deleteQueue = func(context.Context, dms.QueueRef) error { return fail }
-	f.createGroups = func(context.Context, dms.QueueRef, []string) ([]dms.Group, error) { return nil, fail }
-	f.groups = func(context.Context, dms.QueueRef, dms.GroupView) (dms.Queue, []dms.Group, error) {
-		return dms.Queue{}, nil, fail
+	f.createQueue = func(context.Context, tenancy.ProjectID, domain.NewQueue) (domain.Queue, error) {
+		return domain.Queue{}, fail
 	}
-	f.deleteGroup = func(context.Context, dms.GroupRef) error { return fail }
-	f.send = func(context.Context, dms.QueueRef, dms.Send) ([]dms.Sent, error) { return nil, fail }
-	f.receive = func(context.Context, dms.GroupRef, dms.Receive) (dms.Batch, error) { return dms.Batch{}, fail }
-	f.acknowledge = func(context.Context, dms.GroupRef, dms.Kind, []dms.Ack) (int, error) { return 0, fail }
-	f.queueTags = func(context.Context, dms.QueueRef) ([]dms.Tag, error) { return nil, fail }
-	f.putTags = func(context.Context, dms.QueueRef, []dms.Tag) error { return fail }
-	f.removeTags = func(context.Context, dms.QueueRef, []dms.TagRemoval) (int, error) { return 0, fail }
-	f.projectTags = func(context.Context, tenancy.ProjectID) ([]dms.TagValues, error) { return nil, fail }
-	f.findQueues = func(context.Context, tenancy.ProjectID, dms.TagQuery) ([]dms.TaggedQueue, error) { return nil, fail }
+	f.queues = func(context.Context, tenancy.ProjectID) ([]domain.Queue, error) { return nil, fail }
+	f.queue = func(context.Context, domain.QueueRef) (domain.Queue, error) { return domain.Queue{}, fail }
+	f.deleteQueue = func(context.Context, domain.QueueRef) error { return fail }
+	f.createGroups = func(context.Context, domain.QueueRef, []string) ([]domain.Group, error) { return nil, fail }
+	f.groups = func(context.Context, domain.QueueRef, domain.GroupView) (domain.Queue, []domain.Group, error) {
+		return domain.Queue{}, nil, fail
+	}
+	f.deleteGroup = func(context.Context, domain.GroupRef) error { return fail }
+	f.send = func(context.Context, domain.QueueRef, domain.Send) ([]domain.Sent, error) { return nil, fail }
+	f.receive = func(context.Context, domain.GroupRef, domain.Receive) (domain.Batch, error) {
+		return domain.Batch{}, fail
+	}
+	f.acknowledge = func(context.Context, domain.GroupRef, domain.Kind, []domain.Ack) (int, error) { return 0, fail }
+	f.queueTags = func(context.Context, domain.QueueRef) ([]domain.Tag, error) { return nil, fail }
+	f.putTags = func(context.Context, domain.QueueRef, []domain.Tag) error { return fail }
+	f.removeTags = func(context.Context, domain.QueueRef, []domain.TagRemoval) (int, error) { return 0, fail }
+	f.projectTags = func(context.Context, tenancy.ProjectID) ([]domain.TagValues, error) { return nil, fail }
+	f.findQueues = func(context.Context, tenancy.ProjectID, domain.TagQuery) ([]domain.TaggedQueue, error) {
+		return nil, fail
+	}
 	f.unread = func() error { return fail }
 	f.listKeys = func(context.Context, tenancy.ProjectID) ([]tenancy.AccessKey, error) { return nil, fail }
 	f.createKey = func(context.Context, tenancy.Project, tenancy.Identity, tenancy.NewAccessKey) (tenancy.AccessKey, accesskey.Secret, error) {
@@ -289,7 +295,7 @@ func TestServiceErrorsReachTheClient(t *testing.T) {
 }
 
 func TestRemovingAnAbsentTag(t *testing.T) {
-	f := &fake{removeTags: func(context.Context, dms.QueueRef, []dms.TagRemoval) (int, error) { return 0, nil }}
+	f := &fake{removeTags: func(context.Context, domain.QueueRef, []domain.TagRemoval) (int, error) { return 0, nil }}
 	s := serve(t, f, nil)
 	if got := s.do("DELETE", tagsPath+"/k", ""); got.status != 404 || got.code() != "DMS.10240426" {
 		t.Errorf("alone: got %d %s", got.status, got.body)

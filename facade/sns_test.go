@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/facade"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
 )
@@ -31,7 +31,7 @@ func TestFailedSNSSignaturesAreReportedAsSNS(t *testing.T) {
 
 func TestSNSRequestsAreRateLimited(t *testing.T) {
 	f := &fake{}
-	f.queues = func(context.Context, tenancy.ProjectID) ([]dms.Queue, error) { return nil, nil }
+	f.queues = func(context.Context, tenancy.ProjectID) ([]domain.Queue, error) { return nil, nil }
 	f.signature = func(*http.Request, []byte) (tenancy.Identity, error) { return identity(project, tenancy.Manager), nil }
 	clock := testkit.NewClock(time.Unix(1_000_000, 0))
 	s := serve(t, f, func(o *facade.Options, server *http.Server) {

@@ -10,7 +10,7 @@ import (
 	"dms/facade"
 	"dms/facade/internal/sns"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
 )
@@ -21,12 +21,12 @@ type oneTopic struct {
 	fakeTargets
 }
 
-func (oneTopic) QueueNamed(_ context.Context, p tenancy.ProjectID, _ string, _ bool) (dms.QueueRef, error) {
-	return dms.QueueRef{Project: p, Queue: queueID}, nil
+func (oneTopic) QueueNamed(_ context.Context, p tenancy.ProjectID, _ string, _ bool) (domain.QueueRef, error) {
+	return domain.QueueRef{Project: p, Queue: queueID}, nil
 }
 
-func (oneTopic) CreateGroupsAt(context.Context, dms.QueueRef, []dms.NewGroup) ([]dms.Group, error) {
-	return []dms.Group{{}}, nil
+func (oneTopic) CreateGroupsAt(context.Context, domain.QueueRef, []domain.NewGroup) ([]domain.Group, error) {
+	return []domain.Group{{}}, nil
 }
 
 func TestPendingSubscriptionsExpire(t *testing.T) {
@@ -36,11 +36,11 @@ func TestPendingSubscriptionsExpire(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	deleted := make(chan dms.GroupID, 2)
+	deleted := make(chan domain.GroupID, 2)
 	f := &fake{}
 	f.signature = func(*http.Request, []byte) (tenancy.Identity, error) { return identity(project, tenancy.Manager), nil }
-	f.queue = func(context.Context, dms.QueueRef) (dms.Queue, error) { return dms.Queue{}, nil }
-	f.deleteGroup = func(_ context.Context, g dms.GroupRef) error { deleted <- g.Group; return nil }
+	f.queue = func(context.Context, domain.QueueRef) (domain.Queue, error) { return domain.Queue{}, nil }
+	f.deleteGroup = func(_ context.Context, g domain.GroupRef) error { deleted <- g.Group; return nil }
 	s := serve(t, f, func(o *facade.Options, _ *http.Server) {
 		one := oneTopic{fakeTargets: fakeTargets{target: target}}
 		o.SQS, o.Targets, o.Now = one, one, clock.Now

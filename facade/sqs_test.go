@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"dms/facade"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/audit"
 )
@@ -32,7 +32,7 @@ func TestFailedSQSSignaturesAreAudited(t *testing.T) {
 
 func TestAnyCredentialsRejectsCrossSiteRequests(t *testing.T) {
 	f := &fake{}
-	f.queues = func(context.Context, tenancy.ProjectID) ([]dms.Queue, error) { return nil, nil }
+	f.queues = func(context.Context, tenancy.ProjectID) ([]domain.Queue, error) { return nil, nil }
 	s := serve(t, f, func(o *facade.Options, server *http.Server) {
 		withSQS(o, server)
 		o.AnyCaller = new(identity(project, tenancy.Manager))
@@ -62,7 +62,9 @@ func TestAnyCredentialsRejectsCrossSiteRequests(t *testing.T) {
 
 func TestUnsignedBodyCannotSelectAnObject(t *testing.T) {
 	f := &fake{}
-	f.send = func(context.Context, dms.QueueRef, dms.Send) ([]dms.Sent, error) { return []dms.Sent{{}}, nil }
+	f.send = func(context.Context, domain.QueueRef, domain.Send) ([]domain.Sent, error) {
+		return []domain.Sent{{}}, nil
+	}
 	f.signature = func(*http.Request, []byte) (tenancy.Identity, error) { return identity(project, tenancy.Manager), nil }
 	s := serve(t, f, withSQS)
 	for _, c := range []struct {

@@ -8,29 +8,29 @@ import (
 	"time"
 
 	"dms/facade"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 )
 
 // fakeTargets has one group.
 type fakeTargets struct {
 	*fakeWorkbench
-	target *dms.GroupTarget
+	target *domain.GroupTarget
 }
 
-func (f fakeTargets) group(ref dms.QueueRef) dms.Group {
-	g := dms.Group{Ref: dms.GroupRef{QueueRef: ref, Group: groupID}, Name: "g"}
+func (f fakeTargets) group(ref domain.QueueRef) domain.Group {
+	g := domain.Group{Ref: domain.GroupRef{QueueRef: ref, Group: groupID}, Name: "g"}
 	if f.target != nil {
-		g.Routing.Target, g.TargetStatus = new(*f.target), &dms.TargetStatus{LastSuccess: time.Unix(1, 0), LastError: "e", LastErrorAt: time.Unix(2, 0)}
+		g.Routing.Target, g.TargetStatus = new(*f.target), &domain.TargetStatus{LastSuccess: time.Unix(1, 0), LastError: "e", LastErrorAt: time.Unix(2, 0)}
 	}
 	return g
 }
 
-func (f fakeTargets) Routes(_ context.Context, ref dms.QueueRef) ([]dms.Group, error) {
-	return []dms.Group{f.group(ref)}, nil
+func (f fakeTargets) Routes(_ context.Context, ref domain.QueueRef) ([]domain.Group, error) {
+	return []domain.Group{f.group(ref)}, nil
 }
 
-func (f fakeTargets) UpdateGroup(_ context.Context, ref dms.GroupRef, change func(*dms.Routing) error) (dms.Group, error) {
+func (f fakeTargets) UpdateGroup(_ context.Context, ref domain.GroupRef, change func(*domain.Routing) error) (domain.Group, error) {
 	g := f.group(ref.QueueRef)
 	if err := change(&g.Routing); err != nil {
 		return g, err
@@ -50,18 +50,18 @@ func (r queueRights) VerifyToken(context.Context, string) (tenancy.Identity, tim
 func TestTargetsRequireRightsOnBothQueues(t *testing.T) {
 	type rights = []tenancy.Permission
 	both, manage := rights{tenancy.Manage, tenancy.Consume}, rights{tenancy.Manage}
-	byID := dms.GroupTarget{Queue: dms.Destination{ID: seenQueue}}
+	byID := domain.GroupTarget{Queue: domain.Destination{ID: seenQueue}}
 	for name, c := range map[string]struct {
 		source, target rights
-		stored         dms.GroupTarget
+		stored         domain.GroupTarget
 		create, change bool
 	}{
 		"all rights":               {both, manage, byID, true, true},
 		"cannot consume":           {manage, both, byID, false, false},
 		"cannot manage the target": {both, rights{tenancy.Produce, tenancy.Consume}, byID, false, false},
 		"hidden target":            {both, nil, byID, false, false},
-		"bound by name":            {both, manage, dms.GroupTarget{Queue: dms.Destination{Name: "q", ByName: true}}, true, false},
-		"hidden dead-letter queue": {both, manage, dms.GroupTarget{Queue: byID.Queue, DeadLetter: dms.Destination{ID: hiddenQueue}}, true, false},
+		"bound by name":            {both, manage, domain.GroupTarget{Queue: domain.Destination{Name: "q", ByName: true}}, true, false},
+		"hidden dead-letter queue": {both, manage, domain.GroupTarget{Queue: byID.Queue, DeadLetter: domain.Destination{ID: hiddenQueue}}, true, false},
 	} {
 		f := populated()
 		s := serve(t, f, func(o *facade.Options, _ *http.Server) {
@@ -86,7 +86,7 @@ func TestTargetsRequireRightsOnBothQueues(t *testing.T) {
 
 func TestTargetRequests(t *testing.T) {
 	f := populated()
-	subscription := &dms.GroupTarget{Queue: dms.Destination{Name: "q", ByName: true}, SNS: map[string]string{"TopicArn": "arn"}}
+	subscription := &domain.GroupTarget{Queue: domain.Destination{Name: "q", ByName: true}, SNS: map[string]string{"TopicArn": "arn"}}
 	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Targets = fakeTargets{&f.workbench, subscription} })
 	for _, c := range []struct {
 		method, path, body string

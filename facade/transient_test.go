@@ -13,7 +13,7 @@ import (
 
 	"dms/facade"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
@@ -22,12 +22,12 @@ import (
 // anyQueue resolves every name to one standard queue.
 type anyQueue struct{ facade.SQS }
 
-func (anyQueue) QueueNamed(_ context.Context, p tenancy.ProjectID, _ string, _ bool) (dms.QueueRef, error) {
-	return dms.QueueRef{Project: p, Queue: queueID}, nil
+func (anyQueue) QueueNamed(_ context.Context, p tenancy.ProjectID, _ string, _ bool) (domain.QueueRef, error) {
+	return domain.QueueRef{Project: p, Queue: queueID}, nil
 }
 
-func (anyQueue) SQSQueue(context.Context, dms.QueueRef) (dms.Queue, dms.GroupID, error) {
-	return dms.Queue{}, "", nil
+func (anyQueue) SQSQueue(context.Context, domain.QueueRef) (domain.Queue, domain.GroupID, error) {
+	return domain.Queue{}, "", nil
 }
 
 // The table "Transient conditions" of the error reference holds for every API.
@@ -82,7 +82,7 @@ func TestTransientConditions(t *testing.T) {
 			}
 			cells, f := strings.Split(strings.ReplaceAll(row, "`", ""), "|"), populated()
 			f.signature = func(*http.Request, []byte) (tenancy.Identity, error) { return identity(project, tenancy.Manager), nil }
-			f.send = func(context.Context, dms.QueueRef, dms.Send) ([]dms.Sent, error) {
+			f.send = func(context.Context, domain.QueueRef, domain.Send) ([]domain.Sent, error) {
 				return nil, &errcode.Error{Code: c.broker}
 			}
 			s := serve(t, f, func(o *facade.Options, _ *http.Server) {

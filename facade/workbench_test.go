@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
@@ -15,15 +15,15 @@ import (
 
 // fakeWorkbench returns fixed results and records its arguments.
 type fakeWorkbench struct {
-	page    dms.Page
-	history dms.History
-	queue   dms.Queue
+	page    domain.Page
+	history domain.History
+	queue   domain.Queue
 	purged  int64
-	groups  []dms.Group
-	move    dms.Move
-	handles []dms.Handle
-	present dms.Consumers
-	jobs    []dms.Job
+	groups  []domain.Group
+	move    domain.Move
+	handles []domain.Handle
+	present domain.Consumers
+	jobs    []domain.Job
 	err     error
 	asked   []any
 }
@@ -33,58 +33,58 @@ func (f *fakeWorkbench) note(what ...any) error {
 	return f.err
 }
 
-func (f *fakeWorkbench) Peek(_ context.Context, ref dms.QueueRef, p dms.Peek) (dms.Page, error) {
+func (f *fakeWorkbench) Peek(_ context.Context, ref domain.QueueRef, p domain.Peek) (domain.Page, error) {
 	return f.page, f.note(ref, p)
 }
 
-func (f *fakeWorkbench) Message(_ context.Context, ref dms.QueueRef, seq uint64) (dms.History, error) {
+func (f *fakeWorkbench) Message(_ context.Context, ref domain.QueueRef, seq uint64) (domain.History, error) {
 	return f.history, f.note(ref, seq)
 }
 
-func (f *fakeWorkbench) UpdateQueue(_ context.Context, ref dms.QueueRef, c dms.QueueChange) (dms.Queue, error) {
+func (f *fakeWorkbench) UpdateQueue(_ context.Context, ref domain.QueueRef, c domain.QueueChange) (domain.Queue, error) {
 	return f.queue, f.note(ref, c)
 }
 
-func (f *fakeWorkbench) Purge(_ context.Context, ref dms.QueueRef, p dms.Purge) (int64, error) {
+func (f *fakeWorkbench) Purge(_ context.Context, ref domain.QueueRef, p domain.Purge) (int64, error) {
 	return f.purged, f.note(ref, p)
 }
 
-func (f *fakeWorkbench) CreateGroupsAt(_ context.Context, ref dms.QueueRef, gs []dms.NewGroup) ([]dms.Group, error) {
+func (f *fakeWorkbench) CreateGroupsAt(_ context.Context, ref domain.QueueRef, gs []domain.NewGroup) ([]domain.Group, error) {
 	return f.groups, f.note(ref, gs)
 }
 
-func (f *fakeWorkbench) MoveGroup(_ context.Context, ref dms.GroupRef, to dms.Position, dryRun bool) (dms.Move, error) {
+func (f *fakeWorkbench) MoveGroup(_ context.Context, ref domain.GroupRef, to domain.Position, dryRun bool) (domain.Move, error) {
 	return f.move, f.note(ref, to, dryRun)
 }
 
-func (f *fakeWorkbench) Extend(_ context.Context, ref dms.GroupRef, k dms.Kind, e []dms.Extend) ([]dms.Handle, error) {
+func (f *fakeWorkbench) Extend(_ context.Context, ref domain.GroupRef, k domain.Kind, e []domain.Extend) ([]domain.Handle, error) {
 	return f.handles, f.note(ref, k, e)
 }
 
-func (f *fakeWorkbench) Consumers(_ context.Context, ref dms.GroupRef) (dms.Consumers, error) {
+func (f *fakeWorkbench) Consumers(_ context.Context, ref domain.GroupRef) (domain.Consumers, error) {
 	return f.present, f.note(ref)
 }
 
-func (f *fakeWorkbench) job() dms.Job {
+func (f *fakeWorkbench) job() domain.Job {
 	if len(f.jobs) == 0 {
-		return dms.Job{}
+		return domain.Job{}
 	}
 	return f.jobs[0]
 }
 
-func (f *fakeWorkbench) Redrive(_ context.Context, ref dms.GroupRef, r dms.Redrive) (dms.Job, error) {
+func (f *fakeWorkbench) Redrive(_ context.Context, ref domain.GroupRef, r domain.Redrive) (domain.Job, error) {
 	return f.job(), f.note(ref, r)
 }
 
-func (f *fakeWorkbench) Jobs(_ context.Context, ref dms.QueueRef) ([]dms.Job, error) {
+func (f *fakeWorkbench) Jobs(_ context.Context, ref domain.QueueRef) ([]domain.Job, error) {
 	return slices.Clone(f.jobs), f.note(ref)
 }
 
-func (f *fakeWorkbench) Job(_ context.Context, ref dms.QueueRef, id dms.JobID) (dms.Job, error) {
+func (f *fakeWorkbench) Job(_ context.Context, ref domain.QueueRef, id domain.JobID) (domain.Job, error) {
 	return f.job(), f.note(ref, id)
 }
 
-func (f *fakeWorkbench) CancelJob(_ context.Context, ref dms.QueueRef, id dms.JobID) (dms.Job, error) {
+func (f *fakeWorkbench) CancelJob(_ context.Context, ref domain.QueueRef, id domain.JobID) (domain.Job, error) {
 	return f.job(), f.note(ref, id)
 }
 
@@ -93,19 +93,19 @@ const jobID = "7b1f3c8e-0000-4000-8000-000000000001"
 func withWorkbench() *fake {
 	f := populated()
 	at := time.Date(2026, 1, 31, 12, 0, 0, 123_456_789, time.UTC)
-	letter := &dms.DeadLetter{Group: groupID, Sequence: 4, Deliveries: 3, Reason: "no such customer", Died: at}
-	message := dms.Peeked{
+	letter := &domain.DeadLetter{Group: groupID, Sequence: 4, Deliveries: 3, Reason: "no such customer", Died: at}
+	message := domain.Peeked{
 		Sequence: 7, ID: "m-7", Sent: at, Payload: []byte(`{"body":{"foo": "123="},"attributes":{"a":1e400},"tags":["t1"]}`),
-		Labels: []string{"t1"}, State: dms.Leased, Until: at.Add(time.Minute),
+		Labels: []string{"t1"}, State: domain.Leased, Until: at.Add(time.Minute),
 	}
 	f.workbench = fakeWorkbench{
-		page:    dms.Page{Messages: []dms.Peeked{message, {Sequence: 8, Sent: at, Payload: []byte(`{"body":"x"}`), Due: at, Dead: letter}}, Next: "AQ", Scanned: 2},
-		history: dms.History{Message: message, Groups: []dms.GroupHistory{{Group: groupID, Name: "g1", State: dms.Buried, Dead: letter, Failed: 3}}},
-		queue:   dms.Queue{NewQueue: dms.NewQueue{Name: "orders", Mode: dms.Normal, MaxConsumeCount: 3}, Ref: aQueue(), Created: at, Retention: time.Hour},
-		purged:  12, groups: []dms.Group{{Ref: aGroup(), Name: "g1"}},
-		move:    dms.Move{From: 3, To: 1, Repeated: 2, Exact: true},
-		handles: []dms.Handle{"h1", "h2"},
-		jobs:    []dms.Job{{ID: jobID, State: dms.JobRunning, Group: aGroup(), Request: dms.Redrive{Target: dms.ToGroup, Rate: 5}, Total: 9, Moved: 4, Created: at, Updated: at}},
+		page:    domain.Page{Messages: []domain.Peeked{message, {Sequence: 8, Sent: at, Payload: []byte(`{"body":"x"}`), Due: at, Dead: letter}}, Next: "AQ", Scanned: 2},
+		history: domain.History{Message: message, Groups: []domain.GroupHistory{{Group: groupID, Name: "g1", State: domain.Buried, Dead: letter, Failed: 3}}},
+		queue:   domain.Queue{NewQueue: domain.NewQueue{Name: "orders", Mode: domain.Normal, MaxConsumeCount: 3}, Ref: aQueue(), Created: at, Retention: time.Hour},
+		purged:  12, groups: []domain.Group{{Ref: aGroup(), Name: "g1"}},
+		move:    domain.Move{From: 3, To: 1, Repeated: 2, Exact: true},
+		handles: []domain.Handle{"h1", "h2"},
+		jobs:    []domain.Job{{ID: jobID, State: domain.JobRunning, Group: aGroup(), Request: domain.Redrive{Target: domain.ToGroup, Rate: 5}, Total: 9, Moved: 4, Created: at, Updated: at}},
 	}
 	return f
 }
@@ -125,34 +125,34 @@ func TestMessageManagementMatchesOpenAPI(t *testing.T) {
 	}{
 		{"GET", queuePath + "/messages", ``, 200,
 			`{"messages":[` + first + `,{"sequence":8,"sent":"2026-01-31T12:00:00.123Z","size":12,"labels":[],"due":"2026-01-31T12:00:00.123Z",` + letter + `,"body":"x"}],"scanned":2,"next":"AQ"}`,
-			[]any{aQueue(), dms.Peek{Source: dms.InQueue, Limit: 100}}},
+			[]any{aQueue(), domain.Peek{Source: domain.InQueue, Limit: 100}}},
 		{"GET", queuePath + "/messages?source=backlog&group_id=" + groupID + "&order=newest&from_sequence=9&limit=5&cursor=AQ&tag=a,b&label=c&attribute=k=v=w&text=%C3%A9&filter=size%3E1", ``, 200, "",
-			[]any{aQueue(), dms.Peek{Source: dms.InBacklog, Group: groupID, Newest: true, FromSequence: 9, Limit: 5, Cursor: "AQ",
-				Search: dms.Search{Labels: []string{"a", "b", "c"}, Attributes: []dms.Attribute{{Name: "k", Value: "v=w"}}, Text: "é", Filter: "size>1"}}}},
+			[]any{aQueue(), domain.Peek{Source: domain.InBacklog, Group: groupID, Newest: true, FromSequence: 9, Limit: 5, Cursor: "AQ",
+				Search: domain.Search{Labels: []string{"a", "b", "c"}, Attributes: []domain.Attribute{{Name: "k", Value: "v=w"}}, Text: "é", Filter: "size>1"}}}},
 		{"GET", queuePath + "/messages/7", ``, 200,
 			`{"message":` + first + `,"groups":[{"group_id":"` + groupID + `","name":"g1","state":"dead","failures":3,` + letter + `}]}`, []any{aQueue(), uint64(7)}},
 		{"PATCH", queuePath, `{"description":"d","redrive_policy":"enable","max_consume_count":3,"retention_hours":1}`, 200,
 			`{"id":"` + queueID + `","name":"orders","description":null,"queue_mode":"NORMAL","reservation":60,"created":1769860800000,"eff_date":1769860800000,"max_msg_size_byte":524288,"produced_messages":0,"group_count":0,"redrive_policy":"enable","max_consume_count":3}`,
-			[]any{aQueue(), dms.QueueChange{Description: &text, MaxConsumeCount: &most, Retention: &hour}}},
+			[]any{aQueue(), domain.QueueChange{Description: &text, MaxConsumeCount: &most, Retention: &hour}}},
 		{"POST", queuePath + "/purge", `{"source":"dead_letters","group_id":"` + groupID + `","dry_run":true}`, 200,
-			`{"source":"dead_letters","dry_run":true,"messages":12}`, []any{aQueue(), dms.Purge{Source: dms.InDead, Group: groupID, DryRun: true}}},
+			`{"source":"dead_letters","dry_run":true,"messages":12}`, []any{aQueue(), domain.Purge{Source: domain.InDead, Group: groupID, DryRun: true}}},
 		{"POST", groupPath + "/position", `{"to":"time","time":"2026-01-31T12:00:00Z","dry_run":true}`, 200,
 			`{"dry_run":true,"from_sequence":3,"to_sequence":1,"skipped":0,"repeated":2,"exact":true}`,
-			[]any{aGroup(), dms.Position{To: dms.AtTime, Time: time.Date(2026, 1, 31, 12, 0, 0, 0, time.UTC)}, true}},
+			[]any{aGroup(), domain.Position{To: domain.AtTime, Time: time.Date(2026, 1, 31, 12, 0, 0, 0, time.UTC)}, true}},
 		{"POST", queuePath + "/groups", `{"groups":[{"name":"g1","position":{"to":"sequence","sequence":5}}]}`, 201,
-			`{"groups":[{"id":"` + groupID + `","name":"g1"}]}`, []any{aQueue(), []dms.NewGroup{{Name: "g1", Position: &dms.Position{To: dms.AtSequence, Sequence: 5}}}}},
+			`{"groups":[{"id":"` + groupID + `","name":"g1"}]}`, []any{aQueue(), []domain.NewGroup{{Name: "g1", Position: &domain.Position{To: domain.AtSequence, Sequence: 5}}}}},
 		{"POST", groupPath + "/extend", `{"message":[{"handler":"a","ack_wait":600},{"handler":"b","ack_wait":43200}]}`, 200,
 			`{"message":[{"handler":"h1"},{"handler":"h2"}]}`,
-			[]any{aGroup(), dms.Live, []dms.Extend{{Handle: "a", AckWait: 10 * time.Minute}, {Handle: "b", AckWait: 12 * time.Hour}}}},
-		{"POST", groupPath + "/deadletters/extend", `{"message":[{"handler":"a","ack_wait":15}]}`, 200, ``, []any{aGroup(), dms.Dead, []dms.Extend{{Handle: "a", AckWait: 15 * time.Second}}}},
+			[]any{aGroup(), domain.Live, []domain.Extend{{Handle: "a", AckWait: 10 * time.Minute}, {Handle: "b", AckWait: 12 * time.Hour}}}},
+		{"POST", groupPath + "/deadletters/extend", `{"message":[{"handler":"a","ack_wait":15}]}`, 200, ``, []any{aGroup(), domain.Dead, []domain.Extend{{Handle: "a", AckWait: 15 * time.Second}}}},
 		{"POST", queuePath + "/redrive", `{"group_id":"` + groupID + `","target":"group","sequences":[3,1],"attributes":[{"name":"a","value":"b"}],"rate":5,"stop_on_failure":true}`, 202, job,
-			[]any{aGroup(), dms.Redrive{Target: dms.ToGroup, Sequences: []uint64{3, 1}, Search: dms.Search{Attributes: []dms.Attribute{{Name: "a", Value: "b"}}}, Rate: 5, Stop: true}}},
+			[]any{aGroup(), domain.Redrive{Target: domain.ToGroup, Sequences: []uint64{3, 1}, Search: domain.Search{Attributes: []domain.Attribute{{Name: "a", Value: "b"}}}, Rate: 5, Stop: true}}},
 		{"POST", queuePath + "/redrive", `{"group_id":"` + groupID + `","target":"other","queue_id":"` + queueID + `","dry_run":true}`, 200, ``,
-			[]any{aGroup(), dms.Redrive{Target: dms.ToOther, Other: queueID, DryRun: true}}},
-		{"GET", base + "/jobs", ``, 200, `{"jobs":[` + job + `]}`, []any{dms.QueueRef{Project: project}}},
+			[]any{aGroup(), domain.Redrive{Target: domain.ToOther, Other: queueID, DryRun: true}}},
+		{"GET", base + "/jobs", ``, 200, `{"jobs":[` + job + `]}`, []any{domain.QueueRef{Project: project}}},
 		{"GET", base + "/jobs?queue_id=" + queueID, ``, 200, ``, []any{aQueue()}},
-		{"GET", base + "/jobs/" + jobID, ``, 200, job, []any{dms.QueueRef{Project: project}, dms.JobID(jobID)}},
-		{"POST", base + "/jobs/" + jobID + "/cancel", ``, 200, job, []any{dms.QueueRef{Project: project}, dms.JobID(jobID)}},
+		{"GET", base + "/jobs/" + jobID, ``, 200, job, []any{domain.QueueRef{Project: project}, domain.JobID(jobID)}},
+		{"POST", base + "/jobs/" + jobID + "/cancel", ``, 200, job, []any{domain.QueueRef{Project: project}, domain.JobID(jobID)}},
 	} {
 		f := withWorkbench()
 		got := serve(t, f, nil).do(c.method, c.path, c.body)
@@ -175,12 +175,12 @@ func TestOutOfRangeTimesAreClamped(t *testing.T) {
 		if got := s.do("GET", queuePath+"/messages?from_time="+sent, ""); got.status != 200 {
 			t.Errorf("from %s: %d %s", sent, got.status, got.body)
 		}
-		asked := []any{aQueue(), dms.Peek{Source: dms.InQueue, Limit: 100, FromTime: want}}
+		asked := []any{aQueue(), domain.Peek{Source: domain.InQueue, Limit: 100, FromTime: want}}
 		if want == end {
 			if got := s.do("POST", groupPath+"/position", `{"to":"time","time":"`+sent+`"}`); got.status != 200 {
 				t.Errorf("to %s: %d %s", sent, got.status, got.body)
 			}
-			asked = append(asked, aGroup(), dms.Position{To: dms.AtTime, Time: want}, false)
+			asked = append(asked, aGroup(), domain.Position{To: domain.AtTime, Time: want}, false)
 		}
 		if d := cmp.Diff(asked, f.workbench.asked); d != "" {
 			t.Errorf("%s is understood as (-want +got):\n%s", sent, d)
@@ -300,7 +300,7 @@ func TestEmptySelectorDoesNotSelectEverything(t *testing.T) {
 func TestBatchDeleteReportsEachQueue(t *testing.T) {
 	f := withWorkbench()
 	const missing = "00000000-0000-4000-8000-000000000009"
-	f.deleteQueue = func(_ context.Context, ref dms.QueueRef) error {
+	f.deleteQueue = func(_ context.Context, ref domain.QueueRef) error {
 		if ref.Queue == missing {
 			return &errcode.Error{Code: errcode.QueueNotFound}
 		}
@@ -329,18 +329,18 @@ func TestPeekRequiresInspectPermission(t *testing.T) {
 func TestConsumeIncludesMetadataOnRequest(t *testing.T) {
 	f := withWorkbench()
 	at := time.Date(2026, 1, 31, 12, 0, 0, 0, time.UTC)
-	f.receive = func(_ context.Context, _ dms.GroupRef, r dms.Receive) (dms.Batch, error) {
-		d := dms.Delivery{Payload: []byte(`{"body":"x"}`), Handle: "h"}
+	f.receive = func(_ context.Context, _ domain.GroupRef, r domain.Receive) (domain.Batch, error) {
+		d := domain.Delivery{Payload: []byte(`{"body":"x"}`), Handle: "h"}
 		if r.Meta {
-			d.Meta = &dms.Meta{ID: "m", Sequence: 5, Sent: at, Deliveries: 2, First: at.Add(time.Second)}
-			if r.Kind == dms.Dead {
+			d.Meta = &domain.Meta{ID: "m", Sequence: 5, Sent: at, Deliveries: 2, First: at.Add(time.Second)}
+			if r.Kind == domain.Dead {
 				d.Meta.Labels = []string{"eu"}
 			}
 		}
-		return dms.Batch{Deliveries: []dms.Delivery{d}, Return: func() {}}, nil
+		return domain.Batch{Deliveries: []domain.Delivery{d}, Return: func() {}}, nil
 	}
-	var acked []dms.Ack
-	f.acknowledge = func(_ context.Context, _ dms.GroupRef, _ dms.Kind, as []dms.Ack) (int, error) {
+	var acked []domain.Ack
+	f.acknowledge = func(_ context.Context, _ domain.GroupRef, _ domain.Kind, as []domain.Ack) (int, error) {
 		acked = as
 		return 0, nil
 	}
@@ -355,7 +355,7 @@ func TestConsumeIncludesMetadataOnRequest(t *testing.T) {
 		}
 	}
 	got := s.do("POST", groupPath+"/ack", `{"message":[{"handler":"h","status":"fail","delay":90,"reason":"busy"}]}`)
-	want := []dms.Ack{{Handle: "h", Delay: 90 * time.Second, Reason: "busy"}}
+	want := []domain.Ack{{Handle: "h", Delay: 90 * time.Second, Reason: "busy"}}
 	if d := cmp.Diff(want, acked); got.status != 200 || d != "" {
 		t.Errorf("%d %s, understood as (-want +got):\n%s", got.status, got.body, d)
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
@@ -17,7 +17,7 @@ import (
 // ackEntry is one delivery in a request that acknowledges or extends messages.
 type ackEntry struct {
 	layout.Receipt
-	dms.Ack
+	domain.Ack
 	index   int       // position in the request
 	expires time.Time // when the receipt handle expires
 	err     error     // why the entry was rejected, or nil
@@ -27,9 +27,9 @@ type ackEntry struct {
 // order, and requeues that delivery and all later ones. Deliveries marked as failed count as failed attempts. settled is
 // the number of deliveries acknowledged. An invalid receipt handle fails the whole call without any effect. On return, a
 // quorum of nodes has the acknowledgements on disk.
-func (b *Broker) Acknowledge(ctx context.Context, ref dms.GroupRef, kind dms.Kind, acks []dms.Ack) (settled int, err error) {
+func (b *Broker) Acknowledge(ctx context.Context, ref domain.GroupRef, kind domain.Kind, acks []domain.Ack) (settled int, err error) {
 	var repeated int
-	defer b.reportSettlement(ctx, ref, kind, time.Now(), &repeated, func(s *dms.Settlement) { s.CountPrefix(acks, settled, err) })
+	defer b.reportSettlement(ctx, ref, kind, time.Now(), &repeated, func(s *domain.Settlement) { s.CountPrefix(acks, settled, err) })
 	err = b.withGroup(ctx, ref, func(s *session, q *project.Queue) error {
 		if len(acks) == 0 {
 			return s.CheckExists(ctx, ref.Queue)
@@ -66,15 +66,15 @@ func (b *Broker) Acknowledge(ctx context.Context, ref dms.GroupRef, kind dms.Kin
 
 // AcknowledgeEach applies each positive or negative acknowledgement independently, in any order. refused holds the rejection
 // of each delivery, or nil if it succeeded. err is set if the request failed as a whole.
-func (b *Broker) AcknowledgeEach(ctx context.Context, ref dms.GroupRef, kind dms.Kind, acks []dms.Ack) (refused []error, err error) {
+func (b *Broker) AcknowledgeEach(ctx context.Context, ref domain.GroupRef, kind domain.Kind, acks []domain.Ack) (refused []error, err error) {
 	var repeated int
-	defer b.reportSettlement(ctx, ref, kind, time.Now(), &repeated, func(s *dms.Settlement) { s.CountEach(acks, refused, err) })
+	defer b.reportSettlement(ctx, ref, kind, time.Now(), &repeated, func(s *domain.Settlement) { s.CountEach(acks, refused, err) })
 	err = b.withGroup(ctx, ref, func(s *session, q *project.Queue) error {
 		if len(acks) == 0 {
 			return s.CheckExists(ctx, ref.Queue)
 		}
 		all := b.openHandles(ref, kind, acks, time.Now())
-		for _, kind := range []dms.Kind{kind, dms.Redriven} {
+		for _, kind := range []domain.Kind{kind, domain.Redriven} {
 			run := validEntries(all, func(e *ackEntry) bool { return e.Kind == kind })
 			if len(run) == 0 {
 				continue
@@ -99,7 +99,7 @@ func (b *Broker) AcknowledgeEach(ctx context.Context, ref dms.GroupRef, kind dms
 }
 
 // withGroup checks that a consumer group exists, and calls f with its project's session and its queue.
-func (b *Broker) withGroup(ctx context.Context, ref dms.GroupRef, f func(*session, *project.Queue) error) error {
+func (b *Broker) withGroup(ctx context.Context, ref domain.GroupRef, f func(*session, *project.Queue) error) error {
 	s, q, release, err := b.openQueue(ctx, ref.QueueRef, (*session).cachedQueue)
 	if err != nil {
 		return err
@@ -112,7 +112,7 @@ func (b *Broker) withGroup(ctx context.Context, ref dms.GroupRef, f func(*sessio
 }
 
 // openHandles decrypts all receipt handles, and sets an error on each entry that is invalid for this request.
-func (b *Broker) openHandles(ref dms.GroupRef, kind dms.Kind, acks []dms.Ack, now time.Time) []*ackEntry {
+func (b *Broker) openHandles(ref domain.GroupRef, kind domain.Kind, acks []domain.Ack, now time.Time) []*ackEntry {
 	all := make([]*ackEntry, len(acks))
 	for i, a := range acks {
 		r, err := b.sealer.Open(ref.Project, a.Handle)
@@ -122,7 +122,7 @@ func (b *Broker) openHandles(ref dms.GroupRef, kind dms.Kind, acks []dms.Ack, no
 			e.err = errcode.Wrap(errcode.HandleInvalid, err)
 		case r.Ref != ref:
 			e.err = errcode.Errorf(errcode.HandleOfOther, "the receipt handle (handler) belongs to another queue or consumer group")
-		case r.Kind != kind && !(kind == dms.Live && r.Kind == dms.Redriven):
+		case r.Kind != kind && !(kind == domain.Live && r.Kind == domain.Redriven):
 			e.err = errcode.Errorf(errcode.HandleOfOtherKind, "message handlers and dead-letter handlers are not interchangeable")
 		case now.After(r.Deadline.Add(home.ClocksApart)): // allow for clock skew; the coordinator checks the exact deadline
 			e.err = home.ErrHandleExpired
@@ -173,7 +173,7 @@ func sameKind(all []*ackEntry) int {
 // before the first failure. The stopped flag means that an earlier entry has failed: the coordinator then requeues all
 // these messages. The flag named each applies the entries independently: settle then stores the results in their err
 // fields and returns 0. It adds to repeated the number of messages that were already settled.
-func (s *session) settle(ctx context.Context, q *project.Queue, ref dms.GroupRef, run []*ackEntry, stopped, each bool, repeated *int) (int, error) {
+func (s *session) settle(ctx context.Context, q *project.Queue, ref domain.GroupRef, run []*ackEntry, stopped, each bool, repeated *int) (int, error) {
 	w := home.SettleRequest{Group: ref.Group, Kind: run[0].Kind, Each: each, Stopped: stopped, All: settlementOf(run)}
 	out, err := home.Ask(ctx, s.Homes, q, home.ToSettle, w)
 	if err != nil {
@@ -200,22 +200,22 @@ func settlementOf(run []*ackEntry) []home.Delivery {
 // ObserveSettlements registers a callback, which must not block. This node calls it after every request that acknowledges
 // or fails deliveries. That covers REST acknowledgements, SQS deletes and visibility changes, move tasks, and batches
 // forwarded to target queues or URLs.
-func (b *Broker) ObserveSettlements(observe func(context.Context, dms.Settlement)) {
+func (b *Broker) ObserveSettlements(observe func(context.Context, domain.Settlement)) {
 	b.settlementObserver.Store(&observe)
 }
 
 // reportSettlement reports a finished acknowledgement request to the function set by ObserveSettlements, if any. count adds
 // the request's results to the report. The repeated acknowledgements among them succeed, but settle nothing.
-func (b *Broker) reportSettlement(ctx context.Context, ref dms.GroupRef, kind dms.Kind, begin time.Time, repeated *int, count func(*dms.Settlement)) {
+func (b *Broker) reportSettlement(ctx context.Context, ref domain.GroupRef, kind domain.Kind, begin time.Time, repeated *int, count func(*domain.Settlement)) {
 	if observe := b.settlementObserver.Load(); observe != nil {
-		s := dms.Settlement{Group: ref, Kind: kind, Begin: begin}
+		s := domain.Settlement{Group: ref, Kind: kind, Begin: begin}
 		count(&s)
 		s.Settled -= *repeated
 		(*observe)(ctx, s)
 	}
 }
 
-func (b *Broker) reportForwarded(s dms.Settlement) {
+func (b *Broker) reportForwarded(s domain.Settlement) {
 	if observe := b.settlementObserver.Load(); observe != nil {
 		(*observe)(b.base, s)
 	}

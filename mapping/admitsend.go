@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
@@ -12,7 +12,7 @@ import (
 
 // admitSend checks a send against the limits of its queue and project, and reserves storage quota for it. The caller calls
 // settle when the send has ended, to release the reservation.
-func (b *Broker) admitSend(ctx context.Context, s *session, q *project.Queue, req dms.Send, out []*project.Outgoing) (settle func(), err error) {
+func (b *Broker) admitSend(ctx context.Context, s *session, q *project.Queue, req domain.Send, out []*project.Outgoing) (settle func(), err error) {
 	if req.Rejection != nil {
 		return nil, req.Rejection
 	}
@@ -42,14 +42,14 @@ func (b *Broker) admitSend(ctx context.Context, s *session, q *project.Queue, re
 
 // mayBeRetry reports whether a rejected send could be the retry of a stored one. If so, the caller looks for the stored
 // messages first, because a rejection tells the client that nothing is stored.
-func mayBeRetry(req dms.Send, rejection error) bool {
+func mayBeRetry(req domain.Send, rejection error) bool {
 	return req.Deduplicated() && (req.Rejection != nil || project.NoSpace(rejection) || project.Has(rejection, errcode.BadLabel))
 }
 
 // resolveDuplicates builds the response to a rejected send whose messages have their own deduplication IDs. Messages
 // that are already stored succeed, and the others get the rejection. If none is stored, the send fails as a whole.
-func (s *session) resolveDuplicates(ctx context.Context, q *project.Queue, out []*project.Outgoing, rejection error) ([]dms.Sent, error) {
-	sent, found := make([]dms.Sent, len(out)), false
+func (s *session) resolveDuplicates(ctx context.Context, q *project.Queue, out []*project.Outgoing, rejection error) ([]domain.Sent, error) {
+	sent, found := make([]domain.Sent, len(out)), false
 	for i, o := range out {
 		switch seq, err := s.FindDuplicate(ctx, q, o); {
 		case err != nil:
@@ -57,7 +57,7 @@ func (s *session) resolveDuplicates(ctx context.Context, q *project.Queue, out [
 		case seq == 0:
 			sent[i].Err = rejection
 		default:
-			sent[i], found = dms.Sent{ID: layout.SequenceID(q.Ref.Queue, seq), Sequence: seq}, true
+			sent[i], found = domain.Sent{ID: layout.SequenceID(q.Ref.Queue, seq), Sequence: seq}, true
 		}
 	}
 	if !found {

@@ -6,14 +6,14 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
 )
 
-func numberedMessages(n int, change func(i int, m *dms.Message)) []dms.Message {
-	all := make([]dms.Message, n)
+func numberedMessages(n int, change func(i int, m *domain.Message)) []domain.Message {
+	all := make([]domain.Message, n)
 	for i := range all {
 		all[i].Payload = payload(fmt.Sprint(i))
 		change(i, &all[i])
@@ -21,7 +21,7 @@ func numberedMessages(n int, change func(i int, m *dms.Message)) []dms.Message {
 	return all
 }
 
-func sendAll(t *testing.T, b *Broker, queue dms.QueueRef, req dms.Send) []dms.Sent {
+func sendAll(t *testing.T, b *Broker, queue domain.QueueRef, req domain.Send) []domain.Sent {
 	t.Helper()
 	sent, err := b.Send(t.Context(), queue, req)
 	for _, s := range sent {
@@ -40,32 +40,36 @@ func TestTheRetryOfAStoredSendSucceedsInAFullProject(t *testing.T) {
 	p := projectWithQuota(t, 1<<20)
 	b := newBroker(t, p, 0, 1)
 	b.createsHibernated = func() bool { return true }
-	queue, _ := newQueue(t, b, p, dms.NewQueue{Mode: dms.FIFO})
-	unused, _ := newQueue(t, b, p, dms.NewQueue{Name: "unused"})
-	plain := func(int, *dms.Message) {}
-	delayedFrom := func(first int) func(int, *dms.Message) {
-		return func(i int, m *dms.Message) {
+	queue, _ := newQueue(t, b, p, domain.NewQueue{Mode: domain.FIFO})
+	unused, _ := newQueue(t, b, p, domain.NewQueue{Name: "unused"})
+	plain := func(int, *domain.Message) {}
+	delayedFrom := func(first int) func(int, *domain.Message) {
+		return func(i int, m *domain.Message) {
 			if i >= first {
 				m.Delay = time.Hour
 			}
 		}
 	}
-	requests := map[string]func(id string) dms.Send{
-		"one":            func(id string) dms.Send { return dms.Send{Key: id, Messages: numberedMessages(1, plain)} },
-		"small":          func(id string) dms.Send { return dms.Send{Key: id, Messages: numberedMessages(3, plain)} },
-		"bulk":           func(id string) dms.Send { return dms.Send{Key: id, Messages: numberedMessages(50, plain)} },
-		"delayed":        func(id string) dms.Send { return dms.Send{Key: id, Messages: numberedMessages(2, delayedFrom(0))} },
-		"partly delayed": func(id string) dms.Send { return dms.Send{Key: id, Messages: numberedMessages(20, delayedFrom(15))} },
-		"deduplication IDs": func(id string) dms.Send {
-			return dms.Send{InOrder: true, Messages: numberedMessages(3, func(i int, m *dms.Message) { m.Once = fmt.Sprint(id, i) })}
+	requests := map[string]func(id string) domain.Send{
+		"one":   func(id string) domain.Send { return domain.Send{Key: id, Messages: numberedMessages(1, plain)} },
+		"small": func(id string) domain.Send { return domain.Send{Key: id, Messages: numberedMessages(3, plain)} },
+		"bulk":  func(id string) domain.Send { return domain.Send{Key: id, Messages: numberedMessages(50, plain)} },
+		"delayed": func(id string) domain.Send {
+			return domain.Send{Key: id, Messages: numberedMessages(2, delayedFrom(0))}
+		},
+		"partly delayed": func(id string) domain.Send {
+			return domain.Send{Key: id, Messages: numberedMessages(20, delayedFrom(15))}
+		},
+		"deduplication IDs": func(id string) domain.Send {
+			return domain.Send{InOrder: true, Messages: numberedMessages(3, func(i int, m *domain.Message) { m.Once = fmt.Sprint(id, i) })}
 		},
 	}
-	first := make(map[string][]dms.Sent)
+	first := make(map[string][]domain.Sent)
 	for name, request := range requests {
 		first[name] = sendAll(t, b, queue, request(name))
 	}
 	s, q := (&fixture{b: b, p: p, queue: queue}).opened(t)
-	filler := project.NewOutgoing(q, dms.Message{Payload: payload(largeBody + largeBody)}, "filler")
+	filler := project.NewOutgoing(q, domain.Message{Payload: payload(largeBody + largeBody)}, "filler")
 	if err := s.Store(t.Context(), q, []*project.Outgoing{filler}, nil); err != nil || filler.Err != nil {
 		t.Fatal(err, filler.Err)
 	}
@@ -83,7 +87,7 @@ func TestTheRetryOfAStoredSendSucceedsInAFullProject(t *testing.T) {
 		return n
 	}
 	for err := error(nil); !project.Has(err, errcode.QuotaExceeded) && t.Context().Err() == nil; {
-		_, err = b.Send(t.Context(), queue, dms.Send{Messages: numberedMessages(1, plain)})
+		_, err = b.Send(t.Context(), queue, domain.Send{Messages: numberedMessages(1, plain)})
 	}
 	before := stored()
 
@@ -94,7 +98,7 @@ func TestTheRetryOfAStoredSendSucceedsInAFullProject(t *testing.T) {
 			if again := sendAll(t, b, queue, retry); !reflect.DeepEqual(again, first[name]) {
 				t.Errorf("%s: the retry got %v, want %v", name, again, first[name])
 			}
-			for _, to := range []dms.QueueRef{queue, queue, unused} { // a rejected request does not use up its deduplication ID
+			for _, to := range []domain.QueueRef{queue, queue, unused} { // a rejected request does not use up its deduplication ID
 				_, err := b.Send(t.Context(), to, fresh)
 				wantCode(t, err, code)
 			}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/storage/jsclient"
 )
@@ -45,9 +45,9 @@ func (b memoryBackup) bodies(all []BackedUp) map[string]int {
 // has already read.
 func TestBackupKeepsDeadLettersRedrivenDuringIt(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{Mode: dms.Normal, MaxConsumeCount: 1})
+	f := newFixture(t, domain.NewQueue{Mode: domain.Normal, MaxConsumeCount: 1})
 	send(t, f.b, f.queue, "a")
-	acknowledge(t, f.b, f.group, dms.Live, acks(receiveExactly(t, f.b, f.group, 1), false), 0)
+	acknowledge(t, f.b, f.group, domain.Live, acks(receiveExactly(t, f.b, f.group, 1), false), 0)
 	s, _ := f.opened(t)
 	enginetest.Wait(t, func() string {
 		if info, err := s.Info(t.Context(), layout.DeadStream, nil); err != nil || info.State.Msgs != 1 {
@@ -73,12 +73,12 @@ func TestBackupKeepsDeadLettersRedrivenDuringIt(t *testing.T) {
 // After a restore, a move task can meet a new message at a sequence that it has already moved.
 func TestMoveTaskDistinguishesMessagesWithTheSameSequence(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{})
+	f := newFixture(t, domain.NewQueue{})
 	s, target := f.opened(t)
 	job := &redrive{s: s, id: "job"}
 	for _, sent := range []int64{1, 1, 2} {
-		d := dms.Delivery{Payload: payload(fmt.Sprint(sent)), Meta: &dms.Meta{Sequence: 7, Sent: time.Unix(sent, 0)}}
-		if _, err := job.storeMoved(t.Context(), target, []dms.Delivery{d}); err != nil {
+		d := domain.Delivery{Payload: payload(fmt.Sprint(sent)), Meta: &domain.Meta{Sequence: 7, Sent: time.Unix(sent, 0)}}
+		if _, err := job.storeMoved(t.Context(), target, []domain.Delivery{d}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // Polling a backlog returns the requested number of messages, or as many large ones as fit. On a busy machine a few
@@ -20,13 +20,13 @@ func TestABacklogFillsEveryBatch(t *testing.T) {
 		batch    int
 		ackWait  time.Duration
 	}{
-		"small":                     {"", 300, 10, dms.DefaultAckWait},
+		"small":                     {"", 300, 10, domain.DefaultAckWait},
 		"small, an ack_wait of own": {"", 300, 10, 15 * time.Second},
-		"large":                     {large, 20, 2, dms.DefaultAckWait},
+		"large":                     {large, 20, 2, domain.DefaultAckWait},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := newFixture(t, dms.NewQueue{})
+			f := newFixture(t, domain.NewQueue{})
 			for i := 0; i < c.messages; i += c.batch {
 				var bodies []string
 				for j := range c.batch {
@@ -42,7 +42,7 @@ func TestABacklogFillsEveryBatch(t *testing.T) {
 				if got += len(ds); len(ds) == c.batch {
 					full++
 				}
-				acknowledge(t, f.b, f.group, dms.Live, acks(ds), len(ds))
+				acknowledge(t, f.b, f.group, domain.Live, acks(ds), len(ds))
 			}
 			if 2*full < polls {
 				t.Errorf("%d of %d polls got %d messages", full, polls, c.batch)
@@ -54,7 +54,7 @@ func TestABacklogFillsEveryBatch(t *testing.T) {
 // With slow storage, the visibility timeout can expire before the poll's response is ready.
 func TestExpiredBatchIsNotDelivered(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{Mode: dms.FIFO, MaxConsumeCount: 1})
+	f := newFixture(t, domain.NewQueue{Mode: domain.FIFO, MaxConsumeCount: 1})
 	send(t, f.b, f.queue, "a")
 	req := live(1, 300*time.Millisecond)
 	req.AckWait = time.Microsecond // shorter than a journal write
@@ -70,18 +70,18 @@ func TestExpiredBatchIsNotDelivered(t *testing.T) {
 
 func TestAShortPollGetsLargeMessages(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		f := newFixture(t, dms.NewQueue{Mode: mode})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		f := newFixture(t, domain.NewQueue{Mode: mode})
 		const messages = 5 // the coordinator reads only a few large messages at a time
 		for range messages {
-			send(t, f.b, f.queue, strings.Repeat("x", dms.MaxMessageSize/2))
+			send(t, f.b, f.queue, strings.Repeat("x", domain.MaxMessageSize/2))
 		}
 		for left := messages; left > 0; {
-			ds := receive(t, f.b, f.group, dms.Receive{Kind: dms.Live, Max: dms.MaxBatch, AckWait: time.Minute})
+			ds := receive(t, f.b, f.group, domain.Receive{Kind: domain.Live, Max: domain.MaxBatch, AckWait: time.Minute})
 			if len(ds) == 0 {
 				t.Fatalf("a poll gets nothing while there are %d messages", left)
 			}
-			acknowledge(t, f.b, f.group, dms.Live, acks(ds), len(ds))
+			acknowledge(t, f.b, f.group, domain.Live, acks(ds), len(ds))
 			left -= len(ds)
 		}
 	})

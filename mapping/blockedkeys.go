@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/internal/browse"
 	"dms/mapping/layout"
@@ -19,7 +19,7 @@ const maxBlockedKeyReads = 4
 
 // BlockedKeys returns the FIFO keys that a failed message blocks in a consumer group, and the group's last failure. It
 // resumes a hibernating queue only if the group has redriven messages.
-func (b *Broker) BlockedKeys(ctx context.Context, ref dms.GroupRef) (out dms.Blocked, err error) {
+func (b *Broker) BlockedKeys(ctx context.Context, ref domain.GroupRef) (out domain.Blocked, err error) {
 	err = b.withGroup(ctx, ref, func(s *session, q *project.Queue) error {
 		g, err := s.Group(ctx, q, ref.Group)
 		if err != nil {
@@ -32,7 +32,7 @@ func (b *Broker) BlockedKeys(ctx context.Context, ref dms.GroupRef) (out dms.Blo
 		state, err := s.VisibleState(ctx, q, info.State)
 		var redriven int64
 		if err == nil && state.Msgs == 0 && g.Redriven {
-			redriven, _, err = s.Left(ctx, q, ref, dms.Redriven)
+			redriven, _, err = s.Left(ctx, q, ref, domain.Redriven)
 		}
 		if err != nil || state.Msgs == 0 && redriven == 0 {
 			return err
@@ -46,8 +46,8 @@ func (b *Broker) BlockedKeys(ctx context.Context, ref dms.GroupRef) (out dms.Blo
 	return out, project.ToError(err)
 }
 
-func (s *session) describeBlocked(ctx context.Context, q *project.Queue, found home.Blocked) (dms.Blocked, error) {
-	keys := make([]dms.BlockedKey, len(found.Keys))
+func (s *session) describeBlocked(ctx context.Context, q *project.Queue, found home.Blocked) (domain.Blocked, error) {
+	keys := make([]domain.BlockedKey, len(found.Keys))
 	readers, ctx := panics.WithContext(ctx)
 	readers.SetLimit(maxBlockedKeyReads)
 	for i, k := range found.Keys {
@@ -57,8 +57,8 @@ func (s *session) describeBlocked(ctx context.Context, q *project.Queue, found h
 		})
 	}
 	err := readers.Wait()
-	keys = slices.DeleteFunc(keys, func(k dms.BlockedKey) bool { return k == dms.BlockedKey{} })
-	return dms.Blocked{
+	keys = slices.DeleteFunc(keys, func(k domain.BlockedKey) bool { return k == domain.BlockedKey{} })
+	return domain.Blocked{
 		Total: found.Total - len(found.Keys) + len(keys), Keys: keys,
 		LastFailure: timeOrZero(found.LastFailure.At), LastError: found.LastFailure.Reason,
 	}, err
@@ -66,20 +66,20 @@ func (s *session) describeBlocked(ctx context.Context, q *project.Queue, found h
 
 // describeKey reads the first message of a blocked key to fill in its details. It returns the zero value if that
 // message no longer exists.
-func (s *session) describeKey(ctx context.Context, q *project.Queue, k home.BlockedKey) (_ dms.BlockedKey, err error) {
+func (s *session) describeKey(ctx context.Context, q *project.Queue, k home.BlockedKey) (_ domain.BlockedKey, err error) {
 	var m jsclient.Message
 	found, seq := true, k.Seq
-	if k.Kind == dms.Live {
+	if k.Kind == domain.Live {
 		m, found, err = s.visibleMessage(ctx, q, k.Seq)
 	} else if m, err = s.Get(ctx, layout.DeadStream, k.Seq); jsclient.Absent(err) {
-		return dms.BlockedKey{}, nil
+		return domain.BlockedKey{}, nil
 	} else {
 		seq = browse.SourceOfRedriven(m)
 	}
 	if err != nil || !found {
-		return dms.BlockedKey{}, err
+		return domain.BlockedKey{}, err
 	}
-	return dms.BlockedKey{
+	return domain.BlockedKey{
 		Key: layout.GroupKeyOf(m.Payload), Sequence: seq, ID: layout.IDOf(m), Failures: k.Failures, LastError: k.Reason,
 		Behind: k.Behind, Since: timeOrZero(k.Since), InFlight: k.InFlight, Next: timeOrZero(k.Next),
 	}, nil

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"dms/mapping/consumers"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
@@ -45,14 +45,14 @@ type Options struct {
 	// Damaged, if set, is called when a stream replica appears to be corrupt. It must not block.
 	Damaged func()
 	// Deprecated: Elsewhere is never called. The queue coordinator knows all deliveries.
-	Elsewhere func(ctx context.Context, group dms.GroupRef, from, to uint64) ([]Run, error)
+	Elsewhere func(ctx context.Context, group domain.GroupRef, from, to uint64) ([]Run, error)
 	// Deprecated: Tell is never called. The queue coordinator knows all acknowledgements.
-	Tell func(ctx context.Context, group dms.GroupRef, gen uint32, sequences []uint64)
+	Tell func(ctx context.Context, group domain.GroupRef, gen uint32, sequences []uint64)
 	// Unreadable, if set, collects reports of stored metadata records that this node cannot decode.
 	Unreadable *stored.Unreadable
 	// Fronts, if set, returns the first sequence of each node's replica of a queue, or 0 for an empty replica. Nodes
 	// that do not respond are omitted.
-	Fronts func(ctx context.Context, queue dms.QueueRef) ([]uint64, error)
+	Fronts func(ctx context.Context, queue domain.QueueRef) ([]uint64, error)
 	// Held, if set, returns a project's quota usage on this node, in bytes. JetStream reports only the total of all
 	// running nodes. An error means that the result may be too low.
 	Held func(tenancy.ProjectID) (int64, error)
@@ -109,14 +109,14 @@ type Options struct {
 	BatchIDs func(tenancy.ProjectID) bool
 	// CompileSubscription compiles the settings of an SNS subscription for delivery. If it is nil, subscriptions cannot be
 	// created, and existing ones deliver nothing.
-	CompileSubscription dms.SubscriptionCompiler
+	CompileSubscription domain.SubscriptionCompiler
 	// Pusher, if set, sends messages to the HTTP endpoints (targets) of consumer groups. It requires TargetKeys, the keys
 	// that encrypt the endpoints' secrets, listed newest first and identical on all nodes.
-	Pusher     dms.Pusher
+	Pusher     domain.Pusher
 	TargetKeys []seal.Key
 	// CompileEndpoint, if set, compiles the settings of an SNS subscription to an HTTP endpoint. If it is nil, such
 	// subscriptions are rejected.
-	CompileEndpoint dms.EndpointCompiler
+	CompileEndpoint domain.EndpointCompiler
 	// Suspended, if set, reports whether a project is frozen or held; see tenancy.Project. It must not block.
 	Suspended func(tenancy.ProjectID) (frozen, held bool)
 }
@@ -146,7 +146,7 @@ type Broker struct {
 	background sync.WaitGroup
 
 	failedSamples      panics.Backoff // by queue ID
-	settlementObserver atomic.Pointer[func(context.Context, dms.Settlement)]
+	settlementObserver atomic.Pointer[func(context.Context, domain.Settlement)]
 
 	mu       sync.Mutex
 	closed   bool
@@ -260,7 +260,7 @@ func (b *Broker) session(ctx context.Context, id tenancy.ProjectID) (*session, f
 }
 
 // openQueue is session, and also looks up a queue with find: cachedQueue, ExistingQueue or AwakeQueue.
-func (b *Broker) openQueue(ctx context.Context, ref dms.QueueRef, find func(*session, context.Context, dms.QueueRef) (*project.Queue, error)) (*session, *project.Queue, func(), error) {
+func (b *Broker) openQueue(ctx context.Context, ref domain.QueueRef, find func(*session, context.Context, domain.QueueRef) (*project.Queue, error)) (*session, *project.Queue, func(), error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
 		return nil, nil, nil, err
@@ -273,7 +273,7 @@ func (b *Broker) openQueue(ctx context.Context, ref dms.QueueRef, find func(*ses
 	return s, q, release, nil
 }
 
-func (s *session) cachedQueue(ctx context.Context, ref dms.QueueRef) (*project.Queue, error) {
+func (s *session) cachedQueue(ctx context.Context, ref domain.QueueRef) (*project.Queue, error) {
 	return s.Queue(ctx, ref.Queue)
 }
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
@@ -14,8 +14,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func modes(t *testing.T, f func(*testing.T, dms.Mode)) {
-	for _, mode := range []dms.Mode{dms.Normal, dms.FIFO} {
+func modes(t *testing.T, f func(*testing.T, domain.Mode)) {
+	for _, mode := range []domain.Mode{domain.Normal, domain.FIFO} {
 		t.Run(string(mode), func(t *testing.T) {
 			t.Parallel()
 			f(t, mode)
@@ -25,8 +25,8 @@ func modes(t *testing.T, f func(*testing.T, dms.Mode)) {
 
 func TestSentMessagesAreConsumedAndSettled(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 3})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		f := newFixture(t, domain.NewQueue{Mode: mode, MaxConsumeCount: 3})
 		var want []string
 		for i := range 25 {
 			want = append(want, fmt.Sprintf("m%02d", i))
@@ -36,9 +36,9 @@ func TestSentMessagesAreConsumedAndSettled(t *testing.T) {
 		for len(got) < len(want) {
 			ds := receiveExactly(t, f.b, f.group, min(10, len(want)-len(got)))
 			got = append(got, bodies(ds)...)
-			acknowledge(t, f.b, f.group, dms.Live, acks(ds), len(ds))
+			acknowledge(t, f.b, f.group, domain.Live, acks(ds), len(ds))
 		}
-		if mode == dms.Normal {
+		if mode == domain.Normal {
 			slices.Sort(got) // messages requeued from an abandoned poll may arrive last
 		}
 		if d := cmp.Diff(want, got); d != "" {
@@ -47,7 +47,7 @@ func TestSentMessagesAreConsumedAndSettled(t *testing.T) {
 		if ds := receive(t, f.b, f.group, live(10, time.Second)); len(ds) != 0 {
 			t.Errorf("an empty queue delivered %v", bodies(ds))
 		}
-		wantCounters := dms.Counters{Produced: 25, Consumed: 25}
+		wantCounters := domain.Counters{Produced: 25, Consumed: 25}
 		if d := cmp.Diff(wantCounters, counters(t, f.b, f.group)); d != "" {
 			t.Errorf("counters (-want +got):\n%s", d)
 		}
@@ -56,16 +56,16 @@ func TestSentMessagesAreConsumedAndSettled(t *testing.T) {
 
 func TestLongPollReturnsOnFirstMessage(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		f := newFixture(t, dms.NewQueue{Mode: mode})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		f := newFixture(t, domain.NewQueue{Mode: mode})
 		if ds := receive(t, f.b, f.group, live(10, time.Second)); len(ds) != 0 {
 			t.Fatalf("an empty queue delivered %v", bodies(ds))
 		}
-		got, end := make(chan []dms.Delivery, 1), time.Now().Add(time.Minute)
+		got, end := make(chan []domain.Delivery, 1), time.Now().Add(time.Minute)
 		go func() { got <- receive(t, f.b, f.group, live(10, time.Until(end))) }()
 		s, q := f.opened(t)
 		testkit.Eventually(t, func() (string, bool) {
-			p, err := home.Ask(t.Context(), s.Homes, q, home.ToTellProgress, home.ProgressRequest{Group: f.group.Group, Kind: dms.Live})
+			p, err := home.Ask(t.Context(), s.Homes, q, home.ToTellProgress, home.ProgressRequest{Group: f.group.Group, Kind: domain.Live})
 			return fmt.Sprint("no poll waits: ", err), p.Waiting == 1
 		})
 		send(t, f.b, f.queue, "hello")
@@ -80,17 +80,17 @@ func TestLongPollReturnsOnFirstMessage(t *testing.T) {
 
 func TestFailedMessageIsRedeliveredThenDeadLettered(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 2})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		f := newFixture(t, domain.NewQueue{Mode: mode, MaxConsumeCount: 2})
 		send(t, f.b, f.queue, "a", "b", "c")
 		ds := receiveExactly(t, f.b, f.group, 3)
-		acknowledge(t, f.b, f.group, dms.Live, acks(ds, true, false, true), 1)
+		acknowledge(t, f.b, f.group, domain.Live, acks(ds, true, false, true), 1)
 
 		ds = receiveExactly(t, f.b, f.group, 2)
 		if d := cmp.Diff([]string{"b", "c"}, bodies(ds)); d != "" {
 			t.Fatalf("after a failure (-want +got):\n%s", d)
 		}
-		acknowledge(t, f.b, f.group, dms.Live, acks(ds, false, true), 0)
+		acknowledge(t, f.b, f.group, domain.Live, acks(ds, false, true), 0)
 
 		got := receive(t, f.b, f.group, dead(10, 5*time.Second))
 		if d := cmp.Diff([]string{"b"}, bodies(got)); d != "" {
@@ -100,12 +100,12 @@ func TestFailedMessageIsRedeliveredThenDeadLettered(t *testing.T) {
 		if d := cmp.Diff([]string{"c"}, bodies(ds)); d != "" {
 			t.Fatalf("after the dead letter (-want +got):\n%s", d)
 		}
-		acknowledge(t, f.b, f.group, dms.Live, acks(ds), 1)
-		want := dms.Counters{Produced: 3, Consumed: 3, DeadProduced: 1, DeadAvailable: 1}
+		acknowledge(t, f.b, f.group, domain.Live, acks(ds), 1)
+		want := domain.Counters{Produced: 3, Consumed: 3, DeadProduced: 1, DeadAvailable: 1}
 		if d := cmp.Diff(want, counters(t, f.b, f.group)); d != "" {
 			t.Errorf("counters (-want +got):\n%s", d)
 		}
-		acknowledge(t, f.b, f.group, dms.Dead, acks(got), 1)
+		acknowledge(t, f.b, f.group, domain.Dead, acks(got), 1)
 		want.DeadAvailable = 0
 		if d := cmp.Diff(want, counters(t, f.b, f.group)); d != "" {
 			t.Errorf("counters after the dead letter was settled (-want +got):\n%s", d)
@@ -115,10 +115,10 @@ func TestFailedMessageIsRedeliveredThenDeadLettered(t *testing.T) {
 
 func TestADelayedMessageAppearsWhenItIsDue(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		f := newFixture(t, dms.NewQueue{Mode: mode})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		f := newFixture(t, domain.NewQueue{Mode: mode})
 		due := time.Now().Add(2 * time.Second)
-		sent, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{
+		sent, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{
 			{Payload: payload("later"), Delay: 2 * time.Second, Labels: []string{"x"}},
 		}})
 		if err != nil || sent[0].Err != nil {
@@ -134,22 +134,22 @@ func TestADelayedMessageAppearsWhenItIsDue(t *testing.T) {
 		if now := time.Now(); now.Before(due) {
 			t.Errorf("the message came %s early", due.Sub(now))
 		}
-		acknowledge(t, f.b, f.group, dms.Live, acks(ds), 1)
+		acknowledge(t, f.b, f.group, domain.Live, acks(ds), 1)
 	})
 }
 
 // Two nodes move the due messages concurrently, in batches.
 func TestMessagesDueTogetherAreDeliveredOnce(t *testing.T) {
 	t.Parallel()
-	a, b, queue, group := twoNodes(t, dms.NewQueue{})
+	a, b, queue, group := twoNodes(t, domain.NewQueue{})
 	const batches = 40
 	want := make(map[string]int)
 	for i := range batches {
-		var req dms.Send
-		for j := range dms.MaxBatch {
+		var req domain.Send
+		for j := range domain.MaxBatch {
 			body := fmt.Sprint(i, "/", j)
 			want[body] = 1
-			req.Messages = append(req.Messages, dms.Message{Payload: payload(body), Delay: 2 * time.Second})
+			req.Messages = append(req.Messages, domain.Message{Payload: payload(body), Delay: 2 * time.Second})
 		}
 		if _, err := []*Broker{a, b}[i%2].Send(t.Context(), queue, req); err != nil {
 			t.Fatalf("send: %v", err)
@@ -157,14 +157,14 @@ func TestMessagesDueTogetherAreDeliveredOnce(t *testing.T) {
 	}
 	got := make(map[string]int)
 	for len(got) < len(want) {
-		ds := receive(t, a, group, live(dms.MaxBatch, 20*time.Second))
+		ds := receive(t, a, group, live(domain.MaxBatch, 20*time.Second))
 		if len(ds) == 0 {
 			t.Fatalf("%d of %d messages came", len(got), len(want))
 		}
 		for _, body := range bodies(ds) {
 			got[body]++
 		}
-		acknowledge(t, a, group, dms.Live, acks(ds), len(ds))
+		acknowledge(t, a, group, domain.Live, acks(ds), len(ds))
 	}
 	if d := cmp.Diff(want, got); d != "" {
 		t.Errorf("how often each message came (-want +got):\n%s", d)
@@ -176,9 +176,9 @@ func TestMessagesDueTogetherAreDeliveredOnce(t *testing.T) {
 
 func TestTagsSelectMessages(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		f := newFixture(t, dms.NewQueue{Mode: mode})
-		sent, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		f := newFixture(t, domain.NewQueue{Mode: mode})
+		sent, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{
 			{Payload: payload("ab"), Labels: []string{"b", "a"}},
 			{Payload: payload("none")},
 			{Payload: payload("b"), Labels: []string{"b"}},
@@ -189,16 +189,16 @@ func TestTagsSelectMessages(t *testing.T) {
 			t.Fatalf("send: %v, %v", err, sent)
 		}
 		req := live(10, 5*time.Second)
-		req.Labels, req.Match = []string{"b", "a"}, dms.AllLabels
+		req.Labels, req.Match = []string{"b", "a"}, domain.AllLabels
 		ds := receive(t, f.b, f.group, req)
 		if d := cmp.Diff([]string{"ab", "abc"}, bodies(ds)); d != "" {
 			t.Fatalf("all of a and b (-want +got):\n%s", d)
 		}
-		acknowledge(t, f.b, f.group, dms.Live, acks(ds), 2)
-		if d := cmp.Diff(dms.Counters{Produced: 5, Consumed: 2}, counters(t, f.b, f.group)); d != "" {
+		acknowledge(t, f.b, f.group, domain.Live, acks(ds), 2)
+		if d := cmp.Diff(domain.Counters{Produced: 5, Consumed: 2}, counters(t, f.b, f.group)); d != "" {
 			t.Errorf("counters (-want +got):\n%s", d)
 		}
-		req.Match = dms.AnyLabel
+		req.Match = domain.AnyLabel
 		_, err = f.b.Receive(t.Context(), f.group, req)
 		wantCode(t, err, errcode.ConsumeFailed)
 		_, err = f.b.Receive(t.Context(), f.group, live(1, time.Second))
@@ -213,8 +213,8 @@ func TestTagsSelectMessages(t *testing.T) {
 		if d := cmp.Diff([]string{"ab", "abc", "c"}, bodies(ds)); d != "" {
 			t.Fatalf("any of a and c (-want +got):\n%s", d)
 		}
-		acknowledge(t, f.b, groups[0].Ref, dms.Live, acks(ds), 3)
-		if d := cmp.Diff(dms.Counters{Produced: 5, Consumed: 3}, counters(t, f.b, groups[0].Ref)); d != "" {
+		acknowledge(t, f.b, groups[0].Ref, domain.Live, acks(ds), 3)
+		if d := cmp.Diff(domain.Counters{Produced: 5, Consumed: 3}, counters(t, f.b, groups[0].Ref)); d != "" {
 			t.Errorf("counters (-want +got):\n%s", d)
 		}
 	})
@@ -222,15 +222,15 @@ func TestTagsSelectMessages(t *testing.T) {
 
 func TestOutOfOrderFIFOFailureIsNotCounted(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{Mode: dms.FIFO, MaxConsumeCount: 1})
+	f := newFixture(t, domain.NewQueue{Mode: domain.FIFO, MaxConsumeCount: 1})
 	send(t, f.b, f.queue, "m1", "m2", "m3")
 	ds := receiveExactly(t, f.b, f.group, 3)
-	acknowledge(t, f.b, f.group, dms.Live, acks(ds[1:], false), 0)
+	acknowledge(t, f.b, f.group, domain.Live, acks(ds[1:], false), 0)
 	ds = receiveExactly(t, f.b, f.group, 3)
 	if d := cmp.Diff([]string{"m1", "m2", "m3"}, bodies(ds)); d != "" {
 		t.Errorf("after the failure (-want +got):\n%s", d)
 	}
-	acknowledge(t, f.b, f.group, dms.Live, acks(ds), 3)
+	acknowledge(t, f.b, f.group, domain.Live, acks(ds), 3)
 	if c := counters(t, f.b, f.group); c.DeadProduced != 0 {
 		t.Errorf("a message became a dead letter out of turn: %+v", c)
 	}

@@ -3,7 +3,7 @@ package mapping
 import (
 	"context"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/browse"
 	"dms/mapping/internal/cores"
 	"dms/mapping/layout"
@@ -16,22 +16,22 @@ import (
 func searchSlots() int64 { return cores.Share(4) }
 
 // Peek returns messages without consuming them. It reads them directly from a replica, not through a consumer group.
-func (b *Broker) Peek(ctx context.Context, ref dms.QueueRef, p dms.Peek) (dms.Page, error) {
+func (b *Broker) Peek(ctx context.Context, ref domain.QueueRef, p domain.Peek) (domain.Page, error) {
 	if err := p.Validate(); err != nil {
-		return dms.Page{}, err
+		return domain.Page{}, err
 	}
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
-		return dms.Page{}, err
+		return domain.Page{}, err
 	}
 	defer release()
 	wanted, err := s.reader.Compile(ctx, p.Search)
 	if err != nil {
-		return dms.Page{}, err
+		return domain.Page{}, err
 	}
 	q, err := s.Queue(ctx, ref.Queue)
 	if err != nil {
-		return dms.Page{}, err
+		return domain.Page{}, err
 	}
 	page, err := s.reader.Peek(ctx, q, p, wanted)
 	return page, project.ToError(err)
@@ -39,13 +39,13 @@ func (b *Broker) Peek(ctx context.Context, ref dms.QueueRef, p dms.Peek) (dms.Pa
 
 // Locate finds a message by its ID, and returns its outcome in each group. There is no index: it scans the queue, its
 // delayed messages, its dead letters and its redriven messages, each newest first and within the cost limits of Peek.
-func (b *Broker) Locate(ctx context.Context, ref dms.QueueRef, req dms.Locate) (found dms.Location, err error) {
-	if _, err := dms.ParseMessageID(string(req.ID)); err != nil {
-		return dms.Location{}, err
+func (b *Broker) Locate(ctx context.Context, ref domain.QueueRef, req domain.Locate) (found domain.Location, err error) {
+	if _, err := domain.ParseMessageID(string(req.ID)); err != nil {
+		return domain.Location{}, err
 	}
 	cursor, err := browse.ParseLocateCursor(ref.Queue, req)
 	if err != nil {
-		return dms.Location{}, err
+		return domain.Location{}, err
 	}
 	err = b.withRecord(ctx, ref, func(s *session, q *project.Queue, r *layout.Record) (err error) {
 		found, err = s.reader.Locate(ctx, q, r, req, cursor)
@@ -55,10 +55,10 @@ func (b *Broker) Locate(ctx context.Context, ref dms.QueueRef, req dms.Locate) (
 }
 
 // Message returns one message of the queue, with its state and outcome in every group.
-func (b *Broker) Message(ctx context.Context, ref dms.QueueRef, seq uint64) (dms.History, error) {
+func (b *Broker) Message(ctx context.Context, ref domain.QueueRef, seq uint64) (domain.History, error) {
 	s, q, release, err := b.openQueue(ctx, ref, (*session).ExistingQueue)
 	if err != nil {
-		return dms.History{}, err
+		return domain.History{}, err
 	}
 	defer release()
 	h, err := s.reader.History(ctx, q, seq)
@@ -67,27 +67,27 @@ func (b *Broker) Message(ctx context.Context, ref dms.QueueRef, seq uint64) (dms
 
 // DeadLetterCauses counts the unacknowledged dead letters of a group by failure cause, scanning the oldest first. An empty
 // group means all groups.
-func (b *Broker) DeadLetterCauses(ctx context.Context, ref dms.QueueRef, group dms.GroupID) (dms.Causes, error) {
+func (b *Broker) DeadLetterCauses(ctx context.Context, ref domain.QueueRef, group domain.GroupID) (domain.Causes, error) {
 	s, q, release, err := b.openQueue(ctx, ref, (*session).cachedQueue)
 	if err != nil {
-		return dms.Causes{}, err
+		return domain.Causes{}, err
 	}
 	defer release()
-	causes, err := s.reader.CountCauses(ctx, q, group, dms.MaxCauseLetters)
+	causes, err := s.reader.CountCauses(ctx, q, group, domain.MaxCauseLetters)
 	return causes, project.ToError(err)
 }
 
 // TestFilter evaluates a filter or subscription on one message, as a group of the queue would, and explains the result. It changes nothing.
-func (b *Broker) TestFilter(ctx context.Context, ref dms.QueueRef, test dms.FilterTest) (v dms.Verdict, err error) {
+func (b *Broker) TestFilter(ctx context.Context, ref domain.QueueRef, test domain.FilterTest) (v domain.Verdict, err error) {
 	err = b.withRecord(ctx, ref, func(s *session, q *project.Queue, r *layout.Record) error {
-		group, g := dms.GroupRef{QueueRef: ref, Group: test.Group}, r.Find(test.Group)
+		group, g := domain.GroupRef{QueueRef: ref, Group: test.Group}, r.Find(test.Group)
 		switch {
 		case g != nil:
 			test.Routing = g.Routing()
 		case test.Group != "":
 			return errcode.Errorf(errcode.GroupNotFound, "the consumer group does not exist")
 		default:
-			if err := s.checkRouting(ctx, group, q.Mode, dms.Routing{}, test.Routing); err != nil {
+			if err := s.checkRouting(ctx, group, q.Mode, domain.Routing{}, test.Routing); err != nil {
 				return err
 			}
 		}
@@ -107,11 +107,11 @@ func (b *Broker) TestFilter(ctx context.Context, ref dms.QueueRef, test dms.Filt
 
 // checkRouting validates a consumer group's new filter or SNS subscription. The limits on new filters apply only if the
 // filter has changed.
-func (s *session) checkRouting(ctx context.Context, group dms.GroupRef, source dms.Mode, old, next dms.Routing) error {
+func (s *session) checkRouting(ctx context.Context, group domain.GroupRef, source domain.Mode, old, next domain.Routing) error {
 	if next.Filter != old.Filter {
-		if _, err := s.reader.Compile(ctx, dms.Search{Filter: next.Filter}); err != nil {
+		if _, err := s.reader.Compile(ctx, domain.Search{Filter: next.Filter}); err != nil {
 			return err
 		}
 	}
-	return s.b.CheckRouting(group, source, dms.Routing{Target: next.Target})
+	return s.b.CheckRouting(group, source, domain.Routing{Target: next.Target})
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/testkit"
 
@@ -18,8 +18,8 @@ import (
 // stored once, in each caller's order.
 func TestCombinedSendsGetSeparateResults(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		f := newFixture(t, dms.NewQueue{Mode: mode})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		f := newFixture(t, domain.NewQueue{Mode: mode})
 		s, _ := f.opened(t)
 		info, err := s.Info(t.Context(), layout.StreamName(f.queue.Queue), nil)
 		if err != nil {
@@ -39,7 +39,7 @@ func TestCombinedSendsGetSeparateResults(t *testing.T) {
 					if large {
 						body += strings.Repeat(".", 2000)
 					}
-					sent, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{{Payload: payload(body)}}})
+					sent, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{{Payload: payload(body)}}})
 					if err != nil || (sent[0].Err != nil) != large {
 						t.Errorf("message %d of caller %d: %v, %+v", i, c, err, sent)
 					}
@@ -50,7 +50,7 @@ func TestCombinedSendsGetSeparateResults(t *testing.T) {
 		got := make(map[string][]string)
 		for range callers*each - 4 {
 			ds := receiveExactly(t, f.b, f.group, 1)
-			acknowledge(t, f.b, f.group, dms.Live, acks(ds), 1)
+			acknowledge(t, f.b, f.group, domain.Live, acks(ds), 1)
 			c, i, _ := strings.Cut(bodies(ds)[0], ".")
 			got[c] = append(got[c], i)
 		}

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/project"
 	"dms/tenancy/storage/control"
 	"dms/tenancy/storage/kv"
@@ -22,7 +22,7 @@ type recordStore struct {
 }
 
 func projectRecord(t *testing.T) recordStore {
-	f := newFixture(t, dms.NewQueue{})
+	f := newFixture(t, domain.NewQueue{})
 	s, _ := f.opened(t)
 	return recordStore{
 		revision: func(ctx context.Context) (uint64, error) {

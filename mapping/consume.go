@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/internal/browse"
 	"dms/mapping/internal/idle"
@@ -20,9 +20,9 @@ import (
 
 // Receive waits for messages of the group, or for its dead letters. An empty batch
 // means that none arrived in time.
-func (b *Broker) Receive(ctx context.Context, ref dms.GroupRef, req dms.Receive) (dms.Batch, error) {
-	by, known := dms.CallerOf(ctx)
-	if !known || req.Kind != dms.Live {
+func (b *Broker) Receive(ctx context.Context, ref domain.GroupRef, req domain.Receive) (domain.Batch, error) {
+	by, known := domain.CallerOf(ctx)
+	if !known || req.Kind != domain.Live {
 		return b.receive(ctx, ref, req)
 	}
 	poll := b.consumers.Polls(ref, by)
@@ -42,32 +42,32 @@ func (b *Broker) Receive(ctx context.Context, ref dms.GroupRef, req dms.Receive)
 }
 
 // receive implements Receive, but does not record the caller as an active consumer of the group.
-func (b *Broker) receive(ctx context.Context, ref dms.GroupRef, req dms.Receive) (dms.Batch, error) {
+func (b *Broker) receive(ctx context.Context, ref domain.GroupRef, req domain.Receive) (domain.Batch, error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
-		return dms.Batch{}, err
+		return domain.Batch{}, err
 	}
 	defer release()
 	q, _, err := s.SleptQueue(ctx, ref.Queue)
 	if err != nil {
-		return dms.Batch{}, err
+		return domain.Batch{}, err
 	}
 	req.Labels = slices.Compact(slices.Sorted(slices.Values(req.Labels)))
-	if req.Kind == dms.Dead {
+	if req.Kind == domain.Dead {
 		// Reread the queue's record, because no later step would detect that another node deleted the group or the queue.
 		q.Forget()
 		if _, err := s.Group(ctx, q, ref.Group); err != nil {
-			return dms.Batch{}, err
+			return domain.Batch{}, err
 		}
 		if !q.DeadLetters() {
 			// The queue cannot have dead letters. Wait anyway, or an idle client would poll in a busy loop.
-			return dms.Batch{}, s.idle(ctx, req)
+			return domain.Batch{}, s.idle(ctx, req)
 		}
 	}
 	return s.consume(ctx, q, ref, req)
 }
 
-func (s *session) idle(ctx context.Context, req dms.Receive) error {
+func (s *session) idle(ctx context.Context, req domain.Receive) error {
 	timer := time.NewTimer(req.Wait)
 	defer timer.Stop()
 	select {
@@ -81,21 +81,21 @@ func (s *session) idle(ctx context.Context, req dms.Receive) error {
 }
 
 // consume polls the queue coordinator for messages.
-func (s *session) consume(ctx context.Context, q *project.Queue, ref dms.GroupRef, req dms.Receive) (dms.Batch, error) {
+func (s *session) consume(ctx context.Context, q *project.Queue, ref domain.GroupRef, req domain.Receive) (domain.Batch, error) {
 	end := time.Now().Add(req.Wait)
 	batch := home.RandomBatch()
-	want := home.ConsumeRequest{Group: ref.Group, Kind: req.Kind, Batch: batch[:], Most: min(req.Max, dms.MaxBatch), Bulk: req.Max, AckWait: req.AckWait}
+	want := home.ConsumeRequest{Group: ref.Group, Kind: req.Kind, Batch: batch[:], Most: min(req.Max, domain.MaxBatch), Bulk: req.Max, AckWait: req.AckWait}
 	for {
-		if req.Kind == dms.Dead {
+		if req.Kind == domain.Dead {
 			if _, err := s.Group(ctx, q, ref.Group); err != nil { // it may have been deleted while the poll waited
-				return dms.Batch{}, err
+				return domain.Batch{}, err
 			}
 		} else {
 			g, err := s.lockTagFilter(ctx, q, ref.Group, req.Labels, req.Match)
 			if err != nil {
-				return dms.Batch{}, err
+				return domain.Batch{}, err
 			}
-			want.Labels = line.Labels{Chosen: 2*g.Freed + 1, Labels: g.Labels, All: g.Match == dms.AllLabels}
+			want.Labels = line.Labels{Chosen: 2*g.Freed + 1, Labels: g.Labels, All: g.Match == domain.AllLabels}
 			want.Redriven, want.Start, want.Since, want.SQS = g.Redriven, g.Start, g.Since, g.SQS
 			want.Filter, want.Delivery, want.Revision, want.IgnorePolicy = g.Filter, g.Delivery.Policy(), g.Revision, req.IgnorePolicy
 		}
@@ -103,7 +103,7 @@ func (s *session) consume(ctx context.Context, q *project.Queue, ref dms.GroupRe
 		got, err := s.await(ctx, q, want, req)
 		if errors.Is(err, idle.ErrHibernated) {
 			if retry, err := s.awaitResume(ctx, q, ref, req, end); err != nil || !retry {
-				return dms.Batch{}, err
+				return domain.Batch{}, err
 			}
 			continue
 		}
@@ -118,13 +118,13 @@ func (s *session) consume(ctx context.Context, q *project.Queue, ref dms.GroupRe
 			late.Batch = slices.Clone(want.Batch) // the next attempt overwrites the batch ID
 			s.cancelPoll(q, late)
 			if time.Now().After(end) {
-				return dms.Batch{}, nil
+				return domain.Batch{}, nil
 			}
 			batch = home.RandomBatch()
 			continue
 		}
 		if err != nil || len(got.Messages) == 0 {
-			return dms.Batch{}, err
+			return domain.Batch{}, err
 		}
 		return s.makeBatch(q, ref, got, batch, req), nil
 	}
@@ -144,7 +144,7 @@ func emptyPollError(ctx context.Context) error {
 
 // await requests messages from the queue coordinator. If the caller cancels, any messages leased to the request are
 // requeued. It returns idle.ErrHibernated unless the queue is known to have a stream.
-func (s *session) await(ctx context.Context, q *project.Queue, want home.ConsumeRequest, req dms.Receive) (home.Granted, error) {
+func (s *session) await(ctx context.Context, q *project.Queue, want home.ConsumeRequest, req domain.Receive) (home.Granted, error) {
 	if r := q.CachedRecord(); r == nil || r.Stream.Asleep() {
 		return home.Granted{}, idle.ErrHibernated
 	}
@@ -184,28 +184,28 @@ func (s *session) cancelPoll(q *project.Queue, want home.ConsumeRequest) {
 }
 
 // makeBatch converts the coordinator's response to a batch with a receipt handle for each message.
-func (s *session) makeBatch(q *project.Queue, ref dms.GroupRef, got home.Granted, batch [16]byte, req dms.Receive) dms.Batch {
+func (s *session) makeBatch(q *project.Queue, ref domain.GroupRef, got home.Granted, batch [16]byte, req domain.Receive) domain.Batch {
 	r := layout.Receipt{
 		Ref: ref, Kind: got.Kind, Batch: batch, Size: byte(len(got.Messages)), Node: s.b.Key, Gen: got.Gen, Deadline: time.UnixMilli(got.Deadline),
 	}
 	q.Restored.Load().Stamp(&r)
-	out := dms.Batch{ID: r.BatchKey(), Deliveries: make([]dms.Delivery, len(got.Messages))}
+	out := domain.Batch{ID: r.BatchKey(), Deliveries: make([]domain.Delivery, len(got.Messages))}
 	for i, m := range got.Messages {
 		r.Place, r.Seq, r.Deliveries = byte(i), m.Seq, uint32(m.Failures+1)
-		out.Deliveries[i] = dms.Delivery{Payload: m.Found.Payload, Handle: s.b.sealer.Seal(r), Trace: layout.TraceOf(m.Found)}
+		out.Deliveries[i] = domain.Delivery{Payload: m.Found.Payload, Handle: s.b.sealer.Seal(r), Trace: layout.TraceOf(m.Found)}
 		if req.Meta {
-			meta := &dms.Meta{ID: layout.IDOf(m.Found), Sequence: m.Seq, Sent: layout.OriginOf(m.Found), Deliveries: m.Failures + 1, First: time.UnixMilli(m.First)}
+			meta := &domain.Meta{ID: layout.IDOf(m.Found), Sequence: m.Seq, Sent: layout.OriginOf(m.Found), Deliveries: m.Failures + 1, First: time.UnixMilli(m.First)}
 			past := layout.LineageOf(m.Found)
 			meta.Accepted, meta.FormerIDs = past.Accepted, past.FormerIDs
-			if got.Kind == dms.Live {
+			if got.Kind == domain.Live {
 				var before int
 				meta.DeadFrom, before = layout.FailedElsewhere(m.Found)
 				meta.Deliveries += before
 			}
-			if got.Kind == dms.Redriven { // report the original queue sequence, which the peek and skip APIs expect
+			if got.Kind == domain.Redriven { // report the original queue sequence, which the peek and skip APIs expect
 				meta.Sequence = cmp.Or(browse.SourceOfRedriven(m.Found), m.Seq)
 			}
-			if got.Kind == dms.Dead {
+			if got.Kind == domain.Dead {
 				meta.Labels = layout.LabelsOf(m.Found.Payload)
 			}
 			out.Deliveries[i].Meta = meta

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/mapping/consumers"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/project"
 )
 
@@ -21,7 +21,7 @@ const (
 type Attendance struct {
 	// Ask collects a group's active consumers from Broker.Attending on all nodes. Nodes that do not respond are
 	// omitted.
-	Ask func(context.Context, dms.GroupRef) ([]dms.Consumers, error)
+	Ask func(context.Context, domain.GroupRef) ([]domain.Consumers, error)
 	// Tell broadcasts which deliveries have ended or been extended. Each node passes these updates to Broker.Attended.
 	Tell func(context.Context, []consumers.Word)
 }
@@ -29,8 +29,8 @@ type Attendance struct {
 // noteAcknowledged updates the list of active consumers after a client has acknowledged or failed the given deliveries.
 // If whole is set, the other messages of the same batches also stop counting as in flight.
 func (b *Broker) noteAcknowledged(ctx context.Context, run []*ackEntry, whole bool) {
-	by, known := dms.CallerOf(ctx)
-	if !known || len(run) == 0 || run[0].Kind == dms.Dead {
+	by, known := domain.CallerOf(ctx)
+	if !known || len(run) == 0 || run[0].Kind == domain.Dead {
 		return
 	}
 	b.consumers.Acknowledges(run[0].Ref, by)
@@ -54,22 +54,22 @@ func (b *Broker) noteAcknowledged(ctx context.Context, run []*ackEntry, whole bo
 
 // noteReturned records in the consumer tracking that no message of a batch is in flight any more.
 func (b *Broker) noteReturned(batch string, size int) {
-	for offset := 0; offset < size; offset += dms.MaxBatch {
+	for offset := 0; offset < size; offset += domain.MaxBatch {
 		b.consumers.Tell(consumers.Word{Batch: batch, Offset: offset, Places: consumers.Whole})
 	}
 }
 
-// updateFor returns a blank update for the list of active consumers. The update covers a block of dms.MaxBatch
+// updateFor returns a blank update for the list of active consumers. The update covers a block of domain.MaxBatch
 // deliveries, including e. The second result is the bit for e in the update's Places mask.
 func updateFor(e *ackEntry) (consumers.Word, uint16) {
-	bit := e.Place % dms.MaxBatch
+	bit := e.Place % domain.MaxBatch
 	return consumers.Word{Batch: e.BatchKey(), Offset: int(e.Place - bit)}, 1 << bit
 }
 
 // noteExtended updates consumer tracking with the new visibility deadlines of deliveries.
 func (b *Broker) noteExtended(all []*ackEntry) {
 	for _, e := range all {
-		if e.Kind != dms.Dead {
+		if e.Kind != domain.Dead {
 			w, bit := updateFor(e)
 			w.Places, w.Until = bit, e.Deadline.UnixMilli()
 			b.consumers.Tell(w)
@@ -79,7 +79,7 @@ func (b *Broker) noteExtended(all []*ackEntry) {
 
 // endsWholeBatch reports whether the failure of a delivery requeues the rest of its batch.
 func endsWholeBatch(q *project.Queue, e *ackEntry) bool {
-	return q.Mode == dms.FIFO || e.Kind != dms.Live
+	return q.Mode == domain.FIFO || e.Kind != domain.Live
 }
 
 // shareConsumers periodically broadcasts delivery updates and evicts inactive consumers, until the broker is closed.
@@ -102,23 +102,23 @@ func (b *Broker) shareConsumers() {
 }
 
 // Attending returns the group's active consumers on this node.
-func (b *Broker) Attending(ref dms.GroupRef) dms.Consumers { return b.consumers.Consumers(ref) }
+func (b *Broker) Attending(ref domain.GroupRef) domain.Consumers { return b.consumers.Consumers(ref) }
 
 // Attended applies another node's updates to this node's list of active consumers. The updates identify deliveries that
 // have ended or been extended.
 func (b *Broker) Attended(words []consumers.Word) { b.consumers.Hear(words) }
 
 // Consumers returns the group's active consumers on all nodes.
-func (b *Broker) Consumers(ctx context.Context, ref dms.GroupRef) (dms.Consumers, error) {
+func (b *Broker) Consumers(ctx context.Context, ref domain.GroupRef) (domain.Consumers, error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
-		return dms.Consumers{}, err
+		return domain.Consumers{}, err
 	}
 	defer release()
 	if _, err := s.GroupNow(ctx, ref); err != nil {
-		return dms.Consumers{}, project.ToError(err)
+		return domain.Consumers{}, project.ToError(err)
 	}
-	told := []dms.Consumers{b.Attending(ref)}
+	told := []domain.Consumers{b.Attending(ref)}
 	if b.consumerPeers.Ask != nil {
 		all, err := b.consumerPeers.Ask(ctx, ref)
 		if err != nil {

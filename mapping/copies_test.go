@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
@@ -20,14 +20,14 @@ import (
 type pinnedQueue struct {
 	fixture
 	other *Broker // a node that is not the queue's coordinator
-	held  []dms.Delivery
-	sent  []dms.Peeked
+	held  []domain.Delivery
+	sent  []domain.Peeked
 }
 
-func newPinnedQueue(t *testing.T, q dms.NewQueue) pinnedQueue {
+func newPinnedQueue(t *testing.T, q domain.NewQueue) pinnedQueue {
 	t.Helper()
 	var f pinnedQueue
-	f.p, q.Keep = projectWithQuota(t, 1<<20), dms.KeepUnread // a quota so small that space is always freed immediately
+	f.p, q.Keep = projectWithQuota(t, 1<<20), domain.KeepUnread // a quota so small that space is always freed immediately
 	f.b, f.other = newBroker(t, f.p, 0, 2), newBroker(t, f.p, 1, 2)
 	f.queue, f.group = newQueue(t, f.b, f.p, q)
 	hold := live(1, time.Minute)
@@ -35,16 +35,16 @@ func newPinnedQueue(t *testing.T, q dms.NewQueue) pinnedQueue {
 	for i, body := range []string{"a", "", "b", "c", "", "", "", ""} {
 		if body == "" {
 			send(t, f.b, f.queue, "settled")
-			acknowledge(t, f.b, f.group, dms.Live, acks(receive(t, f.b, f.group, hold)), 1)
+			acknowledge(t, f.b, f.group, domain.Live, acks(receive(t, f.b, f.group, hold)), 1)
 			continue
 		}
-		sendWhenThereIsRoom(t, f.b, f.queue, dms.Message{Payload: payload(body), GroupKey: "key", Labels: []string{body}})
+		sendWhenThereIsRoom(t, f.b, f.queue, domain.Message{Payload: payload(body), GroupKey: "key", Labels: []string{body}})
 		h, err := f.b.Message(t.Context(), f.queue, uint64(i+1))
 		if err != nil {
 			t.Fatal(err)
 		}
 		f.sent = append(f.sent, h.Message)
-		if q.Mode != dms.FIFO || i == 0 {
+		if q.Mode != domain.FIFO || i == 0 {
 			f.held = append(f.held, receive(t, f.b, f.group, hold)...)
 		}
 	}
@@ -86,14 +86,14 @@ func (f pinnedQueue) stopCoordinator(t *testing.T) {
 }
 
 // drain checks that a group receives exactly these messages, and acknowledges them.
-func (f pinnedQueue) drain(t *testing.T, group dms.GroupRef, want ...string) {
+func (f pinnedQueue) drain(t *testing.T, group domain.GroupRef, want ...string) {
 	t.Helper()
 	for _, body := range want {
 		got := receiveExactly(t, f.other, group, 1)
 		if bodies(got)[0] != body {
 			t.Fatalf("received %v, want %s", bodies(got), body)
 		}
-		acknowledge(t, f.other, group, dms.Live, acks(got), 1)
+		acknowledge(t, f.other, group, domain.Live, acks(got), 1)
 	}
 	if c := counters(t, f.other, group); c.Available != 0 {
 		t.Errorf("counters after %v: %+v", want, c)
@@ -102,15 +102,15 @@ func (f pinnedQueue) drain(t *testing.T, group dms.GroupRef, want ...string) {
 
 func TestCopiedMessagesAreDeliveredAfterAFailover(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		f := newPinnedQueue(t, dms.NewQueue{Mode: mode})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		f := newPinnedQueue(t, domain.NewQueue{Mode: mode})
 		late := addGroup(t, f.b, f.queue, "late")
 		f.stopCoordinator(t)
 		if asleep, err := tryHibernate(t.Context(), f.other, f.queue); asleep || err != nil {
 			t.Fatalf("a queue with copies hibernates: %t, %v", asleep, err)
 		}
-		sendWhenThereIsRoom(t, f.other, f.queue, dms.Message{Payload: payload("d"), GroupKey: "key"})
-		acknowledge(t, f.other, f.group, dms.Live, acks(f.held, false), 0)
+		sendWhenThereIsRoom(t, f.other, f.queue, domain.Message{Payload: payload("d"), GroupKey: "key"})
+		acknowledge(t, f.other, f.group, domain.Live, acks(f.held, false), 0)
 		f.drain(t, f.group, "a", "b", "c", "d")
 		f.drain(t, late, "a", "b", "c", "d")
 		f.awaitStored(t, layout.AsideStream, 0)
@@ -119,17 +119,17 @@ func TestCopiedMessagesAreDeliveredAfterAFailover(t *testing.T) {
 
 func TestCopiedMessagesAreListedAndCounted(t *testing.T) {
 	t.Parallel()
-	f := newPinnedQueue(t, dms.NewQueue{})
+	f := newPinnedQueue(t, domain.NewQueue{})
 	b := f.other
-	if d := cmp.Diff(f.sent, peekAll(t, b, f.queue, dms.Peek{Source: dms.InQueue, Limit: 2})); d != "" {
+	if d := cmp.Diff(f.sent, peekAll(t, b, f.queue, domain.Peek{Source: domain.InQueue, Limit: 2})); d != "" {
 		t.Errorf("copies differ from their originals (-want +got):\n%s", d)
 	}
 	send(t, b, f.queue, "d")
-	for want, p := range map[string]dms.Peek{
-		"[d c b a]": {Source: dms.InQueue, Newest: true},
-		"[b c d]":   {Source: dms.InQueue, FromTime: f.sent[1].Sent},
-		"[a b c]":   {Source: dms.InFlight, Group: f.group.Group},
-		"[c d]":     {Source: dms.InBacklog, Group: f.group.Group, FromSequence: 4},
+	for want, p := range map[string]domain.Peek{
+		"[d c b a]": {Source: domain.InQueue, Newest: true},
+		"[b c d]":   {Source: domain.InQueue, FromTime: f.sent[1].Sent},
+		"[a b c]":   {Source: domain.InFlight, Group: f.group.Group},
+		"[c d]":     {Source: domain.InBacklog, Group: f.group.Group, FromSequence: 4},
 	} {
 		if p.Limit = 2; fmt.Sprint(peekedBodies(peekAll(t, b, f.queue, p))) != want {
 			t.Errorf("peek %+v does not return %s", p, want)
@@ -143,7 +143,7 @@ func TestCopiedMessagesAreListedAndCounted(t *testing.T) {
 	if all, err := b.Queues(t.Context(), f.p.ID); err != nil || all[0].Messages != 4 {
 		t.Errorf("queues: %+v, %v", all, err)
 	}
-	if d := cmp.Diff(dms.Counters{Produced: 4, Available: 4, OutstandingNow: 3}, counters(t, b, f.group)); d != "" {
+	if d := cmp.Diff(domain.Counters{Produced: 4, Available: 4, OutstandingNow: 3}, counters(t, b, f.group)); d != "" {
 		t.Errorf("counters (-want +got):\n%s", d)
 	}
 	enginetest.Wait(t, func() string {
@@ -159,7 +159,7 @@ func TestCopiedMessagesAreListedAndCounted(t *testing.T) {
 	if got := bodies(receive(t, b, tagged, want)); !slices.Equal(got, []string{"b"}) || counters(t, b, tagged).Available != 1 {
 		t.Errorf("a group with a tag receives %v, and counts %+v", got, counters(t, b, tagged))
 	}
-	m, err := b.MoveGroup(t.Context(), f.group, dms.Position{To: dms.AtTime, Time: f.sent[1].Sent}, false)
+	m, err := b.MoveGroup(t.Context(), f.group, domain.Position{To: domain.AtTime, Time: f.sent[1].Sent}, false)
 	if err != nil || m.To != 3 || m.Skipped != 1 || m.Repeated != 0 || counters(t, b, f.group).Available != 3 {
 		t.Errorf("seek: %+v, %v", m, err)
 	}
@@ -172,14 +172,14 @@ func TestCopiesAreDeletedWithTheirMessages(t *testing.T) {
 			if err := f.other.DeleteGroup(t.Context(), f.group); err != nil {
 				t.Fatal(err)
 			}
-			if n, err := f.other.Purge(t.Context(), f.queue, dms.Purge{Source: dms.InQueue}); n != 3 || err != nil {
+			if n, err := f.other.Purge(t.Context(), f.queue, domain.Purge{Source: domain.InQueue}); n != 3 || err != nil {
 				t.Errorf("purged %d: %v", n, err)
 			}
 			f.drain(t, addGroup(t, f.other, f.queue, "late"))
 		},
 		"expiry": func(t *testing.T, f pinnedQueue) { setRetention(t, f.other, f.queue, time.Second) },
 		"dead letters": func(t *testing.T, f pinnedQueue) {
-			acknowledge(t, f.other, f.group, dms.Live, acks(f.held, false, false, false), 0)
+			acknowledge(t, f.other, f.group, domain.Live, acks(f.held, false, false, false), 0)
 			f.awaitStored(t, layout.DeadStream, 3)
 		},
 		"queue deletion": func(t *testing.T, f pinnedQueue) {
@@ -190,7 +190,7 @@ func TestCopiesAreDeletedWithTheirMessages(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := newPinnedQueue(t, dms.NewQueue{MaxConsumeCount: 1})
+			f := newPinnedQueue(t, domain.NewQueue{MaxConsumeCount: 1})
 			remove(t, f)
 			f.awaitStored(t, layout.AsideStream, 0)
 		})
@@ -199,7 +199,7 @@ func TestCopiesAreDeletedWithTheirMessages(t *testing.T) {
 
 func TestUnreadableCopyIsNotTreatedAsExpired(t *testing.T) {
 	t.Parallel()
-	f := newPinnedQueue(t, dms.NewQueue{Mode: dms.FIFO})
+	f := newPinnedQueue(t, domain.NewQueue{Mode: domain.FIFO})
 	s := f.session(t)
 	lost, err := s.ReadCopy(t.Context(), f.queue.Queue, 3)
 	if err != nil {
@@ -208,7 +208,7 @@ func TestUnreadableCopyIsNotTreatedAsExpired(t *testing.T) {
 	if err := s.Purge(t.Context(), layout.AsideStream, layout.CopyFilter(f.queue.Queue, 3), 0); err != nil {
 		t.Fatal(err)
 	}
-	acknowledge(t, f.b, f.group, dms.Live, acks(f.held), 1)
+	acknowledge(t, f.b, f.group, domain.Live, acks(f.held), 1)
 	f.stopCoordinator(t)
 	_, err = f.other.Receive(t.Context(), f.group, live(1, time.Minute))
 	wantCode(t, err, errcode.Unavailable)
@@ -223,7 +223,7 @@ func TestARestoredJournalIsReconciledWithTheCopies(t *testing.T) {
 	t.Parallel()
 	t.Run("copied later", func(t *testing.T) {
 		t.Parallel()
-		f := newPinnedQueue(t, dms.NewQueue{Mode: dms.FIFO})
+		f := newPinnedQueue(t, domain.NewQueue{Mode: domain.FIFO})
 		f.stopCoordinator(t)
 		if err := f.session(t).Purge(t.Context(), layout.GroupsStream, "", 0); err != nil {
 			t.Fatal(err)
@@ -232,7 +232,7 @@ func TestARestoredJournalIsReconciledWithTheCopies(t *testing.T) {
 	})
 	t.Run("settled later", func(t *testing.T) {
 		t.Parallel()
-		f := newPinnedQueue(t, dms.NewQueue{Mode: dms.FIFO})
+		f := newPinnedQueue(t, domain.NewQueue{Mode: domain.FIFO})
 		s := f.session(t)
 		if err := s.Purge(t.Context(), layout.AsideStream, layout.CopyFilter(f.queue.Queue, 3), 0); err != nil {
 			t.Fatal(err)
@@ -241,7 +241,7 @@ func TestARestoredJournalIsReconciledWithTheCopies(t *testing.T) {
 			t.Fatal(err)
 		}
 		f.stopCoordinator(t)
-		acknowledge(t, f.other, f.group, dms.Live, acks(f.held), 1)
+		acknowledge(t, f.other, f.group, domain.Live, acks(f.held), 1)
 		f.drain(t, f.group, "c")
 	})
 }
@@ -250,14 +250,14 @@ func TestARestoredJournalIsReconciledWithTheCopies(t *testing.T) {
 // receive the settled ones.
 func TestMessagesAreCopiedBeforeSpaceIsTight(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{Keep: dms.KeepUnread})
+	f := newFixture(t, domain.NewQueue{Keep: domain.KeepUnread})
 	hold := live(1, time.Minute)
 	hold.AckWait = time.Hour
 	send(t, f.b, f.queue, "held")
 	receive(t, f.b, f.group, hold)
 	for range 10 { // the last message brings the usage to a sixteenth of the quota
 		send(t, f.b, f.queue, largeBody[:480_000])
-		acknowledge(t, f.b, f.group, dms.Live, acks(receiveExactly(t, f.b, f.group, 1)), 1)
+		acknowledge(t, f.b, f.group, domain.Live, acks(receiveExactly(t, f.b, f.group, 1)), 1)
 	}
 	awaitMessages(t, f.b, f.queue, 1)
 	send(t, f.b, f.queue, "new")

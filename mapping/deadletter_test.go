@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/filter"
 	"dms/mapping/internal/browse"
 	"dms/mapping/layout"
@@ -20,17 +20,17 @@ import (
 // Acknowledged dead letters remain in the stream, but no longer count as dead letters.
 func TestAcknowledgedDeadLettersAreExcluded(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 1})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		f := newFixture(t, domain.NewQueue{Mode: mode, MaxConsumeCount: 1})
 		send(t, f.b, f.queue, "a", "b", "c", "d")
 		deadLetterNext(t, f.b, f.group, 4)
-		letters := peekAll(t, f.b, f.queue, dms.Peek{Source: dms.InDead, Limit: 10})
+		letters := peekAll(t, f.b, f.queue, domain.Peek{Source: domain.InDead, Limit: 10})
 		var places []uint64
 		for _, m := range letters {
 			places = append(places, m.Sequence)
 		}
 		s, q := f.opened(t)
-		all, err := filter.Compile(dms.Search{})
+		all, err := filter.Compile(domain.Search{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -39,7 +39,7 @@ func TestAcknowledgedDeadLettersAreExcluded(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		acknowledge(t, f.b, f.group, dms.Dead, acks(receive(t, f.b, f.group, dead(2, 10*time.Second))), 2)
+		acknowledge(t, f.b, f.group, domain.Dead, acks(receive(t, f.b, f.group, dead(2, 10*time.Second))), 2)
 		left := peekedBodies(letters[2:])
 
 		chosen, err := job.choose(t.Context())
@@ -49,13 +49,13 @@ func TestAcknowledgedDeadLettersAreExcluded(t *testing.T) {
 		var moved []string
 		for _, c := range chosen {
 			m, _ := browse.InDead(c)
-			moved = append(moved, peekedBodies([]dms.Peeked{m})...)
+			moved = append(moved, peekedBodies([]domain.Peeked{m})...)
 		}
 		if d := cmp.Diff(left, moved); d != "" {
 			t.Errorf("a job that had begun before moves (-want +got):\n%s", d)
 		}
-		for _, p := range []dms.Peek{{}, {Group: f.group.Group}, {Newest: true}, {Search: dms.Search{Filter: "true"}}} {
-			p.Source, p.Limit = dms.InDead, 10
+		for _, p := range []domain.Peek{{}, {Group: f.group.Group}, {Newest: true}, {Search: domain.Search{Filter: "true"}}} {
+			p.Source, p.Limit = domain.InDead, 10
 			got := peekedBodies(peekAll(t, f.b, f.queue, p))
 			if p.Newest {
 				slices.Reverse(got)
@@ -64,24 +64,24 @@ func TestAcknowledgedDeadLettersAreExcluded(t *testing.T) {
 				t.Errorf("%+v lists (-want +got):\n%s", p, d)
 			}
 		}
-		for _, r := range []dms.Redrive{{}, {Sequences: places}, {Search: dms.Search{Filter: "true"}}} {
-			r.Target, r.DryRun = dms.ToGroup, true
+		for _, r := range []domain.Redrive{{}, {Sequences: places}, {Search: domain.Search{Filter: "true"}}} {
+			r.Target, r.DryRun = domain.ToGroup, true
 			if j, err := f.b.Redrive(t.Context(), f.group, r); err != nil || j.Moved != 2 || j.Total != 2 {
 				t.Errorf("a dry run of %+v is %+v, %v; want 2 of 2", r, j, err)
 			}
 		}
 		for i, m := range letters {
-			want := dms.Settled
+			want := domain.Settled
 			if i >= 2 {
-				want = dms.Buried
+				want = domain.Buried
 			}
 			h, err := f.b.Message(t.Context(), f.queue, m.Dead.Sequence)
 			if err != nil || h.Groups[0].State != want {
 				t.Errorf("the message of dead letter %d is %+v, %v; want %s", i, h.Groups, err, want)
 			}
 		}
-		for _, p := range []dms.Purge{{DryRun: true}, {Group: f.group.Group}} {
-			p.Source = dms.InDead
+		for _, p := range []domain.Purge{{DryRun: true}, {Group: f.group.Group}} {
+			p.Source = domain.InDead
 			if n, err := f.b.Purge(t.Context(), f.queue, p); err != nil || n != 2 {
 				t.Errorf("%+v throws %d away, %v; want 2", p, n, err)
 			}
@@ -93,17 +93,17 @@ func TestAcknowledgedDeadLettersAreExcluded(t *testing.T) {
 func TestDeadLettersOfOneRequestAreInOrder(t *testing.T) {
 	t.Parallel()
 	for _, alone := range []bool{false, true} {
-		f := newFixture(t, dms.NewQueue{Mode: dms.FIFO, MaxConsumeCount: 1})
+		f := newFixture(t, domain.NewQueue{Mode: domain.FIFO, MaxConsumeCount: 1})
 		send(t, f.b, f.queue, "a", "b", "c")
 		as := acks(receiveExactly(t, f.b, f.group, 3), false, false, false)
 		as[1], as[2] = as[2], as[1]
 		if alone {
 			slices.Reverse(as)
-			ackEach(t, f.b, f.group, dms.Live, as...)
+			ackEach(t, f.b, f.group, domain.Live, as...)
 		} else {
-			acknowledge(t, f.b, f.group, dms.Live, as, 0)
+			acknowledge(t, f.b, f.group, domain.Live, as, 0)
 		}
-		got := peekedBodies(peekAll(t, f.b, f.queue, dms.Peek{Source: dms.InDead, Limit: 10}))
+		got := peekedBodies(peekAll(t, f.b, f.queue, domain.Peek{Source: domain.InDead, Limit: 10}))
 		if d := cmp.Diff([]string{"a", "b", "c"}, got); d != "" {
 			t.Errorf("counting by themselves %t, the dead letters are (-want +got):\n%s", alone, d)
 		}
@@ -112,14 +112,14 @@ func TestDeadLettersOfOneRequestAreInOrder(t *testing.T) {
 
 func TestDeadLetterKeepsSendTimeAndTags(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 1})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		f := newFixture(t, domain.NewQueue{Mode: mode, MaxConsumeCount: 1})
 		labels := []string{"eu"}
-		message := dms.Message{Payload: []byte(`{"body":"a","tags":["eu"]}`), Labels: labels}
-		if _, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{message}}); err != nil {
+		message := domain.Message{Payload: []byte(`{"body":"a","tags":["eu"]}`), Labels: labels}
+		if _, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{message}}); err != nil {
 			t.Fatal(err)
 		}
-		sent := peekAll(t, f.b, f.queue, dms.Peek{Source: dms.InQueue, Limit: 1})[0].Sent
+		sent := peekAll(t, f.b, f.queue, domain.Peek{Source: domain.InQueue, Limit: 1})[0].Sent
 		selected := live(1, 20*time.Second)
 		selected.Labels, selected.Meta = labels, true
 		// The message is dead-lettered twice: from the queue, and after a redrive to its group.
@@ -128,7 +128,7 @@ func TestDeadLetterKeepsSendTimeAndTags(t *testing.T) {
 			if len(ds) != 1 || !ds[0].Meta.Sent.Equal(sent) {
 				t.Fatalf("%s it comes as %+v, want it as sent at %v", where, ds, sent)
 			}
-			acknowledge(t, f.b, f.group, dms.Live, acks(ds, false), 0)
+			acknowledge(t, f.b, f.group, domain.Live, acks(ds, false), 0)
 			consume := dead(1, 20*time.Second)
 			consume.Meta = true
 			batch, err := f.b.Receive(t.Context(), f.group, consume)
@@ -138,16 +138,16 @@ func TestDeadLetterKeepsSendTimeAndTags(t *testing.T) {
 			if m := batch.Deliveries[0].Meta; !m.Sent.Equal(sent) || !slices.Equal(m.Labels, labels) {
 				t.Errorf("%s it is consumed as a dead letter with %+v, want %v and %v", where, m, sent, labels)
 			}
-			acknowledge(t, f.b, f.group, dms.Dead, acks(batch.Deliveries, false), 0) // failing a dead letter leaves it in place
-			m := peekAll(t, f.b, f.queue, dms.Peek{Source: dms.InDead, Limit: 10, Search: dms.Search{Labels: labels}})
+			acknowledge(t, f.b, f.group, domain.Dead, acks(batch.Deliveries, false), 0) // failing a dead letter leaves it in place
+			m := peekAll(t, f.b, f.queue, domain.Peek{Source: domain.InDead, Limit: 10, Search: domain.Search{Labels: labels}})
 			if len(m) != 1 || !m[0].Sent.Equal(sent) || !m[0].Dead.Died.After(sent) {
 				t.Fatalf("%s it is listed as %+v, want it as sent at %v", where, m, sent)
 			}
-			target := dms.ToGroup
+			target := domain.ToGroup
 			if where == "given back" {
-				target = dms.ToQueue
+				target = domain.ToQueue
 			}
-			job, err := f.b.Redrive(t.Context(), f.group, dms.Redrive{Target: target})
+			job, err := f.b.Redrive(t.Context(), f.group, domain.Redrive{Target: target})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -164,7 +164,7 @@ func TestDeadLetterKeepsSendTimeAndTags(t *testing.T) {
 // If a consumer races with a redrive job, each dead letter goes to exactly one of them.
 func TestADeadLetterIsEitherConsumedOrMoved(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{MaxConsumeCount: 1})
+	f := newFixture(t, domain.NewQueue{MaxConsumeCount: 1})
 	s, _ := f.opened(t)
 	const letters = 600
 	var work sync.WaitGroup
@@ -179,7 +179,7 @@ func TestADeadLetterIsEitherConsumedOrMoved(t *testing.T) {
 		})
 	}
 	work.Wait()
-	job, err := f.b.Redrive(t.Context(), f.group, dms.Redrive{Target: dms.ToQueue, Rate: 100})
+	job, err := f.b.Redrive(t.Context(), f.group, domain.Redrive{Target: domain.ToQueue, Rate: 100})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -189,13 +189,13 @@ func TestADeadLetterIsEitherConsumedOrMoved(t *testing.T) {
 		if len(ds) == 0 {
 			break
 		}
-		acknowledge(t, f.b, f.group, dms.Dead, acks(ds), len(ds))
+		acknowledge(t, f.b, f.group, domain.Dead, acks(ds), len(ds))
 		consumed = append(consumed, bodies(ds)...)
 	}
-	if j := finished(t, f.b, f.group, job.ID); j.State != dms.JobDone {
+	if j := finished(t, f.b, f.group, job.ID); j.State != domain.JobDone {
 		t.Errorf("the job is %+v", j)
 	}
-	all := append(consumed, peekedBodies(peekAll(t, f.b, f.queue, dms.Peek{Source: dms.InQueue, Limit: 200}))...)
+	all := append(consumed, peekedBodies(peekAll(t, f.b, f.queue, domain.Peek{Source: domain.InQueue, Limit: 200}))...)
 	slices.Sort(all)
 	if once := slices.Compact(slices.Clone(all)); len(once) != letters || len(all) != letters {
 		t.Errorf("of %d dead letters %d were consumed or moved, %d of them both", letters, len(once), len(all)-len(once))
@@ -204,28 +204,28 @@ func TestADeadLetterIsEitherConsumedOrMoved(t *testing.T) {
 
 func TestSelectedDeadLettersArePurged(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{Mode: dms.Normal, MaxConsumeCount: 1})
+	f := newFixture(t, domain.NewQueue{Mode: domain.Normal, MaxConsumeCount: 1})
 	send(t, f.b, f.queue, "a", "b", "c")
 	deadLetterNext(t, f.b, f.group, 3)
-	letters := peekAll(t, f.b, f.queue, dms.Peek{Source: dms.InDead, Limit: 10})
+	letters := peekAll(t, f.b, f.queue, domain.Peek{Source: domain.InDead, Limit: 10})
 	if len(letters) != 3 {
 		t.Fatalf("%d dead letters, want 3", len(letters))
 	}
-	chosen := dms.Purge{Source: dms.InDead, Group: f.group.Group, Sequences: []uint64{letters[2].Sequence, letters[0].Sequence, letters[0].Sequence, 99}}
+	chosen := domain.Purge{Source: domain.InDead, Group: f.group.Group, Sequences: []uint64{letters[2].Sequence, letters[0].Sequence, letters[0].Sequence, 99}}
 	for _, dry := range []bool{true, false} {
 		chosen.DryRun = dry
 		if n, err := f.b.Purge(t.Context(), f.queue, chosen); err != nil || n != 2 {
 			t.Errorf("dry run %t: %d are thrown away, %v; want 2", dry, n, err)
 		}
 	}
-	left := peekAll(t, f.b, f.queue, dms.Peek{Source: dms.InDead, Limit: 10})
+	left := peekAll(t, f.b, f.queue, domain.Peek{Source: domain.InDead, Limit: 10})
 	if len(left) != 1 || left[0].Sequence != letters[1].Sequence {
 		t.Errorf("the dead letters are %+v, want the second", left)
 	}
 	if got := receive(t, f.b, f.group, dead(5, 10*time.Second)); len(got) != 1 {
 		t.Errorf("%d dead letters are consumed, want 1", len(got))
 	}
-	for _, wrong := range []dms.Purge{{Source: dms.InQueue, Sequences: []uint64{1}}, {Source: dms.InDead, Sequences: []uint64{1}}} {
+	for _, wrong := range []domain.Purge{{Source: domain.InQueue, Sequences: []uint64{1}}, {Source: domain.InDead, Sequences: []uint64{1}}} {
 		if _, err := f.b.Purge(t.Context(), f.queue, wrong); !errors.Is(err, &errcode.Error{Code: errcode.BadManageBody}) {
 			t.Errorf("%+v is answered %v", wrong, err)
 		}
@@ -234,11 +234,11 @@ func TestSelectedDeadLettersArePurged(t *testing.T) {
 
 func TestGroupKeepsDeadLettersIfDeadLetterQueueIsDeleted(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{Name: "orders"})
-	target, _ := newQueue(t, f.b, f.p, dms.NewQueue{Name: "dead"})
+	f := newFixture(t, domain.NewQueue{Name: "orders"})
+	target, _ := newQueue(t, f.b, f.p, domain.NewQueue{Name: "dead"})
 	most := 1
-	err := f.b.ChangeSQS(t.Context(), f.queue, func(map[string]string) (dms.SQSChange, error) {
-		return dms.SQSChange{Attributes: map[string]string{dms.SQSDeadQueue: string(target.Queue)}, MaxConsumeCount: &most}, nil
+	err := f.b.ChangeSQS(t.Context(), f.queue, func(map[string]string) (domain.SQSChange, error) {
+		return domain.SQSChange{Attributes: map[string]string{domain.SQSDeadQueue: string(target.Queue)}, MaxConsumeCount: &most}, nil
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -247,7 +247,7 @@ func TestGroupKeepsDeadLettersIfDeadLetterQueueIsDeleted(t *testing.T) {
 		t.Fatal(err)
 	}
 	send(t, f.b, f.queue, "a")
-	acknowledge(t, f.b, f.group, dms.Live, acks(receiveExactly(t, f.b, f.group, 1), false), 0)
+	acknowledge(t, f.b, f.group, domain.Live, acks(receiveExactly(t, f.b, f.group, 1), false), 0)
 	if got := bodies(receive(t, f.b, f.group, dead(1, 20*time.Second))); !slices.Equal(got, []string{"a"}) {
 		t.Errorf("the dead letters of the group are %v, want a", got)
 	}

@@ -7,15 +7,15 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
 )
 
-func setRetention(t testing.TB, b *Broker, queue dms.QueueRef, retention time.Duration) {
+func setRetention(t testing.TB, b *Broker, queue domain.QueueRef, retention time.Duration) {
 	t.Helper()
-	err := b.ChangeSQS(t.Context(), queue, func(have map[string]string) (dms.SQSChange, error) {
-		return dms.SQSChange{Attributes: have, Retention: &retention}, nil
+	err := b.ChangeSQS(t.Context(), queue, func(have map[string]string) (domain.SQSChange, error) {
+		return domain.SQSChange{Attributes: have, Retention: &retention}, nil
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -24,14 +24,14 @@ func setRetention(t testing.TB, b *Broker, queue dms.QueueRef, retention time.Du
 
 func TestTheDeduplicationWindowFollowsTheRetentionBothWays(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
+	modes(t, func(t *testing.T, mode domain.Mode) {
 		f := fixture{p: newProject(t)}
 		f.b = newBroker(t, f.p, 0, 1)
 		f.b.createsHibernated = func() bool { return true } // so the first change is applied when the queue resumes
-		name := map[dms.Mode]string{dms.FIFO: "orders.fifo"}[mode]
-		f.queue, _ = newQueue(t, f.b, f.p, dms.NewQueue{Name: name, Mode: mode, KeepFor: time.Minute, SQS: map[string]string{}})
+		name := map[domain.Mode]string{domain.FIFO: "orders.fifo"}[mode]
+		f.queue, _ = newQueue(t, f.b, f.p, domain.NewQueue{Name: name, Mode: mode, KeepFor: time.Minute, SQS: map[string]string{}})
 		s, _ := f.opened(t)
-		full := map[dms.Mode]time.Duration{dms.Normal: 2 * time.Minute, dms.FIFO: 5 * time.Minute}[mode]
+		full := map[domain.Mode]time.Duration{domain.Normal: 2 * time.Minute, domain.FIFO: 5 * time.Minute}[mode]
 		for _, retention := range []time.Duration{time.Hour, time.Minute, time.Hour} {
 			setRetention(t, f.b, f.queue, retention)
 			info, err := s.StreamInfo(t.Context(), f.queue.Queue, nil)
@@ -42,7 +42,7 @@ func TestTheDeduplicationWindowFollowsTheRetentionBothWays(t *testing.T) {
 	})
 }
 
-func awaitMessages(t testing.TB, b *Broker, queue dms.QueueRef, want int64) {
+func awaitMessages(t testing.TB, b *Broker, queue domain.QueueRef, want int64) {
 	t.Helper()
 	enginetest.Wait(t, func() string {
 		if q, err := b.Queue(t.Context(), queue); err != nil || q.Messages != want {
@@ -71,12 +71,12 @@ func TestConsumedMessagesAreDeduplicatedAcrossRestarts(t *testing.T) {
 	f := fixture{p: enginetest.NewProject()}
 	own.Provision(t, f.p)
 	f.b = newBrokerOf(t, own, f.p, 0, 1)
-	f.queue, f.group = newQueue(t, f.b, f.p, dms.NewQueue{Name: "orders.fifo", Mode: dms.FIFO, Keep: dms.KeepUnread, SQS: map[string]string{}})
-	sendBoth := func() (ids []dms.MessageID) {
+	f.queue, f.group = newQueue(t, f.b, f.p, domain.NewQueue{Name: "orders.fifo", Mode: domain.FIFO, Keep: domain.KeepUnread, SQS: map[string]string{}})
+	sendBoth := func() (ids []domain.MessageID) {
 		t.Helper()
-		for _, req := range []dms.Send{
-			{Key: "key", Messages: []dms.Message{{Payload: payload("rest")}}},
-			{InOrder: true, Messages: []dms.Message{{Payload: payload("sqs"), Once: "id"}}},
+		for _, req := range []domain.Send{
+			{Key: "key", Messages: []domain.Message{{Payload: payload("rest")}}},
+			{InOrder: true, Messages: []domain.Message{{Payload: payload("sqs"), Once: "id"}}},
 		} {
 			sent, err := f.b.Send(t.Context(), f.queue, req)
 			if err != nil || sent[0].Err != nil {
@@ -88,7 +88,7 @@ func TestConsumedMessagesAreDeduplicatedAcrossRestarts(t *testing.T) {
 	}
 	first := sendBoth()
 	for range first {
-		acknowledge(t, f.b, f.group, dms.Live, acks(receiveExactly(t, f.b, f.group, 1)), 1)
+		acknowledge(t, f.b, f.group, domain.Live, acks(receiveExactly(t, f.b, f.group, 1)), 1)
 	}
 	awaitMessages(t, f.b, f.queue, 0)
 	sendBoth()
@@ -99,15 +99,15 @@ func TestConsumedMessagesAreDeduplicatedAcrossRestarts(t *testing.T) {
 	if again := sendBoth(); !slices.Equal(again, first) {
 		t.Errorf("the retries return the ids %v, want %v", again, first)
 	}
-	_, err := f.b.Send(t.Context(), f.queue, dms.Send{Key: "key", Messages: []dms.Message{{Payload: payload("other")}}})
+	_, err := f.b.Send(t.Context(), f.queue, domain.Send{Key: "key", Messages: []domain.Message{{Payload: payload("other")}}})
 	wantCode(t, err, errcode.KeyReused)
 	send(t, f.b, f.queue, "new")
-	for _, group := range []dms.GroupRef{f.group, addGroup(t, f.b, f.queue, "late")} {
+	for _, group := range []domain.GroupRef{f.group, addGroup(t, f.b, f.queue, "late")} {
 		if got := bodies(receiveExactly(t, f.b, group, 1)); got[0] != "new" {
 			t.Errorf("received %v, want only the new message", got)
 		}
 	}
-	if got := peekedBodies(peekAll(t, f.b, f.queue, dms.Peek{Source: dms.InQueue, Limit: 10})); len(got) != 1 {
+	if got := peekedBodies(peekAll(t, f.b, f.queue, domain.Peek{Source: domain.InQueue, Limit: 10})); len(got) != 1 {
 		t.Errorf("peek returns %v, want only the new message", got)
 	}
 }
@@ -115,11 +115,11 @@ func TestConsumedMessagesAreDeduplicatedAcrossRestarts(t *testing.T) {
 func TestConsumedMessagesArePurgedAfterTheWindowWithoutRequests(t *testing.T) {
 	t.Parallel()
 	const window = 3 * time.Second
-	f := newFixture(t, dms.NewQueue{Keep: dms.KeepUnread})
+	f := newFixture(t, domain.NewQueue{Keep: domain.KeepUnread})
 	setDeduplicationWindow(t, f, window)
 	began := time.Now()
 	send(t, f.b, f.queue, "consumed", "waiting")
-	acknowledge(t, f.b, f.group, dms.Live, acks(receiveExactly(t, f.b, f.group, 1)), 1)
+	acknowledge(t, f.b, f.group, domain.Live, acks(receiveExactly(t, f.b, f.group, 1)), 1)
 	awaitMessages(t, f.b, f.queue, 1)
 	if err := f.b.Close(t.Context()); err != nil {
 		t.Fatal(err)

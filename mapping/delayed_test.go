@@ -15,7 +15,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
@@ -26,13 +26,13 @@ import (
 )
 
 // storeDelayed stores delayed messages without notifying the coordinator, as if a node had crashed.
-func storeDelayed(t *testing.T, s *session, queue dms.QueueID, due time.Time, texts ...string) {
+func storeDelayed(t *testing.T, s *session, queue domain.QueueID, due time.Time, texts ...string) {
 	t.Helper()
 	if err := testkit.Poll(testkit.Context(t), func() error { return s.DelayStore.Ensure(t.Context()) }); err != nil {
 		t.Fatal(err)
 	}
 	for _, text := range texts {
-		m := layout.Delayed(queue, dms.MessageID(text), layout.MessageSubject(queue, nil), dms.Message{Payload: payload(text)}, due)
+		m := layout.Delayed(queue, domain.MessageID(text), layout.MessageSubject(queue, nil), domain.Message{Payload: payload(text)}, due)
 		ack, err := s.Publish(t.Context(), m, m.Header.Get(jetstream.MsgIDHeader))
 		if err != nil || ack.Duplicate {
 			t.Fatalf("store %s: %v, %+v", text, err, ack)
@@ -55,7 +55,7 @@ func awaitDelayedCount(t *testing.T, s *session, want uint64) {
 // A starting coordinator moves overdue messages to the queue in order, and leaves those that are not due.
 func TestOverdueMessagesAreMoved(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{Mode: dms.FIFO})
+	f := newFixture(t, domain.NewQueue{Mode: domain.FIFO})
 	s, _ := f.opened(t)
 	now := time.Now()
 	storeDelayed(t, s, f.queue.Queue, now.Add(time.Hour), "in-an-hour")
@@ -67,7 +67,7 @@ func TestOverdueMessagesAreMoved(t *testing.T) {
 	for len(got) < 5 {
 		ds := receiveExactly(t, f.b, f.group, 1)
 		got = append(got, bodies(ds)...)
-		acknowledge(t, f.b, f.group, dms.Live, acks(ds), 1)
+		acknowledge(t, f.b, f.group, domain.Live, acks(ds), 1)
 	}
 	if d := cmp.Diff([]string{"an-hour-ago", "a-minute-ago", "a-minute-ago-too", "now", "soon"}, got); d != "" {
 		t.Errorf("messages (-want +got):\n%s", d)
@@ -78,9 +78,9 @@ func TestOverdueMessagesAreMoved(t *testing.T) {
 // A delayed message that is moved to its queue twice is deduplicated by its ID.
 func TestDelayedMessageMovedTwiceIsStoredOnce(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{})
+	f := newFixture(t, domain.NewQueue{})
 	s, _ := f.opened(t)
-	m := layout.Delayed(f.queue.Queue, "one", layout.MessageSubject(f.queue.Queue, nil), dms.Message{Payload: payload("one")}, time.Now())
+	m := layout.Delayed(f.queue.Queue, "one", layout.MessageSubject(f.queue.Queue, nil), domain.Message{Payload: payload("one")}, time.Now())
 	d, err := layout.NewDueMessage(jsclient.Message{Subject: m.Subject, Header: m.Header, Payload: m.Data})
 	if err == nil {
 		_, err = s.Publish(t.Context(), d.InQueue(), "one")
@@ -99,19 +99,19 @@ func TestDelayedMessageMovedTwiceIsStoredOnce(t *testing.T) {
 // JetStream itself moves delayed messages that an earlier version has sent.
 func TestDelayedMessagesOfEarlierVersionsAreDelivered(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{})
+	f := newFixture(t, domain.NewQueue{})
 	s, q := f.opened(t)
 	if err := s.DelayStore.Ensure(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	var later []*project.Outgoing
 	for _, text := range []string{"soon", "sooner"} {
-		m := dms.Message{Payload: payload(text), Delay: 3 * time.Second}
+		m := domain.Message{Payload: payload(text), Delay: 3 * time.Second}
 		if text == "sooner" {
 			m.Delay = time.Second
 		}
-		o := &project.Outgoing{Message: layout.Delayed(f.queue.Queue, dms.MessageID(text), layout.MessageSubject(f.queue.Queue, nil), m, time.Now())}
-		layout.Schedule(f.queue.Queue, dms.MessageID(text), o.Message)
+		o := &project.Outgoing{Message: layout.Delayed(f.queue.Queue, domain.MessageID(text), layout.MessageSubject(f.queue.Queue, nil), m, time.Now())}
+		layout.Schedule(f.queue.Queue, domain.MessageID(text), o.Message)
 		later = append(later, o)
 	}
 	if err := s.Store(t.Context(), q, nil, later); err != nil {
@@ -136,16 +136,16 @@ func TestDelayedMessagesOfEarlierVersionsAreDelivered(t *testing.T) {
 func TestPurgedDelayedMessagesAreNotDelivered(t *testing.T) {
 	t.Parallel()
 	for delay := 3 * time.Second; ; delay *= 2 {
-		f := newFixture(t, dms.NewQueue{})
+		f := newFixture(t, domain.NewQueue{})
 		s, q := f.opened(t)
 		if err := s.PrepareDelay(t.Context(), q); err != nil { // otherwise creating the stream and the coordinator would use up the delay
 			t.Fatal(err)
 		}
-		later, sent := dms.Message{Payload: payload("a"), Delay: delay}, time.Now()
-		if _, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{later, later}}); err != nil {
+		later, sent := domain.Message{Payload: payload("a"), Delay: delay}, time.Now()
+		if _, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{later, later}}); err != nil {
 			t.Fatal(err)
 		}
-		n, err := f.b.Purge(t.Context(), f.queue, dms.Purge{Source: dms.InDelay})
+		n, err := f.b.Purge(t.Context(), f.queue, domain.Purge{Source: domain.InDelay})
 		if err == nil && time.Since(sent) >= delay {
 			continue // the messages became due before the purge ended
 		}
@@ -153,7 +153,7 @@ func TestPurgedDelayedMessagesAreNotDelivered(t *testing.T) {
 			t.Fatalf("purge: %d, %v", n, err)
 		}
 		later.Payload = payload("b")
-		if _, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{later}}); err != nil {
+		if _, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{later}}); err != nil {
 			t.Fatal(err)
 		}
 		if d := cmp.Diff([]string{"b"}, bodies(receive(t, f.b, f.group, live(10, delay+20*time.Second)))); d != "" {
@@ -166,9 +166,9 @@ func TestPurgedDelayedMessagesAreNotDelivered(t *testing.T) {
 // The test notifies the coordinator of a purge but leaves the stream unchanged, to simulate a lagging replica.
 func TestPurgedDelayedMessagesOnLaggingReplicaAreNotDelivered(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{})
-	later := dms.Message{Payload: payload("a"), Delay: 10 * time.Second}
-	if _, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{later, later}}); err != nil {
+	f := newFixture(t, domain.NewQueue{})
+	later := domain.Message{Payload: payload("a"), Delay: 10 * time.Second}
+	if _, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{later, later}}); err != nil {
 		t.Fatal(err)
 	}
 	s, release, err := f.b.session(t.Context(), f.queue.Project)
@@ -188,7 +188,7 @@ func TestPurgedDelayedMessagesOnLaggingReplicaAreNotDelivered(t *testing.T) {
 		t.Fatal(err)
 	}
 	later.Payload = payload("b")
-	if _, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{later}}); err != nil {
+	if _, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{later}}); err != nil {
 		t.Fatal(err)
 	}
 	if d := cmp.Diff([]string{"b"}, bodies(receive(t, f.b, f.group, live(10, 20*time.Second)))); d != "" {
@@ -202,7 +202,7 @@ func TestMessagesDelayedDuringUpgradeAreDelivered(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
 	f := fixture{b: newBroker(t, p, 0, 2), p: p}
-	f.queue, f.group = newQueue(t, f.b, p, dms.NewQueue{})
+	f.queue, f.group = newQueue(t, f.b, p, domain.NewQueue{})
 	receive(t, f.b, f.group, live(1, time.Second)) // ensures that the coordinator has already scanned for delayed messages
 	slow, err := New(Options{
 		Later: true, Nodes: 2, Between: cluster.ConnVia(t, 1, accounts.Control), Tenants: tenants{cluster.AccountsVia(1), p},
@@ -212,7 +212,7 @@ func TestMessagesDelayedDuringUpgradeAreDelivered(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer slow.Close(context.WithoutCancel(t.Context())) //nolint:errcheck // it ends with the test
-	if _, err := slow.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{{Payload: payload("a"), Delay: time.Second}}}); err != nil {
+	if _, err := slow.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{{Payload: payload("a"), Delay: time.Second}}}); err != nil {
 		t.Fatal(err)
 	}
 	slow.ServeGroups()
@@ -232,7 +232,7 @@ func testUnannouncedDelayed(t *testing.T, later int) {
 	t.Parallel()
 	p := newProject(t)
 	f := fixture{b: newBroker(t, p, 0, 2), p: p}
-	f.queue, f.group = newQueue(t, f.b, p, dms.NewQueue{Mode: dms.FIFO})
+	f.queue, f.group = newQueue(t, f.b, p, domain.NewQueue{Mode: domain.FIFO})
 	receive(t, f.b, f.group, live(1, time.Second)) // ensures that the coordinator has already scanned for delayed messages
 	s, _ := f.opened(t)
 	now := time.Now()
@@ -251,7 +251,7 @@ func testUnannouncedDelayed(t *testing.T, later int) {
 	for range 2 {
 		ds := receiveExactly(t, f.b, f.group, 1)
 		got = append(got, bodies(ds)...)
-		acknowledge(t, f.b, f.group, dms.Live, acks(ds), 1)
+		acknowledge(t, f.b, f.group, domain.Live, acks(ds), 1)
 	}
 	if d := cmp.Diff([]string{"first", "second"}, got); d != "" {
 		t.Errorf("messages (-want +got):\n%s", d)
@@ -292,7 +292,7 @@ func TestRejectedDelayedMessagesAreLoggedOnce(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	queue, group := newQueue(t, b, p, dms.NewQueue{})
+	queue, group := newQueue(t, b, p, domain.NewQueue{})
 	s, release, err := b.session(t.Context(), p.ID)
 	if err != nil {
 		t.Fatal(err)
@@ -312,9 +312,9 @@ func TestRejectedDelayedMessagesAreLoggedOnce(t *testing.T) {
 	}
 	room(1)
 	const sent = 10
-	var req dms.Send
+	var req domain.Send
 	for range sent {
-		req.Messages = append(req.Messages, dms.Message{Payload: payload("x"), Delay: time.Second})
+		req.Messages = append(req.Messages, domain.Message{Payload: payload("x"), Delay: time.Second})
 	}
 	if _, err := b.Send(t.Context(), queue, req); err != nil {
 		t.Fatal(err)

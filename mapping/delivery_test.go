@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
@@ -15,23 +15,23 @@ import (
 )
 
 // hourBackoff outlasts every test.
-var hourBackoff = dms.Backoff{Min: time.Hour, Max: time.Hour}
+var hourBackoff = domain.Backoff{Min: time.Hour, Max: time.Hour}
 
 // paced creates a queue with messages, and a group with a delivery policy.
-func (ps *pubSub) paced(q dms.NewQueue, p dms.DeliveryPolicy, bodies ...string) dms.GroupRef {
+func (ps *pubSub) paced(q domain.NewQueue, p domain.DeliveryPolicy, bodies ...string) domain.GroupRef {
 	q.Name = "source"
-	g := ps.group(ps.create(q), "g", dms.Routing{Delivery: p})
+	g := ps.group(ps.create(q), "g", domain.Routing{Delivery: p})
 	send(ps.t, ps.b, g.QueueRef, bodies...)
 	return g
 }
 
-func (ps *pubSub) setPolicy(g dms.GroupRef, p dms.DeliveryPolicy) {
+func (ps *pubSub) setPolicy(g domain.GroupRef, p domain.DeliveryPolicy) {
 	ps.t.Helper()
-	ps.update(g, func(r *dms.Routing) { r.Delivery = p })
+	ps.update(g, func(r *domain.Routing) { r.Delivery = p })
 }
 
 // wantHeld checks that a short and a long poll end without messages and without an error.
-func (ps *pubSub) wantHeld(g dms.GroupRef) {
+func (ps *pubSub) wantHeld(g domain.GroupRef) {
 	ps.t.Helper()
 	for _, wait := range []time.Duration{0, 200 * time.Millisecond} {
 		began := time.Now()
@@ -42,7 +42,7 @@ func (ps *pubSub) wantHeld(g dms.GroupRef) {
 }
 
 // waitingPoll starts a long poll and returns once the coordinator holds it.
-func (ps *pubSub) waitingPoll(g dms.GroupRef) <-chan []string {
+func (ps *pubSub) waitingPoll(g domain.GroupRef) <-chan []string {
 	got := make(chan []string, 1)
 	go func() {
 		batch, _ := ps.b.Receive(ps.t.Context(), g, live(10, time.Minute)) // an error leaves the batch empty
@@ -50,7 +50,7 @@ func (ps *pubSub) waitingPoll(g dms.GroupRef) <-chan []string {
 	}()
 	s, q := ps.open(g.QueueRef)
 	testkit.Eventually(ps.t, func() (string, bool) {
-		p, err := home.Ask(ps.t.Context(), s.Homes, q, home.ToTellProgress, home.ProgressRequest{Group: g.Group, Kind: dms.Live})
+		p, err := home.Ask(ps.t.Context(), s.Homes, q, home.ToTellProgress, home.ProgressRequest{Group: g.Group, Kind: domain.Live})
 		return fmt.Sprint("no poll waits: ", err), p.Waiting == 1
 	})
 	return got
@@ -65,40 +65,40 @@ func (ps *pubSub) wantBodies(got []string, want ...string) {
 
 func TestDeliveryPolicy(t *testing.T) {
 	t.Parallel()
-	normal := dms.NewQueue{Mode: dms.Normal}
+	normal := domain.NewQueue{Mode: domain.Normal}
 	for name, test := range map[string]func(*testing.T, *pubSub){
 		"a poll brings the policy of a new group to a running coordinator": func(t *testing.T, ps *pubSub) {
-			first := ps.paced(normal, dms.DeliveryPolicy{}, "a")
+			first := ps.paced(normal, domain.DeliveryPolicy{}, "a")
 			receiveExactly(t, ps.b, first, 1)
-			g := ps.group(first.QueueRef, "second", dms.Routing{Delivery: dms.DeliveryPolicy{Paused: true}})
+			g := ps.group(first.QueueRef, "second", domain.Routing{Delivery: domain.DeliveryPolicy{Paused: true}})
 			ps.wantHeld(g)
 			poll := ps.waitingPoll(g)
-			ps.setPolicy(g, dms.DeliveryPolicy{})
+			ps.setPolicy(g, domain.DeliveryPolicy{})
 			ps.wantBodies(<-poll, "a")
 		},
 		"a pause outlasts an outdated record and a restart, and allows acknowledgements and dead letters": func(t *testing.T, ps *pubSub) {
-			g := ps.paced(dms.NewQueue{Mode: dms.Normal, MaxConsumeCount: 1}, dms.DeliveryPolicy{MaxInFlight: 9}, "a", "b", "c")
+			g := ps.paced(domain.NewQueue{Mode: domain.Normal, MaxConsumeCount: 1}, domain.DeliveryPolicy{MaxInFlight: 9}, "a", "b", "c")
 			got := receiveExactly(t, ps.b, g, 2)
 			s, q := ps.open(g.QueueRef)
 			old, err := s.FreshRecord(t.Context(), q)
 			ps.check(err)
-			ps.setPolicy(g, dms.DeliveryPolicy{Paused: true})
+			ps.setPolicy(g, domain.DeliveryPolicy{Paused: true})
 			s.HomeOf(g.Queue).ApplyRoutes(old)
 			ps.wantHeld(g)
-			acknowledge(t, ps.b, g, dms.Live, acks(got, true, false), 1)
+			acknowledge(t, ps.b, g, domain.Live, acks(got, true, false), 1)
 			ps.wantBodies(bodies(receive(t, ps.b, g, dead(10, time.Minute))), "b")
 
 			ps.restart()
 			s, q = ps.open(g.QueueRef)
 			batch := home.RandomBatch()
-			stale := home.ConsumeRequest{Group: g.Group, Kind: dms.Live, Batch: batch[:], Most: 1, AckWait: time.Minute, Revision: 1}
+			stale := home.ConsumeRequest{Group: g.Group, Kind: domain.Live, Batch: batch[:], Most: 1, AckWait: time.Minute, Revision: 1}
 			stale.Labels.Chosen = 1
 			if granted, err := home.Ask(t.Context(), s.Homes, q, home.ToConsume, stale); err != nil || len(granted.Messages) > 0 {
 				t.Fatalf("a node with an outdated record received %+v, %v", granted, err)
 			}
 		},
 		"max_in_flight holds across a restart, and an acknowledgement serves a waiting poll": func(t *testing.T, ps *pubSub) {
-			g := ps.paced(normal, dms.DeliveryPolicy{MaxInFlight: 2}, "a", "b", "c", "d")
+			g := ps.paced(normal, domain.DeliveryPolicy{MaxInFlight: 2}, "a", "b", "c", "d")
 			got := receiveExactly(t, ps.b, g, 2)
 			s, q := ps.open(g.QueueRef)
 			journal, err := s.ReadUnserved(t.Context(), q, nil)
@@ -107,77 +107,77 @@ func TestDeliveryPolicy(t *testing.T) {
 			}
 			ps.restart()
 			ps.wantHeld(g)
-			ps.await(g, func(g dms.Group) bool { return g.Throttled == dms.ThrottledInFlight })
+			ps.await(g, func(g domain.Group) bool { return g.Throttled == domain.ThrottledInFlight })
 			poll := ps.waitingPoll(g)
-			acknowledge(t, ps.b, g, dms.Live, acks(got[:1]), 1)
+			acknowledge(t, ps.b, g, domain.Live, acks(got[:1]), 1)
 			ps.wantBodies(<-poll, "c")
 		},
 		"a restart earns no token": func(t *testing.T, ps *pubSub) {
-			g := ps.paced(normal, dms.DeliveryPolicy{Rate: dms.MinDeliveryRate}, "a", "b")
+			g := ps.paced(normal, domain.DeliveryPolicy{Rate: domain.MinDeliveryRate}, "a", "b")
 			ps.restart()
-			acknowledge(t, ps.b, g, dms.Live, acks(receive(t, ps.b, g, live(10, time.Minute))), 1)
+			acknowledge(t, ps.b, g, domain.Live, acks(receive(t, ps.b, g, live(10, time.Minute))), 1)
 			ps.restart()
 			ps.wantHeld(g)
-			ps.await(g, func(g dms.Group) bool { return g.Throttled == dms.ThrottledByRate })
+			ps.await(g, func(g domain.Group) bool { return g.Throttled == domain.ThrottledByRate })
 			poll := ps.waitingPoll(g)
-			ps.setPolicy(g, dms.DeliveryPolicy{Rate: 20})
+			ps.setPolicy(g, domain.DeliveryPolicy{Rate: 20})
 			ps.wantBodies(<-poll, "b")
 		},
 		"failures back off unless the client gives a delay": func(t *testing.T, ps *pubSub) {
-			g := ps.paced(normal, dms.DeliveryPolicy{Retry: hourBackoff}, "timed out", "failed", "delayed", "released")
+			g := ps.paced(normal, domain.DeliveryPolicy{Retry: hourBackoff}, "timed out", "failed", "delayed", "released")
 			short := live(1, time.Minute)
 			short.AckWait = 0
 			receive(t, ps.b, g, short)
 			entries := acks(receiveExactly(t, ps.b, g, 3), false, false, false)
 			entries[1].Delay, entries[2].Released = time.Millisecond, true
-			_, err := ps.b.AcknowledgeEach(t.Context(), g, dms.Live, entries)
+			_, err := ps.b.AcknowledgeEach(t.Context(), g, domain.Live, entries)
 			ps.check(err)
-			ps.setPolicy(g, dms.DeliveryPolicy{})
+			ps.setPolicy(g, domain.DeliveryPolicy{})
 			ps.restart()
 			ps.wantBodies(slices.Sorted(slices.Values(bodies(receiveExactly(t, ps.b, g, 2)))), "delayed", "released")
 			ps.wantHeld(g)
 		},
 		"a repeated SQS visibility of 0 keeps the backoff": func(t *testing.T, ps *pubSub) {
-			g := dms.GroupRef{QueueRef: ps.queue("source", dms.Normal)}
+			g := domain.GroupRef{QueueRef: ps.queue("source", domain.Normal)}
 			var err error
 			g.Group, err = ps.b.MakeSQSGroup(t.Context(), g.QueueRef)
 			ps.check(err)
-			ps.setPolicy(g, dms.DeliveryPolicy{Retry: hourBackoff})
+			ps.setPolicy(g, domain.DeliveryPolicy{Retry: hourBackoff})
 			send(t, ps.b, g.QueueRef, "a")
 			handle := receiveExactly(t, ps.b, g, 1)[0].Handle
 			for _, hide := range []time.Duration{0, 0, time.Millisecond} {
 				ps.wantHeld(g)
-				refused, err := ps.b.UseHandles(t.Context(), g, []dms.HandleUse{{Handle: handle, Hide: hide}})
+				refused, err := ps.b.UseHandles(t.Context(), g, []domain.HandleUse{{Handle: handle, Hide: hide}})
 				ps.check(err)
 				ps.check(refused[0])
 			}
 			receiveExactly(t, ps.b, g, 1)
 		},
 		"a target's filtered messages do not use its rate": func(t *testing.T, ps *pubSub) {
-			source, to := ps.queue("source", dms.FIFO), ps.queue("to", dms.FIFO)
+			source, to := ps.queue("source", domain.FIFO), ps.queue("to", domain.FIFO)
 			r := targeting(to)
-			r.Filter, r.Delivery.Rate = `body.startsWith("eu")`, dms.MinDeliveryRate
+			r.Filter, r.Delivery.Rate = `body.startsWith("eu")`, domain.MinDeliveryRate
 			g := ps.group(source, "g", r)
 			send(t, ps.b, source, slices.Concat(series("us", 20), series("eu", 3))...)
-			ps.await(g, func(g dms.Group) bool { return g.Throttled == dms.ThrottledByRate && g.Available == 2 })
+			ps.await(g, func(g domain.Group) bool { return g.Throttled == domain.ThrottledByRate && g.Available == 2 })
 			ps.wantStored(to, "eu0")
 
 			ps.b.drainFor = time.Hour // a change of the policy must not wait for the backlog
-			ps.setPolicy(g, dms.DeliveryPolicy{Paused: true})
-			ps.update(g, func(r *dms.Routing) { r.Filter = "" }) // an update of a paused group must not wait for the backlog either
+			ps.setPolicy(g, domain.DeliveryPolicy{Paused: true})
+			ps.update(g, func(r *domain.Routing) { r.Filter = "" }) // an update of a paused group must not wait for the backlog either
 			ps.wantStored(to, "eu0")
 			began := time.Now()
-			ps.setPolicy(g, dms.DeliveryPolicy{Rate: 10})
+			ps.setPolicy(g, domain.DeliveryPolicy{Rate: 10})
 			if ps.wantStored(to, series("eu", 3)...); time.Since(began) < 100*time.Millisecond {
 				t.Errorf("two messages took %v at a rate of 10", time.Since(began))
 			}
 		},
 		"a policy waits for the data format": func(t *testing.T, ps *pubSub) {
-			g := ps.paced(normal, dms.DeliveryPolicy{})
+			g := ps.paced(normal, domain.DeliveryPolicy{})
 			ps.b.allowDelivery = func(context.Context, tenancy.ProjectID) error { return &errcode.Error{Code: errcode.Unavailable} }
-			_, err := ps.b.UpdateGroup(t.Context(), g, func(r *dms.Routing) error { r.Delivery.Paused = true; return nil })
+			_, err := ps.b.UpdateGroup(t.Context(), g, func(r *domain.Routing) error { r.Delivery.Paused = true; return nil })
 			wantCode(t, err, errcode.Unavailable)
-			ps.update(g, func(r *dms.Routing) { r.Filter = "true" })
+			ps.update(g, func(r *domain.Routing) { r.Filter = "true" })
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/line"
 
@@ -15,7 +15,7 @@ import (
 // delivered the message and then shut down gracefully.
 func TestOnlyReceivedDeliveriesCountAsFailures(t *testing.T) {
 	t.Parallel()
-	a, b, queue, group := twoBrokers(t, dms.NewQueue{MaxConsumeCount: 1})
+	a, b, queue, group := twoBrokers(t, domain.NewQueue{MaxConsumeCount: 1})
 	send(t, a, queue, "lost in hand", "handed out")
 	s, release, err := a.session(t.Context(), group.Project)
 	if err != nil {
@@ -28,7 +28,7 @@ func TestOnlyReceivedDeliveriesCountAsFailures(t *testing.T) {
 	batch := home.RandomBatch()
 	// Lease this message directly, so that its receipt by a client is never confirmed.
 	got, err := home.Ask(t.Context(), s.Homes, q, home.ToConsume, home.ConsumeRequest{
-		Group: group.Group, Kind: dms.Live, Batch: batch[:], Most: 1, Wait: 10 * time.Second, AckWait: 3 * time.Second, Labels: line.Labels{Chosen: 1},
+		Group: group.Group, Kind: domain.Live, Batch: batch[:], Most: 1, Wait: 10 * time.Second, AckWait: 3 * time.Second, Labels: line.Labels{Chosen: 1},
 	})
 	if err != nil || len(got.Messages) != 1 {
 		t.Fatalf("%d messages came, %v", len(got.Messages), err)
@@ -51,24 +51,24 @@ func TestOnlyReceivedDeliveriesCountAsFailures(t *testing.T) {
 // A delivery that is requeued behind a failed one does not count as failed, even if its node has stopped meanwhile.
 func TestRequeueAfterNodeShutdownIsNotAFailure(t *testing.T) {
 	t.Parallel()
-	a, b, queue, group := twoBrokers(t, dms.NewQueue{MaxConsumeCount: 1})
+	a, b, queue, group := twoBrokers(t, domain.NewQueue{MaxConsumeCount: 1})
 	send(t, a, queue, "failed", "behind it")
 	ds := receiveExactly(t, a, group, 2)
 	if err := a.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	acknowledge(t, b, group, dms.Live, acks(ds, false, true), 0)
+	acknowledge(t, b, group, domain.Live, acks(ds, false, true), 0)
 	got := receiveExactly(t, b, group, 1)
 	if d := cmp.Diff([]string{"behind it"}, bodies(got)); d != "" {
 		t.Errorf("delivered again (-want +got):\n%s", d)
 	}
-	acknowledge(t, b, group, dms.Live, acks(got), 1)
+	acknowledge(t, b, group, domain.Live, acks(got), 1)
 }
 
 // A node evicts a deleted queue from its cache, possibly while a poll is receiving its messages.
 func TestBatchOfEvictedQueueCanBeRequeued(t *testing.T) {
 	t.Parallel()
-	a, b, queue, group := twoBrokers(t, dms.NewQueue{})
+	a, b, queue, group := twoBrokers(t, domain.NewQueue{})
 	send(t, b, queue, "a", "b")
 	receiveExactly(t, a, group, 1) // start the coordinator on the other node; Drop would stop a local one, which would reject the poll
 	s, release, err := b.session(t.Context(), queue.Project)

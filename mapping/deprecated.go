@@ -1,6 +1,6 @@
 package mapping
 
-import "dms/mapping/dms"
+import "dms/mapping/domain"
 
 // Run is a range of deliveries of one group to one node.
 //
@@ -14,7 +14,7 @@ type Run struct {
 // Given always returns nil. It used to list the deliveries of a consumer group to this node.
 //
 // Deprecated: the queue coordinator makes all deliveries, so nodes no longer track them.
-func (b *Broker) Given(group dms.GroupRef, from, to uint64) []Run { return nil }
+func (b *Broker) Given(group domain.GroupRef, from, to uint64) []Run { return nil }
 
 // ConsumerFigures has the statistics of a JetStream consumer of version 0.1.0.
 //
@@ -31,4 +31,4 @@ type ConsumerFigures struct {
 // Settled does nothing.
 //
 // Deprecated: the queue coordinator records acknowledgements, so nodes no longer notify each other.
-func (b *Broker) Settled(group dms.GroupRef, gen uint32, sequences []uint64) {}
+func (b *Broker) Settled(group domain.GroupRef, gen uint32, sequences []uint64) {}

@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 )
 
 // awaitDurables waits until JetStream lists exactly one durable consumer for each group, each with the given
 // acknowledgement floor.
-func (f fixture) awaitDurables(t *testing.T, floor uint64, groups ...dms.GroupRef) {
+func (f fixture) awaitDurables(t *testing.T, floor uint64, groups ...domain.GroupRef) {
 	t.Helper()
 	s, _ := f.opened(t)
 	want := make(map[string]uint64)
@@ -41,20 +41,20 @@ func (f fixture) awaitDurables(t *testing.T, floor uint64, groups ...dms.GroupRe
 
 func TestEachActiveGroupHasOneDurableConsumer(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		f := newFixture(t, dms.NewQueue{Mode: mode})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		f := newFixture(t, domain.NewQueue{Mode: mode})
 		sqs, err := f.b.MakeSQSGroup(t.Context(), f.queue)
 		if err != nil {
 			t.Fatal(err)
 		}
-		groups := []dms.GroupRef{f.group, {QueueRef: f.queue, Group: sqs}}
+		groups := []domain.GroupRef{f.group, {QueueRef: f.queue, Group: sqs}}
 		f.awaitDurables(t, 0)
 		var floor uint64
 		for range 3 {
 			send(t, f.b, f.queue, "a")
 			for _, g := range groups {
 				got := receiveExactly(t, f.b, g, 1)
-				acknowledge(t, f.b, g, dms.Live, acks(got, true), 1)
+				acknowledge(t, f.b, g, domain.Live, acks(got, true), 1)
 			}
 			floor++
 			f.awaitDurables(t, floor, groups...)

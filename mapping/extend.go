@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
@@ -12,9 +12,9 @@ import (
 
 // Extend sets new visibility timeouts, counted from now, and returns a new receipt handle for each delivery. The old
 // handles keep their original expiry. Nothing is extended if any handle is invalid, or if a message would be in flight
-// for longer than dms.MaxHold in total.
-func (b *Broker) Extend(ctx context.Context, ref dms.GroupRef, kind dms.Kind, wanted []dms.Extend) ([]dms.Handle, error) {
-	handles := make([]dms.Handle, len(wanted))
+// for longer than domain.MaxHold in total.
+func (b *Broker) Extend(ctx context.Context, ref domain.GroupRef, kind domain.Kind, wanted []domain.Extend) ([]domain.Handle, error) {
+	handles := make([]domain.Handle, len(wanted))
 	err := b.withGroup(ctx, ref, func(s *session, q *project.Queue) error {
 		if len(wanted) == 0 {
 			return s.CheckExists(ctx, ref.Queue)
@@ -40,10 +40,10 @@ func (b *Broker) Extend(ctx context.Context, ref dms.GroupRef, kind dms.Kind, wa
 }
 
 // prepareExtensions decrypts the receipt handles and sets each entry's new visibility deadline.
-func (b *Broker) prepareExtensions(ref dms.GroupRef, kind dms.Kind, wanted []dms.Extend, now time.Time) ([]*ackEntry, error) {
-	acks := make([]dms.Ack, len(wanted))
+func (b *Broker) prepareExtensions(ref domain.GroupRef, kind domain.Kind, wanted []domain.Extend, now time.Time) ([]*ackEntry, error) {
+	acks := make([]domain.Ack, len(wanted))
 	for i, w := range wanted {
-		if w.AckWait < 0 || w.AckWait > dms.MaxHold {
+		if w.AckWait < 0 || w.AckWait > domain.MaxHold {
 			return nil, &errcode.Error{Code: errcode.BadAckWait, At: errcode.MessageAt(i)}
 		}
 		acks[i].Handle = w.Handle
@@ -59,7 +59,7 @@ func (b *Broker) prepareExtensions(ref dms.GroupRef, kind dms.Kind, wanted []dms
 }
 
 // extend sends the entries' new visibility deadlines to the queue coordinator.
-func (s *session) extend(ctx context.Context, q *project.Queue, ref dms.GroupRef, all []*ackEntry) error {
+func (s *session) extend(ctx context.Context, q *project.Queue, ref domain.GroupRef, all []*ackEntry) error {
 	x := home.ExtendRequest{Group: ref.Group, Kind: all[0].Kind, All: settlementOf(all)}
 	for i, e := range all {
 		x.Until = append(x.Until, e.Deadline.UnixMilli())

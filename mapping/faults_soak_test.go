@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/seal"
@@ -37,7 +37,7 @@ func TestPollFailsWithoutAQuorum(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer b.Close(t.Context()) //nolint:errcheck // before the cluster ends
-	queue, group := newQueue(t, b, p, dms.NewQueue{})
+	queue, group := newQueue(t, b, p, domain.NewQueue{})
 	receive(t, b, group, live(1, time.Second))
 	send(t, b, queue, "a")
 	c.Kill(1)
@@ -57,14 +57,14 @@ func TestPollFailsWithoutAQuorum(t *testing.T) {
 // Delayed messages come due, fail, are dead-lettered, and are redriven to their queue, which deletes settled messages.
 // None is ever acknowledged, so every backup must contain them all. The test is CPU-bound, so it is not parallel.
 func TestABackupMissesNothingThatMoves(t *testing.T) {
-	f := newFixture(t, dms.NewQueue{Mode: dms.Normal, MaxConsumeCount: 1, Keep: dms.KeepUnread})
+	f := newFixture(t, domain.NewQueue{Mode: domain.Normal, MaxConsumeCount: 1, Keep: domain.KeepUnread})
 	const n = 300
 	want := make(map[string]bool)
 	for i := range n {
 		body := fmt.Sprint("m", i)
 		want[string(payload(body))] = true
-		m := dms.Message{Payload: payload(body), Delay: time.Duration(i%5) * 700 * time.Millisecond}
-		if sent, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{m}}); err != nil || sent[0].Err != nil {
+		m := domain.Message{Payload: payload(body), Delay: time.Duration(i%5) * 700 * time.Millisecond}
+		if sent, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{m}}); err != nil || sent[0].Err != nil {
 			t.Fatal(err, sent)
 		}
 	}
@@ -80,15 +80,15 @@ func TestABackupMissesNothingThatMoves(t *testing.T) {
 					continue
 				}
 				failed := make([]bool, len(batch.Deliveries))
-				_, _ = f.b.AcknowledgeEach(ctx, f.group, dms.Live, acks(batch.Deliveries, failed...)) // after an error, the messages are redelivered
+				_, _ = f.b.AcknowledgeEach(ctx, f.group, domain.Live, acks(batch.Deliveries, failed...)) // after an error, the messages are redelivered
 			}
 		})
 	}
 	var redriven atomic.Int64
 	work.Go(func() {
 		for ctx.Err() == nil {
-			job, err := f.b.Redrive(ctx, f.group, dms.Redrive{Target: dms.ToQueue})
-			for err == nil && job.State == dms.JobRunning && jsclient.Sleep(ctx, 20*time.Millisecond) {
+			job, err := f.b.Redrive(ctx, f.group, domain.Redrive{Target: domain.ToQueue})
+			for err == nil && job.State == domain.JobRunning && jsclient.Sleep(ctx, 20*time.Millisecond) {
 				job, err = f.b.Job(ctx, f.queue, job.ID)
 			}
 			if err == nil {
@@ -123,7 +123,7 @@ func TestABackupMissesNothingThatMoves(t *testing.T) {
 // meanwhile.
 func TestADeadLetterThatIsHalfMovedIsNotConsumed(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{MaxConsumeCount: 1})
+	f := newFixture(t, domain.NewQueue{MaxConsumeCount: 1})
 	send(t, f.b, f.queue, "a")
 	deadLetterNext(t, f.b, f.group, 1)
 	s, _ := f.opened(t)
@@ -132,7 +132,7 @@ func TestADeadLetterThatIsHalfMovedIsNotConsumed(t *testing.T) {
 	if _, err := s.JS.UpdateStream(testkit.Context(t), store); err != nil {
 		t.Fatal(err)
 	}
-	job, err := f.b.Redrive(t.Context(), f.group, dms.Redrive{Target: dms.ToQueue})
+	job, err := f.b.Redrive(t.Context(), f.group, domain.Redrive{Target: domain.ToQueue})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -140,7 +140,7 @@ func TestADeadLetterThatIsHalfMovedIsNotConsumed(t *testing.T) {
 	if got := bodies(moved); !slices.Equal(got, []string{"a"}) {
 		t.Fatalf("at the target are %v", got)
 	}
-	acknowledge(t, f.b, f.group, dms.Live, acks(moved), 1) // otherwise the message would be dead-lettered again
+	acknowledge(t, f.b, f.group, domain.Live, acks(moved), 1) // otherwise the message would be dead-lettered again
 	if ds := receive(t, f.b, f.group, dead(1, jobStep+2*time.Second)); len(ds) > 0 {
 		t.Errorf("%v came as a dead letter, too", bodies(ds))
 	}
@@ -159,19 +159,19 @@ func TestADeadLetterThatIsHalfMovedIsNotConsumed(t *testing.T) {
 
 func TestPushUnblocksKeysThatAllBeginWithABadMessage(t *testing.T) {
 	ps := newPushing(t)
-	h, source := newHook(t, rejectBad), ps.queue("source", dms.FIFO)
-	r := h.target(dms.HTTPTarget{MaxAttempts: 12, Concurrency: 4})
-	r.Delivery.Retry = dms.Backoff{Min: time.Second, Max: time.Second}
+	h, source := newHook(t, rejectBad), ps.queue("source", domain.FIFO)
+	r := h.target(domain.HTTPTarget{MaxAttempts: 12, Concurrency: 4})
+	r.Delivery.Retry = domain.Backoff{Min: time.Second, Max: time.Second}
 	g := ps.group(source, "g", r)
 	const keys = 8
 	for _, body := range []string{"bad", "good"} {
 		for key := range keys {
-			_, err := ps.b.Send(t.Context(), source, dms.Send{Messages: []dms.Message{{Payload: payload(body), GroupKey: fmt.Sprint(key)}}})
+			_, err := ps.b.Send(t.Context(), source, domain.Send{Messages: []domain.Message{{Payload: payload(body), GroupKey: fmt.Sprint(key)}}})
 			ps.check(err)
 		}
 	}
 	for unblocked := range int64(keys) {
-		ps.await(g, func(g dms.Group) bool { return g.TargetStatus.Delivered > unblocked })
+		ps.await(g, func(g domain.Group) bool { return g.TargetStatus.Delivered > unblocked })
 	}
 	ps.awaitSettled(g, keys)
 }

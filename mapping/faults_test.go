@@ -14,7 +14,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
@@ -23,7 +23,7 @@ import (
 )
 
 // shortly returns a receive request with a visibility timeout of one second.
-func shortly(most int) dms.Receive {
+func shortly(most int) domain.Receive {
 	r := live(most, 20*time.Second)
 	r.AckWait = time.Second
 	return r
@@ -31,8 +31,8 @@ func shortly(most int) dms.Receive {
 
 func TestExpiredHandleIsRejectedAndMessageRedelivered(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		f := newFixture(t, dms.NewQueue{Mode: mode})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		f := newFixture(t, domain.NewQueue{Mode: mode})
 		send(t, f.b, f.queue, "m1", "m2")
 		first := receive(t, f.b, f.group, shortly(10))
 		if d := cmp.Diff([]string{"m1", "m2"}, bodies(first)); d != "" {
@@ -43,20 +43,20 @@ func TestExpiredHandleIsRejectedAndMessageRedelivered(t *testing.T) {
 		if d := cmp.Diff([]string{"m1", "m2"}[:len(second)], bodies(second)); d != "" || len(second) == 0 {
 			t.Fatalf("second delivery (-want +got):\n%s", d)
 		}
-		_, err := f.b.Acknowledge(t.Context(), f.group, dms.Live, acks(first))
+		_, err := f.b.Acknowledge(t.Context(), f.group, domain.Live, acks(first))
 		wantCode(t, err, errcode.HandleInvalid)
-		acknowledge(t, f.b, f.group, dms.Live, acks(second), len(second))
+		acknowledge(t, f.b, f.group, domain.Live, acks(second), len(second))
 	})
 }
 
 func TestTimeoutsDeadLetterWithoutAPoll(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 1})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		f := newFixture(t, domain.NewQueue{Mode: mode, MaxConsumeCount: 1})
 		send(t, f.b, f.queue, "m1")
 		receive(t, f.b, f.group, shortly(1))
 		enginetest.Wait(t, func() string { // a poll for dead letters would itself expire the delivery
-			if len(peekAll(t, f.b, f.queue, dms.Peek{Source: dms.InDead, Limit: 10})) == 0 {
+			if len(peekAll(t, f.b, f.queue, domain.Peek{Source: domain.InDead, Limit: 10})) == 0 {
 				return "the message was not dead-lettered"
 			}
 			return ""
@@ -65,7 +65,7 @@ func TestTimeoutsDeadLetterWithoutAPoll(t *testing.T) {
 		if d := cmp.Diff([]string{"m1"}, bodies(got)); d != "" {
 			t.Fatalf("dead letters (-want +got):\n%s", d)
 		}
-		want := dms.Counters{Produced: 1, Consumed: 1, DeadProduced: 1, DeadAvailable: 1}
+		want := domain.Counters{Produced: 1, Consumed: 1, DeadProduced: 1, DeadAvailable: 1}
 		enginetest.Wait(t, func() string {
 			return cmp.Diff(want, counters(t, f.b, f.group))
 		})
@@ -74,8 +74,8 @@ func TestTimeoutsDeadLetterWithoutAPoll(t *testing.T) {
 
 func TestBatchRespectsDeliverySizeLimit(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 1})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		f := newFixture(t, domain.NewQueue{Mode: mode, MaxConsumeCount: 1})
 		half := strings.Repeat("x", 300_000)
 		send(t, f.b, f.queue, half+"1")
 		send(t, f.b, f.queue, half+"2")
@@ -86,7 +86,7 @@ func TestBatchRespectsDeliverySizeLimit(t *testing.T) {
 			if len(ds) != 1 {
 				t.Fatalf("a batch of %d messages of 300 kB", len(ds))
 			}
-			acknowledge(t, f.b, f.group, dms.Live, acks(ds), 1)
+			acknowledge(t, f.b, f.group, domain.Live, acks(ds), 1)
 			seen++
 		}
 		if c := counters(t, f.b, f.group); c.DeadProduced != 0 {
@@ -97,7 +97,7 @@ func TestBatchRespectsDeliverySizeLimit(t *testing.T) {
 
 // sendWithRetries retries an idempotent send after transient errors. On a busy machine, an election can outlast the
 // request timeout.
-func sendWithRetries(t *testing.T, b *Broker, ref dms.QueueRef, req dms.Send) {
+func sendWithRetries(t *testing.T, b *Broker, ref domain.QueueRef, req domain.Send) {
 	t.Helper()
 	end := time.Now().Add(time.Minute)
 	for {
@@ -116,17 +116,17 @@ func sendWithRetries(t *testing.T, b *Broker, ref dms.QueueRef, req dms.Send) {
 
 func TestSendsSurviveLeaderChanges(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		f := newFixture(t, dms.NewQueue{Mode: mode})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		f := newFixture(t, domain.NewQueue{Mode: mode})
 		var want []string
 		for i := range 40 {
 			if i%8 == 4 {
 				cluster.StepDown(t, f.p.ID, layout.StreamName(f.queue.Queue))
 			}
-			req := dms.Send{Key: fmt.Sprint("batch ", i)}
+			req := domain.Send{Key: fmt.Sprint("batch ", i)}
 			for j := range 5 {
 				body := fmt.Sprintf("m%03d", 5*i+j)
-				req.Messages = append(req.Messages, dms.Message{Payload: payload(body)})
+				req.Messages = append(req.Messages, domain.Message{Payload: payload(body)})
 				want = append(want, body)
 			}
 			sendWithRetries(t, f.b, f.queue, req)
@@ -139,15 +139,15 @@ func TestSendsSurviveLeaderChanges(t *testing.T) {
 				t.Fatalf("%d of %d messages arrived", len(seen), len(want))
 			}
 			for _, body := range bodies(ds) {
-				if seen[body] && mode == dms.FIFO {
+				if seen[body] && mode == domain.FIFO {
 					t.Errorf("%s came twice", body)
 				}
 				seen[body] = true
 				order = append(order, body)
 			}
-			acknowledge(t, f.b, f.group, dms.Live, acks(ds), len(ds))
+			acknowledge(t, f.b, f.group, domain.Live, acks(ds), len(ds))
 		}
-		if mode == dms.FIFO {
+		if mode == domain.FIFO {
 			if d := cmp.Diff(want, order); d != "" {
 				t.Errorf("order (-want +got):\n%s", d)
 			}
@@ -165,11 +165,11 @@ func TestFullProjectRejectsSendsAndStillDelivers(t *testing.T) {
 	cluster.Provision(t, p)
 	fillAuditTrail(t, p) // the audit trail exceeds the quota, but is exempt from it
 	b := newBroker(t, p, 0, 1)
-	queue, group := newQueue(t, b, p, dms.NewQueue{Mode: dms.FIFO, MaxConsumeCount: 1})
+	queue, group := newQueue(t, b, p, domain.NewQueue{Mode: domain.FIFO, MaxConsumeCount: 1})
 	big := strings.Repeat("x", 200_000)
 	stored := 0
 	for range 100 {
-		_, err := b.Send(t.Context(), queue, dms.Send{Messages: []dms.Message{{Payload: payload(big)}}})
+		_, err := b.Send(t.Context(), queue, domain.Send{Messages: []domain.Message{{Payload: payload(big)}}})
 		if project.Has(err, errcode.QuotaExceeded) {
 			break
 		}
@@ -182,7 +182,7 @@ func TestFullProjectRejectsSendsAndStillDelivers(t *testing.T) {
 		t.Errorf("%d messages of 200 kB fitted in 2 MiB", stored)
 	}
 	ds := receiveExactly(t, b, group, 2)
-	acknowledge(t, b, group, dms.Live, acks(ds, true, false), 1) // the failure also writes a dead letter
+	acknowledge(t, b, group, domain.Live, acks(ds, true, false), 1) // the failure also writes a dead letter
 	if got := receive(t, b, group, dead(1, 5*time.Second)); len(got) != 1 {
 		t.Errorf("%d dead letters, want 1", len(got))
 	}
@@ -218,8 +218,8 @@ func wantAt(t testing.TB, err error, code errcode.Code, at string) {
 
 func TestRejectedSendNamesTheOversizedMessage(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{})
-	_, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{
+	f := newFixture(t, domain.NewQueue{})
+	_, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{
 		{Payload: payload("m")}, {Payload: payload("m")}, {Payload: payload(strings.Repeat(" ", layout.LargestPayload))},
 	}})
 	wantAt(t, err, errcode.MessageTooBig, "message 3")
@@ -227,22 +227,22 @@ func TestRejectedSendNamesTheOversizedMessage(t *testing.T) {
 
 func TestTagSetAboveTheLimitIsRejected(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{})
+	f := newFixture(t, domain.NewQueue{})
 	for i := 0; i < layout.MaxLabelSets; i += 10 {
-		var req dms.Send
+		var req domain.Send
 		for j := range 10 {
-			req.Messages = append(req.Messages, dms.Message{Payload: payload("m"), Labels: []string{fmt.Sprintf("l%d", i+j)}})
+			req.Messages = append(req.Messages, domain.Message{Payload: payload("m"), Labels: []string{fmt.Sprintf("l%d", i+j)}})
 		}
 		if _, err := f.b.Send(t.Context(), f.queue, req); err != nil {
 			t.Fatal(err)
 		}
 	}
 	one := func(label string) error {
-		_, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{{Payload: payload("m"), Labels: []string{label}}}})
+		_, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{{Payload: payload("m"), Labels: []string{label}}}})
 		return err
 	}
 	wantCode(t, one("new"), errcode.BadLabel)
-	_, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{
+	_, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{
 		{Payload: payload("m"), Labels: []string{"l7"}}, {Payload: payload("m"), Labels: []string{"new"}},
 	}})
 	wantAt(t, err, errcode.BadLabel, "message 2")
@@ -253,9 +253,9 @@ func TestTagSetAboveTheLimitIsRejected(t *testing.T) {
 
 func TestIdempotencyKeyDeduplicatesRetries(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		a, b, queue, group := twoNodes(t, dms.NewQueue{Mode: mode})
-		req := dms.Send{Key: "payment 17", Messages: []dms.Message{{Payload: payload("m1")}, {Payload: payload("m2")}, {Payload: payload("m3")}}}
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		a, b, queue, group := twoNodes(t, domain.NewQueue{Mode: mode})
+		req := domain.Send{Key: "payment 17", Messages: []domain.Message{{Payload: payload("m1")}, {Payload: payload("m2")}, {Payload: payload("m3")}}}
 		first, err := a.Send(t.Context(), queue, req)
 		if err != nil {
 			t.Fatal(err)
@@ -278,15 +278,15 @@ func TestIdempotencyKeyDeduplicatesRetries(t *testing.T) {
 // A client retries on a second node while the first node is still processing the request.
 func TestConcurrentRetryIsStoredOnce(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		a, b, queue, group := twoNodes(t, dms.NewQueue{Mode: mode})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		a, b, queue, group := twoNodes(t, domain.NewQueue{Mode: mode})
 		const rounds, each = 20, 3
 		for i := range rounds {
-			req := dms.Send{Key: fmt.Sprint("payment ", i)}
+			req := domain.Send{Key: fmt.Sprint("payment ", i)}
 			for j := range each {
-				req.Messages = append(req.Messages, dms.Message{Payload: payload(fmt.Sprint("m", j))})
+				req.Messages = append(req.Messages, domain.Message{Payload: payload(fmt.Sprint("m", j))})
 			}
-			var sent [2][]dms.Sent
+			var sent [2][]domain.Sent
 			var errs [2]error
 			var both sync.WaitGroup
 			for k, node := range []*Broker{a, b} {
@@ -331,15 +331,15 @@ func (unreachableTenants) Connect(context.Context, tenancy.ProjectID) (*nats.Con
 
 func TestLastFailureIsDeadLetteredBeforeTheResponse(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 1})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		f := newFixture(t, domain.NewQueue{Mode: mode, MaxConsumeCount: 1})
 		for range 8 {
 			send(t, f.b, f.queue, "a", "b", "c")
 		}
 		req := live(4, 10*time.Second)
 		req.AckWait = 300 * time.Second
 		ds := receive(t, f.b, f.group, req)
-		acknowledge(t, f.b, f.group, dms.Live, acks(ds[:1], false), 0)
+		acknowledge(t, f.b, f.group, domain.Live, acks(ds[:1], false), 0)
 		if c := counters(t, f.b, f.group); c.DeadProduced != 1 || c.DeadAvailable != 1 {
 			t.Errorf("after the answer: %+v, want one dead letter", c)
 		}
@@ -348,7 +348,7 @@ func TestLastFailureIsDeadLetteredBeforeTheResponse(t *testing.T) {
 
 func TestAnEarlierTimeoutIsNotOverlookedForALaterOne(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{MaxConsumeCount: 1})
+	f := newFixture(t, domain.NewQueue{MaxConsumeCount: 1})
 	send(t, f.b, f.queue, "patient", "hasty")
 	req := live(1, 10*time.Second)
 	req.AckWait = 300 * time.Second

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/cores"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/storage/jsclient"
@@ -21,7 +21,7 @@ func TestFiltersOfAProjectUseAtMostHalfOfTheCores(t *testing.T) {
 	t.Parallel()
 	const subscriptions = 12
 	ps := newPubSub(t)
-	topic, to := ps.create(newTopic("t")), ps.queue("to", dms.Normal)
+	topic, to := ps.create(newTopic("t")), ps.queue("to", domain.Normal)
 	for i := range subscriptions {
 		ps.group(topic, fmt.Sprint("g", i), subscribing("to", "wanted"))
 	}
@@ -39,7 +39,7 @@ func TestFiltersOfAProjectUseAtMostHalfOfTheCores(t *testing.T) {
 
 func TestSlowFilterDeliversItsBatchInParts(t *testing.T) {
 	t.Parallel()
-	for name, mode := range map[string]dms.Mode{"t": dms.Normal, "t.fifo": dms.FIFO} {
+	for name, mode := range map[string]domain.Mode{"t": domain.Normal, "t.fifo": domain.FIFO} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			ps := newPubSub(t)
@@ -81,9 +81,9 @@ func TestPolledGroupGetsEveryMatchWhileOtherFiltersAreSlow(t *testing.T) {
 	// poll's timeout.
 	const digits = "[0,1,2,3,4,5,6,7]"
 	costly := strings.Repeat(digits+".all(x, ", 4) + "x >= 0))))"
-	q, all := ps.queue("q", dms.FIFO), series("m", 100)
-	g := ps.group(q, "g", dms.Routing{Filter: costly + " && sequence % 2 == 1"})
-	for part := range slices.Chunk(all, dms.MaxBatch) {
+	q, all := ps.queue("q", domain.FIFO), series("m", 100)
+	g := ps.group(q, "g", domain.Routing{Filter: costly + " && sequence % 2 == 1"})
+	for part := range slices.Chunk(all, domain.MaxBatch) {
 		send(t, ps.b, q, part...)
 		send(t, ps.b, topic, part...)
 	}
@@ -91,7 +91,7 @@ func TestPolledGroupGetsEveryMatchWhileOtherFiltersAreSlow(t *testing.T) {
 	testkit.Eventually(t, func() (string, bool) {
 		ctx, cancel := context.WithTimeout(t.Context(), 13*time.Second) // the API's deadline for this poll
 		defer cancel()
-		batch, err := ps.b.Receive(ctx, g, live(dms.MaxBulkReceive, time.Second))
+		batch, err := ps.b.Receive(ctx, g, live(domain.MaxBulkReceive, time.Second))
 		ps.check(err)
 		got := batch.Deliveries
 		for _, body := range bodies(got) {
@@ -102,7 +102,7 @@ func TestPolledGroupGetsEveryMatchWhileOtherFiltersAreSlow(t *testing.T) {
 		}
 		if len(got) > 0 {
 			ps.beforeMatch.Store(nil)
-			acknowledge(t, ps.b, g, dms.Live, acks(got), len(got))
+			acknowledge(t, ps.b, g, domain.Live, acks(got), len(got))
 		}
 		return fmt.Sprint("next message: ", next), next == len(all)
 	})

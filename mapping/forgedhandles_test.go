@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
@@ -20,22 +20,22 @@ import (
 func TestTenThousandForgedHandlesHaveNoEffect(t *testing.T) {
 	t.Parallel()
 	const forgeries = 10_000
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 5})
-		other := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 5})
-		sibling, siblings := newQueue(t, f.b, f.p, dms.NewQueue{Name: "sibling", Mode: mode})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		f := newFixture(t, domain.NewQueue{Mode: mode, MaxConsumeCount: 5})
+		other := newFixture(t, domain.NewQueue{Mode: mode, MaxConsumeCount: 5})
+		sibling, siblings := newQueue(t, f.b, f.p, domain.NewQueue{Name: "sibling", Mode: mode})
 		for _, q := range []struct {
 			b   *Broker
-			ref dms.QueueRef
+			ref domain.QueueRef
 		}{{f.b, f.queue}, {other.b, other.queue}, {f.b, sibling}} {
 			send(t, q.b, q.ref, "m1", "m2")
 		}
 		good := receiveExactly(t, f.b, f.group, 2)
 		before := counters(t, f.b, f.group)
-		try := func(h dms.Handle, want errcode.Code) {
+		try := func(h domain.Handle, want errcode.Code) {
 			t.Helper()
 			for _, success := range []bool{true, false} {
-				_, err := f.b.Acknowledge(t.Context(), f.group, dms.Live, []dms.Ack{{Handle: h, Success: success}})
+				_, err := f.b.Acknowledge(t.Context(), f.group, domain.Live, []domain.Ack{{Handle: h, Success: success}})
 				if !project.Has(err, want) {
 					t.Fatalf("acknowledging %q, success %t, answers %v, want %s", h, success, err, want)
 				}
@@ -53,7 +53,7 @@ func TestTenThousandForgedHandlesHaveNoEffect(t *testing.T) {
 		n := 0
 		for bit := range 8 * len(sealed) {
 			sealed[bit/8] ^= 1 << (bit % 8)
-			try(dms.Handle(base64.RawURLEncoding.EncodeToString(sealed)), errcode.HandleInvalid)
+			try(domain.Handle(base64.RawURLEncoding.EncodeToString(sealed)), errcode.HandleInvalid)
 			sealed[bit/8] ^= 1 << (bit % 8)
 			n++
 		}
@@ -66,7 +66,7 @@ func TestTenThousandForgedHandlesHaveNoEffect(t *testing.T) {
 		for ; n < forgeries; n++ {
 			rand.Read(random)
 			random[0], random[1] = sealed[0], sealed[1] // keep a valid version and key ID
-			try(dms.Handle(base64.RawURLEncoding.EncodeToString(random)), errcode.HandleInvalid)
+			try(domain.Handle(base64.RawURLEncoding.EncodeToString(random)), errcode.HandleInvalid)
 		}
 		open, err := f.b.sealer.Open(f.p.ID, good[0].Handle)
 		if err != nil {
@@ -76,7 +76,7 @@ func TestTenThousandForgedHandlesHaveNoEffect(t *testing.T) {
 		expired.Deadline = time.Now().Add(-time.Millisecond)
 		try(f.b.sealer.Seal(expired), errcode.HandleInvalid)
 		kind := open
-		kind.Kind = dms.Dead
+		kind.Kind = domain.Dead
 		try(f.b.sealer.Seal(kind), errcode.HandleOfOtherKind)
 		rotated, err := seal.New([]seal.Key{{ID: 1, Secret: [32]byte{9}}})
 		if err != nil {
@@ -88,12 +88,12 @@ func TestTenThousandForgedHandlesHaveNoEffect(t *testing.T) {
 			t.Errorf("counters after the forgeries (-want +got):\n%s", d)
 		}
 		// One invalid receipt handle fails the whole call.
-		mixed := append(acks(good), dms.Ack{Handle: foreign[1].Handle, Success: true})
-		_, err = f.b.Acknowledge(t.Context(), f.group, dms.Live, mixed)
+		mixed := append(acks(good), domain.Ack{Handle: foreign[1].Handle, Success: true})
+		_, err = f.b.Acknowledge(t.Context(), f.group, domain.Live, mixed)
 		wantCode(t, err, errcode.HandleInvalid)
 		if d := cmp.Diff(before, counters(t, f.b, f.group)); d != "" {
 			t.Errorf("counters after a mixed call (-want +got):\n%s", d)
 		}
-		acknowledge(t, f.b, f.group, dms.Live, acks(good), 2)
+		acknowledge(t, f.b, f.group, domain.Live, acks(good), 2)
 	})
 }

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
 )
@@ -19,7 +19,7 @@ func freezable(b *Broker) *atomic.Bool {
 
 func TestFrozenProjectIsNotResealed(t *testing.T) {
 	ps := newPushing(t)
-	ps.group(ps.queue("source", dms.Normal), "g", newHook(t, nil).target(dms.HTTPTarget{}))
+	ps.group(ps.queue("source", domain.Normal), "g", newHook(t, nil).target(domain.HTTPTarget{}))
 	ps.useKeys(2, 1)
 	ps.restart()
 	frozen := freezable(ps.b)
@@ -39,7 +39,7 @@ func TestFrozenProjectIsOnlyRead(t *testing.T) {
 	p := newProject(t)
 	b := newBroker(t, p, 0, 1)
 	frozen := freezable(b)
-	queue, _ := newQueue(t, b, p, dms.NewQueue{Name: "orders"})
+	queue, _ := newQueue(t, b, p, domain.NewQueue{Name: "orders"})
 
 	frozen.Store(true)
 	if err := b.DrainProject(t.Context(), p.ID); err != nil {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/seal"
@@ -28,13 +28,13 @@ func TestFullClusterRejectsNewQueues(t *testing.T) {
 	}
 	defer b.Close(t.Context()) //nolint:errcheck // before the cluster ends
 
-	queue, first := newQueue(t, b, p, dms.NewQueue{})
+	queue, first := newQueue(t, b, p, domain.NewQueue{})
 	send(t, b, queue, "a", "b")
-	acknowledge(t, b, first, dms.Live, acks(receiveExactly(t, b, first, 1)), 1)
-	var others []dms.QueueRef
+	acknowledge(t, b, first, domain.Live, acks(receiveExactly(t, b, first, 1)), 1)
+	var others []domain.QueueRef
 	for err == nil {
-		var q dms.Queue
-		if q, err = b.CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: fmt.Sprint("q", len(others)), Mode: dms.Normal}); err == nil {
+		var q domain.Queue
+		if q, err = b.CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: fmt.Sprint("q", len(others)), Mode: domain.Normal}); err == nil {
 			others = append(others, q.Ref)
 		}
 	}
@@ -66,15 +66,15 @@ func TestFullClusterRejectsNewQueues(t *testing.T) {
 		return err
 	}
 	delayed := func() error {
-		_, err := b.Send(t.Context(), queue, dms.Send{Messages: []dms.Message{{Payload: payload("later"), Delay: time.Hour}}})
+		_, err := b.Send(t.Context(), queue, domain.Send{Messages: []domain.Message{{Payload: payload("later"), Delay: time.Hour}}})
 		return err
 	}
 	refused("a queue", func() error {
-		_, err := b.CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: "more", Mode: dms.FIFO})
+		_, err := b.CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: "more", Mode: domain.FIFO})
 		return err
 	})
 	refused("a queue with dead letters", func() error {
-		_, err := b.CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: "more", Mode: dms.FIFO, MaxConsumeCount: 1})
+		_, err := b.CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: "more", Mode: domain.FIFO, MaxConsumeCount: 1})
 		return err
 	})
 	refused("the first delayed message", delayed)
@@ -83,7 +83,7 @@ func TestFullClusterRejectsNewQueues(t *testing.T) {
 	if err := consume(); err != nil {
 		t.Errorf("the first consume of a group: %v", err)
 	}
-	if _, err := b.MoveGroup(t.Context(), first, dms.Position{To: dms.AtBegin}, false); err != nil {
+	if _, err := b.MoveGroup(t.Context(), first, domain.Position{To: domain.AtBegin}, false); err != nil {
 		t.Errorf("move: %v", err)
 	}
 	receiveExactly(t, b, first, 2)

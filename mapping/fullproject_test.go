@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
@@ -29,7 +29,7 @@ func projectWithQuota(t testing.TB, quota int64) tenancy.Project {
 	return p
 }
 
-func addGroup(t testing.TB, b *Broker, queue dms.QueueRef, name string) dms.GroupRef {
+func addGroup(t testing.TB, b *Broker, queue domain.QueueRef, name string) domain.GroupRef {
 	t.Helper()
 	made, err := b.CreateGroups(t.Context(), queue, []string{name})
 	if err != nil {
@@ -39,10 +39,10 @@ func addGroup(t testing.TB, b *Broker, queue dms.QueueRef, name string) dms.Grou
 }
 
 // sendWhenThereIsRoom retries a send that the quota rejects.
-func sendWhenThereIsRoom(t testing.TB, b *Broker, queue dms.QueueRef, m dms.Message) {
+func sendWhenThereIsRoom(t testing.TB, b *Broker, queue domain.QueueRef, m domain.Message) {
 	t.Helper()
 	enginetest.Wait(t, func() string {
-		sent, err := b.Send(t.Context(), queue, dms.Send{Messages: []dms.Message{m}})
+		sent, err := b.Send(t.Context(), queue, domain.Send{Messages: []domain.Message{m}})
 		if project.NoSpace(err) {
 			return err.Error()
 		}
@@ -58,11 +58,11 @@ func TestDeadLettersLeaveRoomToConsumePurgeAndRedrive(t *testing.T) {
 	const quota, messages = 4 << 20, 6
 	p := projectWithQuota(t, quota)
 	b := newBroker(t, p, 0, 1)
-	healthy, readers := newQueue(t, b, p, dms.NewQueue{Name: "healthy"})
+	healthy, readers := newQueue(t, b, p, domain.NewQueue{Name: "healthy"})
 	send(t, b, healthy, "a")
-	queue, first := newQueue(t, b, p, dms.NewQueue{MaxConsumeCount: 1})
+	queue, first := newQueue(t, b, p, domain.NewQueue{MaxConsumeCount: 1})
 	for range messages {
-		sendWhenThereIsRoom(t, b, queue, dms.Message{Payload: payload(largeBody)})
+		sendWhenThereIsRoom(t, b, queue, domain.Message{Payload: payload(largeBody)})
 	}
 	s, _ := (&fixture{b: b, p: p, queue: queue}).opened(t)
 	deadLetterNext(t, b, first, 2)
@@ -89,17 +89,17 @@ func TestDeadLettersLeaveRoomToConsumePurgeAndRedrive(t *testing.T) {
 		t.Errorf("a message without room for its dead letter must stay in the queue: %+v", c)
 	}
 
-	acknowledge(t, b, readers, dms.Live, acks(receiveExactly(t, b, readers, 1)), 1)
-	acknowledge(t, b, first, dms.Dead, acks(receive(t, b, first, dead(1, time.Minute))), 1)
-	job, err := b.Redrive(t.Context(), first, dms.Redrive{Target: dms.ToOther, Other: healthy.Queue, Stop: true})
+	acknowledge(t, b, readers, domain.Live, acks(receiveExactly(t, b, readers, 1)), 1)
+	acknowledge(t, b, first, domain.Dead, acks(receive(t, b, first, dead(1, time.Minute))), 1)
+	job, err := b.Redrive(t.Context(), first, domain.Redrive{Target: domain.ToOther, Other: healthy.Queue, Stop: true})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if job = finished(t, b, first, job.ID); job.State != dms.JobDone || job.Moved != 1 {
+	if job = finished(t, b, first, job.ID); job.State != domain.JobDone || job.Moved != 1 {
 		t.Errorf("redrive in a full project: %+v", job)
 	}
 	awaitQuotaError(t, b, healthy, `dead letters use the most space and the oldest belong to queue "orders", consumer group "readers"`)
-	if _, err := b.Purge(t.Context(), queue, dms.Purge{Source: dms.InDead, Group: filler.Group}); err != nil {
+	if _, err := b.Purge(t.Context(), queue, domain.Purge{Source: domain.InDead, Group: filler.Group}); err != nil {
 		t.Fatal(err)
 	}
 	if got := receive(t, b, first, dead(1, time.Minute)); len(got) != 1 {
@@ -108,10 +108,10 @@ func TestDeadLettersLeaveRoomToConsumePurgeAndRedrive(t *testing.T) {
 }
 
 // awaitQuotaError sends until the quota rejects a message with the given text.
-func awaitQuotaError(t testing.TB, b *Broker, queue dms.QueueRef, want string) {
+func awaitQuotaError(t testing.TB, b *Broker, queue domain.QueueRef, want string) {
 	t.Helper()
 	enginetest.Wait(t, func() string {
-		_, err := b.Send(t.Context(), queue, dms.Send{Messages: []dms.Message{{Payload: payload(largeBody)}}})
+		_, err := b.Send(t.Context(), queue, domain.Send{Messages: []domain.Message{{Payload: payload(largeBody)}}})
 		if !project.Has(err, errcode.QuotaExceeded) || !strings.Contains(err.Error(), want) {
 			return fmt.Sprintf("error is %v, want %s", err, want)
 		}
@@ -123,17 +123,17 @@ func TestAQuotaErrorNamesTheQueueAndGroupToCallersWhoMaySeeThem(t *testing.T) {
 	t.Parallel()
 	p := projectWithQuota(t, 2<<20)
 	b := newBroker(t, p, 0, 1)
-	other, _ := newQueue(t, b, p, dms.NewQueue{Name: "other"})
-	queue, group := newQueue(t, b, p, dms.NewQueue{Keep: dms.KeepUnread})
+	other, _ := newQueue(t, b, p, domain.NewQueue{Name: "other"})
+	queue, group := newQueue(t, b, p, domain.NewQueue{Keep: domain.KeepUnread})
 	addGroup(t, b, queue, "idle")
 	send(t, b, queue, "a")
-	acknowledge(t, b, group, dms.Live, acks(receiveExactly(t, b, group, 1)), 1)
+	acknowledge(t, b, group, domain.Live, acks(receiveExactly(t, b, group, 1)), 1)
 	awaitQuotaError(t, b, queue, `queue "orders" uses the most space and its consumer group "idle"`)
 
 	grant := tenancy.Grant{Queues: map[string][]tenancy.Permission{string(other.Queue): {tenancy.Produce}}}
 	ctx := tenancy.NewContext(t.Context(), tenancy.Identity{Grants: map[tenancy.ProjectID]tenancy.Grant{p.ID: grant}})
-	m := dms.Message{Payload: payload(largeBody)}
-	_, err := b.Send(ctx, other, dms.Send{Messages: []dms.Message{m, m, m, m}})
+	m := domain.Message{Payload: payload(largeBody)}
+	_, err := b.Send(ctx, other, domain.Send{Messages: []domain.Message{m, m, m, m}})
 	if !project.Has(err, errcode.QuotaExceeded) || strings.Contains(err.Error(), "orders") {
 		t.Errorf("a caller that is limited to another queue gets: %v", err)
 	}
@@ -141,18 +141,18 @@ func TestAQuotaErrorNamesTheQueueAndGroupToCallersWhoMaySeeThem(t *testing.T) {
 
 func TestSettledRedrivenMessagesFreeTheirSpace(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{MaxConsumeCount: 1})
+	f := newFixture(t, domain.NewQueue{MaxConsumeCount: 1})
 	send(t, f.b, f.queue, "a", "b")
 	deadLetterNext(t, f.b, f.group, 2)
 	s, _ := f.opened(t)
 	awaitStored(t, s, layout.DeadStream, 2)
-	job, err := f.b.Redrive(t.Context(), f.group, dms.Redrive{Target: dms.ToGroup})
+	job, err := f.b.Redrive(t.Context(), f.group, domain.Redrive{Target: domain.ToGroup})
 	if err != nil {
 		t.Fatal(err)
 	}
 	finished(t, f.b, f.group, job.ID)
 	for _, left := range []uint64{1, 0} {
-		acknowledge(t, f.b, f.group, dms.Live, acks(receiveExactly(t, f.b, f.group, 1)), 1)
+		acknowledge(t, f.b, f.group, domain.Live, acks(receiveExactly(t, f.b, f.group, 1)), 1)
 		awaitStored(t, s, layout.DeadStream, left)
 	}
 }
@@ -169,14 +169,14 @@ func TestDeadLettersWaitWhileTheDisksAreFull(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer b.Close(t.Context())
-	queue, group := newQueue(t, b, p, dms.NewQueue{MaxConsumeCount: 1})
+	queue, group := newQueue(t, b, p, domain.NewQueue{MaxConsumeCount: 1})
 	send(t, b, queue, "fails", "succeeds")
 
 	full.Store(true)
-	_, err = b.Send(t.Context(), queue, dms.Send{Messages: []dms.Message{{Payload: payload("a")}}})
+	_, err = b.Send(t.Context(), queue, domain.Send{Messages: []domain.Message{{Payload: payload("a")}}})
 	wantCode(t, err, errcode.Unavailable)
 	deadLetterNext(t, b, group, 1)
-	acknowledge(t, b, group, dms.Live, acks(receiveExactly(t, b, group, 1)), 1)
+	acknowledge(t, b, group, domain.Live, acks(receiveExactly(t, b, group, 1)), 1)
 	if c := counters(t, b, group); c.DeadAvailable != 0 {
 		t.Errorf("a dead letter was stored on full disks: %+v", c)
 	}
@@ -192,14 +192,14 @@ func TestRejectedSendsShareTheReadOfTheUsage(t *testing.T) {
 	t.Parallel()
 	p := projectWithQuota(t, 1<<20)
 	b := newBroker(t, p, 0, 1)
-	queue, _ := newQueue(t, b, p, dms.NewQueue{})
+	queue, _ := newQueue(t, b, p, domain.NewQueue{})
 	send(t, b, queue, largeBody)
 	send(t, b, queue, largeBody)
 	var reads atomic.Int64
 	b.ReclaimSpace = func(context.Context, tenancy.ProjectID) bool { reads.Add(1); return false }
 	began := time.Now()
 	for range 200 {
-		_, err := b.Send(t.Context(), queue, dms.Send{Messages: []dms.Message{{Payload: payload(largeBody)}}})
+		_, err := b.Send(t.Context(), queue, domain.Send{Messages: []domain.Message{{Payload: payload(largeBody)}}})
 		wantCode(t, err, errcode.QuotaExceeded)
 	}
 	if took := time.Since(began); reads.Load() > 2+int64(took/(250*time.Millisecond)) {
@@ -212,11 +212,11 @@ func TestASendGetsNoFinalErrorWhileStorageIsBeingFreed(t *testing.T) {
 	t.Parallel()
 	p := projectWithQuota(t, 1<<20)
 	b := newBroker(t, p, 0, 1)
-	queue, _ := newQueue(t, b, p, dms.NewQueue{})
+	queue, _ := newQueue(t, b, p, domain.NewQueue{})
 	send(t, b, queue, largeBody)
 	send(t, b, queue, largeBody)
 	b.ReclaimSpace = func(context.Context, tenancy.ProjectID) bool { return true }
-	_, err := b.Send(t.Context(), queue, dms.Send{Messages: []dms.Message{{Payload: payload(largeBody)}}})
+	_, err := b.Send(t.Context(), queue, domain.Send{Messages: []domain.Message{{Payload: payload(largeBody)}}})
 	wantCode(t, err, errcode.Unavailable)
 }
 
@@ -225,7 +225,7 @@ func TestAPinnedMessageThatCannotBeFreedGivesTheFinalError(t *testing.T) {
 	t.Parallel()
 	p := projectWithQuota(t, 64<<20)
 	filler := newBroker(t, p, 0, 1)
-	queue, group := newQueue(t, filler, p, dms.NewQueue{Keep: dms.KeepUnread})
+	queue, group := newQueue(t, filler, p, domain.NewQueue{Keep: domain.KeepUnread})
 	for range 72 {
 		send(t, filler, queue, largeBody)
 	}
@@ -235,6 +235,6 @@ func TestAPinnedMessageThatCannotBeFreedGivesTheFinalError(t *testing.T) {
 	p.Limits.StoredBytes = 1 << 20
 	b := newBroker(t, p, 0, 1)
 	held := receive(t, b, group, live(1, time.Hour))
-	acknowledge(t, b, group, dms.Live, acks(receiveExactly(t, b, group, 1)), len(held))
+	acknowledge(t, b, group, domain.Live, acks(receiveExactly(t, b, group, 1)), len(held))
 	awaitQuotaError(t, b, queue, "is exhausted")
 }

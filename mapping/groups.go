@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
@@ -17,8 +17,8 @@ import (
 
 // CreateGroups atomically adds consumer groups to the queue. It writes the queue's metadata record once, however many groups
 // there are.
-func (b *Broker) CreateGroups(ctx context.Context, ref dms.QueueRef, names []string) ([]dms.Group, error) {
-	wanted := make([]dms.NewGroup, len(names))
+func (b *Broker) CreateGroups(ctx context.Context, ref domain.QueueRef, names []string) ([]domain.Group, error) {
+	wanted := make([]domain.NewGroup, len(names))
 	for i, name := range names {
 		wanted[i].Name = name
 	}
@@ -27,9 +27,9 @@ func (b *Broker) CreateGroups(ctx context.Context, ref dms.QueueRef, names []str
 
 // CreateGroupsAt is like CreateGroups, but each consumer group can have a start position, a filter and a target queue or
 // URL.
-func (b *Broker) CreateGroupsAt(ctx context.Context, ref dms.QueueRef, wanted []dms.NewGroup) ([]dms.Group, error) {
+func (b *Broker) CreateGroupsAt(ctx context.Context, ref domain.QueueRef, wanted []domain.NewGroup) ([]domain.Group, error) {
 	for _, w := range wanted {
-		if err := dms.ValidateGroupName(w.Name); err != nil {
+		if err := domain.ValidateGroupName(w.Name); err != nil {
 			return nil, err
 		}
 		if w.Position != nil {
@@ -52,7 +52,7 @@ func (b *Broker) CreateGroupsAt(ctx context.Context, ref dms.QueueRef, wanted []
 	}
 	now := time.Now()
 	made := make([]layout.Group, len(wanted))
-	groups := make([]dms.Group, len(wanted))
+	groups := make([]domain.Group, len(wanted))
 	for i, w := range wanted {
 		made[i] = layout.NewGroup(w.Name, now)
 		if err := s.setRouting(ctx, q, &made[i], w.Routing); err != nil {
@@ -81,7 +81,7 @@ func (b *Broker) CreateGroupsAt(ctx context.Context, ref dms.QueueRef, wanted []
 
 // checkGroupCounts returns an error if a request asks for more consumer groups than the project allows per queue. It
 // ignores existing groups. This cheap check runs before the request compiles filters and looks up targets.
-func checkGroupCounts(wanted []dms.NewGroup, limits tenancy.Limits) error {
+func checkGroupCounts(wanted []domain.NewGroup, limits tenancy.Limits) error {
 	groups := make([]layout.Group, len(wanted))
 	for i, w := range wanted {
 		if groups[i].Name = w.Name; w.Routing.Target != nil {
@@ -92,30 +92,30 @@ func checkGroupCounts(wanted []dms.NewGroup, limits tenancy.Limits) error {
 }
 
 // Groups lists the queue's consumer groups in creation order.
-func (b *Broker) Groups(ctx context.Context, ref dms.QueueRef, view dms.GroupView) (dms.Queue, []dms.Group, error) {
+func (b *Broker) Groups(ctx context.Context, ref domain.QueueRef, view domain.GroupView) (domain.Queue, []domain.Group, error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
-		return dms.Queue{}, nil, err
+		return domain.Queue{}, nil, err
 	}
 	defer release()
 	found, state, err := s.ReadQueue(ctx, ref)
 	if err != nil {
-		return dms.Queue{}, nil, err
+		return domain.Queue{}, nil, err
 	}
 	q, err := s.Queue(ctx, ref.Queue)
 	if err != nil {
-		return dms.Queue{}, nil, err
+		return domain.Queue{}, nil, err
 	}
 	r, err := s.FreshRecord(ctx, q)
 	if err != nil {
-		return dms.Queue{}, nil, err
+		return domain.Queue{}, nil, err
 	}
 	if state, err = s.VisibleState(ctx, q, state); err != nil {
-		return dms.Queue{}, nil, err
+		return domain.Queue{}, nil, err
 	}
 	found.Messages, found.Groups = int64(state.Msgs), len(r.Groups)
 	r.Attributes.Apply(&found)
-	groups := make([]dms.Group, len(r.Groups))
+	groups := make([]domain.Group, len(r.Groups))
 	var report home.RouteReport
 	if view.Counters && r.HasRouting() {
 		report = s.ReportTargets(ctx, q)
@@ -129,7 +129,7 @@ func (b *Broker) Groups(ctx context.Context, ref dms.QueueRef, view dms.GroupVie
 			groups[i].FilterFailure = &failure
 		}
 		if groups[i].Counters, err = s.counters(ctx, q, g, state, view); err != nil {
-			return dms.Queue{}, nil, err
+			return domain.Queue{}, nil, err
 		}
 		if groups[i].Available > groups[i].OutstandingNow {
 			groups[i].Throttled = report.Throttled[g.ID]
@@ -142,7 +142,7 @@ func (b *Broker) Groups(ctx context.Context, ref dms.QueueRef, view dms.GroupVie
 }
 
 // DeleteGroup removes the group and its dead letters. The queue's messages stay.
-func (b *Broker) DeleteGroup(ctx context.Context, ref dms.GroupRef) error {
+func (b *Broker) DeleteGroup(ctx context.Context, ref domain.GroupRef) error {
 	s, q, release, err := b.openQueue(ctx, ref.QueueRef, (*session).ExistingQueue)
 	if err != nil {
 		return err
@@ -173,7 +173,7 @@ func (b *Broker) DeleteGroup(ctx context.Context, ref dms.GroupRef) error {
 
 // lockTagFilter sets or checks a group's tag filter. After a group's creation or a seek, the first consume request sets
 // the filter. Later requests with a different filter get an error.
-func (s *session) lockTagFilter(ctx context.Context, q *project.Queue, id dms.GroupID, labels []string, match dms.Match) (layout.Group, error) {
+func (s *session) lockTagFilter(ctx context.Context, q *project.Queue, id domain.GroupID, labels []string, match domain.Match) (layout.Group, error) {
 	g, err := s.Group(ctx, q, id)
 	if err != nil {
 		return layout.Group{}, err

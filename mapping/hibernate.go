@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/storage/jsclient"
@@ -20,7 +20,7 @@ import (
 // RestQuestion is a request to a node to check whether a queue is idle and can hibernate, that is, give up its stream until
 // its next use.
 type RestQuestion struct {
-	Queue dms.QueueRef `json:"queue"`
+	Queue domain.QueueRef `json:"queue"`
 	// Unused is the required idle time. A node agrees to hibernation only if it has not used the queue's stream for this
 	// long. After agreeing, the node must register again before it uses the stream.
 	Unused time.Duration `json:"unused"`
@@ -71,7 +71,7 @@ var errQueueInUse = errors.New("the queue is used")
 
 // Sleep hibernates a queue, which deletes the queue's stream until the next use. Sleep acts only if the queue is empty
 // and has been unused on all nodes for the given duration. It reports whether the queue is hibernating.
-func (b *Broker) Sleep(ctx context.Context, ref dms.QueueRef, unused time.Duration) (bool, error) {
+func (b *Broker) Sleep(ctx context.Context, ref domain.QueueRef, unused time.Duration) (bool, error) {
 	if frozen, _ := b.Suspended(ref.Project); frozen || b.checkIdle == nil {
 		return false, nil
 	}
@@ -101,7 +101,7 @@ func (b *Broker) Sleep(ctx context.Context, ref dms.QueueRef, unused time.Durati
 	return err == nil, project.ToError(err)
 }
 
-func (s *session) hibernate(ctx context.Context, ref dms.QueueRef, config jetstream.StreamConfig, unused time.Duration) error {
+func (s *session) hibernate(ctx context.Context, ref domain.QueueRef, config jetstream.StreamConfig, unused time.Duration) error {
 	found, err := layout.ParseQueueConfig(ref, config)
 	if err != nil {
 		return err
@@ -181,7 +181,7 @@ func (s *session) finishHibernation(ctx context.Context, q *project.Queue, r *la
 }
 
 // hasDelayed reports whether the queue has delayed messages.
-func (s *session) hasDelayed(ctx context.Context, id dms.QueueID) (bool, error) {
+func (s *session) hasDelayed(ctx context.Context, id domain.QueueID) (bool, error) {
 	for _, filter := range []string{layout.DelayFilter(id), layout.DueFilter(id)} {
 		if m, err := s.Next(ctx, layout.DelayStream, filter, 1); err != nil || m != nil {
 			return m != nil, err
@@ -192,7 +192,7 @@ func (s *session) hasDelayed(ctx context.Context, id dms.QueueID) (bool, error) 
 
 // confirmIdle asks all nodes whether a queue may hibernate. users lists the processes that have registered to use the
 // queue's stream. The result is errQueueInUse unless each of them agrees or has exited.
-func (s *session) confirmIdle(ctx context.Context, ref dms.QueueRef, users []layout.User, unused time.Duration) error {
+func (s *session) confirmIdle(ctx context.Context, ref domain.QueueRef, users []layout.User, unused time.Duration) error {
 	answers, err := s.b.checkIdle(ctx, RestQuestion{Queue: ref, Unused: unused})
 	if err != nil {
 		return err
@@ -210,7 +210,7 @@ func (s *session) confirmIdle(ctx context.Context, ref dms.QueueRef, users []lay
 
 // lastSequence returns the last sequence of an empty queue. All replicas must confirm that it is empty, because the stream's
 // leader may be corrupt or stale.
-func (s *session) lastSequence(ctx context.Context, ref dms.QueueRef) (uint64, error) {
+func (s *session) lastSequence(ctx context.Context, ref domain.QueueRef) (uint64, error) {
 	info, err := s.Info(ctx, layout.StreamName(ref.Queue), nil)
 	if err != nil {
 		return 0, err

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
@@ -21,7 +21,7 @@ import (
 )
 
 // tryHibernate hibernates a queue unless it is in use right now, and reports whether it is hibernating.
-func tryHibernate(ctx context.Context, b *Broker, ref dms.QueueRef) (bool, error) {
+func tryHibernate(ctx context.Context, b *Broker, ref domain.QueueRef) (bool, error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
 		return false, err
@@ -54,7 +54,7 @@ func threeNodes(t testing.TB, p tenancy.Project) []*Broker {
 	return nodes
 }
 
-func awaitHibernation(t testing.TB, b *Broker, ref dms.QueueRef) {
+func awaitHibernation(t testing.TB, b *Broker, ref domain.QueueRef) {
 	t.Helper()
 	for ctx := t.Context(); ; {
 		asleep, err := tryHibernate(ctx, b, ref)
@@ -70,7 +70,7 @@ func awaitHibernation(t testing.TB, b *Broker, ref dms.QueueRef) {
 	}
 }
 
-func streamsOf(t testing.TB, b *Broker, ref dms.QueueRef) []string {
+func streamsOf(t testing.TB, b *Broker, ref domain.QueueRef) []string {
 	t.Helper()
 	s, release, err := b.session(t.Context(), ref.Project)
 	if err != nil {
@@ -88,8 +88,8 @@ func TestHibernatedQueueIsVisibleAndResumes(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
 	nodes := threeNodes(t, p)
-	queue, group := newQueue(t, nodes[0], p, dms.NewQueue{Name: "orders", Keep: dms.KeepUnread, Description: new("what was bought")})
-	if err := nodes[0].PutTags(t.Context(), queue, []dms.Tag{{Key: "team", Value: "shop"}}); err != nil {
+	queue, group := newQueue(t, nodes[0], p, domain.NewQueue{Name: "orders", Keep: domain.KeepUnread, Description: new("what was bought")})
+	if err := nodes[0].PutTags(t.Context(), queue, []domain.Tag{{Key: "team", Value: "shop"}}); err != nil {
 		t.Fatal(err)
 	}
 	sequences := []uint64{}
@@ -107,8 +107,8 @@ func TestHibernatedQueueIsVisibleAndResumes(t *testing.T) {
 			}
 			for _, d := range ds {
 				sequences = append(sequences, d.Meta.Sequence)
-				got = append(got, bodies([]dms.Delivery{d})...)
-				acknowledge(t, receiver, group, dms.Live, acks([]dms.Delivery{d}), 1)
+				got = append(got, bodies([]domain.Delivery{d})...)
+				acknowledge(t, receiver, group, domain.Live, acks([]domain.Delivery{d}), 1)
 			}
 		}
 		if slices.Sort(got); !slices.Equal(got, sent) {
@@ -120,7 +120,7 @@ func TestHibernatedQueueIsVisibleAndResumes(t *testing.T) {
 		}
 		for i, b := range nodes {
 			all, err := b.Queues(t.Context(), p.ID)
-			if err != nil || len(all) != 1 || all[0].Name != "orders" || all[0].Groups != 1 || *all[0].Description != "what was bought" || all[0].Keep != dms.KeepUnread {
+			if err != nil || len(all) != 1 || all[0].Name != "orders" || all[0].Groups != 1 || *all[0].Description != "what was bought" || all[0].Keep != domain.KeepUnread {
 				t.Errorf("node %d lists %+v, %v", i, all, err)
 			}
 			one, err := b.Queue(t.Context(), queue)
@@ -133,22 +133,22 @@ func TestHibernatedQueueIsVisibleAndResumes(t *testing.T) {
 			if found, err := b.QueueNamed(t.Context(), p.ID, "orders", true); err != nil || found != queue {
 				t.Errorf("node %d finds by name %v, %v", i, found, err)
 			}
-			if _, err := b.CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: "orders", Mode: dms.Normal}); !project.Has(err, errcode.QueueExists) {
+			if _, err := b.CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: "orders", Mode: domain.Normal}); !project.Has(err, errcode.QueueExists) {
 				t.Errorf("node %d: the name is given to another queue: %v", i, err)
 			}
 		}
 		if tags, err := nodes[0].QueueTags(t.Context(), queue); err != nil || len(tags) == 0 || tags[0].Value != "shop" {
 			t.Errorf("its tags are %v, %v", tags, err)
 		}
-		for _, source := range []dms.Source{dms.InQueue, dms.InDead, dms.InDelay} {
-			if page, err := nodes[1].Peek(t.Context(), queue, dms.Peek{Source: source, Limit: 10}); err != nil || len(page.Messages) > 0 {
+		for _, source := range []domain.Source{domain.InQueue, domain.InDead, domain.InDelay} {
+			if page, err := nodes[1].Peek(t.Context(), queue, domain.Peek{Source: source, Limit: 10}); err != nil || len(page.Messages) > 0 {
 				t.Errorf("in %v there are %+v, %v", source, page, err)
 			}
 		}
-		if err := nodes[1].PutTags(t.Context(), queue, []dms.Tag{{Key: "round", Value: fmt.Sprint(round)}}); err != nil {
+		if err := nodes[1].PutTags(t.Context(), queue, []domain.Tag{{Key: "round", Value: fmt.Sprint(round)}}); err != nil {
 			t.Errorf("a tag is refused: %v", err)
 		}
-		if _, err := nodes[2].UpdateQueue(t.Context(), queue, dms.QueueChange{Retention: new(time.Duration(round+1) * time.Hour)}); err != nil {
+		if _, err := nodes[2].UpdateQueue(t.Context(), queue, domain.QueueChange{Retention: new(time.Duration(round+1) * time.Hour)}); err != nil {
 			t.Errorf("a retention is refused: %v", err)
 		}
 		more, err := nodes[0].CreateGroups(t.Context(), queue, []string{"more"})
@@ -166,14 +166,14 @@ func TestHibernatedQueueIsVisibleAndResumes(t *testing.T) {
 		t.Errorf("the sequences are %v", sequences)
 	}
 	nodes[0].nearStreamLimit = func() bool { return true }
-	if _, err := nodes[0].CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: "more", Mode: dms.Normal}); !project.Has(err, errcode.QuotaExceeded) {
+	if _, err := nodes[0].CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: "more", Mode: domain.Normal}); !project.Has(err, errcode.QuotaExceeded) {
 		t.Errorf("a crowded node makes a queue: %v", err)
 	}
-	if _, err := nodes[0].CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: "orders", Mode: dms.Normal}); !project.Has(err, errcode.QueueExists) {
+	if _, err := nodes[0].CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: "orders", Mode: domain.Normal}); !project.Has(err, errcode.QueueExists) {
 		t.Errorf("a crowded node says of a queue that exists: %v", err)
 	}
 	send(t, nodes[0], queue, "c")
-	if _, err := nodes[0].Purge(t.Context(), queue, dms.Purge{Source: dms.InQueue}); err != nil {
+	if _, err := nodes[0].Purge(t.Context(), queue, domain.Purge{Source: domain.InQueue}); err != nil {
 		t.Fatal(err)
 	}
 	awaitHibernation(t, nodes[0], queue)
@@ -183,20 +183,20 @@ func TestHibernatedQueueIsVisibleAndResumes(t *testing.T) {
 	if _, err := nodes[0].Queue(t.Context(), queue); !project.Has(err, errcode.QueueNotFound) {
 		t.Errorf("after that it is still there: %v", err)
 	}
-	if _, err := nodes[2].CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: "orders", Mode: dms.Normal}); err != nil {
+	if _, err := nodes[2].CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: "orders", Mode: domain.Normal}); err != nil {
 		t.Errorf("its name is not free: %v", err)
 	}
 }
 
 func TestRetentionUpdateRacesWithHibernation(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{})
+	f := newFixture(t, domain.NewQueue{})
 	s, _ := f.opened(t)
 	before, err := s.Info(t.Context(), layout.StreamName(f.queue.Queue), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := f.b.UpdateQueue(t.Context(), f.queue, dms.QueueChange{Retention: new(time.Hour)}); err != nil {
+	if _, err := f.b.UpdateQueue(t.Context(), f.queue, domain.QueueChange{Retention: new(time.Hour)}); err != nil {
 		t.Fatal(err)
 	}
 	for err = errQueueInUse; errors.Is(err, errQueueInUse); {
@@ -217,7 +217,7 @@ func TestResumedQueueIsFoundDuringStreamLookup(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
 	first, second := newBroker(t, p, 0, 2), newBroker(t, p, 1, 2)
-	queue, _ := newQueue(t, first, p, dms.NewQueue{})
+	queue, _ := newQueue(t, first, p, domain.NewQueue{})
 	awaitHibernation(t, first, queue)
 	send(t, first, queue, "a")
 	s, release, err := second.session(t.Context(), p.ID)
@@ -250,7 +250,7 @@ func TestResumedQueueIsFoundDuringStreamLookup(t *testing.T) {
 // The retention changes at a random time while a queue resumes.
 func TestRetentionUpdateRacesWithResume(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{})
+	f := newFixture(t, domain.NewQueue{})
 	s, _ := f.opened(t)
 	random := rand.New(rand.NewPCG(3, 4))
 	for i := range 12 {
@@ -259,7 +259,7 @@ func TestRetentionUpdateRacesWithResume(t *testing.T) {
 		go func() { woken <- s.CheckExists(t.Context(), f.queue.Queue) }() // exits after sending its result
 		jsclient.Sleep(t.Context(), time.Duration(random.Int64N(int64(60*time.Millisecond))))
 		want := time.Duration(i+1) * time.Hour
-		if _, err := f.b.UpdateQueue(t.Context(), f.queue, dms.QueueChange{Retention: &want}); err != nil {
+		if _, err := f.b.UpdateQueue(t.Context(), f.queue, domain.QueueChange{Retention: &want}); err != nil {
 			t.Fatal(err)
 		}
 		if err := <-woken; err != nil {
@@ -281,7 +281,7 @@ func deleteDuringResume(t *testing.T, rounds int) {
 	nodes := threeNodes(t, p)
 	random := rand.New(rand.NewPCG(5, 6))
 	for range rounds {
-		queue, _ := newQueue(t, nodes[0], p, dms.NewQueue{})
+		queue, _ := newQueue(t, nodes[0], p, domain.NewQueue{})
 		woken := make(chan error, 1)
 		go func() { // exits after sending its result
 			s, release, err := nodes[1].session(t.Context(), p.ID)
@@ -313,7 +313,7 @@ func sendDuringHibernation(t *testing.T, rounds int) {
 	t.Parallel()
 	p := newProject(t)
 	nodes := threeNodes(t, p)
-	queue, group := newQueue(t, nodes[0], p, dms.NewQueue{Mode: dms.FIFO})
+	queue, group := newQueue(t, nodes[0], p, domain.NewQueue{Mode: domain.FIFO})
 	random := rand.New(rand.NewPCG(1, 2))
 	// Load decides which side wins, so the test goes on, with a wider or narrower delay, until each has won once.
 	slept, longest, i := 0, 50*time.Millisecond, 0
@@ -336,7 +336,7 @@ func sendDuringHibernation(t *testing.T, rounds int) {
 			asleep, err := tryHibernate(t.Context(), sleeper, queue)
 			ended <- outcome{asleep, err}
 		}()
-		body, poller, polled := fmt.Sprint("m", i), nodes[random.IntN(3)], make(chan []dms.Delivery, 1)
+		body, poller, polled := fmt.Sprint("m", i), nodes[random.IntN(3)], make(chan []domain.Delivery, 1)
 		pollAfter := time.Duration(random.Int64N(int64(longest)))
 		go func() { // exits after one poll
 			jsclient.Sleep(t.Context(), pollAfter)
@@ -349,7 +349,7 @@ func sendDuringHibernation(t *testing.T, rounds int) {
 		if !slices.Equal(bodies(got), []string{body}) {
 			t.Fatalf("%v comes, want %s", bodies(got), body)
 		}
-		acknowledge(t, nodes[random.IntN(3)], group, dms.Live, acks(got), 1)
+		acknowledge(t, nodes[random.IntN(3)], group, domain.Live, acks(got), 1)
 		o := <-ended
 		if o.err != nil {
 			t.Fatalf("sleep: %v", o.err)
@@ -357,7 +357,7 @@ func sendDuringHibernation(t *testing.T, rounds int) {
 		if o.asleep {
 			slept++
 		}
-		if _, err := nodes[random.IntN(3)].Purge(t.Context(), queue, dms.Purge{Source: dms.InQueue}); err != nil {
+		if _, err := nodes[random.IntN(3)].Purge(t.Context(), queue, domain.Purge{Source: domain.InQueue}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -365,7 +365,7 @@ func sendDuringHibernation(t *testing.T, rounds int) {
 }
 
 // endDeduplicationWindow purges the consumed messages that a stream keeps only for their deduplication ids.
-func endDeduplicationWindow(ctx context.Context, s *session, ref dms.QueueRef) error {
+func endDeduplicationWindow(ctx context.Context, s *session, ref domain.QueueRef) error {
 	q, r, err := s.SleptQueue(ctx, ref.Queue)
 	if err != nil {
 		return err
@@ -377,5 +377,5 @@ func endDeduplicationWindow(ctx context.Context, s *session, ref dms.QueueRef) e
 	if err := s.Purge(ctx, layout.StreamName(ref.Queue), "", e.Removed+1); err != nil {
 		return err
 	}
-	return s.skipPurged(ctx, q, dms.Purge{Source: dms.InQueue}, e.Removed)
+	return s.skipPurged(ctx, q, domain.Purge{Source: domain.InQueue}, e.Removed)
 }

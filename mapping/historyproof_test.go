@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
@@ -15,15 +15,15 @@ func TestOutcomesAreProvenButNeverGuessed(t *testing.T) {
 	t.Parallel()
 	type scenario struct {
 		*pubSub
-		q dms.QueueRef
-		g dms.GroupRef
+		q domain.QueueRef
+		g domain.GroupRef
 	}
 	// pass sends messages, of which the group acknowledges n. The last one must be among them.
 	pass := func(s scenario, n int, bodies ...string) {
 		send(s.t, s.b, s.q, bodies...)
 		s.drain(s.g, n)
 	}
-	filter := func(s scenario, text string) { s.update(s.g, func(r *dms.Routing) { r.Filter = text }) }
+	filter := func(s scenario, text string) { s.update(s.g, func(r *domain.Routing) { r.Filter = text }) }
 	skip := func(s scenario, seq uint64) {
 		send(s.t, s.b, s.q, "a")
 		s.check(s.b.SkipMessage(s.t.Context(), s.g, seq))
@@ -34,15 +34,15 @@ func TestOutcomesAreProvenButNeverGuessed(t *testing.T) {
 	}
 	for name, tt := range map[string]struct {
 		filter string
-		keep   dms.Keep
+		keep   domain.Keep
 		run    func(scenario)
 		want   string // by sequence; "-" is not stored
 	}{
 		"counts":   {run: func(s scenario) { pass(s, 2, "a", "b") }, want: "acknowledged acknowledged"},
-		"consumed": {keep: dms.KeepUnread, run: func(s scenario) { pass(s, 1, "a"); s.awaitConsumed(s.q) }, want: "acknowledged"},
+		"consumed": {keep: domain.KeepUnread, run: func(s scenario) { pass(s, 1, "a"); s.awaitConsumed(s.q) }, want: "acknowledged"},
 		"paused filter": {filter: `body == "a"`, want: "filtered acknowledged", run: func(s scenario) {
 			pass(s, 1, "b", "a")
-			s.update(s.g, func(r *dms.Routing) { r.Delivery.Paused = true })
+			s.update(s.g, func(r *domain.Routing) { r.Delivery.Paused = true })
 		}},
 		"changed filter": {filter: `body == "a"`, want: "settled settled filtered acknowledged", run: func(s scenario) {
 			pass(s, 1, "b", "a")
@@ -67,7 +67,7 @@ func TestOutcomesAreProvenButNeverGuessed(t *testing.T) {
 		"replay with a new filter": {filter: `body == "b"`, want: "filtered filtered acknowledged", run: func(s scenario) {
 			pass(s, 1, "a", "b")
 			filter(s, `body == "c"`)
-			s.seek(s.g, dms.Position{To: dms.AtBegin})
+			s.seek(s.g, domain.Position{To: domain.AtBegin})
 			pass(s, 1, "c")
 		}},
 		"one skipped":   {run: func(s scenario) { pass(s, 1, "a"); skip(s, 2); pass(s, 1, "a") }, want: "settled settled acknowledged"},
@@ -75,7 +75,7 @@ func TestOutcomesAreProvenButNeverGuessed(t *testing.T) {
 		"dead letter":   {run: func(s scenario) { pass(s, 1, "a"); bury(s, 2) }, want: "acknowledged dead_lettered"},
 		"after a purge": {want: "- acknowledged", run: func(s scenario) {
 			send(s.t, s.b, s.q, "a")
-			s.purge(s.q, dms.Purge{Source: dms.InQueue})
+			s.purge(s.q, domain.Purge{Source: domain.InQueue})
 			pass(s, 1, "a")
 		}},
 		"after an expiry": {want: "- acknowledged", run: func(s scenario) {
@@ -92,15 +92,15 @@ func TestOutcomesAreProvenButNeverGuessed(t *testing.T) {
 		"before a seek": {want: "settled settled acknowledged", run: func(s scenario) {
 			pass(s, 1, "a")
 			send(s.t, s.b, s.q, "a")
-			s.seek(s.g, dms.Position{To: dms.AtEnd})
+			s.seek(s.g, domain.Position{To: domain.AtEnd})
 			pass(s, 1, "a")
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := scenario{pubSub: newPubSub(t)}
-			s.q = s.create(dms.NewQueue{Name: "q", Mode: dms.Normal, MaxConsumeCount: 3, Keep: tt.keep})
-			s.g = s.group(s.q, "g", dms.Routing{Filter: tt.filter})
+			s.q = s.create(domain.NewQueue{Name: "q", Mode: domain.Normal, MaxConsumeCount: 3, Keep: tt.keep})
+			s.g = s.group(s.q, "g", domain.Routing{Filter: tt.filter})
 			tt.run(s)
 			s.restart()
 			for i, want := range strings.Fields(tt.want) {
@@ -118,7 +118,7 @@ func TestOutcomesAreProvenButNeverGuessed(t *testing.T) {
 }
 
 // awaitConsumed waits until a queue has removed all its messages.
-func (ps *pubSub) awaitConsumed(ref dms.QueueRef) {
+func (ps *pubSub) awaitConsumed(ref domain.QueueRef) {
 	testkit.Eventually(ps.t, func() (string, bool) {
 		q, err := ps.b.Queue(ps.t.Context(), ref)
 		return "the queue has messages", err == nil && q.Messages == 0
@@ -128,17 +128,17 @@ func (ps *pubSub) awaitConsumed(ref dms.QueueRef) {
 func TestATargetsOutcomesAreProvenAfterARestart(t *testing.T) {
 	t.Parallel()
 	ps := newPubSub(t)
-	topic, copies := ps.create(newTopic("t")), ps.queue("copies", dms.Normal)
+	topic, copies := ps.create(newTopic("t")), ps.queue("copies", domain.Normal)
 	r := targeting(copies)
 	r.Filter = `body == "a"`
 	ps.group(topic, "g", r)
 	send(t, ps.b, topic, "a", "b")
 	ps.awaitConsumed(topic)
 	ps.restart()
-	for i, want := range []dms.Outcome{dms.OutcomeDelivered, dms.OutcomeFiltered} {
+	for i, want := range []domain.Outcome{domain.OutcomeDelivered, domain.OutcomeFiltered} {
 		h, err := ps.b.Message(t.Context(), topic, uint64(i+1))
 		ps.check(err)
-		if g := h.Groups[0]; g.Outcome != want || (g.Copy != nil) != (want == dms.OutcomeDelivered) {
+		if g := h.Groups[0]; g.Outcome != want || (g.Copy != nil) != (want == domain.OutcomeDelivered) {
 			t.Errorf("message %d: got %+v, want %s", i+1, g, want)
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/project"
 	"dms/tenancy"
 )
@@ -14,7 +14,7 @@ import (
 // dead-letters the messages.
 
 // Flows returns where each queue and topic automatically sends messages: its targets and dead-letter queues.
-func (b *Broker) Flows(ctx context.Context, id tenancy.ProjectID) (dms.Flows, error) {
+func (b *Broker) Flows(ctx context.Context, id tenancy.ProjectID) (domain.Flows, error) {
 	s, release, err := b.session(ctx, id)
 	if err != nil {
 		return nil, err
@@ -23,29 +23,29 @@ func (b *Broker) Flows(ctx context.Context, id tenancy.ProjectID) (dms.Flows, er
 	return s.flows(ctx)
 }
 
-func (s *session) flows(ctx context.Context) (dms.Flows, error) {
+func (s *session) flows(ctx context.Context) (domain.Flows, error) {
 	listed, err := s.List(ctx)
 	if err != nil {
 		return nil, err
 	}
-	queues, names := make([]dms.Queue, len(listed)), make(map[dms.QueueID]string, len(listed))
+	queues, names := make([]domain.Queue, len(listed)), make(map[domain.QueueID]string, len(listed))
 	for i, q := range listed {
 		if queues[i], names[q.Ref.Queue] = q.Queue, q.Name; q.Record != nil {
 			q.Record.Attributes.Apply(&queues[i])
 		}
 	}
-	nameOf := func(d dms.Destination) string {
+	nameOf := func(d domain.Destination) string {
 		if d.ByName {
 			return d.Name
 		}
 		return names[d.ID]
 	}
-	flows, deadLetterQueues := make(dms.Flows, len(listed)), dms.DeadQueues(queues)
+	flows, deadLetterQueues := make(domain.Flows, len(listed)), domain.DeadQueues(queues)
 	for _, q := range listed {
 		if q.Record == nil {
 			continue
 		}
-		flow := dms.Flow{DeadLetterQueue: deadLetterQueues[q.Ref.Queue].Name}
+		flow := domain.Flow{DeadLetterQueue: deadLetterQueues[q.Ref.Queue].Name}
 		for _, g := range q.Record.Groups {
 			flow.AddRouting(g.Routing(), nameOf)
 		}
@@ -55,8 +55,8 @@ func (s *session) flows(ctx context.Context) (dms.Flows, error) {
 }
 
 // checkHopSource rejects new forwarding groups on a queue that itself receives forwarded messages.
-func (s *session) checkHopSource(ctx context.Context, q *project.Queue, wanted []dms.NewGroup) error {
-	if q.IsTopic() || !slices.ContainsFunc(wanted, func(g dms.NewGroup) bool { return g.Routing.Target.Forwards() }) {
+func (s *session) checkHopSource(ctx context.Context, q *project.Queue, wanted []domain.NewGroup) error {
+	if q.IsTopic() || !slices.ContainsFunc(wanted, func(g domain.NewGroup) bool { return g.Routing.Target.Forwards() }) {
 		return nil
 	}
 	flows, err := s.flows(ctx)
@@ -67,8 +67,8 @@ func (s *session) checkHopSource(ctx context.Context, q *project.Queue, wanted [
 }
 
 // flowsFrom reads only a queue and its chain of dead-letter queues, which is enough for Hops.CheckDestination.
-func (s *session) flowsFrom(ctx context.Context, q *project.Queue) (dms.Flows, error) {
-	flows := make(dms.Flows)
+func (s *session) flowsFrom(ctx context.Context, q *project.Queue) (domain.Flows, error) {
+	flows := make(domain.Flows)
 	for q != nil {
 		if _, seen := flows[q.Name]; seen {
 			break
@@ -81,7 +81,7 @@ func (s *session) flowsFrom(ctx context.Context, q *project.Queue) (dms.Flows, e
 		if err != nil {
 			return nil, err
 		}
-		flow := dms.Flow{Forwards: r.Forwards()}
+		flow := domain.Flow{Forwards: r.Forwards()}
 		if next != nil {
 			flow.DeadLetterQueue = next.Name
 		}
@@ -91,10 +91,10 @@ func (s *session) flowsFrom(ctx context.Context, q *project.Queue) (dms.Flows, e
 }
 
 // findDeadLetterQueue returns the queue that a redrive policy refers to, or nil.
-func (s *session) findDeadLetterQueue(ctx context.Context, q dms.NewQueue) (*project.Queue, error) {
-	found, err := s.FindDestination(ctx, dms.Destination{ID: dms.QueueID(q.SQS[dms.SQSDeadQueue])})
+func (s *session) findDeadLetterQueue(ctx context.Context, q domain.NewQueue) (*project.Queue, error) {
+	found, err := s.FindDestination(ctx, domain.Destination{ID: domain.QueueID(q.SQS[domain.SQSDeadQueue])})
 	if name := q.DeadQueueName(); err == nil && found == nil && name != "" {
-		return s.FindDestination(ctx, dms.Destination{Name: name, ByName: true})
+		return s.FindDestination(ctx, domain.Destination{Name: name, ByName: true})
 	}
 	return found, err
 }
@@ -111,10 +111,10 @@ func (s *session) checkHopDestination(ctx context.Context, to *project.Queue) er
 // checkHopRedrive checks the redrive policy in a queue's new SQS attributes. It returns an error if forwarded messages
 // could reach the dead-letter queue and be forwarded again from there.
 func (s *session) checkHopRedrive(ctx context.Context, name string, old, next map[string]string) error {
-	if next[dms.SQSDeadQueue] == old[dms.SQSDeadQueue] {
+	if next[domain.SQSDeadQueue] == old[domain.SQSDeadQueue] {
 		return nil
 	}
-	to, err := s.findDeadLetterQueue(ctx, dms.NewQueue{SQS: next})
+	to, err := s.findDeadLetterQueue(ctx, domain.NewQueue{SQS: next})
 	if err != nil || to == nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/push"
 	"dms/mapping/layout"
 	"dms/mapping/project"
@@ -26,11 +26,11 @@ func newPushConfig(o Options) (c push.Config, err error) {
 
 // CheckHTTPTarget validates a new or changed HTTP target. old is the previous target, or nil. An unchanged URL is not
 // checked again, so a user can still pause a target after the operator has disallowed its URL.
-func (b *Broker) CheckHTTPTarget(old, next *dms.GroupTarget) error {
+func (b *Broker) CheckHTTPTarget(old, next *domain.GroupTarget) error {
 	switch t := next.HTTP; {
 	case b.Pushing.Pusher == nil, next.IsSubscription() && b.Pushing.Compile == nil:
 		return push.ErrDisabled
-	case next.Queue != dms.Destination{}:
+	case next.Queue != domain.Destination{}:
 		return errcode.Errorf(errcode.BadManageBody, "a target has either a queue or a URL")
 	case old.IsHTTP() && old.HTTP.URL == t.URL:
 		return t.Validate()
@@ -41,7 +41,7 @@ func (b *Broker) CheckHTTPTarget(old, next *dms.GroupTarget) error {
 
 // checkNewOrigin returns an error if an update changes an HTTP target's scheme, host or port but keeps the stored
 // Authorization value, because that would reveal the value to another server.
-func checkNewOrigin(old *dms.GroupTarget, next *dms.HTTPTarget) error {
+func checkNewOrigin(old *domain.GroupTarget, next *domain.HTTPTarget) error {
 	keepsValue := old.IsHTTP() && old.HTTP.SealedAuthorization != "" && next.Authorization == nil
 	if keepsValue && push.CanonicalOrigin(old.HTTP.URL) != push.CanonicalOrigin(next.URL) {
 		return errcode.Errorf(errcode.BadManageBody, "target.url has a new scheme, host or port; set target.authorization again in the same update, or remove it")
@@ -50,20 +50,20 @@ func checkNewOrigin(old *dms.GroupTarget, next *dms.HTTPTarget) error {
 }
 
 // HasTargetSecret reports whether secret is the request-signing secret that is stored, encrypted, in the HTTP target t.
-func (b *Broker) HasTargetSecret(id tenancy.ProjectID, t *dms.HTTPTarget, secret dms.TargetSecret) bool {
+func (b *Broker) HasTargetSecret(id tenancy.ProjectID, t *domain.HTTPTarget, secret domain.TargetSecret) bool {
 	return secret != "" && subtle.ConstantTimeCompare(b.Pushing.Secrets.Open(id, t.Sealed), []byte(secret)) == 1
 }
 
 // HasTargetAuthorization reports whether value is the Authorization header value that is stored, encrypted, in the HTTP
 // target t.
-func (b *Broker) HasTargetAuthorization(id tenancy.ProjectID, t *dms.HTTPTarget, value dms.TargetSecret) bool {
+func (b *Broker) HasTargetAuthorization(id tenancy.ProjectID, t *domain.HTTPTarget, value domain.TargetSecret) bool {
 	stored, _ := b.Pushing.Secrets.OpenAuthorization(id, t)
 	return value != "" && subtle.ConstantTimeCompare([]byte(stored), []byte(value)) == 1
 }
 
 // sealTarget validates a change of a consumer group's target from old to next. Either can be nil. For an HTTP target, it
 // returns a copy with encrypted secrets. It returns any other target unchanged.
-func (s *session) sealTarget(old, next *dms.GroupTarget) (*dms.GroupTarget, error) {
+func (s *session) sealTarget(old, next *domain.GroupTarget) (*domain.GroupTarget, error) {
 	if old != nil && old.IsHTTP() != next.IsHTTP() {
 		return nil, errcode.Errorf(errcode.BadManageBody, "a target cannot change between a queue and a URL; create another group")
 	}
@@ -78,7 +78,7 @@ func (s *session) sealTarget(old, next *dms.GroupTarget) (*dms.GroupTarget, erro
 		endpoint.Sealed, endpoint.SealedAuthorization = old.HTTP.Sealed, old.HTTP.SealedAuthorization
 	}
 	if endpoint.Secret != "" && !s.b.HasTargetSecret(s.ID, &endpoint, endpoint.Secret) {
-		if err := dms.CheckNewSecret("target.secret", string(endpoint.Secret)); err != nil {
+		if err := domain.CheckNewSecret("target.secret", string(endpoint.Secret)); err != nil {
 			return nil, err
 		}
 		endpoint.Sealed = s.b.Pushing.Secrets.Seal(s.ID, []byte(endpoint.Secret))
@@ -96,8 +96,8 @@ func (s *session) sealTarget(old, next *dms.GroupTarget) (*dms.GroupTarget, erro
 
 // reserveSealed writes a placeholder into the stored target for each secret of t. A placeholder has the length of the
 // encrypted secret, so the caller can check the target's final size.
-func reserveSealed(stored *layout.HTTPTarget, t *dms.HTTPTarget) {
-	placeholder := func(value dms.TargetSecret) string {
+func reserveSealed(stored *layout.HTTPTarget, t *domain.HTTPTarget) {
+	placeholder := func(value domain.TargetSecret) string {
 		if value == "" {
 			return ""
 		}
@@ -119,7 +119,7 @@ func (b *Broker) enableAuthorization(ctx context.Context, id tenancy.ProjectID) 
 
 // noteMissingSecrets flags an HTTP target's missing secrets in status. A secret from another project or cluster cannot be
 // decrypted, so it also counts as missing.
-func (s *session) noteMissingSecrets(t *dms.GroupTarget, status *dms.TargetStatus) {
+func (s *session) noteMissingSecrets(t *domain.GroupTarget, status *domain.TargetStatus) {
 	if t.IsHTTP() {
 		status.NeedsSecret = !t.IsSubscription() && s.b.Pushing.Secrets.Open(s.ID, t.HTTP.Sealed) == nil
 		_, status.NeedsAuthorization = s.b.Pushing.Secrets.OpenAuthorization(s.ID, t.HTTP)

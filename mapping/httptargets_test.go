@@ -3,14 +3,14 @@ package mapping
 import (
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 func TestAuthorizationFollowsKeyRotation(t *testing.T) {
-	const value dms.TargetSecret = "Bearer token"
+	const value domain.TargetSecret = "Bearer token"
 	ps := newPushing(t)
-	h, source := newHook(t, nil), ps.queue("source", dms.Normal)
-	g := ps.group(source, "g", h.target(dms.HTTPTarget{Authorization: new(value)}))
+	h, source := newHook(t, nil), ps.queue("source", domain.Normal)
+	g := ps.group(source, "g", h.target(domain.HTTPTarget{Authorization: new(value)}))
 	restartWith := func(keys ...byte) {
 		ps.useKeys(keys...)
 		ps.restart()
@@ -22,14 +22,14 @@ func TestAuthorizationFollowsKeyRotation(t *testing.T) {
 	ps.awaitSettled(g, 0)
 
 	restartWith(3)
-	ps.update(g, func(r *dms.Routing) { r.Target.HTTP.Secret = hookSecret })
+	ps.update(g, func(r *domain.Routing) { r.Target.HTTP.Secret = hookSecret })
 	send(t, ps.b, source, "waits")
 	ps.awaitCaughtUp(source, 2)
-	ps.await(g, func(g dms.Group) bool {
+	ps.await(g, func(g domain.Group) bool {
 		return g.TargetStatus.NeedsAuthorization && !g.TargetStatus.NeedsSecret && g.Available == 1
 	})
 	h.want("rotated")
-	ps.update(g, func(r *dms.Routing) { r.Target.HTTP.Authorization = new(value) })
+	ps.update(g, func(r *domain.Routing) { r.Target.HTTP.Authorization = new(value) })
 	for _, got := range h.want("rotated", "waits") {
 		if header := got.Header.Get("Authorization"); header != string(value) {
 			t.Errorf("%s has the Authorization header %q", got.body, header)
@@ -39,14 +39,14 @@ func TestAuthorizationFollowsKeyRotation(t *testing.T) {
 
 func TestAuthorizationIsBoundToItsOrigin(t *testing.T) {
 	ps := newPushing(t)
-	stored := dms.HTTPTarget{URL: "https://hook.test/in", Authorization: new(dms.TargetSecret("Bearer token"))}
+	stored := domain.HTTPTarget{URL: "https://hook.test/in", Authorization: new(domain.TargetSecret("Bearer token"))}
 	stored.SealedAuthorization = ps.b.Pushing.Secrets.SealAuthorization(ps.p.ID, &stored)
 	for url, same := range map[string]bool{
 		"https://hook.test/other?a=b": true, "HTTPS://Hook.Test:443": true,
 		"http://hook.test/in": false, "http://hook.test:443/in": false, "https://hook.test:8443/in": false, "https://a.hook.test/in": false,
 	} {
-		next := dms.HTTPTarget{URL: url, SealedAuthorization: stored.SealedAuthorization}
-		err := checkNewOrigin(&dms.GroupTarget{HTTP: &stored}, &next)
+		next := domain.HTTPTarget{URL: url, SealedAuthorization: stored.SealedAuthorization}
+		err := checkNewOrigin(&domain.GroupTarget{HTTP: &stored}, &next)
 		if opens := ps.b.HasTargetAuthorization(ps.p.ID, &next, *stored.Authorization); opens != same || (err == nil) != same {
 			t.Errorf("%s: the value opens: %t; the update returns %v", url, opens, err)
 		}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
 
@@ -20,11 +20,11 @@ import (
 )
 
 // messagesOf parses messages written as "a b:tag c+3". A colon adds a tag, and a plus adds a delay in seconds.
-func messagesOf(text string) (all []dms.Message) {
+func messagesOf(text string) (all []domain.Message) {
 	for _, word := range strings.Fields(text) {
 		word, delay, _ := strings.Cut(word, "+")
 		body, label, labelled := strings.Cut(word, ":")
-		m := dms.Message{Payload: payload(body)}
+		m := domain.Message{Payload: payload(body)}
 		if labelled {
 			m.Labels = []string{label}
 			m.Payload = []byte(`{"body":"` + body + `","tags":["` + label + `"]}`)
@@ -41,8 +41,8 @@ func messagesOf(text string) (all []dms.Message) {
 // retried.
 func TestIdempotencyKeyRejectsADifferentRequest(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		a, b, queue, _ := twoNodes(t, dms.NewQueue{Mode: mode})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		a, b, queue, _ := twoNodes(t, domain.NewQueue{Mode: mode})
 		want := 0
 		for _, c := range []struct {
 			request string
@@ -55,7 +55,7 @@ func TestIdempotencyKeyRejectsADifferentRequest(t *testing.T) {
 			{"a+600 b", []string{"a b", "a+600", "a+600 c", "b", "a+600 b c", "a+600 b+600"}},
 			{"a b+600 c", []string{"a", "a b c", "a b+601 c", "a c", "a c+600 b"}},
 		} {
-			req := dms.Send{Key: c.request, Messages: messagesOf(c.request)}
+			req := domain.Send{Key: c.request, Messages: messagesOf(c.request)}
 			first, err := a.Send(t.Context(), queue, req)
 			if err != nil {
 				t.Fatal(err)
@@ -67,11 +67,11 @@ func TestIdempotencyKeyRejectsADifferentRequest(t *testing.T) {
 			}
 			for i, other := range c.others {
 				node := []*Broker{a, b}[i%2]
-				sent, err := node.Send(t.Context(), queue, dms.Send{Key: c.request, Messages: messagesOf(other)})
+				sent, err := node.Send(t.Context(), queue, domain.Send{Key: c.request, Messages: messagesOf(other)})
 				if !project.Has(err, errcode.KeyReused) {
 					t.Errorf("%q under the key of %q: %v, %v", other, c.request, sent, err)
 				}
-				repeated := dms.Send{Key: c.request, Messages: messagesOf(c.request)}
+				repeated := domain.Send{Key: c.request, Messages: messagesOf(c.request)}
 				repeated.Messages[0].Trace = fmt.Sprintf("00-%032d-%016d-01", i+1, i+1) // each retry has a different trace context
 				again, err := node.Send(t.Context(), queue, repeated)
 				if d := cmp.Diff(first, again); d != "" || err != nil {
@@ -79,8 +79,8 @@ func TestIdempotencyKeyRejectsADifferentRequest(t *testing.T) {
 				}
 			}
 		}
-		for source, want := range map[dms.Source]int{dms.InQueue: want, dms.InDelay: 3} {
-			page, err := b.Peek(t.Context(), queue, dms.Peek{Source: source, Limit: 100})
+		for source, want := range map[domain.Source]int{domain.InQueue: want, domain.InDelay: 3} {
+			page, err := b.Peek(t.Context(), queue, domain.Peek{Source: source, Limit: 100})
 			if err != nil || len(page.Messages) != want {
 				t.Errorf("%s holds %d messages, want %d: %v", source, len(page.Messages), want, err)
 			}
@@ -91,8 +91,8 @@ func TestIdempotencyKeyRejectsADifferentRequest(t *testing.T) {
 // If two different requests race with the same Idempotency-Key, exactly one is stored, in full.
 func TestOneOfTwoRacingRequestsClaimsIdempotencyKey(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		a, b, queue, group := twoNodes(t, dms.NewQueue{Mode: mode})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		a, b, queue, group := twoNodes(t, domain.NewQueue{Mode: mode})
 		var want []string
 		for i := range 20 {
 			texts := [2]string{fmt.Sprintf("x%d y%d", i, i), fmt.Sprintf("z%d", i)}
@@ -100,7 +100,7 @@ func TestOneOfTwoRacingRequestsClaimsIdempotencyKey(t *testing.T) {
 			var both sync.WaitGroup
 			for k, node := range []*Broker{a, b} {
 				both.Go(func() {
-					_, errs[k] = node.Send(t.Context(), queue, dms.Send{Key: fmt.Sprint(i), Messages: messagesOf(texts[k])})
+					_, errs[k] = node.Send(t.Context(), queue, domain.Send{Key: fmt.Sprint(i), Messages: messagesOf(texts[k])})
 				})
 			}
 			both.Wait()
@@ -116,7 +116,7 @@ func TestOneOfTwoRacingRequestsClaimsIdempotencyKey(t *testing.T) {
 		var got []string
 		for len(got) < len(want) {
 			ds := receiveExactly(t, a, group, 1)
-			acknowledge(t, a, group, dms.Live, acks(ds), 1)
+			acknowledge(t, a, group, domain.Live, acks(ds), 1)
 			got = append(got, bodies(ds)...)
 		}
 		slices.Sort(want)
@@ -130,7 +130,7 @@ func TestOneOfTwoRacingRequestsClaimsIdempotencyKey(t *testing.T) {
 // The new leader reports a duplicate, but a stale leader that lacks the message responds first when it is read.
 func TestRetryIsNotRejectedByStaleLeader(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{})
+	f := newFixture(t, domain.NewQueue{})
 	s, _ := f.opened(t)
 	former := jetstream.StreamConfig{Name: "former", Subjects: []string{"q.former"}, Replicas: 3}
 	if _, err := enginetest.JetStream(t, s.Conn).CreateStream(t.Context(), former); err != nil {
@@ -145,7 +145,7 @@ func TestRetryIsNotRejectedByStaleLeader(t *testing.T) {
 		return present(stream)
 	}
 	for _, text := range []string{"a", "a b", "a+600"} {
-		req := dms.Send{Key: text, Messages: messagesOf(text)}
+		req := domain.Send{Key: text, Messages: messagesOf(text)}
 		first, err := f.b.Send(t.Context(), f.queue, req)
 		if err != nil {
 			t.Fatal(err)
@@ -161,8 +161,8 @@ func TestRetryIsNotRejectedByStaleLeader(t *testing.T) {
 // An idempotent request can be retried after its delayed message has come due.
 func TestIdempotencyKeyOutlivesDelay(t *testing.T) {
 	t.Parallel()
-	a, b, queue, group := twoNodes(t, dms.NewQueue{})
-	req := dms.Send{Key: "soon", Messages: messagesOf("a+1 b+1")}
+	a, b, queue, group := twoNodes(t, domain.NewQueue{})
+	req := domain.Send{Key: "soon", Messages: messagesOf("a+1 b+1")}
 	first, err := a.Send(t.Context(), queue, req)
 	if err != nil {
 		t.Fatal(err)
@@ -174,21 +174,21 @@ func TestIdempotencyKeyOutlivesDelay(t *testing.T) {
 			t.Errorf("the repeated request (-first +again): %v\n%s", err, d)
 		}
 		for _, other := range []string{"b+1", "a", "a+1"} {
-			_, err = node.Send(t.Context(), queue, dms.Send{Key: "soon", Messages: messagesOf(other)})
+			_, err = node.Send(t.Context(), queue, domain.Send{Key: "soon", Messages: messagesOf(other)})
 			wantCode(t, err, errcode.KeyReused)
 		}
 	}
-	acknowledge(t, a, group, dms.Live, acks(ds), 2)
+	acknowledge(t, a, group, domain.Live, acks(ds), 2)
 	enginetest.Wait(t, func() string {
-		return cmp.Diff(dms.Counters{Produced: 2, Consumed: 2}, counters(t, a, group))
+		return cmp.Diff(domain.Counters{Produced: 2, Consumed: 2}, counters(t, a, group))
 	})
 }
 
 // Older versions store no request fingerprint, so their requests are compared message by message.
 func TestIdempotencyKeyOfOlderNodeIsRecognized(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		f := newFixture(t, dms.NewQueue{Mode: mode})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		f := newFixture(t, domain.NewQueue{Mode: mode})
 		s, q := f.opened(t)
 		if err := s.PrepareDelay(t.Context(), q); err != nil {
 			t.Fatal(err)
@@ -206,7 +206,7 @@ func TestIdempotencyKeyOfOlderNodeIsRecognized(t *testing.T) {
 			if err := s.Store(t.Context(), q, now, later); err != nil {
 				t.Fatal(err)
 			}
-			again, err := f.b.Send(t.Context(), f.queue, dms.Send{Key: text, Messages: messagesOf(text)})
+			again, err := f.b.Send(t.Context(), f.queue, domain.Send{Key: text, Messages: messagesOf(text)})
 			if err != nil {
 				t.Errorf("%q again: %v", text, err)
 			}
@@ -215,9 +215,9 @@ func TestIdempotencyKeyOfOlderNodeIsRecognized(t *testing.T) {
 					t.Errorf("%q again: %+v, want the id %s", text, m, out[i].ID)
 				}
 			}
-			_, err = f.b.Send(t.Context(), f.queue, dms.Send{Key: text, Messages: messagesOf("c")})
+			_, err = f.b.Send(t.Context(), f.queue, domain.Send{Key: text, Messages: messagesOf("c")})
 			wantCode(t, err, errcode.KeyReused)
-			_, err = f.b.Send(t.Context(), f.queue, dms.Send{Key: text, Messages: messagesOf("c+600")})
+			_, err = f.b.Send(t.Context(), f.queue, domain.Send{Key: text, Messages: messagesOf("c+600")})
 			wantCode(t, err, errcode.KeyReused)
 		}
 		if c := counters(t, f.b, f.group); c.Produced != 4 {
@@ -230,12 +230,12 @@ func TestIdempotencyKeyOfOlderNodeIsRecognized(t *testing.T) {
 // index.
 func TestIdempotencyKeyOutlivesDelayOfOlderNode(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{})
+	f := newFixture(t, domain.NewQueue{})
 	s, q := f.opened(t)
 	if err := s.PrepareDelay(t.Context(), q); err != nil {
 		t.Fatal(err)
 	}
-	req := dms.Send{Key: "soon", Messages: messagesOf("a+1 b+1")}
+	req := domain.Send{Key: "soon", Messages: messagesOf("a+1 b+1")}
 	var later []*project.Outgoing
 	for i, m := range req.Messages {
 		later = append(later, project.NewOutgoing(q, m, project.MessageID(f.queue, req.Key, i)))
@@ -246,10 +246,10 @@ func TestIdempotencyKeyOutlivesDelayOfOlderNode(t *testing.T) {
 	s.TellDelayed(q, later)
 	receiveExactly(t, f.b, f.group, 2)
 	again, err := f.b.Send(t.Context(), f.queue, req)
-	if want := []dms.Sent{{ID: later[0].ID}, {ID: later[1].ID}}; err != nil || !cmp.Equal(want, again) {
+	if want := []domain.Sent{{ID: later[0].ID}, {ID: later[1].ID}}; err != nil || !cmp.Equal(want, again) {
 		t.Errorf("the repeated request: %+v, %v; want %+v", again, err, want)
 	}
-	again, err = f.b.Send(t.Context(), f.queue, dms.Send{Key: req.Key, Messages: messagesOf("a+1 c+1")})
+	again, err = f.b.Send(t.Context(), f.queue, domain.Send{Key: req.Key, Messages: messagesOf("a+1 c+1")})
 	if err != nil || again[0].Err != nil || !project.Has(again[1].Err, errcode.KeyReused) {
 		t.Errorf("a request that differs in its second message: %+v, %v", again, err)
 	}
@@ -261,15 +261,15 @@ func TestIdempotencyKeyOutlivesDelayOfOlderNode(t *testing.T) {
 // A node of an older version may have stored some of the messages, and not the first.
 func TestRetryCompletesPartlyStoredRequest(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		f := newFixture(t, dms.NewQueue{Mode: mode})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		f := newFixture(t, domain.NewQueue{Mode: mode})
 		s, q := f.opened(t)
 		all := messagesOf("a b c")
 		if err := s.Store(t.Context(), q, []*project.Outgoing{project.NewOutgoing(q, all[1], project.MessageID(f.queue, "k", 1))}, nil); err != nil {
 			t.Fatal(err)
 		}
 		for range 2 {
-			sent, err := f.b.Send(t.Context(), f.queue, dms.Send{Key: "k", Messages: all})
+			sent, err := f.b.Send(t.Context(), f.queue, domain.Send{Key: "k", Messages: all})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -289,15 +289,15 @@ func TestRetryCompletesPartlyStoredRequest(t *testing.T) {
 // Once the stored messages are purged, a retry cannot be compared with the original request.
 func TestIdempotencyKeySurvivesPurge(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{})
+	f := newFixture(t, domain.NewQueue{})
 	for _, c := range []struct{ text, code string }{{"a", ""}, {"b", "idempotency_key_reused"}} {
-		_, err := f.b.Send(t.Context(), f.queue, dms.Send{Key: "k", Messages: messagesOf(c.text)})
+		_, err := f.b.Send(t.Context(), f.queue, domain.Send{Key: "k", Messages: messagesOf(c.text)})
 		if c.code != "" {
 			wantCode(t, err, errcode.Code(c.code))
 		} else if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := f.b.Purge(t.Context(), f.queue, dms.Purge{Source: dms.InQueue}); err != nil {
+		if _, err := f.b.Purge(t.Context(), f.queue, domain.Purge{Source: domain.InQueue}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -307,15 +307,15 @@ func TestIdempotencyKeyOutlivesDelayAfterHibernation(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
 	nodes := threeNodes(t, p)
-	queue, group := newQueue(t, nodes[0], p, dms.NewQueue{Name: "orders"})
-	req := dms.Send{Key: "soon", Messages: messagesOf("a+1")}
+	queue, group := newQueue(t, nodes[0], p, domain.NewQueue{Name: "orders"})
+	req := domain.Send{Key: "soon", Messages: messagesOf("a+1")}
 	first, err := nodes[1].Send(t.Context(), queue, req)
 	if err != nil {
 		t.Fatal(err)
 	}
 	receiveExactly(t, nodes[1], group, 1)
 	for _, node := range nodes {
-		_, err = node.Send(t.Context(), queue, dms.Send{Key: "soon", Messages: messagesOf("b+1")})
+		_, err = node.Send(t.Context(), queue, domain.Send{Key: "soon", Messages: messagesOf("b+1")})
 		wantCode(t, err, errcode.KeyReused)
 		if again, err := node.Send(t.Context(), queue, req); err != nil || !cmp.Equal(first, again) {
 			t.Errorf("the repeated request: %+v, %v; want %+v", again, err, first)

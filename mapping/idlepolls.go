@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/internal/idle"
 	"dms/mapping/layout"
@@ -36,9 +36,9 @@ type idlePolls struct {
 }
 
 // awaitResume waits until the queue's record changes or the poll ends. It reports whether the caller must try again.
-func (s *session) awaitResume(ctx context.Context, q *project.Queue, ref dms.GroupRef, req dms.Receive, end time.Time) (retry bool, err error) {
-	var consumer dms.GroupID
-	if req.Kind == dms.Live {
+func (s *session) awaitResume(ctx context.Context, q *project.Queue, ref domain.GroupRef, req domain.Receive, end time.Time) (retry bool, err error) {
+	var consumer domain.GroupID
+	if req.Kind == domain.Live {
 		consumer = ref.Group
 	}
 	poll := s.idlePolls.Add(ref.Queue, consumer)
@@ -87,12 +87,12 @@ func (s *session) awaitResume(ctx context.Context, q *project.Queue, ref dms.Gro
 
 // resumeForDeadLetters resumes a hibernated queue if the poll could get a dead letter or a redriven message. These are stored
 // outside the queue's stream, but only a coordinator delivers them.
-func (s *session) resumeForDeadLetters(ctx context.Context, q *project.Queue, ref dms.GroupRef, kind dms.Kind) (resumed bool, err error) {
-	if kind == dms.Live {
+func (s *session) resumeForDeadLetters(ctx context.Context, q *project.Queue, ref domain.GroupRef, kind domain.Kind) (resumed bool, err error) {
+	if kind == domain.Live {
 		if g, err := s.Group(ctx, q, ref.Group); err != nil || !g.Redriven {
 			return false, err
 		}
-		kind = dms.Redriven
+		kind = domain.Redriven
 	}
 	if left, _, err := s.Left(ctx, q, ref, kind); err != nil || left == 0 {
 		return false, err
@@ -135,8 +135,8 @@ func (s *session) idleConsumers() (entries []LogFigures) {
 }
 
 // addIdleConsumers adds the consumers that idleConsumers has reported on any node to the statistics of their groups.
-func addIdleConsumers(queues []dms.QueueFigures, logs []LogFigures) {
-	waiting := make(map[dms.GroupID]int64)
+func addIdleConsumers(queues []domain.QueueFigures, logs []LogFigures) {
+	waiting := make(map[domain.GroupID]int64)
 	for _, l := range logs {
 		for _, g := range l.Groups {
 			if l.Name == layout.CtlStream {

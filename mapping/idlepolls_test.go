@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
@@ -25,7 +25,7 @@ type idleFixture struct {
 	frozen  atomic.Bool
 }
 
-func newIdleFixture(t *testing.T, q dms.NewQueue) *idleFixture {
+func newIdleFixture(t *testing.T, q domain.NewQueue) *idleFixture {
 	p := newProject(t)
 	nodes := threeNodes(t, p)
 	f := &idleFixture{fixture: fixture{b: nodes[0], p: p}, other: nodes[1]}
@@ -40,7 +40,7 @@ type pollResult struct {
 }
 
 // startPoll starts a long poll. The returned function waits for its end.
-func (f *idleFixture) startPoll(ctx context.Context, t *testing.T, req dms.Receive) func() pollResult {
+func (f *idleFixture) startPoll(ctx context.Context, t *testing.T, req domain.Receive) func() pollResult {
 	begun, ended := time.Now(), make(chan pollResult, 1)
 	go func() {
 		batch, err := f.b.Receive(ctx, f.group, req)
@@ -85,18 +85,18 @@ func TestPollsOnAHibernatedQueueMissNoEvent(t *testing.T) {
 		{name: "send through this node", do: func(t *testing.T, f *idleFixture) { send(t, f.b, f.queue, "a") }},
 		{name: "send through another node", do: func(t *testing.T, f *idleFixture) { send(t, f.other, f.queue, "a") }},
 		{name: "delayed message", do: func(t *testing.T, f *idleFixture) {
-			_, err := f.other.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{{Payload: payload("a"), Delay: time.Second}}})
+			_, err := f.other.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{{Payload: payload("a"), Delay: time.Second}}})
 			must(t, err)
 		}},
 		{name: "copy from another queue", do: func(t *testing.T, f *idleFixture) {
-			source, _ := newQueue(t, f.other, f.p, dms.NewQueue{Name: "source"})
-			target := &dms.GroupTarget{Queue: dms.Destination{ID: f.queue.Queue}}
-			_, err := f.other.CreateGroupsAt(t.Context(), source, []dms.NewGroup{{Name: "copies", Routing: dms.Routing{Target: target}}})
+			source, _ := newQueue(t, f.other, f.p, domain.NewQueue{Name: "source"})
+			target := &domain.GroupTarget{Queue: domain.Destination{ID: f.queue.Queue}}
+			_, err := f.other.CreateGroupsAt(t.Context(), source, []domain.NewGroup{{Name: "copies", Routing: domain.Routing{Target: target}}})
 			must(t, err)
 			send(t, f.other, source, "a")
 		}},
 		{name: "purge and send", do: func(t *testing.T, f *idleFixture) {
-			_, err := f.other.Purge(t.Context(), f.queue, dms.Purge{Source: dms.InQueue})
+			_, err := f.other.Purge(t.Context(), f.queue, domain.Purge{Source: domain.InQueue})
 			must(t, err)
 			send(t, f.other, f.queue, "a")
 		}},
@@ -115,7 +115,7 @@ func TestPollsOnAHibernatedQueueMissNoEvent(t *testing.T) {
 		for _, notified := range []bool{true, false} {
 			t.Run(fmt.Sprintf("%s/notified=%t", event.name, notified), func(t *testing.T) {
 				t.Parallel()
-				f := newIdleFixture(t, dms.NewQueue{})
+				f := newIdleFixture(t, domain.NewQueue{})
 				result := f.startPoll(t.Context(), t, live(1, idleWait))
 				f.awaitIdleConsumers(t, 1)
 				if s, _ := f.opened(t); !notified {
@@ -133,7 +133,7 @@ func TestPollsOnAHibernatedQueueMissNoEvent(t *testing.T) {
 
 func TestAShortPollSeesASendWithoutItsNotification(t *testing.T) {
 	t.Parallel()
-	f := newIdleFixture(t, dms.NewQueue{})
+	f := newIdleFixture(t, domain.NewQueue{})
 	receive(t, f.b, f.group, live(1, 0))
 	s, _ := f.opened(t)
 	if err := errors.Join(s.notifications.Unsubscribe(), s.Conn.Flush()); err != nil {
@@ -148,9 +148,9 @@ func TestAShortPollSeesASendWithoutItsNotification(t *testing.T) {
 
 func TestAQueueHibernatesUnderWaitingPolls(t *testing.T) {
 	t.Parallel()
-	f := newIdleFixture(t, dms.NewQueue{Keep: dms.KeepUnread})
+	f := newIdleFixture(t, domain.NewQueue{Keep: domain.KeepUnread})
 	send(t, f.other, f.queue, "first")
-	acknowledge(t, f.other, f.group, dms.Live, acks(receiveExactly(t, f.other, f.group, 1)), 1)
+	acknowledge(t, f.other, f.group, domain.Live, acks(receiveExactly(t, f.other, f.group, 1)), 1)
 	gone, leave := context.WithCancel(t.Context())
 	defer leave()
 	abandoned, result := f.startPoll(gone, t, live(1, idleWait)), f.startPoll(t.Context(), t, live(1, idleWait))
@@ -173,23 +173,23 @@ func TestAQueueHibernatesUnderWaitingPolls(t *testing.T) {
 // Dead letters and redriven messages are stored outside the queue's stream, so a hibernated queue can have them.
 func TestAHibernatedQueueDeliversItsDeadLetters(t *testing.T) {
 	t.Parallel()
-	f := newIdleFixture(t, dms.NewQueue{Keep: dms.KeepUnread, MaxConsumeCount: 1})
+	f := newIdleFixture(t, domain.NewQueue{Keep: domain.KeepUnread, MaxConsumeCount: 1})
 	send(t, f.other, f.queue, "a", "b")
 	for range 2 {
-		acknowledge(t, f.other, f.group, dms.Live, acks(receiveExactly(t, f.other, f.group, 1), false), 0)
+		acknowledge(t, f.other, f.group, domain.Live, acks(receiveExactly(t, f.other, f.group, 1), false), 0)
 	}
 	awaitHibernation(t, f.other, f.queue)
 	letters := receive(t, f.b, f.group, dead(1, idleWait))
-	acknowledge(t, f.b, f.group, dms.Dead, acks(letters), 1)
+	acknowledge(t, f.b, f.group, domain.Dead, acks(letters), 1)
 
-	job, err := f.other.Redrive(t.Context(), f.group, dms.Redrive{Target: dms.ToGroup})
+	job, err := f.other.Redrive(t.Context(), f.group, domain.Redrive{Target: domain.ToGroup})
 	if err != nil {
 		t.Fatal(err)
 	}
 	finished(t, f.other, f.group, job.ID)
 	awaitHibernation(t, f.other, f.queue)
 	redriven := receive(t, f.b, f.group, live(1, idleWait))
-	acknowledge(t, f.b, f.group, dms.Live, acks(redriven), 1)
+	acknowledge(t, f.b, f.group, domain.Live, acks(redriven), 1)
 	if got := bodies(append(letters, redriven...)); !slices.Equal(got, []string{"a", "b"}) {
 		t.Errorf("got %v", got)
 	}

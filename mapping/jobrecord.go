@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
@@ -19,18 +19,18 @@ import (
 const jobRetention = 7 * 24 * time.Hour
 
 // jobOf converts a job's record to its API form.
-func (s *session) jobOf(id dms.JobID, j layout.Job) dms.Job {
-	return dms.Job{
+func (s *session) jobOf(id domain.JobID, j layout.Job) domain.Job {
+	return domain.Job{
 		ID: id, State: j.State, Request: j.Request.Redrive,
-		Group: dms.GroupRef{QueueRef: dms.QueueRef{Project: s.ID, Queue: j.Queue}, Group: j.Group},
+		Group: domain.GroupRef{QueueRef: domain.QueueRef{Project: s.ID, Queue: j.Queue}, Group: j.Group},
 		Total: j.Total, Moved: j.Moved, Skipped: j.Skipped, Failed: j.Failed, Problem: j.Problem, FilterErrors: j.FilterErrors,
 		Created: time.UnixMilli(j.Created), Updated: time.UnixMilli(j.Updated),
 	}
 }
 
-func jobKey(id dms.JobID) string { return "job." + strings.ReplaceAll(string(id), "-", "") }
+func jobKey(id domain.JobID) string { return "job." + strings.ReplaceAll(string(id), "-", "") }
 
-func (s *session) readJob(ctx context.Context, id dms.JobID) (j layout.Job, revision uint64, err error) {
+func (s *session) readJob(ctx context.Context, id domain.JobID) (j layout.Job, revision uint64, err error) {
 	value, revision, err := s.Records.Get(ctx, jobKey(id))
 	if err != nil || revision == 0 {
 		return layout.Job{}, revision, err
@@ -41,7 +41,7 @@ func (s *session) readJob(ctx context.Context, id dms.JobID) (j layout.Job, revi
 	return j, revision, nil
 }
 
-func (s *session) writeJob(ctx context.Context, id dms.JobID, j *layout.Job, revision uint64) (uint64, error) {
+func (s *session) writeJob(ctx context.Context, id domain.JobID, j *layout.Job, revision uint64) (uint64, error) {
 	j.Updated = time.Now().UnixMilli()
 	ttl := time.Duration(0)
 	if j.Ended() {
@@ -51,7 +51,7 @@ func (s *session) writeJob(ctx context.Context, id dms.JobID, j *layout.Job, rev
 }
 
 // jobIDs returns the IDs of all recorded jobs, in no particular order.
-func (s *session) jobIDs(ctx context.Context) ([]dms.JobID, error) {
+func (s *session) jobIDs(ctx context.Context) ([]domain.JobID, error) {
 	info, err := s.Info(ctx, layout.CtlStream, jsclient.JSON(map[string]string{"subjects_filter": layout.CtlPrefix + "job.*"}))
 	if jsclient.NoStream(err) {
 		return nil, nil
@@ -59,13 +59,13 @@ func (s *session) jobIDs(ctx context.Context) ([]dms.JobID, error) {
 	if err != nil {
 		return nil, err
 	}
-	var ids []dms.JobID
+	var ids []domain.JobID
 	for subject := range info.State.Subjects {
 		key := strings.TrimPrefix(subject, layout.CtlPrefix+"job.")
 		if len(key) != 32 {
 			continue
 		}
-		if id, err := dms.ParseJobID(layout.Hyphenate(key)); err == nil {
+		if id, err := domain.ParseJobID(layout.Hyphenate(key)); err == nil {
 			ids = append(ids, id)
 		}
 	}
@@ -73,12 +73,12 @@ func (s *session) jobIDs(ctx context.Context) ([]dms.JobID, error) {
 }
 
 // readJobs returns the recorded jobs, except those that are unreadable or true in skip.
-func (s *session) readJobs(ctx context.Context, skip map[dms.JobID]bool) (map[dms.JobID]layout.Job, error) {
+func (s *session) readJobs(ctx context.Context, skip map[domain.JobID]bool) (map[domain.JobID]layout.Job, error) {
 	ids, err := s.jobIDs(ctx)
 	if err != nil {
 		return nil, err
 	}
-	jobs := make(map[dms.JobID]layout.Job)
+	jobs := make(map[domain.JobID]layout.Job)
 	for _, id := range ids {
 		if skip[id] {
 			continue
@@ -96,7 +96,7 @@ func (s *session) readJobs(ctx context.Context, skip map[dms.JobID]bool) (map[dm
 
 // Jobs returns the redrive jobs of the project, newest first: those that run, and those that have ended within a week. If
 // ref names a queue, only its jobs are returned.
-func (b *Broker) Jobs(ctx context.Context, ref dms.QueueRef) ([]dms.Job, error) {
+func (b *Broker) Jobs(ctx context.Context, ref domain.QueueRef) ([]domain.Job, error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
 		return nil, err
@@ -106,13 +106,13 @@ func (b *Broker) Jobs(ctx context.Context, ref dms.QueueRef) ([]dms.Job, error) 
 	if err != nil {
 		return nil, project.ToError(err)
 	}
-	var all []dms.Job
+	var all []domain.Job
 	for id, j := range jobs {
 		if ref.Queue == "" || ref.Queue == j.Queue {
 			all = append(all, s.jobOf(id, j))
 		}
 	}
-	slices.SortFunc(all, func(a, b dms.Job) int {
+	slices.SortFunc(all, func(a, b domain.Job) int {
 		return cmp.Or(b.Created.Compare(a.Created), cmp.Compare(a.ID, b.ID))
 	})
 	return all, nil
@@ -121,36 +121,36 @@ func (b *Broker) Jobs(ctx context.Context, ref dms.QueueRef) ([]dms.Job, error) 
 var errNoJob = errcode.Errorf(errcode.JobNotFound, "the project has no job with this ID")
 
 // Job returns the redrive job or SQS move task with the given ID. Only the project in ref is used.
-func (b *Broker) Job(ctx context.Context, ref dms.QueueRef, id dms.JobID) (dms.Job, error) {
+func (b *Broker) Job(ctx context.Context, ref domain.QueueRef, id domain.JobID) (domain.Job, error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
-		return dms.Job{}, err
+		return domain.Job{}, err
 	}
 	defer release()
 	j, revision, err := s.readJob(ctx, id)
 	if err != nil || revision == 0 {
-		return dms.Job{}, cmp.Or[error](project.ToError(err), errNoJob)
+		return domain.Job{}, cmp.Or[error](project.ToError(err), errNoJob)
 	}
 	return s.jobOf(id, j), nil
 }
 
 // CancelJob stops a redrive job or SQS move task. Messages that it has moved are not moved back. A finished job is left
 // unchanged.
-func (b *Broker) CancelJob(ctx context.Context, ref dms.QueueRef, id dms.JobID) (dms.Job, error) {
+func (b *Broker) CancelJob(ctx context.Context, ref domain.QueueRef, id domain.JobID) (domain.Job, error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
-		return dms.Job{}, err
+		return domain.Job{}, err
 	}
 	defer release()
 	for {
 		j, revision, err := s.readJob(ctx, id)
 		if err != nil || revision == 0 {
-			return dms.Job{}, cmp.Or[error](project.ToError(err), errNoJob)
+			return domain.Job{}, cmp.Or[error](project.ToError(err), errNoJob)
 		}
 		if j.Ended() {
 			return s.jobOf(id, j), nil
 		}
-		j.State = dms.JobCancelled
+		j.State = domain.JobCancelled
 		_, err = s.writeJob(ctx, id, &j, revision)
 		if errors.Is(err, project.ErrConflict) && ctx.Err() == nil {
 			continue

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/panics"
@@ -23,8 +23,8 @@ type jobs struct {
 	starting jsclient.Turn // serializes checking the job limits and adding a job
 
 	mu       sync.Mutex
-	mine     map[dms.JobID]bool
-	others   map[dms.JobID]seenRevision
+	mine     map[domain.JobID]bool
+	others   map[domain.JobID]seenRevision
 	watching bool
 }
 
@@ -43,7 +43,7 @@ const (
 )
 
 func newJobs(s *session) *jobs {
-	return &jobs{s: s, mine: make(map[dms.JobID]bool), others: make(map[dms.JobID]seenRevision)}
+	return &jobs{s: s, mine: make(map[domain.JobID]bool), others: make(map[domain.JobID]seenRevision)}
 }
 
 // busy reports whether this node runs or monitors any redrive job, in which case the project's session must stay open.
@@ -63,7 +63,7 @@ func (js *jobs) resume(ctx context.Context) error {
 }
 
 // changed handles a change of a job's record. If another node runs the job, this node starts monitoring it.
-func (js *jobs) changed(id dms.JobID) {
+func (js *jobs) changed(id domain.JobID) {
 	js.mu.Lock()
 	defer js.mu.Unlock()
 	if _, known := js.others[id]; known || js.mine[id] {
@@ -103,7 +103,7 @@ func (js *jobs) watch() {
 }
 
 // takeOverIfStalled takes over a job if its record has not changed for jobTakeoverAfter.
-func (js *jobs) takeOverIfStalled(ctx context.Context, id dms.JobID) error {
+func (js *jobs) takeOverIfStalled(ctx context.Context, id domain.JobID) error {
 	j, revision, err := js.s.readJob(ctx, id)
 	if err != nil && !project.Unreadable(err) { // an unreadable job is ignored until its next change notification
 		return err
@@ -138,7 +138,7 @@ func (js *jobs) takeOverIfStalled(ctx context.Context, id dms.JobID) error {
 }
 
 // start runs one of this node's jobs in the background.
-func (js *jobs) start(id dms.JobID, j layout.Job, revision uint64) {
+func (js *jobs) start(id domain.JobID, j layout.Job, revision uint64) {
 	js.mu.Lock()
 	delete(js.others, id)
 	js.mine[id] = true

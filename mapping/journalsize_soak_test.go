@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 )
 
@@ -18,23 +18,23 @@ func TestFailureReasonsDoNotFillTheReserve(t *testing.T) {
 	const messages, groups = 4000, 3
 	ctx, p := t.Context(), projectWithQuota(t, 16<<20)
 	b := newBroker(t, p, 0, 1)
-	queue, _ := newQueue(t, b, p, dms.NewQueue{})
-	for range messages / dms.MaxBulkSend {
-		sendAll(t, b, queue, dms.Send{Messages: numberedMessages(dms.MaxBulkSend, func(int, *dms.Message) {})})
+	queue, _ := newQueue(t, b, p, domain.NewQueue{})
+	for range messages / domain.MaxBulkSend {
+		sendAll(t, b, queue, domain.Send{Messages: numberedMessages(domain.MaxBulkSend, func(int, *domain.Message) {})})
 	}
 	s, _ := (&fixture{b: b, p: p, queue: queue}).opened(t)
 	var largest uint64
-	var all []dms.GroupRef
+	var all []domain.GroupRef
 	for g := range groups {
 		group := addGroup(t, b, queue, fmt.Sprint("g", g))
 		all = append(all, group)
 		for failed := 0; failed < messages; {
-			batch := acks(receive(t, b, group, live(dms.MaxBulkReceive, time.Minute)))
+			batch := acks(receive(t, b, group, live(domain.MaxBulkReceive, time.Minute)))
 			for i := range batch {
 				failed++
 				batch[i].Success, batch[i].Delay, batch[i].Reason = false, time.Hour, fmt.Sprintf("%06d%s", failed, strings.Repeat("<", 250))
 			}
-			if _, err := b.AcknowledgeEach(ctx, group, dms.Live, batch); err != nil {
+			if _, err := b.AcknowledgeEach(ctx, group, domain.Live, batch); err != nil {
 				t.Fatal(err)
 			}
 			info, err := s.Info(ctx, layout.GroupsStream, nil)

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/testkit"
 )
@@ -13,7 +13,7 @@ import (
 // Streams created by earlier versions have a lower message size limit.
 func TestStreamsOfEarlierVersionsAcceptLargeMessages(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{Mode: dms.Normal, MaxConsumeCount: 1})
+	f := newFixture(t, domain.NewQueue{Mode: domain.Normal, MaxConsumeCount: 1})
 	s, _ := f.opened(t)
 	if err := s.DelayStore.Ensure(t.Context()); err != nil {
 		t.Fatal(err)
@@ -30,20 +30,20 @@ func TestStreamsOfEarlierVersionsAcceptLargeMessages(t *testing.T) {
 	}
 	large := strings.Repeat(`\"`, 1<<20) // 1 MiB of quotes, JSON-escaped
 	for _, delay := range []time.Duration{time.Second, 0} {
-		sent, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{{Payload: payload(large), Delay: delay}}})
+		sent, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{{Payload: payload(large), Delay: delay}}})
 		if err != nil || sent[0].Err != nil {
 			t.Fatalf("a large message with a delay of %v: %v, %+v", delay, err, sent)
 		}
 	}
-	for i, req := range []dms.Receive{live(1, 10*time.Second), live(1, 10*time.Second), dead(1, 10*time.Second), dead(1, 10*time.Second)} {
+	for i, req := range []domain.Receive{live(1, 10*time.Second), live(1, 10*time.Second), dead(1, 10*time.Second), dead(1, 10*time.Second)} {
 		got := receive(t, f.b, f.group, req)
 		if len(got) != 1 || string(got[0].Payload) != string(payload(large)) {
 			t.Fatalf("%d messages come, or others", len(got))
 		}
 		if i < 2 {
-			acknowledge(t, f.b, f.group, dms.Live, acks(got, false), 0) // the failure dead-letters the message
+			acknowledge(t, f.b, f.group, domain.Live, acks(got, false), 0) // the failure dead-letters the message
 		} else {
-			acknowledge(t, f.b, f.group, dms.Dead, acks(got), 1)
+			acknowledge(t, f.b, f.group, domain.Dead, acks(got), 1)
 		}
 	}
 }

@@ -9,37 +9,37 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
 )
 
-func tagged(tag string, delay time.Duration) dms.Message {
-	return dms.Message{Payload: []byte(`{"body":1,"tags":["` + tag + `"]}`), Labels: []string{tag}, Delay: delay}
+func tagged(tag string, delay time.Duration) domain.Message {
+	return domain.Message{Payload: []byte(`{"body":1,"tags":["` + tag + `"]}`), Labels: []string{tag}, Delay: delay}
 }
 
 func TestTheLimitOfTagSetsHoldsOnEveryPath(t *testing.T) {
 	t.Parallel()
 	ctx, p := t.Context(), newProject(t)
 	b, other := newBroker(t, p, 0, 2), newBroker(t, p, 1, 2)
-	full, _ := newQueue(t, b, p, dms.NewQueue{Name: "full"})
-	one := func(tag string, delay time.Duration) dms.Send {
-		return dms.Send{Messages: []dms.Message{tagged(tag, delay)}}
+	full, _ := newQueue(t, b, p, domain.NewQueue{Name: "full"})
+	one := func(tag string, delay time.Duration) domain.Send {
+		return domain.Send{Messages: []domain.Message{tagged(tag, delay)}}
 	}
 	sendAll(t, b, full, one("stored", 0))
-	sendAll(t, b, full, dms.Send{Messages: numberedMessages(layout.MaxLabelSets-1, func(i int, m *dms.Message) { *m = tagged(fmt.Sprint("t", i), time.Hour) })})
+	sendAll(t, b, full, domain.Send{Messages: numberedMessages(layout.MaxLabelSets-1, func(i int, m *domain.Message) { *m = tagged(fmt.Sprint("t", i), time.Hour) })})
 	for _, delay := range []time.Duration{0, time.Hour} {
 		_, err := other.Send(ctx, full, one("new", delay))
 		wantCode(t, err, errcode.BadLabel)
 		sendAll(t, other, full, one("t1", delay))
 	}
 
-	source, err := b.CreateQueue(ctx, p.ID, dms.NewQueue{Name: "source", Mode: dms.Normal, MaxConsumeCount: 1, SQS: map[string]string{dms.SQSDeadQueue: string(full.Queue)}})
+	source, err := b.CreateQueue(ctx, p.ID, domain.NewQueue{Name: "source", Mode: domain.Normal, MaxConsumeCount: 1, SQS: map[string]string{domain.SQSDeadQueue: string(full.Queue)}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	group := dms.GroupRef{QueueRef: source.Ref}
+	group := domain.GroupRef{QueueRef: source.Ref}
 	if group.Group, err = b.MakeSQSGroup(ctx, source.Ref); err != nil {
 		t.Fatal(err)
 	}
@@ -48,24 +48,24 @@ func TestTheLimitOfTagSetsHoldsOnEveryPath(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if job = finished(t, b, group, job.ID); job.State != dms.JobFailed || job.Moved != 0 || !strings.Contains(job.Problem, "distinct tag sets") {
+	if job = finished(t, b, group, job.ID); job.State != domain.JobFailed || job.Moved != 0 || !strings.Contains(job.Problem, "distinct tag sets") {
 		t.Errorf("move task: %+v", job)
 	}
-	acknowledge(t, b, group, dms.Live, acks(receiveExactly(t, b, group, 1), false), 0)
+	acknowledge(t, b, group, domain.Live, acks(receiveExactly(t, b, group, 1), false), 0)
 	enginetest.Wait(t, func() string {
 		if c := counters(t, b, group); c.DeadAvailable != 1 {
 			return fmt.Sprintf("the group does not keep the dead letter: %+v", c)
 		}
 		return ""
 	})
-	if job, err = b.Redrive(ctx, group, dms.Redrive{Target: dms.ToOther, Other: full.Queue, Stop: true}); err != nil {
+	if job, err = b.Redrive(ctx, group, domain.Redrive{Target: domain.ToOther, Other: full.Queue, Stop: true}); err != nil {
 		t.Fatal(err)
 	}
 	if job = finished(t, b, group, job.ID); job.Moved != 0 {
 		t.Errorf("redrive: %+v", job)
 	}
 
-	if _, err := b.Purge(ctx, full, dms.Purge{Source: dms.InDelay}); err != nil {
+	if _, err := b.Purge(ctx, full, domain.Purge{Source: domain.InDelay}); err != nil {
 		t.Fatal(err)
 	}
 	sendAll(t, other, full, one("new", 0))
@@ -75,8 +75,8 @@ func TestConcurrentRequestsKeepToTheLimitOfRunningJobs(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
 	nodes := threeNodes(t, p)
-	queue, group := newQueue(t, nodes[0], p, dms.NewQueue{})
-	sendAll(t, nodes[0], queue, dms.Send{Messages: numberedMessages(dms.MaxBulkSend, func(int, *dms.Message) {})})
+	queue, group := newQueue(t, nodes[0], p, domain.NewQueue{})
+	sendAll(t, nodes[0], queue, domain.Send{Messages: numberedMessages(domain.MaxBulkSend, func(int, *domain.Message) {})})
 	var started atomic.Int64
 	var clients sync.WaitGroup
 	for i := range 12 {
@@ -90,8 +90,8 @@ func TestConcurrentRequestsKeepToTheLimitOfRunningJobs(t *testing.T) {
 		})
 	}
 	clients.Wait()
-	if n := started.Load(); n != dms.MaxRunningJobs {
-		t.Errorf("%d jobs are running, want %d", n, dms.MaxRunningJobs)
+	if n := started.Load(); n != domain.MaxRunningJobs {
+		t.Errorf("%d jobs are running, want %d", n, domain.MaxRunningJobs)
 	}
 	jobs, err := nodes[0].Jobs(t.Context(), queue)
 	if err == nil {
@@ -113,7 +113,7 @@ func TestConcurrentQueuesWithStreamsKeepToTheLimit(t *testing.T) {
 	var clients sync.WaitGroup
 	for i := range 6 {
 		clients.Go(func() {
-			if _, err := nodes[i%2].CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: fmt.Sprint("q", i), Mode: dms.Normal}); err != nil {
+			if _, err := nodes[i%2].CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: fmt.Sprint("q", i), Mode: domain.Normal}); err != nil {
 				wantCode(t, err, errcode.QuotaExceeded)
 			}
 		})

@@ -6,16 +6,16 @@ import (
 	"strings"
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 func TestSelectQueuesReadsOnlyItsResult(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
 	writer, reader := newBroker(t, p, 0, 1), newBroker(t, p, 1, 1)
-	refs := map[string]dms.QueueRef{}
+	refs := map[string]domain.QueueRef{}
 	create := func(name string) {
-		q, err := writer.CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: name, Mode: dms.Normal})
+		q, err := writer.CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: name, Mode: domain.Normal})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -33,8 +33,8 @@ func TestSelectQueuesReadsOnlyItsResult(t *testing.T) {
 	check := func(prefix string, limit int, want ...string) uint64 {
 		t.Helper()
 		before := s.Conn.Stats().OutMsgs
-		queues, err := reader.SelectQueues(t.Context(), p.ID, limit, func(_ dms.QueueID, name string) bool { return strings.HasPrefix(name, prefix) })
-		same := slices.EqualFunc(queues, want, func(q dms.Queue, name string) bool { return q.Name == name && q.Ref == refs[name] })
+		queues, err := reader.SelectQueues(t.Context(), p.ID, limit, func(_ domain.QueueID, name string) bool { return strings.HasPrefix(name, prefix) })
+		same := slices.EqualFunc(queues, want, func(q domain.Queue, name string) bool { return q.Name == name && q.Ref == refs[name] })
 		if err != nil || !same {
 			t.Fatalf("prefix %q, limit %d: got %v, %v; want %v", prefix, limit, queues, err, want)
 		}

@@ -11,7 +11,7 @@ import (
 
 	"dms/deploy/engine"
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
@@ -135,8 +135,8 @@ func checkIdleOnAll(cluster *enginetest.Cluster, id tenancy.ProjectID) func(cont
 type fixture struct {
 	b     *Broker
 	p     tenancy.Project
-	queue dms.QueueRef
-	group dms.GroupRef
+	queue domain.QueueRef
+	group domain.GroupRef
 }
 
 // opened returns the session of the fixture's project and the cached queue. The session stays open until the test ends.
@@ -154,7 +154,7 @@ func (f *fixture) opened(t testing.TB) (*session, *project.Queue) {
 	return s, q
 }
 
-func newFixture(t testing.TB, q dms.NewQueue) fixture {
+func newFixture(t testing.TB, q domain.NewQueue) fixture {
 	t.Helper()
 	p := newProject(t)
 	f := fixture{b: newBroker(t, p, 0, 1), p: p}
@@ -162,13 +162,13 @@ func newFixture(t testing.TB, q dms.NewQueue) fixture {
 	return f
 }
 
-func newQueue(t testing.TB, b *Broker, p tenancy.Project, q dms.NewQueue) (dms.QueueRef, dms.GroupRef) {
+func newQueue(t testing.TB, b *Broker, p tenancy.Project, q domain.NewQueue) (domain.QueueRef, domain.GroupRef) {
 	t.Helper()
 	if q.Name == "" {
 		q.Name = "orders"
 	}
 	if q.Mode == "" {
-		q.Mode = dms.Normal
+		q.Mode = domain.Normal
 	}
 	made, err := b.CreateQueue(t.Context(), p.ID, q)
 	if err != nil {
@@ -184,13 +184,13 @@ func newQueue(t testing.TB, b *Broker, p tenancy.Project, q dms.NewQueue) (dms.Q
 func payload(body string) []byte { return []byte(`{"body":"` + body + `"}`) }
 
 // send sends messages with the given bodies, and fails the test if any is rejected.
-func send(t testing.TB, b *Broker, ref dms.QueueRef, bodies ...string) {
+func send(t testing.TB, b *Broker, ref domain.QueueRef, bodies ...string) {
 	t.Helper()
 	for len(bodies) > 0 {
-		n := min(len(bodies), dms.MaxBatch)
-		var req dms.Send
+		n := min(len(bodies), domain.MaxBatch)
+		var req domain.Send
 		for _, body := range bodies[:n] {
-			req.Messages = append(req.Messages, dms.Message{Payload: payload(body)})
+			req.Messages = append(req.Messages, domain.Message{Payload: payload(body)})
 		}
 		sent, err := b.Send(t.Context(), ref, req)
 		if err != nil {
@@ -206,17 +206,17 @@ func send(t testing.TB, b *Broker, ref dms.QueueRef, bodies ...string) {
 }
 
 // live returns a receive request for ordinary queue messages, with the default visibility timeout.
-func live(most int, wait time.Duration) dms.Receive {
-	return dms.Receive{Kind: dms.Live, Max: most, Wait: wait, AckWait: dms.DefaultAckWait}
+func live(most int, wait time.Duration) domain.Receive {
+	return domain.Receive{Kind: domain.Live, Max: most, Wait: wait, AckWait: domain.DefaultAckWait}
 }
 
-func dead(most int, wait time.Duration) dms.Receive {
+func dead(most int, wait time.Duration) domain.Receive {
 	r := live(most, wait)
-	r.Kind = dms.Dead
+	r.Kind = domain.Dead
 	return r
 }
 
-func receive(t testing.TB, b *Broker, ref dms.GroupRef, req dms.Receive) []dms.Delivery {
+func receive(t testing.TB, b *Broker, ref domain.GroupRef, req domain.Receive) []domain.Delivery {
 	t.Helper()
 	batch, err := b.Receive(t.Context(), ref, req)
 	if err != nil {
@@ -226,11 +226,11 @@ func receive(t testing.TB, b *Broker, ref dms.GroupRef, req dms.Receive) []dms.D
 }
 
 // receiveExactly consumes until it has n messages.
-func receiveExactly(t testing.TB, b *Broker, ref dms.GroupRef, n int) []dms.Delivery {
+func receiveExactly(t testing.TB, b *Broker, ref domain.GroupRef, n int) []domain.Delivery {
 	t.Helper()
-	var got []dms.Delivery
+	var got []domain.Delivery
 	for len(got) < n {
-		batch := receive(t, b, ref, live(min(n-len(got), dms.MaxBatch), 10*time.Second))
+		batch := receive(t, b, ref, live(min(n-len(got), domain.MaxBatch), 10*time.Second))
 		if len(batch) == 0 {
 			t.Fatalf("received %d messages, want %d", len(got), n)
 		}
@@ -239,7 +239,7 @@ func receiveExactly(t testing.TB, b *Broker, ref dms.GroupRef, n int) []dms.Deli
 	return got
 }
 
-func bodies(ds []dms.Delivery) []string {
+func bodies(ds []domain.Delivery) []string {
 	var got []string
 	for _, d := range ds {
 		s := string(d.Payload)
@@ -248,15 +248,15 @@ func bodies(ds []dms.Delivery) []string {
 	return got
 }
 
-func acks(ds []dms.Delivery, success ...bool) []dms.Ack {
-	var as []dms.Ack
+func acks(ds []domain.Delivery, success ...bool) []domain.Ack {
+	var as []domain.Ack
 	for i, d := range ds {
-		as = append(as, dms.Ack{Handle: d.Handle, Success: i >= len(success) || success[i]})
+		as = append(as, domain.Ack{Handle: d.Handle, Success: i >= len(success) || success[i]})
 	}
 	return as
 }
 
-func acknowledge(t testing.TB, b *Broker, ref dms.GroupRef, kind dms.Kind, as []dms.Ack, want int) {
+func acknowledge(t testing.TB, b *Broker, ref domain.GroupRef, kind domain.Kind, as []domain.Ack, want int) {
 	t.Helper()
 	n, err := b.Acknowledge(t.Context(), ref, kind, as)
 	if err != nil {
@@ -267,9 +267,9 @@ func acknowledge(t testing.TB, b *Broker, ref dms.GroupRef, kind dms.Kind, as []
 	}
 }
 
-func counters(t testing.TB, b *Broker, ref dms.GroupRef) dms.Counters {
+func counters(t testing.TB, b *Broker, ref domain.GroupRef) domain.Counters {
 	t.Helper()
-	_, groups, err := b.Groups(t.Context(), ref.QueueRef, dms.GroupView{Counters: true, DeadLetters: true})
+	_, groups, err := b.Groups(t.Context(), ref.QueueRef, domain.GroupView{Counters: true, DeadLetters: true})
 	if err != nil {
 		t.Fatalf("groups: %v", err)
 	}
@@ -279,7 +279,7 @@ func counters(t testing.TB, b *Broker, ref dms.GroupRef) dms.Counters {
 		}
 	}
 	t.Fatalf("group %s is not listed", ref.Group)
-	return dms.Counters{}
+	return domain.Counters{}
 }
 
 func wantCode(t testing.TB, err error, want errcode.Code) {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 )
@@ -25,9 +25,9 @@ func BenchmarkPeek(b *testing.B) {
 	p.Limits.StoredBytes = *storage
 	cluster.Provision(b, p)
 	f := fixture{b: newBroker(b, p, 0, 1), p: p}
-	f.queue, f.group = newQueue(b, f.b, p, dms.NewQueue{})
+	f.queue, f.group = newQueue(b, f.b, p, domain.NewQueue{})
 	fill(b, f, *benched)
-	page := func(p dms.Peek) time.Duration {
+	page := func(p domain.Peek) time.Duration {
 		began := time.Now()
 		got, err := f.b.Peek(b.Context(), f.queue, p)
 		if err != nil || len(got.Messages) != 100 {
@@ -35,9 +35,9 @@ func BenchmarkPeek(b *testing.B) {
 		}
 		return time.Since(began)
 	}
-	for name, p := range map[string]dms.Peek{"oldest": {}, "newest": {Newest: true}} {
+	for name, p := range map[string]domain.Peek{"oldest": {}, "newest": {Newest: true}} {
 		b.Run(name, func(b *testing.B) {
-			p.Source, p.Limit = dms.InQueue, 100
+			p.Source, p.Limit = domain.InQueue, 100
 			var took []time.Duration
 			for i := 0; b.Loop(); i++ {
 				p.FromSequence = uint64(100 + (i*7919)%(*benched-200))
@@ -66,7 +66,7 @@ func fill(b *testing.B, f fixture, n int) {
 	for done := 0; done < n; {
 		batch := make([]*project.Outgoing, min(1000, n-done))
 		for i := range batch {
-			batch[i] = project.NewOutgoing(q, dms.Message{Payload: content}, project.MessageID(f.queue, "", i))
+			batch[i] = project.NewOutgoing(q, domain.Message{Payload: content}, project.MessageID(f.queue, "", i))
 		}
 		if err := s.Store(b.Context(), q, batch, nil); err != nil {
 			b.Fatal(err)
@@ -80,10 +80,10 @@ func fill(b *testing.B, f fixture, n int) {
 
 // BenchmarkRedrive redrives dead letters of 1 KB without a rate limit.
 func BenchmarkRedrive(b *testing.B) {
-	for _, target := range []dms.Target{dms.ToGroup, dms.ToQueue} {
+	for _, target := range []domain.Target{domain.ToGroup, domain.ToQueue} {
 		b.Run(string(target), func(b *testing.B) {
 			const letters = 10_000
-			f := newFixture(b, dms.NewQueue{MaxConsumeCount: 1})
+			f := newFixture(b, domain.NewQueue{MaxConsumeCount: 1})
 			s, release, err := f.b.session(b.Context(), f.p.ID)
 			if err != nil {
 				b.Fatal(err)
@@ -95,7 +95,7 @@ func BenchmarkRedrive(b *testing.B) {
 				storeDeadLetters(b, s, f.group, letters)
 				b.StartTimer()
 				began := time.Now()
-				job, err := f.b.Redrive(b.Context(), f.group, dms.Redrive{Target: target})
+				job, err := f.b.Redrive(b.Context(), f.group, domain.Redrive{Target: target})
 				if err != nil {
 					b.Fatal(err)
 				}
@@ -110,7 +110,7 @@ func BenchmarkRedrive(b *testing.B) {
 }
 
 // storeDeadLetters stores n dead letters directly, without sending and failing messages.
-func storeDeadLetters(b *testing.B, s *session, ref dms.GroupRef, n int) {
+func storeDeadLetters(b *testing.B, s *session, ref domain.GroupRef, n int) {
 	b.Helper()
 	if err := s.DeadStore.Ensure(b.Context()); err != nil {
 		b.Fatal(err)
@@ -120,7 +120,7 @@ func storeDeadLetters(b *testing.B, s *session, ref dms.GroupRef, n int) {
 		batch := make([]*project.Outgoing, min(1000, n-done))
 		for i := range batch {
 			id := project.MessageID(ref.QueueRef, "", i)
-			batch[i] = project.NewOutgoing(&project.Queue{Queue: dms.Queue{Ref: ref.QueueRef}}, dms.Message{Payload: content}, id)
+			batch[i] = project.NewOutgoing(&project.Queue{Queue: domain.Queue{Ref: ref.QueueRef}}, domain.Message{Payload: content}, id)
 			batch[i].Message.Subject = layout.DeadSubject(layout.GroupGeneration{GroupRef: ref}, uint64(done+i+1))
 		}
 		s.StoreEach(b.Context(), batch)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
@@ -18,11 +18,11 @@ import (
 
 func TestPurgeRemovesExistingMessages(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 1})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		f := newFixture(t, domain.NewQueue{Mode: mode, MaxConsumeCount: 1})
 		send(t, f.b, f.queue, "in flight", "b", "c")
 		ds := receiveExactly(t, f.b, f.group, 1)
-		all := dms.Purge{Source: dms.InQueue, DryRun: true}
+		all := domain.Purge{Source: domain.InQueue, DryRun: true}
 		if n, err := f.b.Purge(t.Context(), f.queue, all); err != nil || n != 3 {
 			t.Fatalf("dry run: %d, %v", n, err)
 		}
@@ -30,7 +30,7 @@ func TestPurgeRemovesExistingMessages(t *testing.T) {
 		if n, err := f.b.Purge(t.Context(), f.queue, all); err != nil || n != 3 {
 			t.Fatalf("purge: %d, %v", n, err)
 		}
-		acknowledge(t, f.b, f.group, dms.Live, acks(ds), 1)
+		acknowledge(t, f.b, f.group, domain.Live, acks(ds), 1)
 		send(t, f.b, f.queue, "d", "e")
 		s, _ := f.opened(t)
 		awaitReplicas(t, s, f.queue, 2)
@@ -42,7 +42,7 @@ func TestPurgeRemovesExistingMessages(t *testing.T) {
 		if _, err := f.b.Purge(t.Context(), f.queue, all); err != nil {
 			t.Fatal(err)
 		}
-		acknowledge(t, f.b, f.group, dms.Live, acks(ds, false), 0)
+		acknowledge(t, f.b, f.group, domain.Live, acks(ds, false), 0)
 		send(t, f.b, f.queue, "f")
 		if d := cmp.Diff([]string{"f"}, bodies(receiveExactly(t, f.b, f.group, 1))); d != "" {
 			t.Errorf("after the second purge (-want +got):\n%s", d)
@@ -52,21 +52,21 @@ func TestPurgeRemovesExistingMessages(t *testing.T) {
 
 func TestABacklogAndDeadLettersArePurged(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 1})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		f := newFixture(t, domain.NewQueue{Mode: mode, MaxConsumeCount: 1})
 		send(t, f.b, f.queue, "a", "b", "c", "d")
-		acknowledge(t, f.b, f.group, dms.Live, acks(receiveExactly(t, f.b, f.group, 1), false), 0)
-		dead := dms.Purge{Source: dms.InDead, Group: f.group.Group}
+		acknowledge(t, f.b, f.group, domain.Live, acks(receiveExactly(t, f.b, f.group, 1), false), 0)
+		dead := domain.Purge{Source: domain.InDead, Group: f.group.Group}
 		if n, err := f.b.Purge(t.Context(), f.queue, dead); err != nil || n != 1 {
 			t.Errorf("dead letters: %d, %v", n, err)
 		}
-		backlog := dms.Purge{Source: dms.InBacklog, Group: f.group.Group, DryRun: true}
+		backlog := domain.Purge{Source: domain.InBacklog, Group: f.group.Group, DryRun: true}
 		for _, backlog.DryRun = range []bool{true, false} {
 			if n, err := f.b.Purge(t.Context(), f.queue, backlog); err != nil || n != 3 {
 				t.Errorf("backlog, dry run %t: %d, %v", backlog.DryRun, n, err)
 			}
 		}
-		want := dms.Counters{Produced: 4, Consumed: 4}
+		want := domain.Counters{Produced: 4, Consumed: 4}
 		if d := cmp.Diff(want, counters(t, f.b, f.group)); d != "" {
 			t.Errorf("counters (-want +got):\n%s", d)
 		}
@@ -81,11 +81,11 @@ func TestAQueueIsUpdatedForAllNodes(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
 	a, b := newBroker(t, p, 0, 2), newBroker(t, p, 1, 2)
-	queue, group := newQueue(t, a, p, dms.NewQueue{})
+	queue, group := newQueue(t, a, p, domain.NewQueue{})
 	send(t, a, queue, "one")
 	ds := receiveExactly(t, b, group, 1)
 	text, most, keep := "changed", 1, 14*24*time.Hour
-	got, err := a.UpdateQueue(t.Context(), queue, dms.QueueChange{Description: &text, MaxConsumeCount: &most, Retention: &keep})
+	got, err := a.UpdateQueue(t.Context(), queue, domain.QueueChange{Description: &text, MaxConsumeCount: &most, Retention: &keep})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -110,7 +110,7 @@ func TestAQueueIsUpdatedForAllNodes(t *testing.T) {
 		}
 		return fmt.Sprint(err, q.MaxConsume())
 	})
-	acknowledge(t, b, group, dms.Live, acks(ds, false), 0)
+	acknowledge(t, b, group, domain.Live, acks(ds, false), 0)
 	if d := cmp.Diff([]string{"one"}, bodies(receive(t, b, group, dead(1, 20*time.Second)))); d != "" {
 		t.Errorf("dead letters (-want +got):\n%s", d)
 	}
@@ -120,7 +120,7 @@ func TestAQueueIsUpdatedForAllNodes(t *testing.T) {
 func TestPurgeKeepsMessagesSentMeanwhile(t *testing.T) {
 	t.Parallel()
 	const senders, each = 4, 50
-	f := newFixture(t, dms.NewQueue{})
+	f := newFixture(t, domain.NewQueue{})
 	var sending errgroup.Group
 	var running atomic.Int64
 	running.Store(senders)
@@ -128,7 +128,7 @@ func TestPurgeKeepsMessagesSentMeanwhile(t *testing.T) {
 		sending.Go(func() error {
 			defer running.Add(-1)
 			for range each {
-				sent, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{{Payload: payload("m")}}})
+				sent, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{{Payload: payload("m")}}})
 				if err != nil {
 					return err
 				}
@@ -141,7 +141,7 @@ func TestPurgeKeepsMessagesSentMeanwhile(t *testing.T) {
 	}
 	left := int64(senders * each)
 	for more := true; more; more = running.Load() > 0 {
-		n, err := f.b.Purge(t.Context(), f.queue, dms.Purge{Source: dms.InQueue})
+		n, err := f.b.Purge(t.Context(), f.queue, domain.Purge{Source: domain.InQueue})
 		if err != nil {
 			t.Errorf("purge: %v", err)
 		}
@@ -157,19 +157,19 @@ func TestPurgeKeepsMessagesSentMeanwhile(t *testing.T) {
 
 func TestSeekRedeliversOrSkipsMessages(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
+	modes(t, func(t *testing.T, mode domain.Mode) {
 		p := newProject(t)
 		a, b := newBroker(t, p, 0, 2), newBroker(t, p, 1, 2)
-		queue, group := newQueue(t, a, p, dms.NewQueue{Mode: mode, MaxConsumeCount: 2})
+		queue, group := newQueue(t, a, p, domain.NewQueue{Mode: mode, MaxConsumeCount: 2})
 		send(t, a, queue, "a", "b", "c", "d")
 		ds := receiveExactly(t, b, group, 3)
-		acknowledge(t, b, group, dms.Live, acks(ds[:2]), 2)
-		begin := dms.Position{To: dms.AtBegin}
+		acknowledge(t, b, group, domain.Live, acks(ds[:2]), 2)
+		begin := domain.Position{To: domain.AtBegin}
 		preview, err := a.MoveGroup(t.Context(), group, begin, true)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if d := cmp.Diff(dms.Move{From: 3, To: 1, Repeated: 2, Exact: true}, preview); d != "" {
+		if d := cmp.Diff(domain.Move{From: 3, To: 1, Repeated: 2, Exact: true}, preview); d != "" {
 			t.Errorf("preview (-want +got):\n%s", d)
 		}
 		if _, err := a.MoveGroup(t.Context(), group, begin, false); err != nil {
@@ -177,7 +177,7 @@ func TestSeekRedeliversOrSkipsMessages(t *testing.T) {
 		}
 		// After the seek, every node rejects the old receipt handles.
 		for i, n := range []*Broker{a, b} {
-			if _, err := n.Acknowledge(t.Context(), group, dms.Live, acks(ds[2:])); !project.Has(err, errcode.HandleInvalid) {
+			if _, err := n.Acknowledge(t.Context(), group, domain.Live, acks(ds[2:])); !project.Has(err, errcode.HandleInvalid) {
 				t.Errorf("node %d: an old handle: %v", i, err)
 			}
 		}
@@ -186,8 +186,8 @@ func TestSeekRedeliversOrSkipsMessages(t *testing.T) {
 			t.Errorf("after the move (-want +got):\n%s", d)
 		}
 		// The seek has reset the failure count, so this failure does not reach the limit of two.
-		acknowledge(t, b, group, dms.Live, acks(again, false), 0)
-		end := dms.Position{To: dms.AtSequence, Sequence: 4}
+		acknowledge(t, b, group, domain.Live, acks(again, false), 0)
+		end := domain.Position{To: domain.AtSequence, Sequence: 4}
 		done, err := b.MoveGroup(t.Context(), group, end, false)
 		if err != nil || done.Skipped != 3 || done.Repeated != 0 {
 			t.Errorf("move ahead: %+v, %v", done, err)
@@ -196,8 +196,8 @@ func TestSeekRedeliversOrSkipsMessages(t *testing.T) {
 		if d := cmp.Diff([]string{"d"}, bodies(got)); d != "" {
 			t.Errorf("after the move ahead (-want +got):\n%s", d)
 		}
-		acknowledge(t, a, group, dms.Live, acks(got), 1)
-		if d := cmp.Diff(dms.Counters{Produced: 4, Consumed: 4}, counters(t, a, group)); d != "" {
+		acknowledge(t, a, group, domain.Live, acks(got), 1)
+		if d := cmp.Diff(domain.Counters{Produced: 4, Consumed: 4}, counters(t, a, group)); d != "" {
 			t.Errorf("counters (-want +got):\n%s", d)
 		}
 	})
@@ -207,20 +207,20 @@ func TestSeekRedeliversOrSkipsMessages(t *testing.T) {
 // new filter, and no node keeps using its cached one.
 func TestSeekUnlocksTagFilter(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
+	modes(t, func(t *testing.T, mode domain.Mode) {
 		p := newProject(t)
 		a, b := newBroker(t, p, 0, 2), newBroker(t, p, 1, 2)
-		queue, group := newQueue(t, a, p, dms.NewQueue{Mode: mode})
+		queue, group := newQueue(t, a, p, domain.NewQueue{Mode: mode})
 		for _, label := range []string{"x", "y", "x", "y"} {
-			if _, err := a.Send(t.Context(), queue, dms.Send{Messages: []dms.Message{{Payload: payload(label), Labels: []string{label}}}}); err != nil {
+			if _, err := a.Send(t.Context(), queue, domain.Send{Messages: []domain.Message{{Payload: payload(label), Labels: []string{label}}}}); err != nil {
 				t.Fatal(err)
 			}
 		}
 		x, y := live(10, 10*time.Second), live(10, 10*time.Second)
-		x.Labels, y.Labels, y.Match = []string{"x"}, []string{"y", "z"}, dms.AnyLabel
+		x.Labels, y.Labels, y.Match = []string{"x"}, []string{"y", "z"}, domain.AnyLabel
 		listed := func(labels ...string) {
 			t.Helper()
-			_, groups, err := b.Groups(t.Context(), queue, dms.GroupView{Counters: true})
+			_, groups, err := b.Groups(t.Context(), queue, domain.GroupView{Counters: true})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -232,11 +232,11 @@ func TestSeekUnlocksTagFilter(t *testing.T) {
 		if d := cmp.Diff([]string{"x", "x"}, bodies(ds)); d != "" {
 			t.Fatalf("messages (-want +got):\n%s", d)
 		}
-		acknowledge(t, a, group, dms.Live, acks(ds), 2)
+		acknowledge(t, a, group, domain.Live, acks(ds), 2)
 		_, err := b.Receive(t.Context(), group, y)
 		wantCode(t, err, errcode.ConsumeFailed)
 		listed("x")
-		if _, err := b.MoveGroup(t.Context(), group, dms.Position{To: dms.AtBegin}, false); err != nil {
+		if _, err := b.MoveGroup(t.Context(), group, domain.Position{To: domain.AtBegin}, false); err != nil {
 			t.Fatal(err)
 		}
 		listed("x")
@@ -247,7 +247,7 @@ func TestSeekUnlocksTagFilter(t *testing.T) {
 		if d := cmp.Diff([]string{"y", "y"}, bodies(ds)); d != "" {
 			t.Fatalf("messages after the move (-want +got):\n%s", d)
 		}
-		acknowledge(t, b, group, dms.Live, acks(ds), 2)
+		acknowledge(t, b, group, domain.Live, acks(ds), 2)
 		_, err = a.Receive(t.Context(), group, x)
 		wantCode(t, err, errcode.ConsumeFailed)
 		listed("y", "z")
@@ -256,15 +256,15 @@ func TestSeekUnlocksTagFilter(t *testing.T) {
 
 func TestSeekWakesWaitingPoll(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
+	modes(t, func(t *testing.T, mode domain.Mode) {
 		p := newProject(t)
 		a, b := newBroker(t, p, 0, 2), newBroker(t, p, 1, 2)
-		queue, group := newQueue(t, a, p, dms.NewQueue{Mode: mode})
+		queue, group := newQueue(t, a, p, domain.NewQueue{Mode: mode})
 		send(t, a, queue, "again")
-		acknowledge(t, a, group, dms.Live, acks(receiveExactly(t, a, group, 1)), 1)
-		got := make(chan []dms.Delivery, 1)
+		acknowledge(t, a, group, domain.Live, acks(receiveExactly(t, a, group, 1)), 1)
+		got := make(chan []domain.Delivery, 1)
 		go func() { got <- receive(t, b, group, live(1, 50*time.Second)) }()
-		if _, err := a.MoveGroup(t.Context(), group, dms.Position{To: dms.AtBegin}, false); err != nil {
+		if _, err := a.MoveGroup(t.Context(), group, domain.Position{To: domain.AtBegin}, false); err != nil {
 			t.Fatal(err)
 		}
 		if d := cmp.Diff([]string{"again"}, bodies(<-got)); d != "" {
@@ -275,10 +275,10 @@ func TestSeekWakesWaitingPoll(t *testing.T) {
 
 func TestAGroupBeginsAtItsPosition(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		f := newFixture(t, dms.NewQueue{Mode: mode})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		f := newFixture(t, domain.NewQueue{Mode: mode})
 		send(t, f.b, f.queue, "a", "b")
-		groups, err := f.b.CreateGroupsAt(t.Context(), f.queue, []dms.NewGroup{{Name: "late", Position: &dms.Position{To: dms.AtEnd}}})
+		groups, err := f.b.CreateGroupsAt(t.Context(), f.queue, []domain.NewGroup{{Name: "late", Position: &domain.Position{To: domain.AtEnd}}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -290,7 +290,7 @@ func TestAGroupBeginsAtItsPosition(t *testing.T) {
 		if d := cmp.Diff([]string{"c"}, bodies(receiveExactly(t, f.b, late, 1))); d != "" {
 			t.Errorf("messages (-want +got):\n%s", d)
 		}
-		if _, err := f.b.MoveGroup(t.Context(), late, dms.Position{To: dms.AtSequence, Sequence: 9}, false); !project.Has(err, errcode.BadManageBody) {
+		if _, err := f.b.MoveGroup(t.Context(), late, domain.Position{To: domain.AtSequence, Sequence: 9}, false); !project.Has(err, errcode.BadManageBody) {
 			t.Errorf("a place behind the end: %v", err)
 		}
 	})
@@ -298,11 +298,11 @@ func TestAGroupBeginsAtItsPosition(t *testing.T) {
 
 // awaitReplicas waits until every replica of a queue holds the wanted number of messages. Any replica may serve a read,
 // so it reads repeatedly.
-func awaitReplicas(t *testing.T, s *session, queue dms.QueueRef, want int) {
+func awaitReplicas(t *testing.T, s *session, queue domain.QueueRef, want int) {
 	t.Helper()
 	enginetest.Wait(t, func() string {
 		for range 20 {
-			left, err := s.Scan(t.Context(), layout.StreamName(queue.Queue), ">", 1, want+1, dms.MaxMessageSize)
+			left, err := s.Scan(t.Context(), layout.StreamName(queue.Queue), ">", 1, want+1, domain.MaxMessageSize)
 			if err != nil || len(left) != want {
 				return fmt.Sprintf("%d messages are there, want %d: %v", len(left), want, err)
 			}

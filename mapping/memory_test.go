@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
@@ -47,20 +47,20 @@ func newBudgeted(t *testing.T, budget int64) budgeted {
 }
 
 // fill sends the messages "0" to n-1, each after shape has changed it.
-func (m budgeted) fill(to dms.QueueRef, n int, shape func(i int, m *dms.Message)) {
+func (m budgeted) fill(to domain.QueueRef, n int, shape func(i int, m *domain.Message)) {
 	m.t.Helper()
-	var all []dms.Message
+	var all []domain.Message
 	for i := range n {
-		all = append(all, dms.Message{Payload: payload(strconv.Itoa(i))})
+		all = append(all, domain.Message{Payload: payload(strconv.Itoa(i))})
 		shape(i, &all[i])
 	}
 	for chunk := range slices.Chunk(all, 1000) {
-		_, err := m.b.Send(m.t.Context(), to, dms.Send{Messages: chunk})
+		_, err := m.b.Send(m.t.Context(), to, domain.Send{Messages: chunk})
 		m.check(err)
 	}
 }
 
-func keyEach(i int, m *dms.Message) { m.GroupKey = strconv.Itoa(i) }
+func keyEach(i int, m *domain.Message) { m.GroupKey = strconv.Itoa(i) }
 
 func (m budgeted) awaitHeld(use tenancy.MemoryUse, least, most int64) {
 	m.t.Helper()
@@ -74,7 +74,7 @@ func TestIdleSubscriptionsCostLittle(t *testing.T) {
 	t.Parallel()
 	const subscriptions = 20
 	m := newBudgeted(t, 4<<30)
-	topic, to := m.create(newTopic("t")), m.queue("to", dms.Normal)
+	topic, to := m.create(newTopic("t")), m.queue("to", domain.Normal)
 	for i := range subscriptions {
 		m.group(topic, fmt.Sprint("g", i), subscribing("to", ""))
 	}
@@ -93,10 +93,10 @@ func TestIdleSubscriptionsCostLittle(t *testing.T) {
 func TestMessagesInFlightStopAtTheBudget(t *testing.T) {
 	t.Parallel()
 	m := newBudgeted(t, 8<<20)
-	queue, group := newQueue(t, m.b, m.p, dms.NewQueue{})
+	queue, group := newQueue(t, m.b, m.p, domain.NewQueue{})
 	m.fill(queue, 3000, keyEach)
-	poll := dms.Receive{Kind: dms.Live, Max: dms.MaxBulkReceive, Wait: time.Second, AckWait: time.Hour}
-	var held []dms.Delivery
+	poll := domain.Receive{Kind: domain.Live, Max: domain.MaxBulkReceive, Wait: time.Second, AckWait: time.Hour}
+	var held []domain.Delivery
 	testkit.Eventually(t, func() (string, bool) {
 		batch, err := m.b.Receive(t.Context(), group, poll)
 		held = append(held, batch.Deliveries...)
@@ -106,7 +106,7 @@ func TestMessagesInFlightStopAtTheBudget(t *testing.T) {
 		t.Fatalf("%d messages are in flight", len(held))
 	}
 	for chunk := range slices.Chunk(held, 100) {
-		acknowledge(t, m.b, group, dms.Live, acks(chunk), len(chunk))
+		acknowledge(t, m.b, group, domain.Live, acks(chunk), len(chunk))
 	}
 	receiveExactly(t, m.b, group, 10)
 }
@@ -114,11 +114,11 @@ func TestMessagesInFlightStopAtTheBudget(t *testing.T) {
 func TestLargeCachesAreDroppedAndReadAgain(t *testing.T) {
 	t.Parallel()
 	m := newBudgeted(t, 4<<30)
-	topic, to := m.create(newTopic("t")), m.queue("to", dms.Normal)
+	topic, to := m.create(newTopic("t")), m.queue("to", domain.Normal)
 	m.group(topic, "large", subscribing("to", strings.Repeat("x", 50_000)))
 	m.group(topic, "all", subscribing("to", ""))
-	tag := func(i int, one *dms.Message) { one.Labels = []string{fmt.Sprint("tag", i)} }
-	tagged := m.queue("tagged", dms.Normal)
+	tag := func(i int, one *domain.Message) { one.Labels = []string{fmt.Sprint("tag", i)} }
+	tagged := m.queue("tagged", domain.Normal)
 	m.fill(tagged, 300, tag)
 	s, q := m.open(topic)
 	_, err := s.RecordOf(t.Context(), q)

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
@@ -19,22 +19,22 @@ import (
 
 func TestGroupsOfStandardQueuesShedTheirLookAhead(t *testing.T) {
 	t.Parallel()
-	t.Run("all messages", func(t *testing.T) { shedLookAhead(t, dms.Normal, nil) })
-	t.Run("tag filter", func(t *testing.T) { shedLookAhead(t, dms.Normal, []string{"a"}) })
+	t.Run("all messages", func(t *testing.T) { shedLookAhead(t, domain.Normal, nil) })
+	t.Run("tag filter", func(t *testing.T) { shedLookAhead(t, domain.Normal, []string{"a"}) })
 }
 
 func TestDelayedMessagesBeyondTheBudgetAreMovedInOrder(t *testing.T) {
 	t.Parallel()
 	const messages = 2700 // more than the 2,000 delayed messages that are always kept in memory
 	m := newBudgeted(t, 1<<20)
-	queue := m.queue("q", dms.FIFO)
+	queue := m.queue("q", domain.FIFO)
 	s, q := m.open(queue)
 	m.check(testkit.Poll(testkit.Context(t), func() error { return s.DelayStore.Ensure(t.Context()) }))
 	want, last := series("", messages), time.Now().Add(-time.Minute)
 	var out []*project.Outgoing
 	for i, body := range slices.Backward(want) {
 		due := last.Add(time.Duration(i-messages) * time.Millisecond)
-		out = append(out, &project.Outgoing{Message: layout.Delayed(queue.Queue, dms.MessageID(body), layout.MessageSubject(queue.Queue, nil), dms.Message{Payload: payload(body)}, due)})
+		out = append(out, &project.Outgoing{Message: layout.Delayed(queue.Queue, domain.MessageID(body), layout.MessageSubject(queue.Queue, nil), domain.Message{Payload: payload(body)}, due)})
 	}
 	for chunk := range slices.Chunk(out, 500) {
 		m.check(s.Store(t.Context(), q, nil, chunk))
@@ -55,8 +55,8 @@ func TestForwardersTrackOnlyTheirNextBatch(t *testing.T) {
 	t.Parallel()
 	const messages, subscriptions = 5000, 4
 	m := newBudgeted(t, 4<<30)
-	topic, to := m.create(newTopic("t")), m.queue("to", dms.Normal)
-	var groups []dms.GroupRef
+	topic, to := m.create(newTopic("t")), m.queue("to", domain.Normal)
+	var groups []domain.GroupRef
 	for i := range subscriptions {
 		groups = append(groups, m.group(topic, fmt.Sprint("g", i), subscribing("to", `"4999"`)))
 		m.pause(groups[i], true)

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/line"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
@@ -23,11 +23,11 @@ func TestTargetsProgressUnderMemoryPressure(t *testing.T) {
 	m.b.MemoryPressure = func() bool { return true }
 	m.ledger.SetPressure(true)
 	m.ledger.SetThrottled([]tenancy.ProjectID{m.p.ID})
-	source, to := m.queue("source", dms.FIFO), m.queue("to", dms.FIFO)
+	source, to := m.queue("source", domain.FIFO), m.queue("to", domain.FIFO)
 	m.group(source, "g", targeting(to))
 	const messages = 600
 	began := time.Now()
-	m.fill(source, messages, func(int, *dms.Message) {})
+	m.fill(source, messages, func(int, *domain.Message) {})
 	m.wantStored(to, series("", messages)...)
 	if took := time.Since(began); took < 900*time.Millisecond {
 		t.Errorf("a throttled project stored %d copies in %v", messages, took)
@@ -36,15 +36,17 @@ func TestTargetsProgressUnderMemoryPressure(t *testing.T) {
 }
 
 // The groups first read far ahead. Then other projects use up the memory, which puts the node under memory pressure.
-func TestGroupsShedTheirLookAheadAndDeliverEverything(t *testing.T) { shedLookAhead(t, dms.FIFO, nil) }
+func TestGroupsShedTheirLookAheadAndDeliverEverything(t *testing.T) {
+	shedLookAhead(t, domain.FIFO, nil)
+}
 
-func shedLookAhead(t *testing.T, mode dms.Mode, labels []string) {
+func shedLookAhead(t *testing.T, mode domain.Mode, labels []string) {
 	t.Parallel()
 	const messages = 6000
 	m := newBudgeted(t, 256<<20)
-	queue, group := newQueue(t, m.b, m.p, dms.NewQueue{Mode: mode})
+	queue, group := newQueue(t, m.b, m.p, domain.NewQueue{Mode: mode})
 	var want []string
-	m.fill(queue, messages, func(i int, one *dms.Message) {
+	m.fill(queue, messages, func(i int, one *domain.Message) {
 		one.GroupKey, one.Labels = strconv.Itoa(i%2), []string{"a"}
 		if i%10 == 9 {
 			one.Labels = nil
@@ -53,8 +55,8 @@ func shedLookAhead(t *testing.T, mode dms.Mode, labels []string) {
 			want = append(want, strconv.Itoa(i))
 		}
 	})
-	poll := dms.Receive{Kind: dms.Live, Max: 1, Wait: time.Second, AckWait: time.Hour, Labels: labels}
-	var held []dms.Delivery
+	poll := domain.Receive{Kind: domain.Live, Max: 1, Wait: time.Second, AckWait: time.Hour, Labels: labels}
+	var held []domain.Delivery
 	testkit.Eventually(t, func() (string, bool) { // on a FIFO queue, the third poll searches for another key
 		held = append(held, receive(t, m.b, group, poll)...)
 		return "the group has not looked ahead", m.Held(tenancy.MemoryGroups) > 5000*150
@@ -77,16 +79,16 @@ func shedLookAhead(t *testing.T, mode dms.Mode, labels []string) {
 
 	got := bodies(held)
 	for _, d := range held {
-		acknowledge(t, m.b, group, dms.Live, acks([]dms.Delivery{d}), 1)
+		acknowledge(t, m.b, group, domain.Live, acks([]domain.Delivery{d}), 1)
 	}
-	poll.Max = dms.MaxBulkReceive
+	poll.Max = domain.MaxBulkReceive
 	testkit.Eventually(t, func() (string, bool) {
 		for len(got) < len(want) {
 			batch := receive(t, m.b, group, poll)
 			if len(batch) == 0 {
 				break
 			}
-			acknowledge(t, m.b, group, dms.Live, acks(batch), len(batch))
+			acknowledge(t, m.b, group, domain.Live, acks(batch), len(batch))
 			got = append(got, bodies(batch)...)
 		}
 		return fmt.Sprint("delivered: ", len(got)), len(got) >= len(want)

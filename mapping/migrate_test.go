@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/tenancy/base/seal"
@@ -23,7 +23,7 @@ import (
 // ServeGroups.
 func TestCoordinatorMigratesLegacyConsumersAndCursors(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
+	modes(t, func(t *testing.T, mode domain.Mode) {
 		p := newProject(t)
 		b, err := New(Options{ // as if nodes of an earlier version were still running
 			Later: true, Tenants: tenants{cluster.Accounts(), p}, SealingKeys: []seal.Key{{ID: 1, Secret: [32]byte{1}}}, Log: testLog(t),
@@ -32,20 +32,20 @@ func TestCoordinatorMigratesLegacyConsumersAndCursors(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer b.Close(context.WithoutCancel(t.Context())) //nolint:errcheck // it ends with the test
-		queue, group := newQueue(t, b, p, dms.NewQueue{Mode: mode, MaxConsumeCount: 2})
+		queue, group := newQueue(t, b, p, domain.NewQueue{Mode: mode, MaxConsumeCount: 2})
 		send(t, b, queue, "dead", "a", "b", "c", "d", "e")
 		f := fixture{b: b, p: p, queue: queue, group: group}
 		s, _ := f.opened(t)
 		batch := home.RandomBatch()
-		if mode == dms.Normal {
+		if mode == domain.Normal {
 			createLegacyConsumer(t, s, group)
 		} else {
 			createLegacyCursor(t, s, group, batch)
 		}
 		handle := b.sealer.Seal(layout.Receipt{
-			Ref: group, Kind: dms.Live, Batch: batch, Place: 4, Size: 5, Deliveries: 1, Seq: 5, ConsumerSeq: 5, Deadline: time.Now().Add(5 * time.Minute),
+			Ref: group, Kind: domain.Live, Batch: batch, Place: 4, Size: 5, Deliveries: 1, Seq: 5, ConsumerSeq: 5, Deadline: time.Now().Add(5 * time.Minute),
 		})
-		waits := make(chan []dms.Delivery, 1)
+		waits := make(chan []domain.Delivery, 1)
 		go func() { // exits when the poll returns
 			req := live(10, 5*time.Second)
 			req.Meta = true
@@ -59,10 +59,10 @@ func TestCoordinatorMigratesLegacyConsumersAndCursors(t *testing.T) {
 		b.ServeGroups()
 		got := make(map[string]int)
 		for _, d := range <-waits {
-			got[bodies([]dms.Delivery{d})[0]] = d.Meta.Deliveries
-			acknowledge(t, b, group, dms.Live, acks([]dms.Delivery{d}), 1)
+			got[bodies([]domain.Delivery{d})[0]] = d.Meta.Deliveries
+			acknowledge(t, b, group, domain.Live, acks([]domain.Delivery{d}), 1)
 		}
-		acknowledge(t, b, group, dms.Live, []dms.Ack{{Handle: handle, Success: true}}, 1)
+		acknowledge(t, b, group, domain.Live, []domain.Ack{{Handle: handle, Success: true}}, 1)
 		for len(got) < 2 {
 			req := live(10, 40*time.Second)
 			req.Meta = true
@@ -71,9 +71,9 @@ func TestCoordinatorMigratesLegacyConsumersAndCursors(t *testing.T) {
 				t.Fatalf("only %v came", got)
 			}
 			for _, d := range ds {
-				got[bodies([]dms.Delivery{d})[0]] = d.Meta.Deliveries
+				got[bodies([]domain.Delivery{d})[0]] = d.Meta.Deliveries
 			}
-			acknowledge(t, b, group, dms.Live, acks(ds), len(ds))
+			acknowledge(t, b, group, domain.Live, acks(ds), len(ds))
 		}
 		if d := cmp.Diff(map[string]int{"b": 2, "e": 1}, got); d != "" {
 			t.Errorf("what was left, and how often it has come (-want +got):\n%s", d)
@@ -81,7 +81,7 @@ func TestCoordinatorMigratesLegacyConsumersAndCursors(t *testing.T) {
 		if got := bodies(receive(t, b, group, dead(10, 10*time.Second))); !cmp.Equal(got, []string{"dead"}) {
 			t.Errorf("dead letters are %v", got)
 		}
-		awaitCounters(t, b, group, dms.Counters{Produced: 6, Consumed: 6, DeadProduced: 1, DeadAvailable: 1, OutstandingNow: 0})
+		awaitCounters(t, b, group, domain.Counters{Produced: 6, Consumed: 6, DeadProduced: 1, DeadAvailable: 1, OutstandingNow: 0})
 		stream, err := s.JS.Stream(testkit.Context(t), layout.StreamName(queue.Queue))
 		if err != nil {
 			t.Fatal(err)
@@ -96,7 +96,7 @@ func TestCoordinatorMigratesLegacyConsumersAndCursors(t *testing.T) {
 
 // createLegacyConsumer creates a legacy JetStream consumer that has delivered all but the last message. The second and fourth
 // are settled, the first has failed twice, and the third once.
-func createLegacyConsumer(t *testing.T, s *session, group dms.GroupRef) {
+func createLegacyConsumer(t *testing.T, s *session, group domain.GroupRef) {
 	t.Helper()
 	at := layout.GroupGeneration{GroupRef: group}
 	c, err := s.JS.CreateConsumer(testkit.Context(t), layout.StreamName(group.Queue), jetstream.ConsumerConfig{
@@ -120,11 +120,11 @@ func createLegacyConsumer(t *testing.T, s *session, group dms.GroupRef) {
 }
 
 // lockTagFilter locks the group's tag filter, as the first consume request does.
-func lockTagFilter(t *testing.T, s *session, group dms.GroupRef) {
+func lockTagFilter(t *testing.T, s *session, group domain.GroupRef) {
 	t.Helper()
 	q, err := s.Queue(t.Context(), group.Queue)
 	if err == nil {
-		_, err = s.Change(t.Context(), q, func(r *layout.Record) error { return r.LockLabels(group.Group, nil, dms.AnyLabel) })
+		_, err = s.Change(t.Context(), q, func(r *layout.Record) error { return r.LockLabels(group.Group, nil, domain.AnyLabel) })
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -132,12 +132,12 @@ func lockTagFilter(t *testing.T, s *session, group dms.GroupRef) {
 }
 
 // createLegacyCursor writes a legacy cursor record with the same state that createLegacyConsumer creates.
-func createLegacyCursor(t *testing.T, s *session, group dms.GroupRef, batch [16]byte) {
+func createLegacyCursor(t *testing.T, s *session, group domain.GroupRef, batch [16]byte) {
 	t.Helper()
 	left := fmt.Sprintf(`{"floor":0,"head":1,"failures":2,"reason":"no stock","first":1769860800000,`+
 		`"lease":{"batch":%q,"node":"0123456789abcdef","ack_wait":300000000000,"seqs":[1,2,3,4,5]},`+
 		`"fates":[{"seq":1,"back":true},{"seq":2,"settled":true},{"seq":3,"back":true,"failures":1},{"seq":4,"settled":true}]}`, hex.EncodeToString(batch[:]))
-	if _, err := s.Records.Put(t.Context(), layout.CursorKey(group, dms.Live), []byte(left), 0, 0); err != nil {
+	if _, err := s.Records.Put(t.Context(), layout.CursorKey(group, domain.Live), []byte(left), 0, 0); err != nil {
 		t.Fatal(err)
 	}
 	lockTagFilter(t, s, group)

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/storage/jsclient"
 
 	"golang.org/x/sync/errgroup"
@@ -16,25 +16,25 @@ import (
 // the last message at its destination. Run it with -benchtime 100000x.
 func BenchmarkMoves(b *testing.B) {
 	b.Run("bulk send", func(b *testing.B) {
-		f := newMoveFixture(b, dms.NewQueue{})
+		f := newMoveFixture(b, domain.NewQueue{})
 		b.ResetTimer()
 		f.fill(b, time.Time{})
 		f.drain(b, f.group, true)
 	})
 	b.Run("backlog", func(b *testing.B) {
-		f := newMoveFixture(b, dms.NewQueue{})
+		f := newMoveFixture(b, domain.NewQueue{})
 		f.fill(b, time.Time{})
 		b.ResetTimer()
 		f.drain(b, f.group, true)
 	})
 	b.Run("due delays", func(b *testing.B) {
-		f := newMoveFixture(b, dms.NewQueue{})
+		f := newMoveFixture(b, domain.NewQueue{})
 		due := time.Now().Add(time.Second + time.Duration(b.N)*400*time.Microsecond)
 		f.fill(b, due)
 		// Another queue's message falls due during the burst.
-		other, group := newQueue(b, f.b, f.p, dms.NewQueue{Name: "other"})
+		other, group := newQueue(b, f.b, f.p, domain.NewQueue{Name: "other"})
 		otherDue, late := due.Add(time.Second), make(chan time.Duration, 1)
-		if _, err := f.b.Send(b.Context(), other, dms.Send{Messages: []dms.Message{{Payload: payload("a"), Delay: time.Until(otherDue)}}}); err != nil {
+		if _, err := f.b.Send(b.Context(), other, domain.Send{Messages: []domain.Message{{Payload: payload("a"), Delay: time.Until(otherDue)}}}); err != nil {
 			b.Fatal(err)
 		}
 		go func() {
@@ -47,24 +47,24 @@ func BenchmarkMoves(b *testing.B) {
 		b.ReportMetric(float64((<-late).Milliseconds()), "ms-late-in-other-queue")
 	})
 	b.Run("dead letters", func(b *testing.B) {
-		f := newMoveFixture(b, dms.NewQueue{MaxConsumeCount: 1})
+		f := newMoveFixture(b, domain.NewQueue{MaxConsumeCount: 1})
 		f.fill(b, time.Time{})
 		b.ResetTimer()
 		f.drain(b, f.group, false)
 	})
 	b.Run("redrive", func(b *testing.B) {
-		f := newMoveFixture(b, dms.NewQueue{MaxConsumeCount: 1})
+		f := newMoveFixture(b, domain.NewQueue{MaxConsumeCount: 1})
 		f.fill(b, time.Time{})
 		f.drain(b, f.group, false)
 		b.ResetTimer()
-		if _, err := f.b.Redrive(b.Context(), f.group, dms.Redrive{Target: dms.ToQueue}); err != nil {
+		if _, err := f.b.Redrive(b.Context(), f.group, domain.Redrive{Target: domain.ToQueue}); err != nil {
 			b.Fatal(err)
 		}
 		f.drain(b, f.group, true)
 	})
 	b.Run("move task", func(b *testing.B) {
-		f := newMoveFixture(b, dms.NewQueue{})
-		to, group := newQueue(b, f.b, f.p, dms.NewQueue{Name: "to"})
+		f := newMoveFixture(b, domain.NewQueue{})
+		to, group := newQueue(b, f.b, f.p, domain.NewQueue{Name: "to"})
 		f.fill(b, time.Time{})
 		b.ResetTimer()
 		if _, err := f.b.MoveQueued(b.Context(), f.queue, to.Queue, "to", 0); err != nil {
@@ -73,12 +73,12 @@ func BenchmarkMoves(b *testing.B) {
 		f.drain(b, group, true)
 	})
 	b.Run("copies", func(b *testing.B) {
-		f := newMoveFixture(b, dms.NewQueue{})
-		to, group := newQueue(b, f.b, f.p, dms.NewQueue{Name: "to"})
+		f := newMoveFixture(b, domain.NewQueue{})
+		to, group := newQueue(b, f.b, f.p, domain.NewQueue{Name: "to"})
 		f.fill(b, time.Time{})
 		b.ResetTimer()
-		copies := dms.NewGroup{Name: "copies", Position: &dms.Position{To: dms.AtBegin}, Routing: dms.Routing{Target: &dms.GroupTarget{Queue: dms.Destination{ID: to.Queue}}}}
-		if _, err := f.b.CreateGroupsAt(b.Context(), f.queue, []dms.NewGroup{copies}); err != nil {
+		copies := domain.NewGroup{Name: "copies", Position: &domain.Position{To: domain.AtBegin}, Routing: domain.Routing{Target: &domain.GroupTarget{Queue: domain.Destination{ID: to.Queue}}}}
+		if _, err := f.b.CreateGroupsAt(b.Context(), f.queue, []domain.NewGroup{copies}); err != nil {
 			b.Fatal(err)
 		}
 		f.drain(b, group, true)
@@ -87,7 +87,7 @@ func BenchmarkMoves(b *testing.B) {
 
 type moveFixture struct{ fixture }
 
-func newMoveFixture(b *testing.B, q dms.NewQueue) moveFixture {
+func newMoveFixture(b *testing.B, q domain.NewQueue) moveFixture {
 	p := projectWithQuota(b, 256<<20)
 	f := fixture{b: newBroker(b, p, 0, 1), p: p}
 	f.queue, f.group = newQueue(b, f.b, p, q)
@@ -96,33 +96,33 @@ func newMoveFixture(b *testing.B, q dms.NewQueue) moveFixture {
 
 // fill sends b.N messages. Unless due is zero, they fall due within the second after it.
 func (f moveFixture) fill(b *testing.B, due time.Time) {
-	for left := b.N; left > 0; left -= dms.MaxBulkSend {
-		messages := numberedMessages(min(left, dms.MaxBulkSend), func(_ int, m *dms.Message) {
+	for left := b.N; left > 0; left -= domain.MaxBulkSend {
+		messages := numberedMessages(min(left, domain.MaxBulkSend), func(_ int, m *domain.Message) {
 			if !due.IsZero() {
 				m.Delay = max(time.Until(due), 0) + time.Millisecond + rand.N(time.Second)
 			}
 		})
-		if _, err := f.b.Send(b.Context(), f.queue, dms.Send{Messages: messages}); err != nil {
+		if _, err := f.b.Send(b.Context(), f.queue, domain.Send{Messages: messages}); err != nil {
 			b.Fatal(err)
 		}
 	}
 }
 
 // drain acknowledges or fails b.N messages.
-func (f moveFixture) drain(b *testing.B, group dms.GroupRef, success bool) {
+func (f moveFixture) drain(b *testing.B, group domain.GroupRef, success bool) {
 	var settled atomic.Int64
 	done := make(chan struct{})
 	var consumers errgroup.Group
 	for range 4 {
 		consumers.Go(func() error {
 			for settled.Load() < int64(b.N) {
-				batch, err := f.b.Receive(b.Context(), group, dms.Receive{Kind: dms.Live, Max: 100, Wait: time.Second, AckWait: time.Minute, Until: done})
+				batch, err := f.b.Receive(b.Context(), group, domain.Receive{Kind: domain.Live, Max: 100, Wait: time.Second, AckWait: time.Minute, Until: done})
 				all := acks(batch.Deliveries)
 				for i := range all {
 					all[i].Success = success
 				}
 				if err == nil && len(all) > 0 {
-					_, err = f.b.AcknowledgeEach(b.Context(), group, dms.Live, all)
+					_, err = f.b.AcknowledgeEach(b.Context(), group, domain.Live, all)
 				}
 				if err != nil {
 					return err

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
@@ -21,53 +21,53 @@ import (
 // MoveQueued starts an SQS message move task. The task moves the messages that SQS clients would receive from a queue. If
 // the destination ID is empty, messages return to their source queues. A caller (in ctx) with only per-queue permissions
 // can return messages only to queues that it manages. rate is in messages per second; 0 means no limit.
-func (b *Broker) MoveQueued(ctx context.Context, from dms.QueueRef, to dms.QueueID, name string, rate int) (dms.Job, error) {
+func (b *Broker) MoveQueued(ctx context.Context, from domain.QueueRef, to domain.QueueID, name string, rate int) (domain.Job, error) {
 	s, release, err := b.session(ctx, from.Project)
 	if err != nil {
-		return dms.Job{}, err
+		return domain.Job{}, err
 	}
 	defer release()
 	group, err := b.MakeSQSGroup(ctx, from)
 	if err != nil {
-		return dms.Job{}, err
+		return domain.Job{}, err
 	}
-	mode, counts, err := b.backlogOf(ctx, dms.GroupRef{QueueRef: from, Group: group})
+	mode, counts, err := b.backlogOf(ctx, domain.GroupRef{QueueRef: from, Group: group})
 	if err != nil {
-		return dms.Job{}, err
+		return domain.Job{}, err
 	}
 	now := time.Now().UnixMilli()
-	j := layout.Job{Queue: from.Queue, Group: group, State: dms.JobRunning, Owner: b.Name(), End: 1, Created: now}
-	j.Request.Redrive = dms.Redrive{Target: dms.ToSources, Other: to, OtherName: name, Rate: rate, Queued: true}
+	j := layout.Job{Queue: from.Queue, Group: group, State: domain.JobRunning, Owner: b.Name(), End: 1, Created: now}
+	j.Request.Redrive = domain.Redrive{Target: domain.ToSources, Other: to, OtherName: name, Rate: rate, Queued: true}
 	if to != "" {
-		j.Request.Target = dms.ToOther
+		j.Request.Target = domain.ToOther
 	}
 	if caller, ok := tenancy.FromContext(ctx); ok && to == "" && !caller.Can(tenancy.Manage, from.Project) {
 		for queue := range caller.Grants[from.Project].Queues {
 			if caller.CanOn(tenancy.Manage, from.Project, queue) {
-				j.Request.Permitted = append(j.Request.Permitted, dms.QueueID(queue))
+				j.Request.Permitted = append(j.Request.Permitted, domain.QueueID(queue))
 			}
 		}
 		if len(j.Request.Permitted) == 0 {
-			return dms.Job{}, &errcode.Error{Code: errcode.AccessDenied}
+			return domain.Job{}, &errcode.Error{Code: errcode.AccessDenied}
 		}
 	}
 	// In a FIFO queue, in-flight messages must be moved before later ones with the same key, so the task's total
 	// includes them.
-	if j.Total = counts.Available; mode != dms.FIFO {
+	if j.Total = counts.Available; mode != domain.FIFO {
 		j.Total -= counts.OutstandingNow
 	}
 	return s.startJob(ctx, j)
 }
 
 // backlogOf returns the counters of a group and the mode of its queue.
-func (b *Broker) backlogOf(ctx context.Context, ref dms.GroupRef) (dms.Mode, dms.Counters, error) {
-	q, groups, err := b.Groups(ctx, ref.QueueRef, dms.GroupView{Counters: true})
+func (b *Broker) backlogOf(ctx context.Context, ref domain.GroupRef) (domain.Mode, domain.Counters, error) {
+	q, groups, err := b.Groups(ctx, ref.QueueRef, domain.GroupView{Counters: true})
 	if err != nil {
-		return "", dms.Counters{}, err
+		return "", domain.Counters{}, err
 	}
-	i := slices.IndexFunc(groups, func(g dms.Group) bool { return g.Ref == ref })
+	i := slices.IndexFunc(groups, func(g domain.Group) bool { return g.Ref == ref })
 	if i < 0 {
-		return "", dms.Counters{}, &errcode.Error{Code: errcode.GroupNotFound}
+		return "", domain.Counters{}, &errcode.Error{Code: errcode.GroupNotFound}
 	}
 	return q.Mode, groups[i].Counters, nil
 }
@@ -121,7 +121,7 @@ func (r *redrive) moveQueued(ctx context.Context) (moved int, err error) {
 	}
 	before, end := r.Moved, time.Now().Add(jobStep/2)
 	for found := true; found && err == nil && r.leftToMove() > 0 && r.Moved-before < most && time.Now().Before(end); {
-		found, err = r.moveSome(ctx, int(min(dms.MaxBulkReceive, most-(r.Moved-before), r.leftToMove())))
+		found, err = r.moveSome(ctx, int(min(domain.MaxBulkReceive, most-(r.Moved-before), r.leftToMove())))
 		if err == nil && !found {
 			err = r.checkRemaining(ctx)
 		}
@@ -132,7 +132,7 @@ func (r *redrive) moveQueued(ctx context.Context) (moved int, err error) {
 	}
 	r.task.overQuota = time.Time{}
 	if project.Has(err, errcode.BadLabel) { // the destination has reached its limit of distinct tag sets
-		r.State = dms.JobFailed
+		r.State = domain.JobFailed
 		r.task.release()
 		return moved, err
 	}
@@ -154,9 +154,9 @@ func (r *redrive) awaitQuota() error {
 		r.task.overQuota = time.Now()
 	}
 	if time.Since(r.task.overQuota) >= maxQuotaWait {
-		r.State = dms.JobFailed
+		r.State = domain.JobFailed
 	}
-	return errcode.Errorf(errcode.QuotaExceeded, dms.ProblemOverQuota)
+	return errcode.Errorf(errcode.QuotaExceeded, domain.ProblemOverQuota)
 }
 
 // checkRemaining runs after a move task's poll has returned nothing. If the task can no longer receive its remaining
@@ -170,7 +170,7 @@ func (r *redrive) checkRemaining(ctx context.Context) error {
 		r.Moved += min(int64(len(r.task.unconfirmed)), r.leftToMove())
 		r.task.unconfirmed = nil
 		r.Skipped += r.leftToMove()
-	case mode == dms.FIFO && r.Failed > 0 && counts.OutstandingNow <= r.Failed: // the remaining messages are blocked by unroutable ones with the same key
+	case mode == domain.FIFO && r.Failed > 0 && counts.OutstandingNow <= r.Failed: // the remaining messages are blocked by unroutable ones with the same key
 		r.Failed += r.leftToMove()
 	default:
 		r.task.waiting = "waiting for messages that another consumer has in flight"
@@ -182,14 +182,14 @@ func (r *redrive) checkRemaining(ctx context.Context) error {
 func (r *redrive) finishMove() {
 	r.Through = r.End
 	if r.Failed > 0 {
-		r.State = dms.JobFailed
+		r.State = domain.JobFailed
 	}
 	r.task.release()
 }
 
 // moveSome receives and moves one batch. It reports whether any messages were received.
 func (r *redrive) moveSome(ctx context.Context, most int) (found bool, err error) {
-	batch, err := r.s.b.receive(ctx, r.ref, dms.Receive{Kind: dms.Live, Max: most, Wait: movePoll, AckWait: moveAckWait, Meta: true, IgnorePolicy: true})
+	batch, err := r.s.b.receive(ctx, r.ref, domain.Receive{Kind: domain.Live, Max: most, Wait: movePoll, AckWait: moveAckWait, Meta: true, IgnorePolicy: true})
 	if err != nil || len(batch.Deliveries) == 0 {
 		return false, err
 	}
@@ -221,13 +221,13 @@ func (r *redrive) moveSome(ctx context.Context, most int) (found bool, err error
 }
 
 // deleteMoved deletes messages that are stored at their destination, and counts them.
-func (r *redrive) deleteMoved(ctx context.Context, moved []dms.Delivery) (first error) {
+func (r *redrive) deleteMoved(ctx context.Context, moved []domain.Delivery) (first error) {
 	if len(moved) == 0 {
 		return nil
 	}
-	uses := make([]dms.HandleUse, len(moved))
+	uses := make([]domain.HandleUse, len(moved))
 	for i, d := range moved {
-		uses[i] = dms.HandleUse{Handle: d.Handle, Delete: true}
+		uses[i] = domain.HandleUse{Handle: d.Handle, Delete: true}
 	}
 	refused, failed := r.s.b.UseHandles(context.WithValue(ctx, endsTransfer{}, true), r.ref, uses)
 	for i, d := range moved {
@@ -248,7 +248,7 @@ func (r *redrive) deleteMoved(ctx context.Context, moved []dms.Delivery) (first 
 
 // destinationOf returns the queue that a message moves to. It returns QueueNotFound if there is none, or if the move task
 // may not use it.
-func (r *redrive) destinationOf(ctx context.Context, d dms.Delivery) (_ *project.Queue, err error) {
+func (r *redrive) destinationOf(ctx context.Context, d domain.Delivery) (_ *project.Queue, err error) {
 	id := r.Request.Other
 	if id == "" && d.Meta.DeadFrom != "" {
 		if id, err = r.s.FindByName(ctx, d.Meta.DeadFrom); err != nil {
@@ -258,17 +258,17 @@ func (r *redrive) destinationOf(ctx context.Context, d dms.Delivery) (_ *project
 	if permitted := r.Request.Permitted; id == "" || len(permitted) > 0 && !slices.Contains(permitted, id) {
 		return nil, &errcode.Error{Code: errcode.QueueNotFound}
 	}
-	return r.s.AwakeQueue(ctx, dms.QueueRef{Project: r.s.ID, Queue: id})
+	return r.s.AwakeQueue(ctx, domain.QueueRef{Project: r.s.ID, Queue: id})
 }
 
 // storeMoved stores the first n messages at their destination, in order and under deterministic IDs that deduplicate retries.
 // Without an error, n is at least 1.
-func (r *redrive) storeMoved(ctx context.Context, target *project.Queue, all []dms.Delivery) (n int, err error) {
+func (r *redrive) storeMoved(ctx context.Context, target *project.Queue, all []domain.Delivery) (n int, err error) {
 	var out []*project.Outgoing
 	var size int64
 	check := r.s.CheckBatch(target)
 	for _, d := range all {
-		m := dms.Message{Payload: d.Payload, Labels: layout.LabelsOf(d.Payload), GroupKey: layout.GroupKeyOf(d.Payload), Trace: d.Trace}
+		m := domain.Message{Payload: d.Payload, Labels: layout.LabelsOf(d.Payload), GroupKey: layout.GroupKeyOf(d.Payload), Trace: d.Trace}
 		if err = check.Labels(ctx, m.Labels); err != nil {
 			break // the earlier messages can still move
 		}

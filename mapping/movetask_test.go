@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/testkit"
 )
@@ -22,14 +22,14 @@ func TestAMoveTaskCountsAMessageOnceAfterAFailedDeletion(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			ctx, f := testkit.Context(t), newFixture(t, dms.NewQueue{Name: "dead"})
-			target, readers := newQueue(t, f.b, f.p, dms.NewQueue{Name: "work"})
+			ctx, f := testkit.Context(t), newFixture(t, domain.NewQueue{Name: "dead"})
+			target, readers := newQueue(t, f.b, f.p, domain.NewQueue{Name: "work"})
 			send(t, f.b, f.queue, "a")
 			s, _ := f.opened(t)
 			// The task's second message has expired.
 			job := &redrive{s: s, id: "job", ref: f.group, Job: layout.Job{Queue: f.queue.Queue, Group: f.group.Group, Total: 2, End: 1}}
-			job.Request.Redrive = dms.Redrive{Target: dms.ToOther, Other: target.Queue, Queued: true}
-			batch, err := f.b.receive(ctx, f.group, dms.Receive{Kind: dms.Live, Max: 1, Wait: time.Minute, AckWait: time.Minute, Meta: true})
+			job.Request.Redrive = domain.Redrive{Target: domain.ToOther, Other: target.Queue, Queued: true}
+			batch, err := f.b.receive(ctx, f.group, domain.Receive{Kind: domain.Live, Max: 1, Wait: time.Minute, AckWait: time.Minute, Meta: true})
 			if err != nil || len(batch.Deliveries) != 1 {
 				t.Fatalf("%d deliveries, %v", len(batch.Deliveries), err)
 			}
@@ -41,12 +41,12 @@ func TestAMoveTaskCountsAMessageOnceAfterAFailedDeletion(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if d.Handle = "invalid"; job.deleteMoved(ctx, []dms.Delivery{d}) == nil {
+				if d.Handle = "invalid"; job.deleteMoved(ctx, []domain.Delivery{d}) == nil {
 					t.Fatal("a deletion with an invalid handle succeeded")
 				}
 			}
 			if c.deleted {
-				acknowledge(t, f.b, f.group, dms.Live, acks(batch.Deliveries), 1)
+				acknowledge(t, f.b, f.group, domain.Live, acks(batch.Deliveries), 1)
 			} else {
 				batch.Return()
 			}
@@ -69,9 +69,9 @@ func TestAMoveTaskDeletesWhatItHasStoredBeforeAFreeze(t *testing.T) {
 	ctx, p := testkit.Context(t), newProject(t)
 	b := newBroker(t, p, 0, 1)
 	frozen := freezable(b)
-	queue, group := newQueue(t, b, p, dms.NewQueue{Name: "dead"})
+	queue, group := newQueue(t, b, p, domain.NewQueue{Name: "dead"})
 	send(t, b, queue, "a")
-	batch, err := b.receive(ctx, group, dms.Receive{Kind: dms.Live, Max: 1, Wait: time.Minute, AckWait: time.Minute, Meta: true})
+	batch, err := b.receive(ctx, group, domain.Receive{Kind: domain.Live, Max: 1, Wait: time.Minute, AckWait: time.Minute, Meta: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
@@ -17,7 +17,7 @@ import (
 )
 
 // twoNodes returns two brokers that serve one project through different NATS servers.
-func twoNodes(t *testing.T, q dms.NewQueue) (a, b *Broker, queue dms.QueueRef, group dms.GroupRef) {
+func twoNodes(t *testing.T, q domain.NewQueue) (a, b *Broker, queue domain.QueueRef, group domain.GroupRef) {
 	t.Helper()
 	p := newProject(t)
 	a, b = newBroker(t, p, 0, 2), newBroker(t, p, 1, 2)
@@ -31,7 +31,7 @@ func TestOneOfTwoNodesCreatesAName(t *testing.T) {
 	p.Limits.Queues = 500
 	a, b := newBroker(t, p, 0, 2), newBroker(t, p, 1, 2)
 	for i := range 20 {
-		q := dms.NewQueue{Name: fmt.Sprintf("name-%d", i), Mode: dms.Normal}
+		q := domain.NewQueue{Name: fmt.Sprintf("name-%d", i), Mode: domain.Normal}
 		var made, refused int
 		var mu sync.Mutex
 		var wg sync.WaitGroup
@@ -59,26 +59,26 @@ func TestOneOfTwoNodesCreatesAName(t *testing.T) {
 
 func TestStateIsSharedBetweenNodes(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		a, b, queue, group := twoNodes(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 2})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		a, b, queue, group := twoNodes(t, domain.NewQueue{Mode: mode, MaxConsumeCount: 2})
 		send(t, b, queue, "m1", "m2", "m3")
 		ds := receiveExactly(t, b, group, 2)
-		acknowledge(t, a, group, dms.Live, acks(ds), 2)
-		acknowledge(t, b, group, dms.Live, acks(ds), 2) // a retry, as after a lost response
+		acknowledge(t, a, group, domain.Live, acks(ds), 2)
+		acknowledge(t, b, group, domain.Live, acks(ds), 2) // a retry, as after a lost response
 		ds = receiveExactly(t, a, group, 1)
-		acknowledge(t, b, group, dms.Live, acks(ds, false), 0)
+		acknowledge(t, b, group, domain.Live, acks(ds, false), 0)
 		for _, node := range []*Broker{a, b} {
-			_, err := node.Acknowledge(t.Context(), group, dms.Live, acks(ds))
+			_, err := node.Acknowledge(t.Context(), group, domain.Live, acks(ds))
 			wantCode(t, err, errcode.HandleInvalid)
 		}
 		ds = receiveExactly(t, b, group, 1)
-		acknowledge(t, a, group, dms.Live, acks(ds, false), 0)
+		acknowledge(t, a, group, domain.Live, acks(ds, false), 0)
 		if got := receive(t, b, group, dead(10, 5*time.Second)); len(got) != 1 {
 			t.Fatalf("%d dead letters, want 1", len(got))
 		}
 		for i, changes := range []*Broker{a, b, a} { // from the second change on, both nodes have the settings cached
 			retention := time.Duration(i+1) * time.Hour
-			if _, err := changes.UpdateQueue(t.Context(), queue, dms.QueueChange{Retention: &retention}); err != nil {
+			if _, err := changes.UpdateQueue(t.Context(), queue, domain.QueueChange{Retention: &retention}); err != nil {
 				t.Fatal(err)
 			}
 			for _, node := range []*Broker{a, b} {
@@ -96,7 +96,7 @@ func TestStateIsSharedBetweenNodes(t *testing.T) {
 		if err := a.DeleteQueue(t.Context(), queue); err != nil {
 			t.Fatal(err)
 		}
-		_, err = b.Send(t.Context(), queue, dms.Send{Messages: []dms.Message{{Payload: payload("x")}}})
+		_, err = b.Send(t.Context(), queue, domain.Send{Messages: []domain.Message{{Payload: payload("x")}}})
 		wantCode(t, err, errcode.QueueNotFound)
 		_, err = b.Receive(t.Context(), group, live(1, time.Second))
 		wantCode(t, err, errcode.QueueNotFound)
@@ -105,9 +105,9 @@ func TestStateIsSharedBetweenNodes(t *testing.T) {
 
 func TestAQueueDeletedElsewhereIsMissingWithItsUnusedGroups(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		a, b, queue, group := twoNodes(t, dms.NewQueue{Mode: mode})
-		acknowledge(t, b, group, dms.Live, nil, 0) // makes node b cache the group
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		a, b, queue, group := twoNodes(t, domain.NewQueue{Mode: mode})
+		acknowledge(t, b, group, domain.Live, nil, 0) // makes node b cache the group
 		if err := a.DeleteQueue(t.Context(), queue); err != nil {
 			t.Fatal(err)
 		}
@@ -120,22 +120,22 @@ func TestAQueueDeletedElsewhereIsMissingWithItsUnusedGroups(t *testing.T) {
 
 func TestDelayedSendToQueueDeletedElsewhereIsRejected(t *testing.T) {
 	t.Parallel()
-	later := dms.Message{Payload: payload("later"), Delay: time.Minute}
-	for name, messages := range map[string][]dms.Message{
+	later := domain.Message{Payload: payload("later"), Delay: time.Minute}
+	for name, messages := range map[string][]domain.Message{
 		"by itself":      {later},
 		"beside another": {later, {Payload: payload("now")}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			modes(t, func(t *testing.T, mode dms.Mode) {
-				a, b, queue, _ := twoNodes(t, dms.NewQueue{Mode: mode})
-				if _, err := b.Send(t.Context(), queue, dms.Send{Messages: messages}); err != nil {
+			modes(t, func(t *testing.T, mode domain.Mode) {
+				a, b, queue, _ := twoNodes(t, domain.NewQueue{Mode: mode})
+				if _, err := b.Send(t.Context(), queue, domain.Send{Messages: messages}); err != nil {
 					t.Fatal(err) // the send also makes node b cache the queue
 				}
 				if err := a.DeleteQueue(t.Context(), queue); err != nil {
 					t.Fatal(err)
 				}
-				_, err := b.Send(t.Context(), queue, dms.Send{Messages: messages})
+				_, err := b.Send(t.Context(), queue, domain.Send{Messages: messages})
 				wantCode(t, err, errcode.QueueNotFound)
 			})
 		})
@@ -146,8 +146,8 @@ func TestDelayedSendToQueueDeletedElsewhereIsRejected(t *testing.T) {
 // such requests.
 func TestSendMakesNoStreamInfoRequests(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{})
-	req := dms.Send{Messages: []dms.Message{{Payload: payload("later"), Delay: time.Minute}}}
+	f := newFixture(t, domain.NewQueue{})
+	req := domain.Send{Messages: []domain.Message{{Payload: payload("later"), Delay: time.Minute}}}
 	delayed := func() {
 		if _, err := f.b.Send(t.Context(), f.queue, req); err != nil {
 			t.Fatal(err)
@@ -183,7 +183,7 @@ func TestSendMakesNoStreamInfoRequests(t *testing.T) {
 
 func TestFIFOOrderHoldsForCompetingConsumersOnTwoNodes(t *testing.T) {
 	t.Parallel()
-	a, b, queue, group := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
+	a, b, queue, group := twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
 	var want []string
 	for i := range 200 {
 		want = append(want, fmt.Sprintf("m%03d", i))
@@ -213,7 +213,7 @@ func TestFIFOOrderHoldsForCompetingConsumersOnTwoNodes(t *testing.T) {
 				mu.Lock()
 				got = append(got, bodies(ds)...)
 				mu.Unlock()
-				if n, err := node.Acknowledge(t.Context(), group, dms.Live, acks(ds)); err != nil || n != len(ds) {
+				if n, err := node.Acknowledge(t.Context(), group, domain.Live, acks(ds)); err != nil || n != len(ds) {
 					t.Errorf("consumer %d: settled %d of %d: %v", i, n, len(ds), err)
 					return
 				}
@@ -228,15 +228,15 @@ func TestFIFOOrderHoldsForCompetingConsumersOnTwoNodes(t *testing.T) {
 
 func TestFIFOHasOneBatchOutstanding(t *testing.T) {
 	t.Parallel()
-	a, b, queue, group := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
+	a, b, queue, group := twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
 	send(t, a, queue, "m1", "m2", "m3")
 	first := receiveExactly(t, a, group, 1)
 	if ds := receive(t, b, group, live(10, time.Second)); len(ds) != 0 {
 		t.Fatalf("another node got %v while a batch was outstanding", bodies(ds))
 	}
-	got := make(chan []dms.Delivery, 1)
+	got := make(chan []domain.Delivery, 1)
 	go func() { got <- receive(t, b, group, live(10, 20*time.Second)) }()
-	acknowledge(t, a, group, dms.Live, acks(first), 1)
+	acknowledge(t, a, group, domain.Live, acks(first), 1)
 	if d := cmp.Diff([]string{"m2", "m3"}, bodies(<-got)); d != "" {
 		t.Errorf("after the acknowledgement (-want +got):\n%s", d)
 	}
@@ -244,8 +244,8 @@ func TestFIFOHasOneBatchOutstanding(t *testing.T) {
 
 func TestCancelledPollLeavesMessagesAvailable(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 1})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		f := newFixture(t, domain.NewQueue{Mode: mode, MaxConsumeCount: 1})
 		for range 3 {
 			ctx, leave := context.WithCancel(t.Context())
 			gone := make(chan struct{})
@@ -266,7 +266,7 @@ func TestCancelledPollLeavesMessagesAvailable(t *testing.T) {
 		}
 		batch.Return()
 		ds := receiveExactly(t, f.b, f.group, 1)
-		acknowledge(t, f.b, f.group, dms.Live, acks(ds), 1)
+		acknowledge(t, f.b, f.group, domain.Live, acks(ds), 1)
 		if c := counters(t, f.b, f.group); c.DeadProduced != 0 || c.Consumed != 1 {
 			t.Errorf("returned deliveries were charged: %+v", c)
 		}
@@ -275,30 +275,30 @@ func TestCancelledPollLeavesMessagesAvailable(t *testing.T) {
 
 func TestAForeignProjectsHandleAndIDsAreUnknown(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		mine := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 2})
-		theirs := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 2})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		mine := newFixture(t, domain.NewQueue{Mode: mode, MaxConsumeCount: 2})
+		theirs := newFixture(t, domain.NewQueue{Mode: mode, MaxConsumeCount: 2})
 		send(t, mine.b, mine.queue, "m1")
 		ds := receiveExactly(t, mine.b, mine.group, 1)
-		_, err := theirs.b.Acknowledge(t.Context(), theirs.group, dms.Live, acks(ds))
+		_, err := theirs.b.Acknowledge(t.Context(), theirs.group, domain.Live, acks(ds))
 		wantCode(t, err, errcode.HandleInvalid)
 		foreign := mine.group
 		foreign.Project = theirs.p.ID
-		_, err = theirs.b.Acknowledge(t.Context(), foreign, dms.Live, acks(ds))
+		_, err = theirs.b.Acknowledge(t.Context(), foreign, domain.Live, acks(ds))
 		wantCode(t, err, errcode.QueueNotFound)
 		_, err = theirs.b.Receive(t.Context(), foreign, live(1, time.Second))
 		wantCode(t, err, errcode.QueueNotFound)
-		_, err = theirs.b.Send(t.Context(), foreign.QueueRef, dms.Send{Messages: []dms.Message{{Payload: payload("x")}}})
+		_, err = theirs.b.Send(t.Context(), foreign.QueueRef, domain.Send{Messages: []domain.Message{{Payload: payload("x")}}})
 		wantCode(t, err, errcode.QueueNotFound)
 		other, err := mine.b.CreateGroups(t.Context(), mine.queue, []string{"other"})
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = mine.b.Acknowledge(t.Context(), other[0].Ref, dms.Live, acks(ds))
+		_, err = mine.b.Acknowledge(t.Context(), other[0].Ref, domain.Live, acks(ds))
 		wantCode(t, err, errcode.HandleOfOther)
-		_, err = mine.b.Acknowledge(t.Context(), mine.group, dms.Dead, acks(ds))
+		_, err = mine.b.Acknowledge(t.Context(), mine.group, domain.Dead, acks(ds))
 		wantCode(t, err, errcode.HandleOfOtherKind)
-		acknowledge(t, mine.b, mine.group, dms.Live, acks(ds), 1)
+		acknowledge(t, mine.b, mine.group, domain.Live, acks(ds), 1)
 	})
 }
 
@@ -306,7 +306,7 @@ func TestRecreatedProjectIsEmptyAndUsable(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
 	b := newBroker(t, p, 0, 1)
-	queue, _ := newQueue(t, b, p, dms.NewQueue{})
+	queue, _ := newQueue(t, b, p, domain.NewQueue{})
 	send(t, b, queue, "m1")
 	if err := cluster.Accounts().Delete(t.Context(), p.ID); err != nil {
 		t.Fatal(err)
@@ -316,7 +316,7 @@ func TestRecreatedProjectIsEmptyAndUsable(t *testing.T) {
 	if err != nil || len(queues) != 0 {
 		t.Fatalf("queues of the new project: %v, %v", queues, err)
 	}
-	again, group := newQueue(t, b, p, dms.NewQueue{})
+	again, group := newQueue(t, b, p, domain.NewQueue{})
 	send(t, b, again, "m2")
 	if d := cmp.Diff([]string{"m2"}, bodies(receiveExactly(t, b, group, 1))); d != "" {
 		t.Errorf("messages (-want +got):\n%s", d)
@@ -325,35 +325,35 @@ func TestRecreatedProjectIsEmptyAndUsable(t *testing.T) {
 
 func TestASettledFIFODeliveryMayBeSettledAgainInAnyOrder(t *testing.T) {
 	t.Parallel()
-	a, b, queue, group := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
+	a, b, queue, group := twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
 	send(t, a, queue, "m1", "m2", "m3", "m4")
 	as := acks(receiveExactly(t, a, group, 4))
-	acknowledge(t, b, group, dms.Live, as, 4)
-	acknowledge(t, a, group, dms.Live, []dms.Ack{as[3], as[2]}, 2)
-	acknowledge(t, b, group, dms.Live, as, 4)
+	acknowledge(t, b, group, domain.Live, as, 4)
+	acknowledge(t, a, group, domain.Live, []domain.Ack{as[3], as[2]}, 2)
+	acknowledge(t, b, group, domain.Live, as, 4)
 }
 
 func TestAFailedFIFOHandleStaysFailedOnceOthersHaveSettledTheMessage(t *testing.T) {
 	t.Parallel()
-	a, b, queue, group := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
+	a, b, queue, group := twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
 	send(t, a, queue, "m1", "m2")
-	var failed [][]dms.Ack
+	var failed [][]domain.Ack
 	for range 20 {
 		ds := receiveExactly(t, a, group, 2)
-		acknowledge(t, b, group, dms.Live, acks(ds, false, true), 0)
+		acknowledge(t, b, group, domain.Live, acks(ds, false, true), 0)
 		failed = append(failed, acks(ds))
 	}
 	ds := receiveExactly(t, b, group, 2)
-	acknowledge(t, a, group, dms.Live, acks(ds), 2)
+	acknowledge(t, a, group, domain.Live, acks(ds), 2)
 	for _, as := range failed {
 		for _, node := range []*Broker{a, b} {
 			for i := range as {
-				_, err := node.Acknowledge(t.Context(), group, dms.Live, as[i:i+1])
+				_, err := node.Acknowledge(t.Context(), group, domain.Live, as[i:i+1])
 				wantCode(t, err, errcode.HandleInvalid)
 			}
 		}
 	}
-	acknowledge(t, b, group, dms.Live, acks(ds), 2)
+	acknowledge(t, b, group, domain.Live, acks(ds), 2)
 }
 
 func TestPollFailsWhenItsQueueIsDeleted(t *testing.T) {
@@ -361,7 +361,7 @@ func TestPollFailsWhenItsQueueIsDeleted(t *testing.T) {
 	p := newProject(t)
 	nodes := []*Broker{newBroker(t, p, 0, 2), newBroker(t, p, 1, 2)}
 	for _, c := range []struct{ polls, home, deletes int }{{0, 0, 0}, {0, 0, 1}, {1, 0, 0}, {1, 0, 1}} {
-		queue, group := newQueue(t, nodes[0], p, dms.NewQueue{Name: "q"})
+		queue, group := newQueue(t, nodes[0], p, domain.NewQueue{Name: "q"})
 		receive(t, nodes[c.home], group, live(1, 0))
 		ended := make(chan error, 1)
 		go func() { // exits when the queue is deleted

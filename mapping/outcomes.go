@@ -3,7 +3,7 @@ package mapping
 import (
 	"context"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
@@ -14,14 +14,14 @@ import (
 
 // addOutcomes sets each group's message counts by outcome (acknowledged, expired and so on). groups must have the same
 // order as r.Groups. The call does not resume a hibernating queue.
-func (s *session) addOutcomes(ctx context.Context, q *project.Queue, r *layout.Record, state jetstream.StreamState, groups []dms.Group) error {
+func (s *session) addOutcomes(ctx context.Context, q *project.Queue, r *layout.Record, state jetstream.StreamState, groups []domain.Group) error {
 	at := home.Retained{First: state.FirstSeq, Last: state.LastSeq}
-	redriven := make(map[dms.GroupID]int64)
+	redriven := make(map[domain.GroupID]int64)
 	for i, g := range r.Groups {
 		if !g.Redriven {
 			continue
 		}
-		left, _, err := s.Left(ctx, q, groups[i].Ref, dms.Redriven)
+		left, _, err := s.Left(ctx, q, groups[i].Ref, domain.Redriven)
 		if err != nil {
 			return project.ToError(err)
 		}
@@ -45,7 +45,7 @@ func (s *session) addOutcomes(ctx context.Context, q *project.Queue, r *layout.R
 
 // noteOrigin records the starting sequence for the outcome counts (acknowledged, expired and so on) of the new consumer
 // group g. The caller must set g.Start first.
-func (s *session) noteOrigin(ctx context.Context, q *project.Queue, wanted dms.NewGroup, g *layout.Group) {
+func (s *session) noteOrigin(ctx context.Context, q *project.Queue, wanted domain.NewGroup, g *layout.Group) {
 	if g.DefaultStart = g.Target != nil && wanted.Position == nil && !q.IsTopic(); g.Start > 0 {
 		return
 	}
@@ -66,7 +66,7 @@ func (s *session) noteOrigin(ctx context.Context, q *project.Queue, wanted dms.N
 func (s *session) announcePurge(ctx context.Context, q *project.Queue, state jetstream.StreamState) error {
 	r, err := s.FreshRecord(ctx, q)
 	if err == nil {
-		s.AnnounceRemoval(ctx, q, r.Groups, home.Removal{Kind: dms.Live, First: state.FirstSeq, Through: state.LastSeq})
+		s.AnnounceRemoval(ctx, q, r.Groups, home.Removal{Kind: domain.Live, First: state.FirstSeq, Through: state.LastSeq})
 	}
 	return err
 }
@@ -74,7 +74,7 @@ func (s *session) announcePurge(ctx context.Context, q *project.Queue, state jet
 // announceRedrivenPurge notifies the coordinator that a group's redriven messages will be purged.
 func (s *session) announceRedrivenPurge(ctx context.Context, q *project.Queue, g layout.Group) {
 	if info, err := s.Info(ctx, layout.DeadStream, nil); err == nil { // on an error, the purge itself will fail too
-		s.AnnounceRemoval(ctx, q, []layout.Group{g}, home.Removal{Kind: dms.Redriven, First: info.State.FirstSeq, Through: info.State.LastSeq})
+		s.AnnounceRemoval(ctx, q, []layout.Group{g}, home.Removal{Kind: domain.Redriven, First: info.State.FirstSeq, Through: info.State.LastSeq})
 	}
 }
 
@@ -82,7 +82,7 @@ func (s *session) announceRedrivenPurge(ctx context.Context, q *project.Queue, g
 func (s *session) announceSeek(ctx context.Context, q *project.Queue, g layout.Group) error {
 	info, err := s.visibleInfo(ctx, q)
 	if err == nil {
-		s.AnnounceRemoval(ctx, q, []layout.Group{g}, home.Removal{Kind: dms.Live, First: info.State.FirstSeq})
+		s.AnnounceRemoval(ctx, q, []layout.Group{g}, home.Removal{Kind: domain.Live, First: info.State.FirstSeq})
 	}
 	return err
 }

@@ -5,15 +5,15 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 )
 
 // counters computes a group's counters from the stream state and the group's progress. They are exact if no message is
 // in flight.
-func (s *session) counters(ctx context.Context, q *project.Queue, g layout.Group, state jetstream.StreamState, view dms.GroupView) (c dms.Counters, err error) {
-	ref := dms.GroupRef{QueueRef: q.Ref, Group: g.ID}
+func (s *session) counters(ctx context.Context, q *project.Queue, g layout.Group, state jetstream.StreamState, view domain.GroupView) (c domain.Counters, err error) {
+	ref := domain.GroupRef{QueueRef: q.Ref, Group: g.ID}
 	if view.Counters {
 		c.Produced = int64(state.Msgs)
 		meant := state.Msgs // retained messages that match the group's tag filter
@@ -32,7 +32,7 @@ func (s *session) counters(ctx context.Context, q *project.Queue, g layout.Group
 		c.Available, c.OutstandingNow = int64(available), int64(outstanding)
 		c.Consumed = int64(meant - available)
 		if g.Redriven {
-			left, out, err := s.Left(ctx, q, ref, dms.Redriven)
+			left, out, err := s.Left(ctx, q, ref, domain.Redriven)
 			if err != nil {
 				return c, project.ToError(err)
 			}
@@ -46,7 +46,7 @@ func (s *session) counters(ctx context.Context, q *project.Queue, g layout.Group
 			return c, project.ToError(err)
 		}
 		if produced > 0 {
-			left, _, err := s.Left(ctx, q, ref, dms.Dead)
+			left, _, err := s.Left(ctx, q, ref, domain.Dead)
 			if err != nil {
 				return c, project.ToError(err)
 			}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/filter"
 	"dms/mapping/home"
 	"dms/mapping/layout"
@@ -23,7 +23,7 @@ import (
 // Purging a queue removes its messages for all groups. An in-flight message can still be acknowledged, but is not
 // redelivered. Purging one group's backlog seeks the group to the end, and the queue keeps the messages. Both also
 // remove redriven messages.
-func (b *Broker) Purge(ctx context.Context, ref dms.QueueRef, p dms.Purge) (int64, error) {
+func (b *Broker) Purge(ctx context.Context, ref domain.QueueRef, p domain.Purge) (int64, error) {
 	if err := p.Validate(); err != nil {
 		return 0, err
 	}
@@ -31,7 +31,7 @@ func (b *Broker) Purge(ctx context.Context, ref dms.QueueRef, p dms.Purge) (int6
 		defer b.announceFreeing(ref.Project)()
 	}
 	n, err := b.purgeSource(ctx, ref, p)
-	if err != nil || p.Source != dms.InQueue && p.Source != dms.InBacklog {
+	if err != nil || p.Source != domain.InQueue && p.Source != domain.InBacklog {
 		return n, err
 	}
 	redriven, err := b.purgeRedriven(ctx, ref, p)
@@ -39,13 +39,13 @@ func (b *Broker) Purge(ctx context.Context, ref dms.QueueRef, p dms.Purge) (int6
 }
 
 // purgeSource implements Purge, but does not remove a group's redriven messages.
-func (b *Broker) purgeSource(ctx context.Context, ref dms.QueueRef, p dms.Purge) (int64, error) {
-	if p.Source == dms.InBacklog {
-		m, err := b.seekGroup(ctx, dms.GroupRef{QueueRef: ref, Group: p.Group}, seek{dms.Position{To: dms.AtEnd}, p.DryRun, true})
+func (b *Broker) purgeSource(ctx context.Context, ref domain.QueueRef, p domain.Purge) (int64, error) {
+	if p.Source == domain.InBacklog {
+		m, err := b.seekGroup(ctx, domain.GroupRef{QueueRef: ref, Group: p.Group}, seek{domain.Position{To: domain.AtEnd}, p.DryRun, true})
 		return m.Skipped, err
 	}
 	find := (*session).AwakeQueue
-	if p.Source == dms.InDelay && p.DryRun { // counting delayed messages must not resume a hibernating queue
+	if p.Source == domain.InDelay && p.DryRun { // counting delayed messages must not resume a hibernating queue
 		find = (*session).ExistingQueue
 	}
 	s, q, release, err := b.openQueue(ctx, ref, find)
@@ -53,7 +53,7 @@ func (b *Broker) purgeSource(ctx context.Context, ref dms.QueueRef, p dms.Purge)
 		return 0, err
 	}
 	defer release()
-	if p.Source == dms.InQueue && q.Mode == dms.FIFO && !p.DryRun {
+	if p.Source == domain.InQueue && q.Mode == domain.FIFO && !p.DryRun {
 		if err := s.resetDeduplication(ctx, q); err != nil {
 			return 0, err
 		}
@@ -64,15 +64,15 @@ func (b *Broker) purgeSource(ctx context.Context, ref dms.QueueRef, p dms.Purge)
 	stream, filter := layout.StreamName(ref.Queue), ""
 	letters := int64(0)
 	switch p.Source {
-	case dms.InDelay:
+	case domain.InDelay:
 		stream, filter = layout.DelayStream, layout.DelayFilter(ref.Queue)
-	case dms.InDead:
+	case domain.InDead:
 		stream, filter = layout.DeadStream, layout.DeadQueueFilter(ref.Queue)
 		if p.Group != "" {
 			if _, err := s.Group(ctx, q, p.Group); err != nil {
 				return 0, err
 			}
-			filter = layout.DeadFilter(dms.GroupRef{QueueRef: ref, Group: p.Group})
+			filter = layout.DeadFilter(domain.GroupRef{QueueRef: ref, Group: p.Group})
 		}
 		if letters, err = s.countDeadLetters(ctx, q, p.Group); err != nil {
 			return 0, project.ToError(err)
@@ -80,7 +80,7 @@ func (b *Broker) purgeSource(ctx context.Context, ref dms.QueueRef, p dms.Purge)
 	}
 	var n int64
 	var last uint64
-	if p.Source == dms.InQueue {
+	if p.Source == domain.InQueue {
 		n, last, err = s.purgeQueue(ctx, q, p.DryRun)
 	} else {
 		n, last, err = s.purgeUpTo(ctx, stream, filter, p.DryRun)
@@ -88,13 +88,13 @@ func (b *Broker) purgeSource(ctx context.Context, ref dms.QueueRef, p dms.Purge)
 	if jsclient.NoStream(err) && stream != layout.StreamName(ref.Queue) {
 		return 0, nil // the stream was never created, so there is nothing to purge
 	}
-	if p.Source == dms.InDead {
+	if p.Source == domain.InDead {
 		n = min(n, letters) // exclude acknowledged dead letters, which the stream also holds
 	}
 	if err != nil || p.DryRun {
 		return n, project.ToError(err)
 	}
-	if p.Source == dms.InDelay {
+	if p.Source == domain.InDelay {
 		_, err := home.Ask(ctx, s.Homes, q, home.ToDelay, home.DelayRequest{Purged: true, PurgedTo: last})
 		if err == nil {
 			err = s.ForgetDelayedLabels(ctx, q)
@@ -110,13 +110,13 @@ func (b *Broker) purgeSource(ctx context.Context, ref dms.QueueRef, p dms.Purge)
 
 // purgeSelected removes the dead letters selected by sequence or cause, except those in flight. Like a redrive, it pauses
 // their delivery meanwhile.
-func (s *session) purgeSelected(ctx context.Context, q *project.Queue, p dms.Purge) (n int64, err error) {
+func (s *session) purgeSelected(ctx context.Context, q *project.Queue, p domain.Purge) (n int64, err error) {
 	if _, err := s.Group(ctx, q, p.Group); err != nil {
 		return 0, err
 	}
-	r := &redrive{s: s, q: q, ref: dms.GroupRef{QueueRef: q.Ref, Group: p.Group}, id: dms.JobID(uuid.NewString())}
+	r := &redrive{s: s, q: q, ref: domain.GroupRef{QueueRef: q.Ref, Group: p.Group}, id: domain.JobID(uuid.NewString())}
 	r.Request.Sequences = slices.Compact(slices.Sorted(slices.Values(p.Sequences)))
-	r.Request.Search = dms.Search{}.Where("cause", p.Cause)
+	r.Request.Search = domain.Search{}.Where("cause", p.Cause)
 	if r.wanted, err = filter.Compile(r.Request.Search); err != nil {
 		return 0, err
 	}
@@ -164,7 +164,7 @@ func (r *redrive) purgeBatch(ctx context.Context, dryRun bool) (int, error) {
 }
 
 // countDeadLetters counts the dead letters of one group, or of all, that are not acknowledged.
-func (s *session) countDeadLetters(ctx context.Context, q *project.Queue, group dms.GroupID) (n int64, err error) {
+func (s *session) countDeadLetters(ctx context.Context, q *project.Queue, group domain.GroupID) (n int64, err error) {
 	r, err := s.FreshRecord(ctx, q)
 	if err != nil {
 		return 0, err
@@ -173,7 +173,7 @@ func (s *session) countDeadLetters(ctx context.Context, q *project.Queue, group 
 		if group != "" && group != g.ID {
 			continue
 		}
-		left, _, err := s.Left(ctx, q, dms.GroupRef{QueueRef: q.Ref, Group: g.ID}, dms.Dead)
+		left, _, err := s.Left(ctx, q, domain.GroupRef{QueueRef: q.Ref, Group: g.ID}, domain.Dead)
 		if err != nil {
 			return 0, err
 		}
@@ -183,16 +183,16 @@ func (s *session) countDeadLetters(ctx context.Context, q *project.Queue, group 
 }
 
 // skipPurged makes the coordinator skip the purged messages. Otherwise it could still read them from a lagging replica.
-func (s *session) skipPurged(ctx context.Context, q *project.Queue, p dms.Purge, last uint64) error {
+func (s *session) skipPurged(ctx context.Context, q *project.Queue, p domain.Purge, last uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
 	defer cancel()
 	r, err := s.FreshRecord(ctx, q)
 	if err != nil {
 		return err
 	}
-	kind := dms.Live
-	if p.Source == dms.InDead {
-		kind = dms.Dead
+	kind := domain.Live
+	if p.Source == domain.InDead {
+		kind = domain.Dead
 	}
 	var failed error
 	for _, g := range r.Groups {
@@ -227,7 +227,7 @@ func (s *session) purgeUpTo(ctx context.Context, stream, filter string, count bo
 
 // purgeRedriven removes the redriven messages of one group, or of all groups, and returns how many of them were still
 // waiting to be consumed or acknowledged.
-func (b *Broker) purgeRedriven(ctx context.Context, ref dms.QueueRef, p dms.Purge) (n int64, err error) {
+func (b *Broker) purgeRedriven(ctx context.Context, ref domain.QueueRef, p domain.Purge) (n int64, err error) {
 	s, q, release, err := b.openQueue(ctx, ref, (*session).cachedQueue)
 	if err != nil {
 		return 0, err
@@ -241,8 +241,8 @@ func (b *Broker) purgeRedriven(ctx context.Context, ref dms.QueueRef, p dms.Purg
 		if !g.Redriven || p.Group != "" && p.Group != g.ID {
 			continue
 		}
-		group := dms.GroupRef{QueueRef: ref, Group: g.ID}
-		left, _, err := s.Left(ctx, q, group, dms.Redriven)
+		group := domain.GroupRef{QueueRef: ref, Group: g.ID}
+		left, _, err := s.Left(ctx, q, group, domain.Redriven)
 		if err != nil {
 			return 0, err
 		}
@@ -252,7 +252,7 @@ func (b *Broker) purgeRedriven(ctx context.Context, ref dms.QueueRef, p dms.Purg
 		s.announceRedrivenPurge(ctx, q, g)
 		_, last, err := s.purgeUpTo(ctx, layout.DeadStream, layout.RedrivenFilter(group), false)
 		if err == nil {
-			_, err = home.Ask(ctx, s.Homes, q, home.ToMove, home.MoveRequest{Group: g.ID, Kind: dms.Redriven, Seq: last + 1, Purged: true})
+			_, err = home.Ask(ctx, s.Homes, q, home.ToMove, home.MoveRequest{Group: g.ID, Kind: domain.Redriven, Seq: last + 1, Purged: true})
 		}
 		if err != nil && !jsclient.NoStream(err) {
 			return 0, err

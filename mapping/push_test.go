@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/push"
 	"dms/monitor/webhook"
 	"dms/tenancy/base/errcode"
@@ -94,9 +94,9 @@ func (h *hook) want(want ...string) []hookRequest {
 }
 
 // target returns a routing to this endpoint. Its concurrency is 1 unless settings specifies another.
-func (h *hook) target(settings dms.HTTPTarget) dms.Routing {
+func (h *hook) target(settings domain.HTTPTarget) domain.Routing {
 	settings.URL, settings.Secret, settings.Concurrency = h.url, hookSecret, max(settings.Concurrency, 1)
-	return dms.Routing{Target: &dms.GroupTarget{HTTP: &settings}}
+	return domain.Routing{Target: &domain.GroupTarget{HTTP: &settings}}
 }
 
 // stallUntil responds with the status once release is closed.
@@ -117,31 +117,31 @@ type testEndpoint struct {
 	tried *atomic.Bool
 }
 
-func (e testEndpoint) Request(ctx context.Context, m dms.Published) (dms.PushRequest, error) {
+func (e testEndpoint) Request(ctx context.Context, m domain.Published) (domain.PushRequest, error) {
 	switch {
 	case string(m.Payload) == string(payload("unrenderable")):
-		return dms.PushRequest{}, errors.New("secret content")
+		return domain.PushRequest{}, errors.New("secret content")
 	case string(m.Payload) == string(payload("later")) && !e.tried.Swap(true):
-		return dms.PushRequest{}, errcode.Errorf(errcode.Unavailable, "no key")
+		return domain.PushRequest{}, errcode.Errorf(errcode.Unavailable, "no key")
 	}
 	return e.REST.Request(ctx, m)
 }
 
-func (e testEndpoint) Classify(r dms.PushResult) dms.PushClass {
+func (e testEndpoint) Classify(r domain.PushResult) domain.PushClass {
 	if r.Status == http.StatusBadRequest {
-		return dms.PushRejected
+		return domain.PushRejected
 	}
 	return e.REST.Classify(r)
 }
 
-func (testEndpoint) DeadLetter(dms.PushRequest) (dms.Message, error) {
-	return dms.Message{Payload: payload("envelope")}, nil
+func (testEndpoint) DeadLetter(domain.PushRequest) (domain.Message, error) {
+	return domain.Message{Payload: payload("envelope")}, nil
 }
 
 // useKeys makes the next broker encrypt target secrets with these keys, newest first.
 func (ps *pubSub) useKeys(ids ...byte) {
 	o := Options{Pusher: webhook.NewPusher(webhook.PushOptions{Allowed: []webhook.Allowed{{Network: netip.MustParsePrefix("127.0.0.1/32"), Plain: true}}})}
-	o.CompileEndpoint = func(g dms.GroupRef, _, _ map[string]string) (dms.Endpoint, error) {
+	o.CompileEndpoint = func(g domain.GroupRef, _, _ map[string]string) (domain.Endpoint, error) {
 		return testEndpoint{push.REST{Group: g, Attempts: 4}, new(atomic.Bool)}, nil
 	}
 	for _, id := range ids {
@@ -160,7 +160,7 @@ func newPushing(t *testing.T) *pubSub {
 	return ps
 }
 
-func (ps *pubSub) wantCauses(g dms.GroupRef, want ...string) {
+func (ps *pubSub) wantCauses(g domain.GroupRef, want ...string) {
 	ps.t.Helper()
 	causes, err := ps.b.DeadLetterCauses(ps.t.Context(), g.QueueRef, g.Group)
 	ps.check(err)
@@ -175,9 +175,9 @@ func (ps *pubSub) wantCauses(g dms.GroupRef, want ...string) {
 
 func TestPushDeliversMatchingCopiesAfterHibernation(t *testing.T) {
 	ps := newPushing(t)
-	h, source, to := newHook(t, nil), ps.queue("source", dms.FIFO), ps.queue("to", dms.FIFO)
+	h, source, to := newHook(t, nil), ps.queue("source", domain.FIFO), ps.queue("to", domain.FIFO)
 	ps.group(source, "before", targeting(to))
-	r := h.target(dms.HTTPTarget{})
+	r := h.target(domain.HTTPTarget{})
 	r.Filter, r.Delivery.Rate = `body == "match"`, 1 // filtered messages must not use up the rate
 	g := ps.group(to, "g", r)
 	paused := targeting(to)
@@ -189,7 +189,7 @@ func TestPushDeliversMatchingCopiesAfterHibernation(t *testing.T) {
 	})
 	send(t, ps.b, source, series("other", 300)...)
 	const trace = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
-	_, err := ps.b.Send(t.Context(), source, dms.Send{Messages: []dms.Message{{Payload: payload("match"), Trace: trace}}})
+	_, err := ps.b.Send(t.Context(), source, domain.Send{Messages: []domain.Message{{Payload: payload("match"), Trace: trace}}})
 	ps.check(err)
 
 	got := h.want("match")[0]
@@ -216,13 +216,13 @@ func TestPushRetriesThroughARestartThenDeadLettersAndRedrives(t *testing.T) {
 		}
 		return http.StatusNoContent
 	})
-	source := ps.create(dms.NewQueue{Name: "source", Mode: dms.FIFO, MaxConsumeCount: 1}) // the queue's attempt limit does not apply to an HTTP target
-	r := h.target(dms.HTTPTarget{MaxAttempts: 2, Concurrency: 8})
+	source := ps.create(domain.NewQueue{Name: "source", Mode: domain.FIFO, MaxConsumeCount: 1}) // the queue's attempt limit does not apply to an HTTP target
+	r := h.target(domain.HTTPTarget{MaxAttempts: 2, Concurrency: 8})
 	const backoff = 8 * time.Second // long enough for the first broker to stop before the retry
-	r.Delivery.Retry = dms.Backoff{Min: backoff, Max: backoff}
+	r.Delivery.Retry = domain.Backoff{Min: backoff, Max: backoff}
 	g := ps.group(source, "g", r)
 	send(t, ps.b, source, "bad", "next")
-	ps.await(g, func(g dms.Group) bool { return g.TargetStatus.LastStatus == 500 })
+	ps.await(g, func(g domain.Group) bool { return g.TargetStatus.LastStatus == 500 })
 	ps.restart()
 	ps.open(source) // only the journal says that a retry is due
 	got := h.want("bad", "bad", "next")
@@ -238,8 +238,8 @@ func TestPushRetriesThroughARestartThenDeadLettersAndRedrives(t *testing.T) {
 	ps.wantCauses(g, "1 the endpoint returned HTTP 500")
 
 	repaired := newHook(t, nil)
-	ps.update(g, func(r *dms.Routing) { r.Target.HTTP.URL = repaired.url })
-	_, err := ps.b.Redrive(t.Context(), g, dms.Redrive{Target: dms.ToGroup})
+	ps.update(g, func(r *domain.Routing) { r.Target.HTTP.URL = repaired.url })
+	_, err := ps.b.Redrive(t.Context(), g, domain.Redrive{Target: domain.ToGroup})
 	ps.check(err)
 	if again := repaired.want("bad")[0].Header; again.Get("Webhook-Id") == got[0].Header.Get("Webhook-Id") || again.Get("Dms-Message-Id") != got[0].Header.Get("Dms-Message-Id") {
 		t.Errorf("the redriven message has the headers %v, and the original %v", again, got[0].Header)
@@ -258,18 +258,18 @@ func TestPushOutageSparesTheBacklogAndOtherTargets(t *testing.T) {
 		return http.StatusOK
 	})
 	stalled, healthy := newHook(t, stallUntil(nil, http.StatusGatewayTimeout)), newHook(t, nil)
-	source, to := ps.queue("source", dms.Normal), ps.queue("to", dms.Normal)
-	ps.group(source, "stalled", stalled.target(dms.HTTPTarget{Concurrency: 64, Timeout: time.Minute}))
+	source, to := ps.queue("source", domain.Normal), ps.queue("to", domain.Normal)
+	ps.group(source, "stalled", stalled.target(domain.HTTPTarget{Concurrency: 64, Timeout: time.Minute}))
 	all := series("m", 100)
 	send(t, ps.b, source, all...)
 	stalled.await(64)
-	start := func(name string, r dms.Routing) dms.GroupRef {
-		made, err := ps.b.CreateGroupsAt(t.Context(), source, []dms.NewGroup{{Name: name, Routing: r, Position: &dms.Position{To: dms.AtBegin}}})
+	start := func(name string, r domain.Routing) domain.GroupRef {
+		made, err := ps.b.CreateGroupsAt(t.Context(), source, []domain.NewGroup{{Name: name, Routing: r, Position: &domain.Position{To: domain.AtBegin}}})
 		ps.check(err)
 		return made[0].Ref
 	}
-	g := start("down", down.target(dms.HTTPTarget{MaxAttempts: 1}))
-	start("healthy", healthy.target(dms.HTTPTarget{}))
+	g := start("down", down.target(domain.HTTPTarget{MaxAttempts: 1}))
+	start("healthy", healthy.target(domain.HTTPTarget{}))
 	start("queue", targeting(to))
 	healthy.want(all...)
 	ps.wantStored(to, all...)
@@ -292,7 +292,7 @@ func TestPushOutageSparesTheBacklogAndOtherTargets(t *testing.T) {
 
 func TestPushKeepsFIFOOrderAcrossCoordinators(t *testing.T) {
 	ps := newPushing(t)
-	source := ps.queue("source", dms.FIFO)
+	source := ps.queue("source", domain.FIFO)
 	s, q := ps.open(source)
 	var requests atomic.Int64
 	stalled := make(chan struct{})
@@ -315,7 +315,7 @@ func TestPushKeepsFIFOOrderAcrossCoordinators(t *testing.T) {
 		return http.StatusOK
 	})
 	const timeout = 8 * time.Second // covers a read of the journal and the stop of the first broker
-	ps.group(source, "g", h.target(dms.HTTPTarget{Concurrency: 8, Timeout: timeout}))
+	ps.group(source, "g", h.target(domain.HTTPTarget{Concurrency: 8, Timeout: timeout}))
 	send(t, ps.b, source, "1", "2", "3", "4")
 	<-stalled
 	ps.restart()
@@ -329,20 +329,20 @@ func TestPushKeepsFIFOOrderAcrossCoordinators(t *testing.T) {
 func TestPushFollowsTheDeliveryPolicy(t *testing.T) {
 	ps := newPushing(t)
 	release := make(chan struct{})
-	h, source := newHook(t, stallUntil(release, http.StatusOK)), ps.queue("source", dms.Normal)
-	r := h.target(dms.HTTPTarget{Concurrency: 8, Timeout: time.Minute})
+	h, source := newHook(t, stallUntil(release, http.StatusOK)), ps.queue("source", domain.Normal)
+	r := h.target(domain.HTTPTarget{Concurrency: 8, Timeout: time.Minute})
 	r.Delivery.MaxInFlight = 2
 	g := ps.group(source, "g", r)
 	send(t, ps.b, source, series("m", 32)...)
 	h.await(2)
-	ps.await(g, func(g dms.Group) bool { return g.Throttled == dms.ThrottledInFlight })
-	ps.update(g, func(r *dms.Routing) { r.Delivery = dms.DeliveryPolicy{Paused: true} })
+	ps.await(g, func(g domain.Group) bool { return g.Throttled == domain.ThrottledInFlight })
+	ps.update(g, func(r *domain.Routing) { r.Delivery = domain.DeliveryPolicy{Paused: true} })
 	close(release)
-	if got := ps.await(g, func(g dms.Group) bool { return g.Available <= 30 }); got.Available != 30 || len(h.await(0)) != 2 {
+	if got := ps.await(g, func(g domain.Group) bool { return g.Available <= 30 }); got.Available != 30 || len(h.await(0)) != 2 {
 		t.Fatalf("the paused group has a backlog of %d after %d requests", got.Available, len(h.await(0)))
 	}
 	resumed := time.Now()
-	ps.update(g, func(r *dms.Routing) { r.Delivery = dms.DeliveryPolicy{Rate: 20} })
+	ps.update(g, func(r *domain.Routing) { r.Delivery = domain.DeliveryPolicy{Rate: 20} })
 	if took := h.await(32)[31].at.Sub(resumed); took < 29*time.Second/20 {
 		t.Errorf("30 requests took %v", took)
 	}
@@ -353,17 +353,17 @@ func TestPushHandlesChangesDuringARequest(t *testing.T) {
 	ps.b.drainFor = time.Millisecond
 	other := newHook(t, nil)
 	for name, c := range map[string]struct {
-		change func(dms.GroupRef) error
+		change func(domain.GroupRef) error
 		again  bool // the first message is sent again
 		dead   int64
 	}{
-		"seek": {again: true, dead: 1, change: func(g dms.GroupRef) error {
-			_, err := ps.b.MoveGroup(t.Context(), g, dms.Position{To: dms.AtBegin}, false)
+		"seek": {again: true, dead: 1, change: func(g domain.GroupRef) error {
+			_, err := ps.b.MoveGroup(t.Context(), g, domain.Position{To: domain.AtBegin}, false)
 			return err
 		}},
-		"skip": {change: func(g dms.GroupRef) error { return ps.b.SkipMessage(t.Context(), g, 1) }},
-		"purge": {change: func(g dms.GroupRef) error {
-			_, err := ps.b.Purge(t.Context(), g.QueueRef, dms.Purge{Source: dms.InQueue})
+		"skip": {change: func(g domain.GroupRef) error { return ps.b.SkipMessage(t.Context(), g, 1) }},
+		"purge": {change: func(g domain.GroupRef) error {
+			_, err := ps.b.Purge(t.Context(), g.QueueRef, domain.Purge{Source: domain.InQueue})
 			return err
 		}},
 	} {
@@ -374,8 +374,8 @@ func TestPushHandlesChangesDuringARequest(t *testing.T) {
 			}
 			return http.StatusOK
 		})
-		source := ps.queue(name, dms.FIFO)
-		g := ps.group(source, "g", h.target(dms.HTTPTarget{MaxAttempts: 1, Timeout: time.Minute}))
+		source := ps.queue(name, domain.FIFO)
+		g := ps.group(source, "g", h.target(domain.HTTPTarget{MaxAttempts: 1, Timeout: time.Minute}))
 		send(t, ps.b, source, "first")
 		h.await(1)
 		ps.check(c.change(g))
@@ -388,13 +388,13 @@ func TestPushHandlesChangesDuringARequest(t *testing.T) {
 		ps.awaitSettled(g, c.dead)
 	}
 
-	release, source := make(chan struct{}), ps.queue("changed", dms.FIFO)
+	release, source := make(chan struct{}), ps.queue("changed", domain.FIFO)
 	old, forgotten := newHook(t, stallUntil(release, http.StatusOK)), newHook(t, stallUntil(nil, http.StatusGatewayTimeout))
-	changed, deleted := ps.group(source, "changed", old.target(dms.HTTPTarget{Timeout: time.Minute})), ps.group(source, "deleted", forgotten.target(dms.HTTPTarget{Timeout: time.Minute}))
+	changed, deleted := ps.group(source, "changed", old.target(domain.HTTPTarget{Timeout: time.Minute})), ps.group(source, "deleted", forgotten.target(domain.HTTPTarget{Timeout: time.Minute}))
 	send(t, ps.b, source, "first", "second")
 	old.await(1)
 	cancelled := forgotten.await(1)[0].Context()
-	ps.update(changed, func(r *dms.Routing) { r.Target.HTTP.URL = other.url })
+	ps.update(changed, func(r *domain.Routing) { r.Target.HTTP.URL = other.url })
 	ps.check(ps.b.DeleteGroup(t.Context(), deleted))
 	<-cancelled.Done()
 	close(release)
@@ -413,14 +413,14 @@ func TestPushKeepsAMessageWhileItsDeadLetterHasNoRoom(t *testing.T) {
 		}
 		return !full.Load()
 	}
-	h, source := newHook(t, func(hookRequest) int { return http.StatusGone }), ps.queue("source", dms.Normal)
-	r := h.target(dms.HTTPTarget{MaxAttempts: 1})
+	h, source := newHook(t, func(hookRequest) int { return http.StatusGone }), ps.queue("source", domain.Normal)
+	r := h.target(domain.HTTPTarget{MaxAttempts: 1})
 	r.Target.Paused = true
 	g := ps.group(source, "g", r)
 	send(t, ps.b, source, "m")
 	full.Store(true)
 	ps.pause(g, false)
-	ps.await(g, func(g dms.Group) bool { return rejected.Load() > 2 && g.Available == 1 && g.DeadAvailable == 0 })
+	ps.await(g, func(g domain.Group) bool { return rejected.Load() > 2 && g.Available == 1 && g.DeadAvailable == 0 })
 	full.Store(false)
 	ps.awaitSettled(g, 1)
 	h.want("m")
@@ -434,9 +434,9 @@ func TestPushDeadLettersOfASubscription(t *testing.T) {
 		}
 		return http.StatusOK
 	})
-	topic, fallback := ps.create(newTopic("t")), ps.queue("fallback", dms.Normal)
-	g := ps.group(topic, "g", dms.Routing{Target: &dms.GroupTarget{
-		HTTP: &dms.HTTPTarget{URL: h.url, Concurrency: 1}, SNS: map[string]string{"contains": "r"}, DeadLetter: dms.Destination{Name: "fallback", ByName: true},
+	topic, fallback := ps.create(newTopic("t")), ps.queue("fallback", domain.Normal)
+	g := ps.group(topic, "g", domain.Routing{Target: &domain.GroupTarget{
+		HTTP: &domain.HTTPTarget{URL: h.url, Concurrency: 1}, SNS: map[string]string{"contains": "r"}, DeadLetter: domain.Destination{Name: "fallback", ByName: true},
 	}})
 	send(t, ps.b, topic, "not matching", "rejected", "unrenderable", "later")
 	ps.wantStored(fallback, "envelope")
@@ -454,14 +454,14 @@ func TestPushDeadLettersOfASubscription(t *testing.T) {
 
 func TestPushSecretsFollowKeyRotation(t *testing.T) {
 	ps := newPushing(t)
-	h, source := newHook(t, nil), ps.queue("source", dms.Normal)
-	g := ps.group(source, "g", h.target(dms.HTTPTarget{}))
-	stored := func() dms.HTTPTarget {
+	h, source := newHook(t, nil), ps.queue("source", domain.Normal)
+	g := ps.group(source, "g", h.target(domain.HTTPTarget{}))
+	stored := func() domain.HTTPTarget {
 		all, err := ps.b.Routes(t.Context(), source)
 		ps.check(err)
 		return *all[0].Routing.Target.HTTP
 	}
-	setSecret := func() { ps.update(g, func(r *dms.Routing) { r.Target.HTTP.Secret = hookSecret }) }
+	setSecret := func() { ps.update(g, func(r *domain.Routing) { r.Target.HTTP.Secret = hookSecret }) }
 	restartWith := func(keys ...byte) {
 		ps.useKeys(keys...)
 		ps.restart()
@@ -479,7 +479,7 @@ func TestPushSecretsFollowKeyRotation(t *testing.T) {
 	restartWith(3)
 	send(t, ps.b, source, "waits")
 	ps.awaitCaughtUp(source, 2)
-	ps.await(g, func(g dms.Group) bool { return g.TargetStatus.NeedsSecret && g.Available == 1 })
+	ps.await(g, func(g domain.Group) bool { return g.TargetStatus.NeedsSecret && g.Available == 1 })
 	h.want("rotated")
 	setSecret()
 	for _, got := range h.want("rotated", "waits") {

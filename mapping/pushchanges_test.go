@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/testkit"
 )
 
@@ -22,25 +22,25 @@ func rejectBad(r hookRequest) int {
 
 func TestPushFindsAGoodMessageBehindBadOnes(t *testing.T) {
 	ps := newPushing(t)
-	h, source := newHook(t, rejectBad), ps.queue("source", dms.Normal)
-	g := ps.group(source, "g", h.target(dms.HTTPTarget{MaxAttempts: 1}))
+	h, source := newHook(t, rejectBad), ps.queue("source", domain.Normal)
+	g := ps.group(source, "g", h.target(domain.HTTPTarget{MaxAttempts: 1}))
 	send(t, ps.b, source, append(series("bad", 600), "good")...)
-	ps.await(g, func(g dms.Group) bool { return g.TargetStatus.Delivered == 1 })
+	ps.await(g, func(g domain.Group) bool { return g.TargetStatus.Delivered == 1 })
 }
 
 func TestPushChangesDoNotWaitForTheBacklog(t *testing.T) {
 	ps := newPushing(t)
 	ps.b.drainFor = time.Hour
 	other := newHook(t, nil)
-	for name, change := range map[string]func(*dms.Routing){
-		"pause":  func(r *dms.Routing) { r.Target.Paused = true },
-		"both":   func(r *dms.Routing) { r.Delivery.Paused, r.Filter = true, `body == "none"` },
-		"url":    func(r *dms.Routing) { r.Target.HTTP.URL = other.url },
-		"secret": func(r *dms.Routing) { r.Target.HTTP.Secret = hookSecret + ", changed" },
+	for name, change := range map[string]func(*domain.Routing){
+		"pause":  func(r *domain.Routing) { r.Target.Paused = true },
+		"both":   func(r *domain.Routing) { r.Delivery.Paused, r.Filter = true, `body == "none"` },
+		"url":    func(r *domain.Routing) { r.Target.HTTP.URL = other.url },
+		"secret": func(r *domain.Routing) { r.Target.HTTP.Secret = hookSecret + ", changed" },
 	} {
 		release := make(chan struct{})
-		h, source := newHook(t, stallUntil(release, http.StatusUnauthorized)), ps.queue(name, dms.Normal)
-		g := ps.group(source, "g", h.target(dms.HTTPTarget{MaxAttempts: 1, Timeout: time.Minute}))
+		h, source := newHook(t, stallUntil(release, http.StatusUnauthorized)), ps.queue(name, domain.Normal)
+		g := ps.group(source, "g", h.target(domain.HTTPTarget{MaxAttempts: 1, Timeout: time.Minute}))
 		send(t, ps.b, source, "first", "second")
 		running := h.await(1)[0].Context()
 		if ps.update(g, change); name == "url" {
@@ -57,9 +57,9 @@ func TestPushChangesDoNotWaitForTheBacklog(t *testing.T) {
 
 func TestPushRetriesAtOnceWithANewURLOrSecret(t *testing.T) {
 	ps := newPushing(t)
-	for name, change := range map[string]func(*dms.Routing){
-		"url":    func(r *dms.Routing) { r.Target.HTTP.URL += "/corrected" },
-		"secret": func(r *dms.Routing) { r.Target.HTTP.Secret = hookSecret + ", changed" },
+	for name, change := range map[string]func(*domain.Routing){
+		"url":    func(r *domain.Routing) { r.Target.HTTP.URL += "/corrected" },
+		"secret": func(r *domain.Routing) { r.Target.HTTP.Secret = hookSecret + ", changed" },
 	} {
 		for _, restarts := range []bool{false, true} {
 			var failed atomic.Bool
@@ -69,11 +69,11 @@ func TestPushRetriesAtOnceWithANewURLOrSecret(t *testing.T) {
 				}
 				return http.StatusServiceUnavailable
 			})
-			source, r := ps.queue(fmt.Sprint(name, restarts), dms.FIFO), h.target(dms.HTTPTarget{})
-			r.Delivery.Retry = dms.Backoff{Min: time.Hour, Max: time.Hour}
+			source, r := ps.queue(fmt.Sprint(name, restarts), domain.FIFO), h.target(domain.HTTPTarget{})
+			r.Delivery.Retry = domain.Backoff{Min: time.Hour, Max: time.Hour}
 			g := ps.group(source, "g", r)
 			send(t, ps.b, source, "first", "second")
-			ps.await(g, func(g dms.Group) bool { return g.TargetStatus.LastStatus == http.StatusServiceUnavailable })
+			ps.await(g, func(g domain.Group) bool { return g.TargetStatus.LastStatus == http.StatusServiceUnavailable })
 			if ps.pause(g, true); restarts {
 				ps.restart()
 			}
@@ -87,8 +87,8 @@ func TestPushRetriesAtOnceWithANewURLOrSecret(t *testing.T) {
 func TestGracefulStopFinishesPushRequests(t *testing.T) {
 	ps := newPushing(t)
 	release := make(chan struct{})
-	h, source := newHook(t, stallUntil(release, http.StatusOK)), ps.queue("source", dms.FIFO)
-	g := ps.group(source, "g", h.target(dms.HTTPTarget{Timeout: time.Minute}))
+	h, source := newHook(t, stallUntil(release, http.StatusOK)), ps.queue("source", domain.FIFO)
+	g := ps.group(source, "g", h.target(domain.HTTPTarget{Timeout: time.Minute}))
 	send(t, ps.b, source, "first", "second")
 	h.await(1)
 	expired, cancel := context.WithCancel(t.Context())

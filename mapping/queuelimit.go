@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
@@ -50,7 +50,7 @@ func (l queueLimit) exceeded() error {
 
 // limitFor returns the project's topic limit if q is a topic, and its queue limit otherwise. A project that may have no
 // queues gets no topics either.
-func limitFor(q dms.NewQueue, l tenancy.Limits) queueLimit {
+func limitFor(q domain.NewQueue, l tenancy.Limits) queueLimit {
 	if q.IsTopic() && l.Queues > 0 {
 		return queueLimit{l.TopicLimit(), true}
 	}
@@ -185,7 +185,7 @@ func (s *session) countQueues(ctx context.Context, limit queueLimit, asleep bool
 	}
 	all, err := s.ListQueues(ctx)
 	if limit.topics {
-		return dms.CountTopics(all), err
+		return domain.CountTopics(all), err
 	}
-	return len(all) - dms.CountTopics(all), err
+	return len(all) - domain.CountTopics(all), err
 }

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
@@ -20,7 +20,7 @@ func TestConcurrentQueueCreationRespectsTheLimit(t *testing.T) {
 	var makers sync.WaitGroup
 	for i := range 20 {
 		makers.Go(func() {
-			if _, err := b.CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: fmt.Sprint("q", i), Mode: dms.Normal}); err != nil {
+			if _, err := b.CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: fmt.Sprint("q", i), Mode: domain.Normal}); err != nil {
 				wantCode(t, err, errcode.QuotaExceeded)
 			}
 		})
@@ -39,7 +39,7 @@ func TestQueuesOfAnotherNodeCountForTheLimit(t *testing.T) {
 	slow, fast := newBroker(t, p, 0, 2), newBroker(t, p, 1, 2)
 	slow.createsHibernated, fast.createsHibernated = func() bool { return true }, func() bool { return true }
 	create := func(b *Broker, i int) error {
-		_, err := b.CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: fmt.Sprint("q", i), Mode: dms.Normal})
+		_, err := b.CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: fmt.Sprint("q", i), Mode: domain.Normal})
 		return err
 	}
 	for i := range p.Limits.Queues {

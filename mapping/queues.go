@@ -11,7 +11,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/settings"
 	"dms/mapping/layout"
 	"dms/mapping/project"
@@ -22,31 +22,33 @@ import (
 )
 
 // CreateQueue creates a queue. When it returns, every node can use the queue.
-func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q dms.NewQueue) (dms.Queue, error) {
+func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q domain.NewQueue) (domain.Queue, error) {
 	if err := q.Validate(); err != nil {
-		return dms.Queue{}, err
+		return domain.Queue{}, err
 	}
 	s, release, err := b.session(ctx, id)
 	if err != nil {
-		return dms.Queue{}, err
+		return domain.Queue{}, err
 	}
 	defer release()
 	limits, err := b.Tenants.Project(ctx, id)
 	if err != nil {
-		return dms.Queue{}, project.ToError(err)
+		return domain.Queue{}, project.ToError(err)
 	}
 	// "Queue exists" takes precedence over any other rejection, so that a repeated creation always gets that error.
-	refuse := func(err error) (dms.Queue, error) { return dms.Queue{}, cmp.Or(s.CheckNameFree(ctx, q.Name), err) }
+	refuse := func(err error) (domain.Queue, error) {
+		return domain.Queue{}, cmp.Or(s.CheckNameFree(ctx, q.Name), err)
+	}
 	asleep := b.createsHibernated != nil && b.createsHibernated()
 	limit := limitFor(q, limits.Limits)
 	if limit.topics && limit.most > 0 {
 		if err := b.enableRouting(ctx, id, false); err != nil {
-			return dms.Queue{}, err
+			return domain.Queue{}, err
 		}
 	}
 	existing, done, err := s.countBeforeCreate(ctx, limit, asleep)
 	if err != nil {
-		return dms.Queue{}, err
+		return domain.Queue{}, err
 	}
 	defer done()
 	if existing >= limit.most {
@@ -56,7 +58,7 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q dms.Ne
 		return refuse(project.ErrNoRoom)
 	}
 	if err := s.prepareJournals(ctx, existing == 0 && !limit.topics); err != nil {
-		return dms.Queue{}, project.ToError(err)
+		return domain.Queue{}, project.ToError(err)
 	}
 	if err := s.checkHopRedrive(ctx, q.Name, nil, q.SQS); err != nil {
 		return refuse(err)
@@ -64,14 +66,14 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q dms.Ne
 	if q.DeadLetters() {
 		// Create the dead-letter stream first. If the cluster has no capacity for it, the queue must not be created.
 		if err := s.DeadStore.Ensure(ctx); err != nil {
-			return dms.Queue{}, project.ToError(err)
+			return domain.Queue{}, project.ToError(err)
 		}
 	}
 	// The ID and the creation time are chosen once, so internal retries are idempotent. Only a queue with the same name
 	// and a different ID is a conflict.
-	made := dms.Queue{
-		NewQueue: q, Ref: dms.QueueRef{Project: id, Queue: dms.NewQueueID()},
-		Created: time.Now().Truncate(time.Millisecond), Retention: cmp.Or(q.KeepFor, dms.Retention),
+	made := domain.Queue{
+		NewQueue: q, Ref: domain.QueueRef{Project: id, Queue: domain.NewQueueID()},
+		Created: time.Now().Truncate(time.Millisecond), Retention: cmp.Or(q.KeepFor, domain.Retention),
 	}
 	config := layout.QueueConfig(made.Ref.Queue, q, made.Created)
 	if asleep {
@@ -80,14 +82,14 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q dms.Ne
 		err = s.createWithStream(ctx, made.Ref.Queue, q.Name, config)
 	}
 	if err != nil {
-		return dms.Queue{}, project.ToError(fmt.Errorf("create queue %s: %w", made.Ref.Queue, err))
+		return domain.Queue{}, project.ToError(fmt.Errorf("create queue %s: %w", made.Ref.Queue, err))
 	}
 	settings.Note(audit.NotesOf(ctx), made, settings.Snapshot{}, settings.Of(made, new(layout.Record)))
 	return made, nil
 }
 
 // createWithStream creates a queue together with its stream.
-func (s *session) createWithStream(ctx context.Context, id dms.QueueID, name string, config jetstream.StreamConfig) error {
+func (s *session) createWithStream(ctx context.Context, id domain.QueueID, name string, config jetstream.StreamConfig) error {
 	for end := time.Now().Add(nameListingTimeout); ; {
 		if err := s.CheckNameFree(ctx, name); err != nil {
 			return err
@@ -130,7 +132,7 @@ func (s *session) prepareJournals(ctx context.Context, first bool) error {
 const nameListingTimeout = 2 * time.Second
 
 // Queues lists all queues of a project, newest first.
-func (b *Broker) Queues(ctx context.Context, id tenancy.ProjectID) ([]dms.Queue, error) {
+func (b *Broker) Queues(ctx context.Context, id tenancy.ProjectID) ([]domain.Queue, error) {
 	s, release, err := b.readingSession(ctx, id)
 	if err != nil {
 		return nil, err
@@ -148,7 +150,7 @@ func (b *Broker) Queues(ctx context.Context, id tenancy.ProjectID) ([]dms.Queue,
 
 // SelectQueues returns the first queues by name that wanted accepts, at most limit of them, without message counts. Unlike
 // Queues, it costs in proportion to its result.
-func (b *Broker) SelectQueues(ctx context.Context, id tenancy.ProjectID, limit int, wanted func(id dms.QueueID, name string) bool) ([]dms.Queue, error) {
+func (b *Broker) SelectQueues(ctx context.Context, id tenancy.ProjectID, limit int, wanted func(id domain.QueueID, name string) bool) ([]domain.Queue, error) {
 	s, release, err := b.session(ctx, id)
 	if err != nil {
 		return nil, err
@@ -159,8 +161,8 @@ func (b *Broker) SelectQueues(ctx context.Context, id tenancy.ProjectID, limit i
 }
 
 // currentSettings applies each queue's record to the settings that the queue was created with.
-func currentSettings(all []project.Listed) []dms.Queue {
-	queues := make([]dms.Queue, len(all))
+func currentSettings(all []project.Listed) []domain.Queue {
+	queues := make([]domain.Queue, len(all))
 	for i, q := range all {
 		queues[i] = q.Queue
 		if q.Record != nil { // a queue with an unreadable record is listed with its original settings, so that it can be deleted
@@ -172,26 +174,26 @@ func currentSettings(all []project.Listed) []dms.Queue {
 }
 
 // Queue returns one queue with its current counters.
-func (b *Broker) Queue(ctx context.Context, ref dms.QueueRef) (dms.Queue, error) {
+func (b *Broker) Queue(ctx context.Context, ref domain.QueueRef) (domain.Queue, error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
-		return dms.Queue{}, err
+		return domain.Queue{}, err
 	}
 	defer release()
 	found, state, err := s.ReadQueue(ctx, ref)
 	if err != nil {
-		return dms.Queue{}, err
+		return domain.Queue{}, err
 	}
 	q, err := s.Queue(ctx, ref.Queue)
 	if err != nil {
-		return dms.Queue{}, err
+		return domain.Queue{}, err
 	}
 	r, err := s.FreshRecord(ctx, q)
 	if err != nil {
-		return dms.Queue{}, err
+		return domain.Queue{}, err
 	}
 	if state, err = s.VisibleState(ctx, q, state); err != nil {
-		return dms.Queue{}, err
+		return domain.Queue{}, err
 	}
 	found.Messages, found.Groups = int64(state.Msgs), len(r.Groups)
 	r.Attributes.Apply(&found)
@@ -199,7 +201,7 @@ func (b *Broker) Queue(ctx context.Context, ref dms.QueueRef) (dms.Queue, error)
 }
 
 // DeleteQueue removes the queue with its messages, groups and dead letters.
-func (b *Broker) DeleteQueue(ctx context.Context, ref dms.QueueRef) error {
+func (b *Broker) DeleteQueue(ctx context.Context, ref domain.QueueRef) error {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
 		return err
@@ -207,13 +209,13 @@ func (b *Broker) DeleteQueue(ctx context.Context, ref dms.QueueRef) error {
 	defer release()
 	found, _, err := s.ReadQueue(ctx, ref)
 	if project.Unreadable(err) { // only the queue's name is needed, and deleting the queue frees the name anyway
-		found, err = dms.Queue{Ref: ref}, nil
+		found, err = domain.Queue{Ref: ref}, nil
 	}
 	if err != nil {
 		return err
 	}
 	audit.NotesOf(ctx).Name(string(ref.Queue), found.Name)
-	s.drainTargets(ctx, dms.GroupRef{QueueRef: ref})
+	s.drainTargets(ctx, domain.GroupRef{QueueRef: ref})
 	defer b.announceFreeing(ref.Project)()
 	endHome := func() {
 		s.EndHome(ctx, &project.Queue{Queue: found})
@@ -243,7 +245,7 @@ func (b *Broker) DeleteQueue(ctx context.Context, ref dms.QueueRef) error {
 
 // CachedNames returns the names of a queue and its group if this node has them in memory, as it does after a request that
 // used them. A name that is not known is empty. The call does no I/O.
-func (b *Broker) CachedNames(ref dms.GroupRef) (queue, group string) {
+func (b *Broker) CachedNames(ref domain.GroupRef) (queue, group string) {
 	s := b.existingSession(ref.Project)
 	if s == nil {
 		return "", ""
@@ -257,44 +259,44 @@ func (b *Broker) CachedNames(ref dms.GroupRef) (queue, group string) {
 
 // UpdateQueue changes a queue's attributes. It writes the queue's metadata record first, and then updates the stream's
 // retention. If the node crashes in between, the next update of the queue applies the retention.
-func (b *Broker) UpdateQueue(ctx context.Context, ref dms.QueueRef, c dms.QueueChange) (dms.Queue, error) {
+func (b *Broker) UpdateQueue(ctx context.Context, ref domain.QueueRef, c domain.QueueChange) (domain.Queue, error) {
 	if err := c.Validate(); err != nil {
-		return dms.Queue{}, err
+		return domain.Queue{}, err
 	}
 	s, q, release, err := b.openQueue(ctx, ref, (*session).ExistingQueue)
 	if err != nil {
-		return dms.Queue{}, err
+		return domain.Queue{}, err
 	}
 	defer release()
 	if q.IsTopic() && c.Keep != nil && *c.Keep != q.Keep {
-		return dms.Queue{}, errcode.Errorf(errcode.BadManageBody, "keep cannot be changed for a topic")
+		return domain.Queue{}, errcode.Errorf(errcode.BadManageBody, "keep cannot be changed for a topic")
 	}
 	if c.MaxConsumeCount != nil && *c.MaxConsumeCount > 0 {
 		if err := s.DeadStore.Ensure(ctx); err != nil {
-			return dms.Queue{}, project.ToError(err)
+			return domain.Queue{}, project.ToError(err)
 		}
 	}
 	r, err := s.Change(ctx, q, func(r *layout.Record) error {
 		r.Attributes.Change(c)
-		if now := q.Settings(r); !now.DeadLetters() && now.SQS[dms.SQSDeadQueue] != "" {
+		if now := q.Settings(r); !now.DeadLetters() && now.SQS[domain.SQSDeadQueue] != "" {
 			// Drop the redrive policy. Otherwise a caller could re-enable dead-lettering, and so use the old dead-letter
 			// queue without permission.
 			r.Attributes.SQS = maps.Clone(now.SQS)
-			for _, name := range []string{dms.SQSRedrivePolicy, dms.SQSDeadQueue, dms.SQSDeadQueueARN} {
+			for _, name := range []string{domain.SQSRedrivePolicy, domain.SQSDeadQueue, domain.SQSDeadQueueARN} {
 				delete(r.Attributes.SQS, name)
 			}
 			// Keep one key: an empty map is not stored, which would restore the queue's creation-time attributes.
-			r.Attributes.SQS[dms.SQSDeadQueue] = ""
+			r.Attributes.SQS[domain.SQSDeadQueue] = ""
 		}
 		return nil
 	})
 	if err != nil {
-		return dms.Queue{}, err
+		return domain.Queue{}, err
 	}
 	q.Learn(r)
 	defer b.announceFreeing(ref.Project)() // the queue may keep fewer messages now
 	if err := s.ApplyRetention(ctx, q); err != nil {
-		return dms.Queue{}, project.ToError(err)
+		return domain.Queue{}, project.ToError(err)
 	}
 	if c.Keep != nil {
 		s.StartRemoving(ctx, q, r)

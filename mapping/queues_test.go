@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
@@ -23,16 +23,16 @@ func createOneNameConcurrently(t *testing.T, rounds int) {
 	nodes[2].createsHibernated = nil
 	for round := range rounds {
 		name := fmt.Sprint("queue", round)
-		made := make([]dms.Queue, len(nodes))
+		made := make([]domain.Queue, len(nodes))
 		failed := make([]error, len(nodes))
 		var all sync.WaitGroup
 		for i, b := range nodes {
 			all.Go(func() {
-				made[i], failed[i] = b.CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: name, Mode: dms.Normal})
+				made[i], failed[i] = b.CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: name, Mode: domain.Normal})
 			})
 		}
 		all.Wait()
-		var want []dms.QueueRef
+		var want []domain.QueueRef
 		for i, err := range failed {
 			if err == nil {
 				want = append(want, made[i].Ref)
@@ -41,7 +41,7 @@ func createOneNameConcurrently(t *testing.T, rounds int) {
 			}
 		}
 		if len(want) == 0 { // all creations conflicted with each other and were rejected
-			q, err := nodes[round%3].CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: name, Mode: dms.Normal})
+			q, err := nodes[round%3].CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: name, Mode: domain.Normal})
 			if err != nil {
 				t.Fatalf("a name stays taken that no queue has: %v", err)
 			}
@@ -61,7 +61,7 @@ func createOneNameConcurrently(t *testing.T, rounds int) {
 		if err := nodes[(round+1)%3].DeleteQueue(t.Context(), want[0]); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := nodes[(round+2)%3].CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: name, Mode: dms.Normal}); err != nil {
+		if _, err := nodes[(round+2)%3].CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: name, Mode: domain.Normal}); err != nil {
 			t.Fatalf("the name of a deleted queue is not free: %v", err)
 		}
 		left, err := nodes[0].Queues(t.Context(), p.ID)
@@ -79,7 +79,7 @@ func TestPartlyCreatedQueueIsFound(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
 	b := threeNodes(t, p)[0]
-	queue, _ := newQueue(t, b, p, dms.NewQueue{Name: "orders"})
+	queue, _ := newQueue(t, b, p, domain.NewQueue{Name: "orders"})
 	s, release, err := b.session(t.Context(), p.ID)
 	if err != nil {
 		t.Fatal(err)
@@ -91,7 +91,7 @@ func TestPartlyCreatedQueueIsFound(t *testing.T) {
 	if all, err := b.Queues(t.Context(), p.ID); err != nil || len(all) > 0 {
 		t.Fatalf("there are the queues %v, %v; want none", all, err)
 	}
-	if _, err := b.CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: "orders", Mode: dms.Normal}); !project.Has(err, errcode.QueueExists) {
+	if _, err := b.CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: "orders", Mode: domain.Normal}); !project.Has(err, errcode.QueueExists) {
 		t.Errorf("the queue is made again: %v", err)
 	}
 	if all, err := b.Queues(t.Context(), p.ID); err != nil || len(all) != 1 || all[0].Ref != queue {
@@ -104,7 +104,7 @@ func TestQueueCreationUpgradesLegacyControlBucket(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
 	b := threeNodes(t, p)[0]
-	newQueue(t, b, p, dms.NewQueue{Name: "first"})
+	newQueue(t, b, p, domain.NewQueue{Name: "first"})
 	s, release, err := b.session(t.Context(), p.ID)
 	if err != nil {
 		t.Fatal(err)
@@ -115,7 +115,7 @@ func TestQueueCreationUpgradesLegacyControlBucket(t *testing.T) {
 	if _, err := s.JS.UpdateStream(testkit.Context(t), earlier); err != nil {
 		t.Fatal(err)
 	}
-	queue, _ := newQueue(t, b, p, dms.NewQueue{Name: "second"})
+	queue, _ := newQueue(t, b, p, domain.NewQueue{Name: "second"})
 	if found, err := b.QueueNamed(t.Context(), p.ID, "second", true); err != nil || found != queue {
 		t.Errorf("the queue is %v, %v; want %v", found, err, queue)
 	}
@@ -128,8 +128,8 @@ func TestNameIsTakenByQueueJustCreatedWithAStream(t *testing.T) {
 	nodes := threeNodes(t, p)
 	nodes[1].createsHibernated = nil
 	for i := range 3 {
-		newQueue(t, nodes[0], p, dms.NewQueue{Name: fmt.Sprint("asleep", i)})
-		awake := dms.NewQueue{Name: fmt.Sprint("awake", i), Mode: dms.Normal}
+		newQueue(t, nodes[0], p, domain.NewQueue{Name: fmt.Sprint("asleep", i)})
+		awake := domain.NewQueue{Name: fmt.Sprint("awake", i), Mode: domain.Normal}
 		newQueue(t, nodes[1], p, awake)
 		_, err := nodes[0].CreateQueue(t.Context(), p.ID, awake)
 		wantCode(t, err, errcode.QueueExists)
@@ -140,14 +140,14 @@ func TestNameIsTakenByQueueJustCreatedWithAStream(t *testing.T) {
 // records.
 func TestNameIsTakenByStreamOfEarlierVersion(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{})
+	f := newFixture(t, domain.NewQueue{})
 	s, _ := f.opened(t)
-	newQueue(t, f.b, f.p, dms.NewQueue{Name: "counted"})
-	unmarked := dms.NewQueue{Name: "unmarked", Mode: dms.Normal}
+	newQueue(t, f.b, f.p, domain.NewQueue{Name: "counted"})
+	unmarked := domain.NewQueue{Name: "unmarked", Mode: domain.Normal}
 	if n := s.queueCount.take(); n != 0 {
 		t.Errorf("a count of %d queues is kept", n)
 	}
-	if err := s.Create(t.Context(), layout.QueueConfig(dms.NewQueueID(), unmarked, time.Now())); err != nil {
+	if err := s.Create(t.Context(), layout.QueueConfig(domain.NewQueueID(), unmarked, time.Now())); err != nil {
 		t.Fatal(err)
 	}
 	f.b.createsHibernated = func() bool { return true }

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
 )
@@ -19,8 +19,8 @@ func TestAQuotaHoldsWhileANodeIsDown(t *testing.T) {
 	p.Limits.StoredBytes = 6 << 20
 	own.Provision(t, p)
 	b := newBrokerOf(t, own, p, 0, 1)
-	queue, _ := newQueue(t, b, p, dms.NewQueue{})
-	req := dms.Send{Messages: []dms.Message{{Payload: payload(strings.Repeat("x", 200_000))}}}
+	queue, _ := newQueue(t, b, p, domain.NewQueue{})
+	req := domain.Send{Messages: []domain.Message{{Payload: payload(strings.Repeat("x", 200_000))}}}
 	stored := 0
 	fill := func(b *Broker) {
 		t.Helper()

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/tenancy"
@@ -27,7 +27,7 @@ const (
 
 // spaceHolder describes which queue uses most of a project's storage, with advice on freeing the space.
 type spaceHolder struct {
-	queue  dms.QueueID // the queue mentioned in the advice text; empty if none is
+	queue  domain.QueueID // the queue mentioned in the advice text; empty if none is
 	advice string
 }
 
@@ -79,7 +79,7 @@ func (s *session) findHolder(ctx context.Context) (spaceHolder, error) {
 
 // queueHolder returns advice on freeing a queue's storage. If the queue deletes consumed messages, the advice also names
 // the group that is furthest behind.
-func (s *session) queueHolder(ctx context.Context, id dms.QueueID) (spaceHolder, error) {
+func (s *session) queueHolder(ctx context.Context, id domain.QueueID) (spaceHolder, error) {
 	q, r, err := s.SleptQueue(ctx, id)
 	if err != nil {
 		return spaceHolder{}, err
@@ -89,7 +89,7 @@ func (s *session) queueHolder(ctx context.Context, id dms.QueueID) (spaceHolder,
 		advice = "it has no consumer group; consume or purge its messages"
 		lowest := uint64(math.MaxUint64)
 		for _, g := range r.Groups {
-			p, err := home.Ask(ctx, s.Homes, q, home.ToTellProgress, home.ProgressRequest{Group: g.ID, Kind: dms.Live})
+			p, err := home.Ask(ctx, s.Homes, q, home.ToTellProgress, home.ProgressRequest{Group: g.ID, Kind: domain.Live})
 			if err != nil {
 				return spaceHolder{}, err
 			}

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/stored"
@@ -45,8 +45,8 @@ func testUnreadableRecord(t *testing.T, asleep, woken bool) {
 	b := newBroker(t, p, 0, 2)
 	b.createsHibernated = func() bool { return asleep }
 	b.Unreadable = stored.NewUnreadable(testLog(t))
-	whole, group := newQueue(t, b, p, dms.NewQueue{})
-	bad, _ := newQueue(t, b, p, dms.NewQueue{Name: "bad"})
+	whole, group := newQueue(t, b, p, domain.NewQueue{})
+	bad, _ := newQueue(t, b, p, domain.NewQueue{Name: "bad"})
 	if woken {
 		send(t, newBroker(t, p, 1, 2), bad, "a")
 	}
@@ -66,7 +66,7 @@ func testUnreadableRecord(t *testing.T, asleep, woken bool) {
 
 	_, created := b.CreateGroups(t.Context(), bad, []string{"more"})
 	_, shown := b.Queue(t.Context(), bad)
-	tagged := b.PutTags(t.Context(), bad, []dms.Tag{{Key: "a"}})
+	tagged := b.PutTags(t.Context(), bad, []domain.Tag{{Key: "a"}})
 	for what, err := range map[string]error{"create groups": created, "show": shown, "tag": tagged} {
 		if wantCode(t, err, errcode.Unavailable); !errors.Is(err, stored.ErrUnreadable) {
 			t.Errorf("%s: %v, want ErrUnreadable", what, err)
@@ -80,11 +80,11 @@ func testUnreadableRecord(t *testing.T, asleep, woken bool) {
 	}
 
 	send(t, b, whole, "a")
-	acknowledge(t, b, group, dms.Live, acks(receiveExactly(t, b, group, 1)), 1)
+	acknowledge(t, b, group, domain.Live, acks(receiveExactly(t, b, group, 1)), 1)
 	if all, err := b.Queues(t.Context(), p.ID); err != nil || len(all) != 2 {
 		t.Errorf("there are %d queues, %v; want 2", len(all), err)
 	}
-	if all, err := b.FindQueues(t.Context(), p.ID, dms.TagQuery{}); err != nil || len(all) != 1 {
+	if all, err := b.FindQueues(t.Context(), p.ID, domain.TagQuery{}); err != nil || len(all) != 1 {
 		t.Errorf("of %d queues the tags are known, %v; want 1", len(all), err)
 	}
 	if err := b.DeleteQueue(t.Context(), bad); err != nil {
@@ -101,10 +101,10 @@ func testUnreadableRecord(t *testing.T, asleep, woken bool) {
 // A node cannot take over a job whose record it cannot decode, so it stops polling the job until the record changes.
 func TestAJobThatCannotBeReadIsNotWatched(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{})
+	f := newFixture(t, domain.NewQueue{})
 	f.b.Unreadable = stored.NewUnreadable(testLog(t))
 	s, _ := f.opened(t)
-	id := dms.JobID("01234567-89ab-4cde-8f01-23456789abcd")
+	id := domain.JobID("01234567-89ab-4cde-8f01-23456789abcd")
 	if _, err := s.Records.Put(t.Context(), jobKey(id), []byte(`{"state":7}`), 0, 0); err != nil {
 		t.Fatal(err)
 	}

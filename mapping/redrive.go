@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/filter"
 	"dms/mapping/internal/browse"
 	"dms/mapping/layout"
@@ -29,41 +29,41 @@ const dryRunFor = 10 * time.Second
 // Each message is stored at its destination before its dead letter is removed, under an ID derived from the job and the
 // sequence. A retry within two minutes is deduplicated. If a node fails and the job resumes later than that, a message
 // may be delivered twice.
-func (b *Broker) Redrive(ctx context.Context, ref dms.GroupRef, req dms.Redrive) (dms.Job, error) {
+func (b *Broker) Redrive(ctx context.Context, ref domain.GroupRef, req domain.Redrive) (domain.Job, error) {
 	if err := req.Validate(); err != nil {
-		return dms.Job{}, err
+		return domain.Job{}, err
 	}
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
-		return dms.Job{}, err
+		return domain.Job{}, err
 	}
 	defer release()
 	wanted, err := s.reader.Compile(ctx, req.Search)
 	if err != nil {
-		return dms.Job{}, err
+		return domain.Job{}, err
 	}
 	q, err := s.AwakeQueue(ctx, ref.QueueRef)
 	if err != nil {
-		return dms.Job{}, err
+		return domain.Job{}, err
 	}
 	if _, err := s.Group(ctx, q, ref.Group); err != nil {
-		return dms.Job{}, err
+		return domain.Job{}, err
 	}
-	if req.Target == dms.ToOther {
-		other := dms.QueueRef{Project: ref.Project, Queue: req.Other}
+	if req.Target == domain.ToOther {
+		other := domain.QueueRef{Project: ref.Project, Queue: req.Other}
 		if _, err := s.AwakeQueue(ctx, other); err != nil {
-			return dms.Job{}, err
+			return domain.Job{}, err
 		}
 	}
 	slices.Sort(req.Sequences)
 	req.Sequences = slices.Compact(req.Sequences)
 	now := time.Now().UnixMilli()
 	j := layout.Job{
-		Queue: ref.Queue, Group: ref.Group, Request: layout.JobRequest{Redrive: req}, State: dms.JobRunning, Owner: b.Name(), Created: now, Updated: now,
+		Queue: ref.Queue, Group: ref.Group, Request: layout.JobRequest{Redrive: req}, State: domain.JobRunning, Owner: b.Name(), Created: now, Updated: now,
 	}
 	r := &redrive{s: s, q: q, ref: ref, wanted: wanted, Job: j}
 	if err := r.measure(ctx); err != nil {
-		return dms.Job{}, project.ToError(err)
+		return domain.Job{}, project.ToError(err)
 	}
 	if req.DryRun {
 		err := r.count(ctx)
@@ -73,23 +73,23 @@ func (b *Broker) Redrive(ctx context.Context, ref dms.GroupRef, req dms.Redrive)
 }
 
 // startJob records and starts a job, if the project's limits allow another.
-func (s *session) startJob(ctx context.Context, j layout.Job) (dms.Job, error) {
+func (s *session) startJob(ctx context.Context, j layout.Job) (domain.Job, error) {
 	if err := s.jobs.starting.Take(ctx); err != nil {
-		return dms.Job{}, project.ToError(err)
+		return domain.Job{}, project.ToError(err)
 	}
 	defer s.jobs.starting.End()
 	unlock, err := s.Lock(ctx, "jobs")
 	if err != nil {
-		return dms.Job{}, err
+		return domain.Job{}, err
 	}
 	defer unlock()
 	if err := s.checkJobLimits(ctx); err != nil {
-		return dms.Job{}, project.ToError(err)
+		return domain.Job{}, project.ToError(err)
 	}
-	id := dms.JobID(uuid.NewString())
+	id := domain.JobID(uuid.NewString())
 	revision, err := s.writeJob(ctx, id, &j, 0)
 	if err != nil {
-		return dms.Job{}, project.ToError(fmt.Errorf("job %s: %w", id, err))
+		return domain.Job{}, project.ToError(fmt.Errorf("job %s: %w", id, err))
 	}
 	s.jobs.start(id, j, revision)
 	return s.jobOf(id, j), nil
@@ -111,8 +111,8 @@ func (s *session) checkJobLimits(ctx context.Context) error {
 			running++
 		}
 	}
-	if running >= dms.MaxRunningJobs || len(ids) >= dms.MaxJobs {
-		return errcode.Errorf(errcode.TooManyRequests, "job limit reached: a project can have %d running jobs and start %d per week", dms.MaxRunningJobs, dms.MaxJobs)
+	if running >= domain.MaxRunningJobs || len(ids) >= domain.MaxJobs {
+		return errcode.Errorf(errcode.TooManyRequests, "job limit reached: a project can have %d running jobs and start %d per week", domain.MaxRunningJobs, domain.MaxJobs)
 	}
 	return nil
 }
@@ -122,11 +122,11 @@ type redrive struct {
 	layout.Job
 	s        *session
 	q        *project.Queue // the source queue of the dead letters
-	ref      dms.GroupRef
-	id       dms.JobID
+	ref      domain.GroupRef
+	id       domain.JobID
 	revision uint64
 	wanted   *filter.Filter
-	target   *project.Queue // the destination queue; nil for dms.ToGroup
+	target   *project.Queue // the destination queue; nil for domain.ToGroup
 	// unremoved lists the dead letters that are stored at their destination and counted as moved, but whose removal is
 	// not confirmed. A failed removal may have deleted some of them.
 	unremoved []uint64
@@ -148,12 +148,12 @@ func (r *redrive) prepare(ctx context.Context) (err error) {
 		return err
 	}
 	switch r.Request.Target {
-	case dms.ToGroup:
+	case domain.ToGroup:
 		return r.s.markRedriven(ctx, r.q, r.ref)
-	case dms.ToQueue:
+	case domain.ToQueue:
 		r.target = r.q
-	case dms.ToOther:
-		r.target, err = r.s.AwakeQueue(ctx, dms.QueueRef{Project: r.s.ID, Queue: r.Request.Other})
+	case domain.ToOther:
+		r.target, err = r.s.AwakeQueue(ctx, domain.QueueRef{Project: r.s.ID, Queue: r.Request.Other})
 	}
 	return err
 }
@@ -167,7 +167,7 @@ func (r *redrive) measure(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c, err := r.s.ProgressOf(ctx, r.q, r.ref, dms.Dead)
+	c, err := r.s.ProgressOf(ctx, r.q, r.ref, domain.Dead)
 	if err != nil {
 		return err
 	}
@@ -177,7 +177,7 @@ func (r *redrive) measure(ctx context.Context) error {
 		r.Total = int64(len(slices.DeleteFunc(slices.Clone(chosen), c.Settled)))
 		return nil
 	}
-	r.Total, _, err = r.s.Left(ctx, r.q, r.ref, dms.Dead)
+	r.Total, _, err = r.s.Left(ctx, r.q, r.ref, domain.Dead)
 	return err
 }
 
@@ -185,10 +185,10 @@ func (r *redrive) measure(ctx context.Context) error {
 // allows.
 func (r *redrive) count(ctx context.Context) error {
 	if len(r.Request.Sequences) == 0 && r.Request.Search.Empty() {
-		_, leased, err := r.s.Left(ctx, r.q, r.ref, dms.Dead)
+		_, leased, err := r.s.Left(ctx, r.q, r.ref, domain.Dead)
 		r.Skipped = leased
 		r.Moved = r.Total - r.Skipped
-		r.State = dms.JobDone
+		r.State = domain.JobDone
 		return err
 	}
 	end := time.Now().Add(dryRunFor)
@@ -202,7 +202,7 @@ func (r *redrive) count(ctx context.Context) error {
 			return err
 		}
 	}
-	r.State = dms.JobDone
+	r.State = domain.JobDone
 	return nil
 }
 
@@ -217,7 +217,7 @@ func (r *redrive) choose(ctx context.Context) ([]jsclient.Message, error) {
 		r.Through = r.End
 		return nil, nil
 	}
-	c, err := r.s.ProgressOf(ctx, r.q, r.ref, dms.Dead) // read the progress after the scan, to exclude dead letters that were acknowledged meanwhile
+	c, err := r.s.ProgressOf(ctx, r.q, r.ref, domain.Dead) // read the progress after the scan, to exclude dead letters that were acknowledged meanwhile
 	if err != nil {
 		return nil, err
 	}
@@ -271,15 +271,15 @@ func (r *redrive) run(ctx context.Context) error {
 				return context.Cause(ctx)
 			case errors.Is(err, tenancy.ErrFrozen): // the step is repeated after the freeze
 			case err != nil:
-				if r.failed(err); r.State != dms.JobFailed {
+				if r.failed(err); r.State != domain.JobFailed {
 					wait = backoff.Next()
 				}
 			default:
 				if backoff.Reset(); r.Failed == 0 {
 					r.Problem = r.task.waiting // the step succeeded, so replace any earlier error message
 				}
-				if r.complete() && r.State == dms.JobRunning {
-					r.State = dms.JobDone
+				if r.complete() && r.State == domain.JobRunning {
+					r.State = domain.JobDone
 				}
 			}
 			return r.save(ctx)
@@ -308,7 +308,7 @@ func (r *redrive) failed(err error) {
 	}
 	final := known && (own.Code == errcode.QueueNotFound || own.Code == errcode.GroupNotFound || own.Code == errcode.BadParameters)
 	if final || r.Request.Stop {
-		r.State = dms.JobFailed
+		r.State = domain.JobFailed
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
@@ -18,19 +18,19 @@ import (
 )
 
 // deadLetterNext dead-letters the group's next n messages, one at a time.
-func deadLetterNext(t testing.TB, b *Broker, ref dms.GroupRef, n int) {
+func deadLetterNext(t testing.TB, b *Broker, ref domain.GroupRef, n int) {
 	t.Helper()
 	for range n {
-		acknowledge(t, b, ref, dms.Live, acks(receiveExactly(t, b, ref, 1), false), 0)
+		acknowledge(t, b, ref, domain.Live, acks(receiveExactly(t, b, ref, 1), false), 0)
 	}
 }
 
 // finished waits until the job has ended.
-func finished(t testing.TB, b *Broker, ref dms.GroupRef, id dms.JobID) (j dms.Job) {
+func finished(t testing.TB, b *Broker, ref domain.GroupRef, id domain.JobID) (j domain.Job) {
 	t.Helper()
 	enginetest.Wait(t, func() string {
 		var err error
-		if j, err = b.Job(t.Context(), ref.QueueRef, id); err == nil && j.State != dms.JobRunning {
+		if j, err = b.Job(t.Context(), ref.QueueRef, id); err == nil && j.State != domain.JobRunning {
 			return ""
 		}
 		return fmt.Sprintf("%+v, %v", j, err)
@@ -40,36 +40,36 @@ func finished(t testing.TB, b *Broker, ref dms.GroupRef, id dms.JobID) (j dms.Jo
 
 func TestRedriveToGroupAffectsOnlyThatGroup(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
+	modes(t, func(t *testing.T, mode domain.Mode) {
 		p := newProject(t)
 		a, b := newBroker(t, p, 0, 2), newBroker(t, p, 1, 2)
-		queue, group := newQueue(t, a, p, dms.NewQueue{Mode: mode, MaxConsumeCount: 1})
+		queue, group := newQueue(t, a, p, domain.NewQueue{Mode: mode, MaxConsumeCount: 1})
 		others, err := a.CreateGroups(t.Context(), queue, []string{"others"})
 		if err != nil {
 			t.Fatal(err)
 		}
 		other := others[0].Ref
 		send(t, a, queue, "a", "b")
-		acknowledge(t, a, other, dms.Live, acks(receiveExactly(t, a, other, 2)), 2)
+		acknowledge(t, a, other, domain.Live, acks(receiveExactly(t, a, other, 2)), 2)
 		deadLetterNext(t, a, group, 2)
-		got := make(chan []dms.Delivery, 1)
+		got := make(chan []domain.Delivery, 1)
 		go func() { got <- receive(t, b, group, live(10, 50*time.Second)) }() // the redrive must wake this waiting poll
 
-		dry, err := a.Redrive(t.Context(), group, dms.Redrive{Target: dms.ToGroup, DryRun: true})
+		dry, err := a.Redrive(t.Context(), group, domain.Redrive{Target: domain.ToGroup, DryRun: true})
 		if err != nil || dry.Moved != 2 || dry.ID != "" {
 			t.Errorf("dry run: %+v, %v", dry, err)
 		}
-		job, err := a.Redrive(t.Context(), group, dms.Redrive{Target: dms.ToGroup})
+		job, err := a.Redrive(t.Context(), group, domain.Redrive{Target: domain.ToGroup})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if j := finished(t, b, group, job.ID); j.State != dms.JobDone || j.Moved != 2 {
+		if j := finished(t, b, group, job.ID); j.State != domain.JobDone || j.Moved != 2 {
 			t.Errorf("the job is %+v", j)
 		}
 		ds := <-got
 		back := bodies(ds)
 		if len(ds) == 1 { // the job had redriven only one message so far, and only one batch can be in flight
-			acknowledge(t, b, group, dms.Live, acks(ds), 1)
+			acknowledge(t, b, group, domain.Live, acks(ds), 1)
 			ds = receiveExactly(t, b, group, 1)
 			back = append(back, bodies(ds)...)
 		}
@@ -82,12 +82,12 @@ func TestRedriveToGroupAffectsOnlyThatGroup(t *testing.T) {
 		// A redriven message that fails is dead-lettered again.
 		as := acks(ds)
 		as[len(as)-1].Success = false
-		acknowledge(t, a, group, dms.Live, as, len(as)-1)
+		acknowledge(t, a, group, domain.Live, as, len(as)-1)
 		again := receive(t, a, group, dead(10, 20*time.Second))
 		if d := cmp.Diff([]string{"b"}, bodies(again)); d != "" {
 			t.Errorf("dead again (-want +got):\n%s", d)
 		}
-		want := dms.Counters{Produced: 2, Consumed: 2, DeadProduced: 1, DeadAvailable: 1}
+		want := domain.Counters{Produced: 2, Consumed: 2, DeadProduced: 1, DeadAvailable: 1}
 		if d := cmp.Diff(want, counters(t, a, group)); d != "" {
 			t.Errorf("counters (-want +got):\n%s", d)
 		}
@@ -97,19 +97,19 @@ func TestRedriveToGroupAffectsOnlyThatGroup(t *testing.T) {
 // Each redriven message is delivered once, regardless of waiting polls and the group's start position.
 func TestRedrivenMessagesAreDeliveredOnce(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{MaxConsumeCount: 1})
+	f := newFixture(t, domain.NewQueue{MaxConsumeCount: 1})
 	send(t, f.b, f.queue, "1", "2", "3", "4", "5")
-	groups, err := f.b.CreateGroupsAt(t.Context(), f.queue, []dms.NewGroup{{Name: "late", Position: &dms.Position{To: dms.AtEnd}}})
+	groups, err := f.b.CreateGroupsAt(t.Context(), f.queue, []domain.NewGroup{{Name: "late", Position: &domain.Position{To: domain.AtEnd}}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	late := groups[0].Ref
 	send(t, f.b, f.queue, "a", "b")
 	deadLetterNext(t, f.b, late, 2)
-	got := make(chan []dms.Delivery, 1)
+	got := make(chan []domain.Delivery, 1)
 	go func() { got <- receive(t, f.b, late, live(1, 30*time.Second)) }()
 	enginetest.Wait(t, waits(f.b, late))
-	job, err := f.b.Redrive(t.Context(), late, dms.Redrive{Target: dms.ToGroup})
+	job, err := f.b.Redrive(t.Context(), late, domain.Redrive{Target: domain.ToGroup})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -117,7 +117,7 @@ func TestRedrivenMessagesAreDeliveredOnce(t *testing.T) {
 	var back []string
 	for ds := <-got; len(ds) > 0; ds = receive(t, f.b, late, live(1, time.Second)) {
 		back = append(back, bodies(ds)...)
-		acknowledge(t, f.b, late, dms.Live, acks(ds), 1)
+		acknowledge(t, f.b, late, domain.Live, acks(ds), 1)
 	}
 	if d := cmp.Diff([]string{"a", "b"}, back); d != "" {
 		t.Errorf("given back (-want +got):\n%s", d)
@@ -126,14 +126,14 @@ func TestRedrivenMessagesAreDeliveredOnce(t *testing.T) {
 
 func TestRedriveUsesRequestedDestination(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 1})
-		elsewhere, reader := newQueue(t, f.b, f.p, dms.NewQueue{Name: "elsewhere", Mode: mode})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		f := newFixture(t, domain.NewQueue{Mode: mode, MaxConsumeCount: 1})
+		elsewhere, reader := newQueue(t, f.b, f.p, domain.NewQueue{Name: "elsewhere", Mode: mode})
 		send(t, f.b, f.queue, "a", "b", "c")
 		deadLetterNext(t, f.b, f.group, 3)
-		letters := peekAll(t, f.b, f.queue, dms.Peek{Source: dms.InDead, Limit: 10, Search: dms.Search{Text: "B"}})
+		letters := peekAll(t, f.b, f.queue, domain.Peek{Source: domain.InDead, Limit: 10, Search: domain.Search{Text: "B"}})
 		// Redrive one dead letter by sequence to its own queue, and one by search to another queue.
-		job, err := f.b.Redrive(t.Context(), f.group, dms.Redrive{Target: dms.ToQueue, Sequences: []uint64{letters[0].Sequence}})
+		job, err := f.b.Redrive(t.Context(), f.group, domain.Redrive{Target: domain.ToQueue, Sequences: []uint64{letters[0].Sequence}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -143,7 +143,7 @@ func TestRedriveUsesRequestedDestination(t *testing.T) {
 		if d := cmp.Diff([]string{"b"}, bodies(receiveExactly(t, f.b, f.group, 1))); d != "" {
 			t.Errorf("chosen (-want +got):\n%s", d)
 		}
-		job, err = f.b.Redrive(t.Context(), f.group, dms.Redrive{Target: dms.ToOther, Other: elsewhere.Queue, Search: dms.Search{Text: "C"}, Rate: 100})
+		job, err = f.b.Redrive(t.Context(), f.group, domain.Redrive{Target: domain.ToOther, Other: elsewhere.Queue, Search: domain.Search{Text: "C"}, Rate: 100})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -153,10 +153,10 @@ func TestRedriveUsesRequestedDestination(t *testing.T) {
 		if d := cmp.Diff([]string{"c"}, bodies(receiveExactly(t, f.b, reader, 1))); d != "" {
 			t.Errorf("searched (-want +got):\n%s", d)
 		}
-		if d := cmp.Diff([]string{"a"}, peekedBodies(peekAll(t, f.b, f.queue, dms.Peek{Source: dms.InDead, Limit: 10}))); d != "" {
+		if d := cmp.Diff([]string{"a"}, peekedBodies(peekAll(t, f.b, f.queue, domain.Peek{Source: domain.InDead, Limit: 10}))); d != "" {
 			t.Errorf("left (-want +got):\n%s", d)
 		}
-		jobs, err := f.b.Jobs(t.Context(), dms.QueueRef{Project: f.p.ID})
+		jobs, err := f.b.Jobs(t.Context(), domain.QueueRef{Project: f.p.ID})
 		if err != nil || len(jobs) != 2 || jobs[0].ID != job.ID {
 			t.Errorf("jobs: %+v, %v", jobs, err)
 		}
@@ -164,7 +164,7 @@ func TestRedriveUsesRequestedDestination(t *testing.T) {
 }
 
 // buryAll stores a dead letter for each body, in that order.
-func buryAll(t testing.TB, s *session, ref dms.GroupRef, from int, bodies []string) {
+func buryAll(t testing.TB, s *session, ref domain.GroupRef, from int, bodies []string) {
 	t.Helper()
 	for i, body := range bodies {
 		l := layout.Letter{At: layout.GroupGeneration{GroupRef: ref}, Seq: uint64(from + i), Payload: payload(body)}
@@ -192,7 +192,7 @@ func TestLargeRedriveRemovesOnlyWhatItMoved(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := newFixture(t, dms.NewQueue{MaxConsumeCount: 1})
+			f := newFixture(t, domain.NewQueue{MaxConsumeCount: 1})
 			s, _ := f.opened(t)
 			other := addGroup(t, f.b, f.queue, "others")
 			var all, stay, move []string
@@ -209,7 +209,7 @@ func TestLargeRedriveRemovesOnlyWhatItMoved(t *testing.T) {
 			buryAll(t, s, other, 1, []string{"other"})
 			buryAll(t, s, f.group, 51, all[50:])
 
-			req := dms.Redrive{Target: dms.ToQueue}
+			req := domain.Redrive{Target: domain.ToQueue}
 			switch c.choose {
 			case "search":
 				req.Search.Text = "move"
@@ -229,15 +229,15 @@ func TestLargeRedriveRemovesOnlyWhatItMoved(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if j := finished(t, f.b, f.group, job.ID); j.State != dms.JobDone || j.Moved != int64(len(move)) {
+			if j := finished(t, f.b, f.group, job.ID); j.State != domain.JobDone || j.Moved != int64(len(move)) {
 				t.Errorf("the job is %+v, want it done with %d moved", j, len(move))
 			}
 			enginetest.Wait(t, func() string { // a replica may still have the removed dead letters
-				in := func(source dms.Source, group dms.GroupID) []string {
-					return peekedBodies(peekAll(t, f.b, f.queue, dms.Peek{Source: source, Group: group, Limit: 200}))
+				in := func(source domain.Source, group domain.GroupID) []string {
+					return peekedBodies(peekAll(t, f.b, f.queue, domain.Peek{Source: source, Group: group, Limit: 200}))
 				}
 				want := map[string][]string{"moved": move, "left": stay, "other group": {"other"}}
-				got := map[string][]string{"moved": in(dms.InQueue, ""), "left": in(dms.InDead, f.group.Group), "other group": in(dms.InDead, other.Group)}
+				got := map[string][]string{"moved": in(domain.InQueue, ""), "left": in(domain.InDead, f.group.Group), "other group": in(domain.InDead, other.Group)}
 				slices.Sort(got["moved"]) // a retry may change the order
 				return cmp.Diff(want, got)
 			})
@@ -247,10 +247,10 @@ func TestLargeRedriveRemovesOnlyWhatItMoved(t *testing.T) {
 
 func TestARedrivenMessageKeepsItsSequence(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{MaxConsumeCount: 1})
+	f := newFixture(t, domain.NewQueue{MaxConsumeCount: 1})
 	send(t, f.b, f.queue, "a")
 	deadLetterNext(t, f.b, f.group, 1)
-	if _, err := f.b.Redrive(t.Context(), f.group, dms.Redrive{Target: dms.ToGroup}); err != nil {
+	if _, err := f.b.Redrive(t.Context(), f.group, domain.Redrive{Target: domain.ToGroup}); err != nil {
 		t.Fatal(err)
 	}
 	want := live(1, time.Minute)
@@ -266,14 +266,14 @@ func TestARedrivenMessageKeepsItsSequence(t *testing.T) {
 
 func TestAJobCanBeCancelled(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{MaxConsumeCount: 1})
+	f := newFixture(t, domain.NewQueue{MaxConsumeCount: 1})
 	send(t, f.b, f.queue, "a", "b", "c", "d")
 	deadLetterNext(t, f.b, f.group, 4)
-	job, err := f.b.Redrive(t.Context(), f.group, dms.Redrive{Target: dms.ToQueue, Rate: 1})
+	job, err := f.b.Redrive(t.Context(), f.group, domain.Redrive{Target: domain.ToQueue, Rate: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if j, err := f.b.CancelJob(t.Context(), f.queue, job.ID); err != nil || j.State != dms.JobCancelled {
+	if j, err := f.b.CancelJob(t.Context(), f.queue, job.ID); err != nil || j.State != domain.JobCancelled {
 		t.Errorf("cancelled: %+v, %v", j, err)
 	}
 	moved := int64(0)
@@ -281,12 +281,12 @@ func TestAJobCanBeCancelled(t *testing.T) {
 		busy := f.b.sessions[f.p.ID].jobs.busy() // check this before reading the job, because its last step still changes the record
 		j, err := f.b.Job(t.Context(), f.queue, job.ID)
 		moved = j.Moved
-		if err == nil && j.State == dms.JobCancelled && !busy {
+		if err == nil && j.State == domain.JobCancelled && !busy {
 			return ""
 		}
 		return fmt.Sprintf("%+v, %v", j, err)
 	})
-	left := peekAll(t, f.b, f.queue, dms.Peek{Source: dms.InDead, Limit: 10})
+	left := peekAll(t, f.b, f.queue, domain.Peek{Source: domain.InDead, Limit: 10})
 	if int64(len(left)) != 4-moved || len(left) == 0 {
 		t.Errorf("%d are left and %d were moved, of 4", len(left), moved)
 	}
@@ -294,11 +294,11 @@ func TestAJobCanBeCancelled(t *testing.T) {
 
 func TestAJobStopsAtItsFirstFailure(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{MaxConsumeCount: 1})
-	elsewhere, _ := newQueue(t, f.b, f.p, dms.NewQueue{Name: "elsewhere"})
+	f := newFixture(t, domain.NewQueue{MaxConsumeCount: 1})
+	elsewhere, _ := newQueue(t, f.b, f.p, domain.NewQueue{Name: "elsewhere"})
 	send(t, f.b, f.queue, "a")
 	deadLetterNext(t, f.b, f.group, 1)
-	job, err := f.b.Redrive(t.Context(), f.group, dms.Redrive{Target: dms.ToOther, Other: dms.NewQueueID()})
+	job, err := f.b.Redrive(t.Context(), f.group, domain.Redrive{Target: domain.ToOther, Other: domain.NewQueueID()})
 	if !project.Has(err, errcode.QueueNotFound) {
 		t.Errorf("a target that is not there: %+v, %v", job, err)
 	}
@@ -311,18 +311,18 @@ func TestAJobStopsAtItsFirstFailure(t *testing.T) {
 	}
 	defer release()
 	// As if the target were deleted after the job began.
-	j := layout.Job{Queue: f.queue.Queue, Group: f.group.Group, State: dms.JobRunning, Owner: f.b.Name(), End: 1,
-		Request: layout.JobRequest{Redrive: dms.Redrive{Target: dms.ToOther, Other: elsewhere.Queue}}}
-	id := dms.JobID(dms.NewQueueID())
+	j := layout.Job{Queue: f.queue.Queue, Group: f.group.Group, State: domain.JobRunning, Owner: f.b.Name(), End: 1,
+		Request: layout.JobRequest{Redrive: domain.Redrive{Target: domain.ToOther, Other: elsewhere.Queue}}}
+	id := domain.JobID(domain.NewQueueID())
 	revision, err := s.writeJob(t.Context(), id, &j, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	s.jobs.start(id, j, revision)
-	if got := finished(t, f.b, f.group, id); got.State != dms.JobFailed || got.Moved != 0 {
+	if got := finished(t, f.b, f.group, id); got.State != domain.JobFailed || got.Moved != 0 {
 		t.Errorf("the job is %+v", got)
 	}
-	if left := peekAll(t, f.b, f.queue, dms.Peek{Source: dms.InDead, Limit: 10}); len(left) != 1 {
+	if left := peekAll(t, f.b, f.queue, domain.Peek{Source: domain.InDead, Limit: 10}); len(left) != 1 {
 		t.Errorf("%d dead letters are left, want 1", len(left))
 	}
 }
@@ -332,13 +332,13 @@ func TestAJobOutlivesItsNode(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
 	a, b := newBroker(t, p, 0, 2), newBroker(t, p, 1, 2)
-	queue, group := newQueue(t, a, p, dms.NewQueue{MaxConsumeCount: 1})
+	queue, group := newQueue(t, a, p, domain.NewQueue{MaxConsumeCount: 1})
 	if _, err := b.Queues(t.Context(), p.ID); err != nil { // makes node b open the project
 		t.Fatal(err)
 	}
 	send(t, a, queue, "a", "b", "c", "d", "e", "f")
 	deadLetterNext(t, a, group, 6)
-	job, err := a.Redrive(t.Context(), group, dms.Redrive{Target: dms.ToQueue, Rate: 2})
+	job, err := a.Redrive(t.Context(), group, domain.Redrive{Target: domain.ToQueue, Rate: 2})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -355,10 +355,10 @@ func TestAJobOutlivesItsNode(t *testing.T) {
 		}
 		return ""
 	})
-	if j := finished(t, b, group, job.ID); j.State != dms.JobDone || j.Moved+j.Failed < 4 {
+	if j := finished(t, b, group, job.ID); j.State != domain.JobDone || j.Moved+j.Failed < 4 {
 		t.Errorf("the job is %+v", j)
 	}
-	if left := peekAll(t, b, queue, dms.Peek{Source: dms.InDead, Limit: 10}); len(left) != 0 {
+	if left := peekAll(t, b, queue, domain.Peek{Source: domain.InDead, Limit: 10}); len(left) != 0 {
 		t.Errorf("%d dead letters are left", len(left))
 	}
 	got := bodies(receiveExactly(t, b, group, 6))
@@ -369,7 +369,7 @@ func TestAJobOutlivesItsNode(t *testing.T) {
 }
 
 // waits returns a condition for enginetest.Wait that is met once a poll is waiting on the group.
-func waits(b *Broker, group dms.GroupRef) func() string {
+func waits(b *Broker, group domain.GroupRef) func() string {
 	return func() string {
 		told := b.TellGroups([]LogFigures{{Project: group.Project, Name: LogName(group.Queue)}})
 		if !slices.ContainsFunc(told[0].Groups, func(g home.GroupSummary) bool { return g.ID == group.Group && g.Waiting > 0 }) {
@@ -382,7 +382,7 @@ func waits(b *Broker, group dms.GroupRef) func() string {
 // The dead letters are removed, but the job gets no response, as with an overloaded leader.
 func TestJobCountsMessagesMovedInAFailedStep(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{MaxConsumeCount: 1})
+	f := newFixture(t, domain.NewQueue{MaxConsumeCount: 1})
 	send(t, f.b, f.queue, "a", "b", "c")
 	deadLetterNext(t, f.b, f.group, 3)
 	s, _ := f.opened(t)
@@ -391,7 +391,7 @@ func TestJobCountsMessagesMovedInAFailedStep(t *testing.T) {
 	if _, err := s.JS.UpdateStream(testkit.Context(t), store); err != nil {
 		t.Fatal(err)
 	}
-	job, err := f.b.Redrive(t.Context(), f.group, dms.Redrive{Target: dms.ToQueue})
+	job, err := f.b.Redrive(t.Context(), f.group, domain.Redrive{Target: domain.ToQueue})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -404,10 +404,10 @@ func TestJobCountsMessagesMovedInAFailedStep(t *testing.T) {
 	if err := s.Purge(t.Context(), layout.DeadStream, layout.DeadFilter(f.group), 0); err != nil {
 		t.Fatal(err)
 	}
-	if j := finished(t, f.b, f.group, job.ID); j.State != dms.JobDone || j.Moved != 3 || j.Skipped != 0 || j.Problem != "" {
+	if j := finished(t, f.b, f.group, job.ID); j.State != domain.JobDone || j.Moved != 3 || j.Skipped != 0 || j.Problem != "" {
 		t.Errorf("the job is %+v, want it done with 3 moved", j)
 	}
-	if got := peekedBodies(peekAll(t, f.b, f.queue, dms.Peek{Source: dms.InQueue, Limit: 10})); len(got) != 6 {
+	if got := peekedBodies(peekAll(t, f.b, f.queue, domain.Peek{Source: domain.InQueue, Limit: 10})); len(got) != 6 {
 		t.Errorf("the queue has %v, want each message twice: as sent, and as moved", got)
 	}
 }

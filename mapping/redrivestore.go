@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/line"
@@ -26,7 +26,7 @@ import (
 func (r *redrive) step(ctx context.Context) (moved int, err error) {
 	ctx, cancel := context.WithTimeout(ctx, jobStep)
 	defer cancel()
-	r.ref = dms.GroupRef{QueueRef: dms.QueueRef{Project: r.s.ID, Queue: r.Queue}, Group: r.Group}
+	r.ref = domain.GroupRef{QueueRef: domain.QueueRef{Project: r.s.ID, Queue: r.Queue}, Group: r.Group}
 	if r.Request.Queued {
 		return r.moveQueued(ctx)
 	}
@@ -107,7 +107,7 @@ func (r *redrive) storeBatch(ctx context.Context, redriven *line.Runs) (begun bo
 			r.Problem += ": " + own.Message
 		}
 		if r.Request.Stop {
-			r.State = dms.JobFailed
+			r.State = domain.JobFailed
 		}
 	}
 	return true, nil
@@ -166,8 +166,8 @@ func (r *redrive) store(ctx context.Context, out []*project.Outgoing) error {
 func (r *redrive) forTarget(f jsclient.Message) *project.Outgoing {
 	id, past := redriveID(r.id, f.Seq), layout.LineageOf(f)
 	if r.target != nil {
-		o := project.NewOutgoing(r.target, dms.Message{Payload: f.Payload, Labels: layout.LabelsOf(f.Payload), GroupKey: layout.GroupKeyOf(f.Payload)}, id)
-		past.Renamed(dms.MessageID(f.Header.Get(layout.HeaderID))).Put(o.Message.Header)
+		o := project.NewOutgoing(r.target, domain.Message{Payload: f.Payload, Labels: layout.LabelsOf(f.Payload), GroupKey: layout.GroupKeyOf(f.Payload)}, id)
+		past.Renamed(domain.MessageID(f.Header.Get(layout.HeaderID))).Put(o.Message.Header)
 		return o
 	}
 	_, source, _ := layout.ParseDeadSubject(f.Subject)
@@ -186,13 +186,13 @@ func (r *redrive) forTarget(f jsclient.Message) *project.Outgoing {
 }
 
 // redriveID derives a message ID from the job and the dead letter's sequence, so that retries are deduplicated.
-func redriveID(job dms.JobID, seq uint64) dms.MessageID {
+func redriveID(job domain.JobID, seq uint64) domain.MessageID {
 	return project.DerivedID(fmt.Appendf(nil, "redrive\n%s\n%d", job, seq))
 }
 
 // markRedriven flags the group in the queue's record as having redriven messages. It must be called before the first
 // one is stored, so that the coordinator reads them.
-func (s *session) markRedriven(ctx context.Context, q *project.Queue, ref dms.GroupRef) error {
+func (s *session) markRedriven(ctx context.Context, q *project.Queue, ref domain.GroupRef) error {
 	if err := s.DeadStore.Ensure(ctx); err != nil {
 		return err
 	}

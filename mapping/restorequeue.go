@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
@@ -42,8 +42,8 @@ type QueueBackup struct {
 
 // RestoredQueue gives the new IDs of a restored queue and its consumer groups.
 type RestoredQueue struct {
-	ID     dms.QueueID            `json:"id"`
-	Groups map[string]dms.GroupID `json:"groups"` // group IDs by name
+	ID     domain.QueueID            `json:"id"`
+	Groups map[string]domain.GroupID `json:"groups"` // group IDs by name
 }
 
 // RestoreQueue adds a backed-up queue to a live project. The queue appears complete or not at all. It and its groups get new IDs,
@@ -67,36 +67,36 @@ func (b *Broker) RestoreQueue(ctx context.Context, id tenancy.ProjectID, from Qu
 type queueRestore struct {
 	QueueBackup
 	s       *session
-	old     dms.QueueID
-	groups  map[dms.GroupID]dms.GroupID // maps old group IDs to new ones
-	tokens  *strings.Replacer           // replaces the old queue and group IDs in subjects
+	old     domain.QueueID
+	groups  map[domain.GroupID]domain.GroupID // maps old group IDs to new ones
+	tokens  *strings.Replacer                 // replaces the old queue and group IDs in subjects
 	journal *home.JournalImport
 	result  RestoredQueue
 }
 
 func newQueueRestore(s *session, from QueueBackup) (*queueRestore, error) {
 	old, ok := layout.ParseStreamName(from.Config.Name)
-	q, err := layout.ParseQueueConfig(dms.QueueRef{}, from.Config)
+	q, err := layout.ParseQueueConfig(domain.QueueRef{}, from.Config)
 	if !ok || err != nil {
 		return nil, errcode.Errorf(errcode.BadManageBody, "stream %q is not a queue", from.Config.Name)
 	}
 	if q.Name != from.Name {
 		wasTopic := q.IsTopic()
 		if q.Name = from.Name; q.IsTopic() != wasTopic {
-			return nil, errcode.Errorf(errcode.BadQueueName, "the new name must start with %q if and only if the original is a topic", dms.TopicPrefix)
+			return nil, errcode.Errorf(errcode.BadQueueName, "the new name must start with %q if and only if the original is a topic", domain.TopicPrefix)
 		}
 		if err := q.Validate(); err != nil {
 			return nil, err
 		}
 	}
 	r := &queueRestore{
-		QueueBackup: from, s: s, old: old, groups: make(map[dms.GroupID]dms.GroupID),
-		result: RestoredQueue{ID: dms.NewQueueID(), Groups: make(map[string]dms.GroupID)},
+		QueueBackup: from, s: s, old: old, groups: make(map[domain.GroupID]domain.GroupID),
+		result: RestoredQueue{ID: domain.NewQueueID(), Groups: make(map[string]domain.GroupID)},
 	}
 	tokens := []string{layout.QueueToken(old), layout.QueueToken(r.result.ID)}
 	r.Record.Groups = slices.Clone(r.Record.Groups)
 	for i, g := range r.Record.Groups {
-		id := dms.NewGroupID()
+		id := domain.NewGroupID()
 		r.Record.Groups[i].ID, r.groups[g.ID], r.result.Groups[g.Name] = id, id, id
 		if routing := g.Routing(); routing.Target != nil { // pause targets, so that the restored queue does not replay its backlog into live queues
 			routing.Target.Paused = true
@@ -193,7 +193,7 @@ func (r *queueRestore) checkLimits(ctx context.Context) error {
 			return err
 		}
 	}
-	limit := limitFor(dms.NewQueue{Name: r.Name}, p.Limits)
+	limit := limitFor(domain.NewQueue{Name: r.Name}, p.Limits)
 	if limit.topics || r.Record.HasRouting() || r.BatchIDs {
 		if err := r.s.b.enableRouting(ctx, r.s.ID, r.Record.UsesDelivery() || r.BatchIDs); err != nil {
 			return err
@@ -251,11 +251,11 @@ func (r *queueRestore) storeRelated(ctx context.Context, m jsclient.Message) (er
 func (r *queueRestore) unsettled(m jsclient.Message) bool {
 	filter := m.Subject[:strings.LastIndexByte(m.Subject, '.')] + ".*"
 	for id := range r.groups {
-		switch ref := (dms.GroupRef{QueueRef: dms.QueueRef{Queue: r.old}, Group: id}); filter {
+		switch ref := (domain.GroupRef{QueueRef: domain.QueueRef{Queue: r.old}, Group: id}); filter {
 		case layout.DeadFilter(ref):
-			return !r.journal.Settled(id, dms.Dead, m.Seq)
+			return !r.journal.Settled(id, domain.Dead, m.Seq)
 		case layout.RedrivenFilter(ref):
-			return !r.journal.Settled(id, dms.Redriven, m.Seq)
+			return !r.journal.Settled(id, domain.Redriven, m.Seq)
 		}
 	}
 	return false

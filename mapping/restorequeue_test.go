@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
@@ -18,9 +18,9 @@ import (
 )
 
 // restoreWith restores an empty queue, and calls meanwhile when its stream exists.
-func (f *fixture) restoreWith(t *testing.T, name string, meanwhile func(id dms.QueueID, stream string)) (RestoredQueue, error) {
+func (f *fixture) restoreWith(t *testing.T, name string, meanwhile func(id domain.QueueID, stream string)) (RestoredQueue, error) {
 	return f.b.RestoreQueue(testkit.Context(t), f.p.ID, QueueBackup{
-		Name: name, Config: layout.QueueConfig(dms.NewQueueID(), dms.NewQueue{Name: name, Mode: dms.Normal}, time.Now()),
+		Name: name, Config: layout.QueueConfig(domain.NewQueueID(), domain.NewQueue{Name: name, Mode: domain.Normal}, time.Now()),
 		State: jetstream.StreamState{Msgs: 1}, Related: func(func(jsclient.Message, error) bool) {},
 		Load: func(ctx context.Context, _ *jsclient.Account, c jetstream.StreamConfig, _ func(*jsclient.Message)) error {
 			s, _ := f.opened(t)
@@ -36,16 +36,16 @@ func (f *fixture) restoreWith(t *testing.T, name string, meanwhile func(id dms.Q
 
 func TestAQueueIsInvisibleUntilItsRestoreIsComplete(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{Name: "other", Mode: dms.Normal})
+	f := newFixture(t, domain.NewQueue{Name: "other", Mode: domain.Normal})
 	s, _ := f.opened(t)
-	monitored := func(id dms.QueueID, stream string) bool {
+	monitored := func(id domain.QueueID, stream string) bool {
 		all, err := f.b.Figures(t.Context(), f.p.ID, []LogFigures{{Name: stream, Led: true, First: 1}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		return slices.ContainsFunc(all, func(q dms.QueueFigures) bool { return q.Ref.Queue == id })
+		return slices.ContainsFunc(all, func(q domain.QueueFigures) bool { return q.Ref.Queue == id })
 	}
-	restored, err := f.restoreWith(t, "slow", func(id dms.QueueID, stream string) {
+	restored, err := f.restoreWith(t, "slow", func(id domain.QueueID, stream string) {
 		if monitored(id, stream) {
 			t.Error("the unfinished queue has metrics")
 		}
@@ -57,7 +57,7 @@ func TestAQueueIsInvisibleUntilItsRestoreIsComplete(t *testing.T) {
 		t.Errorf("the restored queue has no metrics: %v", err)
 	}
 
-	_, err = f.restoreWith(t, "opened", func(id dms.QueueID, _ string) {
+	_, err = f.restoreWith(t, "opened", func(id domain.QueueID, _ string) {
 		if _, err := s.Records.Put(t.Context(), layout.RecordKey(id), []byte(`{"stream":{}}`), 0, 0); err != nil {
 			t.Error(err)
 		}
@@ -65,7 +65,7 @@ func TestAQueueIsInvisibleUntilItsRestoreIsComplete(t *testing.T) {
 	if !project.Has(err, errcode.Unavailable) || !strings.Contains(err.Error(), "repeat the restore") {
 		t.Errorf("the restore of a queue that got a record early: %v", err)
 	}
-	if _, err := f.restoreWith(t, "opened", func(dms.QueueID, string) {}); err != nil {
+	if _, err := f.restoreWith(t, "opened", func(domain.QueueID, string) {}); err != nil {
 		t.Errorf("the repeated restore: %v", err)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/seal"
 )
@@ -26,7 +26,7 @@ func TestDelayedMessagesAndGroupStateOutliveRetention(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer b.Close(t.Context())
-	queue, group := newQueue(t, b, p, dms.NewQueue{Mode: dms.FIFO})
+	queue, group := newQueue(t, b, p, domain.NewQueue{Mode: domain.FIFO})
 	js, err := jetstream.New(c.Conn(t, p.ID))
 	if err != nil {
 		t.Fatal(err)
@@ -38,9 +38,9 @@ func TestDelayedMessagesAndGroupStateOutliveRetention(t *testing.T) {
 
 	send(t, b, queue, "old 1", "old 2", "old 3")
 	ds := receiveExactly(t, b, group, 2)
-	acknowledge(t, b, group, dms.Live, acks(ds), 2)
+	acknowledge(t, b, group, domain.Live, acks(ds), 2)
 	shorten(t, js, layout.StreamName(queue.Queue), retention) // only now, so that a slow first poll still finds the messages
-	sent, err := b.Send(t.Context(), queue, dms.Send{Messages: []dms.Message{{Payload: payload("delayed"), Delay: 30 * time.Second}}})
+	sent, err := b.Send(t.Context(), queue, domain.Send{Messages: []domain.Message{{Payload: payload("delayed"), Delay: 30 * time.Second}}})
 	if err != nil || sent[0].Err != nil {
 		t.Fatalf("send: %v %v", err, sent)
 	}
@@ -54,12 +54,12 @@ func TestDelayedMessagesAndGroupStateOutliveRetention(t *testing.T) {
 		c.Kill(i)
 		c.Restart(t, i)
 	}
-	if d := cmp.Diff(dms.Counters{}, counters(t, b, group)); d != "" {
+	if d := cmp.Diff(domain.Counters{}, counters(t, b, group)); d != "" {
 		t.Errorf("counters of an expired queue (-want +got):\n%s", d)
 	}
 	send(t, b, queue, "new")
 	got := receiveExactly(t, b, group, 1)
-	acknowledge(t, b, group, dms.Live, acks(got), 1)
+	acknowledge(t, b, group, domain.Live, acks(got), 1)
 	if d := cmp.Diff([]string{"new"}, bodies(got)); d != "" {
 		t.Errorf("after the restarts (-want +got):\n%s", d)
 	}
@@ -85,14 +85,14 @@ func shorten(t *testing.T, js jetstream.JetStream, stream string, age time.Durat
 func TestSettledMessagesAreRemovedWithoutAPoll(t *testing.T) {
 	t.Parallel()
 	for _, restart := range []bool{false, true} {
-		for _, keep := range []dms.Keep{"", dms.KeepUnread} {
-			f := newFixture(t, dms.NewQueue{Keep: keep})
-			var idle dms.GroupRef
-			if keep == dms.KeepUnread {
+		for _, keep := range []domain.Keep{"", domain.KeepUnread} {
+			f := newFixture(t, domain.NewQueue{Keep: keep})
+			var idle domain.GroupRef
+			if keep == domain.KeepUnread {
 				idle = addGroup(t, f.b, f.queue, "idle")
 			}
 			send(t, f.b, f.queue, "consumed")
-			acknowledge(t, f.b, f.group, dms.Live, acks(receiveExactly(t, f.b, f.group, 1)), 1)
+			acknowledge(t, f.b, f.group, domain.Live, acks(receiveExactly(t, f.b, f.group, 1)), 1)
 			var err error
 			if restart {
 				if err = f.b.Close(t.Context()); err != nil {
@@ -100,10 +100,10 @@ func TestSettledMessagesAreRemovedWithoutAPoll(t *testing.T) {
 				}
 				f.b = newBroker(t, f.p, 1, 1)
 			}
-			if keep == dms.KeepUnread {
+			if keep == domain.KeepUnread {
 				err = f.b.DeleteGroup(t.Context(), idle)
 			} else {
-				_, err = f.b.UpdateQueue(t.Context(), f.queue, dms.QueueChange{Keep: new(dms.KeepUnread)})
+				_, err = f.b.UpdateQueue(t.Context(), f.queue, domain.QueueChange{Keep: new(domain.KeepUnread)})
 			}
 			if err != nil {
 				t.Fatal(err)

@@ -7,15 +7,15 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // sendWithKeys sends two-character bodies whose first character is the group key. As with the API, the payload has the key too.
 func (f fixture) sendWithKeys(t *testing.T, bodies ...string) {
 	t.Helper()
 	for _, body := range bodies {
-		m := dms.Message{Payload: fmt.Appendf(nil, `{"body":%q,"group_key":%q}`, body, body[:1]), GroupKey: body[:1]}
-		if sent, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{m}}); err != nil || sent[0].Err != nil {
+		m := domain.Message{Payload: fmt.Appendf(nil, `{"body":%q,"group_key":%q}`, body, body[:1]), GroupKey: body[:1]}
+		if sent, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{m}}); err != nil || sent[0].Err != nil {
 			t.Fatalf("send: %+v, %v", sent, err)
 		}
 	}
@@ -24,9 +24,9 @@ func (f fixture) sendWithKeys(t *testing.T, bodies ...string) {
 func shortBody(payload []byte) string { return string(payload[len(`{"body":"`):][:2]) }
 
 // expectNext receives one message and holds it for an hour. An empty body means that none may be deliverable.
-func (f fixture) expectNext(t *testing.T, want string) []dms.Delivery {
+func (f fixture) expectNext(t *testing.T, want string) []domain.Delivery {
 	t.Helper()
-	req := dms.Receive{Kind: dms.Live, Max: 1, AckWait: time.Hour}
+	req := domain.Receive{Kind: domain.Live, Max: 1, AckWait: time.Hour}
 	if want != "" {
 		req.Wait = 30 * time.Second
 	}
@@ -42,7 +42,7 @@ func (f fixture) expectNext(t *testing.T, want string) []dms.Delivery {
 
 func (f fixture) redriveToGroup(t *testing.T) {
 	t.Helper()
-	job, err := f.b.Redrive(t.Context(), f.group, dms.Redrive{Target: dms.ToGroup})
+	job, err := f.b.Redrive(t.Context(), f.group, domain.Redrive{Target: domain.ToGroup})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -51,8 +51,8 @@ func (f fixture) redriveToGroup(t *testing.T) {
 
 func TestMessagesPassOneThatAlwaysFails(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		f := newFixture(t, dms.NewQueue{Mode: mode})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		f := newFixture(t, domain.NewQueue{Mode: mode})
 		f.sendWithKeys(t, "x1")
 		deadLetterNext(t, f.b, f.group, 5)
 		for _, size := range []int{1, 3} {
@@ -66,7 +66,7 @@ func TestMessagesPassOneThatAlwaysFails(t *testing.T) {
 				for i, d := range ds {
 					as[i].Success = shortBody(d.Payload) != "x1"
 				}
-				n, err := f.b.Acknowledge(t.Context(), f.group, dms.Live, as)
+				n, err := f.b.Acknowledge(t.Context(), f.group, domain.Live, as)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -78,33 +78,33 @@ func TestMessagesPassOneThatAlwaysFails(t *testing.T) {
 
 func TestKeysPassAFIFOMessageThatIsNeverAcknowledged(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{Mode: dms.FIFO})
+	f := newFixture(t, domain.NewQueue{Mode: domain.FIFO})
 	f.sendWithKeys(t, "x1", "x2", "a1")
 	s, _ := f.opened(t)
 	awaitReplicas(t, s, f.queue, 3)
 	for range 4 {
-		acknowledge(t, f.b, f.group, dms.Live, acks(receiveExactly(t, f.b, f.group, 2)[1:]), 0)
+		acknowledge(t, f.b, f.group, domain.Live, acks(receiveExactly(t, f.b, f.group, 2)[1:]), 0)
 	}
 	f.expectNext(t, "a1")
 }
 
 func TestAPurgeFreesAFIFOKey(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{Mode: dms.FIFO})
+	f := newFixture(t, domain.NewQueue{Mode: domain.FIFO})
 	f.sendWithKeys(t, "a1")
 	old := f.expectNext(t, "a1")
-	if _, err := f.b.Purge(t.Context(), f.queue, dms.Purge{Source: dms.InQueue}); err != nil {
+	if _, err := f.b.Purge(t.Context(), f.queue, domain.Purge{Source: domain.InQueue}); err != nil {
 		t.Fatal(err)
 	}
 	f.sendWithKeys(t, "a2", "a3")
 	f.expectNext(t, "a2")
-	acknowledge(t, f.b, f.group, dms.Live, acks(old, false), 0)
+	acknowledge(t, f.b, f.group, domain.Live, acks(old, false), 0)
 	f.expectNext(t, "")
 }
 
 func TestARedrivenMessageBlocksOnlyItsKey(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{Mode: dms.FIFO, MaxConsumeCount: 2})
+	f := newFixture(t, domain.NewQueue{Mode: domain.FIFO, MaxConsumeCount: 2})
 	f.sendWithKeys(t, "a1", "a2", "b1", "a3")
 	deadLetterNext(t, f.b, f.group, 2)
 	enginetest.Wait(t, func() string {
@@ -117,35 +117,35 @@ func TestARedrivenMessageBlocksOnlyItsKey(t *testing.T) {
 	f.expectNext(t, "b1")
 	f.redriveToGroup(t)
 	f.expectNext(t, "")
-	acknowledge(t, f.b, f.group, dms.Live, acks(a2), 1)
+	acknowledge(t, f.b, f.group, domain.Live, acks(a2), 1)
 	failure := acks(f.expectNext(t, "a1"), false)
 	f.sendWithKeys(t, "c1")
 	f.expectNext(t, "c1")
 	failure[0].Delay = time.Second
-	acknowledge(t, f.b, f.group, dms.Live, failure, 0)
+	acknowledge(t, f.b, f.group, domain.Live, failure, 0)
 	a1 := f.expectNext(t, "a1")
 	if err := f.b.Close(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	f.b = newBroker(t, f.p, 1, 1)
 	f.expectNext(t, "")
-	acknowledge(t, f.b, f.group, dms.Live, acks(a1), 1)
+	acknowledge(t, f.b, f.group, domain.Live, acks(a1), 1)
 	f.expectNext(t, "a3")
 }
 
 func TestRedrivenMessagesAreListedAndPurged(t *testing.T) {
 	t.Parallel()
-	for _, source := range []dms.Source{dms.InQueue, dms.InBacklog} {
+	for _, source := range []domain.Source{domain.InQueue, domain.InBacklog} {
 		t.Run(fmt.Sprint(source), func(t *testing.T) {
 			t.Parallel()
-			f := newFixture(t, dms.NewQueue{Mode: dms.FIFO, MaxConsumeCount: 1})
+			f := newFixture(t, domain.NewQueue{Mode: domain.FIFO, MaxConsumeCount: 1})
 			f.sendWithKeys(t, "a1", "a2", "a3", "a4", "a5")
 			deadLetterNext(t, f.b, f.group, 3)
-			acknowledge(t, f.b, f.group, dms.Live, acks(f.expectNext(t, "a4")), 1)
+			acknowledge(t, f.b, f.group, domain.Live, acks(f.expectNext(t, "a4")), 1)
 			f.redriveToGroup(t)
-			acknowledge(t, f.b, f.group, dms.Live, acks(f.expectNext(t, "a1")), 1)
+			acknowledge(t, f.b, f.group, domain.Live, acks(f.expectNext(t, "a1")), 1)
 			f.expectNext(t, "a2")
-			lists := func(p dms.Peek, want ...uint64) {
+			lists := func(p domain.Peek, want ...uint64) {
 				t.Helper()
 				p.Group = f.group.Group
 				for _, p.Limit = range []int{1, 2, 10} {
@@ -158,12 +158,12 @@ func TestRedrivenMessagesAreListedAndPurged(t *testing.T) {
 					}
 				}
 			}
-			lists(dms.Peek{Source: dms.InBacklog}, 2, 3, 5)
-			lists(dms.Peek{Source: dms.InBacklog, Newest: true}, 5, 3, 2)
-			lists(dms.Peek{Source: dms.InBacklog, FromSequence: 3}, 3, 5)
-			lists(dms.Peek{Source: dms.InFlight}, 2)
-			p, want := dms.Purge{Source: source}, int64(5+2)
-			if source == dms.InBacklog {
+			lists(domain.Peek{Source: domain.InBacklog}, 2, 3, 5)
+			lists(domain.Peek{Source: domain.InBacklog, Newest: true}, 5, 3, 2)
+			lists(domain.Peek{Source: domain.InBacklog, FromSequence: 3}, 3, 5)
+			lists(domain.Peek{Source: domain.InFlight}, 2)
+			p, want := domain.Purge{Source: source}, int64(5+2)
+			if source == domain.InBacklog {
 				p.Group, want = f.group.Group, 1+2
 			}
 			for _, p.DryRun = range []bool{true, false} {
@@ -182,10 +182,10 @@ func TestRedrivenMessagesAreListedAndPurged(t *testing.T) {
 
 func TestEnablingDeadLettersStartsANewCount(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{})
+	f := newFixture(t, domain.NewQueue{})
 	f.sendWithKeys(t, "x1")
 	deadLetterNext(t, f.b, f.group, 3)
-	if _, err := f.b.UpdateQueue(t.Context(), f.queue, dms.QueueChange{MaxConsumeCount: new(3)}); err != nil {
+	if _, err := f.b.UpdateQueue(t.Context(), f.queue, domain.QueueChange{MaxConsumeCount: new(3)}); err != nil {
 		t.Fatal(err)
 	}
 	deadLetterNext(t, f.b, f.group, 3)
@@ -197,15 +197,15 @@ func TestEnablingDeadLettersStartsANewCount(t *testing.T) {
 
 func TestTheDelayOfAFIFOQueueDoesNotDependOnPolls(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{Mode: dms.FIFO})
+	f := newFixture(t, domain.NewQueue{Mode: domain.FIFO})
 	var err error
 	if f.group.Group, err = f.b.MakeSQSGroup(t.Context(), f.queue); err != nil {
 		t.Fatal(err)
 	}
 	setDelay := func(seconds string) {
 		t.Helper()
-		if err := f.b.ChangeSQS(t.Context(), f.queue, func(map[string]string) (dms.SQSChange, error) {
-			return dms.SQSChange{Attributes: map[string]string{dms.SQSDelay: seconds}}, nil
+		if err := f.b.ChangeSQS(t.Context(), f.queue, func(map[string]string) (domain.SQSChange, error) {
+			return domain.SQSChange{Attributes: map[string]string{domain.SQSDelay: seconds}}, nil
 		}); err != nil {
 			t.Fatal(err)
 		}

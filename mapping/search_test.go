@@ -6,12 +6,12 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/storage/jsclient"
 )
 
 // crowdSearches makes each evaluation of a search expression wait about half a second, as behind other costly searches.
-func (ps *pubSub) crowdSearches(ref dms.QueueRef) {
+func (ps *pubSub) crowdSearches(ref domain.QueueRef) {
 	s, _ := ps.open(ref)
 	ctx := ps.t.Context()
 	var others sync.WaitGroup
@@ -33,12 +33,12 @@ func (ps *pubSub) crowdSearches(ref dms.QueueRef) {
 func TestSlowSearchContinuesOnTheNextPage(t *testing.T) {
 	t.Parallel()
 	ps := newPubSub(t)
-	q := ps.queue("q", dms.FIFO)
+	q := ps.queue("q", domain.FIFO)
 	send(t, ps.b, q, series("m", 10)...)
 	ps.crowdSearches(q)
 	want := []uint64{2, 4, 6, 8, 10}
 	for _, newest := range []bool{false, true} {
-		request := dms.Peek{Source: dms.InQueue, Newest: newest, Limit: 10, Search: dms.Search{Filter: "sequence % 2 == 0"}}
+		request := domain.Peek{Source: domain.InQueue, Newest: newest, Limit: 10, Search: domain.Search{Filter: "sequence % 2 == 0"}}
 		var got []uint64
 		pages := 0
 		for ; pages == 0 || request.Cursor != ""; pages++ {
@@ -59,7 +59,7 @@ func TestSlowSearchContinuesOnTheNextPage(t *testing.T) {
 func TestRedriveFinishesWhenFilteringOutlastsAStep(t *testing.T) {
 	t.Parallel()
 	ps := newPubSub(t)
-	source, deleted, to := ps.queue("source", dms.FIFO), ps.queue("deleted", dms.FIFO), ps.queue("to", dms.Normal)
+	source, deleted, to := ps.queue("source", domain.FIFO), ps.queue("deleted", domain.FIFO), ps.queue("to", domain.Normal)
 	g := ps.group(source, "g", targeting(deleted))
 	ps.check(ps.b.DeleteQueue(t.Context(), deleted))
 	all := series("m", 20)
@@ -67,7 +67,7 @@ func TestRedriveFinishesWhenFilteringOutlastsAStep(t *testing.T) {
 	send(t, ps.b, source, all[10:]...)
 	ps.awaitSettled(g, 20)
 	ps.crowdSearches(source)
-	_, err := ps.b.Redrive(t.Context(), g, dms.Redrive{Target: dms.ToOther, Other: to.Queue, Search: dms.Search{Filter: `body != "m0"`}})
+	_, err := ps.b.Redrive(t.Context(), g, domain.Redrive{Target: domain.ToOther, Other: to.Queue, Search: domain.Search{Filter: `body != "m0"`}})
 	ps.check(err)
 	ps.wantStored(to, all[1:]...)
 	ps.awaitSettled(g, 1)

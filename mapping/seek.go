@@ -3,7 +3,7 @@ package mapping
 import (
 	"context"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
@@ -17,38 +17,38 @@ import (
 //
 // A seek ends all deliveries: their receipt handles are rejected, and they are neither requeued nor counted as failed.
 // Failure counts are reset, so every message is delivered as if for the first time. Dead letters are kept.
-func (b *Broker) MoveGroup(ctx context.Context, ref dms.GroupRef, to dms.Position, dryRun bool) (dms.Move, error) {
+func (b *Broker) MoveGroup(ctx context.Context, ref domain.GroupRef, to domain.Position, dryRun bool) (domain.Move, error) {
 	return b.seekGroup(ctx, ref, seek{Position: to, dryRun: dryRun})
 }
 
 type seek struct {
-	dms.Position
+	domain.Position
 	dryRun bool
 	purge  bool // true if the seek purges the group's backlog; the group's message counters are then not reset
 }
 
-func (b *Broker) seekGroup(ctx context.Context, ref dms.GroupRef, to seek) (dms.Move, error) {
+func (b *Broker) seekGroup(ctx context.Context, ref domain.GroupRef, to seek) (domain.Move, error) {
 	if err := to.Validate(); err != nil {
-		return dms.Move{}, err
+		return domain.Move{}, err
 	}
 	s, q, release, err := b.openQueue(ctx, ref.QueueRef, (*session).AwakeQueue)
 	if err != nil {
-		return dms.Move{}, err
+		return domain.Move{}, err
 	}
 	defer release()
 	m, err := s.seek(ctx, q, ref, to)
 	return m, project.ToError(err)
 }
 
-func (s *session) seek(ctx context.Context, q *project.Queue, ref dms.GroupRef, to seek) (dms.Move, error) {
+func (s *session) seek(ctx context.Context, q *project.Queue, ref domain.GroupRef, to seek) (domain.Move, error) {
 	q.Forget()
 	g, err := s.Group(ctx, q, ref.Group)
 	if err != nil {
-		return dms.Move{}, err
+		return domain.Move{}, err
 	}
 	place, err := s.sequenceOf(ctx, q, to.Position)
 	if err != nil {
-		return dms.Move{}, err
+		return domain.Move{}, err
 	}
 	m, err := s.previewSeek(ctx, q, g, place)
 	if err != nil || to.dryRun {
@@ -61,18 +61,18 @@ func (s *session) seek(ctx context.Context, q *project.Queue, ref dms.GroupRef, 
 }
 
 // sequenceOf resolves a position to the sequence of the first message to read.
-func (s *session) sequenceOf(ctx context.Context, q *project.Queue, to dms.Position) (uint64, error) {
+func (s *session) sequenceOf(ctx context.Context, q *project.Queue, to domain.Position) (uint64, error) {
 	info, err := s.visibleInfo(ctx, q)
 	if err != nil {
 		return 0, err
 	}
 	first, end := max(info.State.FirstSeq, 1), info.State.LastSeq+1
 	switch to.To {
-	case dms.AtBegin:
+	case domain.AtBegin:
 		return first, nil
-	case dms.AtEnd:
+	case domain.AtEnd:
 		return end, nil
-	case dms.AtSequence:
+	case domain.AtSequence:
 		if to.Sequence > end {
 			return 0, errcode.Errorf(errcode.BadManageBody, "sequence must be at most %d, the one after the newest message", end)
 		}
@@ -87,14 +87,14 @@ func (s *session) sequenceOf(ctx context.Context, q *project.Queue, to dms.Posit
 }
 
 // previewSeek counts the messages that a seek would skip and redeliver.
-func (s *session) previewSeek(ctx context.Context, q *project.Queue, g layout.Group, place uint64) (dms.Move, error) {
+func (s *session) previewSeek(ctx context.Context, q *project.Queue, g layout.Group, place uint64) (domain.Move, error) {
 	info, err := s.visibleInfo(ctx, q)
 	if err != nil {
-		return dms.Move{}, err
+		return domain.Move{}, err
 	}
-	l, err := home.Ask(ctx, s.Homes, q, home.ToTellProgress, home.ProgressRequest{Group: g.ID, Kind: dms.Live, First: info.State.FirstSeq, Seq: place, Exact: true})
+	l, err := home.Ask(ctx, s.Homes, q, home.ToTellProgress, home.ProgressRequest{Group: g.ID, Kind: domain.Live, First: info.State.FirstSeq, Seq: place, Exact: true})
 	if err != nil {
-		return dms.Move{}, err
+		return domain.Move{}, err
 	}
 	if !l.Begun {
 		l.Floor = max(g.Start, 1) - 1
@@ -102,10 +102,10 @@ func (s *session) previewSeek(ctx context.Context, q *project.Queue, g layout.Gr
 	}
 	unread, err := s.countBetween(ctx, q, g, info.State, l.Read+1, place)
 	if err != nil {
-		return dms.Move{}, err
+		return domain.Move{}, err
 	}
 	read, err := s.countBetween(ctx, q, g, info.State, place, l.Read+1)
-	return dms.Move{
+	return domain.Move{
 		From: max(l.Floor+1, info.State.FirstSeq), To: place, Exact: true,
 		Skipped: unread + int64(l.Known-l.Behind), Repeated: max(read-int64(l.Behind), 0),
 	}, err
@@ -131,7 +131,7 @@ func (s *session) countBetween(ctx context.Context, q *project.Queue, g layout.G
 
 // seekTo seeks the group to a sequence. It also unlocks the group's tag filter, so the next consume request can set a new
 // one. It writes the queue's record first, so that no request sets the filter before the seek.
-func (s *session) seekTo(ctx context.Context, q *project.Queue, ref dms.GroupRef, place uint64, purge bool) error {
+func (s *session) seekTo(ctx context.Context, q *project.Queue, ref domain.GroupRef, place uint64, purge bool) error {
 	r, err := s.Change(ctx, q, func(r *layout.Record) error {
 		g := r.Find(ref.Group)
 		if g == nil {
@@ -143,13 +143,13 @@ func (s *session) seekTo(ctx context.Context, q *project.Queue, ref dms.GroupRef
 	if err != nil {
 		return err
 	}
-	_, err = home.Ask(ctx, s.Homes, q, home.ToMove, home.MoveRequest{Group: ref.Group, Kind: dms.Live, Seq: place, Skip: purge, Chosen: 2 * r.Find(ref.Group).Freed})
+	_, err = home.Ask(ctx, s.Homes, q, home.ToMove, home.MoveRequest{Group: ref.Group, Kind: domain.Live, Seq: place, Skip: purge, Chosen: 2 * r.Find(ref.Group).Freed})
 	return err
 }
 
 // refreshCoordinator passes a changed queue record to the queue's coordinator. The coordinator drops deleted groups and
 // applies changed settings. The call does nothing unless this node coordinates the queue.
-func (s *session) refreshCoordinator(id dms.QueueID) {
+func (s *session) refreshCoordinator(id domain.QueueID) {
 	q, known := s.KnownQueue(id)
 	h := s.HomeOf(id)
 	if !known || h == nil {

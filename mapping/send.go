@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
@@ -12,7 +12,7 @@ import (
 
 // Send stores messages in a queue. A FIFO queue stores the undelayed messages atomically. If the result for any message
 // is unknown and no message was rejected, the whole call fails. A retry with the same Idempotency-Key is safe.
-func (b *Broker) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) (_ []dms.Sent, err error) {
+func (b *Broker) Send(ctx context.Context, ref domain.QueueRef, req domain.Send) (_ []domain.Sent, err error) {
 	s, q, release, err := b.openQueue(ctx, ref, (*session).cachedQueue)
 	if err != nil {
 		return nil, err
@@ -23,7 +23,7 @@ func (b *Broker) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) (_ []
 			err = cmp.Or(s.checkNoneConsumed(ctx, q), err)
 		}
 	}()
-	if len(req.Messages) > dms.MaxBatch {
+	if len(req.Messages) > domain.MaxBatch {
 		done, err := q.AdmitBulk(ctx)
 		if err != nil {
 			return nil, err
@@ -72,9 +72,9 @@ type preparedSend struct {
 
 // prepare builds the messages of a send request. fingerprint identifies the request's content, and is empty without an
 // idempotency key.
-func (b *Broker) prepare(q *project.Queue, req dms.Send, fingerprint string) preparedSend {
+func (b *Broker) prepare(q *project.Queue, req domain.Send, fingerprint string) preparedSend {
 	p := preparedSend{keyed: fingerprint != "", shared: project.CanShareID(req), inOrder: req.InOrder}
-	if p.shared && len(req.Messages) > dms.MaxBatch && b.usesBatchIDs(q.Ref.Project) {
+	if p.shared && len(req.Messages) > domain.MaxBatch && b.usesBatchIDs(q.Ref.Project) {
 		p.bulk = project.NewBulk(q, req, fingerprint)
 		p.all, p.now = p.bulk.Messages, p.bulk.Messages
 	} else {
@@ -89,7 +89,7 @@ func (b *Broker) usesBatchIDs(id tenancy.ProjectID) bool {
 
 // store publishes the messages of a send request that has passed the limit and quota checks, and returns the result for
 // each.
-func (b *Broker) store(ctx context.Context, s *session, q *project.Queue, p preparedSend) (_ []dms.Sent, err error) {
+func (b *Broker) store(ctx context.Context, s *session, q *project.Queue, p preparedSend) (_ []domain.Sent, err error) {
 	out, now, later := p.all, p.now, p.later
 	if len(later) > 0 {
 		// If all messages are delayed, add a probe that checks whether the queue exists. The stream of delayed messages
@@ -121,16 +121,16 @@ func (b *Broker) store(ctx context.Context, s *session, q *project.Queue, p prep
 		return nil, err
 	}
 	project.OncePerBatch(now, func() { s.TellStored(q.Ref.Queue, now) })
-	sent := make([]dms.Sent, len(out))
+	sent := make([]domain.Sent, len(out))
 	for i, o := range out {
-		sent[i] = dms.Sent{ID: o.ID, Err: o.Err, Sequence: o.Sequence}
+		sent[i] = domain.Sent{ID: o.ID, Err: o.Err, Sequence: o.Sequence}
 	}
 	return sent, nil
 }
 
 // prepareMessages builds the messages of a send request, each with an ID header. out holds all of them, now those without a
 // delay, and later the delayed ones.
-func prepareMessages(q *project.Queue, req dms.Send, request string) (out, now, later []*project.Outgoing) {
+func prepareMessages(q *project.Queue, req domain.Send, request string) (out, now, later []*project.Outgoing) {
 	out = make([]*project.Outgoing, len(req.Messages))
 	for i, m := range req.Messages {
 		id := project.MessageID(q.Ref, req.Key, i)

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
@@ -22,7 +22,7 @@ const (
 )
 
 // seriesSize estimates how many bytes of storage the given parts of a multi-part send request need.
-func (b *Broker) seriesSize(q *project.Queue, req dms.Send, parts []dms.PartSize) (size int64) {
+func (b *Broker) seriesSize(q *project.Queue, req domain.Send, parts []domain.PartSize) (size int64) {
 	overhead := seriesOverhead
 	if !b.usesBatchIDs(q.Ref.Project) {
 		overhead += idOverhead
@@ -39,15 +39,15 @@ func (b *Broker) seriesSize(q *project.Queue, req dms.Send, parts []dms.PartSize
 // partKey returns the idempotency key of one part of a multi-part send request. The first part uses the request's own
 // key, so that a reused key is detected. Later parts add a digest of the request's content. Their deduplication IDs thus
 // identify this request even after a purge of the messages.
-func partKey(req dms.Send, part int) string {
+func partKey(req domain.Send, part int) string {
 	if req.Key == "" || part == 0 {
 		return req.Key
 	}
 	return fmt.Sprintf("%s\n%s\n%d", req.Key, req.Series.Digest, part) // a client's key has no line break
 }
 
-// sendPart stores one part of a send request that was split into several parts (a dms.Series).
-func (b *Broker) sendPart(ctx context.Context, s *session, q *project.Queue, req dms.Send) ([]dms.Sent, error) {
+// sendPart stores one part of a send request that was split into several parts (a domain.Series).
+func (b *Broker) sendPart(ctx context.Context, s *session, q *project.Queue, req domain.Send) ([]domain.Sent, error) {
 	if req.Part == 0 {
 		if err := b.admitSeries(ctx, s, q, req); err != nil {
 			return nil, err
@@ -58,7 +58,7 @@ func (b *Broker) sendPart(ctx context.Context, s *session, q *project.Queue, req
 	case !admitted: // the context or the session has ended
 		return nil, &errcode.Error{Code: errcode.Unavailable}
 	case req.Part < stored.(int):
-		return make([]dms.Sent, len(req.Messages)), nil
+		return make([]domain.Sent, len(req.Messages)), nil
 	case req.Rejection != nil:
 		return nil, req.Rejection
 	}
@@ -78,7 +78,7 @@ func (b *Broker) sendPart(ctx context.Context, s *session, q *project.Queue, req
 
 // admitSeries reserves storage quota for the parts of a multi-part send request that are not stored yet, and registers the
 // request in the session until ctx ends.
-func (b *Broker) admitSeries(ctx context.Context, s *session, q *project.Queue, req dms.Send) error {
+func (b *Broker) admitSeries(ctx context.Context, s *session, q *project.Queue, req domain.Send) error {
 	stored, err := s.countStoredParts(ctx, q, req)
 	if err != nil {
 		return err
@@ -114,9 +114,9 @@ func (b *Broker) admitSeries(ctx context.Context, s *session, q *project.Queue, 
 
 // countStoredParts returns how many parts of a multi-part send are already stored under its idempotency key. It searches
 // from the end. A stored part proves that all earlier parts were stored, even if their deduplication IDs have expired.
-func (s *session) countStoredParts(ctx context.Context, q *project.Queue, req dms.Send) (int, error) {
+func (s *session) countStoredParts(ctx context.Context, q *project.Queue, req domain.Send) (int, error) {
 	for n := len(req.Series.Parts); n > 0 && req.Key != ""; n-- {
-		probe := project.NewOutgoing(q, dms.Message{}, project.MessageID(q.Ref, partKey(req, n-1), 0))
+		probe := project.NewOutgoing(q, domain.Message{}, project.MessageID(q.Ref, partKey(req, n-1), 0))
 		if seq, err := s.FindDuplicate(ctx, q, probe); err != nil || seq > 0 {
 			return n, err
 		}

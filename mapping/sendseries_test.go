@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
@@ -19,21 +19,21 @@ import (
 )
 
 // newSeries returns the requests for parts with the given numbers of messages. Each body starts with its position.
-func newSeries(key, filler string, counts ...int) (parts []dms.Send) {
-	series := &dms.Series{Digest: fmt.Sprint(len(filler), counts)}
+func newSeries(key, filler string, counts ...int) (parts []domain.Send) {
+	series := &domain.Series{Digest: fmt.Sprint(len(filler), counts)}
 	for part, count := range counts {
-		req := dms.Send{Key: key, Series: series, Part: part}
+		req := domain.Send{Key: key, Series: series, Part: part}
 		for i := range count {
-			req.Messages = append(req.Messages, dms.Message{Payload: payload(fmt.Sprintf("%02d-%04d%s", part, i, filler))})
+			req.Messages = append(req.Messages, domain.Message{Payload: payload(fmt.Sprintf("%02d-%04d%s", part, i, filler))})
 		}
-		series.Parts = append(series.Parts, dms.PartSize{Messages: count, Bytes: count * len(req.Messages[0].Payload)})
+		series.Parts = append(series.Parts, domain.PartSize{Messages: count, Bytes: count * len(req.Messages[0].Payload)})
 		parts = append(parts, req)
 	}
 	return parts
 }
 
 // sendParts sends parts as one request, which lasts until ctx ends.
-func sendParts(ctx context.Context, b *Broker, queue dms.QueueRef, parts []dms.Send) error {
+func sendParts(ctx context.Context, b *Broker, queue domain.QueueRef, parts []domain.Send) error {
 	series := *parts[0].Series
 	for _, req := range parts {
 		req.Series = &series
@@ -52,8 +52,8 @@ func sendParts(ctx context.Context, b *Broker, queue dms.QueueRef, parts []dms.S
 type seriesNodes struct {
 	*testing.T
 	brokers []*Broker
-	queue   dms.QueueRef
-	group   dms.GroupRef
+	queue   domain.QueueRef
+	group   domain.GroupRef
 	session *session
 }
 
@@ -70,7 +70,7 @@ func newSeriesNodes(t *testing.T, quota int64) seriesNodes {
 		t.Cleanup(release)
 		n.brokers, n.session = append(n.brokers, b), s
 	}
-	n.queue, n.group = newQueue(t, n.brokers[0], p, dms.NewQueue{Mode: dms.FIFO})
+	n.queue, n.group = newQueue(t, n.brokers[0], p, domain.NewQueue{Mode: domain.FIFO})
 	return n
 }
 
@@ -81,7 +81,7 @@ func (n seriesNodes) must(err error) {
 	}
 }
 
-func (n seriesNodes) send(node int, parts []dms.Send) error {
+func (n seriesNodes) send(node int, parts []domain.Send) error {
 	ctx, cancel := context.WithCancel(n.Context())
 	defer cancel()
 	return sendParts(ctx, n.brokers[node], n.queue, parts)
@@ -118,7 +118,7 @@ func TestASeriesResumesOnAnotherNode(t *testing.T) {
 		if len(batch) == 0 {
 			t.Fatalf("received only %v", got)
 		}
-		acknowledge(t, n.brokers[0], n.group, dms.Live, acks(batch, slices.Repeat([]bool{true}, len(batch))...), len(batch))
+		acknowledge(t, n.brokers[0], n.group, domain.Live, acks(batch, slices.Repeat([]bool{true}, len(batch))...), len(batch))
 		got = append(got, bodies(batch)...)
 	}
 	if !slices.IsSorted(got) {
@@ -165,7 +165,7 @@ func TestASeriesReservesItsQuotaOnceOnAllNodes(t *testing.T) {
 	for node := range 3 {
 		others.Go(func() { wantCode(t, n.send(node, newSeries("", filler, 1, 20)), errcode.Unavailable) })
 		others.Go(func() {
-			_, err := n.brokers[node].Send(t.Context(), n.queue, dms.Send{Messages: interrupted[2].Messages[:15]})
+			_, err := n.brokers[node].Send(t.Context(), n.queue, domain.Send{Messages: interrupted[2].Messages[:15]})
 			wantCode(t, err, errcode.Unavailable)
 		})
 	}

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/internal/browse"
 	"dms/mapping/layout"
@@ -55,7 +55,7 @@ type session struct {
 	queueNames sync.Map            // caches queue IDs by name, for SQS requests
 	finding    *semaphore.Weighted // see maxConcurrentFinds
 
-	series sync.Map // maps each running multi-part send (*dms.Series) to the number of parts that earlier attempts stored
+	series sync.Map // maps each running multi-part send (*domain.Series) to the number of parts that earlier attempts stored
 }
 
 func newSession(b *Broker, id tenancy.ProjectID) *session {
@@ -141,13 +141,13 @@ func (s *session) handleNotification(m *nats.Msg) {
 	case strings.HasPrefix(m.Subject, layout.WakeDead):
 		switch t := strings.Split(m.Subject[len(layout.WakeDead):], "."); len(t) {
 		case 3:
-			s.WakeGroup(t[0], t[1], dms.Dead)
+			s.WakeGroup(t[0], t[1], domain.Dead)
 			s.stats.deadChanged(t[0], t[1])
 		case 4: // a dead letter was redriven to its group
-			s.WakeGroup(t[1], t[2], dms.Redriven)
+			s.WakeGroup(t[1], t[2], domain.Redriven)
 			s.stats.deadChanged(t[1], t[2])
 			if len(t[1]) == 32 {
-				s.idlePolls.Wake(dms.QueueID(layout.Hyphenate(t[1])))
+				s.idlePolls.Wake(domain.QueueID(layout.Hyphenate(t[1])))
 			}
 		}
 	}
@@ -161,7 +161,7 @@ func (s *session) ctlChanged(tokens []string, value []byte, revision uint64) {
 	}
 	switch tokens[0] {
 	case "queue":
-		if id, err := dms.ParseQueueID(layout.Hyphenate(tokens[1])); err == nil {
+		if id, err := domain.ParseQueueID(layout.Hyphenate(tokens[1])); err == nil {
 			s.RecordChanged(id, value, revision)
 			s.idlePolls.Wake(id)
 			s.refreshCoordinator(id)
@@ -170,7 +170,7 @@ func (s *session) ctlChanged(tokens []string, value []byte, revision uint64) {
 		s.stats.hibernatedChanged()
 		s.queueCount.noteQueue()
 	case "job":
-		if id, err := dms.ParseJobID(layout.Hyphenate(tokens[1])); err == nil {
+		if id, err := domain.ParseJobID(layout.Hyphenate(tokens[1])); err == nil {
 			s.jobs.changed(id)
 		}
 	}

@@ -3,7 +3,7 @@ package mapping
 import (
 	"context"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
@@ -11,16 +11,16 @@ import (
 )
 
 // SkipMessage removes one message from a group's backlog without a receipt handle. Other groups are not affected.
-func (b *Broker) SkipMessage(ctx context.Context, ref dms.GroupRef, seq uint64) error {
+func (b *Broker) SkipMessage(ctx context.Context, ref domain.GroupRef, seq uint64) error {
 	return b.withdraw(ctx, ref, home.WithdrawRequest{Group: ref.Group, Seq: seq})
 }
 
 // DeadLetterMessage dead-letters one message of a group's backlog. The reason defaults to that of its last failure.
-func (b *Broker) DeadLetterMessage(ctx context.Context, ref dms.GroupRef, seq uint64, reason string) error {
+func (b *Broker) DeadLetterMessage(ctx context.Context, ref domain.GroupRef, seq uint64, reason string) error {
 	return b.withdraw(ctx, ref, home.WithdrawRequest{Group: ref.Group, Seq: seq, DeadLetter: true, Reason: reason})
 }
 
-func (b *Broker) withdraw(ctx context.Context, ref dms.GroupRef, r home.WithdrawRequest) error {
+func (b *Broker) withdraw(ctx context.Context, ref domain.GroupRef, r home.WithdrawRequest) error {
 	return project.ToError(b.withGroup(ctx, ref, func(s *session, _ *project.Queue) error {
 		q, err := s.AwakeQueue(ctx, ref.QueueRef)
 		if err != nil {
@@ -38,7 +38,7 @@ func (b *Broker) withdraw(ctx context.Context, ref dms.GroupRef, r home.Withdraw
 		if err == nil && !found {
 			var copied uint64
 			if copied, err = s.reader.FindRedriven(ctx, q, r.Group, r.Seq); copied > 0 {
-				found, r.Kind, r.Start, r.Seq = true, dms.Redriven, 1, copied
+				found, r.Kind, r.Start, r.Seq = true, domain.Redriven, 1, copied
 			}
 		}
 		if err != nil {
@@ -54,9 +54,9 @@ func (b *Broker) withdraw(ctx context.Context, ref dms.GroupRef, r home.Withdraw
 			_, err := home.Ask(ctx, s.Homes, q, home.ToWithdraw, r)
 			return err
 		})
-		if err == nil && r.Kind == dms.Redriven {
+		if err == nil && r.Kind == domain.Redriven {
 			// The coordinator deletes a redriven copy only after it has read up to it. A count starts that read; so does the next poll.
-			_, _, _ = s.Left(ctx, q, ref, dms.Redriven)
+			_, _, _ = s.Left(ctx, q, ref, domain.Redriven)
 		}
 		return err
 	}))
@@ -73,10 +73,10 @@ func (s *session) locateLive(ctx context.Context, q *project.Queue, r *home.With
 	if err != nil {
 		return false, err
 	}
-	p, err := s.ProgressOf(ctx, q, dms.GroupRef{QueueRef: q.Ref, Group: g.ID}, dms.Live)
+	p, err := s.ProgressOf(ctx, q, domain.GroupRef{QueueRef: q.Ref, Group: g.ID}, domain.Live)
 	if err != nil || p.Settled(r.Seq) || !layout.MatchesLabels(g.Labels, g.Match, layout.SubjectLabels(m.Subject)) {
 		return false, err
 	}
-	r.Kind, r.Gen, r.Start, r.Since = dms.Live, p.Gen, g.Start, g.Since
+	r.Kind, r.Gen, r.Start, r.Since = domain.Live, p.Gen, g.Start, g.Since
 	return true, nil
 }

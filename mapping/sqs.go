@@ -7,7 +7,7 @@ import (
 	"maps"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
@@ -27,33 +27,33 @@ const maxConcurrentFinds = 32
 
 // QueueNamed finds a queue by name. Unless sure is set, it may return a cached result for a queue that has since been
 // deleted.
-func (b *Broker) QueueNamed(ctx context.Context, id tenancy.ProjectID, name string, sure bool) (dms.QueueRef, error) {
+func (b *Broker) QueueNamed(ctx context.Context, id tenancy.ProjectID, name string, sure bool) (domain.QueueRef, error) {
 	s, release, err := b.session(ctx, id)
 	if err != nil {
-		return dms.QueueRef{}, err
+		return domain.QueueRef{}, err
 	}
 	defer release()
 	if known, ok := s.queueNames.Load(name); ok && !sure {
-		return dms.QueueRef{Project: id, Queue: known.(dms.QueueID)}, nil
+		return domain.QueueRef{Project: id, Queue: known.(domain.QueueID)}, nil
 	}
 	s.queueNames.Delete(name)
 	waiting, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
 	defer cancel()
 	if err := s.finding.Acquire(waiting, 1); err != nil {
-		return dms.QueueRef{}, errcode.Wrap(errcode.Unavailable, err)
+		return domain.QueueRef{}, errcode.Wrap(errcode.Unavailable, err)
 	}
 	defer s.finding.Release(1)
 	queue, err := s.FindByName(ctx, name)
 	if err != nil {
-		return dms.QueueRef{}, err
+		return domain.QueueRef{}, err
 	}
 	s.queueNames.Store(name, queue)
-	return dms.QueueRef{Project: id, Queue: queue}, nil
+	return domain.QueueRef{Project: id, Queue: queue}, nil
 }
 
 // SQSQueue returns a queue's cached settings, and the consumer group that its SQS clients share, or "" if there is
 // none.
-func (b *Broker) SQSQueue(ctx context.Context, ref dms.QueueRef) (found dms.Queue, group dms.GroupID, err error) {
+func (b *Broker) SQSQueue(ctx context.Context, ref domain.QueueRef) (found domain.Queue, group domain.GroupID, err error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
 		return found, "", err
@@ -67,7 +67,7 @@ func (b *Broker) SQSQueue(ctx context.Context, ref dms.QueueRef) (found dms.Queu
 }
 
 // CurrentSQSQueue is SQSQueue without the cache. It also confirms that the queue still exists.
-func (b *Broker) CurrentSQSQueue(ctx context.Context, ref dms.QueueRef) (found dms.Queue, group dms.GroupID, err error) {
+func (b *Broker) CurrentSQSQueue(ctx context.Context, ref domain.QueueRef) (found domain.Queue, group domain.GroupID, err error) {
 	s, q, release, err := b.openQueue(ctx, ref, (*session).ExistingQueue)
 	if err != nil {
 		return found, "", err
@@ -80,7 +80,7 @@ func (b *Broker) CurrentSQSQueue(ctx context.Context, ref dms.QueueRef) (found d
 	return q.Settings(r), sqsGroupID(r), nil
 }
 
-func sqsGroupID(r *layout.Record) dms.GroupID {
+func sqsGroupID(r *layout.Record) domain.GroupID {
 	if g := r.SQSGroup(); g != nil {
 		return g.ID
 	}
@@ -89,12 +89,12 @@ func sqsGroupID(r *layout.Record) dms.GroupID {
 
 // MakeSQSGroup creates the consumer group that a queue's SQS clients share, unless it exists. The group starts at the
 // oldest message.
-func (b *Broker) MakeSQSGroup(ctx context.Context, ref dms.QueueRef) (dms.GroupID, error) {
+func (b *Broker) MakeSQSGroup(ctx context.Context, ref domain.QueueRef) (domain.GroupID, error) {
 	return b.MakeSQSGroupNamed(ctx, ref, sqsGroupNames[:]...)
 }
 
 // MakeSQSGroupNamed is like MakeSQSGroup, but uses the first of names that is not taken. All names must be valid.
-func (b *Broker) MakeSQSGroupNamed(ctx context.Context, ref dms.QueueRef, names ...string) (dms.GroupID, error) {
+func (b *Broker) MakeSQSGroupNamed(ctx context.Context, ref domain.QueueRef, names ...string) (domain.GroupID, error) {
 	s, q, release, err := b.openQueue(ctx, ref, (*session).ExistingQueue)
 	if err != nil {
 		return "", err
@@ -106,7 +106,7 @@ func (b *Broker) MakeSQSGroupNamed(ctx context.Context, ref dms.QueueRef, names 
 	}
 	g := layout.NewGroup("", time.Now())
 	g.SQS = true
-	s.noteOrigin(ctx, q, dms.NewGroup{}, &g)
+	s.noteOrigin(ctx, q, domain.NewGroup{}, &g)
 	r, err := s.Change(ctx, q, func(r *layout.Record) (err error) {
 		if r.SQSGroup() != nil {
 			return nil // another node created the group first
@@ -125,7 +125,7 @@ func (b *Broker) MakeSQSGroupNamed(ctx context.Context, ref dms.QueueRef, names 
 }
 
 // ChangeSQS updates a queue's SQS attributes. f receives the current attributes, and may be called several times.
-func (b *Broker) ChangeSQS(ctx context.Context, ref dms.QueueRef, f func(map[string]string) (dms.SQSChange, error)) error {
+func (b *Broker) ChangeSQS(ctx context.Context, ref domain.QueueRef, f func(map[string]string) (domain.SQSChange, error)) error {
 	s, q, release, err := b.openQueue(ctx, ref, (*session).ExistingQueue)
 	if err != nil {
 		return err
@@ -163,7 +163,7 @@ func (s *session) resetDeduplication(ctx context.Context, q *project.Queue) erro
 	_, err := s.Change(ctx, q, func(r *layout.Record) error {
 		next := make(map[string]string)
 		maps.Copy(next, q.Settings(r).SQS)
-		next[dms.SQSForgot] = scope
+		next[domain.SQSForgot] = scope
 		r.Attributes.SQS = next
 		return nil
 	})
@@ -171,16 +171,16 @@ func (s *session) resetDeduplication(ctx context.Context, q *project.Queue) erro
 }
 
 // PutSQSTags is like PutTags, with the higher SQS limits on the number and length of tags.
-func (b *Broker) PutSQSTags(ctx context.Context, ref dms.QueueRef, tags []dms.Tag) error {
-	return b.changeRecord(ctx, ref, func(r *layout.Record) error { return r.PutTagsUpTo(tags, dms.MaxSQSTags) })
+func (b *Broker) PutSQSTags(ctx context.Context, ref domain.QueueRef, tags []domain.Tag) error {
+	return b.changeRecord(ctx, ref, func(r *layout.Record) error { return r.PutTagsUpTo(tags, domain.MaxSQSTags) })
 }
 
 // UseHandles deletes messages or changes their visibility timeouts. refused holds the rejection of each entry, or nil
 // if it succeeded. err is set if no entry is known to have succeeded. The codes are HandleOfOther for a receipt handle
 // that does not belong to the group, HandleInvalid for an expired one, and BadAckWait for a timeout that is too long.
-func (b *Broker) UseHandles(ctx context.Context, ref dms.GroupRef, uses []dms.HandleUse) (refused []error, err error) {
+func (b *Broker) UseHandles(ctx context.Context, ref domain.GroupRef, uses []domain.HandleUse) (refused []error, err error) {
 	var repeated int
-	defer b.reportSettlement(ctx, ref, dms.Live, time.Now(), &repeated, func(s *dms.Settlement) { s.CountUses(uses, refused, err) })
+	defer b.reportSettlement(ctx, ref, domain.Live, time.Now(), &repeated, func(s *domain.Settlement) { s.CountUses(uses, refused, err) })
 	err = b.withGroup(ctx, ref, func(s *session, q *project.Queue) error {
 		all := make([]*ackEntry, len(uses))
 		refused = make([]error, len(uses))
@@ -192,7 +192,7 @@ func (b *Broker) UseHandles(ctx context.Context, ref dms.GroupRef, uses []dms.Ha
 				all[i].err = errcode.Errorf(errcode.HandleInvalid, "the receipt handle was issued before the queue was restored")
 			}
 		}
-		for _, kind := range []dms.Kind{dms.Live, dms.Redriven} {
+		for _, kind := range []domain.Kind{domain.Live, domain.Redriven} {
 			run := validEntries(all, func(e *ackEntry) bool { return e.Kind == kind })
 			if len(run) == 0 {
 				continue

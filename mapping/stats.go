@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
@@ -24,7 +24,7 @@ const maxAgeReads = 200
 // Figures computes a project's queue statistics from queue metadata and stream statistics. logs holds the stream
 // statistics of all nodes. Figures reads only data that has changed since the last call, so an idle queue costs no
 // request.
-func (b *Broker) Figures(ctx context.Context, project tenancy.ProjectID, logs []LogFigures) ([]dms.QueueFigures, error) {
+func (b *Broker) Figures(ctx context.Context, project tenancy.ProjectID, logs []LogFigures) ([]domain.QueueFigures, error) {
 	s, release, err := b.session(ctx, project)
 	if err != nil {
 		return nil, err
@@ -43,14 +43,14 @@ type statsCollector struct {
 	schedule  refreshSchedule
 	ageReads  int // how many more messages this sampling pass may read to find their age
 	deadAt    uint64
-	dead      map[dms.GroupID]deadLetterCounts
-	firsts    map[dms.GroupID]firstUnsettled
-	counted   map[dms.GroupID]taggedCount
-	journals  map[dms.QueueID]cachedJournal
-	scheduled map[dms.QueueID]scheduledCount
-	settings  map[dms.QueueID]queueSettings
+	dead      map[domain.GroupID]deadLetterCounts
+	firsts    map[domain.GroupID]firstUnsettled
+	counted   map[domain.GroupID]taggedCount
+	journals  map[domain.QueueID]cachedJournal
+	scheduled map[domain.QueueID]scheduledCount
+	settings  map[domain.QueueID]queueSettings
 
-	hibernated []dms.QueueID // queues that have ever hibernated, and may have no stream
+	hibernated []domain.QueueID // queues that have ever hibernated, and may have no stream
 
 	mu              sync.Mutex
 	dirty           map[string]bool // subject tokens of the groups whose dead letters have changed
@@ -88,9 +88,9 @@ type firstUnsettled struct {
 func newStatsCollector(s *session) *statsCollector {
 	return &statsCollector{
 		pass: semaphore.NewWeighted(1),
-		s:    s, dead: make(map[dms.GroupID]deadLetterCounts), firsts: make(map[dms.GroupID]firstUnsettled), counted: make(map[dms.GroupID]taggedCount),
-		journals: make(map[dms.QueueID]cachedJournal), dirty: make(map[string]bool),
-		scheduled: make(map[dms.QueueID]scheduledCount), settings: make(map[dms.QueueID]queueSettings),
+		s:    s, dead: make(map[domain.GroupID]deadLetterCounts), firsts: make(map[domain.GroupID]firstUnsettled), counted: make(map[domain.GroupID]taggedCount),
+		journals: make(map[domain.QueueID]cachedJournal), dirty: make(map[string]bool),
+		scheduled: make(map[domain.QueueID]scheduledCount), settings: make(map[domain.QueueID]queueSettings),
 	}
 }
 
@@ -121,7 +121,7 @@ func (f *statsCollector) discardCaches() {
 	f.hibernatedChanged()
 }
 
-func (f *statsCollector) collect(ctx context.Context, logs map[string]*LogFigures) (all []dms.QueueFigures, err error) {
+func (f *statsCollector) collect(ctx context.Context, logs map[string]*LogFigures) (all []domain.QueueFigures, err error) {
 	if err := f.pass.Acquire(ctx, 1); err != nil { // the sample of all projects must not wait beyond its deadline
 		return nil, project.ToError(err)
 	}
@@ -152,11 +152,11 @@ func (f *statsCollector) collect(ctx context.Context, logs map[string]*LogFigure
 		f.deadAt = deadLog.First // dead letters have expired, possibly in any group
 		clear(f.dead)
 	}
-	live := make(map[dms.GroupID]bool)
+	live := make(map[domain.GroupID]bool)
 	for _, id := range slices.Sorted(maps.Keys(selected)) {
 		stream := selected[id]
 		if !stream.Led {
-			all = append(all, dms.QueueFigures{Ref: dms.QueueRef{Project: f.s.ID, Queue: id}, Unknown: true})
+			all = append(all, domain.QueueFigures{Ref: domain.QueueRef{Project: f.s.ID, Queue: id}, Unknown: true})
 			continue
 		}
 		q, err := f.s.Queue(ctx, id)
@@ -164,7 +164,7 @@ func (f *statsCollector) collect(ctx context.Context, logs map[string]*LogFigure
 			continue // the queue was just deleted
 		}
 		if project.Unreadable(err) {
-			all = append(all, dms.QueueFigures{Ref: dms.QueueRef{Project: f.s.ID, Queue: id}, Unknown: true})
+			all = append(all, domain.QueueFigures{Ref: domain.QueueRef{Project: f.s.ID, Queue: id}, Unknown: true})
 			continue
 		}
 		if err != nil {
@@ -172,7 +172,7 @@ func (f *statsCollector) collect(ctx context.Context, logs map[string]*LogFigure
 		}
 		one, err := f.queue(ctx, q, stream.LogFigures, dirty, deadLog != nil, f.schedule.of(id, stream.hibernating))
 		if project.Unreadable(err) {
-			all = append(all, dms.QueueFigures{Ref: q.Ref, Unknown: true})
+			all = append(all, domain.QueueFigures{Ref: q.Ref, Unknown: true})
 			continue
 		}
 		if err != nil {
@@ -202,8 +202,8 @@ func (f *statsCollector) collect(ctx context.Context, logs map[string]*LogFigure
 	return all, nil
 }
 
-func (f *statsCollector) queue(ctx context.Context, q *project.Queue, log *LogFigures, dirty map[string]bool, buried bool, again rereads) (dms.QueueFigures, error) {
-	out := dms.QueueFigures{
+func (f *statsCollector) queue(ctx context.Context, q *project.Queue, log *LogFigures, dirty map[string]bool, buried bool, again rereads) (domain.QueueFigures, error) {
+	out := domain.QueueFigures{
 		Ref: q.Ref, Name: q.Name, Mode: q.Mode, Complete: true,
 		Messages: int64(log.Messages), Bytes: int64(log.Bytes), First: log.First, Last: log.Last,
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -39,7 +39,7 @@ func readStreamStats(t testing.TB, project tenancy.ProjectID) (all []LogFigures)
 }
 
 // awaitStats polls until the statistics of the queue's only group, formatted by show, equal want.
-func awaitStats(t *testing.T, f fixture, want string, show func(dms.QueueFigures, dms.GroupFigures) string) {
+func awaitStats(t *testing.T, f fixture, want string, show func(domain.QueueFigures, domain.GroupFigures) string) {
 	t.Helper()
 	deadline := time.Now().Add(30 * time.Second)
 	tick := time.NewTicker(20 * time.Millisecond)
@@ -62,11 +62,11 @@ func awaitStats(t *testing.T, f fixture, want string, show func(dms.QueueFigures
 
 func TestStatsFollowAGroup(t *testing.T) {
 	t.Parallel()
-	for _, mode := range []dms.Mode{dms.Normal, dms.FIFO} {
+	for _, mode := range []domain.Mode{domain.Normal, domain.FIFO} {
 		t.Run(string(mode), func(t *testing.T) {
 			t.Parallel()
-			f := newFixture(t, dms.NewQueue{Mode: mode, MaxConsumeCount: 1})
-			show := func(q dms.QueueFigures, g dms.GroupFigures) string {
+			f := newFixture(t, domain.NewQueue{Mode: mode, MaxConsumeCount: 1})
+			show := func(q domain.QueueFigures, g domain.GroupFigures) string {
 				return fmt.Sprintf("%d retained, %d available, out %v, old %v, dead %d/%d", q.Messages, g.Available, g.Outstanding > 0, !g.Oldest.IsZero(), g.DeadWaiting, g.DeadMade)
 			}
 			awaitStats(t, f, "0 retained, 0 available, out false, old false, dead 0/0", show)
@@ -76,19 +76,19 @@ func TestStatsFollowAGroup(t *testing.T) {
 
 			// The first message is acknowledged. The second fails and is dead-lettered immediately.
 			for _, good := range []bool{true, false} {
-				batch, err := f.b.Receive(t.Context(), f.group, dms.Receive{Kind: dms.Live, Max: 1, Wait: 10 * time.Second, AckWait: time.Minute})
+				batch, err := f.b.Receive(t.Context(), f.group, domain.Receive{Kind: domain.Live, Max: 1, Wait: 10 * time.Second, AckWait: time.Minute})
 				if err != nil || len(batch.Deliveries) != 1 {
 					t.Fatalf("%d deliveries, %v", len(batch.Deliveries), err)
 				}
 				if good {
 					awaitStats(t, f, "3 retained, 3 available, out true, old true, dead 0/0", show)
 				}
-				if _, err := f.b.Acknowledge(t.Context(), f.group, dms.Live, []dms.Ack{{Handle: batch.Deliveries[0].Handle, Success: good}}); err != nil {
+				if _, err := f.b.Acknowledge(t.Context(), f.group, domain.Live, []domain.Ack{{Handle: batch.Deliveries[0].Handle, Success: good}}); err != nil {
 					t.Fatal(err)
 				}
 			}
 			// The remaining checks ignore the in-flight count.
-			show = func(_ dms.QueueFigures, g dms.GroupFigures) string {
+			show = func(_ domain.QueueFigures, g domain.GroupFigures) string {
 				return fmt.Sprintf("%d available, old %v, dead %d/%d", g.Available, !g.Oldest.IsZero(), g.DeadWaiting, g.DeadMade)
 			}
 			awaitStats(t, f, "1 available, old true, dead 1/1", show)
@@ -99,38 +99,38 @@ func TestStatsFollowAGroup(t *testing.T) {
 			if at := queues[0].Groups[0].Oldest; at.Before(begin) || at.After(time.Now().Add(time.Second)) {
 				t.Errorf("the oldest message is from %v", at)
 			}
-			dead, err := f.b.Receive(t.Context(), f.group, dms.Receive{Kind: dms.Dead, Max: 1, Wait: 10 * time.Second, AckWait: time.Minute})
+			dead, err := f.b.Receive(t.Context(), f.group, domain.Receive{Kind: domain.Dead, Max: 1, Wait: 10 * time.Second, AckWait: time.Minute})
 			if err != nil || len(dead.Deliveries) != 1 {
 				t.Fatalf("%d dead letters, %v", len(dead.Deliveries), err)
 			}
-			if _, err := f.b.Acknowledge(t.Context(), f.group, dms.Dead, []dms.Ack{{Handle: dead.Deliveries[0].Handle, Success: true}}); err != nil {
+			if _, err := f.b.Acknowledge(t.Context(), f.group, domain.Dead, []domain.Ack{{Handle: dead.Deliveries[0].Handle, Success: true}}); err != nil {
 				t.Fatal(err)
 			}
 			awaitStats(t, f, "1 available, old true, dead 0/1", show)
 
 			keep := 5 * time.Hour
-			if _, err := f.b.UpdateQueue(t.Context(), f.queue, dms.QueueChange{Retention: &keep}); err != nil {
+			if _, err := f.b.UpdateQueue(t.Context(), f.queue, domain.QueueChange{Retention: &keep}); err != nil {
 				t.Fatal(err)
 			}
-			awaitStats(t, f, "kept 5h0m0s", func(q dms.QueueFigures, _ dms.GroupFigures) string { return fmt.Sprint("kept ", q.Retention) })
+			awaitStats(t, f, "kept 5h0m0s", func(q domain.QueueFigures, _ domain.GroupFigures) string { return fmt.Sprint("kept ", q.Retention) })
 		})
 	}
 }
 
 func TestStatsRespectTagFilter(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{})
+	f := newFixture(t, domain.NewQueue{})
 	for _, labels := range [][]string{{"a"}, {"b"}, {"a", "b"}, {"c"}, nil} {
-		if _, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{{Payload: payload("x"), Labels: labels}}}); err != nil {
+		if _, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{{Payload: payload("x"), Labels: labels}}}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, err := f.b.Receive(t.Context(), f.group, dms.Receive{
-		Kind: dms.Live, Max: 1, Wait: 10 * time.Second, AckWait: time.Minute, Labels: []string{"a", "b"},
+	if _, err := f.b.Receive(t.Context(), f.group, domain.Receive{
+		Kind: domain.Live, Max: 1, Wait: 10 * time.Second, AckWait: time.Minute, Labels: []string{"a", "b"},
 	}); err != nil {
 		t.Fatal(err)
 	}
-	awaitStats(t, f, "3 available, out true", func(_ dms.QueueFigures, g dms.GroupFigures) string {
+	awaitStats(t, f, "3 available, out true", func(_ domain.QueueFigures, g domain.GroupFigures) string {
 		return fmt.Sprintf("%d available, out %v", g.Available, g.Outstanding > 0)
 	})
 }
@@ -138,7 +138,7 @@ func TestStatsRespectTagFilter(t *testing.T) {
 // A queue whose stream has no leader is reported as unknown, not as empty or deleted.
 func TestStatsOfLeaderlessQueueAreUnknown(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{})
+	f := newFixture(t, domain.NewQueue{})
 	send(t, f.b, f.queue, "a")
 	logs := readStreamStats(t, f.p.ID)
 	for i := range logs {
@@ -155,28 +155,28 @@ func TestTracesTravelWithMessages(t *testing.T) {
 	t.Parallel()
 	const trace = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
 	for name, c := range map[string]struct {
-		mode  dms.Mode
+		mode  domain.Mode
 		delay time.Duration
-	}{"normal": {mode: dms.Normal}, "fifo": {mode: dms.FIFO}, "delayed": {mode: dms.Normal, delay: time.Second}} {
+	}{"normal": {mode: domain.Normal}, "fifo": {mode: domain.FIFO}, "delayed": {mode: domain.Normal, delay: time.Second}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := newFixture(t, dms.NewQueue{Mode: c.mode})
-			m := dms.Message{Payload: payload("x"), Delay: c.delay, Trace: trace}
+			f := newFixture(t, domain.NewQueue{Mode: c.mode})
+			m := domain.Message{Payload: payload("x"), Delay: c.delay, Trace: trace}
 			plain := m
 			plain.Trace = ""
-			if _, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{m, m}}); err != nil {
+			if _, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{m, m}}); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: []dms.Message{plain}}); err != nil {
+			if _, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{plain}}); err != nil {
 				t.Fatal(err)
 			}
 			with, without := 0, 0
 			for with+without < 3 {
-				batch, err := f.b.Receive(t.Context(), f.group, dms.Receive{Kind: dms.Live, Max: 10, Wait: 20 * time.Second, AckWait: time.Minute})
+				batch, err := f.b.Receive(t.Context(), f.group, domain.Receive{Kind: domain.Live, Max: 10, Wait: 20 * time.Second, AckWait: time.Minute})
 				if err != nil || len(batch.Deliveries) == 0 {
 					t.Fatalf("%d deliveries, %v", len(batch.Deliveries), err)
 				}
-				var acks []dms.Ack
+				var acks []domain.Ack
 				for _, d := range batch.Deliveries {
 					switch d.Trace {
 					case trace:
@@ -186,9 +186,9 @@ func TestTracesTravelWithMessages(t *testing.T) {
 					default:
 						t.Errorf("the trace is %q", d.Trace)
 					}
-					acks = append(acks, dms.Ack{Handle: d.Handle, Success: true})
+					acks = append(acks, domain.Ack{Handle: d.Handle, Success: true})
 				}
-				if _, err := f.b.Acknowledge(t.Context(), f.group, dms.Live, acks); err != nil {
+				if _, err := f.b.Acknowledge(t.Context(), f.group, domain.Live, acks); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -202,14 +202,14 @@ func TestTracesTravelWithMessages(t *testing.T) {
 // A reader outside the coordinator gets a complete journal while the coordinator is writing to it.
 func TestJournalIsReadableWhileCoordinatorWrites(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{})
+	f := newFixture(t, domain.NewQueue{})
 	s, q := f.opened(t)
 	done := make(chan struct{})
 	go func() { // exits after a fixed number of messages
 		defer close(done)
 		for range 40 {
 			send(t, f.b, f.queue, "a")
-			acknowledge(t, f.b, f.group, dms.Live, acks(receiveExactly(t, f.b, f.group, 1)), 1)
+			acknowledge(t, f.b, f.group, domain.Live, acks(receiveExactly(t, f.b, f.group, 1)), 1)
 		}
 	}()
 	for reading := true; reading; {
@@ -226,9 +226,9 @@ func TestJournalIsReadableWhileCoordinatorWrites(t *testing.T) {
 
 func TestStatsRereadOnlyChangedData(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{})
+	f := newFixture(t, domain.NewQueue{})
 	for i := range 2 * activeRefreshPasses {
-		newQueue(t, f.b, f.p, dms.NewQueue{Name: fmt.Sprint("idle", i)})
+		newQueue(t, f.b, f.p, domain.NewQueue{Name: fmt.Sprint("idle", i)})
 	}
 	send(t, f.b, f.queue, "a", "b")
 	// Another node collects the statistics, without group progress from the coordinator.
@@ -260,14 +260,14 @@ func TestStatsRereadOnlyChangedData(t *testing.T) {
 		})
 	}
 	awaitRest(2)
-	acknowledge(t, f.b, f.group, dms.Live, acks(receiveExactly(t, f.b, f.group, 2)), 2)
+	acknowledge(t, f.b, f.group, domain.Live, acks(receiveExactly(t, f.b, f.group, 2)), 2)
 	awaitRest(0)
 }
 
 func TestEachQueueIsReadAgainAfterAChange(t *testing.T) {
 	t.Parallel()
 	for _, asleep := range []bool{false, true} {
-		id, log := dms.NewQueueID(), LogFigures{Led: true, Last: 1}
+		id, log := domain.NewQueueID(), LogFigures{Led: true, Last: 1}
 		var r refreshSchedule
 		reads := func(passes int) (n int) {
 			for range passes {

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
@@ -15,12 +15,12 @@ import (
 )
 
 // group returns the statistics of one consumer group.
-func (f *statsCollector) group(ctx context.Context, q *project.Queue, g layout.Group, stream *LogFigures, at home.GroupSummary) (out dms.GroupFigures, err error) {
+func (f *statsCollector) group(ctx context.Context, q *project.Queue, g layout.Group, stream *LogFigures, at home.GroupSummary) (out domain.GroupFigures, err error) {
 	l, log := at.Live, stream.visible()
 	if !l.Begun {
 		l.Floor = max(g.Start, 1) - 1
 	}
-	out = dms.GroupFigures{ID: g.ID, Name: g.Name, Floor: l.Floor, Outstanding: int64(l.Out), Waiting: int64(at.Waiting)}
+	out = domain.GroupFigures{ID: g.ID, Name: g.Name, Floor: l.Floor, Outstanding: int64(l.Out), Waiting: int64(at.Waiting)}
 	out.Paused, out.PausedAt = g.Delivery.Policy().Paused, timeOrZero(g.PausedAt)
 	if at.Totals != nil {
 		out.Outcomes = at.Totals.Figures()
@@ -43,7 +43,7 @@ func (f *statsCollector) group(ctx context.Context, q *project.Queue, g layout.G
 }
 
 // addTarget adds the condition of a group's target to its statistics. The counts in out must already include redriven messages.
-func (f *statsCollector) addTarget(g layout.Group, a home.Activity, out *dms.GroupFigures) {
+func (f *statsCollector) addTarget(g layout.Group, a home.Activity, out *domain.GroupFigures) {
 	t := g.Routing().Target
 	if t == nil {
 		return
@@ -52,7 +52,7 @@ func (f *statsCollector) addTarget(g layout.Group, a home.Activity, out *dms.Gro
 	out.HasTarget, out.HTTPTarget, out.TargetPaused = true, t.IsHTTP(), t.Paused
 	out.Unconfirmed, out.Held, out.FailingSince = t.Unconfirmed(), held && t.IsHTTP(), timeOrZero(a.FailingSince)
 	if out.Available > 0 {
-		var status dms.TargetStatus
+		var status domain.TargetStatus
 		f.s.noteMissingSecrets(t, &status)
 		out.NeedsSecret = status.NeedsSecret || status.NeedsAuthorization
 	}
@@ -70,20 +70,20 @@ func (f *statsCollector) countTagged(ctx context.Context, q *project.Queue, g la
 }
 
 func (f *statsCollector) deadLetters(ctx context.Context, q *project.Queue, g layout.Group, at home.GroupSummary) (d deadLetterCounts, err error) {
-	ref := dms.GroupRef{QueueRef: q.Ref, Group: g.ID}
+	ref := domain.GroupRef{QueueRef: q.Ref, Group: g.ID}
 	d.at = [2]home.LineSummary{at.Dead, at.Redriven}
 	made, err := f.s.CountToEnd(ctx, layout.DeadStream, layout.DeadFilter(ref), 1)
 	if err != nil {
 		return d, err
 	}
 	d.total = int64(made)
-	if d.waiting, err = f.leftIn(ctx, q, ref, dms.Dead, layout.DeadFilter(ref), at.Dead); err == nil && g.Redriven {
-		d.redriven, err = f.leftIn(ctx, q, ref, dms.Redriven, layout.RedrivenFilter(ref), at.Redriven)
+	if d.waiting, err = f.leftIn(ctx, q, ref, domain.Dead, layout.DeadFilter(ref), at.Dead); err == nil && g.Redriven {
+		d.redriven, err = f.leftIn(ctx, q, ref, domain.Redriven, layout.RedrivenFilter(ref), at.Redriven)
 	}
 	return d, err
 }
 
-func (f *statsCollector) leftIn(ctx context.Context, q *project.Queue, ref dms.GroupRef, kind dms.Kind, filter string, l home.LineSummary) (int64, error) {
+func (f *statsCollector) leftIn(ctx context.Context, q *project.Queue, ref domain.GroupRef, kind domain.Kind, filter string, l home.LineSummary) (int64, error) {
 	if l.Done == 0 {
 		n, err := f.s.CountToEnd(ctx, layout.DeadStream, filter, l.Floor+1)
 		return int64(n), err
@@ -95,7 +95,7 @@ func (f *statsCollector) leftIn(ctx context.Context, q *project.Queue, ref dms.G
 // oldest returns when the oldest message in the group's backlog was stored, or the zero time if there is none. While the
 // group is advancing, the time is interpolated between the queue's first and last message. The message itself is read when
 // the group stalls, which is when its age matters.
-func (f *statsCollector) oldest(ctx context.Context, q *project.Queue, g layout.Group, now dms.GroupFigures, log *LogFigures) (time.Time, error) {
+func (f *statsCollector) oldest(ctx context.Context, q *project.Queue, g layout.Group, now domain.GroupFigures, log *LogFigures) (time.Time, error) {
 	visible := log.visible()
 	if log.Extent.Removed > 0 {
 		now.Floor = max(now.Floor, visible.First-1)
@@ -160,7 +160,7 @@ func (f *statsCollector) storedAt(ctx context.Context, q *project.Queue, g layou
 
 // addActivity adds the counts of delayed and retrying messages and blocked keys to a group's statistics. The counts in
 // out must already include redriven messages.
-func (f *statsCollector) addActivity(ctx context.Context, q *project.Queue, log *LogFigures, a home.Activity, out *dms.GroupFigures) (err error) {
+func (f *statsCollector) addActivity(ctx context.Context, q *project.Queue, log *LogFigures, a home.Activity, out *domain.GroupFigures) (err error) {
 	if out.Available == 0 {
 		return nil
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/storage/jsclient"
@@ -25,7 +25,7 @@ const countPauseFactor = 10
 
 // countScheduled returns the number of a queue's delayed messages, or the last known number if they cannot be counted
 // now.
-func (f *statsCollector) countScheduled(ctx context.Context, id dms.QueueID, queue, delayed *LogFigures) int64 {
+func (f *statsCollector) countScheduled(ctx context.Context, id domain.QueueID, queue, delayed *LogFigures) int64 {
 	if delayed == nil || delayed.Led && delayed.Messages == 0 || queue.Home && !queue.Delays {
 		delete(f.scheduled, id)
 		return 0
@@ -53,19 +53,19 @@ func (f *statsCollector) countScheduled(ctx context.Context, id dms.QueueID, que
 // queueSettings caches a queue's settings across sampling passes, so that a dead-letter queue is still recognized while its
 // source queue's stream has no leader.
 type queueSettings struct {
-	dms.Queue
+	domain.Queue
 	record *layout.Record
 }
 
 // markDeadQueues counts the backlog of each dead-letter queue as dead letters. This includes the dead-letter queues of
 // subscriptions. The count goes to the dead-letter queue's SQS consumer group, or else to its first group.
-func (f *statsCollector) markDeadQueues(all []dms.QueueFigures) {
-	queues := make([]dms.Queue, 0, len(f.settings))
+func (f *statsCollector) markDeadQueues(all []domain.QueueFigures) {
+	queues := make([]domain.Queue, 0, len(f.settings))
 	for _, s := range f.settings {
 		queues = append(queues, s.Queue)
 	}
-	targets := make(map[dms.QueueID]bool)
-	for _, target := range dms.DeadQueues(queues) {
+	targets := make(map[domain.QueueID]bool)
+	for _, target := range domain.DeadQueues(queues) {
 		targets[target.Ref.Queue] = true
 	}
 	names := make(map[string]bool)

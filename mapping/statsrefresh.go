@@ -5,7 +5,7 @@ import (
 	"hash/crc32"
 	"sync"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/storage/jsclient"
 )
@@ -111,7 +111,7 @@ func (r *refreshSchedule) due(c streamChange, part, round int) bool {
 // listsHibernated reports whether the current statistics sampling pass must reload the list of queues that have hibernated.
 func (r *refreshSchedule) listsHibernated() bool { return r.due(r.records, 1, activeRefreshPasses) }
 
-func (r *refreshSchedule) of(id dms.QueueID, asleep bool) rereads {
+func (r *refreshSchedule) of(id domain.QueueID, asleep bool) rereads {
 	part, round := int(crc32.ChecksumIEEE([]byte(id))>>1), activeRefreshPasses
 	if asleep {
 		round = hibernatedRefreshPasses

@@ -8,12 +8,12 @@ import (
 	"testing"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 func TestHibernatedQueueIsRereadOnlyAfterLostAnnouncement(t *testing.T) {
 	t.Parallel()
-	id, log := dms.NewQueueID(), LogFigures{Led: true, Last: 7}
+	id, log := domain.NewQueueID(), LogFigures{Led: true, Last: 7}
 	var r refreshSchedule
 	reads := func(passes int) (n int) {
 		for range passes {
@@ -62,7 +62,7 @@ func TestStatsFollowQueueActiveOnlyBetweenPasses(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
 	nodes := threeNodes(t, p)
-	queue, group := newQueue(t, nodes[0], p, dms.NewQueue{Name: "rare", Keep: dms.KeepUnread})
+	queue, group := newQueue(t, nodes[0], p, domain.NewQueue{Name: "rare", Keep: domain.KeepUnread})
 	await := func(groups int, floor uint64) {
 		t.Helper()
 		enginetest.Wait(t, func() string {
@@ -84,7 +84,7 @@ func TestStatsFollowQueueActiveOnlyBetweenPasses(t *testing.T) {
 	}
 	for floor := range uint64(2) {
 		send(t, nodes[0], queue, "a")
-		acknowledge(t, nodes[0], group, dms.Live, acks(receiveExactly(t, nodes[0], group, 1)), 1)
+		acknowledge(t, nodes[0], group, domain.Live, acks(receiveExactly(t, nodes[0], group, 1)), 1)
 		awaitHibernation(t, nodes[0], queue)
 		await(1, floor+1)
 	}
@@ -119,13 +119,13 @@ func TestStatsKeepQueueResumedAfterStreamListing(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			ps := newPubSub(t)
 			p, b := ps.p, ps.b
-			dead, _ := newQueue(t, b, p, dms.NewQueue{Name: "dead"})
-			source, _ := newQueue(t, b, p, dms.NewQueue{Name: "source", MaxConsumeCount: 1, SQS: map[string]string{dms.SQSDeadQueue: string(dead.Queue)}})
+			dead, _ := newQueue(t, b, p, domain.NewQueue{Name: "dead"})
+			source, _ := newQueue(t, b, p, domain.NewQueue{Name: "source", MaxConsumeCount: 1, SQS: map[string]string{domain.SQSDeadQueue: string(dead.Queue)}})
 			topic, resumed := ps.create(newTopic("t")), source
 			if !c.source {
 				resumed = dead
 				subscription := subscribing("missing", "")
-				subscription.Target.DeadLetter = dms.Destination{Name: "dead", ByName: true}
+				subscription.Target.DeadLetter = domain.Destination{Name: "dead", ByName: true}
 				ps.group(topic, "subscription", subscription)
 			}
 			s, release, err := b.session(t.Context(), p.ID)
@@ -139,7 +139,7 @@ func TestStatsKeepQueueResumedAfterStreamListing(t *testing.T) {
 				enginetest.Wait(t, func() string {
 					logs = readStreamStats(t, p.ID)
 					all, err := b.Figures(t.Context(), p.ID, logs)
-					if err != nil || len(all) != queues || slices.ContainsFunc(all, func(q dms.QueueFigures) bool { return !q.Complete }) {
+					if err != nil || len(all) != queues || slices.ContainsFunc(all, func(q domain.QueueFigures) bool { return !q.Complete }) {
 						return fmt.Sprintf("the figures are %+v, %v; want %d complete queues", all, err, queues)
 					}
 					return ""

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
@@ -41,10 +41,10 @@ func (l LogFigures) OfQuota() bool { return layout.CountsTowardsQuota(l.Name) }
 // LogName returns the name of a queue's initial stream, as used in LogFigures.Name.
 //
 // Deprecated: use layout.StreamName.
-func LogName(id dms.QueueID) string { return layout.StreamName(id) }
+func LogName(id domain.QueueID) string { return layout.StreamName(id) }
 
 // QueueOfLog returns the queue that owns the named stream, or "" for a project-wide stream.
-func QueueOfLog(name string) dms.QueueID {
+func QueueOfLog(name string) domain.QueueID {
 	id, _ := layout.ParseStreamName(name)
 	return id
 }
@@ -120,7 +120,7 @@ type sampledStream struct {
 
 // selectStreams returns the current stream of each queue. A sampling pass selects them only once, because a queue that
 // resumes meanwhile gets a new stream.
-func (f *statsCollector) selectStreams(ctx context.Context, logs map[string]*LogFigures, listAgain bool) (selected map[dms.QueueID]sampledStream, err error) {
+func (f *statsCollector) selectStreams(ctx context.Context, logs map[string]*LogFigures, listAgain bool) (selected map[domain.QueueID]sampledStream, err error) {
 	if listAgain || f.schedule.listsHibernated() {
 		if f.hibernated, err = f.s.Slept(ctx); err != nil {
 			return nil, err
@@ -129,7 +129,7 @@ func (f *statsCollector) selectStreams(ctx context.Context, logs map[string]*Log
 	if err := f.learnStreams(ctx, logs); err != nil {
 		return nil, err
 	}
-	selected = make(map[dms.QueueID]sampledStream, len(logs))
+	selected = make(map[domain.QueueID]sampledStream, len(logs))
 	for name, log := range logs {
 		if id, ok := layout.ParseStreamName(name); ok && name == f.s.PresentStream(id) { // skip obsolete streams that are being deleted
 			selected[id] = sampledStream{LogFigures: log}
@@ -162,7 +162,7 @@ func (f *statsCollector) selectStreams(ctx context.Context, logs map[string]*Log
 // unfinished restore also has a numbered stream, which must stay invisible. learnStreams therefore takes the number from
 // the queue's record unless the queue is known to have hibernated.
 func (f *statsCollector) learnStreams(ctx context.Context, logs map[string]*LogFigures) error {
-	slept := make(map[dms.QueueID]bool, len(f.hibernated))
+	slept := make(map[domain.QueueID]bool, len(f.hibernated))
 	for _, id := range f.hibernated {
 		slept[id] = true
 	}

@@ -5,15 +5,15 @@ import (
 	"slices"
 	"strings"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
 )
 
 // QueueTags returns the queue's resource tags in the order they were first set.
-func (b *Broker) QueueTags(ctx context.Context, ref dms.QueueRef) ([]dms.Tag, error) {
-	var tags []dms.Tag
+func (b *Broker) QueueTags(ctx context.Context, ref domain.QueueRef) ([]domain.Tag, error) {
+	var tags []domain.Tag
 	err := b.withRecord(ctx, ref, func(_ *session, _ *project.Queue, r *layout.Record) error {
 		tags = r.AllTags()
 		return nil
@@ -22,7 +22,7 @@ func (b *Broker) QueueTags(ctx context.Context, ref dms.QueueRef) ([]dms.Tag, er
 }
 
 // PutTags atomically adds queue tags, and overwrites the values of existing keys.
-func (b *Broker) PutTags(ctx context.Context, ref dms.QueueRef, tags []dms.Tag) error {
+func (b *Broker) PutTags(ctx context.Context, ref domain.QueueRef, tags []domain.Tag) error {
 	for _, t := range tags {
 		if err := t.Validate(); err != nil {
 			return err
@@ -32,7 +32,7 @@ func (b *Broker) PutTags(ctx context.Context, ref dms.QueueRef, tags []dms.Tag) 
 }
 
 // RemoveTags removes queue tags and returns how many of them existed.
-func (b *Broker) RemoveTags(ctx context.Context, ref dms.QueueRef, tags []dms.TagRemoval) (removed int, err error) {
+func (b *Broker) RemoveTags(ctx context.Context, ref domain.QueueRef, tags []domain.TagRemoval) (removed int, err error) {
 	err = b.changeRecord(ctx, ref, func(r *layout.Record) error {
 		removed = r.RemoveTags(tags)
 		return nil
@@ -40,7 +40,7 @@ func (b *Broker) RemoveTags(ctx context.Context, ref dms.QueueRef, tags []dms.Ta
 	return removed, err
 }
 
-func (b *Broker) changeRecord(ctx context.Context, ref dms.QueueRef, f func(*layout.Record) error) error {
+func (b *Broker) changeRecord(ctx context.Context, ref domain.QueueRef, f func(*layout.Record) error) error {
 	s, q, release, err := b.openQueue(ctx, ref, (*session).ExistingQueue)
 	if err != nil {
 		return err
@@ -51,8 +51,8 @@ func (b *Broker) changeRecord(ctx context.Context, ref dms.QueueRef, f func(*lay
 }
 
 // ProjectTags returns all tag keys of the project's queues with their values, sorted.
-func (b *Broker) ProjectTags(ctx context.Context, id tenancy.ProjectID) ([]dms.TagValues, error) {
-	found, err := b.FindQueues(ctx, id, dms.TagQuery{})
+func (b *Broker) ProjectTags(ctx context.Context, id tenancy.ProjectID) ([]domain.TagValues, error) {
+	found, err := b.FindQueues(ctx, id, domain.TagQuery{})
 	if err != nil {
 		return nil, err
 	}
@@ -62,17 +62,17 @@ func (b *Broker) ProjectTags(ctx context.Context, id tenancy.ProjectID) ([]dms.T
 			values[t.Key] = append(values[t.Key], t.Value)
 		}
 	}
-	all := make([]dms.TagValues, 0, len(values))
+	all := make([]domain.TagValues, 0, len(values))
 	for key, v := range values {
 		slices.Sort(v)
-		all = append(all, dms.TagValues{Key: key, Values: slices.Compact(v)})
+		all = append(all, domain.TagValues{Key: key, Values: slices.Compact(v)})
 	}
-	slices.SortFunc(all, func(a, b dms.TagValues) int { return strings.Compare(a.Key, b.Key) })
+	slices.SortFunc(all, func(a, b domain.TagValues) int { return strings.Compare(a.Key, b.Key) })
 	return all, nil
 }
 
 // FindQueues returns the queues that the query selects, newest first.
-func (b *Broker) FindQueues(ctx context.Context, id tenancy.ProjectID, query dms.TagQuery) ([]dms.TaggedQueue, error) {
+func (b *Broker) FindQueues(ctx context.Context, id tenancy.ProjectID, query domain.TagQuery) ([]domain.TaggedQueue, error) {
 	if err := query.Validate(); err != nil {
 		return nil, err
 	}
@@ -85,13 +85,13 @@ func (b *Broker) FindQueues(ctx context.Context, id tenancy.ProjectID, query dms
 	if err != nil {
 		return nil, err
 	}
-	var found []dms.TaggedQueue
+	var found []domain.TaggedQueue
 	for _, q := range queues {
 		if q.Record == nil {
 			continue // the record is unreadable, so the tags are unknown
 		}
 		if tags := q.Record.AllTags(); query.Matches(q.Name, tags) {
-			found = append(found, dms.TaggedQueue{Queue: q.Ref.Queue, Name: q.Name, Tags: tags})
+			found = append(found, domain.TaggedQueue{Queue: q.Ref.Queue, Name: q.Name, Tags: tags})
 		}
 	}
 	return found, nil

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/testkit"
 )
 
@@ -17,7 +17,7 @@ func TestTargetFanOutHasBoundedCost(t *testing.T) {
 	t.Parallel()
 	const subscriptions, slots, messages = 24, 16, 5
 	ps := newPubSub(t)
-	topic, to := ps.create(newTopic("t")), ps.queue("to", dms.Normal)
+	topic, to := ps.create(newTopic("t")), ps.queue("to", domain.Normal)
 	for i := range subscriptions {
 		ps.group(topic, fmt.Sprint("g", i), subscribing("to", ""))
 	}

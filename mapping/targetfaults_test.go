@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
@@ -18,7 +18,7 @@ import (
 )
 
 // loseJournal restarts the node as if none of the queue's settlements had been journaled.
-func (ps *pubSub) loseJournal(ref dms.QueueRef) {
+func (ps *pubSub) loseJournal(ref domain.QueueRef) {
 	s, q := ps.open(ref)
 	ps.check(ps.b.Close(ps.t.Context()))
 	a, err := jsclient.Open(cluster.ConnVia(ps.t, 0, s.ID), layout.StreamOf, layout.OwnSubject)
@@ -29,7 +29,7 @@ func (ps *pubSub) loseJournal(ref dms.QueueRef) {
 
 func TestTargetStoresOnceAfterACrashBeforeSettling(t *testing.T) {
 	t.Parallel()
-	for _, mode := range []dms.Mode{dms.Normal, dms.FIFO} {
+	for _, mode := range []domain.Mode{domain.Normal, domain.FIFO} {
 		ps := newPubSub(t)
 		source, to := ps.queue("source", mode), ps.queue("to", mode)
 		ps.group(source, "g", targeting(to))
@@ -50,7 +50,7 @@ func TestTargetStoresOnceAfterACrashBeforeSettling(t *testing.T) {
 func TestTargetDistinguishesMessagesWithTheSameSequence(t *testing.T) {
 	t.Parallel()
 	ps := newPubSub(t)
-	source, to := ps.queue("source", dms.Normal), ps.queue("to", dms.Normal)
+	source, to := ps.queue("source", domain.Normal), ps.queue("to", domain.Normal)
 	ps.group(source, "g", targeting(to))
 	send(t, ps.b, source, "old")
 	ps.wantStored(to, "old")
@@ -67,7 +67,7 @@ func TestTargetDistinguishesMessagesWithTheSameSequence(t *testing.T) {
 func TestTargetResumesALeaseOfAStoppedCoordinator(t *testing.T) {
 	t.Parallel()
 	ps := newPubSub(t)
-	source, to := ps.queue("source", dms.FIFO), ps.queue("to", dms.FIFO)
+	source, to := ps.queue("source", domain.FIFO), ps.queue("to", domain.FIFO)
 	ps.group(source, "g", subscribing("to", ""))
 	leased, stopped := make(chan struct{}), ps.b.base.Done()
 	ps.beforeRender.Store(new(sync.OnceFunc(func() {
@@ -84,7 +84,7 @@ func TestTargetGetsACoordinatorFromASendOrTheScan(t *testing.T) {
 	t.Parallel()
 	ps := newPubSub(t)
 	ps.b.createsHibernated = func() bool { return true } // so creating a group starts no coordinator
-	sent, scanned, to := ps.queue("sent", dms.Normal), ps.queue("scanned", dms.Normal), ps.queue("to", dms.Normal)
+	sent, scanned, to := ps.queue("sent", domain.Normal), ps.queue("scanned", domain.Normal), ps.queue("to", domain.Normal)
 	ps.group(sent, "g", targeting(to))
 	ps.group(scanned, "g", targeting(to))
 	ps.restart()
@@ -100,7 +100,7 @@ func TestTargetGetsACoordinatorFromASendOrTheScan(t *testing.T) {
 func TestTargetKeepsFIFOOrderWhenOneCopyIsRejected(t *testing.T) {
 	t.Parallel()
 	ps := newPubSub(t)
-	source, to, healthy := ps.queue("source", dms.FIFO), ps.queue("to", dms.FIFO), ps.queue("healthy", dms.FIFO)
+	source, to, healthy := ps.queue("source", domain.FIFO), ps.queue("to", domain.FIFO), ps.queue("healthy", domain.FIFO)
 	s, _ := ps.open(to)
 	limitSize := func(size int32) {
 		info, err := s.PresentInfo(t.Context(), to.Queue)
@@ -114,18 +114,18 @@ func TestTargetKeepsFIFOOrderWhenOneCopyIsRejected(t *testing.T) {
 	ps.group(source, "healthy", targeting(healthy))
 	all := []string{"first", strings.Repeat("x", 2000), "third"}
 	send(t, ps.b, source, all...)
-	ps.await(g, func(g dms.Group) bool { return !g.TargetStatus.FailingSince.IsZero() })
+	ps.await(g, func(g domain.Group) bool { return !g.TargetStatus.FailingSince.IsZero() })
 	ps.wantStored(healthy, all...)
 	ps.wantStored(to, "first")
 	limitSize(layout.MaxStored)
 	ps.wantStored(to, all...)
-	ps.await(g, func(g dms.Group) bool { return g.TargetStatus.FailingSince.IsZero() && g.DeadProduced == 0 })
+	ps.await(g, func(g domain.Group) bool { return g.TargetStatus.FailingSince.IsZero() && g.DeadProduced == 0 })
 }
 
 func TestTargetDeadLettersUnblockTheirFIFOKey(t *testing.T) {
 	t.Parallel()
 	ps := newPubSub(t)
-	topic, to := ps.create(newTopic("t.fifo")), ps.queue("to", dms.FIFO)
+	topic, to := ps.create(newTopic("t.fifo")), ps.queue("to", domain.FIFO)
 	g := ps.group(topic, "g", subscribing("to", ""))
 	send(t, ps.b, topic, "1", "huge", "2", "unrenderable")
 	send(t, ps.b, topic, "3")
@@ -141,18 +141,18 @@ func TestTargetDeadLettersUnblockTheirFIFOKey(t *testing.T) {
 func TestTargetDeletionMakesDeadLettersThatCanBeRedriven(t *testing.T) {
 	t.Parallel()
 	ps := newPubSub(t)
-	source, to := ps.queue("source", dms.FIFO), ps.queue("to", dms.FIFO)
+	source, to := ps.queue("source", domain.FIFO), ps.queue("to", domain.FIFO)
 	g := ps.group(source, "g", targeting(to))
 	send(t, ps.b, source, "1")
 	ps.awaitSettled(g, 0)
 	ps.check(ps.b.DeleteQueue(t.Context(), to))
-	to = ps.queue("to", dms.FIFO) // the group is bound to the old ID
+	to = ps.queue("to", domain.FIFO) // the group is bound to the old ID
 	send(t, ps.b, source, "2", "3")
 	if s := ps.awaitSettled(g, 2); s.DeadLettered != 2 {
 		t.Errorf("status: %+v", s)
 	}
-	ps.update(g, func(r *dms.Routing) { *r = targeting(to) })
-	_, err := ps.b.Redrive(t.Context(), g, dms.Redrive{Target: dms.ToGroup})
+	ps.update(g, func(r *domain.Routing) { *r = targeting(to) })
+	_, err := ps.b.Redrive(t.Context(), g, domain.Redrive{Target: domain.ToGroup})
 	ps.check(err)
 	ps.wantStored(to, "2", "3")
 	ps.awaitSettled(g, 0)
@@ -162,11 +162,11 @@ func TestTargetDeletionMakesDeadLettersThatCanBeRedriven(t *testing.T) {
 func TestTargetOfASubscriptionCanBeDeletedAndRecreated(t *testing.T) {
 	t.Parallel()
 	ps := newPubSub(t)
-	delaying := func(name string) dms.QueueRef {
-		return ps.create(dms.NewQueue{Name: name, Mode: dms.Normal, SQS: map[string]string{dms.SQSDelay: "1"}})
+	delaying := func(name string) domain.QueueRef {
+		return ps.create(domain.NewQueue{Name: name, Mode: domain.Normal, SQS: map[string]string{domain.SQSDelay: "1"}})
 	}
 	topic, r := ps.create(newTopic("t")), subscribing("to", "")
-	r.Target.DeadLetter = dms.Destination{Name: "fallback", ByName: true}
+	r.Target.DeadLetter = domain.Destination{Name: "fallback", ByName: true}
 	g := ps.group(topic, "g", r)
 	send(t, ps.b, topic, "discarded")
 	if s := ps.awaitSettled(g, 0); s.Discarded != 1 {
@@ -189,8 +189,8 @@ func TestTargetOfASubscriptionCanBeDeletedAndRecreated(t *testing.T) {
 func TestTargetsForwardAMessageOnlyOnce(t *testing.T) {
 	t.Parallel()
 	ps := newPubSub(t)
-	a, parked, end := ps.queue("a", dms.Normal), ps.queue("parked", dms.Normal), ps.queue("end", dms.Normal)
-	b := ps.create(dms.NewQueue{Name: "b", Mode: dms.Normal, MaxConsumeCount: 1, SQS: map[string]string{dms.SQSDelay: "1", dms.SQSDeadQueue: string(parked.Queue)}})
+	a, parked, end := ps.queue("a", domain.Normal), ps.queue("parked", domain.Normal), ps.queue("end", domain.Normal)
+	b := ps.create(domain.NewQueue{Name: "b", Mode: domain.Normal, MaxConsumeCount: 1, SQS: map[string]string{domain.SQSDelay: "1", domain.SQSDeadQueue: string(parked.Queue)}})
 	afterDelay, afterFailure := ps.group(b, "g", targeting(end)), ps.group(parked, "g", targeting(end))
 	first := ps.group(a, "g", targeting(end))
 	// The broker rejects a second hop, but concurrent changes and earlier versions can store one.
@@ -206,11 +206,11 @@ func TestTargetsForwardAMessageOnlyOnce(t *testing.T) {
 	ps.check(err)
 	send(t, ps.b, a, "m")
 	ps.awaitSettled(afterDelay, 1)
-	consumers := dms.GroupRef{QueueRef: b, Group: id}
-	acknowledge(t, ps.b, consumers, dms.Live, acks(receiveExactly(t, ps.b, consumers, 1), false), 0)
+	consumers := domain.GroupRef{QueueRef: b, Group: id}
+	acknowledge(t, ps.b, consumers, domain.Live, acks(receiveExactly(t, ps.b, consumers, 1), false), 0)
 	ps.awaitSettled(afterFailure, 1)
 	ps.wantStored(end)
-	_, err = ps.b.Redrive(t.Context(), afterDelay, dms.Redrive{Target: dms.ToGroup})
+	_, err = ps.b.Redrive(t.Context(), afterDelay, domain.Redrive{Target: domain.ToGroup})
 	ps.check(err)
 	ps.wantStored(end, "m")
 }
@@ -235,11 +235,11 @@ func TestTargetThatCannotResumeIsRetried(t *testing.T) {
 	ps.b.Tenants = crowdedTenants{ps.b.Tenants, &full}
 	topic := ps.create(newTopic("t"))
 	ps.b.createsHibernated = func() bool { return true }
-	to := ps.queue("to", dms.Normal)
+	to := ps.queue("to", domain.Normal)
 	g := ps.group(topic, "g", subscribing("to", ""))
 	full.Store(true)
 	send(t, ps.b, topic, "m")
-	ps.await(g, func(g dms.Group) bool { return !g.TargetStatus.FailingSince.IsZero() })
+	ps.await(g, func(g domain.Group) bool { return !g.TargetStatus.FailingSince.IsZero() })
 	full.Store(false)
 	ps.wantStored(to, "m")
 }
@@ -250,25 +250,25 @@ func TestTargetsInAFullProjectLeaveRoomForDeadLetters(t *testing.T) {
 	p.Limits.StoredBytes = 1 << 20
 	ps := pubSubOf(t, p, 1)
 	topic := ps.create(newTopic("t"))
-	to, readers := newQueue(t, ps.b, p, dms.NewQueue{Name: "to", Mode: dms.FIFO, MaxConsumeCount: 1, Keep: dms.KeepUnread})
+	to, readers := newQueue(t, ps.b, p, domain.NewQueue{Name: "to", Mode: domain.FIFO, MaxConsumeCount: 1, Keep: domain.KeepUnread})
 	const copies = 24 // 400 KiB each: in total more than the quota plus an eighth of the reserve
-	var groups []dms.NewGroup
+	var groups []domain.NewGroup
 	for _, name := range series("g", copies) {
-		groups = append(groups, dms.NewGroup{Name: name, Routing: targeting(to)})
+		groups = append(groups, domain.NewGroup{Name: name, Routing: targeting(to)})
 	}
 	_, err := ps.b.CreateGroupsAt(t.Context(), topic, groups)
 	ps.check(err)
 	send(t, ps.b, topic, strings.Repeat("x", 400<<10))
-	ps.await(readers, func(g dms.Group) bool { return g.Available > 4 && ps.b.RoutingTotals().FailedAttempts > 0 })
-	if _, err = ps.b.Send(t.Context(), topic, dms.Send{Messages: []dms.Message{{Payload: payload("m")}}}); !project.Has(err, errcode.QuotaExceeded) {
+	ps.await(readers, func(g domain.Group) bool { return g.Available > 4 && ps.b.RoutingTotals().FailedAttempts > 0 })
+	if _, err = ps.b.Send(t.Context(), topic, domain.Send{Messages: []domain.Message{{Payload: payload("m")}}}); !project.Has(err, errcode.QuotaExceeded) {
 		t.Fatalf("send to a full project: %v", err)
 	}
 	if n := counters(t, ps.b, readers).Available; n == copies {
 		t.Error("the copies exceeded their share of the reserve")
 	}
-	acknowledge(t, ps.b, readers, dms.Live, acks(receiveExactly(t, ps.b, readers, 1), false), 0)
+	acknowledge(t, ps.b, readers, domain.Live, acks(receiveExactly(t, ps.b, readers, 1), false), 0)
 	for range copies - 1 {
-		acknowledge(t, ps.b, readers, dms.Live, acks(receive(t, ps.b, readers, live(1, time.Minute))), 1)
+		acknowledge(t, ps.b, readers, domain.Live, acks(receive(t, ps.b, readers, live(1, time.Minute))), 1)
 	}
 	if totals := ps.b.RoutingTotals(); totals.DeadLettered+totals.Discarded > 0 {
 		t.Errorf("totals: %+v", totals)
@@ -280,11 +280,11 @@ func TestTargetCopiesAreBackedUpWhenTheSourceIsTrimmed(t *testing.T) {
 	t.Parallel()
 	for _, delay := range []string{"0", "900"} {
 		ps := newPubSub(t)
-		var queues []dms.QueueRef
+		var queues []domain.QueueRef
 		for _, name := range []string{"a", "b"} {
-			queues = append(queues, ps.create(dms.NewQueue{Name: name, Mode: dms.Normal, SQS: map[string]string{dms.SQSDelay: delay}}))
+			queues = append(queues, ps.create(domain.NewQueue{Name: name, Mode: domain.Normal, SQS: map[string]string{domain.SQSDelay: delay}}))
 		}
-		slices.SortFunc(queues, func(a, b dms.QueueRef) int { return strings.Compare(string(a.Queue), string(b.Queue)) })
+		slices.SortFunc(queues, func(a, b domain.QueueRef) int { return strings.Compare(string(a.Queue), string(b.Queue)) })
 		to, source := queues[0], queues[1]
 		s, q := ps.open(to)
 		g := ps.group(source, "g", subscribing(q.Name, ""))

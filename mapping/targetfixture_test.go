@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/push"
 	"dms/mapping/layout"
 	"dms/mapping/project"
@@ -43,17 +43,17 @@ func (s substringSubscription) Matches(payload []byte) bool {
 	return bytes.Contains(payload, []byte(s.contains))
 }
 
-func (s substringSubscription) Render(m dms.Published, _ dms.Mode) (dms.Message, error) {
+func (s substringSubscription) Render(m domain.Published, _ domain.Mode) (domain.Message, error) {
 	if f := s.ps.beforeRender.Load(); f != nil {
 		(*f)()
 	}
 	switch string(m.Payload) {
 	case string(payload("unrenderable")):
-		return dms.Message{}, errors.New("secret content")
+		return domain.Message{}, errors.New("secret content")
 	case string(payload("huge")):
-		return dms.Message{Payload: payload(strings.Repeat("x", layout.LargestPayload))}, nil
+		return domain.Message{Payload: payload(strings.Repeat("x", layout.LargestPayload))}, nil
 	}
-	return dms.Message{Payload: m.Payload, Once: "must be ignored"}, nil
+	return domain.Message{Payload: m.Payload, Once: "must be ignored"}, nil
 }
 
 func newPubSub(t *testing.T) *pubSub { return pubSubOf(t, newProject(t), 1) }
@@ -67,7 +67,7 @@ func pubSubOf(t *testing.T, p tenancy.Project, nodes int) *pubSub {
 func (ps *pubSub) start(member, nodes int) *Broker {
 	b := newBroker(ps.t, ps.p, member, nodes)
 	b.Pushing = ps.pushing
-	b.CompileSubscription = func(_ dms.GroupRef, _ dms.Mode, attributes map[string]string) (dms.Subscription, error) {
+	b.CompileSubscription = func(_ domain.GroupRef, _ domain.Mode, attributes map[string]string) (domain.Subscription, error) {
 		return substringSubscription{ps, attributes["contains"]}, nil
 	}
 	return b
@@ -85,70 +85,70 @@ func (ps *pubSub) check(err error) {
 	}
 }
 
-func (ps *pubSub) open(ref dms.QueueRef) (*session, *project.Queue) {
+func (ps *pubSub) open(ref domain.QueueRef) (*session, *project.Queue) {
 	return (&fixture{b: ps.b, p: ps.p, queue: ref}).opened(ps.t)
 }
 
-func (ps *pubSub) create(q dms.NewQueue) dms.QueueRef {
+func (ps *pubSub) create(q domain.NewQueue) domain.QueueRef {
 	ps.t.Helper()
 	made, err := ps.b.CreateQueue(ps.t.Context(), ps.p.ID, q)
 	ps.check(err)
 	return made.Ref
 }
 
-func (ps *pubSub) queue(name string, mode dms.Mode) dms.QueueRef {
+func (ps *pubSub) queue(name string, mode domain.Mode) domain.QueueRef {
 	ps.t.Helper()
-	return ps.create(dms.NewQueue{Name: name, Mode: mode})
+	return ps.create(domain.NewQueue{Name: name, Mode: mode})
 }
 
-func newTopic(name string) dms.NewQueue {
-	q := dms.NewQueue{Name: dms.TopicPrefix + name, Mode: dms.Normal, Keep: dms.KeepUnread, SQS: map[string]string{"sns.Region": "r"}}
+func newTopic(name string) domain.NewQueue {
+	q := domain.NewQueue{Name: domain.TopicPrefix + name, Mode: domain.Normal, Keep: domain.KeepUnread, SQS: map[string]string{"sns.Region": "r"}}
 	if strings.HasSuffix(name, ".fifo") {
-		q.Mode = dms.FIFO
+		q.Mode = domain.FIFO
 	}
 	return q
 }
 
-func targeting(to dms.QueueRef) dms.Routing {
-	return dms.Routing{Target: &dms.GroupTarget{Queue: dms.Destination{ID: to.Queue}}}
+func targeting(to domain.QueueRef) domain.Routing {
+	return domain.Routing{Target: &domain.GroupTarget{Queue: domain.Destination{ID: to.Queue}}}
 }
 
-func subscribing(name, contains string) dms.Routing {
-	return dms.Routing{Target: &dms.GroupTarget{Queue: dms.Destination{Name: name, ByName: true}, SNS: map[string]string{"contains": contains}}}
+func subscribing(name, contains string) domain.Routing {
+	return domain.Routing{Target: &domain.GroupTarget{Queue: domain.Destination{Name: name, ByName: true}, SNS: map[string]string{"contains": contains}}}
 }
 
-func (ps *pubSub) group(source dms.QueueRef, name string, r dms.Routing) dms.GroupRef {
+func (ps *pubSub) group(source domain.QueueRef, name string, r domain.Routing) domain.GroupRef {
 	ps.t.Helper()
-	made, err := ps.b.CreateGroupsAt(ps.t.Context(), source, []dms.NewGroup{{Name: name, Routing: r}})
+	made, err := ps.b.CreateGroupsAt(ps.t.Context(), source, []domain.NewGroup{{Name: name, Routing: r}})
 	ps.check(err)
 	return made[0].Ref
 }
 
-func (ps *pubSub) update(g dms.GroupRef, change func(*dms.Routing)) {
+func (ps *pubSub) update(g domain.GroupRef, change func(*domain.Routing)) {
 	ps.t.Helper()
-	_, err := ps.b.UpdateGroup(ps.t.Context(), g, func(r *dms.Routing) error { change(r); return nil })
+	_, err := ps.b.UpdateGroup(ps.t.Context(), g, func(r *domain.Routing) error { change(r); return nil })
 	ps.check(err)
 }
 
-func (ps *pubSub) pause(g dms.GroupRef, paused bool) {
+func (ps *pubSub) pause(g domain.GroupRef, paused bool) {
 	ps.t.Helper()
-	ps.update(g, func(r *dms.Routing) { r.Target.Paused = paused })
+	ps.update(g, func(r *domain.Routing) { r.Target.Paused = paused })
 }
 
 // storeSilently stores messages like a sender that crashes before it notifies the coordinator.
-func (ps *pubSub) storeSilently(ref dms.QueueRef, bodies ...string) {
+func (ps *pubSub) storeSilently(ref domain.QueueRef, bodies ...string) {
 	s, q := ps.open(ref)
 	var out []*project.Outgoing
 	for _, body := range bodies {
-		out = append(out, project.NewOutgoing(q, dms.Message{Payload: payload(body)}, project.MessageID(ref, "", 0)))
+		out = append(out, project.NewOutgoing(q, domain.Message{Payload: payload(body)}, project.MessageID(ref, "", 0)))
 	}
 	ps.check(s.StorePrefix(ps.t.Context(), q, out))
 }
 
 // stored returns the bodies in a queue's stream. It involves no coordinator.
-func (ps *pubSub) stored(ref dms.QueueRef) []string {
+func (ps *pubSub) stored(ref domain.QueueRef) []string {
 	s, _ := ps.open(ref)
-	var all []dms.Delivery
+	var all []domain.Delivery
 	for from := uint64(1); ; {
 		var got []jsclient.Message
 		ps.check(testkit.Poll(testkit.Context(ps.t), func() (err error) { // a resuming queue may have no leader yet
@@ -161,20 +161,20 @@ func (ps *pubSub) stored(ref dms.QueueRef) []string {
 			return bodies(all)
 		}
 		for _, m := range got {
-			all, from = append(all, dms.Delivery{Payload: m.Payload}), m.Seq+1
+			all, from = append(all, domain.Delivery{Payload: m.Payload}), m.Seq+1
 		}
 	}
 }
 
 // wantStored waits until a queue has as many messages as wanted, and compares them. Their order counts in a FIFO queue.
-func (ps *pubSub) wantStored(ref dms.QueueRef, want ...string) {
+func (ps *pubSub) wantStored(ref domain.QueueRef, want ...string) {
 	ps.t.Helper()
 	var got []string
 	testkit.Eventually(ps.t, func() (string, bool) {
 		got = ps.stored(ref)
 		return fmt.Sprintf("the queue has %.20q, want %.20q", got, want), len(got) >= len(want)
 	})
-	if _, q := ps.open(ref); q.Mode != dms.FIFO {
+	if _, q := ps.open(ref); q.Mode != domain.FIFO {
 		got, want = slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))
 	}
 	if !slices.Equal(got, want) {
@@ -182,26 +182,26 @@ func (ps *pubSub) wantStored(ref dms.QueueRef, want ...string) {
 	}
 }
 
-func (ps *pubSub) await(ref dms.GroupRef, reached func(dms.Group) bool) (g dms.Group) {
+func (ps *pubSub) await(ref domain.GroupRef, reached func(domain.Group) bool) (g domain.Group) {
 	ps.t.Helper()
 	testkit.Eventually(ps.t, func() (string, bool) {
-		_, all, err := ps.b.Groups(ps.t.Context(), ref.QueueRef, dms.GroupView{Counters: true, DeadLetters: true})
+		_, all, err := ps.b.Groups(ps.t.Context(), ref.QueueRef, domain.GroupView{Counters: true, DeadLetters: true})
 		ps.check(err)
-		g = all[slices.IndexFunc(all, func(g dms.Group) bool { return g.Ref == ref })]
+		g = all[slices.IndexFunc(all, func(g domain.Group) bool { return g.Ref == ref })]
 		return fmt.Sprintf("%+v %+v", g.Counters, g.TargetStatus), reached(g)
 	})
 	return g
 }
 
 // awaitSettled waits until a group has no backlog and the given number of dead letters.
-func (ps *pubSub) awaitSettled(ref dms.GroupRef, dead int64) dms.TargetStatus {
+func (ps *pubSub) awaitSettled(ref domain.GroupRef, dead int64) domain.TargetStatus {
 	ps.t.Helper()
-	settled := func(g dms.Group) bool { return g.Available == 0 && g.DeadAvailable == dead }
+	settled := func(g domain.Group) bool { return g.Available == 0 && g.DeadAvailable == dead }
 	ps.await(ref, settled)
 	return *ps.await(ref, settled).TargetStatus // read again, because a listing reads the status before the counters
 }
 
-func (ps *pubSub) awaitCaughtUp(ref dms.QueueRef, last uint64) {
+func (ps *pubSub) awaitCaughtUp(ref domain.QueueRef, last uint64) {
 	ps.t.Helper()
 	testkit.Eventually(ps.t, func() (string, bool) {
 		done, err := ps.b.ResumeDelivery(ps.t.Context(), ref, last)
@@ -209,7 +209,7 @@ func (ps *pubSub) awaitCaughtUp(ref dms.QueueRef, last uint64) {
 	})
 }
 
-func (ps *pubSub) awaitEmpty(ref dms.QueueRef) {
+func (ps *pubSub) awaitEmpty(ref domain.QueueRef) {
 	ps.t.Helper()
 	testkit.Eventually(ps.t, func() (string, bool) {
 		q, err := ps.b.Queue(ps.t.Context(), ref)

@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
@@ -20,7 +20,7 @@ const defaultDrain = 5 * time.Second
 
 // Routes lists the queue's consumer groups with their filters and targets, but without message counters. It does not resume
 // a hibernating queue.
-func (b *Broker) Routes(ctx context.Context, ref dms.QueueRef) (groups []dms.Group, err error) {
+func (b *Broker) Routes(ctx context.Context, ref domain.QueueRef) (groups []domain.Group, err error) {
 	err = b.withRecord(ctx, ref, func(_ *session, _ *project.Queue, r *layout.Record) error {
 		for _, g := range r.Groups {
 			groups = append(groups, groupOf(ref, g))
@@ -30,12 +30,12 @@ func (b *Broker) Routes(ctx context.Context, ref dms.QueueRef) (groups []dms.Gro
 	return groups, err
 }
 
-func groupOf(queue dms.QueueRef, g layout.Group) dms.Group {
-	return dms.Group{Ref: dms.GroupRef{QueueRef: queue, Group: g.ID}, Name: g.Name, Labels: g.Labels, Match: g.Match, Routing: g.Routing()}
+func groupOf(queue domain.QueueRef, g layout.Group) domain.Group {
+	return domain.Group{Ref: domain.GroupRef{QueueRef: queue, Group: g.ID}, Name: g.Name, Labels: g.Labels, Match: g.Match, Routing: g.Routing()}
 }
 
 // withRecord calls f with an existing queue and its metadata record, read from storage and not from the cache.
-func (b *Broker) withRecord(ctx context.Context, ref dms.QueueRef, f func(*session, *project.Queue, *layout.Record) error) error {
+func (b *Broker) withRecord(ctx context.Context, ref domain.QueueRef, f func(*session, *project.Queue, *layout.Record) error) error {
 	s, q, release, err := b.openQueue(ctx, ref, (*session).ExistingQueue)
 	if err != nil {
 		return err
@@ -50,7 +50,7 @@ func (b *Broker) withRecord(ctx context.Context, ref dms.QueueRef, f func(*sessi
 
 // CheckRoutingSize returns an error if the filters and targets of these consumer groups are too large to store in one new
 // queue.
-func (*Broker) CheckRoutingSize(groups []dms.NewGroup) error {
+func (*Broker) CheckRoutingSize(groups []domain.NewGroup) error {
 	var r layout.Record
 	for _, wanted := range groups {
 		g := layout.NewGroup(wanted.Name, time.Now())
@@ -58,7 +58,7 @@ func (*Broker) CheckRoutingSize(groups []dms.NewGroup) error {
 		if t := wanted.Routing.Target; t.IsHTTP() {
 			reserveSealed(g.Target.HTTP, t.HTTP)
 		} else if t != nil && !t.Queue.ByName {
-			g.Target.Queue.ID = dms.NewQueueID() // the queue may have no ID yet, and only the length counts
+			g.Target.Queue.ID = domain.NewQueueID() // the queue may have no ID yet, and only the length counts
 		}
 		r.Groups = append(r.Groups, g)
 	}
@@ -68,7 +68,7 @@ func (*Broker) CheckRoutingSize(groups []dms.NewGroup) error {
 // UpdateGroup changes a group's filter, target or delivery policy. The change callback edits a deep copy of these
 // settings, and may run several times. UpdateGroup returns the callback's error as is. After UpdateGroup returns, all new
 // messages use the new filter and target, and all new deliveries use the new policy.
-func (b *Broker) UpdateGroup(ctx context.Context, ref dms.GroupRef, change func(*dms.Routing) error) (updated dms.Group, err error) {
+func (b *Broker) UpdateGroup(ctx context.Context, ref domain.GroupRef, change func(*domain.Routing) error) (updated domain.Group, err error) {
 	err = b.withRecord(ctx, ref.QueueRef, func(s *session, q *project.Queue, current *layout.Record) error {
 		s.beforeUpdate(ctx, q, current, ref, change)
 		var rejection error
@@ -107,7 +107,7 @@ func (b *Broker) UpdateGroup(ctx context.Context, ref dms.GroupRef, change func(
 // beforeUpdate gives a forwarding consumer group time to deliver its backlog before an update changes the filter or
 // destination queue. It skips the wait if only the delivery policy changes, or if the update pauses or reconfigures an
 // HTTP target.
-func (s *session) beforeUpdate(ctx context.Context, q *project.Queue, r *layout.Record, ref dms.GroupRef, change func(*dms.Routing) error) {
+func (s *session) beforeUpdate(ctx context.Context, q *project.Queue, r *layout.Record, ref domain.GroupRef, change func(*domain.Routing) error) {
 	g := r.Find(ref.Group)
 	if g == nil {
 		return
@@ -134,7 +134,7 @@ func (s *session) beforeUpdate(ctx context.Context, q *project.Queue, r *layout.
 
 // setRouting validates a filter, a target and a delivery policy, and sets them in g. It does not check unchanged
 // destinations, so a group whose target queue was deleted can still be paused.
-func (s *session) setRouting(ctx context.Context, q *project.Queue, g *layout.Group, next dms.Routing) (err error) {
+func (s *session) setRouting(ctx context.Context, q *project.Queue, g *layout.Group, next domain.Routing) (err error) {
 	old := g.Routing()
 	if next.Target, err = s.sealTarget(old.Target, next.Target); err != nil || reflect.DeepEqual(old, next) {
 		return err
@@ -142,7 +142,7 @@ func (s *session) setRouting(ctx context.Context, q *project.Queue, g *layout.Gr
 	if err := next.Delivery.Validate(); err != nil {
 		return err
 	}
-	if err := s.checkRouting(ctx, dms.GroupRef{QueueRef: q.Ref, Group: g.ID}, q.Mode, old, next); err != nil {
+	if err := s.checkRouting(ctx, domain.GroupRef{QueueRef: q.Ref, Group: g.ID}, q.Mode, old, next); err != nil {
 		return project.ToError(err)
 	}
 	if next.Target != nil {
@@ -150,7 +150,7 @@ func (s *session) setRouting(ctx context.Context, q *project.Queue, g *layout.Gr
 		if !t.IsHTTP() && (old.Target == nil || t.Queue != old.Target.Queue) {
 			t.Queue, err = s.bind(ctx, q, &t, t.Queue)
 		}
-		if err == nil && t.DeadLetter != (dms.Destination{}) && (old.Target == nil || t.DeadLetter != old.Target.DeadLetter) {
+		if err == nil && t.DeadLetter != (domain.Destination{}) && (old.Target == nil || t.DeadLetter != old.Target.DeadLetter) {
 			t.DeadLetter, err = s.bind(ctx, q, &t, t.DeadLetter)
 		}
 		if err != nil {
@@ -163,7 +163,7 @@ func (s *session) setRouting(ctx context.Context, q *project.Queue, g *layout.Gr
 			return err
 		}
 	}
-	if err := s.b.enableRouting(ctx, s.ID, next.Delivery != dms.DeliveryPolicy{} || next.Target.IsHTTP()); err != nil {
+	if err := s.b.enableRouting(ctx, s.ID, next.Delivery != domain.DeliveryPolicy{} || next.Target.IsHTTP()); err != nil {
 		return err
 	}
 	g.SetRouting(next)
@@ -171,7 +171,7 @@ func (s *session) setRouting(ctx context.Context, q *project.Queue, g *layout.Gr
 }
 
 // bind checks that the source queue may forward messages to destination d. It returns d with the queue name filled in.
-func (s *session) bind(ctx context.Context, source *project.Queue, t *dms.GroupTarget, d dms.Destination) (dms.Destination, error) {
+func (s *session) bind(ctx context.Context, source *project.Queue, t *domain.GroupTarget, d domain.Destination) (domain.Destination, error) {
 	if d.ByName {
 		d.ID = ""
 	}
@@ -180,7 +180,7 @@ func (s *session) bind(ctx context.Context, source *project.Queue, t *dms.GroupT
 	case err != nil || to == nil && d.ByName:
 		return d, err
 	case to == nil:
-		return d, dms.ErrNoTargetQueue
+		return d, domain.ErrNoTargetQueue
 	}
 	if err := t.CheckQueue(source.Queue, to.Queue); err != nil {
 		return d, err
@@ -214,7 +214,7 @@ func (s *session) announceRoutes(ctx context.Context, q *project.Queue, r *layou
 
 // drainTargets waits a limited time for a consumer group to deliver its backlog to its target queue or URL. If ref names no
 // group, it waits for all targets of the queue. It does not wait for a paused or failing target, and gives up at any error.
-func (s *session) drainTargets(ctx context.Context, ref dms.GroupRef) {
+func (s *session) drainTargets(ctx context.Context, ref domain.GroupRef) {
 	ctx, cancel := context.WithTimeout(ctx, s.b.drainFor)
 	defer cancel()
 	r, _, err := s.Records.Of(ctx, ref.Queue)
@@ -244,7 +244,7 @@ func (s *session) drainTargets(ctx context.Context, ref dms.GroupRef) {
 // ResumeDelivery ensures that a queue is delivering messages to its target queues and URLs. It reports whether delivery
 // has reached the sequence given in last. For an empty stream, last is 0 and the call only opens the project. Opening a
 // project resumes any work that its stored progress logs flag.
-func (b *Broker) ResumeDelivery(ctx context.Context, ref dms.QueueRef, last uint64) (caughtUp bool, err error) {
+func (b *Broker) ResumeDelivery(ctx context.Context, ref domain.QueueRef, last uint64) (caughtUp bool, err error) {
 	caughtUp = true
 	err = b.withRecord(ctx, ref, func(s *session, q *project.Queue, r *layout.Record) error {
 		if last == 0 || !home.NeedsCoordinator(q, r) {
@@ -264,7 +264,7 @@ func (b *Broker) ResumeDelivery(ctx context.Context, ref dms.QueueRef, last uint
 }
 
 // startOf returns the sequence at which a new group begins, or 0 if it begins at the oldest message.
-func (s *session) startOf(ctx context.Context, q *project.Queue, g dms.NewGroup) (uint64, error) {
+func (s *session) startOf(ctx context.Context, q *project.Queue, g domain.NewGroup) (uint64, error) {
 	switch {
 	case g.Position != nil:
 		return s.sequenceOf(ctx, q, *g.Position)

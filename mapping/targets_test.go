@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
@@ -19,7 +19,7 @@ func TestTargetReceivesMatchingMessagesWithoutPolls(t *testing.T) {
 	t.Parallel()
 	ps := pubSubOf(t, newProject(t), 2)
 	other := ps.start(1, 2)
-	source, to := ps.queue("source", dms.Normal), ps.queue("to", dms.Normal)
+	source, to := ps.queue("source", domain.Normal), ps.queue("to", domain.Normal)
 	send(t, ps.b, source, "eu-before")
 	r := targeting(to)
 	r.Filter = `body.startsWith("eu")`
@@ -34,7 +34,7 @@ func TestTargetReceivesMatchingMessagesWithoutPolls(t *testing.T) {
 	_, err := other.Receive(t.Context(), g, live(1, 0))
 	wantCode(t, err, errcode.BadParameters)
 
-	_, err = other.MoveGroup(t.Context(), g, dms.Position{To: dms.AtBegin}, false)
+	_, err = other.MoveGroup(t.Context(), g, domain.Position{To: domain.AtBegin}, false)
 	ps.check(err)
 	ps.wantStored(to, slices.Concat(series("eu", 40), series("eu", 40), []string{"eu-before"})...)
 }
@@ -42,22 +42,22 @@ func TestTargetReceivesMatchingMessagesWithoutPolls(t *testing.T) {
 func TestGroupFilterAppliesToConsumers(t *testing.T) {
 	t.Parallel()
 	ps := newPubSub(t)
-	source := ps.queue("source", dms.Normal)
-	g := ps.group(source, "g", dms.Routing{Filter: `body == "a"`})
+	source := ps.queue("source", domain.Normal)
+	g := ps.group(source, "g", domain.Routing{Filter: `body == "a"`})
 	round := func(want string) {
 		send(t, ps.b, source, "a", "b", want)
 		got := receiveExactly(t, ps.b, g, 2)
 		if !slices.Equal(bodies(got), []string{want, want}) {
 			t.Fatalf("received %q, want only %q", bodies(got), want)
 		}
-		acknowledge(t, ps.b, g, dms.Live, acks(got), 2)
+		acknowledge(t, ps.b, g, domain.Live, acks(got), 2)
 	}
 	testkit.Eventually(t, func() (string, bool) {
 		round("a")
 		consumer, _ := ps.b.MessagesRead()
 		return "the durable consumer was not used", consumer >= 3
 	})
-	ps.update(g, func(r *dms.Routing) { r.Filter = `body == "b"` })
+	ps.update(g, func(r *domain.Routing) { r.Filter = `body == "b"` })
 	round("b")
 	ps.restart()
 	round("b")
@@ -66,8 +66,8 @@ func TestGroupFilterAppliesToConsumers(t *testing.T) {
 func TestGroupFilterPassesAMessageThatExceedsItsCostLimit(t *testing.T) {
 	t.Parallel()
 	ps := newPubSub(t)
-	source := ps.queue("source", dms.Normal)
-	g := ps.group(source, "g", dms.Routing{Filter: `body.contains(body + "y")`})
+	source := ps.queue("source", domain.Normal)
+	g := ps.group(source, "g", domain.Routing{Filter: `body.contains(body + "y")`})
 	send(t, ps.b, source, "small", strings.Repeat("x", 100_000))
 	if got := receiveExactly(t, ps.b, g, 1); len(got[0].Payload) < 100_000 || ps.b.RoutingTotals().TooCostly == 0 {
 		t.Errorf("received %.20q with the totals %+v", bodies(got), ps.b.RoutingTotals())
@@ -77,12 +77,12 @@ func TestGroupFilterPassesAMessageThatExceedsItsCostLimit(t *testing.T) {
 func TestTargetGetsEqualDeduplicationIDsFromTwoTopics(t *testing.T) {
 	t.Parallel()
 	ps := newPubSub(t)
-	to := ps.queue("to", dms.FIFO)
+	to := ps.queue("to", domain.FIFO)
 	for _, name := range []string{"a.fifo", "b.fifo"} {
 		topic := ps.create(newTopic(name))
 		g := ps.group(topic, "g", subscribing("to", ""))
 		for range 2 {
-			_, err := ps.b.Send(t.Context(), topic, dms.Send{InOrder: true, Messages: []dms.Message{{Payload: payload(name), Once: "same"}}})
+			_, err := ps.b.Send(t.Context(), topic, domain.Send{InOrder: true, Messages: []domain.Message{{Payload: payload(name), Once: "same"}}})
 			ps.check(err)
 		}
 		ps.awaitSettled(g, 0)
@@ -93,7 +93,7 @@ func TestTargetGetsEqualDeduplicationIDsFromTwoTopics(t *testing.T) {
 func TestTopicWithoutSubscribersDropsMessages(t *testing.T) {
 	t.Parallel()
 	ps := newPubSub(t)
-	topic, to := ps.create(newTopic("t")), ps.queue("to", dms.Normal)
+	topic, to := ps.create(newTopic("t")), ps.queue("to", domain.Normal)
 	send(t, ps.b, topic, "unheard")
 	ps.awaitEmpty(topic)
 	g := ps.group(topic, "g", subscribing("to", ""))
@@ -109,10 +109,10 @@ func TestTargetCatchesUpBeforeAChange(t *testing.T) {
 	t.Parallel()
 	ps := newPubSub(t)
 	ps.b.drainFor = time.Hour
-	topic, to := ps.create(newTopic("t")), ps.queue("to", dms.Normal)
+	topic, to := ps.create(newTopic("t")), ps.queue("to", domain.Normal)
 	g := ps.group(topic, "g", subscribing("to", "a"))
 	ps.storeSilently(topic, "a1", "c1")
-	ps.update(g, func(r *dms.Routing) { r.Target.SNS["contains"] = "c" })
+	ps.update(g, func(r *domain.Routing) { r.Target.SNS["contains"] = "c" })
 	ps.storeSilently(topic, "a2", "c2")
 	ps.check(ps.b.DeleteGroup(t.Context(), g))
 	ps.group(topic, "last", subscribing("to", "a"))
@@ -125,12 +125,12 @@ func TestTargetCatchesUpBeforeAChange(t *testing.T) {
 func TestTargetIgnoresOutdatedRecords(t *testing.T) {
 	t.Parallel()
 	ps := newPubSub(t)
-	source, to := ps.queue("source", dms.Normal), ps.queue("to", dms.Normal)
+	source, to := ps.queue("source", domain.Normal), ps.queue("to", domain.Normal)
 	changed, deleted := ps.group(source, "changed", subscribing("to", "a")), ps.group(source, "deleted", targeting(to))
 	s, q := ps.open(source)
 	old, err := s.FreshRecord(t.Context(), q)
 	ps.check(err)
-	ps.update(changed, func(r *dms.Routing) { r.Target.SNS["contains"] = "c" })
+	ps.update(changed, func(r *domain.Routing) { r.Target.SNS["contains"] = "c" })
 	ps.check(ps.b.DeleteGroup(t.Context(), deleted))
 	h := s.HomeOf(source.Queue)
 	h.ApplyRoutes(old)
@@ -145,27 +145,27 @@ func TestTargetIgnoresOutdatedRecords(t *testing.T) {
 func TestTargetsRejectInvalidRouting(t *testing.T) {
 	t.Parallel()
 	ps := newPubSub(t)
-	a, b, topic := ps.queue("a", dms.Normal), ps.queue("b", dms.FIFO), ps.create(newTopic("t"))
+	a, b, topic := ps.queue("a", domain.Normal), ps.queue("b", domain.FIFO), ps.create(newTopic("t"))
 	g := ps.group(a, "g", targeting(b))
 	for want, c := range map[string]struct {
-		source dms.QueueRef
-		dms.Routing
+		source domain.QueueRef
+		domain.Routing
 	}{
 		"its own target":     {b, targeting(b)},
 		"a topic cannot":     {b, targeting(topic)},
 		"targets of its own": {b, targeting(a)},
-		"does not exist":     {b, targeting(dms.QueueRef{Queue: dms.NewQueueID()})},
+		"does not exist":     {b, targeting(domain.QueueRef{Queue: domain.NewQueueID()})},
 		"standard topic":     {topic, subscribing("b", "")},
-		"invalid filter":     {b, dms.Routing{Filter: "body =="}},
-		"bytes in total":     {topic, subscribing("x", strings.Repeat("x", dms.MaxRoutingBytes))},
+		"invalid filter":     {b, domain.Routing{Filter: "body =="}},
+		"bytes in total":     {topic, subscribing("x", strings.Repeat("x", domain.MaxRoutingBytes))},
 	} {
-		if _, err := ps.b.CreateGroupsAt(t.Context(), c.source, []dms.NewGroup{{Name: "x", Routing: c.Routing}}); !strings.Contains(fmt.Sprint(err), want) {
+		if _, err := ps.b.CreateGroupsAt(t.Context(), c.source, []domain.NewGroup{{Name: "x", Routing: c.Routing}}); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
-	_, err := ps.b.UpdateGroup(t.Context(), g, func(r *dms.Routing) error { r.Target = nil; return nil })
+	_, err := ps.b.UpdateGroup(t.Context(), g, func(r *domain.Routing) error { r.Target = nil; return nil })
 	wantCode(t, err, errcode.BadManageBody)
-	_, err = ps.b.UpdateQueue(t.Context(), topic, dms.QueueChange{Keep: new(dms.KeepRetained)})
+	_, err = ps.b.UpdateQueue(t.Context(), topic, domain.QueueChange{Keep: new(domain.KeepRetained)})
 	wantCode(t, err, errcode.BadManageBody)
 }
 
@@ -176,14 +176,14 @@ func TestTargetsAndTopicsHaveTheirOwnLimits(t *testing.T) {
 	ps := pubSubOf(t, p, 1)
 	ps.b.createsHibernated = func() bool { return true }
 	ps.create(newTopic("same"))
-	source := ps.queue("same", dms.Normal)
+	source := ps.queue("same", domain.Normal)
 	ps.create(newTopic(strings.Repeat("n", 256)))
-	_, err := ps.b.CreateQueue(t.Context(), p.ID, dms.NewQueue{Name: "second", Mode: dms.Normal})
+	_, err := ps.b.CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: "second", Mode: domain.Normal})
 	wantCode(t, err, errcode.QuotaExceeded)
 
-	var groups []dms.NewGroup
-	for _, name := range series("g", dms.MaxTargetGroups+1) {
-		groups = append(groups, dms.NewGroup{Name: name, Routing: subscribing("absent", "")})
+	var groups []domain.NewGroup
+	for _, name := range series("g", domain.MaxTargetGroups+1) {
+		groups = append(groups, domain.NewGroup{Name: name, Routing: subscribing("absent", "")})
 	}
 	_, err = ps.b.CreateGroupsAt(t.Context(), source, groups[1:])
 	ps.check(err)
@@ -192,7 +192,7 @@ func TestTargetsAndTopicsHaveTheirOwnLimits(t *testing.T) {
 	_, err = ps.b.MakeSQSGroup(t.Context(), source)
 	ps.check(err)
 
-	for _, name := range series("t", dms.MaxTopics-2) {
+	for _, name := range series("t", domain.MaxTopics-2) {
 		ps.create(newTopic(name))
 	}
 	_, err = ps.b.CreateQueue(t.Context(), p.ID, newTopic("extra"))
@@ -203,34 +203,34 @@ func TestTargetsNeedTheDataFormat(t *testing.T) {
 	t.Parallel()
 	ps := newPubSub(t)
 	ps.b.allowTargets = func(context.Context, tenancy.ProjectID) error { return &errcode.Error{Code: errcode.Unavailable} }
-	source := ps.queue("source", dms.Normal)
-	plain := ps.group(source, "plain", dms.Routing{})
+	source := ps.queue("source", domain.Normal)
+	plain := ps.group(source, "plain", domain.Routing{})
 	_, err := ps.b.CreateQueue(t.Context(), ps.p.ID, newTopic("t"))
 	wantCode(t, err, errcode.Unavailable)
-	_, err = ps.b.CreateGroupsAt(t.Context(), source, []dms.NewGroup{{Name: "g", Routing: subscribing("to", "")}})
+	_, err = ps.b.CreateGroupsAt(t.Context(), source, []domain.NewGroup{{Name: "g", Routing: subscribing("to", "")}})
 	wantCode(t, err, errcode.Unavailable)
-	_, err = ps.b.UpdateGroup(t.Context(), plain, func(r *dms.Routing) error { r.Filter = "true"; return nil })
+	_, err = ps.b.UpdateGroup(t.Context(), plain, func(r *domain.Routing) error { r.Filter = "true"; return nil })
 	wantCode(t, err, errcode.Unavailable)
-	_, err = ps.b.RestoreQueue(t.Context(), ps.p.ID, QueueBackup{Name: "topic:t", Config: layout.QueueConfig(dms.NewQueueID(), newTopic("t"), time.Now())})
+	_, err = ps.b.RestoreQueue(t.Context(), ps.p.ID, QueueBackup{Name: "topic:t", Config: layout.QueueConfig(domain.NewQueueID(), newTopic("t"), time.Now())})
 	wantCode(t, err, errcode.Unavailable)
 }
 
 func TestTargetsAllowHibernation(t *testing.T) {
 	t.Parallel()
 	ps := newPubSub(t)
-	topic, to := ps.create(newTopic("t")), ps.queue("to", dms.Normal)
+	topic, to := ps.create(newTopic("t")), ps.queue("to", domain.Normal)
 	ps.group(topic, "first", subscribing("to", "a"))
-	for _, ref := range []dms.QueueRef{topic, to} {
+	for _, ref := range []domain.QueueRef{topic, to} {
 		testkit.Eventually(t, func() (string, bool) {
 			asleep, err := ps.b.Sleep(t.Context(), ref, 0)
 			return fmt.Sprint("still active: ", err), asleep
 		})
 	}
 	g := ps.group(topic, "second", subscribing("to", ""))
-	ps.update(g, func(r *dms.Routing) { r.Target.SNS["contains"] = "c" })
+	ps.update(g, func(r *domain.Routing) { r.Target.SNS["contains"] = "c" })
 	ps.awaitSettled(g, 0)
 	ps.awaitCaughtUp(topic, 0)
-	for _, ref := range []dms.QueueRef{topic, to} {
+	for _, ref := range []domain.QueueRef{topic, to} {
 		s, q := ps.open(ref)
 		if r, err := s.FreshRecord(t.Context(), q); err != nil || !r.Stream.Asleep() {
 			t.Errorf("%s was resumed: %v", q.Name, err)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 )
@@ -19,9 +19,9 @@ func noError(t *testing.T, err error) {
 	}
 }
 
-func (f fixture) failForAnHour(t *testing.T, ds []dms.Delivery) {
+func (f fixture) failForAnHour(t *testing.T, ds []domain.Delivery) {
 	t.Helper()
-	acknowledge(t, f.b, f.group, dms.Live, []dms.Ack{{Handle: ds[0].Handle, Delay: time.Hour, Reason: "broken"}}, 0)
+	acknowledge(t, f.b, f.group, domain.Live, []domain.Ack{{Handle: ds[0].Handle, Delay: time.Hour, Reason: "broken"}}, 0)
 }
 
 // restart replaces the node, which leaves the queue without a coordinator.
@@ -31,27 +31,27 @@ func (f *fixture) restart(t *testing.T) {
 	f.b = newBroker(t, f.p, 0, 1)
 }
 
-func showActivity(q dms.QueueFigures, g dms.GroupFigures) string {
+func showActivity(q domain.QueueFigures, g domain.GroupFigures) string {
 	return fmt.Sprintf("ready %d, in flight %d, delayed %d+%d, blocked %d, busy %v", g.Ready(), g.Outstanding, g.Delayed, q.Scheduled, g.BlockedKeys, g.KeysBusy)
 }
 
 func TestTriageCountsDoNotOverlap(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{})
+	f := newFixture(t, domain.NewQueue{})
 	send(t, f.b, f.queue, "a1", "a2", "a3")
-	_, err := f.b.Send(t.Context(), f.queue, dms.Send{Messages: slices.Repeat([]dms.Message{{Payload: payload("later"), Delay: time.Hour}}, 4)})
+	_, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: slices.Repeat([]domain.Message{{Payload: payload("later"), Delay: time.Hour}}, 4)})
 	noError(t, err)
 	f.failForAnHour(t, f.expectNext(t, "a1"))
 	f.expectNext(t, "a2")
 	awaitStats(t, f, "ready 1, in flight 1, delayed 1+4, blocked 0, busy false", showActivity)
-	_, err = f.b.Purge(t.Context(), f.queue, dms.Purge{Source: dms.InDelay})
+	_, err = f.b.Purge(t.Context(), f.queue, domain.Purge{Source: domain.InDelay})
 	noError(t, err)
 	awaitStats(t, f, "ready 1, in flight 1, delayed 1+0, blocked 0, busy false", showActivity)
 }
 
 func TestTriageCountsTheDelayOfAFIFOQueue(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{Name: "q.fifo", Mode: dms.FIFO, SQS: map[string]string{dms.SQSDelay: "900"}})
+	f := newFixture(t, domain.NewQueue{Name: "q.fifo", Mode: domain.FIFO, SQS: map[string]string{domain.SQSDelay: "900"}})
 	f.sendWithKeys(t, "a1", "a2")
 	awaitStats(t, f, "ready 0, in flight 0, delayed 2+0, blocked 0, busy false", showActivity)
 	f.expectNext(t, "")
@@ -60,7 +60,7 @@ func TestTriageCountsTheDelayOfAFIFOQueue(t *testing.T) {
 
 func TestTriageFreesABlockedKey(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{Mode: dms.FIFO, MaxConsumeCount: 9})
+	f := newFixture(t, domain.NewQueue{Mode: domain.FIFO, MaxConsumeCount: 9})
 	blocked := func(behind uint64) {
 		t.Helper()
 		got, err := f.b.BlockedKeys(t.Context(), f.group)
@@ -93,22 +93,22 @@ func TestTriageFreesABlockedKey(t *testing.T) {
 
 func TestTriageSkipsExactlyOneMessage(t *testing.T) {
 	t.Parallel()
-	modes(t, func(t *testing.T, mode dms.Mode) {
-		a, b, queue, group := twoBrokers(t, dms.NewQueue{Mode: mode})
+	modes(t, func(t *testing.T, mode domain.Mode) {
+		a, b, queue, group := twoBrokers(t, domain.NewQueue{Mode: mode})
 		other := addGroup(t, a, queue, "other")
 		send(t, a, queue, "a", "b", "c")
 		noError(t, a.SkipMessage(t.Context(), group, 2)) // before the first poll
 		wantCode(t, b.SkipMessage(t.Context(), group, 2), errcode.MessageNotFound)
 		wantCode(t, b.SkipMessage(t.Context(), group, 4), errcode.MessageNotFound)
 		wantCode(t, b.DeadLetterMessage(t.Context(), group, 3, ""), errcode.BadManageBody)
-		held := receive(t, a, group, dms.Receive{Kind: dms.Live, Max: 2, Wait: time.Minute, AckWait: time.Hour})
+		held := receive(t, a, group, domain.Receive{Kind: domain.Live, Max: 2, Wait: time.Minute, AckWait: time.Hour})
 		noError(t, b.SkipMessage(t.Context(), group, 1))
-		acknowledge(t, a, group, dms.Live, acks(held, false), 0) // requeues the rest of the batch
+		acknowledge(t, a, group, domain.Live, acks(held, false), 0) // requeues the rest of the batch
 		noError(t, a.Close(t.Context()))
 		send(t, b, queue, "d")
 		for _, want := range []string{"c", "d"} {
 			got := receiveExactly(t, b, group, 1)
-			if acknowledge(t, b, group, dms.Live, acks(got), 1); bodies(got)[0] != want {
+			if acknowledge(t, b, group, domain.Live, acks(got), 1); bodies(got)[0] != want {
 				t.Errorf("received %v, want %s", bodies(got), want)
 			}
 		}
@@ -120,7 +120,7 @@ func TestTriageSkipsExactlyOneMessage(t *testing.T) {
 
 func TestTriageRepeatsAnInterruptedDeadLettering(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{MaxConsumeCount: 9})
+	f := newFixture(t, domain.NewQueue{MaxConsumeCount: 9})
 	send(t, f.b, f.queue, "a1")
 	s, _ := f.opened(t)
 	noError(t, s.Bury(t.Context(), layout.Letter{At: layout.GroupGeneration{GroupRef: f.group}, Seq: 1, Payload: payload("a1")}))
@@ -133,7 +133,7 @@ func TestTriageRepeatsAnInterruptedDeadLettering(t *testing.T) {
 
 func TestTriageCountsAndPurgesCausesBeyondOneBatch(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, dms.NewQueue{MaxConsumeCount: 1})
+	f := newFixture(t, domain.NewQueue{MaxConsumeCount: 1})
 	s, q := f.opened(t)
 	for i := range uint64(261) {
 		l := layout.Letter{At: layout.GroupGeneration{GroupRef: f.group}, Seq: i + 1, Payload: payload("a"), Reason: "font missing"}
@@ -142,7 +142,7 @@ func TestTriageCountsAndPurgesCausesBeyondOneBatch(t *testing.T) {
 		}
 		noError(t, s.Bury(t.Context(), l))
 	}
-	acknowledge(t, f.b, f.group, dms.Dead, acks(receive(t, f.b, f.group, dead(1, time.Minute))), 1)
+	acknowledge(t, f.b, f.group, domain.Dead, acks(receive(t, f.b, f.group, dead(1, time.Minute))), 1)
 	expect := func(limit int64, want string) {
 		t.Helper()
 		enginetest.Wait(t, func() string {
@@ -160,7 +160,7 @@ func TestTriageCountsAndPurgesCausesBeyondOneBatch(t *testing.T) {
 	}
 	expect(260, "true, 195 font missing, 65 customer <n> not found")
 	expect(3, "false, 3 font missing")
-	if n, err := f.b.Purge(t.Context(), f.queue, dms.Purge{Source: dms.InDead, Group: f.group.Group, Cause: "customer <n> not found"}); n != 65 || err != nil {
+	if n, err := f.b.Purge(t.Context(), f.queue, domain.Purge{Source: domain.InDead, Group: f.group.Group, Cause: "customer <n> not found"}); n != 65 || err != nil {
 		t.Errorf("purged %d, %v", n, err)
 	}
 	expect(260, "true, 195 font missing")

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/sample"
 	"dms/monitor/watch"
 
@@ -119,7 +119,7 @@ func (t *Telemetry) Watch(w Watched) error {
 		o.ObserveInt64(missing, int64(latest.Missing))
 		o.ObserveFloat64(took, latest.Took.Seconds())
 		o.ObserveFloat64(at, float64(latest.At.UnixMilli())/1000)
-		kept := make(map[dms.QueueID]time.Duration)
+		kept := make(map[domain.QueueID]time.Duration)
 		for _, p := range latest.Projects {
 			if p.Err != nil {
 				continue
@@ -127,7 +127,7 @@ func (t *Telemetry) Watch(w Watched) error {
 			topics := 0 // which have their own limit
 			for _, q := range p.Queues {
 				kept[q.Ref.Queue] = q.Retention
-				if (dms.NewQueue{Name: q.Name}).IsTopic() {
+				if (domain.NewQueue{Name: q.Name}).IsTopic() {
 					topics++
 				}
 			}

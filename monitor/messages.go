@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/sample"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
@@ -22,20 +22,20 @@ import (
 
 // Messages are the calls of the API that move messages.
 type Messages interface {
-	Send(context.Context, dms.QueueRef, dms.Send) ([]dms.Sent, error)
-	Receive(context.Context, dms.GroupRef, dms.Receive) (dms.Batch, error)
-	Acknowledge(context.Context, dms.GroupRef, dms.Kind, []dms.Ack) (settled int, err error)
-	AcknowledgeEach(context.Context, dms.GroupRef, dms.Kind, []dms.Ack) (refused []error, err error)
+	Send(context.Context, domain.QueueRef, domain.Send) ([]domain.Sent, error)
+	Receive(context.Context, domain.GroupRef, domain.Receive) (domain.Batch, error)
+	Acknowledge(context.Context, domain.GroupRef, domain.Kind, []domain.Ack) (settled int, err error)
+	AcknowledgeEach(context.Context, domain.GroupRef, domain.Kind, []domain.Ack) (refused []error, err error)
 }
 
 // settlementSource is Messages that report their own settlements, including those that do not pass through this interface.
 type settlementSource interface {
-	ObserveSettlements(func(context.Context, dms.Settlement))
+	ObserveSettlements(func(context.Context, domain.Settlement))
 }
 
 // nameSource is Messages that know the names of the queues and groups that they have just served. An unknown name is empty.
 type nameSource interface {
-	CachedNames(dms.GroupRef) (queue, group string)
+	CachedNames(domain.GroupRef) (queue, group string)
 }
 
 const system = "dms"
@@ -75,13 +75,13 @@ func (t *Telemetry) Measure(next Messages, traffic *sample.Traffic) (Messages, e
 	return m, nil
 }
 
-func (m *metered) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]dms.Sent, error) {
+func (m *metered) Send(ctx context.Context, ref domain.QueueRef, req domain.Send) ([]domain.Sent, error) {
 	begin := time.Now()
 	var span trace.Span
 	if m.traced {
 		ctx, span = m.tracer.Start(ctx, "send", trace.WithSpanKind(trace.SpanKindProducer))
 		if parent := traceparent(ctx); parent != "" {
-			messages := make([]dms.Message, len(req.Messages)) // those of the caller must not change
+			messages := make([]domain.Message, len(req.Messages)) // those of the caller must not change
 			for i, msg := range req.Messages {
 				msg.Trace = parent
 				messages[i] = msg
@@ -97,7 +97,7 @@ func (m *metered) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]d
 			bytes += len(req.Messages[i].Payload)
 		}
 	}
-	m.describe(span, "send", "send", dms.GroupRef{QueueRef: ref}, len(req.Messages))
+	m.describe(span, "send", "send", domain.GroupRef{QueueRef: ref}, len(req.Messages))
 	m.end(ctx, span, "send", "send", begin, err)
 	if stored > 0 {
 		m.sent.add(ref, "", stored, time.Now())
@@ -110,7 +110,7 @@ func (m *metered) Send(ctx context.Context, ref dms.QueueRef, req dms.Send) ([]d
 	return sent, err
 }
 
-func (m *metered) Receive(ctx context.Context, ref dms.GroupRef, req dms.Receive) (dms.Batch, error) {
+func (m *metered) Receive(ctx context.Context, ref domain.GroupRef, req domain.Receive) (domain.Batch, error) {
 	begin := time.Now()
 	batch, err := m.next.Receive(ctx, ref, req)
 	n := len(batch.Deliveries)
@@ -127,7 +127,7 @@ func (m *metered) Receive(ctx context.Context, ref dms.GroupRef, req dms.Receive
 	}
 	m.end(ctx, span, "receive", "receive", begin, err)
 	counts := sample.Counts{Polls: 1}
-	if n > 0 && req.Kind == dms.Live {
+	if n > 0 && req.Kind == domain.Live {
 		counts.Delivered = uint64(n)
 	}
 	if n > 0 {
@@ -137,8 +137,8 @@ func (m *metered) Receive(ctx context.Context, ref dms.GroupRef, req dms.Receive
 	return batch, err
 }
 
-func (m *metered) Acknowledge(ctx context.Context, ref dms.GroupRef, kind dms.Kind, acks []dms.Ack) (int, error) {
-	s := dms.Settlement{Group: ref, Kind: kind, Begin: time.Now()}
+func (m *metered) Acknowledge(ctx context.Context, ref domain.GroupRef, kind domain.Kind, acks []domain.Ack) (int, error) {
+	s := domain.Settlement{Group: ref, Kind: kind, Begin: time.Now()}
 	settled, err := m.next.Acknowledge(ctx, ref, kind, acks)
 	if !m.observed {
 		s.CountPrefix(acks, settled, err)
@@ -147,8 +147,8 @@ func (m *metered) Acknowledge(ctx context.Context, ref dms.GroupRef, kind dms.Ki
 	return settled, err
 }
 
-func (m *metered) AcknowledgeEach(ctx context.Context, ref dms.GroupRef, kind dms.Kind, acks []dms.Ack) ([]error, error) {
-	s := dms.Settlement{Group: ref, Kind: kind, Begin: time.Now()}
+func (m *metered) AcknowledgeEach(ctx context.Context, ref domain.GroupRef, kind domain.Kind, acks []domain.Ack) ([]error, error) {
+	s := domain.Settlement{Group: ref, Kind: kind, Begin: time.Now()}
 	rejected, err := m.next.AcknowledgeEach(ctx, ref, kind, acks)
 	if !m.observed {
 		s.CountEach(acks, rejected, err)
@@ -158,7 +158,7 @@ func (m *metered) AcknowledgeEach(ctx context.Context, ref dms.GroupRef, kind dm
 }
 
 // recordSettlement measures, traces and counts a finished request. Dead letters were counted when they were created.
-func (m *metered) recordSettlement(ctx context.Context, s dms.Settlement) {
+func (m *metered) recordSettlement(ctx context.Context, s domain.Settlement) {
 	if s.Forwarded {
 		counts := sample.Counts{Delivered: uint64(s.Entries), Settled: uint64(s.Settled), Failed: uint64(s.Failed)}
 		m.traffic.Add(sample.Place{Project: s.Group.Project, Queue: s.Group.Queue, Group: s.Group.Group}, counts, s.Begin)
@@ -171,14 +171,14 @@ func (m *metered) recordSettlement(ctx context.Context, s dms.Settlement) {
 	}
 	m.end(ctx, span, "ack", "settle", s.Begin, s.Err)
 	var counts sample.Counts
-	if s.Err == nil && s.Kind == dms.Live {
+	if s.Err == nil && s.Kind == domain.Live {
 		counts.Settled, counts.Failed = uint64(s.Settled), uint64(s.Failed)
 	}
 	m.count(s.Group, counts, s.Begin)
 }
 
 // count adds one request to the queue, and the counts to the group.
-func (m *metered) count(ref dms.GroupRef, c sample.Counts, now time.Time) {
+func (m *metered) count(ref domain.GroupRef, c sample.Counts, now time.Time) {
 	m.traffic.Add(sample.Place{Project: ref.Project, Queue: ref.Queue}, sample.Counts{Requests: 1}, now)
 	m.traffic.Add(sample.Place{Project: ref.Project, Queue: ref.Queue, Group: ref.Group}, c, now)
 }
@@ -219,7 +219,7 @@ func (s operationSeries) attributes() []attribute.KeyValue {
 
 // describe names a span, which may be nil, after its queue. It runs after the call, which loads the names. An ID stands in for
 // a name that is not known, such as that of a queue that does not exist.
-func (m *metered) describe(span trace.Span, operation, kind string, ref dms.GroupRef, messages int) {
+func (m *metered) describe(span trace.Span, operation, kind string, ref domain.GroupRef, messages int) {
 	if span == nil || !span.IsRecording() {
 		return
 	}
@@ -227,7 +227,7 @@ func (m *metered) describe(span trace.Span, operation, kind string, ref dms.Grou
 	if m.names != nil {
 		queue, group = m.names.CachedNames(ref)
 	}
-	queue, group = cmp.Or(strings.TrimPrefix(queue, dms.TopicPrefix), string(ref.Queue)), cmp.Or(group, string(ref.Group))
+	queue, group = cmp.Or(strings.TrimPrefix(queue, domain.TopicPrefix), string(ref.Queue)), cmp.Or(group, string(ref.Group))
 	attrs := append(queueAttributes(operation, ref.Project, queue, group), attribute.String("dms.queue.id", string(ref.Queue)),
 		attribute.String("messaging.operation.type", kind), attribute.Int("messaging.batch.message_count", messages))
 	if ref.Group != "" {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/panics"
 
@@ -40,7 +40,7 @@ type Node struct {
 	Unreadable      []string // names of the records that the node cannot read
 	// Queue messages that the coordinators on this node have read, by path.
 	ReadByConsumer, ReadDirectly int64
-	Routing                      dms.RoutingTotals
+	Routing                      domain.RoutingTotals
 	// Tokens of identity providers that were remembered, and those that were verified.
 	TokensRecalled, TokensVerified int64
 	OlderKeys                      map[string]bool // by the id of a replaced sealing key: whether it is still needed

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/sample"
 	"dms/tenancy"
 
@@ -35,7 +35,7 @@ func newQueueSeries(operation string, limit int) *queueSeries {
 	return &queueSeries{operation: operation, limit: limit - 1, series: make(map[sample.Place]*series)}
 }
 
-func (q *queueSeries) add(ref dms.QueueRef, group dms.GroupID, n int, now time.Time) {
+func (q *queueSeries) add(ref domain.QueueRef, group domain.GroupID, n int, now time.Time) {
 	place := sample.Place{Project: ref.Project, Queue: ref.Queue, Group: group}
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor"
 	"dms/monitor/sample"
 	"dms/tenancy"
@@ -35,8 +35,8 @@ func TestSeriesEndWithTheirQueueOrGroup(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				_, _ = measured.Send(t.Context(), aQueue(), dms.Send{Messages: make([]dms.Message, 1)})
-				_, _ = measured.Receive(t.Context(), aGroup(), dms.Receive{})
+				_, _ = measured.Send(t.Context(), aQueue(), domain.Send{Messages: make([]domain.Message, 1)})
+				_, _ = measured.Receive(t.Context(), aGroup(), domain.Receive{})
 				time.Sleep(time.Minute)
 				tel.DropDeletedSeries(10*time.Second, func(tenancy.ProjectID) (sample.Frame, bool) {
 					return sample.Frame{At: time.Now().Add(-c.age), Rows: c.rows}, !c.unknown
@@ -61,8 +61,8 @@ func TestADeletedQueueFreesItsSeriesForAnother(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		send := func(queue dms.QueueID) {
-			_, _ = measured.Send(t.Context(), dms.QueueRef{Project: project, Queue: queue}, dms.Send{Messages: make([]dms.Message, 1)})
+		send := func(queue domain.QueueID) {
+			_, _ = measured.Send(t.Context(), domain.QueueRef{Project: project, Queue: queue}, domain.Send{Messages: make([]domain.Message, 1)})
 		}
 		send("first")
 		send("second")

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor"
 	"dms/monitor/sample"
 	"dms/tenancy"
@@ -68,8 +68,8 @@ func scrapeEverything(t *testing.T) string {
 	probes.Synced(ctx, time.Second)
 	probes.Committed(ctx, time.Second)
 	for _, messages.err = range []error{nil, &errcode.Error{Code: errcode.Unavailable}} {
-		_, _ = measured.Send(ctx, aQueue(), dms.Send{Messages: make([]dms.Message, 2)})
-		_, _ = measured.Receive(ctx, aGroup(), dms.Receive{})
+		_, _ = measured.Send(ctx, aQueue(), domain.Send{Messages: make([]domain.Message, 2)})
+		_, _ = measured.Receive(ctx, aGroup(), domain.Receive{})
 	}
 	return scrape(t, tel)
 }

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor"
 	"dms/monitor/sample"
 	"dms/monitor/watch"
@@ -24,39 +24,39 @@ import (
 
 const (
 	project = tenancy.ProjectID("0123456789abcdef0123456789abcdef")
-	queueID = dms.QueueID("9bf46390-38a2-462d-b392-4d5b2d519c55")
-	groupID = dms.GroupID("g-5ec247fd-d4a2-4d4f-9876-e4ff3280c461")
+	queueID = domain.QueueID("9bf46390-38a2-462d-b392-4d5b2d519c55")
+	groupID = domain.GroupID("g-5ec247fd-d4a2-4d4f-9876-e4ff3280c461")
 )
 
-func aQueue() dms.QueueRef { return dms.QueueRef{Project: project, Queue: queueID} }
-func aGroup() dms.GroupRef { return dms.GroupRef{QueueRef: aQueue(), Group: groupID} }
+func aQueue() domain.QueueRef { return domain.QueueRef{Project: project, Queue: queueID} }
+func aGroup() domain.GroupRef { return domain.GroupRef{QueueRef: aQueue(), Group: groupID} }
 
 // moved is Messages that answer what a test wants.
 type moved struct {
 	err        error
 	deliveries int
 	settled    int
-	sent       dms.Send
+	sent       domain.Send
 }
 
-func (m *moved) Send(_ context.Context, _ dms.QueueRef, s dms.Send) ([]dms.Sent, error) {
+func (m *moved) Send(_ context.Context, _ domain.QueueRef, s domain.Send) ([]domain.Sent, error) {
 	m.sent = s
-	all := make([]dms.Sent, len(s.Messages))
+	all := make([]domain.Sent, len(s.Messages))
 	if len(all) > 1 {
 		all[1].Err = &errcode.Error{Code: errcode.MessageTooBig}
 	}
 	return all, m.err
 }
 
-func (m *moved) Receive(context.Context, dms.GroupRef, dms.Receive) (dms.Batch, error) {
-	return dms.Batch{Deliveries: make([]dms.Delivery, m.deliveries)}, m.err
+func (m *moved) Receive(context.Context, domain.GroupRef, domain.Receive) (domain.Batch, error) {
+	return domain.Batch{Deliveries: make([]domain.Delivery, m.deliveries)}, m.err
 }
 
-func (m *moved) Acknowledge(context.Context, dms.GroupRef, dms.Kind, []dms.Ack) (int, error) {
+func (m *moved) Acknowledge(context.Context, domain.GroupRef, domain.Kind, []domain.Ack) (int, error) {
 	return m.settled, m.err
 }
 
-func (m *moved) AcknowledgeEach(context.Context, dms.GroupRef, dms.Kind, []dms.Ack) ([]error, error) {
+func (m *moved) AcknowledgeEach(context.Context, domain.GroupRef, domain.Kind, []domain.Ack) ([]error, error) {
 	return []error{nil, nil, errcode.Errorf(errcode.HandleInvalid, "it has expired")}, m.err
 }
 
@@ -69,22 +69,22 @@ func TestWhatPassesIsMeasuredAndCounted(t *testing.T) {
 		t.Fatal(err)
 	}
 	ctx := t.Context()
-	if _, err := measured.Send(ctx, aQueue(), dms.Send{Messages: []dms.Message{{Payload: make([]byte, 100)}, {Payload: make([]byte, 50)}}}); err != nil {
+	if _, err := measured.Send(ctx, aQueue(), domain.Send{Messages: []domain.Message{{Payload: make([]byte, 100)}, {Payload: make([]byte, 50)}}}); err != nil {
 		t.Fatal(err)
 	}
-	for _, kind := range []dms.Kind{dms.Live, dms.Dead} {
-		if _, err := measured.Receive(ctx, aGroup(), dms.Receive{Kind: kind}); err != nil {
+	for _, kind := range []domain.Kind{domain.Live, domain.Dead} {
+		if _, err := measured.Receive(ctx, aGroup(), domain.Receive{Kind: kind}); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := measured.Acknowledge(ctx, aGroup(), kind, []dms.Ack{{Success: true}, {}, {}}); err != nil {
+		if _, err := measured.Acknowledge(ctx, aGroup(), kind, []domain.Ack{{Success: true}, {}, {}}); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := measured.AcknowledgeEach(ctx, aGroup(), kind, []dms.Ack{{}, {Success: true}, {}}); err != nil {
+		if _, err := measured.AcknowledgeEach(ctx, aGroup(), kind, []domain.Ack{{}, {Success: true}, {}}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	m.err = errcode.Errorf(errcode.QueueNotFound, "it is gone")
-	if _, err := measured.Send(ctx, aQueue(), dms.Send{Messages: make([]dms.Message, 1)}); !errors.Is(err, m.err) {
+	if _, err := measured.Send(ctx, aQueue(), domain.Send{Messages: make([]domain.Message, 1)}); !errors.Is(err, m.err) {
 		t.Errorf("the error is %v", err)
 	}
 	text := scrape(t, tel)
@@ -99,7 +99,7 @@ func TestWhatPassesIsMeasuredAndCounted(t *testing.T) {
 			t.Errorf("%s is %s, want%s", parts, l, want)
 		}
 	}
-	got := make(map[dms.GroupID]sample.Counts)
+	got := make(map[domain.GroupID]sample.Counts)
 	for _, c := range traffic.Counted(time.Now()) {
 		got[c.Group] = c.Counts
 	}
@@ -140,10 +140,10 @@ func watching(groups int) *seen {
 			v[p] = int64(i)
 		}
 		v[sample.TimeToDrain] = sample.Missing
-		f.Rows = append(f.Rows, sample.Row{Key: sample.Key{Queue: queueID, Group: dms.NewGroupID()}, QueueName: "orders", GroupName: "billing", Values: v})
+		f.Rows = append(f.Rows, sample.Row{Key: sample.Key{Queue: queueID, Group: domain.NewGroupID()}, QueueName: "orders", GroupName: "billing", Values: v})
 	}
 	f.Rows = append(f.Rows, sample.Row{Key: sample.Key{Queue: queueID}, QueueName: "orders", Values: make([]int64, len(sample.Metrics(sample.Queue)))})
-	queues := []dms.QueueFigures{{Ref: dms.QueueRef{Project: project, Queue: queueID}, Retention: 336 * time.Hour}}
+	queues := []domain.QueueFigures{{Ref: domain.QueueRef{Project: project, Queue: queueID}, Retention: 336 * time.Hour}}
 	return &seen{&watch.Latest{
 		At: f.At, Frames: []sample.Frame{f}, Took: 1500 * time.Millisecond, Missing: 1,
 		Projects: []watch.Project{{Project: tenancy.Project{ID: project, Limits: tenancy.DefaultLimits()}, Queues: queues, Used: 77}, {Project: tenancy.Project{ID: "unknown"}, Err: errors.New("x")}},
@@ -199,7 +199,7 @@ func TestTheNumberOfSeriesIsBounded(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 30 {
-		if _, err := measured.Send(t.Context(), dms.QueueRef{Project: project, Queue: dms.NewQueueID()}, dms.Send{Messages: make([]dms.Message, 1)}); err != nil {
+		if _, err := measured.Send(t.Context(), domain.QueueRef{Project: project, Queue: domain.NewQueueID()}, domain.Send{Messages: make([]domain.Message, 1)}); err != nil {
 			t.Fatal(err)
 		}
 	}

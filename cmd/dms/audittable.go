@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"dms/facade/client"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/audit"
 )
 
@@ -53,7 +53,7 @@ func (n *auditNames) name(path, field, id string) string {
 
 func (n *auditNames) queue(id string) string {
 	name := n.name("/queues", "queues", id)
-	if topic, ok := strings.CutPrefix(name, dms.TopicPrefix); ok {
+	if topic, ok := strings.CutPrefix(name, domain.TopicPrefix); ok {
 		return "topic " + topic
 	}
 	return "queue " + name

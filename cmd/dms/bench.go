@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/facade/client"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/spf13/cobra"
@@ -73,7 +73,7 @@ func (o benchOptions) validate() error {
 		name            string
 		value, min, max int
 	}{
-		{"size", o.Size, minBenchSize, maxBenchSize}, {"rate", o.Rate, 0, maxBenchRate}, {"batch", o.Batch, 1, dms.MaxBulkSend},
+		{"size", o.Size, minBenchSize, maxBenchSize}, {"rate", o.Rate, 0, maxBenchRate}, {"batch", o.Batch, 1, domain.MaxBulkSend},
 		{"producers", o.Producers, 1, maxBenchClients}, {"consumers", o.Consumers, 1, maxBenchClients},
 	} {
 		if f.value < f.min || f.value > f.max {

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"dms/facade/client"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -99,7 +99,7 @@ func (l *load) produce(ctx context.Context) {
 	rand.Read(random)
 	padding := base64.RawStdEncoding.EncodeToString(random)
 	batch, send := make([]client.Message, l.Batch), l.client.Send
-	if l.Batch > dms.MaxBatch || l.bytesOf(int64(l.Batch)) > dms.MaxMessageSize {
+	if l.Batch > domain.MaxBatch || l.bytesOf(int64(l.Batch)) > domain.MaxMessageSize {
 		send = l.client.SendBulk
 	}
 	for {
@@ -151,8 +151,8 @@ func (l *load) nextBatch(ctx context.Context) (due time.Duration, ok bool) {
 }
 
 func (l *load) consume(ctx context.Context) {
-	request, receive := client.Consume{Max: min(l.Batch, dms.MaxBulkReceive), Wait: 3 * time.Second}, l.client.Consume
-	if request.Max > dms.MaxBatch {
+	request, receive := client.Consume{Max: min(l.Batch, domain.MaxBulkReceive), Wait: 3 * time.Second}, l.client.Consume
+	if request.Max > domain.MaxBatch {
 		receive = l.client.ConsumeBulk
 	}
 	for ctx.Err() == nil {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dms/facade/client"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 
 	"github.com/spf13/cobra"
 )
@@ -56,7 +56,7 @@ func newConsume() *cobra.Command {
 visibility timeout unless they are acknowledged, with --ack or "dms message ack".
 JSON and YAML output also has the attributes, tags and receipt handle ("handler").`
 	f := cmd.Flags()
-	f.IntVar(&c.limit, "max", dms.MaxBatch, "maximum number of messages; above 10, poll until none arrive")
+	f.IntVar(&c.limit, "max", domain.MaxBatch, "maximum number of messages; above 10, poll until none arrive")
 	f.DurationVar(&c.request.Wait, "wait", 3*time.Second, "long-poll timeout, 1s to 60s")
 	f.DurationVar(&c.request.AckWait, "ack-wait", 0, "visibility timeout; 0 uses the service's default")
 	f.StringSliceVar(&c.request.Labels, "tag", nil, "the group's tag filter; repeatable")
@@ -70,8 +70,8 @@ JSON and YAML output also has the attributes, tags and receipt handle ("handler"
 
 func (c *consumer) consume(ctx context.Context, queue, group string) error {
 	for {
-		if c.request.Max = dms.MaxBatch; !c.follow {
-			c.request.Max = min(dms.MaxBatch, c.limit-c.printed)
+		if c.request.Max = domain.MaxBatch; !c.follow {
+			c.request.Max = min(domain.MaxBatch, c.limit-c.printed)
 		}
 		batch, err := c.Consume(ctx, queue, group, c.request)
 		if err != nil {
@@ -89,7 +89,7 @@ func (c *consumer) consume(ctx context.Context, queue, group string) error {
 				return fmt.Errorf("printed messages may be redelivered: %w", err)
 			}
 		}
-		if !c.follow && (len(batch) == 0 || c.printed >= c.limit || c.limit <= dms.MaxBatch) {
+		if !c.follow && (len(batch) == 0 || c.printed >= c.limit || c.limit <= domain.MaxBatch) {
 			return nil
 		}
 	}

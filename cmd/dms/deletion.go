@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"dms/facade/client"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // deletion describes an object that a command deletes, for the prompt and the output.
@@ -55,7 +55,7 @@ func (s *session) delete(path string, d *deletion) error {
 
 // queueLabel names a queue or a topic.
 func queueLabel(name string) string {
-	if topic, ok := strings.CutPrefix(name, dms.TopicPrefix); ok {
+	if topic, ok := strings.CutPrefix(name, domain.TopicPrefix); ok {
 		return fmt.Sprintf("topic %q", topic)
 	}
 	return fmt.Sprintf("queue %q", name)

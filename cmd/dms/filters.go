@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"dms/facade/client"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 
 	"github.com/spf13/cobra"
 )
@@ -93,7 +93,7 @@ func (f *matchFlags) run(s *session, args []string) (err error) {
 
 // findMessage resolves --id. Unlike a filter test, a lookup can search the whole queue.
 func (f *matchFlags) findMessage(s *session, queue string) error {
-	id, err := dms.ParseMessageID(strings.ToLower(f.id))
+	id, err := domain.ParseMessageID(strings.ToLower(f.id))
 	if err != nil {
 		return usage("--id must be the ID that a send returned")
 	}
@@ -113,7 +113,7 @@ func (s *session) showFilterTest(queue string, test client.FilterTest) error {
 	if result.Result == "error" {
 		line += " (a group would receive the message)"
 	} else if result.Unconfirmed {
-		line = outcomeWord(dms.OutcomeSkipped)
+		line = outcomeWord(domain.OutcomeSkipped)
 	}
 	return s.show(result, [][]string{{strings.TrimSuffix(line+": "+result.Reason, ": ")}})
 }

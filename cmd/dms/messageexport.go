@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/facade/client"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 
 	"github.com/spf13/cobra"
 )
@@ -95,7 +95,7 @@ func (e *messageExport) browse(ctx context.Context, queue string, from source, g
 			}
 			out := client.Message{Body: m.Body, Attributes: anyValues(m.Attributes), Labels: m.Labels, GroupKey: m.GroupKey}
 			if from.delayed && m.Due != nil {
-				out.Delay = min(max(time.Until(*m.Due), 0), dms.MaxDelay)
+				out.Delay = min(max(time.Until(*m.Due), 0), domain.MaxDelay)
 			}
 			if err := e.write(m.ID, m.Sent, out); err != nil {
 				return err

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"dms/facade/client"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/spf13/cobra"
@@ -41,8 +41,8 @@ func newMessageImport() *cobra.Command {
 			defer f.Close() //nolint:errcheck // read only
 			in = f
 		}
-		const envelope = 2 * dms.MaxBulkSend // commas and the enclosing object
-		b := sender{maxCount: dms.MaxBulkSend, maxSize: dms.MaxBulkBytes - envelope}
+		const envelope = 2 * domain.MaxBulkSend // commas and the enclosing object
+		b := sender{maxCount: domain.MaxBulkSend, maxSize: domain.MaxBulkBytes - envelope}
 		b.parse = func(text string) (client.Message, error) {
 			m, err := parseMessage(text)
 			m.GroupKey = cmp.Or(m.GroupKey, groupKey)
@@ -80,7 +80,7 @@ import and names the line to resume from.`
 // exceedsBulkLimit reports whether a message may be too large for a bulk send, which earlier versions of the service also accept.
 func exceedsBulkLimit(m client.Message) bool {
 	text, _ := m.MarshalJSON() // the sender has checked it
-	return len(text) > dms.MaxMessageSize
+	return len(text) > domain.MaxMessageSize
 }
 
 // retryTransient repeats a request after 429, 5xx and network errors. If an attempt had an unknown outcome, the error is

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"dms/facade/client"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 
 	"github.com/spf13/cobra"
 )
@@ -20,7 +20,7 @@ func newShowMessage() *cobra.Command {
 	var raw bool
 	cmd := call("show QUEUE MESSAGE", "Show a message and its outcome in each group", func(s *session, args []string) error {
 		sequence, notNumber := strconv.ParseUint(args[1], 10, 64)
-		id, notID := dms.ParseMessageID(strings.ToLower(args[1]))
+		id, notID := domain.ParseMessageID(strings.ToLower(args[1]))
 		if notNumber != nil && notID != nil {
 			return usage(`MESSAGE must be a message ID, or a sequence number from "dms message list"`)
 		}
@@ -75,7 +75,7 @@ func (s *session) locate(queue, id string, query url.Values) (found explained, r
 
 // missing returns an error if the lookup has not found the message.
 func (found explained) missing(id string) error {
-	if found.Status != string(dms.PresenceUnknown) {
+	if found.Status != string(domain.PresenceUnknown) {
 		return nil
 	}
 	return fmt.Errorf("message %s was not found: it has expired, was consumed or purged, or was sent to another queue", id)

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"dms/facade/client"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // explained is the response to a lookup by ID or by sequence, with reasons.
@@ -36,7 +36,7 @@ func (s *session) showMessageTable(q client.Queue, found explained) error {
 		return err
 	}
 	table := [][]string{{}, {"GROUP", "OUTCOME", "DETAILS"}}
-	if strings.HasPrefix(q.Name, dms.TopicPrefix) {
+	if strings.HasPrefix(q.Name, domain.TopicPrefix) {
 		table[1][0] = "SUBSCRIPTION"
 	}
 	for _, h := range found.Groups {
@@ -45,7 +45,7 @@ func (s *session) showMessageTable(q client.Queue, found explained) error {
 			name = groupLabel(groups[i], groups)
 		}
 		outcome := progressWord(h.Outcome, h.State)
-		if found.Status == string(dms.PresenceDelayed) {
+		if found.Status == string(domain.PresenceDelayed) {
 			outcome = "delayed"
 		}
 		table = append(table, []string{name, outcome, cmp.Or(h.details(), "-")})
@@ -80,7 +80,7 @@ func messageRows(found client.Location) (rows [][]string) {
 	switch {
 	case found.Message != nil:
 		add("Body", abridged(bodyOf(m.Body), "--raw"))
-	case found.Status == string(dms.PresenceGone):
+	case found.Status == string(domain.PresenceGone):
 		add("Body", `(no longer stored, or needs the "inspect" permission)`)
 	default:
 		add("Body", `(needs the "inspect" permission)`)

@@ -4,21 +4,21 @@ import (
 	"errors"
 
 	"dms/facade/client"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 
 	"github.com/spf13/cobra"
 )
 
 // outcomeWord returns the word that people read for an outcome of the API.
-func outcomeWord(o dms.Outcome) string {
+func outcomeWord(o domain.Outcome) string {
 	switch o {
-	case dms.OutcomeAcknowledged:
+	case domain.OutcomeAcknowledged:
 		return "delivered"
-	case dms.OutcomeFiltered:
+	case domain.OutcomeFiltered:
 		return "filtered out"
-	case dms.OutcomeDeadLettered:
+	case domain.OutcomeDeadLettered:
 		return "dead-lettered"
-	case dms.OutcomeSettled, "":
+	case domain.OutcomeSettled, "":
 		return "unknown"
 	}
 	return string(o)
@@ -27,9 +27,9 @@ func outcomeWord(o dms.Outcome) string {
 // progressWord returns a message's outcome or, while it is in the backlog, whether it is ready or in flight.
 func progressWord(outcome, state string) string {
 	switch {
-	case dms.Outcome(outcome) != dms.OutcomePending:
-		return outcomeWord(dms.Outcome(outcome))
-	case dms.State(state) == dms.Leased, dms.State(state) == dms.Delivered:
+	case domain.Outcome(outcome) != domain.OutcomePending:
+		return outcomeWord(domain.Outcome(outcome))
+	case domain.State(state) == domain.Leased, domain.State(state) == domain.Delivered:
 		return "in flight"
 	}
 	return "ready"

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"dms/facade/client"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 
 	"github.com/spf13/cobra"
 )
@@ -21,7 +21,7 @@ func newPublish() *cobra.Command {
 			return err
 		case m.Body == "":
 			return usage("BODY must not be empty")
-		case t.Mode == string(dms.FIFO) && m.GroupKey == "":
+		case t.Mode == string(domain.FIFO) && m.GroupKey == "":
 			return usage("a FIFO topic requires --group-key")
 		case plain(subject) != subject:
 			return usage("--subject must be printable text")

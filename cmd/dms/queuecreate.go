@@ -10,7 +10,7 @@ import (
 
 	"dms/facade/client"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 
 	"github.com/spf13/cobra"
 )
@@ -71,8 +71,8 @@ func (o *createQueueFlags) createREST(s *session) (id string, rest client.QueueC
 		}
 	}
 	rest.Retention = ifChanged(s, "retention", o.retention)
-	if rest.Retention != nil && (o.retention < time.Hour || o.retention > dms.MaxRetention || o.retention%time.Hour != 0) {
-		return "", rest, usage("--retention must be whole hours from 1h to " + durationText(dms.MaxRetention))
+	if rest.Retention != nil && (o.retention < time.Hour || o.retention > domain.MaxRetention || o.retention%time.Hour != 0) {
+		return "", rest, usage("--retention must be whole hours from 1h to " + durationText(domain.MaxRetention))
 	}
 	id, err = s.CreateQueue(s.cmd.Context(), o.NewQueue)
 	return id, rest, err

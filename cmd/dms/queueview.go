@@ -11,7 +11,7 @@ import (
 
 	"dms/facade/client"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // queueDetails is a queue or topic with its SQS and SNS settings.
@@ -39,9 +39,9 @@ func (s *session) showQueue(id string) error {
 }
 
 func (q queueDetails) describe() (v view) {
-	name, isTopic := strings.CutPrefix(q.Name, dms.TopicPrefix)
+	name, isTopic := strings.CutPrefix(q.Name, domain.TopicPrefix)
 	kind := "standard"
-	if q.Mode == string(dms.FIFO) {
+	if q.Mode == string(domain.FIFO) {
 		kind = "FIFO"
 	}
 	size := byteSize(q.MaxSize)

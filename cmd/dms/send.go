@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"dms/facade/client"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 
 	"github.com/spf13/cobra"
 )
@@ -42,7 +42,7 @@ func newSend() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		b.maxCount, b.maxSize, b.parse = dms.MaxBatch, dms.MaxMessageSize, b.parseBody
+		b.maxCount, b.maxSize, b.parse = domain.MaxBatch, domain.MaxMessageSize, b.parseBody
 		b.send = func(ctx context.Context, batch []client.Message) ([]client.Sent, error) {
 			return s.Send(context.WithoutCancel(ctx), q.ID, batch...)
 		}
@@ -221,7 +221,7 @@ func (b *sender) flush(ctx context.Context) error {
 			failures = append(failures, origins[i]+": "+r.Error)
 		}
 	}
-	if len(failures) == len(batch) && len(batch) > dms.MaxBatch {
+	if len(failures) == len(batch) && len(batch) > domain.MaxBatch {
 		failures = []string{"all from " + failures[0]}
 	}
 	if len(failures) > 0 {

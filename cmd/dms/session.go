@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"dms/facade/client"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 
 	"github.com/spf13/cobra"
 )
@@ -113,7 +113,7 @@ func (s *session) queue(name string) (client.Queue, error) {
 	if q, ok := byIDOrName(queues, name, func(q client.Queue) (string, string) { return q.ID, q.Name }); ok {
 		return q, nil
 	}
-	if topic := dms.TopicPrefix + name; slices.ContainsFunc(queues, func(q client.Queue) bool { return q.Name == topic }) {
+	if topic := domain.TopicPrefix + name; slices.ContainsFunc(queues, func(q client.Queue) bool { return q.Name == topic }) {
 		return client.Queue{}, fmt.Errorf("queue %q not found; for the topic, write %q", name, topic)
 	}
 	return client.Queue{}, fmt.Errorf("queue %q not found", name)

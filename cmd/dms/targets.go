@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"dms/facade/client"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 
 	"github.com/spf13/cobra"
 )
@@ -100,7 +100,7 @@ func (s *session) warnOfConcurrency(queue, group string, maxInFlight int) {
 	}
 	if e := g.Target.Effective.MaxInFlight; e.Source == "target" && maxInFlight > 0 {
 		s.cmd.PrintErrf("warning: the target's deprecated concurrency of %.0f is lower and still applies; lift it with --concurrency %d\n",
-			e.Value, dms.MaxTargetConcurrency)
+			e.Value, domain.MaxTargetConcurrency)
 	}
 }
 

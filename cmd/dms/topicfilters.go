@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"dms/facade/client"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 
 	"github.com/spf13/cobra"
 )
@@ -108,11 +108,11 @@ func (s *session) testSubscriptions(topic client.Queue, m *client.Message) error
 				return err
 			}
 		}
-		outcome, reason := dms.OutcomeFiltered, result.Reason
+		outcome, reason := domain.OutcomeFiltered, result.Reason
 		if result.Delivered {
-			outcome = dms.OutcomeDelivered
+			outcome = domain.OutcomeDelivered
 		} else if isUnconfirmed(g) {
-			outcome = dms.OutcomeSkipped
+			outcome = domain.OutcomeSkipped
 		}
 		if result.Result == "error" {
 			reason = strings.TrimSuffix("the filter failed: "+reason, ": ")

@@ -9,7 +9,7 @@ import (
 
 	"dms/facade/client"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 
 	"github.com/spf13/cobra"
 )
@@ -30,7 +30,7 @@ func newTopic() *cobra.Command {
 		return s.showQueue(t.ID)
 	}), "dms topic show events")
 	remove := call("delete TOPIC", "Delete a topic with its subscriptions", onTopic(func(s *session, t client.Queue, _ []string) error {
-		t.Name = dms.TopicPrefix + t.Name
+		t.Name = domain.TopicPrefix + t.Name
 		return s.deleteQueue(t)
 	}), "dms topic delete events")
 	destructive(remove)
@@ -92,7 +92,7 @@ func (s *session) topics() ([]client.Queue, error) {
 	queues, err := s.Queues(s.cmd.Context())
 	topics := []client.Queue{}
 	for _, q := range queues {
-		if name, ok := strings.CutPrefix(q.Name, dms.TopicPrefix); ok {
+		if name, ok := strings.CutPrefix(q.Name, domain.TopicPrefix); ok {
 			q.Name = name
 			topics = append(topics, q)
 		}
@@ -106,7 +106,7 @@ func (s *session) topic(name string) (client.Queue, error) {
 	if err != nil {
 		return client.Queue{}, err
 	}
-	if t, ok := byIDOrName(topics, strings.TrimPrefix(name, dms.TopicPrefix), func(t client.Queue) (string, string) { return t.ID, t.Name }); ok {
+	if t, ok := byIDOrName(topics, strings.TrimPrefix(name, domain.TopicPrefix), func(t client.Queue) (string, string) { return t.ID, t.Name }); ok {
 		return t, nil
 	}
 	return client.Queue{}, fmt.Errorf("topic %q not found", name)

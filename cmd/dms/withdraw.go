@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"dms/facade/client"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 
 	"github.com/spf13/cobra"
 )
@@ -70,7 +70,7 @@ func (s *session) identify(queue, message string) (client.Peeked, error) {
 		}
 		return h.Message, err
 	}
-	id, err := dms.ParseMessageID(strings.ToLower(message))
+	id, err := domain.ParseMessageID(strings.ToLower(message))
 	if err != nil {
 		return client.Peeked{}, usage(messageArgument)
 	}
@@ -79,7 +79,7 @@ func (s *session) identify(queue, message string) (client.Peeked, error) {
 	switch {
 	case err != nil:
 		return m, err
-	case found.Status == string(dms.PresenceDelayed):
+	case found.Status == string(domain.PresenceDelayed):
 		return m, fmt.Errorf("message %s is delayed, and enters the backlog only when it is due", id)
 	case found.Sequence == 0:
 		return m, fmt.Errorf("message %s is not in the queue", id)

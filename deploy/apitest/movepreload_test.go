@@ -20,7 +20,7 @@ import (
 	"dms/deploy/backup"
 	"dms/deploy/deploytest"
 	"dms/mapping"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -71,9 +71,9 @@ func (f freezeTest) contents(queue string) (all []string) {
 // uploads records the uploads of a move, as "preload", "continue", "discard" or "whole" for each queue.
 type uploads struct {
 	mu      sync.Mutex
-	byQueue map[dms.QueueID][]string
+	byQueue map[domain.QueueID][]string
 	// loseResponse is a queue whose continuation seems to fail.
-	loseResponse dms.QueueID
+	loseResponse domain.QueueID
 }
 
 func (u *uploads) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -108,7 +108,7 @@ func (u *uploads) RoundTrip(r *http.Request) (*http.Response, error) {
 // the same messages, and that it has no other streams.
 func (f freezeTest) moveWhile(west freezeTest, want map[string]string, lost string, between func()) {
 	f.Helper()
-	seen := &uploads{byQueue: make(map[dms.QueueID][]string), loseResponse: dms.QueueID(path.Base(lost))}
+	seen := &uploads{byQueue: make(map[domain.QueueID][]string), loseResponse: domain.QueueID(path.Base(lost))}
 	contents := make(map[string][]string)
 	m := f.moveTo(west, func(step string) {
 		if !strings.HasPrefix(step, "[2/5]") {
@@ -125,7 +125,7 @@ func (f freezeTest) moveWhile(west freezeTest, want map[string]string, lost stri
 	_, err := m.Run(f.Context())
 	f.check(err)
 	for queue, ops := range want {
-		f.equal("the uploads of "+queue, strings.Join(seen.byQueue[dms.QueueID(path.Base(queue))], " "), ops)
+		f.equal("the uploads of "+queue, strings.Join(seen.byQueue[domain.QueueID(path.Base(queue))], " "), ops)
 	}
 	for queue, messages := range contents {
 		f.equal("the messages of "+queue, fmt.Sprint(west.contents(queue)), fmt.Sprint(messages))

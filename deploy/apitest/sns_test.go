@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"dms/deploy/deploytest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 )
 
@@ -247,7 +247,7 @@ func (a twoAPIs) testSNSPages() {
 	want := []string{a.subscribeRaw(a.topic("page-1"), "absent")}
 	topic := a.topic("page-2")
 	var many []string
-	for i := range dms.MaxTargetGroups {
+	for i := range domain.MaxTargetGroups {
 		many = append(many, fmt.Sprintf(`{"queue":"absent-%d"}`, i))
 	}
 	// A slow machine cannot create them all in one request. The next continues.

@@ -7,11 +7,13 @@ import (
 	"testing"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 )
 
-type withIDs struct{ Messages []struct{ ID dms.MessageID } }
+type withIDs struct {
+	Messages []struct{ ID domain.MessageID }
+}
 
 func restoredBatchIDs(t *testing.T, s *shop) {
 	s.create()

@@ -9,7 +9,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/testkit"
 
@@ -21,7 +21,7 @@ func TestBackupBesideChangingQueues(t *testing.T) {
 	t.Parallel()
 	cluster := enginetest.Start(t)
 	const deleted, kept = true, false // the source
-	into := func(move func(w *world, from, to dms.GroupRef), deleteSource bool) func(*world) {
+	into := func(move func(w *world, from, to domain.GroupRef), deleteSource bool) func(*world) {
 		return func(w *world) { moveIntoNewQueue(w, move, deleteSource) }
 	}
 	for name, run := range map[string]func(*world){
@@ -57,9 +57,9 @@ func (w *world) askRest(_ context.Context, q mapping.RestQuestion) ([]mapping.Re
 }
 
 // newQueue creates a queue with a group for SQS clients.
-func (w *world) newQueue() (g dms.GroupRef) {
+func (w *world) newQueue() (g domain.GroupRef) {
 	w.sent++
-	q, err := w.broker.CreateQueue(w.t.Context(), w.project.ID, dms.NewQueue{Name: fmt.Sprint("q", w.sent), Mode: dms.Normal, MaxConsumeCount: 1, Keep: dms.KeepUnread})
+	q, err := w.broker.CreateQueue(w.t.Context(), w.project.ID, domain.NewQueue{Name: fmt.Sprint("q", w.sent), Mode: domain.Normal, MaxConsumeCount: 1, Keep: domain.KeepUnread})
 	must(w.t, err)
 	g.QueueRef = q.Ref
 	g.Group, err = w.broker.MakeSQSGroup(w.t.Context(), q.Ref)
@@ -67,32 +67,32 @@ func (w *world) newQueue() (g dms.GroupRef) {
 	return g
 }
 
-func (w *world) setAttribute(g dms.GroupRef, name, value string) {
-	must(w.t, w.broker.ChangeSQS(w.t.Context(), g.QueueRef, func(map[string]string) (dms.SQSChange, error) {
-		return dms.SQSChange{Attributes: map[string]string{name: value}}, nil
+func (w *world) setAttribute(g domain.GroupRef, name, value string) {
+	must(w.t, w.broker.ChangeSQS(w.t.Context(), g.QueueRef, func(map[string]string) (domain.SQSChange, error) {
+		return domain.SQSChange{Attributes: map[string]string{name: value}}, nil
 	}))
 }
 
-func (w *world) hibernate(g dms.GroupRef) {
+func (w *world) hibernate(g domain.GroupRef) {
 	testkit.Eventually(w.t, func() (string, bool) {
 		asleep, err := w.broker.Sleep(w.t.Context(), g.QueueRef, 0)
 		return fmt.Sprint("not hibernated: ", err), asleep
 	})
 }
 
-func (w *world) resume(g dms.GroupRef) {
-	_, err := w.broker.Purge(w.t.Context(), g.QueueRef, dms.Purge{Source: dms.InQueue})
+func (w *world) resume(g domain.GroupRef) {
+	_, err := w.broker.Purge(w.t.Context(), g.QueueRef, domain.Purge{Source: domain.InQueue})
 	must(w.t, err)
 }
 
-func (w *world) addTarget(from dms.GroupRef, to dms.Destination) {
-	target := dms.Routing{Target: &dms.GroupTarget{Queue: to}}
-	_, err := w.broker.CreateGroupsAt(w.t.Context(), from.QueueRef, []dms.NewGroup{{Name: "g", Position: &dms.Position{To: dms.AtBegin}, Routing: target}})
+func (w *world) addTarget(from domain.GroupRef, to domain.Destination) {
+	target := domain.Routing{Target: &domain.GroupTarget{Queue: to}}
+	_, err := w.broker.CreateGroupsAt(w.t.Context(), from.QueueRef, []domain.NewGroup{{Name: "g", Position: &domain.Position{To: domain.AtBegin}, Routing: target}})
 	must(w.t, err)
 }
 
 // removeForwarded waits until a queue has forwarded its messages up to a sequence, and frees their space.
-func (w *world) removeForwarded(from dms.GroupRef, last uint64) {
+func (w *world) removeForwarded(from domain.GroupRef, last uint64) {
 	testkit.Eventually(w.t, func() (string, bool) {
 		done, err := w.broker.ResumeDelivery(w.t.Context(), from.QueueRef, last)
 		return fmt.Sprint("not forwarded: ", err), done
@@ -120,8 +120,8 @@ func (w *world) followWhile(change func()) (rounds int) {
 func frequentHibernation(w *world) {
 	awake, asleep := w.newQueue(), w.newQueue()
 	w.others = append(w.others, awake, asleep)
-	w.setAttribute(awake, dms.SQSDeadQueue, string(asleep.Queue))
-	w.setAttribute(asleep, dms.SQSDeadQueue, string(awake.Queue))
+	w.setAttribute(awake, domain.SQSDeadQueue, string(asleep.Queue))
+	w.setAttribute(asleep, domain.SQSDeadQueue, string(awake.Queue))
 	w.resume(awake)
 	w.send(w.rest, 1, time.Hour, false)
 	rounds := w.followWhile(func() {
@@ -139,7 +139,7 @@ func frequentHibernation(w *world) {
 // hibernationBesideForwarding has a queue resume whenever another has forwarded a message that the backup has not seen.
 func hibernationBesideForwarding(w *world) {
 	from, other := w.newQueue(), w.newQueue()
-	w.addTarget(from, dms.Destination{Name: "x", ByName: true})
+	w.addTarget(from, domain.Destination{Name: "x", ByName: true})
 	w.send(from, 1, 0, true)
 	w.send(w.rest, 1, time.Hour, false)
 	last := uint64(1)
@@ -160,7 +160,7 @@ func hibernationBesideForwarding(w *world) {
 func hibernationDuringRead(w *world) {
 	from, to := w.newQueue(), w.newQueue()
 	w.others = append(w.others, to)
-	w.setAttribute(from, dms.SQSDeadQueue, string(to.Queue))
+	w.setAttribute(from, domain.SQSDeadQueue, string(to.Queue))
 	w.send(from, 3, 0, true)
 	w.send(w.rest, 1, time.Hour, false)
 	name := w.streamOf(from)
@@ -191,8 +191,8 @@ func hibernationDuringRead(w *world) {
 // resumedTarget dead-letters messages into a queue that has been read. It forwards them to a hibernated queue, which it names.
 func resumedTarget(w *world) {
 	from, between, to := w.newQueue(), w.newQueue(), w.newQueue()
-	w.addTarget(between, dms.Destination{Name: fmt.Sprint("q", w.sent), ByName: true})
-	w.setAttribute(from, dms.SQSDeadQueue, string(between.Queue))
+	w.addTarget(between, domain.Destination{Name: fmt.Sprint("q", w.sent), ByName: true})
+	w.setAttribute(from, domain.SQSDeadQueue, string(between.Queue))
 	w.others = append(w.others, to)
 	w.resume(between)
 	w.send(from, 3, 0, true)
@@ -206,7 +206,7 @@ func resumedTarget(w *world) {
 
 // queuesComeAndGo creates a queue and deletes an older one after every read, without end.
 func queuesComeAndGo(w *world) {
-	var recent []dms.GroupRef
+	var recent []domain.GroupRef
 	add := func() {
 		recent = append(recent, w.newQueue())
 		w.send(recent[len(recent)-1], 1, 0, false)
@@ -214,7 +214,7 @@ func queuesComeAndGo(w *world) {
 	add()
 	w.send(w.x, 3, 0, true)
 	w.send(w.rest, 1, time.Hour, false)
-	orphan := &nats.Msg{Subject: layout.JournalPrefix + layout.QueueToken(dms.NewQueueID()), Header: nats.Header{}, Data: []byte(`{"home":"n1.a","number":7,"after":1}`)}
+	orphan := &nats.Msg{Subject: layout.JournalPrefix + layout.QueueToken(domain.NewQueueID()), Header: nats.Header{}, Data: []byte(`{"home":"n1.a","number":7,"after":1}`)}
 	_, err := w.account.Publish(w.t.Context(), orphan, "orphan") // written while its queue was deleted
 	must(w.t, err)
 	delayedReads := 0
@@ -261,7 +261,7 @@ func hibernationAndResuming(w *world) {
 }
 
 // moveIntoNewQueue moves messages, after the records were read, into a queue that is created then, and removes the originals.
-func moveIntoNewQueue(w *world, move func(w *world, from, to dms.GroupRef), deleteSource bool) {
+func moveIntoNewQueue(w *world, move func(w *world, from, to domain.GroupRef), deleteSource bool) {
 	from := w.newQueue()
 	w.send(from, 3, 0, true)
 	w.send(w.rest, 1, time.Hour, false) // so that the backup reads from the delay stream
@@ -282,39 +282,39 @@ func moveIntoNewQueue(w *world, move func(w *world, from, to dms.GroupRef), dele
 	}, func() {})
 }
 
-func deadLetterInto(w *world, from, to dms.GroupRef) {
-	w.setAttribute(from, dms.SQSDeadQueue, string(to.Queue))
+func deadLetterInto(w *world, from, to domain.GroupRef) {
+	w.setAttribute(from, domain.SQSDeadQueue, string(to.Queue))
 	w.failAll(from)
 }
 
-func deadLetterAndRemovePolicy(w *world, from, to dms.GroupRef) {
+func deadLetterAndRemovePolicy(w *world, from, to domain.GroupRef) {
 	deadLetterInto(w, from, to)
-	must(w.t, w.broker.ChangeSQS(w.t.Context(), from.QueueRef, func(map[string]string) (dms.SQSChange, error) { return dms.SQSChange{}, nil }))
+	must(w.t, w.broker.ChangeSQS(w.t.Context(), from.QueueRef, func(map[string]string) (domain.SQSChange, error) { return domain.SQSChange{}, nil }))
 }
 
-func deadLetterThroughDeleted(w *world, from, to dms.GroupRef) {
+func deadLetterThroughDeleted(w *world, from, to domain.GroupRef) {
 	between := w.newQueue()
 	deadLetterInto(w, from, between)
 	deadLetterInto(w, between, to)
 	must(w.t, w.broker.DeleteQueue(w.t.Context(), between.QueueRef))
 }
 
-func moveInto(w *world, from, to dms.GroupRef) {
+func moveInto(w *world, from, to domain.GroupRef) {
 	w.await(w.broker.MoveQueued(w.t.Context(), from.QueueRef, to.Queue, "", 0))
 	w.failAll(from)
 }
 
-func redriveInto(w *world, from, to dms.GroupRef) {
+func redriveInto(w *world, from, to domain.GroupRef) {
 	w.failAll(from)
-	w.await(w.broker.Redrive(w.t.Context(), from, dms.Redrive{Target: dms.ToOther, Other: to.Queue}))
+	w.await(w.broker.Redrive(w.t.Context(), from, domain.Redrive{Target: domain.ToOther, Other: to.Queue}))
 }
 
-func forwardInto(delaySeconds string) func(w *world, from, to dms.GroupRef) {
-	return func(w *world, from, to dms.GroupRef) {
+func forwardInto(delaySeconds string) func(w *world, from, to domain.GroupRef) {
+	return func(w *world, from, to domain.GroupRef) {
 		if delaySeconds != "" {
-			w.setAttribute(to, dms.SQSDelay, delaySeconds)
+			w.setAttribute(to, domain.SQSDelay, delaySeconds)
 		}
-		w.addTarget(from, dms.Destination{ID: to.Queue})
+		w.addTarget(from, domain.Destination{ID: to.Queue})
 		w.removeForwarded(from, 4)
 	}
 }

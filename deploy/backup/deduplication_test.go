@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -14,33 +14,33 @@ func TestARestoreKeepsTheDeduplicationWindow(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, enginetest.Start(t))
 	const short = 8 * time.Second // a queue's retention limits its window
-	create := func(name string, retention time.Duration) dms.QueueRef {
-		q, err := w.broker.CreateQueue(t.Context(), w.project.ID, dms.NewQueue{Name: name, Mode: dms.FIFO, KeepFor: retention, SQS: map[string]string{}})
+	create := func(name string, retention time.Duration) domain.QueueRef {
+		q, err := w.broker.CreateQueue(t.Context(), w.project.ID, domain.NewQueue{Name: name, Mode: domain.FIFO, KeepFor: retention, SQS: map[string]string{}})
 		must(t, err)
 		_, err = w.broker.MakeSQSGroup(t.Context(), q.Ref)
 		must(t, err)
 		return q.Ref
 	}
-	message := dms.Message{Payload: []byte(`{"body":1}`), GroupKey: "k"}
+	message := domain.Message{Payload: []byte(`{"body":1}`), GroupKey: "k"}
 	once := message
 	once.Once = "id"
-	requests := []dms.Send{
-		{Messages: []dms.Message{once}, InOrder: true},
-		{Messages: []dms.Message{message}, Key: "one"},
-		{Messages: []dms.Message{message, message}, Key: "two"},
-		{Messages: []dms.Message{11: {}}, Key: "bulk"},
+	requests := []domain.Send{
+		{Messages: []domain.Message{once}, InOrder: true},
+		{Messages: []domain.Message{message}, Key: "one"},
+		{Messages: []domain.Message{message, message}, Key: "two"},
+		{Messages: []domain.Message{11: {}}, Key: "bulk"},
 	}
 	for i := range requests[3].Messages {
 		requests[3].Messages[i] = message
 	}
 	const stored = 16
-	sendAll := func(q dms.QueueRef) (last uint64) {
+	sendAll := func(q domain.QueueRef) (last uint64) {
 		for _, req := range requests {
 			sent, err := w.broker.Send(t.Context(), q, req)
 			must(t, err)
 			must(t, sent[0].Err)
 		}
-		info, err := w.account.Info(t.Context(), w.streamOf(dms.GroupRef{QueueRef: q}), nil)
+		info, err := w.account.Info(t.Context(), w.streamOf(domain.GroupRef{QueueRef: q}), nil)
 		must(t, err)
 		return info.State.LastSeq
 	}

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/storage/jsclient"
 
@@ -33,11 +33,11 @@ func savedProject(t *testing.T, ended time.Time, configs []jetstream.StreamConfi
 
 func TestADelayedMessageIsRestoredExactlyOnce(t *testing.T) {
 	const id = "2f1c6c0e-7a55-4c58-9f0b-0d7a1b6e2a11"
-	queue, now := dms.NewQueueID(), time.Now()
-	configs := []jetstream.StreamConfig{layout.QueueConfig(queue, dms.NewQueue{Name: "orders"}, now), layout.DelayConfig()}
+	queue, now := domain.NewQueueID(), time.Now()
+	configs := []jetstream.StreamConfig{layout.QueueConfig(queue, domain.NewQueue{Name: "orders"}, now), layout.DelayConfig()}
 	delayed := func(sentAgo time.Duration) jsclient.Message {
 		sent := now.Add(-sentAgo)
-		m := layout.Delayed(queue, id, layout.MessageSubject(queue, nil), dms.Message{Delay: 100 * time.Second}, sent)
+		m := layout.Delayed(queue, id, layout.MessageSubject(queue, nil), domain.Message{Delay: 100 * time.Second}, sent)
 		return jsclient.Message{Subject: m.Subject, Header: m.Header, Stored: sent}
 	}
 	for name, c := range map[string]struct {

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 )
 
@@ -43,7 +43,7 @@ func (v *Verified) dependents() (all []dependent) {
 func targetDependent(queue string, g layout.Group) dependent {
 	r := g.Routing()
 	d := dependent{Dependency: Dependency{Target: g.Target}, name: fmt.Sprintf("HTTP target %q of queue %q", g.Name, queue)}
-	if topic, isTopic := strings.CutPrefix(queue, dms.TopicPrefix); isTopic {
+	if topic, isTopic := strings.CutPrefix(queue, domain.TopicPrefix); isTopic {
 		d.name = fmt.Sprintf("subscription %q of topic %q", g.Name, topic)
 	}
 	if !r.Target.Paused && !r.Delivery.Paused {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -46,7 +46,7 @@ func gatheredInFullProject(w *world) {
 	w.gather()
 	send := func(n int) (payload string, err error) {
 		payload = fmt.Sprintf(`{"body":"%d%s"}`, n, strings.Repeat("x", 20_000))
-		sent, err := w.broker.Send(w.t.Context(), w.rest.QueueRef, dms.Send{Messages: []dms.Message{{Payload: []byte(payload)}}})
+		sent, err := w.broker.Send(w.t.Context(), w.rest.QueueRef, domain.Send{Messages: []domain.Message{{Payload: []byte(payload)}}})
 		if err == nil {
 			err = sent[0].Err
 		}
@@ -76,9 +76,9 @@ func gatheredInFullProject(w *world) {
 	if got := info.State; int(got.LastSeq) != len(w.owed) || int64(got.Bytes) > w.project.Limits.StoredBytes {
 		w.t.Errorf("the queue has stored %d messages in %d bytes, and %d were accepted", got.LastSeq, got.Bytes, len(w.owed))
 	}
-	w.settle(w.rest, dms.Live, 2, false)
-	w.backUpAndRestore(func(string) { w.settle(w.rest, dms.Live, 1, true) }, func() {})
-	w.receive(w.x, dms.Live, 1) // opens the project
+	w.settle(w.rest, domain.Live, 2, false)
+	w.backUpAndRestore(func(string) { w.settle(w.rest, domain.Live, 1, true) }, func() {})
+	w.receive(w.x, domain.Live, 1) // opens the project
 	w.gather()
 	w.collect()
 	enginetest.Wait(w.t, func() string {

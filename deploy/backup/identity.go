@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/storage/jsclient"
 )
@@ -25,7 +25,7 @@ func (v *Verified) hasTargets() bool {
 }
 
 // drainedQueue returns the source queue if a record is that of a running SQS move task.
-func drainedQueue(record jsclient.Message) (dms.QueueID, bool) {
+func drainedQueue(record jsclient.Message) (domain.QueueID, bool) {
 	var job layout.Job
 	if !strings.HasPrefix(record.Subject, layout.CtlPrefix+"job.") || json.Unmarshal(record.Payload, &job) != nil {
 		return "", false

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/mapping/project"
@@ -16,15 +16,15 @@ import (
 
 func TestRestoredMessagesKeepTheirIDs(t *testing.T) {
 	const age = 5 * time.Hour
-	ref := dms.GroupRef{QueueRef: dms.QueueRef{Queue: dms.NewQueueID()}, Group: dms.NewGroupID()}
-	queue := &Stream{Config: layout.QueueConfig(ref.Queue, dms.NewQueue{Name: "orders"}, time.Now()), Last: 9}
+	ref := domain.GroupRef{QueueRef: domain.QueueRef{Queue: domain.NewQueueID()}, Group: domain.NewGroupID()}
+	queue := &Stream{Config: layout.QueueConfig(ref.Queue, domain.NewQueue{Name: "orders"}, time.Now()), Last: 9}
 	saved := &savedQueue{id: ref.Queue, stream: queue, draining: true}
 	saved.record.Groups = []layout.Group{{ID: ref.Group, Target: &layout.Target{}, Redriven: true}}
-	v := &Verified{project: &Project{Ended: time.Now().Add(-age)}, queues: map[dms.QueueID]*savedQueue{ref.Queue: saved}}
+	v := &Verified{project: &Project{Ended: time.Now().Add(-age)}, queues: map[domain.QueueID]*savedQueue{ref.Queue: saved}}
 
-	id := func(m jsclient.Message) dms.MessageID { return home.CopyID(ref.Group, 0, dms.Live, m, "") }
-	releasedID := func(m jsclient.Message) dms.MessageID { // as 0.5.0 derives it
-		return project.DerivedID(fmt.Appendf(nil, "forward\n%s\n0\n%d\n%d\n%d\n", ref.Group, dms.Live, m.Seq, m.Stored.UnixNano()))
+	id := func(m jsclient.Message) domain.MessageID { return home.CopyID(ref.Group, 0, domain.Live, m, "") }
+	releasedID := func(m jsclient.Message) domain.MessageID { // as 0.5.0 derives it
+		return project.DerivedID(fmt.Appendf(nil, "forward\n%s\n0\n%d\n%d\n%d\n", ref.Group, domain.Live, m.Seq, m.Stored.UnixNano()))
 	}
 	restore := func(s *Stream, m jsclient.Message) jsclient.Message {
 		r := newRewriter(v)

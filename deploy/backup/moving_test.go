@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/storage/jsclient"
 )
@@ -76,8 +76,8 @@ func randomHistory(w *world, seed uint64) {
 // runningMoveTask has a task that started before the backup move messages into a queue that has just been read.
 func runningMoveTask(w *world) {
 	ctx := w.t.Context()
-	must(w.t, w.broker.ChangeSQS(ctx, w.y.QueueRef, func(map[string]string) (dms.SQSChange, error) {
-		return dms.SQSChange{Attributes: map[string]string{"DelaySeconds": "0"}}, nil // y has no dead-letter queue
+	must(w.t, w.broker.ChangeSQS(ctx, w.y.QueueRef, func(map[string]string) (domain.SQSChange, error) {
+		return domain.SQSChange{Attributes: map[string]string{"DelaySeconds": "0"}}, nil // y has no dead-letter queue
 	}))
 	w.send(w.y, 8, 0, true)
 	job, err := w.broker.MoveQueued(ctx, w.y.QueueRef, w.x.Queue, "x", 1)
@@ -128,7 +128,7 @@ func reusedDeadLetterIDs(w *world) {
 				w.send(g, 1, 0, false)
 			} else if stream == layout.StreamName(g.Queue) {
 				w.send(g, 1, 0, false)
-				w.settle(g, dms.Live, dms.MaxBatch, false)
+				w.settle(g, domain.Live, domain.MaxBatch, false)
 			}
 		}
 	}, func() {})
@@ -149,11 +149,11 @@ func setAsideMeanwhile(w *world) {
 		if stream != layout.DeadStream {
 			return
 		}
-		for len(w.receive(w.x, dms.Live, 1)) == 0 {
+		for len(w.receive(w.x, domain.Live, 1)) == 0 {
 		}
 		w.send(w.x, 10, 0, false)
 		for n := 0; n < 10; {
-			n += w.settle(w.x, dms.Live, dms.MaxBatch, true)
+			n += w.settle(w.x, domain.Live, domain.MaxBatch, true)
 		}
 		enginetest.Wait(w.t, func() string {
 			if info, err := w.account.Info(w.t.Context(), layout.StreamName(w.x.Queue), nil); err != nil || info.State.Msgs > 0 {
@@ -166,21 +166,21 @@ func setAsideMeanwhile(w *world) {
 
 // oldReceiptHandle deletes with the handle of a message that the backup lacks, after a new message has got its sequence.
 func oldReceiptHandle(w *world) {
-	deliver := func() []dms.HandleUse {
+	deliver := func() []domain.HandleUse {
 		w.send(w.x, 1, 0, false)
 		for {
-			if got := w.receive(w.x, dms.Live, 1); len(got) > 0 {
-				return []dms.HandleUse{{Handle: got[0].Handle, Delete: true}}
+			if got := w.receive(w.x, domain.Live, 1); len(got) > 0 {
+				return []domain.HandleUse{{Handle: got[0].Handle, Delete: true}}
 			}
 		}
 	}
-	use := func(what string, handle []dms.HandleUse, valid bool) {
+	use := func(what string, handle []domain.HandleUse, valid bool) {
 		if refused, err := w.broker.UseHandles(w.t.Context(), w.x, handle); err != nil || (refused[0] == nil) != valid {
 			w.t.Errorf("handle from %s: %v, %v; want valid = %t", what, refused, err, valid)
 		}
 	}
 	saved := deliver()
-	var lost []dms.HandleUse
+	var lost []domain.HandleUse
 	w.backUpAndRestore(func(string) {}, func() { lost = deliver() })
 	use("before the backup", saved, true)
 	w.send(w.x, 1, 0, true)

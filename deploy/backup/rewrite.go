@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/storage/jsclient"
 )
@@ -15,7 +15,7 @@ type rewriter struct {
 	now time.Time
 	// age is added to the time of everything that expires, so that the time since the backup does not count towards retention.
 	age  time.Duration
-	last map[dms.GroupID]uint64 // the last sequence of each group's queue
+	last map[domain.GroupID]uint64 // the last sequence of each group's queue
 	// isCopy means that the project is restored under another ID. A copy must not call the original's endpoints unasked.
 	isCopy bool
 	// keepsIDs means that a target may have seen the IDs of the messages. A single queue gets new IDs anyway.
@@ -23,7 +23,7 @@ type rewriter struct {
 }
 
 func newRewriter(v *Verified) *rewriter {
-	r := &rewriter{Verified: v, now: time.Now(), age: time.Since(v.project.Ended), last: make(map[dms.GroupID]uint64)}
+	r := &rewriter{Verified: v, now: time.Now(), age: time.Since(v.project.Ended), last: make(map[domain.GroupID]uint64)}
 	r.keepsIDs = v.only == nil && v.hasTargets()
 	for _, q := range v.queues {
 		for _, g := range q.record.Groups {

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 )
 
@@ -34,7 +34,7 @@ func Summarize(ctx context.Context, from Store, p *Project) (*Summary, error) {
 }
 
 func (p *Project) summarize(ctx context.Context, load partLoader) (*Summary, error) {
-	v := &Verified{load: load, project: p, streams: p.Streams, queues: make(map[dms.QueueID]*savedQueue)}
+	v := &Verified{load: load, project: p, streams: p.Streams, queues: make(map[domain.QueueID]*savedQueue)}
 	if err := v.findQueues(ctx); err != nil {
 		return nil, err
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/testkit"
 )
@@ -15,14 +15,14 @@ import (
 // forwardingHistory is randomHistory with a source whose messages count only once they have reached its target.
 func forwardingHistory(w *world, seed uint64) {
 	ctx, random := w.t.Context(), rand.New(rand.NewPCG(seed, 1))
-	q, err := w.broker.CreateQueue(ctx, w.project.ID, dms.NewQueue{Name: "source", Mode: dms.Normal, Keep: dms.KeepUnread})
+	q, err := w.broker.CreateQueue(ctx, w.project.ID, domain.NewQueue{Name: "source", Mode: domain.Normal, Keep: domain.KeepUnread})
 	must(w.t, err)
-	target := &dms.GroupTarget{Queue: dms.Destination{ID: w.groups()[seed%3].Queue}, Paused: true}
-	groups, err := w.broker.CreateGroupsAt(ctx, q.Ref, []dms.NewGroup{{Name: "g", Routing: dms.Routing{Target: target}}})
+	target := &domain.GroupTarget{Queue: domain.Destination{ID: w.groups()[seed%3].Queue}, Paused: true}
+	groups, err := w.broker.CreateGroupsAt(ctx, q.Ref, []domain.NewGroup{{Name: "g", Routing: domain.Routing{Target: target}}})
 	must(w.t, err)
 	source, name := groups[0].Ref, layout.StreamName(q.Ref.Queue)
 	forwardAndTrim := func() {
-		_, err := w.broker.UpdateGroup(ctx, source, func(r *dms.Routing) error { r.Target.Paused = false; return nil })
+		_, err := w.broker.UpdateGroup(ctx, source, func(r *domain.Routing) error { r.Target.Paused = false; return nil })
 		must(w.t, err)
 		w.send(source, 1, 0, false)
 		info, err := w.account.Info(ctx, name, nil)

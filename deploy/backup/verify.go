@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/storage/jsclient"
 )
@@ -20,7 +20,7 @@ type Verified struct {
 	project *Project
 	streams []*Stream // to restore, with exact bounds and sizes
 	only    *savedQueue
-	queues  map[dms.QueueID]*savedQueue
+	queues  map[domain.QueueID]*savedQueue
 	delayed delayedIndex
 	// announced holds the notices of Preview, which the restore does not repeat.
 	announced []string
@@ -32,7 +32,7 @@ type Verified struct {
 
 // savedQueue is a queue in a backup.
 type savedQueue struct {
-	id     dms.QueueID
+	id     domain.QueueID
 	name   string
 	stream *Stream // without parts if the queue was hibernating
 	record layout.Record
@@ -51,7 +51,7 @@ func verify(ctx context.Context, from Store, p *Project, queue string, preloaded
 	if p.Encrypted != nil {
 		return nil, fmt.Errorf("project %s: %w", p.ID, ErrNoKey)
 	}
-	v := &Verified{load: p.loader(from), project: p, queues: make(map[dms.QueueID]*savedQueue), preloaded: preloaded}
+	v := &Verified{load: p.loader(from), project: p, queues: make(map[domain.QueueID]*savedQueue), preloaded: preloaded}
 	for _, s := range p.Streams {
 		v.streams = append(v.streams, tailOf(new(*s), preloaded))
 	}
@@ -93,7 +93,7 @@ func (v *Verified) stream(name string) *Stream {
 
 // findQueues collects the queues from their streams and records.
 func (v *Verified) findQueues(ctx context.Context) error {
-	records, draining := make(map[dms.QueueID]layout.Record), make(map[dms.QueueID]bool)
+	records, draining := make(map[domain.QueueID]layout.Record), make(map[domain.QueueID]bool)
 	err := v.each(ctx, v.stream(layout.CtlStream), func(int64) {}, func(m jsclient.Message) error {
 		var r layout.Record
 		if id, ok := layout.QueueOfRecord(m.Subject); ok && json.Unmarshal(m.Payload, &r) == nil {
@@ -105,7 +105,7 @@ func (v *Verified) findQueues(ctx context.Context) error {
 	})
 	add := func(s *Stream) {
 		if id, ok := layout.ParseStreamName(s.Config.Name); ok {
-			q, _ := layout.ParseQueueConfig(dms.QueueRef{}, s.Config) // an unreadable queue has no name
+			q, _ := layout.ParseQueueConfig(domain.QueueRef{}, s.Config) // an unreadable queue has no name
 			v.queues[id] = &savedQueue{id: id, name: q.Name, stream: s, record: records[id], draining: draining[id]}
 		}
 	}

@@ -15,7 +15,7 @@ import (
 	"dms/deploy/backup"
 	"dms/deploy/engine/enginetest"
 	"dms/mapping"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
@@ -35,12 +35,12 @@ type world struct {
 	account *jsclient.Account
 	reads   chan string // the backup sends the stream that it has read, and then waits to send again
 
-	x, y, rest dms.GroupRef    // x and y are each other's dead-letter queue; rest keeps its own dead letters
+	x, y, rest domain.GroupRef // x and y are each other's dead-letter queue; rest keeps its own dead letters
 	owed       map[string]bool // payloads that must still be delivered
 	sent       int
-	others     []dms.GroupRef // of further queues that collect reads
-	hibernates bool           // new queues have no stream
-	passes     int            // of a follower, in place of an ordinary backup
+	others     []domain.GroupRef // of further queues that collect reads
+	hibernates bool              // new queues have no stream
+	passes     int               // of a follower, in place of an ordinary backup
 }
 
 func (w *world) Project(context.Context, tenancy.ProjectID) (tenancy.Project, error) {
@@ -129,17 +129,17 @@ func newWorld(t *testing.T, cluster *enginetest.Cluster) *world {
 	w.account, err = jsclient.Open(cluster.Conn(t, w.project.ID), layout.StreamOf, layout.OwnSubject)
 	must(t, err)
 	w.startBroker()
-	create := func(name string) dms.QueueRef {
-		q, err := w.broker.CreateQueue(t.Context(), w.project.ID, dms.NewQueue{Name: name, Mode: dms.Normal, MaxConsumeCount: 1, Keep: dms.KeepUnread})
+	create := func(name string) domain.QueueRef {
+		q, err := w.broker.CreateQueue(t.Context(), w.project.ID, domain.NewQueue{Name: name, Mode: domain.Normal, MaxConsumeCount: 1, Keep: domain.KeepUnread})
 		must(t, err)
 		return q.Ref
 	}
 	w.x.QueueRef, w.y.QueueRef = create("x"), create("y")
-	for from, to := range map[*dms.GroupRef]dms.QueueID{&w.x: w.y.Queue, &w.y: w.x.Queue} {
+	for from, to := range map[*domain.GroupRef]domain.QueueID{&w.x: w.y.Queue, &w.y: w.x.Queue} {
 		from.Group, err = w.broker.MakeSQSGroup(t.Context(), from.QueueRef)
 		must(t, err)
-		must(t, w.broker.ChangeSQS(t.Context(), from.QueueRef, func(map[string]string) (dms.SQSChange, error) {
-			return dms.SQSChange{Attributes: map[string]string{dms.SQSDeadQueue: string(to)}}, nil
+		must(t, w.broker.ChangeSQS(t.Context(), from.QueueRef, func(map[string]string) (domain.SQSChange, error) {
+			return domain.SQSChange{Attributes: map[string]string{domain.SQSDeadQueue: string(to)}}, nil
 		}))
 	}
 	groups, err := w.broker.CreateGroups(t.Context(), create("rest"), []string{"readers"})
@@ -148,15 +148,15 @@ func newWorld(t *testing.T, cluster *enginetest.Cluster) *world {
 	return w
 }
 
-func (w *world) groups() []dms.GroupRef { return []dms.GroupRef{w.x, w.y, w.rest} }
+func (w *world) groups() []domain.GroupRef { return []domain.GroupRef{w.x, w.y, w.rest} }
 
 // send sends n messages. Those sent during a backup are not owed.
-func (w *world) send(g dms.GroupRef, n int, delay time.Duration, owed bool) {
-	var req dms.Send
+func (w *world) send(g domain.GroupRef, n int, delay time.Duration, owed bool) {
+	var req domain.Send
 	for range n {
 		w.sent++
 		payload := fmt.Sprintf(`{"body":%d}`, w.sent)
-		req.Messages = append(req.Messages, dms.Message{Payload: []byte(payload), Delay: delay})
+		req.Messages = append(req.Messages, domain.Message{Payload: []byte(payload), Delay: delay})
 		if owed {
 			w.owed[payload] = true
 		}
@@ -168,17 +168,17 @@ func (w *world) send(g dms.GroupRef, n int, delay time.Duration, owed bool) {
 	}
 }
 
-func (w *world) receive(g dms.GroupRef, kind dms.Kind, n int) []dms.Delivery {
-	batch, err := w.broker.Receive(w.t.Context(), g, dms.Receive{Kind: kind, Max: n, AckWait: dms.DefaultAckWait})
+func (w *world) receive(g domain.GroupRef, kind domain.Kind, n int) []domain.Delivery {
+	batch, err := w.broker.Receive(w.t.Context(), g, domain.Receive{Kind: kind, Max: n, AckWait: domain.DefaultAckWait})
 	must(w.t, err)
 	return batch.Deliveries
 }
 
 // settle acknowledges or fails up to n messages, and returns how many.
-func (w *world) settle(g dms.GroupRef, kind dms.Kind, n int, success bool) int {
-	var acks []dms.Ack
+func (w *world) settle(g domain.GroupRef, kind domain.Kind, n int, success bool) int {
+	var acks []domain.Ack
 	for _, d := range w.receive(g, kind, n) {
-		if acks = append(acks, dms.Ack{Handle: d.Handle, Success: success}); success {
+		if acks = append(acks, domain.Ack{Handle: d.Handle, Success: success}); success {
 			delete(w.owed, string(d.Payload))
 		}
 	}
@@ -189,21 +189,21 @@ func (w *world) settle(g dms.GroupRef, kind dms.Kind, n int, success bool) int {
 	return len(acks)
 }
 
-func (w *world) streamOf(g dms.GroupRef) string {
+func (w *world) streamOf(g domain.GroupRef) string {
 	names, err := w.account.Names(w.t.Context(), layout.QueueSubjects(g.Queue))
 	must(w.t, err)
 	return names[0]
 }
 
 // failAll dead-letters all messages of a queue and frees their space at once, as in a nearly full project.
-func (w *world) failAll(g dms.GroupRef) {
+func (w *world) failAll(g domain.GroupRef) {
 	stream := w.streamOf(g)
 	info, err := w.account.Info(w.t.Context(), stream, nil)
 	must(w.t, err)
 	enginetest.Wait(w.t, func() string {
-		for w.settle(g, dms.Live, dms.MaxBatch, false) > 0 {
+		for w.settle(g, domain.Live, domain.MaxBatch, false) > 0 {
 		}
-		_, groups, err := w.broker.Groups(w.t.Context(), g.QueueRef, dms.GroupView{Counters: true})
+		_, groups, err := w.broker.Groups(w.t.Context(), g.QueueRef, domain.GroupView{Counters: true})
 		if err != nil || groups[0].Available > 0 {
 			return fmt.Sprintf("messages are left: %+v, %v", groups, err)
 		}
@@ -214,8 +214,8 @@ func (w *world) failAll(g dms.GroupRef) {
 	}
 }
 
-func (w *world) await(job dms.Job, err error) {
-	for err == nil && job.State == dms.JobRunning && jsclient.Sleep(w.t.Context(), 5*time.Millisecond) {
+func (w *world) await(job domain.Job, err error) {
+	for err == nil && job.State == domain.JobRunning && jsclient.Sleep(w.t.Context(), 5*time.Millisecond) {
 		job, err = w.broker.Job(w.t.Context(), job.Group.QueueRef, job.ID)
 	}
 	must(w.t, err)
@@ -227,9 +227,9 @@ func (w *world) step(random *rand.Rand, owed bool) {
 	case 0, 1:
 		w.send(g, 2, time.Duration(random.IntN(3))*100*time.Millisecond, owed)
 	case 2:
-		w.settle(g, dms.Live, 1, random.IntN(2) == 0)
+		w.settle(g, domain.Live, 1, random.IntN(2) == 0)
 	case 3, 4:
-		targets := []dms.Redrive{{Target: dms.ToGroup}, {Target: dms.ToQueue}, {Target: dms.ToOther, Other: w.x.Queue}}
+		targets := []domain.Redrive{{Target: domain.ToGroup}, {Target: domain.ToQueue}, {Target: domain.ToOther, Other: w.x.Queue}}
 		w.await(w.broker.Redrive(ctx, w.rest, targets[i]))
 	case 5:
 		from := w.groups()[i%2]
@@ -293,7 +293,7 @@ func (w *world) backUpAndRestore(between func(stream string), afterwards func())
 func (w *world) collect() {
 	enginetest.Wait(w.t, func() string {
 		for _, g := range append(w.groups(), w.others...) {
-			for w.settle(g, dms.Live, dms.MaxBatch, true)+w.settle(g, dms.Dead, dms.MaxBatch, true) > 0 {
+			for w.settle(g, domain.Live, domain.MaxBatch, true)+w.settle(g, domain.Dead, domain.MaxBatch, true) > 0 {
 			}
 		}
 		if len(w.owed) > 0 {

@@ -51,7 +51,7 @@ func nodeServices(more ...string) (all []string) {
 func importRules() []importRule {
 	return []importRule{
 		{
-			packages: []string{"dms/facade/...", "dms/monitor/...", "dms/mapping/dms", "dms/tenancy",
+			packages: []string{"dms/facade/...", "dms/monitor/...", "dms/mapping/domain", "dms/tenancy",
 				"dms/tenancy/auth/oidc", "dms/tenancy/auth/claims", "dms/tenancy/auth/token", "dms/tenancy/auth/accesskey", "dms/tenancy/audit", "dms/deploy/devidp"},
 			never: "github.com/nats-io",
 			why:   "the storage engine is spoken to in mapping, tenancy/accounts, tenancy/registry, tenancy/auth/keystore and tenancy/audit/trail only",
@@ -92,10 +92,10 @@ func importRules() []importRule {
 		{
 			packages: []string{"dms/facade/...", "dms/monitor/...", "dms/tenancy/..."},
 			never:    "dms/mapping",
-			why:      "only the vocabulary in mapping/dms is shared",
+			why:      "only the vocabulary in mapping/domain is shared",
 		},
 		{
-			packages: []string{"dms/tenancy", "dms/tenancy/audit", "dms/mapping/dms"},
+			packages: []string{"dms/tenancy", "dms/tenancy/audit", "dms/mapping/domain"},
 			never:    "net/http",
 			why:      "the vocabulary does no I/O",
 		},
@@ -125,7 +125,7 @@ func importRules() []importRule {
 }
 
 // sharedVocabulary may be reached by everyone although "dms/mapping" is above it.
-const sharedVocabulary = "dms/mapping/dms"
+const sharedVocabulary = "dms/mapping/domain"
 
 func TestImportsFollowTheLayerRules(t *testing.T) {
 	graph := moduleGraph(t)
@@ -141,9 +141,9 @@ func TestImportCheckNoticesViolations(t *testing.T) {
 		"dms/edge/inner":           nil,
 		"dms/edgeless":             {"example.org/store/client"},
 		"dms/clean":                {"fmt"},
-		"dms/mapping":              {"dms/mapping/dms"},
-		"dms/mapping/dms":          nil,
-		"dms/useswords":            {"dms/mapping/dms"},
+		"dms/mapping":              {"dms/mapping/domain"},
+		"dms/mapping/domain":       nil,
+		"dms/useswords":            {"dms/mapping/domain"},
 		"dms/usesmappings":         {"dms/useswords", "dms/mapping"},
 		"example.org/store/client": nil,
 		"fmt":                      nil,

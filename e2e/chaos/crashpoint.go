@@ -24,7 +24,7 @@ func crashes() []overlay.Change {
 		at(`Unlucky("send-before")`, "mapping/project/store.go", "	for _, o := range out {\n		if o.Stored || o.Err != nil {\n"),
 		at(`Unlucky("send-between")`, "mapping/project/store.go", "	}\n	for _, o := range out {\n		if !o.Stored && o.Err == nil && o.Last == nil {\n"),
 		at(`Unlucky("send-between")`, "tenancy/storage/jsclient/client.go", "			if !yield(m) {\n"),
-		at(`Unlucky("send-after")`, "mapping/send.go", "	sent := make([]dms.Sent, len(out))\n"),
+		at(`Unlucky("send-after")`, "mapping/send.go", "	sent := make([]domain.Sent, len(out))\n"),
 		at(`Unlucky("receive")`, "mapping/consume.go", "	back := home.Batch{"),
 		at(`Unlucky("ack")`, "mapping/ack.go", "	if each {\n		return 0, nil\n"),
 		at(`Now("dead")`, "mapping/home/deadletters.go", "		backoff.Reset()\n		for i, d := range exhausted {\n"),

@@ -21,7 +21,7 @@ const skipAll = "v.Purged(1 << 30); v.g.h.noteChange(v); v.g.h.wakeWriter()"
 // coordinatorSites panic again on each node that takes over.
 var coordinatorSites = []panicSite{
 	{"delivery", "mapping/home/serving.go", "		out := g.grantBatch(v, p.request.id(), deadline)\n", "g.ref.Project", skipAll},
-	{"acknowledgement", "mapping/home/settle.go", "	g := h.group(w.Group)\n", "h.s.ID", "v := h.group(w.Group).line(dms.Live); " + skipAll},
+	{"acknowledgement", "mapping/home/settle.go", "	g := h.group(w.Group)\n", "h.s.ID", "v := h.group(w.Group).line(domain.Live); " + skipAll},
 	{"read", "mapping/home/read.go", "	v.cache(got)\n	if v.refillFrom != 0 {", "g.ref.Project", skipAll},
 	{"timer", "mapping/home/writer.go", "			h.lazyTimer = nil\n", "h.s.ID", "for _, v := range h.liveLines { " + skipAll + " }"},
 	{"writer", "mapping/home/writer.go", "			err = h.journal.Write(more, lines, pageHeader)\n", "h.s.ID", ""},

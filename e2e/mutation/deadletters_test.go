@@ -34,7 +34,7 @@ func deadLetterFaults() []fault {
 	}, {
 		name: "a peek at a group's backlog receives a message",
 		patch: insert("mapping/browse.go", "page, err := s.reader.Peek(",
-			"_, _ = b.receive(ctx, dms.GroupRef{QueueRef: ref, Group: p.Group}, dms.Receive{Kind: dms.Live, Max: 1, AckWait: dms.DefaultAckWait})"),
+			"_, _ = b.receive(ctx, domain.GroupRef{QueueRef: ref, Group: p.Group}, domain.Receive{Kind: domain.Live, Max: 1, AckWait: domain.DefaultAckWait})"),
 		test:  "TestLookingChangesNothing",
 		want:  "[rapid] failed after",
 		flags: "-model.worlds=1 -rapid.shrinktime=1s",

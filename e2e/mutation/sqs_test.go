@@ -18,12 +18,12 @@ func sqsFaults() []fault {
 		want:  `want:21}: received "12"`,
 	}, {
 		name:  "deduplication is always limited to a message group",
-		patch: swap("facade/internal/aws/sqssend.go", `q.SQS[dms.SQSOnceOfGroup] != ""`, "true"),
+		patch: swap("facade/internal/aws/sqssend.go", `q.SQS[domain.SQSOnceOfGroup] != ""`, "true"),
 		test:  "TestSQSFIFOQueuesTakeAMessageOnce",
 		want:  "a message that is sent twice",
 	}, {
 		name:  "SQS FIFO queues get the default deduplication window",
-		patch: swap("mapping/layout/config.go", "c.Metadata[metaMode] == string(dms.FIFO)", "false"),
+		patch: swap("mapping/layout/config.go", "c.Metadata[metaMode] == string(domain.FIFO)", "false"),
 		test:  "TestTheDeduplicationWindowFollowsTheRetentionBothWays",
 		want:  "the window is 2m0s, want 5m0s",
 	}}

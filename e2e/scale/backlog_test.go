@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 func TestBacklogChecksFindDamage(t *testing.T) {
@@ -14,7 +14,7 @@ func TestBacklogChecksFindDamage(t *testing.T) {
 		body := func(queue int, batch string, left int) string {
 			return string(size.append(nil, queue, strings.Repeat(batch, keyWidth), left))
 		}
-		for left := range dms.MaxBulkSend {
+		for left := range domain.MaxBulkSend {
 			text := body(1, "A", left)
 			if _, got, err := size.parse(1, text); err != nil || got != left || len(text) != int(size) {
 				t.Fatalf("size %d: %q for %d is read as %d: %v", size, text, left, got, err)

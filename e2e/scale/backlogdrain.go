@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"dms/e2e"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 const (
@@ -108,7 +108,7 @@ func (r *backlogRun) drainQueue(ctx context.Context, q *backlogQueue) (d drained
 // receiveAllBut receives and checks a batch, acknowledges all of it but one sequence, and returns all its sequences.
 func (r *backlogRun) receiveAllBut(ctx context.Context, node int, d drained, held int) (sequences []int, err error) {
 	var response []byte
-	poll := request{path: fmt.Sprintf("%s/bulk/messages?ack_wait=60&time_wait=1&include=meta&max_msgs=%d", d.group, dms.MaxBulkReceive)}
+	poll := request{path: fmt.Sprintf("%s/bulk/messages?ack_wait=60&time_wait=1&include=meta&max_msgs=%d", d.group, domain.MaxBulkReceive)}
 	if err := r.call(ctx, node, d.backlogQueue, poll, &response); err != nil {
 		return nil, err
 	}

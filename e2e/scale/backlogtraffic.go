@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 const (
@@ -80,10 +80,10 @@ func (r *backlogRun) fill(ctx context.Context, queues []*backlogQueue, total int
 	if err := r.state.save(); err != nil {
 		return 0, err
 	}
-	rounds := slices.Max(missing)/dms.MaxBulkSend + 1
+	rounds := slices.Max(missing)/domain.MaxBulkSend + 1
 	return each(ctx, rounds*len(queues), senders, func(ctx context.Context, i int) error {
 		round, queue := i/len(queues), i%len(queues)
-		if n := min(missing[queue]-round*dms.MaxBulkSend, dms.MaxBulkSend); n > 0 {
+		if n := min(missing[queue]-round*domain.MaxBulkSend, domain.MaxBulkSend); n > 0 {
 			return r.sendBatch(ctx, i, queues[queue], n)
 		}
 		return nil
@@ -147,7 +147,7 @@ func (r *backlogRun) consumeSample(ctx context.Context, queues []*backlogQueue) 
 		return "", err
 	}
 	r.moved.Store(0)
-	size := min(max(r.o.sample/len(queues), 1), dms.MaxBulkReceive)
+	size := min(max(r.o.sample/len(queues), 1), domain.MaxBulkReceive)
 	cpu, _ := r.usage()
 	begin := time.Now()
 	var first atomic.Int64

@@ -17,7 +17,7 @@ import (
 	"dms/e2e/cluster"
 	"dms/e2e/history"
 	"dms/e2e/workload"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 )
 
@@ -86,7 +86,7 @@ func awaitHibernation(t *testing.T, folder, queue string) {
 		if err != nil || len(all) == 0 {
 			t.Fatalf("found no streams of any queue: %v", err)
 		}
-		if slices.ContainsFunc(all, func(path string) bool { return strings.Contains(path, layout.StreamName(dms.QueueID(queue))) }) {
+		if slices.ContainsFunc(all, func(path string) bool { return strings.Contains(path, layout.StreamName(domain.QueueID(queue))) }) {
 			return errors.New("the queue still has a stream")
 		}
 		return nil

@@ -9,7 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // The attributes of a queue are kept as they were set, since clients wait until they read what they have set.
@@ -177,7 +177,7 @@ func checkText(name, value string) error {
 
 // Allows reports whether the queue may be the target of the one with the ARN.
 func (a Attributes) Allows(source string) (bool, error) {
-	allowed, valid := dms.RedriveAllowed(a[RedriveAllowPolicy], source)
+	allowed, valid := domain.RedriveAllowed(a[RedriveAllowPolicy], source)
 	if !valid {
 		return false, Errorf(InvalidParameterValue, "Value %s for parameter RedriveAllowPolicy is invalid. Reason: Amazon SQS can't create the redrive allow policy, as it's in an unsupported format.", a[RedriveAllowPolicy])
 	}
@@ -231,8 +231,8 @@ func (t Tags) Check() error {
 	if len(t) == 0 {
 		return Errorf(MissingParameter, "The request must contain the parameter Tags.")
 	}
-	if len(t) > dms.MaxSQSTags {
-		return Errorf(InvalidParameterValue, "Too many tags: a queue may have at most %d.", dms.MaxSQSTags)
+	if len(t) > domain.MaxSQSTags {
+		return Errorf(InvalidParameterValue, "Too many tags: a queue may have at most %d.", domain.MaxSQSTags)
 	}
 	for key, value := range t {
 		if n := utf8.RuneCountInString(key); n < 1 || n > 128 || utf8.RuneCountInString(value) > 256 || !isText(key) || !isText(value) {
@@ -292,10 +292,10 @@ func (a Attributes) same(want Attributes, name string) bool {
 		return a[name] == "" && want[name] == choices[name][0]
 	case name == RedrivePolicy:
 		x, y := a.Redrive(), want.Redrive()
-		return x.Most == y.Most && dms.WithoutRegion(x.Target) == dms.WithoutRegion(y.Target)
+		return x.Most == y.Most && domain.WithoutRegion(x.Target) == domain.WithoutRegion(y.Target)
 	case max(len(a[name]), len(want[name])) > maxPolicy:
 	case name == RedriveAllowPolicy:
-		return SamePolicy(dms.WithoutRegion(a[name]), dms.WithoutRegion(want[name]))
+		return SamePolicy(domain.WithoutRegion(a[name]), domain.WithoutRegion(want[name]))
 	case name == Policy:
 		return SamePolicy(a[name], want[name])
 	}

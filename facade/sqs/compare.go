@@ -7,16 +7,16 @@ import (
 	"strconv"
 	"strings"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // InAccount replaces the account number of all queue ARNs in a text.
 func InAccount(text, account string) string {
-	return dms.QueueARNPrefix.ReplaceAllString(text, "${1}"+account+":")
+	return domain.QueueARNPrefix.ReplaceAllString(text, "${1}"+account+":")
 }
 
 // ARNPrefixes returns the queue ARNs in a text, without their queue names.
-func ARNPrefixes(text string) []string { return dms.QueueARNPrefix.FindAllString(text, -1) }
+func ARNPrefixes(text string) []string { return domain.QueueARNPrefix.FindAllString(text, -1) }
 
 // SamePolicy reports whether two access, redrive or filter policies differ only in spelling: in whitespace, in the order of keys and
 // of alternatives, or in the brackets around a single value.

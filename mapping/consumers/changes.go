@@ -3,7 +3,7 @@ package consumers
 import (
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // Word is a change of a batch in flight. If this node has not handed out the batch, it tells the
@@ -11,7 +11,7 @@ import (
 type Word struct {
 	Batch  string `json:"batch"`
 	Places uint16 `json:"places"` // in the batch, as bits
-	// Offset is the place of the lowest bit, a multiple of dms.MaxBatch.
+	// Offset is the place of the lowest bit, a multiple of domain.MaxBatch.
 	Offset int `json:"offset,omitempty"`
 	// Until is when the messages are offered again, in Unix milliseconds. 0 means that the caller
 	// does not have them any more.
@@ -19,7 +19,7 @@ type Word struct {
 }
 
 // Whole means all places that one Word covers.
-const Whole = 1<<dms.MaxBatch - 1
+const Whole = 1<<domain.MaxBatch - 1
 
 // mostNews is how many changes are kept for the other nodes. They get all of them every second, in
 // one message of about 300 KiB at most.

@@ -5,26 +5,26 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // Consumers lists who consumes from a group through this node, in no order.
-func (m *Memory) Consumers(ref dms.GroupRef) dms.Consumers {
+func (m *Memory) Consumers(ref domain.GroupRef) domain.Consumers {
 	now := time.Now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	out := dms.Consumers{Since: latest(m.started, m.lost, now.Add(-Remembered)), Complete: true}
+	out := domain.Consumers{Since: latest(m.started, m.lost, now.Add(-Remembered)), Complete: true}
 	g := m.groups[ref]
 	if g == nil {
 		return out
 	}
 	out.Since, out.Complete = latest(out.Since, g.lost), !now.Before(g.blind)
 	for _, c := range g.callers {
-		one := dms.Consumer{Caller: c.Caller, Waiting: c.waiting, Polled: c.polled, Acked: c.acked}
+		one := domain.Consumer{Caller: c.Caller, Waiting: c.waiting, Polled: c.polled, Acked: c.acked}
 		one.UserAgent = c.userAgent
 		for _, h := range c.held {
 			if n, until := h.inFlight(now); n > 0 {
-				add(&one, dms.Consumer{InFlight: n, Since: h.since, Until: time.UnixMilli(until)})
+				add(&one, domain.Consumer{InFlight: n, Since: h.since, Until: time.UnixMilli(until)})
 			}
 		}
 		out.Consumers = append(out.Consumers, one)
@@ -34,9 +34,9 @@ func (m *Memory) Consumers(ref dms.GroupRef) dms.Consumers {
 
 // Merge combines the lists of all nodes. Who was active last comes first. If a node has not
 // answered, the result is not complete.
-func Merge(told []dms.Consumers, nodes int) dms.Consumers {
-	out := dms.Consumers{Complete: len(told) >= nodes}
-	all := make(map[dms.Caller]*dms.Consumer)
+func Merge(told []domain.Consumers, nodes int) domain.Consumers {
+	out := domain.Consumers{Complete: len(told) >= nodes}
+	all := make(map[domain.Caller]*domain.Consumer)
 	for _, t := range told {
 		out.Since, out.Complete = latest(out.Since, t.Since), out.Complete && t.Complete
 		for _, c := range t.Consumers {
@@ -50,7 +50,7 @@ func Merge(told []dms.Consumers, nodes int) dms.Consumers {
 	for _, c := range all {
 		out.Consumers = append(out.Consumers, *c)
 	}
-	slices.SortFunc(out.Consumers, func(a, b dms.Consumer) int {
+	slices.SortFunc(out.Consumers, func(a, b domain.Consumer) int {
 		return cmp.Or(latest(b.Polled, b.Acked).Compare(latest(a.Polled, a.Acked)),
 			cmp.Compare(a.Actor.Subject, b.Actor.Subject), cmp.Compare(a.Address, b.Address))
 	})
@@ -58,7 +58,7 @@ func Merge(told []dms.Consumers, nodes int) dms.Consumers {
 }
 
 // add adds the numbers of another list to those of the same caller.
-func add(known *dms.Consumer, c dms.Consumer) {
+func add(known *domain.Consumer, c domain.Consumer) {
 	if c.Polled.After(known.Polled) {
 		known.UserAgent = c.UserAgent
 	}

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 const (
@@ -25,7 +25,7 @@ type Memory struct {
 	started time.Time
 
 	mu     sync.Mutex
-	groups map[dms.GroupRef]*group
+	groups map[domain.GroupRef]*group
 	recent *list.List       // of *caller, who was there last first
 	held   map[string]*hold // by the ID of the batch
 	lost   time.Time        // callers who were last there before this may be forgotten
@@ -33,15 +33,15 @@ type Memory struct {
 }
 
 type group struct {
-	ref     dms.GroupRef
-	callers map[dms.Caller]*caller
+	ref     domain.GroupRef
+	callers map[domain.Caller]*caller
 	held    int       // batches
 	lost    time.Time // as for all groups
 	blind   time.Time // until then more may be in flight than is remembered
 }
 
 type caller struct {
-	dms.Caller
+	domain.Caller
 	userAgent     string // of the latest poll
 	group         *group
 	waiting       int
@@ -61,7 +61,7 @@ type hold struct {
 // New returns an empty memory.
 func New() *Memory {
 	return &Memory{
-		started: time.Now(), groups: make(map[dms.GroupRef]*group), recent: list.New(), held: make(map[string]*hold),
+		started: time.Now(), groups: make(map[domain.GroupRef]*group), recent: list.New(), held: make(map[string]*hold),
 	}
 }
 
@@ -72,7 +72,7 @@ type Poll struct {
 }
 
 // Polls notes that a caller waits for messages, until a method of Poll is called.
-func (m *Memory) Polls(ref dms.GroupRef, by dms.Caller) *Poll {
+func (m *Memory) Polls(ref domain.GroupRef, by domain.Caller) *Poll {
 	now := time.Now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -104,7 +104,7 @@ func (p *Poll) Refused() {
 }
 
 // Acknowledges notes a successful acknowledgement of the caller.
-func (m *Memory) Acknowledges(ref dms.GroupRef, by dms.Caller) {
+func (m *Memory) Acknowledges(ref domain.GroupRef, by domain.Caller) {
 	now := time.Now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -113,7 +113,7 @@ func (m *Memory) Acknowledges(ref dms.GroupRef, by dms.Caller) {
 
 // meet returns the caller, who is active now. It makes room for a new one. m.mu must be held for
 // this method and those below.
-func (m *Memory) meet(ref dms.GroupRef, by dms.Caller, now time.Time) *caller {
+func (m *Memory) meet(ref domain.GroupRef, by domain.Caller, now time.Time) *caller {
 	by = keyOf(by)
 	g := m.groups[ref]
 	if g != nil && g.callers[by] != nil {
@@ -133,7 +133,7 @@ func (m *Memory) meet(ref dms.GroupRef, by dms.Caller, now time.Time) *caller {
 		m.drop(last)
 	}
 	if g = m.groups[ref]; g == nil {
-		g = &group{ref: ref, callers: make(map[dms.Caller]*caller)}
+		g = &group{ref: ref, callers: make(map[domain.Caller]*caller)}
 		m.groups[ref] = g
 	}
 	c := &caller{Caller: by, group: g, seen: now, held: make(map[string]*hold)}
@@ -143,7 +143,7 @@ func (m *Memory) meet(ref dms.GroupRef, by dms.Caller, now time.Time) *caller {
 }
 
 // keyOf returns the part of a caller that identifies a consumer.
-func keyOf(c dms.Caller) dms.Caller {
+func keyOf(c domain.Caller) domain.Caller {
 	c.UserAgent = ""
 	return c
 }

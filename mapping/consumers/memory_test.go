@@ -6,26 +6,26 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/audit"
 
 	"github.com/google/go-cmp/cmp"
 )
 
-var orders = dms.GroupRef{QueueRef: dms.QueueRef{Project: "p", Queue: "q"}, Group: "g"}
+var orders = domain.GroupRef{QueueRef: domain.QueueRef{Project: "p", Queue: "q"}, Group: "g"}
 
-func named(name string) dms.Caller {
-	return dms.Caller{Actor: audit.Actor{KeyID: name}, Address: "192.0.2.1"}
+func named(name string) domain.Caller {
+	return domain.Caller{Actor: audit.Actor{KeyID: name}, Address: "192.0.2.1"}
 }
 
 // consumes is a poll that gets n messages for half a minute.
-func consumes(m *Memory, ref dms.GroupRef, by dms.Caller, batch string, n int) {
+func consumes(m *Memory, ref domain.GroupRef, by domain.Caller, batch string, n int) {
 	m.Polls(ref, by).Gets(batch, n, time.Now().Add(30*time.Second))
 }
 
-func wantConsumers(t *testing.T, m *Memory, want ...dms.Consumer) {
+func wantConsumers(t *testing.T, m *Memory, want ...domain.Consumer) {
 	t.Helper()
-	if d := cmp.Diff(want, Merge([]dms.Consumers{m.Consumers(orders)}, 1).Consumers); d != "" {
+	if d := cmp.Diff(want, Merge([]domain.Consumers{m.Consumers(orders)}, 1).Consumers); d != "" {
 		t.Errorf("consumers (-want +got):\n%s", d)
 	}
 }
@@ -35,7 +35,7 @@ func TestWhoConsumesIsRememberedForAnHour(t *testing.T) {
 		m, begin := New(), time.Now()
 		a, b := named("a"), named("b")
 		poll := m.Polls(orders, a)
-		wantConsumers(t, m, dms.Consumer{Caller: a, Waiting: 1, Polled: begin})
+		wantConsumers(t, m, domain.Consumer{Caller: a, Waiting: 1, Polled: begin})
 		time.Sleep(5 * time.Second)
 		got := time.Now()
 		poll.Gets("1", 3, got.Add(30*time.Second))
@@ -44,9 +44,9 @@ func TestWhoConsumesIsRememberedForAnHour(t *testing.T) {
 		m.Acknowledges(orders, b)
 		m.Tell(Word{Batch: "1", Places: 1})
 		until := time.UnixMilli(got.Add(30 * time.Second).UnixMilli())
-		wantConsumers(t, m, dms.Consumer{Caller: b, Acked: acked}, dms.Consumer{Caller: a, Polled: got, InFlight: 2, Since: got, Until: until})
+		wantConsumers(t, m, domain.Consumer{Caller: b, Acked: acked}, domain.Consumer{Caller: a, Polled: got, InFlight: 2, Since: got, Until: until})
 		time.Sleep(30 * time.Second)
-		wantConsumers(t, m, dms.Consumer{Caller: b, Acked: acked}, dms.Consumer{Caller: a, Polled: got})
+		wantConsumers(t, m, domain.Consumer{Caller: b, Acked: acked}, domain.Consumer{Caller: a, Polled: got})
 		if since := m.Consumers(orders).Since; !since.Equal(begin) {
 			t.Errorf("it remembers since %v, want since it began at %v", since, begin)
 		}
@@ -72,15 +72,15 @@ func TestWhatIsSettledElsewhereIsNotInFlight(t *testing.T) {
 			here.Hear(there.News())
 		}
 		hear(Word{Places: 0b101})
-		wantConsumers(t, here, dms.Consumer{Caller: by, Polled: begin, InFlight: 1, Since: begin, Until: begin.Add(30 * time.Second)})
+		wantConsumers(t, here, domain.Consumer{Caller: by, Polled: begin, InFlight: 1, Since: begin, Until: begin.Add(30 * time.Second)})
 		hear(Word{Places: Whole, Until: begin.Add(time.Hour).UnixMilli()})
-		wantConsumers(t, here, dms.Consumer{Caller: by, Polled: begin, InFlight: 1, Since: begin, Until: begin.Add(time.Hour)})
+		wantConsumers(t, here, domain.Consumer{Caller: by, Polled: begin, InFlight: 1, Since: begin, Until: begin.Add(time.Hour)})
 		hear(Word{Places: Whole, Until: begin.Add(3 * time.Hour).UnixMilli()})
 		time.Sleep(2 * Remembered)
 		here.Forget()
-		wantConsumers(t, here, dms.Consumer{Caller: by, Polled: begin, InFlight: 1, Since: begin, Until: begin.Add(3 * time.Hour)})
+		wantConsumers(t, here, domain.Consumer{Caller: by, Polled: begin, InFlight: 1, Since: begin, Until: begin.Add(3 * time.Hour)})
 		hear(Word{Places: Whole})
-		wantConsumers(t, here, dms.Consumer{Caller: by, Polled: begin})
+		wantConsumers(t, here, domain.Consumer{Caller: by, Polled: begin})
 		if news := append(here.News(), there.News()...); len(news) > 0 {
 			t.Errorf("what was heard, or told before, is told on: %+v", news)
 		}
@@ -101,12 +101,12 @@ func TestMemoryHasBounds(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		waiting.Gets("", 0, time.Now())
-		if got := Merge([]dms.Consumers{m.Consumers(orders)}, 1).Consumers; got[0].Caller != named("waits") || got[0].Waiting != 0 {
+		if got := Merge([]domain.Consumers{m.Consumers(orders)}, 1).Consumers; got[0].Caller != named("waits") || got[0].Waiting != 0 {
 			t.Errorf("who was forgotten while he waited is not met again: %+v", got[0])
 		}
 		for i := range most {
 			ref := orders
-			ref.Group = dms.GroupID(strconv.Itoa(i / mostOfGroup))
+			ref.Group = domain.GroupID(strconv.Itoa(i / mostOfGroup))
 			consumes(m, ref, named(strconv.Itoa(i)), "", 0)
 		}
 		if n := m.recent.Len(); n != most || len(m.Consumers(orders).Consumers) > 0 {
@@ -142,13 +142,13 @@ func TestPollsOfWhatDoesNotExistLeaveNothing(t *testing.T) {
 func TestNodesAreCountedTogether(t *testing.T) {
 	at := func(s int) time.Time { return time.Unix(int64(s), 0) }
 	a, b := named("a"), named("b")
-	told := []dms.Consumers{
-		{Since: at(1), Complete: true, Consumers: []dms.Consumer{{Caller: a, Waiting: 1, Polled: at(10), InFlight: 2, Since: at(5), Until: at(40)}}},
-		{Since: at(3), Complete: true, Consumers: []dms.Consumer{
+	told := []domain.Consumers{
+		{Since: at(1), Complete: true, Consumers: []domain.Consumer{{Caller: a, Waiting: 1, Polled: at(10), InFlight: 2, Since: at(5), Until: at(40)}}},
+		{Since: at(3), Complete: true, Consumers: []domain.Consumer{
 			{Caller: b, Polled: at(11)}, {Caller: a, Waiting: 1, Polled: at(9), Acked: at(12), InFlight: 1, Since: at(4), Until: at(39)},
 		}},
 	}
-	want := dms.Consumers{Since: at(3), Complete: true, Consumers: []dms.Consumer{
+	want := domain.Consumers{Since: at(3), Complete: true, Consumers: []domain.Consumer{
 		{Caller: a, Waiting: 2, Polled: at(10), Acked: at(12), InFlight: 3, Since: at(4), Until: at(40)}, {Caller: b, Polled: at(11)},
 	}}
 	if d := cmp.Diff(want, Merge(told, 2)); d != "" {
@@ -169,7 +169,7 @@ func BenchmarkAPollAndItsAcknowledgement(b *testing.B) {
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
 		batch := strconv.Itoa(i)
-		m.Polls(orders, by).Gets(batch, dms.MaxBatch, until)
+		m.Polls(orders, by).Gets(batch, domain.MaxBatch, until)
 		m.Acknowledges(orders, by)
 		m.Tell(Word{Batch: batch, Places: Whole})
 	}
@@ -183,7 +183,7 @@ func TestConsumerHasTheUserAgentOfItsLatestPoll(t *testing.T) {
 			by.UserAgent = agent
 			consumes(nodes[i%2], orders, by, agent, 1)
 			nodes[0].Acknowledges(orders, named("worker"))
-			got := Merge([]dms.Consumers{nodes[0].Consumers(orders), nodes[1].Consumers(orders)}, 2).Consumers
+			got := Merge([]domain.Consumers{nodes[0].Consumers(orders), nodes[1].Consumers(orders)}, 2).Consumers
 			if len(got) != 1 || got[0].UserAgent != agent || got[0].InFlight != i+1 {
 				t.Errorf("after a poll by %s: %+v", agent, got)
 			}

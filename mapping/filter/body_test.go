@@ -3,10 +3,10 @@ package filter
 import (
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
-func matches(t *testing.T, s dms.Search, m Message) bool {
+func matches(t *testing.T, s domain.Search, m Message) bool {
 	t.Helper()
 	f, err := Compile(s)
 	if err != nil {
@@ -26,7 +26,7 @@ func TestExpressionsReadJSONInStringBodies(t *testing.T) {
 		`!has(body.kind)`: false, `body.kind == "other"`: false,
 		`body == '{"kind":"welcome"}'`: true, `size(body) == 18 // text`: true, `body.n == 1 || body.contains("welcome")`: true,
 	} {
-		s := dms.Search{Filter: expr}
+		s := domain.Search{Filter: expr}
 		if matches(t, s.Where("group_key", `a"b`), m) != want || matches(t, s.Where("group_key", "a"), m) {
 			t.Errorf("%s: want %v for the message's key, and false for another", expr, want)
 		}
@@ -42,8 +42,8 @@ func TestCausesMaskNumbersAndIDs(t *testing.T) {
 		"Base64Error: \"é\\\"\x1b\tbad":               `Base<n>Error: "é\" bad`,
 		" ":                                           "unknown",
 	} {
-		if !matches(t, dms.Search{}.Where("cause", cause), Message{Payload: []byte(`{"body":1}`), Reason: reason}) {
-			t.Errorf("%q has the cause %q, want %q", reason, dms.CauseOf(reason), cause)
+		if !matches(t, domain.Search{}.Where("cause", cause), Message{Payload: []byte(`{"body":1}`), Reason: reason}) {
+			t.Errorf("%q has the cause %q, want %q", reason, domain.CauseOf(reason), cause)
 		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/testkit"
 )
 
@@ -37,7 +37,7 @@ func TestLimitsOfNewFiltersSpareStoredOnes(t *testing.T) {
 		{foldedRanges, "too large", "a", "over limit"},
 		{`body == "" || body.matches("(")`, "missing closing )", "", "match"},
 	} {
-		if _, err := Compile(dms.Search{Filter: c.filter}); err == nil || !strings.Contains(err.Error(), c.rejection) {
+		if _, err := Compile(domain.Search{Filter: c.filter}); err == nil || !strings.Contains(err.Error(), c.rejection) {
 			t.Errorf("%.60s: got %v, want %q", c.filter, err, c.rejection)
 		}
 		if got := outcome(evaluate(t, Load, c.filter, textPayload(c.body), false)); got != c.stored {
@@ -85,7 +85,7 @@ func TestEveryOperationIsCharged(t *testing.T) {
 // BenchmarkCostLimit measures how long each operation takes to reach the limit.
 func BenchmarkCostLimit(b *testing.B) {
 	for _, operation := range costly {
-		f, err := Compile(dms.Search{Filter: `body.l.all(x, ` + operation + `)`})
+		f, err := Compile(domain.Search{Filter: `body.l.all(x, ` + operation + `)`})
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -113,7 +113,7 @@ func (c *countdown) Err() error {
 
 func TestEvaluationStopsInsideOneOperation(t *testing.T) {
 	for _, filter := range []string{doublingValue(40), `body.matches("a{0,200}b")`} {
-		f, err := Load(dms.Search{Filter: filter})
+		f, err := Load(domain.Search{Filter: filter})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -138,7 +138,7 @@ func FuzzCompile(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, head, repeated, tail string, n uint8, element string, elements uint16) {
-		search := dms.Search{Filter: head + strings.Repeat(repeated, int(n)) + tail}
+		search := domain.Search{Filter: head + strings.Repeat(repeated, int(n)) + tail}
 		var stored *Filter
 		testkit.Bounded(t, "compiling", 16<<20, time.Second, func() {
 			_, _ = Compile(search)
@@ -149,7 +149,7 @@ func FuzzCompile(f *testing.F) {
 		}
 		m := order()
 		m.Payload = []byte(`{"body":[` + strings.Repeat(element, int(elements)) + `1],"attributes":{"b":[1,2]}}`)
-		testkit.Bounded(t, "evaluating", 48*dms.MaxFilterSteps+100*len(m.Payload), 10*time.Second, func() {
+		testkit.Bounded(t, "evaluating", 48*domain.MaxFilterSteps+100*len(m.Payload), 10*time.Second, func() {
 			if v, err := stored.Evaluate(t.Context(), m, true); err != nil || v.Reason == "internal error" || v.Failed && v.Matches {
 				t.Fatalf("%q: got %+v and %v", search.Filter, v, err)
 			}

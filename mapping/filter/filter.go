@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/filter/internal/expression"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/textfile"
@@ -26,18 +26,18 @@ type Message struct {
 
 // Filter is a compiled search. Several goroutines may use it.
 type Filter struct {
-	search dms.Search
+	search domain.Search
 	text   string // in lower case
 	expr   *expression.Program
 }
 
 // Compile checks a new search. Its errors are for the author of the search.
-func Compile(s dms.Search) (*Filter, error) { return prepare(s, expression.Compile) }
+func Compile(s domain.Search) (*Filter, error) { return prepare(s, expression.Compile) }
 
 // Load prepares a stored search. It skips the checks for new expressions, which can be stricter than those that accepted this one.
-func Load(s dms.Search) (*Filter, error) { return prepare(s, expression.Load) }
+func Load(s domain.Search) (*Filter, error) { return prepare(s, expression.Load) }
 
-func prepare(s dms.Search, compile func(string) (*expression.Program, error)) (_ *Filter, err error) {
+func prepare(s domain.Search, compile func(string) (*expression.Program, error)) (_ *Filter, err error) {
 	if err := s.Validate(); err != nil {
 		return nil, err
 	}
@@ -78,31 +78,31 @@ func (f *Filter) Matches(ctx context.Context, m Message) (bool, error) {
 
 // OverLimit is the error that ends a search whose expression exceeded the cost limit on a message.
 func OverLimit(sequence uint64) error {
-	return errcode.Errorf(errcode.BadParameters, "%v on message %d", dms.ErrFilterCost, sequence)
+	return errcode.Errorf(errcode.BadParameters, "%v on message %d", domain.ErrFilterCost, sequence)
 }
 
 // Evaluate applies the search to a message, and returns an error only if the context ends. With explain, the verdict also says why
 // the expression did not match.
-func (f *Filter) Evaluate(ctx context.Context, m Message, explain bool) (dms.Verdict, error) {
+func (f *Filter) Evaluate(ctx context.Context, m Message, explain bool) (domain.Verdict, error) {
 	for _, l := range f.search.Labels {
 		if !slices.Contains(m.Labels, l) {
-			return dms.Verdict{}, nil
+			return domain.Verdict{}, nil
 		}
 	}
 	if len(f.search.Attributes) == 0 && f.text == "" && f.expr == nil {
-		return dms.Verdict{Matches: true}, nil
+		return domain.Verdict{Matches: true}, nil
 	}
 	var p parts
 	if err := json.Unmarshal(m.Payload, &p); err != nil {
-		return dms.Verdict{Failed: true, Reason: "the stored message cannot be read"}, nil
+		return domain.Verdict{Failed: true, Reason: "the stored message cannot be read"}, nil
 	}
 	for _, a := range f.search.Attributes {
 		if v, ok := p.Attributes[a.Name]; !ok || text(v) != a.Value {
-			return dms.Verdict{}, nil
+			return domain.Verdict{}, nil
 		}
 	}
 	if found := f.text == "" || holds(p.Body, f.text); !found || f.expr == nil {
-		return dms.Verdict{Matches: found}, nil
+		return domain.Verdict{Matches: found}, nil
 	}
 	return f.expr.Evaluate(ctx, expression.Message{
 		Body: p.Body, Attributes: p.Attributes, Labels: m.Labels, GroupKey: p.GroupKey, ID: m.ID, Sequence: m.Sequence, Sent: m.Sent,

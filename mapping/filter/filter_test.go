@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
@@ -20,27 +20,27 @@ func order() Message {
 
 func TestASearchWantsWhatItSays(t *testing.T) {
 	for _, c := range []struct {
-		search dms.Search
+		search domain.Search
 		want   bool
 	}{
-		{dms.Search{}, true},
-		{dms.Search{Labels: []string{"eu"}}, true},
-		{dms.Search{Labels: []string{"eu", "us"}}, false},
-		{dms.Search{Attributes: []dms.Attribute{{Name: "kind", Value: "invoice"}}}, true},
-		{dms.Search{Attributes: []dms.Attribute{{Name: "kind", Value: "Invoice"}}}, false},
-		{dms.Search{Attributes: []dms.Attribute{{Name: "n", Value: "3"}, {Name: "flag", Value: "true"}}}, true},
-		{dms.Search{Attributes: []dms.Attribute{{Name: "missing", Value: ""}}}, false},
-		{dms.Search{Text: "très urgent"}, true},
-		{dms.Search{Text: "invoice"}, false}, // that is an attribute
-		{dms.Search{Filter: `body.order == 17 && body.total > 9.0`}, true},
-		{dms.Search{Filter: `body.order == 18`}, false},
-		{dms.Search{Filter: `"vip" in labels && sequence == 7 && id == "m-7" && size > 10`}, true},
-		{dms.Search{Filter: `sent > timestamp("2026-01-02T00:00:00Z")`}, true},
-		{dms.Search{Filter: `attributes.kind.startsWith("inv") && reason.contains("customer")`}, true},
-		{dms.Search{Filter: `body.items.exists(i, i == "b")`}, true},
-		{dms.Search{Filter: `body.missing.deeper == 1`}, false},
-		{dms.Search{Filter: `attributes.big == "1e400"`}, true},
-		{dms.Search{Labels: []string{"eu"}, Text: "URGENT", Filter: `false`}, false},
+		{domain.Search{}, true},
+		{domain.Search{Labels: []string{"eu"}}, true},
+		{domain.Search{Labels: []string{"eu", "us"}}, false},
+		{domain.Search{Attributes: []domain.Attribute{{Name: "kind", Value: "invoice"}}}, true},
+		{domain.Search{Attributes: []domain.Attribute{{Name: "kind", Value: "Invoice"}}}, false},
+		{domain.Search{Attributes: []domain.Attribute{{Name: "n", Value: "3"}, {Name: "flag", Value: "true"}}}, true},
+		{domain.Search{Attributes: []domain.Attribute{{Name: "missing", Value: ""}}}, false},
+		{domain.Search{Text: "très urgent"}, true},
+		{domain.Search{Text: "invoice"}, false}, // that is an attribute
+		{domain.Search{Filter: `body.order == 17 && body.total > 9.0`}, true},
+		{domain.Search{Filter: `body.order == 18`}, false},
+		{domain.Search{Filter: `"vip" in labels && sequence == 7 && id == "m-7" && size > 10`}, true},
+		{domain.Search{Filter: `sent > timestamp("2026-01-02T00:00:00Z")`}, true},
+		{domain.Search{Filter: `attributes.kind.startsWith("inv") && reason.contains("customer")`}, true},
+		{domain.Search{Filter: `body.items.exists(i, i == "b")`}, true},
+		{domain.Search{Filter: `body.missing.deeper == 1`}, false},
+		{domain.Search{Filter: `attributes.big == "1e400"`}, true},
+		{domain.Search{Labels: []string{"eu"}, Text: "URGENT", Filter: `false`}, false},
 	} {
 		f, err := Compile(c.search)
 		if err != nil {
@@ -56,7 +56,7 @@ func TestASearchWantsWhatItSays(t *testing.T) {
 
 func TestAFilterThatMakesNoSenseIsRefused(t *testing.T) {
 	for _, text := range []string{`body.`, `nothing == 1`, `"a" + 1`, `size`, `1 == `, strings.Repeat("(", 200) + "true" + strings.Repeat(")", 200), strings.Repeat("x", 1025)} {
-		_, err := Compile(dms.Search{Filter: text})
+		_, err := Compile(domain.Search{Filter: text})
 		own, ok := err.(*errcode.Error)
 		if !ok || own.Code != errcode.BadParameters || !strings.Contains(own.Message, "filter") {
 			t.Errorf("%.40q: %v", text, err)
@@ -65,7 +65,7 @@ func TestAFilterThatMakesNoSenseIsRefused(t *testing.T) {
 }
 
 func TestAFilterThatCostsTooMuchIsRefused(t *testing.T) {
-	f, err := Compile(dms.Search{Filter: `body.all(a, body.all(b, body.all(c, a + b + c >= 0)))`})
+	f, err := Compile(domain.Search{Filter: `body.all(a, body.all(b, body.all(c, a + b + c >= 0)))`})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,7 +77,7 @@ func TestAFilterThatCostsTooMuchIsRefused(t *testing.T) {
 }
 
 func TestAFilterEndsWithItsContext(t *testing.T) {
-	f, err := Compile(dms.Search{Filter: `body.all(a, body.all(b, a + b >= 0))`})
+	f, err := Compile(domain.Search{Filter: `body.all(a, body.all(b, a + b >= 0))`})
 	if err != nil {
 		t.Fatal(err)
 	}

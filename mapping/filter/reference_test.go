@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 
 	"cel.dev/cel-go/cel"
 )
@@ -52,7 +52,7 @@ func TestResultsEqualThoseOfTheCELInterpreter(t *testing.T) {
 		if issues.Err() != nil {
 			continue
 		}
-		f, err := Compile(dms.Search{Filter: text})
+		f, err := Compile(domain.Search{Filter: text})
 		if err != nil && strings.Contains(err.Error(), "regexp") {
 			continue
 		} else if err != nil {

@@ -8,7 +8,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // encoders write a text as a JSON string, as producers in several languages do.
@@ -44,7 +44,7 @@ func units(s string, escape func(uint16) bool, as string) string {
 
 func finds(t *testing.T, body, text string) bool {
 	t.Helper()
-	f, err := Compile(dms.Search{Text: text})
+	f, err := Compile(domain.Search{Text: text})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,7 +86,7 @@ func FuzzTextIsFoundWhoeverWroteIt(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		if text == "" || len(text) > dms.MaxSearchText || !utf8.ValidString(text) {
+		if text == "" || len(text) > domain.MaxSearchText || !utf8.ValidString(text) {
 			return
 		}
 		for name, encode := range encoders {
@@ -106,7 +106,7 @@ func FuzzTextIsFoundWhoeverWroteIt(f *testing.F) {
 func BenchmarkText(b *testing.B) {
 	for name, note := range map[string]string{"plain": "nothing to see here", "escaped": `nothing to s\u00e9e h\u00e9re`} {
 		b.Run(name, func(b *testing.B) {
-			f, err := Compile(dms.Search{Text: "urgent"})
+			f, err := Compile(domain.Search{Text: "urgent"})
 			if err != nil {
 				b.Fatal(err)
 			}

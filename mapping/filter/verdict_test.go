@@ -4,10 +4,10 @@ import (
 	"strings"
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
-func outcome(v dms.Verdict) string {
+func outcome(v domain.Verdict) string {
 	switch {
 	case v.OverLimit:
 		return "over limit"
@@ -19,9 +19,9 @@ func outcome(v dms.Verdict) string {
 	return "no match"
 }
 
-func evaluate(t *testing.T, prepare func(dms.Search) (*Filter, error), text, payload string, explain bool) dms.Verdict {
+func evaluate(t *testing.T, prepare func(domain.Search) (*Filter, error), text, payload string, explain bool) domain.Verdict {
 	t.Helper()
-	f, err := prepare(dms.Search{Filter: text})
+	f, err := prepare(domain.Search{Filter: text})
 	if err != nil {
 		t.Fatalf("%.100s: %v", text, err)
 	}

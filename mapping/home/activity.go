@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/line"
 )
 
@@ -17,7 +17,7 @@ type Activity struct {
 	// NoNewKeys means that the unread messages are not expected to have further group keys.
 	NoNewKeys bool `json:"u,omitempty"`
 	// Throttled applies only if messages are ready.
-	Throttled dms.Throttle `json:"h,omitempty"`
+	Throttled domain.Throttle `json:"h,omitempty"`
 	// FailingSince is 0 unless every attempt to deliver to the group's target fails. It is in Unix milliseconds.
 	FailingSince int64 `json:"fs,omitempty"`
 }
@@ -29,11 +29,11 @@ func (g *servedGroup) activity(first uint64) (a Activity) {
 	if g.forwarder != nil {
 		a.FailingSince = g.forwarder.failingSince(time.UnixMilli(now))
 	}
-	if v := g.lines[dms.Redriven]; v != nil {
+	if v := g.lines[domain.Redriven]; v != nil {
 		v.AddActivity(&a.Activity, now, 0)
 		a.Known, _ = v.KnownFrom(0)
 	}
-	if v := g.lines[dms.Live]; v != nil {
+	if v := g.lines[domain.Live]; v != nil {
 		v.AddActivity(&a.Activity, now, first)
 		known, _ := v.KnownFrom(first)
 		a.Known, a.Read = a.Known+known, v.ReadFrom()-1
@@ -45,8 +45,8 @@ func (g *servedGroup) activity(first uint64) (a Activity) {
 
 // BlockedRequest names a group and the first sequence that its queue retains.
 type BlockedRequest struct {
-	Group dms.GroupID `json:"group"`
-	First uint64      `json:"first"`
+	Group domain.GroupID `json:"group"`
+	First uint64         `json:"first"`
 }
 
 // Blocked lists the keys that have been blocked the longest.
@@ -59,14 +59,14 @@ type Blocked struct {
 // BlockedKey is a blocked key of the live or the redriven line.
 type BlockedKey struct {
 	line.BlockedKey
-	Kind dms.Kind `json:"kind"`
+	Kind domain.Kind `json:"kind"`
 }
 
 func (h *Home) listBlocked(r BlockedRequest, respond func(Blocked, error)) {
 	h.stopIfFenced()
 	g := h.group(r.Group)
 	var out Blocked
-	for kind, first := range map[dms.Kind]uint64{dms.Live: r.First, dms.Redriven: 0} {
+	for kind, first := range map[domain.Kind]uint64{domain.Live: r.First, domain.Redriven: 0} {
 		v := g.lines[kind]
 		if v == nil {
 			continue
@@ -75,7 +75,7 @@ func (h *Home) listBlocked(r BlockedRequest, respond func(Blocked, error)) {
 			out.LastFailure = f
 		}
 		for k := range v.BlockedKeys(time.Now().UnixMilli(), first) {
-			if kind == dms.Live && k.Key == h.lastKey.Key {
+			if kind == domain.Live && k.Key == h.lastKey.Key {
 				k.Behind += h.lastKey.Runs.Count(max(v.LastKnown(), k.Seq) + 1)
 			}
 			out.add(BlockedKey{k, kind})
@@ -89,5 +89,5 @@ func (b *Blocked) add(k BlockedKey) {
 	i, _ := slices.BinarySearchFunc(b.Keys, k, func(x, y BlockedKey) int {
 		return cmp.Or(cmp.Compare(x.Since, y.Since), cmp.Compare(x.Seq, y.Seq))
 	})
-	b.Keys = slices.Insert(b.Keys, i, k)[:min(b.Total, dms.MaxBlockedKeys)]
+	b.Keys = slices.Insert(b.Keys, i, k)[:min(b.Total, domain.MaxBlockedKeys)]
 }

@@ -1,7 +1,7 @@
 package home
 
 import (
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/project"
 )
 
@@ -21,8 +21,8 @@ func (h *Home) announce(last uint64) {
 	}
 	for _, g := range h.groups {
 		if last == 0 {
-			g.newMessages(dms.Live)
-		} else if v := g.lines[dms.Live]; v != nil && last >= v.ReadFrom() {
+			g.newMessages(domain.Live)
+		} else if v := g.lines[domain.Live]; v != nil && last >= v.ReadFrom() {
 			v.noteStoredUpTo(last)
 			v.shortRead = false
 			g.newMessages()
@@ -31,10 +31,10 @@ func (h *Home) announce(last uint64) {
 }
 
 // TellSent notifies the queue's coordinator, on any node, that messages were stored.
-func (s *Homes) TellSent(queue dms.QueueID) { s.TellStored(queue, nil) }
+func (s *Homes) TellSent(queue domain.QueueID) { s.TellStored(queue, nil) }
 
 // TellStored is TellSent with the messages. Their sequence saves the coordinator a request for the end of the stream.
-func (s *Homes) TellStored(queue dms.QueueID, out []*project.Outgoing) {
+func (s *Homes) TellStored(queue domain.QueueID, out []*project.Outgoing) {
 	last := project.LastSequence(out)
 	if h := s.HomeOf(queue); h != nil {
 		h.announce(last)

@@ -4,18 +4,18 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 )
 
 // Confirming that there are no new messages takes a request to the leader, which every NATS server must process.
 func TestAnnouncementRereadsOnlyItsLine(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.takeOver(t)
 	h := a.HomeOf(a.q.Ref.Queue)
 	queue, group := layout.QueueToken(a.q.Ref.Queue), layout.GroupToken(a.group)
-	kinds := [...]dms.Kind{dms.Live, dms.Dead, dms.Redriven}
+	kinds := [...]domain.Kind{domain.Live, domain.Dead, domain.Redriven}
 	sent := func() { a.TellSent(a.q.Ref.Queue) }
 	for name, row := range map[string]struct {
 		readAgo time.Duration
@@ -23,9 +23,9 @@ func TestAnnouncementRereadsOnlyItsLine(t *testing.T) {
 		want    [len(kinds)]bool
 	}{
 		"a message":                      {0, sent, [...]bool{true, false, false}},
-		"a dead letter":                  {0, func() { a.WakeGroup(queue, group, dms.Dead) }, [...]bool{false, true, false}},
-		"one that is redriven":           {0, func() { a.WakeGroup(queue, group, dms.Redriven) }, [...]bool{false, false, true}},
-		"one of another group":           {0, func() { a.WakeGroup(queue, queue, dms.Dead) }, [...]bool{false, false, false}},
+		"a dead letter":                  {0, func() { a.WakeGroup(queue, group, domain.Dead) }, [...]bool{false, true, false}},
+		"one that is redriven":           {0, func() { a.WakeGroup(queue, group, domain.Redriven) }, [...]bool{false, false, true}},
+		"one of another group":           {0, func() { a.WakeGroup(queue, queue, domain.Dead) }, [...]bool{false, false, false}},
 		"a message long after the reads": {recheck, sent, [...]bool{true, true, true}},
 	} {
 		h.mu.Lock()

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
@@ -48,7 +48,7 @@ func (c *startChecks) take() (last uint64, due bool) {
 
 // startIfNeeded starts a coordinator in the background if the queue needs one. It only saves time: the leader of the stream checks
 // periodically as well.
-func (s *Homes) startIfNeeded(id dms.QueueID, last uint64) {
+func (s *Homes) startIfNeeded(id domain.QueueID, last uint64) {
 	if q, known := s.KnownQueue(id); known {
 		if r := q.CachedRecord(); r != nil && !NeedsCoordinator(q, r) {
 			return

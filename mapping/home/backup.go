@@ -3,7 +3,7 @@ package home
 import (
 	"context"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/journal"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -29,7 +29,7 @@ func (s *Homes) CopyJournals(ctx context.Context, take func([]jsclient.Message) 
 type JournalImport struct{ importer journal.Importer }
 
 // ImportJournal starts the journal of a queue that has none. groups maps old group IDs to new ones.
-func (s *Homes) ImportJournal(queue dms.QueueID, groups map[dms.GroupID]dms.GroupID) *JournalImport {
+func (s *Homes) ImportJournal(queue domain.QueueID, groups map[domain.GroupID]domain.GroupID) *JournalImport {
 	return &JournalImport{*journal.NewImporter(s.Project, queue, s.n.Name(), groups)}
 }
 
@@ -37,6 +37,6 @@ func (s *Homes) ImportJournal(queue dms.QueueID, groups map[dms.GroupID]dms.Grou
 func (j *JournalImport) Add(ctx context.Context, data []byte) error { return j.importer.Add(ctx, data) }
 
 // Settled reports whether the group with the old ID had settled a dead letter or a redriven message.
-func (j *JournalImport) Settled(group dms.GroupID, kind dms.Kind, seq uint64) bool {
+func (j *JournalImport) Settled(group domain.GroupID, kind domain.Kind, seq uint64) bool {
 	return j.importer.Settled(group, kind, seq)
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/peer"
 	"dms/tenancy/storage/jsclient"
 )
@@ -61,7 +61,7 @@ func (n *Node) rebalance(all []*Home, excess int) (started int) {
 	n.mu.Lock()
 	before := n.handedOver
 	n.mu.Unlock()
-	handedOver := make(map[dms.QueueRef]bool)
+	handedOver := make(map[domain.QueueRef]bool)
 	for _, i := range rand.Perm(len(all)) {
 		if h := all[i]; before[h.Q.Ref] {
 			handedOver[h.Q.Ref] = true

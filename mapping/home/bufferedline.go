@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/line"
 	"dms/mapping/project"
 )
@@ -15,7 +15,7 @@ type bufferedLine struct {
 	g      *servedGroup
 	q      *project.Queue
 	name   string // see journal.LineName
-	kind   dms.Kind
+	kind   domain.Kind
 	stream string
 	filter string
 
@@ -51,15 +51,15 @@ type bufferedLine struct {
 // isRoundRobin reports whether delivery is round-robin across group keys. A key with few messages may then lie behind one
 // with many. A forwarder delivers everything anyway, and a line with the minimum room cannot afford the scan.
 func (v *bufferedLine) isRoundRobin() bool {
-	return v.Keyed() && v.kind == dms.Live && v.q.Mode == dms.Normal && v.g.forwarder == nil && v.Room() > minRoom
+	return v.Keyed() && v.kind == domain.Live && v.q.Mode == domain.Normal && v.g.forwarder == nil && v.Room() > minRoom
 }
 
 // pollKind is the kind of the polls that the line serves.
-func (v *bufferedLine) pollKind() dms.Kind {
-	if v.kind == dms.Dead {
-		return dms.Dead
+func (v *bufferedLine) pollKind() domain.Kind {
+	if v.kind == domain.Dead {
+		return domain.Dead
 	}
-	return dms.Live
+	return domain.Live
 }
 
 // canReadMore reports whether the stream may have unread messages and the line has room for them.
@@ -129,7 +129,7 @@ func (v *bufferedLine) nextBatch(p *poll, now time.Time) (seqs []uint64, wait bo
 			v.withoutBody = append(v.withoutBody, seq)
 			continue
 		}
-		if size += len(f.Payload); i > 0 && size > dms.MaxMessageSize {
+		if size += len(f.Payload); i > 0 && size > domain.MaxMessageSize {
 			v.next = seqs[:i+1] // the last one shows where the batch ends
 			return seqs[:i], len(v.withoutBody) > 0
 		}

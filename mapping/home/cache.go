@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"
 )
@@ -136,7 +136,7 @@ func (v *bufferedLine) noteEvicted(seq uint64) {
 
 // startRefill requests one read if evicted messages fit into the cache again.
 func (g *servedGroup) startRefill(v *bufferedLine) {
-	if v.refillFrom != 0 && g.cached+max(dms.MaxMessageSize, v.meanSize) < g.budget() {
+	if v.refillFrom != 0 && g.cached+max(domain.MaxMessageSize, v.meanSize) < g.budget() {
 		v.wantsRefill = true
 		g.startReading(v)
 	}
@@ -148,7 +148,7 @@ func (g *servedGroup) refill(v *bufferedLine) error {
 	position, from := v.refillFrom, max(v.refillFrom, v.Floor()+1)
 	var got []jsclient.Message
 	err := g.h.withoutLock(func(ctx context.Context) (err error) {
-		got, err = g.h.s.Scan(ctx, v.stream, v.filter, from, readAhead, dms.MaxMessageSize)
+		got, err = g.h.s.Scan(ctx, v.stream, v.filter, from, readAhead, domain.MaxMessageSize)
 		return err
 	})
 	if v.wantsRefill = false; err != nil || position == 0 || position != v.refillFrom {

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/project"
 	"dms/tenancy/storage/jsclient"
 )
@@ -14,12 +14,12 @@ import (
 func TestGroupsShareTheNodeBudgetAndReturnIt(t *testing.T) {
 	t.Parallel()
 	n := &Node{}
-	h := newHome(&Homes{Project: &project.Project{}, n: n}, &project.Queue{Queue: dms.Queue{Ref: dms.QueueRef{Queue: dms.NewQueueID()}}})
+	h := newHome(&Homes{Project: &project.Project{}, n: n}, &project.Queue{Queue: domain.Queue{Ref: domain.QueueRef{Queue: domain.NewQueueID()}}})
 	payload := make([]byte, 100_000)
 	h.mu.Lock()
 	for range 3 * nodeBudget / groupBudget {
-		g := h.group(dms.NewGroupID())
-		for v := g.line(dms.Live); v.ReadFrom() < 60; {
+		g := h.group(domain.NewGroupID())
+		for v := g.line(domain.Live); v.ReadFrom() < 60; {
 			seq := v.ReadFrom()
 			v.Read(seq, 0, true)
 			v.cache([]jsclient.Message{{Seq: seq, Payload: payload}})
@@ -42,7 +42,7 @@ func TestGroupsShareTheNodeBudgetAndReturnIt(t *testing.T) {
 
 func TestDeliveryContinuesWhenTheNodeBudgetIsUsedUp(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.n.cached.Add(nodeBudget)
 	sent := slices.Repeat([]string{"small", strings.Repeat("x", 300_000)}, 6)
 	a.send(t, sent...)
@@ -63,7 +63,7 @@ func TestDeliveryContinuesWhenTheNodeBudgetIsUsedUp(t *testing.T) {
 func TestEvictedMessagesAreReadAgainInBulk(t *testing.T) {
 	t.Parallel()
 	const n = 3000
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.n.cached.Add(nodeBudget - freeShare<<20) // leaves 1 MiB for the group
 	a.sendKeyed(t, strings.Repeat("k", 1000), n)
 	a.await(t, 1)

@@ -4,13 +4,13 @@ import (
 	"errors"
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/testkit"
 )
 
 func TestNodeWithAWrongClockCoordinatesNothing(t *testing.T) {
 	t.Parallel()
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	ctx := t.Context()
 	a.consume(t, 1, 0)
 	if a.HomeOf(a.q.Ref.Queue) == nil {

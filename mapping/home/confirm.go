@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
@@ -96,8 +96,8 @@ func (r *deliveryConfirmer) confirmAll(ctx context.Context) {
 func (r *deliveryConfirmer) confirmLoop() {
 	for jsclient.Sleep(r.s.Base, confirmEvery) {
 		now := time.Now()
-		due := make(map[dms.QueueID][]Batch)
-		queues := make(map[dms.QueueID]*project.Queue)
+		due := make(map[domain.QueueID][]Batch)
+		queues := make(map[domain.QueueID]*project.Queue)
 		r.mu.Lock()
 		if len(r.all) == 0 {
 			r.running = false

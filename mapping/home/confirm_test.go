@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/journal"
 	"dms/mapping/line"
 )
@@ -13,11 +13,11 @@ import (
 // The serving node does not repeat a confirmation that the coordinator has accepted.
 func TestAConfirmedDeliveryCountsAfterAFailover(t *testing.T) {
 	t.Parallel()
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.FIFO, MaxConsumeCount: 1})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.FIFO, MaxConsumeCount: 1})
 	a.send(t, "times out", "next")
 	batch := RandomBatch()
 	got, err := Ask(t.Context(), a.Homes, a.q, ToConsume, ConsumeRequest{
-		Group: a.group, Kind: dms.Live, Batch: batch[:], Most: 1, Wait: time.Minute, AckWait: time.Second, Labels: line.Labels{Chosen: 1},
+		Group: a.group, Kind: domain.Live, Batch: batch[:], Most: 1, Wait: time.Minute, AckWait: time.Second, Labels: line.Labels{Chosen: 1},
 	})
 	if err != nil || len(got.Messages) != 1 {
 		t.Fatalf("got %d messages, %v", len(got.Messages), err)

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/storage/jsclient"
@@ -38,7 +38,7 @@ func (h *Home) getExtent(r extentRequest, respond func(Extent, error)) {
 }
 
 // ExtentOf reads a queue's extent from its journal, without the list of copies. It starts no coordinator.
-func (s *Homes) ExtentOf(ctx context.Context, q dms.Queue, r *layout.Record) (Extent, error) {
+func (s *Homes) ExtentOf(ctx context.Context, q domain.Queue, r *layout.Record) (Extent, error) {
 	if !mayHaveExtent(q, r) || r.Stream.Asleep() {
 		return Extent{}, nil
 	}

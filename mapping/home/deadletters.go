@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
@@ -50,7 +50,7 @@ func (g *servedGroup) deadLetterAll(v *bufferedLine) {
 	backoff := jsclient.NewBackoff(jsclient.FirstPause, jsclient.LongestPause)
 	endTransfer := func() {}
 	defer func() { endTransfer() }()
-	batchSize, unordered := deadLettersInOrder, v.kind == dms.Live && h.Q.Mode == dms.Normal
+	batchSize, unordered := deadLettersInOrder, v.kind == domain.Live && h.Q.Mode == domain.Normal
 	if unordered {
 		batchSize = deadLetterConcurrency
 	}
@@ -125,7 +125,7 @@ func (g *servedGroup) deadLetterAll(v *bufferedLine) {
 			delete(v.onDeadLettered, d.Seq)
 		}
 		h.noteChange(v)
-		g.newMessages(dms.Dead)
+		g.newMessages(domain.Dead)
 		g.serve()
 	}
 }
@@ -146,7 +146,7 @@ func (g *servedGroup) storeDeadLetter(ctx context.Context, v *bufferedLine, gen 
 	seq := f.Seq
 	l := layout.Letter{At: layout.GroupGeneration{GroupRef: g.ref, Gen: gen}, Seq: seq, ID: layout.IDOf(f), Sent: layout.OriginOf(f), Payload: f.Payload, Failures: failures, Reason: reason}
 	l.Lineage = layout.LineageOf(f)
-	if v.kind == dms.Redriven {
+	if v.kind == domain.Redriven {
 		l.RedrivenSeq = seq
 		l.Seq, _ = strconv.ParseUint(f.Header.Get(layout.HeaderSource), 10, 64) // 0 if unknown
 	}
@@ -172,7 +172,7 @@ func (g *servedGroup) readExhausted(ctx context.Context, v *bufferedLine, seq ui
 	switch {
 	case !jsclient.Absent(err):
 		return []jsclient.Message{f}, err
-	case v.kind != dms.Live:
+	case v.kind != domain.Live:
 		return nil, nil
 	}
 	got, err := g.h.readLive(ctx, []uint64{seq})

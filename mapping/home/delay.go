@@ -4,7 +4,7 @@ import (
 	"context"
 	"strconv"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/delay"
 	"dms/mapping/layout"
 	"dms/mapping/project"
@@ -68,7 +68,7 @@ func (s *Homes) TellDelayed(q *project.Queue, later []*project.Outgoing) {
 }
 
 // notifyMover delivers a notice to the queue's mover, on any node.
-func (s *Homes) notifyMover(ctx context.Context, id dms.QueueID, n delay.Notice) error {
+func (s *Homes) notifyMover(ctx context.Context, id domain.QueueID, n delay.Notice) error {
 	q, err := s.Queue(ctx, id)
 	if err == nil {
 		_, err = Ask(ctx, s, q, ToDelay, DelayRequest(n))

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
@@ -21,14 +21,14 @@ func (h *Home) ForgetDeleted(ctx context.Context, r *layout.Record) error {
 	}
 	r, err := h.s.LatestRecord(ctx, h.Q)
 	if err == nil {
-		h.ForgetGroups(slices.DeleteFunc(missing, func(id dms.GroupID) bool { return r.Find(id) != nil }))
+		h.ForgetGroups(slices.DeleteFunc(missing, func(id domain.GroupID) bool { return r.Find(id) != nil }))
 	}
 	return err
 }
 
 // GroupsNotIn returns the groups served here that the queue's record lacks. They were deleted, or created after the record
 // was read.
-func (h *Home) GroupsNotIn(r *layout.Record) (missing []dms.GroupID) {
+func (h *Home) GroupsNotIn(r *layout.Record) (missing []domain.GroupID) {
 	h.mu.Lock()
 	defer h.unlock()
 	for id := range h.groups {
@@ -40,7 +40,7 @@ func (h *Home) GroupsNotIn(r *layout.Record) (missing []dms.GroupID) {
 }
 
 // ForgetGroups removes deleted groups.
-func (h *Home) ForgetGroups(deleted []dms.GroupID) {
+func (h *Home) ForgetGroups(deleted []domain.GroupID) {
 	h.mu.Lock()
 	defer h.unlock()
 	for _, id := range deleted {

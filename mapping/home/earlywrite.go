@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/journal"
 	"dms/mapping/project"
 )
@@ -33,7 +33,7 @@ type ackSpeed struct {
 
 // TellSending notifies the coordinator of a quiet standard queue, on any node, that this node is about to store messages.
 func (s *Homes) TellSending(q *project.Queue) {
-	if q.Mode != dms.Normal || q.IsTopic() {
+	if q.Mode != domain.Normal || q.IsTopic() {
 		return
 	}
 	now := time.Now().UnixMilli()
@@ -71,17 +71,17 @@ func (h *Home) expectMessages() {
 // gainsFromEarlyWrite reports whether a poll waits that would get any new message, and is expected to settle it within
 // lazyWriteDelay. For a slower consumer, the early write would be an additional one.
 func (g *servedGroup) gainsFromEarlyWrite() bool {
-	if !g.ackSpeed.prompt || len(g.polls[dms.Live]) == 0 || len(g.line(dms.Live).Chosen().Labels) > 0 {
+	if !g.ackSpeed.prompt || len(g.polls[domain.Live]) == 0 || len(g.line(domain.Live).Chosen().Labels) > 0 {
 		return false
 	}
 	r := g.route.Load()
-	return r == nil || r.Filter == "" && r.Target == nil && g.gate.policy == dms.DeliveryPolicy{}
+	return r == nil || r.Filter == "" && r.Target == nil && g.gate.policy == domain.DeliveryPolicy{}
 }
 
 // awaitsEarlyWrite reports whether leasing from a line should wait for the early write. A lease would wait for it anyway, and
 // then for a write of its own. No poll may time out meanwhile, because its empty response would be wrong.
 func (g *servedGroup) awaitsEarlyWrite(v *bufferedLine, now time.Time) bool {
-	return g.h.early.running && v.kind == dms.Live && !g.h.isExclusive(now) && g.gainsFromEarlyWrite() && !g.hasOverduePoll()
+	return g.h.early.running && v.kind == domain.Live && !g.h.isExclusive(now) && g.gainsFromEarlyWrite() && !g.hasOverduePoll()
 }
 
 // endEarlyWrite follows every successful journal write, and serves the polls that have waited. The caller holds h.mu.
@@ -99,10 +99,10 @@ func (h *Home) endEarlyWrite() {
 
 // noteSettled follows a request that settles messages of a line.
 func (g *servedGroup) noteSettled(v *bufferedLine) {
-	if v.kind == dms.Redriven { // see purgeRedriven
+	if v.kind == domain.Redriven { // see purgeRedriven
 		g.h.s.n.Freeing.Announce(g.h.s.ID)
 	}
-	if v.kind == dms.Live && v.Out() == 0 {
+	if v.kind == domain.Live && v.Out() == 0 {
 		g.ackSpeed.prompt = time.Now().UnixMilli()-g.ackSpeed.responded.Load() < lazyWriteDelay.Milliseconds()
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/line"
 )
 
@@ -18,7 +18,7 @@ func (s testNode) pollQuietQueue(t *testing.T, h *Home) <-chan receivedBatch {
 	go func() { polled <- s.consume(t, 1, time.Minute) }()
 	h.awaitState(t, "the poll waits at an idle coordinator", func() bool {
 		g := h.group(s.group)
-		return len(polled) > 0 || g.hasPolls() && !g.line(dms.Live).reading && !h.writing && h.lazyTimer == nil && len(h.changed) == 0
+		return len(polled) > 0 || g.hasPolls() && !g.line(domain.Live).reading && !h.writing && h.lazyTimer == nil && len(h.changed) == 0
 	})
 	h.makeQuiet()
 	h.locked(func() { h.group(s.group).ackSpeed.prompt, h.early.attempts = true, 0 })
@@ -47,9 +47,9 @@ func (h *Home) blockWriter(t *testing.T) (release func()) {
 	return release
 }
 
-func quietCoordinator(t *testing.T, mode dms.Mode) (a, b testNode, h *Home) {
+func quietCoordinator(t *testing.T, mode domain.Mode) (a, b testNode, h *Home) {
 	t.Helper()
-	a, b = twoNodes(t, dms.NewQueue{Mode: mode})
+	a, b = twoNodes(t, domain.NewQueue{Mode: mode})
 	a.takeOver(t)
 	return a, b, a.HomeOf(a.q.Ref.Queue)
 }
@@ -60,7 +60,7 @@ func TestQuietQueueDeliversWithoutWriteAfterSend(t *testing.T) {
 	for _, sender := range []string{"the coordinator's node", "another node"} {
 		t.Run(sender, func(t *testing.T) {
 			t.Parallel()
-			a, b, h := quietCoordinator(t, dms.Normal)
+			a, b, h := quietCoordinator(t, domain.Normal)
 			if sender != "another node" {
 				b = a
 			}
@@ -71,7 +71,7 @@ func TestQuietQueueDeliversWithoutWriteAfterSend(t *testing.T) {
 				b.TellSending(b.q)
 				h.awaitState(t, "the early write is due", func() bool { return h.early.running })
 				b.send(t, "message")
-				h.awaitState(t, "the message is read", func() bool { return len(h.group(a.group).line(dms.Live).bodies) == 1 })
+				h.awaitState(t, "the message is read", func() bool { return len(h.group(a.group).line(domain.Live).bodies) == 1 })
 				if len(polled) > 0 {
 					t.Fatal("the message was delivered before the early write")
 				}
@@ -92,30 +92,30 @@ func TestQuietQueueDeliversWithoutWriteAfterSend(t *testing.T) {
 
 func TestEarlyWriteNeedsPollThatGains(t *testing.T) {
 	t.Parallel()
-	route := func(r dms.Routing) func(*servedGroup) {
+	route := func(r domain.Routing) func(*servedGroup) {
 		return func(g *servedGroup) { g.setRoute(1, r, nil) }
 	}
 	for name, c := range map[string]struct {
-		mode   dms.Mode
+		mode   domain.Mode
 		change func(*servedGroup)
 		writes bool
 	}{
-		"a prompt consumer": {dms.Normal, func(*servedGroup) {}, true},
-		"a removed policy":  {dms.Normal, route(dms.Routing{}), true},
-		"a FIFO queue":      {dms.FIFO, func(*servedGroup) {}, false},
-		"a policy":          {dms.Normal, route(dms.Routing{Delivery: dms.DeliveryPolicy{MaxInFlight: 1}}), false},
-		"a filter":          {dms.Normal, route(dms.Routing{Filter: "true"}), false},
-		"tags":              {dms.Normal, func(g *servedGroup) { g.line(dms.Live).Choose(line.Labels{Chosen: 2, Labels: []string{"a"}}) }, false},
-		"no poll":           {dms.Normal, func(g *servedGroup) { g.cancel(dms.Live, g.polls[dms.Live][0].request.Batch) }, false},
-		"a slow consumer": {dms.Normal, func(g *servedGroup) {
+		"a prompt consumer": {domain.Normal, func(*servedGroup) {}, true},
+		"a removed policy":  {domain.Normal, route(domain.Routing{}), true},
+		"a FIFO queue":      {domain.FIFO, func(*servedGroup) {}, false},
+		"a policy":          {domain.Normal, route(domain.Routing{Delivery: domain.DeliveryPolicy{MaxInFlight: 1}}), false},
+		"a filter":          {domain.Normal, route(domain.Routing{Filter: "true"}), false},
+		"tags":              {domain.Normal, func(g *servedGroup) { g.line(domain.Live).Choose(line.Labels{Chosen: 2, Labels: []string{"a"}}) }, false},
+		"no poll":           {domain.Normal, func(g *servedGroup) { g.cancel(domain.Live, g.polls[domain.Live][0].request.Batch) }, false},
+		"a slow consumer": {domain.Normal, func(g *servedGroup) {
 			g.ackSpeed.responded.Store(time.Now().Add(-lazyWriteDelay).UnixMilli())
-			g.noteSettled(g.line(dms.Live))
+			g.noteSettled(g.line(domain.Live))
 		}, false},
-		"an open window":          {dms.Normal, func(g *servedGroup) { g.h.lastWrite = time.Now().Add(time.Hour) }, false},
-		"a window about to close": {dms.Normal, func(g *servedGroup) { g.h.lastWrite, g.h.writeTook = time.Now(), time.Second }, true},
-		"write-through":           {dms.Normal, func(g *servedGroup) { g.h.s.n.writeThrough.Add(1) }, false},
-		"repeated misses":         {dms.Normal, func(g *servedGroup) { g.h.early.attempts = maxMisses }, false},
-		"a retry after misses":    {dms.Normal, func(g *servedGroup) { g.h.early.attempts = retryEvery - 1 }, true},
+		"an open window":          {domain.Normal, func(g *servedGroup) { g.h.lastWrite = time.Now().Add(time.Hour) }, false},
+		"a window about to close": {domain.Normal, func(g *servedGroup) { g.h.lastWrite, g.h.writeTook = time.Now(), time.Second }, true},
+		"write-through":           {domain.Normal, func(g *servedGroup) { g.h.s.n.writeThrough.Add(1) }, false},
+		"repeated misses":         {domain.Normal, func(g *servedGroup) { g.h.early.attempts = maxMisses }, false},
+		"a retry after misses":    {domain.Normal, func(g *servedGroup) { g.h.early.attempts = retryEvery - 1 }, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -130,7 +130,7 @@ func TestEarlyWriteNeedsPollThatGains(t *testing.T) {
 					t.Errorf("the coordinator writes: %t", h.early.running)
 				}
 				if g.hasPolls() {
-					g.cancel(dms.Live, g.polls[dms.Live][0].request.Batch)
+					g.cancel(domain.Live, g.polls[domain.Live][0].request.Batch)
 				}
 			})
 			<-polled
@@ -148,19 +148,19 @@ func TestEventsDuringEarlyWriteLeaseMessageOnce(t *testing.T) {
 		"the poll's timeout": func(_ *testing.T, a, _ testNode, h *Home) {
 			h.locked(func() {
 				g := h.group(a.group)
-				g.polls[dms.Live][0].until = time.Now()
+				g.polls[domain.Live][0].until = time.Now()
 				g.serve()
 			})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a, b, h := quietCoordinator(t, dms.Normal)
+			a, b, h := quietCoordinator(t, domain.Normal)
 			polled := a.pollQuietQueue(t, h)
 			release := h.blockWriter(t)
 			a.TellSending(a.q)
 			a.send(t, "held")
-			h.awaitState(t, "the message is read", func() bool { return len(h.group(a.group).line(dms.Live).bodies) == 1 })
+			h.awaitState(t, "the message is read", func() bool { return len(h.group(a.group).line(domain.Live).bodies) == 1 })
 			event(t, a, b, h)
 			release()
 			got := <-polled
@@ -182,14 +182,14 @@ func TestEventsDuringEarlyWriteLeaseMessageOnce(t *testing.T) {
 
 func TestShortPollBehindEarlyWriteGetsMessage(t *testing.T) {
 	t.Parallel()
-	a, _, h := quietCoordinator(t, dms.Normal)
+	a, _, h := quietCoordinator(t, domain.Normal)
 	long, short := a.pollQuietQueue(t, h), make(chan receivedBatch, 1)
 	release := h.blockWriter(t)
 	a.TellSending(a.q)
 	a.send(t, "1", "2")
-	h.awaitState(t, "the messages are read", func() bool { return len(h.group(a.group).line(dms.Live).bodies) == 2 })
+	h.awaitState(t, "the messages are read", func() bool { return len(h.group(a.group).line(domain.Live).bodies) == 2 })
 	go func() { short <- a.consume(t, 1, 0) }()
-	h.awaitState(t, "the short poll has arrived", func() bool { return len(short) > 0 || h.group(a.group).line(dms.Live).Out() == 2 })
+	h.awaitState(t, "the short poll has arrived", func() bool { return len(short) > 0 || h.group(a.group).line(domain.Live).Out() == 2 })
 	release()
 	if got := fmt.Sprint((<-long).bodies(), (<-short).bodies()); got != "[1] [2]" {
 		t.Errorf("the polls received %s", got)

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/line"
 	"dms/tenancy/storage/jsclient"
 
@@ -17,7 +17,7 @@ import (
 
 // grantHead is the JSON of Granted, without the payloads.
 type grantHead struct {
-	Kind     dms.Kind           `json:"kind"`
+	Kind     domain.Kind        `json:"kind"`
 	Gen      uint32             `json:"gen,omitempty"`
 	Deadline int64              `json:"deadline"`
 	Late     bool               `json:"late,omitempty"`

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/tenancy/storage/jsclient"
@@ -16,7 +16,7 @@ import (
 func TestGrantedBatchSurvivesEncoding(t *testing.T) {
 	t.Parallel()
 	sent := time.UnixMilli(1769860800123).UTC()
-	g := Granted{Kind: dms.Live, Gen: 2, Deadline: 7, Messages: []grantedMessage{
+	g := Granted{Kind: domain.Live, Gen: 2, Deadline: 7, Messages: []grantedMessage{
 		{line.Delivery{Seq: 3, Failures: 1, First: 5}, jsclient.Message{Seq: 3, Subject: "q.a", Header: nats.Header{layout.HeaderTrace: {"t"}}, Stored: sent, Payload: []byte(`{"body":"<a> \n"}`)}},
 		{line.Delivery{Seq: 4}, jsclient.Message{Seq: 4, Subject: "q.b", Stored: sent, Payload: []byte{}}},
 	}}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -16,8 +16,8 @@ const expiryCheckEvery = time.Second
 
 // retentionPeriod is the retention of the line's messages.
 func (v *bufferedLine) retentionPeriod() time.Duration {
-	if v.kind != dms.Live {
-		return dms.Retention
+	if v.kind != domain.Live {
+		return domain.Retention
 	}
 	return time.Duration(v.q.KeptFor.Load())
 }
@@ -30,7 +30,7 @@ func (v *bufferedLine) mayHaveExpired(b body, p *poll, now time.Time) bool {
 // recheckRetention makes the next poll check the oldest message, regardless of its age. It may have expired under a shorter
 // retention that has been raised again.
 func (v *bufferedLine) recheckRetention() {
-	if oldest, _ := v.Oldest(); oldest != 0 && v.kind == dms.Live {
+	if oldest, _ := v.Oldest(); oldest != 0 && v.kind == domain.Live {
 		v.retentionChanged = time.Now()
 	}
 }
@@ -58,7 +58,7 @@ func (v *bufferedLine) nextExpiryCheck() (seq uint64, at time.Time) {
 // meanwhile. The caller holds h.mu, which is released during the request.
 func (g *servedGroup) skipExpired(v *bufferedLine) (skipped bool, err error) {
 	oldest, stored := v.Oldest()
-	if v.kind != dms.Live || stored == 0 || time.Since(time.UnixMilli(stored)) <= v.retentionPeriod() {
+	if v.kind != domain.Live || stored == 0 || time.Since(time.UnixMilli(stored)) <= v.retentionPeriod() {
 		return false, nil
 	}
 	var first uint64
@@ -86,7 +86,7 @@ func (g *servedGroup) skipExpired(v *bufferedLine) (skipped bool, err error) {
 // journal has then expired before this coordinator could read it, and would block the redriven messages of its key. The
 // caller holds h.mu, which is released during the request.
 func (g *servedGroup) skipUnreadExpired(v *bufferedLine) error {
-	if v.kind != dms.Live || !v.Ordered() || v.Out() == 0 || v.LastKnown() < v.ReadFrom() {
+	if v.kind != domain.Live || !v.Ordered() || v.Out() == 0 || v.LastKnown() < v.ReadFrom() {
 		return nil
 	}
 	gen := v.Gen()

@@ -3,15 +3,15 @@ package home
 import (
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // ExtendRequest changes the visibility timeouts of deliveries.
 type ExtendRequest struct {
-	Group dms.GroupID `json:"group"`
-	Kind  dms.Kind    `json:"kind"`
-	All   []Delivery  `json:"all"`
-	Until []int64     `json:"until"` // Unix milliseconds
+	Group domain.GroupID `json:"group"`
+	Kind  domain.Kind    `json:"kind"`
+	All   []Delivery     `json:"all"`
+	Until []int64        `json:"until"` // Unix milliseconds
 	// Again marks a retry of a request that may have been applied. Ago is the time since its first attempt.
 	Again bool          `json:"again,omitempty"`
 	Ago   time.Duration `json:"ago,omitempty"`
@@ -34,7 +34,7 @@ func (h *Home) extend(x ExtendRequest, respond func(settleResults, error)) {
 			cause = accepted // the timeout that the first attempt set has expired
 		case !inFlight && cause == accepted && !v.Withdrawn(batchNumber(o.Batch), o.Seq): // a rejection would let the rest time out
 			cause = deliveryEnded
-		case inFlight && x.Until[i] > v.Given(batchNumber(o.Batch), o.Seq)+dms.MaxHold.Milliseconds():
+		case inFlight && x.Until[i] > v.Given(batchNumber(o.Batch), o.Seq)+domain.MaxHold.Milliseconds():
 			cause = inFlightTooLong
 		}
 		out.Refused[i], valid = cause, valid && cause == accepted

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/journal"
 	"dms/mapping/layout"
 	"dms/mapping/line"
@@ -79,8 +79,8 @@ func (e Extent) Visible(state jetstream.StreamState) jetstream.StreamState {
 }
 
 // mayHaveExtent reports whether a queue deletes consumed messages, or may have done so.
-func mayHaveExtent(q dms.Queue, r *layout.Record) bool {
-	return q.Keep == dms.KeepUnread || r.Attributes.Keep != nil
+func mayHaveExtent(q domain.Queue, r *layout.Record) bool {
+	return q.Keep == domain.KeepUnread || r.Attributes.Keep != nil
 }
 
 // Extent returns the queue's extent without the list of copies.
@@ -137,7 +137,7 @@ func (h *Home) journaledExtent(ctx context.Context, forceWrite bool) (Extent, er
 
 // skipRemoved settles the removed messages in a line that has just begun or changed its position. The caller holds h.mu.
 func (h *Home) skipRemoved(v *bufferedLine, o line.Outcome) {
-	if e := h.space.extent; v.kind == dms.Live && v.Floor() < e.Removed {
+	if e := h.space.extent; v.kind == domain.Live && v.Floor() < e.Removed {
 		v.FinishAs(e.Copies.Gaps(v.Floor()+1, e.Removed), o)
 		h.noteChange(v)
 	}
@@ -151,7 +151,7 @@ func (h *Home) removeThrough(last uint64, o line.Outcome) {
 		return
 	}
 	for _, g := range h.groups {
-		g.line(dms.Live).countRemoved(last, o) // while the extent shows which messages a group that has not begun would get
+		g.line(domain.Live).countRemoved(last, o) // while the extent shows which messages a group that has not begun would get
 	}
 	h.setExtent(next)
 	for g, v := range h.liveLines {
@@ -173,7 +173,7 @@ func (h *Home) notePurged(last uint64) {
 // liveLines yields the groups that have begun to read the queue. The caller holds h.mu.
 func (h *Home) liveLines(yield func(*servedGroup, *bufferedLine) bool) {
 	for _, g := range h.groups {
-		if v := g.lines[dms.Live]; v != nil && v.Begun() && !yield(g, v) {
+		if v := g.lines[domain.Live]; v != nil && v.Begun() && !yield(g, v) {
 			return
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/journal"
 	"dms/mapping/layout"
 	"dms/mapping/line"
@@ -71,7 +71,7 @@ func TestAPrefixIsMostlySettledAndNeedsFewCopies(t *testing.T) {
 
 func TestNothingIsCopiedUntilAllNodesCanReadCopies(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	old := errors.New("a node runs an older version")
 	a.Host.AllowCopies = func(context.Context, tenancy.ProjectID) error { return old }
 	if _, err := a.PrepareCopies(t.Context()); !errors.Is(err, old) {
@@ -84,7 +84,7 @@ func TestNothingIsCopiedUntilAllNodesCanReadCopies(t *testing.T) {
 
 func TestAReplacedCoordinatorDeletesNoCopy(t *testing.T) {
 	t.Parallel()
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal, Keep: dms.KeepUnread})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal, Keep: domain.KeepUnread})
 	ctx, id := t.Context(), a.q.Ref.Queue
 	a.send(t, "held", "settled")
 	a.consume(t, 1, time.Minute)

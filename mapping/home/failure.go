@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/peer"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
@@ -155,7 +155,7 @@ func callEach(waiting *[]func(error), err error) {
 func (s *Homes) unregister(h *Home) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, homes := range []map[dms.QueueID]*Home{s.all, s.ending} {
+	for _, homes := range []map[domain.QueueID]*Home{s.all, s.ending} {
 		if homes[h.Q.Ref.Queue] == h {
 			delete(homes, h.Q.Ref.Queue)
 		}
@@ -163,7 +163,7 @@ func (s *Homes) unregister(h *Home) {
 }
 
 // checkRestart returns an error while this node backs off from a queue whose coordinator has panicked here.
-func (s *Homes) checkRestart(queue dms.QueueID) error {
+func (s *Homes) checkRestart(queue domain.QueueID) error {
 	switch left := s.restarts.Remaining(string(queue)); {
 	case left > maxRestartWait:
 		return errPanicked

@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 func TestPanicUnderTheLockJournalsNothing(t *testing.T) {
 	t.Parallel()
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.send(t, "a", "b", "c")
 	a.settle(t, a.consume(t, 1, 5*time.Second), 0)
 	h, written := a.HomeOf(a.q.Ref.Queue), make(chan error, 2)
@@ -27,7 +27,7 @@ func TestPanicUnderTheLockJournalsNothing(t *testing.T) {
 			}
 		}()
 		h.locked(func() {
-			v := h.group(a.group).line(dms.Live)
+			v := h.group(a.group).line(domain.Live)
 			v.Purged(3)
 			h.noteChange(v)
 			h.whenJournaled(func(err error) { written <- err })
@@ -46,7 +46,7 @@ func TestPanicUnderTheLockJournalsNothing(t *testing.T) {
 
 func TestPanicInTheWriterReleasesAllWaiters(t *testing.T) {
 	t.Parallel()
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.consume(t, 1, 0)
 	h, polled, written := a.HomeOf(a.q.Ref.Queue), make(chan []string, 2), make(chan error, 2)
 	for _, n := range []testNode{a, b} {
@@ -73,7 +73,7 @@ func TestPanicInTheWriterReleasesAllWaiters(t *testing.T) {
 
 func TestFailedCoordinatorRestartsWithoutRequests(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	var failed []*Home
 	explode := method[int, int]{handle: func(h *Home, _ int, _ func(int, error)) {
 		failed = append(failed, h)

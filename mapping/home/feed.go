@@ -6,7 +6,7 @@ import (
 	"log/slog"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/pull"
 	"dms/mapping/project"
 	"dms/tenancy"
@@ -58,12 +58,12 @@ type feed struct {
 	acks feedAcks
 }
 
-func (s *Homes) durableOf(ref dms.GroupRef) pull.Consumer {
+func (s *Homes) durableOf(ref domain.GroupRef) pull.Consumer {
 	return pull.Consumer{Conn: s.Conn, JS: s.JS, Stream: s.PresentStream(ref.Queue), Name: pull.Name(ref.Group), Creating: s.creating}
 }
 
 // DeleteDurable deletes the consumer of a deleted group in the background.
-func (s *Homes) DeleteDurable(ref dms.GroupRef) {
+func (s *Homes) DeleteDurable(ref domain.GroupRef) {
 	s.Spawn(func() { s.durableOf(ref).Delete(s.Base) })
 }
 
@@ -74,7 +74,7 @@ func (g *servedGroup) useFeed(now time.Time) {
 		if !g.h.s.Memory.TryAdd(tenancy.MemoryConsumers, consumerCost) {
 			return
 		}
-		f := &feed{consumer: g.h.s.durableOf(g.ref), v: g.line(dms.Live), late: true, startBy: now.Add(startFor)}
+		f := &feed{consumer: g.h.s.durableOf(g.ref), v: g.line(domain.Live), late: true, startBy: now.Add(startFor)}
 		f.ctx, f.cancel = context.WithCancel(g.h.base)
 		f.ticker = g.h.afterFunc(feedTick, f.tick)
 		g.feed = f
@@ -98,10 +98,10 @@ func (v *bufferedLine) directLimit() int {
 		return readAhead
 	}
 	wanted := 0
-	for _, p := range v.g.polls[dms.Live] {
+	for _, p := range v.g.polls[domain.Live] {
 		wanted += p.request.limit()
 	}
-	return min(max(wanted, dms.MaxBatch), readAhead)
+	return min(max(wanted, domain.MaxBatch), readAhead)
 }
 
 // closeFeed stops receiving. The consumer remains for the next feed, on any node, or expires.
@@ -190,7 +190,7 @@ func (f *feed) demand() {
 	default:
 		f.ackThrough(f.next - min(f.next, pull.AckWindow+1))
 		f.pulledAt = time.Now()
-		if f.tooLarge || f.v.meanSize > dms.MaxMessageSize/2 {
+		if f.tooLarge || f.v.meanSize > domain.MaxMessageSize/2 {
 			f.puller.PullOne()
 		} else {
 			f.puller.Pull(readAhead)
@@ -200,7 +200,7 @@ func (f *feed) demand() {
 
 // pullForPolls keeps a pull outstanding while polls wait at the end of the queue.
 func (g *servedGroup) pullForPolls() {
-	if f := g.feed; f != nil && len(g.polls[dms.Live]) > 0 && !f.v.mayHaveUnread() && !f.v.Full() && !f.v.hasEnoughAhead() {
+	if f := g.feed; f != nil && len(g.polls[domain.Live]) > 0 && !f.v.mayHaveUnread() && !f.v.Full() && !f.v.hasEnoughAhead() {
 		f.demand()
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 	"dms/deploy/engine"
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/pull"
 	"dms/mapping/layout"
 
@@ -35,7 +35,7 @@ func (s testNode) placeDurableOnSpareServer(t *testing.T) {
 }
 
 func TestTheConsumerLeavesAKilledNode(t *testing.T) {
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
 	a.placeDurableOnSpareServer(t)
 	a.passThroughDurable(t, "x")
 	cluster.Kill(spareServer)
@@ -45,7 +45,7 @@ func TestTheConsumerLeavesAKilledNode(t *testing.T) {
 
 func TestAConsumerOnACorruptReplicaLosesNothing(t *testing.T) {
 	const body = "a body that is easy to find"
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
 	a.placeDurableOnSpareServer(t)
 	var last uint64
 	for range 10 {
@@ -80,7 +80,7 @@ func TestAConsumerOnACorruptReplicaLosesNothing(t *testing.T) {
 
 func TestAMillionMessagesPassAHeldOneThroughTheConsumer(t *testing.T) {
 	const total, round = 1_000_000, 5000
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	p := enginetest.NewProject()
 	p.ID, p.Limits.StoredBytes = a.ID, 256<<20
 	cluster.Provision(t, p)
@@ -99,9 +99,9 @@ func TestAMillionMessagesPassAHeldOneThroughTheConsumer(t *testing.T) {
 		}
 		from := last + 1
 		last = a.store(t, "x", 1)
-		settle := SettleRequest{Group: a.group, Kind: dms.Live, Each: true} // one journal write for the round
+		settle := SettleRequest{Group: a.group, Kind: domain.Live, Each: true} // one journal write for the round
 		for from <= last {
-			got := a.await(t, dms.MaxBatch)
+			got := a.await(t, domain.MaxBatch)
 			for i, m := range got.Messages {
 				if m.Seq != from {
 					t.Fatalf("got message %d, want %d", m.Seq, from)
@@ -123,7 +123,7 @@ func TestAMillionMessagesPassAHeldOneThroughTheConsumer(t *testing.T) {
 }
 
 func TestKeepAlivePreservesAConsumerWithoutTakingMessages(t *testing.T) {
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.store(t, "x", 1)
 	if err := a.durable().Create(t.Context(), false); err != nil {
 		t.Fatal(err)

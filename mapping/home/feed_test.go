@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/pull"
 	"dms/mapping/project"
 
@@ -17,7 +17,7 @@ import (
 )
 
 func (s testNode) durable() pull.Consumer {
-	return s.durableOf(dms.GroupRef{QueueRef: s.q.Ref, Group: s.group})
+	return s.durableOf(domain.GroupRef{QueueRef: s.q.Ref, Group: s.group})
 }
 
 // awaitDurable waits until JetStream's view of the group's consumer meets a condition.
@@ -40,7 +40,7 @@ func (s testNode) store(t *testing.T, body string, n int) uint64 {
 	t.Helper()
 	out := make([]*project.Outgoing, n)
 	for i := range out {
-		out[i] = project.NewOutgoing(s.q, dms.Message{Payload: []byte(body)}, project.MessageID(s.q.Ref, "", 0))
+		out[i] = project.NewOutgoing(s.q, domain.Message{Payload: []byte(body)}, project.MessageID(s.q.Ref, "", 0))
 	}
 	if err := s.Store(t.Context(), s.q, out, nil); err != nil || out[0].Err != nil {
 		t.Fatal(err, out[0].Err)
@@ -53,7 +53,7 @@ func (s testNode) store(t *testing.T, body string, n int) uint64 {
 func (s testNode) expect(t *testing.T, body string, from, to uint64) {
 	t.Helper()
 	for from <= to {
-		got := s.await(t, int(min(to-from+1, dms.MaxBatch)))
+		got := s.await(t, int(min(to-from+1, domain.MaxBatch)))
 		indexes := make([]int, len(got.Messages))
 		for i, m := range got.Messages {
 			if m.Seq != from || string(m.Found.Payload) != body {
@@ -84,7 +84,7 @@ func (s testNode) passThroughDurable(t *testing.T, body string) (last uint64) {
 
 func TestTheAckFloorStopsAtAnUnsettledMessage(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	last := a.passThroughDurable(t, "x")
 	a.awaitDurable(t, func(c jetstream.ConsumerInfo) bool { return c.AckFloor.Stream == last })
 	a.store(t, "x", 3)
@@ -98,7 +98,7 @@ func TestTheAckFloorStopsAtAnUnsettledMessage(t *testing.T) {
 
 func TestPollsNeitherWaitNorReadAheadWhileTheConsumerStarts(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	last := a.store(t, "x", 2*readAhead)
 	for range pull.MaxCreating {
 		if err := a.n.creating.Acquire(t.Context()); err != nil {
@@ -106,20 +106,20 @@ func TestPollsNeitherWaitNorReadAheadWhileTheConsumerStarts(t *testing.T) {
 		}
 	}
 	begun := time.Now()
-	a.expect(t, "x", 1, 2*dms.MaxBatch)
-	if _, direct := a.n.MessagesRead(); direct != 2*dms.MaxBatch && time.Since(begun) < startFor {
-		t.Errorf("two polls read %d messages directly, want %d", direct, 2*dms.MaxBatch)
+	a.expect(t, "x", 1, 2*domain.MaxBatch)
+	if _, direct := a.n.MessagesRead(); direct != 2*domain.MaxBatch && time.Since(begun) < startFor {
+		t.Errorf("two polls read %d messages directly, want %d", direct, 2*domain.MaxBatch)
 	}
 	for range pull.MaxCreating {
 		a.n.creating.Release()
 	}
-	a.expect(t, "x", 2*dms.MaxBatch+1, last)
+	a.expect(t, "x", 2*domain.MaxBatch+1, last)
 	a.passThroughDurable(t, "x")
 }
 
 func TestLargeMessagesComeThroughTheConsumer(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
 	a.passThroughDurable(t, "small")
 	a.passThroughDurable(t, strings.Repeat("x", 1<<20))
 	a.passThroughDurable(t, "small")
@@ -127,11 +127,11 @@ func TestLargeMessagesComeThroughTheConsumer(t *testing.T) {
 
 func TestTheConsumerFollowsASeek(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.passThroughDurable(t, "x")
 	for _, back := range []uint64{5, 2 * readAhead} {
 		last := a.store(t, "x", readAhead+50)
-		if _, err := Ask(t.Context(), a.Homes, a.q, ToMove, MoveRequest{Group: a.group, Kind: dms.Live, Seq: last - back}); err != nil {
+		if _, err := Ask(t.Context(), a.Homes, a.q, ToMove, MoveRequest{Group: a.group, Kind: domain.Live, Seq: last - back}); err != nil {
 			t.Fatal(err)
 		}
 		a.expect(t, "x", last-back, last)
@@ -142,7 +142,7 @@ func TestTheConsumerFollowsASeek(t *testing.T) {
 // The takeover also runs the migration from 0.1.0, which must leave the consumer alone.
 func TestTwoCoordinatorsPullAtOnce(t *testing.T) {
 	t.Parallel()
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
 	first := a.passThroughDurable(t, "x") + 1
 	before := a.awaitDurable(t, anyDurable)
 	b.takeOver(t)
@@ -159,7 +159,7 @@ func TestTwoCoordinatorsPullAtOnce(t *testing.T) {
 
 func TestADeletedConsumerIsRecreated(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.passThroughDurable(t, "x")
 	a.durable().Delete(t.Context())
 	a.passThroughDurable(t, "x")
@@ -168,7 +168,7 @@ func TestADeletedConsumerIsRecreated(t *testing.T) {
 // Like one on a hung node, a paused consumer accepts pulls and delivers nothing.
 func TestASilentConsumerIsBridgedAndReplaced(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.passThroughDurable(t, "x")
 	if _, err := a.JS.PauseConsumer(t.Context(), a.durable().Stream, a.durable().Name, time.Now().Add(time.Hour)); err != nil {
 		t.Fatal(err)
@@ -203,7 +203,7 @@ func TestAnUnusedConsumerExpiresDespiteUnacknowledgedMessages(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+			a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 			a.passThroughDurable(t, "x")
 			last := a.store(t, "x", 1)
 			a.await(t, 1)
@@ -222,7 +222,7 @@ func TestAnUnusedConsumerExpiresDespiteUnacknowledgedMessages(t *testing.T) {
 
 func TestARedeliveryByTheConsumerDoesNotEndALease(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.passThroughDurable(t, "x")
 	last := a.store(t, "held", 1)
 	inFlight := a.await(t, 1)

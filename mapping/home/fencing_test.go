@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // A replaced coordinator that has not written since does not know its successor's deliveries.
@@ -14,13 +14,13 @@ func TestReplacedCoordinatorRejectsNoValidHandle(t *testing.T) {
 	t.Parallel()
 	for name, call := range map[string]func(*testing.T, testNode, Delivery) (settleResults, error){
 		"settle": func(t *testing.T, s testNode, d Delivery) (settleResults, error) {
-			return Ask(t.Context(), s.Homes, s.q, ToSettle, SettleRequest{Group: s.group, Kind: dms.Live, All: []Delivery{d}})
+			return Ask(t.Context(), s.Homes, s.q, ToSettle, SettleRequest{Group: s.group, Kind: domain.Live, All: []Delivery{d}})
 		},
 		"extend": func(t *testing.T, s testNode, d Delivery) (settleResults, error) {
-			return Ask(t.Context(), s.Homes, s.q, ToExtend, ExtendRequest{Group: s.group, Kind: dms.Live, All: []Delivery{d}, Until: []int64{d.Until + 1000}})
+			return Ask(t.Context(), s.Homes, s.q, ToExtend, ExtendRequest{Group: s.group, Kind: domain.Live, All: []Delivery{d}, Until: []int64{d.Until + 1000}})
 		},
 		"use": func(t *testing.T, s testNode, d Delivery) (settleResults, error) {
-			return Ask(t.Context(), s.Homes, s.q, ToUse, UseRequest{Group: s.group, Kind: dms.Live, All: []Use{{Batch: d.Batch, Seq: d.Seq, Gen: d.Gen, Delete: true}}})
+			return Ask(t.Context(), s.Homes, s.q, ToUse, UseRequest{Group: s.group, Kind: domain.Live, All: []Use{{Batch: d.Batch, Seq: d.Seq, Gen: d.Gen, Delete: true}}})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -47,7 +47,7 @@ func TestReplacedCoordinatorStopsAfterReadOnlyRequests(t *testing.T) {
 	h.lastWrite = h.lastWrite.Add(-checkEvery)
 	h.mu.Unlock()
 	enginetest.Wait(t, func() string {
-		l, err := Ask(t.Context(), a.Homes, a.q, ToTellProgress, ProgressRequest{Group: a.group, Kind: dms.Live})
+		l, err := Ask(t.Context(), a.Homes, a.q, ToTellProgress, ProgressRequest{Group: a.group, Kind: domain.Live})
 		if err != nil || l.Floor != 2 {
 			return fmt.Sprintf("%d of 2 are settled: %v", l.Floor, err)
 		}
@@ -58,7 +58,7 @@ func TestReplacedCoordinatorStopsAfterReadOnlyRequests(t *testing.T) {
 // replaced makes b take over without a noticing, and deliver the second of two messages.
 func replaced(t *testing.T) (a, b testNode, got receivedBatch) {
 	t.Helper()
-	a, b = twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
+	a, b = twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
 	a.send(t, "a", "b")
 	a.settle(t, a.consume(t, 1, 5*time.Second), 0)
 	b.takeOver(t)

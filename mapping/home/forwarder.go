@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/forward"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
@@ -17,7 +17,7 @@ import (
 // A group with a target has one consumer, inside the coordinator: it leases a batch, stores the copies, and then settles the batch.
 
 const (
-	forwardBatch = dms.MaxBulkReceive
+	forwardBatch = domain.MaxBulkReceive
 	// forwardLease outlasts any attempt. Nothing waits for it: the forwarder ends its leases, or else the next coordinator does.
 	forwardLease = 10 * time.Minute
 
@@ -35,7 +35,7 @@ type forwarder struct {
 	ctx      context.Context // ends with the group or the coordinator
 	cancel   context.CancelFunc
 	running  bool
-	status   dms.TargetStatus
+	status   domain.TargetStatus
 	failures failureRun
 	load     forwardLoad
 
@@ -46,7 +46,7 @@ type forwarder struct {
 }
 
 // RoutingTotals returns the totals of this node's coordinators.
-func (n *Node) RoutingTotals() dms.RoutingTotals {
+func (n *Node) RoutingTotals() domain.RoutingTotals {
 	t := n.routed.Snapshot()
 	t.PushRequests, t.PushFailures, t.PushInFlight = n.pushed.Load(), n.pushFailures.Load(), n.pushSlots.InFlight()
 	return t
@@ -58,13 +58,13 @@ func (g *servedGroup) addForwarder(start uint64) {
 	f.ctx, f.cancel = context.WithCancel(g.h.base)
 	f.target = forward.QueueTarget{Project: g.h.s.Project, Notifier: g.h.s, Source: g.h.Q, Group: g.ref.Group}
 	g.forwarder = f
-	g.line(dms.Live).begin(origin{Start: start})
+	g.line(domain.Live).begin(origin{Start: start})
 	r := g.route.Load()
 	if r.Target.IsHTTP() {
 		f.http = &pusher{forwarder: f}
 	}
 	// The requests of an earlier coordinator may still be running. Where that matters, their leases expire by themselves.
-	keepsLeases := f.http != nil && (g.h.Q.Mode == dms.FIFO || r.Delivery.MaxInFlight > 0)
+	keepsLeases := f.http != nil && (g.h.Q.Mode == domain.FIFO || r.Delivery.MaxInFlight > 0)
 	for _, v := range f.lines() {
 		views, _ := v.Views()
 		for _, m := range views {
@@ -77,7 +77,7 @@ func (g *servedGroup) addForwarder(start uint64) {
 }
 
 func (f *forwarder) lines() []*bufferedLine {
-	return f.g.linesFor(&poll{request: ConsumeRequest{Kind: dms.Live}})
+	return f.g.linesFor(&poll{request: ConsumeRequest{Kind: domain.Live}})
 }
 
 // hasWork reports whether messages may be waiting. The caller holds h.mu.
@@ -108,7 +108,7 @@ func (g *servedGroup) waitingConsumers() int {
 	if g.forwarder != nil {
 		return 0
 	}
-	return len(g.polls[dms.Live])
+	return len(g.polls[domain.Live])
 }
 
 // run delivers batches until no work is left.
@@ -229,7 +229,7 @@ func (f *forwarder) awaitRead() bool {
 	h := f.g.h
 	h.mu.Lock()
 	defer h.unlock()
-	v := f.g.line(dms.Live)
+	v := f.g.line(domain.Live)
 	if v.reading {
 		idle := make(chan struct{})
 		v.whenIdle = append(v.whenIdle, func() { close(idle) })
@@ -249,7 +249,7 @@ func (f *forwarder) startPoll(maxCount int, lease time.Duration) (*poll, <-chan 
 	g, id, now := f.g, RandomBatch(), time.Now()
 	responses := make(chan response[Granted], 1)
 	p := &poll{
-		request: ConsumeRequest{Kind: dms.Live, Batch: id[:], Most: maxCount, AckWait: lease}, arrivedAt: now, until: now,
+		request: ConsumeRequest{Kind: domain.Live, Batch: id[:], Most: maxCount, AckWait: lease}, arrivedAt: now, until: now,
 		respond: func(got Granted, err error) {
 			select {
 			case responses <- response[Granted]{got, err}:
@@ -258,12 +258,12 @@ func (f *forwarder) startPoll(maxCount int, lease time.Duration) (*poll, <-chan 
 		},
 	}
 	if g.hasRedriven {
-		g.line(dms.Redriven).begin(origin{})
+		g.line(domain.Redriven).begin(origin{})
 	}
 	if f.wantsFeed(now) {
 		g.useFeed(now)
 	}
-	g.polls[dms.Live] = append(g.polls[dms.Live], p)
+	g.polls[domain.Live] = append(g.polls[domain.Live], p)
 	g.recheck()
 	return p, responses
 }
@@ -309,7 +309,7 @@ func (f *forwarder) settle(b *forward.Batch) {
 	}
 	g.settling.destination = b.Destination
 	defer func() { g.settling.destination = "" }()
-	report := dms.Settlement{Group: g.ref, Kind: dms.Live, Begin: now, Entries: len(b.Messages), Forwarded: true}
+	report := domain.Settlement{Group: g.ref, Kind: domain.Live, Begin: now, Entries: len(b.Messages), Forwarded: true}
 	for i, m := range b.Messages {
 		switch result := b.Results[i]; result {
 		case forward.Undelivered:

@@ -3,7 +3,7 @@ package home
 import (
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/forward"
 	"dms/tenancy"
 )
@@ -32,7 +32,7 @@ func (f *forwarder) afterBatch(v *bufferedLine, settled int, now time.Time) {
 	}
 	f.load.messages += settled
 	v.ForgetBatches()
-	if f.g.budget() < 2*min(readAhead*(v.meanSize+bodyOverhead), dms.MaxMessageSize) {
+	if f.g.budget() < 2*min(readAhead*(v.meanSize+bodyOverhead), domain.MaxMessageSize) {
 		f.load.lowOnMemoryAt = now
 		f.g.dropFeed()
 	}
@@ -61,7 +61,7 @@ func (f *forwarder) pace(b *forward.Batch) {
 		return
 	}
 	copies, bytes := b.Copies()
-	wait := s.Memory.Pace(max(copies, bytes*forwardBatch/dms.MaxMessageSize))
+	wait := s.Memory.Pace(max(copies, bytes*forwardBatch/domain.MaxMessageSize))
 	b.Messages = nil
 	f.pause(wait, nil)
 }

@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // throttledFor is how long a group counts as throttled after a lease has reached a limit.
@@ -13,18 +13,18 @@ const throttledFor = 5 * time.Second
 
 // gate enforces a group's delivery policy, with a token bucket for the rate. It never reads a clock. Its zero value allows everything.
 type gate struct {
-	policy      dms.DeliveryPolicy
+	policy      domain.DeliveryPolicy
 	defaultRate float64
 
 	tokens   float64
 	filledAt time.Time
 	spentAt  time.Time // the latest lease under a rate, also of earlier coordinators
 
-	reached   dms.Throttle // the limit that a lease reached at reachedAt
+	reached   domain.Throttle // the limit that a lease reached at reachedAt
 	reachedAt time.Time
 }
 
-func (t *gate) configure(p dms.DeliveryPolicy, now time.Time) {
+func (t *gate) configure(p domain.DeliveryPolicy, now time.Time) {
 	t.reached = ""
 	t.change(p, t.defaultRate, now)
 }
@@ -34,7 +34,7 @@ func (t *gate) setDefaultRate(rate float64, now time.Time) { t.change(t.policy, 
 
 // change keeps the tokens of a running bucket. A new bucket has no burst, but it has the one token that the time since the last lease
 // has earned. Otherwise a rare short poll, which always meets a new coordinator, would never get a message.
-func (t *gate) change(p dms.DeliveryPolicy, defaultRate float64, now time.Time) {
+func (t *gate) change(p domain.DeliveryPolicy, defaultRate float64, now time.Time) {
 	running := t.rate() > 0
 	t.fill(now)
 	t.policy, t.defaultRate = p, defaultRate
@@ -86,18 +86,18 @@ func (t *gate) take(n int, now time.Time, inFlight int) {
 func (t *gate) refund(n int) { t.tokens = min(t.tokens+float64(n), t.capacity()) }
 
 // limit returns the limit that allows no lease now, if there is one. A pause is not a limit.
-func (t *gate) limit(now time.Time, inFlight int) dms.Throttle {
+func (t *gate) limit(now time.Time, inFlight int) domain.Throttle {
 	switch n, wake := t.allowance(now, inFlight); {
 	case n > 0 || t.policy.Paused:
 		return ""
 	case wake.IsZero():
-		return dms.ThrottledInFlight
+		return domain.ThrottledInFlight
 	}
-	return dms.ThrottledByRate
+	return domain.ThrottledByRate
 }
 
 // throttle returns the limit that is reached now or was reached recently.
-func (t *gate) throttle(now time.Time, inFlight int) dms.Throttle {
+func (t *gate) throttle(now time.Time, inFlight int) domain.Throttle {
 	if limit := t.limit(now, inFlight); limit != "" || now.Sub(t.reachedAt) >= throttledFor {
 		return limit
 	}
@@ -107,4 +107,4 @@ func (t *gate) throttle(now time.Time, inFlight int) dms.Throttle {
 // needsJournal reports whether a successor must know of every lease. At a higher rate, a takeover lasts longer than the wait for a token.
 func (t *gate) needsJournal() bool { return t.policy.MaxInFlight > 0 || 0 < t.rate() && t.rate() < 10 }
 
-func (t *gate) backoff() dms.Backoff { return t.policy.Retry }
+func (t *gate) backoff() domain.Backoff { return t.policy.Retry }

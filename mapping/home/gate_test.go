@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 var gateStart = time.Date(2026, 1, 31, 12, 0, 0, 0, time.UTC)
@@ -16,9 +16,9 @@ func TestGateKeepsEveryWindowWithinTheRate(t *testing.T) {
 		at time.Time
 		n  int
 	}
-	for seed, rate := range []float64{dms.MinDeliveryRate, 0.3, 1, 2.5, 100, 20_000} {
+	for seed, rate := range []float64{domain.MinDeliveryRate, 0.3, 1, 2.5, 100, 20_000} {
 		for _, eager := range []bool{false, true} {
-			random, policy, now := rand.New(rand.NewPCG(uint64(seed), 0)), dms.DeliveryPolicy{Rate: rate}, gateStart
+			random, policy, now := rand.New(rand.NewPCG(uint64(seed), 0)), domain.DeliveryPolicy{Rate: rate}, gateStart
 			var g gate
 			var leases []lease
 			total := 0
@@ -56,7 +56,7 @@ func TestGateKeepsEveryWindowWithinTheRate(t *testing.T) {
 }
 
 func TestGateAllowance(t *testing.T) {
-	type policy = dms.DeliveryPolicy
+	type policy = domain.DeliveryPolicy
 	const unlimited = 1<<31 - 1
 	for name, c := range map[string]struct {
 		policy    policy
@@ -66,16 +66,16 @@ func TestGateAllowance(t *testing.T) {
 		inFlight  int
 		want      int
 		wait      time.Duration
-		throttle  dms.Throttle
+		throttle  domain.Throttle
 	}{
 		"no policy":                          {want: unlimited},
 		"paused":                             {policy: policy{Paused: true, Rate: 5, MaxInFlight: 1}, after: time.Hour, inFlight: 1},
 		"below max_in_flight":                {policy: policy{MaxInFlight: 20}, inFlight: 17, want: 3},
-		"above a lowered max_in_flight":      {policy: policy{MaxInFlight: 2, Rate: 5}, inFlight: 17, throttle: dms.ThrottledInFlight},
+		"above a lowered max_in_flight":      {policy: policy{MaxInFlight: 2, Rate: 5}, inFlight: 17, throttle: domain.ThrottledInFlight},
 		"a first coordinator has no burst":   {policy: policy{Rate: 100}, want: 1},
-		"a successor has no token":           {policy: policy{Rate: 100}, lastLease: time.Second, wait: 10 * time.Millisecond, throttle: dms.ThrottledByRate},
+		"a successor has no token":           {policy: policy{Rate: 100}, lastLease: time.Second, wait: 10 * time.Millisecond, throttle: domain.ThrottledByRate},
 		"a rare poll has earned one":         {policy: policy{Rate: 0.001}, lastLease: 20 * time.Minute, want: 1},
-		"a rare poll has earned half of one": {policy: policy{Rate: 0.001}, lastLease: 500*time.Second + ClocksApart, wait: 500 * time.Second, throttle: dms.ThrottledByRate},
+		"a rare poll has earned half of one": {policy: policy{Rate: 0.001}, lastLease: 500*time.Second + ClocksApart, wait: 500 * time.Second, throttle: domain.ThrottledByRate},
 		"the burst is one second":            {policy: policy{Rate: 100}, after: time.Hour, want: 100},
 		"or one message":                     {policy: policy{Rate: 0.5}, after: time.Hour, want: 1},
 		"a lower rate lowers the burst": {policy: policy{Rate: 100}, after: time.Minute, want: 3, play: func(g *gate) {
@@ -87,7 +87,7 @@ func TestGateAllowance(t *testing.T) {
 		"a refund is capped": {policy: policy{Rate: 2}, want: 2, play: func(g *gate) { g.refund(9) }},
 		"a default rate":     {after: time.Hour, want: 7, play: func(g *gate) { g.setDefaultRate(7, gateStart) }},
 		"the policy wins":    {policy: policy{Rate: 50}, after: time.Hour, want: 50, play: func(g *gate) { g.setDefaultRate(7, gateStart) }},
-		"recently throttled": {policy: policy{Rate: 2}, after: 4 * time.Second, want: 2, throttle: dms.ThrottledByRate, play: func(g *gate) { g.take(1, gateStart, 1) }},
+		"recently throttled": {policy: policy{Rate: 2}, after: 4 * time.Second, want: 2, throttle: domain.ThrottledByRate, play: func(g *gate) { g.take(1, gateStart, 1) }},
 		"throttled long ago": {policy: policy{Rate: 2}, after: 5 * time.Second, want: 2, play: func(g *gate) { g.take(1, gateStart, 1) }},
 	} {
 		var g gate

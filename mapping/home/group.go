@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/journal"
 	"dms/mapping/layout"
 	"dms/mapping/line"
@@ -14,12 +14,12 @@ import (
 // expect the caller to hold that lock unless they say otherwise.
 type servedGroup struct {
 	h           *Home
-	ref         dms.GroupRef
-	lines       map[dms.Kind]*bufferedLine
-	polls       map[dms.Kind][]*poll // dms.Live or dms.Dead
-	hasRedriven bool                 // dead letters have been redriven to the group
-	forSQS      bool                 // SQS clients receive from it
-	feed        *feed                // nil while the group is not in use
+	ref         domain.GroupRef
+	lines       map[domain.Kind]*bufferedLine
+	polls       map[domain.Kind][]*poll // domain.Live or domain.Dead
+	hasRedriven bool                    // dead letters have been redriven to the group
+	forSQS      bool                    // SQS clients receive from it
+	feed        *feed                   // nil while the group is not in use
 	timer       *time.Timer
 	cached      int         // bytes; see cache.go
 	sweeper     *time.Timer // nil while no sweep is scheduled
@@ -34,23 +34,23 @@ type servedGroup struct {
 }
 
 // line returns the group's line for a kind of message, and creates it if necessary.
-func (g *servedGroup) line(kind dms.Kind) *bufferedLine {
+func (g *servedGroup) line(kind domain.Kind) *bufferedLine {
 	v := g.lines[kind]
 	if v != nil {
 		return v
 	}
 	q := g.h.Q
 	v = &bufferedLine{
-		Line: line.New(kind == dms.Dead || q.Mode == dms.FIFO), g: g, q: q, name: journal.LineName(g.ref.Group, kind), kind: kind,
+		Line: line.New(kind == domain.Dead || q.Mode == domain.FIFO), g: g, q: q, name: journal.LineName(g.ref.Group, kind), kind: kind,
 		stream: layout.StreamName(q.Ref.Queue), filter: ">", bodies: make(map[uint64]body), onDeadLettered: make(map[uint64][]func()),
 	}
 	switch kind {
-	case dms.Dead:
+	case domain.Dead:
 		v.stream, v.filter = layout.DeadStream, layout.DeadFilter(g.ref)
-	case dms.Redriven:
+	case domain.Redriven:
 		v.stream, v.filter = layout.DeadStream, layout.RedrivenFilter(g.ref)
 	}
-	if g.forSQS && kind != dms.Dead {
+	if g.forSQS && kind != domain.Dead {
 		v.CountEach()
 	}
 	g.applyBackoff(v)
@@ -62,7 +62,7 @@ func (g *servedGroup) line(kind dms.Kind) *bufferedLine {
 func (g *servedGroup) serveSQS() {
 	g.forSQS = true
 	for kind, v := range g.lines {
-		if kind != dms.Dead {
+		if kind != domain.Dead {
 			v.CountEach()
 		}
 	}
@@ -71,14 +71,14 @@ func (g *servedGroup) serveSQS() {
 // linesFor returns the lines that serve a poll, in order of priority.
 func (g *servedGroup) linesFor(p *poll) []*bufferedLine {
 	switch {
-	case p.request.Kind == dms.Dead:
-		return []*bufferedLine{g.line(dms.Dead)}
+	case p.request.Kind == domain.Dead:
+		return []*bufferedLine{g.line(domain.Dead)}
 	case g.hasRedriven:
-		redriven, live := g.line(dms.Redriven), g.line(dms.Live)
+		redriven, live := g.line(domain.Redriven), g.line(domain.Live)
 		line.Link(live.Line, redriven.Line)
 		return []*bufferedLine{redriven, live}
 	}
-	return []*bufferedLine{g.line(dms.Live)}
+	return []*bufferedLine{g.line(domain.Live)}
 }
 
 // applySettings passes the queue's current settings to a line.
@@ -88,7 +88,7 @@ func (g *servedGroup) applySettings(v *bufferedLine) {
 		v.recheckRetention()
 	}
 	switch {
-	case v.kind == dms.Dead:
+	case v.kind == domain.Dead:
 	case g.pusher() != nil: // which counts the attempts itself
 		v.SetLimit(line.GiveUpOnly)
 	case g.forwarder != nil: // which fails a message only if it can never be delivered
@@ -96,7 +96,7 @@ func (g *servedGroup) applySettings(v *bufferedLine) {
 	default:
 		v.SetLimit(g.h.Q.MaxConsume())
 	}
-	if v.kind == dms.Live {
+	if v.kind == domain.Live {
 		v.SetDelay(time.Duration(g.h.Q.Delay.Load()).Milliseconds())
 	}
 }

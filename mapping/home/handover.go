@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/journal"
 	"dms/mapping/internal/peer"
 	"dms/mapping/project"
@@ -168,20 +168,20 @@ func (h *Home) reportLostLeases(cause error) {
 func (n *Node) LostLeases() int64 { return n.lostLeases.Load() }
 
 // endingCoordinator returns the queue's coordinator if it is writing its last page.
-func (s *Homes) endingCoordinator(queue dms.QueueID) *Home {
+func (s *Homes) endingCoordinator(queue domain.QueueID) *Home {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.ending[queue]
 }
 
 // isHandingOver reports whether a queue's coordinator on this node is writing its last page.
-func (n *Node) isHandingOver(project tenancy.ProjectID, queue dms.QueueID) bool {
+func (n *Node) isHandingOver(project tenancy.ProjectID, queue domain.QueueID) bool {
 	s := n.homesOfProject(project)
 	return s != nil && s.endingCoordinator(queue) != nil
 }
 
 // awaitHandover waits until the queue's previous coordinator on this node has written its last page.
-func (s *Homes) awaitHandover(ctx context.Context, queue dms.QueueID) error {
+func (s *Homes) awaitHandover(ctx context.Context, queue domain.QueueID) error {
 	h := s.endingCoordinator(queue)
 	if h == nil {
 		return nil

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // holdLease delivers one message ahead of the journal, and returns before the coordinator has begun to write the lease.
@@ -36,7 +36,7 @@ func TestPlannedHandoverKeepsEveryLease(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a, next := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+			a, next := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 			if c.sameNode {
 				next = a
 			}
@@ -49,7 +49,7 @@ func TestPlannedHandoverKeepsEveryLease(t *testing.T) {
 			enginetest.Wait(t, func() string {
 				h.mu.Lock()
 				defer h.mu.Unlock()
-				if g := h.group(a.group); g.line(dms.Live).Out() < 2 && !g.hasPolls() && len(polled) == 0 {
+				if g := h.group(a.group); g.line(domain.Live).Out() < 2 && !g.hasPolls() && len(polled) == 0 {
 					return "the poll has not arrived"
 				}
 				return ""
@@ -70,7 +70,7 @@ func TestPlannedHandoverKeepsEveryLease(t *testing.T) {
 func TestRepeatedHandoversDeliverEachMessageOnce(t *testing.T) {
 	t.Parallel()
 	const messages = 120
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	for i := range messages {
 		a.send(t, fmt.Sprint(i))
 	}
@@ -97,7 +97,7 @@ func TestRepeatedHandoversDeliverEachMessageOnce(t *testing.T) {
 
 func TestFencedCoordinatorCountsUnsavedLeases(t *testing.T) {
 	t.Parallel()
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	_, release := holdLease(t, a)
 	h := a.HomeOf(a.q.Ref.Queue)
 	b.takeOver(t)
@@ -110,11 +110,11 @@ func TestFencedCoordinatorCountsUnsavedLeases(t *testing.T) {
 
 func TestStoppingNodeDoesNotBecomeCoordinator(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.Stop(ErrStopping)
 	a.Finish()
 	batch := RandomBatch()
-	if _, err := Ask(t.Context(), a.Homes, a.q, ToCancel, Batch{Group: a.group, Kind: dms.Live, Batch: batch[:]}); err != ErrStopping {
+	if _, err := Ask(t.Context(), a.Homes, a.q, ToCancel, Batch{Group: a.group, Kind: domain.Live, Batch: batch[:]}); err != ErrStopping {
 		t.Errorf("got %v, want ErrStopping", err)
 	}
 	if _, seq, err := a.lastPage(t.Context(), a.q.Ref.Queue); err != nil || seq != 0 {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/idle"
 	"dms/mapping/project"
 	"dms/tenancy/storage/jsclient"
@@ -30,7 +30,7 @@ func (s *Homes) checkAwake(ctx context.Context, q *project.Queue) error {
 
 // LetGoUnused stops the queue's coordinator if it is on this node, has been idle for the given time, and has no work. Waiting
 // polls and requests that change nothing do not count.
-func (n *Node) LetGoUnused(ref dms.QueueRef, unused time.Duration) {
+func (n *Node) LetGoUnused(ref domain.QueueRef, unused time.Duration) {
 	if h := n.coordinatorOf(ref.Project, ref.Queue); h != nil {
 		h.handOverIf(func(h *Home) bool { return time.Since(h.lastWrite) > unused && !h.hasPendingWorkLocked() })
 	}

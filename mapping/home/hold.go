@@ -3,23 +3,23 @@ package home
 import (
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/line"
 )
 
 // HoldRequest pauses the delivery of a group's dead letters while a redrive moves some of them.
 type HoldRequest struct {
-	Group    dms.GroupID   `json:"group"`
-	Job      dms.JobID     `json:"job"`
-	For      time.Duration `json:"for"`            // 0 resumes delivery
-	Redriven bool          `json:"lane,omitempty"` // the redrive returns them to the group, and may have begun
-	Moved    line.Runs     `json:"moved,omitempty"`
-	Stored   line.Runs     `json:"stored,omitempty"` // the sequences of messages that were redriven to the group
+	Group    domain.GroupID `json:"group"`
+	Job      domain.JobID   `json:"job"`
+	For      time.Duration  `json:"for"`            // 0 resumes delivery
+	Redriven bool           `json:"lane,omitempty"` // the redrive returns them to the group, and may have begun
+	Moved    line.Runs      `json:"moved,omitempty"`
+	Stored   line.Runs      `json:"stored,omitempty"` // the sequences of messages that were redriven to the group
 }
 
 func (h *Home) hold(w HoldRequest, respond func(bool, error)) {
 	g := h.group(w.Group)
-	v := g.line(dms.Dead)
+	v := g.line(domain.Dead)
 	if !v.Begun() {
 		v.Begin(0, 1)
 	}
@@ -31,5 +31,5 @@ func (h *Home) hold(w HoldRequest, respond func(bool, error)) {
 	h.changed[v.name] = v.Line
 	h.whenJournaled(func(err error) { respond(paused, err) })
 	g.hasRedriven = g.hasRedriven || w.Redriven
-	g.newMessages(dms.Live, dms.Dead, dms.Redriven)
+	g.newMessages(domain.Live, domain.Dead, domain.Redriven)
 }

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/delay"
 	"dms/mapping/internal/journal"
 	"dms/mapping/layout"
@@ -43,7 +43,7 @@ type Home struct {
 	// Do not wait for a reply or evaluate a filter under mu. A function that releases its caller's lock says so; any state may have
 	// changed when it returns. Release it only with the functions of failure.go.
 	mu          sync.Mutex
-	groups      map[dms.GroupID]*servedGroup
+	groups      map[domain.GroupID]*servedGroup
 	changed     map[string]*line.Line // lines with operations that are not journaled yet, by journal.LineName
 	onJournaled []func(error)         // called after the next write
 	mustWrite   bool                  // the next write happens even without changes, to prove that this coordinator is not fenced
@@ -61,7 +61,7 @@ type Home struct {
 	handover
 	space     space
 	recent    recentOutcomes
-	deletedAt map[dms.GroupID]time.Time // see noteDeleted
+	deletedAt map[domain.GroupID]time.Time // see noteDeleted
 }
 
 // lazyWriteDelay is when changes are journaled that no request waits for.
@@ -168,7 +168,7 @@ func newHome(s *Homes, q *project.Queue) *Home {
 	h := &Home{
 		s: s, Q: q, journal: journal.NewWriter(s.Project, q.Ref.Queue, s.n.Name(), hex.EncodeToString(id[:4])),
 		writeSignal: make(chan struct{}, 1), writerDone: make(chan struct{}), failure: make(chan struct{}),
-		groups: make(map[dms.GroupID]*servedGroup), changed: make(map[string]*line.Line),
+		groups: make(map[domain.GroupID]*servedGroup), changed: make(map[string]*line.Line),
 	}
 	h.mover = h.newMover()
 	return h
@@ -228,10 +228,10 @@ func (h *Home) lineNamed(name string) (*bufferedLine, error) {
 }
 
 // group returns a group, and creates its state if necessary. The caller holds h.mu, or the coordinator is not shared yet.
-func (h *Home) group(id dms.GroupID) *servedGroup {
+func (h *Home) group(id domain.GroupID) *servedGroup {
 	g := h.groups[id]
 	if g == nil {
-		g = &servedGroup{h: h, ref: dms.GroupRef{QueueRef: h.Q.Ref, Group: id}, lines: make(map[dms.Kind]*bufferedLine), polls: make(map[dms.Kind][]*poll)}
+		g = &servedGroup{h: h, ref: domain.GroupRef{QueueRef: h.Q.Ref, Group: id}, lines: make(map[domain.Kind]*bufferedLine), polls: make(map[domain.Kind][]*poll)}
 		h.groups[id] = g
 	}
 	return g

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/journal"
 	"dms/mapping/layout"
 	"dms/mapping/line"
@@ -22,7 +22,7 @@ import (
 // The callers of the replaced coordinator are served by its successor.
 func TestReplacedCoordinatorCannotWrite(t *testing.T) {
 	t.Parallel()
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
 	a.send(t, "a", "b")
 	first := a.consume(t, 1, 5*time.Second)
 	b.takeOver(t)
@@ -66,7 +66,7 @@ func (s testNode) open(t *testing.T) *Home {
 
 func TestCoordinatorThatEndsWhileOpeningIsNotRegistered(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.send(t, "a")
 	h := a.open(t)
 	h.end(journal.ErrFenced)
@@ -81,7 +81,7 @@ func TestCoordinatorThatEndsWhileOpeningIsNotRegistered(t *testing.T) {
 // Other nodes take over at once if they cannot reach the coordinator. It may still reach storage and its clients.
 func TestUnreachableCoordinatorDoesNotRedeliverSettledMessages(t *testing.T) {
 	t.Parallel()
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.send(t, "a", "b", "c")
 	a.settle(t, a.consume(t, 1, 5*time.Second), 0) // the coordinator has just written
 	b.takeOver(t)
@@ -94,14 +94,14 @@ func TestUnreachableCoordinatorDoesNotRedeliverSettledMessages(t *testing.T) {
 // The journal stays small, and a snapshot holds the same state as the pages that it replaces.
 func TestASnapshotReplacesPages(t *testing.T) {
 	t.Parallel()
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.send(t, "a", "b", "c")
 	left := a.consume(t, 3, 5*time.Second)
 	a.settle(t, left, 0)
 	h := a.HomeOf(a.q.Ref.Queue)
 	grown := make(chan error, 1)
 	h.flush(func(error) { // runs on the writer's goroutine
-		large := map[string][]line.Op{journal.LineName(a.group, dms.Dead): {line.Failures(1, 1, 1, strings.Repeat("x", 64<<10))}}
+		large := map[string][]line.Op{journal.LineName(a.group, domain.Dead): {line.Failures(1, 1, 1, strings.Repeat("x", 64<<10))}}
 		grown <- h.journal.Write(t.Context(), large, journal.Page{Pending: true})
 	})
 	if err := <-grown; err != nil {
@@ -117,7 +117,7 @@ func TestASnapshotReplacesPages(t *testing.T) {
 	})
 	a.end()
 	b.settle(t, left, 2)
-	l, err := Ask(t.Context(), b.Homes, b.q, ToTellProgress, ProgressRequest{Group: b.group, Kind: dms.Live})
+	l, err := Ask(t.Context(), b.Homes, b.q, ToTellProgress, ProgressRequest{Group: b.group, Kind: domain.Live})
 	if err != nil || l.Floor != 3 {
 		t.Errorf("the successor has settled %d of 3: %v", l.Floor, err)
 	}
@@ -126,7 +126,7 @@ func TestASnapshotReplacesPages(t *testing.T) {
 // In-flight messages also stay in flight.
 func TestWaitingPollSurvivesHandover(t *testing.T) {
 	t.Parallel()
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.send(t, "held")
 	inFlight := a.consume(t, 1, 5*time.Second)
 	polled := make(chan []string, 1)
@@ -158,20 +158,20 @@ func TestWaitingPollSurvivesHandover(t *testing.T) {
 // makes room does not.
 func TestPollFailsAtInFlightLimit(t *testing.T) {
 	t.Parallel()
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	if got := a.consume(t, 1, time.Second).bodies(); len(got) > 0 {
 		t.Fatalf("an empty queue gives %v", got)
 	}
 	a.send(t, "a")
 	h := a.HomeOf(a.q.Ref.Queue)
 	h.mu.Lock()
-	v, now := h.group(a.group).line(dms.Live), time.Now()
+	v, now := h.group(a.group).line(domain.Live), time.Now()
 	var seqs []uint64
 	for seq := uint64(1); seq <= line.MaxKnown; seq++ {
 		v.Read(seq, 0, true)
 		seqs = append(seqs, seq)
 	}
-	for part := range slices.Chunk(seqs, dms.MaxBulkReceive) {
+	for part := range slices.Chunk(seqs, domain.MaxBulkReceive) {
 		v.Lease(part[0], now.UnixMilli(), now.Add(time.Minute).UnixMilli(), part)
 	}
 	h.mu.Unlock()
@@ -179,7 +179,7 @@ func TestPollFailsAtInFlightLimit(t *testing.T) {
 		t.Helper()
 		batch := RandomBatch()
 		_, err := Ask(t.Context(), b.Homes, b.q, ToConsume, ConsumeRequest{
-			Group: a.group, Kind: dms.Live, Batch: batch[:], Most: 1, AckWait: time.Minute, Labels: line.Labels{Chosen: 1},
+			Group: a.group, Kind: domain.Live, Batch: batch[:], Most: 1, AckWait: time.Minute, Labels: line.Labels{Chosen: 1},
 		})
 		if want && !errors.Is(err, &errcode.Error{Code: errcode.ConsumeFailed}) || !want && err != nil {
 			t.Errorf("%s: the poll ends with %v", when, err)
@@ -188,7 +188,7 @@ func TestPollFailsAtInFlightLimit(t *testing.T) {
 	use := func(u Use) {
 		t.Helper()
 		u.Batch = binary.BigEndian.AppendUint64(nil, 1)
-		if out, err := Ask(t.Context(), a.Homes, a.q, ToUse, UseRequest{Group: a.group, Kind: dms.Live, All: []Use{u}}); err != nil || out.Refused[0] != accepted {
+		if out, err := Ask(t.Context(), a.Homes, a.q, ToUse, UseRequest{Group: a.group, Kind: domain.Live, All: []Use{u}}); err != nil || out.Refused[0] != accepted {
 			t.Fatal(out, err)
 		}
 	}
@@ -210,13 +210,13 @@ func TestPollFailsAtInFlightLimit(t *testing.T) {
 // A message that is stored while a read finds none must not wait for the periodic check.
 func TestAnnouncementDuringReadIsNotMissed(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	if got := a.consume(t, 1, 100*time.Millisecond).bodies(); len(got) > 0 {
 		t.Fatalf("an empty queue gives %v", got)
 	}
 	h := a.HomeOf(a.q.Ref.Queue)
 	h.mu.Lock()
-	v, begun := h.group(a.group).line(dms.Live), time.Now()
+	v, begun := h.group(a.group).line(domain.Live), time.Now()
 	if v.endSeen.IsZero() {
 		t.Error("the coordinator has not found out that the queue is empty")
 	}
@@ -233,15 +233,15 @@ func TestAnnouncementDuringReadIsNotMissed(t *testing.T) {
 // However often it is extended, a delivery expires after twelve hours.
 func TestExtensionIsLimitedToTwelveHours(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.send(t, "held")
 	a.consume(t, 1, 5*time.Second)
 	h, now := a.HomeOf(a.q.Ref.Queue), time.Now()
 	h.mu.Lock()
-	h.group(a.group).line(dms.Live).Apply(line.Op{Do: "lease", Batch: 7, Seqs: []uint64{1}, At: now.Add(-11 * time.Hour).UnixMilli(), Until: now.Add(time.Hour).UnixMilli()})
+	h.group(a.group).line(domain.Live).Apply(line.Op{Do: "lease", Batch: 7, Seqs: []uint64{1}, At: now.Add(-11 * time.Hour).UnixMilli(), Until: now.Add(time.Hour).UnixMilli()})
 	h.mu.Unlock()
 	for wait, want := range map[time.Duration]bool{30 * time.Minute: true, 2 * time.Hour: false} {
-		out, err := Ask(t.Context(), a.Homes, a.q, ToExtend, ExtendRequest{Group: a.group, Kind: dms.Live, Until: []int64{now.Add(wait).UnixMilli()}, All: []Delivery{
+		out, err := Ask(t.Context(), a.Homes, a.q, ToExtend, ExtendRequest{Group: a.group, Kind: domain.Live, Until: []int64{now.Add(wait).UnixMilli()}, All: []Delivery{
 			{Batch: []byte{7: 7}, Seq: 1, Until: now.Add(time.Hour).UnixMilli(), Success: true},
 		}})
 		if err != nil || (out.Refused[0].Error() == nil) != want {

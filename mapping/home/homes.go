@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/cores"
 	"dms/mapping/internal/forward"
 	"dms/mapping/internal/pull"
@@ -36,19 +36,19 @@ type Homes struct {
 	pushShare     push.Share          // of Node.pushSlots
 	rendering     *semaphore.Weighted // see renderRequest
 	// ensureCoordinator is startIfNeeded, which both calls a method and is reached from its handler. A direct call would be an initialization cycle.
-	ensureCoordinator func(dms.QueueID, uint64)
+	ensureCoordinator func(domain.QueueID, uint64)
 
 	// mu guards the three maps, but not their values. No other lock is taken under it; see Home.mu for the order.
 	mu      sync.Mutex
-	all     map[dms.QueueID]*Home
-	lookups map[dms.QueueID]*coordinatorLookup
-	ending  map[dms.QueueID]*Home // coordinators that are writing their last page
+	all     map[domain.QueueID]*Home
+	lookups map[domain.QueueID]*coordinatorLookup
+	ending  map[domain.QueueID]*Home // coordinators that are writing their last page
 }
 
 // New returns the coordinators of a project on a node, of which there are none yet.
 func New(n *Node, p *project.Project) *Homes {
-	s := &Homes{Project: p, n: n, all: make(map[dms.QueueID]*Home), lookups: make(map[dms.QueueID]*coordinatorLookup)}
-	s.ending = make(map[dms.QueueID]*Home)
+	s := &Homes{Project: p, n: n, all: make(map[domain.QueueID]*Home), lookups: make(map[domain.QueueID]*coordinatorLookup)}
+	s.ending = make(map[domain.QueueID]*Home)
 	s.Dropped = s.queueDropped
 	s.reached.s = s
 	s.ensureCoordinator = s.startIfNeeded
@@ -89,7 +89,7 @@ func (s *Homes) Close() {
 const drainFor = 2 * time.Second
 
 // queueDropped stops the coordinator of a deleted queue, if it is on this node.
-func (s *Homes) queueDropped(id dms.QueueID) {
+func (s *Homes) queueDropped(id domain.QueueID) {
 	s.mu.Lock()
 	h := s.all[id]
 	delete(s.lookups, id)
@@ -104,25 +104,25 @@ func (s *Homes) WakeHome(key string) {
 	if len(key) != 32 {
 		return
 	}
-	if h := s.HomeOf(dms.QueueID(layout.Hyphenate(key))); h != nil {
+	if h := s.HomeOf(domain.QueueID(layout.Hyphenate(key))); h != nil {
 		h.newMessages()
 	}
 }
 
 // WakeGroup makes a group read its new dead letters or redriven messages, if its coordinator is on this node. queue and
 // group are their tokens in subjects.
-func (s *Homes) WakeGroup(queue, group string, kind dms.Kind) {
+func (s *Homes) WakeGroup(queue, group string, kind domain.Kind) {
 	if len(queue) != 32 || len(group) != 32 {
 		return
 	}
-	h := s.HomeOf(dms.QueueID(layout.Hyphenate(queue)))
+	h := s.HomeOf(domain.QueueID(layout.Hyphenate(queue)))
 	if h == nil {
 		return
 	}
 	defer h.contain()
 	h.mu.Lock()
 	defer h.unlock()
-	if g := h.groups[dms.GroupID("g-"+layout.Hyphenate(group))]; g != nil {
+	if g := h.groups[domain.GroupID("g-"+layout.Hyphenate(group))]; g != nil {
 		g.newMessages(kind)
 	}
 }

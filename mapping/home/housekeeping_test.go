@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/journal"
 	"dms/mapping/line"
 )
@@ -31,24 +31,24 @@ func (h *Home) makeQuiet() {
 func TestQuietQueueWritesOnlyLeaseAndAcknowledgement(t *testing.T) {
 	t.Parallel()
 	deleteMessage := func(s testNode, t *testing.T, g receivedBatch, _ ...int) {
-		use := UseRequest{Group: s.group, Kind: dms.Live, All: []Use{{Batch: g.batch, Seq: g.Messages[0].Seq, Gen: g.Gen, Delete: true}}}
+		use := UseRequest{Group: s.group, Kind: domain.Live, All: []Use{{Batch: g.batch, Seq: g.Messages[0].Seq, Gen: g.Gen, Delete: true}}}
 		if _, err := Ask(t.Context(), s.Homes, s.q, ToUse, use); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for name, c := range map[string]struct {
-		mode   dms.Mode
+		mode   domain.Mode
 		groups int
 		settle func(testNode, *testing.T, receivedBatch, ...int)
 	}{
-		"standard":   {dms.Normal, 1, testNode.settle},
-		"FIFO":       {dms.FIFO, 1, testNode.settle},
-		"SQS":        {dms.Normal, 1, deleteMessage},
-		"two groups": {dms.Normal, 2, testNode.settle},
+		"standard":   {domain.Normal, 1, testNode.settle},
+		"FIFO":       {domain.FIFO, 1, testNode.settle},
+		"SQS":        {domain.Normal, 1, deleteMessage},
+		"two groups": {domain.Normal, 2, testNode.settle},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a, other := twoNodes(t, dms.NewQueue{Mode: c.mode, Keep: dms.KeepUnread})
+			a, other := twoNodes(t, domain.NewQueue{Mode: c.mode, Keep: domain.KeepUnread})
 			groups := []testNode{a}
 			if c.groups == 2 {
 				groups = append(groups, a.addGroup(t))
@@ -80,7 +80,7 @@ func TestQuietQueueWritesOnlyLeaseAndAcknowledgement(t *testing.T) {
 
 func TestRemovalBeforeWriteSparesGroupMissingFromCachedRecord(t *testing.T) {
 	t.Parallel()
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal, Keep: dms.KeepUnread})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal, Keep: domain.KeepUnread})
 	a.send(t, "1")
 	got := a.consume(t, 1, 5*time.Second)
 	late := b.addGroup(t)
@@ -104,7 +104,7 @@ func TestPurgesScaleWithFreedBytes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+			a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 			// Send first: a publish that is retried after the short deduplication window would be stored twice.
 			body := strings.Repeat("x", c.size)
 			a.send(t, body, body)

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/journal"
 	"dms/mapping/layout"
 	"dms/mapping/line"
@@ -102,7 +102,7 @@ func (s *Homes) HearMessage(queue string, header nats.Header) {
 		s.WakeHome(queue)
 		return
 	}
-	if h := s.HomeOf(dms.QueueID(layout.Hyphenate(queue))); h != nil {
+	if h := s.HomeOf(domain.QueueID(layout.Hyphenate(queue))); h != nil {
 		defer h.contain()
 		h.locked(func() {
 			if seq >= h.lastKey.last() {
@@ -118,7 +118,7 @@ func (s *Homes) HearMessage(queue string, header nats.Header) {
 // mostly known to have a blocked key. The coordinator reads the unknown ones once for all groups. The caller holds h.mu.
 func (h *Home) canSkipScan(v *bufferedLine, now time.Time) bool {
 	k, from := &h.lastKey, v.ReadFrom()
-	if v.kind != dms.Live || len(k.Runs) == 0 || from <= k.After || !v.hasEnoughAhead() || !v.KeyWaits(k.Key) {
+	if v.kind != domain.Live || len(k.Runs) == 0 || from <= k.After || !v.hasEnoughAhead() || !v.KeyWaits(k.Key) {
 		return false
 	}
 	known := k.Runs.Count(from)
@@ -144,7 +144,7 @@ func (h *Home) canSkipScan(v *bufferedLine, now time.Time) bool {
 func (h *Home) readKeys(from uint64) {
 	ctx, cancel := context.WithTimeout(h.base, jsclient.HoldFor)
 	defer cancel()
-	read, _ := h.s.ScanToEnd(ctx, layout.StreamName(h.Q.Ref.Queue), ">", from, readAhead, dms.MaxMessageSize)
+	read, _ := h.s.ScanToEnd(ctx, layout.StreamName(h.Q.Ref.Queue), ">", from, readAhead, domain.MaxMessageSize)
 	h.locked(func() {
 		k := &h.lastKey
 		if k.noteAll(read); !k.Runs.Has(from) {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 
 	"github.com/nats-io/nats.go"
@@ -21,7 +21,7 @@ const announcedBacklog = 10 * readAhead
 // with the key "lost" are dropped.
 func withAnnouncedBacklog(t *testing.T, key string) (a, b testNode, inFlight receivedBatch) {
 	t.Helper()
-	a, b = twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
+	a, b = twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
 	a.sendKeyed(t, key, 1)
 	inFlight = a.await(t, 1)
 	var announcements atomic.Int64
@@ -102,7 +102,7 @@ func TestAKeyIsFoundBehindAnAnnouncedBacklog(t *testing.T) {
 
 func TestSuccessorDoesNotRepeatScan(t *testing.T) {
 	t.Parallel()
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
 	a.sendKeyed(t, "", announcedBacklog)
 	inFlight := a.await(t, 1)
 	enginetest.Wait(t, func() (problem string) {

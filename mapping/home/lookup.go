@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/idle"
 	"dms/mapping/internal/journal"
 	"dms/mapping/internal/peer"
@@ -89,7 +89,7 @@ func (s *Homes) locate(ctx context.Context, q *project.Queue) (*Home, string, er
 	return h, "", nil
 }
 
-func (s *Homes) lastPage(ctx context.Context, queue dms.QueueID) (journal.Page, uint64, error) {
+func (s *Homes) lastPage(ctx context.Context, queue domain.QueueID) (journal.Page, uint64, error) {
 	return journal.LastPage(ctx, s.Project, queue)
 }
 
@@ -107,7 +107,7 @@ func (s *Homes) register(h *Home) error {
 	return nil
 }
 
-func (s *Homes) lookupOf(id dms.QueueID) *coordinatorLookup {
+func (s *Homes) lookupOf(id domain.QueueID) *coordinatorLookup {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := s.lookups[id]
@@ -119,14 +119,14 @@ func (s *Homes) lookupOf(id dms.QueueID) *coordinatorLookup {
 }
 
 // HomeOf returns the queue's coordinator, or nil if it is not on this node.
-func (s *Homes) HomeOf(id dms.QueueID) *Home {
+func (s *Homes) HomeOf(id domain.QueueID) *Home {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.all[id]
 }
 
 // coordinatorOf is HomeOf for a queue of any project.
-func (n *Node) coordinatorOf(project tenancy.ProjectID, queue dms.QueueID) *Home {
+func (n *Node) coordinatorOf(project tenancy.ProjectID, queue domain.QueueID) *Home {
 	if s := n.homesOfProject(project); s != nil {
 		return s.HomeOf(queue)
 	}
@@ -134,7 +134,7 @@ func (n *Node) coordinatorOf(project tenancy.ProjectID, queue dms.QueueID) *Home
 }
 
 // isOpening reports whether this node is taking the queue over.
-func (n *Node) isOpening(project tenancy.ProjectID, queue dms.QueueID) bool {
+func (n *Node) isOpening(project tenancy.ProjectID, queue domain.QueueID) bool {
 	s := n.homesOfProject(project)
 	if s == nil {
 		return false

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/peer"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
@@ -14,10 +14,10 @@ import (
 
 func TestCallerWaitsForTakeoverInProgress(t *testing.T) {
 	t.Parallel()
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.consume(t, 1, 0)
 	b.consume(t, 1, 0) // the nodes can now reach each other
-	q := &project.Queue{Queue: dms.Queue{Ref: dms.QueueRef{Project: a.ID, Queue: dms.NewQueueID()}}}
+	q := &project.Queue{Queue: domain.Queue{Ref: domain.QueueRef{Project: a.ID, Queue: domain.NewQueueID()}}}
 	search := b.lookupOf(q.Ref.Queue)
 	search.node.Store(a.n.Name())
 	for _, takesOver := range []bool{true, false} {
@@ -32,8 +32,8 @@ func TestCallerWaitsForTakeoverInProgress(t *testing.T) {
 // On a partitioned node, the lookup of a poll can take more than a minute.
 func TestRequestTimesOutDuringAnotherLookup(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
-	q := &project.Queue{Queue: dms.Queue{Ref: dms.QueueRef{Project: a.ID, Queue: dms.NewQueueID()}}}
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
+	q := &project.Queue{Queue: domain.Queue{Ref: domain.QueueRef{Project: a.ID, Queue: domain.NewQueueID()}}}
 	search := a.lookupOf(q.Ref.Queue)
 	if err := search.turn.Take(t.Context()); err != nil {
 		t.Fatal(err)
@@ -48,7 +48,7 @@ func TestRequestTimesOutDuringAnotherLookup(t *testing.T) {
 
 func TestDeletedQueueGetsNoCoordinator(t *testing.T) {
 	t.Parallel()
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	ctx, id := t.Context(), a.q.Ref.Queue
 	b.send(t, "1") // b now uses the stream
 	a.takeOver(t)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
@@ -35,16 +35,16 @@ func (tenants) Project(context.Context, tenancy.ProjectID) (tenancy.Project, err
 type testNode struct {
 	*Homes
 	q       *project.Queue
-	group   dms.GroupID
+	group   domain.GroupID
 	control *nats.Conn // leads to the other nodes
 }
 
 // twoNodes creates a project with a queue, and two nodes.
-func twoNodes(t *testing.T, q dms.NewQueue) (a, b testNode) {
+func twoNodes(t *testing.T, q domain.NewQueue) (a, b testNode) {
 	t.Helper()
 	p := cluster.TempProject(t)
 	q.Name = "orders"
-	id, group := dms.NewQueueID(), layout.NewGroup("readers", time.Now())
+	id, group := domain.NewQueueID(), layout.NewGroup("readers", time.Now())
 	var both [2]testNode
 	for i := range both {
 		base, stop := context.WithCancel(context.Background())
@@ -93,7 +93,7 @@ func (s *Homes) end() {
 func (s testNode) send(t *testing.T, bodies ...string) {
 	t.Helper()
 	for _, body := range bodies {
-		one := project.NewOutgoing(s.q, dms.Message{Payload: []byte(body)}, project.MessageID(s.q.Ref, "", 0))
+		one := project.NewOutgoing(s.q, domain.Message{Payload: []byte(body)}, project.MessageID(s.q.Ref, "", 0))
 		if err := s.Store(t.Context(), s.q, []*project.Outgoing{one}, nil); err != nil || one.Err != nil {
 			t.Fatalf("send %s: %v, %v", body, err, one.Err)
 		}
@@ -106,7 +106,7 @@ func (s testNode) consume(t *testing.T, maxCount int, wait time.Duration) receiv
 	t.Helper()
 	batch := RandomBatch()
 	got, err := Ask(t.Context(), s.Homes, s.q, ToConsume, ConsumeRequest{
-		Group: s.group, Kind: dms.Live, Batch: batch[:], Most: maxCount, Wait: wait, AckWait: time.Minute, Labels: line.Labels{Chosen: 1},
+		Group: s.group, Kind: domain.Live, Batch: batch[:], Most: maxCount, Wait: wait, AckWait: time.Minute, Labels: line.Labels{Chosen: 1},
 	})
 	if err != nil {
 		t.Errorf("consume: %v", err)
@@ -130,7 +130,7 @@ func (g receivedBatch) bodies() (all []string) {
 // settle acknowledges messages of a batch by index.
 func (s testNode) settle(t *testing.T, g receivedBatch, indexes ...int) {
 	t.Helper()
-	w := SettleRequest{Group: s.group, Kind: dms.Live}
+	w := SettleRequest{Group: s.group, Kind: domain.Live}
 	for _, i := range indexes {
 		w.All = append(w.All, Delivery{Batch: g.batch, Place: i, Seq: g.Messages[i].Seq, Gen: g.Gen, Until: g.Deadline, Success: true})
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/line"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
@@ -187,7 +187,7 @@ func (h *Home) reclaim(short bool) {
 	h.recent.shrink(h.s.Memory, 0)
 	for _, g := range h.groups {
 		g.chargeState()
-		polled := len(g.polls[dms.Live])+len(g.polls[dms.Dead]) > 0
+		polled := len(g.polls[domain.Live])+len(g.polls[domain.Dead]) > 0
 		for _, v := range g.lines {
 			switch {
 			case v.reading:

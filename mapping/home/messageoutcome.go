@@ -3,7 +3,7 @@ package home
 import (
 	"strconv"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/line"
 )
@@ -26,14 +26,14 @@ const maxRedrivenSources = 1000
 
 // outcomeContext is what a group needs to know about its settlements beyond their sequences. Home.mu guards it.
 type outcomeContext struct {
-	destination dms.QueueID // of the copies whose batch a forwarder is settling
+	destination domain.QueueID // of the copies whose batch a forwarder is settling
 	// sources has the queue's sequence for each redriven message that was delivered and has no outcome yet.
 	sources map[uint64]uint64
 }
 
 // noteSources records the original sequences of the redriven messages in a batch. The caller holds h.mu.
 func (v *bufferedLine) noteSources(batch []grantedMessage) {
-	if v.kind != dms.Redriven {
+	if v.kind != domain.Redriven {
 		return
 	}
 	if v.g.settling.sources == nil {
@@ -49,23 +49,23 @@ func (v *bufferedLine) noteSources(batch []grantedMessage) {
 }
 
 // noteOutcome is called once for each live or redriven message that gets an outcome here. The caller holds h.mu.
-func (v *bufferedLine) noteOutcome(run line.Run, o dms.Outcome) {
+func (v *bufferedLine) noteOutcome(run line.Run, o domain.Outcome) {
 	g, r := v.g, Result{Outcome: o, Gen: v.Gen()}
 	switch {
 	case g.h.endedBy != nil:
 		return
-	case o == dms.OutcomeUnknown:
+	case o == domain.OutcomeUnknown:
 		r = Result{}
 	case g.pusher() != nil:
-		if g.pusher().countOutcome(run, o); o == dms.OutcomeDeadLettered {
+		if g.pusher().countOutcome(run, o); o == domain.OutcomeDeadLettered {
 			r.Destination = g.pusher().deadLetterQueue
 		}
-	case o == dms.OutcomeDeadLettered && g.forSQS:
+	case o == domain.OutcomeDeadLettered && g.forSQS:
 		r.Destination = g.h.Q.DeadQueue()
-	case o == dms.OutcomeDeadLettered, o == dms.OutcomeAcknowledged:
+	case o == domain.OutcomeDeadLettered, o == domain.OutcomeAcknowledged:
 		r.Destination = v.g.settling.destination
 	}
-	if v.kind == dms.Live {
+	if v.kind == domain.Live {
 		g.h.recent.record(g.h.s.Memory, g.ref.Group, v.kind, run, r)
 		return
 	}
@@ -79,11 +79,11 @@ func (v *bufferedLine) noteOutcome(run line.Run, o dms.Outcome) {
 
 // messageOutcome returns what is known about one sequence. The caller holds h.mu.
 func (v *bufferedLine) messageOutcome(seq uint64) MessageOutcome {
-	if v.kind != dms.Live || seq == 0 {
+	if v.kind != domain.Live || seq == 0 {
 		return MessageOutcome{}
 	}
 	recent, group := &v.g.h.recent, v.g.ref.Group
-	o := MessageOutcome{Done: v.Done(seq), First: recent.lookup(group, dms.Live, seq), Redriven: recent.lookup(group, dms.Redriven, seq)}
+	o := MessageOutcome{Done: v.Done(seq), First: recent.lookup(group, domain.Live, seq), Redriven: recent.lookup(group, domain.Redriven, seq)}
 	if live, _, redriven, ok := v.g.tallies(Retained{}); ok && o.Done && o.First.Outcome == "" {
 		o.Tally, o.Letters = &live, live.Total[line.DeadLettered]+redriven.Total[line.DeadLettered]
 		for _, l := range v.g.lines {

@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/legacy"
 	"dms/mapping/layout"
 	"dms/mapping/project"
@@ -61,7 +61,7 @@ func (s *Homes) NoteMigrated(ctx context.Context) error {
 // runs while the coordinator opens, before requests can reach it.
 func (h *Home) migrateGroups(ctx context.Context, r *layout.Record) error {
 	for _, g := range r.Groups {
-		for _, kind := range []dms.Kind{dms.Live, dms.Dead, dms.Redriven} {
+		for _, kind := range []domain.Kind{domain.Live, domain.Dead, domain.Redriven} {
 			v := h.group(g.ID).line(kind)
 			if v.Begun() {
 				continue

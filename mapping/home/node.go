@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/forward"
 	"dms/mapping/internal/peer"
 	"dms/mapping/internal/pull"
@@ -45,9 +45,9 @@ type Node struct {
 	readByConsumer, readDirectly atomic.Int64
 
 	// CompileSubscription must be set before the first coordinator starts. Without it, subscriptions deliver nothing.
-	CompileSubscription dms.SubscriptionCompiler
+	CompileSubscription domain.SubscriptionCompiler
 	// Forwarded, if set at the same time, is called with the outcome of each batch for a target. It must not block.
-	Forwarded func(dms.Settlement)
+	Forwarded func(domain.Settlement)
 	// MemoryPressure, if set at the same time, slows down delivery to all targets, because every copy adds a deduplication ID.
 	MemoryPressure func() bool
 	// Pushing, if set at the same time, enables HTTP targets.
@@ -66,7 +66,7 @@ type Node struct {
 	mu         sync.Mutex
 	projects   map[tenancy.ProjectID]*Homes // those that are open
 	others     map[string]peerLoad          // by node name
-	handedOver map[dms.QueueRef]bool        // see rebalance
+	handedOver map[domain.QueueRef]bool     // see rebalance
 }
 
 // NewNode returns a node that accepts requests from other nodes on toNodes, which is nil if there are none.

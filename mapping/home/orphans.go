@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/delay"
 	"dms/mapping/internal/journal"
 	"dms/mapping/internal/peer"
@@ -67,7 +67,7 @@ func (s *Homes) resumeOrphans(ctx context.Context, idleAt uint64) (uint64, error
 	if err != nil || end == idleAt {
 		return idleAt, err
 	}
-	pending, err := journal.WithPendingWork(ctx, s.Project, slices.DeleteFunc(ids, func(id dms.QueueID) bool { return s.HomeOf(id) != nil }))
+	pending, err := journal.WithPendingWork(ctx, s.Project, slices.DeleteFunc(ids, func(id domain.QueueID) bool { return s.HomeOf(id) != nil }))
 	idleAt = end
 	if err != nil {
 		idleAt = 0

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
@@ -15,9 +15,9 @@ import (
 
 // reportRequest requests the status of targets, or outcomes if it has Groups.
 type reportRequest struct {
-	Groups   map[dms.GroupID]origin `json:"groups,omitempty"`
-	Retained Retained               `json:"retained,omitzero"`
-	Removal  *Removal               `json:"removal,omitempty"`
+	Groups   map[domain.GroupID]origin `json:"groups,omitempty"`
+	Retained Retained                  `json:"retained,omitzero"`
+	Removal  *Removal                  `json:"removal,omitempty"`
 }
 
 // Retained is the range of sequences that a queue retains.
@@ -29,13 +29,13 @@ type Retained struct {
 
 // Removal announces a purge or a seek, which would otherwise hide the difference between expired and skipped messages.
 type Removal struct {
-	Kind    dms.Kind `json:"kind"`              // dms.Live or dms.Redriven
-	First   uint64   `json:"first"`             // earlier messages have expired
-	Through uint64   `json:"through,omitempty"` // messages up to here will be purged from the stream
+	Kind    domain.Kind `json:"kind"`              // domain.Live or domain.Redriven
+	First   uint64      `json:"first"`             // earlier messages have expired
+	Through uint64      `json:"through,omitempty"` // messages up to here will be purged from the stream
 }
 
-func originsOf(groups []layout.Group) map[dms.GroupID]origin {
-	all := make(map[dms.GroupID]origin, len(groups))
+func originsOf(groups []layout.Group) map[domain.GroupID]origin {
+	all := make(map[domain.GroupID]origin, len(groups))
 	for _, g := range groups {
 		all[g.ID] = originOf(g)
 	}
@@ -44,7 +44,7 @@ func originsOf(groups []layout.Group) map[dms.GroupID]origin {
 
 // Outcomes returns the outcomes of a queue's groups. It reads the journal unless a coordinator responds: starting one would
 // keep the queue from hibernating.
-func (s *Homes) Outcomes(ctx context.Context, q *project.Queue, r *layout.Record, at Retained) (map[dms.GroupID]dms.GroupOutcomes, error) {
+func (s *Homes) Outcomes(ctx context.Context, q *project.Queue, r *layout.Record, at Retained) (map[domain.GroupID]domain.GroupOutcomes, error) {
 	req := reportRequest{Groups: originsOf(r.Groups), Retained: at}
 	if report := s.reportIfServed(ctx, q, req); report.Outcomes != nil || len(r.Groups) == 0 {
 		return report.Outcomes, nil
@@ -161,15 +161,15 @@ func (h *Home) countExpired(done func()) {
 }
 
 // outcomes returns the counts of the requested groups. The caller holds h.mu, or is the only user of an Unserved.
-func (h *Home) outcomes(req reportRequest) map[dms.GroupID]dms.GroupOutcomes {
-	all := make(map[dms.GroupID]dms.GroupOutcomes, len(req.Groups))
+func (h *Home) outcomes(req reportRequest) map[domain.GroupID]domain.GroupOutcomes {
+	all := make(map[domain.GroupID]domain.GroupOutcomes, len(req.Groups))
 	for id := range req.Groups {
 		g := h.groups[id]
 		if g == nil {
 			continue
 		}
 		live, backlog, redriven, _ := g.tallies(req.Retained)
-		o := dms.GroupOutcomes{FilterErrors: int64(live.FilterErrors)}
+		o := domain.GroupOutcomes{FilterErrors: int64(live.FilterErrors)}
 		o.OutcomeCounts, o.Redriven.OutcomeCounts = countsOf(live.SinceSeek()), countsOf(redriven.Total)
 		o.Backlog, o.Incomplete, o.Redriven.Incomplete = int64(backlog), o.Unknown > 0, redriven.Partial
 		all[id] = o
@@ -179,10 +179,10 @@ func (h *Home) outcomes(req reportRequest) map[dms.GroupID]dms.GroupOutcomes {
 
 // tallies returns false if the group does not count yet. The caller holds h.mu.
 func (g *servedGroup) tallies(at Retained) (live line.Tally, backlog uint64, redriven line.Tally, ok bool) {
-	if v := g.lines[dms.Live]; v != nil {
+	if v := g.lines[domain.Live]; v != nil {
 		live, backlog, ok = v.Account(g.h.space.extent.firstSeq(at.First), at.Last, v.absent())
 	}
-	if v := g.lines[dms.Redriven]; v != nil {
+	if v := g.lines[domain.Redriven]; v != nil {
 		redriven, _, _ = v.Account(at.DeadFirst, 0, nil)
 	}
 	return live, backlog, redriven, ok
@@ -195,8 +195,8 @@ type Totals struct {
 }
 
 // Figures converts the totals to their form in metrics.
-func (t Totals) Figures() dms.OutcomeTotals {
-	return dms.OutcomeTotals{Known: true, OutcomeCounts: countsOf(t.Outcomes), FilterErrors: int64(t.FilterErrors)}
+func (t Totals) Figures() domain.OutcomeTotals {
+	return domain.OutcomeTotals{Known: true, OutcomeCounts: countsOf(t.Outcomes), FilterErrors: int64(t.FilterErrors)}
 }
 
 // totals returns nil if the group does not count yet. The caller holds h.mu.
@@ -212,8 +212,8 @@ func (g *servedGroup) totals(at Retained) *Totals {
 	return t
 }
 
-func countsOf(c line.Counts) dms.OutcomeCounts {
-	return dms.OutcomeCounts{
+func countsOf(c line.Counts) domain.OutcomeCounts {
+	return domain.OutcomeCounts{
 		Acknowledged: int64(c[line.Acknowledged]), DeadLettered: int64(c[line.DeadLettered]), Filtered: int64(c[line.Filtered]),
 		Discarded: int64(c[line.Discarded]), Skipped: int64(c[line.Skipped]), Expired: int64(c[line.Expired]), Unknown: int64(c[line.Unknown]),
 	}

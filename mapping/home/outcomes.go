@@ -1,7 +1,7 @@
 package home
 
 import (
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/proof"
 	"dms/mapping/layout"
 	"dms/mapping/line"
@@ -26,9 +26,9 @@ func originOf(g layout.Group) origin {
 // openTally starts counting unless the line does already. The caller holds h.mu.
 func (v *bufferedLine) openTally(at origin) {
 	switch {
-	case v.kind == dms.Dead:
+	case v.kind == domain.Dead:
 		return
-	case v.kind == dms.Redriven:
+	case v.kind == domain.Redriven:
 		v.OpenSharedTally()
 	case at.Start > 0:
 		v.OpenTally(at.Start, true, at.Spare)
@@ -41,21 +41,21 @@ func (v *bufferedLine) openTally(at origin) {
 
 // noteFilter records in the tally which filter decides on the messages that the line reads from now on. The caller holds h.mu.
 func (v *bufferedLine) noteFilter() {
-	if r := v.g.route.Load(); r != nil && v.kind == dms.Live {
+	if r := v.g.route.Load(); r != nil && v.kind == domain.Live {
 		// The first revision can add a filter to a group that consumers poll, but a group has its target from the start.
 		v.NoteFilter(r.filterSum, r.revision == 1 && (r.Filter == "" || r.Target != nil))
 	}
 }
 
 // openOrigins starts counting for groups, including those that have never polled. The caller holds h.mu.
-func (h *Home) openOrigins(groups map[dms.GroupID]origin) {
+func (h *Home) openOrigins(groups map[domain.GroupID]origin) {
 	for id, at := range groups {
 		if _, deleted := h.deletedAt[id]; deleted {
 			continue
 		}
 		g := h.group(id)
-		if g.line(dms.Live).openTally(at); at.Redriven {
-			g.line(dms.Redriven).openTally(at)
+		if g.line(domain.Live).openTally(at); at.Redriven {
+			g.line(domain.Redriven).openTally(at)
 		}
 	}
 }
@@ -65,7 +65,7 @@ func (v *bufferedLine) begin(at origin) {
 	if v.Begun() {
 		return
 	}
-	if v.openTally(at); v.kind != dms.Live {
+	if v.openTally(at); v.kind != domain.Live {
 		at.Start = 1
 	}
 	v.Begin(0, at.Start)
@@ -74,7 +74,7 @@ func (v *bufferedLine) begin(at origin) {
 
 // absent returns the sequences that were removed as consumed before the line began. The caller holds h.mu.
 func (v *bufferedLine) absent() line.Runs {
-	if e := v.g.h.space.extent; v.kind == dms.Live && !v.Begun() {
+	if e := v.g.h.space.extent; v.kind == domain.Live && !v.Begun() {
 		return e.Copies.Gaps(1, e.Removed)
 	}
 	return nil
@@ -101,7 +101,7 @@ func (v *bufferedLine) seek(m MoveRequest) {
 // expectRedriven records the sequences of messages that were redriven to the group. The caller holds h.mu.
 func (g *servedGroup) expectRedriven(stored line.Runs) {
 	if len(stored) > 0 {
-		v := g.line(dms.Redriven)
+		v := g.line(domain.Redriven)
 		v.openTally(origin{})
 		v.Expect(stored)
 		g.h.noteChange(v)

@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // A group's delivery policy covers its live and redriven messages together. The caller of every method here holds h.mu.
@@ -13,7 +13,7 @@ import (
 const minTokenWait = 10 * time.Millisecond
 
 // applyPolicy follows a change of the route. The journal must have been replayed.
-func (g *servedGroup) applyPolicy(p dms.DeliveryPolicy) {
+func (g *servedGroup) applyPolicy(p domain.DeliveryPolicy) {
 	for _, v := range g.lines {
 		if at := time.UnixMilli(v.Paced()); v.Paced() > 0 && at.After(g.gate.spentAt) {
 			g.gate.spentAt = at
@@ -34,7 +34,7 @@ func (g *servedGroup) applyBackoff(v *bufferedLine) {
 
 // backsOff reports whether the policy delays the line's failures. A forwarder applies the policy's delays itself.
 func (v *bufferedLine) backsOff() bool {
-	return v.kind != dms.Dead && v.g.gate.backoff() != dms.Backoff{} && v.g.route.Load().Target == nil
+	return v.kind != domain.Dead && v.g.gate.backoff() != domain.Backoff{} && v.g.route.Load().Target == nil
 }
 
 // retryAt returns when a message that a client fails is deliverable again. A positive delay replaces the backoff.
@@ -46,7 +46,7 @@ func (v *bufferedLine) retryAt(seq uint64, now time.Time, delay time.Duration, r
 }
 
 func (g *servedGroup) inFlight() (n int) {
-	for _, kind := range [...]dms.Kind{dms.Live, dms.Redriven} {
+	for _, kind := range [...]domain.Kind{domain.Live, domain.Redriven} {
 		if v := g.lines[kind]; v != nil {
 			n += v.Out()
 		}
@@ -71,7 +71,7 @@ func (g *servedGroup) allowance(now time.Time) (n int, wake time.Time) {
 }
 
 // underPolicy is false for polls of dead letters, and for jobs that move messages.
-func (p *poll) underPolicy() bool { return p.request.Kind == dms.Live && !p.request.IgnorePolicy }
+func (p *poll) underPolicy() bool { return p.request.Kind == domain.Live && !p.request.IgnorePolicy }
 
 // batchLimit returns how many messages a poll may get. It is 0 while the policy holds the poll back.
 func (g *servedGroup) batchLimit(p *poll, now time.Time) int {
@@ -94,14 +94,14 @@ func (g *servedGroup) chargeLease(v *bufferedLine, p *poll, n int, now time.Time
 }
 
 // throttle returns the limit that holds the group's messages back, if it has any that are ready.
-func (g *servedGroup) throttle() dms.Throttle { return g.gate.throttle(time.Now(), g.inFlight()) }
+func (g *servedGroup) throttle() domain.Throttle { return g.gate.throttle(time.Now(), g.inFlight()) }
 
 // throttledGroups returns nil if no group is throttled.
-func (h *Home) throttledGroups() (all map[dms.GroupID]dms.Throttle) {
+func (h *Home) throttledGroups() (all map[domain.GroupID]domain.Throttle) {
 	for id, g := range h.groups {
 		if limit := g.throttle(); limit != "" {
 			if all == nil {
-				all = make(map[dms.GroupID]dms.Throttle)
+				all = make(map[domain.GroupID]domain.Throttle)
 			}
 			all[id] = limit
 		}
@@ -122,7 +122,7 @@ func (f *forwarder) tokenWait() time.Duration {
 
 // retryPause returns the pause after consecutive failures to store in a target queue. It needs no lock.
 func (f *forwarder) retryPause(failures int, fallback time.Duration) time.Duration {
-	if b := f.g.route.Load().Delivery.Retry; b != (dms.Backoff{}) {
+	if b := f.g.route.Load().Delivery.Retry; b != (domain.Backoff{}) {
 		return b.Delay(failures, rand.Float64())
 	}
 	return fallback

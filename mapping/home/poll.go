@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/peer"
 	"dms/mapping/line"
 	"dms/tenancy/storage/jsclient"
@@ -23,24 +23,24 @@ type poll struct {
 
 // ConsumeRequest polls a coordinator for messages.
 type ConsumeRequest struct {
-	Group    dms.GroupID   `json:"group"`
-	Kind     dms.Kind      `json:"kind"`
-	Batch    []byte        `json:"batch"` // a retry with the same batch ID gets the same messages
-	Most     int           `json:"most"`
-	Wait     time.Duration `json:"wait"`
-	AckWait  time.Duration `json:"ack_wait"`
-	Labels   line.Labels   `json:"labels,omitzero"`
-	Redriven bool          `json:"lane,omitempty"`  // the group has redriven dead letters
-	SQS      bool          `json:"sqs,omitempty"`   // SQS clients receive from the group
-	Start    uint64        `json:"start,omitempty"` // the first sequence for the group, if it has not begun yet
-	Since    uint64        `json:"since,omitempty"` // see layout.Group
+	Group    domain.GroupID `json:"group"`
+	Kind     domain.Kind    `json:"kind"`
+	Batch    []byte         `json:"batch"` // a retry with the same batch ID gets the same messages
+	Most     int            `json:"most"`
+	Wait     time.Duration  `json:"wait"`
+	AckWait  time.Duration  `json:"ack_wait"`
+	Labels   line.Labels    `json:"labels,omitzero"`
+	Redriven bool           `json:"lane,omitempty"`  // the group has redriven dead letters
+	SQS      bool           `json:"sqs,omitempty"`   // SQS clients receive from the group
+	Start    uint64         `json:"start,omitempty"` // the first sequence for the group, if it has not begun yet
+	Since    uint64         `json:"since,omitempty"` // see layout.Group
 	// Check requests only the status of the poll. It must not start a second poll, whose response would have no receiver.
 	Check bool `json:"check,omitempty"`
 	// Filter, Delivery and Revision are from the sender's record, which the coordinator may not have seen yet.
-	Filter       string             `json:"filter,omitempty"`
-	Delivery     dms.DeliveryPolicy `json:"delivery,omitzero"`
-	Revision     uint32             `json:"revision,omitempty"`
-	IgnorePolicy bool               `json:"ignore_policy,omitempty"` // see dms.Receive
+	Filter       string                `json:"filter,omitempty"`
+	Delivery     domain.DeliveryPolicy `json:"delivery,omitzero"`
+	Revision     uint32                `json:"revision,omitempty"`
+	IgnorePolicy bool                  `json:"ignore_policy,omitempty"` // see domain.Receive
 	// Bulk replaces Most if it is larger.
 	Bulk int `json:"bulk,omitempty"`
 
@@ -62,9 +62,9 @@ func batchNumber(batch []byte) uint64 { return binary.BigEndian.Uint64(batch) }
 
 // Granted is a batch that a coordinator delivers.
 type Granted struct {
-	Kind     dms.Kind `json:"Kind"`
-	Gen      uint32   `json:"Gen"`
-	Deadline int64    `json:"Deadline"` // Unix milliseconds
+	Kind     domain.Kind `json:"Kind"`
+	Gen      uint32      `json:"Gen"`
+	Deadline int64       `json:"Deadline"` // Unix milliseconds
 	// Late means that the deadline passed before the lease was journaled. The poll must be retried with a new batch ID.
 	Late     bool             `json:"Late"`
 	Messages []grantedMessage `json:"Messages"`
@@ -79,7 +79,7 @@ type grantedMessage struct {
 func (h *Home) consume(request ConsumeRequest, respond func(Granted, error)) {
 	g := h.group(request.Group)
 	g.hasRedriven = g.hasRedriven || request.Redriven
-	changed := g.setRoute(request.Revision, dms.Routing{Filter: request.Filter, Delivery: request.Delivery}, nil)
+	changed := g.setRoute(request.Revision, domain.Routing{Filter: request.Filter, Delivery: request.Delivery}, nil)
 	g.addPoll(request, respond)
 	if changed {
 		g.serve() // the new policy may allow waiting polls
@@ -114,7 +114,7 @@ func (g *servedGroup) addPoll(request ConsumeRequest, respond func(Granted, erro
 		respond(Granted{}, peer.ErrNotApplied)
 		return
 	}
-	if v := g.line(dms.Live); request.Kind == dms.Live {
+	if v := g.line(domain.Live); request.Kind == domain.Live {
 		switch have := v.Chosen().Chosen; {
 		case request.Labels.Chosen < have:
 			respond(Granted{}, ErrMoved)
@@ -164,9 +164,9 @@ func (g *servedGroup) repeatBatch(v *bufferedLine, p *poll, all []line.Delivery,
 
 // Batch identifies the batch of a poll.
 type Batch struct {
-	Group dms.GroupID `json:"group"`
-	Kind  dms.Kind    `json:"kind"`
-	Batch []byte      `json:"batch"`
+	Group domain.GroupID `json:"group"`
+	Kind  domain.Kind    `json:"kind"`
+	Batch []byte         `json:"batch"`
 }
 
 // cancel ends a poll. If the poll has leased a batch, that is requeued, because it has reached no client.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/peer"
 	"dms/mapping/line"
 )
@@ -21,7 +21,7 @@ func (s testNode) polls() int {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return len(h.group(s.group).polls[dms.Live])
+	return len(h.group(s.group).polls[domain.Live])
 }
 
 func (s testNode) awaitPoll(t *testing.T) {
@@ -37,7 +37,7 @@ func (s testNode) awaitPoll(t *testing.T) {
 // The poll of another node ends just when that node checks its status, as with the default time_wait.
 func TestAPollThatHasEndedTakesNoMessages(t *testing.T) {
 	t.Parallel()
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.consume(t, 1, 0) // a becomes the coordinator
 	var polls sync.WaitGroup
 	for i := range 100 {
@@ -56,7 +56,7 @@ func TestAPollThatHasEndedTakesNoMessages(t *testing.T) {
 
 func TestPollKeepsItsDeadlineAfterFailover(t *testing.T) {
 	t.Parallel()
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.consume(t, 1, 0)
 	var poll sync.WaitGroup
 	defer poll.Wait()
@@ -66,7 +66,7 @@ func TestPollKeepsItsDeadlineAfterFailover(t *testing.T) {
 	b.awaitPoll(t)
 	h := b.HomeOf(b.q.Ref.Queue)
 	h.mu.Lock()
-	left := h.group(b.group).polls[dms.Live][0].request.Wait
+	left := h.group(b.group).polls[domain.Live][0].request.Wait
 	h.mu.Unlock()
 	if left >= time.Minute {
 		t.Errorf("the poll waits for another %v", left)
@@ -83,7 +83,7 @@ func park(t *testing.T, a, b testNode) <-chan error {
 	go func() { // ends with the test
 		batch := RandomBatch()
 		_, err := callNode(t.Context(), b.Homes, b.q, a.n.Name(), ToConsume, ConsumeRequest{
-			Group: b.group, Kind: dms.Live, Batch: batch[:], Most: 1, Wait: time.Minute, AckWait: time.Minute, Labels: line.Labels{Chosen: 1},
+			Group: b.group, Kind: domain.Live, Batch: batch[:], Most: 1, Wait: time.Minute, AckWait: time.Minute, Labels: line.Labels{Chosen: 1},
 		}, "")
 		ended <- err
 	}()
@@ -93,7 +93,7 @@ func park(t *testing.T, a, b testNode) <-chan error {
 
 func TestRequestEndsWhenNodeIsDown(t *testing.T) {
 	t.Parallel()
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	ended := park(t, a, b)
 	a.control.Close()
 	if err := <-ended; !errors.Is(err, peer.ErrNodeDown) {
@@ -103,7 +103,7 @@ func TestRequestEndsWhenNodeIsDown(t *testing.T) {
 
 func TestPollsOfFailedNodeTakeNoMessages(t *testing.T) {
 	t.Parallel()
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
 	park(t, a, b)
 	alive, cancel := context.WithTimeout(a.n.peers.WhileAlive(b.n.Name()), 3*peer.SilenceLimit/2)
 	defer cancel()

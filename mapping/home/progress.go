@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/idle"
 	"dms/mapping/layout"
 	"dms/mapping/line"
@@ -19,12 +19,12 @@ import (
 
 // ProgressRequest requests a group's progress with one kind of message.
 type ProgressRequest struct {
-	Group  dms.GroupID `json:"group"`
-	Kind   dms.Kind    `json:"kind"`
-	First  uint64      `json:"first,omitempty"`  // the first sequence of the stream
-	Seq    uint64      `json:"place,omitempty"`  // for Behind, Reason and Message
-	Exact  bool        `json:"exact,omitempty"`  // read until the line knows every unsettled message up to Read
-	Detail bool        `json:"detail,omitempty"` // include Views and Runs
+	Group  domain.GroupID `json:"group"`
+	Kind   domain.Kind    `json:"kind"`
+	First  uint64         `json:"first,omitempty"`  // the first sequence of the stream
+	Seq    uint64         `json:"place,omitempty"`  // for Behind, Reason and Message
+	Exact  bool           `json:"exact,omitempty"`  // read until the line knows every unsettled message up to Read
+	Detail bool           `json:"detail,omitempty"` // include Views and Runs
 }
 
 // Progress is a group's progress with one kind of message.
@@ -109,12 +109,12 @@ func (c Progress) View(seq uint64) line.View {
 }
 
 // ProgressOf returns a group's detailed progress with one kind of message.
-func (s *Homes) ProgressOf(ctx context.Context, q *project.Queue, ref dms.GroupRef, kind dms.Kind) (Progress, error) {
+func (s *Homes) ProgressOf(ctx context.Context, q *project.Queue, ref domain.GroupRef, kind domain.Kind) (Progress, error) {
 	return s.ProgressAt(ctx, q, ref, kind, 0)
 }
 
 // ProgressAt is ProgressOf with the outcome and the last failure of one message.
-func (s *Homes) ProgressAt(ctx context.Context, q *project.Queue, ref dms.GroupRef, kind dms.Kind, seq uint64) (Progress, error) {
+func (s *Homes) ProgressAt(ctx context.Context, q *project.Queue, ref domain.GroupRef, kind domain.Kind, seq uint64) (Progress, error) {
 	request := ProgressRequest{Group: ref.Group, Kind: kind, Seq: seq, Detail: true}
 	l, err := Ask(idle.Passive(ctx), s, q, ToTellProgress, request)
 	if errors.Is(err, idle.ErrHibernated) {
@@ -123,7 +123,7 @@ func (s *Homes) ProgressAt(ctx context.Context, q *project.Queue, ref dms.GroupR
 	if err != nil {
 		return Progress{}, err
 	}
-	if !l.Begun && kind == dms.Live {
+	if !l.Begun && kind == domain.Live {
 		g, err := s.Group(ctx, q, ref.Group)
 		if err != nil {
 			return Progress{}, err
@@ -144,7 +144,7 @@ func (s *Homes) progressInJournal(ctx context.Context, q *project.Queue, request
 
 // Backlog returns how many messages the group has not settled, and how many of them are in flight.
 func (s *Homes) Backlog(ctx context.Context, q *project.Queue, g layout.Group, state jetstream.StreamState) (available, outstanding uint64, err error) {
-	l, err := Ask(ctx, s, q, ToTellProgress, ProgressRequest{Group: g.ID, Kind: dms.Live, First: state.FirstSeq, Exact: len(g.Labels) > 0})
+	l, err := Ask(ctx, s, q, ToTellProgress, ProgressRequest{Group: g.ID, Kind: domain.Live, First: state.FirstSeq, Exact: len(g.Labels) > 0})
 	if err != nil {
 		return 0, 0, err
 	}
@@ -193,9 +193,9 @@ func (s *Homes) UnreadDelayed(ctx context.Context, q *project.Queue, read, last 
 
 // Left returns how many of the group's dead letters or redriven messages are not settled, and how many of them are in
 // flight.
-func (s *Homes) Left(ctx context.Context, q *project.Queue, ref dms.GroupRef, kind dms.Kind) (left, outstanding int64, err error) {
+func (s *Homes) Left(ctx context.Context, q *project.Queue, ref domain.GroupRef, kind domain.Kind) (left, outstanding int64, err error) {
 	filter := layout.DeadFilter(ref)
-	if kind == dms.Redriven {
+	if kind == domain.Redriven {
 		filter = layout.RedrivenFilter(ref)
 	}
 	if r, err := s.RecordOf(ctx, q); err == nil && r.Stream.Asleep() && s.HomeOf(q.Ref.Queue) == nil {
@@ -210,7 +210,7 @@ func (s *Homes) Left(ctx context.Context, q *project.Queue, ref dms.GroupRef, ki
 }
 
 // leftInJournal is Left for a hibernating queue, which starting a coordinator would resume.
-func (s *Homes) leftInJournal(ctx context.Context, q *project.Queue, group dms.GroupID, kind dms.Kind) (left, inFlight int64, err error) {
+func (s *Homes) leftInJournal(ctx context.Context, q *project.Queue, group domain.GroupID, kind domain.Kind) (left, inFlight int64, err error) {
 	unserved, err := s.ReadUnserved(ctx, q, nil)
 	if err != nil {
 		return 0, 0, err
@@ -221,7 +221,7 @@ func (s *Homes) leftInJournal(ctx context.Context, q *project.Queue, group dms.G
 	from := p.Floor + 1
 	for _, settled := range p.Runs {
 		for from < settled[0] {
-			got, err := s.ScanToEnd(ctx, v.stream, v.filter, from, readAhead, dms.MaxMessageSize)
+			got, err := s.ScanToEnd(ctx, v.stream, v.filter, from, readAhead, domain.MaxMessageSize)
 			if err != nil || len(got) == 0 {
 				return left, int64(v.Out()), err
 			}

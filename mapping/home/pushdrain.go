@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -17,7 +17,7 @@ const (
 	// shortDrain is the latency up to which all groups simply wait for the slowest.
 	shortDrain = 500 * time.Millisecond
 	// longestLease bounds a request.
-	longestLease = dms.MaxTargetTimeout + pushLeaseMargin
+	longestLease = domain.MaxTargetTimeout + pushLeaseMargin
 )
 
 // FinishPushRequests waits until no request to an HTTP target is running on this node, or ctx ends. The node starts no further ones

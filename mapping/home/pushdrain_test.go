@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/push"
 	"dms/mapping/layout"
 	"dms/monitor/webhook"
@@ -28,7 +28,7 @@ func (s testNode) addHTTPTarget(t *testing.T, name string, hold func(*http.Reque
 	t.Cleanup(server.Close)
 	g := layout.NewGroup(name, time.Now())
 	sealed := s.n.Pushing.Secrets.Seal(s.ID, []byte("a secret of the endpoint"))
-	g.SetRouting(dms.Routing{Target: &dms.GroupTarget{HTTP: &dms.HTTPTarget{URL: server.URL, Sealed: sealed, Timeout: time.Minute}}})
+	g.SetRouting(domain.Routing{Target: &domain.GroupTarget{HTTP: &domain.HTTPTarget{URL: server.URL, Sealed: sealed, Timeout: time.Minute}}})
 	r, err := s.Change(t.Context(), s.q, func(r *layout.Record) error { return r.AddGroups([]layout.Group{g}, 3) })
 	if err == nil {
 		_, err = s.SyncRoutes(t.Context(), s.q, r, 0)
@@ -51,7 +51,7 @@ func (s testNode) addHTTPTarget(t *testing.T, name string, hold func(*http.Reque
 
 func TestHandoverFinishesRequestsAndServesOtherGroups(t *testing.T) {
 	t.Parallel()
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
 	secrets, err := push.NewSecrets([]seal.Key{{ID: 1, Secret: [32]byte{1}}})
 	if err != nil {
 		t.Fatal(err)
@@ -88,7 +88,7 @@ func TestHandoverFinishesRequestsAndServesOtherGroups(t *testing.T) {
 
 func TestBalancingRepeatsNoHandoverThatMovesNothing(t *testing.T) {
 	t.Parallel()
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	// balance returns the number of handovers in a pass during which a client of the given node waits.
 	balance := func(from *Home, client testNode) int {
 		polled := make(chan struct{})

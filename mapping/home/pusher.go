@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/push"
 	"dms/mapping/line"
 	"dms/mapping/project"
@@ -38,16 +38,16 @@ type pusher struct {
 	response      *lastResponse
 	share         push.Share
 	// deadLetterQueue has the latest dead letter of a subscription. It is empty if the group has kept that.
-	deadLetterQueue dms.QueueID
+	deadLetterQueue domain.QueueID
 }
 
 // pushTarget is one revision of an HTTP target. It is immutable.
 type pushTarget struct {
-	dms.HTTPTarget // with its defaults
-	routing        dms.Routing
-	secret         []byte
-	authorization  dms.TargetSecret
-	endpoint       func() (dms.Endpoint, error) // compiles at the first call, which must not hold Home.mu
+	domain.HTTPTarget // with its defaults
+	routing           domain.Routing
+	secret            []byte
+	authorization     domain.TargetSecret
+	endpoint          func() (domain.Endpoint, error) // compiles at the first call, which must not hold Home.mu
 }
 
 // pusher returns nil unless the group has an HTTP target. The caller holds h.mu.
@@ -62,7 +62,7 @@ func (g *servedGroup) pusher() *pusher {
 func (p *pusher) configure(topic map[string]string) {
 	config, r := p.g.h.s.n.Pushing, p.g.route.Load().Routing
 	t := &pushTarget{HTTPTarget: r.EffectiveHTTP(), routing: r, secret: config.Secrets.Open(p.g.ref.Project, r.Target.HTTP.Sealed)}
-	t.endpoint = sync.OnceValues(func() (dms.Endpoint, error) { return config.Endpoint(p.g.ref, r, topic) })
+	t.endpoint = sync.OnceValues(func() (domain.Endpoint, error) { return config.Endpoint(p.g.ref, r, topic) })
 	t.authorization, p.status.NeedsAuthorization = config.Secrets.OpenAuthorization(p.g.ref.Project, r.Target.HTTP)
 	if old := p.current; old == nil || old.URL != t.URL || !bytes.Equal(old.secret, t.secret) || old.authorization != t.authorization {
 		p.breaker, p.status.Probing, p.failures = new(push.Breaker), false, failureRun{}
@@ -126,7 +126,7 @@ func (p *pusher) dispatch() (started bool, wake time.Time) {
 	var size int64
 	h.locked(func() {
 		admitted, wake = p.admits(endpoint)
-		size, probe = int64(p.g.line(dms.Live).meanSize), p.breaker.Throttled()
+		size, probe = int64(p.g.line(domain.Live).meanSize), p.breaker.Throttled()
 	})
 	if !admitted {
 		return false, wake
@@ -154,7 +154,7 @@ func (p *pusher) dispatch() (started bool, wake time.Time) {
 
 // admits reports whether a handover, a freeze or hold, the concurrency, the breaker, the project's memory and the delivery policy allow
 // another request. wake is when time alone may allow more, or zero. The caller holds h.mu.
-func (p *pusher) admits(endpoint dms.Endpoint) (ok bool, wake time.Time) {
+func (p *pusher) admits(endpoint domain.Endpoint) (ok bool, wake time.Time) {
 	now, running := time.Now(), p.concurrent()
 	if p.isDraining() || !p.g.h.s.mayPush() {
 		return false, now.Add(shortDrain)
@@ -174,7 +174,7 @@ func (p *pusher) admits(endpoint dms.Endpoint) (ok bool, wake time.Time) {
 
 // next returns the message that the breaker chooses, if it is in this line. The caller holds h.mu.
 func (p *pusher) next(v *bufferedLine, now time.Time) []uint64 {
-	return p.breaker.Next(now, func(kind dms.Kind) *line.Line { return p.g.line(kind).Line }, v.kind, p.concurrent())
+	return p.breaker.Next(now, func(kind domain.Kind) *line.Line { return p.g.line(kind).Line }, v.kind, p.concurrent())
 }
 
 // nextChange returns when the next delay or lease ends, or next if that is earlier and not zero. It also has a running read wake the
@@ -193,12 +193,12 @@ func (p *pusher) nextChange(next time.Time) time.Time {
 
 // lease reports whether a short poll has got a message. It does not wait for the journal if it can avoid that, so that the leases of
 // concurrent requests share one write.
-func (r *pushRequest) lease(endpoint dms.Endpoint) bool {
+func (r *pushRequest) lease(endpoint domain.Endpoint) bool {
 	return r.startLease(endpoint) && (r.journaled || r.awaitGrant())
 }
 
 // startLease starts the poll, unless the request is no longer admitted.
-func (r *pushRequest) startLease(endpoint dms.Endpoint) bool {
+func (r *pushRequest) startLease(endpoint domain.Endpoint) bool {
 	g := r.g
 	g.h.mu.Lock()
 	defer g.h.unlock()
@@ -208,7 +208,7 @@ func (r *pushRequest) startLease(endpoint dms.Endpoint) bool {
 	r.leasing = true
 	poll, responses := r.startPoll(1, r.current.Timeout+pushLeaseMargin)
 	r.batch, r.granted = poll.request.id(), responses
-	r.journaled = len(responses) == 0 && !slices.Contains(g.polls[dms.Live], poll)
+	r.journaled = len(responses) == 0 && !slices.Contains(g.polls[domain.Live], poll)
 	return true
 }
 

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/forward"
 	"dms/mapping/internal/push"
 	"dms/mapping/layout"
@@ -96,7 +96,7 @@ func (r *pushRequest) sendInSlot() (settle func(*bufferedLine, time.Time)) {
 // awaitOrder makes a FIFO request wait until the journal has its lease, and with it the settlement of its key's previous message.
 // Otherwise a successor could repeat that message after this one.
 func (r *pushRequest) awaitOrder() bool {
-	if r.journaled || r.g.h.Q.Mode != dms.FIFO {
+	if r.journaled || r.g.h.Q.Mode != domain.FIFO {
 		return true
 	}
 	written := make(chan error, 1)
@@ -161,7 +161,7 @@ func (r *pushRequest) send() (settle func(*bufferedLine, time.Time)) {
 	h.s.n.pushed.Add(1)
 	attempt.Status, attempt.Class, attempt.RetryAfter = result.Status, endpoint.Classify(result), result.RetryAfter
 	return func(v *bufferedLine, now time.Time) {
-		if breaker != r.breaker && attempt.Class != dms.PushDelivered { // the failure belongs to the previous URL or secret
+		if breaker != r.breaker && attempt.Class != domain.PushDelivered { // the failure belongs to the previous URL or secret
 			h.s.n.pushFailures.Add(1)
 			v.ReturnBatch(r.batch)
 			return
@@ -179,9 +179,9 @@ func (r *pushRequest) send() (settle func(*bufferedLine, time.Time)) {
 }
 
 // record updates the target's status and the node's metrics. The caller holds h.mu.
-func (r *pushRequest) record(action push.Action, result dms.PushResult, now time.Time) {
+func (r *pushRequest) record(action push.Action, result domain.PushResult, now time.Time) {
 	n := r.g.h.s.n
-	report := dms.Settlement{Group: r.g.ref, Kind: dms.Live, Begin: now, Entries: 1, Forwarded: true}
+	report := domain.Settlement{Group: r.g.ref, Kind: domain.Live, Begin: now, Entries: 1, Forwarded: true}
 	r.status.LastStatus, r.status.Probing = result.Status, r.breaker.Probing()
 	if action == push.Acknowledge {
 		r.settled++
@@ -198,17 +198,17 @@ func (r *pushRequest) record(action push.Action, result dms.PushResult, now time
 }
 
 // countOutcome counts the outcomes that do not arise from a request. The caller holds h.mu.
-func (p *pusher) countOutcome(run line.Run, o dms.Outcome) {
+func (p *pusher) countOutcome(run line.Run, o domain.Outcome) {
 	switch totals, n := &p.g.h.s.n.routed, int64(run[1]-run[0]+1); o {
-	case dms.OutcomeFiltered:
+	case domain.OutcomeFiltered:
 		totals.Add(forward.Filtered, n, &p.status)
-	case dms.OutcomeDeadLettered:
+	case domain.OutcomeDeadLettered:
 		totals.Add(forward.Undeliverable, n, &p.status)
 	}
 }
 
 // renderRequest builds the headers and body for a message. The subscriptions of a project share a part of the cores for signing.
-func (s *Homes) renderRequest(ctx context.Context, t *pushTarget, kind dms.Kind, m jsclient.Message) (e dms.Endpoint, req dms.PushRequest, err error) {
+func (s *Homes) renderRequest(ctx context.Context, t *pushTarget, kind domain.Kind, m jsclient.Message) (e domain.Endpoint, req domain.PushRequest, err error) {
 	if e, err = t.endpoint(); err != nil {
 		return nil, req, err
 	}
@@ -233,7 +233,7 @@ func (s *Homes) renderRequest(ctx context.Context, t *pushTarget, kind dms.Kind,
 
 // redirect stores the dead letter of an HTTP subscription in the queue of its redrive policy. It returns false if the group has to keep
 // the dead letter. The caller does not hold h.mu.
-func (g *servedGroup) redirect(ctx context.Context, kind dms.Kind, gen uint32, m jsclient.Message) (stored bool, err error) {
+func (g *servedGroup) redirect(ctx context.Context, kind domain.Kind, gen uint32, m jsclient.Message) (stored bool, err error) {
 	var t *pushTarget
 	var p *pusher
 	g.h.locked(func() {
@@ -245,7 +245,7 @@ func (g *servedGroup) redirect(ctx context.Context, kind dms.Kind, gen uint32, m
 	if t == nil {
 		return false, nil
 	}
-	var to dms.QueueID
+	var to domain.QueueID
 	if t.routing.Target.Forwards() {
 		if to, err = p.storeRedirected(ctx, t, kind, gen, m); err != nil {
 			return false, err
@@ -257,7 +257,7 @@ func (g *servedGroup) redirect(ctx context.Context, kind dms.Kind, gen uint32, m
 	return to != "", nil
 }
 
-func (p *pusher) storeRedirected(ctx context.Context, t *pushTarget, kind dms.Kind, gen uint32, m jsclient.Message) (dms.QueueID, error) {
+func (p *pusher) storeRedirected(ctx context.Context, t *pushTarget, kind domain.Kind, gen uint32, m jsclient.Message) (domain.QueueID, error) {
 	endpoint, req, err := p.g.h.s.renderRequest(ctx, t, kind, m)
 	if errors.Is(err, errUnconvertible) {
 		return "", nil

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
@@ -26,7 +26,7 @@ const (
 	// maxReadSpan is the widest range of sequences that one request reads.
 	maxReadSpan = 100
 	// bodiesAtOnce limits a read by sequence, because the messages may be much larger than the previous ones.
-	bodiesAtOnce = dms.MaxBatch + 1
+	bodiesAtOnce = domain.MaxBatch + 1
 )
 
 // startReading starts readLoop unless it is running. The caller holds h.mu.
@@ -102,7 +102,7 @@ func (h *Home) withoutLock(read func(context.Context) error) (err error) {
 
 // readNext reads the next messages of the stream into the line. The caller holds h.mu, which is released during the read.
 func (g *servedGroup) readNext(v *bufferedLine) error {
-	if v.kind == dms.Live && (!v.mayHaveUnread() || g.feed != nil && g.feed.await()) {
+	if v.kind == domain.Live && (!v.mayHaveUnread() || g.feed != nil && g.feed.await()) {
 		return nil
 	}
 	return g.readDirectly(v)
@@ -126,14 +126,14 @@ func (g *servedGroup) readDirectly(v *bufferedLine) error {
 		return err
 	}
 	got = got[:evaluated]
-	v.lastRead, v.shortRead = begun, len(got) < limit && sizeOf(got) < dms.MaxMessageSize/2
+	v.lastRead, v.shortRead = begun, len(got) < limit && sizeOf(got) < domain.MaxMessageSize/2
 	v.lastDirect = begun
 	if len(got) == 0 {
 		v.noteEnd(begun)
 	}
 	got = v.unread(got)
 	v.countDirect(len(got))
-	if v.kind == dms.Live && g.feed != nil {
+	if v.kind == domain.Live && g.feed != nil {
 		g.feed.noteDirect(got)
 	}
 	g.admit(v, got, verdicts, begun)
@@ -152,20 +152,20 @@ func (v *bufferedLine) unread(got []jsclient.Message) []jsclient.Message {
 }
 
 func (v *bufferedLine) countDirect(messages int) {
-	if v.kind == dms.Live {
+	if v.kind == domain.Live {
 		v.g.h.s.n.readDirectly.Add(int64(messages))
 	}
 }
 
 // admit adds the next messages of the stream to the line and its cache.
 func (g *servedGroup) admit(v *bufferedLine, got []jsclient.Message, verdicts filtered, begun time.Time) {
-	if v.kind == dms.Live && g.h.Q.Mode == dms.FIFO {
+	if v.kind == domain.Live && g.h.Q.Mode == domain.FIFO {
 		g.h.lastKey.noteAll(got)
 	}
 	g.applySettings(v)
 	v.skipUnconfirmed(got, verdicts)
 	for _, f := range got {
-		v.ReadDelayed(f.Seq, v.keyOf(f), v.kind != dms.Live || wantsLabels(v, f) && !verdicts.rejected[f.Seq], v.dueOf(f, begun))
+		v.ReadDelayed(f.Seq, v.keyOf(f), v.kind != domain.Live || wantsLabels(v, f) && !verdicts.rejected[f.Seq], v.dueOf(f, begun))
 	}
 	v.noteReplacedFilter(verdicts)
 	v.cache(got)
@@ -180,14 +180,14 @@ func (g *servedGroup) admit(v *bufferedLine, got []jsclient.Message, verdicts fi
 // is released during the read.
 func (g *servedGroup) readBodies(v *bufferedLine) error {
 	h, gen, begun := g.h, v.Gen(), time.Now()
-	wanted := slices.Clone(v.withoutBody[:min(len(v.withoutBody), bodiesAtOnce, 1+2*dms.MaxMessageSize/(v.meanSize+1))])
+	wanted := slices.Clone(v.withoutBody[:min(len(v.withoutBody), bodiesAtOnce, 1+2*domain.MaxMessageSize/(v.meanSize+1))])
 	if skipped, err := g.skipExpired(v); skipped || err != nil {
 		return err
 	}
 	var got []jsclient.Message
 	var first uint64
 	err := h.withoutLock(func(ctx context.Context) (err error) {
-		if got, err = g.readBySeq(ctx, v, wanted); err == nil && v.kind == dms.Live && !hasSeq(got, slices.Min(wanted)) {
+		if got, err = g.readBySeq(ctx, v, wanted); err == nil && v.kind == domain.Live && !hasSeq(got, slices.Min(wanted)) {
 			first, err = h.firstSeq(ctx)
 		}
 		return err
@@ -223,7 +223,7 @@ func (v *bufferedLine) cache(got []jsclient.Message) {
 // dueOf returns when the queue's delay of a message ends, in Unix milliseconds, or 0 if it has ended.
 func (v *bufferedLine) dueOf(f jsclient.Message, now time.Time) int64 {
 	delay := time.Duration(v.q.Delay.Load())
-	if due := f.Stored.Add(delay); delay > 0 && v.kind == dms.Live && due.After(now) {
+	if due := f.Stored.Add(delay); delay > 0 && v.kind == domain.Live && due.After(now) {
 		return due.UnixMilli()
 	}
 	return 0
@@ -239,9 +239,9 @@ func sizeOf(all []jsclient.Message) (n int) {
 // keyOf returns the key by which the line schedules a message. Redriven messages have theirs only in the payload.
 func (v *bufferedLine) keyOf(f jsclient.Message) uint64 {
 	switch {
-	case v.kind == dms.Live:
+	case v.kind == domain.Live:
 		return layout.GroupKeyHash(f)
-	case v.kind == dms.Redriven && v.Ordered():
+	case v.kind == domain.Redriven && v.Ordered():
 		return layout.PayloadKeyHash(f.Payload)
 	}
 	return 0
@@ -249,9 +249,9 @@ func (v *bufferedLine) keyOf(f jsclient.Message) uint64 {
 
 func wantsLabels(v *bufferedLine, f jsclient.Message) bool {
 	l := v.Chosen()
-	match := dms.AnyLabel
+	match := domain.AnyLabel
 	if l.All {
-		match = dms.AllLabels
+		match = domain.AllLabels
 	}
 	return len(l.Labels) == 0 || layout.MatchesLabels(l.Labels, match, layout.SubjectLabels(f.Subject))
 }
@@ -277,7 +277,7 @@ func readError(err error) error {
 
 // readBySeq reads messages of a line by sequence, from any replica that has them. The caller does not hold h.mu.
 func (g *servedGroup) readBySeq(ctx context.Context, v *bufferedLine, seqs []uint64) ([]jsclient.Message, error) {
-	if v.kind == dms.Live {
+	if v.kind == domain.Live {
 		return g.h.readLive(ctx, seqs)
 	}
 	return g.h.s.readMessages(ctx, v.stream, v.filter, seqs)
@@ -291,7 +291,7 @@ func (s *Homes) readMessages(ctx context.Context, stream, filter string, seqs []
 	}
 	has := make(map[uint64]bool)
 	if last-first < maxReadSpan && stream != layout.DelayStream { // there, a batch costs time in proportion to the stream
-		got, err = s.Scan(ctx, stream, filter, first, int(last-first)+1, dms.MaxMessageSize)
+		got, err = s.Scan(ctx, stream, filter, first, int(last-first)+1, domain.MaxMessageSize)
 		if err != nil && !jsclient.NoStream(err) {
 			return nil, err
 		}
@@ -335,15 +335,15 @@ func (s *Homes) readOne(ctx context.Context, stream string, seq uint64) (jsclien
 }
 
 // readFrom reads the next messages of a line. Only the leader can confirm that there are none.
-func (s *Homes) readFrom(ctx context.Context, queue dms.QueueRef, v *bufferedLine, from uint64, limit int) ([]jsclient.Message, error) {
-	got, err := s.Scan(ctx, v.stream, v.filter, from, limit, dms.MaxMessageSize)
-	if v.kind != dms.Live && jsclient.NoStream(err) {
+func (s *Homes) readFrom(ctx context.Context, queue domain.QueueRef, v *bufferedLine, from uint64, limit int) ([]jsclient.Message, error) {
+	got, err := s.Scan(ctx, v.stream, v.filter, from, limit, domain.MaxMessageSize)
+	if v.kind != domain.Live && jsclient.NoStream(err) {
 		return nil, nil // the project has never had a dead letter
 	}
 	if err != nil {
 		return nil, err
 	}
-	if len(got) == 0 && v.kind == dms.Live {
+	if len(got) == 0 && v.kind == domain.Live {
 		if info, err := s.Info(ctx, v.stream, nil); err != nil || info.State.LastSeq < from || info.State.Msgs == 0 {
 			return nil, err
 		}
@@ -355,13 +355,13 @@ func (s *Homes) readFrom(ctx context.Context, queue dms.QueueRef, v *bufferedLin
 			return nil, err
 		case f != nil:
 			got = []jsclient.Message{*f}
-		case v.kind == dms.Live: // the leader cannot read messages that it lists
+		case v.kind == domain.Live: // the leader cannot read messages that it lists
 			return s.ReadFromOthers(ctx, queue, from, from)
 		default:
 			return nil, nil
 		}
 	}
-	if v.kind == dms.Live {
+	if v.kind == domain.Live {
 		return s.FillGap(ctx, queue, from, got)
 	}
 	return got, nil

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
@@ -22,7 +22,7 @@ func (s testNode) sendKeyed(t *testing.T, key string, n int) {
 	t.Helper()
 	out := make([]*project.Outgoing, n)
 	for i := range out {
-		out[i] = project.NewOutgoing(s.q, dms.Message{Payload: []byte(key), GroupKey: key}, project.MessageID(s.q.Ref, "", 0))
+		out[i] = project.NewOutgoing(s.q, domain.Message{Payload: []byte(key), GroupKey: key}, project.MessageID(s.q.Ref, "", 0))
 	}
 	for some := range slices.Chunk(out, 100) {
 		if err := s.Store(t.Context(), s.q, some, nil); err != nil {
@@ -34,7 +34,7 @@ func (s testNode) sendKeyed(t *testing.T, key string, n int) {
 
 func TestASlowConsumerFindsAKeyBehindABacklog(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.sendKeyed(t, "noisy", 10*readAhead)
 	a.sendKeyed(t, "quiet", 1)
 	a.consume(t, 1, 10*time.Second)
@@ -42,7 +42,7 @@ func TestASlowConsumerFindsAKeyBehindABacklog(t *testing.T) {
 	enginetest.Wait(t, func() string { // the consumer works on its message
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		if h.groups[a.group].line(dms.Live).reading {
+		if h.groups[a.group].line(domain.Live).reading {
 			return "the coordinator reads"
 		}
 		return ""
@@ -57,7 +57,7 @@ func (s testNode) withLine(f func(*bufferedLine)) {
 	h := s.HomeOf(s.q.Ref.Queue)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	f(h.group(s.group).line(dms.Live))
+	f(h.group(s.group).line(domain.Live))
 }
 
 // room is how many more messages a line may track after crowd.
@@ -73,7 +73,7 @@ func crowd(v *bufferedLine) {
 // blocked returns a FIFO queue with a batch in flight, followed by more messages of its key than a line can track.
 func blocked(t *testing.T, key string) (a, b testNode, inFlight receivedBatch) {
 	t.Helper()
-	a, b = twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
+	a, b = twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
 	a.sendKeyed(t, key, 1)
 	inFlight = a.await(t, 1)
 	a.withLine(crowd)
@@ -161,7 +161,7 @@ func TestSecondConsumerOfLongFIFOQueueWaitsWithoutError(t *testing.T) {
 // The nearest replica and a stale leader lack the message, and respond first.
 func TestStaleLeaderDoesNotHideDeadLetterOrDelayedMessage(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{})
+	a, _ := twoNodes(t, domain.NewQueue{})
 	former := layout.DeadConfig()
 	former.Name, former.Subjects, former.RePublish = "former", []string{"q.former"}, nil
 	stores := map[string]jetstream.StreamConfig{"dead.a": layout.DeadConfig(), "dly.a": layout.DelayConfig()}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
@@ -38,7 +38,7 @@ func (read copyReader) scan(ctx context.Context, copies line.Runs, maxCount int)
 		if found {
 			got = append(got, m)
 		}
-		if len(got) >= min(maxCount, copiesPerRead) || sizeOf(got) >= dms.MaxMessageSize {
+		if len(got) >= min(maxCount, copiesPerRead) || sizeOf(got) >= domain.MaxMessageSize {
 			break
 		}
 	}
@@ -88,7 +88,7 @@ func (h *Home) readCopy(ctx context.Context, seq uint64) (jsclient.Message, bool
 
 // readSequential reads the next messages of a line, starting at from. The caller does not hold h.mu.
 func (h *Home) readSequential(ctx context.Context, v *bufferedLine, from uint64, limit int) ([]jsclient.Message, error) {
-	if v.kind != dms.Live {
+	if v.kind != domain.Live {
 		return h.s.readFrom(ctx, h.Q.Ref, v, from, limit)
 	}
 	for e := h.currentExtent(); ; {

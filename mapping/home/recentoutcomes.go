@@ -3,7 +3,7 @@ package home
 import (
 	"slices"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/line"
 	"dms/tenancy"
 )
@@ -25,14 +25,14 @@ const (
 
 // Result is the recorded outcome of a message in one group. The zero value means that there is no record.
 type Result struct {
-	Outcome     dms.Outcome `json:"outcome,omitempty"`
-	Destination dms.QueueID `json:"destination,omitempty"` // the queue that received its copy or dead letter, if any
-	Gen         uint32      `json:"gen,omitempty"`         // the group's generation at that time
+	Outcome     domain.Outcome `json:"outcome,omitempty"`
+	Destination domain.QueueID `json:"destination,omitempty"` // the queue that received its copy or dead letter, if any
+	Gen         uint32         `json:"gen,omitempty"`         // the group's generation at that time
 }
 
 type blockKey struct {
-	group  dms.GroupID
-	kind   dms.Kind
+	group  domain.GroupID
+	kind   domain.Kind
 	number uint64
 }
 
@@ -58,7 +58,7 @@ type recentOutcomes struct {
 }
 
 // record replaces the results of a run of the queue's sequences.
-func (o *recentOutcomes) record(account *tenancy.MemoryAccount, group dms.GroupID, kind dms.Kind, run line.Run, r Result) {
+func (o *recentOutcomes) record(account *tenancy.MemoryAccount, group domain.GroupID, kind domain.Kind, run line.Run, r Result) {
 	for seq := run[0]; seq <= run[1]; {
 		key := blockKey{group, kind, seq / blockSequences}
 		b, end := o.blocks[key], min(run[1]+1, (key.number+1)*blockSequences)
@@ -111,7 +111,7 @@ func (o *recentOutcomes) add(account *tenancy.MemoryAccount, key blockKey) *resu
 	return o.blocks[key]
 }
 
-func (o *recentOutcomes) lookup(group dms.GroupID, kind dms.Kind, seq uint64) Result {
+func (o *recentOutcomes) lookup(group domain.GroupID, kind domain.Kind, seq uint64) Result {
 	b := o.blocks[blockKey{group, kind, seq / blockSequences}]
 	if b == nil || b.codes[seq%blockSequences] == 0 {
 		return Result{}

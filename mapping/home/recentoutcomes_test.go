@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/line"
 	"dms/tenancy"
 )
@@ -18,14 +18,14 @@ func TestRecentOutcomesAreCorrectOrMissing(t *testing.T) {
 	for range 500 {
 		first := random.Uint64N(150_000)
 		last := first + random.Uint64N([]uint64{1, 1000, 3 * maxOutcomeRun}[random.IntN(3)])
-		r := Result{Outcome: dms.OutcomeSkipped, Gen: random.Uint32N(blockResults + 2)}
-		buffer.record(account, "g", dms.Live, line.Run{first, last}, r)
+		r := Result{Outcome: domain.OutcomeSkipped, Gen: random.Uint32N(blockResults + 2)}
+		buffer.record(account, "g", domain.Live, line.Run{first, last}, r)
 		for seq := first; seq <= last; seq++ {
 			want[seq] = r
 		}
 		for range 200 {
 			seq := random.Uint64N(uint64(len(want)))
-			if got := buffer.lookup("g", dms.Live, seq); got != want[seq] && got != (Result{}) {
+			if got := buffer.lookup("g", domain.Live, seq); got != want[seq] && got != (Result{}) {
 				t.Fatalf("sequence %d: got %+v, want %+v or nothing", seq, got, want[seq])
 			}
 		}
@@ -36,15 +36,15 @@ func TestRecentOutcomesShareTheProjectsMemory(t *testing.T) {
 	t.Parallel()
 	for _, budget := range []int64{8 << 20, 1 << 40} {
 		ledger := tenancy.NewMemoryLedger(budget)
-		account, r := ledger.Account("p"), Result{Outcome: dms.OutcomeFiltered}
+		account, r := ledger.Account("p"), Result{Outcome: domain.OutcomeFiltered}
 		queues := make([]recentOutcomes, 10)
 		for i := range queues {
 			const last = 2 * maxBlocks * blockSequences
 			for seq := uint64(blockSequences); seq <= last; seq += blockSequences {
-				queues[i%3].record(account, "g", dms.Live, line.Run{seq, seq}, r)
+				queues[i%3].record(account, "g", domain.Live, line.Run{seq, seq}, r)
 			}
-			queues[i].record(account, "g", dms.Live, line.Run{last + 1, 1 << 50}, r)
-			if queues[i].lookup("g", dms.Live, 1<<50) != r || queues[i].lookup("other", dms.Live, 1<<50) != (Result{}) {
+			queues[i].record(account, "g", domain.Live, line.Run{last + 1, 1 << 50}, r)
+			if queues[i].lookup("g", domain.Live, 1<<50) != r || queues[i].lookup("other", domain.Live, 1<<50) != (Result{}) {
 				t.Fatalf("budget %d: queue %d lacks its latest outcome, or has it for another group", budget, i)
 			}
 			if account.Free(tenancy.MemoryCaches) < 0 || len(queues[i].blocks) > maxBlocks {
@@ -53,7 +53,7 @@ func TestRecentOutcomesShareTheProjectsMemory(t *testing.T) {
 		}
 		ledger.SetPressure(true)
 		for i := range queues {
-			queues[i].record(account, "new", dms.Live, line.Run{1, 1}, r)
+			queues[i].record(account, "new", domain.Live, line.Run{1, 1}, r)
 		}
 		if inFlight := account.Held(tenancy.MemoryCaches); inFlight != 0 {
 			t.Errorf("budget %d: %d bytes are held under pressure", budget, inFlight)

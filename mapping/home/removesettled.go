@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
@@ -42,7 +42,7 @@ type space struct {
 	floor       uint64    // the lowest floor of the groups at the previous write
 	floorRaised time.Time // when a write last found it higher
 
-	purgedRedriven map[dms.GroupID]uint64 // the last purged sequence
+	purgedRedriven map[domain.GroupID]uint64 // the last purged sequence
 }
 
 // pending reports whether the coordinator has work to do even without requests.
@@ -66,7 +66,7 @@ type remover struct {
 // StartRemoving ensures that a queue has a coordinator after a change of its record that may allow settled messages to be
 // removed. A new coordinator begins with a round, and the request starts one at a running coordinator.
 func (s *Homes) StartRemoving(ctx context.Context, q *project.Queue, r *layout.Record) {
-	if q.Settings(r).Keep != dms.KeepUnread || r.Stream.Asleep() || len(r.Groups) == 0 {
+	if q.Settings(r).Keep != domain.KeepUnread || r.Stream.Asleep() || len(r.Groups) == 0 {
 		return
 	}
 	if _, err := Ask(ctx, s, q, toGetExtent, extentRequest{Reread: true}); err != nil {
@@ -177,7 +177,7 @@ func (h *Home) settledByAllLocked() (all line.Runs) {
 func (h *Home) allBegun(r *layout.Record) bool {
 	return len(r.Groups) > 0 && !slices.ContainsFunc(r.Groups, func(g layout.Group) bool {
 		served := h.groups[g.ID]
-		return served == nil || served.lines[dms.Live] == nil || !served.lines[dms.Live].Begun()
+		return served == nil || served.lines[domain.Live] == nil || !served.lines[domain.Live].Begun()
 	})
 }
 
@@ -205,11 +205,11 @@ func (h *Home) removeSettled(ctx context.Context, settled line.Runs, c copied) e
 }
 
 // settledRedriven returns the floors of the groups that have settled redriven messages to purge. The caller holds h.mu.
-func (h *Home) settledRedriven() (floors map[dms.GroupRef]uint64) {
+func (h *Home) settledRedriven() (floors map[domain.GroupRef]uint64) {
 	for id, g := range h.groups {
-		if v := g.lines[dms.Redriven]; v != nil && v.Floor() > h.space.purgedRedriven[id] {
+		if v := g.lines[domain.Redriven]; v != nil && v.Floor() > h.space.purgedRedriven[id] {
 			if floors == nil {
-				floors = make(map[dms.GroupRef]uint64)
+				floors = make(map[domain.GroupRef]uint64)
 			}
 			floors[g.ref] = v.Floor()
 		}
@@ -219,7 +219,7 @@ func (h *Home) settledRedriven() (floors map[dms.GroupRef]uint64) {
 
 // purgeRedriven frees the space of settled redriven messages, which nothing can list or replay.
 func (h *Home) purgeRedriven(ctx context.Context) error {
-	var floors map[dms.GroupRef]uint64
+	var floors map[domain.GroupRef]uint64
 	h.locked(func() { floors = h.settledRedriven() })
 	if len(floors) == 0 {
 		return nil
@@ -233,7 +233,7 @@ func (h *Home) purgeRedriven(ctx context.Context) error {
 		}
 		h.locked(func() {
 			if h.space.purgedRedriven == nil {
-				h.space.purgedRedriven = make(map[dms.GroupID]uint64)
+				h.space.purgedRedriven = make(map[domain.GroupID]uint64)
 			}
 			h.space.purgedRedriven[group.Group] = floor
 		})

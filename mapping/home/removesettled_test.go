@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 
 	"github.com/google/go-cmp/cmp"
@@ -24,7 +24,7 @@ func (s testNode) addGroup(t *testing.T) testNode {
 
 func TestRemovalKeepsMessagesForGroupThatJustBegan(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal, Keep: dms.KeepUnread})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal, Keep: domain.KeepUnread})
 	b := a.addGroup(t)
 	a.send(t, "1", "2")
 	a.settle(t, a.consume(t, 2, 5*time.Second), 0, 1)
@@ -49,7 +49,7 @@ func TestRemovalKeepsMessagesForGroupThatJustBegan(t *testing.T) {
 // The journal still has a group that was deleted while the queue had no coordinator.
 func TestADeletedGroupKeepsNoMessages(t *testing.T) {
 	t.Parallel()
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal, Keep: dms.KeepUnread})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal, Keep: domain.KeepUnread})
 	deleted := a.addGroup(t)
 	a.send(t, "1")
 	deleted.consume(t, 1, 5*time.Second)
@@ -69,11 +69,11 @@ func TestADeletedGroupKeepsNoMessages(t *testing.T) {
 
 func TestRemovalStartsBeforeTheCoordinatorSeesTheNewSetting(t *testing.T) {
 	t.Parallel()
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.send(t, "1")
 	a.settle(t, a.consume(t, 1, 5*time.Second), 0)
 	r, err := b.Change(t.Context(), b.q, func(r *layout.Record) error {
-		r.Attributes.Change(dms.QueueChange{Keep: new(dms.KeepUnread)})
+		r.Attributes.Change(domain.QueueChange{Keep: new(domain.KeepUnread)})
 		return nil
 	})
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/peer"
 
 	"github.com/google/go-cmp/cmp"
@@ -47,7 +47,7 @@ func dropNext(t *testing.T, a testNode) chan<- string {
 
 func TestLostRequestOrResponseIsRetried(t *testing.T) {
 	t.Parallel()
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.send(t, "1", "2", "3", "4", "5")
 	a.settle(t, a.consume(t, 1, 5*time.Second), 0) // a becomes the coordinator
 	lose := dropNext(t, a)
@@ -73,7 +73,7 @@ func TestLostRequestOrResponseIsRetried(t *testing.T) {
 // A node that fails while it is probed does not respond. Only another probe gets "no responders".
 func TestLostProbeIsRetried(t *testing.T) {
 	t.Parallel()
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	const node = "drops-first-probe"
 	conn, lost := a.control, false
 	sub, err := conn.Subscribe(peer.Subject(node), func(m *nats.Msg) {
@@ -102,21 +102,21 @@ func TestLostProbeIsRetried(t *testing.T) {
 // The retry of a request whose response was late or lost gets the first response.
 func TestRetriedRequestIsAppliedOnce(t *testing.T) {
 	t.Parallel()
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
 	a.send(t, "1", "2")
 	a.settle(t, a.consume(t, 2, 5*time.Second), 0, 1)
 	lose := dropNext(t, a)
 	lose <- "response"
 	moved := make(chan error, 1)
 	go func() {
-		_, err := Ask(t.Context(), b.Homes, b.q, ToMove, MoveRequest{Group: b.group, Kind: dms.Live, Seq: 1})
+		_, err := Ask(t.Context(), b.Homes, b.q, ToMove, MoveRequest{Group: b.group, Kind: domain.Live, Seq: 1})
 		moved <- err
 	}()
 	h := a.HomeOf(a.q.Ref.Queue)
 	enginetest.Wait(t, func() string {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		if h.group(a.group).line(dms.Live).Gen() == 0 {
+		if h.group(a.group).line(domain.Live).Gen() == 0 {
 			return "the group has not moved"
 		}
 		return ""
@@ -130,7 +130,7 @@ func TestRetriedRequestIsAppliedOnce(t *testing.T) {
 		t.Errorf("after the seek and one acknowledgement, received %v", got.bodies())
 	}
 	lose <- "response"
-	out, err := Ask(t.Context(), b.Homes, b.q, ToSettle, SettleRequest{Group: b.group, Kind: dms.Live, All: []Delivery{
+	out, err := Ask(t.Context(), b.Homes, b.q, ToSettle, SettleRequest{Group: b.group, Kind: domain.Live, All: []Delivery{
 		{Batch: got.batch, Seq: got.Messages[0].Seq, Gen: got.Gen, Until: time.Now().Add(time.Minute).UnixMilli(), Release: true},
 	}})
 	if err != nil || out.Settled != 0 || out.Refused[0] != accepted {
@@ -144,12 +144,12 @@ func TestRetriedRequestIsAppliedOnce(t *testing.T) {
 // A retry counts from the time of the first attempt.
 func TestRetryDoesNotReviveExpiredHandle(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.send(t, "held")
 	got := a.consume(t, 1, 5*time.Second)
 	ended := time.Now().Add(-time.Second).UnixMilli()
 	for ago, valid := range map[time.Duration]bool{0: false, 2 * time.Second: true} {
-		out, err := Ask(t.Context(), a.Homes, a.q, ToSettle, SettleRequest{Group: a.group, Kind: dms.Live, Again: true, Ago: ago, All: []Delivery{
+		out, err := Ask(t.Context(), a.Homes, a.q, ToSettle, SettleRequest{Group: a.group, Kind: domain.Live, Again: true, Ago: ago, All: []Delivery{
 			{Batch: got.batch, Seq: got.Messages[0].Seq, Gen: got.Gen, Until: ended, Success: true},
 		}})
 		if err != nil || (out.Refused[0].Error() == nil) != valid {
@@ -160,12 +160,12 @@ func TestRetryDoesNotReviveExpiredHandle(t *testing.T) {
 
 func TestRetryCannotFailSettledMessage(t *testing.T) {
 	t.Parallel()
-	for _, mode := range []dms.Mode{dms.Normal, dms.FIFO} {
-		a, _ := twoNodes(t, dms.NewQueue{Mode: mode})
+	for _, mode := range []domain.Mode{domain.Normal, domain.FIFO} {
+		a, _ := twoNodes(t, domain.NewQueue{Mode: mode})
 		a.send(t, "settled")
 		got := a.consume(t, 1, 5*time.Second)
 		a.settle(t, got, 0)
-		out, err := Ask(t.Context(), a.Homes, a.q, ToSettle, SettleRequest{Group: a.group, Kind: dms.Live, Again: true, All: []Delivery{
+		out, err := Ask(t.Context(), a.Homes, a.q, ToSettle, SettleRequest{Group: a.group, Kind: domain.Live, Again: true, All: []Delivery{
 			{Batch: got.batch, Seq: got.Messages[0].Seq, Gen: got.Gen, Until: time.Now().Add(time.Minute).UnixMilli()},
 		}})
 		if err != nil || out.Refused[0] != handleUsed {
@@ -178,11 +178,11 @@ func TestRetryCannotFailSettledMessage(t *testing.T) {
 // not journaled its failure either.
 func TestUnjournaledFailureIsNotConfirmed(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.send(t, "fails")
 	got := a.consume(t, 1, 5*time.Second)
 	fail := func(batch []byte, count uint32) rejection {
-		out, err := Ask(t.Context(), a.Homes, a.q, ToSettle, SettleRequest{Group: a.group, Kind: dms.Live, Again: true, All: []Delivery{
+		out, err := Ask(t.Context(), a.Homes, a.q, ToSettle, SettleRequest{Group: a.group, Kind: domain.Live, Again: true, All: []Delivery{
 			{Batch: batch, Seq: got.Messages[0].Seq, Count: count, Gen: got.Gen, Until: got.Deadline},
 		}})
 		if err != nil {
@@ -207,12 +207,12 @@ func TestUnjournaledFailureIsNotConfirmed(t *testing.T) {
 // A coordinator accepts the receipt handle of an unknown delivery, unless the message has failed since.
 func TestUnknownHandleIsRejectedAfterFailure(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.send(t, "fails")
 	got := a.consume(t, 1, 5*time.Second)
 	settle := func(d Delivery) rejection {
 		d.Seq, d.Gen, d.Until = got.Messages[0].Seq, got.Gen, got.Deadline
-		out, err := Ask(t.Context(), a.Homes, a.q, ToSettle, SettleRequest{Group: a.group, Kind: dms.Live, Each: true, All: []Delivery{d}})
+		out, err := Ask(t.Context(), a.Homes, a.q, ToSettle, SettleRequest{Group: a.group, Kind: domain.Live, Each: true, All: []Delivery{d}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -234,11 +234,11 @@ func TestUnknownHandleIsRejectedAfterFailure(t *testing.T) {
 func TestUndeliveredRequestIsNotMarkedAsRetry(t *testing.T) {
 	t.Parallel()
 	for _, nodeStops := range []bool{false, true} {
-		a, b := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
+		a, b := twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
 		a.send(t, "released")
 		first := a.consume(t, 1, 5*time.Second)
 		settle := func(got ...receivedBatch) (settleResults, error) {
-			w := SettleRequest{Group: b.group, Kind: dms.Live}
+			w := SettleRequest{Group: b.group, Kind: domain.Live}
 			for i, g := range got {
 				w.All = append(w.All, Delivery{Batch: g.batch, Seq: g.Messages[0].Seq, Gen: g.Gen, Until: g.Deadline, Success: i > 0, Release: i == 0})
 			}

@@ -5,15 +5,15 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 
 	"github.com/google/go-cmp/cmp"
 )
 
 // receiveFour returns two nodes, of which the first coordinates, and a batch of four messages in flight.
-func receiveFour(t *testing.T, mode dms.Mode) (a, b testNode, got receivedBatch) {
+func receiveFour(t *testing.T, mode domain.Mode) (a, b testNode, got receivedBatch) {
 	t.Helper()
-	a, b = twoNodes(t, dms.NewQueue{Mode: mode})
+	a, b = twoNodes(t, domain.NewQueue{Mode: mode})
 	a.send(t, "0", "1", "2", "3")
 	if got = a.consume(t, 4, 5*time.Second); len(got.Messages) != 4 {
 		t.Fatalf("received %v, want four messages", got.bodies())
@@ -66,11 +66,11 @@ func TestRetryAfterFailoverRepeatsTheAcknowledgement(t *testing.T) {
 		{name: "after a failure in another line", places: []int{0, 1}, stopped: true},
 		{name: "independent", places: []int{0, 2, 1}, lastFails: true, each: true},
 	} {
-		for mode, settled := range map[dms.Mode]int{dms.Normal: c.standard, dms.FIFO: c.fifo} {
+		for mode, settled := range map[domain.Mode]int{domain.Normal: c.standard, domain.FIFO: c.fifo} {
 			t.Run(fmt.Sprint(mode, " ", c.name), func(t *testing.T) {
 				t.Parallel()
 				a, b, got := receiveFour(t, mode)
-				w := SettleRequest{Group: a.group, Kind: dms.Live, Stopped: c.stopped, Each: c.each, All: got.successes(c.places...)}
+				w := SettleRequest{Group: a.group, Kind: domain.Live, Stopped: c.stopped, Each: c.each, All: got.successes(c.places...)}
 				w.All[len(w.All)-1].Success = !c.lastFails
 				want := settleResults{Settled: settled, Refused: make([]rejection, len(w.All))}
 				wantResults(t, a, ToSettle, w, want)
@@ -84,9 +84,9 @@ func TestRetryAfterFailoverRepeatsTheAcknowledgement(t *testing.T) {
 // A request in order requeues nothing, so its first attempt cannot have ended the delivery.
 func TestRetryInOrderIsRejectedIfAnotherRequestRequeuedIt(t *testing.T) {
 	t.Parallel()
-	for _, mode := range []dms.Mode{dms.Normal, dms.FIFO} {
+	for _, mode := range []domain.Mode{domain.Normal, domain.FIFO} {
 		a, _, got := receiveFour(t, mode)
-		w := SettleRequest{Group: a.group, Kind: dms.Live, Stopped: true, All: got.successes(0, 1)}
+		w := SettleRequest{Group: a.group, Kind: domain.Live, Stopped: true, All: got.successes(0, 1)}
 		wantResults(t, a, ToSettle, w, settleResults{Refused: []rejection{accepted, accepted}})
 		w.Stopped = false
 		wantResults(t, a, ToSettle, retryOf(ToSettle, w, 0), settleResults{Refused: []rejection{deliveryEnded, deliveryEnded}})
@@ -96,11 +96,11 @@ func TestRetryInOrderIsRejectedIfAnotherRequestRequeuedIt(t *testing.T) {
 func TestRetryAfterFailoverRepeatsTheVisibilityChange(t *testing.T) {
 	t.Parallel()
 	ok := settleResults{Refused: []rejection{accepted}}
-	for _, mode := range []dms.Mode{dms.Normal, dms.FIFO} {
+	for _, mode := range []domain.Mode{domain.Normal, domain.FIFO} {
 		t.Run(fmt.Sprint(mode, " the old handle expires meanwhile"), func(t *testing.T) {
 			t.Parallel()
 			a, b, got := receiveFour(t, mode)
-			x := ExtendRequest{Group: a.group, Kind: dms.Live, All: got.successes(0), Until: []int64{time.Now().Add(time.Hour).UnixMilli()}}
+			x := ExtendRequest{Group: a.group, Kind: domain.Live, All: got.successes(0), Until: []int64{time.Now().Add(time.Hour).UnixMilli()}}
 			wantResults(t, a, ToExtend, x, ok)
 			a.end()
 			x.All[0].Until = time.Now().UnixMilli()
@@ -111,7 +111,7 @@ func TestRetryAfterFailoverRepeatsTheVisibilityChange(t *testing.T) {
 			t.Parallel()
 			a, b, got := receiveFour(t, mode)
 			a.settle(t, got, 0, 1, 2)
-			x := ExtendRequest{Group: a.group, Kind: dms.Live, All: got.successes(3), Until: []int64{time.Now().UnixMilli()}}
+			x := ExtendRequest{Group: a.group, Kind: domain.Live, All: got.successes(3), Until: []int64{time.Now().UnixMilli()}}
 			wantResults(t, a, ToExtend, x, ok)
 			a.end()
 			next := b.consume(t, 1, 5*time.Second)
@@ -123,13 +123,13 @@ func TestRetryAfterFailoverRepeatsTheVisibilityChange(t *testing.T) {
 			t.Parallel()
 			a, b, got := receiveFour(t, mode)
 			a.settle(t, got, 0, 1, 2)
-			w := UseRequest{Group: a.group, Kind: dms.Live, All: []Use{{Batch: got.batch, Seq: got.Messages[3].Seq, Gen: got.Gen}}}
+			w := UseRequest{Group: a.group, Kind: domain.Live, All: []Use{{Batch: got.batch, Seq: got.Messages[3].Seq, Gen: got.Gen}}}
 			wantResults(t, a, ToUse, w, ok)
 			a.end()
 			next := b.consume(t, 1, 5*time.Second)
 			wantResults(t, b, ToUse, retryOf(ToUse, w, 0), ok)
 			// The retry has left the next delivery in flight.
-			wantResults(t, b, ToSettle, SettleRequest{Group: a.group, Kind: dms.Live, All: next.successes(0)}, settleResults{Settled: 1, Refused: ok.Refused})
+			wantResults(t, b, ToSettle, SettleRequest{Group: a.group, Kind: domain.Live, All: next.successes(0)}, settleResults{Settled: 1, Refused: ok.Refused})
 		})
 	}
 }

@@ -3,7 +3,7 @@ package home
 import (
 	"context"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/filter"
 	"dms/mapping/internal/forward"
 	"dms/mapping/internal/proof"
@@ -32,7 +32,7 @@ func (g *servedGroup) revision() uint32 {
 }
 
 // setRoute reports whether the revision was newer than the group's. The caller holds h.mu.
-func (g *servedGroup) setRoute(revision uint32, routing dms.Routing, topic map[string]string) bool {
+func (g *servedGroup) setRoute(revision uint32, routing domain.Routing, topic map[string]string) bool {
 	if revision <= g.revision() {
 		return false
 	}
@@ -40,12 +40,12 @@ func (g *servedGroup) setRoute(revision uint32, routing dms.Routing, topic map[s
 	r.ctx, r.cancel = context.WithCancel(g.h.base)
 	r.Route = forward.NewRoute(r.ctx, routing, forward.RouteConfig{Memory: g.h.s.Memory, Compile: g.compile, OnFailure: r.noteFailure})
 	g.route.Swap(r).stop()
-	g.line(dms.Live).noteFilter()
+	g.line(domain.Live).noteFilter()
 	g.applyPolicy(routing.Delivery)
 	return true
 }
 
-func (g *servedGroup) compile(r dms.Routing) (forward.Selector, error) {
+func (g *servedGroup) compile(r domain.Routing) (forward.Selector, error) {
 	return forward.Compile(g.ref, g.h.Q.Mode, r, g.h.s.n.CompileSubscription)
 }
 
@@ -68,7 +68,7 @@ type filtered struct {
 func (v *bufferedLine) filterRead(got []jsclient.Message) (n int, f filtered, err error) {
 	r := v.g.route.Load()
 	f.route = r
-	if r == nil || !r.Target.IsHTTP() && (r.Filter == "" || r.Target != nil) || v.kind != dms.Live {
+	if r == nil || !r.Target.IsHTTP() && (r.Filter == "" || r.Target != nil) || v.kind != domain.Live {
 		return len(got), f, nil
 	}
 	s, err := r.Selector()
@@ -99,22 +99,22 @@ func (v *bufferedLine) skipUnconfirmed(got []jsclient.Message, f filtered) {
 // noteReplacedFilter keeps the tally from crediting the current filter with messages that its predecessor has decided on. The
 // caller holds h.mu, and has just added them to the line.
 func (v *bufferedLine) noteReplacedFilter(f filtered) {
-	if r := v.g.route.Load(); v.kind == dms.Live && r != f.route && (f.route == nil || f.route.filterSum != r.filterSum) {
+	if r := v.g.route.Load(); v.kind == domain.Live && r != f.route && (f.route == nil || f.route.filterSum != r.filterSum) {
 		v.NoteFilter(0, false)
 		v.noteFilter()
 	}
 }
 
 // CheckRouting validates a new filter or subscription.
-func (n *Node) CheckRouting(group dms.GroupRef, source dms.Mode, r dms.Routing) error {
+func (n *Node) CheckRouting(group domain.GroupRef, source domain.Mode, r domain.Routing) error {
 	return forward.Validate(group, source, r, n.CompileSubscription)
 }
 
 // TestRouting evaluates a group's filter or subscription on one message, and explains the result.
-func (n *Node) TestRouting(ctx context.Context, group dms.GroupRef, source dms.Mode, r dms.Routing, m filter.Message) (dms.Verdict, error) {
+func (n *Node) TestRouting(ctx context.Context, group domain.GroupRef, source domain.Mode, r domain.Routing, m filter.Message) (domain.Verdict, error) {
 	s, err := forward.Compile(group, source, r, n.CompileSubscription)
 	if err != nil {
-		return dms.Verdict{}, err
+		return domain.Verdict{}, err
 	}
 	return s.Evaluate(ctx, m, true)
 }
@@ -123,6 +123,6 @@ func (n *Node) TestRouting(ctx context.Context, group dms.GroupRef, source dms.M
 func Filterable(m jsclient.Message) filter.Message { return forward.Filterable(m) }
 
 // CopyID returns the ID under which a group forwards a message to a queue.
-func CopyID(group dms.GroupID, gen uint32, kind dms.Kind, m jsclient.Message, to dms.QueueID) dms.MessageID {
+func CopyID(group domain.GroupID, gen uint32, kind domain.Kind, m jsclient.Message, to domain.QueueID) domain.MessageID {
 	return forward.CopyID(group, gen, kind, m, to)
 }

@@ -8,15 +8,15 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 )
 
 // storeSilently stores messages without notifying the coordinator.
-func (s testNode) storeSilently(t *testing.T, messages ...dms.Message) {
+func (s testNode) storeSilently(t *testing.T, messages ...domain.Message) {
 	t.Helper()
-	for some := range slices.Chunk(messages, dms.MaxBatch) {
+	for some := range slices.Chunk(messages, domain.MaxBatch) {
 		var out []*project.Outgoing
 		for _, m := range some {
 			out = append(out, project.NewOutgoing(s.q, m, project.MessageID(s.q.Ref, "", 0)))
@@ -76,7 +76,7 @@ func (s testNode) setRetention(t *testing.T, seconds int) {
 func TestExpiredMessagesAreSkippedTogether(t *testing.T) {
 	t.Parallel()
 	const n = 300
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.sendKeyed(t, "old", n)
 	a.settle(t, a.await(t, 1), 0)
 	a.awaitLine(t, func(v *bufferedLine) bool { return v.ReadFrom() > n })
@@ -96,7 +96,7 @@ func TestAnExpiredInFlightMessageFreesItsKey(t *testing.T) {
 	for _, takeover := range []bool{false, true} {
 		t.Run(fmt.Sprint("takeover=", takeover), func(t *testing.T) {
 			t.Parallel()
-			a, b := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
+			a, b := twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
 			a.sendKeyed(t, "key", 1)
 			inFlight := a.await(t, 1)
 			a.expireAll(t)
@@ -123,8 +123,8 @@ func TestAnExpiredInFlightMessageFreesItsKey(t *testing.T) {
 
 func TestRaisingTheRetentionDoesNotReviveExpiredMessages(t *testing.T) {
 	t.Parallel()
-	for _, mode := range []dms.Mode{dms.Normal, dms.FIFO} {
-		a, _ := twoNodes(t, dms.NewQueue{Mode: mode})
+	for _, mode := range []domain.Mode{domain.Normal, domain.FIFO} {
+		a, _ := twoNodes(t, domain.NewQueue{Mode: mode})
 		a.setRetention(t, 3600)
 		a.sendKeyed(t, "key", 2)
 		inFlight := a.await(t, 1)
@@ -141,9 +141,9 @@ func TestRaisingTheRetentionDoesNotReviveExpiredMessages(t *testing.T) {
 
 func TestAShortPollFindsAnUnannouncedMessage(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.consume(t, 1, 0)
-	a.storeSilently(t, dms.Message{Payload: []byte("m")})
+	a.storeSilently(t, domain.Message{Payload: []byte("m")})
 	a.withLine(func(v *bufferedLine) { v.endSeen = time.Now().Add(-recheck) })
 	if got := a.consume(t, 1, 0).bodies(); len(got) != 1 {
 		t.Errorf("received %v", got)
@@ -152,7 +152,7 @@ func TestAShortPollFindsAnUnannouncedMessage(t *testing.T) {
 
 func TestAShortPollSearchesBehindABlockedKey(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
 	a.sendKeyed(t, "held", 1)
 	a.await(t, 1)
 	a.awaitLine(t, func(*bufferedLine) bool { return true })
@@ -173,8 +173,8 @@ func TestAShortPollSearchesBehindABlockedKey(t *testing.T) {
 func TestABlockedKeyStaysWithinTheGroupBudget(t *testing.T) {
 	t.Parallel()
 	const n = 160
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.FIFO})
-	pair := []dms.Message{{Payload: []byte(strings.Repeat("a", 50_000)), GroupKey: "a"}, {Payload: []byte("b"), GroupKey: "b"}}
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
+	pair := []domain.Message{{Payload: []byte(strings.Repeat("a", 50_000)), GroupKey: "a"}, {Payload: []byte("b"), GroupKey: "b"}}
 	a.storeSilently(t, slices.Repeat(pair, n)...)
 	inFlight := a.await(t, 1)
 	a.withLine(func(v *bufferedLine) { v.Extend(batchNumber(inFlight.batch), 1, time.Now().Add(time.Hour).UnixMilli()) })
@@ -188,7 +188,7 @@ func TestABlockedKeyStaysWithinTheGroupBudget(t *testing.T) {
 				size += len(b.Payload)
 			}
 		})
-		if size > groupBudget+dms.MaxMessageSize {
+		if size > groupBudget+domain.MaxMessageSize {
 			t.Fatalf("%d bytes are cached", size)
 		}
 	}
@@ -196,12 +196,12 @@ func TestABlockedKeyStaysWithinTheGroupBudget(t *testing.T) {
 
 func TestAnEarlierSQSHandleChangesTheCurrentDelivery(t *testing.T) {
 	t.Parallel()
-	for mode, want := range map[dms.Mode]rejection{dms.Normal: accepted, dms.FIFO: handleExpired} {
-		a, _ := twoNodes(t, dms.NewQueue{Mode: mode})
+	for mode, want := range map[domain.Mode]rejection{domain.Normal: accepted, domain.FIFO: handleExpired} {
+		a, _ := twoNodes(t, domain.NewQueue{Mode: mode})
 		a.send(t, "m")
 		first := a.await(t, 1)
 		for _, want := range []rejection{accepted, want} {
-			out, err := Ask(t.Context(), a.Homes, a.q, ToUse, UseRequest{Group: a.group, Kind: dms.Live, All: []Use{{Batch: first.batch, Seq: 1}}})
+			out, err := Ask(t.Context(), a.Homes, a.q, ToUse, UseRequest{Group: a.group, Kind: domain.Live, All: []Use{{Batch: first.batch, Seq: 1}}})
 			if err != nil || out.Refused[0] != want {
 				t.Fatalf("%s: visibility change: %+v, %v; want %d", mode, out, err, want)
 			}

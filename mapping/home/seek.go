@@ -3,7 +3,7 @@ package home
 import (
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/peer"
 	"dms/mapping/line"
 )
@@ -13,12 +13,12 @@ var ErrMoved = peer.ErrMoved
 
 // MoveRequest resets a group's position to a sequence of the queue, or makes it skip purged messages.
 type MoveRequest struct {
-	Group  dms.GroupID `json:"group"`
-	Kind   dms.Kind    `json:"kind"`
-	Seq    uint64      `json:"place"`
-	Chosen uint32      `json:"chosen,omitempty"`
-	Purged bool        `json:"purged,omitempty"` // the stream has nothing before Seq
-	Skip   bool        `json:"skip,omitempty"`   // the seek purges the backlog, so the counts of outcomes continue
+	Group  domain.GroupID `json:"group"`
+	Kind   domain.Kind    `json:"kind"`
+	Seq    uint64         `json:"place"`
+	Chosen uint32         `json:"chosen,omitempty"`
+	Purged bool           `json:"purged,omitempty"` // the stream has nothing before Seq
+	Skip   bool           `json:"skip,omitempty"`   // the seek purges the backlog, so the counts of outcomes continue
 }
 
 func (h *Home) move(m MoveRequest, respond func(struct{}, error)) {
@@ -26,11 +26,11 @@ func (h *Home) move(m MoveRequest, respond func(struct{}, error)) {
 	v := g.line(m.Kind)
 	switch {
 	case m.Purged:
-		if v.ExpectPurge(m.Seq - 1); m.Kind == dms.Live {
+		if v.ExpectPurge(m.Seq - 1); m.Kind == domain.Live {
 			v.countRemoved(m.Seq-1, line.Skipped)
 			h.notePurged(m.Seq - 1)
 		}
-		if m.Kind == dms.Redriven {
+		if m.Kind == domain.Redriven {
 			v.begin(origin{})
 		}
 		if v.Begun() {
@@ -40,10 +40,10 @@ func (h *Home) move(m MoveRequest, respond func(struct{}, error)) {
 		g.closeFeed() // nothing may be read until the next poll has chosen the labels
 		v.seek(m)
 		v.Choose(line.Labels{Chosen: m.Chosen})
-		for _, p := range g.polls[dms.Live] {
+		for _, p := range g.polls[domain.Live] {
 			p.respond(Granted{}, ErrMoved)
 		}
-		delete(g.polls, dms.Live)
+		delete(g.polls, domain.Live)
 	}
 	v.dropCache()
 	h.changed[v.name] = v.Line

@@ -6,23 +6,23 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 func (s testNode) seekTo(t *testing.T, seq uint64) {
 	t.Helper()
-	if _, err := Ask(t.Context(), s.Homes, s.q, ToMove, MoveRequest{Group: s.group, Kind: dms.Live, Seq: seq}); err != nil {
+	if _, err := Ask(t.Context(), s.Homes, s.q, ToMove, MoveRequest{Group: s.group, Kind: domain.Live, Seq: seq}); err != nil {
 		t.Fatal(err)
 	}
 }
 
 func TestBackwardSeekDuringReadSkipsNothing(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.send(t, slices.Repeat([]string{"m"}, readAhead+10)...)
 	for range 20 {
 		for next := uint64(1); next <= readAhead/2+1; { // the last poll starts another read
-			got := a.consume(t, dms.MaxBatch, 5*time.Second).Messages
+			got := a.consume(t, domain.MaxBatch, 5*time.Second).Messages
 			if len(got) == 0 {
 				t.Fatalf("message %d does not come", next)
 			}
@@ -38,12 +38,12 @@ func TestBackwardSeekDuringReadSkipsNothing(t *testing.T) {
 
 func TestBackwardSeekRedeliversMessageBeingDeadLettered(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal, MaxConsumeCount: 1})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal, MaxConsumeCount: 1})
 	a.send(t, "1", "2")
 	a.consume(t, 1, 5*time.Second)
 	got := a.consume(t, 1, 5*time.Second)
 	deadLettered := make(chan error, 1)
-	ToSettle.handle(a.HomeOf(a.q.Ref.Queue), SettleRequest{Group: a.group, Kind: dms.Live, All: []Delivery{{Batch: got.batch, Seq: 2, Until: got.Deadline}}},
+	ToSettle.handle(a.HomeOf(a.q.Ref.Queue), SettleRequest{Group: a.group, Kind: domain.Live, All: []Delivery{{Batch: got.batch, Seq: 2, Until: got.Deadline}}},
 		func(_ settleResults, err error) { deadLettered <- err })
 	runtime.Gosched()
 	a.seekTo(t, 1)

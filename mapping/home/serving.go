@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/peer"
 	"dms/mapping/line"
 	"dms/tenancy/base/errcode"
@@ -69,7 +69,7 @@ func (g *servedGroup) serve() {
 func (g *servedGroup) deliverTo(p *poll, now time.Time) bool {
 	for _, v := range g.linesFor(p) {
 		seqs, wait := v.nextBatch(p, now)
-		if v.kind != dms.Dead {
+		if v.kind != domain.Dead {
 			g.prefetchFresh(now)
 		}
 		if wait && len(seqs) == 0 && g.h.canSkipScan(v, now) {
@@ -80,7 +80,7 @@ func (g *servedGroup) deliverTo(p *poll, now time.Time) bool {
 			if now.Before(p.until) || g.awaitsRead(p) {
 				return false
 			}
-			if v.kind == dms.Redriven && v.Ordered() && v.isScanning(p) {
+			if v.kind == domain.Redriven && v.Ordered() && v.isScanning(p) {
 				return false // a live message could overtake an unread redriven one
 			}
 			seqs = v.inMemory(seqs) // the poll has timed out, so it gets a partial batch
@@ -99,7 +99,7 @@ func (g *servedGroup) deliverTo(p *poll, now time.Time) bool {
 		v.Lease(p.request.id(), now.UnixMilli(), deadline, seqs)
 		out := g.grantBatch(v, p.request.id(), deadline)
 		needsJournal := g.chargeLease(v, p, len(seqs), now)
-		if !needsJournal && v.kind == dms.Live && (g.h.Q.Mode == dms.Normal || g.forwarder != nil) && g.h.isExclusive(now) && !g.h.writesThrough() {
+		if !needsJournal && v.kind == domain.Live && (g.h.Q.Mode == domain.Normal || g.forwarder != nil) && g.h.isExclusive(now) && !g.h.writesThrough() {
 			g.noteUnsavedLeases(v, len(seqs))
 			g.h.early.attempts = 0
 			g.ackSpeed.responded.Store(now.UnixMilli())
@@ -126,7 +126,7 @@ func (g *servedGroup) deliverTo(p *poll, now time.Time) bool {
 // prefetchFresh reads ahead when only retries are deliverable. They may fill every batch, and then no poll would trigger a
 // read.
 func (g *servedGroup) prefetchFresh(now time.Time) {
-	if v := g.line(dms.Live); v.NeedsFresh() && v.canReadMore() && !g.h.canSkipScan(v, now) {
+	if v := g.line(domain.Live); v.NeedsFresh() && v.canReadMore() && !g.h.canSkipScan(v, now) {
 		v.prefetch = true
 		g.startReading(v)
 	}
@@ -205,7 +205,7 @@ func (g *servedGroup) setTimer(now time.Time) {
 			sooner(recheck)
 		}
 	}
-	if _, wake := g.allowance(now); !wake.IsZero() && len(g.polls[dms.Live]) > 0 {
+	if _, wake := g.allowance(now); !wake.IsZero() && len(g.polls[domain.Live]) > 0 {
 		sooner(wake.Sub(now))
 	}
 	switch {
@@ -231,12 +231,12 @@ func (g *servedGroup) recheck() {
 
 // newMessages records that there are new messages of some kinds. Frequent calls keep the timer from firing, so it rechecks
 // the other kinds too.
-func (g *servedGroup) newMessages(kinds ...dms.Kind) {
+func (g *servedGroup) newMessages(kinds ...domain.Kind) {
 	now := time.Now()
 	for kind, v := range g.lines {
 		if slices.Contains(kinds, kind) {
 			v.endSeen, v.announcedAt = time.Time{}, now
-			v.shortRead = v.shortRead && kind != dms.Live // the consumer may have delivered only some of them
+			v.shortRead = v.shortRead && kind != domain.Live // the consumer may have delivered only some of them
 		} else if now.Sub(v.endSeen) >= recheck {
 			v.endSeen = time.Time{}
 		}
@@ -251,7 +251,7 @@ func (g *servedGroup) newMessages(kinds ...dms.Kind) {
 }
 
 // hasPolls reports whether clients are waiting for messages.
-func (g *servedGroup) hasPolls() bool { return g.waitingConsumers()+len(g.polls[dms.Dead]) > 0 }
+func (g *servedGroup) hasPolls() bool { return g.waitingConsumers()+len(g.polls[domain.Dead]) > 0 }
 
 // endPolls responds to all polls with an error, closes the feed and frees the cache.
 func (g *servedGroup) endPolls(err error) {
@@ -278,7 +278,7 @@ func (g *servedGroup) endPolls(err error) {
 }
 
 // cancel ends a waiting poll, or requeues the batch that it has leased.
-func (g *servedGroup) cancel(kind dms.Kind, batch []byte) {
+func (g *servedGroup) cancel(kind domain.Kind, batch []byte) {
 	for i, p := range g.polls[kind] {
 		if string(p.request.Batch) == string(batch) {
 			g.polls[kind] = slices.Delete(g.polls[kind], i, i+1)

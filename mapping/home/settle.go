@@ -6,18 +6,18 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/line"
 	"dms/tenancy/base/errcode"
 )
 
 // SettleRequest acknowledges, fails or releases deliveries.
 type SettleRequest struct {
-	Group   dms.GroupID `json:"group"`
-	Kind    dms.Kind    `json:"kind"`
-	Each    bool        `json:"each,omitempty"`    // the deliveries succeed or fail independently
-	Stopped bool        `json:"stopped,omitempty"` // an earlier delivery has failed, so all of these are requeued
-	All     []Delivery  `json:"all"`
+	Group   domain.GroupID `json:"group"`
+	Kind    domain.Kind    `json:"kind"`
+	Each    bool           `json:"each,omitempty"`    // the deliveries succeed or fail independently
+	Stopped bool           `json:"stopped,omitempty"` // an earlier delivery has failed, so all of these are requeued
+	All     []Delivery     `json:"all"`
 	// Again marks a retry of a request that may have been applied. Ago is the time since its first attempt.
 	Again bool          `json:"again,omitempty"`
 	Ago   time.Duration `json:"ago,omitempty"`
@@ -77,7 +77,7 @@ func (r rejection) Error() error {
 	case handleExpired:
 		return ErrHandleExpired
 	case inFlightTooLong:
-		return errcode.Errorf(errcode.BadAckWait, "a message can stay in flight for at most %d hours per delivery", int(dms.MaxHold.Hours()))
+		return errcode.Errorf(errcode.BadAckWait, "a message can stay in flight for at most %d hours per delivery", int(domain.MaxHold.Hours()))
 	}
 	return nil
 }
@@ -126,7 +126,7 @@ func (h *Home) settle(w SettleRequest, respond func(settleResults, error)) {
 	v.Tick(time.Now().UnixMilli(), reasonExpired)
 	out := settleResults{Refused: make([]rejection, len(w.All))}
 	inFlight := make([]bool, len(w.All))
-	ordered := v.kind != dms.Live || h.Q.Mode != dms.Normal
+	ordered := v.kind != domain.Live || h.Q.Mode != domain.Normal
 	valid := true
 	for i, o := range w.All {
 		inFlight[i], out.Refused[i] = v.checkDelivery(o, time.Now().Add(-w.Ago))

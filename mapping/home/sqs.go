@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/line"
 )
 
@@ -12,9 +12,9 @@ import (
 
 // UseRequest deletes messages of a group, or changes their visibility. Each entry succeeds or fails independently.
 type UseRequest struct {
-	Group dms.GroupID `json:"group"`
-	Kind  dms.Kind    `json:"kind"`
-	All   []Use       `json:"all"`
+	Group domain.GroupID `json:"group"`
+	Kind  domain.Kind    `json:"kind"`
+	All   []Use          `json:"all"`
 	// Again marks a retry of a request that may have been applied.
 	Again bool `json:"again,omitempty"`
 }
@@ -77,7 +77,7 @@ func (v *bufferedLine) use(u Use, now time.Time) rejection {
 		v.Finish(line.Runs{{u.Seq, u.Seq}})
 	case v.Done(u.Seq):
 		return handleUsed
-	case inFlight && until > v.Given(id, u.Seq)+dms.MaxHold.Milliseconds():
+	case inFlight && until > v.Given(id, u.Seq)+domain.MaxHold.Milliseconds():
 		return inFlightTooLong
 	case inFlight && u.Hide == 0:
 		v.Fail(id, u.Seq, v.retryAt(u.Seq, now, 0, rand.Float64()), reasonReturned)

@@ -1,16 +1,16 @@
 package home
 
-import "dms/mapping/dms"
+import "dms/mapping/domain"
 
 // GroupSummary is a group's progress with its live messages, dead letters and redriven messages.
 type GroupSummary struct {
-	ID       dms.GroupID `json:"i"`
-	Live     LineSummary `json:"l,omitzero"`
-	Dead     LineSummary `json:"d,omitzero"`
-	Redriven LineSummary `json:"a,omitzero"`
-	Waiting  int         `json:"w,omitempty"` // polls
-	Activity Activity    `json:"y,omitzero"`
-	Totals   *Totals     `json:"t,omitempty"`
+	ID       domain.GroupID `json:"i"`
+	Live     LineSummary    `json:"l,omitzero"`
+	Dead     LineSummary    `json:"d,omitzero"`
+	Redriven LineSummary    `json:"a,omitzero"`
+	Waiting  int            `json:"w,omitempty"` // polls
+	Activity Activity       `json:"y,omitzero"`
+	Totals   *Totals        `json:"t,omitempty"`
 }
 
 // LineSummary is a group's progress with one kind of message.
@@ -36,13 +36,13 @@ func (h *Home) SummariesOf(at Retained) (all []GroupSummary) {
 	}
 	for id, g := range h.groups {
 		one := GroupSummary{ID: id, Waiting: g.waitingConsumers(), Activity: g.activity(h.space.extent.firstSeq(first)), Totals: g.totals(at)}
-		for kind, to := range map[dms.Kind]*LineSummary{dms.Live: &one.Live, dms.Dead: &one.Dead, dms.Redriven: &one.Redriven} {
+		for kind, to := range map[domain.Kind]*LineSummary{domain.Live: &one.Live, domain.Dead: &one.Dead, domain.Redriven: &one.Redriven} {
 			v := g.lines[kind]
 			if v == nil || !v.Begun() {
 				continue
 			}
 			from := uint64(0)
-			if kind == dms.Live {
+			if kind == domain.Live {
 				from = h.space.extent.firstSeq(first)
 			}
 			_, out := v.KnownFrom(from)

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/storage/jsclient"
@@ -14,31 +14,31 @@ import (
 // Applying changes of filters and targets. Record announcements can be lost, so every change is also sent as a request.
 
 type syncRequest struct {
-	Revisions map[dms.GroupID]uint32 `json:"revisions"` // in the sender's record
-	Last      uint64                 `json:"last"`      // messages are stored up to this sequence; 0 if unknown
+	Revisions map[domain.GroupID]uint32 `json:"revisions"` // in the sender's record
+	Last      uint64                    `json:"last"`      // messages are stored up to this sequence; 0 if unknown
 }
 
 // RouteReport is a coordinator's progress with the targets of its queue.
 type RouteReport struct {
-	Targets map[dms.GroupID]TargetReport `json:"targets"`
-	Removed uint64                       `json:"removed"` // see Extent
+	Targets map[domain.GroupID]TargetReport `json:"targets"`
+	Removed uint64                          `json:"removed"` // see Extent
 
-	FilterFailures map[dms.GroupID]dms.FilterFailure `json:"filter_failures,omitempty"`
-	Throttled      map[dms.GroupID]dms.Throttle      `json:"throttled,omitempty"`
+	FilterFailures map[domain.GroupID]domain.FilterFailure `json:"filter_failures,omitempty"`
+	Throttled      map[domain.GroupID]domain.Throttle      `json:"throttled,omitempty"`
 
-	Outcomes map[dms.GroupID]dms.GroupOutcomes `json:"outcomes,omitempty"` // instead of the others; see reportRequest
+	Outcomes map[domain.GroupID]domain.GroupOutcomes `json:"outcomes,omitempty"` // instead of the others; see reportRequest
 }
 
 // TargetReport is the progress of one group.
 type TargetReport struct {
-	Status dms.TargetStatus `json:"status"`
-	Behind bool             `json:"behind"` // it is not paused, and may have undelivered messages up to the requested sequence
+	Status domain.TargetStatus `json:"status"`
+	Behind bool                `json:"behind"` // it is not paused, and may have undelivered messages up to the requested sequence
 }
 
 // SyncRoutes starts the queue's coordinator if necessary, and returns once that applies r or a later record. It also announces messages
 // up to last, which is 0 if unknown.
 func (s *Homes) SyncRoutes(ctx context.Context, q *project.Queue, r *layout.Record, last uint64) (RouteReport, error) {
-	req := syncRequest{Revisions: make(map[dms.GroupID]uint32), Last: last}
+	req := syncRequest{Revisions: make(map[domain.GroupID]uint32), Last: last}
 	for _, g := range r.Groups {
 		if g.Revision > 0 {
 			req.Revisions[g.ID] = g.Revision
@@ -79,10 +79,10 @@ func (h *Home) syncRoutes(req syncRequest, respond func(RouteReport, error)) {
 	})
 }
 
-func (h *Home) revisions() map[dms.GroupID]uint32 {
+func (h *Home) revisions() map[domain.GroupID]uint32 {
 	h.mu.Lock()
 	defer h.unlock()
-	all := make(map[dms.GroupID]uint32)
+	all := make(map[domain.GroupID]uint32)
 	for id, g := range h.groups {
 		if revision := g.revision(); revision > 0 {
 			all[id] = revision
@@ -119,7 +119,7 @@ func (h *Home) ApplyRoutes(r *layout.Record) {
 			p.configure(h.Q.Settings(r).SQS)
 		}
 		signal(g.forwarder.reconfigured)
-		g.newMessages(dms.Live, dms.Redriven)
+		g.newMessages(domain.Live, domain.Redriven)
 	}
 }
 
@@ -127,21 +127,21 @@ func (h *Home) ApplyRoutes(r *layout.Record) {
 const deletedGroupTTL = 10 * time.Minute
 
 // noteDeleted keeps an outdated record from reviving a group, which would deliver its messages again. The caller holds h.mu.
-func (h *Home) noteDeleted(id dms.GroupID) {
+func (h *Home) noteDeleted(id domain.GroupID) {
 	if h.deletedAt == nil {
-		h.deletedAt = make(map[dms.GroupID]time.Time)
+		h.deletedAt = make(map[domain.GroupID]time.Time)
 	}
-	maps.DeleteFunc(h.deletedAt, func(_ dms.GroupID, at time.Time) bool { return time.Since(at) > deletedGroupTTL })
+	maps.DeleteFunc(h.deletedAt, func(_ domain.GroupID, at time.Time) bool { return time.Since(at) > deletedGroupTTL })
 	h.deletedAt[id] = time.Now()
 }
 
 // routeReport reports on the targets' progress up to sequence last. The caller holds h.mu.
 func (h *Home) routeReport(last uint64) RouteReport {
-	report := RouteReport{Targets: make(map[dms.GroupID]TargetReport), Removed: h.space.extent.Removed, FilterFailures: h.lastFilterFailures()}
+	report := RouteReport{Targets: make(map[domain.GroupID]TargetReport), Removed: h.space.extent.Removed, FilterFailures: h.lastFilterFailures()}
 	report.Throttled = h.throttledGroups()
 	for id, g := range h.groups {
 		if f := g.forwarder; f != nil {
-			behind := g.line(dms.Live).Floor() < last || g.hasRedriven && g.line(dms.Redriven).mayHaveUnsettled()
+			behind := g.line(domain.Live).Floor() < last || g.hasRedriven && g.line(domain.Redriven).mayHaveUnsettled()
 			report.Targets[id] = TargetReport{f.status, behind && !f.status.NeedsSecret && !f.status.NeedsAuthorization && !g.paused()}
 		}
 	}

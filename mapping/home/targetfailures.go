@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/push"
 )
 
@@ -46,7 +46,7 @@ type lastResponse struct {
 }
 
 // newLastResponse returns nil if the result has no response to show.
-func newLastResponse(request dms.PushRequest, result dms.PushResult, now time.Time) *lastResponse {
+func newLastResponse(request domain.PushRequest, result domain.PushResult, now time.Time) *lastResponse {
 	response := result.Response
 	if response == nil {
 		return nil
@@ -59,7 +59,7 @@ func newLastResponse(request dms.PushRequest, result dms.PushResult, now time.Ti
 // reportTargets responds with routeReport and the last responses. The caller does not hold h.mu.
 func (h *Home) reportTargets(respond func(RouteReport, error)) {
 	var report RouteReport
-	responses := make(map[dms.GroupID]*lastResponse)
+	responses := make(map[domain.GroupID]*lastResponse)
 	h.locked(func() {
 		report = h.routeReport(0)
 		for id, g := range h.groups {

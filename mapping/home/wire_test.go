@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/storage/jsclient"
@@ -80,7 +80,7 @@ func readGolden(t *testing.T, name string) string {
 
 func TestPeerMethodsKeepTheirReleasedFormat(t *testing.T) {
 	t.Parallel()
-	a, _ := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	requests := a.fakePeer(t, "methods")
 	for record := range strings.SplitSeq(strings.TrimSpace(readGolden(t, "methods.txt")), "\n\n") {
 		lines := strings.Split(record, "\n") // name, request, response
@@ -111,7 +111,7 @@ func TestPeerStatusMessagesKeepTheirReleasedFormat(t *testing.T) {
 
 // statusMessages provokes each rejection, probe and announcement, and returns one line for each.
 func statusMessages(t *testing.T) string {
-	a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	var out strings.Builder
 	record := func(name string, m *nats.Msg) { fmt.Fprintf(&out, "%s: %s\n", name, a.describe(m)) }
 	request := func(method, data string) *nats.Msg {

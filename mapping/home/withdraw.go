@@ -3,7 +3,7 @@ package home
 import (
 	"cmp"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/peer"
 	"dms/mapping/line"
 	"dms/tenancy/base/errcode"
@@ -12,14 +12,14 @@ import (
 // WithdrawRequest skips or dead-letters a message. The sender must have read the message: settling an unused sequence would
 // drop a future one.
 type WithdrawRequest struct {
-	Group      dms.GroupID `json:"group"`
-	Kind       dms.Kind    `json:"kind"`
-	Gen        uint32      `json:"gen"`
-	Start      uint64      `json:"start"`           // where the line begins if the group has never polled
-	Since      uint64      `json:"since,omitempty"` // see layout.Group
-	Seq        uint64      `json:"seq"`
-	DeadLetter bool        `json:"dead_letter"`
-	Reason     string      `json:"reason"`
+	Group      domain.GroupID `json:"group"`
+	Kind       domain.Kind    `json:"kind"`
+	Gen        uint32         `json:"gen"`
+	Start      uint64         `json:"start"`           // where the line begins if the group has never polled
+	Since      uint64         `json:"since,omitempty"` // see layout.Group
+	Seq        uint64         `json:"seq"`
+	DeadLetter bool           `json:"dead_letter"`
+	Reason     string         `json:"reason"`
 }
 
 const reasonWithdrawn = "dead-lettered manually"
@@ -50,7 +50,7 @@ func (h *Home) withdraw(r WithdrawRequest, respond func(struct{}, error)) {
 			done(readError(err))
 		default:
 			g.settleWithdrawn(v, r, outcome, done)
-			g.newMessages(dms.Dead)
+			g.newMessages(domain.Dead)
 		}
 	})
 }

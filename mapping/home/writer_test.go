@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // State that exceeds one page reaches the successor intact, as changes and as a snapshot.
@@ -14,12 +14,12 @@ func TestSuccessorKnowsAllInFlightMessages(t *testing.T) {
 	for name, snapshot := range map[string]bool{"changes": false, "snapshot": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+			a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 			a.consume(t, 1, 0)
 			h := a.HomeOf(a.q.Ref.Queue)
 			stored := make(chan error, 1)
 			h.mu.Lock()
-			v, now := h.group(a.group).line(dms.Live), time.Now()
+			v, now := h.group(a.group).line(domain.Live), time.Now()
 			for first := uint64(1); first < out; first += 2 {
 				v.Read(first, 0, true)
 				v.Read(first+1, 0, true)
@@ -35,7 +35,7 @@ func TestSuccessorKnowsAllInFlightMessages(t *testing.T) {
 				a.end()
 			}
 			b.takeOver(t)
-			l, err := Ask(t.Context(), b.Homes, b.q, ToTellProgress, ProgressRequest{Group: b.group, Kind: dms.Live})
+			l, err := Ask(t.Context(), b.Homes, b.q, ToTellProgress, ProgressRequest{Group: b.group, Kind: domain.Live})
 			if err != nil || l.Out != out {
 				t.Errorf("the successor knows of %d in-flight messages, want %d: %v", l.Out, out, err)
 			}

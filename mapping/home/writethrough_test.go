@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/journal"
 )
 
@@ -14,7 +14,7 @@ func TestWriteThroughPreventsRedelivery(t *testing.T) {
 	for _, when := range []string{"before", "after"} {
 		t.Run(when+" the node is notified", func(t *testing.T) {
 			t.Parallel()
-			a, b := twoNodes(t, dms.NewQueue{Mode: dms.Normal})
+			a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 			a.send(t, "settled", "held", "free")
 			a.settle(t, a.consume(t, 1, 5*time.Second), 0) // just after a write, the coordinator responds ahead of the journal
 			if when == "after" {

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/google/uuid"
@@ -38,16 +38,16 @@ func (b BatchID) Header(attempt int) string {
 }
 
 // MessageID returns the version 7 UUID of the message at a zero-based index in the batch.
-func (b BatchID) MessageID(index int) dms.MessageID {
+func (b BatchID) MessageID(index int) domain.MessageID {
 	id := uuid.UUID{6: 0x70, 8: 0x80}
 	copy(id[:6], b[:6])
 	copy(id[9:14], b[6:])
 	binary.BigEndian.PutUint16(id[14:], uint16(index))
-	return dms.MessageID(id.String())
+	return domain.MessageID(id.String())
 }
 
 // BatchIDOf extracts the batch ID from a message ID that BatchID.MessageID created. ok is false for any other message ID.
-func BatchIDOf(message dms.MessageID) (b BatchID, ok bool) {
+func BatchIDOf(message domain.MessageID) (b BatchID, ok bool) {
 	id, err := uuid.Parse(string(message))
 	if err != nil || [3]byte(id[6:9]) != [3]byte{0x70, 0, 0x80} {
 		return b, false
@@ -64,7 +64,7 @@ func HasBatchID(m jsclient.Message) bool {
 	return ok
 }
 
-func idFromBatch(m jsclient.Message) (dms.MessageID, bool) {
+func idFromBatch(m jsclient.Message) (domain.MessageID, bool) {
 	header := m.Header.Get(jsclient.HeaderBatchID)
 	if len(header) != batchHeaderLength {
 		return "", false

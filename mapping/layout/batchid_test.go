@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/google/uuid"
@@ -16,7 +16,7 @@ func TestMessageIDComesFromTheFirstHeaderThatHasOne(t *testing.T) {
 	const batch, own, deduplication = "AaMAAAABAQIDBAUA", "own", "deduplication"
 	for name, c := range map[string]struct {
 		header map[string]string
-		want   dms.MessageID
+		want   domain.MessageID
 	}{
 		"first of a bulk request": {map[string]string{"Nats-Batch-Id": batch, "Nats-Batch-Sequence": "1"}, "01a30000-0001-7000-8001-020304050000"},
 		"a later attempt":         {map[string]string{"Nats-Batch-Id": "AaMAAAABAQIDBAUH", "Nats-Batch-Sequence": "1"}, "01a30000-0001-7000-8001-020304050000"},
@@ -27,14 +27,14 @@ func TestMessageIDComesFromTheFirstHeaderThatHasOne(t *testing.T) {
 		"without a position":      {map[string]string{"Nats-Batch-Id": batch, "Nats-Msg-Id": deduplication}, deduplication},
 		"not base64":              {map[string]string{"Nats-Batch-Id": "................", "Nats-Batch-Sequence": "1", "Nats-Msg-Id": deduplication}, deduplication},
 	} {
-		m := jsclient.Message{Seq: 7, Subject: MessageSubject(dms.NewQueueID(), nil), Header: nats.Header{}, Stored: time.Now()}
+		m := jsclient.Message{Seq: 7, Subject: MessageSubject(domain.NewQueueID(), nil), Header: nats.Header{}, Stored: time.Now()}
 		for name, value := range c.header {
 			m.Header.Set(name, value)
 		}
 		if got := IDOf(m); got != c.want {
 			t.Errorf("%s: the ID is %q, want %q", name, got, c.want)
 		}
-		if got := IDOf(jsclient.Message{Header: CopyOf(dms.NewQueueID(), m).Header}); got != c.want {
+		if got := IDOf(jsclient.Message{Header: CopyOf(domain.NewQueueID(), m).Header}); got != c.want {
 			t.Errorf("%s: the ID of a copy is %q, want %q", name, got, c.want)
 		}
 		if Detach(&m); IDOf(m) != c.want {

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -24,14 +24,14 @@ const (
 	MaxStored = 2<<20 + 64<<10
 	// FormerMaxStored is the maximum message size, in bytes, of streams that were created with version 2 or earlier of the
 	// DMS data format.
-	FormerMaxStored = dms.MaxMessageSize + 64<<10
+	FormerMaxStored = domain.MaxMessageSize + 64<<10
 	// LargestPayload is the maximum payload size in bytes. It leaves room within MaxStored for the headers of a delayed
 	// message.
 	LargestPayload = MaxStored - 4<<10
 	// ConsumerAckWait is the AckWait of the JetStream consumers that served consumer groups in earlier DMS versions. It
 	// exceeds the default visibility timeout by a second, so that a receipt handle expired before its message was
 	// redelivered.
-	ConsumerAckWait = dms.DefaultAckWait + time.Second
+	ConsumerAckWait = domain.DefaultAckWait + time.Second
 )
 
 // Keys under which the metadata of a queue's stream stores the attributes that the queue was created with. The values never
@@ -68,7 +68,7 @@ func baseConfig(name string, subjects ...string) jetstream.StreamConfig {
 
 // QueueConfig returns the configuration of a queue's stream. The stream holds only the queue's messages, and they
 // expire from the front, so its sequence numbers have no gaps.
-func QueueConfig(id dms.QueueID, q dms.NewQueue, created time.Time) jetstream.StreamConfig {
+func QueueConfig(id domain.QueueID, q domain.NewQueue, created time.Time) jetstream.StreamConfig {
 	c := baseConfig(StreamName(id), QueueSubjects(id), NameSubject(q.Name))
 	c.AllowAtomicPublish = true
 	c.Metadata = map[string]string{
@@ -88,8 +88,8 @@ func QueueConfig(id dms.QueueID, q dms.NewQueue, created time.Time) jetstream.St
 	if q.SQS != nil {
 		c.Metadata[metaSQS] = string(jsclient.JSON(q.SQS))
 	}
-	c = WithRetention(c, cmp.Or(q.KeepFor, dms.Retention))
-	if q.Mode == dms.FIFO {
+	c = WithRetention(c, cmp.Or(q.KeepFor, domain.Retention))
+	if q.Mode == domain.FIFO {
 		// JetStream notifies all nodes of each new message, so waiting consumers need not poll the stream.
 		c.RePublish = &jetstream.RePublish{
 			Source:      QueueSubjects(id),
@@ -104,8 +104,8 @@ func QueueConfig(id dms.QueueID, q dms.NewQueue, created time.Time) jetstream.St
 // deduplication window, because JetStream rejects a window longer than the retention period.
 func WithRetention(c jetstream.StreamConfig, retention time.Duration) jetstream.StreamConfig {
 	window := dedupeWindow
-	if _, sqs := c.Metadata[metaSQS]; sqs && c.Metadata[metaMode] == string(dms.FIFO) {
-		window = dms.OnceFor
+	if _, sqs := c.Metadata[metaSQS]; sqs && c.Metadata[metaMode] == string(domain.FIFO) {
+		window = domain.OnceFor
 	}
 	c.MaxAge, c.Duplicates = retention, min(window, retention)
 	return c
@@ -113,26 +113,26 @@ func WithRetention(c jetstream.StreamConfig, retention time.Duration) jetstream.
 
 // ParseQueueConfig reads a queue's attributes from the stream configuration that QueueConfig built. It returns an error if
 // the stream's metadata is malformed.
-func ParseQueueConfig(ref dms.QueueRef, c jetstream.StreamConfig) (dms.Queue, error) {
+func ParseQueueConfig(ref domain.QueueRef, c jetstream.StreamConfig) (domain.Queue, error) {
 	created, err := strconv.ParseInt(c.Metadata[metaCreated], 10, 64)
 	if err != nil {
-		return dms.Queue{}, fmt.Errorf("stream %s: creation time: %w", c.Name, err)
+		return domain.Queue{}, fmt.Errorf("stream %s: creation time: %w", c.Name, err)
 	}
-	q := dms.Queue{Ref: ref, Created: time.UnixMilli(created), Retention: c.MaxAge}
+	q := domain.Queue{Ref: ref, Created: time.UnixMilli(created), Retention: c.MaxAge}
 	q.Name = c.Metadata[metaName]
-	q.Mode = dms.Mode(c.Metadata[metaMode])
-	q.Keep = dms.Keep(c.Metadata[metaKeep])
+	q.Mode = domain.Mode(c.Metadata[metaMode])
+	q.Keep = domain.Keep(c.Metadata[metaKeep])
 	if d, ok := c.Metadata[metaDescription]; ok {
 		q.Description = &d
 	}
 	if n, ok := c.Metadata[metaMaxConsume]; ok {
 		if q.MaxConsumeCount, err = strconv.Atoi(n); err != nil {
-			return dms.Queue{}, fmt.Errorf("stream %s: max consume count: %w", c.Name, err)
+			return domain.Queue{}, fmt.Errorf("stream %s: max consume count: %w", c.Name, err)
 		}
 	}
 	if text, ok := c.Metadata[metaSQS]; ok {
 		if err := json.Unmarshal([]byte(text), &q.SQS); err != nil {
-			return dms.Queue{}, fmt.Errorf("stream %s: attributes of SQS: %w", c.Name, err)
+			return domain.Queue{}, fmt.Errorf("stream %s: attributes of SQS: %w", c.Name, err)
 		}
 	}
 	return q, nil
@@ -159,7 +159,7 @@ func CtlConfig() jetstream.StreamConfig {
 // hours.
 func DeadConfig() jetstream.StreamConfig {
 	c := baseConfig(DeadStream, "dead.>")
-	c.MaxAge = dms.Retention
+	c.MaxAge = domain.Retention
 	c.RePublish = &jetstream.RePublish{Source: "dead.>", Destination: WakeDead + ">", HeadersOnly: true}
 	return c
 }

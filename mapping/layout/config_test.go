@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats.go/jetstream"
@@ -23,14 +23,14 @@ var epoch = time.UnixMilli(1767225600000)
 func pinnedConfigs() map[string]any {
 	text := "all orders"
 	return map[string]any{
-		"queue NORMAL": QueueConfig(queueA, dms.NewQueue{Name: "orders", Mode: dms.Normal}, epoch),
+		"queue NORMAL": QueueConfig(queueA, domain.NewQueue{Name: "orders", Mode: domain.Normal}, epoch),
 		"queue FIFO with description and dead letters": QueueConfig(queueA,
-			dms.NewQueue{Name: "orders", Mode: dms.FIFO, Description: &text, MaxConsumeCount: 3}, epoch),
+			domain.NewQueue{Name: "orders", Mode: domain.FIFO, Description: &text, MaxConsumeCount: 3}, epoch),
 		"ctl":                    CtlConfig(),
 		"dead":                   DeadConfig(),
 		"delay":                  DelayConfig(),
 		"groups":                 GroupsConfig(),
-		"queue FIFO, no options": QueueConfig(queueB, dms.NewQueue{Name: "Orders", Mode: dms.FIFO}, epoch),
+		"queue FIFO, no options": QueueConfig(queueB, domain.NewQueue{Name: "Orders", Mode: domain.FIFO}, epoch),
 	}
 }
 
@@ -81,12 +81,12 @@ func asJSON(t *testing.T, v any) []byte {
 
 func TestQueueConfigRoundTrip(t *testing.T) {
 	empty, text := "", "größer & mehr"
-	for name, q := range map[string]dms.NewQueue{
-		"plain":             {Name: "orders", Mode: dms.Normal},
-		"empty description": {Name: "orders", Mode: dms.Normal, Description: &empty},
-		"all":               {Name: "Or-de_rs", Mode: dms.FIFO, Description: &text, MaxConsumeCount: 100},
+	for name, q := range map[string]domain.NewQueue{
+		"plain":             {Name: "orders", Mode: domain.Normal},
+		"empty description": {Name: "orders", Mode: domain.Normal, Description: &empty},
+		"all":               {Name: "Or-de_rs", Mode: domain.FIFO, Description: &text, MaxConsumeCount: 100},
 	} {
-		ref := dms.QueueRef{Project: "0123456789abcdef0123456789abcdef", Queue: queueA}
+		ref := domain.QueueRef{Project: "0123456789abcdef0123456789abcdef", Queue: queueA}
 		stored := QueueConfig(queueA, q, epoch)
 		// The server adds keys of its own and returns the configuration as JSON.
 		stored.Metadata["_nats.level"] = "1"
@@ -98,7 +98,7 @@ func TestQueueConfigRoundTrip(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		if d := cmp.Diff(dms.Queue{NewQueue: q, Ref: ref, Created: epoch, Retention: dms.Retention}, got); d != "" {
+		if d := cmp.Diff(domain.Queue{NewQueue: q, Ref: ref, Created: epoch, Retention: domain.Retention}, got); d != "" {
 			t.Errorf("%s (-want +got):\n%s", name, d)
 		}
 	}
@@ -113,9 +113,9 @@ func TestParseQueueConfigRejectsMissingAttributes(t *testing.T) {
 		"nothing there at all":      func(m map[string]string) { clear(m) },
 		"creation time out of line": func(m map[string]string) { m[metaCreated] = "99999999999999999999" },
 	} {
-		c := QueueConfig(queueA, dms.NewQueue{Name: "orders", Mode: dms.Normal}, epoch)
+		c := QueueConfig(queueA, domain.NewQueue{Name: "orders", Mode: domain.Normal}, epoch)
 		change(c.Metadata)
-		if got, err := ParseQueueConfig(dms.QueueRef{Queue: queueA}, c); err == nil {
+		if got, err := ParseQueueConfig(domain.QueueRef{Queue: queueA}, c); err == nil {
 			t.Errorf("%s: read as %+v", name, got)
 		}
 	}

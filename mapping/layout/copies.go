@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
@@ -46,12 +46,12 @@ func RestoredAside(c jetstream.StreamConfig) jetstream.StreamConfig {
 func AsideEpoch(c jetstream.StreamConfig) string { return c.Metadata[metaEpoch] }
 
 // CopiesFilter returns the subject filter for all copies of a queue's messages in AsideStream.
-func CopiesFilter(id dms.QueueID) string { return asidePrefix + QueueToken(id) + ".>" }
+func CopiesFilter(id domain.QueueID) string { return asidePrefix + QueueToken(id) + ".>" }
 
 // CopyFilter returns the subject filter for the copy of one message in AsideStream.
-func CopyFilter(id dms.QueueID, seq uint64) string { return copyPrefix(id, seq) + ">" }
+func CopyFilter(id domain.QueueID, seq uint64) string { return copyPrefix(id, seq) + ">" }
 
-func copyPrefix(id dms.QueueID, seq uint64) string {
+func copyPrefix(id domain.QueueID, seq uint64) string {
 	return asidePrefix + QueueToken(id) + "." + strconv.FormatUint(seq, 10) + "."
 }
 
@@ -69,7 +69,7 @@ func ParseCopySubject(subject string) (seq uint64, original string, ok bool) {
 
 // CopyOf returns a copy of queue message m for publishing to AsideStream. A header makes JetStream reject the publish if
 // that stream already has a copy of m.
-func CopyOf(id dms.QueueID, m jsclient.Message) *nats.Msg {
+func CopyOf(id domain.QueueID, m jsclient.Message) *nats.Msg {
 	c := nats.NewMsg(copyPrefix(id, m.Seq) + strings.TrimPrefix(m.Subject, "q."+QueueToken(id)+"."))
 	c.Data = m.Payload
 	for name, values := range m.Header {

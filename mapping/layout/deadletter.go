@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
@@ -16,7 +16,7 @@ import (
 type Letter struct {
 	At          GroupGeneration
 	Seq         uint64
-	ID          dms.MessageID
+	ID          domain.MessageID
 	Sent        time.Time
 	Payload     []byte
 	Failures    int
@@ -27,7 +27,7 @@ type Letter struct {
 
 // InQueue builds the message that stores l in a dead-letter queue, and returns it with its deduplication ID. target is the
 // dead-letter queue, from is the name of the source queue, and m is the failed message as the source queue stores it.
-func (l Letter) InQueue(target dms.QueueID, from string, m jsclient.Message) (letter *nats.Msg, id string) {
+func (l Letter) InQueue(target domain.QueueID, from string, m jsclient.Message) (letter *nats.Msg, id string) {
 	letter, id = l.Message()
 	letter.Subject = MessageSubject(target, SubjectLabels(m.Subject))
 	letter.Header.Del(jetstream.ExpectedLastSubjSeqHeader)
@@ -81,7 +81,7 @@ func (l Letter) Message() (m *nats.Msg, id string) {
 
 // DeadLetterOf parses the metadata of a stored dead letter from its subject and headers. ok is false if f does not have the
 // subject of a dead letter.
-func DeadLetterOf(f jsclient.Message) (l dms.DeadLetter, ok bool) {
+func DeadLetterOf(f jsclient.Message) (l domain.DeadLetter, ok bool) {
 	l.Group, l.Sequence, ok = ParseDeadSubject(f.Subject)
 	l.Deliveries, _ = strconv.Atoi(f.Header.Get(headerFailures)) // the count is 0 if the header is missing
 	if reason, err := url.QueryUnescape(f.Header.Get(headerReason)); err == nil {

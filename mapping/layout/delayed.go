@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
@@ -32,7 +32,7 @@ const (
 // Delayed builds the message that holds m in DelayStream until m.Delay has passed. target is the queue subject to which the
 // message is then moved. The message ID is also stored in HeaderID, because the deduplication ID differs from the message ID
 // if the request has an Idempotency-Key.
-func Delayed(queue dms.QueueID, id dms.MessageID, target string, m dms.Message, now time.Time) *nats.Msg {
+func Delayed(queue domain.QueueID, id domain.MessageID, target string, m domain.Message, now time.Time) *nats.Msg {
 	due := now.Add(m.Delay)
 	return &nats.Msg{
 		Subject: DelaySubject(queue, id, due),
@@ -48,7 +48,7 @@ func Delayed(queue dms.QueueID, id dms.MessageID, target string, m dms.Message, 
 
 // Schedule adds the headers that make JetStream republish a delayed message when it is due. Nodes of earlier versions
 // depend on this.
-func Schedule(queue dms.QueueID, id dms.MessageID, m *nats.Msg) {
+func Schedule(queue domain.QueueID, id domain.MessageID, m *nats.Msg) {
 	at, _ := strconv.ParseInt(m.Header.Get(HeaderDue), 10, 64) // Delayed always writes a valid number
 	m.Header[ScheduleAt] = []string{"@at " + time.UnixMilli(at).UTC().Format(time.RFC3339Nano)}
 	m.Header[scheduleTarget] = []string{DueSubject(queue, id)}
@@ -57,7 +57,7 @@ func Schedule(queue dms.QueueID, id dms.MessageID, m *nats.Msg) {
 // DueMessage is a delayed message that is being moved from DelayStream to its queue.
 type DueMessage struct {
 	jsclient.Message
-	Queue dms.QueueID
+	Queue domain.QueueID
 	Due   time.Time
 	Moved bool
 }

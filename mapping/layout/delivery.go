@@ -4,11 +4,11 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/stored"
 )
 
-// Delivery is the JSON form in which a consumer group's dms.DeliveryPolicy is stored: pause state, rate limit, in-flight
+// Delivery is the JSON form in which a consumer group's domain.DeliveryPolicy is stored: pause state, rate limit, in-flight
 // limit and retry backoff.
 type Delivery struct {
 	Paused      bool    `json:"paused,omitempty"`
@@ -20,19 +20,19 @@ type Delivery struct {
 	stored.Members `json:"-"`
 }
 
-// Policy converts the stored settings d to a dms.DeliveryPolicy. If d is nil, it returns the zero policy, which imposes no
+// Policy converts the stored settings d to a domain.DeliveryPolicy. If d is nil, it returns the zero policy, which imposes no
 // limits.
-func (d *Delivery) Policy() dms.DeliveryPolicy {
+func (d *Delivery) Policy() domain.DeliveryPolicy {
 	if d == nil {
-		return dms.DeliveryPolicy{}
+		return domain.DeliveryPolicy{}
 	}
-	retry := dms.Backoff{Min: time.Duration(d.RetryMin) * time.Second, Max: time.Duration(d.RetryMax) * time.Second}
-	return dms.DeliveryPolicy{Paused: d.Paused, Rate: d.Rate, MaxInFlight: d.MaxInFlight, Retry: retry}
+	retry := domain.Backoff{Min: time.Duration(d.RetryMin) * time.Second, Max: time.Duration(d.RetryMax) * time.Second}
+	return domain.DeliveryPolicy{Paused: d.Paused, Rate: d.Rate, MaxInFlight: d.MaxInFlight, Retry: retry}
 }
 
 // with returns the stored form of policy p, keeping any unknown JSON fields of d, which may be nil. It returns nil if p is
 // the zero policy and there are no such fields.
-func (d *Delivery) with(p dms.DeliveryPolicy) *Delivery {
+func (d *Delivery) with(p domain.DeliveryPolicy) *Delivery {
 	next := Delivery{Paused: p.Paused, Rate: p.Rate, MaxInFlight: p.MaxInFlight, RetryMin: int(p.Retry.Min / time.Second), RetryMax: int(p.Retry.Max / time.Second)}
 	if d != nil {
 		next.Members = d.Members
@@ -43,7 +43,7 @@ func (d *Delivery) with(p dms.DeliveryPolicy) *Delivery {
 	return &next
 }
 
-// HTTPTarget is the stored form of dms.HTTPTarget, the endpoint to which a consumer group pushes its messages. The signing
+// HTTPTarget is the stored form of domain.HTTPTarget, the endpoint to which a consumer group pushes its messages. The signing
 // secret and the Authorization header value are stored only in encrypted ("sealed") form.
 type HTTPTarget struct {
 	URL         string `json:"url"`
@@ -57,11 +57,11 @@ type HTTPTarget struct {
 	stored.Members `json:"-"`
 }
 
-func (t *HTTPTarget) get() *dms.HTTPTarget {
+func (t *HTTPTarget) get() *domain.HTTPTarget {
 	if t == nil {
 		return nil
 	}
-	return &dms.HTTPTarget{
+	return &domain.HTTPTarget{
 		URL: t.URL, Sealed: t.Sealed, SealedAuthorization: t.SealedAuthorization,
 		Concurrency: t.Concurrency, Timeout: time.Duration(t.Timeout) * time.Second, MaxAttempts: t.MaxAttempts,
 	}
@@ -69,7 +69,7 @@ func (t *HTTPTarget) get() *dms.HTTPTarget {
 
 // with returns a copy of t with the given settings, preserving unknown JSON fields. The parameter "to" holds the settings;
 // if it is nil, so is the result.
-func (t *HTTPTarget) with(to *dms.HTTPTarget) *HTTPTarget {
+func (t *HTTPTarget) with(to *domain.HTTPTarget) *HTTPTarget {
 	if to == nil {
 		return nil
 	}

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/seal"
 )
@@ -32,8 +32,8 @@ const (
 
 // Receipt is the decrypted content of a receipt handle.
 type Receipt struct {
-	Ref         dms.GroupRef
-	Kind        dms.Kind
+	Ref         domain.GroupRef
+	Kind        domain.Kind
 	Batch       [16]byte // ID of the consume request that returned the message
 	Place, Size byte     // Place is the message's zero-based index in the delivered batch of Size messages
 	Node        [8]byte  // ID of the node process that delivered the message
@@ -61,14 +61,14 @@ type Sealer struct{ *seal.Sealer }
 
 var handleEncoding = base64.RawURLEncoding.Strict()
 
-func (s Sealer) Seal(r Receipt) dms.Handle {
+func (s Sealer) Seal(r Receipt) domain.Handle {
 	version, size := r.version()
 	var plain [receiptSize2]byte
 	r.put(plain[:0])
 	b := make([]byte, 1, 1+seal.Overhead+receiptSize2)
 	b[0] = version
 	b = s.Append(b, plain[:size], associatedData(r.Ref.Project, version))
-	return dms.Handle(handleEncoding.EncodeToString(b))
+	return domain.Handle(handleEncoding.EncodeToString(b))
 }
 
 // associatedData returns the authenticated data that binds a receipt handle to its project and format version.
@@ -106,7 +106,7 @@ var errHandle = errors.New("the receipt handle does not belong to this project")
 
 // Open decrypts a receipt handle. It returns errHandle unless Seal created the handle for this project. The caller
 // checks the deadline, queue and group.
-func (s Sealer) Open(project tenancy.ProjectID, h dms.Handle) (Receipt, error) {
+func (s Sealer) Open(project tenancy.ProjectID, h domain.Handle) (Receipt, error) {
 	const whole = 1 + seal.Overhead + receiptSize
 	const whole2 = 1 + seal.Overhead + receiptSize2
 	if n := len(h); n != handleEncoding.EncodedLen(whole) && n != handleEncoding.EncodedLen(whole2) {
@@ -121,10 +121,10 @@ func (s Sealer) Open(project tenancy.ProjectID, h dms.Handle) (Receipt, error) {
 	if err != nil {
 		return Receipt{}, errHandle
 	}
-	r := Receipt{Ref: dms.GroupRef{QueueRef: dms.QueueRef{Project: project}}}
-	r.Ref.Queue = dms.QueueID(Hyphenate(hex.EncodeToString(p[:16])))
-	r.Ref.Group = dms.GroupID("g-" + Hyphenate(hex.EncodeToString(p[16:32])))
-	r.Kind, r.Place, r.Size = dms.Kind(p[32]), p[33], p[34]
+	r := Receipt{Ref: domain.GroupRef{QueueRef: domain.QueueRef{Project: project}}}
+	r.Ref.Queue = domain.QueueID(Hyphenate(hex.EncodeToString(p[:16])))
+	r.Ref.Group = domain.GroupID("g-" + Hyphenate(hex.EncodeToString(p[16:32])))
+	r.Kind, r.Place, r.Size = domain.Kind(p[32]), p[33], p[34]
 	copy(r.Batch[:], p[35:51])
 	copy(r.Node[:], p[51:59])
 	r.Deliveries = binary.BigEndian.Uint32(p[59:63])

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/seal"
 
@@ -36,13 +36,13 @@ func testSealer(t testing.TB, ids ...byte) Sealer {
 
 func sampleReceipt() Receipt {
 	return Receipt{
-		Ref: refOf(queueA, groupA), Kind: dms.Live,
+		Ref: refOf(queueA, groupA), Kind: domain.Live,
 		Batch: [16]byte{1, 2, 3}, Place: 2, Size: 10, Node: [8]byte{9, 8},
 		Deliveries: 4, Seq: 1234567, ConsumerSeq: 7654321, Deadline: time.UnixMilli(1767225630000),
 	}
 }
 
-func wantRejected(t *testing.T, s Sealer, p tenancy.ProjectID, h dms.Handle, what string) {
+func wantRejected(t *testing.T, s Sealer, p tenancy.ProjectID, h domain.Handle, what string) {
 	t.Helper()
 	if r, err := s.Open(p, h); !errors.Is(err, errHandle) || r != (Receipt{}) {
 		t.Errorf("%s: open(%q) = %+v, %v, want nothing and %v", what, h, r, err, errHandle)
@@ -63,7 +63,7 @@ func TestHandleRoundTrip(t *testing.T) {
 	}
 	for range 200 {
 		r := Receipt{
-			Ref: refOf(dms.NewQueueID(), dms.NewGroupID()), Kind: dms.Kind(1 + rnd.IntN(2)),
+			Ref: refOf(domain.NewQueueID(), domain.NewGroupID()), Kind: domain.Kind(1 + rnd.IntN(2)),
 			Batch: uuid.New(), Place: byte(rnd.IntN(10)), Size: byte(rnd.IntN(11)),
 			Deliveries: rnd.Uint32(), Seq: rnd.Uint64(), ConsumerSeq: rnd.Uint64(), Deadline: time.UnixMilli(rnd.Int64N(1 << 42)),
 		}
@@ -123,21 +123,21 @@ func TestModifiedHandleIsRejected(t *testing.T) {
 	}
 	for bit := range 8 * len(raw) {
 		raw[bit/8] ^= 1 << (bit % 8)
-		wantRejected(t, s, project, dms.Handle(handleEncoding.EncodeToString(raw)), "flipped bit")
+		wantRejected(t, s, project, domain.Handle(handleEncoding.EncodeToString(raw)), "flipped bit")
 		raw[bit/8] ^= 1 << (bit % 8)
 	}
 	for i := range len(h) {
 		for _, c := range []byte(alphabet64 + "=+/. ~\r\n\t\x00\xff") {
 			if c != h[i] {
-				wantRejected(t, s, project, dms.Handle(h[:i]+string(rune(c))+h[i+1:]), "changed character")
-				wantRejected(t, s, project, dms.Handle(h[:i]+string([]byte{c})+h[i+1:]), "changed byte")
+				wantRejected(t, s, project, domain.Handle(h[:i]+string(rune(c))+h[i+1:]), "changed character")
+				wantRejected(t, s, project, domain.Handle(h[:i]+string([]byte{c})+h[i+1:]), "changed byte")
 			}
 		}
-		wantRejected(t, s, project, dms.Handle(h[:i]), "truncated")
-		wantRejected(t, s, project, dms.Handle(h[i+1:]), "beheaded")
-		wantRejected(t, s, project, dms.Handle(h[:i]+h[i+1:]), "character left out")
+		wantRejected(t, s, project, domain.Handle(h[:i]), "truncated")
+		wantRejected(t, s, project, domain.Handle(h[i+1:]), "beheaded")
+		wantRejected(t, s, project, domain.Handle(h[:i]+h[i+1:]), "character left out")
 		for _, more := range []string{"A", "=", "\n", "\r\n", " "} {
-			wantRejected(t, s, project, dms.Handle(h[:i]+more+h[i:]), "longer")
+			wantRejected(t, s, project, domain.Handle(h[:i]+more+h[i:]), "longer")
 		}
 	}
 }
@@ -170,9 +170,9 @@ func TestNonCanonicalHandleIsRejected(t *testing.T) {
 		"empty":             "",
 		"line at the end":   h + "\n",
 	} {
-		wantRejected(t, s, project, dms.Handle(other), what)
+		wantRejected(t, s, project, domain.Handle(other), what)
 	}
-	if got, err := s.Open(project, dms.Handle(h)); err != nil || got != r {
+	if got, err := s.Open(project, domain.Handle(h)); err != nil || got != r {
 		t.Errorf("the handle itself gives %+v, %v", got, err)
 	}
 }
@@ -191,7 +191,7 @@ func TestHandleKeyRotation(t *testing.T) {
 	before, after := old.Seal(r), both.Seal(r)
 	for what, c := range map[string]struct {
 		s Sealer
-		h dms.Handle
+		h domain.Handle
 	}{"old handle, both keys": {both, before}, "new handle, both keys": {both, after}, "new handle, new key": {fresh, after}} {
 		if got, err := c.s.Open(r.Ref.Project, c.h); err != nil || got != r {
 			t.Errorf("%s: %+v, %v", what, got, err)
@@ -220,8 +220,8 @@ func TestForgedHandlesAreRejected(t *testing.T) {
 	for range 5_000 {
 		raw := fill(make([]byte, handleSize))
 		raw[0], raw[1] = handleVersion, 1
-		wantRejected(t, s, project, dms.Handle(handleEncoding.EncodeToString(raw)), "right form")
-		wantRejected(t, s, project, dms.Handle(fill(make([]byte, rnd.IntN(2*handleSize)))), "any bytes")
+		wantRejected(t, s, project, domain.Handle(handleEncoding.EncodeToString(raw)), "right form")
+		wantRejected(t, s, project, domain.Handle(fill(make([]byte, rnd.IntN(2*handleSize)))), "any bytes")
 	}
 }
 
@@ -234,7 +234,7 @@ func FuzzOpenHandle(f *testing.F) {
 	f.Add(strings.Repeat("AQE", len(version1Handle)/3+1)[:len(version1Handle)])
 	f.Add(version1Handle[:len(version1Handle)-4] + "\n\n\n\n")
 	f.Fuzz(func(t *testing.T, h string) {
-		got, err := s.Open(r.Ref.Project, dms.Handle(h))
+		got, err := s.Open(r.Ref.Project, domain.Handle(h))
 		switch {
 		case h == version1Handle:
 			if err != nil || got != r {
@@ -269,7 +269,7 @@ func TestHandlePaddedWithLineBreaksIsRejected(t *testing.T) {
 	s, project := testSealer(t, 1), sampleReceipt().Ref.Project
 	for n := range version1Handle {
 		for _, end := range []string{"\n", "\r"} {
-			wantRejected(t, s, project, dms.Handle(version1Handle[:n]+strings.Repeat(end, len(version1Handle)-n)), "filled up with line breaks")
+			wantRejected(t, s, project, domain.Handle(version1Handle[:n]+strings.Repeat(end, len(version1Handle)-n)), "filled up with line breaks")
 		}
 	}
 }

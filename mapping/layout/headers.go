@@ -13,7 +13,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -31,9 +31,9 @@ func TraceOf(f jsclient.Message) string {
 // IDOf returns the ID of a stored message. Batched messages, delayed messages and dead letters carry the ID in the HeaderID
 // header. Messages of bulk requests derive the ID from their BatchID. Messages with an SQS deduplication ID derive the ID
 // from their sequence number. All other messages use their JetStream deduplication ID.
-func IDOf(f jsclient.Message) dms.MessageID {
+func IDOf(f jsclient.Message) domain.MessageID {
 	if id := f.Header.Get(HeaderID); id != "" {
-		return dms.MessageID(id)
+		return domain.MessageID(id)
 	}
 	if id, ok := idFromBatch(f); ok {
 		return id
@@ -42,7 +42,7 @@ func IDOf(f jsclient.Message) dms.MessageID {
 	if queue, ok := QueueOfSubject(f.Subject); ok && strings.HasPrefix(id, OncePrefix) {
 		return SequenceID(queue, f.Seq)
 	}
-	return dms.MessageID(id)
+	return domain.MessageID(id)
 }
 
 // OncePrefix is the prefix of JetStream deduplication IDs that derive from an SQS deduplication ID.
@@ -57,8 +57,8 @@ func OnceID(text string) string {
 // SequenceID derives a message ID from the queue and sequence number. It is used for messages with an SQS deduplication ID.
 // That ID cannot identify a message, because a client may reuse it. A duplicate send gets the same message ID, because
 // JetStream reports the original's sequence.
-func SequenceID(queue dms.QueueID, seq uint64) dms.MessageID {
-	return dms.MessageID(uuid.NewSHA1(uuid.NameSpaceOID, fmt.Appendf(nil, "%s %d", queue, seq)).String())
+func SequenceID(queue domain.QueueID, seq uint64) domain.MessageID {
+	return domain.MessageID(uuid.NewSHA1(uuid.NameSpaceOID, fmt.Appendf(nil, "%s %d", queue, seq)).String())
 }
 
 // OriginOf returns the time at which a message was originally sent. Dead letters carry that time in a header. For other

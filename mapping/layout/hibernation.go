@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/stored"
 	"dms/tenancy/storage/jsclient"
 
@@ -56,7 +56,7 @@ func (s *Stream) Admit(u User) {
 
 // Sleep marks the queue as hibernating (idle and without a stream). last and seq are the configuration and the last sequence
 // number of the stream being given up. The queue's next stream will have the same settings and start at seq+1.
-func (s *Stream) Sleep(id dms.QueueID, last jetstream.StreamConfig, seq uint64) {
+func (s *Stream) Sleep(id domain.QueueID, last jetstream.StreamConfig, seq uint64) {
 	last.Name = NumberedStream(id, s.Number+1)
 	last.Subjects = []string{QueueSubjects(id)} // omit NameSubject, because a metadata record now reserves the queue's name
 	last.FirstSeq = seq + 1
@@ -72,7 +72,7 @@ func (s *Stream) Sleep(id dms.QueueID, last jetstream.StreamConfig, seq uint64) 
 
 // Unused returns the Stream value for a new queue that gets no stream until its first use. first is the configuration for
 // that stream.
-func Unused(id dms.QueueID, first jetstream.StreamConfig) Stream {
+func Unused(id domain.QueueID, first jetstream.StreamConfig) Stream {
 	s := Stream{First: 1}
 	s.Sleep(id, first, 0)
 	return s

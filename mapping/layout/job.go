@@ -3,29 +3,29 @@ package layout
 import (
 	"encoding/json"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/stored"
 )
 
 // Job is the stored state of a redrive job, which moves dead letters in the background. It is updated only by
 // compare-and-set: the node that wrote it last owns the job, and a previous owner stops when its next update fails.
 type Job struct {
-	Queue   dms.QueueID  `json:"queue"`
-	Group   dms.GroupID  `json:"group"`
-	Request JobRequest   `json:"request"`
-	State   dms.JobState `json:"state"`
-	Owner   string       `json:"owner"`   // ID of the node process that runs the job
-	Through uint64       `json:"through"` // dead letters up to this sequence have been processed
-	End     uint64       `json:"end"`     // sequence of the last dead letter that the job covers
-	Total   int64        `json:"total"`
-	Moved   int64        `json:"moved"`
-	Skipped int64        `json:"skipped"`
-	Failed  int64        `json:"failed"`
-	Problem string       `json:"problem,omitempty"`
-	Created int64        `json:"created"` // creation time of the job, in Unix milliseconds
-	Updated int64        `json:"updated"`
+	Queue   domain.QueueID  `json:"queue"`
+	Group   domain.GroupID  `json:"group"`
+	Request JobRequest      `json:"request"`
+	State   domain.JobState `json:"state"`
+	Owner   string          `json:"owner"`   // ID of the node process that runs the job
+	Through uint64          `json:"through"` // dead letters up to this sequence have been processed
+	End     uint64          `json:"end"`     // sequence of the last dead letter that the job covers
+	Total   int64           `json:"total"`
+	Moved   int64           `json:"moved"`
+	Skipped int64           `json:"skipped"`
+	Failed  int64           `json:"failed"`
+	Problem string          `json:"problem,omitempty"`
+	Created int64           `json:"created"` // creation time of the job, in Unix milliseconds
+	Updated int64           `json:"updated"`
 
-	FilterErrors dms.SearchFailures `json:"filter_errors,omitzero"`
+	FilterErrors domain.SearchFailures `json:"filter_errors,omitzero"`
 
 	stored.Members `json:"-"`
 }
@@ -33,7 +33,7 @@ type Job struct {
 // JobRequest holds the immutable parameters of a redrive job. It preserves the original JSON, because a node of an older
 // version may take over the job. That node would otherwise drop unknown fields.
 type JobRequest struct {
-	dms.Redrive
+	domain.Redrive
 	text string
 }
 
@@ -50,4 +50,4 @@ func (r JobRequest) MarshalJSON() ([]byte, error) {
 }
 
 // Ended reports whether the job is no longer running.
-func (j Job) Ended() bool { return j.State != dms.JobRunning }
+func (j Job) Ended() bool { return j.State != domain.JobRunning }

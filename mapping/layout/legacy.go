@@ -3,7 +3,7 @@ package layout
 import (
 	"strconv"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // Names used by DMS releases up to commit ca962f0. Those releases served each consumer group of a NORMAL (non-FIFO) queue
@@ -20,12 +20,12 @@ func (r GroupGeneration) Consumer() string {
 	return "g_" + GroupToken(r.Group) + generationSuffix("_", r.Gen)
 }
 
-func CursorKey(ref dms.GroupRef, kind dms.Kind) string {
+func CursorKey(ref domain.GroupRef, kind domain.Kind) string {
 	store := "cursor."
 	switch kind {
-	case dms.Dead:
+	case domain.Dead:
 		store = "deadcursor."
-	case dms.Redriven:
+	case domain.Redriven:
 		store = "againcursor."
 	}
 	return store + QueueToken(ref.Queue) + "." + GroupToken(ref.Group)
@@ -39,7 +39,7 @@ func TallyKey(at GroupGeneration, seq uint64) string {
 
 // EarlierKeys returns key patterns that match all metadata records that DMS releases up to commit ca962f0 kept for the
 // queue's consumer groups.
-func EarlierKeys(id dms.QueueID) []string {
+func EarlierKeys(id domain.QueueID) []string {
 	k := QueueToken(id)
 	return []string{"cursor." + k + ".*", "deadcursor." + k + ".*", "againcursor." + k + ".*", "failed." + k + ".*.*", "tally." + k + ".*.*"}
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
@@ -44,7 +44,7 @@ func LineageOf(m jsclient.Message) Lineage {
 // Renamed returns the history for a copy of a message that gets a new ID. It appends the previous ID to l.FormerIDs. If the
 // list then exceeds maxFormerIDs, the third ID is dropped. The two oldest IDs stay because the producer and the first
 // consumer know them.
-func (l Lineage) Renamed(previous dms.MessageID) Lineage {
+func (l Lineage) Renamed(previous domain.MessageID) Lineage {
 	ids := strings.FieldsFunc(l.FormerIDs+","+string(previous), func(r rune) bool { return r == ',' })
 	if len(ids) > maxFormerIDs {
 		ids = slices.Delete(ids, 2, 3)
@@ -64,6 +64,6 @@ func (l Lineage) Put(h nats.Header) {
 
 // HasID reports whether id is the current ID of message m, or an ID that m had before it was forwarded or redriven. id must
 // be a complete UUID.
-func HasID(m jsclient.Message, id dms.MessageID) bool {
+func HasID(m jsclient.Message, id domain.MessageID) bool {
 	return IDOf(m) == id || strings.Contains(m.Header.Get(headerFormerIDs), string(id))
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // This file builds all stream names and subjects. The only tenant-supplied text in them is message tags, whose
@@ -44,10 +44,10 @@ const (
 )
 
 // QueueToken returns the subject token for a queue: its ID without hyphens, 32 hexadecimal digits.
-func QueueToken(id dms.QueueID) string { return strings.ReplaceAll(string(id), "-", "") }
+func QueueToken(id domain.QueueID) string { return strings.ReplaceAll(string(id), "-", "") }
 
 // GroupToken returns the subject token for a consumer group: its ID without prefix and hyphens, 32 hexadecimal digits.
-func GroupToken(id dms.GroupID) string {
+func GroupToken(id domain.GroupID) string {
 	return strings.ReplaceAll(strings.TrimPrefix(string(id), "g-"), "-", "")
 }
 
@@ -57,11 +57,11 @@ func Hyphenate(key string) string {
 
 // StreamName returns the name of a queue's initial stream. An idle queue's stream may be deleted and later recreated under
 // another name. Package project resolves the initial name to the queue's current stream.
-func StreamName(id dms.QueueID) string { return queuePrefix + QueueToken(id) }
+func StreamName(id domain.QueueID) string { return queuePrefix + QueueToken(id) }
 
 // NumberedStream returns the name of one of a queue's streams. The initial stream has number 0, and the number grows by one
 // each time the queue resumes from hibernation.
-func NumberedStream(id dms.QueueID, number uint32) string {
+func NumberedStream(id domain.QueueID, number uint32) string {
 	if number == 0 {
 		return StreamName(id)
 	}
@@ -70,14 +70,14 @@ func NumberedStream(id dms.QueueID, number uint32) string {
 
 // ParseStreamName returns the ID of the queue whose stream is named s. It returns false if s is not the name of a queue's
 // stream.
-func ParseStreamName(s string) (dms.QueueID, bool) {
+func ParseStreamName(s string) (domain.QueueID, bool) {
 	id, _, ok := ParseNumberedStream(s)
 	return id, ok
 }
 
 // ParseNumberedStream extracts the queue ID and the numeric suffix (0 if absent) from a stream name that NumberedStream
 // built. ok is false for any other name.
-func ParseNumberedStream(s string) (id dms.QueueID, number uint32, ok bool) {
+func ParseNumberedStream(s string) (id domain.QueueID, number uint32, ok bool) {
 	key, ok := strings.CutPrefix(s, queuePrefix)
 	key, suffix, numbered := strings.Cut(key, "_")
 	if !ok || len(key) != 32 {
@@ -89,7 +89,7 @@ func ParseNumberedStream(s string) (id dms.QueueID, number uint32, ok bool) {
 			return "", 0, false
 		}
 	}
-	id, err := dms.ParseQueueID(Hyphenate(key))
+	id, err := domain.ParseQueueID(Hyphenate(key))
 	return id, number, err == nil
 }
 
@@ -97,7 +97,7 @@ func ParseNumberedStream(s string) (id dms.QueueID, number uint32, ok bool) {
 // all deliveries and resets all failure counts, so a message can be dead-lettered again. Dead-letter subjects and IDs
 // therefore include the generation, which is the number of seeks so far, unless it is 0.
 type GroupGeneration struct {
-	dms.GroupRef
+	domain.GroupRef
 	Gen uint32 // generation: how often the consumer group's read position has been reset
 }
 
@@ -118,32 +118,32 @@ func nameHash(name string) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-func QueueSubjects(id dms.QueueID) string { return "q." + QueueToken(id) + ".>" }
+func QueueSubjects(id domain.QueueID) string { return "q." + QueueToken(id) + ".>" }
 
 // MessageSubject returns the subject for a message with the given tags. The tags are sorted, deduplicated and padded
 // with "~", so each distinct tag set has its own subject.
-func MessageSubject(id dms.QueueID, labels []string) string {
+func MessageSubject(id domain.QueueID, labels []string) string {
 	sorted := slices.Compact(slices.Sorted(slices.Values(labels)))
-	for len(sorted) < dms.MaxLabels {
+	for len(sorted) < domain.MaxLabels {
 		sorted = append(sorted, noTag)
 	}
 	return "q." + QueueToken(id) + "." + strings.Join(sorted, ".")
 }
 
 // QueueOfSubject returns the queue ID in the subject of a queue message. It returns false for any other subject.
-func QueueOfSubject(subject string) (dms.QueueID, bool) {
+func QueueOfSubject(subject string) (domain.QueueID, bool) {
 	tokens := strings.Split(subject, ".")
-	if len(tokens) != 2+dms.MaxLabels || tokens[0] != "q" || len(tokens[1]) != 32 {
+	if len(tokens) != 2+domain.MaxLabels || tokens[0] != "q" || len(tokens[1]) != 32 {
 		return "", false
 	}
-	id, err := dms.ParseQueueID(Hyphenate(tokens[1]))
+	id, err := domain.ParseQueueID(Hyphenate(tokens[1]))
 	return id, err == nil
 }
 
 // SubjectLabels returns the message tags that MessageSubject encoded in a subject.
 func SubjectLabels(subject string) []string {
 	tokens := strings.Split(subject, ".")
-	if len(tokens) != 2+dms.MaxLabels {
+	if len(tokens) != 2+domain.MaxLabels {
 		return nil
 	}
 	var labels []string
@@ -157,12 +157,12 @@ func SubjectLabels(subject string) []string {
 
 // LabelFilters returns the subject filters that implement a consumer group's tag filter, or nil if there are no tags.
 // JetStream delivers a message once even if it matches several filters.
-func LabelFilters(id dms.QueueID, labels []string, match dms.Match) []string {
+func LabelFilters(id domain.QueueID, labels []string, match domain.Match) []string {
 	if len(labels) == 0 {
 		return nil
 	}
 	sorted := slices.Compact(slices.Sorted(slices.Values(labels)))
-	if match == dms.AllLabels {
+	if match == domain.AllLabels {
 		return LabelSubjects(id, sorted)
 	}
 	var filters []string
@@ -175,15 +175,15 @@ func LabelFilters(id dms.QueueID, labels []string, match dms.Match) []string {
 // LabelSubjects returns subject filters for the queue's messages that have all the given tags. The tags must be sorted. The
 // last three tokens of a message's subject hold its sorted tags. Each filter covers one way to place the given tags in those
 // tokens. No message matches two filters.
-func LabelSubjects(id dms.QueueID, sorted []string) []string {
+func LabelSubjects(id domain.QueueID, sorted []string) []string {
 	var filters []string
-	places := make([]string, dms.MaxLabels)
+	places := make([]string, domain.MaxLabels)
 	var put func(place, next int)
 	put = func(place, next int) {
-		if dms.MaxLabels-place < len(sorted)-next {
+		if domain.MaxLabels-place < len(sorted)-next {
 			return
 		}
-		if place == dms.MaxLabels {
+		if place == domain.MaxLabels {
 			filters = append(filters, "q."+QueueToken(id)+"."+strings.Join(places, "."))
 			return
 		}
@@ -200,20 +200,20 @@ func LabelSubjects(id dms.QueueID, sorted []string) []string {
 
 // MatchesLabels reports whether a message's tags (labels) include any or all of the tags in filter, as match specifies. An
 // empty filter matches every message.
-func MatchesLabels(filter []string, match dms.Match, labels []string) bool {
+func MatchesLabels(filter []string, match domain.Match, labels []string) bool {
 	if len(filter) == 0 {
 		return true
 	}
 	for _, f := range filter {
 		has := slices.Contains(labels, f)
-		if has && match == dms.AnyLabel {
+		if has && match == domain.AnyLabel {
 			return true
 		}
-		if !has && match == dms.AllLabels {
+		if !has && match == domain.AllLabels {
 			return false
 		}
 	}
-	return match == dms.AllLabels
+	return match == domain.AllLabels
 }
 
 // Keys in the control bucket, the key-value store for a project's metadata.
@@ -221,7 +221,7 @@ func MatchesLabels(filter []string, match dms.Match, labels []string) bool {
 // RecordPrefix is the key prefix of the per-queue records in the control bucket (the project's key-value store of metadata).
 const RecordPrefix = "queue."
 
-func RecordKey(id dms.QueueID) string { return RecordPrefix + QueueToken(id) }
+func RecordKey(id domain.QueueID) string { return RecordPrefix + QueueToken(id) }
 
 // NameKey returns the key of the metadata record that maps a queue name to a queue ID. A queue gets this record when it
 // first hibernates (gives up its stream because it is idle).
@@ -231,28 +231,28 @@ func NameKey(name string) string { return "name." + nameHash(name) }
 // The markers allow queues without a stream to be listed.
 const SleptPrefix = "slept."
 
-func SleptKey(id dms.QueueID) string { return SleptPrefix + QueueToken(id) }
+func SleptKey(id domain.QueueID) string { return SleptPrefix + QueueToken(id) }
 
 // ParseSleptSubject returns the queue ID in the subject of a hibernation marker record (see SleptPrefix). It returns false
 // for any other subject.
-func ParseSleptSubject(subject string) (dms.QueueID, bool) {
+func ParseSleptSubject(subject string) (domain.QueueID, bool) {
 	key, ok := strings.CutPrefix(subject, CtlPrefix+SleptPrefix)
 	if !ok || len(key) != 32 {
 		return "", false
 	}
-	id, err := dms.ParseQueueID(Hyphenate(key))
+	id, err := domain.ParseQueueID(Hyphenate(key))
 	return id, err == nil
 }
 
 // QueueCtlKeys returns key patterns that match all of a queue's records in the control bucket (the project's key-value store
 // of metadata), except the record that maps the queue's name to its ID.
-func QueueCtlKeys(id dms.QueueID) []string {
+func QueueCtlKeys(id domain.QueueID) []string {
 	return append(EarlierKeys(id), RecordKey(id), SleptKey(id), DelayedLabelsKey(id))
 }
 
 // DelayedLabelsKey returns the key of the metadata record that lists the tag sets (distinct combinations of message tags) of
 // a queue's delayed messages.
-func DelayedLabelsKey(id dms.QueueID) string { return "delayedtags." + QueueToken(id) }
+func DelayedLabelsKey(id domain.QueueID) string { return "delayedtags." + QueueToken(id) }
 
 // LockKey returns the key of the record that implements the named cluster-wide lock.
 func LockKey(name string) string { return "lock." + name }
@@ -267,7 +267,7 @@ func DeadSubject(at GroupGeneration, seq uint64) string {
 
 // ParseDeadSubject returns the group and the message sequence in a subject built by DeadSubject. It ignores a suffix after a
 // hyphen, such as that of a redriven message that failed again. ok is false for any other subject.
-func ParseDeadSubject(subject string) (group dms.GroupID, seq uint64, ok bool) {
+func ParseDeadSubject(subject string) (group domain.GroupID, seq uint64, ok bool) {
 	tokens := strings.Split(subject, ".")
 	if len(tokens) != 4 || tokens[0] != "dead" || len(tokens[2]) != 32 {
 		return "", 0, false
@@ -277,51 +277,51 @@ func ParseDeadSubject(subject string) (group dms.GroupID, seq uint64, ok bool) {
 	if err != nil {
 		return "", 0, false
 	}
-	id, err := dms.ParseGroupID("g-" + Hyphenate(tokens[2]))
+	id, err := domain.ParseGroupID("g-" + Hyphenate(tokens[2]))
 	return id, seq, err == nil
 }
 
-func DeadFilter(ref dms.GroupRef) string { return deadFilterPrefix(ref) + "*" }
+func DeadFilter(ref domain.GroupRef) string { return deadFilterPrefix(ref) + "*" }
 
-func deadFilterPrefix(ref dms.GroupRef) string {
+func deadFilterPrefix(ref domain.GroupRef) string {
 	return "dead." + QueueToken(ref.Queue) + "." + GroupToken(ref.Group) + "."
 }
 
-func DeadQueueFilter(id dms.QueueID) string { return "dead." + QueueToken(id) + ".>" }
+func DeadQueueFilter(id domain.QueueID) string { return "dead." + QueueToken(id) + ".>" }
 
 // redrivenPrefix is the subject prefix of dead letters that were redriven to their own consumer group. They stay in the
 // dead-letter stream. In the queue's stream, every group would read them.
 const redrivenPrefix = "dead.again."
 
-func redrivenFilterPrefix(ref dms.GroupRef) string {
+func redrivenFilterPrefix(ref domain.GroupRef) string {
 	return redrivenPrefix + QueueToken(ref.Queue) + "." + GroupToken(ref.Group) + "."
 }
 
-func RedrivenFilter(ref dms.GroupRef) string { return redrivenFilterPrefix(ref) + "*" }
+func RedrivenFilter(ref domain.GroupRef) string { return redrivenFilterPrefix(ref) + "*" }
 
-func RedrivenSubject(ref dms.GroupRef, seq uint64) string {
+func RedrivenSubject(ref domain.GroupRef, seq uint64) string {
 	return redrivenFilterPrefix(ref) + strconv.FormatUint(seq, 10)
 }
 
 // RedrivenGroup returns the ID of the consumer group to which a dead letter was redriven, given the redriven message's
 // subject. It returns "" if the subject has another form.
-func RedrivenGroup(subject string) dms.GroupID {
+func RedrivenGroup(subject string) domain.GroupID {
 	if tokens := strings.Split(subject, "."); len(tokens) == 5 && len(tokens[3]) == 32 {
-		return dms.GroupID("g-" + Hyphenate(tokens[3]))
+		return domain.GroupID("g-" + Hyphenate(tokens[3]))
 	}
 	return ""
 }
 
-func RedrivenQueueFilter(id dms.QueueID) string { return redrivenPrefix + QueueToken(id) + ".>" }
+func RedrivenQueueFilter(id domain.QueueID) string { return redrivenPrefix + QueueToken(id) + ".>" }
 
 // DelaySubject returns the subject under which a delayed message is stored until it is due.
-func DelaySubject(id dms.QueueID, msg dms.MessageID, due time.Time) string {
+func DelaySubject(id domain.QueueID, msg domain.MessageID, due time.Time) string {
 	return strings.TrimSuffix(DelaySlot(id, due), ">") + string(msg)
 }
 
 // DelaySlot returns the subject filter for the queue's delayed messages that are due in the same SlotLength interval as
 // due.
-func DelaySlot(id dms.QueueID, due time.Time) string {
+func DelaySlot(id domain.QueueID, due time.Time) string {
 	return delaySlots(due) + QueueToken(id) + ".>"
 }
 
@@ -345,7 +345,7 @@ const AllDelayed = "dly.>"
 const AllDue = "due.>"
 
 // DelayHour returns the subject filter for the queue's delayed messages that are due in the same hour as due.
-func DelayHour(id dms.QueueID, due time.Time) string {
+func DelayHour(id domain.QueueID, due time.Time) string {
 	return delayHours(due) + "*." + QueueToken(id) + ".>"
 }
 
@@ -354,16 +354,16 @@ func delayHours(due time.Time) string {
 }
 
 // DelayFilter returns the subject filter for all delayed messages of a queue.
-func DelayFilter(id dms.QueueID) string { return "dly.*.*." + QueueToken(id) + ".>" }
+func DelayFilter(id domain.QueueID) string { return "dly.*.*." + QueueToken(id) + ".>" }
 
 // DelayedWithID returns the subject filter for one delayed message, regardless of its due time.
-func DelayedWithID(id dms.QueueID, msg dms.MessageID) string {
+func DelayedWithID(id domain.QueueID, msg domain.MessageID) string {
 	return strings.TrimSuffix(DelayFilter(id), ">") + string(msg)
 }
 
-func DueFilter(id dms.QueueID) string { return "due." + QueueToken(id) + ".>" }
+func DueFilter(id domain.QueueID) string { return "due." + QueueToken(id) + ".>" }
 
-func DueSubject(id dms.QueueID, msg dms.MessageID) string {
+func DueSubject(id domain.QueueID, msg domain.MessageID) string {
 	return "due." + QueueToken(id) + "." + string(msg)
 }
 
@@ -402,10 +402,10 @@ func OwnSubject(stream string) string {
 
 // QueueInSubject returns the queue ID in the subject of a dead letter, a delayed message or a message copy in AsideStream.
 // It returns "" if the subject contains no queue ID.
-func QueueInSubject(subject string) dms.QueueID {
+func QueueInSubject(subject string) domain.QueueID {
 	for token := range strings.SplitSeq(subject, ".") {
 		if len(token) == 32 {
-			return dms.QueueID(Hyphenate(token))
+			return domain.QueueID(Hyphenate(token))
 		}
 	}
 	return ""

@@ -9,20 +9,20 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 
 	"github.com/google/go-cmp/cmp"
 )
 
 const (
-	queueA = dms.QueueID("0f8b2d3c-51e6-4a70-9b1d-c2f3a4b5d6e7")
-	queueB = dms.QueueID("f0000000-0000-4000-8000-00000000000f")
-	groupA = dms.GroupID("g-11112222-3333-4444-8555-666677778888")
-	groupB = dms.GroupID("g-99990000-aaaa-4bbb-8ccc-ddddeeeeffff")
+	queueA = domain.QueueID("0f8b2d3c-51e6-4a70-9b1d-c2f3a4b5d6e7")
+	queueB = domain.QueueID("f0000000-0000-4000-8000-00000000000f")
+	groupA = domain.GroupID("g-11112222-3333-4444-8555-666677778888")
+	groupB = domain.GroupID("g-99990000-aaaa-4bbb-8ccc-ddddeeeeffff")
 )
 
-func refOf(q dms.QueueID, g dms.GroupID) dms.GroupRef {
-	return dms.GroupRef{QueueRef: dms.QueueRef{Project: "0123456789abcdef0123456789abcdef", Queue: q}, Group: g}
+func refOf(q domain.QueueID, g domain.GroupID) domain.GroupRef {
+	return domain.GroupRef{QueueRef: domain.QueueRef{Project: "0123456789abcdef0123456789abcdef", Queue: q}, Group: g}
 }
 
 // subjectMatches implements NATS wildcard matching: "*" matches one token, and a final ">" matches one or more.
@@ -51,7 +51,7 @@ func matching(filters []string, subject string) (n int) {
 func setOf(labels []string) []string { return slices.Compact(slices.Sorted(slices.Values(labels))) }
 
 func TestParseStreamName(t *testing.T) {
-	for _, id := range []dms.QueueID{queueA, queueB, dms.NewQueueID()} {
+	for _, id := range []domain.QueueID{queueA, queueB, domain.NewQueueID()} {
 		if got, ok := ParseStreamName(StreamName(id)); !ok || got != id {
 			t.Errorf("parseStreamName(streamName(%s)) = %s, %t", id, got, ok)
 		}
@@ -131,7 +131,7 @@ func FuzzMessageSubject(f *testing.F) {
 	f.Add("a", "b", "", "a-b", "", "")
 	f.Fuzz(func(t *testing.T, a1, a2, a3, b1, b2, b3 string) {
 		valid := func(all ...string) []string {
-			return setOf(slices.DeleteFunc(all, func(l string) bool { return dms.ValidateLabel(l) != nil }))
+			return setOf(slices.DeleteFunc(all, func(l string) bool { return domain.ValidateLabel(l) != nil }))
 		}
 		a, b := valid(a1, a2, a3), valid(b1, b2, b3)
 		sa, sb := MessageSubject(queueA, a), MessageSubject(queueA, b)
@@ -195,7 +195,7 @@ func FuzzNameSubject(f *testing.F) {
 func TestLabelFiltersAgreeWithMatchesLabels(t *testing.T) {
 	alphabet := []string{"-", "B", "_", "a", "ab", "b"}
 	tuples := [][]string{nil}
-	for from := 0; len(tuples[from]) < dms.MaxLabels; from++ {
+	for from := 0; len(tuples[from]) < domain.MaxLabels; from++ {
 		for _, l := range alphabet {
 			tuples = append(tuples, append(slices.Clone(tuples[from]), l))
 		}
@@ -207,7 +207,7 @@ func TestLabelFiltersAgreeWithMatchesLabels(t *testing.T) {
 	if want := 1 + 6 + 15 + 20; len(messages) != want {
 		t.Fatalf("%d distinct subjects, want %d", len(messages), want)
 	}
-	for _, match := range []dms.Match{dms.AnyLabel, dms.AllLabels} {
+	for _, match := range []domain.Match{domain.AnyLabel, domain.AllLabels} {
 		for _, filter := range tuples {
 			subjects := LabelFilters(queueA, filter, match)
 			if (subjects == nil) != (len(filter) == 0) {
@@ -219,7 +219,7 @@ func TestLabelFiltersAgreeWithMatchesLabels(t *testing.T) {
 				if want := MatchesLabels(filter, match, SubjectLabels(subject)); selected != want {
 					t.Errorf("labels %q (match %d) read %q: %s is selected: %t, want %t", filter, match, subjects, subject, selected, want)
 				}
-				if match == dms.AllLabels && n > 1 {
+				if match == domain.AllLabels && n > 1 {
 					t.Errorf("all of %q read %q, of which %d match %s", filter, subjects, n, subject)
 				}
 			}
@@ -244,9 +244,9 @@ func TestAckSubjectMatchesJetStreamFormat(t *testing.T) {
 }
 
 func TestKeysOfAQueueAreFoundByTheirFilters(t *testing.T) {
-	keys := func(queue dms.QueueID) []string {
+	keys := func(queue domain.QueueID) []string {
 		ref := refOf(queue, groupA)
-		return []string{RecordKey(queue), CursorKey(ref, dms.Live), CursorKey(ref, dms.Dead), CursorKey(ref, dms.Redriven), TallyKey(GroupGeneration{GroupRef: ref}, 7), TallyKey(GroupGeneration{ref, 3}, 7)}
+		return []string{RecordKey(queue), CursorKey(ref, domain.Live), CursorKey(ref, domain.Dead), CursorKey(ref, domain.Redriven), TallyKey(GroupGeneration{GroupRef: ref}, 7), TallyKey(GroupGeneration{ref, 3}, 7)}
 	}
 	for _, key := range keys(queueA) {
 		if n := matching(QueueCtlKeys(queueA), key); n != 1 {
@@ -275,8 +275,8 @@ func TestDeadAndDelayedSubjectsAreInTheirStreamsOnly(t *testing.T) {
 		}
 	}
 	streams := map[string][]string{
-		"queue": QueueConfig(queueA, dms.NewQueue{Name: "orders"}, epoch).Subjects,
-		"other": QueueConfig(queueB, dms.NewQueue{Name: "Orders"}, epoch).Subjects,
+		"queue": QueueConfig(queueA, domain.NewQueue{Name: "orders"}, epoch).Subjects,
+		"other": QueueConfig(queueB, domain.NewQueue{Name: "Orders"}, epoch).Subjects,
 		"ctl":   CtlConfig().Subjects, "dead": DeadConfig().Subjects, "delay": DelayConfig().Subjects,
 	}
 	for subject, home := range map[string]string{

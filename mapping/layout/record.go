@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/stored"
@@ -31,14 +31,14 @@ type Attributes struct {
 	MaxConsume  *int              `json:"max_consume_count,omitempty"` // failed attempts before a message is dead-lettered; 0 means never
 	Retention   *int              `json:"retention_hours,omitempty"`
 	Seconds     *int              `json:"retention_seconds,omitempty"` // retention period in seconds; nil if it is a whole number of hours
-	Keep        *dms.Keep         `json:"keep,omitempty"`
+	Keep        *domain.Keep      `json:"keep,omitempty"`
 	SQS         map[string]string `json:"sqs,omitempty"`
 
 	stored.Members `json:"-"`
 }
 
 // Apply overwrites the creation-time attributes in q with the updated ones.
-func (a Attributes) Apply(q *dms.Queue) {
+func (a Attributes) Apply(q *domain.Queue) {
 	if a.Description != nil {
 		q.Description = a.Description
 	}
@@ -68,7 +68,7 @@ func (a Attributes) KeptFor() (time.Duration, bool) {
 }
 
 // ChangeSQS records an attribute update from the SQS API.
-func (a *Attributes) ChangeSQS(c dms.SQSChange) {
+func (a *Attributes) ChangeSQS(c domain.SQSChange) {
 	a.SQS = c.Attributes
 	if c.MaxConsumeCount != nil {
 		a.MaxConsume = c.MaxConsumeCount
@@ -83,7 +83,7 @@ func (a *Attributes) ChangeSQS(c dms.SQSChange) {
 }
 
 // Change records an attribute update. Nil fields of c leave their attributes unchanged.
-func (a *Attributes) Change(c dms.QueueChange) {
+func (a *Attributes) Change(c domain.QueueChange) {
 	if c.Description != nil {
 		a.Description = c.Description
 	}
@@ -107,14 +107,14 @@ type tagRecord struct {
 }
 
 type Group struct {
-	ID      dms.GroupID `json:"id"`
-	Name    string      `json:"name"`
-	Created int64       `json:"created"` // creation time of the consumer group, in Unix milliseconds
+	ID      domain.GroupID `json:"id"`
+	Name    string         `json:"name"`
+	Created int64          `json:"created"` // creation time of the consumer group, in Unix milliseconds
 	// Used is set by the consumer group's first consume request. That request also fixes the group's tag filter, which
 	// cannot change until the group's read position is reset.
-	Used   bool      `json:"used,omitempty"`
-	Labels []string  `json:"labels,omitempty"` // the message tags by which the group filters, sorted
-	Match  dms.Match `json:"match,omitempty"`
+	Used   bool         `json:"used,omitempty"`
+	Labels []string     `json:"labels,omitempty"` // the message tags by which the group filters, sorted
+	Match  domain.Match `json:"match,omitempty"`
 	// Freed counts how often the group's tag filter was unlocked. A reset of the read position unlocks the filter, so that the
 	// next consume request can set a new one. The same count is kept by the queue coordinator (the node that manages the queue's
 	// deliveries). The coordinator compares the two counts to detect a node with a stale copy of this record.
@@ -147,7 +147,7 @@ type Group struct {
 	stored.Members `json:"-"`
 }
 
-func (r *Record) Find(id dms.GroupID) *Group {
+func (r *Record) Find(id domain.GroupID) *Group {
 	for i := range r.Groups {
 		if r.Groups[i].ID == id {
 			return &r.Groups[i]
@@ -199,7 +199,7 @@ func (r *Record) SQSGroup() *Group {
 	return nil
 }
 
-func (r *Record) RemoveGroup(id dms.GroupID) error {
+func (r *Record) RemoveGroup(id domain.GroupID) error {
 	n := len(r.Groups)
 	r.Groups = slices.DeleteFunc(r.Groups, func(g Group) bool { return g.ID == id })
 	if len(r.Groups) == n {
@@ -210,7 +210,7 @@ func (r *Record) RemoveGroup(id dms.GroupID) error {
 
 // LockLabels sets the tag filter (labels and match) of consumer group id when the group is first used. Later calls return an
 // error unless they pass the same filter.
-func (r *Record) LockLabels(id dms.GroupID, labels []string, match dms.Match) error {
+func (r *Record) LockLabels(id domain.GroupID, labels []string, match domain.Match) error {
 	g := r.Find(id)
 	if g == nil {
 		return errcode.Errorf(errcode.GroupNotFound, "the consumer group does not exist")
@@ -224,7 +224,7 @@ func (r *Record) LockLabels(id dms.GroupID, labels []string, match dms.Match) er
 
 // CheckLabels returns an error unless labels (message tags) and match equal the consumer group's tag filter. labels must be
 // sorted.
-func (g *Group) CheckLabels(labels []string, match dms.Match) error {
+func (g *Group) CheckLabels(labels []string, match domain.Match) error {
 	// With a single tag, "any" and "all" are equivalent.
 	if slices.Equal(g.Labels, labels) && (g.Match == match || len(labels) < 2) {
 		return nil
@@ -236,11 +236,11 @@ func (g *Group) CheckLabels(labels []string, match dms.Match) error {
 }
 
 // PutTags adds queue tags, and overwrites the values of existing keys.
-func (r *Record) PutTags(tags []dms.Tag) error { return r.PutTagsUpTo(tags, dms.MaxTags) }
+func (r *Record) PutTags(tags []domain.Tag) error { return r.PutTagsUpTo(tags, domain.MaxTags) }
 
 // PutTagsUpTo adds queue tags, and overwrites the values of existing keys. The parameter "most" limits the resulting number
 // of tags; exceeding it is an error.
-func (r *Record) PutTagsUpTo(tags []dms.Tag, most int) error {
+func (r *Record) PutTagsUpTo(tags []domain.Tag, most int) error {
 	for _, t := range tags {
 		i := slices.IndexFunc(r.Tags, func(have tagRecord) bool { return have.Key == t.Key })
 		if i >= 0 {
@@ -256,7 +256,7 @@ func (r *Record) PutTagsUpTo(tags []dms.Tag, most int) error {
 }
 
 // RemoveTags removes the matching queue tags and returns how many it removed.
-func (r *Record) RemoveTags(tags []dms.TagRemoval) int {
+func (r *Record) RemoveTags(tags []domain.TagRemoval) int {
 	n := len(r.Tags)
 	for _, t := range tags {
 		r.Tags = slices.DeleteFunc(r.Tags, func(have tagRecord) bool {
@@ -266,15 +266,15 @@ func (r *Record) RemoveTags(tags []dms.TagRemoval) int {
 	return n - len(r.Tags)
 }
 
-func (r *Record) AllTags() []dms.Tag {
-	tags := make([]dms.Tag, len(r.Tags))
+func (r *Record) AllTags() []domain.Tag {
+	tags := make([]domain.Tag, len(r.Tags))
 	for i, t := range r.Tags {
-		tags[i] = dms.Tag{Key: t.Key, Value: t.Value}
+		tags[i] = domain.Tag{Key: t.Key, Value: t.Value}
 	}
 	return tags
 }
 
 // NewGroup returns the record of a new consumer group with a random ID.
 func NewGroup(name string, now time.Time) Group {
-	return Group{ID: dms.NewGroupID(), Name: name, Created: now.UnixMilli()}
+	return Group{ID: domain.NewGroupID(), Name: name, Created: now.UnixMilli()}
 }

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
@@ -19,7 +19,7 @@ func wantCode(t *testing.T, err error, want errcode.Code) {
 	}
 }
 
-func groupNamed(id dms.GroupID, name string) Group {
+func groupNamed(id domain.GroupID, name string) Group {
 	return Group{ID: id, Name: name, Created: epoch.UnixMilli()}
 }
 
@@ -74,31 +74,31 @@ func TestAGroupIsRemovedOnce(t *testing.T) {
 func TestFirstConsumeLocksTagFilter(t *testing.T) {
 	type consume struct {
 		labels []string
-		match  dms.Match
+		match  domain.Match
 	}
-	none, one, oneAll := consume{}, consume{[]string{"a"}, dms.AnyLabel}, consume{[]string{"a"}, dms.AllLabels}
-	anyTwo, allTwo := consume{[]string{"a", "b"}, dms.AnyLabel}, consume{[]string{"a", "b"}, dms.AllLabels}
+	none, one, oneAll := consume{}, consume{[]string{"a"}, domain.AnyLabel}, consume{[]string{"a"}, domain.AllLabels}
+	anyTwo, allTwo := consume{[]string{"a", "b"}, domain.AnyLabel}, consume{[]string{"a", "b"}, domain.AllLabels}
 	for name, row := range map[string]struct {
 		first, second consume
 		refused       bool
 	}{
 		"none, none":                  {none, none, false},
-		"none, none but all of it":    {none, consume{nil, dms.AllLabels}, false},
-		"none, an empty list":         {none, consume{[]string{}, dms.AnyLabel}, false},
+		"none, none but all of it":    {none, consume{nil, domain.AllLabels}, false},
+		"none, an empty list":         {none, consume{[]string{}, domain.AnyLabel}, false},
 		"none, one":                   {none, one, true},
 		"one, none":                   {one, none, true},
 		"one, one":                    {one, one, false},
 		"any of one, all of one":      {one, oneAll, false},
 		"all of one, any of one":      {oneAll, one, false},
-		"one, another":                {one, consume{[]string{"b"}, dms.AnyLabel}, true},
-		"one, in capitals":            {one, consume{[]string{"A"}, dms.AnyLabel}, true},
+		"one, another":                {one, consume{[]string{"b"}, domain.AnyLabel}, true},
+		"one, in capitals":            {one, consume{[]string{"A"}, domain.AnyLabel}, true},
 		"one, two":                    {one, anyTwo, true},
 		"two, one":                    {anyTwo, one, true},
 		"any of two, any of two":      {anyTwo, anyTwo, false},
 		"all of two, all of two":      {allTwo, allTwo, false},
 		"any of two, all of two":      {anyTwo, allTwo, true},
 		"all of two, any of two":      {allTwo, anyTwo, true},
-		"two, two of which one other": {anyTwo, consume{[]string{"a", "c"}, dms.AnyLabel}, true},
+		"two, two of which one other": {anyTwo, consume{[]string{"a", "c"}, domain.AnyLabel}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := &Record{Groups: []Group{groupNamed("g-o", "other"), groupNamed("g-a", "a")}}
@@ -120,24 +120,24 @@ func TestFirstConsumeLocksTagFilter(t *testing.T) {
 			}
 		})
 	}
-	wantCode(t, (&Record{}).LockLabels("g-a", nil, dms.AnyLabel), errcode.GroupNotFound)
+	wantCode(t, (&Record{}).LockLabels("g-a", nil, domain.AnyLabel), errcode.GroupNotFound)
 }
 
-func numberedTags(from, to int) (tags []dms.Tag) {
+func numberedTags(from, to int) (tags []domain.Tag) {
 	for i := from; i <= to; i++ {
-		tags = append(tags, dms.Tag{Key: fmt.Sprintf("k%d", i), Value: "v"})
+		tags = append(tags, domain.Tag{Key: fmt.Sprintf("k%d", i), Value: "v"})
 	}
 	return tags
 }
 
 func TestTagsArePutInOrderUpToTheirLimit(t *testing.T) {
 	for name, row := range map[string]struct {
-		have, put, want []dms.Tag
+		have, put, want []domain.Tag
 		code            errcode.Code
 	}{
-		"new ones":             {nil, []dms.Tag{{Key: "b", Value: "1"}, {Key: "a", Value: "2"}}, []dms.Tag{{Key: "b", Value: "1"}, {Key: "a", Value: "2"}}, ""},
-		"a new value":          {[]dms.Tag{{Key: "b", Value: "1"}, {Key: "a", Value: "2"}}, []dms.Tag{{Key: "b"}}, []dms.Tag{{Key: "b"}, {Key: "a", Value: "2"}}, ""},
-		"keys differ by case":  {[]dms.Tag{{Key: "a", Value: "1"}}, []dms.Tag{{Key: "A", Value: "2"}}, []dms.Tag{{Key: "a", Value: "1"}, {Key: "A", Value: "2"}}, ""},
+		"new ones":             {nil, []domain.Tag{{Key: "b", Value: "1"}, {Key: "a", Value: "2"}}, []domain.Tag{{Key: "b", Value: "1"}, {Key: "a", Value: "2"}}, ""},
+		"a new value":          {[]domain.Tag{{Key: "b", Value: "1"}, {Key: "a", Value: "2"}}, []domain.Tag{{Key: "b"}}, []domain.Tag{{Key: "b"}, {Key: "a", Value: "2"}}, ""},
+		"keys differ by case":  {[]domain.Tag{{Key: "a", Value: "1"}}, []domain.Tag{{Key: "A", Value: "2"}}, []domain.Tag{{Key: "a", Value: "1"}, {Key: "A", Value: "2"}}, ""},
 		"none":                 {numberedTags(1, 1), nil, numberedTags(1, 1), ""},
 		"the most":             {numberedTags(1, 9), numberedTags(10, 10), numberedTags(1, 10), ""},
 		"the most, once more":  {numberedTags(1, 10), numberedTags(1, 10), numberedTags(1, 10), ""},
@@ -167,16 +167,16 @@ func TestTagsArePutInOrderUpToTheirLimit(t *testing.T) {
 func TestTagsAreRemovedByKeyOrByKeyAndValue(t *testing.T) {
 	one, two := "1", "2"
 	for name, row := range map[string]struct {
-		remove  []dms.TagRemoval
+		remove  []domain.TagRemoval
 		removed int
-		want    []dms.Tag
+		want    []domain.Tag
 	}{
-		"by key":           {[]dms.TagRemoval{{Key: "a"}}, 1, []dms.Tag{{Key: "b", Value: "2"}}},
-		"by its value":     {[]dms.TagRemoval{{Key: "a", Value: &one}}, 1, []dms.Tag{{Key: "b", Value: "2"}}},
-		"by another value": {[]dms.TagRemoval{{Key: "a", Value: &two}}, 0, []dms.Tag{{Key: "a", Value: "1"}, {Key: "b", Value: "2"}}},
-		"by another key":   {[]dms.TagRemoval{{Key: "A"}, {Key: "c"}}, 0, []dms.Tag{{Key: "a", Value: "1"}, {Key: "b", Value: "2"}}},
-		"all":              {[]dms.TagRemoval{{Key: "b"}, {Key: "a", Value: &one}}, 2, []dms.Tag{}},
-		"one twice":        {[]dms.TagRemoval{{Key: "a"}, {Key: "a"}}, 1, []dms.Tag{{Key: "b", Value: "2"}}},
+		"by key":           {[]domain.TagRemoval{{Key: "a"}}, 1, []domain.Tag{{Key: "b", Value: "2"}}},
+		"by its value":     {[]domain.TagRemoval{{Key: "a", Value: &one}}, 1, []domain.Tag{{Key: "b", Value: "2"}}},
+		"by another value": {[]domain.TagRemoval{{Key: "a", Value: &two}}, 0, []domain.Tag{{Key: "a", Value: "1"}, {Key: "b", Value: "2"}}},
+		"by another key":   {[]domain.TagRemoval{{Key: "A"}, {Key: "c"}}, 0, []domain.Tag{{Key: "a", Value: "1"}, {Key: "b", Value: "2"}}},
+		"all":              {[]domain.TagRemoval{{Key: "b"}, {Key: "a", Value: &one}}, 2, []domain.Tag{}},
+		"one twice":        {[]domain.TagRemoval{{Key: "a"}, {Key: "a"}}, 1, []domain.Tag{{Key: "b", Value: "2"}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := &Record{Tags: []tagRecord{{Key: "a", Value: "1"}, {Key: "b", Value: "2"}}}
@@ -194,7 +194,7 @@ func TestRecordFormatIsStable(t *testing.T) {
 	r := &Record{
 		Groups: []Group{
 			{ID: groupA, Name: "a", Created: 1},
-			{ID: groupB, Name: "b", Created: 2, Used: true, Labels: []string{"x", "y"}, Match: dms.AllLabels},
+			{ID: groupB, Name: "b", Created: 2, Used: true, Labels: []string{"x", "y"}, Match: domain.AllLabels},
 		},
 		Tags: []tagRecord{{Key: "k", Value: ""}, {Key: "größe", Value: "<&>"}},
 	}
@@ -223,7 +223,7 @@ func TestNewGroupsHaveUniqueIDs(t *testing.T) {
 	if a.ID == b.ID {
 		t.Errorf("two groups have the id %s", a.ID)
 	}
-	if _, err := dms.ParseGroupID(string(a.ID)); err != nil || a.Name != "a" || a.Created != epoch.UnixMilli() || a.Used {
+	if _, err := domain.ParseGroupID(string(a.ID)); err != nil || a.Name != "a" || a.Created != epoch.UnixMilli() || a.Used {
 		t.Errorf("new group is %+v (%v)", a, err)
 	}
 }

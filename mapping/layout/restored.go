@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/stored"
 	"dms/tenancy/storage/jsclient"
 
@@ -43,7 +43,7 @@ func (r *Restored) Stamp(receipt *Receipt) {
 // predates the restore and its sequence number may now belong to another message. Outdates returns false if r is nil (never
 // restored).
 func (r *Restored) Outdates(receipt Receipt) bool {
-	return r != nil && receipt.origin.UnixMilli() != r.At && (receipt.Kind != dms.Live || receipt.Seq > r.Last)
+	return r != nil && receipt.origin.UnixMilli() != r.At && (receipt.Kind != domain.Live || receipt.Seq > r.Last)
 }
 
 // HeaderFirstStored holds the time at which a message was stored before a restore moved its timestamp, in Unix nanoseconds.
@@ -62,7 +62,7 @@ func FirstStored(m jsclient.Message) time.Time {
 
 // QueueOfRecord returns the ID of the queue whose metadata record is stored under subject. It returns false for any other
 // subject.
-func QueueOfRecord(subject string) (dms.QueueID, bool) {
+func QueueOfRecord(subject string) (domain.QueueID, bool) {
 	token, ok := strings.CutPrefix(subject, CtlPrefix+RecordPrefix)
 	if !ok {
 		return "", false
@@ -72,13 +72,13 @@ func QueueOfRecord(subject string) (dms.QueueID, bool) {
 
 // LetterSource returns the consumer group that dead-lettered m, and the sequence number that m had in its source queue. m
 // may be from DeadStream or from a dead-letter queue. ok is false if m is not a dead letter.
-func LetterSource(m jsclient.Message) (group dms.GroupID, seq uint64, ok bool) {
+func LetterSource(m jsclient.Message) (group domain.GroupID, seq uint64, ok bool) {
 	parts := strings.SplitN(m.Header.Get(jetstream.MsgIDHeader), "-", 4)
 	if len(parts) < 3 || parts[0] != "dead" || len(parts[1]) != 32 {
 		return ParseDeadSubject(m.Subject)
 	}
 	seq, err := strconv.ParseUint(parts[2], 10, 64)
-	return dms.GroupID("g-" + Hyphenate(parts[1])), seq, err == nil
+	return domain.GroupID("g-" + Hyphenate(parts[1])), seq, err == nil
 }
 
 const restoredSuffix = "-restored"
@@ -108,7 +108,7 @@ func RestoringKey(name string) string { return "restoring." + nameHash(name) }
 // RestoredConfig returns the stream configuration for restoring a queue under a new ID and name. The stream's name has the
 // suffix "_1", which nodes learn only from the queue's metadata record, so the queue is invisible until that record is
 // written.
-func RestoredConfig(c jetstream.StreamConfig, id dms.QueueID, name string) jetstream.StreamConfig {
+func RestoredConfig(c jetstream.StreamConfig, id domain.QueueID, name string) jetstream.StreamConfig {
 	c.Name, c.Subjects, c.FirstSeq, c.Placement = NumberedStream(id, 1), []string{QueueSubjects(id)}, 0, nil
 	c.Metadata = maps.Clone(c.Metadata)
 	maps.DeleteFunc(c.Metadata, func(key, _ string) bool { return strings.HasPrefix(key, "_nats.") })

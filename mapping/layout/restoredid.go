@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -46,5 +46,5 @@ func AliasIsValid(m jsclient.Message) bool {
 
 // MayHaveAliases reports whether the restore is so recent that AliasIsValid can be true for a message. r may be nil.
 func (r *Restored) MayHaveAliases() bool {
-	return r != nil && time.Since(time.UnixMilli(r.At)) < dms.OnceFor+aliasSlack
+	return r != nil && time.Since(time.UnixMilli(r.At)) < domain.OnceFor+aliasSlack
 }

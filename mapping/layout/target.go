@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/stored"
 	"dms/tenancy/storage/jsclient"
@@ -18,7 +18,7 @@ import (
 // not forwarded again, which prevents forwarding loops.
 const HeaderForwarded = "Dms-Forwarded"
 
-// Target is the stored form of dms.GroupTarget: the queue or HTTP endpoint to which a consumer group pushes its messages.
+// Target is the stored form of domain.GroupTarget: the queue or HTTP endpoint to which a consumer group pushes its messages.
 type Target struct {
 	Queue      Destination       `json:"queue"`
 	DeadLetter Destination       `json:"dead_letter,omitzero"`
@@ -29,36 +29,36 @@ type Target struct {
 	stored.Members `json:"-"`
 }
 
-// Destination is the stored form of dms.Destination: a reference, by ID or by name, to a queue that receives forwarded
+// Destination is the stored form of domain.Destination: a reference, by ID or by name, to a queue that receives forwarded
 // messages.
 type Destination struct {
-	ID     dms.QueueID `json:"id,omitempty"`
-	Name   string      `json:"name,omitempty"`
-	ByName bool        `json:"by_name,omitempty"`
+	ID     domain.QueueID `json:"id,omitempty"`
+	Name   string         `json:"name,omitempty"`
+	ByName bool           `json:"by_name,omitempty"`
 
 	stored.Members `json:"-"`
 }
 
-func (d Destination) get() dms.Destination {
-	return dms.Destination{ID: d.ID, Name: d.Name, ByName: d.ByName}
+func (d Destination) get() domain.Destination {
+	return domain.Destination{ID: d.ID, Name: d.Name, ByName: d.ByName}
 }
 
-func (d *Destination) set(to dms.Destination) { d.ID, d.Name, d.ByName = to.ID, to.Name, to.ByName }
+func (d *Destination) set(to domain.Destination) { d.ID, d.Name, d.ByName = to.ID, to.Name, to.ByName }
 
 // Routing returns a deep copy of the group's message filter, target (a queue or HTTP endpoint to which DMS pushes its
 // messages) and delivery policy.
-func (g *Group) Routing() dms.Routing {
-	r := dms.Routing{Filter: g.Filter, Delivery: g.Delivery.Policy()}
+func (g *Group) Routing() domain.Routing {
+	r := domain.Routing{Filter: g.Filter, Delivery: g.Delivery.Policy()}
 	if t := g.Target; t != nil {
-		r.Target = &dms.GroupTarget{Queue: t.Queue.get(), DeadLetter: t.DeadLetter.get(), Paused: t.Paused, SNS: maps.Clone(t.SNS), HTTP: t.HTTP.get()}
+		r.Target = &domain.GroupTarget{Queue: t.Queue.get(), DeadLetter: t.DeadLetter.get(), Paused: t.Paused, SNS: maps.Clone(t.SNS), HTTP: t.HTTP.get()}
 	}
 	return r
 }
 
 // SetRouting sets the consumer group's message filter, push target and delivery policy from r, and increments g.Revision. If
 // r.Target is nil, the group keeps its current target.
-func (g *Group) SetRouting(r dms.Routing) {
-	paused := func(p dms.DeliveryPolicy, t *dms.GroupTarget) bool { return p.Paused || t != nil && t.Paused }
+func (g *Group) SetRouting(r domain.Routing) {
+	paused := func(p domain.DeliveryPolicy, t *domain.GroupTarget) bool { return p.Paused || t != nil && t.Paused }
 	if old := g.Routing(); !paused(r.Delivery, cmp.Or(r.Target, old.Target)) {
 		g.PausedAt = 0
 	} else if !paused(old.Delivery, old.Target) {
@@ -104,12 +104,12 @@ func countTargets(groups []Group) (n int) {
 	return n
 }
 
-// CheckRoutingSize returns QuotaExceeded if the JSON of the queue's consumer groups exceeds dms.MaxRoutingBytes. The limit
+// CheckRoutingSize returns QuotaExceeded if the JSON of the queue's consumer groups exceeds domain.MaxRoutingBytes. The limit
 // applies only if a group has a filter, a push target or a delivery policy. The size is limited because every change of r is
 // sent to all nodes.
 func (r *Record) CheckRoutingSize() error {
-	if r.HasRouting() && len(jsclient.JSON(r.Groups)) > dms.MaxRoutingBytes {
-		return errcode.Errorf(errcode.QuotaExceeded, "the filters and targets of a queue may have at most %d bytes in total", dms.MaxRoutingBytes)
+	if r.HasRouting() && len(jsclient.JSON(r.Groups)) > domain.MaxRoutingBytes {
+		return errcode.Errorf(errcode.QuotaExceeded, "the filters and targets of a queue may have at most %d bytes in total", domain.MaxRoutingBytes)
 	}
 	return nil
 }
@@ -117,5 +117,5 @@ func (r *Record) CheckRoutingSize() error {
 // IsTopicStream reports whether the stream with configuration c belongs to a publish/subscribe topic rather than an ordinary
 // queue.
 func IsTopicStream(c jetstream.StreamConfig) bool {
-	return dms.NewQueue{Name: c.Metadata[metaName]}.IsTopic()
+	return domain.NewQueue{Name: c.Metadata[metaName]}.IsTopic()
 }

@@ -3,21 +3,21 @@ package layout
 import (
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 func TestAPauseKeepsItsStartTime(t *testing.T) {
 	const earlier = 1000
 	var (
-		running    = dms.Routing{Target: &dms.GroupTarget{}}
-		byPolicy   = dms.Routing{Delivery: dms.DeliveryPolicy{Paused: true}}
-		byTarget   = dms.Routing{Target: &dms.GroupTarget{Paused: true}}
-		throttled  = dms.Routing{Delivery: dms.DeliveryPolicy{Paused: true, Rate: 5}}
-		keepTarget = dms.Routing{Filter: "true"}
+		running    = domain.Routing{Target: &domain.GroupTarget{}}
+		byPolicy   = domain.Routing{Delivery: domain.DeliveryPolicy{Paused: true}}
+		byTarget   = domain.Routing{Target: &domain.GroupTarget{Paused: true}}
+		throttled  = domain.Routing{Delivery: domain.DeliveryPolicy{Paused: true, Rate: 5}}
+		keepTarget = domain.Routing{Filter: "true"}
 	)
 	for _, c := range []struct {
 		name     string
-		from, to dms.Routing
+		from, to domain.Routing
 		want     string
 	}{
 		{"pause the group", running, byPolicy, "new"},
@@ -25,7 +25,7 @@ func TestAPauseKeepsItsStartTime(t *testing.T) {
 		{"change a paused group", byPolicy, throttled, "kept"},
 		{"change a group with a paused target", byTarget, keepTarget, "kept"},
 		{"exchange the pauses", byPolicy, byTarget, "kept"},
-		{"resume the group", byPolicy, dms.Routing{}, "none"},
+		{"resume the group", byPolicy, domain.Routing{}, "none"},
 		{"resume the target", byTarget, running, "none"},
 	} {
 		var g Group

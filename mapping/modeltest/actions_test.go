@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 
 	"pgregory.net/rapid"
@@ -26,7 +26,7 @@ func payloadOf(m *refMessage) []byte {
 	return b
 }
 
-func bodiesOf(ds []dms.Delivery) []string {
+func bodiesOf(ds []domain.Delivery) []string {
 	bodies := make([]string, len(ds))
 	for i, d := range ds {
 		var m struct{ Body string }
@@ -55,7 +55,7 @@ func (w *world) send(t *rapid.T) {
 		w.serial++
 		key = fmt.Sprintf("key %d", w.serial)
 	}
-	w.put(t, q, key, w.compose(t, rapid.IntRange(1, dms.MaxBatch).Draw(t, "n")))
+	w.put(t, q, key, w.compose(t, rapid.IntRange(1, domain.MaxBatch).Draw(t, "n")))
 }
 
 func (w *world) compose(t *rapid.T, n int) []*refMessage {
@@ -63,7 +63,7 @@ func (w *world) compose(t *rapid.T, n int) []*refMessage {
 	ms := make([]*refMessage, n)
 	for i := range ms {
 		w.serial++
-		ms[i] = &refMessage{body: fmt.Sprintf("m%d", w.serial), labels: drawLabels(t, dms.MaxLabels)}
+		ms[i] = &refMessage{body: fmt.Sprintf("m%d", w.serial), labels: drawLabels(t, domain.MaxLabels)}
 		if keyed {
 			ms[i].key = rapid.SampledFrom([]string{"", "here", "there"}).Draw(t, "group_key")
 		}
@@ -90,7 +90,7 @@ func (w *world) resend(t *rapid.T) {
 	slices.Sort(keys)
 	key := rapid.SampledFrom(keys).Draw(t, "key")
 	ms := slices.Clone(q.keys[key])
-	if len(ms) < dms.MaxBatch && rapid.Bool().Draw(t, "more") {
+	if len(ms) < domain.MaxBatch && rapid.Bool().Draw(t, "more") {
 		ms = append(ms, w.compose(t, 1)...)
 	}
 	w.put(t, q, key, ms)
@@ -98,10 +98,10 @@ func (w *world) resend(t *rapid.T) {
 
 func (w *world) put(t *rapid.T, q *refQueue, key string, ms []*refMessage) {
 	b, i := w.node(t)
-	req := dms.Send{Key: key}
+	req := domain.Send{Key: key}
 	var words []string
 	for _, m := range ms {
-		req.Messages = append(req.Messages, dms.Message{Payload: payloadOf(m), Labels: m.labels, Delay: m.delay, GroupKey: m.key})
+		req.Messages = append(req.Messages, domain.Message{Payload: payloadOf(m), Labels: m.labels, Delay: m.delay, GroupKey: m.key})
 		words = append(words, fmt.Sprint(m.body, m.labels, m.delay, m.key))
 	}
 	from := time.Now()
@@ -117,7 +117,7 @@ func (w *world) put(t *rapid.T, q *refQueue, key string, ms []*refMessage) {
 		w.deviate("send: %v", err)
 		return
 	}
-	var ids []dms.MessageID
+	var ids []domain.MessageID
 	for j, s := range sent {
 		if w.codeOf(s.Err) != "" {
 			w.deviate("send message %d: %v", j, s.Err)
@@ -134,9 +134,9 @@ func (w *world) consume(t *rapid.T) {
 	g := w.group(t)
 	labels, match := g.labels, g.match
 	if !g.used && rapid.IntRange(0, 2).Draw(t, "filter") == 0 || rapid.IntRange(0, 19).Draw(t, "others") == 0 {
-		labels, match = drawLabels(t, 2), rapid.SampledFrom([]dms.Match{dms.AnyLabel, dms.AllLabels}).Draw(t, "match")
+		labels, match = drawLabels(t, 2), rapid.SampledFrom([]domain.Match{domain.AnyLabel, domain.AllLabels}).Draw(t, "match")
 	}
-	w.take(t, g, dms.Live, labels, match, false)
+	w.take(t, g, domain.Live, labels, match, false)
 }
 
 func (w *world) consumeDead(t *rapid.T) {
@@ -149,23 +149,23 @@ func (w *world) consumeDead(t *rapid.T) {
 	if len(gs) == 0 {
 		t.SkipNow()
 	}
-	w.take(t, pick(t, "group", gs), dms.Dead, nil, 0, false)
+	w.take(t, pick(t, "group", gs), domain.Dead, nil, 0, false)
 }
 
 // giveBack consumes and returns the batch, as is done for a client that has gone.
 func (w *world) giveBack(t *rapid.T) {
 	g := w.group(t)
-	w.take(t, g, dms.Live, g.labels, g.match, true)
+	w.take(t, g, domain.Live, g.labels, g.match, true)
 }
 
-func (w *world) take(t *rapid.T, g *refGroup, kind dms.Kind, labels []string, match dms.Match, back bool) {
+func (w *world) take(t *rapid.T, g *refGroup, kind domain.Kind, labels []string, match domain.Match, back bool) {
 	b, i := w.node(t)
-	req := dms.Receive{
-		Kind: kind, Max: rapid.IntRange(1, dms.MaxBatch).Draw(t, "max"), Labels: labels, Match: match,
+	req := domain.Receive{
+		Kind: kind, Max: rapid.IntRange(1, domain.MaxBatch).Draw(t, "max"), Labels: labels, Match: match,
 		AckWait: rapid.SampledFrom([]time.Duration{1500 * time.Millisecond, 2 * time.Second, 30 * time.Second, 30 * time.Second, 2 * time.Minute}).Draw(t, "ack_wait"),
 	}
 	patient := rapid.IntRange(0, 4).Draw(t, "patient") > 0
-	if kind == dms.Live && g.lock(labels, match) {
+	if kind == domain.Live && g.lock(labels, match) {
 		_, err := b.Receive(w.ctx, g.Ref, req)
 		w.note("node %d: consume %s with other labels %v %v -> %v", i, g, labels, match, err)
 		if got := w.codeOf(err); got != errcode.ConsumeFailed {
@@ -177,14 +177,14 @@ func (w *world) take(t *rapid.T, g *refGroup, kind dms.Kind, labels []string, ma
 }
 
 // receive consumes; a patient call asks again for what must come, until it does.
-func (w *world) receive(g *refGroup, i int, req dms.Receive, patient, back bool) []*delivery {
+func (w *world) receive(g *refGroup, i int, req domain.Receive, patient, back bool) []*delivery {
 	begun := time.Now()
 	must := patient && g.pending(req.Kind, begun)
 	req.Wait = 60 * time.Millisecond
 	if must {
 		req.Wait = onePoll
 	}
-	var batch dms.Batch
+	var batch domain.Batch
 	var bodies []string
 	var from, until time.Time
 	for {
@@ -204,7 +204,7 @@ func (w *world) receive(g *refGroup, i int, req dms.Receive, patient, back bool)
 			w.deviate("consume %s: what was there from the start was held back for %v", g, req.Wait)
 			return nil
 		}
-		g.served = g.served || req.Kind == dms.Live
+		g.served = g.served || req.Kind == domain.Live
 		if !must || len(bodies) > 0 {
 			break
 		}
@@ -222,7 +222,7 @@ func (w *world) receive(g *refGroup, i int, req dms.Receive, patient, back bool)
 		w.note("         given back")
 		batch.Return()
 		for _, d := range ds {
-			if g.q.Mode == dms.FIFO {
+			if g.q.Mode == domain.FIFO {
 				d.line().end(g)
 			}
 			g.at(d.m).phase = free
@@ -280,7 +280,7 @@ func (w *world) ack(t *rapid.T) {
 // ackOdd acknowledges what no client should: any handles in any order.
 func (w *world) ackOdd(t *rapid.T) {
 	g := w.group(t)
-	kind := rapid.SampledFrom([]dms.Kind{dms.Live, dms.Live, dms.Live, dms.Dead}).Draw(t, "kind")
+	kind := rapid.SampledFrom([]domain.Kind{domain.Live, domain.Live, domain.Live, domain.Dead}).Draw(t, "kind")
 	var from []*delivery
 	for _, b := range w.batches(g, 3) {
 		from = append(from, b...)
@@ -313,7 +313,7 @@ func (w *world) ackOdd(t *rapid.T) {
 			h[rapid.IntRange(0, len(h)-1).Draw(t, "byte")] ^= 1
 			forged = string(h)
 		}
-		items = append(items, item{handle: dms.Handle(forged)})
+		items = append(items, item{handle: domain.Handle(forged)})
 	}
 	for i := range items {
 		items[i].success = rapid.IntRange(0, 3).Draw(t, "success") > 0
@@ -336,10 +336,10 @@ func (w *world) extend(t *rapid.T) {
 	one := pick(t, "batch", open)
 	wait := rapid.SampledFrom([]time.Duration{50 * time.Millisecond, 5 * time.Second, 30 * time.Second}).Draw(t, "ack_wait")
 	var ds []*delivery
-	var wanted []dms.Extend
+	var wanted []domain.Extend
 	for _, d := range w.handed {
 		if d.batch == one.batch && !d.settled && !d.failed {
-			ds, wanted = append(ds, d), append(wanted, dms.Extend{Handle: d.handle, AckWait: wait})
+			ds, wanted = append(ds, d), append(wanted, domain.Extend{Handle: d.handle, AckWait: wait})
 		}
 	}
 	b, i := w.node(t)
@@ -360,7 +360,7 @@ func (w *world) extend(t *rapid.T) {
 	}
 }
 
-func (w *world) settle(t *rapid.T, g *refGroup, kind dms.Kind, items []item) {
+func (w *world) settle(t *rapid.T, g *refGroup, kind domain.Kind, items []item) {
 	_, i := w.node(t)
 	if rapid.IntRange(0, 2).Draw(t, "each") == 0 {
 		w.acknowledgeEach(g, i, kind, items)
@@ -370,11 +370,11 @@ func (w *world) settle(t *rapid.T, g *refGroup, kind dms.Kind, items []item) {
 }
 
 // acksOf are the entries of a request, and how they are told.
-func acksOf(items []item) (acks []dms.Ack, told string) {
-	acks = make([]dms.Ack, len(items))
+func acksOf(items []item) (acks []domain.Ack, told string) {
+	acks = make([]domain.Ack, len(items))
 	words := make([]string, len(items))
 	for j, it := range items {
-		acks[j] = dms.Ack{Handle: it.handle, Success: it.success, Released: it.released}
+		acks[j] = domain.Ack{Handle: it.handle, Success: it.success, Released: it.released}
 		words[j] = "forged"
 		if it.d != nil {
 			words[j] = fmt.Sprintf("%s#%d.%d", it.d.m.body, it.d.batch, it.d.place)
@@ -389,7 +389,7 @@ func acksOf(items []item) (acks []dms.Ack, told string) {
 	return acks, strings.Join(words, ", ")
 }
 
-func (w *world) acknowledgeEach(g *refGroup, i int, kind dms.Kind, items []item) {
+func (w *world) acknowledgeEach(g *refGroup, i int, kind domain.Kind, items []item) {
 	if len(items) == 0 {
 		return
 	}
@@ -410,7 +410,7 @@ func (w *world) acknowledgeEach(g *refGroup, i int, kind dms.Kind, items []item)
 	}
 }
 
-func (w *world) acknowledge(g *refGroup, i int, kind dms.Kind, items []item) {
+func (w *world) acknowledge(g *refGroup, i int, kind domain.Kind, items []item) {
 	acks, told := acksOf(items)
 	from := time.Now()
 	n, err := w.nodes[i].Acknowledge(w.ctx, g.Ref, kind, acks)
@@ -453,7 +453,7 @@ func (w *world) compare(i int, q *refQueue) {
 
 func (w *world) differs(i int, q *refQueue) string {
 	from := time.Now()
-	_, groups, err := w.nodes[i].Groups(w.ctx, q.Ref, dms.GroupView{Counters: true, DeadLetters: true})
+	_, groups, err := w.nodes[i].Groups(w.ctx, q.Ref, domain.GroupView{Counters: true, DeadLetters: true})
 	if w.codeOf(err) != "" || len(groups) != len(q.groups) {
 		return fmt.Sprintf("groups of %s: %d, want %d: %v", q.Name, len(groups), len(q.groups), err)
 	}
@@ -468,8 +468,8 @@ func (w *world) differs(i int, q *refQueue) string {
 	return ""
 }
 
-func widest(a, b dms.Counters) dms.Counters {
-	return dms.Counters{
+func widest(a, b domain.Counters) domain.Counters {
+	return domain.Counters{
 		Produced: max(a.Produced, b.Produced), Consumed: max(a.Consumed, b.Consumed), Available: max(a.Available, b.Available),
 		DeadProduced: max(a.DeadProduced, b.DeadProduced), DeadAvailable: max(a.DeadAvailable, b.DeadAvailable),
 		OutstandingNow: max(a.OutstandingNow, b.OutstandingNow),

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/mapping"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/sample"
 )
 
@@ -56,7 +56,7 @@ func (c client) attributes(q *apiQueue, names ...string) map[string]string {
 }
 
 type listedGroup struct {
-	ID          dms.GroupID
+	ID          domain.GroupID
 	Available   int `json:"available_messages"`
 	DeadLetters int `json:"available_deadletters"`
 }
@@ -132,7 +132,7 @@ func (c client) compareSettings(q *apiQueue) string {
 		Minutes     int `json:"reservation"`
 		MaxFailures int `json:"max_consume_count"`
 		Created     int64
-		Keep        dms.Keep
+		Keep        domain.Keep
 	}
 	c.rest(http.MethodGet, q.path()+"?include_deadletter=true", nil).decode(&rest)
 	a := c.attributes(q, "MessageRetentionPeriod", "VisibilityTimeout", "RedrivePolicy", "CreatedTimestamp")
@@ -156,7 +156,7 @@ func (s *service) checkMetrics() {
 	s.operation("compare the metrics")
 	sampler := s.base.nodes[s.rng.IntN(nodeCount)]
 	s.eventually(agreement, func() (problem string) {
-		counts := make(map[dms.GroupID]sample.Counts)
+		counts := make(map[domain.GroupID]sample.Counts)
 		for _, c := range s.traffic.Counted(time.Now()) {
 			counts[c.Group] = sample.Counts{Delivered: c.Delivered, Settled: c.Settled, Failed: c.Failed}
 		}
@@ -171,14 +171,14 @@ func (s *service) checkMetrics() {
 				mismatch("the available gauge of "+g.String(), int(gauges[g.id].Available), len(g.unsettled)),
 				mismatch("the in-flight gauge of "+g.String(), int(gauges[g.id].Outstanding), len(g.inFlight())),
 				mismatch("the dead-letter gauge of "+g.String(), int(gauges[g.id].DeadWaiting), dead),
-				mismatch("the outcome totals of "+g.String(), gauges[g.id].Outcomes, dms.OutcomeTotals{Known: true, OutcomeCounts: g.ledger.total.counts()}),
+				mismatch("the outcome totals of "+g.String(), gauges[g.id].Outcomes, domain.OutcomeTotals{Known: true, OutcomeCounts: g.ledger.total.counts()}),
 			)
 		}
 		return problem
 	})
 }
 
-func (s *service) gauges(sampler *mapping.Broker) map[dms.GroupID]dms.GroupFigures {
+func (s *service) gauges(sampler *mapping.Broker) map[domain.GroupID]domain.GroupFigures {
 	var streams []mapping.LogFigures
 	for _, r := range s.streams() {
 		streams = append(streams, mapping.LogFigures{
@@ -191,7 +191,7 @@ func (s *service) gauges(sampler *mapping.Broker) map[dms.GroupID]dms.GroupFigur
 	}
 	queues, err := sampler.Figures(s.t.Context(), s.base.project.ID, streams)
 	s.must(err)
-	gauges := make(map[dms.GroupID]dms.GroupFigures)
+	gauges := make(map[domain.GroupID]domain.GroupFigures)
 	for _, q := range queues {
 		for _, g := range q.Groups {
 			gauges[g.ID] = g

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 var firstSeed = flag.Uint64("model.seed", 0, "seed of the first sequence of TestAPIModel; 0 is random")
@@ -131,7 +131,7 @@ func TestMemoryDoesNotGrowBehindABlockedKey(t *testing.T) {
 		}
 		before := liveHeap()
 		for _, g := range s.work.groups {
-			s.consumeGood(g, dms.MaxBatch)
+			s.consumeGood(g, domain.MaxBatch)
 		}
 		used := liveHeap() - before
 		t.Logf("the nodes used %d KiB", used>>10)

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"dms/deploy/engine"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 )
 
@@ -56,15 +56,15 @@ func (s *service) checkJournal() {
 func (s *service) passThrough(bytes int) {
 	const size = 8 << 10
 	s.wasTight = true
-	s.setKeep(dms.KeepUnread)
-	for sent := 0; sent < bytes; sent += dms.MaxBatch * size {
-		batch := make([]*apiMessage, dms.MaxBatch)
+	s.setKeep(domain.KeepUnread)
+	for sent := 0; sent < bytes; sent += domain.MaxBatch * size {
+		batch := make([]*apiMessage, domain.MaxBatch)
 		for i := range batch {
 			batch[i] = s.message(good, "bulk", size)
 		}
 		s.send(batch...)
 		for _, g := range s.work.groups {
-			s.consumeGood(g, dms.MaxBatch)
+			s.consumeGood(g, domain.MaxBatch)
 		}
 	}
 }

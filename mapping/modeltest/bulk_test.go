@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // messagesPath selects the REST call for a batch size.
 func messagesPath(n int) string {
-	if n > dms.MaxBatch {
+	if n > domain.MaxBatch {
 		return "/bulk/messages"
 	}
 	return "/messages"
@@ -27,10 +27,10 @@ func (s *service) exceedBulkLimits() {
 		return c.rest(http.MethodPost, s.work.path()+"/bulk/messages", object{"messages": messages})
 	}
 	for want, r := range map[string]response{
-		"1 to 1000 elements":        send(dms.MaxBulkSend+1, 0, 0),
-		"limit of 524288":           send(20, 1, dms.MaxMessageSize),
-		"at most 2097152 bytes":     send(20, 8, dms.MaxBulkBytes/8),
-		"max_msgs must be 1 to 100": c.poll(s.work.groups[1], dms.MaxBulkReceive+1, 1),
+		"1 to 1000 elements":        send(domain.MaxBulkSend+1, 0, 0),
+		"limit of 524288":           send(20, 1, domain.MaxMessageSize),
+		"at most 2097152 bytes":     send(20, 8, domain.MaxBulkBytes/8),
+		"max_msgs must be 1 to 100": c.poll(s.work.groups[1], domain.MaxBulkReceive+1, 1),
 	} {
 		if r.status != http.StatusBadRequest || !strings.Contains(string(r.body), want) {
 			s.violated(safety, "%v, want 400 with %q", r, want)
@@ -41,7 +41,7 @@ func (s *service) exceedBulkLimits() {
 
 // bulkCalls holds full batches of one key across a change of coordinator, and fails a message in the middle of a batch.
 func bulkCalls(s *service) {
-	batch := make([]*apiMessage, 3*dms.MaxBulkReceive)
+	batch := make([]*apiMessage, 3*domain.MaxBulkReceive)
 	for i := range batch {
 		batch[i] = s.message(good, "a", 0)
 	}
@@ -50,8 +50,8 @@ func bulkCalls(s *service) {
 	s.resend()
 	s.exceedBulkLimits()
 	for _, g := range s.work.groups {
-		held := s.receive(g, dms.MaxBulkReceive)
-		if len(held) <= dms.MaxBatch {
+		held := s.receive(g, domain.MaxBulkReceive)
+		if len(held) <= domain.MaxBatch {
 			s.violated(progress, "%v: a bulk poll returned only %v", g, held)
 		}
 		for node := range nodeCount {
@@ -61,7 +61,7 @@ func bulkCalls(s *service) {
 	}
 	for _, g := range s.work.groups {
 		s.fixConsumers(g)
-		s.consumeGood(g, dms.MaxBulkReceive)
+		s.consumeGood(g, domain.MaxBulkReceive)
 	}
 	s.resend()
 }

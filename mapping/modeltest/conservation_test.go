@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"slices"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // Conservation: every message since a group's start or last seek is in its backlog or has exactly one outcome. Redriven messages are
@@ -21,8 +21,8 @@ type account struct {
 	Complete                                                     bool
 }
 
-func (a account) counts() dms.OutcomeCounts {
-	return dms.OutcomeCounts{
+func (a account) counts() domain.OutcomeCounts {
+	return domain.OutcomeCounts{
 		Acknowledged: a.Acknowledged, DeadLettered: a.DeadLettered, Filtered: a.Filtered, Discarded: a.Discarded, Skipped: a.Skipped,
 		Expired: a.Expired, Unknown: a.Unknown,
 	}
@@ -31,10 +31,10 @@ func (a account) counts() dms.OutcomeCounts {
 func (a *account) receive(n int) { a.Messages, a.Backlog = a.Messages+int64(n), a.Backlog+int64(n) }
 
 // settle moves messages from the backlog to an outcome.
-func (a *account) settle(n int, o dms.Outcome) {
-	*map[dms.Outcome]*int64{
-		dms.OutcomeAcknowledged: &a.Acknowledged, dms.OutcomeDeadLettered: &a.DeadLettered, dms.OutcomeFiltered: &a.Filtered,
-		dms.OutcomeDiscarded: &a.Discarded, dms.OutcomeSkipped: &a.Skipped, dms.OutcomeExpired: &a.Expired,
+func (a *account) settle(n int, o domain.Outcome) {
+	*map[domain.Outcome]*int64{
+		domain.OutcomeAcknowledged: &a.Acknowledged, domain.OutcomeDeadLettered: &a.DeadLettered, domain.OutcomeFiltered: &a.Filtered,
+		domain.OutcomeDiscarded: &a.Discarded, domain.OutcomeSkipped: &a.Skipped, domain.OutcomeExpired: &a.Expired,
 	}[o] += int64(n)
 	a.Backlog -= int64(n)
 }
@@ -52,19 +52,19 @@ func (l *ledger) of(redriven bool) *account {
 	return &l.live
 }
 
-func (l *ledger) settle(n int, redriven bool, o dms.Outcome) {
+func (l *ledger) settle(n int, redriven bool, o domain.Outcome) {
 	l.of(redriven).settle(n, o)
 	l.total.settle(n, o)
 }
 
 // settleAll gives an outcome to the group's unsettled messages that match.
-func (g *apiGroup) settleAll(o dms.Outcome, matches func(*entry) bool) {
+func (g *apiGroup) settleAll(o domain.Outcome, matches func(*entry) bool) {
 	g.unsettled = slices.DeleteFunc(g.unsettled, func(e *entry) bool {
 		if !matches(e) {
 			return false
 		}
 		g.ledger.settle(1, e.redriven, o)
-		g.orphanedLease = g.orphanedLease || e.inFlight() && o != dms.OutcomeAcknowledged && o != dms.OutcomeDeadLettered
+		g.orphanedLease = g.orphanedLease || e.inFlight() && o != domain.OutcomeAcknowledged && o != domain.OutcomeDeadLettered
 		return true
 	})
 }
@@ -74,10 +74,10 @@ func anyEntry(*entry) bool { return true }
 func isLive(e *entry) bool { return !e.redriven }
 
 // compareOutcomes returns the first difference between the reported accounts of a queue's groups and the expected ones.
-func (c client) compareOutcomes(queue dms.QueueID, want map[dms.GroupID]*ledger) (problem string) {
+func (c client) compareOutcomes(queue domain.QueueID, want map[domain.GroupID]*ledger) (problem string) {
 	var out struct {
 		Groups []struct {
-			ID       dms.GroupID
+			ID       domain.GroupID
 			Name     string
 			Outcomes struct {
 				account
@@ -98,7 +98,7 @@ func (c client) compareOutcomes(queue dms.QueueID, want map[dms.GroupID]*ledger)
 }
 
 func (s *service) checkOutcomes(q *apiQueue) {
-	c, want := s.client(viaREST), make(map[dms.GroupID]*ledger)
+	c, want := s.client(viaREST), make(map[domain.GroupID]*ledger)
 	for _, g := range q.groups {
 		want[g.id] = &g.ledger
 	}
@@ -114,7 +114,7 @@ func (s *service) skip(g *apiGroup) {
 	s.operation("skip %v in %v", e, g)
 	var seq uint64
 	s.eventually(agreement, func() string {
-		for p := (dms.Peek{Source: dms.InBacklog, Group: g.id, Limit: dms.MaxPeek}); seq == 0; {
+		for p := (domain.Peek{Source: domain.InBacklog, Group: g.id, Limit: domain.MaxPeek}); seq == 0; {
 			page, err := b.Peek(s.t.Context(), g.q.ref, p)
 			s.must(err)
 			for _, m := range page.Messages {
@@ -129,17 +129,17 @@ func (s *service) skip(g *apiGroup) {
 		}
 		return mismatch(fmt.Sprintf("the presence of %v in the backlog", e), seq > 0, true)
 	})
-	s.must(b.SkipMessage(s.t.Context(), dms.GroupRef{QueueRef: g.q.ref, Group: g.id}, seq))
-	g.settle(e, dms.OutcomeSkipped)
+	s.must(b.SkipMessage(s.t.Context(), domain.GroupRef{QueueRef: g.q.ref, Group: g.id}, seq))
+	g.settle(e, domain.OutcomeSkipped)
 	s.restartProgress()
 }
 
 // seekToEnd restarts a group's counts. Its redriven messages stay.
 func (s *service) seekToEnd(g *apiGroup) {
 	s.operation("seek %v to the end", g)
-	_, err := s.base.nodes[s.rng.IntN(nodeCount)].MoveGroup(s.t.Context(), dms.GroupRef{QueueRef: g.q.ref, Group: g.id}, dms.Position{To: dms.AtEnd}, false)
+	_, err := s.base.nodes[s.rng.IntN(nodeCount)].MoveGroup(s.t.Context(), domain.GroupRef{QueueRef: g.q.ref, Group: g.id}, domain.Position{To: domain.AtEnd}, false)
 	s.must(err)
-	g.settleAll(dms.OutcomeSkipped, isLive)
+	g.settleAll(domain.OutcomeSkipped, isLive)
 	g.ledger.live = account{}
 }
 
@@ -150,27 +150,27 @@ const fates = 5
 func (s *service) visit(fate int) {
 	q, c, batch := s.work, s.client(viaREST), s.randomMessages(1+s.rng.IntN(3))
 	s.operation("%v: add a group with fate %d", c, fate)
-	group := dms.NewGroup{Name: s.unique("visitor"), Position: &dms.Position{To: dms.AtEnd}}
+	group := domain.NewGroup{Name: s.unique("visitor"), Position: &domain.Position{To: domain.AtEnd}}
 	if fate == 0 {
 		group.Routing.Filter = "has(attributes.other)"
 	}
-	made, err := s.base.nodes[c.node].CreateGroupsAt(s.t.Context(), q.ref, []dms.NewGroup{group})
+	made, err := s.base.nodes[c.node].CreateGroupsAt(s.t.Context(), q.ref, []domain.NewGroup{group})
 	s.must(err)
 	g := &apiGroup{q: q, id: made[0].Ref.Group}
 	check := func(before func()) {
 		s.eventually(conservation, func() string {
 			before()
-			return c.compareOutcomes(q.ref.Queue, map[dms.GroupID]*ledger{g.id: &g.ledger})
+			return c.compareOutcomes(q.ref.Queue, map[domain.GroupID]*ledger{g.id: &g.ledger})
 		})
 	}
 	s.send(batch...)
 	g.ledger.live.receive(len(batch))
 	check(func() {})
-	outcome, poll := dms.OutcomeSkipped, func() {}
+	outcome, poll := domain.OutcomeSkipped, func() {}
 	switch fate {
 	case 0, 1:
-		req := dms.Receive{Kind: dms.Live, Max: 1, AckWait: dms.MaxHold, Labels: [][]string{nil, {"other"}}[fate]}
-		outcome, poll = dms.OutcomeFiltered, func() {
+		req := domain.Receive{Kind: domain.Live, Max: 1, AckWait: domain.MaxHold, Labels: [][]string{nil, {"other"}}[fate]}
+		outcome, poll = domain.OutcomeFiltered, func() {
 			got, err := s.base.nodes[c.node].Receive(s.t.Context(), made[0].Ref, req)
 			if s.must(err); len(got.Deliveries) > 0 {
 				s.violated(safety, "a group received a message that it filters out")
@@ -179,9 +179,9 @@ func (s *service) visit(fate int) {
 	case 2:
 		s.purge(q)
 	case 3:
-		s.purgeGroup(g, dms.InBacklog)
+		s.purgeGroup(g, domain.InBacklog)
 	default:
-		outcome = dms.OutcomeExpired
+		outcome = domain.OutcomeExpired
 		s.expire(func() { s.hibernate(q) })
 	}
 	g.ledger.settle(len(batch), false, outcome)

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 const leaseSeconds = 6 * 60 * 60
@@ -87,11 +87,11 @@ func (r response) restDeliveries() (all []received) {
 // receive polls once if nothing is deliverable, and otherwise until it gets a batch.
 func (s *service) receive(g *apiGroup, most int) []*entry {
 	c, wait, deliverable := s.clientFor(g), s.rng.IntN(2), g.deliverable()
-	if most > dms.MaxBatch {
+	if most > domain.MaxBatch {
 		c.via = viaREST
 	}
 	if len(deliverable) == 0 && g.sqs {
-		c.via, wait, most = viaSQS, 0, min(most, dms.MaxBatch)
+		c.via, wait, most = viaSQS, 0, min(most, domain.MaxBatch)
 	}
 	var got []received
 	s.eventually(progress, func() string {
@@ -192,7 +192,7 @@ func (s *service) settleEach(c client, g *apiGroup, batch []*entry) {
 }
 
 func (c client) sqsBatch(action string, q *apiQueue, entries []object) {
-	for batch := range slices.Chunk(entries, dms.MaxBatch) {
+	for batch := range slices.Chunk(entries, domain.MaxBatch) {
 		var out struct{ Successful []struct{} }
 		r := c.sqs(action, q, object{"Entries": batch})
 		r.decode(&out)
@@ -207,7 +207,7 @@ func (s *service) recordOutcomes(g *apiGroup, batch []*entry) {
 		e.handle = ""
 		if !e.fails() {
 			g.counts.Settled++
-			g.settle(e, dms.OutcomeAcknowledged)
+			g.settle(e, domain.OutcomeAcknowledged)
 			continue
 		}
 		g.counts.Failed++
@@ -216,7 +216,7 @@ func (s *service) recordOutcomes(g *apiGroup, batch []*entry) {
 			continue
 		}
 		deadLettered = true
-		g.settle(e, dms.OutcomeDeadLettered)
+		g.settle(e, domain.OutcomeDeadLettered)
 		letter := *e.apiMessage
 		letter.moved = true
 		if g.sqs {
@@ -233,7 +233,7 @@ func (s *service) recordOutcomes(g *apiGroup, batch []*entry) {
 
 // finishHeld acknowledges the messages that consumers of the group hold.
 func (s *service) finishHeld(g *apiGroup) {
-	for batch := range slices.Chunk(g.inFlight(), dms.MaxBatch) {
+	for batch := range slices.Chunk(g.inFlight(), domain.MaxBatch) {
 		s.settleEach(s.clientFor(g), g, batch)
 	}
 }
@@ -256,7 +256,7 @@ func (s *service) consumeGood(g *apiGroup, most int) {
 func (s *service) drainGroup(g *apiGroup) {
 	s.fixConsumers(g)
 	s.finishHeld(g)
-	s.consumeGood(g, dms.MaxBatch)
+	s.consumeGood(g, domain.MaxBatch)
 }
 
 // drain ends every sequence: all remaining messages must arrive, and then nothing.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // The delivery model changes the policy of an SQS group while REST and SQS clients consume through both nodes. It knows only when
@@ -18,7 +18,7 @@ import (
 type pacing struct {
 	*service
 	g        *apiGroup
-	policy   dms.DeliveryPolicy
+	policy   domain.DeliveryPolicy
 	messages []*pacedMessage // unsettled, in the order of the queue
 
 	tokens   float64 // the most that the bucket can have held
@@ -67,7 +67,7 @@ func playPaced(t *testing.T, seed uint64, n int) int {
 				p.restart()
 			}
 		}
-		p.setPolicy(dms.DeliveryPolicy{Rate: 50, MaxInFlight: 3})
+		p.setPolicy(domain.DeliveryPolicy{Rate: 50, MaxInFlight: 3})
 		for len(p.messages) > 0 {
 			p.expectDelivery()
 			p.answer(false)
@@ -89,17 +89,17 @@ func (p *pacing) produce() {
 }
 
 func (p *pacing) changePolicy() {
-	next := dms.DeliveryPolicy{Paused: p.oneIn(6), Rate: []float64{0, 0.9, 3, 8}[p.rng.IntN(4)], MaxInFlight: []int{0, 1, 4}[p.rng.IntN(3)]}
+	next := domain.DeliveryPolicy{Paused: p.oneIn(6), Rate: []float64{0, 0.9, 3, 8}[p.rng.IntN(4)], MaxInFlight: []int{0, 1, 4}[p.rng.IntN(3)]}
 	if !p.oneIn(3) {
-		next.Retry = dms.Backoff{Min: time.Second, Max: 3 * time.Second}
+		next.Retry = domain.Backoff{Min: time.Second, Max: 3 * time.Second}
 	}
 	p.setPolicy(next)
 }
 
-func (p *pacing) setPolicy(next dms.DeliveryPolicy) {
+func (p *pacing) setPolicy(next domain.DeliveryPolicy) {
 	p.operation("set the policy %+v", next)
 	policy := object{"paused": next.Paused, "rate": next.Rate, "max_in_flight": next.MaxInFlight, "retry": nil}
-	if next.Retry != (dms.Backoff{}) {
+	if next.Retry != (domain.Backoff{}) {
 		policy["retry"] = object{"min_seconds": next.Retry.Min.Seconds(), "max_seconds": next.Retry.Max.Seconds()}
 	}
 	began := time.Now()
@@ -109,7 +109,7 @@ func (p *pacing) setPolicy(next dms.DeliveryPolicy) {
 	}
 	p.policy = next
 	for _, m := range p.messages {
-		if !m.timesOut.IsZero() && next.Retry == (dms.Backoff{}) {
+		if !m.timesOut.IsZero() && next.Retry == (domain.Backoff{}) {
 			m.notBefore = m.timesOut // it may time out under this policy
 		}
 	}
@@ -143,7 +143,7 @@ func (p *pacing) inFlight() (n int) {
 
 // poll checks a batch against the policy. With a visibility other than leaseSeconds, it lets the batch time out.
 func (p *pacing) poll(c client, wait, visibility int) int {
-	most, began := 1+p.rng.IntN(dms.MaxBatch), time.Now()
+	most, began := 1+p.rng.IntN(domain.MaxBatch), time.Now()
 	var got []received
 	if visibility == leaseSeconds {
 		got = c.deliveries(c.poll(p.g, most, wait))
@@ -195,7 +195,7 @@ func (p *pacing) checkTurn(body string, batch []*pacedMessage) *pacedMessage {
 func (p *pacing) backOff(m *pacedMessage, from time.Time) {
 	m.failures++
 	m.holder, m.notBefore = nil, from
-	if p.policy.Retry != (dms.Backoff{}) {
+	if p.policy.Retry != (domain.Backoff{}) {
 		m.notBefore = from.Add([]time.Duration{time.Second, 2 * time.Second, 2400 * time.Millisecond}[min(m.failures, 3)-1])
 	}
 }

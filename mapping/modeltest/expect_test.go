@@ -3,7 +3,7 @@ package modeltest
 import (
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 const (
@@ -20,10 +20,10 @@ const (
 const onePoll = 5 * time.Second
 
 // ready are the bodies of what the group can get at once.
-func (g *refGroup) ready(kind dms.Kind, now time.Time) map[string]bool {
+func (g *refGroup) ready(kind domain.Kind, now time.Time) map[string]bool {
 	bodies := make(map[string]bool)
 	for _, m := range g.meant() {
-		if s := g.at(m); kind == dms.Live && s.phase == free && !now.Before(m.until) && len(g.lane(m).lease) == 0 {
+		if s := g.at(m); kind == domain.Live && s.phase == free && !now.Before(m.until) && len(g.lane(m).lease) == 0 {
 			bodies[m.body] = true
 		}
 	}
@@ -32,8 +32,8 @@ func (g *refGroup) ready(kind dms.Kind, now time.Time) map[string]bool {
 
 // pending reports whether a message of the group, or a dead letter, must come before
 // long. It never says so of what a member that went down may have made uncertain.
-func (g *refGroup) pending(kind dms.Kind, now time.Time) bool {
-	if kind == dms.Dead {
+func (g *refGroup) pending(kind domain.Kind, now time.Time) bool {
+	if kind == domain.Dead {
 		return g.deadPending(now)
 	}
 	by := now.Add(soon)
@@ -48,7 +48,7 @@ func (g *refGroup) pending(kind dms.Kind, now time.Time) bool {
 		case g.lane(m).blocked(by):
 		case s.phase == free && !m.until.After(by) && !g.dies(s.fmax):
 			return true
-		case s.phase == leased && g.q.Mode == dms.Normal && !s.d.hi.After(by) && !g.dies(s.fmax+1):
+		case s.phase == leased && g.q.Mode == domain.Normal && !s.d.hi.After(by) && !g.dies(s.fmax+1):
 			return true
 		}
 	}
@@ -77,11 +77,11 @@ func (g *refGroup) dying(m *refMessage, by time.Time) bool {
 	if s.phase != leased || !g.dies(s.fmin+1) || s.d.hi.After(by) {
 		return false
 	}
-	return g.q.Mode == dms.Normal || g.lane(m).lease[0].m == m
+	return g.q.Mode == domain.Normal || g.lane(m).lease[0].m == m
 }
 
 // bounds are the least and the largest that the counters may be.
-func (g *refGroup) bounds(now time.Time) (least, most dms.Counters) {
+func (g *refGroup) bounds(now time.Time) (least, most domain.Counters) {
 	for _, m := range g.q.messages {
 		if !now.Before(m.until) {
 			least.Produced++
@@ -127,7 +127,7 @@ func (g *refGroup) bounds(now time.Time) (least, most dms.Counters) {
 	return least, most
 }
 
-func within(c, least, most dms.Counters) bool {
+func within(c, least, most domain.Counters) bool {
 	in := func(n, low, high int64) bool { return low <= n && n <= high }
 	return in(c.Produced, least.Produced, most.Produced) &&
 		in(c.Consumed, least.Consumed, most.Consumed) &&
@@ -145,7 +145,7 @@ func (r *reference) shaken(now time.Time) {
 			m.until = m.until.Add(lostFor)
 		}
 		for _, g := range q.groups {
-			if q.Mode == dms.FIFO {
+			if q.Mode == domain.FIFO {
 				continue
 			}
 			for _, m := range g.meant() {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/sample"
 )
 
@@ -13,14 +13,14 @@ import (
 
 type apiQueue struct {
 	name, url string
-	ref       dms.QueueRef
+	ref       domain.QueueRef
 	fifo      bool
 	groups    []*apiGroup // the SQS group is the first
 
 	retention   time.Duration
 	visibility  int // seconds
 	maxFailures int // 0 disables dead letters
-	keep        dms.Keep
+	keep        domain.Keep
 
 	delayed  int
 	lastSend *sendRequest // nil once its deduplication ids may be forgotten
@@ -37,7 +37,7 @@ func (q *apiQueue) store(m *apiMessage) {
 
 type apiGroup struct {
 	q           *apiQueue
-	id          dms.GroupID
+	id          domain.GroupID
 	sqs         bool
 	unsettled   []*entry // redriven messages first, then in queue order
 	deadLetters []*apiMessage
@@ -98,7 +98,7 @@ func (g *apiGroup) inFlight() []*entry {
 	return slices.DeleteFunc(slices.Clone(g.unsettled), func(e *entry) bool { return !e.inFlight() })
 }
 
-func (g *apiGroup) settle(e *entry, o dms.Outcome) {
+func (g *apiGroup) settle(e *entry, o domain.Outcome) {
 	g.settleAll(o, func(other *entry) bool { return other == e })
 }
 

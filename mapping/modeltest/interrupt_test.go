@@ -11,21 +11,21 @@ import (
 	"time"
 
 	"dms/mapping"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // shop is a project with one queue and one group, served by two nodes.
 type shop struct {
 	t     *testing.T
 	w     *world
-	queue dms.QueueRef
-	group dms.GroupRef
+	queue domain.QueueRef
+	group domain.GroupRef
 }
 
-func newShop(t *testing.T, mode dms.Mode, messages int) shop {
+func newShop(t *testing.T, mode domain.Mode, messages int) shop {
 	t.Helper()
 	s := shop{t: t, w: newPair(t)}
-	q, err := s.w.nodes[0].CreateQueue(t.Context(), s.w.project.ID, dms.NewQueue{Name: "orders", Mode: mode, MaxConsumeCount: 1})
+	q, err := s.w.nodes[0].CreateQueue(t.Context(), s.w.project.ID, domain.NewQueue{Name: "orders", Mode: mode, MaxConsumeCount: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,9 +35,9 @@ func newShop(t *testing.T, mode dms.Mode, messages int) shop {
 	}
 	s.queue, s.group = q.Ref, groups[0].Ref
 	for i := 0; i < messages; i += 10 {
-		var req dms.Send
+		var req domain.Send
 		for j := range 10 {
-			req.Messages = append(req.Messages, dms.Message{Payload: payloadOf(&refMessage{body: fmt.Sprintf("m%d", i+j)})})
+			req.Messages = append(req.Messages, domain.Message{Payload: payloadOf(&refMessage{body: fmt.Sprintf("m%d", i+j)})})
 		}
 		if _, err := s.w.nodes[0].Send(t.Context(), s.queue, req); err != nil {
 			t.Fatal(err)
@@ -70,11 +70,11 @@ func (s shop) crash() {
 }
 
 // bodies consumes and settles everything through the second node and counts what came.
-func (s shop) bodies(kind dms.Kind) map[string]int {
+func (s shop) bodies(kind domain.Kind) map[string]int {
 	s.t.Helper()
 	got := make(map[string]int)
 	for quiet := 0; quiet < 2; {
-		batch, err := s.w.nodes[1].Receive(s.t.Context(), s.group, dms.Receive{Kind: kind, Max: 10, Wait: 3 * time.Second, AckWait: 30 * time.Second})
+		batch, err := s.w.nodes[1].Receive(s.t.Context(), s.group, domain.Receive{Kind: kind, Max: 10, Wait: 3 * time.Second, AckWait: 30 * time.Second})
 		if err != nil {
 			s.t.Fatalf("consume: %v", err)
 		}
@@ -83,9 +83,9 @@ func (s shop) bodies(kind dms.Kind) map[string]int {
 			continue
 		}
 		quiet = 0
-		var acks []dms.Ack
+		var acks []domain.Ack
 		for _, d := range batch.Deliveries {
-			acks = append(acks, dms.Ack{Handle: d.Handle, Success: true})
+			acks = append(acks, domain.Ack{Handle: d.Handle, Success: true})
 		}
 		if _, err := s.w.nodes[1].Acknowledge(s.t.Context(), s.group, kind, acks); err != nil {
 			s.t.Fatalf("acknowledge: %v", err)
@@ -102,14 +102,14 @@ func (s shop) killAll(messages int) {
 	s.t.Helper()
 	s.until(3*time.Minute, func() string {
 		b := s.w.nodes[0]
-		batch, err := b.Receive(s.t.Context(), s.group, dms.Receive{Kind: dms.Live, Max: 1, Wait: time.Second, AckWait: 30 * time.Second})
+		batch, err := b.Receive(s.t.Context(), s.group, domain.Receive{Kind: domain.Live, Max: 1, Wait: time.Second, AckWait: 30 * time.Second})
 		if err == nil && len(batch.Deliveries) > 0 {
-			_, err = b.Acknowledge(s.t.Context(), s.group, dms.Live, []dms.Ack{{Handle: batch.Deliveries[0].Handle}})
+			_, err = b.Acknowledge(s.t.Context(), s.group, domain.Live, []domain.Ack{{Handle: batch.Deliveries[0].Handle}})
 		}
 		if err != nil {
 			return err.Error()
 		}
-		_, groups, err := b.Groups(s.t.Context(), s.queue, dms.GroupView{DeadLetters: true})
+		_, groups, err := b.Groups(s.t.Context(), s.queue, domain.GroupView{DeadLetters: true})
 		if err == nil && groups[0].DeadProduced == int64(messages) {
 			return ""
 		}
@@ -141,10 +141,10 @@ func (s shop) until(limit time.Duration, condition func() string) {
 // its two places; at worst it was delivered twice. It has the cluster for itself.
 func TestNoMessageIsLostWhenTheNodeOfARedriveDies(t *testing.T) {
 	const messages = 40
-	s := newShop(t, dms.Normal, messages)
+	s := newShop(t, domain.Normal, messages)
 	defer s.w.revive()
 	s.killAll(messages)
-	job, err := s.w.nodes[0].Redrive(t.Context(), s.group, dms.Redrive{Target: dms.ToGroup, Rate: 10})
+	job, err := s.w.nodes[0].Redrive(t.Context(), s.group, domain.Redrive{Target: domain.ToGroup, Rate: 10})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -158,13 +158,13 @@ func TestNoMessageIsLostWhenTheNodeOfARedriveDies(t *testing.T) {
 	s.crash()
 	s.until(2*time.Minute, func() string {
 		j, err := s.w.nodes[1].Job(t.Context(), s.queue, job.ID)
-		if err == nil && j.State == dms.JobDone {
+		if err == nil && j.State == domain.JobDone {
 			return ""
 		}
 		return fmt.Sprintf("%+v, %v", j, err)
 	})
-	got := s.bodies(dms.Live)
-	dead, err := s.w.nodes[1].Peek(t.Context(), s.queue, dms.Peek{Source: dms.InDead, Limit: 200})
+	got := s.bodies(domain.Live)
+	dead, err := s.w.nodes[1].Peek(t.Context(), s.queue, domain.Peek{Source: domain.InDead, Limit: 200})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -191,30 +191,30 @@ func (s shop) once(got map[string]int, messages, most int) {
 // A move or a purge during which a member dies happens, or does not, or says that it may
 // have; it never loses what it was not to take.
 func TestMovesAndPurgesHappenWholeWhenAMemberDies(t *testing.T) {
-	for _, mode := range []dms.Mode{dms.Normal, dms.FIFO} {
+	for _, mode := range []domain.Mode{domain.Normal, domain.FIFO} {
 		t.Run(string(mode), func(t *testing.T) {
 			const messages = 40
 			s := newShop(t, mode, messages)
 			defer s.w.revive()
-			s.once(s.bodies(dms.Live), messages, 1)
+			s.once(s.bodies(domain.Live), messages, 1)
 			moved := make(chan error, 1)
 			go func() { // ends with the call, which ends by itself
-				_, err := s.w.nodes[1].MoveGroup(t.Context(), s.group, dms.Position{To: dms.AtBegin}, false)
+				_, err := s.w.nodes[1].MoveGroup(t.Context(), s.group, domain.Position{To: domain.AtBegin}, false)
 				moved <- err
 			}()
 			s.crash()
 			if err := <-moved; err != nil {
 				s.w.note("the move: %v", err)
-				if _, err := s.w.nodes[1].MoveGroup(t.Context(), s.group, dms.Position{To: dms.AtBegin}, false); err != nil {
+				if _, err := s.w.nodes[1].MoveGroup(t.Context(), s.group, domain.Position{To: domain.AtBegin}, false); err != nil {
 					t.Fatalf("repeated: %v", err)
 				}
 			}
-			s.once(s.bodies(dms.Live), messages, 2)
+			s.once(s.bodies(domain.Live), messages, 2)
 			s.w.revive()
 
 			purged := make(chan error, 1)
 			go func() { // ends with the call
-				_, err := s.w.nodes[1].Purge(t.Context(), s.queue, dms.Purge{Source: dms.InQueue})
+				_, err := s.w.nodes[1].Purge(t.Context(), s.queue, domain.Purge{Source: domain.InQueue})
 				purged <- err
 			}()
 			s.crash()

@@ -14,7 +14,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
 	"dms/tenancy/base/seal"
@@ -109,7 +109,7 @@ func (w *world) newBroker(member int) (*mapping.Broker, error) {
 }
 
 // firstSequences returns the first sequence of each replica of a queue, 0 for an empty one.
-func firstSequences(_ context.Context, queue dms.QueueRef) (firsts []uint64, err error) {
+func firstSequences(_ context.Context, queue domain.QueueRef) (firsts []uint64, err error) {
 	replicas, err := cluster.Replicas(queue.Project)
 	for _, r := range replicas {
 		switch {

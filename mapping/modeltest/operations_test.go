@@ -10,7 +10,7 @@ import (
 
 	"dms/deploy/engine"
 	"dms/mapping"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // Management operations of the API model.
@@ -21,7 +21,7 @@ func (s *service) createQueue(name string, fifo bool) *apiQueue {
 	if fifo {
 		name += ".fifo"
 	}
-	q := &apiQueue{name: name, fifo: fifo, retention: 24 * time.Hour, visibility: 30, keep: dms.KeepUnread}
+	q := &apiQueue{name: name, fifo: fifo, retention: 24 * time.Hour, visibility: 30, keep: domain.KeepUnread}
 	s.declare(q)
 	var err error
 	q.ref, err = s.base.nodes[0].QueueNamed(s.t.Context(), s.base.project.ID, name, true)
@@ -70,7 +70,7 @@ func (s *service) deleteQueue(q *apiQueue) {
 func (s *service) recreate(q *apiQueue) {
 	g := q.groups[0]
 	s.fixConsumers(g)
-	s.consumeGood(g, dms.MaxBatch)
+	s.consumeGood(g, domain.MaxBatch)
 	if slices.ContainsFunc(g.unsettled, func(e *entry) bool { return e.deliveries > 0 && !e.inFlight() }) {
 		s.drainGroup(g) // SQS may redeliver a message while later ones of its key are in flight
 	}
@@ -126,9 +126,9 @@ func (s *service) changeVisibility() {
 	s.update(nil, object{"VisibilityTimeout": strconv.Itoa(s.work.visibility)})
 }
 
-func (s *service) setKeep(keep dms.Keep) {
+func (s *service) setKeep(keep domain.Keep) {
 	s.work.keep = keep
-	if keep == dms.KeepRetained {
+	if keep == domain.KeepRetained {
 		keep = "retention"
 	}
 	s.update(object{"keep": keep}, nil)
@@ -159,25 +159,25 @@ func (s *service) purge(q *apiQueue) {
 	if c.via == viaSQS {
 		c.sqs("PurgeQueue", q, object{}).ok()
 	} else {
-		for _, source := range []dms.Source{dms.InDelay, dms.InQueue} {
+		for _, source := range []domain.Source{domain.InDelay, domain.InQueue} {
 			c.rest(http.MethodPost, q.path()+"/purge", object{"source": source}).ok()
 		}
 	}
 	q.delayed, q.lastSend = 0, nil
 	for _, g := range q.groups {
-		g.settleAll(dms.OutcomeSkipped, anyEntry)
+		g.settleAll(domain.OutcomeSkipped, anyEntry)
 	}
 }
 
 // purgeGroup removes the backlog or the dead letters of one group.
-func (s *service) purgeGroup(g *apiGroup, source dms.Source) {
+func (s *service) purgeGroup(g *apiGroup, source domain.Source) {
 	c := s.client(viaREST)
 	s.operation("%v: purge the %s of %v", c, source, g)
 	c.rest(http.MethodPost, g.q.path()+"/purge", object{"source": source, "group_id": g.id}).ok()
-	if source == dms.InDead {
+	if source == domain.InDead {
 		g.deadLetters = nil
 	} else {
-		g.settleAll(dms.OutcomeSkipped, anyEntry)
+		g.settleAll(domain.OutcomeSkipped, anyEntry)
 	}
 }
 
@@ -186,15 +186,15 @@ func (s *service) purgeGroup(g *apiGroup, source dms.Source) {
 func (s *service) expire(whileEmpty func()) {
 	q := s.work
 	s.operation("expire the messages of %s", q.name)
-	s.must(s.base.nodes[s.rng.IntN(nodeCount)].ChangeSQS(s.t.Context(), q.ref, func(have map[string]string) (dms.SQSChange, error) {
-		return dms.SQSChange{Attributes: have, Retention: new(time.Second)}, nil
+	s.must(s.base.nodes[s.rng.IntN(nodeCount)].ChangeSQS(s.t.Context(), q.ref, func(have map[string]string) (domain.SQSChange, error) {
+		return domain.SQSChange{Attributes: have, Retention: new(time.Second)}, nil
 	}))
 	q.retention, q.lastSend = time.Second, nil
 	s.eventually(bounded, func() string {
 		return mismatch("presence of expired messages", slices.ContainsFunc(s.replicas(q), func(r engine.Replica) bool { return r.Messages > 0 }), false)
 	})
 	for _, g := range q.groups {
-		g.settleAll(dms.OutcomeExpired, isLive)
+		g.settleAll(domain.OutcomeExpired, isLive)
 	}
 	s.checkCounts(q)
 	whileEmpty()
@@ -291,7 +291,7 @@ func (s *service) moveBack() {
 		return
 	}
 	s.drainGroup(other)
-	s.purgeGroup(other, dms.InDead)
+	s.purgeGroup(other, domain.InDead)
 	s.operation("%v: move %v back", c, from.unsettled)
 	c.sqs("StartMessageMoveTask", nil, object{"SourceArn": s.arn(s.dlq)}).ok()
 	type task struct {
@@ -307,7 +307,7 @@ func (s *service) moveBack() {
 		s.work.store(e.apiMessage)
 	}
 	from.counts.Settled += uint64(len(from.unsettled))
-	from.settleAll(dms.OutcomeAcknowledged, anyEntry)
+	from.settleAll(domain.OutcomeAcknowledged, anyEntry)
 }
 
 // restartNode shuts a node down gracefully and starts it again.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // maxBacklog is the backlog at which producers pause. A small one keeps the progress bound tight.
@@ -74,7 +74,7 @@ func (s *service) actions() []action {
 
 		{weight: 4, do: s.changeRetention},
 		{weight: 3, do: s.changeVisibility},
-		{weight: 3, do: func() { s.setKeep([]dms.Keep{dms.KeepRetained, dms.KeepUnread}[s.rng.IntN(2)]) }},
+		{weight: 3, do: func() { s.setKeep([]domain.Keep{domain.KeepRetained, domain.KeepUnread}[s.rng.IntN(2)]) }},
 		{weight: 8, do: s.toggleDeadLetters},
 		{weight: 4, do: func() { s.declare(s.work) }},
 		{weight: 25, do: s.redrive},
@@ -82,8 +82,8 @@ func (s *service) actions() []action {
 		{weight: 10, do: func() { s.skip(s.anyWorkGroup()) }},
 		{weight: 3, do: func() { s.seekToEnd(s.anyWorkGroup()) }},
 		{weight: 6, do: func() { s.purge(s.anyQueue()) }},
-		{weight: 4, do: func() { s.purgeGroup(s.anyWorkGroup(), dms.InBacklog) }},
-		{weight: 2, do: func() { s.purgeGroup(s.work.groups[1], dms.InDead) }},
+		{weight: 4, do: func() { s.purgeGroup(s.anyWorkGroup(), domain.InBacklog) }},
+		{weight: 2, do: func() { s.purgeGroup(s.work.groups[1], domain.InDead) }},
 		{weight: 3, do: func() { s.expire(func() { s.hibernate(s.work) }) }},
 		{weight: 4, do: func() { s.hibernate(s.anyQueue()) }},
 		{weight: 3, do: func() { s.recreate(s.anyQueue()) }},
@@ -102,7 +102,7 @@ func (s *service) sendRandom() {
 		}
 	}
 	if s.oneIn(12) {
-		s.sendVia(viaREST, s.randomMessages(dms.MaxBatch+1+s.rng.IntN(50))...)
+		s.sendVia(viaREST, s.randomMessages(domain.MaxBatch+1+s.rng.IntN(50))...)
 	} else {
 		s.send(s.randomMessages(1 + s.rng.IntN(5))...)
 	}
@@ -129,7 +129,7 @@ func (s *service) randomMessages(n int) []*apiMessage {
 
 func (s *service) consumeRandom(g *apiGroup) {
 	if g.sqs || len(g.deliverable()) > 0 || s.oneIn(50) { // an empty REST poll takes a second
-		s.consume(g, []int{1, 1, 2, 3, dms.MaxBatch, dms.MaxBulkReceive}[s.rng.IntN(6)])
+		s.consume(g, []int{1, 1, 2, 3, domain.MaxBatch, domain.MaxBulkReceive}[s.rng.IntN(6)])
 	}
 }
 

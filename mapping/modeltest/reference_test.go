@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // The reference says what the service may answer. It keeps no clock: every call is
@@ -18,12 +18,12 @@ type wrong string
 type reference struct {
 	wrong  wrong
 	queues []*refQueue
-	ids    map[dms.MessageID]bool
+	ids    map[domain.MessageID]bool
 	batch  int
 }
 
 type refQueue struct {
-	dms.Queue
+	domain.Queue
 	messages []*refMessage // in the order they were sent
 	groups   []*refGroup
 	keys     map[string][]*refMessage
@@ -34,19 +34,19 @@ type refMessage struct {
 	key         string // its message group
 	labels      []string
 	delay       time.Duration
-	id          dms.MessageID
+	id          domain.MessageID
 	place       int       // in the order of sends
 	from, until time.Time // it became visible between these
 }
 
 type refGroup struct {
-	dms.Group
+	domain.Group
 	q      *refQueue
 	r      *reference
 	used   bool
 	served bool // a consume call of it was answered
 	labels []string
-	match  dms.Match
+	match  domain.Match
 	states map[*refMessage]*refState
 	lanes  map[string]*line // of a FIFO queue, by group key
 	dead   line             // of any queue
@@ -80,9 +80,9 @@ type line struct {
 
 // delivery is one handle. Its time ends between lo and hi.
 type delivery struct {
-	handle          dms.Handle
+	handle          domain.Handle
 	g               *refGroup
-	kind            dms.Kind
+	kind            domain.Kind
 	batch, place    int
 	m               *refMessage
 	handed          time.Time
@@ -97,7 +97,7 @@ type delivery struct {
 // success, and has not failed.
 type item struct {
 	d        *delivery
-	handle   dms.Handle
+	handle   domain.Handle
 	success  bool
 	released bool
 }
@@ -156,7 +156,7 @@ func (g *refGroup) wants(m *refMessage) bool {
 			n++
 		}
 	}
-	return n == len(g.labels) || g.match == dms.AnyLabel && n > 0
+	return n == len(g.labels) || g.match == domain.AnyLabel && n > 0
 }
 
 // meant are the messages of the queue that the group gets.
@@ -170,7 +170,7 @@ func (g *refGroup) meant() (ms []*refMessage) {
 }
 
 // sent takes the outcome of a send that was accepted.
-func (q *refQueue) sent(r *reference, key string, ms []*refMessage, ids []dms.MessageID, from, until time.Time) error {
+func (q *refQueue) sent(r *reference, key string, ms []*refMessage, ids []domain.MessageID, from, until time.Time) error {
 	if len(ids) != len(ms) {
 		return fmt.Errorf("send: %d results for %d messages", len(ids), len(ms))
 	}
@@ -205,7 +205,7 @@ func (q *refQueue) sent(r *reference, key string, ms []*refMessage, ids []dms.Me
 
 // lock takes the labels of the first consume, or of the first after a move. It reports whether a consume with them
 // is refused.
-func (g *refGroup) lock(labels []string, match dms.Match) (refused bool) {
+func (g *refGroup) lock(labels []string, match domain.Match) (refused bool) {
 	if !g.used {
 		g.used, g.labels, g.match = true, labels, match
 		return false
@@ -214,7 +214,7 @@ func (g *refGroup) lock(labels []string, match dms.Match) (refused bool) {
 }
 
 // delivered takes the outcome of a consume call.
-func (g *refGroup) delivered(req dms.Receive, got []dms.Delivery, bodies []string, from, until time.Time) ([]*delivery, error) {
+func (g *refGroup) delivered(req domain.Receive, got []domain.Delivery, bodies []string, from, until time.Time) ([]*delivery, error) {
 	if len(got) > req.Max {
 		return nil, fmt.Errorf("consume: %d messages, at most %d were asked for", len(got), req.Max)
 	}
@@ -246,9 +246,9 @@ func (g *refGroup) delivered(req dms.Receive, got []dms.Delivery, bodies []strin
 		}
 	}
 	switch {
-	case req.Kind == dms.Dead:
+	case req.Kind == domain.Dead:
 		return ds, g.dead.deliver(g, ds, until, g.freshDead)
-	case g.q.Mode == dms.FIFO:
+	case g.q.Mode == domain.FIFO:
 		for l, part := range g.byLane(ds) {
 			if err := l.deliver(g, part, until, g.freshLive); err != nil {
 				return nil, err
@@ -324,7 +324,7 @@ func (l *line) deliver(g *refGroup, ds []*delivery, now time.Time, fresh func(*d
 			}
 			l.known = append(l.known, d.m)
 		}
-		if d.kind == dms.Live {
+		if d.kind == domain.Live {
 			s := g.at(d.m)
 			s.phase, s.d = leased, d
 		}
@@ -337,7 +337,7 @@ func (l *line) deliver(g *refGroup, ds []*delivery, now time.Time, fresh func(*d
 func (l *line) expire(g *refGroup) {
 	head := l.lease[0]
 	l.end(g)
-	if head.kind == dms.Live {
+	if head.kind == domain.Live {
 		g.charge(head.m)
 	}
 }
@@ -346,7 +346,7 @@ func (l *line) expire(g *refGroup) {
 func (l *line) end(g *refGroup) {
 	for _, d := range l.lease {
 		d.failed = g.r.wrong != "takes used handles"
-		if d.kind == dms.Live {
+		if d.kind == domain.Live {
 			g.at(d.m).phase = free
 		}
 	}
@@ -392,7 +392,7 @@ func (g *refGroup) freshLive(d *delivery, now time.Time) error {
 func (g *refGroup) freshDead(d *delivery, now time.Time) error {
 	s := g.at(d.m)
 	if s.phase == leased && !now.Before(s.d.lo) && g.dies(s.fmax+1) {
-		if g.q.Mode == dms.FIFO {
+		if g.q.Mode == domain.FIFO {
 			l := g.lane(d.m)
 			if l.lease[0].m != d.m {
 				return fmt.Errorf("dead letters: %s died behind another message", d.m.body)
@@ -408,7 +408,7 @@ func (g *refGroup) freshDead(d *delivery, now time.Time) error {
 	if s.phase != dead || s.deadDone {
 		return fmt.Errorf("dead letters: %s is none (failed %d times)", d.m.body, s.fmin)
 	}
-	if g.q.Mode == dms.FIFO {
+	if g.q.Mode == domain.FIFO {
 		for _, o := range g.deaths[:slices.Index(g.deaths, d.m)] {
 			if g.lane(o) == g.lane(d.m) && !g.at(o).deadDone && !slices.Contains(g.dead.known, o) {
 				return fmt.Errorf("dead letters: %s comes before %s", d.m.body, o.body)

@@ -3,7 +3,7 @@ package modeltest
 import (
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // TestAPIModelScenarios plays short sequences that a random sample rarely contains. Every operation checks its own result.
@@ -86,7 +86,7 @@ func redriveBesideHeldKey(s *service) {
 	s.checkBacklog(g)
 	s.consume(g, 1)
 	s.redrive()
-	s.purgeGroup(g, dms.InBacklog)
+	s.purgeGroup(g, domain.InBacklog)
 }
 
 func redriveBehindExpiredKey(s *service) {
@@ -167,7 +167,7 @@ func metricsOfBothAPIs(s *service) {
 	g := s.work.groups[0]
 	for _, c := range s.allClients() {
 		s.sendVia(c.via, s.message(good, "", 0), s.message(poison, "", 0))
-		s.settleEach(c, g, s.receive(g, dms.MaxBatch))
+		s.settleEach(c, g, s.receive(g, domain.MaxBatch))
 		s.checkMetrics()
 	}
 }

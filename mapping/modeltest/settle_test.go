@@ -6,12 +6,12 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
 // acknowledged takes the outcome of an acknowledgement.
-func (g *refGroup) acknowledged(kind dms.Kind, items []item, from, until time.Time, n int, got errcode.Code) error {
+func (g *refGroup) acknowledged(kind domain.Kind, items []item, from, until time.Time, n int, got errcode.Code) error {
 	bad, either := g.refusals(kind, items, from, until)
 	switch {
 	case len(bad) > 0:
@@ -25,7 +25,7 @@ func (g *refGroup) acknowledged(kind dms.Kind, items []item, from, until time.Ti
 		return fmt.Errorf("acknowledge: error %q, want none", got)
 	}
 	var want int
-	if kind == dms.Live && g.q.Mode == dms.Normal {
+	if kind == domain.Live && g.q.Mode == domain.Normal {
 		want = g.settleNormal(items)
 	} else {
 		want = g.settleInTurn(items)
@@ -37,7 +37,7 @@ func (g *refGroup) acknowledged(kind dms.Kind, items []item, from, until time.Ti
 }
 
 // refusals are the errors one of which must come, and whether HandleInvalid may.
-func (g *refGroup) refusals(kind dms.Kind, items []item, from, until time.Time) (bad map[errcode.Code]bool, either bool) {
+func (g *refGroup) refusals(kind domain.Kind, items []item, from, until time.Time) (bad map[errcode.Code]bool, either bool) {
 	bad = make(map[errcode.Code]bool)
 	for i, it := range items {
 		d := it.d
@@ -51,7 +51,7 @@ func (g *refGroup) refusals(kind dms.Kind, items []item, from, until time.Time) 
 		if d.kind != kind {
 			bad[errcode.HandleOfOtherKind] = true
 		}
-		inLine := kind == dms.Dead || g.q.Mode == dms.FIFO
+		inLine := kind == domain.Dead || g.q.Mode == domain.FIFO
 		outstanding := inLine && slices.Contains(d.line().lease, d)
 		switch {
 		case from.After(d.hi), d.failed,
@@ -103,7 +103,7 @@ func (g *refGroup) settleNormal(items []item) int {
 
 // line is where the message stands that was handed out in order.
 func (d *delivery) line() *line {
-	if d.kind == dms.Dead {
+	if d.kind == domain.Dead {
 		return &d.g.dead
 	}
 	return d.g.lane(d.m)
@@ -155,14 +155,14 @@ func (g *refGroup) leased(items []item) (out []*delivery) {
 func (g *refGroup) chargeAll(out []*delivery, items []item) {
 	for _, d := range out {
 		d.told = slices.ContainsFunc(items, func(it item) bool { return it.d == d && !it.success })
-		if d.kind == dms.Live && slices.ContainsFunc(items, func(it item) bool { return it.d == d && it.charged(g.r.wrong) }) {
+		if d.kind == domain.Live && slices.ContainsFunc(items, func(it item) bool { return it.d == d && it.charged(g.r.wrong) }) {
 			g.charge(d.m)
 		}
 	}
 }
 
 // acknowledgedEach takes the outcome of an acknowledgement whose entries count by themselves.
-func (g *refGroup) acknowledgedEach(kind dms.Kind, items []item, from, until time.Time, got []errcode.Code) error {
+func (g *refGroup) acknowledgedEach(kind domain.Kind, items []item, from, until time.Time, got []errcode.Code) error {
 	if len(got) != len(items) {
 		return fmt.Errorf("acknowledge each: %d outcomes, want %d", len(got), len(items))
 	}
@@ -193,7 +193,7 @@ func (g *refGroup) acknowledgedEach(kind dms.Kind, items []item, from, until tim
 			good = good[:i+1]
 		}
 	}
-	if kind == dms.Live && g.q.Mode == dms.Normal {
+	if kind == domain.Live && g.q.Mode == domain.Normal {
 		for _, it := range good {
 			g.settleAlone(it)
 		}
@@ -209,7 +209,7 @@ func (g *refGroup) acknowledgedEach(kind dms.Kind, items []item, from, until tim
 			it.d.failed = true
 			l := it.d.line()
 			l.lease = without(l.lease, it.d)
-			if it.d.kind == dms.Live {
+			if it.d.kind == domain.Live {
 				g.at(it.d.m).phase = free
 			}
 		}
@@ -240,7 +240,7 @@ func (l *line) settle(g *refGroup, d *delivery) {
 	d.settled = true
 	l.lease = without(l.lease, d)
 	l.known = slices.DeleteFunc(l.known, func(m *refMessage) bool { return m == d.m })
-	if d.kind == dms.Dead {
+	if d.kind == domain.Dead {
 		g.at(d.m).deadDone = true
 	} else {
 		g.at(d.m).phase = settled

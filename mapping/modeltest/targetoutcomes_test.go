@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dms/deploy/engine"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // The conservation law in the target model, and the operations that give messages an outcome other than delivery.
@@ -15,34 +15,34 @@ type rawSubscription struct{}
 
 func (rawSubscription) Matches([]byte) bool { return true }
 
-func (rawSubscription) Render(m dms.Published, _ dms.Mode) (dms.Message, error) {
-	return dms.Message{Payload: m.Payload}, nil
+func (rawSubscription) Render(m domain.Published, _ domain.Mode) (domain.Message, error) {
+	return domain.Message{Payload: m.Payload}, nil
 }
 
-func compileRaw(dms.GroupRef, dms.Mode, map[string]string) (dms.Subscription, error) {
+func compileRaw(domain.GroupRef, domain.Mode, map[string]string) (domain.Subscription, error) {
 	return rawSubscription{}, nil
 }
 
 // orphan is a subscription whose queue does not exist, so all its messages have one outcome.
 type orphan struct {
-	group   dms.GroupRef
-	outcome dms.Outcome
+	group   domain.GroupRef
+	outcome domain.Outcome
 	ledger  ledger
 }
 
 func (f *fanOut) addOrphans() {
-	for _, o := range []*orphan{{outcome: dms.OutcomeDiscarded}, {outcome: dms.OutcomeDeadLettered}} {
-		t := &dms.GroupTarget{Queue: dms.Destination{Name: "missing", ByName: true}, SNS: map[string]string{"Protocol": "sqs"}}
-		if o.outcome == dms.OutcomeDeadLettered {
-			t.DeadLetter.ID = f.create(dms.NewQueue{Name: f.unique("letters")}).Queue
+	for _, o := range []*orphan{{outcome: domain.OutcomeDiscarded}, {outcome: domain.OutcomeDeadLettered}} {
+		t := &domain.GroupTarget{Queue: domain.Destination{Name: "missing", ByName: true}, SNS: map[string]string{"Protocol": "sqs"}}
+		if o.outcome == domain.OutcomeDeadLettered {
+			t.DeadLetter.ID = f.create(domain.NewQueue{Name: f.unique("letters")}).Queue
 		}
-		o.group, f.orphans = f.addGroup(f.topic, dms.Routing{Target: t}), append(f.orphans, o)
+		o.group, f.orphans = f.addGroup(f.topic, domain.Routing{Target: t}), append(f.orphans, o)
 	}
 }
 
 // checkAccounts compares the accounts of the orphans, and of targets that have caught up or are paused.
 func (f *fanOut) checkAccounts(targets ...*modelTarget) {
-	c, want := f.client(viaREST), make(map[dms.GroupID]*ledger)
+	c, want := f.client(viaREST), make(map[domain.GroupID]*ledger)
 	for _, t := range targets {
 		want[t.group.Group] = &t.ledger
 	}
@@ -52,7 +52,7 @@ func (f *fanOut) checkAccounts(targets ...*modelTarget) {
 	f.eventually(conservation, func() string { return c.compareOutcomes(f.topic.Queue, want) })
 }
 
-func (t *modelTarget) lose(o dms.Outcome) {
+func (t *modelTarget) lose(o domain.Outcome) {
 	t.ledger.settle(len(t.owed), false, o)
 	t.owed = nil
 }
@@ -66,18 +66,18 @@ func (f *fanOut) removeBacklog(t *modelTarget, how int) {
 	}
 	f.operation("remove the backlog of %s in way %d", t.group.Group, how)
 	var err error
-	losers, outcome := []*modelTarget{t}, dms.OutcomeSkipped
+	losers, outcome := []*modelTarget{t}, domain.OutcomeSkipped
 	switch how {
 	case 0:
-		_, err = f.broker().Purge(f.base.ctx, f.topic, dms.Purge{Source: dms.InBacklog, Group: t.group.Group})
+		_, err = f.broker().Purge(f.base.ctx, f.topic, domain.Purge{Source: domain.InBacklog, Group: t.group.Group})
 	case 1:
-		_, err = f.broker().MoveGroup(f.base.ctx, t.group, dms.Position{To: dms.AtEnd}, false)
+		_, err = f.broker().MoveGroup(f.base.ctx, t.group, domain.Position{To: domain.AtEnd}, false)
 		t.ledger, t.owed = ledger{}, nil
 	case 2:
 		losers = f.targets
-		_, err = f.broker().Purge(f.base.ctx, f.topic, dms.Purge{Source: dms.InQueue})
+		_, err = f.broker().Purge(f.base.ctx, f.topic, domain.Purge{Source: domain.InQueue})
 	default:
-		losers, outcome = f.targets, dms.OutcomeExpired
+		losers, outcome = f.targets, domain.OutcomeExpired
 		f.expireTopic()
 	}
 	f.must(err)
@@ -93,8 +93,8 @@ const removals = 4
 
 func (f *fanOut) expireTopic() {
 	retain := func(d time.Duration) {
-		f.must(f.broker().ChangeSQS(f.base.ctx, f.topic, func(have map[string]string) (dms.SQSChange, error) {
-			return dms.SQSChange{Attributes: have, Retention: &d}, nil
+		f.must(f.broker().ChangeSQS(f.base.ctx, f.topic, func(have map[string]string) (domain.SQSChange, error) {
+			return domain.SQSChange{Attributes: have, Retention: &d}, nil
 		}))
 	}
 	retain(time.Second)

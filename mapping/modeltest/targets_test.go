@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"dms/mapping"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // The target model adds a topic to the API model's project. Nobody polls the topic.
@@ -18,15 +18,15 @@ import (
 //   - Bounds: once all targets have caught up, the topic is empty and the journal is small.
 type fanOut struct {
 	*service
-	mode      dms.Mode
-	topic     dms.QueueRef
+	mode      domain.Mode
+	topic     domain.QueueRef
 	published uint64
 	targets   []*modelTarget
 	orphans   []*orphan
 }
 
 type modelTarget struct {
-	group, readers dms.GroupRef
+	group, readers domain.GroupRef
 	divisor        uint64 // the filter selects the multiples
 	paused         bool
 	owed           []uint64 // published since the last catch-up, whether they match or not
@@ -38,35 +38,35 @@ const (
 	modelKeys    = 4
 )
 
-func (t *modelTarget) routing() dms.Routing {
-	return dms.Routing{
+func (t *modelTarget) routing() domain.Routing {
+	return domain.Routing{
 		Filter: fmt.Sprintf("body %% %d == 0", t.divisor),
-		Target: &dms.GroupTarget{Queue: dms.Destination{ID: t.readers.Queue}, Paused: t.paused},
+		Target: &domain.GroupTarget{Queue: domain.Destination{ID: t.readers.Queue}, Paused: t.paused},
 	}
 }
 
 func (f *fanOut) broker() *mapping.Broker { return f.base.nodes[f.rng.IntN(nodeCount)] }
 
-func (f *fanOut) create(q dms.NewQueue) dms.QueueRef {
-	q.Mode, q.Keep = f.mode, dms.KeepUnread
+func (f *fanOut) create(q domain.NewQueue) domain.QueueRef {
+	q.Mode, q.Keep = f.mode, domain.KeepUnread
 	made, err := f.broker().CreateQueue(f.base.ctx, f.base.project.ID, q)
 	f.must(err)
 	return made.Ref
 }
 
-func (f *fanOut) addGroup(queue dms.QueueRef, r dms.Routing) dms.GroupRef {
-	made, err := f.broker().CreateGroupsAt(f.base.ctx, queue, []dms.NewGroup{{Name: f.unique("g"), Routing: r}})
+func (f *fanOut) addGroup(queue domain.QueueRef, r domain.Routing) domain.GroupRef {
+	made, err := f.broker().CreateGroupsAt(f.base.ctx, queue, []domain.NewGroup{{Name: f.unique("g"), Routing: r}})
 	f.must(err)
 	return made[0].Ref
 }
 
 func (f *fanOut) publish(n int) {
 	f.operation("publish %d to %d", f.published+1, f.published+uint64(n))
-	var req dms.Send
+	var req domain.Send
 	for range n {
 		f.published++
 		key := fmt.Sprint(f.published % modelKeys)
-		req.Messages = append(req.Messages, dms.Message{Payload: fmt.Appendf(nil, `{"body":%d,"group_key":%q}`, f.published, key), GroupKey: key})
+		req.Messages = append(req.Messages, domain.Message{Payload: fmt.Appendf(nil, `{"body":%d,"group_key":%q}`, f.published, key), GroupKey: key})
 		for _, t := range f.targets {
 			t.owed = append(t.owed, f.published)
 			t.ledger.live.receive(1)
@@ -89,16 +89,16 @@ func (f *fanOut) catchUp(t *modelTarget) {
 	var want []uint64
 	if !t.paused {
 		want = slices.DeleteFunc(slices.Clone(t.owed), func(n uint64) bool { return n%t.divisor != 0 })
-		t.ledger.settle(len(want), false, dms.OutcomeAcknowledged)
-		t.ledger.settle(len(t.owed)-len(want), false, dms.OutcomeFiltered)
+		t.ledger.settle(len(want), false, domain.OutcomeAcknowledged)
+		t.ledger.settle(len(t.owed)-len(want), false, domain.OutcomeFiltered)
 		t.owed = nil
 	}
 	f.eventually(progress, func() string {
 		if want = f.collect(t, want); len(want) > 0 {
 			return fmt.Sprintf("%s lacks %v", t.group.Group, want)
 		}
-		_, groups, err := f.broker().Groups(f.base.ctx, f.topic, dms.GroupView{Counters: true})
-		if f.must(err); !t.paused && slices.ContainsFunc(groups, func(g dms.Group) bool { return g.Ref == t.group && g.Available > 0 }) {
+		_, groups, err := f.broker().Groups(f.base.ctx, f.topic, domain.GroupView{Counters: true})
+		if f.must(err); !t.paused && slices.ContainsFunc(groups, func(g domain.Group) bool { return g.Ref == t.group && g.Available > 0 }) {
 			return fmt.Sprintf("%s has a backlog", t.group.Group)
 		}
 		return ""
@@ -109,21 +109,21 @@ func (f *fanOut) catchUp(t *modelTarget) {
 // collect consumes from a target's queue, and returns the wanted messages that have not arrived.
 func (f *fanOut) collect(t *modelTarget, want []uint64) []uint64 {
 	for {
-		batch, err := f.broker().Receive(f.base.ctx, t.readers, dms.Receive{Kind: dms.Live, Max: dms.MaxBatch, AckWait: dms.MaxHold})
+		batch, err := f.broker().Receive(f.base.ctx, t.readers, domain.Receive{Kind: domain.Live, Max: domain.MaxBatch, AckWait: domain.MaxHold})
 		if f.must(err); len(batch.Deliveries) == 0 {
 			return want
 		}
-		var acks []dms.Ack
+		var acks []domain.Ack
 		for _, d := range batch.Deliveries {
 			var m struct{ Body uint64 }
 			f.must(json.Unmarshal(d.Payload, &m))
 			i := slices.Index(want, m.Body)
-			if i < 0 || f.mode == dms.FIFO && slices.ContainsFunc(want[:i], func(n uint64) bool { return n%modelKeys == m.Body%modelKeys }) {
+			if i < 0 || f.mode == domain.FIFO && slices.ContainsFunc(want[:i], func(n uint64) bool { return n%modelKeys == m.Body%modelKeys }) {
 				f.violated(safety, "%s delivered %d, but owes %v", t.group.Group, m.Body, want)
 			}
-			want, acks = slices.Delete(want, i, i+1), append(acks, dms.Ack{Handle: d.Handle, Success: true})
+			want, acks = slices.Delete(want, i, i+1), append(acks, domain.Ack{Handle: d.Handle, Success: true})
 		}
-		_, err = f.broker().Acknowledge(f.base.ctx, t.readers, dms.Live, acks)
+		_, err = f.broker().Acknowledge(f.base.ctx, t.readers, domain.Live, acks)
 		f.must(err)
 	}
 }
@@ -133,7 +133,7 @@ func (f *fanOut) reconfigure(t *modelTarget, paused bool) {
 	f.catchUp(t)
 	t.divisor, t.paused = 1+f.rng.Uint64N(3), paused
 	f.operation("update %s: divisor %d, paused %t", t.group.Group, t.divisor, paused)
-	_, err := f.broker().UpdateGroup(f.base.ctx, t.group, func(r *dms.Routing) error { *r = t.routing(); return nil })
+	_, err := f.broker().UpdateGroup(f.base.ctx, t.group, func(r *domain.Routing) error { *r = t.routing(); return nil })
 	f.must(err)
 }
 
@@ -147,7 +147,7 @@ func (f *fanOut) resubscribe(t *modelTarget) {
 
 // restartDuringDelivery also does what the leader of the topic's stream does after a restart.
 func (f *fanOut) restartDuringDelivery() {
-	f.publish(dms.MaxBatch)
+	f.publish(domain.MaxBatch)
 	i := f.rng.IntN(nodeCount)
 	f.operation("restart node %d", i)
 	f.stopNode(i)
@@ -158,15 +158,15 @@ func (f *fanOut) restartDuringDelivery() {
 
 func playTargets(t *testing.T, seed uint64, steps int) {
 	runService(t, seed, false, func(s *service) {
-		f, name := &fanOut{service: s, mode: dms.Normal}, dms.TopicPrefix+"t"
+		f, name := &fanOut{service: s, mode: domain.Normal}, domain.TopicPrefix+"t"
 		if seed%2 == 1 {
-			f.mode, name = dms.FIFO, name+".fifo"
+			f.mode, name = domain.FIFO, name+".fifo"
 		}
 		s.base.quota.Store(0) // a tight quota ends deduplication early
-		f.topic = f.create(dms.NewQueue{Name: name, SQS: map[string]string{"sns.Region": "r"}})
+		f.topic = f.create(domain.NewQueue{Name: name, SQS: map[string]string{"sns.Region": "r"}})
 		f.publish(2)
 		for i := range uint64(modelTargets) {
-			t := &modelTarget{divisor: i + 1, readers: f.addGroup(f.create(dms.NewQueue{Name: f.unique("target")}), dms.Routing{})}
+			t := &modelTarget{divisor: i + 1, readers: f.addGroup(f.create(domain.NewQueue{Name: f.unique("target")}), domain.Routing{})}
 			t.group, f.targets = f.addGroup(f.topic, t.routing()), append(f.targets, t)
 		}
 		f.addOrphans()
@@ -184,7 +184,7 @@ func playTargets(t *testing.T, seed uint64, steps int) {
 				f.removeBacklog(t, removed%removals)
 				removed++
 			default:
-				f.publish(1 + f.rng.IntN(dms.MaxBatch))
+				f.publish(1 + f.rng.IntN(domain.MaxBatch))
 			}
 		}
 		for _, t := range f.targets {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/mapping"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 
 	"pgregory.net/rapid"
@@ -17,9 +17,9 @@ import (
 // What there is: queues, groups, nodes and members come and go.
 
 func (w *world) createQueue(t *rapid.T) {
-	q := dms.NewQueue{
+	q := domain.NewQueue{
 		Name:            rapid.SampledFrom([]string{"orders", "bills", "mails"}).Draw(t, "name"),
-		Mode:            rapid.SampledFrom([]dms.Mode{dms.Normal, dms.FIFO}).Draw(t, "mode"),
+		Mode:            rapid.SampledFrom([]domain.Mode{domain.Normal, domain.FIFO}).Draw(t, "mode"),
 		MaxConsumeCount: rapid.IntRange(0, 3).Draw(t, "max_consume_count"),
 	}
 	b, i := w.node(t)
@@ -105,8 +105,8 @@ func (w *world) knock(t *rapid.T) {
 	if !slices.Contains(w.ref.queues, g.q) {
 		want = errcode.QueueNotFound
 	}
-	req := dms.Receive{Kind: dms.Live, Max: 1, Wait: 60 * time.Millisecond, AckWait: 30 * time.Second, Labels: g.labels, Match: g.match}
-	message := dms.Message{Payload: []byte(`{"body":"to nobody"}`)}
+	req := domain.Receive{Kind: domain.Live, Max: 1, Wait: 60 * time.Millisecond, AckWait: 30 * time.Second, Labels: g.labels, Match: g.match}
+	message := domain.Message{Payload: []byte(`{"body":"to nobody"}`)}
 	var do func() (did int, err error)
 	what := rapid.SampledFrom([]string{"consume", "consume dead", "ack", "delete", "groups", "send", "send later"}).Draw(t, "what")
 	if want == errcode.GroupNotFound && (what == "send" || what == "send later" || what == "groups") {
@@ -115,19 +115,19 @@ func (w *world) knock(t *rapid.T) {
 	switch what {
 	case "consume", "consume dead":
 		if what != "consume" {
-			req.Kind = dms.Dead
+			req.Kind = domain.Dead
 		}
 		do = func() (int, error) {
 			batch, err := b.Receive(w.ctx, g.Ref, req)
 			return len(batch.Deliveries), err
 		}
 	case "ack":
-		do = func() (int, error) { return b.Acknowledge(w.ctx, g.Ref, dms.Live, nil) }
+		do = func() (int, error) { return b.Acknowledge(w.ctx, g.Ref, domain.Live, nil) }
 	case "delete":
 		do = func() (int, error) { return 1, b.DeleteGroup(w.ctx, g.Ref) }
 	case "groups":
 		do = func() (int, error) {
-			_, _, err := b.Groups(w.ctx, g.q.Ref, dms.GroupView{Counters: true})
+			_, _, err := b.Groups(w.ctx, g.q.Ref, domain.GroupView{Counters: true})
 			return 1, err
 		}
 	default:
@@ -135,7 +135,7 @@ func (w *world) knock(t *rapid.T) {
 			message.Delay = time.Hour
 		}
 		do = func() (int, error) {
-			_, err := b.Send(w.ctx, g.q.Ref, dms.Send{Messages: []dms.Message{message}})
+			_, err := b.Send(w.ctx, g.q.Ref, domain.Send{Messages: []domain.Message{message}})
 			return 1, err
 		}
 	}
@@ -168,7 +168,7 @@ func (w *world) knock(t *rapid.T) {
 // restartNode ends a node in good order and starts it again.
 func (w *world) restartNode(t *rapid.T) {
 	for _, q := range w.ref.queues {
-		if q.Mode == dms.FIFO && q.delaying(time.Now()) {
+		if q.Mode == domain.FIFO && q.delaying(time.Now()) {
 			t.SkipNow() // the order in which the delayed messages become visible would be open
 		}
 	}
@@ -232,7 +232,7 @@ func (w *world) drain() {
 			if !g.used {
 				g.lock(g.labels, g.match)
 			}
-			for _, kind := range []dms.Kind{dms.Live, dms.Dead} {
+			for _, kind := range []domain.Kind{domain.Live, domain.Dead} {
 				if w.drainStore(g, j%len(w.nodes), kind); w.err != nil {
 					return
 				}
@@ -250,15 +250,15 @@ func (w *world) drain() {
 
 // drainStore settles what is handed out and consumes the rest, until nothing is left
 // by the reference's account, and then nothing may come.
-func (w *world) drainStore(g *refGroup, i int, kind dms.Kind) {
+func (w *world) drainStore(g *refGroup, i int, kind domain.Kind) {
 	for _, d := range slices.Clone(w.handed) {
 		outstanding := d.g == g && d.kind == kind && !d.settled && !d.failed && time.Until(d.lo) > time.Second
-		if outstanding && (kind == dms.Dead || g.at(d.m).d == d) {
+		if outstanding && (kind == domain.Dead || g.at(d.m).d == d) {
 			w.acknowledge(g, i, kind, []item{{d: d, handle: d.handle, success: true}})
 		}
 	}
 	end := time.Now().Add(4 * lostFor)
-	req := dms.Receive{Kind: kind, Max: dms.MaxBatch, AckWait: dms.DefaultAckWait, Labels: g.labels, Match: g.match}
+	req := domain.Receive{Kind: kind, Max: domain.MaxBatch, AckWait: domain.DefaultAckWait, Labels: g.labels, Match: g.match}
 	for w.err == nil && (g.left(kind) > 0 || g.unsure() > 0 && time.Now().Before(w.unsure)) {
 		if time.Now().After(end) {
 			w.deviate("drain %s kind %d: %d are left", g, kind, g.left(kind))
@@ -277,7 +277,7 @@ func (w *world) drainStore(g *refGroup, i int, kind dms.Kind) {
 	if w.err == nil {
 		w.receive(g, i, req, false, false)
 	}
-	if n := g.unsure(); kind == dms.Dead && n > 0 {
+	if n := g.unsure(); kind == domain.Dead && n > 0 {
 		w.deviate("drain %s: %d messages are neither delivered nor dead", g, n)
 	}
 }
@@ -293,13 +293,13 @@ func (g *refGroup) unsure() (n int) {
 }
 
 // left is how many messages of the group, or dead letters, are not settled.
-func (g *refGroup) left(kind dms.Kind) (n int) {
+func (g *refGroup) left(kind domain.Kind) (n int) {
 	for _, m := range g.meant() {
 		s := g.at(m)
-		if kind == dms.Dead && (s.phase == dead && !s.deadDone || g.dying(m, time.Now().Add(time.Hour))) {
+		if kind == domain.Dead && (s.phase == dead && !s.deadDone || g.dying(m, time.Now().Add(time.Hour))) {
 			n++
 		}
-		if kind == dms.Live && (s.phase == free && !g.dies(s.fmax) || s.phase == leased && !g.dying(m, time.Now().Add(time.Hour))) {
+		if kind == domain.Live && (s.phase == free && !g.dies(s.fmax) || s.phase == leased && !g.dying(m, time.Now().Add(time.Hour))) {
 			n++
 		}
 	}

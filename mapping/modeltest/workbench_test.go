@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 
 	"pgregory.net/rapid"
@@ -19,8 +19,8 @@ func (w *world) peek(t *rapid.T) {
 		return
 	}
 	q := w.queue(t)
-	p := dms.Peek{
-		Source: rapid.SampledFrom([]dms.Source{dms.InQueue, dms.InQueue, dms.InBacklog, dms.InFlight, dms.InDead, dms.InDelay}).Draw(t, "source"),
+	p := domain.Peek{
+		Source: rapid.SampledFrom([]domain.Source{domain.InQueue, domain.InQueue, domain.InBacklog, domain.InFlight, domain.InDead, domain.InDelay}).Draw(t, "source"),
 		Newest: rapid.Bool().Draw(t, "newest"),
 		Limit:  rapid.IntRange(1, 10).Draw(t, "limit"),
 	}
@@ -49,7 +49,7 @@ func (w *world) peek(t *rapid.T) {
 			return
 		}
 		for _, m := range page.Messages {
-			got = append(got, bodiesOf([]dms.Delivery{{Payload: m.Payload}})...)
+			got = append(got, bodiesOf([]domain.Delivery{{Payload: m.Payload}})...)
 		}
 		if p.Cursor = page.Next; p.Cursor == "" {
 			break
@@ -59,7 +59,7 @@ func (w *world) peek(t *rapid.T) {
 	if w.looked != nil {
 		w.looked.Add(1)
 	}
-	if p.Source != dms.InQueue {
+	if p.Source != domain.InQueue {
 		return
 	}
 	for _, m := range q.messages {
@@ -90,7 +90,7 @@ func (g *refGroup) calm() bool {
 // anew forgets what the group has done. Its handles are worth nothing any more.
 func (w *world) anew(g *refGroup) {
 	g.states, g.lanes, g.order = make(map[*refMessage]*refState), make(map[string]*line), nil
-	w.handed = slices.DeleteFunc(w.handed, func(d *delivery) bool { return d.g == g && d.kind == dms.Live })
+	w.handed = slices.DeleteFunc(w.handed, func(d *delivery) bool { return d.g == g && d.kind == domain.Live })
 }
 
 // move makes a group read everything again, or nothing of what there is.
@@ -99,20 +99,20 @@ func (w *world) move(t *rapid.T) {
 	if w.shaky || !g.calm() || g.q.delaying(time.Now()) {
 		t.SkipNow()
 	}
-	to := rapid.SampledFrom([]dms.PositionKind{dms.AtBegin, dms.AtEnd}).Draw(t, "to")
+	to := rapid.SampledFrom([]domain.PositionKind{domain.AtBegin, domain.AtEnd}).Draw(t, "to")
 	b, i := w.node(t)
-	m, err := b.MoveGroup(w.ctx, g.Ref, dms.Position{To: to}, false)
+	m, err := b.MoveGroup(w.ctx, g.Ref, domain.Position{To: to}, false)
 	w.note("node %d: move %s to %s -> %+v %v", i, g, to, m, err)
 	if w.codeOf(err) != "" {
 		w.deviate("move: %v", err)
 		return
 	}
 	old := slices.DeleteFunc(slices.Clone(w.handed), func(d *delivery) bool {
-		return d.g != g || d.kind != dms.Live || d.settled || time.Until(d.lo) < 5*time.Second
+		return d.g != g || d.kind != domain.Live || d.settled || time.Until(d.lo) < 5*time.Second
 	})
 	w.anew(g)
 	g.used = false // the next consume fixes the labels
-	if to == dms.AtEnd {
+	if to == domain.AtEnd {
 		for _, m := range g.q.messages {
 			g.at(m).phase = settled
 		}
@@ -120,7 +120,7 @@ func (w *world) move(t *rapid.T) {
 	// What was in flight a moment ago has no effect, through any node.
 	for _, d := range old[:min(len(old), 1)] {
 		b, i := w.node(t)
-		_, err := b.Acknowledge(w.ctx, g.Ref, dms.Live, []dms.Ack{{Handle: d.handle, Success: true}})
+		_, err := b.Acknowledge(w.ctx, g.Ref, domain.Live, []domain.Ack{{Handle: d.handle, Success: true}})
 		w.note("node %d: ack %s from before the move -> %v", i, d.m.body, err)
 		if got := w.codeOf(err); got != errcode.HandleInvalid {
 			w.deviate("a handle from before a move: %q, want %q", got, errcode.HandleInvalid)
@@ -136,7 +136,7 @@ func (w *world) purge(t *rapid.T) {
 	}
 	for _, dryRun := range []bool{true, false} {
 		b, i := w.node(t)
-		n, err := b.Purge(w.ctx, q.Ref, dms.Purge{Source: dms.InQueue, DryRun: dryRun})
+		n, err := b.Purge(w.ctx, q.Ref, domain.Purge{Source: domain.InQueue, DryRun: dryRun})
 		w.note("node %d: purge %s (dry run %t) -> %d %v", i, q.Name, dryRun, n, err)
 		if w.codeOf(err) != "" || n != int64(len(q.messages)) {
 			w.deviate("purge %s (dry run %t): %d, %v, want %d", q.Name, dryRun, n, err, len(q.messages))

@@ -13,7 +13,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
 	"dms/tenancy/base/errcode"
@@ -32,7 +32,7 @@ type world struct {
 	ref     *reference
 	handed  []*delivery // all handles, oldest first
 	gone    []*refGroup // deleted, with their queue or alone
-	unheard map[dms.QueueID]time.Time
+	unheard map[domain.QueueID]time.Time
 	down    int          // the member that is down, or -1
 	stopped [2]time.Time // when each node was last stopped in order
 	shaky   bool
@@ -77,8 +77,8 @@ func bareWorld(tb testing.TB, w wrong, done *atomic.Int64) *world {
 	cluster.Provision(tb, p)
 	return &world{
 		ctx: tb.Context(), tb: tb, project: p, down: -1, long: lostFor + 13*time.Second, begun: time.Now(), done: done,
-		ref:     &reference{wrong: w, ids: make(map[dms.MessageID]bool)},
-		unheard: make(map[dms.QueueID]time.Time),
+		ref:     &reference{wrong: w, ids: make(map[domain.MessageID]bool)},
+		unheard: make(map[domain.QueueID]time.Time),
 	}
 }
 
@@ -146,11 +146,11 @@ func (w *world) noteContents() {
 		return
 	}
 	for _, q := range w.ref.queues {
-		for _, source := range []dms.Source{dms.InQueue, dms.InDelay} {
-			page, err := w.nodes[i].Peek(w.ctx, q.Ref, dms.Peek{Source: source, Newest: true, Limit: dms.MaxPeek})
+		for _, source := range []domain.Source{domain.InQueue, domain.InDelay} {
+			page, err := w.nodes[i].Peek(w.ctx, q.Ref, domain.Peek{Source: source, Newest: true, Limit: domain.MaxPeek})
 			told := make([]string, len(page.Messages))
 			for j, m := range page.Messages {
-				told[j] = fmt.Sprintf("%d %s", m.Sequence, bodiesOf([]dms.Delivery{{Payload: m.Payload}})[0])
+				told[j] = fmt.Sprintf("%d %s", m.Sequence, bodiesOf([]domain.Delivery{{Payload: m.Payload}})[0])
 			}
 			w.note("%s has in %s: %s %v", q.Name, source, strings.Join(told, ", "), err)
 		}

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // The leader of the control bucket (the project's key-value store of metadata) broadcasts every record that it stores. Each
@@ -21,7 +21,7 @@ const (
 // each new revision of a record to all nodes.
 type announcementCache struct {
 	mu      sync.Mutex
-	last    map[dms.QueueID]announcement
+	last    map[domain.QueueID]announcement
 	bytes   int       // total size of the cached queue records, in bytes
 	latest  time.Time // when the latest broadcast of a changed queue record arrived
 	newest  uint64    // highest revision of any queue record received so far
@@ -34,14 +34,14 @@ type announcement struct {
 	received time.Time
 }
 
-func (a *announcementCache) add(id dms.QueueID, value []byte, revision uint64) {
+func (a *announcementCache) add(id domain.QueueID, value []byte, revision uint64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if revision <= a.last[id].revision {
 		return
 	}
 	if a.bytes += len(value) - len(a.last[id].value); a.last == nil || len(a.last) >= maxAnnouncements || a.bytes > maxAnnouncementBytes {
-		a.last, a.dropped, a.bytes = make(map[dms.QueueID]announcement), a.newest, len(value)
+		a.last, a.dropped, a.bytes = make(map[domain.QueueID]announcement), a.newest, len(value)
 	}
 	a.latest = time.Now()
 	a.last[id], a.newest = announcement{value, revision, a.latest}, max(a.newest, revision)
@@ -49,7 +49,7 @@ func (a *announcementCache) add(id dms.QueueID, value []byte, revision uint64) {
 
 // get returns the most recently broadcast version of the metadata record of queue id. ok is false if none is cached or it is
 // older than announcementTTL.
-func (a *announcementCache) get(id dms.QueueID) (last announcement, ok bool) {
+func (a *announcementCache) get(id domain.QueueID) (last announcement, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	last, ok = a.last[id]
@@ -84,7 +84,7 @@ func (a *announcementCache) dropValuesLocked() {
 
 // changedAfter reports whether this node may have received a broadcast of the queue's metadata record that is newer than
 // revision. It can return a false positive after cache evictions.
-func (a *announcementCache) changedAfter(id dms.QueueID, revision uint64) bool {
+func (a *announcementCache) changedAfter(id domain.QueueID, revision uint64) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if last, ok := a.last[id]; ok {

@@ -5,14 +5,14 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
 
 // announce notifies the project of a queue's current record, and returns a counter of subsequent record reads.
-func announce(t *testing.T, s *Project, id dms.QueueID) (reads *int) {
+func announce(t *testing.T, s *Project, id domain.QueueID) (reads *int) {
 	t.Helper()
 	value, revision, err := s.Records.Get(t.Context(), layout.RecordKey(id))
 	if err != nil {
@@ -27,15 +27,15 @@ func announce(t *testing.T, s *Project, id dms.QueueID) (reads *int) {
 	return reads
 }
 
-func createHibernated(t *testing.T, s *Project, name string) (dms.QueueID, error) {
+func createHibernated(t *testing.T, s *Project, name string) (domain.QueueID, error) {
 	t.Helper()
-	q := dms.Queue{NewQueue: dms.NewQueue{Name: name, Mode: dms.Normal}, Ref: dms.QueueRef{Project: s.ID, Queue: dms.NewQueueID()}}
+	q := domain.Queue{NewQueue: domain.NewQueue{Name: name, Mode: domain.Normal}, Ref: domain.QueueRef{Project: s.ID, Queue: domain.NewQueueID()}}
 	return q.Ref.Queue, s.MakeAsleep(t.Context(), q, layout.QueueConfig(q.Ref.Queue, q.NewQueue, time.Now()))
 }
 
 func TestAnnouncedRecordSavesAReadAndLosesNoUpdate(t *testing.T) {
-	s, _ := open(t, dms.NewQueue{Mode: dms.Normal})
-	s.Dropped = func(dms.QueueID) {}
+	s, _ := open(t, domain.NewQueue{Mode: domain.Normal})
+	s.Dropped = func(domain.QueueID) {}
 	id, err := createHibernated(t, s, "asleep")
 	if err != nil {
 		t.Fatal(err)
@@ -69,14 +69,14 @@ func TestAnnouncedRecordSavesAReadAndLosesNoUpdate(t *testing.T) {
 
 func TestEvictedAnnouncementStillCountsAsAChange(t *testing.T) {
 	var a announcementCache
-	id := dms.NewQueueID()
+	id := domain.NewQueueID()
 	a.add(id, []byte("new"), 7)
 	a.add(id, []byte("late"), 5)
 	if last, ok := a.get(id); !ok || string(last.value) != "new" || !a.changedAfter(id, 6) || a.changedAfter(id, 7) {
 		t.Errorf("the last announcement is %+v, %v; want that of revision 7", last, ok)
 	}
 	for i := range uint64(maxAnnouncements) {
-		a.add(dms.NewQueueID(), nil, 8+i)
+		a.add(domain.NewQueueID(), nil, 8+i)
 	}
 	if _, ok := a.get(id); ok || !a.changedAfter(id, 6) {
 		t.Errorf("kept: %v, changed: %v; want it dropped, and changed", ok, a.changedAfter(id, 6))

@@ -5,19 +5,19 @@ import (
 	"testing"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // A duplicate batch is confirmed message by message. If only some confirmations arrive in time, the remaining messages
 // are retried.
 func TestUnconfirmedMessagesOfABatchAreRetried(t *testing.T) {
 	t.Parallel()
-	s, q := open(t, dms.NewQueue{Mode: dms.FIFO})
+	s, q := open(t, domain.NewQueue{Mode: domain.FIFO})
 	batch := func() *atomicBatch {
 		b := &atomicBatch{s: s}
 		for i := range 4 {
 			id := MessageID(q.Ref, "key", i)
-			b.out = append(b.out, NewOutgoing(q, dms.Message{Payload: fmt.Appendf(nil, "m%d", i)}, id))
+			b.out = append(b.out, NewOutgoing(q, domain.Message{Payload: fmt.Appendf(nil, "m%d", i)}, id))
 		}
 		t.Cleanup(func() { b.release(); Forget(b.out) })
 		return b

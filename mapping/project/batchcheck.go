@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 )
@@ -23,13 +23,13 @@ func (s *Project) CheckBatch(q *Queue) *BatchCheck { return &BatchCheck{s: s, q:
 
 // CheckMessage returns an error if queue q cannot store the single message m, because m is too large or q has too many tag
 // sets (distinct combinations of message tags).
-func (s *Project) CheckMessage(ctx context.Context, q *Queue, m dms.Message) error {
+func (s *Project) CheckMessage(ctx context.Context, q *Queue, m domain.Message) error {
 	return s.CheckBatch(q).Message(ctx, m)
 }
 
 // Message validates m as the next message of the batch. It returns an error if m is too large, or if the queue would have
 // too many tag sets (distinct combinations of message tags).
-func (b *BatchCheck) Message(ctx context.Context, m dms.Message) error {
+func (b *BatchCheck) Message(ctx context.Context, m domain.Message) error {
 	// Whitespace inside a body is stored, but does not count towards the documented size limit.
 	if len(m.Payload) > layout.LargestPayload {
 		return errcode.Errorf(errcode.MessageTooBig, "the message has %d bytes including whitespace, more than the limit of %d", len(m.Payload), layout.LargestPayload)

@@ -8,7 +8,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -23,9 +23,9 @@ type Bulk struct {
 }
 
 // NewBulk prepares the messages of a large send request for StoreBulk. req must satisfy CanShareID and have more than
-// dms.MaxBatch messages. fingerprint is the content hash RequestOf(req). The whole batch gets one deduplication ID.
+// domain.MaxBatch messages. fingerprint is the content hash RequestOf(req). The whole batch gets one deduplication ID.
 // StoreShared would use the same ID.
-func NewBulk(q *Queue, req dms.Send, fingerprint string) *Bulk {
+func NewBulk(q *Queue, req domain.Send, fingerprint string) *Bulk {
 	b := &Bulk{Messages: make([]*Outgoing, len(req.Messages)), id: layout.NewBatchID(time.Now()), key: req.Key}
 	untagged := layout.MessageSubject(q.Ref.Queue, nil)
 	last := len(req.Messages) - 1
@@ -59,7 +59,7 @@ func (s *Project) StoreBulk(ctx context.Context, q *Queue, b *Bulk) error {
 	defer done()
 	batch := &sharedBatch{
 		atomicBatch: atomicBatch{s: s, out: b.Messages, id: &b.id}, q: q,
-		keyedID: func(i int) dms.MessageID { return MessageID(q.Ref, b.key, i) },
+		keyedID: func(i int) domain.MessageID { return MessageID(q.Ref, b.key, i) },
 	}
 	defer batch.release()
 	return s.retrySend(ctx, q, batch.attempt)

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
@@ -22,12 +22,12 @@ func withIDHeaders(ctx context.Context, s *Project, q *Queue, key, fingerprint s
 }
 
 func withBatchID(ctx context.Context, s *Project, q *Queue, key, fingerprint string, n int) ([]*Outgoing, error) {
-	b := NewBulk(q, dms.Send{Key: key, Messages: slices.Repeat([]dms.Message{{Payload: []byte("a")}}, n)}, fingerprint)
+	b := NewBulk(q, domain.Send{Key: key, Messages: slices.Repeat([]domain.Message{{Payload: []byte("a")}}, n)}, fingerprint)
 	return b.Messages, s.StoreBulk(ctx, q, b)
 }
 
 // storeKeyed retries a request with an Idempotency-Key like a client, and returns the IDs of its response.
-func storeKeyed(t *testing.T, s *Project, q *Queue, store storeFunc, key string, n int) (ids []dms.MessageID) {
+func storeKeyed(t *testing.T, s *Project, q *Queue, store storeFunc, key string, n int) (ids []domain.MessageID) {
 	t.Helper()
 	var out []*Outgoing
 	err := error(&errcode.Error{Code: errcode.Unavailable})
@@ -45,7 +45,7 @@ func storeKeyed(t *testing.T, s *Project, q *Queue, store storeFunc, key string,
 }
 
 // storedIDs returns the IDs of the queue's first n messages.
-func storedIDs(t *testing.T, s *Project, q *Queue, n int) (ids []dms.MessageID) {
+func storedIDs(t *testing.T, s *Project, q *Queue, n int) (ids []domain.MessageID) {
 	t.Helper()
 	for seq := range n {
 		m, err := s.GetStored(t.Context(), layout.StreamName(q.Ref.Queue), uint64(seq+1))
@@ -60,9 +60,9 @@ func storedIDs(t *testing.T, s *Project, q *Queue, n int) (ids []dms.MessageID) 
 // Nodes learn at different times that a project uses batch IDs, so a request and its retry can be stored in different ways.
 func TestARetriedBulkRequestReturnsTheStoredIDs(t *testing.T) {
 	t.Parallel()
-	s, q := open(t, dms.NewQueue{Mode: dms.Normal})
+	s, q := open(t, domain.NewQueue{Mode: domain.Normal})
 	const n = 12
-	var returned []dms.MessageID
+	var returned []domain.MessageID
 	for i, first := range []storeFunc{withIDHeaders, withBatchID} {
 		ids := storeKeyed(t, s, q, first, fmt.Sprint(i), n)
 		for j, retry := range []storeFunc{withIDHeaders, withBatchID} {
@@ -83,12 +83,12 @@ func TestARetriedBulkRequestReturnsTheStoredIDs(t *testing.T) {
 
 func TestBulkIDsAgreeAcrossLeaderChanges(t *testing.T) {
 	t.Parallel()
-	s, q := open(t, dms.NewQueue{Mode: dms.Normal})
+	s, q := open(t, domain.NewQueue{Mode: domain.Normal})
 	const n, rounds = 100, 3
-	var returned []dms.MessageID
+	var returned []domain.MessageID
 	for round := range rounds {
 		var senders sync.WaitGroup
-		var racing [2][]dms.MessageID
+		var racing [2][]domain.MessageID
 		for i := range racing {
 			senders.Go(func() { racing[i] = storeKeyed(t, s, q, withBatchID, fmt.Sprint(round), n) })
 		}
@@ -108,8 +108,8 @@ func TestBulkIDsAgreeAcrossLeaderChanges(t *testing.T) {
 // The expected sizes are those in development/storage-formats.md, minus the 11 bytes of JSON around a body.
 func TestStoredOverheadOfBulkMessages(t *testing.T) {
 	t.Parallel()
-	s, q := open(t, dms.NewQueue{Mode: dms.Normal})
-	const n = dms.MaxBulkSend
+	s, q := open(t, domain.NewQueue{Mode: domain.Normal})
+	const n = domain.MaxBulkSend
 	storeNamed(t, s, q, "leader", "", 2)
 	name := layout.StreamName(q.Ref.Queue)
 	before, err := s.Info(t.Context(), name, nil)

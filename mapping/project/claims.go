@@ -105,7 +105,7 @@ func (q *quota) putClaim(ctx context.Context, id string, size int64, ttl time.Du
 	}
 }
 
-// ReserveSeries reserves size bytes of storage quota for a large request that is stored in several batches (a dms.Series).
+// ReserveSeries reserves size bytes of storage quota for a large request that is stored in several batches (a domain.Series).
 // The caller must call settle when the write has ended. resumed means that an earlier attempt stored some of the batches.
 // The rest may then use an eighth of the headroom above the quota, because the request must complete while deduplication
 // still recognizes the stored batches.

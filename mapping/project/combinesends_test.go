@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -16,9 +16,9 @@ import (
 // Cancelling one waiting send must not block the other sends of a combined batch.
 func TestCancelledSendDoesNotBlockCombinedSends(t *testing.T) {
 	t.Parallel()
-	s, q := open(t, dms.NewQueue{Mode: dms.Normal})
+	s, q := open(t, domain.NewQueue{Mode: domain.Normal})
 	message := func(body string) []*Outgoing {
-		o := NewOutgoing(q, dms.Message{Payload: []byte(body)}, MessageID(q.Ref, "", 0))
+		o := NewOutgoing(q, domain.Message{Payload: []byte(body)}, MessageID(q.Ref, "", 0))
 		if o.Message.Header.Get(jetstream.MsgIDHeader) == "" {
 			t.Fatal("a message has no id")
 		}
@@ -60,11 +60,11 @@ func TestCancelledSendDoesNotBlockCombinedSends(t *testing.T) {
 
 // A lone send writes its own batch, and the combiner is idle once all sends have completed.
 func TestCombinerIsIdleAfterAllSends(t *testing.T) {
-	s, q := open(t, dms.NewQueue{Mode: dms.Normal})
+	s, q := open(t, domain.NewQueue{Mode: domain.Normal})
 	var all sync.WaitGroup
 	for i := range 20 {
 		all.Go(func() {
-			one := NewOutgoing(q, dms.Message{Payload: fmt.Appendf(nil, "m%d", i)}, MessageID(q.Ref, "", 0))
+			one := NewOutgoing(q, domain.Message{Payload: fmt.Appendf(nil, "m%d", i)}, MessageID(q.Ref, "", 0))
 			if err := s.Store(t.Context(), q, []*Outgoing{one}, nil); err != nil || !one.Stored {
 				t.Errorf("message %d: %v, %v", i, err, one.Err)
 			}

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/storage/jsclient"
 
@@ -31,7 +31,7 @@ type StoredCopies struct {
 
 // ListCopies lists the messages of a queue that were copied to layout.AsideStream so that the originals could be purged. It
 // asks that stream's leader, and returns the zero value if the stream does not exist.
-func (s *Project) ListCopies(ctx context.Context, id dms.QueueID) (StoredCopies, error) {
+func (s *Project) ListCopies(ctx context.Context, id domain.QueueID) (StoredCopies, error) {
 	info, err := s.Info(ctx, layout.AsideStream, jsclient.JSON(map[string]string{"subjects_filter": layout.CopiesFilter(id)}))
 	if jsclient.NoStream(err) {
 		return StoredCopies{}, nil
@@ -69,7 +69,7 @@ func (s *Project) PrepareCopies(ctx context.Context) (epoch string, err error) {
 
 // StoreCopy copies message m of queue id to layout.AsideStream, so that the original can be purged. It returns nil once a
 // quorum of replicas has the copy, from this call or an earlier one.
-func (s *Project) StoreCopy(ctx context.Context, id dms.QueueID, m jsclient.Message) error {
+func (s *Project) StoreCopy(ctx context.Context, id domain.QueueID, m jsclient.Message) error {
 	settle, err := s.Quota.ReserveMove(ctx, int64(len(m.Payload))+RecordOverhead)
 	if err != nil {
 		return err
@@ -86,7 +86,7 @@ func (s *Project) StoreCopy(ctx context.Context, id dms.QueueID, m jsclient.Mess
 
 // ReadCopy reads the copy of the queue's message seq from layout.AsideStream, and returns the message as the queue stored
 // it. The error wraps ErrNoCopy if there is no copy.
-func (s *Project) ReadCopy(ctx context.Context, id dms.QueueID, seq uint64) (jsclient.Message, error) {
+func (s *Project) ReadCopy(ctx context.Context, id domain.QueueID, seq uint64) (jsclient.Message, error) {
 	got, err := s.ScanToEnd(ctx, layout.AsideStream, layout.CopyFilter(id, seq), 1, 1, 1)
 	if err != nil && !jsclient.NoStream(err) {
 		return jsclient.Message{}, err

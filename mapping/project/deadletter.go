@@ -8,7 +8,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -17,7 +17,7 @@ import (
 // BuryIn moves a failed message to a dead-letter queue. target is that queue's ID, from is the source queue's name, l
 // describes the failure, and f is the stored message. BuryIn falls back to the consumer group's own dead letters if target
 // no longer exists or has reached its limit on tag sets (distinct combinations of message tags).
-func (s *Project) BuryIn(ctx context.Context, target dms.QueueID, from string, l layout.Letter, f jsclient.Message) error {
+func (s *Project) BuryIn(ctx context.Context, target domain.QueueID, from string, l layout.Letter, f jsclient.Message) error {
 	done, err := s.Use(ctx, target)
 	if err == nil {
 		defer done()
@@ -37,7 +37,7 @@ func (s *Project) BuryIn(ctx context.Context, target dms.QueueID, from string, l
 	return nil
 }
 
-func (s *Project) checkDeadLetterTags(ctx context.Context, target dms.QueueID, m jsclient.Message) error {
+func (s *Project) checkDeadLetterTags(ctx context.Context, target domain.QueueID, m jsclient.Message) error {
 	labels := layout.SubjectLabels(m.Subject)
 	if len(labels) == 0 {
 		return nil
@@ -83,13 +83,13 @@ func (s *Project) publishDeadLetter(ctx context.Context, m *nats.Msg, id string)
 
 // DeadQueueOf returns the ID of the dead-letter queue for a consumer group of q, or "" if the group stores its own dead
 // letters. Only the group that serves SQS clients can have a dead-letter queue. The SQS redrive policy names that queue.
-func (s *Project) DeadQueueOf(ctx context.Context, q *Queue, group dms.GroupID) (dms.QueueID, error) {
+func (s *Project) DeadQueueOf(ctx context.Context, q *Queue, group domain.GroupID) (domain.QueueID, error) {
 	r, err := s.RecordOf(ctx, q)
 	if err != nil {
 		return "", err
 	}
 	source := q.Settings(r)
-	bound := dms.QueueID(source.SQS[dms.SQSDeadQueue])
+	bound := domain.QueueID(source.SQS[domain.SQSDeadQueue])
 	if bound == "" {
 		return "", nil
 	}
@@ -113,7 +113,7 @@ func (s *Project) DeadQueueOf(ctx context.Context, q *Queue, group dms.GroupID) 
 // rebindDeadQueue is called when the dead-letter queue of q has been deleted. It looks for a new queue with the same name,
 // stores that queue's ID in the metadata record of q, and returns the ID, or "" if no queue qualifies. source holds the
 // current settings of q.
-func (s *Project) rebindDeadQueue(ctx context.Context, q *Queue, source dms.Queue) (dms.QueueID, error) {
+func (s *Project) rebindDeadQueue(ctx context.Context, q *Queue, source domain.Queue) (domain.QueueID, error) {
 	name := source.DeadQueueName()
 	if name == "" {
 		return "", nil
@@ -133,7 +133,7 @@ func (s *Project) rebindDeadQueue(ctx context.Context, q *Queue, source dms.Queu
 	_, err = s.ChangeExisting(ctx, q, func(r *layout.Record) error {
 		if now := q.Settings(r); now.DeadLettersGoTo(target) { // the SQS redrive policy may have changed meanwhile
 			r.Attributes.SQS = maps.Clone(now.SQS)
-			r.Attributes.SQS[dms.SQSDeadQueue] = string(id)
+			r.Attributes.SQS[domain.SQSDeadQueue] = string(id)
 		}
 		return nil
 	})

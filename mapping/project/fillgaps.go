@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -35,7 +35,7 @@ var errMissing = errors.New("no queried replica has all the messages")
 // FillGap looks for sequence gaps, which a corrupt replica can cause. got holds the messages that were read from a queue,
 // starting at sequence number from. FillGap returns the messages before the first gap. If the gap is at the start, it
 // returns the missing messages instead, read from another replica.
-func (s *Project) FillGap(ctx context.Context, queue dms.QueueRef, from uint64, got []jsclient.Message) ([]jsclient.Message, error) {
+func (s *Project) FillGap(ctx context.Context, queue domain.QueueRef, from uint64, got []jsclient.Message) ([]jsclient.Message, error) {
 	for i, f := range got {
 		if f.Seq == from+uint64(i) {
 			continue
@@ -57,7 +57,7 @@ func (s *Project) FillGap(ctx context.Context, queue dms.QueueRef, from uint64, 
 
 // ReadFromOthers fetches the queue's messages in the sequence range [from, to] from other replicas, after one replica failed
 // to return them. The result is in sequence order.
-func (s *Project) ReadFromOthers(ctx context.Context, queue dms.QueueRef, from, to uint64) ([]jsclient.Message, error) {
+func (s *Project) ReadFromOthers(ctx context.Context, queue domain.QueueRef, from, to uint64) ([]jsclient.Message, error) {
 	all := make(map[uint64]jsclient.Message)
 	err := s.readRange(ctx, queue, from, to, all)
 	s.Log.LogAttrs(ctx, slog.LevelError, "replica is missing messages; reading them from another replica",
@@ -72,7 +72,7 @@ func (s *Project) ReadFromOthers(ctx context.Context, queue dms.QueueRef, from, 
 
 // AddMissing completes got, the stream leader's response to a read of the sequence numbers in wanted. It reads the missing
 // messages from other replicas, and returns got with them appended. It skips expired and purged messages.
-func (s *Project) AddMissing(ctx context.Context, queue dms.QueueRef, wanted []uint64, got []jsclient.Message) ([]jsclient.Message, error) {
+func (s *Project) AddMissing(ctx context.Context, queue domain.QueueRef, wanted []uint64, got []jsclient.Message) ([]jsclient.Message, error) {
 	missing := slices.DeleteFunc(slices.Clone(wanted), func(seq uint64) bool {
 		return slices.ContainsFunc(got, func(f jsclient.Message) bool { return f.Seq == seq })
 	})
@@ -98,7 +98,7 @@ func (s *Project) AddMissing(ctx context.Context, queue dms.QueueRef, wanted []u
 
 // readRange reads the queue's messages in the sequence range [from, to] into the given map, and retries until none is
 // missing. A stream leader that lacks some may be the corrupt replica, so readRange transfers leadership between attempts.
-func (s *Project) readRange(ctx context.Context, queue dms.QueueRef, from, to uint64, into map[uint64]jsclient.Message) error {
+func (s *Project) readRange(ctx context.Context, queue domain.QueueRef, from, to uint64, into map[uint64]jsclient.Message) error {
 	var gone error // describes the messages that the latest attempt did not find
 	for attempt := 0; ; attempt++ {
 		missing, err := s.tryReadRange(ctx, queue, from, to, into)
@@ -126,10 +126,10 @@ func (s *Project) readRange(ctx context.Context, queue dms.QueueRef, from, to ui
 
 // tryReadRange reads the queue's messages in the sequence range [from, to] from the nearest replica and from the stream
 // leader, adds them to the map, and returns how many are still missing. Expired messages do not count as missing.
-func (s *Project) tryReadRange(ctx context.Context, queue dms.QueueRef, from, to uint64, into map[uint64]jsclient.Message) (missing int, err error) {
+func (s *Project) tryReadRange(ctx context.Context, queue domain.QueueRef, from, to uint64, into map[uint64]jsclient.Message) (missing int, err error) {
 	stream := layout.StreamName(queue.Queue)
 	for next := from; next <= to; { // read repeatedly, because each response has a size limit
-		near, err := s.Scan(ctx, stream, ">", next, int(to-next+1), dms.MaxMessageSize)
+		near, err := s.Scan(ctx, stream, ">", next, int(to-next+1), domain.MaxMessageSize)
 		if err != nil {
 			return 0, err
 		}

@@ -3,7 +3,7 @@ package project
 import (
 	"context"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/storage/jsclient"
 
@@ -13,14 +13,14 @@ import (
 // CheckExists returns QueueNotFound if JetStream no longer has the queue. Callers use it when the queue's stream does not
 // respond, to distinguish a deletion, possibly through another node, from a leader election. If the queue is hibernating
 // (idle and without a stream), CheckExists creates a stream for it.
-func (s *Project) CheckExists(ctx context.Context, id dms.QueueID) error {
+func (s *Project) CheckExists(ctx context.Context, id domain.QueueID) error {
 	_, err := s.StreamInfo(ctx, id, nil)
 	return ToError(err)
 }
 
 // StreamInfo returns a queue's stream info from the stream leader. If the queue is hibernating (idle and without a stream),
 // it first creates the stream. request is the JSON body of the JetStream info request, or nil for the defaults.
-func (s *Project) StreamInfo(ctx context.Context, id dms.QueueID, request []byte) (jetstream.StreamInfo, error) {
+func (s *Project) StreamInfo(ctx context.Context, id domain.QueueID, request []byte) (jetstream.StreamInfo, error) {
 	for {
 		info, asleep, err := s.FindStream(ctx, id, request)
 		if asleep == nil || err != nil {
@@ -36,7 +36,7 @@ func (s *Project) StreamInfo(ctx context.Context, id dms.QueueID, request []byte
 
 // PresentInfo returns the JetStream info of the queue's current stream. If the queue is hibernating (idle and without a
 // stream), it builds the info from the queue's metadata record and creates no stream.
-func (s *Project) PresentInfo(ctx context.Context, id dms.QueueID) (jetstream.StreamInfo, error) {
+func (s *Project) PresentInfo(ctx context.Context, id domain.QueueID) (jetstream.StreamInfo, error) {
 	info, asleep, err := s.FindStream(ctx, id, nil)
 	if asleep == nil || err != nil {
 		return info, err
@@ -55,7 +55,7 @@ func hibernatedInfo(r *layout.Record) (info jetstream.StreamInfo, err error) {
 // FindStream returns a queue's stream info from the stream leader. If the queue is hibernating (idle and without a stream),
 // the result "asleep" holds the queue's metadata record instead. Otherwise asleep is nil. request is the optional JSON body
 // of the info request.
-func (s *Project) FindStream(ctx context.Context, id dms.QueueID, request []byte) (info jetstream.StreamInfo, asleep *layout.Record, err error) {
+func (s *Project) FindStream(ctx context.Context, id domain.QueueID, request []byte) (info jetstream.StreamInfo, asleep *layout.Record, err error) {
 	if q, ok := s.KnownQueue(id); ok && q.hibernating.Load() { // the queue probably still has no stream, so check its record first
 		if r, _, err := s.Records.Of(ctx, id); err == nil && r.Stream.Asleep() {
 			return info, r, nil
@@ -85,7 +85,7 @@ func (s *Project) FindStream(ctx context.Context, id dms.QueueID, request []byte
 // resolveMissingStream reads the queue's metadata record to determine why the named stream was not found. If exists is true,
 // the queue is hibernating (idle and without a stream) or has a newer stream, whose name is now cached. Another goroutine
 // may have cached that name since the failed lookup. If exists is false, the queue was deleted.
-func (s *Project) resolveMissingStream(ctx context.Context, id dms.QueueID, stream string) (r *layout.Record, exists bool, err error) {
+func (s *Project) resolveMissingStream(ctx context.Context, id domain.QueueID, stream string) (r *layout.Record, exists bool, err error) {
 	r, revision, err := s.Records.Of(ctx, id)
 	if err != nil || r.Stream.Asleep() {
 		return r, true, err

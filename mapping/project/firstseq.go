@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -26,7 +26,7 @@ var errTooFewReplicas = errcode.Wrap(errcode.Unavailable, errors.New("too few re
 // FirstSeq returns the sequence number of a queue's oldest stored message. A stream leader that has lost its first messages
 // to corruption would report them as expired, so all replicas are queried. If a replica still reports a lower number than
 // the leader after a short pause, that number is returned.
-func (s *Project) FirstSeq(ctx context.Context, queue dms.QueueRef) (uint64, error) {
+func (s *Project) FirstSeq(ctx context.Context, queue domain.QueueRef) (uint64, error) {
 	info, err := s.StreamInfo(ctx, queue.Queue, nil)
 	if err != nil {
 		return 0, err
@@ -47,7 +47,7 @@ func (s *Project) FirstSeq(ctx context.Context, queue dms.QueueRef) (uint64, err
 
 // lowestFirstSeq asks the queue's replicas for the sequence number of their oldest message. It returns the minimum of their
 // responses and the parameter "first". It ignores empty replicas, and fails if too few replicas respond.
-func (s *Project) lowestFirstSeq(ctx context.Context, queue dms.QueueRef, first uint64) (uint64, error) {
+func (s *Project) lowestFirstSeq(ctx context.Context, queue domain.QueueRef, first uint64) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, firstSeqTimeout)
 	defer cancel()
 	if s.Host.Fronts == nil { // there is no other node
@@ -74,8 +74,8 @@ func (s *Project) lowestFirstSeq(ctx context.Context, queue dms.QueueRef, first 
 
 // localFirstSeq returns the sequence number of the oldest message in the queue's nearest replica, which is the local one if
 // this node has a replica. It returns 0 if the replica is empty.
-func (s *Project) localFirstSeq(ctx context.Context, queue dms.QueueRef) (uint64, error) {
-	found, err := s.Scan(ctx, layout.StreamName(queue.Queue), ">", 1, 1, dms.MaxMessageSize)
+func (s *Project) localFirstSeq(ctx context.Context, queue domain.QueueRef) (uint64, error) {
+	found, err := s.Scan(ctx, layout.StreamName(queue.Queue), ">", 1, 1, domain.MaxMessageSize)
 	if err != nil || len(found) == 0 {
 		return 0, err
 	}

@@ -3,19 +3,19 @@ package project
 import (
 	"context"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 )
 
 // FindDestination returns the queue that d identifies by name or ID, or nil and no error if there is no such queue. It
 // checks with JetStream instead of trusting the cache. It does not create a stream for a hibernating queue.
-func (s *Project) FindDestination(ctx context.Context, d dms.Destination) (q *Queue, err error) {
+func (s *Project) FindDestination(ctx context.Context, d domain.Destination) (q *Queue, err error) {
 	if d.ByName {
 		d.ID, err = s.FindByName(ctx, d.Name)
 	}
 	if err == nil && d.ID != "" {
-		q, err = s.ExistingQueue(ctx, dms.QueueRef{Project: s.ID, Queue: d.ID})
+		q, err = s.ExistingQueue(ctx, domain.QueueRef{Project: s.ID, Queue: d.ID})
 	}
 	if Has(err, errcode.QueueNotFound) {
 		return nil, nil

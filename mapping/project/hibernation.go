@@ -8,7 +8,7 @@ import (
 	"time"
 	"weak"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -25,7 +25,7 @@ import (
 // stream deleted) without the consent of each registered process.
 type streamUses struct {
 	mu  sync.Mutex
-	all map[dms.QueueID]*streamUse
+	all map[domain.QueueID]*streamUse
 }
 
 type streamUse struct {
@@ -43,7 +43,7 @@ func (u *streamUse) isRegistered(s *Project) bool {
 	return ok && admitted.(weak.Pointer[Project]).Value() == s
 }
 
-func (u *streamUses) begin(id dms.QueueID) *streamUse {
+func (u *streamUses) begin(id domain.QueueID) *streamUse {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	one := u.all[id]
@@ -64,7 +64,7 @@ func (u *streamUses) end(one *streamUse) {
 
 // release reports whether this process has left the queue's stream unused for the given duration. If so, the process must
 // register in the queue's metadata record again before it next uses the stream.
-func (u *streamUses) release(id dms.QueueID, unused time.Duration) bool {
+func (u *streamUses) release(id domain.QueueID, unused time.Duration) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	one := u.all[id]
@@ -78,13 +78,13 @@ func (u *streamUses) release(id dms.QueueID, unused time.Duration) bool {
 // ReleaseStream reports whether this node agrees to the deletion of an idle queue's stream (hibernation). The parameter
 // "unused" is a minimum duration: the node agrees if it has run that long without using the stream. After agreeing, the node
 // must register in the queue's metadata record again before it uses the stream.
-func (h *Host) ReleaseStream(id dms.QueueID, unused time.Duration) bool {
+func (h *Host) ReleaseStream(id domain.QueueID, unused time.Duration) bool {
 	return time.Since(h.started) >= unused && h.uses.release(id, unused)
 }
 
 // Use makes sure that the queue has a stream, and prevents the stream from being deleted as idle (hibernation) until done is
 // called. All code that publishes to the queue or manages its deliveries must call Use.
-func (s *Project) Use(ctx context.Context, id dms.QueueID) (done func(), err error) {
+func (s *Project) Use(ctx context.Context, id domain.QueueID) (done func(), err error) {
 	u := s.Host.uses.begin(id)
 	done = func() { s.Host.uses.end(u) }
 	if u.isRegistered(s) {
@@ -115,7 +115,7 @@ var errHibernating = errors.New("the queue is hibernated")
 
 // register adds this process to the users of the queue's stream, which the queue's metadata record lists. If the queue is
 // hibernating (idle and without a stream), it first creates the stream.
-func (s *Project) register(ctx context.Context, id dms.QueueID, u *streamUse) error {
+func (s *Project) register(ctx context.Context, id domain.QueueID, u *streamUse) error {
 	for !u.isRegistered(s) {
 		r, revision, err := s.Records.Of(ctx, id)
 		switch {
@@ -158,7 +158,7 @@ func (s *Project) addSelf(r *layout.Record) error {
 // resume creates a new stream for a queue that is hibernating (idle and without a stream), and registers this process as the
 // stream's user. It takes the queue's metadata record r and returns the updated record. If several nodes do so concurrently,
 // one creates the stream and the others find it.
-func (s *Project) resume(ctx context.Context, id dms.QueueID, r *layout.Record) (*layout.Record, error) {
+func (s *Project) resume(ctx context.Context, id domain.QueueID, r *layout.Record) (*layout.Record, error) {
 	number := r.Stream.Number
 	config, err := r.Stream.NextConfig()
 	if err != nil {
@@ -217,7 +217,7 @@ func (s *Project) resume(ctx context.Context, id dms.QueueID, r *layout.Record) 
 
 // RemoveStreams deletes a queue's obsolete streams. The parameter "number" is the highest name suffix to delete. A name
 // without a suffix counts as 0.
-func (s *Project) RemoveStreams(ctx context.Context, id dms.QueueID, number uint32) error {
+func (s *Project) RemoveStreams(ctx context.Context, id domain.QueueID, number uint32) error {
 	names, err := s.Names(ctx, layout.QueueSubjects(id))
 	if err != nil {
 		return err
@@ -235,7 +235,7 @@ func (s *Project) RemoveStreams(ctx context.Context, id dms.QueueID, number uint
 // EndStreams deletes a queue's stream and clears the queue's metadata record, so that no node can recreate the stream.
 // Another node may create or delete a stream for the queue meanwhile, so EndStreams retries if the record has changed.
 // Before clearing the record it calls endHome, which must stop the queue's deliveries and notify waiting requests.
-func (s *Project) EndStreams(ctx context.Context, id dms.QueueID, endHome func()) error {
+func (s *Project) EndStreams(ctx context.Context, id domain.QueueID, endHome func()) error {
 	for {
 		r, revision, err := s.Records.Of(ctx, id)
 		if Unreadable(err) { // no node can decode the record, so none can resume the queue
@@ -261,7 +261,7 @@ func (s *Project) EndStreams(ctx context.Context, id dms.QueueID, endHome func()
 }
 
 // EndStream deletes one stream of a queue, and waits until no server lists it or responds for it.
-func (s *Project) EndStream(ctx context.Context, id dms.QueueID, stream string) error {
+func (s *Project) EndStream(ctx context.Context, id domain.QueueID, stream string) error {
 	if err := s.DeleteStream(ctx, stream); err != nil {
 		return err
 	}
@@ -281,7 +281,7 @@ func (s *Project) DeleteStream(ctx context.Context, name string) error {
 
 // LearnStream caches the numeric suffix in the name of a queue's current stream, which grows each time the stream is
 // recreated. It ignores a number lower than the cached one.
-func (s *Project) LearnStream(id dms.QueueID, number uint32) {
+func (s *Project) LearnStream(id domain.QueueID, number uint32) {
 	for number > 0 {
 		known, found := s.streamNumbers.LoadOrStore(id, number)
 		if !found || known.(uint32) >= number || s.streamNumbers.CompareAndSwap(id, known, number) {
@@ -305,7 +305,7 @@ func (s *Project) resolveStream(stream string) string {
 }
 
 // PresentStream returns the name of a queue's current stream, according to this node's cache.
-func (s *Project) PresentStream(id dms.QueueID) string {
+func (s *Project) PresentStream(id domain.QueueID) string {
 	if number, ok := s.streamNumbers.Load(id); ok {
 		return layout.NumberedStream(id, number.(uint32))
 	}
@@ -314,7 +314,7 @@ func (s *Project) PresentStream(id dms.QueueID) string {
 
 // expectCurrentStream sets a header so that only the queue's current stream accepts the message. A lagging server may still
 // have an older stream of the queue, which was deleted while the queue was idle.
-func (s *Project) expectCurrentStream(id dms.QueueID, m *nats.Msg) {
+func (s *Project) expectCurrentStream(id domain.QueueID, m *nats.Msg) {
 	first, _ := s.firstStreamNumbers.Load(id)
 	if number, ok := s.streamNumbers.Load(id); ok && number != first {
 		m.Header[jetstream.ExpectedStreamHeader] = []string{layout.NumberedStream(id, number.(uint32))}

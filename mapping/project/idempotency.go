@@ -14,7 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -27,7 +27,7 @@ import (
 
 // RequestOf returns a request's fingerprint: a hash of all its stored content except the trace context. It
 // distinguishes requests that use the same Idempotency-Key, and is empty if there is no key.
-func RequestOf(req dms.Send) string {
+func RequestOf(req domain.Send) string {
 	if req.Key == "" {
 		return ""
 	}
@@ -45,7 +45,7 @@ func RequestOf(req dms.Send) string {
 // place is usually the message ID too. A delayed message gets a different ID, because a client may reuse the key before the
 // message is due. older means that the cluster has nodes of earlier DMS versions. The message ID is then always place, as on
 // those nodes.
-func NewIdempotent(q *Queue, m dms.Message, place dms.MessageID, request string, older bool) *Outgoing {
+func NewIdempotent(q *Queue, m domain.Message, place domain.MessageID, request string, older bool) *Outgoing {
 	id := place
 	if m.Delay > 0 && !older {
 		id = DerivedID([]byte(string(place) + request))
@@ -144,7 +144,7 @@ func (s *Project) checkOtherStream(ctx context.Context, q *Queue, first *Outgoin
 // lookupDeduplicationID returns the sequence of the message stored under a deduplication ID, or 0 if there is none in the
 // deduplication window. It publishes a probe message to subject. The stream rejects the probe or reports it as a duplicate,
 // so nothing is stored.
-func (s *Project) lookupDeduplicationID(ctx context.Context, subject string, id dms.MessageID) (at uint64, err error) {
+func (s *Project) lookupDeduplicationID(ctx context.Context, subject string, id domain.MessageID) (at uint64, err error) {
 	c, err := s.Calls.Start(&nats.Msg{Subject: subject, Header: nats.Header{
 		jetstream.MsgIDHeader:           {string(id)},
 		jetstream.ExpectedLastSeqHeader: {strconv.FormatUint(jsclient.NoSequence, 10)},
@@ -255,7 +255,7 @@ var errNotDue = errors.New("no message with the id has come due")
 func (s *Project) compareDue(ctx context.Context, o *Outgoing) error {
 	subject := o.Message.Header.Get(layout.HeaderSubject)
 	queue, _ := layout.QueueOfSubject(subject)
-	for _, id := range [...]dms.MessageID{o.ID, o.keyedID} {
+	for _, id := range [...]domain.MessageID{o.ID, o.keyedID} {
 		m, err := s.Find(ctx, layout.DelayStream, map[string]any{"last_by_subj": layout.DueSubject(queue, id)})
 		if err == nil {
 			return o.adoptStored(m)
@@ -282,7 +282,7 @@ func (s *Project) FindDuplicate(ctx context.Context, q *Queue, o *Outgoing) (seq
 		return 0, err
 	}
 	err = jsclient.Hold(ctx, func(ctx context.Context) (err error) {
-		if seq, err = s.lookupDeduplicationID(ctx, o.Message.Subject, dms.MessageID(id)); !errors.Is(err, nats.ErrNoResponders) {
+		if seq, err = s.lookupDeduplicationID(ctx, o.Message.Subject, domain.MessageID(id)); !errors.Is(err, nats.ErrNoResponders) {
 			return err
 		}
 		if exists, failed := s.hasStreamFor(ctx, q, o); failed != nil || !exists {

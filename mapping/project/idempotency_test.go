@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -17,11 +17,11 @@ import (
 // A due message has left the delay stream. The test simulates a stale leader: the queue does not return the message
 // until its leader is confirmed.
 func TestDueMessageIsFoundDespiteStaleLeader(t *testing.T) {
-	s, q := open(t, dms.NewQueue{Mode: dms.Normal})
+	s, q := open(t, domain.NewQueue{Mode: domain.Normal})
 	if err := s.DelayStore.Ensure(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	m, place := dms.Message{Payload: []byte("a"), Delay: time.Second}, MessageID(q.Ref, "key", 0)
+	m, place := domain.Message{Payload: []byte("a"), Delay: time.Second}, MessageID(q.Ref, "key", 0)
 	o := NewIdempotent(q, m, place, "request", false)
 	confirmed := sync.OnceFunc(func() {
 		if _, err := s.Publish(t.Context(), nats.NewMsg(layout.MessageSubject(q.Ref.Queue, nil)), string(o.ID)); err != nil {
@@ -48,11 +48,11 @@ func TestDueMessageIsFoundDespiteStaleLeader(t *testing.T) {
 
 // The node's cached stream name is stale. The resulting error must not be taken as proof that the message is missing.
 func TestDueMessageLookupRetriesAfterStreamChange(t *testing.T) {
-	s, q := open(t, dms.NewQueue{Mode: dms.Normal})
+	s, q := open(t, domain.NewQueue{Mode: domain.Normal})
 	if err := s.DelayStore.Ensure(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	o := NewIdempotent(q, dms.Message{Payload: []byte("a"), Delay: time.Second}, MessageID(q.Ref, "key", 0), "request", false)
+	o := NewIdempotent(q, domain.Message{Payload: []byte("a"), Delay: time.Second}, MessageID(q.Ref, "key", 0), "request", false)
 	present := s.Present
 	s.Present = func(stream string) string {
 		if stream != layout.StreamName(q.Ref.Queue) {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/stored"
@@ -21,9 +21,9 @@ import (
 // Listed is an entry of a queue listing. Record is the queue's metadata record, or nil if the record cannot be decoded. A
 // queue with neither a readable record nor a stream is listed under its ID, because its name is unknown.
 type Listed struct {
-	dms.Queue // the attributes that the queue was created with, and its current message count
-	Record    *layout.Record
-	LastSeq   uint64 // last sequence of the queue's stream
+	domain.Queue // the attributes that the queue was created with, and its current message count
+	Record       *layout.Record
+	LastSeq      uint64 // last sequence of the queue's stream
 }
 
 // List returns all queues, newest first. It queries each stream's leader, because JetStream's own listing takes seconds
@@ -37,9 +37,9 @@ func (s *Project) List(ctx context.Context) ([]Listed, error) {
 }
 
 // describe returns the queues that have one of the named streams or have ever hibernated, newest first.
-func (s *Project) describe(ctx context.Context, names []string, infos []*jetstream.StreamInfo, slept []dms.QueueID) ([]Listed, error) {
-	present := make(map[dms.QueueID]*jetstream.StreamInfo, len(infos)+len(slept)) // the value is nil for a queue without a stream
-	numbers := make(map[dms.QueueID]uint32)
+func (s *Project) describe(ctx context.Context, names []string, infos []*jetstream.StreamInfo, slept []domain.QueueID) ([]Listed, error) {
+	present := make(map[domain.QueueID]*jetstream.StreamInfo, len(infos)+len(slept)) // the value is nil for a queue without a stream
+	numbers := make(map[domain.QueueID]uint32)
 	for _, id := range slept {
 		present[id] = nil
 	}
@@ -58,7 +58,7 @@ func (s *Project) describe(ctx context.Context, names []string, infos []*jetstre
 	}
 	queues := make([]Listed, 0, len(ids))
 	for i, id := range ids {
-		q, last, err := s.listed(ctx, dms.QueueRef{Project: s.ID, Queue: id}, present[id], records[i])
+		q, last, err := s.listed(ctx, domain.QueueRef{Project: s.ID, Queue: id}, present[id], records[i])
 		if Has(err, errcode.QueueNotFound) || Unreadable(err) {
 			continue // skip a deleted or undecodable queue, and list the others
 		}
@@ -75,7 +75,7 @@ func (s *Project) describe(ctx context.Context, names []string, infos []*jetstre
 
 // listed returns a queue's attributes and message count for a listing, and its last sequence number. info is nil if the
 // queue has no stream, and r is nil if the queue's metadata record cannot be decoded.
-func (s *Project) listed(ctx context.Context, ref dms.QueueRef, info *jetstream.StreamInfo, r *layout.Record) (q dms.Queue, last uint64, err error) {
+func (s *Project) listed(ctx context.Context, ref domain.QueueRef, info *jetstream.StreamInfo, r *layout.Record) (q domain.Queue, last uint64, err error) {
 	var state jetstream.StreamState
 	switch {
 	case info != nil:
@@ -87,7 +87,7 @@ func (s *Project) listed(ctx context.Context, ref dms.QueueRef, info *jetstream.
 			q, state, err = parseInfo(ref, asleep)
 		}
 	case r == nil: // the name is unknown; list the queue under its ID so that it can be deleted
-		q = dms.Queue{Ref: ref, NewQueue: dms.NewQueue{Name: string(ref.Queue), Mode: dms.Normal}}
+		q = domain.Queue{Ref: ref, NewQueue: domain.NewQueue{Name: string(ref.Queue), Mode: domain.Normal}}
 	default: // the queue got a new stream, or was deleted, after the streams were listed
 		q, state, err = s.ReadQueue(ctx, ref)
 	}
@@ -97,9 +97,9 @@ func (s *Project) listed(ctx context.Context, ref dms.QueueRef, info *jetstream.
 
 // ListQueues returns all queues of the project, newest first, without their mutable metadata (consumer groups, tags and
 // updated attributes).
-func (s *Project) ListQueues(ctx context.Context) ([]dms.Queue, error) {
+func (s *Project) ListQueues(ctx context.Context) ([]domain.Queue, error) {
 	all, err := s.List(ctx)
-	queues := make([]dms.Queue, len(all))
+	queues := make([]domain.Queue, len(all))
 	for i, q := range all {
 		queues[i] = q.Queue
 	}
@@ -107,15 +107,15 @@ func (s *Project) ListQueues(ctx context.Context) ([]dms.Queue, error) {
 }
 
 // ReadQueue asks JetStream for the queue's attributes and the state of its stream.
-func (s *Project) ReadQueue(ctx context.Context, ref dms.QueueRef) (dms.Queue, jetstream.StreamState, error) {
+func (s *Project) ReadQueue(ctx context.Context, ref domain.QueueRef) (domain.Queue, jetstream.StreamState, error) {
 	info, err := s.PresentInfo(ctx, ref.Queue)
 	if err != nil {
-		return dms.Queue{}, jetstream.StreamState{}, ToError(err)
+		return domain.Queue{}, jetstream.StreamState{}, ToError(err)
 	}
 	return parseInfo(ref, info)
 }
 
-func parseInfo(ref dms.QueueRef, info jetstream.StreamInfo) (dms.Queue, jetstream.StreamState, error) {
+func parseInfo(ref domain.QueueRef, info jetstream.StreamInfo) (domain.Queue, jetstream.StreamState, error) {
 	q, err := layout.ParseQueueConfig(ref, info.Config)
 	if err != nil {
 		err = fmt.Errorf("%w: %w", stored.ErrUnreadable, err)
@@ -125,7 +125,7 @@ func parseInfo(ref dms.QueueRef, info jetstream.StreamInfo) (dms.Queue, jetstrea
 
 // Slept returns the IDs of the queues that have ever been hibernating (idle and without a stream). Some may since have
 // become active again or been deleted.
-func (s *Project) Slept(ctx context.Context) (ids []dms.QueueID, err error) {
+func (s *Project) Slept(ctx context.Context) (ids []domain.QueueID, err error) {
 	info, err := s.Info(ctx, layout.CtlStream, jsclient.JSON(map[string]any{"subjects_filter": layout.CtlPrefix + layout.SleptPrefix + "*"}))
 	if jsclient.NoStream(err) {
 		return nil, nil

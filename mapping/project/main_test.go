@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
@@ -26,7 +26,7 @@ func (tenants) Project(context.Context, tenancy.ProjectID) (tenancy.Project, err
 }
 
 // open creates a project with one queue.
-func open(t testing.TB, q dms.NewQueue) (*Project, *Queue) {
+func open(t testing.TB, q domain.NewQueue) (*Project, *Queue) {
 	t.Helper()
 	p := enginetest.NewProject()
 	cluster.Provision(t, p)
@@ -40,7 +40,7 @@ func open(t testing.TB, q dms.NewQueue) (*Project, *Queue) {
 		s.Conn.Close()
 	})
 	q.Name = "orders"
-	id := dms.NewQueueID()
+	id := domain.NewQueueID()
 	if err := s.Create(t.Context(), layout.QueueConfig(id, q, time.Now())); err != nil {
 		t.Fatal(err)
 	}

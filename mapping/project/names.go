@@ -6,7 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -62,7 +62,7 @@ func (s *Project) CountQueues(ctx context.Context) (int, error) {
 		s.unclaimed.Store(nil)
 		return 0, ToError(err)
 	}
-	var unclaimed []dms.QueueID
+	var unclaimed []domain.QueueID
 	for id, entry := range all {
 		if !entry.slept {
 			unclaimed = append(unclaimed, id)
@@ -83,7 +83,7 @@ func (s *Project) streamMayHave(name string) bool {
 	if unclaimed == nil {
 		return true
 	}
-	var unknown []dms.QueueID
+	var unknown []domain.QueueID
 	for _, id := range *unclaimed {
 		switch q, known := s.KnownQueue(id); {
 		case known && q.Name == name:
@@ -108,7 +108,7 @@ func (s *Project) streamMayHave(name string) bool {
 
 // FindByName returns the ID of the queue with the given name, or QueueNotFound. It does not create a stream for a
 // hibernating queue.
-func (s *Project) FindByName(ctx context.Context, name string) (dms.QueueID, error) {
+func (s *Project) FindByName(ctx context.Context, name string) (domain.QueueID, error) {
 	found, err := s.Names(ctx, layout.NameSubject(name))
 	if err != nil {
 		return "", ToError(err)
@@ -130,12 +130,12 @@ func (s *Project) FindByName(ctx context.Context, name string) (dms.QueueID, err
 // OwnerOfName reads the metadata record that assigns the name to a queue, and returns that queue's ID. It returns "" if the
 // record or the queue does not exist. Only queues that have ever been hibernating (idle and without a stream) have such a
 // record, so "" does not prove that the name is free.
-func (s *Project) OwnerOfName(ctx context.Context, name string) (dms.QueueID, error) {
+func (s *Project) OwnerOfName(ctx context.Context, name string) (domain.QueueID, error) {
 	owner, _, err := s.claimOf(ctx, name)
 	if err != nil || owner == "" {
 		return "", err
 	}
-	if _, _, err = s.ReadQueue(ctx, dms.QueueRef{Project: s.ID, Queue: owner}); Has(err, errcode.QueueNotFound) {
+	if _, _, err = s.ReadQueue(ctx, domain.QueueRef{Project: s.ID, Queue: owner}); Has(err, errcode.QueueNotFound) {
 		return "", nil // the queue was deleted
 	}
 	return owner, err
@@ -143,7 +143,7 @@ func (s *Project) OwnerOfName(ctx context.Context, name string) (dms.QueueID, er
 
 // claimOf reads the metadata record that assigns a name to a queue. owner is "" if the name is unassigned, and may be a
 // queue that was since deleted. revision is 0 if there is no record.
-func (s *Project) claimOf(ctx context.Context, name string) (owner dms.QueueID, revision uint64, err error) {
+func (s *Project) claimOf(ctx context.Context, name string) (owner domain.QueueID, revision uint64, err error) {
 	value, revision, err := s.Records.Get(ctx, layout.NameKey(name))
 	if err == nil && revision > 0 {
 		err = s.Read("owner of the name "+name, value, &owner)
@@ -152,7 +152,7 @@ func (s *Project) claimOf(ctx context.Context, name string) (owner dms.QueueID, 
 }
 
 // ReleaseName frees the name of the deleted queue id, if a metadata record still assigns the name to that queue.
-func (s *Project) ReleaseName(ctx context.Context, name string, id dms.QueueID) error {
+func (s *Project) ReleaseName(ctx context.Context, name string, id domain.QueueID) error {
 	claimed, revision, err := s.claimOf(ctx, name)
 	if err != nil || claimed != id {
 		return err
@@ -191,7 +191,7 @@ func (s *Project) MarkName(ctx context.Context, name string) error {
 
 // MakeAsleep creates a queue that has no stream until its first use. first is the configuration for that stream. CountQueues
 // must have been called recently, because the check for a duplicate name relies on the queues that it saw.
-func (s *Project) MakeAsleep(ctx context.Context, q dms.Queue, first jetstream.StreamConfig) error {
+func (s *Project) MakeAsleep(ctx context.Context, q domain.Queue, first jetstream.StreamConfig) error {
 	id, name := q.Ref.Queue, q.Name
 	if s.streamMayHave(name) {
 		if err := s.CheckNoStreamHas(ctx, name); err != nil {
@@ -220,7 +220,7 @@ func (s *Project) MakeAsleep(ctx context.Context, q dms.Queue, first jetstream.S
 
 // ListSlept writes the metadata record that marks a queue as having been hibernating (idle and without a stream). Listings
 // find queues without a stream through these markers (see Slept).
-func (s *Project) ListSlept(ctx context.Context, id dms.QueueID) error {
+func (s *Project) ListSlept(ctx context.Context, id domain.QueueID) error {
 	_, err := s.Records.Put(ctx, layout.SleptKey(id), []byte("{}"), 0, 0)
 	if errors.Is(err, ErrConflict) {
 		return nil // the marker already exists
@@ -230,7 +230,7 @@ func (s *Project) ListSlept(ctx context.Context, id dms.QueueID) error {
 
 // ensureListed writes the queue's marker record if an interrupted creation left it out. Listings need the marker to find a
 // queue without a stream. A client that retries the creation gets "already exists", so the queue must appear in listings.
-func (s *Project) ensureListed(ctx context.Context, id dms.QueueID) error {
+func (s *Project) ensureListed(ctx context.Context, id domain.QueueID) error {
 	_, revision, err := s.Records.Get(ctx, layout.SleptKey(id))
 	if err != nil || revision > 0 {
 		return err
@@ -240,7 +240,7 @@ func (s *Project) ensureListed(ctx context.Context, id dms.QueueID) error {
 
 // ClaimName writes a metadata record that reserves the name for queue id. A queue needs this record when it has no stream
 // whose subjects reserve the name. It returns QueueExists if another queue has the name.
-func (s *Project) ClaimName(ctx context.Context, name string, id dms.QueueID) error {
+func (s *Project) ClaimName(ctx context.Context, name string, id domain.QueueID) error {
 	return s.claimName(ctx, name, id, func(w write) error {
 		_, err := s.Records.Put(ctx, w.key, w.value, w.revision, 0)
 		return err
@@ -249,7 +249,7 @@ func (s *Project) ClaimName(ctx context.Context, name string, id dms.QueueID) er
 
 // claimName calls put to write the metadata record that assigns a name to a queue, and retries when put returns ErrConflict.
 // It returns QueueExists if another queue has the name.
-func (s *Project) claimName(ctx context.Context, name string, id dms.QueueID, put func(write) error) error {
+func (s *Project) claimName(ctx context.Context, name string, id domain.QueueID, put func(write) error) error {
 	for revision := uint64(0); ; { // assume at first that the name has no record
 		if err := put(write{layout.NameKey(name), jsclient.JSON(id), revision}); !errors.Is(err, ErrConflict) {
 			return err

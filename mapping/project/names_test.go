@@ -3,14 +3,14 @@ package project
 import (
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
 )
 
 func TestStreamCreatedSinceLastCountKeepsItsName(t *testing.T) {
-	s, _ := open(t, dms.NewQueue{Mode: dms.Normal})
-	s.unclaimed.Store(&[]dms.QueueID{})
+	s, _ := open(t, domain.NewQueue{Mode: domain.Normal})
+	s.unclaimed.Store(&[]domain.QueueID{})
 	if err := s.MarkName(t.Context(), "orders"); err != nil { // every creation of a queue with a stream does this first
 		t.Fatal(err)
 	}
@@ -23,7 +23,7 @@ func TestStreamCreatedSinceLastCountKeepsItsName(t *testing.T) {
 }
 
 func TestStreamsAreSearchedOnlyForNamesThatTheyMayHave(t *testing.T) {
-	s, q := open(t, dms.NewQueue{Mode: dms.Normal})
+	s, q := open(t, domain.NewQueue{Mode: domain.Normal})
 	if !s.streamMayHave("invoices") {
 		t.Error("a name is free before the queues were counted")
 	}

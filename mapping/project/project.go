@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
@@ -41,7 +41,7 @@ type Host struct {
 	CurrentNodes func() int
 	Damaged      func()
 	Unreadable   *stored.Unreadable
-	Fronts       func(context.Context, dms.QueueRef) ([]uint64, error)
+	Fronts       func(context.Context, domain.QueueRef) ([]uint64, error)
 	Held         func(tenancy.ProjectID) (int64, error)
 	Fullest      func(context.Context, tenancy.ProjectID) (int64, error)
 	Full         func() bool
@@ -99,7 +99,7 @@ func NewHost(h Host) *Host {
 		h.Full = func() bool { return false }
 	}
 	h.started, h.purgedEarly = time.Now(), new(atomic.Uint64)
-	h.uses = &streamUses{all: make(map[dms.QueueID]*streamUse)}
+	h.uses = &streamUses{all: make(map[domain.QueueID]*streamUse)}
 	h.createSlots, h.upgrades, h.creations = semaphore.NewWeighted(nodeCreateSlots), semaphore.NewWeighted(1), &jsclient.ResponseTimes{}
 	return &h
 }
@@ -129,7 +129,7 @@ type Project struct {
 	DelayStore  *lazyStream
 	Delays      atomic.Bool // set once this node knows that the project's stream of delayed messages exists
 	GroupsStore *lazyStream
-	Dropped     func(dms.QueueID) // called when this node removes a deleted queue from its cache
+	Dropped     func(domain.QueueID) // called when this node removes a deleted queue from its cache
 
 	Base context.Context // cancelled when this node stops using the project
 	Stop context.CancelCauseFunc
@@ -143,12 +143,12 @@ type Project struct {
 	}
 
 	queuesMu sync.Mutex
-	queues   map[dms.QueueID]*Queue
+	queues   map[domain.QueueID]*Queue
 	caches   cacheCharge
 
-	unclaimed   atomic.Pointer[[]dms.QueueID]          // queues that reserve their names only through stream subjects, as of the last CountQueues; nil if unknown
-	listedNames atomic.Pointer[map[dms.QueueID]string] // the queues' names as of the last Select; never modified
-	readsNames  atomic.Bool                            // true while a background read of queue names is running
+	unclaimed   atomic.Pointer[[]domain.QueueID]          // queues that reserve their names only through stream subjects, as of the last CountQueues; nil if unknown
+	listedNames atomic.Pointer[map[domain.QueueID]string] // the queues' names as of the last Select; never modified
+	readsNames  atomic.Bool                               // true while a background read of queue names is running
 
 	streamNumbers      sync.Map    // maps a queue ID to the numeric suffix (uint32) of its current stream's name, if it has one
 	hasStreamNumbers   atomic.Bool // true once streamNumbers has an entry; until then lookups in it are skipped
@@ -159,7 +159,7 @@ type Project struct {
 func New(base context.Context, h *Host, id tenancy.ProjectID, log *slog.Logger) *Project {
 	log = log.With("project", string(id))
 	s := &Project{
-		Host: h, ID: id, Log: log, LimitedLog: newLimitedLog(log), queues: make(map[dms.QueueID]*Queue),
+		Host: h, ID: id, Log: log, LimitedLog: newLimitedLog(log), queues: make(map[domain.QueueID]*Queue),
 		createSlots: semaphore.NewWeighted(projectCreateSlots), Memory: h.Memory.Account(id),
 	}
 	s.DeadStore, s.DelayStore, s.GroupsStore = newLazyStream(s, layout.DeadConfig), newLazyStream(s, layout.DelayConfig), newLazyStream(s, layout.GroupsConfig)

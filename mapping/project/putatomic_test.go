@@ -7,12 +7,12 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // JetStream also rejects a batch while it processes another write to one of its records. That is not a conflict yet.
 func TestAtomicConflictMeansThatARecordHasChanged(t *testing.T) {
-	s, _ := open(t, dms.NewQueue{Mode: dms.Normal})
+	s, _ := open(t, domain.NewQueue{Mode: domain.Normal})
 	for round := 0; round < 50 && !t.Failed(); round++ {
 		key := "contended." + strconv.Itoa(round)
 		var stored atomic.Int64

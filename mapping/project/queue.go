@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 )
@@ -15,19 +15,19 @@ import (
 // Queue is a node's cached state of a queue. The queue's metadata record is reread after another node changes it, or when a
 // requested consumer group is missing from it.
 type Queue struct {
-	dms.Queue   // the attributes that the queue was created with; message counts are not filled in
-	tagSets     tagSets
-	maxAttempts atomic.Int64                    // failed attempts after which a message is dead-lettered; 0 disables dead-lettering
-	hadLimit    atomic.Bool                     // the queue has or may have had a delivery attempt limit, so dead letters may exist
-	KeptFor     atomic.Int64                    // how long the queue retains messages, in nanoseconds
-	Trims       atomic.Bool                     // true if messages are deleted as soon as all consumer groups have finished with them
-	Delay       atomic.Int64                    // delivery delay for all messages of a FIFO queue, in nanoseconds
-	deadQueue   atomic.Value                    // dms.QueueID of the dead-letter queue; "" if each group stores its own dead letters
-	hibernating atomic.Bool                     // true if the queue was idle and had no stream when its metadata was last read
-	next        atomic.Uint64                   // first sequence number of a hibernating queue's next stream; 0 if unknown
-	Restored    atomic.Pointer[layout.Restored] // describes the queue's restore from a backup; nil if it was never restored
-	combiner    sendCombiner
-	bulk        bulkSlots
+	domain.Queue // the attributes that the queue was created with; message counts are not filled in
+	tagSets      tagSets
+	maxAttempts  atomic.Int64                    // failed attempts after which a message is dead-lettered; 0 disables dead-lettering
+	hadLimit     atomic.Bool                     // the queue has or may have had a delivery attempt limit, so dead letters may exist
+	KeptFor      atomic.Int64                    // how long the queue retains messages, in nanoseconds
+	Trims        atomic.Bool                     // true if messages are deleted as soon as all consumer groups have finished with them
+	Delay        atomic.Int64                    // delivery delay for all messages of a FIFO queue, in nanoseconds
+	deadQueue    atomic.Value                    // domain.QueueID of the dead-letter queue; "" if each group stores its own dead letters
+	hibernating  atomic.Bool                     // true if the queue was idle and had no stream when its metadata was last read
+	next         atomic.Uint64                   // first sequence number of a hibernating queue's next stream; 0 if unknown
+	Restored     atomic.Pointer[layout.Restored] // describes the queue's restore from a backup; nil if it was never restored
+	combiner     sendCombiner
+	bulk         bulkSlots
 
 	expiryForced atomic.Pointer[time.Time] // when this node last made JetStream delete messages past their retention; nil if never
 
@@ -43,11 +43,11 @@ type Queue struct {
 }
 
 // Queue returns a queue from the cache, or loads it. QueueNotFound always comes from JetStream, and is never cached.
-func (s *Project) Queue(ctx context.Context, id dms.QueueID) (*Queue, error) {
+func (s *Project) Queue(ctx context.Context, id domain.QueueID) (*Queue, error) {
 	if q, ok := s.KnownQueue(id); ok {
 		return q, nil
 	}
-	found, _, err := s.ReadQueue(ctx, dms.QueueRef{Project: s.ID, Queue: id})
+	found, _, err := s.ReadQueue(ctx, domain.QueueRef{Project: s.ID, Queue: id})
 	if err != nil {
 		return nil, err
 	}
@@ -56,11 +56,11 @@ func (s *Project) Queue(ctx context.Context, id dms.QueueID) (*Queue, error) {
 
 // SleptQueue returns a queue and its metadata record. It is optimized for a queue that is probably hibernating (idle and
 // without a stream). The record then has all attributes, which saves a stream lookup.
-func (s *Project) SleptQueue(ctx context.Context, id dms.QueueID) (*Queue, *layout.Record, error) {
+func (s *Project) SleptQueue(ctx context.Context, id domain.QueueID) (*Queue, *layout.Record, error) {
 	if _, known := s.KnownQueue(id); !known {
 		if r, revision, err := s.Records.recent(ctx, id); err == nil && r.Stream.Asleep() {
 			info, err := hibernatedInfo(r)
-			if found, _, unparsed := parseInfo(dms.QueueRef{Project: s.ID, Queue: id}, info); err == nil && unparsed == nil {
+			if found, _, unparsed := parseInfo(domain.QueueRef{Project: s.ID, Queue: id}, info); err == nil && unparsed == nil {
 				// Cache the record only if no newer revision was broadcast. Until now the queue had no cache entry, so a broadcast could not
 				// invalidate it.
 				if q := s.cacheQueue(found, r); !s.Records.announcements.changedAfter(id, revision) {
@@ -77,7 +77,7 @@ func (s *Project) SleptQueue(ctx context.Context, id dms.QueueID) (*Queue, *layo
 	return q, r, err
 }
 
-func (s *Project) cacheQueue(found dms.Queue, r *layout.Record) *Queue {
+func (s *Project) cacheQueue(found domain.Queue, r *layout.Record) *Queue {
 	s.queuesMu.Lock()
 	defer s.queuesMu.Unlock()
 	if q, ok := s.queues[found.Ref.Queue]; ok {
@@ -90,7 +90,7 @@ func (s *Project) cacheQueue(found dms.Queue, r *layout.Record) *Queue {
 }
 
 // KnownQueue returns a queue from this node's cache, or nil and false if the queue is not cached.
-func (s *Project) KnownQueue(id dms.QueueID) (*Queue, bool) {
+func (s *Project) KnownQueue(id domain.QueueID) (*Queue, bool) {
 	s.queuesMu.Lock()
 	defer s.queuesMu.Unlock()
 	q, ok := s.queues[id]
@@ -106,7 +106,7 @@ func (q *Queue) DeadLetters() bool { return q.hadLimit.Load() }
 
 // Settings returns the queue's current attributes: those it was created with, overridden by the updates in its metadata
 // record r.
-func (q *Queue) Settings(r *layout.Record) dms.Queue {
+func (q *Queue) Settings(r *layout.Record) domain.Queue {
 	now := q.Queue
 	r.Attributes.Apply(&now)
 	return now
@@ -131,20 +131,20 @@ func (q *Queue) applySettings(r *layout.Record, version uint64) {
 	q.hadLimit.Store(q.MaxConsumeCount > 0 || r.Attributes.MaxConsume != nil || r.HasTargets())
 	q.maxAttempts.Store(int64(now.MaxConsumeCount))
 	q.KeptFor.Store(int64(now.Retention))
-	q.Trims.Store(now.Keep == dms.KeepUnread)
+	q.Trims.Store(now.Keep == domain.KeepUnread)
 	q.hibernating.Store(r.Stream.Asleep())
 	if r.Stream.Asleep() {
 		config, _ := r.Stream.NextConfig() // after a decoding error the sequence is 0, which means unknown
 		q.next.Store(config.FirstSeq)
 	}
-	q.deadQueue.Store(dms.QueueID(now.SQS[dms.SQSDeadQueue]))
-	if seconds, err := strconv.Atoi(now.SQS[dms.SQSDelay]); err == nil && now.Mode == dms.FIFO {
+	q.deadQueue.Store(domain.QueueID(now.SQS[domain.SQSDeadQueue]))
+	if seconds, err := strconv.Atoi(now.SQS[domain.SQSDelay]); err == nil && now.Mode == domain.FIFO {
 		q.Delay.Store(int64(time.Duration(seconds) * time.Second))
 	}
 }
 
 // DeadQueue returns the ID of the dead-letter queue, or "" if each group stores its own dead letters.
-func (q *Queue) DeadQueue() dms.QueueID { return q.deadQueue.Load().(dms.QueueID) }
+func (q *Queue) DeadQueue() domain.QueueID { return q.deadQueue.Load().(domain.QueueID) }
 
 // NextSequence returns the sequence number that the queue's next message will get, provided that the queue was hibernating
 // (idle and without a stream) when its metadata was last read. 0 means unknown.
@@ -152,13 +152,13 @@ func (q *Queue) NextSequence() uint64 { return q.next.Load() }
 
 // RecordChanged handles the notification that a queue's metadata record has changed. It keeps the record's new JSON (value)
 // and revision for later reads, and invalidates the decoded record that is cached for the queue.
-func (s *Project) RecordChanged(id dms.QueueID, value []byte, revision uint64) {
+func (s *Project) RecordChanged(id domain.QueueID, value []byte, revision uint64) {
 	s.Records.announcements.add(id, value, revision)
 	s.Forget(id)
 }
 
 // Forget removes the queue's metadata record from this node's cache, so that the next use reads it again.
-func (s *Project) Forget(id dms.QueueID) {
+func (s *Project) Forget(id domain.QueueID) {
 	if q, ok := s.KnownQueue(id); ok {
 		q.Forget()
 	}
@@ -171,7 +171,7 @@ func (q *Queue) Forget() {
 }
 
 // Drop removes a deleted queue from the cache.
-func (s *Project) Drop(id dms.QueueID) {
+func (s *Project) Drop(id domain.QueueID) {
 	s.queuesMu.Lock()
 	delete(s.queues, id)
 	s.queuesMu.Unlock()
@@ -217,7 +217,7 @@ func (s *Project) RecordOf(ctx context.Context, q *Queue) (*layout.Record, error
 
 // Group returns the stored settings of a consumer group of q, or GroupNotFound. It rereads the queue's metadata record if
 // the cached record lacks the group.
-func (s *Project) Group(ctx context.Context, q *Queue, id dms.GroupID) (layout.Group, error) {
+func (s *Project) Group(ctx context.Context, q *Queue, id domain.GroupID) (layout.Group, error) {
 	if r := q.CachedRecord(); r != nil {
 		if g := r.Find(id); g != nil {
 			return *g, nil
@@ -289,7 +289,7 @@ func (s *Project) ChangeExisting(ctx context.Context, q *Queue, f func(*layout.R
 
 // ExistingQueue returns the queue after confirming with JetStream that it exists. It does not create a stream for a
 // hibernating queue.
-func (s *Project) ExistingQueue(ctx context.Context, ref dms.QueueRef) (*Queue, error) {
+func (s *Project) ExistingQueue(ctx context.Context, ref domain.QueueRef) (*Queue, error) {
 	if _, err := s.PresentInfo(ctx, ref.Queue); err != nil {
 		return nil, ToError(err)
 	}
@@ -298,7 +298,7 @@ func (s *Project) ExistingQueue(ctx context.Context, ref dms.QueueRef) (*Queue, 
 
 // AwakeQueue returns the queue after confirming with JetStream that it exists. If the queue is hibernating (idle and without
 // a stream), it creates the stream, for callers that need one.
-func (s *Project) AwakeQueue(ctx context.Context, ref dms.QueueRef) (*Queue, error) {
+func (s *Project) AwakeQueue(ctx context.Context, ref domain.QueueRef) (*Queue, error) {
 	if err := s.CheckExists(ctx, ref.Queue); err != nil {
 		return nil, err
 	}
@@ -306,7 +306,7 @@ func (s *Project) AwakeQueue(ctx context.Context, ref dms.QueueRef) (*Queue, err
 }
 
 // GroupNow reads a consumer group's stored settings, bypassing the cache.
-func (s *Project) GroupNow(ctx context.Context, ref dms.GroupRef) (layout.Group, error) {
+func (s *Project) GroupNow(ctx context.Context, ref domain.GroupRef) (layout.Group, error) {
 	q, err := s.ExistingQueue(ctx, ref.QueueRef)
 	if err != nil {
 		return layout.Group{}, err
@@ -317,7 +317,7 @@ func (s *Project) GroupNow(ctx context.Context, ref dms.GroupRef) (layout.Group,
 
 // CachedGroupName returns a consumer group's name from the queue's cached metadata record, or "" if that record is not
 // cached or lacks the group.
-func (q *Queue) CachedGroupName(id dms.GroupID) string {
+func (q *Queue) CachedGroupName(id domain.GroupID) string {
 	r := q.CachedRecord()
 	if r == nil {
 		return ""

@@ -4,14 +4,14 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 )
 
 func TestSettingsComeFromTheLatestReadOfTheRecord(t *testing.T) {
 	older := &layout.Record{Attributes: layout.Attributes{MaxConsume: new(1)}}
 	latest := &layout.Record{Attributes: layout.Attributes{
-		MaxConsume: new(3), Retention: new(72), Keep: new(dms.KeepRetained), SQS: map[string]string{dms.SQSDeadQueue: "dead", dms.SQSDelay: "5"},
+		MaxConsume: new(3), Retention: new(72), Keep: new(domain.KeepRetained), SQS: map[string]string{domain.SQSDeadQueue: "dead", domain.SQSDelay: "5"},
 	}}
 	for name, test := range map[string]struct {
 		events func(*Queue)
@@ -23,11 +23,11 @@ func TestSettingsComeFromTheLatestReadOfTheRecord(t *testing.T) {
 		"an earlier read ends last":       {func(q *Queue) { q.Forget(); q.cacheRecord(latest, 1); q.cacheRecord(older, 0) }, latest},
 		"a read ends after an own change": {func(q *Queue) { q.Forget(); q.Learn(latest); q.cacheRecord(older, 0) }, nil},
 	} {
-		q := &Queue{Queue: dms.Queue{NewQueue: dms.NewQueue{Mode: dms.FIFO, Keep: dms.KeepUnread}, Retention: time.Hour}}
+		q := &Queue{Queue: domain.Queue{NewQueue: domain.NewQueue{Mode: domain.FIFO, Keep: domain.KeepUnread}, Retention: time.Hour}}
 		q.Learn(&layout.Record{})
 		test.events(q)
 		got := [...]any{q.MaxConsume(), time.Duration(q.KeptFor.Load()), q.Trims.Load(), q.DeadQueue(), time.Duration(q.Delay.Load())}
-		if want := [...]any{3, 72 * time.Hour, false, dms.QueueID("dead"), 5 * time.Second}; got != want {
+		if want := [...]any{3, 72 * time.Hour, false, domain.QueueID("dead"), 5 * time.Second}; got != want {
 			t.Errorf("%s: the settings are %v, want %v", name, got, want)
 		}
 		if q.record != test.cached {

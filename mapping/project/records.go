@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
@@ -155,7 +155,7 @@ func (c *records) Purge(ctx context.Context, keys ...string) error {
 
 // change reads a queue's metadata record, modifies it with f, and writes it back, retrying after a concurrent update. An
 // error from f is returned only once the record is confirmed to be current.
-func (c *records) change(ctx context.Context, id dms.QueueID, f func(*layout.Record) error) (*layout.Record, error) {
+func (c *records) change(ctx context.Context, id domain.QueueID, f func(*layout.Record) error) (*layout.Record, error) {
 	if r, revision, ok := c.announced(id); ok && f(r) == nil {
 		if _, err := c.Put(ctx, layout.RecordKey(id), jsclient.JSON(r), revision, 0); err == nil {
 			return r, nil
@@ -194,7 +194,7 @@ func isEmptyRecord(r *layout.Record, revision uint64) bool {
 
 // latest is a linearizable read of a queue's metadata record and its revision. A replaced leader of the metadata store can
 // return an outdated record, so latest writes the value back by compare-and-set, which fails if there is a newer revision.
-func (c *records) latest(ctx context.Context, id dms.QueueID) (*layout.Record, uint64, error) {
+func (c *records) latest(ctx context.Context, id domain.QueueID) (*layout.Record, uint64, error) {
 	for {
 		value, revision, err := c.Get(ctx, layout.RecordKey(id))
 		if err != nil {
@@ -222,7 +222,7 @@ const maxConcurrentReads = 64
 
 // OfEach reads the metadata records of many queues concurrently, and returns them in the order of ids. A record that cannot
 // be decoded is nil in the result.
-func (c *records) OfEach(ctx context.Context, ids []dms.QueueID) ([]*layout.Record, error) {
+func (c *records) OfEach(ctx context.Context, ids []domain.QueueID) ([]*layout.Record, error) {
 	all := make([]*layout.Record, len(ids))
 	readers, ctx := panics.WithContext(ctx)
 	readers.SetLimit(maxConcurrentReads)
@@ -239,7 +239,7 @@ func (c *records) OfEach(ctx context.Context, ids []dms.QueueID) ([]*layout.Reco
 
 // announced returns a queue's metadata record and its revision from the cache of recently broadcast changes. ok is false if
 // the record is not in that cache or cannot be decoded.
-func (c *records) announced(id dms.QueueID) (r *layout.Record, revision uint64, ok bool) {
+func (c *records) announced(id domain.QueueID) (r *layout.Record, revision uint64, ok bool) {
 	last, ok := c.announcements.get(id)
 	r = &layout.Record{}
 	return r, last.revision, ok && json.Unmarshal(last.value, r) == nil
@@ -247,7 +247,7 @@ func (c *records) announced(id dms.QueueID) (r *layout.Record, revision uint64, 
 
 // recent returns a queue's metadata record and its revision. It prefers the cache of recently broadcast changes, which may
 // be stale, and otherwise reads from JetStream.
-func (c *records) recent(ctx context.Context, id dms.QueueID) (*layout.Record, uint64, error) {
+func (c *records) recent(ctx context.Context, id domain.QueueID) (*layout.Record, uint64, error) {
 	if r, revision, ok := c.announced(id); ok {
 		return r, revision, nil
 	}
@@ -256,7 +256,7 @@ func (c *records) recent(ctx context.Context, id dms.QueueID) (*layout.Record, u
 
 // Of reads a queue's metadata record and its revision from JetStream. If the queue has no record, it returns an empty one
 // and revision 0.
-func (c *records) Of(ctx context.Context, id dms.QueueID) (*layout.Record, uint64, error) {
+func (c *records) Of(ctx context.Context, id domain.QueueID) (*layout.Record, uint64, error) {
 	value, revision, err := c.Get(ctx, layout.RecordKey(id))
 	if err != nil {
 		return nil, 0, err

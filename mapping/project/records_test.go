@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -14,7 +14,7 @@ import (
 
 // A stale leader returns outdated records until it steps down. That must not make an existing group appear missing.
 func TestStaleRecordDoesNotHideAGroup(t *testing.T) {
-	s, q := open(t, dms.NewQueue{Mode: dms.Normal})
+	s, q := open(t, domain.NewQueue{Mode: domain.Normal})
 	first, second := layout.NewGroup("first", time.Now()), layout.NewGroup("second", time.Now())
 	add := func(g layout.Group) {
 		t.Helper()
@@ -41,10 +41,10 @@ func TestStaleRecordDoesNotHideAGroup(t *testing.T) {
 		t.Errorf("the second group: %+v, %v", got, err)
 	}
 	old = 2
-	if _, err := s.Change(t.Context(), q, func(r *layout.Record) error { return r.LockLabels(second.ID, nil, dms.AnyLabel) }); err != nil {
+	if _, err := s.Change(t.Context(), q, func(r *layout.Record) error { return r.LockLabels(second.ID, nil, domain.AnyLabel) }); err != nil {
 		t.Errorf("its labels are not fixed: %v", err)
 	}
-	if _, err := s.Group(t.Context(), q, dms.NewGroupID()); !errors.Is(err, &errcode.Error{Code: errcode.GroupNotFound}) {
+	if _, err := s.Group(t.Context(), q, domain.NewGroupID()); !errors.Is(err, &errcode.Error{Code: errcode.GroupNotFound}) {
 		t.Errorf("a group that was never made: %v", err)
 	}
 }

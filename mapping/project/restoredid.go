@@ -5,7 +5,7 @@ import (
 	"errors"
 	"strings"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/storage/jsclient"
 
@@ -36,7 +36,7 @@ func (s *Project) presentID(ctx context.Context, q *Queue, o *Outgoing, id strin
 	}
 	alias := layout.IDAlias(id)
 	err = jsclient.Hold(ctx, func(ctx context.Context) error {
-		at, err := s.lookupDeduplicationID(ctx, o.Message.Subject, dms.MessageID(alias))
+		at, err := s.lookupDeduplicationID(ctx, o.Message.Subject, domain.MessageID(alias))
 		if errors.Is(err, nats.ErrNoResponders) {
 			if exists, failed := s.hasStreamFor(ctx, q, o); failed != nil || !exists {
 				return failed

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"math"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -24,9 +24,9 @@ var errUsedEarly = errcode.Errorf(errcode.Unavailable, "a node opened the queue 
 
 // MarkRestore writes a marker record which says that the named queue is being restored from a backup under id, and returns
 // that record's revision. It first deletes the data of any unfinished restore of the same name.
-func (s *Project) MarkRestore(ctx context.Context, name string, id dms.QueueID) (revision uint64, err error) {
+func (s *Project) MarkRestore(ctx context.Context, name string, id domain.QueueID) (revision uint64, err error) {
 	value, revision, err := s.Records.Get(ctx, layout.RestoringKey(name))
-	var unfinished dms.QueueID
+	var unfinished domain.QueueID
 	if err == nil && revision > 0 {
 		err = s.Read("restore of queue "+name, value, &unfinished)
 	}
@@ -39,7 +39,7 @@ func (s *Project) MarkRestore(ctx context.Context, name string, id dms.QueueID) 
 	return s.putMarker(ctx, name, id, revision)
 }
 
-func (s *Project) putMarker(ctx context.Context, name string, id dms.QueueID, revision uint64) (uint64, error) {
+func (s *Project) putMarker(ctx context.Context, name string, id domain.QueueID, revision uint64) (uint64, error) {
 	revision, err := s.Records.Put(ctx, layout.RestoringKey(name), jsclient.JSON(id), revision, 0)
 	if errors.Is(err, ErrConflict) {
 		return 0, ErrRestoreReplaced
@@ -50,7 +50,7 @@ func (s *Project) putMarker(ctx context.Context, name string, id dms.QueueID, re
 // DiscardRestore deletes the data of an unfinished restore of a queue from a backup. The marker record that MarkRestore
 // wrote must still be at revision. DiscardRestore rewrites that record first, which guarantees that the restore has not
 // completed and never will, and returns the record's new revision.
-func (s *Project) DiscardRestore(ctx context.Context, name string, id dms.QueueID, revision uint64) (uint64, error) {
+func (s *Project) DiscardRestore(ctx context.Context, name string, id domain.QueueID, revision uint64) (uint64, error) {
 	revision, err := s.putMarker(ctx, name, id, revision)
 	if err != nil {
 		return 0, err
@@ -59,7 +59,7 @@ func (s *Project) DiscardRestore(ctx context.Context, name string, id dms.QueueI
 }
 
 // DeleteUnpublished deletes the data of a queue whose restore was abandoned before the queue became visible.
-func (s *Project) DeleteUnpublished(ctx context.Context, id dms.QueueID) error {
+func (s *Project) DeleteUnpublished(ctx context.Context, id domain.QueueID) error {
 	return errors.Join(
 		s.RemoveStreams(ctx, id, math.MaxUint32),
 		s.Purge(ctx, layout.GroupsStream, layout.JournalPrefix+layout.QueueToken(id), 0),
@@ -72,7 +72,7 @@ func (s *Project) DeleteUnpublished(ctx context.Context, id dms.QueueID) error {
 
 // PublishRestore makes a queue that was restored from a backup visible to clients, with r as its metadata record. revision
 // is the result of MarkRestore. It fails if the name is taken, or if another restore of the name has started since.
-func (s *Project) PublishRestore(ctx context.Context, name string, id dms.QueueID, r *layout.Record, revision uint64) error {
+func (s *Project) PublishRestore(ctx context.Context, name string, id domain.QueueID, r *layout.Record, revision uint64) error {
 	if err := s.CheckNoStreamHas(ctx, name); err != nil {
 		return err
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -67,7 +67,7 @@ const (
 
 // forceExpiry makes the NATS server delete messages that have outlived their retention period, and reports whether it
 // triggered the deletion successfully.
-func (s *Project) forceExpiry(ctx context.Context, id dms.QueueID, info *jetstream.StreamInfo) bool {
+func (s *Project) forceExpiry(ctx context.Context, id domain.QueueID, info *jetstream.StreamInfo) bool {
 	if info.Config.MaxAge == 0 || info.State.Msgs == 0 || info.State.Msgs > forceExpiryUpTo || info.State.FirstTime.IsZero() ||
 		info.TimeStamp.Sub(info.State.FirstTime) < info.Config.MaxAge+expiryGrace {
 		return false

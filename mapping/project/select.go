@@ -5,13 +5,13 @@ import (
 	"slices"
 	"strings"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 )
 
 // Select returns the first queues by name that wanted accepts, at most limit of them. Their message counts include removed
 // messages. A queue's name never changes, so Select caches the names, and reads only new queues and those that it returns.
-func (s *Project) Select(ctx context.Context, limit int, wanted func(id dms.QueueID, name string) bool) (selected []Listed, err error) {
+func (s *Project) Select(ctx context.Context, limit int, wanted func(id domain.QueueID, name string) bool) (selected []Listed, err error) {
 	all, err := s.readCatalog(ctx)
 	if err != nil {
 		return nil, ToError(err)
@@ -20,13 +20,13 @@ func (s *Project) Select(ctx context.Context, limit int, wanted func(id dms.Queu
 	if err != nil {
 		return nil, err
 	}
-	var candidates []dms.QueueID
+	var candidates []domain.QueueID
 	for id, name := range names {
 		if wanted(id, name) {
 			candidates = append(candidates, id)
 		}
 	}
-	slices.SortFunc(candidates, func(a, b dms.QueueID) int { return strings.Compare(names[a], names[b]) })
+	slices.SortFunc(candidates, func(a, b domain.QueueID) int { return strings.Compare(names[a], names[b]) })
 	for len(candidates) > 0 && len(selected) < limit { // a candidate may have been deleted
 		n := min(len(candidates), limit-len(selected))
 		some, err := s.describeSome(ctx, all, candidates[:n])
@@ -40,7 +40,7 @@ func (s *Project) Select(ctx context.Context, limit int, wanted func(id dms.Queu
 }
 
 // A catalog has an entry for each queue that may exist.
-type catalog map[dms.QueueID]catalogEntry
+type catalog map[domain.QueueID]catalogEntry
 
 type catalogEntry struct {
 	streams []string
@@ -67,13 +67,13 @@ func (s *Project) readCatalog(ctx context.Context) (catalog, error) {
 }
 
 // namesOf returns the names of the catalog's queues, and caches them in place of the previous ones.
-func (s *Project) namesOf(ctx context.Context, all catalog) (map[dms.QueueID]string, error) {
-	names := make(map[dms.QueueID]string, len(all))
-	var cached map[dms.QueueID]string
+func (s *Project) namesOf(ctx context.Context, all catalog) (map[domain.QueueID]string, error) {
+	names := make(map[domain.QueueID]string, len(all))
+	var cached map[domain.QueueID]string
 	if last := s.listedNames.Load(); last != nil {
 		cached = *last
 	}
-	var unknown []dms.QueueID
+	var unknown []domain.QueueID
 	for id := range all {
 		if name, ok := cached[id]; ok && name != string(id) { // an unreadable queue is listed under its ID until it is repaired
 			names[id] = name
@@ -93,9 +93,9 @@ func (s *Project) namesOf(ctx context.Context, all catalog) (map[dms.QueueID]str
 }
 
 // describeSome reads the queues with the given IDs, and omits those that do not exist.
-func (s *Project) describeSome(ctx context.Context, all catalog, ids []dms.QueueID) ([]Listed, error) {
+func (s *Project) describeSome(ctx context.Context, all catalog, ids []domain.QueueID) ([]Listed, error) {
 	var streams []string
-	var slept []dms.QueueID
+	var slept []domain.QueueID
 	for _, id := range ids {
 		if streams = append(streams, all[id].streams...); all[id].slept {
 			slept = append(slept, id)

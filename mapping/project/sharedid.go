@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/storage/jsclient"
 
@@ -24,11 +24,11 @@ const maxSharedPayload = layout.FormerMaxStored - 4<<10
 // CanShareID reports whether the request's messages can be stored as one atomic batch under a single deduplication ID (see
 // StoreShared). The result depends on the request alone, so that all retries with an Idempotency-Key are stored in the same
 // way. Small requests with a key are excluded, because version 0.6.0 gives each of their messages an ID, and may receive the retry.
-func CanShareID(req dms.Send) bool {
-	if len(req.Messages) < 2 || req.InOrder || req.Key != "" && len(req.Messages) <= dms.MaxBatch {
+func CanShareID(req domain.Send) bool {
+	if len(req.Messages) < 2 || req.InOrder || req.Key != "" && len(req.Messages) <= domain.MaxBatch {
 		return false
 	}
-	return !slices.ContainsFunc(req.Messages, func(m dms.Message) bool {
+	return !slices.ContainsFunc(req.Messages, func(m domain.Message) bool {
 		return m.Delay > 0 || m.Once != "" || len(m.Payload) > maxSharedPayload
 	})
 }
@@ -58,10 +58,10 @@ func (s *Project) StoreShared(ctx context.Context, q *Queue, out []*Outgoing) er
 		return err
 	}
 	defer done()
-	if len(out) <= dms.MaxBatch && q.combiner.store(ctx, s, out) {
+	if len(out) <= domain.MaxBatch && q.combiner.store(ctx, s, out) {
 		return nil
 	}
-	b := &sharedBatch{atomicBatch: atomicBatch{s: s, out: out}, q: q, keyedID: func(i int) dms.MessageID { return out[i].keyedID }}
+	b := &sharedBatch{atomicBatch: atomicBatch{s: s, out: out}, q: q, keyedID: func(i int) domain.MessageID { return out[i].keyedID }}
 	defer b.release()
 	return s.retrySend(ctx, q, b.attempt)
 }
@@ -71,7 +71,7 @@ type sharedBatch struct {
 	atomicBatch
 	q *Queue
 	// keyedID derives a message ID from the request's Idempotency-Key and the message's index.
-	keyedID func(index int) dms.MessageID
+	keyedID func(index int) domain.MessageID
 }
 
 func (b *sharedBatch) idempotent() bool { return b.out[0].fingerprint != "" }
@@ -130,13 +130,13 @@ func (b *sharedBatch) adoptStored(ctx context.Context, seq uint64) error {
 	return nil
 }
 
-// submit publishes the batch and waits for JetStream's acknowledgement. On a retry, a batch of more than dms.MaxBatch
+// submit publishes the batch and waits for JetStream's acknowledgement. On a retry, a batch of more than domain.MaxBatch
 // messages is published again only if the stream leader does not know its deduplication ID. A repeated batch would overload
 // a leader that is merely slow.
 func (b *sharedBatch) submit(ctx context.Context) (ack jsclient.Ack, err error) {
-	if b.call != nil && len(b.out) > dms.MaxBatch {
+	if b.call != nil && len(b.out) > domain.MaxBatch {
 		last := b.out[len(b.out)-1].Message
-		at, err := b.s.lookupDeduplicationID(ctx, last.Subject, dms.MessageID(last.Header.Get(jetstream.MsgIDHeader)))
+		at, err := b.s.lookupDeduplicationID(ctx, last.Subject, domain.MessageID(last.Header.Get(jetstream.MsgIDHeader)))
 		switch {
 		case errors.Is(err, nats.ErrNoResponders):
 			return ack, err

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
@@ -21,7 +21,7 @@ import (
 func namedRequest(q *Queue, name, fingerprint string, n int) []*Outgoing {
 	out := make([]*Outgoing, n)
 	for i := range out {
-		m, id := dms.Message{Payload: fmt.Appendf(nil, "%s.%d", name, i)}, MessageID(q.Ref, name, i)
+		m, id := domain.Message{Payload: fmt.Appendf(nil, "%s.%d", name, i)}, MessageID(q.Ref, name, i)
 		if out[i] = NewOutgoing(q, m, id); fingerprint != "" {
 			out[i] = NewIdempotent(q, m, id, fingerprint, false)
 		}
@@ -56,7 +56,7 @@ func wantMessageCount(t *testing.T, s *Project, q *Queue, want int) {
 
 func TestSharedIDIsOnTheLastMessage(t *testing.T) {
 	t.Parallel()
-	s, q := open(t, dms.NewQueue{Mode: dms.Normal})
+	s, q := open(t, domain.NewQueue{Mode: domain.Normal})
 	const n = 12
 	storeNamed(t, s, q, "a", "first", n)
 	for i := range n {
@@ -70,7 +70,7 @@ func TestSharedIDIsOnTheLastMessage(t *testing.T) {
 
 func TestSharedIDDetectsAReusedKey(t *testing.T) {
 	t.Parallel()
-	s, q := open(t, dms.NewQueue{Mode: dms.Normal})
+	s, q := open(t, domain.NewQueue{Mode: domain.Normal})
 	storeNamed(t, s, q, "bulk", "first", 20)
 	if err := s.StoreOnce(t.Context(), q, namedRequest(q, "small", "first", 3)); err != nil {
 		t.Fatal(err)
@@ -89,7 +89,7 @@ func TestSharedIDDetectsAReusedKey(t *testing.T) {
 
 func TestSharedIDIsNotUsedUpByAnIncompleteBatch(t *testing.T) {
 	t.Parallel()
-	s, q := open(t, dms.NewQueue{Mode: dms.Normal})
+	s, q := open(t, domain.NewQueue{Mode: domain.Normal})
 	storeNamed(t, s, q, "first", "", 2)
 	out := namedRequest(q, "a", "", 3)
 	shareID(out)
@@ -117,14 +117,14 @@ func TestSharedIDIsNotUsedUpByAnIncompleteBatch(t *testing.T) {
 // Two senders race with each request while leaders change. Small requests are also combined with others.
 func TestSharedIDStoresOnceAcrossLeaderChanges(t *testing.T) {
 	t.Parallel()
-	s, q := open(t, dms.NewQueue{Mode: dms.Normal})
+	s, q := open(t, domain.NewQueue{Mode: domain.Normal})
 	total := 0
 	for round := range 3 {
 		var senders sync.WaitGroup
 		for i, r := range []struct {
 			fingerprint string
 			n           int
-		}{{"", 2}, {"", 10}, {"", dms.MaxBulkSend}, {"keyed", dms.MaxBulkSend}} {
+		}{{"", 2}, {"", 10}, {"", domain.MaxBulkSend}, {"keyed", domain.MaxBulkSend}} {
 			total += r.n
 			for range 2 {
 				senders.Go(func() { storeNamed(t, s, q, fmt.Sprint(round, "-", i), r.fingerprint, r.n) })
@@ -138,17 +138,17 @@ func TestSharedIDStoresOnceAcrossLeaderChanges(t *testing.T) {
 
 func TestSharedIDAvoidsRepublishingAfterALostResponse(t *testing.T) {
 	t.Parallel()
-	s, q := open(t, dms.NewQueue{Mode: dms.Normal})
-	storeNamed(t, s, q, "a", "", dms.MaxBulkSend)
-	out := namedRequest(q, "a", "", dms.MaxBulkSend)
+	s, q := open(t, domain.NewQueue{Mode: domain.Normal})
+	storeNamed(t, s, q, "a", "", domain.MaxBulkSend)
+	out := namedRequest(q, "a", "", domain.MaxBulkSend)
 	shareID(out)
 	b := &sharedBatch{atomicBatch: atomicBatch{s: s, out: out, call: s.Calls.Expect()}, q: q}
 	defer b.release()
 	before := s.Conn.Stats().OutMsgs
-	if err := s.retrySend(t.Context(), q, b.attempt); err != nil || LastSequence(out) != dms.MaxBulkSend {
+	if err := s.retrySend(t.Context(), q, b.attempt); err != nil || LastSequence(out) != domain.MaxBulkSend {
 		t.Fatalf("stored up to %d: %v", LastSequence(out), err)
 	}
-	if n := s.Conn.Stats().OutMsgs - before; n >= dms.MaxBulkSend {
+	if n := s.Conn.Stats().OutMsgs - before; n >= domain.MaxBulkSend {
 		t.Errorf("the retry published %d messages", n)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/storage/jsclient"
 
@@ -21,17 +21,17 @@ import (
 // Outgoing is a message to publish to a stream, with the result of publishing it.
 type Outgoing struct {
 	Message         *nats.Msg
-	ID              dms.MessageID
+	ID              domain.MessageID
 	Delayed         bool
-	fingerprint     string         // hash of the send request's content; empty if the request has no Idempotency-Key
-	keyedID         dms.MessageID  // deduplication ID, derived from the Idempotency-Key and the index in the request
-	call            *jsclient.Call // receives JetStream's response to the message; nil until the first publish
-	isProbe         bool           // the message only tests whether the queue exists; the stream leader is expected to reject it
-	likelyDuplicate bool           // the atomic batch that contained the message was not confirmed
-	needsSequence   bool           // the stored message's sequence number must be recorded in the Sequence field
-	Sequence        uint64         // the stored message's sequence number in the queue; 0 unless it was stored by an ordered send
-	storedBy        uint64         // sequence of the message, or of the last message in its atomic batch; 0 if unknown
-	batch           *sync.Once     // shared by all send requests that were stored in the same atomic batch, or nil; see OncePerBatch
+	fingerprint     string           // hash of the send request's content; empty if the request has no Idempotency-Key
+	keyedID         domain.MessageID // deduplication ID, derived from the Idempotency-Key and the index in the request
+	call            *jsclient.Call   // receives JetStream's response to the message; nil until the first publish
+	isProbe         bool             // the message only tests whether the queue exists; the stream leader is expected to reject it
+	likelyDuplicate bool             // the atomic batch that contained the message was not confirmed
+	needsSequence   bool             // the stored message's sequence number must be recorded in the Sequence field
+	Sequence        uint64           // the stored message's sequence number in the queue; 0 unless it was stored by an ordered send
+	storedBy        uint64           // sequence of the message, or of the last message in its atomic batch; 0 if unknown
+	batch           *sync.Once       // shared by all send requests that were stored in the same atomic batch, or nil; see OncePerBatch
 	Stored          bool
 	Err             error // permanent error from publishing; the message is not retried
 	Last            error // retryable error from the latest attempt to publish the message
@@ -46,13 +46,13 @@ func (s *Project) Store(ctx context.Context, q *Queue, now, later []*Outgoing) e
 		return err
 	}
 	defer done()
-	if len(later) == 0 && len(now) > 0 && len(now) <= dms.MaxBatch && q.combiner.store(ctx, s, now) {
+	if len(later) == 0 && len(now) > 0 && len(now) <= domain.MaxBatch && q.combiner.store(ctx, s, now) {
 		return nil
 	}
 	all := append(append(make([]*Outgoing, 0, len(now)+len(later)), now...), later...)
 	defer Forget(all)
 	attempt := func(ctx context.Context) { s.StoreEach(ctx, all) }
-	if q.Mode == dms.FIFO && len(now) > 1 {
+	if q.Mode == domain.FIFO && len(now) > 1 {
 		t := &atomicBatch{s: s, out: now}
 		defer t.release()
 		attempt = func(ctx context.Context) {
@@ -208,7 +208,7 @@ func Forget(out []*Outgoing) {
 	}
 }
 
-func NewOutgoing(q *Queue, m dms.Message, id dms.MessageID) *Outgoing {
+func NewOutgoing(q *Queue, m domain.Message, id domain.MessageID) *Outgoing {
 	subject := layout.MessageSubject(q.Ref.Queue, m.Labels)
 	o := &Outgoing{ID: id, Delayed: m.Delay > 0}
 	if o.Delayed {
@@ -235,7 +235,7 @@ func NewQuestion(q *Queue) *Outgoing {
 
 // setOptionalHeaders adds headers to o for the hash of m's group key (like an SQS MessageGroupId) and for m's trace context, if m has
 // them. The trace context lets a consumer's trace link to the sender's.
-func (o *Outgoing) setOptionalHeaders(m dms.Message) {
+func (o *Outgoing) setOptionalHeaders(m domain.Message) {
 	if m.Trace != "" {
 		o.Message.Header[layout.HeaderTrace] = []string{m.Trace}
 	}
@@ -246,21 +246,21 @@ func (o *Outgoing) setOptionalHeaders(m dms.Message) {
 
 // MessageID returns a random message ID if key is empty. Otherwise it derives the ID from that Idempotency-Key and the
 // message's index in the request (place), so a retry gets the same IDs on every node.
-func MessageID(ref dms.QueueRef, key string, place int) dms.MessageID {
+func MessageID(ref domain.QueueRef, key string, place int) domain.MessageID {
 	if key == "" {
 		id, err := uuid.NewV7()
 		if err != nil {
 			panic("mapping: no randomness: " + err.Error())
 		}
-		return dms.MessageID(id.String())
+		return domain.MessageID(id.String())
 	}
 	return DerivedID(fmt.Appendf(nil, "%s\n%s\n%d\n%s", ref.Project, ref.Queue, place, key))
 }
 
-func DerivedID(from []byte) dms.MessageID {
+func DerivedID(from []byte) domain.MessageID {
 	sum := sha256.Sum256(from)
 	var id uuid.UUID
 	copy(id[:], sum[:])
 	id[6], id[8] = id[6]&0x0f|0x80, id[8]&0x3f|0x80 // set the UUID version (8) and variant bits, as RFC 9562 defines them
-	return dms.MessageID(id.String())
+	return domain.MessageID(id.String())
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 
 	"github.com/nats-io/nats.go"
@@ -13,7 +13,7 @@ import (
 // A send may be reported as failed only if the message is certain never to be delivered.
 func TestUnconfirmedSendIsNotReportedAsFailed(t *testing.T) {
 	t.Parallel()
-	s, q := open(t, dms.NewQueue{Mode: dms.FIFO})
+	s, q := open(t, domain.NewQueue{Mode: domain.FIFO})
 	unanswered := s.Conn.NewInbox()
 	if _, err := s.Conn.Subscribe(unanswered, func(*nats.Msg) {}); err != nil {
 		t.Fatal(err)

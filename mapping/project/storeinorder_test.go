@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 )
@@ -14,14 +14,14 @@ import (
 // once returns one message per letter, with the letter as both payload and deduplication ID.
 func once(q *Queue, letters string) (out []*Outgoing) {
 	for letter := range strings.SplitSeq(letters, "") {
-		out = append(out, NewOutgoing(q, dms.Message{Payload: []byte(letter), Once: letter}, MessageID(q.Ref, "", 0)))
+		out = append(out, NewOutgoing(q, domain.Message{Payload: []byte(letter), Once: letter}, MessageID(q.Ref, "", 0)))
 	}
 	return out
 }
 
 func TestStoreInOrderReturnsSequences(t *testing.T) {
 	t.Parallel()
-	s, q := open(t, dms.NewQueue{Mode: dms.FIFO})
+	s, q := open(t, domain.NewQueue{Mode: domain.FIFO})
 	for _, batch := range []struct {
 		letters string
 		want    []uint64
@@ -46,9 +46,9 @@ func TestStoreInOrderReturnsSequences(t *testing.T) {
 
 func TestNoMessageOvertakesARetryableFailure(t *testing.T) {
 	t.Parallel()
-	s, q := open(t, dms.NewQueue{Mode: dms.FIFO})
+	s, q := open(t, domain.NewQueue{Mode: domain.FIFO})
 	out := once(q, "abc")
-	out[1].Message.Subject = layout.MessageSubject(dms.NewQueueID(), nil) // no responders: simulates an outage that affects only this message
+	out[1].Message.Subject = layout.MessageSubject(domain.NewQueueID(), nil) // no responders: simulates an outage that affects only this message
 	if err := s.StoreInOrder(t.Context(), q, out); err != nil {
 		t.Fatal(err)
 	}
@@ -61,11 +61,11 @@ func TestNoMessageOvertakesARetryableFailure(t *testing.T) {
 }
 
 func BenchmarkStoreInOrder(b *testing.B) {
-	s, q := open(b, dms.NewQueue{Mode: dms.FIFO})
-	out := make([]*Outgoing, dms.MaxBatch)
+	s, q := open(b, domain.NewQueue{Mode: domain.FIFO})
+	out := make([]*Outgoing, domain.MaxBatch)
 	for n := 0; b.Loop(); n++ {
 		for i := range out {
-			out[i] = NewOutgoing(q, dms.Message{Payload: []byte("m"), Once: fmt.Sprint(n, i)}, "")
+			out[i] = NewOutgoing(q, domain.Message{Payload: []byte("m"), Once: fmt.Sprint(n, i)}, "")
 		}
 		if err := s.StoreInOrder(b.Context(), q, out); err != nil {
 			b.Fatal(err)

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -158,7 +158,7 @@ func (s *Project) countByReading(ctx context.Context, q *Queue, g layout.Group, 
 // from. The subject filters for "has all of these tags" are disjoint, so their counts are added. Those for different tags
 // overlap, so "has any of these tags" is computed by inclusion-exclusion.
 func (s *Project) countAtServer(ctx context.Context, q *Queue, g layout.Group, from uint64) (uint64, error) {
-	if g.Match == dms.AllLabels {
+	if g.Match == domain.AllLabels {
 		return s.countAll(ctx, q, g.Labels, from)
 	}
 	var total int64

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/testkit"
 
@@ -13,14 +13,14 @@ import (
 
 func TestACountByTagReadsOnlyWhatChanged(t *testing.T) {
 	t.Parallel()
-	s, q := open(t, dms.NewQueue{})
+	s, q := open(t, domain.NewQueue{})
 	last := uint64(0)
 	send := func(n int) { // messages with even sequences get the tag "red"
 		for range n {
 			last++
 			m := nats.NewMsg(layout.MessageSubject(q.Ref.Queue, []string{[]string{"red", "blue"}[last%2]}))
 			m.Data = bytes.Repeat([]byte("x"), 1000)
-			m.Header.Set(nats.MsgIdHdr, string(dms.NewQueueID()))
+			m.Header.Set(nats.MsgIdHdr, string(domain.NewQueueID()))
 			if err := s.Store(t.Context(), q, []*Outgoing{{Message: m}}, nil); err != nil {
 				t.Fatal(err)
 			}
@@ -29,7 +29,7 @@ func TestACountByTagReadsOnlyWhatChanged(t *testing.T) {
 	// count returns the result and the bytes that the node received for it.
 	count := func(from uint64) (n, received uint64) {
 		before := s.Conn.Stats().InBytes
-		n, err := s.countCached(t.Context(), q, layout.Group{Labels: []string{"red"}, Match: dms.AllLabels}, from, 12_000)
+		n, err := s.countCached(t.Context(), q, layout.Group{Labels: []string{"red"}, Match: domain.AllLabels}, from, 12_000)
 		if err != nil {
 			t.Fatal(err)
 		}

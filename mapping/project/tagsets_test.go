@@ -6,13 +6,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
 func TestSendTimesOutWhileTagSetsAreLocked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q := &Queue{Queue: dms.Queue{Ref: dms.QueueRef{Queue: dms.NewQueueID()}}}
+		q := &Queue{Queue: domain.Queue{Ref: domain.QueueRef{Queue: domain.NewQueueID()}}}
 		if err := q.tagSets.lock.Take(t.Context()); err != nil {
 			t.Fatal(err)
 		}

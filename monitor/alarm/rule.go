@@ -9,7 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/sample"
 	"dms/tenancy/base/stored"
 
@@ -116,16 +116,16 @@ type Rule struct {
 	For time.Duration `json:"for"`
 	// The alarm resolves when the figure was on the good side of Resolve for ResolveFor. Nil means
 	// Threshold.
-	Resolve    *float64      `json:"resolve,omitempty"`
-	ResolveFor time.Duration `json:"resolve_for,omitempty"`
-	Queue      dms.QueueID   `json:"queue,omitempty"` // "" selects all queues
-	Group      dms.GroupID   `json:"group,omitempty"` // "" selects all groups
-	Severity   Severity      `json:"severity"`
-	Disabled   bool          `json:"disabled,omitempty"`
-	Webhooks   []Webhook     `json:"webhooks,omitempty"`
-	MutedUntil time.Time     `json:"muted_until,omitzero"`
-	Created    time.Time     `json:"created"`
-	Changed    time.Time     `json:"changed"`
+	Resolve    *float64       `json:"resolve,omitempty"`
+	ResolveFor time.Duration  `json:"resolve_for,omitempty"`
+	Queue      domain.QueueID `json:"queue,omitempty"` // "" selects all queues
+	Group      domain.GroupID `json:"group,omitempty"` // "" selects all groups
+	Severity   Severity       `json:"severity"`
+	Disabled   bool           `json:"disabled,omitempty"`
+	Webhooks   []Webhook      `json:"webhooks,omitempty"`
+	MutedUntil time.Time      `json:"muted_until,omitzero"`
+	Created    time.Time      `json:"created"`
+	Changed    time.Time      `json:"changed"`
 
 	// The names of Queue and Group, as far as they are known; see Follow.
 	QueueName string `json:"queue_name,omitempty"`

@@ -5,13 +5,13 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/sample"
 )
 
 func TestARuleFollowsItsNames(t *testing.T) {
 	set := time.Unix(1_700_000_000, 0)
-	row := func(queue dms.QueueID, group dms.GroupID) sample.Row {
+	row := func(queue domain.QueueID, group domain.GroupID) sample.Row {
 		r := sample.Row{Key: sample.Key{Queue: queue, Group: group}, QueueName: "orders"}
 		if group != "" {
 			r.GroupName = "billing"
@@ -24,7 +24,7 @@ func TestARuleFollowsItsNames(t *testing.T) {
 	for name, c := range map[string]struct {
 		rule    Rule
 		rows    rows
-		partial dms.QueueID
+		partial domain.QueueID
 		stale   bool
 		want    string
 	}{
@@ -41,7 +41,7 @@ func TestARuleFollowsItsNames(t *testing.T) {
 		"groups are unavailable": {rule: named, rows: rows{row("q1", "")}, partial: "q1", want: "unknown"},
 		"sample precedes rule":   {rule: named, rows: rows{row("q0", "")}, stale: true, want: "unknown"},
 	} {
-		f := sample.Frame{At: set.Add(time.Second), Rows: c.rows, Partial: map[dms.QueueID]bool{c.partial: true}}
+		f := sample.Frame{At: set.Add(time.Second), Rows: c.rows, Partial: map[domain.QueueID]bool{c.partial: true}}
 		if c.stale {
 			f.At = set
 		}

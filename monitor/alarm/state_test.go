@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/sample"
 )
 
@@ -159,7 +159,7 @@ func TestWhatDoesNotExistAnyMoreResolves(t *testing.T) {
 	gone := frame(start().Add(10*time.Second), 101)
 	gone.Rows = gone.Rows[:1]
 	// The group could not be asked: that is no news.
-	gone.Partial = map[dms.QueueID]bool{"q": true}
+	gone.Partial = map[domain.QueueID]bool{"q": true}
 	still, changes := s.Evaluate(r, gone)
 	if status(still) != "firing?" || len(changes) != 0 {
 		t.Errorf("a group that cannot be asked is %s with %d changes", status(still), len(changes))

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/sample"
 
 	"github.com/google/uuid"
@@ -64,11 +64,11 @@ func decode(b []byte, f func(sample.Row)) error {
 	d := decoder{b: b[1:]}
 	var values []int64
 	for range d.count(maxRows) {
-		row := sample.Row{Key: sample.Key{Queue: dms.QueueID(d.id())}}
+		row := sample.Row{Key: sample.Key{Queue: domain.QueueID(d.id())}}
 		switch d.byte() {
 		case 0:
 		case 1:
-			row.Group = dms.GroupID("g-" + d.id())
+			row.Group = domain.GroupID("g-" + d.id())
 		default:
 			d.bad = true
 		}

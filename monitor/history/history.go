@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/sample"
 	"dms/tenancy"
 )
@@ -93,8 +93,8 @@ func (h *History) Last(ctx context.Context, project tenancy.ProjectID) (sample.F
 // Query selects values of metrics between two times. There is one point for each step.
 type Query struct {
 	Metrics  []sample.Metric
-	Key      sample.Key           // an empty queue or group selects all
-	Queues   map[dms.QueueID]bool // selects only these, unless it is nil
+	Key      sample.Key              // an empty queue or group selects all
+	Queues   map[domain.QueueID]bool // selects only these, unless it is nil
 	From, To time.Time
 	Step     time.Duration
 }

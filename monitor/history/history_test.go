@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/sample"
 
 	"github.com/google/go-cmp/cmp"
@@ -14,8 +14,8 @@ import (
 
 const (
 	project = "0123456789abcdef0123456789abcdef"
-	queueID = dms.QueueID("9bf46390-38a2-462d-b392-4d5b2d519c55")
-	groupID = dms.GroupID("g-5ec247fd-d4a2-4d4f-9876-e4ff3280c461")
+	queueID = domain.QueueID("9bf46390-38a2-462d-b392-4d5b2d519c55")
+	groupID = domain.GroupID("g-5ec247fd-d4a2-4d4f-9876-e4ff3280c461")
 )
 
 // memory is a log without a disk.
@@ -134,7 +134,7 @@ func TestSamplesThatAreMissingAreGapsAndNotZero(t *testing.T) {
 		t.Errorf("%d samples of one minute are kept for days, want 1", n)
 	}
 	const another = "00000000-0000-0000-0000-000000000000"
-	q.Queues = map[dms.QueueID]bool{another: true}
+	q.Queues = map[domain.QueueID]bool{another: true}
 	if got, err = h.Query(t.Context(), project, q, now); err != nil || len(got) != 0 {
 		t.Errorf("among other queues there are %d series (%v), want none", len(got), err)
 	}

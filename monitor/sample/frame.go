@@ -3,14 +3,14 @@ package sample
 import (
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 )
 
 // Key names a queue, or a group of it.
 type Key struct {
-	Queue dms.QueueID `json:"Queue"`
-	Group dms.GroupID `json:"Group"` // "" for the queue itself
+	Queue domain.QueueID `json:"Queue"`
+	Group domain.GroupID `json:"Group"` // "" for the queue itself
 }
 
 func (k Key) Level() Level {
@@ -44,7 +44,7 @@ type Frame struct {
 	Rows    []Row
 	// Partial are the queues whose groups are not all known. If a group of another queue is
 	// missing, it does not exist.
-	Partial map[dms.QueueID]bool
+	Partial map[domain.QueueID]bool
 	// Carried are the totals of the queues and groups that exist and have no row. They are stored with the rows,
 	// so that the next node that watches goes on from them.
 	Carried []Row

@@ -4,19 +4,19 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 func TestHealthFromTheFirstSampleOn(t *testing.T) {
-	type figures = dms.GroupFigures
-	discarded := dms.OutcomeTotals{OutcomeCounts: dms.OutcomeCounts{Discarded: 1}}
+	type figures = domain.GroupFigures
+	discarded := domain.OutcomeTotals{OutcomeCounts: domain.OutcomeCounts{Discarded: 1}}
 	for name, c := range map[string]struct {
 		group        figures
 		first, later string // before and after the threshold; later defaults to first
 	}{
 		"idle":                    {first: "healthy none"},
 		"no consumer":             {group: figures{Available: 1}, first: "healthy none", later: "stuck no_consumer"},
-		"throttled":               {group: figures{Available: 1, Throttled: dms.ThrottledByRate}, first: "healthy throttled"},
+		"throttled":               {group: figures{Available: 1, Throttled: domain.ThrottledByRate}, first: "healthy throttled"},
 		"paused and empty":        {group: figures{Paused: true}, first: "healthy paused"},
 		"paused target and empty": {group: figures{HasTarget: true, TargetPaused: true, FailingSince: start()}, first: "healthy paused"},
 		"paused":                  {group: figures{Available: 1, Paused: true}, first: "paused paused"},
@@ -54,7 +54,7 @@ func TestHealthFromTheFirstSampleOn(t *testing.T) {
 
 func TestAResumedTargetIsHealthyBeforeTheNextSample(t *testing.T) {
 	w := newWorld(t)
-	*w.group() = dms.GroupFigures{ID: "g", Available: 1, HasTarget: true, TargetPaused: true, Outcomes: dms.OutcomeTotals{Known: true}}
+	*w.group() = domain.GroupFigures{ID: "g", Available: 1, HasTarget: true, TargetPaused: true, Outcomes: domain.OutcomeTotals{Known: true}}
 	w.step(0, Counts{}, Counts{})
 	_, row := w.step(time.Minute, Counts{}, Counts{})
 	w.group().TargetPaused = false

@@ -3,7 +3,7 @@ package sample
 import (
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // LossWindow is how long a discarded or expired message counts as recent, and keeps its group from being healthy.
@@ -21,7 +21,7 @@ type loss struct {
 	discarded, expired int64
 }
 
-func rawTotals(t dms.OutcomeTotals) [len(outcomeTrack{}.totals)]int64 {
+func rawTotals(t domain.OutcomeTotals) [len(outcomeTrack{}.totals)]int64 {
 	return [...]int64{t.Acknowledged, t.DeadLettered, t.Filtered, t.Discarded, t.Skipped, t.Expired, t.Unknown, t.FilterErrors}
 }
 
@@ -36,7 +36,7 @@ func (o *outcomeTrack) resume(at time.Time, r Row) {
 	o.addLoss(at, discarded, expired)
 }
 
-func (o *outcomeTrack) advance(at time.Time, now dms.OutcomeTotals) {
+func (o *outcomeTrack) advance(at time.Time, now domain.OutcomeTotals) {
 	for len(o.losses) > 0 && at.Sub(o.losses[0].last) >= LossWindow {
 		o.losses = o.losses[1:]
 	}

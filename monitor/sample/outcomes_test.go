@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 func (w *world) wantHealth(r Row, want string) {
@@ -16,14 +16,14 @@ func (w *world) wantHealth(r Row, want string) {
 
 func TestAGroupThatLosesMessagesIsNotHealthy(t *testing.T) {
 	for health, c := range map[string]struct {
-		lost          dms.OutcomeCounts
+		lost          domain.OutcomeCounts
 		total, recent int
 	}{
-		"discarding": {dms.OutcomeCounts{Discarded: 595}, OutcomeDiscarded, RecentlyDiscarded},
-		"expiring":   {dms.OutcomeCounts{Expired: 595}, OutcomeExpired, RecentlyExpired},
+		"discarding": {domain.OutcomeCounts{Discarded: 595}, OutcomeDiscarded, RecentlyDiscarded},
+		"expiring":   {domain.OutcomeCounts{Expired: 595}, OutcomeExpired, RecentlyExpired},
 	} {
 		w := newWorld(t)
-		w.group().Outcomes = dms.OutcomeTotals{Known: true, OutcomeCounts: dms.OutcomeCounts{Filtered: 5, Skipped: 5}}
+		w.group().Outcomes = domain.OutcomeTotals{Known: true, OutcomeCounts: domain.OutcomeCounts{Filtered: 5, Skipped: 5}}
 		_, row := w.step(0, Counts{}, Counts{})
 		w.wantHealth(row, "healthy")
 		c.lost.Filtered, c.lost.Skipped = 5, 5
@@ -79,7 +79,7 @@ func TestOutcomeTotalsOnlyGrow(t *testing.T) {
 		{time.Second, 97, 100}, {time.Second, 101, 101}, // a crash, and the repeated work
 		{time.Second, 0, 101}, {time.Second, 2, 101}, {Window, 5, 106}, {time.Second, 6, 107}, // a restore
 	} {
-		w.group().Outcomes = dms.OutcomeTotals{Known: true, OutcomeCounts: dms.OutcomeCounts{Discarded: c.count}}
+		w.group().Outcomes = domain.OutcomeTotals{Known: true, OutcomeCounts: domain.OutcomeCounts{Discarded: c.count}}
 		_, row := w.step(c.after, Counts{}, Counts{})
 		w.want("the total", row, OutcomeDiscarded, c.want)
 	}

@@ -4,11 +4,11 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 func TestGroupStates(t *testing.T) {
-	type figures = dms.GroupFigures
+	type figures = domain.GroupFigures
 	polling, working := Counts{Polls: 1}, Counts{Polls: 1, Delivered: 5, Settled: 5}
 	for name, c := range map[string]struct {
 		group   figures
@@ -30,11 +30,11 @@ func TestGroupStates(t *testing.T) {
 		"paused":                 {group: figures{Paused: true, BlockedKeys: 1, BlockedSince: start(), Outstanding: 1, Retrying: 1}, backlog: func(i int64) int64 { return 20*i + 2 }, reason: "none"},
 		"paused with a target":   {group: figures{Available: 1, HasTarget: true, Paused: true}, reason: "none"},
 		"paused in both ways":    {group: figures{Available: 1, HasTarget: true, Paused: true, TargetPaused: true}, reason: "target_paused", stuck: true},
-		"below the send rate":    {group: figures{Throttled: dms.ThrottledByRate}, backlog: func(i int64) int64 { return 20 * i }, traffic: working, reason: "none"},
-		"very low rate":          {group: figures{Available: 9, Throttled: dms.ThrottledByRate, LastFailure: start()}, traffic: polling, reason: "none"},
-		"long jobs at the limit": {group: figures{Available: 9, Outstanding: 2, Throttled: dms.ThrottledInFlight}, traffic: polling, reason: "none"},
+		"below the send rate":    {group: figures{Throttled: domain.ThrottledByRate}, backlog: func(i int64) int64 { return 20 * i }, traffic: working, reason: "none"},
+		"very low rate":          {group: figures{Available: 9, Throttled: domain.ThrottledByRate, LastFailure: start()}, traffic: polling, reason: "none"},
+		"long jobs at the limit": {group: figures{Available: 9, Outstanding: 2, Throttled: domain.ThrottledInFlight}, traffic: polling, reason: "none"},
 		"timeouts at the limit": {
-			group: figures{Available: 9, Outstanding: 2, Throttled: dms.ThrottledInFlight, LastFailure: start().Add(time.Second)}, traffic: polling, reason: "not_acknowledging", stuck: true,
+			group: figures{Available: 9, Outstanding: 2, Throttled: domain.ThrottledInFlight, LastFailure: start().Add(time.Second)}, traffic: polling, reason: "not_acknowledging", stuck: true,
 		},
 		"blocked key":       {group: figures{Available: 25, BlockedKeys: 1, BlockedSince: start()}, traffic: working, reason: "failing_message"},
 		"dead letters":      {group: figures{DeadWaiting: 2}, reason: "has_dead_letters"},

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 )
 
@@ -26,7 +26,7 @@ type track struct {
 	settledInGap               int64 // since the last sample with its figures
 	stuckFor                   int64 // seconds, in that sample
 	seen                       bool
-	before                     dms.GroupFigures
+	before                     domain.GroupFigures
 	first, last                uint64    // sequences of the queue at the last sample
 	settles                    time.Time // when the group settled something last, or could not be expected to
 	points                     []point
@@ -83,8 +83,8 @@ func (t *Tracker) track(k Key) *track {
 }
 
 // Advance returns a new sample. passed is what was counted since the last one.
-func (t *Tracker) Advance(at time.Time, queues []dms.QueueFigures, passed map[Place]Counts) Frame {
-	f := Frame{Project: t.project, At: at, Partial: make(map[dms.QueueID]bool)}
+func (t *Tracker) Advance(at time.Time, queues []domain.QueueFigures, passed map[Place]Counts) Frame {
+	f := Frame{Project: t.project, At: at, Partial: make(map[domain.QueueID]bool)}
 	f.Rows = slices.Grow(f.Rows, len(t.tracks))
 	sampled := make(map[Key]bool, len(t.tracks))
 	for _, q := range queues {
@@ -111,7 +111,7 @@ func (t *Tracker) Advance(at time.Time, queues []dms.QueueFigures, passed map[Pl
 	return f
 }
 
-func (t *Tracker) queue(at time.Time, key Key, q dms.QueueFigures, passed Counts) Row {
+func (t *Tracker) queue(at time.Time, key Key, q domain.QueueFigures, passed Counts) Row {
 	k := t.track(key)
 	k.totals = k.totals.plus(passed)
 	then, now := k.point(point{at: at, totals: k.totals, produced: q.Last})
@@ -122,7 +122,7 @@ func (t *Tracker) queue(at time.Time, key Key, q dms.QueueFigures, passed Counts
 	return Row{Key: key, QueueName: q.Name, Values: v}
 }
 
-func (t *Tracker) group(at time.Time, key Key, q dms.QueueFigures, g dms.GroupFigures, passed Counts) Row {
+func (t *Tracker) group(at time.Time, key Key, q domain.QueueFigures, g domain.GroupFigures, passed Counts) Row {
 	k := t.track(key)
 	k.totals = k.totals.plus(passed)
 	before, acknowledged := k.settled, k.settledInGap+int64(passed.Settled)
@@ -185,8 +185,8 @@ func (t *Tracker) group(at time.Time, key Key, q dms.QueueFigures, g dms.GroupFi
 // mayHaveExpired reports whether unsettled messages can have expired since the last sample. A queue
 // that removes consumed messages also loses those whose settlement is not counted yet, and those that
 // moved to a dead-letter queue, so there the age decides. The age is an estimate, hence the margin.
-func (k *track) mayHaveExpired(at time.Time, q dms.QueueFigures) bool {
-	if q.Keep != dms.KeepUnread {
+func (k *track) mayHaveExpired(at time.Time, q domain.QueueFigures) bool {
+	if q.Keep != domain.KeepUnread {
 		return true
 	}
 	oldest := k.before.Oldest
@@ -200,7 +200,7 @@ func (k *track) mayHaveExpired(at time.Time, q dms.QueueFigures) bool {
 // settled. These are the messages that were stored and are neither available nor settled. There
 // cannot be more than the queue has lost above the group's floor. This limit matters when counts
 // arrive late.
-func (k *track) expired(q dms.QueueFigures, g dms.GroupFigures, settled int64) int64 {
+func (k *track) expired(q domain.QueueFigures, g domain.GroupFigures, settled int64) int64 {
 	from := max(k.first, k.before.Floor+1)
 	if q.First <= from {
 		return 0

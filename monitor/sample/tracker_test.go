@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 const project = "0123456789abcdef0123456789abcdef"
@@ -16,23 +16,23 @@ type world struct {
 	t       *testing.T
 	tracker *Tracker
 	at      time.Time
-	q       dms.QueueFigures
+	q       domain.QueueFigures
 }
 
 func newWorld(t *testing.T) *world {
-	return &world{t: t, tracker: NewTracker(project), at: start(), q: dms.QueueFigures{
-		Ref: dms.QueueRef{Project: project, Queue: "q"}, Name: "orders", Complete: true, First: 1,
-		Groups: []dms.GroupFigures{{ID: "g", Name: "billing"}},
+	return &world{t: t, tracker: NewTracker(project), at: start(), q: domain.QueueFigures{
+		Ref: domain.QueueRef{Project: project, Queue: "q"}, Name: "orders", Complete: true, First: 1,
+		Groups: []domain.GroupFigures{{ID: "g", Name: "billing"}},
 	}}
 }
 
-func (w *world) group() *dms.GroupFigures { return &w.q.Groups[0] }
+func (w *world) group() *domain.GroupFigures { return &w.q.Groups[0] }
 
 // step lets time pass and returns the samples of the queue and of the group.
 func (w *world) step(after time.Duration, queue, group Counts) (q, g Row) {
 	w.t.Helper()
 	w.at = w.at.Add(after)
-	f := w.tracker.Advance(w.at, []dms.QueueFigures{w.q}, map[Place]Counts{
+	f := w.tracker.Advance(w.at, []domain.QueueFigures{w.q}, map[Place]Counts{
 		{project, "q", ""}: queue, {project, "q", "g"}: group,
 	})
 	if len(f.Rows) != 2 {
@@ -197,7 +197,7 @@ func TestGroupsThatCannotBeAskedAreGaps(t *testing.T) {
 	_, _ = w.step(time.Second, Counts{}, Counts{Delivered: 5})
 	groups := w.q.Groups
 	w.q.Groups, w.q.Complete = nil, false
-	f := w.tracker.Advance(w.at.Add(time.Second), []dms.QueueFigures{w.q}, nil)
+	f := w.tracker.Advance(w.at.Add(time.Second), []domain.QueueFigures{w.q}, nil)
 	if len(f.Rows) != 1 || !f.Partial["q"] {
 		t.Fatalf("%d rows, partial %v: want the queue's only, and partial", len(f.Rows), f.Partial)
 	}
@@ -265,7 +265,7 @@ func TestMetricsAreNamedOnce(t *testing.T) {
 func TestAQueueWithoutALeaderIsAGap(t *testing.T) {
 	w := newWorld(t)
 	w.step(0, Counts{Bytes: 4}, Counts{})
-	f := w.tracker.Advance(w.at.Add(time.Second), []dms.QueueFigures{{Ref: w.q.Ref, Unknown: true}}, nil)
+	f := w.tracker.Advance(w.at.Add(time.Second), []domain.QueueFigures{{Ref: w.q.Ref, Unknown: true}}, nil)
 	if len(f.Rows) != 0 || !f.Partial["q"] {
 		t.Fatalf("%d rows, partial %v: want none, and partial", len(f.Rows), f.Partial)
 	}
@@ -275,7 +275,7 @@ func TestAQueueWithoutALeaderIsAGap(t *testing.T) {
 
 func TestRemovalOfConsumedMessagesIsNotExpiry(t *testing.T) {
 	w := newWorld(t)
-	w.q.Keep, w.q.Retention, w.q.Last = dms.KeepUnread, time.Hour, 10
+	w.q.Keep, w.q.Retention, w.q.Last = domain.KeepUnread, time.Hour, 10
 	w.group().Available, w.group().Oldest = 10, w.at
 	w.step(0, Counts{}, Counts{})
 

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 )
 
@@ -40,8 +40,8 @@ func (c Counts) since(o Counts) Counts {
 // Place names a queue or group of a project.
 type Place struct {
 	Project tenancy.ProjectID `json:"p"`
-	Queue   dms.QueueID       `json:"q"`
-	Group   dms.GroupID       `json:"g,omitempty"`
+	Queue   domain.QueueID    `json:"q"`
+	Group   domain.GroupID    `json:"g,omitempty"`
 }
 
 // Counted are the counts of one place.

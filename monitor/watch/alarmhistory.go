@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/alarm"
 	"dms/monitor/webhook"
 	"dms/tenancy"
@@ -92,9 +92,9 @@ func cloudEvent(project tenancy.ProjectID, r alarm.Rule, id, kind string, t alar
 		Comparison alarm.Comparison `json:"comparison"`
 		Threshold  float64          `json:"threshold"`
 		Value      *float64         `json:"value"`
-		QueueID    dms.QueueID      `json:"queue_id,omitempty"`
+		QueueID    domain.QueueID   `json:"queue_id,omitempty"`
 		QueueName  string           `json:"queue_name,omitempty"`
-		GroupID    dms.GroupID      `json:"group_id,omitempty"`
+		GroupID    domain.GroupID   `json:"group_id,omitempty"`
 		GroupName  string           `json:"group_name,omitempty"`
 	}
 	subject := ""

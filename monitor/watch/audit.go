@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/audit"
 )
@@ -34,7 +34,7 @@ func (r *Rules) auditFields(project tenancy.ProjectID, rule storedRule) audit.Fi
 	for i, w := range rule.Webhooks {
 		secret, _ := r.sealer.open(project, rule.ID, w.Secret) // each change seals it again; one that cannot be opened differs from any other
 		name := fmt.Sprintf("webhooks.%d.", i+1)
-		f[name+"url"] = audit.Value{Shown: (&dms.HTTPTarget{URL: w.URL}).Origin(), Hidden: w.URL}
+		f[name+"url"] = audit.Value{Shown: (&domain.HTTPTarget{URL: w.URL}).Origin(), Hidden: w.URL}
 		f[name+"secret"] = audit.Value{Hidden: string(secret)}
 	}
 	return f

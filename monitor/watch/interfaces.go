@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/sample"
 	"dms/tenancy"
 )
@@ -41,7 +41,7 @@ type Journal interface {
 // Project is what all nodes know of a project.
 type Project struct {
 	tenancy.Project
-	Queues []dms.QueueFigures
+	Queues []domain.QueueFigures
 	Used   int64 // bytes stored
 	Err    error // why nothing is known at the moment
 }

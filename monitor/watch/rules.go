@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/alarm"
 	"dms/monitor/webhook"
 	"dms/tenancy"
@@ -259,7 +259,7 @@ func (r *Rules) get(ctx context.Context, project tenancy.ProjectID, id alarm.ID)
 // checkNewSecrets validates the secrets that differ from those of the stored rule old.
 func (r *Rules) checkNewSecrets(project tenancy.ProjectID, rule, old alarm.Rule) error {
 	for i, w := range rule.Webhooks {
-		err := dms.CheckNewSecret(fmt.Sprintf("element %d of webhooks: secret", i+1), string(w.Secret))
+		err := domain.CheckNewSecret(fmt.Sprintf("element %d of webhooks: secret", i+1), string(w.Secret))
 		if err != nil && !r.hasWebhook(project, old, w) {
 			return err
 		}

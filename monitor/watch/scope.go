@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/alarm"
 	"dms/monitor/sample"
 	"dms/tenancy"
@@ -15,7 +15,7 @@ import (
 
 // Groups reads a queue and its consumer groups.
 type Groups interface {
-	Groups(context.Context, dms.QueueRef, dms.GroupView) (dms.Queue, []dms.Group, error)
+	Groups(context.Context, domain.QueueRef, domain.GroupView) (domain.Queue, []domain.Group, error)
 }
 
 // nameScope sets the names in a rule that replaces old. If they cannot be read now, the watcher adds them from a later sample.
@@ -30,7 +30,7 @@ func (r *Rules) nameScope(ctx context.Context, project tenancy.ProjectID, rule *
 	if rule.Queue == "" || r.groups == nil {
 		return
 	}
-	queue, groups, err := r.groups.Groups(ctx, dms.QueueRef{Project: project, Queue: rule.Queue}, dms.GroupView{})
+	queue, groups, err := r.groups.Groups(ctx, domain.QueueRef{Project: project, Queue: rule.Queue}, domain.GroupView{})
 	if err != nil {
 		return
 	}

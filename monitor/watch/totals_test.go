@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/history"
 	"dms/monitor/sample"
 )
@@ -32,7 +32,7 @@ func (c *counting) Collect(ctx context.Context) (Collected, error) {
 	all.Runs = map[string][]sample.Counted{"run": c.traffic.Counted(all.At)}
 	switch p := &all.Projects[0]; c.fault {
 	case noLeader:
-		p.Queues[0] = dms.QueueFigures{Ref: p.Queues[0].Ref, Unknown: true}
+		p.Queues[0] = domain.QueueFigures{Ref: p.Queues[0].Ref, Unknown: true}
 	case noGroups:
 		p.Queues[0].Groups, p.Queues[0].Complete = nil, false
 	case noProject:
@@ -68,7 +68,7 @@ func TestTotalsGoOnThroughASampleThatFails(t *testing.T) {
 					if c.fault = now; i == newAt {
 						r = newWatcher(w)
 					}
-					count := func(group dms.GroupID, counts sample.Counts) {
+					count := func(group domain.GroupID, counts sample.Counts) {
 						c.traffic.Add(sample.Place{Project: project, Queue: queueID, Group: group}, counts, time.Now())
 					}
 					count("", sample.Counts{Bytes: 100})

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/alarm"
 	"dms/monitor/history"
 	"dms/monitor/webhook"
@@ -26,8 +26,8 @@ import (
 
 const (
 	project = tenancy.ProjectID("0123456789abcdef0123456789abcdef")
-	queueID = dms.QueueID("9bf46390-38a2-462d-b392-4d5b2d519c55")
-	groupID = dms.GroupID("g-5ec247fd-d4a2-4d4f-9876-e4ff3280c461")
+	queueID = domain.QueueID("9bf46390-38a2-462d-b392-4d5b2d519c55")
+	groupID = domain.GroupID("g-5ec247fd-d4a2-4d4f-9876-e4ff3280c461")
 	secret  = "a secret of enough bytes"
 	every   = 5 * time.Millisecond
 )
@@ -105,11 +105,11 @@ func (w *world) Collect(context.Context) (Collected, error) {
 		return Collected{}, errDown
 	}
 	n := w.backlog.Load()
-	q := dms.QueueFigures{
-		Ref: dms.QueueRef{Project: project, Queue: queueID}, Name: "orders", Complete: true, Messages: n, First: 1, Last: uint64(n),
-		Groups: []dms.GroupFigures{{ID: groupID, Name: "billing", Available: n}},
+	q := domain.QueueFigures{
+		Ref: domain.QueueRef{Project: project, Queue: queueID}, Name: "orders", Complete: true, Messages: n, First: 1, Last: uint64(n),
+		Groups: []domain.GroupFigures{{ID: groupID, Name: "billing", Available: n}},
 	}
-	return Collected{At: time.Now(), Projects: []Project{{Project: tenancy.Project{ID: project}, Queues: []dms.QueueFigures{q}}}}, nil
+	return Collected{At: time.Now(), Projects: []Project{{Project: tenancy.Project{ID: project}, Queues: []domain.QueueFigures{q}}}}, nil
 }
 
 // node starts a node that watches; change may alter its options.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 
 	"golang.org/x/sys/unix"
 )
@@ -27,7 +27,7 @@ func TestPushDetectsSilentlyDroppedConnections(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got := e.pusher.Push(t.Context(), dms.PushRequest{URL: e.URL, Timeout: 15 * time.Second}); got.Status != 200 || e.calls.Load() != 1 {
+	if got := e.pusher.Push(t.Context(), domain.PushRequest{URL: e.URL, Timeout: 15 * time.Second}); got.Status != 200 || e.calls.Load() != 1 {
 		t.Errorf("got %+v after %d requests on new connections", got, e.calls.Load())
 	}
 }

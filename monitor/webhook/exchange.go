@@ -16,7 +16,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // maxRecorded is how many bytes of a response are kept in case net/http rejects its headers.
@@ -139,9 +139,9 @@ func notePeer(ctx context.Context, peer *netip.AddrPort) context.Context {
 }
 
 // keepResponse reads the start of a body. It returns nil if the body is empty or compressed.
-func (p *Pusher) keepResponse(req *http.Request, res *http.Response, peer netip.AddrPort) *dms.PushResponse {
+func (p *Pusher) keepResponse(req *http.Request, res *http.Response, peer netip.AddrPort) *domain.PushResponse {
 	if !p.showInternal && (guard{}).check(peer, req.URL.Scheme == "http") != nil {
-		return &dms.PushResponse{Withheld: true}
+		return &domain.PushResponse{Withheld: true}
 	}
 	if encoding := res.Header.Get("Content-Encoding"); encoding != "" && !strings.EqualFold(encoding, "identity") {
 		return nil
@@ -150,5 +150,5 @@ func (p *Pusher) keepResponse(req *http.Request, res *http.Response, peer netip.
 	if len(body) == 0 {
 		return nil
 	}
-	return &dms.PushResponse{Body: body, Cut: err != nil || len(body) == maxKept, Signature: req.Header.Get("Webhook-Signature")}
+	return &domain.PushResponse{Body: body, Cut: err != nil || len(body) == maxKept, Signature: req.Header.Get("Webhook-Signature")}
 }

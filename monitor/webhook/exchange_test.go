@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // raw answers with the given bytes, and keeps the connection open.
@@ -25,7 +25,7 @@ func raw(response string) http.HandlerFunc {
 }
 
 // sendBoth sends a request as for an HTTP target, and another as for an alarm.
-func sendBoth(t *testing.T, h *hook, path string) (dms.PushResult, error) {
+func sendBoth(t *testing.T, h *hook, path string) (domain.PushResult, error) {
 	o := Options{Allowed: loopback(t, "http://127.0.0.0/8")}
 	if h.TLS != nil {
 		o.TLS = h.roots()
@@ -40,10 +40,10 @@ func TestTheStatusCountsDespiteInvalidHeaders(t *testing.T) {
 		"Transfer-Encoding: chunked\r\nTransfer-Encoding: chunked", "Transfer-Encoding: gzip, chunked", "Transfer-Encoding: identity",
 		"Content-Length: 1\r\nContent-Length: 2", "Content-Length: many", "a line without a colon", "Content-Length: 0\r\nConnection: close",
 	} {
-		for start, want := range map[string]dms.PushResult{
+		for start, want := range map[string]domain.PushResult{
 			"HTTP/1.1 200 OK": {Status: 200},
 			"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 202": {Status: 202},
-			"HTTP/1.1 403 No": {Status: 403, RetryAfter: 7 * time.Second, Reason: dms.StatusReason(403)},
+			"HTTP/1.1 403 No": {Status: 403, RetryAfter: 7 * time.Second, Reason: domain.StatusReason(403)},
 		} {
 			for _, secure := range []bool{false, true} {
 				got, err := sendBoth(t, newHook(t, secure, raw(start+"\r\n"+headers+"\r\nretry-after: 7\r\n\r\n")), "")

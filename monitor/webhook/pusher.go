@@ -17,7 +17,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
@@ -46,7 +46,7 @@ type PushOptions struct {
 	Dial    func(ctx context.Context, to netip.AddrPort) (net.Conn, error)
 }
 
-// Pusher is the dms.Pusher. It uses HTTP/1.1 without proxies, redirects, cookies or decompression, and is safe for concurrent use.
+// Pusher is the domain.Pusher. It uses HTTP/1.1 without proxies, redirects, cookies or decompression, and is safe for concurrent use.
 type Pusher struct {
 	guard guard
 	pool  *pool
@@ -114,13 +114,13 @@ func (p *Pusher) CheckURL(raw string) error {
 }
 
 // Push makes one attempt. The status decides its result.
-func (p *Pusher) Push(ctx context.Context, r dms.PushRequest) dms.PushResult {
+func (p *Pusher) Push(ctx context.Context, r domain.PushRequest) domain.PushResult {
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
 	var peer netip.AddrPort
 	req, err := newPost(notePeer(ctx, &peer), r.URL, r.Body)
 	if err != nil {
-		return dms.PushResult{Reason: errNoAddress.Error()}
+		return domain.PushResult{Reason: errNoAddress.Error()}
 	}
 	for name, value := range r.Header {
 		req.Header.Set(name, value)
@@ -130,10 +130,10 @@ func (p *Pusher) Push(ctx context.Context, r dms.PushRequest) dms.PushResult {
 	}
 	res, err := p.pool.send(req, r.Timeout)
 	if err != nil {
-		return dms.PushResult{Reason: reasonOf(ctx, err)}
+		return domain.PushResult{Reason: reasonOf(ctx, err)}
 	}
 	defer res.Body.Close()
-	var kept *dms.PushResponse
+	var kept *domain.PushResponse
 	if res.Body != http.NoBody && res.StatusCode != http.StatusSwitchingProtocols { // reading an upgraded connection ignores the context
 		defer time.AfterFunc(drainTimeout, cancel).Stop()
 		if r.KeepResponse && res.StatusCode/100 != 2 {
@@ -142,14 +142,14 @@ func (p *Pusher) Push(ctx context.Context, r dms.PushRequest) dms.PushResult {
 		_, _ = io.CopyN(io.Discard, res.Body, maxAnswer)
 	}
 	if res.StatusCode/100 == 2 {
-		return dms.PushResult{Status: res.StatusCode}
+		return domain.PushResult{Status: res.StatusCode}
 	}
 	now, err := http.ParseTime(res.Header.Get("Date")) // a date in Retry-After is by the endpoint's clock
 	if err != nil {
 		now = time.Now()
 	}
-	return dms.PushResult{
-		Status: res.StatusCode, Reason: dms.StatusReason(res.StatusCode), RetryAfter: parseRetryAfter(res.Header.Get("Retry-After"), now),
+	return domain.PushResult{
+		Status: res.StatusCode, Reason: domain.StatusReason(res.StatusCode), RetryAfter: parseRetryAfter(res.Header.Get("Retry-After"), now),
 		Response: kept,
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // fakeNetwork is an injected resolver and dialer. It records what is dialled, and connects only to the test's own server.
@@ -82,8 +82,8 @@ func newEndpoint(t *testing.T, answer http.HandlerFunc) (*fakeNetwork, *Pusher) 
 	return n, n.pusher(t)
 }
 
-func push(t *testing.T, p *Pusher, url string) dms.PushResult {
-	return p.Push(t.Context(), dms.PushRequest{URL: url, Body: []byte("{}"), Timeout: time.Minute})
+func push(t *testing.T, p *Pusher, url string) domain.PushResult {
+	return p.Push(t.Context(), domain.PushRequest{URL: url, Body: []byte("{}"), Timeout: time.Minute})
 }
 
 func TestPushDialsOnlyAllowedAddresses(t *testing.T) {
@@ -122,7 +122,7 @@ func TestPushDialsOnlyAllowedAddresses(t *testing.T) {
 			if c.dials != nil {
 				want = "the connection failed"
 			}
-			if got := push(t, n.pusher(t, c.allow...), c.url); got != (dms.PushResult{Reason: want}) {
+			if got := push(t, n.pusher(t, c.allow...), c.url); got != (domain.PushResult{Reason: want}) {
 				t.Errorf("got %+v, want %q", got, want)
 			}
 			n.wantDialled(t, c.dials...)
@@ -145,7 +145,7 @@ func TestPushIgnoresRedirectsAndProxies(t *testing.T) {
 	n, p := newEndpoint(t, func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, other.URL, http.StatusTemporaryRedirect)
 	})
-	if got := push(t, p, "https://example.com"); got != (dms.PushResult{Status: 307, Reason: "the endpoint returned HTTP 307"}) || other.calls.Load() != 0 {
+	if got := push(t, p, "https://example.com"); got != (domain.PushResult{Status: 307, Reason: "the endpoint returned HTTP 307"}) || other.calls.Load() != 0 {
 		t.Errorf("got %+v, and the other server got %d requests", got, other.calls.Load())
 	}
 	n.wantDialled(t, publicIP+":443")
@@ -153,11 +153,11 @@ func TestPushIgnoresRedirectsAndProxies(t *testing.T) {
 
 func TestPushSignsAndReusesItsConnection(t *testing.T) {
 	n, p := newEndpoint(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "ok") })
-	r := dms.PushRequest{
+	r := domain.PushRequest{
 		URL: "https://example.com/in?token=1", Header: map[string]string{"Content-Type": "application/json"}, Body: []byte(`{"body":1}`),
 		Timeout: time.Minute, ID: "id", Secret: []byte("sixteen bytes or more"),
 	}
-	if got := p.Push(t.Context(), r); got != (dms.PushResult{Status: 200}) {
+	if got := p.Push(t.Context(), r); got != (domain.PushResult{Status: 200}) {
 		t.Fatalf("got %+v", got)
 	}
 	got := n.server.last.Load()
@@ -182,36 +182,36 @@ func TestPushBoundsTheResponse(t *testing.T) {
 	for name, c := range map[string]struct {
 		answer  http.HandlerFunc
 		timeout time.Duration
-		want    dms.PushResult
+		want    domain.PushResult
 	}{
-		"no response":  {raw(""), 200 * time.Millisecond, dms.PushResult{Reason: "the endpoint did not respond in time"}},
-		"stalled body": {raw("HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n1"), time.Hour, dms.PushResult{Status: 200}},
+		"no response":  {raw(""), 200 * time.Millisecond, domain.PushResult{Reason: "the endpoint did not respond in time"}},
+		"stalled body": {raw("HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n1"), time.Hour, domain.PushResult{Status: 200}},
 		"endless body": {func(w http.ResponseWriter, _ *http.Request) {
 			for err := error(nil); err == nil; {
 				_, err = w.Write(make([]byte, 4096))
 			}
-		}, time.Hour, dms.PushResult{Status: 200}},
-		"huge header": {raw("HTTP/1.1 200 OK\r\nX: " + strings.Repeat("x", 2*maxAnswer)), time.Hour, dms.PushResult{Reason: "the connection failed"}},
-		"not HTTP":    {raw("-ERR internal banner\r\n"), time.Hour, dms.PushResult{Reason: "the connection failed"}},
+		}, time.Hour, domain.PushResult{Status: 200}},
+		"huge header": {raw("HTTP/1.1 200 OK\r\nX: " + strings.Repeat("x", 2*maxAnswer)), time.Hour, domain.PushResult{Reason: "the connection failed"}},
+		"not HTTP":    {raw("-ERR internal banner\r\n"), time.Hour, domain.PushResult{Reason: "the connection failed"}},
 		"upgrade": {
 			raw("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: x\r\n\r\n"), time.Hour,
-			dms.PushResult{Status: 101, Reason: "the endpoint returned HTTP 101"},
+			domain.PushResult{Status: 101, Reason: "the endpoint returned HTTP 101"},
 		},
 		"Retry-After by a wrong clock": {
 			raw("HTTP/1.1 500 No\r\nDate: Sat, 01 Jan 2000 00:00:00 GMT\r\nRetry-After: Sat, 01 Jan 2000 00:01:00 GMT\r\nContent-Length: 0\r\n\r\n"), time.Hour,
-			dms.PushResult{Status: 500, RetryAfter: time.Minute, Reason: "the endpoint returned HTTP 500"},
+			domain.PushResult{Status: 500, RetryAfter: time.Minute, Reason: "the endpoint returned HTTP 500"},
 		},
 		"Retry-After": {
 			raw("HTTP/1.1 503 No\r\nRetry-After: 7\r\nContent-Length: 0\r\n\r\n"), time.Hour,
-			dms.PushResult{Status: 503, RetryAfter: 7 * time.Second, Reason: "the endpoint returned HTTP 503"},
+			domain.PushResult{Status: 503, RetryAfter: 7 * time.Second, Reason: "the endpoint returned HTTP 503"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			_, p := newEndpoint(t, c.answer)
-			got := p.Push(t.Context(), dms.PushRequest{URL: "https://example.com", Timeout: c.timeout})
-			if got != c.want || got.Reason != "" && dms.CauseOf(got.Reason) != got.Reason {
-				t.Errorf("got %+v with the cause %q, want %+v", got, dms.CauseOf(got.Reason), c.want)
+			got := p.Push(t.Context(), domain.PushRequest{URL: "https://example.com", Timeout: c.timeout})
+			if got != c.want || got.Reason != "" && domain.CauseOf(got.Reason) != got.Reason {
+				t.Errorf("got %+v with the cause %q, want %+v", got, domain.CauseOf(got.Reason), c.want)
 			}
 		})
 	}

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // dialledConn reports the address that a fakeNetwork was asked for.
@@ -61,7 +61,7 @@ func TestPushKeepsOnlyResponsesThatTenantsMayRead(t *testing.T) {
 		t.Cleanup(p.Close)
 		for range 2 { // the second request reuses the connection
 			var got string
-			result := p.Push(t.Context(), dms.PushRequest{URL: "https://example.com" + c.suffix, Timeout: time.Minute, KeepResponse: !c.unasked})
+			result := p.Push(t.Context(), domain.PushRequest{URL: "https://example.com" + c.suffix, Timeout: time.Minute, KeepResponse: !c.unasked})
 			if r := result.Response; r != nil {
 				got = string(r.Body) + map[bool]string{true: "withheld"}[r.Withheld] + map[bool]string{true: " cut"}[r.Cut]
 			}

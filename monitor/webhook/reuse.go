@@ -9,11 +9,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 const (
-	idlePerHost = dms.MaxTargetConcurrency
+	idlePerHost = domain.MaxTargetConcurrency
 	idleInTotal = 1024
 	idleTimeout = 30 * time.Second
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 const pooled = 4
@@ -103,10 +103,10 @@ func TestPushRepeatsOnceOnANewConnection(t *testing.T) {
 func TestPushAbandonsIdleConnectionsAfterATimeout(t *testing.T) {
 	e := newPooledEndpoint(t, true, succeed)
 	e.onReuse(func(net.Conn) {})
-	if got := e.pusher.Push(t.Context(), dms.PushRequest{URL: e.URL, Timeout: 500 * time.Millisecond}); got.Reason != reasonTimeout {
+	if got := e.pusher.Push(t.Context(), domain.PushRequest{URL: e.URL, Timeout: 500 * time.Millisecond}); got.Reason != reasonTimeout {
 		t.Fatalf("got %+v", got)
 	}
-	if got := e.pusher.Push(t.Context(), dms.PushRequest{URL: e.URL, Timeout: 15 * time.Second}); got.Status != 200 || e.calls.Load() != 1 {
+	if got := e.pusher.Push(t.Context(), domain.PushRequest{URL: e.URL, Timeout: 15 * time.Second}); got.Status != 200 || e.calls.Load() != 1 {
 		t.Errorf("the retry got %+v after %d requests on new connections", got, e.calls.Load())
 	}
 }

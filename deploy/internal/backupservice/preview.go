@@ -6,7 +6,7 @@ import (
 	"errors"
 
 	"dms/deploy/backup"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
@@ -75,7 +75,7 @@ func (b Service) checkDependency(id tenancy.ProjectID, d backup.Dependency) back
 	return backup.Verdict{Problem: err.Error()}
 }
 
-func (b Service) checkTarget(id tenancy.ProjectID, t *dms.GroupTarget) (v backup.Verdict) {
+func (b Service) checkTarget(id tenancy.ProjectID, t *domain.GroupTarget) (v backup.Verdict) {
 	if !t.IsHTTP() {
 		return v
 	}

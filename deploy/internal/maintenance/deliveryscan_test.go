@@ -7,12 +7,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 func TestSlowQueuesDelayOnlyTheScanOfTheirProject(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		led := append(slices.Repeat([]ledStream{{queue: dms.QueueRef{Project: "slow"}}}, 100), ledStream{})
+		led := append(slices.Repeat([]ledStream{{queue: domain.QueueRef{Project: "slow"}}}, 100), ledStream{})
 		begin, waited := time.Now(), time.Duration(-1)
 		forEachByProject(t.Context(), led, func(ctx context.Context, i int) {
 			if led[i].queue.Project == "slow" {

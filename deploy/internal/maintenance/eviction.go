@@ -8,7 +8,7 @@ import (
 
 	"dms/deploy/engine"
 	"dms/deploy/internal/servers"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
@@ -103,9 +103,9 @@ func (h *Hibernator) evictOne(ctx context.Context, percent int, onlyLed bool) bo
 	}
 	defer h.turn.End()
 	if h.tried == nil {
-		h.tried = make(map[dms.QueueRef]time.Time)
+		h.tried = make(map[domain.QueueRef]time.Time)
 	}
-	maps.DeleteFunc(h.tried, func(_ dms.QueueRef, at time.Time) bool { return time.Since(at) > evictRetry })
+	maps.DeleteFunc(h.tried, func(_ domain.QueueRef, at time.Time) bool { return time.Since(at) > evictRetry })
 	idle, _ := h.idleQueues(func(r engine.Replica) bool { // none while the member is down
 		return (r.Led || !onlyLed) && time.Since(lastActive(r)) > evictAge
 	})
@@ -124,7 +124,7 @@ func (h *Hibernator) evictOne(ctx context.Context, percent int, onlyLed bool) bo
 	return false
 }
 
-func (h *Hibernator) evict(q dms.QueueRef) bool {
+func (h *Hibernator) evict(q domain.QueueRef) bool {
 	ctx, cancel := context.WithTimeout(h.Tasks.Context, jsclient.HoldFor)
 	defer cancel()
 	hibernated, err := h.hibernate(ctx, q, evictUnused)

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/mapping"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/monitor/history"
 	"dms/monitor/sample"
@@ -19,8 +19,8 @@ import (
 
 func TestReportPartsFitIntoMessages(t *testing.T) {
 	const topics, largestPart = 250, 1 << 20
-	group := home.GroupSummary{ID: dms.NewGroupID(), Live: home.LineSummary{Begun: true, Floor: 1e9}, Totals: &home.Totals{}}
-	logs := slices.Repeat([]mapping.LogFigures{{Groups: slices.Repeat([]home.GroupSummary{group}, dms.MaxTargetGroups)}}, topics)
+	group := home.GroupSummary{ID: domain.NewGroupID(), Live: home.LineSummary{Begun: true, Floor: 1e9}, Totals: &home.Totals{}}
+	logs := slices.Repeat([]mapping.LogFigures{{Groups: slices.Repeat([]home.GroupSummary{group}, domain.MaxTargetGroups)}}, topics)
 	n := 0
 	for i, p := range splitReport("run", logs, nil) {
 		encoded, err := json.Marshal(p)
@@ -37,15 +37,15 @@ func TestReportPartsFitIntoMessages(t *testing.T) {
 }
 
 // benchStreams returns the reports of queues with three groups each.
-func benchStreams(queues int) (logs []mapping.LogFigures, figures []dms.QueueFigures, project tenancy.ProjectID) {
+func benchStreams(queues int) (logs []mapping.LogFigures, figures []domain.QueueFigures, project tenancy.ProjectID) {
 	project = "d3500000000000000000000000000001"
 	for range queues {
-		q := dms.QueueFigures{
-			Ref: dms.QueueRef{Project: project, Queue: dms.NewQueueID()}, Name: "orders", Complete: true, Messages: 1000, Bytes: 1 << 20, First: 1, Last: 1000,
+		q := domain.QueueFigures{
+			Ref: domain.QueueRef{Project: project, Queue: domain.NewQueueID()}, Name: "orders", Complete: true, Messages: 1000, Bytes: 1 << 20, First: 1, Last: 1000,
 		}
 		l := mapping.LogFigures{Project: project, Name: "q_" + string(q.Ref.Queue), Led: true, Messages: 1000, Bytes: 1 << 20, First: 1, Last: 1000}
 		for range 3 {
-			g := dms.GroupFigures{ID: dms.NewGroupID(), Name: "billing", Available: 100, Outstanding: 10, Oldest: time.Now()}
+			g := domain.GroupFigures{ID: domain.NewGroupID(), Name: "billing", Available: 100, Outstanding: 10, Oldest: time.Now()}
 			q.Groups = append(q.Groups, g)
 		}
 		logs, figures = append(logs, l), append(figures, q)

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
@@ -68,9 +68,9 @@ func Unavailable(err error) error {
 // SendTooLarge returns the error for a send that exceeds the size limit. size is in bytes, or 0 if it is unknown.
 func SendTooLarge(size int64) error {
 	if size == 0 {
-		return errcode.Errorf(errcode.MessageTooBig, "the messages are larger than the limit of %d bytes", dms.MaxMessageSize)
+		return errcode.Errorf(errcode.MessageTooBig, "the messages are larger than the limit of %d bytes", domain.MaxMessageSize)
 	}
-	return errcode.Errorf(errcode.MessageTooBig, "the size of the messages is %d bytes, larger than the limit of %d bytes", size, dms.MaxMessageSize)
+	return errcode.Errorf(errcode.MessageTooBig, "the size of the messages is %d bytes, larger than the limit of %d bytes", size, domain.MaxMessageSize)
 }
 
 // Shorten truncates user input that an error message quotes.

@@ -7,7 +7,7 @@ import (
 
 	"dms/facade/internal/gate"
 	"dms/facade/internal/sns"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 )
 
@@ -28,7 +28,7 @@ func (a *Adapter) maskARNs(c *gate.Call, text string) string {
 		parts := queueOrTopicARN.FindStringSubmatch(arn)
 		prefix, service, name := parts[1], parts[2], parts[3]
 		if service == "sns" {
-			name = dms.TopicPrefix + name
+			name = domain.TopicPrefix + name
 		}
 		if a.ops.MayObserveName(c, name) {
 			return arn
@@ -52,7 +52,7 @@ func (a *Adapter) MaskAttributes(c *gate.Call, attributes map[string]string) map
 }
 
 // maskEndpoint shows the path and query of a URL, which may contain a token, only to callers who manage the topic.
-func (a *Adapter) maskEndpoint(c *gate.Call, topic dms.QueueID, s sns.Subscription) string {
+func (a *Adapter) maskEndpoint(c *gate.Call, topic domain.QueueID, s sns.Subscription) string {
 	switch {
 	case !s.IsHTTP():
 		return a.maskARNs(c, s[sns.Endpoint])
@@ -63,7 +63,7 @@ func (a *Adapter) maskEndpoint(c *gate.Call, topic dms.QueueID, s sns.Subscripti
 }
 
 // maskSubscription masks the attributes and the endpoint, and hides which other access key has created the subscription.
-func (a *Adapter) maskSubscription(c *gate.Call, topic dms.QueueID, s sns.Subscription) sns.Subscription {
+func (a *Adapter) maskSubscription(c *gate.Call, topic domain.QueueID, s sns.Subscription) sns.Subscription {
 	if len(s) == 0 {
 		return s
 	}
@@ -76,14 +76,14 @@ func (a *Adapter) maskSubscription(c *gate.Call, topic dms.QueueID, s sns.Subscr
 }
 
 // MaskGroup hides the destinations of a group's target that the caller may not see.
-func (a *Adapter) MaskGroup(c *gate.Call, g dms.Group) dms.Group {
+func (a *Adapter) MaskGroup(c *gate.Call, g domain.Group) domain.Group {
 	if g.Routing.Target == nil || !c.QueueScoped && !g.Routing.Target.IsHTTP() {
 		return g
 	}
 	t := *g.Routing.Target
-	for _, d := range []*dms.Destination{&t.Queue, &t.DeadLetter} {
+	for _, d := range []*domain.Destination{&t.Queue, &t.DeadLetter} {
 		if c.QueueScoped && d.ByName && !a.ops.MayObserveName(c, d.Name) || !d.ByName && d.ID != "" && !c.MayObserve(d.ID) {
-			*d = dms.Destination{Name: hiddenName}
+			*d = domain.Destination{Name: hiddenName}
 		}
 	}
 	t.SNS = a.maskSubscription(c, g.Ref.Queue, t.SNS)

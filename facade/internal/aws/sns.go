@@ -10,13 +10,13 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/internal/sns"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/audit"
 	"dms/tenancy/base/errcode"
 )
 
-// snsActions returns the actions of Amazon SNS. A topic is a queue whose name starts with dms.TopicPrefix, and a subscription
+// snsActions returns the actions of Amazon SNS. A topic is a queue whose name starts with domain.TopicPrefix, and a subscription
 // is one of its groups with a target.
 func snsActions() map[string]action {
 	return map[string]action{
@@ -98,11 +98,11 @@ func (a *Adapter) withARN(c *gate.Call, in snsRequest, parameter string, handle 
 	in.topic = a.TopicARN(c, arn.Topic)
 	// Publishing tries the cached name first. The topic may have been recreated since.
 	for uncached := c.Route.Class != gate.Sends; ; uncached = true {
-		if err := a.findQueue(c, dms.TopicPrefix+arn.Topic, uncached); err != nil {
+		if err := a.findQueue(c, domain.TopicPrefix+arn.Topic, uncached); err != nil {
 			return nil, err
 		}
 		if group != "" {
-			c.Group = dms.GroupRef{QueueRef: c.Queue, Group: group}
+			c.Group = domain.GroupRef{QueueRef: c.Queue, Group: group}
 			c.NoteObject(c.Queue.Queue, group)
 		}
 		if result, err = handle(a, c, in); uncached || !apierror.Is(err, errcode.QueueNotFound) {

@@ -9,7 +9,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/internal/sns"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
@@ -23,9 +23,9 @@ var endpointCaller = tenancy.Identity{Issuer: "sns", Subject: "subscription-endp
 
 var errConfirmationToken = sns.Invalid("Token", "the token is invalid or has expired, or its subscription was deleted; subscribe again")
 
-func (a *Adapter) openToken(in sns.Form) (dms.GroupRef, bool) {
+func (a *Adapter) openToken(in sns.Form) (domain.GroupRef, bool) {
 	if a.o.Confirmations == nil {
-		return dms.GroupRef{}, false
+		return domain.GroupRef{}, false
 	}
 	return a.o.Confirmations.OpenToken(in.Get("Token"))
 }
@@ -83,7 +83,7 @@ func (a *Adapter) runConfirmation(c *gate.Call, request sqs.Request) error {
 // confirm starts the subscription c.Group. UpdateGroup first lets it skip the messages that were published while it was pending.
 func (a *Adapter) confirm(c *gate.Call, authenticated bool) error {
 	c.NoteObject(c.Queue.Queue, c.Group.Group)
-	g, err := a.o.Targets.UpdateGroup(c.Context(), c.Group, func(r *dms.Routing) error {
+	g, err := a.o.Targets.UpdateGroup(c.Context(), c.Group, func(r *domain.Routing) error {
 		s := sns.SubscriptionOf(*r)
 		if !s.IsHTTP() || s.Expired(a.o.Now()) {
 			return errConfirmationToken

@@ -7,7 +7,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/internal/sns"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // publishToTarget serves Publish, which has three parameters for its destination.
@@ -45,7 +45,7 @@ func (a *Adapter) publishBatch(c *gate.Call, in snsRequest) (any, error) {
 	return result, err
 }
 
-func publishResult(entry string, s dms.Sent) sns.PublishResult {
+func publishResult(entry string, s domain.Sent) sns.PublishResult {
 	result := sns.PublishResult{ID: entry, MessageID: string(s.ID)}
 	if s.Sequence > 0 {
 		result.SequenceNumber = sns.SequenceNumber(s.Sequence)
@@ -55,11 +55,11 @@ func publishResult(entry string, s dms.Sent) sns.PublishResult {
 
 // storeInTopic stores each valid message once, in the topic c.Queue, and returns a result for each entry.
 // The topic's coordinator makes the copies for subscribers.
-func (a *Adapter) storeInTopic(c *gate.Call, parse func(sns.Topic) ([]sns.Entry, error)) ([]sns.Entry, []dms.Sent, error) {
+func (a *Adapter) storeInTopic(c *gate.Call, parse func(sns.Topic) ([]sns.Entry, error)) ([]sns.Entry, []domain.Sent, error) {
 	var topic sns.Topic
 	var entries []sns.Entry
 	var invalid error
-	q, err := a.validate(c, func(q dms.Queue) bool {
+	q, err := a.validate(c, func(q domain.Queue) bool {
 		topic = sns.TopicOf(q.NewQueue)
 		entries, invalid = parse(topic)
 		return invalid == nil
@@ -67,23 +67,23 @@ func (a *Adapter) storeInTopic(c *gate.Call, parse func(sns.Topic) ([]sns.Entry,
 	if err := cmp.Or(err, invalid); err != nil {
 		return nil, nil, err
 	}
-	send := dms.Send{InOrder: topic.FIFO()}
+	send := domain.Send{InOrder: topic.FIFO()}
 	trace := sqs.TraceOf(c.Request.Header)
 	for _, e := range entries {
 		if e.Err != nil {
 			continue
 		}
-		var m dms.Message
+		var m domain.Message
 		e.Content.Trace, m.GroupKey = trace, e.Content.GroupID
 		if m.Payload, err = e.Content.Payload(); err != nil {
 			return nil, nil, err
 		}
 		if topic.FIFO() {
-			m.Once = q.SQS[dms.SQSForgot] + " " + topic.DeduplicationKey(e.Content)
+			m.Once = q.SQS[domain.SQSForgot] + " " + topic.DeduplicationKey(e.Content)
 		}
 		send.Messages = append(send.Messages, m)
 	}
-	var sent []dms.Sent
+	var sent []domain.Sent
 	if len(send.Messages) > 0 {
 		if sent, err = a.ops.Send(c, send); err != nil {
 			return nil, nil, err
@@ -91,7 +91,7 @@ func (a *Adapter) storeInTopic(c *gate.Call, parse func(sns.Topic) ([]sns.Entry,
 	}
 	for i, e := range entries {
 		if e.Err != nil {
-			sent = slices.Insert(sent, i, dms.Sent{Err: e.Err})
+			sent = slices.Insert(sent, i, domain.Sent{Err: e.Err})
 		}
 	}
 	return entries, sent, nil

@@ -9,7 +9,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/internal/sns"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
@@ -40,8 +40,8 @@ func (a *Adapter) subscribe(c *gate.Call, in snsRequest) (any, error) {
 	return sns.SubscribeResult{SubscriptionArn: sns.SubscriptionARN(in.topic.String(), group.Ref.Group)}, nil
 }
 
-func (a *Adapter) subscribeQueue(c *gate.Call, topic sns.ARN, endpoint string, attributes map[string]string) (g dms.Group, err error) {
-	target := &dms.GroupTarget{SNS: sns.NewSubscription(topic, endpoint, a.callerARN(c), a.baseURL(c.Request))}
+func (a *Adapter) subscribeQueue(c *gate.Call, topic sns.ARN, endpoint string, attributes map[string]string) (g domain.Group, err error) {
+	target := &domain.GroupTarget{SNS: sns.NewSubscription(topic, endpoint, a.callerARN(c), a.baseURL(c.Request))}
 	if target.Queue, err = a.bindQueue(c, sns.Endpoint, endpoint); err != nil {
 		return g, err
 	}
@@ -52,7 +52,7 @@ func (a *Adapter) subscribeQueue(c *gate.Call, topic sns.ARN, endpoint string, a
 }
 
 // subscribeURL also sends a confirmation request, unless the endpoint has confirmed the subscription before.
-func (a *Adapter) subscribeURL(c *gate.Call, topic sns.ARN, endpoint string, attributes map[string]string) (g dms.Group, err error) {
+func (a *Adapter) subscribeURL(c *gate.Call, topic sns.ARN, endpoint string, attributes map[string]string) (g domain.Group, err error) {
 	if a.o.Confirmations == nil {
 		return g, sns.Invalid("Protocol", "subscriptions over HTTP are not enabled on this service")
 	}
@@ -67,34 +67,34 @@ func (a *Adapter) subscribeURL(c *gate.Call, topic sns.ARN, endpoint string, att
 		_, reason := apierror.Lookup(err)
 		return g, sqs.Errorf(sns.AuthorizationError, "Not authorized to subscribe this endpoint: %s", reason)
 	}
-	return a.o.Confirmations.Subscribe(c.Project.ID, func() (dms.Group, error) {
+	return a.o.Confirmations.Subscribe(c.Project.ID, func() (domain.Group, error) {
 		return a.ensureSubscription(c, sns.HTTPGroupName(endpoint), target, attributes)
 	})
 }
 
 // ensureSubscription creates a subscription, or returns the existing one if it has the given attributes.
-func (a *Adapter) ensureSubscription(c *gate.Call, name string, target *dms.GroupTarget, attributes map[string]string) (dms.Group, error) {
+func (a *Adapter) ensureSubscription(c *gate.Call, name string, target *domain.GroupTarget, attributes map[string]string) (domain.Group, error) {
 	a.noteEndpoint(c, target.SNS)
 	a.noteSNSAttributes(c, attributes)
 	for attempt := 1; ; attempt++ {
 		groups, err := a.deleteExpired(c)
 		if err != nil {
-			return dms.Group{}, err
+			return domain.Group{}, err
 		}
-		if i := slices.IndexFunc(groups, func(g dms.Group) bool { return g.Name == name }); i >= 0 {
-			return a.o.Targets.UpdateGroup(c.Context(), groups[i].Ref, func(r *dms.Routing) error { return a.resubscribe(c, name, r, target, attributes) })
+		if i := slices.IndexFunc(groups, func(g domain.Group) bool { return g.Name == name }); i >= 0 {
+			return a.o.Targets.UpdateGroup(c.Context(), groups[i].Ref, func(r *domain.Routing) error { return a.resubscribe(c, name, r, target, attributes) })
 		}
-		if groups, err = a.o.Targets.CreateGroupsAt(c.Context(), c.Queue, []dms.NewGroup{{Name: name, Routing: dms.Routing{Target: target}}}); err == nil {
+		if groups, err = a.o.Targets.CreateGroupsAt(c.Context(), c.Queue, []domain.NewGroup{{Name: name, Routing: domain.Routing{Target: target}}}); err == nil {
 			return groups[0], nil
 		}
 		if attempt > 1 || !apierror.Is(err, errcode.GroupExists) {
-			return dms.Group{}, err
+			return domain.Group{}, err
 		}
 	}
 }
 
 // deleteExpired deletes the subscriptions of c.Queue that were not confirmed in time, and returns the remaining groups.
-func (a *Adapter) deleteExpired(c *gate.Call) (remaining []dms.Group, err error) {
+func (a *Adapter) deleteExpired(c *gate.Call) (remaining []domain.Group, err error) {
 	groups, err := a.o.Targets.Routes(c.Context(), c.Queue)
 	for _, g := range groups {
 		if !sns.SubscriptionOf(g.Routing).Expired(a.o.Now()) {
@@ -108,7 +108,7 @@ func (a *Adapter) deleteExpired(c *gate.Call) (remaining []dms.Group, err error)
 
 // resubscribe compares the attributes of a repeated Subscribe. It renews a pending subscription, and bindings by ID, whose queues may
 // have been recreated.
-func (a *Adapter) resubscribe(c *gate.Call, name string, r *dms.Routing, wanted *dms.GroupTarget, attributes map[string]string) error {
+func (a *Adapter) resubscribe(c *gate.Call, name string, r *domain.Routing, wanted *domain.GroupTarget, attributes map[string]string) error {
 	have := sns.SubscriptionOf(*r).InAccount(a.account(c))
 	if have == nil {
 		return sns.Invalid(sns.Endpoint, "the consumer group %s is not a subscription; delete it first", name)

@@ -9,36 +9,36 @@ import (
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/gate"
 	"dms/facade/internal/sns"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
 // configureSubscription changes attributes, and checks that the caller may route the topic c.Queue to the resulting queues.
-func (a *Adapter) configureSubscription(c *gate.Call, target *dms.GroupTarget, changes map[string]string) error {
+func (a *Adapter) configureSubscription(c *gate.Call, target *domain.GroupTarget, changes map[string]string) error {
 	next, err := sns.Subscription(target.SNS).InAccount(a.account(c)).With(changes)
 	if err != nil {
 		return err
 	}
 	target.SNS = next
 	if arn := next.DeadLetterARN(); arn == "" {
-		target.DeadLetter = dms.Destination{}
+		target.DeadLetter = domain.Destination{}
 	} else if changes[sns.RedrivePolicy] != "" {
 		if target.DeadLetter, err = a.bindQueue(c, sns.RedrivePolicy, arn); err != nil {
 			return err
 		}
 	}
-	return c.CheckRouting(c.Queue.Queue, dms.Routing{Target: target})
+	return c.CheckRouting(c.Queue.Queue, domain.Routing{Target: target})
 }
 
 // bindQueue resolves a queue's ARN. A project manager binds to the name, as in SNS. A restricted key binds to the ID, because
 // it has no rights on a later queue of the same name.
-func (a *Adapter) bindQueue(c *gate.Call, parameter, arn string) (dms.Destination, error) {
+func (a *Adapter) bindQueue(c *gate.Call, parameter, arn string) (domain.Destination, error) {
 	name, ok := a.queueOfARN(c, arn)
 	if !ok || !sns.ValidQueueName(name) {
-		return dms.Destination{}, sns.Invalid(parameter, "%q is not the ARN of an SQS queue in this account", arn)
+		return domain.Destination{}, sns.Invalid(parameter, "%q is not the ARN of an SQS queue in this account", arn)
 	}
 	if !c.QueueScoped {
-		return dms.Destination{Name: name, ByName: true}, nil
+		return domain.Destination{Name: name, ByName: true}, nil
 	}
 	ref, err := a.o.SQS.QueueNamed(c.Context(), c.Project.ID, name, true)
 	if err == nil {
@@ -47,18 +47,18 @@ func (a *Adapter) bindQueue(c *gate.Call, parameter, arn string) (dms.Destinatio
 	if apierror.Is(err, errcode.QueueNotFound) {
 		err = &errcode.Error{Code: errcode.AccessDenied}
 	}
-	return dms.Destination{ID: ref.Queue, Name: name}, err
+	return domain.Destination{ID: ref.Queue, Name: name}, err
 }
 
 // subscriptions returns the groups of a topic that are subscriptions and have not expired, sorted by name.
-func (a *Adapter) subscriptions(c *gate.Call, topic dms.QueueRef) ([]dms.Group, error) {
+func (a *Adapter) subscriptions(c *gate.Call, topic domain.QueueRef) ([]domain.Group, error) {
 	groups, err := a.o.Targets.Routes(c.Context(), topic)
-	groups = slices.DeleteFunc(groups, func(g dms.Group) bool { return !a.isSubscription(g.Routing) })
-	slices.SortFunc(groups, func(x, y dms.Group) int { return cmp.Compare(x.Name, y.Name) })
+	groups = slices.DeleteFunc(groups, func(g domain.Group) bool { return !a.isSubscription(g.Routing) })
+	slices.SortFunc(groups, func(x, y domain.Group) int { return cmp.Compare(x.Name, y.Name) })
 	return groups, err
 }
 
-func (a *Adapter) isSubscription(r dms.Routing) bool {
+func (a *Adapter) isSubscription(r domain.Routing) bool {
 	s := sns.SubscriptionOf(r)
 	return s != nil && !s.Expired(a.o.Now())
 }
@@ -97,7 +97,7 @@ func (a *Adapter) getSubscriptionAttributes(c *gate.Call, in snsRequest) (any, e
 
 func (a *Adapter) setSubscriptionAttributes(c *gate.Call, in snsRequest) (any, error) {
 	var set map[string]string
-	_, err := a.o.Targets.UpdateGroup(c.Context(), c.Group, func(r *dms.Routing) error {
+	_, err := a.o.Targets.UpdateGroup(c.Context(), c.Group, func(r *domain.Routing) error {
 		if !a.isSubscription(*r) {
 			return &errcode.Error{Code: errcode.GroupNotFound}
 		}
@@ -125,11 +125,11 @@ func (a *Adapter) listSubscriptions(c *gate.Call, in snsRequest) (any, error) {
 }
 
 func (a *Adapter) listTopicSubscriptions(c *gate.Call, in snsRequest) (any, error) {
-	return a.subscriptionPage(c, in, map[string]dms.QueueRef{in.topic.Topic: c.Queue})
+	return a.subscriptionPage(c, in, map[string]domain.QueueRef{in.topic.Topic: c.Queue})
 }
 
 // subscriptionPage returns one page of the subscriptions of some topics, sorted by topic name and group name.
-func (a *Adapter) subscriptionPage(c *gate.Call, in snsRequest, topics map[string]dms.QueueRef) (list sns.SubscriptionList, err error) {
+func (a *Adapter) subscriptionPage(c *gate.Call, in snsRequest, topics map[string]domain.QueueRef) (list sns.SubscriptionList, err error) {
 	start, err := in.PageStart()
 	if err != nil {
 		return list, err
@@ -157,7 +157,7 @@ func (a *Adapter) subscriptionPage(c *gate.Call, in snsRequest, topics map[strin
 	return list, nil
 }
 
-func (a *Adapter) listedSubscription(c *gate.Call, topic sns.ARN, g dms.Group) sns.ListedSubscription {
+func (a *Adapter) listedSubscription(c *gate.Call, topic sns.ARN, g domain.Group) sns.ListedSubscription {
 	s := sns.SubscriptionOf(g.Routing).InAccount(topic.Account)
 	listed := sns.ListedSubscription{
 		SubscriptionArn: sns.SubscriptionARN(topic.String(), g.Ref.Group), TopicArn: topic.String(), Owner: topic.Account,

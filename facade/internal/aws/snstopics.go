@@ -12,7 +12,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/internal/sns"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
@@ -70,7 +70,7 @@ func digestOf(tags sqs.Tags) string {
 
 // matchTopic returns an error unless the topic exists with the given attributes and tags.
 func (a *Adapter) matchTopic(c *gate.Call, name string, attributes map[string]string, tags sqs.Tags) error {
-	if err := a.findQueue(c, dms.TopicPrefix+name, true); err != nil {
+	if err := a.findQueue(c, domain.TopicPrefix+name, true); err != nil {
 		return err
 	}
 	q, err := a.o.Queues.Queue(c.Context(), c.Queue)
@@ -97,7 +97,7 @@ func (a *Adapter) matchTopic(c *gate.Call, name string, attributes map[string]st
 		return a.putTags(c, c.Queue, tags)
 	}
 	for key, value := range tags {
-		if !slices.Contains(stored, dms.Tag{Key: key, Value: value}) {
+		if !slices.Contains(stored, domain.Tag{Key: key, Value: value}) {
 			return sns.Invalid("Tags", "Topic already exists with different tags")
 		}
 	}
@@ -115,13 +115,13 @@ func (a *Adapter) deleteTopic(c *gate.Call, _ snsRequest) (any, error) {
 }
 
 // visibleTopics returns the topics that the caller may see, by name: at most limit of them, from the name first onwards.
-func (a *Adapter) visibleTopics(c *gate.Call, first string, limit int) (map[string]dms.QueueRef, error) {
-	queues, err := a.selectQueues(c, limit, func(id dms.QueueID, name string) bool {
-		return isTopicName(name) && name >= dms.TopicPrefix+first && c.MayObserve(id)
+func (a *Adapter) visibleTopics(c *gate.Call, first string, limit int) (map[string]domain.QueueRef, error) {
+	queues, err := a.selectQueues(c, limit, func(id domain.QueueID, name string) bool {
+		return isTopicName(name) && name >= domain.TopicPrefix+first && c.MayObserve(id)
 	})
-	topics := make(map[string]dms.QueueRef)
+	topics := make(map[string]domain.QueueRef)
 	for _, q := range queues {
-		topics[strings.TrimPrefix(q.Name, dms.TopicPrefix)] = q.Ref
+		topics[strings.TrimPrefix(q.Name, domain.TopicPrefix)] = q.Ref
 	}
 	return topics, err
 }
@@ -166,21 +166,21 @@ func (a *Adapter) setTopicAttributes(c *gate.Call, in snsRequest) (any, error) {
 // changeTopic sets the attributes that f returns. f may be called several times.
 func (a *Adapter) changeTopic(c *gate.Call, in snsRequest, f func(sns.Topic) (map[string]string, error)) error {
 	var set map[string]string
-	err := a.o.SQS.ChangeSQS(c.Context(), c.Queue, func(stored map[string]string) (dms.SQSChange, error) {
-		topic := sns.TopicOf(dms.NewQueue{Name: in.topic.Topic, SQS: stored})
+	err := a.o.SQS.ChangeSQS(c.Context(), c.Queue, func(stored map[string]string) (domain.SQSChange, error) {
+		topic := sns.TopicOf(domain.NewQueue{Name: in.topic.Topic, SQS: stored})
 		changes, err := f(topic)
 		if err != nil {
-			return dms.SQSChange{}, err
+			return domain.SQSChange{}, err
 		}
 		next, err := topic.With(changes)
 		if err == nil {
 			err = cmp.Or(a.checkInherited(c, topic.InheritedDifferences(next)), a.o.Encryption.Check(c.Context(), topic.Attributes, changes))
 		}
 		if err != nil {
-			return dms.SQSChange{}, err
+			return domain.SQSChange{}, err
 		}
 		set = changes
-		return dms.SQSChange{Attributes: next.Stored(stored)}, nil
+		return domain.SQSChange{Attributes: next.Stored(stored)}, nil
 	})
 	a.noteSNSAttributes(c, set) // also after an error, which may have followed the write
 	return err

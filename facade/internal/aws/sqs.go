@@ -7,7 +7,7 @@ import (
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/gate"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
@@ -84,7 +84,7 @@ func withQueue[In interface{ URL() string }](handle func(*Adapter, *gate.Call, I
 
 // findSQSQueue is findQueue for SQS clients, which cannot reach topics.
 func (a *Adapter) findSQSQueue(c *gate.Call, name string, uncached bool) error {
-	if strings.HasPrefix(name, dms.TopicPrefix) {
+	if strings.HasPrefix(name, domain.TopicPrefix) {
 		return &errcode.Error{Code: errcode.QueueNotFound}
 	}
 	return a.findQueue(c, name, uncached)
@@ -109,7 +109,7 @@ func (a *Adapter) findQueue(c *gate.Call, name string, uncached bool) error {
 
 // validate calls accepts with the cached settings of c.Queue. If it rejects anything, validate calls it again with the current
 // settings, because another node may have changed or recreated the queue. It returns the settings of the last call.
-func (a *Adapter) validate(c *gate.Call, accepts func(dms.Queue) bool) (dms.Queue, error) {
+func (a *Adapter) validate(c *gate.Call, accepts func(domain.Queue) bool) (domain.Queue, error) {
 	q, _, err := a.o.SQS.SQSQueue(c.Context(), c.Queue)
 	if err != nil || accepts(q) {
 		return q, err

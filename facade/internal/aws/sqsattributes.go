@@ -13,22 +13,22 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/internal/sqsqueue"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/audit"
 	"dms/tenancy/base/errcode"
 )
 
 func (a *Adapter) getQueueAttributes(c *gate.Call, in sqs.QueueInput) (any, error) {
-	q, groups, err := a.o.Groups.Groups(c.Context(), c.Queue, dms.GroupView{Counters: slices.ContainsFunc(in.AttributeNames, sqs.Counts)})
+	q, groups, err := a.o.Groups.Groups(c.Context(), c.Queue, domain.GroupView{Counters: slices.ContainsFunc(in.AttributeNames, sqs.Counts)})
 	if err != nil {
 		return nil, err
 	}
 	attrs := a.o.Encryption.Describe(sqsqueue.Settings(q))
 	created := strconv.FormatInt(q.Created.Unix(), 10)
-	more := sqs.Attributes{sqs.QueueArn: a.QueueARN(c, q.Name), sqs.CreatedTimestamp: created, sqs.LastModified: cmp.Or(q.SQS[dms.SQSModified], created)}
+	more := sqs.Attributes{sqs.QueueArn: a.QueueARN(c, q.Name), sqs.CreatedTimestamp: created, sqs.LastModified: cmp.Or(q.SQS[domain.SQSModified], created)}
 	if slices.ContainsFunc(in.AttributeNames, sqs.Counts) {
-		delayed, err := a.o.Workbench.Purge(c.Context(), c.Queue, dms.Purge{Source: dms.InDelay, DryRun: true})
+		delayed, err := a.o.Workbench.Purge(c.Context(), c.Queue, domain.Purge{Source: domain.InDelay, DryRun: true})
 		if err != nil {
 			return nil, err
 		}
@@ -67,7 +67,7 @@ func (a *Adapter) ChangeAttributes(c *gate.Call, f func(sqs.Attributes) (sqs.Att
 		return errcode.Errorf(errcode.BadManageBody, "a topic has no SQS attributes; use the SNS action SetTopicAttributes")
 	}
 	var given, stored sqs.Attributes
-	err = a.o.SQS.ChangeSQS(c.Context(), c.Queue, func(have map[string]string) (change dms.SQSChange, err error) {
+	err = a.o.SQS.ChangeSQS(c.Context(), c.Queue, func(have map[string]string) (change domain.SQSChange, err error) {
 		q.SQS = have
 		wanted, err := f(sqsqueue.Attributes(q))
 		if err != nil {
@@ -98,10 +98,10 @@ func (a *Adapter) CheckMaxConsumeCount(c *gate.Call, count int) error {
 		return nil
 	}
 	q, err := a.o.Queues.Queue(c.Context(), c.Queue)
-	if err != nil || count == q.MaxConsumeCount || q.SQS[dms.SQSDeadQueue] == "" {
+	if err != nil || count == q.MaxConsumeCount || q.SQS[domain.SQSDeadQueue] == "" {
 		return err
 	}
-	target := dms.QueueID(q.SQS[dms.SQSDeadQueue])
+	target := domain.QueueID(q.SQS[domain.SQSDeadQueue])
 	if name, ok := a.queueOfARN(c, sqsqueue.Attributes(q).Redrive().Target); ok { // the queue may have been recreated
 		if ref, err := a.o.SQS.QueueNamed(c.Context(), c.Project.ID, name, true); err == nil {
 			target = ref.Queue
@@ -116,7 +116,7 @@ func (a *Adapter) CheckMaxConsumeCount(c *gate.Call, count int) error {
 }
 
 // bindDeadLetterQueue validates the redrive policy in the attributes, and records which queue it refers to.
-func (a *Adapter) bindDeadLetterQueue(c *gate.Call, attributes sqs.Attributes, source dms.NewQueue) error {
+func (a *Adapter) bindDeadLetterQueue(c *gate.Call, attributes sqs.Attributes, source domain.NewQueue) error {
 	policy := attributes.Redrive()
 	if policy.Target == "" {
 		return nil

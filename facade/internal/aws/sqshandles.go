@@ -7,7 +7,7 @@ import (
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/gate"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
@@ -20,7 +20,7 @@ func (a *Adapter) useHandles(c *gate.Call, all []sqs.HandleInput, remove bool) (
 	rejected, err := a.useHandlesOf(c, group, all, remove)
 	if slices.ContainsFunc(rejected, func(err error) bool { return apierror.Is(err, errcode.HandleOfOther) }) {
 		// Another node may have created the group, or recreated the queue.
-		var current dms.GroupID
+		var current domain.GroupID
 		if _, current, err = a.o.SQS.CurrentSQSQueue(c.Context(), c.Queue); err == nil && current != group {
 			rejected, err = a.useHandlesOf(c, current, all, remove)
 		}
@@ -35,11 +35,11 @@ func (a *Adapter) useHandles(c *gate.Call, all []sqs.HandleInput, remove bool) (
 }
 
 // useHandlesOf is useHandles for a given group, and does not translate the errors.
-func (a *Adapter) useHandlesOf(c *gate.Call, group dms.GroupID, all []sqs.HandleInput, remove bool) ([]error, error) {
+func (a *Adapter) useHandlesOf(c *gate.Call, group domain.GroupID, all []sqs.HandleInput, remove bool) ([]error, error) {
 	rejected := make([]error, len(all))
-	uses, indexes := make([]dms.HandleUse, 0, len(all)), make([]int, 0, len(all))
+	uses, indexes := make([]domain.HandleUse, 0, len(all)), make([]int, 0, len(all))
 	for i, in := range all {
-		use := dms.HandleUse{Handle: dms.Handle(in.ReceiptHandle), Delete: remove}
+		use := domain.HandleUse{Handle: domain.Handle(in.ReceiptHandle), Delete: remove}
 		switch {
 		case in.ReceiptHandle == "":
 			rejected[i] = sqs.Errorf(sqs.MissingParameter, "The request must contain the parameter ReceiptHandle.")
@@ -60,7 +60,7 @@ func (a *Adapter) useHandlesOf(c *gate.Call, group dms.GroupID, all []sqs.Handle
 	if len(uses) == 0 {
 		return rejected, nil
 	}
-	results, err := a.o.SQS.UseHandles(c.Context(), dms.GroupRef{QueueRef: c.Queue, Group: group}, uses)
+	results, err := a.o.SQS.UseHandles(c.Context(), domain.GroupRef{QueueRef: c.Queue, Group: group}, uses)
 	if err != nil {
 		return nil, err
 	}

@@ -9,7 +9,7 @@ import (
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/gate"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
@@ -31,7 +31,7 @@ func (a *Adapter) startMoveTask(c *gate.Call, in sqs.MoveInput) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	var to dms.QueueRef
+	var to domain.QueueRef
 	var name string
 	if in.DestinationArn != "" {
 		if name, err = a.findQueueByARN(c, "DestinationArn", in.DestinationArn); err != nil {
@@ -50,39 +50,39 @@ func (a *Adapter) startMoveTask(c *gate.Call, in sqs.MoveInput) (any, error) {
 }
 
 // StartMove starts to move the messages of the call's queue to the named queue, or to their sources if to is zero.
-func (a *Adapter) StartMove(c *gate.Call, to dms.QueueRef, name string, rate int) (dms.Job, error) {
+func (a *Adapter) StartMove(c *gate.Call, to domain.QueueRef, name string, rate int) (domain.Job, error) {
 	if to.Queue != "" { // any queue can be named in a redrive policy, so its messages need not be dead letters
 		if err := c.CheckData(gate.MovesMessages, c.Queue.Queue, "a move task with a destination"); err != nil {
-			return dms.Job{}, err
+			return domain.Job{}, err
 		}
 	}
-	queues, err := a.selectQueues(c, unlimited, func(_ dms.QueueID, name string) bool { return !isTopicName(name) })
+	queues, err := a.selectQueues(c, unlimited, func(_ domain.QueueID, name string) bool { return !isTopicName(name) })
 	if err != nil {
-		return dms.Job{}, err
+		return domain.Job{}, err
 	}
 	dead, err := a.o.Queues.Queue(c.Context(), c.Queue)
 	if err != nil {
-		return dms.Job{}, err
+		return domain.Job{}, err
 	}
-	if slices.ContainsFunc(queues, func(q dms.Queue) bool { return q.Ref == to && q.Mode == dms.FIFO && dead.Mode != dms.FIFO }) {
+	if slices.ContainsFunc(queues, func(q domain.Queue) bool { return q.Ref == to && q.Mode == domain.FIFO && dead.Mode != domain.FIFO }) {
 		// The messages have no order, and may lack the group and deduplication IDs that FIFO consumers rely on.
-		return dms.Job{}, sqs.Errorf(sqs.InvalidParameterValue, "Messages cannot be moved from a standard queue to a FIFO queue.")
+		return domain.Job{}, sqs.Errorf(sqs.InvalidParameterValue, "Messages cannot be moved from a standard queue to a FIFO queue.")
 	}
-	c.Info.Object.Destination = cmp.Or(string(to.Queue), string(dms.ToSources))
-	sources := slices.DeleteFunc(queues, func(q dms.Queue) bool { return !q.DeadLettersGoTo(dead) })
+	c.Info.Object.Destination = cmp.Or(string(to.Queue), string(domain.ToSources))
+	sources := slices.DeleteFunc(queues, func(q domain.Queue) bool { return !q.DeadLettersGoTo(dead) })
 	if len(sources) == 0 {
-		return dms.Job{}, sqs.Errorf(sqs.InvalidParameterValue, "Source queue must be configured as a Dead Letter Queue.")
+		return domain.Job{}, sqs.Errorf(sqs.InvalidParameterValue, "Source queue must be configured as a Dead Letter Queue.")
 	}
-	forbidden := func(q dms.Queue) bool { return !c.May(tenancy.Manage, q.Ref.Queue) }
+	forbidden := func(q domain.Queue) bool { return !c.May(tenancy.Manage, q.Ref.Queue) }
 	if to.Queue == "" && slices.ContainsFunc(sources, forbidden) { // the messages go back there
-		return dms.Job{}, &errcode.Error{Code: errcode.AccessDenied}
+		return domain.Job{}, &errcode.Error{Code: errcode.AccessDenied}
 	}
 	tasks, err := a.moveTasks(c)
 	if err != nil {
-		return dms.Job{}, err
+		return domain.Job{}, err
 	}
-	if slices.ContainsFunc(tasks, func(j dms.Job) bool { return j.State == dms.JobRunning }) {
-		return dms.Job{}, sqs.Errorf(sqs.InvalidParameterValue, "There is already a task running. Only one active task is allowed for a source queue arn at a given time.")
+	if slices.ContainsFunc(tasks, func(j domain.Job) bool { return j.State == domain.JobRunning }) {
+		return domain.Job{}, sqs.Errorf(sqs.InvalidParameterValue, "There is already a task running. Only one active task is allowed for a source queue arn at a given time.")
 	}
 	return a.o.SQS.MoveQueued(c.Context(), c.Queue, to.Queue, name, rate)
 }
@@ -101,7 +101,7 @@ func (a *Adapter) findQueueByARN(c *gate.Call, parameter, arn string) (string, e
 	return name, err
 }
 
-func taskHandle(j dms.Job, source string) string {
+func taskHandle(j domain.Job, source string) string {
 	text, err := json.Marshal(moveHandle{Task: string(j.ID), Source: source})
 	if err != nil { // encoding strings cannot fail
 		return ""
@@ -110,9 +110,9 @@ func taskHandle(j dms.Job, source string) string {
 }
 
 // moveTasks returns the tasks of the call's queue, newest first.
-func (a *Adapter) moveTasks(c *gate.Call) ([]dms.Job, error) {
+func (a *Adapter) moveTasks(c *gate.Call) ([]domain.Job, error) {
 	jobs, err := a.o.Workbench.Jobs(c.Context(), c.Queue)
-	return slices.DeleteFunc(jobs, func(j dms.Job) bool { return !j.Request.Queued }), err
+	return slices.DeleteFunc(jobs, func(j domain.Job) bool { return !j.Request.Queued }), err
 }
 
 func (a *Adapter) listMoveTasks(c *gate.Call, in sqs.MoveInput) (any, error) {
@@ -136,13 +136,13 @@ func (a *Adapter) listMoveTasks(c *gate.Call, in sqs.MoveInput) (any, error) {
 			one.DestinationArn = a.maskARNs(c, a.QueueARN(c, j.Request.OtherName))
 		}
 		switch {
-		case j.State == dms.JobRunning:
+		case j.State == domain.JobRunning:
 			one.TaskHandle = taskHandle(j, in.SourceArn)
-		case j.State == dms.JobFailed && j.Problem == dms.ProblemOverQuota:
+		case j.State == domain.JobFailed && j.Problem == domain.ProblemOverQuota:
 			one.FailureReason = sqs.OverLimit.Code
-		case j.State == dms.JobFailed && j.Request.Other != "":
+		case j.State == domain.JobFailed && j.Request.Other != "":
 			one.FailureReason = sqs.QueueDoesNotExist.Code
-		case j.State == dms.JobFailed:
+		case j.State == domain.JobFailed:
 			one.FailureReason = "CouldNotDetermineMessageSource"
 		}
 		response.Results = append(response.Results, one)
@@ -150,7 +150,7 @@ func (a *Adapter) listMoveTasks(c *gate.Call, in sqs.MoveInput) (any, error) {
 	return response, nil
 }
 
-var moveStates = map[dms.JobState]string{dms.JobRunning: "RUNNING", dms.JobDone: "COMPLETED", dms.JobCancelled: "CANCELLED", dms.JobFailed: "FAILED"}
+var moveStates = map[domain.JobState]string{domain.JobRunning: "RUNNING", domain.JobDone: "COMPLETED", domain.JobCancelled: "CANCELLED", domain.JobFailed: "FAILED"}
 
 func (a *Adapter) cancelMoveTask(c *gate.Call, in sqs.TaskHandle) (any, error) {
 	var h moveHandle
@@ -166,7 +166,7 @@ func (a *Adapter) cancelMoveTask(c *gate.Call, in sqs.TaskHandle) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(tasks, func(j dms.Job) bool { return string(j.ID) == h.Task && j.State == dms.JobRunning })
+	i := slices.IndexFunc(tasks, func(j domain.Job) bool { return string(j.ID) == h.Task && j.State == domain.JobRunning })
 	if i < 0 {
 		return nil, missing
 	}

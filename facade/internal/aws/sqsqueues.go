@@ -10,7 +10,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/internal/sqsqueue"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
@@ -22,7 +22,7 @@ func (a *Adapter) createQueue(c *gate.Call, in sqs.CreateQueueInput) (any, error
 }
 
 // EnsureQueue creates a queue unless it exists with the same attributes, and returns its ID.
-func (a *Adapter) EnsureQueue(c *gate.Call, in sqs.CreateQueueInput) (dms.QueueID, error) {
+func (a *Adapter) EnsureQueue(c *gate.Call, in sqs.CreateQueueInput) (domain.QueueID, error) {
 	fifo := strings.EqualFold(in.Attributes[sqs.FifoQueue], "true")
 	if err := sqs.CheckName(in.QueueName, fifo); err != nil {
 		return "", err
@@ -67,8 +67,8 @@ func (a *Adapter) EnsureQueue(c *gate.Call, in sqs.CreateQueueInput) (dms.QueueI
 
 // matchQueue returns the ID of the queue that a client wants to create, or "" if it does not exist. It returns an error if the queue
 // exists with other attributes.
-func (a *Adapter) matchQueue(c *gate.Call, in sqs.CreateQueueInput) (dms.QueueID, error) {
-	var q dms.Queue
+func (a *Adapter) matchQueue(c *gate.Call, in sqs.CreateQueueInput) (domain.QueueID, error) {
+	var q domain.Queue
 	ref, err := a.o.SQS.QueueNamed(c.Context(), c.Project.ID, in.QueueName, true)
 	if err == nil {
 		q, err = a.o.Queues.Queue(c.Context(), ref)
@@ -121,7 +121,7 @@ func (a *Adapter) listDeadLetterSources(c *gate.Call, in sqs.ListInput) (any, er
 
 // queuePage returns one page of the URLs of the queues that have the prefix and that the caller may see, sorted by name, and the
 // token of the next page. If dead is set, it lists only the queues whose dead letters go there.
-func (a *Adapter) queuePage(c *gate.Call, in sqs.ListInput, prefix string, dead *dms.Queue) (urls []string, next string, err error) {
+func (a *Adapter) queuePage(c *gate.Call, in sqs.ListInput, prefix string, dead *domain.Queue) (urls []string, next string, err error) {
 	maximum, err := in.MaxResults.Within("MaxResults", 1, maxListed, maxListed)
 	if err != nil {
 		return nil, "", err
@@ -134,7 +134,7 @@ func (a *Adapter) queuePage(c *gate.Call, in sqs.ListInput, prefix string, dead 
 	if dead != nil { // only a queue's current record names its dead-letter queue
 		limit = unlimited
 	}
-	queues, err := a.selectQueues(c, limit, func(id dms.QueueID, name string) bool {
+	queues, err := a.selectQueues(c, limit, func(id domain.QueueID, name string) bool {
 		return !isTopicName(name) && strings.HasPrefix(name, prefix) && name > string(after) && c.MayObserve(id)
 	})
 	if err != nil {
@@ -164,8 +164,8 @@ func (a *Adapter) deleteQueue(c *gate.Call, _ sqs.OfQueue) (any, error) {
 
 // purgeQueue removes all messages, including delayed ones.
 func (a *Adapter) purgeQueue(c *gate.Call, _ sqs.OfQueue) (any, error) {
-	for _, source := range []dms.Source{dms.InDelay, dms.InQueue} {
-		if _, err := a.ops.Purge(c, dms.Purge{Source: source}); err != nil {
+	for _, source := range []domain.Source{domain.InDelay, domain.InQueue} {
+		if _, err := a.ops.Purge(c, domain.Purge{Source: source}); err != nil {
 			return nil, err
 		}
 	}
@@ -176,13 +176,13 @@ func (a *Adapter) tagQueue(c *gate.Call, in sqs.QueueInput) (any, error) {
 	return nil, a.putTags(c, c.Queue, in.Tags)
 }
 
-func (a *Adapter) putTags(c *gate.Call, ref dms.QueueRef, tags sqs.Tags) error {
+func (a *Adapter) putTags(c *gate.Call, ref domain.QueueRef, tags sqs.Tags) error {
 	if err := tags.Check(); err != nil {
 		return err
 	}
-	var all []dms.Tag
+	var all []domain.Tag
 	for _, key := range slices.Sorted(maps.Keys(tags)) {
-		all = append(all, dms.Tag{Key: key, Value: tags[key]})
+		all = append(all, domain.Tag{Key: key, Value: tags[key]})
 	}
 	return a.o.SQS.PutSQSTags(c.Context(), ref, all)
 }
@@ -191,9 +191,9 @@ func (a *Adapter) untagQueue(c *gate.Call, in sqs.QueueInput) (any, error) {
 	if len(in.TagKeys) == 0 {
 		return nil, sqs.Errorf(sqs.InvalidParameterValue, "Tag keys must be between 1 and 128 characters in length.")
 	}
-	var removals []dms.TagRemoval
+	var removals []domain.TagRemoval
 	for _, key := range in.TagKeys {
-		removals = append(removals, dms.TagRemoval{Key: key})
+		removals = append(removals, domain.TagRemoval{Key: key})
 	}
 	_, err := a.o.Tags.RemoveTags(c.Context(), c.Queue, removals)
 	return nil, err

@@ -11,12 +11,12 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/internal/sqsqueue"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
 // maxVisibilityTimeout is in seconds.
-const maxVisibilityTimeout = int(dms.MaxHold / time.Second)
+const maxVisibilityTimeout = int(domain.MaxHold / time.Second)
 
 // receiveMessage needs the request as well as its parameters, because it writes the response itself.
 func (a *Adapter) receiveMessage(c *gate.Call, request sqs.Request) (any, error) {
@@ -30,7 +30,7 @@ func (a *Adapter) receive(c *gate.Call, request sqs.Request, in sqs.ReceiveInput
 		return nil, err
 	}
 	attrs := sqsqueue.Attributes(q)
-	maximum, err1 := in.MaxNumberOfMessages.Within("MaxNumberOfMessages", 1, dms.MaxBatch, 1)
+	maximum, err1 := in.MaxNumberOfMessages.Within("MaxNumberOfMessages", 1, domain.MaxBatch, 1)
 	visibility, err2 := in.VisibilityTimeout.Within("VisibilityTimeout", 0, maxVisibilityTimeout, attrs.Number(sqs.VisibilityTimeout))
 	wait, err3 := in.Wait(attrs)
 	for _, err := range []error{err1, err2, err3} {
@@ -43,9 +43,9 @@ func (a *Adapter) receive(c *gate.Call, request sqs.Request, in sqs.ReceiveInput
 			return nil, err
 		}
 	}
-	c.Group = dms.GroupRef{QueueRef: c.Queue, Group: group}
-	rec := dms.Receive{Kind: dms.Live, Max: maximum, Wait: time.Duration(wait) * time.Second, AckWait: time.Duration(visibility) * time.Second, Meta: true}
-	err = a.ops.Deliver(c, rec, func(all []dms.Delivery) error {
+	c.Group = domain.GroupRef{QueueRef: c.Queue, Group: group}
+	rec := domain.Receive{Kind: domain.Live, Max: maximum, Wait: time.Duration(wait) * time.Second, AckWait: time.Duration(visibility) * time.Second, Meta: true}
+	err = a.ops.Deliver(c, rec, func(all []domain.Delivery) error {
 		response := sqs.ReceivedMessages{Messages: make([]sqs.ReceivedMessage, 0, len(all))}
 		for _, d := range all {
 			m, err := a.receivedMessage(c, request, in, q.Mode, d)
@@ -56,7 +56,7 @@ func (a *Adapter) receive(c *gate.Call, request sqs.Request, in sqs.ReceiveInput
 		}
 		return request.Write(c.Writer, response, c.Info.RequestID)
 	})
-	if q.Mode == dms.FIFO && apierror.Is(err, errcode.ConsumeFailed) { // too many are in flight
+	if q.Mode == domain.FIFO && apierror.Is(err, errcode.ConsumeFailed) { // too many are in flight
 		return sqs.ReceivedMessages{}, nil
 	}
 	return written{}, err
@@ -65,7 +65,7 @@ func (a *Adapter) receive(c *gate.Call, request sqs.Request, in sqs.ReceiveInput
 // defaultMessageGroup is the MessageGroupId of a FIFO message that was sent through REST without a key. FIFO clients require one.
 const defaultMessageGroup = "default"
 
-func (a *Adapter) receivedMessage(c *gate.Call, request sqs.Request, in sqs.ReceiveInput, mode dms.Mode, d dms.Delivery) (m sqs.ReceivedMessage, err error) {
+func (a *Adapter) receivedMessage(c *gate.Call, request sqs.Request, in sqs.ReceiveInput, mode domain.Mode, d domain.Delivery) (m sqs.ReceivedMessage, err error) {
 	content, err := sqs.ReadContent(d.Payload)
 	if err != nil {
 		return m, err
@@ -79,7 +79,7 @@ func (a *Adapter) receivedMessage(c *gate.Call, request sqs.Request, in sqs.Rece
 	if len(names) == 0 {
 		return m, nil
 	}
-	if mode == dms.FIFO {
+	if mode == domain.FIFO {
 		content.GroupID = cmp.Or(content.GroupID, defaultMessageGroup)
 	}
 	system := sqs.Attributes{

@@ -7,13 +7,13 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/internal/sqsqueue"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 func (a *Adapter) sendMessage(c *gate.Call, in sqs.SendInput) (any, error) {
 	var out *outgoingMessage
 	var invalid error
-	q, err := a.validate(c, func(q dms.Queue) bool {
+	q, err := a.validate(c, func(q domain.Queue) bool {
 		out, invalid = prepareMessage(c, q, sqsqueue.Attributes(q), in)
 		return invalid == nil
 	})
@@ -28,13 +28,13 @@ func (a *Adapter) sendMessage(c *gate.Call, in sqs.SendInput) (any, error) {
 
 // outgoingMessage is one message of a send, with its result.
 type outgoingMessage struct {
-	message  dms.Message
+	message  domain.Message
 	response sqs.SentMessage
 	err      error
 }
 
 // prepareMessage validates a message against the queue's attributes, and builds its stored form.
-func prepareMessage(c *gate.Call, q dms.Queue, attrs sqs.Attributes, in sqs.SendInput) (*outgoingMessage, error) {
+func prepareMessage(c *gate.Call, q domain.Queue, attrs sqs.Attributes, in sqs.SendInput) (*outgoingMessage, error) {
 	content, delay, err := attrs.Accept(in)
 	if err != nil {
 		return nil, err
@@ -46,10 +46,10 @@ func prepareMessage(c *gate.Call, q dms.Queue, attrs sqs.Attributes, in sqs.Send
 	if err != nil {
 		return nil, err
 	}
-	m := dms.Message{Payload: payload, GroupKey: content.GroupID, Delay: delay}
-	if q.Mode == dms.FIFO {
-		m.Once = q.SQS[dms.SQSForgot] + " " + content.DeduplicationID
-		if q.SQS[dms.SQSOnceOfGroup] != "" {
+	m := domain.Message{Payload: payload, GroupKey: content.GroupID, Delay: delay}
+	if q.Mode == domain.FIFO {
+		m.Once = q.SQS[domain.SQSForgot] + " " + content.DeduplicationID
+		if q.SQS[domain.SQSOnceOfGroup] != "" {
 			m.Once += " " + content.GroupID
 		}
 	}
@@ -59,8 +59,8 @@ func prepareMessage(c *gate.Call, q dms.Queue, attrs sqs.Attributes, in sqs.Send
 }
 
 // Send stores messages, and records the result of each.
-func (a *Adapter) storeMessages(c *gate.Call, q dms.Queue, all []*outgoingMessage) error {
-	req := dms.Send{InOrder: q.Mode == dms.FIFO, Messages: make([]dms.Message, 0, len(all))}
+func (a *Adapter) storeMessages(c *gate.Call, q domain.Queue, all []*outgoingMessage) error {
+	req := domain.Send{InOrder: q.Mode == domain.FIFO, Messages: make([]domain.Message, 0, len(all))}
 	for _, out := range all {
 		req.Messages = append(req.Messages, out.message)
 	}
@@ -84,7 +84,7 @@ func (a *Adapter) sendMessageBatch(c *gate.Call, in sqs.SendBatch) (any, error) 
 	response := sqs.SendResult{Successful: make([]sqs.SentMessage, 0, len(in.Entries))}
 	valid := make([]*outgoingMessage, 0, len(in.Entries))
 	var invalid error
-	q, err := a.validate(c, func(q dms.Queue) bool {
+	q, err := a.validate(c, func(q domain.Queue) bool {
 		attrs := sqsqueue.Attributes(q)
 		if invalid = attrs.CheckEntries(in.Entries); invalid != nil {
 			return false

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dms/facade/internal/sns"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
@@ -37,11 +37,11 @@ const (
 
 // Options are the dependencies of a Service.
 type Options struct {
-	Queue     func(context.Context, dms.QueueRef) (dms.Queue, error)
-	Routes    func(context.Context, dms.QueueRef) ([]dms.Group, error)
-	Update    func(context.Context, dms.GroupRef, func(*dms.Routing) error) (dms.Group, error)
+	Queue     func(context.Context, domain.QueueRef) (domain.Queue, error)
+	Routes    func(context.Context, domain.QueueRef) ([]domain.Group, error)
+	Update    func(context.Context, domain.GroupRef, func(*domain.Routing) error) (domain.Group, error)
 	Held      func(tenancy.ProjectID) bool // may be nil
-	Pusher    dms.Pusher
+	Pusher    domain.Pusher
 	Messages  sns.Service
 	TokenKeys []seal.Key
 	Log       *slog.Logger
@@ -94,7 +94,7 @@ func (s *Service) Certificate(ctx context.Context, id string) ([]byte, error) {
 
 // Subscribe calls store, and sends a confirmation request if the resulting subscription is pending. A project with too many
 // outstanding confirmations gets an error before anything is stored.
-func (s *Service) Subscribe(project tenancy.ProjectID, store func() (dms.Group, error)) (g dms.Group, err error) {
+func (s *Service) Subscribe(project tenancy.ProjectID, store func() (domain.Group, error)) (g domain.Group, err error) {
 	slots := s.reserve(project)
 	if slots == nil {
 		return g, errcode.Errorf(errcode.TooManyRequests, "%d subscription confirmations of the project are being sent or retried; retry later", maxOutstanding)
@@ -137,7 +137,7 @@ func (s *Service) release(project tenancy.ProjectID) {
 
 // confirmation has what stays the same in all attempts.
 type confirmation struct {
-	group     dms.GroupRef
+	group     domain.GroupRef
 	id, token string
 	created   time.Time
 }
@@ -174,7 +174,7 @@ func (s *Service) attempt(c *confirmation) (retry bool, err error) {
 	if err != nil && !errors.Is(err, &errcode.Error{Code: errcode.QueueNotFound}) {
 		return true, err
 	}
-	i := slices.IndexFunc(groups, func(g dms.Group) bool { return g.Ref == c.group && sns.SubscriptionOf(g.Routing).Pending() })
+	i := slices.IndexFunc(groups, func(g domain.Group) bool { return g.Ref == c.group && sns.SubscriptionOf(g.Routing).Pending() })
 	if i < 0 {
 		return false, nil
 	}
@@ -198,9 +198,9 @@ func (s *Service) attempt(c *confirmation) (retry bool, err error) {
 	}
 	request.URL, request.Timeout = groups[i].Routing.Target.HTTP.URL, timeout
 	result := s.o.Pusher.Push(s.ctx, request)
-	if class := endpoint.Classify(result); class != dms.PushDelivered {
+	if class := endpoint.Classify(result); class != domain.PushDelivered {
 		s.record(c.group, &sns.ConfirmationFailure{At: s.o.Now(), Status: result.Status, Reason: result.Reason})
-		return class != dms.PushRejected, errors.New(result.Reason)
+		return class != domain.PushRejected, errors.New(result.Reason)
 	}
 	if subscription.Failure() != nil {
 		s.record(c.group, nil)
@@ -209,13 +209,13 @@ func (s *Service) attempt(c *confirmation) (retry bool, err error) {
 }
 
 // record stores the result of a request for the owner of a pending subscription. A nil failure is a success.
-func (s *Service) record(group dms.GroupRef, failure *sns.ConfirmationFailure) {
+func (s *Service) record(group domain.GroupRef, failure *sns.ConfirmationFailure) {
 	if s.ctx.Err() != nil { // the request was cancelled
 		return
 	}
 	ctx, cancel := context.WithTimeout(s.ctx, timeout)
 	defer cancel()
-	_, err := s.o.Update(ctx, group, func(r *dms.Routing) error {
+	_, err := s.o.Update(ctx, group, func(r *domain.Routing) error {
 		if subscription := sns.SubscriptionOf(*r); subscription.Pending() {
 			r.Target.SNS = subscription.WithFailure(failure)
 		}
@@ -236,13 +236,13 @@ func (s *Service) sleep(d time.Duration) {
 // maxToken is longer than any valid token.
 const maxToken = 1024
 
-func (s *Service) newToken(group dms.GroupRef, expires time.Time) string {
+func (s *Service) newToken(group domain.GroupRef, expires time.Time) string {
 	plain := fmt.Appendln(nil, group.Project, group.Queue, group.Group, expires.Unix())
 	return hex.EncodeToString(s.tokens.Append(nil, plain, nil))
 }
 
 // OpenToken returns the subscription of an authentic token that has not expired. It does no I/O.
-func (s *Service) OpenToken(token string) (group dms.GroupRef, valid bool) {
+func (s *Service) OpenToken(token string) (group domain.GroupRef, valid bool) {
 	if len(token) > maxToken {
 		return group, false
 	}

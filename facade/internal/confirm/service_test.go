@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"dms/facade/internal/sns"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/seal"
@@ -22,11 +22,11 @@ import (
 // fixture has one subscription in each project, and records requests instead of sending them.
 type fixture struct {
 	*Service
-	dms.Pusher
+	domain.Pusher
 	began time.Time
 
 	mu      sync.Mutex
-	target  *dms.GroupTarget
+	target  *domain.GroupTarget
 	status  int
 	latency time.Duration
 	at      []time.Duration
@@ -41,9 +41,9 @@ func newFixture(t *testing.T, status int, latency time.Duration) *fixture {
 	}
 	f.target.SNS["SignMessages"] = "false"
 	f.Service, err = New(Options{
-		Queue: func(context.Context, dms.QueueRef) (dms.Queue, error) { return dms.Queue{}, nil },
-		Routes: func(_ context.Context, q dms.QueueRef) ([]dms.Group, error) {
-			return []dms.Group{f.group(q.Project)}, nil
+		Queue: func(context.Context, domain.QueueRef) (domain.Queue, error) { return domain.Queue{}, nil },
+		Routes: func(_ context.Context, q domain.QueueRef) ([]domain.Group, error) {
+			return []domain.Group{f.group(q.Project)}, nil
 		},
 		Update: f.update, Pusher: f, TokenKeys: []seal.Key{{Secret: [32]byte{1}}}, Log: slog.New(slog.DiscardHandler), Now: time.Now,
 	})
@@ -56,28 +56,28 @@ func newFixture(t *testing.T, status int, latency time.Duration) *fixture {
 
 func (f *fixture) CheckURL(string) error { return nil }
 
-func (f *fixture) Push(_ context.Context, r dms.PushRequest) dms.PushResult {
+func (f *fixture) Push(_ context.Context, r domain.PushRequest) domain.PushResult {
 	f.mu.Lock()
 	f.at, f.bodies = append(f.at, time.Since(f.began)), append(f.bodies, string(r.Body))
 	f.mu.Unlock()
 	f.sleep(f.latency)
-	return dms.PushResult{Status: f.status}
+	return domain.PushResult{Status: f.status}
 }
 
-func (f *fixture) group(p tenancy.ProjectID) dms.Group {
+func (f *fixture) group(p tenancy.ProjectID) domain.Group {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return dms.Group{Ref: dms.GroupRef{QueueRef: dms.QueueRef{Project: p, Queue: "q"}, Group: "g"}, Routing: dms.Routing{Target: new(*f.target)}}
+	return domain.Group{Ref: domain.GroupRef{QueueRef: domain.QueueRef{Project: p, Queue: "q"}, Group: "g"}, Routing: domain.Routing{Target: new(*f.target)}}
 }
 
-func (f *fixture) update(_ context.Context, _ dms.GroupRef, change func(*dms.Routing) error) (dms.Group, error) {
+func (f *fixture) update(_ context.Context, _ domain.GroupRef, change func(*domain.Routing) error) (domain.Group, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return dms.Group{}, change(&dms.Routing{Target: f.target})
+	return domain.Group{}, change(&domain.Routing{Target: f.target})
 }
 
 func (f *fixture) subscribe(p tenancy.ProjectID) error {
-	_, err := f.Subscribe(p, func() (dms.Group, error) { return f.group(p), nil })
+	_, err := f.Subscribe(p, func() (domain.Group, error) { return f.group(p), nil })
 	return err
 }
 
@@ -141,7 +141,7 @@ func TestLimitsOfAProject(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			_, err := f.Subscribe("noisy", func() (dms.Group, error) { panic("stored above the limit") })
+			_, err := f.Subscribe("noisy", func() (domain.Group, error) { panic("stored above the limit") })
 			if !errors.Is(err, &errcode.Error{Code: errcode.TooManyRequests}) {
 				t.Errorf("above the limit: got %v", err)
 			}

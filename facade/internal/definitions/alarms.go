@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/alarm"
 )
 
@@ -154,7 +154,7 @@ func (it *item) putAlarm(ctx context.Context, d Alarm, old alarm.Rule) (err erro
 }
 
 // alarmScope resolves the names in a definition. The returned function gives their current IDs.
-func (it *item) alarmScope(d Alarm, old alarm.Rule) func() (dms.QueueID, dms.GroupID) {
+func (it *item) alarmScope(d Alarm, old alarm.Rule) func() (domain.QueueID, domain.GroupID) {
 	q := it.plan.queues[d.Queue]
 	const missing = "%s is neither in the file nor in the project"
 	switch {
@@ -166,13 +166,13 @@ func (it *item) alarmScope(d Alarm, old alarm.Rule) func() (dms.QueueID, dms.Gro
 	case d.Group != "" && q.group(d.Group) == nil:
 		it.reject(missing, fmt.Sprintf("group %q of queue %q", d.Group, d.Queue))
 	case d.Group != "":
-		return func() (dms.QueueID, dms.GroupID) {
+		return func() (domain.QueueID, domain.GroupID) {
 			return cmp.Or(q.Ref.Queue, placeholder), cmp.Or(q.group(d.Group).Ref.Group, placeholder)
 		}
 	case old.Queue == "" || old.Queue != q.Ref.Queue:
-		return func() (dms.QueueID, dms.GroupID) { return cmp.Or(q.Ref.Queue, placeholder), "" }
+		return func() (domain.QueueID, domain.GroupID) { return cmp.Or(q.Ref.Queue, placeholder), "" }
 	}
-	return func() (dms.QueueID, dms.GroupID) { return old.Queue, old.Group }
+	return func() (domain.QueueID, domain.GroupID) { return old.Queue, old.Group }
 }
 
 // mergeWebhooks adds webhooks and replaces secrets. Errors number the webhooks, because their URLs may be secret.
@@ -188,7 +188,7 @@ func (it *item) mergeWebhooks(ctx context.Context, given []Webhook, old alarm.Ru
 		case i < 0 && w.Secret == "":
 			it.warn("webhook %d is not added: set its secret in the file", n+1)
 		case i < 0:
-			it.check(fmt.Sprintf("webhook %d", n+1), dms.CheckNewSecret("secret", string(w.Secret)))
+			it.check(fmt.Sprintf("webhook %d", n+1), domain.CheckNewSecret("secret", string(w.Secret)))
 			all = append(all, w)
 			it.note("add webhook %d: %s", n+1, visibleURL(w.URL, ""))
 		case w.Secret != "":
@@ -197,7 +197,7 @@ func (it *item) mergeWebhooks(ctx context.Context, given []Webhook, old alarm.Ru
 				return nil, err
 			}
 			if !same {
-				it.check(fmt.Sprintf("webhook %d", n+1), dms.CheckNewSecret("secret", string(w.Secret)))
+				it.check(fmt.Sprintf("webhook %d", n+1), domain.CheckNewSecret("secret", string(w.Secret)))
 				all[i] = w
 				it.note("replace the secret of webhook %d", n+1)
 			}

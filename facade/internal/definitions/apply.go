@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
 )
@@ -42,7 +42,7 @@ type Result struct {
 	// Remaining counts the objects that are not finished. Applying the file again continues with them.
 	Remaining int `json:"remaining"`
 	// Queues are those that may have been written to, also after an error.
-	Queues []dms.QueueID `json:"-"`
+	Queues []domain.QueueID `json:"-"`
 	// Writes is false if the project already matches the file.
 	Writes bool `json:"-"`
 }
@@ -113,7 +113,7 @@ func (p *plan) pending() (objects, steps int) {
 }
 
 // run executes steps and removes the finished ones. After an error it lets running steps finish, but starts no others.
-func (p *plan) run(ctx context.Context, budget time.Duration) (written []dms.QueueID, _ error) {
+func (p *plan) run(ctx context.Context, budget time.Duration) (written []domain.QueueID, _ error) {
 	var mu sync.Mutex
 	var deadline time.Time
 	for when := range phases {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // Delivery describes a delivery policy. It replaces the whole policy, but an omitted Paused keeps its value, so that a routine
@@ -23,28 +23,28 @@ type Retry struct {
 }
 
 // describeDelivery returns nil for a group without a policy.
-func describeDelivery(p dms.DeliveryPolicy) *Delivery {
-	if p == (dms.DeliveryPolicy{}) {
+func describeDelivery(p domain.DeliveryPolicy) *Delivery {
+	if p == (domain.DeliveryPolicy{}) {
 		return nil
 	}
 	d := &Delivery{Rate: p.Rate, MaxInFlight: p.MaxInFlight}
 	if p.Paused {
 		d.Paused = &p.Paused
 	}
-	if p.Retry != (dms.Backoff{}) {
+	if p.Retry != (domain.Backoff{}) {
 		d.Retry = &Retry{new(int(p.Retry.Min / time.Second)), new(int(p.Retry.Max / time.Second))}
 	}
 	return d
 }
 
 // replace returns the policy that results from d, which can be nil.
-func (d *Delivery) replace(old dms.DeliveryPolicy) (p dms.DeliveryPolicy, err error) {
+func (d *Delivery) replace(old domain.DeliveryPolicy) (p domain.DeliveryPolicy, err error) {
 	if d == nil {
 		return old, nil
 	}
-	p = dms.DeliveryPolicy{Paused: valueOr(d.Paused, old.Paused), Rate: d.Rate, MaxInFlight: d.MaxInFlight}
+	p = domain.DeliveryPolicy{Paused: valueOr(d.Paused, old.Paused), Rate: d.Rate, MaxInFlight: d.MaxInFlight}
 	if d.Retry != nil {
-		if p.Retry, err = dms.NewBackoff(d.Retry.Min, d.Retry.Max); err != nil {
+		if p.Retry, err = domain.NewBackoff(d.Retry.Min, d.Retry.Max); err != nil {
 			return old, err
 		}
 	}
@@ -52,10 +52,10 @@ func (d *Delivery) replace(old dms.DeliveryPolicy) (p dms.DeliveryPolicy, err er
 }
 
 // applyTo is replace for a definition that checkDelivery has accepted.
-func (d *Delivery) applyTo(r *dms.Routing) { r.Delivery, _ = d.replace(r.Delivery) }
+func (d *Delivery) applyTo(r *domain.Routing) { r.Delivery, _ = d.replace(r.Delivery) }
 
 // checkDelivery validates a policy, and reports whether it changes the group.
-func (it *item) checkDelivery(field string, d *Delivery, old dms.DeliveryPolicy) bool {
+func (it *item) checkDelivery(field string, d *Delivery, old domain.DeliveryPolicy) bool {
 	next, err := d.replace(old)
 	if !it.check(field, err) {
 		return false
@@ -67,8 +67,8 @@ func (it *item) checkDelivery(field string, d *Delivery, old dms.DeliveryPolicy)
 	return old != next
 }
 
-func retryText(b dms.Backoff) string {
-	if b == (dms.Backoff{}) {
+func retryText(b domain.Backoff) string {
+	if b == (domain.Backoff{}) {
 		return "off"
 	}
 	return fmt.Sprintf("%d to %d s", b.Min/time.Second, b.Max/time.Second)

@@ -12,7 +12,7 @@ import (
 
 	"dms/facade/internal/sns"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/alarm"
 )
 
@@ -72,7 +72,7 @@ func (f *File) addQueue(q *queueState) {
 // groupsOf describes the consumer groups that belong to neither SQS nor SNS, and the SQS group if it has a filter or a policy.
 func groupsOf(q *queueState) (all []Group) {
 	for _, g := range q.groups {
-		if (g != q.sqsGroup || g.Routing != dms.Routing{}) && sns.SubscriptionOf(g.Routing) == nil {
+		if (g != q.sqsGroup || g.Routing != domain.Routing{}) && sns.SubscriptionOf(g.Routing) == nil {
 			all = append(all, describeGroup(g))
 		}
 	}

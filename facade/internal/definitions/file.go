@@ -2,7 +2,7 @@ package definitions
 
 import (
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/alarm"
 )
 
@@ -11,7 +11,7 @@ const (
 	MaxFileSize = 1 << 20
 	// format is the version that Export writes. The console wrote version 1, which is a subset.
 	format = 2
-	// keepRetained is the API's name for dms.KeepRetained.
+	// keepRetained is the API's name for domain.KeepRetained.
 	keepRetained = "retention"
 )
 
@@ -37,7 +37,7 @@ func (p *position) setLine(line int) { p.line = line }
 type Queue struct {
 	position
 	Name            string         `json:"name"`
-	Mode            dms.Mode       `json:"queue_mode,omitempty"`
+	Mode            domain.Mode    `json:"queue_mode,omitempty"`
 	Description     *string        `json:"description,omitempty"`
 	RetentionHours  *int           `json:"retention_hours,omitempty"`
 	Keep            string         `json:"keep,omitempty"`

@@ -3,7 +3,7 @@ package definitions
 import (
 	"context"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // The broker names the group of SQS clients sqsGroupName, or sqsGroupFallback if that is taken.
@@ -23,7 +23,7 @@ func (it *item) addGroups(w wantedQueue) {
 	for _, d := range w.Groups {
 		switch {
 		case len(names) > limit, len(routed) > limit+targetLimit: // rejected below
-		case !it.check("group "+d.Name, dms.ValidateGroupName(d.Name)):
+		case !it.check("group "+d.Name, domain.ValidateGroupName(d.Name)):
 		case seen[d.Name]:
 			it.reject("group %s is given twice", d.Name)
 		case d.Filter != nil || d.Target != nil || d.Delivery != nil:
@@ -57,8 +57,8 @@ func (it *item) addGroups(w wantedQueue) {
 	}
 }
 
-func (it *item) newGroup(name string) *dms.Group {
-	g := &dms.Group{Name: name}
+func (it *item) newGroup(name string) *domain.Group {
+	g := &domain.Group{Name: name}
 	it.queue.groups = append(it.queue.groups, g)
 	it.note("add group %s", name)
 	return g

@@ -3,11 +3,11 @@ package definitions
 import (
 	"context"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // nameOf returns the name of the queue that a destination means, or "" if that queue was deleted.
-func (s state) nameOf(d dms.Destination) string {
+func (s state) nameOf(d domain.Destination) string {
 	if q := s.queues[d.Name]; d.ByName || q != nil && q.Ref.Queue == d.ID {
 		return d.Name
 	}
@@ -15,8 +15,8 @@ func (s state) nameOf(d dms.Destination) string {
 }
 
 // flowOf describes a queue whose groups have been read. planned overrides the routing of groups by their name.
-func (s state) flowOf(q *queueState, planned map[string]dms.Routing) dms.Flow {
-	flow := dms.Flow{DeadLetterQueue: q.deadLetterQueue}
+func (s state) flowOf(q *queueState, planned map[string]domain.Routing) domain.Flow {
+	flow := domain.Flow{DeadLetterQueue: q.deadLetterQueue}
 	for _, g := range q.groups {
 		routing, ok := planned[g.Name]
 		if !ok {
@@ -28,9 +28,9 @@ func (s state) flowOf(q *queueState, planned map[string]dms.Routing) dms.Flow {
 }
 
 // checkHop checks a new link once all links are planned, so that the order in the file does not matter.
-func (it *item) checkHop(field string, check func(dms.Hops) error) {
+func (it *item) checkHop(field string, check func(domain.Hops) error) {
 	line := it.line
-	it.plan.hopChecks = append(it.plan.hopChecks, func(hops dms.Hops) {
+	it.plan.hopChecks = append(it.plan.hopChecks, func(hops domain.Hops) {
 		if err := check(hops); err != nil {
 			it.plan.add(line, "%s: %s: %s", it, field, reason(err))
 		}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/facade/internal/sns"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // label names a subscription in errors and warnings. Of a URL it has only the host, because the rest may be secret.
@@ -15,7 +15,7 @@ func (d Subscription) label() string {
 	if d.URL == "" {
 		return d.Name
 	}
-	return cmp.Or((&dms.HTTPTarget{URL: d.URL}).Origin(), "with an invalid url")
+	return cmp.Or((&domain.HTTPTarget{URL: d.URL}).Origin(), "with an invalid url")
 }
 
 // endpoint names a subscription in a plan.
@@ -54,12 +54,12 @@ func (it *item) addHTTPSubscription(d Subscription) {
 		return
 	}
 	g := it.addSubscription(d, target)
-	wanted := []dms.NewGroup{{Name: g.Name, Routing: g.Routing}}
+	wanted := []domain.NewGroup{{Name: g.Name, Routing: g.Routing}}
 	it.do(addRoutes, func(ctx context.Context) error {
-		created, err := p.Confirmations.Subscribe(p.ID, func() (dms.Group, error) {
+		created, err := p.Confirmations.Subscribe(p.ID, func() (domain.Group, error) {
 			groups, err := p.Broker.CreateGroupsAt(ctx, q.Ref, wanted)
 			if err != nil {
-				return dms.Group{}, err
+				return domain.Group{}, err
 			}
 			return groups[0], nil
 		})
@@ -69,7 +69,7 @@ func (it *item) addHTTPSubscription(d Subscription) {
 }
 
 // followConfirmation warns about a pending subscription, and plans a new confirmation request for one that has expired.
-func (it *item) followConfirmation(g *dms.Group, d Subscription) {
+func (it *item) followConfirmation(g *domain.Group, d Subscription) {
 	p, stored := it.plan, sns.SubscriptionOf(g.Routing)
 	if !stored.Pending() || p.Confirmations == nil {
 		return
@@ -80,8 +80,8 @@ func (it *item) followConfirmation(g *dms.Group, d Subscription) {
 	}
 	it.note("ask %s again to confirm its expired subscription", d.label())
 	it.do(addRoutes, func(ctx context.Context) error {
-		_, err := p.Confirmations.Subscribe(p.ID, func() (dms.Group, error) {
-			return p.Broker.UpdateGroup(ctx, g.Ref, func(r *dms.Routing) error {
+		_, err := p.Confirmations.Subscribe(p.ID, func() (domain.Group, error) {
+			return p.Broker.UpdateGroup(ctx, g.Ref, func(r *domain.Routing) error {
 				if s := sns.SubscriptionOf(*r); s.Pending() {
 					r.Target.SNS = s.Renewed(it.baseURL(), time.Now())
 				}

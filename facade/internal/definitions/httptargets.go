@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"dms/facade/internal/sns"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // describeHTTP leaves out the secret, the Authorization value, and the settings that follow their defaults.
-func describeHTTP(t *dms.HTTPTarget) *Target {
+func describeHTTP(t *domain.HTTPTarget) *Target {
 	given := func(n int) *int {
 		if n == 0 {
 			return nil
@@ -22,7 +22,7 @@ func describeHTTP(t *dms.HTTPTarget) *Target {
 
 // omitHTTPTargets says that secrets are not exported. It removes the groups from the snapshot unless the caller may see their URLs.
 func (f *File) omitHTTPTargets(q *queueState, manager bool) {
-	q.groups = slices.DeleteFunc(q.groups, func(g *dms.Group) bool {
+	q.groups = slices.DeleteFunc(q.groups, func(g *domain.Group) bool {
 		switch t := g.Routing.Target; {
 		case sns.SubscriptionOf(g.Routing).Expired(time.Now()):
 			f.omit("%s: the subscription of %s, which was not confirmed in time", q.Name, t.HTTP.Origin())
@@ -46,37 +46,37 @@ func (d *Target) hasHTTPFields() bool {
 }
 
 // mergeHTTP applies the definition to a target, which is nil for a new group.
-func (d *Target) mergeHTTP(old *dms.HTTPTarget) *dms.HTTPTarget {
-	t := valueOr(old, dms.HTTPTarget{})
+func (d *Target) mergeHTTP(old *domain.HTTPTarget) *domain.HTTPTarget {
+	t := valueOr(old, domain.HTTPTarget{})
 	t.URL, t.Secret = cmp.Or(d.URL, t.URL), d.Secret
 	t.Concurrency, t.MaxAttempts = valueOr(d.Concurrency, t.Concurrency), valueOr(d.MaxAttempts, t.MaxAttempts)
 	t.Timeout = time.Duration(valueOr(d.Timeout, int(t.Timeout/time.Second))) * time.Second
 	if t.Authorization = d.Authorization; d.RemoveAuthorization {
-		t.Authorization = new(dms.TargetSecret)
+		t.Authorization = new(domain.TargetSecret)
 	}
 	return &t
 }
 
 // checkHTTPTarget validates the target of a group, and reports whether it changes. Its errors name only the host, because the rest
 // of a URL may be secret.
-func (it *item) checkHTTPTarget(field string, d *Target, g *dms.Group) (changed bool) {
+func (it *item) checkHTTPTarget(field string, d *Target, g *domain.Group) (changed bool) {
 	p, old := it.plan, g.Routing.Target
 	if d.Name != "" {
 		it.reject("%s: a target has either a queue, or a url with its settings", field)
 		return false
 	}
 	next := d.mergeHTTP(old.HTTP)
-	if !it.check(field, cmp.Or(dms.CheckTargetNumbers(d.Concurrency, d.Timeout, d.MaxAttempts), p.Broker.CheckHTTPTarget(old, &dms.GroupTarget{HTTP: next}))) {
+	if !it.check(field, cmp.Or(domain.CheckTargetNumbers(d.Concurrency, d.Timeout, d.MaxAttempts), p.Broker.CheckHTTPTarget(old, &domain.GroupTarget{HTTP: next}))) {
 		return false
 	}
-	was := valueOr(old.HTTP, dms.HTTPTarget{})
+	was := valueOr(old.HTTP, domain.HTTPTarget{})
 	if changed = next.URL != was.URL; was.URL == "" {
 		it.note("push %s to %s", g.Name, visibleURL(next.URL, ""))
 	} else if changed {
 		it.note("%s: url: %q -> %q", field, visibleURL(was.URL, ""), visibleURL(next.URL, was.URL))
 	}
 	if !p.Broker.HasTargetSecret(p.ID, &was, d.Secret) {
-		it.check(field, dms.CheckNewSecret("target.secret", string(d.Secret)))
+		it.check(field, domain.CheckNewSecret("target.secret", string(d.Secret)))
 	}
 	switch {
 	case d.Secret == "" && was.Sealed == "":
@@ -94,7 +94,7 @@ func (it *item) checkHTTPTarget(field string, d *Target, g *dms.Group) (changed 
 }
 
 // checkAuthorization reports whether the Authorization value of a target changes.
-func (it *item) checkAuthorization(field string, d *Target, stored *dms.HTTPTarget) (changed bool) {
+func (it *item) checkAuthorization(field string, d *Target, stored *domain.HTTPTarget) (changed bool) {
 	switch p, given := it.plan, d.Authorization != nil; {
 	case given && d.RemoveAuthorization:
 		it.reject("%s: set either authorization or remove_authorization", field)

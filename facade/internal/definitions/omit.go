@@ -7,7 +7,7 @@ import (
 
 	"dms/facade/internal/sns"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 func (f *File) omit(format string, args ...any) {
@@ -17,11 +17,11 @@ func (f *File) omit(format string, args ...any) {
 // omitBrokenLinks removes from the snapshot the links between queues that could not be created again, so that an export always
 // applies. The APIs check a link when it is created, but the queue at its other end can change later.
 func (f *File) omitBrokenLinks(s state) {
-	names, flows := slices.Sorted(maps.Keys(s.queues)), make(dms.Flows, len(s.queues))
+	names, flows := slices.Sorted(maps.Keys(s.queues)), make(domain.Flows, len(s.queues))
 	for _, name := range names {
 		q := s.queues[name]
 		f.omitBrokenRedrive(s, q)
-		q.groups = slices.DeleteFunc(q.groups, func(g *dms.Group) bool { return f.omitsTarget(s, q, g) })
+		q.groups = slices.DeleteFunc(q.groups, func(g *domain.Group) bool { return f.omitsTarget(s, q, g) })
 		flows[name] = s.flowOf(q, nil)
 	}
 	hops := flows.Hops()
@@ -30,7 +30,7 @@ func (f *File) omitBrokenLinks(s state) {
 			continue
 		}
 		q := s.queues[name]
-		q.groups = slices.DeleteFunc(q.groups, func(g *dms.Group) bool {
+		q.groups = slices.DeleteFunc(q.groups, func(g *domain.Group) bool {
 			if g.Routing.Target.Forwards() {
 				f.omit("queue %q: group %s, because the queue receives forwarded messages, and a message is forwarded only once", name, g.Name)
 			}
@@ -56,7 +56,7 @@ func (f *File) omitBrokenRedrive(s state, q *queueState) {
 }
 
 // omitsTarget reports whether a group must be left out. It may also remove the dead-letter queue of a subscription.
-func (f *File) omitsTarget(s state, q *queueState, g *dms.Group) bool {
+func (f *File) omitsTarget(s state, q *queueState, g *domain.Group) bool {
 	t := g.Routing.Target
 	if !t.Forwards() {
 		return false
@@ -67,7 +67,7 @@ func (f *File) omitsTarget(s state, q *queueState, g *dms.Group) bool {
 		}
 		return s.nameOf(t.Queue) == ""
 	}
-	omits := func(d dms.Destination) bool {
+	omits := func(d domain.Destination) bool {
 		switch to := s.queues[d.Name]; {
 		case s.nameOf(d) == "": // applying binds by name, which must not give a later queue the messages for a deleted one
 			f.omit("%s: delivery to queue %q, which was deleted", q.Name, d.Name)
@@ -82,7 +82,7 @@ func (f *File) omitsTarget(s state, q *queueState, g *dms.Group) bool {
 		return true
 	}
 	if t.DeadLetter.Name != "" && omits(t.DeadLetter) {
-		t.DeadLetter = dms.Destination{}
+		t.DeadLetter = domain.Destination{}
 	}
 	return false
 }

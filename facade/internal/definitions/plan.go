@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // Actions of a Change.
@@ -48,7 +48,7 @@ type item struct {
 	queue *queueState // nil for an alarm
 	steps [phases][]func(context.Context) error
 	// routes holds the filters and targets that the steps write, by group name.
-	routes map[string]dms.Routing
+	routes map[string]domain.Routing
 }
 
 // plan is a validated list of changes.
@@ -61,13 +61,13 @@ type plan struct {
 	subscriptions Restriction
 	// references plan the links between objects, once all queues are known.
 	references []func()
-	hopChecks  []func(dms.Hops)
+	hopChecks  []func(domain.Hops)
 	filters    map[string]error // the result of compiling each filter, which aliases can repeat
 	newAlarms  map[string]int   // how many alarms with the same scope and settings the file adds
 }
 
 func (p *plan) newItem(kind, name string, at position) *item {
-	it := &item{Change: Change{Kind: kind, Name: name, Action: Unchanged, Details: []string{}}, position: at, plan: p, routes: make(map[string]dms.Routing)}
+	it := &item{Change: Change{Kind: kind, Name: name, Action: Unchanged, Details: []string{}}, position: at, plan: p, routes: make(map[string]domain.Routing)}
 	p.items = append(p.items, it)
 	return it
 }
@@ -123,7 +123,7 @@ func newPlan(ctx context.Context, project Project, f File, m *meter, none proble
 		named[q.Name] = true
 	}
 	for _, t := range f.Topics {
-		named[dms.TopicPrefix+t.Name] = true
+		named[domain.TopicPrefix+t.Name] = true
 	}
 	for _, a := range f.Alarms {
 		named[a.Queue] = true
@@ -179,7 +179,7 @@ func (p *plan) checkQuotas(f File) {
 		queues[q.Name] = true
 	}
 	for _, t := range f.Topics {
-		topics[dms.TopicPrefix+t.Name] = true
+		topics[domain.TopicPrefix+t.Name] = true
 	}
 	check("queue", len(p.queues)-p.topics(), p.Limits.Queues, queues)
 	check("topic", p.topics(), p.Limits.AllowedTopics(), topics)

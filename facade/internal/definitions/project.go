@@ -10,7 +10,7 @@ import (
 	"dms/facade/internal/sns"
 	"dms/facade/internal/sqsqueue"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/alarm"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
@@ -22,25 +22,25 @@ const concurrency = 4
 
 // Broker reads and changes queues.
 type Broker interface {
-	Queues(context.Context, tenancy.ProjectID) ([]dms.Queue, error)
-	Groups(context.Context, dms.QueueRef, dms.GroupView) (dms.Queue, []dms.Group, error)
-	SQSQueue(context.Context, dms.QueueRef) (dms.Queue, dms.GroupID, error)
-	Flows(context.Context, tenancy.ProjectID) (dms.Flows, error)
-	QueueTags(context.Context, dms.QueueRef) ([]dms.Tag, error)
+	Queues(context.Context, tenancy.ProjectID) ([]domain.Queue, error)
+	Groups(context.Context, domain.QueueRef, domain.GroupView) (domain.Queue, []domain.Group, error)
+	SQSQueue(context.Context, domain.QueueRef) (domain.Queue, domain.GroupID, error)
+	Flows(context.Context, tenancy.ProjectID) (domain.Flows, error)
+	QueueTags(context.Context, domain.QueueRef) ([]domain.Tag, error)
 
-	CreateQueue(context.Context, tenancy.ProjectID, dms.NewQueue) (dms.Queue, error)
-	UpdateQueue(context.Context, dms.QueueRef, dms.QueueChange) (dms.Queue, error)
-	ChangeSQS(context.Context, dms.QueueRef, func(map[string]string) (dms.SQSChange, error)) error
-	CreateGroups(context.Context, dms.QueueRef, []string) ([]dms.Group, error)
-	CreateGroupsAt(context.Context, dms.QueueRef, []dms.NewGroup) ([]dms.Group, error)
-	UpdateGroup(context.Context, dms.GroupRef, func(*dms.Routing) error) (dms.Group, error)
-	MakeSQSGroupNamed(context.Context, dms.QueueRef, ...string) (dms.GroupID, error)
-	CheckRouting(dms.GroupRef, dms.Mode, dms.Routing) error
-	CheckRoutingSize([]dms.NewGroup) error
-	CheckHTTPTarget(old, next *dms.GroupTarget) error
-	HasTargetSecret(tenancy.ProjectID, *dms.HTTPTarget, dms.TargetSecret) bool
-	HasTargetAuthorization(tenancy.ProjectID, *dms.HTTPTarget, dms.TargetSecret) bool
-	PutSQSTags(context.Context, dms.QueueRef, []dms.Tag) error
+	CreateQueue(context.Context, tenancy.ProjectID, domain.NewQueue) (domain.Queue, error)
+	UpdateQueue(context.Context, domain.QueueRef, domain.QueueChange) (domain.Queue, error)
+	ChangeSQS(context.Context, domain.QueueRef, func(map[string]string) (domain.SQSChange, error)) error
+	CreateGroups(context.Context, domain.QueueRef, []string) ([]domain.Group, error)
+	CreateGroupsAt(context.Context, domain.QueueRef, []domain.NewGroup) ([]domain.Group, error)
+	UpdateGroup(context.Context, domain.GroupRef, func(*domain.Routing) error) (domain.Group, error)
+	MakeSQSGroupNamed(context.Context, domain.QueueRef, ...string) (domain.GroupID, error)
+	CheckRouting(domain.GroupRef, domain.Mode, domain.Routing) error
+	CheckRoutingSize([]domain.NewGroup) error
+	CheckHTTPTarget(old, next *domain.GroupTarget) error
+	HasTargetSecret(tenancy.ProjectID, *domain.HTTPTarget, domain.TargetSecret) bool
+	HasTargetAuthorization(tenancy.ProjectID, *domain.HTTPTarget, domain.TargetSecret) bool
+	PutSQSTags(context.Context, domain.QueueRef, []domain.Tag) error
 }
 
 // Alarms reads, validates and changes alarm rules.
@@ -71,18 +71,18 @@ type Project struct {
 
 // queueState is a stored or planned queue. Planned queues and groups have no IDs until their steps have run.
 type queueState struct {
-	dms.Queue
+	domain.Queue
 	attributes sqs.Attributes
 	isSQS      bool
-	groups     []*dms.Group
-	sqsGroup   *dms.Group // one of groups, or nil
+	groups     []*domain.Group
+	sqsGroup   *domain.Group // one of groups, or nil
 	tags       sqs.Tags
 	// deadLetterQueue is the name of the existing or planned queue that receives its dead letters, or "".
 	deadLetterQueue string
 }
 
-func (q *queueState) group(name string) *dms.Group {
-	if i := slices.IndexFunc(q.groups, func(g *dms.Group) bool { return g.Name == name }); i >= 0 {
+func (q *queueState) group(name string) *domain.Group {
+	if i := slices.IndexFunc(q.groups, func(g *domain.Group) bool { return g.Name == name }); i >= 0 {
 		return q.groups[i]
 	}
 	return nil
@@ -141,7 +141,7 @@ func (p Project) read(ctx context.Context, detailed func(name string) bool) (s s
 }
 
 func (p Project) readDetails(ctx context.Context, q *queueState) error {
-	_, groups, err := p.Broker.Groups(ctx, q.Ref, dms.GroupView{})
+	_, groups, err := p.Broker.Groups(ctx, q.Ref, domain.GroupView{})
 	if err != nil {
 		return err
 	}

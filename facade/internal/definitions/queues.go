@@ -10,7 +10,7 @@ import (
 
 	"dms/facade/internal/sqsqueue"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 const (
@@ -26,7 +26,7 @@ const (
 type wantedQueue struct {
 	Queue
 	retention time.Duration // 0 if omitted
-	keep      *dms.Keep
+	keep      *domain.Keep
 }
 
 func (w wantedQueue) isSQS() bool {
@@ -44,7 +44,7 @@ func (p *plan) planQueues(ctx context.Context, all []Queue) {
 			it.reject("already defined on line %d", all[i-1].line)
 			continue
 		}
-		if strings.HasPrefix(d.Name, dms.TopicPrefix) || strings.HasPrefix(d.DeadLetterQueue, dms.TopicPrefix) {
+		if strings.HasPrefix(d.Name, domain.TopicPrefix) || strings.HasPrefix(d.DeadLetterQueue, domain.TopicPrefix) {
 			it.reject("a topic cannot be used as a queue; define it under topics")
 			continue
 		}
@@ -67,14 +67,14 @@ func (p *plan) planQueues(ctx context.Context, all []Queue) {
 // normalize validates the fields that do not depend on stored state.
 func (it *item) normalize(d Queue) wantedQueue {
 	w := wantedQueue{Queue: d}
-	if w.Mode != "" && w.Mode != dms.Normal && w.Mode != dms.FIFO {
+	if w.Mode != "" && w.Mode != domain.Normal && w.Mode != domain.FIFO {
 		it.reject("queue_mode must be NORMAL or FIFO")
 		w.Mode = ""
 	}
-	if d.Description != nil && !it.check("description", dms.QueueChange{Description: d.Description}.Validate()) {
+	if d.Description != nil && !it.check("description", domain.QueueChange{Description: d.Description}.Validate()) {
 		w.Description = nil
 	}
-	if hours, most := d.RetentionHours, int(dms.MaxRetention/time.Hour); hours != nil {
+	if hours, most := d.RetentionHours, int(domain.MaxRetention/time.Hour); hours != nil {
 		if w.retention = time.Duration(*hours) * time.Hour; *hours < 1 || *hours > most {
 			it.reject("retention_hours must be 1 to %d", most)
 		}
@@ -82,9 +82,9 @@ func (it *item) normalize(d Queue) wantedQueue {
 	switch d.Keep {
 	case "":
 	case keepRetained:
-		w.keep = new(dms.KeepRetained)
-	case string(dms.KeepUnread):
-		w.keep = new(dms.KeepUnread)
+		w.keep = new(domain.KeepRetained)
+	case string(domain.KeepUnread):
+		w.keep = new(domain.KeepUnread)
 	default:
 		it.reject(`keep must be "retention" or "until_consumed"`)
 	}
@@ -108,14 +108,14 @@ func (it *item) normalize(d Queue) wantedQueue {
 
 // createQueue plans a new queue. Settings that it cannot have from the start are then planned as updates.
 func (it *item) createQueue(w wantedQueue) {
-	q := dms.NewQueue{Name: w.Name, Mode: cmp.Or(w.Mode, dms.Normal), Description: w.Description, KeepFor: dms.Retention}
+	q := domain.NewQueue{Name: w.Name, Mode: cmp.Or(w.Mode, domain.Normal), Description: w.Description, KeepFor: domain.Retention}
 	fifoName := strings.HasSuffix(w.Name, sqs.FIFO)
 	if fifoName {
-		q.Mode = cmp.Or(w.Mode, dms.FIFO)
+		q.Mode = cmp.Or(w.Mode, domain.FIFO)
 	}
 	switch {
-	case fifoName || w.isSQS() && q.Mode != dms.FIFO:
-		it.check("name", sqs.CheckName(q.Name, q.Mode == dms.FIFO))
+	case fifoName || w.isSQS() && q.Mode != domain.FIFO:
+		it.check("name", sqs.CheckName(q.Name, q.Mode == domain.FIFO))
 		q = newSQSQueue(w, fifoName)
 	case w.isSQS(): // a FIFO queue without the suffix: only REST can create it, and an SQS client can then configure it
 		defaults := newSQSQueue(w, true)
@@ -130,9 +130,9 @@ func (it *item) createQueue(w wantedQueue) {
 }
 
 // addQueue plans the creation of a validated queue or topic.
-func (it *item) addQueue(q dms.NewQueue) {
+func (it *item) addQueue(q domain.NewQueue) {
 	p := it.plan
-	it.Action, it.queue = Create, &queueState{Queue: dms.Queue{NewQueue: q, Retention: q.KeepFor}, tags: sqs.Tags{}}
+	it.Action, it.queue = Create, &queueState{Queue: domain.Queue{NewQueue: q, Retention: q.KeepFor}, tags: sqs.Tags{}}
 	it.queue.attributes, it.queue.isSQS = sqsqueue.Settings(it.queue.Queue), sqsqueue.Configured(it.queue.Queue)
 	p.queues[q.Name] = it.queue
 	it.do(putQueues, func(ctx context.Context) error {
@@ -145,15 +145,15 @@ func (it *item) addQueue(q dms.NewQueue) {
 // updateQueue plans the settings that both APIs share. Values outside the ranges of the REST API are set as SQS would.
 func (it *item) updateQueue(w wantedQueue) {
 	q := it.queue
-	var rest dms.QueueChange
-	var other dms.SQSChange
+	var rest domain.QueueChange
+	var other domain.SQSChange
 	if w.Mode != "" && w.Mode != q.Mode {
 		it.keeps("queue_mode", q.Mode, immutable)
 	}
 	if w.Description != nil && changes(it, "description", valueOr(q.Description, ""), *w.Description) {
 		rest.Description = w.Description
 	}
-	if keep := valueOr(w.keep, q.Keep); keep != q.Keep && keep == dms.KeepUnread {
+	if keep := valueOr(w.keep, q.Keep); keep != q.Keep && keep == domain.KeepUnread {
 		it.keeps("keep", keepRetained, deletesMessages)
 	} else if changes(it, "keep", cmp.Or(q.Keep, keepRetained), cmp.Or(keep, keepRetained)) {
 		rest.Keep = &keep
@@ -180,22 +180,22 @@ func (it *item) updateQueue(w wantedQueue) {
 	default:
 		other.MaxConsumeCount = &count
 	}
-	if rest != (dms.QueueChange{}) {
+	if rest != (domain.QueueChange{}) {
 		it.do(putQueues, func(ctx context.Context) error {
 			_, err := it.plan.Broker.UpdateQueue(ctx, q.Ref, rest)
 			return err
 		})
 	}
 	if other.Retention != nil || other.MaxConsumeCount != nil {
-		it.changeSQS(putQueues, nil, func(c *dms.SQSChange) { c.Retention, c.MaxConsumeCount = other.Retention, other.MaxConsumeCount })
+		it.changeSQS(putQueues, nil, func(c *domain.SQSChange) { c.Retention, c.MaxConsumeCount = other.Retention, other.MaxConsumeCount })
 	}
 }
 
 // checkTags accepts the tags that either API accepts. The SQS API, which can tag any queue, allows more and longer ones.
 func checkTags(tags sqs.Tags) error {
 	others := maps.Clone(tags)
-	if len(tags) <= dms.MaxSQSTags {
-		maps.DeleteFunc(others, func(key, value string) bool { return dms.Tag{Key: key, Value: value}.Validate() == nil })
+	if len(tags) <= domain.MaxSQSTags {
+		maps.DeleteFunc(others, func(key, value string) bool { return domain.Tag{Key: key, Value: value}.Validate() == nil })
 	}
 	if len(others) == 0 {
 		return nil
@@ -205,10 +205,10 @@ func checkTags(tags sqs.Tags) error {
 
 func (it *item) putTags(tags sqs.Tags) {
 	q := it.queue
-	var changed []dms.Tag
+	var changed []domain.Tag
 	for _, key := range slices.Sorted(maps.Keys(tags)) {
 		if old, ok := q.tags[key]; !ok || old != tags[key] {
-			changed = append(changed, dms.Tag{Key: key, Value: tags[key]})
+			changed = append(changed, domain.Tag{Key: key, Value: tags[key]})
 			if ok {
 				changes(it, "tag "+key, old, tags[key])
 			} else {

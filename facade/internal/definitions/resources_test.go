@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/alarm"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
@@ -22,13 +22,13 @@ type noObjects struct {
 	compiled *int
 }
 
-func (noObjects) Queues(context.Context, tenancy.ProjectID) ([]dms.Queue, error) { return nil, nil }
-func (noObjects) Flows(context.Context, tenancy.ProjectID) (dms.Flows, error) {
-	return dms.Flows{}, nil
+func (noObjects) Queues(context.Context, tenancy.ProjectID) ([]domain.Queue, error) { return nil, nil }
+func (noObjects) Flows(context.Context, tenancy.ProjectID) (domain.Flows, error) {
+	return domain.Flows{}, nil
 }
-func (noObjects) CheckRoutingSize([]dms.NewGroup) error { return nil }
+func (noObjects) CheckRoutingSize([]domain.NewGroup) error { return nil }
 
-func (n noObjects) CheckRouting(dms.GroupRef, dms.Mode, dms.Routing) error {
+func (n noObjects) CheckRouting(domain.GroupRef, domain.Mode, domain.Routing) error {
 	*n.compiled++
 	return nil
 }

@@ -4,22 +4,22 @@ import (
 	"context"
 	"errors"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // Target describes the queue or URL to which a consumer group delivers its messages.
 type Target struct {
 	Name string `json:"queue,omitempty"`
 
-	URL         string           `json:"url,omitempty"`
-	Secret      dms.TargetSecret `json:"secret,omitempty"`
-	Concurrency *int             `json:"concurrency,omitempty"`
-	Timeout     *int             `json:"timeout,omitempty"`
-	MaxAttempts *int             `json:"max_attempts,omitempty"`
+	URL         string              `json:"url,omitempty"`
+	Secret      domain.TargetSecret `json:"secret,omitempty"`
+	Concurrency *int                `json:"concurrency,omitempty"`
+	Timeout     *int                `json:"timeout,omitempty"`
+	MaxAttempts *int                `json:"max_attempts,omitempty"`
 
 	// An empty Authorization is an error, because an unset variable of a template must not remove the value.
-	Authorization       *dms.TargetSecret `json:"authorization,omitempty"`
-	RemoveAuthorization bool              `json:"remove_authorization,omitempty"`
+	Authorization       *domain.TargetSecret `json:"authorization,omitempty"`
+	RemoveAuthorization bool                 `json:"remove_authorization,omitempty"`
 
 	Paused *bool `json:"paused,omitempty"`
 }
@@ -34,7 +34,7 @@ func (q *queueState) targets() (n int) {
 	return n
 }
 
-func describeGroup(g *dms.Group) Group {
+func describeGroup(g *domain.Group) Group {
 	d := Group{Name: g.Name, Delivery: describeDelivery(g.Routing.Delivery)}
 	if g.Routing.Filter != "" {
 		d.Filter = &g.Routing.Filter
@@ -57,7 +57,7 @@ func (it *item) routeGroup(d Group) {
 	g := q.group(d.Name)
 	if g == nil {
 		if g = it.newGroup(d.Name); d.Target != nil {
-			g.Routing.Target = &dms.GroupTarget{}
+			g.Routing.Target = &domain.GroupTarget{}
 		}
 	} else if d.Target != nil && g.Routing.Target == nil {
 		it.keeps("group "+d.Name, "without a target", immutable)
@@ -76,7 +76,7 @@ func (it *item) routeGroup(d Group) {
 		it.routes[d.Name] = p.mergeRouting(d, g.Routing)
 		if g.Ref.Group != "" || g == q.sqsGroup { // an earlier phase creates the latter
 			it.do(linkQueues, func(ctx context.Context) error {
-				_, err := p.Broker.UpdateGroup(ctx, dms.GroupRef{QueueRef: q.Ref, Group: g.Ref.Group}, func(r *dms.Routing) error {
+				_, err := p.Broker.UpdateGroup(ctx, domain.GroupRef{QueueRef: q.Ref, Group: g.Ref.Group}, func(r *domain.Routing) error {
 					*r = p.mergeRouting(d, *r)
 					return nil
 				})
@@ -85,7 +85,7 @@ func (it *item) routeGroup(d Group) {
 			return
 		}
 		it.do(addRoutes, func(ctx context.Context) error {
-			created, err := p.Broker.CreateGroupsAt(ctx, q.Ref, []dms.NewGroup{{Name: d.Name, Routing: p.mergeRouting(d, g.Routing)}})
+			created, err := p.Broker.CreateGroupsAt(ctx, q.Ref, []domain.NewGroup{{Name: d.Name, Routing: p.mergeRouting(d, g.Routing)}})
 			if err == nil {
 				g.Ref = created[0].Ref
 			}
@@ -95,13 +95,13 @@ func (it *item) routeGroup(d Group) {
 }
 
 // checkRouting validates a filter, a target and a policy, and reports whether the group must be written.
-func (it *item) checkRouting(d Group, g *dms.Group) (changed bool) {
+func (it *item) checkRouting(d Group, g *domain.Group) (changed bool) {
 	p, q, field := it.plan, it.queue, "group "+d.Name
 	changed = it.checkDelivery(field, d.Delivery, g.Routing.Delivery) || g.Ref.Group == ""
 	if d.Filter != nil && changes(it, field+": filter", g.Routing.Filter, *d.Filter) {
 		err, known := p.filters[*d.Filter]
 		if !known {
-			if err = p.Broker.CheckRouting(g.Ref, q.Mode, dms.Routing{Filter: *d.Filter}); err != nil {
+			if err = p.Broker.CheckRouting(g.Ref, q.Mode, domain.Routing{Filter: *d.Filter}); err != nil {
 				err = errors.New(reason(err)) // which holds less memory
 			}
 			p.filters[*d.Filter] = err
@@ -123,7 +123,7 @@ func (it *item) checkRouting(d Group, g *dms.Group) (changed bool) {
 	case to == q || to.IsTopic():
 		it.reject("%s: the target must be another queue", field)
 	default:
-		it.checkHop(field, func(h dms.Hops) error {
+		it.checkHop(field, func(h domain.Hops) error {
 			if err := h.CheckDestination(to.Name); err != nil || g.Ref.Group != "" {
 				return err
 			}
@@ -142,13 +142,13 @@ func (it *item) checkRoutingSize() {
 	if len(it.routes) == 0 {
 		return
 	}
-	groups := make([]dms.NewGroup, len(it.queue.groups))
+	groups := make([]domain.NewGroup, len(it.queue.groups))
 	for i, g := range it.queue.groups {
 		routing, planned := it.routes[g.Name]
 		if !planned {
 			routing = g.Routing
 		}
-		groups[i] = dms.NewGroup{Name: g.Name, Routing: routing}
+		groups[i] = domain.NewGroup{Name: g.Name, Routing: routing}
 	}
 	if err := it.plan.Broker.CheckRoutingSize(groups); err != nil {
 		it.reject("%s", reason(err))
@@ -156,12 +156,12 @@ func (it *item) checkRoutingSize() {
 }
 
 // mergeRouting applies a definition. The target has no ID until its queue has been created.
-func (p *plan) mergeRouting(d Group, r dms.Routing) dms.Routing {
+func (p *plan) mergeRouting(d Group, r domain.Routing) domain.Routing {
 	d.Delivery.applyTo(&r)
 	if r.Filter = valueOr(d.Filter, r.Filter); d.Target != nil {
 		t := *r.Target
 		if to := p.queues[d.Target.Name]; to != nil {
-			t.Queue = dms.Destination{ID: to.Ref.Queue, Name: d.Target.Name}
+			t.Queue = domain.Destination{ID: to.Ref.Queue, Name: d.Target.Name}
 		} else {
 			t.HTTP = d.Target.mergeHTTP(t.HTTP)
 		}

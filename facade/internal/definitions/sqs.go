@@ -10,7 +10,7 @@ import (
 
 	"dms/facade/internal/sqsqueue"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // anyAccount stands for the project's account number in an export.
@@ -30,12 +30,12 @@ func (it *item) normalizeAttributes(w *wantedQueue) {
 		return one
 	}
 	if take(sqs.FifoQueue) != nil {
-		if w.Mode == dms.Normal {
+		if w.Mode == domain.Normal {
 			it.reject("FifoQueue contradicts queue_mode")
 		} else if it.plan.queues[w.Name] == nil && !strings.HasSuffix(w.Name, sqs.FIFO) {
 			it.reject("FifoQueue requires a name that ends in %q, as in CreateQueue", sqs.FIFO)
 		}
-		w.Mode = dms.FIFO
+		w.Mode = domain.FIFO
 	}
 	if one := take(sqs.RetentionPeriod); one != nil {
 		if w.RetentionHours != nil {
@@ -68,7 +68,7 @@ func (q *queueState) exportedAttributes() sqs.Attributes {
 }
 
 // newSQSQueue returns the queue that an SQS client would create with the definition's attributes.
-func newSQSQueue(w wantedQueue, fifo bool) dms.NewQueue {
+func newSQSQueue(w wantedQueue, fifo bool) domain.NewQueue {
 	base := sqs.Attributes{}
 	if fifo {
 		base[sqs.FifoQueue] = "true"
@@ -106,7 +106,7 @@ func (it *item) updateAttributes(w wantedQueue) {
 	}
 	// A new REST queue stores even the default values. That marks it as configured, so that it is exported in the same form.
 	if q.attributes = next; changed || it.Action == Create && w.isSQS() && !q.isSQS {
-		it.changeSQS(putQueues, w.SQSAttributes, func(*dms.SQSChange) {})
+		it.changeSQS(putQueues, w.SQSAttributes, func(*domain.SQSChange) {})
 	}
 }
 
@@ -133,9 +133,9 @@ func (it *item) linkDeadLetterQueue(w wantedQueue) {
 		if q.deadLetterQueue = target.Name; target == q {
 			it.warn("the queue is its own dead_letter_queue, so a message that keeps failing stays in it")
 		}
-		it.checkHop("dead_letter_queue", func(h dms.Hops) error { return h.CheckDeadLetterQueue(q.Name, target.Name) })
+		it.checkHop("dead_letter_queue", func(h domain.Hops) error { return h.CheckDeadLetterQueue(q.Name, target.Name) })
 		policy, _ := json.Marshal(sqs.Redrive{Target: arn, Most: sqs.Int(count)}) // a string and a number cannot fail
-		it.changeSQS(linkQueues, sqs.Attributes{sqs.RedrivePolicy: string(policy)}, func(c *dms.SQSChange) {
+		it.changeSQS(linkQueues, sqs.Attributes{sqs.RedrivePolicy: string(policy)}, func(c *domain.SQSChange) {
 			sqsqueue.Bind(c.Attributes, target.Ref.Queue, true)
 		})
 	}
@@ -153,9 +153,9 @@ func deadLetterARN(source *queueState, target sqs.Attributes, targetName, ownPre
 }
 
 // changeSQS plans what SetQueueAttributes would do. complete can add to the change.
-func (it *item) changeSQS(when phase, wanted sqs.Attributes, complete func(*dms.SQSChange)) {
+func (it *item) changeSQS(when phase, wanted sqs.Attributes, complete func(*domain.SQSChange)) {
 	it.do(when, func(ctx context.Context) error {
-		return it.plan.Broker.ChangeSQS(ctx, it.queue.Ref, func(stored map[string]string) (dms.SQSChange, error) {
+		return it.plan.Broker.ChangeSQS(ctx, it.queue.Ref, func(stored map[string]string) (domain.SQSChange, error) {
 			q := it.queue.Queue
 			q.SQS = stored
 			change, err := sqsqueue.Change(q, wanted, time.Now())

@@ -9,7 +9,7 @@ import (
 
 	"dms/facade/internal/sns"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // Subscription describes the subscription of a queue or a URL to a topic.
@@ -48,7 +48,7 @@ func (f *File) subscriptionsOf(topic *queueState) (all []Subscription) {
 // putSubscriptions plans the subscriptions of a topic. They are written after all queues exist.
 func (it *item) putSubscriptions(all []Subscription) {
 	q, seen := it.queue, make(map[string]bool)
-	var added []dms.NewGroup
+	var added []domain.NewGroup
 	topicLine := it.line
 	limit := max(q.targets(), it.plan.Limits.SubscriptionLimit())
 	for _, d := range all[:min(len(all), limit+1)] {
@@ -68,7 +68,7 @@ func (it *item) putSubscriptions(all []Subscription) {
 		case g == nil && d.URL != "":
 			it.addHTTPSubscription(d)
 		case g == nil:
-			added = append(added, dms.NewGroup{Name: name, Routing: it.addSubscription(d, it.queueSubscriber(d.Name)).Routing})
+			added = append(added, domain.NewGroup{Name: name, Routing: it.addSubscription(d, it.queueSubscriber(d.Name)).Routing})
 		case sns.SubscriptionOf(g.Routing) == nil:
 			it.reject("subscription %s: another consumer group has its name %s", d.label(), name)
 		default:
@@ -122,7 +122,9 @@ func (it *item) checkSubscriber(name string) bool {
 	return true
 }
 
-func canSubscribe(q, topic *queueState) bool { return q.Mode != dms.FIFO || topic.Mode == dms.FIFO }
+func canSubscribe(q, topic *queueState) bool {
+	return q.Mode != domain.FIFO || topic.Mode == domain.FIFO
+}
 
 func (it *item) topicARN() sns.ARN {
 	return sns.ARN{Region: sns.TopicOf(it.queue.NewQueue).Region, Account: it.plan.Accounts.Of(it.plan.ID), Topic: it.Name}
@@ -131,17 +133,17 @@ func (it *item) topicARN() sns.ARN {
 // rootPrincipal is the creator of the subscriptions of a file.
 func rootPrincipal(topic sns.ARN) string { return "arn:aws:iam::" + topic.Account + ":root" }
 
-func (it *item) queueSubscriber(name string) *dms.GroupTarget {
+func (it *item) queueSubscriber(name string) *domain.GroupTarget {
 	arn := it.topicARN()
-	return &dms.GroupTarget{
-		Queue: dms.Destination{Name: name, ByName: true},
+	return &domain.GroupTarget{
+		Queue: domain.Destination{Name: name, ByName: true},
 		SNS:   sns.NewSubscription(arn, sqs.ARN(arn.Region, arn.Account, name), rootPrincipal(arn), it.baseURL()),
 	}
 }
 
 // addSubscription applies a definition to a new target, and adds its group to the planned topic.
-func (it *item) addSubscription(d Subscription, target *dms.GroupTarget) *dms.Group {
-	field, g := "subscription "+d.label(), &dms.Group{Name: d.groupName(), Routing: dms.Routing{Target: target}}
+func (it *item) addSubscription(d Subscription, target *domain.GroupTarget) *domain.Group {
+	field, g := "subscription "+d.label(), &domain.Group{Name: d.groupName(), Routing: domain.Routing{Target: target}}
 	it.check(field, d.applyTo(target, it.topicARN()))
 	it.checkSubscriptionHop(d, d.Name, d.DeadLetterQueue)
 	it.note("subscribe %s", d.endpoint())
@@ -158,12 +160,12 @@ func (it *item) addSubscription(d Subscription, target *dms.GroupTarget) *dms.Gr
 func (it *item) checkSubscriptionHop(d Subscription, queues ...string) {
 	for _, name := range queues {
 		if it.plan.queues[name] != nil {
-			it.checkHop("subscription "+d.label(), func(h dms.Hops) error { return h.CheckDestination(name) })
+			it.checkHop("subscription "+d.label(), func(h domain.Hops) error { return h.CheckDestination(name) })
 		}
 	}
 }
 
-func (it *item) updateSubscription(g *dms.Group, d Subscription) {
+func (it *item) updateSubscription(g *domain.Group, d Subscription) {
 	arn, old, next := it.topicARN(), sns.SubscriptionOf(g.Routing), *g.Routing.Target
 	if !it.check("subscription "+d.label(), d.applyTo(&next, arn)) {
 		return
@@ -178,20 +180,20 @@ func (it *item) updateSubscription(g *dms.Group, d Subscription) {
 	if rebind {
 		it.note("subscribe the recreated queue %s", d.Name)
 		it.checkSubscriptionHop(d, d.Name)
-		next.Queue = dms.Destination{Name: d.Name, ByName: true}
+		next.Queue = domain.Destination{Name: d.Name, ByName: true}
 	} else if len(changed) == 0 && !newPolicy {
 		return
 	}
 	if next.DeadLetter != g.Routing.Target.DeadLetter {
 		it.checkSubscriptionHop(d, d.DeadLetterQueue)
 	}
-	planned := dms.Routing{Filter: g.Routing.Filter, Target: &next, Delivery: g.Routing.Delivery}
+	planned := domain.Routing{Filter: g.Routing.Filter, Target: &next, Delivery: g.Routing.Delivery}
 	d.Delivery.applyTo(&planned)
 	it.routes[g.Name] = planned
 	it.do(linkQueues, func(ctx context.Context) error {
-		_, err := it.plan.Broker.UpdateGroup(ctx, g.Ref, func(r *dms.Routing) error {
+		_, err := it.plan.Broker.UpdateGroup(ctx, g.Ref, func(r *domain.Routing) error {
 			if rebind {
-				r.Target.Queue = dms.Destination{Name: d.Name, ByName: true}
+				r.Target.Queue = domain.Destination{Name: d.Name, ByName: true}
 			}
 			d.Delivery.applyTo(r)
 			return d.applyTo(r.Target, arn)
@@ -201,13 +203,13 @@ func (it *item) updateSubscription(g *dms.Group, d Subscription) {
 }
 
 // applyTo sets the attributes and the dead-letter queue of a subscription's target.
-func (d Subscription) applyTo(target *dms.GroupTarget, topic sns.ARN) (err error) {
+func (d Subscription) applyTo(target *domain.GroupTarget, topic sns.ARN) (err error) {
 	set := make(map[string]string)
 	maps.Copy(set, d.Attributes)
 	delete(set, sns.RedrivePolicy)
 	if d.DeadLetterQueue != "" && d.DeadLetterQueue != target.DeadLetter.Name {
 		set[sns.RedrivePolicy] = fmt.Sprintf(`{"deadLetterTargetArn":%q}`, sqs.ARN(topic.Region, topic.Account, d.DeadLetterQueue))
-		target.DeadLetter = dms.Destination{Name: d.DeadLetterQueue, ByName: true}
+		target.DeadLetter = domain.Destination{Name: d.DeadLetterQueue, ByName: true}
 	}
 	target.SNS, err = sns.Subscription(target.SNS).With(set)
 	return err

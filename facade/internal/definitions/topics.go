@@ -7,7 +7,7 @@ import (
 
 	"dms/facade/internal/sns"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // Topic describes an SNS topic.
@@ -30,7 +30,7 @@ func (f *File) addTopic(q *queueState) {
 		Name: t.Name, Region: t.Region, Attributes: t.Attributes, Tags: q.tags,
 		Subscriptions: f.subscriptionsOf(q), Groups: groupsOf(q),
 	})
-	if q.Description != nil || q.Retention != dms.MaxRetention || q.DeadLetters() {
+	if q.Description != nil || q.Retention != domain.MaxRetention || q.DeadLetters() {
 		f.omit("topic %q: description, retention_hours and max_consume_count", t.Name)
 	}
 }
@@ -62,11 +62,11 @@ func (p *plan) planTopics(ctx context.Context, all []Topic) {
 			it.reject("%s", reason(err))
 		case !regionName.MatchString(d.Region):
 			it.reject("region must have at most 64 letters, digits, hyphens or underscores")
-		case p.subscriptions != "" && p.queues[dms.TopicPrefix+d.Name] == nil:
+		case p.subscriptions != "" && p.queues[domain.TopicPrefix+d.Name] == nil:
 			it.reject("the topic does not exist")
 		default:
 			var stored sqs.Attributes
-			if it.queue = p.queues[dms.TopicPrefix+d.Name]; it.queue == nil {
+			if it.queue = p.queues[domain.TopicPrefix+d.Name]; it.queue == nil {
 				it.addQueue(t.Queue())
 			} else {
 				stored = sns.TopicOf(it.queue.NewQueue).Attributes
@@ -97,9 +97,9 @@ func (it *item) updateTopic(d Topic) {
 		changes(it, name, old.Attributes[name], next.Attributes[name])
 	}
 	it.do(putQueues, func(ctx context.Context) error {
-		return it.plan.Broker.ChangeSQS(ctx, it.queue.Ref, func(stored map[string]string) (dms.SQSChange, error) {
-			t, err := sns.TopicOf(dms.NewQueue{Name: d.Name, SQS: stored}).With(d.Attributes)
-			return dms.SQSChange{Attributes: t.Stored(stored)}, err
+		return it.plan.Broker.ChangeSQS(ctx, it.queue.Ref, func(stored map[string]string) (domain.SQSChange, error) {
+			t, err := sns.TopicOf(domain.NewQueue{Name: d.Name, SQS: stored}).With(d.Attributes)
+			return domain.SQSChange{Attributes: t.Stored(stored)}, err
 		})
 	})
 }

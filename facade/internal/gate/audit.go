@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dms/facade/internal/apierror"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/audit"
 	"dms/tenancy/base/errcode"
@@ -77,13 +77,15 @@ func (g *Gate) namedObject(c *Call) audit.Object {
 	notes, o := audit.NotesOf(ctx), c.Info.Object
 	known := notes.Complete(o).Names
 	unnamed := func(id string) bool { return id != "" && known[id] == "" }
-	ref := func(queue string) dms.QueueRef { return dms.QueueRef{Project: c.Project.ID, Queue: dms.QueueID(queue)} }
+	ref := func(queue string) domain.QueueRef {
+		return domain.QueueRef{Project: c.Project.ID, Queue: domain.QueueID(queue)}
+	}
 	if unnamed(string(o.Project)) && g.o.Tenants != nil {
 		p, _ := g.o.Tenants.Project(o.Project)
 		notes.Name(string(o.Project), p.Name)
 	}
 	for _, id := range slices.Concat([]string{o.Queue, o.Destination}, o.Targets, o.Queues) {
-		if unnamed(id) && id != string(dms.ToSources) && g.o.Names != nil {
+		if unnamed(id) && id != string(domain.ToSources) && g.o.Names != nil {
 			q, _, _ := g.o.Names.SQSQueue(ctx, ref(id))
 			notes.Name(id, q.Name)
 		}
@@ -112,7 +114,7 @@ func (c *Call) AuditTrail() tenancy.ProjectID {
 }
 
 // NoteObject adds to the audit record a queue and groups that the URL does not name.
-func (c *Call) NoteObject(queue dms.QueueID, groups ...dms.GroupID) {
+func (c *Call) NoteObject(queue domain.QueueID, groups ...domain.GroupID) {
 	o := &c.Info.Object
 	o.Queue = string(queue)
 	for _, g := range groups {

@@ -9,7 +9,7 @@ import (
 
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/ports"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/audit"
 	"dms/tenancy/auth/accesskey"
@@ -165,12 +165,12 @@ func (c *Call) Caller() tenancy.Identity {
 
 // addCallerToContext adds the caller to the context, so that the broker can track consumers.
 func (c *Call) addCallerToContext() {
-	by := dms.Caller{Actor: audit.ActorOf(c.Info.caller), Address: addressText(c.Info)}
+	by := domain.Caller{Actor: audit.ActorOf(c.Info.caller), Address: addressText(c.Info)}
 	by.Actor.TokenID = "" // one caller uses many tokens
 	if c.Route.Class == Polls {
 		by.UserAgent = printableUserAgent(c.Request)
 	}
-	c.Request = c.Request.WithContext(dms.WithCaller(c.Context(), by))
+	c.Request = c.Request.WithContext(domain.WithCaller(c.Context(), by))
 }
 
 const maxUserAgent = 128

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dms/facade/internal/decode"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/alarm"
 	"dms/tenancy"
 	"dms/tenancy/audit"
@@ -26,10 +26,10 @@ type Call struct {
 	Info    *Info
 
 	Project tenancy.Project
-	Queue   dms.QueueRef // zero unless the request names a queue
-	Group   dms.GroupRef // zero unless the request names a group
-	Alarm   alarm.ID     // "" unless the URL names an alarm
-	Item    string       // the last other path parameter, such as a job or an access key
+	Queue   domain.QueueRef // zero unless the request names a queue
+	Group   domain.GroupRef // zero unless the request names a group
+	Alarm   alarm.ID        // "" unless the URL names an alarm
+	Item    string          // the last other path parameter, such as a job or an access key
 	Query   decode.Query
 	Body    []byte
 
@@ -89,7 +89,7 @@ func (c *Call) parseURL() error {
 			object.Queue = string(c.Queue.Queue)
 		case "group":
 			c.Group.QueueRef = c.Queue
-			c.Group.Group, err = dms.ParseGroupID(value)
+			c.Group.Group, err = domain.ParseGroupID(value)
 			object.Groups = []string{string(c.Group.Group)}
 		case "alarm":
 			c.Alarm, err = parseAlarmID(value)

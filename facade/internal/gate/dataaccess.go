@@ -1,7 +1,7 @@
 package gate
 
 import (
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
@@ -20,10 +20,10 @@ const (
 )
 
 // AllQueues is the source of an operation that can affect any queue of the project.
-const AllQueues dms.QueueID = ""
+const AllQueues domain.QueueID = ""
 
 // CheckData checks that the caller may use the messages of source in this way. operation is the subject of the error message.
-func (c *Call) CheckData(use DataUse, source dms.QueueID, operation string) error {
+func (c *Call) CheckData(use DataUse, source domain.QueueID, operation string) error {
 	switch {
 	case c.May(tenancy.Consume, source), use == ReadsContents && c.May(tenancy.Inspect, source):
 		return nil
@@ -35,14 +35,14 @@ func (c *Call) CheckData(use DataUse, source dms.QueueID, operation string) erro
 
 // CheckRouting checks that the caller may set, change or replay a filter and a target. A filter counts as a move, because it
 // decides which messages the group's consumers receive.
-func (c *Call) CheckRouting(source dms.QueueID, r dms.Routing) error {
+func (c *Call) CheckRouting(source domain.QueueID, r domain.Routing) error {
 	if err := c.CheckData(MovesMessages, source, "a filter, target or subscription"); err != nil {
 		return err
 	}
 	if r.Target == nil || c.ManagesProject() {
 		return nil
 	}
-	for _, d := range []dms.Destination{r.Target.Queue, r.Target.DeadLetter} {
+	for _, d := range []domain.Destination{r.Target.Queue, r.Target.DeadLetter} {
 		switch {
 		case d.ByName:
 			return errcode.Errorf(errcode.AccessDenied, `a target that is bound to a queue name requires the "manage" permission on the project`)
@@ -50,7 +50,7 @@ func (c *Call) CheckRouting(source dms.QueueID, r dms.Routing) error {
 		case c.MayObserve(d.ID):
 			return errcode.Errorf(errcode.AccessDenied, `a target requires the "manage" permission on the target queue`)
 		default:
-			return dms.ErrNoTargetQueue
+			return domain.ErrNoTargetQueue
 		}
 	}
 	return nil
@@ -58,7 +58,7 @@ func (c *Call) CheckRouting(source dms.QueueID, r dms.Routing) error {
 
 // CheckDeadLetterQueue checks a redrive policy of the call's queue. With a low receive count, a policy moves every message that is
 // not acknowledged at once, so it must not lead to a queue that gives the caller access that the source does not.
-func (c *Call) CheckDeadLetterQueue(target dms.QueueID) error {
+func (c *Call) CheckDeadLetterQueue(target domain.QueueID) error {
 	if !c.May(tenancy.Consume, target) && !c.May(tenancy.Inspect, target) {
 		return nil
 	}

@@ -2,7 +2,7 @@ package gate
 
 import (
 	"dms/facade/strictjson"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
@@ -10,8 +10,8 @@ import (
 // ParseQueueID parses a queue ID from the URL, the query or the body, and checks that the caller may use that queue. Handlers must not
 // parse queue IDs in any other way, so that the check is never forgotten. A queue that a queue-scoped caller may not observe is
 // reported as not found.
-func (c *Call) ParseQueueID(text string) (dms.QueueID, error) {
-	id, err := dms.ParseQueueID(text)
+func (c *Call) ParseQueueID(text string) (domain.QueueID, error) {
+	id, err := domain.ParseQueueID(text)
 	if err != nil || !c.QueueScoped {
 		return id, err
 	}
@@ -26,7 +26,7 @@ func (c *Call) ParseQueueID(text string) (dms.QueueID, error) {
 }
 
 // ReadQueueID is ParseQueueID for a field of a JSON body.
-func (c *Call) ReadQueueID(r *strictjson.Reader, name string) (dms.QueueID, error) {
+func (c *Call) ReadQueueID(r *strictjson.Reader, name string) (domain.QueueID, error) {
 	text, err := r.Text(name)
 	if err != nil {
 		return "", err
@@ -43,12 +43,12 @@ func (c *Call) checkQueueScope() error {
 }
 
 // May reports whether the caller has a permission on a queue of the call's project.
-func (c *Call) May(p tenancy.Permission, queue dms.QueueID) bool {
+func (c *Call) May(p tenancy.Permission, queue domain.QueueID) bool {
 	return c.Caller().CanOn(p, c.Project.ID, string(queue))
 }
 
 // MayObserve reports whether the caller may know that a queue exists.
-func (c *Call) MayObserve(id dms.QueueID) bool {
+func (c *Call) MayObserve(id domain.QueueID) bool {
 	return !c.QueueScoped || c.May(tenancy.Observe, id)
 }
 

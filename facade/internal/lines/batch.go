@@ -7,7 +7,7 @@ import (
 	"mime"
 	"strings"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
@@ -20,7 +20,7 @@ const (
 const (
 	// maxPartBytes keeps every request that version 0.5.0 accepted in one part, so that it stays atomic and either version
 	// recognizes its retry.
-	maxPartBytes = 2*dms.MaxBulkBytes + dms.MaxBulkSend*len(`{"body":,"attributes":}`)
+	maxPartBytes = 2*domain.MaxBulkBytes + domain.MaxBulkSend*len(`{"body":,"attributes":}`)
 	// maxExpansion is how many bytes of a payload one byte of a line can become: an escape of six, and its base64.
 	maxExpansion = 8
 	// messageMemory is the memory that sending a message takes beside its payload.
@@ -29,7 +29,7 @@ const (
 
 // Memory returns the memory that sending a body takes beside the body itself: one part, and its copy in the connection.
 func Memory(size int64) int64 {
-	return 2*min(maxExpansion*size, int64(maxPartBytes)) + min(size, dms.MaxBulkSend)*messageMemory
+	return 2*min(maxExpansion*size, int64(maxPartBytes)) + min(size, domain.MaxBulkSend)*messageMemory
 }
 
 // Options describe a body.
@@ -50,11 +50,11 @@ type Counts struct {
 // Batch is a validated and measured body.
 type Batch struct {
 	Counts Counts
-	Series dms.Series
+	Series domain.Series
 
 	body                []byte
 	asJSON, splitArrays bool
-	only                []dms.Message // the messages, if they are one part
+	only                []domain.Message // the messages, if they are one part
 }
 
 // Parse validates and measures a body, which must not change while the batch is in use.
@@ -67,8 +67,8 @@ func Parse(body []byte, o Options) (*Batch, error) {
 	}
 	b := &Batch{body: body, asJSON: o.SplitArrays || isJSON(subtype), splitArrays: o.SplitArrays}
 	digest := sha256.New()
-	b.convert(&b.Counts, func(index int, part []dms.Message, last bool) bool {
-		size := dms.PartSize{Messages: len(part)}
+	b.convert(&b.Counts, func(index int, part []domain.Message, last bool) bool {
+		size := domain.PartSize{Messages: len(part)}
 		for _, m := range part {
 			if size.Bytes += len(m.Payload); o.Digest {
 				digest.Write(m.Payload) // JSON objects need no separator
@@ -101,28 +101,28 @@ func isJSON(subtype string) bool {
 }
 
 // Parts yields the index and the messages of each part of the series.
-func (b *Batch) Parts() iter.Seq2[int, []dms.Message] {
-	return func(yield func(int, []dms.Message) bool) {
+func (b *Batch) Parts() iter.Seq2[int, []domain.Message] {
+	return func(yield func(int, []domain.Message) bool) {
 		if b.only != nil {
 			yield(0, b.only)
 			return
 		}
-		b.convert(new(Counts), func(index int, part []dms.Message, _ bool) bool { return yield(index, part) })
+		b.convert(new(Counts), func(index int, part []domain.Message, _ bool) bool { return yield(index, part) })
 	}
 }
 
 // convert passes each part to yield until that returns false. A retry may reach another version, so the parts of a body must not change.
-func (b *Batch) convert(counts *Counts, yield func(index int, part []dms.Message, last bool) bool) {
-	var part []dms.Message
+func (b *Batch) convert(counts *Counts, yield func(index int, part []domain.Message, last bool) bool) {
+	var part []domain.Message
 	index, size := 0, 0
 	c := converter{asJSON: b.asJSON, splitArrays: b.splitArrays, counts: counts, emit: func(payload []byte) bool {
-		if len(part) == dms.MaxBulkSend || size+len(payload) > maxPartBytes {
+		if len(part) == domain.MaxBulkSend || size+len(payload) > maxPartBytes {
 			if !yield(index, part, false) {
 				return false
 			}
-			part, index, size = make([]dms.Message, 0, len(part)), index+1, 0
+			part, index, size = make([]domain.Message, 0, len(part)), index+1, 0
 		}
-		part, size = append(part, dms.Message{Payload: payload}), size+len(payload)
+		part, size = append(part, domain.Message{Payload: payload}), size+len(payload)
 		return true
 	}}
 	if c.body(b.body) && len(part) > 0 {

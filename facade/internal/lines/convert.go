@@ -11,7 +11,7 @@ import (
 
 	"dms/facade/internal/jsonstring"
 	"dms/facade/strictjson"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 const (
@@ -20,7 +20,7 @@ const (
 	// maxDepth is how deeply a message body may nest, as on the other routes.
 	maxDepth = 1000
 	// maxPiece leaves room for the attributes that mark a piece of a split line.
-	maxPiece = dms.MaxMessageSize - 256
+	maxPiece = domain.MaxMessageSize - 256
 
 	invalidJSONMark = `"invalid_json":"true",`
 )
@@ -95,7 +95,7 @@ func (c *converter) record(text []byte) bool {
 // isValue reports whether text is one JSON value, once its invalid UTF-8 is replaced.
 func isValue(text []byte, validUTF8 bool) bool {
 	if !validUTF8 {
-		if len(text) > dms.MaxMessageSize { // too large to copy, and stored as strings, so its depth does not matter
+		if len(text) > domain.MaxMessageSize { // too large to copy, and stored as strings, so its depth does not matter
 			return json.Valid(text)
 		}
 		text = replaceInvalid(text)
@@ -110,7 +110,7 @@ func replaceInvalid(text []byte) []byte { return bytes.ToValidUTF8(text, []byte(
 // encode returns the payload for a JSON value, or for a string if quote is set. It returns nil if the message would be too large.
 // marks holds attributes as JSON fields, each followed by a comma.
 func encode(text []byte, quote bool, marks string) []byte {
-	if len(text) > dms.MaxMessageSize {
+	if len(text) > domain.MaxMessageSize {
 		return nil
 	}
 	if !utf8.Valid(text) {
@@ -124,7 +124,7 @@ func encode(text []byte, quote bool, marks string) []byte {
 	if marks != "" {
 		field, attributes = `,"attributes":`, "{"+marks[:len(marks)-1]+"}"
 	}
-	if len(text)+len(attributes) > dms.MaxMessageSize {
+	if len(text)+len(attributes) > domain.MaxMessageSize {
 		return nil
 	}
 	return slices.Concat([]byte(`{"body":`), text, []byte(field), []byte(attributes), []byte("}"))

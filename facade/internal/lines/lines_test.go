@@ -15,7 +15,7 @@ import (
 	"strings"
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 
 	"golang.org/x/text/encoding"
@@ -44,15 +44,15 @@ func parse(t *testing.T, body string, o Options) (all []message, b *Batch) {
 		t.Fatal(err)
 	}
 	for i, part := range b.Parts() {
-		size := dms.PartSize{Messages: len(part)}
+		size := domain.PartSize{Messages: len(part)}
 		for _, m := range part {
 			var decoded message
-			if err := json.Unmarshal(m.Payload, &decoded); err != nil || len(m.Payload) > dms.MaxMessageSize+len(`{"body":,"attributes":}`) {
+			if err := json.Unmarshal(m.Payload, &decoded); err != nil || len(m.Payload) > domain.MaxMessageSize+len(`{"body":,"attributes":}`) {
 				t.Fatalf("a payload of %d bytes: %v", len(m.Payload), err)
 			}
 			all, size.Bytes = append(all, decoded), size.Bytes+len(m.Payload)
 		}
-		if size != b.Series.Parts[i] || size.Bytes > maxPartBytes || size.Messages > dms.MaxBulkSend {
+		if size != b.Series.Parts[i] || size.Bytes > maxPartBytes || size.Messages > domain.MaxBulkSend {
 			t.Fatalf("part %d has %+v, and was measured as %+v", i, size, b.Series.Parts[i])
 		}
 	}
@@ -73,7 +73,7 @@ func TestLongLinesAreSplitWithoutLoss(t *testing.T) {
 		line, contentType        string
 		invalidUTF8, invalidJSON int
 	}{
-		"one byte too long": {line: strings.Repeat("x", dms.MaxMessageSize-1)},
+		"one byte too long": {line: strings.Repeat("x", domain.MaxMessageSize-1)},
 		"NUL bytes":         {line: strings.Repeat("\x00", 800_000) + "rotated"},
 		"wide characters":   {line: strings.Repeat("é€😀\u2028\"\t\uFFFD", 70_000)},
 		"one invalid byte":  {line: strings.Repeat("€", 100_000) + "\xff", invalidUTF8: 1},
@@ -107,7 +107,7 @@ func TestLongLinesAreSplitWithoutLoss(t *testing.T) {
 }
 
 func TestArraysAndDocuments(t *testing.T) {
-	half := `"` + strings.Repeat("x", dms.MaxMessageSize/2) + `"`
+	half := `"` + strings.Repeat("x", domain.MaxMessageSize/2) + `"`
 	deep := strings.Repeat("[", maxDepth+1) + strings.Repeat("]", maxDepth+1)
 	for _, c := range []struct {
 		body  string
@@ -133,8 +133,8 @@ func TestArraysAndDocuments(t *testing.T) {
 }
 
 func TestTheLargestRequestOfTheFormerLimitsIsOnePart(t *testing.T) {
-	line := strings.Repeat(`"`, dms.MaxBulkBytes/dms.MaxBulkSend-1) + "\n"
-	if _, b := parse(t, strings.Repeat(line, dms.MaxBulkSend), Options{}); len(b.Series.Parts) != 1 {
+	line := strings.Repeat(`"`, domain.MaxBulkBytes/domain.MaxBulkSend-1) + "\n"
+	if _, b := parse(t, strings.Repeat(line, domain.MaxBulkSend), Options{}); len(b.Series.Parts) != 1 {
 		t.Errorf("got the parts %v", b.Series.Parts)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/facade/internal/gate"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
@@ -24,7 +24,7 @@ var errDraining = errors.New("the node is shutting down")
 
 // Send sends to c.Queue for all APIs. While the disks are full, only the retry of a stored send succeeds: if it were
 // rejected until its deduplication window has passed, the client would store the messages twice.
-func (o *Ops) Send(c *gate.Call, req dms.Send) ([]dms.Sent, error) {
+func (o *Ops) Send(c *gate.Call, req domain.Send) ([]domain.Sent, error) {
 	req.Rejection = o.Gate.CheckRoom(c)
 	if req.Rejection != nil && !req.Deduplicated() {
 		return nil, req.Rejection
@@ -38,7 +38,7 @@ func (o *Ops) Send(c *gate.Call, req dms.Send) ([]dms.Sent, error) {
 }
 
 // Deliver waits for messages of the call's group and passes them to write. If the client does not receive them, they are requeued.
-func (o *Ops) Deliver(c *gate.Call, rec dms.Receive, write func([]dms.Delivery) error) error {
+func (o *Ops) Deliver(c *gate.Call, rec domain.Receive, write func([]domain.Delivery) error) error {
 	client := c.Context()
 	cancel, err := c.SetTimeout(rec.Wait + pollSlack)
 	if err != nil {
@@ -107,7 +107,7 @@ var (
 
 // keepTrace stores the sender's trace context with its messages, so that it reaches HTTP targets even if the node exports no traces.
 // A node that does replaces it with its own span.
-func keepTrace(h http.Header, messages []dms.Message) {
+func keepTrace(h http.Header, messages []domain.Message) {
 	if parent := h.Get("Traceparent"); parent != "" && sampledParent.MatchString(parent) && !zeroID.MatchString(parent) {
 		for i := range messages {
 			messages[i].Trace = parent

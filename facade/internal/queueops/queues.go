@@ -2,7 +2,7 @@ package queueops
 
 import (
 	"dms/facade/internal/gate"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // Delete deletes the call's queue, and adds its name to the audit record.
@@ -14,7 +14,7 @@ func (o *Ops) Delete(c *gate.Call) error {
 }
 
 // Purge purges the call's queue for any API, and adds the source and the count to the audit record.
-func (o *Ops) Purge(c *gate.Call, p dms.Purge) (int64, error) {
+func (o *Ops) Purge(c *gate.Call, p domain.Purge) (int64, error) {
 	if p.Cause != "" {
 		if err := c.CheckData(gate.ReadsContents, c.Queue.Queue, "selecting dead letters by their cause"); err != nil {
 			return 0, err
@@ -35,7 +35,7 @@ func (o *Ops) Purge(c *gate.Call, p dms.Purge) (int64, error) {
 }
 
 // CancelJob cancels a job of a queue or a project, and adds the job with its queue and group to the audit record.
-func (o *Ops) CancelJob(c *gate.Call, ref dms.QueueRef, id dms.JobID) (dms.Job, error) {
+func (o *Ops) CancelJob(c *gate.Call, ref domain.QueueRef, id domain.JobID) (domain.Job, error) {
 	job, err := o.Workbench.CancelJob(c.Context(), ref, id)
 	if err != nil {
 		return job, err
@@ -48,11 +48,11 @@ func (o *Ops) CancelJob(c *gate.Call, ref dms.QueueRef, id dms.JobID) (dms.Job, 
 }
 
 // Name returns the name of a queue in the call's project, or "" if it is unknown.
-func (o *Ops) Name(c *gate.Call, id dms.QueueID) string {
+func (o *Ops) Name(c *gate.Call, id domain.QueueID) string {
 	if o.SQS == nil {
 		return ""
 	}
-	q, _, _ := o.SQS.SQSQueue(c.Context(), dms.QueueRef{Project: c.Project.ID, Queue: id}) // an unreadable queue can still be deleted
+	q, _, _ := o.SQS.SQSQueue(c.Context(), domain.QueueRef{Project: c.Project.ID, Queue: id}) // an unreadable queue can still be deleted
 	return q.Name
 }
 
@@ -64,7 +64,7 @@ func (o *Ops) MayObserveName(c *gate.Call, name string) bool {
 	if c.VisibleNames == nil {
 		c.VisibleNames = make(map[string]bool)
 		for id := range c.Caller().Grants[c.Project.ID].Queues {
-			c.VisibleNames[o.Name(c, dms.QueueID(id))] = true
+			c.VisibleNames[o.Name(c, domain.QueueID(id))] = true
 		}
 	}
 	return name != "" && c.VisibleNames[name]

@@ -11,7 +11,7 @@ import (
 	"dms/facade/internal/decode"
 	"dms/facade/internal/gate"
 	"dms/facade/strictjson"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/base/errcode"
@@ -215,7 +215,7 @@ func parseQueuePermissions(c *gate.Call, r *strictjson.Reader, name string) (map
 		if len(queues) == tenancy.MaxKeyQueues {
 			return errcode.Errorf(errcode.BadManageBody, "a key can be limited to at most %d queues", tenancy.MaxKeyQueues)
 		}
-		var queue dms.QueueID
+		var queue domain.QueueID
 		var permissions []tenancy.Permission
 		err := decode.Fields{
 			{"queue_id", decode.Into(&queue, c.ReadQueueID)},

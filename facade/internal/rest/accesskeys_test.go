@@ -6,7 +6,7 @@ import (
 
 	"dms/facade/internal/gate"
 	"dms/facade/strictjson"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
@@ -39,7 +39,7 @@ func FuzzParseKeyChange(f *testing.F) {
 			t.Errorf("%q is read as %d queues and %d roles", body, len(k.Scope.Queues), len(k.Scope.Roles))
 		}
 		for queue := range k.Scope.Queues {
-			if _, err := dms.ParseQueueID(queue); err != nil {
+			if _, err := domain.ParseQueueID(queue); err != nil {
 				t.Errorf("%q has the queue %q", body, queue)
 			}
 		}

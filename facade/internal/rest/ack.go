@@ -10,7 +10,7 @@ import (
 	"dms/facade/internal/decode"
 	"dms/facade/internal/gate"
 	"dms/facade/strictjson"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
@@ -29,11 +29,11 @@ type ackOutcome struct {
 
 // maxAcks is how many deliveries one request may acknowledge. Consumers may settle several batches
 // at once.
-const maxAcks = dms.MaxBulkReceive
+const maxAcks = domain.MaxBulkReceive
 
 // acknowledge settles deliveries. The response counts the leading entries that were settled; the rest count as failed. With
 // "independent", it has a result for each entry.
-func (a *messageAPI) acknowledge(c *gate.Call, kind dms.Kind) error {
+func (a *messageAPI) acknowledge(c *gate.Call, kind domain.Kind) error {
 	entries, independent, err := parseAcks(c.Body)
 	if err != nil {
 		return err
@@ -51,7 +51,7 @@ func (a *messageAPI) acknowledge(c *gate.Call, kind dms.Kind) error {
 	return c.JSON(http.StatusOK, ackResult{Success: count(settled), Fail: count(len(entries) - settled)})
 }
 
-func (a *messageAPI) acknowledgeEach(c *gate.Call, kind dms.Kind, entries []dms.Ack) error {
+func (a *messageAPI) acknowledgeEach(c *gate.Call, kind domain.Kind, entries []domain.Ack) error {
 	response := ackResult{Results: make([]ackOutcome, len(entries))}
 	if len(entries) > 0 {
 		rejected, err := a.messages.AcknowledgeEach(c.Context(), c.Group, kind, entries)
@@ -72,7 +72,7 @@ func (a *messageAPI) acknowledgeEach(c *gate.Call, kind dms.Kind, entries []dms.
 	return c.JSON(http.StatusOK, response)
 }
 
-func parseAcks(body []byte) (entries []dms.Ack, independent bool, err error) {
+func parseAcks(body []byte) (entries []domain.Ack, independent bool, err error) {
 	given := false
 	err = decode.Body(body, decode.Fields{
 		{"message", func(r *strictjson.Reader, name string) error {
@@ -98,14 +98,14 @@ func parseAcks(body []byte) (entries []dms.Ack, independent bool, err error) {
 }
 
 // parseAck reads one entry; without a status it is a success.
-func parseAck(r *strictjson.Reader) (dms.Ack, error) {
-	entry := dms.Ack{Success: true}
+func parseAck(r *strictjson.Reader) (domain.Ack, error) {
+	entry := domain.Ack{Success: true}
 	delayed := false
 	names := [...]string{"handler", "status", "delay", "reason"}
 	err := r.Object("an element of message", names[:], func(i int) (err error) {
 		switch names[i] {
 		case "handler":
-			entry.Handle, err = decode.Text[dms.Handle](r, names[i])
+			entry.Handle, err = decode.Text[domain.Handle](r, names[i])
 		case "status":
 			var status string
 			status, err = r.Text(names[i])
@@ -118,8 +118,8 @@ func parseAck(r *strictjson.Reader) (dms.Ack, error) {
 			entry.Delay, err = parseRedeliveryDelay(r)
 		case "reason":
 			entry.Reason, err = r.Text(names[i])
-			if err == nil && (utf8.RuneCountInString(entry.Reason) > dms.MaxReason || entry.Reason == "") {
-				err = errcode.Errorf(errcode.BadFields, "reason must have 1 to %d characters", dms.MaxReason)
+			if err == nil && (utf8.RuneCountInString(entry.Reason) > domain.MaxReason || entry.Reason == "") {
+				err = errcode.Errorf(errcode.BadFields, "reason must have 1 to %d characters", domain.MaxReason)
 			}
 		}
 		return err
@@ -135,7 +135,7 @@ func parseAck(r *strictjson.Reader) (dms.Ack, error) {
 
 // parseRedeliveryDelay reads the redelivery delay, in seconds.
 func parseRedeliveryDelay(r *strictjson.Reader) (time.Duration, error) {
-	const maximum = int(dms.MaxHold / time.Second)
+	const maximum = int(domain.MaxHold / time.Second)
 	f, err := r.Float("delay")
 	if err == nil && (f != math.Trunc(f) || f < 0 || f > float64(maximum)) {
 		err = errcode.Errorf(errcode.BadFields, "delay must be a whole number of seconds from 0 to %d", maximum)

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
@@ -15,12 +15,12 @@ func TestAckBodies(t *testing.T) {
 	long := `{"message":[` + strings.Repeat(`{"handler":"h"},`, maxAcks)
 	for name, c := range map[string]struct {
 		body string
-		want []dms.Ack
+		want []domain.Ack
 		code errcode.Code
 	}{
 		"three entries": {
 			`{"message":[{"handler":"H1==","status":"success"},{"status":"fail","handler":"H2"},{"handler":"H3"},{"handler":"H4","status":null}]}` + "\n",
-			[]dms.Ack{{Handle: "H1==", Success: true}, {Handle: "H2"}, {Handle: "H3", Success: true}, {Handle: "H4", Success: true}}, "",
+			[]domain.Ack{{Handle: "H1==", Success: true}, {Handle: "H2"}, {Handle: "H3", Success: true}, {Handle: "H4", Success: true}}, "",
 		},
 		"none":                 {`{"message":[]}`, nil, ""},
 		"nothing":              {``, nil, errcode.BadMessageJSON},
@@ -35,12 +35,12 @@ func TestAckBodies(t *testing.T) {
 		"handler is a number":  {`{"message":[{"handler":1}]}`, nil, errcode.BadFields},
 		"handler twice":        {`{"message":[{"handler":"a","handler":"b"}]}`, nil, errcode.BadFields},
 		"status is a boolean":  {`{"message":[{"handler":"a","status":true}]}`, nil, errcode.BadFields},
-		"independent":          {`{"independent":true,"message":[{"handler":"a","status":"fail"}]}`, []dms.Ack{{Handle: "a"}}, ""},
+		"independent":          {`{"independent":true,"message":[{"handler":"a","status":"fail"}]}`, []domain.Ack{{Handle: "a"}}, ""},
 		"independent is text":  {`{"message":[],"independent":"true"}`, nil, errcode.BadFields},
 		"unknown member":       {`{"message":[{"handler":"a","group":"b"}]}`, nil, errcode.BadFields},
 		"status in capitals":   {`{"message":[{"handler":"a","status":"Success"}]}`, nil, errcode.BadAckStatus},
 		"status is empty":      {`{"message":[{"handler":"a","status":""}]}`, nil, errcode.BadAckStatus},
-		"as many as are taken": {strings.TrimSuffix(long, ",") + `]}`, slicesOf(dms.Ack{Handle: "h", Success: true}, maxAcks), ""},
+		"as many as are taken": {strings.TrimSuffix(long, ",") + `]}`, slicesOf(domain.Ack{Handle: "h", Success: true}, maxAcks), ""},
 		"more than are taken":  {long + `{"handler":"h"}]}`, nil, errcode.BadRequest},
 	} {
 		got, _, err := parseAcks([]byte(c.body))
@@ -62,8 +62,8 @@ func TestAckBodies(t *testing.T) {
 	}
 }
 
-func slicesOf(a dms.Ack, n int) []dms.Ack {
-	all := make([]dms.Ack, n)
+func slicesOf(a domain.Ack, n int) []domain.Ack {
+	all := make([]domain.Ack, n)
 	for i := range all {
 		all[i] = a
 	}

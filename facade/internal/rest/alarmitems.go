@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"slices"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/alarm"
 	"dms/monitor/watch"
 )
@@ -25,8 +25,8 @@ type alarmItem struct {
 	For              float64          `json:"for_seconds"`
 	ResolveThreshold *float64         `json:"resolve_threshold"`
 	ResolveFor       float64          `json:"resolve_for_seconds"`
-	QueueID          *dms.QueueID     `json:"queue_id"`
-	GroupID          *dms.GroupID     `json:"group_id"`
+	QueueID          *domain.QueueID  `json:"queue_id"`
+	GroupID          *domain.GroupID  `json:"group_id"`
 	Severity         alarm.Severity   `json:"severity"`
 	Enabled          bool             `json:"enabled"`
 	Webhooks         []webhookItem    `json:"webhooks"`
@@ -66,14 +66,14 @@ func hostOf(address string) string {
 }
 
 type targetItem struct {
-	QueueID   dms.QueueID  `json:"queue_id"`
-	QueueName string       `json:"queue_name"`
-	GroupID   dms.GroupID  `json:"group_id,omitempty"`
-	GroupName string       `json:"group_name,omitempty"`
-	Status    alarm.Status `json:"status"`
-	Since     unixMillis   `json:"since"`
-	NoData    *unixMillis  `json:"no_data_since"`
-	Value     *float64     `json:"value"`
+	QueueID   domain.QueueID `json:"queue_id"`
+	QueueName string         `json:"queue_name"`
+	GroupID   domain.GroupID `json:"group_id,omitempty"`
+	GroupName string         `json:"group_name,omitempty"`
+	Status    alarm.Status   `json:"status"`
+	Since     unixMillis     `json:"since"`
+	NoData    *unixMillis    `json:"no_data_since"`
+	Value     *float64       `json:"value"`
 }
 
 func (a *monitoringAPI) newAlarmItem(r alarm.Rule, s alarm.State) alarmItem {
@@ -146,14 +146,14 @@ type historyItem struct {
 }
 
 type changeItem struct {
-	QueueID   dms.QueueID  `json:"queue_id"`
-	QueueName string       `json:"queue_name"`
-	GroupID   dms.GroupID  `json:"group_id,omitempty"`
-	GroupName string       `json:"group_name,omitempty"`
-	From      alarm.Status `json:"from"`
-	To        alarm.Status `json:"to"`
-	Value     *float64     `json:"value"`
-	Reason    string       `json:"reason"`
+	QueueID   domain.QueueID `json:"queue_id"`
+	QueueName string         `json:"queue_name"`
+	GroupID   domain.GroupID `json:"group_id,omitempty"`
+	GroupName string         `json:"group_name,omitempty"`
+	From      alarm.Status   `json:"from"`
+	To        alarm.Status   `json:"to"`
+	Value     *float64       `json:"value"`
+	Reason    string         `json:"reason"`
 }
 
 func newHistoryItem(h watch.Happening, hostsOnly bool) historyItem {

@@ -8,7 +8,7 @@ import (
 	"dms/facade/internal/decode"
 	"dms/facade/internal/gate"
 	"dms/facade/strictjson"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/alarm"
 	"dms/tenancy/base/errcode"
 )
@@ -149,7 +149,7 @@ func parseRule(c *gate.Call) (alarm.Rule, error) {
 		r.Queue, err = c.ParseQueueID(queue)
 	}
 	if err == nil && group != "" {
-		r.Group, err = dms.ParseGroupID(group)
+		r.Group, err = domain.ParseGroupID(group)
 	}
 	if err == nil && threshold == nil {
 		err = errcode.Errorf(errcode.BadManageBody, "threshold is missing")

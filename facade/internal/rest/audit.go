@@ -9,7 +9,7 @@ import (
 
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/gate"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/audit"
 	"dms/tenancy/base/errcode"
 )
@@ -89,7 +89,7 @@ func parseAuditQuery(c *gate.Call) (audit.Query, error) {
 		p.Reject(errcode.Errorf(errcode.BadParameters, "kind must be %q, %q or %q", audit.Change, audit.Refusal, audit.Use))
 	}
 	if queue := p.Single("queue"); queue != "" {
-		id, err := dms.ParseQueueID(queue)
+		id, err := domain.ParseQueueID(queue)
 		if err != nil {
 			p.Reject(errcode.Errorf(errcode.BadParameters, "queue must be the ID of a queue"))
 		}

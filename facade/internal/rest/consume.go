@@ -6,23 +6,23 @@ import (
 	"time"
 
 	"dms/facade/internal/gate"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
 // Limits of the consume parameters, in seconds.
 const (
 	minWait, maxWait       = 1, 60
-	minAckWait, maxAckWait = 0, int(dms.MaxHold / time.Second)
+	minAckWait, maxAckWait = 0, int(domain.MaxHold / time.Second)
 )
 
 // consume delivers messages of the group to the client.
-func (a *messageAPI) consume(c *gate.Call, kind dms.Kind) error {
+func (a *messageAPI) consume(c *gate.Call, kind domain.Kind) error {
 	rec, err := parseReceive(c, kind)
 	if err != nil {
 		return err
 	}
-	return a.ops.Deliver(c, rec, func(all []dms.Delivery) error {
+	return a.ops.Deliver(c, rec, func(all []domain.Delivery) error {
 		if len(all) == 0 {
 			return gate.WriteJSON(c.Writer, http.StatusOK, []byte(`[]`)) // clients need the empty array
 		}
@@ -31,31 +31,31 @@ func (a *messageAPI) consume(c *gate.Call, kind dms.Kind) error {
 }
 
 // parseReceive parses the parameters of a consume request.
-func parseReceive(c *gate.Call, kind dms.Kind) (dms.Receive, error) {
+func parseReceive(c *gate.Call, kind domain.Kind) (domain.Receive, error) {
 	q := &c.Query
-	fallback, limit := dms.DefaultMax, dms.MaxBatch
+	fallback, limit := domain.DefaultMax, domain.MaxBatch
 	if c.Route.Bulk {
-		fallback, limit = dms.MaxBulkReceive, dms.MaxBulkReceive
+		fallback, limit = domain.MaxBulkReceive, domain.MaxBulkReceive
 	}
-	rec := dms.Receive{
+	rec := domain.Receive{
 		Kind:    kind,
 		Max:     q.Int("max_msgs", fallback, 1, limit, errcode.BadMaxMessages),
-		Wait:    q.Seconds("time_wait", dms.DefaultWait, minWait, maxWait, errcode.BadTimeWait),
-		AckWait: q.Seconds("ack_wait", dms.DefaultAckWait, minAckWait, maxAckWait, errcode.BadAckWait),
+		Wait:    q.Seconds("time_wait", domain.DefaultWait, minWait, maxWait, errcode.BadTimeWait),
+		AckWait: q.Seconds("ack_wait", domain.DefaultAckWait, minAckWait, maxAckWait, errcode.BadAckWait),
 	}
 	include := q.Single("include")
 	if rec.Meta = include == "meta"; include != "" && !rec.Meta {
 		q.Reject(errcode.Errorf(errcode.BadParameters, `include must be "meta"`))
 	}
-	if kind == dms.Dead {
+	if kind == domain.Dead {
 		return rec, q.Err // dead letters are not filtered
 	}
 	rec.Labels = queryMessageTags(q, "tag")
 	switch q.Single("tag_type") {
 	case "", "or":
-		rec.Match = dms.AnyLabel
+		rec.Match = domain.AnyLabel
 	case "and":
-		rec.Match = dms.AllLabels
+		rec.Match = domain.AllLabels
 	default:
 		q.Reject(&errcode.Error{Code: errcode.BadLabelMatch})
 	}
@@ -63,7 +63,7 @@ func parseReceive(c *gate.Call, kind dms.Kind) (dms.Receive, error) {
 }
 
 // appendDeliveries encodes the response to a consumer. It copies the stored payloads unchanged.
-func appendDeliveries(deliveries []dms.Delivery, kind dms.Kind) []byte {
+func appendDeliveries(deliveries []domain.Delivery, kind domain.Kind) []byte {
 	size := len(`[]`)
 	for _, d := range deliveries {
 		size += len(`{"message":,"handler":""},`) + len(d.Payload) + len(d.Handle)
@@ -75,7 +75,7 @@ func appendDeliveries(deliveries []dms.Delivery, kind dms.Kind) []byte {
 			dst = append(dst, ',')
 		}
 		payload := d.Payload
-		if kind == dms.Dead { // dead letters are delivered without tags
+		if kind == domain.Dead { // dead letters are delivered without tags
 			payload = stripMessageTags(payload)
 		}
 		dst = append(dst, `{"message":`...)
@@ -92,15 +92,15 @@ func appendDeliveries(deliveries []dms.Delivery, kind dms.Kind) []byte {
 }
 
 type metaItem struct {
-	ID         dms.MessageID `json:"id,omitempty"`
-	Sequence   uint64        `json:"sequence"`
-	Sent       timestamp     `json:"sent"`
-	Labels     []string      `json:"labels,omitempty"`
-	Deliveries int           `json:"delivery_count"`
-	First      *timestamp    `json:"first_delivered,omitempty"`
+	ID         domain.MessageID `json:"id,omitempty"`
+	Sequence   uint64           `json:"sequence"`
+	Sent       timestamp        `json:"sent"`
+	Labels     []string         `json:"labels,omitempty"`
+	Deliveries int              `json:"delivery_count"`
+	First      *timestamp       `json:"first_delivered,omitempty"`
 }
 
-func appendMeta(dst []byte, m dms.Meta) []byte {
+func appendMeta(dst []byte, m domain.Meta) []byte {
 	encoded, err := json.Marshal(metaItem{ID: m.ID, Sequence: m.Sequence, Sent: timestamp(m.Sent), Labels: m.Labels, Deliveries: m.Deliveries, First: timestampOrNil(m.First)})
 	if err != nil { // encoding these types cannot fail
 		return append(dst, "null"...)

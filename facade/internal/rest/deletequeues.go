@@ -7,7 +7,7 @@ import (
 	"dms/facade/internal/decode"
 	"dms/facade/internal/gate"
 	"dms/facade/strictjson"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
 )
@@ -77,7 +77,7 @@ func (a *queueAPI) deleteOne(c *gate.Call, text string) deletedQueue {
 	var name string
 	if err == nil {
 		name = a.ops.Name(c, id)
-		err = a.queues.DeleteQueue(c.Context(), dms.QueueRef{Project: c.Project.ID, Queue: id})
+		err = a.queues.DeleteQueue(c.Context(), domain.QueueRef{Project: c.Project.ID, Queue: id})
 	}
 	if err != nil {
 		row, message := apierror.Lookup(err)

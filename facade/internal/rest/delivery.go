@@ -8,7 +8,7 @@ import (
 	"dms/facade/internal/decode"
 	"dms/facade/internal/gate"
 	"dms/facade/strictjson"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 type policyItem struct {
@@ -24,19 +24,19 @@ type retryItem struct {
 }
 
 // newPolicyItem returns nil for a group without a policy.
-func newPolicyItem(p dms.DeliveryPolicy) *policyItem {
-	if p == (dms.DeliveryPolicy{}) {
+func newPolicyItem(p domain.DeliveryPolicy) *policyItem {
+	if p == (domain.DeliveryPolicy{}) {
 		return nil
 	}
 	item := &policyItem{Paused: p.Paused, Rate: p.Rate, MaxInFlight: p.MaxInFlight}
-	if p.Retry != (dms.Backoff{}) {
+	if p.Retry != (domain.Backoff{}) {
 		item.Retry = new(newRetryItem(p.Retry))
 	}
 	return item
 }
 
 // deliveryState is empty unless the policy holds messages back.
-func deliveryState(paused bool, throttled dms.Throttle) string {
+func deliveryState(paused bool, throttled domain.Throttle) string {
 	switch {
 	case paused:
 		return "paused"
@@ -51,12 +51,12 @@ type deliveryPatch struct {
 	paused      *bool
 	rate        *float64
 	maxInFlight *int
-	retry       *dms.Backoff
+	retry       *domain.Backoff
 }
 
 func parseDeliveryPatch(r *strictjson.Reader, name string) (p deliveryPatch, _ error) {
 	if null, err := r.Null(); null || err != nil {
-		return deliveryPatch{new(false), new(0.0), new(0), new(dms.Backoff{})}, err
+		return deliveryPatch{new(false), new(0.0), new(0), new(domain.Backoff{})}, err
 	}
 	if r.EmptyArray() {
 		return p, nil
@@ -70,27 +70,27 @@ func parseDeliveryPatch(r *strictjson.Reader, name string) (p deliveryPatch, _ e
 	err = decode.Fields{
 		{"paused", decode.IntoNew(&p.paused, zeroIfNull(decode.Bool))},
 		{"rate", decode.IntoNew(&p.rate, zeroIfNull(decode.Number))},
-		{"max_in_flight", decode.IntoNew(&p.maxInFlight, zeroIfNull(decode.IntBetween[int](0, dms.MaxInFlight)))},
+		{"max_in_flight", decode.IntoNew(&p.maxInFlight, zeroIfNull(decode.IntBetween[int](0, domain.MaxInFlight)))},
 		{"retry", decode.IntoNew(&p.retry, zeroIfNull(parseRetry))},
 	}.Read(fields, name)
 	if err != nil {
 		return p, err
 	}
-	return p, p.applyTo(dms.DeliveryPolicy{}).Validate()
+	return p, p.applyTo(domain.DeliveryPolicy{}).Validate()
 }
 
-func parseNewDelivery(r *strictjson.Reader, name string) (dms.DeliveryPolicy, error) {
+func parseNewDelivery(r *strictjson.Reader, name string) (domain.DeliveryPolicy, error) {
 	p, err := parseDeliveryPatch(r, name)
-	return p.applyTo(dms.DeliveryPolicy{}), err
+	return p.applyTo(domain.DeliveryPolicy{}), err
 }
 
-func parseRetry(r *strictjson.Reader, name string) (dms.Backoff, error) {
+func parseRetry(r *strictjson.Reader, name string) (domain.Backoff, error) {
 	var first, longest *int
-	seconds := decode.IntBetween[int](1, int64(dms.MaxRetryDelay/time.Second))
+	seconds := decode.IntBetween[int](1, int64(domain.MaxRetryDelay/time.Second))
 	if err := (decode.Fields{{"min_seconds", decode.IntoNew(&first, seconds)}, {"max_seconds", decode.IntoNew(&longest, seconds)}}).Read(r, name); err != nil {
-		return dms.Backoff{}, err
+		return domain.Backoff{}, err
 	}
-	return dms.NewBackoff(first, longest)
+	return domain.NewBackoff(first, longest)
 }
 
 func zeroIfNull[T any](read func(*strictjson.Reader, string) (T, error)) func(*strictjson.Reader, string) (T, error) {
@@ -102,7 +102,7 @@ func zeroIfNull[T any](read func(*strictjson.Reader, string) (T, error)) func(*s
 	}
 }
 
-func (p deliveryPatch) applyTo(policy dms.DeliveryPolicy) dms.DeliveryPolicy {
+func (p deliveryPatch) applyTo(policy domain.DeliveryPolicy) domain.DeliveryPolicy {
 	setIfGiven(&policy.Paused, p.paused)
 	setIfGiven(&policy.Rate, p.rate)
 	setIfGiven(&policy.MaxInFlight, p.maxInFlight)
@@ -117,15 +117,15 @@ func setIfGiven[T any](field, given *T) {
 }
 
 // mayMoveData reports whether the patch could let a target receive messages that the old policy held back.
-func (p deliveryPatch) mayMoveData(t *dms.GroupTarget) bool {
+func (p deliveryPatch) mayMoveData(t *domain.GroupTarget) bool {
 	onlyPauses := p == deliveryPatch{paused: p.paused} && p.paused != nil && *p.paused
 	return t != nil && !onlyPauses
 }
 
 // auditDelivery records the policy that a request has set.
-func auditDelivery(c *gate.Call, p dms.DeliveryPolicy) {
+func auditDelivery(c *gate.Call, p domain.DeliveryPolicy) {
 	retry := "off"
-	if p.Retry != (dms.Backoff{}) {
+	if p.Retry != (domain.Backoff{}) {
 		retry = fmt.Sprintf("%d-%ds", p.Retry.Min/time.Second, p.Retry.Max/time.Second)
 	}
 	c.Info.Object.Attributes = append(c.Info.Object.Attributes,

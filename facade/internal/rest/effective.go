@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"dms/facade/internal/sns"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // The sources of effective settings. The SNS package names two more.
@@ -33,9 +33,9 @@ type effectiveRetry struct {
 }
 
 // newEffectiveItem needs a routing with an HTTP target.
-func newEffectiveItem(queue dms.Queue, r dms.Routing) *effectiveItem {
+func newEffectiveItem(queue domain.Queue, r domain.Routing) *effectiveItem {
 	stored, t, policy := r.Target.HTTP, r.EffectiveHTTP(), r.Delivery
-	backoff, _ := dms.NewBackoff(nil, nil) // the defaults are valid
+	backoff, _ := domain.NewBackoff(nil, nil) // the defaults are valid
 	e := &effectiveItem{
 		Rate: effectiveNumber{0, fromDefault}, MaxInFlight: effectiveNumber{float64(t.Concurrency), fromDefault},
 		Retry: effectiveRetry{newRetryItem(backoff), fromDefault}, MaxAttempts: effectiveNumber{float64(t.MaxAttempts), fromDefault},
@@ -50,10 +50,10 @@ func newEffectiveItem(queue dms.Queue, r dms.Routing) *effectiveItem {
 	if policy.Rate > 0 {
 		e.Rate = effectiveNumber{policy.Rate, fromDelivery}
 	}
-	if policy.Retry != (dms.Backoff{}) {
+	if policy.Retry != (domain.Backoff{}) {
 		e.Retry = effectiveRetry{newRetryItem(policy.Retry), fromDelivery}
 	}
-	switch limit := min(policy.MaxInFlight, dms.MaxTargetConcurrency); {
+	switch limit := min(policy.MaxInFlight, domain.MaxTargetConcurrency); {
 	case limit > 0 && limit <= t.Concurrency:
 		e.MaxInFlight = effectiveNumber{float64(limit), fromDelivery}
 	case stored.Concurrency > 0:
@@ -62,6 +62,6 @@ func newEffectiveItem(queue dms.Queue, r dms.Routing) *effectiveItem {
 	return e
 }
 
-func newRetryItem(b dms.Backoff) retryItem {
+func newRetryItem(b domain.Backoff) retryItem {
 	return retryItem{int(b.Min / time.Second), int(b.Max / time.Second)}
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/facade/live"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/sample"
 	"dms/tenancy"
 	"dms/tenancy/base/panics"
@@ -35,25 +35,25 @@ const (
 
 // queueEvent holds a queue's statistics.
 type queueEvent struct {
-	ID        dms.QueueID `json:"id"`
-	Name      string      `json:"name"`
-	Mode      dms.Mode    `json:"queue_mode"`
-	Messages  int64       `json:"messages"`
-	Bytes     int64       `json:"bytes"`
-	Produced  uint64      `json:"produced_messages"`
-	Scheduled int64       `json:"scheduled_messages"`
+	ID        domain.QueueID `json:"id"`
+	Name      string         `json:"name"`
+	Mode      domain.Mode    `json:"queue_mode"`
+	Messages  int64          `json:"messages"`
+	Bytes     int64          `json:"bytes"`
+	Produced  uint64         `json:"produced_messages"`
+	Scheduled int64          `json:"scheduled_messages"`
 }
 
 // groupEvent holds a group's statistics, named like the metrics.
 type groupEvent struct {
-	ID        dms.GroupID `json:"id"`
-	Queue     dms.QueueID `json:"queue_id"`
-	Name      string      `json:"name"`
-	Available int64       `json:"available_messages"`
-	InFlight  int64       `json:"in_flight_messages"`
-	Dead      int64       `json:"dead_letters"`
-	Waiting   int64       `json:"waiting_consumers"`
-	Oldest    *timestamp  `json:"oldest_message_at"`
+	ID        domain.GroupID `json:"id"`
+	Queue     domain.QueueID `json:"queue_id"`
+	Name      string         `json:"name"`
+	Available int64          `json:"available_messages"`
+	InFlight  int64          `json:"in_flight_messages"`
+	Dead      int64          `json:"dead_letters"`
+	Waiting   int64          `json:"waiting_consumers"`
+	Oldest    *timestamp     `json:"oldest_message_at"`
 
 	Ready         int64      `json:"ready_messages"`
 	Delayed       int64      `json:"delayed_messages"`
@@ -127,9 +127,9 @@ func (a *monitoringAPI) projectReader(subject string) func(context.Context) live
 func (a *monitoringAPI) readProject(ctx context.Context, project tenancy.ProjectID, stored bool, latest *latestSample) *projectState {
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
-	l := &projectState{seen: live.Seen{Topics: make(map[string][]live.Item)}, incomplete: make(map[dms.QueueID]bool)}
+	l := &projectState{seen: live.Seen{Topics: make(map[string][]live.Item)}, incomplete: make(map[domain.QueueID]bool)}
 	l.seen.Unsure = func(topic string, i live.Item) bool {
-		return topic == topicStatus || l.incomplete[dms.QueueID(i.Owner)]
+		return topic == topicStatus || l.incomplete[domain.QueueID(i.Owner)]
 	}
 	queues, figuresErr := a.figures.Figures(ctx, project)
 	if l.noteTopics(figuresErr, topicQueues, topicGroups) {
@@ -149,7 +149,7 @@ func (a *monitoringAPI) readProject(ctx context.Context, project tenancy.Project
 				}
 			}
 		}
-		jobs, err := a.workbench.Jobs(ctx, dms.QueueRef{Project: project})
+		jobs, err := a.workbench.Jobs(ctx, domain.QueueRef{Project: project})
 		errs = append(errs, err)
 		if l.noteTopics(err, topicJobs) {
 			for _, j := range jobs {
@@ -166,8 +166,8 @@ func (a *monitoringAPI) readProject(ctx context.Context, project tenancy.Project
 // projectState is the result of readProject.
 type projectState struct {
 	seen       live.Seen
-	incomplete map[dms.QueueID]bool // queues whose groups are not all known
-	unknown    bool                 // some queues have no data
+	incomplete map[domain.QueueID]bool // queues whose groups are not all known
+	unknown    bool                    // some queues have no data
 }
 
 // noteTopics records in the status topic whether the topics could be read.
@@ -189,7 +189,7 @@ func (l *projectState) add(topic, id, owner string, v any) {
 	l.seen.Topics[topic] = append(l.seen.Topics[topic], live.Item{ID: id, Owner: owner, Data: mustJSON(v)})
 }
 
-func (l *projectState) queues(now time.Time, queues []dms.QueueFigures, rows map[dms.GroupID]sample.Row) {
+func (l *projectState) queues(now time.Time, queues []domain.QueueFigures, rows map[domain.GroupID]sample.Row) {
 	for _, q := range queues {
 		id := q.Ref.Queue
 		if q.Unknown || !q.Complete {

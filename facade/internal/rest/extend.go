@@ -7,7 +7,7 @@ import (
 	"dms/facade/internal/decode"
 	"dms/facade/internal/gate"
 	"dms/facade/strictjson"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
@@ -16,11 +16,11 @@ type extended struct {
 }
 
 type extendedItem struct {
-	Handler dms.Handle `json:"handler"`
+	Handler domain.Handle `json:"handler"`
 }
 
 // extend extends the visibility timeout of deliveries.
-func (a *messageAPI) extend(c *gate.Call, kind dms.Kind) error {
+func (a *messageAPI) extend(c *gate.Call, kind domain.Kind) error {
 	wanted, err := parseExtend(c.Body)
 	if err != nil {
 		return decode.BodyError(err, errcode.BadMessageJSON, errcode.BadFields)
@@ -36,13 +36,13 @@ func (a *messageAPI) extend(c *gate.Call, kind dms.Kind) error {
 	return c.JSON(http.StatusOK, response)
 }
 
-func parseExtend(body []byte) (wanted []dms.Extend, err error) {
+func parseExtend(body []byte) (wanted []domain.Extend, err error) {
 	err = decode.Body(body, decode.Fields{{"message", func(r *strictjson.Reader, name string) error {
 		return r.Array(name, func(i int) error {
 			if i == maxAcks {
 				return errcode.Errorf(errcode.BadRequest, "message must have at most %d elements", maxAcks)
 			}
-			var e dms.Extend
+			var e domain.Extend
 			var seconds int
 			err := decode.Fields{
 				{"handler", decode.Into(&e.Handle, decode.Text)},

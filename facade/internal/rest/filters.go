@@ -10,7 +10,7 @@ import (
 	"dms/facade/internal/sns"
 	"dms/facade/sqs"
 	"dms/facade/strictjson"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
@@ -46,7 +46,7 @@ func (a *messageAPI) testFilter(c *gate.Call) error {
 	return c.JSON(http.StatusOK, out)
 }
 
-func parseFilterTest(body []byte) (test dms.FilterTest, err error) {
+func parseFilterTest(body []byte) (test domain.FilterTest, err error) {
 	var policy, scope string
 	message := func(r *strictjson.Reader, _ string) (err error) {
 		test.Message, _, err = parseMessage(r)
@@ -74,16 +74,16 @@ func parseFilterTest(body []byte) (test dms.FilterTest, err error) {
 	if invalid, ok := errors.AsType[*sqs.Error](err); ok {
 		return test, errcode.Errorf(errcode.BadManageBody, "%s", sns.WithoutPrefix(invalid.Message))
 	}
-	test.Routing.Target = &dms.GroupTarget{SNS: attributes}
+	test.Routing.Target = &domain.GroupTarget{SNS: attributes}
 	return test, err
 }
 
-func parseMessageID(r *strictjson.Reader, name string) (dms.MessageID, error) {
+func parseMessageID(r *strictjson.Reader, name string) (domain.MessageID, error) {
 	text, err := r.Text(name)
 	if err != nil {
 		return "", err
 	}
-	return dms.ParseMessageID(strings.ToLower(text))
+	return domain.ParseMessageID(strings.ToLower(text))
 }
 
 // objectOrText reads a JSON object, or a string that contains one, as its text.
@@ -117,7 +117,7 @@ type filterFailureItem struct {
 	At        timestamp `json:"at"`
 }
 
-func newFilterFailureItem(f *dms.FilterFailure) *filterFailureItem {
+func newFilterFailureItem(f *domain.FilterFailure) *filterFailureItem {
 	if f == nil {
 		return nil
 	}

@@ -7,7 +7,7 @@ import (
 	"dms/facade/internal/decode"
 	"dms/facade/internal/gate"
 	"dms/facade/strictjson"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
@@ -16,28 +16,28 @@ type createdGroups struct {
 }
 
 type createdGroup struct {
-	ID   dms.GroupID `json:"id"`
-	Name string      `json:"name"`
+	ID   domain.GroupID `json:"id"`
+	Name string         `json:"name"`
 }
 
 type groupList struct {
-	QueueID   dms.QueueID `json:"queue_id"`
-	QueueName string      `json:"queue_name"`
-	Redrive   string      `json:"redrive_policy,omitempty"`
-	Groups    []groupItem `json:"groups"`
+	QueueID   domain.QueueID `json:"queue_id"`
+	QueueName string         `json:"queue_name"`
+	Redrive   string         `json:"redrive_policy,omitempty"`
+	Groups    []groupItem    `json:"groups"`
 }
 
 type groupItem struct {
-	ID            dms.GroupID   `json:"id"`
-	Name          string        `json:"name"`
-	Produced      count         `json:"produced_messages"`
-	Consumed      count         `json:"consumed_messages"`
-	Available     count         `json:"available_messages"`
-	DeadProduced  *count        `json:"produced_deadletters,omitempty"`
-	DeadAvailable *count        `json:"available_deadletters,omitempty"`
-	Labels        []string      `json:"tags,omitempty"`
-	Match         string        `json:"tag_type,omitempty"`
-	Outcomes      *outcomesItem `json:"outcomes,omitempty"`
+	ID            domain.GroupID `json:"id"`
+	Name          string         `json:"name"`
+	Produced      count          `json:"produced_messages"`
+	Consumed      count          `json:"consumed_messages"`
+	Available     count          `json:"available_messages"`
+	DeadProduced  *count         `json:"produced_deadletters,omitempty"`
+	DeadAvailable *count         `json:"available_deadletters,omitempty"`
+	Labels        []string       `json:"tags,omitempty"`
+	Match         string         `json:"tag_type,omitempty"`
+	Outcomes      *outcomesItem  `json:"outcomes,omitempty"`
 	routingItem
 }
 
@@ -49,8 +49,8 @@ func (a *queueAPI) createGroups(c *gate.Call) error {
 	if err := a.checkNewRouting(c, wanted); err != nil {
 		return err
 	}
-	var created []dms.Group
-	if slices.ContainsFunc(wanted, func(g dms.NewGroup) bool { return g != dms.NewGroup{Name: g.Name} }) {
+	var created []domain.Group
+	if slices.ContainsFunc(wanted, func(g domain.NewGroup) bool { return g != domain.NewGroup{Name: g.Name} }) {
 		created, err = a.workbench.CreateGroupsAt(c.Context(), c.Queue, wanted)
 	} else {
 		names := make([]string, len(wanted))
@@ -71,11 +71,11 @@ func (a *queueAPI) createGroups(c *gate.Call) error {
 }
 
 // parseNewGroups parses the groups of a create request. At most maximum of them may be without a target.
-func parseNewGroups(c *gate.Call, maximum int) ([]dms.NewGroup, error) {
-	var groups []dms.NewGroup
+func parseNewGroups(c *gate.Call, maximum int) ([]domain.NewGroup, error) {
+	var groups []domain.NewGroup
 	targets := 0
 	group := func(r *strictjson.Reader) error {
-		var g dms.NewGroup
+		var g domain.NewGroup
 		err := decode.Fields{
 			{"name", decode.Into(&g.Name, decode.Text)}, {"position", decode.IntoNew(&g.Position, parsePosition)},
 			{"filter", decode.Into(&g.Routing.Filter, decode.Text)}, {"target", decode.IntoNew(&g.Routing.Target, withCall(c, parseNewTarget))},
@@ -84,10 +84,10 @@ func parseNewGroups(c *gate.Call, maximum int) ([]dms.NewGroup, error) {
 		if err != nil {
 			return err
 		}
-		if err := dms.ValidateGroupName(g.Name); err != nil {
+		if err := domain.ValidateGroupName(g.Name); err != nil {
 			return err
 		}
-		if slices.ContainsFunc(groups, func(other dms.NewGroup) bool { return other.Name == g.Name }) {
+		if slices.ContainsFunc(groups, func(other domain.NewGroup) bool { return other.Name == g.Name }) {
 			return errcode.Errorf(errcode.GroupExists, "consumer group %s is given twice", g.Name)
 		}
 		if g.Routing.Target != nil {
@@ -116,7 +116,7 @@ func (a *queueAPI) listGroups(c *gate.Call) error {
 	if c.Query.Err != nil {
 		return c.Query.Err
 	}
-	queue, groups, err := a.groups.Groups(c.Context(), c.Queue, dms.GroupView{Counters: counters, DeadLetters: dead, Outcomes: outcomes})
+	queue, groups, err := a.groups.Groups(c.Context(), c.Queue, domain.GroupView{Counters: counters, DeadLetters: dead, Outcomes: outcomes})
 	if err != nil {
 		return err
 	}
@@ -139,7 +139,7 @@ func (a *queueAPI) listGroups(c *gate.Call) error {
 		}
 		if len(g.Labels) > 0 {
 			item.Labels, item.Match = g.Labels, "or"
-			if g.Match == dms.AllLabels {
+			if g.Match == domain.AllLabels {
 				item.Match = "and"
 			}
 		}

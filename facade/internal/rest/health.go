@@ -7,7 +7,7 @@ import (
 
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/gate"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/sample"
 	"dms/tenancy"
 )
@@ -22,16 +22,16 @@ const (
 // latestSample caches a project's sample until the next one is due.
 type latestSample struct {
 	at   time.Time
-	rows map[dms.GroupID]sample.Row
+	rows map[domain.GroupID]sample.Row
 }
 
 // recentRows returns the rows of the project's groups, or nil if no recent sample can be read.
-func (a *monitoringAPI) recentRows(ctx context.Context, project tenancy.ProjectID, latest *latestSample) map[dms.GroupID]sample.Row {
+func (a *monitoringAPI) recentRows(ctx context.Context, project tenancy.ProjectID, latest *latestSample) map[domain.GroupID]sample.Row {
 	if a.samples != nil && a.now().Sub(latest.at) >= a.sampleEvery {
 		ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 		defer cancel()
 		if f, ok, err := a.samples.Last(ctx, project); ok && err == nil {
-			*latest = latestSample{f.At, make(map[dms.GroupID]sample.Row, len(f.Rows))}
+			*latest = latestSample{f.At, make(map[domain.GroupID]sample.Row, len(f.Rows))}
 			for _, r := range f.Rows {
 				latest.rows[r.Group] = r
 			}
@@ -43,11 +43,11 @@ func (a *monitoringAPI) recentRows(ctx context.Context, project tenancy.ProjectI
 	return latest.rows
 }
 
-func newQueueEvent(q dms.QueueFigures) queueEvent {
+func newQueueEvent(q domain.QueueFigures) queueEvent {
 	return queueEvent{q.Ref.Queue, q.Name, q.Mode, q.Messages, q.Bytes, q.Last, q.Scheduled}
 }
 
-func newGroupEvent(now time.Time, q dms.QueueFigures, g dms.GroupFigures, latest sample.Row) groupEvent {
+func newGroupEvent(now time.Time, q domain.QueueFigures, g domain.GroupFigures, latest sample.Row) groupEvent {
 	status := sample.StatusOf(latest, g)
 	e := groupEvent{
 		ID: g.ID, Queue: q.Ref.Queue, Name: g.Name, Available: g.Available, InFlight: g.Outstanding, Dead: g.DeadWaiting,
@@ -70,7 +70,7 @@ type healthReport struct {
 
 // showHealth lists the counts and states of the consumer groups that the caller may observe.
 func (a *monitoringAPI) showHealth(c *gate.Call) (err error) {
-	var only dms.QueueID
+	var only domain.QueueID
 	if id := c.Query.Single("queue_id"); id != "" {
 		only, err = c.ParseQueueID(id)
 		c.Query.Reject(err)

@@ -7,7 +7,7 @@ import (
 	"dms/facade/internal/decode"
 	"dms/facade/internal/gate"
 	"dms/facade/internal/sns"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
@@ -28,7 +28,7 @@ type httpTargetItem struct {
 }
 
 // newHTTPTargetItem shows the URL, which may contain a token, only to callers who manage the queue.
-func newHTTPTargetItem(c *gate.Call, r dms.Routing) (item httpTargetItem) {
+func newHTTPTargetItem(c *gate.Call, r domain.Routing) (item httpTargetItem) {
 	if !r.Target.IsHTTP() {
 		return item
 	}
@@ -52,16 +52,16 @@ func mayReadResponses(c *gate.Call) bool {
 // httpTargetFields are the fields of a request that set an HTTP target. Absent ones are nil.
 type httpTargetFields struct {
 	url                               *string
-	secret, authorization             *dms.TargetSecret
+	secret, authorization             *domain.TargetSecret
 	concurrency, timeout, maxAttempts *int
 }
 
 func (f *httpTargetFields) fields() decode.Fields {
 	number := decode.Int(errcode.BadManageBody)
 	return decode.Fields{
-		{"url", decode.IntoNew(&f.url, decode.Text[string])}, {"secret", decode.IntoNew(&f.secret, decode.Text[dms.TargetSecret])},
+		{"url", decode.IntoNew(&f.url, decode.Text[string])}, {"secret", decode.IntoNew(&f.secret, decode.Text[domain.TargetSecret])},
 		{"concurrency", decode.IntoNew(&f.concurrency, number)}, {"timeout", decode.IntoNew(&f.timeout, number)},
-		{"max_attempts", decode.IntoNew(&f.maxAttempts, number)}, {"authorization", decode.IntoNew(&f.authorization, decode.Text[dms.TargetSecret])},
+		{"max_attempts", decode.IntoNew(&f.maxAttempts, number)}, {"authorization", decode.IntoNew(&f.authorization, decode.Text[domain.TargetSecret])},
 	}
 }
 
@@ -72,11 +72,11 @@ func (f httpTargetFields) validate() error {
 	if f.secret != nil && *f.secret == "" {
 		return errcode.Errorf(errcode.BadManageBody, "target.secret must not be empty")
 	}
-	return dms.CheckTargetNumbers(f.concurrency, f.timeout, f.maxAttempts)
+	return domain.CheckTargetNumbers(f.concurrency, f.timeout, f.maxAttempts)
 }
 
 // applyTo requires that target is an HTTP target if any field is given.
-func (f httpTargetFields) applyTo(target *dms.GroupTarget) {
+func (f httpTargetFields) applyTo(target *domain.GroupTarget) {
 	if !f.given() {
 		return
 	}
@@ -89,7 +89,7 @@ func (f httpTargetFields) applyTo(target *dms.GroupTarget) {
 }
 
 // auditAuthorization records that a request has set or removed the Authorization value of a target.
-func auditAuthorization(c *gate.Call, value *dms.TargetSecret) {
+func auditAuthorization(c *gate.Call, value *domain.TargetSecret) {
 	if value == nil {
 		return
 	}
@@ -101,7 +101,7 @@ func auditAuthorization(c *gate.Call, value *dms.TargetSecret) {
 }
 
 // checkKind rejects fields that belong to the other kind of target.
-func (t targetFields) checkKind(target *dms.GroupTarget) error {
+func (t targetFields) checkKind(target *domain.GroupTarget) error {
 	switch {
 	case target.IsHTTP() && t.queue != "":
 		return errcode.Errorf(errcode.BadManageBody, "a target with a url cannot have a queue_id; create another group to deliver to a queue")

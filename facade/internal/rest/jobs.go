@@ -5,7 +5,7 @@ import (
 	"net/http"
 
 	"dms/facade/internal/gate"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 type jobList struct {
@@ -13,27 +13,27 @@ type jobList struct {
 }
 
 type jobItem struct {
-	ID      dms.JobID    `json:"id,omitempty"` // absent for a dry run
-	Type    string       `json:"type"`
-	State   dms.JobState `json:"state"`
-	Queue   dms.QueueID  `json:"queue_id"`
-	Group   dms.GroupID  `json:"group_id"`
-	Target  dms.Target   `json:"target"`
-	Other   dms.QueueID  `json:"target_queue_id,omitempty"`
-	DryRun  bool         `json:"dry_run,omitempty"`
-	Rate    int          `json:"rate"`
-	Total   int64        `json:"total"`
-	Moved   int64        `json:"moved"`
-	Skipped int64        `json:"skipped"`
-	Failed  int64        `json:"failed"`
-	Problem string       `json:"problem,omitempty"`
-	Created timestamp    `json:"created"`
-	Updated timestamp    `json:"updated"`
+	ID      domain.JobID    `json:"id,omitempty"` // absent for a dry run
+	Type    string          `json:"type"`
+	State   domain.JobState `json:"state"`
+	Queue   domain.QueueID  `json:"queue_id"`
+	Group   domain.GroupID  `json:"group_id"`
+	Target  domain.Target   `json:"target"`
+	Other   domain.QueueID  `json:"target_queue_id,omitempty"`
+	DryRun  bool            `json:"dry_run,omitempty"`
+	Rate    int             `json:"rate"`
+	Total   int64           `json:"total"`
+	Moved   int64           `json:"moved"`
+	Skipped int64           `json:"skipped"`
+	Failed  int64           `json:"failed"`
+	Problem string          `json:"problem,omitempty"`
+	Created timestamp       `json:"created"`
+	Updated timestamp       `json:"updated"`
 
 	FilterErrors searchFailuresItem `json:"filter_errors,omitzero"`
 }
 
-func newJobItem(j dms.Job) jobItem {
+func newJobItem(j domain.Job) jobItem {
 	return jobItem{
 		ID: j.ID, Type: "redrive", State: j.State, Queue: j.Group.Queue, Group: j.Group.Group,
 		Target: j.Request.Target, Other: j.Request.Other, DryRun: j.Request.DryRun, Rate: j.Request.Rate,
@@ -44,7 +44,7 @@ func newJobItem(j dms.Job) jobItem {
 
 // listJobs lists the project's jobs, newest first.
 func (a *messageAPI) listJobs(c *gate.Call) error {
-	ref := dms.QueueRef{Project: c.Project.ID}
+	ref := domain.QueueRef{Project: c.Project.ID}
 	if queue := c.Query.Single("queue_id"); queue != "" {
 		var err error
 		ref.Queue, err = c.ParseQueueID(queue)
@@ -68,18 +68,18 @@ func (a *messageAPI) showJob(c *gate.Call) error { return a.withJob(c, a.workben
 
 // cancelJob stops a job. It does not undo the moves so far.
 func (a *messageAPI) cancelJob(c *gate.Call) error {
-	return a.withJob(c, func(_ context.Context, project dms.QueueRef, id dms.JobID) (dms.Job, error) {
+	return a.withJob(c, func(_ context.Context, project domain.QueueRef, id domain.JobID) (domain.Job, error) {
 		return a.ops.CancelJob(c, project, id)
 	})
 }
 
 // withJob calls act with the job in the URL, and responds with the result.
-func (a *messageAPI) withJob(c *gate.Call, act func(context.Context, dms.QueueRef, dms.JobID) (dms.Job, error)) error {
-	id, err := dms.ParseJobID(c.Item)
+func (a *messageAPI) withJob(c *gate.Call, act func(context.Context, domain.QueueRef, domain.JobID) (domain.Job, error)) error {
+	id, err := domain.ParseJobID(c.Item)
 	if err != nil {
 		return err
 	}
-	job, err := act(c.Context(), dms.QueueRef{Project: c.Project.ID}, id)
+	job, err := act(c.Context(), domain.QueueRef{Project: c.Project.ID}, id)
 	if err != nil {
 		return err
 	}

@@ -9,7 +9,7 @@ import (
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/gate"
 	"dms/facade/internal/lines"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
@@ -32,7 +32,7 @@ func (a *messageAPI) sendLines(c *gate.Call) error {
 	}
 	stored := 0
 	for part, messages := range batch.Parts() {
-		sent, err := a.ops.Send(c, dms.Send{Messages: messages, Key: key, Series: &batch.Series, Part: part})
+		sent, err := a.ops.Send(c, domain.Send{Messages: messages, Key: key, Series: &batch.Series, Part: part})
 		for _, s := range sent {
 			if s.Err == nil {
 				stored++

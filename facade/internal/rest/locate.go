@@ -8,25 +8,25 @@ import (
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/gate"
 	"dms/facade/internal/sns"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
 
 type locationItem struct {
-	Status   dms.Presence   `json:"status"`
-	Sequence uint64         `json:"sequence,omitempty"`
-	Due      *timestamp     `json:"due,omitempty"`
-	Groups   []groupHistory `json:"groups"`
-	Scanned  int            `json:"scanned"`
-	Next     string         `json:"next,omitempty"`
+	Status   domain.Presence `json:"status"`
+	Sequence uint64          `json:"sequence,omitempty"`
+	Due      *timestamp      `json:"due,omitempty"`
+	Groups   []groupHistory  `json:"groups"`
+	Scanned  int             `json:"scanned"`
+	Next     string          `json:"next,omitempty"`
 }
 
 type groupHistory struct {
-	Group          dms.GroupID     `json:"group_id"`
+	Group          domain.GroupID  `json:"group_id"`
 	Name           string          `json:"name"`
-	State          dms.State       `json:"state,omitempty"`
-	Outcome        dms.Outcome     `json:"outcome,omitempty"`
+	State          domain.State    `json:"state,omitempty"`
+	Outcome        domain.Outcome  `json:"outcome,omitempty"`
 	Reason         string          `json:"reason,omitempty"`
 	Until          *timestamp      `json:"leased_until,omitempty"`
 	Failures       int             `json:"failures"`
@@ -39,20 +39,20 @@ type groupHistory struct {
 }
 
 type redrivenItem struct {
-	State   dms.State   `json:"state,omitempty"`
-	Outcome dms.Outcome `json:"outcome"`
+	State   domain.State   `json:"state,omitempty"`
+	Outcome domain.Outcome `json:"outcome"`
 }
 
 type messageRefItem struct {
-	Queue     dms.QueueID   `json:"queue_id"`
-	Name      string        `json:"queue_name"`
-	ID        dms.MessageID `json:"message_id"`
-	Confirmed bool          `json:"confirmed"`
+	Queue     domain.QueueID   `json:"queue_id"`
+	Name      string           `json:"queue_name"`
+	ID        domain.MessageID `json:"message_id"`
+	Confirmed bool             `json:"confirmed"`
 }
 
 // groupHistories leaves out the references to queues that the caller may not see.
-func groupHistories(c *gate.Call, all []dms.GroupHistory) []groupHistory {
-	visible := func(r *dms.MessageRef) *messageRefItem {
+func groupHistories(c *gate.Call, all []domain.GroupHistory) []groupHistory {
+	visible := func(r *domain.MessageRef) *messageRefItem {
 		if r == nil || r.ID == "" || !c.MayObserve(r.Queue) {
 			return nil
 		}
@@ -74,19 +74,19 @@ func groupHistories(c *gate.Call, all []dms.GroupHistory) []groupHistory {
 func (a *messageAPI) explain(c *gate.Call, seq uint64, groups []groupHistory) error {
 	for i := range groups {
 		g := &groups[i]
-		if g.Outcome == dms.OutcomeSkipped && g.State == dms.Skipped {
+		if g.Outcome == domain.OutcomeSkipped && g.State == domain.Skipped {
 			g.Reason = "the group starts after this message"
 			continue
 		}
-		if a.filterTests == nil || g.Outcome != dms.OutcomeFiltered && g.Outcome != dms.OutcomeSkipped {
+		if a.filterTests == nil || g.Outcome != domain.OutcomeFiltered && g.Outcome != domain.OutcomeSkipped {
 			continue
 		}
-		v, err := a.filterTests.TestFilter(c.Context(), c.Queue, dms.FilterTest{Group: g.Group, Sequence: seq})
+		v, err := a.filterTests.TestFilter(c.Context(), c.Queue, domain.FilterTest{Group: g.Group, Sequence: seq})
 		switch {
 		case apierror.Is(err, errcode.MessageNotFound), apierror.Is(err, errcode.GroupNotFound): // it was deleted just now
 		case err != nil:
 			return err
-		case g.Outcome == dms.OutcomeSkipped && v.Reason != sns.ReasonUnconfirmed:
+		case g.Outcome == domain.OutcomeSkipped && v.Reason != sns.ReasonUnconfirmed:
 		case v.Delivers():
 			g.Reason = "the filter has changed; the current one matches the message"
 		default:
@@ -104,14 +104,14 @@ func (a *messageAPI) locateMessage(c *gate.Call) error {
 		return err
 	}
 	c.Info.Inspects = true
-	id, err := dms.ParseMessageID(strings.ToLower(c.Item))
+	id, err := domain.ParseMessageID(strings.ToLower(c.Item))
 	c.Query.Reject(err)
-	req := dms.Locate{ID: id, Cursor: c.Query.Single("cursor")}
+	req := domain.Locate{ID: id, Cursor: c.Query.Single("cursor")}
 	explain := c.Query.Flag("explain", false)
 	if c.Query.Err != nil {
 		return c.Query.Err
 	}
-	req.MayRead = func(q dms.QueueID) bool { return c.CheckData(gate.ReadsContents, q, operation) == nil }
+	req.MayRead = func(q domain.QueueID) bool { return c.CheckData(gate.ReadsContents, q, operation) == nil }
 	release, err := a.gate.ReserveMemory(c, tenancy.MemoryResponses, gate.ScanMemory)
 	if err != nil {
 		return err

@@ -7,7 +7,7 @@ import (
 
 	"dms/facade/internal/decode"
 	"dms/facade/strictjson"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
@@ -47,14 +47,14 @@ func queryMessageTags(q *decode.Query, names ...string) (all []string) {
 
 // addMessageTag validates a message tag and adds it unless it is a duplicate.
 func addMessageTag(tags []string, tag string) ([]string, error) {
-	if err := dms.ValidateLabel(tag); err != nil {
+	if err := domain.ValidateLabel(tag); err != nil {
 		return nil, err
 	}
 	if slices.Contains(tags, tag) {
 		return tags, nil
 	}
-	if len(tags) == dms.MaxLabels {
-		return nil, errcode.Errorf(errcode.BadLabel, "at most %d tags may be given", dms.MaxLabels)
+	if len(tags) == domain.MaxLabels {
+		return nil, errcode.Errorf(errcode.BadLabel, "at most %d tags may be given", domain.MaxLabels)
 	}
 	return append(tags, tag), nil
 }

@@ -8,7 +8,7 @@ import (
 
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/gate"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/history"
 	"dms/monitor/sample"
 	"dms/tenancy/base/errcode"
@@ -36,11 +36,11 @@ type metricData struct {
 }
 
 type metricSeries struct {
-	Metric  string        `json:"metric"`
-	Unit    string        `json:"unit"`
-	QueueID dms.QueueID   `json:"queue_id"`
-	GroupID dms.GroupID   `json:"group_id,omitempty"`
-	Points  []metricPoint `json:"points"`
+	Metric  string         `json:"metric"`
+	Unit    string         `json:"unit"`
+	QueueID domain.QueueID `json:"queue_id"`
+	GroupID domain.GroupID `json:"group_id,omitempty"`
+	Points  []metricPoint  `json:"points"`
 }
 
 type metricPoint struct {
@@ -93,7 +93,7 @@ func parseMetricQuery(c *gate.Call, now time.Time) (q history.Query, err error) 
 		p.Reject(err)
 	}
 	if v := p.Single("queues"); v != "" {
-		q.Queues = make(map[dms.QueueID]bool)
+		q.Queues = make(map[domain.QueueID]bool)
 		for text := range strings.SplitSeq(v, ",") {
 			id, err := c.ParseQueueID(text)
 			p.Reject(err)
@@ -104,7 +104,7 @@ func parseMetricQuery(c *gate.Call, now time.Time) (q history.Query, err error) 
 		}
 	}
 	if v := p.Single("group"); v != "" {
-		q.Key.Group, err = dms.ParseGroupID(v)
+		q.Key.Group, err = domain.ParseGroupID(v)
 		p.Reject(err)
 	}
 	q.To = p.UnixMillis("to", now)

@@ -3,7 +3,7 @@ package rest
 import (
 	"math"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/monitor/sample"
 )
 
@@ -27,14 +27,14 @@ type outcomesItem struct {
 	FilterErrors int64       `json:"filter_errors"`
 }
 
-func newOutcomesItem(o *dms.GroupOutcomes) *outcomesItem {
+func newOutcomesItem(o *domain.GroupOutcomes) *outcomesItem {
 	if o == nil {
 		return nil
 	}
 	return &outcomesItem{newAccountItem(o.Account), newAccountItem(o.Redriven), o.FilterErrors}
 }
 
-func newAccountItem(a dms.Account) accountItem {
+func newAccountItem(a domain.Account) accountItem {
 	known := func(n int64) *int64 {
 		if n == 0 && a.Incomplete {
 			return nil

@@ -6,7 +6,7 @@ import (
 	"dms/facade/internal/decode"
 	"dms/facade/internal/gate"
 	"dms/facade/strictjson"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
@@ -30,12 +30,12 @@ func parseSequence(what, text string) (uint64, error) {
 }
 
 // optionalGroup reads a group ID. An empty string means no group.
-func optionalGroup(r *strictjson.Reader, name string) (dms.GroupID, error) {
+func optionalGroup(r *strictjson.Reader, name string) (domain.GroupID, error) {
 	s, err := r.Text(name)
 	if err != nil || s == "" {
 		return "", err
 	}
-	return dms.ParseGroupID(s)
+	return domain.ParseGroupID(s)
 }
 
 // withCall binds a field parser that checks permissions to a call.

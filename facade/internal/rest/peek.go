@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"dms/facade/internal/gate"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
@@ -36,29 +36,29 @@ func (a *messageAPI) peekMessages(c *gate.Call) error {
 }
 
 // parsePeek reads the parameters of peekMessages.
-func parsePeek(c *gate.Call) (dms.Peek, error) {
+func parsePeek(c *gate.Call) (domain.Peek, error) {
 	q := &c.Query
-	p := dms.Peek{
-		Source: dms.Source(cmp.Or(q.Single("source"), string(dms.InQueue))), Newest: q.Choice("order", "oldest", "newest") == "newest",
+	p := domain.Peek{
+		Source: domain.Source(cmp.Or(q.Single("source"), string(domain.InQueue))), Newest: q.Choice("order", "oldest", "newest") == "newest",
 		FromTime: q.Time("from_time"), Cursor: q.Single("cursor"),
-		Search: dms.Search{Text: q.Single("text"), Filter: q.Single("filter"), Labels: queryMessageTags(q, "tag", "label")},
+		Search: domain.Search{Text: q.Single("text"), Filter: q.Single("filter"), Labels: queryMessageTags(q, "tag", "label")},
 	}
 	var err error
 	if group := q.Single("group_id"); group != "" {
-		p.Group, err = dms.ParseGroupID(group)
+		p.Group, err = domain.ParseGroupID(group)
 		q.Reject(err)
 	}
 	if from := q.Single("from_sequence"); from != "" {
 		p.FromSequence, err = parseSequence("from_sequence", from)
 		q.Reject(err)
 	}
-	p.Limit, _ = strconv.Atoi(cmp.Or(q.Single("limit"), strconv.Itoa(dms.DefaultPeek))) // Validate rejects 0 and names the range
+	p.Limit, _ = strconv.Atoi(cmp.Or(q.Single("limit"), strconv.Itoa(domain.DefaultPeek))) // Validate rejects 0 and names the range
 	for _, value := range q.Values["attribute"] {
 		name, want, ok := strings.Cut(value, "=")
 		if !ok {
 			q.Reject(errcode.Errorf(errcode.BadParameters, "attribute must have the form name=value"))
 		}
-		p.Search.Attributes = append(p.Search.Attributes, dms.Attribute{Name: name, Value: want})
+		p.Search.Attributes = append(p.Search.Attributes, domain.Attribute{Name: name, Value: want})
 	}
 	p.Search = p.Search.Where("group_key", q.Single("group_key")).Where("cause", q.Single("cause"))
 	q.Reject(p.Validate())
@@ -66,7 +66,7 @@ func parsePeek(c *gate.Call) (dms.Peek, error) {
 }
 
 // appendPage encodes the response to a peek. It copies the stored payloads unchanged.
-func appendPage(page dms.Page) ([]byte, error) {
+func appendPage(page domain.Page) ([]byte, error) {
 	size := 256
 	for _, m := range page.Messages {
 		size += len(m.Payload) + 512
@@ -97,34 +97,34 @@ func appendPage(page dms.Page) ([]byte, error) {
 
 // peekedHead holds the fields of a peeked message that precede its body.
 type peekedHead struct {
-	Sequence uint64        `json:"sequence"`
-	ID       dms.MessageID `json:"id,omitempty"`
-	Sent     timestamp     `json:"sent"`
-	Size     int           `json:"size"` // bytes as stored
-	Labels   []string      `json:"labels"`
-	State    dms.State     `json:"state,omitempty"`
-	Until    *timestamp    `json:"leased_until,omitempty"`
-	Due      *timestamp    `json:"due,omitempty"`
-	Dead     *deadItem     `json:"dead,omitempty"`
+	Sequence uint64           `json:"sequence"`
+	ID       domain.MessageID `json:"id,omitempty"`
+	Sent     timestamp        `json:"sent"`
+	Size     int              `json:"size"` // bytes as stored
+	Labels   []string         `json:"labels"`
+	State    domain.State     `json:"state,omitempty"`
+	Until    *timestamp       `json:"leased_until,omitempty"`
+	Due      *timestamp       `json:"due,omitempty"`
+	Dead     *deadItem        `json:"dead,omitempty"`
 }
 
 type deadItem struct {
-	Group    dms.GroupID `json:"group_id"`
-	Sequence uint64      `json:"source_sequence"`
-	Failures int         `json:"failures"`
-	Reason   string      `json:"reason"`
-	Cause    string      `json:"cause"`
-	Died     *timestamp  `json:"died,omitempty"`
+	Group    domain.GroupID `json:"group_id"`
+	Sequence uint64         `json:"source_sequence"`
+	Failures int            `json:"failures"`
+	Reason   string         `json:"reason"`
+	Cause    string         `json:"cause"`
+	Died     *timestamp     `json:"died,omitempty"`
 }
 
-func newDeadItem(d *dms.DeadLetter) *deadItem {
+func newDeadItem(d *domain.DeadLetter) *deadItem {
 	if d == nil {
 		return nil
 	}
-	return &deadItem{Group: d.Group, Sequence: d.Sequence, Failures: d.Deliveries, Reason: d.Reason, Cause: dms.CauseOf(d.Reason), Died: timestampOrNil(d.Died)}
+	return &deadItem{Group: d.Group, Sequence: d.Sequence, Failures: d.Deliveries, Reason: d.Reason, Cause: domain.CauseOf(d.Reason), Died: timestampOrNil(d.Died)}
 }
 
-func appendPeeked(dst []byte, m dms.Peeked) ([]byte, error) {
+func appendPeeked(dst []byte, m domain.Peeked) ([]byte, error) {
 	tags := m.Labels
 	if tags == nil {
 		tags = []string{}

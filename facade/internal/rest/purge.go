@@ -5,13 +5,13 @@ import (
 
 	"dms/facade/internal/decode"
 	"dms/facade/internal/gate"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 type purged struct {
-	Source   dms.Source `json:"source"`
-	DryRun   bool       `json:"dry_run"`
-	Messages int64      `json:"messages"`
+	Source   domain.Source `json:"source"`
+	DryRun   bool          `json:"dry_run"`
+	Messages int64         `json:"messages"`
 }
 
 // purgeQueue removes messages, or counts them in a dry run.
@@ -27,7 +27,7 @@ func (a *messageAPI) purgeQueue(c *gate.Call) error {
 	return c.JSON(http.StatusOK, purged{Source: p.Source, DryRun: p.DryRun, Messages: n})
 }
 
-func parsePurge(body []byte) (p dms.Purge, err error) {
+func parsePurge(body []byte) (p domain.Purge, err error) {
 	err = decode.Body(body, decode.Fields{
 		{"source", decode.Into(&p.Source, decode.Text)}, {"group_id", decode.Into(&p.Group, optionalGroup)}, {"dry_run", decode.Into(&p.DryRun, decode.Bool)},
 		{"sequences", decode.Into(&p.Sequences, parseSequences)}, {"cause", decode.Into(&p.Cause, parseSelector)},

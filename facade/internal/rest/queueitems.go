@@ -7,12 +7,12 @@ import (
 	"dms/facade/internal/sns"
 	"dms/facade/internal/sqsqueue"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 type createdQueue struct {
-	ID   dms.QueueID `json:"id"`
-	Name string      `json:"name"`
+	ID   domain.QueueID `json:"id"`
+	Name string         `json:"name"`
 }
 
 type queueList struct {
@@ -21,19 +21,19 @@ type queueList struct {
 }
 
 type queueItem struct {
-	ID          dms.QueueID `json:"id"`
-	Name        string      `json:"name"`
-	Description *string     `json:"description"`
-	Mode        dms.Mode    `json:"queue_mode"`
-	Reservation int64       `json:"reservation"`
-	Created     millis      `json:"created"`
-	EffDate     millis      `json:"eff_date"`
-	MaxSize     int         `json:"max_msg_size_byte"`
-	Produced    count       `json:"produced_messages"`
-	Groups      count       `json:"group_count"`
-	Redrive     string      `json:"redrive_policy,omitempty"`
-	MaxConsume  int         `json:"max_consume_count,omitempty"`
-	Keep        dms.Keep    `json:"keep,omitempty"` // absent for the default
+	ID          domain.QueueID `json:"id"`
+	Name        string         `json:"name"`
+	Description *string        `json:"description"`
+	Mode        domain.Mode    `json:"queue_mode"`
+	Reservation int64          `json:"reservation"`
+	Created     millis         `json:"created"`
+	EffDate     millis         `json:"eff_date"`
+	MaxSize     int            `json:"max_msg_size_byte"`
+	Produced    count          `json:"produced_messages"`
+	Groups      count          `json:"group_count"`
+	Redrive     string         `json:"redrive_policy,omitempty"`
+	MaxConsume  int            `json:"max_consume_count,omitempty"`
+	Keep        domain.Keep    `json:"keep,omitempty"` // absent for the default
 
 	SQS      sqs.Attributes `json:"sqs_attributes,omitzero"` // nil unless an SQS client has configured the queue
 	SNS      sqs.Attributes `json:"sns_attributes,omitzero"` // nil unless the queue is a topic
@@ -43,11 +43,11 @@ type queueItem struct {
 }
 
 // newQueueItem describes a queue. It includes the dead-letter settings only if deadLetters is set.
-func (a *queueAPI) newQueueItem(q dms.Queue, deadLetters bool) queueItem {
+func (a *queueAPI) newQueueItem(q domain.Queue, deadLetters bool) queueItem {
 	item := queueItem{
 		ID: q.Ref.Queue, Name: q.Name, Description: q.Description, Mode: q.Mode,
 		Reservation: reservation(q), Created: millis(q.Created), EffDate: millis(q.Created),
-		MaxSize: dms.MaxMessageSize, Produced: count(q.Messages), Groups: count(q.Groups), Keep: q.Keep,
+		MaxSize: domain.MaxMessageSize, Produced: count(q.Messages), Groups: count(q.Groups), Keep: q.Keep,
 	}
 	if q.IsTopic() {
 		stored := sqs.Attributes(sns.TopicOf(q.NewQueue).Attributes)
@@ -64,21 +64,21 @@ func (a *queueAPI) newQueueItem(q dms.Queue, deadLetters bool) queueItem {
 }
 
 // visibleQueueItem is newQueueItem with masked attributes.
-func (a *queueAPI) visibleQueueItem(c *gate.Call, q dms.Queue, deadLetters bool) queueItem {
+func (a *queueAPI) visibleQueueItem(c *gate.Call, q domain.Queue, deadLetters bool) queueItem {
 	item := a.newQueueItem(q, deadLetters)
 	item.SQS, item.SNS = a.aws.MaskAttributes(c, item.SQS), a.aws.MaskAttributes(c, item.SNS)
 	return item
 }
 
 // reservation is how long the queue keeps messages, in minutes.
-func reservation(q dms.Queue) int64 {
+func reservation(q domain.Queue) int64 {
 	if q.Retention == 0 {
-		return int64(dms.Retention / time.Minute)
+		return int64(domain.Retention / time.Minute)
 	}
 	return int64(q.Retention / time.Minute)
 }
 
-func redrivePolicy(q dms.Queue) string {
+func redrivePolicy(q domain.Queue) string {
 	if q.DeadLetters() {
 		return "enable"
 	}

@@ -9,7 +9,7 @@ import (
 	"dms/facade/internal/decode"
 	"dms/facade/internal/gate"
 	"dms/facade/strictjson"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
@@ -26,8 +26,8 @@ func (a *queueAPI) createQueue(c *gate.Call) error {
 	return c.JSON(http.StatusCreated, createdQueue{ID: created.Ref.Queue, Name: created.Name})
 }
 
-func parseNewQueue(body []byte) (dms.NewQueue, error) {
-	q := dms.NewQueue{Mode: dms.Normal}
+func parseNewQueue(body []byte) (domain.NewQueue, error) {
+	q := domain.NewQueue{Mode: domain.Normal}
 	policy := "disable"
 	var maxConsume int
 	var retention *int
@@ -76,7 +76,7 @@ func (a *queueAPI) updateQueue(c *gate.Call) error {
 	return c.JSON(http.StatusOK, a.visibleQueueItem(c, q, true))
 }
 
-func parseQueueChange(body []byte) (change dms.QueueChange, err error) {
+func parseQueueChange(body []byte) (change domain.QueueChange, err error) {
 	var policy *string
 	var hours *int
 	err = decode.Body(body, decode.Fields{
@@ -123,11 +123,11 @@ func maxConsumeCount(policy string, given int) (int, error) {
 }
 
 // parseKeep reads the retention policy. Clients may name the default as "retention".
-func parseKeep(r *strictjson.Reader, name string) (dms.Keep, error) {
-	keep, err := decode.Text[dms.Keep](r, name)
+func parseKeep(r *strictjson.Reader, name string) (domain.Keep, error) {
+	keep, err := decode.Text[domain.Keep](r, name)
 	switch keep {
 	case "retention":
-		keep = dms.KeepRetained
+		keep = domain.KeepRetained
 	case "":
 		keep = "nothing" // Validate rejects this and lists the valid values
 	}
@@ -145,7 +145,7 @@ func (a *queueAPI) listQueues(c *gate.Call) error {
 		return err
 	}
 	if c.QueueScoped {
-		queues = slices.DeleteFunc(slices.Clone(queues), func(q dms.Queue) bool { return !c.MayObserve(q.Ref.Queue) })
+		queues = slices.DeleteFunc(slices.Clone(queues), func(q domain.Queue) bool { return !c.MayObserve(q.Ref.Queue) })
 	}
 	list := queueList{Total: count(len(queues)), Queues: make([]queueItem, len(queues))}
 	for i, q := range queues {
@@ -168,7 +168,7 @@ func (a *queueAPI) showQueue(c *gate.Call) error {
 		return err
 	}
 	items := []queueItem{a.visibleQueueItem(c, q, dead)}
-	var queues []dms.Queue
+	var queues []domain.Queue
 	if links || sources {
 		if queues, err = a.queues.Queues(c.Context(), c.Project.ID); err != nil {
 			return err
@@ -186,7 +186,7 @@ func (a *queueAPI) showQueue(c *gate.Call) error {
 }
 
 // sourcesOf returns those of the queues and topics that deliver to a queue and that the caller may observe.
-func (a *queueAPI) sourcesOf(c *gate.Call, name string, queues []dms.Queue) (sources []createdQueue, _ error) {
+func (a *queueAPI) sourcesOf(c *gate.Call, name string, queues []domain.Queue) (sources []createdQueue, _ error) {
 	if a.flows == nil {
 		return nil, nil
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/facade/internal/gate"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
@@ -80,7 +80,7 @@ func (a *projectAPI) showQuotas(c *gate.Call) error {
 
 func (a *projectAPI) readUsage(ctx context.Context, id tenancy.ProjectID, withStorage bool) (projectUsage, error) {
 	queues, err := a.queues.Queues(ctx, id)
-	topics := dms.CountTopics(queues)
+	topics := domain.CountTopics(queues)
 	used := projectUsage{Queues: len(queues) - topics, Topics: topics}
 	if err != nil || !withStorage {
 		return used, err

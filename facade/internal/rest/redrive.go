@@ -6,7 +6,7 @@ import (
 	"dms/facade/internal/decode"
 	"dms/facade/internal/gate"
 	"dms/facade/strictjson"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
@@ -20,13 +20,13 @@ func (a *messageAPI) redriveDeadLetters(c *gate.Call) error {
 		return err
 	}
 	c.Info.DryRun, c.Info.Object.Destination = req.DryRun, string(req.Other)
-	if req.Target == dms.ToQueue {
+	if req.Target == domain.ToQueue {
 		c.Info.Object.Destination = string(c.Queue.Queue)
 	}
 	if group != "" {
 		c.NoteObject(c.Queue.Queue, group)
 	}
-	job, err := a.workbench.Redrive(c.Context(), dms.GroupRef{QueueRef: c.Queue, Group: group}, req)
+	job, err := a.workbench.Redrive(c.Context(), domain.GroupRef{QueueRef: c.Queue, Group: group}, req)
 	if err != nil {
 		return err
 	}
@@ -37,9 +37,9 @@ func (a *messageAPI) redriveDeadLetters(c *gate.Call) error {
 }
 
 // errNoSequences rejects an empty list. Treating it as all dead letters would make a mistake costly.
-var errNoSequences = errcode.Errorf(errcode.BadManageBody, "sequences must have 1 to %d elements; leave it out for all dead letters", dms.MaxChosen)
+var errNoSequences = errcode.Errorf(errcode.BadManageBody, "sequences must have 1 to %d elements; leave it out for all dead letters", domain.MaxChosen)
 
-func parseRedrive(c *gate.Call) (group dms.GroupID, req dms.Redrive, err error) {
+func parseRedrive(c *gate.Call) (group domain.GroupID, req domain.Redrive, err error) {
 	var key, cause string
 	err = decode.Body(c.Body, decode.Fields{
 		{"group_id", decode.Into(&group, optionalGroup)},
@@ -52,15 +52,15 @@ func parseRedrive(c *gate.Call) (group dms.GroupID, req dms.Redrive, err error) 
 		{"filter", decode.Into(&req.Search.Filter, decode.Text)},
 		{"group_key", decode.Into(&key, parseSelector)},
 		{"cause", decode.Into(&cause, parseSelector)},
-		{"rate", decode.Into(&req.Rate, decode.IntBetween[int](0, dms.MaxRate))},
+		{"rate", decode.Into(&req.Rate, decode.IntBetween[int](0, domain.MaxRate))},
 		{"stop_on_failure", decode.Into(&req.Stop, decode.Bool)},
 		{"dry_run", decode.Into(&req.DryRun, decode.Bool)},
 	}, "sequences", "group_key", "cause")
 	if err != nil {
-		return "", dms.Redrive{}, err
+		return "", domain.Redrive{}, err
 	}
 	if group == "" {
-		return "", dms.Redrive{}, errcode.Errorf(errcode.BadManageBody, "group_id is required")
+		return "", domain.Redrive{}, errcode.Errorf(errcode.BadManageBody, "group_id is required")
 	}
 	req.Search = req.Search.Where("group_key", key).Where("cause", cause)
 	return group, req, req.Validate()
@@ -85,8 +85,8 @@ func parseSequences(r *strictjson.Reader, name string) (all []uint64, err error)
 		return nil, errNoSequences
 	}
 	err = r.Array(name, func(i int) error {
-		if i == dms.MaxChosen {
-			return errcode.Errorf(errcode.BadManageBody, "sequences must have at most %d elements", dms.MaxChosen)
+		if i == domain.MaxChosen {
+			return errcode.Errorf(errcode.BadManageBody, "sequences must have at most %d elements", domain.MaxChosen)
 		}
 		n, err := parseSequenceNumber(r, "an element of sequences")
 		all = append(all, n)
@@ -100,12 +100,12 @@ func parseSequences(r *strictjson.Reader, name string) (all []uint64, err error)
 
 // parseAttributes reads the attributes of a search. They are an array of names and values, because objects may have only known
 // fields.
-func parseAttributes(r *strictjson.Reader, name string) (all []dms.Attribute, err error) {
+func parseAttributes(r *strictjson.Reader, name string) (all []domain.Attribute, err error) {
 	err = r.Array(name, func(i int) error {
-		if i == dms.MaxSearchAttributes {
-			return errcode.Errorf(errcode.BadManageBody, "attributes must have at most %d elements", dms.MaxSearchAttributes)
+		if i == domain.MaxSearchAttributes {
+			return errcode.Errorf(errcode.BadManageBody, "attributes must have at most %d elements", domain.MaxSearchAttributes)
 		}
-		var a dms.Attribute
+		var a domain.Attribute
 		err := decode.Fields{{"name", decode.Into(&a.Name, decode.Text)}, {"value", decode.Into(&a.Value, decode.Text)}}.Read(r, "an element of attributes")
 		if err == nil {
 			err = a.Validate()
@@ -117,7 +117,7 @@ func parseAttributes(r *strictjson.Reader, name string) (all []dms.Attribute, er
 }
 
 // checkRedrive checks a redrive of the dead letters of a group of the call's queue.
-func (a *messageAPI) checkRedrive(c *gate.Call, group dms.GroupID, req dms.Redrive) error {
+func (a *messageAPI) checkRedrive(c *gate.Call, group domain.GroupID, req domain.Redrive) error {
 	if !req.Search.Empty() {
 		if err := c.CheckData(gate.ReadsContents, c.Queue.Queue, "selecting dead letters by their contents"); err != nil {
 			return err
@@ -127,9 +127,9 @@ func (a *messageAPI) checkRedrive(c *gate.Call, group dms.GroupID, req dms.Redri
 	switch {
 	case err != nil:
 		return err
-	case g.Routing.Target != nil && req.Target == dms.ToGroup:
+	case g.Routing.Target != nil && req.Target == domain.ToGroup:
 		return c.CheckRouting(c.Queue.Queue, g.Routing)
-	case g.Routing.Target != nil && req.Target == dms.ToOther:
+	case g.Routing.Target != nil && req.Target == domain.ToOther:
 		// No consumer has failed these messages: deleting the target queue dead-letters all of them.
 		return c.CheckData(gate.MovesMessages, c.Queue.Queue, "a redrive from a group with a target to another queue")
 	}

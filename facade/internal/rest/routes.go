@@ -7,16 +7,16 @@ import (
 	"dms/facade/internal/definitions"
 	"dms/facade/internal/gate"
 	"dms/facade/internal/lines"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 )
 
 // Body limits. A send has at most 512 KiB of compact JSON. The rest is for the envelope, and for whitespace, which is preserved.
 const (
 	ackBody  = 256 << 10
-	sendBody = dms.MaxMessageSize + 256<<10
+	sendBody = domain.MaxMessageSize + 256<<10
 	// importBody holds the largest message that a queue stores: an SQS message of 1 MiB in which every character is escaped.
-	importBody = dms.MaxBulkBytes + 128<<10
+	importBody = domain.MaxBulkBytes + 128<<10
 )
 
 const (
@@ -66,10 +66,10 @@ func (a *Adapter) versionedRoutes() []gate.Route {
 		{Method: del, Pattern: group, Needs: tenancy.Manage, MaxBody: gate.NoBody, Handler: a.queues.deleteGroup},
 
 		{Method: post, Pattern: queue + "/messages", Needs: tenancy.Produce, Class: gate.Sends, Messages: true, MaxBody: sendBody, Stores: true, Handler: a.messages.sendMessages},
-		{Method: get, Pattern: group + "/messages", Needs: tenancy.Consume, Class: gate.Polls, Messages: true, MaxBody: gate.NoBody, Handler: forKind(dms.Live, a.messages.consume)},
-		{Method: post, Pattern: group + "/ack", Needs: tenancy.Consume, Class: gate.Acks, Messages: true, MaxBody: ackBody, Handler: forKind(dms.Live, a.messages.acknowledge)},
-		{Method: get, Pattern: group + "/deadletters", Needs: tenancy.Consume, Class: gate.Polls, Messages: true, MaxBody: gate.NoBody, Handler: forKind(dms.Dead, a.messages.consume)},
-		{Method: post, Pattern: group + "/deadletters/ack", Needs: tenancy.Consume, Class: gate.Acks, Messages: true, MaxBody: ackBody, Handler: forKind(dms.Dead, a.messages.acknowledge)},
+		{Method: get, Pattern: group + "/messages", Needs: tenancy.Consume, Class: gate.Polls, Messages: true, MaxBody: gate.NoBody, Handler: forKind(domain.Live, a.messages.consume)},
+		{Method: post, Pattern: group + "/ack", Needs: tenancy.Consume, Class: gate.Acks, Messages: true, MaxBody: ackBody, Handler: forKind(domain.Live, a.messages.acknowledge)},
+		{Method: get, Pattern: group + "/deadletters", Needs: tenancy.Consume, Class: gate.Polls, Messages: true, MaxBody: gate.NoBody, Handler: forKind(domain.Dead, a.messages.consume)},
+		{Method: post, Pattern: group + "/deadletters/ack", Needs: tenancy.Consume, Class: gate.Acks, Messages: true, MaxBody: ackBody, Handler: forKind(domain.Dead, a.messages.acknowledge)},
 
 		{Method: get, Pattern: "/{project}/quotas/dms", Needs: tenancy.Observe, MaxBody: gate.NoBody, Handler: a.projects.showQuotas},
 		{Method: get, Pattern: "/{project}/quotas", Needs: tenancy.Observe, MaxBody: gate.NoBody, Handler: a.projects.showQuotas},
@@ -100,14 +100,14 @@ func (a *Adapter) bulkRoutes() []gate.Route {
 		group = queue + "/groups/{group}"
 	)
 	return []gate.Route{
-		{Method: post, Pattern: queue + "/bulk/messages", Needs: tenancy.Produce, Class: gate.Sends, Messages: true, Bulk: true, MaxBody: dms.MaxBulkBytes, Stores: true, Handler: a.messages.sendBulk},
+		{Method: post, Pattern: queue + "/bulk/messages", Needs: tenancy.Produce, Class: gate.Sends, Messages: true, Bulk: true, MaxBody: domain.MaxBulkBytes, Stores: true, Handler: a.messages.sendBulk},
 		{Method: post, Pattern: queue + "/bulk/import", Needs: tenancy.Produce, Class: gate.Sends, Messages: true, Bulk: true, MaxBody: importBody, Stores: true, Handler: a.messages.importMessages},
 		{
 			Method: post, Pattern: queue + "/bulk/lines", Needs: tenancy.Produce, Class: gate.Sends, Messages: true, Bulk: true, MaxBody: lines.MaxBytes, Stores: true,
 			Timeout: linesTimeout, WorkMemory: lines.Memory, Protocol: shipperProtocol{}, Handler: a.messages.sendLines,
 		},
-		{Method: get, Pattern: group + "/bulk/messages", Needs: tenancy.Consume, Class: gate.Polls, Messages: true, Bulk: true, MaxBody: gate.NoBody, Handler: forKind(dms.Live, a.messages.consume)},
-		{Method: get, Pattern: group + "/bulk/deadletters", Needs: tenancy.Consume, Class: gate.Polls, Messages: true, Bulk: true, MaxBody: gate.NoBody, Handler: forKind(dms.Dead, a.messages.consume)},
+		{Method: get, Pattern: group + "/bulk/messages", Needs: tenancy.Consume, Class: gate.Polls, Messages: true, Bulk: true, MaxBody: gate.NoBody, Handler: forKind(domain.Live, a.messages.consume)},
+		{Method: get, Pattern: group + "/bulk/deadletters", Needs: tenancy.Consume, Class: gate.Polls, Messages: true, Bulk: true, MaxBody: gate.NoBody, Handler: forKind(domain.Dead, a.messages.consume)},
 	}
 }
 
@@ -157,8 +157,8 @@ func (a *Adapter) managementRoutes() []gate.Route {
 		{Method: post, Pattern: queue + "/redrive", Needs: tenancy.Manage, MaxBody: gate.ManageBody, Stores: true, Handler: a.messages.redriveDeadLetters},
 		{Method: get, Pattern: group + "/consumers", Needs: tenancy.Observe, MaxBody: gate.NoBody, Handler: a.messages.listConsumers},
 		{Method: post, Pattern: group + "/position", Needs: tenancy.Manage, MaxBody: gate.ManageBody, Handler: a.queues.seekGroup},
-		{Method: post, Pattern: group + "/extend", Needs: tenancy.Consume, Class: gate.Acks, Messages: true, MaxBody: ackBody, Handler: forKind(dms.Live, a.messages.extend)},
-		{Method: post, Pattern: group + "/deadletters/extend", Needs: tenancy.Consume, Class: gate.Acks, Messages: true, MaxBody: ackBody, Handler: forKind(dms.Dead, a.messages.extend)},
+		{Method: post, Pattern: group + "/extend", Needs: tenancy.Consume, Class: gate.Acks, Messages: true, MaxBody: ackBody, Handler: forKind(domain.Live, a.messages.extend)},
+		{Method: post, Pattern: group + "/deadletters/extend", Needs: tenancy.Consume, Class: gate.Acks, Messages: true, MaxBody: ackBody, Handler: forKind(domain.Dead, a.messages.extend)},
 
 		{Method: get, Pattern: project + "/state", Needs: tenancy.Observe, QueueScoped: true, WhileFrozen: true, MaxBody: gate.NoBody, Handler: a.projects.showState},
 		{Method: get, Pattern: project + "/health", Needs: tenancy.Observe, QueueScoped: true, MaxBody: gate.NoBody, Disabled: noFigures, Handler: a.monitoring.showHealth},
@@ -205,6 +205,6 @@ func (a *Adapter) AdminRoutes() []gate.Route {
 }
 
 // forKind binds a handler to live messages or to dead letters.
-func forKind(kind dms.Kind, handle func(*gate.Call, dms.Kind) error) func(*gate.Call) error {
+func forKind(kind domain.Kind, handle func(*gate.Call, domain.Kind) error) func(*gate.Call) error {
 	return func(c *gate.Call) error { return handle(c, kind) }
 }

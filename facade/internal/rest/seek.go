@@ -7,7 +7,7 @@ import (
 	"dms/facade/internal/decode"
 	"dms/facade/internal/gate"
 	"dms/facade/strictjson"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 type seekResult struct {
@@ -22,7 +22,7 @@ type seekResult struct {
 // seekGroup resets the position of a group, or previews the effect.
 func (a *queueAPI) seekGroup(c *gate.Call) error {
 	var dryRun bool
-	var p dms.Position
+	var p domain.Position
 	err := decode.Body(c.Body, append(positionFields(&p), decode.Fields{{"dry_run", decode.Into(&dryRun, decode.Bool)}}...))
 	if err == nil {
 		err = p.Validate()
@@ -46,12 +46,12 @@ func (a *queueAPI) seekGroup(c *gate.Call) error {
 	})
 }
 
-func positionFields(p *dms.Position) decode.Fields {
+func positionFields(p *domain.Position) decode.Fields {
 	return decode.Fields{{"to", decode.Into(&p.To, decode.Text)}, {"time", decode.Into(&p.Time, decode.Time)}, {"sequence", decode.Into(&p.Sequence, parseSequenceNumber)}}
 }
 
 // parsePosition reads the start position of a new group.
-func parsePosition(r *strictjson.Reader, name string) (p dms.Position, err error) {
+func parsePosition(r *strictjson.Reader, name string) (p domain.Position, err error) {
 	if err := positionFields(&p).Read(r, name); err != nil {
 		return p, err
 	}
@@ -59,14 +59,14 @@ func parsePosition(r *strictjson.Reader, name string) (p dms.Position, err error
 }
 
 // checkSeek checks a seek of the call's group.
-func (a *queueAPI) checkSeek(c *gate.Call, to dms.Position) error {
+func (a *queueAPI) checkSeek(c *gate.Call, to domain.Position) error {
 	g, err := groupToCheck(c, a.targets, c.Group.Group)
 	switch selective := g.Routing.Filter != "" || len(g.Labels) > 0; {
 	case err != nil:
 		return err
 	case g.Routing.Target != nil: // the target receives the old messages again
 		return c.CheckRouting(c.Queue.Queue, g.Routing)
-	case selective && to.To != dms.AtBegin && to.To != dms.AtEnd: // the counts show which messages match
+	case selective && to.To != domain.AtBegin && to.To != domain.AtEnd: // the counts show which messages match
 		return c.CheckData(gate.ReadsContents, c.Queue.Queue, "a seek to a sequence or time in a group with a filter or tags")
 	}
 	return nil

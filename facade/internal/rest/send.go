@@ -11,7 +11,7 @@ import (
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/gate"
 	"dms/facade/internal/sqsqueue"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
@@ -22,7 +22,7 @@ func (a *messageAPI) sendBulk(c *gate.Call) error { return a.send(c, parseBulkSe
 // importMessages leaves the size of a message to the broker, so that it accepts every message that an export can contain.
 func (a *messageAPI) importMessages(c *gate.Call) error {
 	return a.send(c, func(body []byte) (sendRequest, error) {
-		return parseMessages(body, dms.MaxBulkSend, func(dms.Message, int) error { return nil })
+		return parseMessages(body, domain.MaxBulkSend, func(domain.Message, int) error { return nil })
 	})
 }
 
@@ -38,7 +38,7 @@ func (a *messageAPI) send(c *gate.Call, parse func([]byte) (sendRequest, error))
 	if err := a.checkEmptyBodies(c, req.messages); err != nil {
 		return err
 	}
-	sent, err := a.ops.Send(c, dms.Send{Messages: req.messages, Key: key})
+	sent, err := a.ops.Send(c, domain.Send{Messages: req.messages, Key: key})
 	if err != nil {
 		return err
 	}
@@ -51,8 +51,8 @@ func (a *messageAPI) send(c *gate.Call, parse func([]byte) (sendRequest, error))
 
 // checkEmptyBodies rejects an empty body for a topic, or for a queue that SQS clients use. SQS and SNS have no such messages, so
 // their clients do not expect them.
-func (a *messageAPI) checkEmptyBodies(c *gate.Call, messages []dms.Message) error {
-	i := slices.IndexFunc(messages, func(m dms.Message) bool { return bytes.HasPrefix(m.Payload, []byte(`{"body":""`)) })
+func (a *messageAPI) checkEmptyBodies(c *gate.Call, messages []domain.Message) error {
+	i := slices.IndexFunc(messages, func(m domain.Message) bool { return bytes.HasPrefix(m.Payload, []byte(`{"body":""`)) })
 	if i < 0 || a.sqs == nil {
 		return nil
 	}
@@ -79,7 +79,7 @@ func idempotencyKey(h http.Header) (string, error) {
 
 // appendSent appends the response to a send: one element for each message, in order. Clients require error_code to be a number
 // here, unlike elsewhere.
-func appendSent(dst []byte, sent []dms.Sent, ids bool) []byte {
+func appendSent(dst []byte, sent []domain.Sent, ids bool) []byte {
 	dst = slices.Grow(dst, len(`{"messages":[]}`)+len(sent)*len(`{"error":null,"error_code":null,"state":0},`))
 	dst = append(dst, `{"messages":[`...)
 	for i, s := range sent {

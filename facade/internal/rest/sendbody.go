@@ -9,7 +9,7 @@ import (
 	"dms/facade/internal/decode"
 	"dms/facade/internal/gate"
 	"dms/facade/strictjson"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
@@ -18,7 +18,7 @@ const maxValueDepth = 1000
 
 // sendRequest is the parsed body of a send.
 type sendRequest struct {
-	messages  []dms.Message
+	messages  []domain.Message
 	returnIDs bool
 }
 
@@ -26,18 +26,18 @@ type sendRequest struct {
 // preserves very large numbers, duplicate fields and whitespace.
 func parseSend(body []byte) (sendRequest, error) {
 	var total int64
-	req, err := parseMessages(body, dms.MaxBatch, func(_ dms.Message, size int) error {
+	req, err := parseMessages(body, domain.MaxBatch, func(_ domain.Message, size int) error {
 		total += int64(size)
 		return nil
 	})
-	if err == nil && total > dms.MaxMessageSize {
+	if err == nil && total > domain.MaxMessageSize {
 		return sendRequest{}, apierror.SendTooLarge(total)
 	}
 	return req, err
 }
 
 // parseMessages reads a send of at most limit messages, and passes each to check.
-func parseMessages(body []byte, limit int, check func(m dms.Message, size int) error) (sendRequest, error) {
+func parseMessages(body []byte, limit int, check func(m domain.Message, size int) error) (sendRequest, error) {
 	var req sendRequest
 	var given, seen bool
 	returnID := func(r *strictjson.Reader, name string) (err error) {
@@ -75,7 +75,7 @@ func parseMessages(body []byte, limit int, check func(m dms.Message, size int) e
 
 // parseMessage reads one message. It also returns its size: the bytes of its body and attributes,
 // without whitespace between values.
-func parseMessage(r *strictjson.Reader) (m dms.Message, size int, err error) {
+func parseMessage(r *strictjson.Reader) (m domain.Message, size int, err error) {
 	var body, attributes []byte
 	var seen bool
 	names := [...]string{"body", "attributes", "tags", "group_key", "delay_time", "delayTime"}
@@ -101,10 +101,10 @@ func parseMessage(r *strictjson.Reader) (m dms.Message, size int, err error) {
 		return err
 	})
 	if err != nil {
-		return dms.Message{}, 0, err
+		return domain.Message{}, 0, err
 	}
 	if body == nil {
-		return dms.Message{}, 0, errcode.Errorf(errcode.BadFields, "a message has no body")
+		return domain.Message{}, 0, errcode.Errorf(errcode.BadFields, "a message has no body")
 	}
 	m.Payload = payload(body, attributes, m.GroupKey, m.Labels)
 	return m, size, nil
@@ -124,8 +124,8 @@ func parseMessageAttributes(r *strictjson.Reader) (raw []byte, size int, err err
 // parseGroupKey reads a message's ordering key.
 func parseGroupKey(r *strictjson.Reader) (string, error) {
 	key, err := r.Text("group_key")
-	if n := utf8.RuneCountInString(key); err == nil && (n < 1 || n > dms.MaxGroupKey) {
-		err = errcode.Errorf(errcode.BadFields, "group_key must have 1 to %d characters", dms.MaxGroupKey)
+	if n := utf8.RuneCountInString(key); err == nil && (n < 1 || n > domain.MaxGroupKey) {
+		err = errcode.Errorf(errcode.BadFields, "group_key must have 1 to %d characters", domain.MaxGroupKey)
 	}
 	return key, err
 }
@@ -136,13 +136,13 @@ func parseDelay(r *strictjson.Reader, what string) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	if ms = math.Trunc(ms); ms < 0 || ms > float64(dms.MaxDelay.Milliseconds()) {
-		return 0, errcode.Errorf(errcode.BadRequest, "%s must be 0 to %d milliseconds", what, dms.MaxDelay.Milliseconds())
+	if ms = math.Trunc(ms); ms < 0 || ms > float64(domain.MaxDelay.Milliseconds()) {
+		return 0, errcode.Errorf(errcode.BadRequest, "%s must be 0 to %d milliseconds", what, domain.MaxDelay.Milliseconds())
 	}
 	return time.Duration(ms) * time.Millisecond, nil
 }
 
-// payload encodes a message as consumers will receive it; see dms.Message.
+// payload encodes a message as consumers will receive it; see domain.Message.
 func payload(body, attributes []byte, key string, tags []string) []byte {
 	n := len(`{"body":,"attributes":,"group_key":"","tags":[]}`) + len(body) + len(attributes) + len(key)
 	for _, l := range tags {
@@ -174,10 +174,10 @@ func payload(body, attributes []byte, key string, tags []string) []byte {
 
 // parseBulkSend limits the size of each message. The route's body limit bounds their sum.
 func parseBulkSend(body []byte) (sendRequest, error) {
-	return parseMessages(body, dms.MaxBulkSend, func(m dms.Message, size int) error {
+	return parseMessages(body, domain.MaxBulkSend, func(m domain.Message, size int) error {
 		switch {
-		case size > dms.MaxMessageSize:
-			return errcode.Errorf(errcode.MessageTooBig, "the message has %d bytes, more than the limit of %d", size, dms.MaxMessageSize)
+		case size > domain.MaxMessageSize:
+			return errcode.Errorf(errcode.MessageTooBig, "the message has %d bytes, more than the limit of %d", size, domain.MaxMessageSize)
 		case len(m.Payload) > sendBody:
 			return errcode.Errorf(errcode.MessageTooBig, "the message has %d bytes including whitespace, more than the limit of %d", len(m.Payload), sendBody)
 		}

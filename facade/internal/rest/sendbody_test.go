@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
@@ -22,34 +22,34 @@ func TestSendBodiesAreAssembledVerbatim(t *testing.T) {
 	}{
 		"both spellings of clients": {
 			`{"return_id":true,"messages":[{"body":"hello <b>&","attributes":{"a":"v","n":1},"tags":["t1","t2"],"delay_time":6000.9},{"body":{"foo":"test02"}}]}` + "\n",
-			sendRequest{returnIDs: true, messages: []dms.Message{
+			sendRequest{returnIDs: true, messages: []domain.Message{
 				{Payload: []byte(`{"body":"hello <b>&","attributes":{"a":"v","n":1},"tags":["t1","t2"]}`), Labels: []string{"t1", "t2"}, Delay: 6 * time.Second},
 				{Payload: []byte(`{"body":{"foo":"test02"}}`)},
 			}},
 		},
 		"old spellings": {
 			`{"messages":[{"delayTime":604800000,"body":1}],"returnId":true}`,
-			sendRequest{returnIDs: true, messages: []dms.Message{{Payload: []byte(`{"body":1}`), Delay: dms.MaxDelay}}},
+			sendRequest{returnIDs: true, messages: []domain.Message{{Payload: []byte(`{"body":1}`), Delay: domain.MaxDelay}}},
 		},
 		"nulls are absent": {
 			`{"return_id":null,"messages":[{"body":false,"attributes":null,"tags":null,"delay_time":null}]}`,
-			sendRequest{messages: []dms.Message{{Payload: []byte(`{"body":false}`)}}},
+			sendRequest{messages: []domain.Message{{Payload: []byte(`{"body":false}`)}}},
 		},
 		"numbers, repeated members and white space are kept": {
 			`{"messages":[{"attributes": {"a" : 1, "a":2} ,"body":[ 9007199254740993, 1e400 ,{"x":1,"x":1,"X":-0}, "\ud800" ]}]}`,
-			sendRequest{messages: []dms.Message{{Payload: []byte(`{"body":[ 9007199254740993, 1e400 ,{"x":1,"x":1,"X":-0}, "\ud800" ],"attributes":{"a" : 1, "a":2}}`)}}},
+			sendRequest{messages: []domain.Message{{Payload: []byte(`{"body":[ 9007199254740993, 1e400 ,{"x":1,"x":1,"X":-0}, "\ud800" ],"attributes":{"a" : 1, "a":2}}`)}}},
 		},
 		"a number as text, and an empty map as some languages write it": {
 			`{"messages":[{"body":[],"attributes":[ ],"delay_time":"6000.9"}]}`,
-			sendRequest{messages: []dms.Message{{Payload: []byte(`{"body":[],"attributes":{}}`), Delay: 6 * time.Second}}},
+			sendRequest{messages: []domain.Message{{Payload: []byte(`{"body":[],"attributes":{}}`), Delay: 6 * time.Second}}},
 		},
 		"labels count once": {
 			`{"messages":[{"body":0,"tags":["b","a","b","c","a"]}]}`,
-			sendRequest{messages: []dms.Message{{Payload: []byte(`{"body":0,"tags":["b","a","c"]}`), Labels: []string{"b", "a", "c"}}}},
+			sendRequest{messages: []domain.Message{{Payload: []byte(`{"body":0,"tags":["b","a","c"]}`), Labels: []string{"b", "a", "c"}}}},
 		},
 		"no labels": {
 			`{"messages":[{"body":"","tags":[],"delay_time":-0.5,"attributes":{}}]}`,
-			sendRequest{messages: []dms.Message{{Payload: []byte(`{"body":"","attributes":{}}`)}}},
+			sendRequest{messages: []domain.Message{{Payload: []byte(`{"body":"","attributes":{}}`)}}},
 		},
 	} {
 		got, err := parseSend([]byte(c.body))
@@ -138,10 +138,10 @@ func TestSizeOfASendIsBoundedToTheByte(t *testing.T) {
 		first := size - len(`""`) - 9 - len(`1`)
 		return fmt.Sprintf(`{"messages":[{"body": "%s"},  {"attributes":%s , "body":1}]}`, strings.Repeat("é", first/2)+strings.Repeat("x", first%2), second)
 	}
-	if _, err := parseSend([]byte(body(dms.MaxMessageSize))); err != nil {
+	if _, err := parseSend([]byte(body(domain.MaxMessageSize))); err != nil {
 		t.Errorf("the largest send is rejected: %v", err)
 	}
-	_, err := parseSend([]byte(body(dms.MaxMessageSize + 1)))
+	_, err := parseSend([]byte(body(domain.MaxMessageSize + 1)))
 	if codeOf(err) != errcode.MessageTooBig {
 		t.Fatalf("one byte more: error is %v", err)
 	}
@@ -175,7 +175,7 @@ func FuzzParseSend(f *testing.F) {
 		if err := json.Unmarshal(body, &want); err != nil {
 			t.Fatalf("accepted, but %v", err)
 		}
-		if len(want.Messages) != len(req.messages) || len(req.messages) < 1 || len(req.messages) > dms.MaxBatch {
+		if len(want.Messages) != len(req.messages) || len(req.messages) < 1 || len(req.messages) > domain.MaxBatch {
 			t.Fatalf("%d messages, want %d", len(req.messages), len(want.Messages))
 		}
 		for i, m := range req.messages {
@@ -190,7 +190,7 @@ func FuzzParseSend(f *testing.F) {
 			if !bytes.Equal(got["body"], sent.Body) || !bytes.Equal(got["attributes"], sent.Attributes) {
 				t.Fatalf("payload %q of %q", m.Payload, body)
 			}
-			if m.Delay < 0 || m.Delay > dms.MaxDelay || len(m.Labels) > dms.MaxLabels || len(m.Labels) > len(sent.Tags) {
+			if m.Delay < 0 || m.Delay > domain.MaxDelay || len(m.Labels) > domain.MaxLabels || len(m.Labels) > len(sent.Tags) {
 				t.Fatalf("message %+v", m)
 			}
 			if bare := stripMessageTags(m.Payload); !bytes.Equal(bare, payload(sent.Body, sent.Attributes, m.GroupKey, nil)) {
@@ -213,12 +213,12 @@ func BenchmarkParseSend(b *testing.B) {
 }
 
 func BenchmarkAppendDeliveries(b *testing.B) {
-	deliveries := make([]dms.Delivery, 10)
+	deliveries := make([]domain.Delivery, 10)
 	for i := range deliveries {
-		deliveries[i] = dms.Delivery{Payload: []byte(`{"body":"` + strings.Repeat("x", 1000) + `","tags":["a"]}`), Handle: dms.Handle(strings.Repeat("h", 200))}
+		deliveries[i] = domain.Delivery{Payload: []byte(`{"body":"` + strings.Repeat("x", 1000) + `","tags":["a"]}`), Handle: domain.Handle(strings.Repeat("h", 200))}
 	}
 	b.ReportAllocs()
 	for b.Loop() {
-		appendDeliveries(deliveries, dms.Dead)
+		appendDeliveries(deliveries, domain.Dead)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"dms/facade/internal/gate"
 	"dms/facade/sqs"
 	"dms/facade/strictjson"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
@@ -76,15 +76,15 @@ func parseQueueAttributes(r *strictjson.Reader, name string) (sqs.Attributes, er
 }
 
 func (a *queueAPI) redriveToSource(c *gate.Call) error {
-	var other dms.QueueID
+	var other domain.QueueID
 	var rate int
 	err := decode.Body(c.Body, decode.Fields{{"queue_id", decode.Into(&other, c.ReadQueueID)}, {"rate", decode.Into(&rate, decode.IntBetween[int](0, aws.MaxMoveRate))}})
 	if err != nil {
 		return decode.ManageError(err)
 	}
-	var to dms.Queue
+	var to domain.Queue
 	if other != "" {
-		if to, err = a.queues.Queue(c.Context(), dms.QueueRef{Project: c.Project.ID, Queue: other}); err != nil {
+		if to, err = a.queues.Queue(c.Context(), domain.QueueRef{Project: c.Project.ID, Queue: other}); err != nil {
 			return err
 		}
 	}
@@ -111,15 +111,15 @@ type sqsLinks struct {
 }
 
 // addSQSLinks links the items to those of the queues that the caller may observe.
-func (a *queueAPI) addSQSLinks(c *gate.Call, items []queueItem, queues []dms.Queue) {
-	targets, sources := dms.DeadQueues(queues), make(map[dms.QueueID][]createdQueue)
+func (a *queueAPI) addSQSLinks(c *gate.Call, items []queueItem, queues []domain.Queue) {
+	targets, sources := domain.DeadQueues(queues), make(map[domain.QueueID][]createdQueue)
 	for _, q := range queues {
 		if target, ok := targets[q.Ref.Queue]; ok && c.MayObserve(q.Ref.Queue) {
 			sources[target.Ref.Queue] = append(sources[target.Ref.Queue], createdQueue{q.Ref.Queue, q.Name})
 		}
 	}
 	for i, item := range items {
-		if name, ok := strings.CutPrefix(item.Name, dms.TopicPrefix); ok {
+		if name, ok := strings.CutPrefix(item.Name, domain.TopicPrefix); ok {
 			items[i].ARN = a.aws.TopicARN(c, name).String()
 			continue
 		}

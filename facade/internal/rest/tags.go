@@ -7,7 +7,7 @@ import (
 	"dms/facade/internal/decode"
 	"dms/facade/internal/gate"
 	"dms/facade/strictjson"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
@@ -16,7 +16,7 @@ type tagItem struct {
 	Value string `json:"value"`
 }
 
-func newTagItems(tags []dms.Tag) []tagItem {
+func newTagItems(tags []domain.Tag) []tagItem {
 	items := make([]tagItem, len(tags))
 	for i, t := range tags {
 		items[i] = tagItem(t)
@@ -58,24 +58,24 @@ func (a *queueAPI) projectTags(c *gate.Call) error {
 }
 
 func (a *queueAPI) addTag(c *gate.Call) error {
-	var tag *dms.TagRemoval
+	var tag *domain.TagRemoval
 	if err := decode.Body(c.Body, decode.Fields{{"tag", decode.IntoNew(&tag, parseTag)}}); err != nil {
 		return decode.ManageError(err)
 	}
 	if tag == nil {
 		return errcode.Errorf(errcode.BadManageBody, "tag is missing")
 	}
-	if err := a.tags.PutTags(c.Context(), c.Queue, []dms.Tag{tagToStore(*tag)}); err != nil {
+	if err := a.tags.PutTags(c.Context(), c.Queue, []domain.Tag{tagToStore(*tag)}); err != nil {
 		return err
 	}
 	return c.NoContent()
 }
 
 func (a *queueAPI) deleteTag(c *gate.Call) error {
-	if err := dms.ValidateTagKey(c.Item); err != nil {
+	if err := domain.ValidateTagKey(c.Item); err != nil {
 		return err
 	}
-	removed, err := a.tags.RemoveTags(c.Context(), c.Queue, []dms.TagRemoval{{Key: c.Item}})
+	removed, err := a.tags.RemoveTags(c.Context(), c.Queue, []domain.TagRemoval{{Key: c.Item}})
 	if err != nil {
 		return err
 	}
@@ -94,7 +94,7 @@ func (a *queueAPI) changeTags(c *gate.Call) error {
 	if action == "delete" {
 		_, err = a.tags.RemoveTags(c.Context(), c.Queue, tags)
 	} else {
-		put := make([]dms.Tag, len(tags))
+		put := make([]domain.Tag, len(tags))
 		for i, t := range tags {
 			put[i] = tagToStore(t)
 		}
@@ -106,17 +106,17 @@ func (a *queueAPI) changeTags(c *gate.Call) error {
 	return c.NoContent()
 }
 
-func parseTagAction(body []byte) (action string, tags []dms.TagRemoval, err error) {
+func parseTagAction(body []byte) (action string, tags []domain.TagRemoval, err error) {
 	err = decode.Body(body, decode.Fields{{"action", decode.Into(&action, decode.Text)}, {"tags", func(r *strictjson.Reader, name string) error {
 		return r.Array(name, func(i int) error {
-			if i == dms.MaxTags {
+			if i == domain.MaxTags {
 				return &errcode.Error{Code: errcode.TooManyTags}
 			}
 			t, err := parseTag(r, "a tag")
 			if err != nil {
 				return err
 			}
-			if slices.ContainsFunc(tags, func(other dms.TagRemoval) bool { return other.Key == t.Key }) {
+			if slices.ContainsFunc(tags, func(other domain.TagRemoval) bool { return other.Key == t.Key }) {
 				return errcode.Errorf(errcode.DuplicateTag, "tag key %q is given twice", t.Key)
 			}
 			tags = append(tags, t)
@@ -135,7 +135,7 @@ func parseTagAction(body []byte) (action string, tags []dms.TagRemoval, err erro
 }
 
 // parseTag reads a tag whose value may be absent, and checks both.
-func parseTag(r *strictjson.Reader, name string) (t dms.TagRemoval, err error) {
+func parseTag(r *strictjson.Reader, name string) (t domain.TagRemoval, err error) {
 	if err := (decode.Fields{{"key", decode.Into(&t.Key, decode.Text)}, {"value", decode.IntoNew(&t.Value, decode.Text)}}).Read(r, name); err != nil {
 		return t, err
 	}
@@ -143,8 +143,8 @@ func parseTag(r *strictjson.Reader, name string) (t dms.TagRemoval, err error) {
 }
 
 // tagToStore returns the tag to store; a tag without a value has an empty one.
-func tagToStore(t dms.TagRemoval) dms.Tag {
-	tag := dms.Tag{Key: t.Key}
+func tagToStore(t domain.TagRemoval) domain.Tag {
+	tag := domain.Tag{Key: t.Key}
 	if t.Value != nil {
 		tag.Value = *t.Value
 	}

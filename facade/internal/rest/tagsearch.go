@@ -6,7 +6,7 @@ import (
 	"dms/facade/internal/decode"
 	"dms/facade/internal/gate"
 	"dms/facade/strictjson"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
@@ -20,10 +20,10 @@ type foundCount struct {
 }
 
 type foundQueue struct {
-	ID     dms.QueueID `json:"resource_id"`
-	Name   string      `json:"resource_name"`
-	Detail *string     `json:"resource_detail"` // always null
-	Tags   []tagItem   `json:"tags"`
+	ID     domain.QueueID `json:"resource_id"`
+	Name   string         `json:"resource_name"`
+	Detail *string        `json:"resource_detail"` // always null
+	Tags   []tagItem      `json:"tags"`
 }
 
 // maxPage is the largest page of a search, and its default.
@@ -31,7 +31,7 @@ const maxPage = 1000
 
 // tagSearch is a search for queues by their tags.
 type tagSearch struct {
-	query         dms.TagQuery
+	query         domain.TagQuery
 	countOnly     bool
 	limit, offset int
 }
@@ -85,17 +85,17 @@ func parseTagSearch(body []byte) (tagSearch, error) {
 	return s, s.query.Validate()
 }
 
-func parseTagValues(r *strictjson.Reader, name string) ([]dms.TagValues, error) {
-	var list []dms.TagValues
+func parseTagValues(r *strictjson.Reader, name string) ([]domain.TagValues, error) {
+	var list []domain.TagValues
 	err := r.Array(name, func(i int) error {
-		if i == dms.MaxTags {
-			return errcode.Errorf(errcode.TooManyTags, "%s may have at most %d keys", name, dms.MaxTags)
+		if i == domain.MaxTags {
+			return errcode.Errorf(errcode.TooManyTags, "%s may have at most %d keys", name, domain.MaxTags)
 		}
-		var t dms.TagValues
+		var t domain.TagValues
 		err := decode.Fields{{"key", decode.Into(&t.Key, decode.Text)}, {"values", func(r *strictjson.Reader, name string) error {
 			return r.Array(name, func(i int) error {
-				if i == dms.MaxTags {
-					return errcode.Errorf(errcode.TooManyTags, "a key may have at most %d values", dms.MaxTags)
+				if i == domain.MaxTags {
+					return errcode.Errorf(errcode.TooManyTags, "a key may have at most %d values", domain.MaxTags)
 				}
 				v, err := r.Text("a value")
 				t.Values = append(t.Values, v)

@@ -6,7 +6,7 @@ import (
 
 	"dms/facade/internal/decode"
 	"dms/facade/internal/gate"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
@@ -17,15 +17,15 @@ type blockedList struct {
 }
 
 type blockedItem struct {
-	Key       string        `json:"group_key"`
-	Sequence  uint64        `json:"sequence"`
-	ID        dms.MessageID `json:"message_id"`
-	Failures  int           `json:"failures"`
-	LastError string        `json:"last_error"`
-	Behind    uint64        `json:"messages_behind"`
-	Since     timestamp     `json:"since"`
-	InFlight  bool          `json:"in_flight"`
-	Next      *timestamp    `json:"next_attempt"`
+	Key       string           `json:"group_key"`
+	Sequence  uint64           `json:"sequence"`
+	ID        domain.MessageID `json:"message_id"`
+	Failures  int              `json:"failures"`
+	LastError string           `json:"last_error"`
+	Behind    uint64           `json:"messages_behind"`
+	Since     timestamp        `json:"since"`
+	InFlight  bool             `json:"in_flight"`
+	Next      *timestamp       `json:"next_attempt"`
 }
 
 type failureItem struct {
@@ -63,9 +63,9 @@ type causeItem struct {
 }
 
 func (a *messageAPI) listCauses(c *gate.Call) (err error) {
-	var group dms.GroupID
+	var group domain.GroupID
 	if id := c.Query.Single("group_id"); id != "" {
-		group, err = dms.ParseGroupID(id)
+		group, err = domain.ParseGroupID(id)
 		c.Query.Reject(err)
 	}
 	if c.Query.Err != nil {
@@ -100,8 +100,8 @@ func (a *messageAPI) deadLetterMessage(c *gate.Call) error {
 	if err != nil {
 		return err
 	}
-	if utf8.RuneCountInString(reason) > dms.MaxReason {
-		return errcode.Errorf(errcode.BadManageBody, "reason must have at most %d characters", dms.MaxReason)
+	if utf8.RuneCountInString(reason) > domain.MaxReason {
+		return errcode.Errorf(errcode.BadManageBody, "reason must have at most %d characters", domain.MaxReason)
 	}
 	// Otherwise the caller could read any message by redriving it to another queue.
 	if err := c.CheckData(gate.MovesMessages, c.Queue.Queue, "dead-lettering a message"); err != nil {

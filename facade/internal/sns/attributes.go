@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/textfile"
 )
 
@@ -105,7 +105,7 @@ func (r rule) equal(a, b string) bool {
 	case r.numbers != nil:
 		return r.numbers.of(a) == r.numbers.of(b)
 	case r.object:
-		return sqs.SamePolicy(a, b) || r.namesQueue && sqs.SamePolicy(dms.WithoutRegion(a), dms.WithoutRegion(b))
+		return sqs.SamePolicy(a, b) || r.namesQueue && sqs.SamePolicy(domain.WithoutRegion(a), domain.WithoutRegion(b))
 	}
 	return false
 }

@@ -6,11 +6,11 @@ import (
 	"math"
 	"net/netip"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // condition tests a string, a float64, a bool or nil. Its caller has paid for one pass over a string.
-type condition func(m *dms.Meter, value any) bool
+type condition func(m *domain.Meter, value any) bool
 
 // add compiles one element of a key's array.
 func (l *leaf) add(element any) error {
@@ -49,12 +49,12 @@ func parseOperator(name string, operand any) (condition, error) {
 		if operand != true {
 			return nil, errors.New("exists requires true or false")
 		}
-		return func(_ *dms.Meter, value any) bool { return value != nil }, nil
+		return func(_ *domain.Meter, value any) bool { return value != nil }, nil
 	case "numeric":
 		return parseNumeric(operand)
 	case "anything-but":
 		excluded, err := parseExcluded(operand)
-		return func(m *dms.Meter, value any) bool { return !excluded(m, value) }, err
+		return func(m *domain.Meter, value any) bool { return !excluded(m, value) }, err
 	case "cidr":
 		return parseCIDR(operand)
 	}
@@ -77,7 +77,7 @@ func parseText(name string, operator textOperator, operand any) (condition, erro
 }
 
 func onStrings(test textTest) condition {
-	return func(m *dms.Meter, value any) bool {
+	return func(m *domain.Meter, value any) bool {
 		text, ok := value.(string)
 		return ok && test(m, text)
 	}
@@ -89,7 +89,7 @@ func parseCIDR(operand any) (condition, error) {
 	if err != nil {
 		return nil, errors.New(`cidr requires a network such as "10.0.0.0/24"`)
 	}
-	return onStrings(func(m *dms.Meter, value string) bool {
+	return onStrings(func(m *domain.Meter, value string) bool {
 		if !m.Spend(4 + len(value)/8) {
 			return false
 		}
@@ -115,7 +115,7 @@ func parseExcluded(operand any) (condition, error) {
 			return nil, errAnythingBut
 		}
 	}
-	return func(m *dms.Meter, value any) bool {
+	return func(m *domain.Meter, value any) bool {
 		text, _ := value.(string)
 		return m.Spend(len(text)/comparedPerStep) && excluded[value]
 	}, nil
@@ -128,7 +128,7 @@ func parseExcludedTexts(name string, operands []any) (_ condition, err error) {
 			return nil, err
 		}
 	}
-	return func(m *dms.Meter, value any) bool {
+	return func(m *domain.Meter, value any) bool {
 		for _, c := range all {
 			if !m.Spend(1) || c(m, value) {
 				return true
@@ -175,7 +175,7 @@ func parseNumeric(operand any) (condition, error) {
 			return nil, errNumeric
 		}
 	}
-	return func(_ *dms.Meter, value any) bool {
+	return func(_ *domain.Meter, value any) bool {
 		n, ok := value.(float64)
 		return ok && low <= n && n <= high
 	}, nil

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // delivery filters and formats the messages of one subscription.
@@ -22,7 +22,7 @@ type delivery struct {
 }
 
 // Compile prepares a subscription for the topic's coordinator.
-func (v Service) Compile(group dms.GroupRef, topic dms.Mode, attributes map[string]string) (dms.Subscription, error) {
+func (v Service) Compile(group domain.GroupRef, topic domain.Mode, attributes map[string]string) (domain.Subscription, error) {
 	s := Subscription(attributes).InAccount(v.Accounts.Of(group.Project))
 	d, err := s.Compile(group.Group, topic)
 	switch {
@@ -35,13 +35,13 @@ func (v Service) Compile(group dms.GroupRef, topic dms.Mode, attributes map[stri
 }
 
 // Compile prepares the subscription's filter and its unsigned format.
-func (s Subscription) Compile(group dms.GroupID, topic dms.Mode) (dms.Subscription, error) {
+func (s Subscription) Compile(group domain.GroupID, topic domain.Mode) (domain.Subscription, error) {
 	f, err := parseFilter(s[FilterPolicy], s[FilterPolicyScope])
 	if err != nil {
 		return nil, err
 	}
 	d := &delivery{
-		filter: f, raw: s[RawMessageDelivery] == "true", fifo: topic == dms.FIFO, topicARN: s[topicARN],
+		filter: f, raw: s[RawMessageDelivery] == "true", fifo: topic == domain.FIFO, topicARN: s[topicARN],
 		unsubscribeURL: unsubscribeURL(s[baseURL], s.ARN(group)), pending: s.Pending(),
 	}
 	if s.IsHTTP() && s[FilterPolicyScope] == scopeBody {
@@ -54,7 +54,7 @@ func unsubscribeURL(base, subscriptionARN string) string {
 	return base + "/?Action=Unsubscribe&SubscriptionArn=" + subscriptionARN
 }
 
-// Matches implements dms.Subscription.
+// Matches implements domain.Subscription.
 func (d *delivery) Matches(payload []byte) bool {
 	v, _ := d.Evaluate(context.Background(), payload, false) // that context does not end
 	return v.Delivers()
@@ -63,28 +63,28 @@ func (d *delivery) Matches(payload []byte) bool {
 // ReasonUnconfirmed is the reason why a pending subscription gets no message.
 const ReasonUnconfirmed = "the subscription is pending confirmation"
 
-// Evaluate implements dms.PolicyEvaluator.
-func (d *delivery) Evaluate(ctx context.Context, payload []byte, explain bool) (dms.Verdict, error) {
+// Evaluate implements domain.PolicyEvaluator.
+func (d *delivery) Evaluate(ctx context.Context, payload []byte, explain bool) (domain.Verdict, error) {
 	switch {
 	case d.pending: // so it neither retains messages in the topic, nor gets them later
-		return dms.Verdict{Reason: ReasonUnconfirmed}, nil
+		return domain.Verdict{Reason: ReasonUnconfirmed}, nil
 	case d.filter == nil:
-		return dms.Verdict{Matches: true}, nil
+		return domain.Verdict{Matches: true}, nil
 	case d.bodyProtocol != "":
 		payload = payloadFor(d.bodyProtocol, payload)
 	}
 	return d.filter.evaluate(ctx, payload, explain)
 }
 
-// Render implements dms.Subscription.
-func (d *delivery) Render(m dms.Published, target dms.Mode) (dms.Message, error) {
+// Render implements domain.Subscription.
+func (d *delivery) Render(m domain.Published, target domain.Mode) (domain.Message, error) {
 	in, err := sqs.ReadContent(m.Payload)
 	if err != nil {
-		return dms.Message{}, err
+		return domain.Message{}, err
 	}
 	out := sqs.Content{Trace: in.Trace}
 	switch {
-	case target == dms.FIFO: // a message sent through REST has no deduplication ID
+	case target == domain.FIFO: // a message sent through REST has no deduplication ID
 		out.GroupID, out.DeduplicationID = in.GroupID, cmp.Or(in.DeduplicationID, string(m.ID))
 	case !d.fifo:
 		out.GroupID = in.GroupID
@@ -100,7 +100,7 @@ func (d *delivery) Render(m dms.Published, target dms.Mode) (dms.Message, error)
 		out.Body = jsonText(n)
 	}
 	payload, err := storedCopy(out, d.raw)
-	return dms.Message{Payload: payload, GroupKey: out.GroupID}, err
+	return domain.Message{Payload: payload, GroupKey: out.GroupID}, err
 }
 
 // storedCopy returns the payload of a copy for a queue. Unless it is raw, its body is an envelope.
@@ -137,7 +137,7 @@ type typedValue struct{ Type, Value string }
 
 func timestamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
 
-func newNotification(m dms.Published, c sqs.Content, topicARN, unsubscribeURL string) notification {
+func newNotification(m domain.Published, c sqs.Content, topicARN, unsubscribeURL string) notification {
 	n := notification{
 		Type: "Notification", MessageID: string(m.ID), TopicArn: topicARN, Subject: c.Subject, Message: c.Body,
 		Timestamp: timestamp(m.Sent), UnsubscribeURL: unsubscribeURL,

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
@@ -18,21 +18,21 @@ func TestRender(t *testing.T) {
 	const common = `"Timestamp":"1970-01-01T00:00:01.000Z",` +
 		`"UnsubscribeURL":"http://dms.test/?Action=Unsubscribe&SubscriptionArn=arn:aws:sns:eu-west-1:1:t:uuid"`
 	for name, c := range map[string]struct {
-		topic, target dms.Mode
+		topic, target domain.Mode
 		raw           string
 		payload       []byte
 		want          sqs.Content
 	}{
-		"FIFO envelope": {dms.FIFO, dms.FIFO, "", full, sqs.Content{Trace: "trace", GroupID: "g", DeduplicationID: "d",
+		"FIFO envelope": {domain.FIFO, domain.FIFO, "", full, sqs.Content{Trace: "trace", GroupID: "g", DeduplicationID: "d",
 			Body: `{"Type":"Notification","MessageId":"id","SequenceNumber":"00000000000000000007","TopicArn":"arn:aws:sns:eu-west-1:1:t",` +
 				`"Subject":"s","Message":"<\"é\">",` + common + `,"MessageAttributes":{"b":{"Type":"Binary","Value":"/w=="},"n":{"Type":"Number","Value":"1"}}}`}},
-		"standard envelope": {dms.Normal, dms.Normal, "false", fromREST, sqs.Content{GroupID: "g",
+		"standard envelope": {domain.Normal, domain.Normal, "false", fromREST, sqs.Content{GroupID: "g",
 			Body: `{"Type":"Notification","MessageId":"id","TopicArn":"arn:aws:sns:eu-west-1:1:t","Message":"{\"a\":1}",` + common + `}`}},
-		"raw, FIFO to standard":    {dms.FIFO, dms.Normal, "True", full, sqs.Content{Body: `<"é">`, Attributes: attributes, Trace: "trace"}},
-		"raw, no deduplication ID": {dms.FIFO, dms.FIFO, "true", fromREST, sqs.Content{Body: `{"a":1}`, GroupID: "g", DeduplicationID: "id"}},
+		"raw, FIFO to standard":    {domain.FIFO, domain.Normal, "True", full, sqs.Content{Body: `<"é">`, Attributes: attributes, Trace: "trace"}},
+		"raw, no deduplication ID": {domain.FIFO, domain.FIFO, "true", fromREST, sqs.Content{Body: `{"a":1}`, GroupID: "g", DeduplicationID: "id"}},
 	} {
 		s := compile(t, c.topic, map[string]string{RawMessageDelivery: c.raw})
-		m, err := s.Render(dms.Published{ID: "id", Sequence: 7, Sent: time.Unix(1, 0).In(time.FixedZone("", 3600)), Payload: c.payload}, c.target)
+		m, err := s.Render(domain.Published{ID: "id", Sequence: 7, Sent: time.Unix(1, 0).In(time.FixedZone("", 3600)), Payload: c.payload}, c.target)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,10 +5,10 @@ import (
 	"testing"
 
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
-func compile(t *testing.T, topic dms.Mode, attributes map[string]string) dms.Subscription {
+func compile(t *testing.T, topic domain.Mode, attributes map[string]string) domain.Subscription {
 	t.Helper()
 	s, err := NewSubscription(ARN{"eu-west-1", "1", "t"}, "arn:aws:sqs:eu-west-1:1:q", "", "http://dms.test").With(attributes)
 	if err != nil {
@@ -63,7 +63,7 @@ func TestBodyFilters(t *testing.T) {
 		{`{"a":[{"anything-but":{"wildcard":"*ball"}}]}`, `{"a":"balls"}`, `{"a":"ball"} {"a":"football"}`},
 		{` { } `, `{} text`, ``},
 	} {
-		s := compile(t, dms.Normal, map[string]string{FilterPolicy: c.policy, FilterPolicyScope: scopeBody})
+		s := compile(t, domain.Normal, map[string]string{FilterPolicy: c.policy, FilterPolicyScope: scopeBody})
 		for want, bodies := range map[bool]string{true: c.matching, false: c.other} {
 			for body := range strings.FieldsSeq(bodies) {
 				if got := s.Matches(payloadOf(t, sqs.Content{Body: body})); got != want {
@@ -87,7 +87,7 @@ func TestAttributeFiltersUseTheDataType(t *testing.T) {
 		`{"a.b":["x"]}`: true, `{"text":[5]}`: false, `{"number":["+5.0"]}`: false, `{"body":[1]}`: false,
 		`{"binary":[{"exists":true}]}`: false, `{"AWS.Subject":["s"]}`: false,
 	} {
-		if got := compile(t, dms.Normal, map[string]string{FilterPolicy: policy}).Matches(payload); got != want {
+		if got := compile(t, domain.Normal, map[string]string{FilterPolicy: policy}).Matches(payload); got != want {
 			t.Errorf("%s: got %v", policy, got)
 		}
 	}
@@ -95,7 +95,7 @@ func TestAttributeFiltersUseTheDataType(t *testing.T) {
 
 func TestInvalidFilterPolicies(t *testing.T) {
 	values := func(n int) string { return "[" + strings.Repeat("1,", n-1) + "1]" }
-	compile(t, dms.Normal, map[string]string{FilterPolicy: `{"a":` + values(10) + `,"b":` + values(15) + `,"c":[1],"d":[1],"e":[1]}`})
+	compile(t, domain.Normal, map[string]string{FilterPolicy: `{"a":` + values(10) + `,"b":` + values(15) + `,"c":[1],"d":[1],"e":[1]}`})
 	for want, policies := range map[string]string{
 		"JSON object":           `[] null { {}x`,
 		"must be an array":      `{"a":[]} {"a":"x"} {"$or":[{"a":[1]}]}`,
@@ -110,7 +110,7 @@ func TestInvalidFilterPolicies(t *testing.T) {
 		"numeric requires":      `{"a":[{"numeric":[">","1"]}]} {"a":[{"numeric":["<",5,">",1]}]} {"a":[{"numeric":[">",5,"<",5]}]} {"a":[{"numeric":[[],1]}]}`,
 		"5 keys":                `{"a":[1],"b":[1],"c":[1],"d":[1],"e":[1],"f":[1]}`,
 		"150 combinations":      `{"a":` + values(10) + `,"$or":[{"b":` + values(15) + `},{"c":[1]}]}`,
-		"16384 bytes":           `{"a":["` + strings.Repeat("x", dms.MaxFilterPolicy) + `"]}`,
+		"16384 bytes":           `{"a":["` + strings.Repeat("x", domain.MaxFilterPolicy) + `"]}`,
 	} {
 		for policy := range strings.FieldsSeq(policies) {
 			if _, err := (Subscription{}).With(map[string]string{FilterPolicy: policy}); err == nil || !strings.Contains(err.Error(), want) {

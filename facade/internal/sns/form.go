@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // Form holds the parameters of a request, or of one list element. sqs.Read has limited their number, and no method copies a
@@ -100,7 +100,7 @@ func (f Form) Attribute() map[string]string {
 }
 
 // ErrTooManyTags rejects tags above the limit of a topic.
-var ErrTooManyTags = sqs.Errorf(TagLimitExceeded, "A topic can have at most %d tags.", dms.MaxSQSTags)
+var ErrTooManyTags = sqs.Errorf(TagLimitExceeded, "A topic can have at most %d tags.", domain.MaxSQSTags)
 
 // Tags returns the validated tags, if there are any.
 func (f Form) Tags() (sqs.Tags, error) {
@@ -108,7 +108,7 @@ func (f Form) Tags() (sqs.Tags, error) {
 	switch {
 	case err != nil || len(tags) == 0:
 		return nil, err
-	case len(tags) > dms.MaxSQSTags:
+	case len(tags) > domain.MaxSQSTags:
 		return nil, ErrTooManyTags
 	}
 	return tags, sqs.Tags(tags).Check()

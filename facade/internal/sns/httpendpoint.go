@@ -7,7 +7,7 @@ import (
 
 	"dms/facade/internal/ports"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // Service is what the messages of all subscriptions have in common.
@@ -17,7 +17,7 @@ type Service struct {
 	PublicURL string // "" means the URL at which each subscription was created
 }
 
-// HTTPEndpoint is the dms.Endpoint of a subscription. It formats a message the same way for each attempt.
+// HTTPEndpoint is the domain.Endpoint of a subscription. It formats a message the same way for each attempt.
 type HTTPEndpoint struct {
 	policy                                    httpPolicy
 	signer                                    *signer // nil if messages are unsigned
@@ -26,7 +26,7 @@ type HTTPEndpoint struct {
 }
 
 // Endpoint prepares an HTTP subscription of a topic for delivery.
-func (v Service) Endpoint(group dms.GroupRef, s Subscription, t Topic) *HTTPEndpoint {
+func (v Service) Endpoint(group domain.GroupRef, s Subscription, t Topic) *HTTPEndpoint {
 	s = s.InAccount(v.Accounts.Of(group.Project))
 	e := &HTTPEndpoint{
 		policy: s.effectivePolicy(t), raw: s[RawMessageDelivery] == "true", protocol: s.Protocol(),
@@ -45,11 +45,11 @@ func (e *HTTPEndpoint) header(messageType, id string) map[string]string {
 	}
 }
 
-// Request implements dms.Endpoint.
-func (e *HTTPEndpoint) Request(ctx context.Context, m dms.Published) (dms.PushRequest, error) {
+// Request implements domain.Endpoint.
+func (e *HTTPEndpoint) Request(ctx context.Context, m domain.Published) (domain.PushRequest, error) {
 	c, err := sqs.ReadContent(m.Payload)
 	if err != nil {
-		return dms.PushRequest{}, err
+		return domain.PushRequest{}, err
 	}
 	c.Body = bodyFor(e.protocol, c)
 	n := newNotification(m, c, e.topicARN, unsubscribeURL(e.base, e.subscriptionARN))
@@ -57,14 +57,14 @@ func (e *HTTPEndpoint) Request(ctx context.Context, m dms.Published) (dms.PushRe
 	header["X-Amz-Sns-Subscription-Arn"] = e.subscriptionARN
 	if e.raw {
 		header["X-Amz-Sns-Rawdelivery"] = "true"
-		return dms.PushRequest{Header: header, Body: []byte(c.Body)}, nil
+		return domain.PushRequest{Header: header, Body: []byte(c.Body)}, nil
 	}
 	n.signature, err = e.signer.sign(ctx, n.signedFields()...)
-	return dms.PushRequest{Header: header, Body: []byte(jsonText(n))}, err
+	return domain.PushRequest{Header: header, Body: []byte(jsonText(n))}, err
 }
 
 // Confirmation returns the SubscriptionConfirmation request with a token. It is JSON also for a raw subscription.
-func (e *HTTPEndpoint) Confirmation(ctx context.Context, id, token string, now time.Time) (r dms.PushRequest, err error) {
+func (e *HTTPEndpoint) Confirmation(ctx context.Context, id, token string, now time.Time) (r domain.PushRequest, err error) {
 	m := struct {
 		Type                                              string
 		MessageID                                         string `json:"MessageId"`
@@ -81,25 +81,25 @@ func (e *HTTPEndpoint) Confirmation(ctx context.Context, id, token string, now t
 	if t := e.policy.Request.mediaType(); t != "application/json" && t != "text/plain" { // a framework would parse the JSON as that type
 		header["Content-Type"] = defaultContentType
 	}
-	return dms.PushRequest{Header: header, Body: []byte(jsonText(m))}, err
+	return domain.PushRequest{Header: header, Body: []byte(jsonText(m))}, err
 }
 
-// Classify implements dms.Endpoint. As in SNS, only server errors, 429 and requests without a response are retried.
-func (*HTTPEndpoint) Classify(r dms.PushResult) dms.PushClass {
-	class := dms.ClassifyPush(r)
-	if class == dms.PushFailed && r.Status < 500 {
-		return dms.PushRejected
+// Classify implements domain.Endpoint. As in SNS, only server errors, 429 and requests without a response are retried.
+func (*HTTPEndpoint) Classify(r domain.PushResult) domain.PushClass {
+	class := domain.ClassifyPush(r)
+	if class == domain.PushFailed && r.Status < 500 {
+		return domain.PushRejected
 	}
 	return class
 }
 
-// MaxAttempts implements dms.Endpoint.
+// MaxAttempts implements domain.Endpoint.
 func (e *HTTPEndpoint) MaxAttempts() int { return 1 + *e.policy.Retry.Retries }
 
-// RetryDelay implements dms.Endpoint.
+// RetryDelay implements domain.Endpoint.
 func (e *HTTPEndpoint) RetryDelay(failures int) time.Duration { return e.policy.Retry.delay(failures) }
 
-// Rate implements dms.Endpoint.
+// Rate implements domain.Endpoint.
 func (e *HTTPEndpoint) Rate() float64 {
 	if t := e.policy.Throttle; t != nil && t.Rate != nil {
 		return float64(*t.Rate)
@@ -107,8 +107,8 @@ func (e *HTTPEndpoint) Rate() float64 {
 	return 0
 }
 
-// DeadLetter implements dms.Endpoint. As in SNS, the copy is the request's body, without attributes.
-func (e *HTTPEndpoint) DeadLetter(r dms.PushRequest) (dms.Message, error) {
+// DeadLetter implements domain.Endpoint. As in SNS, the copy is the request's body, without attributes.
+func (e *HTTPEndpoint) DeadLetter(r domain.PushRequest) (domain.Message, error) {
 	payload, err := storedCopy(sqs.Content{Body: string(r.Body)}, e.raw)
-	return dms.Message{Payload: payload}, err
+	return domain.Message{Payload: payload}, err
 }

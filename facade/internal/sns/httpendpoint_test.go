@@ -17,7 +17,7 @@ import (
 
 	"dms/facade/internal/ports"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
@@ -25,7 +25,7 @@ import (
 
 var (
 	testKey    = sync.OnceValues(func() (*rsa.PrivateKey, error) { return rsa.GenerateKey(rand.Reader, 1024) })
-	testGroup  = dms.GroupRef{QueueRef: dms.QueueRef{Project: "p"}, Group: "g-uuid"}
+	testGroup  = domain.GroupRef{QueueRef: domain.QueueRef{Project: "p"}, Group: "g-uuid"}
 	testTopic  = ARN{"eu-west-1", sqs.Account("p"), "t"}
 	subscribed = time.Unix(1_000_000, 0)
 )
@@ -59,9 +59,9 @@ func endpointOf(t *testing.T, topic, attributes map[string]string) *HTTPEndpoint
 	return Service{Keys: testKeys{}}.Endpoint(testGroup, s, Topic{Attributes: topic})
 }
 
-func requestOf(t *testing.T, e *HTTPEndpoint, c sqs.Content) dms.PushRequest {
+func requestOf(t *testing.T, e *HTTPEndpoint, c sqs.Content) domain.PushRequest {
 	t.Helper()
-	r, err := e.Request(t.Context(), dms.Published{ID: "id", Sent: time.Unix(1, 0), Payload: payloadOf(t, c)})
+	r, err := e.Request(t.Context(), domain.Published{ID: "id", Sent: time.Unix(1, 0), Payload: payloadOf(t, c)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +78,7 @@ func TestSignatures(t *testing.T) {
 			t.Fatal(err)
 		}
 		const sent = "Timestamp\n1970-01-01T00:00:01.000Z\n"
-		for signed, r := range map[string]dms.PushRequest{
+		for signed, r := range map[string]domain.PushRequest{
 			"Message\n<\"é\">\n\nMessageId\nid\nSubject\ns\n" + sent + "TopicArn\n" + arn + "\nType\nNotification\n": requestOf(t, e, sqs.Content{Body: "<\"é\">\n", Subject: "s"}),
 			"Message\nm\nMessageId\nid\n" + sent + "TopicArn\n" + arn + "\nType\nNotification\n":                     requestOf(t, e, sqs.Content{Body: "m"}),
 			"Message\nThis endpoint was subscribed to the topic " + arn + ".\nOpen the SubscribeURL of this message to confirm the subscription.\n" +
@@ -105,7 +105,7 @@ func TestSignatures(t *testing.T) {
 func TestUnsignedAndRawRequests(t *testing.T) {
 	arn := testTopic.String()
 	c := sqs.Content{Body: "m", Attributes: sqs.MessageAttributes{"a": {DataType: "String", StringValue: new("1")}}}
-	want := dms.PushRequest{
+	want := domain.PushRequest{
 		Header: map[string]string{
 			"Content-Type": "text/plain; charset=UTF-8", "User-Agent": "Amazon Simple Notification Service Agent", "X-Amz-Sns-Message-Id": "id",
 			"X-Amz-Sns-Message-Type": "Notification", "X-Amz-Sns-Topic-Arn": arn, "X-Amz-Sns-Subscription-Arn": arn + ":uuid",
@@ -124,17 +124,17 @@ func TestUnsignedAndRawRequests(t *testing.T) {
 
 func TestMissingSigningKeyIsTransient(t *testing.T) {
 	e := Service{Keys: testKeys{err: errors.New("no quorum")}}.Endpoint(testGroup, httpSubscription(t), Topic{})
-	if _, err := e.Request(t.Context(), dms.Published{Payload: []byte(`{"body":"m"}`)}); !errors.Is(err, &errcode.Error{Code: errcode.Unavailable}) {
+	if _, err := e.Request(t.Context(), domain.Published{Payload: []byte(`{"body":"m"}`)}); !errors.Is(err, &errcode.Error{Code: errcode.Unavailable}) {
 		t.Errorf("got %v", err)
 	}
 }
 
 func TestClassify(t *testing.T) {
-	for want, statuses := range map[dms.PushClass][]int{
-		dms.PushDelivered: {200, 204}, dms.PushFailed: {500, 501}, dms.PushUnavailable: {0, 429, 502, 503, 504}, dms.PushRejected: {301, 400, 404},
+	for want, statuses := range map[domain.PushClass][]int{
+		domain.PushDelivered: {200, 204}, domain.PushFailed: {500, 501}, domain.PushUnavailable: {0, 429, 502, 503, 504}, domain.PushRejected: {301, 400, 404},
 	} {
 		for _, status := range statuses {
-			if got := new(HTTPEndpoint).Classify(dms.PushResult{Status: status}); got != want {
+			if got := new(HTTPEndpoint).Classify(domain.PushResult{Status: status}); got != want {
 				t.Errorf("%d: got class %d, want %d", status, got, want)
 			}
 		}
@@ -155,7 +155,7 @@ func TestBodiesByProtocol(t *testing.T) {
 		}
 		payload := payloadOf(t, entry.Content)
 		stored, _ := sqs.ReadContent(payload)
-		copied, _ := compile(t, dms.Normal, map[string]string{RawMessageDelivery: "true"}).Render(dms.Published{Payload: payload}, dms.Normal)
+		copied, _ := compile(t, domain.Normal, map[string]string{RawMessageDelivery: "true"}).Render(domain.Published{Payload: payload}, domain.Normal)
 		got := stored.Body + " " + bodyFor("http", stored) + " " + bodyFor("https", stored)
 		if got != want || string(copied.Payload) != `{"body":"`+want[:1]+`"}` {
 			t.Errorf("%s: got %s and the copy %s, want %s", message, got, copied.Payload, want)
@@ -178,7 +178,7 @@ func TestHTTPSubscriptionStates(t *testing.T) {
 	}
 	payload := payloadOf(t, sqs.Content{Body: `{"to":"sqs"}`, Bodies: map[string]string{"https": `{"to":"https"}`}})
 	for want, state := range map[bool]Subscription{false: s, true: s.Confirmed(false)} {
-		if compiled, err := state.Compile("g-uuid", dms.Normal); err != nil || compiled.Matches(payload) != want {
+		if compiled, err := state.Compile("g-uuid", domain.Normal); err != nil || compiled.Matches(payload) != want {
 			t.Errorf("%v: error %v, want a match to be %t", state, err, want)
 		}
 	}

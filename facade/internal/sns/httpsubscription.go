@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // Attributes that only subscriptions over HTTP store.
@@ -27,11 +27,11 @@ func IsHTTPProtocol(name string) bool { return name == "http" || name == "https"
 var safeRegion = regexp.MustCompile(`^[\w.-]*$`)
 
 // NewHTTPTarget returns the target of a pending subscription. Its errors never quote the URL, which may contain a token.
-func NewHTTPTarget(topic ARN, endpoint, principalARN, base string, now time.Time) (*dms.GroupTarget, error) {
+func NewHTTPTarget(topic ARN, endpoint, principalARN, base string, now time.Time) (*domain.GroupTarget, error) {
 	u, err := url.Parse(endpoint)
 	switch {
-	case err != nil || u.Hostname() == "" || !IsHTTPProtocol(u.Scheme) || len(endpoint) > dms.MaxTargetURL:
-		return nil, Invalid(Endpoint, "must be an http or https URL of at most %d bytes", dms.MaxTargetURL)
+	case err != nil || u.Hostname() == "" || !IsHTTPProtocol(u.Scheme) || len(endpoint) > domain.MaxTargetURL:
+		return nil, Invalid(Endpoint, "must be an http or https URL of at most %d bytes", domain.MaxTargetURL)
 	case u.User != nil:
 		return nil, Invalid(Endpoint, "must not contain a user name or password; put a token in the query instead")
 	case isFIFO(topic.Topic):
@@ -41,7 +41,7 @@ func NewHTTPTarget(topic ARN, endpoint, principalARN, base string, now time.Time
 	}
 	s := NewSubscription(topic, endpoint, principalARN, base)
 	s[protocol], s[authenticated] = u.Scheme, "false"
-	return &dms.GroupTarget{HTTP: &dms.HTTPTarget{URL: endpoint}, SNS: s.Renewed(base, now)}, nil
+	return &domain.GroupTarget{HTTP: &domain.HTTPTarget{URL: endpoint}, SNS: s.Renewed(base, now)}, nil
 }
 
 // HTTPGroupName is GroupName for a URL. No queue name contains a space.
@@ -78,7 +78,7 @@ func (s Subscription) Expired(now time.Time) bool {
 // Renewed returns a copy that is pending for the full time. base is the scheme and host of the service.
 func (s Subscription) Renewed(base string, now time.Time) Subscription {
 	next := s.WithFailure(nil)
-	next[pending], next[pendingUntil], next[baseURL] = "true", strconv.FormatInt(now.Add(dms.ConfirmationLife).Unix(), 10), base
+	next[pending], next[pendingUntil], next[baseURL] = "true", strconv.FormatInt(now.Add(domain.ConfirmationLife).Unix(), 10), base
 	return next
 }
 
@@ -117,12 +117,12 @@ func (s Subscription) Failure() (f *ConfirmationFailure) {
 }
 
 // ARN returns the subscription's ARN as its messages have it.
-func (s Subscription) ARN(group dms.GroupID) string { return SubscriptionARN(s[topicARN], group) }
+func (s Subscription) ARN(group domain.GroupID) string { return SubscriptionARN(s[topicARN], group) }
 
 // PublicEndpoint returns the endpoint without the path and query of a URL.
 func (s Subscription) PublicEndpoint() string {
 	if s.IsHTTP() {
-		return (&dms.HTTPTarget{URL: s[Endpoint]}).Origin()
+		return (&domain.HTTPTarget{URL: s[Endpoint]}).Origin()
 	}
 	return s[Endpoint]
 }

@@ -9,29 +9,29 @@ import (
 	"strings"
 
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
-// comparedPerStep is how many bytes of a string one step of a dms.Meter hashes or compares.
+// comparedPerStep is how many bytes of a string one step of a domain.Meter hashes or compares.
 const comparedPerStep = 32
 
 // evaluate returns an error only if the context ends. With explain, the verdict also gives the reason for a mismatch.
-func (f *filter) evaluate(ctx context.Context, payload []byte, explain bool) (dms.Verdict, error) {
-	m := &matcher{Meter: dms.NewMeter(ctx), onBody: f.onBody}
+func (f *filter) evaluate(ctx context.Context, payload []byte, explain bool) (domain.Verdict, error) {
+	m := &matcher{Meter: domain.NewMeter(ctx), onBody: f.onBody}
 	if f.pathBytes > maxPathBytes {
-		m.Spend(dms.MaxFilterSteps + 1)
-		return m.Conclude(dms.Verdict{})
+		m.Spend(domain.MaxFilterSteps + 1)
+		return m.Conclude(domain.Verdict{})
 	}
 	c, err := sqs.ReadContent(payload)
 	if err != nil {
-		return dms.Verdict{Failed: true, Reason: "the stored message cannot be read"}, nil
+		return domain.Verdict{Failed: true, Reason: "the stored message cannot be read"}, nil
 	}
 	if !f.onBody {
 		m.root = attributeValues(c.Attributes)
 	} else if m.root, _ = decodeJSON(c.Body).(map[string]any); m.root != nil {
 		m.dotted = hasDottedKey(m.root)
 	}
-	v, err := m.Conclude(dms.Verdict{Matches: m.root != nil && slices.ContainsFunc(f.branches, m.matchesBranch)})
+	v, err := m.Conclude(domain.Verdict{Matches: m.root != nil && slices.ContainsFunc(f.branches, m.matchesBranch)})
 	if explain && err == nil && !v.Delivers() {
 		v.Reason = m.whyNot(f.branches)
 	}
@@ -86,7 +86,7 @@ func hasDottedKey(value any) bool {
 
 // matcher is one evaluation of a policy. Once the meter stops, every test fails at once.
 type matcher struct {
-	*dms.Meter
+	*domain.Meter
 	onBody bool
 	root   map[string]any // nil for a body that is not a JSON object
 	dotted bool           // a key of the body contains a dot
@@ -237,7 +237,7 @@ func (m *matcher) whyNotBranch(b branch) string {
 		name = fmt.Sprintf("body key %.200q", b[i].path)
 	}
 	var values []string
-	note := func(_ *dms.Meter, value any) bool {
+	note := func(_ *domain.Meter, value any) bool {
 		values = append(values, show(value))
 		return len(values) == maxKeys
 	}

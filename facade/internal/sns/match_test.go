@@ -9,18 +9,18 @@ import (
 	"time"
 
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/testkit"
 )
 
 // stored compiles a body policy as a coordinator does, without the checks for new ones.
-func stored(policy string) (dms.PolicyEvaluator, error) {
-	s, err := Subscription{FilterPolicy: policy, FilterPolicyScope: scopeBody}.Compile("g-uuid", dms.Normal)
-	evaluator, _ := s.(dms.PolicyEvaluator)
+func stored(policy string) (domain.PolicyEvaluator, error) {
+	s, err := Subscription{FilterPolicy: policy, FilterPolicyScope: scopeBody}.Compile("g-uuid", domain.Normal)
+	evaluator, _ := s.(domain.PolicyEvaluator)
 	return evaluator, err
 }
 
-func verdictOf(t *testing.T, policy, body string) dms.Verdict {
+func verdictOf(t *testing.T, policy, body string) domain.Verdict {
 	t.Helper()
 	s, err := stored(policy)
 	if err != nil {
@@ -49,12 +49,12 @@ func TestLimitsOfNewPoliciesSpareStoredOnes(t *testing.T) {
 	longKeys := `{"` + strings.Repeat("k", 8000) + `":{"$or":` + repeated(10, `{"k#":[1]}`) + `}}`
 	for _, c := range []struct {
 		policy, rejection, body string
-		want                    dms.Verdict
+		want                    domain.Verdict
 	}{
-		{nested(999, "[1]"), "32 deep", nested(999, "1"), dms.Verdict{Matches: true}},
-		{nested(999, "[1]"), "32 deep", `{"a":` + repeated(80_000, "{}") + `}`, dms.Verdict{}},
-		{`{"` + strings.Repeat("a.", 32) + `a":[1]}`, "32 deep", nested(33, "1"), dms.Verdict{Matches: true}},
-		{longKeys, "65536 bytes", `{}`, dms.Verdict{Failed: true, OverLimit: true}},
+		{nested(999, "[1]"), "32 deep", nested(999, "1"), domain.Verdict{Matches: true}},
+		{nested(999, "[1]"), "32 deep", `{"a":` + repeated(80_000, "{}") + `}`, domain.Verdict{}},
+		{`{"` + strings.Repeat("a.", 32) + `a":[1]}`, "32 deep", nested(33, "1"), domain.Verdict{Matches: true}},
+		{longKeys, "65536 bytes", `{}`, domain.Verdict{Failed: true, OverLimit: true}},
 	} {
 		s := Subscription{FilterPolicy: c.policy, FilterPolicyScope: scopeBody}
 		if _, err := (Subscription{}).With(s); err == nil || !strings.Contains(err.Error(), c.rejection) {
@@ -121,7 +121,7 @@ func FuzzFilters(f *testing.F) {
 	f.Add(`{"$or":`+repeated(150, `{"b":[{"wildcard":"*#*"}]}`)+`}`, uint16(1), `{"b":"x"},`, uint16(60_000))
 	f.Fuzz(func(t *testing.T, inner string, depth uint16, element string, elements uint16) {
 		policy := nested(int(depth%1100), inner)
-		var s dms.PolicyEvaluator
+		var s domain.PolicyEvaluator
 		testkit.Bounded(t, "compiling", 4*len(policy)+8<<20, time.Second, func() {
 			_, rejection := (Subscription{}).With(map[string]string{FilterPolicy: policy, FilterPolicyScope: scopeBody})
 			policy, err := subscriptionRules[FilterPolicy].normalize(FilterPolicy, policy)
@@ -136,7 +136,7 @@ func FuzzFilters(f *testing.F) {
 			return
 		}
 		payload := payloadOf(t, sqs.Content{Body: `{"a":[` + strings.Repeat(element, int(elements)) + `1e999]}`})
-		testkit.Bounded(t, "matching", 8*dms.MaxFilterSteps+100*len(payload), 10*time.Second, func() {
+		testkit.Bounded(t, "matching", 8*domain.MaxFilterSteps+100*len(payload), 10*time.Second, func() {
 			if v, err := s.Evaluate(t.Context(), payload, true); err != nil || v.Matches != (v.Reason == "") {
 				t.Fatalf("got %+v and %v", v, err)
 			}

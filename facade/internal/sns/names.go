@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 )
 
@@ -36,12 +36,12 @@ func (a ARN) String() string { return "arn:aws:sns:" + a.Region + ":" + a.Accoun
 const groupIDPrefix = "g-"
 
 // SubscriptionARN returns the ARN of a topic's consumer group.
-func SubscriptionARN(topicARN string, group dms.GroupID) string {
+func SubscriptionARN(topicARN string, group domain.GroupID) string {
 	return topicARN + ":" + strings.TrimPrefix(string(group), groupIDPrefix)
 }
 
 // ARN parses a parameter. SubscriptionArn must name a subscription, and every other parameter a topic.
-func (f Form) ARN(name string) (topic ARN, subscription dms.GroupID, err error) {
+func (f Form) ARN(name string) (topic ARN, subscription domain.GroupID, err error) {
 	shape := "arn:aws:sns:REGION:ACCOUNT:TOPIC"
 	if name == "SubscriptionArn" {
 		shape += ":UUID"
@@ -49,7 +49,7 @@ func (f Form) ARN(name string) (topic ARN, subscription dms.GroupID, err error) 
 	parts := strings.SplitN(f.Get(name), ":", 8)
 	valid := len(parts) == strings.Count(shape, ":")+1 && parts[0] == "arn" && parts[2] == "sns" && validName(parts[5])
 	if valid && len(parts) == 7 {
-		subscription, err = dms.ParseGroupID(groupIDPrefix + parts[6])
+		subscription, err = domain.ParseGroupID(groupIDPrefix + parts[6])
 	}
 	if !valid || err != nil {
 		return ARN{}, "", Invalid(name, "expected %s, got %q", shape, f.Get(name))

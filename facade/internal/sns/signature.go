@@ -12,7 +12,7 @@ import (
 
 	"dms/facade/internal/ports"
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
@@ -92,12 +92,12 @@ type signedDelivery struct {
 
 // Signer loads the key, and returns a function that signs one message. The result of that function renders only this message.
 // The topic's coordinator calls it with the topic's Queue.SQS.
-func (d signedDelivery) Signer(ctx context.Context, topic map[string]string) (func(dms.Published) (dms.Subscription, error), error) {
-	s := newSigner(d.keys, TopicOf(dms.NewQueue{SQS: topic}), d.base)
+func (d signedDelivery) Signer(ctx context.Context, topic map[string]string) (func(domain.Published) (domain.Subscription, error), error) {
+	s := newSigner(d.keys, TopicOf(domain.NewQueue{SQS: topic}), d.base)
 	if _, _, err := s.key(ctx); err != nil {
 		return nil, err
 	}
-	return func(m dms.Published) (_ dms.Subscription, err error) {
+	return func(m domain.Published) (_ domain.Subscription, err error) {
 		signed := *d.delivery
 		if c, invalid := sqs.ReadContent(m.Payload); invalid == nil { // otherwise Render fails, which dead-letters the message
 			signed.signature, err = s.sign(ctx, newNotification(m, c, d.topicARN, d.unsubscribeURL).signedFields()...)

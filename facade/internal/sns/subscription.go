@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // Subscription attributes that clients can set.
@@ -31,7 +31,7 @@ const queueProtocol = "sqs"
 
 var subscriptionRules = rules{
 	RawMessageDelivery:    boolean,
-	FilterPolicy:          {object: true, maxBytes: dms.MaxFilterPolicy},
+	FilterPolicy:          {object: true, maxBytes: domain.MaxFilterPolicy},
 	FilterPolicyScope:     {choices: []string{scopeAttributes, scopeBody}},
 	RedrivePolicy:         {object: true, namesQueue: true},
 	deliveryPolicy:        {object: true},
@@ -49,7 +49,7 @@ func NewSubscription(topic ARN, endpoint, principalARN, base string) Subscriptio
 }
 
 // SubscriptionOf returns the subscription that a group stores, or nil for any other group.
-func SubscriptionOf(r dms.Routing) Subscription {
+func SubscriptionOf(r domain.Routing) Subscription {
 	if r.Target == nil || len(r.Target.SNS) == 0 {
 		return nil
 	}
@@ -129,7 +129,7 @@ func (s Subscription) Differences(other Subscription) []string {
 }
 
 // Describe returns the result of GetSubscriptionAttributes. Only a subscription over HTTP needs the settings of its topic.
-func (s Subscription) Describe(topic ARN, settings Topic, group dms.GroupID) AttributesResult {
+func (s Subscription) Describe(topic ARN, settings Topic, group domain.GroupID) AttributesResult {
 	all := map[string]string{
 		"SubscriptionArn": SubscriptionARN(topic.String(), group), "Owner": topic.Account, protocol: queueProtocol,
 		pending: "false", authenticated: "true", RawMessageDelivery: "false",

@@ -5,11 +5,11 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // textTest tests a string, and pays for it.
-type textTest func(m *dms.Meter, value string) bool
+type textTest func(m *domain.Meter, value string) bool
 
 // textOperator compiles the operand of an operator on strings.
 type textOperator func(operand string) (textTest, error)
@@ -28,7 +28,7 @@ var (
 // comparing makes an operator from a test whose work is limited by the length of the operand.
 func comparing(test func(value, operand string) bool, bytesPerStep int) textOperator {
 	return func(operand string) (textTest, error) {
-		return func(m *dms.Meter, value string) bool {
+		return func(m *domain.Meter, value string) bool {
 			return m.Spend(len(operand)/bytesPerStep) && test(value, operand)
 		}, nil
 	}
@@ -60,7 +60,7 @@ func parseWildcard(pattern string) (textTest, error) {
 		return nil, err
 	}
 	first, last := parts[0], parts[len(parts)-1]
-	return func(m *dms.Meter, value string) bool {
+	return func(m *domain.Meter, value string) bool {
 		if !m.Spend(1 + len(pattern)/comparedPerStep) {
 			return false
 		}

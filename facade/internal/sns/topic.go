@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // Topic attributes.
@@ -69,8 +69,8 @@ func NewTopic(name, region string, attributes map[string]string) (Topic, error) 
 }
 
 // TopicOf returns the topic that a queue stores.
-func TopicOf(q dms.NewQueue) Topic {
-	t := Topic{Name: strings.TrimPrefix(q.Name, dms.TopicPrefix), Region: q.SQS[storedRegion], Attributes: make(map[string]string)}
+func TopicOf(q domain.NewQueue) Topic {
+	t := Topic{Name: strings.TrimPrefix(q.Name, domain.TopicPrefix), Region: q.SQS[storedRegion], Attributes: make(map[string]string)}
 	for key, value := range q.SQS {
 		if name, ok := strings.CutPrefix(key, storedPrefix); ok && key != storedRegion {
 			t.Attributes[name] = value
@@ -85,10 +85,10 @@ func (t Topic) FIFO() bool { return isFIFO(t.Name) }
 func (t Topic) maxMessage() int { return messageSizes.of(t.Attributes[sqs.MaximumMessageSize]) }
 
 // Queue returns the queue to create for the topic.
-func (t Topic) Queue() dms.NewQueue {
-	q := dms.NewQueue{Name: dms.TopicPrefix + t.Name, Mode: dms.Normal, Keep: dms.KeepUnread, KeepFor: dms.MaxRetention, SQS: t.Stored(nil)}
+func (t Topic) Queue() domain.NewQueue {
+	q := domain.NewQueue{Name: domain.TopicPrefix + t.Name, Mode: domain.Normal, Keep: domain.KeepUnread, KeepFor: domain.MaxRetention, SQS: t.Stored(nil)}
 	if t.FIFO() {
-		q.Mode = dms.FIFO
+		q.Mode = domain.FIFO
 	}
 	return q
 }

@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"dms/facade/sqs"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // Reasons why a queue cannot be the dead-letter queue of another.
@@ -15,8 +15,8 @@ var (
 
 // CheckDeadLetterQueue returns the first of a source's ARNs under which it may send its dead letters to a queue with the given
 // attributes. A queue can be its own dead-letter queue, which sends a failed message to its end.
-func CheckDeadLetterQueue(target sqs.Attributes, source dms.Mode, sourceARNs ...string) (admitted string, _ error) {
-	if (target[sqs.FifoQueue] == "true") != (source == dms.FIFO) {
+func CheckDeadLetterQueue(target sqs.Attributes, source domain.Mode, sourceARNs ...string) (admitted string, _ error) {
+	if (target[sqs.FifoQueue] == "true") != (source == domain.FIFO) {
 		return "", ErrOtherMode
 	}
 	for _, arn := range sourceARNs {
@@ -29,8 +29,8 @@ func CheckDeadLetterQueue(target sqs.Attributes, source dms.Mode, sourceARNs ...
 
 // Bind records in the stored attributes which queue their redrive policy means. With followName the policy also applies to a later
 // queue of that name, which only a manager of the whole project may ask for.
-func Bind(stored sqs.Attributes, target dms.QueueID, followName bool) {
-	if stored[dms.SQSDeadQueue] = string(target); followName {
-		stored[dms.SQSDeadQueueARN] = stored.Redrive().Target
+func Bind(stored sqs.Attributes, target domain.QueueID, followName bool) {
+	if stored[domain.SQSDeadQueue] = string(target); followName {
+		stored[domain.SQSDeadQueueARN] = stored.Redrive().Target
 	}
 }

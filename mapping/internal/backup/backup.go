@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
@@ -33,7 +33,7 @@ type Stream struct {
 }
 
 // ReadJobs returns a project's readable redrive jobs, except those that are true in skip.
-type ReadJobs func(ctx context.Context, skip map[dms.JobID]bool) (map[dms.JobID]layout.Job, error)
+type ReadJobs func(ctx context.Context, skip map[domain.JobID]bool) (map[domain.JobID]layout.Job, error)
 
 // Run is the state of one running backup of a project.
 type Run struct {
@@ -45,12 +45,12 @@ type Run struct {
 	gone     map[string]bool    // queue streams that were deleted during the backup
 
 	// The fields below are reset for each round of the backup.
-	queues      []string                       // names of the queue streams
-	records     map[dms.QueueID]*layout.Record // the copied queue records; nil for an unreadable one
-	recordsAsOf uint64                         // the backup includes the project's metadata up to this sequence of the metadata stream
+	queues      []string                          // names of the queue streams
+	records     map[domain.QueueID]*layout.Record // the copied queue records; nil for an unreadable one
+	recordsAsOf uint64                            // the backup includes the project's metadata up to this sequence of the metadata stream
 	watch       *recordWatch
-	watched     bool               // watch had seen all later records when destinations was last called
-	oldJobs     map[dms.JobID]bool // true for redrive jobs that finished before this round of the backup
+	watched     bool                  // watch had seen all later records when destinations was last called
+	oldJobs     map[domain.JobID]bool // true for redrive jobs that finished before this round of the backup
 }
 
 // NewRun prepares one call of Full or Changes. take receives the messages; see mapping.TakeMessages.
@@ -133,7 +133,7 @@ func (c *Run) round(ctx context.Context) (all []Stream, err error) {
 	if err := c.noteOldJobs(ctx); err != nil {
 		return nil, err
 	}
-	c.records, c.recordsAsOf = make(map[dms.QueueID]*layout.Record), 0
+	c.records, c.recordsAsOf = make(map[domain.QueueID]*layout.Record), 0
 	for _, name := range stateStreams {
 		if err := c.restart(name); err != nil {
 			return nil, err

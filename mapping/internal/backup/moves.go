@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
@@ -36,7 +36,7 @@ func (c *Run) destinations(ctx context.Context, name string) (next []string, err
 	default:
 		sources, next = []string{name}, []string{layout.AsideStream}
 	}
-	var ids []dms.QueueID
+	var ids []domain.QueueID
 	for _, source := range sources {
 		id, _ := layout.ParseStreamName(source)
 		targets, err := c.receivingStreams(ctx, id)
@@ -52,8 +52,8 @@ func (c *Run) destinations(ctx context.Context, name string) (next []string, err
 // receivingStreams returns the streams that receive a queue's dead letters and forwarded messages. The queue's groups and
 // settings determine where those messages go, and whether a restore finds them. If the backup's copy of these groups and
 // settings is outdated, the error is errQueuesChanged.
-func (c *Run) receivingStreams(ctx context.Context, id dms.QueueID) ([]string, error) {
-	q, err := c.ExistingQueue(ctx, dms.QueueRef{Project: c.ID, Queue: id})
+func (c *Run) receivingStreams(ctx context.Context, id domain.QueueID) ([]string, error) {
+	q, err := c.ExistingQueue(ctx, domain.QueueRef{Project: c.ID, Queue: id})
 	var record *layout.Record
 	if err == nil {
 		record, err = c.FreshRecord(ctx, q)
@@ -93,7 +93,7 @@ func (c *Run) routesChanged(q *project.Queue, record *layout.Record) bool {
 
 // queueStreams returns the streams in which a backup must look for messages that moved to the given queues. That includes
 // streams that are gone, whose messages may have moved on.
-func (c *Run) queueStreams(ctx context.Context, queues ...dms.Destination) ([]string, error) {
+func (c *Run) queueStreams(ctx context.Context, queues ...domain.Destination) ([]string, error) {
 	if len(queues) > 0 && !c.watched {
 		return c.allStreams(ctx)
 	}
@@ -126,12 +126,12 @@ func (c *Run) jobDestinations(ctx context.Context, selected func(layout.Job) boo
 		var targets []string
 		switch {
 		case !selected(j):
-		case j.Request.Target == dms.ToGroup:
+		case j.Request.Target == domain.ToGroup:
 			targets, err = c.receivingStreams(ctx, j.Queue)
-		case j.Request.Target == dms.ToQueue:
-			targets, err = c.queueStreams(ctx, dms.Destination{ID: j.Queue})
+		case j.Request.Target == domain.ToQueue:
+			targets, err = c.queueStreams(ctx, domain.Destination{ID: j.Queue})
 		case j.Request.Other != "":
-			targets, err = c.queueStreams(ctx, dms.Destination{ID: j.Request.Other})
+			targets, err = c.queueStreams(ctx, domain.Destination{ID: j.Request.Other})
 		default:
 			targets, err = c.allStreams(ctx)
 		}
@@ -149,7 +149,7 @@ const jobGracePeriod = time.Minute
 
 // noteOldJobs marks the jobs that can no longer move messages, so that this backup round ignores them.
 func (c *Run) noteOldJobs(ctx context.Context) error {
-	c.oldJobs = make(map[dms.JobID]bool)
+	c.oldJobs = make(map[domain.JobID]bool)
 	jobs, err := c.readJobs(ctx, c.oldJobs)
 	for id, j := range jobs {
 		c.oldJobs[id] = j.Ended() && time.Since(time.UnixMilli(j.Updated)) > jobGracePeriod

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
@@ -43,7 +43,7 @@ func streamIsGone(err error) bool {
 // noteGone handles a queue stream that disappeared during the backup. If the queue was deleted, the backup drops it. If
 // the queue hibernated, the backup keeps the stream, because the copied queue record refers to one. It reports whether
 // the stream may have had messages that the backup lacks.
-func (c *Run) noteGone(ctx context.Context, id dms.QueueID, name string) (missed bool, err error) {
+func (c *Run) noteGone(ctx context.Context, id domain.QueueID, name string) (missed bool, err error) {
 	now, err := c.PresentInfo(ctx, id)
 	switch one := c.copied[name]; {
 	case streamIsGone(err) || project.Unreadable(err):
@@ -153,7 +153,7 @@ func (c *Run) readMessages(ctx context.Context, name string, state jetstream.Str
 // readBatch reads the next messages of a stream. In a queue it skips only messages that all replicas have removed.
 func (c *Run) readBatch(ctx context.Context, name string, from, last uint64) ([]jsclient.Message, error) {
 	id, isQueue := layout.ParseStreamName(name)
-	queue := dms.QueueRef{Project: c.ID, Queue: id}
+	queue := domain.QueueRef{Project: c.ID, Queue: id}
 	for from <= last {
 		got, err := c.ScanToEnd(ctx, name, ">", from, batchMessages, batchBytes)
 		if err != nil || !isQueue {

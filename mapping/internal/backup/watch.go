@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
@@ -22,11 +22,11 @@ import (
 
 // queueHistory summarizes all versions of a queue's settings that a backup has seen.
 type queueHistory struct {
-	name       string            // empty unless the history includes the queue's creation-time settings
-	streams    []string          // that the queue has had
-	unreadable bool              // a version of its record could not be decoded
-	targets    bool              // the queue has had a group that pushes to a queue or URL
-	receivers  []dms.Destination // the queues of all its past and present targets and redrive policies
+	name       string               // empty unless the history includes the queue's creation-time settings
+	streams    []string             // that the queue has had
+	unreadable bool                 // a version of its record could not be decoded
+	targets    bool                 // the queue has had a group that pushes to a queue or URL
+	receivers  []domain.Destination // the queues of all its past and present targets and redrive policies
 }
 
 // with returns all with one more element, unless it has it. It does not modify all, which a copy of the history may share.
@@ -38,20 +38,20 @@ func with[T comparable](all []T, one T) []T {
 }
 
 func (h *queueHistory) addPolicy(attributes map[string]string) {
-	if id := dms.QueueID(attributes[dms.SQSDeadQueue]); id != "" {
-		h.receivers = with(h.receivers, dms.Destination{ID: id})
+	if id := domain.QueueID(attributes[domain.SQSDeadQueue]); id != "" {
+		h.receivers = with(h.receivers, domain.Destination{ID: id})
 	}
 }
 
 func (h *queueHistory) addConfig(config jetstream.StreamConfig) {
-	if q, err := layout.ParseQueueConfig(dms.QueueRef{}, config); err == nil {
+	if q, err := layout.ParseQueueConfig(domain.QueueRef{}, config); err == nil {
 		h.name = q.Name
 		h.addPolicy(q.SQS)
 	}
 }
 
 // addRecord merges one version of the queue's record into the history. r is nil if that version is unreadable.
-func (h *queueHistory) addRecord(id dms.QueueID, r *layout.Record) {
+func (h *queueHistory) addRecord(id domain.QueueID, r *layout.Record) {
 	if r == nil {
 		h.unreadable = true
 		return
@@ -92,11 +92,11 @@ type recordWatch struct {
 
 	mu          sync.Mutex
 	first, last uint64 // latest gap-free range of sequences in the change notifications
-	queues      map[dms.QueueID]*queueHistory
+	queues      map[domain.QueueID]*queueHistory
 }
 
 func watchRecords(conn *nats.Conn, log *slog.Logger) (w *recordWatch, err error) {
-	w = &recordWatch{queues: make(map[dms.QueueID]*queueHistory)}
+	w = &recordWatch{queues: make(map[domain.QueueID]*queueHistory)}
 	w.subscription, err = conn.Subscribe(layout.WakeCtl+">", func(m *nats.Msg) {
 		defer panics.Recover(log, "backup", nil) // history then reports a gap
 		w.receive(m)
@@ -122,7 +122,7 @@ func (w *recordWatch) receive(m *nats.Msg) {
 	w.last = seq
 }
 
-func (w *recordWatch) update(id dms.QueueID, change func(*queueHistory)) {
+func (w *recordWatch) update(id domain.QueueID, change func(*queueHistory)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.queues[id] == nil {
@@ -132,17 +132,17 @@ func (w *recordWatch) update(id dms.QueueID, change func(*queueHistory)) {
 }
 
 // history returns a queue's settings history.
-func (w *recordWatch) history(id dms.QueueID) (h queueHistory) {
+func (w *recordWatch) history(id domain.QueueID) (h queueHistory) {
 	w.update(id, func(known *queueHistory) { h = *known })
 	return h
 }
 
 // streamsOf returns all streams that the queues have had. A queue whose name is unknown matches every name.
-func (w *recordWatch) streamsOf(queues []dms.Destination) (names []string) {
+func (w *recordWatch) streamsOf(queues []domain.Destination) (names []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for id, h := range w.queues {
-		if slices.ContainsFunc(queues, func(d dms.Destination) bool { return d.ID == id || d.ByName && cmp.Or(h.name, d.Name) == d.Name }) {
+		if slices.ContainsFunc(queues, func(d domain.Destination) bool { return d.ID == id || d.ByName && cmp.Or(h.name, d.Name) == d.Name }) {
 			names = append(names, h.streams...)
 		}
 	}

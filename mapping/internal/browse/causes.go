@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 )
@@ -18,18 +18,18 @@ import (
 const trackedCauses = 5000
 
 // CountCauses counts at most limit unacknowledged dead letters by failure cause, oldest first. An empty group means all groups.
-func (s *Reader) CountCauses(ctx context.Context, q *project.Queue, group dms.GroupID, limit int64) (dms.Causes, error) {
-	v, err := s.view(ctx, q, dms.InDead, group)
+func (s *Reader) CountCauses(ctx context.Context, q *project.Queue, group domain.GroupID, limit int64) (domain.Causes, error) {
+	v, err := s.view(ctx, q, domain.InDead, group)
 	if err != nil {
-		return dms.Causes{}, err
+		return domain.Causes{}, err
 	}
-	out, counts := dms.Causes{Complete: true}, make(map[string]dms.Cause)
-	size, end := 0, time.Now().Add(dms.MaxCauseTime)
+	out, counts := domain.Causes{Complete: true}, make(map[string]domain.Cause)
+	size, end := 0, time.Now().Add(domain.MaxCauseTime)
 	for f, err := range v.all(ctx) {
 		if err != nil {
-			return dms.Causes{}, err
+			return domain.Causes{}, err
 		}
-		if size += len(f.Payload); out.Counted == limit || size > dms.MaxCauseBytes || time.Now().After(end) {
+		if size += len(f.Payload); out.Counted == limit || size > domain.MaxCauseBytes || time.Now().After(end) {
 			out.Complete = false
 			break
 		}
@@ -39,22 +39,22 @@ func (s *Reader) CountCauses(ctx context.Context, q *project.Queue, group dms.Gr
 		}
 		progress, err := v.cursor(ctx, letter.Group)
 		if err != nil {
-			return dms.Causes{}, err
+			return domain.Causes{}, err
 		}
 		if progress.Settled(f.Seq) {
 			continue
 		}
-		cause := dms.CauseOf(letter.Reason)
+		cause := domain.CauseOf(letter.Reason)
 		before, tracked := counts[cause]
 		if !tracked && len(counts) == trackedCauses {
 			out.Complete = false
 			break
 		}
 		out.Counted++
-		counts[cause] = dms.Cause{Cause: cause, Count: before.Count + 1, Example: strings.Clone(letter.Reason), Last: letter.Died}
+		counts[cause] = domain.Cause{Cause: cause, Count: before.Count + 1, Example: strings.Clone(letter.Reason), Last: letter.Died}
 	}
-	out.Causes = slices.SortedFunc(maps.Values(counts), func(a, b dms.Cause) int {
+	out.Causes = slices.SortedFunc(maps.Values(counts), func(a, b domain.Cause) int {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Cause, b.Cause))
-	})[:min(len(counts), dms.MaxCauses)]
+	})[:min(len(counts), domain.MaxCauses)]
 	return out, nil
 }

@@ -7,7 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
@@ -22,7 +22,7 @@ const (
 	peekCursorSize    = 1 + 8 + 8
 )
 
-func peekCursor(p dms.Peek, place uint64) string {
+func peekCursor(p domain.Peek, place uint64) string {
 	b := make([]byte, 0, peekCursorSize)
 	b = append(b, peekCursorVersion)
 	b = append(b, peekSum(p)...)
@@ -30,7 +30,7 @@ func peekCursor(p dms.Peek, place uint64) string {
 	return base64.RawURLEncoding.EncodeToString(b)
 }
 
-func parsePeekCursor(p dms.Peek) (uint64, error) {
+func parsePeekCursor(p domain.Peek) (uint64, error) {
 	b, err := base64.RawURLEncoding.Strict().DecodeString(p.Cursor)
 	if err != nil || len(b) != peekCursorSize || b[0] != peekCursorVersion {
 		return 0, errcode.Errorf(errcode.BadParameters, "invalid cursor: use the next value of the previous page")
@@ -42,7 +42,7 @@ func parsePeekCursor(p dms.Peek) (uint64, error) {
 }
 
 // peekSum returns a checksum of all request parameters except the cursor and the page size.
-func peekSum(p dms.Peek) []byte {
+func peekSum(p domain.Peek) []byte {
 	p.Cursor, p.Limit = "", 0
 	sum := sha256.New()
 	// Normalize the time, so that its zone does not affect the checksum.

@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/internal/proof"
 	"dms/mapping/layout"
@@ -15,21 +15,21 @@ import (
 )
 
 // History returns the message with a sequence, and its state and outcome in every group.
-func (s *Reader) History(ctx context.Context, q *project.Queue, seq uint64) (dms.History, error) {
+func (s *Reader) History(ctx context.Context, q *project.Queue, seq uint64) (domain.History, error) {
 	r, err := s.FreshRecord(ctx, q)
 	if err != nil {
-		return dms.History{}, err
+		return domain.History{}, err
 	}
-	l := s.newLocator(q, r, dms.Locate{}, firstCursor())
+	l := s.newLocator(q, r, domain.Locate{}, firstCursor())
 	if err := l.findSequence(ctx, seq); err != nil {
-		return dms.History{}, err
+		return domain.History{}, err
 	}
 	t := l.trace
-	h := dms.History{Message: *t.describe()}
+	h := domain.History{Message: *t.describe()}
 	for _, g := range r.Groups {
 		one, err := s.historyOf(ctx, q, g, t)
 		if err != nil {
-			return dms.History{}, err
+			return domain.History{}, err
 		}
 		h.Groups = append(h.Groups, one)
 	}
@@ -38,16 +38,16 @@ func (s *Reader) History(ctx context.Context, q *project.Queue, seq uint64) (dms
 
 // historyOf returns a message's history in one group, by combining the stored data in t with the queue coordinator's
 // state.
-func (s *Reader) historyOf(ctx context.Context, q *project.Queue, g layout.Group, t trace) (dms.GroupHistory, error) {
-	h := groupHistory{s: s, q: q, g: g, t: t, ref: dms.GroupRef{QueueRef: q.Ref, Group: g.ID}}
-	h.GroupHistory = dms.GroupHistory{Group: g.ID, Name: g.Name, Outcome: dms.OutcomeUnknown}
-	if t.presence == dms.PresenceDelayed {
-		h.Outcome = dms.OutcomePending
+func (s *Reader) historyOf(ctx context.Context, q *project.Queue, g layout.Group, t trace) (domain.GroupHistory, error) {
+	h := groupHistory{s: s, q: q, g: g, t: t, ref: domain.GroupRef{QueueRef: q.Ref, Group: g.ID}}
+	h.GroupHistory = domain.GroupHistory{Group: g.ID, Name: g.Name, Outcome: domain.OutcomeUnknown}
+	if t.presence == domain.PresenceDelayed {
+		h.Outcome = domain.OutcomePending
 		return h.GroupHistory, nil
 	}
 	for _, step := range []func(context.Context) error{h.addProgress, h.addDeadLetter, h.addRedriven, h.deduce, h.addCopies} {
 		if err := step(ctx); err != nil {
-			return dms.GroupHistory{}, err
+			return domain.GroupHistory{}, err
 		}
 	}
 	if h.Outcome = h.named(h.Outcome); h.Redriven != nil {
@@ -58,22 +58,22 @@ func (s *Reader) historyOf(ctx context.Context, q *project.Queue, g layout.Group
 
 // groupHistory builds the history of one message in one group.
 type groupHistory struct {
-	dms.GroupHistory
+	domain.GroupHistory
 	s        *Reader
 	q        *project.Queue
 	g        layout.Group
-	ref      dms.GroupRef
+	ref      domain.GroupRef
 	t        trace
 	progress home.Progress // the group's progress at this message; zero if the message's sequence is unknown
 	deduced  bool          // the outcome is proven, but not recorded
 }
 
-func (h *groupHistory) named(o dms.Outcome) dms.Outcome {
+func (h *groupHistory) named(o domain.Outcome) domain.Outcome {
 	switch {
-	case o == dms.OutcomeAcknowledged && h.g.Target != nil:
-		return dms.OutcomeDelivered
-	case o == dms.OutcomeFiltered && h.g.Routing().Target.Unconfirmed(): // as an earlier version has counted it
-		return dms.OutcomeSkipped
+	case o == domain.OutcomeAcknowledged && h.g.Target != nil:
+		return domain.OutcomeDelivered
+	case o == domain.OutcomeFiltered && h.g.Routing().Target.Unconfirmed(): // as an earlier version has counted it
+		return domain.OutcomeSkipped
 	}
 	return o
 }
@@ -83,7 +83,7 @@ func (h *groupHistory) addProgress(ctx context.Context) (err error) {
 	if seq == 0 {
 		return nil
 	}
-	if h.progress, err = h.s.ProgressAt(ctx, h.q, h.ref, dms.Live, seq); err != nil {
+	if h.progress, err = h.s.ProgressAt(ctx, h.q, h.ref, domain.Live, seq); err != nil {
 		return err
 	}
 	p := h.progress
@@ -95,23 +95,23 @@ func (h *groupHistory) addProgress(ctx context.Context) (err error) {
 	}
 	done := p.Settled(seq) || p.Message.Done
 	switch recorded := p.Message.First.Outcome; {
-	case recorded != "" && (done || h.t.presence != dms.PresenceStored):
+	case recorded != "" && (done || h.t.presence != domain.PresenceStored):
 		h.Outcome = recorded
-	case p.Gen == 0 && seq < max(h.g.Start, h.g.Since), h.t.presence == dms.PresenceConsumed && !p.Begun: // the group started after this message
-		h.Outcome, h.State = dms.OutcomeSkipped, h.stateOr(dms.Skipped)
-	case h.State == dms.Unwanted && seq >= h.g.Start:
-		h.Outcome = dms.OutcomeFiltered
+	case p.Gen == 0 && seq < max(h.g.Start, h.g.Since), h.t.presence == domain.PresenceConsumed && !p.Begun: // the group started after this message
+		h.Outcome, h.State = domain.OutcomeSkipped, h.stateOr(domain.Skipped)
+	case h.State == domain.Unwanted && seq >= h.g.Start:
+		h.Outcome = domain.OutcomeFiltered
 	case done:
-		h.Outcome = dms.OutcomeSettled
+		h.Outcome = domain.OutcomeSettled
 	case h.t.inQueue():
-		h.Outcome = dms.OutcomePending
+		h.Outcome = domain.OutcomePending
 	}
 	return nil
 }
 
 // stateOr returns s if the message's state is the default, Waiting, and the current state otherwise.
-func (h *groupHistory) stateOr(s dms.State) dms.State {
-	if h.State == dms.Waiting {
+func (h *groupHistory) stateOr(s domain.State) domain.State {
+	if h.State == domain.Waiting {
 		return s
 	}
 	return h.State
@@ -120,35 +120,35 @@ func (h *groupHistory) stateOr(s dms.State) dms.State {
 // addDeadLetter adds the message's dead letter to the history, if the group stores one. The outcome remains "dead-lettered"
 // even after a consumer acknowledges the dead letter.
 func (h *groupHistory) addDeadLetter(ctx context.Context) (err error) {
-	if h.State == dms.Waiting { // ignore any dead letter from before a seek that made the message available again
+	if h.State == domain.Waiting { // ignore any dead letter from before a seek that made the message available again
 		return nil
 	}
 	f, found := h.t.letters[h.g.ID]
-	if !found && h.t.inQueue() && h.State != dms.Unwanted && h.State != dms.Skipped {
+	if !found && h.t.inQueue() && h.State != domain.Unwanted && h.State != domain.Skipped {
 		subject := layout.DeadSubject(layout.GroupGeneration{GroupRef: h.ref, Gen: h.progress.Gen}, h.t.seq)
 		f, err = h.s.Find(ctx, layout.DeadStream, map[string]any{"last_by_subj": subject})
 		if found = err == nil; !found && !jsclient.Absent(err) {
 			return err
 		}
-	} else if found && h.t.inQueue() && h.Outcome != dms.OutcomeDeadLettered && h.Outcome != dms.OutcomeSettled {
+	} else if found && h.t.inQueue() && h.Outcome != domain.OutcomeDeadLettered && h.Outcome != domain.OutcomeSettled {
 		return nil // the message was delivered again after a seek
 	}
 	if !found {
 		return nil
 	}
 	letter, _ := layout.DeadLetterOf(f)
-	dead, err := h.s.ProgressOf(ctx, h.q, h.ref, dms.Dead)
+	dead, err := h.s.ProgressOf(ctx, h.q, h.ref, domain.Dead)
 	if err != nil {
 		return err
 	}
-	state := dms.Settled
+	state := domain.Settled
 	if !dead.Settled(f.Seq) {
-		state, h.Dead, h.DeadSequence = dms.Buried, &letter, f.Seq
+		state, h.Dead, h.DeadSequence = domain.Buried, &letter, f.Seq
 	}
 	if h.t.inQueue() {
 		h.State = state
 	}
-	h.Outcome, h.Failed, h.Until = dms.OutcomeDeadLettered, max(h.Failed, letter.Deliveries), time.Time{}
+	h.Outcome, h.Failed, h.Until = domain.OutcomeDeadLettered, max(h.Failed, letter.Deliveries), time.Time{}
 	return nil
 }
 
@@ -159,27 +159,27 @@ func (h *groupHistory) addRedriven(ctx context.Context) error {
 	f, stored := h.t.redriven[h.g.ID]
 	switch {
 	case stored:
-		p, err := h.s.ProgressOf(ctx, h.q, h.ref, dms.Redriven)
+		p, err := h.s.ProgressOf(ctx, h.q, h.ref, domain.Redriven)
 		if err != nil {
 			return err
 		}
-		h.Redriven = &dms.RedrivenHistory{Outcome: dms.OutcomePending}
+		h.Redriven = &domain.RedrivenHistory{Outcome: domain.OutcomePending}
 		if h.Redriven.State, _ = (progress{Progress: p}).state(f.Seq, nil); p.Settled(f.Seq) {
-			h.Redriven.Outcome = cmp.Or(recorded, dms.OutcomeSettled)
+			h.Redriven.Outcome = cmp.Or(recorded, domain.OutcomeSettled)
 		}
 	case recorded != "":
-		h.Redriven = &dms.RedrivenHistory{Outcome: recorded}
+		h.Redriven = &domain.RedrivenHistory{Outcome: recorded}
 	default:
 		return nil
 	}
 	if h.unrecorded() {
-		h.Outcome = dms.OutcomeDeadLettered
+		h.Outcome = domain.OutcomeDeadLettered
 	}
 	return nil
 }
 
 func (h *groupHistory) unrecorded() bool {
-	return h.Outcome == dms.OutcomeSettled || h.Outcome == dms.OutcomeUnknown
+	return h.Outcome == domain.OutcomeSettled || h.Outcome == domain.OutcomeUnknown
 }
 
 // addCopies records where this group forwarded or dead-lettered the message. If that is not recorded, addCopies lists the
@@ -190,35 +190,35 @@ func (h *groupHistory) addCopies(ctx context.Context) (err error) {
 	if h.t.inQueue() {
 		id = layout.IDOf(h.t.message)
 	}
-	link := func(to **dms.MessageRef, d dms.Destination, id dms.MessageID, confirmed bool) {
+	link := func(to **domain.MessageRef, d domain.Destination, id domain.MessageID, confirmed bool) {
 		q, failed := h.s.FindDestination(ctx, d)
 		if err = cmp.Or(err, failed); q != nil {
-			*to = &dms.MessageRef{Queue: q.Ref.Queue, Name: q.Name, ID: id, Confirmed: confirmed}
+			*to = &domain.MessageRef{Queue: q.Ref.Queue, Name: q.Name, ID: id, Confirmed: confirmed}
 		}
 	}
-	follow := func(r home.Result, id dms.MessageID) {
-		if r.Outcome == dms.OutcomeAcknowledged {
-			link(&h.Copy, dms.Destination{ID: r.Destination}, id, true)
+	follow := func(r home.Result, id domain.MessageID) {
+		if r.Outcome == domain.OutcomeAcknowledged {
+			link(&h.Copy, domain.Destination{ID: r.Destination}, id, true)
 		} else if h.Dead == nil {
-			link(&h.DeadLetterCopy, dms.Destination{ID: r.Destination}, id, true)
+			link(&h.DeadLetterCopy, domain.Destination{ID: r.Destination}, id, true)
 		}
 	}
-	maybe := func(o dms.Outcome) bool { return h.unrecorded() || h.deduced && h.Outcome == o }
+	maybe := func(o domain.Outcome) bool { return h.unrecorded() || h.deduced && h.Outcome == o }
 	switch {
 	case (h.unrecorded() || h.deduced) && target != nil:
-		if maybe(dms.OutcomeAcknowledged) {
+		if maybe(domain.OutcomeAcknowledged) {
 			link(&h.Copy, target.Queue, id, false)
 		}
-		if maybe(dms.OutcomeDeadLettered) {
+		if maybe(domain.OutcomeDeadLettered) {
 			link(&h.DeadLetterCopy, target.DeadLetter, id, false)
 		}
-	case maybe(dms.OutcomeDeadLettered) && h.g.SQS:
-		link(&h.DeadLetterCopy, dms.Destination{ID: h.q.DeadQueue()}, id, false)
+	case maybe(domain.OutcomeDeadLettered) && h.g.SQS:
+		link(&h.DeadLetterCopy, domain.Destination{ID: h.q.DeadQueue()}, id, false)
 	case again.Destination != "":
 		follow(again, id)
 	case first.Outcome != h.Outcome:
 	case target != nil && h.t.inQueue():
-		follow(first, home.CopyID(h.g.ID, first.Gen, dms.Live, h.t.message, first.Destination))
+		follow(first, home.CopyID(h.g.ID, first.Gen, domain.Live, h.t.message, first.Destination))
 	default:
 		follow(first, id)
 	}
@@ -228,12 +228,12 @@ func (h *groupHistory) addCopies(ctx context.Context) (err error) {
 // deduce gives a settled message the outcome that the group's counts, dead letters and filter prove, if none is recorded.
 func (h *groupHistory) deduce(ctx context.Context) error {
 	p := h.progress
-	if h.Outcome != dms.OutcomeSettled || !h.t.inQueue() || p.Message.Tally == nil {
+	if h.Outcome != domain.OutcomeSettled || !h.t.inQueue() || p.Message.Tally == nil {
 		return nil
 	}
 	c := proof.Case{
 		Seq: h.t.seq, Tally: *p.Message.Tally, Moved: p.Gen > 0, Origin: h.g.Since, Settled: p.Floor + p.Done,
-		Consumed: h.t.presence == dms.PresenceConsumed, Routing: h.g.Routing(), NeverSet: h.g.Revision == 0,
+		Consumed: h.t.presence == domain.PresenceConsumed, Routing: h.g.Routing(), NeverSet: h.g.Revision == 0,
 		Selects:       func() (bool, error) { return h.selects(ctx) },
 		HasAllLetters: func() (bool, error) { return h.hasAllLetters(ctx) },
 	}
@@ -260,7 +260,7 @@ func (h *groupHistory) hasAllLetters(ctx context.Context) (bool, error) {
 	if err != nil || stored == 0 {
 		return false, err
 	}
-	p, err := h.s.ProgressAt(ctx, h.q, h.ref, dms.Live, h.t.seq)
+	p, err := h.s.ProgressAt(ctx, h.q, h.ref, domain.Live, h.t.seq)
 	return err == nil && p.Gen == h.progress.Gen && p.Message.Letters == stored, err
 }
 
@@ -272,18 +272,18 @@ type progress struct {
 
 // state returns the group's state for a message with the given tags, and its visibility deadline if it is in flight. It
 // does not consider dead letters.
-func (p progress) state(seq uint64, labels []string) (dms.State, time.Time) {
+func (p progress) state(seq uint64, labels []string) (domain.State, time.Time) {
 	switch {
 	case !layout.MatchesLabels(p.g.Labels, p.g.Match, labels):
-		return dms.Unwanted, time.Time{}
+		return domain.Unwanted, time.Time{}
 	case seq < p.g.Start:
-		return dms.Skipped, time.Time{}
+		return domain.Skipped, time.Time{}
 	case p.Settled(seq):
-		return dms.Settled, time.Time{}
+		return domain.Settled, time.Time{}
 	case p.Told > 0 && seq > p.Told && seq <= p.Read:
-		return dms.Delivered, time.Time{} // the coordinator's report was truncated, so the message may also be settled or waiting
+		return domain.Delivered, time.Time{} // the coordinator's report was truncated, so the message may also be settled or waiting
 	case p.View(seq).Until > 0:
-		return dms.Leased, time.UnixMilli(p.View(seq).Until)
+		return domain.Leased, time.UnixMilli(p.View(seq).Until)
 	}
-	return dms.Waiting, time.Time{}
+	return domain.Waiting, time.Time{}
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/filter"
 	"dms/mapping/home"
 	"dms/mapping/layout"
@@ -19,13 +19,13 @@ type locator struct {
 	idSearch
 	q      *project.Queue
 	record *layout.Record
-	req    dms.Locate
+	req    domain.Locate
 	trace  trace
 }
 
-func (s *Reader) newLocator(q *project.Queue, r *layout.Record, req dms.Locate, cursor LocateCursor) *locator {
+func (s *Reader) newLocator(q *project.Queue, r *layout.Record, req domain.Locate, cursor LocateCursor) *locator {
 	return &locator{
-		idSearch: idSearch{s: s, id: req.ID, cursor: cursor}, q: q, record: r, req: req, trace: trace{id: req.ID, presence: dms.PresenceUnknown},
+		idSearch: idSearch{s: s, id: req.ID, cursor: cursor}, q: q, record: r, req: req, trace: trace{id: req.ID, presence: domain.PresenceUnknown},
 	}
 }
 
@@ -59,7 +59,7 @@ func (l *locator) findSequence(ctx context.Context, seq uint64) error {
 // findFirstLetter reads a dead letter of the requested sequence by its NATS subject.
 func (l *locator) findFirstLetter(ctx context.Context) error {
 	for _, g := range l.record.Groups {
-		at := layout.GroupGeneration{GroupRef: dms.GroupRef{QueueRef: l.q.Ref, Group: g.ID}}
+		at := layout.GroupGeneration{GroupRef: domain.GroupRef{QueueRef: l.q.Ref, Group: g.ID}}
 		for _, at.Gen = range slices.Compact([]uint32{g.Freed, 0}) {
 			m, err := l.s.Find(ctx, layout.DeadStream, map[string]any{"last_by_subj": layout.DeadSubject(at, l.seq)})
 			if err == nil {
@@ -73,7 +73,7 @@ func (l *locator) findFirstLetter(ctx context.Context) error {
 }
 
 // Locate finds a message by its ID, which must be valid, and returns its outcome in each group of r.
-func (s *Reader) Locate(ctx context.Context, q *project.Queue, r *layout.Record, req dms.Locate, cursor LocateCursor) (found dms.Location, err error) {
+func (s *Reader) Locate(ctx context.Context, q *project.Queue, r *layout.Record, req domain.Locate, cursor LocateCursor) (found domain.Location, err error) {
 	l := s.newLocator(q, r, req, cursor)
 	if err := l.findID(ctx); err != nil {
 		return found, err
@@ -89,7 +89,7 @@ func (s *Reader) Locate(ctx context.Context, q *project.Queue, r *layout.Record,
 		found.Groups = append(found.Groups, one)
 	}
 	found.Presence, found.Sequence, found.Message, found.Scanned = l.trace.presence, l.trace.seq, l.trace.describe(), l.scanned
-	if found.Presence == dms.PresenceUnknown && l.unfinished {
+	if found.Presence == domain.PresenceUnknown && l.unfinished {
 		found.Next = l.cursor.encode(l.q.Ref.Queue, l.id)
 	}
 	return found, nil
@@ -104,12 +104,12 @@ func (l *locator) findMessage(ctx context.Context) error {
 		return err
 	}
 	if m, _ := inDelay(delayed); !isDelayed || time.Until(m.Due) < home.ClocksApart {
-		if err := l.findInQueue(ctx); err != nil || l.trace.presence != dms.PresenceUnknown {
+		if err := l.findInQueue(ctx); err != nil || l.trace.presence != domain.PresenceUnknown {
 			return err
 		}
 	}
 	if !isDelayed { // a forwarded delayed message is stored under a new ID, so scan for it
-		v, err := l.s.view(ctx, l.q, dms.InDelay, "")
+		v, err := l.s.view(ctx, l.q, domain.InDelay, "")
 		if err != nil {
 			return err
 		}
@@ -118,7 +118,7 @@ func (l *locator) findMessage(ctx context.Context) error {
 		}
 	}
 	if isDelayed {
-		l.trace.presence, l.trace.message = dms.PresenceDelayed, delayed
+		l.trace.presence, l.trace.message = domain.PresenceDelayed, delayed
 	}
 	return nil
 }
@@ -132,7 +132,7 @@ func (l *locator) findInQueue(ctx context.Context) error {
 	m, found, err := l.newest(ctx, partQueue, v)
 	if err == nil && !found && l.req.Cursor == "" {
 		if l.trace.seq = sequenceOfID(l.q.Ref.Queue, l.id, last); l.trace.seq > 0 {
-			l.trace.presence = dms.PresenceGone
+			l.trace.presence = domain.PresenceGone
 			return l.readSource(ctx)
 		}
 		m, found, err = l.nearCreation(ctx, v)
@@ -167,13 +167,13 @@ func (l *locator) readSource(ctx context.Context) error {
 func (l *locator) findLetters(ctx context.Context) error {
 	t := &l.trace
 	moved := slices.ContainsFunc(l.record.Groups, func(g layout.Group) bool { return g.Redriven || g.Freed > 0 })
-	if t.presence == dms.PresenceDelayed || t.inQueue() && !moved {
+	if t.presence == domain.PresenceDelayed || t.inQueue() && !moved {
 		return nil
 	}
-	dead, err := l.s.view(ctx, l.q, dms.InDead, "")
+	dead, err := l.s.view(ctx, l.q, domain.InDead, "")
 	if err == nil && t.inQueue() && dead.low <= dead.high {
 		l.cursor[partDead], l.cursor[partRedriven] = atNewest, atNewest
-		err = dead.begin(ctx, dms.Peek{FromTime: layout.FirstStored(t.message).Add(-home.ClocksApart)})
+		err = dead.begin(ctx, domain.Peek{FromTime: layout.FirstStored(t.message).Add(-home.ClocksApart)})
 	}
 	if err != nil {
 		return err
@@ -185,7 +185,7 @@ func (l *locator) findLetters(ctx context.Context) error {
 			return err
 		}
 	}
-	if t.presence != dms.PresenceGone || t.seq == 0 {
+	if t.presence != domain.PresenceGone || t.seq == 0 {
 		return nil
 	}
 	return l.readSource(ctx)
@@ -193,7 +193,7 @@ func (l *locator) findLetters(ctx context.Context) error {
 
 // searchDeadQueue searches the dead-letter queue for the message, to complete the SQS group's history when no outcome
 // is recorded.
-func (l *locator) searchDeadQueue(ctx context.Context, one *dms.GroupHistory) error {
+func (l *locator) searchDeadQueue(ctx context.Context, one *domain.GroupHistory) error {
 	ref := one.DeadLetterCopy
 	if l.req.MayRead == nil || !l.req.MayRead(ref.Queue) {
 		return nil
@@ -206,7 +206,7 @@ func (l *locator) searchDeadQueue(ctx context.Context, one *dms.GroupHistory) er
 	if err != nil {
 		return err
 	}
-	if l.trace.presence != dms.PresenceUnknown {
+	if l.trace.presence != domain.PresenceUnknown {
 		l.cursor[partDeadQueue] = atNewest
 	}
 	err = l.scan(ctx, partDeadQueue, v, func(m jsclient.Message) bool {
@@ -214,12 +214,12 @@ func (l *locator) searchDeadQueue(ctx context.Context, one *dms.GroupHistory) er
 		if from != l.q.Name || l.trace.inQueue() && layout.IDOf(m) != layout.IDOf(l.trace.message) {
 			return true
 		}
-		one.Outcome, one.Failed, ref.ID, ref.Confirmed = dms.OutcomeDeadLettered, failures, layout.IDOf(m), true
+		one.Outcome, one.Failed, ref.ID, ref.Confirmed = domain.OutcomeDeadLettered, failures, layout.IDOf(m), true
 		return false
 	})
 	switch {
-	case ref.Confirmed && l.trace.presence == dms.PresenceUnknown:
-		l.trace.presence = dms.PresenceGone
+	case ref.Confirmed && l.trace.presence == domain.PresenceUnknown:
+		l.trace.presence = domain.PresenceGone
 	case !ref.Confirmed && v.low > v.high:
 		one.DeadLetterCopy = nil
 	}
@@ -248,11 +248,11 @@ func (s *Reader) readableView(ctx context.Context, q *project.Queue) (*view, hom
 
 // MessageToTest returns the message for a filter dry run: a stored one, or the caller's sample with the current time,
 // no ID and sequence 0.
-func (s *Reader) MessageToTest(ctx context.Context, q *project.Queue, r *layout.Record, test dms.FilterTest) (filter.Message, error) {
+func (s *Reader) MessageToTest(ctx context.Context, q *project.Queue, r *layout.Record, test domain.FilterTest) (filter.Message, error) {
 	if test.Sequence == 0 && test.ID == "" {
 		return filter.Message{Sent: time.Now(), Labels: test.Message.Labels, Payload: test.Message.Payload}, nil
 	}
-	l := s.newLocator(q, r, dms.Locate{ID: test.ID}, firstCursor())
+	l := s.newLocator(q, r, domain.Locate{ID: test.ID}, firstCursor())
 	if test.ID == "" {
 		err := l.findSequence(ctx, test.Sequence)
 		return l.trace.filterable(), err

@@ -9,7 +9,7 @@ import (
 	"math"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -31,7 +31,7 @@ const (
 // idSearch scans streams for the messages with one ID or, without an ID, for the dead letters and redriven copies of one sequence.
 type idSearch struct {
 	s          *Reader
-	id         dms.MessageID
+	id         domain.MessageID
 	seq        uint64
 	cursor     LocateCursor
 	scanned    int
@@ -119,7 +119,7 @@ func (l *idSearch) nearCreation(ctx context.Context, v *view) (m jsclient.Messag
 
 // sequenceOfID recovers the queue sequence of an SQS or SNS FIFO message from its ID, which is a hash of that sequence.
 // It tries at most hashedIDs sequences, counting down from last. It returns 0 if none matches.
-func sequenceOfID(queue dms.QueueID, id dms.MessageID, last uint64) uint64 {
+func sequenceOfID(queue domain.QueueID, id domain.MessageID, last uint64) uint64 {
 	if uuid.MustParse(string(id)).Version() != 5 {
 		return 0
 	}
@@ -144,12 +144,12 @@ func firstCursor() (c LocateCursor) {
 	return c
 }
 
-func locateSum(queue dms.QueueID, id dms.MessageID) []byte {
+func locateSum(queue domain.QueueID, id domain.MessageID) []byte {
 	sum := sha256.Sum256([]byte(string(queue) + string(id)))
 	return sum[:8]
 }
 
-func (c LocateCursor) encode(queue dms.QueueID, id dms.MessageID) string {
+func (c LocateCursor) encode(queue domain.QueueID, id domain.MessageID) string {
 	b := locateSum(queue, id)
 	for _, seq := range c {
 		b = binary.BigEndian.AppendUint64(b, seq)
@@ -158,7 +158,7 @@ func (c LocateCursor) encode(queue dms.QueueID, id dms.MessageID) string {
 }
 
 // ParseLocateCursor returns the position at which a request continues its search.
-func ParseLocateCursor(queue dms.QueueID, req dms.Locate) (c LocateCursor, err error) {
+func ParseLocateCursor(queue domain.QueueID, req domain.Locate) (c LocateCursor, err error) {
 	if req.Cursor == "" {
 		return firstCursor(), nil
 	}

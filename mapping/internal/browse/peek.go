@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/filter"
 	"dms/mapping/home"
 	"dms/mapping/layout"
@@ -35,20 +35,20 @@ type view struct {
 	high     uint64        // the last sequence of the range; less than low if the range is empty
 	last     uint64        // the stream's last sequence when the view was taken
 	contents home.Contents // which messages users can see; set only when viewing the queue's own stream
-	describe func(jsclient.Message) (dms.Peeked, bool)
-	cursors  map[dms.GroupID]*home.Progress // each group's cached progress through its dead letters
+	describe func(jsclient.Message) (domain.Peeked, bool)
+	cursors  map[domain.GroupID]*home.Progress // each group's cached progress through its dead letters
 }
 
 // view returns the current sequence range of a source, such as the queue or its dead letters.
-func (s *Reader) view(ctx context.Context, q *project.Queue, source dms.Source, group dms.GroupID) (*view, error) {
-	v := &view{s: s, q: q, stream: layout.StreamName(q.Ref.Queue), filter: ">", describe: inQueue, cursors: make(map[dms.GroupID]*home.Progress)}
+func (s *Reader) view(ctx context.Context, q *project.Queue, source domain.Source, group domain.GroupID) (*view, error) {
+	v := &view{s: s, q: q, stream: layout.StreamName(q.Ref.Queue), filter: ">", describe: inQueue, cursors: make(map[domain.GroupID]*home.Progress)}
 	switch source {
-	case dms.InDead:
+	case domain.InDead:
 		v.stream, v.filter, v.describe = layout.DeadStream, layout.DeadQueueFilter(q.Ref.Queue), InDead
 		if group != "" {
-			v.filter = layout.DeadFilter(dms.GroupRef{QueueRef: q.Ref, Group: group})
+			v.filter = layout.DeadFilter(domain.GroupRef{QueueRef: q.Ref, Group: group})
 		}
-	case dms.InDelay:
+	case domain.InDelay:
 		v.stream, v.filter, v.describe = layout.DelayStream, layout.DelayFilter(q.Ref.Queue), inDelay
 	}
 	if v.stream != layout.StreamName(q.Ref.Queue) {
@@ -95,11 +95,11 @@ func (s *Reader) view(ctx context.Context, q *project.Queue, source dms.Source, 
 
 // cursor returns a group's progress through its dead letters. Peek needs it because acknowledged dead letters remain
 // stored.
-func (v *view) cursor(ctx context.Context, group dms.GroupID) (*home.Progress, error) {
+func (v *view) cursor(ctx context.Context, group domain.GroupID) (*home.Progress, error) {
 	if c, ok := v.cursors[group]; ok {
 		return c, nil
 	}
-	c, err := v.s.ProgressOf(ctx, v.q, dms.GroupRef{QueueRef: v.q.Ref, Group: group}, dms.Dead)
+	c, err := v.s.ProgressOf(ctx, v.q, domain.GroupRef{QueueRef: v.q.Ref, Group: group}, domain.Dead)
 	if err == nil {
 		v.cursors[group] = &c
 	}
@@ -107,7 +107,7 @@ func (v *view) cursor(ctx context.Context, group dms.GroupID) (*home.Progress, e
 }
 
 // includes reports whether a message belongs in the result: it matches the search, and is not an acknowledged dead letter.
-func (v *view) includes(ctx context.Context, m dms.Peeked, wanted *filter.Filter, failures *dms.SearchFailures) (bool, error) {
+func (v *view) includes(ctx context.Context, m domain.Peeked, wanted *filter.Filter, failures *domain.SearchFailures) (bool, error) {
 	if m.Dead != nil {
 		c, err := v.cursor(ctx, m.Dead.Group)
 		if err != nil || c.Settled(m.Sequence) {
@@ -117,36 +117,36 @@ func (v *view) includes(ctx context.Context, m dms.Peeked, wanted *filter.Filter
 	return v.s.Matches(ctx, wanted, m, failures)
 }
 
-// narrow restricts a view of the queue to one group's backlog or, if source is dms.InFlight, to its in-flight messages.
-func (s *Reader) narrow(ctx context.Context, v *view, q *project.Queue, g layout.Group, source dms.Source) error {
-	p, err := s.ProgressOf(ctx, q, dms.GroupRef{QueueRef: q.Ref, Group: g.ID}, dms.Live)
+// narrow restricts a view of the queue to one group's backlog or, if source is domain.InFlight, to its in-flight messages.
+func (s *Reader) narrow(ctx context.Context, v *view, q *project.Queue, g layout.Group, source domain.Source) error {
+	p, err := s.ProgressOf(ctx, q, domain.GroupRef{QueueRef: q.Ref, Group: g.ID}, domain.Live)
 	if err != nil {
 		return err
 	}
 	v.low = max(v.low, p.Floor+1)
-	if source == dms.InFlight && len(p.Views) < home.MostViews {
+	if source == domain.InFlight && len(p.Views) < home.MostViews {
 		last := uint64(0)
 		if n := len(p.Views); n > 0 {
 			last = p.Views[n-1].Seq
 		}
 		v.high = min(v.high, last)
 	}
-	v.describe = func(f jsclient.Message) (dms.Peeked, bool) {
+	v.describe = func(f jsclient.Message) (domain.Peeked, bool) {
 		m, _ := inQueue(f)
 		m.State, m.Until = progress{p, g}.state(f.Seq, m.Labels)
-		if source == dms.InFlight {
-			return m, m.State == dms.Leased || m.State == dms.Delivered
+		if source == domain.InFlight {
+			return m, m.State == domain.Leased || m.State == domain.Delivered
 		}
-		return m, m.State == dms.Waiting || m.State == dms.Leased || m.State == dms.Delivered
+		return m, m.State == domain.Waiting || m.State == domain.Leased || m.State == domain.Delivered
 	}
 	return nil
 }
 
-func inQueue(f jsclient.Message) (dms.Peeked, bool) {
-	return dms.Peeked{Sequence: f.Seq, ID: layout.IDOf(f), Sent: f.Stored, Payload: f.Payload, Labels: layout.SubjectLabels(f.Subject)}, true
+func inQueue(f jsclient.Message) (domain.Peeked, bool) {
+	return domain.Peeked{Sequence: f.Seq, ID: layout.IDOf(f), Sent: f.Stored, Payload: f.Payload, Labels: layout.SubjectLabels(f.Subject)}, true
 }
 
-func inDelay(f jsclient.Message) (dms.Peeked, bool) {
+func inDelay(f jsclient.Message) (domain.Peeked, bool) {
 	m, _ := inQueue(f)
 	m.Labels = layout.SubjectLabels(f.Header.Get(layout.HeaderSubject))
 	if at, err := strconv.ParseInt(f.Header.Get(layout.HeaderDue), 10, 64); err == nil {
@@ -156,16 +156,16 @@ func inDelay(f jsclient.Message) (dms.Peeked, bool) {
 }
 
 // InDead describes a message of the dead-letter stream, and reports whether it is a dead letter.
-func InDead(f jsclient.Message) (dms.Peeked, bool) {
+func InDead(f jsclient.Message) (domain.Peeked, bool) {
 	m, _ := inQueue(f)
-	m.ID, m.Sent, m.Labels = dms.MessageID(f.Header.Get(layout.HeaderID)), layout.OriginOf(f), layout.LabelsOf(f.Payload)
+	m.ID, m.Sent, m.Labels = domain.MessageID(f.Header.Get(layout.HeaderID)), layout.OriginOf(f), layout.LabelsOf(f.Payload)
 	letter, ok := layout.DeadLetterOf(f)
 	m.Dead = &letter
 	return m, ok
 }
 
 // begin trims the view to the request's starting sequence or time.
-func (v *view) begin(ctx context.Context, p dms.Peek) error {
+func (v *view) begin(ctx context.Context, p domain.Peek) error {
 	from := p.FromSequence
 	if !p.FromTime.IsZero() {
 		at := p.FromTime
@@ -195,13 +195,13 @@ func (v *view) limit(newest bool, place uint64) {
 }
 
 // page scans messages in the requested order until the page is full, the view ends, or a cost limit is reached.
-func (v *view) page(ctx context.Context, p dms.Peek, wanted *filter.Filter) (page dms.Page, err error) {
+func (v *view) page(ctx context.Context, p domain.Peek, wanted *filter.Filter) (page domain.Page, err error) {
 	w := &walk{view: v, deadline: time.Now().Add(peekTime)}
 	answer := 0
 	for !w.over() {
 		batch, err := w.next(ctx, p.Newest, p.Limit-len(page.Messages), p.Search.Empty())
 		if err != nil {
-			return dms.Page{}, err
+			return domain.Page{}, err
 		}
 		for i, f := range batch {
 			if i > 0 && wanted.HasExpression() && time.Now().After(w.deadline) {
@@ -213,7 +213,7 @@ func (v *view) page(ctx context.Context, p dms.Peek, wanted *filter.Filter) (pag
 				ok, err = v.includes(ctx, m, wanted, &page.FilterErrors)
 			}
 			if err != nil {
-				return dms.Page{}, err
+				return domain.Page{}, err
 			}
 			w.advance(f, p.Newest)
 			if !ok {

@@ -4,14 +4,14 @@ import (
 	"context"
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
 
 func TestACursorIsForItsRequestOnly(t *testing.T) {
-	p := dms.Peek{Source: dms.InQueue, Limit: 10, Search: dms.Search{Text: "x"}}
+	p := domain.Peek{Source: domain.InQueue, Limit: 10, Search: domain.Search{Text: "x"}}
 	p.Cursor = peekCursor(p, 42)
 	if got, err := parsePeekCursor(p); err != nil || got != 42 {
 		t.Fatalf("%d, %v", got, err)
@@ -22,7 +22,7 @@ func TestACursorIsForItsRequestOnly(t *testing.T) {
 	}
 	other := p
 	other.Newest = true
-	for _, p := range []dms.Peek{other, {Cursor: "", Source: dms.InQueue}, {Cursor: p.Cursor + "A"}, {Cursor: "AAAA"}, {Cursor: p.Cursor}} {
+	for _, p := range []domain.Peek{other, {Cursor: "", Source: domain.InQueue}, {Cursor: p.Cursor + "A"}, {Cursor: "AAAA"}, {Cursor: p.Cursor}} {
 		if _, err := parsePeekCursor(p); !project.Has(err, errcode.BadParameters) {
 			t.Errorf("%+v: %v", p, err)
 		}
@@ -30,7 +30,7 @@ func TestACursorIsForItsRequestOnly(t *testing.T) {
 }
 
 func FuzzPeekCursor(f *testing.F) {
-	p := dms.Peek{Source: dms.InQueue}
+	p := domain.Peek{Source: domain.InQueue}
 	f.Add(peekCursor(p, 7))
 	f.Add("")
 	f.Fuzz(func(t *testing.T, cursor string) {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/filter"
 	"dms/mapping/layout"
 	"dms/mapping/project"
@@ -19,15 +19,15 @@ import (
 const redrivenCursor = uint64(1) << 63
 
 // Peek returns one page of a source, including the redriven messages of a group's backlog. wanted is the compiled p.Search.
-func (s *Reader) Peek(ctx context.Context, q *project.Queue, p dms.Peek, wanted *filter.Filter) (page dms.Page, err error) {
+func (s *Reader) Peek(ctx context.Context, q *project.Queue, p domain.Peek, wanted *filter.Filter) (page domain.Page, err error) {
 	v, err := s.view(ctx, q, p.Source, p.Group)
 	if err != nil {
-		return dms.Page{}, err
+		return domain.Page{}, err
 	}
 	page.Last = v.last
 	parts, err := s.remainingParts(ctx, v, p)
 	if err != nil {
-		return dms.Page{}, err
+		return domain.Page{}, err
 	}
 	size := 0
 	for _, part := range parts {
@@ -35,7 +35,7 @@ func (s *Reader) Peek(ctx context.Context, q *project.Queue, p dms.Peek, wanted 
 		if rest.Limit -= len(page.Messages); rest.Limit > 0 && size < peekResponseBytes/2 {
 			more, err := part.page(ctx, rest, wanted)
 			if err != nil {
-				return dms.Page{}, err
+				return domain.Page{}, err
 			}
 			page.Messages, page.Scanned = append(page.Messages, more.Messages...), page.Scanned+more.Scanned
 			page.FilterErrors.Add(more.FilterErrors)
@@ -61,7 +61,7 @@ func (s *Reader) Peek(ctx context.Context, q *project.Queue, p dms.Peek, wanted 
 
 // remainingParts returns the views that a peek has yet to read, in scan order. A peek covers v and the group's redriven
 // messages. The result starts at the request's cursor.
-func (s *Reader) remainingParts(ctx context.Context, v *view, p dms.Peek) ([]*view, error) {
+func (s *Reader) remainingParts(ctx context.Context, v *view, p domain.Peek) ([]*view, error) {
 	if err := v.begin(ctx, p); err != nil {
 		return nil, err
 	}
@@ -90,7 +90,7 @@ func (s *Reader) remainingParts(ctx context.Context, v *view, p dms.Peek) ([]*vi
 
 // redrivenView returns a view of the redriven dead letters that the group p.Group has yet to consume. The view is empty
 // unless p asks for a group's backlog or in-flight messages.
-func (s *Reader) redrivenView(ctx context.Context, q *project.Queue, p dms.Peek) (*view, error) {
+func (s *Reader) redrivenView(ctx context.Context, q *project.Queue, p domain.Peek) (*view, error) {
 	v := &view{s: s, q: q, stream: layout.DeadStream, low: 1}
 	if !p.Source.NeedsGroup() {
 		return v, nil
@@ -98,7 +98,7 @@ func (s *Reader) redrivenView(ctx context.Context, q *project.Queue, p dms.Peek)
 	if g, err := s.Group(ctx, v.q, p.Group); err != nil || !g.Redriven {
 		return v, err
 	}
-	ref := dms.GroupRef{QueueRef: v.q.Ref, Group: p.Group}
+	ref := domain.GroupRef{QueueRef: v.q.Ref, Group: p.Group}
 	info, err := s.Info(ctx, v.stream, nil)
 	if jsclient.NoStream(err) {
 		return v, nil
@@ -106,22 +106,22 @@ func (s *Reader) redrivenView(ctx context.Context, q *project.Queue, p dms.Peek)
 	if err != nil {
 		return nil, err
 	}
-	line, err := s.ProgressOf(ctx, v.q, ref, dms.Redriven)
+	line, err := s.ProgressOf(ctx, v.q, ref, domain.Redriven)
 	if err != nil {
 		return nil, err
 	}
 	v.filter, v.low, v.high = layout.RedrivenFilter(ref), max(info.State.FirstSeq, line.Floor+1), info.State.LastSeq
-	v.describe = func(f jsclient.Message) (dms.Peeked, bool) {
-		m := dms.Peeked{ID: dms.MessageID(f.Header.Get(layout.HeaderID)), Sent: layout.OriginOf(f), Payload: f.Payload, Labels: layout.LabelsOf(f.Payload)}
+	v.describe = func(f jsclient.Message) (domain.Peeked, bool) {
+		m := domain.Peeked{ID: domain.MessageID(f.Header.Get(layout.HeaderID)), Sent: layout.OriginOf(f), Payload: f.Payload, Labels: layout.LabelsOf(f.Payload)}
 		m.Sequence = SourceOfRedriven(f)
 		m.State, m.Until = progress{Progress: line}.state(f.Seq, nil)
-		return m, m.State != dms.Settled && (p.Source != dms.InFlight || m.State != dms.Waiting) && inPeekRange(p, m.Sequence, m.Sent)
+		return m, m.State != domain.Settled && (p.Source != domain.InFlight || m.State != domain.Waiting) && inPeekRange(p, m.Sequence, m.Sent)
 	}
 	return v, nil
 }
 
 // inPeekRange reports whether a message is at or beyond the request's starting point.
-func inPeekRange(p dms.Peek, seq uint64, sent time.Time) bool {
+func inPeekRange(p domain.Peek, seq uint64, sent time.Time) bool {
 	order := 0
 	if !p.FromTime.IsZero() {
 		order = sent.Compare(p.FromTime)
@@ -133,8 +133,8 @@ func inPeekRange(p dms.Peek, seq uint64, sent time.Time) bool {
 
 // FindRedriven returns the sequence in the dead-letter stream of a group's unsettled, redriven copy of message seq, or 0 if
 // it has none.
-func (s *Reader) FindRedriven(ctx context.Context, q *project.Queue, group dms.GroupID, seq uint64) (uint64, error) {
-	v, err := s.redrivenView(ctx, q, dms.Peek{Source: dms.InBacklog, Group: group})
+func (s *Reader) FindRedriven(ctx context.Context, q *project.Queue, group domain.GroupID, seq uint64) (uint64, error) {
+	v, err := s.redrivenView(ctx, q, domain.Peek{Source: domain.InBacklog, Group: group})
 	if err != nil {
 		return 0, err
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/filter"
 	"dms/mapping/home"
 	"dms/mapping/project"
@@ -30,7 +30,7 @@ func inSearchSlot[T any](ctx context.Context, s *Reader, work func() (T, error))
 }
 
 // Compile validates and compiles the message filter of a peek or redrive.
-func (s *Reader) Compile(ctx context.Context, search dms.Search) (*filter.Filter, error) {
+func (s *Reader) Compile(ctx context.Context, search domain.Search) (*filter.Filter, error) {
 	if search.Filter == "" {
 		return filter.Compile(search)
 	}
@@ -40,26 +40,26 @@ func (s *Reader) Compile(ctx context.Context, search dms.Search) (*filter.Filter
 
 // Matches reports whether m matches the filter of a peek, redrive or purge. If the filter expression fails on m, the result
 // is false and the failure is added to failures. An expression that exceeds its evaluation cost limit returns an error.
-func (s *Reader) Matches(ctx context.Context, wanted *filter.Filter, m dms.Peeked, failures *dms.SearchFailures) (bool, error) {
+func (s *Reader) Matches(ctx context.Context, wanted *filter.Filter, m domain.Peeked, failures *domain.SearchFailures) (bool, error) {
 	if !wanted.HasExpression() {
 		return wanted.Matches(ctx, filterable(m))
 	}
-	v, err := inSearchSlot(ctx, s, func() (dms.Verdict, error) { return wanted.Evaluate(ctx, filterable(m), false) })
+	v, err := inSearchSlot(ctx, s, func() (domain.Verdict, error) { return wanted.Evaluate(ctx, filterable(m), false) })
 	if v.OverLimit {
 		return false, filter.OverLimit(m.Sequence)
 	}
 	if v.Failed {
-		failures.Add(dms.SearchFailures{Count: 1, First: fmt.Sprintf("message %d: %s", m.Sequence, v.Reason)})
+		failures.Add(domain.SearchFailures{Count: 1, First: fmt.Sprintf("message %d: %s", m.Sequence, v.Reason)})
 	}
 	return v.Matches, err
 }
 
 // TestRouting evaluates a group's filter or subscription on one message, and explains the result.
-func (s *Reader) TestRouting(ctx context.Context, group dms.GroupRef, source dms.Mode, r dms.Routing, m filter.Message) (dms.Verdict, error) {
-	return inSearchSlot(ctx, s, func() (dms.Verdict, error) { return s.Node.TestRouting(ctx, group, source, r, m) })
+func (s *Reader) TestRouting(ctx context.Context, group domain.GroupRef, source domain.Mode, r domain.Routing, m filter.Message) (domain.Verdict, error) {
+	return inSearchSlot(ctx, s, func() (domain.Verdict, error) { return s.Node.TestRouting(ctx, group, source, r, m) })
 }
 
-func filterable(m dms.Peeked) filter.Message {
+func filterable(m domain.Peeked) filter.Message {
 	f := filter.Message{Sequence: m.Sequence, ID: string(m.ID), Sent: m.Sent, Labels: m.Labels, Payload: m.Payload}
 	if m.Dead != nil {
 		f.Reason = m.Dead.Reason

@@ -3,7 +3,7 @@ package browse
 import (
 	"strconv"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/filter"
 	"dms/mapping/home"
 	"dms/mapping/layout"
@@ -12,25 +12,25 @@ import (
 
 // trace collects the stored forms of one message: the original, its dead letters and its redriven copies.
 type trace struct {
-	id       dms.MessageID
-	presence dms.Presence
+	id       domain.MessageID
+	presence domain.Presence
 	seq      uint64           // sequence in the queue; 0 if unknown
 	message  jsclient.Message // the queued or delayed message; otherwise the first dead letter or redriven copy found
 
 	// letters and redriven hold each group's latest dead letter and redriven copy, without payloads.
-	letters, redriven map[dms.GroupID]jsclient.Message
+	letters, redriven map[domain.GroupID]jsclient.Message
 }
 
 func (t *trace) inQueue() bool {
-	return t.presence == dms.PresenceStored || t.presence == dms.PresenceConsumed
+	return t.presence == domain.PresenceStored || t.presence == domain.PresenceConsumed
 }
 
 // setMessage records that m was found in its queue. The extent e shows whether m is still visible, or has been consumed
 // and awaits deletion.
 func (t *trace) setMessage(m jsclient.Message, e home.Extent) {
-	t.presence, t.seq, t.message = dms.PresenceStored, m.Seq, m
+	t.presence, t.seq, t.message = domain.PresenceStored, m.Seq, m
 	if m.Seq <= e.Removed && !e.Copies.Has(m.Seq) {
-		t.presence = dms.PresenceConsumed
+		t.presence = domain.PresenceConsumed
 	}
 }
 
@@ -43,8 +43,8 @@ func (t *trace) addLetter(m jsclient.Message) bool {
 	if !isLetter {
 		into, group, seq = &t.redriven, layout.RedrivenGroup(m.Subject), SourceOfRedriven(m)
 	}
-	if t.presence == dms.PresenceUnknown {
-		t.presence, t.seq = dms.PresenceGone, seq
+	if t.presence == domain.PresenceUnknown {
+		t.presence, t.seq = domain.PresenceGone, seq
 	}
 	if _, have := (*into)[group]; have || seq != t.seq {
 		return true
@@ -53,7 +53,7 @@ func (t *trace) addLetter(m jsclient.Message) bool {
 		t.message = m
 	}
 	if *into == nil {
-		*into = make(map[dms.GroupID]jsclient.Message)
+		*into = make(map[domain.GroupID]jsclient.Message)
 	}
 	m.Payload = nil
 	(*into)[group] = m
@@ -61,13 +61,13 @@ func (t *trace) addLetter(m jsclient.Message) bool {
 }
 
 // describe returns the message that a lookup by ID has found. It returns nil if the lookup found no stored message.
-func (t *trace) describe() *dms.Peeked {
-	var m dms.Peeked
+func (t *trace) describe() *domain.Peeked {
+	var m domain.Peeked
 	var isLetter bool
 	switch {
 	case t.inQueue():
 		m, _ = inQueue(t.message)
-	case t.presence == dms.PresenceDelayed:
+	case t.presence == domain.PresenceDelayed:
 		m, _ = inDelay(t.message)
 	case t.message.Payload == nil:
 		return nil

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy"
@@ -28,7 +28,7 @@ type Config struct {
 	// ReadBySeq reads messages by sequence, and omits those that were deleted.
 	ReadBySeq func(ctx context.Context, stream, filter string, seqs []uint64) ([]jsclient.Message, error)
 	// OnStored is called after each attempt to store messages in the queue.
-	OnStored func(dms.QueueID, []*project.Outgoing)
+	OnStored func(domain.QueueID, []*project.Outgoing)
 	// Transfer, if set, runs the move of each batch. It may postpone it.
 	Transfer func(context.Context, func() error) error
 }

@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/project"
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"
@@ -36,7 +36,7 @@ type memoryStorage struct {
 func (s *memoryStorage) add(id string, delay time.Duration) Notice {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	m := project.NewOutgoing(s.queue, dms.Message{Payload: []byte(id), Delay: delay}, dms.MessageID(id)).Message
+	m := project.NewOutgoing(s.queue, domain.Message{Payload: []byte(id), Delay: delay}, domain.MessageID(id)).Message
 	s.lastSeq++
 	s.delayed = append(s.delayed, jsclient.Message{Seq: s.lastSeq, Subject: m.Subject, Header: m.Header, Payload: m.Data, Stored: time.Now()})
 	return Notice{Due: time.Now().Add(delay).UnixMilli()}
@@ -93,12 +93,12 @@ type discardWarnings struct{}
 func (discardWarnings) Warn(context.Context, string, ...slog.Attr) {}
 
 func newTestMover() (*Mover, *memoryStorage) {
-	q := &project.Queue{Queue: dms.Queue{Ref: dms.QueueRef{Queue: dms.NewQueueID()}}}
+	q := &project.Queue{Queue: domain.Queue{Ref: domain.QueueRef{Queue: domain.NewQueueID()}}}
 	s := &memoryStorage{queue: q, moved: make(map[string]time.Time)}
 	var m *Mover
 	m = NewMover(Config{
 		Queue: q, Storage: s, Memory: tenancy.NewMemoryLedger(1 << 30).Account("p"), Warn: discardWarnings{}, Spawn: func(f func()) { go f() },
-		OnStored: func(dms.QueueID, []*project.Outgoing) { m.Active() }, // deadlocks if the mover holds its lock
+		OnStored: func(domain.QueueID, []*project.Outgoing) { m.Active() }, // deadlocks if the mover holds its lock
 	})
 	return m, s
 }

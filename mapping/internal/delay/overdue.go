@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
@@ -18,7 +18,7 @@ type OverdueScanner struct {
 	Storage Storage
 	Warn    Logger
 	// Notify delivers a notice to the queue's Mover, on any node.
-	Notify func(context.Context, dms.QueueID, Notice) error
+	Notify func(context.Context, domain.QueueID, Notice) error
 
 	from          time.Time // earlier slots have been scanned; zero before the first scan
 	lastScheduled uint64    // the last scanned sequence among the messages that JetStream has made due
@@ -65,7 +65,7 @@ func (o *OverdueScanner) Scan(ctx context.Context) error {
 // report notifies the queues of the matching messages after a sequence, and returns the last sequence. Unless dueBefore is
 // zero, it ignores messages that are due then or later.
 func (o *OverdueScanner) report(ctx context.Context, filter string, after uint64, dueBefore time.Time) (uint64, error) {
-	first := make(map[dms.QueueID]time.Time)
+	first := make(map[domain.QueueID]time.Time)
 	last, err := scan(ctx, o.Storage, o.Warn, filter, after+1, func(d *layout.DueMessage) {
 		if !dueBefore.IsZero() && !d.Due.Before(dueBefore) {
 			return

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/storage/jsclient"
@@ -44,7 +44,7 @@ func newTimetable(c *Config, from time.Time) timetable {
 	return timetable{config: c, from: from, slots: make(map[time.Time]uint64), hours: make(map[time.Time]uint64)}
 }
 
-func (t *timetable) queue() dms.QueueID { return t.config.Queue.Ref.Queue }
+func (t *timetable) queue() domain.QueueID { return t.config.Queue.Ref.Queue }
 
 // move moves the messages that are due. It returns when to call it again, or the zero time if no messages are left.
 func (t *timetable) move(ctx context.Context) (next time.Time, err error) {

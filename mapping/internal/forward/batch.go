@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/line"
 	"dms/tenancy/storage/jsclient"
 )
@@ -30,20 +30,20 @@ func (r Result) Outcome() line.Outcome {
 // A Batch is the messages of one lease, with a result for each.
 type Batch struct {
 	ID       uint64 // of the lease
-	Kind     dms.Kind
+	Kind     domain.Kind
 	Gen      uint32 // of the group
 	Messages []jsclient.Message
 
 	Results       []Result
-	Reasons       []string    // why a message did not reach the target; never contains message content
-	TargetMissing bool        // the target queue does not exist
-	Destination   dms.QueueID // the queue in which copies were stored
+	Reasons       []string       // why a message did not reach the target; never contains message content
+	TargetMissing bool           // the target queue does not exist
+	Destination   domain.QueueID // the queue in which copies were stored
 
-	signed []dms.Subscription // renders each message after SignBatch; nil for unsigned copies
+	signed []domain.Subscription // renders each message after SignBatch; nil for unsigned copies
 }
 
 // NewBatch returns a batch whose messages are all Undelivered.
-func NewBatch(id uint64, kind dms.Kind, gen uint32, messages []jsclient.Message) *Batch {
+func NewBatch(id uint64, kind domain.Kind, gen uint32, messages []jsclient.Message) *Batch {
 	return &Batch{ID: id, Kind: kind, Gen: gen, Messages: messages, Results: make([]Result, len(messages)), Reasons: make([]string, len(messages))}
 }
 
@@ -87,7 +87,7 @@ type Totals struct {
 }
 
 // Count adds the results of a settled batch to the totals and to the status of its target.
-func (t *Totals) Count(b *Batch, status *dms.TargetStatus, now time.Time) {
+func (t *Totals) Count(b *Batch, status *domain.TargetStatus, now time.Time) {
 	for i, r := range b.Results {
 		if t.Add(r, 1, status); r == Delivered {
 			status.LastSuccess = now
@@ -99,7 +99,7 @@ func (t *Totals) Count(b *Batch, status *dms.TargetStatus, now time.Time) {
 }
 
 // Add counts n messages with one result.
-func (t *Totals) Add(r Result, n int64, status *dms.TargetStatus) {
+func (t *Totals) Add(r Result, n int64, status *domain.TargetStatus) {
 	switch r {
 	case Undeliverable, Redirected:
 		status.DeadLettered += n
@@ -117,17 +117,17 @@ func (t *Totals) Add(r Result, n int64, status *dms.TargetStatus) {
 }
 
 // Snapshot returns the current values.
-func (t *Totals) Snapshot() dms.RoutingTotals {
-	return dms.RoutingTotals{
+func (t *Totals) Snapshot() domain.RoutingTotals {
+	return domain.RoutingTotals{
 		Delivered: t.delivered.Load(), Filtered: t.filtered.Load(), Discarded: t.discarded.Load(), DeadLettered: t.deadLettered.Load(),
 		FailedAttempts: t.FailedAttempts.Load(), TooCostly: t.TooCostly.Load(),
 	}
 }
 
-// signingSubscription is a dms.Subscription whose copies have a signature.
+// signingSubscription is a domain.Subscription whose copies have a signature.
 type signingSubscription interface {
 	// Signer may wait for a key. Its function returns the subscription that renders the given message. All errors are transient.
-	Signer(ctx context.Context, topic map[string]string) (func(dms.Published) (dms.Subscription, error), error)
+	Signer(ctx context.Context, topic map[string]string) (func(domain.Published) (domain.Subscription, error), error)
 }
 
 // SignBatch signs the remaining messages if the subscription requires it. topic is the Queue.SQS of their queue. Signatures cost
@@ -144,7 +144,7 @@ func (s *Slots) SignBatch(ctx context.Context, by Selector, b *Batch, topic map[
 	if err != nil {
 		return err
 	}
-	b.signed = make([]dms.Subscription, len(b.Messages))
+	b.signed = make([]domain.Subscription, len(b.Messages))
 	begun := time.Now()
 	for i, m := range b.remaining {
 		if err := s.filter.Acquire(ctx, 1); err != nil {

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/storage/jsclient"
@@ -19,14 +19,14 @@ import (
 
 // endlessPolicy reports the start of an evaluation, which lasts until it is cancelled.
 type endlessPolicy struct {
-	dms.Subscription
+	domain.Subscription
 	started chan struct{}
 }
 
-func (p endlessPolicy) Evaluate(ctx context.Context, _ []byte, _ bool) (dms.Verdict, error) {
+func (p endlessPolicy) Evaluate(ctx context.Context, _ []byte, _ bool) (domain.Verdict, error) {
 	close(p.started)
 	<-ctx.Done()
-	return dms.Verdict{}, ctx.Err()
+	return domain.Verdict{}, ctx.Err()
 }
 
 func TestSlowFilterLeavesNodeSlotToOtherProjects(t *testing.T) {
@@ -36,7 +36,7 @@ func TestSlowFilterLeavesNodeSlotToOtherProjects(t *testing.T) {
 	slot.TryAcquire(1)
 	done := make(chan error, 1)
 	go func() {
-		done <- NewSlots(slot, nil).FilterBatch(ctx, Selector{subscription: policy}, NewBatch(1, dms.Live, 0, make([]jsclient.Message, 1)))
+		done <- NewSlots(slot, nil).FilterBatch(ctx, Selector{subscription: policy}, NewBatch(1, domain.Live, 0, make([]jsclient.Message, 1)))
 	}()
 	<-policy.started
 	if err := slot.Acquire(testkit.Context(t), 1); err != nil {
@@ -68,23 +68,23 @@ func TestFailingTargetsLeaveSlotsToOthers(t *testing.T) {
 }
 
 // payloadPolicy matches the payload "yes".
-type payloadPolicy struct{ dms.Subscription }
+type payloadPolicy struct{ domain.Subscription }
 
 func (payloadPolicy) Matches(payload []byte) bool { return string(payload) == "yes" }
 
 func TestForwardedCopiesAreFilteredButGetNoSecondHop(t *testing.T) {
 	forwarded := nats.Header{layout.HeaderForwarded: {"1"}}
 	messages := []jsclient.Message{{Seq: 1, Payload: []byte("no"), Header: forwarded}, {Seq: 2, Payload: []byte("yes"), Header: forwarded}}
-	for kind, want := range map[dms.Kind]dms.RoutingTotals{dms.Live: {Filtered: 1, DeadLettered: 1}, dms.Redriven: {DeadLettered: 2}} {
+	for kind, want := range map[domain.Kind]domain.RoutingTotals{domain.Live: {Filtered: 1, DeadLettered: 1}, domain.Redriven: {DeadLettered: 2}} {
 		b, by, slots := NewBatch(1, kind, 0, messages), Selector{subscription: payloadPolicy{}}, NewSlots(NewNodeSlots(), nil)
 		release, err := slots.AcquireNode(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-		err = errors.Join(slots.FilterBatch(t.Context(), by, b), new(QueueTarget).Deliver(t.Context(), b, by, &dms.GroupTarget{}))
+		err = errors.Join(slots.FilterBatch(t.Context(), by, b), new(QueueTarget).Deliver(t.Context(), b, by, &domain.GroupTarget{}))
 		release()
 		var totals Totals
-		var status dms.TargetStatus
+		var status domain.TargetStatus
 		totals.Count(b, &status, time.Now())
 		if got := totals.Snapshot(); err != nil || got != want || b.Results[1] != Undeliverable || status.LastError != reasonSecondHop {
 			t.Errorf("kind %d: results %v, totals %+v, status %+v, %v", kind, b.Results, got, status, err)
@@ -94,12 +94,12 @@ func TestForwardedCopiesAreFilteredButGetNoSecondHop(t *testing.T) {
 
 // slowSigner needs a fifth of the time limit for each signature.
 type slowSigner struct {
-	dms.Subscription
+	domain.Subscription
 	keyError error
 }
 
-func (s slowSigner) Signer(context.Context, map[string]string) (func(dms.Published) (dms.Subscription, error), error) {
-	return func(dms.Published) (dms.Subscription, error) {
+func (s slowSigner) Signer(context.Context, map[string]string) (func(domain.Published) (domain.Subscription, error), error) {
+	return func(domain.Published) (domain.Subscription, error) {
 		time.Sleep(maxFilterTime / 5)
 		return s, nil
 	}, s.keyError
@@ -110,7 +110,7 @@ func TestUnsignedMessagesStayInTheirGroup(t *testing.T) {
 		node := NewNodeSlots()
 		node.TryAcquire(1)
 		for keyError, want := range map[error]int{nil: 5, errors.New("no key"): 100} {
-			b := NewBatch(1, dms.Live, 0, make([]jsclient.Message, 100))
+			b := NewBatch(1, domain.Live, 0, make([]jsclient.Message, 100))
 			err := NewSlots(node, nil).SignBatch(t.Context(), Selector{subscription: slowSigner{keyError: keyError}}, b, nil)
 			if !errors.Is(err, keyError) || !slices.Equal(b.Results, slices.Repeat([]Result{Undelivered}, want)) {
 				t.Errorf("got %v and %v, want %v and %d undelivered messages", err, b.Results, keyError, want)

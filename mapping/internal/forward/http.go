@@ -4,7 +4,7 @@ import (
 	"context"
 	"strconv"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/storage/jsclient"
 )
@@ -12,9 +12,9 @@ import (
 // What delivery to HTTP targets shares with delivery to queues.
 
 // Published returns a live or redriven message as it was first stored.
-func Published(m jsclient.Message, kind dms.Kind) dms.Published {
-	original := dms.Published{ID: layout.IDOf(m), Sequence: m.Seq, Sent: layout.OriginOf(m), Payload: m.Payload}
-	if kind == dms.Redriven {
+func Published(m jsclient.Message, kind domain.Kind) domain.Published {
+	original := domain.Published{ID: layout.IDOf(m), Sequence: m.Seq, Sent: layout.OriginOf(m), Payload: m.Payload}
+	if kind == domain.Redriven {
 		original.Sequence, _ = strconv.ParseUint(m.Header.Get(layout.HeaderSource), 10, 64) // 0 if unknown
 	}
 	return original
@@ -22,7 +22,7 @@ func Published(m jsclient.Message, kind dms.Kind) dms.Published {
 
 // Redirect stores the one message of a batch in the target's dead-letter queue, with the given payload, and returns that queue. It
 // returns "" if the queue is missing or can never take the copy. Unlike Deliver, it is safe for concurrent use.
-func (t *QueueTarget) Redirect(ctx context.Context, b *Batch, target *dms.GroupTarget, payload []byte) (dms.QueueID, error) {
+func (t *QueueTarget) Redirect(ctx context.Context, b *Batch, target *domain.GroupTarget, payload []byte) (domain.QueueID, error) {
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
 	to, err := t.resolve(ctx, target, target.DeadLetter)
@@ -32,11 +32,11 @@ func (t *QueueTarget) Redirect(ctx context.Context, b *Batch, target *dms.GroupT
 	return b.Destination, err
 }
 
-// fixedCopy is a dms.Subscription whose copy is already known.
+// fixedCopy is a domain.Subscription whose copy is already known.
 type fixedCopy []byte
 
 func (fixedCopy) Matches([]byte) bool { return true }
 
-func (r fixedCopy) Render(dms.Published, dms.Mode) (dms.Message, error) {
-	return dms.Message{Payload: r}, nil
+func (r fixedCopy) Render(domain.Published, domain.Mode) (domain.Message, error) {
+	return domain.Message{Payload: r}, nil
 }

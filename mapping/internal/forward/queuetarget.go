@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
@@ -32,7 +32,7 @@ type Notifier interface {
 	// PrepareDelay must succeed before delayed messages are stored.
 	PrepareDelay(context.Context, *project.Queue) error
 	TellDelayed(*project.Queue, []*project.Outgoing)
-	TellStored(dms.QueueID, []*project.Outgoing)
+	TellStored(domain.QueueID, []*project.Outgoing)
 }
 
 // A QueueTarget stores copies of one group's messages in another queue. It is not safe for concurrent use.
@@ -40,15 +40,15 @@ type QueueTarget struct {
 	Project  *project.Project
 	Notifier Notifier
 	Source   *project.Queue
-	Group    dms.GroupID
+	Group    domain.GroupID
 
 	// The result of the last lookup.
-	resolved dms.Destination
+	resolved domain.Destination
 	queue    *project.Queue
 }
 
 // Deliver sets the results of the batch's Undelivered messages. After an error, some may remain Undelivered.
-func (t *QueueTarget) Deliver(ctx context.Context, b *Batch, s Selector, target *dms.GroupTarget) error {
+func (t *QueueTarget) Deliver(ctx context.Context, b *Batch, s Selector, target *domain.GroupTarget) error {
 	for i, m := range b.remaining {
 		if m.Header.Get(layout.HeaderForwarded) != "" {
 			b.reject(i, reasonSecondHop)
@@ -76,7 +76,7 @@ func (t *QueueTarget) Deliver(ctx context.Context, b *Batch, s Selector, target 
 }
 
 // resolve looks a destination up without a cache. It returns nil if there is no suitable queue.
-func (t *QueueTarget) resolve(ctx context.Context, target *dms.GroupTarget, d dms.Destination) (*project.Queue, error) {
+func (t *QueueTarget) resolve(ctx context.Context, target *domain.GroupTarget, d domain.Destination) (*project.Queue, error) {
 	q, err := t.Project.FindDestination(ctx, d)
 	if err != nil || q == nil || target.CheckQueue(t.Source.Queue, q.Queue) != nil {
 		return nil, err
@@ -85,7 +85,7 @@ func (t *QueueTarget) resolve(ctx context.Context, target *dms.GroupTarget, d dm
 }
 
 // divert handles the messages for a missing queue. An abandoned subscription must not fill the project with dead letters.
-func (t *QueueTarget) divert(ctx context.Context, b *Batch, s Selector, target *dms.GroupTarget) error {
+func (t *QueueTarget) divert(ctx context.Context, b *Batch, s Selector, target *domain.GroupTarget) error {
 	b.TargetMissing = true
 	fallback, err := t.resolve(ctx, target, target.DeadLetter)
 	if err != nil {
@@ -112,7 +112,7 @@ func (t *QueueTarget) store(ctx context.Context, b *Batch, s Selector, to *proje
 		return err
 	}
 	var delay time.Duration
-	if seconds, err := strconv.Atoi(to.Settings(record).SQS[dms.SQSDelay]); err == nil && to.Mode != dms.FIFO { // FIFO queues delay on read
+	if seconds, err := strconv.Atoi(to.Settings(record).SQS[domain.SQSDelay]); err == nil && to.Mode != domain.FIFO { // FIFO queues delay on read
 		delay = time.Duration(seconds) * time.Second
 	}
 	var out []*project.Outgoing
@@ -176,7 +176,7 @@ func (t *QueueTarget) publish(ctx context.Context, to *project.Queue, out []*pro
 		return p.Store(ctx, to, nil, append(slices.Clip(out), project.NewQuestion(to)))
 	}
 	defer t.Notifier.TellStored(to.Ref.Queue, out)
-	if t.Source.Mode == dms.FIFO || to.Mode == dms.FIFO {
+	if t.Source.Mode == domain.FIFO || to.Mode == domain.FIFO {
 		return p.StorePrefix(ctx, to, out)
 	}
 	return p.Store(ctx, to, out, nil)
@@ -184,6 +184,6 @@ func (t *QueueTarget) publish(ctx context.Context, to *project.Queue, out []*pro
 
 // CopyID returns the ID of a message's copy, which is the same for every attempt on any coordinator, and after a restore. It includes
 // the time because a restore reuses sequences, and the destination because all queues share the deduplication window of the delay stream.
-func CopyID(group dms.GroupID, gen uint32, kind dms.Kind, m jsclient.Message, to dms.QueueID) dms.MessageID {
+func CopyID(group domain.GroupID, gen uint32, kind domain.Kind, m jsclient.Message, to domain.QueueID) domain.MessageID {
 	return project.DerivedID(fmt.Appendf(nil, "forward\n%s\n%d\n%d\n%d\n%d\n%s", group, gen, kind, m.Seq, layout.FirstStored(m).UnixNano(), to))
 }

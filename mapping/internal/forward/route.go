@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 )
 
@@ -13,14 +13,14 @@ type RouteConfig struct {
 	// Memory pays for the compiled route.
 	Memory *tenancy.MemoryAccount
 	// Compile is called when the route is first used, and again if its result could not be cached.
-	Compile func(dms.Routing) (Selector, error)
+	Compile func(domain.Routing) (Selector, error)
 	// OnFailure is called for each message that the filter could not evaluate. This package holds no lock during the call.
-	OnFailure func(seq uint64, v dms.Verdict)
+	OnFailure func(seq uint64, v domain.Verdict)
 }
 
 // A Route is one revision of a group's filter and target. It is safe for concurrent use.
 type Route struct {
-	dms.Routing
+	domain.Routing
 	ctx    context.Context
 	config RouteConfig
 
@@ -30,7 +30,7 @@ type Route struct {
 }
 
 // NewRoute returns a route that releases its memory when ctx ends.
-func NewRoute(ctx context.Context, r dms.Routing, c RouteConfig) *Route {
+func NewRoute(ctx context.Context, r domain.Routing, c RouteConfig) *Route {
 	return &Route{Routing: r, ctx: ctx, config: c}
 }
 

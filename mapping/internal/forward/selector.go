@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/filter"
 	"dms/mapping/layout"
 	"dms/tenancy/storage/jsclient"
@@ -13,25 +13,25 @@ import (
 
 // A Selector decides which messages a group gets, and in which format. The zero value passes all messages unchanged.
 type Selector struct {
-	filter       *filter.Filter   // nil without one
-	subscription dms.Subscription // nil without one
-	onFailure    func(seq uint64, v dms.Verdict)
+	filter       *filter.Filter      // nil without one
+	subscription domain.Subscription // nil without one
+	onFailure    func(seq uint64, v domain.Verdict)
 }
 
 // Compile compiles the stored routing of a group whose queue has the mode source.
-func Compile(group dms.GroupRef, source dms.Mode, r dms.Routing, subscriptions dms.SubscriptionCompiler) (Selector, error) {
+func Compile(group domain.GroupRef, source domain.Mode, r domain.Routing, subscriptions domain.SubscriptionCompiler) (Selector, error) {
 	return compile(group, source, r, subscriptions, filter.Load)
 }
 
 // Validate checks a new routing. Unlike Compile, it also type-checks the filter and limits its form.
-func Validate(group dms.GroupRef, source dms.Mode, r dms.Routing, subscriptions dms.SubscriptionCompiler) error {
+func Validate(group domain.GroupRef, source domain.Mode, r domain.Routing, subscriptions domain.SubscriptionCompiler) error {
 	_, err := compile(group, source, r, subscriptions, filter.Compile)
 	return err
 }
 
-func compile(group dms.GroupRef, source dms.Mode, r dms.Routing, subscriptions dms.SubscriptionCompiler, parse func(dms.Search) (*filter.Filter, error)) (s Selector, err error) {
+func compile(group domain.GroupRef, source domain.Mode, r domain.Routing, subscriptions domain.SubscriptionCompiler, parse func(domain.Search) (*filter.Filter, error)) (s Selector, err error) {
 	if r.Filter != "" {
-		s.filter, err = parse(dms.Search{Filter: r.Filter})
+		s.filter, err = parse(domain.Search{Filter: r.Filter})
 	}
 	if err != nil || !r.Target.IsSubscription() {
 		return s, err
@@ -46,9 +46,9 @@ func compile(group dms.GroupRef, source dms.Mode, r dms.Routing, subscriptions d
 func (s Selector) passesAll() bool { return s.filter == nil && s.subscription == nil }
 
 // Evaluate applies the subscription's policy and the filter. It returns an error only if ctx ends.
-func (s Selector) Evaluate(ctx context.Context, m filter.Message, explain bool) (v dms.Verdict, err error) {
+func (s Selector) Evaluate(ctx context.Context, m filter.Message, explain bool) (v domain.Verdict, err error) {
 	v.Matches = true
-	if policy, ok := s.subscription.(dms.PolicyEvaluator); ok {
+	if policy, ok := s.subscription.(domain.PolicyEvaluator); ok {
 		v, err = policy.Evaluate(ctx, m.Payload, explain)
 	} else if s.subscription != nil {
 		v.Matches = s.subscription.Matches(m.Payload)
@@ -77,8 +77,8 @@ func (s Selector) matches(ctx context.Context, m jsclient.Message) (bool, error)
 }
 
 // render returns the copy of a message for a queue of the given mode.
-func (s Selector) render(m jsclient.Message, kind dms.Kind, target dms.Mode) (dms.Message, error) {
-	out := dms.Message{Payload: m.Payload, Trace: layout.TraceOf(m)}
+func (s Selector) render(m jsclient.Message, kind domain.Kind, target domain.Mode) (domain.Message, error) {
+	out := domain.Message{Payload: m.Payload, Trace: layout.TraceOf(m)}
 	switch {
 	case s.subscription != nil:
 		rendered, err := s.subscription.Render(Published(m, kind), target)
@@ -86,7 +86,7 @@ func (s Selector) render(m jsclient.Message, kind dms.Kind, target dms.Mode) (dm
 			return out, err
 		}
 		out.Payload, out.GroupKey = rendered.Payload, rendered.GroupKey
-	case kind == dms.Redriven:
+	case kind == domain.Redriven:
 		out.Labels, out.GroupKey = layout.LabelsOf(m.Payload), layout.GroupKeyOf(m.Payload)
 	default:
 		if out.Labels = layout.SubjectLabels(m.Subject); layout.GroupKeyHash(m) != 0 {

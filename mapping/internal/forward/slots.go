@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/cores"
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"
@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// A batch has at most dms.MaxMessageSize bytes or one message, and holds a slot of its project and one of its node.
+	// A batch has at most domain.MaxMessageSize bytes or one message, and holds a slot of its project and one of its node.
 	// Targets whose last attempt failed share retrySlots, so their timeouts leave slots to the others.
 	nodeSlots    = 64
 	projectSlots = 16
@@ -118,7 +118,7 @@ func (s *Slots) filterSome(ctx context.Context, by Selector, all []jsclient.Mess
 //
 // The caller holds a slot of the node. FilterBatch may release it temporarily, and holds it again when it returns.
 func (s *Slots) FilterBatch(ctx context.Context, by Selector, b *Batch) error {
-	if b.Kind != dms.Live || by.passesAll() {
+	if b.Kind != domain.Live || by.passesAll() {
 		return nil
 	}
 	defer s.lendNodeSlot(b.payloadBytes())()

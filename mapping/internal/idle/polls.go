@@ -6,14 +6,14 @@ import (
 	"maps"
 	"sync"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // Polls are one project's waiting polls on this node. The zero value is ready for use.
 type Polls struct {
 	mu       sync.Mutex
-	queues   map[dms.QueueID]*queue
-	groups   map[dms.GroupID]int // waiting consumers
+	queues   map[domain.QueueID]*queue
+	groups   map[domain.GroupID]int // waiting consumers
 	waiting  int
 	watching bool
 }
@@ -35,17 +35,17 @@ type Poll struct {
 
 	polls *Polls
 	queue *queue
-	group dms.GroupID
+	group domain.GroupID
 }
 
 // Add registers a poll. The caller reads the queue's record afterwards, so that it misses no change, and must call End.
 // group is empty unless the poll counts as a waiting consumer.
-func (p *Polls) Add(id dms.QueueID, group dms.GroupID) Poll {
+func (p *Polls) Add(id domain.QueueID, group domain.GroupID) Poll {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	mustWatch := !p.watching
 	if mustWatch {
-		p.watching, p.queues, p.groups = true, make(map[dms.QueueID]*queue), make(map[dms.GroupID]int)
+		p.watching, p.queues, p.groups = true, make(map[domain.QueueID]*queue), make(map[domain.GroupID]int)
 	}
 	q := p.queues[id]
 	if q == nil {
@@ -75,7 +75,7 @@ func (p Poll) End() {
 }
 
 // Wake ends the wait of a queue's polls.
-func (p *Polls) Wake(id dms.QueueID) {
+func (p *Polls) Wake(id domain.QueueID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if q := p.queues[id]; q != nil {
@@ -105,7 +105,7 @@ func (p *Polls) KeepWatching() bool {
 }
 
 // Consumers returns the number of waiting consumers of each group.
-func (p *Polls) Consumers() map[dms.GroupID]int {
+func (p *Polls) Consumers() map[domain.GroupID]int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	all := maps.Clone(p.groups)

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
@@ -57,7 +57,7 @@ func Export(ctx context.Context, p *project.Project, take func([]jsclient.Messag
 
 // allComplete reports whether the journals of the queues were read without gaps. It ignores deleted queues, because a page
 // that was written during the deletion can outlive the rest of its journal.
-func allComplete(ctx context.Context, p *project.Project, ids []dms.QueueID, chains map[string]*chain) (bool, error) {
+func allComplete(ctx context.Context, p *project.Project, ids []domain.QueueID, chains map[string]*chain) (bool, error) {
 	for _, id := range ids {
 		if c := chains[subjectOf(id)]; c != nil && !c.broken {
 			continue

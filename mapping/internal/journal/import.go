@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/line"
 	"dms/mapping/project"
 )
@@ -16,12 +16,12 @@ import (
 // selects the ones to restore. The counts of outcomes are kept.
 type Importer struct {
 	writer  *Writer
-	groups  map[dms.GroupID]dms.GroupID // new IDs by old ones
-	letters map[string]*line.Line       // by LineName, with the old group ID
+	groups  map[domain.GroupID]domain.GroupID // new IDs by old ones
+	letters map[string]*line.Line             // by LineName, with the old group ID
 }
 
 // NewImporter starts the journal of a queue that has none. groups maps old group IDs to new ones.
-func NewImporter(p *project.Project, queue dms.QueueID, node string, groups map[dms.GroupID]dms.GroupID) *Importer {
+func NewImporter(p *project.Project, queue domain.QueueID, node string, groups map[domain.GroupID]domain.GroupID) *Importer {
 	return &Importer{writer: NewWriter(p, queue, node, "restore"), groups: groups, letters: make(map[string]*line.Line)}
 }
 
@@ -42,7 +42,7 @@ func (im *Importer) Add(ctx context.Context, data []byte) error {
 		case err != nil:
 			return err
 		case im.groups[group] == "": // deleted
-		case kind == dms.Live:
+		case kind == domain.Live:
 			live[LineName(im.groups[group], kind)] = ops
 		default:
 			if im.letters[name] == nil {
@@ -51,7 +51,7 @@ func (im *Importer) Add(ctx context.Context, data []byte) error {
 			for _, o := range ops {
 				im.letters[name].Apply(o)
 			}
-			if kind == dms.Redriven {
+			if kind == domain.Redriven {
 				live[LineName(im.groups[group], kind)] = im.letters[name].TallySnapshot()
 			}
 		}
@@ -67,7 +67,7 @@ func (im *Importer) Add(ctx context.Context, data []byte) error {
 }
 
 // Settled reports whether the group with the old ID had settled a dead letter or a redriven message.
-func (im *Importer) Settled(group dms.GroupID, kind dms.Kind, seq uint64) bool {
+func (im *Importer) Settled(group domain.GroupID, kind domain.Kind, seq uint64) bool {
 	l := im.letters[LineName(group, kind)]
 	return l != nil && l.Done(seq)
 }

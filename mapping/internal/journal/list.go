@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/project"
 	"dms/tenancy/base/panics"
@@ -16,13 +16,13 @@ import (
 const listConcurrency = 16
 
 // Queues returns the project's queues that have a journal, and the last sequence of the journals' stream.
-func Queues(ctx context.Context, p *project.Project) (ids []dms.QueueID, end uint64, err error) {
+func Queues(ctx context.Context, p *project.Project) (ids []domain.QueueID, end uint64, err error) {
 	info, err := p.Info(ctx, layout.GroupsStream, jsclient.JSON(map[string]any{"subjects_filter": layout.JournalPrefix + "*"}))
 	if jsclient.NoStream(err) {
 		return nil, 0, nil
 	}
 	for subject := range info.State.Subjects {
-		if id, err := dms.ParseQueueID(layout.Hyphenate(strings.TrimPrefix(subject, layout.JournalPrefix))); err == nil {
+		if id, err := domain.ParseQueueID(layout.Hyphenate(strings.TrimPrefix(subject, layout.JournalPrefix))); err == nil {
 			ids = append(ids, id)
 		}
 	}
@@ -30,8 +30,8 @@ func Queues(ctx context.Context, p *project.Project) (ids []dms.QueueID, end uin
 }
 
 // WithPendingWork returns the queues whose last page has Pending set. With an error, it returns those found so far.
-func WithPendingWork(ctx context.Context, p *project.Project, ids []dms.QueueID) ([]dms.QueueID, error) {
-	pending := make([]dms.QueueID, len(ids))
+func WithPendingWork(ctx context.Context, p *project.Project, ids []domain.QueueID) ([]domain.QueueID, error) {
+	pending := make([]domain.QueueID, len(ids))
 	readers, ctx := panics.WithContext(ctx)
 	readers.SetLimit(listConcurrency)
 	for i, id := range ids {
@@ -47,5 +47,5 @@ func WithPendingWork(ctx context.Context, p *project.Project, ids []dms.QueueID)
 		})
 	}
 	err := readers.Wait()
-	return slices.DeleteFunc(pending, func(id dms.QueueID) bool { return id == "" }), err
+	return slices.DeleteFunc(pending, func(id domain.QueueID) bool { return id == "" }), err
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/tenancy/storage/jsclient"
@@ -69,19 +69,19 @@ func (p Page) follows(seq, previous uint64) bool {
 	return p.Part > 0 && seq == previous+1 || p.Part == 0 && p.After == previous
 }
 
-func subjectOf(queue dms.QueueID) string { return layout.JournalPrefix + layout.QueueToken(queue) }
+func subjectOf(queue domain.QueueID) string { return layout.JournalPrefix + layout.QueueToken(queue) }
 
 // LineName is the key under which pages store a group's state for one kind of message.
-func LineName(id dms.GroupID, kind dms.Kind) string {
+func LineName(id domain.GroupID, kind domain.Kind) string {
 	return fmt.Sprintf("%s.%d", layout.GroupToken(id), kind)
 }
 
 // ParseLineName reverses LineName.
-func ParseLineName(name string) (dms.GroupID, dms.Kind, error) {
+func ParseLineName(name string) (domain.GroupID, domain.Kind, error) {
 	key, kind, _ := strings.Cut(name, ".")
 	if len(key) == 32 && len(kind) == 1 {
-		id, err := dms.ParseGroupID("g-" + layout.Hyphenate(key))
-		return id, dms.Kind(kind[0] - '0'), err
+		id, err := domain.ParseGroupID("g-" + layout.Hyphenate(key))
+		return id, domain.Kind(kind[0] - '0'), err
 	}
 	return "", 0, fmt.Errorf("invalid consumer-group name %q in the journal", name)
 }

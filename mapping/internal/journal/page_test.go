@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/tenancy/storage/jsclient"
@@ -14,7 +14,7 @@ import (
 func TestLargestStateFitsIntoOneAtomicBatch(t *testing.T) {
 	const maxPages = 1000 // of an atomic batch
 	ops := []line.Op{{Do: "finish"}}
-	reason := strings.Repeat("x", dms.MaxReason)
+	reason := strings.Repeat("x", domain.MaxReason)
 	for i := range uint64(line.MaxKnown) {
 		seq := 1e10 + 2*i
 		ops[0].Runs = append(ops[0].Runs, line.Run{seq, seq})
@@ -38,7 +38,7 @@ func TestLargestStateFitsIntoOneAtomicBatch(t *testing.T) {
 func failures(n int) []line.Op {
 	ops := make([]line.Op, n)
 	for i := range ops {
-		ops[i] = line.Failures(uint64(i+1), 1, 1, strings.Repeat("<", dms.MaxReason))
+		ops[i] = line.Failures(uint64(i+1), 1, 1, strings.Repeat("<", domain.MaxReason))
 	}
 	return ops
 }

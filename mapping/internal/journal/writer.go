@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/line"
 	"dms/mapping/project"
 	"dms/tenancy/base/errcode"
@@ -37,7 +37,7 @@ var ErrFenced = errors.New("another node has taken over as queue coordinator")
 // A Writer appends to the journal of one queue for one coordinator. Only ID is safe for concurrent use.
 type Writer struct {
 	project *project.Project
-	queue   dms.QueueID
+	queue   domain.QueueID
 	id      string
 	claimed time.Time // when Claim began
 
@@ -52,7 +52,7 @@ type Writer struct {
 type size struct{ snapshot, growth int }
 
 // NewWriter returns a writer whose pages name the node. The instance distinguishes it from the node's other writers.
-func NewWriter(p *project.Project, queue dms.QueueID, node, instance string) *Writer {
+func NewWriter(p *project.Project, queue domain.QueueID, node, instance string) *Writer {
 	return &Writer{project: p, queue: queue, id: node + "." + instance}
 }
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/line"
 
@@ -45,12 +45,12 @@ func TestPagesKeepTheirReleasedFormat(t *testing.T) {
 	record("first claim", nil)
 	extent := Extent{Removed: 9, Count: 2, First: 3, Epoch: "e", Copies: line.Runs{{3, 4}}}
 	ops := map[string][]line.Op{
-		LineName(group, dms.Live):     {{Do: "lease", Batch: 7, Seqs: []uint64{10, 11}, At: 1000, Until: 2000}, line.Failures(12, 2, 500, "failed")},
-		LineName(group, dms.Redriven): {{Do: "finish", Runs: line.Runs{{1, 5}}}},
+		LineName(group, domain.Live):     {{Do: "lease", Batch: 7, Seqs: []uint64{10, 11}, At: 1000, Until: 2000}, line.Failures(12, 2, 500, "failed")},
+		LineName(group, domain.Redriven): {{Do: "finish", Runs: line.Runs{{1, 5}}}},
 	}
 	record("changes", w.Write(ctx, ops, Page{Pending: true, Extent: extent, LastKey: &KeyRuns{Key: 5, Runs: line.Runs{{2, 300}}, After: 1}}))
 	large := line.Op{Do: "past", Reason: strings.Repeat("x", maxPage/2)}
-	record("snapshot", w.Write(ctx, map[string][]line.Op{LineName(group, dms.Dead): {large, large}}, Page{Snapshot: true, Pending: true, Extent: extent}))
+	record("snapshot", w.Write(ctx, map[string][]line.Op{LineName(group, domain.Dead): {large, large}}, Page{Snapshot: true, Pending: true, Extent: extent}))
 	w = claim(t, p, "node2", "b")
 	record("second claim", nil)
 	record("last page", w.Write(ctx, nil, Page{Ended: true}))
@@ -129,7 +129,7 @@ func TestProjectJournalsShareReasonBudget(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
 	for i := range 20 { // each would store 1 MiB
-		w := NewWriter(p, dms.QueueID(fmt.Sprintf("00000000-0000-4000-8000-%012d", i)), "n1", "a")
+		w := NewWriter(p, domain.QueueID(fmt.Sprintf("00000000-0000-4000-8000-%012d", i)), "n1", "a")
 		if err := w.Write(t.Context(), map[string][]line.Op{"a": failures(700)}, Page{}); err != nil {
 			t.Fatal(err)
 		}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
@@ -90,7 +90,7 @@ func findConsumer(ctx context.Context, name string, get func() (jetstream.Consum
 }
 
 // consumerNames lists all consumers of a queue's stream.
-func consumerNames(ctx context.Context, p *project.Project, queue dms.QueueID) (all []string, err error) {
+func consumerNames(ctx context.Context, p *project.Project, queue domain.QueueID) (all []string, err error) {
 	stream, err := p.JS.Stream(ctx, layout.StreamName(queue))
 	if err != nil {
 		return nil, err

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/line"
 )
 
@@ -19,7 +19,7 @@ type cursor struct {
 	First    int64          `json:"first"`    // time of the first delivery, Unix milliseconds; 0 if unknown
 	Gen      uint32         `json:"gen"`      // number of seeks
 	Lease    *lease         `json:"lease"`
-	Job      dms.JobID      `json:"job"`   // the redrive that is moving dead letters
+	Job      domain.JobID   `json:"job"`   // the redrive that is moving dead letters
 	Others   []messageState `json:"fates"` // messages above the floor other than the head, ascending
 }
 

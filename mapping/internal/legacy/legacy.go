@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/internal/pull"
 	"dms/mapping/layout"
 	"dms/mapping/line"
@@ -34,9 +34,9 @@ func MarkMigrated(ctx context.Context, p *project.Project) error {
 }
 
 // ReadState reads a group's state for one kind of message. found is false if version 0.1.0 stored none.
-func ReadState(ctx context.Context, p *project.Project, q *project.Queue, g layout.Group, kind dms.Kind) (s line.EarlierState, found bool, err error) {
-	ref := dms.GroupRef{QueueRef: q.Ref, Group: g.ID}
-	if kind == dms.Live && q.Mode == dms.Normal {
+func ReadState(ctx context.Context, p *project.Project, q *project.Queue, g layout.Group, kind domain.Kind) (s line.EarlierState, found bool, err error) {
+	ref := domain.GroupRef{QueueRef: q.Ref, Group: g.ID}
+	if kind == domain.Live && q.Mode == domain.Normal {
 		s, found, err = readConsumer(ctx, p, q, layout.GroupGeneration{GroupRef: ref, Gen: g.Gen})
 	} else {
 		var c cursor
@@ -48,8 +48,8 @@ func ReadState(ctx context.Context, p *project.Project, q *project.Queue, g layo
 		}
 		s = c.state(time.Now())
 	}
-	if kind == dms.Live {
-		s.Labels = line.Labels{Chosen: 2 * g.Freed, Labels: g.Labels, All: g.Match == dms.AllLabels}
+	if kind == domain.Live {
+		s.Labels = line.Labels{Chosen: 2 * g.Freed, Labels: g.Labels, All: g.Match == domain.AllLabels}
 		if g.Used {
 			s.Labels.Chosen++
 		}
@@ -58,7 +58,7 @@ func ReadState(ctx context.Context, p *project.Project, q *project.Queue, g layo
 }
 
 // DeleteState deletes the consumers and records of a queue's groups. The journal must already have their state.
-func DeleteState(ctx context.Context, p *project.Project, queue dms.QueueID) error {
+func DeleteState(ctx context.Context, p *project.Project, queue domain.QueueID) error {
 	all, err := consumerNames(ctx, p, queue)
 	if err != nil {
 		return err

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"sync"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
@@ -35,7 +35,7 @@ func (c *Client) Close() { c.calls.Close() }
 
 // Request is a call to the coordinator of a queue.
 type Request struct {
-	Queue  dms.QueueRef
+	Queue  domain.QueueRef
 	Method string
 	Body   []byte
 	// ID is set if the request must not be applied twice. All attempts have the same ID.
@@ -110,7 +110,7 @@ func (c *Client) awaitResponse(ctx context.Context, node string, r Request) (*na
 
 // Coordinates reports whether the node confirms within SilenceLimit that it coordinates the queue. It repeats the probe:
 // one that is in transit while the node fails is lost, and only the next one gets "no responders".
-func (c *Client) Coordinates(ctx context.Context, node string, queue dms.QueueRef) bool {
+func (c *Client) Coordinates(ctx context.Context, node string, queue domain.QueueRef) bool {
 	ctx, cancel := context.WithTimeout(ctx, SilenceLimit)
 	defer cancel()
 	call := c.calls.Expect()

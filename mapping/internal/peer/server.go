@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"
 
@@ -28,7 +28,7 @@ type Server struct {
 // exchange is a request with an ID, and its response.
 type exchange struct {
 	id       string
-	queue    dms.QueueID
+	queue    domain.QueueID
 	arrived  time.Time
 	reply    string    // the reply subject of the latest attempt
 	response *nats.Msg // nil until the handler has responded
@@ -50,7 +50,7 @@ func NewServer(handle func(Incoming), publish func(*nats.Msg) error, account fun
 
 // Receive processes a message on the node's Subject.
 func (s *Server) Receive(m *nats.Msg) {
-	queue := dms.QueueRef{Project: tenancy.ProjectID(m.Header.Get(headerProject)), Queue: dms.QueueID(m.Header.Get(headerQueue))}
+	queue := domain.QueueRef{Project: tenancy.ProjectID(m.Header.Get(headerProject)), Queue: domain.QueueID(m.Header.Get(headerQueue))}
 	in := Incoming{Queue: queue, Method: m.Header.Get(headerMethod), Body: m.Data, server: s, id: m.Header.Get(headerID), reply: m.Reply}
 	if !s.isRetry(in) {
 		s.handle(in)
@@ -59,7 +59,7 @@ func (s *Server) Receive(m *nats.Msg) {
 
 // Incoming is a request from another node.
 type Incoming struct {
-	Queue  dms.QueueRef
+	Queue  domain.QueueRef
 	Method string // empty in a probe; see Client.Coordinates
 	Body   []byte
 
@@ -118,7 +118,7 @@ func (s *Server) respond(in Incoming, response *nats.Msg, cache bool) {
 
 // RejectPending rejects a queue's requests that have an ID and no response yet. Their retries would otherwise wait for a handler
 // that has failed.
-func (s *Server) RejectPending(queue dms.QueueRef, err error) {
+func (s *Server) RejectPending(queue domain.QueueRef, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for id, e := range s.byID {

@@ -5,12 +5,12 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/line"
 )
 
 // FilterSum identifies the settings that decide which messages a group gets. It is never 0, and exact as a JSON number.
-func FilterSum(r dms.Routing) uint64 {
+func FilterSum(r domain.Routing) uint64 {
 	var attributes map[string]string
 	if r.Target != nil {
 		attributes = r.Target.SNS
@@ -31,7 +31,7 @@ type Case struct {
 	// Consumed means that the queue has removed the message, possibly before the group could read it.
 	Consumed bool
 
-	Routing       dms.Routing
+	Routing       domain.Routing
 	NeverSet      bool                 // the group has never had a filter or a target
 	Selects       func() (bool, error) // whether Routing selects the message
 	HasAllLetters func() (bool, error) // whether the group still stores every dead letter that it has counted
@@ -120,9 +120,9 @@ func (c Case) applyFilter(possible map[line.Outcome]bool) (err error) {
 }
 
 // Name translates an outcome of package line.
-func Name(o line.Outcome) dms.Outcome { return names[o] }
+func Name(o line.Outcome) domain.Outcome { return names[o] }
 
-var names = [len(line.Counts{})]dms.Outcome{
-	line.Unknown: dms.OutcomeUnknown, line.Acknowledged: dms.OutcomeAcknowledged, line.DeadLettered: dms.OutcomeDeadLettered,
-	line.Filtered: dms.OutcomeFiltered, line.Discarded: dms.OutcomeDiscarded, line.Skipped: dms.OutcomeSkipped, line.Expired: dms.OutcomeExpired,
+var names = [len(line.Counts{})]domain.Outcome{
+	line.Unknown: domain.OutcomeUnknown, line.Acknowledged: domain.OutcomeAcknowledged, line.DeadLettered: domain.OutcomeDeadLettered,
+	line.Filtered: domain.OutcomeFiltered, line.Discarded: domain.OutcomeDiscarded, line.Skipped: domain.OutcomeSkipped, line.Expired: domain.OutcomeExpired,
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/storage/jsclient"
 
@@ -33,7 +33,7 @@ type Consumer struct {
 }
 
 // Name returns the name of a group's consumer.
-func Name(group dms.GroupID) string { return NamePrefix + layout.GroupToken(group) }
+func Name(group domain.GroupID) string { return NamePrefix + layout.GroupToken(group) }
 
 // Config returns the consumer's configuration.
 func (c Consumer) Config() jetstream.ConsumerConfig {

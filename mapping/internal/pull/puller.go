@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/storage/jsclient"
 
@@ -56,8 +56,8 @@ func (c Consumer) Subscribe(receive func(*Puller, Result), panicked func(any)) (
 // Close abandons the outstanding pull.
 func (p *Puller) Close() { _ = p.sub.Unsubscribe() } // fails only on a closed connection
 
-// Pull requests up to n messages, of at most dms.MaxMessageSize bytes together. The caller must detect a lost pull.
-func (p *Puller) Pull(n int) { p.request(int64(n), dms.MaxMessageSize) }
+// Pull requests up to n messages, of at most domain.MaxMessageSize bytes together. The caller must detect a lost pull.
+func (p *Puller) Pull(n int) { p.request(int64(n), domain.MaxMessageSize) }
 
 // PullOne requests one message of any size.
 func (p *Puller) PullOne() { p.request(1, 2*layout.MaxStored) }

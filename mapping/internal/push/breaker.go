@@ -3,7 +3,7 @@ package push
 import (
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/line"
 )
 
@@ -16,13 +16,13 @@ type Breaker struct {
 
 // Message identifies a message within its group.
 type Message struct {
-	Kind dms.Kind
+	Kind domain.Kind
 	Gen  uint32 // of its line, which a seek changes
 	Seq  uint64
 }
 
 // Lines returns a group's state for its live or redriven messages.
-type Lines func(dms.Kind) *line.Line
+type Lines func(domain.Kind) *line.Line
 
 // Probing reports whether the breaker assumes an outage.
 func (b *Breaker) Probing() bool { return b.streak.probing() }
@@ -41,7 +41,7 @@ func (b *Breaker) Admit(now time.Time, running int) (ok bool, wake time.Time) {
 }
 
 // Next returns the message to send next, if there is one and it is of the given kind.
-func (b *Breaker) Next(now time.Time, lines Lines, kind dms.Kind, running int) (seqs []uint64) {
+func (b *Breaker) Next(now time.Time, lines Lines, kind domain.Kind, running int) (seqs []uint64) {
 	s, l := &b.streak, lines(kind)
 	untried, retries, suspectDue := s.untried.admits(now, running), s.retries.admits(now, running), b.checkSuspect(lines)
 	switch {
@@ -120,7 +120,7 @@ func (b *Breaker) recordSuccess(now time.Time, a Attempt) {
 
 func (b *Breaker) recordDeadLetter(a Attempt) {
 	delete(b.history.failed, a.Message)
-	if a.Class == dms.PushRejected { // the endpoint is up
+	if a.Class == domain.PushRejected { // the endpoint is up
 		b.streak = streak{}
 	} else if b.streak.suspect == a.Message {
 		b.streak.suspect = Message{}

@@ -6,12 +6,12 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/line"
 )
 
 // DefaultRetry is the backoff of a REST target whose group has no policy for retries.
-var DefaultRetry = dms.Backoff{Min: dms.MinRetryDelay, Max: 10 * time.Minute}
+var DefaultRetry = domain.Backoff{Min: domain.MinRetryDelay, Max: 10 * time.Minute}
 
 // Attempt is a request that has ended.
 type Attempt struct {
@@ -20,7 +20,7 @@ type Attempt struct {
 	Retry      bool // an earlier request for the message has failed, whether or not that counted
 	Began      time.Time
 	Status     int
-	Class      dms.PushClass
+	Class      domain.PushClass
 	RetryAfter time.Duration
 }
 
@@ -51,17 +51,17 @@ func (a Action) Apply(l *line.Line, batch, seq uint64, retryAt time.Time, reason
 
 // Rules say how a target retries.
 type Rules struct {
-	Endpoint dms.Endpoint
-	Policy   dms.Backoff // of the group; unless it is zero, it replaces the endpoint's delays
+	Endpoint domain.Endpoint
+	Policy   domain.Backoff // of the group; unless it is zero, it replaces the endpoint's delays
 }
 
 // Decide records an attempt in the breaker, and returns what happens to its message and after which delay. random is from 0 to 1.
 func (r Rules) Decide(b *Breaker, now time.Time, a Attempt, random float64) (Action, time.Duration) {
 	switch a.Class {
-	case dms.PushDelivered:
+	case domain.PushDelivered:
 		b.recordSuccess(now, a)
 		return Acknowledge, 0
-	case dms.PushRejected:
+	case domain.PushRejected:
 		b.recordDeadLetter(a)
 		return DeadLetter, 0
 	}
@@ -81,25 +81,25 @@ func (r Rules) Decide(b *Breaker, now time.Time, a Attempt, random float64) (Act
 }
 
 func (r Rules) backoff(failures int, random float64) time.Duration {
-	if r.Policy != (dms.Backoff{}) {
+	if r.Policy != (domain.Backoff{}) {
 		return r.Policy.Delay(failures, random)
 	}
 	return r.Endpoint.RetryDelay(failures)
 }
 
-// REST is the dms.Endpoint of a target of the REST API. The body of a request is the message as consumers receive it.
+// REST is the domain.Endpoint of a target of the REST API. The body of a request is the message as consumers receive it.
 type REST struct {
-	Group    dms.GroupRef
+	Group    domain.GroupRef
 	Attempts int
 }
 
-func (e REST) Request(_ context.Context, m dms.Published) (dms.PushRequest, error) {
-	return dms.PushRequest{Body: m.Payload, Header: map[string]string{
+func (e REST) Request(_ context.Context, m domain.Published) (domain.PushRequest, error) {
+	return domain.PushRequest{Body: m.Payload, Header: map[string]string{
 		"Content-Type": "application/json", "Dms-Message-Id": string(m.ID), "Dms-Queue-Id": string(e.Group.Queue), "Dms-Group-Id": string(e.Group.Group),
 	}}, nil
 }
 
-func (REST) Classify(r dms.PushResult) dms.PushClass { return dms.ClassifyPush(r) }
+func (REST) Classify(r domain.PushResult) domain.PushClass { return domain.ClassifyPush(r) }
 
 func (e REST) MaxAttempts() int { return e.Attempts }
 
@@ -109,6 +109,6 @@ func (REST) RetryDelay(failures int) time.Duration {
 
 func (REST) Rate() float64 { return 0 }
 
-func (REST) DeadLetter(r dms.PushRequest) (dms.Message, error) {
-	return dms.Message{Payload: r.Body}, nil
+func (REST) DeadLetter(r domain.PushRequest) (domain.Message, error) {
+	return domain.Message{Payload: r.Body}, nil
 }

@@ -12,7 +12,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 const (
@@ -28,7 +28,7 @@ const (
 
 // Excerpt returns the start of a response as one line of printable text, without the secrets of its request. DESIGN.md lists the
 // encodings in which it finds them.
-func Excerpt(request dms.PushRequest, response dms.PushResponse) string {
+func Excerpt(request domain.PushRequest, response domain.PushResponse) string {
 	var p patterns
 	for _, secret := range secretsOf(request, response) {
 		p.addSecret(secret)
@@ -58,7 +58,7 @@ func Excerpt(request dms.PushRequest, response dms.PushResponse) string {
 }
 
 // secretsOf returns the values that grant access to an endpoint, and the parts of them that the endpoint may quote alone.
-func secretsOf(request dms.PushRequest, response dms.PushResponse) []string {
+func secretsOf(request domain.PushRequest, response domain.PushResponse) []string {
 	credentials := request.Header["Authorization"]
 	if scheme, rest, ok := strings.Cut(credentials, " "); ok && len(scheme) <= 10 && !strings.ContainsFunc(scheme, func(r rune) bool { return !unicode.IsLetter(r) }) {
 		credentials = strings.TrimSpace(rest)

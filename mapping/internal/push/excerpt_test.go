@@ -11,7 +11,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 func eachByte(format string) func(string) string {
@@ -37,8 +37,8 @@ func TestExcerptHidesSecretsInEveryEncoding(t *testing.T) {
 	login := base64.StdEncoding.EncodeToString([]byte("api:" + password))
 	secret := "whsec_" + base64.StdEncoding.EncodeToString([]byte(key))
 	const signature = "K5oZfzN95Z9UVu1EsfQmfVNQhnkZ2pj9o9NDN/H/pI4="
-	header := func(value string) dms.PushRequest {
-		return dms.PushRequest{Header: map[string]string{"Authorization": value}}
+	header := func(value string) domain.PushRequest {
+		return domain.PushRequest{Header: map[string]string{"Authorization": value}}
 	}
 	encodings := map[string]func(string) string{
 		"plain": func(s string) string { return s }, "upper case": strings.ToUpper, "JSON": inJSON, "HTML": html.EscapeString,
@@ -54,34 +54,34 @@ func TestExcerptHidesSecretsInEveryEncoding(t *testing.T) {
 		"wrapped":        func(s string) string { return s[:5] + "\r\n" + s[5:] },
 	}
 	for name, c := range map[string]struct {
-		request dms.PushRequest
+		request domain.PushRequest
 		echo    string
 	}{
 		"bearer token":   {header("Bearer " + token), token},
 		"bare token":     {header(token), token},
 		"basic login":    {header("Basic " + login), login},
 		"basic password": {header("Basic " + login), password},
-		"signing secret": {dms.PushRequest{Secret: []byte(secret)}, secret},
-		"signature":      {dms.PushRequest{}, signature},
-		"query token":    {dms.PushRequest{URL: "https://example.test/in?token=" + url.QueryEscape(token)}, token},
-		"path token":     {dms.PushRequest{URL: "https://example.test/in/T0k3nOfSixteenBytes"}, "T0k3nOfSixteenBytes"},
+		"signing secret": {domain.PushRequest{Secret: []byte(secret)}, secret},
+		"signature":      {domain.PushRequest{}, signature},
+		"query token":    {domain.PushRequest{URL: "https://example.test/in?token=" + url.QueryEscape(token)}, token},
+		"path token":     {domain.PushRequest{URL: "https://example.test/in/T0k3nOfSixteenBytes"}, "T0k3nOfSixteenBytes"},
 	} {
 		for encoding, encode := range encodings {
 			body := "rejected: " + encode(c.echo) + " (sorry)"
-			got := Excerpt(c.request, dms.PushResponse{Body: []byte(body), Signature: "v1," + signature})
+			got := Excerpt(c.request, domain.PushResponse{Body: []byte(body), Signature: "v1," + signature})
 			if strings.TrimSpace(strings.NewReplacer(",", "", ":", "").Replace(got)) != "rejected [hidden] (sorry)" {
 				t.Errorf("%s, %s: %q", name, encoding, got)
 			}
 		}
 	}
 	body := "key " + hex.EncodeToString([]byte(key))
-	if got := Excerpt(dms.PushRequest{Secret: []byte(secret)}, dms.PushResponse{Body: []byte(body)}); got != "key [hidden]" {
+	if got := Excerpt(domain.PushRequest{Secret: []byte(secret)}, domain.PushResponse{Body: []byte(body)}); got != "key [hidden]" {
 		t.Errorf("the decoded key: %q", got)
 	}
 }
 
 func TestExcerptIsOneShortLineOfText(t *testing.T) {
-	request := dms.PushRequest{URL: "https://example.test/v1/invoices?format=json", Header: map[string]string{"Authorization": "Bearer s3cr3tT0kenValue"}}
+	request := domain.PushRequest{URL: "https://example.test/v1/invoices?format=json", Header: map[string]string{"Authorization": "Bearer s3cr3tT0kenValue"}}
 	for _, c := range []struct {
 		body, want string
 		cut        bool
@@ -95,7 +95,7 @@ func TestExcerptIsOneShortLineOfText(t *testing.T) {
 		{body: strings.Repeat(". ", 252) + "s3cr3tT0kenValue", want: strings.Repeat(". ", 251) + ".…"},
 		{body: " \n"},
 	} {
-		if got := Excerpt(request, dms.PushResponse{Body: []byte(c.body), Cut: c.cut}); got != c.want {
+		if got := Excerpt(request, domain.PushResponse{Body: []byte(c.body), Cut: c.cut}); got != c.want {
 			t.Errorf("%q gives %q, want %q", c.body, got, c.want)
 		}
 	}
@@ -104,7 +104,7 @@ func TestExcerptIsOneShortLineOfText(t *testing.T) {
 func FuzzExcerpt(f *testing.F) {
 	f.Add(`%2541 &amp;#x41; \u0041\`, "Basic YTpi", true)
 	f.Fuzz(func(t *testing.T, body, authorization string, cut bool) {
-		got := Excerpt(dms.PushRequest{Header: map[string]string{"Authorization": authorization}}, dms.PushResponse{Body: []byte(body), Cut: cut})
+		got := Excerpt(domain.PushRequest{Header: map[string]string{"Authorization": authorization}}, domain.PushResponse{Body: []byte(body), Cut: cut})
 		if len(got) > maxExcerpt || !utf8.ValidString(got) || strings.ContainsAny(got, "\n\x1b") {
 			t.Errorf("%q", got)
 		}

@@ -3,7 +3,7 @@ package push
 import (
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 const (
@@ -27,9 +27,9 @@ type history struct {
 type savings struct{ first, further int }
 
 // take reports whether an attempt was left for a failure of the given class.
-func (s *savings) take(class dms.PushClass) bool {
+func (s *savings) take(class domain.PushClass) bool {
 	switch {
-	case class == dms.PushFailed && s.further > 0:
+	case class == domain.PushFailed && s.further > 0:
 		s.further--
 	case s.first > 0:
 		s.first--
@@ -57,7 +57,7 @@ func (h *history) after(r record, now time.Time, a Attempt) record {
 	case !r.bad && !h.successBegan.Before(r.at):
 		r.repeats++
 		r.deferred += min(r.uncounted, 1)
-		r.bad = a.Class == dms.PushFailed || r.repeats > 1 // a result that usually means an outage needs more evidence
+		r.bad = a.Class == domain.PushFailed || r.repeats > 1 // a result that usually means an outage needs more evidence
 	}
 	r.at = now
 	return r

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // These tests check the table under "When the endpoint is down" in deploy/docs/reference/delivery.md.
@@ -16,13 +16,13 @@ var seed = flag.Uint64("push.seed", 1, "seed of the simulated latencies, jitter 
 var (
 	errorStatuses = []int{301, 400, 500}
 	allStatuses   = append([]int{0, 429, 502, 503}, errorStatuses...) // 0 is no response
-	everySecond   = dms.Backoff{Min: time.Second, Max: time.Second}
+	everySecond   = domain.Backoff{Min: time.Second, Max: time.Second}
 )
 
 const day = 24 * time.Hour
 
 // eachCase runs f for both kinds of queue, and for each status without Retry-After, with a short one and with a long one.
-func eachCase(t *testing.T, name string, statuses []int, c settings, f func(*simulation, dms.PushResult)) {
+func eachCase(t *testing.T, name string, statuses []int, c settings, f func(*simulation, domain.PushResult)) {
 	c.seed = *seed << 16
 	for _, c.fifo = range []bool{false, true} {
 		for _, status := range statuses {
@@ -31,7 +31,7 @@ func eachCase(t *testing.T, name string, statuses []int, c settings, f func(*sim
 					continue
 				}
 				t.Run(fmt.Sprintf("%s/fifo=%v/status=%d/after=%v", name, c.fifo, status, after), func(t *testing.T) {
-					failure := dms.PushResult{Status: status, RetryAfter: after}
+					failure := domain.PushResult{Status: status, RetryAfter: after}
 					f(newSimulation(t, c, failure), failure)
 				})
 			}
@@ -40,18 +40,18 @@ func eachCase(t *testing.T, name string, statuses []int, c settings, f func(*sim
 }
 
 // outageCost is the manual's bound on the attempts that failures in a row cost.
-func outageCost(failure dms.PushResult, d time.Duration) int {
+func outageCost(failure domain.PushResult, d time.Duration) int {
 	n := 5 + int(d/(10*time.Minute))
-	if dms.ClassifyPush(failure) == dms.PushFailed {
+	if domain.ClassifyPush(failure) == domain.PushFailed {
 		n += min(60, int(d/time.Second))
 	}
 	return n
 }
 
 func TestFailuresCountAndSlowNothingWhileOthersSucceed(t *testing.T) {
-	c := settings{concurrency: 4, attempts: 5, policy: dms.Backoff{Min: time.Second, Max: 4 * time.Second}}
+	c := settings{concurrency: 4, attempts: 5, policy: domain.Backoff{Min: time.Second, Max: 4 * time.Second}}
 	for name, share := range map[string]float64{"none": 0, "a few": 0.005, "a tenth": 0.1} {
-		eachCase(t, name, allStatuses, c, func(s *simulation, _ dms.PushResult) {
+		eachCase(t, name, allStatuses, c, func(s *simulation, _ domain.PushResult) {
 			for i := range 2000 {
 				s.send(time.Duration(i)*50*time.Millisecond, i, i < 1500 && i%5 > 0 && s.random.Float64() < share*5/4) // five in a row look like an outage
 			}
@@ -67,7 +67,7 @@ func TestFailuresCountAndSlowNothingWhileOthersSucceed(t *testing.T) {
 }
 
 func TestBacklogWithBadMessagesKeepsItsSpeed(t *testing.T) {
-	eachCase(t, "a tenth", allStatuses, settings{concurrency: 4, attempts: 20}, func(s *simulation, failure dms.PushResult) {
+	eachCase(t, "a tenth", allStatuses, settings{concurrency: 4, attempts: 20}, func(s *simulation, failure domain.PushResult) {
 		const n = 3000
 		for i := range n {
 			s.send(0, i, i%10 == 0)
@@ -75,7 +75,7 @@ func TestBacklogWithBadMessagesKeepsItsSpeed(t *testing.T) {
 		if s.run(n * maxLatency / 4 * 5 / 4); s.open != n/10 {
 			s.t.Fatalf("%d messages are left after %v", s.open, s.now)
 		}
-		if dms.ClassifyPush(failure) == dms.PushFailed { // the bad ones become dead letters without further successes
+		if domain.ClassifyPush(failure) == domain.PushFailed { // the bad ones become dead letters without further successes
 			s.run(4 * time.Hour)
 			s.wantSorted()
 		}
@@ -84,12 +84,12 @@ func TestBacklogWithBadMessagesKeepsItsSpeed(t *testing.T) {
 
 func TestGoodMessageBehindBadOnesArrivesSoon(t *testing.T) {
 	for bad, statuses := range map[int][]int{100: allStatuses, 1000: {500}, 10_000: {400}} {
-		eachCase(t, fmt.Sprint(bad), statuses, settings{concurrency: 4, attempts: 1}, func(s *simulation, failure dms.PushResult) {
+		eachCase(t, fmt.Sprint(bad), statuses, settings{concurrency: 4, attempts: 1}, func(s *simulation, failure domain.PushResult) {
 			for i := range bad {
 				s.send(0, i, true)
 			}
 			good, within := s.send(0, bad, false), time.Duration(bad)*maxLatency/4
-			unavailable := dms.ClassifyPush(failure) == dms.PushUnavailable
+			unavailable := domain.ClassifyPush(failure) == domain.PushUnavailable
 			if unavailable { // a few probes
 				within = 5*time.Second + 4*min(failure.RetryAfter, 10*time.Minute)
 			}
@@ -105,7 +105,7 @@ func TestGoodMessageBehindBadOnesArrivesSoon(t *testing.T) {
 }
 
 func TestKeysWithSeveralBadMessagesAreUnblocked(t *testing.T) {
-	s := newSimulation(t, settings{fifo: true, concurrency: 4, attempts: 12, policy: everySecond, seed: *seed}, dms.PushResult{Status: 400})
+	s := newSimulation(t, settings{fifo: true, concurrency: 4, attempts: 12, policy: everySecond, seed: *seed}, domain.PushResult{Status: 400})
 	for i := range 24 {
 		s.send(0, i%8, i < 16)
 	}
@@ -115,7 +115,7 @@ func TestKeysWithSeveralBadMessagesAreUnblocked(t *testing.T) {
 
 func TestOneSuccessDuringAnOutageSparesTheBacklog(t *testing.T) {
 	for _, at := range []time.Duration{12 * time.Second, 5 * time.Minute} {
-		eachCase(t, at.String(), allStatuses, settings{concurrency: 16, attempts: 4}, func(s *simulation, failure dms.PushResult) {
+		eachCase(t, at.String(), allStatuses, settings{concurrency: 16, attempts: 4}, func(s *simulation, failure domain.PushResult) {
 			for i := range 300 {
 				s.send(0, i, i >= 100)
 			}
@@ -131,7 +131,7 @@ func TestOneSuccessDuringAnOutageSparesTheBacklog(t *testing.T) {
 
 func TestFailingRetriesDoNotDelayANewMessage(t *testing.T) {
 	for _, bad := range []int{2, 8} {
-		eachCase(t, fmt.Sprint(bad), allStatuses, settings{concurrency: 4, attempts: 20, policy: everySecond}, func(s *simulation, _ dms.PushResult) {
+		eachCase(t, fmt.Sprint(bad), allStatuses, settings{concurrency: 4, attempts: 20, policy: everySecond}, func(s *simulation, _ domain.PushResult) {
 			for i := range bad {
 				s.send(0, i, true)
 			}
@@ -146,7 +146,7 @@ func TestFailingRetriesDoNotDelayANewMessage(t *testing.T) {
 func TestBadMessagesUnblockTheirKeys(t *testing.T) {
 	for _, c := range []struct {
 		keys, status, attempts int
-		policy                 dms.Backoff
+		policy                 domain.Backoff
 		within                 time.Duration
 	}{
 		{1, 502, 5, everySecond, 5 * time.Second},
@@ -158,7 +158,7 @@ func TestBadMessagesUnblockTheirKeys(t *testing.T) {
 		{8, 0, 20, DefaultRetry, day}, // 15 of each message's attempts take ten minutes
 	} {
 		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
-			s := newSimulation(t, settings{fifo: true, concurrency: 4, attempts: c.attempts, policy: c.policy, seed: *seed}, dms.PushResult{Status: c.status})
+			s := newSimulation(t, settings{fifo: true, concurrency: 4, attempts: c.attempts, policy: c.policy, seed: *seed}, domain.PushResult{Status: c.status})
 			for i := range 2 * c.keys {
 				s.send(0, i%c.keys, i < c.keys)
 			}
@@ -186,12 +186,12 @@ func checkOutages(t *testing.T, outages ...time.Duration) {
 			} else if c.subscription || outage >= time.Hour {
 				statuses = []int{0, 429, 500}
 			}
-			eachCase(t, fmt.Sprint(name, "/", outage), statuses, c, func(s *simulation, failure dms.PushResult) { checkOutage(s, failure, outage) })
+			eachCase(t, fmt.Sprint(name, "/", outage), statuses, c, func(s *simulation, failure domain.PushResult) { checkOutage(s, failure, outage) })
 		}
 	}
 }
 
-func checkOutage(s *simulation, failure dms.PushResult, outage time.Duration) {
+func checkOutage(s *simulation, failure domain.PushResult, outage time.Duration) {
 	const n, begin = 600, time.Second
 	for i := range n {
 		s.send(time.Duration(i/100)*begin, i%30, false)
@@ -207,7 +207,7 @@ func checkOutage(s *simulation, failure dms.PushResult, outage time.Duration) {
 		}
 	}
 	limit := n + 100 + outage/time.Second
-	if dms.ClassifyPush(failure) == dms.PushUnavailable {
+	if domain.ClassifyPush(failure) == domain.PushUnavailable {
 		limit = 200 + outage/(15*time.Second)
 	}
 	if s.requests > uint64(limit) {
@@ -223,17 +223,17 @@ func checkOutage(s *simulation, failure dms.PushResult, outage time.Duration) {
 }
 
 func TestRelapseAfterOneSuccessIsAnotherOutage(t *testing.T) {
-	eachCase(t, "relapse", allStatuses, settings{concurrency: 4, attempts: 100}, func(s *simulation, failure dms.PushResult) {
+	eachCase(t, "relapse", allStatuses, settings{concurrency: 4, attempts: 100}, func(s *simulation, failure domain.PushResult) {
 		for i := range 500 {
 			s.send(0, i%30, false)
 		}
 		recovered := false
-		s.respond = func(*simulated) dms.PushResult {
+		s.respond = func(*simulated) domain.PushResult {
 			if recovered || s.now < time.Hour {
 				return failure
 			}
 			recovered = true
-			return dms.PushResult{Status: 200}
+			return domain.PushResult{Status: 200}
 		}
 		if s.run(2 * time.Hour); !recovered || len(s.charged) > 2*outageCost(failure, time.Hour) {
 			s.t.Errorf("two outages cost %d attempts", len(s.charged))
@@ -246,7 +246,7 @@ func TestLoneMessageSurvivesAsLongAsItsBackoff(t *testing.T) {
 		85 * time.Minute: {concurrency: 4, attempts: 20},
 		time.Minute:      {concurrency: 16, attempts: 4, subscription: true},
 	} {
-		eachCase(t, outage.String(), []int{0, 429, 500, 503}, c, func(s *simulation, failure dms.PushResult) {
+		eachCase(t, outage.String(), []int{0, 429, 500, 503}, c, func(s *simulation, failure domain.PushResult) {
 			s.send(0, 0, false)
 			s.failDuring(0, outage, failure)
 			s.run(outage + 11*time.Minute)
@@ -256,13 +256,13 @@ func TestLoneMessageSurvivesAsLongAsItsBackoff(t *testing.T) {
 }
 
 func TestRateLimitedSubscriptionGetsEveryMessage(t *testing.T) {
-	s := newSimulation(t, settings{concurrency: 16, attempts: 4, subscription: true, seed: *seed}, dms.PushResult{})
+	s := newSimulation(t, settings{concurrency: 16, attempts: 4, subscription: true, seed: *seed}, domain.PushResult{})
 	admitted := make(map[time.Duration]int)
-	s.respond = func(*simulated) dms.PushResult {
+	s.respond = func(*simulated) domain.PushResult {
 		if admitted[s.now/time.Second]++; admitted[s.now/time.Second] > 5 {
-			return dms.PushResult{Status: 429, RetryAfter: time.Second}
+			return domain.PushResult{Status: 429, RetryAfter: time.Second}
 		}
-		return dms.PushResult{Status: 200}
+		return domain.PushResult{Status: 200}
 	}
 	for range 150 {
 		s.send(0, 0, false)
@@ -272,7 +272,7 @@ func TestRateLimitedSubscriptionGetsEveryMessage(t *testing.T) {
 }
 
 func TestSubscriptionDeadLettersRejectedMessagesAtOnce(t *testing.T) {
-	eachCase(t, "all bad", []int{301, 400}, settings{concurrency: 16, attempts: 4, subscription: true}, func(s *simulation, _ dms.PushResult) {
+	eachCase(t, "all bad", []int{301, 400}, settings{concurrency: 16, attempts: 4, subscription: true}, func(s *simulation, _ domain.PushResult) {
 		for i := range 200 {
 			s.send(0, i, true)
 		}
@@ -284,7 +284,7 @@ func TestSubscriptionDeadLettersRejectedMessagesAtOnce(t *testing.T) {
 }
 
 func TestSkippedSuspectIsReplaced(t *testing.T) {
-	s := newSimulation(t, settings{fifo: true, concurrency: 4, attempts: 12, policy: everySecond, seed: *seed}, dms.PushResult{Status: 400})
+	s := newSimulation(t, settings{fifo: true, concurrency: 4, attempts: 12, policy: everySecond, seed: *seed}, domain.PushResult{Status: 400})
 	for i := range 8 {
 		s.send(0, i, true)
 	}
@@ -300,7 +300,7 @@ func TestSlowSuccessDuringAnOutageMarksNoMessageAsBad(t *testing.T) {
 	for round := range time.Duration(2) {
 		now := epoch.Add((2*round + 1) * time.Second)
 		for seq := range uint64(100) {
-			a := Attempt{Message: Message{Seq: seq + 1}, Retry: round > 0, Began: now, Status: 500, Class: dms.PushFailed}
+			a := Attempt{Message: Message{Seq: seq + 1}, Retry: round > 0, Began: now, Status: 500, Class: domain.PushFailed}
 			if action, _ := rules.Decide(b, now, a, 0); action != Release {
 				counted++
 			}

@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"strings"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/seal"
 )
@@ -33,22 +33,22 @@ func (s Secrets) Open(project tenancy.ProjectID, sealed string) []byte {
 }
 
 // SealAuthorization returns the stored form of t.Authorization, which must be set.
-func (s Secrets) SealAuthorization(project tenancy.ProjectID, t *dms.HTTPTarget) string {
+func (s Secrets) SealAuthorization(project tenancy.ProjectID, t *domain.HTTPTarget) string {
 	return s.seal(authorizationScope(project, t), []byte(*t.Authorization))
 }
 
 // OpenAuthorization returns the target's Authorization value, or "" if it has none. If missing is true, the target has a value that
 // cannot be opened, and must not get requests.
-func (s Secrets) OpenAuthorization(project tenancy.ProjectID, t *dms.HTTPTarget) (value dms.TargetSecret, missing bool) {
+func (s Secrets) OpenAuthorization(project tenancy.ProjectID, t *domain.HTTPTarget) (value domain.TargetSecret, missing bool) {
 	if t.SealedAuthorization == "" {
 		return "", false
 	}
-	value = dms.TargetSecret(s.open(authorizationScope(project, t), t.SealedAuthorization))
+	value = domain.TargetSecret(s.open(authorizationScope(project, t), t.SealedAuthorization))
 	return value, value == ""
 }
 
 // Reseal seals the target's values with the newest key, and reports whether it has changed any. It skips those that no key opens.
-func (s Secrets) Reseal(project tenancy.ProjectID, t *dms.HTTPTarget) bool {
+func (s Secrets) Reseal(project tenancy.ProjectID, t *domain.HTTPTarget) bool {
 	before := *t
 	t.Sealed, t.SealedAuthorization = s.reseal(string(project), t.Sealed), s.reseal(authorizationScope(project, t), t.SealedAuthorization)
 	return *t != before
@@ -71,7 +71,7 @@ func CanonicalOrigin(rawURL string) string {
 	return u.Scheme + "://" + net.JoinHostPort(strings.ToLower(u.Hostname()), cmp.Or(u.Port(), defaultPort))
 }
 
-func authorizationScope(project tenancy.ProjectID, t *dms.HTTPTarget) string {
+func authorizationScope(project tenancy.ProjectID, t *domain.HTTPTarget) string {
 	return string(project) + " authorization " + CanonicalOrigin(t.URL)
 }
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/line"
 )
 
@@ -21,7 +21,7 @@ type simulation struct {
 	line    *line.Line
 	random  *rand.Rand
 	// respond returns the endpoint's result for a request that begins now.
-	respond func(*simulated) dms.PushResult
+	respond func(*simulated) domain.PushResult
 
 	now      time.Duration // since epoch
 	messages []*simulated  // by sequence, from 1
@@ -36,7 +36,7 @@ type simulation struct {
 type settings struct {
 	fifo                  bool
 	concurrency, attempts int
-	policy                dms.Backoff
+	policy                domain.Backoff
 	subscription          bool
 	seed                  uint64
 }
@@ -64,15 +64,15 @@ type subscription struct{ REST }
 
 func (subscription) RetryDelay(int) time.Duration { return 20 * time.Second }
 
-func (subscription) Classify(r dms.PushResult) dms.PushClass {
+func (subscription) Classify(r domain.PushResult) domain.PushClass {
 	if r.Status >= 300 && r.Status < 500 && r.Status != 429 {
-		return dms.PushRejected
+		return domain.PushRejected
 	}
-	return dms.ClassifyPush(r)
+	return domain.ClassifyPush(r)
 }
 
 // newSimulation has an endpoint that gives bad messages the result failure, and accepts the others.
-func newSimulation(t *testing.T, c settings, failure dms.PushResult) *simulation {
+func newSimulation(t *testing.T, c settings, failure domain.PushResult) *simulation {
 	s := &simulation{t: t, settings: c, line: line.New(c.fifo), random: rand.New(rand.NewPCG(c.seed, 77)), latest: make(map[uint64]uint64)}
 	s.rules = Rules{Endpoint: REST{Attempts: c.attempts}, Policy: cmp.Or(c.policy, DefaultRetry)} // a policy takes its jitter from the seed
 	if c.subscription {
@@ -80,19 +80,19 @@ func newSimulation(t *testing.T, c settings, failure dms.PushResult) *simulation
 	}
 	s.line.Begin(0, 1)
 	s.line.SetLimit(line.GiveUpOnly)
-	s.respond = func(m *simulated) dms.PushResult {
+	s.respond = func(m *simulated) domain.PushResult {
 		if m.bad {
 			return failure
 		}
-		return dms.PushResult{Status: 200}
+		return domain.PushResult{Status: 200}
 	}
 	return s
 }
 
 // failDuring gives every request the result failure between two times.
-func (s *simulation) failDuring(from, to time.Duration, failure dms.PushResult) {
+func (s *simulation) failDuring(from, to time.Duration, failure domain.PushResult) {
 	otherwise := s.respond
-	s.respond = func(m *simulated) dms.PushResult {
+	s.respond = func(m *simulated) domain.PushResult {
 		if from <= s.now && s.now < to {
 			return failure
 		}
@@ -146,7 +146,7 @@ func (s *simulation) dispatch() time.Duration {
 		var seqs []uint64
 		ok, wake := s.breaker.Admit(now, len(s.running))
 		if ok && len(s.running) < s.concurrency {
-			seqs = s.breaker.Next(now, func(dms.Kind) *line.Line { return s.line }, dms.Live, len(s.running))
+			seqs = s.breaker.Next(now, func(domain.Kind) *line.Line { return s.line }, domain.Live, len(s.running))
 		}
 		if len(seqs) == 0 {
 			return cmp.Or(wake, now.Add(time.Hour)).Sub(epoch)
@@ -169,7 +169,7 @@ func (s *simulation) start(now time.Time, m *simulated) {
 	r := request{batch: 1<<62 | s.requests<<16, ends: s.now + maxLatency - time.Duration(s.random.Int64N(int64(maxLatency/2)))}
 	s.line.Lease(r.batch, now.UnixMilli(), now.Add(time.Minute).UnixMilli(), []uint64{m.seq})
 	r.Attempt = Attempt{
-		Message: Message{Kind: dms.Live, Seq: m.seq}, Failures: s.line.FailuresOf(m.seq), Began: now,
+		Message: Message{Kind: domain.Live, Seq: m.seq}, Failures: s.line.FailuresOf(m.seq), Began: now,
 		Status: result.Status, Class: s.rules.Endpoint.Classify(result), RetryAfter: result.RetryAfter,
 	}
 	r.Retry, _ = s.line.RetryState(m.seq)
@@ -187,7 +187,7 @@ func (s *simulation) finish(r request) {
 	}
 	if m.delivered, m.dead = action == Acknowledge, s.line.IsDying(m.seq); m.dead {
 		s.line.Buried(m.seq)
-		if m.requests < s.attempts && r.Class != dms.PushRejected {
+		if m.requests < s.attempts && r.Class != domain.PushRejected {
 			s.t.Fatalf("message %d is a dead letter after %d requests", m.seq, m.requests)
 		}
 	}

@@ -3,7 +3,7 @@ package push
 import (
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 const (
@@ -15,7 +15,7 @@ const (
 
 	firstProbePause, longestProbePause = time.Second, 30 * time.Second
 
-	// A streak costs firstAttempts, then errorAttempts at one a second if the class is dms.PushFailed, and then one every countEvery.
+	// A streak costs firstAttempts, then errorAttempts at one a second if the class is domain.PushFailed, and then one every countEvery.
 	firstAttempts, errorAttempts = 5, 60
 	countEvery                   = 10 * time.Minute
 )
@@ -27,7 +27,7 @@ type streak struct {
 
 	// suspect is the message that is charged until it becomes a dead letter. It is zero while there is none.
 	suspect      Message
-	suspectClass dms.PushClass // of its latest failure
+	suspectClass domain.PushClass // of its latest failure
 
 	// Failed retries say nothing about untried messages, so each kind has its own pace.
 	untried, retries                    pacer
@@ -58,7 +58,7 @@ func (s *streak) slowDown(now time.Time, a Attempt) {
 		s.retries.pauseAfter(now, a)
 	}
 	if !a.Retry {
-		if s.untriedFailures++; a.Class == dms.PushUnavailable {
+		if s.untriedFailures++; a.Class == domain.PushUnavailable {
 			s.untriedUnavailable++
 		}
 		limit := searchAfterError
@@ -69,7 +69,7 @@ func (s *streak) slowDown(now time.Time, a Attempt) {
 			s.untried.pauseAfter(now, a)
 		}
 	}
-	if a.Class == dms.PushUnavailable {
+	if a.Class == domain.PushUnavailable {
 		s.retryAfter = now.Add(a.RetryAfter)
 		s.untried.waitUntil(s.retryAfter)
 		s.retries.waitUntil(s.retryAfter)
@@ -82,7 +82,7 @@ func (s *streak) charge(now time.Time, a Attempt) (counts bool) {
 	switch {
 	case s.messages == 1: // a message that fails alone uses its own attempts
 		counts = true
-	case early && a.Class == dms.PushFailed: // errorAttempts remain for the suspect
+	case early && a.Class == domain.PushFailed: // errorAttempts remain for the suspect
 		counts = true
 	case a.Message == s.suspect, vacant && (early || a.Retry || !s.probing()): // retries take turns, so FIFO keys do too
 		counts = s.budget.allows(now, a.Class)
@@ -92,7 +92,7 @@ func (s *streak) charge(now time.Time, a Attempt) (counts bool) {
 	}
 	// In a FIFO queue, an untried message follows the previous suspect in its key. That key is the closest to a good message, but may
 	// have none, so half of the budget is kept for the other keys.
-	follows := !a.Retry && a.Class == dms.PushFailed && s.budget.further < errorAttempts/2
+	follows := !a.Retry && a.Class == domain.PushFailed && s.budget.further < errorAttempts/2
 	if vacant && (counts || follows) || a.Message == s.suspect {
 		s.suspect, s.suspectClass = a.Message, a.Class
 	}
@@ -105,9 +105,9 @@ type budget struct {
 	first, further   int // attempts spent
 }
 
-func (b *budget) allows(now time.Time, class dms.PushClass) bool {
+func (b *budget) allows(now time.Time, class domain.PushClass) bool {
 	return b.first < firstAttempts || now.Sub(b.lastSpent) >= countEvery ||
-		class == dms.PushFailed && b.further < min(errorAttempts, int(now.Sub(b.since)/time.Second))
+		class == domain.PushFailed && b.further < min(errorAttempts, int(now.Sub(b.since)/time.Second))
 }
 
 func (b *budget) spend(now time.Time, alone bool) {
@@ -132,7 +132,7 @@ func (p *pacer) admits(now time.Time, running int) bool {
 
 // pauseAfter activates the pacer. The pause doubles with each probe that finds the endpoint unavailable.
 func (p *pacer) pauseAfter(now time.Time, a Attempt) {
-	if !p.active() || a.Class == dms.PushFailed {
+	if !p.active() || a.Class == domain.PushFailed {
 		p.pause = firstProbePause
 	} else if !a.Began.Before(p.next) {
 		p.pause = min(2*p.pause, longestProbePause)

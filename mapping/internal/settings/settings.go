@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/layout"
 	"dms/tenancy/audit"
 )
@@ -17,20 +17,20 @@ import (
 // A Snapshot holds the settings of a queue and its groups at one time. The zero value is a queue that does not exist.
 type Snapshot struct {
 	queue  audit.Fields
-	groups map[dms.GroupID]audit.Fields
-	listed []dms.Group
+	groups map[domain.GroupID]audit.Fields
+	listed []domain.Group
 }
 
 // Of returns the snapshot of a queue with its current attributes, and the groups and tags of its record.
-func Of(q dms.Queue, r *layout.Record) Snapshot {
-	s := Snapshot{queue: queueFields(q), groups: make(map[dms.GroupID]audit.Fields)}
+func Of(q domain.Queue, r *layout.Record) Snapshot {
+	s := Snapshot{queue: queueFields(q), groups: make(map[domain.GroupID]audit.Fields)}
 	for _, t := range r.AllTags() {
 		s.queue["tags."+t.Key] = shown(t.Value)
 	}
 	for _, g := range r.Groups {
 		routing := g.Routing()
 		s.groups[g.ID] = groupFields(routing)
-		s.listed = append(s.listed, dms.Group{Ref: dms.GroupRef{Group: g.ID}, Name: g.Name, Routing: routing})
+		s.listed = append(s.listed, domain.Group{Ref: domain.GroupRef{Group: g.ID}, Name: g.Name, Routing: routing})
 	}
 	return s
 }
@@ -41,8 +41,8 @@ func (s Snapshot) Equal(other Snapshot) bool {
 }
 
 // Note adds the differences between two snapshots of a queue to the notes.
-func Note(n *audit.Notes, q dms.Queue, before, after Snapshot) {
-	queue, seen := string(q.Ref.Queue), make(map[dms.GroupID]bool)
+func Note(n *audit.Notes, q domain.Queue, before, after Snapshot) {
+	queue, seen := string(q.Ref.Queue), make(map[domain.GroupID]bool)
 	n.Name(queue, q.Name)
 	n.Compare(audit.Subject{Queue: queue}, before.queue, after.queue)
 	for _, g := range slices.Concat(after.listed, before.listed) {
@@ -58,7 +58,7 @@ func shown(v any) audit.Value { return audit.Value{Shown: fmt.Sprint(v)} }
 
 func seconds(d time.Duration) audit.Value { return shown(int64(d / time.Second)) }
 
-func queueFields(q dms.Queue) audit.Fields {
+func queueFields(q domain.Queue) audit.Fields {
 	f := audit.Fields{
 		"queue_mode": shown(q.Mode), "description": shown(*cmp.Or(q.Description, new(string))), "max_consume_count": shown(q.MaxConsumeCount),
 		"retention_seconds": seconds(q.Retention), "keep": shown(cmp.Or(q.Keep, "retention")),
@@ -76,7 +76,7 @@ var subscriptionAttributes = []string{
 	"FilterPolicy", "FilterPolicyScope", "RawMessageDelivery", "RedrivePolicy", "DeliveryPolicy", "SignMessages", "PendingConfirmation",
 }
 
-func groupFields(r dms.Routing) audit.Fields {
+func groupFields(r domain.Routing) audit.Fields {
 	d, t := r.Delivery, r.Target
 	f := audit.Fields{
 		"filter": shown(r.Filter), "delivery.paused": shown(d.Paused), "delivery.rate": shown(strconv.FormatFloat(d.Rate, 'f', -1, 64)),

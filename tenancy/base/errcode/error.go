@@ -133,7 +133,7 @@ func (e *Error) Error() string {
 
 func (e *Error) Unwrap() error { return e.Err }
 
-// Is compares codes, so that errors.Is(err, &dms.Error{Code: c}) works.
+// Is compares codes, so that errors.Is(err, &domain.Error{Code: c}) works.
 func (e *Error) Is(target error) bool {
 	t, ok := target.(*Error)
 	return ok && t.Code == e.Code && t.Message == "" && t.Err == nil

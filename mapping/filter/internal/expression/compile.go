@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 
 	"cel.dev/cel-go/common/ast"
 	"cel.dev/cel-go/common/containers"
@@ -134,7 +134,7 @@ func (b *builder) nodes(all ...ast.Expr) []*node {
 // fold evaluates a list or map of constants once.
 func fold(n *node) {
 	if !slices.ContainsFunc(n.args, func(arg *node) bool { return arg.kind != constant }) {
-		e := evaluation{Meter: dms.NewMeter(context.Background())}
+		e := evaluation{Meter: domain.NewMeter(context.Background())}
 		n.value = e.evaluate(n)
 		n.kind, n.args = constant, nil
 	}

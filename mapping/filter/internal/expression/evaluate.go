@@ -3,7 +3,7 @@ package expression
 import (
 	"math"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 	"dms/mapping/filter/internal/regex"
 
 	"cel.dev/cel-go/common/operators"
@@ -23,7 +23,7 @@ const (
 
 // evaluation is one run of a program on one message.
 type evaluation struct {
-	*dms.Meter
+	*domain.Meter
 	program  *Program
 	message  Message
 	values   map[string]any // the variables that were used

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/parser"
@@ -77,7 +77,7 @@ func (e *evaluation) whyFalse(n *node) string {
 	}
 	switch {
 	case n.kind == or:
-		return shorten(strings.Join(parts, "; "), 2*dms.MaxSearchText)
+		return shorten(strings.Join(parts, "; "), 2*domain.MaxSearchText)
 	case len(parts) == 0:
 		return e.program.text(n) + " is false"
 	}

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 
 	"cel.dev/cel-go/common/types"
 )
@@ -35,13 +35,13 @@ type Message struct {
 }
 
 // Evaluate returns an error only if the context ends. With explain, the verdict also gives the reason for a mismatch.
-func (p *Program) Evaluate(ctx context.Context, m Message, explain bool) (v dms.Verdict, err error) {
+func (p *Program) Evaluate(ctx context.Context, m Message, explain bool) (v domain.Verdict, err error) {
 	defer func() {
 		if recover() != nil { // a function of the library must not end the node
-			v, err = dms.Verdict{Failed: true, Reason: "internal error"}, nil
+			v, err = domain.Verdict{Failed: true, Reason: "internal error"}, nil
 		}
 	}()
-	e := &evaluation{Meter: dms.NewMeter(ctx), program: p, message: m, values: make(map[string]any), locals: make([]any, p.slots)}
+	e := &evaluation{Meter: domain.NewMeter(ctx), program: p, message: m, values: make(map[string]any), locals: make([]any, p.slots)}
 	result := e.condition(p.root)
 	if _, failed := result.(*failure); failed && e.bodyText != nil && e.withTextBody(p.root) == true {
 		result = true
@@ -49,11 +49,11 @@ func (p *Program) Evaluate(ctx context.Context, m Message, explain bool) (v dms.
 	f, failed := result.(*failure)
 	switch {
 	case e.Err() != nil || result == true || !explain && (!failed || f.missing):
-		return e.Conclude(dms.Verdict{Matches: result == true})
+		return e.Conclude(domain.Verdict{Matches: result == true})
 	case failed:
-		return dms.Verdict{Failed: !f.missing, Reason: p.describe(f)}, nil
+		return domain.Verdict{Failed: !f.missing, Reason: p.describe(f)}, nil
 	}
-	return dms.Verdict{Reason: e.whyFalse(p.root)}, nil
+	return domain.Verdict{Reason: e.whyFalse(p.root)}, nil
 }
 
 // withTextBody evaluates a condition without decoding the JSON in a string body.
@@ -101,7 +101,7 @@ func (e *evaluation) decodeVariable(name string) any {
 	case "reason":
 		return m.Reason
 	}
-	return dms.CauseOf(e.message.Reason)
+	return domain.CauseOf(e.message.Reason)
 }
 
 // attributeTypes is the attribute in which the SQS and SNS APIs store the data types of the others.

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
-// Prices in steps of a dms.Meter.
+// Prices in steps of a domain.Meter.
 const (
 	patternByteSteps  = 20
 	unicodeClassSteps = 4000 // \p copies and sorts a table
@@ -82,7 +82,7 @@ func size(re *syntax.Regexp) int {
 
 // Matcher runs one pattern. It is not safe for concurrent use.
 type Matcher struct {
-	meter    *dms.Meter
+	meter    *domain.Meter
 	program  *syntax.Prog
 	prefix   string // of every match
 	anchored bool
@@ -93,7 +93,7 @@ type Matcher struct {
 }
 
 // Compile returns nil if the meter stops it.
-func (p Pattern) Compile(m *dms.Meter) (*Matcher, error) {
+func (p Pattern) Compile(m *domain.Meter) (*Matcher, error) {
 	if !m.Spend(p.Size() * instructionSteps) {
 		return nil, m.Err()
 	}

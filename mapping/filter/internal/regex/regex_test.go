@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"testing"
 
-	"dms/mapping/dms"
+	"dms/mapping/domain"
 )
 
 // FuzzMatches compares results with package regexp, and the size estimate with the program.
@@ -18,7 +18,7 @@ func FuzzMatches(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, pattern, text string) {
-		meter := dms.NewMeter(t.Context())
+		meter := domain.NewMeter(t.Context())
 		if !meter.Spend(ParseSteps(pattern)) {
 			return
 		}

@@ -1,4 +1,4 @@
-package dms
+package domain
 
 // Limits of the bulk calls.
 const (

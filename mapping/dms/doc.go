@@ -1,3 +1,0 @@
-// Package dms has the vocabulary of the service: queues, groups, messages, deliveries and errors,
-// with the rules for their values. It does no I/O, and knows neither HTTP nor JetStream.
-package dms
