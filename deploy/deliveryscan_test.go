@@ -7,7 +7,7 @@ import (
 	"dms/deploy"
 	"dms/deploy/deploytest"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/storage/jsclient"
 
@@ -37,7 +37,7 @@ func TestDeliveryScanFindsUnannouncedMessages(t *testing.T) {
 	}
 	_, err = b.CreateGroupsAt(ctx, topic.Ref, []domain.NewGroup{{Name: "g", Routing: domain.Routing{Target: &domain.GroupTarget{Queue: domain.Destination{ID: to.Queue}}}}})
 	check(err)
-	account, err := jsclient.Open(conn, layout.StreamOf, layout.OwnSubject)
+	account, err := jsclient.Open(conn, schema.StreamOf, schema.OwnSubject)
 	check(err)
 	testkit.Eventually(t, func() (string, bool) {
 		b.LetGoUnused(topic.Ref, 0)
@@ -48,7 +48,7 @@ func TestDeliveryScanFindsUnannouncedMessages(t *testing.T) {
 		}
 		return "", true
 	})
-	_, err = account.Publish(ctx, &nats.Msg{Subject: layout.MessageSubject(topic.Ref.Queue, nil), Header: nats.Header{}, Data: []byte(`{"body":1}`)}, "id")
+	_, err = account.Publish(ctx, &nats.Msg{Subject: schema.MessageSubject(topic.Ref.Queue, nil), Header: nats.Header{}, Data: []byte(`{"body":1}`)}, "id")
 	check(err)
 	testkit.Eventually(t, func() (string, bool) {
 		q, err := b.Queue(ctx, to)

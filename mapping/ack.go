@@ -9,14 +9,14 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 )
 
 // ackEntry is one delivery in a request that acknowledges or extends messages.
 type ackEntry struct {
-	layout.Receipt
+	schema.Receipt
 	domain.Ack
 	index   int       // position in the request
 	expires time.Time // when the receipt handle expires

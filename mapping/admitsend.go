@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 )
 
@@ -57,7 +57,7 @@ func (s *session) resolveDuplicates(ctx context.Context, q *project.Queue, out [
 		case seq == 0:
 			sent[i].Err = rejection
 		default:
-			sent[i], found = domain.Sent{ID: layout.SequenceID(q.Ref.Queue, seq), Sequence: seq}, true
+			sent[i], found = domain.Sent{ID: schema.SequenceID(q.Ref.Queue, seq), Sequence: seq}, true
 		}
 	}
 	if !found {

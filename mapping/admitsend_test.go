@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 )
 
@@ -73,11 +73,11 @@ func TestTheRetryOfAStoredSendSucceedsInAFullProject(t *testing.T) {
 	if err := s.Store(t.Context(), q, []*project.Outgoing{filler}, nil); err != nil || filler.Err != nil {
 		t.Fatal(err, filler.Err)
 	}
-	if err := s.Bury(t.Context(), layout.Letter{At: layout.GroupGeneration{GroupRef: addGroup(t, b, queue, "filler")}, Seq: 1, Payload: payload(largeBody)}); err != nil {
+	if err := s.Bury(t.Context(), schema.Letter{At: schema.GroupGeneration{GroupRef: addGroup(t, b, queue, "filler")}, Seq: 1, Payload: payload(largeBody)}); err != nil {
 		t.Fatal(err)
 	}
 	stored := func() (n uint64) {
-		for _, stream := range []string{layout.StreamName(queue.Queue), layout.DelayStream} {
+		for _, stream := range []string{schema.StreamName(queue.Queue), schema.DelayStream} {
 			info, err := s.Info(t.Context(), stream, nil)
 			if err != nil {
 				t.Fatal(err)

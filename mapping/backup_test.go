@@ -8,7 +8,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -29,7 +29,7 @@ func (b memoryBackup) take(stream string, anew bool, all []jsclient.Message) err
 func (b memoryBackup) bodies(all []BackedUp) map[string]int {
 	found := make(map[string]int)
 	for _, s := range all {
-		if s.Config.Name == layout.GroupsStream || s.Config.Name == layout.CtlStream {
+		if s.Config.Name == schema.GroupsStream || s.Config.Name == schema.CtlStream {
 			continue
 		}
 		for seq, body := range b[s.Config.Name] {
@@ -50,21 +50,21 @@ func TestBackupKeepsDeadLettersRedrivenDuringIt(t *testing.T) {
 	acknowledge(t, f.b, f.group, domain.Live, acks(receiveExactly(t, f.b, f.group, 1), false), 0)
 	s, _ := f.opened(t)
 	enginetest.Wait(t, func() string {
-		if info, err := s.Info(t.Context(), layout.DeadStream, nil); err != nil || info.State.Msgs != 1 {
+		if info, err := s.Info(t.Context(), schema.DeadStream, nil); err != nil || info.State.Msgs != 1 {
 			return fmt.Sprint("no dead letter yet: ", err)
 		}
 		return ""
 	})
 	b := make(memoryBackup)
 	all, err := f.b.Backup(t.Context(), f.p.ID, nil, func(stream string, anew bool, some []jsclient.Message) error {
-		if stream == layout.DeadStream && len(some) > 0 {
+		if stream == schema.DeadStream && len(some) > 0 {
 			if err := s.Remove(t.Context(), stream, []uint64{some[0].Seq}); err != nil {
 				return err
 			}
 		}
 		return b.take(stream, anew, some)
 	})
-	dead := slices.DeleteFunc(all, func(one BackedUp) bool { return one.Config.Name != layout.DeadStream })
+	dead := slices.DeleteFunc(all, func(one BackedUp) bool { return one.Config.Name != schema.DeadStream })
 	if got := b.bodies(dead)[string(payload("a"))]; err != nil || got != 1 {
 		t.Errorf("the backup has the dead letter %d times: %v", got, err)
 	}

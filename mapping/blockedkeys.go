@@ -7,8 +7,8 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/internal/browse"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
 )
@@ -71,7 +71,7 @@ func (s *session) describeKey(ctx context.Context, q *project.Queue, k home.Bloc
 	found, seq := true, k.Seq
 	if k.Kind == domain.Live {
 		m, found, err = s.visibleMessage(ctx, q, k.Seq)
-	} else if m, err = s.Get(ctx, layout.DeadStream, k.Seq); jsclient.Absent(err) {
+	} else if m, err = s.Get(ctx, schema.DeadStream, k.Seq); jsclient.Absent(err) {
 		return domain.BlockedKey{}, nil
 	} else {
 		seq = browse.SourceOfRedriven(m)
@@ -80,7 +80,7 @@ func (s *session) describeKey(ctx context.Context, q *project.Queue, k home.Bloc
 		return domain.BlockedKey{}, err
 	}
 	return domain.BlockedKey{
-		Key: layout.GroupKeyOf(m.Payload), Sequence: seq, ID: layout.IDOf(m), Failures: k.Failures, LastError: k.Reason,
+		Key: schema.GroupKeyOf(m.Payload), Sequence: seq, ID: schema.IDOf(m), Failures: k.Failures, LastError: k.Reason,
 		Behind: k.Behind, Since: timeOrZero(k.Since), InFlight: k.InFlight, Next: timeOrZero(k.Next),
 	}, nil
 }

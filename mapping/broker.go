@@ -14,8 +14,8 @@ import (
 	"dms/mapping/consumers"
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
@@ -125,7 +125,7 @@ type Options struct {
 type Broker struct {
 	*project.Host
 	*home.Node
-	sealer            layout.Sealer
+	sealer            schema.Sealer
 	log               *slog.Logger
 	maxSessions       int
 	idleClose         time.Duration
@@ -176,7 +176,7 @@ func New(o Options) (*Broker, error) {
 			Fronts: o.Fronts, Held: o.Held, Fullest: o.Fullest, Full: o.Full, HasSpace: o.HasSpace, AllowCopies: o.AllowCopies,
 			Overloaded: o.Overloaded, Memory: o.Memory,
 		}),
-		sealer:             layout.Sealer{Sealer: boxes},
+		sealer:             schema.Sealer{Sealer: boxes},
 		log:                o.Log.With("component", "mapping"),
 		maxSessions:        o.MaxSessions,
 		idleClose:          o.IdleClose,

@@ -6,8 +6,8 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/internal/browse"
 	"dms/mapping/internal/cores"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 )
 
@@ -47,7 +47,7 @@ func (b *Broker) Locate(ctx context.Context, ref domain.QueueRef, req domain.Loc
 	if err != nil {
 		return domain.Location{}, err
 	}
-	err = b.withRecord(ctx, ref, func(s *session, q *project.Queue, r *layout.Record) (err error) {
+	err = b.withRecord(ctx, ref, func(s *session, q *project.Queue, r *schema.Record) (err error) {
 		found, err = s.reader.Locate(ctx, q, r, req, cursor)
 		return err
 	})
@@ -79,7 +79,7 @@ func (b *Broker) DeadLetterCauses(ctx context.Context, ref domain.QueueRef, grou
 
 // TestFilter evaluates a filter or subscription on one message, as a group of the queue would, and explains the result. It changes nothing.
 func (b *Broker) TestFilter(ctx context.Context, ref domain.QueueRef, test domain.FilterTest) (v domain.Verdict, err error) {
-	err = b.withRecord(ctx, ref, func(s *session, q *project.Queue, r *layout.Record) error {
+	err = b.withRecord(ctx, ref, func(s *session, q *project.Queue, r *schema.Record) error {
 		group, g := domain.GroupRef{QueueRef: ref, Group: test.Group}, r.Find(test.Group)
 		switch {
 		case g != nil:
@@ -95,7 +95,7 @@ func (b *Broker) TestFilter(ctx context.Context, ref domain.QueueRef, test domai
 		if err != nil {
 			return err
 		}
-		if g != nil && !layout.MatchesLabels(g.Labels, g.Match, m.Labels) {
+		if g != nil && !schema.MatchesLabels(g.Labels, g.Match, m.Labels) {
 			v.Reason = "the group's tag filter does not select the message"
 			return nil
 		}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
 )
@@ -90,7 +90,7 @@ func TestBulkSendCountsItsOwnTagSets(t *testing.T) {
 		_, err := f.b.Send(t.Context(), f.queue, req)
 		return err
 	}
-	const room = layout.MaxLabelSets - 10
+	const room = schema.MaxLabelSets - 10
 	if err := sendTagged("a", 10); err != nil {
 		t.Fatal(err)
 	}

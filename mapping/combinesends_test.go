@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/testkit"
 
 	"github.com/google/go-cmp/cmp"
@@ -21,7 +21,7 @@ func TestCombinedSendsGetSeparateResults(t *testing.T) {
 	modes(t, func(t *testing.T, mode domain.Mode) {
 		f := newFixture(t, domain.NewQueue{Mode: mode})
 		s, _ := f.opened(t)
-		info, err := s.Info(t.Context(), layout.StreamName(f.queue.Queue), nil)
+		info, err := s.Info(t.Context(), schema.StreamName(f.queue.Queue), nil)
 		if err != nil {
 			t.Fatal(err)
 		}

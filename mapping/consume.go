@@ -11,9 +11,9 @@ import (
 	"dms/mapping/home"
 	"dms/mapping/internal/browse"
 	"dms/mapping/internal/idle"
-	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -185,28 +185,28 @@ func (s *session) cancelPoll(q *project.Queue, want home.ConsumeRequest) {
 
 // makeBatch converts the coordinator's response to a batch with a receipt handle for each message.
 func (s *session) makeBatch(q *project.Queue, ref domain.GroupRef, got home.Granted, batch [16]byte, req domain.Receive) domain.Batch {
-	r := layout.Receipt{
+	r := schema.Receipt{
 		Ref: ref, Kind: got.Kind, Batch: batch, Size: byte(len(got.Messages)), Node: s.b.Key, Gen: got.Gen, Deadline: time.UnixMilli(got.Deadline),
 	}
 	q.Restored.Load().Stamp(&r)
 	out := domain.Batch{ID: r.BatchKey(), Deliveries: make([]domain.Delivery, len(got.Messages))}
 	for i, m := range got.Messages {
 		r.Place, r.Seq, r.Deliveries = byte(i), m.Seq, uint32(m.Failures+1)
-		out.Deliveries[i] = domain.Delivery{Payload: m.Found.Payload, Handle: s.b.sealer.Seal(r), Trace: layout.TraceOf(m.Found)}
+		out.Deliveries[i] = domain.Delivery{Payload: m.Found.Payload, Handle: s.b.sealer.Seal(r), Trace: schema.TraceOf(m.Found)}
 		if req.Meta {
-			meta := &domain.Meta{ID: layout.IDOf(m.Found), Sequence: m.Seq, Sent: layout.OriginOf(m.Found), Deliveries: m.Failures + 1, First: time.UnixMilli(m.First)}
-			past := layout.LineageOf(m.Found)
+			meta := &domain.Meta{ID: schema.IDOf(m.Found), Sequence: m.Seq, Sent: schema.OriginOf(m.Found), Deliveries: m.Failures + 1, First: time.UnixMilli(m.First)}
+			past := schema.LineageOf(m.Found)
 			meta.Accepted, meta.FormerIDs = past.Accepted, past.FormerIDs
 			if got.Kind == domain.Live {
 				var before int
-				meta.DeadFrom, before = layout.FailedElsewhere(m.Found)
+				meta.DeadFrom, before = schema.FailedElsewhere(m.Found)
 				meta.Deliveries += before
 			}
 			if got.Kind == domain.Redriven { // report the original queue sequence, which the peek and skip APIs expect
 				meta.Sequence = cmp.Or(browse.SourceOfRedriven(m.Found), m.Seq)
 			}
 			if got.Kind == domain.Dead {
-				meta.Labels = layout.LabelsOf(m.Found.Payload)
+				meta.Labels = schema.LabelsOf(m.Found.Payload)
 			}
 			out.Deliveries[i].Meta = meta
 		}

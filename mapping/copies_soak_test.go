@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 )
 
 // Two groups fail messages with short delays, so that copying, purging, reading and failovers overlap.
@@ -69,7 +69,7 @@ func TestNoMessageIsLostOrReorderedWhileOthersAreCopied(t *testing.T) {
 			}
 		}
 		s, _ := f.opened(t)
-		awaitStored(t, s, layout.AsideStream, 0)
-		awaitStored(t, s, layout.StreamName(f.queue.Queue), 0)
+		awaitStored(t, s, schema.AsideStream, 0)
+		awaitStored(t, s, schema.StreamName(f.queue.Queue), 0)
 	})
 }

@@ -8,7 +8,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
 
@@ -16,7 +16,7 @@ import (
 )
 
 // pinnedQueue is a fixture with three unsettled messages of one key, at sequences 1, 3 and 4, which exist only as
-// copies in layout.AsideStream. The first is in flight. On a FIFO queue the others have never been delivered.
+// copies in schema.AsideStream. The first is in flight. On a FIFO queue the others have never been delivered.
 type pinnedQueue struct {
 	fixture
 	other *Broker // a node that is not the queue's coordinator
@@ -48,8 +48,8 @@ func newPinnedQueue(t *testing.T, q domain.NewQueue) pinnedQueue {
 			f.held = append(f.held, receive(t, f.b, f.group, hold)...)
 		}
 	}
-	f.awaitStored(t, layout.StreamName(f.queue.Queue), 0)
-	f.awaitStored(t, layout.AsideStream, 3)
+	f.awaitStored(t, schema.StreamName(f.queue.Queue), 0)
+	f.awaitStored(t, schema.AsideStream, 3)
 	return f
 }
 
@@ -113,7 +113,7 @@ func TestCopiedMessagesAreDeliveredAfterAFailover(t *testing.T) {
 		acknowledge(t, f.other, f.group, domain.Live, acks(f.held, false), 0)
 		f.drain(t, f.group, "a", "b", "c", "d")
 		f.drain(t, late, "a", "b", "c", "d")
-		f.awaitStored(t, layout.AsideStream, 0)
+		f.awaitStored(t, schema.AsideStream, 0)
 	})
 }
 
@@ -180,7 +180,7 @@ func TestCopiesAreDeletedWithTheirMessages(t *testing.T) {
 		"expiry": func(t *testing.T, f pinnedQueue) { setRetention(t, f.other, f.queue, time.Second) },
 		"dead letters": func(t *testing.T, f pinnedQueue) {
 			acknowledge(t, f.other, f.group, domain.Live, acks(f.held, false, false, false), 0)
-			f.awaitStored(t, layout.DeadStream, 3)
+			f.awaitStored(t, schema.DeadStream, 3)
 		},
 		"queue deletion": func(t *testing.T, f pinnedQueue) {
 			if err := f.other.DeleteQueue(t.Context(), f.queue); err != nil {
@@ -192,7 +192,7 @@ func TestCopiesAreDeletedWithTheirMessages(t *testing.T) {
 			t.Parallel()
 			f := newPinnedQueue(t, domain.NewQueue{MaxConsumeCount: 1})
 			remove(t, f)
-			f.awaitStored(t, layout.AsideStream, 0)
+			f.awaitStored(t, schema.AsideStream, 0)
 		})
 	}
 }
@@ -205,7 +205,7 @@ func TestUnreadableCopyIsNotTreatedAsExpired(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Purge(t.Context(), layout.AsideStream, layout.CopyFilter(f.queue.Queue, 3), 0); err != nil {
+	if err := s.Purge(t.Context(), schema.AsideStream, schema.CopyFilter(f.queue.Queue, 3), 0); err != nil {
 		t.Fatal(err)
 	}
 	acknowledge(t, f.b, f.group, domain.Live, acks(f.held), 1)
@@ -225,7 +225,7 @@ func TestARestoredJournalIsReconciledWithTheCopies(t *testing.T) {
 		t.Parallel()
 		f := newPinnedQueue(t, domain.NewQueue{Mode: domain.FIFO})
 		f.stopCoordinator(t)
-		if err := f.session(t).Purge(t.Context(), layout.GroupsStream, "", 0); err != nil {
+		if err := f.session(t).Purge(t.Context(), schema.GroupsStream, "", 0); err != nil {
 			t.Fatal(err)
 		}
 		f.drain(t, f.group, "a", "b", "c")
@@ -234,10 +234,10 @@ func TestARestoredJournalIsReconciledWithTheCopies(t *testing.T) {
 		t.Parallel()
 		f := newPinnedQueue(t, domain.NewQueue{Mode: domain.FIFO})
 		s := f.session(t)
-		if err := s.Purge(t.Context(), layout.AsideStream, layout.CopyFilter(f.queue.Queue, 3), 0); err != nil {
+		if err := s.Purge(t.Context(), schema.AsideStream, schema.CopyFilter(f.queue.Queue, 3), 0); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := s.JS.UpdateStream(testkit.Context(t), layout.RestoredAside(layout.AsideConfig())); err != nil {
+		if _, err := s.JS.UpdateStream(testkit.Context(t), schema.RestoredAside(schema.AsideConfig())); err != nil {
 			t.Fatal(err)
 		}
 		f.stopCoordinator(t)

@@ -11,7 +11,7 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/filter"
 	"dms/mapping/internal/browse"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
@@ -171,7 +171,7 @@ func TestADeadLetterIsEitherConsumedOrMoved(t *testing.T) {
 	for part := range 20 {
 		work.Go(func() {
 			for i := part; i < letters; i += 20 {
-				l := layout.Letter{At: layout.GroupGeneration{GroupRef: f.group}, Seq: uint64(i + 1), Payload: payload(fmt.Sprint(i))}
+				l := schema.Letter{At: schema.GroupGeneration{GroupRef: f.group}, Seq: uint64(i + 1), Payload: payload(fmt.Sprint(i))}
 				if err := s.Bury(t.Context(), l); err != nil {
 					t.Error(err)
 				}

@@ -17,8 +17,8 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/accounts"
 	"dms/tenancy/base/seal"
 	"dms/tenancy/base/testkit"
@@ -32,7 +32,7 @@ func storeDelayed(t *testing.T, s *session, queue domain.QueueID, due time.Time,
 		t.Fatal(err)
 	}
 	for _, text := range texts {
-		m := layout.Delayed(queue, domain.MessageID(text), layout.MessageSubject(queue, nil), domain.Message{Payload: payload(text)}, due)
+		m := schema.Delayed(queue, domain.MessageID(text), schema.MessageSubject(queue, nil), domain.Message{Payload: payload(text)}, due)
 		ack, err := s.Publish(t.Context(), m, m.Header.Get(jetstream.MsgIDHeader))
 		if err != nil || ack.Duplicate {
 			t.Fatalf("store %s: %v, %+v", text, err, ack)
@@ -44,7 +44,7 @@ func storeDelayed(t *testing.T, s *session, queue domain.QueueID, due time.Time,
 func awaitDelayedCount(t *testing.T, s *session, want uint64) {
 	t.Helper()
 	enginetest.Wait(t, func() string {
-		info, err := s.Info(t.Context(), layout.DelayStream, nil)
+		info, err := s.Info(t.Context(), schema.DelayStream, nil)
 		if err != nil {
 			return err.Error()
 		}
@@ -80,8 +80,8 @@ func TestDelayedMessageMovedTwiceIsStoredOnce(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, domain.NewQueue{})
 	s, _ := f.opened(t)
-	m := layout.Delayed(f.queue.Queue, "one", layout.MessageSubject(f.queue.Queue, nil), domain.Message{Payload: payload("one")}, time.Now())
-	d, err := layout.NewDueMessage(jsclient.Message{Subject: m.Subject, Header: m.Header, Payload: m.Data})
+	m := schema.Delayed(f.queue.Queue, "one", schema.MessageSubject(f.queue.Queue, nil), domain.Message{Payload: payload("one")}, time.Now())
+	d, err := schema.NewDueMessage(jsclient.Message{Subject: m.Subject, Header: m.Header, Payload: m.Data})
 	if err == nil {
 		_, err = s.Publish(t.Context(), d.InQueue(), "one")
 	}
@@ -110,8 +110,8 @@ func TestDelayedMessagesOfEarlierVersionsAreDelivered(t *testing.T) {
 		if text == "sooner" {
 			m.Delay = time.Second
 		}
-		o := &project.Outgoing{Message: layout.Delayed(f.queue.Queue, domain.MessageID(text), layout.MessageSubject(f.queue.Queue, nil), m, time.Now())}
-		layout.Schedule(f.queue.Queue, domain.MessageID(text), o.Message)
+		o := &project.Outgoing{Message: schema.Delayed(f.queue.Queue, domain.MessageID(text), schema.MessageSubject(f.queue.Queue, nil), m, time.Now())}
+		schema.Schedule(f.queue.Queue, domain.MessageID(text), o.Message)
 		later = append(later, o)
 	}
 	if err := s.Store(t.Context(), q, nil, later); err != nil {
@@ -180,7 +180,7 @@ func TestPurgedDelayedMessagesOnLaggingReplicaAreNotDelivered(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, last, err := s.purgeUpTo(t.Context(), layout.DelayStream, layout.DelayFilter(f.queue.Queue), true)
+	_, last, err := s.purgeUpTo(t.Context(), schema.DelayStream, schema.DelayFilter(f.queue.Queue), true)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -300,7 +300,7 @@ func TestRejectedDelayedMessagesAreLoggedOnce(t *testing.T) {
 	defer release()
 	room := func(messages int64) {
 		t.Helper()
-		info, err := s.Info(t.Context(), layout.StreamName(queue.Queue), nil)
+		info, err := s.Info(t.Context(), schema.StreamName(queue.Queue), nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -8,7 +8,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 )
 
 // awaitDurables waits until JetStream lists exactly one durable consumer for each group, each with the given
@@ -18,7 +18,7 @@ func (f fixture) awaitDurables(t *testing.T, floor uint64, groups ...domain.Grou
 	s, _ := f.opened(t)
 	want := make(map[string]uint64)
 	for _, g := range groups {
-		want["r_"+layout.GroupToken(g.Group)] = floor
+		want["r_"+schema.GroupToken(g.Group)] = floor
 	}
 	enginetest.Wait(t, func() string {
 		stream, err := s.JS.Stream(t.Context(), s.PresentStream(f.queue.Queue))

@@ -13,7 +13,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/seal"
 	"dms/tenancy/base/testkit"
@@ -127,7 +127,7 @@ func TestADeadLetterThatIsHalfMovedIsNotConsumed(t *testing.T) {
 	send(t, f.b, f.queue, "a")
 	deadLetterNext(t, f.b, f.group, 1)
 	s, _ := f.opened(t)
-	store := layout.DeadConfig()
+	store := schema.DeadConfig()
 	store.DenyDelete = true
 	if _, err := s.JS.UpdateStream(testkit.Context(t), store); err != nil {
 		t.Fatal(err)

@@ -15,8 +15,8 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/seal"
@@ -121,7 +121,7 @@ func TestSendsSurviveLeaderChanges(t *testing.T) {
 		var want []string
 		for i := range 40 {
 			if i%8 == 4 {
-				cluster.StepDown(t, f.p.ID, layout.StreamName(f.queue.Queue))
+				cluster.StepDown(t, f.p.ID, schema.StreamName(f.queue.Queue))
 			}
 			req := domain.Send{Key: fmt.Sprint("batch ", i)}
 			for j := range 5 {
@@ -197,7 +197,7 @@ func fillAuditTrail(t *testing.T, p tenancy.Project) {
 	}
 	defer nc.Close()
 	js := enginetest.JetStream(t, nc)
-	c := jetstream.StreamConfig{Name: layout.AuditStream, Subjects: []string{"audit"}, Replicas: layout.Replicas, MaxBytes: tenancy.AuditBytes}
+	c := jetstream.StreamConfig{Name: schema.AuditStream, Subjects: []string{"audit"}, Replicas: schema.Replicas, MaxBytes: tenancy.AuditBytes}
 	if _, err := js.CreateStream(t.Context(), c); err != nil {
 		t.Fatal(err)
 	}
@@ -220,7 +220,7 @@ func TestRejectedSendNamesTheOversizedMessage(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, domain.NewQueue{})
 	_, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{
-		{Payload: payload("m")}, {Payload: payload("m")}, {Payload: payload(strings.Repeat(" ", layout.LargestPayload))},
+		{Payload: payload("m")}, {Payload: payload("m")}, {Payload: payload(strings.Repeat(" ", schema.LargestPayload))},
 	}})
 	wantAt(t, err, errcode.MessageTooBig, "message 3")
 }
@@ -228,7 +228,7 @@ func TestRejectedSendNamesTheOversizedMessage(t *testing.T) {
 func TestTagSetAboveTheLimitIsRejected(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, domain.NewQueue{})
-	for i := 0; i < layout.MaxLabelSets; i += 10 {
+	for i := 0; i < schema.MaxLabelSets; i += 10 {
 		var req domain.Send
 		for j := range 10 {
 			req.Messages = append(req.Messages, domain.Message{Payload: payload("m"), Labels: []string{fmt.Sprintf("l%d", i+j)}})

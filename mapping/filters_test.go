@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
 )
@@ -18,7 +18,7 @@ import (
 // storeFilter sets a group's filter as an earlier version could, without the limits for new filters.
 func (ps *pubSub) storeFilter(ref domain.GroupRef, filter string) {
 	s, q := ps.open(ref.QueueRef)
-	_, err := s.Change(ps.t.Context(), q, func(r *layout.Record) error {
+	_, err := s.Change(ps.t.Context(), q, func(r *schema.Record) error {
 		g := r.Find(ref.Group)
 		g.SetRouting(domain.Routing{Filter: filter, Target: g.Routing().Target})
 		return nil

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/seal"
 
@@ -82,7 +82,7 @@ func TestTenThousandForgedHandlesHaveNoEffect(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		try(layout.Sealer{Sealer: rotated}.Seal(open), errcode.HandleInvalid)
+		try(schema.Sealer{Sealer: rotated}.Seal(open), errcode.HandleInvalid)
 
 		if d := cmp.Diff(before, counters(t, f.b, f.group)); d != "" {
 			t.Errorf("counters after the forgeries (-want +got):\n%s", d)

@@ -10,8 +10,8 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/seal"
@@ -69,11 +69,11 @@ func TestDeadLettersLeaveRoomToConsumePurgeAndRedrive(t *testing.T) {
 
 	// Another group's dead letters use up the storage reserve for dead letters.
 	filler := addGroup(t, b, queue, "filler")
-	letter := layout.Letter{At: layout.GroupGeneration{GroupRef: filler}, Seq: 100, Payload: payload(largeBody)}
+	letter := schema.Letter{At: schema.GroupGeneration{GroupRef: filler}, Seq: 100, Payload: payload(largeBody)}
 	enginetest.Wait(t, func() string {
 		letter.Seq++
 		err := s.Bury(t.Context(), letter)
-		info, _ := s.Info(t.Context(), layout.DeadStream, nil)
+		info, _ := s.Info(t.Context(), schema.DeadStream, nil)
 		used := int(info.State.Bytes) + messages*len(largeBody)
 		if used > quota+24<<20 {
 			t.Fatalf("dead letters fill the reserve: %d bytes are used", used)
@@ -145,7 +145,7 @@ func TestSettledRedrivenMessagesFreeTheirSpace(t *testing.T) {
 	send(t, f.b, f.queue, "a", "b")
 	deadLetterNext(t, f.b, f.group, 2)
 	s, _ := f.opened(t)
-	awaitStored(t, s, layout.DeadStream, 2)
+	awaitStored(t, s, schema.DeadStream, 2)
 	job, err := f.b.Redrive(t.Context(), f.group, domain.Redrive{Target: domain.ToGroup})
 	if err != nil {
 		t.Fatal(err)
@@ -153,7 +153,7 @@ func TestSettledRedrivenMessagesFreeTheirSpace(t *testing.T) {
 	finished(t, f.b, f.group, job.ID)
 	for _, left := range []uint64{1, 0} {
 		acknowledge(t, f.b, f.group, domain.Live, acks(receiveExactly(t, f.b, f.group, 1)), 1)
-		awaitStored(t, s, layout.DeadStream, left)
+		awaitStored(t, s, schema.DeadStream, left)
 	}
 }
 

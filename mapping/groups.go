@@ -9,8 +9,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
@@ -51,10 +51,10 @@ func (b *Broker) CreateGroupsAt(ctx context.Context, ref domain.QueueRef, wanted
 		return nil, err
 	}
 	now := time.Now()
-	made := make([]layout.Group, len(wanted))
+	made := make([]schema.Group, len(wanted))
 	groups := make([]domain.Group, len(wanted))
 	for i, w := range wanted {
-		made[i] = layout.NewGroup(w.Name, now)
+		made[i] = schema.NewGroup(w.Name, now)
 		if err := s.setRouting(ctx, q, &made[i], w.Routing); err != nil {
 			return nil, err
 		}
@@ -67,7 +67,7 @@ func (b *Broker) CreateGroupsAt(ctx context.Context, ref domain.QueueRef, wanted
 	if err := s.checkHopSource(ctx, q, wanted); err != nil {
 		return nil, err
 	}
-	r, err := s.ChangeExisting(ctx, q, func(r *layout.Record) error {
+	r, err := s.ChangeExisting(ctx, q, func(r *schema.Record) error {
 		return cmp.Or(r.AddGroupsWithin(made, limits.Limits), r.CheckRoutingSize())
 	})
 	if err == nil && r.HasTargets() {
@@ -82,13 +82,13 @@ func (b *Broker) CreateGroupsAt(ctx context.Context, ref domain.QueueRef, wanted
 // checkGroupCounts returns an error if a request asks for more consumer groups than the project allows per queue. It
 // ignores existing groups. This cheap check runs before the request compiles filters and looks up targets.
 func checkGroupCounts(wanted []domain.NewGroup, limits tenancy.Limits) error {
-	groups := make([]layout.Group, len(wanted))
+	groups := make([]schema.Group, len(wanted))
 	for i, w := range wanted {
 		if groups[i].Name = w.Name; w.Routing.Target != nil {
-			groups[i].Target = new(layout.Target)
+			groups[i].Target = new(schema.Target)
 		}
 	}
-	return new(layout.Record).AddGroupsWithin(groups, limits)
+	return new(schema.Record).AddGroupsWithin(groups, limits)
 }
 
 // Groups lists the queue's consumer groups in creation order.
@@ -151,7 +151,7 @@ func (b *Broker) DeleteGroup(ctx context.Context, ref domain.GroupRef) error {
 	s.drainTargets(ctx, ref)
 	defer b.announceFreeing(ref.Project)()
 	var hadTargets bool
-	r, err := s.Change(ctx, q, func(r *layout.Record) error {
+	r, err := s.Change(ctx, q, func(r *schema.Record) error {
 		hadTargets = r.HasTargets()
 		return r.RemoveGroup(ref.Group)
 	})
@@ -165,7 +165,7 @@ func (b *Broker) DeleteGroup(ctx context.Context, ref domain.GroupRef) error {
 	s.StartRemoving(ctx, q, r)
 	// The group is now deleted, so purge its dead letters and redriven messages. If that fails, they stay unreachable,
 	// because group IDs are never reused.
-	if err := errors.Join(s.Purge(ctx, layout.DeadStream, layout.DeadFilter(ref), 0), s.Purge(ctx, layout.DeadStream, layout.RedrivenFilter(ref), 0)); err != nil {
+	if err := errors.Join(s.Purge(ctx, schema.DeadStream, schema.DeadFilter(ref), 0), s.Purge(ctx, schema.DeadStream, schema.RedrivenFilter(ref), 0)); err != nil {
 		s.Log.LogAttrs(ctx, slog.LevelWarn, "failed to clean up a deleted group; some of its data remains", slog.String("group", string(ref.Group)), slog.Any("err", err))
 	}
 	return err
@@ -173,23 +173,23 @@ func (b *Broker) DeleteGroup(ctx context.Context, ref domain.GroupRef) error {
 
 // lockTagFilter sets or checks a group's tag filter. After a group's creation or a seek, the first consume request sets
 // the filter. Later requests with a different filter get an error.
-func (s *session) lockTagFilter(ctx context.Context, q *project.Queue, id domain.GroupID, labels []string, match domain.Match) (layout.Group, error) {
+func (s *session) lockTagFilter(ctx context.Context, q *project.Queue, id domain.GroupID, labels []string, match domain.Match) (schema.Group, error) {
 	g, err := s.Group(ctx, q, id)
 	if err != nil {
-		return layout.Group{}, err
+		return schema.Group{}, err
 	}
 	if g.Target != nil && g.Target.HTTP != nil {
-		return layout.Group{}, errcode.Errorf(errcode.BadParameters, "the consumer group delivers to an HTTP target; create another group to consume the messages")
+		return schema.Group{}, errcode.Errorf(errcode.BadParameters, "the consumer group delivers to an HTTP target; create another group to consume the messages")
 	}
 	if g.Target != nil {
-		return layout.Group{}, errcode.Errorf(errcode.BadParameters, "the consumer group delivers to a target queue; consume from that queue")
+		return schema.Group{}, errcode.Errorf(errcode.BadParameters, "the consumer group delivers to a target queue; consume from that queue")
 	}
 	if g.Used && g.CheckLabels(labels, match) == nil {
 		return g, nil
 	}
-	r, err := s.Change(ctx, q, func(r *layout.Record) error { return r.LockLabels(id, labels, match) })
+	r, err := s.Change(ctx, q, func(r *schema.Record) error { return r.LockLabels(id, labels, match) })
 	if err != nil {
-		return layout.Group{}, err
+		return schema.Group{}, err
 	}
 	return *r.Find(id), nil
 }

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -32,7 +32,7 @@ type RestQuestion struct {
 // Rest is a node's response to a hibernation check (RestQuestion). The field Rests is true if the node agrees that the queue
 // may hibernate.
 type Rest struct {
-	User     layout.User `json:"user"`
+	User     schema.User `json:"user"`
 	Rests    bool        `json:"rests,omitempty"`
 	Replicas []Replica   `json:"replicas,omitempty"` // the node's replicas of the stream, if requested
 	Ended    string      `json:"ended,omitempty"`    // name of a node that has left the cluster for good, and cannot respond
@@ -47,7 +47,7 @@ type Replica struct {
 // Rest reports whether this node agrees that an idle queue may hibernate (give up its stream). The caller fills in the
 // result's Replicas.
 func (b *Broker) Rest(q RestQuestion) Rest {
-	r := Rest{User: layout.User{Node: b.Host.Node, Process: b.Process}}
+	r := Rest{User: schema.User{Node: b.Host.Node, Process: b.Process}}
 	if !q.Replicas {
 		unused := q.Unused
 		if s := b.existingSession(q.Queue.Project); s != nil && s.HomeOf(q.Queue.Queue) != nil {
@@ -102,7 +102,7 @@ func (b *Broker) Sleep(ctx context.Context, ref domain.QueueRef, unused time.Dur
 }
 
 func (s *session) hibernate(ctx context.Context, ref domain.QueueRef, config jetstream.StreamConfig, unused time.Duration) error {
-	found, err := layout.ParseQueueConfig(ref, config)
+	found, err := schema.ParseQueueConfig(ref, config)
 	if err != nil {
 		return err
 	}
@@ -121,7 +121,7 @@ func (s *session) hibernate(ctx context.Context, ref domain.QueueRef, config jet
 		return s.RemoveStreams(ctx, ref.Queue, r.Stream.Number)
 	}
 	attempt := rand.Text()
-	r, err = s.Change(ctx, q, func(r *layout.Record) error {
+	r, err = s.Change(ctx, q, func(r *schema.Record) error {
 		if r.Stream.Asleep() {
 			return errQueueInUse
 		}
@@ -141,7 +141,7 @@ func (s *session) hibernate(ctx context.Context, ref domain.QueueRef, config jet
 // abandonHibernation clears the mark of a failed attempt, for which polls may be waiting. If that fails, they wait a limited time.
 func (s *session) abandonHibernation(ctx context.Context, q *project.Queue, attempt string) {
 	if r, err := s.FreshRecord(ctx, q); err == nil && r.Stream.Closing == attempt {
-		_, _ = s.Change(ctx, q, func(r *layout.Record) error {
+		_, _ = s.Change(ctx, q, func(r *schema.Record) error {
 			if r.Stream.Closing != attempt {
 				return errQueueInUse
 			}
@@ -152,7 +152,7 @@ func (s *session) abandonHibernation(ctx context.Context, q *project.Queue, atte
 }
 
 // finishHibernation marks a queue as hibernated if it is empty and unused. r is its record with the mark of the attempt.
-func (s *session) finishHibernation(ctx context.Context, q *project.Queue, r *layout.Record, config jetstream.StreamConfig, name string, unused time.Duration) error {
+func (s *session) finishHibernation(ctx context.Context, q *project.Queue, r *schema.Record, config jetstream.StreamConfig, name string, unused time.Duration) error {
 	ref, attempt := q.Ref, r.Stream.Closing
 	if err := s.confirmIdle(ctx, ref, r.Stream.Users, unused); err != nil {
 		return err
@@ -170,7 +170,7 @@ func (s *session) finishHibernation(ctx context.Context, q *project.Queue, r *la
 	if err := s.ListSlept(ctx, ref.Queue); err != nil {
 		return err
 	}
-	_, err = s.Change(ctx, q, func(r *layout.Record) error {
+	_, err = s.Change(ctx, q, func(r *schema.Record) error {
 		if r.Stream.Closing != attempt {
 			return errQueueInUse
 		}
@@ -182,8 +182,8 @@ func (s *session) finishHibernation(ctx context.Context, q *project.Queue, r *la
 
 // hasDelayed reports whether the queue has delayed messages.
 func (s *session) hasDelayed(ctx context.Context, id domain.QueueID) (bool, error) {
-	for _, filter := range []string{layout.DelayFilter(id), layout.DueFilter(id)} {
-		if m, err := s.Next(ctx, layout.DelayStream, filter, 1); err != nil || m != nil {
+	for _, filter := range []string{schema.DelayFilter(id), schema.DueFilter(id)} {
+		if m, err := s.Next(ctx, schema.DelayStream, filter, 1); err != nil || m != nil {
 			return m != nil, err
 		}
 	}
@@ -192,7 +192,7 @@ func (s *session) hasDelayed(ctx context.Context, id domain.QueueID) (bool, erro
 
 // confirmIdle asks all nodes whether a queue may hibernate. users lists the processes that have registered to use the
 // queue's stream. The result is errQueueInUse unless each of them agrees or has exited.
-func (s *session) confirmIdle(ctx context.Context, ref domain.QueueRef, users []layout.User, unused time.Duration) error {
+func (s *session) confirmIdle(ctx context.Context, ref domain.QueueRef, users []schema.User, unused time.Duration) error {
 	answers, err := s.b.checkIdle(ctx, RestQuestion{Queue: ref, Unused: unused})
 	if err != nil {
 		return err
@@ -211,7 +211,7 @@ func (s *session) confirmIdle(ctx context.Context, ref domain.QueueRef, users []
 // lastSequence returns the last sequence of an empty queue. All replicas must confirm that it is empty, because the stream's
 // leader may be corrupt or stale.
 func (s *session) lastSequence(ctx context.Context, ref domain.QueueRef) (uint64, error) {
-	info, err := s.Info(ctx, layout.StreamName(ref.Queue), nil)
+	info, err := s.Info(ctx, schema.StreamName(ref.Queue), nil)
 	if err != nil {
 		return 0, err
 	}
@@ -228,7 +228,7 @@ func (s *session) lastSequence(ctx context.Context, ref domain.QueueRef) (uint64
 			}
 		}
 	}
-	if info.State.Msgs > 0 || empty != layout.Replicas {
+	if info.State.Msgs > 0 || empty != schema.Replicas {
 		return 0, errQueueInUse
 	}
 	return last, nil

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -77,7 +77,7 @@ func streamsOf(t testing.TB, b *Broker, ref domain.QueueRef) []string {
 		t.Fatal(err)
 	}
 	defer release()
-	names, err := s.Names(t.Context(), layout.QueueSubjects(ref.Queue))
+	names, err := s.Names(t.Context(), schema.QueueSubjects(ref.Queue))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -192,7 +192,7 @@ func TestRetentionUpdateRacesWithHibernation(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, domain.NewQueue{})
 	s, _ := f.opened(t)
-	before, err := s.Info(t.Context(), layout.StreamName(f.queue.Queue), nil)
+	before, err := s.Info(t.Context(), schema.StreamName(f.queue.Queue), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -206,7 +206,7 @@ func TestRetentionUpdateRacesWithHibernation(t *testing.T) {
 		t.Fatal(err)
 	}
 	send(t, f.b, f.queue, "a")
-	after, err := s.Info(t.Context(), layout.StreamName(f.queue.Queue), nil)
+	after, err := s.Info(t.Context(), schema.StreamName(f.queue.Queue), nil)
 	if err != nil || after.Config.MaxAge != time.Hour {
 		t.Errorf("messages are kept for %v, %v; want an hour", after.Config.MaxAge, err)
 	}
@@ -231,7 +231,7 @@ func TestResumedQueueIsFoundDuringStreamLookup(t *testing.T) {
 	}
 	defer system.Close()
 	asked := make(chan struct{}, 1)
-	_, err = system.Subscribe("$JS.API.STREAM.INFO."+layout.StreamName(queue.Queue), func(*nats.Msg) {
+	_, err = system.Subscribe("$JS.API.STREAM.INFO."+schema.StreamName(queue.Queue), func(*nats.Msg) {
 		s.LearnStream(queue.Queue, 1)
 		asked <- struct{}{}
 	})
@@ -265,7 +265,7 @@ func TestRetentionUpdateRacesWithResume(t *testing.T) {
 		if err := <-woken; err != nil {
 			t.Fatal(err)
 		}
-		info, err := s.Info(t.Context(), layout.StreamName(f.queue.Queue), nil)
+		info, err := s.Info(t.Context(), schema.StreamName(f.queue.Queue), nil)
 		if err != nil || info.Config.MaxAge != want {
 			t.Fatalf("messages are kept for %v, %v; want %v", info.Config.MaxAge, err, want)
 		}
@@ -374,7 +374,7 @@ func endDeduplicationWindow(ctx context.Context, s *session, ref domain.QueueRef
 	if err != nil || e.Removed == 0 || e.Count > 0 {
 		return err
 	}
-	if err := s.Purge(ctx, layout.StreamName(ref.Queue), "", e.Removed+1); err != nil {
+	if err := s.Purge(ctx, schema.StreamName(ref.Queue), "", e.Removed+1); err != nil {
 		return err
 	}
 	return s.skipPurged(ctx, q, domain.Purge{Source: domain.InQueue}, e.Removed)

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
 )
@@ -86,7 +86,7 @@ func TestOutcomesAreProvenButNeverGuessed(t *testing.T) {
 		"expired dead letter": {want: "settled settled acknowledged", run: func(s scenario) {
 			pass(s, 1, "a")
 			bury(s, 2)
-			s.expireStream(s.q, layout.DeadStream, 2)
+			s.expireStream(s.q, schema.DeadStream, 2)
 			pass(s, 1, "a")
 		}},
 		"before a seek": {want: "settled settled acknowledged", run: func(s scenario) {

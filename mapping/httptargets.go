@@ -11,8 +11,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/internal/push"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
@@ -96,7 +96,7 @@ func (s *session) sealTarget(old, next *domain.GroupTarget) (*domain.GroupTarget
 
 // reserveSealed writes a placeholder into the stored target for each secret of t. A placeholder has the length of the
 // encrypted secret, so the caller can check the target's final size.
-func reserveSealed(stored *layout.HTTPTarget, t *domain.HTTPTarget) {
+func reserveSealed(stored *schema.HTTPTarget, t *domain.HTTPTarget) {
 	placeholder := func(value domain.TargetSecret) string {
 		if value == "" {
 			return ""
@@ -138,7 +138,7 @@ func (b *Broker) ResealTargets(ctx context.Context, id tenancy.ProjectID) error 
 	if err != nil {
 		return err
 	}
-	outdated := func(g layout.Group) bool { return s.reseal(&g) }
+	outdated := func(g schema.Group) bool { return s.reseal(&g) }
 	for _, listed := range queues {
 		if listed.Record == nil || !slices.ContainsFunc(listed.Record.Groups, outdated) {
 			continue
@@ -149,7 +149,7 @@ func (b *Broker) ResealTargets(ctx context.Context, id tenancy.ProjectID) error 
 		q, failed := s.Queue(ctx, listed.Ref.Queue)
 		if failed == nil {
 			// A running coordinator has already decrypted the secret, so it needs no notification.
-			_, failed = s.ChangeExisting(ctx, q, func(r *layout.Record) error {
+			_, failed = s.ChangeExisting(ctx, q, func(r *schema.Record) error {
 				for i := range r.Groups {
 					s.reseal(&r.Groups[i])
 				}
@@ -165,7 +165,7 @@ func (b *Broker) ResealTargets(ctx context.Context, id tenancy.ProjectID) error 
 
 // reseal re-encrypts the secrets of a group's HTTP target with the newest key, and reports whether it changed the
 // group.
-func (s *session) reseal(g *layout.Group) (changed bool) {
+func (s *session) reseal(g *schema.Group) (changed bool) {
 	r := g.Routing()
 	if !r.Target.IsHTTP() {
 		return false
@@ -179,7 +179,7 @@ func (s *session) reseal(g *layout.Group) (changed bool) {
 // reviseSubscriptions increments the revision of each SNS subscription that signs messages or delivers over HTTP. It
 // reports whether r has such a subscription. These subscriptions depend on the topic's attributes. The topic's
 // coordinator rereads the attributes only when a revision changes.
-func reviseSubscriptions(r *layout.Record) (revised bool) {
+func reviseSubscriptions(r *schema.Record) (revised bool) {
 	for i := range r.Groups {
 		if routing := r.Groups[i].Routing(); routing.Target.IsSubscription() && (routing.Target.IsHTTP() || routing.Target.SNS["SignMessages"] == "true") {
 			r.Groups[i].SetRouting(routing)

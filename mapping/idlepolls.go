@@ -11,8 +11,8 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/internal/idle"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -106,7 +106,7 @@ func (s *session) resumeForDeadLetters(ctx context.Context, q *project.Queue, re
 func (s *session) watchRecords() {
 	for jsclient.Sleep(s.Base, recordCheckEvery) && s.idlePolls.KeepWatching() {
 		ctx, cancel := context.WithTimeout(s.Base, trustedFor)
-		info, err := s.Info(ctx, layout.CtlStream, nil)
+		info, err := s.Info(ctx, schema.CtlStream, nil)
 		if cancel(); err != nil {
 			continue
 		}
@@ -125,7 +125,7 @@ const consumersPerEntry = 500
 func (s *session) idleConsumers() (entries []LogFigures) {
 	waiting := s.idlePolls.Consumers()
 	for groups := range slices.Chunk(slices.Collect(maps.Keys(waiting)), consumersPerEntry) {
-		entry := LogFigures{Project: s.ID, Name: layout.CtlStream}
+		entry := LogFigures{Project: s.ID, Name: schema.CtlStream}
 		for _, id := range groups {
 			entry.Groups = append(entry.Groups, home.GroupSummary{ID: id, Waiting: waiting[id]})
 		}
@@ -139,7 +139,7 @@ func addIdleConsumers(queues []domain.QueueFigures, logs []LogFigures) {
 	waiting := make(map[domain.GroupID]int64)
 	for _, l := range logs {
 		for _, g := range l.Groups {
-			if l.Name == layout.CtlStream {
+			if l.Name == schema.CtlStream {
 				waiting[g.ID] += int64(g.Waiting)
 			}
 		}

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -19,7 +19,7 @@ import (
 const jobRetention = 7 * 24 * time.Hour
 
 // jobOf converts a job's record to its API form.
-func (s *session) jobOf(id domain.JobID, j layout.Job) domain.Job {
+func (s *session) jobOf(id domain.JobID, j schema.Job) domain.Job {
 	return domain.Job{
 		ID: id, State: j.State, Request: j.Request.Redrive,
 		Group: domain.GroupRef{QueueRef: domain.QueueRef{Project: s.ID, Queue: j.Queue}, Group: j.Group},
@@ -30,18 +30,18 @@ func (s *session) jobOf(id domain.JobID, j layout.Job) domain.Job {
 
 func jobKey(id domain.JobID) string { return "job." + strings.ReplaceAll(string(id), "-", "") }
 
-func (s *session) readJob(ctx context.Context, id domain.JobID) (j layout.Job, revision uint64, err error) {
+func (s *session) readJob(ctx context.Context, id domain.JobID) (j schema.Job, revision uint64, err error) {
 	value, revision, err := s.Records.Get(ctx, jobKey(id))
 	if err != nil || revision == 0 {
-		return layout.Job{}, revision, err
+		return schema.Job{}, revision, err
 	}
 	if err := s.Read("job "+string(id), value, &j); err != nil {
-		return layout.Job{}, 0, err
+		return schema.Job{}, 0, err
 	}
 	return j, revision, nil
 }
 
-func (s *session) writeJob(ctx context.Context, id domain.JobID, j *layout.Job, revision uint64) (uint64, error) {
+func (s *session) writeJob(ctx context.Context, id domain.JobID, j *schema.Job, revision uint64) (uint64, error) {
 	j.Updated = time.Now().UnixMilli()
 	ttl := time.Duration(0)
 	if j.Ended() {
@@ -52,7 +52,7 @@ func (s *session) writeJob(ctx context.Context, id domain.JobID, j *layout.Job, 
 
 // jobIDs returns the IDs of all recorded jobs, in no particular order.
 func (s *session) jobIDs(ctx context.Context) ([]domain.JobID, error) {
-	info, err := s.Info(ctx, layout.CtlStream, jsclient.JSON(map[string]string{"subjects_filter": layout.CtlPrefix + "job.*"}))
+	info, err := s.Info(ctx, schema.CtlStream, jsclient.JSON(map[string]string{"subjects_filter": schema.CtlPrefix + "job.*"}))
 	if jsclient.NoStream(err) {
 		return nil, nil
 	}
@@ -61,11 +61,11 @@ func (s *session) jobIDs(ctx context.Context) ([]domain.JobID, error) {
 	}
 	var ids []domain.JobID
 	for subject := range info.State.Subjects {
-		key := strings.TrimPrefix(subject, layout.CtlPrefix+"job.")
+		key := strings.TrimPrefix(subject, schema.CtlPrefix+"job.")
 		if len(key) != 32 {
 			continue
 		}
-		if id, err := domain.ParseJobID(layout.Hyphenate(key)); err == nil {
+		if id, err := domain.ParseJobID(schema.Hyphenate(key)); err == nil {
 			ids = append(ids, id)
 		}
 	}
@@ -73,12 +73,12 @@ func (s *session) jobIDs(ctx context.Context) ([]domain.JobID, error) {
 }
 
 // readJobs returns the recorded jobs, except those that are unreadable or true in skip.
-func (s *session) readJobs(ctx context.Context, skip map[domain.JobID]bool) (map[domain.JobID]layout.Job, error) {
+func (s *session) readJobs(ctx context.Context, skip map[domain.JobID]bool) (map[domain.JobID]schema.Job, error) {
 	ids, err := s.jobIDs(ctx)
 	if err != nil {
 		return nil, err
 	}
-	jobs := make(map[domain.JobID]layout.Job)
+	jobs := make(map[domain.JobID]schema.Job)
 	for _, id := range ids {
 		if skip[id] {
 			continue

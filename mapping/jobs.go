@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
 )
@@ -138,7 +138,7 @@ func (js *jobs) takeOverIfStalled(ctx context.Context, id domain.JobID) error {
 }
 
 // start runs one of this node's jobs in the background.
-func (js *jobs) start(id domain.JobID, j layout.Job, revision uint64) {
+func (js *jobs) start(id domain.JobID, j schema.Job, revision uint64) {
 	js.mu.Lock()
 	delete(js.others, id)
 	js.mine[id] = true

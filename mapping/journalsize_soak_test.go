@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 )
 
 // JSON escapes each character of these reasons to six bytes. Stored in full, they would take 19 MB.
@@ -37,7 +37,7 @@ func TestFailureReasonsDoNotFillTheReserve(t *testing.T) {
 			if _, err := b.AcknowledgeEach(ctx, group, domain.Live, batch); err != nil {
 				t.Fatal(err)
 			}
-			info, err := s.Info(ctx, layout.GroupsStream, nil)
+			info, err := s.Info(ctx, schema.GroupsStream, nil)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/testkit"
 )
 
@@ -18,12 +18,12 @@ func TestStreamsOfEarlierVersionsAcceptLargeMessages(t *testing.T) {
 	if err := s.DelayStore.Ensure(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{layout.StreamName(f.queue.Queue), layout.DeadStream, layout.DelayStream} {
+	for _, name := range []string{schema.StreamName(f.queue.Queue), schema.DeadStream, schema.DelayStream} {
 		info, err := s.Info(t.Context(), name, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		info.Config.MaxMsgSize = layout.FormerMaxStored
+		info.Config.MaxMsgSize = schema.FormerMaxStored
 		if _, err := s.JS.UpdateStream(testkit.Context(t), info.Config); err != nil {
 			t.Fatal(err)
 		}

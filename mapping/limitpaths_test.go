@@ -10,8 +10,8 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 )
 
@@ -28,7 +28,7 @@ func TestTheLimitOfTagSetsHoldsOnEveryPath(t *testing.T) {
 		return domain.Send{Messages: []domain.Message{tagged(tag, delay)}}
 	}
 	sendAll(t, b, full, one("stored", 0))
-	sendAll(t, b, full, domain.Send{Messages: numberedMessages(layout.MaxLabelSets-1, func(i int, m *domain.Message) { *m = tagged(fmt.Sprint("t", i), time.Hour) })})
+	sendAll(t, b, full, domain.Send{Messages: numberedMessages(schema.MaxLabelSets-1, func(i int, m *domain.Message) { *m = tagged(fmt.Sprint("t", i), time.Hour) })})
 	for _, delay := range []time.Duration{0, time.Hour} {
 		_, err := other.Send(ctx, full, one("new", delay))
 		wantCode(t, err, errcode.BadLabel)

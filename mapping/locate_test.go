@@ -7,7 +7,7 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/internal/browse"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 )
 
@@ -86,7 +86,7 @@ func TestSearchingALongQueueByID(t *testing.T) {
 			t.Errorf("one call for message %d: got %+v", want, got)
 		}
 	}
-	for id, want := range map[domain.MessageID]uint64{keyed: 1, layout.SequenceID(f.queue.Queue, 1<<40): 0} {
+	for id, want := range map[domain.MessageID]uint64{keyed: 1, schema.SequenceID(f.queue.Queue, 1<<40): 0} {
 		got := locate(t, f.b, f.queue, id, "")
 		if got.Presence != domain.PresenceUnknown || got.Next == "" || got.Scanned > browse.MaxScanned+8*browse.BatchMessages {
 			t.Fatalf("first call: got %+v", got)

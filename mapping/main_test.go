@@ -12,8 +12,8 @@ import (
 	"dms/deploy/engine"
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
 	"dms/tenancy/base/errcode"
@@ -71,7 +71,7 @@ func newBrokerOf(t testing.TB, cluster *enginetest.Cluster, p tenancy.Project, m
 			if err != nil {
 				return 0, err
 			}
-			return cluster.Trio().Member(member).Held(account, layout.CountsTowardsQuota)
+			return cluster.Trio().Member(member).Held(account, schema.CountsTowardsQuota)
 		},
 		Fullest: func(_ context.Context, id tenancy.ProjectID) (most int64, err error) {
 			account, err := cluster.Accounts().ID(id)
@@ -80,11 +80,11 @@ func newBrokerOf(t testing.TB, cluster *enginetest.Cluster, p tenancy.Project, m
 			}
 			answers := 0
 			for _, m := range cluster.Members() {
-				if held, err := m.Held(account, layout.CountsTowardsQuota); err == nil || errors.Is(err, engine.ErrBehind) {
+				if held, err := m.Held(account, schema.CountsTowardsQuota); err == nil || errors.Is(err, engine.ErrBehind) {
 					most, answers = max(most, held), answers+1
 				}
 			}
-			if answers <= layout.Replicas/2 {
+			if answers <= schema.Replicas/2 {
 				return 0, errors.New("too few answer")
 			}
 			return most, nil

@@ -9,8 +9,8 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 )
 
 var (
@@ -121,7 +121,7 @@ func storeDeadLetters(b *testing.B, s *session, ref domain.GroupRef, n int) {
 		for i := range batch {
 			id := project.MessageID(ref.QueueRef, "", i)
 			batch[i] = project.NewOutgoing(&project.Queue{Queue: domain.Queue{Ref: ref.QueueRef}}, domain.Message{Payload: content}, id)
-			batch[i].Message.Subject = layout.DeadSubject(layout.GroupGeneration{GroupRef: ref}, uint64(done+i+1))
+			batch[i].Message.Subject = schema.DeadSubject(schema.GroupGeneration{GroupRef: ref}, uint64(done+i+1))
 		}
 		s.StoreEach(b.Context(), batch)
 		project.Forget(batch)

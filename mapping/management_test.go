@@ -8,8 +8,8 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
@@ -302,7 +302,7 @@ func awaitReplicas(t *testing.T, s *session, queue domain.QueueRef, want int) {
 	t.Helper()
 	enginetest.Wait(t, func() string {
 		for range 20 {
-			left, err := s.Scan(t.Context(), layout.StreamName(queue.Queue), ">", 1, want+1, domain.MaxMessageSize)
+			left, err := s.Scan(t.Context(), schema.StreamName(queue.Queue), ">", 1, want+1, domain.MaxMessageSize)
 			if err != nil || len(left) != want {
 				return fmt.Sprintf("%d messages are there, want %d: %v", len(left), want, err)
 			}

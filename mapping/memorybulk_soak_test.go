@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
 )
@@ -34,7 +34,7 @@ func TestDelayedMessagesBeyondTheBudgetAreMovedInOrder(t *testing.T) {
 	var out []*project.Outgoing
 	for i, body := range slices.Backward(want) {
 		due := last.Add(time.Duration(i-messages) * time.Millisecond)
-		out = append(out, &project.Outgoing{Message: layout.Delayed(queue.Queue, domain.MessageID(body), layout.MessageSubject(queue.Queue, nil), domain.Message{Payload: payload(body)}, due)})
+		out = append(out, &project.Outgoing{Message: schema.Delayed(queue.Queue, domain.MessageID(body), schema.MessageSubject(queue.Queue, nil), domain.Message{Payload: payload(body)}, due)})
 	}
 	for chunk := range slices.Chunk(out, 500) {
 		m.check(s.Store(t.Context(), q, nil, chunk))

@@ -10,7 +10,7 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/seal"
 	"dms/tenancy/base/testkit"
 
@@ -42,7 +42,7 @@ func TestCoordinatorMigratesLegacyConsumersAndCursors(t *testing.T) {
 		} else {
 			createLegacyCursor(t, s, group, batch)
 		}
-		handle := b.sealer.Seal(layout.Receipt{
+		handle := b.sealer.Seal(schema.Receipt{
 			Ref: group, Kind: domain.Live, Batch: batch, Place: 4, Size: 5, Deliveries: 1, Seq: 5, ConsumerSeq: 5, Deadline: time.Now().Add(5 * time.Minute),
 		})
 		waits := make(chan []domain.Delivery, 1)
@@ -82,12 +82,12 @@ func TestCoordinatorMigratesLegacyConsumersAndCursors(t *testing.T) {
 			t.Errorf("dead letters are %v", got)
 		}
 		awaitCounters(t, b, group, domain.Counters{Produced: 6, Consumed: 6, DeadProduced: 1, DeadAvailable: 1, OutstandingNow: 0})
-		stream, err := s.JS.Stream(testkit.Context(t), layout.StreamName(queue.Queue))
+		stream, err := s.JS.Stream(testkit.Context(t), schema.StreamName(queue.Queue))
 		if err != nil {
 			t.Fatal(err)
 		}
 		for name := range stream.ConsumerNames(t.Context()).Name() {
-			if name != "r_"+layout.GroupToken(group.Group) {
+			if name != "r_"+schema.GroupToken(group.Group) {
 				t.Errorf("the consumer %s is left", name)
 			}
 		}
@@ -98,9 +98,9 @@ func TestCoordinatorMigratesLegacyConsumersAndCursors(t *testing.T) {
 // are settled, the first has failed twice, and the third once.
 func createLegacyConsumer(t *testing.T, s *session, group domain.GroupRef) {
 	t.Helper()
-	at := layout.GroupGeneration{GroupRef: group}
-	c, err := s.JS.CreateConsumer(testkit.Context(t), layout.StreamName(group.Queue), jetstream.ConsumerConfig{
-		Durable: at.Consumer(), AckPolicy: jetstream.AckExplicitPolicy, AckWait: layout.ConsumerAckWait, MaxDeliver: -1, MaxAckPending: 10_000, Replicas: layout.Replicas,
+	at := schema.GroupGeneration{GroupRef: group}
+	c, err := s.JS.CreateConsumer(testkit.Context(t), schema.StreamName(group.Queue), jetstream.ConsumerConfig{
+		Durable: at.Consumer(), AckPolicy: jetstream.AckExplicitPolicy, AckWait: schema.ConsumerAckWait, MaxDeliver: -1, MaxAckPending: 10_000, Replicas: schema.Replicas,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -112,7 +112,7 @@ func createLegacyConsumer(t *testing.T, s *session, group domain.GroupRef) {
 		}
 	}
 	for seq, record := range map[uint64]string{1: `{"charged":[1,2],"reason":"no stock","first":1769860800000}`, 3: `{"charged":[1]}`} {
-		if _, err := s.Records.Put(t.Context(), layout.TallyKey(at, seq), []byte(record), 0, 0); err != nil {
+		if _, err := s.Records.Put(t.Context(), schema.TallyKey(at, seq), []byte(record), 0, 0); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -124,7 +124,7 @@ func lockTagFilter(t *testing.T, s *session, group domain.GroupRef) {
 	t.Helper()
 	q, err := s.Queue(t.Context(), group.Queue)
 	if err == nil {
-		_, err = s.Change(t.Context(), q, func(r *layout.Record) error { return r.LockLabels(group.Group, nil, domain.AnyLabel) })
+		_, err = s.Change(t.Context(), q, func(r *schema.Record) error { return r.LockLabels(group.Group, nil, domain.AnyLabel) })
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -137,7 +137,7 @@ func createLegacyCursor(t *testing.T, s *session, group domain.GroupRef, batch [
 	left := fmt.Sprintf(`{"floor":0,"head":1,"failures":2,"reason":"no stock","first":1769860800000,`+
 		`"lease":{"batch":%q,"node":"0123456789abcdef","ack_wait":300000000000,"seqs":[1,2,3,4,5]},`+
 		`"fates":[{"seq":1,"back":true},{"seq":2,"settled":true},{"seq":3,"back":true,"failures":1},{"seq":4,"settled":true}]}`, hex.EncodeToString(batch[:]))
-	if _, err := s.Records.Put(t.Context(), layout.CursorKey(group, domain.Live), []byte(left), 0, 0); err != nil {
+	if _, err := s.Records.Put(t.Context(), schema.CursorKey(group, domain.Live), []byte(left), 0, 0); err != nil {
 		t.Fatal(err)
 	}
 	lockTagFilter(t, s, group)

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
@@ -36,7 +36,7 @@ func (b *Broker) MoveQueued(ctx context.Context, from domain.QueueRef, to domain
 		return domain.Job{}, err
 	}
 	now := time.Now().UnixMilli()
-	j := layout.Job{Queue: from.Queue, Group: group, State: domain.JobRunning, Owner: b.Name(), End: 1, Created: now}
+	j := schema.Job{Queue: from.Queue, Group: group, State: domain.JobRunning, Owner: b.Name(), End: 1, Created: now}
 	j.Request.Redrive = domain.Redrive{Target: domain.ToSources, Other: to, OtherName: name, Rate: rate, Queued: true}
 	if to != "" {
 		j.Request.Target = domain.ToOther
@@ -268,13 +268,13 @@ func (r *redrive) storeMoved(ctx context.Context, target *project.Queue, all []d
 	var size int64
 	check := r.s.CheckBatch(target)
 	for _, d := range all {
-		m := domain.Message{Payload: d.Payload, Labels: layout.LabelsOf(d.Payload), GroupKey: layout.GroupKeyOf(d.Payload), Trace: d.Trace}
+		m := domain.Message{Payload: d.Payload, Labels: schema.LabelsOf(d.Payload), GroupKey: schema.GroupKeyOf(d.Payload), Trace: d.Trace}
 		if err = check.Labels(ctx, m.Labels); err != nil {
 			break // the earlier messages can still move
 		}
 		// The sequence alone does not identify a message, because a restored queue reuses sequences.
 		o := project.NewOutgoing(target, m, project.DerivedID(fmt.Appendf(nil, "move\n%s\n%d\n%d", r.id, d.Meta.Sequence, d.Meta.Sent.UnixNano())))
-		layout.Lineage{FormerIDs: d.Meta.FormerIDs}.Renamed(d.Meta.ID).Put(o.Message.Header)
+		schema.Lineage{FormerIDs: d.Meta.FormerIDs}.Renamed(d.Meta.ID).Put(o.Message.Header)
 		out, size = append(out, o), size+int64(len(m.Payload))+project.RecordOverhead
 	}
 	if len(out) == 0 {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/testkit"
 )
 
@@ -27,7 +27,7 @@ func TestAMoveTaskCountsAMessageOnceAfterAFailedDeletion(t *testing.T) {
 			send(t, f.b, f.queue, "a")
 			s, _ := f.opened(t)
 			// The task's second message has expired.
-			job := &redrive{s: s, id: "job", ref: f.group, Job: layout.Job{Queue: f.queue.Queue, Group: f.group.Group, Total: 2, End: 1}}
+			job := &redrive{s: s, id: "job", ref: f.group, Job: schema.Job{Queue: f.queue.Queue, Group: f.group.Group, Total: 2, End: 1}}
 			job.Request.Redrive = domain.Redrive{Target: domain.ToOther, Other: target.Queue, Queued: true}
 			batch, err := f.b.receive(ctx, f.group, domain.Receive{Kind: domain.Live, Max: 1, Wait: time.Minute, AckWait: time.Minute, Meta: true})
 			if err != nil || len(batch.Deliveries) != 1 {

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
 
@@ -159,7 +159,7 @@ func TestSendMakesNoStreamInfoRequests(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer system.Close()
-	questions, err := system.SubscribeSync("$JS.API.STREAM.INFO." + layout.StreamName(f.queue.Queue))
+	questions, err := system.SubscribeSync("$JS.API.STREAM.INFO." + schema.StreamName(f.queue.Queue))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,8 +5,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -14,7 +14,7 @@ import (
 
 // addOutcomes sets each group's message counts by outcome (acknowledged, expired and so on). groups must have the same
 // order as r.Groups. The call does not resume a hibernating queue.
-func (s *session) addOutcomes(ctx context.Context, q *project.Queue, r *layout.Record, state jetstream.StreamState, groups []domain.Group) error {
+func (s *session) addOutcomes(ctx context.Context, q *project.Queue, r *schema.Record, state jetstream.StreamState, groups []domain.Group) error {
 	at := home.Retained{First: state.FirstSeq, Last: state.LastSeq}
 	redriven := make(map[domain.GroupID]int64)
 	for i, g := range r.Groups {
@@ -28,7 +28,7 @@ func (s *session) addOutcomes(ctx context.Context, q *project.Queue, r *layout.R
 		redriven[g.ID] = left
 	}
 	if len(redriven) > 0 {
-		info, err := s.Info(ctx, layout.DeadStream, nil)
+		info, err := s.Info(ctx, schema.DeadStream, nil)
 		if err != nil && !jsclient.NoStream(err) {
 			return project.ToError(err)
 		}
@@ -45,7 +45,7 @@ func (s *session) addOutcomes(ctx context.Context, q *project.Queue, r *layout.R
 
 // noteOrigin records the starting sequence for the outcome counts (acknowledged, expired and so on) of the new consumer
 // group g. The caller must set g.Start first.
-func (s *session) noteOrigin(ctx context.Context, q *project.Queue, wanted domain.NewGroup, g *layout.Group) {
+func (s *session) noteOrigin(ctx context.Context, q *project.Queue, wanted domain.NewGroup, g *schema.Group) {
 	if g.DefaultStart = g.Target != nil && wanted.Position == nil && !q.IsTopic(); g.Start > 0 {
 		return
 	}
@@ -72,17 +72,17 @@ func (s *session) announcePurge(ctx context.Context, q *project.Queue, state jet
 }
 
 // announceRedrivenPurge notifies the coordinator that a group's redriven messages will be purged.
-func (s *session) announceRedrivenPurge(ctx context.Context, q *project.Queue, g layout.Group) {
-	if info, err := s.Info(ctx, layout.DeadStream, nil); err == nil { // on an error, the purge itself will fail too
-		s.AnnounceRemoval(ctx, q, []layout.Group{g}, home.Removal{Kind: domain.Redriven, First: info.State.FirstSeq, Through: info.State.LastSeq})
+func (s *session) announceRedrivenPurge(ctx context.Context, q *project.Queue, g schema.Group) {
+	if info, err := s.Info(ctx, schema.DeadStream, nil); err == nil { // on an error, the purge itself will fail too
+		s.AnnounceRemoval(ctx, q, []schema.Group{g}, home.Removal{Kind: domain.Redriven, First: info.State.FirstSeq, Through: info.State.LastSeq})
 	}
 }
 
 // announceSeek makes the coordinator count the group's expired messages before a seek skips them.
-func (s *session) announceSeek(ctx context.Context, q *project.Queue, g layout.Group) error {
+func (s *session) announceSeek(ctx context.Context, q *project.Queue, g schema.Group) error {
 	info, err := s.visibleInfo(ctx, q)
 	if err == nil {
-		s.AnnounceRemoval(ctx, q, []layout.Group{g}, home.Removal{Kind: domain.Live, First: info.State.FirstSeq})
+		s.AnnounceRemoval(ctx, q, []schema.Group{g}, home.Removal{Kind: domain.Live, First: info.State.FirstSeq})
 	}
 	return err
 }

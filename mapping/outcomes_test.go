@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/testkit"
 )
 
@@ -37,7 +37,7 @@ func (ps *pubSub) expireStream(ref domain.QueueRef, stream string, before uint64
 }
 
 func (ps *pubSub) expire(ref domain.QueueRef, before uint64) {
-	ps.expireStream(ref, layout.StreamName(ref.Queue), before)
+	ps.expireStream(ref, schema.StreamName(ref.Queue), before)
 }
 
 func (ps *pubSub) seek(g domain.GroupRef, to domain.Position) {
@@ -104,7 +104,7 @@ func TestOutcomes(t *testing.T) {
 			live := domain.Account{OutcomeCounts: outcomes{DeadLettered: 2}, Backlog: 1}
 			ps.wantOutcomes(g, live, domain.Account{Backlog: 2})
 			ps.restart()
-			ps.expireStream(q, layout.DeadStream, 0)
+			ps.expireStream(q, schema.DeadStream, 0)
 			ps.wantOutcomes(g, live, domain.Account{OutcomeCounts: outcomes{Expired: 2}})
 		},
 	} {

@@ -6,13 +6,13 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 )
 
 // counters computes a group's counters from the stream state and the group's progress. They are exact if no message is
 // in flight.
-func (s *session) counters(ctx context.Context, q *project.Queue, g layout.Group, state jetstream.StreamState, view domain.GroupView) (c domain.Counters, err error) {
+func (s *session) counters(ctx context.Context, q *project.Queue, g schema.Group, state jetstream.StreamState, view domain.GroupView) (c domain.Counters, err error) {
 	ref := domain.GroupRef{QueueRef: q.Ref, Group: g.ID}
 	if view.Counters {
 		c.Produced = int64(state.Msgs)
@@ -41,7 +41,7 @@ func (s *session) counters(ctx context.Context, q *project.Queue, g layout.Group
 		}
 	}
 	if view.DeadLetters && q.DeadLetters() {
-		produced, err := s.CountToEnd(ctx, layout.DeadStream, layout.DeadFilter(ref), 1)
+		produced, err := s.CountToEnd(ctx, schema.DeadStream, schema.DeadFilter(ref), 1)
 		if err != nil {
 			return c, project.ToError(err)
 		}

@@ -12,9 +12,9 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/filter"
 	"dms/mapping/home"
-	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -61,18 +61,18 @@ func (b *Broker) purgeSource(ctx context.Context, ref domain.QueueRef, p domain.
 	if len(p.Sequences) > 0 || p.Cause != "" {
 		return s.purgeSelected(ctx, q, p)
 	}
-	stream, filter := layout.StreamName(ref.Queue), ""
+	stream, filter := schema.StreamName(ref.Queue), ""
 	letters := int64(0)
 	switch p.Source {
 	case domain.InDelay:
-		stream, filter = layout.DelayStream, layout.DelayFilter(ref.Queue)
+		stream, filter = schema.DelayStream, schema.DelayFilter(ref.Queue)
 	case domain.InDead:
-		stream, filter = layout.DeadStream, layout.DeadQueueFilter(ref.Queue)
+		stream, filter = schema.DeadStream, schema.DeadQueueFilter(ref.Queue)
 		if p.Group != "" {
 			if _, err := s.Group(ctx, q, p.Group); err != nil {
 				return 0, err
 			}
-			filter = layout.DeadFilter(domain.GroupRef{QueueRef: ref, Group: p.Group})
+			filter = schema.DeadFilter(domain.GroupRef{QueueRef: ref, Group: p.Group})
 		}
 		if letters, err = s.countDeadLetters(ctx, q, p.Group); err != nil {
 			return 0, project.ToError(err)
@@ -85,7 +85,7 @@ func (b *Broker) purgeSource(ctx context.Context, ref domain.QueueRef, p domain.
 	} else {
 		n, last, err = s.purgeUpTo(ctx, stream, filter, p.DryRun)
 	}
-	if jsclient.NoStream(err) && stream != layout.StreamName(ref.Queue) {
+	if jsclient.NoStream(err) && stream != schema.StreamName(ref.Queue) {
 		return 0, nil // the stream was never created, so there is nothing to purge
 	}
 	if p.Source == domain.InDead {
@@ -154,7 +154,7 @@ func (r *redrive) purgeBatch(ctx context.Context, dryRun bool) (int, error) {
 	for i, f := range chosen {
 		seqs[i] = f.Seq
 	}
-	if err := r.s.Remove(ctx, layout.DeadStream, seqs); err != nil {
+	if err := r.s.Remove(ctx, schema.DeadStream, seqs); err != nil {
 		return 0, err
 	}
 	for _, seq := range seqs {
@@ -250,7 +250,7 @@ func (b *Broker) purgeRedriven(ctx context.Context, ref domain.QueueRef, p domai
 			continue
 		}
 		s.announceRedrivenPurge(ctx, q, g)
-		_, last, err := s.purgeUpTo(ctx, layout.DeadStream, layout.RedrivenFilter(group), false)
+		_, last, err := s.purgeUpTo(ctx, schema.DeadStream, schema.RedrivenFilter(group), false)
 		if err == nil {
 			_, err = home.Ask(ctx, s.Homes, q, home.ToMove, home.MoveRequest{Group: g.ID, Kind: domain.Redriven, Seq: last + 1, Purged: true})
 		}

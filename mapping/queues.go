@@ -13,8 +13,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/internal/settings"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/audit"
 	"dms/tenancy/base/errcode"
@@ -75,7 +75,7 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q domain
 		NewQueue: q, Ref: domain.QueueRef{Project: id, Queue: domain.NewQueueID()},
 		Created: time.Now().Truncate(time.Millisecond), Retention: cmp.Or(q.KeepFor, domain.Retention),
 	}
-	config := layout.QueueConfig(made.Ref.Queue, q, made.Created)
+	config := schema.QueueConfig(made.Ref.Queue, q, made.Created)
 	if asleep {
 		err = s.MakeAsleep(ctx, made, config)
 	} else {
@@ -84,7 +84,7 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q domain
 	if err != nil {
 		return domain.Queue{}, project.ToError(fmt.Errorf("create queue %s: %w", made.Ref.Queue, err))
 	}
-	settings.Note(audit.NotesOf(ctx), made, settings.Snapshot{}, settings.Of(made, new(layout.Record)))
+	settings.Note(audit.NotesOf(ctx), made, settings.Snapshot{}, settings.Of(made, new(schema.Record)))
 	return made, nil
 }
 
@@ -228,14 +228,14 @@ func (b *Broker) DeleteQueue(ctx context.Context, ref domain.QueueRef) error {
 	// The queue is deleted. Its leftover data is unreachable, because IDs are never reused, so a failed cleanup only
 	// wastes space.
 	err = errors.Join(
-		s.Records.Purge(ctx, layout.QueueCtlKeys(ref.Queue)...),
+		s.Records.Purge(ctx, schema.QueueCtlKeys(ref.Queue)...),
 		s.ReleaseName(ctx, found.Name, ref.Queue),
-		s.Purge(ctx, layout.GroupsStream, layout.JournalPrefix+layout.QueueToken(ref.Queue), 0),
-		s.Purge(ctx, layout.DeadStream, layout.DeadQueueFilter(ref.Queue), 0),
-		s.Purge(ctx, layout.DeadStream, layout.RedrivenQueueFilter(ref.Queue), 0),
-		s.Purge(ctx, layout.AsideStream, layout.CopiesFilter(ref.Queue), 0),
-		s.Purge(ctx, layout.DelayStream, layout.DelayFilter(ref.Queue), 0),
-		s.Purge(ctx, layout.DelayStream, layout.DueFilter(ref.Queue), 0),
+		s.Purge(ctx, schema.GroupsStream, schema.JournalPrefix+schema.QueueToken(ref.Queue), 0),
+		s.Purge(ctx, schema.DeadStream, schema.DeadQueueFilter(ref.Queue), 0),
+		s.Purge(ctx, schema.DeadStream, schema.RedrivenQueueFilter(ref.Queue), 0),
+		s.Purge(ctx, schema.AsideStream, schema.CopiesFilter(ref.Queue), 0),
+		s.Purge(ctx, schema.DelayStream, schema.DelayFilter(ref.Queue), 0),
+		s.Purge(ctx, schema.DelayStream, schema.DueFilter(ref.Queue), 0),
 	)
 	if err != nil {
 		s.Log.LogAttrs(ctx, slog.LevelWarn, "failed to clean up a deleted queue; some of its data remains", slog.String("queue", string(ref.Queue)), slog.Any("err", err))
@@ -276,7 +276,7 @@ func (b *Broker) UpdateQueue(ctx context.Context, ref domain.QueueRef, c domain.
 			return domain.Queue{}, project.ToError(err)
 		}
 	}
-	r, err := s.Change(ctx, q, func(r *layout.Record) error {
+	r, err := s.Change(ctx, q, func(r *schema.Record) error {
 		r.Attributes.Change(c)
 		if now := q.Settings(r); !now.DeadLetters() && now.SQS[domain.SQSDeadQueue] != "" {
 			// Drop the redrive policy. Otherwise a caller could re-enable dead-lettering, and so use the old dead-letter

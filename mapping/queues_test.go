@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
 )
@@ -85,7 +85,7 @@ func TestPartlyCreatedQueueIsFound(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer release()
-	if err := s.Records.Purge(t.Context(), layout.SleptKey(queue.Queue)); err != nil {
+	if err := s.Records.Purge(t.Context(), schema.SleptKey(queue.Queue)); err != nil {
 		t.Fatal(err)
 	}
 	if all, err := b.Queues(t.Context(), p.ID); err != nil || len(all) > 0 {
@@ -110,7 +110,7 @@ func TestQueueCreationUpgradesLegacyControlBucket(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer release()
-	earlier := layout.CtlConfig()
+	earlier := schema.CtlConfig()
 	earlier.AllowAtomicPublish = false
 	if _, err := s.JS.UpdateStream(testkit.Context(t), earlier); err != nil {
 		t.Fatal(err)
@@ -147,7 +147,7 @@ func TestNameIsTakenByStreamOfEarlierVersion(t *testing.T) {
 	if n := s.queueCount.take(); n != 0 {
 		t.Errorf("a count of %d queues is kept", n)
 	}
-	if err := s.Create(t.Context(), layout.QueueConfig(domain.NewQueueID(), unmarked, time.Now())); err != nil {
+	if err := s.Create(t.Context(), schema.QueueConfig(domain.NewQueueID(), unmarked, time.Now())); err != nil {
 		t.Fatal(err)
 	}
 	f.b.createsHibernated = func() bool { return true }

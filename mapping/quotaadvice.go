@@ -10,7 +10,7 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -68,10 +68,10 @@ func (s *session) awaitQuota(ctx context.Context, reserve func() error) error {
 
 func (s *session) findHolder(ctx context.Context) (spaceHolder, error) {
 	stream := s.Quota.LargestStream()
-	if id, ok := layout.ParseStreamName(stream); ok {
+	if id, ok := schema.ParseStreamName(stream); ok {
 		return s.queueHolder(ctx, id)
 	}
-	if stream == "" || stream == layout.CtlStream {
+	if stream == "" || stream == schema.CtlStream {
 		return spaceHolder{}, nil
 	}
 	return s.sharedHolder(ctx, stream)
@@ -109,8 +109,8 @@ func (s *session) sharedHolder(ctx context.Context, stream string) (spaceHolder,
 	if err != nil || oldest == nil {
 		return spaceHolder{}, err
 	}
-	id := layout.QueueInSubject(oldest.Subject)
-	if stream == layout.AsideStream {
+	id := schema.QueueInSubject(oldest.Subject)
+	if stream == schema.AsideStream {
 		return s.queueHolder(ctx, id)
 	}
 	q, r, err := s.SleptQueue(ctx, id)
@@ -118,11 +118,11 @@ func (s *session) sharedHolder(ctx context.Context, stream string) (spaceHolder,
 		return spaceHolder{}, err
 	}
 	kind, owner := "dead letters", fmt.Sprintf("queue %q", q.Name)
-	if stream == layout.DelayStream {
+	if stream == schema.DelayStream {
 		kind = "delayed messages"
 	}
 	for _, g := range r.Groups {
-		if strings.Contains(oldest.Subject, layout.GroupToken(g.ID)) {
+		if strings.Contains(oldest.Subject, schema.GroupToken(g.ID)) {
 			owner += fmt.Sprintf(", consumer group %q", g.Name)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/stored"
 	"dms/tenancy/base/stored/storedtest"
@@ -18,12 +18,12 @@ import (
 
 func TestUnknownRecordFieldsArePreserved(t *testing.T) {
 	t.Parallel()
-	for _, r := range []any{new(layout.Record)} {
+	for _, r := range []any{new(schema.Record)} {
 		storedtest.Keeps(t, r)
 	}
 	job := `{"queue":"q","group":"g","request":{"Target":"group","Search":{"Later":[1]},"Later":2},"state":"running","owner":"o","through":0,"end":0,` +
 		`"total":0,"moved":0,"skipped":0,"failed":0,"created":0,"updated":0,"later":3}`
-	var j layout.Job
+	var j schema.Job
 	if err := json.Unmarshal([]byte(job), &j); err != nil {
 		t.Fatal(err)
 	}
@@ -55,9 +55,9 @@ func testUnreadableRecord(t *testing.T, asleep, woken bool) {
 		t.Fatal(err)
 	}
 	defer release()
-	_, revision, err := s.Records.Get(t.Context(), layout.RecordKey(bad.Queue))
+	_, revision, err := s.Records.Get(t.Context(), schema.RecordKey(bad.Queue))
 	if err == nil {
-		revision, err = s.Records.Put(t.Context(), layout.RecordKey(bad.Queue), []byte(`{"groups":"of a later version"}`), revision, 0)
+		revision, err = s.Records.Put(t.Context(), schema.RecordKey(bad.Queue), []byte(`{"groups":"of a later version"}`), revision, 0)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -72,7 +72,7 @@ func testUnreadableRecord(t *testing.T, asleep, woken bool) {
 			t.Errorf("%s: %v, want ErrUnreadable", what, err)
 		}
 	}
-	if _, now, err := s.Records.Get(t.Context(), layout.RecordKey(bad.Queue)); err != nil || now != revision {
+	if _, now, err := s.Records.Get(t.Context(), schema.RecordKey(bad.Queue)); err != nil || now != revision {
 		t.Errorf("the record was written over: revision %d, want %d: %v", now, revision, err)
 	}
 	if got, want := b.Unreadable.Records(), []string{"queue " + string(bad.Queue)}; !slices.Equal(got, want) {

@@ -11,8 +11,8 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/filter"
 	"dms/mapping/internal/browse"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -58,8 +58,8 @@ func (b *Broker) Redrive(ctx context.Context, ref domain.GroupRef, req domain.Re
 	slices.Sort(req.Sequences)
 	req.Sequences = slices.Compact(req.Sequences)
 	now := time.Now().UnixMilli()
-	j := layout.Job{
-		Queue: ref.Queue, Group: ref.Group, Request: layout.JobRequest{Redrive: req}, State: domain.JobRunning, Owner: b.Name(), Created: now, Updated: now,
+	j := schema.Job{
+		Queue: ref.Queue, Group: ref.Group, Request: schema.JobRequest{Redrive: req}, State: domain.JobRunning, Owner: b.Name(), Created: now, Updated: now,
 	}
 	r := &redrive{s: s, q: q, ref: ref, wanted: wanted, Job: j}
 	if err := r.measure(ctx); err != nil {
@@ -73,7 +73,7 @@ func (b *Broker) Redrive(ctx context.Context, ref domain.GroupRef, req domain.Re
 }
 
 // startJob records and starts a job, if the project's limits allow another.
-func (s *session) startJob(ctx context.Context, j layout.Job) (domain.Job, error) {
+func (s *session) startJob(ctx context.Context, j schema.Job) (domain.Job, error) {
 	if err := s.jobs.starting.Take(ctx); err != nil {
 		return domain.Job{}, project.ToError(err)
 	}
@@ -119,7 +119,7 @@ func (s *session) checkJobLimits(ctx context.Context) error {
 
 // redrive is a redrive job or move task that is running on this node.
 type redrive struct {
-	layout.Job
+	schema.Job
 	s        *session
 	q        *project.Queue // the source queue of the dead letters
 	ref      domain.GroupRef
@@ -160,7 +160,7 @@ func (r *redrive) prepare(ctx context.Context) (err error) {
 
 // measure sets the sequence range and the total number of dead letters that the job covers.
 func (r *redrive) measure(ctx context.Context) error {
-	info, err := r.s.Info(ctx, layout.DeadStream, nil)
+	info, err := r.s.Info(ctx, schema.DeadStream, nil)
 	if jsclient.NoStream(err) {
 		return nil
 	}
@@ -209,7 +209,7 @@ func (r *redrive) count(ctx context.Context) error {
 // choose reads the next dead letters and returns those that the redrive job must move. It sets r.Through to the last
 // sequence read, and updates r.Skipped and r.Moved.
 func (r *redrive) choose(ctx context.Context) ([]jsclient.Message, error) {
-	batch, err := r.s.ScanToEnd(ctx, layout.DeadStream, layout.DeadFilter(r.ref), r.Through+1, redriveBatch, browse.BatchBytes)
+	batch, err := r.s.ScanToEnd(ctx, schema.DeadStream, schema.DeadFilter(r.ref), r.Through+1, redriveBatch, browse.BatchBytes)
 	if err != nil {
 		return nil, err
 	}

@@ -9,8 +9,8 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
 
@@ -167,7 +167,7 @@ func TestRedriveUsesRequestedDestination(t *testing.T) {
 func buryAll(t testing.TB, s *session, ref domain.GroupRef, from int, bodies []string) {
 	t.Helper()
 	for i, body := range bodies {
-		l := layout.Letter{At: layout.GroupGeneration{GroupRef: ref}, Seq: uint64(from + i), Payload: payload(body)}
+		l := schema.Letter{At: schema.GroupGeneration{GroupRef: ref}, Seq: uint64(from + i), Payload: payload(body)}
 		if err := s.Bury(t.Context(), l); err != nil {
 			t.Fatal(err)
 		}
@@ -311,8 +311,8 @@ func TestAJobStopsAtItsFirstFailure(t *testing.T) {
 	}
 	defer release()
 	// As if the target were deleted after the job began.
-	j := layout.Job{Queue: f.queue.Queue, Group: f.group.Group, State: domain.JobRunning, Owner: f.b.Name(), End: 1,
-		Request: layout.JobRequest{Redrive: domain.Redrive{Target: domain.ToOther, Other: elsewhere.Queue}}}
+	j := schema.Job{Queue: f.queue.Queue, Group: f.group.Group, State: domain.JobRunning, Owner: f.b.Name(), End: 1,
+		Request: schema.JobRequest{Redrive: domain.Redrive{Target: domain.ToOther, Other: elsewhere.Queue}}}
 	id := domain.JobID(domain.NewQueueID())
 	revision, err := s.writeJob(t.Context(), id, &j, 0)
 	if err != nil {
@@ -386,7 +386,7 @@ func TestJobCountsMessagesMovedInAFailedStep(t *testing.T) {
 	send(t, f.b, f.queue, "a", "b", "c")
 	deadLetterNext(t, f.b, f.group, 3)
 	s, _ := f.opened(t)
-	store := layout.DeadConfig()
+	store := schema.DeadConfig()
 	store.DenyDelete = true
 	if _, err := s.JS.UpdateStream(testkit.Context(t), store); err != nil {
 		t.Fatal(err)
@@ -401,7 +401,7 @@ func TestJobCountsMessagesMovedInAFailedStep(t *testing.T) {
 		}
 		return ""
 	})
-	if err := s.Purge(t.Context(), layout.DeadStream, layout.DeadFilter(f.group), 0); err != nil {
+	if err := s.Purge(t.Context(), schema.DeadStream, schema.DeadFilter(f.group), 0); err != nil {
 		t.Fatal(err)
 	}
 	if j := finished(t, f.b, f.group, job.ID); j.State != domain.JobDone || j.Moved != 3 || j.Skipped != 0 || j.Problem != "" {

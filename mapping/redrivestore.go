@@ -9,9 +9,9 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 
@@ -57,7 +57,7 @@ func (r *redrive) step(ctx context.Context) (moved int, err error) {
 		done.Add(seq, seq)
 	}
 	if len(done) > 0 {
-		if err = r.s.Remove(ctx, layout.DeadStream, r.unremoved); err == nil {
+		if err = r.s.Remove(ctx, schema.DeadStream, r.unremoved); err == nil {
 			r.unremoved = nil
 		}
 	}
@@ -152,7 +152,7 @@ func (r *redrive) store(ctx context.Context, out []*project.Outgoing) error {
 	fit := make([]*project.Outgoing, 0, len(out))
 	check := r.s.CheckBatch(r.target)
 	for _, o := range out {
-		if o.Err = check.Labels(ctx, layout.SubjectLabels(o.Message.Subject)); o.Err == nil {
+		if o.Err = check.Labels(ctx, schema.SubjectLabels(o.Message.Subject)); o.Err == nil {
 			fit = append(fit, o)
 		}
 	}
@@ -164,21 +164,21 @@ func (r *redrive) store(ctx context.Context, out []*project.Outgoing) error {
 
 // forTarget converts a dead letter to the message to publish to the job's destination.
 func (r *redrive) forTarget(f jsclient.Message) *project.Outgoing {
-	id, past := redriveID(r.id, f.Seq), layout.LineageOf(f)
+	id, past := redriveID(r.id, f.Seq), schema.LineageOf(f)
 	if r.target != nil {
-		o := project.NewOutgoing(r.target, domain.Message{Payload: f.Payload, Labels: layout.LabelsOf(f.Payload), GroupKey: layout.GroupKeyOf(f.Payload)}, id)
-		past.Renamed(domain.MessageID(f.Header.Get(layout.HeaderID))).Put(o.Message.Header)
+		o := project.NewOutgoing(r.target, domain.Message{Payload: f.Payload, Labels: schema.LabelsOf(f.Payload), GroupKey: schema.GroupKeyOf(f.Payload)}, id)
+		past.Renamed(domain.MessageID(f.Header.Get(schema.HeaderID))).Put(o.Message.Header)
 		return o
 	}
-	_, source, _ := layout.ParseDeadSubject(f.Subject)
+	_, source, _ := schema.ParseDeadSubject(f.Subject)
 	o := &project.Outgoing{ID: id, Message: &nats.Msg{
-		Subject: layout.RedrivenSubject(r.ref, f.Seq),
+		Subject: schema.RedrivenSubject(r.ref, f.Seq),
 		Data:    f.Payload,
 		Header: nats.Header{
 			jetstream.MsgIDHeader: {string(id)},
-			layout.HeaderID:       {f.Header.Get(layout.HeaderID)},
-			layout.HeaderSource:   {strconv.FormatUint(source, 10)},
-			layout.HeaderOrigin:   layout.OriginHeader(layout.OriginOf(f)),
+			schema.HeaderID:       {f.Header.Get(schema.HeaderID)},
+			schema.HeaderSource:   {strconv.FormatUint(source, 10)},
+			schema.HeaderOrigin:   schema.OriginHeader(schema.OriginOf(f)),
 		},
 	}}
 	past.Put(o.Message.Header)
@@ -200,7 +200,7 @@ func (s *session) markRedriven(ctx context.Context, q *project.Queue, ref domain
 	if err != nil || g.Redriven {
 		return err
 	}
-	_, err = s.Change(ctx, q, func(r *layout.Record) error {
+	_, err = s.Change(ctx, q, func(r *schema.Record) error {
 		g := r.Find(ref.Group)
 		if g == nil {
 			return errcode.Errorf(errcode.GroupNotFound, "the consumer group does not exist")

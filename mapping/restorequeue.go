@@ -12,8 +12,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -28,7 +28,7 @@ type QueueBackup struct {
 	Name   string // name to give the restored queue
 	Config jetstream.StreamConfig
 	State  jetstream.StreamState
-	Record layout.Record
+	Record schema.Record
 	Bytes  int64 // total size in bytes, including the messages in Related
 	// BatchIDs is true if some messages store no ID of their own, and derive it from the batch in which they were sent.
 	BatchIDs bool
@@ -75,8 +75,8 @@ type queueRestore struct {
 }
 
 func newQueueRestore(s *session, from QueueBackup) (*queueRestore, error) {
-	old, ok := layout.ParseStreamName(from.Config.Name)
-	q, err := layout.ParseQueueConfig(domain.QueueRef{}, from.Config)
+	old, ok := schema.ParseStreamName(from.Config.Name)
+	q, err := schema.ParseQueueConfig(domain.QueueRef{}, from.Config)
 	if !ok || err != nil {
 		return nil, errcode.Errorf(errcode.BadManageBody, "stream %q is not a queue", from.Config.Name)
 	}
@@ -93,7 +93,7 @@ func newQueueRestore(s *session, from QueueBackup) (*queueRestore, error) {
 		QueueBackup: from, s: s, old: old, groups: make(map[domain.GroupID]domain.GroupID),
 		result: RestoredQueue{ID: domain.NewQueueID(), Groups: make(map[string]domain.GroupID)},
 	}
-	tokens := []string{layout.QueueToken(old), layout.QueueToken(r.result.ID)}
+	tokens := []string{schema.QueueToken(old), schema.QueueToken(r.result.ID)}
 	r.Record.Groups = slices.Clone(r.Record.Groups)
 	for i, g := range r.Record.Groups {
 		id := domain.NewGroupID()
@@ -102,12 +102,12 @@ func newQueueRestore(s *session, from QueueBackup) (*queueRestore, error) {
 			routing.Target.Paused = true
 			r.Record.Groups[i].SetRouting(routing)
 		}
-		tokens = append(tokens, layout.GroupToken(g.ID), layout.GroupToken(id))
+		tokens = append(tokens, schema.GroupToken(g.ID), schema.GroupToken(id))
 	}
-	r.Record.Stream, r.Record.Restored = layout.Stream{Number: 1, First: 1}, nil
-	r.Config = layout.RestoredConfig(r.Config, r.result.ID, r.Name)
+	r.Record.Stream, r.Record.Restored = schema.Stream{Number: 1, First: 1}, nil
+	r.Config = schema.RestoredConfig(r.Config, r.result.ID, r.Name)
 	if kept, changed := r.Record.Attributes.KeptFor(); changed {
-		r.Config = layout.WithRetention(r.Config, kept)
+		r.Config = schema.WithRetention(r.Config, kept)
 	}
 	r.tokens, r.journal = strings.NewReplacer(tokens...), s.ImportJournal(r.result.ID, r.groups)
 	return r, nil
@@ -213,28 +213,28 @@ func (r *queueRestore) checkLimits(ctx context.Context) error {
 
 // rewrite changes a message of the backed-up queue into one of the restored queue, with the same message ID.
 func (r *queueRestore) rewrite(m *jsclient.Message) {
-	if _, _, isLetter := layout.LetterSource(*m); isLetter || layout.HasClientID(*m) {
-		layout.Detach(m)
+	if _, _, isLetter := schema.LetterSource(*m); isLetter || schema.HasClientID(*m) {
+		schema.Detach(m)
 	}
 	m.Subject = r.tokens.Replace(m.Subject)
 }
 
 func (r *queueRestore) storeRelated(ctx context.Context, m jsclient.Message) (err error) {
-	switch layout.StreamOf(m.Subject) {
-	case layout.GroupsStream:
+	switch schema.StreamOf(m.Subject) {
+	case schema.GroupsStream:
 		ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
 		defer cancel()
 		return r.journal.Add(ctx, m.Payload)
-	case layout.DeadStream:
+	case schema.DeadStream:
 		if !r.unsettled(m) {
 			return nil
 		}
 		err = r.s.DeadStore.Ensure(ctx)
-	case layout.DelayStream:
+	case schema.DelayStream:
 		if err = r.reschedule(&m); err == nil {
 			err = r.s.DelayStore.Ensure(ctx)
 		}
-	case layout.AsideStream:
+	case schema.AsideStream:
 		_, err = r.s.PrepareCopies(ctx)
 	default:
 		err = errcode.Errorf(errcode.BadManageBody, "unexpected subject %q in the backup of a queue", m.Subject)
@@ -252,9 +252,9 @@ func (r *queueRestore) unsettled(m jsclient.Message) bool {
 	filter := m.Subject[:strings.LastIndexByte(m.Subject, '.')] + ".*"
 	for id := range r.groups {
 		switch ref := (domain.GroupRef{QueueRef: domain.QueueRef{Queue: r.old}, Group: id}); filter {
-		case layout.DeadFilter(ref):
+		case schema.DeadFilter(ref):
 			return !r.journal.Settled(id, domain.Dead, m.Seq)
-		case layout.RedrivenFilter(ref):
+		case schema.RedrivenFilter(ref):
 			return !r.journal.Settled(id, domain.Redriven, m.Seq)
 		}
 	}
@@ -264,13 +264,13 @@ func (r *queueRestore) unsettled(m jsclient.Message) bool {
 // reschedule addresses a delayed message to the restored queue. An overdue message becomes due now. A coordinator would
 // miss a message whose due time is much earlier than its storage time.
 func (r *queueRestore) reschedule(m *jsclient.Message) error {
-	d, err := layout.NewDueMessage(*m)
+	d, err := schema.NewDueMessage(*m)
 	if err != nil {
 		return err
 	}
 	due := max(d.Due.UnixMilli(), time.Now().UnixMilli())
-	m.Subject = layout.DelaySubject(r.result.ID, layout.IDOf(*m), time.UnixMilli(due))
-	m.Header.Set(layout.HeaderDue, strconv.FormatInt(due, 10))
-	m.Header.Set(layout.HeaderSubject, r.tokens.Replace(m.Header.Get(layout.HeaderSubject)))
+	m.Subject = schema.DelaySubject(r.result.ID, schema.IDOf(*m), time.UnixMilli(due))
+	m.Header.Set(schema.HeaderDue, strconv.FormatInt(due, 10))
+	m.Header.Set(schema.HeaderSubject, r.tokens.Replace(m.Header.Get(schema.HeaderSubject)))
 	return nil
 }

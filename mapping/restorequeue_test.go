@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/storage/jsclient"
@@ -20,14 +20,14 @@ import (
 // restoreWith restores an empty queue, and calls meanwhile when its stream exists.
 func (f *fixture) restoreWith(t *testing.T, name string, meanwhile func(id domain.QueueID, stream string)) (RestoredQueue, error) {
 	return f.b.RestoreQueue(testkit.Context(t), f.p.ID, QueueBackup{
-		Name: name, Config: layout.QueueConfig(domain.NewQueueID(), domain.NewQueue{Name: name, Mode: domain.Normal}, time.Now()),
+		Name: name, Config: schema.QueueConfig(domain.NewQueueID(), domain.NewQueue{Name: name, Mode: domain.Normal}, time.Now()),
 		State: jetstream.StreamState{Msgs: 1}, Related: func(func(jsclient.Message, error) bool) {},
 		Load: func(ctx context.Context, _ *jsclient.Account, c jetstream.StreamConfig, _ func(*jsclient.Message)) error {
 			s, _ := f.opened(t)
 			if err := s.Create(ctx, c); err != nil {
 				return err
 			}
-			id, _ := layout.ParseStreamName(c.Name)
+			id, _ := schema.ParseStreamName(c.Name)
 			meanwhile(id, c.Name)
 			return nil
 		},
@@ -53,12 +53,12 @@ func TestAQueueIsInvisibleUntilItsRestoreIsComplete(t *testing.T) {
 			t.Errorf("looking up the unfinished queue: %v", err)
 		}
 	})
-	if err != nil || !monitored(restored.ID, layout.NumberedStream(restored.ID, 1)) {
+	if err != nil || !monitored(restored.ID, schema.NumberedStream(restored.ID, 1)) {
 		t.Errorf("the restored queue has no metrics: %v", err)
 	}
 
 	_, err = f.restoreWith(t, "opened", func(id domain.QueueID, _ string) {
-		if _, err := s.Records.Put(t.Context(), layout.RecordKey(id), []byte(`{"stream":{}}`), 0, 0); err != nil {
+		if _, err := s.Records.Put(t.Context(), schema.RecordKey(id), []byte(`{"stream":{}}`), 0, 0); err != nil {
 			t.Error(err)
 		}
 	})

@@ -9,7 +9,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/seal"
 )
 
@@ -34,12 +34,12 @@ func TestDelayedMessagesAndGroupStateOutliveRetention(t *testing.T) {
 	f := fixture{b: b, p: p, queue: queue}
 	_, q := f.opened(t)
 	q.Retention = retention // as if the queue had been created with this retention
-	q.Learn(&layout.Record{})
+	q.Learn(&schema.Record{})
 
 	send(t, b, queue, "old 1", "old 2", "old 3")
 	ds := receiveExactly(t, b, group, 2)
 	acknowledge(t, b, group, domain.Live, acks(ds), 2)
-	shorten(t, js, layout.StreamName(queue.Queue), retention) // only now, so that a slow first poll still finds the messages
+	shorten(t, js, schema.StreamName(queue.Queue), retention) // only now, so that a slow first poll still finds the messages
 	sent, err := b.Send(t.Context(), queue, domain.Send{Messages: []domain.Message{{Payload: payload("delayed"), Delay: 30 * time.Second}}})
 	if err != nil || sent[0].Err != nil {
 		t.Fatalf("send: %v %v", err, sent)

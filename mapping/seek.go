@@ -5,8 +5,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 
@@ -82,12 +82,12 @@ func (s *session) sequenceOf(ctx context.Context, q *project.Queue, to domain.Po
 	if err != nil {
 		return 0, err
 	}
-	at, err := s.reader.VisibleAt(ctx, c, layout.StreamName(q.Ref.Queue), to.Time)
+	at, err := s.reader.VisibleAt(ctx, c, schema.StreamName(q.Ref.Queue), to.Time)
 	return min(max(at, first), end), err
 }
 
 // previewSeek counts the messages that a seek would skip and redeliver.
-func (s *session) previewSeek(ctx context.Context, q *project.Queue, g layout.Group, place uint64) (domain.Move, error) {
+func (s *session) previewSeek(ctx context.Context, q *project.Queue, g schema.Group, place uint64) (domain.Move, error) {
 	info, err := s.visibleInfo(ctx, q)
 	if err != nil {
 		return domain.Move{}, err
@@ -112,7 +112,7 @@ func (s *session) previewSeek(ctx context.Context, q *project.Queue, g layout.Gr
 }
 
 // countBetween counts the messages in [from, to) that match the group's tag filter.
-func (s *session) countBetween(ctx context.Context, q *project.Queue, g layout.Group, state jetstream.StreamState, from, to uint64) (int64, error) {
+func (s *session) countBetween(ctx context.Context, q *project.Queue, g schema.Group, state jetstream.StreamState, from, to uint64) (int64, error) {
 	from, to = max(from, state.FirstSeq, 1), min(to, state.LastSeq+1)
 	if from >= to {
 		return 0, nil
@@ -132,7 +132,7 @@ func (s *session) countBetween(ctx context.Context, q *project.Queue, g layout.G
 // seekTo seeks the group to a sequence. It also unlocks the group's tag filter, so the next consume request can set a new
 // one. It writes the queue's record first, so that no request sets the filter before the seek.
 func (s *session) seekTo(ctx context.Context, q *project.Queue, ref domain.GroupRef, place uint64, purge bool) error {
-	r, err := s.Change(ctx, q, func(r *layout.Record) error {
+	r, err := s.Change(ctx, q, func(r *schema.Record) error {
 		g := r.Find(ref.Group)
 		if g == nil {
 			return errcode.Errorf(errcode.GroupNotFound, "the consumer group does not exist")

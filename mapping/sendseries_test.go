@@ -11,8 +11,8 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
@@ -145,7 +145,7 @@ func TestASeriesResumesAfterItsPartsWerePurged(t *testing.T) {
 	two, one := newSeries("two", "", 20, 20, 20), newSeries("one", "", 20, 20)
 	n.must(n.send(0, two[:2]))
 	n.must(n.send(0, one[:1]))
-	n.must(n.session.PurgeFront(t.Context(), layout.StreamName(n.queue.Queue), 61))
+	n.must(n.session.PurgeFront(t.Context(), schema.StreamName(n.queue.Queue), 61))
 	n.must(n.send(1, two))
 	wantCode(t, n.send(1, one), errcode.Unavailable)
 	n.wantStored(80)

@@ -12,8 +12,8 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/internal/browse"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
@@ -110,7 +110,7 @@ func (s *session) connect(ctx context.Context) (err error) {
 // resume takes over the work of stopped nodes. It resumes their jobs, and starts missing coordinators for queues with
 // in-flight or delayed messages.
 func (s *session) resume() {
-	if _, err := s.Info(s.Base, layout.DelayStream, nil); err == nil {
+	if _, err := s.Info(s.Base, schema.DelayStream, nil); err == nil {
 		s.Delays.Store(true)
 	}
 	if err := s.jobs.resume(s.Base); err != nil && s.Base.Err() == nil {
@@ -127,19 +127,19 @@ func (s *session) receiveNotification(m *nats.Msg) {
 // handleNotification handles JetStream's notifications of a changed record, a new FIFO message or a new dead letter.
 func (s *session) handleNotification(m *nats.Msg) {
 	switch {
-	case strings.HasPrefix(m.Subject, layout.WakeQueue):
-		key, _, _ := strings.Cut(m.Subject[len(layout.WakeQueue):], ".")
+	case strings.HasPrefix(m.Subject, schema.WakeQueue):
+		key, _, _ := strings.Cut(m.Subject[len(schema.WakeQueue):], ".")
 		s.HearMessage(key, m.Header)
-	case strings.HasPrefix(m.Subject, layout.WakeCtl):
+	case strings.HasPrefix(m.Subject, schema.WakeCtl):
 		sequence, err := strconv.ParseUint(m.Header.Get(jetstream.SequenceHeader), 10, 64)
 		if err == nil {
 			s.stats.schedule.gaps.observe(sequence)
 			s.idlePolls.gaps.observe(sequence)
 			s.queueCount.follow(sequence)
 		}
-		s.ctlChanged(strings.Split(m.Subject[len(layout.WakeCtl):], "."), m.Data, sequence)
-	case strings.HasPrefix(m.Subject, layout.WakeDead):
-		switch t := strings.Split(m.Subject[len(layout.WakeDead):], "."); len(t) {
+		s.ctlChanged(strings.Split(m.Subject[len(schema.WakeCtl):], "."), m.Data, sequence)
+	case strings.HasPrefix(m.Subject, schema.WakeDead):
+		switch t := strings.Split(m.Subject[len(schema.WakeDead):], "."); len(t) {
 		case 3:
 			s.WakeGroup(t[0], t[1], domain.Dead)
 			s.stats.deadChanged(t[0], t[1])
@@ -147,7 +147,7 @@ func (s *session) handleNotification(m *nats.Msg) {
 			s.WakeGroup(t[1], t[2], domain.Redriven)
 			s.stats.deadChanged(t[1], t[2])
 			if len(t[1]) == 32 {
-				s.idlePolls.Wake(domain.QueueID(layout.Hyphenate(t[1])))
+				s.idlePolls.Wake(domain.QueueID(schema.Hyphenate(t[1])))
 			}
 		}
 	}
@@ -161,7 +161,7 @@ func (s *session) ctlChanged(tokens []string, value []byte, revision uint64) {
 	}
 	switch tokens[0] {
 	case "queue":
-		if id, err := domain.ParseQueueID(layout.Hyphenate(tokens[1])); err == nil {
+		if id, err := domain.ParseQueueID(schema.Hyphenate(tokens[1])); err == nil {
 			s.RecordChanged(id, value, revision)
 			s.idlePolls.Wake(id)
 			s.refreshCoordinator(id)
@@ -170,7 +170,7 @@ func (s *session) ctlChanged(tokens []string, value []byte, revision uint64) {
 		s.stats.hibernatedChanged()
 		s.queueCount.noteQueue()
 	case "job":
-		if id, err := domain.ParseJobID(layout.Hyphenate(tokens[1])); err == nil {
+		if id, err := domain.ParseJobID(schema.Hyphenate(tokens[1])); err == nil {
 			s.jobs.changed(id)
 		}
 	}

@@ -5,8 +5,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 )
 
@@ -74,7 +74,7 @@ func (s *session) locateLive(ctx context.Context, q *project.Queue, r *home.With
 		return false, err
 	}
 	p, err := s.ProgressOf(ctx, q, domain.GroupRef{QueueRef: q.Ref, Group: g.ID}, domain.Live)
-	if err != nil || p.Settled(r.Seq) || !layout.MatchesLabels(g.Labels, g.Match, layout.SubjectLabels(m.Subject)) {
+	if err != nil || p.Settled(r.Seq) || !schema.MatchesLabels(g.Labels, g.Match, schema.SubjectLabels(m.Subject)) {
 		return false, err
 	}
 	r.Kind, r.Gen, r.Start, r.Since = domain.Live, p.Gen, g.Start, g.Since

@@ -9,8 +9,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -80,7 +80,7 @@ func (b *Broker) CurrentSQSQueue(ctx context.Context, ref domain.QueueRef) (foun
 	return q.Settings(r), sqsGroupID(r), nil
 }
 
-func sqsGroupID(r *layout.Record) domain.GroupID {
+func sqsGroupID(r *schema.Record) domain.GroupID {
 	if g := r.SQSGroup(); g != nil {
 		return g.ID
 	}
@@ -104,15 +104,15 @@ func (b *Broker) MakeSQSGroupNamed(ctx context.Context, ref domain.QueueRef, nam
 	if err != nil {
 		return "", project.ToError(err)
 	}
-	g := layout.NewGroup("", time.Now())
+	g := schema.NewGroup("", time.Now())
 	g.SQS = true
 	s.noteOrigin(ctx, q, domain.NewGroup{}, &g)
-	r, err := s.Change(ctx, q, func(r *layout.Record) (err error) {
+	r, err := s.Change(ctx, q, func(r *schema.Record) (err error) {
 		if r.SQSGroup() != nil {
 			return nil // another node created the group first
 		}
 		for _, g.Name = range names {
-			if err = r.AddGroupsWithin([]layout.Group{g}, limits.Limits); !project.Has(err, errcode.GroupExists) {
+			if err = r.AddGroupsWithin([]schema.Group{g}, limits.Limits); !project.Has(err, errcode.GroupExists) {
 				return err
 			}
 		}
@@ -132,7 +132,7 @@ func (b *Broker) ChangeSQS(ctx context.Context, ref domain.QueueRef, f func(map[
 	}
 	defer release()
 	var revised bool
-	r, err := s.Change(ctx, q, func(r *layout.Record) error {
+	r, err := s.Change(ctx, q, func(r *schema.Record) error {
 		old := q.Settings(r).SQS
 		change, err := f(old)
 		if err == nil {
@@ -160,7 +160,7 @@ func (b *Broker) ChangeSQS(ctx context.Context, ref domain.QueueRef, f func(map[
 // resetDeduplication starts a new scope for the SQS deduplication IDs of a FIFO queue, so that purged messages can be sent again.
 func (s *session) resetDeduplication(ctx context.Context, q *project.Queue) error {
 	scope := rand.Text()
-	_, err := s.Change(ctx, q, func(r *layout.Record) error {
+	_, err := s.Change(ctx, q, func(r *schema.Record) error {
 		next := make(map[string]string)
 		maps.Copy(next, q.Settings(r).SQS)
 		next[domain.SQSForgot] = scope
@@ -172,7 +172,7 @@ func (s *session) resetDeduplication(ctx context.Context, q *project.Queue) erro
 
 // PutSQSTags is like PutTags, with the higher SQS limits on the number and length of tags.
 func (b *Broker) PutSQSTags(ctx context.Context, ref domain.QueueRef, tags []domain.Tag) error {
-	return b.changeRecord(ctx, ref, func(r *layout.Record) error { return r.PutTagsUpTo(tags, domain.MaxSQSTags) })
+	return b.changeRecord(ctx, ref, func(r *schema.Record) error { return r.PutTagsUpTo(tags, domain.MaxSQSTags) })
 }
 
 // UseHandles deletes messages or changes their visibility timeouts. refused holds the rejection of each entry, or nil

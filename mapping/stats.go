@@ -9,8 +9,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
@@ -61,7 +61,7 @@ type statsCollector struct {
 // keeps the queue record that was current when the journal was read.
 type cachedJournal struct {
 	journal *home.Unserved
-	record  *layout.Record
+	record  *schema.Record
 	first   uint64 // the stream's first sequence before the journal was read
 }
 
@@ -147,7 +147,7 @@ func (f *statsCollector) collect(ctx context.Context, logs map[string]*LogFigure
 	if err != nil {
 		return nil, project.ToError(err)
 	}
-	deadLog := logs[layout.DeadStream]
+	deadLog := logs[schema.DeadStream]
 	if deadLog != nil && deadLog.Led && deadLog.First != f.deadAt {
 		f.deadAt = deadLog.First // dead letters have expired, possibly in any group
 		clear(f.dead)
@@ -178,7 +178,7 @@ func (f *statsCollector) collect(ctx context.Context, logs map[string]*LogFigure
 		if err != nil {
 			return nil, err
 		}
-		one.Scheduled = f.countScheduled(ctx, id, stream.LogFigures, logs[layout.DelayStream])
+		one.Scheduled = f.countScheduled(ctx, id, stream.LogFigures, logs[schema.DelayStream])
 		for _, g := range one.Groups {
 			live[g.ID] = true
 		}
@@ -246,7 +246,7 @@ func (f *statsCollector) queue(ctx context.Context, q *project.Queue, log *LogFi
 		}
 		if buried && (q.DeadLetters() || g.Redriven) {
 			have, ok := f.dead[g.ID]
-			if !ok || again.dead || dirty[layout.GroupToken(g.ID)] || have.at != [2]home.LineSummary{at.Dead, at.Redriven} {
+			if !ok || again.dead || dirty[schema.GroupToken(g.ID)] || have.at != [2]home.LineSummary{at.Dead, at.Redriven} {
 				if have, err = f.deadLetters(ctx, q, g, at); err != nil {
 					return out, project.ToError(err)
 				}
@@ -266,7 +266,7 @@ func (f *statsCollector) queue(ctx context.Context, q *project.Queue, log *LogFi
 
 // withoutCoordinator returns the progress of a queue's groups while no node serves the queue. It reads the queue's stored
 // progress log (journal). The groups are idle, so it rereads the journal only occasionally.
-func (f *statsCollector) withoutCoordinator(ctx context.Context, q *project.Queue, r *layout.Record, first uint64, refresh bool) ([]home.GroupSummary, error) {
+func (f *statsCollector) withoutCoordinator(ctx context.Context, q *project.Queue, r *schema.Record, first uint64, refresh bool) ([]home.GroupSummary, error) {
 	if r.Stream.NeverWoken() {
 		return nil, nil
 	}

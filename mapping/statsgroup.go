@@ -7,15 +7,15 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
 
 // group returns the statistics of one consumer group.
-func (f *statsCollector) group(ctx context.Context, q *project.Queue, g layout.Group, stream *LogFigures, at home.GroupSummary) (out domain.GroupFigures, err error) {
+func (f *statsCollector) group(ctx context.Context, q *project.Queue, g schema.Group, stream *LogFigures, at home.GroupSummary) (out domain.GroupFigures, err error) {
 	l, log := at.Live, stream.visible()
 	if !l.Begun {
 		l.Floor = max(g.Start, 1) - 1
@@ -43,7 +43,7 @@ func (f *statsCollector) group(ctx context.Context, q *project.Queue, g layout.G
 }
 
 // addTarget adds the condition of a group's target to its statistics. The counts in out must already include redriven messages.
-func (f *statsCollector) addTarget(g layout.Group, a home.Activity, out *domain.GroupFigures) {
+func (f *statsCollector) addTarget(g schema.Group, a home.Activity, out *domain.GroupFigures) {
 	t := g.Routing().Target
 	if t == nil {
 		return
@@ -60,7 +60,7 @@ func (f *statsCollector) addTarget(g layout.Group, a home.Activity, out *domain.
 
 // countTagged counts the messages in a consumer group's backlog that match its tag filter. If any messages were acknowledged
 // out of order, it has to query the queue's coordinator.
-func (f *statsCollector) countTagged(ctx context.Context, q *project.Queue, g layout.Group, l home.LineSummary, log *LogFigures) (int64, error) {
+func (f *statsCollector) countTagged(ctx context.Context, q *project.Queue, g schema.Group, l home.LineSummary, log *LogFigures) (int64, error) {
 	if l.Done == 0 {
 		n, err := f.s.CountLabelled(ctx, q, g, l.Floor+1)
 		return int64(n), err
@@ -69,23 +69,23 @@ func (f *statsCollector) countTagged(ctx context.Context, q *project.Queue, g la
 	return int64(n), err
 }
 
-func (f *statsCollector) deadLetters(ctx context.Context, q *project.Queue, g layout.Group, at home.GroupSummary) (d deadLetterCounts, err error) {
+func (f *statsCollector) deadLetters(ctx context.Context, q *project.Queue, g schema.Group, at home.GroupSummary) (d deadLetterCounts, err error) {
 	ref := domain.GroupRef{QueueRef: q.Ref, Group: g.ID}
 	d.at = [2]home.LineSummary{at.Dead, at.Redriven}
-	made, err := f.s.CountToEnd(ctx, layout.DeadStream, layout.DeadFilter(ref), 1)
+	made, err := f.s.CountToEnd(ctx, schema.DeadStream, schema.DeadFilter(ref), 1)
 	if err != nil {
 		return d, err
 	}
 	d.total = int64(made)
-	if d.waiting, err = f.leftIn(ctx, q, ref, domain.Dead, layout.DeadFilter(ref), at.Dead); err == nil && g.Redriven {
-		d.redriven, err = f.leftIn(ctx, q, ref, domain.Redriven, layout.RedrivenFilter(ref), at.Redriven)
+	if d.waiting, err = f.leftIn(ctx, q, ref, domain.Dead, schema.DeadFilter(ref), at.Dead); err == nil && g.Redriven {
+		d.redriven, err = f.leftIn(ctx, q, ref, domain.Redriven, schema.RedrivenFilter(ref), at.Redriven)
 	}
 	return d, err
 }
 
 func (f *statsCollector) leftIn(ctx context.Context, q *project.Queue, ref domain.GroupRef, kind domain.Kind, filter string, l home.LineSummary) (int64, error) {
 	if l.Done == 0 {
-		n, err := f.s.CountToEnd(ctx, layout.DeadStream, filter, l.Floor+1)
+		n, err := f.s.CountToEnd(ctx, schema.DeadStream, filter, l.Floor+1)
 		return int64(n), err
 	}
 	n, _, err := f.s.Left(ctx, q, ref, kind)
@@ -95,7 +95,7 @@ func (f *statsCollector) leftIn(ctx context.Context, q *project.Queue, ref domai
 // oldest returns when the oldest message in the group's backlog was stored, or the zero time if there is none. While the
 // group is advancing, the time is interpolated between the queue's first and last message. The message itself is read when
 // the group stalls, which is when its age matters.
-func (f *statsCollector) oldest(ctx context.Context, q *project.Queue, g layout.Group, now domain.GroupFigures, log *LogFigures) (time.Time, error) {
+func (f *statsCollector) oldest(ctx context.Context, q *project.Queue, g schema.Group, now domain.GroupFigures, log *LogFigures) (time.Time, error) {
 	visible := log.visible()
 	if log.Extent.Removed > 0 {
 		now.Floor = max(now.Floor, visible.First-1)
@@ -138,13 +138,13 @@ func (f *statsCollector) oldest(ctx context.Context, q *project.Queue, g layout.
 
 // storedAt returns the storage time of the first message at or after sequence from that matches the group's tags, or
 // zero if there is none.
-func (f *statsCollector) storedAt(ctx context.Context, q *project.Queue, g layout.Group, from uint64) (first time.Time, err error) {
-	filters := layout.LabelFilters(q.Ref.Queue, g.Labels, g.Match)
+func (f *statsCollector) storedAt(ctx context.Context, q *project.Queue, g schema.Group, from uint64) (first time.Time, err error) {
+	filters := schema.LabelFilters(q.Ref.Queue, g.Labels, g.Match)
 	if len(filters) == 0 {
 		filters = []string{">"}
 	}
 	for _, filter := range filters {
-		m, err := f.s.Find(ctx, layout.StreamName(q.Ref.Queue), map[string]any{"seq": from, "next_by_subj": filter})
+		m, err := f.s.Find(ctx, schema.StreamName(q.Ref.Queue), map[string]any{"seq": from, "next_by_subj": filter})
 		if jsclient.Absent(err) {
 			continue
 		}

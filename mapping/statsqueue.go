@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -40,7 +40,7 @@ func (f *statsCollector) countScheduled(ctx context.Context, id domain.QueueID, 
 	}
 	ctx, cancel := context.WithTimeout(ctx, jsclient.AttemptFor)
 	defer cancel()
-	if n, err := f.s.CountToEnd(ctx, layout.DelayStream, layout.DelayFilter(id), 1); err != nil {
+	if n, err := f.s.CountToEnd(ctx, schema.DelayStream, schema.DelayFilter(id), 1); err != nil {
 		f.s.LimitedLog.Warn(ctx, "failed to count delayed messages; reporting the previous count", project.ErrAttr(err))
 	} else {
 		have = scheduledCount{messages: int64(n), stream: state, confirmed: have.stream == state && have.messages == int64(n)}
@@ -54,7 +54,7 @@ func (f *statsCollector) countScheduled(ctx context.Context, id domain.QueueID, 
 // source queue's stream has no leader.
 type queueSettings struct {
 	domain.Queue
-	record *layout.Record
+	record *schema.Record
 }
 
 // markDeadQueues counts the backlog of each dead-letter queue as dead letters. This includes the dead-letter queues of
@@ -82,7 +82,7 @@ func (f *statsCollector) markDeadQueues(all []domain.QueueFigures) {
 	}
 	for _, q := range all {
 		if (targets[q.Ref.Queue] || names[q.Name]) && len(q.Groups) > 0 {
-			i := slices.IndexFunc(f.settings[q.Ref.Queue].record.Groups, func(g layout.Group) bool { return g.SQS })
+			i := slices.IndexFunc(f.settings[q.Ref.Queue].record.Groups, func(g schema.Group) bool { return g.SQS })
 			g := &q.Groups[max(i, 0)]
 			g.DeadQueue, g.DeadWaiting = true, g.DeadWaiting+g.Available
 		}

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -51,15 +51,15 @@ type rereads struct{ record, journal, dead bool }
 // begin starts the next sampling pass, and checks which shared streams have changed.
 func (r *refreshSchedule) begin(ctx context.Context, s *session, logs map[string]*LogFigures) {
 	r.pass++
-	r.checkRecords(logs[layout.CtlStream])
-	r.dead.update(r.pass, logs[layout.DeadStream])
+	r.checkRecords(logs[schema.CtlStream])
+	r.dead.update(r.pass, logs[schema.DeadStream])
 	// The nodes' statistics omit the stream of consumer-group progress. Request its state only if that can save more than
 	// one read.
 	var journals *LogFigures
 	if len(logs) > 2*activeRefreshPasses {
 		asking, cancel := context.WithTimeout(ctx, jsclient.AttemptFor)
 		defer cancel()
-		info, err := s.Info(asking, layout.GroupsStream, nil)
+		info, err := s.Info(asking, schema.GroupsStream, nil)
 		journals = &LogFigures{Led: err == nil, Last: info.State.LastSeq, Messages: info.State.Msgs}
 	}
 	r.journals.update(r.pass, journals)

@@ -7,8 +7,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
@@ -36,16 +36,16 @@ type LogFigures struct {
 
 // OfQuota reports whether the stream counts towards the project's quota. All do, except the audit trail and the stream of
 // consumer-group progress.
-func (l LogFigures) OfQuota() bool { return layout.CountsTowardsQuota(l.Name) }
+func (l LogFigures) OfQuota() bool { return schema.CountsTowardsQuota(l.Name) }
 
 // LogName returns the name of a queue's initial stream, as used in LogFigures.Name.
 //
-// Deprecated: use layout.StreamName.
-func LogName(id domain.QueueID) string { return layout.StreamName(id) }
+// Deprecated: use schema.StreamName.
+func LogName(id domain.QueueID) string { return schema.StreamName(id) }
 
 // QueueOfLog returns the queue that owns the named stream, or "" for a project-wide stream.
 func QueueOfLog(name string) domain.QueueID {
-	id, _ := layout.ParseStreamName(name)
+	id, _ := schema.ParseStreamName(name)
 	return id
 }
 
@@ -82,7 +82,7 @@ func (b *Broker) TellGroups(logs []LogFigures) []LogFigures {
 	}
 	deadFirst := make(map[tenancy.ProjectID]uint64)
 	for _, l := range logs {
-		if l.Name == layout.DeadStream {
+		if l.Name == schema.DeadStream {
 			deadFirst[l.Project] = l.First
 		}
 	}
@@ -131,7 +131,7 @@ func (f *statsCollector) selectStreams(ctx context.Context, logs map[string]*Log
 	}
 	selected = make(map[domain.QueueID]sampledStream, len(logs))
 	for name, log := range logs {
-		if id, ok := layout.ParseStreamName(name); ok && name == f.s.PresentStream(id) { // skip obsolete streams that are being deleted
+		if id, ok := schema.ParseStreamName(name); ok && name == f.s.PresentStream(id) { // skip obsolete streams that are being deleted
 			selected[id] = sampledStream{LogFigures: log}
 		}
 	}
@@ -167,7 +167,7 @@ func (f *statsCollector) learnStreams(ctx context.Context, logs map[string]*LogF
 		slept[id] = true
 	}
 	for name := range logs {
-		id, number, ok := layout.ParseNumberedStream(name)
+		id, number, ok := schema.ParseNumberedStream(name)
 		if !ok {
 			continue
 		}

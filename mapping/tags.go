@@ -6,15 +6,15 @@ import (
 	"strings"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy"
 )
 
 // QueueTags returns the queue's resource tags in the order they were first set.
 func (b *Broker) QueueTags(ctx context.Context, ref domain.QueueRef) ([]domain.Tag, error) {
 	var tags []domain.Tag
-	err := b.withRecord(ctx, ref, func(_ *session, _ *project.Queue, r *layout.Record) error {
+	err := b.withRecord(ctx, ref, func(_ *session, _ *project.Queue, r *schema.Record) error {
 		tags = r.AllTags()
 		return nil
 	})
@@ -28,19 +28,19 @@ func (b *Broker) PutTags(ctx context.Context, ref domain.QueueRef, tags []domain
 			return err
 		}
 	}
-	return b.changeRecord(ctx, ref, func(r *layout.Record) error { return r.PutTags(tags) })
+	return b.changeRecord(ctx, ref, func(r *schema.Record) error { return r.PutTags(tags) })
 }
 
 // RemoveTags removes queue tags and returns how many of them existed.
 func (b *Broker) RemoveTags(ctx context.Context, ref domain.QueueRef, tags []domain.TagRemoval) (removed int, err error) {
-	err = b.changeRecord(ctx, ref, func(r *layout.Record) error {
+	err = b.changeRecord(ctx, ref, func(r *schema.Record) error {
 		removed = r.RemoveTags(tags)
 		return nil
 	})
 	return removed, err
 }
 
-func (b *Broker) changeRecord(ctx context.Context, ref domain.QueueRef, f func(*layout.Record) error) error {
+func (b *Broker) changeRecord(ctx context.Context, ref domain.QueueRef, f func(*schema.Record) error) error {
 	s, q, release, err := b.openQueue(ctx, ref, (*session).ExistingQueue)
 	if err != nil {
 		return err

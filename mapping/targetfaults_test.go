@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -21,9 +21,9 @@ import (
 func (ps *pubSub) loseJournal(ref domain.QueueRef) {
 	s, q := ps.open(ref)
 	ps.check(ps.b.Close(ps.t.Context()))
-	a, err := jsclient.Open(cluster.ConnVia(ps.t, 0, s.ID), layout.StreamOf, layout.OwnSubject)
+	a, err := jsclient.Open(cluster.ConnVia(ps.t, 0, s.ID), schema.StreamOf, schema.OwnSubject)
 	ps.check(err)
-	ps.check(a.Purge(ps.t.Context(), layout.GroupsStream, layout.JournalPrefix+layout.QueueToken(q.Ref.Queue), 0))
+	ps.check(a.Purge(ps.t.Context(), schema.GroupsStream, schema.JournalPrefix+schema.QueueToken(q.Ref.Queue), 0))
 	ps.b = ps.start(0, 1)
 }
 
@@ -117,7 +117,7 @@ func TestTargetKeepsFIFOOrderWhenOneCopyIsRejected(t *testing.T) {
 	ps.await(g, func(g domain.Group) bool { return !g.TargetStatus.FailingSince.IsZero() })
 	ps.wantStored(healthy, all...)
 	ps.wantStored(to, "first")
-	limitSize(layout.MaxStored)
+	limitSize(schema.MaxStored)
 	ps.wantStored(to, all...)
 	ps.await(g, func(g domain.Group) bool { return g.TargetStatus.FailingSince.IsZero() && g.DeadProduced == 0 })
 }
@@ -194,8 +194,8 @@ func TestTargetsForwardAMessageOnlyOnce(t *testing.T) {
 	afterDelay, afterFailure := ps.group(b, "g", targeting(end)), ps.group(parked, "g", targeting(end))
 	first := ps.group(a, "g", targeting(end))
 	// The broker rejects a second hop, but concurrent changes and earlier versions can store one.
-	ps.check(ps.b.withRecord(t.Context(), a, func(s *session, q *project.Queue, _ *layout.Record) error {
-		r, err := s.Change(t.Context(), q, func(r *layout.Record) error {
+	ps.check(ps.b.withRecord(t.Context(), a, func(s *session, q *project.Queue, _ *schema.Record) error {
+		r, err := s.Change(t.Context(), q, func(r *schema.Record) error {
 			r.Find(first.Group).SetRouting(targeting(b))
 			return nil
 		})
@@ -301,13 +301,13 @@ func TestTargetCopiesAreBackedUpWhenTheSourceIsTrimmed(t *testing.T) {
 			close(forward)
 			send(t, ps.b, source, "later")
 			ps.awaitSettled(g, 0)
-			ps.check(s.Purge(t.Context(), layout.StreamName(source.Queue), "", 0))
+			ps.check(s.Purge(t.Context(), schema.StreamName(source.Queue), "", 0))
 		})
 		b := make(memoryBackup)
 		all, err := ps.b.Backup(t.Context(), ps.p.ID, nil, func(stream string, restart bool, some []jsclient.Message) error {
 			if restart {
 				mark()
-			} else if stream == layout.StreamName(to.Queue) {
+			} else if stream == schema.StreamName(to.Queue) {
 				trim()
 			}
 			return b.take(stream, restart, some)

@@ -11,8 +11,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/internal/push"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/storage/jsclient"
@@ -51,7 +51,7 @@ func (s substringSubscription) Render(m domain.Published, _ domain.Mode) (domain
 	case string(payload("unrenderable")):
 		return domain.Message{}, errors.New("secret content")
 	case string(payload("huge")):
-		return domain.Message{Payload: payload(strings.Repeat("x", layout.LargestPayload))}, nil
+		return domain.Message{Payload: payload(strings.Repeat("x", schema.LargestPayload))}, nil
 	}
 	return domain.Message{Payload: m.Payload, Once: "must be ignored"}, nil
 }
@@ -152,7 +152,7 @@ func (ps *pubSub) stored(ref domain.QueueRef) []string {
 	for from := uint64(1); ; {
 		var got []jsclient.Message
 		ps.check(testkit.Poll(testkit.Context(ps.t), func() (err error) { // a resuming queue may have no leader yet
-			if got, err = s.ScanToEnd(ps.t.Context(), layout.StreamName(ref.Queue), ">", from, 1000, 4<<20); jsclient.NoStream(err) {
+			if got, err = s.ScanToEnd(ps.t.Context(), schema.StreamName(ref.Queue), ">", from, 1000, 4<<20); jsclient.NoStream(err) {
 				return nil
 			}
 			return err

@@ -7,8 +7,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -21,7 +21,7 @@ const defaultDrain = 5 * time.Second
 // Routes lists the queue's consumer groups with their filters and targets, but without message counters. It does not resume
 // a hibernating queue.
 func (b *Broker) Routes(ctx context.Context, ref domain.QueueRef) (groups []domain.Group, err error) {
-	err = b.withRecord(ctx, ref, func(_ *session, _ *project.Queue, r *layout.Record) error {
+	err = b.withRecord(ctx, ref, func(_ *session, _ *project.Queue, r *schema.Record) error {
 		for _, g := range r.Groups {
 			groups = append(groups, groupOf(ref, g))
 		}
@@ -30,12 +30,12 @@ func (b *Broker) Routes(ctx context.Context, ref domain.QueueRef) (groups []doma
 	return groups, err
 }
 
-func groupOf(queue domain.QueueRef, g layout.Group) domain.Group {
+func groupOf(queue domain.QueueRef, g schema.Group) domain.Group {
 	return domain.Group{Ref: domain.GroupRef{QueueRef: queue, Group: g.ID}, Name: g.Name, Labels: g.Labels, Match: g.Match, Routing: g.Routing()}
 }
 
 // withRecord calls f with an existing queue and its metadata record, read from storage and not from the cache.
-func (b *Broker) withRecord(ctx context.Context, ref domain.QueueRef, f func(*session, *project.Queue, *layout.Record) error) error {
+func (b *Broker) withRecord(ctx context.Context, ref domain.QueueRef, f func(*session, *project.Queue, *schema.Record) error) error {
 	s, q, release, err := b.openQueue(ctx, ref, (*session).ExistingQueue)
 	if err != nil {
 		return err
@@ -51,9 +51,9 @@ func (b *Broker) withRecord(ctx context.Context, ref domain.QueueRef, f func(*se
 // CheckRoutingSize returns an error if the filters and targets of these consumer groups are too large to store in one new
 // queue.
 func (*Broker) CheckRoutingSize(groups []domain.NewGroup) error {
-	var r layout.Record
+	var r schema.Record
 	for _, wanted := range groups {
-		g := layout.NewGroup(wanted.Name, time.Now())
+		g := schema.NewGroup(wanted.Name, time.Now())
 		g.SetRouting(wanted.Routing)
 		if t := wanted.Routing.Target; t.IsHTTP() {
 			reserveSealed(g.Target.HTTP, t.HTTP)
@@ -69,10 +69,10 @@ func (*Broker) CheckRoutingSize(groups []domain.NewGroup) error {
 // settings, and may run several times. UpdateGroup returns the callback's error as is. After UpdateGroup returns, all new
 // messages use the new filter and target, and all new deliveries use the new policy.
 func (b *Broker) UpdateGroup(ctx context.Context, ref domain.GroupRef, change func(*domain.Routing) error) (updated domain.Group, err error) {
-	err = b.withRecord(ctx, ref.QueueRef, func(s *session, q *project.Queue, current *layout.Record) error {
+	err = b.withRecord(ctx, ref.QueueRef, func(s *session, q *project.Queue, current *schema.Record) error {
 		s.beforeUpdate(ctx, q, current, ref, change)
 		var rejection error
-		r, err := s.Change(ctx, q, func(r *layout.Record) error {
+		r, err := s.Change(ctx, q, func(r *schema.Record) error {
 			g := r.Find(ref.Group)
 			if rejection = nil; g == nil {
 				return errcode.Errorf(errcode.GroupNotFound, "the consumer group does not exist")
@@ -107,7 +107,7 @@ func (b *Broker) UpdateGroup(ctx context.Context, ref domain.GroupRef, change fu
 // beforeUpdate gives a forwarding consumer group time to deliver its backlog before an update changes the filter or
 // destination queue. It skips the wait if only the delivery policy changes, or if the update pauses or reconfigures an
 // HTTP target.
-func (s *session) beforeUpdate(ctx context.Context, q *project.Queue, r *layout.Record, ref domain.GroupRef, change func(*domain.Routing) error) {
+func (s *session) beforeUpdate(ctx context.Context, q *project.Queue, r *schema.Record, ref domain.GroupRef, change func(*domain.Routing) error) {
 	g := r.Find(ref.Group)
 	if g == nil {
 		return
@@ -134,7 +134,7 @@ func (s *session) beforeUpdate(ctx context.Context, q *project.Queue, r *layout.
 
 // setRouting validates a filter, a target and a delivery policy, and sets them in g. It does not check unchanged
 // destinations, so a group whose target queue was deleted can still be paused.
-func (s *session) setRouting(ctx context.Context, q *project.Queue, g *layout.Group, next domain.Routing) (err error) {
+func (s *session) setRouting(ctx context.Context, q *project.Queue, g *schema.Group, next domain.Routing) (err error) {
 	old := g.Routing()
 	if next.Target, err = s.sealTarget(old.Target, next.Target); err != nil || reflect.DeepEqual(old, next) {
 		return err
@@ -204,7 +204,7 @@ func (b *Broker) enableRouting(ctx context.Context, id tenancy.ProjectID, delive
 
 // announceRoutes makes the queue's coordinator apply the filters and targets in the stored queue record r. It skips a
 // hibernating queue, unless that queue needs a coordinator for redriven messages.
-func (s *session) announceRoutes(ctx context.Context, q *project.Queue, r *layout.Record, redriven bool) error {
+func (s *session) announceRoutes(ctx context.Context, q *project.Queue, r *schema.Record, redriven bool) error {
 	if r.Stream.Asleep() && !redriven {
 		return nil
 	}
@@ -246,7 +246,7 @@ func (s *session) drainTargets(ctx context.Context, ref domain.GroupRef) {
 // project resumes any work that its stored progress logs flag.
 func (b *Broker) ResumeDelivery(ctx context.Context, ref domain.QueueRef, last uint64) (caughtUp bool, err error) {
 	caughtUp = true
-	err = b.withRecord(ctx, ref, func(s *session, q *project.Queue, r *layout.Record) error {
+	err = b.withRecord(ctx, ref, func(s *session, q *project.Queue, r *schema.Record) error {
 		if last == 0 || !home.NeedsCoordinator(q, r) {
 			return nil
 		}

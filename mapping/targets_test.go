@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
@@ -211,7 +211,7 @@ func TestTargetsNeedTheDataFormat(t *testing.T) {
 	wantCode(t, err, errcode.Unavailable)
 	_, err = ps.b.UpdateGroup(t.Context(), plain, func(r *domain.Routing) error { r.Filter = "true"; return nil })
 	wantCode(t, err, errcode.Unavailable)
-	_, err = ps.b.RestoreQueue(t.Context(), ps.p.ID, QueueBackup{Name: "topic:t", Config: layout.QueueConfig(domain.NewQueueID(), newTopic("t"), time.Now())})
+	_, err = ps.b.RestoreQueue(t.Context(), ps.p.ID, QueueBackup{Name: "topic:t", Config: schema.QueueConfig(domain.NewQueueID(), newTopic("t"), time.Now())})
 	wantCode(t, err, errcode.Unavailable)
 }
 

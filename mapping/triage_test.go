@@ -8,7 +8,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 )
 
@@ -123,7 +123,7 @@ func TestTriageRepeatsAnInterruptedDeadLettering(t *testing.T) {
 	f := newFixture(t, domain.NewQueue{MaxConsumeCount: 9})
 	send(t, f.b, f.queue, "a1")
 	s, _ := f.opened(t)
-	noError(t, s.Bury(t.Context(), layout.Letter{At: layout.GroupGeneration{GroupRef: f.group}, Seq: 1, Payload: payload("a1")}))
+	noError(t, s.Bury(t.Context(), schema.Letter{At: schema.GroupGeneration{GroupRef: f.group}, Seq: 1, Payload: payload("a1")}))
 	f.expectNext(t, "a1")
 	noError(t, f.b.DeadLetterMessage(t.Context(), f.group, 1, ""))
 	if c := counters(t, f.b, f.group); c.DeadAvailable != 1 || c.Available != 0 {
@@ -136,7 +136,7 @@ func TestTriageCountsAndPurgesCausesBeyondOneBatch(t *testing.T) {
 	f := newFixture(t, domain.NewQueue{MaxConsumeCount: 1})
 	s, q := f.opened(t)
 	for i := range uint64(261) {
-		l := layout.Letter{At: layout.GroupGeneration{GroupRef: f.group}, Seq: i + 1, Payload: payload("a"), Reason: "font missing"}
+		l := schema.Letter{At: schema.GroupGeneration{GroupRef: f.group}, Seq: i + 1, Payload: payload("a"), Reason: "font missing"}
 		if i%4 == 0 {
 			l.Reason = fmt.Sprintf("customer %d not found", i)
 		}

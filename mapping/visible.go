@@ -3,8 +3,8 @@ package mapping
 import (
 	"context"
 
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
 
@@ -45,7 +45,7 @@ func (s *session) visibleInfo(ctx context.Context, q *project.Queue) (jetstream.
 }
 
 func (s *session) visibleMessage(ctx context.Context, q *project.Queue, seq uint64) (m jsclient.Message, found bool, err error) {
-	m, err = s.Get(ctx, layout.StreamName(q.Ref.Queue), seq)
+	m, err = s.Get(ctx, schema.StreamName(q.Ref.Queue), seq)
 	if found = err == nil; !found && jsclient.Code(err) != jsclient.CodeNoMessage {
 		return m, false, err
 	}

@@ -12,7 +12,7 @@ import (
 	"dms/deploy"
 	"dms/deploy/backup"
 	"dms/deploy/deploytest"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"
 )
@@ -55,7 +55,7 @@ func TestAFollowerKeepsUpWithHibernation(t *testing.T) {
 		f.check(err)
 		var last uint64
 		for _, s := range index.Project(f.project).Streams {
-			if id, number, _ := layout.ParseNumberedStream(s.Config.Name); "/queues/"+string(id) == kept {
+			if id, number, _ := schema.ParseNumberedStream(s.Config.Name); "/queues/"+string(id) == kept {
 				last = s.Last
 			} else {
 				resumed = max(resumed, int(number))

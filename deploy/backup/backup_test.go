@@ -20,7 +20,7 @@ import (
 	"dms/deploy/backup"
 	"dms/deploy/keys"
 	"dms/mapping"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/storage/jsclient"
@@ -34,7 +34,7 @@ import (
 
 const project = tenancy.ProjectID("8f14e45fceea167a5a36dedd4bea2543")
 
-var queue = layout.StreamName("6b2c1f9e-3f7f-4f0b-9d0c-2f4a3a1c5e77")
+var queue = schema.StreamName("6b2c1f9e-3f7f-4f0b-9d0c-2f4a3a1c5e77")
 
 // service has one project with a queue of n messages, a delayed message that has just come to the queue, and one that has not.
 type service struct {
@@ -64,11 +64,11 @@ func (s *service) Backup(_ context.Context, _ tenancy.ProjectID, have map[string
 		}
 	}
 	for _, again := range []int{1, 2} { // the second time counts
-		if err := take(layout.DelayStream, true, nil); err != nil {
+		if err := take(schema.DelayStream, true, nil); err != nil {
 			return nil, err
 		}
 		all := []jsclient.Message{message(again, "dly.1.1.x.moved", "moved", now), message(again+10, "dly.1.1.x.waits", "waits", now)}
-		if err := take(layout.DelayStream, false, all); err != nil {
+		if err := take(schema.DelayStream, false, all); err != nil {
 			return nil, err
 		}
 	}
@@ -77,7 +77,7 @@ func (s *service) Backup(_ context.Context, _ tenancy.ProjectID, have map[string
 	}
 	return []mapping.BackedUp{
 		{Config: jetstream.StreamConfig{Name: queue, MaxAge: 72 * time.Hour}, First: 3, Last: uint64(s.n + 1), Messages: uint64(s.n), Begun: now},
-		{Config: jetstream.StreamConfig{Name: layout.DelayStream}, First: 1, Last: 12, Messages: 2, Begun: now},
+		{Config: jetstream.StreamConfig{Name: schema.DelayStream}, First: 1, Last: 12, Messages: 2, Begun: now},
 	}, nil
 }
 
@@ -173,7 +173,7 @@ func restoreAll(t *testing.T, client *backup.Client, s *service, from backup.Sto
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("the queue (-want +got):\n%s", diff)
 	}
-	delayed, _ := s.restored.Load(layout.DelayStream)
+	delayed, _ := s.restored.Load(schema.DelayStream)
 	if all := delayed.([]string); len(all) != 2 || all[1] != "12 dly.1.1.x.waits waits 0s" {
 		t.Errorf("the delayed messages are %q, want the one that waits", all)
 	}

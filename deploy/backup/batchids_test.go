@@ -8,7 +8,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 )
 
 type withIDs struct {
@@ -25,7 +25,7 @@ func restoredBatchIDs(t *testing.T, s *shop) {
 	enginetest.Wait(t, func() string { // the first request enables batch IDs in the background
 		s.Must(201, "POST", queue+"/bulk/messages", request, &sent)
 		sequence += 12
-		if _, ok := layout.BatchIDOf(sent.Messages[0].ID); !ok {
+		if _, ok := schema.BatchIDOf(sent.Messages[0].ID); !ok {
 			return "the ID " + string(sent.Messages[0].ID) + " does not derive from its batch"
 		}
 		return ""

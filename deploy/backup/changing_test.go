@@ -10,7 +10,7 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/testkit"
 
 	"github.com/nats-io/nats.go"
@@ -52,7 +52,7 @@ func TestBackupBesideChangingQueues(t *testing.T) {
 // askRest answers for a cluster whose queues are empty whenever a test lets them hibernate.
 func (w *world) askRest(_ context.Context, q mapping.RestQuestion) ([]mapping.Rest, error) {
 	answer := w.broker.Rest(q)
-	answer.Replicas = make([]mapping.Replica, layout.Replicas)
+	answer.Replicas = make([]mapping.Replica, schema.Replicas)
 	return []mapping.Rest{answer}, nil
 }
 
@@ -106,12 +106,12 @@ func (w *world) followWhile(change func()) (rounds int) {
 	w.send(w.x, 3, 0, true)
 	var inRecords bool
 	w.backUpAndRestore(func(stream string) {
-		if stream == layout.DelayStream && inRecords {
+		if stream == schema.DelayStream && inRecords {
 			rounds++
 			change()
 			w.send(w.rest, 1, time.Hour, false)
 		}
-		inRecords = stream == layout.CtlStream
+		inRecords = stream == schema.CtlStream
 	}, func() {})
 	return rounds
 }
@@ -165,7 +165,7 @@ func hibernationDuringRead(w *world) {
 	w.send(w.rest, 1, time.Hour, false)
 	name := w.streamOf(from)
 	steps := map[string]func(){}
-	steps[layout.DelayStream] = func() {
+	steps[schema.DelayStream] = func() {
 		for range 101 { // more than one batch
 			w.send(from, 10, 0, false)
 		}
@@ -214,15 +214,15 @@ func queuesComeAndGo(w *world) {
 	add()
 	w.send(w.x, 3, 0, true)
 	w.send(w.rest, 1, time.Hour, false)
-	orphan := &nats.Msg{Subject: layout.JournalPrefix + layout.QueueToken(domain.NewQueueID()), Header: nats.Header{}, Data: []byte(`{"home":"n1.a","number":7,"after":1}`)}
+	orphan := &nats.Msg{Subject: schema.JournalPrefix + schema.QueueToken(domain.NewQueueID()), Header: nats.Header{}, Data: []byte(`{"home":"n1.a","number":7,"after":1}`)}
 	_, err := w.account.Publish(w.t.Context(), orphan, "orphan") // written while its queue was deleted
 	must(w.t, err)
 	delayedReads := 0
 	w.backUpAndRestore(func(stream string) {
-		if stream == layout.DelayStream {
+		if stream == schema.DelayStream {
 			delayedReads++
 		}
-		if stream != layout.CtlStream { // which is read one record at a time
+		if stream != schema.CtlStream { // which is read one record at a time
 			add()
 			must(w.t, w.broker.DeleteQueue(w.t.Context(), recent[0].QueueRef))
 			recent = recent[1:]
@@ -237,7 +237,7 @@ func queuesComeAndGo(w *world) {
 func hibernationAndResuming(w *world) {
 	hibernate, resume := w.hibernate, w.resume
 	steps := make(map[string]func())
-	for _, stream := range []string{layout.GroupsStream, layout.DelayStream} {
+	for _, stream := range []string{schema.GroupsStream, schema.DelayStream} {
 		sleeper, waker, both := w.newQueue(), w.newQueue(), w.newQueue()
 		w.others = append(w.others, sleeper, waker, both)
 		resume(sleeper)
@@ -267,7 +267,7 @@ func moveIntoNewQueue(w *world, move func(w *world, from, to domain.GroupRef), d
 	w.send(w.rest, 1, time.Hour, false) // so that the backup reads from the delay stream
 	var once sync.Once
 	w.backUpAndRestore(func(stream string) {
-		if stream != layout.DelayStream {
+		if stream != schema.DelayStream {
 			return
 		}
 		once.Do(func() {

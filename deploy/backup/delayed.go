@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -20,7 +20,7 @@ const maxDelayed = 1 << 19
 // delayedIndex finds the delayed messages that a backup also holds in their queue, because they moved while it was read. An ID alone
 // does not prove that: an Idempotency-Key that is used again after its window gives another message the same ID.
 type delayedIndex struct {
-	read time.Time // when the backup read layout.DelayStream
+	read time.Time // when the backup read schema.DelayStream
 	byID map[string][]*delayedEntry
 }
 
@@ -29,14 +29,14 @@ type delayedEntry struct {
 	moved       bool
 }
 
-// delayedID returns the message ID of an entry in layout.DelayStream.
+// delayedID returns the message ID of an entry in schema.DelayStream.
 func delayedID(m jsclient.Message) string { return m.Subject[strings.LastIndexByte(m.Subject, '.')+1:] }
 
 func (v *Verified) indexDelayed(ctx context.Context) error {
-	s := v.stream(layout.DelayStream)
+	s := v.stream(schema.DelayStream)
 	v.delayed = delayedIndex{read: s.Begun, byID: make(map[string][]*delayedEntry)}
 	return v.each(ctx, s, func(int64) {}, func(m jsclient.Message) error {
-		millis, _ := strconv.ParseInt(m.Header.Get(layout.HeaderDue), 10, 64) // without a time, the message is due
+		millis, _ := strconv.ParseInt(m.Header.Get(schema.HeaderDue), 10, 64) // without a time, the message is due
 		due, limit := time.UnixMilli(millis), maxDelayed
 		if due.Before(v.project.Ended.Add(clocksApart)) {
 			limit *= 2
@@ -52,7 +52,7 @@ func (v *Verified) indexDelayed(ctx context.Context) error {
 // sourcesOf returns the entries from which a message of a queue came.
 func (x delayedIndex) sourcesOf(m jsclient.Message) (sources []*delayedEntry) {
 	for _, e := range x.byID[m.Header.Get(jetstream.MsgIDHeader)] {
-		accepted := layout.LineageOf(m).Accepted
+		accepted := schema.LineageOf(m).Accepted
 		matches := accepted.UnixNano() == e.stored
 		if accepted.IsZero() { // moved by an earlier version
 			earliest := m.Stored.Add(clocksApart)
@@ -65,7 +65,7 @@ func (x delayedIndex) sourcesOf(m jsclient.Message) (sources []*delayedEntry) {
 	return sources
 }
 
-// hasMoved reports whether an entry of layout.DelayStream is already in its queue.
+// hasMoved reports whether an entry of schema.DelayStream is already in its queue.
 func (x delayedIndex) hasMoved(m jsclient.Message) bool {
 	return slices.ContainsFunc(x.byID[delayedID(m)], func(e *delayedEntry) bool { return e.moved && e.stored == m.Stored.UnixNano() })
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -34,10 +34,10 @@ func savedProject(t *testing.T, ended time.Time, configs []jetstream.StreamConfi
 func TestADelayedMessageIsRestoredExactlyOnce(t *testing.T) {
 	const id = "2f1c6c0e-7a55-4c58-9f0b-0d7a1b6e2a11"
 	queue, now := domain.NewQueueID(), time.Now()
-	configs := []jetstream.StreamConfig{layout.QueueConfig(queue, domain.NewQueue{Name: "orders"}, now), layout.DelayConfig()}
+	configs := []jetstream.StreamConfig{schema.QueueConfig(queue, domain.NewQueue{Name: "orders"}, now), schema.DelayConfig()}
 	delayed := func(sentAgo time.Duration) jsclient.Message {
 		sent := now.Add(-sentAgo)
-		m := layout.Delayed(queue, id, layout.MessageSubject(queue, nil), domain.Message{Delay: 100 * time.Second}, sent)
+		m := schema.Delayed(queue, id, schema.MessageSubject(queue, nil), domain.Message{Delay: 100 * time.Second}, sent)
 		return jsclient.Message{Subject: m.Subject, Header: m.Header, Stored: sent}
 	}
 	for name, c := range map[string]struct {
@@ -50,7 +50,7 @@ func TestADelayedMessageIsRestoredExactlyOnce(t *testing.T) {
 		"the key was used again":             {127 * time.Second, 0, false},
 		"the same, under an earlier version": {127 * time.Second, 0, true},
 	} {
-		due, err := layout.NewDueMessage(delayed(c.queuedAgo))
+		due, err := schema.NewDueMessage(delayed(c.queuedAgo))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -68,7 +68,7 @@ func TestADelayedMessageIsRestoredExactlyOnce(t *testing.T) {
 		if !r.rewrite(v.streams[0], &queued) || r.rewrite(v.streams[1], &waiting) != distinct {
 			t.Errorf("%s: the restore loses or duplicates a message", name)
 		}
-		if distinct && queued.Header.Get(jetstream.MsgIDHeader) == id || layout.IDOf(queued) != id {
+		if distinct && queued.Header.Get(jetstream.MsgIDHeader) == id || schema.IDOf(queued) != id {
 			t.Errorf("%s: the queued message has the headers %v", name, queued.Header)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 )
 
 // A dependent is a part of a project that works only with the cluster's keys or settings: an access key, an alarm or an HTTP target.
@@ -40,7 +40,7 @@ func (v *Verified) dependents() (all []dependent) {
 	return all
 }
 
-func targetDependent(queue string, g layout.Group) dependent {
+func targetDependent(queue string, g schema.Group) dependent {
 	r := g.Routing()
 	d := dependent{Dependency: Dependency{Target: g.Target}, name: fmt.Sprintf("HTTP target %q of queue %q", g.Name, queue)}
 	if topic, isTopic := strings.CutPrefix(queue, domain.TopicPrefix); isTopic {

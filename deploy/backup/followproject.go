@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -51,7 +51,7 @@ func (pp *projectPass) run(ctx context.Context) error {
 	}
 	err := pp.client.fetchChanges(ctx, p, pp.owner, func(ctx context.Context, s *Stream, part Part, data []byte) (err error) {
 		id := pp.client.Key.contentID(part.Sum)
-		if s.Config.Name == layout.CtlStream {
+		if s.Config.Name == schema.CtlStream {
 			pp.records, pp.recordsID = slices.Clone(data), id
 		}
 		if same, ok := stored[id]; ok {

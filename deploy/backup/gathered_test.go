@@ -9,16 +9,16 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
 
 // gather makes the present broker hold back its writes to all streams, as it does while a follower lags.
 func (w *world) gather() {
-	names := []string{layout.GroupsStream, layout.DeadStream, layout.DelayStream, layout.AsideStream}
+	names := []string{schema.GroupsStream, schema.DeadStream, schema.DelayStream, schema.AsideStream}
 	for _, g := range w.groups() {
-		names = append(names, layout.StreamName(g.Queue))
+		names = append(names, schema.StreamName(g.Queue))
 	}
 	broker, ctx := w.broker, w.t.Context()
 	announce := func() {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -26,8 +26,8 @@ func (v *Verified) hasTargets() bool {
 
 // drainedQueue returns the source queue if a record is that of a running SQS move task.
 func drainedQueue(record jsclient.Message) (domain.QueueID, bool) {
-	var job layout.Job
-	if !strings.HasPrefix(record.Subject, layout.CtlPrefix+"job.") || json.Unmarshal(record.Payload, &job) != nil {
+	var job schema.Job
+	if !strings.HasPrefix(record.Subject, schema.CtlPrefix+"job.") || json.Unmarshal(record.Payload, &job) != nil {
 		return "", false
 	}
 	return job.Queue, job.Request.Queued && !job.Ended()
@@ -35,19 +35,19 @@ func drainedQueue(record jsclient.Message) (domain.QueueID, bool) {
 
 // recordTime adds the headers that keep the IDs of a message when a restore that began at the given time moves its time.
 func (v *Verified) recordTime(m *jsclient.Message, began time.Time) {
-	q := v.queues[layout.QueueInSubject(m.Subject)]
+	q := v.queues[schema.QueueInSubject(m.Subject)]
 	if q == nil || v.only != nil { // a single queue gets new IDs anyway
 		return
 	}
-	_, queued := layout.QueueOfSubject(m.Subject)
-	if q.record.HasTargets() && (queued || layout.RedrivenGroup(m.Subject) != "") {
-		m.Header[layout.HeaderFirstStored] = layout.OriginHeader(layout.FirstStored(*m))
+	_, queued := schema.QueueOfSubject(m.Subject)
+	if q.record.HasTargets() && (queued || schema.RedrivenGroup(m.Subject) != "") {
+		m.Header[schema.HeaderFirstStored] = schema.OriginHeader(schema.FirstStored(*m))
 	}
 	if queued {
-		layout.AliasClientID(m, q.stream.Config.Duplicates, began)
+		schema.AliasClientID(m, q.stream.Config.Duplicates, began)
 	}
 	if q.draining && queued {
-		m.Header[layout.HeaderOrigin] = layout.OriginHeader(layout.OriginOf(*m))
+		m.Header[schema.HeaderOrigin] = schema.OriginHeader(schema.OriginOf(*m))
 	}
 }
 
@@ -56,6 +56,6 @@ func (r *rewriter) moveTime(m *jsclient.Message) {
 	r.recordTime(m, r.now)
 	m.Stored = m.Stored.Add(r.age)
 	if !r.keepsIDs {
-		m.Header.Del(layout.HeaderFirstStored)
+		m.Header.Del(schema.HeaderFirstStored)
 	}
 }

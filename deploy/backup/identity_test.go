@@ -7,8 +7,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
@@ -17,9 +17,9 @@ import (
 func TestRestoredMessagesKeepTheirIDs(t *testing.T) {
 	const age = 5 * time.Hour
 	ref := domain.GroupRef{QueueRef: domain.QueueRef{Queue: domain.NewQueueID()}, Group: domain.NewGroupID()}
-	queue := &Stream{Config: layout.QueueConfig(ref.Queue, domain.NewQueue{Name: "orders"}, time.Now()), Last: 9}
+	queue := &Stream{Config: schema.QueueConfig(ref.Queue, domain.NewQueue{Name: "orders"}, time.Now()), Last: 9}
 	saved := &savedQueue{id: ref.Queue, stream: queue, draining: true}
-	saved.record.Groups = []layout.Group{{ID: ref.Group, Target: &layout.Target{}, Redriven: true}}
+	saved.record.Groups = []schema.Group{{ID: ref.Group, Target: &schema.Target{}, Redriven: true}}
 	v := &Verified{project: &Project{Ended: time.Now().Add(-age)}, queues: map[domain.QueueID]*savedQueue{ref.Queue: saved}}
 
 	id := func(m jsclient.Message) domain.MessageID { return home.CopyID(ref.Group, 0, domain.Live, m, "") }
@@ -28,14 +28,14 @@ func TestRestoredMessagesKeepTheirIDs(t *testing.T) {
 	}
 	restore := func(s *Stream, m jsclient.Message) jsclient.Message {
 		r := newRewriter(v)
-		if s.Config.Name != layout.AsideStream {
+		if s.Config.Name != schema.AsideStream {
 			r.rewrite(s, &m)
 			return m
 		}
-		aside := layout.CopyOf(ref.Queue, m)
+		aside := schema.CopyOf(ref.Queue, m)
 		m = jsclient.Message{Subject: aside.Subject, Header: aside.Header}
 		r.rewrite(s, &m)
-		m, err := layout.OriginalOf(m)
+		m, err := schema.OriginalOf(m)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -46,9 +46,9 @@ func TestRestoredMessagesKeepTheirIDs(t *testing.T) {
 		stream  *Stream
 		subject string
 	}{
-		{queue, layout.MessageSubject(ref.Queue, nil)},
-		{&Stream{Config: layout.AsideConfig()}, layout.MessageSubject(ref.Queue, nil)},
-		{&Stream{Config: layout.DeadConfig()}, layout.RedrivenSubject(ref, 3)},
+		{queue, schema.MessageSubject(ref.Queue, nil)},
+		{&Stream{Config: schema.AsideConfig()}, schema.MessageSubject(ref.Queue, nil)},
+		{&Stream{Config: schema.DeadConfig()}, schema.RedrivenSubject(ref, 3)},
 	} {
 		for _, c := range []struct {
 			used     time.Duration // of the retention, at the backup
@@ -72,7 +72,7 @@ func TestRestoredMessagesKeepTheirIDs(t *testing.T) {
 			if used := time.Since(m.Stored); used > c.used+time.Hour {
 				t.Errorf("%s: the message has used %s of its retention", name, used)
 			}
-			if place.stream.Config.Name != layout.DeadStream && !layout.OriginOf(m).Equal(sent) {
+			if place.stream.Config.Name != schema.DeadStream && !schema.OriginOf(m).Equal(sent) {
 				t.Errorf("%s: the move task would give the message another ID", name)
 			}
 		}

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"dms/mapping"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"
 
@@ -22,7 +22,7 @@ import (
 // Format is the format of backups that all versions can restore.
 const Format = 1
 
-// formatAside is the format of backups that contain layout.AsideStream. Earlier versions would lose its messages.
+// formatAside is the format of backups that contain schema.AsideStream. Earlier versions would lose its messages.
 const formatAside = 2
 
 // formatPubSub is the format of backups that may contain topics, filters or targets. Earlier versions would ignore them.
@@ -212,7 +212,7 @@ func (x *Index) encode(key *Key) (_ []byte, err error) {
 	x.Format, x.Sum = Format, ""
 	for _, p := range x.Projects {
 		p.revocations, p.key = x.Revocations, key
-		if slices.ContainsFunc(p.Streams, func(s *Stream) bool { return s.Config.Name == layout.AsideStream && s.Last > 0 }) {
+		if slices.ContainsFunc(p.Streams, func(s *Stream) bool { return s.Config.Name == schema.AsideStream && s.Last > 0 }) {
 			x.Format = max(x.Format, formatAside)
 		}
 		if p.PubSub {

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/registry"
 	"dms/tenancy/storage/jsclient"
@@ -237,12 +237,12 @@ func (r *restoring) continueStream(ctx context.Context, tail *Stream) error {
 
 // prepareAppend adapts a message of a tail to being published, which gives it a new time and a new batch.
 func prepareAppend(s *Stream, m *jsclient.Message) {
-	m.Header[layout.HeaderFirstStored] = layout.OriginHeader(layout.FirstStored(*m))
-	m.Header[layout.HeaderOrigin] = layout.OriginHeader(layout.OriginOf(*m))
+	m.Header[schema.HeaderFirstStored] = schema.OriginHeader(schema.FirstStored(*m))
+	m.Header[schema.HeaderOrigin] = schema.OriginHeader(schema.OriginOf(*m))
 	if time.Since(m.Stored) > s.Config.Duplicates {
-		layout.Detach(m)
-	} else if layout.HasBatchID(*m) {
-		m.Header.Set(layout.HeaderID, string(layout.IDOf(*m)))
+		schema.Detach(m)
+	} else if schema.HasBatchID(*m) {
+		m.Header.Set(schema.HeaderID, string(schema.IDOf(*m)))
 	}
 	maps.DeleteFunc(m.Header, func(name string, _ []string) bool {
 		return strings.HasPrefix(name, "Nats-") && name != jetstream.MsgIDHeader

@@ -9,7 +9,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -66,7 +66,7 @@ func randomHistory(w *world, seed uint64) {
 	traffic()
 	budget := 60
 	w.backUpAndRestore(func(stream string) {
-		for n := random.IntN(6); n > 0 && budget > 0 && stream != layout.CtlStream; n, budget = n-1, budget-1 {
+		for n := random.IntN(6); n > 0 && budget > 0 && stream != schema.CtlStream; n, budget = n-1, budget-1 {
 			w.step(random, false)
 		}
 	}, func() {})
@@ -87,10 +87,10 @@ func runningMoveTask(w *world) {
 	must(w.t, err)
 	journals := false
 	w.backUpAndRestore(func(stream string) {
-		if stream == layout.GroupsStream {
+		if stream == schema.GroupsStream {
 			journals = true
 			w.send(w.x, 1, 0, false)
-		} else if journals && stream == layout.StreamName(w.x.Queue) {
+		} else if journals && stream == schema.StreamName(w.x.Queue) {
 			w.await(job, nil)
 			w.failAll(w.y)
 		}
@@ -104,10 +104,10 @@ func deadLetterCycle(w *world) {
 	budget := 12
 	w.backUpAndRestore(func(stream string) {
 		read, other := w.x, w.y
-		if stream == layout.StreamName(w.y.Queue) {
+		if stream == schema.StreamName(w.y.Queue) {
 			read, other = other, read
 		}
-		if stream != layout.CtlStream && budget > 0 {
+		if stream != schema.CtlStream && budget > 0 {
 			budget--
 			w.failAll(read)
 			w.failAll(other)
@@ -122,11 +122,11 @@ func reusedDeadLetterIDs(w *world) {
 	w.failAll(w.rest)
 	w.backUpAndRestore(func(stream string) {
 		for _, g := range w.groups() {
-			if stream == layout.GroupsStream {
+			if stream == schema.GroupsStream {
 				w.send(g, 1, 0, false)
 				w.failAll(g) // the backup misses this one, and reads the dead letters again
 				w.send(g, 1, 0, false)
-			} else if stream == layout.StreamName(g.Queue) {
+			} else if stream == schema.StreamName(g.Queue) {
 				w.send(g, 1, 0, false)
 				w.settle(g, domain.Live, domain.MaxBatch, false)
 			}
@@ -146,7 +146,7 @@ func setAsideMeanwhile(w *world) {
 	w.failAll(w.rest)
 	w.send(w.x, 1, 0, true)
 	w.backUpAndRestore(func(stream string) {
-		if stream != layout.DeadStream {
+		if stream != schema.DeadStream {
 			return
 		}
 		for len(w.receive(w.x, domain.Live, 1)) == 0 {
@@ -156,7 +156,7 @@ func setAsideMeanwhile(w *world) {
 			n += w.settle(w.x, domain.Live, domain.MaxBatch, true)
 		}
 		enginetest.Wait(w.t, func() string {
-			if info, err := w.account.Info(w.t.Context(), layout.StreamName(w.x.Queue), nil); err != nil || info.State.Msgs > 0 {
+			if info, err := w.account.Info(w.t.Context(), schema.StreamName(w.x.Queue), nil); err != nil || info.State.Msgs > 0 {
 				return fmt.Sprint("the stream is not purged: ", err)
 			}
 			return ""

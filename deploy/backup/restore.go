@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"dms/mapping"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"
 
@@ -145,7 +145,7 @@ func (r *restoring) run(ctx context.Context, later []*Verified) error {
 	for _, s := range r.streams {
 		if s.whole != nil {
 			group.Go(func() error { return r.continueStream(within, s) })
-		} else if s.Config.Name != layout.AuditStream || !req.NoTrail && !plan.KeepsTrail {
+		} else if s.Config.Name != schema.AuditStream || !req.NoTrail && !plan.KeepsTrail {
 			group.Go(func() error { return r.sendStream(within, http.MethodPut, s.Config.Name, s) })
 		}
 	}
@@ -194,11 +194,11 @@ func (r *restoring) request(later []*Verified) RestoreRequest {
 			ID: r.id, Name: p.Name, Limits: p.Limits, BoundOnly: p.BoundOnly, Ended: p.Ended,
 			PubSub: p.PubSub, Delivery: p.Delivery || r.batchIDs, TargetAuthorization: p.TargetAuthorization, Held: p.Held || r.Hold,
 		},
-		Bytes: r.Bytes(), NoTrail: r.id != p.ID || r.stream(layout.AuditStream).Last == 0, Later: make(map[tenancy.ProjectID]int64),
+		Bytes: r.Bytes(), NoTrail: r.id != p.ID || r.stream(schema.AuditStream).Last == 0, Later: make(map[tenancy.ProjectID]int64),
 		Targets: r.hasTargets(), Copy: r.isCopy, Move: r.incoming,
 	}
 	for _, s := range r.streams {
-		if _, isQueue := layout.ParseStreamName(s.Config.Name); isQueue && !layout.IsTopicStream(s.Config) {
+		if _, isQueue := schema.ParseStreamName(s.Config.Name); isQueue && !schema.IsTopicStream(s.Config) {
 			req.Queues++
 		}
 	}

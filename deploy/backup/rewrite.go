@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -36,19 +36,19 @@ func newRewriter(v *Verified) *rewriter {
 // rewrite changes a message of a stream, and reports whether to restore it.
 func (r *rewriter) rewrite(s *Stream, m *jsclient.Message) bool {
 	switch s.Config.Name {
-	case layout.AuditStream, layout.GroupsStream:
-	case layout.CtlStream:
+	case schema.AuditStream, schema.GroupsStream:
+	case schema.CtlStream:
 		r.rewriteRecord(m)
-	case layout.DelayStream:
+	case schema.DelayStream:
 		return !r.delayed.hasMoved(*m)
-	case layout.AsideStream:
+	case schema.AsideStream:
 		return r.rewriteCopy(m)
 	default:
 		if s.whole != nil {
 			prepareAppend(s, m)
 		}
 		if r.couldMatchNew(s, *m) {
-			layout.Detach(m)
+			schema.Detach(m)
 		}
 		if s.Config.MaxAge > 0 {
 			r.moveTime(m)
@@ -59,23 +59,23 @@ func (r *rewriter) rewrite(s *Stream, m *jsclient.Message) bool {
 
 // couldMatchNew reports whether a different message could be discarded as a duplicate of m after the restore.
 func (r *rewriter) couldMatchNew(s *Stream, m jsclient.Message) bool {
-	if group, seq, isLetter := layout.LetterSource(m); isLetter {
+	if group, seq, isLetter := schema.LetterSource(m); isLetter {
 		return seq > r.last[group]
 	}
 	if r.delayed.awaitsSameID(m) {
 		return true
 	}
 	expired := r.now.Sub(m.Stored) - s.Config.Duplicates // for this long; adding the age would revive the ID
-	return expired > 0 && expired < r.age+clocksApart && layout.HasClientID(m)
+	return expired > 0 && expired < r.age+clocksApart && schema.HasClientID(m)
 }
 
 // rewriteRecord marks a queue's record as restored. It also removes the processes that used the queue, which would prevent hibernation.
 func (r *rewriter) rewriteRecord(m *jsclient.Message) {
-	var record layout.Record
-	id, _ := layout.QueueOfRecord(m.Subject)
+	var record schema.Record
+	id, _ := schema.QueueOfRecord(m.Subject)
 	if q := r.queues[id]; q != nil && json.Unmarshal(m.Payload, &record) == nil {
 		record.Stream.Users = nil
-		record.Restored = &layout.Restored{At: r.now.UnixMilli(), Last: q.stream.Last}
+		record.Restored = &schema.Restored{At: r.now.UnixMilli(), Last: q.stream.Last}
 		if r.isCopy {
 			pauseHTTPTargets(&record)
 		}
@@ -83,7 +83,7 @@ func (r *rewriter) rewriteRecord(m *jsclient.Message) {
 	}
 }
 
-func pauseHTTPTargets(record *layout.Record) {
+func pauseHTTPTargets(record *schema.Record) {
 	for i := range record.Groups {
 		if routing := record.Groups[i].Routing(); routing.Target.IsHTTP() {
 			routing.Target.Paused = true
@@ -106,12 +106,12 @@ func (r *rewriter) httpTargets() (n int) {
 
 // rewriteCopy drops the copy of a message that was sent after its queue was read, because its sequence will be used again.
 func (r *rewriter) rewriteCopy(m *jsclient.Message) bool {
-	original, err := layout.OriginalOf(*m)
-	q := r.queues[layout.QueueInSubject(m.Subject)]
+	original, err := schema.OriginalOf(*m)
+	q := r.queues[schema.QueueInSubject(m.Subject)]
 	if err != nil || q == nil || original.Seq > q.stream.Last {
 		return false
 	}
 	r.moveTime(&original)
-	m.Header = layout.CopyOf(q.id, original).Header
+	m.Header = schema.CopyOf(q.id, original).Header
 	return true
 }

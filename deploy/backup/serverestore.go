@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/mapping"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/audit"
 	"dms/tenancy/base/errcode"
@@ -42,7 +42,7 @@ type RestorePlan struct {
 	KeepsSettings bool   `json:"keeps_settings,omitempty"`
 	KeepsTrail    bool   `json:"keeps_trail,omitempty"`
 	Held          bool   `json:"held,omitempty"`
-	// KeepsIDs responds to Targets: all nodes read layout.HeaderFirstStored.
+	// KeepsIDs responds to Targets: all nodes read schema.HeaderFirstStored.
 	KeepsIDs bool `json:"keeps_ids,omitempty"`
 }
 
@@ -54,7 +54,7 @@ type finished struct {
 type queueHead struct {
 	Name   string        `json:"name"`
 	Stream Stream        `json:"stream"`
-	Record layout.Record `json:"record"`
+	Record schema.Record `json:"record"`
 	Bytes  int64         `json:"bytes"`
 	// BatchIDs is mapping.QueueBackup.BatchIDs.
 	BatchIDs bool `json:"batch_ids,omitempty"`
@@ -201,7 +201,7 @@ type PreviewRequest struct {
 // Dependency is either an access key or alarm, or an HTTP target, as a backup stores it.
 type Dependency struct {
 	Setting *Setting       `json:"setting,omitempty"`
-	Target  *layout.Target `json:"target,omitempty"`
+	Target  *schema.Target `json:"target,omitempty"`
 }
 
 // PreviewResponse is the node's response to a PreviewRequest.

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 )
 
 // Summary lists the contents of a project. An encrypted backup stores it, so that it can be listed and verified without the key.
@@ -63,8 +63,8 @@ func VerifyChecksums(ctx context.Context, from Store, p *Project, queue string, 
 			return fmt.Errorf("project %s: %w", p.ID, errNoQueue(queue, summary.QueueNames()))
 		}
 		selected = slices.DeleteFunc(slices.Clone(selected), func(s *Stream) bool {
-			_, isQueue := layout.ParseStreamName(s.Config.Name)
-			return isQueue && s.Config.Name != own || s.Config.Name == layout.AuditStream
+			_, isQueue := schema.ParseStreamName(s.Config.Name)
+			return isQueue && s.Config.Name != own || s.Config.Name == schema.AuditStream
 		})
 	}
 	progress := newProgress(tell, fmt.Sprintf("project %s: verified", p.ID), selected)

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"
 )
@@ -284,7 +284,7 @@ var errStore = errors.New("cannot write the backup")
 func (p *Project) copiedUpTo() map[string]uint64 {
 	have := make(map[string]uint64)
 	for _, s := range p.Streams {
-		if _, isQueue := layout.ParseStreamName(s.Config.Name); isQueue && len(s.Parts) > 0 {
+		if _, isQueue := schema.ParseStreamName(s.Config.Name); isQueue && len(s.Parts) > 0 {
 			have[s.Config.Name] = s.Parts[len(s.Parts)-1].Last
 		}
 	}

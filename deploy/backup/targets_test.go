@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/testkit"
 )
 
@@ -20,7 +20,7 @@ func forwardingHistory(w *world, seed uint64) {
 	target := &domain.GroupTarget{Queue: domain.Destination{ID: w.groups()[seed%3].Queue}, Paused: true}
 	groups, err := w.broker.CreateGroupsAt(ctx, q.Ref, []domain.NewGroup{{Name: "g", Routing: domain.Routing{Target: target}}})
 	must(w.t, err)
-	source, name := groups[0].Ref, layout.StreamName(q.Ref.Queue)
+	source, name := groups[0].Ref, schema.StreamName(q.Ref.Queue)
 	forwardAndTrim := func() {
 		_, err := w.broker.UpdateGroup(ctx, source, func(r *domain.Routing) error { r.Target.Paused = false; return nil })
 		must(w.t, err)
@@ -38,7 +38,7 @@ func forwardingHistory(w *world, seed uint64) {
 	}
 	budget := 12
 	w.backUpAndRestore(func(stream string) {
-		if stream == layout.CtlStream || budget == 0 {
+		if stream == schema.CtlStream || budget == 0 {
 			return
 		}
 		budget--

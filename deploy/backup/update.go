@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dms/mapping"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"
 )
@@ -44,7 +44,7 @@ func (c *Client) Update(ctx context.Context, to Store, version string) (*Index, 
 func (t *taking) update(ctx context.Context, p *Project) error {
 	p.fingerprint = ""
 	p.Streams = slices.DeleteFunc(p.Streams, func(s *Stream) bool {
-		_, isQueue := layout.ParseStreamName(s.Config.Name)
+		_, isQueue := schema.ParseStreamName(s.Config.Name)
 		return !isQueue
 	})
 	if err := t.fetchChanges(ctx, p, nil, t.add); err != nil {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -35,7 +35,7 @@ type savedQueue struct {
 	id     domain.QueueID
 	name   string
 	stream *Stream // without parts if the queue was hibernating
-	record layout.Record
+	record schema.Record
 	// draining means that an SQS move task is taking messages from the queue.
 	draining bool
 }
@@ -77,7 +77,7 @@ func verify(ctx context.Context, from Store, p *Project, queue string, preloaded
 // Bytes returns the storage that the data needs, without the audit trail.
 func (v *Verified) Bytes() (total int64) {
 	for _, s := range v.streams {
-		if s.Config.Name != layout.AuditStream {
+		if s.Config.Name != schema.AuditStream {
 			total += int64(cmp.Or(s.whole, s).Bytes)
 		}
 	}
@@ -93,10 +93,10 @@ func (v *Verified) stream(name string) *Stream {
 
 // findQueues collects the queues from their streams and records.
 func (v *Verified) findQueues(ctx context.Context) error {
-	records, draining := make(map[domain.QueueID]layout.Record), make(map[domain.QueueID]bool)
-	err := v.each(ctx, v.stream(layout.CtlStream), func(int64) {}, func(m jsclient.Message) error {
-		var r layout.Record
-		if id, ok := layout.QueueOfRecord(m.Subject); ok && json.Unmarshal(m.Payload, &r) == nil {
+	records, draining := make(map[domain.QueueID]schema.Record), make(map[domain.QueueID]bool)
+	err := v.each(ctx, v.stream(schema.CtlStream), func(int64) {}, func(m jsclient.Message) error {
+		var r schema.Record
+		if id, ok := schema.QueueOfRecord(m.Subject); ok && json.Unmarshal(m.Payload, &r) == nil {
 			records[id] = r
 		} else if id, ok := drainedQueue(m); ok {
 			draining[id] = true
@@ -104,8 +104,8 @@ func (v *Verified) findQueues(ctx context.Context) error {
 		return nil
 	})
 	add := func(s *Stream) {
-		if id, ok := layout.ParseStreamName(s.Config.Name); ok {
-			q, _ := layout.ParseQueueConfig(domain.QueueRef{}, s.Config) // an unreadable queue has no name
+		if id, ok := schema.ParseStreamName(s.Config.Name); ok {
+			q, _ := schema.ParseQueueConfig(domain.QueueRef{}, s.Config) // an unreadable queue has no name
 			v.queues[id] = &savedQueue{id: id, name: q.Name, stream: s, record: records[id], draining: draining[id]}
 		}
 	}
@@ -123,7 +123,7 @@ func (v *Verified) findQueues(ctx context.Context) error {
 func (v *Verified) queuesByName() map[string]*savedQueue {
 	all := make(map[string]*savedQueue)
 	for _, q := range v.queues {
-		if _, number, _ := layout.ParseNumberedStream(q.stream.Config.Name); number > q.record.Stream.Number && !q.record.Stream.Asleep() {
+		if _, number, _ := schema.ParseNumberedStream(q.stream.Config.Name); number > q.record.Stream.Number && !q.record.Stream.Asleep() {
 			continue // left by an unfinished restore
 		}
 		all[q.name] = q
@@ -137,7 +137,7 @@ func (v *Verified) selectQueue(name string) error {
 	if v.only = queues[name]; v.only == nil {
 		return errNoQueue(name, slices.Sorted(maps.Keys(queues)))
 	}
-	v.streams = []*Stream{v.only.stream, v.stream(layout.GroupsStream), v.stream(layout.DeadStream), v.stream(layout.AsideStream), v.stream(layout.DelayStream)}
+	v.streams = []*Stream{v.only.stream, v.stream(schema.GroupsStream), v.stream(schema.DeadStream), v.stream(schema.AsideStream), v.stream(schema.DelayStream)}
 	return nil
 }
 
@@ -155,7 +155,7 @@ const (
 // measure verifies a stream and sets its exact size. A queue is made to start after its last gap. Backups of earlier versions have
 // gaps where a purge overtook the copy, and consumers would stop at them.
 func (v *Verified) measure(ctx context.Context, s *Stream, progress *progress) error {
-	id, isQueue := layout.ParseStreamName(s.Config.Name)
+	id, isQueue := schema.ParseStreamName(s.Config.Name)
 	var moved []*delayedEntry
 	s.First, s.Messages, s.Bytes = max(s.First, 1), 0, 0
 	var skipped uint64
@@ -169,7 +169,7 @@ func (v *Verified) measure(ctx context.Context, s *Stream, progress *progress) e
 	err := v.each(ctx, s, progress.add, func(m jsclient.Message) error {
 		expect(m.Seq)
 		s.Messages++
-		v.batchIDs = v.batchIDs || layout.HasBatchID(m)
+		v.batchIDs = v.batchIDs || schema.HasBatchID(m)
 		v.recordTime(&m, time.Now()) // its headers need space
 		s.Bytes += uint64(storedOverhead + len(m.Subject) + len(m.StoredHeader()) + len(m.Payload))
 		if isQueue {
@@ -202,7 +202,7 @@ func (v *Verified) each(ctx context.Context, s *Stream, read func(int64), f func
 			return err
 		}
 		err = readPart(part, func(m jsclient.Message) error {
-			if m.Seq < next || m.Seq > s.Last || v.only != nil && layout.QueueInSubject(m.Subject) != v.only.id {
+			if m.Seq < next || m.Seq > s.Last || v.only != nil && schema.QueueInSubject(m.Subject) != v.only.id {
 				return nil
 			}
 			next = m.Seq + 1

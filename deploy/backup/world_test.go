@@ -16,7 +16,7 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
 	"dms/tenancy/base/seal"
@@ -92,8 +92,8 @@ func (w *world) deleteStream(ctx context.Context, name string) {
 
 func (w *world) RestoreStream(ctx context.Context, _ tenancy.ProjectID, s backup.Stream, archive io.Reader) error {
 	w.deleteStream(ctx, s.Config.Name)
-	if s.Config.Name == layout.AsideStream {
-		s.Config = layout.RestoredAside(s.Config)
+	if s.Config.Name == schema.AsideStream {
+		s.Config = schema.RestoredAside(s.Config)
 	}
 	return w.account.Restore(ctx, s.Config, s.State(), archive)
 }
@@ -126,7 +126,7 @@ func newWorld(t *testing.T, cluster *enginetest.Cluster) *world {
 	w.project.Limits.StoredBytes = 1 << 20 // so small that coordinators free space at once
 	cluster.Provision(t, w.project)
 	var err error
-	w.account, err = jsclient.Open(cluster.Conn(t, w.project.ID), layout.StreamOf, layout.OwnSubject)
+	w.account, err = jsclient.Open(cluster.Conn(t, w.project.ID), schema.StreamOf, schema.OwnSubject)
 	must(t, err)
 	w.startBroker()
 	create := func(name string) domain.QueueRef {
@@ -190,7 +190,7 @@ func (w *world) settle(g domain.GroupRef, kind domain.Kind, n int, success bool)
 }
 
 func (w *world) streamOf(g domain.GroupRef) string {
-	names, err := w.account.Names(w.t.Context(), layout.QueueSubjects(g.Queue))
+	names, err := w.account.Names(w.t.Context(), schema.QueueSubjects(g.Queue))
 	must(w.t, err)
 	return names[0]
 }

@@ -44,7 +44,7 @@ var backgroundSites = []panicSite{
 	{"orphan-scan", "mapping/home/orphans.go", "	ids, end, err := journal.Queues(", "s.ID", ""},
 	{"memory-scan", "mapping/home/memory.go", "	s.TrimCaches()\n", "s.ID", ""},
 	{"hibernation", "mapping/hibernate.go", "	info, asleep, err := s.FindStream(ctx, ref.Queue, nil)\n", "ref.Project", ""},
-	{"notification", "mapping/session.go", "	switch {\n	case strings.HasPrefix(m.Subject, layout.WakeQueue):", "s.ID", ""},
+	{"notification", "mapping/session.go", "	switch {\n	case strings.HasPrefix(m.Subject, schema.WakeQueue):", "s.ID", ""},
 	{"response", "deploy/internal/stats/queues.go", "		account, err := c.Accounts.ID(", "project", ""},
 }
 

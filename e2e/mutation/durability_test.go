@@ -52,7 +52,7 @@ func durabilityFaults() []fault {
 		want: `version "0.10.0"`,
 	}, {
 		name:  "receipt handles are not bound to their project",
-		patch: insert("mapping/layout/handle.go", "return append([]byte(project), version)", `project = ""`),
+		patch: insert("mapping/schema/handle.go", "return append([]byte(project), version)", `project = ""`),
 		test:  "TestAForeignProjectsHandleAndIDsAreUnknown",
 		want:  "want code handle_invalid",
 	}, {

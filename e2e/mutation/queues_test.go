@@ -3,7 +3,7 @@ package mutation
 func queueFaults() []fault {
 	return []fault{{
 		name:  "a queue's stream does not reserve its name",
-		patch: insert("mapping/layout/config.go", "c = WithRetention(c, cmp.Or(", "c.Subjects = c.Subjects[:1]"),
+		patch: insert("mapping/schema/config.go", "c = WithRetention(c, cmp.Or(", "c.Subjects = c.Subjects[:1]"),
 		test:  "TestOneOfTwoNodesCreatesAName",
 		want:  "2 created",
 	}, {
@@ -23,7 +23,7 @@ func queueFaults() []fault {
 		want:  "fitted in 2 MiB",
 	}, {
 		name:  "the quota trusts a total that omits a node",
-		patch: insert("mapping/project/quota.go", "q.used = used", "used = all / layout.Replicas"),
+		patch: insert("mapping/project/quota.go", "q.used = used", "used = all / schema.Replicas"),
 		test:  "TestAQuotaHoldsWhileANodeIsDown",
 		want:  "fitted in 6 MiB",
 	}, {

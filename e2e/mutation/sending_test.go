@@ -34,13 +34,13 @@ func sendingFaults() []fault {
 		want:  "under the key of",
 	}, {
 		name:  "a delay is halved",
-		patch: insert("mapping/layout/delayed.go", "due := now.Add(m.Delay)", "m.Delay /= 2"),
+		patch: insert("mapping/schema/delayed.go", "due := now.Add(m.Delay)", "m.Delay /= 2"),
 		test:  "TestADelayedMessageAppearsWhenItIsDue",
 		want:  "the message came",
 		flags: untilFailure,
 	}, {
 		name:  "a due message is moved without a deduplication ID",
-		patch: insert("mapping/layout/delayed.go", "past := LineageOf(d.Message)", "m.Header.Del(jetstream.MsgIDHeader)"),
+		patch: insert("mapping/schema/delayed.go", "past := LineageOf(d.Message)", "m.Header.Del(jetstream.MsgIDHeader)"),
 		test:  "TestDelayedMessageMovedTwiceIsStoredOnce",
 		want:  "produced (-want +got)",
 	}}

@@ -23,7 +23,7 @@ func sqsFaults() []fault {
 		want:  "a message that is sent twice",
 	}, {
 		name:  "SQS FIFO queues get the default deduplication window",
-		patch: swap("mapping/layout/config.go", "c.Metadata[metaMode] == string(domain.FIFO)", "false"),
+		patch: swap("mapping/schema/config.go", "c.Metadata[metaMode] == string(domain.FIFO)", "false"),
 		test:  "TestTheDeduplicationWindowFollowsTheRetentionBothWays",
 		want:  "the window is 2m0s, want 5m0s",
 	}}

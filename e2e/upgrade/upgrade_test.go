@@ -18,7 +18,7 @@ import (
 	"dms/e2e/history"
 	"dms/e2e/workload"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 )
 
 func TestTheDataOfAReleaseIsOpenedWhole(t *testing.T) {
@@ -86,7 +86,7 @@ func awaitHibernation(t *testing.T, folder, queue string) {
 		if err != nil || len(all) == 0 {
 			t.Fatalf("found no streams of any queue: %v", err)
 		}
-		if slices.ContainsFunc(all, func(path string) bool { return strings.Contains(path, layout.StreamName(domain.QueueID(queue))) }) {
+		if slices.ContainsFunc(all, func(path string) bool { return strings.Contains(path, schema.StreamName(domain.QueueID(queue))) }) {
 			return errors.New("the queue still has a stream")
 		}
 		return nil

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 )
 
 // Confirming that there are no new messages takes a request to the leader, which every NATS server must process.
@@ -14,7 +14,7 @@ func TestAnnouncementRereadsOnlyItsLine(t *testing.T) {
 	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.takeOver(t)
 	h := a.HomeOf(a.q.Ref.Queue)
-	queue, group := layout.QueueToken(a.q.Ref.Queue), layout.GroupToken(a.group)
+	queue, group := schema.QueueToken(a.q.Ref.Queue), schema.GroupToken(a.group)
 	kinds := [...]domain.Kind{domain.Live, domain.Dead, domain.Redriven}
 	sent := func() { a.TellSent(a.q.Ref.Queue) }
 	for name, row := range map[string]struct {

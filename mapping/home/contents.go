@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -38,7 +38,7 @@ func (h *Home) getExtent(r extentRequest, respond func(Extent, error)) {
 }
 
 // ExtentOf reads a queue's extent from its journal, without the list of copies. It starts no coordinator.
-func (s *Homes) ExtentOf(ctx context.Context, q domain.Queue, r *layout.Record) (Extent, error) {
+func (s *Homes) ExtentOf(ctx context.Context, q domain.Queue, r *schema.Record) (Extent, error) {
 	if !mayHaveExtent(q, r) || r.Stream.Asleep() {
 		return Extent{}, nil
 	}
@@ -119,7 +119,7 @@ func (c Contents) CountBetween(first, last uint64) uint64 {
 }
 
 // CountLabelled counts the queue's messages from a sequence on that the group's tags select.
-func (s *Homes) CountLabelled(ctx context.Context, q *project.Queue, g layout.Group, from uint64) (uint64, error) {
+func (s *Homes) CountLabelled(ctx context.Context, q *project.Queue, g schema.Group, from uint64) (uint64, error) {
 	c, err := s.ContentsOf(ctx, q)
 	if err != nil {
 		return 0, err
@@ -130,8 +130,8 @@ func (s *Homes) CountLabelled(ctx context.Context, q *project.Queue, g layout.Gr
 	}
 	stored, err := s.ListCopies(ctx, q.Ref.Queue)
 	for seq, subject := range stored.Subjects {
-		_, original, _ := layout.ParseCopySubject(subject)
-		if seq >= from && c.Copies.Has(seq) && layout.MatchesLabels(g.Labels, g.Match, layout.SubjectLabels(original)) {
+		_, original, _ := schema.ParseCopySubject(subject)
+		if seq >= from && c.Copies.Has(seq) && schema.MatchesLabels(g.Labels, g.Match, schema.SubjectLabels(original)) {
 			n++
 		}
 	}

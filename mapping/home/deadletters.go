@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
@@ -144,11 +144,11 @@ func (g *servedGroup) deadLetterOne(ctx context.Context, v *bufferedLine, gen ui
 
 func (g *servedGroup) storeDeadLetter(ctx context.Context, v *bufferedLine, gen uint32, f jsclient.Message, failures int, reason string) error {
 	seq := f.Seq
-	l := layout.Letter{At: layout.GroupGeneration{GroupRef: g.ref, Gen: gen}, Seq: seq, ID: layout.IDOf(f), Sent: layout.OriginOf(f), Payload: f.Payload, Failures: failures, Reason: reason}
-	l.Lineage = layout.LineageOf(f)
+	l := schema.Letter{At: schema.GroupGeneration{GroupRef: g.ref, Gen: gen}, Seq: seq, ID: schema.IDOf(f), Sent: schema.OriginOf(f), Payload: f.Payload, Failures: failures, Reason: reason}
+	l.Lineage = schema.LineageOf(f)
 	if v.kind == domain.Redriven {
 		l.RedrivenSeq = seq
-		l.Seq, _ = strconv.ParseUint(f.Header.Get(layout.HeaderSource), 10, 64) // 0 if unknown
+		l.Seq, _ = strconv.ParseUint(f.Header.Get(schema.HeaderSource), 10, 64) // 0 if unknown
 	}
 	target, err := g.h.s.DeadQueueOf(ctx, g.h.Q, g.ref.Group)
 	if err != nil {

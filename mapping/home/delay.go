@@ -6,8 +6,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/internal/delay"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -53,7 +53,7 @@ func (s *Homes) PrepareDelay(ctx context.Context, q *project.Queue) error {
 func (s *Homes) TellDelayed(q *project.Queue, later []*project.Outgoing) {
 	d := DelayRequest{}
 	for _, o := range later {
-		at, _ := strconv.ParseInt(o.Message.Header.Get(layout.HeaderDue), 10, 64) // a project.NewQuestion has none
+		at, _ := strconv.ParseInt(o.Message.Header.Get(schema.HeaderDue), 10, 64) // a project.NewQuestion has none
 		if at > 0 && (d.Due == 0 || at < d.Due) {
 			d.Due = at
 		}

@@ -6,15 +6,15 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 )
 
 // Deletion of groups and queues.
 
 // ForgetDeleted removes the groups that the record lacks, after it has confirmed their deletion with the latest record.
-func (h *Home) ForgetDeleted(ctx context.Context, r *layout.Record) error {
+func (h *Home) ForgetDeleted(ctx context.Context, r *schema.Record) error {
 	missing := h.GroupsNotIn(r)
 	if len(missing) == 0 {
 		return nil
@@ -28,7 +28,7 @@ func (h *Home) ForgetDeleted(ctx context.Context, r *layout.Record) error {
 
 // GroupsNotIn returns the groups served here that the queue's record lacks. They were deleted, or created after the record
 // was read.
-func (h *Home) GroupsNotIn(r *layout.Record) (missing []domain.GroupID) {
+func (h *Home) GroupsNotIn(r *schema.Record) (missing []domain.GroupID) {
 	h.mu.Lock()
 	defer h.unlock()
 	for id := range h.groups {

@@ -6,14 +6,14 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/internal/journal"
-	"dms/mapping/layout"
 	"dms/mapping/line"
+	"dms/mapping/schema"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
 
 // Extent says which messages remain in a queue that deletes consumed messages: those above Removed in its stream, and those
-// that were copied to layout.AsideStream. The stream keeps removed messages for its deduplication window.
+// that were copied to schema.AsideStream. The stream keeps removed messages for its deduplication window.
 //
 // An extent only shrinks, and is journaled before any data is deleted. So deleting what is outside a journaled extent is
 // safe at any time, even for a coordinator that has been replaced.
@@ -79,7 +79,7 @@ func (e Extent) Visible(state jetstream.StreamState) jetstream.StreamState {
 }
 
 // mayHaveExtent reports whether a queue deletes consumed messages, or may have done so.
-func mayHaveExtent(q domain.Queue, r *layout.Record) bool {
+func mayHaveExtent(q domain.Queue, r *schema.Record) bool {
 	return q.Keep == domain.KeepUnread || r.Attributes.Keep != nil
 }
 

@@ -9,8 +9,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/internal/journal"
-	"dms/mapping/layout"
 	"dms/mapping/line"
+	"dms/mapping/schema"
 	"dms/tenancy"
 )
 
@@ -113,7 +113,7 @@ func TestAReplacedCoordinatorDeletesNoCopy(t *testing.T) {
 	if err := old.sweepCopies(ctx); !errors.Is(err, journal.ErrFenced) {
 		t.Errorf("error is %v, want %v", err, journal.ErrFenced)
 	}
-	if err := b.Purge(ctx, layout.StreamName(id), "", 3); err != nil {
+	if err := b.Purge(ctx, schema.StreamName(id), "", 3); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := next.readLive(ctx, []uint64{1, 2}); err != nil || len(got) != 1 || string(got[0].Payload) != "held" {

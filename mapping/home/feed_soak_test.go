@@ -13,7 +13,7 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
 	"dms/mapping/internal/pull"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -90,7 +90,7 @@ func TestAMillionMessagesPassAHeldOneThroughTheConsumer(t *testing.T) {
 	a.withLine(func(v *bufferedLine) {
 		v.Extend(batchNumber(inFlight.batch), last, time.Now().Add(time.Hour).UnixMilli())
 	})
-	subject := layout.MessageSubject(a.q.Ref.Queue, nil)
+	subject := schema.MessageSubject(a.q.Ref.Queue, nil)
 	for end := last + total; last < end; {
 		for range round - 1 {
 			if err := a.Conn.Publish(subject, []byte("x")); err != nil {

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
@@ -147,13 +147,13 @@ func (h *Home) sweepCopies(ctx context.Context) error {
 		if _, err := h.journaledExtent(ctx, true); err != nil {
 			return err
 		}
-		garbage = []string{layout.CopiesFilter(h.Q.Ref.Queue)}
+		garbage = []string{schema.CopiesFilter(h.Q.Ref.Queue)}
 	}
 	began := time.Now()
 	for some := range slices.Chunk(garbage, sweepAtOnce) {
 		var purges panics.Group
 		for _, subject := range some {
-			purges.Go(func() error { return h.s.Purge(ctx, layout.AsideStream, subject, stored.End+1) })
+			purges.Go(func() error { return h.s.Purge(ctx, schema.AsideStream, subject, stored.End+1) })
 		}
 		if err := purges.Wait(); err != nil || time.Since(began) > copyTime {
 			return err
@@ -172,7 +172,7 @@ func (h *Home) sweepIfDeleted() {
 	if !due {
 		return
 	}
-	if err := h.s.Purge(h.s.Base, layout.AsideStream, layout.CopiesFilter(h.Q.Ref.Queue), 0); err != nil {
+	if err := h.s.Purge(h.s.Base, schema.AsideStream, schema.CopiesFilter(h.Q.Ref.Queue), 0); err != nil {
 		h.s.LimitedLog.Warn(h.s.Base, "cannot delete the copied messages of a deleted queue", project.ErrAttr(err))
 	}
 }

@@ -6,8 +6,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/internal/journal"
-	"dms/mapping/layout"
 	"dms/mapping/line"
+	"dms/mapping/schema"
 )
 
 // servedGroup is a consumer group at its coordinator: its lines and its waiting polls. Home.mu guards it, and its methods
@@ -42,13 +42,13 @@ func (g *servedGroup) line(kind domain.Kind) *bufferedLine {
 	q := g.h.Q
 	v = &bufferedLine{
 		Line: line.New(kind == domain.Dead || q.Mode == domain.FIFO), g: g, q: q, name: journal.LineName(g.ref.Group, kind), kind: kind,
-		stream: layout.StreamName(q.Ref.Queue), filter: ">", bodies: make(map[uint64]body), onDeadLettered: make(map[uint64][]func()),
+		stream: schema.StreamName(q.Ref.Queue), filter: ">", bodies: make(map[uint64]body), onDeadLettered: make(map[uint64][]func()),
 	}
 	switch kind {
 	case domain.Dead:
-		v.stream, v.filter = layout.DeadStream, layout.DeadFilter(g.ref)
+		v.stream, v.filter = schema.DeadStream, schema.DeadFilter(g.ref)
 	case domain.Redriven:
-		v.stream, v.filter = layout.DeadStream, layout.RedrivenFilter(g.ref)
+		v.stream, v.filter = schema.DeadStream, schema.RedrivenFilter(g.ref)
 	}
 	if g.forSQS && kind != domain.Dead {
 		v.CountEach()

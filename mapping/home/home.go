@@ -9,9 +9,9 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/internal/delay"
 	"dms/mapping/internal/journal"
-	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
 )
@@ -104,7 +104,7 @@ func (s *Homes) openCoordinator(ctx context.Context, q *project.Queue, last jour
 func (h *Home) open(ctx context.Context, last journal.Page, seq uint64) error {
 	// After a node failure each of the three streams may lack a leader, so the requests run concurrently.
 	var pages []journal.Page
-	var record *layout.Record
+	var record *schema.Record
 	all, groupCtx := panics.WithContext(ctx)
 	if seq > 0 {
 		all.Go(func() error { return h.s.CheckExists(groupCtx, h.Q.Ref.Queue) })
@@ -199,7 +199,7 @@ func (h *Home) apply(pages []journal.Page) error {
 
 // readGroups applies the queue's record: it marks the groups that have redriven messages or serve SQS clients, migrates
 // groups of version 0.1.0, and removes those that were deleted while the queue had no coordinator.
-func (h *Home) readGroups(ctx context.Context, r *layout.Record) error {
+func (h *Home) readGroups(ctx context.Context, r *schema.Record) error {
 	h.locked(func() {
 		for _, g := range r.Groups {
 			if g.Redriven {

@@ -12,8 +12,8 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
 	"dms/mapping/internal/journal"
-	"dms/mapping/layout"
 	"dms/mapping/line"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
@@ -109,7 +109,7 @@ func TestASnapshotReplacesPages(t *testing.T) {
 	}
 	a.settle(t, left, 1)
 	enginetest.Wait(t, func() string {
-		pages, err := a.Count(t.Context(), layout.GroupsStream, layout.JournalPrefix+layout.QueueToken(a.q.Ref.Queue), 1)
+		pages, err := a.Count(t.Context(), schema.GroupsStream, schema.JournalPrefix+schema.QueueToken(a.q.Ref.Queue), 1)
 		if err != nil || pages > 2 {
 			return fmt.Sprintf("%d pages, %v", pages, err)
 		}

@@ -12,8 +12,8 @@ import (
 	"dms/mapping/internal/forward"
 	"dms/mapping/internal/pull"
 	"dms/mapping/internal/push"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/panics"
 
 	"golang.org/x/sync/semaphore"
@@ -104,7 +104,7 @@ func (s *Homes) WakeHome(key string) {
 	if len(key) != 32 {
 		return
 	}
-	if h := s.HomeOf(domain.QueueID(layout.Hyphenate(key))); h != nil {
+	if h := s.HomeOf(domain.QueueID(schema.Hyphenate(key))); h != nil {
 		h.newMessages()
 	}
 }
@@ -115,14 +115,14 @@ func (s *Homes) WakeGroup(queue, group string, kind domain.Kind) {
 	if len(queue) != 32 || len(group) != 32 {
 		return
 	}
-	h := s.HomeOf(domain.QueueID(layout.Hyphenate(queue)))
+	h := s.HomeOf(domain.QueueID(schema.Hyphenate(queue)))
 	if h == nil {
 		return
 	}
 	defer h.contain()
 	h.mu.Lock()
 	defer h.unlock()
-	if g := h.groups[domain.GroupID("g-"+layout.Hyphenate(group))]; g != nil {
+	if g := h.groups[domain.GroupID("g-"+schema.Hyphenate(group))]; g != nil {
 		g.newMessages(kind)
 	}
 }

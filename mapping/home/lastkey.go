@@ -8,8 +8,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/internal/journal"
-	"dms/mapping/layout"
 	"dms/mapping/line"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
@@ -81,7 +81,7 @@ func (k *lastKey) note(seq, key uint64) {
 
 func (k *lastKey) noteAll(read []jsclient.Message) {
 	for _, f := range read {
-		k.note(f.Seq, layout.GroupKeyHash(f))
+		k.note(f.Seq, schema.GroupKeyHash(f))
 	}
 }
 
@@ -102,13 +102,13 @@ func (s *Homes) HearMessage(queue string, header nats.Header) {
 		s.WakeHome(queue)
 		return
 	}
-	if h := s.HomeOf(domain.QueueID(layout.Hyphenate(queue))); h != nil {
+	if h := s.HomeOf(domain.QueueID(schema.Hyphenate(queue))); h != nil {
 		defer h.contain()
 		h.locked(func() {
 			if seq >= h.lastKey.last() {
 				h.lastKey.checked = time.Now()
 			}
-			h.lastKey.note(seq, layout.GroupKeyHash(jsclient.Message{Header: header}))
+			h.lastKey.note(seq, schema.GroupKeyHash(jsclient.Message{Header: header}))
 		})
 		h.announce(seq)
 	}
@@ -144,7 +144,7 @@ func (h *Home) canSkipScan(v *bufferedLine, now time.Time) bool {
 func (h *Home) readKeys(from uint64) {
 	ctx, cancel := context.WithTimeout(h.base, jsclient.HoldFor)
 	defer cancel()
-	read, _ := h.s.ScanToEnd(ctx, layout.StreamName(h.Q.Ref.Queue), ">", from, readAhead, domain.MaxMessageSize)
+	read, _ := h.s.ScanToEnd(ctx, schema.StreamName(h.Q.Ref.Queue), ">", from, readAhead, domain.MaxMessageSize)
 	h.locked(func() {
 		k := &h.lastKey
 		if k.noteAll(read); !k.Runs.Has(from) {
@@ -159,7 +159,7 @@ func (h *Home) readKeys(from uint64) {
 func (h *Home) checkLastKey(known uint64) {
 	ctx, cancel := context.WithTimeout(h.base, jsclient.HoldFor)
 	defer cancel()
-	stream := layout.StreamName(h.Q.Ref.Queue)
+	stream := schema.StreamName(h.Q.Ref.Queue)
 	info, err := h.s.Info(ctx, stream, nil)
 	if err == nil && info.State.LastSeq <= known {
 		return
@@ -170,7 +170,7 @@ func (h *Home) checkLastKey(known uint64) {
 	}
 	h.locked(func() {
 		if k := &h.lastKey; err == nil {
-			k.note(last.Seq, layout.GroupKeyHash(last))
+			k.note(last.Seq, schema.GroupKeyHash(last))
 		} else {
 			k.discardThrough(known)
 		}

@@ -10,7 +10,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 
 	"github.com/nats-io/nats.go"
 )
@@ -25,9 +25,9 @@ func withAnnouncedBacklog(t *testing.T, key string) (a, b testNode, inFlight rec
 	a.sendKeyed(t, key, 1)
 	inFlight = a.await(t, 1)
 	var announcements atomic.Int64
-	_, err := a.Conn.Subscribe(layout.WakeQueue+">", func(m *nats.Msg) {
-		if m.Header.Get(layout.HeaderKey) != layout.GroupKeyHeader("lost") {
-			queue, _, _ := strings.Cut(strings.TrimPrefix(m.Subject, layout.WakeQueue), ".")
+	_, err := a.Conn.Subscribe(schema.WakeQueue+">", func(m *nats.Msg) {
+		if m.Header.Get(schema.HeaderKey) != schema.GroupKeyHeader("lost") {
+			queue, _, _ := strings.Cut(strings.TrimPrefix(m.Subject, schema.WakeQueue), ".")
 			a.HearMessage(queue, m.Header)
 			announcements.Add(1)
 		}

@@ -8,9 +8,9 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
 
@@ -44,7 +44,7 @@ func twoNodes(t *testing.T, q domain.NewQueue) (a, b testNode) {
 	t.Helper()
 	p := cluster.TempProject(t)
 	q.Name = "orders"
-	id, group := domain.NewQueueID(), layout.NewGroup("readers", time.Now())
+	id, group := domain.NewQueueID(), schema.NewGroup("readers", time.Now())
 	var both [2]testNode
 	for i := range both {
 		base, stop := context.WithCancel(context.Background())
@@ -66,13 +66,13 @@ func twoNodes(t *testing.T, q domain.NewQueue) (a, b testNode) {
 			n.StopAnswering()
 		})
 		if i == 0 {
-			if err := s.Create(t.Context(), layout.QueueConfig(id, q, time.Now())); err != nil {
+			if err := s.Create(t.Context(), schema.QueueConfig(id, q, time.Now())); err != nil {
 				t.Fatal(err)
 			}
 		}
 		known, err := s.Queue(t.Context(), id)
 		if err == nil && i == 0 {
-			_, err = s.Change(t.Context(), known, func(r *layout.Record) error { return r.AddGroups([]layout.Group{group}, 1) })
+			_, err = s.Change(t.Context(), known, func(r *schema.Record) error { return r.AddGroups([]schema.Group{group}, 1) })
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -4,8 +4,8 @@ import (
 	"strconv"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/line"
+	"dms/mapping/schema"
 )
 
 // Recording and reporting the outcome of a single message.
@@ -40,7 +40,7 @@ func (v *bufferedLine) noteSources(batch []grantedMessage) {
 		v.g.settling.sources = make(map[uint64]uint64)
 	}
 	for _, m := range batch {
-		source, _ := strconv.ParseUint(m.Found.Header.Get(layout.HeaderSource), 10, 64) // 0 if unknown
+		source, _ := strconv.ParseUint(m.Found.Header.Get(schema.HeaderSource), 10, 64) // 0 if unknown
 		if source > 0 && len(v.g.settling.sources) < maxRedrivenSources {
 			v.g.settling.sources[m.Seq] = source
 			v.g.h.recent.record(v.g.h.s.Memory, v.g.ref.Group, v.kind, line.Run{source, source}, Result{}) // an earlier redrive's is outdated

@@ -9,8 +9,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/internal/legacy"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 )
 
@@ -18,7 +18,7 @@ import (
 
 // migrateQueues starts a coordinator for each queue, which migrates its groups.
 func (s *Homes) migrateQueues(ctx context.Context) error {
-	names, err := s.Names(ctx, layout.QueuePrefixSubject)
+	names, err := s.Names(ctx, schema.QueuePrefixSubject)
 	if err != nil {
 		return err
 	}
@@ -32,7 +32,7 @@ func (s *Homes) migrateQueues(ctx context.Context) error {
 	}
 	rand.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] }) // spreads them over the nodes
 	for _, name := range names {
-		id, ok := layout.ParseStreamName(name)
+		id, ok := schema.ParseStreamName(name)
 		if !ok {
 			continue
 		}
@@ -59,7 +59,7 @@ func (s *Homes) NoteMigrated(ctx context.Context) error {
 
 // migrateGroups imports the queue's groups that are not in the journal, and deletes their old state once the journal has them. It
 // runs while the coordinator opens, before requests can reach it.
-func (h *Home) migrateGroups(ctx context.Context, r *layout.Record) error {
+func (h *Home) migrateGroups(ctx context.Context, r *schema.Record) error {
 	for _, g := range r.Groups {
 		for _, kind := range []domain.Kind{domain.Live, domain.Dead, domain.Redriven} {
 			v := h.group(g.ID).line(kind)

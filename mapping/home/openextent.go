@@ -6,15 +6,15 @@ import (
 	"slices"
 
 	"dms/mapping/internal/journal"
-	"dms/mapping/layout"
 	"dms/mapping/line"
+	"dms/mapping/schema"
 )
 
 // openExtent checks the journaled extent against the streams before a new coordinator serves.
 //
 // They disagree only after a restore, because a backup reads the journal first. Messages that were copied later are
 // added to the extent, and those that were settled later are removed from it.
-func (h *Home) openExtent(ctx context.Context, r *layout.Record, last journal.Page) error {
+func (h *Home) openExtent(ctx context.Context, r *schema.Record, last journal.Page) error {
 	if !mayHaveExtent(h.Q.Queue, r) {
 		return nil
 	}

@@ -6,7 +6,7 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/internal/journal"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -25,7 +25,7 @@ func TestOnlyQueuesWithPendingWorkAreResumed(t *testing.T) {
 		ids = append(ids, domain.NewQueueID())
 	}
 	for i, page := range []string{"{}", "no page"} { // the others have no journal
-		if _, err := b.Conn.RequestWithContext(ctx, layout.JournalPrefix+layout.QueueToken(ids[i]), []byte(page)); err != nil {
+		if _, err := b.Conn.RequestWithContext(ctx, schema.JournalPrefix+schema.QueueToken(ids[i]), []byte(page)); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -5,9 +5,9 @@ import (
 	"errors"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -34,7 +34,7 @@ type Removal struct {
 	Through uint64      `json:"through,omitempty"` // messages up to here will be purged from the stream
 }
 
-func originsOf(groups []layout.Group) map[domain.GroupID]origin {
+func originsOf(groups []schema.Group) map[domain.GroupID]origin {
 	all := make(map[domain.GroupID]origin, len(groups))
 	for _, g := range groups {
 		all[g.ID] = originOf(g)
@@ -44,7 +44,7 @@ func originsOf(groups []layout.Group) map[domain.GroupID]origin {
 
 // Outcomes returns the outcomes of a queue's groups. It reads the journal unless a coordinator responds: starting one would
 // keep the queue from hibernating.
-func (s *Homes) Outcomes(ctx context.Context, q *project.Queue, r *layout.Record, at Retained) (map[domain.GroupID]domain.GroupOutcomes, error) {
+func (s *Homes) Outcomes(ctx context.Context, q *project.Queue, r *schema.Record, at Retained) (map[domain.GroupID]domain.GroupOutcomes, error) {
 	req := reportRequest{Groups: originsOf(r.Groups), Retained: at}
 	if report := s.reportIfServed(ctx, q, req); report.Outcomes != nil || len(r.Groups) == 0 {
 		return report.Outcomes, nil
@@ -76,7 +76,7 @@ func (s *Homes) reportIfServed(ctx context.Context, q *project.Queue, req report
 }
 
 // AnnounceRemoval must precede a purge or a seek that concerns the groups. A failure only makes the counts inexact, so it is logged.
-func (s *Homes) AnnounceRemoval(ctx context.Context, q *project.Queue, groups []layout.Group, r Removal) {
+func (s *Homes) AnnounceRemoval(ctx context.Context, q *project.Queue, groups []schema.Group, r Removal) {
 	if len(groups) == 0 {
 		return
 	}
@@ -220,7 +220,7 @@ func countsOf(c line.Counts) domain.OutcomeCounts {
 }
 
 // OpenTallies starts counting for the groups of the queue's record that the journal has no counts for.
-func (u *Unserved) OpenTallies(r *layout.Record) {
+func (u *Unserved) OpenTallies(r *schema.Record) {
 	u.mu.Lock()
 	defer u.unlock()
 	u.openOrigins(originsOf(r.Groups))

@@ -3,14 +3,14 @@ package home
 import (
 	"dms/mapping/domain"
 	"dms/mapping/internal/proof"
-	"dms/mapping/layout"
 	"dms/mapping/line"
+	"dms/mapping/schema"
 )
 
 // Counting the outcomes of a group's messages. The counts, called a tally, are part of the group's state; see
 // line/outcomes.go.
 
-// origin is where a group's counts begin. The fields are those of layout.Group.
+// origin is where a group's counts begin. The fields are those of schema.Group.
 type origin struct {
 	Start uint64 `json:"start,omitempty"`
 	Since uint64 `json:"since,omitempty"`
@@ -19,7 +19,7 @@ type origin struct {
 	Redriven bool `json:"redriven,omitempty"`
 }
 
-func originOf(g layout.Group) origin {
+func originOf(g schema.Group) origin {
 	return origin{Start: g.Start, Since: g.Since, Spare: g.DefaultStart && g.Freed == 0, Redriven: g.Redriven}
 }
 

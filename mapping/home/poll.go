@@ -33,7 +33,7 @@ type ConsumeRequest struct {
 	Redriven bool           `json:"lane,omitempty"`  // the group has redriven dead letters
 	SQS      bool           `json:"sqs,omitempty"`   // SQS clients receive from the group
 	Start    uint64         `json:"start,omitempty"` // the first sequence for the group, if it has not begun yet
-	Since    uint64         `json:"since,omitempty"` // see layout.Group
+	Since    uint64         `json:"since,omitempty"` // see schema.Group
 	// Check requests only the status of the poll. It must not start a second poll, whose response would have no receiver.
 	Check bool `json:"check,omitempty"`
 	// Filter, Delivery and Revision are from the sender's record, which the coordinator may not have seen yet.

@@ -9,9 +9,9 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/internal/idle"
-	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -143,7 +143,7 @@ func (s *Homes) progressInJournal(ctx context.Context, q *project.Queue, request
 }
 
 // Backlog returns how many messages the group has not settled, and how many of them are in flight.
-func (s *Homes) Backlog(ctx context.Context, q *project.Queue, g layout.Group, state jetstream.StreamState) (available, outstanding uint64, err error) {
+func (s *Homes) Backlog(ctx context.Context, q *project.Queue, g schema.Group, state jetstream.StreamState) (available, outstanding uint64, err error) {
 	l, err := Ask(ctx, s, q, ToTellProgress, ProgressRequest{Group: g.ID, Kind: domain.Live, First: state.FirstSeq, Exact: len(g.Labels) > 0})
 	if err != nil {
 		return 0, 0, err
@@ -181,7 +181,7 @@ func (s *Homes) UnreadDelayed(ctx context.Context, q *project.Queue, read, last 
 		return 0, nil
 	}
 	since := time.Now().Add(-delay).UTC().Format(time.RFC3339Nano)
-	first, err := s.Find(ctx, layout.StreamName(q.Ref.Queue), map[string]any{"start_time": since, "next_by_subj": ">"})
+	first, err := s.Find(ctx, schema.StreamName(q.Ref.Queue), map[string]any{"start_time": since, "next_by_subj": ">"})
 	if jsclient.Absent(err) {
 		return 0, nil
 	}
@@ -194,9 +194,9 @@ func (s *Homes) UnreadDelayed(ctx context.Context, q *project.Queue, read, last 
 // Left returns how many of the group's dead letters or redriven messages are not settled, and how many of them are in
 // flight.
 func (s *Homes) Left(ctx context.Context, q *project.Queue, ref domain.GroupRef, kind domain.Kind) (left, outstanding int64, err error) {
-	filter := layout.DeadFilter(ref)
+	filter := schema.DeadFilter(ref)
 	if kind == domain.Redriven {
-		filter = layout.RedrivenFilter(ref)
+		filter = schema.RedrivenFilter(ref)
 	}
 	if r, err := s.RecordOf(ctx, q); err == nil && r.Stream.Asleep() && s.HomeOf(q.Ref.Queue) == nil {
 		return s.leftInJournal(ctx, q, ref.Group, kind)
@@ -205,7 +205,7 @@ func (s *Homes) Left(ctx context.Context, q *project.Queue, ref domain.GroupRef,
 	if err != nil {
 		return 0, 0, err
 	}
-	n, err := s.CountToEnd(ctx, layout.DeadStream, filter, l.Read+1)
+	n, err := s.CountToEnd(ctx, schema.DeadStream, filter, l.Read+1)
 	return int64(n) + int64(l.Known), int64(l.Out), err
 }
 

@@ -11,7 +11,7 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/internal/push"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/monitor/webhook"
 	"dms/tenancy/base/seal"
 	"dms/tenancy/base/testkit"
@@ -26,10 +26,10 @@ func (s testNode) addHTTPTarget(t *testing.T, name string, hold func(*http.Reque
 		hold(r)
 	}))
 	t.Cleanup(server.Close)
-	g := layout.NewGroup(name, time.Now())
+	g := schema.NewGroup(name, time.Now())
 	sealed := s.n.Pushing.Secrets.Seal(s.ID, []byte("a secret of the endpoint"))
 	g.SetRouting(domain.Routing{Target: &domain.GroupTarget{HTTP: &domain.HTTPTarget{URL: server.URL, Sealed: sealed, Timeout: time.Minute}}})
-	r, err := s.Change(t.Context(), s.q, func(r *layout.Record) error { return r.AddGroups([]layout.Group{g}, 3) })
+	r, err := s.Change(t.Context(), s.q, func(r *schema.Record) error { return r.AddGroups([]schema.Group{g}, 3) })
 	if err == nil {
 		_, err = s.SyncRoutes(t.Context(), s.q, r, 0)
 	}

@@ -11,9 +11,9 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/internal/forward"
 	"dms/mapping/internal/push"
-	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -149,8 +149,8 @@ func (r *pushRequest) send() (settle func(*bufferedLine, time.Time)) {
 	if t.authorization != "" {
 		req.Header["Authorization"] = string(t.authorization)
 	}
-	if trace := layout.TraceOf(m.Found); trace != "" {
-		req.Header[layout.HeaderTrace] = trace
+	if trace := schema.TraceOf(m.Found); trace != "" {
+		req.Header[schema.HeaderTrace] = trace
 	}
 
 	size := int64(len(req.Body))

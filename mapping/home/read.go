@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
@@ -240,9 +240,9 @@ func sizeOf(all []jsclient.Message) (n int) {
 func (v *bufferedLine) keyOf(f jsclient.Message) uint64 {
 	switch {
 	case v.kind == domain.Live:
-		return layout.GroupKeyHash(f)
+		return schema.GroupKeyHash(f)
 	case v.kind == domain.Redriven && v.Ordered():
-		return layout.PayloadKeyHash(f.Payload)
+		return schema.PayloadKeyHash(f.Payload)
 	}
 	return 0
 }
@@ -253,7 +253,7 @@ func wantsLabels(v *bufferedLine, f jsclient.Message) bool {
 	if l.All {
 		match = domain.AllLabels
 	}
-	return len(l.Labels) == 0 || layout.MatchesLabels(l.Labels, match, layout.SubjectLabels(f.Subject))
+	return len(l.Labels) == 0 || schema.MatchesLabels(l.Labels, match, schema.SubjectLabels(f.Subject))
 }
 
 // failPolls responds with an error to the polls that wait for an unreadable stream.
@@ -290,7 +290,7 @@ func (s *Homes) readMessages(ctx context.Context, stream, filter string, seqs []
 		first, last = min(first, seq), max(last, seq)
 	}
 	has := make(map[uint64]bool)
-	if last-first < maxReadSpan && stream != layout.DelayStream { // there, a batch costs time in proportion to the stream
+	if last-first < maxReadSpan && stream != schema.DelayStream { // there, a batch costs time in proportion to the stream
 		got, err = s.Scan(ctx, stream, filter, first, int(last-first)+1, domain.MaxMessageSize)
 		if err != nil && !jsclient.NoStream(err) {
 			return nil, err
@@ -328,7 +328,7 @@ func (s *Homes) readOne(ctx context.Context, stream string, seq uint64) (jsclien
 		return jsclient.Message{}, err
 	case len(got) == 1 && got[0].Seq == seq:
 		return got[0], nil
-	case len(got) == 0 && (stream == layout.DeadStream || stream == layout.DelayStream): // for a queue's stream, AddMissing confirms absence
+	case len(got) == 0 && (stream == schema.DeadStream || stream == schema.DelayStream): // for a queue's stream, AddMissing confirms absence
 		return s.GetStored(ctx, stream, seq)
 	}
 	return s.Get(ctx, stream, seq)

@@ -9,9 +9,9 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -115,13 +115,13 @@ func TestExpiredBacklogIsSkippedAtOnce(t *testing.T) {
 	a.sendKeyed(t, "quiet", 1)
 	a.await(t, 1)
 	const first = 2 * room
-	if err := a.Purge(t.Context(), layout.StreamName(a.q.Ref.Queue), "", first); err != nil { // the coordinator is not notified
+	if err := a.Purge(t.Context(), schema.StreamName(a.q.Ref.Queue), "", first); err != nil { // the coordinator is not notified
 		t.Fatal(err)
 	}
 	enginetest.Wait(t, func() string {
 		all, err := cluster.Replicas(a.ID)
 		for _, r := range all {
-			if r.Stream == layout.StreamName(a.q.Ref.Queue) && r.First != first {
+			if r.Stream == schema.StreamName(a.q.Ref.Queue) && r.First != first {
 				return fmt.Sprint("a replica begins at ", r.First)
 			}
 		}
@@ -162,16 +162,16 @@ func TestSecondConsumerOfLongFIFOQueueWaitsWithoutError(t *testing.T) {
 func TestStaleLeaderDoesNotHideDeadLetterOrDelayedMessage(t *testing.T) {
 	t.Parallel()
 	a, _ := twoNodes(t, domain.NewQueue{})
-	former := layout.DeadConfig()
+	former := schema.DeadConfig()
 	former.Name, former.Subjects, former.RePublish = "former", []string{"q.former"}, nil
-	stores := map[string]jetstream.StreamConfig{"dead.a": layout.DeadConfig(), "dly.a": layout.DelayConfig()}
+	stores := map[string]jetstream.StreamConfig{"dead.a": schema.DeadConfig(), "dly.a": schema.DelayConfig()}
 	if err := a.Create(t.Context(), former); err != nil {
 		t.Fatal(err)
 	}
 	var staleResponses atomic.Int64 // stale responses that remain
 	present := a.Present
 	a.Present = func(stream string) string {
-		if (stream == layout.DeadStream || stream == layout.DelayStream) && staleResponses.Add(-1) >= 0 {
+		if (stream == schema.DeadStream || stream == schema.DelayStream) && staleResponses.Add(-1) >= 0 {
 			return former.Name
 		}
 		return present(stream)

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -79,7 +79,7 @@ func (h *Home) readCopy(ctx context.Context, seq uint64) (jsclient.Message, bool
 		wait, cancel := context.WithTimeout(ctx, electionTime)
 		if attempt > 0 {
 			h.s.Host.Damaged()
-			_ = h.s.StepDown(wait, layout.AsideStream) // the next read shows whether it worked
+			_ = h.s.StepDown(wait, schema.AsideStream) // the next read shows whether it worked
 		}
 		<-wait.Done()
 		cancel()
@@ -108,7 +108,7 @@ func (h *Home) readSequential(ctx context.Context, v *bufferedLine, from uint64,
 func (h *Home) readLive(ctx context.Context, seqs []uint64) (got []jsclient.Message, err error) {
 	e := h.currentExtent()
 	if inStream := slices.DeleteFunc(slices.Clone(seqs), func(seq uint64) bool { return seq <= e.Removed }); len(inStream) > 0 {
-		if got, err = h.s.readMessages(ctx, layout.StreamName(h.Q.Ref.Queue), ">", inStream); err != nil {
+		if got, err = h.s.readMessages(ctx, schema.StreamName(h.Q.Ref.Queue), ">", inStream); err != nil {
 			return nil, err
 		}
 		if got, err = h.s.AddMissing(ctx, h.Q.Ref, inStream, got); err != nil {

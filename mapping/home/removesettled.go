@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -65,7 +65,7 @@ type remover struct {
 
 // StartRemoving ensures that a queue has a coordinator after a change of its record that may allow settled messages to be
 // removed. A new coordinator begins with a round, and the request starts one at a running coordinator.
-func (s *Homes) StartRemoving(ctx context.Context, q *project.Queue, r *layout.Record) {
+func (s *Homes) StartRemoving(ctx context.Context, q *project.Queue, r *schema.Record) {
 	if q.Settings(r).Keep != domain.KeepUnread || r.Stream.Asleep() || len(r.Groups) == 0 {
 		return
 	}
@@ -133,7 +133,7 @@ func (h *Home) removeBeforeWrite(ctx context.Context) {
 
 // settledMore reports whether all groups have raised their floor since the previous call. removeNow reports
 // whether the floor of a quiet queue has risen. cached is the queue's record, or nil.
-func (h *Home) settledMore(cached *layout.Record) (more, removeNow bool) {
+func (h *Home) settledMore(cached *schema.Record) (more, removeNow bool) {
 	h.mu.Lock()
 	defer h.unlock()
 	s, now := &h.space, time.Now()
@@ -174,8 +174,8 @@ func (h *Home) settledByAllLocked() (all line.Runs) {
 }
 
 // allBegun reports whether the queue has groups, and all of them have begun here. The caller holds h.mu.
-func (h *Home) allBegun(r *layout.Record) bool {
-	return len(r.Groups) > 0 && !slices.ContainsFunc(r.Groups, func(g layout.Group) bool {
+func (h *Home) allBegun(r *schema.Record) bool {
+	return len(r.Groups) > 0 && !slices.ContainsFunc(r.Groups, func(g schema.Group) bool {
 		served := h.groups[g.ID]
 		return served == nil || served.lines[domain.Live] == nil || !served.lines[domain.Live].Begun()
 	})
@@ -228,7 +228,7 @@ func (h *Home) purgeRedriven(ctx context.Context) error {
 		return err
 	}
 	for group, floor := range floors {
-		if err := h.s.Purge(ctx, layout.DeadStream, layout.RedrivenFilter(group), floor+1); err != nil {
+		if err := h.s.Purge(ctx, schema.DeadStream, schema.RedrivenFilter(group), floor+1); err != nil {
 			return err
 		}
 		h.locked(func() {

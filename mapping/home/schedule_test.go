@@ -9,8 +9,8 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 )
 
 // storeSilently stores messages without notifying the coordinator.
@@ -50,7 +50,7 @@ func (s testNode) expireAll(t *testing.T) {
 			return err.Error()
 		}
 		for _, r := range all {
-			if r.Stream == layout.StreamName(s.q.Ref.Queue) && r.Messages > 0 {
+			if r.Stream == schema.StreamName(s.q.Ref.Queue) && r.Messages > 0 {
 				return fmt.Sprint("a replica has ", r.Messages, " messages")
 			}
 		}
@@ -60,7 +60,7 @@ func (s testNode) expireAll(t *testing.T) {
 
 func (s testNode) setRetention(t *testing.T, seconds int) {
 	t.Helper()
-	r, err := s.Change(t.Context(), s.q, func(r *layout.Record) error {
+	r, err := s.Change(t.Context(), s.q, func(r *schema.Record) error {
 		r.Attributes.Seconds = &seconds
 		return nil
 	})

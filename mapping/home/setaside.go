@@ -5,14 +5,14 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/panics"
 )
 
 // JetStream can purge only a prefix of a stream cheaply, so one unsettled message pins all later ones. The coordinator copies
-// such messages to layout.AsideStream, and then removes the prefix that holds them.
+// such messages to schema.AsideStream, and then removes the prefix that holds them.
 
 const (
 	// maxCopies is the limit for one queue.
@@ -123,7 +123,7 @@ func (h *Home) choosePrefix(ctx context.Context, e Extent, settled line.Runs, la
 func (h *Home) copyMessages(ctx context.Context, wanted line.Runs, into *copied) error {
 	size, began := 0, time.Now()
 	for seqs := range slices.Chunk(slices.Collect(wanted.All()), copyAtOnce) {
-		got, err := h.s.readMessages(ctx, layout.StreamName(h.Q.Ref.Queue), ">", seqs)
+		got, err := h.s.readMessages(ctx, schema.StreamName(h.Q.Ref.Queue), ">", seqs)
 		if err == nil {
 			got, err = h.s.AddMissing(ctx, h.Q.Ref, seqs, got)
 		}

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -37,7 +37,7 @@ type TargetReport struct {
 
 // SyncRoutes starts the queue's coordinator if necessary, and returns once that applies r or a later record. It also announces messages
 // up to last, which is 0 if unknown.
-func (s *Homes) SyncRoutes(ctx context.Context, q *project.Queue, r *layout.Record, last uint64) (RouteReport, error) {
+func (s *Homes) SyncRoutes(ctx context.Context, q *project.Queue, r *schema.Record, last uint64) (RouteReport, error) {
 	req := syncRequest{Revisions: make(map[domain.GroupID]uint32), Last: last}
 	for _, g := range r.Groups {
 		if g.Revision > 0 {
@@ -92,7 +92,7 @@ func (h *Home) revisions() map[domain.GroupID]uint32 {
 }
 
 // ApplyRoutes applies the filters and targets of a record, except those that are known to be outdated.
-func (h *Home) ApplyRoutes(r *layout.Record) {
+func (h *Home) ApplyRoutes(r *schema.Record) {
 	h.mu.Lock()
 	defer h.unlock()
 	h.openOrigins(originsOf(r.Groups))

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"dms/mapping/internal/journal"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 )
 
 // The node that samples a project caches the journals of all its queues without a coordinator. For a large journal it keeps
@@ -56,7 +56,7 @@ type keptSummaries struct {
 }
 
 // Statistics returns the summaries of the record's groups. The journal must not be Outdated.
-func (u *Unserved) Statistics(r *layout.Record, at Retained) []GroupSummary {
+func (u *Unserved) Statistics(r *schema.Record, at Retained) []GroupSummary {
 	if u.kept != nil {
 		return u.kept.all
 	}
@@ -79,7 +79,7 @@ func (u *Unserved) Statistics(r *layout.Record, at Retained) []GroupSummary {
 }
 
 // Outdated reports whether Statistics needs the journal to be read again, even if the journal has not changed.
-func (u *Unserved) Outdated(r *layout.Record, at Retained) bool {
+func (u *Unserved) Outdated(r *schema.Record, at Retained) bool {
 	k := u.kept
 	if k == nil {
 		return false
@@ -87,7 +87,7 @@ func (u *Unserved) Outdated(r *layout.Record, at Retained) bool {
 	changed := func(s GroupSummary) bool {
 		return s.Redriven.Begun && at.DeadFirst != k.at.DeadFirst || s.Activity.Delayed+s.Live.Out > 0 && time.Since(k.taken) > summaryTTL
 	}
-	missing := func(g layout.Group) bool {
+	missing := func(g schema.Group) bool {
 		return !slices.ContainsFunc(k.all, func(s GroupSummary) bool { return s.ID == g.ID })
 	}
 	return at.First != k.at.First || slices.ContainsFunc(k.all, changed) || slices.ContainsFunc(r.Groups, missing)

@@ -5,14 +5,14 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/internal/peer"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 )
 
 func TestOnlySummariesOfALargeUnservedJournalAreKept(t *testing.T) {
 	t.Parallel()
 	for failed, kept := range map[uint64]bool{10: true, 1000: false} {
-		r, at := &layout.Record{Groups: []layout.Group{{ID: domain.NewGroupID(), Start: 1}}}, Retained{First: 1}
+		r, at := &schema.Record{Groups: []schema.Group{{ID: domain.NewGroupID(), Start: 1}}}, Retained{First: 1}
 		u := &Unserved{Home: newHome(&Homes{Project: &project.Project{}, n: &Node{}}, &project.Queue{Queue: domain.Queue{Ref: domain.QueueRef{Queue: domain.NewQueueID()}}})}
 		u.endedBy = peer.ErrElsewhere
 		v := u.group(r.Groups[0].ID).line(domain.Live)
@@ -27,7 +27,7 @@ func TestOnlySummariesOfALargeUnservedJournalAreKept(t *testing.T) {
 				t.Errorf("%d failures: the summaries are %+v; outdated: %v", failed, got, u.Outdated(r, at))
 			}
 		}
-		more := &layout.Record{Groups: []layout.Group{{ID: domain.NewGroupID()}}}
+		more := &schema.Record{Groups: []schema.Group{{ID: domain.NewGroupID()}}}
 		if len(u.groups) > 0 != kept || u.Outdated(r, Retained{First: 2}) == kept || u.Outdated(more, at) == kept {
 			t.Errorf("%d failures: the state of %d groups is kept, or a change is misjudged", failed, len(u.groups))
 		}

@@ -10,7 +10,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/storage/jsclient"
 
@@ -166,7 +166,7 @@ func statusMessages(t *testing.T) string {
 	<-done
 
 	announcements := make(chan *nats.Msg, 1)
-	if _, err := b.control.ChanSubscribe("node.sent."+layout.QueueToken(a.q.Ref.Queue), announcements); err != nil {
+	if _, err := b.control.ChanSubscribe("node.sent."+schema.QueueToken(a.q.Ref.Queue), announcements); err != nil {
 		t.Fatal(err)
 	}
 	b.store(t, "m", 1)

@@ -16,7 +16,7 @@ type WithdrawRequest struct {
 	Kind       domain.Kind    `json:"kind"`
 	Gen        uint32         `json:"gen"`
 	Start      uint64         `json:"start"`           // where the line begins if the group has never polled
-	Since      uint64         `json:"since,omitempty"` // see layout.Group
+	Since      uint64         `json:"since,omitempty"` // see schema.Group
 	Seq        uint64         `json:"seq"`
 	DeadLetter bool           `json:"dead_letter"`
 	Reason     string         `json:"reason"`

@@ -6,7 +6,7 @@ import (
 
 	"dms/deploy/engine"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 )
 
 // Bounds: journal size and quota use follow the unsettled messages, not the traffic. Memory is a property of the whole process,
@@ -38,7 +38,7 @@ func (s *service) unsettled() (n int) {
 
 func (s *service) journalBytes() int {
 	for _, r := range s.streams() {
-		if r.Stream == layout.GroupsStream {
+		if r.Stream == schema.GroupsStream {
 			return int(r.Bytes)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -14,7 +14,7 @@ import (
 // announce notifies the project of a queue's current record, and returns a counter of subsequent record reads.
 func announce(t *testing.T, s *Project, id domain.QueueID) (reads *int) {
 	t.Helper()
-	value, revision, err := s.Records.Get(t.Context(), layout.RecordKey(id))
+	value, revision, err := s.Records.Get(t.Context(), schema.RecordKey(id))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,7 +30,7 @@ func announce(t *testing.T, s *Project, id domain.QueueID) (reads *int) {
 func createHibernated(t *testing.T, s *Project, name string) (domain.QueueID, error) {
 	t.Helper()
 	q := domain.Queue{NewQueue: domain.NewQueue{Name: name, Mode: domain.Normal}, Ref: domain.QueueRef{Project: s.ID, Queue: domain.NewQueueID()}}
-	return q.Ref.Queue, s.MakeAsleep(t.Context(), q, layout.QueueConfig(q.Ref.Queue, q.NewQueue, time.Now()))
+	return q.Ref.Queue, s.MakeAsleep(t.Context(), q, schema.QueueConfig(q.Ref.Queue, q.NewQueue, time.Now()))
 }
 
 func TestAnnouncedRecordSavesAReadAndLosesNoUpdate(t *testing.T) {
@@ -46,9 +46,9 @@ func TestAnnouncedRecordSavesAReadAndLosesNoUpdate(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	add := func(name string) (*layout.Record, error) {
-		return s.ChangeExisting(t.Context(), q, func(r *layout.Record) error {
-			return r.AddGroups([]layout.Group{layout.NewGroup(name, time.Now())}, 3)
+	add := func(name string) (*schema.Record, error) {
+		return s.ChangeExisting(t.Context(), q, func(r *schema.Record) error {
+			return r.AddGroups([]schema.Group{schema.NewGroup(name, time.Now())}, 3)
 		})
 	}
 	if _, err := add("first"); err != nil || *reads > 0 {
@@ -59,7 +59,7 @@ func TestAnnouncedRecordSavesAReadAndLosesNoUpdate(t *testing.T) {
 		t.Errorf("the record is %+v, %v; want both groups", r, err)
 	}
 	announce(t, s, id)
-	if err := s.Records.Purge(t.Context(), layout.QueueCtlKeys(id)...); err != nil {
+	if err := s.Records.Purge(t.Context(), schema.QueueCtlKeys(id)...); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := add("third"); !Has(err, errcode.QueueNotFound) {

@@ -3,7 +3,7 @@ package project
 import (
 	"context"
 
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
@@ -15,7 +15,7 @@ type atomicBatch struct {
 	out      []*Outgoing
 	call     *jsclient.Call  // receives JetStream's response to the batch; nil until the first publish
 	oneByOne bool            // the batch was rejected as a duplicate, so each message is published and confirmed individually
-	id       *layout.BatchID // the batch ID from which the message IDs are computed; nil if the messages carry their own IDs
+	id       *schema.BatchID // the batch ID from which the message IDs are computed; nil if the messages carry their own IDs
 	attempts int
 }
 

@@ -4,19 +4,19 @@ import (
 	"context"
 
 	"dms/mapping/internal/settings"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/audit"
 )
 
 // changeAudited updates a queue's record, and notes the changed settings if the request gets an audit record. It also notes them
 // after a failed write, which may have been applied.
-func (s *Project) changeAudited(ctx context.Context, q *Queue, f func(*layout.Record) error) (*layout.Record, error) {
+func (s *Project) changeAudited(ctx context.Context, q *Queue, f func(*schema.Record) error) (*schema.Record, error) {
 	notes := audit.NotesOf(ctx)
 	if notes == nil {
 		return s.Records.change(ctx, q.Ref.Queue, f)
 	}
 	var before, after settings.Snapshot
-	r, err := s.Records.change(ctx, q.Ref.Queue, func(r *layout.Record) error {
+	r, err := s.Records.change(ctx, q.Ref.Queue, func(r *schema.Record) error {
 		old := settings.Of(q.Settings(r), r)
 		if err := f(r); err != nil {
 			before, after = old, old

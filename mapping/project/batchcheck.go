@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 )
 
@@ -31,8 +31,8 @@ func (s *Project) CheckMessage(ctx context.Context, q *Queue, m domain.Message) 
 // too many tag sets (distinct combinations of message tags).
 func (b *BatchCheck) Message(ctx context.Context, m domain.Message) error {
 	// Whitespace inside a body is stored, but does not count towards the documented size limit.
-	if len(m.Payload) > layout.LargestPayload {
-		return errcode.Errorf(errcode.MessageTooBig, "the message has %d bytes including whitespace, more than the limit of %d", len(m.Payload), layout.LargestPayload)
+	if len(m.Payload) > schema.LargestPayload {
+		return errcode.Errorf(errcode.MessageTooBig, "the message has %d bytes including whitespace, more than the limit of %d", len(m.Payload), schema.LargestPayload)
 	}
 	if err := b.Labels(ctx, m.Labels); err != nil || m.Delay == 0 || len(m.Labels) == 0 {
 		return err
@@ -40,7 +40,7 @@ func (b *BatchCheck) Message(ctx context.Context, m domain.Message) error {
 	if b.delays == nil {
 		b.delays = make(map[string]time.Duration)
 	}
-	set := strings.TrimPrefix(layout.MessageSubject(b.q.Ref.Queue, m.Labels), subjectPrefix(b.q))
+	set := strings.TrimPrefix(schema.MessageSubject(b.q.Ref.Queue, m.Labels), subjectPrefix(b.q))
 	b.delays[set] = max(b.delays[set], m.Delay)
 	return nil
 }
@@ -51,7 +51,7 @@ func (b *BatchCheck) Labels(ctx context.Context, labels []string) error {
 	if len(labels) == 0 {
 		return nil
 	}
-	subject := layout.MessageSubject(b.q.Ref.Queue, labels)
+	subject := schema.MessageSubject(b.q.Ref.Queue, labels)
 	if err := b.s.admitTagSet(ctx, b.q, subject, b.pending); err != nil {
 		return err
 	}

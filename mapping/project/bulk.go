@@ -9,7 +9,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -18,7 +18,7 @@ import (
 // message's position, so the messages need no ID header. Bulk sends require version 6 of the DMS data format.
 type Bulk struct {
 	Messages []*Outgoing
-	id       layout.BatchID
+	id       schema.BatchID
 	key      string // the request's Idempotency-Key, or "" if it has none
 }
 
@@ -26,13 +26,13 @@ type Bulk struct {
 // domain.MaxBatch messages. fingerprint is the content hash RequestOf(req). The whole batch gets one deduplication ID.
 // StoreShared would use the same ID.
 func NewBulk(q *Queue, req domain.Send, fingerprint string) *Bulk {
-	b := &Bulk{Messages: make([]*Outgoing, len(req.Messages)), id: layout.NewBatchID(time.Now()), key: req.Key}
-	untagged := layout.MessageSubject(q.Ref.Queue, nil)
+	b := &Bulk{Messages: make([]*Outgoing, len(req.Messages)), id: schema.NewBatchID(time.Now()), key: req.Key}
+	untagged := schema.MessageSubject(q.Ref.Queue, nil)
 	last := len(req.Messages) - 1
 	for i, m := range req.Messages {
 		o := &Outgoing{ID: b.id.MessageID(i), fingerprint: fingerprint, Message: &nats.Msg{Subject: untagged, Data: m.Payload}}
 		if len(m.Labels) > 0 {
-			o.Message.Subject = layout.MessageSubject(q.Ref.Queue, m.Labels)
+			o.Message.Subject = schema.MessageSubject(q.Ref.Queue, m.Labels)
 		}
 		if i == last || m.Trace != "" || m.GroupKey != "" {
 			o.Message.Header = nats.Header{}
@@ -44,7 +44,7 @@ func NewBulk(q *Queue, req domain.Send, fingerprint string) *Bulk {
 	b.Messages[0].keyedID = shared
 	b.Messages[last].Message.Header.Set(jetstream.MsgIDHeader, string(shared))
 	if fingerprint != "" {
-		b.Messages[last].Message.Header.Set(layout.HeaderRequest, fingerprint)
+		b.Messages[last].Message.Header.Set(schema.HeaderRequest, fingerprint)
 	}
 	return b
 }

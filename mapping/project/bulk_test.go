@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
 )
@@ -48,11 +48,11 @@ func storeKeyed(t *testing.T, s *Project, q *Queue, store storeFunc, key string,
 func storedIDs(t *testing.T, s *Project, q *Queue, n int) (ids []domain.MessageID) {
 	t.Helper()
 	for seq := range n {
-		m, err := s.GetStored(t.Context(), layout.StreamName(q.Ref.Queue), uint64(seq+1))
+		m, err := s.GetStored(t.Context(), schema.StreamName(q.Ref.Queue), uint64(seq+1))
 		if err != nil {
 			t.Fatal(err)
 		}
-		ids = append(ids, layout.IDOf(m))
+		ids = append(ids, schema.IDOf(m))
 	}
 	return ids
 }
@@ -92,7 +92,7 @@ func TestBulkIDsAgreeAcrossLeaderChanges(t *testing.T) {
 		for i := range racing {
 			senders.Go(func() { racing[i] = storeKeyed(t, s, q, withBatchID, fmt.Sprint(round), n) })
 		}
-		cluster.StepDown(t, s.ID, layout.StreamName(q.Ref.Queue))
+		cluster.StepDown(t, s.ID, schema.StreamName(q.Ref.Queue))
 		senders.Wait()
 		if !slices.Equal(racing[0], racing[1]) {
 			t.Errorf("round %d: two senders of one request got different IDs", round)
@@ -111,7 +111,7 @@ func TestStoredOverheadOfBulkMessages(t *testing.T) {
 	s, q := open(t, domain.NewQueue{Mode: domain.Normal})
 	const n = domain.MaxBulkSend
 	storeNamed(t, s, q, "leader", "", 2)
-	name := layout.StreamName(q.Ref.Queue)
+	name := schema.StreamName(q.Ref.Queue)
 	before, err := s.Info(t.Context(), name, nil)
 	if err == nil {
 		_, err = withBatchID(testkit.Context(t), s, q, "", "", n)

@@ -8,7 +8,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"
 )
@@ -29,7 +29,7 @@ type cacheCharge struct {
 	bytes int64
 }
 
-func recordCost(r *layout.Record) int { return 2 * len(jsclient.JSON(r)) }
+func recordCost(r *schema.Record) int { return 2 * len(jsclient.JSON(r)) }
 
 // TrimCaches measures this node's caches for the project (queue metadata, tag combinations and message counts) and counts
 // their size against the project's memory budget. It evicts entries if the budget is exceeded.

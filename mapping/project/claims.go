@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
 
@@ -31,7 +31,7 @@ const (
 	unclaimedRoom = 1 << 30
 )
 
-var claimsKey = layout.LockKey("storage")
+var claimsKey = schema.LockKey("storage")
 
 type claim struct {
 	Bytes   int64     `json:"bytes"`

@@ -9,7 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -17,7 +17,7 @@ import (
 // BuryIn moves a failed message to a dead-letter queue. target is that queue's ID, from is the source queue's name, l
 // describes the failure, and f is the stored message. BuryIn falls back to the consumer group's own dead letters if target
 // no longer exists or has reached its limit on tag sets (distinct combinations of message tags).
-func (s *Project) BuryIn(ctx context.Context, target domain.QueueID, from string, l layout.Letter, f jsclient.Message) error {
+func (s *Project) BuryIn(ctx context.Context, target domain.QueueID, from string, l schema.Letter, f jsclient.Message) error {
 	done, err := s.Use(ctx, target)
 	if err == nil {
 		defer done()
@@ -38,7 +38,7 @@ func (s *Project) BuryIn(ctx context.Context, target domain.QueueID, from string
 }
 
 func (s *Project) checkDeadLetterTags(ctx context.Context, target domain.QueueID, m jsclient.Message) error {
-	labels := layout.SubjectLabels(m.Subject)
+	labels := schema.SubjectLabels(m.Subject)
 	if len(labels) == 0 {
 		return nil
 	}
@@ -52,7 +52,7 @@ func (s *Project) checkDeadLetterTags(ctx context.Context, target domain.QueueID
 // Bury dead-letters a message by storing it among its consumer group's dead letters. It is idempotent, because JetStream
 // accepts only one message under the dead letter's subject. The caller must mark the original message as finished only after
 // Bury succeeds.
-func (s *Project) Bury(ctx context.Context, l layout.Letter) error {
+func (s *Project) Bury(ctx context.Context, l schema.Letter) error {
 	if err := s.DeadStore.Ensure(ctx); err != nil {
 		return err
 	}
@@ -130,7 +130,7 @@ func (s *Project) rebindDeadQueue(ctx context.Context, q *Queue, source domain.Q
 	if !source.DeadLettersGoTo(target) {
 		return "", nil
 	}
-	_, err = s.ChangeExisting(ctx, q, func(r *layout.Record) error {
+	_, err = s.ChangeExisting(ctx, q, func(r *schema.Record) error {
 		if now := q.Settings(r); now.DeadLettersGoTo(target) { // the SQS redrive policy may have changed meanwhile
 			r.Attributes.SQS = maps.Clone(now.SQS)
 			r.Attributes.SQS[domain.SQSDeadQueue] = string(id)

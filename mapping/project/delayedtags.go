@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -33,18 +33,18 @@ type delayedTagSets map[string]int64
 
 // ErrTagSetsUncertain rejects a new tag combination while the count at the limit may include messages that have left the queue.
 var ErrTagSetsUncertain = errcode.Errorf(errcode.TooManyRequests,
-	"the queue's current and recent messages have reached its limit of %d distinct tag sets; retry later", layout.MaxLabelSets)
+	"the queue's current and recent messages have reached its limit of %d distinct tag sets; retry later", schema.MaxLabelSets)
 
 func errTooManyTagSets() error {
-	return errcode.Errorf(errcode.BadLabel, "the queue would exceed its limit of %d distinct tag sets", layout.MaxLabelSets)
+	return errcode.Errorf(errcode.BadLabel, "the queue would exceed its limit of %d distinct tag sets", schema.MaxLabelSets)
 }
 
 func subjectPrefix(q *Queue) string {
-	return strings.TrimSuffix(layout.QueueSubjects(q.Ref.Queue), ">")
+	return strings.TrimSuffix(schema.QueueSubjects(q.Ref.Queue), ">")
 }
 
 func (s *Project) readDelayedTagSets(ctx context.Context, q *Queue) (delayedTagSets, uint64, error) {
-	value, revision, err := s.Records.Get(ctx, layout.DelayedLabelsKey(q.Ref.Queue))
+	value, revision, err := s.Records.Get(ctx, schema.DelayedLabelsKey(q.Ref.Queue))
 	all := make(delayedTagSets)
 	if err != nil || revision == 0 {
 		return all, 0, err
@@ -70,14 +70,14 @@ func (s *Project) addDelayedSubjects(ctx context.Context, q *Queue, subjects map
 // scanDelayedSubjects is addDelayedSubjects, but reads the messages themselves, and stops when the set has limit subjects. If there are
 // too many messages to read, it returns an error that clients retry.
 func (s *Project) scanDelayedSubjects(ctx context.Context, q *Queue, subjects map[string]struct{}, limit int) error {
-	untagged, from := layout.MessageSubject(q.Ref.Queue, nil), uint64(1)
+	untagged, from := schema.MessageSubject(q.Ref.Queue, nil), uint64(1)
 	for range delayedScanBatches {
-		got, err := s.ScanToEnd(ctx, layout.DelayStream, layout.DelayFilter(q.Ref.Queue), from, 500, 1<<20)
+		got, err := s.ScanToEnd(ctx, schema.DelayStream, schema.DelayFilter(q.Ref.Queue), from, 500, 1<<20)
 		if jsclient.NoStream(err) {
 			return nil
 		}
 		for _, m := range got {
-			if subject := m.Header.Get(layout.HeaderSubject); subject != untagged {
+			if subject := m.Header.Get(schema.HeaderSubject); subject != untagged {
 				subjects[subject] = struct{}{}
 			}
 			from = m.Seq + 1
@@ -127,12 +127,12 @@ func (b *BatchCheck) RecordDelayed(ctx context.Context) error {
 	for {
 		all, revision, err := b.s.readDelayedTagSets(ctx, b.q)
 		if err == nil && all.extend(b.delays) {
-			if len(all) > layout.MaxLabelSets {
+			if len(all) > schema.MaxLabelSets {
 				if err := b.dropUnused(ctx, all); err != nil {
 					return err
 				}
 			}
-			_, err = b.s.Records.Put(ctx, layout.DelayedLabelsKey(b.q.Ref.Queue), jsclient.JSON(all), revision, all.lifetime())
+			_, err = b.s.Records.Put(ctx, schema.DelayedLabelsKey(b.q.Ref.Queue), jsclient.JSON(all), revision, all.lifetime())
 		}
 		if err == nil {
 			sets.delayed, sets.delayedRead = all, time.Now()
@@ -150,10 +150,10 @@ func (b *BatchCheck) dropUnused(ctx context.Context, all delayedTagSets) error {
 	for set := range b.delays {
 		used[prefix+set] = struct{}{}
 	}
-	if err := b.s.scanDelayedSubjects(ctx, b.q, used, layout.MaxLabelSets+1); err != nil {
+	if err := b.s.scanDelayedSubjects(ctx, b.q, used, schema.MaxLabelSets+1); err != nil {
 		return err
 	}
-	if len(used) > layout.MaxLabelSets {
+	if len(used) > schema.MaxLabelSets {
 		return errTooManyTagSets()
 	}
 	maps.DeleteFunc(all, func(set string, _ int64) bool { _, ok := used[prefix+set]; return !ok })
@@ -168,5 +168,5 @@ func (s *Project) ForgetDelayedLabels(ctx context.Context, q *Queue) error {
 	}
 	defer q.tagSets.lock.End()
 	q.tagSets.delayed, q.tagSets.delayedRead = nil, time.Time{}
-	return ToError(s.Records.Purge(ctx, layout.DelayedLabelsKey(q.Ref.Queue)))
+	return ToError(s.Records.Purge(ctx, schema.DelayedLabelsKey(q.Ref.Queue)))
 }

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -115,7 +115,7 @@ func (s *Project) readRange(ctx context.Context, queue domain.QueueRef, from, to
 		}
 		if err == nil && attempt > 0 && attempt <= maxStepDowns {
 			step, cancel := context.WithTimeout(ctx, stepDownTimeout)
-			err = s.StepDown(step, layout.StreamName(queue.Queue))
+			err = s.StepDown(step, schema.StreamName(queue.Queue))
 			cancel()
 		}
 		if !jsclient.Sleep(ctx, gapRetryInterval) {
@@ -127,7 +127,7 @@ func (s *Project) readRange(ctx context.Context, queue domain.QueueRef, from, to
 // tryReadRange reads the queue's messages in the sequence range [from, to] from the nearest replica and from the stream
 // leader, adds them to the map, and returns how many are still missing. Expired messages do not count as missing.
 func (s *Project) tryReadRange(ctx context.Context, queue domain.QueueRef, from, to uint64, into map[uint64]jsclient.Message) (missing int, err error) {
-	stream := layout.StreamName(queue.Queue)
+	stream := schema.StreamName(queue.Queue)
 	for next := from; next <= to; { // read repeatedly, because each response has a size limit
 		near, err := s.Scan(ctx, stream, ">", next, int(to-next+1), domain.MaxMessageSize)
 		if err != nil {

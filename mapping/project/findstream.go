@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -46,7 +46,7 @@ func (s *Project) PresentInfo(ctx context.Context, id domain.QueueID) (jetstream
 
 // hibernatedInfo builds the info of an empty stream from r, the metadata record of a queue that is hibernating (idle and
 // without a stream).
-func hibernatedInfo(r *layout.Record) (info jetstream.StreamInfo, err error) {
+func hibernatedInfo(r *schema.Record) (info jetstream.StreamInfo, err error) {
 	info.Config, err = r.Stream.NextConfig()
 	info.State.FirstSeq, info.State.LastSeq = info.Config.FirstSeq, info.Config.FirstSeq-1
 	return info, err
@@ -55,7 +55,7 @@ func hibernatedInfo(r *layout.Record) (info jetstream.StreamInfo, err error) {
 // FindStream returns a queue's stream info from the stream leader. If the queue is hibernating (idle and without a stream),
 // the result "asleep" holds the queue's metadata record instead. Otherwise asleep is nil. request is the optional JSON body
 // of the info request.
-func (s *Project) FindStream(ctx context.Context, id domain.QueueID, request []byte) (info jetstream.StreamInfo, asleep *layout.Record, err error) {
+func (s *Project) FindStream(ctx context.Context, id domain.QueueID, request []byte) (info jetstream.StreamInfo, asleep *schema.Record, err error) {
 	if q, ok := s.KnownQueue(id); ok && q.hibernating.Load() { // the queue probably still has no stream, so check its record first
 		if r, _, err := s.Records.Of(ctx, id); err == nil && r.Stream.Asleep() {
 			return info, r, nil
@@ -85,7 +85,7 @@ func (s *Project) FindStream(ctx context.Context, id domain.QueueID, request []b
 // resolveMissingStream reads the queue's metadata record to determine why the named stream was not found. If exists is true,
 // the queue is hibernating (idle and without a stream) or has a newer stream, whose name is now cached. Another goroutine
 // may have cached that name since the failed lookup. If exists is false, the queue was deleted.
-func (s *Project) resolveMissingStream(ctx context.Context, id domain.QueueID, stream string) (r *layout.Record, exists bool, err error) {
+func (s *Project) resolveMissingStream(ctx context.Context, id domain.QueueID, stream string) (r *schema.Record, exists bool, err error) {
 	r, revision, err := s.Records.Of(ctx, id)
 	if err != nil || r.Stream.Asleep() {
 		return r, true, err

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -75,7 +75,7 @@ func (s *Project) lowestFirstSeq(ctx context.Context, queue domain.QueueRef, fir
 // localFirstSeq returns the sequence number of the oldest message in the queue's nearest replica, which is the local one if
 // this node has a replica. It returns 0 if the replica is empty.
 func (s *Project) localFirstSeq(ctx context.Context, queue domain.QueueRef) (uint64, error) {
-	found, err := s.Scan(ctx, layout.StreamName(queue.Queue), ">", 1, 1, domain.MaxMessageSize)
+	found, err := s.Scan(ctx, schema.StreamName(queue.Queue), ">", 1, 1, domain.MaxMessageSize)
 	if err != nil || len(found) == 0 {
 		return 0, err
 	}

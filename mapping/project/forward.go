@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 )
 
@@ -24,7 +24,7 @@ func (s *Project) FindDestination(ctx context.Context, d domain.Destination) (q 
 }
 
 // CachedRecord returns the queue's metadata record from this node's cache, or nil if the record is not cached.
-func (q *Queue) CachedRecord() *layout.Record {
+func (q *Queue) CachedRecord() *schema.Record {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.record

@@ -9,7 +9,7 @@ import (
 	"weak"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 
@@ -147,25 +147,25 @@ func (s *Project) register(ctx context.Context, id domain.QueueID, u *streamUse)
 
 // addSelf adds this process to the users of a queue's stream, which the queue's metadata record r lists. It returns
 // errHibernating if the queue is hibernating (idle and without a stream).
-func (s *Project) addSelf(r *layout.Record) error {
+func (s *Project) addSelf(r *schema.Record) error {
 	if r.Stream.Asleep() {
 		return errHibernating
 	}
-	r.Stream.Admit(layout.User{Node: s.Host.Node, Process: s.Host.Process})
+	r.Stream.Admit(schema.User{Node: s.Host.Node, Process: s.Host.Process})
 	return nil
 }
 
 // resume creates a new stream for a queue that is hibernating (idle and without a stream), and registers this process as the
 // stream's user. It takes the queue's metadata record r and returns the updated record. If several nodes do so concurrently,
 // one creates the stream and the others find it.
-func (s *Project) resume(ctx context.Context, id domain.QueueID, r *layout.Record) (*layout.Record, error) {
+func (s *Project) resume(ctx context.Context, id domain.QueueID, r *schema.Record) (*schema.Record, error) {
 	number := r.Stream.Number
 	config, err := r.Stream.NextConfig()
 	if err != nil {
 		return nil, err
 	}
 	if kept, changed := r.Attributes.KeptFor(); changed { // apply the stored retention, which may have changed while the queue was entering hibernation
-		config = layout.WithRetention(config, kept)
+		config = schema.WithRetention(config, kept)
 	}
 	for {
 		if err = s.Create(ctx, config); jsclient.Code(err) != jsclient.CodeSubjectsOverlap {
@@ -190,7 +190,7 @@ func (s *Project) resume(ctx context.Context, id domain.QueueID, r *layout.Recor
 	if err != nil && !errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) {
 		return nil, err
 	}
-	r, err = s.Records.change(ctx, id, func(r *layout.Record) error {
+	r, err = s.Records.change(ctx, id, func(r *schema.Record) error {
 		if r.Stream.Number < number || r.Stream.Number == number && !r.Stream.Asleep() {
 			return errcode.Errorf(errcode.QueueNotFound, "the queue does not exist")
 		}
@@ -218,12 +218,12 @@ func (s *Project) resume(ctx context.Context, id domain.QueueID, r *layout.Recor
 // RemoveStreams deletes a queue's obsolete streams. The parameter "number" is the highest name suffix to delete. A name
 // without a suffix counts as 0.
 func (s *Project) RemoveStreams(ctx context.Context, id domain.QueueID, number uint32) error {
-	names, err := s.Names(ctx, layout.QueueSubjects(id))
+	names, err := s.Names(ctx, schema.QueueSubjects(id))
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
-		if _, n, ok := layout.ParseNumberedStream(name); ok && n <= number {
+		if _, n, ok := schema.ParseNumberedStream(name); ok && n <= number {
 			if err := s.DeleteStream(ctx, name); err != nil {
 				return err
 			}
@@ -252,7 +252,7 @@ func (s *Project) EndStreams(ctx context.Context, id domain.QueueID, endHome fun
 			return err
 		}
 		endHome()
-		_, err = s.Records.Put(ctx, layout.RecordKey(id), []byte(emptyRecord), revision, time.Minute)
+		_, err = s.Records.Put(ctx, schema.RecordKey(id), []byte(emptyRecord), revision, time.Minute)
 		if errors.Is(err, ErrConflict) && jsclient.Sleep(ctx, jsclient.FirstPause) {
 			continue
 		}
@@ -265,7 +265,7 @@ func (s *Project) EndStream(ctx context.Context, id domain.QueueID, stream strin
 	if err := s.DeleteStream(ctx, stream); err != nil {
 		return err
 	}
-	s.AwaitListed(ctx, stream, layout.QueueSubjects(id), false)
+	s.AwaitListed(ctx, stream, schema.QueueSubjects(id), false)
 	s.AwaitDeleted(ctx, stream)
 	return nil
 }
@@ -297,9 +297,9 @@ func (s *Project) resolveStream(stream string) string {
 	if !s.hasStreamNumbers.Load() {
 		return stream
 	}
-	id, number, ok := layout.ParseNumberedStream(stream)
+	id, number, ok := schema.ParseNumberedStream(stream)
 	if known, _ := s.streamNumbers.Load(id); ok && number == 0 && known != nil {
-		return layout.NumberedStream(id, known.(uint32))
+		return schema.NumberedStream(id, known.(uint32))
 	}
 	return stream
 }
@@ -307,9 +307,9 @@ func (s *Project) resolveStream(stream string) string {
 // PresentStream returns the name of a queue's current stream, according to this node's cache.
 func (s *Project) PresentStream(id domain.QueueID) string {
 	if number, ok := s.streamNumbers.Load(id); ok {
-		return layout.NumberedStream(id, number.(uint32))
+		return schema.NumberedStream(id, number.(uint32))
 	}
-	return layout.StreamName(id)
+	return schema.StreamName(id)
 }
 
 // expectCurrentStream sets a header so that only the queue's current stream accepts the message. A lagging server may still
@@ -317,7 +317,7 @@ func (s *Project) PresentStream(id domain.QueueID) string {
 func (s *Project) expectCurrentStream(id domain.QueueID, m *nats.Msg) {
 	first, _ := s.firstStreamNumbers.Load(id)
 	if number, ok := s.streamNumbers.Load(id); ok && number != first {
-		m.Header[jetstream.ExpectedStreamHeader] = []string{layout.NumberedStream(id, number.(uint32))}
+		m.Header[jetstream.ExpectedStreamHeader] = []string{schema.NumberedStream(id, number.(uint32))}
 	}
 }
 

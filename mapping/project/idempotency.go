@@ -15,7 +15,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -53,7 +53,7 @@ func NewIdempotent(q *Queue, m domain.Message, place domain.MessageID, request s
 	o := NewOutgoing(q, m, id)
 	o.keyedID, o.fingerprint = place, request
 	o.Message.Header[jetstream.MsgIDHeader] = []string{string(place)}
-	o.Message.Header[layout.HeaderRequest] = []string{request}
+	o.Message.Header[schema.HeaderRequest] = []string{request}
 	return o
 }
 
@@ -118,20 +118,20 @@ func (s *Project) StoreOnce(ctx context.Context, q *Queue, out []*Outgoing) erro
 // first message, and determines which stream to check.
 func (s *Project) checkOtherStream(ctx context.Context, q *Queue, first *Outgoing) error {
 	if first.Delayed {
-		at, err := s.lookupDeduplicationID(ctx, layout.MessageSubject(q.Ref.Queue, nil), first.keyedID)
+		at, err := s.lookupDeduplicationID(ctx, schema.MessageSubject(q.Ref.Queue, nil), first.keyedID)
 		if err != nil || at == 0 {
 			return err
 		}
 		// Nodes of earlier versions move a due message to its queue under this deduplication ID, so the match may be
 		// the same request.
-		err = s.compareStored(ctx, first, layout.StreamName(q.Ref.Queue), at)
+		err = s.compareStored(ctx, first, schema.StreamName(q.Ref.Queue), at)
 		first.Stored = err == nil
 		return err
 	}
 	if !s.Delays.Load() {
 		return nil
 	}
-	at, err := s.lookupDeduplicationID(ctx, layout.DelaySubject(q.Ref.Queue, first.keyedID, time.Unix(0, 0)), first.keyedID)
+	at, err := s.lookupDeduplicationID(ctx, schema.DelaySubject(q.Ref.Queue, first.keyedID, time.Unix(0, 0)), first.keyedID)
 	if at > 0 {
 		return &errcode.Error{Code: errcode.KeyReused}
 	}
@@ -181,7 +181,7 @@ var ErrKeyPurged = errcode.Errorf(errcode.KeyReused, "a request with this Idempo
 func (s *Project) compareStored(ctx context.Context, o *Outgoing, stream string, at uint64) error {
 	m, err := s.storedOrCopy(ctx, stream, at)
 	switch {
-	case jsclient.Code(err) == jsclient.CodeNoMessage && stream == layout.DelayStream:
+	case jsclient.Code(err) == jsclient.CodeNoMessage && stream == schema.DelayStream:
 		return s.compareMoved(ctx, o)
 	case jsclient.Code(err) == jsclient.CodeNoMessage:
 		return ErrKeyPurged
@@ -194,7 +194,7 @@ func (s *Project) compareStored(ctx context.Context, o *Outgoing, stream string,
 // storedOrCopy is GetStored, but also finds a queue's message that has been copied out of its stream.
 func (s *Project) storedOrCopy(ctx context.Context, stream string, at uint64) (jsclient.Message, error) {
 	m, err := s.GetStored(ctx, stream, at)
-	if queue, ok := layout.ParseStreamName(stream); ok && jsclient.Code(err) == jsclient.CodeNoMessage {
+	if queue, ok := schema.ParseStreamName(stream); ok && jsclient.Code(err) == jsclient.CodeNoMessage {
 		if copied, failed := s.ReadCopy(ctx, queue, at); !errors.Is(failed, ErrNoCopy) {
 			return copied, failed
 		}
@@ -208,17 +208,17 @@ func (o *Outgoing) adoptStored(f jsclient.Message) error {
 	if !o.sameRequest(f) {
 		return &errcode.Error{Code: errcode.KeyReused}
 	}
-	o.ID = layout.IDOf(f)
+	o.ID = schema.IDOf(f)
 	return nil
 }
 
 // sameRequest reports whether a stored message came from the same send request as o, by comparing the hashes of the
 // requests' content. Earlier DMS versions store no such hash, so their messages are compared by subject and payload.
 func (o *Outgoing) sameRequest(f jsclient.Message) bool {
-	if request := f.Header.Get(layout.HeaderRequest); request != "" {
+	if request := f.Header.Get(schema.HeaderRequest); request != "" {
 		return request == o.fingerprint
 	}
-	return cmp.Or(f.Header.Get(layout.HeaderSubject), f.Subject) == cmp.Or(o.Message.Header.Get(layout.HeaderSubject), o.Message.Subject) &&
+	return cmp.Or(f.Header.Get(schema.HeaderSubject), f.Subject) == cmp.Or(o.Message.Header.Get(schema.HeaderSubject), o.Message.Subject) &&
 		bytes.Equal(f.Payload, o.Message.Data)
 }
 
@@ -230,11 +230,11 @@ func (s *Project) compareMoved(ctx context.Context, o *Outgoing) error {
 	if err := s.compareDue(ctx, o); !errors.Is(err, errNotDue) {
 		return err
 	}
-	queue, _ := layout.QueueOfSubject(o.Message.Header.Get(layout.HeaderSubject))
-	if err := s.ConfirmLeader(ctx, layout.DelayStream); err != nil {
+	queue, _ := schema.QueueOfSubject(o.Message.Header.Get(schema.HeaderSubject))
+	if err := s.ConfirmLeader(ctx, schema.DelayStream); err != nil {
 		return err
 	}
-	switch err := s.ConfirmLeader(ctx, layout.StreamName(queue)); {
+	switch err := s.ConfirmLeader(ctx, schema.StreamName(queue)); {
 	case jsclient.NoStream(err): // the queue has a newer stream, or was deleted
 		return cmp.Or(s.CheckExists(ctx, queue), jsclient.MayPass(err))
 	case err != nil:
@@ -249,14 +249,14 @@ func (s *Project) compareMoved(ctx context.Context, o *Outgoing) error {
 var errNotDue = errors.New("no message with the id has come due")
 
 // compareDue looks for an earlier send of the delayed message o that has already come due. It returns nil if that message
-// came from the same request, KeyReused if it did not, and errNotDue if there is none. It searches layout.DueSubject, where
+// came from the same request, KeyReused if it did not, and errNotDue if there is none. It searches schema.DueSubject, where
 // JetStream republishes due messages for earlier DMS versions, and then the queue. In the queue, a matching ID proves that
 // the request is the same, unless a node of an earlier version moved the message.
 func (s *Project) compareDue(ctx context.Context, o *Outgoing) error {
-	subject := o.Message.Header.Get(layout.HeaderSubject)
-	queue, _ := layout.QueueOfSubject(subject)
+	subject := o.Message.Header.Get(schema.HeaderSubject)
+	queue, _ := schema.QueueOfSubject(subject)
 	for _, id := range [...]domain.MessageID{o.ID, o.keyedID} {
-		m, err := s.Find(ctx, layout.DelayStream, map[string]any{"last_by_subj": layout.DueSubject(queue, id)})
+		m, err := s.Find(ctx, schema.DelayStream, map[string]any{"last_by_subj": schema.DueSubject(queue, id)})
 		if err == nil {
 			return o.adoptStored(m)
 		}
@@ -268,7 +268,7 @@ func (s *Project) compareDue(ctx context.Context, o *Outgoing) error {
 		case err != nil || at > 0 && id == o.ID:
 			return err
 		case at > 0:
-			return s.compareStored(ctx, o, layout.StreamName(queue), at)
+			return s.compareStored(ctx, o, schema.StreamName(queue), at)
 		}
 	}
 	return errNotDue
@@ -298,7 +298,7 @@ func (s *Project) hasStreamFor(ctx context.Context, q *Queue, o *Outgoing) (bool
 		_, asleep, err := s.FindStream(ctx, q.Ref.Queue, nil)
 		return asleep == nil, err
 	}
-	_, err := s.Info(ctx, layout.DelayStream, nil)
+	_, err := s.Info(ctx, schema.DelayStream, nil)
 	if jsclient.NoStream(err) {
 		return false, nil
 	}

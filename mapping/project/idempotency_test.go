@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 
@@ -24,13 +24,13 @@ func TestDueMessageIsFoundDespiteStaleLeader(t *testing.T) {
 	m, place := domain.Message{Payload: []byte("a"), Delay: time.Second}, MessageID(q.Ref, "key", 0)
 	o := NewIdempotent(q, m, place, "request", false)
 	confirmed := sync.OnceFunc(func() {
-		if _, err := s.Publish(t.Context(), nats.NewMsg(layout.MessageSubject(q.Ref.Queue, nil)), string(o.ID)); err != nil {
+		if _, err := s.Publish(t.Context(), nats.NewMsg(schema.MessageSubject(q.Ref.Queue, nil)), string(o.ID)); err != nil {
 			t.Error(err)
 		}
 	})
 	present := s.Present
 	s.Present = func(stream string) string {
-		if stream == layout.StreamName(q.Ref.Queue) {
+		if stream == schema.StreamName(q.Ref.Queue) {
 			confirmed()
 		}
 		return present(stream)
@@ -55,7 +55,7 @@ func TestDueMessageLookupRetriesAfterStreamChange(t *testing.T) {
 	o := NewIdempotent(q, domain.Message{Payload: []byte("a"), Delay: time.Second}, MessageID(q.Ref, "key", 0), "request", false)
 	present := s.Present
 	s.Present = func(stream string) string {
-		if stream != layout.StreamName(q.Ref.Queue) {
+		if stream != schema.StreamName(q.Ref.Queue) {
 			return present(stream)
 		}
 		s.Present = present

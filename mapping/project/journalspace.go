@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
@@ -78,7 +78,7 @@ func (q *quota) CountJournal(bytes int) {
 // j.written had before the read; the new size includes those bytes, so they are subtracted from j.written. After an error
 // the counters are unchanged.
 func (j *journalSpace) measure(counted int64) {
-	info, err := j.s.Info(j.s.Base, layout.GroupsStream, nil)
+	info, err := j.s.Info(j.s.Base, schema.GroupsStream, nil)
 	var p tenancy.Project
 	if err == nil {
 		p, err = j.s.Host.Tenants.Project(j.s.Base, j.s.ID)

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/stored"
 	"dms/tenancy/storage/jsclient"
@@ -22,7 +22,7 @@ import (
 // queue with neither a readable record nor a stream is listed under its ID, because its name is unknown.
 type Listed struct {
 	domain.Queue // the attributes that the queue was created with, and its current message count
-	Record       *layout.Record
+	Record       *schema.Record
 	LastSeq      uint64 // last sequence of the queue's stream
 }
 
@@ -44,7 +44,7 @@ func (s *Project) describe(ctx context.Context, names []string, infos []*jetstre
 		present[id] = nil
 	}
 	for i, info := range infos {
-		id, number, ok := layout.ParseNumberedStream(names[i])
+		id, number, ok := schema.ParseNumberedStream(names[i])
 		_, hasSlept := present[id]
 		if !ok || info.Config.Name == "" || number > 0 && !hasSlept || number < numbers[id] {
 			continue // the stream was deleted after the names were read, or is about to be
@@ -75,7 +75,7 @@ func (s *Project) describe(ctx context.Context, names []string, infos []*jetstre
 
 // listed returns a queue's attributes and message count for a listing, and its last sequence number. info is nil if the
 // queue has no stream, and r is nil if the queue's metadata record cannot be decoded.
-func (s *Project) listed(ctx context.Context, ref domain.QueueRef, info *jetstream.StreamInfo, r *layout.Record) (q domain.Queue, last uint64, err error) {
+func (s *Project) listed(ctx context.Context, ref domain.QueueRef, info *jetstream.StreamInfo, r *schema.Record) (q domain.Queue, last uint64, err error) {
 	var state jetstream.StreamState
 	switch {
 	case info != nil:
@@ -116,7 +116,7 @@ func (s *Project) ReadQueue(ctx context.Context, ref domain.QueueRef) (domain.Qu
 }
 
 func parseInfo(ref domain.QueueRef, info jetstream.StreamInfo) (domain.Queue, jetstream.StreamState, error) {
-	q, err := layout.ParseQueueConfig(ref, info.Config)
+	q, err := schema.ParseQueueConfig(ref, info.Config)
 	if err != nil {
 		err = fmt.Errorf("%w: %w", stored.ErrUnreadable, err)
 	}
@@ -126,12 +126,12 @@ func parseInfo(ref domain.QueueRef, info jetstream.StreamInfo) (domain.Queue, je
 // Slept returns the IDs of the queues that have ever been hibernating (idle and without a stream). Some may since have
 // become active again or been deleted.
 func (s *Project) Slept(ctx context.Context) (ids []domain.QueueID, err error) {
-	info, err := s.Info(ctx, layout.CtlStream, jsclient.JSON(map[string]any{"subjects_filter": layout.CtlPrefix + layout.SleptPrefix + "*"}))
+	info, err := s.Info(ctx, schema.CtlStream, jsclient.JSON(map[string]any{"subjects_filter": schema.CtlPrefix + schema.SleptPrefix + "*"}))
 	if jsclient.NoStream(err) {
 		return nil, nil
 	}
 	for subject := range info.State.Subjects {
-		if id, ok := layout.ParseSleptSubject(subject); ok {
+		if id, ok := schema.ParseSleptSubject(subject); ok {
 			ids = append(ids, id)
 		}
 	}

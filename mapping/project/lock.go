@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -21,7 +21,7 @@ const (
 // Lock acquires a named cluster-wide lock, to serialize checking a limit on the number of resources and then creating one.
 // The lock expires after lockTTL, even if it is still in use, so it must not be relied on to keep data consistent.
 func (s *Project) Lock(ctx context.Context, name string) (unlock func(), err error) {
-	key := layout.LockKey(name)
+	key := schema.LockKey(name)
 	deadline := time.Now().Add(lockTTL + jsclient.HoldFor)
 	for backoff := jsclient.NewBackoff(jsclient.FirstPause, jsclient.LongestPause); ; {
 		value, revision, err := s.Records.Get(ctx, key)

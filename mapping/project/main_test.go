@@ -8,7 +8,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
 	"dms/tenancy/storage/jsclient"
@@ -41,7 +41,7 @@ func open(t testing.TB, q domain.NewQueue) (*Project, *Queue) {
 	})
 	q.Name = "orders"
 	id := domain.NewQueueID()
-	if err := s.Create(t.Context(), layout.QueueConfig(id, q, time.Now())); err != nil {
+	if err := s.Create(t.Context(), schema.QueueConfig(id, q, time.Now())); err != nil {
 		t.Fatal(err)
 	}
 	made, err := s.Queue(t.Context(), id)
@@ -50,7 +50,7 @@ func open(t testing.TB, q domain.NewQueue) (*Project, *Queue) {
 	}
 	// Some tests make a single attempt, so wait until the new stream responds.
 	if err := jsclient.Hold(t.Context(), func(ctx context.Context) error {
-		_, err := s.lookupDeduplicationID(ctx, layout.MessageSubject(id, nil), "probe")
+		_, err := s.lookupDeduplicationID(ctx, schema.MessageSubject(id, nil), "probe")
 		return err
 	}); err != nil {
 		t.Fatal(err)
@@ -62,7 +62,7 @@ func open(t testing.TB, q domain.NewQueue) (*Project, *Queue) {
 func bodies(t *testing.T, s *Project, q *Queue) (all []string) {
 	t.Helper()
 	for seq := uint64(1); ; seq++ {
-		m, err := s.Next(t.Context(), layout.StreamName(q.Ref.Queue), ">", seq) // read from the leader, because followers may lag
+		m, err := s.Next(t.Context(), schema.StreamName(q.Ref.Queue), ">", seq) // read from the leader, because followers may lag
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -79,7 +79,7 @@ func (q *quota) sumStreams(ctx context.Context, m *measurement) error {
 	if err != nil {
 		return err
 	}
-	infos, err := q.s.Infos(ctx, slices.DeleteFunc(names, func(name string) bool { return !layout.CountsTowardsQuota(name) }))
+	infos, err := q.s.Infos(ctx, slices.DeleteFunc(names, func(name string) bool { return !schema.CountsTowardsQuota(name) }))
 	if err != nil {
 		return err
 	}

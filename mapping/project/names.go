@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 
@@ -35,10 +35,10 @@ func (s *Project) checkUnclaimed(ctx context.Context, name string) error {
 }
 
 // CheckNoStreamHas returns QueueExists if an existing stream reserves the queue name through its subjects (see
-// layout.NameSubject). A name is reserved in that way while its queue still has the stream that it was created with.
+// schema.NameSubject). A name is reserved in that way while its queue still has the stream that it was created with.
 func (s *Project) CheckNoStreamHas(ctx context.Context, name string) error {
 	for end := time.Now().Add(listingTimeout); ; {
-		taken, err := s.Names(ctx, layout.NameSubject(name))
+		taken, err := s.Names(ctx, schema.NameSubject(name))
 		if err != nil || len(taken) == 0 {
 			return ToError(err)
 		}
@@ -109,12 +109,12 @@ func (s *Project) streamMayHave(name string) bool {
 // FindByName returns the ID of the queue with the given name, or QueueNotFound. It does not create a stream for a
 // hibernating queue.
 func (s *Project) FindByName(ctx context.Context, name string) (domain.QueueID, error) {
-	found, err := s.Names(ctx, layout.NameSubject(name))
+	found, err := s.Names(ctx, schema.NameSubject(name))
 	if err != nil {
 		return "", ToError(err)
 	}
 	for _, stream := range found {
-		if id, ok := layout.ParseStreamName(stream); ok {
+		if id, ok := schema.ParseStreamName(stream); ok {
 			if _, err := s.PresentInfo(ctx, id); !Has(ToError(err), errcode.QueueNotFound) {
 				return id, ToError(err)
 			}
@@ -144,7 +144,7 @@ func (s *Project) OwnerOfName(ctx context.Context, name string) (domain.QueueID,
 // claimOf reads the metadata record that assigns a name to a queue. owner is "" if the name is unassigned, and may be a
 // queue that was since deleted. revision is 0 if there is no record.
 func (s *Project) claimOf(ctx context.Context, name string) (owner domain.QueueID, revision uint64, err error) {
-	value, revision, err := s.Records.Get(ctx, layout.NameKey(name))
+	value, revision, err := s.Records.Get(ctx, schema.NameKey(name))
 	if err == nil && revision > 0 {
 		err = s.Read("owner of the name "+name, value, &owner)
 	}
@@ -159,7 +159,7 @@ func (s *Project) ReleaseName(ctx context.Context, name string, id domain.QueueI
 	}
 	// Overwrite the name's record by compare-and-set instead of purging it, because another queue may have taken the name
 	// meanwhile.
-	_, err = s.Records.Put(ctx, layout.NameKey(name), jsclient.JSON(""), revision, namePlaceholderTTL)
+	_, err = s.Records.Put(ctx, schema.NameKey(name), jsclient.JSON(""), revision, namePlaceholderTTL)
 	if errors.Is(err, ErrConflict) {
 		return nil
 	}
@@ -175,7 +175,7 @@ const namePlaceholderTTL = 5 * time.Minute
 // streams, relies on this: it need not search for a new stream if the name has no record.
 func (s *Project) MarkName(ctx context.Context, name string) error {
 	for revision := uint64(0); ; {
-		if _, err := s.Records.Put(ctx, layout.NameKey(name), jsclient.JSON(""), revision, namePlaceholderTTL); !errors.Is(err, ErrConflict) {
+		if _, err := s.Records.Put(ctx, schema.NameKey(name), jsclient.JSON(""), revision, namePlaceholderTTL); !errors.Is(err, ErrConflict) {
 			return err
 		}
 		claimed, now, err := s.claimOf(ctx, name)
@@ -198,8 +198,8 @@ func (s *Project) MakeAsleep(ctx context.Context, q domain.Queue, first jetstrea
 			return err
 		}
 	}
-	r := layout.Record{Stream: layout.Unused(id, first)}
-	own, listed := write{layout.RecordKey(id), jsclient.JSON(r), 0}, write{layout.SleptKey(id), []byte("{}"), 0}
+	r := schema.Record{Stream: schema.Unused(id, first)}
+	own, listed := write{schema.RecordKey(id), jsclient.JSON(r), 0}, write{schema.SleptKey(id), []byte("{}"), 0}
 	var marked bool // the name had a record, so a stream created since the last CountQueues may reserve it
 	err := s.claimName(ctx, name, id, func(claim write) error {
 		marked = marked || claim.revision > 0
@@ -207,10 +207,10 @@ func (s *Project) MakeAsleep(ctx context.Context, q domain.Queue, first jetstrea
 	})
 	var taken []string
 	if err == nil && marked {
-		taken, err = s.Names(ctx, layout.NameSubject(name))
+		taken, err = s.Names(ctx, schema.NameSubject(name))
 	}
 	if len(taken) > 0 { // a queue that was created with a stream has the name
-		return errors.Join(NameTaken(name), s.Records.Purge(ctx, layout.RecordKey(id), layout.SleptKey(id)), s.ReleaseName(ctx, name, id))
+		return errors.Join(NameTaken(name), s.Records.Purge(ctx, schema.RecordKey(id), schema.SleptKey(id)), s.ReleaseName(ctx, name, id))
 	}
 	if err == nil {
 		s.cacheQueue(q, &r)
@@ -221,7 +221,7 @@ func (s *Project) MakeAsleep(ctx context.Context, q domain.Queue, first jetstrea
 // ListSlept writes the metadata record that marks a queue as having been hibernating (idle and without a stream). Listings
 // find queues without a stream through these markers (see Slept).
 func (s *Project) ListSlept(ctx context.Context, id domain.QueueID) error {
-	_, err := s.Records.Put(ctx, layout.SleptKey(id), []byte("{}"), 0, 0)
+	_, err := s.Records.Put(ctx, schema.SleptKey(id), []byte("{}"), 0, 0)
 	if errors.Is(err, ErrConflict) {
 		return nil // the marker already exists
 	}
@@ -231,7 +231,7 @@ func (s *Project) ListSlept(ctx context.Context, id domain.QueueID) error {
 // ensureListed writes the queue's marker record if an interrupted creation left it out. Listings need the marker to find a
 // queue without a stream. A client that retries the creation gets "already exists", so the queue must appear in listings.
 func (s *Project) ensureListed(ctx context.Context, id domain.QueueID) error {
-	_, revision, err := s.Records.Get(ctx, layout.SleptKey(id))
+	_, revision, err := s.Records.Get(ctx, schema.SleptKey(id))
 	if err != nil || revision > 0 {
 		return err
 	}
@@ -251,7 +251,7 @@ func (s *Project) ClaimName(ctx context.Context, name string, id domain.QueueID)
 // It returns QueueExists if another queue has the name.
 func (s *Project) claimName(ctx context.Context, name string, id domain.QueueID, put func(write) error) error {
 	for revision := uint64(0); ; { // assume at first that the name has no record
-		if err := put(write{layout.NameKey(name), jsclient.JSON(id), revision}); !errors.Is(err, ErrConflict) {
+		if err := put(write{schema.NameKey(name), jsclient.JSON(id), revision}); !errors.Is(err, ErrConflict) {
 			return err
 		}
 		claimed, now, err := s.claimOf(ctx, name)

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
@@ -59,7 +59,7 @@ type Host struct {
 	OnMeasured func(tenancy.ProjectID, int64)
 
 	// AllowCopies is an optional check that runs before the node creates a project's stream of message copies
-	// (layout.AsideStream). An error prevents the creation.
+	// (schema.AsideStream). An error prevents the creation.
 	AllowCopies func(context.Context, tenancy.ProjectID) error
 
 	// Memory tracks and limits the memory that each project uses on this node. If it is nil, there is no limit.
@@ -162,7 +162,7 @@ func New(base context.Context, h *Host, id tenancy.ProjectID, log *slog.Logger) 
 		Host: h, ID: id, Log: log, LimitedLog: newLimitedLog(log), queues: make(map[domain.QueueID]*Queue),
 		createSlots: semaphore.NewWeighted(projectCreateSlots), Memory: h.Memory.Account(id),
 	}
-	s.DeadStore, s.DelayStore, s.GroupsStore = newLazyStream(s, layout.DeadConfig), newLazyStream(s, layout.DelayConfig), newLazyStream(s, layout.GroupsConfig)
+	s.DeadStore, s.DelayStore, s.GroupsStore = newLazyStream(s, schema.DeadConfig), newLazyStream(s, schema.DelayConfig), newLazyStream(s, schema.GroupsConfig)
 	s.Base, s.Stop = context.WithCancelCause(base)
 	return s
 }
@@ -178,8 +178,8 @@ func (s *Project) Connect(ctx context.Context) (err error) {
 			conn.Close()
 		}
 	}()
-	streamOf := func(subject string) string { return s.resolveStream(layout.StreamOf(subject)) }
-	if s.Account, err = jsclient.Open(conn, streamOf, layout.OwnSubject); err != nil {
+	streamOf := func(subject string) string { return s.resolveStream(schema.StreamOf(subject)) }
+	if s.Account, err = jsclient.Open(conn, streamOf, schema.OwnSubject); err != nil {
 		return err
 	}
 	s.Account.Present, s.Calls.Published = s.resolveStream, s.chargeWrite
@@ -188,10 +188,10 @@ func (s *Project) Connect(ctx context.Context) (err error) {
 	}
 	s.Records = newRecords(s)
 	s.Quota = newQuota(s)
-	if _, err = conn.Subscribe(layout.WakeCtl+claimsKey, s.Quota.receiveClaims); err != nil {
+	if _, err = conn.Subscribe(schema.WakeCtl+claimsKey, s.Quota.receiveClaims); err != nil {
 		return err
 	}
-	_, err = conn.Subscribe(jsclient.LedPrefix+layout.DelayStream, func(*nats.Msg) { s.Delays.Store(true) }) // notice when another node creates the delay stream
+	_, err = conn.Subscribe(jsclient.LedPrefix+schema.DelayStream, func(*nats.Msg) { s.Delays.Store(true) }) // notice when another node creates the delay stream
 	return err
 }
 

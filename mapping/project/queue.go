@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 )
 
@@ -25,14 +25,14 @@ type Queue struct {
 	deadQueue    atomic.Value                    // domain.QueueID of the dead-letter queue; "" if each group stores its own dead letters
 	hibernating  atomic.Bool                     // true if the queue was idle and had no stream when its metadata was last read
 	next         atomic.Uint64                   // first sequence number of a hibernating queue's next stream; 0 if unknown
-	Restored     atomic.Pointer[layout.Restored] // describes the queue's restore from a backup; nil if it was never restored
+	Restored     atomic.Pointer[schema.Restored] // describes the queue's restore from a backup; nil if it was never restored
 	combiner     sendCombiner
 	bulk         bulkSlots
 
 	expiryForced atomic.Pointer[time.Time] // when this node last made JetStream delete messages past their retention; nil if never
 
 	mu         sync.Mutex
-	record     *layout.Record // the queue's cached metadata record; nil if not cached
+	record     *schema.Record // the queue's cached metadata record; nil if not cached
 	recordCost int            // estimated heap size of the cached metadata record, in bytes
 	// version counts the invalidations of the queue's cached metadata record. A read is cached only if version did not
 	// change meanwhile, so an outdated record is never cached.
@@ -51,12 +51,12 @@ func (s *Project) Queue(ctx context.Context, id domain.QueueID) (*Queue, error) 
 	if err != nil {
 		return nil, err
 	}
-	return s.cacheQueue(found, &layout.Record{}), nil
+	return s.cacheQueue(found, &schema.Record{}), nil
 }
 
 // SleptQueue returns a queue and its metadata record. It is optimized for a queue that is probably hibernating (idle and
 // without a stream). The record then has all attributes, which saves a stream lookup.
-func (s *Project) SleptQueue(ctx context.Context, id domain.QueueID) (*Queue, *layout.Record, error) {
+func (s *Project) SleptQueue(ctx context.Context, id domain.QueueID) (*Queue, *schema.Record, error) {
 	if _, known := s.KnownQueue(id); !known {
 		if r, revision, err := s.Records.recent(ctx, id); err == nil && r.Stream.Asleep() {
 			info, err := hibernatedInfo(r)
@@ -77,7 +77,7 @@ func (s *Project) SleptQueue(ctx context.Context, id domain.QueueID) (*Queue, *l
 	return q, r, err
 }
 
-func (s *Project) cacheQueue(found domain.Queue, r *layout.Record) *Queue {
+func (s *Project) cacheQueue(found domain.Queue, r *schema.Record) *Queue {
 	s.queuesMu.Lock()
 	defer s.queuesMu.Unlock()
 	if q, ok := s.queues[found.Ref.Queue]; ok {
@@ -106,7 +106,7 @@ func (q *Queue) DeadLetters() bool { return q.hadLimit.Load() }
 
 // Settings returns the queue's current attributes: those it was created with, overridden by the updates in its metadata
 // record r.
-func (q *Queue) Settings(r *layout.Record) domain.Queue {
+func (q *Queue) Settings(r *schema.Record) domain.Queue {
 	now := q.Queue
 	r.Attributes.Apply(&now)
 	return now
@@ -114,7 +114,7 @@ func (q *Queue) Settings(r *layout.Record) domain.Queue {
 
 // Learn updates the settings cached in q, such as the retention period and the attempt limit, from the queue's metadata
 // record r.
-func (q *Queue) Learn(r *layout.Record) {
+func (q *Queue) Learn(r *schema.Record) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.applySettings(r, q.version)
@@ -122,7 +122,7 @@ func (q *Queue) Learn(r *layout.Record) {
 
 // applySettings updates the settings cached in q from the queue's metadata record r. version is the value that q.version had
 // when the read of r began. The call does nothing if a later read has already been applied. The caller holds q.mu.
-func (q *Queue) applySettings(r *layout.Record, version uint64) {
+func (q *Queue) applySettings(r *schema.Record, version uint64) {
 	if version < q.settingsVersion {
 		return
 	}
@@ -180,7 +180,7 @@ func (s *Project) Drop(id domain.QueueID) {
 
 // FreshRecord reads the queue's metadata record from the leader of the stream that stores it, bypassing the cache. A leader
 // that was just replaced may return a stale record.
-func (s *Project) FreshRecord(ctx context.Context, q *Queue) (*layout.Record, error) {
+func (s *Project) FreshRecord(ctx context.Context, q *Queue) (*schema.Record, error) {
 	q.mu.Lock()
 	version := q.version
 	q.mu.Unlock()
@@ -195,7 +195,7 @@ func (s *Project) FreshRecord(ctx context.Context, q *Queue) (*layout.Record, er
 // cacheRecord caches the queue's metadata record r, unless the cache was invalidated while r was being read. version is the
 // value of q.version before that read. The queue settings in r are applied even after an invalidation, because the cached
 // settings are even older. They start as the queue's creation-time settings.
-func (q *Queue) cacheRecord(r *layout.Record, version uint64) {
+func (q *Queue) cacheRecord(r *schema.Record, version uint64) {
 	cost := recordCost(r)
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -208,7 +208,7 @@ func (q *Queue) cacheRecord(r *layout.Record, version uint64) {
 
 // RecordOf returns the queue's metadata record (consumer groups, tags and updated attributes) from the cache, or else reads
 // it from JetStream.
-func (s *Project) RecordOf(ctx context.Context, q *Queue) (*layout.Record, error) {
+func (s *Project) RecordOf(ctx context.Context, q *Queue) (*schema.Record, error) {
 	if r := q.CachedRecord(); r != nil {
 		return r, nil
 	}
@@ -217,7 +217,7 @@ func (s *Project) RecordOf(ctx context.Context, q *Queue) (*layout.Record, error
 
 // Group returns the stored settings of a consumer group of q, or GroupNotFound. It rereads the queue's metadata record if
 // the cached record lacks the group.
-func (s *Project) Group(ctx context.Context, q *Queue, id domain.GroupID) (layout.Group, error) {
+func (s *Project) Group(ctx context.Context, q *Queue, id domain.GroupID) (schema.Group, error) {
 	if r := q.CachedRecord(); r != nil {
 		if g := r.Find(id); g != nil {
 			return *g, nil
@@ -225,34 +225,34 @@ func (s *Project) Group(ctx context.Context, q *Queue, id domain.GroupID) (layou
 	}
 	r, err := s.FreshRecord(ctx, q)
 	if err != nil {
-		return layout.Group{}, err
+		return schema.Group{}, err
 	}
 	if g := r.Find(id); g != nil {
 		return *g, nil
 	}
 	// Deleting a queue also deletes its record, so check whether the queue or only the group is missing.
 	if _, err := s.ExistingQueue(ctx, q.Ref); err != nil {
-		return layout.Group{}, err
+		return schema.Group{}, err
 	}
 	if r, err = s.LatestRecord(ctx, q); err != nil {
-		return layout.Group{}, err
+		return schema.Group{}, err
 	}
 	if g := r.Find(id); g != nil {
 		return *g, nil
 	}
-	return layout.Group{}, errcode.Errorf(errcode.GroupNotFound, "the consumer group does not exist")
+	return schema.Group{}, errcode.Errorf(errcode.GroupNotFound, "the consumer group does not exist")
 }
 
 // LatestRecord is a linearizable read of the queue's metadata record: the result is current even if a replaced leader of the
 // metadata store responds. It costs a write.
-func (s *Project) LatestRecord(ctx context.Context, q *Queue) (*layout.Record, error) {
+func (s *Project) LatestRecord(ctx context.Context, q *Queue) (*schema.Record, error) {
 	r, _, err := s.Records.latest(ctx, q.Ref.Queue)
 	return r, ToError(err)
 }
 
 // Change applies f to the queue's metadata record, stores and returns the result, and invalidates the cached record. f may
 // be called more than once, for example after a concurrent update.
-func (s *Project) Change(ctx context.Context, q *Queue, f func(*layout.Record) error) (*layout.Record, error) {
+func (s *Project) Change(ctx context.Context, q *Queue, f func(*schema.Record) error) (*schema.Record, error) {
 	r, err := s.changeAudited(ctx, q, f)
 	if Has(err, errcode.GroupNotFound) {
 		// The cached record was stale: the group was deleted, possibly with its queue.
@@ -270,14 +270,14 @@ func (s *Project) Change(ctx context.Context, q *Queue, f func(*layout.Record) e
 
 // ChangeExisting updates the queue's metadata record with f, as Change does, but first checks that the queue still exists. A
 // queue that is hibernating (idle and without a stream) needs no stream lookup, because its record proves that it exists.
-func (s *Project) ChangeExisting(ctx context.Context, q *Queue, f func(*layout.Record) error) (*layout.Record, error) {
+func (s *Project) ChangeExisting(ctx context.Context, q *Queue, f func(*schema.Record) error) (*schema.Record, error) {
 	asked := !q.hibernating.Load()
 	if asked {
 		if _, err := s.ExistingQueue(ctx, q.Ref); err != nil {
 			return nil, err
 		}
 	}
-	return s.Change(ctx, q, func(r *layout.Record) error {
+	return s.Change(ctx, q, func(r *schema.Record) error {
 		if !asked && !r.Stream.Asleep() {
 			if _, err := s.ExistingQueue(ctx, q.Ref); err != nil {
 				return err
@@ -306,10 +306,10 @@ func (s *Project) AwakeQueue(ctx context.Context, ref domain.QueueRef) (*Queue, 
 }
 
 // GroupNow reads a consumer group's stored settings, bypassing the cache.
-func (s *Project) GroupNow(ctx context.Context, ref domain.GroupRef) (layout.Group, error) {
+func (s *Project) GroupNow(ctx context.Context, ref domain.GroupRef) (schema.Group, error) {
 	q, err := s.ExistingQueue(ctx, ref.QueueRef)
 	if err != nil {
-		return layout.Group{}, err
+		return schema.Group{}, err
 	}
 	q.Forget()
 	return s.Group(ctx, q, ref.Group)

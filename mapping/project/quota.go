@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
@@ -215,10 +215,10 @@ func (q *quota) refresh(ctx context.Context) error {
 	if tier, ok := info.Tiers["R3"]; ok {
 		all = int64(tier.Store)
 	}
-	all -= layout.Replicas * apart
+	all -= schema.Replicas * apart
 	own, behind := q.s.Host.Held(q.s.ID)
 	// JetStream reports the total of all replicas, but its limits are per replica.
-	used := max(all/layout.Replicas, own, 0)
+	used := max(all/schema.Replicas, own, 0)
 	if behind != nil {
 		own = 0 // this node is catching up, so its local usage may be too low
 	}
@@ -241,7 +241,7 @@ func (q *quota) refresh(ctx context.Context) error {
 // readExempt returns the total size in bytes of the project's audit trail and consumer-group state logs. Neither counts
 // towards the storage quota.
 func (q *quota) readExempt(ctx context.Context) (all int64, err error) {
-	for _, stream := range []string{layout.AuditStream, layout.GroupsStream} {
+	for _, stream := range []string{schema.AuditStream, schema.GroupsStream} {
 		info, err := q.s.Info(ctx, stream, nil)
 		if err != nil && !jsclient.NoStream(err) {
 			return 0, err

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
@@ -33,7 +33,7 @@ type records struct {
 }
 
 func newRecords(s *Project) *records {
-	return &records{s: s, bucket: newLazyStream(s, layout.CtlConfig), find: s.Find, reading: semaphore.NewWeighted(maxConcurrentReads)}
+	return &records{s: s, bucket: newLazyStream(s, schema.CtlConfig), find: s.Find, reading: semaphore.NewWeighted(maxConcurrentReads)}
 }
 
 // ErrConflict means that a compare-and-set of a metadata record failed because the record has changed since it was read.
@@ -49,7 +49,7 @@ func (c *records) Get(ctx context.Context, key string) (value []byte, revision u
 		}
 	}
 	defer c.reading.Release(1)
-	m, err := c.find(ctx, layout.CtlStream, map[string]any{"last_by_subj": layout.CtlPrefix + key})
+	m, err := c.find(ctx, schema.CtlStream, map[string]any{"last_by_subj": schema.CtlPrefix + key})
 	if jsclient.Absent(err) {
 		return nil, 0, nil
 	}
@@ -92,7 +92,7 @@ type write struct {
 }
 
 func (w write) message() *nats.Msg {
-	m := nats.NewMsg(layout.CtlPrefix + w.key)
+	m := nats.NewMsg(schema.CtlPrefix + w.key)
 	m.Data = w.value
 	m.Header.Set(jetstream.ExpectedLastSubjSeqHeader, strconv.FormatUint(w.revision, 10))
 	return m
@@ -135,7 +135,7 @@ func (c *records) allowBatches(ctx context.Context) error {
 	if c.s.Host.upgrades.Acquire(waiting, 1) == nil {
 		defer c.s.Host.upgrades.Release(1)
 	}
-	info, err := c.s.Info(ctx, layout.CtlStream, nil)
+	info, err := c.s.Info(ctx, schema.CtlStream, nil)
 	if err != nil || info.Config.AllowAtomicPublish {
 		return err
 	}
@@ -146,7 +146,7 @@ func (c *records) allowBatches(ctx context.Context) error {
 // Purge removes all of the project's metadata records that match any of keys, which may contain NATS wildcards.
 func (c *records) Purge(ctx context.Context, keys ...string) error {
 	for _, k := range keys {
-		if err := c.s.Purge(ctx, layout.CtlStream, layout.CtlPrefix+k, 0); err != nil {
+		if err := c.s.Purge(ctx, schema.CtlStream, schema.CtlPrefix+k, 0); err != nil {
 			return err
 		}
 	}
@@ -155,9 +155,9 @@ func (c *records) Purge(ctx context.Context, keys ...string) error {
 
 // change reads a queue's metadata record, modifies it with f, and writes it back, retrying after a concurrent update. An
 // error from f is returned only once the record is confirmed to be current.
-func (c *records) change(ctx context.Context, id domain.QueueID, f func(*layout.Record) error) (*layout.Record, error) {
+func (c *records) change(ctx context.Context, id domain.QueueID, f func(*schema.Record) error) (*schema.Record, error) {
 	if r, revision, ok := c.announced(id); ok && f(r) == nil {
-		if _, err := c.Put(ctx, layout.RecordKey(id), jsclient.JSON(r), revision, 0); err == nil {
+		if _, err := c.Put(ctx, schema.RecordKey(id), jsclient.JSON(r), revision, 0); err == nil {
 			return r, nil
 		} else if !errors.Is(err, ErrConflict) {
 			return nil, err
@@ -174,7 +174,7 @@ func (c *records) change(ctx context.Context, id domain.QueueID, f func(*layout.
 			read, latest = c.latest, true
 			continue
 		}
-		_, err = c.Put(ctx, layout.RecordKey(id), jsclient.JSON(r), revision, 0)
+		_, err = c.Put(ctx, schema.RecordKey(id), jsclient.JSON(r), revision, 0)
 		if errors.Is(err, ErrConflict) && ctx.Err() == nil {
 			continue
 		}
@@ -188,15 +188,15 @@ func (c *records) change(ctx context.Context, id domain.QueueID, f func(*layout.
 // emptyRecord is the JSON of a queue's metadata record with no content. It is treated like a missing record.
 const emptyRecord = "{}"
 
-func isEmptyRecord(r *layout.Record, revision uint64) bool {
+func isEmptyRecord(r *schema.Record, revision uint64) bool {
 	return revision == 0 || string(jsclient.JSON(r)) == emptyRecord
 }
 
 // latest is a linearizable read of a queue's metadata record and its revision. A replaced leader of the metadata store can
 // return an outdated record, so latest writes the value back by compare-and-set, which fails if there is a newer revision.
-func (c *records) latest(ctx context.Context, id domain.QueueID) (*layout.Record, uint64, error) {
+func (c *records) latest(ctx context.Context, id domain.QueueID) (*schema.Record, uint64, error) {
 	for {
-		value, revision, err := c.Get(ctx, layout.RecordKey(id))
+		value, revision, err := c.Get(ctx, schema.RecordKey(id))
 		if err != nil {
 			return nil, 0, err
 		}
@@ -204,14 +204,14 @@ func (c *records) latest(ctx context.Context, id domain.QueueID) (*layout.Record
 		if revision == 0 || string(value) == emptyRecord { // the queue may have been deleted, so let the record expire
 			value, ttl = []byte(emptyRecord), time.Minute
 		}
-		revision, err = c.Put(ctx, layout.RecordKey(id), value, revision, ttl)
+		revision, err = c.Put(ctx, schema.RecordKey(id), value, revision, ttl)
 		if errors.Is(err, ErrConflict) && jsclient.Sleep(ctx, jsclient.FirstPause) {
 			continue
 		}
 		if err != nil {
 			return nil, 0, err
 		}
-		r := &layout.Record{}
+		r := &schema.Record{}
 		return r, revision, c.s.Read("queue "+string(id), value, r)
 	}
 }
@@ -222,8 +222,8 @@ const maxConcurrentReads = 64
 
 // OfEach reads the metadata records of many queues concurrently, and returns them in the order of ids. A record that cannot
 // be decoded is nil in the result.
-func (c *records) OfEach(ctx context.Context, ids []domain.QueueID) ([]*layout.Record, error) {
-	all := make([]*layout.Record, len(ids))
+func (c *records) OfEach(ctx context.Context, ids []domain.QueueID) ([]*schema.Record, error) {
+	all := make([]*schema.Record, len(ids))
 	readers, ctx := panics.WithContext(ctx)
 	readers.SetLimit(maxConcurrentReads)
 	for i, id := range ids {
@@ -239,15 +239,15 @@ func (c *records) OfEach(ctx context.Context, ids []domain.QueueID) ([]*layout.R
 
 // announced returns a queue's metadata record and its revision from the cache of recently broadcast changes. ok is false if
 // the record is not in that cache or cannot be decoded.
-func (c *records) announced(id domain.QueueID) (r *layout.Record, revision uint64, ok bool) {
+func (c *records) announced(id domain.QueueID) (r *schema.Record, revision uint64, ok bool) {
 	last, ok := c.announcements.get(id)
-	r = &layout.Record{}
+	r = &schema.Record{}
 	return r, last.revision, ok && json.Unmarshal(last.value, r) == nil
 }
 
 // recent returns a queue's metadata record and its revision. It prefers the cache of recently broadcast changes, which may
 // be stale, and otherwise reads from JetStream.
-func (c *records) recent(ctx context.Context, id domain.QueueID) (*layout.Record, uint64, error) {
+func (c *records) recent(ctx context.Context, id domain.QueueID) (*schema.Record, uint64, error) {
 	if r, revision, ok := c.announced(id); ok {
 		return r, revision, nil
 	}
@@ -256,12 +256,12 @@ func (c *records) recent(ctx context.Context, id domain.QueueID) (*layout.Record
 
 // Of reads a queue's metadata record and its revision from JetStream. If the queue has no record, it returns an empty one
 // and revision 0.
-func (c *records) Of(ctx context.Context, id domain.QueueID) (*layout.Record, uint64, error) {
-	value, revision, err := c.Get(ctx, layout.RecordKey(id))
+func (c *records) Of(ctx context.Context, id domain.QueueID) (*schema.Record, uint64, error) {
+	value, revision, err := c.Get(ctx, schema.RecordKey(id))
 	if err != nil {
 		return nil, 0, err
 	}
-	r := &layout.Record{}
+	r := &schema.Record{}
 	if revision > 0 {
 		if err := c.s.Read("queue "+string(id), value, r); err != nil {
 			return nil, 0, err

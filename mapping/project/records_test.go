@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -15,15 +15,15 @@ import (
 // A stale leader returns outdated records until it steps down. That must not make an existing group appear missing.
 func TestStaleRecordDoesNotHideAGroup(t *testing.T) {
 	s, q := open(t, domain.NewQueue{Mode: domain.Normal})
-	first, second := layout.NewGroup("first", time.Now()), layout.NewGroup("second", time.Now())
-	add := func(g layout.Group) {
+	first, second := schema.NewGroup("first", time.Now()), schema.NewGroup("second", time.Now())
+	add := func(g schema.Group) {
 		t.Helper()
-		if _, err := s.Change(t.Context(), q, func(r *layout.Record) error { return r.AddGroups([]layout.Group{g}, 2) }); err != nil {
+		if _, err := s.Change(t.Context(), q, func(r *schema.Record) error { return r.AddGroups([]schema.Group{g}, 2) }); err != nil {
 			t.Fatal(err)
 		}
 	}
 	add(first)
-	before, err := s.Find(t.Context(), layout.CtlStream, map[string]any{"last_by_subj": layout.CtlPrefix + layout.RecordKey(q.Ref.Queue)})
+	before, err := s.Find(t.Context(), schema.CtlStream, map[string]any{"last_by_subj": schema.CtlPrefix + schema.RecordKey(q.Ref.Queue)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,7 +41,7 @@ func TestStaleRecordDoesNotHideAGroup(t *testing.T) {
 		t.Errorf("the second group: %+v, %v", got, err)
 	}
 	old = 2
-	if _, err := s.Change(t.Context(), q, func(r *layout.Record) error { return r.LockLabels(second.ID, nil, domain.AnyLabel) }); err != nil {
+	if _, err := s.Change(t.Context(), q, func(r *schema.Record) error { return r.LockLabels(second.ID, nil, domain.AnyLabel) }); err != nil {
 		t.Errorf("its labels are not fixed: %v", err)
 	}
 	if _, err := s.Group(t.Context(), q, domain.NewGroupID()); !errors.Is(err, &errcode.Error{Code: errcode.GroupNotFound}) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
@@ -16,25 +16,25 @@ import (
 // matchRestored gives o the deduplication ID of the restored message that it repeats, if there is one.
 func (s *Project) matchRestored(ctx context.Context, q *Queue, o *Outgoing) error {
 	id := o.Message.Header.Get(jetstream.MsgIDHeader)
-	if id == "" || o.fingerprint == "" && !strings.HasPrefix(id, layout.OncePrefix) {
+	if id == "" || o.fingerprint == "" && !strings.HasPrefix(id, schema.OncePrefix) {
 		return nil
 	}
 	present, err := s.presentID(ctx, q, o, id)
 	if present != id {
 		o.Message.Header.Set(jetstream.MsgIDHeader, present)
-		o.Message.Header.Set(layout.HeaderID, string(o.ID)) // in case the alias expires before the publish
+		o.Message.Header.Set(schema.HeaderID, string(o.ID)) // in case the alias expires before the publish
 	}
 	return err
 }
 
 // presentID returns the alias of o's deduplication ID while a restored message holds that ID, and otherwise id; see
-// layout.AliasClientID. A deleted message holds none, because storing a retry twice is better than discarding a new message.
+// schema.AliasClientID. A deleted message holds none, because storing a retry twice is better than discarding a new message.
 func (s *Project) presentID(ctx context.Context, q *Queue, o *Outgoing, id string) (string, error) {
 	r, err := s.RecordOf(ctx, q)
 	if err != nil || o.Delayed || !r.Restored.MayHaveAliases() {
 		return id, err
 	}
-	alias := layout.IDAlias(id)
+	alias := schema.IDAlias(id)
 	err = jsclient.Hold(ctx, func(ctx context.Context) error {
 		at, err := s.lookupDeduplicationID(ctx, o.Message.Subject, domain.MessageID(alias))
 		if errors.Is(err, nats.ErrNoResponders) {
@@ -45,11 +45,11 @@ func (s *Project) presentID(ctx context.Context, q *Queue, o *Outgoing, id strin
 		if err != nil || at == 0 {
 			return err
 		}
-		m, err := s.storedOrCopy(ctx, layout.StreamName(q.Ref.Queue), at)
+		m, err := s.storedOrCopy(ctx, schema.StreamName(q.Ref.Queue), at)
 		if jsclient.Code(err) == jsclient.CodeNoMessage {
 			return nil
 		}
-		if err == nil && layout.AliasIsValid(m) {
+		if err == nil && schema.AliasIsValid(m) {
 			id = alias
 		}
 		return err

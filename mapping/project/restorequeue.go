@@ -7,7 +7,7 @@ import (
 	"math"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -25,7 +25,7 @@ var errUsedEarly = errcode.Errorf(errcode.Unavailable, "a node opened the queue 
 // MarkRestore writes a marker record which says that the named queue is being restored from a backup under id, and returns
 // that record's revision. It first deletes the data of any unfinished restore of the same name.
 func (s *Project) MarkRestore(ctx context.Context, name string, id domain.QueueID) (revision uint64, err error) {
-	value, revision, err := s.Records.Get(ctx, layout.RestoringKey(name))
+	value, revision, err := s.Records.Get(ctx, schema.RestoringKey(name))
 	var unfinished domain.QueueID
 	if err == nil && revision > 0 {
 		err = s.Read("restore of queue "+name, value, &unfinished)
@@ -40,7 +40,7 @@ func (s *Project) MarkRestore(ctx context.Context, name string, id domain.QueueI
 }
 
 func (s *Project) putMarker(ctx context.Context, name string, id domain.QueueID, revision uint64) (uint64, error) {
-	revision, err := s.Records.Put(ctx, layout.RestoringKey(name), jsclient.JSON(id), revision, 0)
+	revision, err := s.Records.Put(ctx, schema.RestoringKey(name), jsclient.JSON(id), revision, 0)
 	if errors.Is(err, ErrConflict) {
 		return 0, ErrRestoreReplaced
 	}
@@ -62,32 +62,32 @@ func (s *Project) DiscardRestore(ctx context.Context, name string, id domain.Que
 func (s *Project) DeleteUnpublished(ctx context.Context, id domain.QueueID) error {
 	return errors.Join(
 		s.RemoveStreams(ctx, id, math.MaxUint32),
-		s.Purge(ctx, layout.GroupsStream, layout.JournalPrefix+layout.QueueToken(id), 0),
-		s.Purge(ctx, layout.DeadStream, layout.DeadQueueFilter(id), 0),
-		s.Purge(ctx, layout.DeadStream, layout.RedrivenQueueFilter(id), 0),
-		s.Purge(ctx, layout.DelayStream, layout.DelayFilter(id), 0),
-		s.Purge(ctx, layout.AsideStream, layout.CopiesFilter(id), 0),
+		s.Purge(ctx, schema.GroupsStream, schema.JournalPrefix+schema.QueueToken(id), 0),
+		s.Purge(ctx, schema.DeadStream, schema.DeadQueueFilter(id), 0),
+		s.Purge(ctx, schema.DeadStream, schema.RedrivenQueueFilter(id), 0),
+		s.Purge(ctx, schema.DelayStream, schema.DelayFilter(id), 0),
+		s.Purge(ctx, schema.AsideStream, schema.CopiesFilter(id), 0),
 	)
 }
 
 // PublishRestore makes a queue that was restored from a backup visible to clients, with r as its metadata record. revision
 // is the result of MarkRestore. It fails if the name is taken, or if another restore of the name has started since.
-func (s *Project) PublishRestore(ctx context.Context, name string, id domain.QueueID, r *layout.Record, revision uint64) error {
+func (s *Project) PublishRestore(ctx context.Context, name string, id domain.QueueID, r *schema.Record, revision uint64) error {
 	if err := s.CheckNoStreamHas(ctx, name); err != nil {
 		return err
 	}
 	return s.claimName(ctx, name, id, func(claim write) error {
-		_, marker, err := s.Records.Get(ctx, layout.RestoringKey(name))
+		_, marker, err := s.Records.Get(ctx, schema.RestoringKey(name))
 		if err != nil {
 			return err
 		}
 		if marker > revision {
 			return ErrRestoreReplaced
 		}
-		if _, used, err := s.Records.Get(ctx, layout.RecordKey(id)); err != nil || used > 0 {
+		if _, used, err := s.Records.Get(ctx, schema.RecordKey(id)); err != nil || used > 0 {
 			return cmp.Or[error](err, errUsedEarly)
 		}
-		return s.Records.putAtomic(ctx, claim, write{layout.RecordKey(id), jsclient.JSON(r), 0},
-			write{layout.SleptKey(id), []byte("{}"), 0}, write{layout.RestoringKey(name), jsclient.JSON(""), revision})
+		return s.Records.putAtomic(ctx, claim, write{schema.RecordKey(id), jsclient.JSON(r), 0},
+			write{schema.SleptKey(id), []byte("{}"), 0}, write{schema.RestoringKey(name), jsclient.JSON(""), revision})
 	})
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -30,7 +30,7 @@ func (s *Project) ApplyRetention(ctx context.Context, q *Queue) error {
 		if err != nil {
 			return err
 		}
-		config := layout.WithRetention(info.Config, want)
+		config := schema.WithRetention(info.Config, want)
 		if config.MaxAge == info.Config.MaxAge && config.Duplicates == info.Config.Duplicates {
 			return nil
 		}

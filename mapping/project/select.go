@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 )
 
 // Select returns the first queues by name that wanted accepts, at most limit of them. Their message counts include removed
@@ -49,7 +49,7 @@ type catalogEntry struct {
 
 // readCatalog needs two requests, whatever the number of queues.
 func (s *Project) readCatalog(ctx context.Context) (catalog, error) {
-	streams, err := s.Names(ctx, layout.QueuePrefixSubject)
+	streams, err := s.Names(ctx, schema.QueuePrefixSubject)
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +59,7 @@ func (s *Project) readCatalog(ctx context.Context) (catalog, error) {
 		all[id] = catalogEntry{slept: true}
 	}
 	for _, stream := range streams {
-		if id, _, ok := layout.ParseNumberedStream(stream); ok {
+		if id, _, ok := schema.ParseNumberedStream(stream); ok {
 			all[id] = catalogEntry{append(all[id].streams, stream), all[id].slept}
 		}
 	}
@@ -107,7 +107,7 @@ func (s *Project) describeSome(ctx context.Context, all catalog, ids []domain.Qu
 	}
 	for i, info := range infos {
 		// A stream that has vanished since the catalog was read may belong to a queue that has just hibernated. Its record decides.
-		if id, _, _ := layout.ParseNumberedStream(streams[i]); info.Config.Name == "" && !all[id].slept {
+		if id, _, _ := schema.ParseNumberedStream(streams[i]); info.Config.Name == "" && !all[id].slept {
 			slept = append(slept, id)
 		}
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
@@ -19,7 +19,7 @@ import (
 // maxSharedPayload is the largest payload, in bytes, of a message in an atomic batch that has a single deduplication ID.
 // Streams created by any DMS version accept this size. That matters because JetStream does not report which message of a
 // rejected batch was too large.
-const maxSharedPayload = layout.FormerMaxStored - 4<<10
+const maxSharedPayload = schema.FormerMaxStored - 4<<10
 
 // CanShareID reports whether the request's messages can be stored as one atomic batch under a single deduplication ID (see
 // StoreShared). The result depends on the request alone, so that all retries with an Idempotency-Key are stored in the same
@@ -39,12 +39,12 @@ func CanShareID(req domain.Send) bool {
 func shareID(out []*Outgoing) {
 	for _, o := range out {
 		h := o.Message.Header
-		h[layout.HeaderID] = h[jetstream.MsgIDHeader]
+		h[schema.HeaderID] = h[jetstream.MsgIDHeader]
 		delete(h, jetstream.MsgIDHeader)
 	}
 	last := len(out) - 1
 	for _, o := range out[:last] {
-		delete(o.Message.Header, layout.HeaderRequest)
+		delete(o.Message.Header, schema.HeaderRequest)
 	}
 	out[last].Message.Header[jetstream.MsgIDHeader] = []string{string(out[0].ID)}
 }
@@ -116,10 +116,10 @@ func (b *sharedBatch) attempt(ctx context.Context) error {
 // ID or from the key. It returns KeyReused if the two requests differ.
 func (b *sharedBatch) adoptStored(ctx context.Context, seq uint64) error {
 	last := b.out[len(b.out)-1]
-	if err := b.s.compareStored(ctx, last, layout.StreamName(b.q.Ref.Queue), seq); err != nil {
+	if err := b.s.compareStored(ctx, last, schema.StreamName(b.q.Ref.Queue), seq); err != nil {
 		return err
 	}
-	id, fromBatch := layout.BatchIDOf(last.ID)
+	id, fromBatch := schema.BatchIDOf(last.ID)
 	for i, o := range b.out {
 		if fromBatch {
 			o.ID = id.MessageID(i)

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/storage/jsclient"
@@ -60,9 +60,9 @@ func TestSharedIDIsOnTheLastMessage(t *testing.T) {
 	const n = 12
 	storeNamed(t, s, q, "a", "first", n)
 	for i := range n {
-		m, err := s.GetStored(t.Context(), layout.StreamName(q.Ref.Queue), uint64(i+1))
+		m, err := s.GetStored(t.Context(), schema.StreamName(q.Ref.Queue), uint64(i+1))
 		last := i == n-1
-		if err != nil || layout.IDOf(m) != MessageID(q.Ref, "a", i) || (m.Header.Get(jetstream.MsgIDHeader) != "") != last || layout.HasClientID(m) != last {
+		if err != nil || schema.IDOf(m) != MessageID(q.Ref, "a", i) || (m.Header.Get(jetstream.MsgIDHeader) != "") != last || schema.HasClientID(m) != last {
 			t.Errorf("message %d has the headers %v: %v", i, m.Header, err)
 		}
 	}
@@ -130,7 +130,7 @@ func TestSharedIDStoresOnceAcrossLeaderChanges(t *testing.T) {
 				senders.Go(func() { storeNamed(t, s, q, fmt.Sprint(round, "-", i), r.fingerprint, r.n) })
 			}
 		}
-		cluster.StepDown(t, s.ID, layout.StreamName(q.Ref.Queue))
+		cluster.StepDown(t, s.ID, schema.StreamName(q.Ref.Queue))
 		senders.Wait()
 	}
 	wantMessageCount(t, s, q, total)

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/google/uuid"
@@ -185,16 +185,16 @@ func (s *Project) raiseSizeLimit(ctx context.Context, subject string, refused er
 	if jsclient.Code(refused) != jsclient.CodeTooLarge {
 		return refused
 	}
-	info, err := s.Info(ctx, layout.StreamOf(subject), nil)
+	info, err := s.Info(ctx, schema.StreamOf(subject), nil)
 	switch {
 	case err != nil:
 		return err
-	case info.Config.MaxMsgSize == layout.MaxStored:
+	case info.Config.MaxMsgSize == schema.MaxStored:
 		return errSizeLimitRaised // the limit was just raised, and the stream leader has not applied it yet
-	case info.Config.MaxMsgSize != layout.FormerMaxStored:
+	case info.Config.MaxMsgSize != schema.FormerMaxStored:
 		return refused
 	}
-	info.Config.MaxMsgSize = layout.MaxStored
+	info.Config.MaxMsgSize = schema.MaxStored
 	return cmp.Or(s.updateStream(ctx, info.Config), errSizeLimitRaised)
 }
 
@@ -209,16 +209,16 @@ func Forget(out []*Outgoing) {
 }
 
 func NewOutgoing(q *Queue, m domain.Message, id domain.MessageID) *Outgoing {
-	subject := layout.MessageSubject(q.Ref.Queue, m.Labels)
+	subject := schema.MessageSubject(q.Ref.Queue, m.Labels)
 	o := &Outgoing{ID: id, Delayed: m.Delay > 0}
 	if o.Delayed {
-		o.Message = layout.Delayed(q.Ref.Queue, id, subject, m, time.Now())
+		o.Message = schema.Delayed(q.Ref.Queue, id, subject, m, time.Now())
 	} else {
 		o.Message = &nats.Msg{Subject: subject, Data: m.Payload, Header: nats.Header{jetstream.MsgIDHeader: {string(id)}}}
 	}
 	o.setOptionalHeaders(m)
 	if m.Once != "" {
-		o.Message.Header[jetstream.MsgIDHeader] = []string{layout.OnceID(m.Once)}
+		o.Message.Header[jetstream.MsgIDHeader] = []string{schema.OnceID(m.Once)}
 	}
 	return o
 }
@@ -228,7 +228,7 @@ func NewOutgoing(q *Queue, m domain.Message, id domain.MessageID) *Outgoing {
 // takes seconds with many senders, because each server has only two API workers.
 func NewQuestion(q *Queue) *Outgoing {
 	return &Outgoing{isProbe: true, Message: &nats.Msg{
-		Subject: layout.MessageSubject(q.Ref.Queue, nil),
+		Subject: schema.MessageSubject(q.Ref.Queue, nil),
 		Header:  nats.Header{jetstream.ExpectedStreamHeader: {"none"}},
 	}}
 }
@@ -237,10 +237,10 @@ func NewQuestion(q *Queue) *Outgoing {
 // them. The trace context lets a consumer's trace link to the sender's.
 func (o *Outgoing) setOptionalHeaders(m domain.Message) {
 	if m.Trace != "" {
-		o.Message.Header[layout.HeaderTrace] = []string{m.Trace}
+		o.Message.Header[schema.HeaderTrace] = []string{m.Trace}
 	}
 	if m.GroupKey != "" {
-		o.Message.Header[layout.HeaderKey] = []string{layout.GroupKeyHeader(m.GroupKey)}
+		o.Message.Header[schema.HeaderKey] = []string{schema.GroupKeyHeader(m.GroupKey)}
 	}
 }
 

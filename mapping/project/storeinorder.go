@@ -5,7 +5,7 @@ import (
 	"context"
 	"strings"
 
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 
@@ -36,8 +36,8 @@ func (s *Project) StoreInOrder(ctx context.Context, q *Queue, out []*Outgoing) e
 				later.Err = o.Err
 			}
 			return nil
-		case o.Err == nil && strings.HasPrefix(o.Message.Header.Get(jetstream.MsgIDHeader), layout.OncePrefix):
-			o.ID = layout.SequenceID(q.Ref.Queue, o.Sequence)
+		case o.Err == nil && strings.HasPrefix(o.Message.Header.Get(jetstream.MsgIDHeader), schema.OncePrefix):
+			o.ID = schema.SequenceID(q.Ref.Queue, o.Sequence)
 		}
 	}
 	return nil

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 )
 
@@ -33,8 +33,8 @@ func TestStoreInOrderReturnsSequences(t *testing.T) {
 		var places []uint64
 		for _, o := range out {
 			places = append(places, o.Sequence)
-			m, err := s.Get(t.Context(), layout.StreamName(q.Ref.Queue), o.Sequence)
-			if err != nil || o.Err != nil || string(m.Payload) != string(o.Message.Data) || layout.IDOf(m) != o.ID {
+			m, err := s.Get(t.Context(), schema.StreamName(q.Ref.Queue), o.Sequence)
+			if err != nil || o.Err != nil || string(m.Payload) != string(o.Message.Data) || schema.IDOf(m) != o.ID {
 				t.Errorf("%s with the id %s is stored as %+v: %v, %v", o.Message.Data, o.ID, m, o.Err, err)
 			}
 		}
@@ -48,7 +48,7 @@ func TestNoMessageOvertakesARetryableFailure(t *testing.T) {
 	t.Parallel()
 	s, q := open(t, domain.NewQueue{Mode: domain.FIFO})
 	out := once(q, "abc")
-	out[1].Message.Subject = layout.MessageSubject(domain.NewQueueID(), nil) // no responders: simulates an outage that affects only this message
+	out[1].Message.Subject = schema.MessageSubject(domain.NewQueueID(), nil) // no responders: simulates an outage that affects only this message
 	if err := s.StoreInOrder(t.Context(), q, out); err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -29,7 +29,7 @@ const (
 
 // tagCount is the number of messages in the sequences [from, end) that match a tag filter.
 type tagCount struct {
-	filter       layout.Group
+	filter       schema.Group
 	from, end, n uint64
 	exact        bool // whether the message count is exact; false if sends during the counting may have skewed it
 }
@@ -78,14 +78,14 @@ func (t *tagCounts) put(c tagCount) {
 
 // CountLabelled counts the messages in queue q that match the tag filter of consumer group g, starting at sequence number
 // from.
-func (s *Project) CountLabelled(ctx context.Context, q *Queue, g layout.Group, from uint64) (uint64, error) {
+func (s *Project) CountLabelled(ctx context.Context, q *Queue, g schema.Group, from uint64) (uint64, error) {
 	if from <= 1 {
 		return s.countAtServer(ctx, q, g, from)
 	}
 	return s.countCached(ctx, q, g, from, cheapCount)
 }
 
-func (s *Project) countCached(ctx context.Context, q *Queue, g layout.Group, from, cheapBytes uint64) (uint64, error) {
+func (s *Project) countCached(ctx context.Context, q *Queue, g schema.Group, from, cheapBytes uint64) (uint64, error) {
 	info, err := s.PresentInfo(ctx, q.Ref.Queue)
 	if err != nil {
 		return 0, err
@@ -135,9 +135,9 @@ func (s *Project) updateCount(ctx context.Context, q *Queue, old, c tagCount) (u
 // countByReading counts the messages in the sequence range [from, end) that match the tag filter of consumer group g. It
 // filters locally, because a filtered read makes JetStream do an expensive count. It returns false if a message cannot be
 // read.
-func (s *Project) countByReading(ctx context.Context, q *Queue, g layout.Group, from, end uint64) (n uint64, ok bool) {
+func (s *Project) countByReading(ctx context.Context, q *Queue, g schema.Group, from, end uint64) (n uint64, ok bool) {
 	for from < end {
-		got, err := s.ScanToEnd(ctx, layout.StreamName(q.Ref.Queue), ">", from, int(min(end-from, 500)), 1<<20)
+		got, err := s.ScanToEnd(ctx, schema.StreamName(q.Ref.Queue), ">", from, int(min(end-from, 500)), 1<<20)
 		if err != nil || len(got) == 0 {
 			return 0, false
 		}
@@ -145,7 +145,7 @@ func (s *Project) countByReading(ctx context.Context, q *Queue, g layout.Group, 
 			if m.Seq != from {
 				return 0, false
 			}
-			if layout.MatchesLabels(g.Labels, g.Match, layout.SubjectLabels(m.Subject)) {
+			if schema.MatchesLabels(g.Labels, g.Match, schema.SubjectLabels(m.Subject)) {
 				n++
 			}
 			from++
@@ -157,7 +157,7 @@ func (s *Project) countByReading(ctx context.Context, q *Queue, g layout.Group, 
 // countAtServer has JetStream count the messages that match the tag filter of consumer group g, starting at sequence number
 // from. The subject filters for "has all of these tags" are disjoint, so their counts are added. Those for different tags
 // overlap, so "has any of these tags" is computed by inclusion-exclusion.
-func (s *Project) countAtServer(ctx context.Context, q *Queue, g layout.Group, from uint64) (uint64, error) {
+func (s *Project) countAtServer(ctx context.Context, q *Queue, g schema.Group, from uint64) (uint64, error) {
 	if g.Match == domain.AllLabels {
 		return s.countAll(ctx, q, g.Labels, from)
 	}
@@ -183,8 +183,8 @@ func (s *Project) countAtServer(ctx context.Context, q *Queue, g layout.Group, f
 }
 
 func (s *Project) countAll(ctx context.Context, q *Queue, labels []string, from uint64) (total uint64, err error) {
-	for _, filter := range layout.LabelSubjects(q.Ref.Queue, labels) {
-		n, err := s.CountToEnd(ctx, layout.StreamName(q.Ref.Queue), filter, from)
+	for _, filter := range schema.LabelSubjects(q.Ref.Queue, labels) {
+		n, err := s.CountToEnd(ctx, schema.StreamName(q.Ref.Queue), filter, from)
 		if err != nil {
 			return 0, err
 		}

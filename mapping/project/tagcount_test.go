@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/testkit"
 
 	"github.com/nats-io/nats.go"
@@ -18,7 +18,7 @@ func TestACountByTagReadsOnlyWhatChanged(t *testing.T) {
 	send := func(n int) { // messages with even sequences get the tag "red"
 		for range n {
 			last++
-			m := nats.NewMsg(layout.MessageSubject(q.Ref.Queue, []string{[]string{"red", "blue"}[last%2]}))
+			m := nats.NewMsg(schema.MessageSubject(q.Ref.Queue, []string{[]string{"red", "blue"}[last%2]}))
 			m.Data = bytes.Repeat([]byte("x"), 1000)
 			m.Header.Set(nats.MsgIdHdr, string(domain.NewQueueID()))
 			if err := s.Store(t.Context(), q, []*Outgoing{{Message: m}}, nil); err != nil {
@@ -29,7 +29,7 @@ func TestACountByTagReadsOnlyWhatChanged(t *testing.T) {
 	// count returns the result and the bytes that the node received for it.
 	count := func(from uint64) (n, received uint64) {
 		before := s.Conn.Stats().InBytes
-		n, err := s.countCached(t.Context(), q, layout.Group{Labels: []string{"red"}, Match: domain.AllLabels}, from, 12_000)
+		n, err := s.countCached(t.Context(), q, schema.Group{Labels: []string{"red"}, Match: domain.AllLabels}, from, 12_000)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -48,7 +48,7 @@ func (s *Project) CheckLabels(ctx context.Context, q *Queue, labels []string) er
 }
 
 // admitTagSet returns an error if subject encodes a new combination of message tags, and the queue already has the maximum
-// number of combinations (layout.MaxLabelSets). pending lists the subjects of accepted messages that are not stored yet,
+// number of combinations (schema.MaxLabelSets). pending lists the subjects of accepted messages that are not stored yet,
 // which count too.
 func (s *Project) admitTagSet(ctx context.Context, q *Queue, subject string, pending []string) error {
 	end := time.Now().Add(jsclient.HoldFor) // start the timeout before waiting for the lock; earlier lock holders time out sooner
@@ -71,15 +71,15 @@ func (s *Project) admitTagSet(ctx context.Context, q *Queue, subject string, pen
 	if err := s.addStoredSubjects(ctx, q, known); err != nil {
 		return err
 	}
-	full := func() bool { _, ok := known[subject]; return !ok && len(known) >= layout.MaxLabelSets }
+	full := func() bool { _, ok := known[subject]; return !ok && len(known) >= schema.MaxLabelSets }
 	stored := len(known)
 	if err := s.addDelayedSubjects(ctx, q, known); err != nil {
 		return err
 	}
-	if full() && stored < layout.MaxLabelSets {
+	if full() && stored < schema.MaxLabelSets {
 		// The registered combinations outlive their delayed messages, so count the messages. Read the queue last, because they move there.
 		known = setOf(pending)
-		if err := s.scanDelayedSubjects(ctx, q, known, layout.MaxLabelSets); err != nil {
+		if err := s.scanDelayedSubjects(ctx, q, known, schema.MaxLabelSets); err != nil {
 			return err
 		}
 		if err := s.addStoredSubjects(ctx, q, known); err != nil {
@@ -90,13 +90,13 @@ func (s *Project) admitTagSet(ctx context.Context, q *Queue, subject string, pen
 		return errTooManyTagSets()
 	}
 	known[subject] = struct{}{}
-	q.tagSets.known, q.tagSets.refreshed, q.tagSets.spare = known, time.Now(), (layout.MaxLabelSets-len(known))/tagSetShares
+	q.tagSets.known, q.tagSets.refreshed, q.tagSets.spare = known, time.Now(), (schema.MaxLabelSets-len(known))/tagSetShares
 	return nil
 }
 
 // addStoredSubjects adds the subjects of the messages in q's stream to the given set.
 func (s *Project) addStoredSubjects(ctx context.Context, q *Queue, subjects map[string]struct{}) error {
-	request := jsclient.JSON(map[string]string{"subjects_filter": layout.QueueSubjects(q.Ref.Queue)})
+	request := jsclient.JSON(map[string]string{"subjects_filter": schema.QueueSubjects(q.Ref.Queue)})
 	info, err := s.StreamInfo(ctx, q.Ref.Queue, request)
 	if err != nil {
 		return ToError(err)

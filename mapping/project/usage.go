@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 )
 
 // replicaUsageTimeout limits how long a send waits for nodes to report their storage usage.
@@ -27,8 +27,8 @@ type replicaUsage struct {
 // node has all replicas, either case shows as a difference between the local usage (own) and a third of the total (all).
 // limit is the project's quota; all three values are in bytes.
 func mayMissReplica(all, own, limit int64, nodes int) bool {
-	differs := all/layout.Replicas - own
-	return all/(layout.Replicas-1) > limit/2 && (nodes > layout.Replicas || max(differs, -differs) > limit/16)
+	differs := all/schema.Replicas - own
+	return all/(schema.Replicas-1) > limit/2 && (nodes > schema.Replicas || max(differs, -differs) > limit/16)
 }
 
 // get returns the project's storage usage in bytes, as the nodes report it, and caches the result. Failures are cached too,

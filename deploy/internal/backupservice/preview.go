@@ -7,7 +7,7 @@ import (
 
 	"dms/deploy/backup"
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/seal"
@@ -60,7 +60,7 @@ func (b Service) checkDependency(id tenancy.ProjectID, d backup.Dependency) back
 	var err error
 	switch {
 	case d.Target != nil:
-		return b.checkTarget(id, (&layout.Group{Target: d.Target}).Routing().Target)
+		return b.checkTarget(id, (&schema.Group{Target: d.Target}).Routing().Target)
 	case d.Setting == nil:
 	case d.Setting.Kind == settingKey:
 		err = b.Keys.CheckRecord(id, d.Setting.Key, d.Setting.Value)

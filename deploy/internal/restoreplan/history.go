@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/deploy/backup"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/audit"
 	"dms/tenancy/storage/jsclient"
 )
@@ -24,15 +24,15 @@ type History struct {
 // ReadHistory reads the audit trail in a project's account. It does not verify the chain, which may come from another cluster.
 func ReadHistory(ctx context.Context, a *jsclient.Account) (h History, err error) {
 	names, err := a.Names(ctx, ">")
-	if err != nil || !slices.Contains(names, layout.AuditStream) {
+	if err != nil || !slices.Contains(names, schema.AuditStream) {
 		return h, err
 	}
-	info, err := a.Info(ctx, layout.AuditStream, nil)
+	info, err := a.Info(ctx, schema.AuditStream, nil)
 	if err != nil || info.State.FirstSeq > 1 || info.State.Bytes > maxHistory {
 		return History{Partial: true}, err
 	}
 	for next := uint64(1); next <= info.State.LastSeq; {
-		batch, err := a.ScanToEnd(ctx, layout.AuditStream, ">", next, 1000, maxHistory)
+		batch, err := a.ScanToEnd(ctx, schema.AuditStream, ">", next, 1000, maxHistory)
 		if err != nil || len(batch) == 0 {
 			return History{Partial: true}, err
 		}

@@ -9,7 +9,7 @@ import (
 
 	"dms/deploy/config"
 	"dms/deploy/engine"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/storage/noderpc"
 )
@@ -89,7 +89,7 @@ func (u *Usage) Held(project tenancy.ProjectID) (most int64, err error) {
 		return 0, err
 	}
 	for _, m := range u.Servers.Members() {
-		held, failed := m.Held(account, layout.CountsTowardsQuota)
+		held, failed := m.Held(account, schema.CountsTowardsQuota)
 		if failed != nil && !errors.Is(failed, engine.ErrBehind) {
 			return 0, failed
 		}
@@ -106,7 +106,7 @@ func (u *Usage) heldByStream(project tenancy.ProjectID) (map[string]int64, error
 	}
 	all := make(map[string]int64)
 	for _, m := range u.Servers.Members() {
-		held, err := m.HeldByStream(account, layout.CountsTowardsQuota)
+		held, err := m.HeldByStream(account, schema.CountsTowardsQuota)
 		if err != nil && !errors.Is(err, engine.ErrBehind) {
 			return nil, err
 		}

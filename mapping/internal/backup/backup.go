@@ -9,7 +9,7 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 
@@ -33,7 +33,7 @@ type Stream struct {
 }
 
 // ReadJobs returns a project's readable redrive jobs, except those that are true in skip.
-type ReadJobs func(ctx context.Context, skip map[domain.JobID]bool) (map[domain.JobID]layout.Job, error)
+type ReadJobs func(ctx context.Context, skip map[domain.JobID]bool) (map[domain.JobID]schema.Job, error)
 
 // Run is the state of one running backup of a project.
 type Run struct {
@@ -46,7 +46,7 @@ type Run struct {
 
 	// The fields below are reset for each round of the backup.
 	queues      []string                          // names of the queue streams
-	records     map[domain.QueueID]*layout.Record // the copied queue records; nil for an unreadable one
+	records     map[domain.QueueID]*schema.Record // the copied queue records; nil for an unreadable one
 	recordsAsOf uint64                            // the backup includes the project's metadata up to this sequence of the metadata stream
 	watch       *recordWatch
 	watched     bool                  // watch had seen all later records when destinations was last called
@@ -95,7 +95,7 @@ func (c *Run) restart(name string) error {
 // catchUp copies the new messages of all queues into the backup. It also updates the backup's record of each queue's
 // first sequence.
 func (c *Run) catchUp(ctx context.Context) error {
-	names, err := c.Names(ctx, layout.QueuePrefixSubject)
+	names, err := c.Names(ctx, schema.QueuePrefixSubject)
 	if err != nil {
 		return err
 	}
@@ -116,10 +116,10 @@ func (c *Run) catchUp(ctx context.Context) error {
 var (
 	// stateStreams names the streams that hold consumer-group progress and the project's metadata. Each round of a backup
 	// copies them in full.
-	stateStreams = []string{layout.GroupsStream, layout.CtlStream}
+	stateStreams = []string{schema.GroupsStream, schema.CtlStream}
 	// sharedStreams hold messages of all queues. They can be large, so later rounds of a backup read only their new
 	// messages.
-	sharedStreams = []string{layout.DelayStream, layout.AsideStream, layout.DeadStream, layout.AuditStream}
+	sharedStreams = []string{schema.DelayStream, schema.AsideStream, schema.DeadStream, schema.AuditStream}
 )
 
 func (c *Run) round(ctx context.Context) (all []Stream, err error) {
@@ -133,7 +133,7 @@ func (c *Run) round(ctx context.Context) (all []Stream, err error) {
 	if err := c.noteOldJobs(ctx); err != nil {
 		return nil, err
 	}
-	c.records, c.recordsAsOf = make(map[domain.QueueID]*layout.Record), 0
+	c.records, c.recordsAsOf = make(map[domain.QueueID]*schema.Record), 0
 	for _, name := range stateStreams {
 		if err := c.restart(name); err != nil {
 			return nil, err
@@ -158,7 +158,7 @@ func (c *Run) round(ctx context.Context) (all []Stream, err error) {
 // are still unread.
 func (c *Run) selectQueues() (unread []string) {
 	c.queues = slices.DeleteFunc(c.queues, func(name string) bool {
-		id, number, _ := layout.ParseNumberedStream(name)
+		id, number, _ := schema.ParseNumberedStream(name)
 		r := c.records[id]
 		return r != nil && (number < r.Stream.Number || number == r.Stream.Number && r.Stream.Asleep()) // the stream was deleted by hibernation
 	})
@@ -170,7 +170,7 @@ func (c *Run) selectQueues() (unread []string) {
 		if r == nil || !usesStream(r) {
 			continue
 		}
-		if name := layout.NumberedStream(id, r.Stream.Number); !listed[name] && !c.gone[name] {
+		if name := schema.NumberedStream(id, r.Stream.Number); !listed[name] && !c.gone[name] {
 			unread = append(unread, name)
 		}
 	}

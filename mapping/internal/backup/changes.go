@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 
@@ -103,7 +103,7 @@ func (c *Run) isSameStream(ctx context.Context, name string, info *jetstream.Str
 	if info == nil || slices.Contains(stateStreams, name) {
 		return false, nil
 	}
-	_, isQueue := layout.ParseStreamName(name)
+	_, isQueue := schema.ParseStreamName(name)
 	state, sameCreation := info.State, copied.Created.Equal(info.Created)
 	switch {
 	case !sameCreation && !copied.Created.IsZero():

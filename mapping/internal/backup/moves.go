@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -17,35 +17,35 @@ import (
 // destinations returns the streams to which messages may have moved from the named stream during this backup round.
 func (c *Run) destinations(ctx context.Context, name string) (next []string, err error) {
 	switch name {
-	case layout.AuditStream:
+	case schema.AuditStream:
 		return nil, nil
-	case layout.DelayStream:
+	case schema.DelayStream:
 		return c.queues, nil
 	}
-	records, err := c.Info(ctx, layout.CtlStream, nil)
+	records, err := c.Info(ctx, schema.CtlStream, nil)
 	if err != nil && !jsclient.NoStream(err) {
 		return nil, err
 	}
 	c.watched = c.watch.await(ctx, c.recordsAsOf, records.State.LastSeq)
 	var sources []string
 	switch name {
-	case layout.DeadStream:
-		return c.jobDestinations(ctx, func(j layout.Job) bool { return !j.Request.Queued })
-	case layout.AsideStream:
+	case schema.DeadStream:
+		return c.jobDestinations(ctx, func(j schema.Job) bool { return !j.Request.Queued })
+	case schema.AsideStream:
 		sources = c.queues
 	default:
-		sources, next = []string{name}, []string{layout.AsideStream}
+		sources, next = []string{name}, []string{schema.AsideStream}
 	}
 	var ids []domain.QueueID
 	for _, source := range sources {
-		id, _ := layout.ParseStreamName(source)
+		id, _ := schema.ParseStreamName(source)
 		targets, err := c.receivingStreams(ctx, id)
 		if err != nil {
 			return nil, err
 		}
 		ids, next = append(ids, id), append(next, targets...)
 	}
-	targets, err := c.jobDestinations(ctx, func(j layout.Job) bool { return j.Request.Queued && slices.Contains(ids, j.Queue) })
+	targets, err := c.jobDestinations(ctx, func(j schema.Job) bool { return j.Request.Queued && slices.Contains(ids, j.Queue) })
 	return append(next, targets...), err
 }
 
@@ -54,7 +54,7 @@ func (c *Run) destinations(ctx context.Context, name string) (next []string, err
 // settings is outdated, the error is errQueuesChanged.
 func (c *Run) receivingStreams(ctx context.Context, id domain.QueueID) ([]string, error) {
 	q, err := c.ExistingQueue(ctx, domain.QueueRef{Project: c.ID, Queue: id})
-	var record *layout.Record
+	var record *schema.Record
 	if err == nil {
 		record, err = c.FreshRecord(ctx, q)
 	}
@@ -74,18 +74,18 @@ func (c *Run) receivingStreams(ctx context.Context, id domain.QueueID) ([]string
 	}
 	next, err := c.queueStreams(ctx, history.receivers...)
 	if history.targets {
-		next = append(next, layout.DelayStream)
+		next = append(next, schema.DelayStream)
 	}
-	return append(next, layout.DeadStream), err
+	return append(next, schema.DeadStream), err
 }
 
 // routesChanged reports whether a queue's groups, routing or SQS attributes have changed since the backup copied its
 // record.
-func (c *Run) routesChanged(q *project.Queue, record *layout.Record) bool {
-	copied, then, now := cmp.Or(c.records[q.Ref.Queue], &layout.Record{}), q.Queue, q.Queue
+func (c *Run) routesChanged(q *project.Queue, record *schema.Record) bool {
+	copied, then, now := cmp.Or(c.records[q.Ref.Queue], &schema.Record{}), q.Queue, q.Queue
 	copied.Attributes.Apply(&then)
 	record.Attributes.Apply(&now)
-	return !maps.Equal(then.SQS, now.SQS) || slices.ContainsFunc(record.Groups, func(g layout.Group) bool {
+	return !maps.Equal(then.SQS, now.SQS) || slices.ContainsFunc(record.Groups, func(g schema.Group) bool {
 		old := copied.Find(g.ID)
 		return old == nil || old.Redriven != g.Redriven || old.Revision != g.Revision
 	})
@@ -103,8 +103,8 @@ func (c *Run) queueStreams(ctx context.Context, queues ...domain.Destination) ([
 
 // allStreams is queueStreams for messages that may have moved anywhere.
 func (c *Run) allStreams(ctx context.Context) ([]string, error) {
-	names, err := c.Names(ctx, layout.QueuePrefixSubject)
-	return append(names, layout.DelayStream, layout.DeadStream), cmp.Or(err, c.checkListed(names))
+	names, err := c.Names(ctx, schema.QueuePrefixSubject)
+	return append(names, schema.DelayStream, schema.DeadStream), cmp.Or(err, c.checkListed(names))
 }
 
 // checkListed fails if the copied records lack one of the queue streams.
@@ -117,7 +117,7 @@ func (c *Run) checkListed(names []string) error {
 
 // jobDestinations returns the streams to which the selected redrive jobs can have written during the current round of the
 // backup.
-func (c *Run) jobDestinations(ctx context.Context, selected func(layout.Job) bool) (next []string, err error) {
+func (c *Run) jobDestinations(ctx context.Context, selected func(schema.Job) bool) (next []string, err error) {
 	jobs, err := c.readJobs(ctx, c.oldJobs)
 	if err != nil {
 		return nil, err

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 
@@ -28,7 +28,7 @@ func (c *Run) read(ctx context.Context, name string) (missed bool, err error) {
 	if missed, err = c.readExisting(ctx, name); !streamIsGone(err) {
 		return missed, err
 	}
-	if id, isQueue := layout.ParseStreamName(name); isQueue {
+	if id, isQueue := schema.ParseStreamName(name); isQueue {
 		return c.noteGone(ctx, id, name)
 	}
 	_, missed = c.copied[name]
@@ -68,7 +68,7 @@ func (c *Run) readExisting(ctx context.Context, name string) (missed bool, err e
 	if err != nil {
 		return false, err
 	}
-	id, isQueue := layout.ParseStreamName(name)
+	id, isQueue := schema.ParseStreamName(name)
 	if isQueue {
 		if info.Config.Name != name { // the named stream is gone, so the request was redirected to the queue's current stream
 			return false, &errcode.Error{Code: errcode.QueueNotFound}
@@ -85,9 +85,9 @@ func (c *Run) readExisting(ctx context.Context, name string) (missed bool, err e
 	}
 	one.Config, one.Created, one.Messages, one.Bytes = info.Config, info.Created, info.State.Msgs, info.State.Bytes
 	switch name {
-	case layout.GroupsStream:
+	case schema.GroupsStream:
 		one.Last, err = c.CopyJournals(ctx, func(all []jsclient.Message) error { return c.take(name, false, all) })
-	case layout.CtlStream:
+	case schema.CtlStream:
 		one.Last, err = c.readRecords(ctx)
 		c.recordsAsOf = max(one.Last, info.State.LastSeq)
 	default:
@@ -108,16 +108,16 @@ func (c *Run) readExisting(ctx context.Context, name string) (missed bool, err e
 // record that changes meanwhile is found again at a later sequence.
 func (c *Run) readRecords(ctx context.Context) (last uint64, err error) {
 	for {
-		next, err := c.Next(ctx, layout.CtlStream, ">", last+1)
+		next, err := c.Next(ctx, schema.CtlStream, ">", last+1)
 		if err != nil || next == nil {
 			return last, err
 		}
-		if id, ok := layout.QueueOfRecord(next.Subject); ok {
+		if id, ok := schema.QueueOfRecord(next.Subject); ok {
 			r := decodeRecord(next.Payload)
 			c.records[id] = r
 			c.watch.update(id, func(h *queueHistory) { h.addRecord(id, r) })
 		}
-		if err := c.take(layout.CtlStream, false, []jsclient.Message{*next}); err != nil {
+		if err := c.take(schema.CtlStream, false, []jsclient.Message{*next}); err != nil {
 			return 0, err
 		}
 		last = next.Seq
@@ -152,7 +152,7 @@ func (c *Run) readMessages(ctx context.Context, name string, state jetstream.Str
 
 // readBatch reads the next messages of a stream. In a queue it skips only messages that all replicas have removed.
 func (c *Run) readBatch(ctx context.Context, name string, from, last uint64) ([]jsclient.Message, error) {
-	id, isQueue := layout.ParseStreamName(name)
+	id, isQueue := schema.ParseStreamName(name)
 	queue := domain.QueueRef{Project: c.ID, Queue: id}
 	for from <= last {
 		got, err := c.ScanToEnd(ctx, name, ">", from, batchMessages, batchBytes)

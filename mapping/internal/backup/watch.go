@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
 
@@ -44,20 +44,20 @@ func (h *queueHistory) addPolicy(attributes map[string]string) {
 }
 
 func (h *queueHistory) addConfig(config jetstream.StreamConfig) {
-	if q, err := layout.ParseQueueConfig(domain.QueueRef{}, config); err == nil {
+	if q, err := schema.ParseQueueConfig(domain.QueueRef{}, config); err == nil {
 		h.name = q.Name
 		h.addPolicy(q.SQS)
 	}
 }
 
 // addRecord merges one version of the queue's record into the history. r is nil if that version is unreadable.
-func (h *queueHistory) addRecord(id domain.QueueID, r *layout.Record) {
+func (h *queueHistory) addRecord(id domain.QueueID, r *schema.Record) {
 	if r == nil {
 		h.unreadable = true
 		return
 	}
 	if usesStream(r) {
-		h.streams = with(h.streams, layout.NumberedStream(id, r.Stream.Number))
+		h.streams = with(h.streams, schema.NumberedStream(id, r.Stream.Number))
 	}
 	for _, g := range r.Groups {
 		if t := g.Routing().Target; t != nil {
@@ -72,13 +72,13 @@ func (h *queueHistory) addRecord(id domain.QueueID, r *layout.Record) {
 
 // usesStream reports whether a queue has a JetStream stream, according to its record r. A queue always records its stream
 // before it stores a message.
-func usesStream(r *layout.Record) bool {
+func usesStream(r *schema.Record) bool {
 	return !r.Stream.Asleep() && (r.Stream.Number > 0 || len(r.Stream.Users) > 0)
 }
 
 // decodeRecord decodes a queue record. It returns nil if the record is unreadable.
-func decodeRecord(data []byte) *layout.Record {
-	r := new(layout.Record)
+func decodeRecord(data []byte) *schema.Record {
+	r := new(schema.Record)
 	if json.Unmarshal(data, r) != nil {
 		return nil
 	}
@@ -97,7 +97,7 @@ type recordWatch struct {
 
 func watchRecords(conn *nats.Conn, log *slog.Logger) (w *recordWatch, err error) {
 	w = &recordWatch{queues: make(map[domain.QueueID]*queueHistory)}
-	w.subscription, err = conn.Subscribe(layout.WakeCtl+">", func(m *nats.Msg) {
+	w.subscription, err = conn.Subscribe(schema.WakeCtl+">", func(m *nats.Msg) {
 		defer panics.Recover(log, "backup", nil) // history then reports a gap
 		w.receive(m)
 	})
@@ -111,7 +111,7 @@ func (w *recordWatch) receive(m *nats.Msg) {
 	if err != nil {
 		return
 	}
-	if id, ok := layout.QueueOfRecord(layout.CtlPrefix + strings.TrimPrefix(m.Subject, layout.WakeCtl)); ok {
+	if id, ok := schema.QueueOfRecord(schema.CtlPrefix + strings.TrimPrefix(m.Subject, schema.WakeCtl)); ok {
 		w.update(id, func(h *queueHistory) { h.addRecord(id, decodeRecord(m.Data)) })
 	}
 	w.mu.Lock()

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 )
 
 // trackedCauses limits how many distinct failure causes one CountCauses call counts, which bounds the call's memory to
@@ -33,7 +33,7 @@ func (s *Reader) CountCauses(ctx context.Context, q *project.Queue, group domain
 			out.Complete = false
 			break
 		}
-		letter, ok := layout.DeadLetterOf(f)
+		letter, ok := schema.DeadLetterOf(f)
 		if !ok {
 			continue
 		}

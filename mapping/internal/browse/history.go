@@ -8,9 +8,9 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/internal/proof"
-	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -38,7 +38,7 @@ func (s *Reader) History(ctx context.Context, q *project.Queue, seq uint64) (dom
 
 // historyOf returns a message's history in one group, by combining the stored data in t with the queue coordinator's
 // state.
-func (s *Reader) historyOf(ctx context.Context, q *project.Queue, g layout.Group, t trace) (domain.GroupHistory, error) {
+func (s *Reader) historyOf(ctx context.Context, q *project.Queue, g schema.Group, t trace) (domain.GroupHistory, error) {
 	h := groupHistory{s: s, q: q, g: g, t: t, ref: domain.GroupRef{QueueRef: q.Ref, Group: g.ID}}
 	h.GroupHistory = domain.GroupHistory{Group: g.ID, Name: g.Name, Outcome: domain.OutcomeUnknown}
 	if t.presence == domain.PresenceDelayed {
@@ -61,7 +61,7 @@ type groupHistory struct {
 	domain.GroupHistory
 	s        *Reader
 	q        *project.Queue
-	g        layout.Group
+	g        schema.Group
 	ref      domain.GroupRef
 	t        trace
 	progress home.Progress // the group's progress at this message; zero if the message's sequence is unknown
@@ -88,7 +88,7 @@ func (h *groupHistory) addProgress(ctx context.Context) (err error) {
 	}
 	p := h.progress
 	if h.t.inQueue() {
-		h.State, h.Until = progress{p, h.g}.state(seq, layout.SubjectLabels(h.t.message.Subject))
+		h.State, h.Until = progress{p, h.g}.state(seq, schema.SubjectLabels(h.t.message.Subject))
 	}
 	if h.Failed = p.View(seq).Failures; h.Failed > 0 {
 		h.LastError = p.Reason
@@ -125,8 +125,8 @@ func (h *groupHistory) addDeadLetter(ctx context.Context) (err error) {
 	}
 	f, found := h.t.letters[h.g.ID]
 	if !found && h.t.inQueue() && h.State != domain.Unwanted && h.State != domain.Skipped {
-		subject := layout.DeadSubject(layout.GroupGeneration{GroupRef: h.ref, Gen: h.progress.Gen}, h.t.seq)
-		f, err = h.s.Find(ctx, layout.DeadStream, map[string]any{"last_by_subj": subject})
+		subject := schema.DeadSubject(schema.GroupGeneration{GroupRef: h.ref, Gen: h.progress.Gen}, h.t.seq)
+		f, err = h.s.Find(ctx, schema.DeadStream, map[string]any{"last_by_subj": subject})
 		if found = err == nil; !found && !jsclient.Absent(err) {
 			return err
 		}
@@ -136,7 +136,7 @@ func (h *groupHistory) addDeadLetter(ctx context.Context) (err error) {
 	if !found {
 		return nil
 	}
-	letter, _ := layout.DeadLetterOf(f)
+	letter, _ := schema.DeadLetterOf(f)
 	dead, err := h.s.ProgressOf(ctx, h.q, h.ref, domain.Dead)
 	if err != nil {
 		return err
@@ -188,7 +188,7 @@ func (h *groupHistory) addCopies(ctx context.Context) (err error) {
 	target, first, again := h.g.Routing().Target, h.progress.Message.First, h.progress.Message.Redriven
 	id := h.t.id
 	if h.t.inQueue() {
-		id = layout.IDOf(h.t.message)
+		id = schema.IDOf(h.t.message)
 	}
 	link := func(to **domain.MessageRef, d domain.Destination, id domain.MessageID, confirmed bool) {
 		q, failed := h.s.FindDestination(ctx, d)
@@ -256,7 +256,7 @@ func (h *groupHistory) selects(ctx context.Context) (bool, error) {
 // hasAllLetters compares the group's stored dead letters with its count. It reads the count last, so that the count includes every
 // dead letter that was found.
 func (h *groupHistory) hasAllLetters(ctx context.Context) (bool, error) {
-	stored, err := h.s.CountToEnd(ctx, layout.DeadStream, layout.DeadFilter(h.ref), 1)
+	stored, err := h.s.CountToEnd(ctx, schema.DeadStream, schema.DeadFilter(h.ref), 1)
 	if err != nil || stored == 0 {
 		return false, err
 	}
@@ -267,14 +267,14 @@ func (h *groupHistory) hasAllLetters(ctx context.Context) (bool, error) {
 // progress is a snapshot of a consumer group's progress in its queue.
 type progress struct {
 	home.Progress
-	g layout.Group
+	g schema.Group
 }
 
 // state returns the group's state for a message with the given tags, and its visibility deadline if it is in flight. It
 // does not consider dead letters.
 func (p progress) state(seq uint64, labels []string) (domain.State, time.Time) {
 	switch {
-	case !layout.MatchesLabels(p.g.Labels, p.g.Match, labels):
+	case !schema.MatchesLabels(p.g.Labels, p.g.Match, labels):
 		return domain.Unwanted, time.Time{}
 	case seq < p.g.Start:
 		return domain.Skipped, time.Time{}

@@ -8,8 +8,8 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/filter"
 	"dms/mapping/home"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -18,12 +18,12 @@ import (
 type locator struct {
 	idSearch
 	q      *project.Queue
-	record *layout.Record
+	record *schema.Record
 	req    domain.Locate
 	trace  trace
 }
 
-func (s *Reader) newLocator(q *project.Queue, r *layout.Record, req domain.Locate, cursor LocateCursor) *locator {
+func (s *Reader) newLocator(q *project.Queue, r *schema.Record, req domain.Locate, cursor LocateCursor) *locator {
 	return &locator{
 		idSearch: idSearch{s: s, id: req.ID, cursor: cursor}, q: q, record: r, req: req, trace: trace{id: req.ID, presence: domain.PresenceUnknown},
 	}
@@ -52,16 +52,16 @@ func (l *locator) findSequence(ctx context.Context, seq uint64) error {
 	if err == nil && t.message.Payload == nil {
 		return errNoMessage(seq)
 	}
-	t.id = layout.IDOf(t.message)
+	t.id = schema.IDOf(t.message)
 	return err
 }
 
 // findFirstLetter reads a dead letter of the requested sequence by its NATS subject.
 func (l *locator) findFirstLetter(ctx context.Context) error {
 	for _, g := range l.record.Groups {
-		at := layout.GroupGeneration{GroupRef: domain.GroupRef{QueueRef: l.q.Ref, Group: g.ID}}
+		at := schema.GroupGeneration{GroupRef: domain.GroupRef{QueueRef: l.q.Ref, Group: g.ID}}
 		for _, at.Gen = range slices.Compact([]uint32{g.Freed, 0}) {
-			m, err := l.s.Find(ctx, layout.DeadStream, map[string]any{"last_by_subj": layout.DeadSubject(at, l.seq)})
+			m, err := l.s.Find(ctx, schema.DeadStream, map[string]any{"last_by_subj": schema.DeadSubject(at, l.seq)})
 			if err == nil {
 				l.trace.addLetter(m)
 			} else if !jsclient.Absent(err) {
@@ -73,7 +73,7 @@ func (l *locator) findFirstLetter(ctx context.Context) error {
 }
 
 // Locate finds a message by its ID, which must be valid, and returns its outcome in each group of r.
-func (s *Reader) Locate(ctx context.Context, q *project.Queue, r *layout.Record, req domain.Locate, cursor LocateCursor) (found domain.Location, err error) {
+func (s *Reader) Locate(ctx context.Context, q *project.Queue, r *schema.Record, req domain.Locate, cursor LocateCursor) (found domain.Location, err error) {
 	l := s.newLocator(q, r, req, cursor)
 	if err := l.findID(ctx); err != nil {
 		return found, err
@@ -98,7 +98,7 @@ func (s *Reader) Locate(ctx context.Context, q *project.Queue, r *layout.Record,
 // findMessage searches the queue and its delayed messages for the requested ID. It checks the delayed messages first,
 // because one may move into the queue during the search.
 func (l *locator) findMessage(ctx context.Context) error {
-	delayed, err := l.s.Find(ctx, layout.DelayStream, map[string]any{"last_by_subj": layout.DelayedWithID(l.q.Ref.Queue, l.id)})
+	delayed, err := l.s.Find(ctx, schema.DelayStream, map[string]any{"last_by_subj": schema.DelayedWithID(l.q.Ref.Queue, l.id)})
 	isDelayed := err == nil
 	if !isDelayed && !jsclient.Absent(err) {
 		return err
@@ -153,7 +153,7 @@ func (l *locator) readSource(ctx context.Context) error {
 	got, err := (&walk{view: v}).read(ctx, l.trace.seq, 1)
 	switch {
 	case len(got) == 0:
-	case l.id == "" || layout.HasID(got[0], l.id):
+	case l.id == "" || schema.HasID(got[0], l.id):
 		l.trace.setMessage(got[0], extent)
 	default: // a restored queue has reused the sequence for another message
 		l.trace.seq = 0
@@ -166,20 +166,20 @@ func (l *locator) readSource(ctx context.Context) error {
 // directly by its NATS subject.
 func (l *locator) findLetters(ctx context.Context) error {
 	t := &l.trace
-	moved := slices.ContainsFunc(l.record.Groups, func(g layout.Group) bool { return g.Redriven || g.Freed > 0 })
+	moved := slices.ContainsFunc(l.record.Groups, func(g schema.Group) bool { return g.Redriven || g.Freed > 0 })
 	if t.presence == domain.PresenceDelayed || t.inQueue() && !moved {
 		return nil
 	}
 	dead, err := l.s.view(ctx, l.q, domain.InDead, "")
 	if err == nil && t.inQueue() && dead.low <= dead.high {
 		l.cursor[partDead], l.cursor[partRedriven] = atNewest, atNewest
-		err = dead.begin(ctx, domain.Peek{FromTime: layout.FirstStored(t.message).Add(-home.ClocksApart)})
+		err = dead.begin(ctx, domain.Peek{FromTime: schema.FirstStored(t.message).Add(-home.ClocksApart)})
 	}
 	if err != nil {
 		return err
 	}
 	redriven := *dead
-	redriven.filter = layout.RedrivenQueueFilter(l.q.Ref.Queue)
+	redriven.filter = schema.RedrivenQueueFilter(l.q.Ref.Queue)
 	for part, v := range []*view{dead, &redriven} {
 		if err := l.scan(ctx, partDead+part, v, t.addLetter); err != nil {
 			return err
@@ -210,11 +210,11 @@ func (l *locator) searchDeadQueue(ctx context.Context, one *domain.GroupHistory)
 		l.cursor[partDeadQueue] = atNewest
 	}
 	err = l.scan(ctx, partDeadQueue, v, func(m jsclient.Message) bool {
-		from, failures := layout.FailedElsewhere(m)
-		if from != l.q.Name || l.trace.inQueue() && layout.IDOf(m) != layout.IDOf(l.trace.message) {
+		from, failures := schema.FailedElsewhere(m)
+		if from != l.q.Name || l.trace.inQueue() && schema.IDOf(m) != schema.IDOf(l.trace.message) {
 			return true
 		}
-		one.Outcome, one.Failed, ref.ID, ref.Confirmed = domain.OutcomeDeadLettered, failures, layout.IDOf(m), true
+		one.Outcome, one.Failed, ref.ID, ref.Confirmed = domain.OutcomeDeadLettered, failures, schema.IDOf(m), true
 		return false
 	})
 	switch {
@@ -238,7 +238,7 @@ func (s *Reader) readableView(ctx context.Context, q *project.Queue) (*view, hom
 		return nil, home.Extent{}, err
 	}
 	extent, first := c.Extent, max(info.State.FirstSeq, 1)
-	v := &view{s: s, q: q, stream: layout.StreamName(q.Ref.Queue), filter: ">", low: first, high: max(info.State.LastSeq, c.Removed), contents: c}
+	v := &view{s: s, q: q, stream: schema.StreamName(q.Ref.Queue), filter: ">", low: first, high: max(info.State.LastSeq, c.Removed), contents: c}
 	v.contents.Removed, v.contents.Copies = min(c.Removed, first-1), c.Copies.Within(1, first-1)
 	if len(v.contents.Copies) > 0 {
 		v.low = v.contents.Copies[0][0]
@@ -248,7 +248,7 @@ func (s *Reader) readableView(ctx context.Context, q *project.Queue) (*view, hom
 
 // MessageToTest returns the message for a filter dry run: a stored one, or the caller's sample with the current time,
 // no ID and sequence 0.
-func (s *Reader) MessageToTest(ctx context.Context, q *project.Queue, r *layout.Record, test domain.FilterTest) (filter.Message, error) {
+func (s *Reader) MessageToTest(ctx context.Context, q *project.Queue, r *schema.Record, test domain.FilterTest) (filter.Message, error) {
 	if test.Sequence == 0 && test.ID == "" {
 		return filter.Message{Sent: time.Now(), Labels: test.Message.Labels, Payload: test.Message.Payload}, nil
 	}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 
@@ -64,9 +64,9 @@ func (l *idSearch) scan(ctx context.Context, part int, v *view, match func(jscli
 
 func (l *idSearch) wants(m jsclient.Message) bool {
 	if l.id != "" {
-		return layout.HasID(m, l.id)
+		return schema.HasID(m, l.id)
 	}
-	if _, seq, isLetter := layout.ParseDeadSubject(m.Subject); isLetter {
+	if _, seq, isLetter := schema.ParseDeadSubject(m.Subject); isLetter {
 		return seq == l.seq
 	}
 	return SourceOfRedriven(m) == l.seq
@@ -109,7 +109,7 @@ func (l *idSearch) nearCreation(ctx context.Context, v *view) (m jsclient.Messag
 			return m, false, err
 		}
 		for _, m := range batch {
-			if w.advance(m, false); layout.HasID(m, l.id) {
+			if w.advance(m, false); schema.HasID(m, l.id) {
 				return m, true, nil
 			}
 		}
@@ -124,7 +124,7 @@ func sequenceOfID(queue domain.QueueID, id domain.MessageID, last uint64) uint64
 		return 0
 	}
 	for seq := last; seq > 0 && last-seq < hashedIDs; seq-- {
-		if layout.SequenceID(queue, seq) == id {
+		if schema.SequenceID(queue, seq) == id {
 			return seq
 		}
 	}

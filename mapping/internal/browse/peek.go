@@ -8,8 +8,8 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/filter"
 	"dms/mapping/home"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -41,23 +41,23 @@ type view struct {
 
 // view returns the current sequence range of a source, such as the queue or its dead letters.
 func (s *Reader) view(ctx context.Context, q *project.Queue, source domain.Source, group domain.GroupID) (*view, error) {
-	v := &view{s: s, q: q, stream: layout.StreamName(q.Ref.Queue), filter: ">", describe: inQueue, cursors: make(map[domain.GroupID]*home.Progress)}
+	v := &view{s: s, q: q, stream: schema.StreamName(q.Ref.Queue), filter: ">", describe: inQueue, cursors: make(map[domain.GroupID]*home.Progress)}
 	switch source {
 	case domain.InDead:
-		v.stream, v.filter, v.describe = layout.DeadStream, layout.DeadQueueFilter(q.Ref.Queue), InDead
+		v.stream, v.filter, v.describe = schema.DeadStream, schema.DeadQueueFilter(q.Ref.Queue), InDead
 		if group != "" {
-			v.filter = layout.DeadFilter(domain.GroupRef{QueueRef: q.Ref, Group: group})
+			v.filter = schema.DeadFilter(domain.GroupRef{QueueRef: q.Ref, Group: group})
 		}
 	case domain.InDelay:
-		v.stream, v.filter, v.describe = layout.DelayStream, layout.DelayFilter(q.Ref.Queue), inDelay
+		v.stream, v.filter, v.describe = schema.DelayStream, schema.DelayFilter(q.Ref.Queue), inDelay
 	}
-	if v.stream != layout.StreamName(q.Ref.Queue) {
+	if v.stream != schema.StreamName(q.Ref.Queue) {
 		// Shared streams outlive the queue, so check that no other node has deleted it.
 		if _, err := s.ExistingQueue(ctx, q.Ref); err != nil {
 			return nil, err
 		}
 	}
-	var g layout.Group
+	var g schema.Group
 	if group != "" {
 		var err error
 		if g, err = s.Group(ctx, q, group); err != nil {
@@ -65,7 +65,7 @@ func (s *Reader) view(ctx context.Context, q *project.Queue, source domain.Sourc
 		}
 	}
 	info, err := s.Info(ctx, v.stream, nil)
-	if jsclient.NoStream(err) && v.stream != layout.StreamName(q.Ref.Queue) {
+	if jsclient.NoStream(err) && v.stream != schema.StreamName(q.Ref.Queue) {
 		v.low, v.high = 1, 0 // the stream was never created, so the view is empty
 		return v, nil
 	}
@@ -75,7 +75,7 @@ func (s *Reader) view(ctx context.Context, q *project.Queue, source domain.Sourc
 	if err != nil {
 		return nil, err
 	}
-	if v.stream == layout.StreamName(q.Ref.Queue) {
+	if v.stream == schema.StreamName(q.Ref.Queue) {
 		if v.contents, err = s.ContentsOf(ctx, q); err != nil {
 			return nil, err
 		}
@@ -118,7 +118,7 @@ func (v *view) includes(ctx context.Context, m domain.Peeked, wanted *filter.Fil
 }
 
 // narrow restricts a view of the queue to one group's backlog or, if source is domain.InFlight, to its in-flight messages.
-func (s *Reader) narrow(ctx context.Context, v *view, q *project.Queue, g layout.Group, source domain.Source) error {
+func (s *Reader) narrow(ctx context.Context, v *view, q *project.Queue, g schema.Group, source domain.Source) error {
 	p, err := s.ProgressOf(ctx, q, domain.GroupRef{QueueRef: q.Ref, Group: g.ID}, domain.Live)
 	if err != nil {
 		return err
@@ -143,13 +143,13 @@ func (s *Reader) narrow(ctx context.Context, v *view, q *project.Queue, g layout
 }
 
 func inQueue(f jsclient.Message) (domain.Peeked, bool) {
-	return domain.Peeked{Sequence: f.Seq, ID: layout.IDOf(f), Sent: f.Stored, Payload: f.Payload, Labels: layout.SubjectLabels(f.Subject)}, true
+	return domain.Peeked{Sequence: f.Seq, ID: schema.IDOf(f), Sent: f.Stored, Payload: f.Payload, Labels: schema.SubjectLabels(f.Subject)}, true
 }
 
 func inDelay(f jsclient.Message) (domain.Peeked, bool) {
 	m, _ := inQueue(f)
-	m.Labels = layout.SubjectLabels(f.Header.Get(layout.HeaderSubject))
-	if at, err := strconv.ParseInt(f.Header.Get(layout.HeaderDue), 10, 64); err == nil {
+	m.Labels = schema.SubjectLabels(f.Header.Get(schema.HeaderSubject))
+	if at, err := strconv.ParseInt(f.Header.Get(schema.HeaderDue), 10, 64); err == nil {
 		m.Due = time.UnixMilli(at)
 	}
 	return m, true
@@ -158,8 +158,8 @@ func inDelay(f jsclient.Message) (domain.Peeked, bool) {
 // InDead describes a message of the dead-letter stream, and reports whether it is a dead letter.
 func InDead(f jsclient.Message) (domain.Peeked, bool) {
 	m, _ := inQueue(f)
-	m.ID, m.Sent, m.Labels = domain.MessageID(f.Header.Get(layout.HeaderID)), layout.OriginOf(f), layout.LabelsOf(f.Payload)
-	letter, ok := layout.DeadLetterOf(f)
+	m.ID, m.Sent, m.Labels = domain.MessageID(f.Header.Get(schema.HeaderID)), schema.OriginOf(f), schema.LabelsOf(f.Payload)
+	letter, ok := schema.DeadLetterOf(f)
 	m.Dead = &letter
 	return m, ok
 }

@@ -8,8 +8,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/filter"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -91,7 +91,7 @@ func (s *Reader) remainingParts(ctx context.Context, v *view, p domain.Peek) ([]
 // redrivenView returns a view of the redriven dead letters that the group p.Group has yet to consume. The view is empty
 // unless p asks for a group's backlog or in-flight messages.
 func (s *Reader) redrivenView(ctx context.Context, q *project.Queue, p domain.Peek) (*view, error) {
-	v := &view{s: s, q: q, stream: layout.DeadStream, low: 1}
+	v := &view{s: s, q: q, stream: schema.DeadStream, low: 1}
 	if !p.Source.NeedsGroup() {
 		return v, nil
 	}
@@ -110,9 +110,9 @@ func (s *Reader) redrivenView(ctx context.Context, q *project.Queue, p domain.Pe
 	if err != nil {
 		return nil, err
 	}
-	v.filter, v.low, v.high = layout.RedrivenFilter(ref), max(info.State.FirstSeq, line.Floor+1), info.State.LastSeq
+	v.filter, v.low, v.high = schema.RedrivenFilter(ref), max(info.State.FirstSeq, line.Floor+1), info.State.LastSeq
 	v.describe = func(f jsclient.Message) (domain.Peeked, bool) {
-		m := domain.Peeked{ID: domain.MessageID(f.Header.Get(layout.HeaderID)), Sent: layout.OriginOf(f), Payload: f.Payload, Labels: layout.LabelsOf(f.Payload)}
+		m := domain.Peeked{ID: domain.MessageID(f.Header.Get(schema.HeaderID)), Sent: schema.OriginOf(f), Payload: f.Payload, Labels: schema.LabelsOf(f.Payload)}
 		m.Sequence = SourceOfRedriven(f)
 		m.State, m.Until = progress{Progress: line}.state(f.Seq, nil)
 		return m, m.State != domain.Settled && (p.Source != domain.InFlight || m.State != domain.Waiting) && inPeekRange(p, m.Sequence, m.Sent)

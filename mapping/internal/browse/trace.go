@@ -6,7 +6,7 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/filter"
 	"dms/mapping/home"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -39,9 +39,9 @@ func (t *trace) setMessage(m jsclient.Message, e home.Extent) {
 // returns true, to continue the scan.
 func (t *trace) addLetter(m jsclient.Message) bool {
 	into := &t.letters
-	group, seq, isLetter := layout.ParseDeadSubject(m.Subject)
+	group, seq, isLetter := schema.ParseDeadSubject(m.Subject)
 	if !isLetter {
-		into, group, seq = &t.redriven, layout.RedrivenGroup(m.Subject), SourceOfRedriven(m)
+		into, group, seq = &t.redriven, schema.RedrivenGroup(m.Subject), SourceOfRedriven(m)
 	}
 	if t.presence == domain.PresenceUnknown {
 		t.presence, t.seq = domain.PresenceGone, seq
@@ -90,6 +90,6 @@ func (t *trace) filterable() filter.Message {
 
 // SourceOfRedriven returns the sequence that a redriven message had in its queue, or 0 if that is unknown.
 func SourceOfRedriven(m jsclient.Message) uint64 {
-	seq, _ := strconv.ParseUint(m.Header.Get(layout.HeaderSource), 10, 64)
+	seq, _ := strconv.ParseUint(m.Header.Get(schema.HeaderSource), 10, 64)
 	return seq
 }

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy"
 )
 
@@ -25,16 +25,16 @@ const (
 type budget struct {
 	entries  int                // 0 means unlimited
 	bytes    int                // of headers and payloads
-	overflow *layout.DueMessage // the earliest message that did not fit; nil if all did
+	overflow *schema.DueMessage // the earliest message that did not fit; nil if all did
 
 	chargedEntries, chargedBodies int64
 }
 
-func compareDue(a, b *layout.DueMessage) int {
+func compareDue(a, b *schema.DueMessage) int {
 	return cmp.Or(a.Due.Compare(b.Due), cmp.Compare(a.Seq, b.Seq))
 }
 
-func bodyCost(d *layout.DueMessage) int {
+func bodyCost(d *schema.DueMessage) int {
 	if d.Payload == nil {
 		return 0
 	}
@@ -48,7 +48,7 @@ func (t *timetable) updateBudget() {
 	t.budget.bytes = int(min((account.Free(tenancy.MemoryReadAhead)+t.budget.chargedBodies)/2, maxCachedBytes))
 }
 
-func (t *timetable) add(d *layout.DueMessage) {
+func (t *timetable) add(d *schema.DueMessage) {
 	if t.budget.overflow != nil && compareDue(d, t.budget.overflow) >= 0 {
 		return
 	}
@@ -67,7 +67,7 @@ func (t *timetable) add(d *layout.DueMessage) {
 // sort orders the messages by due time, and drops duplicates and those beyond the budget.
 func (t *timetable) sort() {
 	slices.SortFunc(t.waiting, compareDue)
-	t.waiting = slices.CompactFunc(t.waiting, func(a, b *layout.DueMessage) bool { return a.Seq == b.Seq })
+	t.waiting = slices.CompactFunc(t.waiting, func(a, b *schema.DueMessage) bool { return a.Seq == b.Seq })
 	if limit := t.budget.entries; len(t.waiting) > limit {
 		t.budget.overflow = t.waiting[limit]
 		t.waiting = slices.Delete(t.waiting, limit, len(t.waiting))

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"
 )
@@ -96,14 +96,14 @@ func (m *Mover) Notify(ctx context.Context, n Notice) {
 func (m *Mover) Resume(ctx context.Context) {
 	c := &m.config
 	for backoff := jsclient.NewBackoff(jsclient.FirstPause, jsclient.LongestPause); ; {
-		first, err := c.Storage.Next(ctx, layout.DelayStream, layout.DelayFilter(c.Queue.Ref.Queue), 1)
+		first, err := c.Storage.Next(ctx, schema.DelayStream, schema.DelayFilter(c.Queue.Ref.Queue), 1)
 		if err == nil {
 			err = moveScheduled(ctx, c)
 		}
 		if err == nil {
 			if first != nil {
 				m.mu.Lock()
-				m.scheduled = m.scheduled || len(first.Header[layout.ScheduleAt]) > 0
+				m.scheduled = m.scheduled || len(first.Header[schema.ScheduleAt]) > 0
 				m.scanFrom(ctx, earliestDue(first.Stored))
 				m.mu.Unlock()
 			}
@@ -165,10 +165,10 @@ func (m *Mover) run(ctx context.Context) {
 // applyNotices passes the notices since the last scan to the timetable.
 func (m *Mover) applyNotices(t *timetable) {
 	m.mu.Lock()
-	if from := m.nextDue.Truncate(layout.SlotLength); t.from.IsZero() || from.Before(t.from) {
+	if from := m.nextDue.Truncate(schema.SlotLength); t.from.IsZero() || from.Before(t.from) {
 		t.from = from
 	}
-	m.nextDue = time.Now().Add(layout.SlotHour) // until a notice lowers it
+	m.nextDue = time.Now().Add(schema.SlotHour) // until a notice lowers it
 	purged, purgedTo, scheduled := m.purged, m.purgedTo, m.scheduled
 	m.purged = false
 	m.mu.Unlock()

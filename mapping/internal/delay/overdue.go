@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 )
 
@@ -26,8 +26,8 @@ type OverdueScanner struct {
 
 // Scan reports the messages that have become overdue since the last successful call.
 func (o *OverdueScanner) Scan(ctx context.Context) error {
-	until := time.Now().Add(-arrivalWindow).Truncate(layout.SlotLength) // later slots may still get messages
-	info, err := o.Storage.Info(ctx, layout.DelayStream, nil)
+	until := time.Now().Add(-arrivalWindow).Truncate(schema.SlotLength) // later slots may still get messages
+	info, err := o.Storage.Info(ctx, schema.DelayStream, nil)
 	if err != nil {
 		return err
 	}
@@ -35,13 +35,13 @@ func (o *OverdueScanner) Scan(ctx context.Context) error {
 		o.from = until
 		return nil
 	}
-	last, err := o.report(ctx, layout.AllDue, o.lastScheduled, time.Time{})
+	last, err := o.report(ctx, schema.AllDue, o.lastScheduled, time.Time{})
 	if err != nil {
 		return err
 	}
 	o.lastScheduled = last
 	if o.from.IsZero() && info.State.Msgs <= maxBulkRead && info.State.Bytes <= readBytes { // cheaper than hundreds of slots
-		if _, err = o.report(ctx, layout.AllDelayed, 0, until); err == nil {
+		if _, err = o.report(ctx, schema.AllDelayed, 0, until); err == nil {
 			o.from = until
 		}
 		return err
@@ -50,9 +50,9 @@ func (o *OverdueScanner) Scan(ctx context.Context) error {
 		o.from = earliestDue(info.State.FirstTime)
 	}
 	for o.from.Before(until) {
-		length, filter := layout.SlotLength, layout.AllOfSlot(o.from)
-		if o.from.Equal(o.from.Truncate(layout.SlotHour)) && until.Sub(o.from) >= layout.SlotHour {
-			length, filter = layout.SlotHour, layout.AllOfHour(o.from)
+		length, filter := schema.SlotLength, schema.AllOfSlot(o.from)
+		if o.from.Equal(o.from.Truncate(schema.SlotHour)) && until.Sub(o.from) >= schema.SlotHour {
+			length, filter = schema.SlotHour, schema.AllOfHour(o.from)
 		}
 		if _, err := o.report(ctx, filter, 0, time.Time{}); err != nil {
 			return err
@@ -66,7 +66,7 @@ func (o *OverdueScanner) Scan(ctx context.Context) error {
 // zero, it ignores messages that are due then or later.
 func (o *OverdueScanner) report(ctx context.Context, filter string, after uint64, dueBefore time.Time) (uint64, error) {
 	first := make(map[domain.QueueID]time.Time)
-	last, err := scan(ctx, o.Storage, o.Warn, filter, after+1, func(d *layout.DueMessage) {
+	last, err := scan(ctx, o.Storage, o.Warn, filter, after+1, func(d *schema.DueMessage) {
 		if !dueBefore.IsZero() && !d.Due.Before(dueBefore) {
 			return
 		}
@@ -78,7 +78,7 @@ func (o *OverdueScanner) report(ctx context.Context, filter string, after uint64
 		return 0, err
 	}
 	for id, due := range first {
-		err := o.Notify(ctx, id, Notice{Due: due.UnixMilli(), Scheduled: filter == layout.AllDue})
+		err := o.Notify(ctx, id, Notice{Due: due.UnixMilli(), Scheduled: filter == schema.AllDue})
 		if err != nil && !project.Has(err, errcode.QueueNotFound) && !project.Unreadable(err) {
 			return 0, err
 		}

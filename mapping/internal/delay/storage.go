@@ -5,8 +5,8 @@ import (
 	"log/slog"
 	"time"
 
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -43,9 +43,9 @@ type Logger interface {
 
 // scan calls found for each delayed message that matches the filter, starting at from, and returns the last sequence. The
 // leader confirms the end: a slot is read once, so a message that a replica lacks would be left behind.
-func scan(ctx context.Context, s Storage, log Logger, filter string, from uint64, found func(*layout.DueMessage)) (last uint64, err error) {
+func scan(ctx context.Context, s Storage, log Logger, filter string, from uint64, found func(*schema.DueMessage)) (last uint64, err error) {
 	for last = from - 1; ; {
-		got, err := s.ScanToEnd(ctx, layout.DelayStream, filter, last+1, readSize, readBytes)
+		got, err := s.ScanToEnd(ctx, schema.DelayStream, filter, last+1, readSize, readBytes)
 		if jsclient.NoStream(err) {
 			return last, nil
 		}
@@ -54,7 +54,7 @@ func scan(ctx context.Context, s Storage, log Logger, filter string, from uint64
 		}
 		for _, m := range got {
 			last = m.Seq
-			d, err := layout.NewDueMessage(m)
+			d, err := schema.NewDueMessage(m)
 			if err != nil {
 				log.Warn(ctx, "failed to read a delayed message", project.ErrAttr(err))
 				continue
@@ -65,7 +65,7 @@ func scan(ctx context.Context, s Storage, log Logger, filter string, from uint64
 }
 
 // earliestDue returns the hour before which no message can be due, given when the oldest one was stored.
-func earliestDue(stored time.Time) time.Time { return stored.Add(-clockSkew).Truncate(layout.SlotHour) }
+func earliestDue(stored time.Time) time.Time { return stored.Add(-clockSkew).Truncate(schema.SlotHour) }
 
 func later(a, b time.Time) time.Time {
 	if a.After(b) {

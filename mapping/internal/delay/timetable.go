@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -27,7 +27,7 @@ const (
 type timetable struct {
 	config   *Config
 	from     time.Time // all earlier slots are empty
-	waiting  []*layout.DueMessage
+	waiting  []*schema.DueMessage
 	size     int                  // bytes of the headers and payloads in waiting
 	purged   uint64               // all slots are empty up to this sequence
 	slots    map[time.Time]uint64 // the last sequence read from each slot that has not ended, by its start
@@ -49,7 +49,7 @@ func (t *timetable) queue() domain.QueueID { return t.config.Queue.Ref.Queue }
 // move moves the messages that are due. It returns when to call it again, or the zero time if no messages are left.
 func (t *timetable) move(ctx context.Context) (next time.Time, err error) {
 	now := time.Now()
-	ahead := now.Truncate(layout.SlotLength).Add(2 * layout.SlotLength)
+	ahead := now.Truncate(schema.SlotLength).Add(2 * schema.SlotLength)
 	if err := t.load(ctx, now, ahead); err != nil {
 		return next, err
 	}
@@ -59,19 +59,19 @@ func (t *timetable) move(ctx context.Context) (next time.Time, err error) {
 			n++
 		}
 		if err := t.config.transfer(ctx, func() error { return t.store(ctx, t.waiting[:n]) }); err != nil {
-			t.waiting = slices.DeleteFunc(t.waiting, func(d *layout.DueMessage) bool { return d.Moved })
+			t.waiting = slices.DeleteFunc(t.waiting, func(d *schema.DueMessage) bool { return d.Moved })
 			return next, err
 		}
 		clear(t.waiting[:n])
 		t.waiting = t.waiting[n:]
 	}
 	if t.budget.overflow == nil {
-		t.from = now.Truncate(layout.SlotLength)
+		t.from = now.Truncate(schema.SlotLength)
 	} else if len(t.waiting) == 0 {
 		t.rewind()
 		return now, nil
 	}
-	next = ahead.Add(-layout.SlotLength) // when the slot after the next is read
+	next = ahead.Add(-schema.SlotLength) // when the slot after the next is read
 	if now.Before(t.scheduledUntil) {
 		next = now.Add(scheduleScanEvery)
 	}
@@ -83,19 +83,19 @@ func (t *timetable) move(ctx context.Context) (next time.Time, err error) {
 	}
 	// Check for further messages in this hour, and then for any.
 	s := t.config.Storage
-	if m, err := s.Next(ctx, layout.DelayStream, layout.DelayHour(t.queue(), now), 1); err != nil || m != nil || now.Before(t.scheduledUntil) {
+	if m, err := s.Next(ctx, schema.DelayStream, schema.DelayHour(t.queue(), now), 1); err != nil || m != nil || now.Before(t.scheduledUntil) {
 		return next, err
 	}
 	if t.knownDue.Before(ahead) {
-		m, err := s.Next(ctx, layout.DelayStream, layout.DelayFilter(t.queue()), 1)
+		m, err := s.Next(ctx, schema.DelayStream, schema.DelayFilter(t.queue()), 1)
 		if err != nil || m == nil {
 			return time.Time{}, err
 		}
-		if d, err := layout.NewDueMessage(*m); err == nil {
+		if d, err := schema.NewDueMessage(*m); err == nil {
 			t.knownDue = d.Due
 		}
 	}
-	return later(next, now.Truncate(layout.SlotHour).Add(layout.SlotHour-layout.SlotLength)), nil
+	return later(next, now.Truncate(schema.SlotHour).Add(schema.SlotHour-schema.SlotLength)), nil
 }
 
 // load reads the messages that are due before until. An hour that has ended, or has few messages, is read at once.
@@ -103,17 +103,17 @@ func (t *timetable) load(ctx context.Context, now, until time.Time) error {
 	queue := t.queue()
 	t.updateBudget()
 	defer t.sort()
-	maps.DeleteFunc(t.hours, func(hour time.Time, _ uint64) bool { return hour.Add(2 * layout.SlotHour).Before(now) })
+	maps.DeleteFunc(t.hours, func(hour time.Time, _ uint64) bool { return hour.Add(2 * schema.SlotHour).Before(now) })
 	for at := t.from; at.Before(until); {
-		hour := at.Truncate(layout.SlotHour)
-		length, filter, read := layout.SlotLength, layout.DelaySlot(queue, at), t.slots
+		hour := at.Truncate(schema.SlotHour)
+		length, filter, read := schema.SlotLength, schema.DelaySlot(queue, at), t.slots
 		if at.Equal(hour) {
 			whole, err := t.readsWholeHour(ctx, hour, now)
 			if err != nil {
 				return err
 			}
 			if whole {
-				length, filter, read = layout.SlotHour, layout.DelayHour(queue, at), t.hours
+				length, filter, read = schema.SlotHour, schema.DelayHour(queue, at), t.hours
 			}
 		}
 		seq, err := t.readAll(ctx, filter, max(read[at], t.hours[hour], t.purged)+1)
@@ -129,7 +129,7 @@ func (t *timetable) load(ctx context.Context, now, until time.Time) error {
 	}
 	// This comes after the slots, so that a message is found even if JetStream moves it meanwhile.
 	if t.scheduled || now.Before(t.scheduledUntil) {
-		if _, err := t.readAll(ctx, layout.DueFilter(queue), 1); err != nil {
+		if _, err := t.readAll(ctx, schema.DueFilter(queue), 1); err != nil {
 			return err
 		}
 	}
@@ -137,17 +137,17 @@ func (t *timetable) load(ctx context.Context, now, until time.Time) error {
 }
 
 func (t *timetable) readsWholeHour(ctx context.Context, hour, now time.Time) (bool, error) {
-	if !hour.Add(layout.SlotHour).After(now) {
+	if !hour.Add(schema.SlotHour).After(now) {
 		return true, nil
 	}
-	n, err := t.config.Storage.Count(ctx, layout.DelayStream, layout.DelayHour(t.queue(), hour), 1)
+	n, err := t.config.Storage.Count(ctx, schema.DelayStream, schema.DelayHour(t.queue(), hour), 1)
 	return n <= maxBulkRead, err
 }
 
 // readAll adds the messages that match the filter, starting at from, and returns the last sequence.
 func (t *timetable) readAll(ctx context.Context, filter string, from uint64) (last uint64, err error) {
-	return scan(ctx, t.config.Storage, t.config.Warn, filter, from, func(d *layout.DueMessage) {
-		if len(d.Header[layout.ScheduleAt]) > 0 && strings.HasPrefix(d.Subject, "dly.") { // JetStream gets the first chance
+	return scan(ctx, t.config.Storage, t.config.Warn, filter, from, func(d *schema.DueMessage) {
+		if len(d.Header[schema.ScheduleAt]) > 0 && strings.HasPrefix(d.Subject, "dly.") { // JetStream gets the first chance
 			d.Due = d.Due.Add(scheduleGrace)
 			t.scheduledUntil = later(t.scheduledUntil, d.Due.Add(scheduleGrace))
 		}
@@ -157,7 +157,7 @@ func (t *timetable) readAll(ctx context.Context, filter string, from uint64) (la
 
 // store publishes messages to the queue, and then deletes them from the delay stream. They keep their IDs, so a crash in
 // between does not duplicate them.
-func (t *timetable) store(ctx context.Context, batch []*layout.DueMessage) error {
+func (t *timetable) store(ctx context.Context, batch []*schema.DueMessage) error {
 	c := t.config
 	if err := t.fetch(ctx, batch); err != nil {
 		return err
@@ -184,11 +184,11 @@ func (t *timetable) store(ctx context.Context, batch []*layout.DueMessage) error
 		}
 	}
 	c.OnStored(t.queue(), out)
-	return errors.Join(err, c.Storage.Remove(ctx, layout.DelayStream, done)) // a message that remains is read again and deduplicated
+	return errors.Join(err, c.Storage.Remove(ctx, schema.DelayStream, done)) // a message that remains is read again and deduplicated
 }
 
 // fetch reads the payloads that were not kept in memory.
-func (t *timetable) fetch(ctx context.Context, batch []*layout.DueMessage) error {
+func (t *timetable) fetch(ctx context.Context, batch []*schema.DueMessage) error {
 	var missing []uint64
 	for _, d := range batch {
 		if d.Payload == nil {
@@ -198,7 +198,7 @@ func (t *timetable) fetch(ctx context.Context, batch []*layout.DueMessage) error
 	if len(missing) == 0 {
 		return nil
 	}
-	got, err := t.config.ReadBySeq(ctx, layout.DelayStream, layout.DelayFilter(t.queue()), missing)
+	got, err := t.config.ReadBySeq(ctx, schema.DelayStream, schema.DelayFilter(t.queue()), missing)
 	if err != nil {
 		return err
 	}
@@ -214,7 +214,7 @@ func (t *timetable) fetch(ctx context.Context, batch []*layout.DueMessage) error
 // moveScheduled moves the messages of version 0.1.0 that JetStream has already made due.
 func moveScheduled(ctx context.Context, c *Config) error {
 	t := timetable{config: c, budget: budget{bytes: maxCachedBytes}}
-	if _, err := t.readAll(ctx, layout.DueFilter(t.queue()), 1); err != nil || len(t.waiting) == 0 {
+	if _, err := t.readAll(ctx, schema.DueFilter(t.queue()), 1); err != nil || len(t.waiting) == 0 {
 		return err
 	}
 	c.Log.LogAttrs(ctx, slog.LevelDebug, "moving delayed messages stored by an earlier version", slog.Int("messages", len(t.waiting)))

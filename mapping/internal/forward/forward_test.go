@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/storage/jsclient"
 
@@ -73,7 +73,7 @@ type payloadPolicy struct{ domain.Subscription }
 func (payloadPolicy) Matches(payload []byte) bool { return string(payload) == "yes" }
 
 func TestForwardedCopiesAreFilteredButGetNoSecondHop(t *testing.T) {
-	forwarded := nats.Header{layout.HeaderForwarded: {"1"}}
+	forwarded := nats.Header{schema.HeaderForwarded: {"1"}}
 	messages := []jsclient.Message{{Seq: 1, Payload: []byte("no"), Header: forwarded}, {Seq: 2, Payload: []byte("yes"), Header: forwarded}}
 	for kind, want := range map[domain.Kind]domain.RoutingTotals{domain.Live: {Filtered: 1, DeadLettered: 1}, domain.Redriven: {DeadLettered: 2}} {
 		b, by, slots := NewBatch(1, kind, 0, messages), Selector{subscription: payloadPolicy{}}, NewSlots(NewNodeSlots(), nil)

@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -13,9 +13,9 @@ import (
 
 // Published returns a live or redriven message as it was first stored.
 func Published(m jsclient.Message, kind domain.Kind) domain.Published {
-	original := domain.Published{ID: layout.IDOf(m), Sequence: m.Seq, Sent: layout.OriginOf(m), Payload: m.Payload}
+	original := domain.Published{ID: schema.IDOf(m), Sequence: m.Seq, Sent: schema.OriginOf(m), Payload: m.Payload}
 	if kind == domain.Redriven {
-		original.Sequence, _ = strconv.ParseUint(m.Header.Get(layout.HeaderSource), 10, 64) // 0 if unknown
+		original.Sequence, _ = strconv.ParseUint(m.Header.Get(schema.HeaderSource), 10, 64) // 0 if unknown
 	}
 	return original
 }

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -50,7 +50,7 @@ type QueueTarget struct {
 // Deliver sets the results of the batch's Undelivered messages. After an error, some may remain Undelivered.
 func (t *QueueTarget) Deliver(ctx context.Context, b *Batch, s Selector, target *domain.GroupTarget) error {
 	for i, m := range b.remaining {
-		if m.Header.Get(layout.HeaderForwarded) != "" {
+		if m.Header.Get(schema.HeaderForwarded) != "" {
 			b.reject(i, reasonSecondHop)
 		}
 	}
@@ -137,8 +137,8 @@ func (t *QueueTarget) store(ctx context.Context, b *Batch, s Selector, to *proje
 			return err
 		default:
 			o := project.NewOutgoing(to, rendered, CopyID(t.Group, b.Gen, b.Kind, m, to.Ref.Queue))
-			o.Message.Header.Set(layout.HeaderForwarded, "1")
-			layout.LineageOf(m).Renamed(layout.IDOf(m)).Put(o.Message.Header)
+			o.Message.Header.Set(schema.HeaderForwarded, "1")
+			schema.LineageOf(m).Renamed(schema.IDOf(m)).Put(o.Message.Header)
 			out, indexes = append(out, o), append(indexes, i)
 		}
 	}
@@ -185,5 +185,5 @@ func (t *QueueTarget) publish(ctx context.Context, to *project.Queue, out []*pro
 // CopyID returns the ID of a message's copy, which is the same for every attempt on any coordinator, and after a restore. It includes
 // the time because a restore reuses sequences, and the destination because all queues share the deduplication window of the delay stream.
 func CopyID(group domain.GroupID, gen uint32, kind domain.Kind, m jsclient.Message, to domain.QueueID) domain.MessageID {
-	return project.DerivedID(fmt.Appendf(nil, "forward\n%s\n%d\n%d\n%d\n%d\n%s", group, gen, kind, m.Seq, layout.FirstStored(m).UnixNano(), to))
+	return project.DerivedID(fmt.Appendf(nil, "forward\n%s\n%d\n%d\n%d\n%d\n%s", group, gen, kind, m.Seq, schema.FirstStored(m).UnixNano(), to))
 }

@@ -7,7 +7,7 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/filter"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -61,7 +61,7 @@ func (s Selector) Evaluate(ctx context.Context, m filter.Message, explain bool) 
 
 // Filterable returns a message of a queue as a group's filter sees it.
 func Filterable(m jsclient.Message) filter.Message {
-	return filter.Message{Sequence: m.Seq, ID: string(layout.IDOf(m)), Sent: layout.OriginOf(m), Labels: layout.SubjectLabels(m.Subject), Payload: m.Payload}
+	return filter.Message{Sequence: m.Seq, ID: string(schema.IDOf(m)), Sent: schema.OriginOf(m), Labels: schema.SubjectLabels(m.Subject), Payload: m.Payload}
 }
 
 // matches reports whether the group gets a message. It gets those that its filter cannot evaluate, so that they are not lost.
@@ -78,7 +78,7 @@ func (s Selector) matches(ctx context.Context, m jsclient.Message) (bool, error)
 
 // render returns the copy of a message for a queue of the given mode.
 func (s Selector) render(m jsclient.Message, kind domain.Kind, target domain.Mode) (domain.Message, error) {
-	out := domain.Message{Payload: m.Payload, Trace: layout.TraceOf(m)}
+	out := domain.Message{Payload: m.Payload, Trace: schema.TraceOf(m)}
 	switch {
 	case s.subscription != nil:
 		rendered, err := s.subscription.Render(Published(m, kind), target)
@@ -87,10 +87,10 @@ func (s Selector) render(m jsclient.Message, kind domain.Kind, target domain.Mod
 		}
 		out.Payload, out.GroupKey = rendered.Payload, rendered.GroupKey
 	case kind == domain.Redriven:
-		out.Labels, out.GroupKey = layout.LabelsOf(m.Payload), layout.GroupKeyOf(m.Payload)
+		out.Labels, out.GroupKey = schema.LabelsOf(m.Payload), schema.GroupKeyOf(m.Payload)
 	default:
-		if out.Labels = layout.SubjectLabels(m.Subject); layout.GroupKeyHash(m) != 0 {
-			out.GroupKey = layout.GroupKeyOf(m.Payload)
+		if out.Labels = schema.SubjectLabels(m.Subject); schema.GroupKeyHash(m) != 0 {
+			out.GroupKey = schema.GroupKeyOf(m.Payload)
 		}
 	}
 	return out, nil

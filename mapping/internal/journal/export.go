@@ -7,8 +7,8 @@ import (
 	"fmt"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -26,7 +26,7 @@ func Export(ctx context.Context, p *project.Project, take func([]jsclient.Messag
 			return 0, err
 		}
 		for last < end {
-			batch, err := p.ScanToEnd(ctx, layout.GroupsStream, ">", last+1, readPages, readBytes)
+			batch, err := p.ScanToEnd(ctx, schema.GroupsStream, ">", last+1, readPages, readBytes)
 			if err != nil {
 				return 0, err
 			}

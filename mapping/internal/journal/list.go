@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
 )
@@ -17,12 +17,12 @@ const listConcurrency = 16
 
 // Queues returns the project's queues that have a journal, and the last sequence of the journals' stream.
 func Queues(ctx context.Context, p *project.Project) (ids []domain.QueueID, end uint64, err error) {
-	info, err := p.Info(ctx, layout.GroupsStream, jsclient.JSON(map[string]any{"subjects_filter": layout.JournalPrefix + "*"}))
+	info, err := p.Info(ctx, schema.GroupsStream, jsclient.JSON(map[string]any{"subjects_filter": schema.JournalPrefix + "*"}))
 	if jsclient.NoStream(err) {
 		return nil, 0, nil
 	}
 	for subject := range info.State.Subjects {
-		if id, err := domain.ParseQueueID(layout.Hyphenate(strings.TrimPrefix(subject, layout.JournalPrefix))); err == nil {
+		if id, err := domain.ParseQueueID(schema.Hyphenate(strings.TrimPrefix(subject, schema.JournalPrefix))); err == nil {
 			ids = append(ids, id)
 		}
 	}

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/line"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -69,18 +69,18 @@ func (p Page) follows(seq, previous uint64) bool {
 	return p.Part > 0 && seq == previous+1 || p.Part == 0 && p.After == previous
 }
 
-func subjectOf(queue domain.QueueID) string { return layout.JournalPrefix + layout.QueueToken(queue) }
+func subjectOf(queue domain.QueueID) string { return schema.JournalPrefix + schema.QueueToken(queue) }
 
 // LineName is the key under which pages store a group's state for one kind of message.
 func LineName(id domain.GroupID, kind domain.Kind) string {
-	return fmt.Sprintf("%s.%d", layout.GroupToken(id), kind)
+	return fmt.Sprintf("%s.%d", schema.GroupToken(id), kind)
 }
 
 // ParseLineName reverses LineName.
 func ParseLineName(name string) (domain.GroupID, domain.Kind, error) {
 	key, kind, _ := strings.Cut(name, ".")
 	if len(key) == 32 && len(kind) == 1 {
-		id, err := domain.ParseGroupID("g-" + layout.Hyphenate(key))
+		id, err := domain.ParseGroupID("g-" + schema.Hyphenate(key))
 		return id, domain.Kind(kind[0] - '0'), err
 	}
 	return "", 0, fmt.Errorf("invalid consumer-group name %q in the journal", name)

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/line"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -23,7 +23,7 @@ func TestLargestStateFitsIntoOneAtomicBatch(t *testing.T) {
 	pages := splitPages(map[string][]line.Op{"a": ops}, Page{})
 	var runs []line.Run
 	for _, p := range pages {
-		if size := len(jsclient.JSON(p)); size > layout.FormerMaxStored {
+		if size := len(jsclient.JSON(p)); size > schema.FormerMaxStored {
 			t.Errorf("page %d has %d bytes", p.Part, size)
 		}
 		for _, o := range p.Lines["a"] {

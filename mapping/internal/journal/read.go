@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -25,7 +25,7 @@ var errMissingPage = errors.New("a page of the journal is missing")
 
 // LastPage reads the last page of a queue's journal from the stream's leader. The sequence is 0 if there is none.
 func LastPage(ctx context.Context, p *project.Project, queue domain.QueueID) (last Page, seq uint64, err error) {
-	m, err := p.Find(ctx, layout.GroupsStream, map[string]any{"last_by_subj": subjectOf(queue)})
+	m, err := p.Find(ctx, schema.GroupsStream, map[string]any{"last_by_subj": subjectOf(queue)})
 	if jsclient.Absent(err) {
 		return Page{}, 0, nil
 	}
@@ -81,7 +81,7 @@ func newReader(p *project.Project, queue domain.QueueID, snapshot, end uint64) *
 // page after the end.
 func (r *reader) readAll(ctx context.Context) ([]Page, error) {
 	for r.last < r.end {
-		batch, err := r.source.Scan(ctx, layout.GroupsStream, r.subject, r.next, readPages, readBytes)
+		batch, err := r.source.Scan(ctx, schema.GroupsStream, r.subject, r.next, readPages, readBytes)
 		if err != nil {
 			return nil, err
 		}
@@ -98,7 +98,7 @@ func (r *reader) readAll(ctx context.Context) ([]Page, error) {
 }
 
 func (r *reader) addFromLeader(ctx context.Context) error {
-	m, err := r.source.Next(ctx, layout.GroupsStream, r.subject, r.next)
+	m, err := r.source.Next(ctx, schema.GroupsStream, r.subject, r.next)
 	if err != nil {
 		return err
 	}

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
@@ -30,10 +30,10 @@ type failureRecord struct {
 }
 
 // readConsumer reads a group's state from its consumer and its failure records.
-func readConsumer(ctx context.Context, p *project.Project, q *project.Queue, at layout.GroupGeneration) (s line.EarlierState, found bool, err error) {
+func readConsumer(ctx context.Context, p *project.Project, q *project.Queue, at schema.GroupGeneration) (s line.EarlierState, found bool, err error) {
 	info, found, err := findConsumer(ctx, at.Consumer(),
 		func() (jetstream.ConsumerInfo, error) {
-			return p.ConsumerInfo(ctx, layout.StreamName(at.Queue), at.Consumer())
+			return p.ConsumerInfo(ctx, schema.StreamName(at.Queue), at.Consumer())
 		},
 		func() ([]string, error) { return consumerNames(ctx, p, at.Queue) })
 	if err != nil || !found {
@@ -47,7 +47,7 @@ func readConsumer(ctx context.Context, p *project.Project, q *project.Queue, at 
 	next := s.Floor + 1
 	// JetStream does not report when these deliveries expire. A later acknowledgement still succeeds unless the message has
 	// been redelivered. A delivery that had reached its client was recorded as a failure when its node stopped.
-	batch := line.Handed{Until: time.Now().Add(layout.ConsumerAckWait).UnixMilli(), Seqs: inFlight}
+	batch := line.Handed{Until: time.Now().Add(schema.ConsumerAckWait).UnixMilli(), Seqs: inFlight}
 	for _, seq := range inFlight {
 		s.Done.Add(next, seq-1)
 		next = seq + 1
@@ -55,9 +55,9 @@ func readConsumer(ctx context.Context, p *project.Project, q *project.Queue, at 
 			continue
 		}
 		var r failureRecord
-		value, revision, err := p.Records.Get(ctx, layout.TallyKey(at, seq))
+		value, revision, err := p.Records.Get(ctx, schema.TallyKey(at, seq))
 		if err == nil && revision > 0 {
-			err = p.Read("record "+layout.TallyKey(at, seq), value, &r)
+			err = p.Read("record "+schema.TallyKey(at, seq), value, &r)
 		}
 		if err != nil {
 			return s, false, err
@@ -91,7 +91,7 @@ func findConsumer(ctx context.Context, name string, get func() (jetstream.Consum
 
 // consumerNames lists all consumers of a queue's stream.
 func consumerNames(ctx context.Context, p *project.Project, queue domain.QueueID) (all []string, err error) {
-	stream, err := p.JS.Stream(ctx, layout.StreamName(queue))
+	stream, err := p.JS.Stream(ctx, schema.StreamName(queue))
 	if err != nil {
 		return nil, err
 	}
@@ -105,11 +105,11 @@ func consumerNames(ctx context.Context, p *project.Project, queue domain.QueueID
 // findInFlight returns the messages that a consumer has delivered and that are not settled, in order. JetStream reports
 // only their number, so it negatively acknowledges every candidate. JetStream ignores that for settled messages, and
 // redelivers the others, usually before any new ones.
-func findInFlight(ctx context.Context, p *project.Project, at layout.GroupGeneration, info jetstream.ConsumerInfo) ([]uint64, error) {
+func findInFlight(ctx context.Context, p *project.Project, at schema.GroupGeneration, info jetstream.ConsumerInfo) ([]uint64, error) {
 	if info.NumAckPending == 0 {
 		return nil, nil
 	}
-	stream, last := layout.StreamName(at.Queue), info.Delivered.Stream
+	stream, last := schema.StreamName(at.Queue), info.Delivered.Stream
 	c, err := p.JS.Consumer(ctx, stream, at.Consumer())
 	if err != nil {
 		return nil, err
@@ -120,7 +120,7 @@ func findInFlight(ctx context.Context, p *project.Project, at layout.GroupGenera
 			if found[seq] {
 				continue
 			}
-			nak := &nats.Msg{Subject: layout.AckSubject(stream, at.Consumer(), 1, seq, info.Delivered.Consumer), Data: []byte("-NAK")}
+			nak := &nats.Msg{Subject: schema.AckSubject(stream, at.Consumer(), 1, seq, info.Delivered.Consumer), Data: []byte("-NAK")}
 			if err := p.Conn.PublishMsg(nak); err != nil {
 				return nil, err
 			}

@@ -8,9 +8,9 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/internal/pull"
-	"dms/mapping/layout"
 	"dms/mapping/line"
 	"dms/mapping/project"
+	"dms/mapping/schema"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -34,17 +34,17 @@ func MarkMigrated(ctx context.Context, p *project.Project) error {
 }
 
 // ReadState reads a group's state for one kind of message. found is false if version 0.1.0 stored none.
-func ReadState(ctx context.Context, p *project.Project, q *project.Queue, g layout.Group, kind domain.Kind) (s line.EarlierState, found bool, err error) {
+func ReadState(ctx context.Context, p *project.Project, q *project.Queue, g schema.Group, kind domain.Kind) (s line.EarlierState, found bool, err error) {
 	ref := domain.GroupRef{QueueRef: q.Ref, Group: g.ID}
 	if kind == domain.Live && q.Mode == domain.Normal {
-		s, found, err = readConsumer(ctx, p, q, layout.GroupGeneration{GroupRef: ref, Gen: g.Gen})
+		s, found, err = readConsumer(ctx, p, q, schema.GroupGeneration{GroupRef: ref, Gen: g.Gen})
 	} else {
 		var c cursor
 		var value []byte
 		var revision uint64
-		value, revision, err = p.Records.Get(ctx, layout.CursorKey(ref, kind))
+		value, revision, err = p.Records.Get(ctx, schema.CursorKey(ref, kind))
 		if found = revision > 0; err == nil && found {
-			err = p.Read("cursor "+layout.CursorKey(ref, kind), value, &c)
+			err = p.Read("cursor "+schema.CursorKey(ref, kind), value, &c)
 		}
 		s = c.state(time.Now())
 	}
@@ -67,17 +67,17 @@ func DeleteState(ctx context.Context, p *project.Project, queue domain.QueueID) 
 		if strings.HasPrefix(name, pull.NamePrefix) {
 			continue
 		}
-		err := p.JS.DeleteConsumer(ctx, layout.StreamName(queue), name)
+		err := p.JS.DeleteConsumer(ctx, schema.StreamName(queue), name)
 		if err != nil && !errors.Is(err, jetstream.ErrConsumerNotFound) {
 			return err
 		}
 	}
-	return p.Records.Purge(ctx, layout.EarlierKeys(queue)...)
+	return p.Records.Purge(ctx, schema.EarlierKeys(queue)...)
 }
 
 // DeleteDelayConsumer deletes the consumer through which version 0.1.0 moved delayed messages.
 func DeleteDelayConsumer(ctx context.Context, p *project.Project) error {
-	err := p.JS.DeleteConsumer(ctx, layout.DelayStream, layout.MoverName)
+	err := p.JS.DeleteConsumer(ctx, schema.DelayStream, schema.MoverName)
 	if errors.Is(err, jetstream.ErrConsumerNotFound) || errors.Is(err, jetstream.ErrStreamNotFound) {
 		return nil
 	}

@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
@@ -24,17 +24,17 @@ const (
 // AnnounceStored notifies a queue's coordinator that messages are stored up to last, which is 0 if unknown. The
 // coordinator also checks periodically.
 func (c *Client) AnnounceStored(queue domain.QueueID, last uint64) {
-	_ = c.calls.Conn.Publish(storedPrefix+layout.QueueToken(queue), strconv.AppendUint(nil, last, 10))
+	_ = c.calls.Conn.Publish(storedPrefix+schema.QueueToken(queue), strconv.AppendUint(nil, last, 10))
 }
 
 // AnnounceSending notifies a queue's coordinator that messages are about to be stored.
 func (c *Client) AnnounceSending(queue domain.QueueID) {
-	_ = c.calls.Conn.PublishMsg(&nats.Msg{Subject: storedPrefix + layout.QueueToken(queue), Header: nats.Header{sendingHeader: {"1"}}})
+	_ = c.calls.Conn.PublishMsg(&nats.Msg{Subject: storedPrefix + schema.QueueToken(queue), Header: nats.Header{sendingHeader: {"1"}}})
 }
 
 // OnStored calls stored for each AnnounceStored of the queue, and sending for each AnnounceSending, until ctx ends.
 func (c *Client) OnStored(ctx context.Context, queue domain.QueueID, stored func(last uint64), sending func()) {
-	_ = subscribe(ctx, c.calls.Conn, storedPrefix+layout.QueueToken(queue), func(m *nats.Msg) { // fails only if the node is stopping
+	_ = subscribe(ctx, c.calls.Conn, storedPrefix+schema.QueueToken(queue), func(m *nats.Msg) { // fails only if the node is stopping
 		if m.Header.Get(sendingHeader) != "" {
 			sending()
 			return

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
@@ -33,7 +33,7 @@ type Consumer struct {
 }
 
 // Name returns the name of a group's consumer.
-func Name(group domain.GroupID) string { return NamePrefix + layout.GroupToken(group) }
+func Name(group domain.GroupID) string { return NamePrefix + schema.GroupToken(group) }
 
 // Config returns the consumer's configuration.
 func (c Consumer) Config() jetstream.ConsumerConfig {
@@ -89,7 +89,7 @@ func (c Consumer) Reset(ctx context.Context, seq uint64) (pending uint64, err er
 
 // Ack acknowledges all deliveries up to the given one. The next acknowledgement makes up for a lost one.
 func (c Consumer) Ack(seq, delivery uint64) {
-	_ = c.Conn.Publish(layout.AckSubject(c.Stream, c.Name, 1, seq, delivery), nil)
+	_ = c.Conn.Publish(schema.AckSubject(c.Stream, c.Name, 1, seq, delivery), nil)
 }
 
 // KeepAlive postpones the consumer's expiry with a pull that no message fits into.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
@@ -60,7 +60,7 @@ func (p *Puller) Close() { _ = p.sub.Unsubscribe() } // fails only on a closed c
 func (p *Puller) Pull(n int) { p.request(int64(n), domain.MaxMessageSize) }
 
 // PullOne requests one message of any size.
-func (p *Puller) PullOne() { p.request(1, 2*layout.MaxStored) }
+func (p *Puller) PullOne() { p.request(1, 2*schema.MaxStored) }
 
 func (p *Puller) request(batch, bytes int64) {
 	p.limit.Store(bytes)

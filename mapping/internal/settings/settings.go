@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/layout"
+	"dms/mapping/schema"
 	"dms/tenancy/audit"
 )
 
@@ -22,7 +22,7 @@ type Snapshot struct {
 }
 
 // Of returns the snapshot of a queue with its current attributes, and the groups and tags of its record.
-func Of(q domain.Queue, r *layout.Record) Snapshot {
+func Of(q domain.Queue, r *schema.Record) Snapshot {
 	s := Snapshot{queue: queueFields(q), groups: make(map[domain.GroupID]audit.Fields)}
 	for _, t := range r.AllTags() {
 		s.queue["tags."+t.Key] = shown(t.Value)
