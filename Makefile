@@ -32,7 +32,7 @@ test-race sample-race soak-race: export CGO_ENABLED := 1
 GOTEST := go test -vet=off -count=1 -shuffle=on -timeout 20m
 # CONCURRENT are the packages of "make test-race". "make soak-race" runs the race detector on the others.
 CONCURRENT := ./facade ./facade/internal/gate ./tenancy/base/ratelimit ./facade/live ./mapping ./mapping/consumers ./tenancy/storage/control ./mapping/home \
-	./mapping/internal/... ./mapping/project ./monitor/... ./tenancy/storage/jsclient
+	./mapping/internal/... ./mapping/store ./monitor/... ./tenancy/storage/jsclient
 
 # RACE has the race detector watch all code but the engine's, which has a harmless race (deploy/engine/testdata/race.supp),
 # and three libraries that would spend a quarter of the tests' time in it. What JSON does to our values is seen in reflect.

@@ -9,8 +9,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 )
 
@@ -30,7 +30,7 @@ type ackEntry struct {
 func (b *Broker) Acknowledge(ctx context.Context, ref domain.GroupRef, kind domain.Kind, acks []domain.Ack) (settled int, err error) {
 	var repeated int
 	defer b.reportSettlement(ctx, ref, kind, time.Now(), &repeated, func(s *domain.Settlement) { s.CountPrefix(acks, settled, err) })
-	err = b.withGroup(ctx, ref, func(s *session, q *project.Queue) error {
+	err = b.withGroup(ctx, ref, func(s *session, q *store.Queue) error {
 		if len(acks) == 0 {
 			return s.CheckExists(ctx, ref.Queue)
 		}
@@ -69,7 +69,7 @@ func (b *Broker) Acknowledge(ctx context.Context, ref domain.GroupRef, kind doma
 func (b *Broker) AcknowledgeEach(ctx context.Context, ref domain.GroupRef, kind domain.Kind, acks []domain.Ack) (refused []error, err error) {
 	var repeated int
 	defer b.reportSettlement(ctx, ref, kind, time.Now(), &repeated, func(s *domain.Settlement) { s.CountEach(acks, refused, err) })
-	err = b.withGroup(ctx, ref, func(s *session, q *project.Queue) error {
+	err = b.withGroup(ctx, ref, func(s *session, q *store.Queue) error {
 		if len(acks) == 0 {
 			return s.CheckExists(ctx, ref.Queue)
 		}
@@ -81,7 +81,7 @@ func (b *Broker) AcknowledgeEach(ctx context.Context, ref domain.GroupRef, kind 
 			}
 			if _, err := s.settle(ctx, q, ref, run, false, true, &repeated); err != nil {
 				for _, e := range validEntries(run, nil) {
-					e.err = project.ToError(err)
+					e.err = store.ToError(err)
 				}
 			}
 			b.noteAcknowledged(ctx, validEntries(run, nil), false)
@@ -99,7 +99,7 @@ func (b *Broker) AcknowledgeEach(ctx context.Context, ref domain.GroupRef, kind 
 }
 
 // withGroup checks that a consumer group exists, and calls f with its project's session and its queue.
-func (b *Broker) withGroup(ctx context.Context, ref domain.GroupRef, f func(*session, *project.Queue) error) error {
+func (b *Broker) withGroup(ctx context.Context, ref domain.GroupRef, f func(*session, *store.Queue) error) error {
 	s, q, release, err := b.openQueue(ctx, ref.QueueRef, (*session).cachedQueue)
 	if err != nil {
 		return err
@@ -173,7 +173,7 @@ func sameKind(all []*ackEntry) int {
 // before the first failure. The stopped flag means that an earlier entry has failed: the coordinator then requeues all
 // these messages. The flag named each applies the entries independently: settle then stores the results in their err
 // fields and returns 0. It adds to repeated the number of messages that were already settled.
-func (s *session) settle(ctx context.Context, q *project.Queue, ref domain.GroupRef, run []*ackEntry, stopped, each bool, repeated *int) (int, error) {
+func (s *session) settle(ctx context.Context, q *store.Queue, ref domain.GroupRef, run []*ackEntry, stopped, each bool, repeated *int) (int, error) {
 	w := home.SettleRequest{Group: ref.Group, Kind: run[0].Kind, Each: each, Stopped: stopped, All: settlementOf(run)}
 	out, err := home.Ask(ctx, s.Homes, q, home.ToSettle, w)
 	if err != nil {

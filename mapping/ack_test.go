@@ -10,7 +10,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
@@ -23,7 +23,7 @@ func TestAckRejectionNamesTheMessage(t *testing.T) {
 		send(t, f.b, f.queue, "a", "b", "c")
 		as := acks(receiveExactly(t, f.b, f.group, 3))
 		forged := append([]domain.Ack{as[0], {Handle: "x", Success: true}}, as[1:]...)
-		if _, err := f.b.Acknowledge(t.Context(), f.group, domain.Live, forged); !project.Has(err, errcode.HandleInvalid) || !strings.Contains(err.Error(), "message 2: ") {
+		if _, err := f.b.Acknowledge(t.Context(), f.group, domain.Live, forged); !store.Has(err, errcode.HandleInvalid) || !strings.Contains(err.Error(), "message 2: ") {
 			t.Errorf("the refusal of a forged handle is %v", err)
 		}
 		acknowledge(t, f.b, f.group, domain.Live, []domain.Ack{{Handle: as[0].Handle}}, 0)
@@ -33,12 +33,12 @@ func TestAckRejectionNamesTheMessage(t *testing.T) {
 			as = append(as[1:], as[0])
 		}
 		_, err := f.b.Acknowledge(t.Context(), f.group, domain.Live, as)
-		if want := errcode.MessageAt(len(as)-1) + ": "; !project.Has(err, errcode.HandleInvalid) || !strings.Contains(err.Error(), want) {
+		if want := errcode.MessageAt(len(as)-1) + ": "; !store.Has(err, errcode.HandleInvalid) || !strings.Contains(err.Error(), want) {
 			t.Errorf("the refusal of a used handle is %v, want %q in it", err, want)
 		}
 		if _, err := f.b.Extend(t.Context(), f.group, domain.Live, []domain.Extend{
 			{Handle: as[0].Handle, AckWait: time.Minute}, {Handle: as[len(as)-1].Handle, AckWait: time.Minute},
-		}); !project.Has(err, errcode.HandleInvalid) || !strings.Contains(err.Error(), "message 2: ") {
+		}); !store.Has(err, errcode.HandleInvalid) || !strings.Contains(err.Error(), "message 2: ") {
 			t.Errorf("the refusal to extend is %v", err)
 		}
 		acknowledge(t, f.b, f.group, domain.Live, as[:len(as)-1], len(as)-1)

@@ -5,14 +5,14 @@ import (
 	"errors"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 )
 
 // admitSend checks a send against the limits of its queue and project, and reserves storage quota for it. The caller calls
 // settle when the send has ended, to release the reservation.
-func (b *Broker) admitSend(ctx context.Context, s *session, q *project.Queue, req domain.Send, out []*project.Outgoing) (settle func(), err error) {
+func (b *Broker) admitSend(ctx context.Context, s *session, q *store.Queue, req domain.Send, out []*store.Outgoing) (settle func(), err error) {
 	if req.Rejection != nil {
 		return nil, req.Rejection
 	}
@@ -25,7 +25,7 @@ func (b *Broker) admitSend(ctx context.Context, s *session, q *project.Queue, re
 			return nil, err
 		}
 	}
-	size := project.StoredSize(out)
+	size := store.StoredSize(out)
 	err = s.awaitQuota(ctx, func() (err error) {
 		settle, err = s.Quota.Reserve(ctx, size)
 		return err
@@ -43,12 +43,12 @@ func (b *Broker) admitSend(ctx context.Context, s *session, q *project.Queue, re
 // mayBeRetry reports whether a rejected send could be the retry of a stored one. If so, the caller looks for the stored
 // messages first, because a rejection tells the client that nothing is stored.
 func mayBeRetry(req domain.Send, rejection error) bool {
-	return req.Deduplicated() && (req.Rejection != nil || project.NoSpace(rejection) || project.Has(rejection, errcode.BadLabel))
+	return req.Deduplicated() && (req.Rejection != nil || store.NoSpace(rejection) || store.Has(rejection, errcode.BadLabel))
 }
 
 // resolveDuplicates builds the response to a rejected send whose messages have their own deduplication IDs. Messages
 // that are already stored succeed, and the others get the rejection. If none is stored, the send fails as a whole.
-func (s *session) resolveDuplicates(ctx context.Context, q *project.Queue, out []*project.Outgoing, rejection error) ([]domain.Sent, error) {
+func (s *session) resolveDuplicates(ctx context.Context, q *store.Queue, out []*store.Outgoing, rejection error) ([]domain.Sent, error) {
 	sent, found := make([]domain.Sent, len(out)), false
 	for i, o := range out {
 		switch seq, err := s.FindDuplicate(ctx, q, o); {

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 )
 
@@ -69,8 +69,8 @@ func TestTheRetryOfAStoredSendSucceedsInAFullProject(t *testing.T) {
 		first[name] = sendAll(t, b, queue, request(name))
 	}
 	s, q := (&fixture{b: b, p: p, queue: queue}).opened(t)
-	filler := project.NewOutgoing(q, domain.Message{Payload: payload(largeBody + largeBody)}, "filler")
-	if err := s.Store(t.Context(), q, []*project.Outgoing{filler}, nil); err != nil || filler.Err != nil {
+	filler := store.NewOutgoing(q, domain.Message{Payload: payload(largeBody + largeBody)}, "filler")
+	if err := s.Store(t.Context(), q, []*store.Outgoing{filler}, nil); err != nil || filler.Err != nil {
 		t.Fatal(err, filler.Err)
 	}
 	if err := s.Bury(t.Context(), schema.Letter{At: schema.GroupGeneration{GroupRef: addGroup(t, b, queue, "filler")}, Seq: 1, Payload: payload(largeBody)}); err != nil {
@@ -86,7 +86,7 @@ func TestTheRetryOfAStoredSendSucceedsInAFullProject(t *testing.T) {
 		}
 		return n
 	}
-	for err := error(nil); !project.Has(err, errcode.QuotaExceeded) && t.Context().Err() == nil; {
+	for err := error(nil); !store.Has(err, errcode.QuotaExceeded) && t.Context().Err() == nil; {
 		_, err = b.Send(t.Context(), queue, domain.Send{Messages: numberedMessages(1, plain)})
 	}
 	before := stored()
@@ -109,7 +109,7 @@ func TestTheRetryOfAStoredSendSucceedsInAFullProject(t *testing.T) {
 	mixed := requests["deduplication IDs"]("deduplication IDs")
 	mixed.Messages[1].Once = "new"
 	sent, err := b.Send(t.Context(), queue, mixed)
-	if err != nil || sent[2] != first["deduplication IDs"][2] || !project.Has(sent[1].Err, errcode.QuotaExceeded) {
+	if err != nil || sent[2] != first["deduplication IDs"][2] || !store.Has(sent[1].Err, errcode.QuotaExceeded) {
 		t.Errorf("a batch with one new message got %v, %v", sent, err)
 	}
 	if after := stored(); after != before || len(streamsOf(t, b, unused)) > 0 {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dms/mapping/internal/backup"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"
 
@@ -94,7 +94,7 @@ func (b *Broker) withBackupRun(ctx context.Context, id tenancy.ProjectID, take T
 	if err := s.AwaitMigrated(wait); err != nil {
 		return err
 	}
-	return project.ToError(f(backup.NewRun(s.Homes, s.readJobs, take)))
+	return store.ToError(f(backup.NewRun(s.Homes, s.readJobs, take)))
 }
 
 func backedUp(copied []backup.Stream) (all []BackedUp) {

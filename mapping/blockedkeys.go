@@ -7,8 +7,8 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/internal/browse"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
 )
@@ -20,7 +20,7 @@ const maxBlockedKeyReads = 4
 // BlockedKeys returns the FIFO keys that a failed message blocks in a consumer group, and the group's last failure. It
 // resumes a hibernating queue only if the group has redriven messages.
 func (b *Broker) BlockedKeys(ctx context.Context, ref domain.GroupRef) (out domain.Blocked, err error) {
-	err = b.withGroup(ctx, ref, func(s *session, q *project.Queue) error {
+	err = b.withGroup(ctx, ref, func(s *session, q *store.Queue) error {
 		g, err := s.Group(ctx, q, ref.Group)
 		if err != nil {
 			return err
@@ -43,10 +43,10 @@ func (b *Broker) BlockedKeys(ctx context.Context, ref domain.GroupRef) (out doma
 		}
 		return err
 	})
-	return out, project.ToError(err)
+	return out, store.ToError(err)
 }
 
-func (s *session) describeBlocked(ctx context.Context, q *project.Queue, found home.Blocked) (domain.Blocked, error) {
+func (s *session) describeBlocked(ctx context.Context, q *store.Queue, found home.Blocked) (domain.Blocked, error) {
 	keys := make([]domain.BlockedKey, len(found.Keys))
 	readers, ctx := panics.WithContext(ctx)
 	readers.SetLimit(maxBlockedKeyReads)
@@ -66,7 +66,7 @@ func (s *session) describeBlocked(ctx context.Context, q *project.Queue, found h
 
 // describeKey reads the first message of a blocked key to fill in its details. It returns the zero value if that
 // message no longer exists.
-func (s *session) describeKey(ctx context.Context, q *project.Queue, k home.BlockedKey) (_ domain.BlockedKey, err error) {
+func (s *session) describeKey(ctx context.Context, q *store.Queue, k home.BlockedKey) (_ domain.BlockedKey, err error) {
 	var m jsclient.Message
 	found, seq := true, k.Seq
 	if k.Kind == domain.Live {

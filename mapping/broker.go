@@ -14,8 +14,8 @@ import (
 	"dms/mapping/consumers"
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
@@ -26,11 +26,11 @@ import (
 )
 
 // Tenants provides access to each project's NATS account. It is the only path to a project's data.
-type Tenants = project.Tenants
+type Tenants = store.Tenants
 
 // Options configure a Broker. Tenants, SealingKeys and Log are required.
 type Options struct {
-	Tenants     project.Tenants
+	Tenants     store.Tenants
 	SealingKeys []seal.Key // keys that encrypt receipt handles; newest first, the same on all nodes
 	// Nodes is how many brokers serve the same projects; 0 means 1.
 	Nodes int
@@ -123,7 +123,7 @@ type Options struct {
 
 // Broker implements the queue operations of all projects on one node.
 type Broker struct {
-	*project.Host
+	*store.Host
 	*home.Node
 	sealer            schema.Sealer
 	log               *slog.Logger
@@ -171,7 +171,7 @@ func New(o Options) (*Broker, error) {
 		return nil, err
 	}
 	b := &Broker{
-		Host: project.NewHost(project.Host{
+		Host: store.NewHost(store.Host{
 			Tenants: o.Tenants, Nodes: max(o.Nodes, 1), CurrentNodes: o.CurrentNodes, Damaged: o.Damaged, Unreadable: o.Unreadable,
 			Fronts: o.Fronts, Held: o.Held, Fullest: o.Fullest, Full: o.Full, HasSpace: o.HasSpace, AllowCopies: o.AllowCopies,
 			Overloaded: o.Overloaded, Memory: o.Memory,
@@ -260,7 +260,7 @@ func (b *Broker) session(ctx context.Context, id tenancy.ProjectID) (*session, f
 }
 
 // openQueue is session, and also looks up a queue with find: cachedQueue, ExistingQueue or AwakeQueue.
-func (b *Broker) openQueue(ctx context.Context, ref domain.QueueRef, find func(*session, context.Context, domain.QueueRef) (*project.Queue, error)) (*session, *project.Queue, func(), error) {
+func (b *Broker) openQueue(ctx context.Context, ref domain.QueueRef, find func(*session, context.Context, domain.QueueRef) (*store.Queue, error)) (*session, *store.Queue, func(), error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
 		return nil, nil, nil, err
@@ -273,7 +273,7 @@ func (b *Broker) openQueue(ctx context.Context, ref domain.QueueRef, find func(*
 	return s, q, release, nil
 }
 
-func (s *session) cachedQueue(ctx context.Context, ref domain.QueueRef) (*project.Queue, error) {
+func (s *session) cachedQueue(ctx context.Context, ref domain.QueueRef) (*store.Queue, error) {
 	return s.Queue(ctx, ref.Queue)
 }
 

@@ -6,8 +6,8 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/internal/browse"
 	"dms/mapping/internal/cores"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 )
 
@@ -34,7 +34,7 @@ func (b *Broker) Peek(ctx context.Context, ref domain.QueueRef, p domain.Peek) (
 		return domain.Page{}, err
 	}
 	page, err := s.reader.Peek(ctx, q, p, wanted)
-	return page, project.ToError(err)
+	return page, store.ToError(err)
 }
 
 // Locate finds a message by its ID, and returns its outcome in each group. There is no index: it scans the queue, its
@@ -47,11 +47,11 @@ func (b *Broker) Locate(ctx context.Context, ref domain.QueueRef, req domain.Loc
 	if err != nil {
 		return domain.Location{}, err
 	}
-	err = b.withRecord(ctx, ref, func(s *session, q *project.Queue, r *schema.Record) (err error) {
+	err = b.withRecord(ctx, ref, func(s *session, q *store.Queue, r *schema.Record) (err error) {
 		found, err = s.reader.Locate(ctx, q, r, req, cursor)
 		return err
 	})
-	return found, project.ToError(err)
+	return found, store.ToError(err)
 }
 
 // Message returns one message of the queue, with its state and outcome in every group.
@@ -62,7 +62,7 @@ func (b *Broker) Message(ctx context.Context, ref domain.QueueRef, seq uint64) (
 	}
 	defer release()
 	h, err := s.reader.History(ctx, q, seq)
-	return h, project.ToError(err)
+	return h, store.ToError(err)
 }
 
 // DeadLetterCauses counts the unacknowledged dead letters of a group by failure cause, scanning the oldest first. An empty
@@ -74,12 +74,12 @@ func (b *Broker) DeadLetterCauses(ctx context.Context, ref domain.QueueRef, grou
 	}
 	defer release()
 	causes, err := s.reader.CountCauses(ctx, q, group, domain.MaxCauseLetters)
-	return causes, project.ToError(err)
+	return causes, store.ToError(err)
 }
 
 // TestFilter evaluates a filter or subscription on one message, as a group of the queue would, and explains the result. It changes nothing.
 func (b *Broker) TestFilter(ctx context.Context, ref domain.QueueRef, test domain.FilterTest) (v domain.Verdict, err error) {
-	err = b.withRecord(ctx, ref, func(s *session, q *project.Queue, r *schema.Record) error {
+	err = b.withRecord(ctx, ref, func(s *session, q *store.Queue, r *schema.Record) error {
 		group, g := domain.GroupRef{QueueRef: ref, Group: test.Group}, r.Find(test.Group)
 		switch {
 		case g != nil:
@@ -102,7 +102,7 @@ func (b *Broker) TestFilter(ctx context.Context, ref domain.QueueRef, test domai
 		v, err = s.reader.TestRouting(ctx, group, q.Mode, test.Routing, m)
 		return err
 	})
-	return v, project.ToError(err)
+	return v, store.ToError(err)
 }
 
 // checkRouting validates a consumer group's new filter or SNS subscription. The limits on new filters apply only if the

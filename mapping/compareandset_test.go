@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy/storage/control"
 	"dms/tenancy/storage/kv"
 )
@@ -32,7 +32,7 @@ func projectRecord(t *testing.T) recordStore {
 		put: func(ctx context.Context, value []byte, revision uint64) (uint64, error) {
 			return s.Records.Put(ctx, "contended", value, revision, 0)
 		},
-		conflict: project.ErrConflict,
+		conflict: store.ErrConflict,
 	}
 }
 

@@ -12,8 +12,8 @@ import (
 	"dms/mapping/internal/browse"
 	"dms/mapping/internal/idle"
 	"dms/mapping/line"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -27,7 +27,7 @@ func (b *Broker) Receive(ctx context.Context, ref domain.GroupRef, req domain.Re
 	}
 	poll := b.consumers.Polls(ref, by)
 	batch, err := b.receive(ctx, ref, req)
-	if project.Has(err, errcode.GroupNotFound) || project.Has(err, errcode.QueueNotFound) {
+	if store.Has(err, errcode.GroupNotFound) || store.Has(err, errcode.QueueNotFound) {
 		poll.Refused()
 		return batch, err
 	}
@@ -81,7 +81,7 @@ func (s *session) idle(ctx context.Context, req domain.Receive) error {
 }
 
 // consume polls the queue coordinator for messages.
-func (s *session) consume(ctx context.Context, q *project.Queue, ref domain.GroupRef, req domain.Receive) (domain.Batch, error) {
+func (s *session) consume(ctx context.Context, q *store.Queue, ref domain.GroupRef, req domain.Receive) (domain.Batch, error) {
 	end := time.Now().Add(req.Wait)
 	batch := home.RandomBatch()
 	want := home.ConsumeRequest{Group: ref.Group, Kind: req.Kind, Batch: batch[:], Most: min(req.Max, domain.MaxBatch), Bulk: req.Max, AckWait: req.AckWait}
@@ -144,7 +144,7 @@ func emptyPollError(ctx context.Context) error {
 
 // await requests messages from the queue coordinator. If the caller cancels, any messages leased to the request are
 // requeued. It returns idle.ErrHibernated unless the queue is known to have a stream.
-func (s *session) await(ctx context.Context, q *project.Queue, want home.ConsumeRequest, req domain.Receive) (home.Granted, error) {
+func (s *session) await(ctx context.Context, q *store.Queue, want home.ConsumeRequest, req domain.Receive) (home.Granted, error) {
 	if r := q.CachedRecord(); r == nil || r.Stream.Asleep() {
 		return home.Granted{}, idle.ErrHibernated
 	}
@@ -172,19 +172,19 @@ func (s *session) await(ctx context.Context, q *project.Queue, want home.Consume
 
 // cancelPoll asynchronously requests that the coordinator cancel a poll, or requeue the messages that it has already
 // assigned to that poll.
-func (s *session) cancelPoll(q *project.Queue, want home.ConsumeRequest) {
+func (s *session) cancelPoll(q *store.Queue, want home.ConsumeRequest) {
 	s.Spawn(func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(s.Base), jsclient.HoldFor)
 		defer cancel()
 		_, err := home.Ask(idle.Passive(ctx), s.Homes, q, home.ToCancel, home.Batch{Group: want.Group, Kind: want.Kind, Batch: want.Batch})
 		if err != nil && !errors.Is(err, idle.ErrHibernated) {
-			s.LimitedLog.Warn(ctx, "failed to requeue an undelivered batch; it will be redelivered when ack_wait expires", project.ErrAttr(err))
+			s.LimitedLog.Warn(ctx, "failed to requeue an undelivered batch; it will be redelivered when ack_wait expires", store.ErrAttr(err))
 		}
 	})
 }
 
 // makeBatch converts the coordinator's response to a batch with a receipt handle for each message.
-func (s *session) makeBatch(q *project.Queue, ref domain.GroupRef, got home.Granted, batch [16]byte, req domain.Receive) domain.Batch {
+func (s *session) makeBatch(q *store.Queue, ref domain.GroupRef, got home.Granted, batch [16]byte, req domain.Receive) domain.Batch {
 	r := schema.Receipt{
 		Ref: ref, Kind: got.Kind, Batch: batch, Size: byte(len(got.Messages)), Node: s.b.Key, Gen: got.Gen, Deadline: time.UnixMilli(got.Deadline),
 	}

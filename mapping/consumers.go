@@ -7,7 +7,7 @@ import (
 
 	"dms/mapping/consumers"
 	"dms/mapping/domain"
-	"dms/mapping/project"
+	"dms/mapping/store"
 )
 
 const (
@@ -78,7 +78,7 @@ func (b *Broker) noteExtended(all []*ackEntry) {
 }
 
 // endsWholeBatch reports whether the failure of a delivery requeues the rest of its batch.
-func endsWholeBatch(q *project.Queue, e *ackEntry) bool {
+func endsWholeBatch(q *store.Queue, e *ackEntry) bool {
 	return q.Mode == domain.FIFO || e.Kind != domain.Live
 }
 
@@ -116,7 +116,7 @@ func (b *Broker) Consumers(ctx context.Context, ref domain.GroupRef) (domain.Con
 	}
 	defer release()
 	if _, err := s.GroupNow(ctx, ref); err != nil {
-		return domain.Consumers{}, project.ToError(err)
+		return domain.Consumers{}, store.ToError(err)
 	}
 	told := []domain.Consumers{b.Attending(ref)}
 	if b.consumerPeers.Ask != nil {

@@ -17,8 +17,8 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/accounts"
 	"dms/tenancy/base/seal"
 	"dms/tenancy/base/testkit"
@@ -104,13 +104,13 @@ func TestDelayedMessagesOfEarlierVersionsAreDelivered(t *testing.T) {
 	if err := s.DelayStore.Ensure(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	var later []*project.Outgoing
+	var later []*store.Outgoing
 	for _, text := range []string{"soon", "sooner"} {
 		m := domain.Message{Payload: payload(text), Delay: 3 * time.Second}
 		if text == "sooner" {
 			m.Delay = time.Second
 		}
-		o := &project.Outgoing{Message: schema.Delayed(f.queue.Queue, domain.MessageID(text), schema.MessageSubject(f.queue.Queue, nil), m, time.Now())}
+		o := &store.Outgoing{Message: schema.Delayed(f.queue.Queue, domain.MessageID(text), schema.MessageSubject(f.queue.Queue, nil), m, time.Now())}
 		schema.Schedule(f.queue.Queue, domain.MessageID(text), o.Message)
 		later = append(later, o)
 	}

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -76,8 +76,8 @@ func TestJetStreamErrorCodesAreMapped(t *testing.T) {
 			t.Errorf("%s is %d, and the server's %d", name, row.ours, got)
 		}
 		for _, err := range []error{apiError(row.ours), fmt.Errorf("create queue: %w", apiError(row.ours))} {
-			got := project.ToError(err)
-			if !project.Has(got, row.meaning) || !errors.Is(got, err) {
+			got := store.ToError(err)
+			if !store.Has(got, row.meaning) || !errors.Is(got, err) {
 				t.Errorf("toError(%s) = %v, want code %s and its cause", name, got, row.meaning)
 			}
 			if got := jsclient.Passing(err); got != row.transient {
@@ -144,24 +144,24 @@ func TestOtherErrorsAreMapped(t *testing.T) {
 		"stream not found":            {jetstream.ErrStreamNotFound, errcode.QueueNotFound, false},
 		"consumer not found":          {jetstream.ErrConsumerNotFound, errcode.GroupNotFound, false},
 	} {
-		got := project.ToError(row.err)
-		if !project.Has(got, row.meaning) {
+		got := store.ToError(row.err)
+		if !store.Has(got, row.meaning) {
 			t.Errorf("%s: toError(%v) = %v, want code %s", name, row.err, got, row.meaning)
 		}
 		if got := jsclient.Passing(row.err); got != row.transient {
 			t.Errorf("%s: transient(%v) = %t, want %t", name, row.err, got, row.transient)
 		}
 	}
-	if err := project.ToError(nil); err != nil {
+	if err := store.ToError(nil); err != nil {
 		t.Errorf("toError(nil) = %v", err)
 	}
-	if jsclient.Passing(nil) || project.Has(nil, errcode.Internal) || jsclient.Code(nil) != 0 {
+	if jsclient.Passing(nil) || store.Has(nil, errcode.Internal) || jsclient.Code(nil) != 0 {
 		t.Error("no error is taken for one")
 	}
 }
 
 func TestJetStreamErrorTextIsHiddenFromTenants(t *testing.T) {
-	own, ok := errors.AsType[*errcode.Error](project.ToError(apiError(jsclient.CodeAccountFull)))
+	own, ok := errors.AsType[*errcode.Error](store.ToError(apiError(jsclient.CodeAccountFull)))
 	if !ok || own.Message != errcode.ErrNoSpaceYet.Message {
 		t.Errorf("the error says %+v", own)
 	}

@@ -6,7 +6,7 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 )
 
@@ -15,7 +15,7 @@ import (
 // for longer than domain.MaxHold in total.
 func (b *Broker) Extend(ctx context.Context, ref domain.GroupRef, kind domain.Kind, wanted []domain.Extend) ([]domain.Handle, error) {
 	handles := make([]domain.Handle, len(wanted))
-	err := b.withGroup(ctx, ref, func(s *session, q *project.Queue) error {
+	err := b.withGroup(ctx, ref, func(s *session, q *store.Queue) error {
 		if len(wanted) == 0 {
 			return s.CheckExists(ctx, ref.Queue)
 		}
@@ -25,7 +25,7 @@ func (b *Broker) Extend(ctx context.Context, ref domain.GroupRef, kind domain.Ki
 			return err
 		}
 		if err := s.extend(ctx, q, ref, all); err != nil {
-			return project.ToError(err)
+			return store.ToError(err)
 		}
 		b.noteExtended(all)
 		for i, e := range all {
@@ -59,7 +59,7 @@ func (b *Broker) prepareExtensions(ref domain.GroupRef, kind domain.Kind, wanted
 }
 
 // extend sends the entries' new visibility deadlines to the queue coordinator.
-func (s *session) extend(ctx context.Context, q *project.Queue, ref domain.GroupRef, all []*ackEntry) error {
+func (s *session) extend(ctx context.Context, q *store.Queue, ref domain.GroupRef, all []*ackEntry) error {
 	x := home.ExtendRequest{Group: ref.Group, Kind: all[0].Kind, All: settlementOf(all)}
 	for i, e := range all {
 		x.Until = append(x.Until, e.Deadline.UnixMilli())

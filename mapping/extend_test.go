@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
@@ -36,7 +36,7 @@ func TestADeliveryIsExtended(t *testing.T) {
 		if got := receive(t, a, group, live(1, 6*time.Second)); len(got) > 0 {
 			t.Errorf("it was offered again: %v", bodies(got))
 		}
-		if _, err := a.Acknowledge(t.Context(), group, domain.Live, acks(ds)); !project.Has(err, errcode.HandleInvalid) {
+		if _, err := a.Acknowledge(t.Context(), group, domain.Live, acks(ds)); !store.Has(err, errcode.HandleInvalid) {
 			t.Errorf("the first handle after its time: %v", err)
 		}
 		acknowledge(t, a, group, domain.Live, []domain.Ack{{Handle: extended[0], Success: true}}, 1)
@@ -55,7 +55,7 @@ func TestTotalVisibilityTimeoutIsLimited(t *testing.T) {
 		_, err := f.b.Extend(t.Context(), f.group, domain.Live, []domain.Extend{{Handle: h, AckWait: wait}})
 		return err
 	}
-	if err := extend(domain.MaxHold + time.Second); !project.Has(err, errcode.BadAckWait) {
+	if err := extend(domain.MaxHold + time.Second); !store.Has(err, errcode.BadAckWait) {
 		t.Errorf("more than twelve hours: %v", err)
 	}
 	if err := extend(11 * time.Hour); err != nil {

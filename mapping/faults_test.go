@@ -15,8 +15,8 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/seal"
@@ -108,7 +108,7 @@ func sendWithRetries(t *testing.T, b *Broker, ref domain.QueueRef, req domain.Se
 		if err == nil {
 			return
 		}
-		if !project.Has(err, errcode.Unavailable) || time.Now().After(end) {
+		if !store.Has(err, errcode.Unavailable) || time.Now().After(end) {
 			t.Fatalf("send: %v", err)
 		}
 	}
@@ -170,7 +170,7 @@ func TestFullProjectRejectsSendsAndStillDelivers(t *testing.T) {
 	stored := 0
 	for range 100 {
 		_, err := b.Send(t.Context(), queue, domain.Send{Messages: []domain.Message{{Payload: payload(big)}}})
-		if project.Has(err, errcode.QuotaExceeded) {
+		if store.Has(err, errcode.QuotaExceeded) {
 			break
 		}
 		if err != nil {
@@ -323,7 +323,7 @@ func TestUnreachableJetStreamIsUnavailable(t *testing.T) {
 }
 
 // unreachableTenants is a Tenants whose Connect always fails.
-type unreachableTenants struct{ project.Tenants }
+type unreachableTenants struct{ store.Tenants }
 
 func (unreachableTenants) Connect(context.Context, tenancy.ProjectID) (*nats.Conn, error) {
 	return nil, nats.ErrNoResponders

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
 )
@@ -71,7 +71,7 @@ func TestFilterFailuresAreDeliveredAndReported(t *testing.T) {
 			t.Errorf("test of message %d: %+v, %v", seq, got, err)
 		}
 	}
-	if _, err := ps.b.TestFilter(t.Context(), source, domain.FilterTest{Group: polled.Group, Sequence: 9}); !project.Has(err, errcode.MessageNotFound) {
+	if _, err := ps.b.TestFilter(t.Context(), source, domain.FilterTest{Group: polled.Group, Sequence: 9}); !store.Has(err, errcode.MessageNotFound) {
 		t.Errorf("test of a missing message: %v", err)
 	}
 }
@@ -84,7 +84,7 @@ func TestStoredFiltersBeyondTheLimitsKeepWorking(t *testing.T) {
 	cheap, costly := ps.group(source, "cheap", targeting(few)), ps.group(source, "costly", targeting(all))
 	for _, g := range []domain.GroupRef{cheap, costly} {
 		_, err := ps.b.UpdateGroup(t.Context(), g, func(r *domain.Routing) error { r.Filter = doubling(9); return nil })
-		if !project.Has(err, errcode.BadParameters) {
+		if !store.Has(err, errcode.BadParameters) {
 			t.Fatalf("a new filter: %v", err)
 		}
 	}

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/seal"
 
@@ -36,7 +36,7 @@ func TestTenThousandForgedHandlesHaveNoEffect(t *testing.T) {
 			t.Helper()
 			for _, success := range []bool{true, false} {
 				_, err := f.b.Acknowledge(t.Context(), f.group, domain.Live, []domain.Ack{{Handle: h, Success: success}})
-				if !project.Has(err, want) {
+				if !store.Has(err, want) {
 					t.Fatalf("acknowledging %q, success %t, answers %v, want %s", h, success, err, want)
 				}
 			}

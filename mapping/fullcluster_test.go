@@ -7,7 +7,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/seal"
 	"dms/tenancy/base/testkit"
@@ -41,7 +41,7 @@ func TestFullClusterRejectsNewQueues(t *testing.T) {
 	refused := func(what string, do func() error) {
 		t.Helper()
 		begin := time.Now()
-		if err := do(); !project.Has(err, errcode.QuotaExceeded) {
+		if err := do(); !store.Has(err, errcode.QuotaExceeded) {
 			t.Errorf("%s: %v, want a quota error", what, err)
 		}
 		testkit.AtMost(t, what, time.Since(begin), 5*time.Second)

@@ -10,8 +10,8 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/seal"
@@ -43,7 +43,7 @@ func sendWhenThereIsRoom(t testing.TB, b *Broker, queue domain.QueueRef, m domai
 	t.Helper()
 	enginetest.Wait(t, func() string {
 		sent, err := b.Send(t.Context(), queue, domain.Send{Messages: []domain.Message{m}})
-		if project.NoSpace(err) {
+		if store.NoSpace(err) {
 			return err.Error()
 		}
 		if err != nil || sent[0].Err != nil {
@@ -78,7 +78,7 @@ func TestDeadLettersLeaveRoomToConsumePurgeAndRedrive(t *testing.T) {
 		if used > quota+24<<20 {
 			t.Fatalf("dead letters fill the reserve: %d bytes are used", used)
 		}
-		if !project.Has(err, errcode.QuotaExceeded) || used+len(largeBody) < quota+16<<20 {
+		if !store.Has(err, errcode.QuotaExceeded) || used+len(largeBody) < quota+16<<20 {
 			return fmt.Sprintf("%d bytes are used: %v", used, err)
 		}
 		return ""
@@ -112,7 +112,7 @@ func awaitQuotaError(t testing.TB, b *Broker, queue domain.QueueRef, want string
 	t.Helper()
 	enginetest.Wait(t, func() string {
 		_, err := b.Send(t.Context(), queue, domain.Send{Messages: []domain.Message{{Payload: payload(largeBody)}}})
-		if !project.Has(err, errcode.QuotaExceeded) || !strings.Contains(err.Error(), want) {
+		if !store.Has(err, errcode.QuotaExceeded) || !strings.Contains(err.Error(), want) {
 			return fmt.Sprintf("error is %v, want %s", err, want)
 		}
 		return ""
@@ -134,7 +134,7 @@ func TestAQuotaErrorNamesTheQueueAndGroupToCallersWhoMaySeeThem(t *testing.T) {
 	ctx := tenancy.NewContext(t.Context(), tenancy.Identity{Grants: map[tenancy.ProjectID]tenancy.Grant{p.ID: grant}})
 	m := domain.Message{Payload: payload(largeBody)}
 	_, err := b.Send(ctx, other, domain.Send{Messages: []domain.Message{m, m, m, m}})
-	if !project.Has(err, errcode.QuotaExceeded) || strings.Contains(err.Error(), "orders") {
+	if !store.Has(err, errcode.QuotaExceeded) || strings.Contains(err.Error(), "orders") {
 		t.Errorf("a caller that is limited to another queue gets: %v", err)
 	}
 }

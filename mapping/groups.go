@@ -9,8 +9,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
@@ -45,7 +45,7 @@ func (b *Broker) CreateGroupsAt(ctx context.Context, ref domain.QueueRef, wanted
 	defer release()
 	limits, err := b.Tenants.Project(ctx, ref.Project)
 	if err != nil {
-		return nil, project.ToError(err)
+		return nil, store.ToError(err)
 	}
 	if err := checkGroupCounts(wanted, limits.Limits); err != nil {
 		return nil, err
@@ -59,7 +59,7 @@ func (b *Broker) CreateGroupsAt(ctx context.Context, ref domain.QueueRef, wanted
 			return nil, err
 		}
 		if made[i].Start, err = s.startOf(ctx, q, w); err != nil {
-			return nil, project.ToError(err)
+			return nil, store.ToError(err)
 		}
 		s.noteOrigin(ctx, q, w, &made[i])
 		groups[i] = groupOf(ref, made[i])
@@ -173,7 +173,7 @@ func (b *Broker) DeleteGroup(ctx context.Context, ref domain.GroupRef) error {
 
 // lockTagFilter sets or checks a group's tag filter. After a group's creation or a seek, the first consume request sets
 // the filter. Later requests with a different filter get an error.
-func (s *session) lockTagFilter(ctx context.Context, q *project.Queue, id domain.GroupID, labels []string, match domain.Match) (schema.Group, error) {
+func (s *session) lockTagFilter(ctx context.Context, q *store.Queue, id domain.GroupID, labels []string, match domain.Match) (schema.Group, error) {
 	g, err := s.Group(ctx, q, id)
 	if err != nil {
 		return schema.Group{}, err

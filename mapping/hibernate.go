@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -85,7 +85,7 @@ func (b *Broker) Sleep(ctx context.Context, ref domain.QueueRef, unused time.Dur
 		return asleep != nil, nil
 	}
 	if err != nil {
-		return false, project.ToError(err)
+		return false, store.ToError(err)
 	}
 	since, long := info.Created, unused
 	if info.State.LastTime.After(since) {
@@ -98,7 +98,7 @@ func (b *Broker) Sleep(ctx context.Context, ref domain.QueueRef, unused time.Dur
 	if errors.Is(err, errQueueInUse) {
 		return false, nil
 	}
-	return err == nil, project.ToError(err)
+	return err == nil, store.ToError(err)
 }
 
 func (s *session) hibernate(ctx context.Context, ref domain.QueueRef, config jetstream.StreamConfig, unused time.Duration) error {
@@ -139,7 +139,7 @@ func (s *session) hibernate(ctx context.Context, ref domain.QueueRef, config jet
 }
 
 // abandonHibernation clears the mark of a failed attempt, for which polls may be waiting. If that fails, they wait a limited time.
-func (s *session) abandonHibernation(ctx context.Context, q *project.Queue, attempt string) {
+func (s *session) abandonHibernation(ctx context.Context, q *store.Queue, attempt string) {
 	if r, err := s.FreshRecord(ctx, q); err == nil && r.Stream.Closing == attempt {
 		_, _ = s.Change(ctx, q, func(r *schema.Record) error {
 			if r.Stream.Closing != attempt {
@@ -152,7 +152,7 @@ func (s *session) abandonHibernation(ctx context.Context, q *project.Queue, atte
 }
 
 // finishHibernation marks a queue as hibernated if it is empty and unused. r is its record with the mark of the attempt.
-func (s *session) finishHibernation(ctx context.Context, q *project.Queue, r *schema.Record, config jetstream.StreamConfig, name string, unused time.Duration) error {
+func (s *session) finishHibernation(ctx context.Context, q *store.Queue, r *schema.Record, config jetstream.StreamConfig, name string, unused time.Duration) error {
 	ref, attempt := q.Ref, r.Stream.Closing
 	if err := s.confirmIdle(ctx, ref, r.Stream.Users, unused); err != nil {
 		return err

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -133,7 +133,7 @@ func TestHibernatedQueueIsVisibleAndResumes(t *testing.T) {
 			if found, err := b.QueueNamed(t.Context(), p.ID, "orders", true); err != nil || found != queue {
 				t.Errorf("node %d finds by name %v, %v", i, found, err)
 			}
-			if _, err := b.CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: "orders", Mode: domain.Normal}); !project.Has(err, errcode.QueueExists) {
+			if _, err := b.CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: "orders", Mode: domain.Normal}); !store.Has(err, errcode.QueueExists) {
 				t.Errorf("node %d: the name is given to another queue: %v", i, err)
 			}
 		}
@@ -166,10 +166,10 @@ func TestHibernatedQueueIsVisibleAndResumes(t *testing.T) {
 		t.Errorf("the sequences are %v", sequences)
 	}
 	nodes[0].nearStreamLimit = func() bool { return true }
-	if _, err := nodes[0].CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: "more", Mode: domain.Normal}); !project.Has(err, errcode.QuotaExceeded) {
+	if _, err := nodes[0].CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: "more", Mode: domain.Normal}); !store.Has(err, errcode.QuotaExceeded) {
 		t.Errorf("a crowded node makes a queue: %v", err)
 	}
-	if _, err := nodes[0].CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: "orders", Mode: domain.Normal}); !project.Has(err, errcode.QueueExists) {
+	if _, err := nodes[0].CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: "orders", Mode: domain.Normal}); !store.Has(err, errcode.QueueExists) {
 		t.Errorf("a crowded node says of a queue that exists: %v", err)
 	}
 	send(t, nodes[0], queue, "c")
@@ -180,7 +180,7 @@ func TestHibernatedQueueIsVisibleAndResumes(t *testing.T) {
 	if err := nodes[1].DeleteQueue(t.Context(), queue); err != nil {
 		t.Fatalf("delete a queue that sleeps: %v", err)
 	}
-	if _, err := nodes[0].Queue(t.Context(), queue); !project.Has(err, errcode.QueueNotFound) {
+	if _, err := nodes[0].Queue(t.Context(), queue); !store.Has(err, errcode.QueueNotFound) {
 		t.Errorf("after that it is still there: %v", err)
 	}
 	if _, err := nodes[2].CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: "orders", Mode: domain.Normal}); err != nil {
@@ -295,7 +295,7 @@ func deleteDuringResume(t *testing.T, rounds int) {
 		if err := nodes[2].DeleteQueue(t.Context(), queue); err != nil {
 			t.Fatal(err)
 		}
-		if err := <-woken; err != nil && !project.Has(err, errcode.QueueNotFound) {
+		if err := <-woken; err != nil && !store.Has(err, errcode.QueueNotFound) {
 			t.Fatal(err)
 		}
 		if left := streamsOf(t, nodes[0], queue); len(left) > 0 {

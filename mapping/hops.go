@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy"
 )
 
@@ -55,7 +55,7 @@ func (s *session) flows(ctx context.Context) (domain.Flows, error) {
 }
 
 // checkHopSource rejects new forwarding groups on a queue that itself receives forwarded messages.
-func (s *session) checkHopSource(ctx context.Context, q *project.Queue, wanted []domain.NewGroup) error {
+func (s *session) checkHopSource(ctx context.Context, q *store.Queue, wanted []domain.NewGroup) error {
 	if q.IsTopic() || !slices.ContainsFunc(wanted, func(g domain.NewGroup) bool { return g.Routing.Target.Forwards() }) {
 		return nil
 	}
@@ -67,7 +67,7 @@ func (s *session) checkHopSource(ctx context.Context, q *project.Queue, wanted [
 }
 
 // flowsFrom reads only a queue and its chain of dead-letter queues, which is enough for Hops.CheckDestination.
-func (s *session) flowsFrom(ctx context.Context, q *project.Queue) (domain.Flows, error) {
+func (s *session) flowsFrom(ctx context.Context, q *store.Queue) (domain.Flows, error) {
 	flows := make(domain.Flows)
 	for q != nil {
 		if _, seen := flows[q.Name]; seen {
@@ -91,7 +91,7 @@ func (s *session) flowsFrom(ctx context.Context, q *project.Queue) (domain.Flows
 }
 
 // findDeadLetterQueue returns the queue that a redrive policy refers to, or nil.
-func (s *session) findDeadLetterQueue(ctx context.Context, q domain.NewQueue) (*project.Queue, error) {
+func (s *session) findDeadLetterQueue(ctx context.Context, q domain.NewQueue) (*store.Queue, error) {
 	found, err := s.FindDestination(ctx, domain.Destination{ID: domain.QueueID(q.SQS[domain.SQSDeadQueue])})
 	if name := q.DeadQueueName(); err == nil && found == nil && name != "" {
 		return s.FindDestination(ctx, domain.Destination{Name: name, ByName: true})
@@ -100,7 +100,7 @@ func (s *session) findDeadLetterQueue(ctx context.Context, q domain.NewQueue) (*
 }
 
 // checkHopDestination rejects a destination queue from which forwarded messages would be forwarded again.
-func (s *session) checkHopDestination(ctx context.Context, to *project.Queue) error {
+func (s *session) checkHopDestination(ctx context.Context, to *store.Queue) error {
 	flows, err := s.flowsFrom(ctx, to)
 	if err != nil {
 		return err

@@ -11,8 +11,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/internal/push"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
@@ -114,7 +114,7 @@ func (b *Broker) enableAuthorization(ctx context.Context, id tenancy.ProjectID) 
 	if b.allowAuthorization == nil {
 		return nil
 	}
-	return project.ToError(b.allowAuthorization(ctx, id))
+	return store.ToError(b.allowAuthorization(ctx, id))
 }
 
 // noteMissingSecrets flags an HTTP target's missing secrets in status. A secret from another project or cluster cannot be
@@ -156,7 +156,7 @@ func (b *Broker) ResealTargets(ctx context.Context, id tenancy.ProjectID) error 
 				return nil
 			})
 		}
-		if !project.Has(failed, errcode.QueueNotFound) {
+		if !store.Has(failed, errcode.QueueNotFound) {
 			err = errors.Join(err, failed)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
@@ -68,7 +68,7 @@ func TestIdempotencyKeyRejectsADifferentRequest(t *testing.T) {
 			for i, other := range c.others {
 				node := []*Broker{a, b}[i%2]
 				sent, err := node.Send(t.Context(), queue, domain.Send{Key: c.request, Messages: messagesOf(other)})
-				if !project.Has(err, errcode.KeyReused) {
+				if !store.Has(err, errcode.KeyReused) {
 					t.Errorf("%q under the key of %q: %v, %v", other, c.request, sent, err)
 				}
 				repeated := domain.Send{Key: c.request, Messages: messagesOf(c.request)}
@@ -109,7 +109,7 @@ func TestOneOfTwoRacingRequestsClaimsIdempotencyKey(t *testing.T) {
 					want = append(want, strings.Fields(texts[k])...)
 				}
 			}
-			if (errs[0] == nil) == (errs[1] == nil) || !project.Has(errors.Join(errs[:]...), errcode.KeyReused) {
+			if (errs[0] == nil) == (errs[1] == nil) || !store.Has(errors.Join(errs[:]...), errcode.KeyReused) {
 				t.Errorf("the requests end with %v", errs)
 			}
 		}
@@ -194,9 +194,9 @@ func TestIdempotencyKeyOfOlderNodeIsRecognized(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, text := range []string{"a", "a:l b", "a+600", "a+600 b"} {
-			var out, now, later []*project.Outgoing
+			var out, now, later []*store.Outgoing
 			for i, m := range messagesOf(text) {
-				o := project.NewOutgoing(q, m, project.MessageID(f.queue, text, i))
+				o := store.NewOutgoing(q, m, store.MessageID(f.queue, text, i))
 				if out = append(out, o); o.Delayed {
 					later = append(later, o)
 				} else {
@@ -236,9 +236,9 @@ func TestIdempotencyKeyOutlivesDelayOfOlderNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	req := domain.Send{Key: "soon", Messages: messagesOf("a+1 b+1")}
-	var later []*project.Outgoing
+	var later []*store.Outgoing
 	for i, m := range req.Messages {
-		later = append(later, project.NewOutgoing(q, m, project.MessageID(f.queue, req.Key, i)))
+		later = append(later, store.NewOutgoing(q, m, store.MessageID(f.queue, req.Key, i)))
 	}
 	if err := s.Store(t.Context(), q, nil, later); err != nil {
 		t.Fatal(err)
@@ -250,7 +250,7 @@ func TestIdempotencyKeyOutlivesDelayOfOlderNode(t *testing.T) {
 		t.Errorf("the repeated request: %+v, %v; want %+v", again, err, want)
 	}
 	again, err = f.b.Send(t.Context(), f.queue, domain.Send{Key: req.Key, Messages: messagesOf("a+1 c+1")})
-	if err != nil || again[0].Err != nil || !project.Has(again[1].Err, errcode.KeyReused) {
+	if err != nil || again[0].Err != nil || !store.Has(again[1].Err, errcode.KeyReused) {
 		t.Errorf("a request that differs in its second message: %+v, %v", again, err)
 	}
 	if c := counters(t, f.b, f.group); c.Produced != 2 {
@@ -265,7 +265,7 @@ func TestRetryCompletesPartlyStoredRequest(t *testing.T) {
 		f := newFixture(t, domain.NewQueue{Mode: mode})
 		s, q := f.opened(t)
 		all := messagesOf("a b c")
-		if err := s.Store(t.Context(), q, []*project.Outgoing{project.NewOutgoing(q, all[1], project.MessageID(f.queue, "k", 1))}, nil); err != nil {
+		if err := s.Store(t.Context(), q, []*store.Outgoing{store.NewOutgoing(q, all[1], store.MessageID(f.queue, "k", 1))}, nil); err != nil {
 			t.Fatal(err)
 		}
 		for range 2 {
@@ -274,7 +274,7 @@ func TestRetryCompletesPartlyStoredRequest(t *testing.T) {
 				t.Fatal(err)
 			}
 			for i, m := range sent {
-				if m.ID != project.MessageID(f.queue, "k", i) || m.Err != nil {
+				if m.ID != store.MessageID(f.queue, "k", i) || m.Err != nil {
 					t.Errorf("message %d: %+v", i, m)
 				}
 			}

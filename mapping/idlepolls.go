@@ -11,8 +11,8 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/internal/idle"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -36,7 +36,7 @@ type idlePolls struct {
 }
 
 // awaitResume waits until the queue's record changes or the poll ends. It reports whether the caller must try again.
-func (s *session) awaitResume(ctx context.Context, q *project.Queue, ref domain.GroupRef, req domain.Receive, end time.Time) (retry bool, err error) {
+func (s *session) awaitResume(ctx context.Context, q *store.Queue, ref domain.GroupRef, req domain.Receive, end time.Time) (retry bool, err error) {
 	var consumer domain.GroupID
 	if req.Kind == domain.Live {
 		consumer = ref.Group
@@ -57,7 +57,7 @@ func (s *session) awaitResume(ctx context.Context, q *project.Queue, ref domain.
 		poll.Confirm()
 	}
 	if resumed, err := s.resumeForDeadLetters(ctx, q, ref, req.Kind); resumed || err != nil {
-		return true, project.ToError(err)
+		return true, store.ToError(err)
 	}
 	timer := time.NewTimer(time.Until(end))
 	defer timer.Stop()
@@ -87,7 +87,7 @@ func (s *session) awaitResume(ctx context.Context, q *project.Queue, ref domain.
 
 // resumeForDeadLetters resumes a hibernated queue if the poll could get a dead letter or a redriven message. These are stored
 // outside the queue's stream, but only a coordinator delivers them.
-func (s *session) resumeForDeadLetters(ctx context.Context, q *project.Queue, ref domain.GroupRef, kind domain.Kind) (resumed bool, err error) {
+func (s *session) resumeForDeadLetters(ctx context.Context, q *store.Queue, ref domain.GroupRef, kind domain.Kind) (resumed bool, err error) {
 	if kind == domain.Live {
 		if g, err := s.Group(ctx, q, ref.Group); err != nil || !g.Redriven {
 			return false, err

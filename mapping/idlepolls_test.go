@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
@@ -123,7 +123,7 @@ func TestPollsOnAHibernatedQueueMissNoEvent(t *testing.T) {
 				}
 				event.do(t, f)
 				var none errcode.Code
-				if r := result(); event.want == none && !slices.Equal(r.bodies, []string{"a"}) || event.want != none && !project.Has(r.err, event.want) {
+				if r := result(); event.want == none && !slices.Equal(r.bodies, []string{"a"}) || event.want != none && !store.Has(r.err, event.want) {
 					t.Errorf("the poll ended with %v, %v", r.bodies, r.err)
 				}
 			})

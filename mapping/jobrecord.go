@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -84,7 +84,7 @@ func (s *session) readJobs(ctx context.Context, skip map[domain.JobID]bool) (map
 			continue
 		}
 		j, revision, err := s.readJob(ctx, id)
-		if err != nil && !project.Unreadable(err) {
+		if err != nil && !store.Unreadable(err) {
 			return nil, err
 		}
 		if revision > 0 {
@@ -104,7 +104,7 @@ func (b *Broker) Jobs(ctx context.Context, ref domain.QueueRef) ([]domain.Job, e
 	defer release()
 	jobs, err := s.readJobs(ctx, nil)
 	if err != nil {
-		return nil, project.ToError(err)
+		return nil, store.ToError(err)
 	}
 	var all []domain.Job
 	for id, j := range jobs {
@@ -129,7 +129,7 @@ func (b *Broker) Job(ctx context.Context, ref domain.QueueRef, id domain.JobID) 
 	defer release()
 	j, revision, err := s.readJob(ctx, id)
 	if err != nil || revision == 0 {
-		return domain.Job{}, cmp.Or[error](project.ToError(err), errNoJob)
+		return domain.Job{}, cmp.Or[error](store.ToError(err), errNoJob)
 	}
 	return s.jobOf(id, j), nil
 }
@@ -145,16 +145,16 @@ func (b *Broker) CancelJob(ctx context.Context, ref domain.QueueRef, id domain.J
 	for {
 		j, revision, err := s.readJob(ctx, id)
 		if err != nil || revision == 0 {
-			return domain.Job{}, cmp.Or[error](project.ToError(err), errNoJob)
+			return domain.Job{}, cmp.Or[error](store.ToError(err), errNoJob)
 		}
 		if j.Ended() {
 			return s.jobOf(id, j), nil
 		}
 		j.State = domain.JobCancelled
 		_, err = s.writeJob(ctx, id, &j, revision)
-		if errors.Is(err, project.ErrConflict) && ctx.Err() == nil {
+		if errors.Is(err, store.ErrConflict) && ctx.Err() == nil {
 			continue
 		}
-		return s.jobOf(id, j), project.ToError(err)
+		return s.jobOf(id, j), store.ToError(err)
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
 )
@@ -105,7 +105,7 @@ func (js *jobs) watch() {
 // takeOverIfStalled takes over a job if its record has not changed for jobTakeoverAfter.
 func (js *jobs) takeOverIfStalled(ctx context.Context, id domain.JobID) error {
 	j, revision, err := js.s.readJob(ctx, id)
-	if err != nil && !project.Unreadable(err) { // an unreadable job is ignored until its next change notification
+	if err != nil && !store.Unreadable(err) { // an unreadable job is ignored until its next change notification
 		return err
 	}
 	js.mu.Lock()
@@ -126,7 +126,7 @@ func (js *jobs) takeOverIfStalled(ctx context.Context, id domain.JobID) error {
 	}
 	j.Owner = js.s.b.Name()
 	revision, err = js.s.writeJob(ctx, id, &j, revision)
-	if errors.Is(err, project.ErrConflict) {
+	if errors.Is(err, store.ErrConflict) {
 		return nil // the job's node is alive, or another node took over first
 	}
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 )
 
@@ -84,7 +84,7 @@ func TestConcurrentRequestsKeepToTheLimitOfRunningJobs(t *testing.T) {
 			switch _, err := nodes[i%3].MoveQueued(t.Context(), queue, group.Queue, "", 1); {
 			case err == nil:
 				started.Add(1)
-			case !project.Has(err, errcode.TooManyRequests):
+			case !store.Has(err, errcode.TooManyRequests):
 				t.Error(err)
 			}
 		})

@@ -12,8 +12,8 @@ import (
 	"dms/deploy/engine"
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
 	"dms/tenancy/base/errcode"
@@ -140,7 +140,7 @@ type fixture struct {
 }
 
 // opened returns the session of the fixture's project and the cached queue. The session stays open until the test ends.
-func (f *fixture) opened(t testing.TB) (*session, *project.Queue) {
+func (f *fixture) opened(t testing.TB) (*session, *store.Queue) {
 	t.Helper()
 	s, release, err := f.b.session(t.Context(), f.p.ID)
 	if err != nil {
@@ -284,7 +284,7 @@ func counters(t testing.TB, b *Broker, ref domain.GroupRef) domain.Counters {
 
 func wantCode(t testing.TB, err error, want errcode.Code) {
 	t.Helper()
-	if !project.Has(err, want) {
+	if !store.Has(err, want) {
 		t.Errorf("error is %v, want code %s", err, want)
 	}
 }

@@ -9,8 +9,8 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 )
 
 var (
@@ -64,9 +64,9 @@ func fill(b *testing.B, f fixture, n int) {
 	}
 	content := payload(fmt.Sprintf("%0*d", *body, 7))
 	for done := 0; done < n; {
-		batch := make([]*project.Outgoing, min(1000, n-done))
+		batch := make([]*store.Outgoing, min(1000, n-done))
 		for i := range batch {
-			batch[i] = project.NewOutgoing(q, domain.Message{Payload: content}, project.MessageID(f.queue, "", i))
+			batch[i] = store.NewOutgoing(q, domain.Message{Payload: content}, store.MessageID(f.queue, "", i))
 		}
 		if err := s.Store(b.Context(), q, batch, nil); err != nil {
 			b.Fatal(err)
@@ -117,14 +117,14 @@ func storeDeadLetters(b *testing.B, s *session, ref domain.GroupRef, n int) {
 	}
 	content := payload(fmt.Sprintf("%01000d", 7))
 	for done := 0; done < n; {
-		batch := make([]*project.Outgoing, min(1000, n-done))
+		batch := make([]*store.Outgoing, min(1000, n-done))
 		for i := range batch {
-			id := project.MessageID(ref.QueueRef, "", i)
-			batch[i] = project.NewOutgoing(&project.Queue{Queue: domain.Queue{Ref: ref.QueueRef}}, domain.Message{Payload: content}, id)
+			id := store.MessageID(ref.QueueRef, "", i)
+			batch[i] = store.NewOutgoing(&store.Queue{Queue: domain.Queue{Ref: ref.QueueRef}}, domain.Message{Payload: content}, id)
 			batch[i].Message.Subject = schema.DeadSubject(schema.GroupGeneration{GroupRef: ref}, uint64(done+i+1))
 		}
 		s.StoreEach(b.Context(), batch)
-		project.Forget(batch)
+		store.Forget(batch)
 		for _, o := range batch {
 			if !o.Stored {
 				b.Fatalf("%v, %v", o.Err, o.Last)

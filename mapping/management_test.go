@@ -8,8 +8,8 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
@@ -177,7 +177,7 @@ func TestSeekRedeliversOrSkipsMessages(t *testing.T) {
 		}
 		// After the seek, every node rejects the old receipt handles.
 		for i, n := range []*Broker{a, b} {
-			if _, err := n.Acknowledge(t.Context(), group, domain.Live, acks(ds[2:])); !project.Has(err, errcode.HandleInvalid) {
+			if _, err := n.Acknowledge(t.Context(), group, domain.Live, acks(ds[2:])); !store.Has(err, errcode.HandleInvalid) {
 				t.Errorf("node %d: an old handle: %v", i, err)
 			}
 		}
@@ -290,7 +290,7 @@ func TestAGroupBeginsAtItsPosition(t *testing.T) {
 		if d := cmp.Diff([]string{"c"}, bodies(receiveExactly(t, f.b, late, 1))); d != "" {
 			t.Errorf("messages (-want +got):\n%s", d)
 		}
-		if _, err := f.b.MoveGroup(t.Context(), late, domain.Position{To: domain.AtSequence, Sequence: 9}, false); !project.Has(err, errcode.BadManageBody) {
+		if _, err := f.b.MoveGroup(t.Context(), late, domain.Position{To: domain.AtSequence, Sequence: 9}, false); !store.Has(err, errcode.BadManageBody) {
 			t.Errorf("a place behind the end: %v", err)
 		}
 	})

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
@@ -100,7 +100,7 @@ func TestMessagesInFlightStopAtTheBudget(t *testing.T) {
 	testkit.Eventually(t, func() (string, bool) {
 		batch, err := m.b.Receive(t.Context(), group, poll)
 		held = append(held, batch.Deliveries...)
-		return fmt.Sprint(len(held), " in flight: ", err), project.Has(err, errcode.TooManyRequests)
+		return fmt.Sprint(len(held), " in flight: ", err), store.Has(err, errcode.TooManyRequests)
 	})
 	if len(held) < 1000 || len(held) > 1200 {
 		t.Fatalf("%d messages are in flight", len(held))

@@ -11,8 +11,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/line"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
 )
@@ -31,10 +31,10 @@ func TestDelayedMessagesBeyondTheBudgetAreMovedInOrder(t *testing.T) {
 	s, q := m.open(queue)
 	m.check(testkit.Poll(testkit.Context(t), func() error { return s.DelayStore.Ensure(t.Context()) }))
 	want, last := series("", messages), time.Now().Add(-time.Minute)
-	var out []*project.Outgoing
+	var out []*store.Outgoing
 	for i, body := range slices.Backward(want) {
 		due := last.Add(time.Duration(i-messages) * time.Millisecond)
-		out = append(out, &project.Outgoing{Message: schema.Delayed(queue.Queue, domain.MessageID(body), schema.MessageSubject(queue.Queue, nil), domain.Message{Payload: payload(body)}, due)})
+		out = append(out, &store.Outgoing{Message: schema.Delayed(queue.Queue, domain.MessageID(body), schema.MessageSubject(queue.Queue, nil), domain.Message{Payload: payload(body)}, due)})
 	}
 	for chunk := range slices.Chunk(out, 500) {
 		m.check(s.Store(t.Context(), q, nil, chunk))

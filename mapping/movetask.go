@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
@@ -127,11 +127,11 @@ func (r *redrive) moveQueued(ctx context.Context) (moved int, err error) {
 		}
 	}
 	moved = int(r.Moved - before)
-	if moved == 0 && project.Has(err, errcode.QuotaExceeded) {
+	if moved == 0 && store.Has(err, errcode.QuotaExceeded) {
 		return 0, r.awaitQuota()
 	}
 	r.task.overQuota = time.Time{}
-	if project.Has(err, errcode.BadLabel) { // the destination has reached its limit of distinct tag sets
+	if store.Has(err, errcode.BadLabel) { // the destination has reached its limit of distinct tag sets
 		r.State = domain.JobFailed
 		r.task.release()
 		return moved, err
@@ -197,7 +197,7 @@ func (r *redrive) moveSome(ctx context.Context, most int) (found bool, err error
 	for rest := batch.Deliveries; len(rest) > 0; {
 		d, n := rest[0], 1
 		target, err := r.destinationOf(ctx, d)
-		if project.Has(err, errcode.QueueNotFound) && r.Request.Other == "" {
+		if store.Has(err, errcode.QueueNotFound) && r.Request.Other == "" {
 			r.task.unroutable[d.Meta.Sequence] = release
 			r.Failed = int64(len(r.task.unroutable))
 			r.Problem = fmt.Sprintf("message %s has no source queue that the task may use: start a task with a destination", d.Meta.ID)
@@ -248,7 +248,7 @@ func (r *redrive) deleteMoved(ctx context.Context, moved []domain.Delivery) (fir
 
 // destinationOf returns the queue that a message moves to. It returns QueueNotFound if there is none, or if the move task
 // may not use it.
-func (r *redrive) destinationOf(ctx context.Context, d domain.Delivery) (_ *project.Queue, err error) {
+func (r *redrive) destinationOf(ctx context.Context, d domain.Delivery) (_ *store.Queue, err error) {
 	id := r.Request.Other
 	if id == "" && d.Meta.DeadFrom != "" {
 		if id, err = r.s.FindByName(ctx, d.Meta.DeadFrom); err != nil {
@@ -263,8 +263,8 @@ func (r *redrive) destinationOf(ctx context.Context, d domain.Delivery) (_ *proj
 
 // storeMoved stores the first n messages at their destination, in order and under deterministic IDs that deduplicate retries.
 // Without an error, n is at least 1.
-func (r *redrive) storeMoved(ctx context.Context, target *project.Queue, all []domain.Delivery) (n int, err error) {
-	var out []*project.Outgoing
+func (r *redrive) storeMoved(ctx context.Context, target *store.Queue, all []domain.Delivery) (n int, err error) {
+	var out []*store.Outgoing
 	var size int64
 	check := r.s.CheckBatch(target)
 	for _, d := range all {
@@ -273,15 +273,15 @@ func (r *redrive) storeMoved(ctx context.Context, target *project.Queue, all []d
 			break // the earlier messages can still move
 		}
 		// The sequence alone does not identify a message, because a restored queue reuses sequences.
-		o := project.NewOutgoing(target, m, project.DerivedID(fmt.Appendf(nil, "move\n%s\n%d\n%d", r.id, d.Meta.Sequence, d.Meta.Sent.UnixNano())))
+		o := store.NewOutgoing(target, m, store.DerivedID(fmt.Appendf(nil, "move\n%s\n%d\n%d", r.id, d.Meta.Sequence, d.Meta.Sent.UnixNano())))
 		schema.Lineage{FormerIDs: d.Meta.FormerIDs}.Renamed(d.Meta.ID).Put(o.Message.Header)
-		out, size = append(out, o), size+int64(len(m.Payload))+project.RecordOverhead
+		out, size = append(out, o), size+int64(len(m.Payload))+store.RecordOverhead
 	}
 	if len(out) == 0 {
 		return 0, err
 	}
 	settle, err := r.s.Quota.ReserveMove(ctx, size)
-	if project.NoSpace(err) && len(out) > 1 {
+	if store.NoSpace(err) && len(out) > 1 {
 		return r.storeMoved(ctx, target, all[:len(out)/2])
 	}
 	if err != nil {

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
 
@@ -43,7 +43,7 @@ func TestOneOfTwoNodesCreatesAName(t *testing.T) {
 				switch {
 				case err == nil:
 					made++
-				case project.Has(err, errcode.QueueExists):
+				case store.Has(err, errcode.QueueExists):
 					refused++
 				default:
 					t.Errorf("create %s: %v", q.Name, err)

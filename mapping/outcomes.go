@@ -5,8 +5,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -14,7 +14,7 @@ import (
 
 // addOutcomes sets each group's message counts by outcome (acknowledged, expired and so on). groups must have the same
 // order as r.Groups. The call does not resume a hibernating queue.
-func (s *session) addOutcomes(ctx context.Context, q *project.Queue, r *schema.Record, state jetstream.StreamState, groups []domain.Group) error {
+func (s *session) addOutcomes(ctx context.Context, q *store.Queue, r *schema.Record, state jetstream.StreamState, groups []domain.Group) error {
 	at := home.Retained{First: state.FirstSeq, Last: state.LastSeq}
 	redriven := make(map[domain.GroupID]int64)
 	for i, g := range r.Groups {
@@ -23,14 +23,14 @@ func (s *session) addOutcomes(ctx context.Context, q *project.Queue, r *schema.R
 		}
 		left, _, err := s.Left(ctx, q, groups[i].Ref, domain.Redriven)
 		if err != nil {
-			return project.ToError(err)
+			return store.ToError(err)
 		}
 		redriven[g.ID] = left
 	}
 	if len(redriven) > 0 {
 		info, err := s.Info(ctx, schema.DeadStream, nil)
 		if err != nil && !jsclient.NoStream(err) {
-			return project.ToError(err)
+			return store.ToError(err)
 		}
 		at.DeadFirst = info.State.FirstSeq
 	}
@@ -40,12 +40,12 @@ func (s *session) addOutcomes(ctx context.Context, q *project.Queue, r *schema.R
 		o.Redriven.Backlog = redriven[g.ID]
 		groups[i].Outcomes = &o
 	}
-	return project.ToError(err)
+	return store.ToError(err)
 }
 
 // noteOrigin records the starting sequence for the outcome counts (acknowledged, expired and so on) of the new consumer
 // group g. The caller must set g.Start first.
-func (s *session) noteOrigin(ctx context.Context, q *project.Queue, wanted domain.NewGroup, g *schema.Group) {
+func (s *session) noteOrigin(ctx context.Context, q *store.Queue, wanted domain.NewGroup, g *schema.Group) {
 	if g.DefaultStart = g.Target != nil && wanted.Position == nil && !q.IsTopic(); g.Start > 0 {
 		return
 	}
@@ -63,7 +63,7 @@ func (s *session) noteOrigin(ctx context.Context, q *project.Queue, wanted domai
 }
 
 // announcePurge tells the coordinator that the queue's messages will be purged.
-func (s *session) announcePurge(ctx context.Context, q *project.Queue, state jetstream.StreamState) error {
+func (s *session) announcePurge(ctx context.Context, q *store.Queue, state jetstream.StreamState) error {
 	r, err := s.FreshRecord(ctx, q)
 	if err == nil {
 		s.AnnounceRemoval(ctx, q, r.Groups, home.Removal{Kind: domain.Live, First: state.FirstSeq, Through: state.LastSeq})
@@ -72,14 +72,14 @@ func (s *session) announcePurge(ctx context.Context, q *project.Queue, state jet
 }
 
 // announceRedrivenPurge notifies the coordinator that a group's redriven messages will be purged.
-func (s *session) announceRedrivenPurge(ctx context.Context, q *project.Queue, g schema.Group) {
+func (s *session) announceRedrivenPurge(ctx context.Context, q *store.Queue, g schema.Group) {
 	if info, err := s.Info(ctx, schema.DeadStream, nil); err == nil { // on an error, the purge itself will fail too
 		s.AnnounceRemoval(ctx, q, []schema.Group{g}, home.Removal{Kind: domain.Redriven, First: info.State.FirstSeq, Through: info.State.LastSeq})
 	}
 }
 
 // announceSeek makes the coordinator count the group's expired messages before a seek skips them.
-func (s *session) announceSeek(ctx context.Context, q *project.Queue, g schema.Group) error {
+func (s *session) announceSeek(ctx context.Context, q *store.Queue, g schema.Group) error {
 	info, err := s.visibleInfo(ctx, q)
 	if err == nil {
 		s.AnnounceRemoval(ctx, q, []schema.Group{g}, home.Removal{Kind: domain.Live, First: info.State.FirstSeq})

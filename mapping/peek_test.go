@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 )
 
@@ -127,7 +127,7 @@ func TestPeekShowsMessageStates(t *testing.T) {
 				t.Errorf("%s (-want +got):\n%s", source, d)
 			}
 		}
-		if _, err := f.b.Message(t.Context(), f.queue, 5); !project.Has(err, errcode.MessageNotFound) {
+		if _, err := f.b.Message(t.Context(), f.queue, 5); !store.Has(err, errcode.MessageNotFound) {
 			t.Errorf("a message that was never sent: %v", err)
 		}
 	})

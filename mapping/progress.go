@@ -6,26 +6,26 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 )
 
 // counters computes a group's counters from the stream state and the group's progress. They are exact if no message is
 // in flight.
-func (s *session) counters(ctx context.Context, q *project.Queue, g schema.Group, state jetstream.StreamState, view domain.GroupView) (c domain.Counters, err error) {
+func (s *session) counters(ctx context.Context, q *store.Queue, g schema.Group, state jetstream.StreamState, view domain.GroupView) (c domain.Counters, err error) {
 	ref := domain.GroupRef{QueueRef: q.Ref, Group: g.ID}
 	if view.Counters {
 		c.Produced = int64(state.Msgs)
 		meant := state.Msgs // retained messages that match the group's tag filter
 		if len(g.Labels) > 0 {
 			if meant, err = s.CountLabelled(ctx, q, g, 1); err != nil {
-				return c, project.ToError(err)
+				return c, store.ToError(err)
 			}
 		}
 		var available, outstanding uint64
 		if state.Msgs > 0 { // asking the coordinator of an empty queue would keep the queue from hibernating
 			if available, outstanding, err = s.Backlog(ctx, q, g, state); err != nil {
-				return c, project.ToError(err)
+				return c, store.ToError(err)
 			}
 		}
 		available = min(available, meant)
@@ -34,7 +34,7 @@ func (s *session) counters(ctx context.Context, q *project.Queue, g schema.Group
 		if g.Redriven {
 			left, out, err := s.Left(ctx, q, ref, domain.Redriven)
 			if err != nil {
-				return c, project.ToError(err)
+				return c, store.ToError(err)
 			}
 			c.Available += left
 			c.OutstandingNow += out
@@ -43,12 +43,12 @@ func (s *session) counters(ctx context.Context, q *project.Queue, g schema.Group
 	if view.DeadLetters && q.DeadLetters() {
 		produced, err := s.CountToEnd(ctx, schema.DeadStream, schema.DeadFilter(ref), 1)
 		if err != nil {
-			return c, project.ToError(err)
+			return c, store.ToError(err)
 		}
 		if produced > 0 {
 			left, _, err := s.Left(ctx, q, ref, domain.Dead)
 			if err != nil {
-				return c, project.ToError(err)
+				return c, store.ToError(err)
 			}
 			c.DeadProduced, c.DeadAvailable = int64(produced), left
 		}

@@ -13,8 +13,8 @@ import (
 	"dms/mapping/filter"
 	"dms/mapping/home"
 	"dms/mapping/line"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -35,7 +35,7 @@ func (b *Broker) Purge(ctx context.Context, ref domain.QueueRef, p domain.Purge)
 		return n, err
 	}
 	redriven, err := b.purgeRedriven(ctx, ref, p)
-	return n + redriven, project.ToError(err)
+	return n + redriven, store.ToError(err)
 }
 
 // purgeSource implements Purge, but does not remove a group's redriven messages.
@@ -75,7 +75,7 @@ func (b *Broker) purgeSource(ctx context.Context, ref domain.QueueRef, p domain.
 			filter = schema.DeadFilter(domain.GroupRef{QueueRef: ref, Group: p.Group})
 		}
 		if letters, err = s.countDeadLetters(ctx, q, p.Group); err != nil {
-			return 0, project.ToError(err)
+			return 0, store.ToError(err)
 		}
 	}
 	var n int64
@@ -92,7 +92,7 @@ func (b *Broker) purgeSource(ctx context.Context, ref domain.QueueRef, p domain.
 		n = min(n, letters) // exclude acknowledged dead letters, which the stream also holds
 	}
 	if err != nil || p.DryRun {
-		return n, project.ToError(err)
+		return n, store.ToError(err)
 	}
 	if p.Source == domain.InDelay {
 		_, err := home.Ask(ctx, s.Homes, q, home.ToDelay, home.DelayRequest{Purged: true, PurgedTo: last})
@@ -110,7 +110,7 @@ func (b *Broker) purgeSource(ctx context.Context, ref domain.QueueRef, p domain.
 
 // purgeSelected removes the dead letters selected by sequence or cause, except those in flight. Like a redrive, it pauses
 // their delivery meanwhile.
-func (s *session) purgeSelected(ctx context.Context, q *project.Queue, p domain.Purge) (n int64, err error) {
+func (s *session) purgeSelected(ctx context.Context, q *store.Queue, p domain.Purge) (n int64, err error) {
 	if _, err := s.Group(ctx, q, p.Group); err != nil {
 		return 0, err
 	}
@@ -121,12 +121,12 @@ func (s *session) purgeSelected(ctx context.Context, q *project.Queue, p domain.
 		return 0, err
 	}
 	if err := r.measure(ctx); err != nil {
-		return 0, project.ToError(err)
+		return 0, store.ToError(err)
 	}
 	for r.Through < r.End {
 		purged, err := r.purgeBatch(ctx, p.DryRun)
 		if err != nil {
-			return n, project.ToError(err)
+			return n, store.ToError(err)
 		}
 		n += int64(purged)
 	}
@@ -164,7 +164,7 @@ func (r *redrive) purgeBatch(ctx context.Context, dryRun bool) (int, error) {
 }
 
 // countDeadLetters counts the dead letters of one group, or of all, that are not acknowledged.
-func (s *session) countDeadLetters(ctx context.Context, q *project.Queue, group domain.GroupID) (n int64, err error) {
+func (s *session) countDeadLetters(ctx context.Context, q *store.Queue, group domain.GroupID) (n int64, err error) {
 	r, err := s.FreshRecord(ctx, q)
 	if err != nil {
 		return 0, err
@@ -183,7 +183,7 @@ func (s *session) countDeadLetters(ctx context.Context, q *project.Queue, group 
 }
 
 // skipPurged makes the coordinator skip the purged messages. Otherwise it could still read them from a lagging replica.
-func (s *session) skipPurged(ctx context.Context, q *project.Queue, p domain.Purge, last uint64) error {
+func (s *session) skipPurged(ctx context.Context, q *store.Queue, p domain.Purge, last uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
 	defer cancel()
 	r, err := s.FreshRecord(ctx, q)

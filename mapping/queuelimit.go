@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -119,7 +119,7 @@ func (s *session) countBeforeCreate(ctx context.Context, limit queueLimit, aslee
 	defer cancel()
 	for weight := int64(1); ; {
 		if err := s.creating.Acquire(waiting, weight); err != nil {
-			return 0, nil, project.ToError(err)
+			return 0, nil, store.ToError(err)
 		}
 		done = func() { s.creating.Release(weight) }
 		if existing, err = s.countQueues(ctx, limit, asleep); err != nil {

@@ -13,8 +13,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/internal/settings"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/audit"
 	"dms/tenancy/base/errcode"
@@ -33,7 +33,7 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q domain
 	defer release()
 	limits, err := b.Tenants.Project(ctx, id)
 	if err != nil {
-		return domain.Queue{}, project.ToError(err)
+		return domain.Queue{}, store.ToError(err)
 	}
 	// "Queue exists" takes precedence over any other rejection, so that a repeated creation always gets that error.
 	refuse := func(err error) (domain.Queue, error) {
@@ -55,10 +55,10 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q domain
 		return refuse(limit.exceeded())
 	}
 	if b.nearStreamLimit != nil && b.nearStreamLimit() {
-		return refuse(project.ErrNoRoom)
+		return refuse(store.ErrNoRoom)
 	}
 	if err := s.prepareJournals(ctx, existing == 0 && !limit.topics); err != nil {
-		return domain.Queue{}, project.ToError(err)
+		return domain.Queue{}, store.ToError(err)
 	}
 	if err := s.checkHopRedrive(ctx, q.Name, nil, q.SQS); err != nil {
 		return refuse(err)
@@ -66,7 +66,7 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q domain
 	if q.DeadLetters() {
 		// Create the dead-letter stream first. If the cluster has no capacity for it, the queue must not be created.
 		if err := s.DeadStore.Ensure(ctx); err != nil {
-			return domain.Queue{}, project.ToError(err)
+			return domain.Queue{}, store.ToError(err)
 		}
 	}
 	// The ID and the creation time are chosen once, so internal retries are idempotent. Only a queue with the same name
@@ -82,7 +82,7 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q domain
 		err = s.createWithStream(ctx, made.Ref.Queue, q.Name, config)
 	}
 	if err != nil {
-		return domain.Queue{}, project.ToError(fmt.Errorf("create queue %s: %w", made.Ref.Queue, err))
+		return domain.Queue{}, store.ToError(fmt.Errorf("create queue %s: %w", made.Ref.Queue, err))
 	}
 	settings.Note(audit.NotesOf(ctx), made, settings.Snapshot{}, settings.Of(made, new(schema.Record)))
 	return made, nil
@@ -103,13 +103,13 @@ func (s *session) createWithStream(ctx context.Context, id domain.QueueID, name 
 			// Check the name again. Another queue with this name may have hibernated meanwhile, and released the NATS
 			// subject that reserves the name.
 			if owner, err := s.OwnerOfName(ctx, name); err != nil || owner != "" {
-				return errors.Join(cmp.Or(err, project.NameTaken(name)), s.EndStream(ctx, id, config.Name))
+				return errors.Join(cmp.Or(err, store.NameTaken(name)), s.EndStream(ctx, id, config.Name))
 			}
 			return nil
 		case jsclient.Code(err) != jsclient.CodeSubjectsOverlap:
 			return err
 		case time.Now().After(end):
-			return project.NameTaken(name)
+			return store.NameTaken(name)
 		}
 		// The name is in use, but no listed stream has it. A stream is being created or deleted, so wait and try again.
 		if !jsclient.Sleep(ctx, jsclient.FirstPause) {
@@ -161,7 +161,7 @@ func (b *Broker) SelectQueues(ctx context.Context, id tenancy.ProjectID, limit i
 }
 
 // currentSettings applies each queue's record to the settings that the queue was created with.
-func currentSettings(all []project.Listed) []domain.Queue {
+func currentSettings(all []store.Listed) []domain.Queue {
 	queues := make([]domain.Queue, len(all))
 	for i, q := range all {
 		queues[i] = q.Queue
@@ -208,7 +208,7 @@ func (b *Broker) DeleteQueue(ctx context.Context, ref domain.QueueRef) error {
 	}
 	defer release()
 	found, _, err := s.ReadQueue(ctx, ref)
-	if project.Unreadable(err) { // only the queue's name is needed, and deleting the queue frees the name anyway
+	if store.Unreadable(err) { // only the queue's name is needed, and deleting the queue frees the name anyway
 		found, err = domain.Queue{Ref: ref}, nil
 	}
 	if err != nil {
@@ -218,11 +218,11 @@ func (b *Broker) DeleteQueue(ctx context.Context, ref domain.QueueRef) error {
 	s.drainTargets(ctx, domain.GroupRef{QueueRef: ref})
 	defer b.announceFreeing(ref.Project)()
 	endHome := func() {
-		s.EndHome(ctx, &project.Queue{Queue: found})
+		s.EndHome(ctx, &store.Queue{Queue: found})
 		s.Drop(ref.Queue)
 	}
 	if err := s.EndStreams(ctx, ref.Queue, endHome); err != nil {
-		return project.ToError(fmt.Errorf("delete queue %s: %w", ref.Queue, err))
+		return store.ToError(fmt.Errorf("delete queue %s: %w", ref.Queue, err))
 	}
 	_ = s.Host.Unreadable.Note("queue "+string(ref.Queue), nil) // clear any report that the queue's record is unreadable
 	// The queue is deleted. Its leftover data is unreachable, because IDs are never reused, so a failed cleanup only
@@ -273,7 +273,7 @@ func (b *Broker) UpdateQueue(ctx context.Context, ref domain.QueueRef, c domain.
 	}
 	if c.MaxConsumeCount != nil && *c.MaxConsumeCount > 0 {
 		if err := s.DeadStore.Ensure(ctx); err != nil {
-			return domain.Queue{}, project.ToError(err)
+			return domain.Queue{}, store.ToError(err)
 		}
 	}
 	r, err := s.Change(ctx, q, func(r *schema.Record) error {
@@ -296,7 +296,7 @@ func (b *Broker) UpdateQueue(ctx context.Context, ref domain.QueueRef, c domain.
 	q.Learn(r)
 	defer b.announceFreeing(ref.Project)() // the queue may keep fewer messages now
 	if err := s.ApplyRetention(ctx, q); err != nil {
-		return domain.Queue{}, project.ToError(err)
+		return domain.Queue{}, store.ToError(err)
 	}
 	if c.Keep != nil {
 		s.StartRemoving(ctx, q, r)

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
 )
@@ -36,7 +36,7 @@ func createOneNameConcurrently(t *testing.T, rounds int) {
 		for i, err := range failed {
 			if err == nil {
 				want = append(want, made[i].Ref)
-			} else if !project.Has(err, errcode.QueueExists) {
+			} else if !store.Has(err, errcode.QueueExists) {
 				t.Fatalf("node %d: %v", i, err)
 			}
 		}
@@ -91,7 +91,7 @@ func TestPartlyCreatedQueueIsFound(t *testing.T) {
 	if all, err := b.Queues(t.Context(), p.ID); err != nil || len(all) > 0 {
 		t.Fatalf("there are the queues %v, %v; want none", all, err)
 	}
-	if _, err := b.CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: "orders", Mode: domain.Normal}); !project.Has(err, errcode.QueueExists) {
+	if _, err := b.CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: "orders", Mode: domain.Normal}); !store.Has(err, errcode.QueueExists) {
 		t.Errorf("the queue is made again: %v", err)
 	}
 	if all, err := b.Queues(t.Context(), p.ID); err != nil || len(all) != 1 || all[0].Ref != queue {

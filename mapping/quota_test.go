@@ -7,7 +7,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 )
 
@@ -28,7 +28,7 @@ func TestAQuotaHoldsWhileANodeIsDown(t *testing.T) {
 			switch _, err := b.Send(t.Context(), queue, req); {
 			case err == nil:
 				stored++
-			case project.Has(err, errcode.QuotaExceeded):
+			case store.Has(err, errcode.QuotaExceeded):
 				return
 			case !errors.Is(err, errcode.ErrNoSpaceYet):
 				t.Fatal(err)

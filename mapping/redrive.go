@@ -11,8 +11,8 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/filter"
 	"dms/mapping/internal/browse"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -63,11 +63,11 @@ func (b *Broker) Redrive(ctx context.Context, ref domain.GroupRef, req domain.Re
 	}
 	r := &redrive{s: s, q: q, ref: ref, wanted: wanted, Job: j}
 	if err := r.measure(ctx); err != nil {
-		return domain.Job{}, project.ToError(err)
+		return domain.Job{}, store.ToError(err)
 	}
 	if req.DryRun {
 		err := r.count(ctx)
-		return s.jobOf("", r.Job), project.ToError(err)
+		return s.jobOf("", r.Job), store.ToError(err)
 	}
 	return s.startJob(ctx, r.Job)
 }
@@ -75,7 +75,7 @@ func (b *Broker) Redrive(ctx context.Context, ref domain.GroupRef, req domain.Re
 // startJob records and starts a job, if the project's limits allow another.
 func (s *session) startJob(ctx context.Context, j schema.Job) (domain.Job, error) {
 	if err := s.jobs.starting.Take(ctx); err != nil {
-		return domain.Job{}, project.ToError(err)
+		return domain.Job{}, store.ToError(err)
 	}
 	defer s.jobs.starting.End()
 	unlock, err := s.Lock(ctx, "jobs")
@@ -84,12 +84,12 @@ func (s *session) startJob(ctx context.Context, j schema.Job) (domain.Job, error
 	}
 	defer unlock()
 	if err := s.checkJobLimits(ctx); err != nil {
-		return domain.Job{}, project.ToError(err)
+		return domain.Job{}, store.ToError(err)
 	}
 	id := domain.JobID(uuid.NewString())
 	revision, err := s.writeJob(ctx, id, &j, 0)
 	if err != nil {
-		return domain.Job{}, project.ToError(fmt.Errorf("job %s: %w", id, err))
+		return domain.Job{}, store.ToError(fmt.Errorf("job %s: %w", id, err))
 	}
 	s.jobs.start(id, j, revision)
 	return s.jobOf(id, j), nil
@@ -104,7 +104,7 @@ func (s *session) checkJobLimits(ctx context.Context) error {
 	running := 0
 	for _, id := range ids {
 		j, revision, err := s.readJob(ctx, id)
-		if err != nil && !project.Unreadable(err) {
+		if err != nil && !store.Unreadable(err) {
 			return err
 		}
 		if revision > 0 && !j.Ended() || err != nil { // a job with an unreadable record may be running on another node
@@ -121,12 +121,12 @@ func (s *session) checkJobLimits(ctx context.Context) error {
 type redrive struct {
 	schema.Job
 	s        *session
-	q        *project.Queue // the source queue of the dead letters
+	q        *store.Queue // the source queue of the dead letters
 	ref      domain.GroupRef
 	id       domain.JobID
 	revision uint64
 	wanted   *filter.Filter
-	target   *project.Queue // the destination queue; nil for domain.ToGroup
+	target   *store.Queue // the destination queue; nil for domain.ToGroup
 	// unremoved lists the dead letters that are stored at their destination and counted as moved, but whose removal is
 	// not confirmed. A failed removal may have deleted some of them.
 	unremoved []uint64
@@ -301,7 +301,7 @@ func (r *redrive) run(ctx context.Context) error {
 // errors.
 func (r *redrive) failed(err error) {
 	r.s.Log.LogAttrs(r.s.Base, slog.LevelWarn, "redrive step failed", slog.String("job", string(r.id)), slog.Any("err", err))
-	own, known := errors.AsType[*errcode.Error](project.ToError(err))
+	own, known := errors.AsType[*errcode.Error](store.ToError(err))
 	r.Problem = "storage is temporarily unavailable"
 	if known && own.Message != "" {
 		r.Problem = own.Message
@@ -320,7 +320,7 @@ func (r *redrive) save(ctx context.Context) error {
 			r.revision = revision
 			return nil
 		}
-		if !errors.Is(err, project.ErrConflict) {
+		if !errors.Is(err, store.ErrConflict) {
 			return err
 		}
 		now, revision, err := r.s.readJob(ctx, r.id)

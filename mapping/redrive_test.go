@@ -9,8 +9,8 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
 
@@ -299,7 +299,7 @@ func TestAJobStopsAtItsFirstFailure(t *testing.T) {
 	send(t, f.b, f.queue, "a")
 	deadLetterNext(t, f.b, f.group, 1)
 	job, err := f.b.Redrive(t.Context(), f.group, domain.Redrive{Target: domain.ToOther, Other: domain.NewQueueID()})
-	if !project.Has(err, errcode.QueueNotFound) {
+	if !store.Has(err, errcode.QueueNotFound) {
 		t.Errorf("a target that is not there: %+v, %v", job, err)
 	}
 	if err := f.b.DeleteQueue(t.Context(), elsewhere); err != nil {

@@ -10,8 +10,8 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/line"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 
@@ -75,11 +75,11 @@ func (r *redrive) storeBatch(ctx context.Context, redriven *line.Runs) (begun bo
 	if err != nil || len(chosen) == 0 {
 		return false, err
 	}
-	out := make([]*project.Outgoing, len(chosen))
+	out := make([]*store.Outgoing, len(chosen))
 	var size int64
 	for i, f := range chosen {
 		out[i] = r.forTarget(f)
-		size += int64(len(f.Payload)) + project.RecordOverhead
+		size += int64(len(f.Payload)) + store.RecordOverhead
 	}
 	settle, err := r.s.Quota.ReserveMove(ctx, size)
 	if err != nil {
@@ -95,7 +95,7 @@ func (r *redrive) storeBatch(ctx context.Context, redriven *line.Runs) (begun bo
 	for i, o := range out {
 		if o.Stored {
 			r.unremoved = append(r.unremoved, chosen[i].Seq)
-			if seq := project.LastSequence(out[i : i+1]); r.target == nil && seq > 0 {
+			if seq := store.LastSequence(out[i : i+1]); r.target == nil && seq > 0 {
 				redriven.Add(seq, seq)
 			}
 			continue
@@ -141,15 +141,15 @@ func (r *redrive) holdDeadLetters(ctx context.Context) (release func(halfway boo
 }
 
 // store publishes the messages to the job's destination.
-func (r *redrive) store(ctx context.Context, out []*project.Outgoing) error {
+func (r *redrive) store(ctx context.Context, out []*store.Outgoing) error {
 	if r.target == nil {
-		defer project.Forget(out)
+		defer store.Forget(out)
 		return r.s.Paces.Sends.Hold(ctx, func(ctx context.Context) error {
 			r.s.StoreEach(ctx, out)
-			return project.Unknown(out)
+			return store.Unknown(out)
 		})
 	}
-	fit := make([]*project.Outgoing, 0, len(out))
+	fit := make([]*store.Outgoing, 0, len(out))
 	check := r.s.CheckBatch(r.target)
 	for _, o := range out {
 		if o.Err = check.Labels(ctx, schema.SubjectLabels(o.Message.Subject)); o.Err == nil {
@@ -163,15 +163,15 @@ func (r *redrive) store(ctx context.Context, out []*project.Outgoing) error {
 }
 
 // forTarget converts a dead letter to the message to publish to the job's destination.
-func (r *redrive) forTarget(f jsclient.Message) *project.Outgoing {
+func (r *redrive) forTarget(f jsclient.Message) *store.Outgoing {
 	id, past := redriveID(r.id, f.Seq), schema.LineageOf(f)
 	if r.target != nil {
-		o := project.NewOutgoing(r.target, domain.Message{Payload: f.Payload, Labels: schema.LabelsOf(f.Payload), GroupKey: schema.GroupKeyOf(f.Payload)}, id)
+		o := store.NewOutgoing(r.target, domain.Message{Payload: f.Payload, Labels: schema.LabelsOf(f.Payload), GroupKey: schema.GroupKeyOf(f.Payload)}, id)
 		past.Renamed(domain.MessageID(f.Header.Get(schema.HeaderID))).Put(o.Message.Header)
 		return o
 	}
 	_, source, _ := schema.ParseDeadSubject(f.Subject)
-	o := &project.Outgoing{ID: id, Message: &nats.Msg{
+	o := &store.Outgoing{ID: id, Message: &nats.Msg{
 		Subject: schema.RedrivenSubject(r.ref, f.Seq),
 		Data:    f.Payload,
 		Header: nats.Header{
@@ -187,12 +187,12 @@ func (r *redrive) forTarget(f jsclient.Message) *project.Outgoing {
 
 // redriveID derives a message ID from the job and the dead letter's sequence, so that retries are deduplicated.
 func redriveID(job domain.JobID, seq uint64) domain.MessageID {
-	return project.DerivedID(fmt.Appendf(nil, "redrive\n%s\n%d", job, seq))
+	return store.DerivedID(fmt.Appendf(nil, "redrive\n%s\n%d", job, seq))
 }
 
 // markRedriven flags the group in the queue's record as having redriven messages. It must be called before the first
 // one is stored, so that the coordinator reads them.
-func (s *session) markRedriven(ctx context.Context, q *project.Queue, ref domain.GroupRef) error {
+func (s *session) markRedriven(ctx context.Context, q *store.Queue, ref domain.GroupRef) error {
 	if err := s.DeadStore.Ensure(ctx); err != nil {
 		return err
 	}

@@ -12,8 +12,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -59,7 +59,7 @@ func (b *Broker) RestoreQueue(ctx context.Context, id tenancy.ProjectID, from Qu
 		return RestoredQueue{}, err
 	}
 	if err := r.run(ctx); err != nil {
-		return RestoredQueue{}, project.ToError(err)
+		return RestoredQueue{}, store.ToError(err)
 	}
 	return r.result, nil
 }
@@ -137,7 +137,7 @@ func (r *queueRestore) run(ctx context.Context) error {
 		_, err = home.Ask(ctx, s.Homes, q, home.ToDelay, home.DelayRequest{})
 	}
 	if err != nil {
-		s.Log.LogAttrs(ctx, slog.LevelWarn, "failed to start the coordinator of a restored queue; its delayed messages may be late", project.ErrAttr(err))
+		s.Log.LogAttrs(ctx, slog.LevelWarn, "failed to start the coordinator of a restored queue; its delayed messages may be late", store.ErrAttr(err))
 	}
 	return nil
 }
@@ -206,7 +206,7 @@ func (r *queueRestore) checkLimits(ctx context.Context) error {
 	case existing >= limit.most:
 		return errcode.Errorf(errcode.QuotaExceeded, "the project has reached its limit of %d %s; an operator can raise the limit with \"dms project update --%[2]s\"", limit.most, limit.kind())
 	case r.s.b.nearStreamLimit != nil && r.s.b.nearStreamLimit():
-		return project.ErrNoRoom
+		return store.ErrNoRoom
 	}
 	return r.s.prepareJournals(ctx, existing == 0 && !limit.topics)
 }

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/storage/jsclient"
@@ -49,7 +49,7 @@ func TestAQueueIsInvisibleUntilItsRestoreIsComplete(t *testing.T) {
 		if monitored(id, stream) {
 			t.Error("the unfinished queue has metrics")
 		}
-		if _, err := s.Queue(t.Context(), id); !project.Has(err, errcode.QueueNotFound) { // the scans for pending work use the same lookup
+		if _, err := s.Queue(t.Context(), id); !store.Has(err, errcode.QueueNotFound) { // the scans for pending work use the same lookup
 			t.Errorf("looking up the unfinished queue: %v", err)
 		}
 	})
@@ -62,7 +62,7 @@ func TestAQueueIsInvisibleUntilItsRestoreIsComplete(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	if !project.Has(err, errcode.Unavailable) || !strings.Contains(err.Error(), "repeat the restore") {
+	if !store.Has(err, errcode.Unavailable) || !strings.Contains(err.Error(), "repeat the restore") {
 		t.Errorf("the restore of a queue that got a record early: %v", err)
 	}
 	if _, err := f.restoreWith(t, "opened", func(domain.QueueID, string) {}); err != nil {

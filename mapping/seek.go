@@ -5,8 +5,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 
@@ -37,10 +37,10 @@ func (b *Broker) seekGroup(ctx context.Context, ref domain.GroupRef, to seek) (d
 	}
 	defer release()
 	m, err := s.seek(ctx, q, ref, to)
-	return m, project.ToError(err)
+	return m, store.ToError(err)
 }
 
-func (s *session) seek(ctx context.Context, q *project.Queue, ref domain.GroupRef, to seek) (domain.Move, error) {
+func (s *session) seek(ctx context.Context, q *store.Queue, ref domain.GroupRef, to seek) (domain.Move, error) {
 	q.Forget()
 	g, err := s.Group(ctx, q, ref.Group)
 	if err != nil {
@@ -61,7 +61,7 @@ func (s *session) seek(ctx context.Context, q *project.Queue, ref domain.GroupRe
 }
 
 // sequenceOf resolves a position to the sequence of the first message to read.
-func (s *session) sequenceOf(ctx context.Context, q *project.Queue, to domain.Position) (uint64, error) {
+func (s *session) sequenceOf(ctx context.Context, q *store.Queue, to domain.Position) (uint64, error) {
 	info, err := s.visibleInfo(ctx, q)
 	if err != nil {
 		return 0, err
@@ -87,7 +87,7 @@ func (s *session) sequenceOf(ctx context.Context, q *project.Queue, to domain.Po
 }
 
 // previewSeek counts the messages that a seek would skip and redeliver.
-func (s *session) previewSeek(ctx context.Context, q *project.Queue, g schema.Group, place uint64) (domain.Move, error) {
+func (s *session) previewSeek(ctx context.Context, q *store.Queue, g schema.Group, place uint64) (domain.Move, error) {
 	info, err := s.visibleInfo(ctx, q)
 	if err != nil {
 		return domain.Move{}, err
@@ -112,7 +112,7 @@ func (s *session) previewSeek(ctx context.Context, q *project.Queue, g schema.Gr
 }
 
 // countBetween counts the messages in [from, to) that match the group's tag filter.
-func (s *session) countBetween(ctx context.Context, q *project.Queue, g schema.Group, state jetstream.StreamState, from, to uint64) (int64, error) {
+func (s *session) countBetween(ctx context.Context, q *store.Queue, g schema.Group, state jetstream.StreamState, from, to uint64) (int64, error) {
 	from, to = max(from, state.FirstSeq, 1), min(to, state.LastSeq+1)
 	if from >= to {
 		return 0, nil
@@ -131,7 +131,7 @@ func (s *session) countBetween(ctx context.Context, q *project.Queue, g schema.G
 
 // seekTo seeks the group to a sequence. It also unlocks the group's tag filter, so the next consume request can set a new
 // one. It writes the queue's record first, so that no request sets the filter before the seek.
-func (s *session) seekTo(ctx context.Context, q *project.Queue, ref domain.GroupRef, place uint64, purge bool) error {
+func (s *session) seekTo(ctx context.Context, q *store.Queue, ref domain.GroupRef, place uint64, purge bool) error {
 	r, err := s.Change(ctx, q, func(r *schema.Record) error {
 		g := r.Find(ref.Group)
 		if g == nil {

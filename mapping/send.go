@@ -5,7 +5,7 @@ import (
 	"context"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
@@ -19,7 +19,7 @@ func (b *Broker) Send(ctx context.Context, ref domain.QueueRef, req domain.Send)
 	}
 	defer release()
 	defer func() {
-		if err != nil && req.Rejection == nil && project.Has(err, errcode.BadLabel) {
+		if err != nil && req.Rejection == nil && store.Has(err, errcode.BadLabel) {
 			err = cmp.Or(s.checkNoneConsumed(ctx, q), err)
 		}
 	}()
@@ -33,7 +33,7 @@ func (b *Broker) Send(ctx context.Context, ref domain.QueueRef, req domain.Send)
 	if req.Series != nil && len(req.Series.Parts) > 1 {
 		return b.sendPart(ctx, s, q, req)
 	}
-	p := b.prepare(q, req, project.RequestOf(req))
+	p := b.prepare(q, req, store.RequestOf(req))
 	switch settle, rejection := b.admitSend(ctx, s, q, req, p.all); {
 	case rejection == nil:
 		defer settle()
@@ -51,31 +51,31 @@ func (b *Broker) Send(ctx context.Context, ref domain.QueueRef, req domain.Send)
 
 // checkNoneConsumed returns an error that clients retry if the queue's stream still holds consumed messages that await deletion.
 // Their tag combinations count towards the limit until then.
-func (s *session) checkNoneConsumed(ctx context.Context, q *project.Queue) error {
+func (s *session) checkNoneConsumed(ctx context.Context, q *store.Queue) error {
 	info, err := s.PresentInfo(ctx, q.Ref.Queue)
 	if err != nil {
-		return project.ToError(err)
+		return store.ToError(err)
 	}
 	visible, err := s.VisibleState(ctx, q, info.State)
 	if err == nil && visible.Msgs < info.State.Msgs {
-		return project.ErrTagSetsUncertain
+		return store.ErrTagSetsUncertain
 	}
 	return err
 }
 
 // preparedSend holds the messages of a send request, ready to be published to JetStream.
 type preparedSend struct {
-	all, now, later        []*project.Outgoing // all messages, and the same divided into immediate and delayed ones
-	bulk                   *project.Bulk       // set for a bulk send whose message IDs derive from one batch ID; otherwise nil
+	all, now, later        []*store.Outgoing // all messages, and the same divided into immediate and delayed ones
+	bulk                   *store.Bulk       // set for a bulk send whose message IDs derive from one batch ID; otherwise nil
 	keyed, shared, inOrder bool
 }
 
 // prepare builds the messages of a send request. fingerprint identifies the request's content, and is empty without an
 // idempotency key.
-func (b *Broker) prepare(q *project.Queue, req domain.Send, fingerprint string) preparedSend {
-	p := preparedSend{keyed: fingerprint != "", shared: project.CanShareID(req), inOrder: req.InOrder}
+func (b *Broker) prepare(q *store.Queue, req domain.Send, fingerprint string) preparedSend {
+	p := preparedSend{keyed: fingerprint != "", shared: store.CanShareID(req), inOrder: req.InOrder}
 	if p.shared && len(req.Messages) > domain.MaxBatch && b.usesBatchIDs(q.Ref.Project) {
-		p.bulk = project.NewBulk(q, req, fingerprint)
+		p.bulk = store.NewBulk(q, req, fingerprint)
 		p.all, p.now = p.bulk.Messages, p.bulk.Messages
 	} else {
 		p.all, p.now, p.later = prepareMessages(q, req, fingerprint)
@@ -89,16 +89,16 @@ func (b *Broker) usesBatchIDs(id tenancy.ProjectID) bool {
 
 // store publishes the messages of a send request that has passed the limit and quota checks, and returns the result for
 // each.
-func (b *Broker) store(ctx context.Context, s *session, q *project.Queue, p preparedSend) (_ []domain.Sent, err error) {
+func (b *Broker) store(ctx context.Context, s *session, q *store.Queue, p preparedSend) (_ []domain.Sent, err error) {
 	out, now, later := p.all, p.now, p.later
 	if len(later) > 0 {
 		// If all messages are delayed, add a probe that checks whether the queue exists. The stream of delayed messages
 		// would accept them even after another node has deleted the queue.
 		if len(now) == 0 && !p.keyed {
-			later = append(later, project.NewQuestion(q))
+			later = append(later, store.NewQuestion(q))
 		}
 		if err := s.PrepareDelay(ctx, q); err != nil {
-			return nil, project.ToError(err)
+			return nil, store.ToError(err)
 		}
 		defer s.TellDelayed(q, later)
 	}
@@ -120,7 +120,7 @@ func (b *Broker) store(ctx context.Context, s *session, q *project.Queue, p prep
 	if err != nil {
 		return nil, err
 	}
-	project.OncePerBatch(now, func() { s.TellStored(q.Ref.Queue, now) })
+	store.OncePerBatch(now, func() { s.TellStored(q.Ref.Queue, now) })
 	sent := make([]domain.Sent, len(out))
 	for i, o := range out {
 		sent[i] = domain.Sent{ID: o.ID, Err: o.Err, Sequence: o.Sequence}
@@ -130,14 +130,14 @@ func (b *Broker) store(ctx context.Context, s *session, q *project.Queue, p prep
 
 // prepareMessages builds the messages of a send request, each with an ID header. out holds all of them, now those without a
 // delay, and later the delayed ones.
-func prepareMessages(q *project.Queue, req domain.Send, request string) (out, now, later []*project.Outgoing) {
-	out = make([]*project.Outgoing, len(req.Messages))
+func prepareMessages(q *store.Queue, req domain.Send, request string) (out, now, later []*store.Outgoing) {
+	out = make([]*store.Outgoing, len(req.Messages))
 	for i, m := range req.Messages {
-		id := project.MessageID(q.Ref, req.Key, i)
+		id := store.MessageID(q.Ref, req.Key, i)
 		if request == "" {
-			out[i] = project.NewOutgoing(q, m, id)
+			out[i] = store.NewOutgoing(q, m, id)
 		} else {
-			out[i] = project.NewIdempotent(q, m, id, request, false)
+			out[i] = store.NewIdempotent(q, m, id, request, false)
 		}
 		if o := out[i]; o.Delayed {
 			later = append(later, o)

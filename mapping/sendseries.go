@@ -6,23 +6,23 @@ import (
 	"fmt"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
 )
 
 // A series is a large send request that is stored in parts. These constants estimate its storage overhead in bytes. The
-// general estimate, project.RecordOverhead, allows for message tags and more headers. For a request of short lines, it
+// general estimate, store.RecordOverhead, allows for message tags and more headers. For a request of short lines, it
 // would be three times too high.
 const (
 	seriesOverhead = 152 // bytes per message for JetStream's framing, the subject and the batch headers
 	idOverhead     = 48
 	traceOverhead  = 72
-	partOverhead   = 4 * project.RecordOverhead // generous allowance in bytes for the deduplication headers of each batch into which a large request is split
+	partOverhead   = 4 * store.RecordOverhead // generous allowance in bytes for the deduplication headers of each batch into which a large request is split
 )
 
 // seriesSize estimates how many bytes of storage the given parts of a multi-part send request need.
-func (b *Broker) seriesSize(q *project.Queue, req domain.Send, parts []domain.PartSize) (size int64) {
+func (b *Broker) seriesSize(q *store.Queue, req domain.Send, parts []domain.PartSize) (size int64) {
 	overhead := seriesOverhead
 	if !b.usesBatchIDs(q.Ref.Project) {
 		overhead += idOverhead
@@ -47,7 +47,7 @@ func partKey(req domain.Send, part int) string {
 }
 
 // sendPart stores one part of a send request that was split into several parts (a domain.Series).
-func (b *Broker) sendPart(ctx context.Context, s *session, q *project.Queue, req domain.Send) ([]domain.Sent, error) {
+func (b *Broker) sendPart(ctx context.Context, s *session, q *store.Queue, req domain.Send) ([]domain.Sent, error) {
 	if req.Part == 0 {
 		if err := b.admitSeries(ctx, s, q, req); err != nil {
 			return nil, err
@@ -70,7 +70,7 @@ func (b *Broker) sendPart(ctx context.Context, s *session, q *project.Queue, req
 		req.Key, fingerprint = partKey(req, req.Part), req.Series.Digest
 	}
 	sent, err := b.store(ctx, s, q, b.prepare(q, req, fingerprint))
-	if errors.Is(err, project.ErrKeyPurged) { // return a retryable error; after a conflict error, the client would not retry the other parts
+	if errors.Is(err, store.ErrKeyPurged) { // return a retryable error; after a conflict error, the client would not retry the other parts
 		return nil, errcode.Errorf(errcode.Unavailable, "the messages that were stored under this Idempotency-Key have been purged and cannot be compared; retry after two minutes")
 	}
 	return sent, err
@@ -78,7 +78,7 @@ func (b *Broker) sendPart(ctx context.Context, s *session, q *project.Queue, req
 
 // admitSeries reserves storage quota for the parts of a multi-part send request that are not stored yet, and registers the
 // request in the session until ctx ends.
-func (b *Broker) admitSeries(ctx context.Context, s *session, q *project.Queue, req domain.Send) error {
+func (b *Broker) admitSeries(ctx context.Context, s *session, q *store.Queue, req domain.Send) error {
 	stored, err := s.countStoredParts(ctx, q, req)
 	if err != nil {
 		return err
@@ -90,7 +90,7 @@ func (b *Broker) admitSeries(ctx context.Context, s *session, q *project.Queue, 
 		}
 		err = s.awaitQuota(ctx, func() (err error) {
 			settle, err = s.Quota.ReserveSeries(ctx, b.seriesSize(q, req, rest), stored > 0)
-			if stored > 0 && project.Has(err, errcode.QuotaExceeded) { // a rejection would imply that nothing is stored
+			if stored > 0 && store.Has(err, errcode.QuotaExceeded) { // a rejection would imply that nothing is stored
 				return errcode.Errorf(errcode.Unavailable, "the request is partly stored, and the project's storage quota has no room for the rest; retry it")
 			}
 			return err
@@ -114,9 +114,9 @@ func (b *Broker) admitSeries(ctx context.Context, s *session, q *project.Queue, 
 
 // countStoredParts returns how many parts of a multi-part send are already stored under its idempotency key. It searches
 // from the end. A stored part proves that all earlier parts were stored, even if their deduplication IDs have expired.
-func (s *session) countStoredParts(ctx context.Context, q *project.Queue, req domain.Send) (int, error) {
+func (s *session) countStoredParts(ctx context.Context, q *store.Queue, req domain.Send) (int, error) {
 	for n := len(req.Series.Parts); n > 0 && req.Key != ""; n-- {
-		probe := project.NewOutgoing(q, domain.Message{}, project.MessageID(q.Ref, partKey(req, n-1), 0))
+		probe := store.NewOutgoing(q, domain.Message{}, store.MessageID(q.Ref, partKey(req, n-1), 0))
 		if seq, err := s.FindDuplicate(ctx, q, probe); err != nil || seq > 0 {
 			return n, err
 		}

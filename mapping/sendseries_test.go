@@ -11,8 +11,8 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
@@ -154,7 +154,7 @@ func TestASeriesResumesAfterItsPartsWerePurged(t *testing.T) {
 func TestASeriesReservesItsQuotaOnceOnAllNodes(t *testing.T) {
 	n := newSeriesNodes(t, 4<<20)
 	filler := strings.Repeat("x", 50_000)
-	if err := n.send(0, newSeries("", filler, 50, 50)); !project.Has(err, errcode.QuotaExceeded) || !strings.Contains(err.Error(), "must be split") {
+	if err := n.send(0, newSeries("", filler, 50, 50)); !store.Has(err, errcode.QuotaExceeded) || !strings.Contains(err.Error(), "must be split") {
 		t.Fatalf("a series above the quota: %v", err)
 	}
 	interrupted := newSeries("key", filler, 1, 1, 68)

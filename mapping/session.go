@@ -12,8 +12,8 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/home"
 	"dms/mapping/internal/browse"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
@@ -59,7 +59,7 @@ type session struct {
 }
 
 func newSession(b *Broker, id tenancy.ProjectID) *session {
-	s := &session{Homes: home.New(b.Node, project.New(b.base, b.Host, id, b.log)), b: b, lastUse: time.Now()}
+	s := &session{Homes: home.New(b.Node, store.New(b.base, b.Host, id, b.log)), b: b, lastUse: time.Now()}
 	s.jobs, s.creating, s.counting = newJobs(s), semaphore.NewWeighted(maxConcurrentCreates), semaphore.NewWeighted(1)
 	s.finding = semaphore.NewWeighted(maxConcurrentFinds)
 	s.reader = browse.Reader{Homes: s.Homes, Node: b.Node, Slots: semaphore.NewWeighted(searchSlots())}
@@ -89,7 +89,7 @@ func (s *session) open(ctx context.Context) error {
 		}
 	})
 	if s.err != nil {
-		return project.ToError(s.err)
+		return store.ToError(s.err)
 	}
 	return nil
 }

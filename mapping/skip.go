@@ -5,8 +5,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 )
 
@@ -21,7 +21,7 @@ func (b *Broker) DeadLetterMessage(ctx context.Context, ref domain.GroupRef, seq
 }
 
 func (b *Broker) withdraw(ctx context.Context, ref domain.GroupRef, r home.WithdrawRequest) error {
-	return project.ToError(b.withGroup(ctx, ref, func(s *session, _ *project.Queue) error {
+	return store.ToError(b.withGroup(ctx, ref, func(s *session, _ *store.Queue) error {
 		q, err := s.AwakeQueue(ctx, ref.QueueRef)
 		if err != nil {
 			return err
@@ -64,7 +64,7 @@ func (b *Broker) withdraw(ctx context.Context, ref domain.GroupRef, r home.Withd
 
 // locateLive reports whether message r.Seq is in the queue and still in the backlog of r.Group. If so, it fills in the
 // remaining fields of r.
-func (s *session) locateLive(ctx context.Context, q *project.Queue, r *home.WithdrawRequest) (bool, error) {
+func (s *session) locateLive(ctx context.Context, q *store.Queue, r *home.WithdrawRequest) (bool, error) {
 	m, found, err := s.visibleMessage(ctx, q, r.Seq)
 	if err != nil || !found {
 		return false, err

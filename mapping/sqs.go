@@ -9,8 +9,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -102,7 +102,7 @@ func (b *Broker) MakeSQSGroupNamed(ctx context.Context, ref domain.QueueRef, nam
 	defer release()
 	limits, err := b.Tenants.Project(ctx, ref.Project)
 	if err != nil {
-		return "", project.ToError(err)
+		return "", store.ToError(err)
 	}
 	g := schema.NewGroup("", time.Now())
 	g.SQS = true
@@ -112,7 +112,7 @@ func (b *Broker) MakeSQSGroupNamed(ctx context.Context, ref domain.QueueRef, nam
 			return nil // another node created the group first
 		}
 		for _, g.Name = range names {
-			if err = r.AddGroupsWithin([]schema.Group{g}, limits.Limits); !project.Has(err, errcode.GroupExists) {
+			if err = r.AddGroupsWithin([]schema.Group{g}, limits.Limits); !store.Has(err, errcode.GroupExists) {
 				return err
 			}
 		}
@@ -154,11 +154,11 @@ func (b *Broker) ChangeSQS(ctx context.Context, ref domain.QueueRef, f func(map[
 		}
 	}
 	defer b.announceFreeing(ref.Project)() // the retention period may be shorter now
-	return project.ToError(s.ApplyRetention(ctx, q))
+	return store.ToError(s.ApplyRetention(ctx, q))
 }
 
 // resetDeduplication starts a new scope for the SQS deduplication IDs of a FIFO queue, so that purged messages can be sent again.
-func (s *session) resetDeduplication(ctx context.Context, q *project.Queue) error {
+func (s *session) resetDeduplication(ctx context.Context, q *store.Queue) error {
 	scope := rand.Text()
 	_, err := s.Change(ctx, q, func(r *schema.Record) error {
 		next := make(map[string]string)
@@ -181,7 +181,7 @@ func (b *Broker) PutSQSTags(ctx context.Context, ref domain.QueueRef, tags []dom
 func (b *Broker) UseHandles(ctx context.Context, ref domain.GroupRef, uses []domain.HandleUse) (refused []error, err error) {
 	var repeated int
 	defer b.reportSettlement(ctx, ref, domain.Live, time.Now(), &repeated, func(s *domain.Settlement) { s.CountUses(uses, refused, err) })
-	err = b.withGroup(ctx, ref, func(s *session, q *project.Queue) error {
+	err = b.withGroup(ctx, ref, func(s *session, q *store.Queue) error {
 		all := make([]*ackEntry, len(uses))
 		refused = make([]error, len(uses))
 		for i, u := range uses {
@@ -205,7 +205,7 @@ func (b *Broker) UseHandles(ctx context.Context, ref domain.GroupRef, uses []dom
 			out, err := home.Ask(ctx, s.Homes, q, home.ToUse, w)
 			repeated += out.Repeated
 			for i, e := range run {
-				if e.err = project.ToError(err); err == nil {
+				if e.err = store.ToError(err); err == nil {
 					e.err = out.Refused[i].Error()
 				}
 			}

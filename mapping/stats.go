@@ -9,8 +9,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
@@ -123,7 +123,7 @@ func (f *statsCollector) discardCaches() {
 
 func (f *statsCollector) collect(ctx context.Context, logs map[string]*LogFigures) (all []domain.QueueFigures, err error) {
 	if err := f.pass.Acquire(ctx, 1); err != nil { // the sample of all projects must not wait beyond its deadline
-		return nil, project.ToError(err)
+		return nil, store.ToError(err)
 	}
 	defer f.pass.Release(1)
 	defer func() {
@@ -145,7 +145,7 @@ func (f *statsCollector) collect(ctx context.Context, logs map[string]*LogFigure
 	f.mu.Unlock()
 	selected, err := f.selectStreams(ctx, logs, slept)
 	if err != nil {
-		return nil, project.ToError(err)
+		return nil, store.ToError(err)
 	}
 	deadLog := logs[schema.DeadStream]
 	if deadLog != nil && deadLog.Led && deadLog.First != f.deadAt {
@@ -160,10 +160,10 @@ func (f *statsCollector) collect(ctx context.Context, logs map[string]*LogFigure
 			continue
 		}
 		q, err := f.s.Queue(ctx, id)
-		if project.Has(err, errcode.QueueNotFound) {
+		if store.Has(err, errcode.QueueNotFound) {
 			continue // the queue was just deleted
 		}
-		if project.Unreadable(err) {
+		if store.Unreadable(err) {
 			all = append(all, domain.QueueFigures{Ref: domain.QueueRef{Project: f.s.ID, Queue: id}, Unknown: true})
 			continue
 		}
@@ -171,7 +171,7 @@ func (f *statsCollector) collect(ctx context.Context, logs map[string]*LogFigure
 			return nil, err
 		}
 		one, err := f.queue(ctx, q, stream.LogFigures, dirty, deadLog != nil, f.schedule.of(id, stream.hibernating))
-		if project.Unreadable(err) {
+		if store.Unreadable(err) {
 			all = append(all, domain.QueueFigures{Ref: q.Ref, Unknown: true})
 			continue
 		}
@@ -202,7 +202,7 @@ func (f *statsCollector) collect(ctx context.Context, logs map[string]*LogFigure
 	return all, nil
 }
 
-func (f *statsCollector) queue(ctx context.Context, q *project.Queue, log *LogFigures, dirty map[string]bool, buried bool, again rereads) (domain.QueueFigures, error) {
+func (f *statsCollector) queue(ctx context.Context, q *store.Queue, log *LogFigures, dirty map[string]bool, buried bool, again rereads) (domain.QueueFigures, error) {
 	out := domain.QueueFigures{
 		Ref: q.Ref, Name: q.Name, Mode: q.Mode, Complete: true,
 		Messages: int64(log.Messages), Bytes: int64(log.Bytes), First: log.First, Last: log.Last,
@@ -224,7 +224,7 @@ func (f *statsCollector) queue(ctx context.Context, q *project.Queue, log *LogFi
 	} else {
 		var err error
 		if standings, err = f.withoutCoordinator(ctx, q, r, log.First, again.journal); err != nil {
-			return out, project.ToError(err)
+			return out, store.ToError(err)
 		}
 		if journal := f.journals[q.Ref.Queue].journal; journal != nil {
 			log.Extent = journal.Extent()
@@ -248,7 +248,7 @@ func (f *statsCollector) queue(ctx context.Context, q *project.Queue, log *LogFi
 			have, ok := f.dead[g.ID]
 			if !ok || again.dead || dirty[schema.GroupToken(g.ID)] || have.at != [2]home.LineSummary{at.Dead, at.Redriven} {
 				if have, err = f.deadLetters(ctx, q, g, at); err != nil {
-					return out, project.ToError(err)
+					return out, store.ToError(err)
 				}
 				f.dead[g.ID] = have
 			}
@@ -266,7 +266,7 @@ func (f *statsCollector) queue(ctx context.Context, q *project.Queue, log *LogFi
 
 // withoutCoordinator returns the progress of a queue's groups while no node serves the queue. It reads the queue's stored
 // progress log (journal). The groups are idle, so it rereads the journal only occasionally.
-func (f *statsCollector) withoutCoordinator(ctx context.Context, q *project.Queue, r *schema.Record, first uint64, refresh bool) ([]home.GroupSummary, error) {
+func (f *statsCollector) withoutCoordinator(ctx context.Context, q *store.Queue, r *schema.Record, first uint64, refresh bool) ([]home.GroupSummary, error) {
 	if r.Stream.NeverWoken() {
 		return nil, nil
 	}

@@ -7,15 +7,15 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
 
 // group returns the statistics of one consumer group.
-func (f *statsCollector) group(ctx context.Context, q *project.Queue, g schema.Group, stream *LogFigures, at home.GroupSummary) (out domain.GroupFigures, err error) {
+func (f *statsCollector) group(ctx context.Context, q *store.Queue, g schema.Group, stream *LogFigures, at home.GroupSummary) (out domain.GroupFigures, err error) {
 	l, log := at.Live, stream.visible()
 	if !l.Begun {
 		l.Floor = max(g.Start, 1) - 1
@@ -30,7 +30,7 @@ func (f *statsCollector) group(ctx context.Context, q *project.Queue, g schema.G
 		have := f.counted[g.ID]
 		if now := (taggedCount{l, log.First, log.Last, have.available}); now != have || l.Out > 0 {
 			if have.available, err = f.countTagged(ctx, q, g, l, log); err != nil {
-				return out, project.ToError(err)
+				return out, store.ToError(err)
 			}
 			f.counted[g.ID] = taggedCount{l, log.First, log.Last, have.available}
 		}
@@ -60,7 +60,7 @@ func (f *statsCollector) addTarget(g schema.Group, a home.Activity, out *domain.
 
 // countTagged counts the messages in a consumer group's backlog that match its tag filter. If any messages were acknowledged
 // out of order, it has to query the queue's coordinator.
-func (f *statsCollector) countTagged(ctx context.Context, q *project.Queue, g schema.Group, l home.LineSummary, log *LogFigures) (int64, error) {
+func (f *statsCollector) countTagged(ctx context.Context, q *store.Queue, g schema.Group, l home.LineSummary, log *LogFigures) (int64, error) {
 	if l.Done == 0 {
 		n, err := f.s.CountLabelled(ctx, q, g, l.Floor+1)
 		return int64(n), err
@@ -69,7 +69,7 @@ func (f *statsCollector) countTagged(ctx context.Context, q *project.Queue, g sc
 	return int64(n), err
 }
 
-func (f *statsCollector) deadLetters(ctx context.Context, q *project.Queue, g schema.Group, at home.GroupSummary) (d deadLetterCounts, err error) {
+func (f *statsCollector) deadLetters(ctx context.Context, q *store.Queue, g schema.Group, at home.GroupSummary) (d deadLetterCounts, err error) {
 	ref := domain.GroupRef{QueueRef: q.Ref, Group: g.ID}
 	d.at = [2]home.LineSummary{at.Dead, at.Redriven}
 	made, err := f.s.CountToEnd(ctx, schema.DeadStream, schema.DeadFilter(ref), 1)
@@ -83,7 +83,7 @@ func (f *statsCollector) deadLetters(ctx context.Context, q *project.Queue, g sc
 	return d, err
 }
 
-func (f *statsCollector) leftIn(ctx context.Context, q *project.Queue, ref domain.GroupRef, kind domain.Kind, filter string, l home.LineSummary) (int64, error) {
+func (f *statsCollector) leftIn(ctx context.Context, q *store.Queue, ref domain.GroupRef, kind domain.Kind, filter string, l home.LineSummary) (int64, error) {
 	if l.Done == 0 {
 		n, err := f.s.CountToEnd(ctx, schema.DeadStream, filter, l.Floor+1)
 		return int64(n), err
@@ -95,7 +95,7 @@ func (f *statsCollector) leftIn(ctx context.Context, q *project.Queue, ref domai
 // oldest returns when the oldest message in the group's backlog was stored, or the zero time if there is none. While the
 // group is advancing, the time is interpolated between the queue's first and last message. The message itself is read when
 // the group stalls, which is when its age matters.
-func (f *statsCollector) oldest(ctx context.Context, q *project.Queue, g schema.Group, now domain.GroupFigures, log *LogFigures) (time.Time, error) {
+func (f *statsCollector) oldest(ctx context.Context, q *store.Queue, g schema.Group, now domain.GroupFigures, log *LogFigures) (time.Time, error) {
 	visible := log.visible()
 	if log.Extent.Removed > 0 {
 		now.Floor = max(now.Floor, visible.First-1)
@@ -113,8 +113,8 @@ func (f *statsCollector) oldest(ctx context.Context, q *project.Queue, g schema.
 		h = before
 	case copied:
 		m, err := f.s.ReadCopy(ctx, q.Ref.Queue, now.Floor+1)
-		if err != nil && !errors.Is(err, project.ErrNoCopy) {
-			return time.Time{}, project.ToError(err)
+		if err != nil && !errors.Is(err, store.ErrNoCopy) {
+			return time.Time{}, store.ToError(err)
 		}
 		h.known, h.at = err == nil, m.Stored
 	case (!seen || before.floor == now.Floor) && f.ageReads > 0:
@@ -138,7 +138,7 @@ func (f *statsCollector) oldest(ctx context.Context, q *project.Queue, g schema.
 
 // storedAt returns the storage time of the first message at or after sequence from that matches the group's tags, or
 // zero if there is none.
-func (f *statsCollector) storedAt(ctx context.Context, q *project.Queue, g schema.Group, from uint64) (first time.Time, err error) {
+func (f *statsCollector) storedAt(ctx context.Context, q *store.Queue, g schema.Group, from uint64) (first time.Time, err error) {
 	filters := schema.LabelFilters(q.Ref.Queue, g.Labels, g.Match)
 	if len(filters) == 0 {
 		filters = []string{">"}
@@ -149,7 +149,7 @@ func (f *statsCollector) storedAt(ctx context.Context, q *project.Queue, g schem
 			continue
 		}
 		if err != nil {
-			return time.Time{}, project.ToError(err)
+			return time.Time{}, store.ToError(err)
 		}
 		if at := m.Stored; first.IsZero() || at.Before(first) {
 			first = at
@@ -160,14 +160,14 @@ func (f *statsCollector) storedAt(ctx context.Context, q *project.Queue, g schem
 
 // addActivity adds the counts of delayed and retrying messages and blocked keys to a group's statistics. The counts in
 // out must already include redriven messages.
-func (f *statsCollector) addActivity(ctx context.Context, q *project.Queue, log *LogFigures, a home.Activity, out *domain.GroupFigures) (err error) {
+func (f *statsCollector) addActivity(ctx context.Context, q *store.Queue, log *LogFigures, a home.Activity, out *domain.GroupFigures) (err error) {
 	if out.Available == 0 {
 		return nil
 	}
 	var unreadDelayed uint64
 	if time.Since(time.UnixMilli(log.LastAt)) < time.Duration(q.Delay.Load()) {
 		if unreadDelayed, err = f.s.UnreadDelayed(ctx, q, max(a.Read, out.Floor), log.Last); err != nil {
-			return project.ToError(err)
+			return store.ToError(err)
 		}
 	}
 	out.Delayed = min(int64(a.Delayed)+int64(unreadDelayed), out.Ready())

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -41,7 +41,7 @@ func (f *statsCollector) countScheduled(ctx context.Context, id domain.QueueID, 
 	ctx, cancel := context.WithTimeout(ctx, jsclient.AttemptFor)
 	defer cancel()
 	if n, err := f.s.CountToEnd(ctx, schema.DelayStream, schema.DelayFilter(id), 1); err != nil {
-		f.s.LimitedLog.Warn(ctx, "failed to count delayed messages; reporting the previous count", project.ErrAttr(err))
+		f.s.LimitedLog.Warn(ctx, "failed to count delayed messages; reporting the previous count", store.ErrAttr(err))
 	} else {
 		have = scheduledCount{messages: int64(n), stream: state, confirmed: have.stream == state && have.messages == int64(n)}
 	}

@@ -7,8 +7,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
@@ -140,7 +140,7 @@ func (f *statsCollector) selectStreams(ctx context.Context, logs map[string]*Log
 			continue
 		}
 		q, r, err := f.s.SleptQueue(ctx, id)
-		if project.Has(err, errcode.QueueNotFound) || project.Unreadable(err) {
+		if store.Has(err, errcode.QueueNotFound) || store.Unreadable(err) {
 			continue // still report the other queues
 		}
 		if err != nil {
@@ -175,7 +175,7 @@ func (f *statsCollector) learnStreams(ctx context.Context, logs map[string]*LogF
 			switch r, _, err := f.s.Records.Of(ctx, id); {
 			case err == nil:
 				number = r.Stream.Number
-			case !project.Unreadable(err):
+			case !store.Unreadable(err):
 				return err
 			}
 		}

@@ -6,15 +6,15 @@ import (
 	"strings"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy"
 )
 
 // QueueTags returns the queue's resource tags in the order they were first set.
 func (b *Broker) QueueTags(ctx context.Context, ref domain.QueueRef) ([]domain.Tag, error) {
 	var tags []domain.Tag
-	err := b.withRecord(ctx, ref, func(_ *session, _ *project.Queue, r *schema.Record) error {
+	err := b.withRecord(ctx, ref, func(_ *session, _ *store.Queue, r *schema.Record) error {
 		tags = r.AllTags()
 		return nil
 	})

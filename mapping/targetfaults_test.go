@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -194,7 +194,7 @@ func TestTargetsForwardAMessageOnlyOnce(t *testing.T) {
 	afterDelay, afterFailure := ps.group(b, "g", targeting(end)), ps.group(parked, "g", targeting(end))
 	first := ps.group(a, "g", targeting(end))
 	// The broker rejects a second hop, but concurrent changes and earlier versions can store one.
-	ps.check(ps.b.withRecord(t.Context(), a, func(s *session, q *project.Queue, _ *schema.Record) error {
+	ps.check(ps.b.withRecord(t.Context(), a, func(s *session, q *store.Queue, _ *schema.Record) error {
 		r, err := s.Change(t.Context(), q, func(r *schema.Record) error {
 			r.Find(first.Group).SetRouting(targeting(b))
 			return nil
@@ -223,7 +223,7 @@ type crowdedTenants struct {
 
 func (c crowdedTenants) Settle(ctx context.Context, id tenancy.ProjectID) error {
 	if c.full.Load() {
-		return project.ErrNoRoom
+		return store.ErrNoRoom
 	}
 	return c.Tenants.Settle(ctx, id)
 }
@@ -260,7 +260,7 @@ func TestTargetsInAFullProjectLeaveRoomForDeadLetters(t *testing.T) {
 	ps.check(err)
 	send(t, ps.b, topic, strings.Repeat("x", 400<<10))
 	ps.await(readers, func(g domain.Group) bool { return g.Available > 4 && ps.b.RoutingTotals().FailedAttempts > 0 })
-	if _, err = ps.b.Send(t.Context(), topic, domain.Send{Messages: []domain.Message{{Payload: payload("m")}}}); !project.Has(err, errcode.QuotaExceeded) {
+	if _, err = ps.b.Send(t.Context(), topic, domain.Send{Messages: []domain.Message{{Payload: payload("m")}}}); !store.Has(err, errcode.QuotaExceeded) {
 		t.Fatalf("send to a full project: %v", err)
 	}
 	if n := counters(t, ps.b, readers).Available; n == copies {

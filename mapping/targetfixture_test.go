@@ -11,8 +11,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/internal/push"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/storage/jsclient"
@@ -85,7 +85,7 @@ func (ps *pubSub) check(err error) {
 	}
 }
 
-func (ps *pubSub) open(ref domain.QueueRef) (*session, *project.Queue) {
+func (ps *pubSub) open(ref domain.QueueRef) (*session, *store.Queue) {
 	return (&fixture{b: ps.b, p: ps.p, queue: ref}).opened(ps.t)
 }
 
@@ -138,9 +138,9 @@ func (ps *pubSub) pause(g domain.GroupRef, paused bool) {
 // storeSilently stores messages like a sender that crashes before it notifies the coordinator.
 func (ps *pubSub) storeSilently(ref domain.QueueRef, bodies ...string) {
 	s, q := ps.open(ref)
-	var out []*project.Outgoing
+	var out []*store.Outgoing
 	for _, body := range bodies {
-		out = append(out, project.NewOutgoing(q, domain.Message{Payload: payload(body)}, project.MessageID(ref, "", 0)))
+		out = append(out, store.NewOutgoing(q, domain.Message{Payload: payload(body)}, store.MessageID(ref, "", 0)))
 	}
 	ps.check(s.StorePrefix(ps.t.Context(), q, out))
 }

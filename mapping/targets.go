@@ -7,8 +7,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -21,7 +21,7 @@ const defaultDrain = 5 * time.Second
 // Routes lists the queue's consumer groups with their filters and targets, but without message counters. It does not resume
 // a hibernating queue.
 func (b *Broker) Routes(ctx context.Context, ref domain.QueueRef) (groups []domain.Group, err error) {
-	err = b.withRecord(ctx, ref, func(_ *session, _ *project.Queue, r *schema.Record) error {
+	err = b.withRecord(ctx, ref, func(_ *session, _ *store.Queue, r *schema.Record) error {
 		for _, g := range r.Groups {
 			groups = append(groups, groupOf(ref, g))
 		}
@@ -35,7 +35,7 @@ func groupOf(queue domain.QueueRef, g schema.Group) domain.Group {
 }
 
 // withRecord calls f with an existing queue and its metadata record, read from storage and not from the cache.
-func (b *Broker) withRecord(ctx context.Context, ref domain.QueueRef, f func(*session, *project.Queue, *schema.Record) error) error {
+func (b *Broker) withRecord(ctx context.Context, ref domain.QueueRef, f func(*session, *store.Queue, *schema.Record) error) error {
 	s, q, release, err := b.openQueue(ctx, ref, (*session).ExistingQueue)
 	if err != nil {
 		return err
@@ -69,7 +69,7 @@ func (*Broker) CheckRoutingSize(groups []domain.NewGroup) error {
 // settings, and may run several times. UpdateGroup returns the callback's error as is. After UpdateGroup returns, all new
 // messages use the new filter and target, and all new deliveries use the new policy.
 func (b *Broker) UpdateGroup(ctx context.Context, ref domain.GroupRef, change func(*domain.Routing) error) (updated domain.Group, err error) {
-	err = b.withRecord(ctx, ref.QueueRef, func(s *session, q *project.Queue, current *schema.Record) error {
+	err = b.withRecord(ctx, ref.QueueRef, func(s *session, q *store.Queue, current *schema.Record) error {
 		s.beforeUpdate(ctx, q, current, ref, change)
 		var rejection error
 		r, err := s.Change(ctx, q, func(r *schema.Record) error {
@@ -107,7 +107,7 @@ func (b *Broker) UpdateGroup(ctx context.Context, ref domain.GroupRef, change fu
 // beforeUpdate gives a forwarding consumer group time to deliver its backlog before an update changes the filter or
 // destination queue. It skips the wait if only the delivery policy changes, or if the update pauses or reconfigures an
 // HTTP target.
-func (s *session) beforeUpdate(ctx context.Context, q *project.Queue, r *schema.Record, ref domain.GroupRef, change func(*domain.Routing) error) {
+func (s *session) beforeUpdate(ctx context.Context, q *store.Queue, r *schema.Record, ref domain.GroupRef, change func(*domain.Routing) error) {
 	g := r.Find(ref.Group)
 	if g == nil {
 		return
@@ -134,7 +134,7 @@ func (s *session) beforeUpdate(ctx context.Context, q *project.Queue, r *schema.
 
 // setRouting validates a filter, a target and a delivery policy, and sets them in g. It does not check unchanged
 // destinations, so a group whose target queue was deleted can still be paused.
-func (s *session) setRouting(ctx context.Context, q *project.Queue, g *schema.Group, next domain.Routing) (err error) {
+func (s *session) setRouting(ctx context.Context, q *store.Queue, g *schema.Group, next domain.Routing) (err error) {
 	old := g.Routing()
 	if next.Target, err = s.sealTarget(old.Target, next.Target); err != nil || reflect.DeepEqual(old, next) {
 		return err
@@ -143,7 +143,7 @@ func (s *session) setRouting(ctx context.Context, q *project.Queue, g *schema.Gr
 		return err
 	}
 	if err := s.checkRouting(ctx, domain.GroupRef{QueueRef: q.Ref, Group: g.ID}, q.Mode, old, next); err != nil {
-		return project.ToError(err)
+		return store.ToError(err)
 	}
 	if next.Target != nil {
 		t := *next.Target
@@ -171,7 +171,7 @@ func (s *session) setRouting(ctx context.Context, q *project.Queue, g *schema.Gr
 }
 
 // bind checks that the source queue may forward messages to destination d. It returns d with the queue name filled in.
-func (s *session) bind(ctx context.Context, source *project.Queue, t *domain.GroupTarget, d domain.Destination) (domain.Destination, error) {
+func (s *session) bind(ctx context.Context, source *store.Queue, t *domain.GroupTarget, d domain.Destination) (domain.Destination, error) {
 	if d.ByName {
 		d.ID = ""
 	}
@@ -199,12 +199,12 @@ func (b *Broker) enableRouting(ctx context.Context, id tenancy.ProjectID, delive
 	if allow == nil {
 		return nil
 	}
-	return project.ToError(allow(ctx, id))
+	return store.ToError(allow(ctx, id))
 }
 
 // announceRoutes makes the queue's coordinator apply the filters and targets in the stored queue record r. It skips a
 // hibernating queue, unless that queue needs a coordinator for redriven messages.
-func (s *session) announceRoutes(ctx context.Context, q *project.Queue, r *schema.Record, redriven bool) error {
+func (s *session) announceRoutes(ctx context.Context, q *store.Queue, r *schema.Record, redriven bool) error {
 	if r.Stream.Asleep() && !redriven {
 		return nil
 	}
@@ -246,7 +246,7 @@ func (s *session) drainTargets(ctx context.Context, ref domain.GroupRef) {
 // project resumes any work that its stored progress logs flag.
 func (b *Broker) ResumeDelivery(ctx context.Context, ref domain.QueueRef, last uint64) (caughtUp bool, err error) {
 	caughtUp = true
-	err = b.withRecord(ctx, ref, func(s *session, q *project.Queue, r *schema.Record) error {
+	err = b.withRecord(ctx, ref, func(s *session, q *store.Queue, r *schema.Record) error {
 		if last == 0 || !home.NeedsCoordinator(q, r) {
 			return nil
 		}
@@ -257,14 +257,14 @@ func (b *Broker) ResumeDelivery(ctx context.Context, ref domain.QueueRef, last u
 		}
 		return err
 	})
-	if project.Has(err, errcode.QueueNotFound) {
+	if store.Has(err, errcode.QueueNotFound) {
 		return false, nil // the queue was deleted, or is still being restored
 	}
 	return caughtUp && err == nil, err
 }
 
 // startOf returns the sequence at which a new group begins, or 0 if it begins at the oldest message.
-func (s *session) startOf(ctx context.Context, q *project.Queue, g domain.NewGroup) (uint64, error) {
+func (s *session) startOf(ctx context.Context, q *store.Queue, g domain.NewGroup) (uint64, error) {
 	switch {
 	case g.Position != nil:
 		return s.sequenceOf(ctx, q, *g.Position)

@@ -3,8 +3,8 @@ package mapping
 import (
 	"context"
 
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
 
@@ -20,7 +20,7 @@ const maxExtentReads = 32
 
 // countVisible corrects the message counts in a queue listing. It subtracts consumed messages that await deletion. It
 // adds unacknowledged messages that were moved to a separate stream.
-func (s *session) countVisible(ctx context.Context, all []project.Listed) error {
+func (s *session) countVisible(ctx context.Context, all []store.Listed) error {
 	readers, ctx := panics.WithContext(ctx)
 	readers.SetLimit(maxExtentReads)
 	for i, q := range all {
@@ -36,7 +36,7 @@ func (s *session) countVisible(ctx context.Context, all []project.Listed) error 
 	return readers.Wait()
 }
 
-func (s *session) visibleInfo(ctx context.Context, q *project.Queue) (jetstream.StreamInfo, error) {
+func (s *session) visibleInfo(ctx context.Context, q *store.Queue) (jetstream.StreamInfo, error) {
 	info, err := s.StreamInfo(ctx, q.Ref.Queue, nil)
 	if err == nil {
 		info.State, err = s.VisibleState(ctx, q, info.State)
@@ -44,7 +44,7 @@ func (s *session) visibleInfo(ctx context.Context, q *project.Queue) (jetstream.
 	return info, err
 }
 
-func (s *session) visibleMessage(ctx context.Context, q *project.Queue, seq uint64) (m jsclient.Message, found bool, err error) {
+func (s *session) visibleMessage(ctx context.Context, q *store.Queue, seq uint64) (m jsclient.Message, found bool, err error) {
 	m, err = s.Get(ctx, schema.StreamName(q.Ref.Queue), seq)
 	if found = err == nil; !found && jsclient.Code(err) != jsclient.CodeNoMessage {
 		return m, false, err
@@ -62,7 +62,7 @@ func (s *session) visibleMessage(ctx context.Context, q *project.Queue, seq uint
 
 // purgeQueue deletes a queue's messages, or only counts them if dryRun is set. It returns their number and the queue's last
 // sequence.
-func (s *session) purgeQueue(ctx context.Context, q *project.Queue, dryRun bool) (n int64, last uint64, err error) {
+func (s *session) purgeQueue(ctx context.Context, q *store.Queue, dryRun bool) (n int64, last uint64, err error) {
 	info, err := s.visibleInfo(ctx, q)
 	n, last = int64(info.State.Msgs), info.State.LastSeq
 	if err == nil && !dryRun {

@@ -7,8 +7,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/home"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
@@ -24,7 +24,7 @@ func TestRestoredMessagesKeepTheirIDs(t *testing.T) {
 
 	id := func(m jsclient.Message) domain.MessageID { return home.CopyID(ref.Group, 0, domain.Live, m, "") }
 	releasedID := func(m jsclient.Message) domain.MessageID { // as 0.5.0 derives it
-		return project.DerivedID(fmt.Appendf(nil, "forward\n%s\n0\n%d\n%d\n%d\n", ref.Group, domain.Live, m.Seq, m.Stored.UnixNano()))
+		return store.DerivedID(fmt.Appendf(nil, "forward\n%s\n0\n%d\n%d\n%d\n", ref.Group, domain.Live, m.Seq, m.Stored.UnixNano()))
 	}
 	restore := func(s *Stream, m jsclient.Message) jsclient.Message {
 		r := newRewriter(v)

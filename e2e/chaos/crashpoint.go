@@ -21,8 +21,8 @@ func crashes() []overlay.Change {
 		return overlay.Before(file, place, "if planted."+point+" { planted.Crash() }")
 	}
 	return []overlay.Change{
-		at(`Unlucky("send-before")`, "mapping/project/store.go", "	for _, o := range out {\n		if o.Stored || o.Err != nil {\n"),
-		at(`Unlucky("send-between")`, "mapping/project/store.go", "	}\n	for _, o := range out {\n		if !o.Stored && o.Err == nil && o.Last == nil {\n"),
+		at(`Unlucky("send-before")`, "mapping/store/store.go", "	for _, o := range out {\n		if o.Stored || o.Err != nil {\n"),
+		at(`Unlucky("send-between")`, "mapping/store/store.go", "	}\n	for _, o := range out {\n		if !o.Stored && o.Err == nil && o.Last == nil {\n"),
 		at(`Unlucky("send-between")`, "tenancy/storage/jsclient/client.go", "			if !yield(m) {\n"),
 		at(`Unlucky("send-after")`, "mapping/send.go", "	sent := make([]domain.Sent, len(out))\n"),
 		at(`Unlucky("receive")`, "mapping/consume.go", "	back := home.Batch{"),

@@ -10,12 +10,12 @@ import (
 func mistakes() []overlay.Change {
 	return []overlay.Change{
 		// A send is answered before it is stored.
-		overlay.Before("mapping/project/store.go", "	var err error\n	switch {\n	case o.needsSequence:\n",
+		overlay.Before("mapping/store/store.go", "	var err error\n	switch {\n	case o.needsSequence:\n",
 			`if planted.Now("answer-early") { o.Stored = true; return }`),
-		overlay.Before("mapping/project/atomicbatch.go", "	return t.call.Committed(ctx, ",
+		overlay.Before("mapping/store/atomicbatch.go", "	return t.call.Committed(ctx, ",
 			`if planted.Now("answer-early") { return nil }`),
 		// A message of a batch is left out.
-		overlay.Before("mapping/project/atomicbatch.go", "	if err := t.put(all)",
+		overlay.Before("mapping/store/atomicbatch.go", "	if err := t.put(all)",
 			`if planted.Unlucky("skip-one") { all = all[1:] }`),
 		// A delivery ends before its time.
 		overlay.Before("mapping/home/serving.go", "		v.Tick(now.UnixMilli(), reasonExpired)\n",

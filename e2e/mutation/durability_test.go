@@ -3,13 +3,13 @@ package mutation
 func durabilityFaults() []fault {
 	return []fault{{
 		name: "delayed messages expire with the retention of their queue",
-		patch: insert("mapping/project/store.go", "o.setOptionalHeaders(m)",
+		patch: insert("mapping/store/store.go", "o.setOptionalHeaders(m)",
 			"if o.Delayed { o.Message.Header.Set(jetstream.MsgTTLHeader, time.Duration(q.KeptFor.Load()).String()) }"),
 		test: "TestDelayedMessagesAndGroupStateOutliveRetention",
 		want: "the delayed message (-want +got)",
 	}, {
 		name:  "a gap in the sequences of a replica is ignored",
-		patch: swap("mapping/project/fillgaps.go", "f.Seq == from+uint64(i)", "true"),
+		patch: swap("mapping/store/fillgaps.go", "f.Seq == from+uint64(i)", "true"),
 		test:  "TestAReaderIsNotFooledByADamagedReplica/in_the_middle",
 		want:  "have come",
 	}, {

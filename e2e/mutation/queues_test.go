@@ -8,7 +8,7 @@ func queueFaults() []fault {
 		want:  "2 created",
 	}, {
 		name:  "a node keeps a queue's record after another node has changed it",
-		patch: insert("mapping/project/queue.go", "s.Records.announcements.add(", "return"),
+		patch: insert("mapping/store/queue.go", "s.Records.announcements.add(", "return"),
 		test:  "TestStateIsSharedBetweenNodes",
 		want:  "a node still has the retention",
 	}, {
@@ -18,17 +18,17 @@ func queueFaults() []fault {
 		want:  "after 1 hibernations, only",
 	}, {
 		name:  "the quota ignores the size of a send",
-		patch: insert("mapping/admitsend.go", "size := project.StoredSize", "out = nil"),
+		patch: insert("mapping/admitsend.go", "size := store.StoredSize", "out = nil"),
 		test:  "TestFullProjectRejectsSendsAndStillDelivers",
 		want:  "fitted in 2 MiB",
 	}, {
 		name:  "the quota trusts a total that omits a node",
-		patch: insert("mapping/project/quota.go", "q.used = used", "used = all / schema.Replicas"),
+		patch: insert("mapping/store/quota.go", "q.used = used", "used = all / schema.Replicas"),
 		test:  "TestAQuotaHoldsWhileANodeIsDown",
 		want:  "fitted in 6 MiB",
 	}, {
 		name:  "a full cluster is taken for a transient error",
-		patch: insert("mapping/project/createstream.go", "return ErrNoRoom", "return errcode.Wrap(errcode.Unavailable, errNoPeers)"),
+		patch: insert("mapping/store/createstream.go", "return ErrNoRoom", "return errcode.Wrap(errcode.Unavailable, errNoPeers)"),
 		test:  "TestFullClusterRejectsNewQueues",
 		want:  "want a quota error",
 	}}

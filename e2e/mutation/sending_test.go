@@ -3,13 +3,13 @@ package mutation
 func sendingFaults() []fault {
 	return []fault{{
 		name:  "a send to a stream without a leader is confirmed",
-		patch: insert("mapping/project/store.go", "if errors.Is(err, nats.ErrNoResponders) {", "if jsclient.Passing(err) { return nil }"),
+		patch: insert("mapping/store/store.go", "if errors.Is(err, nats.ErrNoResponders) {", "if jsclient.Passing(err) { return nil }"),
 		test:  "TestSendsSurviveLeaderChanges",
 		want:  "of 200 messages arrived",
 		flags: untilFailure,
 	}, {
 		name:  "a cancelled send is reported as failed",
-		patch: swap("mapping/project/store.go", "errors.Is(err, context.Cause(ctx))", "false"),
+		patch: swap("mapping/store/store.go", "errors.Is(err, context.Cause(ctx))", "false"),
 		test:  "TestUnconfirmedSendIsNotReportedAsFailed",
 		want:  "they have failed with",
 	}, {
@@ -19,7 +19,7 @@ func sendingFaults() []fault {
 		want:  "times in the end",
 	}, {
 		name:  "message IDs do not derive from the idempotency key",
-		patch: swap("mapping/project/store.go", `key == ""`, "true"),
+		patch: swap("mapping/store/store.go", `key == ""`, "true"),
 		test:  "TestIdempotencyKeyDeduplicatesRetries",
 		want:  "the repeated request",
 	}, {
@@ -29,7 +29,7 @@ func sendingFaults() []fault {
 		want:  "its messages have been purged",
 	}, {
 		name:  "a request's fingerprint omits the delays",
-		patch: insert("mapping/project/idempotency.go", "fmt.Fprintf(h, ", "m.Delay = 0"),
+		patch: insert("mapping/store/idempotency.go", "fmt.Fprintf(h, ", "m.Delay = 0"),
 		test:  "TestIdempotencyKeyRejectsADifferentRequest",
 		want:  "under the key of",
 	}, {

@@ -2,7 +2,7 @@ package home
 
 import (
 	"dms/mapping/domain"
-	"dms/mapping/project"
+	"dms/mapping/store"
 )
 
 // newMessages makes all groups check for new messages.
@@ -34,8 +34,8 @@ func (h *Home) announce(last uint64) {
 func (s *Homes) TellSent(queue domain.QueueID) { s.TellStored(queue, nil) }
 
 // TellStored is TellSent with the messages. Their sequence saves the coordinator a request for the end of the stream.
-func (s *Homes) TellStored(queue domain.QueueID, out []*project.Outgoing) {
-	last := project.LastSequence(out)
+func (s *Homes) TellStored(queue domain.QueueID, out []*store.Outgoing) {
+	last := store.LastSequence(out)
 	if h := s.HomeOf(queue); h != nil {
 		h.announce(last)
 		return

@@ -9,7 +9,7 @@ import (
 	"dms/mapping/internal/idle"
 	"dms/mapping/internal/journal"
 	"dms/mapping/internal/peer"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -25,7 +25,7 @@ type response[A any] struct {
 
 // Ask sends a request to the queue's coordinator, on any node, and starts one if there is none. It retries after a failover
 // or a lost response, so a request may be applied by two coordinators.
-func Ask[Q, A any](ctx context.Context, s *Homes, q *project.Queue, m method[Q, A], request Q) (result A, err error) {
+func Ask[Q, A any](ctx context.Context, s *Homes, q *store.Queue, m method[Q, A], request Q) (result A, err error) {
 	select {
 	case <-s.n.served:
 	default: // a program that embeds the broker has not called ServeGroups yet
@@ -119,7 +119,7 @@ func callLocal[Q, A any](ctx context.Context, h *Home, m method[Q, A], request Q
 }
 
 // callNode makes one attempt at the coordinator on another node. All attempts of a request have the same id.
-func callNode[Q, A any](ctx context.Context, s *Homes, q *project.Queue, node string, m method[Q, A], request Q, id string) (result A, err error) {
+func callNode[Q, A any](ctx context.Context, s *Homes, q *store.Queue, node string, m method[Q, A], request Q, id string) (result A, err error) {
 	r := peer.Request{Queue: q.Ref, Method: m.name, Body: jsclient.JSON(request)}
 	if m.once {
 		r.ID = id

@@ -7,8 +7,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/line"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
 )
@@ -16,7 +16,7 @@ import (
 // Topics and queues with targets need a coordinator although no consumer polls them.
 
 // NeedsCoordinator reports whether a queue needs a coordinator even without polls.
-func NeedsCoordinator(q *project.Queue, r *schema.Record) bool { return q.IsTopic() || r.HasTargets() }
+func NeedsCoordinator(q *store.Queue, r *schema.Record) bool { return q.IsTopic() || r.HasTargets() }
 
 // startCheckEvery is how often a node that stores messages checks that such a queue has a coordinator.
 const startCheckEvery = time.Second

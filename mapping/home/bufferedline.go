@@ -6,14 +6,14 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/line"
-	"dms/mapping/project"
+	"dms/mapping/store"
 )
 
 // bufferedLine is a group's state for one kind of message, with the messages that were read ahead for it. Home.mu guards it.
 type bufferedLine struct {
 	*line.Line
 	g      *servedGroup
-	q      *project.Queue
+	q      *store.Queue
 	name   string // see journal.LineName
 	kind   domain.Kind
 	stream string

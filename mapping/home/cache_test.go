@@ -7,14 +7,14 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
 )
 
 func TestGroupsShareTheNodeBudgetAndReturnIt(t *testing.T) {
 	t.Parallel()
 	n := &Node{}
-	h := newHome(&Homes{Project: &project.Project{}, n: n}, &project.Queue{Queue: domain.Queue{Ref: domain.QueueRef{Queue: domain.NewQueueID()}}})
+	h := newHome(&Homes{Project: &store.Project{}, n: n}, &store.Queue{Queue: domain.Queue{Ref: domain.QueueRef{Queue: domain.NewQueueID()}}})
 	payload := make([]byte, 100_000)
 	h.mu.Lock()
 	for range 3 * nodeBudget / groupBudget {

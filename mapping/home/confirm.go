@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
@@ -30,19 +30,19 @@ type deliveryConfirmer struct {
 }
 
 type pendingConfirmation struct {
-	q  *project.Queue
+	q  *store.Queue
 	b  Batch
 	at time.Time
 }
 
 // ConfirmReachedLater confirms to the queue's coordinator, within about a second, that a batch has reached its client.
 // Calling cancel first prevents that.
-func (s *Homes) ConfirmReachedLater(q *project.Queue, b Batch, ackWait time.Duration) (cancel func()) {
+func (s *Homes) ConfirmReachedLater(q *store.Queue, b Batch, ackWait time.Duration) (cancel func()) {
 	return s.reached.add(q, b, min(reachedAfter, ackWait/4))
 }
 
 // add adds a batch, and returns a function that removes it.
-func (r *deliveryConfirmer) add(q *project.Queue, b Batch, after time.Duration) (cancel func()) {
+func (r *deliveryConfirmer) add(q *store.Queue, b Batch, after time.Duration) (cancel func()) {
 	id := string(b.Batch)
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -62,7 +62,7 @@ func (r *deliveryConfirmer) add(q *project.Queue, b Batch, after time.Duration) 
 }
 
 // take returns and removes all batches of a queue.
-func (r *deliveryConfirmer) take(q *project.Queue) (all []Batch) {
+func (r *deliveryConfirmer) take(q *store.Queue) (all []Batch) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for id, one := range r.all {
@@ -78,7 +78,7 @@ func (r *deliveryConfirmer) take(q *project.Queue) (all []Batch) {
 func (r *deliveryConfirmer) confirmAll(ctx context.Context) {
 	defer panics.Recover(r.s.Log, "delivery confirmation", nil)
 	r.mu.Lock()
-	queues := make(map[*project.Queue]bool)
+	queues := make(map[*store.Queue]bool)
 	for _, one := range r.all {
 		queues[one.q] = true
 	}
@@ -97,7 +97,7 @@ func (r *deliveryConfirmer) confirmLoop() {
 	for jsclient.Sleep(r.s.Base, confirmEvery) {
 		now := time.Now()
 		due := make(map[domain.QueueID][]Batch)
-		queues := make(map[domain.QueueID]*project.Queue)
+		queues := make(map[domain.QueueID]*store.Queue)
 		r.mu.Lock()
 		if len(r.all) == 0 {
 			r.running = false
@@ -121,13 +121,13 @@ func (r *deliveryConfirmer) confirmLoop() {
 }
 
 // confirm reports batches to their queue's coordinator, and removes them.
-func (r *deliveryConfirmer) confirm(q *project.Queue, all []Batch) {
+func (r *deliveryConfirmer) confirm(q *store.Queue, all []Batch) {
 	_, err := Ask(r.s.Base, r.s, q, toConfirmReached, all)
 	if r.s.Base.Err() != nil {
 		return // confirmAll or the local coordinator takes them
 	}
-	if err != nil && !project.Has(err, errcode.QueueNotFound) {
-		r.s.LimitedLog.Warn(r.s.Base, "failed to confirm deliveries; their timeouts may not count as failed attempts", project.ErrAttr(err))
+	if err != nil && !store.Has(err, errcode.QueueNotFound) {
+		r.s.LimitedLog.Warn(r.s.Base, "failed to confirm deliveries; their timeouts may not count as failed attempts", store.ErrAttr(err))
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

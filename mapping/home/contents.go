@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -43,24 +43,24 @@ func (s *Homes) ExtentOf(ctx context.Context, q domain.Queue, r *schema.Record) 
 		return Extent{}, nil
 	}
 	last, _, err := s.lastPage(ctx, q.Ref.Queue)
-	if project.Unreadable(err) {
+	if store.Unreadable(err) {
 		return Extent{}, nil // the queue can still be listed and deleted
 	}
-	return Extent(last.Extent).summary(), project.ToError(err)
+	return Extent(last.Extent).summary(), store.ToError(err)
 }
 
 // VisibleState converts the state of a queue's stream to that of the queue.
-func (s *Homes) VisibleState(ctx context.Context, q *project.Queue, state jetstream.StreamState) (jetstream.StreamState, error) {
+func (s *Homes) VisibleState(ctx context.Context, q *store.Queue, state jetstream.StreamState) (jetstream.StreamState, error) {
 	e, err := s.extentOf(ctx, q)
 	return e.Visible(state), err
 }
 
-func (s *Homes) extentOf(ctx context.Context, q *project.Queue) (Extent, error) {
+func (s *Homes) extentOf(ctx context.Context, q *store.Queue) (Extent, error) {
 	r, err := s.RecordOf(ctx, q)
 	if err == nil && r.Stream.Asleep() && mayHaveExtent(q.Queue, r) { // it may have resumed since the record was cached
 		r, err = s.FreshRecord(ctx, q)
 	}
-	if project.Unreadable(err) {
+	if store.Unreadable(err) {
 		return Extent{}, nil
 	}
 	if err != nil {
@@ -70,7 +70,7 @@ func (s *Homes) extentOf(ctx context.Context, q *project.Queue) (Extent, error) 
 }
 
 // PurgeCopies removes the copies of messages up to last, after the queue's stream was purged that far.
-func (s *Homes) PurgeCopies(ctx context.Context, q *project.Queue, last uint64) error {
+func (s *Homes) PurgeCopies(ctx context.Context, q *store.Queue, last uint64) error {
 	e, err := s.extentOf(ctx, q)
 	if err == nil && e.Count > 0 {
 		_, err = Ask(ctx, s, q, toGetExtent, extentRequest{PurgedTo: last})
@@ -82,11 +82,11 @@ func (s *Homes) PurgeCopies(ctx context.Context, q *project.Queue, last uint64) 
 type Contents struct {
 	Extent
 	s *Homes
-	q *project.Queue
+	q *store.Queue
 }
 
 // ContentsOf returns the current contents of a queue.
-func (s *Homes) ContentsOf(ctx context.Context, q *project.Queue) (Contents, error) {
+func (s *Homes) ContentsOf(ctx context.Context, q *store.Queue) (Contents, error) {
 	e, err := s.extentOf(ctx, q)
 	if err == nil && e.Count > 0 {
 		e, err = Ask(ctx, s, q, toGetExtent, extentRequest{})
@@ -96,7 +96,7 @@ func (s *Homes) ContentsOf(ctx context.Context, q *project.Queue) (Contents, err
 
 func (c Contents) read(ctx context.Context, seq uint64) (jsclient.Message, bool, error) {
 	m, err := c.s.ReadCopy(ctx, c.q.Ref.Queue, seq)
-	if errors.Is(err, project.ErrNoCopy) { // settled since the snapshot
+	if errors.Is(err, store.ErrNoCopy) { // settled since the snapshot
 		return m, false, nil
 	}
 	return m, err == nil, err
@@ -119,7 +119,7 @@ func (c Contents) CountBetween(first, last uint64) uint64 {
 }
 
 // CountLabelled counts the queue's messages from a sequence on that the group's tags select.
-func (s *Homes) CountLabelled(ctx context.Context, q *project.Queue, g schema.Group, from uint64) (uint64, error) {
+func (s *Homes) CountLabelled(ctx context.Context, q *store.Queue, g schema.Group, from uint64) (uint64, error) {
 	c, err := s.ContentsOf(ctx, q)
 	if err != nil {
 		return 0, err

@@ -9,8 +9,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/line"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
@@ -98,11 +98,11 @@ func (g *servedGroup) deadLetterAll(v *bufferedLine) {
 		maxCount = batchSize
 		if !slices.Contains(stored, true) {
 			pause := backoff.Next()
-			if project.NoSpace(err) {
+			if store.NoSpace(err) {
 				pause, maxCount = quotaRetryPause, 1
 			}
 			h.unlocked(func() {
-				h.s.LimitedLog.Warn(h.s.Base, "cannot dead-letter a message; it stays in its queue and is retried", project.ErrAttr(err))
+				h.s.LimitedLog.Warn(h.s.Base, "cannot dead-letter a message; it stays in its queue and is retried", store.ErrAttr(err))
 				jsclient.Sleep(h.s.Base, pause)
 			})
 			continue
@@ -176,7 +176,7 @@ func (g *servedGroup) readExhausted(ctx context.Context, v *bufferedLine, seq ui
 		return nil, nil
 	}
 	got, err := g.h.readLive(ctx, []uint64{seq})
-	if project.Has(err, errcode.QueueNotFound) {
+	if store.Has(err, errcode.QueueNotFound) {
 		return nil, nil
 	}
 	return slices.DeleteFunc(got, func(m jsclient.Message) bool { return m.Seq != seq }), err

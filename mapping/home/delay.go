@@ -6,8 +6,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/internal/delay"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -40,7 +40,7 @@ func (h *Home) HasDelayed() bool { return h.mover.Active() }
 
 // PrepareDelay must precede storing a delayed message. It creates the delay stream, and marks the queue's journal, so that the
 // message is moved even if all nodes stop right after it is stored.
-func (s *Homes) PrepareDelay(ctx context.Context, q *project.Queue) error {
+func (s *Homes) PrepareDelay(ctx context.Context, q *store.Queue) error {
 	if err := s.DelayStore.Ensure(ctx); err != nil {
 		return err
 	}
@@ -50,10 +50,10 @@ func (s *Homes) PrepareDelay(ctx context.Context, q *project.Queue) error {
 }
 
 // TellDelayed reports to the queue's coordinator, in the background, when the first of the stored messages is due.
-func (s *Homes) TellDelayed(q *project.Queue, later []*project.Outgoing) {
+func (s *Homes) TellDelayed(q *store.Queue, later []*store.Outgoing) {
 	d := DelayRequest{}
 	for _, o := range later {
-		at, _ := strconv.ParseInt(o.Message.Header.Get(schema.HeaderDue), 10, 64) // a project.NewQuestion has none
+		at, _ := strconv.ParseInt(o.Message.Header.Get(schema.HeaderDue), 10, 64) // a store.NewQuestion has none
 		if at > 0 && (d.Due == 0 || at < d.Due) {
 			d.Due = at
 		}
@@ -62,7 +62,7 @@ func (s *Homes) TellDelayed(q *project.Queue, later []*project.Outgoing) {
 		ctx, cancel := context.WithTimeout(s.Base, jsclient.HoldFor)
 		defer cancel()
 		if _, err := Ask(ctx, s, q, ToDelay, d); err != nil {
-			s.LimitedLog.Warn(ctx, "failed to notify the queue coordinator; delayed messages may be delivered late", project.ErrAttr(err))
+			s.LimitedLog.Warn(ctx, "failed to notify the queue coordinator; delayed messages may be delivered late", store.ErrAttr(err))
 		}
 	})
 }

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 )
 
@@ -59,7 +59,7 @@ func (h *Home) ForgetGroups(deleted []domain.GroupID) {
 
 // EndHome stops the coordinator of a deleted queue if it is on another node. If the request is lost, the coordinator stops
 // at its next write.
-func (s *Homes) EndHome(ctx context.Context, q *project.Queue) {
+func (s *Homes) EndHome(ctx context.Context, q *store.Queue) {
 	last, _, err := s.lastPage(ctx, q.Ref.Queue)
 	node := last.Node()
 	if err != nil || !s.n.isPeer(node) {

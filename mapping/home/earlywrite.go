@@ -6,7 +6,7 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/internal/journal"
-	"dms/mapping/project"
+	"dms/mapping/store"
 )
 
 // A coordinator may deliver ahead of the journal only shortly after a write, and a quiet queue has had none. So a sender
@@ -32,7 +32,7 @@ type ackSpeed struct {
 }
 
 // TellSending notifies the coordinator of a quiet standard queue, on any node, that this node is about to store messages.
-func (s *Homes) TellSending(q *project.Queue) {
+func (s *Homes) TellSending(q *store.Queue) {
 	if q.Mode != domain.Normal || q.IsTopic() {
 		return
 	}

@@ -8,7 +8,7 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/internal/pull"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"
 )
@@ -216,7 +216,7 @@ func (f *feed) startPositioning() {
 				return
 			}
 			s.LimitedLog.Warn(f.ctx, "the durable consumer of a group is unavailable; reading directly",
-				slog.String("group", string(f.v.g.ref.Group)), project.ErrAttr(err))
+				slog.String("group", string(f.v.g.ref.Group)), store.ErrAttr(err))
 		}
 	})
 }

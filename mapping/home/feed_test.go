@@ -11,7 +11,7 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
 	"dms/mapping/internal/pull"
-	"dms/mapping/project"
+	"dms/mapping/store"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -38,15 +38,15 @@ func anyDurable(jetstream.ConsumerInfo) bool { return true }
 // store stores and announces n messages as a send does, and returns the last sequence.
 func (s testNode) store(t *testing.T, body string, n int) uint64 {
 	t.Helper()
-	out := make([]*project.Outgoing, n)
+	out := make([]*store.Outgoing, n)
 	for i := range out {
-		out[i] = project.NewOutgoing(s.q, domain.Message{Payload: []byte(body)}, project.MessageID(s.q.Ref, "", 0))
+		out[i] = store.NewOutgoing(s.q, domain.Message{Payload: []byte(body)}, store.MessageID(s.q.Ref, "", 0))
 	}
 	if err := s.Store(t.Context(), s.q, out, nil); err != nil || out[0].Err != nil {
 		t.Fatal(err, out[0].Err)
 	}
 	s.TellStored(s.q.Ref.Queue, out)
-	return project.LastSequence(out)
+	return store.LastSequence(out)
 }
 
 // expect receives and acknowledges exactly a range of messages, in order.

@@ -9,7 +9,7 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/internal/forward"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -125,7 +125,7 @@ func (f *forwarder) run() {
 		}
 		var leased bool
 		switch leased, err = f.attempt(err != nil); {
-		case project.NoSpace(err):
+		case store.NoSpace(err):
 			f.pause(quotaRetryPause, nil)
 		case err != nil:
 			failures++
@@ -350,7 +350,7 @@ func (f *forwarder) noteResult(b *forward.Batch, err error) {
 		return
 	}
 	h.s.n.routed.FailedAttempts.Add(1)
-	h.s.LimitedLog.Warn(f.ctx, "failed to deliver to a target queue; retrying", slog.String("group", string(f.g.ref.Group)), project.ErrAttr(err))
+	h.s.LimitedLog.Warn(f.ctx, "failed to deliver to a target queue; retrying", slog.String("group", string(f.g.ref.Group)), store.ErrAttr(err))
 	f.status.LastError, f.status.LastErrorAt = "the target queue is temporarily unavailable", now
 	if own, ok := errors.AsType[*errcode.Error](err); ok && own.Message != "" {
 		f.status.LastError = own.Message

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
@@ -168,11 +168,11 @@ func (h *Home) sweepCopies(ctx context.Context) error {
 // sweepIfDeleted deletes the copies that an ended coordinator may have stored while its queue was being deleted.
 func (h *Home) sweepIfDeleted() {
 	var due bool
-	h.locked(func() { due = h.space.unlisted && project.Has(h.endedBy, errcode.QueueNotFound) })
+	h.locked(func() { due = h.space.unlisted && store.Has(h.endedBy, errcode.QueueNotFound) })
 	if !due {
 		return
 	}
 	if err := h.s.Purge(h.s.Base, schema.AsideStream, schema.CopiesFilter(h.Q.Ref.Queue), 0); err != nil {
-		h.s.LimitedLog.Warn(h.s.Base, "cannot delete the copied messages of a deleted queue", project.ErrAttr(err))
+		h.s.LimitedLog.Warn(h.s.Base, "cannot delete the copied messages of a deleted queue", store.ErrAttr(err))
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/internal/journal"
 	"dms/mapping/internal/peer"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -156,12 +156,12 @@ func extendContext(ctx context.Context, by func() time.Duration) (context.Contex
 func (h *Home) reportLostLeases(cause error) {
 	lost := h.leasesUnwritten + h.leasesInWrite
 	h.leasesUnwritten, h.leasesInWrite = 0, 0
-	if lost == 0 || project.Has(cause, errcode.QueueNotFound) {
+	if lost == 0 || store.Has(cause, errcode.QueueNotFound) {
 		return
 	}
 	h.s.n.lostLeases.Add(int64(lost))
 	h.s.Log.LogAttrs(context.Background(), slog.LevelWarn, "queue coordinator ended with unsaved leases; these messages may be redelivered early",
-		slog.String("queue", string(h.Q.Ref.Queue)), slog.Int("messages", lost), slog.Bool("fenced", errors.Is(cause, journal.ErrFenced)), project.ErrAttr(cause))
+		slog.String("queue", string(h.Q.Ref.Queue)), slog.Int("messages", lost), slog.Bool("fenced", errors.Is(cause, journal.ErrFenced)), store.ErrAttr(cause))
 }
 
 // LostLeases returns how many in-flight messages this node's coordinators had not journaled when they were replaced.

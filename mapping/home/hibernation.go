@@ -6,7 +6,7 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/internal/idle"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -15,7 +15,7 @@ const closingTimeout = 2 * time.Second
 
 // checkAwake returns idle.ErrHibernated if starting a coordinator would resume the queue. It waits for a running attempt to
 // hibernate the queue, which a new coordinator would abort. Other errors are left to the start of the coordinator.
-func (s *Homes) checkAwake(ctx context.Context, q *project.Queue) error {
+func (s *Homes) checkAwake(ctx context.Context, q *store.Queue) error {
 	r, err := s.RecordOf(ctx, q)
 	for end := time.Now().Add(closingTimeout); err == nil && (r.Stream.Asleep() || r.Stream.Closing != "") && time.Now().Before(end); {
 		if r, err = s.FreshRecord(ctx, q); err == nil && r.Stream.Asleep() {

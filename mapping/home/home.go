@@ -10,8 +10,8 @@ import (
 	"dms/mapping/internal/delay"
 	"dms/mapping/internal/journal"
 	"dms/mapping/line"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
 )
@@ -21,7 +21,7 @@ import (
 type Home struct {
 	// These fields do not change once the coordinator is open.
 	s             *Homes
-	Q             *project.Queue
+	Q             *store.Queue
 	mover         *delay.Mover    // has its own lock
 	base          context.Context // ends with the coordinator; nil in an Unserved
 	stop          context.CancelCauseFunc
@@ -75,7 +75,7 @@ const ClocksApart = 5 * time.Second
 
 // openCoordinator makes this node the queue's coordinator. It fails if another node has written to the journal since last,
 // which is stored at seq.
-func (s *Homes) openCoordinator(ctx context.Context, q *project.Queue, last journal.Page, seq uint64) (*Home, error) {
+func (s *Homes) openCoordinator(ctx context.Context, q *store.Queue, last journal.Page, seq uint64) (*Home, error) {
 	if seq == 0 {
 		if err := s.GroupsStore.Ensure(ctx); err != nil {
 			return nil, err
@@ -163,7 +163,7 @@ func (h *Home) open(ctx context.Context, last journal.Page, seq uint64) error {
 	return nil
 }
 
-func newHome(s *Homes, q *project.Queue) *Home {
+func newHome(s *Homes, q *store.Queue) *Home {
 	id := RandomBatch()
 	h := &Home{
 		s: s, Q: q, journal: journal.NewWriter(s.Project, q.Ref.Queue, s.n.Name(), hex.EncodeToString(id[:4])),

@@ -12,8 +12,8 @@ import (
 	"dms/mapping/internal/forward"
 	"dms/mapping/internal/pull"
 	"dms/mapping/internal/push"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/panics"
 
 	"golang.org/x/sync/semaphore"
@@ -21,7 +21,7 @@ import (
 
 // Homes are the coordinators of one project's queues on this node.
 type Homes struct {
-	*project.Project
+	*store.Project
 	n *Node
 
 	reached   deliveryConfirmer
@@ -46,7 +46,7 @@ type Homes struct {
 }
 
 // New returns the coordinators of a project on a node, of which there are none yet.
-func New(n *Node, p *project.Project) *Homes {
+func New(n *Node, p *store.Project) *Homes {
 	s := &Homes{Project: p, n: n, all: make(map[domain.QueueID]*Home), lookups: make(map[domain.QueueID]*coordinatorLookup)}
 	s.ending = make(map[domain.QueueID]*Home)
 	s.Dropped = s.queueDropped

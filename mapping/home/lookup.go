@@ -9,7 +9,7 @@ import (
 	"dms/mapping/internal/idle"
 	"dms/mapping/internal/journal"
 	"dms/mapping/internal/peer"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"
 )
@@ -31,7 +31,7 @@ func (l *coordinatorLookup) cachedNode() string {
 
 // locate returns the queue's coordinator if it is on this node, and otherwise the name of its node. If there is none, this
 // node takes over, unless ctx is idle.Passive and the queue is hibernated.
-func (s *Homes) locate(ctx context.Context, q *project.Queue) (*Home, string, error) {
+func (s *Homes) locate(ctx context.Context, q *store.Queue) (*Home, string, error) {
 	if h := s.HomeOf(q.Ref.Queue); h != nil {
 		return h, "", nil
 	}

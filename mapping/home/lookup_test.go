@@ -8,7 +8,7 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/internal/peer"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 )
 
@@ -17,7 +17,7 @@ func TestCallerWaitsForTakeoverInProgress(t *testing.T) {
 	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.consume(t, 1, 0)
 	b.consume(t, 1, 0) // the nodes can now reach each other
-	q := &project.Queue{Queue: domain.Queue{Ref: domain.QueueRef{Project: a.ID, Queue: domain.NewQueueID()}}}
+	q := &store.Queue{Queue: domain.Queue{Ref: domain.QueueRef{Project: a.ID, Queue: domain.NewQueueID()}}}
 	search := b.lookupOf(q.Ref.Queue)
 	search.node.Store(a.n.Name())
 	for _, takesOver := range []bool{true, false} {
@@ -33,7 +33,7 @@ func TestCallerWaitsForTakeoverInProgress(t *testing.T) {
 func TestRequestTimesOutDuringAnotherLookup(t *testing.T) {
 	t.Parallel()
 	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
-	q := &project.Queue{Queue: domain.Queue{Ref: domain.QueueRef{Project: a.ID, Queue: domain.NewQueueID()}}}
+	q := &store.Queue{Queue: domain.Queue{Ref: domain.QueueRef{Project: a.ID, Queue: domain.NewQueueID()}}}
 	search := a.lookupOf(q.Ref.Queue)
 	if err := search.turn.Take(t.Context()); err != nil {
 		t.Fatal(err)
@@ -41,7 +41,7 @@ func TestRequestTimesOutDuringAnotherLookup(t *testing.T) {
 	defer search.turn.End()
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if _, err := Ask(ctx, a.Homes, q, ToDelay, DelayRequest{}); !project.Has(err, errcode.Unavailable) {
+	if _, err := Ask(ctx, a.Homes, q, ToDelay, DelayRequest{}); !store.Has(err, errcode.Unavailable) {
 		t.Errorf("it ends with %v", err)
 	}
 }
@@ -60,7 +60,7 @@ func TestDeletedQueueGetsNoCoordinator(t *testing.T) {
 	if err != nil || seq == 0 {
 		t.Fatalf("the journal ends at %d: %v", seq, err)
 	}
-	if _, err := b.openCoordinator(ctx, b.q, last, seq); !project.Has(err, errcode.QueueNotFound) {
+	if _, err := b.openCoordinator(ctx, b.q, last, seq); !store.Has(err, errcode.QueueNotFound) {
 		t.Errorf("a coordinator opens with %v", err)
 	}
 }

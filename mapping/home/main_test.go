@@ -9,8 +9,8 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
 	"dms/mapping/line"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
 
@@ -34,7 +34,7 @@ func (tenants) Project(context.Context, tenancy.ProjectID) (tenancy.Project, err
 // testNode is one of two nodes that serve a queue with one group.
 type testNode struct {
 	*Homes
-	q       *project.Queue
+	q       *store.Queue
 	group   domain.GroupID
 	control *nats.Conn // leads to the other nodes
 }
@@ -54,8 +54,8 @@ func twoNodes(t *testing.T, q domain.NewQueue) (a, b testNode) {
 			t.Fatal(err)
 		}
 		n.ServeGroups()
-		host := project.NewHost(project.Host{Tenants: tenants{cluster.AccountsVia(i)}, Nodes: len(both)})
-		s := New(n, project.New(base, host, p.ID, slog.New(slog.NewTextHandler(t.Output(), nil))))
+		host := store.NewHost(store.Host{Tenants: tenants{cluster.AccountsVia(i)}, Nodes: len(both)})
+		s := New(n, store.New(base, host, p.ID, slog.New(slog.NewTextHandler(t.Output(), nil))))
 		if err := s.Connect(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -93,8 +93,8 @@ func (s *Homes) end() {
 func (s testNode) send(t *testing.T, bodies ...string) {
 	t.Helper()
 	for _, body := range bodies {
-		one := project.NewOutgoing(s.q, domain.Message{Payload: []byte(body)}, project.MessageID(s.q.Ref, "", 0))
-		if err := s.Store(t.Context(), s.q, []*project.Outgoing{one}, nil); err != nil || one.Err != nil {
+		one := store.NewOutgoing(s.q, domain.Message{Payload: []byte(body)}, store.MessageID(s.q.Ref, "", 0))
+		if err := s.Store(t.Context(), s.q, []*store.Outgoing{one}, nil); err != nil || one.Err != nil {
 			t.Fatalf("send %s: %v, %v", body, err, one.Err)
 		}
 	}

@@ -9,8 +9,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/internal/legacy"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 )
 
@@ -40,7 +40,7 @@ func (s *Homes) migrateQueues(ctx context.Context) error {
 		if err == nil {
 			_, err = Ask(ctx, s, q, toConfirmReached, nil) // a no-op that returns once the coordinator is open
 		}
-		if err != nil && !project.Has(err, errcode.QueueNotFound) && !project.Unreadable(err) {
+		if err != nil && !store.Has(err, errcode.QueueNotFound) && !store.Unreadable(err) {
 			return err
 		}
 	}
@@ -82,7 +82,7 @@ func (h *Home) migrateGroups(ctx context.Context, r *schema.Record) error {
 		return err
 	}
 	if err := legacy.DeleteState(ctx, h.s.Project, h.Q.Ref.Queue); err != nil { // the state is never read again, and is deleted with the queue
-		h.s.Log.LogAttrs(ctx, slog.LevelWarn, "failed to delete legacy consumer-group state after migration", slog.String("queue", string(h.Q.Ref.Queue)), project.ErrAttr(err))
+		h.s.Log.LogAttrs(ctx, slog.LevelWarn, "failed to delete legacy consumer-group state after migration", slog.String("queue", string(h.Q.Ref.Queue)), store.ErrAttr(err))
 	}
 	return nil
 }

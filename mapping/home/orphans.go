@@ -10,7 +10,7 @@ import (
 	"dms/mapping/internal/delay"
 	"dms/mapping/internal/journal"
 	"dms/mapping/internal/peer"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -31,7 +31,7 @@ func (s *Homes) ResumeHomes(ctx context.Context) {
 			break
 		}
 		if ctx.Err() == nil {
-			s.LimitedLog.Warn(ctx, "failed to migrate consumer groups; retrying", project.ErrAttr(err))
+			s.LimitedLog.Warn(ctx, "failed to migrate consumer groups; retrying", store.ErrAttr(err))
 		}
 		if !jsclient.Sleep(ctx, time.Second) {
 			return
@@ -41,11 +41,11 @@ func (s *Homes) ResumeHomes(ctx context.Context) {
 	for s.awaitThaw(ctx) {
 		var err error
 		if idleAt, err = s.resumeOrphans(ctx, idleAt); err != nil && ctx.Err() == nil {
-			s.LimitedLog.Warn(ctx, "failed to scan for queues without a coordinator", project.ErrAttr(err))
+			s.LimitedLog.Warn(ctx, "failed to scan for queues without a coordinator", store.ErrAttr(err))
 		}
 		if s.Delays.Load() {
 			if err := overdue.Scan(ctx); err != nil && ctx.Err() == nil {
-				s.LimitedLog.Warn(ctx, "failed to scan for overdue delayed messages", project.ErrAttr(err))
+				s.LimitedLog.Warn(ctx, "failed to scan for overdue delayed messages", store.ErrAttr(err))
 			}
 		}
 		if !jsclient.Sleep(ctx, orphanScanEvery) {

@@ -6,8 +6,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/line"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -44,7 +44,7 @@ func originsOf(groups []schema.Group) map[domain.GroupID]origin {
 
 // Outcomes returns the outcomes of a queue's groups. It reads the journal unless a coordinator responds: starting one would
 // keep the queue from hibernating.
-func (s *Homes) Outcomes(ctx context.Context, q *project.Queue, r *schema.Record, at Retained) (map[domain.GroupID]domain.GroupOutcomes, error) {
+func (s *Homes) Outcomes(ctx context.Context, q *store.Queue, r *schema.Record, at Retained) (map[domain.GroupID]domain.GroupOutcomes, error) {
 	req := reportRequest{Groups: originsOf(r.Groups), Retained: at}
 	if report := s.reportIfServed(ctx, q, req); report.Outcomes != nil || len(r.Groups) == 0 {
 		return report.Outcomes, nil
@@ -58,7 +58,7 @@ func (s *Homes) Outcomes(ctx context.Context, q *project.Queue, r *schema.Record
 }
 
 // reportIfServed returns an empty report unless the queue has a coordinator.
-func (s *Homes) reportIfServed(ctx context.Context, q *project.Queue, req reportRequest) (report RouteReport) {
+func (s *Homes) reportIfServed(ctx context.Context, q *store.Queue, req reportRequest) (report RouteReport) {
 	if h := s.HomeOf(q.Ref.Queue); h != nil {
 		responses := make(chan RouteReport, 1)
 		h.report(req, func(r RouteReport, _ error) { responses <- r })
@@ -76,14 +76,14 @@ func (s *Homes) reportIfServed(ctx context.Context, q *project.Queue, req report
 }
 
 // AnnounceRemoval must precede a purge or a seek that concerns the groups. A failure only makes the counts inexact, so it is logged.
-func (s *Homes) AnnounceRemoval(ctx context.Context, q *project.Queue, groups []schema.Group, r Removal) {
+func (s *Homes) AnnounceRemoval(ctx context.Context, q *store.Queue, groups []schema.Group, r Removal) {
 	if len(groups) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor/2)
 	defer cancel()
 	if _, err := Ask(ctx, s, q, toReportTargets, reportRequest{Groups: originsOf(groups), Removal: &r}); err != nil {
-		s.LimitedLog.Warn(ctx, "failed to announce a purge or seek to the queue coordinator; skipped and expired messages may be miscounted", project.ErrAttr(err))
+		s.LimitedLog.Warn(ctx, "failed to announce a purge or seek to the queue coordinator; skipped and expired messages may be miscounted", store.ErrAttr(err))
 	}
 }
 

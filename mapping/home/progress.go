@@ -10,8 +10,8 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/internal/idle"
 	"dms/mapping/line"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -109,12 +109,12 @@ func (c Progress) View(seq uint64) line.View {
 }
 
 // ProgressOf returns a group's detailed progress with one kind of message.
-func (s *Homes) ProgressOf(ctx context.Context, q *project.Queue, ref domain.GroupRef, kind domain.Kind) (Progress, error) {
+func (s *Homes) ProgressOf(ctx context.Context, q *store.Queue, ref domain.GroupRef, kind domain.Kind) (Progress, error) {
 	return s.ProgressAt(ctx, q, ref, kind, 0)
 }
 
 // ProgressAt is ProgressOf with the outcome and the last failure of one message.
-func (s *Homes) ProgressAt(ctx context.Context, q *project.Queue, ref domain.GroupRef, kind domain.Kind, seq uint64) (Progress, error) {
+func (s *Homes) ProgressAt(ctx context.Context, q *store.Queue, ref domain.GroupRef, kind domain.Kind, seq uint64) (Progress, error) {
 	request := ProgressRequest{Group: ref.Group, Kind: kind, Seq: seq, Detail: true}
 	l, err := Ask(idle.Passive(ctx), s, q, ToTellProgress, request)
 	if errors.Is(err, idle.ErrHibernated) {
@@ -134,7 +134,7 @@ func (s *Homes) ProgressAt(ctx context.Context, q *project.Queue, ref domain.Gro
 }
 
 // progressInJournal responds for a hibernated queue. The request must not be Exact.
-func (s *Homes) progressInJournal(ctx context.Context, q *project.Queue, request ProgressRequest) (p Progress, err error) {
+func (s *Homes) progressInJournal(ctx context.Context, q *store.Queue, request ProgressRequest) (p Progress, err error) {
 	unserved, err := s.ReadUnserved(ctx, q, nil)
 	if err == nil {
 		whileOpen((*Home).progress)(unserved.Home, request, func(got Progress, failed error) { p, err = got, failed })
@@ -143,7 +143,7 @@ func (s *Homes) progressInJournal(ctx context.Context, q *project.Queue, request
 }
 
 // Backlog returns how many messages the group has not settled, and how many of them are in flight.
-func (s *Homes) Backlog(ctx context.Context, q *project.Queue, g schema.Group, state jetstream.StreamState) (available, outstanding uint64, err error) {
+func (s *Homes) Backlog(ctx context.Context, q *store.Queue, g schema.Group, state jetstream.StreamState) (available, outstanding uint64, err error) {
 	l, err := Ask(ctx, s, q, ToTellProgress, ProgressRequest{Group: g.ID, Kind: domain.Live, First: state.FirstSeq, Exact: len(g.Labels) > 0})
 	if err != nil {
 		return 0, 0, err
@@ -175,7 +175,7 @@ func (s *Homes) Backlog(ctx context.Context, q *project.Queue, g schema.Group, s
 }
 
 // UnreadDelayed counts the messages after read, up to last, that are still hidden by the delay of a FIFO queue.
-func (s *Homes) UnreadDelayed(ctx context.Context, q *project.Queue, read, last uint64) (uint64, error) {
+func (s *Homes) UnreadDelayed(ctx context.Context, q *store.Queue, read, last uint64) (uint64, error) {
 	delay := time.Duration(q.Delay.Load())
 	if delay == 0 || read >= last {
 		return 0, nil
@@ -193,7 +193,7 @@ func (s *Homes) UnreadDelayed(ctx context.Context, q *project.Queue, read, last 
 
 // Left returns how many of the group's dead letters or redriven messages are not settled, and how many of them are in
 // flight.
-func (s *Homes) Left(ctx context.Context, q *project.Queue, ref domain.GroupRef, kind domain.Kind) (left, outstanding int64, err error) {
+func (s *Homes) Left(ctx context.Context, q *store.Queue, ref domain.GroupRef, kind domain.Kind) (left, outstanding int64, err error) {
 	filter := schema.DeadFilter(ref)
 	if kind == domain.Redriven {
 		filter = schema.RedrivenFilter(ref)
@@ -210,7 +210,7 @@ func (s *Homes) Left(ctx context.Context, q *project.Queue, ref domain.GroupRef,
 }
 
 // leftInJournal is Left for a hibernating queue, which starting a coordinator would resume.
-func (s *Homes) leftInJournal(ctx context.Context, q *project.Queue, group domain.GroupID, kind domain.Kind) (left, inFlight int64, err error) {
+func (s *Homes) leftInJournal(ctx context.Context, q *store.Queue, group domain.GroupID, kind domain.Kind) (left, inFlight int64, err error) {
 	unserved, err := s.ReadUnserved(ctx, q, nil)
 	if err != nil {
 		return 0, 0, err

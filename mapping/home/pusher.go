@@ -10,7 +10,7 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/internal/push"
 	"dms/mapping/line"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"
 )
@@ -215,7 +215,7 @@ func (r *pushRequest) startLease(endpoint domain.Endpoint) bool {
 // noteOwnFailure records a failure that is not the endpoint's, and so counts no attempt.
 func (p *pusher) noteOwnFailure(err error) {
 	h := p.g.h
-	h.s.LimitedLog.Warn(p.ctx, "failed to prepare a request to an HTTP target; retrying", slog.String("group", string(p.g.ref.Group)), project.ErrAttr(err))
+	h.s.LimitedLog.Warn(p.ctx, "failed to prepare a request to an HTTP target; retrying", slog.String("group", string(p.g.ref.Group)), store.ErrAttr(err))
 	h.mu.Lock()
 	defer h.unlock()
 	now := time.Now()

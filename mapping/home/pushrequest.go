@@ -12,8 +12,8 @@ import (
 	"dms/mapping/internal/forward"
 	"dms/mapping/internal/push"
 	"dms/mapping/line"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -222,7 +222,7 @@ func (s *Homes) renderRequest(ctx context.Context, t *pushTarget, kind domain.Ki
 		defer s.rendering.Release(1)
 	}
 	req, err = e.Request(ctx, forward.Published(m, kind))
-	if err != nil && ctx.Err() == nil && !project.Has(err, errcode.Unavailable) {
+	if err != nil && ctx.Err() == nil && !store.Has(err, errcode.Unavailable) {
 		err = errUnconvertible
 	}
 	if req.Header == nil {

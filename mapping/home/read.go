@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
@@ -76,7 +76,7 @@ func (g *servedGroup) readWhileNeeded(v *bufferedLine) {
 			return
 		}
 		if v.readFailed = err != nil; v.readFailed {
-			h.s.LimitedLog.Warn(h.s.Base, "failed to read messages for a consumer group", slog.String("group", string(g.ref.Group)), project.ErrAttr(err))
+			h.s.LimitedLog.Warn(h.s.Base, "failed to read messages for a consumer group", slog.String("group", string(g.ref.Group)), store.ErrAttr(err))
 			g.failPolls(v, readError(err))
 			return
 		}
@@ -269,7 +269,7 @@ func (g *servedGroup) failPolls(v *bufferedLine, err error) {
 // readError converts a read error for the client. An internal error becomes retryable, because another replica has the
 // messages.
 func readError(err error) error {
-	if err = project.ToError(err); project.Has(err, errcode.Internal) {
+	if err = store.ToError(err); store.Has(err, errcode.Internal) {
 		return errcode.Wrap(errcode.Unavailable, err)
 	}
 	return err

@@ -10,8 +10,8 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
 	"dms/mapping/line"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -20,9 +20,9 @@ import (
 // sendKeyed stores n messages whose body is their key.
 func (s testNode) sendKeyed(t *testing.T, key string, n int) {
 	t.Helper()
-	out := make([]*project.Outgoing, n)
+	out := make([]*store.Outgoing, n)
 	for i := range out {
-		out[i] = project.NewOutgoing(s.q, domain.Message{Payload: []byte(key), GroupKey: key}, project.MessageID(s.q.Ref, "", 0))
+		out[i] = store.NewOutgoing(s.q, domain.Message{Payload: []byte(key), GroupKey: key}, store.MessageID(s.q.Ref, "", 0))
 	}
 	for some := range slices.Chunk(out, 100) {
 		if err := s.Store(t.Context(), s.q, some, nil); err != nil {

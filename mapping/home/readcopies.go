@@ -8,8 +8,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/line"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -67,7 +67,7 @@ func (read copyReader) search(ctx context.Context, copies line.Runs, at time.Tim
 func (h *Home) readCopy(ctx context.Context, seq uint64) (jsclient.Message, bool, error) {
 	for attempt := 0; ; attempt++ {
 		m, missing := h.s.ReadCopy(ctx, h.Q.Ref.Queue, seq)
-		if !errors.Is(missing, project.ErrNoCopy) {
+		if !errors.Is(missing, store.ErrNoCopy) {
 			return m, missing == nil, missing
 		}
 		if e, err := h.journaledExtent(ctx, true); err != nil || !e.Copies.Has(seq) {

@@ -9,8 +9,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/line"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -65,12 +65,12 @@ type remover struct {
 
 // StartRemoving ensures that a queue has a coordinator after a change of its record that may allow settled messages to be
 // removed. A new coordinator begins with a round, and the request starts one at a running coordinator.
-func (s *Homes) StartRemoving(ctx context.Context, q *project.Queue, r *schema.Record) {
+func (s *Homes) StartRemoving(ctx context.Context, q *store.Queue, r *schema.Record) {
 	if q.Settings(r).Keep != domain.KeepUnread || r.Stream.Asleep() || len(r.Groups) == 0 {
 		return
 	}
 	if _, err := Ask(ctx, s, q, toGetExtent, extentRequest{Reread: true}); err != nil {
-		s.LimitedLog.Warn(ctx, "failed to start a queue coordinator; consumed messages are removed after the next poll", project.ErrAttr(err))
+		s.LimitedLog.Warn(ctx, "failed to start a queue coordinator; consumed messages are removed after the next poll", store.ErrAttr(err))
 	}
 }
 
@@ -99,7 +99,7 @@ func (h *Home) runRounds() {
 			cancel()
 		}
 		if failed != nil && h.base.Err() == nil {
-			h.s.LimitedLog.Warn(h.base, "cannot free the space of consumed messages; retrying", project.ErrAttr(failed))
+			h.s.LimitedLog.Warn(h.base, "cannot free the space of consumed messages; retrying", store.ErrAttr(failed))
 		}
 		if !jsclient.Sleep(h.base, removeEvery) {
 			h.sweepIfDeleted()

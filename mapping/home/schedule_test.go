@@ -9,17 +9,17 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 )
 
 // storeSilently stores messages without notifying the coordinator.
 func (s testNode) storeSilently(t *testing.T, messages ...domain.Message) {
 	t.Helper()
 	for some := range slices.Chunk(messages, domain.MaxBatch) {
-		var out []*project.Outgoing
+		var out []*store.Outgoing
 		for _, m := range some {
-			out = append(out, project.NewOutgoing(s.q, m, project.MessageID(s.q.Ref, "", 0)))
+			out = append(out, store.NewOutgoing(s.q, m, store.MessageID(s.q.Ref, "", 0)))
 		}
 		if err := s.Store(t.Context(), s.q, out, nil); err != nil {
 			t.Fatal(err)

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"dms/mapping/line"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/panics"
 )
 
@@ -78,7 +78,7 @@ func (h *Home) setAside(ctx context.Context) (pinned bool, err error) {
 	}
 	h.locked(func() { h.space.unlisted, h.space.sweepDue = true, true })
 	failed := h.copyMessages(ctx, settled.Gaps(e.Removed+1, end), &c)
-	h.locked(func() { h.space.cannotCopy = project.NoSpace(failed) && len(c.seqs) == 0 })
+	h.locked(func() { h.space.cannotCopy = store.NoSpace(failed) && len(c.seqs) == 0 })
 	if err := h.removeSettled(ctx, settled, c); err != nil {
 		return true, err
 	}

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -37,7 +37,7 @@ type TargetReport struct {
 
 // SyncRoutes starts the queue's coordinator if necessary, and returns once that applies r or a later record. It also announces messages
 // up to last, which is 0 if unknown.
-func (s *Homes) SyncRoutes(ctx context.Context, q *project.Queue, r *schema.Record, last uint64) (RouteReport, error) {
+func (s *Homes) SyncRoutes(ctx context.Context, q *store.Queue, r *schema.Record, last uint64) (RouteReport, error) {
 	req := syncRequest{Revisions: make(map[domain.GroupID]uint32), Last: last}
 	for _, g := range r.Groups {
 		if g.Revision > 0 {
@@ -149,6 +149,6 @@ func (h *Home) routeReport(last uint64) RouteReport {
 }
 
 // ReportTargets returns an empty report unless the queue has a coordinator. Starting one would keep the queue from hibernating.
-func (s *Homes) ReportTargets(ctx context.Context, q *project.Queue) RouteReport {
+func (s *Homes) ReportTargets(ctx context.Context, q *store.Queue) RouteReport {
 	return s.reportIfServed(ctx, q, reportRequest{})
 }

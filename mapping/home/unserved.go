@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"dms/mapping/internal/journal"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 )
 
 // The node that samples a project caches the journals of all its queues without a coordinator. For a large journal it keeps
@@ -29,7 +29,7 @@ type Unserved struct {
 
 // ReadUnserved reads the journal of a queue that has no coordinator. It returns known, which may be nil, if nothing was written since
 // that was read.
-func (s *Homes) ReadUnserved(ctx context.Context, q *project.Queue, known *Unserved) (*Unserved, error) {
+func (s *Homes) ReadUnserved(ctx context.Context, q *store.Queue, known *Unserved) (*Unserved, error) {
 	var knownSeq uint64
 	if known != nil {
 		knownSeq = known.seq

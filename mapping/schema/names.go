@@ -56,7 +56,7 @@ func Hyphenate(key string) string {
 }
 
 // StreamName returns the name of a queue's initial stream. An idle queue's stream may be deleted and later recreated under
-// another name. Package project resolves the initial name to the queue's current stream.
+// another name. Package store resolves the initial name to the queue's current stream.
 func StreamName(id domain.QueueID) string { return queuePrefix + QueueToken(id) }
 
 // NumberedStream returns the name of one of a queue's streams. The initial stream has number 0, and the number grows by one

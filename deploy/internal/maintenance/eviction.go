@@ -9,7 +9,7 @@ import (
 	"dms/deploy/engine"
 	"dms/deploy/internal/servers"
 	"dms/mapping/domain"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -51,7 +51,7 @@ func (h *Hibernator) MakeRoom(ctx context.Context, id tenancy.ProjectID) error {
 	defer turn.(*jsclient.Turn).End()
 	for servers.AtStreamLimit(h.Servers, 100) && !h.evictOne(ctx, 100, false) {
 		if !h.Enabled() || h.allHoldMessages(ctx, asked) && servers.AtStreamLimit(h.Servers, 100) {
-			return project.ErrNoRoom
+			return store.ErrNoRoom
 		}
 		if !jsclient.Sleep(ctx, jsclient.LongestPause) {
 			return errRoomSoon
@@ -72,7 +72,7 @@ func (h *Hibernator) allHoldMessages(ctx context.Context, since time.Time) bool 
 	if time.Since(h.emptyChecked) > evictEvery {
 		h.anyEmpty = slices.ContainsFunc(all, func(r servers.QueueReplica) bool {
 			q, err := h.Broker.Queue(ctx, r.Queue)
-			return err == nil && q.Messages == 0 || project.Has(err, errcode.QueueNotFound) || ctx.Err() != nil
+			return err == nil && q.Messages == 0 || store.Has(err, errcode.QueueNotFound) || ctx.Err() != nil
 		})
 		h.emptyChecked = time.Now()
 	}

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -58,13 +58,13 @@ func (c *Run) receivingStreams(ctx context.Context, id domain.QueueID) ([]string
 	if err == nil {
 		record, err = c.FreshRecord(ctx, q)
 	}
-	deleted := project.Has(err, errcode.QueueNotFound)
-	if err != nil && !deleted && !project.Unreadable(err) {
+	deleted := store.Has(err, errcode.QueueNotFound)
+	if err != nil && !deleted && !store.Unreadable(err) {
 		return nil, err
 	}
 	history := c.watch.history(id)
 	switch {
-	case project.Unreadable(err) || history.unreadable || deleted && (!c.watched || history.name == ""):
+	case store.Unreadable(err) || history.unreadable || deleted && (!c.watched || history.name == ""):
 		return c.allStreams(ctx)
 	case !deleted && c.routesChanged(q, record):
 		return nil, errQueuesChanged
@@ -81,7 +81,7 @@ func (c *Run) receivingStreams(ctx context.Context, id domain.QueueID) ([]string
 
 // routesChanged reports whether a queue's groups, routing or SQS attributes have changed since the backup copied its
 // record.
-func (c *Run) routesChanged(q *project.Queue, record *schema.Record) bool {
+func (c *Run) routesChanged(q *store.Queue, record *schema.Record) bool {
 	copied, then, now := cmp.Or(c.records[q.Ref.Queue], &schema.Record{}), q.Queue, q.Queue
 	copied.Attributes.Apply(&then)
 	record.Attributes.Apply(&now)

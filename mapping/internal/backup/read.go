@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 
@@ -37,7 +37,7 @@ func (c *Run) read(ctx context.Context, name string) (missed bool, err error) {
 }
 
 func streamIsGone(err error) bool {
-	return jsclient.NoStream(err) || project.Has(err, errcode.QueueNotFound)
+	return jsclient.NoStream(err) || store.Has(err, errcode.QueueNotFound)
 }
 
 // noteGone handles a queue stream that disappeared during the backup. If the queue was deleted, the backup drops it. If
@@ -46,7 +46,7 @@ func streamIsGone(err error) bool {
 func (c *Run) noteGone(ctx context.Context, id domain.QueueID, name string) (missed bool, err error) {
 	now, err := c.PresentInfo(ctx, id)
 	switch one := c.copied[name]; {
-	case streamIsGone(err) || project.Unreadable(err):
+	case streamIsGone(err) || store.Unreadable(err):
 		delete(c.copied, name)
 		c.gone[name] = true
 	case err != nil:

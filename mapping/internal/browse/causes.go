@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 )
 
 // trackedCauses limits how many distinct failure causes one CountCauses call counts, which bounds the call's memory to
@@ -18,7 +18,7 @@ import (
 const trackedCauses = 5000
 
 // CountCauses counts at most limit unacknowledged dead letters by failure cause, oldest first. An empty group means all groups.
-func (s *Reader) CountCauses(ctx context.Context, q *project.Queue, group domain.GroupID, limit int64) (domain.Causes, error) {
+func (s *Reader) CountCauses(ctx context.Context, q *store.Queue, group domain.GroupID, limit int64) (domain.Causes, error) {
 	v, err := s.view(ctx, q, domain.InDead, group)
 	if err != nil {
 		return domain.Causes{}, err

@@ -9,13 +9,13 @@ import (
 	"dms/mapping/home"
 	"dms/mapping/internal/proof"
 	"dms/mapping/line"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
 )
 
 // History returns the message with a sequence, and its state and outcome in every group.
-func (s *Reader) History(ctx context.Context, q *project.Queue, seq uint64) (domain.History, error) {
+func (s *Reader) History(ctx context.Context, q *store.Queue, seq uint64) (domain.History, error) {
 	r, err := s.FreshRecord(ctx, q)
 	if err != nil {
 		return domain.History{}, err
@@ -38,7 +38,7 @@ func (s *Reader) History(ctx context.Context, q *project.Queue, seq uint64) (dom
 
 // historyOf returns a message's history in one group, by combining the stored data in t with the queue coordinator's
 // state.
-func (s *Reader) historyOf(ctx context.Context, q *project.Queue, g schema.Group, t trace) (domain.GroupHistory, error) {
+func (s *Reader) historyOf(ctx context.Context, q *store.Queue, g schema.Group, t trace) (domain.GroupHistory, error) {
 	h := groupHistory{s: s, q: q, g: g, t: t, ref: domain.GroupRef{QueueRef: q.Ref, Group: g.ID}}
 	h.GroupHistory = domain.GroupHistory{Group: g.ID, Name: g.Name, Outcome: domain.OutcomeUnknown}
 	if t.presence == domain.PresenceDelayed {
@@ -60,7 +60,7 @@ func (s *Reader) historyOf(ctx context.Context, q *project.Queue, g schema.Group
 type groupHistory struct {
 	domain.GroupHistory
 	s        *Reader
-	q        *project.Queue
+	q        *store.Queue
 	g        schema.Group
 	ref      domain.GroupRef
 	t        trace

@@ -8,8 +8,8 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/filter"
 	"dms/mapping/home"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -17,13 +17,13 @@ import (
 // locator finds one message. Lookups and filter tests share it, so that each can read whatever the other finds.
 type locator struct {
 	idSearch
-	q      *project.Queue
+	q      *store.Queue
 	record *schema.Record
 	req    domain.Locate
 	trace  trace
 }
 
-func (s *Reader) newLocator(q *project.Queue, r *schema.Record, req domain.Locate, cursor LocateCursor) *locator {
+func (s *Reader) newLocator(q *store.Queue, r *schema.Record, req domain.Locate, cursor LocateCursor) *locator {
 	return &locator{
 		idSearch: idSearch{s: s, id: req.ID, cursor: cursor}, q: q, record: r, req: req, trace: trace{id: req.ID, presence: domain.PresenceUnknown},
 	}
@@ -73,7 +73,7 @@ func (l *locator) findFirstLetter(ctx context.Context) error {
 }
 
 // Locate finds a message by its ID, which must be valid, and returns its outcome in each group of r.
-func (s *Reader) Locate(ctx context.Context, q *project.Queue, r *schema.Record, req domain.Locate, cursor LocateCursor) (found domain.Location, err error) {
+func (s *Reader) Locate(ctx context.Context, q *store.Queue, r *schema.Record, req domain.Locate, cursor LocateCursor) (found domain.Location, err error) {
 	l := s.newLocator(q, r, req, cursor)
 	if err := l.findID(ctx); err != nil {
 		return found, err
@@ -228,7 +228,7 @@ func (l *locator) searchDeadQueue(ctx context.Context, one *domain.GroupHistory)
 
 // readableView returns a view of all messages that a queue still stores, including consumed ones, and the Extent that
 // identifies the consumed ones.
-func (s *Reader) readableView(ctx context.Context, q *project.Queue) (*view, home.Extent, error) {
+func (s *Reader) readableView(ctx context.Context, q *store.Queue) (*view, home.Extent, error) {
 	info, err := s.PresentInfo(ctx, q.Ref.Queue)
 	if err != nil {
 		return nil, home.Extent{}, err
@@ -248,7 +248,7 @@ func (s *Reader) readableView(ctx context.Context, q *project.Queue) (*view, hom
 
 // MessageToTest returns the message for a filter dry run: a stored one, or the caller's sample with the current time,
 // no ID and sequence 0.
-func (s *Reader) MessageToTest(ctx context.Context, q *project.Queue, r *schema.Record, test domain.FilterTest) (filter.Message, error) {
+func (s *Reader) MessageToTest(ctx context.Context, q *store.Queue, r *schema.Record, test domain.FilterTest) (filter.Message, error) {
 	if test.Sequence == 0 && test.ID == "" {
 		return filter.Message{Sent: time.Now(), Labels: test.Message.Labels, Payload: test.Message.Payload}, nil
 	}

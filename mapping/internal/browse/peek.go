@@ -8,8 +8,8 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/filter"
 	"dms/mapping/home"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -28,7 +28,7 @@ const (
 // view is a range of a stream that Peek reads.
 type view struct {
 	s        *Reader
-	q        *project.Queue
+	q        *store.Queue
 	stream   string
 	filter   string
 	low      uint64        // the first sequence of the range
@@ -40,7 +40,7 @@ type view struct {
 }
 
 // view returns the current sequence range of a source, such as the queue or its dead letters.
-func (s *Reader) view(ctx context.Context, q *project.Queue, source domain.Source, group domain.GroupID) (*view, error) {
+func (s *Reader) view(ctx context.Context, q *store.Queue, source domain.Source, group domain.GroupID) (*view, error) {
 	v := &view{s: s, q: q, stream: schema.StreamName(q.Ref.Queue), filter: ">", describe: inQueue, cursors: make(map[domain.GroupID]*home.Progress)}
 	switch source {
 	case domain.InDead:
@@ -118,7 +118,7 @@ func (v *view) includes(ctx context.Context, m domain.Peeked, wanted *filter.Fil
 }
 
 // narrow restricts a view of the queue to one group's backlog or, if source is domain.InFlight, to its in-flight messages.
-func (s *Reader) narrow(ctx context.Context, v *view, q *project.Queue, g schema.Group, source domain.Source) error {
+func (s *Reader) narrow(ctx context.Context, v *view, q *store.Queue, g schema.Group, source domain.Source) error {
 	p, err := s.ProgressOf(ctx, q, domain.GroupRef{QueueRef: q.Ref, Group: g.ID}, domain.Live)
 	if err != nil {
 		return err

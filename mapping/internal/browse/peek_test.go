@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -23,7 +23,7 @@ func TestACursorIsForItsRequestOnly(t *testing.T) {
 	other := p
 	other.Newest = true
 	for _, p := range []domain.Peek{other, {Cursor: "", Source: domain.InQueue}, {Cursor: p.Cursor + "A"}, {Cursor: "AAAA"}, {Cursor: p.Cursor}} {
-		if _, err := parsePeekCursor(p); !project.Has(err, errcode.BadParameters) {
+		if _, err := parsePeekCursor(p); !store.Has(err, errcode.BadParameters) {
 			t.Errorf("%+v: %v", p, err)
 		}
 	}

@@ -8,8 +8,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/filter"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -19,7 +19,7 @@ import (
 const redrivenCursor = uint64(1) << 63
 
 // Peek returns one page of a source, including the redriven messages of a group's backlog. wanted is the compiled p.Search.
-func (s *Reader) Peek(ctx context.Context, q *project.Queue, p domain.Peek, wanted *filter.Filter) (page domain.Page, err error) {
+func (s *Reader) Peek(ctx context.Context, q *store.Queue, p domain.Peek, wanted *filter.Filter) (page domain.Page, err error) {
 	v, err := s.view(ctx, q, p.Source, p.Group)
 	if err != nil {
 		return domain.Page{}, err
@@ -90,7 +90,7 @@ func (s *Reader) remainingParts(ctx context.Context, v *view, p domain.Peek) ([]
 
 // redrivenView returns a view of the redriven dead letters that the group p.Group has yet to consume. The view is empty
 // unless p asks for a group's backlog or in-flight messages.
-func (s *Reader) redrivenView(ctx context.Context, q *project.Queue, p domain.Peek) (*view, error) {
+func (s *Reader) redrivenView(ctx context.Context, q *store.Queue, p domain.Peek) (*view, error) {
 	v := &view{s: s, q: q, stream: schema.DeadStream, low: 1}
 	if !p.Source.NeedsGroup() {
 		return v, nil
@@ -133,7 +133,7 @@ func inPeekRange(p domain.Peek, seq uint64, sent time.Time) bool {
 
 // FindRedriven returns the sequence in the dead-letter stream of a group's unsettled, redriven copy of message seq, or 0 if
 // it has none.
-func (s *Reader) FindRedriven(ctx context.Context, q *project.Queue, group domain.GroupID, seq uint64) (uint64, error) {
+func (s *Reader) FindRedriven(ctx context.Context, q *store.Queue, group domain.GroupID, seq uint64) (uint64, error) {
 	v, err := s.redrivenView(ctx, q, domain.Peek{Source: domain.InBacklog, Group: group})
 	if err != nil {
 		return 0, err

@@ -7,7 +7,7 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/filter"
 	"dms/mapping/home"
-	"dms/mapping/project"
+	"dms/mapping/store"
 
 	"golang.org/x/sync/semaphore"
 )
@@ -35,7 +35,7 @@ func (s *Reader) Compile(ctx context.Context, search domain.Search) (*filter.Fil
 		return filter.Compile(search)
 	}
 	wanted, err := inSearchSlot(ctx, s, func() (*filter.Filter, error) { return filter.Compile(search) })
-	return wanted, project.ToError(err)
+	return wanted, store.ToError(err)
 }
 
 // Matches reports whether m matches the filter of a peek, redrive or purge. If the filter expression fails on m, the result

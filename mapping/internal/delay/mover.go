@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"
 )
@@ -18,7 +18,7 @@ const quotaRetryPause = 5 * time.Second
 
 // Config is what a Mover needs. The Mover holds no lock while it calls ReadBySeq or OnStored.
 type Config struct {
-	Queue   *project.Queue
+	Queue   *store.Queue
 	Storage Storage
 	Memory  *tenancy.MemoryAccount
 	Log     *slog.Logger
@@ -28,7 +28,7 @@ type Config struct {
 	// ReadBySeq reads messages by sequence, and omits those that were deleted.
 	ReadBySeq func(ctx context.Context, stream, filter string, seqs []uint64) ([]jsclient.Message, error)
 	// OnStored is called after each attempt to store messages in the queue.
-	OnStored func(domain.QueueID, []*project.Outgoing)
+	OnStored func(domain.QueueID, []*store.Outgoing)
 	// Transfer, if set, runs the move of each batch. It may postpone it.
 	Transfer func(context.Context, func() error) error
 }
@@ -112,7 +112,7 @@ func (m *Mover) Resume(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		c.Warn.Warn(ctx, "failed to scan for delayed messages; retrying", project.ErrAttr(err))
+		c.Warn.Warn(ctx, "failed to scan for delayed messages; retrying", store.ErrAttr(err))
 		if !backoff.Wait(ctx) {
 			return
 		}
@@ -147,9 +147,9 @@ func (m *Mover) run(ctx context.Context) {
 			if ctx.Err() != nil {
 				return
 			}
-			m.config.Warn.Warn(ctx, "failed to move due messages into their queue; retrying", project.ErrAttr(err))
+			m.config.Warn.Warn(ctx, "failed to move due messages into their queue; retrying", store.ErrAttr(err))
 			next = time.Now().Add(time.Second)
-			if project.NoSpace(project.ToError(err)) {
+			if store.NoSpace(store.ToError(err)) {
 				next = time.Now().Add(quotaRetryPause)
 			}
 		}

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"
 
@@ -24,7 +24,7 @@ import (
 // memoryStorage is a delay stream and a queue in memory, for tests with a fake clock.
 type memoryStorage struct {
 	Storage // Info is not needed
-	queue   *project.Queue
+	queue   *store.Queue
 
 	mu         sync.Mutex
 	lastSeq    uint64
@@ -36,7 +36,7 @@ type memoryStorage struct {
 func (s *memoryStorage) add(id string, delay time.Duration) Notice {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	m := project.NewOutgoing(s.queue, domain.Message{Payload: []byte(id), Delay: delay}, domain.MessageID(id)).Message
+	m := store.NewOutgoing(s.queue, domain.Message{Payload: []byte(id), Delay: delay}, domain.MessageID(id)).Message
 	s.lastSeq++
 	s.delayed = append(s.delayed, jsclient.Message{Seq: s.lastSeq, Subject: m.Subject, Header: m.Header, Payload: m.Data, Stored: time.Now()})
 	return Notice{Due: time.Now().Add(delay).UnixMilli()}
@@ -66,7 +66,7 @@ func (s *memoryStorage) Next(ctx context.Context, stream, filter string, from ui
 	return nil, nil
 }
 
-func (s *memoryStorage) Store(_ context.Context, _ *project.Queue, out, _ []*project.Outgoing) error {
+func (s *memoryStorage) Store(_ context.Context, _ *store.Queue, out, _ []*store.Outgoing) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.failStores--; s.failStores >= 0 {
@@ -93,12 +93,12 @@ type discardWarnings struct{}
 func (discardWarnings) Warn(context.Context, string, ...slog.Attr) {}
 
 func newTestMover() (*Mover, *memoryStorage) {
-	q := &project.Queue{Queue: domain.Queue{Ref: domain.QueueRef{Queue: domain.NewQueueID()}}}
+	q := &store.Queue{Queue: domain.Queue{Ref: domain.QueueRef{Queue: domain.NewQueueID()}}}
 	s := &memoryStorage{queue: q, moved: make(map[string]time.Time)}
 	var m *Mover
 	m = NewMover(Config{
 		Queue: q, Storage: s, Memory: tenancy.NewMemoryLedger(1 << 30).Account("p"), Warn: discardWarnings{}, Spawn: func(f func()) { go f() },
-		OnStored: func(domain.QueueID, []*project.Outgoing) { m.Active() }, // deadlocks if the mover holds its lock
+		OnStored: func(domain.QueueID, []*store.Outgoing) { m.Active() }, // deadlocks if the mover holds its lock
 	})
 	return m, s
 }

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 )
 
@@ -79,7 +79,7 @@ func (o *OverdueScanner) report(ctx context.Context, filter string, after uint64
 	}
 	for id, due := range first {
 		err := o.Notify(ctx, id, Notice{Due: due.UnixMilli(), Scheduled: filter == schema.AllDue})
-		if err != nil && !project.Has(err, errcode.QueueNotFound) && !project.Unreadable(err) {
+		if err != nil && !store.Has(err, errcode.QueueNotFound) && !store.Unreadable(err) {
 			return 0, err
 		}
 	}

@@ -5,8 +5,8 @@ import (
 	"log/slog"
 	"time"
 
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -26,13 +26,13 @@ const (
 	arrivalWindow = time.Minute
 )
 
-// Storage is the part of *project.Project that this package uses.
+// Storage is the part of *store.Project that this package uses.
 type Storage interface {
 	Info(ctx context.Context, stream string, request []byte) (jetstream.StreamInfo, error)
 	Count(ctx context.Context, stream, filter string, from uint64) (uint64, error)
 	Next(ctx context.Context, stream, filter string, from uint64) (*jsclient.Message, error)
 	ScanToEnd(ctx context.Context, stream, filter string, from uint64, batch, bytes int) ([]jsclient.Message, error)
-	Store(ctx context.Context, q *project.Queue, now, later []*project.Outgoing) error
+	Store(ctx context.Context, q *store.Queue, now, later []*store.Outgoing) error
 	Remove(ctx context.Context, stream string, seqs []uint64) error
 }
 
@@ -56,7 +56,7 @@ func scan(ctx context.Context, s Storage, log Logger, filter string, from uint64
 			last = m.Seq
 			d, err := schema.NewDueMessage(m)
 			if err != nil {
-				log.Warn(ctx, "failed to read a delayed message", project.ErrAttr(err))
+				log.Warn(ctx, "failed to read a delayed message", store.ErrAttr(err))
 				continue
 			}
 			found(d)

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -162,10 +162,10 @@ func (t *timetable) store(ctx context.Context, batch []*schema.DueMessage) error
 	if err := t.fetch(ctx, batch); err != nil {
 		return err
 	}
-	out := make([]*project.Outgoing, 0, len(batch))
+	out := make([]*store.Outgoing, 0, len(batch))
 	for _, d := range batch {
 		if d.Payload != nil {
-			out = append(out, &project.Outgoing{Message: d.InQueue()})
+			out = append(out, &store.Outgoing{Message: d.InQueue()})
 		}
 	}
 	err := c.Storage.Store(ctx, c.Queue, out, nil)

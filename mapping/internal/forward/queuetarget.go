@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -30,21 +30,21 @@ const (
 // Notifier informs the coordinator of a target queue about new messages.
 type Notifier interface {
 	// PrepareDelay must succeed before delayed messages are stored.
-	PrepareDelay(context.Context, *project.Queue) error
-	TellDelayed(*project.Queue, []*project.Outgoing)
-	TellStored(domain.QueueID, []*project.Outgoing)
+	PrepareDelay(context.Context, *store.Queue) error
+	TellDelayed(*store.Queue, []*store.Outgoing)
+	TellStored(domain.QueueID, []*store.Outgoing)
 }
 
 // A QueueTarget stores copies of one group's messages in another queue. It is not safe for concurrent use.
 type QueueTarget struct {
-	Project  *project.Project
+	Project  *store.Project
 	Notifier Notifier
-	Source   *project.Queue
+	Source   *store.Queue
 	Group    domain.GroupID
 
 	// The result of the last lookup.
 	resolved domain.Destination
-	queue    *project.Queue
+	queue    *store.Queue
 }
 
 // Deliver sets the results of the batch's Undelivered messages. After an error, some may remain Undelivered.
@@ -60,7 +60,7 @@ func (t *QueueTarget) Deliver(ctx context.Context, b *Batch, s Selector, target 
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
 	if t.queue != nil && t.resolved == target.Queue {
-		if err := t.store(ctx, b, s, t.queue, Delivered); !project.Has(err, errcode.QueueNotFound) {
+		if err := t.store(ctx, b, s, t.queue, Delivered); !store.Has(err, errcode.QueueNotFound) {
 			return err
 		}
 	}
@@ -76,7 +76,7 @@ func (t *QueueTarget) Deliver(ctx context.Context, b *Batch, s Selector, target 
 }
 
 // resolve looks a destination up without a cache. It returns nil if there is no suitable queue.
-func (t *QueueTarget) resolve(ctx context.Context, target *domain.GroupTarget, d domain.Destination) (*project.Queue, error) {
+func (t *QueueTarget) resolve(ctx context.Context, target *domain.GroupTarget, d domain.Destination) (*store.Queue, error) {
 	q, err := t.Project.FindDestination(ctx, d)
 	if err != nil || q == nil || target.CheckQueue(t.Source.Queue, q.Queue) != nil {
 		return nil, err
@@ -106,7 +106,7 @@ func (t *QueueTarget) divert(ctx context.Context, b *Batch, s Selector, target *
 }
 
 // store copies the remaining messages to a queue, and gives the result to those that a quorum has stored.
-func (t *QueueTarget) store(ctx context.Context, b *Batch, s Selector, to *project.Queue, result Result) error {
+func (t *QueueTarget) store(ctx context.Context, b *Batch, s Selector, to *store.Queue, result Result) error {
 	record, err := t.Project.RecordOf(ctx, to)
 	if err != nil {
 		return err
@@ -115,7 +115,7 @@ func (t *QueueTarget) store(ctx context.Context, b *Batch, s Selector, to *proje
 	if seconds, err := strconv.Atoi(to.Settings(record).SQS[domain.SQSDelay]); err == nil && to.Mode != domain.FIFO { // FIFO queues delay on read
 		delay = time.Duration(seconds) * time.Second
 	}
-	var out []*project.Outgoing
+	var out []*store.Outgoing
 	var indexes []int
 	check := t.Project.CheckBatch(to)
 	for i, m := range b.remaining {
@@ -129,14 +129,14 @@ func (t *QueueTarget) store(ctx context.Context, b *Batch, s Selector, to *proje
 		}
 		rendered.Delay = delay
 		switch err := check.Message(ctx, rendered); {
-		case project.Has(err, errcode.MessageTooBig):
+		case store.Has(err, errcode.MessageTooBig):
 			b.reject(i, reasonTooLarge)
-		case project.Has(err, errcode.BadLabel):
+		case store.Has(err, errcode.BadLabel):
 			b.reject(i, reasonTagSets)
 		case err != nil:
 			return err
 		default:
-			o := project.NewOutgoing(to, rendered, CopyID(t.Group, b.Gen, b.Kind, m, to.Ref.Queue))
+			o := store.NewOutgoing(to, rendered, CopyID(t.Group, b.Gen, b.Kind, m, to.Ref.Queue))
 			o.Message.Header.Set(schema.HeaderForwarded, "1")
 			schema.LineageOf(m).Renamed(schema.IDOf(m)).Put(o.Message.Header)
 			out, indexes = append(out, o), append(indexes, i)
@@ -161,7 +161,7 @@ func (t *QueueTarget) store(ctx context.Context, b *Batch, s Selector, to *proje
 }
 
 // publish stores copies, of which all or none are delayed.
-func (t *QueueTarget) publish(ctx context.Context, to *project.Queue, out []*project.Outgoing) error {
+func (t *QueueTarget) publish(ctx context.Context, to *store.Queue, out []*store.Outgoing) error {
 	p := t.Project
 	settle, err := p.Quota.ReserveForwarded(ctx, out)
 	if err != nil {
@@ -170,10 +170,10 @@ func (t *QueueTarget) publish(ctx context.Context, to *project.Queue, out []*pro
 	defer settle()
 	if out[0].Delayed {
 		if err := t.Notifier.PrepareDelay(ctx, to); err != nil {
-			return project.ToError(err)
+			return store.ToError(err)
 		}
 		defer t.Notifier.TellDelayed(to, out)
-		return p.Store(ctx, to, nil, append(slices.Clip(out), project.NewQuestion(to)))
+		return p.Store(ctx, to, nil, append(slices.Clip(out), store.NewQuestion(to)))
 	}
 	defer t.Notifier.TellStored(to.Ref.Queue, out)
 	if t.Source.Mode == domain.FIFO || to.Mode == domain.FIFO {
@@ -185,5 +185,5 @@ func (t *QueueTarget) publish(ctx context.Context, to *project.Queue, out []*pro
 // CopyID returns the ID of a message's copy, which is the same for every attempt on any coordinator, and after a restore. It includes
 // the time because a restore reuses sequences, and the destination because all queues share the deduplication window of the delay stream.
 func CopyID(group domain.GroupID, gen uint32, kind domain.Kind, m jsclient.Message, to domain.QueueID) domain.MessageID {
-	return project.DerivedID(fmt.Appendf(nil, "forward\n%s\n%d\n%d\n%d\n%d\n%s", group, gen, kind, m.Seq, schema.FirstStored(m).UnixNano(), to))
+	return store.DerivedID(fmt.Appendf(nil, "forward\n%s\n%d\n%d\n%d\n%d\n%s", group, gen, kind, m.Seq, schema.FirstStored(m).UnixNano(), to))
 }

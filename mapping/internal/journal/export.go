@@ -7,8 +7,8 @@ import (
 	"fmt"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -18,7 +18,7 @@ const exportAttempts = 20
 
 // Export passes the pages of all the project's journals to take, and returns the last sequence. Each journal is complete as
 // of some moment after the call began, and may include obsolete pages.
-func Export(ctx context.Context, p *project.Project, take func([]jsclient.Message) error) (last uint64, err error) {
+func Export(ctx context.Context, p *store.Project, take func([]jsclient.Message) error) (last uint64, err error) {
 	chains := make(map[string]*chain)
 	for range exportAttempts {
 		ids, end, err := Queues(ctx, p)
@@ -57,7 +57,7 @@ func Export(ctx context.Context, p *project.Project, take func([]jsclient.Messag
 
 // allComplete reports whether the journals of the queues were read without gaps. It ignores deleted queues, because a page
 // that was written during the deletion can outlive the rest of its journal.
-func allComplete(ctx context.Context, p *project.Project, ids []domain.QueueID, chains map[string]*chain) (bool, error) {
+func allComplete(ctx context.Context, p *store.Project, ids []domain.QueueID, chains map[string]*chain) (bool, error) {
 	for _, id := range ids {
 		if c := chains[subjectOf(id)]; c != nil && !c.broken {
 			continue

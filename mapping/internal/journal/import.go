@@ -7,7 +7,7 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/line"
-	"dms/mapping/project"
+	"dms/mapping/store"
 )
 
 // An Importer rewrites the journal of a backed-up queue for new queue and group IDs.
@@ -21,7 +21,7 @@ type Importer struct {
 }
 
 // NewImporter starts the journal of a queue that has none. groups maps old group IDs to new ones.
-func NewImporter(p *project.Project, queue domain.QueueID, node string, groups map[domain.GroupID]domain.GroupID) *Importer {
+func NewImporter(p *store.Project, queue domain.QueueID, node string, groups map[domain.GroupID]domain.GroupID) *Importer {
 	return &Importer{writer: NewWriter(p, queue, node, "restore"), groups: groups, letters: make(map[string]*line.Line)}
 }
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
 )
@@ -16,7 +16,7 @@ import (
 const listConcurrency = 16
 
 // Queues returns the project's queues that have a journal, and the last sequence of the journals' stream.
-func Queues(ctx context.Context, p *project.Project) (ids []domain.QueueID, end uint64, err error) {
+func Queues(ctx context.Context, p *store.Project) (ids []domain.QueueID, end uint64, err error) {
 	info, err := p.Info(ctx, schema.GroupsStream, jsclient.JSON(map[string]any{"subjects_filter": schema.JournalPrefix + "*"}))
 	if jsclient.NoStream(err) {
 		return nil, 0, nil
@@ -30,7 +30,7 @@ func Queues(ctx context.Context, p *project.Project) (ids []domain.QueueID, end 
 }
 
 // WithPendingWork returns the queues whose last page has Pending set. With an error, it returns those found so far.
-func WithPendingWork(ctx context.Context, p *project.Project, ids []domain.QueueID) ([]domain.QueueID, error) {
+func WithPendingWork(ctx context.Context, p *store.Project, ids []domain.QueueID) ([]domain.QueueID, error) {
 	pending := make([]domain.QueueID, len(ids))
 	readers, ctx := panics.WithContext(ctx)
 	readers.SetLimit(listConcurrency)
@@ -40,7 +40,7 @@ func WithPendingWork(ctx context.Context, p *project.Project, ids []domain.Queue
 			if err == nil && last.Pending {
 				pending[i] = id
 			}
-			if project.Unreadable(err) {
+			if store.Unreadable(err) {
 				return nil
 			}
 			return err

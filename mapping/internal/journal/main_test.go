@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"dms/deploy/engine/enginetest"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
 )
@@ -24,10 +24,10 @@ func (tenants) Project(context.Context, tenancy.ProjectID) (tenancy.Project, err
 const queue = "00000000-0000-4000-8000-000000000001"
 
 // newProject returns a connected project that has a stream for journals.
-func newProject(t *testing.T) *project.Project {
+func newProject(t *testing.T) *store.Project {
 	t.Helper()
-	host := project.NewHost(project.Host{Tenants: tenants{cluster.Accounts()}, Nodes: 1})
-	p := project.New(context.Background(), host, cluster.TempProject(t).ID, slog.New(slog.NewTextHandler(t.Output(), nil)))
+	host := store.NewHost(store.Host{Tenants: tenants{cluster.Accounts()}, Nodes: 1})
+	p := store.New(context.Background(), host, cluster.TempProject(t).ID, slog.New(slog.NewTextHandler(t.Output(), nil)))
 	if err := p.Connect(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +43,7 @@ func newProject(t *testing.T) *project.Project {
 }
 
 // claim returns a writer that has fenced all earlier ones.
-func claim(t *testing.T, p *project.Project, node, instance string) *Writer {
+func claim(t *testing.T, p *store.Project, node, instance string) *Writer {
 	t.Helper()
 	w := NewWriter(p, queue, node, instance)
 	last, seq, err := LastPage(t.Context(), p, queue)

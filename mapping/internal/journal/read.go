@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -24,7 +24,7 @@ const (
 var errMissingPage = errors.New("a page of the journal is missing")
 
 // LastPage reads the last page of a queue's journal from the stream's leader. The sequence is 0 if there is none.
-func LastPage(ctx context.Context, p *project.Project, queue domain.QueueID) (last Page, seq uint64, err error) {
+func LastPage(ctx context.Context, p *store.Project, queue domain.QueueID) (last Page, seq uint64, err error) {
 	m, err := p.Find(ctx, schema.GroupsStream, map[string]any{"last_by_subj": subjectOf(queue)})
 	if jsclient.Absent(err) {
 		return Page{}, 0, nil
@@ -38,7 +38,7 @@ func LastPage(ctx context.Context, p *project.Project, queue domain.QueueID) (la
 
 // Read returns the pages since the latest snapshot, and the sequence of the last one, without claiming the journal. It
 // returns no pages if that sequence equals known. It starts again if a replica lags or a coordinator writes meanwhile.
-func Read(ctx context.Context, p *project.Project, queue domain.QueueID, known uint64) (pages []Page, seq uint64, err error) {
+func Read(ctx context.Context, p *store.Project, queue domain.QueueID, known uint64) (pages []Page, seq uint64, err error) {
 	for end := time.Now().Add(missingPageWait); ; {
 		var last Page
 		if last, seq, err = LastPage(ctx, p, queue); err != nil || seq == known || seq == 0 {
@@ -73,7 +73,7 @@ type reader struct {
 	size  size
 }
 
-func newReader(p *project.Project, queue domain.QueueID, snapshot, end uint64) *reader {
+func newReader(p *store.Project, queue domain.QueueID, snapshot, end uint64) *reader {
 	return &reader{source: p, onCorrupt: p.Host.Damaged, subject: subjectOf(queue), end: end, next: max(snapshot, 1)}
 }
 

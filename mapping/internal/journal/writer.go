@@ -8,7 +8,7 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/line"
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 
@@ -36,7 +36,7 @@ var ErrFenced = errors.New("another node has taken over as queue coordinator")
 
 // A Writer appends to the journal of one queue for one coordinator. Only ID is safe for concurrent use.
 type Writer struct {
-	project *project.Project
+	project *store.Project
 	queue   domain.QueueID
 	id      string
 	claimed time.Time // when Claim began
@@ -52,7 +52,7 @@ type Writer struct {
 type size struct{ snapshot, growth int }
 
 // NewWriter returns a writer whose pages name the node. The instance distinguishes it from the node's other writers.
-func NewWriter(p *project.Project, queue domain.QueueID, node, instance string) *Writer {
+func NewWriter(p *store.Project, queue domain.QueueID, node, instance string) *Writer {
 	return &Writer{project: p, queue: queue, id: node + "." + instance}
 }
 
@@ -173,7 +173,7 @@ func (w *Writer) store(ctx context.Context, all []*nats.Msg) (uint64, error) {
 		case ctx.Err() != nil:
 			return 0, context.Cause(ctx)
 		case !jsclient.WrongSequence(err):
-			w.project.LimitedLog.Warn(ctx, "failed to write the consumer-group journal; retrying", project.ErrAttr(err))
+			w.project.LimitedLog.Warn(ctx, "failed to write the consumer-group journal; retrying", store.ErrAttr(err))
 		default:
 			// Either another node has written, or an earlier attempt was stored or is about to be.
 			last, seq, err := LastPage(ctx, w.project, w.queue)

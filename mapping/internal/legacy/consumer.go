@@ -9,8 +9,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/line"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
@@ -30,7 +30,7 @@ type failureRecord struct {
 }
 
 // readConsumer reads a group's state from its consumer and its failure records.
-func readConsumer(ctx context.Context, p *project.Project, q *project.Queue, at schema.GroupGeneration) (s line.EarlierState, found bool, err error) {
+func readConsumer(ctx context.Context, p *store.Project, q *store.Queue, at schema.GroupGeneration) (s line.EarlierState, found bool, err error) {
 	info, found, err := findConsumer(ctx, at.Consumer(),
 		func() (jetstream.ConsumerInfo, error) {
 			return p.ConsumerInfo(ctx, schema.StreamName(at.Queue), at.Consumer())
@@ -90,7 +90,7 @@ func findConsumer(ctx context.Context, name string, get func() (jetstream.Consum
 }
 
 // consumerNames lists all consumers of a queue's stream.
-func consumerNames(ctx context.Context, p *project.Project, queue domain.QueueID) (all []string, err error) {
+func consumerNames(ctx context.Context, p *store.Project, queue domain.QueueID) (all []string, err error) {
 	stream, err := p.JS.Stream(ctx, schema.StreamName(queue))
 	if err != nil {
 		return nil, err
@@ -105,7 +105,7 @@ func consumerNames(ctx context.Context, p *project.Project, queue domain.QueueID
 // findInFlight returns the messages that a consumer has delivered and that are not settled, in order. JetStream reports
 // only their number, so it negatively acknowledges every candidate. JetStream ignores that for settled messages, and
 // redelivers the others, usually before any new ones.
-func findInFlight(ctx context.Context, p *project.Project, at schema.GroupGeneration, info jetstream.ConsumerInfo) ([]uint64, error) {
+func findInFlight(ctx context.Context, p *store.Project, at schema.GroupGeneration, info jetstream.ConsumerInfo) ([]uint64, error) {
 	if info.NumAckPending == 0 {
 		return nil, nil
 	}

@@ -9,8 +9,8 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/internal/pull"
 	"dms/mapping/line"
-	"dms/mapping/project"
 	"dms/mapping/schema"
+	"dms/mapping/store"
 
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -19,22 +19,22 @@ import (
 const migratedKey = "taken"
 
 // IsMigrated reports whether MarkMigrated has succeeded for the project.
-func IsMigrated(ctx context.Context, p *project.Project) (bool, error) {
+func IsMigrated(ctx context.Context, p *store.Project) (bool, error) {
 	_, revision, err := p.Records.Get(ctx, migratedKey)
 	return revision > 0, err
 }
 
 // MarkMigrated records that all groups of the project have been migrated.
-func MarkMigrated(ctx context.Context, p *project.Project) error {
+func MarkMigrated(ctx context.Context, p *store.Project) error {
 	_, err := p.Records.Put(ctx, migratedKey, []byte("{}"), 0, 0)
-	if errors.Is(err, project.ErrConflict) {
+	if errors.Is(err, store.ErrConflict) {
 		return nil // another node was first
 	}
 	return err
 }
 
 // ReadState reads a group's state for one kind of message. found is false if version 0.1.0 stored none.
-func ReadState(ctx context.Context, p *project.Project, q *project.Queue, g schema.Group, kind domain.Kind) (s line.EarlierState, found bool, err error) {
+func ReadState(ctx context.Context, p *store.Project, q *store.Queue, g schema.Group, kind domain.Kind) (s line.EarlierState, found bool, err error) {
 	ref := domain.GroupRef{QueueRef: q.Ref, Group: g.ID}
 	if kind == domain.Live && q.Mode == domain.Normal {
 		s, found, err = readConsumer(ctx, p, q, schema.GroupGeneration{GroupRef: ref, Gen: g.Gen})
@@ -58,7 +58,7 @@ func ReadState(ctx context.Context, p *project.Project, q *project.Queue, g sche
 }
 
 // DeleteState deletes the consumers and records of a queue's groups. The journal must already have their state.
-func DeleteState(ctx context.Context, p *project.Project, queue domain.QueueID) error {
+func DeleteState(ctx context.Context, p *store.Project, queue domain.QueueID) error {
 	all, err := consumerNames(ctx, p, queue)
 	if err != nil {
 		return err
@@ -76,7 +76,7 @@ func DeleteState(ctx context.Context, p *project.Project, queue domain.QueueID) 
 }
 
 // DeleteDelayConsumer deletes the consumer through which version 0.1.0 moved delayed messages.
-func DeleteDelayConsumer(ctx context.Context, p *project.Project) error {
+func DeleteDelayConsumer(ctx context.Context, p *store.Project) error {
 	err := p.JS.DeleteConsumer(ctx, schema.DelayStream, schema.MoverName)
 	if errors.Is(err, jetstream.ErrConsumerNotFound) || errors.Is(err, jetstream.ErrStreamNotFound) {
 		return nil

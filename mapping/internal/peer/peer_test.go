@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dms/mapping/project"
+	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -24,7 +24,7 @@ func TestErrorsCrossNodes(t *testing.T) {
 	}{
 		"stopping":          {ErrStopping, "elsewhere", "", ErrElsewhere},
 		"stopping, wrapped": {errcode.Wrap(errcode.Unavailable, ErrStopping), "elsewhere", "", ErrElsewhere},
-		"stopping, in read": {project.ToError(ErrStopping), "elsewhere", "", ErrElsewhere},
+		"stopping, in read": {store.ToError(ErrStopping), "elsewhere", "", ErrElsewhere},
 		"domain error":      {errcode.Errorf(errcode.QueueNotFound, "gone"), string(errcode.QueueNotFound), "gone", &errcode.Error{Code: errcode.QueueNotFound, Message: "gone"}},
 		"not applied":       {ErrNotApplied, "elsewhere", "nothing was done", ErrNotApplied},
 		"starting":          {ErrStarting, "elsewhere", "nothing was done", ErrStarting},

@@ -1,0 +1,99 @@
+package store
+
+import (
+	"context"
+
+	"dms/mapping/schema"
+	"dms/tenancy/storage/jsclient"
+
+	"github.com/nats-io/nats.go"
+)
+
+// atomicBatch stores messages as one JetStream atomic batch: all of them or none.
+type atomicBatch struct {
+	s        *Project
+	out      []*Outgoing
+	call     *jsclient.Call  // receives JetStream's response to the batch; nil until the first publish
+	oneByOne bool            // the batch was rejected as a duplicate, so each message is published and confirmed individually
+	id       *schema.BatchID // the batch ID from which the message IDs are computed; nil if the messages carry their own IDs
+	attempts int
+}
+
+// store makes one attempt to store the batch, and records the result in each message of t.out. Deduplication IDs are the
+// same in every attempt, so a retry after a lost response is rejected as a duplicate, which proves that the batch is stored.
+func (t *atomicBatch) store(ctx context.Context) {
+	if t.oneByOne {
+		t.storeOneByOne(ctx)
+		return
+	}
+	if t.out[0].Stored || t.out[0].Err != nil {
+		return
+	}
+	var last jsclient.Ack
+	err := t.publish(ctx, &last)
+	switch {
+	case err == nil:
+		for _, o := range t.out {
+			o.Stored, o.storedBy = true, last.Sequence
+		}
+	case jsclient.Code(err) == jsclient.CodeBatchDuplicate:
+		// Publish the messages individually, in order. JetStream confirms a stored message as a duplicate, and stores
+		// any that was not in the earlier batch.
+		t.oneByOne = true
+		t.storeOneByOne(ctx)
+	case mayBeStored(ctx, err), isOutdated(err):
+		for _, o := range t.out {
+			o.Last = err
+		}
+	default:
+		for _, o := range t.out {
+			o.Err = ToError(err)
+		}
+	}
+}
+
+// storeOneByOne publishes each message of the batch individually. With an Idempotency-Key, it waits until the first message
+// is stored, because that message reserves the key. If the first message fails, the others get its error and are not
+// published.
+func (t *atomicBatch) storeOneByOne(ctx context.Context) {
+	if first := t.out[0]; first.fingerprint != "" && !first.Stored {
+		if t.s.StoreEach(ctx, t.out[:1]); !first.Stored {
+			for _, o := range t.out {
+				o.Err, o.Last = first.Err, first.Last
+			}
+			return
+		}
+	}
+	t.s.StoreEach(ctx, t.out)
+}
+
+// publish publishes or republishes the batch, and waits for JetStream's response to this or an earlier attempt. The response
+// describes the batch's last message. The parameter "into" receives the decoded response, and may be nil.
+func (t *atomicBatch) publish(ctx context.Context, into any) error {
+	if t.call == nil {
+		t.call = t.s.Calls.Expect()
+	}
+	all := make([]*nats.Msg, len(t.out))
+	for i, o := range t.out {
+		all[i] = o.Message
+	}
+	if err := t.put(all); err != nil {
+		return err
+	}
+	return t.call.Committed(ctx, into)
+}
+
+func (t *atomicBatch) put(all []*nats.Msg) error {
+	if t.id == nil {
+		return t.call.PutTogether(all)
+	}
+	t.attempts++
+	return t.call.PutBatch(t.id.Header(t.attempts), all)
+}
+
+// release stops waiting for JetStream's response to the published batch.
+func (t *atomicBatch) release() {
+	if t.call != nil {
+		t.call.Forget()
+	}
+}

@@ -1,0 +1,89 @@
+package store
+
+import (
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"dms/mapping/schema"
+	"dms/tenancy"
+	"dms/tenancy/storage/jsclient"
+)
+
+// Approximate heap sizes, in bytes, of one cached queue, one cached combination of tags, and one cached message count.
+const (
+	queueCost    = 1 << 10
+	tagSetCost   = 256
+	tagCountCost = 400
+	// smallRecord is a size in bytes. A queue's metadata record of at most this size stays cached under memory pressure, because
+	// the memory saved would not justify another read.
+	smallRecord = 4 << 10
+)
+
+// cacheCharge is the cache memory that is currently counted against a project's memory budget.
+type cacheCharge struct {
+	mu    sync.Mutex
+	bytes int64
+}
+
+func recordCost(r *schema.Record) int { return 2 * len(jsclient.JSON(r)) }
+
+// TrimCaches measures this node's caches for the project (queue metadata, tag combinations and message counts) and counts
+// their size against the project's memory budget. It evicts entries if the budget is exceeded.
+func (s *Project) TrimCaches() {
+	s.caches.mu.Lock()
+	defer s.caches.mu.Unlock()
+	if s.Base.Err() != nil || s.Records == nil {
+		s.Memory.Set(tenancy.MemoryCaches, &s.caches.bytes, 0)
+		return
+	}
+	s.queuesMu.Lock()
+	queues := slices.Collect(maps.Values(s.queues))
+	s.queuesMu.Unlock()
+	bytes := s.Records.announcements.size()
+	for _, q := range queues {
+		bytes += q.cacheSize()
+	}
+	s.Memory.Set(tenancy.MemoryCaches, &s.caches.bytes, int64(bytes))
+	if s.Memory.Free(tenancy.MemoryCaches) < 0 {
+		s.Records.announcements.dropValues()
+	}
+	for _, q := range queues {
+		if s.Memory.Free(tenancy.MemoryCaches) >= 0 {
+			return
+		}
+		before := q.cacheSize()
+		q.dropCaches()
+		s.Memory.Set(tenancy.MemoryCaches, &s.caches.bytes, max(s.caches.bytes-int64(before-q.cacheSize()), 0))
+	}
+}
+
+func (q *Queue) cacheSize() int {
+	bytes := queueCost + int(q.tagSets.size.Load())*tagSetCost + q.tagSets.counts.len()*tagCountCost
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.record != nil {
+		bytes += q.recordCost
+	}
+	return bytes
+}
+
+// dropCaches evicts the queue's cached tag combinations and metadata record if they are large. It keeps the cached message
+// counts per tag filter, which are small and expensive to recompute.
+func (q *Queue) dropCaches() {
+	q.tagSets.drop()
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.recordCost > smallRecord {
+		q.record = nil
+	}
+}
+
+// chargeWrite counts a published message of any kind against the project's memory budget, because it uses memory on
+// every replica.
+func (s *Project) chargeWrite(m *nats.Msg) {
+	s.Memory.NoteWrite(len(m.Data), m.Header[jetstream.MsgIDHeader] != nil)
+}

@@ -1,0 +1,190 @@
+package store
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"dms/tenancy/storage/jsclient"
+)
+
+// Most of the time of a send is spent waiting for replication. While one send to a queue is in progress, the node
+// therefore collects the next ones, and then stores them as one atomic batch. A lone request never waits. If a batch is
+// rejected or times out, each request is retried separately with the same IDs.
+
+const (
+	maxCombined      = 1000    // maximum number of messages in an atomic batch that combines several send requests
+	maxCombinedBytes = 1 << 20 // approximate maximum payload bytes in an atomic batch that combines several send requests
+)
+
+// sendCombiner combines this node's concurrent sends to one queue into atomic batches.
+type sendCombiner struct {
+	mu      sync.Mutex
+	busy    bool
+	waiting []*waitingSend
+
+	commit   groupCommit
+	expected int           // number of send requests that the next batch waits for, including the batch's writer
+	gathered chan struct{} // closed when enough send requests have arrived for the next batch; nil unless a batch is waiting
+}
+
+// waitingSend is a send request that waits to be stored in one atomic batch with other sends to the same queue.
+type waitingSend struct {
+	out      []*Outgoing
+	mustLead chan bool // receives true if this request must write the next batch, or false if another request's batch included it
+}
+
+func (p *waitingSend) size() (n int) {
+	for _, o := range p.out {
+		n += len(o.Message.Data)
+	}
+	return n
+}
+
+// store makes one attempt to store the messages in one atomic batch together with concurrent sends to the same queue, and
+// reports whether all messages in out were stored.
+func (j *sendCombiner) store(ctx context.Context, s *Project, out []*Outgoing) bool {
+	p := &waitingSend{out: out, mustLead: make(chan bool, 1)}
+	j.mu.Lock()
+	lead := !j.busy
+	j.busy = true
+	if !lead {
+		j.waiting = append(j.waiting, p)
+	}
+	if j.gathered != nil && 1+len(j.waiting) >= j.expected {
+		close(j.gathered)
+		j.gathered = nil
+	}
+	j.mu.Unlock()
+	if !lead {
+		select {
+		case lead = <-p.mustLead:
+		case <-ctx.Done():
+			j.leave(p)
+			return false
+		}
+	}
+	if lead {
+		j.lead(s, p)
+	}
+	return !slices.ContainsFunc(out, func(o *Outgoing) bool { return !o.Stored })
+}
+
+// leave removes the cancelled send request p from the waiting list. If p is already part of a batch being written, leave
+// waits for that write. If p was chosen to write the next batch, leave chooses another writer.
+func (j *sendCombiner) leave(p *waitingSend) {
+	j.mu.Lock()
+	i := slices.Index(j.waiting, p)
+	if i >= 0 {
+		j.waiting = slices.Delete(j.waiting, i, i+1)
+	}
+	j.mu.Unlock()
+	if i < 0 && <-p.mustLead {
+		j.next()
+	}
+}
+
+// lead stores the caller's send request (own) and the waiting requests as one atomic batch. It then makes a request that
+// arrived meanwhile the writer of the next batch.
+func (j *sendCombiner) lead(s *Project, own *waitingSend) {
+	defer j.next()
+	j.gather()
+	all, others, full := j.take(own)
+	defer func() {
+		for _, p := range others {
+			p.mustLead <- false
+		}
+	}()
+	begun := time.Now()
+	pace := &s.Paces.Sends
+	ctx, cancel := context.WithTimeout(s.Base, pace.Limit(0, jsclient.HoldFor))
+	defer cancel()
+	if len(all) == 1 {
+		s.StoreEach(ctx, all)
+	} else {
+		t := &atomicBatch{s: s, out: all}
+		defer t.release()
+		var last jsclient.Ack
+		if t.publish(ctx, &last) != nil {
+			return
+		}
+		batch := new(sync.Once)
+		for _, o := range all {
+			o.Stored, o.storedBy, o.batch = true, last.Sequence, batch
+		}
+	}
+	if !all[0].Stored {
+		return
+	}
+	Forget(all)
+	ended := time.Now()
+	pace.Note(ended.Sub(begun))
+	if !full {
+		j.mu.Lock()
+		j.commit.noteBatch(1+len(others), len(j.waiting), begun, ended)
+		j.mu.Unlock()
+	}
+}
+
+// gather briefly delays the next batch so that more send requests can join it. It returns when the expected number of
+// requests has arrived, or when the wait times out. The expected number derives from the previous batch.
+func (j *sendCombiner) gather() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	expected, wait := j.commit.plan(1+len(j.waiting), time.Now())
+	if wait == 0 {
+		return
+	}
+	gathered, timer := make(chan struct{}), time.NewTimer(wait)
+	defer timer.Stop()
+	j.expected, j.gathered = expected, gathered
+	j.mu.Unlock()
+	select {
+	case <-gathered:
+	case <-timer.C:
+	}
+	j.mu.Lock()
+	j.gathered = nil
+	j.commit.noteWait(1 + len(j.waiting))
+}
+
+// take fills one batch with the caller's send request (own) and the waiting requests that fit. It removes those requests
+// from the waiting list. It returns all messages of that batch, the removed requests, and whether any request was left
+// waiting for lack of room.
+func (j *sendCombiner) take(own *waitingSend) (all []*Outgoing, others []*waitingSend, full bool) {
+	all, size := slices.Clone(own.out), own.size()
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, p := range j.waiting {
+		if size += p.size(); len(all)+len(p.out) > maxCombined || size > maxCombinedBytes {
+			break
+		}
+		all, others = append(all, p.out...), append(others, p)
+	}
+	j.waiting = slices.Delete(j.waiting, 0, len(others))
+	return all, others, len(j.waiting) > 0
+}
+
+// OncePerBatch calls f once per atomic batch, even if several send requests share the batch. out holds the messages of one
+// request. If that request was stored alone, OncePerBatch always calls f. Every caller waits until f has returned.
+func OncePerBatch(out []*Outgoing, f func()) {
+	if len(out) > 0 && out[0].batch != nil {
+		out[0].batch.Do(f)
+		return
+	}
+	f()
+}
+
+// next makes the longest-waiting send request the writer of the next batch, or marks j as idle if no request is waiting.
+func (j *sendCombiner) next() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if len(j.waiting) == 0 {
+		j.busy = false
+		return
+	}
+	p := j.waiting[0]
+	j.waiting = slices.Delete(j.waiting, 0, 1)
+	p.mustLead <- true
+}

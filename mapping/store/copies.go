@@ -1,0 +1,98 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"dms/mapping/domain"
+	"dms/mapping/schema"
+	"dms/tenancy/storage/jsclient"
+
+	"github.com/google/uuid"
+)
+
+// A message that a consumer group still needs prevents the purge of later messages. This file copies such messages to a
+// separate stream, schema.AsideStream, so that the queue's stream can be purged. The queue's journal (the stored log of
+// consumer-group state changes) records which copies are valid.
+
+// ErrNoCopy means that neither the nearest replica nor the leader of schema.AsideStream has the requested message. That
+// stream holds copies of still-needed messages that were purged from their queues.
+var ErrNoCopy = errors.New("the copy of the message was not found")
+
+// StoredCopies lists the messages of one queue that were copied to schema.AsideStream so that the queue's own stream could
+// be purged.
+type StoredCopies struct {
+	Exists   bool              // whether the project has the stream of message copies, schema.AsideStream
+	Epoch    string            // ID of the latest restore of schema.AsideStream from a backup; "" if never restored
+	Subjects map[uint64]string // subject of each message copy, keyed by the original message's sequence number
+	End      uint64            // last sequence number of schema.AsideStream, the stream of message copies
+}
+
+// ListCopies lists the messages of a queue that were copied to schema.AsideStream so that the originals could be purged. It
+// asks that stream's leader, and returns the zero value if the stream does not exist.
+func (s *Project) ListCopies(ctx context.Context, id domain.QueueID) (StoredCopies, error) {
+	info, err := s.Info(ctx, schema.AsideStream, jsclient.JSON(map[string]string{"subjects_filter": schema.CopiesFilter(id)}))
+	if jsclient.NoStream(err) {
+		return StoredCopies{}, nil
+	}
+	if err != nil {
+		return StoredCopies{}, err
+	}
+	c := StoredCopies{Exists: true, Epoch: schema.AsideEpoch(info.Config), Subjects: make(map[uint64]string), End: info.State.LastSeq}
+	for subject := range info.State.Subjects {
+		if seq, _, ok := schema.ParseCopySubject(subject); ok {
+			c.Subjects[seq] = subject
+		}
+	}
+	return c, nil
+}
+
+// PrepareCopies creates the project's stream of message copies (schema.AsideStream) if necessary. epoch identifies that
+// stream's latest restore from a backup, and is "" if there was none. Creation fails if Host.AllowCopies does.
+func (s *Project) PrepareCopies(ctx context.Context) (epoch string, err error) {
+	info, err := s.Info(ctx, schema.AsideStream, nil)
+	if !jsclient.NoStream(err) {
+		return schema.AsideEpoch(info.Config), err
+	}
+	if s.Host.AllowCopies != nil {
+		if err := s.Host.AllowCopies(ctx, s.ID); err != nil {
+			return "", err
+		}
+	}
+	if err := s.ensure(ctx, schema.AsideConfig()); err != nil {
+		return "", err
+	}
+	info, err = s.Info(ctx, schema.AsideStream, nil)
+	return schema.AsideEpoch(info.Config), err
+}
+
+// StoreCopy copies message m of queue id to schema.AsideStream, so that the original can be purged. It returns nil once a
+// quorum of replicas has the copy, from this call or an earlier one.
+func (s *Project) StoreCopy(ctx context.Context, id domain.QueueID, m jsclient.Message) error {
+	settle, err := s.Quota.ReserveMove(ctx, int64(len(m.Payload))+RecordOverhead)
+	if err != nil {
+		return err
+	}
+	defer settle()
+	_, err = s.Publish(ctx, schema.CopyOf(id, m), uuid.NewString())
+	if jsclient.WrongSequence(err) {
+		// A conflict does not prove that the copy exists: JetStream also reports one for a write that is only proposed and
+		// may never be committed. Read the copy to be sure.
+		_, err = s.ReadCopy(ctx, id, m.Seq)
+	}
+	return err
+}
+
+// ReadCopy reads the copy of the queue's message seq from schema.AsideStream, and returns the message as the queue stored
+// it. The error wraps ErrNoCopy if there is no copy.
+func (s *Project) ReadCopy(ctx context.Context, id domain.QueueID, seq uint64) (jsclient.Message, error) {
+	got, err := s.ScanToEnd(ctx, schema.AsideStream, schema.CopyFilter(id, seq), 1, 1, 1)
+	if err != nil && !jsclient.NoStream(err) {
+		return jsclient.Message{}, err
+	}
+	if len(got) == 0 {
+		return jsclient.Message{}, fmt.Errorf("message %d of queue %s: %w", seq, id, ErrNoCopy)
+	}
+	return schema.OriginalOf(got[0])
+}

@@ -1,0 +1,172 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"strings"
+	"time"
+
+	"dms/mapping/schema"
+	"dms/tenancy/base/errcode"
+	"dms/tenancy/storage/jsclient"
+)
+
+// A queue has a limit on its tag sets (distinct combinations of message tags). A delayed message cannot be rejected when it
+// comes due, so its tag set must count towards that limit from the time it is sent. The queue's stream does not contain that
+// set yet, so a metadata record lists each such set until its last message is due.
+
+const (
+	// delayedTagsSlack is how long a delayed message's tag combination stays registered after the message is due. An eighth of
+	// the delay is added as well, so that few sends have to extend the registration.
+	delayedTagsSlack = time.Minute
+	// delayedTagsTTL is how long a node caches the stored list of the tag combinations that a queue's delayed messages use.
+	delayedTagsTTL = 10 * time.Second
+	// delayedScanBatches limits the reads that check which registered combinations are still in use.
+	delayedScanBatches = 20
+)
+
+// delayedTagSets maps each tag combination of a queue's delayed messages to an expiry time in Unix seconds. Until then, the
+// combination counts towards the queue's limit on distinct combinations. The key is the message subject without the queue
+// prefix.
+type delayedTagSets map[string]int64
+
+// ErrTagSetsUncertain rejects a new tag combination while the count at the limit may include messages that have left the queue.
+var ErrTagSetsUncertain = errcode.Errorf(errcode.TooManyRequests,
+	"the queue's current and recent messages have reached its limit of %d distinct tag sets; retry later", schema.MaxLabelSets)
+
+func errTooManyTagSets() error {
+	return errcode.Errorf(errcode.BadLabel, "the queue would exceed its limit of %d distinct tag sets", schema.MaxLabelSets)
+}
+
+func subjectPrefix(q *Queue) string {
+	return strings.TrimSuffix(schema.QueueSubjects(q.Ref.Queue), ">")
+}
+
+func (s *Project) readDelayedTagSets(ctx context.Context, q *Queue) (delayedTagSets, uint64, error) {
+	value, revision, err := s.Records.Get(ctx, schema.DelayedLabelsKey(q.Ref.Queue))
+	all := make(delayedTagSets)
+	if err != nil || revision == 0 {
+		return all, 0, err
+	}
+	if err := s.Read("delayed tag sets of queue "+string(q.Ref.Queue), value, &all); err != nil {
+		return nil, 0, err
+	}
+	now := time.Now().Unix()
+	maps.DeleteFunc(all, func(_ string, until int64) bool { return until < now })
+	return all, revision, nil
+}
+
+// addDelayedSubjects adds the subjects of q's tagged, delayed messages to the given set. These are the subjects that the
+// messages will have in the queue when they are due.
+func (s *Project) addDelayedSubjects(ctx context.Context, q *Queue, subjects map[string]struct{}) error {
+	all, _, err := s.readDelayedTagSets(ctx, q)
+	for set := range all {
+		subjects[subjectPrefix(q)+set] = struct{}{}
+	}
+	return ToError(err)
+}
+
+// scanDelayedSubjects is addDelayedSubjects, but reads the messages themselves, and stops when the set has limit subjects. If there are
+// too many messages to read, it returns an error that clients retry.
+func (s *Project) scanDelayedSubjects(ctx context.Context, q *Queue, subjects map[string]struct{}, limit int) error {
+	untagged, from := schema.MessageSubject(q.Ref.Queue, nil), uint64(1)
+	for range delayedScanBatches {
+		got, err := s.ScanToEnd(ctx, schema.DelayStream, schema.DelayFilter(q.Ref.Queue), from, 500, 1<<20)
+		if jsclient.NoStream(err) {
+			return nil
+		}
+		for _, m := range got {
+			if subject := m.Header.Get(schema.HeaderSubject); subject != untagged {
+				subjects[subject] = struct{}{}
+			}
+			from = m.Seq + 1
+		}
+		if err != nil || len(got) == 0 || len(subjects) >= limit {
+			return ToError(err)
+		}
+	}
+	return ErrTagSetsUncertain
+}
+
+// extend keeps each tag combination of delays in d until at least now plus the combination's delay. It reports whether d
+// changed.
+func (d delayedTagSets) extend(delays map[string]time.Duration) (changed bool) {
+	now := time.Now()
+	for set, delay := range delays {
+		if d[set] <= now.Add(delay).Unix() {
+			d[set], changed = now.Add(delay+delay/8+delayedTagsSlack).Unix(), true
+		}
+	}
+	return changed
+}
+
+func (d delayedTagSets) lifetime() time.Duration {
+	var last int64
+	for _, until := range d {
+		last = max(last, until)
+	}
+	return time.Until(time.Unix(last, 0))
+}
+
+// RecordDelayed stores the tag combinations of the batch's delayed messages, so that every node counts them towards the
+// queue's limit on distinct combinations. The caller may store the messages only after RecordDelayed succeeds.
+func (b *BatchCheck) RecordDelayed(ctx context.Context) error {
+	if len(b.delays) == 0 {
+		return nil
+	}
+	sets := &b.q.tagSets
+	if err := sets.lock.Take(ctx); err != nil {
+		return err
+	}
+	defer sets.lock.End()
+	if time.Since(sets.delayedRead) < delayedTagsTTL && !sets.delayed.extend(b.delays) {
+		return nil
+	}
+	sets.delayed, sets.delayedRead = nil, time.Time{}
+	for {
+		all, revision, err := b.s.readDelayedTagSets(ctx, b.q)
+		if err == nil && all.extend(b.delays) {
+			if len(all) > schema.MaxLabelSets {
+				if err := b.dropUnused(ctx, all); err != nil {
+					return err
+				}
+			}
+			_, err = b.s.Records.Put(ctx, schema.DelayedLabelsKey(b.q.Ref.Queue), jsclient.JSON(all), revision, all.lifetime())
+		}
+		if err == nil {
+			sets.delayed, sets.delayedRead = all, time.Now()
+		}
+		if !errors.Is(err, ErrConflict) || !jsclient.Sleep(ctx, jsclient.FirstPause) {
+			return ToError(err)
+		}
+	}
+}
+
+// dropUnused removes from all the tag combinations that neither the batch nor a stored delayed message has. It returns an error if
+// too many remain.
+func (b *BatchCheck) dropUnused(ctx context.Context, all delayedTagSets) error {
+	prefix, used := subjectPrefix(b.q), make(map[string]struct{})
+	for set := range b.delays {
+		used[prefix+set] = struct{}{}
+	}
+	if err := b.s.scanDelayedSubjects(ctx, b.q, used, schema.MaxLabelSets+1); err != nil {
+		return err
+	}
+	if len(used) > schema.MaxLabelSets {
+		return errTooManyTagSets()
+	}
+	maps.DeleteFunc(all, func(set string, _ int64) bool { _, ok := used[prefix+set]; return !ok })
+	return nil
+}
+
+// ForgetDelayedLabels deletes the stored list of tag combinations that the queue's delayed messages use, so that these no
+// longer count towards the queue's limit on distinct combinations. Call it after purging the delayed messages.
+func (s *Project) ForgetDelayedLabels(ctx context.Context, q *Queue) error {
+	if err := q.tagSets.lock.Take(ctx); err != nil {
+		return err
+	}
+	defer q.tagSets.lock.End()
+	q.tagSets.delayed, q.tagSets.delayedRead = nil, time.Time{}
+	return ToError(s.Records.Purge(ctx, schema.DelayedLabelsKey(q.Ref.Queue)))
+}

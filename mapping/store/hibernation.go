@@ -1,0 +1,325 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"math"
+	"sync"
+	"time"
+	"weak"
+
+	"dms/mapping/domain"
+	"dms/mapping/schema"
+	"dms/tenancy/base/errcode"
+	"dms/tenancy/storage/jsclient"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// An empty, unused queue hibernates: its stream is deleted. That must not happen during a publish. The queue's metadata
+// record therefore lists every process that may use the stream, and the stream is deleted only after each process has
+// confirmed that the stream is unused.
+
+// streamUses tracks the queues whose streams this process has registered to use. A queue cannot hibernate (have its idle
+// stream deleted) without the consent of each registered process.
+type streamUses struct {
+	mu  sync.Mutex
+	all map[domain.QueueID]*streamUse
+}
+
+type streamUse struct {
+	users int       // number of callers in this process that are using the queue's stream; guarded by streamUses.mu
+	ended time.Time // when a caller in this process last finished using the queue's stream
+	// registered tracks the registrations of this process as a user of the stream. It maps a project ID to a weak pointer to the
+	// Project that wrote the registration to the queue's metadata record. The queue ID alone is not enough: a restore from a
+	// backup replaces the Project and the record, and a restored copy of a project has the same queue IDs.
+	registered  sync.Map
+	registering chan struct{} // semaphore held while a caller registers this process in the queue's metadata record
+}
+
+func (u *streamUse) isRegistered(s *Project) bool {
+	admitted, ok := u.registered.Load(s.ID)
+	return ok && admitted.(weak.Pointer[Project]).Value() == s
+}
+
+func (u *streamUses) begin(id domain.QueueID) *streamUse {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	one := u.all[id]
+	if one == nil {
+		one = &streamUse{registering: make(chan struct{}, 1)}
+		u.all[id] = one
+	}
+	one.users++
+	return one
+}
+
+func (u *streamUses) end(one *streamUse) {
+	u.mu.Lock()
+	one.users--
+	one.ended = time.Now()
+	u.mu.Unlock()
+}
+
+// release reports whether this process has left the queue's stream unused for the given duration. If so, the process must
+// register in the queue's metadata record again before it next uses the stream.
+func (u *streamUses) release(id domain.QueueID, unused time.Duration) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	one := u.all[id]
+	if one != nil && (one.users > 0 || time.Since(one.ended) < unused) {
+		return false
+	}
+	delete(u.all, id)
+	return true
+}
+
+// ReleaseStream reports whether this node agrees to the deletion of an idle queue's stream (hibernation). The parameter
+// "unused" is a minimum duration: the node agrees if it has run that long without using the stream. After agreeing, the node
+// must register in the queue's metadata record again before it uses the stream.
+func (h *Host) ReleaseStream(id domain.QueueID, unused time.Duration) bool {
+	return time.Since(h.started) >= unused && h.uses.release(id, unused)
+}
+
+// Use makes sure that the queue has a stream, and prevents the stream from being deleted as idle (hibernation) until done is
+// called. All code that publishes to the queue or manages its deliveries must call Use.
+func (s *Project) Use(ctx context.Context, id domain.QueueID) (done func(), err error) {
+	u := s.Host.uses.begin(id)
+	done = func() { s.Host.uses.end(u) }
+	if u.isRegistered(s) {
+		return done, nil
+	}
+	registered := false
+	defer func() {
+		if !registered {
+			s.Host.uses.end(u)
+		}
+	}()
+	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
+	defer cancel()
+	select {
+	case u.registering <- struct{}{}:
+		defer func() { <-u.registering }()
+		err = s.register(ctx, id, u)
+	case <-ctx.Done():
+		err = context.Cause(ctx)
+	}
+	if registered = err == nil; !registered {
+		return nil, ToError(err)
+	}
+	return done, nil
+}
+
+var errHibernating = errors.New("the queue is hibernated")
+
+// register adds this process to the users of the queue's stream, which the queue's metadata record lists. If the queue is
+// hibernating (idle and without a stream), it first creates the stream.
+func (s *Project) register(ctx context.Context, id domain.QueueID, u *streamUse) error {
+	for !u.isRegistered(s) {
+		r, revision, err := s.Records.Of(ctx, id)
+		switch {
+		case err != nil:
+		case r.Stream.Asleep():
+			r, err = s.resume(ctx, id, r)
+		default:
+			if isEmptyRecord(r, revision) {
+				if _, err := s.PresentInfo(ctx, id); err != nil {
+					return err // do not create a record for a deleted queue
+				}
+			}
+			r, err = s.Records.change(ctx, id, s.addSelf)
+		}
+		switch {
+		case errors.Is(err, errHibernating): // the queue hibernated after the record was read; retry
+		case Unreadable(err):
+			return nil // no node can decode the record, so none can hibernate the queue
+		case err != nil:
+			return err
+		default:
+			s.LearnStream(id, r.Stream.Number)
+			s.firstStreamNumbers.Store(id, r.Stream.First)
+			u.registered.Store(s.ID, weak.Make(s))
+		}
+	}
+	return nil
+}
+
+// addSelf adds this process to the users of a queue's stream, which the queue's metadata record r lists. It returns
+// errHibernating if the queue is hibernating (idle and without a stream).
+func (s *Project) addSelf(r *schema.Record) error {
+	if r.Stream.Asleep() {
+		return errHibernating
+	}
+	r.Stream.Admit(schema.User{Node: s.Host.Node, Process: s.Host.Process})
+	return nil
+}
+
+// resume creates a new stream for a queue that is hibernating (idle and without a stream), and registers this process as the
+// stream's user. It takes the queue's metadata record r and returns the updated record. If several nodes do so concurrently,
+// one creates the stream and the others find it.
+func (s *Project) resume(ctx context.Context, id domain.QueueID, r *schema.Record) (*schema.Record, error) {
+	number := r.Stream.Number
+	config, err := r.Stream.NextConfig()
+	if err != nil {
+		return nil, err
+	}
+	if kept, changed := r.Attributes.KeptFor(); changed { // apply the stored retention, which may have changed while the queue was entering hibernation
+		config = schema.WithRetention(config, kept)
+	}
+	for {
+		if err = s.Create(ctx, config); jsclient.Code(err) != jsclient.CodeSubjectsOverlap {
+			break
+		}
+		// Another stream has the queue's subjects. Record r may have come from a replaced leader of the metadata store, so
+		// read it again linearizably.
+		now, _, err := s.Records.latest(ctx, id)
+		if err == nil && (now.Stream.Number != number || !now.Stream.Asleep()) {
+			err = errHibernating
+		}
+		if err == nil {
+			err = s.RemoveStreams(ctx, id, number)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if !jsclient.Sleep(ctx, jsclient.FirstPause) {
+			return nil, context.Cause(ctx)
+		}
+	}
+	if err != nil && !errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) {
+		return nil, err
+	}
+	r, err = s.Records.change(ctx, id, func(r *schema.Record) error {
+		if r.Stream.Number < number || r.Stream.Number == number && !r.Stream.Asleep() {
+			return errcode.Errorf(errcode.QueueNotFound, "the queue does not exist")
+		}
+		if r.Stream.Number == number {
+			r.Stream.Wake()
+		}
+		return s.addSelf(r)
+	})
+	if Has(err, errcode.QueueNotFound) { // the queue was deleted meanwhile
+		return nil, errors.Join(err, s.EndStream(ctx, id, config.Name))
+	}
+	if err != nil {
+		return nil, err
+	}
+	if kept, changed := r.Attributes.KeptFor(); !changed || kept == config.MaxAge {
+		return r, nil
+	}
+	q, err := s.Queue(ctx, id) // reapply the retention: a concurrent update saw a hibernating queue and skipped the stream
+	if err != nil {
+		return nil, err
+	}
+	return r, s.ApplyRetention(ctx, q)
+}
+
+// RemoveStreams deletes a queue's obsolete streams. The parameter "number" is the highest name suffix to delete. A name
+// without a suffix counts as 0.
+func (s *Project) RemoveStreams(ctx context.Context, id domain.QueueID, number uint32) error {
+	names, err := s.Names(ctx, schema.QueueSubjects(id))
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		if _, n, ok := schema.ParseNumberedStream(name); ok && n <= number {
+			if err := s.DeleteStream(ctx, name); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// EndStreams deletes a queue's stream and clears the queue's metadata record, so that no node can recreate the stream.
+// Another node may create or delete a stream for the queue meanwhile, so EndStreams retries if the record has changed.
+// Before clearing the record it calls endHome, which must stop the queue's deliveries and notify waiting requests.
+func (s *Project) EndStreams(ctx context.Context, id domain.QueueID, endHome func()) error {
+	for {
+		r, revision, err := s.Records.Of(ctx, id)
+		if Unreadable(err) { // no node can decode the record, so none can resume the queue
+			defer endHome()
+			return s.RemoveStreams(ctx, id, math.MaxUint32)
+		}
+		if err != nil {
+			return err
+		}
+		s.LearnStream(id, r.Stream.Number)
+		// Clear the queue's metadata record last. While the stream or the queue's coordinator still exists, a missing record
+		// would make the deleted queue look like a queue without groups.
+		if err := s.EndStream(ctx, id, s.PresentStream(id)); err != nil {
+			return err
+		}
+		endHome()
+		_, err = s.Records.Put(ctx, schema.RecordKey(id), []byte(emptyRecord), revision, time.Minute)
+		if errors.Is(err, ErrConflict) && jsclient.Sleep(ctx, jsclient.FirstPause) {
+			continue
+		}
+		return err
+	}
+}
+
+// EndStream deletes one stream of a queue, and waits until no server lists it or responds for it.
+func (s *Project) EndStream(ctx context.Context, id domain.QueueID, stream string) error {
+	if err := s.DeleteStream(ctx, stream); err != nil {
+		return err
+	}
+	s.AwaitListed(ctx, stream, schema.QueueSubjects(id), false)
+	s.AwaitDeleted(ctx, stream)
+	return nil
+}
+
+// DeleteStream deletes a stream. A missing stream is not an error.
+func (s *Project) DeleteStream(ctx context.Context, name string) error {
+	err := jsclient.Hold(ctx, func(ctx context.Context) error { return s.JS.DeleteStream(ctx, name) })
+	if errors.Is(err, jetstream.ErrStreamNotFound) {
+		return nil
+	}
+	return err
+}
+
+// LearnStream caches the numeric suffix in the name of a queue's current stream, which grows each time the stream is
+// recreated. It ignores a number lower than the cached one.
+func (s *Project) LearnStream(id domain.QueueID, number uint32) {
+	for number > 0 {
+		known, found := s.streamNumbers.LoadOrStore(id, number)
+		if !found || known.(uint32) >= number || s.streamNumbers.CompareAndSwap(id, known, number) {
+			s.hasStreamNumbers.Store(true)
+			return
+		}
+	}
+}
+
+// resolveStream maps the name of a queue's initial stream to that of its current stream, which differs once the stream has
+// been deleted as idle and recreated. It returns other names unchanged.
+func (s *Project) resolveStream(stream string) string {
+	if !s.hasStreamNumbers.Load() {
+		return stream
+	}
+	id, number, ok := schema.ParseNumberedStream(stream)
+	if known, _ := s.streamNumbers.Load(id); ok && number == 0 && known != nil {
+		return schema.NumberedStream(id, known.(uint32))
+	}
+	return stream
+}
+
+// PresentStream returns the name of a queue's current stream, according to this node's cache.
+func (s *Project) PresentStream(id domain.QueueID) string {
+	if number, ok := s.streamNumbers.Load(id); ok {
+		return schema.NumberedStream(id, number.(uint32))
+	}
+	return schema.StreamName(id)
+}
+
+// expectCurrentStream sets a header so that only the queue's current stream accepts the message. A lagging server may still
+// have an older stream of the queue, which was deleted while the queue was idle.
+func (s *Project) expectCurrentStream(id domain.QueueID, m *nats.Msg) {
+	first, _ := s.firstStreamNumbers.Load(id)
+	if number, ok := s.streamNumbers.Load(id); ok && number != first {
+		m.Header[jetstream.ExpectedStreamHeader] = []string{schema.NumberedStream(id, number.(uint32))}
+	}
+}
+
+// isOutdated reports whether err means that a message was rejected because it reached an obsolete stream of the queue.
+func isOutdated(err error) bool { return jsclient.Code(err) == jsclient.CodeOtherStream }

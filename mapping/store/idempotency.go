@@ -1,0 +1,306 @@
+package store
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"dms/mapping/domain"
+	"dms/mapping/schema"
+	"dms/tenancy/base/errcode"
+	"dms/tenancy/storage/jsclient"
+)
+
+// A request with an Idempotency-Key is stored once, however often it is sent. Each message's deduplication ID, which
+// JetStream keeps for two minutes, derives from the key and the message's index in the request. A header carries the
+// request's fingerprint (a hash of its content), so that a different request with the same key is rejected. The first
+// message claims the key: no other message is stored before it.
+
+// RequestOf returns a request's fingerprint: a hash of all its stored content except the trace context. It
+// distinguishes requests that use the same Idempotency-Key, and is empty if there is no key.
+func RequestOf(req domain.Send) string {
+	if req.Key == "" {
+		return ""
+	}
+	h := sha256.New()
+	for _, m := range req.Messages {
+		fmt.Fprintf(h, "%d %q %d\n", m.Delay, m.Labels, len(m.Payload))
+		h.Write(m.Payload)
+	}
+	return base64.RawURLEncoding.EncodeToString(h.Sum(nil)[:16])
+}
+
+// NewIdempotent prepares message m of a request with an Idempotency-Key for publishing. place is the deduplication ID,
+// derived from the key and the message's index, and request is the hash of the request's content.
+//
+// place is usually the message ID too. A delayed message gets a different ID, because a client may reuse the key before the
+// message is due. older means that the cluster has nodes of earlier DMS versions. The message ID is then always place, as on
+// those nodes.
+func NewIdempotent(q *Queue, m domain.Message, place domain.MessageID, request string, older bool) *Outgoing {
+	id := place
+	if m.Delay > 0 && !older {
+		id = DerivedID([]byte(string(place) + request))
+	}
+	o := NewOutgoing(q, m, id)
+	o.keyedID, o.fingerprint = place, request
+	o.Message.Header[jetstream.MsgIDHeader] = []string{string(place)}
+	o.Message.Header[schema.HeaderRequest] = []string{request}
+	return o
+}
+
+// StoreOnce stores the messages of a request with an Idempotency-Key, and records the result in each. A repeated request
+// stores nothing new. It returns KeyReused if a different request has used the key.
+func (s *Project) StoreOnce(ctx context.Context, q *Queue, out []*Outgoing) error {
+	defer Forget(out)
+	first := out[0]
+	var now, later []*Outgoing
+	for _, o := range out {
+		if o.Delayed {
+			later = append(later, o)
+		} else {
+			now = append(now, o)
+		}
+	}
+	done, err := s.useFor(ctx, q, now)
+	if err != nil {
+		return err
+	}
+	defer done()
+	t := &atomicBatch{s: s, out: now}
+	defer t.release()
+	storeNow := t.store
+	if len(now) < 2 {
+		storeNow = func(ctx context.Context) { s.StoreEach(ctx, now) }
+	}
+	begin := storeNow
+	if first.Delayed {
+		begin = func(ctx context.Context) { s.StoreEach(ctx, out[:1]) }
+	}
+	looked := false
+	return s.retrySend(ctx, q, func(ctx context.Context) error {
+		if !looked {
+			if err := s.checkOtherStream(ctx, q, first); err != nil {
+				return err
+			}
+			looked = true
+		}
+		if !first.Stored {
+			begin(ctx)
+		}
+		switch {
+		case Has(first.Err, errcode.KeyReused):
+			return first.Err
+		case first.Err != nil:
+			for _, o := range out {
+				o.Err = cmp.Or(o.Err, first.Err)
+			}
+			return nil
+		case !first.Stored:
+			return first.Last
+		}
+		storeNow(ctx)
+		s.StoreEach(ctx, later)
+		return Unknown(out)
+	})
+}
+
+// checkOtherStream returns KeyReused if another request has used the same Idempotency-Key in a different stream. Delayed and
+// immediate messages are in separate streams, and JetStream deduplicates per stream. The parameter "first" is this request's
+// first message, and determines which stream to check.
+func (s *Project) checkOtherStream(ctx context.Context, q *Queue, first *Outgoing) error {
+	if first.Delayed {
+		at, err := s.lookupDeduplicationID(ctx, schema.MessageSubject(q.Ref.Queue, nil), first.keyedID)
+		if err != nil || at == 0 {
+			return err
+		}
+		// Nodes of earlier versions move a due message to its queue under this deduplication ID, so the match may be
+		// the same request.
+		err = s.compareStored(ctx, first, schema.StreamName(q.Ref.Queue), at)
+		first.Stored = err == nil
+		return err
+	}
+	if !s.Delays.Load() {
+		return nil
+	}
+	at, err := s.lookupDeduplicationID(ctx, schema.DelaySubject(q.Ref.Queue, first.keyedID, time.Unix(0, 0)), first.keyedID)
+	if at > 0 {
+		return &errcode.Error{Code: errcode.KeyReused}
+	}
+	if jsclient.Code(err) == jsclient.CodeDuplicateInWork {
+		return err
+	}
+	return nil // ignore other errors: sends without a delay must work while the stream of delayed messages has no leader
+}
+
+// lookupDeduplicationID returns the sequence of the message stored under a deduplication ID, or 0 if there is none in the
+// deduplication window. It publishes a probe message to subject. The stream rejects the probe or reports it as a duplicate,
+// so nothing is stored.
+func (s *Project) lookupDeduplicationID(ctx context.Context, subject string, id domain.MessageID) (at uint64, err error) {
+	c, err := s.Calls.Start(&nats.Msg{Subject: subject, Header: nats.Header{
+		jetstream.MsgIDHeader:           {string(id)},
+		jetstream.ExpectedLastSeqHeader: {strconv.FormatUint(jsclient.NoSequence, 10)},
+	}})
+	if err != nil {
+		return 0, err
+	}
+	defer c.Forget()
+	var ack jsclient.Ack
+	err = c.Committed(ctx, &ack)
+	if jsclient.WrongSequence(err) {
+		return 0, nil
+	}
+	return ack.Sequence, err
+}
+
+// awaitIdempotent waits for the publish acknowledgement of a message with an Idempotency-Key. It returns KeyReused if a
+// different request has used the key.
+func (s *Project) awaitIdempotent(ctx context.Context, o *Outgoing) error {
+	var ack jsclient.Ack
+	if err := o.call.Committed(ctx, &ack); err != nil || !ack.Duplicate {
+		o.storedBy = ack.Sequence
+		return err
+	}
+	return s.compareStored(ctx, o, ack.Stream, ack.Sequence)
+}
+
+// ErrKeyPurged is returned when a request repeats an Idempotency-Key, but the earlier request's messages have been purged,
+// so that DMS cannot check whether the two requests are the same.
+var ErrKeyPurged = errcode.Errorf(errcode.KeyReused, "a request with this Idempotency-Key was accepted in the last two minutes, but its messages have been purged and cannot be compared; nothing new was stored")
+
+// compareStored returns nil if the message stored at the given sequence number came from the same send request as the
+// outgoing message o. It returns KeyReused if that message came from a different request or no longer exists.
+func (s *Project) compareStored(ctx context.Context, o *Outgoing, stream string, at uint64) error {
+	m, err := s.storedOrCopy(ctx, stream, at)
+	switch {
+	case jsclient.Code(err) == jsclient.CodeNoMessage && stream == schema.DelayStream:
+		return s.compareMoved(ctx, o)
+	case jsclient.Code(err) == jsclient.CodeNoMessage:
+		return ErrKeyPurged
+	case err != nil:
+		return err
+	}
+	return o.adoptStored(m)
+}
+
+// storedOrCopy is GetStored, but also finds a queue's message that has been copied out of its stream.
+func (s *Project) storedOrCopy(ctx context.Context, stream string, at uint64) (jsclient.Message, error) {
+	m, err := s.GetStored(ctx, stream, at)
+	if queue, ok := schema.ParseStreamName(stream); ok && jsclient.Code(err) == jsclient.CodeNoMessage {
+		if copied, failed := s.ReadCopy(ctx, queue, at); !errors.Is(failed, ErrNoCopy) {
+			return copied, failed
+		}
+	}
+	return m, err
+}
+
+// adoptStored sets o.ID to the ID of the stored message f if o and f came from the same send request. Otherwise it returns
+// KeyReused, the error for a reused Idempotency-Key.
+func (o *Outgoing) adoptStored(f jsclient.Message) error {
+	if !o.sameRequest(f) {
+		return &errcode.Error{Code: errcode.KeyReused}
+	}
+	o.ID = schema.IDOf(f)
+	return nil
+}
+
+// sameRequest reports whether a stored message came from the same send request as o, by comparing the hashes of the
+// requests' content. Earlier DMS versions store no such hash, so their messages are compared by subject and payload.
+func (o *Outgoing) sameRequest(f jsclient.Message) bool {
+	if request := f.Header.Get(schema.HeaderRequest); request != "" {
+		return request == o.fingerprint
+	}
+	return cmp.Or(f.Header.Get(schema.HeaderSubject), f.Subject) == cmp.Or(o.Message.Header.Get(schema.HeaderSubject), o.Message.Subject) &&
+		bytes.Equal(f.Payload, o.Message.Data)
+}
+
+// compareMoved checks whether the delayed message o repeats an earlier request with the same Idempotency-Key. It handles the
+// case in which the earlier message has already come due. It returns nil if it finds a matching message. A replaced stream
+// leader could miss that message, so after a miss compareMoved confirms the leaders and searches again. A second miss
+// returns KeyReused, because a different request's message has a different ID.
+func (s *Project) compareMoved(ctx context.Context, o *Outgoing) error {
+	if err := s.compareDue(ctx, o); !errors.Is(err, errNotDue) {
+		return err
+	}
+	queue, _ := schema.QueueOfSubject(o.Message.Header.Get(schema.HeaderSubject))
+	if err := s.ConfirmLeader(ctx, schema.DelayStream); err != nil {
+		return err
+	}
+	switch err := s.ConfirmLeader(ctx, schema.StreamName(queue)); {
+	case jsclient.NoStream(err): // the queue has a newer stream, or was deleted
+		return cmp.Or(s.CheckExists(ctx, queue), jsclient.MayPass(err))
+	case err != nil:
+		return err
+	}
+	if err := s.compareDue(ctx, o); !errors.Is(err, errNotDue) {
+		return err
+	}
+	return &errcode.Error{Code: errcode.KeyReused}
+}
+
+var errNotDue = errors.New("no message with the id has come due")
+
+// compareDue looks for an earlier send of the delayed message o that has already come due. It returns nil if that message
+// came from the same request, KeyReused if it did not, and errNotDue if there is none. It searches schema.DueSubject, where
+// JetStream republishes due messages for earlier DMS versions, and then the queue. In the queue, a matching ID proves that
+// the request is the same, unless a node of an earlier version moved the message.
+func (s *Project) compareDue(ctx context.Context, o *Outgoing) error {
+	subject := o.Message.Header.Get(schema.HeaderSubject)
+	queue, _ := schema.QueueOfSubject(subject)
+	for _, id := range [...]domain.MessageID{o.ID, o.keyedID} {
+		m, err := s.Find(ctx, schema.DelayStream, map[string]any{"last_by_subj": schema.DueSubject(queue, id)})
+		if err == nil {
+			return o.adoptStored(m)
+		}
+		if jsclient.Code(err) != jsclient.CodeNoMessage {
+			return err
+		}
+		at, err := s.lookupDeduplicationID(ctx, subject, id)
+		switch {
+		case err != nil || at > 0 && id == o.ID:
+			return err
+		case at > 0:
+			return s.compareStored(ctx, o, schema.StreamName(queue), at)
+		}
+	}
+	return errNotDue
+}
+
+// FindDuplicate returns the sequence number of the message that was stored under the deduplication ID of o within the
+// deduplication window, or 0 if there is none. It stores nothing, and does not create a stream for a hibernating queue.
+func (s *Project) FindDuplicate(ctx context.Context, q *Queue, o *Outgoing) (seq uint64, err error) {
+	id, err := s.presentID(ctx, q, o, cmp.Or(o.Message.Header.Get(jetstream.MsgIDHeader), string(o.keyedID)))
+	if err != nil {
+		return 0, err
+	}
+	err = jsclient.Hold(ctx, func(ctx context.Context) (err error) {
+		if seq, err = s.lookupDeduplicationID(ctx, o.Message.Subject, domain.MessageID(id)); !errors.Is(err, nats.ErrNoResponders) {
+			return err
+		}
+		if exists, failed := s.hasStreamFor(ctx, q, o); failed != nil || !exists {
+			return failed
+		}
+		return err // the stream has no leader
+	})
+	return seq, ToError(err)
+}
+
+func (s *Project) hasStreamFor(ctx context.Context, q *Queue, o *Outgoing) (bool, error) {
+	if !o.Delayed {
+		_, asleep, err := s.FindStream(ctx, q.Ref.Queue, nil)
+		return asleep == nil, err
+	}
+	_, err := s.Info(ctx, schema.DelayStream, nil)
+	if jsclient.NoStream(err) {
+		return false, nil
+	}
+	return true, err
+}

@@ -1,0 +1,173 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/schema"
+	"dms/tenancy/base/errcode"
+	"dms/tenancy/base/stored"
+	"dms/tenancy/storage/jsclient"
+
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// Listed is an entry of a queue listing. Record is the queue's metadata record, or nil if the record cannot be decoded. A
+// queue with neither a readable record nor a stream is listed under its ID, because its name is unknown.
+type Listed struct {
+	domain.Queue // the attributes that the queue was created with, and its current message count
+	Record       *schema.Record
+	LastSeq      uint64 // last sequence of the queue's stream
+}
+
+// List returns all queues, newest first. It queries each stream's leader, because JetStream's own listing takes seconds
+// while any stream has no leader, for example during its creation.
+func (s *Project) List(ctx context.Context) ([]Listed, error) {
+	all, err := s.readCatalog(ctx)
+	if err != nil {
+		return nil, ToError(err)
+	}
+	return s.describeSome(ctx, all, slices.Collect(maps.Keys(all)))
+}
+
+// describe returns the queues that have one of the named streams or have ever hibernated, newest first.
+func (s *Project) describe(ctx context.Context, names []string, infos []*jetstream.StreamInfo, slept []domain.QueueID) ([]Listed, error) {
+	present := make(map[domain.QueueID]*jetstream.StreamInfo, len(infos)+len(slept)) // the value is nil for a queue without a stream
+	numbers := make(map[domain.QueueID]uint32)
+	for _, id := range slept {
+		present[id] = nil
+	}
+	for i, info := range infos {
+		id, number, ok := schema.ParseNumberedStream(names[i])
+		_, hasSlept := present[id]
+		if !ok || info.Config.Name == "" || number > 0 && !hasSlept || number < numbers[id] {
+			continue // the stream was deleted after the names were read, or is about to be
+		}
+		present[id], numbers[id] = info, number
+	}
+	ids := slices.Collect(maps.Keys(present))
+	records, err := s.Records.OfEach(ctx, ids)
+	if err != nil {
+		return nil, ToError(err)
+	}
+	queues := make([]Listed, 0, len(ids))
+	for i, id := range ids {
+		q, last, err := s.listed(ctx, domain.QueueRef{Project: s.ID, Queue: id}, present[id], records[i])
+		if Has(err, errcode.QueueNotFound) || Unreadable(err) {
+			continue // skip a deleted or undecodable queue, and list the others
+		}
+		if err != nil {
+			return nil, err
+		}
+		queues = append(queues, Listed{q, records[i], last})
+	}
+	slices.SortFunc(queues, func(a, b Listed) int {
+		return cmp.Or(b.Created.Compare(a.Created), strings.Compare(a.Name, b.Name))
+	})
+	return queues, nil
+}
+
+// listed returns a queue's attributes and message count for a listing, and its last sequence number. info is nil if the
+// queue has no stream, and r is nil if the queue's metadata record cannot be decoded.
+func (s *Project) listed(ctx context.Context, ref domain.QueueRef, info *jetstream.StreamInfo, r *schema.Record) (q domain.Queue, last uint64, err error) {
+	var state jetstream.StreamState
+	switch {
+	case info != nil:
+		q, state, err = parseInfo(ref, *info)
+		err = s.Host.Unreadable.Met("stream of queue "+string(ref.Queue), err)
+	case r != nil && r.Stream.Asleep():
+		var asleep jetstream.StreamInfo
+		if asleep, err = hibernatedInfo(r); err == nil {
+			q, state, err = parseInfo(ref, asleep)
+		}
+	case r == nil: // the name is unknown; list the queue under its ID so that it can be deleted
+		q = domain.Queue{Ref: ref, NewQueue: domain.NewQueue{Name: string(ref.Queue), Mode: domain.Normal}}
+	default: // the queue got a new stream, or was deleted, after the streams were listed
+		q, state, err = s.ReadQueue(ctx, ref)
+	}
+	q.Messages = int64(state.Msgs)
+	return q, state.LastSeq, ToError(err)
+}
+
+// ListQueues returns all queues of the project, newest first, without their mutable metadata (consumer groups, tags and
+// updated attributes).
+func (s *Project) ListQueues(ctx context.Context) ([]domain.Queue, error) {
+	all, err := s.List(ctx)
+	queues := make([]domain.Queue, len(all))
+	for i, q := range all {
+		queues[i] = q.Queue
+	}
+	return queues, err
+}
+
+// ReadQueue asks JetStream for the queue's attributes and the state of its stream.
+func (s *Project) ReadQueue(ctx context.Context, ref domain.QueueRef) (domain.Queue, jetstream.StreamState, error) {
+	info, err := s.PresentInfo(ctx, ref.Queue)
+	if err != nil {
+		return domain.Queue{}, jetstream.StreamState{}, ToError(err)
+	}
+	return parseInfo(ref, info)
+}
+
+func parseInfo(ref domain.QueueRef, info jetstream.StreamInfo) (domain.Queue, jetstream.StreamState, error) {
+	q, err := schema.ParseQueueConfig(ref, info.Config)
+	if err != nil {
+		err = fmt.Errorf("%w: %w", stored.ErrUnreadable, err)
+	}
+	return q, info.State, ToError(err)
+}
+
+// Slept returns the IDs of the queues that have ever been hibernating (idle and without a stream). Some may since have
+// become active again or been deleted.
+func (s *Project) Slept(ctx context.Context) (ids []domain.QueueID, err error) {
+	info, err := s.Info(ctx, schema.CtlStream, jsclient.JSON(map[string]any{"subjects_filter": schema.CtlPrefix + schema.SleptPrefix + "*"}))
+	if jsclient.NoStream(err) {
+		return nil, nil
+	}
+	for subject := range info.State.Subjects {
+		if id, ok := schema.ParseSleptSubject(subject); ok {
+			ids = append(ids, id)
+		}
+	}
+	return ids, err
+}
+
+// AwaitListed waits until JetStream lists the stream under subject. If exists is false, it waits until the stream is no
+// longer listed. The list comes from the meta leader, the server that manages the cluster's streams. That server can lag
+// behind the stream's replicas, and meanwhile reports a new stream as missing, or a deleted stream's name as taken.
+// AwaitListed gives up silently after an error or listingTimeout.
+func (s *Project) AwaitListed(ctx context.Context, stream, subject string, exists bool) {
+	ctx, cancel := context.WithTimeout(ctx, listingTimeout)
+	defer cancel()
+	for backoff := jsclient.NewBackoff(jsclient.FirstPause, jsclient.LongestPause); ; { // back off, because each request adds load to the JetStream meta leader
+		names, err := s.Names(ctx, subject)
+		if err != nil || slices.Contains(names, stream) == exists {
+			return // best effort: the next request will report a persistent error
+		}
+		if !backoff.Wait(ctx) {
+			return
+		}
+	}
+}
+
+// AwaitDeleted waits until no server responds for a deleted stream. A server that has not applied the deletion may
+// briefly remain the stream's leader.
+func (s *Project) AwaitDeleted(ctx context.Context, stream string) {
+	ctx, cancel := context.WithTimeout(ctx, listingTimeout)
+	defer cancel()
+	for {
+		if _, err := s.Info(ctx, stream, nil); err != nil || !jsclient.Sleep(ctx, jsclient.FirstPause) {
+			return
+		}
+	}
+}
+
+// listingTimeout is how long to wait for a stream's creation or deletion to show in JetStream's list of streams. One server,
+// the meta leader, applies these changes for all projects sequentially.
+const listingTimeout = 10 * time.Second

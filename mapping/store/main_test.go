@@ -1,0 +1,75 @@
+package store
+
+import (
+	"context"
+	"log/slog"
+	"testing"
+	"time"
+
+	"dms/deploy/engine/enginetest"
+	"dms/mapping/domain"
+	"dms/mapping/schema"
+	"dms/tenancy"
+	"dms/tenancy/accounts"
+	"dms/tenancy/storage/jsclient"
+)
+
+var cluster *enginetest.Cluster
+
+func TestMain(m *testing.M) { enginetest.Main(m, &cluster) }
+
+// tenants implements Tenants through one server of the test cluster.
+type tenants struct{ *accounts.Accounts }
+
+func (tenants) Project(context.Context, tenancy.ProjectID) (tenancy.Project, error) {
+	return enginetest.NewProject(), nil
+}
+
+// open creates a project with one queue.
+func open(t testing.TB, q domain.NewQueue) (*Project, *Queue) {
+	t.Helper()
+	p := enginetest.NewProject()
+	cluster.Provision(t, p)
+	s := New(context.Background(), NewHost(Host{Tenants: tenants{cluster.Accounts()}, Nodes: 1}), p.ID, slog.New(slog.DiscardHandler))
+	if err := s.Connect(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		s.Stop(nil)
+		s.Finish()
+		s.Conn.Close()
+	})
+	q.Name = "orders"
+	id := domain.NewQueueID()
+	if err := s.Create(t.Context(), schema.QueueConfig(id, q, time.Now())); err != nil {
+		t.Fatal(err)
+	}
+	made, err := s.Queue(t.Context(), id)
+	if err != nil {
+		t.Fatal(err)
+	}
+	// Some tests make a single attempt, so wait until the new stream responds.
+	if err := jsclient.Hold(t.Context(), func(ctx context.Context) error {
+		_, err := s.lookupDeduplicationID(ctx, schema.MessageSubject(id, nil), "probe")
+		return err
+	}); err != nil {
+		t.Fatal(err)
+	}
+	return s, made
+}
+
+// bodies returns the bodies of all messages in the queue.
+func bodies(t *testing.T, s *Project, q *Queue) (all []string) {
+	t.Helper()
+	for seq := uint64(1); ; seq++ {
+		m, err := s.Next(t.Context(), schema.StreamName(q.Ref.Queue), ">", seq) // read from the leader, because followers may lag
+		if err != nil {
+			t.Fatal(err)
+		}
+		if m == nil {
+			break
+		}
+		all = append(all, string(m.Payload))
+	}
+	return all
+}

@@ -1,0 +1,120 @@
+package store
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"dms/mapping/schema"
+	"dms/tenancy/storage/jsclient"
+)
+
+// The estimate in quota.go can only admit a write. If it leaves no room, the node measures the usage.
+
+const (
+	// A measurement sends one request for each stream, to workers that all projects share. The next one waits pauseFactor times
+	// as long as those requests took, and at least pausePerStream for each, but at most usageLag.
+	pauseFactor    = 4
+	pausePerStream = 2 * time.Millisecond
+	// pressedFor is how long space counts as tight after a write has found no room. It outlasts the measurement that follows.
+	pressedFor = 4 * time.Second
+)
+
+// measurement is a project's storage usage according to the leaders of its streams. It includes every write and every
+// deletion that was confirmed before it began.
+type measurement struct {
+	bytes   int64
+	pause   time.Duration // until the next measurement
+	largest string        // the name of the largest stream
+
+	// reclaimed means that the coordinators were first asked to delete consumed messages, and freeing that some had any.
+	reclaimed, freeing bool
+
+	began, ended time.Time
+}
+
+// current reports whether a rejection may still rely on the measurement. It never does for longer than usageLag, which is less
+// than a send waits after storage was freed.
+func (m measurement) current() bool {
+	reuse := recentSlot + m.ended.Sub(m.began) + m.pause
+	return m.reclaimed && time.Since(m.ended) < min(reuse, usageLag)
+}
+
+// measure updates q.measured with a measurement that began after the given time. Concurrent calls share one. With reclaim,
+// the coordinators on all nodes first start to delete consumed messages.
+func (q *quota) measure(ctx context.Context, after time.Time, reclaim bool) error {
+	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
+	defer cancel()
+	if err := q.reading.Take(ctx); err != nil {
+		return err
+	}
+	defer q.reading.End()
+	last := q.lastMeasurement()
+	if last.began.After(after) && (last.reclaimed || !reclaim) {
+		return nil
+	}
+	if !jsclient.Sleep(ctx, time.Until(last.ended.Add(last.pause))) {
+		return context.Cause(ctx)
+	}
+	m := measurement{began: time.Now(), reclaimed: reclaim}
+	m.freeing = reclaim && q.s.Host.ReclaimSpace(ctx, q.s.ID)
+	q.mu.Lock()
+	included := q.since - q.inFlight
+	q.mu.Unlock()
+	if err := q.sumStreams(ctx, &m); err != nil {
+		return err
+	}
+	m.ended = time.Now()
+	q.mu.Lock()
+	q.measured, q.used, q.since, q.refreshed = m, m.bytes, q.since-included, m.ended
+	q.floor, q.floorUntil = m.bytes, m.ended.Add(usageLag)
+	q.mu.Unlock()
+	q.s.Host.OnMeasured(q.s.ID, m.bytes)
+	return nil
+}
+
+func (q *quota) sumStreams(ctx context.Context, m *measurement) error {
+	began := time.Now()
+	names, err := q.s.Names(ctx, ">")
+	if err != nil {
+		return err
+	}
+	infos, err := q.s.Infos(ctx, slices.DeleteFunc(names, func(name string) bool { return !schema.CountsTowardsQuota(name) }))
+	if err != nil {
+		return err
+	}
+	var largest uint64
+	for _, info := range infos {
+		if m.bytes += int64(info.State.Bytes); info.State.Bytes > largest {
+			m.largest, largest = info.Config.Name, info.State.Bytes
+		}
+	}
+	m.pause = min(max(pauseFactor*time.Since(began), time.Duration(len(infos))*pausePerStream), usageLag)
+	return nil
+}
+
+// RaiseEstimate raises this node's estimate to another node's measurement. That node takes a new share of the free
+// quota after each measurement, so the shares of the others must shrink.
+func (q *quota) RaiseEstimate(bytes int64) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.used, q.floor, q.floorUntil = max(q.used, bytes), bytes, time.Now().Add(usageLag)
+}
+
+func (q *quota) lastMeasurement() measurement {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.measured
+}
+
+// LargestStream returns the name of the stream that used the most storage at the last measurement, or "" if there is none.
+func (q *quota) LargestStream() string { return q.lastMeasurement().largest }
+
+// Press makes Pressure report that space is tight for the next few seconds, however little of the quota is used.
+func (q *quota) Press() { q.pressedUntil.Store(new(time.Now().Add(pressedFor))) }
+
+// Pressed reports whether a write has recently found no room. It takes no lock.
+func (q *quota) Pressed() bool {
+	until := q.pressedUntil.Load()
+	return until != nil && time.Now().Before(*until)
+}

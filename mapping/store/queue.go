@@ -1,0 +1,329 @@
+package store
+
+import (
+	"context"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/schema"
+	"dms/tenancy/base/errcode"
+)
+
+// Queue is a node's cached state of a queue. The queue's metadata record is reread after another node changes it, or when a
+// requested consumer group is missing from it.
+type Queue struct {
+	domain.Queue // the attributes that the queue was created with; message counts are not filled in
+	tagSets      tagSets
+	maxAttempts  atomic.Int64                    // failed attempts after which a message is dead-lettered; 0 disables dead-lettering
+	hadLimit     atomic.Bool                     // the queue has or may have had a delivery attempt limit, so dead letters may exist
+	KeptFor      atomic.Int64                    // how long the queue retains messages, in nanoseconds
+	Trims        atomic.Bool                     // true if messages are deleted as soon as all consumer groups have finished with them
+	Delay        atomic.Int64                    // delivery delay for all messages of a FIFO queue, in nanoseconds
+	deadQueue    atomic.Value                    // domain.QueueID of the dead-letter queue; "" if each group stores its own dead letters
+	hibernating  atomic.Bool                     // true if the queue was idle and had no stream when its metadata was last read
+	next         atomic.Uint64                   // first sequence number of a hibernating queue's next stream; 0 if unknown
+	Restored     atomic.Pointer[schema.Restored] // describes the queue's restore from a backup; nil if it was never restored
+	combiner     sendCombiner
+	bulk         bulkSlots
+
+	expiryForced atomic.Pointer[time.Time] // when this node last made JetStream delete messages past their retention; nil if never
+
+	mu         sync.Mutex
+	record     *schema.Record // the queue's cached metadata record; nil if not cached
+	recordCost int            // estimated heap size of the cached metadata record, in bytes
+	// version counts the invalidations of the queue's cached metadata record. A read is cached only if version did not
+	// change meanwhile, so an outdated record is never cached.
+	version uint64
+	// settingsVersion keeps an older read from overwriting the cached queue settings. It holds the value of the version field
+	// from the start of the read that supplied those settings.
+	settingsVersion uint64
+}
+
+// Queue returns a queue from the cache, or loads it. QueueNotFound always comes from JetStream, and is never cached.
+func (s *Project) Queue(ctx context.Context, id domain.QueueID) (*Queue, error) {
+	if q, ok := s.KnownQueue(id); ok {
+		return q, nil
+	}
+	found, _, err := s.ReadQueue(ctx, domain.QueueRef{Project: s.ID, Queue: id})
+	if err != nil {
+		return nil, err
+	}
+	return s.cacheQueue(found, &schema.Record{}), nil
+}
+
+// SleptQueue returns a queue and its metadata record. It is optimized for a queue that is probably hibernating (idle and
+// without a stream). The record then has all attributes, which saves a stream lookup.
+func (s *Project) SleptQueue(ctx context.Context, id domain.QueueID) (*Queue, *schema.Record, error) {
+	if _, known := s.KnownQueue(id); !known {
+		if r, revision, err := s.Records.recent(ctx, id); err == nil && r.Stream.Asleep() {
+			info, err := hibernatedInfo(r)
+			if found, _, unparsed := parseInfo(domain.QueueRef{Project: s.ID, Queue: id}, info); err == nil && unparsed == nil {
+				// Cache the record only if no newer revision was broadcast. Until now the queue had no cache entry, so a broadcast could not
+				// invalidate it.
+				if q := s.cacheQueue(found, r); !s.Records.announcements.changedAfter(id, revision) {
+					q.cacheRecord(r, 0)
+				}
+			}
+		}
+	}
+	q, err := s.Queue(ctx, id)
+	if err != nil {
+		return nil, nil, err
+	}
+	r, err := s.RecordOf(ctx, q)
+	return q, r, err
+}
+
+func (s *Project) cacheQueue(found domain.Queue, r *schema.Record) *Queue {
+	s.queuesMu.Lock()
+	defer s.queuesMu.Unlock()
+	if q, ok := s.queues[found.Ref.Queue]; ok {
+		return q
+	}
+	q := &Queue{Queue: found}
+	q.Learn(r)
+	s.queues[found.Ref.Queue] = q
+	return q
+}
+
+// KnownQueue returns a queue from this node's cache, or nil and false if the queue is not cached.
+func (s *Project) KnownQueue(id domain.QueueID) (*Queue, bool) {
+	s.queuesMu.Lock()
+	defer s.queuesMu.Unlock()
+	q, ok := s.queues[id]
+	return q, ok
+}
+
+// MaxConsume returns the cached number of failed attempts after which a message is dead-lettered, or 0 if
+// dead-lettering is disabled.
+func (q *Queue) MaxConsume() int { return int(q.maxAttempts.Load()) }
+
+// DeadLetters reports whether the queue may have dead letters. Disabling dead-lettering keeps the existing ones.
+func (q *Queue) DeadLetters() bool { return q.hadLimit.Load() }
+
+// Settings returns the queue's current attributes: those it was created with, overridden by the updates in its metadata
+// record r.
+func (q *Queue) Settings(r *schema.Record) domain.Queue {
+	now := q.Queue
+	r.Attributes.Apply(&now)
+	return now
+}
+
+// Learn updates the settings cached in q, such as the retention period and the attempt limit, from the queue's metadata
+// record r.
+func (q *Queue) Learn(r *schema.Record) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.applySettings(r, q.version)
+}
+
+// applySettings updates the settings cached in q from the queue's metadata record r. version is the value that q.version had
+// when the read of r began. The call does nothing if a later read has already been applied. The caller holds q.mu.
+func (q *Queue) applySettings(r *schema.Record, version uint64) {
+	if version < q.settingsVersion {
+		return
+	}
+	q.settingsVersion = version
+	now := q.Settings(r)
+	q.hadLimit.Store(q.MaxConsumeCount > 0 || r.Attributes.MaxConsume != nil || r.HasTargets())
+	q.maxAttempts.Store(int64(now.MaxConsumeCount))
+	q.KeptFor.Store(int64(now.Retention))
+	q.Trims.Store(now.Keep == domain.KeepUnread)
+	q.hibernating.Store(r.Stream.Asleep())
+	if r.Stream.Asleep() {
+		config, _ := r.Stream.NextConfig() // after a decoding error the sequence is 0, which means unknown
+		q.next.Store(config.FirstSeq)
+	}
+	q.deadQueue.Store(domain.QueueID(now.SQS[domain.SQSDeadQueue]))
+	if seconds, err := strconv.Atoi(now.SQS[domain.SQSDelay]); err == nil && now.Mode == domain.FIFO {
+		q.Delay.Store(int64(time.Duration(seconds) * time.Second))
+	}
+}
+
+// DeadQueue returns the ID of the dead-letter queue, or "" if each group stores its own dead letters.
+func (q *Queue) DeadQueue() domain.QueueID { return q.deadQueue.Load().(domain.QueueID) }
+
+// NextSequence returns the sequence number that the queue's next message will get, provided that the queue was hibernating
+// (idle and without a stream) when its metadata was last read. 0 means unknown.
+func (q *Queue) NextSequence() uint64 { return q.next.Load() }
+
+// RecordChanged handles the notification that a queue's metadata record has changed. It keeps the record's new JSON (value)
+// and revision for later reads, and invalidates the decoded record that is cached for the queue.
+func (s *Project) RecordChanged(id domain.QueueID, value []byte, revision uint64) {
+	s.Records.announcements.add(id, value, revision)
+	s.Forget(id)
+}
+
+// Forget removes the queue's metadata record from this node's cache, so that the next use reads it again.
+func (s *Project) Forget(id domain.QueueID) {
+	if q, ok := s.KnownQueue(id); ok {
+		q.Forget()
+	}
+}
+
+func (q *Queue) Forget() {
+	q.mu.Lock()
+	q.record, q.version = nil, q.version+1
+	q.mu.Unlock()
+}
+
+// Drop removes a deleted queue from the cache.
+func (s *Project) Drop(id domain.QueueID) {
+	s.queuesMu.Lock()
+	delete(s.queues, id)
+	s.queuesMu.Unlock()
+	s.Dropped(id)
+}
+
+// FreshRecord reads the queue's metadata record from the leader of the stream that stores it, bypassing the cache. A leader
+// that was just replaced may return a stale record.
+func (s *Project) FreshRecord(ctx context.Context, q *Queue) (*schema.Record, error) {
+	q.mu.Lock()
+	version := q.version
+	q.mu.Unlock()
+	r, _, err := s.Records.Of(ctx, q.Ref.Queue)
+	if err != nil {
+		return nil, ToError(err)
+	}
+	q.cacheRecord(r, version)
+	return r, nil
+}
+
+// cacheRecord caches the queue's metadata record r, unless the cache was invalidated while r was being read. version is the
+// value of q.version before that read. The queue settings in r are applied even after an invalidation, because the cached
+// settings are even older. They start as the queue's creation-time settings.
+func (q *Queue) cacheRecord(r *schema.Record, version uint64) {
+	cost := recordCost(r)
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.Restored.Store(r.Restored) // safe even if r is outdated: Restored is the same in every revision
+	if q.version == version {
+		q.record, q.recordCost = r, cost
+	}
+	q.applySettings(r, version)
+}
+
+// RecordOf returns the queue's metadata record (consumer groups, tags and updated attributes) from the cache, or else reads
+// it from JetStream.
+func (s *Project) RecordOf(ctx context.Context, q *Queue) (*schema.Record, error) {
+	if r := q.CachedRecord(); r != nil {
+		return r, nil
+	}
+	return s.FreshRecord(ctx, q)
+}
+
+// Group returns the stored settings of a consumer group of q, or GroupNotFound. It rereads the queue's metadata record if
+// the cached record lacks the group.
+func (s *Project) Group(ctx context.Context, q *Queue, id domain.GroupID) (schema.Group, error) {
+	if r := q.CachedRecord(); r != nil {
+		if g := r.Find(id); g != nil {
+			return *g, nil
+		}
+	}
+	r, err := s.FreshRecord(ctx, q)
+	if err != nil {
+		return schema.Group{}, err
+	}
+	if g := r.Find(id); g != nil {
+		return *g, nil
+	}
+	// Deleting a queue also deletes its record, so check whether the queue or only the group is missing.
+	if _, err := s.ExistingQueue(ctx, q.Ref); err != nil {
+		return schema.Group{}, err
+	}
+	if r, err = s.LatestRecord(ctx, q); err != nil {
+		return schema.Group{}, err
+	}
+	if g := r.Find(id); g != nil {
+		return *g, nil
+	}
+	return schema.Group{}, errcode.Errorf(errcode.GroupNotFound, "the consumer group does not exist")
+}
+
+// LatestRecord is a linearizable read of the queue's metadata record: the result is current even if a replaced leader of the
+// metadata store responds. It costs a write.
+func (s *Project) LatestRecord(ctx context.Context, q *Queue) (*schema.Record, error) {
+	r, _, err := s.Records.latest(ctx, q.Ref.Queue)
+	return r, ToError(err)
+}
+
+// Change applies f to the queue's metadata record, stores and returns the result, and invalidates the cached record. f may
+// be called more than once, for example after a concurrent update.
+func (s *Project) Change(ctx context.Context, q *Queue, f func(*schema.Record) error) (*schema.Record, error) {
+	r, err := s.changeAudited(ctx, q, f)
+	if Has(err, errcode.GroupNotFound) {
+		// The cached record was stale: the group was deleted, possibly with its queue.
+		q.Forget()
+		if _, err := s.ExistingQueue(ctx, q.Ref); err != nil {
+			return nil, err
+		}
+	}
+	if err != nil {
+		return nil, ToError(err)
+	}
+	q.Forget()
+	return r, nil
+}
+
+// ChangeExisting updates the queue's metadata record with f, as Change does, but first checks that the queue still exists. A
+// queue that is hibernating (idle and without a stream) needs no stream lookup, because its record proves that it exists.
+func (s *Project) ChangeExisting(ctx context.Context, q *Queue, f func(*schema.Record) error) (*schema.Record, error) {
+	asked := !q.hibernating.Load()
+	if asked {
+		if _, err := s.ExistingQueue(ctx, q.Ref); err != nil {
+			return nil, err
+		}
+	}
+	return s.Change(ctx, q, func(r *schema.Record) error {
+		if !asked && !r.Stream.Asleep() {
+			if _, err := s.ExistingQueue(ctx, q.Ref); err != nil {
+				return err
+			}
+		}
+		return f(r)
+	})
+}
+
+// ExistingQueue returns the queue after confirming with JetStream that it exists. It does not create a stream for a
+// hibernating queue.
+func (s *Project) ExistingQueue(ctx context.Context, ref domain.QueueRef) (*Queue, error) {
+	if _, err := s.PresentInfo(ctx, ref.Queue); err != nil {
+		return nil, ToError(err)
+	}
+	return s.Queue(ctx, ref.Queue)
+}
+
+// AwakeQueue returns the queue after confirming with JetStream that it exists. If the queue is hibernating (idle and without
+// a stream), it creates the stream, for callers that need one.
+func (s *Project) AwakeQueue(ctx context.Context, ref domain.QueueRef) (*Queue, error) {
+	if err := s.CheckExists(ctx, ref.Queue); err != nil {
+		return nil, err
+	}
+	return s.Queue(ctx, ref.Queue)
+}
+
+// GroupNow reads a consumer group's stored settings, bypassing the cache.
+func (s *Project) GroupNow(ctx context.Context, ref domain.GroupRef) (schema.Group, error) {
+	q, err := s.ExistingQueue(ctx, ref.QueueRef)
+	if err != nil {
+		return schema.Group{}, err
+	}
+	q.Forget()
+	return s.Group(ctx, q, ref.Group)
+}
+
+// CachedGroupName returns a consumer group's name from the queue's cached metadata record, or "" if that record is not
+// cached or lacks the group.
+func (q *Queue) CachedGroupName(id domain.GroupID) string {
+	r := q.CachedRecord()
+	if r == nil {
+		return ""
+	}
+	if g := r.Find(id); g != nil {
+		return g.Name
+	}
+	return ""
+}

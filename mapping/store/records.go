@@ -1,0 +1,271 @@
+package store
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"strconv"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/schema"
+	"dms/tenancy/base/errcode"
+	"dms/tenancy/base/panics"
+	"dms/tenancy/storage/jsclient"
+
+	"github.com/google/uuid"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+	"golang.org/x/sync/semaphore"
+)
+
+// records accesses the project's control bucket, a key-value store of metadata. Reads go to the leader of the bucket's
+// stream, never to a lagging follower. Writes use compare-and-set on the record's revision.
+//
+// Each write has a deduplication ID, and is retried with that ID while the bucket has no leader. The caller therefore learns
+// whether its own write succeeded.
+type records struct {
+	s             *Project
+	bucket        *lazyStream
+	find          func(ctx context.Context, stream string, request map[string]any) (jsclient.Message, error) // reads one message from the stream leader
+	announcements announcementCache
+	reading       *semaphore.Weighted // see maxConcurrentReads
+}
+
+func newRecords(s *Project) *records {
+	return &records{s: s, bucket: newLazyStream(s, schema.CtlConfig), find: s.Find, reading: semaphore.NewWeighted(maxConcurrentReads)}
+}
+
+// ErrConflict means that a compare-and-set of a metadata record failed because the record has changed since it was read.
+var ErrConflict = errors.New("the record has changed")
+
+// Get returns the metadata record stored under key, and its revision. Revision 0 means that there is no such record.
+func (c *records) Get(ctx context.Context, key string) (value []byte, revision uint64, err error) {
+	if !c.reading.TryAcquire(1) {
+		waiting, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
+		defer cancel()
+		if err := c.reading.Acquire(waiting, 1); err != nil {
+			return nil, 0, errcode.Wrap(errcode.Unavailable, err)
+		}
+	}
+	defer c.reading.Release(1)
+	m, err := c.find(ctx, schema.CtlStream, map[string]any{"last_by_subj": schema.CtlPrefix + key})
+	if jsclient.Absent(err) {
+		return nil, 0, nil
+	}
+	return m.Payload, m.Seq, err
+}
+
+// Put stores value under key if the key's current revision equals revision; 0 means that the key must not exist. It returns
+// the new revision, or ErrConflict on a mismatch. A ttl of 0 means no expiry.
+func (c *records) Put(ctx context.Context, key string, value []byte, revision uint64, ttl time.Duration) (next uint64, err error) {
+	id := uuid.NewString()
+	err = jsclient.CompareAndSet(ctx, func() (err error) {
+		next, err = c.tryPut(ctx, id, write{key, value, revision}, ttl)
+		return err
+	})
+	if jsclient.WrongSequence(err) {
+		return 0, ErrConflict
+	}
+	return next, err
+}
+
+// tryPut is Put without the wait for other writes to the record. id is the write's deduplication ID. If the record has changed
+// or is being written, jsclient.WrongSequence is true for the error.
+func (c *records) tryPut(ctx context.Context, id string, w write, ttl time.Duration) (uint64, error) {
+	if err := c.bucket.Ensure(ctx); err != nil {
+		return 0, err
+	}
+	m := w.message()
+	if ttl > 0 {
+		m.Header.Set(jetstream.MsgTTLHeader, strconv.FormatInt(int64((ttl+time.Second-1)/time.Second), 10)+"s")
+	}
+	ack, err := c.s.Publish(ctx, m, id)
+	return ack.Sequence, err
+}
+
+// write is a compare-and-set of one metadata record. revision is the expected revision, or 0 for a new record.
+type write struct {
+	key      string
+	value    []byte
+	revision uint64
+}
+
+func (w write) message() *nats.Msg {
+	m := nats.NewMsg(schema.CtlPrefix + w.key)
+	m.Data = w.value
+	m.Header.Set(jetstream.ExpectedLastSubjSeqHeader, strconv.FormatUint(w.revision, 10))
+	return m
+}
+
+// putAtomic applies all writes atomically. If any record is not at the revision that its write expects, it applies none and
+// returns ErrConflict.
+func (c *records) putAtomic(ctx context.Context, writes ...write) error {
+	if err := c.bucket.Ensure(ctx); err != nil {
+		return err
+	}
+	all := make([]*nats.Msg, len(writes))
+	for i, w := range writes {
+		all[i] = w.message()
+		all[i].Header.Set(jetstream.MsgIDHeader, uuid.NewString())
+	}
+	for {
+		err := jsclient.CompareAndSet(ctx, func() error { return c.s.PublishTogether(ctx, all) })
+		if jsclient.Code(err) == jsclient.CodeNoBatches {
+			if err := c.allowBatches(ctx); err != nil {
+				return err
+			}
+			if jsclient.Sleep(ctx, jsclient.FirstPause) { // pause, because the bucket's leader may not have applied the new configuration yet
+				continue
+			}
+		}
+		if jsclient.WrongSequence(err) {
+			return ErrConflict
+		}
+		return err
+	}
+}
+
+// allowBatches enables atomic batches on the control bucket (the project's key-value store of metadata) if they are off.
+// Earlier DMS versions created the bucket without them. Servers apply stream updates sequentially, even no-ops, so calls are
+// serialized here and most find the update already done.
+func (c *records) allowBatches(ctx context.Context) error {
+	waiting, cancel := context.WithTimeout(ctx, slotTimeout)
+	defer cancel()
+	if c.s.Host.upgrades.Acquire(waiting, 1) == nil {
+		defer c.s.Host.upgrades.Release(1)
+	}
+	info, err := c.s.Info(ctx, schema.CtlStream, nil)
+	if err != nil || info.Config.AllowAtomicPublish {
+		return err
+	}
+	info.Config.AllowAtomicPublish = true
+	return c.s.updateStream(ctx, info.Config)
+}
+
+// Purge removes all of the project's metadata records that match any of keys, which may contain NATS wildcards.
+func (c *records) Purge(ctx context.Context, keys ...string) error {
+	for _, k := range keys {
+		if err := c.s.Purge(ctx, schema.CtlStream, schema.CtlPrefix+k, 0); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// change reads a queue's metadata record, modifies it with f, and writes it back, retrying after a concurrent update. An
+// error from f is returned only once the record is confirmed to be current.
+func (c *records) change(ctx context.Context, id domain.QueueID, f func(*schema.Record) error) (*schema.Record, error) {
+	if r, revision, ok := c.announced(id); ok && f(r) == nil {
+		if _, err := c.Put(ctx, schema.RecordKey(id), jsclient.JSON(r), revision, 0); err == nil {
+			return r, nil
+		} else if !errors.Is(err, ErrConflict) {
+			return nil, err
+		}
+	}
+	for read, latest := c.Of, false; ; {
+		r, revision, err := read(ctx, id)
+		if err != nil {
+			return nil, err
+		}
+		if err := f(r); err != nil && latest {
+			return nil, err
+		} else if err != nil {
+			read, latest = c.latest, true
+			continue
+		}
+		_, err = c.Put(ctx, schema.RecordKey(id), jsclient.JSON(r), revision, 0)
+		if errors.Is(err, ErrConflict) && ctx.Err() == nil {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		return r, nil
+	}
+}
+
+// emptyRecord is the JSON of a queue's metadata record with no content. It is treated like a missing record.
+const emptyRecord = "{}"
+
+func isEmptyRecord(r *schema.Record, revision uint64) bool {
+	return revision == 0 || string(jsclient.JSON(r)) == emptyRecord
+}
+
+// latest is a linearizable read of a queue's metadata record and its revision. A replaced leader of the metadata store can
+// return an outdated record, so latest writes the value back by compare-and-set, which fails if there is a newer revision.
+func (c *records) latest(ctx context.Context, id domain.QueueID) (*schema.Record, uint64, error) {
+	for {
+		value, revision, err := c.Get(ctx, schema.RecordKey(id))
+		if err != nil {
+			return nil, 0, err
+		}
+		ttl := time.Duration(0)
+		if revision == 0 || string(value) == emptyRecord { // the queue may have been deleted, so let the record expire
+			value, ttl = []byte(emptyRecord), time.Minute
+		}
+		revision, err = c.Put(ctx, schema.RecordKey(id), value, revision, ttl)
+		if errors.Is(err, ErrConflict) && jsclient.Sleep(ctx, jsclient.FirstPause) {
+			continue
+		}
+		if err != nil {
+			return nil, 0, err
+		}
+		r := &schema.Record{}
+		return r, revision, c.s.Read("queue "+string(id), value, r)
+	}
+}
+
+// maxConcurrentReads is how many of a project's records a node reads at the same time. When thousands of consumers connect at once,
+// further reads would time out in the servers' request queues, and their retries would keep these full.
+const maxConcurrentReads = 64
+
+// OfEach reads the metadata records of many queues concurrently, and returns them in the order of ids. A record that cannot
+// be decoded is nil in the result.
+func (c *records) OfEach(ctx context.Context, ids []domain.QueueID) ([]*schema.Record, error) {
+	all := make([]*schema.Record, len(ids))
+	readers, ctx := panics.WithContext(ctx)
+	readers.SetLimit(maxConcurrentReads)
+	for i, id := range ids {
+		readers.Go(func() (err error) {
+			if all[i], _, err = c.Of(ctx, id); Unreadable(err) {
+				return nil
+			}
+			return err
+		})
+	}
+	return all, readers.Wait()
+}
+
+// announced returns a queue's metadata record and its revision from the cache of recently broadcast changes. ok is false if
+// the record is not in that cache or cannot be decoded.
+func (c *records) announced(id domain.QueueID) (r *schema.Record, revision uint64, ok bool) {
+	last, ok := c.announcements.get(id)
+	r = &schema.Record{}
+	return r, last.revision, ok && json.Unmarshal(last.value, r) == nil
+}
+
+// recent returns a queue's metadata record and its revision. It prefers the cache of recently broadcast changes, which may
+// be stale, and otherwise reads from JetStream.
+func (c *records) recent(ctx context.Context, id domain.QueueID) (*schema.Record, uint64, error) {
+	if r, revision, ok := c.announced(id); ok {
+		return r, revision, nil
+	}
+	return c.Of(ctx, id)
+}
+
+// Of reads a queue's metadata record and its revision from JetStream. If the queue has no record, it returns an empty one
+// and revision 0.
+func (c *records) Of(ctx context.Context, id domain.QueueID) (*schema.Record, uint64, error) {
+	value, revision, err := c.Get(ctx, schema.RecordKey(id))
+	if err != nil {
+		return nil, 0, err
+	}
+	r := &schema.Record{}
+	if revision > 0 {
+		if err := c.s.Read("queue "+string(id), value, r); err != nil {
+			return nil, 0, err
+		}
+	}
+	return r, revision, nil
+}

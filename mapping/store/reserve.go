@@ -1,0 +1,73 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"dms/tenancy"
+	"dms/tenancy/base/errcode"
+	"dms/tenancy/storage/jsclient"
+)
+
+// A project's NATS account may store more than the project's quota; this headroom is called the reserve. Dead letters may
+// fill the first quarter of it. Moves, such as redrives, free as much space as they use. They may fill the first half, so
+// that dead letters cannot block their own redrive. The second half is for consumer-group state logs and metadata records,
+// without which nothing can be consumed, acknowledged or purged.
+const (
+	forwardEighths    = 1
+	deadLetterEighths = 2
+	moveEighths       = 4
+)
+
+// ceiling returns the project's quota plus the given eighths of its reserve, in bytes. The caller holds q.mu.
+func (q *quota) ceiling(eighths int64) int64 {
+	reserve := tenancy.Limits{StoredBytes: q.limit}.Footprint() - tenancy.AuditBytes - q.limit
+	return q.limit + reserve/8*eighths
+}
+
+// reserveGrowth is reserveAbove with a check for disk space, which moves do not need.
+func (q *quota) reserveGrowth(ctx context.Context, size, eighths int64) (settle func(), err error) {
+	if err := q.checkSpace(size); err != nil {
+		return nil, err
+	}
+	return q.reserveAbove(ctx, size, eighths)
+}
+
+// errDisksFull is transient, because the nodes' reports of their disks are cached and other projects can free space.
+var errDisksFull = errcode.Errorf(errcode.Unavailable, "the service's storage is full (an operator can raise disk.limit); nothing was stored, retry later")
+
+// NoSpace reports whether a write failed for lack of space, permanently or not.
+func NoSpace(err error) bool {
+	return Has(err, errcode.QuotaExceeded) || errors.Is(err, errcode.ErrNoSpaceYet) || errors.Is(err, errDisksFull)
+}
+
+// checkSpace fails if the disks have no room for size bytes. With overcommitted quotas, the disks can fill up before a
+// project reaches its quota.
+func (q *quota) checkSpace(size int64) error {
+	if has := q.s.Host.HasSpace; has != nil && !has(size) {
+		return errDisksFull
+	}
+	return nil
+}
+
+// ReserveMove reserves size bytes of storage for copies of messages whose originals are deleted afterwards. It can succeed
+// even if the project's quota is used up, but may then wait until the originals of earlier moves are deleted. The
+// caller must call settle when the write has ended.
+func (q *quota) ReserveMove(ctx context.Context, size int64) (settle func(), err error) {
+	for end := time.Now().Add(2 * usageLag); ; {
+		settle, err = q.reserveAbove(ctx, size, moveEighths)
+		if !NoSpace(err) || time.Now().After(end) || !jsclient.Sleep(ctx, recentSlot) {
+			return settle, err
+		}
+	}
+}
+
+func (q *quota) reserveAbove(ctx context.Context, size, eighths int64) (settle func(), err error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if err := q.admit(ctx, size, eighths, func() bool { return q.expected(0)+size <= q.ceiling(eighths) }); err != nil {
+		return nil, err
+	}
+	return q.count(size), nil
+}

@@ -1,0 +1,93 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+
+	"dms/mapping/domain"
+	"dms/mapping/schema"
+	"dms/tenancy/base/errcode"
+	"dms/tenancy/storage/jsclient"
+)
+
+// A queue is restored from a backup under a new ID that no client can see, and then made visible by one atomic write.
+// Meanwhile a marker record holds that ID, so that the next restore of the same queue name can remove the data that a
+// crashed restore has left.
+
+// ErrRestoreReplaced means that another restore of the same queue name has started.
+var ErrRestoreReplaced = errcode.Errorf(errcode.QueueExists, "another restore of this queue has started")
+
+// errUsedEarly means that a node wrote a queue's metadata record while the queue was still being restored from a backup.
+var errUsedEarly = errcode.Errorf(errcode.Unavailable, "a node opened the queue before its restore was complete; repeat the restore")
+
+// MarkRestore writes a marker record which says that the named queue is being restored from a backup under id, and returns
+// that record's revision. It first deletes the data of any unfinished restore of the same name.
+func (s *Project) MarkRestore(ctx context.Context, name string, id domain.QueueID) (revision uint64, err error) {
+	value, revision, err := s.Records.Get(ctx, schema.RestoringKey(name))
+	var unfinished domain.QueueID
+	if err == nil && revision > 0 {
+		err = s.Read("restore of queue "+name, value, &unfinished)
+	}
+	if err == nil && unfinished != "" {
+		revision, err = s.DiscardRestore(ctx, name, unfinished, revision)
+	}
+	if err != nil {
+		return 0, err
+	}
+	return s.putMarker(ctx, name, id, revision)
+}
+
+func (s *Project) putMarker(ctx context.Context, name string, id domain.QueueID, revision uint64) (uint64, error) {
+	revision, err := s.Records.Put(ctx, schema.RestoringKey(name), jsclient.JSON(id), revision, 0)
+	if errors.Is(err, ErrConflict) {
+		return 0, ErrRestoreReplaced
+	}
+	return revision, err
+}
+
+// DiscardRestore deletes the data of an unfinished restore of a queue from a backup. The marker record that MarkRestore
+// wrote must still be at revision. DiscardRestore rewrites that record first, which guarantees that the restore has not
+// completed and never will, and returns the record's new revision.
+func (s *Project) DiscardRestore(ctx context.Context, name string, id domain.QueueID, revision uint64) (uint64, error) {
+	revision, err := s.putMarker(ctx, name, id, revision)
+	if err != nil {
+		return 0, err
+	}
+	return revision, s.DeleteUnpublished(ctx, id)
+}
+
+// DeleteUnpublished deletes the data of a queue whose restore was abandoned before the queue became visible.
+func (s *Project) DeleteUnpublished(ctx context.Context, id domain.QueueID) error {
+	return errors.Join(
+		s.RemoveStreams(ctx, id, math.MaxUint32),
+		s.Purge(ctx, schema.GroupsStream, schema.JournalPrefix+schema.QueueToken(id), 0),
+		s.Purge(ctx, schema.DeadStream, schema.DeadQueueFilter(id), 0),
+		s.Purge(ctx, schema.DeadStream, schema.RedrivenQueueFilter(id), 0),
+		s.Purge(ctx, schema.DelayStream, schema.DelayFilter(id), 0),
+		s.Purge(ctx, schema.AsideStream, schema.CopiesFilter(id), 0),
+	)
+}
+
+// PublishRestore makes a queue that was restored from a backup visible to clients, with r as its metadata record. revision
+// is the result of MarkRestore. It fails if the name is taken, or if another restore of the name has started since.
+func (s *Project) PublishRestore(ctx context.Context, name string, id domain.QueueID, r *schema.Record, revision uint64) error {
+	if err := s.CheckNoStreamHas(ctx, name); err != nil {
+		return err
+	}
+	return s.claimName(ctx, name, id, func(claim write) error {
+		_, marker, err := s.Records.Get(ctx, schema.RestoringKey(name))
+		if err != nil {
+			return err
+		}
+		if marker > revision {
+			return ErrRestoreReplaced
+		}
+		if _, used, err := s.Records.Get(ctx, schema.RecordKey(id)); err != nil || used > 0 {
+			return cmp.Or[error](err, errUsedEarly)
+		}
+		return s.Records.putAtomic(ctx, claim, write{schema.RecordKey(id), jsclient.JSON(r), 0},
+			write{schema.SleptKey(id), []byte("{}"), 0}, write{schema.RestoringKey(name), jsclient.JSON(""), revision})
+	})
+}

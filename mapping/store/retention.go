@@ -1,0 +1,91 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"dms/mapping/domain"
+	"dms/mapping/schema"
+	"dms/tenancy/base/errcode"
+	"dms/tenancy/storage/jsclient"
+)
+
+// ApplyRetention sets the retention period of the queue's stream to the value in the queue's metadata record. Another node
+// may concurrently write a stale value, so ApplyRetention rereads the record and the stream's configuration until they
+// agree.
+func (s *Project) ApplyRetention(ctx context.Context, q *Queue) error {
+	for range retentionTries {
+		r, err := s.FreshRecord(ctx, q)
+		if err != nil {
+			return err
+		}
+		want, changed := r.Attributes.KeptFor()
+		if !changed || r.Stream.Asleep() {
+			return nil // the retention is unchanged, or will be applied when the queue resumes
+		}
+		info, err := s.StreamInfo(ctx, q.Ref.Queue, nil)
+		if err != nil {
+			return err
+		}
+		config := schema.WithRetention(info.Config, want)
+		if config.MaxAge == info.Config.MaxAge && config.Duplicates == info.Config.Duplicates {
+			return nil
+		}
+		if err := s.updateStream(ctx, config); err != nil {
+			return fmt.Errorf("retention of queue %s: %w", q.Ref.Queue, err)
+		}
+	}
+	return errcode.Errorf(errcode.Unavailable, "the queue is being updated concurrently on another node; retry the request")
+}
+
+const retentionTries = 5
+
+func (s *Project) updateStream(ctx context.Context, c jetstream.StreamConfig) error {
+	return jsclient.Hold(ctx, func(ctx context.Context) error {
+		_, err := s.JS.UpdateStream(ctx, c)
+		return err
+	})
+}
+
+// After a crash, the NATS server rebuilds a stream from its Raft log. It applies the last entry only once a leader is
+// elected, when the other messages may have expired again. That entry's messages then stay for a whole retention period,
+// however old they are. Any update of the stream makes its replicas delete what has expired. Source: nats-server v2.15.3,
+// server/stream.go, prepareForWALReplay, and server/filestore.go, startAgeChk and UpdateConfig.
+
+const (
+	// expiryGrace is how long messages may outlive their retention period before DMS makes JetStream delete them.
+	expiryGrace = 3 * time.Second
+	// forceExpiryEvery is the minimum interval between two forced deletions of expired messages, per node and queue.
+	forceExpiryEvery = time.Minute
+	// forceExpiryUpTo is a message count. DMS does not force the deletion of expired messages in a larger stream, because that
+	// deletion delays all other metadata changes in the cluster.
+	forceExpiryUpTo = 10_000
+)
+
+// forceExpiry makes the NATS server delete messages that have outlived their retention period, and reports whether it
+// triggered the deletion successfully.
+func (s *Project) forceExpiry(ctx context.Context, id domain.QueueID, info *jetstream.StreamInfo) bool {
+	if info.Config.MaxAge == 0 || info.State.Msgs == 0 || info.State.Msgs > forceExpiryUpTo || info.State.FirstTime.IsZero() ||
+		info.TimeStamp.Sub(info.State.FirstTime) < info.Config.MaxAge+expiryGrace {
+		return false
+	}
+	q, known := s.KnownQueue(id)
+	if !known {
+		return false
+	}
+	last, now := q.expiryForced.Load(), time.Now()
+	if last != nil && now.Sub(*last) < forceExpiryEvery || !q.expiryForced.CompareAndSwap(last, &now) {
+		return false
+	}
+	update, cancelUpdate := context.WithTimeout(ctx, jsclient.AttemptFor)
+	defer cancelUpdate()
+	err := s.updateStream(update, info.Config)
+	// The stream update may have overwritten a concurrent change of the retention, so apply the stored retention again, even
+	// if ctx is cancelled.
+	correction, cancel := context.WithTimeout(context.WithoutCancel(ctx), jsclient.HoldFor)
+	defer cancel()
+	return s.ApplyRetention(correction, q) == nil && err == nil
+}

@@ -1,0 +1,152 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"dms/mapping/domain"
+	"dms/mapping/schema"
+	"dms/tenancy/storage/jsclient"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// Every replica keeps each deduplication ID in memory. Messages that are only ever published as one atomic batch need just
+// one ID, because JetStream rejects a whole batch that contains a duplicate. See "Deduplication IDs" in DESIGN.md.
+
+// maxSharedPayload is the largest payload, in bytes, of a message in an atomic batch that has a single deduplication ID.
+// Streams created by any DMS version accept this size. That matters because JetStream does not report which message of a
+// rejected batch was too large.
+const maxSharedPayload = schema.FormerMaxStored - 4<<10
+
+// CanShareID reports whether the request's messages can be stored as one atomic batch under a single deduplication ID (see
+// StoreShared). The result depends on the request alone, so that all retries with an Idempotency-Key are stored in the same
+// way. Small requests with a key are excluded, because version 0.6.0 gives each of their messages an ID, and may receive the retry.
+func CanShareID(req domain.Send) bool {
+	if len(req.Messages) < 2 || req.InOrder || req.Key != "" && len(req.Messages) <= domain.MaxBatch {
+		return false
+	}
+	return !slices.ContainsFunc(req.Messages, func(m domain.Message) bool {
+		return m.Delay > 0 || m.Once != "" || len(m.Payload) > maxSharedPayload
+	})
+}
+
+// shareID rewrites the headers of the messages so that the whole batch has only one deduplication ID. The batch uses the
+// first message's ID, which derives from the request's Idempotency-Key if there is one. The last message carries that ID,
+// because JetStream stores and removes that message last.
+func shareID(out []*Outgoing) {
+	for _, o := range out {
+		h := o.Message.Header
+		h[schema.HeaderID] = h[jetstream.MsgIDHeader]
+		delete(h, jetstream.MsgIDHeader)
+	}
+	last := len(out) - 1
+	for _, o := range out[:last] {
+		delete(o.Message.Header, schema.HeaderRequest)
+	}
+	out[last].Message.Header[jetstream.MsgIDHeader] = []string{string(out[0].ID)}
+}
+
+// StoreShared stores the messages in queue q as one atomic batch with a single deduplication ID, and records the result in
+// each. They must come from a send request for which CanShareID is true.
+func (s *Project) StoreShared(ctx context.Context, q *Queue, out []*Outgoing) error {
+	shareID(out)
+	done, err := s.useFor(ctx, q, out[len(out)-1:]) // an expected-stream header on one message protects the whole batch
+	if err != nil {
+		return err
+	}
+	defer done()
+	if len(out) <= domain.MaxBatch && q.combiner.store(ctx, s, out) {
+		return nil
+	}
+	b := &sharedBatch{atomicBatch: atomicBatch{s: s, out: out}, q: q, keyedID: func(i int) domain.MessageID { return out[i].keyedID }}
+	defer b.release()
+	return s.retrySend(ctx, q, b.attempt)
+}
+
+// sharedBatch is an atomic batch with one deduplication ID. Its messages must never be published individually.
+type sharedBatch struct {
+	atomicBatch
+	q *Queue
+	// keyedID derives a message ID from the request's Idempotency-Key and the message's index.
+	keyedID func(index int) domain.MessageID
+}
+
+func (b *sharedBatch) idempotent() bool { return b.out[0].fingerprint != "" }
+
+// attempt tries once to store the batch. It returns nil once the messages are stored or permanently rejected.
+func (b *sharedBatch) attempt(ctx context.Context) error {
+	if b.call == nil && b.idempotent() {
+		if err := b.s.checkOtherStream(ctx, b.q, b.out[0]); err != nil {
+			return err
+		}
+	}
+	ack, err := b.submit(ctx)
+	if jsclient.Code(err) == jsclient.CodeBatchDuplicate {
+		if b.idempotent() {
+			return jsclient.MayPass(err) // the next attempt finds the stored request
+		}
+		err = nil
+	}
+	switch {
+	case isOutdated(err):
+		return jsclient.MayPass(err)
+	case err != nil && mayBeStored(ctx, err):
+		return err
+	case err != nil:
+		for _, o := range b.out {
+			o.Err = ToError(err)
+		}
+		return nil
+	case ack.Duplicate && b.idempotent():
+		if err := b.adoptStored(ctx, ack.Sequence); err != nil {
+			return err
+		}
+	}
+	for _, o := range b.out {
+		o.Stored, o.storedBy = true, ack.Sequence
+	}
+	return nil
+}
+
+// adoptStored handles a repeated request: it gives b's messages the IDs under which the earlier request with the same
+// Idempotency-Key stored them. seq is the sequence number of that request's last message. The IDs may derive from its batch
+// ID or from the key. It returns KeyReused if the two requests differ.
+func (b *sharedBatch) adoptStored(ctx context.Context, seq uint64) error {
+	last := b.out[len(b.out)-1]
+	if err := b.s.compareStored(ctx, last, schema.StreamName(b.q.Ref.Queue), seq); err != nil {
+		return err
+	}
+	id, fromBatch := schema.BatchIDOf(last.ID)
+	for i, o := range b.out {
+		if fromBatch {
+			o.ID = id.MessageID(i)
+		} else {
+			o.ID = b.keyedID(i)
+		}
+	}
+	return nil
+}
+
+// submit publishes the batch and waits for JetStream's acknowledgement. On a retry, a batch of more than domain.MaxBatch
+// messages is published again only if the stream leader does not know its deduplication ID. A repeated batch would overload
+// a leader that is merely slow.
+func (b *sharedBatch) submit(ctx context.Context) (ack jsclient.Ack, err error) {
+	if b.call != nil && len(b.out) > domain.MaxBatch {
+		last := b.out[len(b.out)-1].Message
+		at, err := b.s.lookupDeduplicationID(ctx, last.Subject, domain.MessageID(last.Header.Get(jetstream.MsgIDHeader)))
+		switch {
+		case errors.Is(err, nats.ErrNoResponders):
+			return ack, err
+		case err != nil: // the batch is still being stored, or its state is unknown; wait for the response to an earlier attempt
+			err = b.call.Committed(ctx, &ack)
+			return ack, err
+		case at > 0:
+			return jsclient.Ack{Sequence: at, Duplicate: true}, nil
+		}
+	}
+	err = b.publish(ctx, &ack)
+	return ack, err
+}

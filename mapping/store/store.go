@@ -1,0 +1,266 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/schema"
+	"dms/tenancy/storage/jsclient"
+
+	"github.com/google/uuid"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// Outgoing is a message to publish to a stream, with the result of publishing it.
+type Outgoing struct {
+	Message         *nats.Msg
+	ID              domain.MessageID
+	Delayed         bool
+	fingerprint     string           // hash of the send request's content; empty if the request has no Idempotency-Key
+	keyedID         domain.MessageID // deduplication ID, derived from the Idempotency-Key and the index in the request
+	call            *jsclient.Call   // receives JetStream's response to the message; nil until the first publish
+	isProbe         bool             // the message only tests whether the queue exists; the stream leader is expected to reject it
+	likelyDuplicate bool             // the atomic batch that contained the message was not confirmed
+	needsSequence   bool             // the stored message's sequence number must be recorded in the Sequence field
+	Sequence        uint64           // the stored message's sequence number in the queue; 0 unless it was stored by an ordered send
+	storedBy        uint64           // sequence of the message, or of the last message in its atomic batch; 0 if unknown
+	batch           *sync.Once       // shared by all send requests that were stored in the same atomic batch, or nil; see OncePerBatch
+	Stored          bool
+	Err             error // permanent error from publishing; the message is not retried
+	Last            error // retryable error from the latest attempt to publish the message
+}
+
+// Store publishes two lists of messages. The first list (now) goes to the queue. The second (later) goes to the stream that
+// holds delayed messages until they are due. Store retries each unconfirmed message until it is stored or rejected, or the
+// request times out. The result is recorded in each message.
+func (s *Project) Store(ctx context.Context, q *Queue, now, later []*Outgoing) error {
+	done, err := s.useFor(ctx, q, now)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if len(later) == 0 && len(now) > 0 && len(now) <= domain.MaxBatch && q.combiner.store(ctx, s, now) {
+		return nil
+	}
+	all := append(append(make([]*Outgoing, 0, len(now)+len(later)), now...), later...)
+	defer Forget(all)
+	attempt := func(ctx context.Context) { s.StoreEach(ctx, all) }
+	if q.Mode == domain.FIFO && len(now) > 1 {
+		t := &atomicBatch{s: s, out: now}
+		defer t.release()
+		attempt = func(ctx context.Context) {
+			t.store(ctx)
+			s.StoreEach(ctx, later)
+		}
+	}
+	return s.retrySend(ctx, q, func(ctx context.Context) error {
+		attempt(ctx)
+		return Unknown(all)
+	})
+}
+
+// useFor prevents the queue's stream from being deleted as idle until done is called, and marks the messages so that only
+// the queue's current stream accepts them. It also identifies those that repeat a restored message.
+func (s *Project) useFor(ctx context.Context, q *Queue, out []*Outgoing) (done func(), err error) {
+	done, err = s.Use(ctx, q.Ref.Queue)
+	if err != nil {
+		return nil, err
+	}
+	for _, o := range out {
+		if err := s.matchRestored(ctx, q, o); err != nil {
+			done()
+			return nil, err
+		}
+		s.expectCurrentStream(q.Ref.Queue, o.Message)
+	}
+	return done, nil
+}
+
+// retrySend retries attempt until it succeeds, fails permanently, or the request times out.
+func (s *Project) retrySend(ctx context.Context, q *Queue, attempt func(context.Context) error) error {
+	return ToError(s.Paces.Sends.Hold(ctx, func(ctx context.Context) error {
+		err := attempt(ctx)
+		if errors.Is(err, nats.ErrNoResponders) {
+			// Either the queue was deleted or its stream has no leader.
+			if err := s.CheckExists(ctx, q.Ref.Queue); err != nil {
+				return err
+			}
+		}
+		return err
+	}))
+}
+
+// Unknown finds the first message whose result is still unknown (neither stored nor permanently rejected), and returns the
+// error of its latest publish attempt. It returns nil if there is no such message.
+func Unknown(out []*Outgoing) error {
+	for _, o := range out {
+		if !o.Stored && o.Err == nil {
+			return o.Last
+		}
+	}
+	return nil
+}
+
+// LastSequence returns an upper bound on the sequence numbers of those messages in out that were stored, or 0 if no bound is
+// known.
+func LastSequence(out []*Outgoing) (last uint64) {
+	for _, o := range out {
+		seq := max(o.Sequence, o.storedBy)
+		if o.Stored && seq == 0 {
+			return 0
+		}
+		last = max(last, seq)
+	}
+	return last
+}
+
+// StoreEach publishes, individually, each message in out that is not yet stored or rejected. It then waits for JetStream's
+// acknowledgements and records the result in each message. The caller must eventually call Forget(out) to stop listening for
+// late responses.
+func (s *Project) StoreEach(ctx context.Context, out []*Outgoing) {
+	for _, o := range out {
+		if o.Stored || o.Err != nil {
+			continue
+		}
+		if o.call == nil {
+			o.call = s.Calls.Expect()
+			o.call.Immediate = o.isProbe || o.likelyDuplicate
+		}
+		o.Last = o.call.Put(o.Message)
+	}
+	for _, o := range out {
+		if !o.Stored && o.Err == nil && o.Last == nil {
+			s.awaitStored(ctx, o)
+		}
+	}
+}
+
+// awaitStored waits for the acknowledgement of a published message, and records the result in o.
+func (s *Project) awaitStored(ctx context.Context, o *Outgoing) {
+	var err error
+	switch {
+	case o.needsSequence:
+		var ack jsclient.Ack
+		err = o.call.Committed(ctx, &ack)
+		o.Sequence = ack.Sequence
+	case o.fingerprint == "":
+		var ack jsclient.Ack
+		err = o.call.Committed(ctx, &ack)
+		o.storedBy = ack.Sequence
+	default:
+		err = s.awaitIdempotent(ctx, o)
+	}
+	if err = s.raiseSizeLimit(ctx, o.Message.Subject, err); errors.Is(err, errSizeLimitRaised) || !o.isProbe && isOutdated(err) {
+		err = jsclient.MayPass(err)
+	}
+	switch {
+	case err == nil, o.isProbe && jsclient.Code(err) == jsclient.CodeOtherStream:
+		o.Stored = true
+	case mayBeStored(ctx, err):
+		o.Last = err
+	default:
+		o.Err = ToError(err)
+	}
+}
+
+// mayBeStored reports whether a message may have been stored despite err. Only a rejection by JetStream is a definite
+// failure. If the wait ends without a response, as during shutdown, the result is unknown.
+func mayBeStored(ctx context.Context, err error) bool {
+	return jsclient.Passing(err) || errors.Is(err, nats.ErrConnectionClosed) || ctx.Err() != nil && errors.Is(err, context.Cause(ctx))
+}
+
+var errSizeLimitRaised = errors.New("the stream takes the message now")
+
+// raiseSizeLimit raises the message size limit of a stream that an earlier version created, after the stream has rejected a
+// message as too large. refused is the error from publishing to subject. raiseSizeLimit returns errSizeLimitRaised if the
+// caller should retry. If the old limit did not cause the rejection, it returns refused unchanged.
+func (s *Project) raiseSizeLimit(ctx context.Context, subject string, refused error) error {
+	if jsclient.Code(refused) != jsclient.CodeTooLarge {
+		return refused
+	}
+	info, err := s.Info(ctx, schema.StreamOf(subject), nil)
+	switch {
+	case err != nil:
+		return err
+	case info.Config.MaxMsgSize == schema.MaxStored:
+		return errSizeLimitRaised // the limit was just raised, and the stream leader has not applied it yet
+	case info.Config.MaxMsgSize != schema.FormerMaxStored:
+		return refused
+	}
+	info.Config.MaxMsgSize = schema.MaxStored
+	return cmp.Or(s.updateStream(ctx, info.Config), errSizeLimitRaised)
+}
+
+// Forget stops waiting for the publish acknowledgements of the messages.
+func Forget(out []*Outgoing) {
+	for _, o := range out {
+		if o.call != nil {
+			o.call.Forget()
+			o.call = nil
+		}
+	}
+}
+
+func NewOutgoing(q *Queue, m domain.Message, id domain.MessageID) *Outgoing {
+	subject := schema.MessageSubject(q.Ref.Queue, m.Labels)
+	o := &Outgoing{ID: id, Delayed: m.Delay > 0}
+	if o.Delayed {
+		o.Message = schema.Delayed(q.Ref.Queue, id, subject, m, time.Now())
+	} else {
+		o.Message = &nats.Msg{Subject: subject, Data: m.Payload, Header: nats.Header{jetstream.MsgIDHeader: {string(id)}}}
+	}
+	o.setOptionalHeaders(m)
+	if m.Once != "" {
+		o.Message.Header[jetstream.MsgIDHeader] = []string{schema.OnceID(m.Once)}
+	}
+	return o
+}
+
+// NewQuestion returns a probe message that tests whether the queue exists. The probe names a wrong expected stream, so the
+// leader of the queue's stream rejects it; a deleted queue has no responders. A stream info request would also work, but
+// takes seconds with many senders, because each server has only two API workers.
+func NewQuestion(q *Queue) *Outgoing {
+	return &Outgoing{isProbe: true, Message: &nats.Msg{
+		Subject: schema.MessageSubject(q.Ref.Queue, nil),
+		Header:  nats.Header{jetstream.ExpectedStreamHeader: {"none"}},
+	}}
+}
+
+// setOptionalHeaders adds headers to o for the hash of m's group key (like an SQS MessageGroupId) and for m's trace context, if m has
+// them. The trace context lets a consumer's trace link to the sender's.
+func (o *Outgoing) setOptionalHeaders(m domain.Message) {
+	if m.Trace != "" {
+		o.Message.Header[schema.HeaderTrace] = []string{m.Trace}
+	}
+	if m.GroupKey != "" {
+		o.Message.Header[schema.HeaderKey] = []string{schema.GroupKeyHeader(m.GroupKey)}
+	}
+}
+
+// MessageID returns a random message ID if key is empty. Otherwise it derives the ID from that Idempotency-Key and the
+// message's index in the request (place), so a retry gets the same IDs on every node.
+func MessageID(ref domain.QueueRef, key string, place int) domain.MessageID {
+	if key == "" {
+		id, err := uuid.NewV7()
+		if err != nil {
+			panic("mapping: no randomness: " + err.Error())
+		}
+		return domain.MessageID(id.String())
+	}
+	return DerivedID(fmt.Appendf(nil, "%s\n%s\n%d\n%s", ref.Project, ref.Queue, place, key))
+}
+
+func DerivedID(from []byte) domain.MessageID {
+	sum := sha256.Sum256(from)
+	var id uuid.UUID
+	copy(id[:], sum[:])
+	id[6], id[8] = id[6]&0x0f|0x80, id[8]&0x3f|0x80 // set the UUID version (8) and variant bits, as RFC 9562 defines them
+	return domain.MessageID(id.String())
+}

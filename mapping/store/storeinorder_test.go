@@ -1,0 +1,74 @@
+package store
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"dms/mapping/domain"
+	"dms/mapping/schema"
+	"dms/tenancy/base/errcode"
+)
+
+// once returns one message per letter, with the letter as both payload and deduplication ID.
+func once(q *Queue, letters string) (out []*Outgoing) {
+	for letter := range strings.SplitSeq(letters, "") {
+		out = append(out, NewOutgoing(q, domain.Message{Payload: []byte(letter), Once: letter}, MessageID(q.Ref, "", 0)))
+	}
+	return out
+}
+
+func TestStoreInOrderReturnsSequences(t *testing.T) {
+	t.Parallel()
+	s, q := open(t, domain.NewQueue{Mode: domain.FIFO})
+	for _, batch := range []struct {
+		letters string
+		want    []uint64
+	}{{"a", []uint64{1}}, {"bcd", []uint64{2, 3, 4}}, {"bcd", []uint64{2, 3, 4}}, {"ecf", []uint64{5, 3, 6}}, {"ggh", []uint64{7, 7, 8}}, {"ij", []uint64{9, 10}}} {
+		out := once(q, batch.letters)
+		if err := s.StoreInOrder(t.Context(), q, out); err != nil {
+			t.Fatal(err)
+		}
+		var places []uint64
+		for _, o := range out {
+			places = append(places, o.Sequence)
+			m, err := s.Get(t.Context(), schema.StreamName(q.Ref.Queue), o.Sequence)
+			if err != nil || o.Err != nil || string(m.Payload) != string(o.Message.Data) || schema.IDOf(m) != o.ID {
+				t.Errorf("%s with the id %s is stored as %+v: %v, %v", o.Message.Data, o.ID, m, o.Err, err)
+			}
+		}
+		if !slices.Equal(places, batch.want) {
+			t.Errorf("%s are at %v, want %v", batch.letters, places, batch.want)
+		}
+	}
+}
+
+func TestNoMessageOvertakesARetryableFailure(t *testing.T) {
+	t.Parallel()
+	s, q := open(t, domain.NewQueue{Mode: domain.FIFO})
+	out := once(q, "abc")
+	out[1].Message.Subject = schema.MessageSubject(domain.NewQueueID(), nil) // no responders: simulates an outage that affects only this message
+	if err := s.StoreInOrder(t.Context(), q, out); err != nil {
+		t.Fatal(err)
+	}
+	if out[0].Err != nil || !Has(out[1].Err, errcode.Unavailable) || !Has(out[2].Err, errcode.Unavailable) {
+		t.Errorf("the outcomes are %v, %v, %v", out[0].Err, out[1].Err, out[2].Err)
+	}
+	if got := bodies(t, s, q); !slices.Equal(got, []string{"a"}) {
+		t.Errorf("stored are %v", got)
+	}
+}
+
+func BenchmarkStoreInOrder(b *testing.B) {
+	s, q := open(b, domain.NewQueue{Mode: domain.FIFO})
+	out := make([]*Outgoing, domain.MaxBatch)
+	for n := 0; b.Loop(); n++ {
+		for i := range out {
+			out[i] = NewOutgoing(q, domain.Message{Payload: []byte("m"), Once: fmt.Sprint(n, i)}, "")
+		}
+		if err := s.StoreInOrder(b.Context(), q, out); err != nil {
+			b.Fatal(err)
+		}
+	}
+}

@@ -1,0 +1,194 @@
+package store
+
+import (
+	"context"
+	"math/bits"
+	"slices"
+	"sync"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/schema"
+
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// To count the messages with given subjects from a position in the middle of a stream, JetStream reads every storage block
+// between that position and the nearer end of the stream, and blocks writes meanwhile. A node therefore caches such a count,
+// and updates it by reading only the messages that were sent or consumed since.
+
+const (
+	// cheapCount is the amount of stream data, in bytes, that is considered cheap to scan when counting messages by tag. Within
+	// this amount, the node counts without the cache, or reads the messages to update a cached count.
+	cheapCount = 16 << 20
+	// maxTagCounts limits a node's cached message counts per queue. Each count is for one tag filter.
+	maxTagCounts = 32
+	// replicaLag is the time that a sent message is assumed to need to reach all replicas.
+	replicaLag = time.Second
+)
+
+// tagCount is the number of messages in the sequences [from, end) that match a tag filter.
+type tagCount struct {
+	filter       schema.Group
+	from, end, n uint64
+	exact        bool // whether the message count is exact; false if sends during the counting may have skewed it
+}
+
+// distance returns how many messages must be read to turn the cached message count c into a count for the sequence range
+// [to.from, to.end).
+func (c tagCount) distance(to tagCount) uint64 {
+	return max(c.from, to.from) - min(c.from, to.from) + to.end - c.end
+}
+
+// tagCounts caches one queue's message counts per tag filter, oldest entry first.
+type tagCounts struct {
+	mu  sync.Mutex
+	all []tagCount
+}
+
+// near returns the newest cached message count that is close to want. A close count has the same tag filter, and needs at
+// most limit message reads to cover want's sequence range. near ignores counts that start before first, the stream's first
+// sequence number. It returns false if no count qualifies.
+func (t *tagCounts) near(want tagCount, first, limit uint64) (tagCount, bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, c := range slices.Backward(t.all) {
+		same := c.filter.Match == want.filter.Match && slices.Equal(c.filter.Labels, want.filter.Labels)
+		if same && c.from >= first && c.end <= want.end && c.distance(want) <= limit {
+			return c, true
+		}
+	}
+	return tagCount{}, false
+}
+
+func (t *tagCounts) len() int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.all)
+}
+
+// put caches the message count c, replacing any earlier count for the same consumer group. It evicts the oldest count if the
+// cache is full.
+func (t *tagCounts) put(c tagCount) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.all = append(slices.DeleteFunc(t.all, func(old tagCount) bool { return old.filter.ID == c.filter.ID }), c)
+	t.all = t.all[max(0, len(t.all)-maxTagCounts):]
+}
+
+// CountLabelled counts the messages in queue q that match the tag filter of consumer group g, starting at sequence number
+// from.
+func (s *Project) CountLabelled(ctx context.Context, q *Queue, g schema.Group, from uint64) (uint64, error) {
+	if from <= 1 {
+		return s.countAtServer(ctx, q, g, from)
+	}
+	return s.countCached(ctx, q, g, from, cheapCount)
+}
+
+func (s *Project) countCached(ctx context.Context, q *Queue, g schema.Group, from, cheapBytes uint64) (uint64, error) {
+	info, err := s.PresentInfo(ctx, q.Ref.Queue)
+	if err != nil {
+		return 0, err
+	}
+	state := info.State
+	cheap := cheapBytes / max(1, state.Bytes/max(1, state.Msgs)) // cheapBytes converted to a number of average-sized messages
+	if from <= state.FirstSeq+cheap || from+cheap > state.LastSeq {
+		return s.countAtServer(ctx, q, g, from)
+	}
+	c := tagCount{filter: g, from: from, end: state.LastSeq + 1}
+	old, ok := q.tagSets.counts.near(c, state.FirstSeq, cheap)
+	// Reuse an inexact cached count only while new messages keep arriving. Once sends have stopped, count again.
+	if ok = ok && (old.exact || old.end < c.end); ok {
+		c.exact = old.exact
+		c.n, ok = s.updateCount(ctx, q, old, c)
+	}
+	if !ok {
+		if c.n, c.exact, err = s.recount(ctx, q, c, state); err != nil {
+			return 0, err
+		}
+	}
+	q.tagSets.counts.put(c)
+	return c.n, nil
+}
+
+// recount asks JetStream to count all messages that match c's tag filter, starting at sequence number c.from. before is the
+// stream's state before the call. exact is true if no message was sent shortly before or during the count.
+func (s *Project) recount(ctx context.Context, q *Queue, c tagCount, before jetstream.StreamState) (n uint64, exact bool, err error) {
+	idle := time.Since(before.LastTime) > replicaLag
+	if n, err = s.countAtServer(ctx, q, c.filter, c.from); err != nil || !idle {
+		return n, false, err
+	}
+	after, err := s.PresentInfo(ctx, q.Ref.Queue)
+	return n, after.State.LastSeq == before.LastSeq, err
+}
+
+// updateCount computes the number of messages in c's sequence range that match c's tag filter, by adjusting the cached count
+// old. It returns false if a read fails.
+func (s *Project) updateCount(ctx context.Context, q *Queue, old, c tagCount) (uint64, bool) {
+	sent, ok1 := s.countByReading(ctx, q, c.filter, old.end, c.end)
+	rewound, ok2 := s.countByReading(ctx, q, c.filter, c.from, old.from)
+	passed, ok3 := s.countByReading(ctx, q, c.filter, old.from, c.from)
+	total := old.n + sent + rewound
+	return total - min(passed, total), ok1 && ok2 && ok3
+}
+
+// countByReading counts the messages in the sequence range [from, end) that match the tag filter of consumer group g. It
+// filters locally, because a filtered read makes JetStream do an expensive count. It returns false if a message cannot be
+// read.
+func (s *Project) countByReading(ctx context.Context, q *Queue, g schema.Group, from, end uint64) (n uint64, ok bool) {
+	for from < end {
+		got, err := s.ScanToEnd(ctx, schema.StreamName(q.Ref.Queue), ">", from, int(min(end-from, 500)), 1<<20)
+		if err != nil || len(got) == 0 {
+			return 0, false
+		}
+		for _, m := range got {
+			if m.Seq != from {
+				return 0, false
+			}
+			if schema.MatchesLabels(g.Labels, g.Match, schema.SubjectLabels(m.Subject)) {
+				n++
+			}
+			from++
+		}
+	}
+	return n, true
+}
+
+// countAtServer has JetStream count the messages that match the tag filter of consumer group g, starting at sequence number
+// from. The subject filters for "has all of these tags" are disjoint, so their counts are added. Those for different tags
+// overlap, so "has any of these tags" is computed by inclusion-exclusion.
+func (s *Project) countAtServer(ctx context.Context, q *Queue, g schema.Group, from uint64) (uint64, error) {
+	if g.Match == domain.AllLabels {
+		return s.countAll(ctx, q, g.Labels, from)
+	}
+	var total int64
+	for set := uint(1); set < 1<<len(g.Labels); set++ {
+		var labels []string
+		for i, l := range g.Labels {
+			if set&(1<<i) != 0 {
+				labels = append(labels, l)
+			}
+		}
+		n, err := s.countAll(ctx, q, labels, from)
+		if err != nil {
+			return 0, err
+		}
+		if bits.OnesCount(set)%2 == 1 {
+			total += int64(n)
+		} else {
+			total -= int64(n)
+		}
+	}
+	return uint64(max(total, 0)), nil
+}
+
+func (s *Project) countAll(ctx context.Context, q *Queue, labels []string, from uint64) (total uint64, err error) {
+	for _, filter := range schema.LabelSubjects(q.Ref.Queue, labels) {
+		n, err := s.CountToEnd(ctx, schema.StreamName(q.Ref.Queue), filter, from)
+		if err != nil {
+			return 0, err
+		}
+		total += n
+	}
+	return total, nil
+}
