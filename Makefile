@@ -180,10 +180,10 @@ soak-other:
 soak-guest: tools console
 	@.ci/packages --check guest
 	@e2e/guest/run $(RELEASE) $(SCENARIOS)
-# mapping/line has no goroutines, and most of e2e tests a binary that is built without the race detector.
+# mapping/groupstate has no goroutines, and most of e2e tests a binary that is built without the race detector.
 # deploy/engine accesses private state of nats-server, so the detector watches the server there, too.
 soak-race:
-	@.ci/in-memory $(GOTEST) $(RACE) -p 2 $$(go list ./... | grep -vxF "$$(go list $(CONCURRENT) ./mapping/line ./deploy/engine/...)")
+	@.ci/in-memory $(GOTEST) $(RACE) -p 2 $$(go list ./... | grep -vxF "$$(go list $(CONCURRENT) ./mapping/groupstate ./deploy/engine/...)")
 	@GORACE=suppressions=$(CURDIR)/deploy/engine/testdata/race.supp $(GOTEST) -race -tags soak ./deploy/engine/...
 	@cd e2e && $(GOTEST) $(RACE) -tags soak -run 'TheIsolationMatrixOnThreeNodes|ManyClientsRecordAtOnce' . ./history
 	@cd e2e && $(GOTEST) $(RACE) -p 1 -tags durability ./workload ./faults

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/home"
 	"dms/mapping/internal/browse"
 	"dms/mapping/internal/idle"
-	"dms/mapping/line"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
@@ -95,7 +95,7 @@ func (s *session) consume(ctx context.Context, q *store.Queue, ref domain.GroupR
 			if err != nil {
 				return domain.Batch{}, err
 			}
-			want.Labels = line.Labels{Chosen: 2*g.Freed + 1, Labels: g.Labels, All: g.Match == domain.AllLabels}
+			want.Labels = groupstate.Labels{Chosen: 2*g.Freed + 1, Labels: g.Labels, All: g.Match == domain.AllLabels}
 			want.Redriven, want.Start, want.Since, want.SQS = g.Redriven, g.Start, g.Since, g.SQS
 			want.Filter, want.Delivery, want.Revision, want.IgnorePolicy = g.Filter, g.Delivery.Policy(), g.Revision, req.IgnorePolicy
 		}

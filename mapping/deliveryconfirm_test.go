@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/home"
-	"dms/mapping/line"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -28,7 +28,7 @@ func TestOnlyReceivedDeliveriesCountAsFailures(t *testing.T) {
 	batch := home.RandomBatch()
 	// Lease this message directly, so that its receipt by a client is never confirmed.
 	got, err := home.Ask(t.Context(), s.Homes, q, home.ToConsume, home.ConsumeRequest{
-		Group: group.Group, Kind: domain.Live, Batch: batch[:], Most: 1, Wait: 10 * time.Second, AckWait: 3 * time.Second, Labels: line.Labels{Chosen: 1},
+		Group: group.Group, Kind: domain.Live, Batch: batch[:], Most: 1, Wait: 10 * time.Second, AckWait: 3 * time.Second, Labels: groupstate.Labels{Chosen: 1},
 	})
 	if err != nil || len(got.Messages) != 1 {
 		t.Fatalf("%d messages came, %v", len(got.Messages), err)

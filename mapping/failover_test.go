@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/home"
-	"dms/mapping/line"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -86,7 +86,7 @@ func TestRetriedPollGetsTheSameMessages(t *testing.T) {
 		t.Fatal(err)
 	}
 	batch := home.RandomBatch()
-	want := home.ConsumeRequest{Group: group.Group, Kind: domain.Live, Batch: batch[:], Most: 1, Wait: 5 * time.Second, AckWait: time.Minute, Labels: line.Labels{Chosen: 1}}
+	want := home.ConsumeRequest{Group: group.Group, Kind: domain.Live, Batch: batch[:], Most: 1, Wait: 5 * time.Second, AckWait: time.Minute, Labels: groupstate.Labels{Chosen: 1}}
 	for range 2 {
 		got, err := home.Ask(t.Context(), s.Homes, q, home.ToConsume, want)
 		if err != nil || len(got.Messages) != 1 || got.Messages[0].Seq != 1 {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy"
@@ -64,7 +64,7 @@ func TestForwardersTrackOnlyTheirNextBatch(t *testing.T) {
 	m.fill(topic, messages, keyEach)
 	var exceeded sync.Once
 	m.beforeMatch.Store(new(func([]byte) {
-		if held := m.Held(tenancy.MemoryGroups); held > subscriptions*600*line.EntryCost {
+		if held := m.Held(tenancy.MemoryGroups); held > subscriptions*600*groupstate.EntryCost {
 			exceeded.Do(func() { t.Errorf("the forwarders hold %d bytes", held) })
 		}
 	}))

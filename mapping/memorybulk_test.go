@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
 )
@@ -66,7 +66,7 @@ func shedLookAhead(t *testing.T, mode domain.Mode, labels []string) {
 	other.Add(tenancy.MemoryGroups, m.Pool(tenancy.MemoryGroups))
 	defer other.Add(tenancy.MemoryGroups, -m.Pool(tenancy.MemoryGroups))
 	m.ledger.SetPressure(true)
-	m.awaitHeld(tenancy.MemoryGroups, 1, 1500*line.EntryCost)
+	m.awaitHeld(tenancy.MemoryGroups, 1, 1500*groupstate.EntryCost)
 	m.awaitHeld(tenancy.MemoryReadAhead, 0, 0)
 	_, read := m.b.MessagesRead()
 	if got := counters(t, m.b, group).Available; got != int64(len(want)) {

@@ -11,8 +11,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/filter"
+	"dms/mapping/groupstate"
 	"dms/mapping/home"
-	"dms/mapping/line"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
@@ -138,7 +138,7 @@ func (s *session) purgeSelected(ctx context.Context, q *store.Queue, p domain.Pu
 func (r *redrive) purgeBatch(ctx context.Context, dryRun bool) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, jobStep)
 	defer cancel()
-	var done line.Runs
+	var done groupstate.Runs
 	if !dryRun {
 		release, err := r.holdDeadLetters(ctx)
 		if err != nil {

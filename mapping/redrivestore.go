@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/home"
-	"dms/mapping/line"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
@@ -44,7 +44,7 @@ func (r *redrive) step(ctx context.Context) (moved int, err error) {
 		return 0, err
 	}
 	begun := len(r.unremoved) > 0 // some messages may exist both at their destination and as dead letters
-	var redriven line.Runs
+	var redriven groupstate.Runs
 	if !begun {
 		before := r.Job
 		if begun, err = r.storeBatch(ctx, &redriven); err != nil {
@@ -52,7 +52,7 @@ func (r *redrive) step(ctx context.Context) (moved int, err error) {
 		}
 		moved = len(r.unremoved)
 	}
-	var done line.Runs
+	var done groupstate.Runs
 	for _, seq := range r.unremoved {
 		done.Add(seq, seq)
 	}
@@ -70,7 +70,7 @@ func (r *redrive) complete() bool { return r.Through >= r.End && len(r.unremoved
 
 // storeBatch stores the next dead letters at their destination, and marks them for removal. begun reports whether any may
 // have been stored. For a redrive to the group, it adds the messages' new sequences to the set redriven.
-func (r *redrive) storeBatch(ctx context.Context, redriven *line.Runs) (begun bool, err error) {
+func (r *redrive) storeBatch(ctx context.Context, redriven *groupstate.Runs) (begun bool, err error) {
 	chosen, err := r.choose(ctx)
 	if err != nil || len(chosen) == 0 {
 		return false, err
@@ -116,7 +116,7 @@ func (r *redrive) storeBatch(ctx context.Context, redriven *line.Runs) (begun bo
 // holdDeadLetters pauses delivery of the group's dead letters, and locks them against other jobs. The returned function
 // ends the pause and the lock. If its halfway argument is true, it renews them instead, so that the job can retry a
 // partly moved batch.
-func (r *redrive) holdDeadLetters(ctx context.Context) (release func(halfway bool, moved, redriven line.Runs), err error) {
+func (r *redrive) holdDeadLetters(ctx context.Context) (release func(halfway bool, moved, redriven groupstate.Runs), err error) {
 	hold := home.HoldRequest{Group: r.ref.Group, Job: r.id, For: jobStep + time.Second, Redriven: r.target == nil}
 	for backoff := jsclient.NewBackoff(jsclient.FirstPause, jsclient.LongestPause); ; {
 		held, err := home.Ask(ctx, r.s.Homes, r.q, home.ToHold, hold)
@@ -130,7 +130,7 @@ func (r *redrive) holdDeadLetters(ctx context.Context) (release func(halfway boo
 			return nil, context.Cause(ctx)
 		}
 	}
-	return func(halfway bool, moved, redriven line.Runs) {
+	return func(halfway bool, moved, redriven groupstate.Runs) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), jsclient.AttemptFor)
 		defer cancel()
 		if hold.Moved, hold.Stored = moved, redriven; !halfway {

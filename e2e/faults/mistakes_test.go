@@ -25,12 +25,12 @@ func mistakes() []overlay.Change {
 			`if planted.Unlucky("ack-unawaited") { respond(settleResults{Settled: len(w.All), Refused: make([]rejection, len(w.All))}, nil); return }`),
 		// A message is settled and does not become a dead letter.
 		overlay.Before("mapping/home/deadletters.go", "	got, err := g.readExhausted(ctx, v, seq)\n",
-			`if planted.Unlucky("settle-first") { return line.DeadLettered, nil }`),
+			`if planted.Unlucky("settle-first") { return groupstate.DeadLettered, nil }`),
 		// Deadline and use of a handle are not looked at.
 		overlay.Before("mapping/ack.go", "now.After(r.Deadline.Add(home.ClocksApart))",
 			`!planted.Now("handle-unchecked") &&`),
 		overlay.Before("mapping/home/settle.go", "	if o.Until <= requested.UnixMilli() {\n",
-			`if planted.Now("handle-unchecked") { return v.Fate(batchNumber(o.Batch), o.Seq) == line.Held, accepted }`),
+			`if planted.Now("handle-unchecked") { return v.Fate(batchNumber(o.Batch), o.Seq) == groupstate.Held, accepted }`),
 		// All projects share the first one's account.
 		overlay.Before("mapping/broker.go", "	if b.closed {\n		b.mu.Unlock()\n		return nil, nil, home.ErrStopping\n",
 			`if planted.Now("tenant-shared") { for shared := range b.sessions { id = shared } }`),

@@ -3,7 +3,7 @@ package mutation
 func deadLetterFaults() []fault {
 	return []fault{{
 		name:  "a message gets one attempt too many",
-		patch: swap("mapping/line/line.go", "m.failures-m.exempt >= l.limit", "m.failures-m.exempt > l.limit"),
+		patch: swap("mapping/groupstate/line.go", "m.failures-m.exempt >= l.limit", "m.failures-m.exempt > l.limit"),
 		test:  "TestFailedMessageIsRedeliveredThenDeadLettered",
 		want:  "dead letters (-want +got)",
 	}, {
@@ -28,7 +28,7 @@ func deadLetterFaults() []fault {
 		want:  "the other group got",
 	}, {
 		name:  "redriven messages ignore the keys in flight",
-		patch: swap("mapping/line/redriven.go", "l.peer == nil", "true"),
+		patch: swap("mapping/groupstate/redriven.go", "l.peer == nil", "true"),
 		test:  "TestARedrivenMessageBlocksOnlyItsKey",
 		want:  `received "a1", want ""`,
 	}, {

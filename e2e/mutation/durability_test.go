@@ -41,7 +41,7 @@ func durabilityFaults() []fault {
 		want: "access keys changed",
 	}, {
 		name:  "the migration drops failure counts",
-		patch: insert("mapping/line/legacy.go", "for _, f := range p.Failed", "p.Failed = nil"),
+		patch: insert("mapping/groupstate/legacy.go", "for _, f := range p.Failed", "p.Failed = nil"),
 		test:  "TestCoordinatorMigratesLegacyConsumersAndCursors/FIFO",
 		want:  "what was left, and how often it has come",
 	}, {

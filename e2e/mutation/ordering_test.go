@@ -3,13 +3,13 @@ package mutation
 func orderingFaults() []fault {
 	return []fault{{
 		name:  "a FIFO queue is scheduled like a standard queue",
-		patch: insert("mapping/line/line.go", "l := &Line{", "ordered = false"),
+		patch: insert("mapping/groupstate/line.go", "l := &Line{", "ordered = false"),
 		test:  "TestFIFOOrderHoldsForCompetingConsumersOnTwoNodes",
 		want:  "order (-want +got)",
 		flags: untilFailure,
 	}, {
 		name:  "an in-flight batch does not block its key",
-		patch: swap("mapping/line/line.go", "len(k.inFlight) == 0", "true"),
+		patch: swap("mapping/groupstate/line.go", "len(k.inFlight) == 0", "true"),
 		test:  "TestFIFOHasOneBatchOutstanding",
 		want:  "while a batch was outstanding",
 	}, {
@@ -19,12 +19,12 @@ func orderingFaults() []fault {
 		want:  "received 2 messages, want 3",
 	}, {
 		name:  "one key may use up the limit of tracked messages",
-		patch: insert("mapping/line/backlog.go", "return l.backlogs.byKey[key] != nil", "return false"),
+		patch: insert("mapping/groupstate/backlog.go", "return l.backlogs.byKey[key] != nil", "return false"),
 		test:  "TestBlockedKeyWithLargeBacklogDoesNotBlockOtherKeys",
 		want:  "the line is full after",
 	}, {
 		name:  "shed messages are not read again",
-		patch: insert("mapping/line/capacity.go", "l.read, l.window.scanned = ", "return"),
+		patch: insert("mapping/groupstate/capacity.go", "l.read, l.window.scanned = ", "return"),
 		test:  "TestGroupsShedTheirLookAheadAndDeliverEverything",
 		want:  "delivered:",
 	}, {

@@ -9,13 +9,13 @@ func progressFaults() []fault {
 		flags: "-model.seed=2 -model.patience=20s",
 	}, {
 		name:  "a message that always fails keeps its priority",
-		patch: swap("mapping/line/schedule.go", "m.strikes <= promptStrikes", "true"),
+		patch: swap("mapping/groupstate/schedule.go", "m.strikes <= promptStrikes", "true"),
 		test:  "TestSchedulerInvariants",
 		want:  "comes before",
 		flags: "-test.failfast",
 	}, {
 		name:  "a purged message in flight keeps its key",
-		patch: swap("mapping/line/retention.go", "seq <= last && m.batch != nil", "false"),
+		patch: swap("mapping/groupstate/retention.go", "seq <= last && m.batch != nil", "false"),
 		test:  "TestAPurgeFreesAFIFOKey",
 		want:  `want "a2"`,
 	}, {

@@ -8,12 +8,12 @@ func sqsFaults() []fault {
 		want:  "the message came back after",
 	}, {
 		name:  "a message overtakes the in-flight messages of its group",
-		patch: swap("mapping/line/line.go", "seq < k.inFlight[0]", "true"),
+		patch: swap("mapping/groupstate/line.go", "seq < k.inFlight[0]", "true"),
 		test:  "TestKeyIsDeliverableUpToItsFirstInFlightMessage",
 		want:  "are next, want",
 	}, {
 		name:  "a released SQS message keeps its priority",
-		patch: swap("mapping/line/schedule.go", "!l.perMessage", "true"),
+		patch: swap("mapping/groupstate/schedule.go", "!l.perMessage", "true"),
 		test:  "TestFIFOOrderMatchesAmazonSQS",
 		want:  `want:21}: received "12"`,
 	}, {

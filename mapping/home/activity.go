@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 )
 
 // Activity summarizes why a group's live and redriven messages are unsettled.
 type Activity struct {
-	line.Activity
+	groupstate.Activity
 	Known int    `json:"k,omitempty"` // messages that the summary covers
 	Read  uint64 `json:"n,omitempty"` // the last sequence read from the queue
 	// NoNewKeys means that the unread messages are not expected to have further group keys.
@@ -51,14 +51,14 @@ type BlockedRequest struct {
 
 // Blocked lists the keys that have been blocked the longest.
 type Blocked struct {
-	Total       int          `json:"total"`
-	Keys        []BlockedKey `json:"keys"`
-	LastFailure line.Failure `json:"last_failure"`
+	Total       int                `json:"total"`
+	Keys        []BlockedKey       `json:"keys"`
+	LastFailure groupstate.Failure `json:"last_failure"`
 }
 
 // BlockedKey is a blocked key of the live or the redriven line.
 type BlockedKey struct {
-	line.BlockedKey
+	groupstate.BlockedKey
 	Kind domain.Kind `json:"kind"`
 }
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/panics"
@@ -90,7 +90,7 @@ func (h *Home) removeUnsubscribed(ctx context.Context) error {
 	h.mu.Lock()
 	defer h.unlock()
 	if h.endedBy == nil {
-		h.removeThrough(info.State.LastSeq, line.Absent)
+		h.removeThrough(info.State.LastSeq, groupstate.Absent)
 	}
 	return nil
 }

@@ -5,13 +5,13 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 	"dms/mapping/store"
 )
 
 // bufferedLine is a group's state for one kind of message, with the messages that were read ahead for it. Home.mu guards it.
 type bufferedLine struct {
-	*line.Line
+	*groupstate.Line
 	g      *servedGroup
 	q      *store.Queue
 	name   string // see journal.LineName

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/internal/journal"
-	"dms/mapping/line"
 )
 
 // The serving node does not repeat a confirmation that the coordinator has accepted.
@@ -17,7 +17,7 @@ func TestAConfirmedDeliveryCountsAfterAFailover(t *testing.T) {
 	a.send(t, "times out", "next")
 	batch := RandomBatch()
 	got, err := Ask(t.Context(), a.Homes, a.q, ToConsume, ConsumeRequest{
-		Group: a.group, Kind: domain.Live, Batch: batch[:], Most: 1, Wait: time.Minute, AckWait: time.Second, Labels: line.Labels{Chosen: 1},
+		Group: a.group, Kind: domain.Live, Batch: batch[:], Most: 1, Wait: time.Minute, AckWait: time.Second, Labels: groupstate.Labels{Chosen: 1},
 	})
 	if err != nil || len(got.Messages) != 1 {
 		t.Fatalf("got %d messages, %v", len(got.Messages), err)

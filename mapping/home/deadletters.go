@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
@@ -79,7 +79,7 @@ func (g *servedGroup) deadLetterAll(v *bufferedLine) {
 			}
 			defer h.s.deadLettering.Release(size)
 			outcome, err := g.deadLetterOne(h.s.Base, v, gen, exhausted[i].Seq, exhausted[i].Failures, exhausted[i].Reason)
-			stored[i], expired[i] = err == nil, outcome == line.Expired
+			stored[i], expired[i] = err == nil, outcome == groupstate.Expired
 			return err
 		}
 		var err error
@@ -131,15 +131,15 @@ func (g *servedGroup) deadLetterAll(v *bufferedLine) {
 }
 
 // deadLetterOne stores one dead letter, unless the message has expired.
-func (g *servedGroup) deadLetterOne(ctx context.Context, v *bufferedLine, gen uint32, seq uint64, failures int, reason string) (line.Outcome, error) {
+func (g *servedGroup) deadLetterOne(ctx context.Context, v *bufferedLine, gen uint32, seq uint64, failures int, reason string) (groupstate.Outcome, error) {
 	got, err := g.readExhausted(ctx, v, seq)
 	if err != nil || len(got) == 0 {
-		return line.Expired, err
+		return groupstate.Expired, err
 	}
 	if stored, err := g.redirect(ctx, v.kind, gen, got[0]); stored || err != nil {
-		return line.DeadLettered, err
+		return groupstate.DeadLettered, err
 	}
-	return line.DeadLettered, g.storeDeadLetter(ctx, v, gen, got[0], failures, reason)
+	return groupstate.DeadLettered, g.storeDeadLetter(ctx, v, gen, got[0], failures, reason)
 }
 
 func (g *servedGroup) storeDeadLetter(ctx context.Context, v *bufferedLine, gen uint32, f jsclient.Message, failures int, reason string) error {

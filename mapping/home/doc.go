@@ -2,7 +2,7 @@
 // groups, and applies their acknowledgements. Other nodes forward requests to it.
 //
 // A Home is the coordinator of one queue, Homes are those of one project on this node, and Node is shared by all projects.
-// A group has up to three lines (see package line): its state for live messages, for dead letters and for redriven messages.
+// A group has up to three lines (see package groupstate): its state for live messages, for dead letters and for redriven messages.
 // To settle a message means to finish it for a group, by acknowledgement or otherwise.
 //
 // This package keeps the state that Home.mu guards. Work that needs no such state is in mapping/internal: the journal,

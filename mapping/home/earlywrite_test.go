@@ -8,7 +8,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 )
 
 // pollQuietQueue starts a long poll of a consumer that has acknowledged promptly, and returns once it waits at an idle coordinator.
@@ -105,7 +105,7 @@ func TestEarlyWriteNeedsPollThatGains(t *testing.T) {
 		"a FIFO queue":      {domain.FIFO, func(*servedGroup) {}, false},
 		"a policy":          {domain.Normal, route(domain.Routing{Delivery: domain.DeliveryPolicy{MaxInFlight: 1}}), false},
 		"a filter":          {domain.Normal, route(domain.Routing{Filter: "true"}), false},
-		"tags":              {domain.Normal, func(g *servedGroup) { g.line(domain.Live).Choose(line.Labels{Chosen: 2, Labels: []string{"a"}}) }, false},
+		"tags":              {domain.Normal, func(g *servedGroup) { g.line(domain.Live).Choose(groupstate.Labels{Chosen: 2, Labels: []string{"a"}}) }, false},
 		"no poll":           {domain.Normal, func(g *servedGroup) { g.cancel(domain.Live, g.polls[domain.Live][0].request.Batch) }, false},
 		"a slow consumer": {domain.Normal, func(g *servedGroup) {
 			g.ackSpeed.responded.Store(time.Now().Add(-lazyWriteDelay).UnixMilli())

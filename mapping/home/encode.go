@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
@@ -25,7 +25,7 @@ type grantHead struct {
 }
 
 type grantHeadMessage struct {
-	line.Delivery
+	groupstate.Delivery
 	Subject string      `json:"subject"`
 	Header  nats.Header `json:"header,omitempty"`
 	Sent    time.Time   `json:"sent"`

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 
@@ -17,8 +17,8 @@ func TestGrantedBatchSurvivesEncoding(t *testing.T) {
 	t.Parallel()
 	sent := time.UnixMilli(1769860800123).UTC()
 	g := Granted{Kind: domain.Live, Gen: 2, Deadline: 7, Messages: []grantedMessage{
-		{line.Delivery{Seq: 3, Failures: 1, First: 5}, jsclient.Message{Seq: 3, Subject: "q.a", Header: nats.Header{schema.HeaderTrace: {"t"}}, Stored: sent, Payload: []byte(`{"body":"<a> \n"}`)}},
-		{line.Delivery{Seq: 4}, jsclient.Message{Seq: 4, Subject: "q.b", Stored: sent, Payload: []byte{}}},
+		{groupstate.Delivery{Seq: 3, Failures: 1, First: 5}, jsclient.Message{Seq: 3, Subject: "q.a", Header: nats.Header{schema.HeaderTrace: {"t"}}, Stored: sent, Payload: []byte(`{"body":"<a> \n"}`)}},
+		{groupstate.Delivery{Seq: 4}, jsclient.Message{Seq: 4, Subject: "q.b", Stored: sent, Payload: []byte{}}},
 	}}
 	data := encodeGranted(g)
 	var got Granted

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/internal/journal"
-	"dms/mapping/line"
 	"dms/mapping/schema"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -19,7 +19,7 @@ import (
 // safe at any time, even for a coordinator that has been replaced.
 type Extent journal.Extent
 
-func (e Extent) withCopies(copies line.Runs) Extent {
+func (e Extent) withCopies(copies groupstate.Runs) Extent {
 	e.Copies, e.Count, e.First = copies, copies.Count(0), 0
 	if len(copies) > 0 {
 		e.First = copies[0][0]
@@ -50,7 +50,7 @@ func (e Extent) equal(other Extent) bool {
 func (e Extent) excludes(seq uint64) bool { return seq <= e.Removed && !e.Copies.Has(seq) }
 
 // advance raises Removed for as long as messages are settled or copied, and drops the settled copies.
-func (e Extent) advance(settled, copied line.Runs) Extent {
+func (e Extent) advance(settled, copied groupstate.Runs) Extent {
 	before := e.Removed
 	covered := settled.Union(copied)
 	if covered.Add(1, before); covered.Has(1) {
@@ -136,7 +136,7 @@ func (h *Home) journaledExtent(ctx context.Context, forceWrite bool) (Extent, er
 }
 
 // skipRemoved settles the removed messages in a line that has just begun or changed its position. The caller holds h.mu.
-func (h *Home) skipRemoved(v *bufferedLine, o line.Outcome) {
+func (h *Home) skipRemoved(v *bufferedLine, o groupstate.Outcome) {
 	if e := h.space.extent; v.kind == domain.Live && v.Floor() < e.Removed {
 		v.FinishAs(e.Copies.Gaps(v.Floor()+1, e.Removed), o)
 		h.noteChange(v)
@@ -144,9 +144,9 @@ func (h *Home) skipRemoved(v *bufferedLine, o line.Outcome) {
 }
 
 // removeThrough removes all messages up to last, and gives the unsettled ones an outcome. The caller holds h.mu.
-func (h *Home) removeThrough(last uint64, o line.Outcome) {
+func (h *Home) removeThrough(last uint64, o groupstate.Outcome) {
 	e := h.space.extent
-	next := e.advance(line.Runs{{1, last}}, nil)
+	next := e.advance(groupstate.Runs{{1, last}}, nil)
 	if next.equal(e) {
 		return
 	}
@@ -166,7 +166,7 @@ func (h *Home) removeThrough(last uint64, o line.Outcome) {
 func (h *Home) notePurged(last uint64) {
 	if h.Q.Trims.Load() || h.space.extent.Removed > 0 {
 		h.space.purged = max(h.space.purged, last)
-		h.removeThrough(last, line.Skipped)
+		h.removeThrough(last, groupstate.Skipped)
 	}
 }
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/internal/journal"
-	"dms/mapping/line"
 	"dms/mapping/schema"
 	"dms/tenancy"
 )
@@ -18,7 +18,7 @@ func TestAnExtentLosesOnlySettledMessagesAndNeverRegainsOne(t *testing.T) {
 	t.Parallel()
 	const last = 40
 	random := rand.New(rand.NewPCG(1, 2))
-	some := func() (r line.Runs) {
+	some := func() (r groupstate.Runs) {
 		for seq, share := uint64(1), random.Float64(); seq <= last; seq++ {
 			if random.Float64() < share {
 				r.Add(seq, seq)
@@ -54,14 +54,14 @@ func TestAPrefixIsMostlySettledAndNeedsFewCopies(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		have    Extent
-		settled line.Runs
+		settled groupstate.Runs
 		want    uint64
 	}{
-		"nothing pinned":         {Extent{}, line.Runs{{1, 50}}, 0},
-		"one in ten":             {Extent{}, line.Runs{{2, 10}}, 10},
-		"one in nine":            {Extent{}, line.Runs{{2, 9}}, 0},
-		"stops before a backlog": {Extent{Removed: 5}, line.Runs{{1, 5}, {7, 50}, {90, 91}}, 50},
-		"limit of copies":        {Extent{Count: maxCopies - 1}, line.Runs{{2, 50}, {52, 99}}, 50},
+		"nothing pinned":         {Extent{}, groupstate.Runs{{1, 50}}, 0},
+		"one in ten":             {Extent{}, groupstate.Runs{{2, 10}}, 10},
+		"one in nine":            {Extent{}, groupstate.Runs{{2, 9}}, 0},
+		"stops before a backlog": {Extent{Removed: 5}, groupstate.Runs{{1, 5}, {7, 50}, {90, 91}}, 50},
+		"limit of copies":        {Extent{Count: maxCopies - 1}, groupstate.Runs{{2, 50}, {52, 99}}, 50},
 	} {
 		if got, _ := c.have.longestPrefix(c.settled, 100, settledPerCopy); got != c.want {
 			t.Errorf("%s: the prefix ends at %d, want %d", name, got, c.want)
@@ -93,7 +93,7 @@ func TestAReplacedCoordinatorDeletesNoCopy(t *testing.T) {
 	var c copied
 	_, err := a.PrepareCopies(ctx)
 	for range 2 { // the second attempt finds the copy of the first
-		err = errors.Join(err, old.copyMessages(ctx, line.Runs{{1, 1}}, &c))
+		err = errors.Join(err, old.copyMessages(ctx, groupstate.Runs{{1, 1}}, &c))
 	}
 	err = errors.Join(err, old.removeSettled(ctx, old.settledByAll(), c))
 	if e, failed := old.journaledExtent(ctx, false); err != nil || failed != nil || e.Count != 1 {
@@ -108,7 +108,7 @@ func TestAReplacedCoordinatorDeletesNoCopy(t *testing.T) {
 		t.Fatal(err)
 	}
 	old.mu.Lock()
-	old.removeThrough(2, line.Expired)
+	old.removeThrough(2, groupstate.Expired)
 	old.mu.Unlock()
 	if err := old.sweepCopies(ctx); !errors.Is(err, journal.ErrFenced) {
 		t.Errorf("error is %v, want %v", err, journal.ErrFenced)

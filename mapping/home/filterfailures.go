@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 )
 
 // countedRuns limits how many ranges of failed messages a route remembers.
@@ -14,8 +14,8 @@ const countedRuns = 256
 // filterFailures tracks the messages that a route could not evaluate. Home.mu guards it.
 type filterFailures struct {
 	last    domain.FilterFailure
-	counted line.Runs // a message is evaluated again if its read or delivery is repeated
-	gen     uint32    // of the group when they were counted
+	counted groupstate.Runs // a message is evaluated again if its read or delivery is repeated
+	gen     uint32          // of the group when they were counted
 }
 
 // noteFailure counts a message that the filter could not evaluate. The caller does not hold h.mu.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/internal/journal"
-	"dms/mapping/line"
 	"dms/mapping/schema"
 )
 
@@ -41,7 +41,7 @@ func (g *servedGroup) line(kind domain.Kind) *bufferedLine {
 	}
 	q := g.h.Q
 	v = &bufferedLine{
-		Line: line.New(kind == domain.Dead || q.Mode == domain.FIFO), g: g, q: q, name: journal.LineName(g.ref.Group, kind), kind: kind,
+		Line: groupstate.New(kind == domain.Dead || q.Mode == domain.FIFO), g: g, q: q, name: journal.LineName(g.ref.Group, kind), kind: kind,
 		stream: schema.StreamName(q.Ref.Queue), filter: ">", bodies: make(map[uint64]body), onDeadLettered: make(map[uint64][]func()),
 	}
 	switch kind {
@@ -75,7 +75,7 @@ func (g *servedGroup) linesFor(p *poll) []*bufferedLine {
 		return []*bufferedLine{g.line(domain.Dead)}
 	case g.hasRedriven:
 		redriven, live := g.line(domain.Redriven), g.line(domain.Live)
-		line.Link(live.Line, redriven.Line)
+		groupstate.Link(live.Line, redriven.Line)
 		return []*bufferedLine{redriven, live}
 	}
 	return []*bufferedLine{g.line(domain.Live)}
@@ -90,7 +90,7 @@ func (g *servedGroup) applySettings(v *bufferedLine) {
 	switch {
 	case v.kind == domain.Dead:
 	case g.pusher() != nil: // which counts the attempts itself
-		v.SetLimit(line.GiveUpOnly)
+		v.SetLimit(groupstate.GiveUpOnly)
 	case g.forwarder != nil: // which fails a message only if it can never be delivered
 		v.SetLimit(1)
 	default:

@@ -4,17 +4,17 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 )
 
 // HoldRequest pauses the delivery of a group's dead letters while a redrive moves some of them.
 type HoldRequest struct {
-	Group    domain.GroupID `json:"group"`
-	Job      domain.JobID   `json:"job"`
-	For      time.Duration  `json:"for"`            // 0 resumes delivery
-	Redriven bool           `json:"lane,omitempty"` // the redrive returns them to the group, and may have begun
-	Moved    line.Runs      `json:"moved,omitempty"`
-	Stored   line.Runs      `json:"stored,omitempty"` // the sequences of messages that were redriven to the group
+	Group    domain.GroupID  `json:"group"`
+	Job      domain.JobID    `json:"job"`
+	For      time.Duration   `json:"for"`            // 0 resumes delivery
+	Redriven bool            `json:"lane,omitempty"` // the redrive returns them to the group, and may have begun
+	Moved    groupstate.Runs `json:"moved,omitempty"`
+	Stored   groupstate.Runs `json:"stored,omitempty"` // the sequences of messages that were redriven to the group
 }
 
 func (h *Home) hold(w HoldRequest, respond func(bool, error)) {
@@ -27,7 +27,7 @@ func (h *Home) hold(w HoldRequest, respond func(bool, error)) {
 	v.dropCache() // a redriven dead letter must not be delivered from the cache, or from a lagging replica
 	v.Finish(w.Moved)
 	g.expectRedriven(w.Stored)
-	paused := v.Hold(now, line.Pause{For: string(w.Job), Until: now + w.For.Milliseconds()})
+	paused := v.Hold(now, groupstate.Pause{For: string(w.Job), Until: now + w.For.Milliseconds()})
 	h.changed[v.name] = v.Line
 	h.whenJournaled(func(err error) { respond(paused, err) })
 	g.hasRedriven = g.hasRedriven || w.Redriven

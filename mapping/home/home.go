@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/internal/delay"
 	"dms/mapping/internal/journal"
-	"dms/mapping/line"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
@@ -44,17 +44,17 @@ type Home struct {
 	// changed when it returns. Release it only with the functions of failure.go.
 	mu          sync.Mutex
 	groups      map[domain.GroupID]*servedGroup
-	changed     map[string]*line.Line // lines with operations that are not journaled yet, by journal.LineName
-	onJournaled []func(error)         // called after the next write
-	mustWrite   bool                  // the next write happens even without changes, to prove that this coordinator is not fenced
-	lazyTimer   *time.Timer           // starts the write of changes that no request waits for
-	endedBy     error                 // why the coordinator has ended; nil while it serves
-	failed      bool                  // it has panicked, so its state may be inconsistent
-	opening     bool                  // the groups may lack their routes, and so their limits of attempts
-	lastUsed    time.Time             // when the last request arrived
-	lastWrite   time.Time             // when the latest successful write began; no other node was the coordinator then
-	writeTook   time.Duration         // by that write
-	writing     bool                  // a write is in progress
+	changed     map[string]*groupstate.Line // lines with operations that are not journaled yet, by journal.LineName
+	onJournaled []func(error)               // called after the next write
+	mustWrite   bool                        // the next write happens even without changes, to prove that this coordinator is not fenced
+	lazyTimer   *time.Timer                 // starts the write of changes that no request waits for
+	endedBy     error                       // why the coordinator has ended; nil while it serves
+	failed      bool                        // it has panicked, so its state may be inconsistent
+	opening     bool                        // the groups may lack their routes, and so their limits of attempts
+	lastUsed    time.Time                   // when the last request arrived
+	lastWrite   time.Time                   // when the latest successful write began; no other node was the coordinator then
+	writeTook   time.Duration               // by that write
+	writing     bool                        // a write is in progress
 	early       earlyWrite
 	lastCheck   time.Time // see stopIfFenced
 	lastKey     lastKey
@@ -168,7 +168,7 @@ func newHome(s *Homes, q *store.Queue) *Home {
 	h := &Home{
 		s: s, Q: q, journal: journal.NewWriter(s.Project, q.Ref.Queue, s.n.Name(), hex.EncodeToString(id[:4])),
 		writeSignal: make(chan struct{}, 1), writerDone: make(chan struct{}), failure: make(chan struct{}),
-		groups: make(map[domain.GroupID]*servedGroup), changed: make(map[string]*line.Line),
+		groups: make(map[domain.GroupID]*servedGroup), changed: make(map[string]*groupstate.Line),
 	}
 	h.mover = h.newMover()
 	return h

@@ -11,8 +11,8 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/internal/journal"
-	"dms/mapping/line"
 	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 
@@ -101,7 +101,7 @@ func TestASnapshotReplacesPages(t *testing.T) {
 	h := a.HomeOf(a.q.Ref.Queue)
 	grown := make(chan error, 1)
 	h.flush(func(error) { // runs on the writer's goroutine
-		large := map[string][]line.Op{journal.LineName(a.group, domain.Dead): {line.Failures(1, 1, 1, strings.Repeat("x", 64<<10))}}
+		large := map[string][]groupstate.Op{journal.LineName(a.group, domain.Dead): {groupstate.Failures(1, 1, 1, strings.Repeat("x", 64<<10))}}
 		grown <- h.journal.Write(t.Context(), large, journal.Page{Pending: true})
 	})
 	if err := <-grown; err != nil {
@@ -167,7 +167,7 @@ func TestPollFailsAtInFlightLimit(t *testing.T) {
 	h.mu.Lock()
 	v, now := h.group(a.group).line(domain.Live), time.Now()
 	var seqs []uint64
-	for seq := uint64(1); seq <= line.MaxKnown; seq++ {
+	for seq := uint64(1); seq <= groupstate.MaxKnown; seq++ {
 		v.Read(seq, 0, true)
 		seqs = append(seqs, seq)
 	}
@@ -179,7 +179,7 @@ func TestPollFailsAtInFlightLimit(t *testing.T) {
 		t.Helper()
 		batch := RandomBatch()
 		_, err := Ask(t.Context(), b.Homes, b.q, ToConsume, ConsumeRequest{
-			Group: a.group, Kind: domain.Live, Batch: batch[:], Most: 1, AckWait: time.Minute, Labels: line.Labels{Chosen: 1},
+			Group: a.group, Kind: domain.Live, Batch: batch[:], Most: 1, AckWait: time.Minute, Labels: groupstate.Labels{Chosen: 1},
 		})
 		if want && !errors.Is(err, &errcode.Error{Code: errcode.ConsumeFailed}) || !want && err != nil {
 			t.Errorf("%s: the poll ends with %v", when, err)
@@ -199,8 +199,8 @@ func TestPollFailsAtInFlightLimit(t *testing.T) {
 	use(Use{Seq: 2, Delete: true})
 	wantAtLimit("after a deletion", false)
 	a.withLine(func(v *bufferedLine) {
-		v.Read(line.MaxKnown+1, 0, true)
-		v.Lease(line.MaxKnown+1, now.UnixMilli(), now.Add(time.Minute).UnixMilli(), []uint64{line.MaxKnown + 1})
+		v.Read(groupstate.MaxKnown+1, 0, true)
+		v.Lease(groupstate.MaxKnown+1, now.UnixMilli(), now.Add(time.Minute).UnixMilli(), []uint64{groupstate.MaxKnown + 1})
 	})
 	wantAtLimit("after another delivery", true)
 	a.seekTo(t, 1)
@@ -238,7 +238,7 @@ func TestExtensionIsLimitedToTwelveHours(t *testing.T) {
 	a.consume(t, 1, 5*time.Second)
 	h, now := a.HomeOf(a.q.Ref.Queue), time.Now()
 	h.mu.Lock()
-	h.group(a.group).line(domain.Live).Apply(line.Op{Do: "lease", Batch: 7, Seqs: []uint64{1}, At: now.Add(-11 * time.Hour).UnixMilli(), Until: now.Add(time.Hour).UnixMilli()})
+	h.group(a.group).line(domain.Live).Apply(groupstate.Op{Do: "lease", Batch: 7, Seqs: []uint64{1}, At: now.Add(-11 * time.Hour).UnixMilli(), Until: now.Add(time.Hour).UnixMilli()})
 	h.mu.Unlock()
 	for wait, want := range map[time.Duration]bool{30 * time.Minute: true, 2 * time.Hour: false} {
 		out, err := Ask(t.Context(), a.Homes, a.q, ToExtend, ExtendRequest{Group: a.group, Kind: domain.Live, Until: []int64{now.Add(wait).UnixMilli()}, All: []Delivery{

@@ -8,8 +8,8 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/internal/journal"
-	"dms/mapping/line"
 )
 
 // journalEnd returns the last page of the queue's journal.
@@ -121,7 +121,7 @@ func TestPurgesScaleWithFreedBytes(t *testing.T) {
 			state := &h.space.remover
 			h.locked(func() {
 				h.space.running = true // the test runs the purges instead of the rounds
-				h.removeThrough(2, line.Skipped)
+				h.removeThrough(2, groupstate.Skipped)
 			})
 			state.lastPurge, state.removals.old = time.Now().Add(-c.sinceLastPurge), 2
 			enginetest.Wait(t, func() string {

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/internal/journal"
-	"dms/mapping/line"
 	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 
@@ -49,7 +49,7 @@ func (k *keyRuns) firstUnknown(from uint64) uint64 {
 // discardThrough drops the knowledge of all sequences up to upTo.
 func (k *keyRuns) discardThrough(upTo uint64) {
 	k.After = max(k.After, upTo)
-	if k.Runs = slices.DeleteFunc(k.Runs, func(r line.Run) bool { return r[1] <= upTo }); len(k.Runs) > 0 {
+	if k.Runs = slices.DeleteFunc(k.Runs, func(r groupstate.Run) bool { return r[1] <= upTo }); len(k.Runs) > 0 {
 		k.Runs[0][0] = max(k.Runs[0][0], upTo+1)
 	}
 }

@@ -8,7 +8,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy"
@@ -106,7 +106,7 @@ func (s testNode) consume(t *testing.T, maxCount int, wait time.Duration) receiv
 	t.Helper()
 	batch := RandomBatch()
 	got, err := Ask(t.Context(), s.Homes, s.q, ToConsume, ConsumeRequest{
-		Group: s.group, Kind: domain.Live, Batch: batch[:], Most: maxCount, Wait: wait, AckWait: time.Minute, Labels: line.Labels{Chosen: 1},
+		Group: s.group, Kind: domain.Live, Batch: batch[:], Most: maxCount, Wait: wait, AckWait: time.Minute, Labels: groupstate.Labels{Chosen: 1},
 	})
 	if err != nil {
 		t.Errorf("consume: %v", err)

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
@@ -85,7 +85,7 @@ func (g *servedGroup) releaseState() {
 func (v *bufferedLine) allowedRoom() int {
 	account := v.g.h.s.Memory
 	bytes := (account.Free(tenancy.MemoryGroups)+v.g.memory.state)/2 - v.ReasonBytes()
-	room := int(min(bytes/line.EntryCost, line.MaxKnown))
+	room := int(min(bytes/groupstate.EntryCost, groupstate.MaxKnown))
 	least := minRoom
 	if account.Held(tenancy.MemoryGroups) > account.Pool(tenancy.MemoryGroups) {
 		least = readAhead

@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 	"dms/mapping/schema"
 )
 
@@ -16,7 +16,7 @@ type MessageOutcome struct {
 	First    Result `json:"first,omitzero"`
 	Redriven Result `json:"redriven,omitzero"` // of its latest redrive to the group
 	// Tally is the evidence for a settled message without a First.
-	Tally *line.Tally `json:"tally,omitempty"`
+	Tally *groupstate.Tally `json:"tally,omitempty"`
 	// Letters is the number of dead letters that the group has counted, or 0 while it is storing another.
 	Letters uint64 `json:"letters,omitempty"`
 }
@@ -43,13 +43,13 @@ func (v *bufferedLine) noteSources(batch []grantedMessage) {
 		source, _ := strconv.ParseUint(m.Found.Header.Get(schema.HeaderSource), 10, 64) // 0 if unknown
 		if source > 0 && len(v.g.settling.sources) < maxRedrivenSources {
 			v.g.settling.sources[m.Seq] = source
-			v.g.h.recent.record(v.g.h.s.Memory, v.g.ref.Group, v.kind, line.Run{source, source}, Result{}) // an earlier redrive's is outdated
+			v.g.h.recent.record(v.g.h.s.Memory, v.g.ref.Group, v.kind, groupstate.Run{source, source}, Result{}) // an earlier redrive's is outdated
 		}
 	}
 }
 
 // noteOutcome is called once for each live or redriven message that gets an outcome here. The caller holds h.mu.
-func (v *bufferedLine) noteOutcome(run line.Run, o domain.Outcome) {
+func (v *bufferedLine) noteOutcome(run groupstate.Run, o domain.Outcome) {
 	g, r := v.g, Result{Outcome: o, Gen: v.Gen()}
 	switch {
 	case g.h.endedBy != nil:
@@ -71,7 +71,7 @@ func (v *bufferedLine) noteOutcome(run line.Run, o domain.Outcome) {
 	}
 	for seq, source := range v.g.settling.sources {
 		if run[0] <= seq && seq <= run[1] {
-			g.h.recent.record(g.h.s.Memory, g.ref.Group, v.kind, line.Run{source, source}, r)
+			g.h.recent.record(g.h.s.Memory, g.ref.Group, v.kind, groupstate.Run{source, source}, r)
 			delete(v.g.settling.sources, seq)
 		}
 	}
@@ -85,7 +85,7 @@ func (v *bufferedLine) messageOutcome(seq uint64) MessageOutcome {
 	recent, group := &v.g.h.recent, v.g.ref.Group
 	o := MessageOutcome{Done: v.Done(seq), First: recent.lookup(group, domain.Live, seq), Redriven: recent.lookup(group, domain.Redriven, seq)}
 	if live, _, redriven, ok := v.g.tallies(Retained{}); ok && o.Done && o.First.Outcome == "" {
-		o.Tally, o.Letters = &live, live.Total[line.DeadLettered]+redriven.Total[line.DeadLettered]
+		o.Tally, o.Letters = &live, live.Total[groupstate.DeadLettered]+redriven.Total[groupstate.DeadLettered]
 		for _, l := range v.g.lines {
 			if len(l.FirstDying(1)) > 0 {
 				o.Letters = 0

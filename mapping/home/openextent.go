@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
+	"dms/mapping/groupstate"
 	"dms/mapping/internal/journal"
-	"dms/mapping/line"
 	"dms/mapping/schema"
 )
 
@@ -31,7 +31,7 @@ func (h *Home) openExtent(ctx context.Context, r *schema.Record, last journal.Pa
 	if err != nil || !stored.Exists {
 		return err
 	}
-	var have line.Runs
+	var have groupstate.Runs
 	for _, seq := range slices.Sorted(maps.Keys(stored.Subjects)) {
 		have.Add(seq, seq)
 	}
@@ -55,7 +55,7 @@ func (h *Home) openExtent(ctx context.Context, r *schema.Record, last journal.Pa
 	defer h.unlock()
 	h.setExtent(next)
 	for _, v := range h.liveLines {
-		h.skipRemoved(v, line.Unknown)
+		h.skipRemoved(v, groupstate.Unknown)
 	}
 	return nil
 }

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
@@ -120,7 +120,7 @@ func (h *Home) noteRemoval(req reportRequest, done func(error)) {
 		if g := h.groups[id]; g != nil {
 			v := g.line(req.Removal.Kind)
 			v.openTally(req.Groups[id])
-			v.countRemoved(max(req.Removal.First, 1)-1, line.Expired)
+			v.countRemoved(max(req.Removal.First, 1)-1, groupstate.Expired)
 			v.ExpectPurge(req.Removal.Through)
 			v.SaveTally() // the record may be about to lose the group's origin
 		}
@@ -153,7 +153,7 @@ func (h *Home) countExpired(done func()) {
 		defer h.unlock()
 		if errors.Join(err, h.endedBy) == nil && first > 0 {
 			for _, v := range h.liveLines {
-				v.countRemoved(first-1, line.Expired)
+				v.countRemoved(first-1, groupstate.Expired)
 			}
 		}
 		done()
@@ -178,7 +178,7 @@ func (h *Home) outcomes(req reportRequest) map[domain.GroupID]domain.GroupOutcom
 }
 
 // tallies returns false if the group does not count yet. The caller holds h.mu.
-func (g *servedGroup) tallies(at Retained) (live line.Tally, backlog uint64, redriven line.Tally, ok bool) {
+func (g *servedGroup) tallies(at Retained) (live groupstate.Tally, backlog uint64, redriven groupstate.Tally, ok bool) {
 	if v := g.lines[domain.Live]; v != nil {
 		live, backlog, ok = v.Account(g.h.space.extent.firstSeq(at.First), at.Last, v.absent())
 	}
@@ -190,8 +190,8 @@ func (g *servedGroup) tallies(at Retained) (live line.Tally, backlog uint64, red
 
 // Totals are a group's counts since its creation, of live and redriven messages together.
 type Totals struct {
-	Outcomes     line.Counts `json:"o"`
-	FilterErrors uint64      `json:"e,omitempty"`
+	Outcomes     groupstate.Counts `json:"o"`
+	FilterErrors uint64            `json:"e,omitempty"`
 }
 
 // Figures converts the totals to their form in metrics.
@@ -212,10 +212,10 @@ func (g *servedGroup) totals(at Retained) *Totals {
 	return t
 }
 
-func countsOf(c line.Counts) domain.OutcomeCounts {
+func countsOf(c groupstate.Counts) domain.OutcomeCounts {
 	return domain.OutcomeCounts{
-		Acknowledged: int64(c[line.Acknowledged]), DeadLettered: int64(c[line.DeadLettered]), Filtered: int64(c[line.Filtered]),
-		Discarded: int64(c[line.Discarded]), Skipped: int64(c[line.Skipped]), Expired: int64(c[line.Expired]), Unknown: int64(c[line.Unknown]),
+		Acknowledged: int64(c[groupstate.Acknowledged]), DeadLettered: int64(c[groupstate.DeadLettered]), Filtered: int64(c[groupstate.Filtered]),
+		Discarded: int64(c[groupstate.Discarded]), Skipped: int64(c[groupstate.Skipped]), Expired: int64(c[groupstate.Expired]), Unknown: int64(c[groupstate.Unknown]),
 	}
 }
 

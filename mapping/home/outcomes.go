@@ -2,8 +2,8 @@ package home
 
 import (
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/internal/proof"
-	"dms/mapping/line"
 	"dms/mapping/schema"
 )
 
@@ -35,7 +35,7 @@ func (v *bufferedLine) openTally(at origin) {
 	default:
 		v.OpenTally(at.Since, at.Since > 0, false)
 	}
-	v.Observe(func(r line.Run, o line.Outcome) { v.noteOutcome(r, proof.Name(o)) })
+	v.Observe(func(r groupstate.Run, o groupstate.Outcome) { v.noteOutcome(r, proof.Name(o)) })
 	v.noteFilter()
 }
 
@@ -69,11 +69,11 @@ func (v *bufferedLine) begin(at origin) {
 		at.Start = 1
 	}
 	v.Begin(0, at.Start)
-	v.g.h.skipRemoved(v, line.Absent)
+	v.g.h.skipRemoved(v, groupstate.Absent)
 }
 
 // absent returns the sequences that were removed as consumed before the line began. The caller holds h.mu.
-func (v *bufferedLine) absent() line.Runs {
+func (v *bufferedLine) absent() groupstate.Runs {
 	if e := v.g.h.space.extent; v.kind == domain.Live && !v.Begun() {
 		return e.Copies.Gaps(1, e.Removed)
 	}
@@ -81,7 +81,7 @@ func (v *bufferedLine) absent() line.Runs {
 }
 
 // countRemoved gives an outcome to the line's unsettled messages up to last. The caller holds h.mu.
-func (v *bufferedLine) countRemoved(last uint64, o line.Outcome) {
+func (v *bufferedLine) countRemoved(last uint64, o groupstate.Outcome) {
 	v.CountRemoved(last, v.absent(), o)
 	v.g.h.noteChange(v)
 }
@@ -90,16 +90,16 @@ func (v *bufferedLine) countRemoved(last uint64, o line.Outcome) {
 // m purges the backlog. The caller holds h.mu.
 func (v *bufferedLine) seek(m MoveRequest) {
 	v.openTally(origin{Start: m.Seq})
-	if v.countRemoved(m.Seq-1, line.Skipped); m.Skip {
+	if v.countRemoved(m.Seq-1, groupstate.Skipped); m.Skip {
 		v.SkipTo(v.Gen()+1, m.Seq)
 	} else {
 		v.Begin(v.Gen()+1, m.Seq)
 	}
-	v.g.h.skipRemoved(v, line.Absent)
+	v.g.h.skipRemoved(v, groupstate.Absent)
 }
 
 // expectRedriven records the sequences of messages that were redriven to the group. The caller holds h.mu.
-func (g *servedGroup) expectRedriven(stored line.Runs) {
+func (g *servedGroup) expectRedriven(stored groupstate.Runs) {
 	if len(stored) > 0 {
 		v := g.line(domain.Redriven)
 		v.openTally(origin{})

@@ -5,14 +5,14 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/internal/forward"
-	"dms/mapping/line"
 )
 
 // groupWithRouting returns a group without a coordinator.
 func groupWithRouting(r domain.Routing) *servedGroup {
 	g := &servedGroup{}
-	g.lines = map[domain.Kind]*bufferedLine{domain.Live: {Line: line.New(false), g: g, kind: domain.Live}}
+	g.lines = map[domain.Kind]*bufferedLine{domain.Live: {Line: groupstate.New(false), g: g, kind: domain.Live}}
 	g.route.Store(&route{Route: &forward.Route{Routing: r}})
 	g.applyPolicy(r.Delivery)
 	return g
@@ -61,7 +61,7 @@ func TestRemovalDeadLettersNothingWhileTheCoordinatorOpens(t *testing.T) {
 	v.Read(2, 0, true)
 	v.Lease(1, 0, 1, []uint64{2})
 	v.Fail(1, 2, 0, "")
-	if h.removeThrough(1, line.Expired); !v.Waits(2) || v.IsDying(2) {
+	if h.removeThrough(1, groupstate.Expired); !v.Waits(2) || v.IsDying(2) {
 		t.Errorf("the failed message: waiting is %v, dying is %v", v.Waits(2), v.IsDying(2))
 	}
 }

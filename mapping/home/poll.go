@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/internal/peer"
-	"dms/mapping/line"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -23,17 +23,17 @@ type poll struct {
 
 // ConsumeRequest polls a coordinator for messages.
 type ConsumeRequest struct {
-	Group    domain.GroupID `json:"group"`
-	Kind     domain.Kind    `json:"kind"`
-	Batch    []byte         `json:"batch"` // a retry with the same batch ID gets the same messages
-	Most     int            `json:"most"`
-	Wait     time.Duration  `json:"wait"`
-	AckWait  time.Duration  `json:"ack_wait"`
-	Labels   line.Labels    `json:"labels,omitzero"`
-	Redriven bool           `json:"lane,omitempty"`  // the group has redriven dead letters
-	SQS      bool           `json:"sqs,omitempty"`   // SQS clients receive from the group
-	Start    uint64         `json:"start,omitempty"` // the first sequence for the group, if it has not begun yet
-	Since    uint64         `json:"since,omitempty"` // see schema.Group
+	Group    domain.GroupID    `json:"group"`
+	Kind     domain.Kind       `json:"kind"`
+	Batch    []byte            `json:"batch"` // a retry with the same batch ID gets the same messages
+	Most     int               `json:"most"`
+	Wait     time.Duration     `json:"wait"`
+	AckWait  time.Duration     `json:"ack_wait"`
+	Labels   groupstate.Labels `json:"labels,omitzero"`
+	Redriven bool              `json:"lane,omitempty"`  // the group has redriven dead letters
+	SQS      bool              `json:"sqs,omitempty"`   // SQS clients receive from the group
+	Start    uint64            `json:"start,omitempty"` // the first sequence for the group, if it has not begun yet
+	Since    uint64            `json:"since,omitempty"` // see schema.Group
 	// Check requests only the status of the poll. It must not start a second poll, whose response would have no receiver.
 	Check bool `json:"check,omitempty"`
 	// Filter, Delivery and Revision are from the sender's record, which the coordinator may not have seen yet.
@@ -53,7 +53,7 @@ func (c ConsumeRequest) retry(elapsed time.Duration, _ bool) ConsumeRequest {
 	return c
 }
 
-func (c ConsumeRequest) limit() int { return min(max(c.Most, c.Bulk), line.MaxLease) }
+func (c ConsumeRequest) limit() int { return min(max(c.Most, c.Bulk), groupstate.MaxLease) }
 
 func (c ConsumeRequest) id() uint64 { return batchNumber(c.Batch) }
 
@@ -71,7 +71,7 @@ type Granted struct {
 }
 
 type grantedMessage struct {
-	line.Delivery
+	groupstate.Delivery
 	Found jsclient.Message `json:"Found"`
 }
 
@@ -131,7 +131,7 @@ func (g *servedGroup) addPoll(request ConsumeRequest, respond func(Granted, erro
 }
 
 // repeatBatch responds to a retried poll with the batch that it has already leased. The caller holds h.mu.
-func (g *servedGroup) repeatBatch(v *bufferedLine, p *poll, all []line.Delivery, until int64) {
+func (g *servedGroup) repeatBatch(v *bufferedLine, p *poll, all []groupstate.Delivery, until int64) {
 	seqs := make([]uint64, len(all))
 	for i, d := range all {
 		seqs[i] = d.Seq

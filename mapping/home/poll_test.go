@@ -9,8 +9,8 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/internal/peer"
-	"dms/mapping/line"
 )
 
 // polls returns the number of polls that wait at the node's coordinator.
@@ -83,7 +83,7 @@ func park(t *testing.T, a, b testNode) <-chan error {
 	go func() { // ends with the test
 		batch := RandomBatch()
 		_, err := callNode(t.Context(), b.Homes, b.q, a.n.Name(), ToConsume, ConsumeRequest{
-			Group: b.group, Kind: domain.Live, Batch: batch[:], Most: 1, Wait: time.Minute, AckWait: time.Minute, Labels: line.Labels{Chosen: 1},
+			Group: b.group, Kind: domain.Live, Batch: batch[:], Most: 1, Wait: time.Minute, AckWait: time.Minute, Labels: groupstate.Labels{Chosen: 1},
 		}, "")
 		ended <- err
 	}()

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/internal/idle"
-	"dms/mapping/line"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
@@ -29,19 +29,19 @@ type ProgressRequest struct {
 
 // Progress is a group's progress with one kind of message.
 type Progress struct {
-	Begun   bool        `json:"begun,omitempty"` // false if the group has never polled
-	Gen     uint32      `json:"gen,omitempty"`
-	Floor   uint64      `json:"floor,omitempty"`
-	Done    uint64      `json:"done,omitempty"`   // number of settled sequences above the floor
-	Known   int         `json:"known,omitempty"`  // unsettled messages up to Read
-	Behind  int         `json:"behind,omitempty"` // those of them at or after the requested sequence
-	Reason  string      `json:"reason,omitempty"` // of the last failure of the requested sequence
-	Read    uint64      `json:"read,omitempty"`
-	Out     int         `json:"out,omitempty"`
-	Waiting int         `json:"waiting,omitempty"` // polls
-	Views   []line.View `json:"views,omitempty"`
-	Runs    line.Runs   `json:"runs,omitempty"`
-	Told    uint64      `json:"told,omitempty"` // Views and Runs are complete up to this sequence; 0 if they are not truncated
+	Begun   bool              `json:"begun,omitempty"` // false if the group has never polled
+	Gen     uint32            `json:"gen,omitempty"`
+	Floor   uint64            `json:"floor,omitempty"`
+	Done    uint64            `json:"done,omitempty"`   // number of settled sequences above the floor
+	Known   int               `json:"known,omitempty"`  // unsettled messages up to Read
+	Behind  int               `json:"behind,omitempty"` // those of them at or after the requested sequence
+	Reason  string            `json:"reason,omitempty"` // of the last failure of the requested sequence
+	Read    uint64            `json:"read,omitempty"`
+	Out     int               `json:"out,omitempty"`
+	Waiting int               `json:"waiting,omitempty"` // polls
+	Views   []groupstate.View `json:"views,omitempty"`
+	Runs    groupstate.Runs   `json:"runs,omitempty"`
+	Told    uint64            `json:"told,omitempty"` // Views and Runs are complete up to this sequence; 0 if they are not truncated
 
 	Message MessageOutcome `json:"message,omitzero"` // of the requested sequence
 }
@@ -50,7 +50,7 @@ type Progress struct {
 const MostViews = 10_000
 
 // detail adds views and runs, up to MostViews of each.
-func (l *Progress) detail(views []line.View, runs line.Runs) {
+func (l *Progress) detail(views []groupstate.View, runs groupstate.Runs) {
 	if len(views) > MostViews {
 		views = views[:MostViews]
 		l.Told = views[MostViews-1].Seq
@@ -100,10 +100,10 @@ func (h *Home) progress(l ProgressRequest, respond func(Progress, error)) {
 func (c Progress) Settled(seq uint64) bool { return seq <= c.Floor || c.Runs.Has(seq) }
 
 // View describes a message that is in flight or has failed. It is empty for other messages.
-func (c Progress) View(seq uint64) line.View {
-	i, ok := slices.BinarySearchFunc(c.Views, seq, func(v line.View, seq uint64) int { return cmp.Compare(v.Seq, seq) })
+func (c Progress) View(seq uint64) groupstate.View {
+	i, ok := slices.BinarySearchFunc(c.Views, seq, func(v groupstate.View, seq uint64) int { return cmp.Compare(v.Seq, seq) })
 	if !ok {
-		return line.View{}
+		return groupstate.View{}
 	}
 	return c.Views[i]
 }

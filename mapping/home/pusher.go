@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/internal/push"
-	"dms/mapping/line"
 	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"
@@ -174,7 +174,7 @@ func (p *pusher) admits(endpoint domain.Endpoint) (ok bool, wake time.Time) {
 
 // next returns the message that the breaker chooses, if it is in this line. The caller holds h.mu.
 func (p *pusher) next(v *bufferedLine, now time.Time) []uint64 {
-	return p.breaker.Next(now, func(kind domain.Kind) *line.Line { return p.g.line(kind).Line }, v.kind, p.concurrent())
+	return p.breaker.Next(now, func(kind domain.Kind) *groupstate.Line { return p.g.line(kind).Line }, v.kind, p.concurrent())
 }
 
 // nextChange returns when the next delay or lease ends, or next if that is earlier and not zero. It also has a running read wake the

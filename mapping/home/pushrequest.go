@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/internal/forward"
 	"dms/mapping/internal/push"
-	"dms/mapping/line"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy"
@@ -198,7 +198,7 @@ func (r *pushRequest) record(action push.Action, result domain.PushResult, now t
 }
 
 // countOutcome counts the outcomes that do not arise from a request. The caller holds h.mu.
-func (p *pusher) countOutcome(run line.Run, o domain.Outcome) {
+func (p *pusher) countOutcome(run groupstate.Run, o domain.Outcome) {
 	switch totals, n := &p.g.h.s.n.routed, int64(run[1]-run[0]+1); o {
 	case domain.OutcomeFiltered:
 		totals.Add(forward.Filtered, n, &p.status)

@@ -9,7 +9,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 
@@ -65,8 +65,8 @@ const room = 1000
 
 // crowd makes a line track nearly its maximum of messages. They lie far ahead, so they need not be stored.
 func crowd(v *bufferedLine) {
-	for i := range uint64(line.MaxKnown - room) {
-		v.Apply(line.Failures(1<<40+i, 0, 0, ""))
+	for i := range uint64(groupstate.MaxKnown - room) {
+		v.Apply(groupstate.Failures(1<<40+i, 0, 0, ""))
 	}
 }
 

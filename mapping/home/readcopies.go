@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
@@ -29,7 +29,7 @@ const (
 type copyReader func(ctx context.Context, seq uint64) (jsclient.Message, bool, error)
 
 // scan reads the first of the copies. It returns none only if all are gone.
-func (read copyReader) scan(ctx context.Context, copies line.Runs, maxCount int) (got []jsclient.Message, err error) {
+func (read copyReader) scan(ctx context.Context, copies groupstate.Runs, maxCount int) (got []jsclient.Message, err error) {
 	for seq := range copies.All() {
 		m, found, err := read(ctx, seq)
 		if err != nil {
@@ -46,7 +46,7 @@ func (read copyReader) scan(ctx context.Context, copies line.Runs, maxCount int)
 }
 
 // search returns the last copy whose original was stored before the time, and the first of the others; 0 means none.
-func (read copyReader) search(ctx context.Context, copies line.Runs, at time.Time) (before, from uint64, err error) {
+func (read copyReader) search(ctx context.Context, copies groupstate.Runs, at time.Time) (before, from uint64, err error) {
 	for seqs := slices.Collect(copies.All()); len(seqs) > 0; {
 		i := len(seqs) / 2
 		switch m, found, err := read(ctx, seqs[i]); {
@@ -167,7 +167,7 @@ func (h *Home) expireCopies(ctx context.Context) error {
 	h.mu.Lock()
 	defer h.unlock()
 	if h.endedBy == nil {
-		h.removeThrough(last, line.Expired)
+		h.removeThrough(last, groupstate.Expired)
 	}
 	return nil
 }

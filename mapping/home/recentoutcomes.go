@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 	"dms/tenancy"
 )
 
@@ -58,7 +58,7 @@ type recentOutcomes struct {
 }
 
 // record replaces the results of a run of the queue's sequences.
-func (o *recentOutcomes) record(account *tenancy.MemoryAccount, group domain.GroupID, kind domain.Kind, run line.Run, r Result) {
+func (o *recentOutcomes) record(account *tenancy.MemoryAccount, group domain.GroupID, kind domain.Kind, run groupstate.Run, r Result) {
 	for seq := run[0]; seq <= run[1]; {
 		key := blockKey{group, kind, seq / blockSequences}
 		b, end := o.blocks[key], min(run[1]+1, (key.number+1)*blockSequences)

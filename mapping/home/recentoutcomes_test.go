@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 	"dms/tenancy"
 )
 
@@ -19,7 +19,7 @@ func TestRecentOutcomesAreCorrectOrMissing(t *testing.T) {
 		first := random.Uint64N(150_000)
 		last := first + random.Uint64N([]uint64{1, 1000, 3 * maxOutcomeRun}[random.IntN(3)])
 		r := Result{Outcome: domain.OutcomeSkipped, Gen: random.Uint32N(blockResults + 2)}
-		buffer.record(account, "g", domain.Live, line.Run{first, last}, r)
+		buffer.record(account, "g", domain.Live, groupstate.Run{first, last}, r)
 		for seq := first; seq <= last; seq++ {
 			want[seq] = r
 		}
@@ -41,9 +41,9 @@ func TestRecentOutcomesShareTheProjectsMemory(t *testing.T) {
 		for i := range queues {
 			const last = 2 * maxBlocks * blockSequences
 			for seq := uint64(blockSequences); seq <= last; seq += blockSequences {
-				queues[i%3].record(account, "g", domain.Live, line.Run{seq, seq}, r)
+				queues[i%3].record(account, "g", domain.Live, groupstate.Run{seq, seq}, r)
 			}
-			queues[i].record(account, "g", domain.Live, line.Run{last + 1, 1 << 50}, r)
+			queues[i].record(account, "g", domain.Live, groupstate.Run{last + 1, 1 << 50}, r)
 			if queues[i].lookup("g", domain.Live, 1<<50) != r || queues[i].lookup("other", domain.Live, 1<<50) != (Result{}) {
 				t.Fatalf("budget %d: queue %d lacks its latest outcome, or has it for another group", budget, i)
 			}
@@ -53,7 +53,7 @@ func TestRecentOutcomesShareTheProjectsMemory(t *testing.T) {
 		}
 		ledger.SetPressure(true)
 		for i := range queues {
-			queues[i].record(account, "new", domain.Live, line.Run{1, 1}, r)
+			queues[i].record(account, "new", domain.Live, groupstate.Run{1, 1}, r)
 		}
 		if inFlight := account.Held(tenancy.MemoryCaches); inFlight != 0 {
 			t.Errorf("budget %d: %d bytes are held under pressure", budget, inFlight)

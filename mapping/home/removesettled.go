@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
@@ -152,13 +152,13 @@ func (h *Home) settledMore(cached *schema.Record) (more, removeNow bool) {
 }
 
 // settledByAll returns the messages that all groups served here have settled, or none if the queue retains them.
-func (h *Home) settledByAll() line.Runs {
+func (h *Home) settledByAll() groupstate.Runs {
 	h.mu.Lock()
 	defer h.unlock()
 	return h.settledByAllLocked()
 }
 
-func (h *Home) settledByAllLocked() (all line.Runs) {
+func (h *Home) settledByAllLocked() (all groupstate.Runs) {
 	if !h.Q.Trims.Load() {
 		return nil
 	}
@@ -183,7 +183,7 @@ func (h *Home) allBegun(r *schema.Record) bool {
 
 // removeSettled shrinks the extent by the messages that were settled before the call and still are. It reads the record
 // afterwards, so a group that the record lacks was created after they were settled.
-func (h *Home) removeSettled(ctx context.Context, settled line.Runs, c copied) error {
+func (h *Home) removeSettled(ctx context.Context, settled groupstate.Runs, c copied) error {
 	if e := h.currentExtent(); e.advance(settled.Union(c.expired), c.seqs).equal(e) {
 		return nil
 	}

@@ -5,9 +5,9 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/filter"
+	"dms/mapping/groupstate"
 	"dms/mapping/internal/forward"
 	"dms/mapping/internal/proof"
-	"dms/mapping/line"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -87,13 +87,13 @@ func (v *bufferedLine) skipUnconfirmed(got []jsclient.Message, f filtered) {
 	if f.route == nil || !f.route.Target.Unconfirmed() {
 		return
 	}
-	var missed line.Runs
+	var missed groupstate.Runs
 	for _, m := range got {
 		if f.rejected[m.Seq] {
 			missed.Add(m.Seq, m.Seq)
 		}
 	}
-	v.FinishAs(missed, line.Skipped)
+	v.FinishAs(missed, groupstate.Skipped)
 }
 
 // noteReplacedFilter keeps the tally from crediting the current filter with messages that its predecessor has decided on. The

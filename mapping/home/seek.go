@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/internal/peer"
-	"dms/mapping/line"
 )
 
 // ErrMoved means that the group's position was reset while a poll waited.
@@ -27,7 +27,7 @@ func (h *Home) move(m MoveRequest, respond func(struct{}, error)) {
 	switch {
 	case m.Purged:
 		if v.ExpectPurge(m.Seq - 1); m.Kind == domain.Live {
-			v.countRemoved(m.Seq-1, line.Skipped)
+			v.countRemoved(m.Seq-1, groupstate.Skipped)
 			h.notePurged(m.Seq - 1)
 		}
 		if m.Kind == domain.Redriven {
@@ -39,7 +39,7 @@ func (h *Home) move(m MoveRequest, respond func(struct{}, error)) {
 	default:
 		g.closeFeed() // nothing may be read until the next poll has chosen the labels
 		v.seek(m)
-		v.Choose(line.Labels{Chosen: m.Chosen})
+		v.Choose(groupstate.Labels{Chosen: m.Chosen})
 		for _, p := range g.polls[domain.Live] {
 			p.respond(Granted{}, ErrMoved)
 		}

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/internal/peer"
-	"dms/mapping/line"
 	"dms/tenancy/base/errcode"
 )
 
@@ -162,7 +162,7 @@ func (g *servedGroup) emptyPollError(p *poll) error {
 		case v.Full() && !v.AtLimit():
 			return errNoRoom
 		case v.Full():
-			return errcode.Errorf(errcode.ConsumeFailed, "the consumer group has reached its limit of %d in-flight or blocked messages; acknowledge some or wait for ack_wait to expire", line.MaxKnown)
+			return errcode.Errorf(errcode.ConsumeFailed, "the consumer group has reached its limit of %d in-flight or blocked messages; acknowledge some or wait for ack_wait to expire", groupstate.MaxKnown)
 		}
 	}
 	return nil

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/panics"
@@ -32,14 +32,14 @@ const (
 
 // copied is the result of copying unsettled messages.
 type copied struct {
-	seqs    line.Runs // confirmed by a quorum
-	expired line.Runs // no replica has these any more
+	seqs    groupstate.Runs // confirmed by a quorum
+	expired groupstate.Runs // no replica has these any more
 	epoch   string
 }
 
 // longestPrefix returns the end of the longest prefix up to last that has ratio settled messages for each unsettled one, and
 // how many are settled. Both are 0 if there is none.
-func (e Extent) longestPrefix(settled line.Runs, last, ratio uint64) (end, freed uint64) {
+func (e Extent) longestPrefix(settled groupstate.Runs, last, ratio uint64) (end, freed uint64) {
 	var done uint64
 	for _, run := range settled.Within(e.Removed+1, last) {
 		done += run[1] - run[0] + 1
@@ -86,7 +86,7 @@ func (h *Home) setAside(ctx context.Context) (pinned bool, err error) {
 }
 
 // choosePrefix returns the end of the prefix to remove, or 0 if none is worth its copies.
-func (h *Home) choosePrefix(ctx context.Context, e Extent, settled line.Runs, last uint64) (uint64, error) {
+func (h *Home) choosePrefix(ctx context.Context, e Extent, settled groupstate.Runs, last uint64) (uint64, error) {
 	r, err := h.s.RecordOf(ctx, h.Q)
 	if err != nil {
 		return 0, err
@@ -120,7 +120,7 @@ func (h *Home) choosePrefix(ctx context.Context, e Extent, settled line.Runs, la
 }
 
 // copyMessages copies as many of the messages as one round may, in order. The result is valid even after an error.
-func (h *Home) copyMessages(ctx context.Context, wanted line.Runs, into *copied) error {
+func (h *Home) copyMessages(ctx context.Context, wanted groupstate.Runs, into *copied) error {
 	size, began := 0, time.Now()
 	for seqs := range slices.Chunk(slices.Collect(wanted.All()), copyAtOnce) {
 		got, err := h.s.readMessages(ctx, schema.StreamName(h.Q.Ref.Queue), ">", seqs)

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 	"dms/tenancy/base/errcode"
 )
 
@@ -105,11 +105,11 @@ func (v *bufferedLine) checkDelivery(o Delivery, requested time.Time) (inFlight 
 		return true, accepted
 	}
 	switch v.Fate(batchNumber(o.Batch), o.Seq) {
-	case line.Held:
+	case groupstate.Held:
 		return true, accepted
-	case line.Failed:
+	case groupstate.Failed:
 		return false, alreadyFailed
-	case line.Ended:
+	case groupstate.Ended:
 		return false, deliveryEnded
 	}
 	if !o.Success && !v.Withdrawn(batchNumber(o.Batch), o.Seq) { // a rejection would strand the rest of the batch
@@ -238,7 +238,7 @@ func (v *bufferedLine) settleInOrder(w SettleRequest, inFlight []bool) (n int) {
 			break
 		}
 		if !inFlight[n] {
-			if v.Fate(batchNumber(o.Batch), o.Seq) != line.Settled {
+			if v.Fate(batchNumber(o.Batch), o.Seq) != groupstate.Settled {
 				break // the first attempt of a retry has requeued it
 			}
 			continue

@@ -4,7 +4,7 @@ import (
 	"context"
 	"math"
 
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 )
 
 // A target that was added without a position has not consumed the messages that the queue held at that time. They are spared: they are
@@ -23,7 +23,7 @@ func (h *Home) spared() uint64 {
 }
 
 // withoutSpared removes them from the messages that all groups have settled. The caller holds h.mu.
-func (h *Home) withoutSpared(settled line.Runs) line.Runs {
+func (h *Home) withoutSpared(settled groupstate.Runs) groupstate.Runs {
 	if last := h.spared(); last > 0 {
 		return settled.Within(last+1, math.MaxUint64)
 	}
@@ -48,7 +48,7 @@ func (h *Home) expireSpared(ctx context.Context) error {
 	h.mu.Lock()
 	defer h.unlock()
 	if h.endedBy == nil {
-		h.removeThrough(min(first-1, spared), line.Expired)
+		h.removeThrough(min(first-1, spared), groupstate.Expired)
 	}
 	return nil
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 )
 
 // Acknowledgements and visibility changes of SQS clients, whose receipt handles stay valid after the visibility timeout.
@@ -40,10 +40,10 @@ func (h *Home) use(w UseRequest, respond func(settleResults, error)) {
 	v.Tick(now.UnixMilli(), reasonExpired)
 	out := settleResults{Refused: make([]rejection, len(w.All))}
 	for i, u := range w.All {
-		if w.Again && !u.Delete && u.Hide == 0 && v.Fate(batchNumber(u.Batch), u.Seq) == line.Failed {
+		if w.Again && !u.Delete && u.Hide == 0 && v.Fate(batchNumber(u.Batch), u.Seq) == groupstate.Failed {
 			continue // the first attempt has requeued the message
 		}
-		repeated := u.Delete && !w.Again && v.Done(u.Seq) && v.Fate(batchNumber(u.Batch), u.Seq) != line.Held
+		repeated := u.Delete && !w.Again && v.Done(u.Seq) && v.Fate(batchNumber(u.Batch), u.Seq) != groupstate.Held
 		if out.Refused[i] = v.use(u, now); repeated && out.Refused[i] == accepted {
 			out.Repeated++
 		}
@@ -61,7 +61,7 @@ func (h *Home) use(w UseRequest, respond func(settleResults, error)) {
 // earlier handle changes the visibility of the current delivery.
 func (v *bufferedLine) use(u Use, now time.Time) rejection {
 	id, until := batchNumber(u.Batch), now.Add(u.Hide).UnixMilli()
-	inFlight := v.Fate(id, u.Seq) == line.Held
+	inFlight := v.Fate(id, u.Seq) == groupstate.Held
 	if !inFlight && !u.Delete && !v.Ordered() {
 		id, inFlight = v.BatchOf(u.Seq)
 	}
@@ -74,7 +74,7 @@ func (v *bufferedLine) use(u Use, now time.Time) rejection {
 	case u.Delete && v.Ordered():
 		return handleExpired
 	case u.Delete:
-		v.Finish(line.Runs{{u.Seq, u.Seq}})
+		v.Finish(groupstate.Runs{{u.Seq, u.Seq}})
 	case v.Done(u.Seq):
 		return handleUsed
 	case inFlight && until > v.Given(id, u.Seq)+domain.MaxHold.Milliseconds():

@@ -4,8 +4,8 @@ import (
 	"cmp"
 
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/internal/peer"
-	"dms/mapping/line"
 	"dms/tenancy/base/errcode"
 )
 
@@ -33,7 +33,7 @@ func (h *Home) withdraw(r WithdrawRequest, respond func(struct{}, error)) {
 	v := g.line(r.Kind)
 	v.begin(origin{Start: r.Start, Since: r.Since})
 	if !r.DeadLetter || v.Gen() != r.Gen || v.Done(r.Seq) {
-		g.settleWithdrawn(v, r, line.Skipped, done)
+		g.settleWithdrawn(v, r, groupstate.Skipped, done)
 		return
 	}
 	failures, reason := v.FailuresOf(r.Seq), cmp.Or(r.Reason, v.ReasonOf(r.Seq), reasonWithdrawn)
@@ -56,7 +56,7 @@ func (h *Home) withdraw(r WithdrawRequest, respond func(struct{}, error)) {
 }
 
 // settleWithdrawn calls done once the journal has the settlement. The caller holds h.mu.
-func (g *servedGroup) settleWithdrawn(v *bufferedLine, r WithdrawRequest, o line.Outcome, done func(error)) {
+func (g *servedGroup) settleWithdrawn(v *bufferedLine, r WithdrawRequest, o groupstate.Outcome, done func(error)) {
 	if v.Gen() != r.Gen {
 		done(errWithdrawReset)
 		return

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"dms/mapping/groupstate"
 	"dms/mapping/internal/journal"
-	"dms/mapping/line"
 )
 
 // whenJournaled calls f once the journal has all changes made so far, or with an error if the coordinator ends first. f must
@@ -89,13 +89,13 @@ func (h *Home) writeUntilEnd(ctx context.Context) {
 // takeChanges returns the operations to write, the other fields of the pages, and whether a write is due. It moves the callbacks
 // that wait for them to h.inWrite. For the coordinator's last write it returns a snapshot, if the journal has grown
 // since the previous one.
-func (h *Home) takeChanges(last bool) (lines map[string][]line.Op, pageHeader journal.Page, due bool) {
+func (h *Home) takeChanges(last bool) (lines map[string][]groupstate.Op, pageHeader journal.Page, due bool) {
 	h.mu.Lock()
 	defer h.unlock()
 	if h.failed {
 		return nil, pageHeader, false
 	}
-	lines = make(map[string][]line.Op, len(h.changed))
+	lines = make(map[string][]groupstate.Op, len(h.changed))
 	for name, l := range h.changed {
 		if ops := l.Unsaved(); len(ops) > 0 {
 			lines[name] = ops

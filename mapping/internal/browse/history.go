@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/home"
 	"dms/mapping/internal/proof"
-	"dms/mapping/line"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
@@ -241,7 +241,7 @@ func (h *groupHistory) deduce(ctx context.Context) error {
 		c.Origin = max(h.g.Start, h.g.Since)
 	}
 	o, err := c.Outcome()
-	if o != line.Unknown {
+	if o != groupstate.Unknown {
 		h.Outcome, h.deduced = proof.Name(o), true
 	}
 	return err

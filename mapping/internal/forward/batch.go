@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -23,8 +23,8 @@ const (
 )
 
 // Outcome returns the outcome with which a message is settled. It does not apply to Undelivered and Undeliverable.
-func (r Result) Outcome() line.Outcome {
-	return [...]line.Outcome{Delivered: line.Acknowledged, Filtered: line.Filtered, Redirected: line.DeadLettered, Discarded: line.Discarded}[r]
+func (r Result) Outcome() groupstate.Outcome {
+	return [...]groupstate.Outcome{Delivered: groupstate.Acknowledged, Filtered: groupstate.Filtered, Redirected: groupstate.DeadLettered, Discarded: groupstate.Discarded}[r]
 }
 
 // A Batch is the messages of one lease, with a result for each.

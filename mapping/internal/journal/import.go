@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 	"dms/mapping/store"
 )
 
@@ -17,12 +17,12 @@ import (
 type Importer struct {
 	writer  *Writer
 	groups  map[domain.GroupID]domain.GroupID // new IDs by old ones
-	letters map[string]*line.Line             // by LineName, with the old group ID
+	letters map[string]*groupstate.Line       // by LineName, with the old group ID
 }
 
 // NewImporter starts the journal of a queue that has none. groups maps old group IDs to new ones.
 func NewImporter(p *store.Project, queue domain.QueueID, node string, groups map[domain.GroupID]domain.GroupID) *Importer {
-	return &Importer{writer: NewWriter(p, queue, node, "restore"), groups: groups, letters: make(map[string]*line.Line)}
+	return &Importer{writer: NewWriter(p, queue, node, "restore"), groups: groups, letters: make(map[string]*groupstate.Line)}
 }
 
 // Add stores the next page of the old journal.
@@ -35,7 +35,7 @@ func (im *Importer) Add(ctx context.Context, data []byte) error {
 	if p.Snapshot {
 		clear(im.letters)
 	}
-	live := make(map[string][]line.Op)
+	live := make(map[string][]groupstate.Op)
 	for name, ops := range p.Lines {
 		group, kind, err := ParseLineName(name)
 		switch {
@@ -46,7 +46,7 @@ func (im *Importer) Add(ctx context.Context, data []byte) error {
 			live[LineName(im.groups[group], kind)] = ops
 		default:
 			if im.letters[name] == nil {
-				im.letters[name] = line.New(false)
+				im.letters[name] = groupstate.New(false)
 			}
 			for _, o := range ops {
 				im.letters[name].Apply(o)

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
@@ -28,9 +28,9 @@ type Page struct {
 	Pending  bool   `json:"out,omitempty"`      // the queue needs a coordinator even without requests
 	Ended    bool   `json:"ended,omitempty"`    // the writer has stopped serving
 
-	Lines   map[string][]line.Op `json:"lines,omitempty"` // by LineName
-	Extent  Extent               `json:"extent,omitzero"`
-	LastKey *KeyRuns             `json:"last_key,omitempty"` // an optional hint, written occasionally
+	Lines   map[string][]groupstate.Op `json:"lines,omitempty"` // by LineName
+	Extent  Extent                     `json:"extent,omitzero"`
+	LastKey *KeyRuns                   `json:"last_key,omitempty"` // an optional hint, written occasionally
 }
 
 // Extent describes the messages that remain in a queue that deletes consumed messages.
@@ -40,14 +40,14 @@ type Extent struct {
 	First   uint64 `json:"first,omitempty"`   // sequence of the first copy
 	Epoch   string `json:"epoch,omitempty"`   // of the stream that holds the copies
 	// Copies is never modified in place. Pages omit it while it is unchanged.
-	Copies line.Runs `json:"copies,omitempty"`
+	Copies groupstate.Runs `json:"copies,omitempty"`
 }
 
 // KeyRuns are ranges at the end of a FIFO queue whose messages all have the same group key, or none.
 type KeyRuns struct {
-	Key   uint64    `json:"key,omitempty"`
-	Runs  line.Runs `json:"runs"`
-	After uint64    `json:"after,omitempty"` // nothing is known up to this sequence
+	Key   uint64          `json:"key,omitempty"`
+	Runs  groupstate.Runs `json:"runs"`
+	After uint64          `json:"after,omitempty"` // nothing is known up to this sequence
 }
 
 // Node returns the name of the node that wrote the page. It is empty for the zero page.
@@ -87,9 +87,9 @@ func ParseLineName(name string) (domain.GroupID, domain.Kind, error) {
 }
 
 // splitPages divides operations into pages of at most maxPage bytes. Each page gets the other fields of header.
-func splitPages(lines map[string][]line.Op, header Page) []Page {
+func splitPages(lines map[string][]groupstate.Op, header Page) []Page {
 	pages, size := []Page{header}, 0
-	add := func(name string, o line.Op) {
+	add := func(name string, o groupstate.Op) {
 		n := 200 + 24*(len(o.Seqs)+len(o.Keys)+2*len(o.Runs)+2*len(o.Longer))
 		if o.Reason != "" {
 			n += len(jsclient.JSON(o.Reason))
@@ -101,14 +101,14 @@ func splitPages(lines map[string][]line.Op, header Page) []Page {
 		}
 		p := &pages[len(pages)-1]
 		if p.Lines == nil {
-			p.Lines = make(map[string][]line.Op)
+			p.Lines = make(map[string][]groupstate.Op)
 		}
 		p.Lines[name] = append(p.Lines[name], o)
 	}
 	for name, ops := range lines {
 		for _, o := range ops {
 			for ; len(o.Runs) > maxRuns; o.Runs = o.Runs[maxRuns:] {
-				add(name, line.Op{Do: o.Do, Runs: o.Runs[:maxRuns]})
+				add(name, groupstate.Op{Do: o.Do, Runs: o.Runs[:maxRuns]})
 			}
 			add(name, o)
 		}

@@ -6,22 +6,22 @@ import (
 	"testing"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
 
 func TestLargestStateFitsIntoOneAtomicBatch(t *testing.T) {
 	const maxPages = 1000 // of an atomic batch
-	ops := []line.Op{{Do: "finish"}}
+	ops := []groupstate.Op{{Do: "finish"}}
 	reason := strings.Repeat("x", domain.MaxReason)
-	for i := range uint64(line.MaxKnown) {
+	for i := range uint64(groupstate.MaxKnown) {
 		seq := 1e10 + 2*i
-		ops[0].Runs = append(ops[0].Runs, line.Run{seq, seq})
-		ops = append(ops, line.Op{Do: "past", Seqs: []uint64{seq + 1}, Count: 1, Reason: reason})
+		ops[0].Runs = append(ops[0].Runs, groupstate.Run{seq, seq})
+		ops = append(ops, groupstate.Op{Do: "past", Seqs: []uint64{seq + 1}, Count: 1, Reason: reason})
 	}
-	pages := splitPages(map[string][]line.Op{"a": ops}, Page{})
-	var runs []line.Run
+	pages := splitPages(map[string][]groupstate.Op{"a": ops}, Page{})
+	var runs []groupstate.Run
 	for _, p := range pages {
 		if size := len(jsclient.JSON(p)); size > schema.FormerMaxStored {
 			t.Errorf("page %d has %d bytes", p.Part, size)
@@ -35,16 +35,16 @@ func TestLargestStateFitsIntoOneAtomicBatch(t *testing.T) {
 	}
 }
 
-func failures(n int) []line.Op {
-	ops := make([]line.Op, n)
+func failures(n int) []groupstate.Op {
+	ops := make([]groupstate.Op, n)
 	for i := range ops {
-		ops[i] = line.Failures(uint64(i+1), 1, 1, strings.Repeat("<", domain.MaxReason))
+		ops[i] = groupstate.Failures(uint64(i+1), 1, 1, strings.Repeat("<", domain.MaxReason))
 	}
 	return ops
 }
 
 func TestGroupsShareTheBudgetForReasons(t *testing.T) {
-	lines := map[string][]line.Op{"many": failures(100), "one": failures(1), "none": {line.Failures(1, 1, 1, "")}}
+	lines := map[string][]groupstate.Op{"many": failures(100), "one": failures(1), "none": {groupstate.Failures(1, 1, 1, "")}}
 	dropReasons(lines, 10*reasonSize(lines["one"][0]))
 	for name, want := range map[string]int{"many": 5, "one": 1, "none": 0} {
 		for i, o := range lines[name] {

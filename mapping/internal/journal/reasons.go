@@ -1,7 +1,7 @@
 package journal
 
 import (
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -15,7 +15,7 @@ const maxReasonBytes = 1 << 20
 const reasonOverhead = len(`,"reason":`)
 
 // limitReasons drops the reasons that fit neither the journal's nor the project's budget, and returns the size of the others.
-func (w *Writer) limitReasons(lines map[string][]line.Op, snapshot bool) (kept int) {
+func (w *Writer) limitReasons(lines map[string][]groupstate.Op, snapshot bool) (kept int) {
 	if snapshot {
 		w.reasons = 0
 	}
@@ -32,7 +32,7 @@ func (w *Writer) limitReasons(lines map[string][]line.Op, snapshot bool) (kept i
 	return kept
 }
 
-func reasonSize(o line.Op) int {
+func reasonSize(o groupstate.Op) int {
 	if o.Reason == "" {
 		return 0
 	}
@@ -40,7 +40,7 @@ func reasonSize(o line.Op) int {
 }
 
 // reasonBytes returns the size of the reasons, but stops counting above maxReasonBytes.
-func reasonBytes(lines map[string][]line.Op) (total int) {
+func reasonBytes(lines map[string][]groupstate.Op) (total int) {
 	for _, ops := range lines {
 		for i := 0; i < len(ops) && total <= maxReasonBytes; i++ {
 			total += reasonSize(ops[i])
@@ -50,8 +50,8 @@ func reasonBytes(lines map[string][]line.Op) (total int) {
 }
 
 // dropReasons leaves at most budget bytes of reasons. The groups that have any get equal shares, and keep their first reasons.
-func dropReasons(lines map[string][]line.Op, budget int) {
-	var failing [][]line.Op
+func dropReasons(lines map[string][]groupstate.Op, budget int) {
+	var failing [][]groupstate.Op
 	for _, ops := range lines {
 		for _, o := range ops {
 			if o.Reason != "" {

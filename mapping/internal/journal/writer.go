@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -100,7 +100,7 @@ func (w *Writer) awaitPages(ctx context.Context) ([]Page, error) {
 
 // Write stores the operations atomically, in pages that have the other fields of header. It may remove failure reasons
 // from lines.
-func (w *Writer) Write(ctx context.Context, lines map[string][]line.Op, header Page) error {
+func (w *Writer) Write(ctx context.Context, lines map[string][]groupstate.Op, header Page) error {
 	reserved, before := w.limitReasons(lines, header.Snapshot), w.size.growth
 	if err := w.put(ctx, splitPages(lines, header), header.Snapshot); err != nil {
 		return err

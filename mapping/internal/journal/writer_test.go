@@ -10,7 +10,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 	"dms/mapping/schema"
 
 	"github.com/google/go-cmp/cmp"
@@ -43,14 +43,14 @@ func TestPagesKeepTheirReleasedFormat(t *testing.T) {
 	}
 	w := claim(t, p, "node1", "a")
 	record("first claim", nil)
-	extent := Extent{Removed: 9, Count: 2, First: 3, Epoch: "e", Copies: line.Runs{{3, 4}}}
-	ops := map[string][]line.Op{
-		LineName(group, domain.Live):     {{Do: "lease", Batch: 7, Seqs: []uint64{10, 11}, At: 1000, Until: 2000}, line.Failures(12, 2, 500, "failed")},
-		LineName(group, domain.Redriven): {{Do: "finish", Runs: line.Runs{{1, 5}}}},
+	extent := Extent{Removed: 9, Count: 2, First: 3, Epoch: "e", Copies: groupstate.Runs{{3, 4}}}
+	ops := map[string][]groupstate.Op{
+		LineName(group, domain.Live):     {{Do: "lease", Batch: 7, Seqs: []uint64{10, 11}, At: 1000, Until: 2000}, groupstate.Failures(12, 2, 500, "failed")},
+		LineName(group, domain.Redriven): {{Do: "finish", Runs: groupstate.Runs{{1, 5}}}},
 	}
-	record("changes", w.Write(ctx, ops, Page{Pending: true, Extent: extent, LastKey: &KeyRuns{Key: 5, Runs: line.Runs{{2, 300}}, After: 1}}))
-	large := line.Op{Do: "past", Reason: strings.Repeat("x", maxPage/2)}
-	record("snapshot", w.Write(ctx, map[string][]line.Op{LineName(group, domain.Dead): {large, large}}, Page{Snapshot: true, Pending: true, Extent: extent}))
+	record("changes", w.Write(ctx, ops, Page{Pending: true, Extent: extent, LastKey: &KeyRuns{Key: 5, Runs: groupstate.Runs{{2, 300}}, After: 1}}))
+	large := groupstate.Op{Do: "past", Reason: strings.Repeat("x", maxPage/2)}
+	record("snapshot", w.Write(ctx, map[string][]groupstate.Op{LineName(group, domain.Dead): {large, large}}, Page{Snapshot: true, Pending: true, Extent: extent}))
 	w = claim(t, p, "node2", "b")
 	record("second claim", nil)
 	record("last page", w.Write(ctx, nil, Page{Ended: true}))
@@ -115,7 +115,7 @@ func TestSuccessorInheritsJournalSize(t *testing.T) {
 		{minGrowth, true, false},
 		{minGrowth + 1000, false, false}, // small compared with the snapshot
 	} {
-		ops := map[string][]line.Op{"a": {{Do: "past", Reason: strings.Repeat("x", step.bytes)}}}
+		ops := map[string][]groupstate.Op{"a": {{Do: "past", Reason: strings.Repeat("x", step.bytes)}}}
 		if err := successor().Write(ctx, ops, Page{Snapshot: step.snapshot}); err != nil {
 			t.Fatal(err)
 		}
@@ -130,7 +130,7 @@ func TestProjectJournalsShareReasonBudget(t *testing.T) {
 	p := newProject(t)
 	for i := range 20 { // each would store 1 MiB
 		w := NewWriter(p, domain.QueueID(fmt.Sprintf("00000000-0000-4000-8000-%012d", i)), "n1", "a")
-		if err := w.Write(t.Context(), map[string][]line.Op{"a": failures(700)}, Page{}); err != nil {
+		if err := w.Write(t.Context(), map[string][]groupstate.Op{"a": failures(700)}, Page{}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
@@ -30,7 +30,7 @@ type failureRecord struct {
 }
 
 // readConsumer reads a group's state from its consumer and its failure records.
-func readConsumer(ctx context.Context, p *store.Project, q *store.Queue, at schema.GroupGeneration) (s line.EarlierState, found bool, err error) {
+func readConsumer(ctx context.Context, p *store.Project, q *store.Queue, at schema.GroupGeneration) (s groupstate.EarlierState, found bool, err error) {
 	info, found, err := findConsumer(ctx, at.Consumer(),
 		func() (jetstream.ConsumerInfo, error) {
 			return p.ConsumerInfo(ctx, schema.StreamName(at.Queue), at.Consumer())
@@ -39,7 +39,7 @@ func readConsumer(ctx context.Context, p *store.Project, q *store.Queue, at sche
 	if err != nil || !found {
 		return s, false, err
 	}
-	s = line.EarlierState{Gen: at.Gen, Floor: info.AckFloor.Stream}
+	s = groupstate.EarlierState{Gen: at.Gen, Floor: info.AckFloor.Stream}
 	inFlight, err := findInFlight(ctx, p, at, info)
 	if err != nil {
 		return s, false, err
@@ -47,7 +47,7 @@ func readConsumer(ctx context.Context, p *store.Project, q *store.Queue, at sche
 	next := s.Floor + 1
 	// JetStream does not report when these deliveries expire. A later acknowledgement still succeeds unless the message has
 	// been redelivered. A delivery that had reached its client was recorded as a failure when its node stopped.
-	batch := line.Handed{Until: time.Now().Add(schema.ConsumerAckWait).UnixMilli(), Seqs: inFlight}
+	batch := groupstate.Handed{Until: time.Now().Add(schema.ConsumerAckWait).UnixMilli(), Seqs: inFlight}
 	for _, seq := range inFlight {
 		s.Done.Add(next, seq-1)
 		next = seq + 1
@@ -63,11 +63,11 @@ func readConsumer(ctx context.Context, p *store.Project, q *store.Queue, at sche
 			return s, false, err
 		}
 		if n := len(r.Failed); n > 0 {
-			s.Failed = append(s.Failed, line.Failures(seq, n, r.First, r.Reason))
+			s.Failed = append(s.Failed, groupstate.Failures(seq, n, r.First, r.Reason))
 		}
 	}
 	s.Done.Add(next, info.Delivered.Stream)
-	s.Out = []line.Handed{batch}
+	s.Out = []groupstate.Handed{batch}
 	return s, true, nil
 }
 

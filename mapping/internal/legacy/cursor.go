@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 )
 
 // cursor is the stored state of a group that reads in order.
@@ -56,27 +56,27 @@ func (c cursor) inFlight() (seqs []uint64) {
 const redriveBatchTime = 9 * time.Second
 
 // state converts a cursor. Its lease may have just begun, so it gets its full visibility timeout.
-func (c cursor) state(now time.Time) line.EarlierState {
-	s := line.EarlierState{Gen: c.Gen, Floor: c.Floor}
+func (c cursor) state(now time.Time) groupstate.EarlierState {
+	s := groupstate.EarlierState{Gen: c.Gen, Floor: c.Floor}
 	for _, m := range c.Others {
 		switch {
 		case m.Settled:
 			s.Done.Add(m.Seq, m.Seq)
 		case m.Failures > 0:
-			s.Failed = append(s.Failed, line.Failures(m.Seq, m.Failures, 0, m.Reason))
+			s.Failed = append(s.Failed, groupstate.Failures(m.Seq, m.Failures, 0, m.Reason))
 		}
 	}
 	if c.Head != 0 && c.Failures > 0 {
-		s.Failed = append(s.Failed, line.Failures(c.Head, c.Failures, c.First, c.Reason))
+		s.Failed = append(s.Failed, groupstate.Failures(c.Head, c.Failures, c.First, c.Reason))
 	}
 	if seqs := c.inFlight(); len(seqs) > 0 {
-		s.Out = []line.Handed{{Batch: batchNumber(c.Lease.Batch), Seqs: seqs, Until: now.Add(c.Lease.AckWait + time.Second).UnixMilli(), Reached: true}}
+		s.Out = []groupstate.Handed{{Batch: batchNumber(c.Lease.Batch), Seqs: seqs, Until: now.Add(c.Lease.AckWait + time.Second).UnixMilli(), Reached: true}}
 	}
 	switch {
 	case c.Job != "":
-		s.Pause = line.Pause{For: string(c.Job), Until: now.Add(redriveBatchTime).UnixMilli()}
+		s.Pause = groupstate.Pause{For: string(c.Job), Until: now.Add(redriveBatchTime).UnixMilli()}
 	case c.Lease != nil && c.Lease.Pause:
-		s.Pause = line.Pause{For: "delay", Until: now.Add(c.Lease.AckWait).UnixMilli()}
+		s.Pause = groupstate.Pause{For: "delay", Until: now.Add(c.Lease.AckWait).UnixMilli()}
 	}
 	return s
 }

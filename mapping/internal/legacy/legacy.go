@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/internal/pull"
-	"dms/mapping/line"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 
@@ -34,7 +34,7 @@ func MarkMigrated(ctx context.Context, p *store.Project) error {
 }
 
 // ReadState reads a group's state for one kind of message. found is false if version 0.1.0 stored none.
-func ReadState(ctx context.Context, p *store.Project, q *store.Queue, g schema.Group, kind domain.Kind) (s line.EarlierState, found bool, err error) {
+func ReadState(ctx context.Context, p *store.Project, q *store.Queue, g schema.Group, kind domain.Kind) (s groupstate.EarlierState, found bool, err error) {
 	ref := domain.GroupRef{QueueRef: q.Ref, Group: g.ID}
 	if kind == domain.Live && q.Mode == domain.Normal {
 		s, found, err = readConsumer(ctx, p, q, schema.GroupGeneration{GroupRef: ref, Gen: g.Gen})
@@ -49,7 +49,7 @@ func ReadState(ctx context.Context, p *store.Project, q *store.Queue, g schema.G
 		s = c.state(time.Now())
 	}
 	if kind == domain.Live {
-		s.Labels = line.Labels{Chosen: 2 * g.Freed, Labels: g.Labels, All: g.Match == domain.AllLabels}
+		s.Labels = groupstate.Labels{Chosen: 2 * g.Freed, Labels: g.Labels, All: g.Match == domain.AllLabels}
 		if g.Used {
 			s.Labels.Chosen++
 		}

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 )
 
 // FilterSum identifies the settings that decide which messages a group gets. It is never 0, and exact as a JSON number.
@@ -22,7 +22,7 @@ func FilterSum(r domain.Routing) uint64 {
 // A Case is the evidence about a message that is still readable, and that its group has settled.
 type Case struct {
 	Seq   uint64
-	Tally line.Tally
+	Tally groupstate.Tally
 	Moved bool // the group's position has been reset
 	// Origin is the sequence at which the group's counts begin, or 0 if that is unknown.
 	Origin uint64
@@ -37,33 +37,33 @@ type Case struct {
 	HasAllLetters func() (bool, error) // whether the group still stores every dead letter that it has counted
 }
 
-// Outcome returns line.Unknown unless the evidence proves an outcome. It calls the functions only if their results matter.
-func (c Case) Outcome() (line.Outcome, error) {
+// Outcome returns groupstate.Unknown unless the evidence proves an outcome. It calls the functions only if their results matter.
+func (c Case) Outcome() (groupstate.Outcome, error) {
 	switch {
 	case c.Consumed && !c.countsEverySequence():
-		return line.Unknown, nil
+		return groupstate.Unknown, nil
 	case c.inSkippedPrefix():
-		return line.Skipped, nil
+		return groupstate.Skipped, nil
 	}
 	possible := c.possible()
-	if len(possible) > 1 && possible[line.Filtered] && c.Seq > c.Tally.Counted {
+	if len(possible) > 1 && possible[groupstate.Filtered] && c.Seq > c.Tally.Counted {
 		if err := c.applyFilter(possible); err != nil {
-			return line.Unknown, err
+			return groupstate.Unknown, err
 		}
 	}
-	if len(possible) == 2 && possible[line.DeadLettered] && !c.Moved {
+	if len(possible) == 2 && possible[groupstate.DeadLettered] && !c.Moved {
 		complete, err := c.HasAllLetters()
 		if err != nil || !complete {
-			return line.Unknown, err
+			return groupstate.Unknown, err
 		}
-		delete(possible, line.DeadLettered)
+		delete(possible, groupstate.DeadLettered)
 	}
 	for o := range possible {
 		if len(possible) == 1 {
 			return o, nil
 		}
 	}
-	return line.Unknown, nil
+	return groupstate.Unknown, nil
 }
 
 // countsEverySequence reports whether the group has passed no message without counting it.
@@ -78,28 +78,28 @@ func (c Case) countsEverySequence() bool {
 // inSkippedPrefix reports whether the group has skipped every message from its origin through this one, as a subscription does
 // until it is confirmed.
 func (c Case) inSkippedPrefix() bool {
-	last := c.Tally.Highest[line.Skipped]
-	return !c.Moved && 0 < c.Origin && c.Origin <= c.Seq && c.Seq <= last && c.Tally.Total[line.Skipped] == last-c.Origin+1
+	last := c.Tally.Highest[groupstate.Skipped]
+	return !c.Moved && 0 < c.Origin && c.Origin <= c.Seq && c.Seq <= last && c.Tally.Total[groupstate.Skipped] == last-c.Origin+1
 }
 
 // possible returns the outcomes that the counts allow. A message that is still readable has not expired.
-func (c Case) possible() map[line.Outcome]bool {
-	all, counts := make(map[line.Outcome]bool), c.Tally.SinceSeek()
+func (c Case) possible() map[groupstate.Outcome]bool {
+	all, counts := make(map[groupstate.Outcome]bool), c.Tally.SinceSeek()
 	if c.Seq <= c.Tally.Counted { // it is older than the latest seek
 		if counts = c.Tally.Total; c.Origin == 0 || c.Seq < c.Origin {
-			all[line.Skipped] = true
+			all[groupstate.Skipped] = true
 		}
 	}
 	for o, n := range counts {
-		if highest := c.Tally.Highest[o]; n > 0 && line.Outcome(o) != line.Expired && (highest == 0 || c.Seq <= highest) {
-			all[line.Outcome(o)] = true
+		if highest := c.Tally.Highest[o]; n > 0 && groupstate.Outcome(o) != groupstate.Expired && (highest == 0 || c.Seq <= highest) {
+			all[groupstate.Outcome(o)] = true
 		}
 	}
 	return all
 }
 
 // applyFilter removes the outcomes that the group's filter excludes, if that filter has decided on the message.
-func (c Case) applyFilter(possible map[line.Outcome]bool) (err error) {
+func (c Case) applyFilter(possible map[groupstate.Outcome]bool) (err error) {
 	selects := true
 	if !c.NeverSet {
 		if c.Tally.FilterSum != FilterSum(c.Routing) || c.Seq <= c.Tally.FilterAfter {
@@ -110,19 +110,19 @@ func (c Case) applyFilter(possible map[line.Outcome]bool) (err error) {
 		}
 	}
 	if selects {
-		delete(possible, line.Filtered)
+		delete(possible, groupstate.Filtered)
 		return nil
 	}
 	// A manager can still have skipped or dead-lettered it before the group read it.
-	delete(possible, line.Acknowledged)
-	delete(possible, line.Discarded)
+	delete(possible, groupstate.Acknowledged)
+	delete(possible, groupstate.Discarded)
 	return nil
 }
 
-// Name translates an outcome of package line.
-func Name(o line.Outcome) domain.Outcome { return names[o] }
+// Name translates an outcome of package groupstate.
+func Name(o groupstate.Outcome) domain.Outcome { return names[o] }
 
-var names = [len(line.Counts{})]domain.Outcome{
-	line.Unknown: domain.OutcomeUnknown, line.Acknowledged: domain.OutcomeAcknowledged, line.DeadLettered: domain.OutcomeDeadLettered,
-	line.Filtered: domain.OutcomeFiltered, line.Discarded: domain.OutcomeDiscarded, line.Skipped: domain.OutcomeSkipped, line.Expired: domain.OutcomeExpired,
+var names = [len(groupstate.Counts{})]domain.Outcome{
+	groupstate.Unknown: domain.OutcomeUnknown, groupstate.Acknowledged: domain.OutcomeAcknowledged, groupstate.DeadLettered: domain.OutcomeDeadLettered,
+	groupstate.Filtered: domain.OutcomeFiltered, groupstate.Discarded: domain.OutcomeDiscarded, groupstate.Skipped: domain.OutcomeSkipped, groupstate.Expired: domain.OutcomeExpired,
 }

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 )
 
 // Breaker chooses the next message of a group, and distinguishes bad messages from an outage of the endpoint. The zero value assumes
@@ -22,7 +22,7 @@ type Message struct {
 }
 
 // Lines returns a group's state for its live or redriven messages.
-type Lines func(domain.Kind) *line.Line
+type Lines func(domain.Kind) *groupstate.Line
 
 // Probing reports whether the breaker assumes an outage.
 func (b *Breaker) Probing() bool { return b.streak.probing() }

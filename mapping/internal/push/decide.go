@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 )
 
 // DefaultRetry is the backoff of a REST target whose group has no policy for retries.
@@ -35,7 +35,7 @@ const (
 )
 
 // Apply ends the lease of a message.
-func (a Action) Apply(l *line.Line, batch, seq uint64, retryAt time.Time, reason string) {
+func (a Action) Apply(l *groupstate.Line, batch, seq uint64, retryAt time.Time, reason string) {
 	at := retryAt.Add(time.Millisecond - 1).UnixMilli() // rounded up, so that no retry is early
 	switch a {
 	case Acknowledge:

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/line"
+	"dms/mapping/groupstate"
 )
 
 // simulation drives the real rules and the real group state as the dispatcher does, with a fake clock and endpoint.
@@ -18,7 +18,7 @@ type simulation struct {
 	settings
 	rules   Rules
 	breaker Breaker
-	line    *line.Line
+	line    *groupstate.Line
 	random  *rand.Rand
 	// respond returns the endpoint's result for a request that begins now.
 	respond func(*simulated) domain.PushResult
@@ -73,13 +73,13 @@ func (subscription) Classify(r domain.PushResult) domain.PushClass {
 
 // newSimulation has an endpoint that gives bad messages the result failure, and accepts the others.
 func newSimulation(t *testing.T, c settings, failure domain.PushResult) *simulation {
-	s := &simulation{t: t, settings: c, line: line.New(c.fifo), random: rand.New(rand.NewPCG(c.seed, 77)), latest: make(map[uint64]uint64)}
+	s := &simulation{t: t, settings: c, line: groupstate.New(c.fifo), random: rand.New(rand.NewPCG(c.seed, 77)), latest: make(map[uint64]uint64)}
 	s.rules = Rules{Endpoint: REST{Attempts: c.attempts}, Policy: cmp.Or(c.policy, DefaultRetry)} // a policy takes its jitter from the seed
 	if c.subscription {
 		s.rules = Rules{Endpoint: subscription{REST{Attempts: c.attempts}}, Policy: c.policy}
 	}
 	s.line.Begin(0, 1)
-	s.line.SetLimit(line.GiveUpOnly)
+	s.line.SetLimit(groupstate.GiveUpOnly)
 	s.respond = func(m *simulated) domain.PushResult {
 		if m.bad {
 			return failure
@@ -146,7 +146,7 @@ func (s *simulation) dispatch() time.Duration {
 		var seqs []uint64
 		ok, wake := s.breaker.Admit(now, len(s.running))
 		if ok && len(s.running) < s.concurrency {
-			seqs = s.breaker.Next(now, func(domain.Kind) *line.Line { return s.line }, domain.Live, len(s.running))
+			seqs = s.breaker.Next(now, func(domain.Kind) *groupstate.Line { return s.line }, domain.Live, len(s.running))
 		}
 		if len(seqs) == 0 {
 			return cmp.Or(wake, now.Add(time.Hour)).Sub(epoch)

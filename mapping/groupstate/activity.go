@@ -1,0 +1,149 @@
+package groupstate
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+)
+
+// Failure is a failed delivery attempt.
+type Failure struct {
+	At     int64  `json:"at"`
+	Reason string `json:"reason"`
+}
+
+// LastFailure returns the consumer group's latest failed delivery attempt, or the zero Failure if there is none. Failure
+// times are not persisted, so At is 0 if the failure was loaded from storage.
+func (l *Line) LastFailure() Failure { return l.lastFailure }
+
+// ReasonOf returns the reason for the last failed delivery of message seq, or "" if the message has not failed or the group
+// has finished with it.
+func (l *Line) ReasonOf(seq uint64) string {
+	if m := l.tracked[seq]; m != nil {
+		return m.reason
+	}
+	return ""
+}
+
+// Activity counts a consumer group's unfinished messages and FIFO group keys by state, to explain why they are still
+// pending.
+type Activity struct {
+	Delayed      int   `json:"d,omitempty"`
+	Retrying     int   `json:"r,omitempty"` // number of messages in flight after an earlier failure
+	OpenKeys     int   `json:"o,omitempty"` // number of FIFO keys whose next message can be delivered now
+	ClosedKeys   int   `json:"c,omitempty"` // number of FIFO keys whose next message cannot be delivered now
+	BlockedKeys  int   `json:"b,omitempty"`
+	BlockedSince int64 `json:"s,omitempty"` // lowest first-delivery time among the failed messages that block FIFO keys, in Unix milliseconds
+	LastFailure  int64 `json:"f,omitempty"`
+}
+
+// AddActivity adds l's counts to a: delayed messages, retrying messages, and FIFO keys by state. It ignores messages with a
+// sequence number below first. now is in Unix milliseconds.
+func (l *Line) AddActivity(a *Activity, now int64, first uint64) {
+	a.LastFailure = max(a.LastFailure, l.lastFailure.At)
+	for seq, m := range l.tracked {
+		switch {
+		case seq < first:
+		case m.batch != nil && m.failures > 0:
+			a.Retrying++
+		case m.batch == nil && m.deliverableAt() > now:
+			a.Delayed++
+		}
+	}
+	for m := range l.keyHeads(first) {
+		k := l.orderedKeys[m.key]
+		if m.batch == nil && m.deliverableAt() <= now && !l.peerBlocks(m.key) && (k == nil || l.canFollow(k, m.seq)) {
+			a.OpenKeys++
+		} else {
+			a.ClosedKeys++
+		}
+		if m.failures > 0 {
+			a.BlockedKeys++
+			a.BlockedSince = min(cmp.Or(a.BlockedSince, now), m.blockedSince(now))
+		}
+	}
+}
+
+// HasKey reports whether a FIFO group has waiting or in-flight messages with the given group key hash.
+func (l *Line) HasKey(key uint64) bool { return l.orderedKeys[key] != nil }
+
+// BlockedKey describes a FIFO group key whose first message has failed, which blocks the later ones.
+type BlockedKey struct {
+	Key      uint64 `json:"key"`
+	Seq      uint64 `json:"seq"`
+	Failures int    `json:"failures"`
+	Reason   string `json:"reason"`
+	Behind   uint64 `json:"behind"` // number of messages read so far that wait behind the failed message
+	Since    int64  `json:"since"`  // time of the failed message's first delivery, in Unix milliseconds
+	InFlight bool   `json:"in_flight"`
+	Next     int64  `json:"next"` // end of the message's delay or visibility timeout, in Unix milliseconds; 0 if deliverable now
+}
+
+// BlockedKeys yields, in no particular order, the FIFO keys whose first message has failed. It ignores messages before
+// sequence first. now is in Unix milliseconds.
+func (l *Line) BlockedKeys(now int64, first uint64) iter.Seq[BlockedKey] {
+	return func(yield func(BlockedKey) bool) {
+		for m := range l.keyHeads(first) {
+			if m.failures == 0 {
+				continue
+			}
+			b := BlockedKey{Key: m.key, Seq: m.seq, Failures: m.failures, Reason: m.reason, Since: m.blockedSince(now), InFlight: m.batch != nil}
+			b.Behind = max(l.countOfKey(m.key), 1) - 1
+			if l.redriven {
+				b.Behind += l.peer.countOfKey(m.key)
+			}
+			if b.InFlight {
+				b.Next = m.batch.deadline(slices.Index(m.batch.seqs, m.seq))
+			} else if m.deliverableAt() > now {
+				b.Next = m.deliverableAt()
+			}
+			if !yield(b) {
+				return
+			}
+		}
+	}
+}
+
+func (m *message) blockedSince(now int64) int64 { return cmp.Or(m.firstDelivered, m.stored, now) }
+
+func (l *Line) countOfKey(key uint64) uint64 {
+	n := l.backlogs.byKey[key].Count(0)
+	if k := l.orderedKeys[key]; k != nil {
+		n += uint64(len(k.waiting) + len(k.inFlight))
+	}
+	return n
+}
+
+// keyHeads yields, for each FIFO group key, the earliest unfinished message that l holds in memory. It ignores sequence
+// numbers below first.
+func (l *Line) keyHeads(first uint64) iter.Seq[*message] {
+	first = max(first, l.purged+1)
+	return func(yield func(*message) bool) {
+		if !l.ordered {
+			return
+		}
+		unread := make(map[uint64]*message) // each key's first message beyond the read position; orderedKeys may lack these messages
+		for _, seq := range l.ahead {
+			if m := l.tracked[seq]; seq >= first && unread[m.key] == nil {
+				unread[m.key] = m
+			}
+		}
+		for key, k := range l.orderedKeys {
+			head := unread[key]
+			delete(unread, key)
+			for _, seqs := range [...]sortedSeqs{k.inFlight, k.waiting} {
+				if i, _ := slices.BinarySearch(seqs, first); i < len(seqs) && (head == nil || seqs[i] < head.seq) {
+					head = l.tracked[seqs[i]]
+				}
+			}
+			if head != nil && !yield(head) {
+				return
+			}
+		}
+		for _, m := range unread {
+			if !yield(m) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,11 @@
+// Package groupstate tracks one consumer group's progress in one stream: which messages are in flight and until when, which await
+// redelivery, and which are settled. A message is settled once the group has finished with it: it was acknowledged,
+// dead-lettered, filtered out or skipped, or has expired.
+//
+// A Line is a state machine without a clock, locks or storage. Its caller is the queue coordinator, the node that manages
+// the queue's deliveries. The coordinator supplies the time, and the stream's messages in order. It stores the Line's
+// operations in a log, the journal. Another node can rebuild the same state from the journal.
+//
+// Messages are identified by their stream sequence. In exported names, "done" means settled, and a "place" is a zero-based
+// index in a batch.
+package groupstate

@@ -1,0 +1,207 @@
+package groupstate
+
+import "slices"
+
+// Tick advances l's clock to now, in Unix milliseconds. It requeues deliveries whose visibility timeout has expired, and
+// records reason as their failure reason. Messages become deliverable if their delay has ended.
+func (l *Line) Tick(now int64, reason string) {
+	l.now = now
+	l.pruneEnded()
+	l.pruneTimers()
+	for len(l.timers) > 0 && l.timers[0].at <= now {
+		m := l.timers.pop()
+		l.endDelays(m.at)
+		if !m.batch {
+			continue
+		}
+		b := l.batches[m.batchID]
+		switch {
+		case b == nil:
+		case b.inFlight == 0 && now >= b.lastDeadline()+keepEnded:
+			delete(l.batches, b.id)
+		case b.inFlight == 0:
+			l.timers.push(timer{b.lastDeadline() + keepEnded, b.id, true})
+		default:
+			l.timeOut(b.id, now, reason)
+			l.timers.push(timer{b.nextTimer(), b.id, true})
+		}
+	}
+	l.endDelays(now)
+}
+
+// A batch has ended when it has nothing in flight. A Line keeps ended batches only to respond to retried requests and to
+// reject used receipt handles. The latest minEnded batches stay until their handles expire. Older ones stay for keepEnded
+// milliseconds. At most maxEnded batches are kept, or proportionally fewer if SetRoom has lowered the Line's memory
+// capacity.
+const (
+	minEnded = 256
+	maxEnded = 10_000
+)
+
+// noteIfEnded schedules batch b for later removal from memory (by pruneEnded) if none of its messages is in flight any more.
+func (l *Line) noteIfEnded(b *batch) {
+	if b.inFlight == 0 && b.keepUntil == 0 {
+		b.keepUntil = max(l.now, b.delivered) + keepEnded
+		l.ended = append(l.ended, b)
+	}
+}
+
+func (l *Line) pruneEnded() {
+	most := max(maxEnded*l.Room()/MaxKnown, minEnded)
+	for len(l.ended) > most || len(l.ended) > minEnded && l.ended[0].keepUntil <= l.now {
+		if b := l.ended[0]; l.batches[b.id] == b {
+			delete(l.batches, b.id)
+		}
+		l.ended[0] = nil
+		l.ended = l.ended[1:]
+	}
+}
+
+// minTimersToPrune is the number of timer entries below which removing the obsolete ones is not worthwhile.
+const minTimersToPrune = 1000
+
+// pruneTimers reduces the timer heap to one entry per batch whenever the heap has doubled in size since the last pruning.
+// Obsolete entries could otherwise stay for up to twelve hours.
+func (l *Line) pruneTimers() {
+	if len(l.timers) < 2*l.keptTimers+minTimersToPrune {
+		return
+	}
+	l.timers = slices.DeleteFunc(l.timers, func(m timer) bool { return m.batch })
+	for id, b := range l.batches {
+		l.timers = append(l.timers, timer{b.nextTimer(), id, true})
+	}
+	slices.SortFunc(l.timers, timer.compare) // a sorted slice is a valid heap
+	l.keptTimers = len(l.timers)
+}
+
+// Wakes returns the next time at which Tick must be called, in Unix milliseconds, or 0 if nothing is scheduled.
+func (l *Line) Wakes() (at int64) {
+	if len(l.timers) > 0 {
+		at = l.timers[0].at
+	}
+	if l.has(delayed) && (at == 0 || l.lists[delayed][0].rank < at) {
+		at = l.lists[delayed][0].rank
+	}
+	return at
+}
+
+// timedOut returns a bitmask of the batch's in-flight messages whose visibility timeout has expired at now (Unix
+// milliseconds). Bit i stands for message i of the batch.
+func (b *batch) timedOut(now int64) (places uint16) {
+	for i := range b.seqs {
+		if bit := uint16(1) << i; b.inFlight&bit != 0 && b.deadline(i) <= now {
+			places |= bit
+		}
+	}
+	return places
+}
+
+func (b *batch) deadline(place int) int64 {
+	if until, ok := b.extended[place]; ok {
+		return until
+	}
+	return b.until
+}
+
+// nextTimer returns the batch's next visibility deadline or, if nothing is in flight, the time at which the batch can be
+// dropped from memory. The result is in Unix milliseconds.
+func (b *batch) nextTimer() int64 {
+	if b.inFlight == 0 {
+		return b.lastDeadline() + keepEnded
+	}
+	next := int64(0)
+	for i := range b.seqs {
+		if b.inFlight&(1<<i) != 0 && (next == 0 || b.deadline(i) < next) {
+			next = b.deadline(i)
+		}
+	}
+	return next
+}
+
+// lastDeadline returns the time at which the batch's last receipt handle expires, in Unix milliseconds.
+func (b *batch) lastDeadline() int64 {
+	last := b.until
+	for _, until := range b.extended {
+		last = max(last, until)
+	}
+	return last
+}
+
+// failedOnTimeout returns a mask of the messages whose timeout counts as a failed attempt. The mask "over" selects all
+// timed-out messages. In both masks, bit i stands for message i of batch b. In a FIFO group without SQS semantics only the
+// first message of each message group key counts, because the client never got to the others. seen collects the keys already
+// met, across all batches of one consume response.
+func (l *Line) failedOnTimeout(b *batch, over uint16, seen map[uint64]bool) uint16 {
+	if !l.ordered || l.perMessage {
+		return over
+	}
+	for i, seq := range b.seqs {
+		bit := uint16(1) << i
+		if b.inFlight&bit == 0 {
+			continue
+		}
+		if key := l.tracked[seq].key; seen[key] {
+			over &^= bit
+		} else {
+			seen[key] = true
+		}
+	}
+	return over
+}
+
+// Dying returns the messages that have exhausted their delivery attempts and are no longer delivered. The caller
+// dead-letters them and then calls Buried for each.
+func (l *Line) Dying() []Dying { return l.FirstDying(len(l.exhausted)) }
+
+// FirstDying returns the first messages that have exhausted their delivery attempts and await dead-lettering. most is the
+// maximum number to return.
+func (l *Line) FirstDying(most int) (all []Dying) {
+	for len(l.exhausted) > 0 && !l.IsDying(l.exhausted[0]) {
+		l.exhausted = l.exhausted[1:]
+	}
+	for _, seq := range l.exhausted {
+		if len(all) == most {
+			break
+		}
+		// Skip duplicates: a message is appended each time it becomes available, for example when it is read after a
+		// journal replay.
+		if m := l.tracked[seq]; l.IsDying(seq) && !slices.ContainsFunc(all, func(d Dying) bool { return d.Seq == seq }) {
+			all = append(all, Dying{m.seq, m.failures, m.reason})
+		}
+	}
+	return all
+}
+
+// IsDying reports whether a message has exhausted its attempts and awaits dead-lettering.
+func (l *Line) IsDying(seq uint64) bool {
+	m := l.tracked[seq]
+	return m != nil && m.batch == nil && l.isExhausted(m)
+}
+
+// Dying is a message that has exhausted its attempts and awaits dead-lettering.
+type Dying struct {
+	Seq      uint64
+	Failures int
+	Reason   string
+}
+
+// Buried records that message seq has been stored as a dead letter, so the consumer group has finished with it.
+func (l *Line) Buried(seq uint64) { l.finishWaiting(seq, DeadLettered) }
+
+// GiveUpOnly is an attempt limit for SetLimit that no message can reach. With this limit, only a call of GiveUp dead-letters
+// a message.
+const GiveUpOnly = 1 << 30
+
+// GiveUp fails the delivery of message seq in batch id permanently: the message will be dead-lettered regardless of its
+// failure count. The caller must have called SetLimit(GiveUpOnly).
+func (l *Line) GiveUp(id, seq uint64, reason string) {
+	if l.Fate(id, seq) != Held {
+		return
+	}
+	l.Fail(id, seq, 0, reason)
+	if m := l.tracked[seq]; m != nil { // m is nil if the message was purged
+		o := m.state()
+		o.Exempt = -GiveUpOnly
+		l.do(o)
+	}
+}

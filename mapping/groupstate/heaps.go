@@ -1,0 +1,112 @@
+package groupstate
+
+import (
+	"cmp"
+	"container/heap"
+	"slices"
+)
+
+// messageHeap is a min-heap of scheduled messages, ordered by their rank field and then by sequence. Each message stores its
+// heap index, so any of them can be removed.
+type messageHeap []*message
+
+func (h *messageHeap) add(m *message)    { heap.Push(h, m) }
+func (h *messageHeap) remove(m *message) { heap.Remove(h, int(m.index)) }
+
+// ascending yields the messages in order without modifying the heap. It is efficient only if the caller stops after a few
+// messages.
+func (h messageHeap) ascending(yield func(*message) bool) {
+	if len(h) == 0 {
+		return
+	}
+	for candidates := make([]int, 1, 16); len(candidates) > 0; {
+		best := 0
+		for i, c := range candidates {
+			if h.Less(c, candidates[best]) {
+				best = i
+			}
+		}
+		at := candidates[best]
+		if !yield(h[at]) {
+			return
+		}
+		candidates = slices.Delete(candidates, best, best+1)
+		for child := 2*at + 1; child < min(2*at+3, len(h)); child++ {
+			candidates = append(candidates, child)
+		}
+	}
+}
+
+func (h messageHeap) Len() int { return len(h) }
+
+func (h messageHeap) Less(i, j int) bool {
+	return h[i].rank < h[j].rank || h[i].rank == h[j].rank && h[i].seq < h[j].seq
+}
+
+func (h messageHeap) Swap(i, j int) {
+	h[i], h[j] = h[j], h[i]
+	h[i].index, h[j].index = int32(i), int32(j)
+}
+
+func (h *messageHeap) Push(x any) {
+	m := x.(*message)
+	m.index, *h = int32(len(*h)), append(*h, m)
+}
+
+func (h *messageHeap) Pop() any {
+	last := len(*h) - 1
+	m := (*h)[last]
+	*h = slices.Delete(*h, last, last+1)
+	return m
+}
+
+// timer is a time at which Tick has work to do: a delivered batch times out or can be forgotten, or a pause of delivery
+// ends.
+type timer struct {
+	at      int64
+	batchID uint64 // ID of the delivered batch to check when the timer fires; 0 for the end of a pause
+	batch   bool
+}
+
+// timerHeap is a min-heap of timers, earliest first.
+type timerHeap []timer
+
+func (m timer) compare(o timer) int { return cmp.Compare(m.at, o.at) }
+func (m timer) before(o timer) bool { return m.at < o.at }
+
+func (h *timerHeap) push(m timer) { push((*[]timer)(h), m, timer.before) }
+func (h *timerHeap) pop() timer   { return pop((*[]timer)(h), timer.before) }
+
+func push[T any](h *[]T, x T, less func(a, b T) bool) {
+	*h = append(*h, x)
+	a := *h
+	for i := len(a) - 1; i > 0; {
+		up := (i - 1) / 2
+		if !less(a[i], a[up]) {
+			return
+		}
+		a[i], a[up] = a[up], a[i]
+		i = up
+	}
+}
+
+func pop[T any](h *[]T, less func(a, b T) bool) T {
+	a := *h
+	top, last := a[0], len(a)-1
+	a[0] = a[last]
+	a = a[:last]
+	*h = a
+	for i := 0; ; {
+		low := i
+		for _, down := range [2]int{2*i + 1, 2*i + 2} {
+			if down < len(a) && less(a[down], a[low]) {
+				low = down
+			}
+		}
+		if low == i {
+			return top
+		}
+		a[i], a[low] = a[low], a[i]
+		i = low
+	}
+}

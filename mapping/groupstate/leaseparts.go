@@ -1,0 +1,63 @@
+package groupstate
+
+import "iter"
+
+// A lease is the set of messages delivered by one call of Lease. Stored operations select the messages of a batch with a
+// 16-bit mask, so a larger lease is split into up to maxParts batches of partSize messages, a form that every DMS version
+// can read. The first part has the lease's random ID, and each further part's ID is partStride higher.
+const (
+	partSize   = 16
+	maxParts   = 7
+	partStride = 0x9e3779b97f4a7c15
+
+	// MaxLease is the largest number of messages that one call of Line.Lease can mark as in flight.
+	MaxLease = partSize * maxParts
+)
+
+func partID(id uint64, offset int) uint64 { return id + uint64(offset)*partStride }
+
+// parts yields the batches of one Lease call in order. Lease splits its messages into batches of up to 16. id is the ID of
+// any of these batches. Batches that are no longer in memory are skipped.
+func (l *Line) parts(id uint64) iter.Seq[*batch] {
+	return func(yield func(*batch) bool) {
+		for offset := 1 - maxParts; offset < maxParts; offset++ {
+			if b := l.batches[partID(id, offset)]; b != nil && !yield(b) {
+				return
+			}
+		}
+	}
+}
+
+// firstOfKey returns the first in-flight message with the same message group key as message seq. It searches the messages
+// delivered under batch ID id, including seq. It returns nil if seq is no longer in flight under that ID.
+func (l *Line) firstOfKey(id, seq uint64) *message {
+	own, bit := l.find(id, seq)
+	if bit == 0 || own.inFlight&bit == 0 {
+		return nil
+	}
+	key := l.tracked[seq].key
+	for b := range l.parts(own.id) {
+		for i, other := range b.seqs {
+			if b.inFlight&(1<<i) != 0 && l.tracked[other].key == key {
+				return l.tracked[other]
+			}
+		}
+	}
+	return nil
+}
+
+// timeOut requeues the timed-out messages that were delivered under batch ID id, and records reason as their failure reason.
+// now is in Unix milliseconds.
+func (l *Line) timeOut(id uint64, now int64, reason string) {
+	seenKeys := make(map[uint64]bool, 1)
+	for b := range l.parts(id) {
+		over := b.timedOut(now)
+		o := Op{Do: opRequeue, Batch: b.id, Places: over, Charged: l.failedOnTimeout(b, over, seenKeys), Reason: reason}
+		if !b.received {
+			o.Late, o.Charged = o.Charged, 0
+		}
+		if o = l.backOff(b, o, now); o.Places != 0 {
+			l.do(o)
+		}
+	}
+}

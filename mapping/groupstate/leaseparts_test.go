@@ -1,0 +1,53 @@
+package groupstate
+
+import "testing"
+
+// A lease of one FIFO key that is stored as several batches behaves like one batch, even after a journal replay.
+func TestLeaseInParts(t *testing.T) {
+	const id, size, settled, until = 1 << 40, 100, 20, 1000
+	for name, c := range map[string]struct {
+		end      func(*Line)
+		failures int // expected failure count of the first unsettled message
+	}{
+		"timeout":            {func(l *Line) { l.Reached(id, "late"); l.Tick(until, "late") }, 1},
+		"late confirmation":  {func(l *Line) { l.Tick(until, "late"); l.Reached(id, "late") }, 1},
+		"cancellation":       {func(l *Line) { l.ReturnBatch(id) }, 0},
+		"return by the last": {func(l *Line) { l.ReturnAll(id, size) }, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			original, replayed := New(true), New(true)
+			original.Begin(0, 1)
+			for seq := range uint64(size) {
+				original.ReadDelayed(seq+1, 7, true, 0)
+			}
+			original.Lease(id, 1, until, original.Next(1, size))
+			if all, _ := original.Leased(id); len(all) != size {
+				t.Fatalf("leased %d messages", len(all))
+			}
+			for seq := range uint64(settled) {
+				original.Settle(id, seq+1)
+			}
+			for _, o := range original.Unsaved() {
+				replayed.Apply(o)
+			}
+			for seq := replayed.ReadFrom(); seq <= size; seq++ {
+				replayed.ReadDelayed(seq, 7, true, 0)
+			}
+			for _, l := range []*Line{original, replayed} {
+				for seq := uint64(1); seq <= size; seq++ {
+					if l.First(id, seq) != (seq == settled+1) || (l.Fate(id, seq) == Held) != (seq > settled) {
+						t.Fatalf("message %d: first %t, fate %v", seq, l.First(id, seq), l.Fate(id, seq))
+					}
+				}
+				c.end(l)
+				next, failures := l.Next(until, size), 0
+				for _, seq := range next {
+					failures += l.FailuresOf(seq)
+				}
+				if !l.Knows(id) || len(next) != size-settled || failures != c.failures || l.FailuresOf(settled+1) != c.failures {
+					t.Errorf("redelivers %v with %d failures, want %d", next, failures, c.failures)
+				}
+			}
+		})
+	}
+}

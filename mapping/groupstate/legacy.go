@@ -1,0 +1,59 @@
+package groupstate
+
+import (
+	"slices"
+)
+
+// firstKnownBatch separates real batch IDs from placeholders. A delivery from an earlier DMS version may have no known batch
+// ID. Migrate then assigns an ID below this value.
+const firstKnownBatch = 1 << 32
+
+// EarlierState is the consumer-group state that DMS releases up to commit ca962f0 stored.
+type EarlierState struct {
+	Gen    uint32
+	Floor  uint64
+	Labels Labels
+	Done   Runs // sequence ranges above Floor that the group has finished with
+	Out    []Handed
+	Failed []Op
+	Pause  Pause
+}
+
+// Handed is a batch of in-flight messages as an earlier DMS version stored it.
+type Handed struct {
+	Batch   uint64 // batch ID; 0 if unknown
+	Seqs    []uint64
+	Until   int64
+	Reached bool // the client received the batch, so a timeout counts as a failed attempt
+}
+
+// Migrate initializes l from the state that an earlier version stored.
+func (l *Line) Migrate(now int64, p EarlierState) {
+	l.Begin(p.Gen, p.Floor+1)
+	l.Choose(p.Labels)
+	if len(p.Done) > 0 {
+		l.do(Op{Do: opFinish, Runs: p.Done})
+	}
+	next := uint64(1)
+	for _, h := range p.Out {
+		for seqs := range slices.Chunk(h.Seqs, 16) {
+			id := h.Batch
+			if id == 0 {
+				id, next = next, next+1
+			}
+			l.do(Op{Do: opBatchState, Batch: id, At: now, Until: h.Until, Seqs: seqs, Places: fullMask(len(seqs)), Reached: h.Reached})
+		}
+	}
+	for _, f := range p.Failed {
+		l.do(f)
+	}
+	if p.Pause != (Pause{}) {
+		l.do(Op{Do: opPause, Pause: &p.Pause})
+	}
+}
+
+// Failures returns the operation that restores the failure count and last failure reason of message seq, for use in
+// EarlierState.Failed. first is the time of the message's first delivery, in Unix milliseconds.
+func Failures(seq uint64, count int, first int64, reason string) Op {
+	return Op{Do: opMessageState, Seqs: []uint64{seq}, Count: count, At: first, Reason: reason}
+}

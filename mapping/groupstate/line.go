@@ -1,0 +1,423 @@
+package groupstate
+
+import (
+	"cmp"
+	"slices"
+)
+
+// MaxKnown limits the number of unfinished messages that a Line tracks in memory: those that are in flight, have failed, or
+// wait behind others with the same group key. Consecutive waiting messages that are kept as a single sequence range count as
+// one.
+const MaxKnown = 120_000
+
+// keepEnded is how many milliseconds a partly unacknowledged batch is kept after its visibility deadline. Otherwise a node
+// with a slow clock could accept the batch's expired receipt handles.
+const keepEnded = 60_000
+
+// Line is the state of one consumer group in one stream: the ranges of messages that are settled (acknowledged or otherwise
+// finished), in-flight messages and failure counts. Times are Unix milliseconds.
+type Line struct {
+	ordered    bool
+	perMessage bool // treat each message independently of its batch, as SQS does; see CountEach
+	limit      int
+	gen        uint32
+	tagFilter  Labels
+	begun      bool
+	pause      Pause
+
+	delay     int64 // milliseconds between storing a message and its first delivery; see SetDelay
+	unlimited bool  // the persisted state has no limit on delivery attempts, so dead-lettering is disabled
+
+	backoff      func(failures int) int64 // returns the redelivery delay after a visibility timeout, in milliseconds; may be nil
+	preferFresh  bool
+	paced        int64 // time of the latest delivery under the group's rate limit, in Unix milliseconds
+	pacedUnsaved bool
+
+	now       int64 // time passed to the latest Tick or Next, in Unix milliseconds
+	lists     [listCount]messageHeap
+	ring      keyRing
+	ticket    int64 // last position in the retry order that was assigned to a requeued message
+	retryOwed bool  // retries were passed over, so the next batch takes them before never-delivered messages
+	peer      *Line // the group's other Line, or nil: one tracks queue messages, the other redriven dead letters
+	redriven  bool  // this Line tracks redriven dead letters rather than the queue's own messages
+
+	lastFailure Failure
+
+	thresholds backlogThresholds
+	backlogs   backlogs
+	window     window
+
+	floor       uint64 // the group has finished with all messages up to this sequence number
+	settled     Runs   // sequence ranges above floor that the group has finished with
+	read        uint64 // sequence number up to which the stream's messages have been read into this Line
+	purged      uint64 // the stream has deleted all messages up to this sequence number; some may still be in flight
+	ahead       []uint64
+	tracked     map[uint64]*message
+	orderedKeys map[uint64]*orderedKey // waiting and in-flight messages by group key hash; FIFO groups only
+	keyed       bool                   // a message with a group key has been seen
+	exhausted   []uint64
+	batches     map[uint64]*batch
+	ended       []*batch // batches with nothing in flight, oldest first
+	timers      timerHeap
+	keptTimers  int // number of timers that remained when pruneTimers last removed obsolete ones
+	inFlight    int
+
+	skipped Runs // sequence ranges of finished messages that Unsaved has yet to return for storage
+	ops     []Op
+	ledger  ledger
+}
+
+// Labels is a consumer group's tag filter: the group receives only messages with any, or all, of the listed tags.
+type Labels struct {
+	// Chosen is the revision number of this tag filter. A filter with a higher revision replaces one with a lower revision.
+	Chosen uint32   `json:"chosen,omitempty"`
+	Labels []string `json:"labels,omitempty"`
+	All    bool     `json:"all,omitempty"` // if true, a message must have all of the filter's tags; otherwise one suffices
+}
+
+// message is the in-memory delivery state of a message that the consumer group has not finished with.
+type message struct {
+	seq, key       uint64
+	batch          *batch // the batch in which the message is in flight, or nil
+	notBefore      int64  // earliest time of redelivery, in Unix milliseconds; 0 if unrestricted
+	due            int64  // end of the queue's delivery delay for this message, in Unix milliseconds, or 0; recomputed, not persisted
+	firstDelivered int64  // time of the first delivery, in Unix milliseconds; 0 if never delivered
+	failures       int
+	reason         string // reason for the last failure
+	exempt         int    // number of failures from before dead-lettering was enabled; the attempt limit ignores them
+	stored         int64  // when the message was stored in the stream, in Unix milliseconds; 0 if unknown
+
+	ticket  int64 // place in the retry order (lower became available earlier); 0 if the message was never requeued
+	rank    int64 // sort key in the message's heap: the due time if delayed, the place in the retry order if retried, else 0
+	index   int32 // position in the messageHeap that holds the message
+	list    listID
+	strikes uint8 // number of failures, releases and timeouts, at most promptStrikes+1; strikes lower the message's priority
+}
+
+// orderedKey holds the waiting and in-flight messages of one FIFO group key.
+type orderedKey struct {
+	head     *message // the key's next message to deliver; nil if none waits or the key is blocked
+	waiting  sortedSeqs
+	inFlight sortedSeqs // sequence numbers of the key's in-flight messages, which block its later messages
+}
+
+// batch is a set of messages that were delivered together.
+type batch struct {
+	id               uint64
+	delivered, until int64
+	extended         map[int]int64 // visibility deadlines (Unix milliseconds) changed by the client, by message index in the batch
+	seqs             []uint64      // message sequences, by index in the batch
+	inFlight         uint16        // bit i is set if message i of the batch is in flight
+	requeued         uint16        // bit i is set if message i of the batch was requeued
+	reported         uint16        // bit i is set if message i of the batch was reported as failed, or released, by the client
+	late             uint16        // bit i is set if message i timed out; the failure counts once the batch is marked as received
+	lateReason       string        // failure reason for the timeouts in the late mask
+	withdrawn        uint16        // bit i is set if message i of the batch was removed by Withdraw while in flight
+	received         bool
+	keepUntil        int64 // when the finished batch may be dropped from memory, in Unix milliseconds; 0 while in flight
+}
+
+// New returns the state of a consumer group that has read nothing yet. If ordered is set (FIFO), a message is not
+// delivered while an earlier one with the same group key is in flight or awaits redelivery.
+func New(ordered bool) *Line {
+	l := &Line{ordered: ordered, thresholds: backlogThresholds{tracked: MaxKnown / 2, perKey: 200}}
+	l.resetMaps()
+	return l
+}
+
+func (l *Line) resetMaps() {
+	l.tracked, l.orderedKeys, l.ring.byKey, l.batches = make(map[uint64]*message), make(map[uint64]*orderedKey), make(map[uint64]*ringKey), make(map[uint64]*batch)
+}
+
+// CountEach enables SQS semantics, which treat each message independently of its batch. In a FIFO group, a requeued
+// message can then be redelivered while later ones of its key are in flight. Every visibility timeout counts as a
+// failed attempt, whether or not the client received the message.
+func (l *Line) CountEach() {
+	if l.perMessage {
+		return
+	}
+	l.perMessage = true
+	for _, m := range l.tracked {
+		l.reschedule(m)
+	}
+}
+
+// Ordered reports whether messages are delivered in FIFO order within each group key.
+func (l *Line) Ordered() bool { return l.ordered }
+
+// Begin resets the consumer group's read position so that delivery starts at sequence number from. gen is the group's new
+// generation, which counts such resets. Begin ends all in-flight deliveries and clears all failure counts.
+func (l *Line) Begin(gen uint32, from uint64) {
+	l.do(Op{Do: opSeek, Gen: gen, Floor: max(from, 1) - 1})
+}
+
+// Choose sets the tag filter that selects which messages the consumer group receives.
+func (l *Line) Choose(c Labels) { l.do(Op{Do: opSetTags, Labels: &c}) }
+
+// Begun reports whether the consumer group has a read position: Begin has set one, or a message has been delivered.
+func (l *Line) Begun() bool { return l.begun }
+
+// Pause describes a suspension of a consumer group's deliveries. For identifies the background job that requested it, and
+// Until is its end in Unix milliseconds.
+type Pause struct {
+	For   string `json:"for,omitempty"`
+	Until int64  `json:"until,omitempty"`
+}
+
+// Hold pauses the group's deliveries until p.Until, while the background job p.For moves messages. It returns false if
+// another job's pause is still active at now. A p.Until in the past resumes delivery. Times are in Unix milliseconds.
+func (l *Line) Hold(now int64, p Pause) bool {
+	if l.pause.Until > now && l.pause.For != p.For {
+		return false
+	}
+	if l.pause != p {
+		l.do(Op{Do: opPause, Pause: &p})
+	}
+	return true
+}
+
+// Held reports whether delivery is paused (see Hold) at now, in Unix milliseconds.
+func (l *Line) Held(now int64) bool { return l.pause.Until > now }
+
+// SetLimit sets the number of failed attempts after which a message is dead-lettered; 0 means never. When the limit changes
+// from 0 to a positive number, earlier failures do not count towards it. They do count in a group with SQS semantics (see
+// CountEach), because SQS compares the total receive count.
+func (l *Line) SetLimit(n int) {
+	if l.unlimited != (n == 0) && !l.perMessage {
+		l.do(Op{Do: opFinish, Unlimited: new(n == 0)})
+	}
+	if l.limit == n {
+		return
+	}
+	l.limit = n
+	l.exhausted = nil
+	for _, m := range l.tracked {
+		if m.batch == nil && m.hasFailed() {
+			l.reschedule(m)
+			l.checkFailures(m)
+		}
+	}
+	slices.Sort(l.exhausted)
+}
+
+func (l *Line) applyUnlimited(unlimited bool) {
+	if l.unlimited && !unlimited {
+		for _, m := range l.tracked {
+			m.exempt = m.failures
+			l.reschedule(m)
+		}
+	}
+	l.unlimited = unlimited
+}
+
+// Gen returns the consumer group's generation: a counter that grows each time the group's read position is reset.
+func (l *Line) Gen() uint32 { return l.gen }
+
+// Chosen returns the tag filter, set by Choose, that selects which messages the consumer group receives.
+func (l *Line) Chosen() Labels { return l.tagFilter }
+
+// Floor returns the sequence number up to which all messages are settled (acknowledged or otherwise finished).
+func (l *Line) Floor() uint64 { return l.floor }
+
+// Out returns the number of in-flight messages.
+func (l *Line) Out() int { return l.inFlight }
+
+// Done reports whether message seq is settled (acknowledged or otherwise finished).
+func (l *Line) Done(seq uint64) bool { return seq <= l.floor || l.settled.Has(seq) }
+
+// DoneFrom counts the messages that the group finished out of order, that is, after a message that is still pending. It
+// ignores sequence numbers below first.
+func (l *Line) DoneFrom(first uint64) uint64 { return l.settled.Count(first) }
+
+// LastKnown returns the highest message sequence number that l knows of, whether the message was read from the stream, is
+// finished, or was loaded from saved state.
+func (l *Line) LastKnown() uint64 {
+	top := max(l.read, l.floor)
+	if n := len(l.settled); n > 0 {
+		top = max(top, l.settled[n-1][1])
+	}
+	if n := len(l.ahead); n > 0 {
+		top = max(top, l.ahead[n-1])
+	}
+	return top
+}
+
+// GiveMoreTime postpones the visibility deadline of every in-flight batch. more is the extension in milliseconds. No
+// deadline is moved beyond now (Unix milliseconds) plus the length of the batch's visibility timeout.
+func (l *Line) GiveMoreTime(now, more int64) {
+	for _, b := range l.batches {
+		if b.inFlight != 0 {
+			b.until = max(b.until, min(b.until+more, now+b.until-b.delivered))
+			l.timers.push(timer{b.nextTimer(), b.id, true})
+		}
+	}
+}
+
+// KnownFrom counts the unfinished messages in memory whose sequence number is at least first. known is their total number,
+// and out is how many of them are in flight.
+func (l *Line) KnownFrom(first uint64) (known, out int) {
+	if first = max(first, l.purged+1); first <= l.floor+1 {
+		return len(l.tracked) + int(l.backlogs.messages), l.inFlight
+	}
+	known = int(l.backlogs.countFrom(first))
+	for seq, m := range l.tracked {
+		if seq < first {
+			continue
+		}
+		known++
+		if m.batch != nil {
+			out++
+		}
+	}
+	return known, out
+}
+
+// Hidden returns the number of waiting messages whose delivery delay or retry delay has not ended at now (Unix
+// milliseconds).
+func (l *Line) Hidden(now int64) (n int) {
+	for _, m := range l.tracked {
+		if m.batch == nil && m.deliverableAt() > now {
+			n++
+		}
+	}
+	return n
+}
+
+// KeyWaits reports whether a FIFO group holds a message in memory that has the given group key hash and awaits delivery.
+func (l *Line) KeyWaits(key uint64) bool {
+	k := l.orderedKeys[key]
+	return k != nil && len(k.waiting) > 0
+}
+
+// Keyed reports whether any message that l has seen so far had a group key (like an SQS MessageGroupId).
+func (l *Line) Keyed() bool { return l.keyed }
+
+// Full reports whether l has reached its capacity for messages in memory. The caller should then stop reading from the
+// stream.
+func (l *Line) Full() bool {
+	return l.AtLimit() || l.Tracked() >= l.Room()
+}
+
+// AtLimit reports whether l has reached MaxKnown or MaxBacklog, the fixed limits on messages in memory. Raising the capacity
+// with SetRoom then does not help.
+func (l *Line) AtLimit() bool {
+	return len(l.tracked)+l.backlogs.runs >= MaxKnown || l.backlogs.messages >= MaxBacklog
+}
+
+// View is the delivery state of an in-flight or failed message, as Line.Views reports it.
+type View struct {
+	Seq      uint64 `json:"seq"`
+	Until    int64  `json:"until,omitempty"` // visibility deadline in Unix milliseconds; 0 unless the message is in flight
+	Failures int    `json:"failures,omitempty"`
+}
+
+// Views returns the in-flight and failed messages in sequence order. done holds the sequence ranges that the group finished
+// out of order, after its first pending message.
+func (l *Line) Views() (all []View, done Runs) {
+	for _, m := range l.tracked {
+		if m.batch == nil && m.failures == 0 {
+			continue
+		}
+		v := View{Seq: m.seq, Failures: m.failures}
+		if m.batch != nil {
+			v.Until = m.batch.deadline(slices.Index(m.batch.seqs, m.seq))
+		}
+		all = append(all, v)
+	}
+	slices.SortFunc(all, func(a, b View) int { return cmp.Compare(a.Seq, b.Seq) })
+	return all, slices.Clone(l.settled)
+}
+
+func (l *Line) track(seq, key uint64) *message {
+	m := l.tracked[seq]
+	if m == nil {
+		m = &message{seq: seq, key: key}
+		l.keyed = l.keyed || key != 0
+		l.tracked[seq] = m
+		if seq > l.read {
+			i, _ := slices.BinarySearch(l.ahead, seq)
+			l.ahead = slices.Insert(l.ahead, i, seq)
+		}
+	}
+	return m
+}
+
+// makeAvailable schedules a message for delivery, or for dead-lettering if it has exhausted its attempts.
+func (l *Line) makeAvailable(m *message) {
+	m.batch = nil
+	switch {
+	case !l.ordered:
+		l.enlist(m)
+	case m.seq <= l.read:
+		k := l.orderedKey(m.key)
+		k.waiting.add(m.seq)
+		l.keyChanged(m.key, k)
+	}
+	l.checkFailures(m)
+}
+
+func (l *Line) checkFailures(m *message) {
+	if l.isExhausted(m) {
+		l.exhausted = append(l.exhausted, m.seq)
+	}
+}
+
+// deliverableAt returns the earliest time at which the message can be delivered, in Unix milliseconds, or 0 if it has no
+// delay.
+func (m *message) deliverableAt() int64 {
+	if m.ticket != 0 {
+		return m.notBefore
+	}
+	return m.due
+}
+
+func (l *Line) isExhausted(m *message) bool { return l.limit > 0 && m.failures-m.exempt >= l.limit }
+
+func (l *Line) orderedKey(key uint64) *orderedKey {
+	n := l.orderedKeys[key]
+	if n == nil {
+		n = &orderedKey{}
+		l.orderedKeys[key] = n
+	}
+	return n
+}
+
+// canFollow reports whether message seq of FIFO key k may be delivered: either no message of k is in flight, or the group
+// has SQS semantics and seq precedes all in-flight messages of k.
+func (l *Line) canFollow(k *orderedKey, seq uint64) bool {
+	return len(k.inFlight) == 0 || l.perMessage && seq < k.inFlight[0]
+}
+
+// waitingBefore returns the number of the key's waiting messages with a sequence below seq.
+func (k *orderedKey) waitingBefore(seq uint64) int {
+	n, _ := slices.BinarySearch(k.waiting, seq)
+	return n
+}
+
+// occupyKey moves a message from the waiting set of its FIFO key to the in-flight set.
+func (l *Line) occupyKey(m *message) {
+	k := l.orderedKey(m.key)
+	k.waiting.remove(m.seq)
+	k.inFlight.add(m.seq)
+	l.keyChanged(m.key, k)
+}
+
+// leaveKey removes a message from the waiting or in-flight set of its FIFO key.
+func (l *Line) leaveKey(m *message) {
+	k := l.orderedKeys[m.key]
+	if k == nil {
+		return
+	}
+	if m.batch != nil {
+		k.inFlight.remove(m.seq)
+	} else {
+		k.waiting.remove(m.seq)
+	}
+	l.keyChanged(m.key, k)
+}
+
+// Waits reports whether message seq is held in memory and is waiting: neither finished nor in flight.
+func (l *Line) Waits(seq uint64) bool {
+	m := l.tracked[seq]
+	return m != nil && m.batch == nil
+}

@@ -1,0 +1,424 @@
+package groupstate
+
+import (
+	"maps"
+	"slices"
+)
+
+// Op is one change of a consumer group's state, as stored in the group's log of changes (the journal). Applying all
+// operations in order rebuilds the state, except for messages that were read but never delivered.
+type Op struct {
+	Do      string   `json:"do"`
+	Batch   uint64   `json:"batch,omitempty"`
+	Seqs    []uint64 `json:"seqs,omitempty"`
+	Keys    []uint64 `json:"keys,omitempty"`    // group key hash for each of Seqs; nil if no message has a key
+	At      int64    `json:"at,omitempty"`      // when the messages were delivered, in Unix milliseconds
+	Until   int64    `json:"until,omitempty"`   // end of the visibility timeout, in Unix milliseconds
+	Places  uint16   `json:"places,omitempty"`  // bit i is set if the operation affects message i of the batch
+	Charged uint16   `json:"charged,omitempty"` // bit i is set if message i of the batch incurs a failed attempt
+	Told    uint16   `json:"told,omitempty"`    // bit i is set if the client failed or released message i of the batch
+	Late    uint16   `json:"late,omitempty"`    // bit i is set if message i timed out; the failure counts once the batch is marked as received
+	Ended   uint16   `json:"ended,omitempty"`
+	Reached bool     `json:"reached,omitempty"`
+	From    int64    `json:"from,omitempty"` // earliest time of redelivery, in Unix milliseconds
+	Reason  string   `json:"reason,omitempty"`
+	Runs    []Run    `json:"runs,omitempty"`
+	Gen     uint32   `json:"gen,omitempty"`
+	Floor   uint64   `json:"floor,omitempty"`
+	Count   int      `json:"count,omitempty"` // failed delivery attempts of each message in Seqs
+	Labels  *Labels  `json:"labels,omitempty"`
+	Longer  []Longer `json:"longer,omitempty"`
+	Pause   *Pause   `json:"pause,omitempty"`
+
+	// Earlier versions reject unknown operations but ignore unknown fields, so the fields below extend existing
+	// operations.
+	Purged    uint64 `json:"purged,omitempty"`    // the stream has deleted all messages up to this sequence number
+	Unlimited *bool  `json:"unlimited,omitempty"` // true disables dead-lettering, false enables it, nil changes nothing
+	Exempt    int    `json:"exempt,omitempty"`    // how many of the Count failures do not count towards dead-lettering
+	Tally     *Tally `json:"tally,omitempty"`     // the group's totals of acknowledged, expired etc. messages after this operation, or nil
+	Expected  []Run  `json:"expected,omitempty"`  // sequence ranges of redriven dead letters yet to be counted; see Line.Expect
+	Paced     int64  `json:"paced,omitempty"`     // time of the latest rate-limited delivery, in Unix milliseconds
+
+	outcome Outcome // how the messages that this operation finishes are counted; only the totals in Tally are persisted
+}
+
+// Longer is an extended visibility deadline (Until, in Unix milliseconds) for the message at index Place of a delivered
+// batch.
+type Longer struct {
+	Place int   `json:"place"`
+	Until int64 `json:"until"`
+}
+
+// Operation types (Op.Do), each with the fields of Op that it uses.
+const (
+	opSeek     = "begin"   // reset the group's read position; uses the Op fields Gen and Floor
+	opSetTags  = "choose"  // set the group's tag filter; uses Op.Labels
+	opPause    = "hold"    // pause delivery; uses Op.Pause
+	opFinish   = "finish"  // mark sequence ranges as finished; uses the Op fields Runs, Purged and Unlimited
+	opLease    = "lease"   // deliver a batch; uses the Op fields Batch, At, Until, Seqs, Keys
+	opSettle   = "settle"  // acknowledge deliveries; uses the Op fields Batch, Places
+	opRequeue  = "back"    // requeue deliveries; uses the Op fields Batch, Places, Charged, Told, Late, From, Reason
+	opExtend   = "extend"  // change visibility timeouts; uses the Op fields Batch, Places, Until
+	opReceived = "reached" // confirm that the client received a batch; uses the Op fields Batch, Reason
+	// The next two operations appear in snapshots and in state migrated from earlier versions.
+	opBatchState   = "handed" // restore a delivered batch; uses the Op fields of opLease, the bitmasks, and Reason (for Op.Late)
+	opMessageState = "past"   // restore failure counts and delays; uses the Op fields Seqs, Keys, Count, Exempt, At, From, Reason
+)
+
+// Known reports whether this DMS version supports the operation type o.Do.
+func (o Op) Known() bool {
+	return slices.Contains([]string{opSeek, opSetTags, opPause, opFinish, opLease, opSettle, opRequeue, opExtend, opReceived, opBatchState, opMessageState}, o.Do)
+}
+
+func (l *Line) do(o Op) {
+	l.Apply(o)
+	o.outcome = Unknown
+	if last := len(l.ops) - 1; o.Do == opSettle && last >= 0 && l.ops[last].Do == opSettle && l.ops[last].Batch == o.Batch {
+		l.ops[last].Places |= o.Places
+		return
+	}
+	l.ops = append(l.ops, o)
+}
+
+// Unsaved returns the state changes made since the previous call, in order. The caller must persist them.
+func (l *Line) Unsaved() []Op {
+	ops := l.withoutSettled(l.ops)
+	l.ops = nil
+	if len(l.skipped) > 0 {
+		ops = append(ops, Op{Do: opFinish, Runs: l.skipped})
+		l.skipped = nil
+	}
+	if l.pacedUnsaved {
+		ops, l.pacedUnsaved = append(ops, Op{Do: opFinish, Paced: l.paced}), false
+	}
+	l.ledger.appendTo(ops)
+	return ops
+}
+
+// withoutSettled removes a batch's operations from ops if the batch was both delivered and completely finished since the
+// last save. Only the sequence numbers of such a batch need to be stored, so withoutSettled adds them to l.skipped.
+func (l *Line) withoutSettled(ops []Op) []Op {
+	settled := make(map[uint64]bool)
+	for _, o := range ops {
+		if o.Do == opSettle && l.batches[o.Batch] == nil {
+			settled[o.Batch] = true
+		}
+	}
+	if len(settled) == 0 {
+		return ops
+	}
+	whole := make(map[uint64]bool)
+	return slices.DeleteFunc(ops, func(o Op) bool {
+		// A missing batch does not prove that its messages are settled: batches are also dropped by a seek, and some
+		// time after they expire.
+		if o.Do == opLease && settled[o.Batch] && !slices.ContainsFunc(o.Seqs, func(seq uint64) bool { return !l.Done(seq) }) {
+			whole[o.Batch] = true
+			for _, seq := range o.Seqs {
+				l.skipped.Add(seq, seq)
+			}
+		}
+		return whole[o.Batch] && o.Batch != 0
+	})
+}
+
+// Apply applies operation o to the group's state. It does not add o to the changes that Unsaved returns for storage.
+func (l *Line) Apply(o Op) {
+	switch o.Do {
+	case opSeek:
+		if o.Gen != l.gen {
+			l.ledger = l.ledger.afterSeek(o.Floor)
+		}
+		*l = Line{
+			ordered: l.ordered, perMessage: l.perMessage, limit: l.limit, begun: true, tagFilter: l.tagFilter, pause: l.pause, thresholds: l.thresholds, ops: l.ops, gen: o.Gen, floor: o.Floor, read: o.Floor,
+			delay: l.delay, unlimited: l.unlimited, now: l.now, ticket: l.ticket, retryOwed: l.retryOwed, peer: l.peer, redriven: l.redriven, ledger: l.ledger,
+			backoff: l.backoff, preferFresh: l.preferFresh, paced: l.paced, pacedUnsaved: l.pacedUnsaved,
+		}
+		l.resetMaps()
+		if l.peer != nil {
+			l.peer.rescheduleKeys()
+		}
+	case opSetTags:
+		l.tagFilter = *o.Labels
+	case opPause:
+		l.pause = *o.Pause
+		l.timers.push(timer{l.pause.Until, 0, false}) // make the caller wake up and call Next when the pause ends
+	case opFinish:
+		l.paced = max(l.paced, o.Paced)
+		for _, r := range o.Runs {
+			l.applyFinish(r, o.outcome)
+		}
+		if o.Purged > l.purged {
+			l.countThrough(o.Purged, nil, o.outcome)
+			l.applyPurged(o.Purged)
+		}
+		if o.Unlimited != nil {
+			l.applyUnlimited(*o.Unlimited)
+		}
+	case opLease:
+		l.applyLease(o, fullMask(len(o.Seqs)))
+	case opBatchState:
+		b := l.applyLease(o, o.Places)
+		b.requeued, b.reported, b.late, b.received, b.lateReason = o.Ended, o.Told, o.Late, o.Reached, o.Reason
+		for _, longer := range o.Longer {
+			b.extend(1<<longer.Place, longer.Until)
+		}
+		l.noteIfEnded(b)
+	case opMessageState:
+		for i, seq := range o.Seqs {
+			m := l.track(seq, keyAt(o, i))
+			m.failures, m.firstDelivered, m.notBefore = o.Count, o.At, o.From
+			l.setReason(m, o.Reason)
+			m.exempt, m.strikes = o.Exempt, max(m.strikes, uint8(min(o.Count, promptStrikes+1)))
+			l.noteRequeue(m, false)
+			if m.batch == nil {
+				l.makeAvailable(m)
+			}
+		}
+	default:
+		if b := l.batches[o.Batch]; b != nil {
+			l.applyTo(b, o)
+		}
+	}
+	l.ledger.apply(o)
+}
+
+// applyFinish marks all messages in sequence range r as finished, including those in flight, and counts them under outcome
+// o.
+func (l *Line) applyFinish(r Run, o Outcome) {
+	if r[0] == r[1] || len(l.tracked) > 0 {
+		for _, seq := range l.trackedIn(r) {
+			b := l.tracked[seq].batch
+			if l.untrack(seq); b != nil {
+				l.noteIfEnded(b)
+			}
+		}
+	}
+	l.backlogs.remove(r)
+	l.finish(r[0], r[1], o)
+}
+
+func (l *Line) trackedIn(r Run) []uint64 {
+	if r[1]-r[0] < uint64(len(l.tracked)) {
+		var some []uint64
+		for seq := r[0]; seq <= r[1]; seq++ {
+			if l.tracked[seq] != nil {
+				some = append(some, seq)
+			}
+		}
+		return some
+	}
+	some := slices.DeleteFunc(slices.Collect(maps.Keys(l.tracked)), func(seq uint64) bool { return seq < r[0] || seq > r[1] })
+	slices.Sort(some)
+	return some
+}
+
+// untrack removes a message from all in-memory tracking.
+func (l *Line) untrack(seq uint64) {
+	m := l.tracked[seq]
+	if m == nil {
+		return
+	}
+	delete(l.tracked, seq)
+	l.window.reasons -= len(m.reason)
+	if i, waits := slices.BinarySearch(l.ahead, seq); waits {
+		l.ahead = slices.Delete(l.ahead, i, i+1)
+	}
+	if b := m.batch; b != nil {
+		b.inFlight &^= 1 << slices.Index(b.seqs, seq)
+		l.inFlight--
+	}
+	l.unlist(m)
+	l.leaveKey(m)
+}
+
+func keyAt(o Op, i int) uint64 {
+	if o.Keys == nil {
+		return 0
+	}
+	return o.Keys[i]
+}
+
+func (l *Line) applyLease(o Op, out uint16) *batch {
+	l.begun = true // a consume request that was already waiting can receive messages before Begin is called
+	b := &batch{id: o.Batch, delivered: o.At, until: o.Until, seqs: o.Seqs, inFlight: out, received: o.Reached}
+	for i, seq := range o.Seqs {
+		if out&(1<<i) == 0 {
+			continue
+		}
+		m := l.track(seq, keyAt(o, i))
+		if l.unlist(m); l.ordered {
+			l.occupyKey(m)
+		}
+		m.batch = b
+		if m.firstDelivered == 0 {
+			m.firstDelivered = o.At
+		}
+		l.inFlight++
+	}
+	l.batches[b.id] = b
+	l.timers.push(timer{b.nextTimer(), b.id, true})
+	return b
+}
+
+func (l *Line) applyTo(b *batch, o Op) {
+	// Any acknowledgement, failure or extension proves that the client received the batch. Migrated batches are
+	// excluded, because they combine deliveries to several clients.
+	if b.id >= firstKnownBatch && (o.Do == opSettle || o.Do == opExtend || o.Told != 0) {
+		l.markReceived(b, b.lateReason)
+	}
+	switch o.Do {
+	case opSettle:
+		for i, seq := range b.seqs {
+			if o.Places&(1<<i) != 0 && b.inFlight&(1<<i) != 0 {
+				l.untrack(seq)
+				l.finish(seq, seq, o.outcome)
+			}
+		}
+	case opRequeue:
+		b.requeued, b.reported, b.late = b.requeued|o.Places, b.reported|o.Told, b.late|o.Late
+		if o.Late != 0 {
+			b.lateReason = o.Reason
+		}
+		for i, seq := range b.seqs {
+			bit := uint16(1) << i
+			if o.Places&b.inFlight&bit == 0 {
+				continue
+			}
+			if seq <= l.purged {
+				l.untrack(seq)
+				l.finish(seq, seq, Unknown) // the message was already counted when it was purged
+				continue
+			}
+			m := l.tracked[seq]
+			l.leaveKey(m)
+			l.noteRequeue(m, (o.Charged|o.Told|o.Late)&bit != 0)
+			b.inFlight &^= bit
+			l.inFlight--
+			m.notBefore = max(m.notBefore, o.From)
+			if o.Charged&bit != 0 {
+				l.countFailure(m, o.Reason)
+			} else if m.failures == 0 {
+				m.firstDelivered = 0 // the message never reached a client
+			}
+			l.makeAvailable(m)
+		}
+	case opExtend:
+		b.extend(o.Places, o.Until)
+		l.timers.push(timer{b.nextTimer(), b.id, true})
+	case opReceived:
+		l.markReceived(b, o.Reason)
+	}
+	if b.inFlight|b.requeued == 0 {
+		delete(l.batches, b.id) // all messages are acknowledged, so Done can answer a repeated acknowledgement
+	} else {
+		l.noteIfEnded(b)
+	}
+}
+
+// markReceived records that the client received a batch. Its deliveries that have already timed out now count as failed
+// attempts.
+func (l *Line) markReceived(b *batch, reason string) {
+	b.received = true
+	for i, seq := range b.seqs {
+		if m := l.tracked[seq]; b.late&(1<<i) != 0 && m != nil {
+			l.countFailure(m, reason)
+			if m.batch == nil {
+				l.reschedule(m)
+				l.checkFailures(m)
+			}
+		}
+	}
+	b.late = 0
+}
+
+func (l *Line) countFailure(m *message, reason string) {
+	m.failures++
+	l.setReason(m, reason)
+	l.lastFailure = Failure{l.now, reason}
+}
+
+func (b *batch) extend(places uint16, until int64) {
+	if b.extended == nil {
+		b.extended = make(map[int]int64)
+	}
+	for i := range b.seqs {
+		if places&(1<<i) != 0 {
+			b.extended[i] = until
+		}
+	}
+}
+
+// Snapshot returns operations that rebuild the current state.
+func (l *Line) Snapshot() []Op {
+	ops := []Op{{Do: opSetTags, Labels: new(l.tagFilter)}}
+	if l.begun {
+		ops = append(ops, Op{Do: opSeek, Gen: l.gen, Floor: l.floor})
+	}
+	if l.pause != (Pause{}) {
+		ops = append(ops, Op{Do: opPause, Pause: new(l.pause)})
+	}
+	if len(l.settled) > 0 {
+		ops = append(ops, Op{Do: opFinish, Runs: slices.Clone(l.settled)})
+	}
+	for _, id := range slices.Sorted(maps.Keys(l.batches)) {
+		b := l.batches[id]
+		o := Op{Do: opBatchState, Batch: id, At: b.delivered, Until: b.until, Seqs: b.seqs, Places: b.inFlight, Ended: b.requeued, Told: b.reported, Late: b.late, Reached: b.received, Reason: b.lateReason}
+		for i, seq := range b.seqs {
+			if m := l.tracked[seq]; m != nil && m.key != 0 {
+				if o.Keys == nil {
+					o.Keys = make([]uint64, len(b.seqs))
+				}
+				o.Keys[i] = m.key
+			}
+		}
+		for _, place := range slices.Sorted(maps.Keys(b.extended)) {
+			o.Longer = append(o.Longer, Longer{place, b.extended[place]})
+		}
+		ops = append(ops, o)
+	}
+	for _, seq := range slices.Sorted(maps.Keys(l.tracked)) {
+		m := l.tracked[seq]
+		if m.failures == 0 && m.notBefore == 0 {
+			continue
+		}
+		ops = appendState(ops, m.state())
+	}
+	if l.purged > l.floor {
+		ops = append(ops, Op{Do: opFinish, Purged: l.purged})
+	}
+	if l.unlimited {
+		ops = append(ops, Op{Do: opFinish, Unlimited: new(true)})
+	}
+	if l.paced > 0 {
+		ops = append(ops, Op{Do: opFinish, Paced: l.paced})
+	}
+	if l.ledger.open {
+		ops = append(ops, Op{Do: opFinish, Tally: new(l.ledger.Tally), Expected: slices.Clone(l.ledger.expected)})
+	}
+	return ops
+}
+
+// state returns the operation that restores a message's failures and delay.
+func (m *message) state() Op {
+	o := Op{Do: opMessageState, Seqs: []uint64{m.seq}, Count: m.failures, Exempt: m.exempt, At: m.firstDelivered, From: m.notBefore, Reason: m.reason}
+	if m.key != 0 {
+		o.Keys = []uint64{m.key}
+	}
+	return o
+}
+
+// maxMerged limits how many messages share one operation in a state snapshot, because an operation must fit into a single
+// stored page of the journal (the stored log of consumer-group state changes).
+const maxMerged = 1000
+
+// appendState appends one operation to the snapshot ops. That operation (state) restores one message's failures and delay.
+// Consecutive messages that failed together share one operation, and so one copy of their failure reason.
+func appendState(ops []Op, state Op) []Op {
+	last := &ops[len(ops)-1]
+	if last.Do != opMessageState || len(last.Seqs) == maxMerged || (last.Keys == nil) != (state.Keys == nil) || last.Count != state.Count ||
+		last.Exempt != state.Exempt || last.At != state.At || last.From != state.From || last.Reason != state.Reason {
+		return append(ops, state)
+	}
+	last.Seqs, last.Keys = append(last.Seqs, state.Seqs...), append(last.Keys, state.Keys...)
+	return ops
+}
