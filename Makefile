@@ -19,7 +19,7 @@ TRIES ?= 10000
 # P is the number of packages tested at once. Tests with clusters mostly wait.
 P ?= 7
 # LONGEST are the packages that "make test" starts first, so that the others run while these wait.
-LONGEST := ./cmd/dms ./deploy/apitest ./mapping ./deploy/backup ./mapping/home ./deploy ./deploy/engine ./tenancy/accounts
+LONGEST := ./cmd/dms ./deploy/apitest ./mapping ./deploy/backup ./mapping/coordinator ./deploy ./deploy/engine ./tenancy/accounts
 
 # RELEASE is the last released commit, from which CI tests the upgrade.
 RELEASE := 9efd869845346db752267d7246033bd17ed447ea
@@ -31,7 +31,7 @@ export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS 2>/dev/null)) -t
 test-race sample-race soak-race: export CGO_ENABLED := 1
 GOTEST := go test -vet=off -count=1 -shuffle=on -timeout 20m
 # CONCURRENT are the packages of "make test-race". "make soak-race" runs the race detector on the others.
-CONCURRENT := ./facade ./facade/internal/gate ./tenancy/base/ratelimit ./facade/live ./mapping ./mapping/consumers ./tenancy/storage/control ./mapping/home \
+CONCURRENT := ./facade ./facade/internal/gate ./tenancy/base/ratelimit ./facade/live ./mapping ./mapping/consumers ./tenancy/storage/control ./mapping/coordinator \
 	./mapping/internal/... ./mapping/store ./monitor/... ./tenancy/storage/jsclient
 
 # RACE has the race detector watch all code but the engine's, which has a harmless race (deploy/engine/testdata/race.supp),

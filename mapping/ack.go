@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
-	"dms/mapping/home"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
@@ -124,8 +124,8 @@ func (b *Broker) openHandles(ref domain.GroupRef, kind domain.Kind, acks []domai
 			e.err = errcode.Errorf(errcode.HandleOfOther, "the receipt handle (handler) belongs to another queue or consumer group")
 		case r.Kind != kind && !(kind == domain.Live && r.Kind == domain.Redriven):
 			e.err = errcode.Errorf(errcode.HandleOfOtherKind, "message handlers and dead-letter handlers are not interchangeable")
-		case now.After(r.Deadline.Add(home.ClocksApart)): // allow for clock skew; the coordinator checks the exact deadline
-			e.err = home.ErrHandleExpired
+		case now.After(r.Deadline.Add(coordinator.ClocksApart)): // allow for clock skew; the coordinator checks the exact deadline
+			e.err = coordinator.ErrHandleExpired
 		case slices.ContainsFunc(all[:i], func(o *ackEntry) bool { return o.Batch == r.Batch && o.Place == r.Place }):
 			e.err = errcode.Errorf(errcode.HandleInvalid, "the handler appears twice in the request")
 		}
@@ -174,8 +174,8 @@ func sameKind(all []*ackEntry) int {
 // these messages. The flag named each applies the entries independently: settle then stores the results in their err
 // fields and returns 0. It adds to repeated the number of messages that were already settled.
 func (s *session) settle(ctx context.Context, q *store.Queue, ref domain.GroupRef, run []*ackEntry, stopped, each bool, repeated *int) (int, error) {
-	w := home.SettleRequest{Group: ref.Group, Kind: run[0].Kind, Each: each, Stopped: stopped, All: settlementOf(run)}
-	out, err := home.Ask(ctx, s.Homes, q, home.ToSettle, w)
+	w := coordinator.SettleRequest{Group: ref.Group, Kind: run[0].Kind, Each: each, Stopped: stopped, All: settlementOf(run)}
+	out, err := coordinator.Ask(ctx, s.Homes, q, coordinator.ToSettle, w)
 	if err != nil {
 		return 0, err
 	}
@@ -189,10 +189,10 @@ func (s *session) settle(ctx context.Context, q *store.Queue, ref domain.GroupRe
 	return out.Settled, firstRejection(run)
 }
 
-func settlementOf(run []*ackEntry) []home.Delivery {
-	all := make([]home.Delivery, len(run))
+func settlementOf(run []*ackEntry) []coordinator.Delivery {
+	all := make([]coordinator.Delivery, len(run))
 	for i, e := range run {
-		all[i] = home.Delivery{Batch: e.Batch[:], Place: int(e.Place), Seq: e.Seq, Count: e.Deliveries, Gen: e.Gen, Until: e.expires.UnixMilli(), Success: e.Success, Release: e.Released, Delay: e.Delay, Reason: e.Reason}
+		all[i] = coordinator.Delivery{Batch: e.Batch[:], Place: int(e.Place), Seq: e.Seq, Count: e.Deliveries, Gen: e.Gen, Until: e.expires.UnixMilli(), Success: e.Success, Release: e.Released, Delay: e.Delay, Reason: e.Reason}
 	}
 	return all
 }

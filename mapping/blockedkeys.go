@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
-	"dms/mapping/home"
 	"dms/mapping/internal/browse"
 	"dms/mapping/schema"
 	"dms/mapping/store"
@@ -37,7 +37,7 @@ func (b *Broker) BlockedKeys(ctx context.Context, ref domain.GroupRef) (out doma
 		if err != nil || state.Msgs == 0 && redriven == 0 {
 			return err
 		}
-		found, err := home.Ask(ctx, s.Homes, q, home.ToListBlocked, home.BlockedRequest{Group: ref.Group, First: state.FirstSeq})
+		found, err := coordinator.Ask(ctx, s.Homes, q, coordinator.ToListBlocked, coordinator.BlockedRequest{Group: ref.Group, First: state.FirstSeq})
 		if err == nil {
 			out, err = s.describeBlocked(ctx, q, found)
 		}
@@ -46,7 +46,7 @@ func (b *Broker) BlockedKeys(ctx context.Context, ref domain.GroupRef) (out doma
 	return out, store.ToError(err)
 }
 
-func (s *session) describeBlocked(ctx context.Context, q *store.Queue, found home.Blocked) (domain.Blocked, error) {
+func (s *session) describeBlocked(ctx context.Context, q *store.Queue, found coordinator.Blocked) (domain.Blocked, error) {
 	keys := make([]domain.BlockedKey, len(found.Keys))
 	readers, ctx := panics.WithContext(ctx)
 	readers.SetLimit(maxBlockedKeyReads)
@@ -66,7 +66,7 @@ func (s *session) describeBlocked(ctx context.Context, q *store.Queue, found hom
 
 // describeKey reads the first message of a blocked key to fill in its details. It returns the zero value if that
 // message no longer exists.
-func (s *session) describeKey(ctx context.Context, q *store.Queue, k home.BlockedKey) (_ domain.BlockedKey, err error) {
+func (s *session) describeKey(ctx context.Context, q *store.Queue, k coordinator.BlockedKey) (_ domain.BlockedKey, err error) {
 	var m jsclient.Message
 	found, seq := true, k.Seq
 	if k.Kind == domain.Live {

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"dms/mapping/consumers"
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
-	"dms/mapping/home"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy"
@@ -124,7 +124,7 @@ type Options struct {
 // Broker implements the queue operations of all projects on one node.
 type Broker struct {
 	*store.Host
-	*home.Node
+	*coordinator.Node
 	sealer            schema.Sealer
 	log               *slog.Logger
 	maxSessions       int
@@ -197,7 +197,7 @@ func New(o Options) (*Broker, error) {
 		b.idleClose = 10 * time.Minute
 	}
 	b.base, b.stop = context.WithCancelCause(context.Background())
-	if b.Node, err = home.NewNode(b.base, o.Between); err != nil {
+	if b.Node, err = coordinator.NewNode(b.base, o.Between); err != nil {
 		return nil, err
 	}
 	b.ReclaimSpace = func(ctx context.Context, id tenancy.ProjectID) bool { return b.ReclaimOnAll(ctx, id, b.NodeCount()) }
@@ -234,7 +234,7 @@ func (b *Broker) Close(ctx context.Context) error {
 	b.closed = true
 	sessions := slices.Collect(maps.Values(b.sessions))
 	b.mu.Unlock()
-	b.stop(home.ErrStopping)
+	b.stop(coordinator.ErrStopping)
 	done := make(chan struct{})
 	go func() { // exits once the goroutines of all sessions have stopped
 		defer close(done)
@@ -287,11 +287,11 @@ func (b *Broker) useSession(ctx context.Context, id tenancy.ProjectID, writers i
 	b.mu.Lock()
 	if b.closed {
 		b.mu.Unlock()
-		return nil, nil, home.ErrStopping
+		return nil, nil, coordinator.ErrStopping
 	}
 	if frozen, _ := b.Suspended(id); frozen && writers > 0 && ctx.Value(endsTransfer{}) == nil { // under b.mu, so that CloseProject misses no writer
 		b.mu.Unlock()
-		return nil, nil, home.ErrFrozen
+		return nil, nil, coordinator.ErrFrozen
 	}
 	s, ok := b.sessions[id]
 	if ok && s.broken() {

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
-	"dms/mapping/home"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
 
@@ -65,7 +65,7 @@ func TestLongPollReturnsOnFirstMessage(t *testing.T) {
 		go func() { got <- receive(t, f.b, f.group, live(10, time.Until(end))) }()
 		s, q := f.opened(t)
 		testkit.Eventually(t, func() (string, bool) {
-			p, err := home.Ask(t.Context(), s.Homes, q, home.ToTellProgress, home.ProgressRequest{Group: f.group.Group, Kind: domain.Live})
+			p, err := coordinator.Ask(t.Context(), s.Homes, q, coordinator.ToTellProgress, coordinator.ProgressRequest{Group: f.group.Group, Kind: domain.Live})
 			return fmt.Sprint("no poll waits: ", err), p.Waiting == 1
 		})
 		send(t, f.b, f.queue, "hello")

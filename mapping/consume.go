@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
 	"dms/mapping/groupstate"
-	"dms/mapping/home"
 	"dms/mapping/internal/browse"
 	"dms/mapping/internal/idle"
 	"dms/mapping/schema"
@@ -83,8 +83,8 @@ func (s *session) idle(ctx context.Context, req domain.Receive) error {
 // consume polls the queue coordinator for messages.
 func (s *session) consume(ctx context.Context, q *store.Queue, ref domain.GroupRef, req domain.Receive) (domain.Batch, error) {
 	end := time.Now().Add(req.Wait)
-	batch := home.RandomBatch()
-	want := home.ConsumeRequest{Group: ref.Group, Kind: req.Kind, Batch: batch[:], Most: min(req.Max, domain.MaxBatch), Bulk: req.Max, AckWait: req.AckWait}
+	batch := coordinator.RandomBatch()
+	want := coordinator.ConsumeRequest{Group: ref.Group, Kind: req.Kind, Batch: batch[:], Most: min(req.Max, domain.MaxBatch), Bulk: req.Max, AckWait: req.AckWait}
 	for {
 		if req.Kind == domain.Dead {
 			if _, err := s.Group(ctx, q, ref.Group); err != nil { // it may have been deleted while the poll waited
@@ -107,7 +107,7 @@ func (s *session) consume(ctx context.Context, q *store.Queue, ref domain.GroupR
 			}
 			continue
 		}
-		if errors.Is(err, home.ErrMoved) {
+		if errors.Is(err, coordinator.ErrMoved) {
 			q.Forget()
 			if jsclient.Sleep(ctx, jsclient.FirstPause/4) {
 				continue
@@ -120,7 +120,7 @@ func (s *session) consume(ctx context.Context, q *store.Queue, ref domain.GroupR
 			if time.Now().After(end) {
 				return domain.Batch{}, nil
 			}
-			batch = home.RandomBatch()
+			batch = coordinator.RandomBatch()
 			continue
 		}
 		if err != nil || len(got.Messages) == 0 {
@@ -136,7 +136,7 @@ var errEmptyPoll = errors.New("the poll ended without messages")
 // and Unavailable if the caller cancelled it.
 func emptyPollError(ctx context.Context) error {
 	cause := context.Cause(ctx)
-	if errors.Is(cause, errEmptyPoll) || errors.Is(cause, home.ErrStopping) {
+	if errors.Is(cause, errEmptyPoll) || errors.Is(cause, coordinator.ErrStopping) {
 		return nil
 	}
 	return errcode.Wrap(errcode.Unavailable, cause)
@@ -144,13 +144,13 @@ func emptyPollError(ctx context.Context) error {
 
 // await requests messages from the queue coordinator. If the caller cancels, any messages leased to the request are
 // requeued. It returns idle.ErrHibernated unless the queue is known to have a stream.
-func (s *session) await(ctx context.Context, q *store.Queue, want home.ConsumeRequest, req domain.Receive) (home.Granted, error) {
+func (s *session) await(ctx context.Context, q *store.Queue, want coordinator.ConsumeRequest, req domain.Receive) (coordinator.Granted, error) {
 	if r := q.CachedRecord(); r == nil || r.Stream.Asleep() {
-		return home.Granted{}, idle.ErrHibernated
+		return coordinator.Granted{}, idle.ErrHibernated
 	}
 	ctx, cancel := context.WithCancelCause(idle.Passive(ctx))
 	defer cancel(nil)
-	defer context.AfterFunc(s.Base, func() { cancel(home.ErrStopping) })()
+	defer context.AfterFunc(s.Base, func() { cancel(coordinator.ErrStopping) })()
 	if req.Until != nil {
 		over := make(chan struct{})
 		defer close(over)
@@ -162,21 +162,21 @@ func (s *session) await(ctx context.Context, q *store.Queue, want home.ConsumeRe
 			}
 		}()
 	}
-	got, err := home.Ask(ctx, s.Homes, q, home.ToConsume, want)
+	got, err := coordinator.Ask(ctx, s.Homes, q, coordinator.ToConsume, want)
 	if ctx.Err() == nil {
 		return got, err
 	}
 	s.cancelPoll(q, want)
-	return home.Granted{}, emptyPollError(ctx)
+	return coordinator.Granted{}, emptyPollError(ctx)
 }
 
 // cancelPoll asynchronously requests that the coordinator cancel a poll, or requeue the messages that it has already
 // assigned to that poll.
-func (s *session) cancelPoll(q *store.Queue, want home.ConsumeRequest) {
+func (s *session) cancelPoll(q *store.Queue, want coordinator.ConsumeRequest) {
 	s.Spawn(func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(s.Base), jsclient.HoldFor)
 		defer cancel()
-		_, err := home.Ask(idle.Passive(ctx), s.Homes, q, home.ToCancel, home.Batch{Group: want.Group, Kind: want.Kind, Batch: want.Batch})
+		_, err := coordinator.Ask(idle.Passive(ctx), s.Homes, q, coordinator.ToCancel, coordinator.Batch{Group: want.Group, Kind: want.Kind, Batch: want.Batch})
 		if err != nil && !errors.Is(err, idle.ErrHibernated) {
 			s.LimitedLog.Warn(ctx, "failed to requeue an undelivered batch; it will be redelivered when ack_wait expires", store.ErrAttr(err))
 		}
@@ -184,7 +184,7 @@ func (s *session) cancelPoll(q *store.Queue, want home.ConsumeRequest) {
 }
 
 // makeBatch converts the coordinator's response to a batch with a receipt handle for each message.
-func (s *session) makeBatch(q *store.Queue, ref domain.GroupRef, got home.Granted, batch [16]byte, req domain.Receive) domain.Batch {
+func (s *session) makeBatch(q *store.Queue, ref domain.GroupRef, got coordinator.Granted, batch [16]byte, req domain.Receive) domain.Batch {
 	r := schema.Receipt{
 		Ref: ref, Kind: got.Kind, Batch: batch, Size: byte(len(got.Messages)), Node: s.b.Key, Gen: got.Gen, Deadline: time.UnixMilli(got.Deadline),
 	}
@@ -211,11 +211,11 @@ func (s *session) makeBatch(q *store.Queue, ref domain.GroupRef, got home.Grante
 			out.Deliveries[i].Meta = meta
 		}
 	}
-	back := home.Batch{Group: ref.Group, Kind: req.Kind, Batch: batch[:]}
+	back := coordinator.Batch{Group: ref.Group, Kind: req.Kind, Batch: batch[:]}
 	forget := s.ConfirmReachedLater(q, back, req.AckWait)
 	out.Return = func() {
 		forget()
-		s.cancelPoll(q, home.ConsumeRequest{Group: back.Group, Kind: back.Kind, Batch: back.Batch})
+		s.cancelPoll(q, coordinator.ConsumeRequest{Group: back.Group, Kind: back.Kind, Batch: back.Batch})
 	}
 	return out
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"dms/deploy/engine/enginetest"
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
-	"dms/mapping/home"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/accounts"
@@ -184,7 +184,7 @@ func TestPurgedDelayedMessagesOnLaggingReplicaAreNotDelivered(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := home.Ask(t.Context(), s.Homes, q, home.ToDelay, home.DelayRequest{Purged: true, PurgedTo: last}); err != nil {
+	if _, err := coordinator.Ask(t.Context(), s.Homes, q, coordinator.ToDelay, coordinator.DelayRequest{Purged: true, PurgedTo: last}); err != nil {
 		t.Fatal(err)
 	}
 	later.Payload = payload("b")

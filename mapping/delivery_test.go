@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
-	"dms/mapping/home"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
@@ -50,7 +50,7 @@ func (ps *pubSub) waitingPoll(g domain.GroupRef) <-chan []string {
 	}()
 	s, q := ps.open(g.QueueRef)
 	testkit.Eventually(ps.t, func() (string, bool) {
-		p, err := home.Ask(ps.t.Context(), s.Homes, q, home.ToTellProgress, home.ProgressRequest{Group: g.Group, Kind: domain.Live})
+		p, err := coordinator.Ask(ps.t.Context(), s.Homes, q, coordinator.ToTellProgress, coordinator.ProgressRequest{Group: g.Group, Kind: domain.Live})
 		return fmt.Sprint("no poll waits: ", err), p.Waiting == 1
 	})
 	return got
@@ -90,10 +90,10 @@ func TestDeliveryPolicy(t *testing.T) {
 
 			ps.restart()
 			s, q = ps.open(g.QueueRef)
-			batch := home.RandomBatch()
-			stale := home.ConsumeRequest{Group: g.Group, Kind: domain.Live, Batch: batch[:], Most: 1, AckWait: time.Minute, Revision: 1}
+			batch := coordinator.RandomBatch()
+			stale := coordinator.ConsumeRequest{Group: g.Group, Kind: domain.Live, Batch: batch[:], Most: 1, AckWait: time.Minute, Revision: 1}
 			stale.Labels.Chosen = 1
-			if granted, err := home.Ask(t.Context(), s.Homes, q, home.ToConsume, stale); err != nil || len(granted.Messages) > 0 {
+			if granted, err := coordinator.Ask(t.Context(), s.Homes, q, coordinator.ToConsume, stale); err != nil || len(granted.Messages) > 0 {
 				t.Fatalf("a node with an outdated record received %+v, %v", granted, err)
 			}
 		},

@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
 	"dms/mapping/groupstate"
-	"dms/mapping/home"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -25,9 +25,9 @@ func TestOnlyReceivedDeliveriesCountAsFailures(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	batch := home.RandomBatch()
+	batch := coordinator.RandomBatch()
 	// Lease this message directly, so that its receipt by a client is never confirmed.
-	got, err := home.Ask(t.Context(), s.Homes, q, home.ToConsume, home.ConsumeRequest{
+	got, err := coordinator.Ask(t.Context(), s.Homes, q, coordinator.ToConsume, coordinator.ConsumeRequest{
 		Group: group.Group, Kind: domain.Live, Batch: batch[:], Most: 1, Wait: 10 * time.Second, AckWait: 3 * time.Second, Labels: groupstate.Labels{Chosen: 1},
 	})
 	if err != nil || len(got.Messages) != 1 {

@@ -1,5 +1,5 @@
 // Package mapping implements the operations of the API on JetStream. A project is an account, a queue is a stream, and
-// one node at a time, the queue's coordinator (package home), serves its consumer groups. Other packages handle HTTP,
+// one node at a time, the queue's coordinator (package coordinator), serves its consumer groups. Other packages handle HTTP,
 // credentials and the NATS servers; this one gets a connection for each project.
 //
 // A message is settled for a group once the group has finished with it: it was acknowledged, dead-lettered, filtered

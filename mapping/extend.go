@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
-	"dms/mapping/home"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 )
@@ -60,12 +60,12 @@ func (b *Broker) prepareExtensions(ref domain.GroupRef, kind domain.Kind, wanted
 
 // extend sends the entries' new visibility deadlines to the queue coordinator.
 func (s *session) extend(ctx context.Context, q *store.Queue, ref domain.GroupRef, all []*ackEntry) error {
-	x := home.ExtendRequest{Group: ref.Group, Kind: all[0].Kind, All: settlementOf(all)}
+	x := coordinator.ExtendRequest{Group: ref.Group, Kind: all[0].Kind, All: settlementOf(all)}
 	for i, e := range all {
 		x.Until = append(x.Until, e.Deadline.UnixMilli())
 		x.All[i].Success = true
 	}
-	out, err := home.Ask(ctx, s.Homes, q, home.ToExtend, x)
+	out, err := coordinator.Ask(ctx, s.Homes, q, coordinator.ToExtend, x)
 	if err != nil {
 		return err
 	}

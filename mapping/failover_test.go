@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
 	"dms/mapping/groupstate"
-	"dms/mapping/home"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -85,10 +85,10 @@ func TestRetriedPollGetsTheSameMessages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	batch := home.RandomBatch()
-	want := home.ConsumeRequest{Group: group.Group, Kind: domain.Live, Batch: batch[:], Most: 1, Wait: 5 * time.Second, AckWait: time.Minute, Labels: groupstate.Labels{Chosen: 1}}
+	batch := coordinator.RandomBatch()
+	want := coordinator.ConsumeRequest{Group: group.Group, Kind: domain.Live, Batch: batch[:], Most: 1, Wait: 5 * time.Second, AckWait: time.Minute, Labels: groupstate.Labels{Chosen: 1}}
 	for range 2 {
-		got, err := home.Ask(t.Context(), s.Homes, q, home.ToConsume, want)
+		got, err := coordinator.Ask(t.Context(), s.Homes, q, coordinator.ToConsume, want)
 		if err != nil || len(got.Messages) != 1 || got.Messages[0].Seq != 1 {
 			t.Fatalf("%+v, %v", got, err)
 		}

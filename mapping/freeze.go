@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"dms/mapping/home"
+	"dms/mapping/coordinator"
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"
 )
@@ -44,7 +44,7 @@ func (b *Broker) CloseProject(ctx context.Context, id tenancy.ProjectID) {
 		delete(b.sessions, id)
 	}
 	b.mu.Unlock()
-	s.Stop(home.ErrFrozen)
+	s.Stop(coordinator.ErrFrozen)
 	s.close()
 }
 

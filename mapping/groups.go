@@ -7,8 +7,8 @@ import (
 	"log/slog"
 	"time"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
-	"dms/mapping/home"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy"
@@ -116,7 +116,7 @@ func (b *Broker) Groups(ctx context.Context, ref domain.QueueRef, view domain.Gr
 	found.Messages, found.Groups = int64(state.Msgs), len(r.Groups)
 	r.Attributes.Apply(&found)
 	groups := make([]domain.Group, len(r.Groups))
-	var report home.RouteReport
+	var report coordinator.RouteReport
 	if view.Counters && r.HasRouting() {
 		report = s.ReportTargets(ctx, q)
 	}

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
-	"dms/mapping/home"
 	"dms/mapping/internal/idle"
 	"dms/mapping/schema"
 	"dms/mapping/store"
@@ -47,7 +47,7 @@ func (s *session) awaitResume(ctx context.Context, q *store.Queue, ref domain.Gr
 		s.Spawn(s.watchRecords)
 	}
 	if frozen, _ := s.b.Suspended(s.ID); frozen { // after Add, so that CloseProject misses no poll
-		return false, home.ErrFrozen
+		return false, coordinator.ErrFrozen
 	}
 	wait := time.Until(end)
 	if !poll.Confirmed || wait <= 0 { // a short poll sees every send that was confirmed before it
@@ -127,7 +127,7 @@ func (s *session) idleConsumers() (entries []LogFigures) {
 	for groups := range slices.Chunk(slices.Collect(maps.Keys(waiting)), consumersPerEntry) {
 		entry := LogFigures{Project: s.ID, Name: schema.CtlStream}
 		for _, id := range groups {
-			entry.Groups = append(entry.Groups, home.GroupSummary{ID: id, Waiting: waiting[id]})
+			entry.Groups = append(entry.Groups, coordinator.GroupSummary{ID: id, Waiting: waiting[id]})
 		}
 		entries = append(entries, entry)
 	}

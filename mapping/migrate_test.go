@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
-	"dms/mapping/home"
 	"dms/mapping/schema"
 	"dms/tenancy/base/seal"
 	"dms/tenancy/base/testkit"
@@ -36,7 +36,7 @@ func TestCoordinatorMigratesLegacyConsumersAndCursors(t *testing.T) {
 		send(t, b, queue, "dead", "a", "b", "c", "d", "e")
 		f := fixture{b: b, p: p, queue: queue, group: group}
 		s, _ := f.opened(t)
-		batch := home.RandomBatch()
+		batch := coordinator.RandomBatch()
 		if mode == domain.Normal {
 			createLegacyConsumer(t, s, group)
 		} else {

@@ -3,8 +3,8 @@ package mapping
 import (
 	"context"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
-	"dms/mapping/home"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
@@ -15,7 +15,7 @@ import (
 // addOutcomes sets each group's message counts by outcome (acknowledged, expired and so on). groups must have the same
 // order as r.Groups. The call does not resume a hibernating queue.
 func (s *session) addOutcomes(ctx context.Context, q *store.Queue, r *schema.Record, state jetstream.StreamState, groups []domain.Group) error {
-	at := home.Retained{First: state.FirstSeq, Last: state.LastSeq}
+	at := coordinator.Retained{First: state.FirstSeq, Last: state.LastSeq}
 	redriven := make(map[domain.GroupID]int64)
 	for i, g := range r.Groups {
 		if !g.Redriven {
@@ -66,7 +66,7 @@ func (s *session) noteOrigin(ctx context.Context, q *store.Queue, wanted domain.
 func (s *session) announcePurge(ctx context.Context, q *store.Queue, state jetstream.StreamState) error {
 	r, err := s.FreshRecord(ctx, q)
 	if err == nil {
-		s.AnnounceRemoval(ctx, q, r.Groups, home.Removal{Kind: domain.Live, First: state.FirstSeq, Through: state.LastSeq})
+		s.AnnounceRemoval(ctx, q, r.Groups, coordinator.Removal{Kind: domain.Live, First: state.FirstSeq, Through: state.LastSeq})
 	}
 	return err
 }
@@ -74,7 +74,7 @@ func (s *session) announcePurge(ctx context.Context, q *store.Queue, state jetst
 // announceRedrivenPurge notifies the coordinator that a group's redriven messages will be purged.
 func (s *session) announceRedrivenPurge(ctx context.Context, q *store.Queue, g schema.Group) {
 	if info, err := s.Info(ctx, schema.DeadStream, nil); err == nil { // on an error, the purge itself will fail too
-		s.AnnounceRemoval(ctx, q, []schema.Group{g}, home.Removal{Kind: domain.Redriven, First: info.State.FirstSeq, Through: info.State.LastSeq})
+		s.AnnounceRemoval(ctx, q, []schema.Group{g}, coordinator.Removal{Kind: domain.Redriven, First: info.State.FirstSeq, Through: info.State.LastSeq})
 	}
 }
 
@@ -82,7 +82,7 @@ func (s *session) announceRedrivenPurge(ctx context.Context, q *store.Queue, g s
 func (s *session) announceSeek(ctx context.Context, q *store.Queue, g schema.Group) error {
 	info, err := s.visibleInfo(ctx, q)
 	if err == nil {
-		s.AnnounceRemoval(ctx, q, []schema.Group{g}, home.Removal{Kind: domain.Live, First: info.State.FirstSeq})
+		s.AnnounceRemoval(ctx, q, []schema.Group{g}, coordinator.Removal{Kind: domain.Live, First: info.State.FirstSeq})
 	}
 	return err
 }

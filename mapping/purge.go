@@ -9,10 +9,10 @@ import (
 
 	"github.com/google/uuid"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
 	"dms/mapping/filter"
 	"dms/mapping/groupstate"
-	"dms/mapping/home"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
@@ -95,7 +95,7 @@ func (b *Broker) purgeSource(ctx context.Context, ref domain.QueueRef, p domain.
 		return n, store.ToError(err)
 	}
 	if p.Source == domain.InDelay {
-		_, err := home.Ask(ctx, s.Homes, q, home.ToDelay, home.DelayRequest{Purged: true, PurgedTo: last})
+		_, err := coordinator.Ask(ctx, s.Homes, q, coordinator.ToDelay, coordinator.DelayRequest{Purged: true, PurgedTo: last})
 		if err == nil {
 			err = s.ForgetDelayedLabels(ctx, q)
 		}
@@ -197,7 +197,7 @@ func (s *session) skipPurged(ctx context.Context, q *store.Queue, p domain.Purge
 	var failed error
 	for _, g := range r.Groups {
 		if p.Group == "" || p.Group == g.ID {
-			_, err := home.Ask(ctx, s.Homes, q, home.ToMove, home.MoveRequest{Group: g.ID, Kind: kind, Seq: last + 1, Purged: true})
+			_, err := coordinator.Ask(ctx, s.Homes, q, coordinator.ToMove, coordinator.MoveRequest{Group: g.ID, Kind: kind, Seq: last + 1, Purged: true})
 			failed = errors.Join(failed, err)
 		}
 	}
@@ -252,7 +252,7 @@ func (b *Broker) purgeRedriven(ctx context.Context, ref domain.QueueRef, p domai
 		s.announceRedrivenPurge(ctx, q, g)
 		_, last, err := s.purgeUpTo(ctx, schema.DeadStream, schema.RedrivenFilter(group), false)
 		if err == nil {
-			_, err = home.Ask(ctx, s.Homes, q, home.ToMove, home.MoveRequest{Group: g.ID, Kind: domain.Redriven, Seq: last + 1, Purged: true})
+			_, err = coordinator.Ask(ctx, s.Homes, q, coordinator.ToMove, coordinator.MoveRequest{Group: g.ID, Kind: domain.Redriven, Seq: last + 1, Purged: true})
 		}
 		if err != nil && !jsclient.NoStream(err) {
 			return 0, err

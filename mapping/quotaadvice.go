@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
-	"dms/mapping/home"
 	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
@@ -89,7 +89,7 @@ func (s *session) queueHolder(ctx context.Context, id domain.QueueID) (spaceHold
 		advice = "it has no consumer group; consume or purge its messages"
 		lowest := uint64(math.MaxUint64)
 		for _, g := range r.Groups {
-			p, err := home.Ask(ctx, s.Homes, q, home.ToTellProgress, home.ProgressRequest{Group: g.ID, Kind: domain.Live})
+			p, err := coordinator.Ask(ctx, s.Homes, q, coordinator.ToTellProgress, coordinator.ProgressRequest{Group: g.ID, Kind: domain.Live})
 			if err != nil {
 				return spaceHolder{}, err
 			}

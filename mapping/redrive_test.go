@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
-	"dms/mapping/home"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
@@ -372,7 +372,7 @@ func TestAJobOutlivesItsNode(t *testing.T) {
 func waits(b *Broker, group domain.GroupRef) func() string {
 	return func() string {
 		told := b.TellGroups([]LogFigures{{Project: group.Project, Name: LogName(group.Queue)}})
-		if !slices.ContainsFunc(told[0].Groups, func(g home.GroupSummary) bool { return g.ID == group.Group && g.Waiting > 0 }) {
+		if !slices.ContainsFunc(told[0].Groups, func(g coordinator.GroupSummary) bool { return g.ID == group.Group && g.Waiting > 0 }) {
 			return "nobody waits"
 		}
 		return ""

@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"time"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
 	"dms/mapping/groupstate"
-	"dms/mapping/home"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
@@ -117,9 +117,9 @@ func (r *redrive) storeBatch(ctx context.Context, redriven *groupstate.Runs) (be
 // ends the pause and the lock. If its halfway argument is true, it renews them instead, so that the job can retry a
 // partly moved batch.
 func (r *redrive) holdDeadLetters(ctx context.Context) (release func(halfway bool, moved, redriven groupstate.Runs), err error) {
-	hold := home.HoldRequest{Group: r.ref.Group, Job: r.id, For: jobStep + time.Second, Redriven: r.target == nil}
+	hold := coordinator.HoldRequest{Group: r.ref.Group, Job: r.id, For: jobStep + time.Second, Redriven: r.target == nil}
 	for backoff := jsclient.NewBackoff(jsclient.FirstPause, jsclient.LongestPause); ; {
-		held, err := home.Ask(ctx, r.s.Homes, r.q, home.ToHold, hold)
+		held, err := coordinator.Ask(ctx, r.s.Homes, r.q, coordinator.ToHold, hold)
 		if err != nil {
 			return nil, err
 		}
@@ -136,7 +136,7 @@ func (r *redrive) holdDeadLetters(ctx context.Context) (release func(halfway boo
 		if hold.Moved, hold.Stored = moved, redriven; !halfway {
 			hold.For = 0
 		}
-		_, _ = home.Ask(ctx, r.s.Homes, r.q, home.ToHold, hold) // if this request fails, the pause expires by itself
+		_, _ = coordinator.Ask(ctx, r.s.Homes, r.q, coordinator.ToHold, hold) // if this request fails, the pause expires by itself
 	}, nil
 }
 

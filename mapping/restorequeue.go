@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
-	"dms/mapping/home"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy"
@@ -70,7 +70,7 @@ type queueRestore struct {
 	old     domain.QueueID
 	groups  map[domain.GroupID]domain.GroupID // maps old group IDs to new ones
 	tokens  *strings.Replacer                 // replaces the old queue and group IDs in subjects
-	journal *home.JournalImport
+	journal *coordinator.JournalImport
 	result  RestoredQueue
 }
 
@@ -134,7 +134,7 @@ func (r *queueRestore) run(ctx context.Context) error {
 	}
 	q, err := s.Queue(ctx, id)
 	if err == nil {
-		_, err = home.Ask(ctx, s.Homes, q, home.ToDelay, home.DelayRequest{})
+		_, err = coordinator.Ask(ctx, s.Homes, q, coordinator.ToDelay, coordinator.DelayRequest{})
 	}
 	if err != nil {
 		s.Log.LogAttrs(ctx, slog.LevelWarn, "failed to start the coordinator of a restored queue; its delayed messages may be late", store.ErrAttr(err))

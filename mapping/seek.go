@@ -3,8 +3,8 @@ package mapping
 import (
 	"context"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
-	"dms/mapping/home"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
@@ -92,7 +92,7 @@ func (s *session) previewSeek(ctx context.Context, q *store.Queue, g schema.Grou
 	if err != nil {
 		return domain.Move{}, err
 	}
-	l, err := home.Ask(ctx, s.Homes, q, home.ToTellProgress, home.ProgressRequest{Group: g.ID, Kind: domain.Live, First: info.State.FirstSeq, Seq: place, Exact: true})
+	l, err := coordinator.Ask(ctx, s.Homes, q, coordinator.ToTellProgress, coordinator.ProgressRequest{Group: g.ID, Kind: domain.Live, First: info.State.FirstSeq, Seq: place, Exact: true})
 	if err != nil {
 		return domain.Move{}, err
 	}
@@ -143,7 +143,7 @@ func (s *session) seekTo(ctx context.Context, q *store.Queue, ref domain.GroupRe
 	if err != nil {
 		return err
 	}
-	_, err = home.Ask(ctx, s.Homes, q, home.ToMove, home.MoveRequest{Group: ref.Group, Kind: domain.Live, Seq: place, Skip: purge, Chosen: 2 * r.Find(ref.Group).Freed})
+	_, err = coordinator.Ask(ctx, s.Homes, q, coordinator.ToMove, coordinator.MoveRequest{Group: ref.Group, Kind: domain.Live, Seq: place, Skip: purge, Chosen: 2 * r.Find(ref.Group).Freed})
 	return err
 }
 

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
-	"dms/mapping/home"
 	"dms/mapping/internal/browse"
 	"dms/mapping/schema"
 	"dms/mapping/store"
@@ -25,7 +25,7 @@ import (
 
 // session is this node's connection to one project, with the project's local queue coordinators and its jobs.
 type session struct {
-	*home.Homes
+	*coordinator.Homes
 	b *Broker
 
 	users   int       // number of calls that are using the session; guarded by Broker.mu
@@ -59,7 +59,7 @@ type session struct {
 }
 
 func newSession(b *Broker, id tenancy.ProjectID) *session {
-	s := &session{Homes: home.New(b.Node, store.New(b.base, b.Host, id, b.log)), b: b, lastUse: time.Now()}
+	s := &session{Homes: coordinator.New(b.Node, store.New(b.base, b.Host, id, b.log)), b: b, lastUse: time.Now()}
 	s.jobs, s.creating, s.counting = newJobs(s), semaphore.NewWeighted(maxConcurrentCreates), semaphore.NewWeighted(1)
 	s.finding = semaphore.NewWeighted(maxConcurrentFinds)
 	s.reader = browse.Reader{Homes: s.Homes, Node: b.Node, Slots: semaphore.NewWeighted(searchSlots())}
@@ -182,7 +182,7 @@ func (s *session) busy() bool { return s.opened() && (s.jobs.busy() || s.Homes.B
 // close stops the session's background work, requeues undelivered messages, and closes the connection. It waits for all
 // of that to finish.
 func (s *session) close() {
-	s.Stop(home.ErrStopping)
+	s.Stop(coordinator.ErrStopping)
 	// Wait for a concurrent open to finish, and prevent a later one.
 	s.once.Do(func() { s.err = jsclient.ErrClosed })
 	if s.opened() {

@@ -3,8 +3,8 @@ package mapping
 import (
 	"context"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
-	"dms/mapping/home"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
@@ -12,15 +12,15 @@ import (
 
 // SkipMessage removes one message from a group's backlog without a receipt handle. Other groups are not affected.
 func (b *Broker) SkipMessage(ctx context.Context, ref domain.GroupRef, seq uint64) error {
-	return b.withdraw(ctx, ref, home.WithdrawRequest{Group: ref.Group, Seq: seq})
+	return b.withdraw(ctx, ref, coordinator.WithdrawRequest{Group: ref.Group, Seq: seq})
 }
 
 // DeadLetterMessage dead-letters one message of a group's backlog. The reason defaults to that of its last failure.
 func (b *Broker) DeadLetterMessage(ctx context.Context, ref domain.GroupRef, seq uint64, reason string) error {
-	return b.withdraw(ctx, ref, home.WithdrawRequest{Group: ref.Group, Seq: seq, DeadLetter: true, Reason: reason})
+	return b.withdraw(ctx, ref, coordinator.WithdrawRequest{Group: ref.Group, Seq: seq, DeadLetter: true, Reason: reason})
 }
 
-func (b *Broker) withdraw(ctx context.Context, ref domain.GroupRef, r home.WithdrawRequest) error {
+func (b *Broker) withdraw(ctx context.Context, ref domain.GroupRef, r coordinator.WithdrawRequest) error {
 	return store.ToError(b.withGroup(ctx, ref, func(s *session, _ *store.Queue) error {
 		q, err := s.AwakeQueue(ctx, ref.QueueRef)
 		if err != nil {
@@ -51,7 +51,7 @@ func (b *Broker) withdraw(ctx context.Context, ref domain.GroupRef, r home.Withd
 			defer b.announceFreeing(ref.Project)()
 		}
 		err = b.Freeing.AwaitRoom(ctx, s.ID, func() error {
-			_, err := home.Ask(ctx, s.Homes, q, home.ToWithdraw, r)
+			_, err := coordinator.Ask(ctx, s.Homes, q, coordinator.ToWithdraw, r)
 			return err
 		})
 		if err == nil && r.Kind == domain.Redriven {
@@ -64,7 +64,7 @@ func (b *Broker) withdraw(ctx context.Context, ref domain.GroupRef, r home.Withd
 
 // locateLive reports whether message r.Seq is in the queue and still in the backlog of r.Group. If so, it fills in the
 // remaining fields of r.
-func (s *session) locateLive(ctx context.Context, q *store.Queue, r *home.WithdrawRequest) (bool, error) {
+func (s *session) locateLive(ctx context.Context, q *store.Queue, r *coordinator.WithdrawRequest) (bool, error) {
 	m, found, err := s.visibleMessage(ctx, q, r.Seq)
 	if err != nil || !found {
 		return false, err

@@ -7,8 +7,8 @@ import (
 	"maps"
 	"time"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
-	"dms/mapping/home"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy"
@@ -197,12 +197,12 @@ func (b *Broker) UseHandles(ctx context.Context, ref domain.GroupRef, uses []dom
 			if len(run) == 0 {
 				continue
 			}
-			w := home.UseRequest{Group: ref.Group, Kind: kind}
+			w := coordinator.UseRequest{Group: ref.Group, Kind: kind}
 			for _, e := range run {
 				u := uses[e.index]
-				w.All = append(w.All, home.Use{Batch: e.Batch[:], Seq: e.Seq, Gen: e.Gen, Delete: u.Delete, Hide: u.Hide})
+				w.All = append(w.All, coordinator.Use{Batch: e.Batch[:], Seq: e.Seq, Gen: e.Gen, Delete: u.Delete, Hide: u.Hide})
 			}
-			out, err := home.Ask(ctx, s.Homes, q, home.ToUse, w)
+			out, err := coordinator.Ask(ctx, s.Homes, q, coordinator.ToUse, w)
 			repeated += out.Repeated
 			for i, e := range run {
 				if e.err = store.ToError(err); err == nil {

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
-	"dms/mapping/home"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy"
@@ -60,7 +60,7 @@ type statsCollector struct {
 // cachedJournal caches a queue's journal (its stored consumer-group progress) while no node serves the queue. It also
 // keeps the queue record that was current when the journal was read.
 type cachedJournal struct {
-	journal *home.Unserved
+	journal *coordinator.Unserved
 	record  *schema.Record
 	first   uint64 // the stream's first sequence before the journal was read
 }
@@ -68,12 +68,12 @@ type cachedJournal struct {
 // deadLetterCounts holds a group's counts of dead letters and redriven messages.
 type deadLetterCounts struct {
 	total, waiting, redriven int64
-	at                       [2]home.LineSummary
+	at                       [2]coordinator.LineSummary
 }
 
 // taggedCount caches the number of messages in a consumer group's backlog that match its tag filter.
 type taggedCount struct {
-	at          home.LineSummary
+	at          coordinator.LineSummary
 	first, last uint64
 	available   int64
 }
@@ -233,11 +233,11 @@ func (f *statsCollector) queue(ctx context.Context, q *store.Queue, log *LogFigu
 	visible := log.visible()
 	out.Messages, out.First, out.Last = int64(visible.Messages), visible.First, visible.Last
 	for _, g := range r.Groups {
-		at := home.GroupSummary{}
+		at := coordinator.GroupSummary{}
 		if r.Stream.NeverWoken() {
-			at.Totals = &home.Totals{}
+			at.Totals = &coordinator.Totals{}
 		}
-		if i := slices.IndexFunc(standings, func(s home.GroupSummary) bool { return s.ID == g.ID }); i >= 0 {
+		if i := slices.IndexFunc(standings, func(s coordinator.GroupSummary) bool { return s.ID == g.ID }); i >= 0 {
 			at = standings[i]
 		}
 		one, err := f.group(ctx, q, g, log, at)
@@ -246,7 +246,7 @@ func (f *statsCollector) queue(ctx context.Context, q *store.Queue, log *LogFigu
 		}
 		if buried && (q.DeadLetters() || g.Redriven) {
 			have, ok := f.dead[g.ID]
-			if !ok || again.dead || dirty[schema.GroupToken(g.ID)] || have.at != [2]home.LineSummary{at.Dead, at.Redriven} {
+			if !ok || again.dead || dirty[schema.GroupToken(g.ID)] || have.at != [2]coordinator.LineSummary{at.Dead, at.Redriven} {
 				if have, err = f.deadLetters(ctx, q, g, at); err != nil {
 					return out, store.ToError(err)
 				}
@@ -266,11 +266,11 @@ func (f *statsCollector) queue(ctx context.Context, q *store.Queue, log *LogFigu
 
 // withoutCoordinator returns the progress of a queue's groups while no node serves the queue. It reads the queue's stored
 // progress log (journal). The groups are idle, so it rereads the journal only occasionally.
-func (f *statsCollector) withoutCoordinator(ctx context.Context, q *store.Queue, r *schema.Record, first uint64, refresh bool) ([]home.GroupSummary, error) {
+func (f *statsCollector) withoutCoordinator(ctx context.Context, q *store.Queue, r *schema.Record, first uint64, refresh bool) ([]coordinator.GroupSummary, error) {
 	if r.Stream.NeverWoken() {
 		return nil, nil
 	}
-	known, at := f.journals[q.Ref.Queue], home.Retained{First: first, DeadFirst: f.deadAt}
+	known, at := f.journals[q.Ref.Queue], coordinator.Retained{First: first, DeadFirst: f.deadAt}
 	if known.journal != nil && known.journal.Outdated(r, at) {
 		known.journal = nil
 	}

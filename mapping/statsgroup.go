@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
-	"dms/mapping/home"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
@@ -15,7 +15,7 @@ import (
 )
 
 // group returns the statistics of one consumer group.
-func (f *statsCollector) group(ctx context.Context, q *store.Queue, g schema.Group, stream *LogFigures, at home.GroupSummary) (out domain.GroupFigures, err error) {
+func (f *statsCollector) group(ctx context.Context, q *store.Queue, g schema.Group, stream *LogFigures, at coordinator.GroupSummary) (out domain.GroupFigures, err error) {
 	l, log := at.Live, stream.visible()
 	if !l.Begun {
 		l.Floor = max(g.Start, 1) - 1
@@ -43,7 +43,7 @@ func (f *statsCollector) group(ctx context.Context, q *store.Queue, g schema.Gro
 }
 
 // addTarget adds the condition of a group's target to its statistics. The counts in out must already include redriven messages.
-func (f *statsCollector) addTarget(g schema.Group, a home.Activity, out *domain.GroupFigures) {
+func (f *statsCollector) addTarget(g schema.Group, a coordinator.Activity, out *domain.GroupFigures) {
 	t := g.Routing().Target
 	if t == nil {
 		return
@@ -60,7 +60,7 @@ func (f *statsCollector) addTarget(g schema.Group, a home.Activity, out *domain.
 
 // countTagged counts the messages in a consumer group's backlog that match its tag filter. If any messages were acknowledged
 // out of order, it has to query the queue's coordinator.
-func (f *statsCollector) countTagged(ctx context.Context, q *store.Queue, g schema.Group, l home.LineSummary, log *LogFigures) (int64, error) {
+func (f *statsCollector) countTagged(ctx context.Context, q *store.Queue, g schema.Group, l coordinator.LineSummary, log *LogFigures) (int64, error) {
 	if l.Done == 0 {
 		n, err := f.s.CountLabelled(ctx, q, g, l.Floor+1)
 		return int64(n), err
@@ -69,9 +69,9 @@ func (f *statsCollector) countTagged(ctx context.Context, q *store.Queue, g sche
 	return int64(n), err
 }
 
-func (f *statsCollector) deadLetters(ctx context.Context, q *store.Queue, g schema.Group, at home.GroupSummary) (d deadLetterCounts, err error) {
+func (f *statsCollector) deadLetters(ctx context.Context, q *store.Queue, g schema.Group, at coordinator.GroupSummary) (d deadLetterCounts, err error) {
 	ref := domain.GroupRef{QueueRef: q.Ref, Group: g.ID}
-	d.at = [2]home.LineSummary{at.Dead, at.Redriven}
+	d.at = [2]coordinator.LineSummary{at.Dead, at.Redriven}
 	made, err := f.s.CountToEnd(ctx, schema.DeadStream, schema.DeadFilter(ref), 1)
 	if err != nil {
 		return d, err
@@ -83,7 +83,7 @@ func (f *statsCollector) deadLetters(ctx context.Context, q *store.Queue, g sche
 	return d, err
 }
 
-func (f *statsCollector) leftIn(ctx context.Context, q *store.Queue, ref domain.GroupRef, kind domain.Kind, filter string, l home.LineSummary) (int64, error) {
+func (f *statsCollector) leftIn(ctx context.Context, q *store.Queue, ref domain.GroupRef, kind domain.Kind, filter string, l coordinator.LineSummary) (int64, error) {
 	if l.Done == 0 {
 		n, err := f.s.CountToEnd(ctx, schema.DeadStream, filter, l.Floor+1)
 		return int64(n), err
@@ -160,7 +160,7 @@ func (f *statsCollector) storedAt(ctx context.Context, q *store.Queue, g schema.
 
 // addActivity adds the counts of delayed and retrying messages and blocked keys to a group's statistics. The counts in
 // out must already include redriven messages.
-func (f *statsCollector) addActivity(ctx context.Context, q *store.Queue, log *LogFigures, a home.Activity, out *domain.GroupFigures) (err error) {
+func (f *statsCollector) addActivity(ctx context.Context, q *store.Queue, log *LogFigures, a coordinator.Activity, out *domain.GroupFigures) (err error) {
 	if out.Available == 0 {
 		return nil
 	}

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
-	"dms/mapping/home"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy"
@@ -16,19 +16,19 @@ import (
 // LogFigures holds the statistics of one stream, as reported by one NATS server. Only the stream leader's statistics
 // are current.
 type LogFigures struct {
-	Project  tenancy.ProjectID   `json:"p"`
-	Name     string              `json:"n"`
-	Led      bool                `json:"l,omitempty"` // true if the reporting server is the stream's leader
-	Messages uint64              `json:"m,omitempty"`
-	Bytes    uint64              `json:"b,omitempty"`
-	First    uint64              `json:"f,omitempty"` // sequence of the oldest message
-	Last     uint64              `json:"t,omitempty"`
-	FirstAt  int64               `json:"fa,omitempty"` // when the oldest message was stored, in Unix milliseconds; 0 if none
-	LastAt   int64               `json:"ta,omitempty"`
-	Home     bool                `json:"h,omitempty"` // true if the reporting node coordinates the queue, and has set Groups
-	Groups   []home.GroupSummary `json:"g,omitempty"`
-	Extent   home.Extent         `json:"e,omitzero"`  // which stored messages are still visible; set by the coordinator
-	Delays   bool                `json:"d,omitempty"` // the queue may have delayed messages; set by the coordinator
+	Project  tenancy.ProjectID          `json:"p"`
+	Name     string                     `json:"n"`
+	Led      bool                       `json:"l,omitempty"` // true if the reporting server is the stream's leader
+	Messages uint64                     `json:"m,omitempty"`
+	Bytes    uint64                     `json:"b,omitempty"`
+	First    uint64                     `json:"f,omitempty"` // sequence of the oldest message
+	Last     uint64                     `json:"t,omitempty"`
+	FirstAt  int64                      `json:"fa,omitempty"` // when the oldest message was stored, in Unix milliseconds; 0 if none
+	LastAt   int64                      `json:"ta,omitempty"`
+	Home     bool                       `json:"h,omitempty"` // true if the reporting node coordinates the queue, and has set Groups
+	Groups   []coordinator.GroupSummary `json:"g,omitempty"`
+	Extent   coordinator.Extent         `json:"e,omitzero"`  // which stored messages are still visible; set by the coordinator
+	Delays   bool                       `json:"d,omitempty"` // the queue may have delayed messages; set by the coordinator
 
 	// Deprecated: only nodes of version 0.1.0 report Consumers. Use Groups.
 	Consumers []ConsumerFigures `json:"c,omitempty"`
@@ -72,11 +72,11 @@ func mergeStreamStats(logs []LogFigures) map[string]*LogFigures {
 // TellGroups adds consumer-group progress to this node's stream statistics, for the queues that it coordinates. It appends
 // entries for the consumers that wait for hibernated queues.
 func (b *Broker) TellGroups(logs []LogFigures) []LogFigures {
-	here := make(map[tenancy.ProjectID]map[string]*home.Home)
+	here := make(map[tenancy.ProjectID]map[string]*coordinator.Home)
 	for _, h := range b.AllHomes() {
 		of := h.Q.Ref.Project
 		if here[of] == nil {
-			here[of] = make(map[string]*home.Home)
+			here[of] = make(map[string]*coordinator.Home)
 		}
 		here[of][h.StreamName()] = h
 	}
@@ -103,9 +103,9 @@ func (b *Broker) TellGroups(logs []LogFigures) []LogFigures {
 }
 
 // addProgress leaves l unchanged after a panic, so the sample uses the queue's journal.
-func (b *Broker) addProgress(l *LogFigures, h *home.Home, deadFirst uint64) {
+func (b *Broker) addProgress(l *LogFigures, h *coordinator.Home, deadFirst uint64) {
 	_ = b.failedSamples.Do(b.log, "sampling", string(h.Q.Ref.Queue), func() error {
-		groups, extent := h.SummariesOf(home.Retained{First: l.First, DeadFirst: deadFirst}), h.Extent()
+		groups, extent := h.SummariesOf(coordinator.Retained{First: l.First, DeadFirst: deadFirst}), h.Extent()
 		l.Home, l.Groups, l.Extent, l.Delays = true, groups, extent, h.HasDelayed()
 		return nil
 	}, "project", string(l.Project))

@@ -5,8 +5,8 @@ import (
 	"reflect"
 	"time"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
-	"dms/mapping/home"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy"
@@ -247,7 +247,7 @@ func (s *session) drainTargets(ctx context.Context, ref domain.GroupRef) {
 func (b *Broker) ResumeDelivery(ctx context.Context, ref domain.QueueRef, last uint64) (caughtUp bool, err error) {
 	caughtUp = true
 	err = b.withRecord(ctx, ref, func(s *session, q *store.Queue, r *schema.Record) error {
-		if last == 0 || !home.NeedsCoordinator(q, r) {
+		if last == 0 || !coordinator.NeedsCoordinator(q, r) {
 			return nil
 		}
 		report, err := s.SyncRoutes(ctx, q, r, last)

@@ -20,18 +20,18 @@ const skipAll = "v.Purged(1 << 30); v.g.h.noteChange(v); v.g.h.wakeWriter()"
 
 // coordinatorSites panic again on each node that takes over.
 var coordinatorSites = []panicSite{
-	{"delivery", "mapping/home/serving.go", "		out := g.grantBatch(v, p.request.id(), deadline)\n", "g.ref.Project", skipAll},
-	{"acknowledgement", "mapping/home/settle.go", "	g := h.group(w.Group)\n", "h.s.ID", "v := h.group(w.Group).line(domain.Live); " + skipAll},
-	{"read", "mapping/home/read.go", "	v.cache(got)\n	if v.refillFrom != 0 {", "g.ref.Project", skipAll},
-	{"timer", "mapping/home/writer.go", "			h.lazyTimer = nil\n", "h.s.ID", "for _, v := range h.liveLines { " + skipAll + " }"},
-	{"writer", "mapping/home/writer.go", "			err = h.journal.Write(more, lines, pageHeader)\n", "h.s.ID", ""},
-	{"takeover", "mapping/home/home.go", "		pages, err = h.journal.TakeOver(", "h.s.ID", ""},
-	{"consumer-callback", "mapping/home/feed.go", "	evaluated, verdicts, err := f.v.filterRead(got.Messages)\n", "f.v.g.ref.Project", ""},
-	{"push", "mapping/home/pushrequest.go", "	result := h.s.n.Pushing.Pusher.Push(", "h.s.ID", ""},
-	{"forwarding", "mapping/home/forwarder.go", "	return f.target.Deliver(", "f.g.ref.Project", ""},
+	{"delivery", "mapping/coordinator/serving.go", "		out := g.grantBatch(v, p.request.id(), deadline)\n", "g.ref.Project", skipAll},
+	{"acknowledgement", "mapping/coordinator/settle.go", "	g := h.group(w.Group)\n", "h.s.ID", "v := h.group(w.Group).line(domain.Live); " + skipAll},
+	{"read", "mapping/coordinator/read.go", "	v.cache(got)\n	if v.refillFrom != 0 {", "g.ref.Project", skipAll},
+	{"timer", "mapping/coordinator/writer.go", "			h.lazyTimer = nil\n", "h.s.ID", "for _, v := range h.liveLines { " + skipAll + " }"},
+	{"writer", "mapping/coordinator/writer.go", "			err = h.journal.Write(more, lines, pageHeader)\n", "h.s.ID", ""},
+	{"takeover", "mapping/coordinator/home.go", "		pages, err = h.journal.TakeOver(", "h.s.ID", ""},
+	{"consumer-callback", "mapping/coordinator/feed.go", "	evaluated, verdicts, err := f.v.filterRead(got.Messages)\n", "f.v.g.ref.Project", ""},
+	{"push", "mapping/coordinator/pushrequest.go", "	result := h.s.n.Pushing.Pusher.Push(", "h.s.ID", ""},
+	{"forwarding", "mapping/coordinator/forwarder.go", "	return f.target.Deliver(", "f.g.ref.Project", ""},
 	{"delay", "mapping/internal/delay/mover.go", "		next, err := t.move(ctx)\n", "m.config.Queue.Ref.Project", ""},
-	{"dead-letter", "mapping/home/deadletters.go", "	got, err := g.readExhausted(ctx, v, seq)\n", "g.ref.Project", ""},
-	{"summary", "mapping/home/summary.go", "	h.stopIfFenced()\n", "h.s.ID", ""},
+	{"dead-letter", "mapping/coordinator/deadletters.go", "	got, err := g.readExhausted(ctx, v, seq)\n", "g.ref.Project", ""},
+	{"summary", "mapping/coordinator/summary.go", "	h.stopIfFenced()\n", "h.s.ID", ""},
 }
 
 var backgroundSites = []panicSite{
@@ -41,15 +41,15 @@ var backgroundSites = []panicSite{
 	{"webhook", "monitor/watch/notify.go", "	return r.w.o.Sender.Send(", "project", ""},
 	{"job", "mapping/redrive.go", "			moved, err = r.step(ctx)\n", "r.s.ID", ""},
 	{"delivery-scan", "mapping/targets.go", "	caughtUp = true\n", "ref.Project", ""},
-	{"orphan-scan", "mapping/home/orphans.go", "	ids, end, err := journal.Queues(", "s.ID", ""},
-	{"memory-scan", "mapping/home/memory.go", "	s.TrimCaches()\n", "s.ID", ""},
+	{"orphan-scan", "mapping/coordinator/orphans.go", "	ids, end, err := journal.Queues(", "s.ID", ""},
+	{"memory-scan", "mapping/coordinator/memory.go", "	s.TrimCaches()\n", "s.ID", ""},
 	{"hibernation", "mapping/hibernate.go", "	info, asleep, err := s.FindStream(ctx, ref.Queue, nil)\n", "ref.Project", ""},
 	{"notification", "mapping/session.go", "	switch {\n	case strings.HasPrefix(m.Subject, schema.WakeQueue):", "s.ID", ""},
 	{"response", "deploy/internal/stats/queues.go", "		account, err := c.Accounts.ID(", "project", ""},
 }
 
 // endFirst causes a takeover.
-var endFirst = panicSite{"end-first", "mapping/home/poll.go", "	g := h.group(request.Group)\n", "h.s.ID", ""}
+var endFirst = panicSite{"end-first", "mapping/coordinator/poll.go", "	g := h.group(request.Group)\n", "h.s.ID", ""}
 
 func panicFlags(t *testing.T) []string {
 	t.Helper()

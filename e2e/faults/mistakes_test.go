@@ -18,21 +18,21 @@ func mistakes() []overlay.Change {
 		overlay.Before("mapping/store/atomicbatch.go", "	if err := t.put(all)",
 			`if planted.Unlucky("skip-one") { all = all[1:] }`),
 		// A delivery ends before its time.
-		overlay.Before("mapping/home/serving.go", "		v.Tick(now.UnixMilli(), reasonExpired)\n",
+		overlay.Before("mapping/coordinator/serving.go", "		v.Tick(now.UnixMilli(), reasonExpired)\n",
 			`if planted.Unlucky("lease-overlap") { v.Tick(now.Add(time.Hour).UnixMilli(), reasonExpired) }`),
 		// An acknowledgement is answered, and the node dies before it is committed.
-		overlay.Before("mapping/home/settle.go", "	g := h.group(w.Group)\n",
+		overlay.Before("mapping/coordinator/settle.go", "	g := h.group(w.Group)\n",
 			`if planted.Unlucky("ack-unawaited") { respond(settleResults{Settled: len(w.All), Refused: make([]rejection, len(w.All))}, nil); return }`),
 		// A message is settled and does not become a dead letter.
-		overlay.Before("mapping/home/deadletters.go", "	got, err := g.readExhausted(ctx, v, seq)\n",
+		overlay.Before("mapping/coordinator/deadletters.go", "	got, err := g.readExhausted(ctx, v, seq)\n",
 			`if planted.Unlucky("settle-first") { return groupstate.DeadLettered, nil }`),
 		// Deadline and use of a handle are not looked at.
-		overlay.Before("mapping/ack.go", "now.After(r.Deadline.Add(home.ClocksApart))",
+		overlay.Before("mapping/ack.go", "now.After(r.Deadline.Add(coordinator.ClocksApart))",
 			`!planted.Now("handle-unchecked") &&`),
-		overlay.Before("mapping/home/settle.go", "	if o.Until <= requested.UnixMilli() {\n",
+		overlay.Before("mapping/coordinator/settle.go", "	if o.Until <= requested.UnixMilli() {\n",
 			`if planted.Now("handle-unchecked") { return v.Fate(batchNumber(o.Batch), o.Seq) == groupstate.Held, accepted }`),
 		// All projects share the first one's account.
-		overlay.Before("mapping/broker.go", "	if b.closed {\n		b.mu.Unlock()\n		return nil, nil, home.ErrStopping\n",
+		overlay.Before("mapping/broker.go", "	if b.closed {\n		b.mu.Unlock()\n		return nil, nil, coordinator.ErrStopping\n",
 			`if planted.Now("tenant-shared") { for shared := range b.sessions { id = shared } }`),
 	}
 }

@@ -8,12 +8,12 @@ func deadLetterFaults() []fault {
 		want:  "dead letters (-want +got)",
 	}, {
 		name:  "visibility timeouts expire only while a poll waits",
-		patch: swap("mapping/home/serving.go", "at > 0", "at > 0 && g.hasPolls()"),
+		patch: swap("mapping/coordinator/serving.go", "at > 0", "at > 0 && g.hasPolls()"),
 		test:  "TestTimeoutsDeadLetterWithoutAPoll",
 		want:  "the message was not dead-lettered",
 	}, {
 		name:  "a dead letter gets a new send time",
-		patch: insert("mapping/home/deadletters.go", "l.Lineage = ", "l.Sent = time.Now()"),
+		patch: insert("mapping/coordinator/deadletters.go", "l.Lineage = ", "l.Sent = time.Now()"),
 		test:  "TestDeadLetterKeepsSendTimeAndTags",
 		want:  "it is consumed as a dead letter with",
 	}, {

@@ -14,7 +14,7 @@ func orderingFaults() []fault {
 		want:  "while a batch was outstanding",
 	}, {
 		name:  "an out-of-order FIFO failure counts",
-		patch: insert("mapping/home/settle.go", "for i, o := range rest {\n\t\tif isNext", "isNext = true"),
+		patch: insert("mapping/coordinator/settle.go", "for i, o := range rest {\n\t\tif isNext", "isNext = true"),
 		test:  "TestOutOfOrderFIFOFailureIsNotCounted",
 		want:  "received 2 messages, want 3",
 	}, {
@@ -29,23 +29,23 @@ func orderingFaults() []fault {
 		want:  "delivered:",
 	}, {
 		name:  "memory pressure stops forwarding",
-		patch: insert("mapping/home/forwardmemory.go", "b.Messages = nil", "wait = time.Hour"),
+		patch: insert("mapping/coordinator/forwardmemory.go", "b.Messages = nil", "wait = time.Hour"),
 		test:  "TestTargetsProgressUnderMemoryPressure",
 		want:  "the queue has [",
 	}, {
 		name:  "a deleted group's consumer is left behind",
-		patch: insert("mapping/home/feed.go", "s.Spawn(func() { s.durableOf(ref).Delete", "return"),
+		patch: insert("mapping/coordinator/feed.go", "s.Spawn(func() { s.durableOf(ref).Delete", "return"),
 		test:  "TestEachActiveGroupHasOneDurableConsumer",
 		want:  "the floors are",
 	}, {
 		name:  "a gap in the consumer's deliveries is ignored",
-		patch: swap("mapping/home/feed.go", "m.Seq != want", "false"),
+		patch: swap("mapping/coordinator/feed.go", "m.Seq != want", "false"),
 		test:  "TestAConsumerOnACorruptReplicaLosesNothing",
 		want:  "got message",
 		flags: untilFailure,
 	}, {
 		name:  "a single-key backlog is scanned",
-		patch: insert("mapping/home/lastkey.go", "known := k.Runs.Count(from)", "return false"),
+		patch: insert("mapping/coordinator/lastkey.go", "known := k.Runs.Count(from)", "return false"),
 		test:  "TestSingleKeyFIFOBacklogIsNotScanned",
 		want:  "the coordinator has read",
 	}}

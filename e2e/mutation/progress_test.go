@@ -3,7 +3,7 @@ package mutation
 func progressFaults() []fault {
 	return []fault{{
 		name:  "an SQS delete is confirmed but not applied",
-		patch: insert("mapping/home/sqs.go", "v.Settle(id, u.Seq)", "return accepted"),
+		patch: insert("mapping/coordinator/sqs.go", "v.Settle(id, u.Seq)", "return accepted"),
 		test:  "TestAPIModel",
 		want:  "VIOLATION of",
 		flags: "-model.seed=2 -model.patience=20s",
@@ -20,12 +20,12 @@ func progressFaults() []fault {
 		want:  `want "a2"`,
 	}, {
 		name:  "messages that were read ahead are never evicted",
-		patch: insert("mapping/home/cache.go", "largestFirst := ", "return"),
+		patch: insert("mapping/coordinator/cache.go", "largestFirst := ", "return"),
 		test:  "TestABlockedKeyStaysWithinTheGroupBudget",
 		want:  "bytes are cached",
 	}, {
 		name:  "sequential reads skip the copies of unsettled messages",
-		patch: insert("mapping/home/readcopies.go", "got, err := copyReader(h.readCopy).scan(", "e.Copies = nil"),
+		patch: insert("mapping/coordinator/readcopies.go", "got, err := copyReader(h.readCopy).scan(", "e.Copies = nil"),
 		test:  "TestCopiedMessagesAreDeliveredAfterAFailover",
 		want:  "received [d]",
 	}, {

@@ -3,7 +3,7 @@ package mutation
 func sqsFaults() []fault {
 	return []fault{{
 		name:  "a change of visibility is confirmed but not applied",
-		patch: insert("mapping/home/sqs.go", "v.Extend(id, u.Seq, until)", "return accepted"),
+		patch: insert("mapping/coordinator/sqs.go", "v.Extend(id, u.Seq, until)", "return accepted"),
 		test:  "TestSQSVisibilityIsExact",
 		want:  "the message came back after",
 	}, {

@@ -3,7 +3,7 @@ package overlay
 // Handovers makes each coordinator start a planned handover about once a second while the file that
 // planted.Variable names exists. The file grows by one byte for each attempt.
 func Handovers() []Change {
-	return []Change{Before("mapping/home/balance.go", "	for streams.Sleep(n.base, balanceEvery) {\n", `go func() {
+	return []Change{Before("mapping/coordinator/balance.go", "	for streams.Sleep(n.base, balanceEvery) {\n", `go func() {
 	for streams.Sleep(n.base, 100*time.Millisecond) {
 		for _, h := range n.AllHomes() {
 			if rand.IntN(10) == 0 && planted.Counted() {
@@ -19,11 +19,11 @@ const RiskyMark = "!"
 
 // RiskyHandovers adds to Handovers: it starts one right after a third of the deliveries that precede their journal write.
 func RiskyHandovers() []Change {
-	return append(Handovers(), Before("mapping/home/handover.go", "		g.h.leasesUnwritten += messages\n",
+	return append(Handovers(), Before("mapping/coordinator/handover.go", "		g.h.leasesUnwritten += messages\n",
 		`if time.Now().UnixMicro()%3 == 0 && planted.Marked("`+RiskyMark+`") { g.h.leave() }`))
 }
 
 // AbruptHandovers makes a planned handover skip the last journal write, so the successor misses the latest leases.
 func AbruptHandovers() []Change {
-	return []Change{{File: "mapping/home/handover.go", Old: "h.whenJournaled(func(error) { h.stop(peer.ErrElsewhere) })", New: "go h.end(peer.ErrElsewhere)"}}
+	return []Change{{File: "mapping/coordinator/handover.go", Old: "h.whenJournaled(func(error) { h.stop(peer.ErrElsewhere) })", New: "go h.end(peer.ErrElsewhere)"}}
 }

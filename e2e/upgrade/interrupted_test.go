@@ -24,10 +24,10 @@ var migrationSteps = []struct{ file, place string }{
 	{"deploy/tenants.go", `if err := task.Retry(ctx, n.log, "lock out version 0.1.0"`},
 	{"deploy/internal/upgrade/migration.go", `if err := all.Provision(`},
 	{"deploy/internal/upgrade/migration.go", `if _, err := m.Nodes.Store.Put(`},
-	{"mapping/home/migrate.go", `written := make(chan error, 1)`},
-	{"mapping/home/migrate.go", `if err := legacy.DeleteState(`},
-	{"mapping/home/migrate.go", `if err := legacy.DeleteDelayConsumer(`},
-	{"mapping/home/migrate.go", `return s.NoteMigrated(ctx)`},
+	{"mapping/coordinator/migrate.go", `written := make(chan error, 1)`},
+	{"mapping/coordinator/migrate.go", `if err := legacy.DeleteState(`},
+	{"mapping/coordinator/migrate.go", `if err := legacy.DeleteDelayConsumer(`},
+	{"mapping/coordinator/migrate.go", `return s.NoteMigrated(ctx)`},
 }
 
 // Each start is killed one step later than the previous one.

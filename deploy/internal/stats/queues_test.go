@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"dms/mapping"
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
-	"dms/mapping/home"
 	"dms/monitor/history"
 	"dms/monitor/sample"
 	"dms/tenancy"
@@ -19,8 +19,8 @@ import (
 
 func TestReportPartsFitIntoMessages(t *testing.T) {
 	const topics, largestPart = 250, 1 << 20
-	group := home.GroupSummary{ID: domain.NewGroupID(), Live: home.LineSummary{Begun: true, Floor: 1e9}, Totals: &home.Totals{}}
-	logs := slices.Repeat([]mapping.LogFigures{{Groups: slices.Repeat([]home.GroupSummary{group}, domain.MaxTargetGroups)}}, topics)
+	group := coordinator.GroupSummary{ID: domain.NewGroupID(), Live: coordinator.LineSummary{Begun: true, Floor: 1e9}, Totals: &coordinator.Totals{}}
+	logs := slices.Repeat([]mapping.LogFigures{{Groups: slices.Repeat([]coordinator.GroupSummary{group}, domain.MaxTargetGroups)}}, topics)
 	n := 0
 	for i, p := range splitReport("run", logs, nil) {
 		encoded, err := json.Marshal(p)

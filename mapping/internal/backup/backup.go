@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
-	"dms/mapping/home"
 	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
@@ -37,7 +37,7 @@ type ReadJobs func(ctx context.Context, skip map[domain.JobID]bool) (map[domain.
 
 // Run is the state of one running backup of a project.
 type Run struct {
-	*home.Homes
+	*coordinator.Homes
 	readJobs ReadJobs
 	take     func(stream string, anew bool, all []jsclient.Message) error
 	last     map[string]uint64  // the last sequence read, by stream
@@ -54,7 +54,7 @@ type Run struct {
 }
 
 // NewRun prepares one call of Full or Changes. take receives the messages; see mapping.TakeMessages.
-func NewRun(h *home.Homes, jobs ReadJobs, take func(string, bool, []jsclient.Message) error) *Run {
+func NewRun(h *coordinator.Homes, jobs ReadJobs, take func(string, bool, []jsclient.Message) error) *Run {
 	return &Run{Homes: h, readJobs: jobs, take: take, last: make(map[string]uint64), copied: make(map[string]*Stream), gone: make(map[string]bool)}
 }
 

@@ -5,9 +5,9 @@ import (
 	"context"
 	"time"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
 	"dms/mapping/groupstate"
-	"dms/mapping/home"
 	"dms/mapping/internal/proof"
 	"dms/mapping/schema"
 	"dms/mapping/store"
@@ -64,8 +64,8 @@ type groupHistory struct {
 	g        schema.Group
 	ref      domain.GroupRef
 	t        trace
-	progress home.Progress // the group's progress at this message; zero if the message's sequence is unknown
-	deduced  bool          // the outcome is proven, but not recorded
+	progress coordinator.Progress // the group's progress at this message; zero if the message's sequence is unknown
+	deduced  bool                 // the outcome is proven, but not recorded
 }
 
 func (h *groupHistory) named(o domain.Outcome) domain.Outcome {
@@ -196,7 +196,7 @@ func (h *groupHistory) addCopies(ctx context.Context) (err error) {
 			*to = &domain.MessageRef{Queue: q.Ref.Queue, Name: q.Name, ID: id, Confirmed: confirmed}
 		}
 	}
-	follow := func(r home.Result, id domain.MessageID) {
+	follow := func(r coordinator.Result, id domain.MessageID) {
 		if r.Outcome == domain.OutcomeAcknowledged {
 			link(&h.Copy, domain.Destination{ID: r.Destination}, id, true)
 		} else if h.Dead == nil {
@@ -218,7 +218,7 @@ func (h *groupHistory) addCopies(ctx context.Context) (err error) {
 		follow(again, id)
 	case first.Outcome != h.Outcome:
 	case target != nil && h.t.inQueue():
-		follow(first, home.CopyID(h.g.ID, first.Gen, domain.Live, h.t.message, first.Destination))
+		follow(first, coordinator.CopyID(h.g.ID, first.Gen, domain.Live, h.t.message, first.Destination))
 	default:
 		follow(first, id)
 	}
@@ -266,7 +266,7 @@ func (h *groupHistory) hasAllLetters(ctx context.Context) (bool, error) {
 
 // progress is a snapshot of a consumer group's progress in its queue.
 type progress struct {
-	home.Progress
+	coordinator.Progress
 	g schema.Group
 }
 

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
 	"dms/mapping/filter"
-	"dms/mapping/home"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
@@ -103,7 +103,7 @@ func (l *locator) findMessage(ctx context.Context) error {
 	if !isDelayed && !jsclient.Absent(err) {
 		return err
 	}
-	if m, _ := inDelay(delayed); !isDelayed || time.Until(m.Due) < home.ClocksApart {
+	if m, _ := inDelay(delayed); !isDelayed || time.Until(m.Due) < coordinator.ClocksApart {
 		if err := l.findInQueue(ctx); err != nil || l.trace.presence != domain.PresenceUnknown {
 			return err
 		}
@@ -173,7 +173,7 @@ func (l *locator) findLetters(ctx context.Context) error {
 	dead, err := l.s.view(ctx, l.q, domain.InDead, "")
 	if err == nil && t.inQueue() && dead.low <= dead.high {
 		l.cursor[partDead], l.cursor[partRedriven] = atNewest, atNewest
-		err = dead.begin(ctx, domain.Peek{FromTime: schema.FirstStored(t.message).Add(-home.ClocksApart)})
+		err = dead.begin(ctx, domain.Peek{FromTime: schema.FirstStored(t.message).Add(-coordinator.ClocksApart)})
 	}
 	if err != nil {
 		return err
@@ -228,14 +228,14 @@ func (l *locator) searchDeadQueue(ctx context.Context, one *domain.GroupHistory)
 
 // readableView returns a view of all messages that a queue still stores, including consumed ones, and the Extent that
 // identifies the consumed ones.
-func (s *Reader) readableView(ctx context.Context, q *store.Queue) (*view, home.Extent, error) {
+func (s *Reader) readableView(ctx context.Context, q *store.Queue) (*view, coordinator.Extent, error) {
 	info, err := s.PresentInfo(ctx, q.Ref.Queue)
 	if err != nil {
-		return nil, home.Extent{}, err
+		return nil, coordinator.Extent{}, err
 	}
 	c, err := s.ContentsOf(ctx, q)
 	if err != nil {
-		return nil, home.Extent{}, err
+		return nil, coordinator.Extent{}, err
 	}
 	extent, first := c.Extent, max(info.State.FirstSeq, 1)
 	v := &view{s: s, q: q, stream: schema.StreamName(q.Ref.Queue), filter: ">", low: first, high: max(info.State.LastSeq, c.Removed), contents: c}

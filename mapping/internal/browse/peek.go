@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"time"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
 	"dms/mapping/filter"
-	"dms/mapping/home"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
@@ -31,17 +31,17 @@ type view struct {
 	q        *store.Queue
 	stream   string
 	filter   string
-	low      uint64        // the first sequence of the range
-	high     uint64        // the last sequence of the range; less than low if the range is empty
-	last     uint64        // the stream's last sequence when the view was taken
-	contents home.Contents // which messages users can see; set only when viewing the queue's own stream
+	low      uint64               // the first sequence of the range
+	high     uint64               // the last sequence of the range; less than low if the range is empty
+	last     uint64               // the stream's last sequence when the view was taken
+	contents coordinator.Contents // which messages users can see; set only when viewing the queue's own stream
 	describe func(jsclient.Message) (domain.Peeked, bool)
-	cursors  map[domain.GroupID]*home.Progress // each group's cached progress through its dead letters
+	cursors  map[domain.GroupID]*coordinator.Progress // each group's cached progress through its dead letters
 }
 
 // view returns the current sequence range of a source, such as the queue or its dead letters.
 func (s *Reader) view(ctx context.Context, q *store.Queue, source domain.Source, group domain.GroupID) (*view, error) {
-	v := &view{s: s, q: q, stream: schema.StreamName(q.Ref.Queue), filter: ">", describe: inQueue, cursors: make(map[domain.GroupID]*home.Progress)}
+	v := &view{s: s, q: q, stream: schema.StreamName(q.Ref.Queue), filter: ">", describe: inQueue, cursors: make(map[domain.GroupID]*coordinator.Progress)}
 	switch source {
 	case domain.InDead:
 		v.stream, v.filter, v.describe = schema.DeadStream, schema.DeadQueueFilter(q.Ref.Queue), InDead
@@ -95,7 +95,7 @@ func (s *Reader) view(ctx context.Context, q *store.Queue, source domain.Source,
 
 // cursor returns a group's progress through its dead letters. Peek needs it because acknowledged dead letters remain
 // stored.
-func (v *view) cursor(ctx context.Context, group domain.GroupID) (*home.Progress, error) {
+func (v *view) cursor(ctx context.Context, group domain.GroupID) (*coordinator.Progress, error) {
 	if c, ok := v.cursors[group]; ok {
 		return c, nil
 	}
@@ -124,7 +124,7 @@ func (s *Reader) narrow(ctx context.Context, v *view, q *store.Queue, g schema.G
 		return err
 	}
 	v.low = max(v.low, p.Floor+1)
-	if source == domain.InFlight && len(p.Views) < home.MostViews {
+	if source == domain.InFlight && len(p.Views) < coordinator.MostViews {
 		last := uint64(0)
 		if n := len(p.Views); n > 0 {
 			last = p.Views[n-1].Seq
@@ -249,7 +249,7 @@ func (s *Reader) sequenceAt(ctx context.Context, stream string, at time.Time) (u
 
 // VisibleAt returns the sequence of the first user-visible message stored at or after the given time, including messages
 // that exist only as copies outside the queue's stream.
-func (s *Reader) VisibleAt(ctx context.Context, c home.Contents, stream string, at time.Time) (uint64, error) {
+func (s *Reader) VisibleAt(ctx context.Context, c coordinator.Contents, stream string, at time.Time) (uint64, error) {
 	seq, err := c.CopyAt(ctx, at)
 	if err != nil || seq > 0 {
 		return seq, err

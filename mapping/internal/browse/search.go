@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
 	"dms/mapping/filter"
-	"dms/mapping/home"
 	"dms/mapping/store"
 
 	"golang.org/x/sync/semaphore"
@@ -14,8 +14,8 @@ import (
 
 // Reader reads the messages of one project on one node.
 type Reader struct {
-	*home.Homes
-	Node  *home.Node
+	*coordinator.Homes
+	Node  *coordinator.Node
 	Slots *semaphore.Weighted // limits the filter expressions that requests and jobs compile or evaluate at once
 }
 

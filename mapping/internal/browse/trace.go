@@ -3,9 +3,9 @@ package browse
 import (
 	"strconv"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
 	"dms/mapping/filter"
-	"dms/mapping/home"
 	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
@@ -27,7 +27,7 @@ func (t *trace) inQueue() bool {
 
 // setMessage records that m was found in its queue. The extent e shows whether m is still visible, or has been consumed
 // and awaits deletion.
-func (t *trace) setMessage(m jsclient.Message, e home.Extent) {
+func (t *trace) setMessage(m jsclient.Message, e coordinator.Extent) {
 	t.presence, t.seq, t.message = domain.PresenceStored, m.Seq, m
 	if m.Seq <= e.Removed && !e.Copies.Has(m.Seq) {
 		t.presence = domain.PresenceConsumed
@@ -83,7 +83,7 @@ func (t *trace) describe() *domain.Peeked {
 func (t *trace) filterable() filter.Message {
 	m := t.describe()
 	if m == nil || t.inQueue() {
-		return home.Filterable(t.message)
+		return coordinator.Filterable(t.message)
 	}
 	return filter.Message{Sequence: t.seq, ID: string(m.ID), Sent: m.Sent, Labels: m.Labels, Payload: m.Payload}
 }

@@ -1,0 +1,93 @@
+package coordinator
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/groupstate"
+)
+
+// Activity summarizes why a group's live and redriven messages are unsettled.
+type Activity struct {
+	groupstate.Activity
+	Known int    `json:"k,omitempty"` // messages that the summary covers
+	Read  uint64 `json:"n,omitempty"` // the last sequence read from the queue
+	// NoNewKeys means that the unread messages are not expected to have further group keys.
+	NoNewKeys bool `json:"u,omitempty"`
+	// Throttled applies only if messages are ready.
+	Throttled domain.Throttle `json:"h,omitempty"`
+	// FailingSince is 0 unless every attempt to deliver to the group's target fails. It is in Unix milliseconds.
+	FailingSince int64 `json:"fs,omitempty"`
+}
+
+// activity ignores live messages before sequence first. The caller holds h.mu.
+func (g *servedGroup) activity(first uint64) (a Activity) {
+	now := time.Now().UnixMilli()
+	a.Throttled = g.throttle()
+	if g.forwarder != nil {
+		a.FailingSince = g.forwarder.failingSince(time.UnixMilli(now))
+	}
+	if v := g.lines[domain.Redriven]; v != nil {
+		v.AddActivity(&a.Activity, now, 0)
+		a.Known, _ = v.KnownFrom(0)
+	}
+	if v := g.lines[domain.Live]; v != nil {
+		v.AddActivity(&a.Activity, now, first)
+		known, _ := v.KnownFrom(first)
+		a.Known, a.Read = a.Known+known, v.ReadFrom()-1
+		k := &g.h.lastKey
+		a.NoNewKeys = v.HasKey(k.Key) && len(k.Runs) > 0 && k.firstUnknown(v.ReadFrom()) > k.last() || v.Ordered() && !v.Keyed() && k.Key == 0
+	}
+	return a
+}
+
+// BlockedRequest names a group and the first sequence that its queue retains.
+type BlockedRequest struct {
+	Group domain.GroupID `json:"group"`
+	First uint64         `json:"first"`
+}
+
+// Blocked lists the keys that have been blocked the longest.
+type Blocked struct {
+	Total       int                `json:"total"`
+	Keys        []BlockedKey       `json:"keys"`
+	LastFailure groupstate.Failure `json:"last_failure"`
+}
+
+// BlockedKey is a blocked key of the live or the redriven line.
+type BlockedKey struct {
+	groupstate.BlockedKey
+	Kind domain.Kind `json:"kind"`
+}
+
+func (h *Home) listBlocked(r BlockedRequest, respond func(Blocked, error)) {
+	h.stopIfFenced()
+	g := h.group(r.Group)
+	var out Blocked
+	for kind, first := range map[domain.Kind]uint64{domain.Live: r.First, domain.Redriven: 0} {
+		v := g.lines[kind]
+		if v == nil {
+			continue
+		}
+		if f := v.LastFailure(); f.At > out.LastFailure.At {
+			out.LastFailure = f
+		}
+		for k := range v.BlockedKeys(time.Now().UnixMilli(), first) {
+			if kind == domain.Live && k.Key == h.lastKey.Key {
+				k.Behind += h.lastKey.Runs.Count(max(v.LastKnown(), k.Seq) + 1)
+			}
+			out.add(BlockedKey{k, kind})
+		}
+	}
+	respond(out, nil)
+}
+
+func (b *Blocked) add(k BlockedKey) {
+	b.Total++
+	i, _ := slices.BinarySearchFunc(b.Keys, k, func(x, y BlockedKey) int {
+		return cmp.Or(cmp.Compare(x.Since, y.Since), cmp.Compare(x.Seq, y.Seq))
+	})
+	b.Keys = slices.Insert(b.Keys, i, k)[:min(b.Total, domain.MaxBlockedKeys)]
+}

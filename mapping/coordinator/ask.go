@@ -1,0 +1,138 @@
+package coordinator
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"time"
+
+	"dms/mapping/internal/idle"
+	"dms/mapping/internal/journal"
+	"dms/mapping/internal/peer"
+	"dms/mapping/store"
+	"dms/tenancy"
+	"dms/tenancy/base/errcode"
+	"dms/tenancy/storage/jsclient"
+)
+
+var errNoCoordinator = errors.New("timed out waiting for a queue coordinator")
+
+// response is the result of a handler.
+type response[A any] struct {
+	value A
+	err   error
+}
+
+// Ask sends a request to the queue's coordinator, on any node, and starts one if there is none. It retries after a failover
+// or a lost response, so a request may be applied by two coordinators.
+func Ask[Q, A any](ctx context.Context, s *Homes, q *store.Queue, m method[Q, A], request Q) (result A, err error) {
+	select {
+	case <-s.n.served:
+	default: // a program that embeds the broker has not called ServeGroups yet
+		if m.optional {
+			return result, nil
+		}
+		if err := s.n.awaitServing(ctx); err != nil {
+			return result, err
+		}
+	}
+	timeout := jsclient.HoldFor
+	if m.poll != nil {
+		timeout += m.poll.wait(request)
+	}
+	original, begun, id, mayBeApplied := request, time.Now(), rand.Text(), false
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errNoCoordinator)
+	defer cancel()
+	// The pauses grow slowly, because a successor usually serves within half a second.
+	for backoff := jsclient.NewSlowBackoff(jsclient.FirstPause, jsclient.LongestPause); ; {
+		var h *Home
+		var node string
+		h, node, err = s.locate(ctx, q)
+		located := err == nil
+		switch {
+		case !located:
+		case h != nil:
+			r, responded := callLocal(ctx, h, m, request)
+			if !responded {
+				return result, errcode.Wrap(errcode.Unavailable, context.Cause(ctx))
+			}
+			result, err = r.value, r.err
+		default:
+			result, err = callNode(ctx, s, q, node, m, request, id)
+		}
+		switch {
+		case err == nil:
+			return result, nil
+		case errors.Is(err, tenancy.ErrFrozen), s.Base.Err() != nil && s.frozen():
+			return result, ErrFrozen
+		case s.Base.Err() != nil:
+			return result, ErrStopping
+		case errors.Is(err, ErrMoved), errors.Is(err, errPanicked), errors.Is(err, idle.ErrHibernated):
+			return result, err
+		case !isRetryable(err, located):
+			return result, readError(err)
+		}
+		mayBeApplied = mayBeApplied || located && !errors.Is(err, peer.ErrNotApplied)
+		if m.retry != nil {
+			request = m.retry(original, time.Since(begun), mayBeApplied)
+		}
+		if !backoff.Wait(ctx) {
+			return result, errcode.Wrap(errcode.Unavailable, err)
+		}
+	}
+}
+
+// isRetryable reports whether another attempt may succeed. located is false if err comes from the search for the coordinator.
+func isRetryable(err error, located bool) bool {
+	if own, ok := errors.AsType[*errcode.Error](err); ok && own.Code != errcode.Unavailable && own.Code != errcode.Internal {
+		return false
+	}
+	return !located || errors.Is(err, peer.ErrElsewhere) || errors.Is(err, journal.ErrFenced) || errors.Is(err, peer.ErrNoResponse) || jsclient.Passing(err)
+}
+
+// callLocal makes one attempt at a coordinator on this node. It returns false if ctx ends first.
+func callLocal[Q, A any](ctx context.Context, h *Home, m method[Q, A], request Q) (r response[A], responded bool) {
+	responses := make(chan response[A], 1)
+	respond := func(a A, err error) {
+		select {
+		case responses <- response[A]{a, err}:
+		default: // a response is already waiting
+		}
+	}
+	if !h.try(func() { m.handle(h, request, respond) }) {
+		return response[A]{err: errPanicked}, true
+	}
+	for {
+		select {
+		case r = <-responses:
+			if !errors.Is(r.err, peer.ErrStillWaiting) {
+				return r, true
+			}
+		case <-h.failure:
+			if len(responses) == 0 {
+				return response[A]{err: errFailed}, true
+			}
+		case <-ctx.Done():
+			return r, false
+		}
+	}
+}
+
+// callNode makes one attempt at the coordinator on another node. All attempts of a request have the same id.
+func callNode[Q, A any](ctx context.Context, s *Homes, q *store.Queue, node string, m method[Q, A], request Q, id string) (result A, err error) {
+	r := peer.Request{Queue: q.Ref, Method: m.name, Body: jsclient.JSON(request)}
+	if m.once {
+		r.ID = id
+	}
+	if m.poll != nil {
+		r.StatusCheck = func() []byte { return jsclient.JSON(m.poll.statusCheck(request)) }
+	}
+	body, stale, err := s.n.peers.Call(ctx, node, r)
+	if stale {
+		s.lookupOf(q.Ref.Queue).node.CompareAndSwap(node, "")
+	}
+	if err == nil {
+		err = m.decode(body, &result)
+	}
+	return result, err
+}

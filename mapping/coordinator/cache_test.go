@@ -1,0 +1,83 @@
+package coordinator
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/store"
+	"dms/tenancy/storage/jsclient"
+)
+
+func TestGroupsShareTheNodeBudgetAndReturnIt(t *testing.T) {
+	t.Parallel()
+	n := &Node{}
+	h := newHome(&Homes{Project: &store.Project{}, n: n}, &store.Queue{Queue: domain.Queue{Ref: domain.QueueRef{Queue: domain.NewQueueID()}}})
+	payload := make([]byte, 100_000)
+	h.mu.Lock()
+	for range 3 * nodeBudget / groupBudget {
+		g := h.group(domain.NewGroupID())
+		for v := g.line(domain.Live); v.ReadFrom() < 60; {
+			seq := v.ReadFrom()
+			v.Read(seq, 0, true)
+			v.cache([]jsclient.Message{{Seq: seq, Payload: payload}})
+		}
+		if g.evict(); g.cached > groupBudget {
+			t.Errorf("a group caches %d bytes", g.cached)
+		}
+	}
+	if got := n.cached.Load(); got > nodeBudget || got < nodeBudget/2 {
+		t.Errorf("the node caches %d bytes", got)
+	}
+	h.mu.Unlock()
+	for _, g := range h.groups {
+		h.locked(g.sweep)
+	}
+	if got := n.cached.Load(); got != 0 {
+		t.Errorf("idle groups keep %d bytes", got)
+	}
+}
+
+func TestDeliveryContinuesWhenTheNodeBudgetIsUsedUp(t *testing.T) {
+	t.Parallel()
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
+	a.n.cached.Add(nodeBudget)
+	sent := slices.Repeat([]string{"small", strings.Repeat("x", 300_000)}, 6)
+	a.send(t, sent...)
+	var got []string
+	for len(got) < len(sent) {
+		got = append(got, a.await(t, 10).bodies()...)
+		a.withLine(func(*bufferedLine) {
+			if over := a.n.cached.Load() - nodeBudget; over != 0 {
+				t.Errorf("%d bytes are cached beyond the budget", over)
+			}
+		})
+	}
+	if !slices.Equal(got, sent) {
+		t.Error("the messages differ from those sent")
+	}
+}
+
+func TestEvictedMessagesAreReadAgainInBulk(t *testing.T) {
+	t.Parallel()
+	const n = 3000
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
+	a.n.cached.Add(nodeBudget - freeShare<<20) // leaves 1 MiB for the group
+	a.sendKeyed(t, strings.Repeat("k", 1000), n)
+	a.await(t, 1)
+	a.awaitLine(t, func(v *bufferedLine) bool { return v.ReadFrom() > n })
+	misses := 0
+	for left := n - 1; left > 0; left -= len(a.await(t, 10).Messages) {
+		a.awaitLine(t, func(v *bufferedLine) bool {
+			if next := v.Next(time.Now().UnixMilli(), 10); len(v.inMemory(next)) < len(next) {
+				misses++
+			}
+			return true
+		})
+	}
+	if misses > n/10/2 {
+		t.Errorf("%d of %d batches were not cached", misses, n/10)
+	}
+}

@@ -1,0 +1,164 @@
+package coordinator
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/store"
+	"dms/tenancy/base/errcode"
+	"dms/tenancy/base/panics"
+	"dms/tenancy/storage/jsclient"
+)
+
+// reachedAfter is the longest that the API takes to return a batch that it could not send to its client. After that the
+// batch has reached the client, and an expired visibility timeout counts as a failed attempt.
+const reachedAfter = time.Second
+
+// confirmEvery is how often such batches are confirmed to their coordinators.
+const confirmEvery = 250 * time.Millisecond
+
+// deliveryConfirmer holds the batches that were recently delivered through this node, until it has confirmed them.
+type deliveryConfirmer struct {
+	s *Homes
+
+	// mu guards the fields below.
+	mu      sync.Mutex
+	all     map[string]pendingConfirmation // by batch ID
+	running bool                           // confirmLoop is running
+}
+
+type pendingConfirmation struct {
+	q  *store.Queue
+	b  Batch
+	at time.Time
+}
+
+// ConfirmReachedLater confirms to the queue's coordinator, within about a second, that a batch has reached its client.
+// Calling cancel first prevents that.
+func (s *Homes) ConfirmReachedLater(q *store.Queue, b Batch, ackWait time.Duration) (cancel func()) {
+	return s.reached.add(q, b, min(reachedAfter, ackWait/4))
+}
+
+// add adds a batch, and returns a function that removes it.
+func (r *deliveryConfirmer) add(q *store.Queue, b Batch, after time.Duration) (cancel func()) {
+	id := string(b.Batch)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.all == nil {
+		r.all = make(map[string]pendingConfirmation)
+	}
+	r.all[id] = pendingConfirmation{q, b, time.Now().Add(after)}
+	if !r.running {
+		r.running = true
+		r.s.Spawn(panics.Retrying(r.s.Base, r.s.Log, "delivery confirmation", r.confirmLoop))
+	}
+	return func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		delete(r.all, id)
+	}
+}
+
+// take returns and removes all batches of a queue.
+func (r *deliveryConfirmer) take(q *store.Queue) (all []Batch) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for id, one := range r.all {
+		if one.q == q {
+			all = append(all, one.b)
+			delete(r.all, id)
+		}
+	}
+	return all
+}
+
+// confirmAll immediately confirms all batches whose coordinators are on other nodes, because this node is stopping.
+func (r *deliveryConfirmer) confirmAll(ctx context.Context) {
+	defer panics.Recover(r.s.Log, "delivery confirmation", nil)
+	r.mu.Lock()
+	queues := make(map[*store.Queue]bool)
+	for _, one := range r.all {
+		queues[one.q] = true
+	}
+	r.mu.Unlock()
+	for q := range queues {
+		node := r.s.lookupOf(q.Ref.Queue).cachedNode()
+		if node == "" {
+			continue // a local coordinator takes them when it ends
+		}
+		_, _ = callNode(ctx, r.s, q, node, toConfirmReached, r.take(q), "") // after an error, their timeouts count no failure
+	}
+}
+
+// confirmLoop confirms batches as they become due, until none are left.
+func (r *deliveryConfirmer) confirmLoop() {
+	for jsclient.Sleep(r.s.Base, confirmEvery) {
+		now := time.Now()
+		due := make(map[domain.QueueID][]Batch)
+		queues := make(map[domain.QueueID]*store.Queue)
+		r.mu.Lock()
+		if len(r.all) == 0 {
+			r.running = false
+			r.mu.Unlock()
+			return
+		}
+		for _, one := range r.all {
+			if now.Before(one.at) {
+				continue
+			}
+			due[one.q.Ref.Queue] = append(due[one.q.Ref.Queue], one.b)
+			queues[one.q.Ref.Queue] = one.q
+		}
+		r.mu.Unlock()
+		var requests panics.Group
+		for id, all := range due {
+			requests.Go(func() error { r.confirm(queues[id], all); return nil })
+		}
+		_ = requests.Wait() // confirm logs its errors
+	}
+}
+
+// confirm reports batches to their queue's coordinator, and removes them.
+func (r *deliveryConfirmer) confirm(q *store.Queue, all []Batch) {
+	_, err := Ask(r.s.Base, r.s, q, toConfirmReached, all)
+	if r.s.Base.Err() != nil {
+		return // confirmAll or the local coordinator takes them
+	}
+	if err != nil && !store.Has(err, errcode.QueueNotFound) {
+		r.s.LimitedLog.Warn(r.s.Base, "failed to confirm deliveries; their timeouts may not count as failed attempts", store.ErrAttr(err))
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, b := range all {
+		delete(r.all, string(b.Batch))
+	}
+}
+
+// confirmReached records that batches have reached their clients.
+func (h *Home) confirmReached(all []Batch, respond func(struct{}, error)) {
+	changed := false
+	for _, b := range all {
+		changed = h.confirmBatchReached(b) || changed
+	}
+	// The sender does not repeat an accepted confirmation, so one that counts towards a dead letter must survive a failover.
+	if h.writesThrough() || changed && h.Q.MaxConsume() > 0 {
+		h.whenJournaled(func(err error) { respond(struct{}{}, err) })
+		return
+	}
+	respond(struct{}{}, nil)
+}
+
+// confirmBatchReached is confirmReached for one batch. The caller holds h.mu.
+func (h *Home) confirmBatchReached(b Batch) (changed bool) {
+	g := h.group(b.Group)
+	for _, v := range g.lines {
+		if v.Reached(batchNumber(b.Batch), reasonExpired) {
+			changed = true
+			h.noteChange(v)
+			g.startDeadLettering(v)
+		}
+	}
+	return changed
+}

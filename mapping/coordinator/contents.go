@@ -1,0 +1,139 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/schema"
+	"dms/mapping/store"
+	"dms/tenancy/storage/jsclient"
+
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// Counting and browsing the messages of a queue through its Extent, on any node.
+
+// extentRequest requests the list of copies. It also wakes the journal writer, and so starts a round of removal.
+type extentRequest struct {
+	PurgedTo uint64 `json:"purged_to,omitempty"` // the stream was purged up to this sequence, and copies must go too
+	Reread   bool   `json:"reread,omitempty"`    // the queue's record has changed, and its notification may be late
+}
+
+func (h *Home) getExtent(r extentRequest, respond func(Extent, error)) {
+	if r.PurgedTo > 0 {
+		h.notePurged(r.PurgedTo)
+		h.mustWrite = true // a replaced coordinator must not confirm the purge
+	}
+	if r.Reread {
+		h.spawn(func() {
+			_, _ = h.s.FreshRecord(h.base, h.Q) // after a failure, the next write starts the removal
+			h.startRemoving()
+		})
+	}
+	h.stopIfFenced()
+	e := h.space.extent
+	h.whenJournaled(func(err error) { respond(e, err) })
+}
+
+// ExtentOf reads a queue's extent from its journal, without the list of copies. It starts no coordinator.
+func (s *Homes) ExtentOf(ctx context.Context, q domain.Queue, r *schema.Record) (Extent, error) {
+	if !mayHaveExtent(q, r) || r.Stream.Asleep() {
+		return Extent{}, nil
+	}
+	last, _, err := s.lastPage(ctx, q.Ref.Queue)
+	if store.Unreadable(err) {
+		return Extent{}, nil // the queue can still be listed and deleted
+	}
+	return Extent(last.Extent).summary(), store.ToError(err)
+}
+
+// VisibleState converts the state of a queue's stream to that of the queue.
+func (s *Homes) VisibleState(ctx context.Context, q *store.Queue, state jetstream.StreamState) (jetstream.StreamState, error) {
+	e, err := s.extentOf(ctx, q)
+	return e.Visible(state), err
+}
+
+func (s *Homes) extentOf(ctx context.Context, q *store.Queue) (Extent, error) {
+	r, err := s.RecordOf(ctx, q)
+	if err == nil && r.Stream.Asleep() && mayHaveExtent(q.Queue, r) { // it may have resumed since the record was cached
+		r, err = s.FreshRecord(ctx, q)
+	}
+	if store.Unreadable(err) {
+		return Extent{}, nil
+	}
+	if err != nil {
+		return Extent{}, err
+	}
+	return s.ExtentOf(ctx, q.Queue, r)
+}
+
+// PurgeCopies removes the copies of messages up to last, after the queue's stream was purged that far.
+func (s *Homes) PurgeCopies(ctx context.Context, q *store.Queue, last uint64) error {
+	e, err := s.extentOf(ctx, q)
+	if err == nil && e.Count > 0 {
+		_, err = Ask(ctx, s, q, toGetExtent, extentRequest{PurgedTo: last})
+	}
+	return err
+}
+
+// Contents is a snapshot of a queue's extent, with access to its copies. The zero value hides and adds nothing.
+type Contents struct {
+	Extent
+	s *Homes
+	q *store.Queue
+}
+
+// ContentsOf returns the current contents of a queue.
+func (s *Homes) ContentsOf(ctx context.Context, q *store.Queue) (Contents, error) {
+	e, err := s.extentOf(ctx, q)
+	if err == nil && e.Count > 0 {
+		e, err = Ask(ctx, s, q, toGetExtent, extentRequest{})
+	}
+	return Contents{e, s, q}, err
+}
+
+func (c Contents) read(ctx context.Context, seq uint64) (jsclient.Message, bool, error) {
+	m, err := c.s.ReadCopy(ctx, c.q.Ref.Queue, seq)
+	if errors.Is(err, store.ErrNoCopy) { // settled since the snapshot
+		return m, false, nil
+	}
+	return m, err == nil, err
+}
+
+// ScanCopies reads up to maxCount of the copies from first to last. It returns none only if there are none.
+func (c Contents) ScanCopies(ctx context.Context, first, last uint64, maxCount int) ([]jsclient.Message, error) {
+	return copyReader(c.read).scan(ctx, c.Copies.Within(first, last), maxCount)
+}
+
+// CopyAt returns the first copy whose original was stored at the time or later, or 0.
+func (c Contents) CopyAt(ctx context.Context, at time.Time) (uint64, error) {
+	_, from, err := copyReader(c.read).search(ctx, c.Copies, at)
+	return from, err
+}
+
+// CountBetween counts the messages from first to last, which must be within the queue's visible range.
+func (c Contents) CountBetween(first, last uint64) uint64 {
+	return c.Copies.Within(first, last).Count(0) + last + 1 - min(last+1, max(first, c.Removed+1))
+}
+
+// CountLabelled counts the queue's messages from a sequence on that the group's tags select.
+func (s *Homes) CountLabelled(ctx context.Context, q *store.Queue, g schema.Group, from uint64) (uint64, error) {
+	c, err := s.ContentsOf(ctx, q)
+	if err != nil {
+		return 0, err
+	}
+	n, err := s.Project.CountLabelled(ctx, q, g, max(from, c.Removed+1))
+	if err != nil || c.Copies.Count(from) == 0 {
+		return n, err
+	}
+	stored, err := s.ListCopies(ctx, q.Ref.Queue)
+	for seq, subject := range stored.Subjects {
+		_, original, _ := schema.ParseCopySubject(subject)
+		if seq >= from && c.Copies.Has(seq) && schema.MatchesLabels(g.Labels, g.Match, schema.SubjectLabels(original)) {
+			n++
+		}
+	}
+	return n, err
+}

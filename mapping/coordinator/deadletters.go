@@ -1,0 +1,183 @@
+package coordinator
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/groupstate"
+	"dms/mapping/schema"
+	"dms/mapping/store"
+	"dms/tenancy/base/errcode"
+	"dms/tenancy/base/panics"
+	"dms/tenancy/storage/jsclient"
+)
+
+// Dead-lettering of messages that have used up their attempts.
+
+// A journal write covers deadLetterConcurrency dead letters of a standard queue, which are stored at once, or deadLettersInOrder
+// others, which are stored one after another.
+const deadLetterConcurrency, deadLettersInOrder = 256, 16
+
+// deadLetterBytes limits the messages that all groups of a project read at once to dead-letter them. Each counts as
+// minDeadLetterCost or more.
+const (
+	deadLetterBytes   = 16 << 20
+	minDeadLetterCost = 32 << 10
+)
+
+// quotaRetryPause is the retry interval while the project has no room for dead letters.
+const quotaRetryPause = 2 * time.Second
+
+// startDeadLettering dead-letters the line's exhausted messages in the background. The caller holds h.mu.
+func (g *servedGroup) startDeadLettering(v *bufferedLine) {
+	if !v.deadLettering && len(v.FirstDying(1)) > 0 {
+		v.deadLettering = true
+		g.h.spawn(func() { g.deadLetterAll(v) })
+	}
+}
+
+// deadLetterAll runs until the line has no exhausted messages. It journals the final failure, then stores the dead letter,
+// and then settles the message. It holds h.mu except while it waits for storage.
+func (g *servedGroup) deadLetterAll(v *bufferedLine) {
+	h := g.h
+	h.mu.Lock()
+	defer h.unlock()
+	defer func() { v.deadLettering = false }()
+	backoff := jsclient.NewBackoff(jsclient.FirstPause, jsclient.LongestPause)
+	endTransfer := func() {}
+	defer func() { endTransfer() }()
+	batchSize, unordered := deadLettersInOrder, v.kind == domain.Live && h.Q.Mode == domain.Normal
+	if unordered {
+		batchSize = deadLetterConcurrency
+	}
+	for maxCount := batchSize; ; endTransfer() {
+		exhausted := v.FirstDying(maxCount)
+		if h.endedBy != nil || len(exhausted) == 0 {
+			return
+		}
+		var allowed bool
+		if endTransfer, allowed = h.s.beginTransfer(); !allowed {
+			endTransfer()
+			if h.unlocked(func() { allowed = h.s.awaitThaw(h.base) }); !allowed {
+				return
+			}
+			continue
+		}
+		gen, size := v.Gen(), int64(max(v.meanSize, minDeadLetterCost))
+		written := make(chan error, 1)
+		h.changed[v.name] = v.Line
+		h.whenJournaled(func(err error) { written <- err })
+		stored := make([]bool, len(exhausted))
+		expired := make([]bool, len(exhausted))
+		storeOne := func(i int) error {
+			if err := h.s.deadLettering.Acquire(h.s.Base, size); err != nil {
+				return err
+			}
+			defer h.s.deadLettering.Release(size)
+			outcome, err := g.deadLetterOne(h.s.Base, v, gen, exhausted[i].Seq, exhausted[i].Failures, exhausted[i].Reason)
+			stored[i], expired[i] = err == nil, outcome == groupstate.Expired
+			return err
+		}
+		var err error
+		h.unlocked(func() {
+			err = <-written
+			var concurrent panics.Group
+			for i := 0; i < len(exhausted) && err == nil; i++ {
+				if unordered {
+					concurrent.Go(func() error { return storeOne(i) })
+				} else { // an ordered line keeps its order, and stops at the first error
+					err = storeOne(i)
+				}
+			}
+			err = cmp.Or(err, concurrent.Wait())
+		})
+		maxCount = batchSize
+		if !slices.Contains(stored, true) {
+			pause := backoff.Next()
+			if store.NoSpace(err) {
+				pause, maxCount = quotaRetryPause, 1
+			}
+			h.unlocked(func() {
+				h.s.LimitedLog.Warn(h.s.Base, "cannot dead-letter a message; it stays in its queue and is retried", store.ErrAttr(err))
+				jsclient.Sleep(h.s.Base, pause)
+			})
+			continue
+		}
+		backoff.Reset()
+		for i, d := range exhausted {
+			if !stored[i] {
+				continue
+			}
+			if v.Gen() == gen && expired[i] {
+				v.Expired(d.Seq)
+			}
+			if v.Gen() == gen { // after a seek, the message is delivered again
+				v.Buried(d.Seq)
+				v.dropBody(d.Seq)
+			}
+			for _, f := range v.onDeadLettered[d.Seq] {
+				f()
+			}
+			delete(v.onDeadLettered, d.Seq)
+		}
+		h.noteChange(v)
+		g.newMessages(domain.Dead)
+		g.serve()
+	}
+}
+
+// deadLetterOne stores one dead letter, unless the message has expired.
+func (g *servedGroup) deadLetterOne(ctx context.Context, v *bufferedLine, gen uint32, seq uint64, failures int, reason string) (groupstate.Outcome, error) {
+	got, err := g.readExhausted(ctx, v, seq)
+	if err != nil || len(got) == 0 {
+		return groupstate.Expired, err
+	}
+	if stored, err := g.redirect(ctx, v.kind, gen, got[0]); stored || err != nil {
+		return groupstate.DeadLettered, err
+	}
+	return groupstate.DeadLettered, g.storeDeadLetter(ctx, v, gen, got[0], failures, reason)
+}
+
+func (g *servedGroup) storeDeadLetter(ctx context.Context, v *bufferedLine, gen uint32, f jsclient.Message, failures int, reason string) error {
+	seq := f.Seq
+	l := schema.Letter{At: schema.GroupGeneration{GroupRef: g.ref, Gen: gen}, Seq: seq, ID: schema.IDOf(f), Sent: schema.OriginOf(f), Payload: f.Payload, Failures: failures, Reason: reason}
+	l.Lineage = schema.LineageOf(f)
+	if v.kind == domain.Redriven {
+		l.RedrivenSeq = seq
+		l.Seq, _ = strconv.ParseUint(f.Header.Get(schema.HeaderSource), 10, 64) // 0 if unknown
+	}
+	target, err := g.h.s.DeadQueueOf(ctx, g.h.Q, g.ref.Group)
+	if err != nil {
+		return err
+	}
+	if target != "" {
+		if err := g.h.s.BuryIn(ctx, target, g.h.Q.Name, l, f); err != nil {
+			return err
+		}
+		g.h.s.TellSent(target)
+		return nil
+	}
+	return g.h.s.Bury(ctx, l)
+}
+
+// readExhausted reads a message from whichever replica has it. It returns none if the message has expired or was purged.
+func (g *servedGroup) readExhausted(ctx context.Context, v *bufferedLine, seq uint64) ([]jsclient.Message, error) {
+	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
+	defer cancel()
+	f, err := g.h.s.readOne(ctx, v.stream, seq)
+	switch {
+	case !jsclient.Absent(err):
+		return []jsclient.Message{f}, err
+	case v.kind != domain.Live:
+		return nil, nil
+	}
+	got, err := g.h.readLive(ctx, []uint64{seq})
+	if store.Has(err, errcode.QueueNotFound) {
+		return nil, nil
+	}
+	return slices.DeleteFunc(got, func(m jsclient.Message) bool { return m.Seq != seq }), err
+}

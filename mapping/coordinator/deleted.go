@@ -1,0 +1,79 @@
+package coordinator
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/schema"
+	"dms/mapping/store"
+	"dms/tenancy/base/errcode"
+)
+
+// Deletion of groups and queues.
+
+// ForgetDeleted removes the groups that the record lacks, after it has confirmed their deletion with the latest record.
+func (h *Home) ForgetDeleted(ctx context.Context, r *schema.Record) error {
+	missing := h.GroupsNotIn(r)
+	if len(missing) == 0 {
+		return nil
+	}
+	r, err := h.s.LatestRecord(ctx, h.Q)
+	if err == nil {
+		h.ForgetGroups(slices.DeleteFunc(missing, func(id domain.GroupID) bool { return r.Find(id) != nil }))
+	}
+	return err
+}
+
+// GroupsNotIn returns the groups served here that the queue's record lacks. They were deleted, or created after the record
+// was read.
+func (h *Home) GroupsNotIn(r *schema.Record) (missing []domain.GroupID) {
+	h.mu.Lock()
+	defer h.unlock()
+	for id := range h.groups {
+		if r.Find(id) == nil {
+			missing = append(missing, id)
+		}
+	}
+	return missing
+}
+
+// ForgetGroups removes deleted groups.
+func (h *Home) ForgetGroups(deleted []domain.GroupID) {
+	h.mu.Lock()
+	defer h.unlock()
+	for _, id := range deleted {
+		h.noteDeleted(id)
+		if g := h.groups[id]; g != nil {
+			if g.feed != nil { // it may have recreated the consumer since the deletion
+				h.s.DeleteDurable(g.ref)
+			}
+			g.endPolls(errcode.Errorf(errcode.GroupNotFound, "the consumer group does not exist"))
+			g.route.Load().stop()
+			delete(h.groups, id)
+		}
+	}
+	h.wakeWriter() // which removes messages that only they had not settled
+}
+
+// EndHome stops the coordinator of a deleted queue if it is on another node. If the request is lost, the coordinator stops
+// at its next write.
+func (s *Homes) EndHome(ctx context.Context, q *store.Queue) {
+	last, _, err := s.lastPage(ctx, q.Ref.Queue)
+	node := last.Node()
+	if err != nil || !s.n.isPeer(node) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	_, _ = callNode(ctx, s, q, node, toEnd, struct{}{}, "")
+}
+
+var errQueueDeleted = errcode.Errorf(errcode.QueueNotFound, "the queue does not exist")
+
+// deleted stops the coordinator of a deleted queue.
+func (h *Home) deleted(_ struct{}, respond func(struct{}, error)) {
+	h.end(errQueueDeleted)
+	respond(struct{}{}, nil)
+}

@@ -1,0 +1,122 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/groupstate"
+	"dms/mapping/internal/journal"
+	"dms/mapping/schema"
+	"dms/tenancy"
+)
+
+func TestAnExtentLosesOnlySettledMessagesAndNeverRegainsOne(t *testing.T) {
+	t.Parallel()
+	const last = 40
+	random := rand.New(rand.NewPCG(1, 2))
+	some := func() (r groupstate.Runs) {
+		for seq, share := uint64(1), random.Float64(); seq <= last; seq++ {
+			if random.Float64() < share {
+				r.Add(seq, seq)
+			}
+		}
+		return r
+	}
+	for range 1000 {
+		var e Extent
+		for range 5 {
+			settled, copied := some(), some()
+			next := e.advance(settled, copied)
+			var left uint64
+			for seq := uint64(1); seq <= last; seq++ {
+				excluded := e.excludes(seq) || seq <= next.Removed && settled.Has(seq)
+				invented := next.Copies.Has(seq) && !e.Copies.Has(seq) && !copied.Has(seq)
+				stopsEarly := seq == next.Removed+1 && (settled.Has(seq) || copied.Has(seq))
+				if next.excludes(seq) != excluded || invented || stopsEarly {
+					t.Fatalf("message %d: %+v with %v settled and %v copied becomes %+v", seq, e, settled, copied, next)
+				}
+				if !excluded {
+					left++
+				}
+			}
+			if e = next; (Contents{Extent: e}).CountBetween(1, last) != left {
+				t.Fatalf("%+v does not count %d messages", e, left)
+			}
+		}
+	}
+}
+
+func TestAPrefixIsMostlySettledAndNeedsFewCopies(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		have    Extent
+		settled groupstate.Runs
+		want    uint64
+	}{
+		"nothing pinned":         {Extent{}, groupstate.Runs{{1, 50}}, 0},
+		"one in ten":             {Extent{}, groupstate.Runs{{2, 10}}, 10},
+		"one in nine":            {Extent{}, groupstate.Runs{{2, 9}}, 0},
+		"stops before a backlog": {Extent{Removed: 5}, groupstate.Runs{{1, 5}, {7, 50}, {90, 91}}, 50},
+		"limit of copies":        {Extent{Count: maxCopies - 1}, groupstate.Runs{{2, 50}, {52, 99}}, 50},
+	} {
+		if got, _ := c.have.longestPrefix(c.settled, 100, settledPerCopy); got != c.want {
+			t.Errorf("%s: the prefix ends at %d, want %d", name, got, c.want)
+		}
+	}
+}
+
+func TestNothingIsCopiedUntilAllNodesCanReadCopies(t *testing.T) {
+	t.Parallel()
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
+	old := errors.New("a node runs an older version")
+	a.Host.AllowCopies = func(context.Context, tenancy.ProjectID) error { return old }
+	if _, err := a.PrepareCopies(t.Context()); !errors.Is(err, old) {
+		t.Errorf("error is %v, want %v", err, old)
+	}
+	if stored, err := a.ListCopies(t.Context(), a.q.Ref.Queue); err != nil || stored.Exists {
+		t.Errorf("the stream was created: %+v, %v", stored, err)
+	}
+}
+
+func TestAReplacedCoordinatorDeletesNoCopy(t *testing.T) {
+	t.Parallel()
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal, Keep: domain.KeepUnread})
+	ctx, id := t.Context(), a.q.Ref.Queue
+	a.send(t, "held", "settled")
+	a.consume(t, 1, time.Minute)
+	a.settle(t, a.consume(t, 1, time.Minute), 0)
+	old := a.HomeOf(id)
+	var c copied
+	_, err := a.PrepareCopies(ctx)
+	for range 2 { // the second attempt finds the copy of the first
+		err = errors.Join(err, old.copyMessages(ctx, groupstate.Runs{{1, 1}}, &c))
+	}
+	err = errors.Join(err, old.removeSettled(ctx, old.settledByAll(), c))
+	if e, failed := old.journaledExtent(ctx, false); err != nil || failed != nil || e.Count != 1 {
+		t.Fatalf("extent %+v: %v, %v", e, err, failed)
+	}
+	last, seq, err := b.lastPage(ctx, id)
+	if err != nil {
+		t.Fatal(err)
+	}
+	next, err := b.openCoordinator(ctx, b.q, last, seq)
+	if err != nil {
+		t.Fatal(err)
+	}
+	old.mu.Lock()
+	old.removeThrough(2, groupstate.Expired)
+	old.mu.Unlock()
+	if err := old.sweepCopies(ctx); !errors.Is(err, journal.ErrFenced) {
+		t.Errorf("error is %v, want %v", err, journal.ErrFenced)
+	}
+	if err := b.Purge(ctx, schema.StreamName(id), "", 3); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := next.readLive(ctx, []uint64{1, 2}); err != nil || len(got) != 1 || string(got[0].Payload) != "held" {
+		t.Errorf("the new coordinator reads %v, %v", got, err)
+	}
+}

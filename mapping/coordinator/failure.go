@@ -1,0 +1,174 @@
+package coordinator
+
+import (
+	"fmt"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/internal/peer"
+	"dms/tenancy/base/errcode"
+	"dms/tenancy/base/panics"
+	"dms/tenancy/storage/jsclient"
+)
+
+// A panic fails one coordinator, as a crash of its node would: the coordinator starts no further write, and a successor replays
+// the journal. Two rules ensure that:
+//
+//   - Only this file releases Home.mu, so a coordinator has failed before any other goroutine can see a half-applied change.
+//   - Every goroutine, timer and callback of a coordinator, and every call from a pass over all coordinators, defers contain.
+
+var (
+	// errFailed makes the requests that wait at a failed coordinator retry at its successor.
+	errFailed = fmt.Errorf("%w: the previous coordinator has panicked", peer.ErrElsewhere)
+	// errPanicked is not retried by Ask, because the request may have caused the panic.
+	errPanicked = errcode.Errorf(errcode.Unavailable, "the queue's coordinator is restarting after an internal error; retry the request")
+)
+
+// maxRestartWait is the longest remaining back-off that a request waits for. Otherwise it fails at once, and frees its slot.
+const maxRestartWait = time.Second
+
+// lockOpen locks h.mu for a request. If the coordinator has ended, it returns an error without the lock.
+func (h *Home) lockOpen() error {
+	h.mu.Lock()
+	if h.endedBy != nil {
+		h.mu.Unlock()
+		return peer.ErrNotApplied
+	}
+	h.lastUsed = time.Now()
+	return nil
+}
+
+// unlock releases h.mu, and must be deferred directly. During a panic it fails the coordinator first. The panic then continues,
+// because the callers must not act on the zero results of an interrupted function.
+func (h *Home) unlock() {
+	if v := recover(); v != nil {
+		defer h.mu.Unlock()
+		cause := panics.Capture(v)
+		h.failLocked(cause)
+		panic(cause)
+	}
+	h.mu.Unlock()
+}
+
+// locked calls f with h.mu held.
+func (h *Home) locked(f func()) {
+	h.mu.Lock()
+	defer h.unlock()
+	f()
+}
+
+// unlocked releases h.mu, which the caller holds, while f runs.
+func (h *Home) unlocked(f func()) {
+	h.mu.Unlock()
+	defer h.mu.Lock()
+	f()
+}
+
+// contain stops a panic, and fails the coordinator. It must be deferred directly, and before h.mu is locked.
+func (h *Home) contain() {
+	if v := recover(); v != nil {
+		h.fail(v)
+	}
+}
+
+// try calls f, and reports whether it returned without a panic. The caller does not hold h.mu.
+func (h *Home) try(f func()) (ok bool) {
+	defer h.contain()
+	f()
+	return true
+}
+
+// spawn runs f in a goroutine of the project.
+func (h *Home) spawn(f func()) { h.s.Spawn(func() { h.try(f) }) }
+
+// afterFunc calls f with h.mu held after d.
+func (h *Home) afterFunc(d time.Duration, f func()) *time.Timer {
+	return time.AfterFunc(d, func() {
+		defer h.contain()
+		h.locked(f)
+	})
+}
+
+// fail ends the coordinator after a panic with the value v.
+func (h *Home) fail(v any) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.failLocked(v)
+}
+
+func (h *Home) failLocked(v any) {
+	s, queue := h.s, h.Q.Ref.Queue
+	panics.Report(s.Log, "coordinator", v, "queue", string(queue))
+	if h.failed || h.releaseStream == nil { // an Unserved holds nothing, and its user discards it
+		return
+	}
+	serving := h.endedBy == nil
+	if h.failed = true; serving {
+		h.endedBy = errFailed
+	}
+	if h.stop != nil {
+		h.stop(errFailed)
+	}
+	pause := s.restarts.Pause(string(queue))
+	if serving && s.n.server != nil {
+		s.n.server.RejectPending(h.Q.Ref, errFailed)
+	}
+	s.unregister(h)
+	close(h.failure)
+	h.releaseAll()
+	s.orphaned.Store(true)
+	s.Spawn(func() {
+		if jsclient.Sleep(s.Base, pause) {
+			_, _, _ = s.locate(s.Base, h.Q) // after an error, the scan for orphans retries
+		}
+	})
+}
+
+// releaseAll frees the memory and the waiters of a failed coordinator. Its state may be corrupt, so each step can panic again.
+func (h *Home) releaseAll() {
+	step := func(f func()) {
+		defer panics.Recover(h.s.Log, "coordinator", nil)
+		f()
+	}
+	step(h.releaseStream)
+	step(func() { h.reportLostLeases(errFailed) })
+	step(func() { h.recent.release(h.s.Memory) })
+	for _, g := range h.groups {
+		step(func() { g.endPolls(errFailed) })
+	}
+	for len(h.onJournaled) > 0 {
+		step(func() { callEach(&h.onJournaled, errFailed) })
+	}
+}
+
+// callEach removes and calls the callbacks one by one, so that none is called twice or lost if one panics.
+func callEach(waiting *[]func(error), err error) {
+	for len(*waiting) > 0 {
+		f := (*waiting)[0]
+		*waiting = (*waiting)[1:]
+		f(err)
+	}
+	*waiting = nil
+}
+
+// unregister makes room for the successor of a failed coordinator.
+func (s *Homes) unregister(h *Home) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, homes := range []map[domain.QueueID]*Home{s.all, s.ending} {
+		if homes[h.Q.Ref.Queue] == h {
+			delete(homes, h.Q.Ref.Queue)
+		}
+	}
+}
+
+// checkRestart returns an error while this node backs off from a queue whose coordinator has panicked here.
+func (s *Homes) checkRestart(queue domain.QueueID) error {
+	switch left := s.restarts.Remaining(string(queue)); {
+	case left > maxRestartWait:
+		return errPanicked
+	case left > 0:
+		return errFailed
+	}
+	return nil
+}

@@ -1,0 +1,354 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/internal/pull"
+	"dms/mapping/store"
+	"dms/tenancy"
+	"dms/tenancy/storage/jsclient"
+)
+
+// An active group receives new messages from its durable consumer. Only the message that the line needs next is accepted, so
+// a consumer in any state can cause a direct read, but cannot lose or reorder messages.
+
+const (
+	// A message that is known to be stored is read directly if a waiting pull has not delivered it within lateAfter, or a new pull
+	// within newPullTimeout. Further reads do not wait until the consumer responds again.
+	lateAfter      = 20 * time.Millisecond
+	newPullTimeout = 250 * time.Millisecond
+	// A consumer is replaced when it is stalledAfter behind a direct read, or has skipped stored messages maxGaps times in one tick.
+	stalledAfter = 5 * time.Second
+	maxGaps      = 3
+	feedTick     = 30 * time.Second
+	// startFor is how long read-ahead is left to a consumer that is still being created.
+	startFor = 2 * time.Second
+)
+
+// feed connects a group's live line to its consumer. Home.mu guards it.
+type feed struct {
+	consumer pull.Consumer
+	v        *bufferedLine
+	ctx      context.Context // ends when the feed is closed
+	cancel   context.CancelFunc
+	ticker   *time.Timer
+	lastPoll time.Time
+	startBy  time.Time // zero after the first attempt to position the consumer
+
+	exists      bool         // as far as this feed knows
+	replace     bool         // the consumer has to be deleted and created
+	pullFailed  bool         // a pull has failed, so the next attempt is delayed
+	positioning bool         // position is running
+	puller      *pull.Puller // nil while the consumer's position is unknown
+	next        uint64       // the sequence that it delivers next
+	pulledAt    time.Time    // zero while no pull is outstanding
+	tooLarge    bool         // the next message needs a pull of its own
+
+	waiter   chan struct{} // closed to wake await
+	late     bool          // reads do not wait for the consumer
+	gap      uint64        // a sequence that it skipped; no pulls until the next direct read
+	gaps     int
+	missed   uint64 // a sequence that a direct read got first, and that the consumer has not reached since
+	missedAt time.Time
+
+	acks feedAcks
+}
+
+func (s *Homes) durableOf(ref domain.GroupRef) pull.Consumer {
+	return pull.Consumer{Conn: s.Conn, JS: s.JS, Stream: s.PresentStream(ref.Queue), Name: pull.Name(ref.Group), Creating: s.creating}
+}
+
+// DeleteDurable deletes the consumer of a deleted group in the background.
+func (s *Homes) DeleteDurable(ref domain.GroupRef) {
+	s.Spawn(func() { s.durableOf(ref).Delete(s.Base) })
+}
+
+// useFeed records a poll for live messages, and opens the feed if necessary. Beyond its project's budget for consumers, a
+// group reads directly. The caller holds h.mu.
+func (g *servedGroup) useFeed(now time.Time) {
+	if g.feed == nil {
+		if !g.h.s.Memory.TryAdd(tenancy.MemoryConsumers, consumerCost) {
+			return
+		}
+		f := &feed{consumer: g.h.s.durableOf(g.ref), v: g.line(domain.Live), late: true, startBy: now.Add(startFor)}
+		f.ctx, f.cancel = context.WithCancel(g.h.base)
+		f.ticker = g.h.afterFunc(feedTick, f.tick)
+		g.feed = f
+		f.startPositioning()
+	}
+	g.feed.lastPoll = now
+}
+
+// feedIsStarting reports whether direct reads only bridge the creation of the consumer. Scheduling by key needs read-ahead at once.
+func (v *bufferedLine) feedIsStarting() bool {
+	f := v.g.feed
+	return f != nil && f.v == v && !v.Keyed() && time.Now().Before(f.startBy)
+}
+
+// directLimit is how many messages the next direct read requests: while the consumer starts, only what the waiting polls need.
+func (v *bufferedLine) directLimit() int {
+	if f := v.g.forwarder; f != nil && f.load.lowOnMemory() {
+		return forwardBatch
+	}
+	if !v.feedIsStarting() {
+		return readAhead
+	}
+	wanted := 0
+	for _, p := range v.g.polls[domain.Live] {
+		wanted += p.request.limit()
+	}
+	return min(max(wanted, domain.MaxBatch), readAhead)
+}
+
+// closeFeed stops receiving. The consumer remains for the next feed, on any node, or expires.
+func (g *servedGroup) closeFeed() {
+	if f := g.feed; f != nil {
+		g.feed = nil
+		g.h.s.Memory.Add(tenancy.MemoryConsumers, -consumerCost)
+		f.cancel()
+		f.ticker.Stop()
+		f.detach()
+		f.wake()
+	}
+}
+
+// dropFeed is closeFeed for a group that will not need its consumer soon.
+func (g *servedGroup) dropFeed() {
+	if g.feed != nil {
+		g.closeFeed()
+		g.h.s.DeleteDurable(g.ref)
+	}
+}
+
+// tick closes the feed of an idle group. Otherwise it keeps the consumer alive, which may need no pull for a long time.
+func (f *feed) tick() {
+	g := f.v.g
+	switch {
+	case g.feed != f:
+	case g.forwarder != nil && time.Since(f.lastPoll) > feedTick:
+		g.dropFeed()
+	case time.Since(f.lastPoll) > idleTimeout:
+		g.closeFeed()
+	default:
+		if !f.pulling() {
+			f.consumer.KeepAlive()
+		}
+		f.gaps = 0
+		f.ticker.Reset(feedTick)
+	}
+}
+
+func (f *feed) pulling() bool { return !f.pulledAt.IsZero() }
+
+// detach abandons the outstanding pull and the consumer's position.
+func (f *feed) detach() {
+	if f.puller != nil {
+		f.puller.Close()
+	}
+	f.puller, f.pulledAt, f.missed = nil, time.Time{}, 0
+}
+
+// wake reports whether a read was waiting.
+func (f *feed) wake() bool {
+	if f.waiter == nil {
+		return false
+	}
+	close(f.waiter)
+	f.waiter = nil
+	return true
+}
+
+// notify serves the group, through the waiting read if there is one.
+func (f *feed) notify() {
+	if !f.wake() {
+		f.v.g.recheck() // serving restarts the timer that would do so
+	}
+}
+
+// usable reports whether the line's next message can come from the consumer. Copies in the side stream cannot.
+func (f *feed) usable() bool {
+	return f.ctx.Err() == nil && f.gap == 0 && f.v.ReadFrom() > f.v.g.h.space.extent.Removed
+}
+
+// demand takes the next step towards an outstanding pull at the line's read position.
+func (f *feed) demand() {
+	if f.positioning || !f.usable() {
+		return
+	}
+	stalled := f.missed != 0 && time.Since(f.missedAt) > stalledAfter || f.pulling() && time.Since(f.pulledAt) > pull.Expiry+stalledAfter
+	switch {
+	case stalled || f.gaps >= maxGaps:
+		f.replace, f.late, f.gaps = true, true, 0
+		f.startPositioning()
+	case f.pulling():
+	case f.puller == nil || f.next != f.v.ReadFrom():
+		f.startPositioning()
+	default:
+		f.ackThrough(f.next - min(f.next, pull.AckWindow+1))
+		f.pulledAt = time.Now()
+		if f.tooLarge || f.v.meanSize > domain.MaxMessageSize/2 {
+			f.puller.PullOne()
+		} else {
+			f.puller.Pull(readAhead)
+		}
+	}
+}
+
+// pullForPolls keeps a pull outstanding while polls wait at the end of the queue.
+func (g *servedGroup) pullForPolls() {
+	if f := g.feed; f != nil && len(g.polls[domain.Live]) > 0 && !f.v.mayHaveUnread() && !f.v.Full() && !f.v.hasEnoughAhead() {
+		f.demand()
+	}
+}
+
+func (f *feed) startPositioning() {
+	f.detach()
+	f.positioning = true
+	s := f.v.g.h.s
+	f.v.g.h.spawn(func() {
+		for backoff := jsclient.NewBackoff(time.Second, feedTick); ; {
+			err := f.position()
+			if err == nil || !backoff.Wait(f.ctx) {
+				return
+			}
+			s.LimitedLog.Warn(f.ctx, "the durable consumer of a group is unavailable; reading directly",
+				slog.String("group", string(f.v.g.ref.Group)), store.ErrAttr(err))
+		}
+	})
+}
+
+// position creates the consumer if necessary, and resets it to the line's read position. While it runs, it owns exists,
+// replace and pullFailed. The caller does not hold h.mu.
+func (f *feed) position() error {
+	h := f.v.g.h
+	if f.pullFailed && !jsclient.Sleep(f.ctx, time.Second) {
+		return nil
+	}
+	f.pullFailed = false
+	var notCreated error // the reset can still succeed, since it needs no metadata leader
+	if !f.exists || f.replace {
+		notCreated = f.consumer.Create(f.ctx, f.replace)
+	}
+	var from uint64
+	h.locked(func() { from = f.v.ReadFrom() })
+	pending, err := f.consumer.Reset(f.ctx, from)
+	h.mu.Lock()
+	defer h.unlock()
+	if f.ctx.Err() != nil {
+		return nil
+	}
+	f.startBy = time.Time{}
+	var p *pull.Puller
+	if err == nil {
+		p, err = f.consumer.Subscribe(f.receive, h.fail)
+	}
+	if f.exists, f.replace, f.late = err == nil, err != nil, err != nil; err != nil {
+		return errors.Join(notCreated, err)
+	}
+	f.positioning, f.puller, f.next, f.acks.sent = false, p, from, from-1
+	f.v.noteStoredUpTo(from - 1 + pending)
+	f.notify()
+	return nil
+}
+
+// receive passes deliveries to the line. It runs on the subscription's goroutine, without h.mu.
+func (f *feed) receive(p *pull.Puller, got pull.Result) {
+	evaluated, verdicts, err := f.v.filterRead(got.Messages)
+	left := uint64(len(got.Messages) - evaluated) // the consumer is reset to deliver these again
+	got.Messages, got.Pending = got.Messages[:evaluated], got.Pending+left
+	if err != nil { // a direct read reports it
+		got = pull.Result{Ended: true, Failed: true}
+	}
+	h := f.v.g.h
+	h.mu.Lock()
+	defer h.unlock()
+	if f.puller != p {
+		return
+	}
+	if got.Ended {
+		f.pulledAt, f.tooLarge = time.Time{}, got.TooLarge
+	}
+	if len(got.Messages) > 0 {
+		f.accept(got, verdicts)
+	}
+	if f.late = got.Failed; got.Failed {
+		f.exists, f.pullFailed = false, true
+	}
+	if got.Failed || got.Redelivered || left > 0 || f.gap != 0 {
+		f.detach()
+	}
+	f.notify()
+}
+
+// accept reads the messages into the line, up to the first gap.
+func (f *feed) accept(got pull.Result, verdicts filtered) {
+	v, now := f.v, time.Now()
+	last := got.Messages[len(got.Messages)-1].Seq
+	f.next, f.acks.delivery = last+1, got.Delivery
+	v.noteStoredUpTo(last + got.Pending)
+	if last >= f.missed {
+		f.missed = 0
+	}
+	f.scheduleAck() // a direct read may have been so much faster that they are settled already
+	fresh, from := v.unread(got.Messages), v.ReadFrom()
+	for i, m := range fresh {
+		if want := from + uint64(i); m.Seq != want || !f.usable() {
+			fresh, f.gap = fresh[:i], want
+			break
+		}
+	}
+	if len(fresh) == 0 {
+		return
+	}
+	v.g.admit(v, fresh, verdicts, now)
+	v.g.h.s.n.readByConsumer.Add(int64(len(fresh)))
+	v.g.h.noteChange(v)
+	// Only a direct read satisfies an announcement without a sequence.
+	v.readFailed, v.shortRead = false, v.ReadFrom() > v.lastStored && !v.lastDirect.Before(v.announcedAt)
+	if got.Ended || v.shortRead {
+		v.lastRead = now
+	}
+}
+
+// await requests messages, and waits briefly if some are known to be stored. It reports whether the line has advanced. The
+// caller holds h.mu, which is released during the wait.
+func (f *feed) await() bool {
+	v, h, from, timeout := f.v, f.v.g.h, f.v.ReadFrom(), newPullTimeout
+	if f.pulling() && from+readAhead > v.lastStored {
+		timeout = lateAfter
+	}
+	timer := time.NewTimer(timeout)
+	defer timer.Stop()
+	for expired := false; v.ReadFrom() == from; {
+		f.demand()
+		if f.late = f.late || expired; f.late || from > v.lastStored || !f.usable() {
+			return false
+		}
+		woken := make(chan struct{})
+		f.waiter = woken
+		h.unlocked(func() {
+			select {
+			case <-woken:
+			case <-timer.C:
+				expired = true
+			}
+		})
+		f.waiter = nil
+	}
+	return true
+}
+
+// noteDirect records the messages that a sequential direct read got before the consumer.
+func (f *feed) noteDirect(got []jsclient.Message) {
+	if hasSeq(got, f.gap) {
+		f.gaps++
+	}
+	f.gap = 0
+	if len(got) > 0 && f.pulling() && f.missed == 0 {
+		f.missed, f.missedAt = got[0].Seq, time.Now()
+	}
+}

@@ -1,0 +1,52 @@
+package coordinator
+
+import (
+	"slices"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/groupstate"
+)
+
+// countedRuns limits how many ranges of failed messages a route remembers.
+const countedRuns = 256
+
+// filterFailures tracks the messages that a route could not evaluate. Home.mu guards it.
+type filterFailures struct {
+	last    domain.FilterFailure
+	counted groupstate.Runs // a message is evaluated again if its read or delivery is repeated
+	gen     uint32          // of the group when they were counted
+}
+
+// noteFailure counts a message that the filter could not evaluate. The caller does not hold h.mu.
+func (r *route) noteFailure(seq uint64, verdict domain.Verdict) {
+	h, f := r.g.h, &r.failures
+	h.mu.Lock()
+	defer h.unlock()
+	f.last = domain.FilterFailure{Reason: verdict.Reason, OverLimit: verdict.OverLimit, At: time.Now()}
+	v := r.g.line(domain.Live)
+	if f.gen != v.Gen() {
+		f.counted, f.gen = nil, v.Gen()
+	}
+	if f.counted.Has(seq) {
+		return
+	}
+	if f.counted.Add(seq, seq); len(f.counted) > countedRuns {
+		f.counted = slices.Delete(f.counted, 0, 1)
+	}
+	v.CountFilterErrors(1)
+	if verdict.OverLimit {
+		h.s.n.routed.TooCostly.Add(1)
+	}
+}
+
+// lastFilterFailures returns the groups whose filters have failed. The caller holds h.mu.
+func (h *Home) lastFilterFailures() map[domain.GroupID]domain.FilterFailure {
+	all := make(map[domain.GroupID]domain.FilterFailure)
+	for id, g := range h.groups {
+		if r := g.route.Load(); r != nil && r.failures.last.Reason != "" {
+			all[id] = r.failures.last
+		}
+	}
+	return all
+}

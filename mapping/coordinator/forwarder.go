@@ -1,0 +1,361 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/internal/forward"
+	"dms/mapping/store"
+	"dms/tenancy/base/errcode"
+	"dms/tenancy/storage/jsclient"
+)
+
+// A group with a target has one consumer, inside the coordinator: it leases a batch, stores the copies, and then settles the batch.
+
+const (
+	forwardBatch = domain.MaxBulkReceive
+	// forwardLease outlasts any attempt. Nothing waits for it: the forwarder ends its leases, or else the next coordinator does.
+	forwardLease = 10 * time.Minute
+
+	maxRetryPause = 5 * time.Second
+	// maxIdlePause is the polling interval while all remaining messages are delayed or being dead-lettered.
+	maxIdlePause = 500 * time.Millisecond
+	// maxReadWait keeps an unavailable source from holding the slots of other targets.
+	maxReadWait = time.Second
+)
+
+// forwarder delivers a group's messages to its target. Home.mu guards running, status, failures and load. Unless a method says
+// otherwise, its caller does not hold that lock.
+type forwarder struct {
+	g        *servedGroup
+	ctx      context.Context // ends with the group or the coordinator
+	cancel   context.CancelFunc
+	running  bool
+	status   domain.TargetStatus
+	failures failureRun
+	load     forwardLoad
+
+	arrived, reconfigured chan struct{} // end a pause
+
+	target forward.QueueTarget // only run delivers to it
+	http   *pusher             // nil unless the target is an HTTP endpoint, in which case it replaces run
+}
+
+// RoutingTotals returns the totals of this node's coordinators.
+func (n *Node) RoutingTotals() domain.RoutingTotals {
+	t := n.routed.Snapshot()
+	t.PushRequests, t.PushFailures, t.PushInFlight = n.pushed.Load(), n.pushFailures.Load(), n.pushSlots.InFlight()
+	return t
+}
+
+// addForwarder begins the group at start unless it has begun, and ends the leases of earlier coordinators. The caller holds h.mu.
+func (g *servedGroup) addForwarder(start uint64) {
+	f := &forwarder{g: g, arrived: make(chan struct{}, 1), reconfigured: make(chan struct{}, 1)}
+	f.ctx, f.cancel = context.WithCancel(g.h.base)
+	f.target = forward.QueueTarget{Project: g.h.s.Project, Notifier: g.h.s, Source: g.h.Q, Group: g.ref.Group}
+	g.forwarder = f
+	g.line(domain.Live).begin(origin{Start: start})
+	r := g.route.Load()
+	if r.Target.IsHTTP() {
+		f.http = &pusher{forwarder: f}
+	}
+	// The requests of an earlier coordinator may still be running. Where that matters, their leases expire by themselves.
+	keepsLeases := f.http != nil && (g.h.Q.Mode == domain.FIFO || r.Delivery.MaxInFlight > 0)
+	for _, v := range f.lines() {
+		views, _ := v.Views()
+		for _, m := range views {
+			if id, inFlight := v.BatchOf(m.Seq); inFlight && !keepsLeases {
+				v.ReturnBatch(id)
+			}
+		}
+		g.h.noteChange(v)
+	}
+}
+
+func (f *forwarder) lines() []*bufferedLine {
+	return f.g.linesFor(&poll{request: ConsumeRequest{Kind: domain.Live}})
+}
+
+// hasWork reports whether messages may be waiting. The caller holds h.mu.
+func (f *forwarder) hasWork() bool {
+	return f.ctx.Err() == nil && !f.status.NeedsSecret && !f.status.NeedsAuthorization && !f.g.paused() &&
+		slices.ContainsFunc(f.lines(), (*bufferedLine).mayHaveUnsettled)
+}
+
+func (v *bufferedLine) mayHaveUnsettled() bool {
+	known, _ := v.KnownFrom(0)
+	return known > 0 || v.mayHaveUnread()
+}
+
+// startForwarding runs the group's forwarder, if it has one, until no work is left. The caller holds h.mu.
+func (g *servedGroup) startForwarding() {
+	if f := g.forwarder; f != nil && !f.running && f.hasWork() {
+		f.running = true
+		if f.http != nil {
+			g.h.spawn(f.http.run)
+		} else {
+			g.h.spawn(f.run)
+		}
+	}
+}
+
+// waitingConsumers counts the polls of clients for the queue's messages. The caller holds h.mu.
+func (g *servedGroup) waitingConsumers() int {
+	if g.forwarder != nil {
+		return 0
+	}
+	return len(g.polls[domain.Live])
+}
+
+// run delivers batches until no work is left.
+func (f *forwarder) run() {
+	failing, idle := jsclient.NewBackoff(2*jsclient.FirstPause, maxRetryPause), jsclient.NewBackoff(2*jsclient.FirstPause, maxIdlePause)
+	var err error
+	for failures := 0; f.continues(); {
+		if wait := f.tokenWait(); wait > 0 {
+			f.pause(wait, nil)
+			continue
+		}
+		if err == nil {
+			failures = 0
+		}
+		var leased bool
+		switch leased, err = f.attempt(err != nil); {
+		case store.NoSpace(err):
+			f.pause(quotaRetryPause, nil)
+		case err != nil:
+			failures++
+			f.pause(f.retryPause(failures, failing.Next()), nil)
+		case leased:
+			failing.Reset()
+			idle.Reset()
+		case !f.continues():
+			return
+		default:
+			failing.Reset()
+			f.pause(idle.Next(), f.arrived)
+		}
+	}
+}
+
+func (f *forwarder) continues() bool {
+	f.g.h.mu.Lock()
+	defer f.g.h.unlock()
+	if f.ctx.Err() != nil {
+		return false // running stays set, so the last journal page has Pending set
+	}
+	if f.running = f.hasWork(); !f.running {
+		f.status.FailingSince = time.Time{}
+		if f.http != nil {
+			f.http.breaker.ForgetMessages()
+		}
+	}
+	return f.running
+}
+
+func (f *forwarder) pause(d time.Duration, orUntil <-chan struct{}) {
+	select {
+	case <-time.After(d):
+	case <-orUntil:
+	case <-f.reconfigured:
+	case <-f.ctx.Done():
+	}
+}
+
+// attempt delivers one batch, and reports whether there was one.
+func (f *forwarder) attempt(retry bool) (leased bool, err error) {
+	release, err := f.g.h.s.slots.AcquireProject(f.ctx, retry)
+	if err != nil {
+		return false, err
+	}
+	defer release()
+	var b *forward.Batch
+	err = f.g.h.s.Transfer(f.ctx, func() (err error) {
+		b, err = f.forwardNext()
+		return err
+	})
+	f.pace(b)
+	return b != nil, err
+}
+
+// forwardNext delivers a batch in a slot of the node. It returns nil if there was none.
+func (f *forwarder) forwardNext() (*forward.Batch, error) {
+	h := f.g.h
+	release, err := h.s.slots.AcquireNode(f.ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	b, err := f.lease()
+	if b == nil && err == nil && f.awaitRead() {
+		b, err = f.lease()
+	}
+	if b != nil {
+		err = f.deliver(b)
+		f.settle(b)
+		if err == nil && b.TargetMissing {
+			// Otherwise a successor could deliver these to a recreated queue, behind later messages of their keys.
+			_, err = h.journaledExtent(f.ctx, false)
+		}
+	}
+	f.noteResult(b, err)
+	return b, err
+}
+
+// deliver sets the results of a batch. It loads the route after the lease, so no message meets a route that was replaced before the
+// message was sent.
+func (f *forwarder) deliver(b *forward.Batch) error {
+	r := f.g.route.Load()
+	s, err := r.Selector()
+	if err != nil || r.paused() {
+		return err
+	}
+	if err := f.g.h.s.slots.FilterBatch(f.ctx, s, b); err != nil {
+		return err
+	}
+	if err := f.g.h.s.slots.SignBatch(f.ctx, s, b, r.topic); err != nil {
+		return err
+	}
+	return f.target.Deliver(f.ctx, b, s, r.Target)
+}
+
+// awaitRead waits for a read that has outlasted its poll, so that the read runs within the forwarder's slot. It reports whether
+// messages are cached.
+func (f *forwarder) awaitRead() bool {
+	h := f.g.h
+	h.mu.Lock()
+	defer h.unlock()
+	v := f.g.line(domain.Live)
+	if v.reading {
+		idle := make(chan struct{})
+		v.whenIdle = append(v.whenIdle, func() { close(idle) })
+		h.unlocked(func() {
+			select {
+			case <-idle:
+			case <-time.After(maxReadWait):
+			case <-f.ctx.Done():
+			}
+		})
+	}
+	return len(v.bodies) > 0
+}
+
+// startPoll starts a short poll for at most maxCount messages. The caller holds h.mu.
+func (f *forwarder) startPoll(maxCount int, lease time.Duration) (*poll, <-chan response[Granted]) {
+	g, id, now := f.g, RandomBatch(), time.Now()
+	responses := make(chan response[Granted], 1)
+	p := &poll{
+		request: ConsumeRequest{Kind: domain.Live, Batch: id[:], Most: maxCount, AckWait: lease}, arrivedAt: now, until: now,
+		respond: func(got Granted, err error) {
+			select {
+			case responses <- response[Granted]{got, err}:
+			default: // a failed coordinator also rejects the polls that it has just served
+			}
+		},
+	}
+	if g.hasRedriven {
+		g.line(domain.Redriven).begin(origin{})
+	}
+	if f.wantsFeed(now) {
+		g.useFeed(now)
+	}
+	g.polls[domain.Live] = append(g.polls[domain.Live], p)
+	g.recheck()
+	return p, responses
+}
+
+// lease performs a short poll. It returns nil if no message is deliverable.
+func (f *forwarder) lease() (*forward.Batch, error) {
+	var p *poll
+	var responses <-chan response[Granted]
+	f.g.h.locked(func() {
+		if f.hasWork() {
+			p, responses = f.startPoll(forwardBatch, forwardLease)
+		}
+	})
+	if p == nil {
+		return nil, nil
+	}
+	select {
+	case <-f.ctx.Done():
+		return nil, nil
+	case o := <-responses:
+		if errors.Is(o.err, ErrMoved) {
+			return nil, nil
+		}
+		if o.err != nil || len(o.value.Messages) == 0 {
+			return nil, o.err
+		}
+		messages := make([]jsclient.Message, len(o.value.Messages))
+		for i, m := range o.value.Messages {
+			messages[i] = m.Found
+		}
+		return forward.NewBatch(p.request.id(), o.value.Kind, o.value.Gen, messages), nil
+	}
+}
+
+// settle ends the lease. Messages without a result return to the group, and count no failure.
+func (f *forwarder) settle(b *forward.Batch) {
+	g, now := f.g, time.Now()
+	g.h.mu.Lock()
+	defer g.h.unlock()
+	v := g.line(b.Kind)
+	if f.ctx.Err() != nil || v.Gen() != b.Gen {
+		return
+	}
+	g.settling.destination = b.Destination
+	defer func() { g.settling.destination = "" }()
+	report := domain.Settlement{Group: g.ref, Kind: domain.Live, Begin: now, Entries: len(b.Messages), Forwarded: true}
+	for i, m := range b.Messages {
+		switch result := b.Results[i]; result {
+		case forward.Undelivered:
+		case forward.Undeliverable:
+			v.Fail(b.ID, m.Seq, now.UnixMilli(), b.Reasons[i])
+		default:
+			v.SettleAs(b.ID, m.Seq, result.Outcome())
+			report.Settled++
+		}
+	}
+	g.h.s.n.routed.Count(b, &f.status, now)
+	if report.Failed = report.Entries - report.Settled; g.h.s.n.Forwarded != nil {
+		g.h.s.n.Forwarded(report)
+	}
+	v.ReturnBatch(b.ID)
+	copies, _ := b.Copies()
+	g.gate.refund(len(b.Messages) - copies)
+	g.h.lastUsed = now
+	g.h.noteChange(v)
+	g.serve()
+	f.afterBatch(v, report.Settled, now)
+}
+
+// noteResult records the outcome of an attempt. Tenants see only errors that were written for them.
+func (f *forwarder) noteResult(b *forward.Batch, err error) {
+	h, now := f.g.h, time.Now()
+	h.mu.Lock()
+	defer h.unlock()
+	switch {
+	case b == nil: // the target was not tried
+	case err != nil, b.TargetMissing && slices.Contains(b.Results, forward.Undeliverable):
+		f.failures.add(now)
+	default:
+		f.failures = failureRun{}
+	}
+	if err == nil || f.ctx.Err() != nil {
+		f.status.FailingSince = time.Time{}
+		return
+	}
+	h.s.n.routed.FailedAttempts.Add(1)
+	h.s.LimitedLog.Warn(f.ctx, "failed to deliver to a target queue; retrying", slog.String("group", string(f.g.ref.Group)), store.ErrAttr(err))
+	f.status.LastError, f.status.LastErrorAt = "the target queue is temporarily unavailable", now
+	if own, ok := errors.AsType[*errcode.Error](err); ok && own.Message != "" {
+		f.status.LastError = own.Message
+	}
+	if f.status.FailingSince.IsZero() {
+		f.status.FailingSince = now
+	}
+}

@@ -1,0 +1,112 @@
+package coordinator
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"dms/tenancy"
+	"dms/tenancy/base/errcode"
+	"dms/tenancy/storage/jsclient"
+)
+
+// A transfer stores messages at their destination and then settles or removes them at their source: forwarding, dead-lettering, the
+// end of a delay, or a step of a redrive. A freeze lets running transfers finish. It can outlast the deduplication window, after which
+// a repeated transfer would store its messages twice.
+
+// ErrFrozen is the error of operations in a frozen project.
+var ErrFrozen = errcode.Wrap(errcode.Unavailable, tenancy.ErrFrozen)
+
+const (
+	// thawCheckEvery is how often suspended work checks whether its project is still frozen.
+	thawCheckEvery = 250 * time.Millisecond
+	// transfersGrace is how long Drain waits for transfers. They take longer only while storage is unavailable.
+	transfersGrace = 2 * jsclient.HoldFor
+)
+
+func (s *Homes) frozen() bool {
+	frozen, _ := s.n.Suspended(s.ID)
+	return frozen
+}
+
+// mayPush reports whether the project may start a request to an endpoint.
+func (s *Homes) mayPush() bool {
+	frozen, held := s.n.Suspended(s.ID)
+	return !frozen && !held
+}
+
+// awaitThaw waits while the project is frozen. It returns false if ctx ends first.
+func (s *Homes) awaitThaw(ctx context.Context) bool {
+	for s.frozen() {
+		if !jsclient.Sleep(ctx, thawCheckEvery) {
+			return false
+		}
+	}
+	return true
+}
+
+// beginTransfer returns false if the project is frozen. In either case end must be called, and may be called repeatedly.
+func (s *Homes) beginTransfer() (end func(), ok bool) {
+	s.transfers.Add(1) // before the check, so that Drain misses none
+	return sync.OnceFunc(func() { s.transfers.Add(-1) }), !s.frozen()
+}
+
+// Transfer waits while the project is frozen, and then runs one transfer.
+func (s *Homes) Transfer(ctx context.Context, transfer func() error) error {
+	for {
+		end, ok := s.beginTransfer()
+		if ok {
+			defer end()
+			return transfer()
+		}
+		if end(); !s.awaitThaw(ctx) {
+			return context.Cause(ctx)
+		}
+	}
+}
+
+func (s *Homes) coordinators() []*Home {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Values(s.all))
+}
+
+// Drain waits for the running pushes and transfers of a frozen project, and until the journals have their results.
+func (s *Homes) Drain(ctx context.Context) error {
+	drainRequests(ctx, s.coordinators, func(time.Duration) {})
+	ctx, cancel := context.WithTimeout(ctx, transfersGrace)
+	defer cancel()
+	for s.transfers.Load() > 0 {
+		if !jsclient.Sleep(ctx, jsclient.FirstPause) {
+			return context.Cause(ctx)
+		}
+	}
+	homes := s.coordinators()
+	written := make(chan error, 2*len(homes)) // a coordinator that panics may report twice
+	for _, h := range homes {
+		if !h.try(func() { h.flush(func(err error) { written <- err }) }) {
+			written <- errPanicked
+		}
+	}
+	for range homes {
+		select {
+		case err := <-written:
+			if err != nil {
+				return err
+			}
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return nil
+}
+
+// StopCoordinators ends the project's coordinators after their next write. Their waiting polls look for a successor, and fail if the
+// project is frozen.
+func (s *Homes) StopCoordinators() {
+	for _, h := range s.coordinators() {
+		h.try(h.handOverNow)
+	}
+}

@@ -1,0 +1,266 @@
+package coordinator
+
+import (
+	"context"
+	"encoding/hex"
+	"sync"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/groupstate"
+	"dms/mapping/internal/delay"
+	"dms/mapping/internal/journal"
+	"dms/mapping/schema"
+	"dms/mapping/store"
+	"dms/tenancy/base/errcode"
+	"dms/tenancy/base/panics"
+)
+
+// Home is the coordinator of one queue, and serves all its consumer groups. The coordinator is the node that wrote to the
+// queue's journal last. It changes the state of a group in memory first, and responds once the journal has the change.
+type Home struct {
+	// These fields do not change once the coordinator is open.
+	s             *Homes
+	Q             *store.Queue
+	mover         *delay.Mover    // has its own lock
+	base          context.Context // ends with the coordinator; nil in an Unserved
+	stop          context.CancelCauseFunc
+	releaseStream func()        // allows the queue to hibernate
+	writeSignal   chan struct{} // wakes runWriter
+	writerDone    chan struct{} // closed when runWriter has returned
+	failure       chan struct{} // closed when failed is set
+
+	// Only runWriter uses these once it has started, except for journal.ID.
+	journal          *journal.Writer
+	pendingJournaled bool          // the last page has Pending set
+	inWrite          []func(error) // the callbacks that wait for the current write
+
+	// mu guards the fields below and everything reachable from them, unless a field says otherwise.
+	//
+	// Lock order: mapping.Broker.mu, Home.mu, the lock of peer.Server, Node.mu, Homes.mu. The locks of delay.Mover and
+	// deliveryConfirmer are taken under Home.mu, and none of those five is taken under them. No goroutine holds the locks of two coordinators.
+	//
+	// Do not wait for a reply or evaluate a filter under mu. A function that releases its caller's lock says so; any state may have
+	// changed when it returns. Release it only with the functions of failure.go.
+	mu          sync.Mutex
+	groups      map[domain.GroupID]*servedGroup
+	changed     map[string]*groupstate.Line // lines with operations that are not journaled yet, by journal.LineName
+	onJournaled []func(error)               // called after the next write
+	mustWrite   bool                        // the next write happens even without changes, to prove that this coordinator is not fenced
+	lazyTimer   *time.Timer                 // starts the write of changes that no request waits for
+	endedBy     error                       // why the coordinator has ended; nil while it serves
+	failed      bool                        // it has panicked, so its state may be inconsistent
+	opening     bool                        // the groups may lack their routes, and so their limits of attempts
+	lastUsed    time.Time                   // when the last request arrived
+	lastWrite   time.Time                   // when the latest successful write began; no other node was the coordinator then
+	writeTook   time.Duration               // by that write
+	writing     bool                        // a write is in progress
+	early       earlyWrite
+	lastCheck   time.Time // see stopIfFenced
+	lastKey     lastKey
+	handover
+	space     space
+	recent    recentOutcomes
+	deletedAt map[domain.GroupID]time.Time // see noteDeleted
+}
+
+// lazyWriteDelay is when changes are journaled that no request waits for.
+const lazyWriteDelay = 100 * time.Millisecond
+
+// isExclusive reports whether it is certain that no other node serves the queue now. The caller holds h.mu.
+func (h *Home) isExclusive(now time.Time) bool { return now.Sub(h.lastWrite) < journal.ExclusiveFor }
+
+// ClocksApart is added to visibility timeouts after a takeover, because the new coordinator's clock may be ahead.
+const ClocksApart = 5 * time.Second
+
+// openCoordinator makes this node the queue's coordinator. It fails if another node has written to the journal since last,
+// which is stored at seq.
+func (s *Homes) openCoordinator(ctx context.Context, q *store.Queue, last journal.Page, seq uint64) (*Home, error) {
+	if seq == 0 {
+		if err := s.GroupsStore.Ensure(ctx); err != nil {
+			return nil, err
+		}
+		if err := s.CheckExists(ctx, q.Ref.Queue); err != nil {
+			return nil, err // a deleted queue must not get a new journal
+		}
+	}
+	done, err := s.Use(ctx, q.Ref.Queue)
+	if err != nil {
+		return nil, err
+	}
+	h := newHome(s, q)
+	h.releaseStream = sync.OnceFunc(done)
+	if !h.try(func() { err = h.open(ctx, last, seq) }) {
+		return nil, errPanicked
+	}
+	if err != nil {
+		h.releaseStream()
+		return nil, err
+	}
+	return h, nil
+}
+
+// open claims and replays the journal, and starts serving.
+func (h *Home) open(ctx context.Context, last journal.Page, seq uint64) error {
+	// After a node failure each of the three streams may lack a leader, so the requests run concurrently.
+	var pages []journal.Page
+	var record *schema.Record
+	all, groupCtx := panics.WithContext(ctx)
+	if seq > 0 {
+		all.Go(func() error { return h.s.CheckExists(groupCtx, h.Q.Ref.Queue) })
+	}
+	all.Go(func() (err error) {
+		if err := h.journal.Claim(groupCtx, last, seq); err != nil {
+			return err
+		}
+		all.Go(func() (err error) { // only after the claim, so that the record has every group of the journal
+			record, err = h.s.FreshRecord(groupCtx, h.Q)
+			if err == nil && (h.Q.IsTopic() || record.EverRouted()) { // an outdated filter would skip messages for good, and a policy release them
+				record, err = h.s.LatestRecord(groupCtx, h.Q)
+			}
+			return err
+		})
+		pages, err = h.journal.TakeOver(groupCtx, seq > 0 && !last.Ended)
+		return err
+	})
+	if err := all.Wait(); err != nil {
+		return err
+	}
+	if err := h.apply(pages); err != nil {
+		return err
+	}
+	if err := h.openExtent(ctx, record, last); err != nil {
+		return err
+	}
+	h.locked(func() {
+		h.opening = true // the writer starts the removal of messages, which serves the groups
+	})
+	h.base, h.stop = context.WithCancelCause(h.s.Base)
+	h.spawn(func() { h.runWriter(h.base) })
+	err := context.Cause(h.base) // a project that has stopped may not have started the writer
+	if err == nil {
+		err = h.readGroups(ctx, record)
+	}
+	if err != nil {
+		h.end(err)
+		return err
+	}
+	h.wakeWriter() // which resumes the removal of settled messages
+	if h.s.n.peers != nil {
+		h.s.n.peers.OnStored(h.base, h.Q.Ref.Queue, h.announce, h.expectMessages)
+	}
+	h.ApplyRoutes(record)
+	h.spawn(func() { h.mover.Resume(h.base) })
+	h.mu.Lock()
+	defer h.unlock()
+	h.opening = false
+	for _, g := range h.groups {
+		for _, v := range g.lines {
+			v.GiveMoreTime(time.Now().UnixMilli(), ClocksApart.Milliseconds())
+		}
+		g.serve()
+	}
+	return nil
+}
+
+func newHome(s *Homes, q *store.Queue) *Home {
+	id := RandomBatch()
+	h := &Home{
+		s: s, Q: q, journal: journal.NewWriter(s.Project, q.Ref.Queue, s.n.Name(), hex.EncodeToString(id[:4])),
+		writeSignal: make(chan struct{}, 1), writerDone: make(chan struct{}), failure: make(chan struct{}),
+		groups: make(map[domain.GroupID]*servedGroup), changed: make(map[string]*groupstate.Line),
+	}
+	h.mover = h.newMover()
+	return h
+}
+
+// apply replays the pages of the journal.
+func (h *Home) apply(pages []journal.Page) error {
+	for _, p := range pages {
+		h.space.extent = h.space.extent.followedBy(p)
+		if p.LastKey != nil {
+			h.lastKey.keyRuns = keyRuns(*p.LastKey)
+		}
+		for name, ops := range p.Lines {
+			v, err := h.lineNamed(name)
+			if err != nil {
+				return err
+			}
+			for _, o := range ops {
+				if !o.Known() {
+					return errcode.Errorf(errcode.Unavailable, "the consumer group's journal was written by a newer version; upgrade this node")
+				}
+				v.Apply(o)
+			}
+		}
+	}
+	return nil
+}
+
+// readGroups applies the queue's record: it marks the groups that have redriven messages or serve SQS clients, migrates
+// groups of version 0.1.0, and removes those that were deleted while the queue had no coordinator.
+func (h *Home) readGroups(ctx context.Context, r *schema.Record) error {
+	h.locked(func() {
+		for _, g := range r.Groups {
+			if g.Redriven {
+				h.group(g.ID).hasRedriven = true
+			}
+			if g.SQS {
+				h.group(g.ID).serveSQS()
+			}
+		}
+	})
+	if !h.s.migrated.Load() {
+		if err := h.migrateGroups(ctx, r); err != nil {
+			return err
+		}
+	}
+	return h.ForgetDeleted(ctx, r)
+}
+
+// lineNamed returns the line with the given journal.LineName.
+func (h *Home) lineNamed(name string) (*bufferedLine, error) {
+	id, kind, err := journal.ParseLineName(name)
+	if err != nil {
+		return nil, err
+	}
+	return h.group(id).line(kind), nil
+}
+
+// group returns a group, and creates its state if necessary. The caller holds h.mu, or the coordinator is not shared yet.
+func (h *Home) group(id domain.GroupID) *servedGroup {
+	g := h.groups[id]
+	if g == nil {
+		g = &servedGroup{h: h, ref: domain.GroupRef{QueueRef: h.Q.Ref, Group: id}, lines: make(map[domain.Kind]*bufferedLine), polls: make(map[domain.Kind][]*poll)}
+		h.groups[id] = g
+	}
+	return g
+}
+
+// end stops the coordinator without a last write. Waiting requests are retried at its successor.
+func (h *Home) end(err error) {
+	h.mu.Lock()
+	defer h.unlock()
+	if h.endedBy != nil {
+		return
+	}
+	h.rejectAll(err)
+	h.reportLostLeases(err)
+	h.releaseStream()
+	callEach(&h.onJournaled, err)
+}
+
+// rejectAll rejects all waiting polls and further requests. The caller holds h.mu.
+func (h *Home) rejectAll(err error) {
+	h.endedBy = err
+	h.stop(err)
+	h.recent.release(h.s.Memory)
+	for _, g := range h.groups {
+		g.endPolls(err)
+	}
+	h.s.mu.Lock()
+	if h.s.all[h.Q.Ref.Queue] == h {
+		delete(h.s.all, h.Q.Ref.Queue)
+	}
+	h.s.mu.Unlock()
+}

@@ -1,0 +1,251 @@
+package coordinator
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"dms/deploy/engine/enginetest"
+	"dms/mapping/domain"
+	"dms/mapping/groupstate"
+	"dms/mapping/internal/journal"
+	"dms/mapping/schema"
+	"dms/tenancy/base/errcode"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+// The callers of the replaced coordinator are served by its successor.
+func TestReplacedCoordinatorCannotWrite(t *testing.T) {
+	t.Parallel()
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
+	a.send(t, "a", "b")
+	first := a.consume(t, 1, 5*time.Second)
+	b.takeOver(t)
+	a.settle(t, first, 0)
+	if a.HomeOf(a.q.Ref.Queue) != nil {
+		t.Error("the first node is still the coordinator")
+	}
+	if got := a.consume(t, 10, 10*time.Second).bodies(); !slices.Equal(got, []string{"b"}) {
+		t.Errorf("then received %v", got)
+	}
+}
+
+// takeOver makes the node the coordinator, as if the other one had been silent.
+func (s testNode) takeOver(t *testing.T) {
+	t.Helper()
+	l := s.lookupOf(s.q.Ref.Queue)
+	if err := l.turn.Take(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	defer l.turn.End()
+	l.takingOver.Store(true)
+	defer l.takingOver.Store(false)
+	if err := s.register(s.open(t)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// open opens a coordinator without registering it.
+func (s testNode) open(t *testing.T) *Home {
+	t.Helper()
+	last, seq, err := s.lastPage(t.Context(), s.q.Ref.Queue)
+	if err != nil {
+		t.Fatal(err)
+	}
+	h, err := s.openCoordinator(t.Context(), s.q, last, seq)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return h
+}
+
+func TestCoordinatorThatEndsWhileOpeningIsNotRegistered(t *testing.T) {
+	t.Parallel()
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
+	a.send(t, "a")
+	h := a.open(t)
+	h.end(journal.ErrFenced)
+	if a.register(h) == nil || a.HomeOf(a.q.Ref.Queue) == h {
+		t.Fatal("an ended coordinator is registered")
+	}
+	if got := a.consume(t, 1, 5*time.Second).bodies(); !slices.Equal(got, []string{"a"}) {
+		t.Errorf("then received %v", got)
+	}
+}
+
+// Other nodes take over at once if they cannot reach the coordinator. It may still reach storage and its clients.
+func TestUnreachableCoordinatorDoesNotRedeliverSettledMessages(t *testing.T) {
+	t.Parallel()
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
+	a.send(t, "a", "b", "c")
+	a.settle(t, a.consume(t, 1, 5*time.Second), 0) // the coordinator has just written
+	b.takeOver(t)
+	b.settle(t, b.consume(t, 2, 5*time.Second), 0)
+	if got := a.consume(t, 2, time.Second).bodies(); len(got) > 0 {
+		t.Errorf("%v was received after it was settled", got)
+	}
+}
+
+// The journal stays small, and a snapshot holds the same state as the pages that it replaces.
+func TestASnapshotReplacesPages(t *testing.T) {
+	t.Parallel()
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
+	a.send(t, "a", "b", "c")
+	left := a.consume(t, 3, 5*time.Second)
+	a.settle(t, left, 0)
+	h := a.HomeOf(a.q.Ref.Queue)
+	grown := make(chan error, 1)
+	h.flush(func(error) { // runs on the writer's goroutine
+		large := map[string][]groupstate.Op{journal.LineName(a.group, domain.Dead): {groupstate.Failures(1, 1, 1, strings.Repeat("x", 64<<10))}}
+		grown <- h.journal.Write(t.Context(), large, journal.Page{Pending: true})
+	})
+	if err := <-grown; err != nil {
+		t.Fatal(err)
+	}
+	a.settle(t, left, 1)
+	enginetest.Wait(t, func() string {
+		pages, err := a.Count(t.Context(), schema.GroupsStream, schema.JournalPrefix+schema.QueueToken(a.q.Ref.Queue), 1)
+		if err != nil || pages > 2 {
+			return fmt.Sprintf("%d pages, %v", pages, err)
+		}
+		return ""
+	})
+	a.end()
+	b.settle(t, left, 2)
+	l, err := Ask(t.Context(), b.Homes, b.q, ToTellProgress, ProgressRequest{Group: b.group, Kind: domain.Live})
+	if err != nil || l.Floor != 3 {
+		t.Errorf("the successor has settled %d of 3: %v", l.Floor, err)
+	}
+}
+
+// In-flight messages also stay in flight.
+func TestWaitingPollSurvivesHandover(t *testing.T) {
+	t.Parallel()
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
+	a.send(t, "held")
+	inFlight := a.consume(t, 1, 5*time.Second)
+	polled := make(chan []string, 1)
+	go func() { polled <- b.consume(t, 1, 30*time.Second).bodies() }()
+	h := a.HomeOf(a.q.Ref.Queue)
+	enginetest.Wait(t, func() string {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		if !h.hasPolls() {
+			return "no poll waits"
+		}
+		return ""
+	})
+	h.handOverIf((*Home).hasPolls)
+	enginetest.Wait(t, func() string {
+		if a.HomeOf(a.q.Ref.Queue) == h {
+			return "the coordinator has not ended"
+		}
+		return ""
+	})
+	b.send(t, "new")
+	if d := cmp.Diff([]string{"new"}, <-polled); d != "" {
+		t.Errorf("the poll got (-want +got):\n%s", d)
+	}
+	b.settle(t, inFlight, 0)
+}
+
+// A group at its limit of in-flight messages returns an error, and not an empty response. The next poll after a call that
+// makes room does not.
+func TestPollFailsAtInFlightLimit(t *testing.T) {
+	t.Parallel()
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
+	if got := a.consume(t, 1, time.Second).bodies(); len(got) > 0 {
+		t.Fatalf("an empty queue gives %v", got)
+	}
+	a.send(t, "a")
+	h := a.HomeOf(a.q.Ref.Queue)
+	h.mu.Lock()
+	v, now := h.group(a.group).line(domain.Live), time.Now()
+	var seqs []uint64
+	for seq := uint64(1); seq <= groupstate.MaxKnown; seq++ {
+		v.Read(seq, 0, true)
+		seqs = append(seqs, seq)
+	}
+	for part := range slices.Chunk(seqs, domain.MaxBulkReceive) {
+		v.Lease(part[0], now.UnixMilli(), now.Add(time.Minute).UnixMilli(), part)
+	}
+	h.mu.Unlock()
+	wantAtLimit := func(when string, want bool) {
+		t.Helper()
+		batch := RandomBatch()
+		_, err := Ask(t.Context(), b.Homes, b.q, ToConsume, ConsumeRequest{
+			Group: a.group, Kind: domain.Live, Batch: batch[:], Most: 1, AckWait: time.Minute, Labels: groupstate.Labels{Chosen: 1},
+		})
+		if want && !errors.Is(err, &errcode.Error{Code: errcode.ConsumeFailed}) || !want && err != nil {
+			t.Errorf("%s: the poll ends with %v", when, err)
+		}
+	}
+	use := func(u Use) {
+		t.Helper()
+		u.Batch = binary.BigEndian.AppendUint64(nil, 1)
+		if out, err := Ask(t.Context(), a.Homes, a.q, ToUse, UseRequest{Group: a.group, Kind: domain.Live, All: []Use{u}}); err != nil || out.Refused[0] != accepted {
+			t.Fatal(out, err)
+		}
+	}
+	wantAtLimit("at the limit", true)
+	use(Use{Seq: 1})
+	wantAtLimit("after a release", false)
+	wantAtLimit("after the redelivery", true)
+	use(Use{Seq: 2, Delete: true})
+	wantAtLimit("after a deletion", false)
+	a.withLine(func(v *bufferedLine) {
+		v.Read(groupstate.MaxKnown+1, 0, true)
+		v.Lease(groupstate.MaxKnown+1, now.UnixMilli(), now.Add(time.Minute).UnixMilli(), []uint64{groupstate.MaxKnown + 1})
+	})
+	wantAtLimit("after another delivery", true)
+	a.seekTo(t, 1)
+	wantAtLimit("after a seek", false)
+}
+
+// A message that is stored while a read finds none must not wait for the periodic check.
+func TestAnnouncementDuringReadIsNotMissed(t *testing.T) {
+	t.Parallel()
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
+	if got := a.consume(t, 1, 100*time.Millisecond).bodies(); len(got) > 0 {
+		t.Fatalf("an empty queue gives %v", got)
+	}
+	h := a.HomeOf(a.q.Ref.Queue)
+	h.mu.Lock()
+	v, begun := h.group(a.group).line(domain.Live), time.Now()
+	if v.endSeen.IsZero() {
+		t.Error("the coordinator has not found out that the queue is empty")
+	}
+	h.mu.Unlock()
+	a.send(t, "new")
+	h.mu.Lock()
+	v.noteEnd(begun)
+	h.mu.Unlock()
+	if got := a.consume(t, 1, recheck-time.Second).bodies(); !slices.Equal(got, []string{"new"}) {
+		t.Errorf("before the periodic check, received %v", got)
+	}
+}
+
+// However often it is extended, a delivery expires after twelve hours.
+func TestExtensionIsLimitedToTwelveHours(t *testing.T) {
+	t.Parallel()
+	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
+	a.send(t, "held")
+	a.consume(t, 1, 5*time.Second)
+	h, now := a.HomeOf(a.q.Ref.Queue), time.Now()
+	h.mu.Lock()
+	h.group(a.group).line(domain.Live).Apply(groupstate.Op{Do: "lease", Batch: 7, Seqs: []uint64{1}, At: now.Add(-11 * time.Hour).UnixMilli(), Until: now.Add(time.Hour).UnixMilli()})
+	h.mu.Unlock()
+	for wait, want := range map[time.Duration]bool{30 * time.Minute: true, 2 * time.Hour: false} {
+		out, err := Ask(t.Context(), a.Homes, a.q, ToExtend, ExtendRequest{Group: a.group, Kind: domain.Live, Until: []int64{now.Add(wait).UnixMilli()}, All: []Delivery{
+			{Batch: []byte{7: 7}, Seq: 1, Until: now.Add(time.Hour).UnixMilli(), Success: true},
+		}})
+		if err != nil || (out.Refused[0].Error() == nil) != want {
+			t.Errorf("%v more after eleven hours: %v, %v", wait, out.Refused, err)
+		}
+	}
+}

@@ -1,0 +1,134 @@
+package coordinator
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/internal/cores"
+	"dms/mapping/internal/forward"
+	"dms/mapping/internal/pull"
+	"dms/mapping/internal/push"
+	"dms/mapping/schema"
+	"dms/mapping/store"
+	"dms/tenancy/base/panics"
+
+	"golang.org/x/sync/semaphore"
+)
+
+// Homes are the coordinators of one project's queues on this node.
+type Homes struct {
+	*store.Project
+	n *Node
+
+	reached   deliveryConfirmer
+	migrated  atomic.Bool    // no group of version 0.1.0 remains
+	restarts  panics.Backoff // by queue ID; see checkRestart
+	orphaned  atomic.Bool    // a coordinator has failed since the last scan for orphans
+	transfers atomic.Int64   // those that are running; see Transfer
+
+	slots         *forward.Slots
+	creating      *pull.Throttle      // a share of Node.creating
+	deadLettering *semaphore.Weighted // see deadLetterBytes
+	pushShare     push.Share          // of Node.pushSlots
+	rendering     *semaphore.Weighted // see renderRequest
+	// ensureCoordinator is startIfNeeded, which both calls a method and is reached from its handler. A direct call would be an initialization cycle.
+	ensureCoordinator func(domain.QueueID, uint64)
+
+	// mu guards the three maps, but not their values. No other lock is taken under it; see Home.mu for the order.
+	mu      sync.Mutex
+	all     map[domain.QueueID]*Home
+	lookups map[domain.QueueID]*coordinatorLookup
+	ending  map[domain.QueueID]*Home // coordinators that are writing their last page
+}
+
+// New returns the coordinators of a project on a node, of which there are none yet.
+func New(n *Node, p *store.Project) *Homes {
+	s := &Homes{Project: p, n: n, all: make(map[domain.QueueID]*Home), lookups: make(map[domain.QueueID]*coordinatorLookup)}
+	s.ending = make(map[domain.QueueID]*Home)
+	s.Dropped = s.queueDropped
+	s.reached.s = s
+	s.ensureCoordinator = s.startIfNeeded
+	s.slots = forward.NewSlots(n.forwarding, p.Memory)
+	s.creating = n.creating.Share()
+	s.deadLettering = semaphore.NewWeighted(deadLetterBytes)
+	s.rendering = semaphore.NewWeighted(cores.Share(2))
+	return s
+}
+
+// Open accepts requests from other nodes. The project must be connected.
+func (s *Homes) Open() {
+	if previous := s.n.homesOfProject(s.ID); previous != nil && previous != s {
+		previous.awaitAllEnded(s.Base) // an evicted session may still be closing
+	}
+	s.n.mu.Lock()
+	defer s.n.mu.Unlock()
+	s.n.projects[s.ID] = s
+}
+
+// Close stops accepting them, and sends the pending delivery confirmations. The coordinators end with the project, and Close
+// waits for their last writes, so that no other node takes over before those.
+func (s *Homes) Close() {
+	if s.Base.Err() != nil {
+		s.awaitAllEnded(context.Background())
+	}
+	s.n.mu.Lock()
+	if s.n.projects[s.ID] == s {
+		delete(s.n.projects, s.ID)
+	}
+	s.n.mu.Unlock()
+	soon, cancel := context.WithTimeout(context.WithoutCancel(s.Base), drainFor)
+	defer cancel()
+	s.reached.confirmAll(soon)
+}
+
+// drainFor limits how long Close sends confirmations.
+const drainFor = 2 * time.Second
+
+// queueDropped stops the coordinator of a deleted queue, if it is on this node.
+func (s *Homes) queueDropped(id domain.QueueID) {
+	s.mu.Lock()
+	h := s.all[id]
+	delete(s.lookups, id)
+	s.mu.Unlock()
+	if h != nil {
+		h.spawn(func() { h.end(errQueueDeleted) })
+	}
+}
+
+// WakeHome makes a queue's coordinator read new messages, if it is on this node. key is the queue's token in subjects.
+func (s *Homes) WakeHome(key string) {
+	if len(key) != 32 {
+		return
+	}
+	if h := s.HomeOf(domain.QueueID(schema.Hyphenate(key))); h != nil {
+		h.newMessages()
+	}
+}
+
+// WakeGroup makes a group read its new dead letters or redriven messages, if its coordinator is on this node. queue and
+// group are their tokens in subjects.
+func (s *Homes) WakeGroup(queue, group string, kind domain.Kind) {
+	if len(queue) != 32 || len(group) != 32 {
+		return
+	}
+	h := s.HomeOf(domain.QueueID(schema.Hyphenate(queue)))
+	if h == nil {
+		return
+	}
+	defer h.contain()
+	h.mu.Lock()
+	defer h.unlock()
+	if g := h.groups[domain.GroupID("g-"+schema.Hyphenate(group))]; g != nil {
+		g.newMessages(kind)
+	}
+}
+
+// StreamName is the name of the queue's stream.
+func (h *Home) StreamName() string { return h.s.PresentStream(h.Q.Ref.Queue) }
+
+// Busy reports whether a coordinator has work even without requests, such as in-flight or delayed messages.
+func (s *Homes) Busy() bool { return slices.ContainsFunc(s.coordinators(), (*Home).hasPendingWork) }

@@ -1,0 +1,179 @@
+package coordinator
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/groupstate"
+	"dms/mapping/internal/journal"
+	"dms/mapping/schema"
+	"dms/tenancy/storage/jsclient"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// When all known group keys of a FIFO queue are busy, a poll scans ahead for another key. Most queues have no other key, so
+// every group and every new coordinator would read the backlog twice. The coordinator therefore tracks the keys of the
+// messages that JetStream announces or that groups read, and journals them. It reads only the few messages that it has
+// missed.
+
+// maxKeyRuns limits the number of ranges. The oldest are dropped.
+const maxKeyRuns = 16
+
+// keyRuns are ranges at the end of a FIFO queue whose messages all have the same group key, or none. Such a fact never
+// becomes false, so it may be journaled late or not at all.
+type keyRuns journal.KeyRuns
+
+// last returns the highest sequence about which anything is known.
+func (k *keyRuns) last() uint64 {
+	if len(k.Runs) == 0 {
+		return k.After
+	}
+	return k.Runs[len(k.Runs)-1][1]
+}
+
+// firstUnknown returns the first sequence at or after from that is not in the runs.
+func (k *keyRuns) firstUnknown(from uint64) uint64 {
+	for _, r := range k.Runs {
+		if r[0] <= from && from <= r[1] {
+			return r[1] + 1
+		}
+	}
+	return from
+}
+
+// discardThrough drops the knowledge of all sequences up to upTo.
+func (k *keyRuns) discardThrough(upTo uint64) {
+	k.After = max(k.After, upTo)
+	if k.Runs = slices.DeleteFunc(k.Runs, func(r groupstate.Run) bool { return r[1] <= upTo }); len(k.Runs) > 0 {
+		k.Runs[0][0] = max(k.Runs[0][0], upTo+1)
+	}
+}
+
+// lastKey is a coordinator's keyRuns, with the state of their upkeep. Home.mu guards it.
+type lastKey struct {
+	keyRuns
+	unstored int       // messages recorded since the runs were last journaled
+	checked  time.Time // when the runs were last known to reach the end, or a check began; zero if never
+	reading  bool      // a gap is being read
+}
+
+// note records the key of a message.
+func (k *lastKey) note(seq, key uint64) {
+	if key != k.Key && seq > k.last() {
+		k.discardThrough(k.last())
+		k.Key, k.unstored = key, 0
+	}
+	switch {
+	case seq <= k.After || key == k.Key && k.Runs.Has(seq):
+	case key != k.Key:
+		k.discardThrough(seq)
+	default:
+		k.Runs.Add(seq, seq)
+		k.Runs = slices.Delete(k.Runs, 0, max(len(k.Runs)-maxKeyRuns, 0))
+		k.unstored++
+	}
+}
+
+func (k *lastKey) noteAll(read []jsclient.Message) {
+	for _, f := range read {
+		k.note(f.Seq, schema.GroupKeyHash(f))
+	}
+}
+
+// toStore returns the runs for the next journal page, or nil if they would not save a successor a read.
+func (k *lastKey) toStore(snapshot bool) *journal.KeyRuns {
+	if k.Runs.Count(0) < readAhead || k.unstored < readAhead && !snapshot {
+		return nil
+	}
+	k.unstored = 0
+	return &journal.KeyRuns{Key: k.Key, Runs: slices.Clone(k.Runs), After: k.After}
+}
+
+// HearMessage processes JetStream's announcement of a message, if the queue's coordinator is on this node. queue is the
+// queue's token in subjects.
+func (s *Homes) HearMessage(queue string, header nats.Header) {
+	seq, err := strconv.ParseUint(header.Get(jetstream.SequenceHeader), 10, 64)
+	if err != nil || len(queue) != 32 {
+		s.WakeHome(queue)
+		return
+	}
+	if h := s.HomeOf(domain.QueueID(schema.Hyphenate(queue))); h != nil {
+		defer h.contain()
+		h.locked(func() {
+			if seq >= h.lastKey.last() {
+				h.lastKey.checked = time.Now()
+			}
+			h.lastKey.note(seq, schema.GroupKeyHash(jsclient.Message{Header: header}))
+		})
+		h.announce(seq)
+	}
+}
+
+// canSkipScan reports whether a line without deliverable messages should stop reading, because the unread messages are
+// mostly known to have a blocked key. The coordinator reads the unknown ones once for all groups. The caller holds h.mu.
+func (h *Home) canSkipScan(v *bufferedLine, now time.Time) bool {
+	k, from := &h.lastKey, v.ReadFrom()
+	if v.kind != domain.Live || len(k.Runs) == 0 || from <= k.After || !v.hasEnoughAhead() || !v.KeyWaits(k.Key) {
+		return false
+	}
+	known := k.Runs.Count(from)
+	unknown := max(k.last()+1, from) - from - known
+	if unknown > known || known < readAhead && k.checked.IsZero() {
+		return false
+	}
+	if unknown > 0 && !k.reading {
+		k.reading = true
+		gap := k.firstUnknown(from)
+		h.spawn(func() { h.readKeys(gap) })
+	}
+	if now.Sub(k.checked) >= recheck {
+		k.checked = now
+		last := k.last()
+		h.spawn(func() { h.checkLastKey(last) })
+	}
+	return true
+}
+
+// readKeys reads messages whose announcements were lost, or were sent while the queue had no coordinator. If that fails, the
+// groups scan.
+func (h *Home) readKeys(from uint64) {
+	ctx, cancel := context.WithTimeout(h.base, jsclient.HoldFor)
+	defer cancel()
+	read, _ := h.s.ScanToEnd(ctx, schema.StreamName(h.Q.Ref.Queue), ">", from, readAhead, domain.MaxMessageSize)
+	h.locked(func() {
+		k := &h.lastKey
+		if k.noteAll(read); !k.Runs.Has(from) {
+			k.discardThrough(from)
+		}
+		k.reading = false
+	})
+	h.newMessages()
+}
+
+// checkLastKey looks for messages after the last known one. If their announcements were lost, no gap would show it.
+func (h *Home) checkLastKey(known uint64) {
+	ctx, cancel := context.WithTimeout(h.base, jsclient.HoldFor)
+	defer cancel()
+	stream := schema.StreamName(h.Q.Ref.Queue)
+	info, err := h.s.Info(ctx, stream, nil)
+	if err == nil && info.State.LastSeq <= known {
+		return
+	}
+	var last jsclient.Message
+	if err == nil {
+		last, err = h.s.Get(ctx, stream, info.State.LastSeq)
+	}
+	h.locked(func() {
+		if k := &h.lastKey; err == nil {
+			k.note(last.Seq, schema.GroupKeyHash(last))
+		} else {
+			k.discardThrough(known)
+		}
+	})
+	h.newMessages()
+}

@@ -1,0 +1,140 @@
+package coordinator
+
+import (
+	"context"
+	"log/slog"
+	"testing"
+	"time"
+
+	"dms/deploy/engine/enginetest"
+	"dms/mapping/domain"
+	"dms/mapping/groupstate"
+	"dms/mapping/schema"
+	"dms/mapping/store"
+	"dms/tenancy"
+	"dms/tenancy/accounts"
+
+	"github.com/nats-io/nats.go"
+)
+
+var cluster *enginetest.Cluster
+
+func TestMain(m *testing.M) {
+	enginetest.RunBeside(5)
+	enginetest.Main(m, &cluster)
+}
+
+// tenants connects through one NATS server of the test cluster.
+type tenants struct{ *accounts.Accounts }
+
+func (tenants) Project(context.Context, tenancy.ProjectID) (tenancy.Project, error) {
+	return enginetest.NewProject(), nil
+}
+
+// testNode is one of two nodes that serve a queue with one group.
+type testNode struct {
+	*Homes
+	q       *store.Queue
+	group   domain.GroupID
+	control *nats.Conn // leads to the other nodes
+}
+
+// twoNodes creates a project with a queue, and two nodes.
+func twoNodes(t *testing.T, q domain.NewQueue) (a, b testNode) {
+	t.Helper()
+	p := cluster.TempProject(t)
+	q.Name = "orders"
+	id, group := domain.NewQueueID(), schema.NewGroup("readers", time.Now())
+	var both [2]testNode
+	for i := range both {
+		base, stop := context.WithCancel(context.Background())
+		control := cluster.ConnVia(t, i, accounts.Control)
+		n, err := NewNode(base, control)
+		if err != nil {
+			t.Fatal(err)
+		}
+		n.ServeGroups()
+		host := store.NewHost(store.Host{Tenants: tenants{cluster.AccountsVia(i)}, Nodes: len(both)})
+		s := New(n, store.New(base, host, p.ID, slog.New(slog.NewTextHandler(t.Output(), nil))))
+		if err := s.Connect(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		s.Open()
+		t.Cleanup(func() {
+			stop()
+			s.end()
+			n.StopAnswering()
+		})
+		if i == 0 {
+			if err := s.Create(t.Context(), schema.QueueConfig(id, q, time.Now())); err != nil {
+				t.Fatal(err)
+			}
+		}
+		known, err := s.Queue(t.Context(), id)
+		if err == nil && i == 0 {
+			_, err = s.Change(t.Context(), known, func(r *schema.Record) error { return r.AddGroups([]schema.Group{group}, 1) })
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		both[i] = testNode{s, known, group.ID, control}
+	}
+	return both[0], both[1]
+}
+
+// end shuts the project down on this node.
+func (s *Homes) end() {
+	s.Stop(ErrStopping)
+	s.Close()
+	s.Finish()
+	s.Conn.Close()
+}
+
+func (s testNode) send(t *testing.T, bodies ...string) {
+	t.Helper()
+	for _, body := range bodies {
+		one := store.NewOutgoing(s.q, domain.Message{Payload: []byte(body)}, store.MessageID(s.q.Ref, "", 0))
+		if err := s.Store(t.Context(), s.q, []*store.Outgoing{one}, nil); err != nil || one.Err != nil {
+			t.Fatalf("send %s: %v, %v", body, err, one.Err)
+		}
+	}
+	s.TellSent(s.q.Ref.Queue)
+}
+
+// consume polls for up to maxCount messages.
+func (s testNode) consume(t *testing.T, maxCount int, wait time.Duration) receivedBatch {
+	t.Helper()
+	batch := RandomBatch()
+	got, err := Ask(t.Context(), s.Homes, s.q, ToConsume, ConsumeRequest{
+		Group: s.group, Kind: domain.Live, Batch: batch[:], Most: maxCount, Wait: wait, AckWait: time.Minute, Labels: groupstate.Labels{Chosen: 1},
+	})
+	if err != nil {
+		t.Errorf("consume: %v", err)
+	}
+	return receivedBatch{got, batch[:]}
+}
+
+// taken is a batch with its ID.
+type receivedBatch struct {
+	Granted
+	batch []byte
+}
+
+func (g receivedBatch) bodies() (all []string) {
+	for _, m := range g.Messages {
+		all = append(all, string(m.Found.Payload))
+	}
+	return all
+}
+
+// settle acknowledges messages of a batch by index.
+func (s testNode) settle(t *testing.T, g receivedBatch, indexes ...int) {
+	t.Helper()
+	w := SettleRequest{Group: s.group, Kind: domain.Live}
+	for _, i := range indexes {
+		w.All = append(w.All, Delivery{Batch: g.batch, Place: i, Seq: g.Messages[i].Seq, Gen: g.Gen, Until: g.Deadline, Success: true})
+	}
+	if out, err := Ask(t.Context(), s.Homes, s.q, ToSettle, w); err != nil || out.Settled != len(indexes) {
+		t.Errorf("settle %v of %v: %+v, %v", indexes, g.bodies(), out, err)
+	}
+}

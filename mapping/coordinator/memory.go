@@ -1,0 +1,206 @@
+package coordinator
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/groupstate"
+	"dms/tenancy"
+	"dms/tenancy/base/errcode"
+	"dms/tenancy/base/panics"
+	"dms/tenancy/storage/jsclient"
+)
+
+// The state of coordinators and groups is charged to their project. Its budget decides how many messages each group tracks,
+// which is called its room. See "Memory bounds" in DESIGN.md.
+
+const (
+	// Approximate heap sizes in bytes, without tracked messages.
+	coordinatorCost = 24 << 10
+	groupCost       = 1500
+	forwarderCost   = 1 << 10
+	// consumerCost covers a durable consumer, its subscriptions and its assignment on every node.
+	consumerCost = 64 << 10
+
+	// minRoom is how many messages a group may always track. It falls to readAhead if its project alone exceeds the pool.
+	minRoom = 1000
+	// pressureDivisor divides a group's look-ahead while the node is short of memory.
+	pressureDivisor = 8
+
+	reclaimEvery = time.Second
+	// fullPassEvery is how many passes skip a project that is far from its limits.
+	fullPassEvery = 15
+	// idleTimeoutUnderPressure replaces idleTimeout for a project that is over its budget, and on a node under pressure.
+	idleTimeoutUnderPressure = 15 * time.Second
+)
+
+var errNoRoom = errcode.Errorf(errcode.TooManyRequests, "the project's in-flight, failed and blocked messages have reached its memory budget; acknowledge some or wait for ack_wait to expire")
+
+// groupMemory is what a group has charged to its project.
+type groupMemory struct {
+	state int64 // tenancy.MemoryGroups
+	ended bool  // nothing may be charged any more
+}
+
+// chargeState updates the group's charge, and the room of its lines. The caller holds h.mu.
+func (g *servedGroup) chargeState() {
+	if g.memory.ended {
+		return
+	}
+	bytes := int64(groupCost + coordinatorCost/max(len(g.h.groups), 1))
+	if g.forwarder != nil {
+		bytes += forwarderCost
+	}
+	if p := g.pusher(); p != nil && p.breaker != nil {
+		if bytes += p.breaker.Footprint(); p.response != nil {
+			bytes += p.response.bytes
+		}
+	}
+	if r := g.route.Load(); r != nil && r.Target != nil {
+		if r.Target.IsHTTP() {
+			bytes += forwarderCost + int64(len(r.Target.HTTP.URL)+2*len(r.Target.HTTP.Sealed)+2*len(r.Target.HTTP.SealedAuthorization))
+		}
+		for name, value := range r.Target.SNS {
+			bytes += int64(len(name) + len(value))
+		}
+	}
+	for _, v := range g.lines {
+		bytes += v.Footprint()
+	}
+	g.h.s.Memory.Set(tenancy.MemoryGroups, &g.memory.state, bytes)
+	for _, v := range g.lines {
+		v.SetRoom(v.allowedRoom())
+	}
+}
+
+// releaseState ends the group's charge. The caller holds h.mu.
+func (g *servedGroup) releaseState() {
+	g.h.s.Memory.Set(tenancy.MemoryGroups, &g.memory.state, 0)
+	g.memory.ended = true
+}
+
+// allowedRoom gives a line half of what the project's other groups leave, so busy groups converge on equal shares.
+func (v *bufferedLine) allowedRoom() int {
+	account := v.g.h.s.Memory
+	bytes := (account.Free(tenancy.MemoryGroups)+v.g.memory.state)/2 - v.ReasonBytes()
+	room := int(min(bytes/groupstate.EntryCost, groupstate.MaxKnown))
+	least := minRoom
+	if account.Held(tenancy.MemoryGroups) > account.Pool(tenancy.MemoryGroups) {
+		least = readAhead
+	}
+	if account.UnderPressure() {
+		room = min(room, v.Pinned()+max(room/pressureDivisor, least))
+	}
+	return max(room, least)
+}
+
+// fitRoom sheds the messages that a line has read beyond its room. No read may be in progress. The caller holds h.mu.
+func (v *bufferedLine) fitRoom() {
+	// The margin lets the room vary without reads being wasted. A line that could shed nothing is left alone until it has changed.
+	if room := v.Room(); v.Tracked() > room+room/4+readAhead && v.Tracked() != v.unsheddable {
+		if !v.shed(max(room-v.Pinned(), readAhead)) {
+			v.unsheddable = v.Tracked()
+		}
+	}
+}
+
+// shed is Line.Shed for a line that is being served. No read may be in progress. The caller holds h.mu.
+func (v *bufferedLine) shed(keep int) bool {
+	read := v.ReadFrom() - 1
+	if !v.Shed(keep) {
+		return false
+	}
+	v.noteStoredUpTo(read)
+	v.endSeen, v.shortRead, v.upTo = time.Time{}, false, 0
+	v.next, v.withoutBody = nil, nil
+	if v.refillFrom >= v.ReadFrom() {
+		v.refillFrom = 0
+	}
+	v.dropSettledBodies()
+	if f := v.g.feed; f != nil && f.v == v {
+		f.detach()
+		f.gap = 0
+	}
+	v.Compact()
+	return true
+}
+
+// Reclaim enforces the budgets of all projects, which shrink when others need memory. It runs until the broker is closed.
+func (n *Node) Reclaim() {
+	var failed panics.Backoff
+	for pass := 1; jsclient.Sleep(n.base, reclaimEvery); pass++ {
+		if n.server != nil {
+			n.server.Expire()
+		}
+		n.mu.Lock()
+		projects := slices.Collect(maps.Values(n.projects))
+		n.mu.Unlock()
+		for _, s := range projects {
+			if pass%fullPassEvery == 0 || s.nearLimit() {
+				_ = failed.Do(s.Log, "memory scan", string(s.ID), func() error { s.reclaim(); return nil })
+			}
+		}
+	}
+}
+
+// accountOf returns nil unless the project is open on this node.
+func (n *Node) accountOf(project tenancy.ProjectID) *tenancy.MemoryAccount {
+	if s := n.homesOfProject(project); s != nil {
+		return s.Memory
+	}
+	return nil
+}
+
+func (s *Homes) nearLimit() bool {
+	return slices.ContainsFunc([]tenancy.MemoryUse{tenancy.MemoryGroups, tenancy.MemoryReadAhead, tenancy.MemoryCaches}, func(use tenancy.MemoryUse) bool {
+		return s.Memory.Held(use) > s.Memory.Limit(use)/2
+	})
+}
+
+func (s *Homes) reclaim() {
+	s.TrimCaches()
+	s.mu.Lock()
+	homes := slices.Collect(maps.Values(s.all))
+	s.mu.Unlock()
+	for _, h := range homes {
+		short := s.Memory.Free(tenancy.MemoryGroups) < 0
+		h.reclaim(short)
+		if short || s.Memory.UnderPressure() && s.Memory.Throttled() {
+			h.stopIfIdle(idleTimeoutUnderPressure)
+		}
+	}
+}
+
+// reclaim fits the groups into their shares. If the project is short of memory, groups that are not in use keep no look-ahead.
+func (h *Home) reclaim(short bool) {
+	defer h.contain()
+	h.mu.Lock()
+	defer h.unlock()
+	if h.endedBy != nil {
+		return
+	}
+	if h.s.Memory.UnderPressure() {
+		h.recent.release(h.s.Memory)
+	}
+	h.recent.shrink(h.s.Memory, 0)
+	for _, g := range h.groups {
+		g.chargeState()
+		polled := len(g.polls[domain.Live])+len(g.polls[domain.Dead]) > 0
+		for _, v := range g.lines {
+			switch {
+			case v.reading:
+			case short && !polled && !v.delivered:
+				v.shed(0)
+			default:
+				v.fitRoom()
+			}
+			v.Compact()
+		}
+		if g.evict(); polled { // a line that was full may have room again
+			g.recheck()
+		}
+		g.chargeState()
+	}
+}

@@ -1,0 +1,86 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/internal/delay"
+	"dms/mapping/internal/journal"
+	"dms/mapping/internal/peer"
+	"dms/mapping/store"
+	"dms/tenancy/storage/jsclient"
+)
+
+// A queue with pending work needs a coordinator even without requests: visibility timeouts must expire, and delayed messages
+// must become due.
+
+// ResumeHomes first migrates the groups of version 0.1.0. Then, until ctx ends, it periodically takes over queues that have
+// pending work but no coordinator, and reports overdue delayed messages.
+func (s *Homes) ResumeHomes(ctx context.Context) {
+	select {
+	case <-s.n.served:
+	case <-ctx.Done():
+		return
+	}
+	for {
+		err := s.migrateQueues(ctx)
+		if err == nil {
+			break
+		}
+		if ctx.Err() == nil {
+			s.LimitedLog.Warn(ctx, "failed to migrate consumer groups; retrying", store.ErrAttr(err))
+		}
+		if !jsclient.Sleep(ctx, time.Second) {
+			return
+		}
+	}
+	idleAt, overdue := uint64(0), delay.OverdueScanner{Storage: s.Project, Warn: s.LimitedLog, Notify: s.notifyMover}
+	for s.awaitThaw(ctx) {
+		var err error
+		if idleAt, err = s.resumeOrphans(ctx, idleAt); err != nil && ctx.Err() == nil {
+			s.LimitedLog.Warn(ctx, "failed to scan for queues without a coordinator", store.ErrAttr(err))
+		}
+		if s.Delays.Load() {
+			if err := overdue.Scan(ctx); err != nil && ctx.Err() == nil {
+				s.LimitedLog.Warn(ctx, "failed to scan for overdue delayed messages", store.ErrAttr(err))
+			}
+		}
+		if !jsclient.Sleep(ctx, orphanScanEvery) {
+			return
+		}
+	}
+}
+
+// orphanScanEvery is how often ResumeHomes scans.
+const orphanScanEvery = 20 * time.Second
+
+// resumeOrphans checks the last page of every journal, unless the journals' stream still ends at quiet. It returns the
+// stream's last sequence if no queue had pending work, and otherwise 0.
+func (s *Homes) resumeOrphans(ctx context.Context, idleAt uint64) (uint64, error) {
+	if s.orphaned.Swap(false) { // a failed coordinator writes no last page
+		idleAt = 0
+	}
+	ids, end, err := journal.Queues(ctx, s.Project)
+	if err != nil || end == idleAt {
+		return idleAt, err
+	}
+	pending, err := journal.WithPendingWork(ctx, s.Project, slices.DeleteFunc(ids, func(id domain.QueueID) bool { return s.HomeOf(id) != nil }))
+	idleAt = end
+	if err != nil {
+		idleAt = 0
+	}
+	for _, id := range pending {
+		idleAt = 0
+		q, err := s.Queue(ctx, id)
+		if err != nil {
+			continue // deleted meanwhile
+		}
+		if _, _, err := s.locate(ctx, q); err != nil && !errors.Is(err, peer.ErrElsewhere) && !errors.Is(err, errPanicked) {
+			return 0, err
+		}
+	}
+	return idleAt, err
+}

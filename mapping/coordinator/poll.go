@@ -1,0 +1,176 @@
+package coordinator
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/groupstate"
+	"dms/mapping/internal/peer"
+	"dms/tenancy/storage/jsclient"
+)
+
+// poll is a ConsumeRequest that waits for messages.
+type poll struct {
+	request   ConsumeRequest
+	arrivedAt time.Time
+	until     time.Time
+	respond   func(Granted, error)
+}
+
+// ConsumeRequest polls a coordinator for messages.
+type ConsumeRequest struct {
+	Group    domain.GroupID    `json:"group"`
+	Kind     domain.Kind       `json:"kind"`
+	Batch    []byte            `json:"batch"` // a retry with the same batch ID gets the same messages
+	Most     int               `json:"most"`
+	Wait     time.Duration     `json:"wait"`
+	AckWait  time.Duration     `json:"ack_wait"`
+	Labels   groupstate.Labels `json:"labels,omitzero"`
+	Redriven bool              `json:"lane,omitempty"`  // the group has redriven dead letters
+	SQS      bool              `json:"sqs,omitempty"`   // SQS clients receive from the group
+	Start    uint64            `json:"start,omitempty"` // the first sequence for the group, if it has not begun yet
+	Since    uint64            `json:"since,omitempty"` // see schema.Group
+	// Check requests only the status of the poll. It must not start a second poll, whose response would have no receiver.
+	Check bool `json:"check,omitempty"`
+	// Filter, Delivery and Revision are from the sender's record, which the coordinator may not have seen yet.
+	Filter       string                `json:"filter,omitempty"`
+	Delivery     domain.DeliveryPolicy `json:"delivery,omitzero"`
+	Revision     uint32                `json:"revision,omitempty"`
+	IgnorePolicy bool                  `json:"ignore_policy,omitempty"` // see domain.Receive
+	// Bulk replaces Most if it is larger.
+	Bulk int `json:"bulk,omitempty"`
+
+	sender context.Context // at the coordinator: ends when the sending node is down; nil for this node
+}
+
+// retry returns a poll that waits for the rest of its time.
+func (c ConsumeRequest) retry(elapsed time.Duration, _ bool) ConsumeRequest {
+	c.Wait = max(c.Wait-elapsed, 0)
+	return c
+}
+
+func (c ConsumeRequest) limit() int { return min(max(c.Most, c.Bulk), groupstate.MaxLease) }
+
+func (c ConsumeRequest) id() uint64 { return batchNumber(c.Batch) }
+
+// batchNumber shortens a batch ID to the form that a line uses.
+func batchNumber(batch []byte) uint64 { return binary.BigEndian.Uint64(batch) }
+
+// Granted is a batch that a coordinator delivers.
+type Granted struct {
+	Kind     domain.Kind `json:"Kind"`
+	Gen      uint32      `json:"Gen"`
+	Deadline int64       `json:"Deadline"` // Unix milliseconds
+	// Late means that the deadline passed before the lease was journaled. The poll must be retried with a new batch ID.
+	Late     bool             `json:"Late"`
+	Messages []grantedMessage `json:"Messages"`
+}
+
+type grantedMessage struct {
+	groupstate.Delivery
+	Found jsclient.Message `json:"Found"`
+}
+
+// consume responds with messages as soon as there are some, or with none when the poll times out.
+func (h *Home) consume(request ConsumeRequest, respond func(Granted, error)) {
+	g := h.group(request.Group)
+	g.hasRedriven = g.hasRedriven || request.Redriven
+	changed := g.setRoute(request.Revision, domain.Routing{Filter: request.Filter, Delivery: request.Delivery}, nil)
+	g.addPoll(request, respond)
+	if changed {
+		g.serve() // the new policy may allow waiting polls
+	}
+}
+
+// addPoll starts a poll, or continues the one that the request repeats. The caller holds h.mu.
+func (g *servedGroup) addPoll(request ConsumeRequest, respond func(Granted, error)) {
+	if request.SQS && !g.forSQS {
+		g.serveSQS()
+	}
+	if i := slices.IndexFunc(g.polls[request.Kind], func(p *poll) bool { return bytes.Equal(p.request.Batch, request.Batch) }); i >= 0 {
+		p := g.polls[request.Kind][i]
+		p.respond, p.request.sender = respond, request.sender // the earlier attempt may have been abandoned
+		respond(Granted{}, peer.ErrStillWaiting)
+		return
+	}
+	now := time.Now()
+	p := &poll{request: request, arrivedAt: now, until: now.Add(request.Wait), respond: respond}
+	for _, v := range g.linesFor(p) {
+		v.begin(origin{Start: request.Start, Since: request.Since})
+		if all, until := v.Leased(request.id()); len(all) > 0 {
+			g.repeatBatch(v, p, all, until)
+			return
+		}
+		if v.Knows(request.id()) { // the batch has ended, and its receipt handles must not apply to a new one
+			respond(Granted{Late: true}, nil)
+			return
+		}
+	}
+	if request.Check {
+		respond(Granted{}, peer.ErrNotApplied)
+		return
+	}
+	if v := g.line(domain.Live); request.Kind == domain.Live {
+		switch have := v.Chosen().Chosen; {
+		case request.Labels.Chosen < have:
+			respond(Granted{}, ErrMoved)
+			return
+		case request.Labels.Chosen > have:
+			v.Choose(request.Labels)
+		}
+		if !g.paused() {
+			g.useFeed(now)
+		}
+	}
+	g.polls[request.Kind] = append(g.polls[request.Kind], p)
+	g.recheck() // a short poll sets no timer that would do so
+}
+
+// repeatBatch responds to a retried poll with the batch that it has already leased. The caller holds h.mu.
+func (g *servedGroup) repeatBatch(v *bufferedLine, p *poll, all []groupstate.Delivery, until int64) {
+	seqs := make([]uint64, len(all))
+	for i, d := range all {
+		seqs[i] = d.Seq
+	}
+	out := Granted{Kind: v.kind, Gen: v.Gen(), Deadline: until}
+	g.h.spawn(func() {
+		ctx, cancel := context.WithTimeout(g.h.s.Base, jsclient.HoldFor)
+		defer cancel()
+		got, err := g.readBySeq(ctx, v, seqs)
+		if err != nil {
+			p.respond(Granted{}, readError(err))
+			return
+		}
+		for _, d := range all {
+			for _, f := range got {
+				if f.Seq == d.Seq {
+					out.Messages = append(out.Messages, grantedMessage{d, f})
+				}
+			}
+		}
+		g.h.mu.Lock()
+		defer g.h.unlock()
+		if g.h.endedBy != nil {
+			p.respond(Granted{}, peer.ErrElsewhere)
+			return
+		}
+		g.h.whenJournaled(func(err error) { p.respond(out, err) }) // the first response may have preceded the write
+	})
+}
+
+// Batch identifies the batch of a poll.
+type Batch struct {
+	Group domain.GroupID `json:"group"`
+	Kind  domain.Kind    `json:"kind"`
+	Batch []byte         `json:"batch"`
+}
+
+// cancel ends a poll. If the poll has leased a batch, that is requeued, because it has reached no client.
+func (h *Home) cancel(b Batch, respond func(struct{}, error)) {
+	h.group(b.Group).cancel(b.Kind, b.Batch)
+	h.whenJournaled(func(err error) { respond(struct{}{}, err) })
+}

@@ -1,0 +1,123 @@
+package coordinator
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"testing"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/internal/push"
+	"dms/mapping/schema"
+	"dms/monitor/webhook"
+	"dms/tenancy/base/seal"
+	"dms/tenancy/base/testkit"
+)
+
+// addHTTPTarget adds a group whose endpoint calls hold before it responds. The returned function checks the next request's body.
+func (s testNode) addHTTPTarget(t *testing.T, name string, hold func(*http.Request)) (want func(string)) {
+	bodies := make(chan string, 10)
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		bodies <- string(body)
+		hold(r)
+	}))
+	t.Cleanup(server.Close)
+	g := schema.NewGroup(name, time.Now())
+	sealed := s.n.Pushing.Secrets.Seal(s.ID, []byte("a secret of the endpoint"))
+	g.SetRouting(domain.Routing{Target: &domain.GroupTarget{HTTP: &domain.HTTPTarget{URL: server.URL, Sealed: sealed, Timeout: time.Minute}}})
+	r, err := s.Change(t.Context(), s.q, func(r *schema.Record) error { return r.AddGroups([]schema.Group{g}, 3) })
+	if err == nil {
+		_, err = s.SyncRoutes(t.Context(), s.q, r, 0)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return func(want string) {
+		t.Helper()
+		select {
+		case got := <-bodies:
+			if got != want {
+				t.Fatalf("the %s endpoint got %q, want %q", name, got, want)
+			}
+		case <-testkit.Context(t).Done():
+			t.Fatalf("the %s endpoint did not get %q", name, want)
+		}
+	}
+}
+
+func TestHandoverFinishesRequestsAndServesOtherGroups(t *testing.T) {
+	t.Parallel()
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
+	secrets, err := push.NewSecrets([]seal.Key{{ID: 1, Secret: [32]byte{1}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	loopback := []webhook.Allowed{{Network: netip.MustParsePrefix("127.0.0.1/32"), Plain: true}}
+	a.n.Pushing = push.Config{Pusher: webhook.NewPusher(webhook.PushOptions{Allowed: loopback}), Secrets: secrets}
+	b.n.Pushing = a.n.Pushing
+	release := make(chan struct{})
+	slow := a.addHTTPTarget(t, "slow", func(*http.Request) {
+		select {
+		case <-release:
+		case <-t.Context().Done():
+		}
+	})
+	fast := a.addHTTPTarget(t, "fast", func(*http.Request) {})
+	a.send(t, "1")
+	slow("1")
+	fast("1")
+
+	h := a.HomeOf(a.q.Ref.Queue)
+	h.handOverIf(func(*Home) bool { return true })
+	b.send(t, "2")
+	fast("2")
+	b.settle(t, b.consume(t, 1, 30*time.Second), 0)
+	if a.HomeOf(a.q.Ref.Queue) != h {
+		t.Fatal("the coordinator ended while a request was running")
+	}
+	close(release)
+	<-h.writerDone
+	b.send(t, "3")
+	slow("2")
+	fast("3")
+}
+
+func TestBalancingRepeatsNoHandoverThatMovesNothing(t *testing.T) {
+	t.Parallel()
+	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
+	// balance returns the number of handovers in a pass during which a client of the given node waits.
+	balance := func(from *Home, client testNode) int {
+		polled := make(chan struct{})
+		go func() {
+			defer close(polled)
+			client.consume(t, 1, 30*time.Second)
+		}()
+		testkit.Eventually(t, func() (string, bool) {
+			from.mu.Lock()
+			defer from.mu.Unlock()
+			return fmt.Sprint("no poll waits; ended by ", from.endedBy), from.hasPolls()
+		})
+		started := from.s.n.rebalance([]*Home{from}, 1)
+		if started > 0 {
+			<-from.writerDone
+		}
+		client.send(t, "m")
+		<-polled
+		return started
+	}
+	a.consume(t, 1, 0)
+	queue := a.q.Ref.Queue
+	if balance(a.HomeOf(queue), a) != 0 {
+		t.Fatal("a queue with only local clients was handed over")
+	}
+	if balance(a.HomeOf(queue), b) != 1 || b.HomeOf(queue) == nil || balance(b.HomeOf(queue), a) != 1 || a.HomeOf(queue) == nil {
+		t.Fatal("the queue did not follow its clients")
+	}
+	if balance(a.HomeOf(queue), b)+balance(a.HomeOf(queue), b) != 0 {
+		t.Error("a queue that had come back was handed over again")
+	}
+}

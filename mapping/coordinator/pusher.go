@@ -1,0 +1,231 @@
+package coordinator
+
+import (
+	"bytes"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/groupstate"
+	"dms/mapping/internal/push"
+	"dms/mapping/store"
+	"dms/tenancy"
+	"dms/tenancy/storage/jsclient"
+)
+
+// A group with an HTTP target has a dispatcher, which leases one message at a time, and a goroutine for each request.
+
+const (
+	// pushLeaseMargin is how much longer than its request's timeout a lease lasts. It covers the journal write and rendering.
+	pushLeaseMargin = 5 * time.Second
+	// The dispatcher is woken by events. These bound its pauses, so that it neither spins nor depends on any one event.
+	minPushPause, maxPushPause = 5 * time.Millisecond, 5 * time.Second
+	// requestCost estimates the bytes of a request's goroutines, connection and TLS buffers.
+	requestCost = 64 << 10
+)
+
+// pusher is the forwarder of a group with an HTTP target. Home.mu guards its fields, except share.
+type pusher struct {
+	*forwarder
+	current       *pushTarget
+	breaker       *push.Breaker  // replaced when the URL or a secret changes
+	requests      []*pushRequest // those that have a lease, oldest first
+	leasing       bool           // the dispatcher is about to add one
+	recentLatency time.Duration  // the longest duration of the latest requests
+	settled       int            // since the last afterBatch
+	response      *lastResponse
+	share         push.Share
+	// deadLetterQueue has the latest dead letter of a subscription. It is empty if the group has kept that.
+	deadLetterQueue domain.QueueID
+}
+
+// pushTarget is one revision of an HTTP target. It is immutable.
+type pushTarget struct {
+	domain.HTTPTarget // with its defaults
+	routing           domain.Routing
+	secret            []byte
+	authorization     domain.TargetSecret
+	endpoint          func() (domain.Endpoint, error) // compiles at the first call, which must not hold Home.mu
+}
+
+// pusher returns nil unless the group has an HTTP target. The caller holds h.mu.
+func (g *servedGroup) pusher() *pusher {
+	if g.forwarder == nil {
+		return nil
+	}
+	return g.forwarder.http
+}
+
+// configure applies the group's current route. topic is the Queue.SQS of its queue. The caller holds h.mu.
+func (p *pusher) configure(topic map[string]string) {
+	config, r := p.g.h.s.n.Pushing, p.g.route.Load().Routing
+	t := &pushTarget{HTTPTarget: r.EffectiveHTTP(), routing: r, secret: config.Secrets.Open(p.g.ref.Project, r.Target.HTTP.Sealed)}
+	t.endpoint = sync.OnceValues(func() (domain.Endpoint, error) { return config.Endpoint(p.g.ref, r, topic) })
+	t.authorization, p.status.NeedsAuthorization = config.Secrets.OpenAuthorization(p.g.ref.Project, r.Target.HTTP)
+	if old := p.current; old == nil || old.URL != t.URL || !bytes.Equal(old.secret, t.secret) || old.authorization != t.authorization {
+		p.breaker, p.status.Probing, p.failures = new(push.Breaker), false, failureRun{}
+		if old != nil {
+			p.retryNow()
+		}
+	}
+	p.current, p.status.NeedsSecret = t, t.secret == nil && !r.Target.IsSubscription()
+}
+
+// retryNow ends the retry delays, which the previous URL or secret has caused. The caller holds h.mu.
+func (p *pusher) retryNow() {
+	for _, v := range p.lines() {
+		v.RetryNow(time.Now().UnixMilli())
+		p.g.h.noteChange(v)
+	}
+}
+
+// concurrent counts the running requests to the current URL. The caller holds h.mu.
+func (p *pusher) concurrent() (n int) {
+	for _, r := range p.requests {
+		if r.url == "" || r.url == p.current.URL {
+			n++
+		}
+	}
+	return n
+}
+
+// run starts requests until no work is left.
+func (p *pusher) run() {
+	idle := jsclient.NewBackoff(2*jsclient.FirstPause, maxPushPause)
+	for p.continues() {
+		started, wake := p.dispatch()
+		if started {
+			idle.Reset()
+			continue
+		}
+		if !p.continues() {
+			return
+		}
+		pause := idle.Next()
+		if !wake.IsZero() {
+			pause = min(pause, time.Until(wake))
+		}
+		p.pause(max(pause, minPushPause), p.arrived)
+	}
+}
+
+// dispatch starts a request if it can. Otherwise wake is when time alone may change that, or zero.
+func (p *pusher) dispatch() (started bool, wake time.Time) {
+	h := p.g.h
+	var t *pushTarget
+	h.locked(func() { t = p.current })
+	endpoint, err := t.endpoint()
+	if err != nil {
+		p.noteOwnFailure(err)
+		return false, wake
+	}
+
+	var admitted, probe bool
+	var size int64
+	h.locked(func() {
+		admitted, wake = p.admits(endpoint)
+		size, probe = int64(p.g.line(domain.Live).meanSize), p.breaker.Throttled()
+	})
+	if !admitted {
+		return false, wake
+	}
+	r := &pushRequest{pusher: p, slot: h.s.n.pushSlots.Acquire(p.ctx, &h.s.pushShare, &p.share, size, probe)}
+	if r.slot == nil {
+		return false, wake
+	}
+	defer func() {
+		if !started {
+			r.slot.Release()
+		}
+	}()
+	leased := r.lease(endpoint)
+
+	h.mu.Lock()
+	defer h.unlock()
+	if p.leasing = false; !leased {
+		return false, p.nextChange(wake)
+	}
+	r.began, p.requests = time.Now(), append(p.requests, r)
+	go h.try(r.run) // spawn would drop it, and so the slot, in a project that is closing; it ends with p.ctx
+	return true, wake
+}
+
+// admits reports whether a handover, a freeze or hold, the concurrency, the breaker, the project's memory and the delivery policy allow
+// another request. wake is when time alone may allow more, or zero. The caller holds h.mu.
+func (p *pusher) admits(endpoint domain.Endpoint) (ok bool, wake time.Time) {
+	now, running := time.Now(), p.concurrent()
+	if p.isDraining() || !p.g.h.s.mayPush() {
+		return false, now.Add(shortDrain)
+	}
+	if ok, wake = p.breaker.Admit(now, running); !ok || running >= p.current.Concurrency {
+		return false, wake
+	}
+	if n := int64(len(p.requests)); n > 0 && n*requestCost >= p.g.h.s.Memory.Free(tenancy.MemoryGroups) {
+		return false, wake
+	}
+	p.g.gate.setDefaultRate(endpoint.Rate(), now)
+	if n, tokenAt := p.g.allowance(now); n == 0 {
+		return false, tokenAt
+	}
+	return p.hasWork(), wake
+}
+
+// next returns the message that the breaker chooses, if it is in this line. The caller holds h.mu.
+func (p *pusher) next(v *bufferedLine, now time.Time) []uint64 {
+	return p.breaker.Next(now, func(kind domain.Kind) *groupstate.Line { return p.g.line(kind).Line }, v.kind, p.concurrent())
+}
+
+// nextChange returns when the next delay or lease ends, or next if that is earlier and not zero. It also has a running read wake the
+// dispatcher. The caller holds h.mu.
+func (p *pusher) nextChange(next time.Time) time.Time {
+	for _, v := range p.lines() {
+		if v.reading && len(v.whenIdle) == 0 {
+			v.whenIdle = append(v.whenIdle, func() { signal(p.arrived) })
+		}
+		if at := time.UnixMilli(v.Wakes()); v.Wakes() > 0 && (next.IsZero() || at.Before(next)) {
+			next = at
+		}
+	}
+	return next
+}
+
+// lease reports whether a short poll has got a message. It does not wait for the journal if it can avoid that, so that the leases of
+// concurrent requests share one write.
+func (r *pushRequest) lease(endpoint domain.Endpoint) bool {
+	return r.startLease(endpoint) && (r.journaled || r.awaitGrant())
+}
+
+// startLease starts the poll, unless the request is no longer admitted.
+func (r *pushRequest) startLease(endpoint domain.Endpoint) bool {
+	g := r.g
+	g.h.mu.Lock()
+	defer g.h.unlock()
+	if admitted, _ := r.admits(endpoint); !admitted { // which may have changed during the wait for the slot
+		return false
+	}
+	r.leasing = true
+	poll, responses := r.startPoll(1, r.current.Timeout+pushLeaseMargin)
+	r.batch, r.granted = poll.request.id(), responses
+	r.journaled = len(responses) == 0 && !slices.Contains(g.polls[domain.Live], poll)
+	return true
+}
+
+// noteOwnFailure records a failure that is not the endpoint's, and so counts no attempt.
+func (p *pusher) noteOwnFailure(err error) {
+	h := p.g.h
+	h.s.LimitedLog.Warn(p.ctx, "failed to prepare a request to an HTTP target; retrying", slog.String("group", string(p.g.ref.Group)), store.ErrAttr(err))
+	h.mu.Lock()
+	defer h.unlock()
+	now := time.Now()
+	p.failures.add(now)
+	p.noteFailure("the request cannot be prepared at the moment", now)
+}
+
+// noteFailure needs h.mu.
+func (p *pusher) noteFailure(reason string, now time.Time) {
+	if p.status.LastError, p.status.LastErrorAt = reason, now; p.status.FailingSince.IsZero() {
+		p.status.FailingSince = now
+	}
+}

@@ -1,0 +1,368 @@
+package coordinator
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/schema"
+	"dms/mapping/store"
+	"dms/tenancy/base/errcode"
+	"dms/tenancy/base/panics"
+	"dms/tenancy/storage/jsclient"
+)
+
+// Reading messages ahead of the polls that need them.
+
+const (
+	// readAhead is how many messages are read at once, and so about how many are cached for each active group.
+	readAhead = 200
+	// keyedAhead is how many messages are cached for a FIFO queue with group keys, so that each key has some.
+	keyedAhead = 2000
+	// maxScanReads limits the consecutive reads that scan for other keys behind a backlog. The next poll continues the scan.
+	maxScanReads = 100
+	// maxReadSpan is the widest range of sequences that one request reads.
+	maxReadSpan = 100
+	// bodiesAtOnce limits a read by sequence, because the messages may be much larger than the previous ones.
+	bodiesAtOnce = domain.MaxBatch + 1
+)
+
+// startReading starts readLoop unless it is running. The caller holds h.mu.
+func (g *servedGroup) startReading(v *bufferedLine) {
+	if !v.reading {
+		v.reading = true
+		g.h.spawn(func() { g.readLoop(v) })
+	}
+}
+
+// readLoop reads until the line needs nothing more. It holds h.mu except during each read.
+func (g *servedGroup) readLoop(v *bufferedLine) {
+	h := g.h
+	h.mu.Lock()
+	defer h.unlock()
+	g.readWhileNeeded(v)
+	v.reading = false
+	for _, f := range v.whenIdle {
+		f()
+	}
+	v.whenIdle = nil
+	if g.hasOverduePoll() {
+		g.serve()
+	}
+}
+
+func (g *servedGroup) readWhileNeeded(v *bufferedLine) {
+	h := g.h
+	for reads, sequential := 1, false; h.endedBy == nil; reads++ {
+		if from := v.ReadFrom(); from > v.upTo {
+			if v.fitRoom(); v.ReadFrom() < from {
+				g.serve() // shedding has discarded the reads that the waiting polls need
+			}
+		}
+		// A prefetch or refill alternates with reads by sequence, so that neither starves the other.
+		sequential = len(v.withoutBody) == 0 || (v.prefetch || v.wantsRefill) && !sequential
+		var err error
+		switch {
+		case !sequential:
+			err = g.readBodies(v)
+		case v.wantsRefill:
+			err = g.refill(v)
+		case v.prefetch || v.wantsMore || v.ReadFrom() <= v.upTo && v.mayHaveUnread():
+			err = g.readNext(v)
+			v.prefetch = false
+		default:
+			return
+		}
+		if v.readFailed = err != nil; v.readFailed {
+			h.s.LimitedLog.Warn(h.s.Base, "failed to read messages for a consumer group", slog.String("group", string(g.ref.Group)), store.ErrAttr(err))
+			g.failPolls(v, readError(err))
+			return
+		}
+		h.noteChange(v)
+		v.withoutBody, v.wantsMore = nil, false
+		g.serve()
+		if v.isRoundRobin() && reads < maxScanReads && v.canReadMore() && len(v.whenIdle) == 0 {
+			v.wantsMore = true
+		}
+	}
+}
+
+// withoutLock releases h.mu, which the caller holds, runs read, and locks it again. The group may have been reset or deleted
+// meanwhile, so callers must recheck the state that they rely on.
+func (h *Home) withoutLock(read func(context.Context) error) (err error) {
+	h.unlocked(func() {
+		ctx, cancel := context.WithTimeout(h.s.Base, jsclient.HoldFor)
+		defer cancel()
+		err = read(ctx)
+	})
+	return err
+}
+
+// readNext reads the next messages of the stream into the line. The caller holds h.mu, which is released during the read.
+func (g *servedGroup) readNext(v *bufferedLine) error {
+	if v.kind == domain.Live && (!v.mayHaveUnread() || g.feed != nil && g.feed.await()) {
+		return nil
+	}
+	return g.readDirectly(v)
+}
+
+// readDirectly is readNext without the durable consumer, which may deliver the same messages meanwhile. It also releases
+// h.mu.
+func (g *servedGroup) readDirectly(v *bufferedLine) error {
+	h, from, limit, begun := g.h, v.ReadFrom(), v.directLimit(), time.Now()
+	var got []jsclient.Message
+	var evaluated int
+	var verdicts filtered
+	revision := g.revision()
+	err := h.withoutLock(func(ctx context.Context) (err error) {
+		if got, err = h.readSequential(ctx, v, from, limit); err == nil {
+			evaluated, verdicts, err = v.filterRead(got)
+		}
+		return err
+	})
+	if err != nil || g.revision() != revision || v.ReadFrom() < from { // after a backward seek, the group would treat all earlier messages as expired
+		return err
+	}
+	got = got[:evaluated]
+	v.lastRead, v.shortRead = begun, len(got) < limit && sizeOf(got) < domain.MaxMessageSize/2
+	v.lastDirect = begun
+	if len(got) == 0 {
+		v.noteEnd(begun)
+	}
+	got = v.unread(got)
+	v.countDirect(len(got))
+	if v.kind == domain.Live && g.feed != nil {
+		g.feed.noteDirect(got)
+	}
+	g.admit(v, got, verdicts, begun)
+	if len(got) == 0 && v.ReadFrom() == from {
+		return g.skipUnreadExpired(v)
+	}
+	return nil
+}
+
+// unread omits the leading messages that the line has passed.
+func (v *bufferedLine) unread(got []jsclient.Message) []jsclient.Message {
+	for from := v.ReadFrom(); len(got) > 0 && got[0].Seq < from; {
+		got = got[1:]
+	}
+	return got
+}
+
+func (v *bufferedLine) countDirect(messages int) {
+	if v.kind == domain.Live {
+		v.g.h.s.n.readDirectly.Add(int64(messages))
+	}
+}
+
+// admit adds the next messages of the stream to the line and its cache.
+func (g *servedGroup) admit(v *bufferedLine, got []jsclient.Message, verdicts filtered, begun time.Time) {
+	if v.kind == domain.Live && g.h.Q.Mode == domain.FIFO {
+		g.h.lastKey.noteAll(got)
+	}
+	g.applySettings(v)
+	v.skipUnconfirmed(got, verdicts)
+	for _, f := range got {
+		v.ReadDelayed(f.Seq, v.keyOf(f), v.kind != domain.Live || wantsLabels(v, f) && !verdicts.rejected[f.Seq], v.dueOf(f, begun))
+	}
+	v.noteReplacedFilter(verdicts)
+	v.cache(got)
+	if v.refillFrom != 0 { // the room is needed for earlier messages
+		for _, f := range got {
+			v.dropBody(f.Seq)
+		}
+	}
+}
+
+// readBodies reads known messages that are not cached, about as many as fit into two responses. The caller holds h.mu, which
+// is released during the read.
+func (g *servedGroup) readBodies(v *bufferedLine) error {
+	h, gen, begun := g.h, v.Gen(), time.Now()
+	wanted := slices.Clone(v.withoutBody[:min(len(v.withoutBody), bodiesAtOnce, 1+2*domain.MaxMessageSize/(v.meanSize+1))])
+	if skipped, err := g.skipExpired(v); skipped || err != nil {
+		return err
+	}
+	var got []jsclient.Message
+	var first uint64
+	err := h.withoutLock(func(ctx context.Context) (err error) {
+		if got, err = g.readBySeq(ctx, v, wanted); err == nil && v.kind == domain.Live && !hasSeq(got, slices.Min(wanted)) {
+			first, err = h.firstSeq(ctx)
+		}
+		return err
+	})
+	if err != nil || v.Gen() != gen {
+		return err
+	}
+	v.lastRead, v.shortRead = begun, false
+	v.countDirect(min(len(got), len(wanted)))
+	v.cache(got)
+	v.dropMissing(wanted, got, begun)
+	if first > 0 { // discovering expiry batch by batch could take hours
+		v.Purged(first - 1)
+		v.dropSettledBodies()
+	}
+	return nil
+}
+
+// cache keeps the messages that wait for delivery. The next serve enforces the budget.
+func (v *bufferedLine) cache(got []jsclient.Message) {
+	if len(got) == 0 {
+		return
+	}
+	v.meanSize = sizeOf(got) / len(got)
+	now := time.Now()
+	for _, f := range got {
+		if v.NoteStored(f.Seq, f.Stored.UnixMilli()) {
+			v.keepBody(body{f, now})
+		}
+	}
+}
+
+// dueOf returns when the queue's delay of a message ends, in Unix milliseconds, or 0 if it has ended.
+func (v *bufferedLine) dueOf(f jsclient.Message, now time.Time) int64 {
+	delay := time.Duration(v.q.Delay.Load())
+	if due := f.Stored.Add(delay); delay > 0 && v.kind == domain.Live && due.After(now) {
+		return due.UnixMilli()
+	}
+	return 0
+}
+
+func sizeOf(all []jsclient.Message) (n int) {
+	for _, f := range all {
+		n += len(f.Payload)
+	}
+	return n
+}
+
+// keyOf returns the key by which the line schedules a message. Redriven messages have theirs only in the payload.
+func (v *bufferedLine) keyOf(f jsclient.Message) uint64 {
+	switch {
+	case v.kind == domain.Live:
+		return schema.GroupKeyHash(f)
+	case v.kind == domain.Redriven && v.Ordered():
+		return schema.PayloadKeyHash(f.Payload)
+	}
+	return 0
+}
+
+func wantsLabels(v *bufferedLine, f jsclient.Message) bool {
+	l := v.Chosen()
+	match := domain.AnyLabel
+	if l.All {
+		match = domain.AllLabels
+	}
+	return len(l.Labels) == 0 || schema.MatchesLabels(l.Labels, match, schema.SubjectLabels(f.Subject))
+}
+
+// failPolls responds with an error to the polls that wait for an unreadable stream.
+func (g *servedGroup) failPolls(v *bufferedLine, err error) {
+	v.withoutBody, v.wantsMore = nil, false
+	kind := v.pollKind()
+	for _, p := range g.polls[kind] {
+		p.respond(Granted{}, err)
+	}
+	delete(g.polls, kind)
+}
+
+// readError converts a read error for the client. An internal error becomes retryable, because another replica has the
+// messages.
+func readError(err error) error {
+	if err = store.ToError(err); store.Has(err, errcode.Internal) {
+		return errcode.Wrap(errcode.Unavailable, err)
+	}
+	return err
+}
+
+// readBySeq reads messages of a line by sequence, from any replica that has them. The caller does not hold h.mu.
+func (g *servedGroup) readBySeq(ctx context.Context, v *bufferedLine, seqs []uint64) ([]jsclient.Message, error) {
+	if v.kind == domain.Live {
+		return g.h.readLive(ctx, seqs)
+	}
+	return g.h.s.readMessages(ctx, v.stream, v.filter, seqs)
+}
+
+// readMessages reads messages of a stream by sequence. It omits those that were deleted, and may add neighbours.
+func (s *Homes) readMessages(ctx context.Context, stream, filter string, seqs []uint64) (got []jsclient.Message, err error) {
+	first, last := seqs[0], seqs[0]
+	for _, seq := range seqs {
+		first, last = min(first, seq), max(last, seq)
+	}
+	has := make(map[uint64]bool)
+	if last-first < maxReadSpan && stream != schema.DelayStream { // there, a batch costs time in proportion to the stream
+		got, err = s.Scan(ctx, stream, filter, first, int(last-first)+1, domain.MaxMessageSize)
+		if err != nil && !jsclient.NoStream(err) {
+			return nil, err
+		}
+		for _, f := range got {
+			has[f.Seq] = true
+		}
+	}
+	left := slices.DeleteFunc(slices.Clone(seqs), func(seq uint64) bool { return has[seq] })
+	single := make([]jsclient.Message, len(left))
+	var reads panics.Group
+	for i, seq := range left {
+		reads.Go(func() (err error) {
+			if single[i], err = s.readOne(ctx, stream, seq); jsclient.Absent(err) {
+				return nil
+			}
+			return err
+		})
+	}
+	err = reads.Wait()
+	for _, f := range single {
+		if f.Seq > 0 {
+			got = append(got, f)
+		}
+	}
+	return got, err
+}
+
+// readOne reads a message from the nearest replica, and from the leader only if that lacks it. The leader responds in JSON,
+// with workers that all projects share.
+func (s *Homes) readOne(ctx context.Context, stream string, seq uint64) (jsclient.Message, error) {
+	got, err := s.Scan(ctx, stream, ">", seq, 1, 1)
+	switch {
+	case err != nil:
+		return jsclient.Message{}, err
+	case len(got) == 1 && got[0].Seq == seq:
+		return got[0], nil
+	case len(got) == 0 && (stream == schema.DeadStream || stream == schema.DelayStream): // for a queue's stream, AddMissing confirms absence
+		return s.GetStored(ctx, stream, seq)
+	}
+	return s.Get(ctx, stream, seq)
+}
+
+// readFrom reads the next messages of a line. Only the leader can confirm that there are none.
+func (s *Homes) readFrom(ctx context.Context, queue domain.QueueRef, v *bufferedLine, from uint64, limit int) ([]jsclient.Message, error) {
+	got, err := s.Scan(ctx, v.stream, v.filter, from, limit, domain.MaxMessageSize)
+	if v.kind != domain.Live && jsclient.NoStream(err) {
+		return nil, nil // the project has never had a dead letter
+	}
+	if err != nil {
+		return nil, err
+	}
+	if len(got) == 0 && v.kind == domain.Live {
+		if info, err := s.Info(ctx, v.stream, nil); err != nil || info.State.LastSeq < from || info.State.Msgs == 0 {
+			return nil, err
+		}
+	}
+	if len(got) == 0 { // the replica lags
+		f, err := s.Next(ctx, v.stream, v.filter, from)
+		switch {
+		case err != nil:
+			return nil, err
+		case f != nil:
+			got = []jsclient.Message{*f}
+		case v.kind == domain.Live: // the leader cannot read messages that it lists
+			return s.ReadFromOthers(ctx, queue, from, from)
+		default:
+			return nil, nil
+		}
+	}
+	if v.kind == domain.Live {
+		return s.FillGap(ctx, queue, from, got)
+	}
+	return got, nil
+}

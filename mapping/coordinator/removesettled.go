@@ -1,0 +1,242 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/groupstate"
+	"dms/mapping/schema"
+	"dms/mapping/store"
+	"dms/tenancy/storage/jsclient"
+)
+
+// If a queue keeps messages only until they are consumed, its coordinator removes those that all groups have settled. Each
+// round first shrinks the queue's Extent, and then deletes the data outside it (freespace.go).
+
+const (
+	// removeEvery is the pause between two rounds.
+	removeEvery = time.Second
+	// A queue is quiet if no message became removable for quietFor. Its writer then waits up to recordWait for the queue's
+	// record; see removeBeforeWrite.
+	quietFor   = 250 * time.Millisecond
+	recordWait = 20 * time.Millisecond
+)
+
+// space is a coordinator's state for removing messages. Home.mu guards it, except for remover.
+type space struct {
+	extent        Extent
+	purged        uint64 // the stream has no messages up to this sequence
+	listUnsaved   bool   // the journal lacks the current list of copies
+	sweepDue      bool   // copies outside the extent may be stored
+	unlisted      bool   // copies above Extent.Removed may be stored
+	cannotCopy    bool   // the last attempt to copy unsettled messages found no room or no stream
+	running       bool   // rounds are running
+	countsExpired bool   // see Home.countExpired
+	written       bool   // the journal writer has run since the last round began
+	remover       remover
+
+	floor       uint64    // the lowest floor of the groups at the previous write
+	floorRaised time.Time // when a write last found it higher
+
+	purgedRedriven map[domain.GroupID]uint64 // the last purged sequence
+}
+
+// pending reports whether the coordinator has work to do even without requests.
+func (s *space) pending() bool {
+	return s.extent.Count > 0 || s.purged < s.extent.Removed || s.sweepDue
+}
+
+// remover is the state that only the rounds use, so it needs no lock.
+type remover struct {
+	lastSettled uint64    // the highest settled sequence in the previous round
+	measured    uint64    // the end of the prefix for which meanSize was read
+	meanSize    uint64    // of the stream's messages
+	nextPurge   time.Time // unless space is tight
+	lastPurge   time.Time
+	removals    removals
+	nextCopy    time.Time // after a failure
+	oldest      uint64    // the first copy,
+	oldestAt    time.Time // and when its original was stored
+}
+
+// StartRemoving ensures that a queue has a coordinator after a change of its record that may allow settled messages to be
+// removed. A new coordinator begins with a round, and the request starts one at a running coordinator.
+func (s *Homes) StartRemoving(ctx context.Context, q *store.Queue, r *schema.Record) {
+	if q.Settings(r).Keep != domain.KeepUnread || r.Stream.Asleep() || len(r.Groups) == 0 {
+		return
+	}
+	if _, err := Ask(ctx, s, q, toGetExtent, extentRequest{Reread: true}); err != nil {
+		s.LimitedLog.Warn(ctx, "failed to start a queue coordinator; consumed messages are removed after the next poll", store.ErrAttr(err))
+	}
+}
+
+// startRemoving starts the rounds unless they are running.
+func (h *Home) startRemoving() {
+	h.mu.Lock()
+	defer h.unlock()
+	s := &h.space
+	if s.written = true; !s.running && !h.failed && (h.Q.Trims.Load() || s.pending() || len(h.settledRedriven()) > 0) {
+		s.running, s.written = true, false
+		h.spawn(h.runRounds)
+	}
+}
+
+func (h *Home) runRounds() {
+	for more := true; more; {
+		var pinned bool
+		var failed error
+		for _, step := range []func(context.Context) error{
+			func(ctx context.Context) error { return h.removeSettled(ctx, h.settledByAll(), copied{}) },
+			func(ctx context.Context) (err error) { pinned, err = h.setAside(ctx); return err },
+			h.removeUnsubscribed, h.expireSpared, h.purgeRemoved, h.expireCopies, h.sweepCopies, h.purgeRedriven,
+		} {
+			ctx, cancel := context.WithTimeout(h.base, jsclient.HoldFor)
+			failed = errors.Join(failed, step(ctx))
+			cancel()
+		}
+		if failed != nil && h.base.Err() == nil {
+			h.s.LimitedLog.Warn(h.base, "cannot free the space of consumed messages; retrying", store.ErrAttr(failed))
+		}
+		if !jsclient.Sleep(h.base, removeEvery) {
+			h.sweepIfDeleted()
+			return
+		}
+		h.locked(func() {
+			more = pinned || failed != nil || h.space.written || h.space.pending()
+			h.space.running, h.space.written = more, false
+		})
+	}
+}
+
+// removeBeforeWrite lets the page with an acknowledgement also hold the extent that results from it. That saves a quiet queue
+// one write for each message. A busy queue leaves the removal to the rounds, and so does a quiet one if its record is slow to read.
+func (h *Home) removeBeforeWrite(ctx context.Context) {
+	if !h.Q.Trims.Load() {
+		return
+	}
+	more, removeNow := h.settledMore(h.Q.CachedRecord())
+	if more {
+		h.s.n.Freeing.Announce(h.s.ID)
+	}
+	h.locked(h.announceIfWanted)
+	if !more || !removeNow {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, recordWait)
+	defer cancel()
+	_ = h.removeSettled(ctx, h.settledByAll(), copied{}) // the next round retries, and logs its error
+}
+
+// settledMore reports whether all groups have raised their floor since the previous call. removeNow reports
+// whether the floor of a quiet queue has risen. cached is the queue's record, or nil.
+func (h *Home) settledMore(cached *schema.Record) (more, removeNow bool) {
+	h.mu.Lock()
+	defer h.unlock()
+	s, now := &h.space, time.Now()
+	floor := uint64(math.MaxUint64)
+	for _, v := range h.liveLines {
+		floor = min(floor, v.Floor())
+	}
+	if floor == math.MaxUint64 {
+		return false, false
+	}
+	rose, quiet := floor > s.floor, now.Sub(s.floorRaised) >= quietFor
+	if s.floor = floor; rose {
+		s.floorRaised = now
+	}
+	return rose && (cached == nil || h.allBegun(cached)), rose && quiet
+}
+
+// settledByAll returns the messages that all groups served here have settled, or none if the queue retains them.
+func (h *Home) settledByAll() groupstate.Runs {
+	h.mu.Lock()
+	defer h.unlock()
+	return h.settledByAllLocked()
+}
+
+func (h *Home) settledByAllLocked() (all groupstate.Runs) {
+	if !h.Q.Trims.Load() {
+		return nil
+	}
+	first := true
+	for _, v := range h.liveLines {
+		if own := v.Settled(2 * maxCopies); first {
+			all, first = own, false
+		} else {
+			all = all.Intersect(own)
+		}
+	}
+	return h.withoutSpared(all)
+}
+
+// allBegun reports whether the queue has groups, and all of them have begun here. The caller holds h.mu.
+func (h *Home) allBegun(r *schema.Record) bool {
+	return len(r.Groups) > 0 && !slices.ContainsFunc(r.Groups, func(g schema.Group) bool {
+		served := h.groups[g.ID]
+		return served == nil || served.lines[domain.Live] == nil || !served.lines[domain.Live].Begun()
+	})
+}
+
+// removeSettled shrinks the extent by the messages that were settled before the call and still are. It reads the record
+// afterwards, so a group that the record lacks was created after they were settled.
+func (h *Home) removeSettled(ctx context.Context, settled groupstate.Runs, c copied) error {
+	if e := h.currentExtent(); e.advance(settled.Union(c.expired), c.seqs).equal(e) {
+		return nil
+	}
+	r, err := h.s.FreshRecord(ctx, h.Q)
+	if err != nil {
+		return err
+	}
+	h.mu.Lock()
+	defer h.unlock()
+	if h.endedBy != nil || !h.allBegun(r) {
+		return nil
+	}
+	next := h.space.extent.advance(settled.Intersect(h.settledByAllLocked()).Union(c.expired), c.seqs)
+	if len(c.seqs) > 0 {
+		next.Epoch = c.epoch
+	}
+	h.setExtent(next)
+	return nil
+}
+
+// settledRedriven returns the floors of the groups that have settled redriven messages to purge. The caller holds h.mu.
+func (h *Home) settledRedriven() (floors map[domain.GroupRef]uint64) {
+	for id, g := range h.groups {
+		if v := g.lines[domain.Redriven]; v != nil && v.Floor() > h.space.purgedRedriven[id] {
+			if floors == nil {
+				floors = make(map[domain.GroupRef]uint64)
+			}
+			floors[g.ref] = v.Floor()
+		}
+	}
+	return floors
+}
+
+// purgeRedriven frees the space of settled redriven messages, which nothing can list or replay.
+func (h *Home) purgeRedriven(ctx context.Context) error {
+	var floors map[domain.GroupRef]uint64
+	h.locked(func() { floors = h.settledRedriven() })
+	if len(floors) == 0 {
+		return nil
+	}
+	if _, err := h.journaledExtent(ctx, false); err != nil { // the same write has the floors
+		return err
+	}
+	for group, floor := range floors {
+		if err := h.s.Purge(ctx, schema.DeadStream, schema.RedrivenFilter(group), floor+1); err != nil {
+			return err
+		}
+		h.locked(func() {
+			if h.space.purgedRedriven == nil {
+				h.space.purgedRedriven = make(map[domain.GroupID]uint64)
+			}
+			h.space.purgedRedriven[group.Group] = floor
+		})
+	}
+	return nil
+}

@@ -1,0 +1,128 @@
+package coordinator
+
+import (
+	"context"
+
+	"dms/mapping/domain"
+	"dms/mapping/filter"
+	"dms/mapping/groupstate"
+	"dms/mapping/internal/forward"
+	"dms/mapping/internal/proof"
+	"dms/tenancy/storage/jsclient"
+)
+
+// route is one revision of a group's filter and target. It is compiled and evaluated without Home.mu.
+type route struct {
+	*forward.Route
+	revision  uint32
+	filterSum uint64
+	topic     map[string]string // the Queue.SQS of the queue at this revision; only targets use it
+	g         *servedGroup
+	ctx       context.Context // ends with the revision, the group or the coordinator
+	cancel    context.CancelFunc
+	failures  filterFailures
+}
+
+// revision is 0 for a group that has never had a filter or a target.
+func (g *servedGroup) revision() uint32 {
+	if r := g.route.Load(); r != nil {
+		return r.revision
+	}
+	return 0
+}
+
+// setRoute reports whether the revision was newer than the group's. The caller holds h.mu.
+func (g *servedGroup) setRoute(revision uint32, routing domain.Routing, topic map[string]string) bool {
+	if revision <= g.revision() {
+		return false
+	}
+	r := &route{revision: revision, filterSum: proof.FilterSum(routing), topic: topic, g: g}
+	r.ctx, r.cancel = context.WithCancel(g.h.base)
+	r.Route = forward.NewRoute(r.ctx, routing, forward.RouteConfig{Memory: g.h.s.Memory, Compile: g.compile, OnFailure: r.noteFailure})
+	g.route.Swap(r).stop()
+	g.line(domain.Live).noteFilter()
+	g.applyPolicy(routing.Delivery)
+	return true
+}
+
+func (g *servedGroup) compile(r domain.Routing) (forward.Selector, error) {
+	return forward.Compile(g.ref, g.h.Q.Mode, r, g.h.s.n.CompileSubscription)
+}
+
+// stop cancels the evaluations of a route, which can be nil, and releases its memory.
+func (r *route) stop() {
+	if r != nil {
+		r.cancel()
+	}
+}
+
+// filtered is the result of filterRead.
+type filtered struct {
+	route    *route // nil if the group had none
+	rejected map[uint64]bool
+}
+
+// filterRead applies the filter of a group to the first n messages. The other messages must be read again. A group with a target
+// queue filters after the lease instead, so that a change covers its whole backlog.
+// The caller does not hold h.mu.
+func (v *bufferedLine) filterRead(got []jsclient.Message) (n int, f filtered, err error) {
+	r := v.g.route.Load()
+	f.route = r
+	if r == nil || !r.Target.IsHTTP() && (r.Filter == "" || r.Target != nil) || v.kind != domain.Live {
+		return len(got), f, nil
+	}
+	s, err := r.Selector()
+	if err == nil {
+		n, f.rejected, err = v.g.h.s.slots.FilterPrefix(r.ctx, s, got)
+	}
+	if err != nil && v.g.route.Load() != r { // the change has cancelled the evaluation
+		return v.filterRead(got)
+	}
+	return n, f, err
+}
+
+// skipUnconfirmed counts the messages that an unconfirmed subscription has rejected as skipped, because no filter has seen them.
+// The caller holds h.mu.
+func (v *bufferedLine) skipUnconfirmed(got []jsclient.Message, f filtered) {
+	if f.route == nil || !f.route.Target.Unconfirmed() {
+		return
+	}
+	var missed groupstate.Runs
+	for _, m := range got {
+		if f.rejected[m.Seq] {
+			missed.Add(m.Seq, m.Seq)
+		}
+	}
+	v.FinishAs(missed, groupstate.Skipped)
+}
+
+// noteReplacedFilter keeps the tally from crediting the current filter with messages that its predecessor has decided on. The
+// caller holds h.mu, and has just added them to the line.
+func (v *bufferedLine) noteReplacedFilter(f filtered) {
+	if r := v.g.route.Load(); v.kind == domain.Live && r != f.route && (f.route == nil || f.route.filterSum != r.filterSum) {
+		v.NoteFilter(0, false)
+		v.noteFilter()
+	}
+}
+
+// CheckRouting validates a new filter or subscription.
+func (n *Node) CheckRouting(group domain.GroupRef, source domain.Mode, r domain.Routing) error {
+	return forward.Validate(group, source, r, n.CompileSubscription)
+}
+
+// TestRouting evaluates a group's filter or subscription on one message, and explains the result.
+func (n *Node) TestRouting(ctx context.Context, group domain.GroupRef, source domain.Mode, r domain.Routing, m filter.Message) (domain.Verdict, error) {
+	s, err := forward.Compile(group, source, r, n.CompileSubscription)
+	if err != nil {
+		return domain.Verdict{}, err
+	}
+	return s.Evaluate(ctx, m, true)
+}
+
+// Filterable returns a message of a queue as a group's filter sees it.
+func Filterable(m jsclient.Message) filter.Message { return forward.Filterable(m) }
+
+// CopyID returns the ID under which a group forwards a message to a queue.
+func CopyID(group domain.GroupID, gen uint32, kind domain.Kind, m jsclient.Message, to domain.QueueID) domain.MessageID {
+	return forward.CopyID(group, gen, kind, m, to)
+}

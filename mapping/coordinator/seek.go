@@ -1,0 +1,58 @@
+package coordinator
+
+import (
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/groupstate"
+	"dms/mapping/internal/peer"
+)
+
+// ErrMoved means that the group's position was reset while a poll waited.
+var ErrMoved = peer.ErrMoved
+
+// MoveRequest resets a group's position to a sequence of the queue, or makes it skip purged messages.
+type MoveRequest struct {
+	Group  domain.GroupID `json:"group"`
+	Kind   domain.Kind    `json:"kind"`
+	Seq    uint64         `json:"place"`
+	Chosen uint32         `json:"chosen,omitempty"`
+	Purged bool           `json:"purged,omitempty"` // the stream has nothing before Seq
+	Skip   bool           `json:"skip,omitempty"`   // the seek purges the backlog, so the counts of outcomes continue
+}
+
+func (h *Home) move(m MoveRequest, respond func(struct{}, error)) {
+	g := h.group(m.Group)
+	v := g.line(m.Kind)
+	switch {
+	case m.Purged:
+		if v.ExpectPurge(m.Seq - 1); m.Kind == domain.Live {
+			v.countRemoved(m.Seq-1, groupstate.Skipped)
+			h.notePurged(m.Seq - 1)
+		}
+		if m.Kind == domain.Redriven {
+			v.begin(origin{})
+		}
+		if v.Begun() {
+			v.Purged(m.Seq - 1)
+		}
+	default:
+		g.closeFeed() // nothing may be read until the next poll has chosen the labels
+		v.seek(m)
+		v.Choose(groupstate.Labels{Chosen: m.Chosen})
+		for _, p := range g.polls[domain.Live] {
+			p.respond(Granted{}, ErrMoved)
+		}
+		delete(g.polls, domain.Live)
+	}
+	v.dropCache()
+	h.changed[v.name] = v.Line
+	h.whenJournaled(func(err error) { respond(struct{}{}, err) })
+	g.serve()
+}
+
+// dropCache empties the line's cache, so that the messages are read again. Their delivery state stays.
+func (v *bufferedLine) dropCache() {
+	v.dropBodies()
+	v.endSeen = time.Time{}
+}

@@ -1,0 +1,296 @@
+package coordinator
+
+import (
+	"slices"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/groupstate"
+	"dms/mapping/internal/peer"
+	"dms/tenancy/base/errcode"
+)
+
+// recheck is how often a coordinator checks for new messages while a poll waits, in case an announcement was lost.
+const recheck = 5 * time.Second
+
+// maxScanWait is how long after its arrival a short poll may wait for the scan for a deliverable message.
+const maxScanWait = 3 * time.Second
+
+// Default reasons for failed attempts.
+const (
+	reasonExpired = "it was not acknowledged in time"
+	reasonFailed  = "the consumer failed it"
+)
+
+// serve expires visibility timeouts, and delivers messages to the waiting polls. It follows every change that can make a
+// message deliverable. The caller holds h.mu.
+func (g *servedGroup) serve() {
+	if g.h.endedBy != nil || g.h.opening {
+		return
+	}
+	now := time.Now()
+	for _, v := range g.lines {
+		g.applySettings(v)
+		before := v.Out()
+		v.Tick(now.UnixMilli(), reasonExpired)
+		if v.Out() != before {
+			g.h.noteChange(v)
+		}
+		g.startDeadLettering(v)
+	}
+	for kind, polls := range g.polls {
+		var left []*poll
+		queued := false // an earlier poll waits for messages
+		for _, p := range polls {
+			switch held := g.batchLimit(p, now) == 0; {
+			case p.request.sender != nil && p.request.sender.Err() != nil:
+				p.respond(Granted{}, peer.ErrNotApplied) // if the node is alive after all, it retries
+			case held && now.Before(p.until):
+				left = append(left, p)
+			case held:
+				p.respond(Granted{}, nil)
+			case !queued && g.deliverTo(p, now): // in order of arrival
+			case now.Before(p.until) || g.awaitsRead(p):
+				left, queued = append(left, p), true
+			default:
+				p.respond(Granted{}, g.emptyPollError(p))
+			}
+		}
+		g.polls[kind] = left
+	}
+	g.evict()
+	g.chargeState()
+	g.pullForPolls()
+	g.startForwarding()
+	g.setTimer(now)
+}
+
+// deliverTo leases a batch to a poll, and responds. If no messages are cached, it starts a read and returns false.
+func (g *servedGroup) deliverTo(p *poll, now time.Time) bool {
+	for _, v := range g.linesFor(p) {
+		seqs, wait := v.nextBatch(p, now)
+		if v.kind != domain.Dead {
+			g.prefetchFresh(now)
+		}
+		if wait && len(seqs) == 0 && g.h.canSkipScan(v, now) {
+			v.wantsMore, wait = false, len(v.withoutBody) > 0
+		}
+		if wait {
+			g.startReading(v)
+			if now.Before(p.until) || g.awaitsRead(p) {
+				return false
+			}
+			if v.kind == domain.Redriven && v.Ordered() && v.isScanning(p) {
+				return false // a live message could overtake an unread redriven one
+			}
+			seqs = v.inMemory(seqs) // the poll has timed out, so it gets a partial batch
+		}
+		if len(seqs) == 0 && v.BlocksPeer() && v.mayHaveUnread() {
+			return false // a live message could overtake a redriven one that there is no room for
+		}
+		if len(seqs) == 0 {
+			continue
+		}
+		if g.awaitsEarlyWrite(v, now) {
+			return false
+		}
+		g.ackSpeed.prompt = false
+		deadline := now.Add(p.request.AckWait).UnixMilli()
+		v.Lease(p.request.id(), now.UnixMilli(), deadline, seqs)
+		out := g.grantBatch(v, p.request.id(), deadline)
+		needsJournal := g.chargeLease(v, p, len(seqs), now)
+		if !needsJournal && v.kind == domain.Live && (g.h.Q.Mode == domain.Normal || g.forwarder != nil) && g.h.isExclusive(now) && !g.h.writesThrough() {
+			g.noteUnsavedLeases(v, len(seqs))
+			g.h.early.attempts = 0
+			g.ackSpeed.responded.Store(now.UnixMilli())
+			p.respond(out, nil)
+		} else {
+			g.h.changed[v.name] = v.Line
+			g.h.whenJournaled(func(err error) {
+				journaled := time.Now().UnixMilli()
+				out.Late = p.request.AckWait > 0 && journaled >= deadline
+				g.ackSpeed.responded.Store(journaled)
+				p.respond(out, err)
+			})
+		}
+		g.startRefill(v)
+		if v.wantsReadAhead() && v.canReadMore() {
+			v.wantsMore = true
+			g.startReading(v)
+		}
+		return true
+	}
+	return false
+}
+
+// prefetchFresh reads ahead when only retries are deliverable. They may fill every batch, and then no poll would trigger a
+// read.
+func (g *servedGroup) prefetchFresh(now time.Time) {
+	if v := g.line(domain.Live); v.NeedsFresh() && v.canReadMore() && !g.h.canSkipScan(v, now) {
+		v.prefetch = true
+		g.startReading(v)
+	}
+}
+
+// awaitsRead reports whether a poll must outlast its timeout for a read in progress: no read has succeeded since it arrived,
+// or the read may return messages for it. An empty response would be wrong while the stream is unreadable.
+func (g *servedGroup) awaitsRead(p *poll) bool {
+	return slices.ContainsFunc(g.linesFor(p), func(v *bufferedLine) bool {
+		return v.reading && (v.lastRead.Before(p.arrivedAt) || len(v.withoutBody) > 0 || v.isScanning(p) && time.Since(p.arrivedAt) < maxScanWait)
+	})
+}
+
+// hasOverduePoll reports whether a poll has outlasted its timeout.
+func (g *servedGroup) hasOverduePoll() bool {
+	now := time.Now()
+	for _, polls := range g.polls {
+		if slices.ContainsFunc(polls, func(p *poll) bool { return !now.Before(p.until) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// emptyPollError returns the error for a poll that gets no messages although there may be some.
+func (g *servedGroup) emptyPollError(p *poll) error {
+	for _, v := range g.linesFor(p) {
+		switch {
+		case v.readFailed:
+			return errcode.Errorf(errcode.Unavailable, "the consumer group's messages are temporarily unreadable; retry the request")
+		case v.Ordered() && !v.Keyed(): // nothing is deliverable until the in-flight batch is settled, however many messages wait
+		case v.backsOff() && v.HasDelayed(): // the policy holds back the messages that fill the line
+		case v.Full() && !v.AtLimit():
+			return errNoRoom
+		case v.Full():
+			return errcode.Errorf(errcode.ConsumeFailed, "the consumer group has reached its limit of %d in-flight or blocked messages; acknowledge some or wait for ack_wait to expire", groupstate.MaxKnown)
+		}
+	}
+	return nil
+}
+
+// grantBatch returns the response for a leased batch, and removes its messages from the cache.
+func (g *servedGroup) grantBatch(v *bufferedLine, id uint64, deadline int64) Granted {
+	v.delivered = true
+	all, _ := v.Leased(id)
+	out := Granted{Kind: v.kind, Gen: v.Gen(), Deadline: deadline}
+	for _, d := range all {
+		out.Messages = append(out.Messages, grantedMessage{d, v.bodies[d.Seq].Message})
+		v.dropBody(d.Seq)
+	}
+	v.noteSources(out.Messages)
+	return out
+}
+
+// setTimer schedules serve for the next expiry of a visibility timeout or a poll, or for the next token of the rate.
+func (g *servedGroup) setTimer(now time.Time) {
+	next := time.Duration(0)
+	sooner := func(d time.Duration) {
+		if d = max(d, time.Millisecond); next == 0 || d < next {
+			next = d
+		}
+	}
+	for _, v := range g.lines {
+		if at := v.Wakes(); at > 0 {
+			sooner(time.UnixMilli(at).Sub(now))
+		}
+		if oldest, at := v.nextExpiryCheck(); oldest != 0 && at.After(now) && len(g.polls[v.pollKind()]) > 0 {
+			sooner(at.Sub(now))
+		}
+	}
+	for _, polls := range g.polls {
+		for _, p := range polls {
+			if now.Before(p.until) { // otherwise the end of the read triggers its response
+				sooner(p.until.Sub(now))
+			}
+			sooner(recheck)
+		}
+	}
+	if _, wake := g.allowance(now); !wake.IsZero() && len(g.polls[domain.Live]) > 0 {
+		sooner(wake.Sub(now))
+	}
+	switch {
+	case next == 0 && g.timer != nil:
+		g.timer.Stop()
+	case next == 0:
+	case g.timer == nil:
+		g.timer = g.h.afterFunc(next, g.recheck)
+	default:
+		g.timer.Reset(next)
+	}
+}
+
+// recheck serves the group, and checks for new messages unless it has done so recently.
+func (g *servedGroup) recheck() {
+	for _, v := range g.lines {
+		if time.Since(v.endSeen) >= recheck {
+			v.endSeen = time.Time{}
+		}
+	}
+	g.serve()
+}
+
+// newMessages records that there are new messages of some kinds. Frequent calls keep the timer from firing, so it rechecks
+// the other kinds too.
+func (g *servedGroup) newMessages(kinds ...domain.Kind) {
+	now := time.Now()
+	for kind, v := range g.lines {
+		if slices.Contains(kinds, kind) {
+			v.endSeen, v.announcedAt = time.Time{}, now
+			v.shortRead = v.shortRead && kind != domain.Live // the consumer may have delivered only some of them
+		} else if now.Sub(v.endSeen) >= recheck {
+			v.endSeen = time.Time{}
+		}
+	}
+	if g.forwarder != nil {
+		signal(g.forwarder.arrived)
+		g.startForwarding()
+	}
+	if g.hasPolls() {
+		g.serve()
+	}
+}
+
+// hasPolls reports whether clients are waiting for messages.
+func (g *servedGroup) hasPolls() bool { return g.waitingConsumers()+len(g.polls[domain.Dead]) > 0 }
+
+// endPolls responds to all polls with an error, closes the feed and frees the cache.
+func (g *servedGroup) endPolls(err error) {
+	if g.forwarder != nil {
+		g.forwarder.cancel()
+	}
+	g.closeFeed()
+	g.releaseState()
+	for _, v := range g.lines {
+		v.dropBodies()
+	}
+	if g.sweeper != nil && g.sweeper.Stop() {
+		g.sweeper = nil
+	}
+	if g.timer != nil {
+		g.timer.Stop()
+	}
+	for kind, polls := range g.polls {
+		for _, p := range polls {
+			p.respond(Granted{}, err)
+		}
+		delete(g.polls, kind)
+	}
+}
+
+// cancel ends a waiting poll, or requeues the batch that it has leased.
+func (g *servedGroup) cancel(kind domain.Kind, batch []byte) {
+	for i, p := range g.polls[kind] {
+		if string(p.request.Batch) == string(batch) {
+			g.polls[kind] = slices.Delete(g.polls[kind], i, i+1)
+			p.respond(Granted{}, nil)
+			return
+		}
+	}
+	for _, v := range g.lines {
+		before := v.Out()
+		if v.ReturnBatch(batchNumber(batch)); v.Out() != before {
+			g.h.noteChange(v)
+		}
+	}
+	g.serve()
+}

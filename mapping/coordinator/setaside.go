@@ -1,0 +1,161 @@
+package coordinator
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"dms/mapping/groupstate"
+	"dms/mapping/schema"
+	"dms/mapping/store"
+	"dms/tenancy/base/panics"
+)
+
+// JetStream can purge only a prefix of a stream cheaply, so one unsettled message pins all later ones. The coordinator copies
+// such messages to schema.AsideStream, and then removes the prefix that holds them.
+
+const (
+	// maxCopies is the limit for one queue.
+	maxCopies = 10_000
+	// A prefix needs this many settled messages for each copy; when space is tight, one is enough.
+	settledPerCopy = 9
+	// Unless space is tight, a prefix must free 1/quotaShare of the quota, or enoughBytes.
+	quotaShare  = 16
+	enoughBytes = 64 << 20
+	// A round copies copyAtOnce messages at a time, until it has used copyBytes or copyTime.
+	copyAtOnce = 8
+	copyBytes  = 8 << 20
+	copyTime   = 2 * time.Second
+	// copyRetry is the pause after the stream could not be prepared.
+	copyRetry = 10 * time.Second
+)
+
+// copied is the result of copying unsettled messages.
+type copied struct {
+	seqs    groupstate.Runs // confirmed by a quorum
+	expired groupstate.Runs // no replica has these any more
+	epoch   string
+}
+
+// longestPrefix returns the end of the longest prefix up to last that has ratio settled messages for each unsettled one, and
+// how many are settled. Both are 0 if there is none.
+func (e Extent) longestPrefix(settled groupstate.Runs, last, ratio uint64) (end, freed uint64) {
+	var done uint64
+	for _, run := range settled.Within(e.Removed+1, last) {
+		done += run[1] - run[0] + 1
+		copies := run[1] - e.Removed - done
+		if e.Count+copies > maxCopies {
+			break
+		}
+		if copies > 0 && done >= ratio*copies {
+			end, freed = run[1], done
+		}
+	}
+	return end, freed
+}
+
+// setAside copies unsettled messages if that frees enough space. It reports whether unsettled messages pin settled ones.
+func (h *Home) setAside(ctx context.Context) (pinned bool, err error) {
+	state, settled, e := &h.space.remover, h.settledByAll(), h.currentExtent()
+	if len(settled) == 0 {
+		return false, nil
+	}
+	// Messages that were overtaken only since the previous round are probably about to be settled.
+	last := state.lastSettled
+	state.lastSettled = settled[len(settled)-1][1]
+	if end, _ := e.longestPrefix(settled, last, 1); end == 0 {
+		return last != state.lastSettled, nil
+	}
+	end, err := h.choosePrefix(ctx, e, settled, last)
+	if end == 0 || err != nil || time.Now().Before(state.nextCopy) {
+		return true, err
+	}
+	var c copied
+	if c.epoch, err = h.s.PrepareCopies(ctx); err != nil {
+		state.nextCopy = time.Now().Add(copyRetry)
+		h.locked(func() { h.space.cannotCopy = true })
+		return true, err
+	}
+	h.locked(func() { h.space.unlisted, h.space.sweepDue = true, true })
+	failed := h.copyMessages(ctx, settled.Gaps(e.Removed+1, end), &c)
+	h.locked(func() { h.space.cannotCopy = store.NoSpace(failed) && len(c.seqs) == 0 })
+	if err := h.removeSettled(ctx, settled, c); err != nil {
+		return true, err
+	}
+	return true, failed
+}
+
+// choosePrefix returns the end of the prefix to remove, or 0 if none is worth its copies.
+func (h *Home) choosePrefix(ctx context.Context, e Extent, settled groupstate.Runs, last uint64) (uint64, error) {
+	r, err := h.s.RecordOf(ctx, h.Q)
+	if err != nil {
+		return 0, err
+	}
+	var begun bool
+	h.locked(func() { begun = h.allBegun(r) })
+	if !begun {
+		return 0, nil
+	}
+	quota, tight, err := h.s.Quota.Pressure(ctx)
+	if err != nil {
+		return 0, err
+	}
+	if tight {
+		end, _ := e.longestPrefix(settled, last, 1)
+		return end, nil
+	}
+	state := &h.space.remover
+	end, freed := e.longestPrefix(settled, last, settledPerCopy)
+	if end > 0 && end != state.measured {
+		info, err := h.s.StreamInfo(ctx, h.Q.Ref.Queue, nil)
+		if err != nil {
+			return 0, err
+		}
+		state.measured, state.meanSize = end, info.State.Bytes/max(info.State.Msgs, 1)
+	}
+	if freed*state.meanSize < uint64(min(quota/quotaShare, enoughBytes)) {
+		return 0, nil
+	}
+	return end, nil
+}
+
+// copyMessages copies as many of the messages as one round may, in order. The result is valid even after an error.
+func (h *Home) copyMessages(ctx context.Context, wanted groupstate.Runs, into *copied) error {
+	size, began := 0, time.Now()
+	for seqs := range slices.Chunk(slices.Collect(wanted.All()), copyAtOnce) {
+		got, err := h.s.readMessages(ctx, schema.StreamName(h.Q.Ref.Queue), ">", seqs)
+		if err == nil {
+			got, err = h.s.AddMissing(ctx, h.Q.Ref, seqs, got)
+		}
+		if err != nil {
+			return err
+		}
+		for _, seq := range seqs {
+			if !hasSeq(got, seq) {
+				into.expired.Add(seq, seq)
+			}
+		}
+		stored := make([]bool, len(got))
+		var stores panics.Group
+		for i, m := range got {
+			if slices.Contains(seqs, m.Seq) { // a read also returns neighbours
+				stores.Go(func() error {
+					err := h.s.StoreCopy(ctx, h.Q.Ref.Queue, m)
+					stored[i] = err == nil
+					return err
+				})
+			}
+		}
+		err = stores.Wait()
+		for i, m := range got {
+			if stored[i] {
+				into.seqs.Add(m.Seq, m.Seq)
+				size += len(m.Payload)
+			}
+		}
+		if err != nil || size >= copyBytes || time.Since(began) > copyTime {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,94 @@
+package coordinator
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"dms/mapping/internal/journal"
+	"dms/mapping/schema"
+	"dms/mapping/store"
+)
+
+// The node that samples a project caches the journals of all its queues without a coordinator. For a large journal it keeps
+// only the summaries.
+
+const (
+	// maxUnservedBytes is how many bytes of group state are kept for such a queue.
+	maxUnservedBytes = 32 << 10
+	// summaryTTL is how long summaries are reused although some of their messages are delayed or in flight.
+	summaryTTL = time.Minute
+)
+
+// Unserved is the journaled state of a queue that has no coordinator.
+type Unserved struct {
+	*Home
+	seq  uint64         // of the last page
+	kept *keptSummaries // nil while the state is kept
+}
+
+// ReadUnserved reads the journal of a queue that has no coordinator. It returns known, which may be nil, if nothing was written since
+// that was read.
+func (s *Homes) ReadUnserved(ctx context.Context, q *store.Queue, known *Unserved) (*Unserved, error) {
+	var knownSeq uint64
+	if known != nil {
+		knownSeq = known.seq
+	}
+	pages, seq, err := journal.Read(ctx, s.Project, q.Ref.Queue, knownSeq)
+	if err != nil {
+		return nil, err
+	}
+	if known != nil && seq == knownSeq {
+		return known, nil
+	}
+	u := &Unserved{Home: newHome(s, q), seq: seq}
+	if err := u.apply(pages); err != nil {
+		return nil, err
+	}
+	return u, nil
+}
+
+// keptSummaries replace the state of an Unserved's groups.
+type keptSummaries struct {
+	all   []GroupSummary
+	at    Retained
+	taken time.Time
+}
+
+// Statistics returns the summaries of the record's groups. The journal must not be Outdated.
+func (u *Unserved) Statistics(r *schema.Record, at Retained) []GroupSummary {
+	if u.kept != nil {
+		return u.kept.all
+	}
+	u.OpenTallies(r)
+	all := u.SummariesOf(at)
+	u.mu.Lock()
+	defer u.unlock()
+	var bytes int64
+	for _, g := range u.groups {
+		for _, v := range g.lines {
+			bytes += v.Footprint()
+		}
+	}
+	if bytes > maxUnservedBytes {
+		u.kept = &keptSummaries{all, at, time.Now()}
+		clear(u.groups)
+		clear(u.changed)
+	}
+	return all
+}
+
+// Outdated reports whether Statistics needs the journal to be read again, even if the journal has not changed.
+func (u *Unserved) Outdated(r *schema.Record, at Retained) bool {
+	k := u.kept
+	if k == nil {
+		return false
+	}
+	changed := func(s GroupSummary) bool {
+		return s.Redriven.Begun && at.DeadFirst != k.at.DeadFirst || s.Activity.Delayed+s.Live.Out > 0 && time.Since(k.taken) > summaryTTL
+	}
+	missing := func(g schema.Group) bool {
+		return !slices.ContainsFunc(k.all, func(s GroupSummary) bool { return s.ID == g.ID })
+	}
+	return at.First != k.at.First || slices.ContainsFunc(k.all, changed) || slices.ContainsFunc(r.Groups, missing)
+}

@@ -1,0 +1,80 @@
+package coordinator
+
+import (
+	"context"
+	"math"
+
+	"dms/tenancy"
+	"dms/tenancy/base/panics"
+)
+
+// A node that finds a project full asks all coordinators whether space is about to be freed, and shares its measurements.
+
+// AnnounceUsage reports a project's measured storage usage to the other nodes.
+func (n *Node) AnnounceUsage(id tenancy.ProjectID, bytes int64) {
+	if n.peers != nil {
+		n.peers.AnnounceUsage(id, bytes)
+	}
+}
+
+func (n *Node) receiveUsage(id tenancy.ProjectID, bytes int64) {
+	if s := n.openProject(id); s != nil {
+		s.Quota.RaiseEstimate(bytes)
+	}
+}
+
+// ReclaimOnAll makes a project's coordinators on all nodes delete its consumed messages at once, and reports whether there are any.
+func (n *Node) ReclaimOnAll(ctx context.Context, id tenancy.ProjectID, nodes int) bool {
+	if n.peers == nil {
+		return n.reclaimSpace(id)
+	}
+	return n.peers.Reclaim(ctx, id, nodes)
+}
+
+func (n *Node) openProject(id tenancy.ProjectID) *Homes {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.projects[id]
+}
+
+func (n *Node) reclaimSpace(id tenancy.ProjectID) (freeing bool) {
+	s := n.openProject(id)
+	if s == nil {
+		return false
+	}
+	defer panics.Recover(s.Log, "quota", nil)
+	s.Quota.Press()
+	for _, h := range s.coordinators() {
+		var can bool
+		if h.locked(func() { can = h.canFreeSpace() }); can {
+			freeing = true
+			h.startRemoving()
+		}
+	}
+	return freeing
+}
+
+// announceIfWanted announces space that can be freed while a node may still rely on a measurement that found none. The caller
+// holds h.mu.
+func (h *Home) announceIfWanted() {
+	if h.s.Quota.Pressed() && h.canFreeSpace() {
+		h.s.n.Freeing.Announce(h.s.ID)
+	}
+}
+
+// canFreeSpace reports whether the next rounds will delete messages if space is tight. The caller holds h.mu.
+func (h *Home) canFreeSpace() bool {
+	record := h.Q.CachedRecord()
+	s := &h.space
+	switch {
+	case h.endedBy != nil || h.failed:
+		return false
+	case s.purged < s.extent.Removed || s.sweepDue && !s.cannotCopy || len(h.settledRedriven()) > 0:
+		return true
+	case record != nil && !h.allBegun(record):
+		return false
+	}
+	settled := h.settledByAllLocked()
+	end, _ := s.extent.longestPrefix(settled, math.MaxUint64, 1)
+	return end > 0 && !s.cannotCopy || !s.extent.advance(settled, nil).equal(s.extent)
+}

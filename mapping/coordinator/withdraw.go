@@ -1,0 +1,69 @@
+package coordinator
+
+import (
+	"cmp"
+
+	"dms/mapping/domain"
+	"dms/mapping/groupstate"
+	"dms/mapping/internal/peer"
+	"dms/tenancy/base/errcode"
+)
+
+// WithdrawRequest skips or dead-letters a message. The sender must have read the message: settling an unused sequence would
+// drop a future one.
+type WithdrawRequest struct {
+	Group      domain.GroupID `json:"group"`
+	Kind       domain.Kind    `json:"kind"`
+	Gen        uint32         `json:"gen"`
+	Start      uint64         `json:"start"`           // where the line begins if the group has never polled
+	Since      uint64         `json:"since,omitempty"` // see schema.Group
+	Seq        uint64         `json:"seq"`
+	DeadLetter bool           `json:"dead_letter"`
+	Reason     string         `json:"reason"`
+}
+
+const reasonWithdrawn = "dead-lettered manually"
+
+var errWithdrawReset = errcode.Errorf(errcode.Unavailable, "the consumer group's position was reset during the request; check the message and retry")
+
+// withdraw stores the dead letter before it settles the message, so a failure in between leaves a duplicate and loses nothing.
+func (h *Home) withdraw(r WithdrawRequest, respond func(struct{}, error)) {
+	done := func(err error) { respond(struct{}{}, err) }
+	g := h.group(r.Group)
+	v := g.line(r.Kind)
+	v.begin(origin{Start: r.Start, Since: r.Since})
+	if !r.DeadLetter || v.Gen() != r.Gen || v.Done(r.Seq) {
+		g.settleWithdrawn(v, r, groupstate.Skipped, done)
+		return
+	}
+	failures, reason := v.FailuresOf(r.Seq), cmp.Or(r.Reason, v.ReasonOf(r.Seq), reasonWithdrawn)
+	h.spawn(func() {
+		outcome, err := g.deadLetterOne(h.s.Base, v, r.Gen, r.Seq, failures, reason)
+		h.mu.Lock()
+		defer h.unlock()
+		switch {
+		case h.endedBy != nil:
+			done(peer.ErrElsewhere)
+		case h.groups[r.Group] != g:
+			done(&errcode.Error{Code: errcode.GroupNotFound})
+		case err != nil:
+			done(readError(err))
+		default:
+			g.settleWithdrawn(v, r, outcome, done)
+			g.newMessages(domain.Dead)
+		}
+	})
+}
+
+// settleWithdrawn calls done once the journal has the settlement. The caller holds h.mu.
+func (g *servedGroup) settleWithdrawn(v *bufferedLine, r WithdrawRequest, o groupstate.Outcome, done func(error)) {
+	if v.Gen() != r.Gen {
+		done(errWithdrawReset)
+		return
+	}
+	v.WithdrawAs(r.Seq, o)
+	v.dropBody(r.Seq)
+	g.h.changed[v.name] = v.Line
+	g.h.whenJournaled(done)
+	g.serve()
+}

@@ -1,0 +1,158 @@
+package coordinator
+
+import (
+	"context"
+	"time"
+
+	"dms/mapping/groupstate"
+	"dms/mapping/internal/journal"
+)
+
+// whenJournaled calls f once the journal has all changes made so far, or with an error if the coordinator ends first. f must
+// not block or take h.mu, because end calls it under that lock. The caller holds h.mu.
+func (h *Home) whenJournaled(f func(error)) {
+	if h.failed {
+		f(errFailed)
+		return
+	}
+	h.onJournaled = append(h.onJournaled, f)
+	h.wakeWriter()
+}
+
+func (h *Home) wakeWriter() { signal(h.writeSignal) }
+
+// noteChange schedules a write of the line's operations within lazyWriteDelay. The caller holds h.mu.
+func (h *Home) noteChange(v *bufferedLine) {
+	h.changed[v.name] = v.Line
+	h.announceIfWanted()
+	h.wakeWriterSoon()
+}
+
+// wakeWriterSoon wakes the writer within lazyWriteDelay, so that a change can join a write for a request. The caller holds h.mu.
+func (h *Home) wakeWriterSoon() {
+	if h.lazyTimer == nil {
+		h.lazyTimer = h.afterFunc(lazyWriteDelay, func() {
+			h.lazyTimer = nil
+			h.wakeWriter()
+		})
+	}
+}
+
+// runWriter journals the operations of the lines, one write at a time, until the coordinator ends. Operations that arise
+// during a write are batched into the next.
+func (h *Home) runWriter(ctx context.Context) {
+	defer close(h.writerDone)
+	h.try(func() { h.writeUntilEnd(ctx) })
+	for len(h.inWrite) > 0 { // only after a panic
+		h.try(func() { callEach(&h.inWrite, errFailed) })
+	}
+}
+
+func (h *Home) writeUntilEnd(ctx context.Context) {
+	for {
+		select {
+		case <-h.writeSignal:
+		case <-ctx.Done():
+			h.endGracefully(context.Cause(ctx))
+			return
+		}
+		h.removeBeforeWrite(ctx)
+		lines, pageHeader, due := h.takeChanges(false)
+		begun := time.Now()
+		var err error
+		writes := due || pageHeader.Pending && !h.pendingJournaled
+		if writes {
+			// A stopping node finishes this write, and then journals the later changes.
+			more, cancel := extendContext(ctx, h.gracePeriod)
+			err = h.journal.Write(more, lines, pageHeader)
+			cancel()
+		}
+		if err != nil {
+			h.end(err)
+		} else if writes {
+			h.pendingJournaled = pageHeader.Pending
+			h.locked(func() {
+				h.lastWrite, h.leasesInWrite = begun, 0
+				h.writing, h.writeTook = false, time.Since(begun)
+				h.ackJournaled()
+				h.endEarlyWrite()
+			})
+		}
+		callEach(&h.inWrite, err)
+		if err != nil {
+			return
+		}
+		h.startRemoving()
+	}
+}
+
+// takeChanges returns the operations to write, the other fields of the pages, and whether a write is due. It moves the callbacks
+// that wait for them to h.inWrite. For the coordinator's last write it returns a snapshot, if the journal has grown
+// since the previous one.
+func (h *Home) takeChanges(last bool) (lines map[string][]groupstate.Op, pageHeader journal.Page, due bool) {
+	h.mu.Lock()
+	defer h.unlock()
+	if h.failed {
+		return nil, pageHeader, false
+	}
+	lines = make(map[string][]groupstate.Op, len(h.changed))
+	for name, l := range h.changed {
+		if ops := l.Unsaved(); len(ops) > 0 {
+			lines[name] = ops
+		}
+	}
+	clear(h.changed)
+	h.leasesInWrite, h.leasesUnwritten = h.leasesInWrite+h.leasesUnwritten, 0
+	h.inWrite, h.onJournaled = h.onJournaled, nil
+	due, h.mustWrite = h.mustWrite, false
+	snapshot := (due || len(lines) > 0) && h.journal.SnapshotDue() || last && h.journal.HasGrown()
+	for _, g := range h.groups {
+		if g.feed != nil {
+			g.feed.acks.writing = g.feed.v.Floor()
+		}
+		for _, v := range g.lines {
+			if snapshot {
+				lines[v.name] = v.Snapshot()
+			}
+		}
+	}
+	pageHeader = journal.Page{Pending: h.hasPendingWorkLocked(), Snapshot: snapshot, Ended: last, Extent: journal.Extent(h.extentToStore(snapshot))}
+	if due = due || len(lines) > 0; due {
+		h.writing = true
+		pageHeader.LastKey = h.lastKey.toStore(snapshot)
+	}
+	return lines, pageHeader, due
+}
+
+// hasPendingWorkLocked reports whether messages are in flight, delayed, or have to be forwarded, dead-lettered or deleted. The caller holds h.mu.
+func (h *Home) hasPendingWorkLocked() bool {
+	if h.mover.Active() || h.space.pending() {
+		return true
+	}
+	for _, g := range h.groups {
+		if g.forwarder != nil && g.forwarder.running {
+			return true
+		}
+		for _, v := range g.lines {
+			if v.Out() > 0 || len(v.FirstDying(1)) > 0 {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (h *Home) hasPendingWork() bool {
+	defer h.contain()
+	h.mu.Lock()
+	defer h.unlock()
+	return h.hasPendingWorkLocked()
+}
+
+// signal wakes the goroutine that waits on a channel with a buffer of one, without blocking.
+func signal(ch chan struct{}) {
+	select {
+	case ch <- struct{}{}:
+	default:
+	}
+}
