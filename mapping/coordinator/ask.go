@@ -6,9 +6,9 @@ import (
 	"errors"
 	"time"
 
+	"dms/mapping/coordinator/peer"
 	"dms/mapping/internal/idle"
 	"dms/mapping/internal/journal"
-	"dms/mapping/internal/peer"
 	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"

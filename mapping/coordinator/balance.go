@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"dms/mapping/coordinator/peer"
 	"dms/mapping/domain"
-	"dms/mapping/internal/peer"
 	"dms/tenancy/storage/jsclient"
 )
 

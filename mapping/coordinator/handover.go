@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"dms/mapping/coordinator/peer"
 	"dms/mapping/domain"
 	"dms/mapping/internal/journal"
-	"dms/mapping/internal/peer"
 	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"

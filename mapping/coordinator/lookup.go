@@ -5,10 +5,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dms/mapping/coordinator/peer"
 	"dms/mapping/domain"
 	"dms/mapping/internal/idle"
 	"dms/mapping/internal/journal"
-	"dms/mapping/internal/peer"
 	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"

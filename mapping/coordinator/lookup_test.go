@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"dms/mapping/coordinator/peer"
 	"dms/mapping/domain"
-	"dms/mapping/internal/peer"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 )

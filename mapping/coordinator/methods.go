@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"time"
 
-	"dms/mapping/internal/peer"
+	"dms/mapping/coordinator/peer"
 	"dms/tenancy/storage/jsclient"
 )
 

@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dms/mapping/coordinator/peer"
 	"dms/mapping/domain"
 	"dms/mapping/internal/forward"
-	"dms/mapping/internal/peer"
 	"dms/mapping/internal/pull"
 	"dms/mapping/internal/push"
 	"dms/tenancy"

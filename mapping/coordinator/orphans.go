@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"dms/mapping/coordinator/peer"
 	"dms/mapping/domain"
 	"dms/mapping/internal/delay"
 	"dms/mapping/internal/journal"
-	"dms/mapping/internal/peer"
 	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
 )

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"dms/mapping/coordinator/peer"
 	"dms/mapping/domain"
 	"dms/mapping/groupstate"
-	"dms/mapping/internal/peer"
 	"dms/tenancy/storage/jsclient"
 )
 

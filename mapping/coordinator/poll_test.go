@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
+	"dms/mapping/coordinator/peer"
 	"dms/mapping/domain"
 	"dms/mapping/groupstate"
-	"dms/mapping/internal/peer"
 )
 
 // polls returns the number of polls that wait at the node's coordinator.

@@ -3,7 +3,7 @@ package coordinator
 import (
 	"encoding/json"
 
-	"dms/mapping/internal/peer"
+	"dms/mapping/coordinator/peer"
 
 	"github.com/nats-io/nats.go"
 )

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
+	"dms/mapping/coordinator/peer"
 	"dms/mapping/domain"
-	"dms/mapping/internal/peer"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats.go"

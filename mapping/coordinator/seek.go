@@ -3,9 +3,9 @@ package coordinator
 import (
 	"time"
 
+	"dms/mapping/coordinator/peer"
 	"dms/mapping/domain"
 	"dms/mapping/groupstate"
-	"dms/mapping/internal/peer"
 )
 
 // ErrMoved means that the group's position was reset while a poll waited.

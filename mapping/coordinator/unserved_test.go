@@ -3,8 +3,8 @@ package coordinator
 import (
 	"testing"
 
+	"dms/mapping/coordinator/peer"
 	"dms/mapping/domain"
-	"dms/mapping/internal/peer"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 )

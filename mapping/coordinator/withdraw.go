@@ -3,9 +3,9 @@ package coordinator
 import (
 	"cmp"
 
+	"dms/mapping/coordinator/peer"
 	"dms/mapping/domain"
 	"dms/mapping/groupstate"
-	"dms/mapping/internal/peer"
 	"dms/tenancy/base/errcode"
 )
 
