@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"time"
 
+	"dms/mapping/coordinator/pull"
 	"dms/mapping/domain"
-	"dms/mapping/internal/pull"
 	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"

@@ -11,8 +11,8 @@ import (
 
 	"dms/deploy/engine"
 	"dms/deploy/engine/enginetest"
+	"dms/mapping/coordinator/pull"
 	"dms/mapping/domain"
-	"dms/mapping/internal/pull"
 	"dms/mapping/schema"
 
 	"github.com/nats-io/nats.go/jetstream"

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
+	"dms/mapping/coordinator/pull"
 	"dms/mapping/domain"
-	"dms/mapping/internal/pull"
 	"dms/mapping/store"
 
 	"github.com/nats-io/nats.go/jetstream"

@@ -7,10 +7,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dms/mapping/coordinator/pull"
 	"dms/mapping/domain"
 	"dms/mapping/internal/cores"
 	"dms/mapping/internal/forward"
-	"dms/mapping/internal/pull"
 	"dms/mapping/internal/push"
 	"dms/mapping/schema"
 	"dms/mapping/store"

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"dms/mapping/coordinator/peer"
+	"dms/mapping/coordinator/pull"
 	"dms/mapping/domain"
 	"dms/mapping/internal/forward"
-	"dms/mapping/internal/pull"
 	"dms/mapping/internal/push"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"dms/mapping/coordinator/pull"
 	"dms/mapping/domain"
 	"dms/mapping/groupstate"
-	"dms/mapping/internal/pull"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 
