@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"dms/mapping/coordinator"
+	"dms/mapping/coordinator/idle"
 	"dms/mapping/domain"
 	"dms/mapping/groupstate"
 	"dms/mapping/internal/browse"
-	"dms/mapping/internal/idle"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"dms/mapping/coordinator"
+	"dms/mapping/coordinator/idle"
 	"dms/mapping/domain"
-	"dms/mapping/internal/idle"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"

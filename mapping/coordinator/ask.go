@@ -6,8 +6,8 @@ import (
 	"errors"
 	"time"
 
+	"dms/mapping/coordinator/idle"
 	"dms/mapping/coordinator/peer"
-	"dms/mapping/internal/idle"
 	"dms/mapping/internal/journal"
 	"dms/mapping/store"
 	"dms/tenancy"

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"dms/mapping/coordinator/idle"
 	"dms/mapping/domain"
-	"dms/mapping/internal/idle"
 	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
 )

@@ -5,9 +5,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dms/mapping/coordinator/idle"
 	"dms/mapping/coordinator/peer"
 	"dms/mapping/domain"
-	"dms/mapping/internal/idle"
 	"dms/mapping/internal/journal"
 	"dms/mapping/store"
 	"dms/tenancy"

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"dms/mapping/coordinator/idle"
 	"dms/mapping/domain"
 	"dms/mapping/groupstate"
-	"dms/mapping/internal/idle"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
