@@ -3,7 +3,7 @@ package mutation
 func failoverFaults() []fault {
 	return []fault{{
 		name: "a journal write does not expect the previous page",
-		patch: insert("mapping/internal/journal/writer.go", "seq, err := w.store(ctx, all)",
+		patch: insert("mapping/journal/writer.go", "seq, err := w.store(ctx, all)",
 			"all[0].Header.Del(jetstream.ExpectedLastSubjSeqHeader)"),
 		test: "TestReplacedCoordinatorCannotWrite",
 		want: "the first node is still the coordinator",

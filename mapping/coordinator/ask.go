@@ -8,7 +8,7 @@ import (
 
 	"dms/mapping/coordinator/idle"
 	"dms/mapping/coordinator/peer"
-	"dms/mapping/internal/journal"
+	"dms/mapping/journal"
 	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"

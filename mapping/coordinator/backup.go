@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"dms/mapping/domain"
-	"dms/mapping/internal/journal"
+	"dms/mapping/journal"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )

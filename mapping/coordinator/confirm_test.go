@@ -7,7 +7,7 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/groupstate"
-	"dms/mapping/internal/journal"
+	"dms/mapping/journal"
 )
 
 // The serving node does not repeat a confirmation that the coordinator has accepted.

@@ -9,7 +9,7 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/groupstate"
-	"dms/mapping/internal/journal"
+	"dms/mapping/journal"
 	"dms/mapping/schema"
 	"dms/tenancy"
 )

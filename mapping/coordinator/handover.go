@@ -10,7 +10,7 @@ import (
 
 	"dms/mapping/coordinator/peer"
 	"dms/mapping/domain"
-	"dms/mapping/internal/journal"
+	"dms/mapping/journal"
 	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"

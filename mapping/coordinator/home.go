@@ -9,7 +9,7 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/groupstate"
 	"dms/mapping/internal/delay"
-	"dms/mapping/internal/journal"
+	"dms/mapping/journal"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"

@@ -12,7 +12,7 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
 	"dms/mapping/groupstate"
-	"dms/mapping/internal/journal"
+	"dms/mapping/journal"
 	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 

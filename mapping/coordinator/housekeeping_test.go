@@ -9,7 +9,7 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
 	"dms/mapping/groupstate"
-	"dms/mapping/internal/journal"
+	"dms/mapping/journal"
 )
 
 // journalEnd returns the last page of the queue's journal.

@@ -8,7 +8,7 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/groupstate"
-	"dms/mapping/internal/journal"
+	"dms/mapping/journal"
 	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 

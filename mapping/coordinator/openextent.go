@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"dms/mapping/groupstate"
-	"dms/mapping/internal/journal"
+	"dms/mapping/journal"
 	"dms/mapping/schema"
 )
 

@@ -9,7 +9,7 @@ import (
 	"dms/mapping/coordinator/peer"
 	"dms/mapping/domain"
 	"dms/mapping/internal/delay"
-	"dms/mapping/internal/journal"
+	"dms/mapping/journal"
 	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
 )

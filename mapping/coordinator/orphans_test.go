@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/internal/journal"
+	"dms/mapping/journal"
 	"dms/mapping/schema"
 
 	"github.com/google/go-cmp/cmp"

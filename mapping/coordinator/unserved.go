@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/internal/journal"
+	"dms/mapping/journal"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 )

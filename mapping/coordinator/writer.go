@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dms/mapping/groupstate"
-	"dms/mapping/internal/journal"
+	"dms/mapping/journal"
 )
 
 // whenJournaled calls f once the journal has all changes made so far, or with an error if the coordinator ends first. f must

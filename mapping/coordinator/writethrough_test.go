@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/internal/journal"
+	"dms/mapping/journal"
 )
 
 func TestWriteThroughPreventsRedelivery(t *testing.T) {
