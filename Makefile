@@ -128,7 +128,7 @@ test-durability: tools ## Test power cuts, backups and upgrades with fixed seeds
 	@SEED=$(if $(filter 0,$(SEED)),1,$(SEED)) .ci/tier durability
 
 # The samples that .ci/run takes from the tiers. Each fails if a test or package that it names is gone.
-RACE_SAMPLE := ./facade/internal/gate ./tenancy/base/ratelimit ./facade/live ./mapping/consumers ./mapping/internal/delay \
+RACE_SAMPLE := ./facade/internal/gate ./tenancy/base/ratelimit ./facade/live ./mapping/consumers ./mapping/delay \
 	./mapping/coordinator/peer ./mapping/coordinator/pull ./mapping/internal/push ./monitor/webhook
 
 .PHONY: sample-upgrade sample-durability sample-soak sample-compat sample-race sample-browser

@@ -29,7 +29,7 @@ var coordinatorSites = []panicSite{
 	{"consumer-callback", "mapping/coordinator/feed.go", "	evaluated, verdicts, err := f.v.filterRead(got.Messages)\n", "f.v.g.ref.Project", ""},
 	{"push", "mapping/coordinator/pushrequest.go", "	result := h.s.n.Pushing.Pusher.Push(", "h.s.ID", ""},
 	{"forwarding", "mapping/coordinator/forwarder.go", "	return f.target.Deliver(", "f.g.ref.Project", ""},
-	{"delay", "mapping/internal/delay/mover.go", "		next, err := t.move(ctx)\n", "m.config.Queue.Ref.Project", ""},
+	{"delay", "mapping/delay/mover.go", "		next, err := t.move(ctx)\n", "m.config.Queue.Ref.Project", ""},
 	{"dead-letter", "mapping/coordinator/deadletters.go", "	got, err := g.readExhausted(ctx, v, seq)\n", "g.ref.Project", ""},
 	{"summary", "mapping/coordinator/summary.go", "	h.stopIfFenced()\n", "h.s.ID", ""},
 }

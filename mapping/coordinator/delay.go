@@ -4,8 +4,8 @@ import (
 	"context"
 	"strconv"
 
+	"dms/mapping/delay"
 	"dms/mapping/domain"
-	"dms/mapping/internal/delay"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"

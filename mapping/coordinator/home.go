@@ -6,9 +6,9 @@ import (
 	"sync"
 	"time"
 
+	"dms/mapping/delay"
 	"dms/mapping/domain"
 	"dms/mapping/groupstate"
-	"dms/mapping/internal/delay"
 	"dms/mapping/journal"
 	"dms/mapping/schema"
 	"dms/mapping/store"

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"dms/mapping/coordinator/peer"
+	"dms/mapping/delay"
 	"dms/mapping/domain"
-	"dms/mapping/internal/delay"
 	"dms/mapping/journal"
 	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
