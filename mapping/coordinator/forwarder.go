@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/internal/forward"
+	"dms/mapping/forward"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/internal/forward"
+	"dms/mapping/forward"
 	"dms/tenancy"
 )
 

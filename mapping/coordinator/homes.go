@@ -9,8 +9,8 @@ import (
 
 	"dms/mapping/coordinator/pull"
 	"dms/mapping/domain"
+	"dms/mapping/forward"
 	"dms/mapping/internal/cores"
-	"dms/mapping/internal/forward"
 	"dms/mapping/internal/push"
 	"dms/mapping/schema"
 	"dms/mapping/store"

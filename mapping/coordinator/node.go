@@ -11,7 +11,7 @@ import (
 	"dms/mapping/coordinator/peer"
 	"dms/mapping/coordinator/pull"
 	"dms/mapping/domain"
-	"dms/mapping/internal/forward"
+	"dms/mapping/forward"
 	"dms/mapping/internal/push"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"

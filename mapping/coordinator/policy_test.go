@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/forward"
 	"dms/mapping/groupstate"
-	"dms/mapping/internal/forward"
 )
 
 // groupWithRouting returns a group without a coordinator.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/forward"
 	"dms/mapping/groupstate"
-	"dms/mapping/internal/forward"
 	"dms/mapping/internal/push"
 	"dms/mapping/schema"
 	"dms/mapping/store"

@@ -5,8 +5,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/filter"
+	"dms/mapping/forward"
 	"dms/mapping/groupstate"
-	"dms/mapping/internal/forward"
 	"dms/mapping/internal/proof"
 	"dms/tenancy/storage/jsclient"
 )
