@@ -129,7 +129,7 @@ test-durability: tools ## Test power cuts, backups and upgrades with fixed seeds
 
 # The samples that .ci/run takes from the tiers. Each fails if a test or package that it names is gone.
 RACE_SAMPLE := ./facade/internal/gate ./tenancy/base/ratelimit ./facade/live ./mapping/consumers ./mapping/delay \
-	./mapping/coordinator/peer ./mapping/coordinator/pull ./mapping/internal/push ./monitor/webhook
+	./mapping/coordinator/peer ./mapping/coordinator/pull ./mapping/push ./monitor/webhook
 
 .PHONY: sample-upgrade sample-durability sample-soak sample-compat sample-race sample-browser
 sample-upgrade: tools

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/internal/push"
+	"dms/mapping/push"
 	"dms/monitor/webhook"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/seal"

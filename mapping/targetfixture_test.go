@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"dms/mapping/domain"
-	"dms/mapping/internal/push"
+	"dms/mapping/push"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy"

@@ -11,7 +11,7 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/forward"
 	"dms/mapping/internal/cores"
-	"dms/mapping/internal/push"
+	"dms/mapping/push"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/panics"

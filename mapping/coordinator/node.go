@@ -12,7 +12,7 @@ import (
 	"dms/mapping/coordinator/pull"
 	"dms/mapping/domain"
 	"dms/mapping/forward"
-	"dms/mapping/internal/push"
+	"dms/mapping/push"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"

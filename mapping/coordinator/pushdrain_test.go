@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/internal/push"
+	"dms/mapping/push"
 	"dms/mapping/schema"
 	"dms/monitor/webhook"
 	"dms/tenancy/base/seal"

@@ -9,7 +9,7 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/groupstate"
-	"dms/mapping/internal/push"
+	"dms/mapping/push"
 	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/internal/push"
+	"dms/mapping/push"
 )
 
 const (
