@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
+	"dms/mapping/browse"
 	"dms/mapping/coordinator"
 	"dms/mapping/domain"
-	"dms/mapping/internal/browse"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/panics"

@@ -3,8 +3,8 @@ package mapping
 import (
 	"context"
 
+	"dms/mapping/browse"
 	"dms/mapping/domain"
-	"dms/mapping/internal/browse"
 	"dms/mapping/internal/cores"
 	"dms/mapping/schema"
 	"dms/mapping/store"

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
+	"dms/mapping/browse"
 	"dms/mapping/coordinator"
 	"dms/mapping/coordinator/idle"
 	"dms/mapping/domain"
 	"dms/mapping/groupstate"
-	"dms/mapping/internal/browse"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"

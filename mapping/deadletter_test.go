@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"dms/mapping/browse"
 	"dms/mapping/domain"
 	"dms/mapping/filter"
-	"dms/mapping/internal/browse"
 	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"dms/mapping/browse"
 	"dms/mapping/domain"
-	"dms/mapping/internal/browse"
 	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 )

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"dms/mapping/browse"
 	"dms/mapping/domain"
 	"dms/mapping/filter"
-	"dms/mapping/internal/browse"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy"

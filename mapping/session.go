@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dms/mapping/browse"
 	"dms/mapping/coordinator"
 	"dms/mapping/domain"
-	"dms/mapping/internal/browse"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy"
