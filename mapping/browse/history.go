@@ -5,10 +5,10 @@ import (
 	"context"
 	"time"
 
+	"dms/mapping/browse/proof"
 	"dms/mapping/coordinator"
 	"dms/mapping/domain"
 	"dms/mapping/groupstate"
-	"dms/mapping/internal/proof"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"

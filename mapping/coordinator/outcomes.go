@@ -1,9 +1,9 @@
 package coordinator
 
 import (
+	"dms/mapping/browse/proof"
 	"dms/mapping/domain"
 	"dms/mapping/groupstate"
-	"dms/mapping/internal/proof"
 	"dms/mapping/schema"
 )
 

@@ -3,11 +3,11 @@ package coordinator
 import (
 	"context"
 
+	"dms/mapping/browse/proof"
 	"dms/mapping/domain"
 	"dms/mapping/filter"
 	"dms/mapping/forward"
 	"dms/mapping/groupstate"
-	"dms/mapping/internal/proof"
 	"dms/tenancy/storage/jsclient"
 )
 
