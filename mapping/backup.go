@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"dms/mapping/internal/backup"
+	"dms/mapping/backup"
 	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"

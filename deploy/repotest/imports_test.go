@@ -70,7 +70,7 @@ func importRules() []importRule {
 		},
 		{
 			packages: []string{"dms/mapping/internal/..."},
-			except:   []string{"dms/mapping/internal/backup", "dms/mapping/browse"}, // parts of the broker
+			except:   []string{"dms/mapping/backup", "dms/mapping/browse"}, // parts of the broker
 			never:    "dms/mapping/coordinator",
 			why:      "the parts of the queue coordinator declare what they need, and cannot reach the state under its lock",
 		},

@@ -14,12 +14,12 @@ func durabilityFaults() []fault {
 		want:  "have come",
 	}, {
 		name:  "a backup omits the first message of each queue",
-		patch: insert("mapping/internal/backup/read.go", "var gapEnd uint64", "if isQueue { info.State.FirstSeq++ }"),
+		patch: insert("mapping/backup/read.go", "var gapEnd uint64", "if isQueue { info.State.FirstSeq++ }"),
 		test:  "TestABackupUnderLoadBringsADestroyedClusterBack",
 		want:  "message 0 comes 0 times",
 	}, {
 		name: "a follower's pass begins one message late",
-		patch: insert("mapping/internal/backup/changes.go", "c.last[name] = copied.Last",
+		patch: insert("mapping/backup/changes.go", "c.last[name] = copied.Last",
 			"copied.Last = min(copied.Last+1, infos[name].State.LastSeq)"),
 		test: "TestAFollowedSiteIsLost",
 		want: "messages were lost",
@@ -30,7 +30,7 @@ func durabilityFaults() []fault {
 		want:  `want ["copied"]`,
 	}, {
 		name:  "a backup does not follow messages that have moved",
-		patch: swap("mapping/internal/backup/backup.go", "!missed", "true"),
+		patch: swap("mapping/backup/backup.go", "!missed", "true"),
 		test:  "TestBackupOfMovingMessages/set_aside_meanwhile",
 		want:  "lost: [",
 	}, {
