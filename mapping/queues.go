@@ -12,8 +12,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"dms/mapping/domain"
-	"dms/mapping/internal/settings"
 	"dms/mapping/schema"
+	"dms/mapping/settings"
 	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/audit"

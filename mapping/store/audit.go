@@ -3,8 +3,8 @@ package store
 import (
 	"context"
 
-	"dms/mapping/internal/settings"
 	"dms/mapping/schema"
+	"dms/mapping/settings"
 	"dms/tenancy/audit"
 )
 
