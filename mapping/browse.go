@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"dms/mapping/browse"
+	"dms/mapping/cores"
 	"dms/mapping/domain"
-	"dms/mapping/internal/cores"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"

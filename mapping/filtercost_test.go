@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"dms/mapping/cores"
 	"dms/mapping/domain"
-	"dms/mapping/internal/cores"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/storage/jsclient"
 )

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"dms/mapping/coordinator/pull"
+	"dms/mapping/cores"
 	"dms/mapping/domain"
 	"dms/mapping/forward"
-	"dms/mapping/internal/cores"
 	"dms/mapping/push"
 	"dms/mapping/schema"
 	"dms/mapping/store"

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"dms/mapping/cores"
 	"dms/mapping/domain"
-	"dms/mapping/internal/cores"
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"
 
