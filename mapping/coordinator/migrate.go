@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/internal/legacy"
+	"dms/mapping/migrate/legacy"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
