@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
-	"dms/mapping/filter/internal/expression"
+	"dms/mapping/filter/expression"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/textfile"
 )
