@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"dms/mapping/filter/internal/regex"
+	"dms/mapping/filter/regex"
 
 	"cel.dev/cel-go/checker"
 	"cel.dev/cel-go/common"

@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"dms/mapping/domain"
-	"dms/mapping/filter/internal/regex"
+	"dms/mapping/filter/regex"
 
 	"cel.dev/cel-go/common/operators"
 )
