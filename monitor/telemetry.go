@@ -8,7 +8,7 @@ import (
 	"log/slog"
 	"net/http"
 
-	"dms/monitor/internal/export"
+	"dms/monitor/export"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"

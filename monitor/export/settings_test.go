@@ -155,7 +155,7 @@ func TestEveryVariableIsAcceptedOrReported(t *testing.T) {
 
 // The manual lists only deviations from the specification, so each variable that it names must be one of those.
 func TestTheManualNamesOnlySpecifiedVariables(t *testing.T) {
-	page, err := os.ReadFile("../../../deploy/docs/operations/opentelemetry.md")
+	page, err := os.ReadFile("../../deploy/docs/operations/opentelemetry.md")
 	if err != nil {
 		t.Fatal(err)
 	}
