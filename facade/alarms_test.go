@@ -15,8 +15,8 @@ import (
 	"dms/mapping/domain"
 	"dms/monitor/alarm"
 	"dms/monitor/history"
+	"dms/monitor/leader"
 	"dms/monitor/sample"
-	"dms/monitor/watch"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 
@@ -67,14 +67,14 @@ func (m *monitoring) MuteAlarm(_ context.Context, _ tenancy.ProjectID, _ alarm.I
 	return m.rule, m.note("MuteAlarm")
 }
 
-func (m *monitoring) TestAlarm(context.Context, tenancy.ProjectID, alarm.ID) ([]watch.Delivery, error) {
-	return []watch.Delivery{{Notice: "test.1", Webhook: "https://example.com/", Attempt: 1, Error: "connection failed"}}, m.note("TestAlarm")
+func (m *monitoring) TestAlarm(context.Context, tenancy.ProjectID, alarm.ID) ([]leader.Delivery, error) {
+	return []leader.Delivery{{Notice: "test.1", Webhook: "https://example.com/", Attempt: 1, Error: "connection failed"}}, m.note("TestAlarm")
 }
 
-func (m *monitoring) History(context.Context, tenancy.ProjectID, alarm.ID) ([]watch.Happening, error) {
+func (m *monitoring) History(context.Context, tenancy.ProjectID, alarm.ID) ([]leader.Happening, error) {
 	v := 11.0
-	return []watch.Happening{
-		{At: time.UnixMilli(2000), Delivery: &watch.Delivery{Notice: "n", Webhook: hook, Attempt: 2}},
+	return []leader.Happening{
+		{At: time.UnixMilli(2000), Delivery: &leader.Delivery{Notice: "n", Webhook: hook, Attempt: 2}},
 		{At: time.UnixMilli(1000), Change: &alarm.Change{Key: sample.Key{Queue: queueID, Group: groupID}, From: alarm.Pending, To: alarm.Firing, Value: &v}},
 	}, m.note("History")
 }

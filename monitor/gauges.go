@@ -10,17 +10,17 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/monitor/leader"
 	"dms/monitor/sample"
-	"dms/monitor/watch"
 
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/metric"
 )
 
-// Watched is the part of watch.Watch that is exported.
+// Watched is the part of leader.Watch that is exported.
 type Watched interface {
 	// Latest returns nil on a node that does not watch.
-	Latest() *watch.Latest
+	Latest() *leader.Latest
 	Deliveries() (arrived, failed, givenUp int64)
 	LostPasses() int64
 }

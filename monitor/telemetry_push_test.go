@@ -14,8 +14,8 @@ import (
 
 	"dms/mapping/domain"
 	"dms/monitor"
+	"dms/monitor/leader"
 	"dms/monitor/sample"
-	"dms/monitor/watch"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 
@@ -127,9 +127,9 @@ func starting(t *testing.T, text, prefix string) string {
 }
 
 // seen is the watching of one project with the given number of groups.
-type seen struct{ latest *watch.Latest }
+type seen struct{ latest *leader.Latest }
 
-func (s *seen) Latest() *watch.Latest       { return s.latest }
+func (s *seen) Latest() *leader.Latest      { return s.latest }
 func (s *seen) Deliveries() (a, f, g int64) { return 4, 3, 2 }
 func (s *seen) LostPasses() int64           { return 1 }
 func watching(groups int) *seen {
@@ -144,10 +144,10 @@ func watching(groups int) *seen {
 	}
 	f.Rows = append(f.Rows, sample.Row{Key: sample.Key{Queue: queueID}, QueueName: "orders", Values: make([]int64, len(sample.Metrics(sample.Queue)))})
 	queues := []domain.QueueFigures{{Ref: domain.QueueRef{Project: project, Queue: queueID}, Retention: 336 * time.Hour}}
-	return &seen{&watch.Latest{
+	return &seen{&leader.Latest{
 		At: f.At, Frames: []sample.Frame{f}, Took: 1500 * time.Millisecond, Missing: 1,
-		Projects: []watch.Project{{Project: tenancy.Project{ID: project, Limits: tenancy.DefaultLimits()}, Queues: queues, Used: 77}, {Project: tenancy.Project{ID: "unknown"}, Err: errors.New("x")}},
-		Firing:   []watch.FiringCount{{Project: string(project), Severity: "major", Targets: 2}},
+		Projects: []leader.Project{{Project: tenancy.Project{ID: project, Limits: tenancy.DefaultLimits()}, Queues: queues, Used: 77}, {Project: tenancy.Project{ID: "unknown"}, Err: errors.New("x")}},
+		Firing:   []leader.FiringCount{{Project: string(project), Severity: "major", Targets: 2}},
 	}}
 }
 

@@ -36,9 +36,9 @@ var coordinatorSites = []panicSite{
 
 var backgroundSites = []panicSite{
 	{"sampling", "mapping/stats.go", "	f.ageReads = maxAgeReads\n", "f.s.ID", ""},
-	{"history", "monitor/watch/watcher.go", "	f := t.Advance(", "p.ID", ""},
-	{"alarm", "monitor/watch/watcher.go", "		next, changes := a.state.Evaluate(", "a.project", ""},
-	{"webhook", "monitor/watch/notify.go", "	return r.w.o.Sender.Send(", "project", ""},
+	{"history", "monitor/leader/watcher.go", "	f := t.Advance(", "p.ID", ""},
+	{"alarm", "monitor/leader/watcher.go", "		next, changes := a.state.Evaluate(", "a.project", ""},
+	{"webhook", "monitor/leader/notify.go", "	return r.w.o.Sender.Send(", "project", ""},
 	{"job", "mapping/redrive.go", "			moved, err = r.step(ctx)\n", "r.s.ID", ""},
 	{"delivery-scan", "mapping/targets.go", "	caughtUp = true\n", "ref.Project", ""},
 	{"orphan-scan", "mapping/coordinator/orphans.go", "	ids, end, err := journal.Queues(", "s.ID", ""},

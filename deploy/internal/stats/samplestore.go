@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/monitor/history"
-	"dms/monitor/watch"
+	"dms/monitor/leader"
 	"dms/tenancy/storage/control"
 )
 
@@ -32,34 +32,34 @@ func OpenSamples(ctx context.Context, store *control.Store, bytes int64) (l Samp
 	return l, nil
 }
 
-// Records keeps the records of package watch in the control store.
+// Records keeps the records of package leader in the control store.
 type Records struct{ Store *control.Store }
 
-func (r Records) Get(ctx context.Context, key string) (watch.Record, error) {
+func (r Records) Get(ctx context.Context, key string) (leader.Record, error) {
 	got, err := r.Store.Get(ctx, key)
-	return watch.Record(got), err
+	return leader.Record(got), err
 }
 
 func (r Records) Put(ctx context.Context, key string, value []byte, revision uint64) (uint64, error) {
 	next, err := r.Store.Put(ctx, key, value, revision)
 	if errors.Is(err, control.ErrConflict) {
-		err = watch.ErrConflict
+		err = leader.ErrConflict
 	}
 	return next, err
 }
 
 func (r Records) Delete(ctx context.Context, key string) error { return r.Store.Delete(ctx, key) }
 
-func (r Records) List(ctx context.Context, pattern string, from uint64) ([]watch.Record, error) {
+func (r Records) List(ctx context.Context, pattern string, from uint64) ([]leader.Record, error) {
 	got, err := r.Store.List(ctx, pattern, from)
-	all := make([]watch.Record, len(got))
+	all := make([]leader.Record, len(got))
 	for i := range got {
-		all[i] = watch.Record(got[i])
+		all[i] = leader.Record(got[i])
 	}
 	return all, err
 }
 
-// journal keeps samples and events of package watch in a stream of the control store.
+// journal keeps samples and events of package leader in a stream of the control store.
 type journal struct{ stream *control.Log }
 
 func (j journal) Append(ctx context.Context, key, id string, value []byte) error {

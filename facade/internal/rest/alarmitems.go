@@ -7,7 +7,7 @@ import (
 
 	"dms/mapping/domain"
 	"dms/monitor/alarm"
-	"dms/monitor/watch"
+	"dms/monitor/leader"
 )
 
 type alarmList struct {
@@ -130,7 +130,7 @@ type deliveryItem struct {
 	GivenUp bool   `json:"given_up"`
 }
 
-func newDeliveryItem(d watch.Delivery) deliveryItem {
+func newDeliveryItem(d leader.Delivery) deliveryItem {
 	return deliveryItem{d.Notice, d.Webhook, d.Attempt, d.Error == "", d.Error, d.GivenUp}
 }
 
@@ -156,7 +156,7 @@ type changeItem struct {
 	Reason    string         `json:"reason"`
 }
 
-func newHistoryItem(h watch.Happening, hostsOnly bool) historyItem {
+func newHistoryItem(h leader.Happening, hostsOnly bool) historyItem {
 	item := historyItem{At: unixMillisOf(h.At)}
 	if c := h.Change; c != nil {
 		item.Change = &changeItem{c.Queue, c.QueueName, c.Group, c.GroupName, c.From, c.To, c.Value, c.Reason}
