@@ -11,17 +11,17 @@ import (
 
 	"dms/facade/internal/aws"
 	"dms/facade/internal/confirm"
-	"dms/facade/internal/gate"
 	"dms/facade/internal/keystone"
 	"dms/facade/internal/rest"
 	"dms/facade/internal/sns"
+	"dms/facade/middleware"
 	"dms/mapping/domain"
 	"dms/tenancy"
 )
 
 // API serves the REST, admin, AWS and Keystone APIs and the console on one handler.
 type API struct {
-	gate          *gate.Gate
+	gate          *middleware.Gate
 	rest          *rest.Adapter
 	aws           *aws.Adapter
 	keystone      *keystone.Adapter

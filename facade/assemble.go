@@ -6,17 +6,17 @@ import (
 	"dms/facade/internal/aws"
 	"dms/facade/internal/confirm"
 	"dms/facade/internal/definitions"
-	"dms/facade/internal/gate"
 	"dms/facade/internal/keystone"
 	"dms/facade/internal/ports"
 	"dms/facade/internal/queueops"
 	"dms/facade/internal/rest"
+	"dms/facade/middleware"
 )
 
 // assemble builds the gate, the protocol adapters and the router, and gives each the options that it uses.
 func assemble(o Options) (a *API, err error) {
 	a = &API{}
-	if a.gate, err = gate.New(gateOptions(o)); err != nil {
+	if a.gate, err = middleware.New(gateOptions(o)); err != nil {
 		return nil, err
 	}
 	if a.confirmations, err = newConfirmations(o); err != nil {
@@ -55,16 +55,16 @@ func assemble(o Options) (a *API, err error) {
 	return a, nil
 }
 
-func gateOptions(o Options) gate.Options {
-	options := gate.Options{
+func gateOptions(o Options) middleware.Options {
+	options := middleware.Options{
 		Projects: o.Projects, Tenants: o.Tenants, Tokens: o.Tokens, Signatures: o.Signatures, Console: o.Console, Audit: o.Audit, Current: o.Current,
 		DefaultProtocol: rest.Protocol{}, PublicURL: o.PublicURL, Proxies: o.Proxies,
-		Capacity: gate.Capacity(o.Capacity), Limits: gate.Limits(o.Limits), Room: o.Room, AdmitSend: o.AdmitSend, Memory: o.Memory,
+		Capacity: middleware.Capacity(o.Capacity), Limits: middleware.Limits(o.Limits), Room: o.Room, AdmitSend: o.AdmitSend, Memory: o.Memory,
 		Log: o.Log, Requests: o.Requests, Now: o.Now,
 	}
 	options.Names, _ = o.Queues.(ports.Names)
 	if o.Observe != nil {
-		options.Observe = func(ctx context.Context, request gate.Observation) { o.Observe(ctx, Observation(request)) }
+		options.Observe = func(ctx context.Context, request middleware.Observation) { o.Observe(ctx, Observation(request)) }
 	}
 	return options
 }

@@ -5,9 +5,9 @@ import (
 
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/aws"
-	"dms/facade/internal/gate"
 	"dms/facade/internal/keystone"
 	"dms/facade/internal/rest"
+	"dms/facade/middleware"
 	"dms/tenancy/base/errcode"
 )
 
@@ -24,12 +24,12 @@ func Unavailable(w http.ResponseWriter, r *http.Request, why string) {
 
 // Refuse writes an error in the format that the request's client expects. It is for requests that do not reach the API.
 func Refuse(w http.ResponseWriter, r *http.Request, err error) {
-	var protocol gate.Protocol = rest.Protocol{}
+	var protocol middleware.Protocol = rest.Protocol{}
 	switch {
 	case aws.Matches(r):
 		protocol = &aws.Protocol{}
 	case keystone.Matches(r):
 		protocol = keystone.Protocol{}
 	}
-	gate.Refuse(w, r, protocol, err)
+	middleware.Refuse(w, r, protocol, err)
 }

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync"
 
-	"dms/facade/internal/gate"
 	"dms/facade/internal/rest"
+	"dms/facade/middleware"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -19,8 +19,8 @@ var openAPI []byte
 // OpenAPI returns the description of the API, in OpenAPI 3.1.
 func OpenAPI() []byte { return append([]byte(nil), openAPI...) }
 
-func serveOpenAPI(c *gate.Call) error {
-	_ = gate.WriteBody(c.Writer, http.StatusOK, "application/yaml", openAPI) // the client may have disconnected
+func serveOpenAPI(c *middleware.Call) error {
+	_ = middleware.WriteBody(c.Writer, http.StatusOK, "application/yaml", openAPI) // the client may have disconnected
 	return nil
 }
 
@@ -54,7 +54,7 @@ var operationNames = sync.OnceValues(func() (map[string]string, error) {
 })
 
 // operationName returns the name of a route in the audit trail. It fails for a route that openapi.yaml does not describe.
-func operationName(rt gate.Route) (string, error) {
+func operationName(rt middleware.Route) (string, error) {
 	names, err := operationNames()
 	if err != nil {
 		return "", err

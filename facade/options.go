@@ -5,8 +5,8 @@ import (
 	"log/slog"
 	"time"
 
-	"dms/facade/internal/gate"
 	"dms/facade/internal/ports"
+	"dms/facade/middleware"
 	"dms/facade/sqs"
 	"dms/tenancy"
 	"dms/tenancy/base/ratelimit"
@@ -120,13 +120,13 @@ type Options struct {
 
 // Capacity is how many requests of each class one node serves concurrently. Further requests get 503 immediately. 0 means the
 // default. Each class has its own limit, so that waiting consumers cannot block acknowledgements, which free resources.
-type Capacity gate.Capacity
+type Capacity middleware.Capacity
 
 // Limits keep callers from using more than their share of this node. 0 means no limit.
-type Limits gate.Limits
+type Limits middleware.Limits
 
 // Observation describes one completed request, for metrics.
-type Observation gate.Observation
+type Observation middleware.Observation
 
 // Load counts the running requests of one class, and those that the node has rejected since it started.
-type Load gate.Load
+type Load middleware.Load

@@ -7,16 +7,16 @@ import (
 	"slices"
 	"strings"
 
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/tenancy/base/errcode"
 
 	"github.com/go-chi/chi/v5"
 )
 
 // routes returns every route of the API, except for the AWS endpoint and the console.
-func (a *API) routes() []gate.Route {
-	document := gate.Route{Method: http.MethodGet, Pattern: "/openapi.yaml", Public: true, MaxBody: gate.NoBody, Handler: serveOpenAPI}
-	return slices.Concat(a.rest.Routes(), a.keystone.Routes(), a.rest.AdminRoutes(), []gate.Route{document})
+func (a *API) routes() []middleware.Route {
+	document := middleware.Route{Method: http.MethodGet, Pattern: "/openapi.yaml", Public: true, MaxBody: middleware.NoBody, Handler: serveOpenAPI}
+	return slices.Concat(a.rest.Routes(), a.keystone.Routes(), a.rest.AdminRoutes(), []middleware.Route{document})
 }
 
 func (a *API) newRouter(console Console) (*chi.Mux, error) {
@@ -31,7 +31,7 @@ func (a *API) newRouter(console Console) (*chi.Mux, error) {
 		h := a.gate.Handler(rt)
 		mux.Method(rt.Method, rt.Pattern, h)
 		// HEAD is not served where GET receives messages, because the client would never see them.
-		if rt.Method == http.MethodGet && rt.Class != gate.Polls {
+		if rt.Method == http.MethodGet && rt.Class != middleware.Polls {
 			mux.Method(http.MethodHead, rt.Pattern, h)
 		}
 	}
@@ -40,11 +40,11 @@ func (a *API) newRouter(console Console) (*chi.Mux, error) {
 		mux.Handle("/console/*", a.gate.ConsoleHandler(console))
 	}
 	mux.NotFound(func(w http.ResponseWriter, r *http.Request) {
-		gate.WriteError(w, r, &errcode.Error{Code: errcode.NoSuchRoute})
+		middleware.WriteError(w, r, &errcode.Error{Code: errcode.NoSuchRoute})
 	})
 	mux.MethodNotAllowed(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Allow", strings.Join(allowedMethods(mux, r), ", "))
-		gate.WriteError(w, r, &errcode.Error{Code: errcode.MethodNotAllowed})
+		middleware.WriteError(w, r, &errcode.Error{Code: errcode.MethodNotAllowed})
 	})
 	return mux, nil
 }

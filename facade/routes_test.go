@@ -5,14 +5,14 @@ import (
 	"strings"
 	"testing"
 
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/tenancy"
 
 	"github.com/google/go-cmp/cmp"
 	"go.yaml.in/yaml/v3"
 )
 
-func allRoutes(t *testing.T) []gate.Route {
+func allRoutes(t *testing.T) []middleware.Route {
 	t.Helper()
 	a, err := assemble(Options{})
 	if err != nil {

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 )
 
 const (
@@ -34,5 +34,5 @@ func NewServer(handler http.Handler, log *slog.Logger) *http.Server {
 // budget in bytes. At the limit, a new connection replaces the oldest. Authenticated connections beyond their project's share of a
 // second total count as anonymous. It sets the server's ConnContext and ConnState.
 func LimitAnonymousConnections(s *http.Server, memoryBudget int64) {
-	gate.LimitAnonymousConnections(s, memoryBudget)
+	middleware.LimitAnonymousConnections(s, memoryBudget)
 }

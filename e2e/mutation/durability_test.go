@@ -57,7 +57,7 @@ func durabilityFaults() []fault {
 		want:  "want code handle_invalid",
 	}, {
 		name:  "a long poll does not check its credential again",
-		patch: insert("facade/internal/gate/recheck.go", "caller, err := g.reauthenticate(c)", "return c.Caller(), nil"),
+		patch: insert("facade/middleware/recheck.go", "caller, err := g.reauthenticate(c)", "return c.Caller(), nil"),
 		test:  "TestPermissionsAlarmsAndAudit/an_open_poll_ends_with_its_credential",
 		want:  "got 200, want 401",
 	}, {

@@ -1,7 +1,7 @@
 package aws
 
 import (
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/facade/sqs"
 	"dms/tenancy"
 )
@@ -11,7 +11,7 @@ type action struct {
 	needs  tenancy.Permission
 	anyKey bool // needs no permission
 	login  bool // needs no signature: the handler verifies a credential itself
-	class  gate.Class
+	class  middleware.Class
 	stores bool // needs free disk space
 	handle actionHandler
 	// looksUp lets a caller without the permission run the action with Observe instead. The handler must then change nothing.
@@ -19,7 +19,7 @@ type action struct {
 }
 
 // An actionHandler returns the result of an action, or written if it has sent the response itself.
-type actionHandler func(*Adapter, *gate.Call, sqs.Request) (any, error)
+type actionHandler func(*Adapter, *middleware.Call, sqs.Request) (any, error)
 
 type written struct{}
 
@@ -44,7 +44,7 @@ func (t actionTable) find(r sqs.Request) (action, bool) {
 
 // noteService records the AWS service of a finished request, for its span. It records none for an unknown action, so that
 // clients cannot choose span names.
-func (a *Adapter) noteService(info *gate.Info, protocol *Protocol) {
+func (a *Adapter) noteService(info *middleware.Info, protocol *Protocol) {
 	if _, known := a.actions.find(sqs.Request{Version: protocol.version, Action: info.Action}); !known {
 		return
 	}

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"regexp"
 
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/facade/sqs"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
@@ -45,7 +45,7 @@ func (a *Adapter) Middleware(next http.Handler) http.Handler {
 			return
 		}
 		protocol := &Protocol{}
-		rt := gate.Route{Method: http.MethodPost, Pattern: "/", Action: unknownSQSAction, MaxBody: maxBody, SignedBody: true, Protocol: protocol}
+		rt := middleware.Route{Method: http.MethodPost, Pattern: "/", Action: unknownSQSAction, MaxBody: maxBody, SignedBody: true, Protocol: protocol}
 		if !isRoot(r) {
 			rt.Pattern = "/{account}/{queue}"
 		}
@@ -55,13 +55,13 @@ func (a *Adapter) Middleware(next http.Handler) http.Handler {
 		if claimed := sqs.ClaimedAction(r); a.actions[sqsVersion][claimed].handle != nil || a.actions[sqs.SNSVersion][claimed].handle != nil {
 			rt.Action = claimed
 		}
-		defer a.noteService(gate.InfoOf(r.Context()), protocol)
-		a.gate.Serve(w, r, rt, func(c *gate.Call) error { return retryIfExpiredInFlight(a.run(c, protocol)) })
+		defer a.noteService(middleware.InfoOf(r.Context()), protocol)
+		a.gate.Serve(w, r, rt, func(c *middleware.Call) error { return retryIfExpiredInFlight(a.run(c, protocol)) })
 	})
 }
 
 // run authenticates a call, finds its action in the body, authorizes it and executes it.
-func (a *Adapter) run(c *gate.Call, protocol *Protocol) error {
+func (a *Adapter) run(c *middleware.Call, protocol *Protocol) error {
 	c.DeferAuthFailures()
 	if c.Request.Method == http.MethodGet && !c.Request.URL.Query().Has("Action") {
 		return sqs.ErrUnknownOperation // a queue's URL in a browser
@@ -91,14 +91,14 @@ func (a *Adapter) run(c *gate.Call, protocol *Protocol) error {
 	if act.login {
 		return a.runLogin(c, act, request)
 	}
-	if project, _ := gate.OnlyProject(caller); act.looksUp && !caller.Can(act.needs, project) {
+	if project, _ := middleware.OnlyProject(caller); act.looksUp && !caller.Can(act.needs, project) {
 		act.needs = tenancy.Observe
 	}
-	c.Info.Action, c.Info.CountUse = name, act.class != gate.Admin
+	c.Info.Action, c.Info.CountUse = name, act.class != middleware.Admin
 	rt := &c.Route
 	rt.Action, rt.Needs, rt.AnyMember, rt.Class, rt.Stores = name, act.needs, act.anyKey, act.class, act.stores
 	rt.QueueScoped = name != "CreateQueue" // the handler looks up the queue and checks it
-	rt.Handler = func(c *gate.Call) error { return a.respond(c, act, request) }
+	rt.Handler = func(c *middleware.Call) error { return a.respond(c, act, request) }
 	if err := a.gate.AuthorizeOwnProject(c); err != nil {
 		return err
 	}
@@ -106,8 +106,8 @@ func (a *Adapter) run(c *gate.Call, protocol *Protocol) error {
 }
 
 // authenticate identifies the caller and reads the body.
-func (a *Adapter) authenticate(c *gate.Call) (tenancy.Identity, error) {
-	if err := a.gate.CheckAuthFailures(c, gate.SignatureOf(c.Request)); err != nil {
+func (a *Adapter) authenticate(c *middleware.Call) (tenancy.Identity, error) {
+	if err := a.gate.CheckAuthFailures(c, middleware.SignatureOf(c.Request)); err != nil {
 		return tenancy.Identity{}, err
 	}
 	if a.o.AnyCaller == nil {
@@ -121,7 +121,7 @@ func (a *Adapter) authenticate(c *gate.Call) (tenancy.Identity, error) {
 }
 
 // respond runs an action and writes its result.
-func (a *Adapter) respond(c *gate.Call, act action, request sqs.Request) error {
+func (a *Adapter) respond(c *middleware.Call, act action, request sqs.Request) error {
 	result, err := act.handle(a, c, request)
 	if invalid, ok := errors.AsType[*sqs.Error](err); ok {
 		return errcode.Wrap(errcode.BadRequest, invalid) // so that the gate counts it as a rejection

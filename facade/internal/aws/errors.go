@@ -6,8 +6,8 @@ import (
 	"strconv"
 
 	"dms/facade/internal/apierror"
-	"dms/facade/internal/gate"
 	"dms/facade/internal/sns"
+	"dms/facade/middleware"
 	"dms/facade/sqs"
 	"dms/tenancy"
 	"dms/tenancy/auth/accesskey"
@@ -19,9 +19,9 @@ type Protocol struct {
 	version string // API version of the request, once it is known
 }
 
-// WriteError implements gate.Protocol.
+// WriteError implements middleware.Protocol.
 func (p *Protocol) WriteError(w http.ResponseWriter, r *http.Request, err error) {
-	translated, info := toSQSError(err), gate.InfoOf(r.Context())
+	translated, info := toSQSError(err), middleware.InfoOf(r.Context())
 	if p.version == sqs.SNSVersion {
 		translated = toSNSError(err)
 	}
@@ -30,7 +30,7 @@ func (p *Protocol) WriteError(w http.ResponseWriter, r *http.Request, err error)
 	}
 	info.Code = translated.Code
 	if translated.Status == http.StatusServiceUnavailable || translated.Status == http.StatusTooManyRequests {
-		gate.SetErrorHeaders(w.Header(), translated.Status)
+		middleware.SetErrorHeaders(w.Header(), translated.Status)
 	}
 	// SDKs take their delay from this header, in milliseconds. Vector retries a 400 or 403 only if it is present.
 	if seconds, err := strconv.Atoi(w.Header().Get("Retry-After")); err == nil {

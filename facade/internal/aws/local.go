@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/facade/sqs"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
@@ -23,7 +23,7 @@ func (a *Adapter) anyCaller(r *http.Request) (tenancy.Identity, error) {
 	}
 	if a.o.KeyIdentity != nil {
 		owner := a.o.KeyIdentity(sqs.KeyID(r))
-		if project, ok := gate.OnlyProject(owner); ok && !a.o.AnyCaller.Member(project) {
+		if project, ok := middleware.OnlyProject(owner); ok && !a.o.AnyCaller.Member(project) {
 			return owner, nil
 		}
 	}

@@ -5,8 +5,8 @@ import (
 	"regexp"
 	"strings"
 
-	"dms/facade/internal/gate"
 	"dms/facade/internal/sns"
+	"dms/facade/middleware"
 	"dms/mapping/domain"
 	"dms/tenancy"
 )
@@ -20,7 +20,7 @@ const hiddenName = "(hidden)"
 var queueOrTopicARN = regexp.MustCompile(`(arn:[\w-]*:(sqs|sns):[^:"\s]*:[^:"\s]*:)([\w.-]+)`)
 
 // maskARNs hides the queues and topics in a text that the caller may not see.
-func (a *Adapter) maskARNs(c *gate.Call, text string) string {
+func (a *Adapter) maskARNs(c *middleware.Call, text string) string {
 	if !c.QueueScoped {
 		return text
 	}
@@ -38,7 +38,7 @@ func (a *Adapter) maskARNs(c *gate.Call, text string) string {
 }
 
 // MaskAttributes applies maskARNs to the policies among SQS or SNS attributes. It does not modify its argument.
-func (a *Adapter) MaskAttributes(c *gate.Call, attributes map[string]string) map[string]string {
+func (a *Adapter) MaskAttributes(c *middleware.Call, attributes map[string]string) map[string]string {
 	if !c.QueueScoped {
 		return attributes
 	}
@@ -52,7 +52,7 @@ func (a *Adapter) MaskAttributes(c *gate.Call, attributes map[string]string) map
 }
 
 // maskEndpoint shows the path and query of a URL, which may contain a token, only to callers who manage the topic.
-func (a *Adapter) maskEndpoint(c *gate.Call, topic domain.QueueID, s sns.Subscription) string {
+func (a *Adapter) maskEndpoint(c *middleware.Call, topic domain.QueueID, s sns.Subscription) string {
 	switch {
 	case !s.IsHTTP():
 		return a.maskARNs(c, s[sns.Endpoint])
@@ -63,7 +63,7 @@ func (a *Adapter) maskEndpoint(c *gate.Call, topic domain.QueueID, s sns.Subscri
 }
 
 // maskSubscription masks the attributes and the endpoint, and hides which other access key has created the subscription.
-func (a *Adapter) maskSubscription(c *gate.Call, topic domain.QueueID, s sns.Subscription) sns.Subscription {
+func (a *Adapter) maskSubscription(c *middleware.Call, topic domain.QueueID, s sns.Subscription) sns.Subscription {
 	if len(s) == 0 {
 		return s
 	}
@@ -76,7 +76,7 @@ func (a *Adapter) maskSubscription(c *gate.Call, topic domain.QueueID, s sns.Sub
 }
 
 // MaskGroup hides the destinations of a group's target that the caller may not see.
-func (a *Adapter) MaskGroup(c *gate.Call, g domain.Group) domain.Group {
+func (a *Adapter) MaskGroup(c *middleware.Call, g domain.Group) domain.Group {
 	if g.Routing.Target == nil || !c.QueueScoped && !g.Routing.Target.IsHTTP() {
 		return g
 	}

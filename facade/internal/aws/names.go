@@ -8,44 +8,44 @@ import (
 	"slices"
 	"strings"
 
-	"dms/facade/internal/gate"
 	"dms/facade/internal/ports"
 	"dms/facade/internal/sns"
+	"dms/facade/middleware"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 )
 
 // account returns the account number of the call's project.
-func (a *Adapter) account(c *gate.Call) string { return a.o.Accounts.Of(c.Project.ID) }
+func (a *Adapter) account(c *middleware.Call) string { return a.o.Accounts.Of(c.Project.ID) }
 
 // QueueURL returns the URL of a queue in the call's project.
-func (a *Adapter) QueueURL(c *gate.Call, name string) string {
+func (a *Adapter) QueueURL(c *middleware.Call, name string) string {
 	return sqs.URL(a.baseURL(c.Request), a.account(c), name)
 }
 
 // QueueARN returns a queue's ARN in the client's region.
-func (a *Adapter) QueueARN(c *gate.Call, name string) string {
+func (a *Adapter) QueueARN(c *middleware.Call, name string) string {
 	return sqs.ARN(cmp.Or(sqs.Region(c.Request), a.o.Region), a.account(c), name)
 }
 
 // TopicARN names a topic in the client's region.
-func (a *Adapter) TopicARN(c *gate.Call, name string) sns.ARN {
+func (a *Adapter) TopicARN(c *middleware.Call, name string) sns.ARN {
 	return sns.ARN{Region: cmp.Or(sqs.Region(c.Request), a.o.Region), Account: a.account(c), Topic: name}
 }
 
-func (a *Adapter) callerARN(c *gate.Call) string {
+func (a *Adapter) callerARN(c *middleware.Call) string {
 	return "arn:aws:iam::" + a.account(c) + ":user/" + c.Caller().Subject
 }
 
 // ownsAccount reports whether an account number means the caller's project. Without verified credentials any number does,
 // because test setups hard-code the number of their emulator.
-func (a *Adapter) ownsAccount(c *gate.Call, account string) bool {
+func (a *Adapter) ownsAccount(c *middleware.Call, account string) bool {
 	return a.o.AnyCaller != nil || account == a.account(c)
 }
 
 // inOwnAccount prepares attributes for a comparison. If any account number means the caller's project, it puts the project's own
 // number into the redrive policies.
-func (a *Adapter) inOwnAccount(c *gate.Call, attributes map[string]string) map[string]string {
+func (a *Adapter) inOwnAccount(c *middleware.Call, attributes map[string]string) map[string]string {
 	if a.o.AnyCaller == nil {
 		return attributes
 	}
@@ -59,7 +59,7 @@ func (a *Adapter) inOwnAccount(c *gate.Call, attributes map[string]string) map[s
 }
 
 // queueOfURL returns the name of the queue that a URL means in the caller's project.
-func (a *Adapter) queueOfURL(c *gate.Call, queueURL string) (string, error) {
+func (a *Adapter) queueOfURL(c *middleware.Call, queueURL string) (string, error) {
 	if a.o.AnyCaller != nil {
 		queueURL = path.Base(queueURL)
 	}
@@ -67,7 +67,7 @@ func (a *Adapter) queueOfURL(c *gate.Call, queueURL string) (string, error) {
 }
 
 // queueOfARN is queueOfURL for an ARN.
-func (a *Adapter) queueOfARN(c *gate.Call, arn string) (name string, ok bool) {
+func (a *Adapter) queueOfARN(c *middleware.Call, arn string) (name string, ok bool) {
 	if parts := strings.SplitN(arn, ":", 6); len(parts) == 6 && a.ownsAccount(c, parts[4]) {
 		return sqs.QueueOfARN(parts[4], arn)
 	}
@@ -77,7 +77,7 @@ func (a *Adapter) queueOfARN(c *gate.Call, arn string) (name string, ok bool) {
 const unlimited = math.MaxInt
 
 // selectQueues returns the first queues of the caller's project by name that wanted accepts, at most limit of them.
-func (a *Adapter) selectQueues(c *gate.Call, limit int, wanted func(id domain.QueueID, name string) bool) ([]domain.Queue, error) {
+func (a *Adapter) selectQueues(c *middleware.Call, limit int, wanted func(id domain.QueueID, name string) bool) ([]domain.Queue, error) {
 	if selector, ok := a.o.Queues.(ports.QueueSelector); ok {
 		return selector.SelectQueues(c.Context(), c.Project.ID, limit, wanted)
 	}

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"dms/facade/internal/apierror"
-	"dms/facade/internal/gate"
 	"dms/facade/internal/sns"
+	"dms/facade/middleware"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 	"dms/tenancy"
@@ -40,8 +40,8 @@ func snsActions() map[string]action {
 		"ListSubscriptions":         {needs: tenancy.Observe, handle: withForm((*Adapter).listSubscriptions)},
 		"ListSubscriptionsByTopic":  {needs: tenancy.Observe, handle: withTopic((*Adapter).listTopicSubscriptions)},
 
-		"Publish":      {needs: tenancy.Produce, class: gate.Sends, stores: true, handle: withForm((*Adapter).publishToTarget)},
-		"PublishBatch": {needs: tenancy.Produce, class: gate.Sends, stores: true, handle: withTopic((*Adapter).publishBatch)},
+		"Publish":      {needs: tenancy.Produce, class: middleware.Sends, stores: true, handle: withForm((*Adapter).publishToTarget)},
+		"PublishBatch": {needs: tenancy.Produce, class: middleware.Sends, stores: true, handle: withTopic((*Adapter).publishBatch)},
 	}
 }
 
@@ -51,10 +51,10 @@ type snsRequest struct {
 	topic sns.ARN
 }
 
-type snsHandler func(*Adapter, *gate.Call, snsRequest) (any, error)
+type snsHandler func(*Adapter, *middleware.Call, snsRequest) (any, error)
 
 func withForm(handle snsHandler) actionHandler {
-	return func(a *Adapter, c *gate.Call, request sqs.Request) (any, error) {
+	return func(a *Adapter, c *middleware.Call, request sqs.Request) (any, error) {
 		if a.o.Targets == nil {
 			return nil, request.Unknown()
 		}
@@ -71,7 +71,7 @@ func withSubscription(handle snsHandler) actionHandler {
 // withResource is withTopic for the tag actions, which have their own parameter and error code.
 func withResource(handle snsHandler) actionHandler {
 	run := withARNParameter("ResourceArn", handle)
-	return func(a *Adapter, c *gate.Call, request sqs.Request) (any, error) {
+	return func(a *Adapter, c *middleware.Call, request sqs.Request) (any, error) {
 		result, err := run(a, c, request)
 		if apierror.Is(err, errcode.QueueNotFound) || errors.Is(err, errOtherAccount) {
 			return nil, sqs.Errorf(sns.ResourceNotFound, "Resource does not exist")
@@ -81,13 +81,15 @@ func withResource(handle snsHandler) actionHandler {
 }
 
 func withARNParameter(parameter string, handle snsHandler) actionHandler {
-	return withForm(func(a *Adapter, c *gate.Call, in snsRequest) (any, error) { return a.withARN(c, in, parameter, handle) })
+	return withForm(func(a *Adapter, c *middleware.Call, in snsRequest) (any, error) {
+		return a.withARN(c, in, parameter, handle)
+	})
 }
 
 var errOtherAccount = sqs.Errorf(sns.NotFound, "Topic does not exist: the account in the ARN is not the account of the access key")
 
 // withARN sets c.Queue and c.Group from a parameter, checks the caller's permission on the topic, and calls handle.
-func (a *Adapter) withARN(c *gate.Call, in snsRequest, parameter string, handle snsHandler) (result any, err error) {
+func (a *Adapter) withARN(c *middleware.Call, in snsRequest, parameter string, handle snsHandler) (result any, err error) {
 	arn, group, err := in.ARN(parameter)
 	if err != nil {
 		return nil, err
@@ -97,7 +99,7 @@ func (a *Adapter) withARN(c *gate.Call, in snsRequest, parameter string, handle 
 	}
 	in.topic = a.TopicARN(c, arn.Topic)
 	// Publishing tries the cached name first. The topic may have been recreated since.
-	for uncached := c.Route.Class != gate.Sends; ; uncached = true {
+	for uncached := c.Route.Class != middleware.Sends; ; uncached = true {
 		if err := a.findQueue(c, domain.TopicPrefix+arn.Topic, uncached); err != nil {
 			return nil, err
 		}
@@ -114,7 +116,7 @@ func (a *Adapter) withARN(c *gate.Call, in snsRequest, parameter string, handle 
 // idempotent lets the deletion of a missing object succeed. A restricted key gets the error for a missing topic, because the
 // topic may only be hidden from it.
 func idempotent(remove actionHandler) actionHandler {
-	return func(a *Adapter, c *gate.Call, request sqs.Request) (any, error) {
+	return func(a *Adapter, c *middleware.Call, request sqs.Request) (any, error) {
 		result, err := remove(a, c, request)
 		if apierror.Is(err, errcode.GroupNotFound) || apierror.Is(err, errcode.QueueNotFound) && !c.QueueScoped {
 			return nil, nil
@@ -124,7 +126,7 @@ func idempotent(remove actionHandler) actionHandler {
 }
 
 // noteSNSAttributes adds validated attributes to the audit record, and logs those that are not enforced.
-func (a *Adapter) noteSNSAttributes(c *gate.Call, set map[string]string) {
+func (a *Adapter) noteSNSAttributes(c *middleware.Call, set map[string]string) {
 	object := &c.Info.Object
 	for _, name := range slices.Sorted(maps.Keys(set)) {
 		object.Attributes = append(object.Attributes, audit.Clip(name+"="+set[name]))

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"dms/facade/internal/apierror"
-	"dms/facade/internal/gate"
 	"dms/facade/internal/sns"
+	"dms/facade/middleware"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 	"dms/tenancy"
@@ -33,8 +33,8 @@ func (a *Adapter) openToken(in sns.Form) (domain.GroupRef, bool) {
 func wantsAuthentication(in sns.Form) bool { return in.Get("AuthenticateOnUnsubscribe") == "true" }
 
 // confirmSubscription serves a signed request. As in SNS, a missing topic is an invalid parameter.
-func confirmSubscription(a *Adapter, c *gate.Call, request sqs.Request) (any, error) {
-	result, err := withTopic(func(a *Adapter, c *gate.Call, in snsRequest) (any, error) {
+func confirmSubscription(a *Adapter, c *middleware.Call, request sqs.Request) (any, error) {
+	result, err := withTopic(func(a *Adapter, c *middleware.Call, in snsRequest) (any, error) {
 		group, valid := a.openToken(in.Form)
 		if !valid || group.QueueRef != c.Queue {
 			return nil, errConfirmationToken
@@ -50,7 +50,7 @@ func confirmSubscription(a *Adapter, c *gate.Call, request sqs.Request) (any, er
 
 // runConfirmation serves a request without a signature, such as a GET of SubscribeURL. The token alone selects the subscription.
 // A valid token passes the failure limit of its address: it cannot be guessed, and checking it needs no I/O.
-func (a *Adapter) runConfirmation(c *gate.Call, request sqs.Request) error {
+func (a *Adapter) runConfirmation(c *middleware.Call, request sqs.Request) error {
 	in := sns.NewForm(request.Form())
 	c.Info.Action = confirmAction
 	group, valid := a.openToken(in)
@@ -65,7 +65,7 @@ func (a *Adapter) runConfirmation(c *gate.Call, request sqs.Request) error {
 	}
 	c.Queue, c.Group = group.QueueRef, group
 	c.Route.Action, c.Route.Public = confirmAction, false
-	c.Route.Handler = func(c *gate.Call) error {
+	c.Route.Handler = func(c *middleware.Call) error {
 		s, err := a.currentSubscription(c)
 		if err != nil {
 			return missingAsInvalidToken(err)
@@ -74,14 +74,14 @@ func (a *Adapter) runConfirmation(c *gate.Call, request sqs.Request) error {
 		if !s.Pending() { // repeating a token must not fill the audit trail
 			return request.Write(c.Writer, result, c.Info.RequestID)
 		}
-		confirm := action{handle: func(a *Adapter, c *gate.Call, _ sqs.Request) (any, error) { return result, a.confirm(c, false) }}
-		return a.gate.RunAudited(c, func(c *gate.Call) error { return a.respond(c, confirm, request) })
+		confirm := action{handle: func(a *Adapter, c *middleware.Call, _ sqs.Request) (any, error) { return result, a.confirm(c, false) }}
+		return a.gate.RunAudited(c, func(c *middleware.Call) error { return a.respond(c, confirm, request) })
 	}
 	return a.gate.Execute(c)
 }
 
 // confirm starts the subscription c.Group. UpdateGroup first lets it skip the messages that were published while it was pending.
-func (a *Adapter) confirm(c *gate.Call, authenticated bool) error {
+func (a *Adapter) confirm(c *middleware.Call, authenticated bool) error {
 	c.NoteObject(c.Queue.Queue, c.Group.Group)
 	g, err := a.o.Targets.UpdateGroup(c.Context(), c.Group, func(r *domain.Routing) error {
 		s := sns.SubscriptionOf(*r)
@@ -113,8 +113,8 @@ func (a *Adapter) serveCertificate(w http.ResponseWriter, r *http.Request) bool 
 	if id == "" || a.o.Confirmations == nil || r.Method != http.MethodGet && r.Method != http.MethodHead {
 		return false
 	}
-	rt := gate.Route{Method: http.MethodGet, Pattern: sns.CertificatePattern, Action: "getSigningCertificate", Public: true, MaxBody: gate.NoBody}
-	a.gate.Serve(w, r, rt, func(c *gate.Call) error {
+	rt := middleware.Route{Method: http.MethodGet, Pattern: sns.CertificatePattern, Action: "getSigningCertificate", Public: true, MaxBody: middleware.NoBody}
+	a.gate.Serve(w, r, rt, func(c *middleware.Call) error {
 		ctx, cancel := context.WithTimeout(c.Context(), certificateTimeout)
 		defer cancel()
 		pem, err := a.o.Confirmations.Certificate(ctx, id)

@@ -4,14 +4,14 @@ import (
 	"cmp"
 	"slices"
 
-	"dms/facade/internal/gate"
 	"dms/facade/internal/sns"
+	"dms/facade/middleware"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 )
 
 // publishToTarget serves Publish, which has three parameters for its destination.
-func (a *Adapter) publishToTarget(c *gate.Call, in snsRequest) (any, error) {
+func (a *Adapter) publishToTarget(c *middleware.Call, in snsRequest) (any, error) {
 	switch {
 	case in.Get("PhoneNumber") != "":
 		return nil, sns.Invalid("PhoneNumber", "DMS does not support SMS; publish to a topic")
@@ -21,7 +21,7 @@ func (a *Adapter) publishToTarget(c *gate.Call, in snsRequest) (any, error) {
 	return a.withARN(c, in, "TopicArn", (*Adapter).publish)
 }
 
-func (a *Adapter) publish(c *gate.Call, in snsRequest) (any, error) {
+func (a *Adapter) publish(c *middleware.Call, in snsRequest) (any, error) {
 	_, sent, err := a.storeInTopic(c, func(t sns.Topic) ([]sns.Entry, error) {
 		entry, err := t.ParseMessage(in.Form)
 		return []sns.Entry{entry}, err
@@ -32,7 +32,7 @@ func (a *Adapter) publish(c *gate.Call, in snsRequest) (any, error) {
 	return publishResult("", sent[0]), sent[0].Err
 }
 
-func (a *Adapter) publishBatch(c *gate.Call, in snsRequest) (any, error) {
+func (a *Adapter) publishBatch(c *middleware.Call, in snsRequest) (any, error) {
 	entries, sent, err := a.storeInTopic(c, func(t sns.Topic) ([]sns.Entry, error) { return t.ParseBatch(in.Form) })
 	var result sns.BatchResult
 	for i, s := range sent {
@@ -55,7 +55,7 @@ func publishResult(entry string, s domain.Sent) sns.PublishResult {
 
 // storeInTopic stores each valid message once, in the topic c.Queue, and returns a result for each entry.
 // The topic's coordinator makes the copies for subscribers.
-func (a *Adapter) storeInTopic(c *gate.Call, parse func(sns.Topic) ([]sns.Entry, error)) ([]sns.Entry, []domain.Sent, error) {
+func (a *Adapter) storeInTopic(c *middleware.Call, parse func(sns.Topic) ([]sns.Entry, error)) ([]sns.Entry, []domain.Sent, error) {
 	var topic sns.Topic
 	var entries []sns.Entry
 	var invalid error

@@ -6,14 +6,14 @@ import (
 	"strings"
 
 	"dms/facade/internal/apierror"
-	"dms/facade/internal/gate"
 	"dms/facade/internal/sns"
+	"dms/facade/middleware"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
-func (a *Adapter) subscribe(c *gate.Call, in snsRequest) (any, error) {
+func (a *Adapter) subscribe(c *middleware.Call, in snsRequest) (any, error) {
 	endpoint, badEndpoint := in.Endpoint()
 	attributes, badAttributes := in.Attributes()
 	if err := cmp.Or(badEndpoint, badAttributes); err != nil {
@@ -40,7 +40,7 @@ func (a *Adapter) subscribe(c *gate.Call, in snsRequest) (any, error) {
 	return sns.SubscribeResult{SubscriptionArn: sns.SubscriptionARN(in.topic.String(), group.Ref.Group)}, nil
 }
 
-func (a *Adapter) subscribeQueue(c *gate.Call, topic sns.ARN, endpoint string, attributes map[string]string) (g domain.Group, err error) {
+func (a *Adapter) subscribeQueue(c *middleware.Call, topic sns.ARN, endpoint string, attributes map[string]string) (g domain.Group, err error) {
 	target := &domain.GroupTarget{SNS: sns.NewSubscription(topic, endpoint, a.callerARN(c), a.baseURL(c.Request))}
 	if target.Queue, err = a.bindQueue(c, sns.Endpoint, endpoint); err != nil {
 		return g, err
@@ -52,7 +52,7 @@ func (a *Adapter) subscribeQueue(c *gate.Call, topic sns.ARN, endpoint string, a
 }
 
 // subscribeURL also sends a confirmation request, unless the endpoint has confirmed the subscription before.
-func (a *Adapter) subscribeURL(c *gate.Call, topic sns.ARN, endpoint string, attributes map[string]string) (g domain.Group, err error) {
+func (a *Adapter) subscribeURL(c *middleware.Call, topic sns.ARN, endpoint string, attributes map[string]string) (g domain.Group, err error) {
 	if a.o.Confirmations == nil {
 		return g, sns.Invalid("Protocol", "subscriptions over HTTP are not enabled on this service")
 	}
@@ -73,7 +73,7 @@ func (a *Adapter) subscribeURL(c *gate.Call, topic sns.ARN, endpoint string, att
 }
 
 // ensureSubscription creates a subscription, or returns the existing one if it has the given attributes.
-func (a *Adapter) ensureSubscription(c *gate.Call, name string, target *domain.GroupTarget, attributes map[string]string) (domain.Group, error) {
+func (a *Adapter) ensureSubscription(c *middleware.Call, name string, target *domain.GroupTarget, attributes map[string]string) (domain.Group, error) {
 	a.noteEndpoint(c, target.SNS)
 	a.noteSNSAttributes(c, attributes)
 	for attempt := 1; ; attempt++ {
@@ -94,7 +94,7 @@ func (a *Adapter) ensureSubscription(c *gate.Call, name string, target *domain.G
 }
 
 // deleteExpired deletes the subscriptions of c.Queue that were not confirmed in time, and returns the remaining groups.
-func (a *Adapter) deleteExpired(c *gate.Call) (remaining []domain.Group, err error) {
+func (a *Adapter) deleteExpired(c *middleware.Call) (remaining []domain.Group, err error) {
 	groups, err := a.o.Targets.Routes(c.Context(), c.Queue)
 	for _, g := range groups {
 		if !sns.SubscriptionOf(g.Routing).Expired(a.o.Now()) {
@@ -108,7 +108,7 @@ func (a *Adapter) deleteExpired(c *gate.Call) (remaining []domain.Group, err err
 
 // resubscribe compares the attributes of a repeated Subscribe. It renews a pending subscription, and bindings by ID, whose queues may
 // have been recreated.
-func (a *Adapter) resubscribe(c *gate.Call, name string, r *domain.Routing, wanted *domain.GroupTarget, attributes map[string]string) error {
+func (a *Adapter) resubscribe(c *middleware.Call, name string, r *domain.Routing, wanted *domain.GroupTarget, attributes map[string]string) error {
 	have := sns.SubscriptionOf(*r).InAccount(a.account(c))
 	if have == nil {
 		return sns.Invalid(sns.Endpoint, "the consumer group %s is not a subscription; delete it first", name)
@@ -131,7 +131,7 @@ func (a *Adapter) resubscribe(c *gate.Call, name string, r *domain.Routing, want
 }
 
 // noteEndpoint adds a subscription's endpoint to the audit record, without the path and query of a URL.
-func (a *Adapter) noteEndpoint(c *gate.Call, s sns.Subscription) {
+func (a *Adapter) noteEndpoint(c *middleware.Call, s sns.Subscription) {
 	a.noteSNSAttributes(c, map[string]string{sns.Endpoint: s.PublicEndpoint()})
 	if object := &c.Info.Object; s.IsHTTP() {
 		object.Endpoints = append(object.Endpoints, s.PublicEndpoint())

@@ -7,14 +7,14 @@ import (
 	"strings"
 
 	"dms/facade/internal/apierror"
-	"dms/facade/internal/gate"
 	"dms/facade/internal/sns"
+	"dms/facade/middleware"
 	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
 // configureSubscription changes attributes, and checks that the caller may route the topic c.Queue to the resulting queues.
-func (a *Adapter) configureSubscription(c *gate.Call, target *domain.GroupTarget, changes map[string]string) error {
+func (a *Adapter) configureSubscription(c *middleware.Call, target *domain.GroupTarget, changes map[string]string) error {
 	next, err := sns.Subscription(target.SNS).InAccount(a.account(c)).With(changes)
 	if err != nil {
 		return err
@@ -32,7 +32,7 @@ func (a *Adapter) configureSubscription(c *gate.Call, target *domain.GroupTarget
 
 // bindQueue resolves a queue's ARN. A project manager binds to the name, as in SNS. A restricted key binds to the ID, because
 // it has no rights on a later queue of the same name.
-func (a *Adapter) bindQueue(c *gate.Call, parameter, arn string) (domain.Destination, error) {
+func (a *Adapter) bindQueue(c *middleware.Call, parameter, arn string) (domain.Destination, error) {
 	name, ok := a.queueOfARN(c, arn)
 	if !ok || !sns.ValidQueueName(name) {
 		return domain.Destination{}, sns.Invalid(parameter, "%q is not the ARN of an SQS queue in this account", arn)
@@ -51,7 +51,7 @@ func (a *Adapter) bindQueue(c *gate.Call, parameter, arn string) (domain.Destina
 }
 
 // subscriptions returns the groups of a topic that are subscriptions and have not expired, sorted by name.
-func (a *Adapter) subscriptions(c *gate.Call, topic domain.QueueRef) ([]domain.Group, error) {
+func (a *Adapter) subscriptions(c *middleware.Call, topic domain.QueueRef) ([]domain.Group, error) {
 	groups, err := a.o.Targets.Routes(c.Context(), topic)
 	groups = slices.DeleteFunc(groups, func(g domain.Group) bool { return !a.isSubscription(g.Routing) })
 	slices.SortFunc(groups, func(x, y domain.Group) int { return cmp.Compare(x.Name, y.Name) })
@@ -64,7 +64,7 @@ func (a *Adapter) isSubscription(r domain.Routing) bool {
 }
 
 // currentSubscription reads the subscription c.Group.
-func (a *Adapter) currentSubscription(c *gate.Call) (sns.Subscription, error) {
+func (a *Adapter) currentSubscription(c *middleware.Call) (sns.Subscription, error) {
 	groups, err := a.subscriptions(c, c.Queue)
 	if err != nil {
 		return nil, err
@@ -77,7 +77,7 @@ func (a *Adapter) currentSubscription(c *gate.Call) (sns.Subscription, error) {
 	return nil, &errcode.Error{Code: errcode.GroupNotFound}
 }
 
-func (a *Adapter) unsubscribe(c *gate.Call, _ snsRequest) (any, error) {
+func (a *Adapter) unsubscribe(c *middleware.Call, _ snsRequest) (any, error) {
 	s, err := a.currentSubscription(c)
 	if err != nil {
 		return nil, err
@@ -86,7 +86,7 @@ func (a *Adapter) unsubscribe(c *gate.Call, _ snsRequest) (any, error) {
 	return nil, a.o.Groups.DeleteGroup(c.Context(), c.Group)
 }
 
-func (a *Adapter) getSubscriptionAttributes(c *gate.Call, in snsRequest) (any, error) {
+func (a *Adapter) getSubscriptionAttributes(c *middleware.Call, in snsRequest) (any, error) {
 	s, err := a.currentSubscription(c)
 	var topic sns.Topic
 	if s.IsHTTP() {
@@ -95,7 +95,7 @@ func (a *Adapter) getSubscriptionAttributes(c *gate.Call, in snsRequest) (any, e
 	return a.maskSubscription(c, c.Queue.Queue, s.InAccount(in.topic.Account)).Describe(in.topic, topic, c.Group.Group), err
 }
 
-func (a *Adapter) setSubscriptionAttributes(c *gate.Call, in snsRequest) (any, error) {
+func (a *Adapter) setSubscriptionAttributes(c *middleware.Call, in snsRequest) (any, error) {
 	var set map[string]string
 	_, err := a.o.Targets.UpdateGroup(c.Context(), c.Group, func(r *domain.Routing) error {
 		if !a.isSubscription(*r) {
@@ -111,7 +111,7 @@ func (a *Adapter) setSubscriptionAttributes(c *gate.Call, in snsRequest) (any, e
 	return nil, quotaAs(sns.FilterPolicyLimitExceeded, err)
 }
 
-func (a *Adapter) listSubscriptions(c *gate.Call, in snsRequest) (any, error) {
+func (a *Adapter) listSubscriptions(c *middleware.Call, in snsRequest) (any, error) {
 	start, err := in.PageStart()
 	if err != nil {
 		return nil, err
@@ -124,12 +124,12 @@ func (a *Adapter) listSubscriptions(c *gate.Call, in snsRequest) (any, error) {
 	return a.subscriptionPage(c, in, topics)
 }
 
-func (a *Adapter) listTopicSubscriptions(c *gate.Call, in snsRequest) (any, error) {
+func (a *Adapter) listTopicSubscriptions(c *middleware.Call, in snsRequest) (any, error) {
 	return a.subscriptionPage(c, in, map[string]domain.QueueRef{in.topic.Topic: c.Queue})
 }
 
 // subscriptionPage returns one page of the subscriptions of some topics, sorted by topic name and group name.
-func (a *Adapter) subscriptionPage(c *gate.Call, in snsRequest, topics map[string]domain.QueueRef) (list sns.SubscriptionList, err error) {
+func (a *Adapter) subscriptionPage(c *middleware.Call, in snsRequest, topics map[string]domain.QueueRef) (list sns.SubscriptionList, err error) {
 	start, err := in.PageStart()
 	if err != nil {
 		return list, err
@@ -157,7 +157,7 @@ func (a *Adapter) subscriptionPage(c *gate.Call, in snsRequest, topics map[strin
 	return list, nil
 }
 
-func (a *Adapter) listedSubscription(c *gate.Call, topic sns.ARN, g domain.Group) sns.ListedSubscription {
+func (a *Adapter) listedSubscription(c *middleware.Call, topic sns.ARN, g domain.Group) sns.ListedSubscription {
 	s := sns.SubscriptionOf(g.Routing).InAccount(topic.Account)
 	listed := sns.ListedSubscription{
 		SubscriptionArn: sns.SubscriptionARN(topic.String(), g.Ref.Group), TopicArn: topic.String(), Owner: topic.Account,

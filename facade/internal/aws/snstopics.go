@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"dms/facade/internal/apierror"
-	"dms/facade/internal/gate"
 	"dms/facade/internal/sns"
+	"dms/facade/middleware"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 	"dms/tenancy"
@@ -18,7 +18,7 @@ import (
 )
 
 // createTopic also serves callers that may only observe, because frameworks use it to look up a topic's ARN.
-func (a *Adapter) createTopic(c *gate.Call, in snsRequest) (any, error) {
+func (a *Adapter) createTopic(c *middleware.Call, in snsRequest) (any, error) {
 	attributes, badAttributes := in.Attributes()
 	tags, badTags := in.Tags()
 	arn := a.TopicARN(c, in.Get("Name"))
@@ -69,7 +69,7 @@ func digestOf(tags sqs.Tags) string {
 }
 
 // matchTopic returns an error unless the topic exists with the given attributes and tags.
-func (a *Adapter) matchTopic(c *gate.Call, name string, attributes map[string]string, tags sqs.Tags) error {
+func (a *Adapter) matchTopic(c *middleware.Call, name string, attributes map[string]string, tags sqs.Tags) error {
 	if err := a.findQueue(c, domain.TopicPrefix+name, true); err != nil {
 		return err
 	}
@@ -105,17 +105,17 @@ func (a *Adapter) matchTopic(c *gate.Call, name string, attributes map[string]st
 }
 
 // currentTopic reads the topic c.Queue without a cache.
-func (a *Adapter) currentTopic(c *gate.Call) (sns.Topic, error) {
+func (a *Adapter) currentTopic(c *middleware.Call) (sns.Topic, error) {
 	q, err := a.o.Queues.Queue(c.Context(), c.Queue)
 	return sns.TopicOf(q.NewQueue), err
 }
 
-func (a *Adapter) deleteTopic(c *gate.Call, _ snsRequest) (any, error) {
+func (a *Adapter) deleteTopic(c *middleware.Call, _ snsRequest) (any, error) {
 	return a.deleteQueue(c, sqs.OfQueue{})
 }
 
 // visibleTopics returns the topics that the caller may see, by name: at most limit of them, from the name first onwards.
-func (a *Adapter) visibleTopics(c *gate.Call, first string, limit int) (map[string]domain.QueueRef, error) {
+func (a *Adapter) visibleTopics(c *middleware.Call, first string, limit int) (map[string]domain.QueueRef, error) {
 	queues, err := a.selectQueues(c, limit, func(id domain.QueueID, name string) bool {
 		return isTopicName(name) && name >= domain.TopicPrefix+first && c.MayObserve(id)
 	})
@@ -126,7 +126,7 @@ func (a *Adapter) visibleTopics(c *gate.Call, first string, limit int) (map[stri
 	return topics, err
 }
 
-func (a *Adapter) listTopics(c *gate.Call, in snsRequest) (any, error) {
+func (a *Adapter) listTopics(c *middleware.Call, in snsRequest) (any, error) {
 	start, err := in.PageStart()
 	if err != nil {
 		return nil, err
@@ -143,7 +143,7 @@ func (a *Adapter) listTopics(c *gate.Call, in snsRequest) (any, error) {
 	return list, err
 }
 
-func (a *Adapter) getTopicAttributes(c *gate.Call, in snsRequest) (any, error) {
+func (a *Adapter) getTopicAttributes(c *middleware.Call, in snsRequest) (any, error) {
 	topic, err := a.currentTopic(c)
 	if err != nil {
 		return nil, err
@@ -159,12 +159,12 @@ func (a *Adapter) getTopicAttributes(c *gate.Call, in snsRequest) (any, error) {
 	return topic.Describe(in.topic, len(groups)-pending, pending), err
 }
 
-func (a *Adapter) setTopicAttributes(c *gate.Call, in snsRequest) (any, error) {
+func (a *Adapter) setTopicAttributes(c *middleware.Call, in snsRequest) (any, error) {
 	return nil, a.changeTopic(c, in, func(sns.Topic) (map[string]string, error) { return in.Attribute(), nil })
 }
 
 // changeTopic sets the attributes that f returns. f may be called several times.
-func (a *Adapter) changeTopic(c *gate.Call, in snsRequest, f func(sns.Topic) (map[string]string, error)) error {
+func (a *Adapter) changeTopic(c *middleware.Call, in snsRequest, f func(sns.Topic) (map[string]string, error)) error {
 	var set map[string]string
 	err := a.o.SQS.ChangeSQS(c.Context(), c.Queue, func(stored map[string]string) (domain.SQSChange, error) {
 		topic := sns.TopicOf(domain.NewQueue{Name: in.topic.Topic, SQS: stored})
@@ -188,12 +188,12 @@ func (a *Adapter) changeTopic(c *gate.Call, in snsRequest, f func(sns.Topic) (ma
 
 // checkInherited checks that the caller could change every subscription that inherits one of the topic's attributes. Later
 // subscriptions inherit them too, so a topic without any also needs the "consume" permission.
-func (a *Adapter) checkInherited(c *gate.Call, attributes []string) error {
+func (a *Adapter) checkInherited(c *middleware.Call, attributes []string) error {
 	if len(attributes) == 0 {
 		return nil
 	}
 	operation := "changing the topic's " + attributes[0]
-	if err := c.CheckData(gate.MovesMessages, c.Queue.Queue, operation); err != nil || c.ManagesProject() {
+	if err := c.CheckData(middleware.MovesMessages, c.Queue.Queue, operation); err != nil || c.ManagesProject() {
 		return err
 	}
 	groups, err := a.subscriptions(c, c.Queue)
@@ -205,7 +205,7 @@ func (a *Adapter) checkInherited(c *gate.Call, attributes []string) error {
 	return err
 }
 
-func (a *Adapter) addTopicPermission(c *gate.Call, in snsRequest) (any, error) {
+func (a *Adapter) addTopicPermission(c *middleware.Call, in snsRequest) (any, error) {
 	accounts, badAccounts := in.Strings("AWSAccountId")
 	actions, badActions := in.Strings("ActionName")
 	if err := cmp.Or(badAccounts, badActions); err != nil {
@@ -218,7 +218,7 @@ func (a *Adapter) addTopicPermission(c *gate.Call, in snsRequest) (any, error) {
 	})
 }
 
-func (a *Adapter) removeTopicPermission(c *gate.Call, in snsRequest) (any, error) {
+func (a *Adapter) removeTopicPermission(c *middleware.Call, in snsRequest) (any, error) {
 	return nil, a.changeTopic(c, in, func(t sns.Topic) (map[string]string, error) {
 		policy, err := sqs.Attributes{sqs.Policy: t.Policy(in.topic)}.RemovePermission(in.Get("Label"))
 		return map[string]string{sqs.Policy: policy}, err
@@ -226,7 +226,7 @@ func (a *Adapter) removeTopicPermission(c *gate.Call, in snsRequest) (any, error
 }
 
 // tagTopic returns an empty result element, which the SDKs require of both tag changes.
-func (a *Adapter) tagTopic(c *gate.Call, in snsRequest) (any, error) {
+func (a *Adapter) tagTopic(c *middleware.Call, in snsRequest) (any, error) {
 	tags, err := in.Tags()
 	if err != nil {
 		return nil, err
@@ -234,7 +234,7 @@ func (a *Adapter) tagTopic(c *gate.Call, in snsRequest) (any, error) {
 	return struct{}{}, a.putTags(c, c.Queue, tags)
 }
 
-func (a *Adapter) untagTopic(c *gate.Call, in snsRequest) (any, error) {
+func (a *Adapter) untagTopic(c *middleware.Call, in snsRequest) (any, error) {
 	keys, err := in.Strings("TagKeys")
 	if err == nil {
 		_, err = a.untagQueue(c, sqs.QueueInput{TagKeys: keys})
@@ -242,7 +242,7 @@ func (a *Adapter) untagTopic(c *gate.Call, in snsRequest) (any, error) {
 	return struct{}{}, err
 }
 
-func (a *Adapter) listTopicTags(c *gate.Call, _ snsRequest) (any, error) {
+func (a *Adapter) listTopicTags(c *middleware.Call, _ snsRequest) (any, error) {
 	tags, err := a.o.Tags.QueueTags(c.Context(), c.Queue)
 	var list sns.TagList
 	for _, t := range tags {

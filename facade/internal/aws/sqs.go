@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"dms/facade/internal/apierror"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 	"dms/tenancy"
@@ -31,19 +31,19 @@ func sqsActions() map[string]action {
 		"ListMessageMoveTasks":       {needs: tenancy.Observe, handle: withInput((*Adapter).listMoveTasks)},
 		"CancelMessageMoveTask":      {needs: tenancy.Manage, handle: withInput((*Adapter).cancelMoveTask)},
 
-		"SendMessage":                  {needs: tenancy.Produce, class: gate.Sends, stores: true, handle: withQueue((*Adapter).sendMessage)},
-		"SendMessageBatch":             {needs: tenancy.Produce, class: gate.Sends, stores: true, handle: withQueue((*Adapter).sendMessageBatch)},
-		"ReceiveMessage":               {needs: tenancy.Consume, class: gate.Polls, handle: (*Adapter).receiveMessage},
-		"DeleteMessage":                {needs: tenancy.Consume, class: gate.Acks, handle: withQueue((*Adapter).deleteMessage)},
-		"DeleteMessageBatch":           {needs: tenancy.Consume, class: gate.Acks, handle: withQueue((*Adapter).deleteMessageBatch)},
-		"ChangeMessageVisibility":      {needs: tenancy.Consume, class: gate.Acks, handle: withQueue((*Adapter).changeVisibility)},
-		"ChangeMessageVisibilityBatch": {needs: tenancy.Consume, class: gate.Acks, handle: withQueue((*Adapter).changeVisibilityBatch)},
+		"SendMessage":                  {needs: tenancy.Produce, class: middleware.Sends, stores: true, handle: withQueue((*Adapter).sendMessage)},
+		"SendMessageBatch":             {needs: tenancy.Produce, class: middleware.Sends, stores: true, handle: withQueue((*Adapter).sendMessageBatch)},
+		"ReceiveMessage":               {needs: tenancy.Consume, class: middleware.Polls, handle: (*Adapter).receiveMessage},
+		"DeleteMessage":                {needs: tenancy.Consume, class: middleware.Acks, handle: withQueue((*Adapter).deleteMessage)},
+		"DeleteMessageBatch":           {needs: tenancy.Consume, class: middleware.Acks, handle: withQueue((*Adapter).deleteMessageBatch)},
+		"ChangeMessageVisibility":      {needs: tenancy.Consume, class: middleware.Acks, handle: withQueue((*Adapter).changeVisibility)},
+		"ChangeMessageVisibilityBatch": {needs: tenancy.Consume, class: middleware.Acks, handle: withQueue((*Adapter).changeVisibilityBatch)},
 	}
 }
 
 // withInput decodes the parameters of an action for its handler.
-func withInput[In any](handle func(*Adapter, *gate.Call, In) (any, error)) actionHandler {
-	return func(a *Adapter, c *gate.Call, request sqs.Request) (any, error) {
+func withInput[In any](handle func(*Adapter, *middleware.Call, In) (any, error)) actionHandler {
+	return func(a *Adapter, c *middleware.Call, request sqs.Request) (any, error) {
 		var in In
 		if err := request.Decode(&in); err != nil {
 			return nil, err
@@ -53,8 +53,8 @@ func withInput[In any](handle func(*Adapter, *gate.Call, In) (any, error)) actio
 }
 
 // withQueue is withInput for an action on a queue. It sets c.Queue from the queue URL.
-func withQueue[In interface{ URL() string }](handle func(*Adapter, *gate.Call, In) (any, error)) actionHandler {
-	return func(a *Adapter, c *gate.Call, request sqs.Request) (any, error) {
+func withQueue[In interface{ URL() string }](handle func(*Adapter, *middleware.Call, In) (any, error)) actionHandler {
+	return func(a *Adapter, c *middleware.Call, request sqs.Request) (any, error) {
 		var in In
 		if err := request.Decode(&in); err != nil {
 			return nil, err
@@ -83,7 +83,7 @@ func withQueue[In interface{ URL() string }](handle func(*Adapter, *gate.Call, I
 }
 
 // findSQSQueue is findQueue for SQS clients, which cannot reach topics.
-func (a *Adapter) findSQSQueue(c *gate.Call, name string, uncached bool) error {
+func (a *Adapter) findSQSQueue(c *middleware.Call, name string, uncached bool) error {
 	if strings.HasPrefix(name, domain.TopicPrefix) {
 		return &errcode.Error{Code: errcode.QueueNotFound}
 	}
@@ -91,7 +91,7 @@ func (a *Adapter) findSQSQueue(c *gate.Call, name string, uncached bool) error {
 }
 
 // findQueue sets c.Queue to the queue with this name, if the caller may use it.
-func (a *Adapter) findQueue(c *gate.Call, name string, uncached bool) error {
+func (a *Adapter) findQueue(c *middleware.Call, name string, uncached bool) error {
 	ref, err := a.o.SQS.QueueNamed(c.Context(), c.Project.ID, name, uncached)
 	if err != nil {
 		return err
@@ -109,7 +109,7 @@ func (a *Adapter) findQueue(c *gate.Call, name string, uncached bool) error {
 
 // validate calls accepts with the cached settings of c.Queue. If it rejects anything, validate calls it again with the current
 // settings, because another node may have changed or recreated the queue. It returns the settings of the last call.
-func (a *Adapter) validate(c *gate.Call, accepts func(domain.Queue) bool) (domain.Queue, error) {
+func (a *Adapter) validate(c *middleware.Call, accepts func(domain.Queue) bool) (domain.Queue, error) {
 	q, _, err := a.o.SQS.SQSQueue(c.Context(), c.Queue)
 	if err != nil || accepts(q) {
 		return q, err

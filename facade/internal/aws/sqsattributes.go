@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"dms/facade/internal/apierror"
-	"dms/facade/internal/gate"
 	"dms/facade/internal/sqsqueue"
+	"dms/facade/middleware"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 	"dms/tenancy"
@@ -19,7 +19,7 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-func (a *Adapter) getQueueAttributes(c *gate.Call, in sqs.QueueInput) (any, error) {
+func (a *Adapter) getQueueAttributes(c *middleware.Call, in sqs.QueueInput) (any, error) {
 	q, groups, err := a.o.Groups.Groups(c.Context(), c.Queue, domain.GroupView{Counters: slices.ContainsFunc(in.AttributeNames, sqs.Counts)})
 	if err != nil {
 		return nil, err
@@ -50,7 +50,7 @@ func (a *Adapter) getQueueAttributes(c *gate.Call, in sqs.QueueInput) (any, erro
 	return sqs.QueueAttributes{Attributes: a.MaskAttributes(c, some)}, err
 }
 
-func (a *Adapter) setQueueAttributes(c *gate.Call, in sqs.QueueInput) (any, error) {
+func (a *Adapter) setQueueAttributes(c *middleware.Call, in sqs.QueueInput) (any, error) {
 	if len(in.Attributes) == 0 {
 		return nil, sqs.Errorf(sqs.MissingParameter, "The request must contain the parameter Attribute.Name.")
 	}
@@ -58,7 +58,7 @@ func (a *Adapter) setQueueAttributes(c *gate.Call, in sqs.QueueInput) (any, erro
 }
 
 // ChangeAttributes updates the attributes of the call's queue. f receives the current attributes and returns the changes.
-func (a *Adapter) ChangeAttributes(c *gate.Call, f func(sqs.Attributes) (sqs.Attributes, error)) error {
+func (a *Adapter) ChangeAttributes(c *middleware.Call, f func(sqs.Attributes) (sqs.Attributes, error)) error {
 	q, _, err := a.o.SQS.SQSQueue(c.Context(), c.Queue)
 	if err != nil {
 		return err
@@ -93,8 +93,8 @@ func (a *Adapter) ChangeAttributes(c *gate.Call, f func(sqs.Attributes) (sqs.Att
 
 // CheckMaxConsumeCount checks a new max_consume_count of the call's queue. A redrive policy inherits it as its maxReceiveCount, so
 // it needs the permissions for setting that policy.
-func (a *Adapter) CheckMaxConsumeCount(c *gate.Call, count int) error {
-	if count == 0 || c.ManagesProject() && c.May(tenancy.Consume, gate.AllQueues) { // 0 removes the policy
+func (a *Adapter) CheckMaxConsumeCount(c *middleware.Call, count int) error {
+	if count == 0 || c.ManagesProject() && c.May(tenancy.Consume, middleware.AllQueues) { // 0 removes the policy
 		return nil
 	}
 	q, err := a.o.Queues.Queue(c.Context(), c.Queue)
@@ -116,7 +116,7 @@ func (a *Adapter) CheckMaxConsumeCount(c *gate.Call, count int) error {
 }
 
 // bindDeadLetterQueue validates the redrive policy in the attributes, and records which queue it refers to.
-func (a *Adapter) bindDeadLetterQueue(c *gate.Call, attributes sqs.Attributes, source domain.NewQueue) error {
+func (a *Adapter) bindDeadLetterQueue(c *middleware.Call, attributes sqs.Attributes, source domain.NewQueue) error {
 	policy := attributes.Redrive()
 	if policy.Target == "" {
 		return nil
@@ -159,7 +159,7 @@ func (a *Adapter) bindDeadLetterQueue(c *gate.Call, attributes sqs.Attributes, s
 	return nil
 }
 
-func (a *Adapter) addQueuePermission(c *gate.Call, in sqs.PermissionInput) (any, error) {
+func (a *Adapter) addQueuePermission(c *middleware.Call, in sqs.PermissionInput) (any, error) {
 	q, _, err := a.o.SQS.SQSQueue(c.Context(), c.Queue)
 	if err != nil {
 		return nil, err
@@ -170,7 +170,7 @@ func (a *Adapter) addQueuePermission(c *gate.Call, in sqs.PermissionInput) (any,
 	})
 }
 
-func (a *Adapter) removeQueuePermission(c *gate.Call, in sqs.PermissionInput) (any, error) {
+func (a *Adapter) removeQueuePermission(c *middleware.Call, in sqs.PermissionInput) (any, error) {
 	return nil, a.ChangeAttributes(c, func(attrs sqs.Attributes) (sqs.Attributes, error) {
 		policy, err := attrs.RemovePermission(in.Label)
 		return sqs.Attributes{sqs.Policy: policy}, err
@@ -178,7 +178,7 @@ func (a *Adapter) removeQueuePermission(c *gate.Call, in sqs.PermissionInput) (a
 }
 
 // noteSQSAttributes adds the attributes that a call has set to its audit record, and logs those that are not enforced.
-func (a *Adapter) noteSQSAttributes(c *gate.Call, given, stored sqs.Attributes) {
+func (a *Adapter) noteSQSAttributes(c *middleware.Call, given, stored sqs.Attributes) {
 	object, set := &c.Info.Object, make(sqs.Attributes)
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		set[name] = stored[name]

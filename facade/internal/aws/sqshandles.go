@@ -5,14 +5,14 @@ import (
 	"time"
 
 	"dms/facade/internal/apierror"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
 // useHandles deletes messages or changes their visibility, and returns an error or nil for each.
-func (a *Adapter) useHandles(c *gate.Call, all []sqs.HandleInput, remove bool) ([]error, error) {
+func (a *Adapter) useHandles(c *middleware.Call, all []sqs.HandleInput, remove bool) ([]error, error) {
 	_, group, err := a.o.SQS.SQSQueue(c.Context(), c.Queue)
 	if err != nil {
 		return nil, err
@@ -35,7 +35,7 @@ func (a *Adapter) useHandles(c *gate.Call, all []sqs.HandleInput, remove bool) (
 }
 
 // useHandlesOf is useHandles for a given group, and does not translate the errors.
-func (a *Adapter) useHandlesOf(c *gate.Call, group domain.GroupID, all []sqs.HandleInput, remove bool) ([]error, error) {
+func (a *Adapter) useHandlesOf(c *middleware.Call, group domain.GroupID, all []sqs.HandleInput, remove bool) ([]error, error) {
 	rejected := make([]error, len(all))
 	uses, indexes := make([]domain.HandleUse, 0, len(all)), make([]int, 0, len(all))
 	for i, in := range all {
@@ -86,7 +86,7 @@ func handleError(in sqs.HandleInput, err error, remove bool) error {
 }
 
 // useHandle is useHandles for a request with one message.
-func (a *Adapter) useHandle(c *gate.Call, in sqs.HandleInput, remove bool) (any, error) {
+func (a *Adapter) useHandle(c *middleware.Call, in sqs.HandleInput, remove bool) (any, error) {
 	rejected, err := a.useHandles(c, []sqs.HandleInput{in}, remove)
 	if err != nil {
 		return nil, err
@@ -94,16 +94,16 @@ func (a *Adapter) useHandle(c *gate.Call, in sqs.HandleInput, remove bool) (any,
 	return nil, rejected[0]
 }
 
-func (a *Adapter) deleteMessage(c *gate.Call, in sqs.HandleInput) (any, error) {
+func (a *Adapter) deleteMessage(c *middleware.Call, in sqs.HandleInput) (any, error) {
 	return a.useHandle(c, in, true)
 }
 
-func (a *Adapter) changeVisibility(c *gate.Call, in sqs.HandleInput) (any, error) {
+func (a *Adapter) changeVisibility(c *middleware.Call, in sqs.HandleInput) (any, error) {
 	return a.useHandle(c, in, false)
 }
 
 // useHandleBatch is useHandles for a batch.
-func (a *Adapter) useHandleBatch(c *gate.Call, in sqs.BatchInput[sqs.HandleInput], remove bool) (done []sqs.Done, failed []sqs.Failed, err error) {
+func (a *Adapter) useHandleBatch(c *middleware.Call, in sqs.BatchInput[sqs.HandleInput], remove bool) (done []sqs.Done, failed []sqs.Failed, err error) {
 	if err := sqs.CheckBatch(in.Entries, func(e sqs.HandleInput) string { return e.ID }); err != nil {
 		return nil, nil, err
 	}
@@ -121,12 +121,12 @@ func (a *Adapter) useHandleBatch(c *gate.Call, in sqs.BatchInput[sqs.HandleInput
 	return done, failed, nil
 }
 
-func (a *Adapter) deleteMessageBatch(c *gate.Call, in sqs.BatchInput[sqs.HandleInput]) (any, error) {
+func (a *Adapter) deleteMessageBatch(c *middleware.Call, in sqs.BatchInput[sqs.HandleInput]) (any, error) {
 	done, failed, err := a.useHandleBatch(c, in, true)
 	return sqs.DeleteResult{Successful: done, Failed: failed}, err
 }
 
-func (a *Adapter) changeVisibilityBatch(c *gate.Call, in sqs.BatchInput[sqs.HandleInput]) (any, error) {
+func (a *Adapter) changeVisibilityBatch(c *middleware.Call, in sqs.BatchInput[sqs.HandleInput]) (any, error) {
 	done, failed, err := a.useHandleBatch(c, in, false)
 	return sqs.ChangeResult{Successful: done, Failed: failed}, err
 }

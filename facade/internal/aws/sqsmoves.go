@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"dms/facade/internal/apierror"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 	"dms/tenancy"
@@ -26,7 +26,7 @@ const maxTaskHandle = 1024
 // MaxMoveRate is the highest rate limit of a task, in messages per second.
 const MaxMoveRate = 500
 
-func (a *Adapter) startMoveTask(c *gate.Call, in sqs.MoveInput) (any, error) {
+func (a *Adapter) startMoveTask(c *middleware.Call, in sqs.MoveInput) (any, error) {
 	rate, err := in.MaxNumberOfMessagesPerSecond.Within("MaxNumberOfMessagesPerSecond", 1, MaxMoveRate, 0)
 	if err != nil {
 		return nil, err
@@ -50,9 +50,9 @@ func (a *Adapter) startMoveTask(c *gate.Call, in sqs.MoveInput) (any, error) {
 }
 
 // StartMove starts to move the messages of the call's queue to the named queue, or to their sources if to is zero.
-func (a *Adapter) StartMove(c *gate.Call, to domain.QueueRef, name string, rate int) (domain.Job, error) {
+func (a *Adapter) StartMove(c *middleware.Call, to domain.QueueRef, name string, rate int) (domain.Job, error) {
 	if to.Queue != "" { // any queue can be named in a redrive policy, so its messages need not be dead letters
-		if err := c.CheckData(gate.MovesMessages, c.Queue.Queue, "a move task with a destination"); err != nil {
+		if err := c.CheckData(middleware.MovesMessages, c.Queue.Queue, "a move task with a destination"); err != nil {
 			return domain.Job{}, err
 		}
 	}
@@ -88,7 +88,7 @@ func (a *Adapter) StartMove(c *gate.Call, to domain.QueueRef, name string, rate 
 }
 
 // findQueueByARN finds the queue that a parameter names, and returns its name.
-func (a *Adapter) findQueueByARN(c *gate.Call, parameter, arn string) (string, error) {
+func (a *Adapter) findQueueByARN(c *middleware.Call, parameter, arn string) (string, error) {
 	missing := sqs.Errorf(sqs.ResourceNotFound, "The resource that you specified for the %s parameter doesn't exist.", parameter)
 	name, ok := a.queueOfARN(c, arn)
 	if !ok {
@@ -110,12 +110,12 @@ func taskHandle(j domain.Job, source string) string {
 }
 
 // moveTasks returns the tasks of the call's queue, newest first.
-func (a *Adapter) moveTasks(c *gate.Call) ([]domain.Job, error) {
+func (a *Adapter) moveTasks(c *middleware.Call) ([]domain.Job, error) {
 	jobs, err := a.o.Workbench.Jobs(c.Context(), c.Queue)
 	return slices.DeleteFunc(jobs, func(j domain.Job) bool { return !j.Request.Queued }), err
 }
 
-func (a *Adapter) listMoveTasks(c *gate.Call, in sqs.MoveInput) (any, error) {
+func (a *Adapter) listMoveTasks(c *middleware.Call, in sqs.MoveInput) (any, error) {
 	maximum, err := in.MaxResults.Within("MaxResults", 1, 10, 1)
 	if err != nil {
 		return nil, err
@@ -152,7 +152,7 @@ func (a *Adapter) listMoveTasks(c *gate.Call, in sqs.MoveInput) (any, error) {
 
 var moveStates = map[domain.JobState]string{domain.JobRunning: "RUNNING", domain.JobDone: "COMPLETED", domain.JobCancelled: "CANCELLED", domain.JobFailed: "FAILED"}
 
-func (a *Adapter) cancelMoveTask(c *gate.Call, in sqs.TaskHandle) (any, error) {
+func (a *Adapter) cancelMoveTask(c *middleware.Call, in sqs.TaskHandle) (any, error) {
 	var h moveHandle
 	text, err := base64.StdEncoding.DecodeString(in.TaskHandle)
 	if err != nil || len(text) > maxTaskHandle || json.Unmarshal(text, &h) != nil || h.Task == "" {

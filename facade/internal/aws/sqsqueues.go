@@ -7,14 +7,14 @@ import (
 	"strings"
 
 	"dms/facade/internal/apierror"
-	"dms/facade/internal/gate"
 	"dms/facade/internal/sqsqueue"
+	"dms/facade/middleware"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
-func (a *Adapter) createQueue(c *gate.Call, in sqs.CreateQueueInput) (any, error) {
+func (a *Adapter) createQueue(c *middleware.Call, in sqs.CreateQueueInput) (any, error) {
 	if _, err := a.EnsureQueue(c, in); err != nil {
 		return nil, err
 	}
@@ -22,7 +22,7 @@ func (a *Adapter) createQueue(c *gate.Call, in sqs.CreateQueueInput) (any, error
 }
 
 // EnsureQueue creates a queue unless it exists with the same attributes, and returns its ID.
-func (a *Adapter) EnsureQueue(c *gate.Call, in sqs.CreateQueueInput) (domain.QueueID, error) {
+func (a *Adapter) EnsureQueue(c *middleware.Call, in sqs.CreateQueueInput) (domain.QueueID, error) {
 	fifo := strings.EqualFold(in.Attributes[sqs.FifoQueue], "true")
 	if err := sqs.CheckName(in.QueueName, fifo); err != nil {
 		return "", err
@@ -67,7 +67,7 @@ func (a *Adapter) EnsureQueue(c *gate.Call, in sqs.CreateQueueInput) (domain.Que
 
 // matchQueue returns the ID of the queue that a client wants to create, or "" if it does not exist. It returns an error if the queue
 // exists with other attributes.
-func (a *Adapter) matchQueue(c *gate.Call, in sqs.CreateQueueInput) (domain.QueueID, error) {
+func (a *Adapter) matchQueue(c *middleware.Call, in sqs.CreateQueueInput) (domain.QueueID, error) {
 	var q domain.Queue
 	ref, err := a.o.SQS.QueueNamed(c.Context(), c.Project.ID, in.QueueName, true)
 	if err == nil {
@@ -87,7 +87,7 @@ func (a *Adapter) matchQueue(c *gate.Call, in sqs.CreateQueueInput) (domain.Queu
 	return ref.Queue, sqs.Attributes(a.inOwnAccount(c, sqsqueue.Settings(q))).Differs(a.inOwnAccount(c, in.Attributes))
 }
 
-func (a *Adapter) getQueueURL(c *gate.Call, in sqs.QueueInput) (any, error) {
+func (a *Adapter) getQueueURL(c *middleware.Call, in sqs.QueueInput) (any, error) {
 	if in.QueueName == "" {
 		return nil, sqs.Errorf(sqs.MissingParameter, "The request must contain the parameter QueueName.")
 	}
@@ -102,12 +102,12 @@ func (a *Adapter) getQueueURL(c *gate.Call, in sqs.QueueInput) (any, error) {
 
 const maxListed = 1000
 
-func (a *Adapter) listQueues(c *gate.Call, in sqs.ListInput) (any, error) {
+func (a *Adapter) listQueues(c *middleware.Call, in sqs.ListInput) (any, error) {
 	urls, next, err := a.queuePage(c, in, in.QueueNamePrefix, nil)
 	return sqs.QueueList{QueueUrls: urls, NextToken: next}, err
 }
 
-func (a *Adapter) listDeadLetterSources(c *gate.Call, in sqs.ListInput) (any, error) {
+func (a *Adapter) listDeadLetterSources(c *middleware.Call, in sqs.ListInput) (any, error) {
 	target, err := a.o.Queues.Queue(c.Context(), c.Queue)
 	if err != nil {
 		return nil, err
@@ -121,7 +121,7 @@ func (a *Adapter) listDeadLetterSources(c *gate.Call, in sqs.ListInput) (any, er
 
 // queuePage returns one page of the URLs of the queues that have the prefix and that the caller may see, sorted by name, and the
 // token of the next page. If dead is set, it lists only the queues whose dead letters go there.
-func (a *Adapter) queuePage(c *gate.Call, in sqs.ListInput, prefix string, dead *domain.Queue) (urls []string, next string, err error) {
+func (a *Adapter) queuePage(c *middleware.Call, in sqs.ListInput, prefix string, dead *domain.Queue) (urls []string, next string, err error) {
 	maximum, err := in.MaxResults.Within("MaxResults", 1, maxListed, maxListed)
 	if err != nil {
 		return nil, "", err
@@ -158,12 +158,12 @@ func (a *Adapter) queuePage(c *gate.Call, in sqs.ListInput, prefix string, dead 
 	return urls, next, nil
 }
 
-func (a *Adapter) deleteQueue(c *gate.Call, _ sqs.OfQueue) (any, error) {
+func (a *Adapter) deleteQueue(c *middleware.Call, _ sqs.OfQueue) (any, error) {
 	return nil, a.ops.Delete(c)
 }
 
 // purgeQueue removes all messages, including delayed ones.
-func (a *Adapter) purgeQueue(c *gate.Call, _ sqs.OfQueue) (any, error) {
+func (a *Adapter) purgeQueue(c *middleware.Call, _ sqs.OfQueue) (any, error) {
 	for _, source := range []domain.Source{domain.InDelay, domain.InQueue} {
 		if _, err := a.ops.Purge(c, domain.Purge{Source: source}); err != nil {
 			return nil, err
@@ -172,11 +172,11 @@ func (a *Adapter) purgeQueue(c *gate.Call, _ sqs.OfQueue) (any, error) {
 	return nil, nil
 }
 
-func (a *Adapter) tagQueue(c *gate.Call, in sqs.QueueInput) (any, error) {
+func (a *Adapter) tagQueue(c *middleware.Call, in sqs.QueueInput) (any, error) {
 	return nil, a.putTags(c, c.Queue, in.Tags)
 }
 
-func (a *Adapter) putTags(c *gate.Call, ref domain.QueueRef, tags sqs.Tags) error {
+func (a *Adapter) putTags(c *middleware.Call, ref domain.QueueRef, tags sqs.Tags) error {
 	if err := tags.Check(); err != nil {
 		return err
 	}
@@ -187,7 +187,7 @@ func (a *Adapter) putTags(c *gate.Call, ref domain.QueueRef, tags sqs.Tags) erro
 	return a.o.SQS.PutSQSTags(c.Context(), ref, all)
 }
 
-func (a *Adapter) untagQueue(c *gate.Call, in sqs.QueueInput) (any, error) {
+func (a *Adapter) untagQueue(c *middleware.Call, in sqs.QueueInput) (any, error) {
 	if len(in.TagKeys) == 0 {
 		return nil, sqs.Errorf(sqs.InvalidParameterValue, "Tag keys must be between 1 and 128 characters in length.")
 	}
@@ -199,7 +199,7 @@ func (a *Adapter) untagQueue(c *gate.Call, in sqs.QueueInput) (any, error) {
 	return nil, err
 }
 
-func (a *Adapter) listQueueTags(c *gate.Call, _ sqs.OfQueue) (any, error) {
+func (a *Adapter) listQueueTags(c *middleware.Call, _ sqs.OfQueue) (any, error) {
 	tags, err := a.o.Tags.QueueTags(c.Context(), c.Queue)
 	response := sqs.QueueTags{Tags: make(sqs.Tags)}
 	for _, t := range tags {

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"dms/facade/internal/apierror"
-	"dms/facade/internal/gate"
 	"dms/facade/internal/sqsqueue"
+	"dms/facade/middleware"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
@@ -19,12 +19,14 @@ import (
 const maxVisibilityTimeout = int(domain.MaxHold / time.Second)
 
 // receiveMessage needs the request as well as its parameters, because it writes the response itself.
-func (a *Adapter) receiveMessage(c *gate.Call, request sqs.Request) (any, error) {
-	receive := func(a *Adapter, c *gate.Call, in sqs.ReceiveInput) (any, error) { return a.receive(c, request, in) }
+func (a *Adapter) receiveMessage(c *middleware.Call, request sqs.Request) (any, error) {
+	receive := func(a *Adapter, c *middleware.Call, in sqs.ReceiveInput) (any, error) {
+		return a.receive(c, request, in)
+	}
 	return withQueue(receive)(a, c, request)
 }
 
-func (a *Adapter) receive(c *gate.Call, request sqs.Request, in sqs.ReceiveInput) (any, error) {
+func (a *Adapter) receive(c *middleware.Call, request sqs.Request, in sqs.ReceiveInput) (any, error) {
 	q, group, err := a.o.SQS.SQSQueue(c.Context(), c.Queue)
 	if err != nil {
 		return nil, err
@@ -65,7 +67,7 @@ func (a *Adapter) receive(c *gate.Call, request sqs.Request, in sqs.ReceiveInput
 // defaultMessageGroup is the MessageGroupId of a FIFO message that was sent through REST without a key. FIFO clients require one.
 const defaultMessageGroup = "default"
 
-func (a *Adapter) receivedMessage(c *gate.Call, request sqs.Request, in sqs.ReceiveInput, mode domain.Mode, d domain.Delivery) (m sqs.ReceivedMessage, err error) {
+func (a *Adapter) receivedMessage(c *middleware.Call, request sqs.Request, in sqs.ReceiveInput, mode domain.Mode, d domain.Delivery) (m sqs.ReceivedMessage, err error) {
 	content, err := sqs.ReadContent(d.Payload)
 	if err != nil {
 		return m, err

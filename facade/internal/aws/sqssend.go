@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"fmt"
 
-	"dms/facade/internal/gate"
 	"dms/facade/internal/sqsqueue"
+	"dms/facade/middleware"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 )
 
-func (a *Adapter) sendMessage(c *gate.Call, in sqs.SendInput) (any, error) {
+func (a *Adapter) sendMessage(c *middleware.Call, in sqs.SendInput) (any, error) {
 	var out *outgoingMessage
 	var invalid error
 	q, err := a.validate(c, func(q domain.Queue) bool {
@@ -34,7 +34,7 @@ type outgoingMessage struct {
 }
 
 // prepareMessage validates a message against the queue's attributes, and builds its stored form.
-func prepareMessage(c *gate.Call, q domain.Queue, attrs sqs.Attributes, in sqs.SendInput) (*outgoingMessage, error) {
+func prepareMessage(c *middleware.Call, q domain.Queue, attrs sqs.Attributes, in sqs.SendInput) (*outgoingMessage, error) {
 	content, delay, err := attrs.Accept(in)
 	if err != nil {
 		return nil, err
@@ -59,7 +59,7 @@ func prepareMessage(c *gate.Call, q domain.Queue, attrs sqs.Attributes, in sqs.S
 }
 
 // Send stores messages, and records the result of each.
-func (a *Adapter) storeMessages(c *gate.Call, q domain.Queue, all []*outgoingMessage) error {
+func (a *Adapter) storeMessages(c *middleware.Call, q domain.Queue, all []*outgoingMessage) error {
 	req := domain.Send{InOrder: q.Mode == domain.FIFO, Messages: make([]domain.Message, 0, len(all))}
 	for _, out := range all {
 		req.Messages = append(req.Messages, out.message)
@@ -77,7 +77,7 @@ func (a *Adapter) storeMessages(c *gate.Call, q domain.Queue, all []*outgoingMes
 	return nil
 }
 
-func (a *Adapter) sendMessageBatch(c *gate.Call, in sqs.SendBatch) (any, error) {
+func (a *Adapter) sendMessageBatch(c *middleware.Call, in sqs.SendBatch) (any, error) {
 	if err := sqs.CheckBatch(in.Entries, func(e sqs.SendInput) string { return e.ID }); err != nil {
 		return nil, err
 	}

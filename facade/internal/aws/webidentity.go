@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
-	"dms/facade/internal/gate"
 	"dms/facade/internal/sns"
+	"dms/facade/middleware"
 	"dms/facade/sqs"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
@@ -59,7 +59,7 @@ type exchangeResult struct {
 }
 
 // runUnsigned serves a request without a signature. Only the token exchange and the confirmation of a subscription need none.
-func (a *Adapter) runUnsigned(c *gate.Call, protocol *Protocol) error {
+func (a *Adapter) runUnsigned(c *middleware.Call, protocol *Protocol) error {
 	missing := &errcode.Error{Code: errcode.TokenMissing}
 	if a.o.WebIdentity == nil && a.o.Confirmations == nil || sqs.IsJSON(c.Request) || !isRoot(c.Request) {
 		return missing
@@ -89,16 +89,16 @@ func (a *Adapter) runUnsigned(c *gate.Call, protocol *Protocol) error {
 }
 
 // runLogin runs an action whose handler verifies a credential itself.
-func (a *Adapter) runLogin(c *gate.Call, act action, request sqs.Request) error {
+func (a *Adapter) runLogin(c *middleware.Call, act action, request sqs.Request) error {
 	c.Info.Action, c.Info.CountUse = request.Action, true
 	rt := &c.Route
 	rt.Action, rt.Public, rt.Login, rt.AnyMember = request.Action, true, true, true
-	rt.Handler = func(c *gate.Call) error { return a.respond(c, act, request) }
+	rt.Handler = func(c *middleware.Call) error { return a.respond(c, act, request) }
 	return a.gate.Execute(c)
 }
 
 // assumeRoleWithWebIdentity exchanges an identity provider's token for temporary credentials.
-func (a *Adapter) assumeRoleWithWebIdentity(c *gate.Call, request sqs.Request) (any, error) {
+func (a *Adapter) assumeRoleWithWebIdentity(c *middleware.Call, request sqs.Request) (any, error) {
 	if a.o.WebIdentity == nil {
 		return nil, request.Unknown()
 	}
@@ -106,7 +106,7 @@ func (a *Adapter) assumeRoleWithWebIdentity(c *gate.Call, request sqs.Request) (
 	if err != nil {
 		return nil, err
 	}
-	if err := a.gate.CheckAuthFailures(c, gate.Token(in.token)); err != nil {
+	if err := a.gate.CheckAuthFailures(c, middleware.Token(in.token)); err != nil {
 		return nil, err
 	}
 	id, notAfter, err := a.o.WebIdentity.VerifyWebIdentity(c.Context(), in.token)
@@ -114,7 +114,7 @@ func (a *Adapter) assumeRoleWithWebIdentity(c *gate.Call, request sqs.Request) (
 		err = a.gate.CheckCertificate(c.Request, id)
 	}
 	if err != nil {
-		return nil, gate.TokenError(err)
+		return nil, middleware.TokenError(err)
 	}
 	a.gate.SetCaller(c, id)
 	if id, err = a.narrowToRole(id, in.account, in.role); err != nil {
@@ -122,7 +122,7 @@ func (a *Adapter) assumeRoleWithWebIdentity(c *gate.Call, request sqs.Request) (
 	}
 	a.gate.SetCaller(c, id)
 	c.Signed = false // only the token counts
-	project, _ := gate.OnlyProject(id)
+	project, _ := middleware.OnlyProject(id)
 	release, err := a.gate.TakeSlot(c, project)
 	if err != nil {
 		return nil, err
@@ -136,9 +136,9 @@ func (a *Adapter) assumeRoleWithWebIdentity(c *gate.Call, request sqs.Request) (
 	}
 	issued, err := a.o.WebIdentity.IssueTemporary(id, in.sessionName, notAfter)
 	if err != nil {
-		return nil, gate.TokenError(err)
+		return nil, middleware.TokenError(err)
 	}
-	a.gate.NoteIssued(c, gate.SigningKey(issued.KeyID, issued.SessionToken))
+	a.gate.NoteIssued(c, middleware.SigningKey(issued.KeyID, issued.SessionToken))
 	out := exchangeResult{Subject: id.Subject, Provider: id.Issuer, Audience: audienceOf(in.token)}
 	out.ARN, out.RoleID = a.assumedRole(id, in.sessionName)
 	keys := &out.Credentials
@@ -223,7 +223,7 @@ func (a *Adapter) narrowToRole(id tenancy.Identity, account, name string) (tenan
 
 // assumedRole returns the ARN and the user ID of a role session.
 func (a *Adapter) assumedRole(id tenancy.Identity, sessionName string) (arn, userID string) {
-	project, _ := gate.OnlyProject(id)
+	project, _ := middleware.OnlyProject(id)
 	var roles []string
 	for _, role := range id.Grants[project].Roles {
 		roles = append(roles, string(role))
@@ -258,7 +258,7 @@ func stsActions() map[string]action {
 
 // getCallerIdentity describes an access key as an IAM user, and temporary credentials as an assumed role. Tools call it to validate
 // credentials and to learn the account ID.
-func (a *Adapter) getCallerIdentity(c *gate.Call, _ sqs.Request) (any, error) {
+func (a *Adapter) getCallerIdentity(c *middleware.Call, _ sqs.Request) (any, error) {
 	caller := c.Caller()
 	arn, userID := a.callerARN(c), caller.Subject
 	if caller.Session != nil {

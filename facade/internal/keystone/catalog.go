@@ -3,7 +3,7 @@ package keystone
 import (
 	"net/http"
 
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/tenancy"
 )
 
@@ -45,7 +45,7 @@ func (a *Adapter) catalog(r *http.Request, project tenancy.ProjectID) []catalogE
 	return all
 }
 
-func (a *Adapter) showCatalog(c *gate.Call) error {
+func (a *Adapter) showCatalog(c *middleware.Call) error {
 	var project tenancy.ProjectID
 	caller := c.Caller()
 	if claimed := tenancy.ProjectID(c.Request.Header.Get("X-Project-Id")); caller.Member(claimed) {

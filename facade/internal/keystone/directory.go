@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"slices"
 
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/tenancy"
 )
 
@@ -21,7 +21,7 @@ type listLinks struct {
 	Next     *string `json:"next"`
 }
 
-func (a *Adapter) links(c *gate.Call) listLinks {
+func (a *Adapter) links(c *middleware.Call) listLinks {
 	return listLinks{Self: a.gate.BaseURL(c.Request) + c.Request.URL.EscapedPath()}
 }
 
@@ -62,7 +62,7 @@ func (a *Adapter) projectName(id tenancy.ProjectID, grant tenancy.Grant) string 
 }
 
 // listOwnProjects lists the caller's projects, optionally filtered by name.
-func (a *Adapter) listOwnProjects(c *gate.Call) error {
+func (a *Adapter) listOwnProjects(c *middleware.Call) error {
 	name := c.Query.Single("name")
 	if c.Query.Err != nil {
 		return c.Query.Err
@@ -91,7 +91,7 @@ type domainList struct {
 	Links   listLinks    `json:"links"`
 }
 
-func (a *Adapter) listDomains(c *gate.Call) error {
+func (a *Adapter) listDomains(c *middleware.Call) error {
 	name := c.Query.Single("name")
 	if c.Query.Err != nil {
 		return c.Query.Err
@@ -115,7 +115,7 @@ type userList struct {
 }
 
 // listUsers lists only the caller.
-func (a *Adapter) listUsers(c *gate.Call) error {
+func (a *Adapter) listUsers(c *middleware.Call) error {
 	name := c.Query.Single("name")
 	if c.Query.Err != nil {
 		return c.Query.Err

@@ -8,7 +8,7 @@ import (
 
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/decode"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/tenancy"
 	"dms/tenancy/auth/token"
 	"dms/tenancy/base/errcode"
@@ -19,14 +19,14 @@ import (
 
 // createToken issues a token in exchange for an access key and its secret, or for another token. The user name is the access key
 // ID. The service neither accepts nor forwards passwords of identity providers.
-func (a *Adapter) createToken(c *gate.Call) error {
+func (a *Adapter) createToken(c *middleware.Call) error {
 	req, err := parseAuth(c.Body)
 	if err != nil {
 		return decode.ManageError(err)
 	}
-	presented := gate.KeySecret(req.user, req.secret)
+	presented := middleware.KeySecret(req.user, req.secret)
 	if req.method == methodToken {
-		presented = gate.Token(req.secret)
+		presented = middleware.Token(req.secret)
 	}
 	if err := a.gate.CheckAuthFailures(c, presented); err != nil {
 		return err
@@ -54,7 +54,7 @@ func (a *Adapter) createToken(c *gate.Call) error {
 }
 
 // federate exchanges an identity provider's token for an unscoped token, which can then be exchanged for a project's token.
-func (a *Adapter) federate(c *gate.Call) error {
+func (a *Adapter) federate(c *middleware.Call) error {
 	scheme, raw, _ := strings.Cut(c.Request.Header.Get("Authorization"), " ")
 	if raw = textfile.Trim(raw); !strings.EqualFold(scheme, "Bearer") || raw == "" || len(c.Request.Header.Values("Authorization")) != 1 {
 		return &errcode.Error{Code: errcode.TokenMissing}
@@ -63,7 +63,7 @@ func (a *Adapter) federate(c *gate.Call) error {
 }
 
 // exchangeToken exchanges an identity provider's ID token for a token of this service.
-func (a *Adapter) exchangeToken(c *gate.Call) error {
+func (a *Adapter) exchangeToken(c *middleware.Call) error {
 	idToken, scope, err := parseExchange(c.Body)
 	if err != nil {
 		return decode.ManageError(err)
@@ -72,8 +72,8 @@ func (a *Adapter) exchangeToken(c *gate.Call) error {
 }
 
 // exchange responds with a token of this service in exchange for an identity provider's token.
-func (a *Adapter) exchange(c *gate.Call, raw, provider, protocol string, s scope) error {
-	if err := a.gate.CheckAuthFailures(c, gate.Token(raw)); err != nil {
+func (a *Adapter) exchange(c *middleware.Call, raw, provider, protocol string, s scope) error {
+	if err := a.gate.CheckAuthFailures(c, middleware.Token(raw)); err != nil {
 		return err
 	}
 	id, notAfter, err := a.o.Exchange.VerifyIDToken(c.Context(), provider, raw)
@@ -81,14 +81,14 @@ func (a *Adapter) exchange(c *gate.Call, raw, provider, protocol string, s scope
 		err = a.gate.CheckCertificate(c.Request, id)
 	}
 	if err != nil {
-		return gate.TokenError(err)
+		return middleware.TokenError(err)
 	}
 	a.gate.SetCaller(c, id)
 	return a.issueToken(c, tokenInfo{id: id, method: "mapped", provider: provider, protocol: protocol, expires: notAfter}, s)
 }
 
 // issueToken responds with a token for the scope.
-func (a *Adapter) issueToken(c *gate.Call, i tokenInfo, s scope) error {
+func (a *Adapter) issueToken(c *middleware.Call, i tokenInfo, s scope) error {
 	c.Info.CountUse = true
 	project, err := a.chooseProject(s, a.usableProjects(i.id))
 	if err != nil {
@@ -124,7 +124,7 @@ func (a *Adapter) issueToken(c *gate.Call, i tokenInfo, s scope) error {
 	case err != nil:
 		return errcode.Wrap(errcode.Internal, err)
 	}
-	a.gate.NoteIssued(c, gate.Token(sealed))
+	a.gate.NoteIssued(c, middleware.Token(sealed))
 	i.issued, i.expires = a.o.Now(), expires
 	i.id.TokenID = "" // the ID belongs to the presented token
 	c.Writer.Header().Set(subjectTokenHeader, sealed)

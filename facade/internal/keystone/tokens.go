@@ -5,14 +5,14 @@ import (
 	"net/http"
 
 	"dms/facade/internal/apierror"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
 
 // showToken describes the token in X-Subject-Token. Any caller who has the token may inspect it, because that caller could also
 // use it.
-func (a *Adapter) showToken(c *gate.Call) error {
+func (a *Adapter) showToken(c *middleware.Call) error {
 	t, err := a.subjectToken(c)
 	if err != nil {
 		return err
@@ -36,14 +36,14 @@ func (a *Adapter) showToken(c *gate.Call) error {
 
 // revokeToken revokes the token in X-Subject-Token and all tokens that were issued in exchange for it. A certificate-bound token
 // can be revoked without the certificate, because its owner may have lost that.
-func (a *Adapter) revokeToken(c *gate.Call) error {
+func (a *Adapter) revokeToken(c *middleware.Call) error {
 	t, err := a.subjectToken(c)
 	if err != nil {
 		return err
 	}
 	object := &c.Info.Object
 	object.Token = t.Identity.TokenID
-	if id, only := gate.OnlyProject(t.Identity); only && id != c.Project.ID {
+	if id, only := middleware.OnlyProject(t.Identity); only && id != c.Project.ID {
 		object.Project = id
 	}
 	if err := a.o.Sessions.RevokeToken(c.Context(), t, t.Identity); err != nil {
@@ -52,7 +52,7 @@ func (a *Adapter) revokeToken(c *gate.Call) error {
 	return c.NoContent()
 }
 
-func (a *Adapter) subjectToken(c *gate.Call) (tenancy.Token, error) {
+func (a *Adapter) subjectToken(c *middleware.Call) (tenancy.Token, error) {
 	raw := c.Request.Header.Values(subjectTokenHeader)
 	if len(raw) != 1 {
 		return tenancy.Token{}, errcode.Errorf(errcode.BadManageBody, "X-Subject-Token must be given once")
@@ -61,7 +61,7 @@ func (a *Adapter) subjectToken(c *gate.Call) (tenancy.Token, error) {
 	if errors.Is(err, tenancy.ErrExpired) || errors.Is(err, tenancy.ErrUnauthenticated) {
 		return tenancy.Token{}, noSuchToken(err)
 	}
-	return t, gate.TokenError(err)
+	return t, middleware.TokenError(err)
 }
 
 func noSuchToken(why error) error {

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strings"
 
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 )
 
 type versionItem struct {
@@ -44,7 +44,7 @@ func (a *Adapter) version(r *http.Request) versionItem {
 }
 
 // listVersions responds with 300, which Keystone clients expect.
-func (a *Adapter) listVersions(c *gate.Call) error {
+func (a *Adapter) listVersions(c *middleware.Call) error {
 	if a.o.HasConsole {
 		c.Writer.Header().Set("Vary", "Accept")
 		// Only browsers accept HTML. Redirect them to the console.
@@ -59,6 +59,6 @@ func (a *Adapter) listVersions(c *gate.Call) error {
 	return c.JSON(http.StatusMultipleChoices, list)
 }
 
-func (a *Adapter) showVersion(c *gate.Call) error {
+func (a *Adapter) showVersion(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, versionDocument{a.version(c.Request)})
 }

@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"time"
 
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
@@ -24,7 +24,7 @@ var errDraining = errors.New("the node is shutting down")
 
 // Send sends to c.Queue for all APIs. While the disks are full, only the retry of a stored send succeeds: if it were
 // rejected until its deduplication window has passed, the client would store the messages twice.
-func (o *Ops) Send(c *gate.Call, req domain.Send) ([]domain.Sent, error) {
+func (o *Ops) Send(c *middleware.Call, req domain.Send) ([]domain.Sent, error) {
 	req.Rejection = o.Gate.CheckRoom(c)
 	if req.Rejection != nil && !req.Deduplicated() {
 		return nil, req.Rejection
@@ -38,7 +38,7 @@ func (o *Ops) Send(c *gate.Call, req domain.Send) ([]domain.Sent, error) {
 }
 
 // Deliver waits for messages of the call's group and passes them to write. If the client does not receive them, they are requeued.
-func (o *Ops) Deliver(c *gate.Call, rec domain.Receive, write func([]domain.Delivery) error) error {
+func (o *Ops) Deliver(c *middleware.Call, rec domain.Receive, write func([]domain.Delivery) error) error {
 	client := c.Context()
 	cancel, err := c.SetTimeout(rec.Wait + pollSlack)
 	if err != nil {
@@ -91,7 +91,7 @@ func (o *Ops) Deliver(c *gate.Call, rec domain.Receive, write func([]domain.Deli
 }
 
 // checkStillConsumes checks that the caller of a poll may still receive messages from the call's queue.
-func (o *Ops) checkStillConsumes(c *gate.Call) error {
+func (o *Ops) checkStillConsumes(c *middleware.Call) error {
 	caller, err := o.Gate.CurrentCaller(c)
 	if err == nil && !caller.CanOn(tenancy.Consume, c.Project.ID, string(c.Queue.Queue)) {
 		return &errcode.Error{Code: errcode.AccessDenied}

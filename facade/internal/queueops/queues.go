@@ -1,12 +1,12 @@
 package queueops
 
 import (
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/mapping/domain"
 )
 
 // Delete deletes the call's queue, and adds its name to the audit record.
-func (o *Ops) Delete(c *gate.Call) error {
+func (o *Ops) Delete(c *middleware.Call) error {
 	if name := o.Name(c, c.Queue.Queue); name != "" {
 		c.Info.Object.QueueNames = []string{name}
 	}
@@ -14,9 +14,9 @@ func (o *Ops) Delete(c *gate.Call) error {
 }
 
 // Purge purges the call's queue for any API, and adds the source and the count to the audit record.
-func (o *Ops) Purge(c *gate.Call, p domain.Purge) (int64, error) {
+func (o *Ops) Purge(c *middleware.Call, p domain.Purge) (int64, error) {
 	if p.Cause != "" {
-		if err := c.CheckData(gate.ReadsContents, c.Queue.Queue, "selecting dead letters by their cause"); err != nil {
+		if err := c.CheckData(middleware.ReadsContents, c.Queue.Queue, "selecting dead letters by their cause"); err != nil {
 			return 0, err
 		}
 	}
@@ -35,7 +35,7 @@ func (o *Ops) Purge(c *gate.Call, p domain.Purge) (int64, error) {
 }
 
 // CancelJob cancels a job of a queue or a project, and adds the job with its queue and group to the audit record.
-func (o *Ops) CancelJob(c *gate.Call, ref domain.QueueRef, id domain.JobID) (domain.Job, error) {
+func (o *Ops) CancelJob(c *middleware.Call, ref domain.QueueRef, id domain.JobID) (domain.Job, error) {
 	job, err := o.Workbench.CancelJob(c.Context(), ref, id)
 	if err != nil {
 		return job, err
@@ -48,7 +48,7 @@ func (o *Ops) CancelJob(c *gate.Call, ref domain.QueueRef, id domain.JobID) (dom
 }
 
 // Name returns the name of a queue in the call's project, or "" if it is unknown.
-func (o *Ops) Name(c *gate.Call, id domain.QueueID) string {
+func (o *Ops) Name(c *middleware.Call, id domain.QueueID) string {
 	if o.SQS == nil {
 		return ""
 	}
@@ -57,7 +57,7 @@ func (o *Ops) Name(c *gate.Call, id domain.QueueID) string {
 }
 
 // MayObserveName is Call.MayObserve for a queue name. A queue that is missing or cannot be read counts as hidden.
-func (o *Ops) MayObserveName(c *gate.Call, name string) bool {
+func (o *Ops) MayObserveName(c *middleware.Call, name string) bool {
 	if !c.QueueScoped {
 		return true
 	}

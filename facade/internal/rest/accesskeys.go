@@ -9,7 +9,7 @@ import (
 
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/decode"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/facade/strictjson"
 	"dms/mapping/domain"
 	"dms/tenancy"
@@ -66,7 +66,7 @@ func newAccessKeyItem(k tenancy.AccessKey, secret accesskey.Secret) accessKeyIte
 	return item
 }
 
-func (a *projectAPI) listAccessKeys(c *gate.Call) error {
+func (a *projectAPI) listAccessKeys(c *middleware.Call) error {
 	keys, err := a.accessKeys.List(c.Context(), c.Project.ID)
 	if err != nil {
 		return apierror.Unavailable(err)
@@ -78,7 +78,7 @@ func (a *projectAPI) listAccessKeys(c *gate.Call) error {
 	return c.JSON(http.StatusOK, list)
 }
 
-func (a *projectAPI) showAccessKey(c *gate.Call) error {
+func (a *projectAPI) showAccessKey(c *middleware.Call) error {
 	keys, err := a.accessKeys.List(c.Context(), c.Project.ID)
 	if err != nil {
 		return apierror.Unavailable(err)
@@ -91,7 +91,7 @@ func (a *projectAPI) showAccessKey(c *gate.Call) error {
 	return &errcode.Error{Code: errcode.AccessKeyNotFound}
 }
 
-func (a *projectAPI) createAccessKey(c *gate.Call) error {
+func (a *projectAPI) createAccessKey(c *middleware.Call) error {
 	change, err := parseKeyChange(c)
 	if err != nil {
 		return decode.ManageError(err)
@@ -115,7 +115,7 @@ func (a *projectAPI) createAccessKey(c *gate.Call) error {
 	return c.JSON(http.StatusCreated, newAccessKeyItem(k, secret))
 }
 
-func (a *projectAPI) changeAccessKey(c *gate.Call) error {
+func (a *projectAPI) changeAccessKey(c *middleware.Call) error {
 	change, err := parseKeyChange(c)
 	if err != nil {
 		return decode.ManageError(err)
@@ -129,7 +129,7 @@ func (a *projectAPI) changeAccessKey(c *gate.Call) error {
 	return c.JSON(http.StatusOK, newAccessKeyItem(k, ""))
 }
 
-func (a *projectAPI) rotateAccessKey(c *gate.Call) error {
+func (a *projectAPI) rotateAccessKey(c *middleware.Call) error {
 	overlap, err := parseRotation(c.Body)
 	if err != nil {
 		return decode.ManageError(err)
@@ -143,7 +143,7 @@ func (a *projectAPI) rotateAccessKey(c *gate.Call) error {
 }
 
 // deleteAccessKey also revokes temporary credentials, by their access key ID.
-func (a *projectAPI) deleteAccessKey(c *gate.Call) error {
+func (a *projectAPI) deleteAccessKey(c *middleware.Call) error {
 	err := a.accessKeys.Delete(c.Context(), c.Project.ID, c.Item)
 	if apierror.Is(err, errcode.AccessKeyNotFound) && a.temporaryKeys != nil && c.Project.ID.OwnsTemporaryKey(c.Item) {
 		err = a.temporaryKeys.RevokeTemporary(c.Context(), c.Item, c.Caller())
@@ -155,7 +155,7 @@ func (a *projectAPI) deleteAccessKey(c *gate.Call) error {
 }
 
 // parseKeyChange parses the fields of an access key. Roles replace queue permissions, and vice versa.
-func parseKeyChange(c *gate.Call) (tenancy.KeyChange, error) {
+func parseKeyChange(c *middleware.Call) (tenancy.KeyChange, error) {
 	var k tenancy.KeyChange
 	var scope tenancy.KeyScope
 	err := decode.Body(c.Body, decode.Fields{
@@ -209,7 +209,7 @@ func parseRoles(r *strictjson.Reader, name string) ([]tenancy.Role, error) {
 	return roles, err
 }
 
-func parseQueuePermissions(c *gate.Call, r *strictjson.Reader, name string) (map[string][]tenancy.Permission, error) {
+func parseQueuePermissions(c *middleware.Call, r *strictjson.Reader, name string) (map[string][]tenancy.Permission, error) {
 	queues := make(map[string][]tenancy.Permission)
 	err := r.Array(name, func(int) error {
 		if len(queues) == tenancy.MaxKeyQueues {

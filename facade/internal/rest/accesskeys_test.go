@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/facade/strictjson"
 	"dms/mapping/domain"
 	"dms/tenancy"
@@ -30,7 +30,7 @@ func FuzzParseKeyChange(f *testing.F) {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		k, err := parseKeyChange(&gate.Call{Body: body})
+		k, err := parseKeyChange(&middleware.Call{Body: body})
 		requireClientError(t, err, body)
 		if err != nil || k.Scope == nil {
 			return

@@ -8,7 +8,7 @@ import (
 
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/decode"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/facade/strictjson"
 	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
@@ -33,7 +33,7 @@ const maxAcks = domain.MaxBulkReceive
 
 // acknowledge settles deliveries. The response counts the leading entries that were settled; the rest count as failed. With
 // "independent", it has a result for each entry.
-func (a *messageAPI) acknowledge(c *gate.Call, kind domain.Kind) error {
+func (a *messageAPI) acknowledge(c *middleware.Call, kind domain.Kind) error {
 	entries, independent, err := parseAcks(c.Body)
 	if err != nil {
 		return err
@@ -51,7 +51,7 @@ func (a *messageAPI) acknowledge(c *gate.Call, kind domain.Kind) error {
 	return c.JSON(http.StatusOK, ackResult{Success: count(settled), Fail: count(len(entries) - settled)})
 }
 
-func (a *messageAPI) acknowledgeEach(c *gate.Call, kind domain.Kind, entries []domain.Ack) error {
+func (a *messageAPI) acknowledgeEach(c *middleware.Call, kind domain.Kind, entries []domain.Ack) error {
 	response := ackResult{Results: make([]ackOutcome, len(entries))}
 	if len(entries) > 0 {
 		rejected, err := a.messages.AcknowledgeEach(c.Context(), c.Group, kind, entries)

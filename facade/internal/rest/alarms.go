@@ -6,14 +6,14 @@ import (
 	"time"
 
 	"dms/facade/internal/decode"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/facade/strictjson"
 	"dms/mapping/domain"
 	"dms/monitor/alarm"
 	"dms/tenancy/base/errcode"
 )
 
-func (a *monitoringAPI) createAlarm(c *gate.Call) error {
+func (a *monitoringAPI) createAlarm(c *middleware.Call) error {
 	rule, err := parseRule(c)
 	if err != nil {
 		return decode.ManageError(err)
@@ -26,7 +26,7 @@ func (a *monitoringAPI) createAlarm(c *gate.Call) error {
 	return c.JSON(http.StatusCreated, a.newAlarmItem(created, alarm.State{}))
 }
 
-func (a *monitoringAPI) listAlarms(c *gate.Call) error {
+func (a *monitoringAPI) listAlarms(c *middleware.Call) error {
 	format := c.Query.Choice("format", "json", "prometheus")
 	if c.Query.Err != nil {
 		return c.Query.Err
@@ -36,7 +36,7 @@ func (a *monitoringAPI) listAlarms(c *gate.Call) error {
 		return err
 	}
 	if format == "prometheus" {
-		_ = gate.WriteBody(c.Writer, http.StatusOK, "application/yaml", alarm.Prometheus(c.Project.ID, rules))
+		_ = middleware.WriteBody(c.Writer, http.StatusOK, "application/yaml", alarm.Prometheus(c.Project.ID, rules))
 		return nil
 	}
 	list := alarmList{Total: count(len(rules)), Alarms: make([]alarmItem, len(rules))}
@@ -46,7 +46,7 @@ func (a *monitoringAPI) listAlarms(c *gate.Call) error {
 	return c.JSON(http.StatusOK, list)
 }
 
-func (a *monitoringAPI) showAlarm(c *gate.Call) error {
+func (a *monitoringAPI) showAlarm(c *middleware.Call) error {
 	rule, state, err := a.alarms.Alarm(c.Context(), c.Project.ID, c.Alarm)
 	if err != nil {
 		return err
@@ -55,14 +55,14 @@ func (a *monitoringAPI) showAlarm(c *gate.Call) error {
 }
 
 // visibleRule returns the part of a rule that the caller may see.
-func visibleRule(c *gate.Call, r alarm.Rule) alarm.Rule {
+func visibleRule(c *middleware.Call, r alarm.Rule) alarm.Rule {
 	if c.ManagesProject() {
 		return r
 	}
 	return redactWebhooks(r)
 }
 
-func (a *monitoringAPI) replaceAlarm(c *gate.Call) error {
+func (a *monitoringAPI) replaceAlarm(c *middleware.Call) error {
 	rule, err := parseRule(c)
 	if err != nil {
 		return decode.ManageError(err)
@@ -73,7 +73,7 @@ func (a *monitoringAPI) replaceAlarm(c *gate.Call) error {
 	return a.showAlarm(c)
 }
 
-func (a *monitoringAPI) deleteAlarm(c *gate.Call) error {
+func (a *monitoringAPI) deleteAlarm(c *middleware.Call) error {
 	if err := a.alarms.DeleteAlarm(c.Context(), c.Project.ID, c.Alarm); err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (a *monitoringAPI) deleteAlarm(c *gate.Call) error {
 }
 
 // muteAlarm stops the notifications of an alarm for some seconds; 0 turns them on again.
-func (a *monitoringAPI) muteAlarm(c *gate.Call) error {
+func (a *monitoringAPI) muteAlarm(c *middleware.Call) error {
 	seconds := -1
 	err := decode.Body(c.Body, decode.Fields{{"seconds", decode.Into(&seconds, decode.Int(errcode.BadManageBody))}})
 	if err != nil {
@@ -97,7 +97,7 @@ func (a *monitoringAPI) muteAlarm(c *gate.Call) error {
 	return a.showAlarm(c)
 }
 
-func (a *monitoringAPI) testAlarm(c *gate.Call) error {
+func (a *monitoringAPI) testAlarm(c *middleware.Call) error {
 	if c.Project.Held {
 		return errcode.Errorf(errcode.ProjectState, "the project is held, and calls no webhook until an operator activates it")
 	}
@@ -112,7 +112,7 @@ func (a *monitoringAPI) testAlarm(c *gate.Call) error {
 	return c.JSON(http.StatusOK, list)
 }
 
-func (a *monitoringAPI) alarmHistory(c *gate.Call) error {
+func (a *monitoringAPI) alarmHistory(c *middleware.Call) error {
 	all, err := a.alarms.History(c.Context(), c.Project.ID, c.Alarm)
 	if err != nil {
 		return err
@@ -125,7 +125,7 @@ func (a *monitoringAPI) alarmHistory(c *gate.Call) error {
 }
 
 // parseRule parses a rule and checks the types of its fields. Package alarm validates their values.
-func parseRule(c *gate.Call) (alarm.Rule, error) {
+func parseRule(c *middleware.Call) (alarm.Rule, error) {
 	var r alarm.Rule
 	var threshold *float64
 	var queue, group string

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/facade/internal/apierror"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/mapping/domain"
 	"dms/tenancy/audit"
 	"dms/tenancy/base/errcode"
@@ -42,7 +42,7 @@ type auditBreak struct {
 	Reason   string `json:"reason"`
 }
 
-func (a *projectAPI) listAudit(c *gate.Call) error {
+func (a *projectAPI) listAudit(c *middleware.Call) error {
 	q, err := parseAuditQuery(c)
 	if err != nil {
 		return err
@@ -61,7 +61,7 @@ func (a *projectAPI) listAudit(c *gate.Call) error {
 	return c.JSON(http.StatusOK, list)
 }
 
-func (a *projectAPI) verifyAudit(c *gate.Call) error {
+func (a *projectAPI) verifyAudit(c *middleware.Call) error {
 	r, err := a.trail.Verify(c.Context(), c.AuditTrail())
 	if err != nil {
 		return apierror.Unavailable(err)
@@ -76,7 +76,7 @@ func (a *projectAPI) verifyAudit(c *gate.Call) error {
 	return c.JSON(http.StatusOK, report)
 }
 
-func parseAuditQuery(c *gate.Call) (audit.Query, error) {
+func parseAuditQuery(c *middleware.Call) (audit.Query, error) {
 	p := &c.Query
 	q := audit.Query{
 		Action: p.Single("action"), Actor: p.Single("actor"), From: p.Time("from"), To: p.Time("to"),

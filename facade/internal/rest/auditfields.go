@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/tenancy"
 	"dms/tenancy/audit"
 )
@@ -47,7 +47,7 @@ func projectFields(p tenancy.Project) audit.Fields {
 }
 
 // noteProject notes a project's name, and how it differs from before, which is nil for a new project.
-func noteProject(c *gate.Call, before audit.Fields, p tenancy.Project) {
+func noteProject(c *middleware.Call, before audit.Fields, p tenancy.Project) {
 	notes := audit.NotesOf(c.Context())
 	notes.Name(string(p.ID), p.Name)
 	notes.Compare(audit.Subject{}, before, projectFields(p))
@@ -61,12 +61,12 @@ func keyFields(k tenancy.AccessKey) audit.Fields {
 }
 
 // noteKey notes how a key differs from before, which is nil for a new key.
-func noteKey(c *gate.Call, before audit.Fields, k tenancy.AccessKey) {
+func noteKey(c *middleware.Call, before audit.Fields, k tenancy.AccessKey) {
 	audit.NotesOf(c.Context()).Compare(audit.Subject{}, before, keyFields(k))
 }
 
 // keyBefore returns the settings of the key in the URL. They are empty if the key cannot be read, which must not prevent a change.
-func (a *projectAPI) keyBefore(c *gate.Call) audit.Fields {
+func (a *projectAPI) keyBefore(c *middleware.Call) audit.Fields {
 	keys, _ := a.accessKeys.List(c.Context(), c.Project.ID)
 	if i := slices.IndexFunc(keys, func(k tenancy.AccessKey) bool { return k.ID == c.Item }); i >= 0 {
 		return keyFields(keys[i])

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"net/http"
 
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/monitor/cluster"
 	"dms/tenancy/base/errcode"
 )
 
-func (a *projectAPI) showCluster(c *gate.Call) error {
+func (a *projectAPI) showCluster(c *middleware.Call) error {
 	s, err := a.cluster.Cluster(c.Context())
 	if err != nil {
 		return errcode.Wrap(errcode.Unavailable, err)
@@ -18,15 +18,15 @@ func (a *projectAPI) showCluster(c *gate.Call) error {
 	return c.JSON(http.StatusOK, s)
 }
 
-func (a *projectAPI) removeMember(c *gate.Call) error {
+func (a *projectAPI) removeMember(c *middleware.Call) error {
 	return changeMember(c, a.cluster.RemoveMember)
 }
 
-func (a *projectAPI) retireMember(c *gate.Call) error {
+func (a *projectAPI) retireMember(c *middleware.Call) error {
 	return changeMember(c, a.cluster.RetireMember)
 }
 
-func changeMember(c *gate.Call, change func(context.Context, string) error) error {
+func changeMember(c *middleware.Call, change func(context.Context, string) error) error {
 	c.Info.Object.Member = c.Item
 	err := change(c.Context(), c.Item)
 	switch {

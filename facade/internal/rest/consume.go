@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
@@ -17,21 +17,21 @@ const (
 )
 
 // consume delivers messages of the group to the client.
-func (a *messageAPI) consume(c *gate.Call, kind domain.Kind) error {
+func (a *messageAPI) consume(c *middleware.Call, kind domain.Kind) error {
 	rec, err := parseReceive(c, kind)
 	if err != nil {
 		return err
 	}
 	return a.ops.Deliver(c, rec, func(all []domain.Delivery) error {
 		if len(all) == 0 {
-			return gate.WriteJSON(c.Writer, http.StatusOK, []byte(`[]`)) // clients need the empty array
+			return middleware.WriteJSON(c.Writer, http.StatusOK, []byte(`[]`)) // clients need the empty array
 		}
-		return gate.WriteJSON(c.Writer, http.StatusOK, appendDeliveries(all, kind))
+		return middleware.WriteJSON(c.Writer, http.StatusOK, appendDeliveries(all, kind))
 	})
 }
 
 // parseReceive parses the parameters of a consume request.
-func parseReceive(c *gate.Call, kind domain.Kind) (domain.Receive, error) {
+func parseReceive(c *middleware.Call, kind domain.Kind) (domain.Receive, error) {
 	q := &c.Query
 	fallback, limit := domain.DefaultMax, domain.MaxBatch
 	if c.Route.Bulk {
@@ -81,7 +81,7 @@ func appendDeliveries(deliveries []domain.Delivery, kind domain.Kind) []byte {
 		dst = append(dst, `{"message":`...)
 		dst = append(dst, payload...)
 		dst = append(dst, `,"handler":`...)
-		dst = gate.AppendJSONString(dst, string(d.Handle))
+		dst = middleware.AppendJSONString(dst, string(d.Handle))
 		if d.Meta != nil {
 			dst = append(dst, `,"meta":`...)
 			dst = appendMeta(dst, *d.Meta)

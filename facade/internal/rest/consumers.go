@@ -3,7 +3,7 @@ package rest
 import (
 	"net/http"
 
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/tenancy"
 	"dms/tenancy/audit"
 )
@@ -27,7 +27,7 @@ type consumerItem struct {
 }
 
 // listConsumers lists the consumers of a group. Only operators and the queue's managers see their addresses and programs.
-func (a *messageAPI) listConsumers(c *gate.Call) error {
+func (a *messageAPI) listConsumers(c *middleware.Call) error {
 	found, err := a.workbench.Consumers(c.Context(), c.Group)
 	if err != nil {
 		return err

@@ -11,7 +11,7 @@ import (
 
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/definitions"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
@@ -34,7 +34,7 @@ func (a *definitionsAPI) definitionsOf(p tenancy.Project) (definitions.Project, 
 	return project, nil
 }
 
-func (a *definitionsAPI) exportDefinitions(c *gate.Call) error {
+func (a *definitionsAPI) exportDefinitions(c *middleware.Call) error {
 	p, err := a.definitionsOf(c.Project)
 	if err != nil {
 		return err
@@ -46,7 +46,7 @@ func (a *definitionsAPI) exportDefinitions(c *gate.Call) error {
 	return c.JSON(http.StatusOK, f)
 }
 
-func (a *definitionsAPI) applyDefinitions(c *gate.Call) error {
+func (a *definitionsAPI) applyDefinitions(c *middleware.Call) error {
 	o := definitions.Options{DryRun: c.Query.Flag("dry_run", false), Budget: applyBudget}
 	o.Subscriptions = definitions.Restriction(c.Query.Single("subscriptions"))
 	if c.Query.Err != nil {
@@ -58,7 +58,7 @@ func (a *definitionsAPI) applyDefinitions(c *gate.Call) error {
 			return errcode.Errorf(errcode.BadParameters, "the only valid parameters are dry_run=true or false, and subscriptions=create or update")
 		}
 	}
-	if err := c.CheckData(gate.MovesMessages, gate.AllQueues, "a definitions file"); err != nil { // it can set targets
+	if err := c.CheckData(middleware.MovesMessages, middleware.AllQueues, "a definitions file"); err != nil { // it can set targets
 		return err
 	}
 	if o.DryRun {

@@ -5,7 +5,7 @@ import (
 
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/decode"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/facade/strictjson"
 	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
@@ -32,7 +32,7 @@ type deletedQueue struct {
 }
 
 // deleteQueues deletes several queues and reports the result of each.
-func (a *queueAPI) deleteQueues(c *gate.Call) error {
+func (a *queueAPI) deleteQueues(c *middleware.Call) error {
 	var ids []string
 	err := decode.Body(c.Body, decode.Fields{{"queues", func(r *strictjson.Reader, name string) error {
 		return r.Array(name, func(i int) error {
@@ -72,7 +72,7 @@ func (a *queueAPI) deleteQueues(c *gate.Call) error {
 	return c.JSON(http.StatusOK, response)
 }
 
-func (a *queueAPI) deleteOne(c *gate.Call, text string) deletedQueue {
+func (a *queueAPI) deleteOne(c *middleware.Call, text string) deletedQueue {
 	id, err := c.ParseQueueID(text)
 	var name string
 	if err == nil {

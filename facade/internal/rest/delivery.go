@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/facade/internal/decode"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/facade/strictjson"
 	"dms/mapping/domain"
 )
@@ -123,7 +123,7 @@ func (p deliveryPatch) mayMoveData(t *domain.GroupTarget) bool {
 }
 
 // auditDelivery records the policy that a request has set.
-func auditDelivery(c *gate.Call, p domain.DeliveryPolicy) {
+func auditDelivery(c *middleware.Call, p domain.DeliveryPolicy) {
 	retry := "off"
 	if p.Retry != (domain.Backoff{}) {
 		retry = fmt.Sprintf("%d-%ds", p.Retry.Min/time.Second, p.Retry.Max/time.Second)

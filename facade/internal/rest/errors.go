@@ -6,21 +6,21 @@ import (
 	"strings"
 
 	"dms/facade/internal/apierror"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 )
 
 // Protocol writes errors in the format of the REST API, or as problem details for the admin API.
 type Protocol struct{}
 
-// WriteError implements gate.Protocol.
+// WriteError implements middleware.Protocol.
 func (Protocol) WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	row, message := apierror.Lookup(err)
 	writeError(w, r, row, message)
 }
 
 func writeError(w http.ResponseWriter, r *http.Request, row apierror.Row, message string) {
-	requestID := gate.InfoOf(r.Context()).RequestID
-	gate.SetErrorHeaders(w.Header(), row.Status)
+	requestID := middleware.InfoOf(r.Context()).RequestID
+	middleware.SetErrorHeaders(w.Header(), row.Status)
 	if isAdminPath(r) {
 		writeProblem(w, row, message, requestID)
 		return
@@ -30,15 +30,15 @@ func writeError(w http.ResponseWriter, r *http.Request, row apierror.Row, messag
 	body = append(body, `{"error_code":"`...)
 	body = append(body, row.Text()...)
 	body = append(body, `","error_msg":`...)
-	body = gate.AppendJSONString(body, message)
+	body = middleware.AppendJSONString(body, message)
 	body = append(body, `,"code":"`...)
 	body = append(body, row.LegacyText()...)
 	body = append(body, `","message":`...)
-	body = gate.AppendJSONString(body, message)
+	body = middleware.AppendJSONString(body, message)
 	body = append(body, `,"request_id":`...)
-	body = gate.AppendJSONString(body, requestID)
+	body = middleware.AppendJSONString(body, requestID)
 	body = append(body, '}')
-	_ = gate.WriteJSON(w, row.Status, body) // the client may have disconnected
+	_ = middleware.WriteJSON(w, row.Status, body) // the client may have disconnected
 }
 
 // adminPrefix starts the paths of the admin API. Its errors are RFC 9457 problem details, because no older client uses it.

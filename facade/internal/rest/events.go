@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"dms/facade/internal/apierror"
-	"dms/facade/internal/gate"
 	"dms/facade/live"
+	"dms/facade/middleware"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
@@ -30,7 +30,7 @@ const (
 
 // streamEvents sends the changes of a project as they happen, as server-sent events (HTML,
 // section 9.2).
-func (a *monitoringAPI) streamEvents(c *gate.Call) error {
+func (a *monitoringAPI) streamEvents(c *middleware.Call) error {
 	lifetime, err := streamLifetime(c)
 	if err != nil {
 		return err
@@ -86,7 +86,7 @@ func (a *monitoringAPI) streamEvents(c *gate.Call) error {
 }
 
 // streamLifetime returns the maximum duration of the stream.
-func streamLifetime(c *gate.Call) (time.Duration, error) {
+func streamLifetime(c *middleware.Call) (time.Duration, error) {
 	maximum := maxStreamTime
 	if c.Signed {
 		maximum = maxSignedStreamTime
@@ -96,7 +96,7 @@ func streamLifetime(c *gate.Call) (time.Duration, error) {
 }
 
 // visibleUpdates removes the items that a queue-scoped caller may not see.
-func visibleUpdates(c *gate.Call, updates []live.Update) []live.Update {
+func visibleUpdates(c *middleware.Call, updates []live.Update) []live.Update {
 	if !c.QueueScoped {
 		return updates
 	}
@@ -126,7 +126,7 @@ func visibleUpdates(c *gate.Call, updates []live.Update) []live.Update {
 
 // recheckStream checks whether the caller may still read the stream, and returns the final event if not. If the check itself
 // fails, the stream continues.
-func (a *monitoringAPI) recheckStream(c *gate.Call, request *http.Request) (why closeEvent, bye bool) {
+func (a *monitoringAPI) recheckStream(c *middleware.Call, request *http.Request) (why closeEvent, bye bool) {
 	caller, err := a.gate.CurrentCaller(c)
 	// If the caller's scope has changed, the stream must restart.
 	if may := caller.Can(tenancy.Observe, c.Project.ID); err == nil && (may == c.QueueScoped || !may && !caller.Limited(c.Project.ID)) {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dms/facade/internal/decode"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/facade/strictjson"
 	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
@@ -20,7 +20,7 @@ type extendedItem struct {
 }
 
 // extend extends the visibility timeout of deliveries.
-func (a *messageAPI) extend(c *gate.Call, kind domain.Kind) error {
+func (a *messageAPI) extend(c *middleware.Call, kind domain.Kind) error {
 	wanted, err := parseExtend(c.Body)
 	if err != nil {
 		return decode.BodyError(err, errcode.BadMessageJSON, errcode.BadFields)

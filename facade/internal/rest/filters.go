@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"dms/facade/internal/decode"
-	"dms/facade/internal/gate"
 	"dms/facade/internal/sns"
+	"dms/facade/middleware"
 	"dms/facade/sqs"
 	"dms/facade/strictjson"
 	"dms/mapping/domain"
@@ -22,13 +22,13 @@ type filterTestResult struct {
 	Unconfirmed bool `json:"unconfirmed,omitempty"`
 }
 
-func (a *messageAPI) testFilter(c *gate.Call) error {
+func (a *messageAPI) testFilter(c *middleware.Call) error {
 	test, err := parseFilterTest(c.Body)
 	if err != nil {
 		return decode.ManageError(err)
 	}
 	if test.Message.Payload == nil {
-		if err := c.CheckData(gate.ReadsContents, c.Queue.Queue, "a filter test on a stored message"); err != nil {
+		if err := c.CheckData(middleware.ReadsContents, c.Queue.Queue, "a filter test on a stored message"); err != nil {
 			return err
 		}
 		c.Info.Inspects = true

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"dms/facade/internal/decode"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/facade/strictjson"
 	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
@@ -41,7 +41,7 @@ type groupItem struct {
 	routingItem
 }
 
-func (a *queueAPI) createGroups(c *gate.Call) error {
+func (a *queueAPI) createGroups(c *middleware.Call) error {
 	wanted, err := parseNewGroups(c, c.Project.Limits.GroupsPerQueue)
 	if err != nil {
 		return decode.ManageError(err)
@@ -71,7 +71,7 @@ func (a *queueAPI) createGroups(c *gate.Call) error {
 }
 
 // parseNewGroups parses the groups of a create request. At most maximum of them may be without a target.
-func parseNewGroups(c *gate.Call, maximum int) ([]domain.NewGroup, error) {
+func parseNewGroups(c *middleware.Call, maximum int) ([]domain.NewGroup, error) {
 	var groups []domain.NewGroup
 	targets := 0
 	group := func(r *strictjson.Reader) error {
@@ -110,7 +110,7 @@ func parseNewGroups(c *gate.Call, maximum int) ([]domain.NewGroup, error) {
 	return groups, nil
 }
 
-func (a *queueAPI) listGroups(c *gate.Call) error {
+func (a *queueAPI) listGroups(c *middleware.Call) error {
 	outcomes := c.Query.Flag("include_outcomes", false)
 	dead, counters := c.Query.Flag("include_deadletter", false), c.Query.Flag("include_messages_num", true)
 	if c.Query.Err != nil {
@@ -148,7 +148,7 @@ func (a *queueAPI) listGroups(c *gate.Call) error {
 	return c.JSON(http.StatusOK, list)
 }
 
-func (a *queueAPI) deleteGroup(c *gate.Call) error {
+func (a *queueAPI) deleteGroup(c *middleware.Call) error {
 	if err := a.groups.DeleteGroup(c.Context(), c.Group); err != nil {
 		return err
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dms/facade/internal/apierror"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/mapping/domain"
 	"dms/monitor/sample"
 	"dms/tenancy"
@@ -69,7 +69,7 @@ type healthReport struct {
 }
 
 // showHealth lists the counts and states of the consumer groups that the caller may observe.
-func (a *monitoringAPI) showHealth(c *gate.Call) (err error) {
+func (a *monitoringAPI) showHealth(c *middleware.Call) (err error) {
 	var only domain.QueueID
 	if id := c.Query.Single("queue_id"); id != "" {
 		only, err = c.ParseQueueID(id)

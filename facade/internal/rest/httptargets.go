@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"dms/facade/internal/decode"
-	"dms/facade/internal/gate"
 	"dms/facade/internal/sns"
+	"dms/facade/middleware"
 	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
@@ -28,7 +28,7 @@ type httpTargetItem struct {
 }
 
 // newHTTPTargetItem shows the URL, which may contain a token, only to callers who manage the queue.
-func newHTTPTargetItem(c *gate.Call, r domain.Routing) (item httpTargetItem) {
+func newHTTPTargetItem(c *middleware.Call, r domain.Routing) (item httpTargetItem) {
 	if !r.Target.IsHTTP() {
 		return item
 	}
@@ -45,8 +45,8 @@ func newHTTPTargetItem(c *gate.Call, r domain.Routing) (item httpTargetItem) {
 }
 
 // mayReadResponses reports whether the caller may read what an endpoint responds, which can quote both its URL and a message.
-func mayReadResponses(c *gate.Call) bool {
-	return c.May(tenancy.Manage, c.Queue.Queue) && c.CheckData(gate.ReadsContents, c.Queue.Queue, "") == nil
+func mayReadResponses(c *middleware.Call) bool {
+	return c.May(tenancy.Manage, c.Queue.Queue) && c.CheckData(middleware.ReadsContents, c.Queue.Queue, "") == nil
 }
 
 // httpTargetFields are the fields of a request that set an HTTP target. Absent ones are nil.
@@ -89,7 +89,7 @@ func (f httpTargetFields) applyTo(target *domain.GroupTarget) {
 }
 
 // auditAuthorization records that a request has set or removed the Authorization value of a target.
-func auditAuthorization(c *gate.Call, value *domain.TargetSecret) {
+func auditAuthorization(c *middleware.Call, value *domain.TargetSecret) {
 	if value == nil {
 		return
 	}

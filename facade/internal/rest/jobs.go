@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/mapping/domain"
 )
 
@@ -43,7 +43,7 @@ func newJobItem(j domain.Job) jobItem {
 }
 
 // listJobs lists the project's jobs, newest first.
-func (a *messageAPI) listJobs(c *gate.Call) error {
+func (a *messageAPI) listJobs(c *middleware.Call) error {
 	ref := domain.QueueRef{Project: c.Project.ID}
 	if queue := c.Query.Single("queue_id"); queue != "" {
 		var err error
@@ -64,17 +64,17 @@ func (a *messageAPI) listJobs(c *gate.Call) error {
 	return c.JSON(http.StatusOK, list)
 }
 
-func (a *messageAPI) showJob(c *gate.Call) error { return a.withJob(c, a.workbench.Job) }
+func (a *messageAPI) showJob(c *middleware.Call) error { return a.withJob(c, a.workbench.Job) }
 
 // cancelJob stops a job. It does not undo the moves so far.
-func (a *messageAPI) cancelJob(c *gate.Call) error {
+func (a *messageAPI) cancelJob(c *middleware.Call) error {
 	return a.withJob(c, func(_ context.Context, project domain.QueueRef, id domain.JobID) (domain.Job, error) {
 		return a.ops.CancelJob(c, project, id)
 	})
 }
 
 // withJob calls act with the job in the URL, and responds with the result.
-func (a *messageAPI) withJob(c *gate.Call, act func(context.Context, domain.QueueRef, domain.JobID) (domain.Job, error)) error {
+func (a *messageAPI) withJob(c *middleware.Call, act func(context.Context, domain.QueueRef, domain.JobID) (domain.Job, error)) error {
 	id, err := domain.ParseJobID(c.Item)
 	if err != nil {
 		return err

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"dms/facade/internal/apierror"
-	"dms/facade/internal/gate"
 	"dms/facade/internal/lines"
+	"dms/facade/middleware"
 	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
@@ -17,7 +17,7 @@ import (
 const linesTimeout = 2 * time.Minute
 
 // sendLines sends each line of the body as a message. Log shippers read only the status, so one failed message fails the request.
-func (a *messageAPI) sendLines(c *gate.Call) error {
+func (a *messageAPI) sendLines(c *middleware.Call) error {
 	key, err := idempotencyKey(c.Request.Header)
 	if err != nil {
 		return err
@@ -56,13 +56,13 @@ func (a *messageAPI) sendLines(c *gate.Call) error {
 // that shippers retry.
 type shipperProtocol struct{}
 
-// WriteError implements gate.Protocol.
+// WriteError implements middleware.Protocol.
 func (shipperProtocol) WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	row, message := apierror.Lookup(err)
 	switch {
 	case row.Code == errcode.QuotaExceeded:
 		row.Status = http.StatusTooManyRequests
-	case errors.Is(err, gate.ErrIncompleteBody):
+	case errors.Is(err, middleware.ErrIncompleteBody):
 		row.Status = http.StatusServiceUnavailable
 	}
 	writeError(w, r, row, message)

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"dms/facade/internal/apierror"
-	"dms/facade/internal/gate"
 	"dms/facade/internal/sns"
+	"dms/facade/middleware"
 	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
@@ -51,7 +51,7 @@ type messageRefItem struct {
 }
 
 // groupHistories leaves out the references to queues that the caller may not see.
-func groupHistories(c *gate.Call, all []domain.GroupHistory) []groupHistory {
+func groupHistories(c *middleware.Call, all []domain.GroupHistory) []groupHistory {
 	visible := func(r *domain.MessageRef) *messageRefItem {
 		if r == nil || r.ID == "" || !c.MayObserve(r.Queue) {
 			return nil
@@ -71,7 +71,7 @@ func groupHistories(c *gate.Call, all []domain.GroupHistory) []groupHistory {
 
 // explain adds why groups have filtered out or skipped a message. A reason can quote the message, so the caller must be allowed to
 // test filters on it.
-func (a *messageAPI) explain(c *gate.Call, seq uint64, groups []groupHistory) error {
+func (a *messageAPI) explain(c *middleware.Call, seq uint64, groups []groupHistory) error {
 	for i := range groups {
 		g := &groups[i]
 		if g.Outcome == domain.OutcomeSkipped && g.State == domain.Skipped {
@@ -98,9 +98,9 @@ func (a *messageAPI) explain(c *gate.Call, seq uint64, groups []groupHistory) er
 
 // locateMessage finds a message by its ID. Only a caller who may inspect the queue gets its contents, because a consumer could not
 // otherwise read a settled message.
-func (a *messageAPI) locateMessage(c *gate.Call) error {
+func (a *messageAPI) locateMessage(c *middleware.Call) error {
 	const operation = "finding a message"
-	if err := c.CheckData(gate.ReadsContents, c.Queue.Queue, operation); err != nil {
+	if err := c.CheckData(middleware.ReadsContents, c.Queue.Queue, operation); err != nil {
 		return err
 	}
 	c.Info.Inspects = true
@@ -111,8 +111,8 @@ func (a *messageAPI) locateMessage(c *gate.Call) error {
 	if c.Query.Err != nil {
 		return c.Query.Err
 	}
-	req.MayRead = func(q domain.QueueID) bool { return c.CheckData(gate.ReadsContents, q, operation) == nil }
-	release, err := a.gate.ReserveMemory(c, tenancy.MemoryResponses, gate.ScanMemory)
+	req.MayRead = func(q domain.QueueID) bool { return c.CheckData(middleware.ReadsContents, q, operation) == nil }
+	release, err := a.gate.ReserveMemory(c, tenancy.MemoryResponses, middleware.ScanMemory)
 	if err != nil {
 		return err
 	}
@@ -138,6 +138,6 @@ func (a *messageAPI) locateMessage(c *gate.Call) error {
 	if err != nil {
 		return errcode.Wrap(errcode.Internal, err)
 	}
-	_ = gate.WriteJSON(c.Writer, http.StatusOK, body)
+	_ = middleware.WriteJSON(c.Writer, http.StatusOK, body)
 	return nil
 }

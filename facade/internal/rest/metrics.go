@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/facade/internal/apierror"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/mapping/domain"
 	"dms/monitor/history"
 	"dms/monitor/sample"
@@ -49,7 +49,7 @@ type metricPoint struct {
 }
 
 // showMetrics lists the available metrics, or returns the data of those that the query names.
-func (a *monitoringAPI) showMetrics(c *gate.Call) error {
+func (a *monitoringAPI) showMetrics(c *middleware.Call) error {
 	if !c.Query.Has("metric") {
 		return c.JSON(http.StatusOK, metricList{sample.All()})
 	}
@@ -74,7 +74,7 @@ func (a *monitoringAPI) showMetrics(c *gate.Call) error {
 }
 
 // parseMetricQuery parses the parameters of a metrics query.
-func parseMetricQuery(c *gate.Call, now time.Time) (q history.Query, err error) {
+func parseMetricQuery(c *middleware.Call, now time.Time) (q history.Query, err error) {
 	p := &c.Query
 	for _, value := range p.Values["metric"] {
 		for id := range strings.SplitSeq(value, ",") {

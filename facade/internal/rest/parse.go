@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"dms/facade/internal/decode"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/facade/strictjson"
 	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
@@ -39,7 +39,7 @@ func optionalGroup(r *strictjson.Reader, name string) (domain.GroupID, error) {
 }
 
 // withCall binds a field parser that checks permissions to a call.
-func withCall[T any](c *gate.Call, parse func(*gate.Call, *strictjson.Reader, string) (T, error)) func(*strictjson.Reader, string) (T, error) {
+func withCall[T any](c *middleware.Call, parse func(*middleware.Call, *strictjson.Reader, string) (T, error)) func(*strictjson.Reader, string) (T, error) {
 	return func(r *strictjson.Reader, name string) (T, error) { return parse(c, r, name) }
 }
 

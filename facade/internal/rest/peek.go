@@ -8,13 +8,13 @@ import (
 	"strconv"
 	"strings"
 
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
 // peekMessages shows messages without consuming them.
-func (a *messageAPI) peekMessages(c *gate.Call) error {
+func (a *messageAPI) peekMessages(c *middleware.Call) error {
 	withLast := c.Query.Flag("include_last_sequence", false)
 	p, err := parsePeek(c)
 	if err != nil {
@@ -31,12 +31,12 @@ func (a *messageAPI) peekMessages(c *gate.Call) error {
 	if withLast {
 		body = fmt.Appendf(body[:len(body)-1], `,"last_sequence":%d}`, page.Last)
 	}
-	_ = gate.WriteJSON(c.Writer, http.StatusOK, body)
+	_ = middleware.WriteJSON(c.Writer, http.StatusOK, body)
 	return nil
 }
 
 // parsePeek reads the parameters of peekMessages.
-func parsePeek(c *gate.Call) (domain.Peek, error) {
+func parsePeek(c *middleware.Call) (domain.Peek, error) {
 	q := &c.Query
 	p := domain.Peek{
 		Source: domain.Source(cmp.Or(q.Single("source"), string(domain.InQueue))), Newest: q.Choice("order", "oldest", "newest") == "newest",
@@ -86,11 +86,11 @@ func appendPage(page domain.Page) ([]byte, error) {
 	dst = strconv.AppendInt(dst, int64(page.Scanned), 10)
 	if failed := page.FilterErrors; failed.Count > 0 {
 		dst = strconv.AppendInt(append(dst, `,"filter_errors":{"count":`...), failed.Count, 10)
-		dst = append(gate.AppendJSONString(append(dst, `,"first":`...), failed.First), '}')
+		dst = append(middleware.AppendJSONString(append(dst, `,"first":`...), failed.First), '}')
 	}
 	if page.Next != "" {
 		dst = append(dst, `,"next":`...)
-		dst = gate.AppendJSONString(dst, page.Next)
+		dst = middleware.AppendJSONString(dst, page.Next)
 	}
 	return append(dst, '}'), nil
 }
@@ -143,7 +143,7 @@ func appendPeeked(dst []byte, m domain.Peeked) ([]byte, error) {
 }
 
 // showMessage shows one message, and its state and outcome in every group.
-func (a *messageAPI) showMessage(c *gate.Call) error {
+func (a *messageAPI) showMessage(c *middleware.Call) error {
 	seq, err := parseSequence("the sequence in the URL", c.Item)
 	explain := c.Query.Flag("explain", false)
 	if err := cmp.Or(err, c.Query.Err); err != nil {
@@ -169,6 +169,6 @@ func (a *messageAPI) showMessage(c *gate.Call) error {
 	}
 	body = append(body, `,"groups":`...)
 	body = append(body, encoded...)
-	_ = gate.WriteJSON(c.Writer, http.StatusOK, append(body, '}'))
+	_ = middleware.WriteJSON(c.Writer, http.StatusOK, append(body, '}'))
 	return nil
 }

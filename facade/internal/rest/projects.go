@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 
 	"dms/facade/internal/decode"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/facade/strictjson"
 	"dms/tenancy"
 	"dms/tenancy/audit"
@@ -56,7 +56,7 @@ func newProjectItem(p tenancy.Project) projectItem {
 	}}
 }
 
-func (a *projectAPI) listProjects(c *gate.Call) error {
+func (a *projectAPI) listProjects(c *middleware.Call) error {
 	size, cursor := c.Query.Int("limit", defaultPage, 1, audit.MaxPage, errcode.BadParameters), c.Query.Single("cursor")
 	if c.Query.Err != nil {
 		return c.Query.Err
@@ -87,7 +87,7 @@ func (a *projectAPI) listProjects(c *gate.Call) error {
 	return c.JSON(http.StatusOK, list)
 }
 
-func (a *projectAPI) showProject(c *gate.Call) error {
+func (a *projectAPI) showProject(c *middleware.Call) error {
 	id, err := projectOfURL(c)
 	if err != nil {
 		return err
@@ -103,7 +103,7 @@ func (a *projectAPI) showProject(c *gate.Call) error {
 	return c.JSON(http.StatusOK, items[0])
 }
 
-func (a *projectAPI) createProject(c *gate.Call) error {
+func (a *projectAPI) createProject(c *middleware.Call) error {
 	p := tenancy.Project{Limits: a.projectLimits}
 	var withKey bool
 	fields := decode.Fields{{"id", decode.Into(&p.ID, parseProjectID)}}
@@ -136,7 +136,7 @@ func (a *projectAPI) createProject(c *gate.Call) error {
 
 // createFirstKey creates a manager key in the project that this request has just created, and records that in the project's own
 // audit trail. Like any key, it expires no later than the access key that creates it.
-func (a *projectAPI) createFirstKey(c *gate.Call, p tenancy.Project) (accessKeyItem, error) {
+func (a *projectAPI) createFirstKey(c *middleware.Call, p tenancy.Project) (accessKeyItem, error) {
 	scope := tenancy.KeyScope{Roles: []tenancy.Role{tenancy.Manager}}
 	by := c.Caller()
 	by.Grants = map[tenancy.ProjectID]tenancy.Grant{p.ID: scope.Grant(p.Name)}
@@ -151,7 +151,7 @@ func (a *projectAPI) createFirstKey(c *gate.Call, p tenancy.Project) (accessKeyI
 	return newAccessKeyItem(key, secret), a.gate.WriteAuditRecord(c, p.ID, http.StatusCreated, "")
 }
 
-func (a *projectAPI) changeProject(c *gate.Call) error {
+func (a *projectAPI) changeProject(c *middleware.Call) error {
 	id, err := projectOfURL(c)
 	if err != nil {
 		return err
@@ -170,7 +170,7 @@ func (a *projectAPI) changeProject(c *gate.Call) error {
 }
 
 // deleteProject is idempotent, so that a client can retry it until it succeeds.
-func (a *projectAPI) deleteProject(c *gate.Call) error {
+func (a *projectAPI) deleteProject(c *middleware.Call) error {
 	id, err := projectOfURL(c)
 	if err != nil {
 		return err
@@ -185,7 +185,7 @@ func (a *projectAPI) deleteProject(c *gate.Call) error {
 }
 
 // projectOfURL parses the project ID in the URL of an admin route.
-func projectOfURL(c *gate.Call) (tenancy.ProjectID, error) {
+func projectOfURL(c *middleware.Call) (tenancy.ProjectID, error) {
 	id, err := tenancy.ParseProjectID(chi.URLParam(c.Request, "project"))
 	if err != nil {
 		return "", errcode.Wrap(errcode.BadProjectID, err)
@@ -213,7 +213,7 @@ func projectError(err error) error {
 }
 
 // parseProject parses the body into p, keeping the fields that it omits. extra are the fields that only a new project has.
-func parseProject(c *gate.Call, p *tenancy.Project, extra decode.Fields) error {
+func parseProject(c *middleware.Call, p *tenancy.Project, extra decode.Fields) error {
 	const maximum = 1 << 53 // JSON numbers represent integers exactly up to this value
 	topics, subscriptions := p.Limits.TopicLimit(), p.Limits.SubscriptionLimit()
 	limits := decode.Fields{

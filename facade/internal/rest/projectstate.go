@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/tenancy"
 )
 
@@ -17,15 +17,19 @@ type suspensions struct {
 	Held   bool `json:"held"`
 }
 
-func (a *projectAPI) showState(c *gate.Call) error {
+func (a *projectAPI) showState(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, suspensions{Frozen: c.Project.Frozen, Held: c.Project.Held})
 }
 
-func (a *projectAPI) freezeProject(c *gate.Call) error { return a.changeState(c, a.states.Freeze) }
+func (a *projectAPI) freezeProject(c *middleware.Call) error {
+	return a.changeState(c, a.states.Freeze)
+}
 
-func (a *projectAPI) activateProject(c *gate.Call) error { return a.changeState(c, a.states.Activate) }
+func (a *projectAPI) activateProject(c *middleware.Call) error {
+	return a.changeState(c, a.states.Activate)
+}
 
-func (a *projectAPI) unfreezeProject(c *gate.Call) error {
+func (a *projectAPI) unfreezeProject(c *middleware.Call) error {
 	force := c.Query.Flag("force", false)
 	if c.Query.Err != nil {
 		return c.Query.Err
@@ -34,7 +38,7 @@ func (a *projectAPI) unfreezeProject(c *gate.Call) error {
 }
 
 // changeState applies a change to the project of the URL, and responds with the project.
-func (a *projectAPI) changeState(c *gate.Call, change func(context.Context, tenancy.ProjectID) error) error {
+func (a *projectAPI) changeState(c *middleware.Call, change func(context.Context, tenancy.ProjectID) error) error {
 	id, err := projectOfURL(c)
 	if err != nil {
 		return err

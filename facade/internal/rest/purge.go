@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"dms/facade/internal/decode"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/mapping/domain"
 )
 
@@ -15,7 +15,7 @@ type purged struct {
 }
 
 // purgeQueue removes messages, or counts them in a dry run.
-func (a *messageAPI) purgeQueue(c *gate.Call) error {
+func (a *messageAPI) purgeQueue(c *middleware.Call) error {
 	p, err := parsePurge(c.Body)
 	if err != nil {
 		return decode.ManageError(err)

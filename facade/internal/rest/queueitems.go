@@ -3,9 +3,9 @@ package rest
 import (
 	"time"
 
-	"dms/facade/internal/gate"
 	"dms/facade/internal/sns"
 	"dms/facade/internal/sqsqueue"
+	"dms/facade/middleware"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 )
@@ -64,7 +64,7 @@ func (a *queueAPI) newQueueItem(q domain.Queue, deadLetters bool) queueItem {
 }
 
 // visibleQueueItem is newQueueItem with masked attributes.
-func (a *queueAPI) visibleQueueItem(c *gate.Call, q domain.Queue, deadLetters bool) queueItem {
+func (a *queueAPI) visibleQueueItem(c *middleware.Call, q domain.Queue, deadLetters bool) queueItem {
 	item := a.newQueueItem(q, deadLetters)
 	item.SQS, item.SNS = a.aws.MaskAttributes(c, item.SQS), a.aws.MaskAttributes(c, item.SNS)
 	return item

@@ -7,13 +7,13 @@ import (
 	"time"
 
 	"dms/facade/internal/decode"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/facade/strictjson"
 	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
-func (a *queueAPI) createQueue(c *gate.Call) error {
+func (a *queueAPI) createQueue(c *middleware.Call) error {
 	q, err := parseNewQueue(c.Body)
 	if err != nil {
 		return decode.ManageError(err)
@@ -59,7 +59,7 @@ func parseNewQueue(body []byte) (domain.NewQueue, error) {
 }
 
 // updateQueue changes settings of a queue.
-func (a *queueAPI) updateQueue(c *gate.Call) error {
+func (a *queueAPI) updateQueue(c *middleware.Call) error {
 	change, err := parseQueueChange(c.Body)
 	if err != nil {
 		return decode.ManageError(err)
@@ -134,7 +134,7 @@ func parseKeep(r *strictjson.Reader, name string) (domain.Keep, error) {
 	return keep, err
 }
 
-func (a *queueAPI) listQueues(c *gate.Call) error {
+func (a *queueAPI) listQueues(c *middleware.Call) error {
 	dead, links := c.Query.Flag("include_deadletter", false), c.Query.Flag("include_sqs", false)
 	c.Query.Flag("include_messages_num", false) // only validated: the counts are always included
 	if c.Query.Err != nil {
@@ -157,7 +157,7 @@ func (a *queueAPI) listQueues(c *gate.Call) error {
 	return c.JSON(http.StatusOK, list)
 }
 
-func (a *queueAPI) showQueue(c *gate.Call) error {
+func (a *queueAPI) showQueue(c *middleware.Call) error {
 	dead, links := c.Query.Flag("include_deadletter", false), c.Query.Flag("include_sqs", false)
 	sources := c.Query.Flag("include_sources", false)
 	if c.Query.Err != nil {
@@ -186,7 +186,7 @@ func (a *queueAPI) showQueue(c *gate.Call) error {
 }
 
 // sourcesOf returns those of the queues and topics that deliver to a queue and that the caller may observe.
-func (a *queueAPI) sourcesOf(c *gate.Call, name string, queues []domain.Queue) (sources []createdQueue, _ error) {
+func (a *queueAPI) sourcesOf(c *middleware.Call, name string, queues []domain.Queue) (sources []createdQueue, _ error) {
 	if a.flows == nil {
 		return nil, nil
 	}
@@ -199,7 +199,7 @@ func (a *queueAPI) sourcesOf(c *gate.Call, name string, queues []domain.Queue) (
 	return sources, err
 }
 
-func (a *queueAPI) deleteQueue(c *gate.Call) error {
+func (a *queueAPI) deleteQueue(c *middleware.Call) error {
 	if err := a.ops.Delete(c); err != nil {
 		return err
 	}

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
@@ -54,7 +54,7 @@ type projectUsage struct {
 	StoredBytes int64 `json:"stored_bytes"`
 }
 
-func (a *projectAPI) showQuotas(c *gate.Call) error {
+func (a *projectAPI) showQuotas(c *middleware.Call) error {
 	withStorage := c.Query.Flag("include_storage", false) && a.storedBytes != nil
 	withTopics := c.Query.Flag("include_topics", false)
 	if c.Query.Err != nil {
@@ -92,7 +92,7 @@ func (a *projectAPI) readUsage(ctx context.Context, id tenancy.ProjectID, withSt
 }
 
 // addUsage fills in the usage of projects if the request asks for it. An unavailable project gets none, and does not fail the list.
-func (a *projectAPI) addUsage(c *gate.Call, projects []projectItem) error {
+func (a *projectAPI) addUsage(c *middleware.Call, projects []projectItem) error {
 	if !c.Query.Flag("include_usage", false) || a.storedBytes == nil {
 		return c.Query.Err
 	}

@@ -4,14 +4,14 @@ import (
 	"net/http"
 
 	"dms/facade/internal/decode"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/facade/strictjson"
 	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
 // redriveDeadLetters starts to move dead letters, or counts them.
-func (a *messageAPI) redriveDeadLetters(c *gate.Call) error {
+func (a *messageAPI) redriveDeadLetters(c *middleware.Call) error {
 	group, req, err := parseRedrive(c)
 	if err != nil {
 		return decode.ManageError(err)
@@ -39,7 +39,7 @@ func (a *messageAPI) redriveDeadLetters(c *gate.Call) error {
 // errNoSequences rejects an empty list. Treating it as all dead letters would make a mistake costly.
 var errNoSequences = errcode.Errorf(errcode.BadManageBody, "sequences must have 1 to %d elements; leave it out for all dead letters", domain.MaxChosen)
 
-func parseRedrive(c *gate.Call) (group domain.GroupID, req domain.Redrive, err error) {
+func parseRedrive(c *middleware.Call) (group domain.GroupID, req domain.Redrive, err error) {
 	var key, cause string
 	err = decode.Body(c.Body, decode.Fields{
 		{"group_id", decode.Into(&group, optionalGroup)},
@@ -117,9 +117,9 @@ func parseAttributes(r *strictjson.Reader, name string) (all []domain.Attribute,
 }
 
 // checkRedrive checks a redrive of the dead letters of a group of the call's queue.
-func (a *messageAPI) checkRedrive(c *gate.Call, group domain.GroupID, req domain.Redrive) error {
+func (a *messageAPI) checkRedrive(c *middleware.Call, group domain.GroupID, req domain.Redrive) error {
 	if !req.Search.Empty() {
-		if err := c.CheckData(gate.ReadsContents, c.Queue.Queue, "selecting dead letters by their contents"); err != nil {
+		if err := c.CheckData(middleware.ReadsContents, c.Queue.Queue, "selecting dead letters by their contents"); err != nil {
 			return err
 		}
 	}
@@ -131,7 +131,7 @@ func (a *messageAPI) checkRedrive(c *gate.Call, group domain.GroupID, req domain
 		return c.CheckRouting(c.Queue.Queue, g.Routing)
 	case g.Routing.Target != nil && req.Target == domain.ToOther:
 		// No consumer has failed these messages: deleting the target queue dead-letters all of them.
-		return c.CheckData(gate.MovesMessages, c.Queue.Queue, "a redrive from a group with a target to another queue")
+		return c.CheckData(middleware.MovesMessages, c.Queue.Queue, "a redrive from a group with a target to another queue")
 	}
 	return nil
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"dms/facade/internal/definitions"
-	"dms/facade/internal/gate"
 	"dms/facade/internal/lines"
+	"dms/facade/middleware"
 	"dms/mapping/domain"
 	"dms/tenancy"
 )
@@ -31,8 +31,8 @@ const (
 func Versions() []string { return []string{"/v1", "/v1.0", "/v2"} }
 
 // Routes returns the routes that act on one project.
-func (a *Adapter) Routes() []gate.Route {
-	var versioned []gate.Route
+func (a *Adapter) Routes() []middleware.Route {
+	var versioned []middleware.Route
 	for _, rt := range a.versionedRoutes() {
 		pattern := rt.Pattern
 		for _, version := range Versions() {
@@ -44,7 +44,7 @@ func (a *Adapter) Routes() []gate.Route {
 }
 
 // versionedRoutes are served below every prefix of Versions.
-func (a *Adapter) versionedRoutes() []gate.Route {
+func (a *Adapter) versionedRoutes() []middleware.Route {
 	const (
 		queue = "/{project}/queues/{queue}"
 		group = queue + "/groups/{group}"
@@ -53,90 +53,90 @@ func (a *Adapter) versionedRoutes() []gate.Route {
 		key   = keys + "/{access_key}"
 	)
 	noKeys := a.projects.accessKeys == nil
-	return []gate.Route{
-		{Method: post, Pattern: "/{project}/queues", Needs: tenancy.Manage, MaxBody: gate.ManageBody, Stores: true, Handler: a.queues.createQueue},
-		{Method: get, Pattern: "/{project}/queues", Needs: tenancy.Observe, QueueScoped: true, MaxBody: gate.NoBody, Handler: a.queues.listQueues},
-		{Method: get, Pattern: queue, Needs: tenancy.Observe, MaxBody: gate.NoBody, Handler: a.queues.showQueue},
-		{Method: del, Pattern: queue, Needs: tenancy.Manage, MaxBody: gate.NoBody, Handler: a.queues.deleteQueue},
+	return []middleware.Route{
+		{Method: post, Pattern: "/{project}/queues", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Stores: true, Handler: a.queues.createQueue},
+		{Method: get, Pattern: "/{project}/queues", Needs: tenancy.Observe, QueueScoped: true, MaxBody: middleware.NoBody, Handler: a.queues.listQueues},
+		{Method: get, Pattern: queue, Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.queues.showQueue},
+		{Method: del, Pattern: queue, Needs: tenancy.Manage, MaxBody: middleware.NoBody, Handler: a.queues.deleteQueue},
 
-		{Method: post, Pattern: queue + "/groups", Needs: tenancy.Manage, MaxBody: gate.ManageBody, Stores: true, Handler: a.queues.createGroups},
-		{Method: get, Pattern: queue + "/groups", Needs: tenancy.Observe, MaxBody: gate.NoBody, Handler: a.queues.listGroups},
+		{Method: post, Pattern: queue + "/groups", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Stores: true, Handler: a.queues.createGroups},
+		{Method: get, Pattern: queue + "/groups", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.queues.listGroups},
 		// One client does not expand its URL template, and sends this placeholder.
-		{Method: get, Pattern: queue + "/resourcePathGroups", Needs: tenancy.Observe, MaxBody: gate.NoBody, Handler: a.queues.listGroups},
-		{Method: del, Pattern: group, Needs: tenancy.Manage, MaxBody: gate.NoBody, Handler: a.queues.deleteGroup},
+		{Method: get, Pattern: queue + "/resourcePathGroups", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.queues.listGroups},
+		{Method: del, Pattern: group, Needs: tenancy.Manage, MaxBody: middleware.NoBody, Handler: a.queues.deleteGroup},
 
-		{Method: post, Pattern: queue + "/messages", Needs: tenancy.Produce, Class: gate.Sends, Messages: true, MaxBody: sendBody, Stores: true, Handler: a.messages.sendMessages},
-		{Method: get, Pattern: group + "/messages", Needs: tenancy.Consume, Class: gate.Polls, Messages: true, MaxBody: gate.NoBody, Handler: forKind(domain.Live, a.messages.consume)},
-		{Method: post, Pattern: group + "/ack", Needs: tenancy.Consume, Class: gate.Acks, Messages: true, MaxBody: ackBody, Handler: forKind(domain.Live, a.messages.acknowledge)},
-		{Method: get, Pattern: group + "/deadletters", Needs: tenancy.Consume, Class: gate.Polls, Messages: true, MaxBody: gate.NoBody, Handler: forKind(domain.Dead, a.messages.consume)},
-		{Method: post, Pattern: group + "/deadletters/ack", Needs: tenancy.Consume, Class: gate.Acks, Messages: true, MaxBody: ackBody, Handler: forKind(domain.Dead, a.messages.acknowledge)},
+		{Method: post, Pattern: queue + "/messages", Needs: tenancy.Produce, Class: middleware.Sends, Messages: true, MaxBody: sendBody, Stores: true, Handler: a.messages.sendMessages},
+		{Method: get, Pattern: group + "/messages", Needs: tenancy.Consume, Class: middleware.Polls, Messages: true, MaxBody: middleware.NoBody, Handler: forKind(domain.Live, a.messages.consume)},
+		{Method: post, Pattern: group + "/ack", Needs: tenancy.Consume, Class: middleware.Acks, Messages: true, MaxBody: ackBody, Handler: forKind(domain.Live, a.messages.acknowledge)},
+		{Method: get, Pattern: group + "/deadletters", Needs: tenancy.Consume, Class: middleware.Polls, Messages: true, MaxBody: middleware.NoBody, Handler: forKind(domain.Dead, a.messages.consume)},
+		{Method: post, Pattern: group + "/deadletters/ack", Needs: tenancy.Consume, Class: middleware.Acks, Messages: true, MaxBody: ackBody, Handler: forKind(domain.Dead, a.messages.acknowledge)},
 
-		{Method: get, Pattern: "/{project}/quotas/dms", Needs: tenancy.Observe, MaxBody: gate.NoBody, Handler: a.projects.showQuotas},
-		{Method: get, Pattern: "/{project}/quotas", Needs: tenancy.Observe, MaxBody: gate.NoBody, Handler: a.projects.showQuotas},
+		{Method: get, Pattern: "/{project}/quotas/dms", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.projects.showQuotas},
+		{Method: get, Pattern: "/{project}/quotas", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.projects.showQuotas},
 
-		{Method: post, Pattern: tags + "/action", Needs: tenancy.Manage, MaxBody: gate.ManageBody, Handler: a.queues.changeTags},
-		{Method: get, Pattern: tags, Needs: tenancy.Observe, MaxBody: gate.NoBody, Handler: a.queues.queueTags},
-		{Method: post, Pattern: tags, Needs: tenancy.Manage, MaxBody: gate.ManageBody, Handler: a.queues.addTag},
-		{Method: del, Pattern: tags + "/{key}", Needs: tenancy.Manage, MaxBody: gate.NoBody, Handler: a.queues.deleteTag},
-		{Method: del, Pattern: tags + "/", Needs: tenancy.Manage, MaxBody: gate.NoBody, Handler: a.queues.deleteTag},
-		{Method: get, Pattern: "/{project}/queue/tags", Needs: tenancy.Observe, MaxBody: gate.NoBody, Handler: a.queues.projectTags},
-		{Method: get, Pattern: "/{project}/audit", Needs: tenancy.Manage, MaxBody: gate.NoBody, Handler: a.projects.listAudit},
-		{Method: get, Pattern: "/{project}/audit/verify", Needs: tenancy.Manage, MaxBody: gate.NoBody, Handler: a.projects.verifyAudit},
-		{Method: post, Pattern: "/{project}/queue/resource_instances/action", Needs: tenancy.Observe, MaxBody: gate.ManageBody, Handler: a.queues.findQueues},
+		{Method: post, Pattern: tags + "/action", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: a.queues.changeTags},
+		{Method: get, Pattern: tags, Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.queues.queueTags},
+		{Method: post, Pattern: tags, Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: a.queues.addTag},
+		{Method: del, Pattern: tags + "/{key}", Needs: tenancy.Manage, MaxBody: middleware.NoBody, Handler: a.queues.deleteTag},
+		{Method: del, Pattern: tags + "/", Needs: tenancy.Manage, MaxBody: middleware.NoBody, Handler: a.queues.deleteTag},
+		{Method: get, Pattern: "/{project}/queue/tags", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.queues.projectTags},
+		{Method: get, Pattern: "/{project}/audit", Needs: tenancy.Manage, MaxBody: middleware.NoBody, Handler: a.projects.listAudit},
+		{Method: get, Pattern: "/{project}/audit/verify", Needs: tenancy.Manage, MaxBody: middleware.NoBody, Handler: a.projects.verifyAudit},
+		{Method: post, Pattern: "/{project}/queue/resource_instances/action", Needs: tenancy.Observe, MaxBody: middleware.ManageBody, Handler: a.queues.findQueues},
 
-		{Method: get, Pattern: keys, Needs: tenancy.Manage, MaxBody: gate.NoBody, Disabled: noKeys, Handler: a.projects.listAccessKeys},
-		{Method: post, Pattern: keys, Needs: tenancy.Manage, MaxBody: gate.ManageBody, Disabled: noKeys, Handler: a.projects.createAccessKey},
-		{Method: get, Pattern: key, Needs: tenancy.Manage, MaxBody: gate.NoBody, Disabled: noKeys, Handler: a.projects.showAccessKey},
-		{Method: patch, Pattern: key, Needs: tenancy.Manage, MaxBody: gate.ManageBody, Disabled: noKeys, Handler: a.projects.changeAccessKey},
-		{Method: del, Pattern: key, Needs: tenancy.Manage, MaxBody: gate.NoBody, Disabled: noKeys, Handler: a.projects.deleteAccessKey},
-		{Method: post, Pattern: key + "/rotate", Needs: tenancy.Manage, MaxBody: gate.NoBody, Disabled: noKeys, Handler: a.projects.rotateAccessKey},
+		{Method: get, Pattern: keys, Needs: tenancy.Manage, MaxBody: middleware.NoBody, Disabled: noKeys, Handler: a.projects.listAccessKeys},
+		{Method: post, Pattern: keys, Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Disabled: noKeys, Handler: a.projects.createAccessKey},
+		{Method: get, Pattern: key, Needs: tenancy.Manage, MaxBody: middleware.NoBody, Disabled: noKeys, Handler: a.projects.showAccessKey},
+		{Method: patch, Pattern: key, Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Disabled: noKeys, Handler: a.projects.changeAccessKey},
+		{Method: del, Pattern: key, Needs: tenancy.Manage, MaxBody: middleware.NoBody, Disabled: noKeys, Handler: a.projects.deleteAccessKey},
+		{Method: post, Pattern: key + "/rotate", Needs: tenancy.Manage, MaxBody: middleware.NoBody, Disabled: noKeys, Handler: a.projects.rotateAccessKey},
 	}
 }
 
 // bulkRoutes send and consume with higher limits. The acknowledgement routes already accept a whole bulk batch.
-func (a *Adapter) bulkRoutes() []gate.Route {
+func (a *Adapter) bulkRoutes() []middleware.Route {
 	const (
 		queue = "/v2/{project}/queues/{queue}"
 		group = queue + "/groups/{group}"
 	)
-	return []gate.Route{
-		{Method: post, Pattern: queue + "/bulk/messages", Needs: tenancy.Produce, Class: gate.Sends, Messages: true, Bulk: true, MaxBody: domain.MaxBulkBytes, Stores: true, Handler: a.messages.sendBulk},
-		{Method: post, Pattern: queue + "/bulk/import", Needs: tenancy.Produce, Class: gate.Sends, Messages: true, Bulk: true, MaxBody: importBody, Stores: true, Handler: a.messages.importMessages},
+	return []middleware.Route{
+		{Method: post, Pattern: queue + "/bulk/messages", Needs: tenancy.Produce, Class: middleware.Sends, Messages: true, Bulk: true, MaxBody: domain.MaxBulkBytes, Stores: true, Handler: a.messages.sendBulk},
+		{Method: post, Pattern: queue + "/bulk/import", Needs: tenancy.Produce, Class: middleware.Sends, Messages: true, Bulk: true, MaxBody: importBody, Stores: true, Handler: a.messages.importMessages},
 		{
-			Method: post, Pattern: queue + "/bulk/lines", Needs: tenancy.Produce, Class: gate.Sends, Messages: true, Bulk: true, MaxBody: lines.MaxBytes, Stores: true,
+			Method: post, Pattern: queue + "/bulk/lines", Needs: tenancy.Produce, Class: middleware.Sends, Messages: true, Bulk: true, MaxBody: lines.MaxBytes, Stores: true,
 			Timeout: linesTimeout, WorkMemory: lines.Memory, Protocol: shipperProtocol{}, Handler: a.messages.sendLines,
 		},
-		{Method: get, Pattern: group + "/bulk/messages", Needs: tenancy.Consume, Class: gate.Polls, Messages: true, Bulk: true, MaxBody: gate.NoBody, Handler: forKind(domain.Live, a.messages.consume)},
-		{Method: get, Pattern: group + "/bulk/deadletters", Needs: tenancy.Consume, Class: gate.Polls, Messages: true, Bulk: true, MaxBody: gate.NoBody, Handler: forKind(domain.Dead, a.messages.consume)},
+		{Method: get, Pattern: group + "/bulk/messages", Needs: tenancy.Consume, Class: middleware.Polls, Messages: true, Bulk: true, MaxBody: middleware.NoBody, Handler: forKind(domain.Live, a.messages.consume)},
+		{Method: get, Pattern: group + "/bulk/deadletters", Needs: tenancy.Consume, Class: middleware.Polls, Messages: true, Bulk: true, MaxBody: middleware.NoBody, Handler: forKind(domain.Dead, a.messages.consume)},
 	}
 }
 
-func (a *Adapter) monitoringRoutes() []gate.Route {
+func (a *Adapter) monitoringRoutes() []middleware.Route {
 	const alarms = "/v2/{project}/alarms"
 	noMetrics, noAlarms := a.monitoring.metrics == nil, a.monitoring.alarms == nil
-	return []gate.Route{
-		{Method: get, Pattern: "/v2/{project}/metrics", Needs: tenancy.Observe, MaxBody: gate.NoBody, Disabled: noMetrics, Handler: a.monitoring.showMetrics},
-		{Method: get, Pattern: alarms, Needs: tenancy.Observe, MaxBody: gate.NoBody, Disabled: noAlarms, Handler: a.monitoring.listAlarms},
-		{Method: post, Pattern: alarms, Needs: tenancy.Manage, MaxBody: gate.ManageBody, Disabled: noAlarms, Handler: a.monitoring.createAlarm},
-		{Method: get, Pattern: alarms + "/{alarm}", Needs: tenancy.Observe, MaxBody: gate.NoBody, Disabled: noAlarms, Handler: a.monitoring.showAlarm},
-		{Method: put, Pattern: alarms + "/{alarm}", Needs: tenancy.Manage, MaxBody: gate.ManageBody, Disabled: noAlarms, Handler: a.monitoring.replaceAlarm},
-		{Method: del, Pattern: alarms + "/{alarm}", Needs: tenancy.Manage, MaxBody: gate.NoBody, Disabled: noAlarms, Handler: a.monitoring.deleteAlarm},
-		{Method: post, Pattern: alarms + "/{alarm}/mute", Needs: tenancy.Manage, MaxBody: gate.ManageBody, Disabled: noAlarms, Handler: a.monitoring.muteAlarm},
-		{Method: post, Pattern: alarms + "/{alarm}/test", Needs: tenancy.Manage, MaxBody: gate.NoBody, Disabled: noAlarms, Handler: a.monitoring.testAlarm},
-		{Method: get, Pattern: alarms + "/{alarm}/history", Needs: tenancy.Observe, MaxBody: gate.NoBody, Disabled: noAlarms, Handler: a.monitoring.alarmHistory},
+	return []middleware.Route{
+		{Method: get, Pattern: "/v2/{project}/metrics", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Disabled: noMetrics, Handler: a.monitoring.showMetrics},
+		{Method: get, Pattern: alarms, Needs: tenancy.Observe, MaxBody: middleware.NoBody, Disabled: noAlarms, Handler: a.monitoring.listAlarms},
+		{Method: post, Pattern: alarms, Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Disabled: noAlarms, Handler: a.monitoring.createAlarm},
+		{Method: get, Pattern: alarms + "/{alarm}", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Disabled: noAlarms, Handler: a.monitoring.showAlarm},
+		{Method: put, Pattern: alarms + "/{alarm}", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Disabled: noAlarms, Handler: a.monitoring.replaceAlarm},
+		{Method: del, Pattern: alarms + "/{alarm}", Needs: tenancy.Manage, MaxBody: middleware.NoBody, Disabled: noAlarms, Handler: a.monitoring.deleteAlarm},
+		{Method: post, Pattern: alarms + "/{alarm}/mute", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Disabled: noAlarms, Handler: a.monitoring.muteAlarm},
+		{Method: post, Pattern: alarms + "/{alarm}/test", Needs: tenancy.Manage, MaxBody: middleware.NoBody, Disabled: noAlarms, Handler: a.monitoring.testAlarm},
+		{Method: get, Pattern: alarms + "/{alarm}/history", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Disabled: noAlarms, Handler: a.monitoring.alarmHistory},
 	}
 }
 
-func (a *Adapter) definitionsRoutes() []gate.Route {
+func (a *Adapter) definitionsRoutes() []middleware.Route {
 	const pattern = "/v2/{project}/definitions"
-	return []gate.Route{
-		{Method: get, Pattern: pattern, Needs: tenancy.Observe, MaxBody: gate.NoBody, Handler: a.definitions.exportDefinitions},
+	return []middleware.Route{
+		{Method: get, Pattern: pattern, Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.definitions.exportDefinitions},
 		{Method: post, Pattern: pattern, Needs: tenancy.Manage, MaxBody: definitions.MaxFileSize, Stores: true, Handler: a.definitions.applyDefinitions},
 	}
 }
 
 // managementRoutes update queues and groups, and inspect and move their messages.
-func (a *Adapter) managementRoutes() []gate.Route {
+func (a *Adapter) managementRoutes() []middleware.Route {
 	const (
 		project = "/v2/{project}"
 		queue   = project + "/queues/{queue}"
@@ -144,67 +144,67 @@ func (a *Adapter) managementRoutes() []gate.Route {
 	)
 	noLocator, noFilterTests, noTriage := a.messages.locator == nil, a.messages.filterTests == nil, a.messages.triage == nil
 	noFigures, noSQS := a.monitoring.figures == nil, a.queues.sqs == nil
-	return []gate.Route{
-		{Method: patch, Pattern: queue, Needs: tenancy.Manage, MaxBody: gate.ManageBody, Handler: a.queues.updateQueue},
-		{Method: patch, Pattern: group, Needs: tenancy.Manage, MaxBody: gate.ManageBody, Handler: a.queues.updateGroup},
-		{Method: post, Pattern: project + "/queues/delete", Needs: tenancy.Manage, MaxBody: gate.ManageBody, Handler: a.queues.deleteQueues},
+	return []middleware.Route{
+		{Method: patch, Pattern: queue, Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: a.queues.updateQueue},
+		{Method: patch, Pattern: group, Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: a.queues.updateGroup},
+		{Method: post, Pattern: project + "/queues/delete", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: a.queues.deleteQueues},
 
-		{Method: get, Pattern: queue + "/messages", Needs: tenancy.Inspect, MaxBody: gate.NoBody, Handler: a.messages.peekMessages},
-		{Method: get, Pattern: queue + "/messages/{sequence}", Needs: tenancy.Inspect, MaxBody: gate.NoBody, Handler: a.messages.showMessage},
-		{Method: get, Pattern: queue + "/messages/by-id/{message_id}", Needs: tenancy.Observe, MaxBody: gate.NoBody, Disabled: noLocator, Handler: a.messages.locateMessage},
+		{Method: get, Pattern: queue + "/messages", Needs: tenancy.Inspect, MaxBody: middleware.NoBody, Handler: a.messages.peekMessages},
+		{Method: get, Pattern: queue + "/messages/{sequence}", Needs: tenancy.Inspect, MaxBody: middleware.NoBody, Handler: a.messages.showMessage},
+		{Method: get, Pattern: queue + "/messages/by-id/{message_id}", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Disabled: noLocator, Handler: a.messages.locateMessage},
 		{Method: post, Pattern: queue + "/filter-test", Needs: tenancy.Observe, MaxBody: sendBody, Disabled: noFilterTests, Handler: a.messages.testFilter},
-		{Method: post, Pattern: queue + "/purge", Needs: tenancy.Manage, MaxBody: gate.ManageBody, Handler: a.messages.purgeQueue},
-		{Method: post, Pattern: queue + "/redrive", Needs: tenancy.Manage, MaxBody: gate.ManageBody, Stores: true, Handler: a.messages.redriveDeadLetters},
-		{Method: get, Pattern: group + "/consumers", Needs: tenancy.Observe, MaxBody: gate.NoBody, Handler: a.messages.listConsumers},
-		{Method: post, Pattern: group + "/position", Needs: tenancy.Manage, MaxBody: gate.ManageBody, Handler: a.queues.seekGroup},
-		{Method: post, Pattern: group + "/extend", Needs: tenancy.Consume, Class: gate.Acks, Messages: true, MaxBody: ackBody, Handler: forKind(domain.Live, a.messages.extend)},
-		{Method: post, Pattern: group + "/deadletters/extend", Needs: tenancy.Consume, Class: gate.Acks, Messages: true, MaxBody: ackBody, Handler: forKind(domain.Dead, a.messages.extend)},
+		{Method: post, Pattern: queue + "/purge", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: a.messages.purgeQueue},
+		{Method: post, Pattern: queue + "/redrive", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Stores: true, Handler: a.messages.redriveDeadLetters},
+		{Method: get, Pattern: group + "/consumers", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.messages.listConsumers},
+		{Method: post, Pattern: group + "/position", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: a.queues.seekGroup},
+		{Method: post, Pattern: group + "/extend", Needs: tenancy.Consume, Class: middleware.Acks, Messages: true, MaxBody: ackBody, Handler: forKind(domain.Live, a.messages.extend)},
+		{Method: post, Pattern: group + "/deadletters/extend", Needs: tenancy.Consume, Class: middleware.Acks, Messages: true, MaxBody: ackBody, Handler: forKind(domain.Dead, a.messages.extend)},
 
-		{Method: get, Pattern: project + "/state", Needs: tenancy.Observe, QueueScoped: true, WhileFrozen: true, MaxBody: gate.NoBody, Handler: a.projects.showState},
-		{Method: get, Pattern: project + "/health", Needs: tenancy.Observe, QueueScoped: true, MaxBody: gate.NoBody, Disabled: noFigures, Handler: a.monitoring.showHealth},
-		{Method: get, Pattern: queue + "/dead-letter-causes", Needs: tenancy.Inspect, MaxBody: gate.NoBody, Disabled: noTriage, Handler: a.messages.listCauses},
-		{Method: get, Pattern: group + "/blocked-keys", Needs: tenancy.Inspect, MaxBody: gate.NoBody, Disabled: noTriage, Handler: a.messages.listBlockedKeys},
-		{Method: post, Pattern: group + "/messages/{sequence}/skip", Needs: tenancy.Manage, MaxBody: gate.NoBody, Disabled: noTriage, Handler: a.messages.skipMessage},
-		{Method: post, Pattern: group + "/messages/{sequence}/dead-letter", Needs: tenancy.Manage, MaxBody: gate.ManageBody, Disabled: noTriage, Handler: a.messages.deadLetterMessage},
+		{Method: get, Pattern: project + "/state", Needs: tenancy.Observe, QueueScoped: true, WhileFrozen: true, MaxBody: middleware.NoBody, Handler: a.projects.showState},
+		{Method: get, Pattern: project + "/health", Needs: tenancy.Observe, QueueScoped: true, MaxBody: middleware.NoBody, Disabled: noFigures, Handler: a.monitoring.showHealth},
+		{Method: get, Pattern: queue + "/dead-letter-causes", Needs: tenancy.Inspect, MaxBody: middleware.NoBody, Disabled: noTriage, Handler: a.messages.listCauses},
+		{Method: get, Pattern: group + "/blocked-keys", Needs: tenancy.Inspect, MaxBody: middleware.NoBody, Disabled: noTriage, Handler: a.messages.listBlockedKeys},
+		{Method: post, Pattern: group + "/messages/{sequence}/skip", Needs: tenancy.Manage, MaxBody: middleware.NoBody, Disabled: noTriage, Handler: a.messages.skipMessage},
+		{Method: post, Pattern: group + "/messages/{sequence}/dead-letter", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Disabled: noTriage, Handler: a.messages.deadLetterMessage},
 
-		{Method: post, Pattern: project + "/sqs-queues", Needs: tenancy.Manage, MaxBody: gate.ManageBody, Stores: true, Disabled: noSQS, Handler: a.queues.createSQSQueue},
-		{Method: patch, Pattern: queue + "/sqs-attributes", Needs: tenancy.Manage, MaxBody: gate.ManageBody, Disabled: noSQS, Handler: a.queues.updateSQSAttributes},
-		{Method: post, Pattern: queue + "/redrive-to-source", Needs: tenancy.Manage, MaxBody: gate.ManageBody, Stores: true, Disabled: noSQS, Handler: a.queues.redriveToSource},
+		{Method: post, Pattern: project + "/sqs-queues", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Stores: true, Disabled: noSQS, Handler: a.queues.createSQSQueue},
+		{Method: patch, Pattern: queue + "/sqs-attributes", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Disabled: noSQS, Handler: a.queues.updateSQSAttributes},
+		{Method: post, Pattern: queue + "/redrive-to-source", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Stores: true, Disabled: noSQS, Handler: a.queues.redriveToSource},
 
-		{Method: get, Pattern: project + "/jobs", Needs: tenancy.Observe, MaxBody: gate.NoBody, Handler: a.messages.listJobs},
-		{Method: get, Pattern: project + "/jobs/{job}", Needs: tenancy.Observe, MaxBody: gate.NoBody, Handler: a.messages.showJob},
-		{Method: post, Pattern: project + "/jobs/{job}/cancel", Needs: tenancy.Manage, MaxBody: gate.NoBody, Handler: a.messages.cancelJob},
+		{Method: get, Pattern: project + "/jobs", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.messages.listJobs},
+		{Method: get, Pattern: project + "/jobs/{job}", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.messages.showJob},
+		{Method: post, Pattern: project + "/jobs/{job}/cancel", Needs: tenancy.Manage, MaxBody: middleware.NoBody, Handler: a.messages.cancelJob},
 	}
 }
 
-func (a *Adapter) eventRoutes() []gate.Route {
-	return []gate.Route{{
-		Method: get, Pattern: "/v2/{project}/events", Needs: tenancy.Observe, QueueScoped: true, Class: gate.Streams, MaxBody: gate.NoBody,
+func (a *Adapter) eventRoutes() []middleware.Route {
+	return []middleware.Route{{
+		Method: get, Pattern: "/v2/{project}/events", Needs: tenancy.Observe, QueueScoped: true, Class: middleware.Streams, MaxBody: middleware.NoBody,
 		Disabled: a.monitoring.figures == nil, Handler: a.monitoring.streamEvents,
 	}}
 }
 
 // AdminRoutes returns the routes that act on the whole service.
-func (a *Adapter) AdminRoutes() []gate.Route {
+func (a *Adapter) AdminRoutes() []middleware.Route {
 	noCluster, noStates := a.projects.cluster == nil, a.projects.states == nil
-	return []gate.Route{
-		{Method: get, Pattern: "/admin/v1/projects", Needs: tenancy.Operate, MaxBody: gate.NoBody, Handler: a.projects.listProjects},
-		{Method: post, Pattern: "/admin/v1/projects", Needs: tenancy.Operate, MaxBody: gate.ManageBody, Stores: true, Handler: a.projects.createProject},
-		{Method: get, Pattern: "/admin/v1/projects/{project}", Needs: tenancy.Operate, MaxBody: gate.NoBody, Handler: a.projects.showProject},
-		{Method: patch, Pattern: "/admin/v1/projects/{project}", Needs: tenancy.Operate, MaxBody: gate.ManageBody, Handler: a.projects.changeProject},
-		{Method: del, Pattern: "/admin/v1/projects/{project}", Needs: tenancy.Operate, MaxBody: gate.NoBody, Handler: a.projects.deleteProject},
-		{Method: post, Pattern: "/admin/v1/projects/{project}/freeze", Needs: tenancy.Operate, MaxBody: gate.NoBody, Timeout: freezeTimeout, Disabled: noStates, Handler: a.projects.freezeProject},
-		{Method: post, Pattern: "/admin/v1/projects/{project}/unfreeze", Needs: tenancy.Operate, MaxBody: gate.NoBody, Disabled: noStates, Handler: a.projects.unfreezeProject},
-		{Method: post, Pattern: "/admin/v1/projects/{project}/activate", Needs: tenancy.Operate, MaxBody: gate.NoBody, Disabled: noStates, Handler: a.projects.activateProject},
-		{Method: get, Pattern: "/admin/v1/cluster", Needs: tenancy.Operate, MaxBody: gate.NoBody, Disabled: noCluster, Handler: a.projects.showCluster},
-		{Method: del, Pattern: "/admin/v1/cluster/members/{member}", Needs: tenancy.Operate, MaxBody: gate.NoBody, Disabled: noCluster, Handler: a.projects.removeMember},
-		{Method: post, Pattern: "/admin/v1/cluster/members/{member}/retire", Needs: tenancy.Operate, MaxBody: gate.NoBody, Disabled: noCluster, Handler: a.projects.retireMember},
-		{Method: get, Pattern: "/admin/v1/audit", Needs: tenancy.Operate, MaxBody: gate.NoBody, Handler: a.projects.listAudit},
-		{Method: get, Pattern: "/admin/v1/audit/verify", Needs: tenancy.Operate, MaxBody: gate.NoBody, Handler: a.projects.verifyAudit},
+	return []middleware.Route{
+		{Method: get, Pattern: "/admin/v1/projects", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Handler: a.projects.listProjects},
+		{Method: post, Pattern: "/admin/v1/projects", Needs: tenancy.Operate, MaxBody: middleware.ManageBody, Stores: true, Handler: a.projects.createProject},
+		{Method: get, Pattern: "/admin/v1/projects/{project}", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Handler: a.projects.showProject},
+		{Method: patch, Pattern: "/admin/v1/projects/{project}", Needs: tenancy.Operate, MaxBody: middleware.ManageBody, Handler: a.projects.changeProject},
+		{Method: del, Pattern: "/admin/v1/projects/{project}", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Handler: a.projects.deleteProject},
+		{Method: post, Pattern: "/admin/v1/projects/{project}/freeze", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Timeout: freezeTimeout, Disabled: noStates, Handler: a.projects.freezeProject},
+		{Method: post, Pattern: "/admin/v1/projects/{project}/unfreeze", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Disabled: noStates, Handler: a.projects.unfreezeProject},
+		{Method: post, Pattern: "/admin/v1/projects/{project}/activate", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Disabled: noStates, Handler: a.projects.activateProject},
+		{Method: get, Pattern: "/admin/v1/cluster", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Disabled: noCluster, Handler: a.projects.showCluster},
+		{Method: del, Pattern: "/admin/v1/cluster/members/{member}", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Disabled: noCluster, Handler: a.projects.removeMember},
+		{Method: post, Pattern: "/admin/v1/cluster/members/{member}/retire", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Disabled: noCluster, Handler: a.projects.retireMember},
+		{Method: get, Pattern: "/admin/v1/audit", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Handler: a.projects.listAudit},
+		{Method: get, Pattern: "/admin/v1/audit/verify", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Handler: a.projects.verifyAudit},
 	}
 }
 
 // forKind binds a handler to live messages or to dead letters.
-func forKind(kind domain.Kind, handle func(*gate.Call, domain.Kind) error) func(*gate.Call) error {
-	return func(c *gate.Call) error { return handle(c, kind) }
+func forKind(kind domain.Kind, handle func(*middleware.Call, domain.Kind) error) func(*middleware.Call) error {
+	return func(c *middleware.Call) error { return handle(c, kind) }
 }

@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"dms/facade/internal/decode"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/facade/strictjson"
 	"dms/mapping/domain"
 )
@@ -20,7 +20,7 @@ type seekResult struct {
 }
 
 // seekGroup resets the position of a group, or previews the effect.
-func (a *queueAPI) seekGroup(c *gate.Call) error {
+func (a *queueAPI) seekGroup(c *middleware.Call) error {
 	var dryRun bool
 	var p domain.Position
 	err := decode.Body(c.Body, append(positionFields(&p), decode.Fields{{"dry_run", decode.Into(&dryRun, decode.Bool)}}...))
@@ -59,7 +59,7 @@ func parsePosition(r *strictjson.Reader, name string) (p domain.Position, err er
 }
 
 // checkSeek checks a seek of the call's group.
-func (a *queueAPI) checkSeek(c *gate.Call, to domain.Position) error {
+func (a *queueAPI) checkSeek(c *middleware.Call, to domain.Position) error {
 	g, err := groupToCheck(c, a.targets, c.Group.Group)
 	switch selective := g.Routing.Filter != "" || len(g.Labels) > 0; {
 	case err != nil:
@@ -67,7 +67,7 @@ func (a *queueAPI) checkSeek(c *gate.Call, to domain.Position) error {
 	case g.Routing.Target != nil: // the target receives the old messages again
 		return c.CheckRouting(c.Queue.Queue, g.Routing)
 	case selective && to.To != domain.AtBegin && to.To != domain.AtEnd: // the counts show which messages match
-		return c.CheckData(gate.ReadsContents, c.Queue.Queue, "a seek to a sequence or time in a group with a filter or tags")
+		return c.CheckData(middleware.ReadsContents, c.Queue.Queue, "a seek to a sequence or time in a group with a filter or tags")
 	}
 	return nil
 }

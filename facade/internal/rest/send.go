@@ -9,24 +9,24 @@ import (
 	"strings"
 
 	"dms/facade/internal/apierror"
-	"dms/facade/internal/gate"
 	"dms/facade/internal/sqsqueue"
+	"dms/facade/middleware"
 	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
 
-func (a *messageAPI) sendMessages(c *gate.Call) error { return a.send(c, parseSend) }
+func (a *messageAPI) sendMessages(c *middleware.Call) error { return a.send(c, parseSend) }
 
-func (a *messageAPI) sendBulk(c *gate.Call) error { return a.send(c, parseBulkSend) }
+func (a *messageAPI) sendBulk(c *middleware.Call) error { return a.send(c, parseBulkSend) }
 
 // importMessages leaves the size of a message to the broker, so that it accepts every message that an export can contain.
-func (a *messageAPI) importMessages(c *gate.Call) error {
+func (a *messageAPI) importMessages(c *middleware.Call) error {
 	return a.send(c, func(body []byte) (sendRequest, error) {
 		return parseMessages(body, domain.MaxBulkSend, func(domain.Message, int) error { return nil })
 	})
 }
 
-func (a *messageAPI) send(c *gate.Call, parse func([]byte) (sendRequest, error)) error {
+func (a *messageAPI) send(c *middleware.Call, parse func([]byte) (sendRequest, error)) error {
 	key, err := idempotencyKey(c.Request.Header)
 	if err != nil {
 		return err
@@ -45,13 +45,13 @@ func (a *messageAPI) send(c *gate.Call, parse func([]byte) (sendRequest, error))
 	if len(sent) != len(req.messages) {
 		return errcode.Wrap(errcode.Internal, errors.New("result count does not match message count"))
 	}
-	_ = gate.WriteJSON(c.Writer, http.StatusCreated, appendSent(nil, sent, req.returnIDs))
+	_ = middleware.WriteJSON(c.Writer, http.StatusCreated, appendSent(nil, sent, req.returnIDs))
 	return nil
 }
 
 // checkEmptyBodies rejects an empty body for a topic, or for a queue that SQS clients use. SQS and SNS have no such messages, so
 // their clients do not expect them.
-func (a *messageAPI) checkEmptyBodies(c *gate.Call, messages []domain.Message) error {
+func (a *messageAPI) checkEmptyBodies(c *middleware.Call, messages []domain.Message) error {
 	i := slices.IndexFunc(messages, func(m domain.Message) bool { return bytes.HasPrefix(m.Payload, []byte(`{"body":""`)) })
 	if i < 0 || a.sqs == nil {
 		return nil
@@ -89,7 +89,7 @@ func appendSent(dst []byte, sent []domain.Sent, ids bool) []byte {
 		if s.Err != nil {
 			row, message := apierror.Lookup(s.Err)
 			dst = append(dst, `{"error":`...)
-			dst = gate.AppendJSONString(dst, message)
+			dst = middleware.AppendJSONString(dst, message)
 			dst = append(dst, `,"error_code":`...)
 			dst = strconv.AppendInt(dst, int64(row.Number), 10)
 			dst = append(dst, `,"state":1}`...)
@@ -98,7 +98,7 @@ func appendSent(dst []byte, sent []domain.Sent, ids bool) []byte {
 		dst = append(dst, `{"error":null,"error_code":null,"state":0`...)
 		if ids {
 			dst = append(dst, `,"id":`...)
-			dst = gate.AppendJSONString(dst, string(s.ID))
+			dst = middleware.AppendJSONString(dst, string(s.ID))
 		}
 		dst = append(dst, '}')
 	}

@@ -7,7 +7,7 @@ import (
 
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/decode"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/facade/strictjson"
 	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
@@ -157,7 +157,7 @@ func payload(body, attributes []byte, key string, tags []string) []byte {
 	}
 	if key != "" {
 		p = append(p, `,"group_key":`...)
-		p = gate.AppendJSONString(p, key)
+		p = middleware.AppendJSONString(p, key)
 	}
 	if len(tags) > 0 {
 		p = append(p, tagsStart...)

@@ -9,7 +9,7 @@ import (
 	"dms/facade/internal/apierror"
 	"dms/facade/internal/aws"
 	"dms/facade/internal/decode"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/facade/sqs"
 	"dms/facade/strictjson"
 	"dms/mapping/domain"
@@ -18,7 +18,7 @@ import (
 
 // REST operations on SQS queues. They call package aws, so both APIs share validation and permission checks.
 
-func (a *queueAPI) createSQSQueue(c *gate.Call) error {
+func (a *queueAPI) createSQSQueue(c *middleware.Call) error {
 	var in sqs.CreateQueueInput
 	if err := decode.Body(c.Body, decode.Fields{{"name", decode.Into(&in.QueueName, decode.Text)}, {"attributes", decode.Into(&in.Attributes, parseQueueAttributes)}}); err != nil {
 		return decode.ManageError(err)
@@ -35,7 +35,7 @@ func (a *queueAPI) createSQSQueue(c *gate.Call) error {
 	return c.JSON(http.StatusCreated, createdQueue{ID: id, Name: in.QueueName})
 }
 
-func (a *queueAPI) updateSQSAttributes(c *gate.Call) error {
+func (a *queueAPI) updateSQSAttributes(c *middleware.Call) error {
 	var changed sqs.Attributes
 	if err := decode.Body(c.Body, decode.Fields{{"attributes", decode.Into(&changed, parseQueueAttributes)}}); err != nil {
 		return decode.ManageError(err)
@@ -75,7 +75,7 @@ func parseQueueAttributes(r *strictjson.Reader, name string) (sqs.Attributes, er
 	return all, nil
 }
 
-func (a *queueAPI) redriveToSource(c *gate.Call) error {
+func (a *queueAPI) redriveToSource(c *middleware.Call) error {
 	var other domain.QueueID
 	var rate int
 	err := decode.Body(c.Body, decode.Fields{{"queue_id", decode.Into(&other, c.ReadQueueID)}, {"rate", decode.Into(&rate, decode.IntBetween[int](0, aws.MaxMoveRate))}})
@@ -111,7 +111,7 @@ type sqsLinks struct {
 }
 
 // addSQSLinks links the items to those of the queues that the caller may observe.
-func (a *queueAPI) addSQSLinks(c *gate.Call, items []queueItem, queues []domain.Queue) {
+func (a *queueAPI) addSQSLinks(c *middleware.Call, items []queueItem, queues []domain.Queue) {
 	targets, sources := domain.DeadQueues(queues), make(map[domain.QueueID][]createdQueue)
 	for _, q := range queues {
 		if target, ok := targets[q.Ref.Queue]; ok && c.MayObserve(q.Ref.Queue) {

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"dms/facade/internal/decode"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/facade/strictjson"
 	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
@@ -37,7 +37,7 @@ type tagValues struct {
 	Values []string `json:"values"`
 }
 
-func (a *queueAPI) queueTags(c *gate.Call) error {
+func (a *queueAPI) queueTags(c *middleware.Call) error {
 	tags, err := a.tags.QueueTags(c.Context(), c.Queue)
 	if err != nil {
 		return err
@@ -45,7 +45,7 @@ func (a *queueAPI) queueTags(c *gate.Call) error {
 	return c.JSON(http.StatusOK, tagList{Tags: newTagItems(tags)})
 }
 
-func (a *queueAPI) projectTags(c *gate.Call) error {
+func (a *queueAPI) projectTags(c *middleware.Call) error {
 	tags, err := a.tags.ProjectTags(c.Context(), c.Project.ID)
 	if err != nil {
 		return err
@@ -57,7 +57,7 @@ func (a *queueAPI) projectTags(c *gate.Call) error {
 	return c.JSON(http.StatusOK, list)
 }
 
-func (a *queueAPI) addTag(c *gate.Call) error {
+func (a *queueAPI) addTag(c *middleware.Call) error {
 	var tag *domain.TagRemoval
 	if err := decode.Body(c.Body, decode.Fields{{"tag", decode.IntoNew(&tag, parseTag)}}); err != nil {
 		return decode.ManageError(err)
@@ -71,7 +71,7 @@ func (a *queueAPI) addTag(c *gate.Call) error {
 	return c.NoContent()
 }
 
-func (a *queueAPI) deleteTag(c *gate.Call) error {
+func (a *queueAPI) deleteTag(c *middleware.Call) error {
 	if err := domain.ValidateTagKey(c.Item); err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func (a *queueAPI) deleteTag(c *gate.Call) error {
 }
 
 // changeTags adds or removes several tags. Removing a missing tag succeeds.
-func (a *queueAPI) changeTags(c *gate.Call) error {
+func (a *queueAPI) changeTags(c *middleware.Call) error {
 	action, tags, err := parseTagAction(c.Body)
 	if err != nil {
 		return decode.ManageError(err)

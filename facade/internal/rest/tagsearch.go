@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"dms/facade/internal/decode"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/facade/strictjson"
 	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
@@ -37,7 +37,7 @@ type tagSearch struct {
 }
 
 // findQueues searches queues by their tags and names, or counts them.
-func (a *queueAPI) findQueues(c *gate.Call) error {
+func (a *queueAPI) findQueues(c *middleware.Call) error {
 	search, err := parseTagSearch(c.Body)
 	if err != nil {
 		return decode.ManageError(err)

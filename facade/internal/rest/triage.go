@@ -5,7 +5,7 @@ import (
 	"unicode/utf8"
 
 	"dms/facade/internal/decode"
-	"dms/facade/internal/gate"
+	"dms/facade/middleware"
 	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )
@@ -33,7 +33,7 @@ type failureItem struct {
 	Reason string    `json:"reason"`
 }
 
-func (a *messageAPI) listBlockedKeys(c *gate.Call) error {
+func (a *messageAPI) listBlockedKeys(c *middleware.Call) error {
 	found, err := a.triage.BlockedKeys(c.Context(), c.Group)
 	if err != nil {
 		return err
@@ -62,7 +62,7 @@ type causeItem struct {
 	Last    timestamp `json:"last_at"`
 }
 
-func (a *messageAPI) listCauses(c *gate.Call) (err error) {
+func (a *messageAPI) listCauses(c *middleware.Call) (err error) {
 	var group domain.GroupID
 	if id := c.Query.Single("group_id"); id != "" {
 		group, err = domain.ParseGroupID(id)
@@ -83,7 +83,7 @@ func (a *messageAPI) listCauses(c *gate.Call) (err error) {
 	return c.JSON(http.StatusOK, list)
 }
 
-func (a *messageAPI) skipMessage(c *gate.Call) error {
+func (a *messageAPI) skipMessage(c *middleware.Call) error {
 	seq, err := parseWithdrawal(c, nil)
 	if err != nil {
 		return err
@@ -94,7 +94,7 @@ func (a *messageAPI) skipMessage(c *gate.Call) error {
 	return c.NoContent()
 }
 
-func (a *messageAPI) deadLetterMessage(c *gate.Call) error {
+func (a *messageAPI) deadLetterMessage(c *middleware.Call) error {
 	var reason string
 	seq, err := parseWithdrawal(c, decode.Fields{{"reason", decode.Into(&reason, decode.Text)}})
 	if err != nil {
@@ -104,7 +104,7 @@ func (a *messageAPI) deadLetterMessage(c *gate.Call) error {
 		return errcode.Errorf(errcode.BadManageBody, "reason must have at most %d characters", domain.MaxReason)
 	}
 	// Otherwise the caller could read any message by redriving it to another queue.
-	if err := c.CheckData(gate.MovesMessages, c.Queue.Queue, "dead-lettering a message"); err != nil {
+	if err := c.CheckData(middleware.MovesMessages, c.Queue.Queue, "dead-lettering a message"); err != nil {
 		return err
 	}
 	if err := a.triage.DeadLetterMessage(c.Context(), c.Group, seq, reason); err != nil {
@@ -114,7 +114,7 @@ func (a *messageAPI) deadLetterMessage(c *gate.Call) error {
 }
 
 // parseWithdrawal reads the optional body, and adds the sequence in the URL to the audit record.
-func parseWithdrawal(c *gate.Call, fields decode.Fields) (uint64, error) {
+func parseWithdrawal(c *middleware.Call, fields decode.Fields) (uint64, error) {
 	seq, err := parseSequence("the sequence in the URL", c.Item)
 	if err == nil && len(c.Body) > 0 {
 		err = decode.ManageError(decode.Body(c.Body, fields))

@@ -1,0 +1,149 @@
+package middleware
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"regexp"
+	"time"
+
+	"dms/facade/internal/decode"
+	"dms/mapping/domain"
+	"dms/monitor/alarm"
+	"dms/tenancy"
+	"dms/tenancy/audit"
+	"dms/tenancy/base/errcode"
+
+	"github.com/go-chi/chi/v5"
+)
+
+// A Call is one request on its way through the gate and a handler.
+type Call struct {
+	Route   Route
+	Writer  http.ResponseWriter
+	Request *http.Request
+	Info    *Info
+
+	Project tenancy.Project
+	Queue   domain.QueueRef // zero unless the request names a queue
+	Group   domain.GroupRef // zero unless the request names a group
+	Alarm   alarm.ID        // "" unless the URL names an alarm
+	Item    string          // the last other path parameter, such as a job or an access key
+	Query   decode.Query
+	Body    []byte
+
+	Signed      bool // authenticated with an access key
+	QueueScoped bool // the caller has permissions on single queues only
+	// VisibleNames caches the names of the queues that a queue-scoped caller may see.
+	VisibleNames map[string]bool
+
+	upload       *upload            // nil unless the body is pending
+	cancel       context.CancelFunc // nil without a body
+	stalled      bool               // the upload was closed after the client had stopped sending
+	checkPending bool               // see DeferAuthFailures
+	bodyRead     bool
+	gzipped      bool
+	unverified   bool // the caller was assumed, not authenticated
+}
+
+const (
+	// authTimeout limits authentication and authorization.
+	authTimeout = 10 * time.Second
+	// opTimeout limits an operation, except for long polls. JetStream needs up to 12 s to elect a leader.
+	opTimeout = 30 * time.Second
+	// unauthenticatedReadTimeout is how long a client may take to send a body before it is authenticated.
+	unauthenticatedReadTimeout = 10 * time.Second
+	// responseTimeout is how long a client may take to receive a response.
+	responseTimeout = 10 * time.Second
+)
+
+// Context returns the request's context, which includes the operation's timeout.
+func (c *Call) Context() context.Context { return c.Request.Context() }
+
+// SetTimeout cancels the call's context after d, and gives the client responseTimeout more to receive the response. The caller must
+// call cancel. The server's read timeout needs no change: it ends when the request has been read.
+func (c *Call) SetTimeout(d time.Duration) (cancel context.CancelFunc, err error) {
+	until := time.Now().Add(d + responseTimeout)
+	if err := http.NewResponseController(c.Writer).SetWriteDeadline(until); err != nil && !errors.Is(err, http.ErrNotSupported) {
+		return nil, errcode.Wrap(errcode.Internal, err)
+	}
+	ctx, cancel := context.WithTimeout(c.Context(), d)
+	c.Request = c.Request.WithContext(ctx)
+	return cancel, nil
+}
+
+// parseURL parses the path parameters and the query.
+func (c *Call) parseURL() error {
+	object := &c.Info.Object
+	for _, key := range chi.RouteContext(c.Context()).URLParams.Keys {
+		value, err := c.param(key)
+		if err != nil {
+			return errcode.Errorf(errcode.BadParameters, "the URL has a malformed escape")
+		}
+		switch key {
+		case "project": // already parsed during authorization
+		case "queue":
+			c.Queue.Project = c.Project.ID
+			c.Queue.Queue, err = c.ParseQueueID(value)
+			object.Queue = string(c.Queue.Queue)
+		case "group":
+			c.Group.QueueRef = c.Queue
+			c.Group.Group, err = domain.ParseGroupID(value)
+			object.Groups = []string{string(c.Group.Group)}
+		case "alarm":
+			c.Alarm, err = parseAlarmID(value)
+			object.Alarm = string(c.Alarm)
+		case "access_key":
+			c.Item, object.AccessKey = value, audit.Clip(value)
+		default:
+			c.Item = value
+		}
+		if err != nil {
+			return err
+		}
+	}
+	query, err := url.ParseQuery(c.Request.URL.RawQuery)
+	if err != nil {
+		return errcode.Errorf(errcode.BadParameters, "the query of the URL is malformed")
+	}
+	c.Query.Values = query
+	return nil
+}
+
+// param returns the decoded value of a path parameter.
+func (c *Call) param(name string) (string, error) {
+	if c.Request.URL.RawPath == "" {
+		return chi.URLParam(c.Request, name), nil // the router matched the decoded path
+	}
+	return url.PathUnescape(chi.URLParam(c.Request, name))
+}
+
+func parseAlarmID(text string) (alarm.ID, error) {
+	id, ok := alarm.ParseID(text)
+	if !ok {
+		return "", &errcode.Error{Code: errcode.AlarmNotFound}
+	}
+	return id, nil
+}
+
+var validHost = regexp.MustCompile(`^[A-Za-z0-9.:\[\]_-]{1,255}$`)
+
+// BaseURL returns the scheme and host at which the client reaches this service: the public URL, or else the host of the request.
+// A trusted proxy that terminates TLS reports the scheme.
+func (g *Gate) BaseURL(r *http.Request) string {
+	if g.o.PublicURL != "" {
+		return g.o.PublicURL
+	}
+	scheme := "http://"
+	if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") != "" && g.o.Proxies.Confidential(r) {
+		scheme = "https://"
+	}
+	if !validHost.MatchString(r.Host) {
+		return scheme + "localhost" // never echo a malformed host
+	}
+	return scheme + r.Host
+}
+
+// PublicHost returns the host of the public URL, or "" if none is configured.
+func (g *Gate) PublicHost() string { return g.publicHost }

@@ -1,0 +1,133 @@
+package middleware
+
+import (
+	"fmt"
+	"net/http"
+	"strconv"
+	"sync"
+	"time"
+
+	"dms/tenancy"
+	"dms/tenancy/base/errcode"
+	"dms/tenancy/base/ratelimit"
+)
+
+// Limits keep callers from using more than their share of this node. 0 means no limit.
+type Limits struct {
+	RequestsPerSecond int // per project; also the burst size
+	BytesPerSecond    int // per project, requests and responses together
+	FailuresPerSecond int // authentication failures per address; the burst is five seconds' worth
+	PollsPerSource    int // concurrent long polls of a project per address
+	PollsPerProject   int // concurrent long polls per project; 0 means three quarters of Capacity.Polls
+	UploadsPerSource  int // bytes per address of bodies that are being read before their request is admitted
+	StreamsPerSource  int // event streams of a project per address
+	StreamsPerProject int // event streams per project; 0 means three quarters of Capacity.Streams
+}
+
+func (l Limits) validate() error {
+	if min(l.RequestsPerSecond, l.BytesPerSecond, l.FailuresPerSecond, l.PollsPerSource, l.PollsPerProject, l.UploadsPerSource, l.StreamsPerSource, l.StreamsPerProject) < 0 {
+		return fmt.Errorf("limits %+v: a limit is negative", l)
+	}
+	return nil
+}
+
+// limiters count requests, failures and bytes for Limits.
+type limiters struct {
+	projects *ratelimit.Projects
+	failures *ratelimit.Failures
+	verified *verifiedClients
+	uploads  *uploads
+	polls    *sourceCounts
+	streams  *sourceCounts
+}
+
+func newLimiters(l Limits, memory *tenancy.MemoryLedger) limiters {
+	budget := memory.Account(tenancy.Control).Pool(tenancy.MemoryStorage) // this pool is the node's whole budget
+	return limiters{
+		projects: ratelimit.NewProjects(l.RequestsPerSecond, l.BytesPerSecond),
+		failures: ratelimit.NewFailures(l.FailuresPerSecond),
+		verified: newVerifiedClients(),
+		uploads:  newUploads(budget, int64(l.UploadsPerSource)),
+		polls:    &sourceCounts{limit: l.PollsPerSource},
+		streams:  &sourceCounts{limit: l.StreamsPerSource},
+	}
+}
+
+// sourceCounts limits concurrent requests per address. Each project has its own count, because projects can share an address.
+type sourceCounts struct {
+	limit     int      // 0 means none
+	byProject sync.Map // of *ratelimit.Counts
+}
+
+func (s *sourceCounts) of(project tenancy.ProjectID) *ratelimit.Counts {
+	counts, ok := s.byProject.Load(project)
+	if !ok {
+		counts, _ = s.byProject.LoadOrStore(project, ratelimit.NewCounts(s.limit))
+	}
+	return counts.(*ratelimit.Counts)
+}
+
+// DeferAuthFailures marks a call whose handler finds the credential, and then calls CheckAuthFailures. If the call fails before
+// that, the limit of its address applies.
+func (c *Call) DeferAuthFailures() { c.checkPending = true }
+
+// NoteIssued records a credential that the call has issued as verified from the caller's address.
+func (g *Gate) NoteIssued(c *Call, issued Credential) { g.noteVerified(c, issued, c.Info.caller) }
+
+func (g *Gate) noteVerified(c *Call, credential Credential, caller tenancy.Identity) {
+	var project tenancy.ProjectID // the same one for every request of a caller with several
+	for id := range caller.Grants {
+		project = max(project, id)
+	}
+	if keep, ok := c.Context().Value(authenticatedKey{}).(func(tenancy.ProjectID)); ok {
+		keep(project)
+	}
+	g.limiters.verified.add(c.Info.source, credential, project, g.o.Now())
+}
+
+// CheckAuthFailures rejects an address with too many authentication failures, unless the credential was recently verified from
+// there. Call it before verifying that credential.
+func (g *Gate) CheckAuthFailures(c *Call, presented Credential) error {
+	now := g.o.Now()
+	c.checkPending = false
+	wait, ok := g.limiters.failures.Allowed(c.Info.source, now)
+	if ok || g.limiters.verified.exempt(c.Info.source, presented, now) {
+		c.Info.credential = presented
+		return nil
+	}
+	c.retryAfter(wait)
+	return errcode.Errorf(errcode.TooManyRequests, "too many authentication failures from this address (limits.failures_per_second); retry later")
+}
+
+// checkRate applies the project's rate limit.
+func (g *Gate) checkRate(c *Call, project tenancy.ProjectID) error {
+	v := g.limiters.projects.Admit(project, g.o.Now())
+	if policy := g.limiters.projects.Policy(); policy != "" {
+		h := c.Writer.Header()
+		h["Ratelimit-Policy"] = []string{policy}
+		h["Ratelimit"] = []string{g.limiters.projects.Field(v)}
+	}
+	if v.OK {
+		return nil
+	}
+	c.retryAfter(v.Wait)
+	return errcode.Errorf(errcode.TooManyRequests, "the project exceeded its rate limit (limits.requests_per_second or limits.bytes_per_second); retry later")
+}
+
+func (c *Call) retryAfter(wait time.Duration) {
+	c.Writer.Header().Set("Retry-After", strconv.FormatInt(max(ratelimit.Seconds(wait), 1), 10))
+}
+
+// chargeRequest charges an authentication failure to the address, and the bytes of a completed request to its project.
+func (g *Gate) chargeRequest(info *Info, status int, sent int64) {
+	// A request without a credential is not an attempt to guess one.
+	if status == http.StatusUnauthorized && !info.anonymous {
+		g.limiters.failures.Failed(info.source, g.o.Now())
+		g.limiters.verified.record(info.source, info.credential, false)
+	} else if info.authenticated && status < http.StatusBadRequest {
+		g.limiters.verified.record(info.source, info.credential, true)
+	}
+	if info.member {
+		g.limiters.projects.Charge(info.project, info.received+sent, g.o.Now())
+	}
+}

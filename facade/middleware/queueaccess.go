@@ -1,0 +1,56 @@
+package middleware
+
+import (
+	"dms/facade/strictjson"
+	"dms/mapping/domain"
+	"dms/tenancy"
+	"dms/tenancy/base/errcode"
+)
+
+// ParseQueueID parses a queue ID from the URL, the query or the body, and checks that the caller may use that queue. Handlers must not
+// parse queue IDs in any other way, so that the check is never forgotten. A queue that a queue-scoped caller may not observe is
+// reported as not found.
+func (c *Call) ParseQueueID(text string) (domain.QueueID, error) {
+	id, err := domain.ParseQueueID(text)
+	if err != nil || !c.QueueScoped {
+		return id, err
+	}
+	caller, project := c.Caller(), c.Project.ID
+	switch {
+	case caller.CanOn(c.Route.Needs, project, text):
+		return id, nil
+	case caller.CanOn(tenancy.Observe, project, text):
+		return "", &errcode.Error{Code: errcode.AccessDenied}
+	}
+	return "", &errcode.Error{Code: errcode.QueueNotFound}
+}
+
+// ReadQueueID is ParseQueueID for a field of a JSON body.
+func (c *Call) ReadQueueID(r *strictjson.Reader, name string) (domain.QueueID, error) {
+	text, err := r.Text(name)
+	if err != nil {
+		return "", err
+	}
+	return c.ParseQueueID(text)
+}
+
+// checkQueueScope rejects a queue-scoped caller if the request is not about one queue.
+func (c *Call) checkQueueScope() error {
+	if c.QueueScoped && c.Queue.Queue == "" && !c.Route.QueueScoped {
+		return &errcode.Error{Code: errcode.AccessDenied}
+	}
+	return nil
+}
+
+// May reports whether the caller has a permission on a queue of the call's project.
+func (c *Call) May(p tenancy.Permission, queue domain.QueueID) bool {
+	return c.Caller().CanOn(p, c.Project.ID, string(queue))
+}
+
+// MayObserve reports whether the caller may know that a queue exists.
+func (c *Call) MayObserve(id domain.QueueID) bool {
+	return !c.QueueScoped || c.May(tenancy.Observe, id)
+}
+
+// ManagesProject reports whether the caller has the manage permission on the whole project.
+func (c *Call) ManagesProject() bool { return c.Caller().Can(tenancy.Manage, c.Project.ID) }
