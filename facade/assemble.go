@@ -8,9 +8,9 @@ import (
 	"dms/facade/internal/definitions"
 	"dms/facade/internal/keystone"
 	"dms/facade/internal/ports"
-	"dms/facade/internal/queueops"
 	"dms/facade/internal/rest"
 	"dms/facade/middleware"
+	"dms/facade/service"
 )
 
 // assemble builds the gate, the protocol adapters and the router, and gives each the options that it uses.
@@ -24,7 +24,7 @@ func assemble(o Options) (a *API, err error) {
 	}
 	var draining context.Context
 	draining, a.drain = context.WithCancel(context.Background())
-	ops := &queueops.Ops{Gate: a.gate, Queues: o.Queues, Messages: o.Messages, Workbench: o.Workbench, SQS: o.SQS, Draining: draining}
+	ops := &service.Ops{Gate: a.gate, Queues: o.Queues, Messages: o.Messages, Workbench: o.Workbench, SQS: o.SQS, Draining: draining}
 	a.aws = aws.New(a.gate, ops, aws.Options{
 		Queues: o.Queues, Groups: o.Groups, Tags: o.Tags, Workbench: o.Workbench, Targets: o.Targets, SQS: o.SQS, WebIdentity: o.WebIdentity,
 		AnyCaller: o.AnyCaller, Accounts: o.Accounts, KeyIdentity: o.KeyIdentity, PublicURL: o.PublicURL, Region: o.Region, Encryption: o.Encryption,

@@ -1,4 +1,4 @@
-package queueops
+package service
 
 import (
 	"dms/facade/middleware"
