@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"dms/facade/internal/apierror"
-	"dms/facade/internal/sqsqueue"
 	"dms/facade/middleware"
+	"dms/facade/service/sqsqueue"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 	"dms/tenancy"

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"dms/facade/internal/apierror"
-	"dms/facade/internal/sqsqueue"
 	"dms/facade/middleware"
+	"dms/facade/service/sqsqueue"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"fmt"
 
-	"dms/facade/internal/sqsqueue"
 	"dms/facade/middleware"
+	"dms/facade/service/sqsqueue"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 )

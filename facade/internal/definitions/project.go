@@ -8,7 +8,7 @@ import (
 
 	"dms/facade/internal/confirm"
 	"dms/facade/internal/sns"
-	"dms/facade/internal/sqsqueue"
+	"dms/facade/service/sqsqueue"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 	"dms/monitor/alarm"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/facade/internal/sqsqueue"
+	"dms/facade/service/sqsqueue"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 )

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"dms/facade/internal/sns"
-	"dms/facade/internal/sqsqueue"
 	"dms/facade/middleware"
+	"dms/facade/service/sqsqueue"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 )
