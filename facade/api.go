@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"dms/facade/internal/aws"
-	"dms/facade/internal/confirm"
 	"dms/facade/internal/keystone"
 	"dms/facade/internal/rest"
 	"dms/facade/internal/sns"
 	"dms/facade/middleware"
+	"dms/facade/service/confirm"
 	"dms/mapping/domain"
 	"dms/tenancy"
 )

@@ -4,13 +4,13 @@ import (
 	"context"
 
 	"dms/facade/internal/aws"
-	"dms/facade/internal/confirm"
 	"dms/facade/internal/definitions"
 	"dms/facade/internal/keystone"
 	"dms/facade/internal/ports"
 	"dms/facade/internal/rest"
 	"dms/facade/middleware"
 	"dms/facade/service"
+	"dms/facade/service/confirm"
 )
 
 // assemble builds the gate, the protocol adapters and the router, and gives each the options that it uses.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"dms/facade/internal/confirm"
 	"dms/facade/internal/sns"
+	"dms/facade/service/confirm"
 	"dms/facade/service/sqsqueue"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
