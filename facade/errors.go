@@ -3,7 +3,7 @@ package facade
 import (
 	"net/http"
 
-	"dms/facade/internal/apierror"
+	"dms/facade/apierror"
 	"dms/facade/internal/aws"
 	"dms/facade/internal/keystone"
 	"dms/facade/internal/rest"

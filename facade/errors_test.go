@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"dms/facade/internal/apierror"
+	"dms/facade/apierror"
 	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"

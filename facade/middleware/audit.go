@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/facade/internal/apierror"
+	"dms/facade/apierror"
 	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/audit"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/facade/internal/apierror"
+	"dms/facade/apierror"
 	"dms/facade/internal/ports"
 	"dms/mapping/domain"
 	"dms/tenancy"

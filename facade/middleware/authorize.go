@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"dms/facade/internal/apierror"
+	"dms/facade/apierror"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 

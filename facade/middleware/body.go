@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"time"
 
-	"dms/facade/internal/apierror"
+	"dms/facade/apierror"
 	"dms/tenancy/base/errcode"
 )
 

@@ -5,7 +5,7 @@ import (
 	"io"
 	"net/http"
 
-	"dms/facade/internal/apierror"
+	"dms/facade/apierror"
 	"dms/tenancy/audit"
 	"dms/tenancy/base/errcode"
 )

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"dms/facade/internal/apierror"
+	"dms/facade/apierror"
 	"dms/tenancy/base/errcode"
 )
 

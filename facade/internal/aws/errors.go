@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"dms/facade/internal/apierror"
+	"dms/facade/apierror"
 	"dms/facade/internal/sns"
 	"dms/facade/middleware"
 	"dms/facade/sqs"

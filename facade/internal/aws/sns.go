@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"dms/facade/internal/apierror"
+	"dms/facade/apierror"
 	"dms/facade/internal/sns"
 	"dms/facade/middleware"
 	"dms/facade/sqs"

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strings"
 
-	"dms/facade/internal/apierror"
+	"dms/facade/apierror"
 	"dms/facade/middleware"
 	"dms/facade/sqs"
 	"dms/mapping/domain"

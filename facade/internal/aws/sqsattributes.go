@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dms/facade/internal/apierror"
+	"dms/facade/apierror"
 	"dms/facade/middleware"
 	"dms/facade/service/sqsqueue"
 	"dms/facade/sqs"

@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"slices"
 
-	"dms/facade/internal/apierror"
+	"dms/facade/apierror"
 	"dms/facade/middleware"
 	"dms/facade/sqs"
 	"dms/mapping/domain"

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"dms/facade/internal/apierror"
+	"dms/facade/apierror"
 	"dms/facade/middleware"
 	"dms/facade/service/sqsqueue"
 	"dms/facade/sqs"

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"dms/facade/internal/apierror"
+	"dms/facade/apierror"
 	"dms/facade/middleware"
 	"dms/facade/service/sqsqueue"
 	"dms/facade/sqs"

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"net/http"
 
-	"dms/facade/internal/apierror"
+	"dms/facade/apierror"
 	"dms/facade/middleware"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"

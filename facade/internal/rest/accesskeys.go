@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/facade/internal/apierror"
+	"dms/facade/apierror"
 	"dms/facade/internal/decode"
 	"dms/facade/middleware"
 	"dms/facade/strictjson"

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/facade/internal/apierror"
+	"dms/facade/apierror"
 	"dms/facade/internal/definitions"
 	"dms/facade/middleware"
 	"dms/tenancy"

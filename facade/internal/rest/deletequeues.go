@@ -3,7 +3,7 @@ package rest
 import (
 	"net/http"
 
-	"dms/facade/internal/apierror"
+	"dms/facade/apierror"
 	"dms/facade/internal/decode"
 	"dms/facade/middleware"
 	"dms/facade/strictjson"

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"dms/facade/internal/apierror"
+	"dms/facade/apierror"
 	"dms/facade/live"
 	"dms/facade/middleware"
 	"dms/tenancy"

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"time"
 
-	"dms/facade/internal/apierror"
+	"dms/facade/apierror"
 	"dms/facade/middleware"
 	"dms/mapping/domain"
 	"dms/monitor/sample"

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dms/facade/internal/apierror"
+	"dms/facade/apierror"
 	"dms/facade/middleware"
 	"dms/facade/service/sqsqueue"
 	"dms/mapping/domain"

@@ -5,7 +5,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"dms/facade/internal/apierror"
+	"dms/facade/apierror"
 	"dms/facade/internal/decode"
 	"dms/facade/middleware"
 	"dms/facade/strictjson"

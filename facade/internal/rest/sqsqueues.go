@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"strings"
 
-	"dms/facade/internal/apierror"
+	"dms/facade/apierror"
 	"dms/facade/internal/aws"
 	"dms/facade/internal/decode"
 	"dms/facade/middleware"
