@@ -33,7 +33,7 @@ const (
 
 // protocolRules keep the request path that all protocols share from depending on one of them.
 func protocolRules() (rules []importRule) {
-	shared := []string{"dms/facade/middleware", "dms/facade/service", "dms/facade/internal/decode", "dms/facade/apierror"}
+	shared := []string{"dms/facade/middleware", "dms/facade/service", "dms/facade/decode", "dms/facade/apierror"}
 	for _, protocol := range []string{"internal/rest", "internal/aws", "internal/keystone", "internal/sns", "sqs", "console"} {
 		rules = append(rules, importRule{packages: shared, never: "dms/facade/" + protocol, why: "the shared request path knows no protocol"})
 	}

@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"time"
 
-	"dms/facade/internal/decode"
+	"dms/facade/decode"
 	"dms/mapping/domain"
 	"dms/monitor/alarm"
 	"dms/tenancy"

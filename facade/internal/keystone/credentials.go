@@ -3,7 +3,7 @@ package keystone
 import (
 	"slices"
 
-	"dms/facade/internal/decode"
+	"dms/facade/decode"
 	"dms/facade/strictjson"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/textfile"

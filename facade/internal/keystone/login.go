@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/facade/apierror"
-	"dms/facade/internal/decode"
+	"dms/facade/decode"
 	"dms/facade/middleware"
 	"dms/tenancy"
 	"dms/tenancy/auth/token"

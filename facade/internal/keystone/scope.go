@@ -1,7 +1,7 @@
 package keystone
 
 import (
-	"dms/facade/internal/decode"
+	"dms/facade/decode"
 	"dms/facade/strictjson"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/facade/apierror"
-	"dms/facade/internal/decode"
+	"dms/facade/decode"
 	"dms/facade/middleware"
 	"dms/facade/strictjson"
 	"dms/mapping/domain"

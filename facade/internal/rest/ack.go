@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 
 	"dms/facade/apierror"
-	"dms/facade/internal/decode"
+	"dms/facade/decode"
 	"dms/facade/middleware"
 	"dms/facade/strictjson"
 	"dms/mapping/domain"

@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"dms/facade/apierror"
-	"dms/facade/internal/decode"
+	"dms/facade/decode"
 	"dms/facade/middleware"
 	"dms/facade/strictjson"
 	"dms/mapping/domain"

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"dms/facade/internal/decode"
+	"dms/facade/decode"
 	"dms/facade/middleware"
 	"dms/facade/strictjson"
 	"dms/mapping/domain"

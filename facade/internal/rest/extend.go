@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"time"
 
-	"dms/facade/internal/decode"
+	"dms/facade/decode"
 	"dms/facade/middleware"
 	"dms/facade/strictjson"
 	"dms/mapping/domain"

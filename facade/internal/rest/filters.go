@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strings"
 
-	"dms/facade/internal/decode"
+	"dms/facade/decode"
 	"dms/facade/internal/sns"
 	"dms/facade/middleware"
 	"dms/facade/sqs"

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"dms/facade/internal/decode"
+	"dms/facade/decode"
 	"dms/facade/internal/sns"
 	"dms/facade/middleware"
 	"dms/mapping/domain"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"dms/facade/internal/decode"
+	"dms/facade/decode"
 	"dms/facade/strictjson"
 	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"

@@ -3,7 +3,7 @@ package rest
 import (
 	"strconv"
 
-	"dms/facade/internal/decode"
+	"dms/facade/decode"
 	"dms/facade/middleware"
 	"dms/facade/strictjson"
 	"dms/mapping/domain"

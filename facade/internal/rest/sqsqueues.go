@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"dms/facade/apierror"
+	"dms/facade/decode"
 	"dms/facade/internal/aws"
-	"dms/facade/internal/decode"
 	"dms/facade/middleware"
 	"dms/facade/sqs"
 	"dms/facade/strictjson"
