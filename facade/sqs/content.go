@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"dms/facade/internal/jsonstring"
+	"dms/facade/jsonstring"
 	"dms/facade/strictjson"
 )
 

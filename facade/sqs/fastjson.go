@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 
-	"dms/facade/internal/jsonstring"
+	"dms/facade/jsonstring"
 	"dms/facade/strictjson"
 )
 

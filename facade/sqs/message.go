@@ -6,7 +6,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"dms/facade/internal/jsonstring"
+	"dms/facade/jsonstring"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"dms/facade/internal/jsonstring"
+	"dms/facade/jsonstring"
 )
 
 // MaxDepth is how deeply objects and arrays may nest. Raw has a limit of its own.

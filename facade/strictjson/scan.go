@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"unicode/utf8"
 
-	"dms/facade/internal/jsonstring"
+	"dms/facade/jsonstring"
 )
 
 // space skips white space and returns how much there was.

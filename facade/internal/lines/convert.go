@@ -9,7 +9,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"dms/facade/internal/jsonstring"
+	"dms/facade/jsonstring"
 	"dms/facade/strictjson"
 	"dms/mapping/domain"
 )
