@@ -1,6 +1,6 @@
 package facade
 
-import "dms/facade/internal/ports"
+import "dms/facade/ports"
 
 // The dependencies of the API. Package ports documents their methods.
 type (

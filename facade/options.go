@@ -5,8 +5,8 @@ import (
 	"log/slog"
 	"time"
 
-	"dms/facade/internal/ports"
 	"dms/facade/middleware"
+	"dms/facade/ports"
 	"dms/facade/sqs"
 	"dms/tenancy"
 	"dms/tenancy/base/ratelimit"

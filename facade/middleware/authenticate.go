@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/facade/apierror"
-	"dms/facade/internal/ports"
+	"dms/facade/ports"
 	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/audit"

@@ -9,7 +9,7 @@ import (
 	"net/url"
 	"time"
 
-	"dms/facade/internal/ports"
+	"dms/facade/ports"
 	"dms/tenancy"
 	"dms/tenancy/base/ratelimit"
 )

@@ -3,8 +3,8 @@ package service
 import (
 	"context"
 
-	"dms/facade/internal/ports"
 	"dms/facade/middleware"
+	"dms/facade/ports"
 )
 
 // Ops performs operations on the queue of a call.

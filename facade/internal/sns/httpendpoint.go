@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"dms/facade/internal/ports"
+	"dms/facade/ports"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 )

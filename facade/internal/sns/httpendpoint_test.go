@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/facade/internal/ports"
+	"dms/facade/ports"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"

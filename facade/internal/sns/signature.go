@@ -10,7 +10,7 @@ import (
 	"io"
 	"regexp"
 
-	"dms/facade/internal/ports"
+	"dms/facade/ports"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
