@@ -11,9 +11,9 @@ import (
 
 	"dms/facade/internal/aws"
 	"dms/facade/internal/keystone"
-	"dms/facade/internal/rest"
 	"dms/facade/internal/sns"
 	"dms/facade/middleware"
+	"dms/facade/rest"
 	"dms/facade/service/confirm"
 	"dms/mapping/domain"
 	"dms/tenancy"

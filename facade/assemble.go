@@ -6,9 +6,9 @@ import (
 	"dms/facade/internal/aws"
 	"dms/facade/internal/definitions"
 	"dms/facade/internal/keystone"
-	"dms/facade/internal/rest"
 	"dms/facade/middleware"
 	"dms/facade/ports"
+	"dms/facade/rest"
 	"dms/facade/service"
 	"dms/facade/service/confirm"
 )

@@ -6,8 +6,8 @@ import (
 	"dms/facade/apierror"
 	"dms/facade/internal/aws"
 	"dms/facade/internal/keystone"
-	"dms/facade/internal/rest"
 	"dms/facade/middleware"
+	"dms/facade/rest"
 	"dms/tenancy/base/errcode"
 )
 

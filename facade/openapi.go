@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync"
 
-	"dms/facade/internal/rest"
 	"dms/facade/middleware"
+	"dms/facade/rest"
 
 	"go.yaml.in/yaml/v3"
 )
