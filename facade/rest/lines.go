@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"dms/facade/apierror"
-	"dms/facade/internal/lines"
 	"dms/facade/middleware"
+	"dms/facade/rest/lines"
 	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 )

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"dms/facade/internal/definitions"
-	"dms/facade/internal/lines"
 	"dms/facade/middleware"
+	"dms/facade/rest/lines"
 	"dms/mapping/domain"
 	"dms/tenancy"
 )
