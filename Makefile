@@ -31,7 +31,7 @@ export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS 2>/dev/null)) -t
 test-race sample-race soak-race: export CGO_ENABLED := 1
 GOTEST := go test -vet=off -count=1 -shuffle=on -timeout 20m
 # CONCURRENT are the packages of "make test-race". "make soak-race" runs the race detector on the others.
-CONCURRENT := ./facade ./facade/middleware ./tenancy/base/ratelimit ./facade/live ./mapping ./mapping/consumers ./tenancy/storage/control ./mapping/coordinator \
+CONCURRENT := ./facade ./facade/middleware ./tenancy/base/ratelimit ./facade/rest/live ./mapping ./mapping/consumers ./tenancy/storage/control ./mapping/coordinator \
 	./mapping/internal/... ./mapping/store ./monitor/... ./tenancy/storage/jsclient
 
 # RACE has the race detector watch all code but the engine's, which has a harmless race (deploy/engine/testdata/race.supp),
@@ -128,7 +128,7 @@ test-durability: tools ## Test power cuts, backups and upgrades with fixed seeds
 	@SEED=$(if $(filter 0,$(SEED)),1,$(SEED)) .ci/tier durability
 
 # The samples that .ci/run takes from the tiers. Each fails if a test or package that it names is gone.
-RACE_SAMPLE := ./facade/middleware ./tenancy/base/ratelimit ./facade/live ./mapping/consumers ./mapping/delay \
+RACE_SAMPLE := ./facade/middleware ./tenancy/base/ratelimit ./facade/rest/live ./mapping/consumers ./mapping/delay \
 	./mapping/coordinator/peer ./mapping/coordinator/pull ./mapping/push ./monitor/webhook
 
 .PHONY: sample-upgrade sample-durability sample-soak sample-compat sample-race sample-browser

@@ -8,9 +8,9 @@ import (
 
 	"dms/facade/internal/aws"
 	"dms/facade/internal/definitions"
-	"dms/facade/live"
 	"dms/facade/middleware"
 	"dms/facade/ports"
+	"dms/facade/rest/live"
 	"dms/facade/service"
 	"dms/facade/sqs"
 	"dms/tenancy"

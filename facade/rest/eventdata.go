@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"time"
 
-	"dms/facade/live"
+	"dms/facade/rest/live"
 	"dms/mapping/domain"
 	"dms/monitor/sample"
 	"dms/tenancy"

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"dms/facade/apierror"
-	"dms/facade/live"
 	"dms/facade/middleware"
+	"dms/facade/rest/live"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
