@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"time"
 
-	"dms/facade/internal/aws"
+	"dms/facade/aws"
 	"dms/facade/internal/keystone"
 	"dms/facade/internal/sns"
 	"dms/facade/middleware"

@@ -3,7 +3,7 @@ package facade
 import (
 	"context"
 
-	"dms/facade/internal/aws"
+	"dms/facade/aws"
 	"dms/facade/internal/definitions"
 	"dms/facade/internal/keystone"
 	"dms/facade/middleware"

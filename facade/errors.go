@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"dms/facade/apierror"
-	"dms/facade/internal/aws"
+	"dms/facade/aws"
 	"dms/facade/internal/keystone"
 	"dms/facade/middleware"
 	"dms/facade/rest"

@@ -163,7 +163,7 @@ func (g *gate) call(c gateCall) {
 
 // checkCovered fails for each operation that the service has and the calls lack.
 func (g *gate) checkCovered(calls []gateCall) {
-	actions, err := os.ReadFile("../../facade/internal/aws/testdata/actions.golden")
+	actions, err := os.ReadFile("../../facade/aws/testdata/actions.golden")
 	g.check(err)
 	var all []string
 	for line := range strings.Lines(string(actions)) {

@@ -6,7 +6,7 @@ import (
 	"log/slog"
 	"time"
 
-	"dms/facade/internal/aws"
+	"dms/facade/aws"
 	"dms/facade/internal/definitions"
 	"dms/facade/middleware"
 	"dms/facade/ports"

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"dms/facade/apierror"
+	"dms/facade/aws"
 	"dms/facade/decode"
-	"dms/facade/internal/aws"
 	"dms/facade/middleware"
 	"dms/facade/sqs"
 	"dms/facade/strictjson"
