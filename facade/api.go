@@ -11,10 +11,10 @@ import (
 
 	"dms/facade/aws"
 	"dms/facade/internal/keystone"
-	"dms/facade/internal/sns"
 	"dms/facade/middleware"
 	"dms/facade/rest"
 	"dms/facade/service/confirm"
+	"dms/facade/sns"
 	"dms/mapping/domain"
 	"dms/tenancy"
 )

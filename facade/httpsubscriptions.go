@@ -1,8 +1,8 @@
 package facade
 
 import (
-	"dms/facade/internal/sns"
 	"dms/facade/service/confirm"
+	"dms/facade/sns"
 	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/seal"

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"dms/facade/apierror"
-	"dms/facade/internal/sns"
+	"dms/facade/sns"
 	"dms/facade/sqs"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/facade"
-	"dms/facade/internal/sns"
+	"dms/facade/sns"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 	"dms/tenancy"

@@ -4,11 +4,11 @@ import (
 	"log/slog"
 	"time"
 
-	"dms/facade/internal/sns"
 	"dms/facade/middleware"
 	"dms/facade/ports"
 	"dms/facade/service"
 	"dms/facade/service/confirm"
+	"dms/facade/sns"
 	"dms/facade/sqs"
 	"dms/tenancy"
 )

@@ -6,8 +6,8 @@ import (
 	"strconv"
 
 	"dms/facade/apierror"
-	"dms/facade/internal/sns"
 	"dms/facade/middleware"
+	"dms/facade/sns"
 	"dms/facade/sqs"
 	"dms/tenancy"
 	"dms/tenancy/auth/accesskey"

@@ -5,8 +5,8 @@ import (
 	"regexp"
 	"strings"
 
-	"dms/facade/internal/sns"
 	"dms/facade/middleware"
+	"dms/facade/sns"
 	"dms/mapping/domain"
 	"dms/tenancy"
 )

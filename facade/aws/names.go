@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"dms/facade/internal/sns"
 	"dms/facade/middleware"
 	"dms/facade/ports"
+	"dms/facade/sns"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 )

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"dms/facade/apierror"
-	"dms/facade/internal/sns"
 	"dms/facade/middleware"
+	"dms/facade/sns"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 	"dms/tenancy"

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"dms/facade/apierror"
-	"dms/facade/internal/sns"
 	"dms/facade/middleware"
+	"dms/facade/sns"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 	"dms/tenancy"

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"dms/facade/internal/sns"
 	"dms/facade/middleware"
+	"dms/facade/sns"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 )

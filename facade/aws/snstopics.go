@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"dms/facade/apierror"
-	"dms/facade/internal/sns"
 	"dms/facade/middleware"
+	"dms/facade/sns"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 	"dms/tenancy"

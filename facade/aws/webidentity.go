@@ -14,8 +14,8 @@ import (
 	"strings"
 	"time"
 
-	"dms/facade/internal/sns"
 	"dms/facade/middleware"
+	"dms/facade/sns"
 	"dms/facade/sqs"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"

@@ -3,7 +3,7 @@ package rest
 import (
 	"time"
 
-	"dms/facade/internal/sns"
+	"dms/facade/sns"
 	"dms/mapping/domain"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"dms/facade/decode"
-	"dms/facade/internal/sns"
 	"dms/facade/middleware"
+	"dms/facade/sns"
 	"dms/facade/sqs"
 	"dms/facade/strictjson"
 	"dms/mapping/domain"

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"dms/facade/decode"
-	"dms/facade/internal/sns"
 	"dms/facade/middleware"
+	"dms/facade/sns"
 	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"dms/facade/apierror"
-	"dms/facade/internal/sns"
 	"dms/facade/middleware"
+	"dms/facade/sns"
 	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"

@@ -3,9 +3,9 @@ package rest
 import (
 	"time"
 
-	"dms/facade/internal/sns"
 	"dms/facade/middleware"
 	"dms/facade/service/sqsqueue"
+	"dms/facade/sns"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 )

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"dms/facade/decode"
-	"dms/facade/internal/sns"
 	"dms/facade/middleware"
 	"dms/facade/ports"
+	"dms/facade/sns"
 	"dms/facade/strictjson"
 	"dms/mapping/domain"
 	"dms/tenancy"

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"dms/facade/internal/sns"
+	"dms/facade/sns"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 	"dms/monitor/alarm"

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"dms/facade/internal/sns"
+	"dms/facade/sns"
 	"dms/mapping/domain"
 )
 

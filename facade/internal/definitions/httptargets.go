@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/facade/internal/sns"
+	"dms/facade/sns"
 	"dms/mapping/domain"
 )
 

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"dms/facade/internal/sns"
+	"dms/facade/sns"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 )

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"dms/facade/internal/sns"
+	"dms/facade/sns"
 	"dms/facade/sqs"
 	"dms/tenancy/base/errcode"
 )

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"dms/facade/internal/sns"
 	"dms/facade/service/confirm"
 	"dms/facade/service/sqsqueue"
+	"dms/facade/sns"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 	"dms/monitor/alarm"

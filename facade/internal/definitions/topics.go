@@ -5,7 +5,7 @@ import (
 	"context"
 	"regexp"
 
-	"dms/facade/internal/sns"
+	"dms/facade/sns"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 )

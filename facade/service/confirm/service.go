@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/facade/internal/sns"
+	"dms/facade/sns"
 	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dms/facade/internal/sns"
+	"dms/facade/sns"
 	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
