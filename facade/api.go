@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/facade/aws"
-	"dms/facade/internal/keystone"
+	"dms/facade/keystone"
 	"dms/facade/middleware"
 	"dms/facade/rest"
 	"dms/facade/service/confirm"

@@ -5,7 +5,7 @@ import (
 
 	"dms/facade/aws"
 	"dms/facade/internal/definitions"
-	"dms/facade/internal/keystone"
+	"dms/facade/keystone"
 	"dms/facade/middleware"
 	"dms/facade/ports"
 	"dms/facade/rest"

@@ -5,7 +5,7 @@ import (
 
 	"dms/facade/apierror"
 	"dms/facade/aws"
-	"dms/facade/internal/keystone"
+	"dms/facade/keystone"
 	"dms/facade/middleware"
 	"dms/facade/rest"
 	"dms/tenancy/base/errcode"
