@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"dms/facade/aws"
-	"dms/facade/internal/definitions"
+	"dms/facade/definitions"
 	"dms/facade/keystone"
 	"dms/facade/middleware"
 	"dms/facade/ports"

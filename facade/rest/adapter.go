@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/facade/aws"
-	"dms/facade/internal/definitions"
+	"dms/facade/definitions"
 	"dms/facade/middleware"
 	"dms/facade/ports"
 	"dms/facade/rest/live"

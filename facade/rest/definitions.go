@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/facade/apierror"
-	"dms/facade/internal/definitions"
+	"dms/facade/definitions"
 	"dms/facade/middleware"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"

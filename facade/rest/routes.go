@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"slices"
 
-	"dms/facade/internal/definitions"
+	"dms/facade/definitions"
 	"dms/facade/middleware"
 	"dms/facade/rest/lines"
 	"dms/mapping/domain"
