@@ -11,7 +11,7 @@ import (
 	"dms/deploy"
 	"dms/deploy/backup"
 	"dms/deploy/deploytest"
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 	"dms/mapping"
 )
 
@@ -83,7 +83,7 @@ func TestWaitingAndLookingKeepNoQueueAwake(t *testing.T) {
 			c.WaitAsleep(t, queue)
 		}
 	}
-	set, err := keys.Load(c.Config(0).KeysFolder)
+	set, err := keyring.Load(c.Config(0).KeysFolder)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/deploytest"
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 	"dms/monitor/cluster"
 	"dms/tenancy"
 )
@@ -30,7 +30,7 @@ func TestKeyMismatchBetweenNodesIsReported(t *testing.T) {
 			}
 		}
 		if err == nil {
-			_, err = keys.Rotate(own, keys.Sealing) // a deliberate mistake: each node rotates its own copy of the keys
+			_, err = keyring.Rotate(own, keyring.Sealing) // a deliberate mistake: each node rotates its own copy of the keys
 		}
 		if err != nil {
 			t.Fatal(err)

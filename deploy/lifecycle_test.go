@@ -23,7 +23,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/deploy/internal/servers"
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/base/testkit/porttest"
@@ -54,7 +54,7 @@ func loneNode(t *testing.T) Config {
 		c.Cluster.Peers = append(c.Cluster.Peers, Peer{Name: name, Address: porttest.Address(t)})
 	}
 	c.Cluster.Listen = c.Cluster.Peers[0].Address
-	if err := keys.Init(c.KeysFolder); err != nil {
+	if err := keyring.Init(c.KeysFolder); err != nil {
 		t.Fatal(err)
 	}
 	return c

@@ -9,13 +9,13 @@ import (
 	"testing"
 
 	"dms/deploy/config"
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 )
 
 func TestPreflightFindsStartupErrors(t *testing.T) {
 	t.Parallel()
 	keysDir := filepath.Join(t.TempDir(), "keys")
-	if err := keys.Init(keysDir); err != nil {
+	if err := keyring.Init(keysDir); err != nil {
 		t.Fatal(err)
 	}
 	twoProjects := fmt.Sprintf("bound_only: {%s: false, %s: false}", strings.Repeat("a", 32), strings.Repeat("b", 32))

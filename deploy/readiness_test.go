@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 )
 
 // These tests cover the readiness status that load balancers and operators see during startup and shutdown.
@@ -53,7 +53,7 @@ func TestStartingNodeReportsRejectedPeers(t *testing.T) {
 	for reason, differ := range map[string]func(t *testing.T, second *Config){
 		"other keys": func(t *testing.T, second *Config) {
 			second.Node, second.KeysFolder = "n2", filepath.Join(t.TempDir(), "keys")
-			if err := keys.Init(second.KeysFolder); err != nil {
+			if err := keyring.Init(second.KeysFolder); err != nil {
 				t.Fatal(err)
 			}
 		},

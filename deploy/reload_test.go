@@ -13,14 +13,14 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/deploytest"
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 )
 
 // A third-party program can embed a node and supply its own logger.
 func TestNodeCanBeEmbedded(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	if err := keys.Init(filepath.Join(dir, "keys")); err != nil {
+	if err := keyring.Init(filepath.Join(dir, "keys")); err != nil {
 		t.Fatal(err)
 	}
 	file := filepath.Join(dir, "dms.yaml")
@@ -47,11 +47,11 @@ func TestNodeCanBeEmbedded(t *testing.T) {
 func TestConfigurationReload(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	if err := keys.Init(filepath.Join(dir, "keys")); err != nil {
+	if err := keyring.Init(filepath.Join(dir, "keys")); err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"first", "second"} {
-		if err := keys.NewSecret(filepath.Join(dir, name)); err != nil {
+		if err := keyring.NewSecret(filepath.Join(dir, name)); err != nil {
 			t.Fatal(err)
 		}
 	}

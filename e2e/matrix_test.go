@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 	"dms/tenancy"
 	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/auth/token"
@@ -100,7 +100,7 @@ func TestTheIsolationMatrix(t *testing.T) {
 		t.Fatal(err)
 	}
 	stopAtEnd(t, p)
-	set, err := keys.Load(filepath.Join(folder, "keys"))
+	set, err := keyring.Load(filepath.Join(folder, "keys"))
 	if err != nil {
 		t.Fatal(err)
 	}

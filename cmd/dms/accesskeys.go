@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"time"
 
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 
 	"github.com/spf13/cobra"
 )
@@ -41,7 +41,7 @@ func newKey() *cobra.Command {
 	change.flags(update)
 	var overlap time.Duration
 	rotate := call("rotate KEY", "Rotate an access key's secret", func(s *session, args []string) error {
-		if args[0] == string(keys.Sealing) || args[0] == string(keys.Store) {
+		if args[0] == string(keyring.Sealing) || args[0] == string(keyring.Store) {
 			return usage(`"dms key" manages access keys; rotate a key of the cluster with "dms keys rotate"`)
 		}
 		return s.issueSecret(keyPath(args[0])+"/rotate", object{"overlap_seconds": overlap.Seconds()})

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"dms/deploy"
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 
 	"github.com/spf13/cobra"
 )
@@ -104,14 +104,14 @@ func newKeys() *cobra.Command {
 			if dir == "" {
 				return usage("--dir is required")
 			}
-			if _, err := keys.Load(dir); unlessThere && err == nil {
+			if _, err := keyring.Load(dir); unlessThere && err == nil {
 				return nil
 			}
-			if err := keys.Init(dir); err != nil {
+			if err := keyring.Init(dir); err != nil {
 				return err
 			}
 			if secret != "" {
-				if err := keys.NewSecret(secret); err != nil {
+				if err := keyring.NewSecret(secret); err != nil {
 					return err
 				}
 			}
@@ -142,7 +142,7 @@ Earlier backups still need the old key; "dms restore --list" shows which keys th
 A new store key applies only to data directories created afterwards.`,
 		Example: example("dms keys rotate --dir keys sealing"),
 		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) != 1 || args[0] != string(keys.Sealing) && args[0] != string(keys.Store) {
+			if len(args) != 1 || args[0] != string(keyring.Sealing) && args[0] != string(keyring.Store) {
 				return usage(`specify the key to rotate: sealing or store; for an access key, use "dms key rotate"`)
 			}
 			return nil
@@ -151,11 +151,11 @@ A new store key applies only to data directories created afterwards.`,
 			if dir == "" {
 				return usage("--dir is required")
 			}
-			id, err := keys.Rotate(dir, keys.Rotated(args[0]))
+			id, err := keyring.Rotate(dir, keyring.Rotated(args[0]))
 			if err != nil {
 				return err
 			}
-			if args[0] == string(keys.Sealing) {
+			if args[0] == string(keyring.Sealing) {
 				return explainSealing(cmd.OutOrStdout(), dir, id)
 			}
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "key %d is the newest: copy the directory to every node, and restart the nodes one at a time\n", id)
@@ -168,7 +168,7 @@ A new store key applies only to data directories created afterwards.`,
 
 // explainSealing says what to do after a step of the sealing key's rotation.
 func explainSealing(w io.Writer, dir string, id byte) error {
-	set, err := keys.Load(dir)
+	set, err := keyring.Load(dir)
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ import (
 	"dms/deploy/backup"
 	"dms/deploy/deploytest"
 	"dms/deploy/engine/enginetest"
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 	"dms/tenancy"
 )
 
@@ -89,7 +89,7 @@ func TestSNSOverHTTPAcrossKeyRotation(t *testing.T) {
 	folder := c.Config(0).KeysFolder
 	for range 2 { // the second step is refused within a minute of the first
 		s.check(os.Chtimes(filepath.Join(folder, "sealing.keys"), time.Time{}, time.Now().Add(-time.Hour)))
-		_, err := keys.Rotate(folder, keys.Sealing)
+		_, err := keyring.Rotate(folder, keyring.Sealing)
 		s.check(err)
 	}
 	c.StartAll(t)

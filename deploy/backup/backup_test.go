@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"dms/deploy/backup"
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 	"dms/mapping"
 	"dms/mapping/schema"
 	"dms/tenancy"
@@ -131,10 +131,10 @@ func (s *service) FinishRestore(_ context.Context, _ tenancy.ProjectID, settings
 func serve(t *testing.T, s backup.Service, between func(http.Handler) http.Handler) (client *backup.Client, keysFolder string) {
 	t.Helper()
 	keysFolder = filepath.Join(t.TempDir(), "keys")
-	if err := keys.Init(keysFolder); err != nil {
+	if err := keyring.Init(keysFolder); err != nil {
 		t.Fatal(err)
 	}
-	set, err := keys.Load(keysFolder)
+	set, err := keyring.Load(keysFolder)
 	if err != nil {
 		t.Fatal(err)
 	}

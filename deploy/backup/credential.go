@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 	"dms/tenancy/base/seal"
 )
 
@@ -32,7 +32,7 @@ const (
 type Credential struct{ boxes *seal.Sealer }
 
 // NewCredential derives the credential from the keys of a cluster.
-func NewCredential(set *keys.Set) (*Credential, error) {
+func NewCredential(set *keyring.Set) (*Credential, error) {
 	sealing, err := set.Sealing("backup")
 	if err != nil {
 		return nil, err

@@ -20,7 +20,7 @@ import (
 	"dms/deploy"
 	"dms/deploy/backup"
 	"dms/deploy/deploytest"
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 
 	"github.com/klauspost/compress/s2"
 )
@@ -162,8 +162,8 @@ func TestOnlyTheKeysReadOrChangeABackup(t *testing.T) {
 		t.Errorf("a restore without keys: %v", err)
 	}
 
-	for _, kind := range []keys.Rotated{keys.Sealing, keys.Store} {
-		_, err := keys.Rotate(keysFolder, kind)
+	for _, kind := range []keyring.Rotated{keyring.Sealing, keyring.Store} {
+		_, err := keyring.Rotate(keysFolder, kind)
 		must(t, err)
 	}
 	stranger.Key, err = backup.LoadKey(keysFolder)

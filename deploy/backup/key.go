@@ -10,7 +10,7 @@ import (
 	"fmt"
 	"io"
 
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 	"dms/tenancy/storage/jsclient"
 
 	"filippo.io/age"
@@ -37,14 +37,14 @@ const scryptWorkFactor = 1
 
 // LoadKey derives the backup key from a keys directory.
 func LoadKey(dir string) (*Key, error) {
-	set, err := keys.Load(dir)
+	set, err := keyring.Load(dir)
 	if err != nil {
 		return nil, err
 	}
 	return newKey(set)
 }
 
-func newKey(set *keys.Set) (*Key, error) {
+func newKey(set *keyring.Set) (*Key, error) {
 	encryption, authentication, err := set.Backup()
 	if err != nil {
 		return nil, err

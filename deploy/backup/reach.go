@@ -12,7 +12,7 @@ import (
 	"net/url"
 	"time"
 
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 	"dms/tenancy/base/textfile"
 )
 
@@ -44,7 +44,7 @@ func Listening(listen, keysFolder, certFile string) (Address, error) {
 
 // Reach makes a client for a service. It does not connect.
 func Reach(a Address) (*Client, error) {
-	set, err := keys.Load(a.KeysFolder)
+	set, err := keyring.Load(a.KeysFolder)
 	if err != nil {
 		return nil, err
 	}

@@ -5,12 +5,12 @@ import (
 	"testing"
 
 	"dms/deploy/backup"
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 )
 
 func TestPlainHTTPBeyondLoopbackMustBeAllowed(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "keys")
-	must(t, keys.Init(dir))
+	must(t, keyring.Init(dir))
 	for _, allowed := range []bool{false, true} {
 		// Reach does not connect.
 		if _, err := backup.Reach(backup.Address{URL: "http://dms.invalid", KeysFolder: dir, InsecurePlaintext: allowed}); (err == nil) != allowed {

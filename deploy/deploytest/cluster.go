@@ -17,7 +17,7 @@ import (
 	"dms/deploy"
 	"dms/deploy/engine"
 	"dms/deploy/internal/servers"
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 	"dms/tenancy"
 	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/auth/token"
@@ -36,7 +36,7 @@ const (
 
 // Cluster is three nodes or more over one set of keys, and two projects with an access key each.
 type Cluster struct {
-	keys   *keys.Set
+	keys   *keyring.Set
 	dir    string
 	access []accesskey.Key
 	log    *slog.Logger
@@ -69,11 +69,11 @@ func start(t testing.TB, size int, log *slog.Logger, options []func(*deploy.Conf
 	t.Helper()
 	c := &Cluster{dir: t.TempDir(), log: log, configs: make([]deploy.Config, size), nodes: make([]*deploy.Node, size)}
 	keysFolder := filepath.Join(c.dir, "keys")
-	if err := keys.Init(keysFolder); err != nil {
+	if err := keyring.Init(keysFolder); err != nil {
 		t.Fatal(err)
 	}
 	var err error
-	if c.keys, err = keys.Load(keysFolder); err != nil {
+	if c.keys, err = keyring.Load(keysFolder); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.configure(keysFolder, porttest.Addresses(t, size), options); err != nil {

@@ -6,19 +6,19 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 	"dms/tenancy/base/testkit/porttest"
 )
 
 const waitTimeout = 60 * time.Second
 
-func newKeys(t *testing.T) *keys.Set {
+func newKeys(t *testing.T) *keyring.Set {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "keys")
-	if err := keys.Init(dir); err != nil {
+	if err := keyring.Init(dir); err != nil {
 		t.Fatalf("make keys: %v", err)
 	}
-	set, err := keys.Load(dir)
+	set, err := keyring.Load(dir)
 	if err != nil {
 		t.Fatalf("load keys: %v", err)
 	}
@@ -31,7 +31,7 @@ func start(t *testing.T) *LocalCluster {
 	return startIn(t, t.TempDir(), newKeys(t))
 }
 
-func startIn(t *testing.T, dir string, set *keys.Set) *LocalCluster {
+func startIn(t *testing.T, dir string, set *keyring.Set) *LocalCluster {
 	t.Helper()
 	cluster, err := StartThree(LocalClusterOptions{Dir: dir, Keys: set, MaxStore: 1 << 30})
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 
 	"dms/deploy/engine"
 	"dms/deploy/engine/enginetest"
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 	"dms/tenancy/base/testkit/porttest"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -91,7 +91,7 @@ func TestStreamSurvivesLeaderFailureWhileMovingToASlowServer(t *testing.T) {
 func startFour(t *testing.T) (members [4]*engine.Member, s serverSpec) {
 	t.Helper()
 	s = serverSpec{Dir: t.TempDir(), Addrs: porttest.Addresses(t, len(members))}
-	if err := keys.Init(filepath.Join(s.Dir, "keys")); err != nil {
+	if err := keyring.Init(filepath.Join(s.Dir, "keys")); err != nil {
 		t.Fatal(err)
 	}
 	log := logIfFailed(t)

@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"sync"
 
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 
 	"github.com/nats-io/nats.go"
 )
@@ -20,7 +20,7 @@ import (
 // LocalClusterOptions configures three embedded NATS servers in one process.
 type LocalClusterOptions struct {
 	Dir       string // parent of the servers' data directories
-	Keys      *keys.Set
+	Keys      *keyring.Set
 	MaxStore  int64                                        // storage limit per server in bytes; 0 means a third of 65% of the disk
 	MinStore  int64                                        // smallest acceptable storage limit in bytes; 0 means 256 MiB
 	MaxAssets int                                          // limit on replicated streams and consumers per server; 0 means 2000

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats-server/v2/server"
@@ -51,7 +51,7 @@ const (
 type Options struct {
 	Name string // permanent server name; peers treat a renamed server as a new one
 	Dir  string // data directory; created if missing
-	Keys *keys.Set
+	Keys *keyring.Set
 
 	RouteAddr string   // host:port on which this server listens for its peers
 	Advertise string   // host:port announced to peers; empty means RouteAddr

@@ -19,7 +19,7 @@ import (
 
 	"dms/deploy/engine"
 	"dms/deploy/engine/enginetest"
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
 	"dms/tenancy/base/testkit/porttest"
@@ -38,7 +38,7 @@ type serverSpec struct {
 const serverVariable = "DMS_TEST_SERVER"
 
 func (s serverSpec) start(log io.Writer) (*engine.Member, error) {
-	set, err := keys.Load(filepath.Join(s.Dir, "keys"))
+	set, err := keyring.Load(filepath.Join(s.Dir, "keys"))
 	if err != nil {
 		return nil, err
 	}
@@ -107,7 +107,7 @@ type processCluster struct {
 func startProcessCluster(t *testing.T) *processCluster {
 	t.Helper()
 	s := serverSpec{Dir: t.TempDir(), Addrs: porttest.Addresses(t, 3)}
-	if err := keys.Init(filepath.Join(s.Dir, "keys")); err != nil {
+	if err := keyring.Init(filepath.Join(s.Dir, "keys")); err != nil {
 		t.Fatal(err)
 	}
 	c := &processCluster{}
@@ -154,7 +154,7 @@ func startProcessCluster(t *testing.T) *processCluster {
 // connect connects to the account of the project.
 func (s serverSpec) connect(t *testing.T, m *engine.Member) (js jetstream.JetStream, account string) {
 	t.Helper()
-	set, err := keys.Load(filepath.Join(s.Dir, "keys"))
+	set, err := keyring.Load(filepath.Join(s.Dir, "keys"))
 	if err != nil {
 		t.Fatal(err)
 	}

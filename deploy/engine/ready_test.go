@@ -10,7 +10,7 @@ import (
 
 	"dms/deploy/engine"
 	"dms/deploy/engine/enginetest"
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 	"dms/tenancy/base/testkit/porttest"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -19,7 +19,7 @@ import (
 func TestAMemberServesAlthoughAStreamHasLostTwoReplicas(t *testing.T) {
 	t.Parallel()
 	s := serverSpec{Dir: t.TempDir(), Addrs: porttest.Addresses(t, 5)}
-	if err := keys.Init(filepath.Join(s.Dir, "keys")); err != nil {
+	if err := keyring.Init(filepath.Join(s.Dir, "keys")); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)

@@ -3,7 +3,7 @@ package engine
 import (
 	"fmt"
 
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats-server/v2/server"
@@ -17,7 +17,7 @@ func (m *Member) SystemConn(opts ...nats.Option) (*nats.Conn, error) {
 	return dialSystem(provider{m}, m.opts.Keys, opts)
 }
 
-func dialSystem(p nats.InProcessConnProvider, set *keys.Set, opts []nats.Option) (*nats.Conn, error) {
+func dialSystem(p nats.InProcessConnProvider, set *keyring.Set, opts []nats.Option) (*nats.Conn, error) {
 	user, err := nkeys.CreateUser()
 	if err != nil {
 		return nil, fmt.Errorf("create system user: %w", err)

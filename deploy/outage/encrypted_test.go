@@ -15,7 +15,7 @@ import (
 	"dms/deploy"
 	"dms/deploy/deploytest"
 	"dms/deploy/engine"
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 	"dms/tenancy"
 )
 
@@ -102,7 +102,7 @@ func TestTheKeyOfTheStoreIsRotatedUnderLoad(t *testing.T) {
 	}
 	queue, group := via(0).MakeQueue()
 	store(via(0), queue, 1_000_000, 1_000_050)
-	id, err := keys.Rotate(c.Config(0).KeysFolder, keys.Store)
+	id, err := keyring.Rotate(c.Config(0).KeysFolder, keyring.Store)
 	if err != nil || id != 1 {
 		t.Fatalf("rotate: key %d, %v", id, err)
 	}

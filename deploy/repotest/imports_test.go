@@ -64,7 +64,7 @@ func importRules() []importRule {
 			why:   "a connection is enough for everyone but the package that embeds the server, and the one that writes its archives",
 		},
 		{
-			packages: []string{"dms/deploy/engine/...", "dms/deploy/keys"},
+			packages: []string{"dms/deploy/engine/...", "dms/deploy/keyring"},
 			never:    "dms/mapping",
 			why:      "the engine stores bytes and must not learn what a queue is",
 		},

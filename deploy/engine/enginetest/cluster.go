@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"dms/deploy/engine"
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
 
@@ -30,7 +30,7 @@ type Cluster struct {
 	local    *engine.LocalCluster
 	systems  [3]*nats.Conn
 	accounts [3]*accounts.Accounts
-	keys     *keys.Set
+	keys     *keyring.Set
 	dir      string
 	remove   bool
 }
@@ -83,10 +83,10 @@ func OpenSized(bytes int64, encrypted bool) (*Cluster, error) {
 
 func open(o engine.LocalClusterOptions) (*Cluster, error) {
 	secrets := filepath.Join(o.Dir, "keys")
-	if err := keys.Init(secrets); err != nil {
+	if err := keyring.Init(secrets); err != nil {
 		return nil, err
 	}
-	set, err := keys.Load(secrets)
+	set, err := keyring.Load(secrets)
 	if err != nil {
 		return nil, err
 	}

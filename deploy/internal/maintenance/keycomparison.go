@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 )
 
 // compareKeysEvery is how often a node compares its keys with those of the others.
@@ -22,7 +22,7 @@ type sealingReport struct {
 	Fingerprints map[string]string `json:"fingerprints,omitempty"`
 }
 
-func newSealingReport(node string, set *keys.Set) (sealingReport, error) {
+func newSealingReport(node string, set *keyring.Set) (sealingReport, error) {
 	derived, err := set.Sealing("comparison of nodes")
 	if err != nil {
 		return sealingReport{}, err

@@ -11,7 +11,7 @@ import (
 	"dms/deploy/config"
 	"dms/deploy/engine"
 	"dms/deploy/internal/memory"
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
 )
@@ -65,7 +65,7 @@ func StreamLimit(c config.Config) int {
 }
 
 // AccountOptions returns the options that accounts.Token needs.
-func AccountOptions(c config.Config, set *keys.Set) accounts.Options {
+func AccountOptions(c config.Config, set *keyring.Set) accounts.Options {
 	return accounts.Options{Signing: set.OperatorSigning(), Master: set.Master(), Nodes: c.Members()}
 }
 
@@ -82,7 +82,7 @@ func ControlProject(c config.Config, total int64) tenancy.Project {
 
 // controlAccount returns a function that recreates the control account for a server that has lost it. That account stores the list
 // of all others.
-func controlAccount(c config.Config, set *keys.Set) func(bytes int64) (map[string]string, error) {
+func controlAccount(c config.Config, set *keyring.Set) func(bytes int64) (map[string]string, error) {
 	return func(bytes int64) (map[string]string, error) {
 		public, token, err := accounts.Token(AccountOptions(c, set), ControlProject(c, bytes))
 		if err != nil {

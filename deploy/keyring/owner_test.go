@@ -1,4 +1,4 @@
-package keys_test
+package keyring_test
 
 import (
 	"os"
@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy/keys"
+	"dms/deploy/keyring"
 	"dms/tenancy/base/files"
 )
 
@@ -23,21 +23,21 @@ func TestReplacedFilesKeepTheirOwnerAndMode(t *testing.T) {
 		uid, gid = 1234, 5678
 	}
 	dir := filepath.Join(t.TempDir(), "keys")
-	must(keys.Init(dir))
+	must(keyring.Init(dir))
 	sealing := filepath.Join(dir, "sealing.keys")
 	must(os.Chown(sealing, uid, gid))
 	must(os.Chmod(sealing, 0o400))
-	rotate := func(kind keys.Rotated) func() error {
-		return func() error { _, err := keys.Rotate(dir, kind); return err }
+	rotate := func(kind keyring.Rotated) func() error {
+		return func() error { _, err := keyring.Rotate(dir, kind); return err }
 	}
 	for _, step := range []struct {
 		name, file string
 		run        func() error
 	}{
-		{"add a sealing key", "sealing.keys", rotate(keys.Sealing)},
-		{"activate it", "sealing.keys", rotate(keys.Sealing)},
-		{"add the first store key", "store.keys", rotate(keys.Store)},
-		{"add another", "store.keys", rotate(keys.Store)},
+		{"add a sealing key", "sealing.keys", rotate(keyring.Sealing)},
+		{"activate it", "sealing.keys", rotate(keyring.Sealing)},
+		{"add the first store key", "store.keys", rotate(keyring.Store)},
+		{"add another", "store.keys", rotate(keyring.Store)},
 		{"replace any file", "store.keys", func() error { return files.Replace(filepath.Join(dir, "store.keys"), nil) }},
 	} {
 		must(os.Chtimes(sealing, time.Time{}, time.Now().Add(-time.Hour)))
