@@ -8,8 +8,8 @@ import (
 	"net"
 	"net/url"
 
+	"dms/deploy/auth"
 	"dms/deploy/config"
-	"dms/deploy/internal/auth"
 	"dms/deploy/internal/task"
 	"dms/facade/console"
 	"dms/tenancy/auth/session"

@@ -101,13 +101,13 @@ func importRules() []importRule {
 		},
 		{
 			packages: []string{"dms/..."},
-			except:   nodeServices("dms/deploy/internal/auth", "dms/monitor/...", "dms/deploy", "dms/deploy/config", "dms/deploy/deploytest", "dms/cmd/..."),
+			except:   nodeServices("dms/deploy/auth", "dms/monitor/...", "dms/deploy", "dms/deploy/config", "dms/deploy/deploytest", "dms/cmd/..."),
 			never:    otelSDK,
 			why:      "others receive a meter; exporters and readers are built in monitor only",
 		},
 		{
 			packages: []string{"dms/..."},
-			except:   nodeServices("dms/deploy/internal/auth", "dms/deploy", "dms/deploy/config", "dms/deploy/deploytest", "dms/deploy/devidp", "dms/cmd/..."),
+			except:   nodeServices("dms/deploy/auth", "dms/deploy", "dms/deploy/config", "dms/deploy/deploytest", "dms/deploy/devidp", "dms/cmd/..."),
 			never:    "dms/deploy/devidp",
 			why:      "the development identity provider is for dms dev and for tests; the configuration refuses it",
 		},
