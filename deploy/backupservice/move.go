@@ -10,7 +10,7 @@ import (
 	"strconv"
 
 	"dms/deploy/backup"
-	"dms/deploy/internal/restoreplan"
+	"dms/deploy/backupservice/restoreplan"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/registry"

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"dms/deploy/backup"
+	"dms/deploy/backupservice/restoreplan"
 	"dms/deploy/config"
-	"dms/deploy/internal/restoreplan"
 	"dms/mapping"
 	"dms/mapping/schema"
 	"dms/tenancy"

@@ -35,7 +35,7 @@ func durabilityFaults() []fault {
 		want:  "lost: [",
 	}, {
 		name: "a restore replaces the current access keys",
-		patch: insert("deploy/internal/restoreplan/plan.go", "return registry.Kept{Limits: true, Settings: true",
+		patch: insert("deploy/backupservice/restoreplan/plan.go", "return registry.Kept{Limits: true, Settings: true",
 			"return registry.Kept{Limits: true, Trail: true}"),
 		test: "TestRestore/existing_project_keeps_its_state",
 		want: "access keys changed",
