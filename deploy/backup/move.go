@@ -22,7 +22,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// A Move transfers a project between clusters. deploy/internal/freeze/DESIGN.md explains why at most one side is ever active.
+// A Move transfers a project between clusters. deploy/freeze/DESIGN.md explains why at most one side is ever active.
 type Move struct {
 	From, To *Client
 	Project  tenancy.ProjectID

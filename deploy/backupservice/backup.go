@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"dms/deploy/backup"
-	"dms/deploy/internal/freeze"
+	"dms/deploy/freeze"
 	"dms/deploy/keyring"
 	"dms/mapping"
 	"dms/monitor/leader"
