@@ -12,7 +12,7 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/deploytest"
-	"dms/deploy/internal/membership"
+	"dms/deploy/membership"
 	"dms/mapping"
 	"dms/mapping/domain"
 	"dms/monitor/cluster"

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"dms/deploy/internal/membership"
 	"dms/deploy/internal/task"
 	"dms/deploy/internal/upgrade"
+	"dms/deploy/membership"
 )
 
 // excludeOlderNodes fails if a node of a release before the previous one is running.

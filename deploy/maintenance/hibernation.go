@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"dms/deploy/engine"
-	"dms/deploy/internal/membership"
 	"dms/deploy/internal/servers"
 	"dms/deploy/internal/task"
+	"dms/deploy/membership"
 	"dms/mapping"
 	"dms/mapping/domain"
 	"dms/tenancy/accounts"

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"dms/deploy/internal/membership"
 	"dms/deploy/internal/task"
+	"dms/deploy/membership"
 	"dms/tenancy/registry"
 	"dms/tenancy/storage/jsclient"
 	"dms/tenancy/storage/noderpc"
