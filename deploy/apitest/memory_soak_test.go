@@ -9,7 +9,7 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/deploytest"
-	"dms/deploy/internal/memory"
+	"dms/deploy/memory"
 )
 
 // The nodes share this process's heap, so the test is not parallel. Only the third has a small budget.

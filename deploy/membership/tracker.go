@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/deploy/engine"
-	"dms/deploy/internal/memory"
+	"dms/deploy/memory"
 	"dms/monitor/cluster"
 	"dms/tenancy/storage/jsclient"
 	"dms/tenancy/storage/noderpc"

@@ -85,7 +85,7 @@ func importRules() []importRule {
 			why:      "deploy assembles the others and is known by none of them",
 		},
 		{
-			packages: []string{"dms/mapping/...", "dms/tenancy/...", "dms/monitor/...", "dms/deploy/engine/...", "dms/deploy/membership", "dms/deploy/internal/memory", "dms/tenancy/storage/noderpc", "dms/deploy/internal/repair", "dms/deploy/devidp"},
+			packages: []string{"dms/mapping/...", "dms/tenancy/...", "dms/monitor/...", "dms/deploy/engine/...", "dms/deploy/membership", "dms/deploy/memory", "dms/tenancy/storage/noderpc", "dms/deploy/internal/repair", "dms/deploy/devidp"},
 			never:    "dms/facade",
 			why:      "nothing below the edge depends on how the API is served",
 		},

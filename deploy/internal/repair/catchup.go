@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dms/deploy/engine"
-	"dms/deploy/internal/memory"
+	"dms/deploy/memory"
 	"dms/tenancy/storage/jsclient"
 )
 

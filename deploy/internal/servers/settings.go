@@ -10,8 +10,8 @@ import (
 
 	"dms/deploy/config"
 	"dms/deploy/engine"
-	"dms/deploy/internal/memory"
 	"dms/deploy/keyring"
+	"dms/deploy/memory"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
 )
