@@ -3,9 +3,9 @@ package deploy
 import (
 	"context"
 
-	"dms/deploy/internal/repair"
 	"dms/deploy/internal/stats"
 	"dms/deploy/maintenance"
+	"dms/deploy/repair"
 	"dms/mapping"
 	"dms/tenancy"
 	"dms/tenancy/storage/noderpc"

@@ -59,7 +59,7 @@ func importRules() []importRule {
 		{
 			packages: []string{"dms/..."},
 			except: nodeServices("dms/deploy/freeze", "dms/deploy/internal/readiness", "dms/deploy/internal/task", "dms/deploy/internal/upgrade",
-				"dms/deploy", "dms/deploy/backup", "dms/deploy/backupservice/restoreplan", "dms/deploy/bench", "dms/deploy/deploytest", "dms/deploy/engine/...", "dms/deploy/membership", "dms/deploy/internal/repair", "dms/cmd/..."),
+				"dms/deploy", "dms/deploy/backup", "dms/deploy/backupservice/restoreplan", "dms/deploy/bench", "dms/deploy/deploytest", "dms/deploy/engine/...", "dms/deploy/membership", "dms/deploy/repair", "dms/cmd/..."),
 			never: natsServer,
 			why:   "a connection is enough for everyone but the package that embeds the server, and the one that writes its archives",
 		},
@@ -85,7 +85,7 @@ func importRules() []importRule {
 			why:      "deploy assembles the others and is known by none of them",
 		},
 		{
-			packages: []string{"dms/mapping/...", "dms/tenancy/...", "dms/monitor/...", "dms/deploy/engine/...", "dms/deploy/membership", "dms/deploy/memory", "dms/tenancy/storage/noderpc", "dms/deploy/internal/repair", "dms/deploy/devidp"},
+			packages: []string{"dms/mapping/...", "dms/tenancy/...", "dms/monitor/...", "dms/deploy/engine/...", "dms/deploy/membership", "dms/deploy/memory", "dms/tenancy/storage/noderpc", "dms/deploy/repair", "dms/deploy/devidp"},
 			never:    "dms/facade",
 			why:      "nothing below the edge depends on how the API is served",
 		},
