@@ -13,7 +13,7 @@ import (
 
 	"dms/deploy/disk"
 	"dms/deploy/engine"
-	"dms/deploy/internal/space"
+	"dms/deploy/space"
 	"dms/tenancy/storage/jsclient"
 )
 

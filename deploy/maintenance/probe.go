@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 	"time"
 
-	"dms/deploy/internal/space"
 	"dms/deploy/internal/task"
 	"dms/deploy/membership"
+	"dms/deploy/space"
 	"dms/monitor"
 	"dms/tenancy/base/files"
 	"dms/tenancy/storage/control"
