@@ -3,9 +3,9 @@ package deploy
 import (
 	"context"
 
-	"dms/deploy/internal/stats"
 	"dms/deploy/maintenance"
 	"dms/deploy/repair"
+	"dms/deploy/stats"
 	"dms/mapping"
 	"dms/tenancy"
 	"dms/tenancy/storage/noderpc"

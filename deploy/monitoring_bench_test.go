@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy/internal/stats"
+	"dms/deploy/stats"
 	"dms/mapping/domain"
 	"dms/monitor"
 	"dms/monitor/history"

@@ -45,7 +45,7 @@ var backgroundSites = []panicSite{
 	{"memory-scan", "mapping/coordinator/memory.go", "	s.TrimCaches()\n", "s.ID", ""},
 	{"hibernation", "mapping/hibernate.go", "	info, asleep, err := s.FindStream(ctx, ref.Queue, nil)\n", "ref.Project", ""},
 	{"notification", "mapping/session.go", "	switch {\n	case strings.HasPrefix(m.Subject, schema.WakeQueue):", "s.ID", ""},
-	{"response", "deploy/internal/stats/queues.go", "		account, err := c.Accounts.ID(", "project", ""},
+	{"response", "deploy/stats/queues.go", "		account, err := c.Accounts.ID(", "project", ""},
 }
 
 // endFirst causes a takeover.
