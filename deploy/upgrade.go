@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"dms/deploy/internal/task"
-	"dms/deploy/internal/upgrade"
 	"dms/deploy/membership"
+	"dms/deploy/upgrade"
 )
 
 // excludeOlderNodes fails if a node of a release before the previous one is running.

@@ -7,7 +7,7 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/deploytest"
-	"dms/deploy/internal/upgrade"
+	"dms/deploy/upgrade"
 )
 
 func TestOnlyThePreviousReleaseIsAccepted(t *testing.T) {

@@ -46,7 +46,7 @@ func durabilityFaults() []fault {
 		want:  "what was left, and how often it has come",
 	}, {
 		name: "versions are compared as text",
-		patch: swap("deploy/internal/upgrade/guard.go", `semver.Compare("v"+version, "v"+previousRelease) >= 0`,
+		patch: swap("deploy/upgrade/guard.go", `semver.Compare("v"+version, "v"+previousRelease) >= 0`,
 			"version >= previousRelease"),
 		test: "TestOnlyThePreviousReleaseIsAccepted",
 		want: `version "0.10.0"`,
