@@ -22,8 +22,8 @@ import (
 	"time"
 
 	"dms/deploy/engine/enginetest"
-	"dms/deploy/internal/servers"
 	"dms/deploy/keyring"
+	"dms/deploy/node/servers"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/base/testkit/porttest"

@@ -16,8 +16,8 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/engine"
-	"dms/deploy/internal/servers"
 	"dms/deploy/keyring"
+	"dms/deploy/node/servers"
 	"dms/tenancy"
 	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/auth/token"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/deploy/engine"
-	"dms/deploy/internal/servers"
+	"dms/deploy/node/servers"
 	"dms/mapping/domain"
 	"dms/mapping/store"
 	"dms/tenancy"

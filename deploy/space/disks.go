@@ -12,7 +12,7 @@ import (
 
 	"dms/deploy/config"
 	"dms/deploy/disk"
-	"dms/deploy/internal/servers"
+	"dms/deploy/node/servers"
 )
 
 // Disks are the file systems that hold the data of this node's servers, each listed once.

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/deploy/internal/servers"
 	"dms/deploy/internal/task"
+	"dms/deploy/node/servers"
 	"dms/monitor/cluster"
 	"dms/tenancy"
 	"dms/tenancy/accounts"

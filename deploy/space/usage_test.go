@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"dms/deploy/engine"
-	"dms/deploy/internal/servers"
 	"dms/deploy/internal/task"
+	"dms/deploy/node/servers"
 )
 
 type noServers struct{ servers.Set }

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"dms/deploy/config"
-	"dms/deploy/internal/servers"
+	"dms/deploy/node/servers"
 	"dms/mapping"
 	"dms/mapping/consumers"
 	"dms/mapping/domain"

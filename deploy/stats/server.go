@@ -6,7 +6,7 @@ import (
 
 	"dms/deploy/config"
 	"dms/deploy/engine"
-	"dms/deploy/internal/servers"
+	"dms/deploy/node/servers"
 	"dms/mapping"
 	"dms/monitor"
 	"dms/monitor/cluster"
