@@ -10,7 +10,7 @@ import (
 
 	"dms/deploy/auth"
 	"dms/deploy/config"
-	"dms/deploy/internal/task"
+	"dms/deploy/node/task"
 	"dms/facade/console"
 	"dms/tenancy/auth/session"
 	"dms/tenancy/registry"

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"dms/deploy/internal/task"
 	"dms/deploy/membership"
+	"dms/deploy/node/task"
 	"dms/deploy/upgrade"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/deploy/internal/task"
+	"dms/deploy/node/task"
 	"dms/mapping"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"

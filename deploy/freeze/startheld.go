@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/deploy/internal/task"
 	"dms/deploy/membership"
+	"dms/deploy/node/task"
 	"dms/tenancy/registry"
 	"dms/tenancy/storage/jsclient"
 	"dms/tenancy/storage/noderpc"

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"dms/deploy/engine"
-	"dms/deploy/internal/task"
 	"dms/deploy/membership"
 	"dms/deploy/node/servers"
+	"dms/deploy/node/task"
 	"dms/mapping"
 	"dms/mapping/domain"
 	"dms/tenancy/accounts"

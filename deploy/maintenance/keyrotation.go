@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"dms/deploy/config"
-	"dms/deploy/internal/task"
 	"dms/deploy/keyring"
+	"dms/deploy/node/task"
 	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/auth/token"

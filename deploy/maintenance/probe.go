@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"dms/deploy/internal/task"
 	"dms/deploy/membership"
+	"dms/deploy/node/task"
 	"dms/deploy/space"
 	"dms/monitor"
 	"dms/tenancy/base/files"

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/deploy/internal/task"
+	"dms/deploy/node/task"
 	"dms/tenancy"
 	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/base/stored"

@@ -6,7 +6,7 @@ import (
 	"log/slog"
 	"time"
 
-	"dms/deploy/internal/task"
+	"dms/deploy/node/task"
 	"dms/mapping"
 	"dms/monitor"
 	"dms/monitor/history"

@@ -58,7 +58,7 @@ func importRules() []importRule {
 		},
 		{
 			packages: []string{"dms/..."},
-			except: nodeServices("dms/deploy/freeze", "dms/deploy/node/readiness", "dms/deploy/internal/task", "dms/deploy/upgrade",
+			except: nodeServices("dms/deploy/freeze", "dms/deploy/node/readiness", "dms/deploy/node/task", "dms/deploy/upgrade",
 				"dms/deploy", "dms/deploy/backup", "dms/deploy/backupservice/restoreplan", "dms/deploy/bench", "dms/deploy/deploytest", "dms/deploy/engine/...", "dms/deploy/membership", "dms/deploy/repair", "dms/cmd/..."),
 			never: natsServer,
 			why:   "a connection is enough for everyone but the package that embeds the server, and the one that writes its archives",

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/deploy/internal/task"
 	"dms/deploy/node/servers"
+	"dms/deploy/node/task"
 	"dms/monitor/cluster"
 	"dms/tenancy"
 	"dms/tenancy/accounts"

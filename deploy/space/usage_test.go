@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"dms/deploy/engine"
-	"dms/deploy/internal/task"
 	"dms/deploy/node/servers"
+	"dms/deploy/node/task"
 )
 
 type noServers struct{ servers.Set }

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"dms/deploy/internal/task"
 	"dms/deploy/node/servers"
+	"dms/deploy/node/task"
 	"dms/mapping"
 	"dms/mapping/domain"
 	"dms/monitor/leader"

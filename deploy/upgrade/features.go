@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dms/deploy/internal/task"
+	"dms/deploy/node/task"
 	"dms/tenancy"
 	"dms/tenancy/registry"
 	"dms/tenancy/storage/jsclient"

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"dms/deploy/internal/task"
 	"dms/deploy/membership"
+	"dms/deploy/node/task"
 	"dms/tenancy/registry"
 	"dms/tenancy/storage/jsclient"
 	"dms/tenancy/storage/noderpc"

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"dms/deploy/internal/task"
+	"dms/deploy/node/task"
 	"dms/tenancy/storage/jsclient"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"dms/deploy/config"
 	"dms/deploy/engine"
-	"dms/deploy/internal/task"
 	"dms/deploy/keyring"
+	"dms/deploy/node/task"
 	"dms/deploy/scrub"
 
 	"github.com/nats-io/nats.go"
