@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/mapping/domain"
 	"dms/mapping/schema"
 	"dms/tenancy/base/testkit"
@@ -16,7 +16,7 @@ import (
 
 func TestDeliveryScanFindsUnannouncedMessages(t *testing.T) {
 	t.Parallel()
-	c := deploytest.StartNodes(t, 1, func(c *deploy.Config) { c.Tenants.Limits.Queues, c.Queues.SleepAfter = 1, 0 })
+	c := nodetest.StartNodes(t, 1, func(c *deploy.Config) { c.Tenants.Limits.Queues, c.Queues.SleepAfter = 1, 0 })
 	ctx, id := t.Context(), c.AccessKey(0).Project
 	check := func(err error) {
 		t.Helper()

@@ -10,8 +10,8 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/backup"
-	"dms/deploy/deploytest"
 	"dms/deploy/keyring"
+	"dms/deploy/node/nodetest"
 	"dms/mapping"
 )
 
@@ -43,7 +43,7 @@ func looksAt(queue, group string) []look {
 }
 
 // hasStream reports whether any node has a replica of the queue.
-func hasStream(t *testing.T, c *deploytest.Cluster, queue string) bool {
+func hasStream(t *testing.T, c *nodetest.Cluster, queue string) bool {
 	for _, m := range c.Running() {
 		all, err := m.Replicas()
 		if err != nil {
@@ -60,17 +60,17 @@ func hasStream(t *testing.T, c *deploytest.Cluster, queue string) bool {
 
 func TestWaitingAndLookingKeepNoQueueAwake(t *testing.T) {
 	t.Parallel()
-	c := deploytest.Start(t, func(c *deploy.Config) { c.Queues.SleepAfter = time.Second })
-	nodes := []*deploytest.Caller{c.Manager(t, 0), c.Manager(t, 1), c.Manager(t, 2)}
+	c := nodetest.Start(t, func(c *deploy.Config) { c.Queues.SleepAfter = time.Second })
+	nodes := []*nodetest.Caller{c.Manager(t, 0), c.Manager(t, 1), c.Manager(t, 2)}
 	queue, group := nodes[0].MakeQueue()
-	var copies deploytest.Created
+	var copies nodetest.Created
 	nodes[0].Must(201, "POST", "/queues", `{"name":"copies"}`, &copies)
 	nodes[0].Must(200, "PATCH", queue, `{"redrive_policy":"enable","max_consume_count":2}`, nil)
 	nodes[0].Must(201, "POST", queue+"/groups", `{"groups":[{"name":"copy","target":{"queue_id":"`+copies.ID+`"}}]}`, nil)
 	nodes[0].Must(200, "POST", group+"/position", `{"to":"begin"}`, nil) // gives the queue a stream
 
 	looks, next := looksAt(queue, group), 0
-	deploytest.WaitWithin(t, deploytest.Recovery, "hibernation under requests", func() (string, bool) {
+	nodetest.WaitWithin(t, nodetest.Recovery, "hibernation under requests", func() (string, bool) {
 		l := looks[next%len(looks)]
 		nodes[next%len(nodes)].Must(l.status, l.method, l.path, l.body, nil)
 		next++
@@ -110,17 +110,17 @@ func TestWaitingAndLookingKeepNoQueueAwake(t *testing.T) {
 func TestTheLimitOfActiveQueuesCountsOnlyQueuesWithMessages(t *testing.T) {
 	t.Parallel()
 	const message = `{"messages":[{"body":"a"}]}`
-	c := deploytest.Start(t, func(c *deploy.Config) { c.Queues.MaxActive = 20 })
+	c := nodetest.Start(t, func(c *deploy.Config) { c.Queues.MaxActive = 20 })
 	via := c.Manager(t, 0)
 	var queues []string
 	for i := range 25 {
-		var q deploytest.Created
+		var q nodetest.Created
 		via.Must(201, "POST", "/queues", fmt.Sprintf(`{"name":"q%d","keep":"until_consumed"}`, i), &q)
 		queues = append(queues, "/queues/"+q.ID)
 	}
 	// sendUntil retries after 503, and returns the status that ends it.
 	sendUntil := func(queue string) (status int) {
-		deploytest.WaitWithin(t, deploytest.Recovery, "a final status", func() (string, bool) {
+		nodetest.WaitWithin(t, nodetest.Recovery, "a final status", func() (string, bool) {
 			status = via.Do("POST", queue+"/messages", message, nil)
 			return fmt.Sprint(status), status != 503
 		})
@@ -136,7 +136,7 @@ func TestTheLimitOfActiveQueuesCountsOnlyQueuesWithMessages(t *testing.T) {
 
 	// A consumed message keeps its stream for its deduplication ID, so the rejection is temporary. The second of two quick
 	// acknowledgements takes a moment to show in the queue's count.
-	var made struct{ Groups []deploytest.Created }
+	var made struct{ Groups []nodetest.Created }
 	via.Must(201, "POST", queues[0]+"/groups", `{"groups":[{"name":"g"}]}`, &made)
 	group := queues[0] + "/groups/" + made.Groups[0].ID
 	var got []struct{ Handler string }

@@ -11,16 +11,16 @@ import (
 	"time"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
 	"dms/deploy/keyring"
+	"dms/deploy/node/nodetest"
 	"dms/monitor/cluster"
 	"dms/tenancy"
 )
 
 func TestKeyMismatchBetweenNodesIsReported(t *testing.T) {
 	t.Parallel()
-	var log deploytest.Log
-	c := deploytest.StartLogged(t, slog.New(slog.NewTextHandler(&log, nil)), func(o *deploy.Config) {
+	var log nodetest.Log
+	c := nodetest.StartLogged(t, slog.New(slog.NewTextHandler(&log, nil)), func(o *deploy.Config) {
 		own := filepath.Join(t.TempDir(), "keys")
 		err := os.CopyFS(own, os.DirFS(o.KeysFolder))
 		paths, _ := filepath.Glob(own + "/*")
@@ -38,9 +38,9 @@ func TestKeyMismatchBetweenNodesIsReported(t *testing.T) {
 		o.KeysFolder = own
 	})
 	project := c.AccessKey(0).Project
-	operator := deploytest.NewCaller(t, c.URL(t, 0), project, c.Token(t, project, tenancy.Operator))
+	operator := nodetest.NewCaller(t, c.URL(t, 0), project, c.Token(t, project, tenancy.Operator))
 	operator.Base = c.URL(t, 0)
-	deploytest.WaitWithin(t, 2*time.Minute, "the report of different keys", func() (string, bool) {
+	nodetest.WaitWithin(t, 2*time.Minute, "the report of different keys", func() (string, bool) {
 		var state cluster.State
 		operator.Do(http.MethodGet, "/admin/v1/cluster", "", &state)
 		reported := slices.ContainsFunc(state.Nodes, func(n cluster.Node) bool { return len(n.KeysDiffer) == 2 && !slices.Contains(n.KeysDiffer, n.Name) })

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
 	"dms/deploy/membership"
+	"dms/deploy/node/nodetest"
 	"dms/mapping"
 	"dms/mapping/domain"
 	"dms/monitor/cluster"
@@ -21,7 +21,7 @@ import (
 
 // resizedCluster is a cluster whose first node is never restarted or reconfigured. All operations run on that node.
 type resizedCluster struct {
-	*deploytest.Cluster
+	*nodetest.Cluster
 	deploy.Services
 	queue   domain.QueueRef
 	group   string // URL path of the consumer group
@@ -32,7 +32,7 @@ type resizedCluster struct {
 const storedBytes = 10_000
 
 func TestRequestsToAllNodesFollowTheMembers(t *testing.T) {
-	c := &resizedCluster{Cluster: deploytest.Start(t, func(c *deploy.Config) { c.Scrub.Every = time.Second })}
+	c := &resizedCluster{Cluster: nodetest.Start(t, func(c *deploy.Config) { c.Scrub.Every = time.Second })}
 	queue, group := c.Manager(t, 0).MakeQueue()
 	c.Manager(t, 0).Must(201, "POST", queue+"/messages", `{"messages":[{"body":"`+strings.Repeat("x", storedBytes)+`"}]}`, nil)
 	c.Services, c.group = c.Node(t, 0).Services(), group
@@ -73,7 +73,7 @@ func TestRequestsToAllNodesFollowTheMembers(t *testing.T) {
 		c.members, c.down = state.members, state.down
 		for _, op := range operations {
 			t.Run(state.name+"/"+op.name, func(t *testing.T) {
-				deploytest.WaitWithin(t, deploytest.Recovery, op.name, func() (string, bool) {
+				nodetest.WaitWithin(t, nodetest.Recovery, op.name, func() (string, bool) {
 					err := op.run(t)
 					return fmt.Sprint(err), err == nil
 				})
@@ -112,7 +112,7 @@ func (c *resizedCluster) clusterStatus(t *testing.T) error {
 }
 
 func (c *resizedCluster) projectDeletion(t *testing.T) error {
-	var p deploytest.Created
+	var p nodetest.Created
 	if err := expect(c.operator(t).Do("POST", "/projects", "{}", &p), 201); err != nil {
 		return err
 	}
@@ -171,14 +171,14 @@ func (c *resizedCluster) scrub(*testing.T) error {
 	return expect(time.Since(c.Repair.Counts().Passed) < 3*time.Second, c.allUp())
 }
 
-func (c *resizedCluster) operator(t *testing.T) *deploytest.Caller {
-	caller := deploytest.NewCaller(t, "", "", c.Token(t, c.queue.Project, tenancy.Operator))
+func (c *resizedCluster) operator(t *testing.T) *nodetest.Caller {
+	caller := nodetest.NewCaller(t, "", "", c.Token(t, c.queue.Project, tenancy.Operator))
 	caller.Base = c.URL(t, 0) + "/admin/v1"
 	return caller
 }
 
 func (c *resizedCluster) awaitStatus(t *testing.T, want int, method, path string) {
-	deploytest.WaitWithin(t, deploytest.Recovery, method+" "+path, func() (string, bool) {
+	nodetest.WaitWithin(t, nodetest.Recovery, method+" "+path, func() (string, bool) {
 		status := c.operator(t).Do(method, path, "", nil)
 		return fmt.Sprint(status), status == want
 	})
@@ -186,6 +186,6 @@ func (c *resizedCluster) awaitStatus(t *testing.T, want int, method, path string
 
 func (c *resizedCluster) retire(t *testing.T, i int) {
 	c.awaitStatus(t, 204, "POST", "/cluster/members/"+c.Config(i).Node+"/retire")
-	deploytest.WaitWithin(t, deploytest.Recovery, "the node to retire", func() (string, bool) { return "it runs", len(c.Node(t, i).Failed()) > 0 })
+	nodetest.WaitWithin(t, nodetest.Recovery, "the node to retire", func() (string, bool) { return "it runs", len(c.Node(t, i).Failed()) > 0 })
 	c.Stop(t, i)
 }

@@ -8,17 +8,17 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 )
 
 // This test needs the machine for itself, because nodes wait less than a second for each other.
 func TestABurstOfStatusRequestsFailsNoProject(t *testing.T) {
-	c := deploytest.Start(t)
+	c := nodetest.Start(t)
 	var clients []func(path string) bool
 	for i, n := range []int{64, 4} {
 		project := c.AccessKey(i).Project
-		via := deploytest.NewCaller(t, c.URL(t, 0), project, c.Token(t, project, tenancy.Manager))
+		via := nodetest.NewCaller(t, c.URL(t, 0), project, c.Token(t, project, tenancy.Manager))
 		queue, group := via.MakeQueue()
 		via.Must(201, "POST", queue+"/messages", `{"messages":[{"body":"a"}]}`, nil)
 		for range n {

@@ -12,14 +12,14 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 )
 
 // testdata/topics.json has a request for each topic, and the shape of the responses of version 0.6.0. Nodes of both versions
 // run together during an upgrade, so a release may only add fields. The file omits fields whose presence depends on timing.
 func TestMessagesBetweenNodesStayCompatible(t *testing.T) {
 	t.Parallel()
-	c := deploytest.Start(t)
+	c := nodetest.Start(t)
 	via := c.Manager(t, 0)
 	queue, group := via.MakeQueue()
 	via.Must(201, "POST", queue+"/messages", `{"messages":[{"body":"a"}]}`, nil)
@@ -36,8 +36,8 @@ func TestMessagesBetweenNodesStayCompatible(t *testing.T) {
 	store := c.Node(t, 0).Services().Nodes.Store
 	for _, want := range topics {
 		var got any
-		deploytest.WaitWithin(t, time.Minute, want.Topic, func() (string, bool) {
-			answers, err := store.AskAbout(t.Context(), want.Topic, want.Request, deploytest.Size, 5*time.Second)
+		nodetest.WaitWithin(t, time.Minute, want.Topic, func() (string, bool) {
+			answers, err := store.AskAbout(t.Context(), want.Topic, want.Request, nodetest.Size, 5*time.Second)
 			for _, a := range answers {
 				for _, part := range a.Parts {
 					var v any
@@ -48,7 +48,7 @@ func TestMessagesBetweenNodesStayCompatible(t *testing.T) {
 				}
 			}
 			state := fmt.Sprintf("%d responses, error %v:\ngot  %v\nwant %v", len(answers), err, got, want.Response)
-			return state, err == nil && len(answers) == deploytest.Size && reflect.DeepEqual(mergeShape(got, want.Response), got)
+			return state, err == nil && len(answers) == nodetest.Size && reflect.DeepEqual(mergeShape(got, want.Response), got)
 		})
 	}
 }

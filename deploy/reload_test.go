@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
 	"dms/deploy/keyring"
+	"dms/deploy/node/nodetest"
 )
 
 // A third-party program can embed a node and supply its own logger.
@@ -32,11 +32,11 @@ func TestNodeCanBeEmbedded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var log deploytest.Log
+	var log nodetest.Log
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- deploy.Run(ctx, c, slog.New(slog.NewJSONHandler(&log, nil))) }() // ends with the context
-	deploytest.WaitWithin(t, time.Minute, "ready", func() (string, bool) { return log.String(), strings.Contains(log.String(), `"msg":"ready"`) })
+	nodetest.WaitWithin(t, time.Minute, "ready", func() (string, bool) { return log.String(), strings.Contains(log.String(), `"msg":"ready"`) })
 	cancel()
 	if err := <-ended; err != nil {
 		t.Error(err)
@@ -75,7 +75,7 @@ access_keys: [{id: %s, secret_file: %s, project: 8f14e45fceea167a5a36dedd4bea254
 	if err != nil {
 		t.Fatal(err)
 	}
-	var log deploytest.Log
+	var log nodetest.Log
 	again := make(chan os.Signal)
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
@@ -88,7 +88,7 @@ access_keys: [{id: %s, secret_file: %s, project: 8f14e45fceea167a5a36dedd4bea254
 	}()
 	logged := func(text string) {
 		t.Helper()
-		deploytest.WaitWithin(t, time.Minute, text, func() (string, bool) { return log.String(), strings.Contains(log.String(), text) })
+		nodetest.WaitWithin(t, time.Minute, text, func() (string, bool) { return log.String(), strings.Contains(log.String(), text) })
 	}
 	logged(`"msg":"ready"`)
 	write("info", "second", "two")

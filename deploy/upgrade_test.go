@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/deploy/upgrade"
 )
 
@@ -23,7 +23,7 @@ func TestOnlyThePreviousReleaseIsAccepted(t *testing.T) {
 
 func TestAStartingNodeRaisesTheDataFormat(t *testing.T) {
 	t.Parallel()
-	c := deploytest.Start(t)
+	c := nodetest.Start(t)
 	store := c.Node(t, 0).Services().Nodes.Store
 	r, err := store.Get(t.Context(), "format")
 	if err == nil {
@@ -34,7 +34,7 @@ func TestAStartingNodeRaisesTheDataFormat(t *testing.T) {
 	}
 	c.Stop(t, 2)
 	c.Restart(t, 2)
-	deploytest.WaitWithin(t, deploytest.Recovery, "format 7", func() (string, bool) {
+	nodetest.WaitWithin(t, nodetest.Recovery, "format 7", func() (string, bool) {
 		format, err := store.Format(t.Context())
 		return fmt.Sprint(format, err), format == 7
 	})

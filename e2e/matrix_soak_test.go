@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy/base/testkit"
 )
 
@@ -15,6 +15,6 @@ import (
 func TestTheIsolationMatrixOnThreeNodes(t *testing.T) {
 	t.Parallel()
 	log := new(testkit.Buffer)
-	c := deploytest.StartLogged(t, slog.New(slog.NewJSONHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})), func(o *deploy.Config) { o.Limits.FailuresPerSecond = 0 })
-	runMatrix(t, c, deploytest.Size, log)
+	c := nodetest.StartLogged(t, slog.New(slog.NewJSONHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})), func(o *deploy.Config) { o.Limits.FailuresPerSecond = 0 })
+	runMatrix(t, c, nodetest.Size, log)
 }

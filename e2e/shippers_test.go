@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/base/testkit/porttest"
@@ -100,7 +100,7 @@ func (s *shipping) post(ctx context.Context, url, contentType, body string) (sta
 }
 
 // consume records the numbers of the delivered lines until done returns true.
-func (s *shipping) consume(c *deploytest.Caller, group string, seen map[int]bool, done func() bool) {
+func (s *shipping) consume(c *nodetest.Caller, group string, seen map[int]bool, done func() bool) {
 	for deadline := time.Now().Add(5 * time.Minute); !done(); {
 		if s.Failed() || time.Now().After(deadline) {
 			s.Fatalf("received %d of %d lines", len(seen), s.lines)
@@ -121,16 +121,16 @@ func (s *shipping) consume(c *deploytest.Caller, group string, seen map[int]bool
 	}
 }
 
-func setStorageQuota(t *testing.T, c *deploytest.Cluster, bytes int) {
+func setStorageQuota(t *testing.T, c *nodetest.Cluster, bytes int) {
 	project := c.AccessKey(0).Project
-	operator := deploytest.NewCaller(t, "", project, c.Token(t, project, tenancy.Operator))
+	operator := nodetest.NewCaller(t, "", project, c.Token(t, project, tenancy.Operator))
 	operator.Base = c.URL(t, 0) + "/admin/v1"
 	operator.Must(200, "PATCH", "/projects/"+string(project), fmt.Sprintf(`{"limits":{"stored_bytes":%d}}`, bytes), nil)
 }
 
 func TestShippersLoseNoLineThroughAFullQuotaAndARestart(t *testing.T) {
 	t.Parallel()
-	c := deploytest.Start(t, func(c *deploy.Config) {
+	c := nodetest.Start(t, func(c *deploy.Config) {
 		c.API.Listen, c.Tenants.Limits.Stored = porttest.Address(t), 20<<20
 	})
 	manager, s := c.Manager(t, 0), &shipping{T: t}
@@ -139,7 +139,7 @@ func TestShippersLoseNoLineThroughAFullQuotaAndARestart(t *testing.T) {
 	manager.Must(201, "POST", "/access-keys", `{"basic_auth":true,"roles":["producer"]}`, &s.key)
 	urls := []string{c.Manager(t, 1).Base + queue, c.Manager(t, 2).Base + queue}
 	await := func(what string, condition func() bool) {
-		deploytest.WaitWithin(t, 2*time.Minute, what, func() (string, bool) { return "", condition() || t.Failed() })
+		nodetest.WaitWithin(t, 2*time.Minute, what, func() (string, bool) { return "", condition() || t.Failed() })
 	}
 	for _, url := range urls {
 		await("the access key", func() bool { status, _ := s.post(t.Context(), url+"/bulk/lines", "", ""); return status == 201 })
@@ -153,7 +153,7 @@ func TestShippersLoseNoLineThroughAFullQuotaAndARestart(t *testing.T) {
 	}
 
 	// The quota has room left for the first parts of either request, but not for a whole one.
-	var filler deploytest.Created
+	var filler nodetest.Created
 	manager.Must(201, "POST", "/queues", `{"name":"filler"}`, &filler)
 	manager.Must(201, "POST", "/queues/"+filler.ID+"/bulk/lines", strings.Repeat(`"`+strings.Repeat("x", 256<<10-3)+"\"\n", 64), nil)
 	s.start(true, urls...)

@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 )
 
 func TestSNSOverHTTPWithPython(t *testing.T) {
@@ -28,7 +28,7 @@ func TestSNSOverHTTPWithValidator(t *testing.T) {
 	installJavaScript(t)
 	proxy := httptest.NewUnstartedServer(nil)
 	defer proxy.Close()
-	c := deploytest.StartNodes(t, 1, func(o *deploy.Config) {
+	c := nodetest.StartNodes(t, 1, func(o *deploy.Config) {
 		o.API.PublicURL, o.Targets.Allow = "https://"+proxy.Listener.Addr().String(), []string{"http://127.0.0.1"}
 	})
 	node, err := url.Parse(c.URL(t, 0))

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/base/testkit/porttest"
 )
@@ -23,7 +23,7 @@ func TestSyslogNGDeliversAcrossARestart(t *testing.T) {
 	t.Parallel()
 	const lines = 10_000
 	address := porttest.Address(t)
-	c := deploytest.StartNodes(t, 1, func(c *deploy.Config) { c.API.Listen, c.Tenants.Limits.Stored = address, 1<<20 })
+	c := nodetest.StartNodes(t, 1, func(c *deploy.Config) { c.API.Listen, c.Tenants.Limits.Stored = address, 1<<20 })
 	manager := c.Manager(t, 0)
 	queue, group := manager.MakeQueue()
 	var key struct{ ID, Secret string }
@@ -59,7 +59,7 @@ func TestSyslogNGDeliversAcrossARestart(t *testing.T) {
 
 	received := make(map[string]bool)
 	receive := func(count int) {
-		deploytest.WaitWithin(t, 5*time.Minute, fmt.Sprint(count, " lines"), func() (string, bool) {
+		nodetest.WaitWithin(t, 5*time.Minute, fmt.Sprint(count, " lines"), func() (string, bool) {
 			for len(received) < count {
 				var batch []struct{ Message struct{ Body string } }
 				if manager.Do("GET", group+"/bulk/messages?time_wait=1&ack_wait=3600", "", &batch); len(batch) == 0 {
@@ -74,18 +74,18 @@ func TestSyslogNGDeliversAcrossARestart(t *testing.T) {
 	}
 	write(0, lines/2)
 	receive(1)
-	deploytest.WaitWithin(t, time.Minute, "a full quota", func() (string, bool) {
+	nodetest.WaitWithin(t, time.Minute, "a full quota", func() (string, bool) {
 		return log.String(), strings.Contains(log.String(), "status_code='429'")
 	})
 	setStorageQuota(t, c, 100<<20)
 	c.Crash(t, 0)
 	write(lines/2, lines)
-	deploytest.WaitWithin(t, time.Minute, "a failed request", func() (string, bool) {
+	nodetest.WaitWithin(t, time.Minute, "a failed request", func() (string, bool) {
 		return log.String(), strings.Contains(log.String(), "error sending HTTP request")
 	})
 	c.Restart(t, 0)
 
-	var groups struct{ Groups []deploytest.Created } // a new group also gets the lines that are in flight in the first one
+	var groups struct{ Groups []nodetest.Created } // a new group also gets the lines that are in flight in the first one
 	manager.Must(201, "POST", queue+"/groups", `{"groups":[{"name":"all"}]}`, &groups)
 	group = queue + "/groups/" + groups.Groups[0].ID
 	clear(received)

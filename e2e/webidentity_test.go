@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/facade/sqs"
 	"dms/tenancy/auth/oidc/oidctest"
 )
@@ -24,7 +24,7 @@ func TestWebIdentityClients(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	idp := oidctest.Start(t)
-	c := deploytest.StartNodes(t, 1, func(c *deploy.Config) {
+	c := nodetest.StartNodes(t, 1, func(c *deploy.Config) {
 		c.Tenants.TemporaryCredentialsLife = 10 * time.Second
 		c.IdentityProviders = []deploy.IdentityProvider{{ID: "idp", Issuer: idp.URL, Audience: []string{oidctest.Audience}}}
 	})

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 	"dms/tenancy/auth/accesskey"
 )
@@ -19,7 +19,7 @@ import (
 type madeKey struct{ ID, Secret string }
 
 // send sends one request through a node; prepare gives it its credential.
-func send(t *testing.T, c *deploytest.Cluster, node int, method, path, body string, prepare func(*http.Request)) (status int, header http.Header, answer string) {
+func send(t *testing.T, c *nodetest.Cluster, node int, method, path, body string, prepare func(*http.Request)) (status int, header http.Header, answer string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, c.URL(t, node)+path, strings.NewReader(body))
 	if err != nil {
@@ -55,10 +55,10 @@ func withToken(token string) func(*http.Request) {
 
 // everywhere waits until a request is answered with the status by all nodes, and says
 // how long that took.
-func everywhere(t *testing.T, c *deploytest.Cluster, what string, status int, path string, prepare func(*http.Request)) {
+func everywhere(t *testing.T, c *nodetest.Cluster, what string, status int, path string, prepare func(*http.Request)) {
 	t.Helper()
 	began := time.Now()
-	for node := range deploytest.Size {
+	for node := range nodetest.Size {
 		waitFor(t, what, func() (string, bool) {
 			got, _, answer := send(t, c, node, "GET", path, "", prepare)
 			return fmt.Sprintf("node %d answers %d %s", node, got, answer), got == status
@@ -69,7 +69,7 @@ func everywhere(t *testing.T, c *deploytest.Cluster, what string, status int, pa
 
 func TestAccessKeysAreSharedByAllNodes(t *testing.T) {
 	t.Parallel()
-	c := deploytest.Start(t)
+	c := nodetest.Start(t)
 	project := c.AccessKey(0).Project
 	queues := "/v2/" + string(project) + "/queues"
 	owner := c.Manager(t, 0)
@@ -135,7 +135,7 @@ func TestAccessKeysAreSharedByAllNodes(t *testing.T) {
 }
 
 // tokensDie exchanges keys for tokens and ends both ways.
-func tokensDie(t *testing.T, c *deploytest.Cluster, newKey func(string) madeKey, queues string) {
+func tokensDie(t *testing.T, c *nodetest.Cluster, newKey func(string) madeKey, queues string) {
 	exchange := func(node int, identity, scope string) string {
 		t.Helper()
 		got, header, answer := send(t, c, node, "POST", "/v3/auth/tokens",
@@ -185,15 +185,15 @@ func tokensDie(t *testing.T, c *deploytest.Cluster, newKey func(string) madeKey,
 }
 
 // limitedKey uses a key that may produce into one of two queues.
-func limitedKey(t *testing.T, c *deploytest.Cluster, owner *deploytest.Caller, newKey func(string) madeKey) {
-	var mine, other deploytest.Created
+func limitedKey(t *testing.T, c *nodetest.Cluster, owner *nodetest.Caller, newKey func(string) madeKey) {
+	var mine, other nodetest.Created
 	owner.Must(201, "POST", "/queues", `{"name":"mine"}`, &mine)
 	owner.Must(201, "POST", "/queues", `{"name":"other"}`, &other)
 	k := newKey(`{"queues":[{"queue_id":"` + mine.ID + `","permissions":["produce"]}]}`)
 	base := "/v2/" + string(c.AccessKey(0).Project)
 	everywhere(t, c, "the limited key", 200, base+"/queues", signedWith(t, k))
 	_, _, answer := send(t, c, 0, "GET", base+"/queues", "", signedWith(t, k))
-	var list struct{ Queues []deploytest.Created }
+	var list struct{ Queues []nodetest.Created }
 	if err := json.Unmarshal([]byte(answer), &list); err != nil || len(list.Queues) != 1 || list.Queues[0].ID != mine.ID {
 		t.Errorf("the list is %s (%v)", answer, err)
 	}
@@ -227,7 +227,7 @@ func limitedKey(t *testing.T, c *deploytest.Cluster, owner *deploytest.Caller, n
 }
 
 // configuredKeys looks at the keys that every cluster has from its configuration.
-func configuredKeys(t *testing.T, c *deploytest.Cluster, owner *deploytest.Caller) {
+func configuredKeys(t *testing.T, c *nodetest.Cluster, owner *nodetest.Caller) {
 	var list struct {
 		AccessKeys []struct {
 			ID        string

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/facade/openapitest"
 	"dms/tenancy"
 	"dms/tenancy/audit"
@@ -182,10 +182,10 @@ func TestAuditRecordsNameTheirObjectsAndChanges(t *testing.T) {
 		}
 	}))
 	defer endpoint.Close()
-	c := deploytest.Start(t, watched, allowLoopbackTargets)
+	c := nodetest.Start(t, watched, allowLoopbackTargets)
 	key := c.AccessKey(0)
-	a := twoAPIs{T: t, cluster: c, key: key, rest: deploytest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Manager))}
-	operator := deploytest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Operator))
+	a := twoAPIs{T: t, cluster: c, key: key, rest: nodetest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Manager))}
+	operator := nodetest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Operator))
 	operator.Base = c.URL(t, 0)
 
 	values := map[string]string{"endpoint": endpoint.URL}
@@ -228,7 +228,7 @@ func TestAuditRecordsNameTheirObjectsAndChanges(t *testing.T) {
 }
 
 // perform sends the request of an auditedCall, and returns the ID, ARN or handle in its response.
-func (a twoAPIs) perform(caller *deploytest.Caller, api, action, request string) string {
+func (a twoAPIs) perform(caller *nodetest.Caller, api, action, request string) string {
 	a.Helper()
 	switch api {
 	case "sqs":
@@ -250,7 +250,7 @@ func (a twoAPIs) perform(caller *deploytest.Caller, api, action, request string)
 	parts := append(strings.SplitN(request, " ", 3), "")
 	var created struct {
 		ID     string
-		Groups []deploytest.Created
+		Groups []nodetest.Created
 	}
 	var out any
 	if parts[0] == http.MethodPost && regexp.MustCompile(`(queues|groups|redrive|alarms|keys|projects)$`).MatchString(parts[1]) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 )
 
@@ -32,8 +32,8 @@ func (w workload) testBasicAuthKeys() {
 		return w.rest(token, "PATCH", base+"/access-keys/"+k.ID, "{"+fields+"}", status)
 	}
 	awaitStatus := func(status int) {
-		for node := range deploytest.Size {
-			deploytest.WaitWithin(w.T, deploytest.Recovery, http.StatusText(status), func() (string, bool) {
+		for node := range nodetest.Size {
+			nodetest.WaitWithin(w.T, nodetest.Recovery, http.StatusText(status), func() (string, bool) {
 				got := w.on(node).do("POST", base+"/queues/"+queue+"/bulk/lines", "a line", func(r *http.Request) {
 					r.Header.Set("X-Forwarded-Proto", "https")
 					r.SetBasicAuth(k.ID, k.Secret)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 	"dms/tenancy/auth/oidc/oidctest"
 	"dms/tenancy/base/testkit"
@@ -26,7 +26,7 @@ func TestBoundTokensOnThreeNodes(t *testing.T) {
 	certtest.Write(t, authority.Issue(t, "api"), cert, key)
 	certtest.WriteFile(t, ca, authority.PEM())
 	idp, op := oidctest.Start(t), oidctest.StartOP(t, "dms/"+string(open)+"/manager")
-	c := deploytest.Start(t, func(c *deploy.Config) {
+	c := nodetest.Start(t, func(c *deploy.Config) {
 		c.API.TLSCertFile, c.API.TLSKeyFile, c.API.ClientCAFile = cert, key, ca
 		c.Tenants.BoundOnly = map[tenancy.ProjectID]bool{bound: true}
 		c.IdentityProviders = []deploy.IdentityProvider{
@@ -41,12 +41,12 @@ func TestBoundTokensOnThreeNodes(t *testing.T) {
 	token := func(cnf any) string {
 		return idp.Access(t, oidctest.M{"cnf": cnf, "iat": now.Unix(), "nbf": nil, "exp": now.Add(time.Hour).Unix()})
 	}
-	over := func(i int, certs ...tls.Certificate) *deploytest.Caller {
-		k := deploytest.NewCaller(t, c.URL(t, i), bound, token(oidctest.M{"x5t#S256": certtest.Thumbprint(mine).String()}))
+	over := func(i int, certs ...tls.Certificate) *nodetest.Caller {
+		k := nodetest.NewCaller(t, c.URL(t, i), bound, token(oidctest.M{"x5t#S256": certtest.Thumbprint(mine).String()}))
 		k.Client = &http.Client{CheckRedirect: testkit.NoRedirect, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: authority.Pool(), Certificates: certs}}}
 		return k
 	}
-	for i := range deploytest.Size {
+	for i := range nodetest.Size {
 		over(i, mine).Must(http.StatusOK, "GET", "/queues", "", nil)
 		over(i).Must(http.StatusUnauthorized, "GET", "/queues", "", nil)
 		over(i, other).Must(http.StatusUnauthorized, "GET", "/queues", "", nil)
@@ -65,7 +65,7 @@ func TestBoundTokensOnThreeNodes(t *testing.T) {
 	// The certificate is renewed, with a new authority for servers, while the nodes run.
 	renewed := certtest.NewAuthority(t)
 	certtest.Write(t, renewed.Issue(t, "renewed"), cert, key)
-	for i := range deploytest.Size {
+	for i := range nodetest.Size {
 		k := over(i, mine)
 		k.Client.Transport = &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: renewed.Pool(), Certificates: []tls.Certificate{mine}}}
 		deadline, tick := time.Now().Add(time.Minute), time.NewTicker(50*time.Millisecond)

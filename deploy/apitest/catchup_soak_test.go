@@ -12,13 +12,13 @@ import (
 	"testing"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy/base/testkit"
 )
 
 func TestANodeServesThroughItsPeersWhileItCatchesUp(t *testing.T) {
 	t.Parallel()
-	c := deploytest.Start(t, func(c *deploy.Config) { c.Tenants.Limits.Stored = 600 << 20 })
+	c := nodetest.Start(t, func(c *deploy.Config) { c.Tenants.Limits.Stored = 600 << 20 })
 	a := twoAPIs{T: t, cluster: c, rest: c.Manager(t, 0)}
 	queue, group := a.rest.MakeQueue()
 	thousand := `{"messages":[` + strings.Repeat(`{"body":"old"},`, 999) + `{"body":"old"}]}`
@@ -51,14 +51,14 @@ func useWhileCatchingUp(a twoAPIs, queue, group string) bool {
 		a.check(err)
 		return fmt.Sprintf("%d %s", response.StatusCode, text)
 	}
-	testkit.WaitWithin(a.T, deploytest.Recovery, func() (string, bool) {
+	testkit.WaitWithin(a.T, nodetest.Recovery, func() (string, bool) {
 		state := readyz("?catching_up=200")
 		return state, strings.HasPrefix(state, "200")
 	})
 	if !strings.HasPrefix(readyz(""), "503 catching up: copied ") {
 		return false
 	}
-	via := deploytest.NewCaller(a.T, n.URL(), a.cluster.AccessKey(0).Project, a.rest.Token)
+	via := nodetest.NewCaller(a.T, n.URL(), a.cluster.AccessKey(0).Project, a.rest.Token)
 	expect := func(group, body string) {
 		var got []struct{ Message struct{ Body string } }
 		via.Must(200, "GET", group+"/messages?max_msgs=1&time_wait=60", "", &got)
@@ -68,7 +68,7 @@ func useWhileCatchingUp(a twoAPIs, queue, group string) bool {
 	// The partial replica has not applied the purge, so a new group must not begin at its first message.
 	via.Must(200, "POST", queue+"/purge", `{"source":"queue"}`, nil)
 	via.Must(201, "POST", queue+"/messages", `{"messages":[{"body":"new"}]}`, nil)
-	var late struct{ Groups []deploytest.Created }
+	var late struct{ Groups []nodetest.Created }
 	via.Must(201, "POST", queue+"/groups", `{"groups":[{"name":"late"}]}`, &late)
 	expect(queue+"/groups/"+late.Groups[0].ID, "new")
 	expect(group, "new")

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -17,7 +17,7 @@ import (
 
 func TestThreeNodesAreOneService(t *testing.T) {
 	t.Parallel()
-	c := deploytest.Start(t)
+	c := nodetest.Start(t)
 	t.Run("roles", func(t *testing.T) { nodesAgreeOnRoles(t, c) })
 	t.Run("stores", func(t *testing.T) { storesAreCurrentOnThreeMembers(t, c) })
 	t.Run("messages", func(t *testing.T) { messagesPassThroughAnyNode(t, c) })
@@ -28,10 +28,10 @@ func TestThreeNodesAreOneService(t *testing.T) {
 
 // A message goes in through one node, comes out of another, and is acknowledged
 // through the third; then the cluster does the same with one node stopped and back.
-func messagesPassThroughAnyNode(t *testing.T, c *deploytest.Cluster) {
+func messagesPassThroughAnyNode(t *testing.T, c *nodetest.Cluster) {
 	project := c.AccessKey(0).Project
 	token := c.Token(t, project, tenancy.Manager)
-	via := func(i int) *deploytest.Caller { return deploytest.NewCaller(t, c.URL(t, i), project, token) }
+	via := func(i int) *nodetest.Caller { return nodetest.NewCaller(t, c.URL(t, i), project, token) }
 
 	queue, group := via(0).MakeQueue()
 	pass := func(body string, sender, receiver, settler int) {
@@ -58,23 +58,23 @@ func messagesPassThroughAnyNode(t *testing.T, c *deploytest.Cluster) {
 	pass("three again", 2, 2, 0)
 }
 
-func nodesAgreeOnRoles(t *testing.T, c *deploytest.Cluster) {
+func nodesAgreeOnRoles(t *testing.T, c *nodetest.Cluster) {
 	project := c.AccessKey(0).Project
 	viewer := c.Token(t, project, tenancy.Viewer)
-	for i := range deploytest.Size {
-		caller := deploytest.NewCaller(t, c.URL(t, i), project, viewer)
+	for i := range nodetest.Size {
+		caller := nodetest.NewCaller(t, c.URL(t, i), project, viewer)
 		caller.Must(200, "GET", "/queues", "", nil)
 		if status := caller.Do("POST", "/queues", `{"name":"q"}`, nil); status != 403 {
 			t.Errorf("node %d lets a viewer create a queue: %d, want 403", i, status)
 		}
-		if status := deploytest.NewCaller(t, c.URL(t, i), c.AccessKey(1).Project, viewer).Do("GET", "/queues", "", nil); status != 401 {
+		if status := nodetest.NewCaller(t, c.URL(t, i), c.AccessKey(1).Project, viewer).Do("GET", "/queues", "", nil); status != 401 {
 			t.Errorf("node %d lets a member of one project into another: %d, want 401", i, status)
 		}
 	}
 }
 
 // A new cluster need not wait for all of its nodes to serve groups, whose consumers are not replicated.
-func groupsAddNoRaftGroups(t *testing.T, c *deploytest.Cluster) {
+func groupsAddNoRaftGroups(t *testing.T, c *nodetest.Cluster) {
 	for _, l := range c.Leads() {
 		if l.Consumer != "" && strings.HasPrefix(l.Stream, "q_") {
 			t.Errorf("the queue %s has the consumer %s", l.Stream, l.Consumer)
@@ -83,8 +83,8 @@ func groupsAddNoRaftGroups(t *testing.T, c *deploytest.Cluster) {
 }
 
 // Without that all is recorded, too, and only slower.
-func nodesTakeAuditRecordsOfOthers(t *testing.T, c *deploytest.Cluster) {
-	for i := range deploytest.Size {
+func nodesTakeAuditRecordsOfOthers(t *testing.T, c *nodetest.Cluster) {
+	for i := range nodetest.Size {
 		member, subject := c.Member(t, i), "node.audit."+c.Config(i).Node
 		about, err := member.Varz()
 		if err != nil {
@@ -110,9 +110,9 @@ func nodesTakeAuditRecordsOfOthers(t *testing.T, c *deploytest.Cluster) {
 }
 
 // A consumer that waits is answered when its node stops; a new one is not kept waiting.
-func stoppingANodeEndsItsLongPolls(t *testing.T, c *deploytest.Cluster) {
+func stoppingANodeEndsItsLongPolls(t *testing.T, c *nodetest.Cluster) {
 	project := c.AccessKey(1).Project
-	caller := deploytest.NewCaller(t, c.URL(t, 0), project, c.Token(t, project, tenancy.Manager))
+	caller := nodetest.NewCaller(t, c.URL(t, 0), project, c.Token(t, project, tenancy.Manager))
 	_, group := caller.MakeQueue()
 
 	type answer struct {
@@ -150,5 +150,5 @@ func stoppingANodeEndsItsLongPolls(t *testing.T, c *deploytest.Cluster) {
 // waitFor polls a condition and reports its last state when time is up.
 func waitFor(t *testing.T, what string, condition func() (state string, ok bool)) {
 	t.Helper()
-	deploytest.WaitWithin(t, time.Minute, what, condition)
+	nodetest.WaitWithin(t, time.Minute, what, condition)
 }

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/base/testkit/certtest"
@@ -21,7 +21,7 @@ func TestConsoleSignInWithAccessKey(t *testing.T) {
 	configured, dir, ca := 0, t.TempDir(), certtest.NewAuthority(t)
 	certtest.Write(t, ca.Issue(t, "api"), dir+"/crt", dir+"/key")
 	certtest.WriteFile(t, dir+"/ca", ca.PEM())
-	c := deploytest.Start(t, func(c *deploy.Config) {
+	c := nodetest.Start(t, func(c *deploy.Config) {
 		c.Limits.FailuresPerSecond = 0
 		if configured == disabledNode {
 			c.Console.AccessKeySignIn = "false"

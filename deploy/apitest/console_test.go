@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
 	"dms/deploy/devidp"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 
 	"github.com/google/go-cmp/cmp"
@@ -23,7 +23,7 @@ const shopProject tenancy.ProjectID = "8f14e45fceea167a5a36dedd4bea2543"
 // signInCluster is three nodes and an identity provider beside them. The third node ends
 // sessions after a second without use.
 type signInCluster struct {
-	*deploytest.Cluster
+	*nodetest.Cluster
 	issuer string
 	suffix string // of the names of its cookies
 }
@@ -42,7 +42,7 @@ func startSignIn(t *testing.T, options ...func(*deploy.ConsoleClient)) *signInCl
 	t.Cleanup(server.Close)
 	s.issuer = server.URL + "/accounts"
 	nodes := 0
-	s.Cluster = deploytest.Start(t, func(c *deploy.Config) {
+	s.Cluster = nodetest.Start(t, func(c *deploy.Config) {
 		c.IdentityProviders = []deploy.IdentityProvider{{
 			ID: "people", Issuer: s.issuer, Audience: []string{devidp.Audience}, RequireAccessType: true,
 			Console: &deploy.ConsoleClient{Name: "People", ClientID: devidp.ConsoleClient},
@@ -50,12 +50,12 @@ func startSignIn(t *testing.T, options ...func(*deploy.ConsoleClient)) *signInCl
 		for _, change := range options {
 			change(c.IdentityProviders[0].Console)
 		}
-		if nodes++; nodes%deploytest.Size == 0 {
+		if nodes++; nodes%nodetest.Size == 0 {
 			c.Console.SessionIdle = time.Second
 		}
 	})
 	var redirects, leaving []string
-	for i := range deploytest.Size {
+	for i := range nodetest.Size {
 		redirects, leaving = append(redirects, s.URL(t, i)+"/console/callback"), append(leaving, s.URL(t, i)+"/console/")
 	}
 	p, err := devidp.New(devidp.Options{

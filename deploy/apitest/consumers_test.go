@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 )
 
@@ -31,10 +31,10 @@ type attendance struct {
 
 func TestConsumerListCoversAllNodes(t *testing.T) {
 	t.Parallel()
-	c := deploytest.Start(t)
+	c := nodetest.Start(t)
 	project := c.AccessKey(0).Project
 	token := c.Token(t, project, tenancy.Manager)
-	via := func(node int) *deploytest.Caller { return deploytest.NewCaller(t, c.URL(t, node), project, token) }
+	via := func(node int) *nodetest.Caller { return nodetest.NewCaller(t, c.URL(t, node), project, token) }
 	see := func(node int, group, what string, ok func(attendance, consumer) bool) {
 		t.Helper()
 		waitFor(t, what, func() (string, bool) {
@@ -51,10 +51,10 @@ func TestConsumerListCoversAllNodes(t *testing.T) {
 
 	for _, mode := range []string{"NORMAL", "FIFO"} {
 		t.Run(mode, func(t *testing.T) {
-			var q deploytest.Created
+			var q nodetest.Created
 			via(0).Must(201, "POST", "/queues", `{"name":"q-`+mode+`","queue_mode":"`+mode+`"}`, &q)
 			queue := "/queues/" + q.ID
-			var g struct{ Groups []deploytest.Created }
+			var g struct{ Groups []nodetest.Created }
 			via(0).Must(201, "POST", queue+"/groups", `{"groups":[{"name":"billing"}]}`, &g)
 			group := queue + "/groups/" + g.Groups[0].ID
 			see(1, group, "nobody", func(a attendance, one consumer) bool {

@@ -8,16 +8,16 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 )
 
 func TestDeliveryPolicies(t *testing.T) {
 	t.Parallel()
-	c := deploytest.Start(t, watched)
+	c := nodetest.Start(t, watched)
 	key := c.AccessKey(0)
 	as := func(t *testing.T) twoAPIs {
-		return twoAPIs{T: t, cluster: c, key: key, rest: deploytest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Manager))}
+		return twoAPIs{T: t, cluster: c, key: key, rest: nodetest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Manager))}
 	}
 	subtests := concurrently(t)
 	defer subtests.wait()
@@ -36,7 +36,7 @@ func TestDeliveryPolicies(t *testing.T) {
 
 // firstGroup returns the path of a queue's first group.
 func (a twoAPIs) firstGroup(queue string) string {
-	var list struct{ Groups []deploytest.Created }
+	var list struct{ Groups []nodetest.Created }
 	a.rest.Must(200, "GET", queue+"/groups", "", &list)
 	return queue + "/groups/" + list.Groups[0].ID
 }
@@ -89,7 +89,7 @@ func (a twoAPIs) testPolicyIsVisible() {
 	a.send("visible", "second")
 	awaitText := func(url, part string) {
 		a.Helper()
-		deploytest.WaitWithin(a.T, time.Minute, url+" has "+part, func() (string, bool) {
+		nodetest.WaitWithin(a.T, time.Minute, url+" has "+part, func() (string, bool) {
 			body := a.body(url)
 			return body, strings.Contains(body, part)
 		})

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 )
 
 // requestEncryption asks for encryption through every API, and returns the error message of each request, or "".
@@ -50,7 +50,7 @@ func TestEncryptionAttributesNeedEncryptionOnEveryNode(t *testing.T) {
 	start := func(t *testing.T, encryptedNodes int32) twoAPIs {
 		t.Parallel()
 		var nodes atomic.Int32
-		return newLimitedProject(t, deploytest.Start(t, func(c *deploy.Config) {
+		return newLimitedProject(t, nodetest.Start(t, func(c *deploy.Config) {
 			n := nodes.Add(1)
 			c.Disk.Encrypted, c.Disk.EncryptedVolume = n == 1, n > 1 && n <= encryptedNodes
 		}), "")[0]

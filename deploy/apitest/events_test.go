@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 )
 
@@ -20,7 +20,7 @@ type watcher struct {
 	last  string
 }
 
-func watch(c *deploytest.Caller, mark string) *watcher {
+func watch(c *nodetest.Caller, mark string) *watcher {
 	c.T.Helper()
 	ctx, cancel := context.WithTimeout(c.T.Context(), 3*time.Minute)
 	c.T.Cleanup(cancel)
@@ -76,10 +76,10 @@ func (w *watcher) until(event string, parts ...string) string {
 
 func TestEventStreamResumesOnAnotherNode(t *testing.T) {
 	t.Parallel()
-	c := deploytest.Start(t)
+	c := nodetest.Start(t)
 	project := c.AccessKey(0).Project
 	token := c.Token(t, project, tenancy.Manager)
-	at := func(node int) *deploytest.Caller { return deploytest.NewCaller(t, c.URL(t, node), project, token) }
+	at := func(node int) *nodetest.Caller { return nodetest.NewCaller(t, c.URL(t, node), project, token) }
 	work := at(0)
 	queue, group := work.MakeQueue()
 	send := func() { work.Must(201, "POST", queue+"/messages", `{"messages":[{"body":"a"}]}`, nil) }

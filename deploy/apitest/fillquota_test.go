@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 )
 
 // storedBytes returns the usage that the project's quotas show.
@@ -34,7 +34,7 @@ func (a twoAPIs) untilFinal(use limitUse, name string) (got attempt) {
 // the usage must never exceed the quota by more than the requests that were in progress.
 func TestTheQuotaErrorComesWhenTheQuotaIsFull(t *testing.T) {
 	t.Parallel()
-	c := deploytest.Start(t)
+	c := nodetest.Start(t)
 	const quota = 8 << 20
 	post := func(route, body string) func(twoAPIs) limitUse {
 		return func(a twoAPIs) limitUse { return postTo(a.create("q")+route, body) }
@@ -91,7 +91,7 @@ func TestTheQuotaErrorComesWhenTheQuotaIsFull(t *testing.T) {
 // Consumed messages stay for the deduplication window while most of the quota is free, but never cause a rejection.
 func TestConsumedMessagesMakeRoomForALargeSend(t *testing.T) {
 	t.Parallel()
-	nodes := newLimitedProject(t, deploytest.Start(t), fmt.Sprint(`"stored_bytes":`, 20<<20))
+	nodes := newLimitedProject(t, nodetest.Start(t), fmt.Sprint(`"stored_bytes":`, 20<<20))
 	a := nodes[0]
 	a.create("consumed")
 	for range 11 {

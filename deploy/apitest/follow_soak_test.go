@@ -11,7 +11,7 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/backup"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/mapping/schema"
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"
@@ -20,7 +20,7 @@ import (
 // Queues hibernate and resume at any point of a pass, beside a busy topic.
 func TestAFollowerKeepsUpWithHibernation(t *testing.T) {
 	t.Parallel()
-	f := newFreezeTest(t, deploytest.StartNodes(t, 1, func(o *deploy.Config) { o.Queues.SleepAfter = time.Second }))
+	f := newFreezeTest(t, nodetest.StartNodes(t, 1, func(o *deploy.Config) { o.Queues.SleepAfter = time.Second }))
 	kept, topic := f.create("kept"), f.topic("events")
 	f.subscribeRaw(topic, "kept")
 	var queues []string

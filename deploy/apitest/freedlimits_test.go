@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 )
 
@@ -94,7 +94,7 @@ func sendFillerSNS(a twoAPIs) limitUse {
 
 // fillQuota creates the queue "full" with one group and one large message.
 func (a twoAPIs) fillQuota(keep string) (queue, group string) {
-	var made deploytest.Created
+	var made nodetest.Created
 	a.rest.Must(201, "POST", "/queues", `{"name":"full","keep":"`+keep+`","redrive_policy":"enable","max_consume_count":1}`, &made)
 	queue = "/queues/" + made.ID
 	group = queue + "/groups/" + a.addGroup(queue, `"name":"g"`)
@@ -115,7 +115,7 @@ func (a twoAPIs) fillBehindHeldMessage() (group string) {
 	a.do("SendMessage", "QueueUrl", "full", "MessageBody", "held")
 	a.receive("full")
 	a.do("SendMessage", "QueueUrl", "full", "MessageBody", quotaFiller)
-	var listed struct{ Groups []deploytest.Created }
+	var listed struct{ Groups []nodetest.Created }
 	a.rest.Must(200, "GET", a.pathOf("full")+"/groups", "", &listed)
 	return a.pathOf("full") + "/groups/" + listed.Groups[0].ID
 }
@@ -136,7 +136,7 @@ func (a twoAPIs) acknowledgeNext(group string) func() {
 // unless both use SQS or SNS.
 func TestFreedRoomIsUsableAtOnce(t *testing.T) {
 	t.Parallel()
-	c := deploytest.Start(t, func(c *deploy.Config) { c.Tenants.Limits.Stored, c.Monitoring.AlarmsPerProject = 4<<20, 1 })
+	c := nodetest.Start(t, func(c *deploy.Config) { c.Tenants.Limits.Stored, c.Monitoring.AlarmsPerProject = 4<<20, 1 })
 	raise := func(a twoAPIs, limits string) func() {
 		return func() {
 			operatorOf(a.T, c).Must(200, "PATCH", "/projects/"+string(a.key.Project), `{"limits":{`+limits+`}}`, nil)
@@ -155,7 +155,7 @@ func TestFreedRoomIsUsableAtOnce(t *testing.T) {
 	create := func(a twoAPIs, url, body string) string {
 		var made struct {
 			ID     string
-			Groups []deploytest.Created
+			Groups []nodetest.Created
 		}
 		a.rest.Must(201, "POST", url, body, &made)
 		if len(made.Groups) > 0 {

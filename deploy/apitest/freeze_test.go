@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"dms/deploy/backup"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/mapping"
 	"dms/tenancy"
 )
@@ -21,14 +21,14 @@ import (
 // freezeTest has a project and an endpoint of its own. Requests for /slow wait for the gate.
 type freezeTest struct {
 	pushTest
-	admin    *deploytest.Caller // for the project
-	requests *deploytest.Log    // the path and body of each
-	open     func()             // opens the gate
+	admin    *nodetest.Caller // for the project
+	requests *nodetest.Log    // the path and body of each
+	open     func()           // opens the gate
 }
 
-func newFreezeTest(t *testing.T, c *deploytest.Cluster) freezeTest {
+func newFreezeTest(t *testing.T, c *nodetest.Cluster) freezeTest {
 	opened := make(chan struct{})
-	f := freezeTest{requests: new(deploytest.Log), open: sync.OnceFunc(func() { close(opened) })}
+	f := freezeTest{requests: new(nodetest.Log), open: sync.OnceFunc(func() { close(opened) })}
 	endpoint := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		if fmt.Fprintln(f.requests, r.URL.Path, string(body)); r.URL.Path == "/slow" {
@@ -44,7 +44,7 @@ func newFreezeTest(t *testing.T, c *deploytest.Cluster) freezeTest {
 
 func TestFreezeAndHold(t *testing.T) {
 	t.Parallel()
-	c := deploytest.Start(t, watched, allowLoopbackTargets)
+	c := nodetest.Start(t, watched, allowLoopbackTargets)
 	t.Run("all nodes up", func(t *testing.T) {
 		subtests := concurrently(t)
 		defer subtests.wait()
@@ -60,8 +60,8 @@ func TestFreezeAndHold(t *testing.T) {
 }
 
 // onNode returns the project's manager on a node.
-func (f freezeTest) onNode(i int) *deploytest.Caller {
-	return deploytest.NewCaller(f.T, f.cluster.URL(f.T, i), f.project, f.rest.Token)
+func (f freezeTest) onNode(i int) *nodetest.Caller {
+	return nodetest.NewCaller(f.T, f.cluster.URL(f.T, i), f.project, f.rest.Token)
 }
 
 func (f freezeTest) get(url string) (*http.Response, string) {
@@ -100,7 +100,7 @@ func (f freezeTest) testClients() {
 	f.send("jobs", "kept")
 	topic := f.topic("events")
 	var waiting sync.WaitGroup
-	for i := range deploytest.Size {
+	for i := range nodetest.Size {
 		waiting.Go(func() {
 			if status := f.onNode(i).Do("GET", group+"/messages?time_wait=60", "", nil); status != http.StatusServiceUnavailable {
 				f.Errorf("a long poll on node %d ended with %d", i, status)
@@ -117,7 +117,7 @@ func (f freezeTest) testClients() {
 	for range 2 {
 		f.admin.Must(200, "POST", "/freeze", "", nil)
 	}
-	for i := range deploytest.Size {
+	for i := range nodetest.Size {
 		f.onNode(i).Must(503, "POST", queue+"/messages", `{"messages":[{"body":"rejected"}]}`, nil)
 		f.onNode(i).Must(503, "POST", "/access-keys", `{"roles":["viewer"]}`, nil)
 	}
@@ -142,14 +142,14 @@ func (f freezeTest) testClients() {
 
 	f.admin.Must(200, "POST", "/unfreeze", "", nil)
 	f.equal("the message", f.receive("jobs").Body, "kept")
-	for i := range deploytest.Size {
+	for i := range nodetest.Size {
 		f.onNode(i).Must(201, "POST", queue+"/messages", `{"messages":[{"body":"accepted"}]}`, nil)
 	}
 }
 
 // testWork freezes a project during a push, with a backlog for the endpoint and a delayed message.
 func (f freezeTest) testWork() {
-	var q deploytest.Created
+	var q nodetest.Created
 	f.rest.Must(201, "POST", "/queues", `{"name":"orders"}`, &q)
 	queue := "/queues/" + q.ID
 	f.addGroup(queue, `"name":"hook","target":{`+f.target("/slow")+`,"concurrency":1,"timeout":60}`)
@@ -210,7 +210,7 @@ func (f freezeTest) testHold() {
 	_, saved = f.backUp()
 	f.equal("the backup is held", saved.Held, true)
 
-	var alarm deploytest.Created
+	var alarm nodetest.Created
 	f.rest.Must(201, "POST", "/alarms", `{"name":"backlog","metric":"queued_messages","comparison":">","threshold":0,"queue_id":"`+path.Base(queue)+
 		`","webhooks":[{"url":"`+f.endpoint+`/alarm","secret":"`+hookSecret+`"}]}`, &alarm)
 	f.rest.Must(409, "POST", "/alarms/"+alarm.ID+"/test", "", nil)

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 	"dms/tenancy/auth/accesskey"
 )
@@ -37,7 +37,7 @@ func (a twoAPIs) snsSucceeds(action string, parameters ...string) bool {
 // Each path works below the limit. Concurrent requests on all paths and nodes then reach the limit exactly, and each path is rejected.
 func TestLimitsHoldOnEveryPath(t *testing.T) {
 	t.Parallel()
-	c := deploytest.Start(t, func(c *deploy.Config) {
+	c := nodetest.Start(t, func(c *deploy.Config) {
 		c.Tenants.Limits.Topics, c.Tenants.Limits.Stored, c.Monitoring.AlarmsPerProject = 5, 4<<20, 5
 	})
 	const alarm = `{"name":"NAME","metric":"available_messages","comparison":">","threshold":1}`
@@ -156,14 +156,14 @@ func (a twoAPIs) testRetriesWhenFull() {
 	}
 }
 
-func operatorOf(t *testing.T, c *deploytest.Cluster) *deploytest.Caller {
+func operatorOf(t *testing.T, c *nodetest.Cluster) *nodetest.Caller {
 	caller := c.Manager(t, 0)
 	caller.Base, caller.Token = c.URL(t, 0)+"/admin/v1", c.Token(t, c.AccessKey(0).Project, tenancy.Operator)
 	return caller
 }
 
 // newLimitedProject returns clients of a new project, whose REST requests go to one node each.
-func newLimitedProject(t *testing.T, c *deploytest.Cluster, limits string) (nodes []twoAPIs) {
+func newLimitedProject(t *testing.T, c *nodetest.Cluster, limits string) (nodes []twoAPIs) {
 	var p struct {
 		ID  tenancy.ProjectID
 		Key struct{ ID, Secret string } `json:"access_key"`
@@ -171,7 +171,7 @@ func newLimitedProject(t *testing.T, c *deploytest.Cluster, limits string) (node
 	operatorOf(t, c).Must(201, "POST", "/projects", `{"first_key":true,"limits":{`+limits+`}}`, &p)
 	key := accesskey.Key{ID: p.Key.ID, Secret: accesskey.Secret(p.Key.Secret), Project: p.ID}
 	for i := range 3 {
-		nodes = append(nodes, twoAPIs{T: t, cluster: c, key: key, rest: deploytest.NewCaller(t, c.URL(t, i), p.ID, c.Token(t, p.ID, tenancy.Manager))})
+		nodes = append(nodes, twoAPIs{T: t, cluster: c, key: key, rest: nodetest.NewCaller(t, c.URL(t, i), p.ID, c.Token(t, p.ID, tenancy.Manager))})
 	}
 	return nodes
 }

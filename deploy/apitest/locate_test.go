@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/facade/client"
 	"dms/tenancy"
 	"dms/tenancy/auth/accesskey"
@@ -21,7 +21,7 @@ import (
 
 func TestFindingMessagesByID(t *testing.T) {
 	t.Parallel()
-	c := deploytest.Start(t)
+	c := nodetest.Start(t)
 	subtests := concurrently(t)
 	defer subtests.wait()
 	for name, test := range map[string]func(twoAPIs){
@@ -34,7 +34,7 @@ func TestFindingMessagesByID(t *testing.T) {
 	} {
 		subtests.run(name, func(t *testing.T) {
 			key := c.AccessKey(0)
-			test(twoAPIs{T: t, cluster: c, key: key, rest: deploytest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Manager))})
+			test(twoAPIs{T: t, cluster: c, key: key, rest: nodetest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Manager))})
 		})
 	}
 }

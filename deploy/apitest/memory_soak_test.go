@@ -8,15 +8,15 @@ import (
 	"testing"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
 	"dms/deploy/memory"
+	"dms/deploy/node/nodetest"
 )
 
 // The nodes share this process's heap, so the test is not parallel. Only the third has a small budget.
 func TestMemoryPressureOnAPeerThrottlesOnlySends(t *testing.T) {
 	runtime.GC()
 	budget := 2*memory.Live() + 512<<20
-	c := deploytest.Start(t, func(c *deploy.Config) {
+	c := nodetest.Start(t, func(c *deploy.Config) {
 		if c.Memory.Budget = 1 << 40; c.Node == "n3" {
 			c.Memory.Budget = deploy.Bytes(budget)
 		}
@@ -45,7 +45,7 @@ func TestMemoryPressureOnAPeerThrottlesOnlySends(t *testing.T) {
 func TestIdleQueuesMakeRoomNearTheStreamLimit(t *testing.T) {
 	t.Parallel()
 	const limit = 20
-	c := deploytest.Start(t, func(c *deploy.Config) { c.Queues.MaxActive = limit })
+	c := nodetest.Start(t, func(c *deploy.Config) { c.Queues.MaxActive = limit })
 	a := twoAPIs{T: t, cluster: c, rest: c.Manager(t, 0), key: c.AccessKey(0)}
 	a.create("holding")
 	a.send("holding", "kept")

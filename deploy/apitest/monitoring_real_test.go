@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit/porttest"
 
@@ -185,27 +185,27 @@ func TestMonitoringWithPrometheusAlertmanagerAndOTLP(t *testing.T) {
 			"--storage.path=" + filepath.Join(folder, "am"), "--web.listen-address=" + address, "--cluster.listen-address=",
 		}
 	})
-	var logged deploytest.Log
+	var logged nodetest.Log
 	log, err := deploy.NewLogger(deploy.LogOptions{Level: "info", Format: "json"}, &logged)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := deploytest.StartLogged(t, log, watched, func(o *deploy.Config) {
+	c := nodetest.StartLogged(t, log, watched, func(o *deploy.Config) {
 		o.Monitoring.AlertmanagerURL = manager
 		o.Log.Format, o.Log.Requests, o.Log.RequestsTo = "json", true, &logged
 	})
 	project := c.AccessKey(0).Project
 	token := c.Token(t, project, tenancy.Manager)
-	via := func(i int) *deploytest.Caller { return deploytest.NewCaller(t, c.URL(t, i), project, token) }
+	via := func(i int) *nodetest.Caller { return nodetest.NewCaller(t, c.URL(t, i), project, token) }
 	queue, group := via(0).MakeQueue()
 	h := newHook(t)
-	var alarm deploytest.Created
+	var alarm nodetest.Created
 	via(1).Must(201, "POST", "/alarms", `{"name":"backlog","metric":"available_messages","comparison":">","threshold":20,
 		"webhooks":[{"url":"`+h.URL+`","secret":"`+hookSecret+`"}]}`, &alarm)
 
 	exported := get(t, via(0), "/alarms?format=prometheus")
 	var targets []string
-	for i := range deploytest.Size {
+	for i := range nodetest.Size {
 		targets = append(targets, "'"+c.Node(t, i).AdminAddr()+"'")
 	}
 	write(t, filepath.Join(folder, "rules.yml"), exported)
@@ -254,7 +254,7 @@ func TestMonitoringWithPrometheusAlertmanagerAndOTLP(t *testing.T) {
 		within(t, "all nodes push", func() (string, bool) {
 			received.mu.Lock()
 			defer received.mu.Unlock()
-			ok := len(received.nodes) == deploytest.Size
+			ok := len(received.nodes) == nodetest.Size
 			for _, name := range []string{
 				"http.server.request.duration", "messaging.client.operation.duration", "messaging.client.sent.messages",
 				"messaging.client.consumed.messages", "dms.group.messages_available", "dms.node.raft.groups", "dms.project.quota",
@@ -268,7 +268,7 @@ func TestMonitoringWithPrometheusAlertmanagerAndOTLP(t *testing.T) {
 		var all string
 		within(t, "a node knows the clocks of the others", func() (string, bool) { // they are compared every ten seconds
 			all = ""
-			for i := range deploytest.Size {
+			for i := range nodetest.Size {
 				all += scrapeNode(t, c.Node(t, i).AdminURL())
 			}
 			return "", strings.Contains(all, "\ndms_node_clock_behind_seconds")
@@ -279,12 +279,12 @@ func TestMonitoringWithPrometheusAlertmanagerAndOTLP(t *testing.T) {
 
 // A send goes on with the caller's trace, and the consume links to the send, through
 // another node.
-func tracesGoThrough(t *testing.T, c *deploytest.Cluster, received *pushed, logged *deploytest.Log, project tenancy.ProjectID, token string) {
+func tracesGoThrough(t *testing.T, c *nodetest.Cluster, received *pushed, logged *nodetest.Log, project tenancy.ProjectID, token string) {
 	const trace = "0af7651916cd43dd8448eb211c80319c"
-	caller := deploytest.NewCaller(t, c.URL(t, 0), project, token)
-	var q deploytest.Created
+	caller := nodetest.NewCaller(t, c.URL(t, 0), project, token)
+	var q nodetest.Created
 	caller.Must(201, "POST", "/queues", `{"name":"traced"}`, &q)
-	var g struct{ Groups []deploytest.Created }
+	var g struct{ Groups []nodetest.Created }
 	caller.Must(201, "POST", "/queues/"+q.ID+"/groups", `{"groups":[{"name":"traced"}]}`, &g)
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, caller.Base+"/queues/"+q.ID+"/messages", strings.NewReader(`{"messages":[{"body":1}]}`))
 	if err != nil {
@@ -299,7 +299,7 @@ func tracesGoThrough(t *testing.T, c *deploytest.Cluster, received *pushed, logg
 	if err := res.Body.Close(); err != nil || res.StatusCode != http.StatusCreated {
 		t.Fatalf("the send answers %s, %v", res.Status, err)
 	}
-	drainAll(deploytest.NewCaller(t, c.URL(t, 1), project, token), "/queues/"+q.ID+"/groups/"+g.Groups[0].ID, 1)
+	drainAll(nodetest.NewCaller(t, c.URL(t, 1), project, token), "/queues/"+q.ID+"/groups/"+g.Groups[0].ID, 1)
 	within(t, "spans", func() (string, bool) {
 		server, send := received.find("POST /v2/{project}/queues/{queue}/messages", trace), received.find("send traced", trace)
 		receive := received.find("receive traced", "")
@@ -322,7 +322,7 @@ func tracesGoThrough(t *testing.T, c *deploytest.Cluster, received *pushed, logg
 }
 
 // get returns the text of an answer.
-func get(t *testing.T, c *deploytest.Caller, path string) string {
+func get(t *testing.T, c *nodetest.Caller, path string) string {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, c.Base+path, nil)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/monitor/webhook"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
@@ -29,11 +29,11 @@ func watched(o *deploy.Config) {
 // within polls until done reports success, and fails with its last words after a minute.
 func within(t *testing.T, what string, done func() (state string, ok bool)) {
 	t.Helper()
-	deploytest.WaitWithin(t, time.Minute, what, done)
+	nodetest.WaitWithin(t, time.Minute, what, done)
 }
 
 // fill sends messages to a queue.
-func fill(c *deploytest.Caller, queue string, n int) {
+func fill(c *nodetest.Caller, queue string, n int) {
 	c.T.Helper()
 	for n > 0 {
 		size := min(n, 10)
@@ -43,7 +43,7 @@ func fill(c *deploytest.Caller, queue string, n int) {
 }
 
 // drainAll consumes and acknowledges until as many messages as given have come.
-func drainAll(c *deploytest.Caller, group string, n int) {
+func drainAll(c *nodetest.Caller, group string, n int) {
 	c.T.Helper()
 	for n > 0 {
 		var got []struct{ Handler string }
@@ -144,22 +144,22 @@ func value(v *float64) string {
 // Alarms, histories and gauges go on through the death of the node that watches.
 func TestQueueMonitoringSurvivesANodeFailure(t *testing.T) {
 	t.Parallel()
-	c := deploytest.StartLogged(t, slog.New(slog.DiscardHandler), func(o *deploy.Config) {
+	c := nodetest.StartLogged(t, slog.New(slog.DiscardHandler), func(o *deploy.Config) {
 		watched(o)
 		// As in production. A slow sync ends a shorter lease, and the counts of the sample that is being taken go with it.
 		o.Monitoring.LeaseEvery = 3 * time.Second
 	})
 	project := c.AccessKey(0).Project
 	token := c.Token(t, project, tenancy.Manager)
-	via := func(i int) *deploytest.Caller { return deploytest.NewCaller(t, c.URL(t, i), project, token) }
+	via := func(i int) *nodetest.Caller { return nodetest.NewCaller(t, c.URL(t, i), project, token) }
 	queue, group := via(0).MakeQueue()
-	var fifo deploytest.Created
+	var fifo nodetest.Created
 	via(0).Must(201, "POST", "/queues", `{"name":"ordered","queue_mode":"FIFO"}`, &fifo)
 	via(0).Must(201, "POST", "/queues/"+fifo.ID+"/groups", `{"groups":[{"name":"readers"}]}`, nil)
 	fill(via(1), "/queues/"+fifo.ID, 7)
 
 	h := newHook(t)
-	var alarm deploytest.Created
+	var alarm nodetest.Created
 	via(1).Must(201, "POST", "/alarms", `{"name":"backlog","metric":"available_messages","comparison":">","threshold":20,"for_seconds":1,
 		"queue_id":"`+strings.TrimPrefix(queue, "/queues/")+`","webhooks":[{"url":"`+h.URL+`","secret":"`+hookSecret+`"}]}`, &alarm)
 	fill(via(2), queue, 30)
@@ -170,7 +170,7 @@ func TestQueueMonitoringSurvivesANodeFailure(t *testing.T) {
 	within(t, "one node watches and exports groups", func() (string, bool) {
 		var watching []int
 		exports := false
-		for i := range deploytest.Size {
+		for i := range nodetest.Size {
 			// One scrape tells both: on a busy machine the lease may end between two.
 			if text := scrapeNode(t, c.Node(t, i).AdminURL()); strings.Contains(text, "\ndms_monitor_watching 1\n") {
 				watching, exports = append(watching, i), strings.Contains(text, `dms_group_messages_available{`)
@@ -183,7 +183,7 @@ func TestQueueMonitoringSurvivesANodeFailure(t *testing.T) {
 	})
 	c.Member(t, leader).Abort()
 	c.Stop(t, leader)
-	other := (leader + 1) % deploytest.Size
+	other := (leader + 1) % nodetest.Size
 	drainAll(via(other), group, 30)
 	h.await(t, "firing resolved")
 
@@ -227,7 +227,7 @@ func TestQueueMonitoringSurvivesANodeFailure(t *testing.T) {
 	})
 	// Another project sees nothing of it.
 	foreign := c.AccessKey(1).Project
-	stranger := deploytest.NewCaller(t, c.URL(t, other), foreign, c.Token(t, foreign, tenancy.Manager))
+	stranger := nodetest.NewCaller(t, c.URL(t, other), foreign, c.Token(t, foreign, tenancy.Manager))
 	if status := stranger.Do("GET", "/alarms/"+alarm.ID, "", nil); status != 404 {
 		t.Errorf("another project's manager gets %d for the alarm", status)
 	}

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -155,7 +155,7 @@ func interleaveMoves(all []freezeTest, route [2]int, first, second int) {
 func TestAFreezeOutlastsTheDeduplicationWindow(t *testing.T) {
 	t.Parallel()
 	const sent, window = 3000, 2 * time.Minute
-	c := deploytest.Start(t)
+	c := nodetest.Start(t)
 	send := func(f freezeTest, queue, fields string) {
 		message := `{"body":"a"` + fields + `}`
 		for range sent / 500 {
@@ -177,7 +177,7 @@ func TestAFreezeOutlastsTheDeduplicationWindow(t *testing.T) {
 			f.rest.Must(200, "PATCH", from+"/groups/"+group, `{"delivery":{"paused":false}}`, nil)
 		},
 		"a redrive": func(f freezeTest, _, to string) {
-			var q deploytest.Created
+			var q nodetest.Created
 			f.rest.Must(201, "POST", "/queues", `{"name":"failing","redrive_policy":"enable","max_consume_count":1}`, &q)
 			queue := "/queues/" + q.ID
 			id := f.addGroup(queue, `"name":"worker"`)

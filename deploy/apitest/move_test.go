@@ -8,15 +8,15 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/backup"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 )
 
 // The durability tier moves a project under traffic, and interrupts each step (e2e/move).
 func TestMoveChecksTheDestinationAndKeepsSettings(t *testing.T) {
 	t.Parallel()
-	east := newFreezeTest(t, deploytest.StartNodes(t, 1, watched, allowLoopbackTargets))
-	west := east.on(deploytest.StartNodes(t, 1, watched, func(o *deploy.Config) { o.KeysFolder = east.cluster.Config(0).KeysFolder }))
+	east := newFreezeTest(t, nodetest.StartNodes(t, 1, watched, allowLoopbackTargets))
+	west := east.on(nodetest.StartNodes(t, 1, watched, func(o *deploy.Config) { o.KeysFolder = east.cluster.Config(0).KeysFolder }))
 	move := func(from, to freezeTest, ignoreWarnings bool, failure string) {
 		t.Helper()
 		_, err := backup.Move{
@@ -29,7 +29,7 @@ func TestMoveChecksTheDestinationAndKeepsSettings(t *testing.T) {
 	queue, _ := east.hook("/target")
 	east.create("jobs")
 	east.send("jobs", "kept")
-	var alarm deploytest.Created
+	var alarm nodetest.Created
 	east.rest.Must(201, "POST", "/alarms", `{"name":"a","metric":"queued_messages","comparison":">","threshold":9,"queue_id":"`+path.Base(queue)+`"}`, &alarm)
 
 	west.rest.Must(201, "POST", "/access-keys", `{"roles":["viewer"]}`, nil)
@@ -61,14 +61,14 @@ func TestMoveChecksTheDestinationAndKeepsSettings(t *testing.T) {
 }
 
 // on returns the same project in a cluster with the same keys.
-func (f freezeTest) on(c *deploytest.Cluster) freezeTest {
-	f.cluster, f.rest = c, deploytest.NewCaller(f.T, c.URL(f.T, 0), f.project, f.rest.Token)
+func (f freezeTest) on(c *nodetest.Cluster) freezeTest {
+	f.cluster, f.rest = c, nodetest.NewCaller(f.T, c.URL(f.T, 0), f.project, f.rest.Token)
 	f.admin = adminOf(f.T, c, f.project, f.admin.Token)
 	return f
 }
 
-func adminOf(t *testing.T, c *deploytest.Cluster, id tenancy.ProjectID, token string) *deploytest.Caller {
-	admin := deploytest.NewCaller(t, "", "", token)
+func adminOf(t *testing.T, c *nodetest.Cluster, id tenancy.ProjectID, token string) *nodetest.Caller {
+	admin := nodetest.NewCaller(t, "", "", token)
 	admin.Base = c.URL(t, 0) + "/admin/v1/projects/" + string(id)
 	return admin
 }

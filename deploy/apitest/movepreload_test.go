@@ -18,17 +18,17 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/backup"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/mapping"
 	"dms/mapping/domain"
 	"dms/tenancy/storage/jsclient"
 )
 
 // startSites returns clusters with the same keys.
-func startSites(t *testing.T, n int, options ...func(*deploy.Config)) []*deploytest.Cluster {
-	all := []*deploytest.Cluster{deploytest.StartNodes(t, 1, options...)}
+func startSites(t *testing.T, n int, options ...func(*deploy.Config)) []*nodetest.Cluster {
+	all := []*nodetest.Cluster{nodetest.StartNodes(t, 1, options...)}
 	for len(all) < n {
-		all = append(all, deploytest.StartNodes(t, 1, append(options, func(o *deploy.Config) { o.KeysFolder = all[0].Config(0).KeysFolder })...))
+		all = append(all, nodetest.StartNodes(t, 1, append(options, func(o *deploy.Config) { o.KeysFolder = all[0].Config(0).KeysFolder })...))
 	}
 	return all
 }
@@ -115,7 +115,7 @@ func (f freezeTest) moveWhile(west freezeTest, want map[string]string, lost stri
 			return
 		}
 		between()
-		var list struct{ Queues []deploytest.Created }
+		var list struct{ Queues []nodetest.Created }
 		f.rest.Must(200, "GET", "/queues", "", &list)
 		for _, q := range list.Queues {
 			contents["/queues/"+q.ID] = f.contents("/queues/" + q.ID)

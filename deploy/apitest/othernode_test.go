@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 )
 
@@ -15,7 +15,7 @@ import (
 // request with a final error that the change has made false.
 func TestAChangeThroughAnotherNodeCausesNoFalseError(t *testing.T) {
 	t.Parallel()
-	c := deploytest.Start(t, func(c *deploy.Config) { c.Tenants.Limits.Stored = 16 << 20 })
+	c := nodetest.Start(t, func(c *deploy.Config) { c.Tenants.Limits.Stored = 16 << 20 })
 	large := strings.Repeat("x", 2000)
 	recreate := func(a twoAPIs, queue string, attributes ...any) {
 		a.do("DeleteQueue", "QueueUrl", queue)
@@ -127,7 +127,7 @@ func TestAChangeThroughAnotherNodeCausesNoFalseError(t *testing.T) {
 			other.rest.Must(201, "POST", queue+"/messages", `{"messages":[{"body":"a","tags":["later"],"delay_time":1000}]}`, nil)
 		},
 		"tag combinations of consumed messages": func(a, other twoAPIs) {
-			var made deploytest.Created
+			var made nodetest.Created
 			a.rest.Must(201, "POST", "/queues", `{"name":"q","keep":"until_consumed"}`, &made)
 			queue := "/queues/" + made.ID
 			group := queue + "/groups/" + a.addGroup(queue, `"name":"g"`)

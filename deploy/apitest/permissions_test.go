@@ -10,14 +10,14 @@ import (
 	"time"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 	"dms/tenancy/auth/accesskey"
 )
 
 func TestPermissionsAlarmsAndAudit(t *testing.T) {
 	t.Parallel()
-	c := deploytest.Start(t, watched, func(c *deploy.Config) {
+	c := nodetest.Start(t, watched, func(c *deploy.Config) {
 		c.Limits.FailuresPerSecond, c.Tenants.Limits.GroupsPerQueue = 0, 10
 		c.AccessKeys = append(c.AccessKeys[:2:2], c.AccessKeys[1])
 		operator := &c.AccessKeys[2]
@@ -28,7 +28,7 @@ func TestPermissionsAlarmsAndAudit(t *testing.T) {
 	run := func(name string, project int, test func(twoAPIs)) {
 		subtests.run(name, func(t *testing.T) {
 			key := c.AccessKey(project)
-			test(twoAPIs{T: t, cluster: c, key: key, rest: deploytest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Manager))})
+			test(twoAPIs{T: t, cluster: c, key: key, rest: nodetest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Manager))})
 		})
 	}
 	run("no operation reveals messages or hidden queues", 0, twoAPIs.testNoOperationRevealsMessages)
@@ -43,7 +43,7 @@ func TestPermissionsAlarmsAndAudit(t *testing.T) {
 }
 
 // withToken returns a REST client with a token for the client's access key.
-func (a twoAPIs) withToken() *deploytest.Caller {
+func (a twoAPIs) withToken() *nodetest.Caller {
 	a.Helper()
 	body := fmt.Sprintf(`{"auth":{"identity":{"methods":["password"],"password":{"user":{"id":%q,"password":%q}}}}}`, a.key.ID, string(a.key.Secret))
 	status, header, _ := send(a.T, a.cluster, 0, "POST", "/v3/auth/tokens", body, func(*http.Request) {})
@@ -213,7 +213,7 @@ func (a twoAPIs) testFirstKeyExpires() {
 func (a twoAPIs) testAlarmFollows() {
 	queue := a.create("followed")
 	group := a.addGroup(queue, `"name":"g"`)
-	var made deploytest.Created
+	var made nodetest.Created
 	a.rest.Must(201, "POST", "/alarms", fmt.Sprintf(
 		`{"name":"backlog","metric":"available_messages","comparison":">","threshold":0,"queue_id":%q,"group_id":%q}`, path.Base(queue), group), &made)
 	want := func(state string) {

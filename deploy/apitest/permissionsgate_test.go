@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/facade/openapitest"
 	awssqs "dms/facade/sqs"
 	"dms/tenancy/auth/accesskey"
@@ -37,7 +37,7 @@ type gate struct {
 
 func (a twoAPIs) addGroup(queue, fields string) string {
 	a.Helper()
-	var made struct{ Groups []deploytest.Created }
+	var made struct{ Groups []nodetest.Created }
 	a.rest.Must(201, "POST", queue+"/groups", `{"groups":[{`+fields+`}]}`, &made)
 	return made.Groups[0].ID
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
 )
@@ -25,18 +25,18 @@ type adminProject struct {
 	}
 }
 
-func adminCaller(t *testing.T, c *deploytest.Cluster) *deploytest.Caller {
-	admin := deploytest.NewCaller(t, "", "", c.Token(t, c.AccessKey(0).Project, tenancy.Operator))
+func adminCaller(t *testing.T, c *nodetest.Cluster) *nodetest.Caller {
+	admin := nodetest.NewCaller(t, "", "", c.Token(t, c.AccessKey(0).Project, tenancy.Operator))
 	admin.Base = c.URL(t, 0) + "/admin/v1"
 	return admin
 }
 
-func tenantCaller(t *testing.T, c *deploytest.Cluster, id tenancy.ProjectID) *deploytest.Caller {
-	return deploytest.NewCaller(t, c.URL(t, 0), id, c.Token(t, id, tenancy.Manager))
+func tenantCaller(t *testing.T, c *nodetest.Cluster, id tenancy.ProjectID) *nodetest.Caller {
+	return nodetest.NewCaller(t, c.URL(t, 0), id, c.Token(t, id, tenancy.Manager))
 }
 
 // createTenants returns the last of n new projects.
-func createTenants(admin *deploytest.Caller, n int) (last adminProject) {
+func createTenants(admin *nodetest.Caller, n int) (last adminProject) {
 	for range n {
 		admin.Must(201, "POST", "/projects", `{"first_key":true}`, &last)
 	}
@@ -46,7 +46,7 @@ func createTenants(admin *deploytest.Caller, n int) (last adminProject) {
 func TestTenantsReserveNoSpace(t *testing.T) {
 	t.Parallel()
 	// The size limits of four audit streams add up to this limit.
-	c := deploytest.Start(t, func(o *deploy.Config) { o.Disk.Limit = 256 << 20 })
+	c := nodetest.Start(t, func(o *deploy.Config) { o.Disk.Limit = 256 << 20 })
 	if err := deploy.Preflight(c.Config(0)); err != nil {
 		t.Errorf("check of a running node: %v", err)
 	}
@@ -57,7 +57,7 @@ func TestTenantsReserveNoSpace(t *testing.T) {
 	if key := p.AccessKey; key.Secret == "" || fmt.Sprint(key.Roles) != "[manager]" {
 		t.Fatalf("first key: %+v", key)
 	}
-	for _, reader := range []*deploytest.Caller{admin, tenant} {
+	for _, reader := range []*nodetest.Caller{admin, tenant} {
 		var trail json.RawMessage
 		reader.Must(200, "GET", "/audit", "", &trail)
 		if !strings.Contains(string(trail), p.AccessKey.ID) || strings.Contains(string(trail), p.AccessKey.Secret) {
@@ -90,7 +90,7 @@ func TestTenantsReserveNoSpace(t *testing.T) {
 func TestAConfiguredProjectThatDoesNotFitIsCreatedLater(t *testing.T) {
 	t.Parallel()
 	var log testkit.Buffer
-	c := deploytest.StartLogged(t, slog.New(slog.NewTextHandler(&log, nil)), func(o *deploy.Config) {
+	c := nodetest.StartLogged(t, slog.New(slog.NewTextHandler(&log, nil)), func(o *deploy.Config) {
 		o.Tenants.Overcommit, o.Tenants.Limits.Stored, o.Tenants.AutoProvision = 1, 600<<20, false
 	})
 	testkit.Eventually(t, func() (string, bool) { return log.String(), strings.Contains(log.String(), "raise tenants.overcommit") })

@@ -13,8 +13,8 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/backup"
-	"dms/deploy/deploytest"
 	"dms/deploy/engine/enginetest"
+	"dms/deploy/node/nodetest"
 	"dms/monitor/webhook"
 	"dms/tenancy"
 )
@@ -27,13 +27,13 @@ type pushTest struct {
 	twoAPIs
 	project  tenancy.ProjectID
 	endpoint string
-	log      *deploytest.Log
-	received *deploytest.Log // a line for each request to /recorded
+	log      *nodetest.Log
+	received *nodetest.Log // a line for each request to /recorded
 }
 
 func TestHTTPTargets(t *testing.T) {
 	t.Parallel()
-	received := new(deploytest.Log)
+	received := new(nodetest.Log)
 	endpoint := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		signature := webhook.Sign([]byte(targetSecret), r.Header.Get("Webhook-Id"), r.Header.Get("Webhook-Timestamp"), body)
@@ -46,8 +46,8 @@ func TestHTTPTargets(t *testing.T) {
 		}
 	}))
 	t.Cleanup(endpoint.Close)
-	log := new(deploytest.Log)
-	c := deploytest.StartLogged(t, slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})), watched, func(o *deploy.Config) { o.Targets.Allow = []string{endpoint.URL} })
+	log := new(nodetest.Log)
+	c := nodetest.StartLogged(t, slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})), watched, func(o *deploy.Config) { o.Targets.Allow = []string{endpoint.URL} })
 	subtests := concurrently(t)
 	defer subtests.wait()
 	for name, test := range map[string]func(pushTest){
@@ -74,7 +74,7 @@ func (p pushTest) target(urlPath string) string {
 
 // hook creates a queue with the group "hook", and returns both paths.
 func (p pushTest) hook(urlPath string) (queue, group string) {
-	var q deploytest.Created
+	var q nodetest.Created
 	p.rest.Must(201, "POST", "/queues", `{"name":"orders"}`, &q)
 	queue = "/queues/" + q.ID
 	return queue, queue + "/groups/" + p.addGroup(queue, `"name":"hook","target":{`+p.target(urlPath)+`}`)
@@ -82,7 +82,7 @@ func (p pushTest) hook(urlPath string) (queue, group string) {
 
 func (p pushTest) awaitText(url, part string) {
 	p.Helper()
-	deploytest.WaitWithin(p.T, time.Minute, url+" has "+part, func() (string, bool) {
+	nodetest.WaitWithin(p.T, time.Minute, url+" has "+part, func() (string, bool) {
 		body := p.body(url)
 		return body, strings.Contains(body, part)
 	})
@@ -128,7 +128,7 @@ func (p pushTest) testSecrecy() {
 
 	p.awaitText("/audit", `"endpoints":["`+p.endpoint+`"]`)
 	viewer, consumer := p, p
-	viewer.rest = deploytest.NewCaller(p.T, p.cluster.URL(p.T, 1), p.project, p.cluster.Token(p.T, p.project, tenancy.Viewer))
+	viewer.rest = nodetest.NewCaller(p.T, p.cluster.URL(p.T, 1), p.project, p.cluster.Token(p.T, p.project, tenancy.Viewer))
 	consumer.rest = p.granted("orders consume").withToken()
 	viewer.awaitText(queue+"/groups", `"host":"`+p.endpoint+`","concurrency"`)
 	viewer.awaitText("/definitions", "only managers can export")
@@ -194,7 +194,7 @@ func (p pushTest) testDefinitions() {
 }
 
 func (p pushTest) firstQueue() string {
-	var list struct{ Queues []deploytest.Created }
+	var list struct{ Queues []nodetest.Created }
 	p.rest.Must(200, "GET", "/queues", "", &list)
 	return "/queues/" + list.Queues[0].ID
 }
@@ -204,7 +204,7 @@ func (p pushTest) testRestore() {
 	fill(p.rest, queue, 10)
 	client, err := backup.Reach(backup.Address{URL: p.cluster.URL(p.T, 0), KeysFolder: p.cluster.Config(0).KeysFolder})
 	p.check(err)
-	var told deploytest.Log
+	var told nodetest.Log
 	client.Tell = func(line string) { fmt.Fprintln(&told, line) }
 	folder := backup.Folder(p.TempDir())
 	index, err := client.Take(p.Context(), folder, "test", []tenancy.ProjectID{p.project})

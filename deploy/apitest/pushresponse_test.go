@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 )
 
@@ -25,7 +25,7 @@ func (s subscriberTest) testLastResponse() {
 	s.endpoint = echo.URL
 	queue, group := s.hook("/v1")
 	s.rest.Must(200, "PATCH", group, `{"target":{"authorization":"Bearer `+credentials+`"}}`, nil)
-	var alarm deploytest.Created
+	var alarm nodetest.Created
 	s.rest.Must(201, "POST", "/alarms", `{"name":"any","metric":"needs_attention","comparison":">","threshold":0,"for_seconds":0,"queue_id":"`+path.Base(queue)+`"}`, &alarm)
 	fill(s.rest, queue, 1)
 	const want = `"last_response":"` + shown + ` Bearer [hidden] [hidden] [hidden] /v1?token=[hidden] v1,[hidden]"`
@@ -34,7 +34,7 @@ func (s subscriberTest) testLastResponse() {
 	s.awaitText("/alarms/"+alarm.ID+"/history", "firing")
 
 	for node := range 3 {
-		s.rest = deploytest.NewCaller(s.T, s.cluster.URL(s.T, node), s.project, s.cluster.Token(s.T, s.project, tenancy.Manager))
+		s.rest = nodetest.NewCaller(s.T, s.cluster.URL(s.T, node), s.project, s.cluster.Token(s.T, s.project, tenancy.Manager))
 		s.awaitText(queue+"/groups", want)
 	}
 	for grant, may := range map[string]bool{

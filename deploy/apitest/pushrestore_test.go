@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dms/deploy/backup"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 )
 
@@ -27,7 +27,7 @@ func (p pushTest) backUp() (backup.Store, *backup.Project) {
 // testRestoredIDs delivers the same backlog before a restore, after it, and after a restore of the restored project.
 func (p pushTest) testRestoredIDs() {
 	queue, hook := p.hook("/recorded")
-	var copies deploytest.Created
+	var copies nodetest.Created
 	p.rest.Must(201, "POST", "/queues", `{"name":"copies"}`, &copies)
 	groups := []string{hook, queue + "/groups/" + p.addGroup(queue, `"name":"copy","target":{"queue_id":"`+copies.ID+`"}`)}
 	pause := func(paused bool) {
@@ -44,11 +44,11 @@ func (p pushTest) testRestoredIDs() {
 		folder, project := p.backUp()
 		p.rest.Must(201, "POST", queue+"/messages", fmt.Sprintf(`{"messages":[{"body":"lost-%d"}]}`, round), nil) // always sequence 2
 		pause(false)
-		deploytest.WaitWithin(p.T, time.Minute, "both messages have arrived", func() (string, bool) {
+		nodetest.WaitWithin(p.T, time.Minute, "both messages have arrived", func() (string, bool) {
 			lines := p.received.String()
 			return lines, strings.Count(lines, "saved") > round && strings.Contains(lines, fmt.Sprint("lost-", round))
 		})
-		var peeked struct{ Messages []deploytest.Created }
+		var peeked struct{ Messages []nodetest.Created }
 		p.awaitText("/queues/"+copies.ID+"/messages", "saved")
 		p.rest.Must(200, "GET", "/queues/"+copies.ID+"/messages", "", &peeked)
 		if round == 0 {
@@ -78,7 +78,7 @@ func (p pushTest) testPreview() {
 	p.addGroup(queue, `"name":"idle","target":{`+p.target("/")+`},"delivery":{"paused":true}`)
 	folder, project := p.backUp()
 	p.rest.Must(204, "DELETE", queue, "", nil)
-	preview := func(c *deploytest.Cluster) backup.Preview {
+	preview := func(c *nodetest.Cluster) backup.Preview {
 		client, err := backup.Reach(backup.Address{URL: c.URL(p.T, 0), KeysFolder: c.Config(0).KeysFolder})
 		p.check(err)
 		verified, err := backup.Verify(p.Context(), folder, project, "", client.Tell)
@@ -92,7 +92,7 @@ func (p pushTest) testPreview() {
 
 	key := &project.Settings[0]
 	key.Value, project.BoundOnly = bytes.Replace(key.Value, []byte(`"secret":"A`), []byte(`"secret":"B`), 1), true // key 1 becomes key 5
-	other := deploytest.Start(p.T)
+	other := nodetest.Start(p.T)
 	problems := fmt.Sprint(preview(other).Problems)
 	for _, want := range []string{
 		fmt.Sprintf("access key %q will not be restored: its secret needs sealing key 5", key.Key), "append the line of key 5",
@@ -100,6 +100,6 @@ func (p pushTest) testPreview() {
 	} {
 		p.equal(problems+" has "+want, strings.Contains(problems, want), true)
 	}
-	admin := &deploytest.Caller{T: p.T, Base: other.URL(p.T, 0) + "/admin/v1", Token: other.Token(p.T, other.AccessKey(0).Project, tenancy.Operator), Client: p.rest.Client}
+	admin := &nodetest.Caller{T: p.T, Base: other.URL(p.T, 0) + "/admin/v1", Token: other.Token(p.T, other.AccessKey(0).Project, tenancy.Operator), Client: p.rest.Client}
 	admin.Must(404, "GET", "/projects/"+string(p.project), "", nil)
 }

@@ -10,14 +10,14 @@ import (
 	"testing"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
 	"dms/deploy/engine/enginetest"
+	"dms/deploy/node/nodetest"
 
 	"github.com/nats-io/nats-server/v2/server"
 )
 
 // create returns the answer to creating a queue. It may be called from any goroutine.
-func create(c *deploytest.Caller, body string) (status int, id, code string) {
+func create(c *nodetest.Caller, body string) (status int, id, code string) {
 	c.T.Helper()
 	req, err := http.NewRequestWithContext(c.T.Context(), http.MethodPost, c.Base+"/queues", strings.NewReader(body))
 	if err != nil {
@@ -53,8 +53,8 @@ func TestConcurrentCreatesOfOneNameHaveOneWinner(t *testing.T) {
 // raceForNames lets two nodes race for that many names in each of four lanes.
 func raceForNames(t *testing.T, names int) {
 	const lanes = 4
-	c := deploytest.Start(t, func(c *deploy.Config) { c.Tenants.Limits.Queues = 500 })
-	nodes := [2]*deploytest.Caller{c.Manager(t, 0), c.Manager(t, 1)}
+	c := nodetest.Start(t, func(c *deploy.Config) { c.Tenants.Limits.Queues = 500 })
+	nodes := [2]*nodetest.Caller{c.Manager(t, 0), c.Manager(t, 1)}
 	var wg sync.WaitGroup
 	for lane := range lanes {
 		wg.Go(func() {
@@ -70,7 +70,7 @@ func raceForNames(t *testing.T, names int) {
 
 // oneCreates lets both nodes create the name at the same moment. It may be called from
 // any goroutine.
-func oneCreates(t *testing.T, nodes [2]*deploytest.Caller, name string) bool {
+func oneCreates(t *testing.T, nodes [2]*nodetest.Caller, name string) bool {
 	t.Helper()
 	var status [2]int
 	var ids, codes [2]string
@@ -102,7 +102,7 @@ func oneCreates(t *testing.T, nodes [2]*deploytest.Caller, name string) bool {
 }
 
 // status is the status of an answer, or 0. It may be called from any goroutine.
-func statusOf(c *deploytest.Caller, method, path string) int {
+func statusOf(c *nodetest.Caller, method, path string) int {
 	c.T.Helper()
 	req, err := http.NewRequestWithContext(c.T.Context(), method, c.Base+path, nil)
 	if err != nil {
@@ -119,15 +119,15 @@ func statusOf(c *deploytest.Caller, method, path string) int {
 	return resp.StatusCode
 }
 
-func storesAreCurrentOnThreeMembers(t *testing.T, c *deploytest.Cluster) {
+func storesAreCurrentOnThreeMembers(t *testing.T, c *nodetest.Cluster) {
 	node := c.Manager(t, 0)
 	want := map[string]uint64{"KV_ctl": 0, "dead": 2, "delay": 2}
 	for _, mode := range []string{"NORMAL", "FIFO"} {
-		var q deploytest.Created
+		var q nodetest.Created
 		node.Must(201, "POST", "/queues", `{"name":"q-`+mode+`","queue_mode":"`+mode+`","redrive_policy":"enable","max_consume_count":1}`, &q)
 		want["q_"+strings.ReplaceAll(q.ID, "-", "")+"_1"] = 2 // the first one, which the queue gets when it is used
 		queue := "/queues/" + q.ID
-		var g struct{ Groups []deploytest.Created }
+		var g struct{ Groups []nodetest.Created }
 		node.Must(201, "POST", queue+"/groups", `{"groups":[{"name":"g"}]}`, &g)
 		node.Must(201, "POST", queue+"/messages", `{"messages":[{"body":"a"},{"body":"b"},{"body":"c","delay_time":600000}]}`, nil)
 		group := queue + "/groups/" + g.Groups[0].ID
@@ -143,10 +143,10 @@ func storesAreCurrentOnThreeMembers(t *testing.T, c *deploytest.Cluster) {
 
 // threeReplicas compares what each member itself says of each stream. Only one project
 // has streams; those of the service's own account have other names.
-func threeReplicas(t *testing.T, c *deploytest.Cluster, want map[string]uint64) (problem string) {
+func threeReplicas(t *testing.T, c *nodetest.Cluster, want map[string]uint64) (problem string) {
 	t.Helper()
 	states := make(map[string][]server.StreamState)
-	for i := range deploytest.Size {
+	for i := range nodetest.Size {
 		info, err := c.Member(t, i).Jsz(&server.JSzOptions{Accounts: true, Streams: true, Config: true})
 		if err != nil {
 			return err.Error()
@@ -169,7 +169,7 @@ func threeReplicas(t *testing.T, c *deploytest.Cluster, want map[string]uint64) 
 	}
 	for name, messages := range want {
 		have := states[name]
-		if len(have) != deploytest.Size {
+		if len(have) != nodetest.Size {
 			return fmt.Sprintf("stream %s is on %d members", name, len(have))
 		}
 		for _, s := range have {

@@ -8,14 +8,14 @@ import (
 	"strings"
 	"testing"
 
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/mapping/domain"
 	"dms/tenancy"
 )
 
 func TestSNS(t *testing.T) {
 	t.Parallel()
-	c := deploytest.Start(t)
+	c := nodetest.Start(t)
 	subtests := concurrently(t)
 	defer subtests.wait()
 	for name, test := range map[string]func(twoAPIs){
@@ -34,7 +34,7 @@ func TestSNS(t *testing.T) {
 	} {
 		subtests.run(name, func(t *testing.T) {
 			key := c.AccessKey(0)
-			test(twoAPIs{T: t, cluster: c, key: key, rest: deploytest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Manager))})
+			test(twoAPIs{T: t, cluster: c, key: key, rest: nodetest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Manager))})
 		})
 	}
 }

@@ -21,9 +21,9 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/backup"
-	"dms/deploy/deploytest"
 	"dms/deploy/engine/enginetest"
 	"dms/deploy/keyring"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 )
 
@@ -45,8 +45,8 @@ type snsRequest struct {
 
 func TestSNSOverHTTP(t *testing.T) {
 	t.Parallel()
-	log := new(deploytest.Log)
-	c := deploytest.StartLogged(t, slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})), watched, allowLoopbackTargets)
+	log := new(nodetest.Log)
+	c := nodetest.StartLogged(t, slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})), watched, allowLoopbackTargets)
 	subtests := concurrently(t)
 	defer subtests.wait()
 	for name, test := range map[string]func(subscriberTest){
@@ -69,7 +69,7 @@ func allowLoopbackTargets(o *deploy.Config) {
 	o.Targets.Allow, o.Targets.ShowResponses = []string{"http://127.0.0.1"}, true
 }
 
-func newSubscriberTest(t *testing.T, c *deploytest.Cluster, log *deploytest.Log) subscriberTest {
+func newSubscriberTest(t *testing.T, c *nodetest.Cluster, log *nodetest.Log) subscriberTest {
 	s := subscriberTest{pushTest: pushTest{twoAPIs: twoAPIs{T: t, cluster: c}, log: log}.inNewProject(), requests: make(chan snsRequest, 100), status: new(atomic.Int64)}
 	s.status.Store(http.StatusOK)
 	server := httptest.NewServer(http.HandlerFunc(s.receive))
@@ -80,7 +80,7 @@ func newSubscriberTest(t *testing.T, c *deploytest.Cluster, log *deploytest.Log)
 
 func TestSNSOverHTTPAcrossKeyRotation(t *testing.T) {
 	t.Parallel()
-	c := deploytest.StartNodes(t, 1, allowLoopbackTargets)
+	c := nodetest.StartNodes(t, 1, allowLoopbackTargets)
 	s := newSubscriberTest(t, c, nil)
 	arn := s.sns("Subscribe", append(s.parameters(), "ReturnSubscriptionArn", "true")...).SubscriptionArn
 	before := s.next()
@@ -131,7 +131,7 @@ func (s subscriberTest) next() (r snsRequest) {
 	s.Helper()
 	select {
 	case r = <-s.requests:
-	case <-time.After(deploytest.Recovery):
+	case <-time.After(nodetest.Recovery):
 		s.Fatal("the endpoint got no request")
 	}
 	return r
@@ -235,7 +235,7 @@ func (s subscriberTest) testUnsignedRequests() {
 
 // A node accepts a link before its cache has the project.
 func (s subscriberTest) testLinkOfNewProject() {
-	for node := 1; node < deploytest.Size; node++ {
+	for node := 1; node < nodetest.Size; node++ {
 		fresh := newSubscriberTest(s.T, s.cluster, s.log)
 		fresh.sns("Subscribe", fresh.parameters()...)
 		got := fresh.open(s.cluster.URL(s.T, node) + "/?Action=ConfirmSubscription&Token=" + fresh.next().Token)
@@ -330,7 +330,7 @@ func (s subscriberTest) testURLSecrecy() {
 		shown = append(shown, rest.body(groups))
 	}
 	viewer := s.pushTest
-	viewer.rest = deploytest.NewCaller(s.T, s.cluster.URL(s.T, 1), s.project, s.cluster.Token(s.T, s.project, tenancy.Viewer))
+	viewer.rest = nodetest.NewCaller(s.T, s.cluster.URL(s.T, 1), s.project, s.cluster.Token(s.T, s.project, tenancy.Viewer))
 	shown = append(shown, viewer.body("/definitions"))
 	s.sns("Unsubscribe", "SubscriptionArn", arn)
 	s.awaitText("/audit", `"endpoints":["`+s.endpoint+`"]`)

@@ -4,14 +4,14 @@ import (
 	"strings"
 
 	"dms/deploy/backup"
-	"dms/deploy/deploytest"
 	"dms/deploy/engine/enginetest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 )
 
 // inProject returns a manager's client for another project.
 func (a twoAPIs) inProject(id tenancy.ProjectID) twoAPIs {
-	a.rest = deploytest.NewCaller(a.T, a.cluster.URL(a.T, 0), id, a.cluster.Token(a.T, id, tenancy.Manager))
+	a.rest = nodetest.NewCaller(a.T, a.cluster.URL(a.T, 0), id, a.cluster.Token(a.T, id, tenancy.Manager))
 	return a.withKey(`{"roles":["manager"]}`)
 }
 

@@ -7,13 +7,13 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy/auth/accesskey"
 	"dms/tenancy/base/testkit"
 )
 
 // sqs does an action as an SQS client of a node does, and returns the answer.
-func sqs(t *testing.T, c *deploytest.Cluster, node int, action, body string) string {
+func sqs(t *testing.T, c *nodetest.Cluster, node int, action, body string) string {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, c.URL(t, node)+"/", strings.NewReader(body))
 	if err != nil {
@@ -40,7 +40,7 @@ func sqs(t *testing.T, c *deploytest.Cluster, node int, action, body string) str
 // Terraform asks for a queue that it has deleted until it is missing many times in a row.
 func TestAQueueThatAnSQSClientHasDeletedIsMissingOnAllNodes(t *testing.T) {
 	t.Parallel()
-	c := deploytest.Start(t)
+	c := nodetest.Start(t)
 	want := func(part string, node int, action, body string) {
 		t.Helper()
 		if got := sqs(t, c, node, action, body); !strings.Contains(got, part) {
@@ -50,12 +50,12 @@ func TestAQueueThatAnSQSClientHasDeletedIsMissingOnAllNodes(t *testing.T) {
 	const queue = `{"QueueUrl":"orders"`
 	for range 3 { // the name is free at once
 		want("/orders", 0, "CreateQueue", `{"QueueName":"orders"}`)
-		for node := range deploytest.Size { // all know the queue then
+		for node := range nodetest.Size { // all know the queue then
 			want("MessageId", node, "SendMessage", queue+`,"MessageBody":"x"}`)
 			want("Body", node, "ReceiveMessage", queue+`,"WaitTimeSeconds":20}`)
 		}
 		want("{}", 0, "DeleteQueue", queue+"}")
-		for node := range deploytest.Size {
+		for node := range nodetest.Size {
 			want("#QueueDoesNotExist", node, "GetQueueUrl", `{"QueueName":"orders"}`)
 			want("#QueueDoesNotExist", node, "GetQueueAttributes", queue+`,"AttributeNames":["All"]}`)
 			want("#QueueDoesNotExist", node, "ListQueueTags", queue+"}")

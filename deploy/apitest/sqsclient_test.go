@@ -11,16 +11,16 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy/auth/accesskey"
 )
 
 // twoAPIs uses one project through the SQS API and the REST API.
 type twoAPIs struct {
 	*testing.T
-	cluster *deploytest.Cluster
-	log     *deploytest.Log
-	rest    *deploytest.Caller
+	cluster *nodetest.Cluster
+	log     *nodetest.Log
+	rest    *nodetest.Caller
 	key     accesskey.Key
 	host    string // replaces the Host header of SQS requests
 	awsNode int    // receives the SQS and SNS requests
@@ -74,7 +74,7 @@ func (a twoAPIs) equal(what string, got, want any) {
 
 func (a twoAPIs) await(what string, get func() any, want any) {
 	a.Helper()
-	deploytest.WaitWithin(a.T, deploytest.Recovery, fmt.Sprintf("%s to be %+v", what, want), func() (string, bool) {
+	nodetest.WaitWithin(a.T, nodetest.Recovery, fmt.Sprintf("%s to be %+v", what, want), func() (string, bool) {
 		got := get()
 		return fmt.Sprintf("%+v", got), got == want
 	})

@@ -9,20 +9,20 @@ import (
 	"testing"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 )
 
 func TestSQSAndRESTShareQueueRules(t *testing.T) {
 	t.Parallel()
-	log := new(deploytest.Log)
-	c := deploytest.StartLogged(t, slog.New(slog.NewTextHandler(log, nil)), func(c *deploy.Config) { c.Tenants.Limits.Stored = 6 << 20 })
+	log := new(nodetest.Log)
+	c := nodetest.StartLogged(t, slog.New(slog.NewTextHandler(log, nil)), func(c *deploy.Config) { c.Tenants.Limits.Stored = 6 << 20 })
 	subtests := concurrently(t)
 	defer subtests.wait()
 	run := func(name string, project int, test func(twoAPIs)) {
 		subtests.run(name, func(t *testing.T) {
 			key := c.AccessKey(project)
-			rest := deploytest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Manager))
+			rest := nodetest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Manager))
 			test(twoAPIs{T: t, cluster: c, log: log, rest: rest, key: key})
 		})
 	}
@@ -54,7 +54,7 @@ func (a twoAPIs) testResentDeadLetter() {
 func (a twoAPIs) testRESTGroupDeadLetters() {
 	a.create("groups-dead")
 	queue := a.create("groups", "RedrivePolicy", a.policy("groups-dead", 1))
-	var created struct{ Groups []deploytest.Created }
+	var created struct{ Groups []nodetest.Created }
 	a.rest.Must(201, "POST", queue+"/groups", `{"groups":[{"name":"audit"}]}`, &created)
 	group := queue + "/groups/" + created.Groups[0].ID
 	consume := func(source string) string {

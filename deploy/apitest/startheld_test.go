@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 )
 
 func TestStartHeld(t *testing.T) {
 	t.Parallel()
-	c := deploytest.Start(t, allowLoopbackTargets)
+	c := nodetest.Start(t, allowLoopbackTargets)
 	f := newFreezeTest(t, c)
 	queue, _ := f.hook("/target")
 	setting := func(i int) { c.Change(t, i, func(c *deploy.Config) { c.Tenants.StartHeld = true }) }
@@ -29,7 +29,7 @@ func TestStartHeld(t *testing.T) {
 	// The site fails with a message that is due when it returns.
 	f.rest.Must(201, "POST", queue+"/messages", `{"messages":[{"body":"pending","delay_time":3000}]}`, nil)
 	due := time.Now().Add(3 * time.Second)
-	for i := range deploytest.Size {
+	for i := range nodetest.Size {
 		c.Crash(t, i)
 	}
 	f.await("the message is due", func() any { return time.Now().After(due) }, true)
@@ -49,7 +49,7 @@ func TestStartHeld(t *testing.T) {
 	f.awaitRequests("pending", 1)
 
 	// Restarts of single nodes hold nothing while a running node has the setting.
-	for i := range deploytest.Size {
+	for i := range nodetest.Size {
 		c.Stop(t, i)
 		setting(i)
 		c.Restart(t, i)

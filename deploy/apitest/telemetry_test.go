@@ -6,17 +6,17 @@ import (
 	"strings"
 	"testing"
 
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 )
 
 func TestEveryNodeDropsTheSeriesOfDeletedQueues(t *testing.T) {
 	t.Parallel()
-	c := deploytest.Start(t, watched)
+	c := nodetest.Start(t, watched)
 	manager := c.Manager(t, 0)
-	var other deploytest.Created
+	var other nodetest.Created
 	manager.Must(201, "POST", "/queues", `{"name":"other"}`, &other)
 	queue, group := manager.MakeQueue()
-	for i := range deploytest.Size {
+	for i := range nodetest.Size {
 		via := c.Manager(t, i)
 		fill(via, "/queues/"+other.ID, 1)
 		fill(via, queue, 1)
@@ -25,7 +25,7 @@ func TestEveryNodeDropsTheSeriesOfDeletedQueues(t *testing.T) {
 	counters := regexp.MustCompile(`(?m)^messaging_client_(sent|consumed)_messages_total\{.*`)
 	expect := func(what string, want int) {
 		t.Helper()
-		for i := range deploytest.Size {
+		for i := range nodetest.Size {
 			within(t, what, func() (string, bool) {
 				series := counters.FindAllString(scrapeNode(t, c.Node(t, i).AdminURL()), -1)
 				return fmt.Sprintf("node %d exports\n%s", i, strings.Join(series, "\n")), len(series) == want

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	awssqs "dms/facade/sqs"
 	"dms/tenancy"
 	"dms/tenancy/auth/accesskey"
@@ -26,7 +26,7 @@ import (
 // workload calls one node like an AWS SDK.
 type workload struct {
 	*testing.T
-	cluster *deploytest.Cluster
+	cluster *nodetest.Cluster
 	idp     *oidctest.Provider
 	client  *http.Client
 	project tenancy.ProjectID
@@ -137,8 +137,8 @@ func (w workload) expect(what string, got awsResponse, status int, code string) 
 // awaitEverywhere waits until all nodes respond to the credentials with the error code.
 func (w workload) awaitEverywhere(k temporaryKey, code string) {
 	w.Helper()
-	for node := range deploytest.Size {
-		deploytest.WaitWithin(w.T, deploytest.Recovery, "the code "+code, func() (string, bool) {
+	for node := range nodetest.Size {
+		nodetest.WaitWithin(w.T, nodetest.Recovery, "the code "+code, func() (string, bool) {
 			got := w.on(node).signed(k, "Action=ListQueues")
 			return got.body, got.Code == code
 		})
@@ -152,7 +152,7 @@ func TestWebIdentity(t *testing.T) {
 	cert, key, ca := filepath.Join(dir, "crt"), filepath.Join(dir, "key"), filepath.Join(dir, "ca")
 	certtest.Write(t, authority.Issue(t, "api"), cert, key)
 	certtest.WriteFile(t, ca, authority.PEM())
-	c := deploytest.Start(t, behindLocalProxy, func(c *deploy.Config) {
+	c := nodetest.Start(t, behindLocalProxy, func(c *deploy.Config) {
 		c.API.TLSCertFile, c.API.TLSKeyFile, c.API.ClientCAFile = cert, key, ca
 		c.Tenants.BoundOnly, c.Tenants.TemporaryCredentialsLife = map[tenancy.ProjectID]bool{boundOnly: true}, 90*time.Minute
 		c.IdentityProviders = []deploy.IdentityProvider{{ID: "idp", Issuer: idp.URL, Audience: []string{oidctest.Audience}, ClockSkew: time.Second}}
@@ -242,7 +242,7 @@ func (w workload) testRole() {
 	token := w.token(tenancy.Manager, oidctest.M{"sub": "system:serviceaccount:shop:web", "client_id": "shop"})
 	manager, producer := w.assume(token, "manager"), w.assume(token, "producer")
 	w.expect("a manager creates", w.on(1).signed(manager, "Action=CreateQueue&QueueName=roles"), 200, "")
-	for node := range deploytest.Size {
+	for node := range nodetest.Size {
 		w.expect("a producer sends", w.on(node).signed(producer, "Action=SendMessage&QueueUrl=roles&MessageBody=x"), 200, "")
 	}
 	w.expect("a producer receives", w.signed(producer, "Action=ReceiveMessage&QueueUrl=roles"), 403, "AccessDenied")
@@ -344,7 +344,7 @@ func (w workload) testFailureLimit() {
 	// With a TLS handshake for each request, a slow client could stay below the limit.
 	w.client.Transport.(*http.Transport).DisableKeepAlives = false
 	defer w.client.CloseIdleConnections()
-	deploytest.WaitWithin(w.T, deploytest.Recovery, "throttling", func() (string, bool) {
+	nodetest.WaitWithin(w.T, nodetest.Recovery, "throttling", func() (string, bool) {
 		var got awsResponse
 		for range 100 {
 			if got = w.exchange("not a token", "producer"); got.Code != "InvalidIdentityToken" {

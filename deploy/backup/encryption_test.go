@@ -19,8 +19,8 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/backup"
-	"dms/deploy/deploytest"
 	"dms/deploy/keyring"
+	"dms/deploy/node/nodetest"
 
 	"github.com/klauspost/compress/s2"
 )
@@ -66,7 +66,7 @@ func unencrypted(c *backup.Client) *backup.Client {
 
 func TestBackupFilesRevealNoContent(t *testing.T) {
 	t.Parallel()
-	source := deploytest.Start(t, func(c *deploy.Config) {
+	source := nodetest.Start(t, func(c *deploy.Config) {
 		c.Targets.Allow, c.Monitoring.WebhookAllow = []string{"http://127.0.0.1"}, []string{"http://127.0.0.0/8"}
 	})
 	endpoint := httptest.NewServer(http.NotFoundHandler())
@@ -105,7 +105,7 @@ func TestBackupFilesRevealNoContent(t *testing.T) {
 	}
 
 	via, searched := t.TempDir(), false
-	destination := newShop(t, deploytest.Start(t))
+	destination := newShop(t, nodetest.Start(t))
 	_, err := backup.Move{From: s.client, To: destination.client, Project: s.id, Via: via, IgnoreWarnings: true, Tell: func(line string) {
 		if strings.HasPrefix(line, "[4/5]") {
 			if searched = len(readable(t, via)) > 0; len(found(via)) > 0 {

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"dms/deploy/backup"
-	"dms/deploy/deploytest"
 	"dms/deploy/engine/enginetest"
+	"dms/deploy/node/nodetest"
 )
 
 func TestRestore(t *testing.T) {
@@ -62,7 +62,7 @@ func changedElsewhere(t *testing.T, s *shop) {
 }
 
 func (s *shop) addKey(description string) (path string) {
-	var key deploytest.Created
+	var key nodetest.Created
 	s.Must(201, "POST", "/access-keys", fmt.Sprintf(`{"roles":["producer"],"description":%q}`, description), &key)
 	return "/access-keys/" + key.ID
 }
@@ -174,7 +174,7 @@ func releasedBackup(t *testing.T, s *shop) {
 	index, err := backup.Open(t.Context(), folder, s.client.Key)
 	must(t, err)
 	p := index.Projects[0]
-	s.Caller = deploytest.NewCaller(t, s.cluster.URL(t, 1), p.ID, s.cluster.Token(t, p.ID, "manager"))
+	s.Caller = nodetest.NewCaller(t, s.cluster.URL(t, 1), p.ID, s.cluster.Token(t, p.ID, "manager"))
 	must(t, s.client.Restore(t.Context(), folder, p, p.ID))
 	s.wantOutcomes("orders", `{"messages":5,"backlog":2,"acknowledged":null,"dead_lettered":null,"filtered":null,"discarded":null,"skipped":null,"expired":null,"unknown":3,"complete":false`)
 	s.check()

@@ -9,29 +9,29 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/backup"
-	"dms/deploy/deploytest"
 	"dms/deploy/engine/enginetest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 )
 
-func startCluster(t *testing.T) *deploytest.Cluster {
-	return deploytest.Start(t, func(c *deploy.Config) { c.Disk.Limit, c.Tenants.Limits.Stored = 4<<30, 32<<20 })
+func startCluster(t *testing.T) *nodetest.Cluster {
+	return nodetest.Start(t, func(c *deploy.Config) { c.Disk.Limit, c.Tenants.Limits.Stored = 4<<30, 32<<20 })
 }
 
 // shop is a project of a running cluster, used over REST.
 type shop struct {
-	*deploytest.Caller
-	cluster *deploytest.Cluster
+	*nodetest.Caller
+	cluster *nodetest.Cluster
 	id      tenancy.ProjectID
-	admin   *deploytest.Caller
+	admin   *nodetest.Caller
 	client  *backup.Client
 	told    string
 }
 
-func newShop(t *testing.T, c *deploytest.Cluster) *shop {
+func newShop(t *testing.T, c *nodetest.Cluster) *shop {
 	id := enginetest.NewProject().ID
-	s := &shop{cluster: c, id: id, Caller: deploytest.NewCaller(t, c.URL(t, 1), id, c.Token(t, id, tenancy.Manager))}
-	s.admin = &deploytest.Caller{T: t, Base: c.URL(t, 0) + "/admin/v1", Token: c.Token(t, c.AccessKey(0).Project, tenancy.Operator), Client: s.Client}
+	s := &shop{cluster: c, id: id, Caller: nodetest.NewCaller(t, c.URL(t, 1), id, c.Token(t, id, tenancy.Manager))}
+	s.admin = &nodetest.Caller{T: t, Base: c.URL(t, 0) + "/admin/v1", Token: c.Token(t, c.AccessKey(0).Project, tenancy.Operator), Client: s.Client}
 	var err error
 	s.client, err = backup.Reach(backup.Address{URL: c.URL(t, 0), KeysFolder: c.Config(0).KeysFolder})
 	must(t, err)
@@ -44,7 +44,7 @@ func (s *shop) create() *shop {
 	return s
 }
 
-func get(via *deploytest.Caller, path string) string {
+func get(via *nodetest.Caller, path string) string {
 	via.T.Helper()
 	var answer json.RawMessage
 	via.Must(200, "GET", path, "", &answer)
@@ -91,7 +91,7 @@ func (s *shop) deleteQueues() {
 
 // find returns the paths of a queue and of its group.
 func (s *shop) find(name string) (queue, group string) {
-	var list struct{ Groups []deploytest.Created }
+	var list struct{ Groups []nodetest.Created }
 	queue = s.queues()[name]
 	s.Must(200, "GET", queue+"/groups", "", &list)
 	return queue, queue + "/groups/" + list.Groups[0].ID
@@ -132,7 +132,7 @@ var shopQueues = []string{"orders", "reminders", "emptied", "unused"}
 // fill creates the state that check expects. The backup in testdata was taken of it by version 4438fe3.
 func (s *shop) fill() {
 	for _, name := range shopQueues {
-		var q deploytest.Created
+		var q nodetest.Created
 		mode := map[bool]string{true: "FIFO", false: "NORMAL"}[name == "orders"]
 		s.Must(201, "POST", "/queues", fmt.Sprintf(`{"name":%q,"queue_mode":%q,"redrive_policy":"enable","max_consume_count":1}`, name, mode), &q)
 		s.Must(201, "POST", "/queues/"+q.ID+"/groups", `{"groups":[{"name":"billing"}]}`, nil)

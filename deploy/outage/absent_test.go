@@ -7,13 +7,13 @@ import (
 	"testing"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 )
 
 // After a power cut one machine does not come back. A queue that sleeps needs a new stream then, of which that one is to have a replica.
 func TestQueuesWakeOnNodesThatWereStartedWithoutAnother(t *testing.T) {
 	t.Parallel() // it waits more than it works
-	c := deploytest.Start(t)
+	c := nodetest.Start(t)
 	q := makeQueues(c.Manager(t, 0), 1)
 	if have := holders(t, c); len(have) > 0 {
 		t.Fatalf("a queue that was never used has a stream: %v", have)
@@ -35,7 +35,7 @@ func TestQueuesWakeOnNodesThatWereStartedWithoutAnother(t *testing.T) {
 // Nodes that were started after another one was lost have never heard its name.
 func TestALostNodeIsRemovedByNodesThatWereStartedWithoutIt(t *testing.T) {
 	t.Parallel() // it waits more than it works
-	c := deploytest.Start(t)
+	c := nodetest.Start(t)
 	q := makeQueues(c.Manager(t, 0), 1)
 	q.load(c.Manager(t, 0))()
 	c.StopAll(t)
@@ -45,11 +45,11 @@ func TestALostNodeIsRemovedByNodesThatWereStartedWithoutIt(t *testing.T) {
 		c.Change(t, i, func(o *deploy.Config) { o.Cluster.Peers = peers })
 	}
 	c.StartAll(t)
-	deploytest.WaitWithin(t, deploytest.Recovery, "the lost member to be listed by name", func() (string, bool) {
+	nodetest.WaitWithin(t, nodetest.Recovery, "the lost member to be listed by name", func() (string, bool) {
 		silent := fmt.Sprint(clusterState(t, c, 0).Silent)
 		return silent, silent == "[n3]"
 	})
-	deploytest.WaitWithin(t, deploytest.Recovery, "the lost member to be removed", func() (string, bool) {
+	nodetest.WaitWithin(t, nodetest.Recovery, "the lost member to be removed", func() (string, bool) {
 		status := operatorAt(t, c, 0).Do("DELETE", "/admin/v1/cluster/members/n3", "", nil)
 		return fmt.Sprintf("the answer is %d", status), status == 204
 	})

@@ -12,12 +12,12 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/backup"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 )
 
 // backupsOf speaks to the node i with the keys of the cluster.
-func backupsOf(t *testing.T, c *deploytest.Cluster, i int) *backup.Client {
+func backupsOf(t *testing.T, c *nodetest.Cluster, i int) *backup.Client {
 	t.Helper()
 	client, err := backup.Reach(backup.Address{URL: c.URL(t, i), KeysFolder: c.Config(i).KeysFolder})
 	if err != nil {
@@ -28,7 +28,7 @@ func backupsOf(t *testing.T, c *deploytest.Cluster, i int) *backup.Client {
 }
 
 // restore restores the first project of the cluster under an id.
-func restore(t *testing.T, c *deploytest.Cluster, from backup.Store, id tenancy.ProjectID) {
+func restore(t *testing.T, c *nodetest.Cluster, from backup.Store, id tenancy.ProjectID) {
 	t.Helper()
 	index, err := backup.Open(t.Context(), from, backupsOf(t, c, 0).Key)
 	if err != nil {
@@ -42,11 +42,11 @@ func restore(t *testing.T, c *deploytest.Cluster, from backup.Store, id tenancy.
 // refunds is a queue that forgets what was consumed, with a group, a dead letter, a delayed message, and more.
 type refunds struct{ queue, group string }
 
-func makeRefunds(t *testing.T, via *deploytest.Caller) (r refunds, done map[int]int) {
+func makeRefunds(t *testing.T, via *nodetest.Caller) (r refunds, done map[int]int) {
 	t.Helper()
-	var made deploytest.Created
+	var made nodetest.Created
 	via.Must(201, "POST", "/queues", `{"name":"refunds","redrive_policy":"enable","max_consume_count":1,"keep":"until_consumed"}`, &made)
-	var groups struct{ Groups []deploytest.Created }
+	var groups struct{ Groups []nodetest.Created }
 	via.Must(201, "POST", "/queues/"+made.ID+"/groups", `{"groups":[{"name":"bank"}]}`, &groups)
 	r = refunds{"/queues/" + made.ID, "/queues/" + made.ID + "/groups/" + groups.Groups[0].ID}
 	store(via, r.queue, 0, 20)
@@ -63,7 +63,7 @@ func makeRefunds(t *testing.T, via *deploytest.Caller) (r refunds, done map[int]
 
 // check compares the queue with what it had: each message that was not done comes once, also the delayed one, and one is a dead
 // letter.
-func (r refunds) check(t *testing.T, via *deploytest.Caller, done map[int]int) {
+func (r refunds) check(t *testing.T, via *nodetest.Caller, done map[int]int) {
 	t.Helper()
 	var dead struct {
 		Messages []struct {
@@ -91,7 +91,7 @@ func (r refunds) check(t *testing.T, via *deploytest.Caller, done map[int]int) {
 }
 
 // produced is how many messages were sent to a queue.
-func produced(via *deploytest.Caller, queue string) int {
+func produced(via *nodetest.Caller, queue string) int {
 	var q struct {
 		Produced int `json:"produced_messages"`
 	}
@@ -101,11 +101,11 @@ func produced(via *deploytest.Caller, queue string) int {
 
 func TestABackupUnderLoadBringsADestroyedClusterBack(t *testing.T) {
 	t.Parallel() // it waits more than it works
-	c := deploytest.Start(t, func(c *deploy.Config) { c.Queues.SleepAfter = time.Second })
+	c := nodetest.Start(t, func(c *deploy.Config) { c.Queues.SleepAfter = time.Second })
 	via := c.Manager(t, 0)
 	queue, group := via.MakeQueue()
 	refunds, done := makeRefunds(t, via)
-	var unused deploytest.Created
+	var unused nodetest.Created
 	via.Must(201, "POST", "/queues", `{"name":"unused"}`, &unused)
 	c.WaitAsleep(t, unused.ID)
 	via.Must(201, "POST", "/access-keys", `{"roles":["producer"],"description":"till"}`, nil)
@@ -115,7 +115,7 @@ func TestABackupUnderLoadBringsADestroyedClusterBack(t *testing.T) {
 	client, project := backupsOf(t, c, 2), c.AccessKey(0).Project
 	folder := backup.Folder(filepath.Join(t.TempDir(), "backup"))
 	before := 0
-	deploytest.WaitWithin(t, deploytest.Recovery, "messages to be sent", func() (string, bool) {
+	nodetest.WaitWithin(t, nodetest.Recovery, "messages to be sent", func() (string, bool) {
 		before = produced(via, queue)
 		return fmt.Sprint(before), before > 200
 	})
@@ -134,7 +134,7 @@ func TestABackupUnderLoadBringsADestroyedClusterBack(t *testing.T) {
 		t.Error("a project with queues is written over")
 	}
 	c.StopAll(t)
-	for i := range deploytest.Size {
+	for i := range nodetest.Size {
 		c.Lose(t, i)
 	}
 	c.StartAll(t)
@@ -170,14 +170,14 @@ func TestABackupUnderLoadBringsADestroyedClusterBack(t *testing.T) {
 	waitVerdict(t, c, 0, "3 of 3, can lose 1")
 	other := c.AccessKey(1).Project
 	restore(t, c, folder, other)
-	copied := deploytest.NewCaller(t, c.URL(t, 2), other, c.Token(t, other, tenancy.Manager))
+	copied := nodetest.NewCaller(t, c.URL(t, 2), other, c.Token(t, other, tenancy.Manager))
 	refunds.check(t, copied, done)
 }
 
 // Two of three disks are lost, and nobody took a backup. A member with an empty disk leads only if all others are as empty.
 func TestOneWholeDiskBringsTheClusterBack(t *testing.T) {
 	t.Parallel() // it waits more than it works
-	c := deploytest.Start(t)
+	c := nodetest.Start(t)
 	queue, group := c.Manager(t, 0).MakeQueue()
 	store(c.Manager(t, 1), queue, 0, 50)
 	waitVerdict(t, c, 0, "3 of 3, can lose 1")

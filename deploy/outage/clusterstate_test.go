@@ -14,29 +14,29 @@ import (
 	"time"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
 	"dms/deploy/engine"
+	"dms/deploy/node/nodetest"
 	"dms/monitor/cluster"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
 )
 
 // clusterState asks a node how the cluster is.
-func clusterState(t *testing.T, c *deploytest.Cluster, i int) (s cluster.State) {
+func clusterState(t *testing.T, c *nodetest.Cluster, i int) (s cluster.State) {
 	t.Helper()
 	url := c.URL(t, i)
-	op := &deploytest.Caller{T: t, Base: url, Token: c.Token(t, c.AccessKey(0).Project, tenancy.Operator), Client: &http.Client{CheckRedirect: testkit.NoRedirect, Transport: &http.Transport{DisableKeepAlives: true}}}
+	op := &nodetest.Caller{T: t, Base: url, Token: c.Token(t, c.AccessKey(0).Project, tenancy.Operator), Client: &http.Client{CheckRedirect: testkit.NoRedirect, Transport: &http.Transport{DisableKeepAlives: true}}}
 	op.Must(200, "GET", "/admin/v1/cluster", "", &s)
 	return s
 }
 
-func readyz(t *testing.T, c *deploytest.Cluster, i int) (int, string) {
+func readyz(t *testing.T, c *nodetest.Cluster, i int) (int, string) {
 	t.Helper()
 	return getAdmin(t, c, i, "/readyz")
 }
 
 // getAdmin asks a node's listener for operators, on a connection of its own.
-func getAdmin(t *testing.T, c *deploytest.Cluster, i int, path string) (status int, text string) {
+func getAdmin(t *testing.T, c *nodetest.Cluster, i int, path string) (status int, text string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, c.Node(t, i).AdminURL()+path, nil)
 	if err != nil {
@@ -55,9 +55,9 @@ func getAdmin(t *testing.T, c *deploytest.Cluster, i int, path string) (status i
 }
 
 // waitVerdict waits until a node says so of the cluster.
-func waitVerdict(t *testing.T, c *deploytest.Cluster, i int, want string) {
+func waitVerdict(t *testing.T, c *nodetest.Cluster, i int, want string) {
 	t.Helper()
-	deploytest.WaitWithin(t, deploytest.Recovery, "the verdict "+want, func() (string, bool) {
+	nodetest.WaitWithin(t, nodetest.Recovery, "the verdict "+want, func() (string, bool) {
 		s := clusterState(t, c, i)
 		return fmt.Sprintf("%+v", s), s.Verdict == want
 	})
@@ -70,7 +70,7 @@ func scrubOften(c *deploy.Config) {
 
 func TestTheClusterSaysHowManyNodesItCanLose(t *testing.T) {
 	t.Parallel() // it waits more than it works
-	c := deploytest.Start(t)
+	c := nodetest.Start(t)
 	waitVerdict(t, c, 0, "3 of 3, can lose 1")
 	c.Stop(t, 2)
 	waitVerdict(t, c, 0, "2 of 3, can lose none")
@@ -79,12 +79,12 @@ func TestTheClusterSaysHowManyNodesItCanLose(t *testing.T) {
 	}
 	c.Crash(t, 1)
 	waitVerdict(t, c, 0, "0 of 3, writes are unavailable") // it is up, and has nobody to agree with
-	deploytest.WaitWithin(t, deploytest.Recovery, "the last node not to be ready", func() (string, bool) {
+	nodetest.WaitWithin(t, nodetest.Recovery, "the last node not to be ready", func() (string, bool) {
 		status, body := readyz(t, c, 0)
 		return fmt.Sprintf("%d %s", status, body), status == http.StatusServiceUnavailable && strings.Contains(body, engine.ErrAlone.Error())
 	})
 	c.Restart(t, 1)
-	deploytest.WaitWithin(t, deploytest.Recovery, "the node to be ready again", func() (string, bool) {
+	nodetest.WaitWithin(t, nodetest.Recovery, "the node to be ready again", func() (string, bool) {
 		status, body := readyz(t, c, 0)
 		return fmt.Sprintf("%d %s", status, body), status == http.StatusOK
 	})
@@ -94,13 +94,13 @@ func TestTheClusterSaysHowManyNodesItCanLose(t *testing.T) {
 }
 
 // store sends messages of about 4 KiB, each with its number.
-func store(via *deploytest.Caller, queue string, from, to int) {
+func store(via *nodetest.Caller, queue string, from, to int) {
 	via.T.Helper()
 	storeSized(via, queue, from, to, 4000)
 }
 
 // storeSized is store for messages of another size; ten of them are one request.
-func storeSized(via *deploytest.Caller, queue string, from, to, size int) {
+func storeSized(via *nodetest.Caller, queue string, from, to, size int) {
 	via.T.Helper()
 	pad := strings.Repeat("x", size)
 	for from < to {
@@ -120,7 +120,7 @@ func storeSized(via *deploytest.Caller, queue string, from, to, size int) {
 
 // send sends one message with its number, as its own key, and answers with the status; 0
 // when there is no answer.
-func send(c *deploytest.Caller, queue string, n int) int {
+func send(c *nodetest.Caller, queue string, n int) int {
 	req, err := http.NewRequestWithContext(c.T.Context(), "POST", c.Base+queue+"/messages", strings.NewReader(fmt.Sprintf(`{"messages":[{"body":{"n":%d}}]}`, n)))
 	if err != nil {
 		c.T.Error(err)
@@ -145,7 +145,7 @@ func send(c *deploytest.Caller, queue string, n int) int {
 // drain consumes and acknowledges until n distinct messages have arrived, and returns how often each one did.
 // It pauses only after a receive without a new message. A pause after each receive would limit it to 100 messages
 // a second, which is far less than the senders of these tests store.
-func drain(t *testing.T, via *deploytest.Caller, group string, n int) map[int]int {
+func drain(t *testing.T, via *nodetest.Caller, group string, n int) map[int]int {
 	t.Helper()
 	seen := make(map[int]int)
 	receive := func() (anyNew bool) {
@@ -165,7 +165,7 @@ func drain(t *testing.T, via *deploytest.Caller, group string, n int) map[int]in
 		}
 		return len(seen) > before
 	}
-	deploytest.WaitWithin(t, deploytest.Recovery, fmt.Sprintf("%d messages", n), func() (string, bool) {
+	nodetest.WaitWithin(t, nodetest.Recovery, fmt.Sprintf("%d messages", n), func() (string, bool) {
 		for receive() && len(seen) < n {
 		}
 		return fmt.Sprintf("%d have come", len(seen)), len(seen) >= n
@@ -174,13 +174,13 @@ func drain(t *testing.T, via *deploytest.Caller, group string, n int) map[int]in
 }
 
 // leaderOf returns which node leads the stream of the only queue, and its name.
-func leaderOf(t *testing.T, c *deploytest.Cluster) (node int, stream string) {
+func leaderOf(t *testing.T, c *nodetest.Cluster) (node int, stream string) {
 	t.Helper()
 	node = -1
-	deploytest.WaitWithin(t, deploytest.Recovery, "a leader of the queue", func() (string, bool) {
+	nodetest.WaitWithin(t, nodetest.Recovery, "a leader of the queue", func() (string, bool) {
 		for _, l := range c.Leads() {
 			if l.Consumer == "" && strings.HasPrefix(l.Stream, "q_") {
-				for i := range deploytest.Size {
+				for i := range nodetest.Size {
 					if c.Member(t, i) == l.Member {
 						node, stream = i, l.Stream
 						return "", true
@@ -195,15 +195,15 @@ func leaderOf(t *testing.T, c *deploytest.Cluster) (node int, stream string) {
 
 func TestHealthyReplicasAreNotSuspectedUnderLoad(t *testing.T) {
 	t.Parallel() // it waits more than it works
-	c := deploytest.Start(t, scrubOften)
+	c := nodetest.Start(t, scrubOften)
 	project := c.AccessKey(0).Project
-	via := func(i int) *deploytest.Caller {
-		return deploytest.NewCaller(t, c.URL(t, i), project, c.Token(t, project, tenancy.Manager))
+	via := func(i int) *nodetest.Caller {
+		return nodetest.NewCaller(t, c.URL(t, i), project, c.Token(t, project, tenancy.Manager))
 	}
 	queue, group := via(0).MakeQueue()
 	stop := make(chan struct{})
 	var load sync.WaitGroup
-	for i := range deploytest.Size {
+	for i := range nodetest.Size {
 		caller := via(i)
 		load.Go(func() { // ends through stop
 			for n := 0; ; n++ {
@@ -222,7 +222,7 @@ func TestHealthyReplicasAreNotSuspectedUnderLoad(t *testing.T) {
 				case 30:
 					caller.Do("POST", queue+"/purge", `{"source":"queue"}`, nil)
 				case 40: // a queue that lives for a moment
-					var q deploytest.Created
+					var q nodetest.Created
 					if caller.Do("POST", "/queues", fmt.Sprintf(`{"name":"brief-%d-%d"}`, i, n), &q) == 201 {
 						caller.Do("POST", "/queues/"+q.ID+"/messages", `{"messages":[{"body":1}]}`, nil)
 						caller.Do("DELETE", "/queues/"+q.ID, "", nil)
@@ -233,8 +233,8 @@ func TestHealthyReplicasAreNotSuspectedUnderLoad(t *testing.T) {
 	}
 	defer load.Wait()
 	defer close(stop)
-	for i := range deploytest.Size {
-		deploytest.WaitWithin(t, deploytest.Recovery, "five comparisons and readings", func() (string, bool) {
+	for i := range nodetest.Size {
+		nodetest.WaitWithin(t, nodetest.Recovery, "five comparisons and readings", func() (string, bool) {
 			passes := metric(t, c, i, `dms_node_scrub_passes_total{kind="state"`)
 			readings := metric(t, c, i, `dms_node_scrub_passes_total{kind="content"`)
 			return fmt.Sprintf("%g comparisons, %g readings", passes, readings), passes >= 5 && readings >= 5
@@ -255,7 +255,7 @@ func TestHealthyReplicasAreNotSuspectedUnderLoad(t *testing.T) {
 }
 
 // metric returns the value of the first metric that begins so; 0 if there is none.
-func metric(t *testing.T, c *deploytest.Cluster, i int, prefix string) (value float64) {
+func metric(t *testing.T, c *nodetest.Cluster, i int, prefix string) (value float64) {
 	t.Helper()
 	_, text := getAdmin(t, c, i, "/metrics")
 	for line := range strings.Lines(text) {

@@ -11,14 +11,14 @@ import (
 	"testing"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 )
 
 // readLate leaves damage alone that was done before a start: nothing is read for a day.
 func readLate(c *deploy.Config) { c.Scrub.AtStart = 0 }
 
 // firstBlock is the first file of a node's replica. A stream that begins at a certain message has no 1.blk.
-func firstBlock(t *testing.T, c *deploytest.Cluster, node int, stream string) string {
+func firstBlock(t *testing.T, c *nodetest.Cluster, node int, stream string) string {
 	t.Helper()
 	folder := filepath.Join(c.DataFolder(node), "member", "store", "jetstream", "*", "streams", stream, "msgs")
 	for n := 1; n <= 2; n++ {
@@ -46,7 +46,7 @@ const (
 
 // damageMessage stops a node, flips a bit of a message of its replica, and starts the
 // node again.
-func damageMessage(t *testing.T, c *deploytest.Cluster, node int, stream string, message, place int) {
+func damageMessage(t *testing.T, c *nodetest.Cluster, node int, stream string, message, place int) {
 	t.Helper()
 	c.Stop(t, node)
 	path := firstBlock(t, c, node, stream)
@@ -71,9 +71,9 @@ func damageMessage(t *testing.T, c *deploytest.Cluster, node int, stream string,
 }
 
 // makeLead makes a node lead a stream.
-func makeLead(t *testing.T, c *deploytest.Cluster, node int, stream string) {
+func makeLead(t *testing.T, c *nodetest.Cluster, node int, stream string) {
 	t.Helper()
-	deploytest.WaitWithin(t, deploytest.Recovery, "the damaged replica to lead", func() (string, bool) {
+	nodetest.WaitWithin(t, nodetest.Recovery, "the damaged replica to lead", func() (string, bool) {
 		leads := false
 		for _, l := range c.Leads() {
 			if l.Stream != stream {
@@ -91,8 +91,8 @@ func makeLead(t *testing.T, c *deploytest.Cluster, node int, stream string) {
 
 func TestADamagedReplicaIsFoundAndRebuilt(t *testing.T) {
 	t.Parallel() // it waits more than it works
-	c := deploytest.Start(t, scrubOften)
-	via := func(i int) *deploytest.Caller { return c.Manager(t, i) }
+	c := nodetest.Start(t, scrubOften)
+	via := func(i int) *nodetest.Caller { return c.Manager(t, i) }
 	queue, group := via(0).MakeQueue()
 	const messages, early = 200, 30
 	store(via(0), queue, 0, messages)
@@ -115,8 +115,8 @@ func TestADamagedReplicaIsFoundAndRebuilt(t *testing.T) {
 	if err := f.Close(); err != nil {
 		t.Fatal(err)
 	}
-	other := (node + 1) % deploytest.Size
-	deploytest.WaitWithin(t, deploytest.Recovery, "the replica to be rebuilt", func() (string, bool) {
+	other := (node + 1) % nodetest.Size
+	nodetest.WaitWithin(t, nodetest.Recovery, "the replica to be rebuilt", func() (string, bool) {
 		s := clusterState(t, c, other)
 		for _, n := range s.Nodes {
 			for _, f := range n.Findings {
@@ -132,7 +132,7 @@ func TestADamagedReplicaIsFoundAndRebuilt(t *testing.T) {
 	})
 	waitVerdict(t, c, other, "3 of 3, can lose 1")
 	// Nothing is lost, whoever reads it from wherever, and what was settled stays so.
-	var g struct{ Groups []deploytest.Created }
+	var g struct{ Groups []nodetest.Created }
 	via(other).Must(201, "POST", queue+"/groups", `{"groups":[{"name":"late","position":{"to":"begin"}}]}`, &g)
 	c.Stop(t, other)
 	all := drain(t, via(node), queue+"/groups/"+g.Groups[0].ID, messages)
@@ -155,8 +155,8 @@ func TestAReaderIsNotFooledByADamagedReplica(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			const messages = 400 // enough for a second file: what is missing at the end of the last one is fetched
-			cluster := deploytest.Start(t, readLate)
-			via := func(i int) *deploytest.Caller { return cluster.Manager(t, i) }
+			cluster := nodetest.Start(t, readLate)
+			via := func(i int) *nodetest.Caller { return cluster.Manager(t, i) }
 			queue, group := via(0).MakeQueue()
 			storeSized(via(0), queue, 0, messages, 40_000)
 			// A coordinator reads from its own node's replica, and only its first reads are sure to bypass the durable consumer.
@@ -181,14 +181,14 @@ func TestWhatADamagedLeaderCannotDeliverAgainComes(t *testing.T) {
 	for name, place := range map[string]int{"taken for removed": inLength, "tried again": inSubject} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := deploytest.Start(t, readLate)
-			via := func(i int) *deploytest.Caller { return c.Manager(t, i) }
+			c := nodetest.Start(t, readLate)
+			via := func(i int) *nodetest.Caller { return c.Manager(t, i) }
 			queue, group := via(0).MakeQueue()
 			// Enough for a second file: what is missing at the end of the last one is fetched.
 			const messages, open = 400, 10
 			storeSized(via(0), queue, 0, messages, 40_000)
 			node, stream := leaderOf(t, c)
-			other := (node + 1) % deploytest.Size
+			other := (node + 1) % nodetest.Size
 			var held []struct{ Handler string } // and not acknowledged
 			via(other).Must(200, "GET", group+"/messages?max_msgs=10&ack_wait=45", "", &held)
 			if len(held) != open {
@@ -215,15 +215,15 @@ func TestDamageOfANodeThatWasDownIsRepairedAtOnce(t *testing.T) {
 	for name, place := range map[string]int{"a subject": inSubject, "a sequence": inSequence} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := deploytest.Start(t) // compares once a minute, reads all once a day
+			c := nodetest.Start(t) // compares once a minute, reads all once a day
 			via := c.Manager(t, 0)
 			queue, _ := via.MakeQueue()
 			// Enough for a second file: what is missing at the end of the last one is fetched.
 			storeSized(via, queue, 0, 400, 40_000)
 			node, stream := leaderOf(t, c)
 			damageMessage(t, c, node, stream, 100, place)
-			other := (node + 1) % deploytest.Size
-			deploytest.WaitWithin(t, deploytest.Recovery, "the replica to be rebuilt", func() (string, bool) {
+			other := (node + 1) % nodetest.Size
+			nodetest.WaitWithin(t, nodetest.Recovery, "the replica to be rebuilt", func() (string, bool) {
 				s := clusterState(t, c, other)
 				for _, n := range s.Nodes {
 					for _, f := range n.Findings {
@@ -241,9 +241,9 @@ func TestDamageOfANodeThatWasDownIsRepairedAtOnce(t *testing.T) {
 // A message that the leader cannot read has not expired.
 func TestWhatADamagedLeaderLacksBecomesADeadLetter(t *testing.T) {
 	t.Parallel() // it waits more than it works
-	c := deploytest.Start(t, readLate)
-	var q deploytest.Created
-	var g struct{ Groups []deploytest.Created }
+	c := nodetest.Start(t, readLate)
+	var q nodetest.Created
+	var g struct{ Groups []nodetest.Created }
 	via := c.Manager(t, 0)
 	via.Must(201, "POST", "/queues", `{"name":"orders","redrive_policy":"enable","max_consume_count":1}`, &q)
 	queue := "/queues/" + q.ID
@@ -251,7 +251,7 @@ func TestWhatADamagedLeaderLacksBecomesADeadLetter(t *testing.T) {
 	group := queue + "/groups/" + g.Groups[0].ID
 	storeSized(via, queue, 0, 400, 40_000) // enough for a second file: what is missing at the end of the last one is fetched
 	node, stream := leaderOf(t, c)
-	via = c.Manager(t, (node+1)%deploytest.Size)
+	via = c.Manager(t, (node+1)%nodetest.Size)
 	var held, dead []struct {
 		Handler string
 		Message struct{ Body struct{ N int } }
@@ -262,7 +262,7 @@ func TestWhatADamagedLeaderLacksBecomesADeadLetter(t *testing.T) {
 	damageMessage(t, c, node, stream, 6, inLength)
 	makeLead(t, c, node, stream)
 	via.Must(200, "POST", group+"/ack", fmt.Sprintf(`{"message":[{"handler":%q,"status":"fail"}]}`, held[5].Handler), nil)
-	deploytest.WaitWithin(t, deploytest.Recovery, "the dead letter", func() (string, bool) {
+	nodetest.WaitWithin(t, nodetest.Recovery, "the dead letter", func() (string, bool) {
 		via.Must(200, "GET", group+"/deadletters?time_wait=3", "", &dead)
 		return "there is none", len(dead) > 0
 	})

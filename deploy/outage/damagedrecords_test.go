@@ -8,11 +8,11 @@ import (
 	"os"
 	"testing"
 
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 )
 
 // damageLast flips a bit in the last place where the first file of a stopped node's replica has a text.
-func damageLast(t *testing.T, c *deploytest.Cluster, node int, stream, text string) {
+func damageLast(t *testing.T, c *nodetest.Cluster, node int, stream, text string) {
 	t.Helper()
 	path := firstBlock(t, c, node, stream)
 	data, err := os.ReadFile(path)
@@ -33,7 +33,7 @@ func damageLast(t *testing.T, c *deploytest.Cluster, node int, stream, text stri
 // cannot read is not there.
 func TestDamagedRecordsAreFoundAndRebuilt(t *testing.T) {
 	t.Parallel() // it waits more than it works
-	c := deploytest.Start(t)
+	c := nodetest.Start(t)
 	via := c.Manager(t, 0)
 	queue, group := via.MakeQueue()
 	via.Must(201, "POST", queue+"/messages", `{"messages":[{"body":"for tomorrow","delay_time":86400000}]}`, nil)
@@ -46,7 +46,7 @@ func TestDamagedRecordsAreFoundAndRebuilt(t *testing.T) {
 	}
 	c.Restart(t, victim)
 	for stream := range damage {
-		deploytest.WaitWithin(t, deploytest.Recovery, stream+" to be rebuilt", func() (string, bool) {
+		nodetest.WaitWithin(t, nodetest.Recovery, stream+" to be rebuilt", func() (string, bool) {
 			s := clusterState(t, c, 0)
 			for _, n := range s.Nodes {
 				for _, f := range n.Findings {
@@ -78,7 +78,7 @@ func TestDamagedRecordsAreFoundAndRebuilt(t *testing.T) {
 // No node starts without the list of projects, so its damage must not wait for nodes that have started.
 func TestNodesStartAlthoughTwoReplicasOfTheProjectsAreDamaged(t *testing.T) {
 	t.Parallel() // it waits more than it works
-	c := deploytest.Start(t)
+	c := nodetest.Start(t)
 	queue, _ := c.Manager(t, 0).MakeQueue()
 	waitVerdict(t, c, 0, "3 of 3, can lose 1")
 	c.StopAll(t)
@@ -86,8 +86,8 @@ func TestNodesStartAlthoughTwoReplicasOfTheProjectsAreDamaged(t *testing.T) {
 		damageLast(t, c, node, "KV_projects", string(c.AccessKey(0).Project))
 	}
 	c.StartAll(t)
-	for node := range deploytest.Size {
-		deploytest.WaitWithin(t, deploytest.Recovery, "the queue", func() (string, bool) { // the lead may pass over the damaged ones
+	for node := range nodetest.Size {
+		nodetest.WaitWithin(t, nodetest.Recovery, "the queue", func() (string, bool) { // the lead may pass over the damaged ones
 			status := c.Manager(t, node).Do("GET", queue, "", nil)
 			return fmt.Sprintf("node %d answers %d", node, status), status == 200
 		})

@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 )
 
@@ -109,11 +109,11 @@ func TestFullDisksRefuseSendsAndRecover(t *testing.T) {
 		t.Fatal("this test mounts file systems and needs root")
 	}
 	const disk, keep = 320 << 20, 64 << 20
-	var disks [deploytest.Size]string
+	var disks [nodetest.Size]string
 	for i := range disks {
 		disks[i] = smallDisk(t, disk)
 	}
-	c := deploytest.Start(t, func(o *deploy.Config) {
+	c := nodetest.Start(t, func(o *deploy.Config) {
 		for i := range disks {
 			if o.Node == fmt.Sprintf("n%d", i+1) {
 				o.DataFolder = filepath.Join(disks[i], "data")
@@ -122,8 +122,8 @@ func TestFullDisksRefuseSendsAndRecover(t *testing.T) {
 		o.Disk.KeepFree, o.Disk.Reserve = keep, 8<<20
 	})
 	project := c.AccessKey(0).Project
-	via := func(i int) *deploytest.Caller {
-		return deploytest.NewCaller(t, c.URL(t, i), project, c.Token(t, project, tenancy.Manager))
+	via := func(i int) *nodetest.Caller {
+		return nodetest.NewCaller(t, c.URL(t, i), project, c.Token(t, project, tenancy.Manager))
 	}
 	queue, group := via(0).MakeQueue()
 	stored := 0
@@ -136,7 +136,7 @@ func TestFullDisksRefuseSendsAndRecover(t *testing.T) {
 	}
 	answers := func(i, want int) {
 		t.Helper()
-		deploytest.WaitWithin(t, deploytest.Recovery, fmt.Sprintf("node %d to answer sends with %d", i, want), func() (string, bool) {
+		nodetest.WaitWithin(t, nodetest.Recovery, fmt.Sprintf("node %d to answer sends with %d", i, want), func() (string, bool) {
 			got := try(i)
 			return fmt.Sprintf("%d, %+v", got, clusterState(t, c, i)), got == want
 		})
@@ -186,7 +186,7 @@ func TestFullDisksRefuseSendsAndRecover(t *testing.T) {
 	stop := make(chan struct{})
 	var load sync.WaitGroup
 	sender := via(0)
-	var other deploytest.Created
+	var other nodetest.Created
 	sender.Must(201, "POST", "/queues", `{"name":"others"}`, &other)
 	pad := strings.Repeat("x", 100_000)
 	load.Go(func() { // ends through stop
@@ -199,7 +199,7 @@ func TestFullDisksRefuseSendsAndRecover(t *testing.T) {
 			}
 		}
 	})
-	deploytest.WaitWithin(t, deploytest.Recovery, "the node with the full disk to be out", func() (string, bool) {
+	nodetest.WaitWithin(t, nodetest.Recovery, "the node with the full disk to be out", func() (string, bool) {
 		fillDisk(t, disks[2], 0)
 		status, body := readyz(t, c, 2)
 		return fmt.Sprintf("%d %s", status, body), status == http.StatusServiceUnavailable
@@ -208,7 +208,7 @@ func TestFullDisksRefuseSendsAndRecover(t *testing.T) {
 	load.Wait()
 	answers(0, http.StatusCreated)
 	freeDisk(t, disks[2])
-	deploytest.WaitWithin(t, deploytest.Recovery, "the node to be ready again", func() (string, bool) {
+	nodetest.WaitWithin(t, nodetest.Recovery, "the node to be ready again", func() (string, bool) {
 		status, body := readyz(t, c, 2)
 		return fmt.Sprintf("%d %s, %+v", status, body, clusterState(t, c, 0)), status == http.StatusOK
 	})

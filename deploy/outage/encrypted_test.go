@@ -13,9 +13,9 @@ import (
 	"testing"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
 	"dms/deploy/engine"
 	"dms/deploy/keyring"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 )
 
@@ -44,19 +44,19 @@ func plainly(t *testing.T, dir, text string) (files, holding int) {
 
 func TestAnEncryptedStoreShowsNothingAndSurvivesACrashOfAll(t *testing.T) {
 	t.Parallel() // it waits more than it works
-	c := deploytest.Start(t, scrubOften, func(o *deploy.Config) { o.Disk.Encrypted = true })
+	c := nodetest.Start(t, scrubOften, func(o *deploy.Config) { o.Disk.Encrypted = true })
 	project := c.AccessKey(0).Project
-	via := func(i int) *deploytest.Caller {
-		return deploytest.NewCaller(t, c.URL(t, i), project, c.Token(t, project, tenancy.Manager))
+	via := func(i int) *nodetest.Caller {
+		return nodetest.NewCaller(t, c.URL(t, i), project, c.Token(t, project, tenancy.Manager))
 	}
 	queue, group := via(0).MakeQueue()
 	const messages = 300
 	store(via(0), queue, 0, messages)
 	settled := drain(t, via(1), group, 20)
-	for i := range deploytest.Size {
+	for i := range nodetest.Size {
 		c.Crash(t, i)
 	}
-	for i := range deploytest.Size {
+	for i := range nodetest.Size {
 		files, holding := plainly(t, filepath.Join(c.DataFolder(i), "member", "store"), strings.Repeat("x", 1000))
 		if files == 0 || holding > 0 {
 			t.Errorf("%d of %d files of node %d hold messages as they are", holding, files, i)
@@ -95,10 +95,10 @@ func TestAnEncryptedStoreShowsNothingAndSurvivesACrashOfAll(t *testing.T) {
 // file that was written under the old key is left then, and nobody needs it any more.
 func TestTheKeyOfTheStoreIsRotatedUnderLoad(t *testing.T) {
 	t.Parallel() // it waits more than it works
-	c := deploytest.Start(t, func(o *deploy.Config) { o.Disk.Encrypted = true })
+	c := nodetest.Start(t, func(o *deploy.Config) { o.Disk.Encrypted = true })
 	project := c.AccessKey(0).Project
-	via := func(i int) *deploytest.Caller {
-		return deploytest.NewCaller(t, c.URL(t, i), project, c.Token(t, project, tenancy.Manager))
+	via := func(i int) *nodetest.Caller {
+		return nodetest.NewCaller(t, c.URL(t, i), project, c.Token(t, project, tenancy.Manager))
 	}
 	queue, group := via(0).MakeQueue()
 	store(via(0), queue, 1_000_000, 1_000_050)
@@ -107,12 +107,12 @@ func TestTheKeyOfTheStoreIsRotatedUnderLoad(t *testing.T) {
 		t.Fatalf("rotate: key %d, %v", id, err)
 	}
 	sent := 0
-	for i := range deploytest.Size {
-		sending := loadFrom(via((i+1)%deploytest.Size), queue, sent)
+	for i := range nodetest.Size {
+		sending := loadFrom(via((i+1)%nodetest.Size), queue, sent)
 		c.Stop(t, i)
 		c.Lose(t, i)
 		c.Restart(t, i)
-		waitVerdict(t, c, (i+1)%deploytest.Size, "3 of 3, can lose 1")
+		waitVerdict(t, c, (i+1)%nodetest.Size, "3 of 3, can lose 1")
 		if before := sent; sending.end() == before {
 			t.Errorf("nothing was stored while node %d got the new key", i)
 		}

@@ -8,12 +8,12 @@ import (
 	"sync"
 	"testing"
 
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 )
 
 func TestAnIsolatedNodeRejectsRequestsUntilAnotherReturns(t *testing.T) {
 	t.Parallel()
-	c := deploytest.Start(t)
+	c := nodetest.Start(t)
 	via := c.Manager(t, 0)
 	queue, group := via.MakeQueue()
 	store(via, queue, 0, 1)
@@ -34,10 +34,10 @@ func TestAnIsolatedNodeRejectsRequestsUntilAnotherReturns(t *testing.T) {
 	poll.Wait()
 
 	// Without credentials a request gets 401, unless it is rejected before it reaches the API.
-	anonymous := deploytest.NewCaller(t, c.URL(t, 0), c.AccessKey(0).Project, "")
-	await := func(caller *deploytest.Caller, want int) {
+	anonymous := nodetest.NewCaller(t, c.URL(t, 0), c.AccessKey(0).Project, "")
+	await := func(caller *nodetest.Caller, want int) {
 		t.Helper()
-		deploytest.WaitWithin(t, deploytest.Recovery, fmt.Sprint("status ", want), func() (string, bool) {
+		nodetest.WaitWithin(t, nodetest.Recovery, fmt.Sprint("status ", want), func() (string, bool) {
 			status := send(caller, queue, 2)
 			return fmt.Sprint(status), status == want
 		})

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 )
 
@@ -19,10 +19,10 @@ type loaded struct {
 	n    int
 }
 
-func load(via *deploytest.Caller, queue string) *loaded { return loadFrom(via, queue, 0) }
+func load(via *nodetest.Caller, queue string) *loaded { return loadFrom(via, queue, 0) }
 
 // loadFrom goes on with what an earlier load has sent.
-func loadFrom(via *deploytest.Caller, queue string, sent int) *loaded {
+func loadFrom(via *nodetest.Caller, queue string, sent int) *loaded {
 	l := &loaded{stop: make(chan struct{}), n: sent}
 	l.work.Go(func() { // ends through stop
 		for {
@@ -49,8 +49,8 @@ func (l *loaded) end() int {
 // A node that lost its disk comes back under its name with an empty folder.
 func TestALostNodeIsReplacedUnderLoad(t *testing.T) {
 	t.Parallel() // it waits more than it works
-	c := deploytest.Start(t)
-	via := func(i int) *deploytest.Caller { return c.Manager(t, i) }
+	c := nodetest.Start(t)
+	via := func(i int) *nodetest.Caller { return c.Manager(t, i) }
 	queue, group := via(0).MakeQueue()
 	store(via(0), queue, 1_000_000, 1_000_050)
 	sending := load(via(0), queue)
@@ -71,9 +71,9 @@ func TestALostNodeIsReplacedUnderLoad(t *testing.T) {
 // A node that is lost for good is replaced by one of another name, and then forgotten.
 func TestANodeOfAnotherNameTakesTheLostOnesPlace(t *testing.T) {
 	t.Parallel() // it waits more than it works
-	c := deploytest.Start(t)
-	via := func(i int) *deploytest.Caller { return c.Manager(t, i) }
-	operator := func(i int) *deploytest.Caller { return operatorAt(t, c, i) }
+	c := nodetest.Start(t)
+	via := func(i int) *nodetest.Caller { return c.Manager(t, i) }
+	operator := func(i int) *nodetest.Caller { return operatorAt(t, c, i) }
 	queue, group := via(0).MakeQueue()
 	store(via(0), queue, 1_000_000, 1_000_050)
 	if status := operator(0).Do("DELETE", "/admin/v1/cluster/members/n3", "", nil); status != 400 {
@@ -87,14 +87,14 @@ func TestANodeOfAnotherNameTakesTheLostOnesPlace(t *testing.T) {
 	}
 	c.Replace(t, 2, "n4")
 	c.Restart(t, 2)
-	deploytest.WaitWithin(t, deploytest.Recovery, "the lost member to be removed", func() (string, bool) {
+	nodetest.WaitWithin(t, nodetest.Recovery, "the lost member to be removed", func() (string, bool) {
 		status := operator(0).Do("DELETE", "/admin/v1/cluster/members/n3", "", nil)
 		return fmt.Sprintf("the answer is %d, %+v", status, clusterState(t, c, 0)), status == 204
 	})
 	waitVerdict(t, c, 0, "3 of 3, can lose 1")
 	sent := sending.end()
 	waitVerdict(t, c, 0, "3 of 3, can lose 1")
-	deploytest.WaitWithin(t, deploytest.Recovery, "a member that never was not to be found", func() (string, bool) {
+	nodetest.WaitWithin(t, nodetest.Recovery, "a member that never was not to be found", func() (string, bool) {
 		status := operator(0).Do("DELETE", "/admin/v1/cluster/members/n9", "", nil)
 		return fmt.Sprintf("the answer is %d", status), status == 404 // 400 while a member is behind
 	})
@@ -103,16 +103,16 @@ func TestANodeOfAnotherNameTakesTheLostOnesPlace(t *testing.T) {
 }
 
 // operatorAt calls a node as an operator.
-func operatorAt(t *testing.T, c *deploytest.Cluster, i int) *deploytest.Caller {
+func operatorAt(t *testing.T, c *nodetest.Cluster, i int) *nodetest.Caller {
 	t.Helper()
 	project := c.AccessKey(0).Project
-	o := deploytest.NewCaller(t, c.URL(t, i), project, c.Token(t, project, tenancy.Operator))
+	o := nodetest.NewCaller(t, c.URL(t, i), project, c.Token(t, project, tenancy.Operator))
 	o.Base = c.URL(t, i)
 	return o
 }
 
 // wantAll consumes what load has sent, and some more from a million on.
-func wantAll(t *testing.T, via *deploytest.Caller, group string, sent, more int) {
+func wantAll(t *testing.T, via *nodetest.Caller, group string, sent, more int) {
 	t.Helper()
 	got := drain(t, via, group, sent+more)
 	for n := range sent {

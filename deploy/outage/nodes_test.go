@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 )
 
 // queues are queues with a group each, and how many messages were stored in each.
@@ -21,12 +21,12 @@ type queues struct {
 	sent          []int
 }
 
-func makeQueues(via *deploytest.Caller, n int) (q queues) {
+func makeQueues(via *nodetest.Caller, n int) (q queues) {
 	via.T.Helper()
 	for i := range n {
-		var made deploytest.Created
+		var made nodetest.Created
 		via.Must(201, "POST", "/queues", fmt.Sprintf(`{"name":"q%d"}`, i), &made)
-		var g struct{ Groups []deploytest.Created }
+		var g struct{ Groups []nodetest.Created }
 		via.Must(201, "POST", "/queues/"+made.ID+"/groups", `{"groups":[{"name":"g"}]}`, &g)
 		q.paths = append(q.paths, "/queues/"+made.ID)
 		q.groups = append(q.groups, "/queues/"+made.ID+"/groups/"+g.Groups[0].ID)
@@ -36,7 +36,7 @@ func makeQueues(via *deploytest.Caller, n int) (q queues) {
 }
 
 // load sends to all queues, one after the other, until the returned function is called and each has taken a message.
-func (q *queues) load(via *deploytest.Caller) (end func()) {
+func (q *queues) load(via *nodetest.Caller) (end func()) {
 	stop := make(chan struct{})
 	var stopped time.Time
 	var work sync.WaitGroup
@@ -47,7 +47,7 @@ func (q *queues) load(via *deploytest.Caller) (end func()) {
 				if stopped.IsZero() {
 					stopped = time.Now()
 				}
-				if !slices.Contains(q.sent, 0) || time.Since(stopped) > deploytest.Recovery {
+				if !slices.Contains(q.sent, 0) || time.Since(stopped) > nodetest.Recovery {
 					return
 				}
 			default:
@@ -61,7 +61,7 @@ func (q *queues) load(via *deploytest.Caller) (end func()) {
 }
 
 // wantAll consumes what was sent to each queue.
-func (q *queues) wantAll(t *testing.T, via *deploytest.Caller) {
+func (q *queues) wantAll(t *testing.T, via *nodetest.Caller) {
 	t.Helper()
 	for i, group := range q.groups {
 		got := drain(t, via, group, q.sent[i])
@@ -74,7 +74,7 @@ func (q *queues) wantAll(t *testing.T, via *deploytest.Caller) {
 }
 
 // holders says which members have a replica of each queue's stream.
-func holders(t *testing.T, c *deploytest.Cluster) map[string][]string {
+func holders(t *testing.T, c *nodetest.Cluster) map[string][]string {
 	t.Helper()
 	all := make(map[string][]string)
 	for _, m := range c.Running() {
@@ -92,9 +92,9 @@ func holders(t *testing.T, c *deploytest.Cluster) map[string][]string {
 }
 
 // awaitReplicas returns when all queues have been used and have three replicas.
-func (q *queues) awaitReplicas(t *testing.T, c *deploytest.Cluster) {
+func (q *queues) awaitReplicas(t *testing.T, c *nodetest.Cluster) {
 	t.Helper()
-	deploytest.WaitWithin(t, deploytest.Recovery, "three replicas of each queue", func() (string, bool) {
+	nodetest.WaitWithin(t, nodetest.Recovery, "three replicas of each queue", func() (string, bool) {
 		all := holders(t, c)
 		whole := 0
 		for _, members := range all {
@@ -109,13 +109,13 @@ func (q *queues) awaitReplicas(t *testing.T, c *deploytest.Cluster) {
 // Replicas move to a node that is added, and away from one that leaves. Meanwhile every message has three.
 func TestNodesJoinAndLeaveUnderLoad(t *testing.T) {
 	t.Parallel() // it waits more than it works
-	c := deploytest.Start(t)
+	c := nodetest.Start(t)
 	q := makeQueues(c.Manager(t, 1), 12)
 	end := q.load(c.Manager(t, 1))
 	q.awaitReplicas(t, c)
 	added := c.Add(t, "n4")
 	c.Restart(t, added)
-	deploytest.WaitWithin(t, deploytest.Recovery, "replicas on the new node", func() (string, bool) {
+	nodetest.WaitWithin(t, nodetest.Recovery, "replicas on the new node", func() (string, bool) {
 		here := 0
 		for _, members := range threeEach(t, c) {
 			if strings.Contains(strings.Join(members, " "), "n4") {
@@ -172,7 +172,7 @@ func TestNodesJoinAndLeaveUnderLoad(t *testing.T) {
 }
 
 // threeEach fails the test if a queue has fewer than three replicas.
-func threeEach(t *testing.T, c *deploytest.Cluster) map[string][]string {
+func threeEach(t *testing.T, c *nodetest.Cluster) map[string][]string {
 	t.Helper()
 	all := holders(t, c)
 	for stream, members := range all {
@@ -186,11 +186,11 @@ func threeEach(t *testing.T, c *deploytest.Cluster) map[string][]string {
 // Who has one machine gets three replicas on it, and three nodes later, with all that is stored.
 func TestOneMachineGrowsToThreeNodes(t *testing.T) {
 	t.Parallel() // it waits more than it works
-	c := deploytest.StartNodes(t, 1)
+	c := nodetest.StartNodes(t, 1)
 	waitVerdict(t, c, 0, "one machine: no redundancy if its disks are lost")
 	q := makeQueues(c.Manager(t, 0), 2)
 	end := q.load(c.Manager(t, 0))
-	deploytest.WaitWithin(t, deploytest.Recovery, "the replicas to be compared", func() (string, bool) {
+	nodetest.WaitWithin(t, nodetest.Recovery, "the replicas to be compared", func() (string, bool) {
 		s := clusterState(t, c, 0).Nodes[0].Scrub
 		return fmt.Sprintf("%+v", s), s != nil && s.Comparisons > 0
 	})

@@ -8,21 +8,21 @@ import (
 	"testing"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 )
 
 // A StatefulSet that shrinks and grows again puts a node with a new name at the retired node's address.
 func TestANewNodeTakesTheAddressOfARetiredOne(t *testing.T) {
 	t.Parallel()
 	const last = 3
-	c := deploytest.StartNodes(t, last+1)
+	c := nodetest.StartNodes(t, last+1)
 	queue, group := c.Manager(t, 0).MakeQueue()
 	if status := send(c.Manager(t, 0), queue, 0); status != 201 {
 		t.Fatalf("send: status %d", status)
 	}
 	waitVerdict(t, c, 0, "4 of 4, can lose 1")
 	operatorAt(t, c, 0).Must(204, "POST", "/admin/v1/cluster/members/n4/retire", "", nil)
-	deploytest.WaitWithin(t, deploytest.Recovery, "the node to retire", func() (string, bool) {
+	nodetest.WaitWithin(t, nodetest.Recovery, "the node to retire", func() (string, bool) {
 		return fmt.Sprintf("%+v", clusterState(t, c, 0)), len(c.Node(t, last).Failed()) > 0
 	})
 	c.Stop(t, last)

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
 	"dms/deploy/engine"
+	"dms/deploy/node/nodetest"
 )
 
 func TestOneMachineWatchesTheDiskOfEachReplica(t *testing.T) {
@@ -25,19 +25,19 @@ func TestOneMachineWatchesTheDiskOfEachReplica(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	c := deploytest.StartNodes(t, 1, func(o *deploy.Config) { o.DataFolder, o.Disk.KeepFree, o.Disk.Reserve = data, keep, reserve })
+	c := nodetest.StartNodes(t, 1, func(o *deploy.Config) { o.DataFolder, o.Disk.KeepFree, o.Disk.Reserve = data, keep, reserve })
 	via := c.Manager(t, 0)
 	queue, group := via.MakeQueue()
 	for i, dir := range disks {
 		if info, err := os.Stat(filepath.Join(dir, "reserve")); err != nil || info.Size() != reserve {
 			t.Fatalf("disk %d has no reserve: %v", i, err)
 		}
-		deploytest.WaitWithin(t, deploytest.Recovery, "a send", func() (string, bool) {
+		nodetest.WaitWithin(t, nodetest.Recovery, "a send", func() (string, bool) {
 			status := send(via, queue, i)
 			return fmt.Sprint(status), status == http.StatusCreated
 		})
 		fillDisk(t, dir, keep/2)
-		deploytest.WaitWithin(t, deploytest.Recovery, "the full disk to be reported", func() (string, bool) {
+		nodetest.WaitWithin(t, nodetest.Recovery, "the full disk to be reported", func() (string, bool) {
 			d := clusterState(t, c, 0).Nodes[0].Disk
 			return fmt.Sprintf("%+v", d), d.Full && d.Free < keep
 		})

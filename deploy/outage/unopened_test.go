@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 )
 
 // When the engine starts it reads records that expire, unless it has an index of them. If one is damaged it does not open their stream.
@@ -17,16 +17,16 @@ func TestANodeStartsWithARecordThatTheEngineCannotRecover(t *testing.T) {
 	for name, fromHeaders := range map[string]int{"the length of its headers": -3, "its content": 1} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := deploytest.Start(t)
+			c := nodetest.Start(t)
 			via := c.Manager(t, 0)
 			kept, group := via.MakeQueue()
 			store(via, kept, 0, 1)
-			var gone deploytest.Created
+			var gone nodetest.Created
 			via.Must(201, "POST", "/queues", `{"name":"gone"}`, &gone)
 			via.Must(204, "DELETE", "/queues/"+gone.ID, "", nil) // the record of its name expires
 			const node = 2
 			path := firstBlock(t, c, node, "KV_ctl")
-			deploytest.WaitWithin(t, deploytest.Recovery, "the replica to have it", func() (string, bool) {
+			nodetest.WaitWithin(t, nodetest.Recovery, "the replica to have it", func() (string, bool) {
 				data, _ := os.ReadFile(path)
 				return "its file lacks it", bytes.Count(data, []byte("Nats-TTL")) >= 2 // the queue's own record came before
 			})

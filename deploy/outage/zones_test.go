@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 )
 
 // zones are those of nodes, by name.
@@ -22,7 +22,7 @@ func (z zones) configure(o *deploy.Config) {
 }
 
 // wantThree fails the test unless each queue has its replicas in three zones.
-func (z zones) wantThree(t *testing.T, c *deploytest.Cluster) {
+func (z zones) wantThree(t *testing.T, c *nodetest.Cluster) {
 	t.Helper()
 	for stream, members := range holders(t, c) {
 		in := make(map[string]bool)
@@ -38,9 +38,9 @@ func (z zones) wantThree(t *testing.T, c *deploytest.Cluster) {
 func TestFiveNodesInThreeZonesAreOneService(t *testing.T) {
 	t.Parallel() // it waits more than it works
 	z := zones{"n1": "a", "n2": "a", "n3": "b", "n4": "b", "n5": "c"}
-	c := deploytest.StartNodes(t, 5, z.configure)
+	c := nodetest.StartNodes(t, 5, z.configure)
 	waitVerdict(t, c, 0, "5 of 5, can lose 1")
-	deploytest.WaitWithin(t, deploytest.Recovery, "advice on the zones", func() (string, bool) {
+	nodetest.WaitWithin(t, nodetest.Recovery, "advice on the zones", func() (string, bool) {
 		s := clusterState(t, c, 0)
 		return fmt.Sprintf("%+v", s), strings.Contains(s.Advice, "a has 2, b has 2, c has 1")
 	})
@@ -71,7 +71,7 @@ func TestFiveNodesInThreeZonesAreOneService(t *testing.T) {
 func TestANodeThatIsAddedToAZoneTakesReplicasOfThatZone(t *testing.T) {
 	t.Parallel() // it waits more than it works
 	z := zones{"n1": "a", "n2": "b", "n3": "c", "n4": "a"}
-	c := deploytest.Start(t, z.configure)
+	c := nodetest.Start(t, z.configure)
 	q := makeQueues(c.Manager(t, 1), 12)
 	for _, path := range q.paths { // so that queues are most of what is stored
 		c.Manager(t, 1).Must(201, "POST", path+"/messages", fmt.Sprintf(`{"messages":[{"body":{"n":0,"text":%q}}]}`, strings.Repeat("x", 200_000)), nil)
@@ -81,7 +81,7 @@ func TestANodeThatIsAddedToAZoneTakesReplicasOfThatZone(t *testing.T) {
 	added := c.Add(t, "n4")
 	c.Change(t, added, z.configure)
 	c.Restart(t, added)
-	deploytest.WaitWithin(t, deploytest.Recovery, "the two nodes of a zone to share its replicas", func() (string, bool) {
+	nodetest.WaitWithin(t, nodetest.Recovery, "the two nodes of a zone to share its replicas", func() (string, bool) {
 		s := clusterState(t, c, added)
 		var has []int
 		for _, m := range s.Members() {

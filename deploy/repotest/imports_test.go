@@ -59,7 +59,7 @@ func importRules() []importRule {
 		{
 			packages: []string{"dms/..."},
 			except: nodeServices("dms/deploy/freeze", "dms/deploy/node/readiness", "dms/deploy/node/task", "dms/deploy/upgrade",
-				"dms/deploy", "dms/deploy/backup", "dms/deploy/backupservice/restoreplan", "dms/deploy/bench", "dms/deploy/deploytest", "dms/deploy/engine/...", "dms/deploy/membership", "dms/deploy/repair", "dms/cmd/..."),
+				"dms/deploy", "dms/deploy/backup", "dms/deploy/backupservice/restoreplan", "dms/deploy/bench", "dms/deploy/node/nodetest", "dms/deploy/engine/...", "dms/deploy/membership", "dms/deploy/repair", "dms/cmd/..."),
 			never: natsServer,
 			why:   "a connection is enough for everyone but the package that embeds the server, and the one that writes its archives",
 		},
@@ -101,13 +101,13 @@ func importRules() []importRule {
 		},
 		{
 			packages: []string{"dms/..."},
-			except:   nodeServices("dms/deploy/auth", "dms/monitor/...", "dms/deploy", "dms/deploy/config", "dms/deploy/deploytest", "dms/cmd/..."),
+			except:   nodeServices("dms/deploy/auth", "dms/monitor/...", "dms/deploy", "dms/deploy/config", "dms/deploy/node/nodetest", "dms/cmd/..."),
 			never:    otelSDK,
 			why:      "others receive a meter; exporters and readers are built in monitor only",
 		},
 		{
 			packages: []string{"dms/..."},
-			except:   nodeServices("dms/deploy/auth", "dms/deploy", "dms/deploy/config", "dms/deploy/deploytest", "dms/deploy/devidp", "dms/cmd/..."),
+			except:   nodeServices("dms/deploy/auth", "dms/deploy", "dms/deploy/config", "dms/deploy/node/nodetest", "dms/deploy/devidp", "dms/cmd/..."),
 			never:    "dms/deploy/devidp",
 			why:      "the development identity provider is for dms dev and for tests; the configuration refuses it",
 		},

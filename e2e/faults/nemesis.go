@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/e2e/history"
 	"dms/e2e/workload"
 )
@@ -32,7 +32,7 @@ const (
 type nemesis struct {
 	w       *workload.World
 	plan    Plan
-	cluster *deploytest.Cluster
+	cluster *nodetest.Cluster
 	log     *slog.Logger // of the nodes, so that faults stand where they happened
 
 	mu      sync.Mutex
@@ -77,7 +77,7 @@ func (n *nemesis) window(name string, from time.Duration, settle time.Duration) 
 
 // outage stops a node in order, polls and all, or kills it, and starts it again.
 func (n *nemesis) outage(t testing.TB, ctx context.Context, rng *rand.Rand) {
-	i := rng.IntN(deploytest.Size)
+	i := rng.IntN(nodetest.Size)
 	from := n.w.Now()
 	name := fmt.Sprintf("stop n%d", i+1)
 	if rng.IntN(3) > 0 {
@@ -125,13 +125,13 @@ func (n *nemesis) stepDowns(ctx context.Context, rng *rand.Rand) {
 }
 
 // leads lists the leaders of what the tenants have.
-func (n *nemesis) leads() []deploytest.Lead {
+func (n *nemesis) leads() []nodetest.Lead {
 	all := n.cluster.Leads()
 	ours := make(map[string]bool)
 	for _, l := range all {
 		ours[l.Account] = ours[l.Account] || strings.HasPrefix(l.Stream, "q_")
 	}
-	return slices.DeleteFunc(all, func(l deploytest.Lead) bool {
+	return slices.DeleteFunc(all, func(l nodetest.Lead) bool {
 		return !ours[l.Account] || n.plan.Only == "streams" && l.Consumer != ""
 	})
 }

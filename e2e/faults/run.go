@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"dms/deploy"
-	"dms/deploy/deploytest"
+	"dms/deploy/node/nodetest"
 	"dms/e2e/workload"
 	"dms/tenancy"
 )
@@ -49,13 +49,13 @@ func Run(t testing.TB, p Plan, folder string) (*Outcome, error) {
 	}
 	t.Cleanup(func() { nodes.Close() }) // after the nodes have stopped
 	warnings := slog.New(slog.NewTextHandler(nodes, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	cluster := deploytest.StartLogged(t, warnings, func(c *deploy.Config) { c.Disk.Limit = 16 << 30 }) // sparse
+	cluster := nodetest.StartLogged(t, warnings, func(c *deploy.Config) { c.Disk.Limit = 16 << 30 }) // sparse
 	w, err := workload.New(p.Plan, filepath.Join(folder, "history.jsonl"))
 	if err != nil {
 		return nil, err
 	}
 	defer w.Close()
-	for i := range deploytest.Size {
+	for i := range nodetest.Size {
 		w.Place(i, cluster.URL(t, i))
 	}
 	end := time.Now().Add(p.For + p.Drain + time.Hour) // clients keep their tokens to the last
