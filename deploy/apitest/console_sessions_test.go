@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"dms/deploy/internal/devtest"
+	"dms/deploy/node/devtest"
 )
 
 func endsSessions(t *testing.T, s *signInCluster) {

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy/internal/devtest"
+	"dms/deploy/node/devtest"
 
 	"github.com/google/go-cmp/cmp"
 )
