@@ -1,3 +1,2 @@
-// Package deploy assembles a node: it starts the embedded NATS server and the other components in the order of
-// components.go, and stops them in reverse. Tests and other programs can use it to run a real node.
+// Package deploy embeds the shipped files that the binary needs: the changelog, which gives its version, and the runbook.
 package deploy

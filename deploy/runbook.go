@@ -16,8 +16,8 @@ import (
 //go:embed docs/operations/runbook.md
 var runbookText string
 
-// runbookPath is the URL path of the runbook, to which alerts link.
-const runbookPath = "/runbook"
+// RunbookPath is the URL path of the runbook, to which alerts link.
+const RunbookPath = "/runbook"
 
 var linkToFile = regexp.MustCompile(`\[([^\]]+)\]\([^)#][^)]*\)`)
 
@@ -39,7 +39,8 @@ var runbookPage = sync.OnceValues(func() ([]byte, error) {
 	return b.Bytes(), nil
 })
 
-func serveRunbook(w http.ResponseWriter, _ *http.Request) {
+// ServeRunbook responds with the runbook as a web page.
+func ServeRunbook(w http.ResponseWriter, _ *http.Request) {
 	page, err := runbookPage()
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)

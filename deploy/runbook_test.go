@@ -8,7 +8,7 @@ import (
 
 func TestRunbookHasAnAnchorForEachAlert(t *testing.T) {
 	response := httptest.NewRecorder()
-	serveRunbook(response, nil)
+	ServeRunbook(response, nil)
 	page := response.Body.String()
 	for line := range strings.Lines(runbookText) {
 		if alert, ok := strings.CutPrefix(strings.TrimSpace(line), "## "); ok && !strings.Contains(page, `<h2 id="`+strings.ToLower(alert)+`">`) {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy"
+	"dms/deploy/node"
 	"dms/deploy/node/nodetest"
 	"dms/facade/sqs"
 	"dms/tenancy/auth/oidc/oidctest"
@@ -24,9 +24,9 @@ func TestWebIdentityClients(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	idp := oidctest.Start(t)
-	c := nodetest.StartNodes(t, 1, func(c *deploy.Config) {
+	c := nodetest.StartNodes(t, 1, func(c *node.Config) {
 		c.Tenants.TemporaryCredentialsLife = 10 * time.Second
-		c.IdentityProviders = []deploy.IdentityProvider{{ID: "idp", Issuer: idp.URL, Audience: []string{oidctest.Audience}}}
+		c.IdentityProviders = []node.IdentityProvider{{ID: "idp", Issuer: idp.URL, Audience: []string{oidctest.Audience}}}
 	})
 	project, other := string(c.AccessKey(0).Project), string(c.AccessKey(1).Project)
 	for name, command := range map[string][]string{

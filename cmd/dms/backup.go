@@ -11,6 +11,7 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/backup"
+	"dms/deploy/node"
 	"dms/tenancy"
 
 	"github.com/spf13/cobra"
@@ -38,7 +39,7 @@ func (r *reached) keysFolder() (string, error) {
 	if r.config == "" {
 		return r.KeysFolder, nil
 	}
-	c, err := deploy.Check(r.config)
+	c, err := node.Check(r.config)
 	if err != nil {
 		return "", err
 	}
@@ -51,7 +52,7 @@ func (r *reached) client(cmd *cobra.Command) (*backup.Client, error) {
 	}
 	r.CertFile = trustedCAs(r.CertFile)
 	if r.config != "" {
-		c, err := deploy.Check(r.config)
+		c, err := node.Check(r.config)
 		if err != nil {
 			return nil, err
 		}

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"syscall"
 
-	"dms/deploy"
 	"dms/deploy/config"
+	"dms/deploy/node"
 	"dms/tenancy/base/files"
 
 	"github.com/spf13/cobra"
@@ -22,24 +22,24 @@ const serviceUser = "dms"
 
 func newCheck() *cobra.Command {
 	var name string
-	load := func(path string) (deploy.Config, error) {
-		c, err := config.Check(path, func(c deploy.Config) error {
+	load := func(path string) (node.Config, error) {
+		c, err := config.Check(path, func(c node.Config) error {
 			name = cmp.Or(name, defaultUser(c.DataFolder))
 			if name == "" {
-				return deploy.Preflight(c)
+				return node.Preflight(c)
 			}
 			if err := becomeUser(name); err != nil {
 				return fmt.Errorf("--user: %w", err)
 			}
-			return errors.Join(checkReadable(path), deploy.Preflight(c))
+			return errors.Join(checkReadable(path), node.Preflight(c))
 		})
 		if err != nil && name != "" {
 			err = fmt.Errorf("as user %s: %w", name, err)
 		}
 		return c, err
 	}
-	cmd := configuredBy(load, "check", "Validate a configuration file and report all errors", func(cmd *cobra.Command, path string, c deploy.Config) error {
-		for _, warning := range append(c.Warnings(path), deploy.EnvironmentWarnings()...) {
+	cmd := configuredBy(load, "check", "Validate a configuration file and report all errors", func(cmd *cobra.Command, path string, c node.Config) error {
+		for _, warning := range append(c.Warnings(path), node.EnvironmentWarnings()...) {
 			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", warning)
 		}
 		_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s is valid: node %s, data in %s\n", path, c.Node, c.DataFolder)

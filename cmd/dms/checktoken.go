@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"dms/deploy"
 	"dms/deploy/config"
+	"dms/deploy/node"
 	"dms/tenancy"
 	"dms/tenancy/auth/oidc"
 
@@ -52,7 +52,7 @@ func checkToken(cmd *cobra.Command, path, file string) error {
 	if err != nil {
 		return fmt.Errorf("--token: %w", err)
 	}
-	e, err := deploy.ExplainToken(cmd.Context(), c, token)
+	e, err := node.ExplainToken(cmd.Context(), c, token)
 	if err != nil {
 		return err
 	}
@@ -75,11 +75,11 @@ func checkToken(cmd *cobra.Command, path, file string) error {
 }
 
 // tokenConfig loads a configuration file or, without one, describes the dms dev that the environment names.
-func tokenConfig(path string) (deploy.Config, error) {
+func tokenConfig(path string) (node.Config, error) {
 	if path != "" {
-		return deploy.Load(path)
+		return node.Load(path)
 	}
-	c, err := deploy.DevTokenConfig(os.Getenv("DMS_ISSUER"))
+	c, err := node.DevTokenConfig(os.Getenv("DMS_ISSUER"))
 	if err != nil {
 		return c, usage(`--config is required; for dms dev, run ". .dms/dev.env" instead`)
 	}
@@ -97,7 +97,7 @@ func readTokenArgument(cmd *cobra.Command, file string) (string, error) {
 	return config.ParseToken([]byte(text))
 }
 
-func describeToken(c deploy.Config, e oidc.Explanation) (object, [][]string) {
+func describeToken(c node.Config, e oidc.Explanation) (object, [][]string) {
 	table := [][]string{{"Issuer:", cmp.Or(e.Issuer, "-")}, {"Provider:", cmp.Or(e.Provider, "-")}, {"Claims:", cmp.Or(strings.Join(e.Claims, ", "), "-")}}
 	for _, check := range e.Checks {
 		result := "FAILED  "
@@ -133,7 +133,7 @@ func describeToken(c deploy.Config, e oidc.Explanation) (object, [][]string) {
 }
 
 // tokenNotes lists why a node could reject requests with a valid token.
-func tokenNotes(c deploy.Config, id tenancy.Identity) []string {
+func tokenNotes(c node.Config, id tenancy.Identity) []string {
 	notes := []string{}
 	switch {
 	case id.Subject == "":

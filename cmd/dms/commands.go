@@ -8,14 +8,15 @@ import (
 
 	"dms/deploy"
 	"dms/deploy/keyring"
+	"dms/deploy/node"
 
 	"github.com/spf13/cobra"
 )
 
 func newDev() *cobra.Command {
-	var o deploy.DevOptions
+	var o node.DevOptions
 	var definitions string
-	log := deploy.LogOptions{Format: "text"}
+	log := node.LogOptions{Format: "text"}
 	cmd := &cobra.Command{
 		Use:   "dev",
 		Short: "Run a complete local service for development",
@@ -25,7 +26,7 @@ and credentials are written to dev.env in that directory.`,
 		Example: example("dms dev", "dms dev --listen 127.0.0.1:9324 --any-credentials --definitions queues.yaml"),
 		Args:    noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			logger, err := deploy.NewLogger(log, cmd.ErrOrStderr())
+			logger, err := node.NewLogger(log, cmd.ErrOrStderr())
 			if err != nil {
 				return usage(err.Error())
 			}
@@ -36,7 +37,7 @@ and credentials are written to dev.env in that directory.`,
 				}
 				o.Definitions = new(string(file))
 			}
-			d, err := deploy.NewDev(cmd.Context(), o, logger)
+			d, err := node.NewDev(cmd.Context(), o, logger)
 			if err != nil {
 				return err
 			}
@@ -55,14 +56,14 @@ and credentials are written to dev.env in that directory.`,
 	cmd.Flags().StringVar(&definitions, "definitions", "", "apply this definitions `file` to the demo project before serving requests")
 	cmd.Flags().BoolVar(&o.AllowRemote, "allow-remote", false, "allow listening on 0.0.0.0, for other containers; anyone who can connect gets full access")
 	cmd.Flags().StringVar(&o.Admin, "admin", "127.0.0.1:9090", "listen address for /metrics, /livez and /readyz")
-	cmd.Flags().DurationVar(&o.SampleEvery, "sample-every", deploy.Default().Monitoring.SampleEvery, "metrics interval; group states change after six intervals")
+	cmd.Flags().DurationVar(&o.SampleEvery, "sample-every", node.Default().Monitoring.SampleEvery, "metrics interval; group states change after six intervals")
 	cmd.Flags().StringVar(&o.Data, "data", ".dms", "directory for data, keys and dev.env")
 	cmd.Flags().StringVar(&log.Level, "log-level", "warn", "log level: debug, info, warn or error")
 	return cmd
 }
 
 // configuredBy returns a command that needs the configuration of a node, and rejects an invalid one.
-func configuredBy(load func(string) (deploy.Config, error), name, short string, run func(*cobra.Command, string, deploy.Config) error) *cobra.Command {
+func configuredBy(load func(string) (node.Config, error), name, short string, run func(*cobra.Command, string, node.Config) error) *cobra.Command {
 	var path string
 	cmd := &cobra.Command{
 		Use:     name + " --config dms.yaml",

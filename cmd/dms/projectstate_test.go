@@ -4,13 +4,13 @@ import (
 	"strings"
 	"testing"
 
-	"dms/deploy"
+	"dms/deploy/node"
 	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 )
 
 func TestActivateAllAfterAHeldStart(t *testing.T) {
-	c := nodetest.StartNodes(t, 1, func(c *deploy.Config) { c.Tenants.StartHeld = true })
+	c := nodetest.StartNodes(t, 1, func(c *node.Config) { c.Tenants.StartHeld = true })
 	project := c.AccessKey(0).Project
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
 	t.Setenv("DMS_ENDPOINT", c.URL(t, 0))

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"dms/deploy"
+	"dms/deploy/node"
 	"dms/tenancy/auth/oidc/oidctest"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/base/testkit/certtest"
@@ -82,11 +82,11 @@ access_keys: [{id: KEY, secret_file: secret, project: d3500000000000000000000000
 		t.Setenv("OTEL_EXPORTER_OTLP_"+name, value)
 	}
 	complaints := func() string { // connects nowhere
-		c, err := deploy.Check("dms.yaml")
+		c, err := node.Check("dms.yaml")
 		if err != nil {
 			return err.Error()
 		}
-		return strings.Join(append(c.Warnings("dms.yaml"), deploy.EnvironmentWarnings()...), "\n")
+		return strings.Join(append(c.Warnings("dms.yaml"), node.EnvironmentWarnings()...), "\n")
 	}
 	if got := complaints(); got != "" {
 		t.Fatal(got)

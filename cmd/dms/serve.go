@@ -13,26 +13,26 @@ import (
 	"syscall"
 	"time"
 
-	"dms/deploy"
 	"dms/deploy/config"
+	"dms/deploy/node"
 
 	"github.com/coreos/go-systemd/v22/daemon"
 	"github.com/spf13/cobra"
 )
 
 func newServe() *cobra.Command {
-	load := func(path string) (deploy.Config, error) {
-		c, err := deploy.Check(path)
+	load := func(path string) (node.Config, error) {
+		c, err := node.Check(path)
 		if err != nil && os.Getenv("NOTIFY_SOCKET") != "" {
 			err = reportToSystemd(configError{err})
 		}
 		return c, err
 	}
-	return configuredBy(load, "serve", "Run one node of a cluster", func(cmd *cobra.Command, path string, c deploy.Config) error {
+	return configuredBy(load, "serve", "Run one node of a cluster", func(cmd *cobra.Command, path string, c node.Config) error {
 		again := make(chan os.Signal, 1)
 		signal.Notify(again, syscall.SIGHUP)
 		defer signal.Stop(again)
-		return reportToSystemd(deploy.Serve(cmd.Context(), path, c, cmd.ErrOrStderr(), again, startAgain))
+		return reportToSystemd(node.Serve(cmd.Context(), path, c, cmd.ErrOrStderr(), again, startAgain))
 	})
 }
 

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"dms/deploy"
+	"dms/deploy/node"
 
 	"github.com/spf13/cobra"
 )
@@ -28,7 +29,7 @@ const bundleLimit = 32 << 20
 
 func newSupportBundle() *cobra.Command {
 	var out, logFile string
-	cmd := configuredBy(deploy.Check, "support-bundle", "Collect this node's diagnostics, without secrets or messages", func(cmd *cobra.Command, path string, c deploy.Config) error {
+	cmd := configuredBy(node.Check, "support-bundle", "Collect this node's diagnostics, without secrets or messages", func(cmd *cobra.Command, path string, c node.Config) error {
 		if out == "" {
 			out = fmt.Sprintf("dms-%s-%s.tar.gz", c.Node, time.Now().UTC().Format("20060102-150405"))
 		}
@@ -77,7 +78,7 @@ func (b *bundle) add(name string, data []byte, err error) {
 	}
 }
 
-func (b *bundle) collect(ctx context.Context, path string, c deploy.Config) {
+func (b *bundle) collect(ctx context.Context, path string, c node.Config) {
 	version, err := json.MarshalIndent(deploy.Build(), "", "  ")
 	b.add("version.json", version, err)
 	text, err := os.ReadFile(path)

@@ -6,12 +6,12 @@ import (
 	"net/netip"
 	"strings"
 
-	"dms/deploy"
+	"dms/deploy/node"
 	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 )
 
-func behindLocalProxy(c *deploy.Config) {
+func behindLocalProxy(c *node.Config) {
 	c.API.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 }
 

@@ -11,14 +11,14 @@ import (
 	"sync"
 	"testing"
 
-	"dms/deploy"
+	"dms/deploy/node"
 	"dms/deploy/node/nodetest"
 	"dms/tenancy/base/testkit"
 )
 
 func TestANodeServesThroughItsPeersWhileItCatchesUp(t *testing.T) {
 	t.Parallel()
-	c := nodetest.Start(t, func(c *deploy.Config) { c.Tenants.Limits.Stored = 600 << 20 })
+	c := nodetest.Start(t, func(c *node.Config) { c.Tenants.Limits.Stored = 600 << 20 })
 	a := twoAPIs{T: t, cluster: c, rest: c.Manager(t, 0)}
 	queue, group := a.rest.MakeQueue()
 	thousand := `{"messages":[` + strings.Repeat(`{"body":"old"},`, 999) + `{"body":"old"}]}`
@@ -37,7 +37,7 @@ func TestANodeServesThroughItsPeersWhileItCatchesUp(t *testing.T) {
 
 // useWhileCatchingUp runs the third node until it is ready, and reports whether it served requests before that.
 func useWhileCatchingUp(a twoAPIs, queue, group string) bool {
-	n, err := deploy.New(a.Context(), a.cluster.Config(2), slog.New(slog.DiscardHandler))
+	n, err := node.New(a.Context(), a.cluster.Config(2), slog.New(slog.DiscardHandler))
 	a.check(err)
 	var starting sync.WaitGroup
 	defer starting.Wait()

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy"
 	"dms/deploy/backup"
+	"dms/deploy/node"
 	"dms/deploy/node/nodetest"
 	"dms/mapping/schema"
 	"dms/tenancy"
@@ -20,7 +20,7 @@ import (
 // Queues hibernate and resume at any point of a pass, beside a busy topic.
 func TestAFollowerKeepsUpWithHibernation(t *testing.T) {
 	t.Parallel()
-	f := newFreezeTest(t, nodetest.StartNodes(t, 1, func(o *deploy.Config) { o.Queues.SleepAfter = time.Second }))
+	f := newFreezeTest(t, nodetest.StartNodes(t, 1, func(o *node.Config) { o.Queues.SleepAfter = time.Second }))
 	kept, topic := f.create("kept"), f.topic("events")
 	f.subscribeRaw(topic, "kept")
 	var queues []string

@@ -20,7 +20,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy"
+	"dms/deploy/node"
 	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit/porttest"
@@ -186,11 +186,11 @@ func TestMonitoringWithPrometheusAlertmanagerAndOTLP(t *testing.T) {
 		}
 	})
 	var logged nodetest.Log
-	log, err := deploy.NewLogger(deploy.LogOptions{Level: "info", Format: "json"}, &logged)
+	log, err := node.NewLogger(node.LogOptions{Level: "info", Format: "json"}, &logged)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := nodetest.StartLogged(t, log, watched, func(o *deploy.Config) {
+	c := nodetest.StartLogged(t, log, watched, func(o *node.Config) {
 		o.Monitoring.AlertmanagerURL = manager
 		o.Log.Format, o.Log.Requests, o.Log.RequestsTo = "json", true, &logged
 	})

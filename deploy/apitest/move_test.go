@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"dms/deploy"
 	"dms/deploy/backup"
+	"dms/deploy/node"
 	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 )
@@ -16,7 +16,7 @@ import (
 func TestMoveChecksTheDestinationAndKeepsSettings(t *testing.T) {
 	t.Parallel()
 	east := newFreezeTest(t, nodetest.StartNodes(t, 1, watched, allowLoopbackTargets))
-	west := east.on(nodetest.StartNodes(t, 1, watched, func(o *deploy.Config) { o.KeysFolder = east.cluster.Config(0).KeysFolder }))
+	west := east.on(nodetest.StartNodes(t, 1, watched, func(o *node.Config) { o.KeysFolder = east.cluster.Config(0).KeysFolder }))
 	move := func(from, to freezeTest, ignoreWarnings bool, failure string) {
 		t.Helper()
 		_, err := backup.Move{

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy"
 	"dms/deploy/backup"
+	"dms/deploy/node"
 	"dms/deploy/node/nodetest"
 	"dms/mapping"
 	"dms/mapping/domain"
@@ -25,10 +25,10 @@ import (
 )
 
 // startSites returns clusters with the same keys.
-func startSites(t *testing.T, n int, options ...func(*deploy.Config)) []*nodetest.Cluster {
+func startSites(t *testing.T, n int, options ...func(*node.Config)) []*nodetest.Cluster {
 	all := []*nodetest.Cluster{nodetest.StartNodes(t, 1, options...)}
 	for len(all) < n {
-		all = append(all, nodetest.StartNodes(t, 1, append(options, func(o *deploy.Config) { o.KeysFolder = all[0].Config(0).KeysFolder })...))
+		all = append(all, nodetest.StartNodes(t, 1, append(options, func(o *node.Config) { o.KeysFolder = all[0].Config(0).KeysFolder })...))
 	}
 	return all
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"dms/deploy"
+	"dms/deploy/node"
 	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 	"dms/tenancy/base/testkit"
@@ -46,8 +46,8 @@ func createTenants(admin *nodetest.Caller, n int) (last adminProject) {
 func TestTenantsReserveNoSpace(t *testing.T) {
 	t.Parallel()
 	// The size limits of four audit streams add up to this limit.
-	c := nodetest.Start(t, func(o *deploy.Config) { o.Disk.Limit = 256 << 20 })
-	if err := deploy.Preflight(c.Config(0)); err != nil {
+	c := nodetest.Start(t, func(o *node.Config) { o.Disk.Limit = 256 << 20 })
+	if err := node.Preflight(c.Config(0)); err != nil {
 		t.Errorf("check of a running node: %v", err)
 	}
 	admin := adminCaller(t, c)
@@ -90,7 +90,7 @@ func TestTenantsReserveNoSpace(t *testing.T) {
 func TestAConfiguredProjectThatDoesNotFitIsCreatedLater(t *testing.T) {
 	t.Parallel()
 	var log testkit.Buffer
-	c := nodetest.StartLogged(t, slog.New(slog.NewTextHandler(&log, nil)), func(o *deploy.Config) {
+	c := nodetest.StartLogged(t, slog.New(slog.NewTextHandler(&log, nil)), func(o *node.Config) {
 		o.Tenants.Overcommit, o.Tenants.Limits.Stored, o.Tenants.AutoProvision = 1, 600<<20, false
 	})
 	testkit.Eventually(t, func() (string, bool) { return log.String(), strings.Contains(log.String(), "raise tenants.overcommit") })

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy"
 	"dms/deploy/backup"
 	"dms/deploy/engine/enginetest"
+	"dms/deploy/node"
 	"dms/deploy/node/nodetest"
 	"dms/monitor/webhook"
 	"dms/tenancy"
@@ -47,7 +47,7 @@ func TestHTTPTargets(t *testing.T) {
 	}))
 	t.Cleanup(endpoint.Close)
 	log := new(nodetest.Log)
-	c := nodetest.StartLogged(t, slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})), watched, func(o *deploy.Config) { o.Targets.Allow = []string{endpoint.URL} })
+	c := nodetest.StartLogged(t, slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug})), watched, func(o *node.Config) { o.Targets.Allow = []string{endpoint.URL} })
 	subtests := concurrently(t)
 	defer subtests.wait()
 	for name, test := range map[string]func(pushTest){

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"testing"
 
-	"dms/deploy"
 	"dms/deploy/engine/enginetest"
+	"dms/deploy/node"
 	"dms/deploy/node/nodetest"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -53,7 +53,7 @@ func TestConcurrentCreatesOfOneNameHaveOneWinner(t *testing.T) {
 // raceForNames lets two nodes race for that many names in each of four lanes.
 func raceForNames(t *testing.T, names int) {
 	const lanes = 4
-	c := nodetest.Start(t, func(c *deploy.Config) { c.Tenants.Limits.Queues = 500 })
+	c := nodetest.Start(t, func(c *node.Config) { c.Tenants.Limits.Queues = 500 })
 	nodes := [2]*nodetest.Caller{c.Manager(t, 0), c.Manager(t, 1)}
 	var wg sync.WaitGroup
 	for lane := range lanes {

@@ -19,10 +19,10 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy"
 	"dms/deploy/backup"
 	"dms/deploy/engine/enginetest"
 	"dms/deploy/keyring"
+	"dms/deploy/node"
 	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 )
@@ -65,7 +65,7 @@ func TestSNSOverHTTP(t *testing.T) {
 	}
 }
 
-func allowLoopbackTargets(o *deploy.Config) {
+func allowLoopbackTargets(o *node.Config) {
 	o.Targets.Allow, o.Targets.ShowResponses = []string{"http://127.0.0.1"}, true
 }
 

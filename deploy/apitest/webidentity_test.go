@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy"
+	"dms/deploy/node"
 	"dms/deploy/node/nodetest"
 	awssqs "dms/facade/sqs"
 	"dms/tenancy"
@@ -152,10 +152,10 @@ func TestWebIdentity(t *testing.T) {
 	cert, key, ca := filepath.Join(dir, "crt"), filepath.Join(dir, "key"), filepath.Join(dir, "ca")
 	certtest.Write(t, authority.Issue(t, "api"), cert, key)
 	certtest.WriteFile(t, ca, authority.PEM())
-	c := nodetest.Start(t, behindLocalProxy, func(c *deploy.Config) {
+	c := nodetest.Start(t, behindLocalProxy, func(c *node.Config) {
 		c.API.TLSCertFile, c.API.TLSKeyFile, c.API.ClientCAFile = cert, key, ca
 		c.Tenants.BoundOnly, c.Tenants.TemporaryCredentialsLife = map[tenancy.ProjectID]bool{boundOnly: true}, 90*time.Minute
-		c.IdentityProviders = []deploy.IdentityProvider{{ID: "idp", Issuer: idp.URL, Audience: []string{oidctest.Audience}, ClockSkew: time.Second}}
+		c.IdentityProviders = []node.IdentityProvider{{ID: "idp", Issuer: idp.URL, Audience: []string{oidctest.Audience}, ClockSkew: time.Second}}
 	})
 	clientWith := func(certificates ...tls.Certificate) *http.Client {
 		return &http.Client{CheckRedirect: testkit.NoRedirect, Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: authority.Pool(), Certificates: certificates}}}

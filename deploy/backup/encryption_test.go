@@ -17,9 +17,9 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy"
 	"dms/deploy/backup"
 	"dms/deploy/keyring"
+	"dms/deploy/node"
 	"dms/deploy/node/nodetest"
 
 	"github.com/klauspost/compress/s2"
@@ -66,7 +66,7 @@ func unencrypted(c *backup.Client) *backup.Client {
 
 func TestBackupFilesRevealNoContent(t *testing.T) {
 	t.Parallel()
-	source := nodetest.Start(t, func(c *deploy.Config) {
+	source := nodetest.Start(t, func(c *node.Config) {
 		c.Targets.Allow, c.Monitoring.WebhookAllow = []string{"http://127.0.0.1"}, []string{"http://127.0.0.0/8"}
 	})
 	endpoint := httptest.NewServer(http.NotFoundHandler())

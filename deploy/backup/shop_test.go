@@ -7,15 +7,15 @@ import (
 	"strings"
 	"testing"
 
-	"dms/deploy"
 	"dms/deploy/backup"
 	"dms/deploy/engine/enginetest"
+	"dms/deploy/node"
 	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 )
 
 func startCluster(t *testing.T) *nodetest.Cluster {
-	return nodetest.Start(t, func(c *deploy.Config) { c.Disk.Limit, c.Tenants.Limits.Stored = 4<<30, 32<<20 })
+	return nodetest.Start(t, func(c *node.Config) { c.Disk.Limit, c.Tenants.Limits.Stored = 4<<30, 32<<20 })
 }
 
 // shop is a project of a running cluster, used over REST.

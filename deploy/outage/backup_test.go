@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy"
 	"dms/deploy/backup"
+	"dms/deploy/node"
 	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 )
@@ -101,7 +101,7 @@ func produced(via *nodetest.Caller, queue string) int {
 
 func TestABackupUnderLoadBringsADestroyedClusterBack(t *testing.T) {
 	t.Parallel() // it waits more than it works
-	c := nodetest.Start(t, func(c *deploy.Config) { c.Queues.SleepAfter = time.Second })
+	c := nodetest.Start(t, func(c *node.Config) { c.Queues.SleepAfter = time.Second })
 	via := c.Manager(t, 0)
 	queue, group := via.MakeQueue()
 	refunds, done := makeRefunds(t, via)

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"testing"
 
-	"dms/deploy"
+	"dms/deploy/node"
 	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 )
@@ -113,7 +113,7 @@ func TestFullDisksRefuseSendsAndRecover(t *testing.T) {
 	for i := range disks {
 		disks[i] = smallDisk(t, disk)
 	}
-	c := nodetest.Start(t, func(o *deploy.Config) {
+	c := nodetest.Start(t, func(o *node.Config) {
 		for i := range disks {
 			if o.Node == fmt.Sprintf("n%d", i+1) {
 				o.DataFolder = filepath.Join(disks[i], "data")

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"testing"
 
-	"dms/deploy"
 	"dms/deploy/engine"
 	"dms/deploy/keyring"
+	"dms/deploy/node"
 	"dms/deploy/node/nodetest"
 	"dms/tenancy"
 )
@@ -44,7 +44,7 @@ func plainly(t *testing.T, dir, text string) (files, holding int) {
 
 func TestAnEncryptedStoreShowsNothingAndSurvivesACrashOfAll(t *testing.T) {
 	t.Parallel() // it waits more than it works
-	c := nodetest.Start(t, scrubOften, func(o *deploy.Config) { o.Disk.Encrypted = true })
+	c := nodetest.Start(t, scrubOften, func(o *node.Config) { o.Disk.Encrypted = true })
 	project := c.AccessKey(0).Project
 	via := func(i int) *nodetest.Caller {
 		return nodetest.NewCaller(t, c.URL(t, i), project, c.Token(t, project, tenancy.Manager))
@@ -80,7 +80,7 @@ func TestAnEncryptedStoreShowsNothingAndSurvivesACrashOfAll(t *testing.T) {
 	c.Stop(t, 0)
 	plain := c.Config(0)
 	plain.Disk.Encrypted = false
-	n, err := deploy.New(t.Context(), plain, slog.New(slog.DiscardHandler))
+	n, err := node.New(t.Context(), plain, slog.New(slog.DiscardHandler))
 	if !errors.Is(err, engine.ErrEncrypted) {
 		t.Errorf("a node without the key starts on encrypted data: %v", err)
 	}
@@ -95,7 +95,7 @@ func TestAnEncryptedStoreShowsNothingAndSurvivesACrashOfAll(t *testing.T) {
 // file that was written under the old key is left then, and nobody needs it any more.
 func TestTheKeyOfTheStoreIsRotatedUnderLoad(t *testing.T) {
 	t.Parallel() // it waits more than it works
-	c := nodetest.Start(t, func(o *deploy.Config) { o.Disk.Encrypted = true })
+	c := nodetest.Start(t, func(o *node.Config) { o.Disk.Encrypted = true })
 	project := c.AccessKey(0).Project
 	via := func(i int) *nodetest.Caller {
 		return nodetest.NewCaller(t, c.URL(t, i), project, c.Token(t, project, tenancy.Manager))

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy"
+	"dms/deploy/node"
 	"dms/deploy/node/nodetest"
 )
 
@@ -154,7 +154,7 @@ func TestNodesJoinAndLeaveUnderLoad(t *testing.T) {
 
 	// It is refused when it comes back, also with an empty disk.
 	refused := func(what string) {
-		n, err := deploy.New(t.Context(), c.Config(0), slog.New(slog.DiscardHandler))
+		n, err := node.New(t.Context(), c.Config(0), slog.New(slog.DiscardHandler))
 		if err == nil {
 			err = n.Start(t.Context())
 			if stopped := n.Stop(t.Context()); stopped != nil {

@@ -13,7 +13,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
-// The permissions test in package deploy reads this table, and fails for an action that it does not call.
+// The permissions test in package node reads this table, and fails for an action that it does not call.
 func TestAWSActionTable(t *testing.T) {
 	var lines []string
 	for version, actions := range newActionTable() {

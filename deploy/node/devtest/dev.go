@@ -6,13 +6,13 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy"
+	"dms/deploy/node"
 )
 
 // Run runs dms dev on free ports until the test ends. It writes dev.env to folder.
 func Run(t *testing.T, folder string) {
 	t.Helper()
-	d, err := deploy.NewDev(t.Context(), deploy.DevOptions{
+	d, err := node.NewDev(t.Context(), node.DevOptions{
 		Listen: "127.0.0.1:0", Admin: "127.0.0.1:0", Data: folder, DiskLimit: 1 << 30,
 	}, slog.New(slog.DiscardHandler))
 	if err != nil {

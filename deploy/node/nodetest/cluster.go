@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"dms/deploy"
 	"dms/deploy/engine"
 	"dms/deploy/keyring"
+	"dms/deploy/node"
 	"dms/deploy/node/servers"
 	"dms/tenancy"
 	"dms/tenancy/auth/accesskey"
@@ -42,32 +42,32 @@ type Cluster struct {
 	log    *slog.Logger
 
 	mu      sync.Mutex
-	configs []deploy.Config
-	nodes   []*deploy.Node // nil while one is stopped
+	configs []node.Config
+	nodes   []*node.Node // nil while one is stopped
 }
 
 // Start runs three nodes below t.TempDir and stops them when the test ends. Options may
 // change the configuration of each node before it starts.
-func Start(t testing.TB, options ...func(*deploy.Config)) *Cluster {
+func Start(t testing.TB, options ...func(*node.Config)) *Cluster {
 	t.Helper()
 	return StartNodes(t, Size, options...)
 }
 
 // StartLogged is Start with a log for all nodes.
-func StartLogged(t testing.TB, log *slog.Logger, options ...func(*deploy.Config)) *Cluster {
+func StartLogged(t testing.TB, log *slog.Logger, options ...func(*node.Config)) *Cluster {
 	t.Helper()
 	return start(t, Size, log, options)
 }
 
 // StartNodes is Start with another number of nodes. One is a cluster of one machine.
-func StartNodes(t testing.TB, size int, options ...func(*deploy.Config)) *Cluster {
+func StartNodes(t testing.TB, size int, options ...func(*node.Config)) *Cluster {
 	t.Helper()
 	return start(t, size, slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})), options)
 }
 
-func start(t testing.TB, size int, log *slog.Logger, options []func(*deploy.Config)) *Cluster {
+func start(t testing.TB, size int, log *slog.Logger, options []func(*node.Config)) *Cluster {
 	t.Helper()
-	c := &Cluster{dir: t.TempDir(), log: log, configs: make([]deploy.Config, size), nodes: make([]*deploy.Node, size)}
+	c := &Cluster{dir: t.TempDir(), log: log, configs: make([]node.Config, size), nodes: make([]*node.Node, size)}
 	keysFolder := filepath.Join(c.dir, "keys")
 	if err := keyring.Init(keysFolder); err != nil {
 		t.Fatal(err)
@@ -91,10 +91,10 @@ func start(t testing.TB, size int, log *slog.Logger, options []func(*deploy.Conf
 }
 
 // configure makes the configuration of every node.
-func (c *Cluster) configure(keysFolder string, addresses []string, options []func(*deploy.Config)) error {
-	var peers []deploy.Peer
+func (c *Cluster) configure(keysFolder string, addresses []string, options []func(*node.Config)) error {
+	var peers []node.Peer
 	for i, a := range addresses {
-		peers = append(peers, deploy.Peer{Name: fmt.Sprintf("n%d", i+1), Address: a})
+		peers = append(peers, node.Peer{Name: fmt.Sprintf("n%d", i+1), Address: a})
 	}
 	configured, err := c.accessKeys()
 	if err != nil {
@@ -104,13 +104,13 @@ func (c *Cluster) configure(keysFolder string, addresses []string, options []fun
 		peers[0].Name = engine.LocalName(0)
 	}
 	for i, p := range peers {
-		o := deploy.Default()
+		o := node.Default()
 		o.Node = p.Name
 		o.DataFolder = filepath.Join(c.dir, p.Name)
 		o.KeysFolder = keysFolder
 		o.API.Listen, o.Admin.Listen = "127.0.0.1:0", "127.0.0.1:0"
 		if len(peers) > 1 {
-			o.Cluster = deploy.ClusterOptions{Listen: p.Address, Peers: peers}
+			o.Cluster = node.ClusterOptions{Listen: p.Address, Peers: peers}
 		}
 		o.Disk.Limit, o.Disk.KeepFree, o.Disk.Reserve = diskLimit, 64<<20, 1<<20
 		o.Tenants.AutoProvision = true
@@ -124,9 +124,9 @@ func (c *Cluster) configure(keysFolder string, addresses []string, options []fun
 }
 
 // accessKeys makes two projects with a manager's access key each.
-func (c *Cluster) accessKeys() ([]deploy.AccessKey, error) {
+func (c *Cluster) accessKeys() ([]node.AccessKey, error) {
 	c.access = nil
-	var out []deploy.AccessKey
+	var out []node.AccessKey
 	for i := range 2 {
 		k := accesskey.Key{
 			ID: fmt.Sprintf("TESTKEY%d", i+1), Secret: accesskey.Secret(randomHex(32)),
@@ -138,7 +138,7 @@ func (c *Cluster) accessKeys() ([]deploy.AccessKey, error) {
 			return nil, err
 		}
 		c.access = append(c.access, k)
-		out = append(out, deploy.AccessKey{ID: k.ID, SecretFile: path, Project: k.Project, ProjectName: k.ProjectName, Roles: k.Roles})
+		out = append(out, node.AccessKey{ID: k.ID, SecretFile: path, Project: k.Project, ProjectName: k.ProjectName, Roles: k.Roles})
 	}
 	return out, nil
 }
@@ -157,7 +157,7 @@ func (c *Cluster) startAll(t testing.TB, away ...int) error {
 			continue
 		}
 		started = append(started, i)
-		n, err := deploy.New(t.Context(), c.configs[i], c.log)
+		n, err := node.New(t.Context(), c.configs[i], c.log)
 		if err != nil {
 			return errors.Join(err, c.stopAll(true))
 		}
@@ -208,7 +208,7 @@ func (c *Cluster) stopAll(discard bool) error {
 }
 
 // Node returns the node i, from 0. It is an error while the node is stopped.
-func (c *Cluster) Node(t testing.TB, i int) *deploy.Node {
+func (c *Cluster) Node(t testing.TB, i int) *node.Node {
 	t.Helper()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -246,7 +246,7 @@ func (c *Cluster) Token(t testing.TB, project tenancy.ProjectID, roles ...tenanc
 // TokenUntil seals a token that every node accepts until the end, in whole seconds.
 func (c *Cluster) TokenUntil(t testing.TB, end time.Time, project tenancy.ProjectID, roles ...tenancy.Role) string {
 	t.Helper()
-	sealer, err := deploy.NewSealer(c.keys)
+	sealer, err := node.NewSealer(c.keys)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -281,7 +281,7 @@ func (c *Cluster) Stop(t testing.TB, i int) {
 // Restart runs the node i again on its data. The API may listen on another port.
 func (c *Cluster) Restart(t testing.TB, i int) {
 	t.Helper()
-	n, err := deploy.New(t.Context(), c.configs[i], c.log)
+	n, err := node.New(t.Context(), c.configs[i], c.log)
 	if err != nil {
 		t.Fatal(err)
 	}

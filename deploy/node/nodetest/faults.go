@@ -7,8 +7,8 @@ import (
 	"slices"
 	"testing"
 
-	"dms/deploy"
 	"dms/deploy/engine"
+	"dms/deploy/node"
 	"dms/tenancy/base/testkit/porttest"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -44,14 +44,14 @@ func (c *Cluster) RestartAll(t testing.TB) {
 }
 
 // Config is what the node i was started with last.
-func (c *Cluster) Config(i int) deploy.Config {
+func (c *Cluster) Config(i int) node.Config {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.configs[i]
 }
 
 // Change sets something of the node i, which is stopped, for its next start.
-func (c *Cluster) Change(t testing.TB, i int, f func(*deploy.Config)) {
+func (c *Cluster) Change(t testing.TB, i int, f func(*node.Config)) {
 	t.Helper()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -89,7 +89,7 @@ func (c *Cluster) Replace(t testing.TB, i int, name string) {
 	o.Node, o.DataFolder = name, filepath.Join(c.dir, name)
 	o.Cluster.Listen = address
 	o.Cluster.Peers = slices.Clone(o.Cluster.Peers)
-	o.Cluster.Peers[i] = deploy.Peer{Name: name, Address: address}
+	o.Cluster.Peers[i] = node.Peer{Name: name, Address: address}
 }
 
 // Grow makes three nodes of a cluster of one machine, which is stopped. StartAll starts them.
@@ -99,15 +99,15 @@ func (c *Cluster) Grow(t testing.TB) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	one := c.configs[0]
-	var peers []deploy.Peer
+	var peers []node.Peer
 	for i, address := range addresses {
-		peers = append(peers, deploy.Peer{Name: engine.LocalName(i), Address: address})
+		peers = append(peers, node.Peer{Name: engine.LocalName(i), Address: address})
 	}
-	c.configs, c.nodes = nil, make([]*deploy.Node, Size)
+	c.configs, c.nodes = nil, make([]*node.Node, Size)
 	for _, p := range peers {
 		o := one
 		o.Node, o.DataFolder = p.Name, filepath.Join(c.dir, "grown", p.Name)
-		o.Cluster = deploy.ClusterOptions{Listen: p.Address, Peers: peers}
+		o.Cluster = node.ClusterOptions{Listen: p.Address, Peers: peers}
 		if err := os.MkdirAll(o.DataFolder, 0o700); err != nil {
 			t.Fatal(err)
 		}
@@ -128,7 +128,7 @@ func (c *Cluster) Add(t testing.TB, name string) int {
 	o := c.configs[0]
 	o.Node, o.DataFolder = name, filepath.Join(c.dir, name)
 	o.Cluster.Listen = address
-	o.Cluster.Peers = append(slices.Clone(o.Cluster.Peers), deploy.Peer{Name: name, Address: address})
+	o.Cluster.Peers = append(slices.Clone(o.Cluster.Peers), node.Peer{Name: name, Address: address})
 	c.configs, c.nodes = append(c.configs, o), append(c.nodes, nil)
 	return len(c.nodes) - 1
 }

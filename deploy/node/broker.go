@@ -1,0 +1,120 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"dms/deploy/engine"
+	"dms/deploy/maintenance"
+	"dms/deploy/node/servers"
+	"dms/deploy/node/task"
+	"dms/deploy/stats"
+	"dms/deploy/upgrade"
+	"dms/facade"
+	"dms/mapping"
+	"dms/monitor/webhook"
+	"dms/tenancy"
+	"dms/tenancy/accounts"
+	"dms/tenancy/base/panics"
+)
+
+// connectNodes opens the NATS connection for messages between nodes, unless this is the only node.
+func (n *Node) connectNodes(ctx context.Context) (stop, error) {
+	if n.apiNodes == 1 {
+		return nil, nil
+	}
+	err := task.Retry(ctx, n.log, "connect to the other nodes", func(ctx context.Context) (err error) {
+		n.peerConn, err = n.tenants.accounts.Connect(ctx, accounts.Control)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return closing(n.peerConn.Close), nil
+}
+
+// startBroker creates the broker, which stores queues, consumer groups and messages in streams.
+func (n *Node) startBroker(context.Context) (stop, error) {
+	sealing, err := n.keys.Sealing("handle")
+	if err != nil {
+		return nil, err
+	}
+	targetKeys, err := n.keys.Sealing("targets")
+	if err != nil {
+		return nil, err
+	}
+	if n.pusher, err = n.newPusher(); err != nil {
+		return nil, err
+	}
+	n.stats = stats.Queues{
+		Nodes: n.nodes, Servers: n.storage, Accounts: n.tenants.accounts, Projects: n.tenants.registry,
+		Traffic: &n.traffic, CatchingUp: n.catchingUp.Load,
+	}
+	features := &upgrade.Features{Projects: n.tenants.registry, Tasks: n.background, Log: n.log}
+	subscriptions, endpoints := facade.NewCompilers(n.snsKeys, n.config.API.PublicURL, n.accountNumbers)
+	n.broker, err = mapping.New(mapping.Options{
+		Pusher: n.pusher, TargetKeys: targetKeys,
+		Tenants: &n.tenants, SealingKeys: sealing, Nodes: n.apiNodes, CurrentNodes: n.nodes.Count,
+		Damaged: n.repair.Suspect, Unreadable: n.unreadable,
+		Fronts: n.stats.FirstMessages, Held: n.usage.Held, Fullest: n.usage.Fullest,
+		HasSpace:   n.usage.HasSpace,
+		Attendance: n.stats.Attendance(), Between: n.peerConn, MakeRoom: n.hibernator.MakeRoom, Log: n.log,
+		CompileSubscription: subscriptions, CompileEndpoint: endpoints,
+		Node: n.config.Node, Rest: n.hibernator.Ask, Crowded: n.hibernator.Crowded, MadeAsleep: n.hibernator.Enabled,
+		Overloaded:  func() bool { return servers.Load(n.storage).Overloaded },
+		AllowCopies: features.UseCopies, AllowTargets: features.UseTargets, AllowDelivery: features.UseDelivery,
+		AllowAuthorization: features.UseAuthorization, BatchIDs: features.UsesBatchIDs,
+		MemoryPressure: n.slowsAllTargets, Memory: n.ledger, Suspended: n.tenants.suspended,
+	})
+	if err != nil {
+		return nil, err
+	}
+	n.stats.Broker, n.hibernator.Broker = n.broker, n.broker
+	for _, s := range n.storage.Supervisors() {
+		s.BeforeWork(n.broker.WriteThrough)
+	}
+	return func(ctx context.Context) error {
+		defer n.pusher.Close()
+		return n.broker.Close(ctx)
+	}, nil
+}
+
+// gatherWrites makes the broker gather its writes to a stream while one of the stream's followers lags.
+func (n *Node) gatherWrites() (func(), error) {
+	return engine.OnGather(n.system, func(account, stream string, period time.Duration) {
+		n.broker.GatherWrites(tenancy.ProjectID(account), stream, period)
+	})
+}
+
+func (n *Node) watchKeyRotation() (func(), error) { return n.rotation.Start(n.config, n.reseal) }
+
+func (n *Node) scanDeliveries() (wait func()) {
+	scan := &maintenance.DeliveryScan{Servers: n.storage, Projects: n.tenants.registry, Broker: n.broker, Log: n.log}
+	return scan.Start(n.background)
+}
+
+// newPusher returns the HTTP client that pushes messages to the URLs of consumer groups and SNS subscriptions.
+func (n *Node) newPusher() (*webhook.Pusher, error) {
+	allowed, err := n.config.Targets.Allowed()
+	if err != nil {
+		return nil, err
+	}
+	return webhook.NewPusher(webhook.PushOptions{Allowed: allowed, ShowResponses: n.config.Targets.ShowResponses}), nil
+}
+
+// reseal re-encrypts all stored secrets with the newest key.
+func (n *Node) reseal(ctx context.Context) error {
+	err := errors.Join(n.keystore.Reseal(ctx), n.alarms.Reseal(ctx))
+	for _, p := range n.tenants.registry.All() {
+		if maintenance.MayPush(p) {
+			err = errors.Join(err, n.resealTargets(ctx, p.ID))
+		}
+	}
+	return errors.Join(err, n.snsKeys.Rotate(ctx))
+}
+
+func (n *Node) resealTargets(ctx context.Context, id tenancy.ProjectID) (err error) {
+	defer panics.Recover(n.log.With("project", string(id)), "key rotation", &err)
+	return n.broker.ResealTargets(ctx, id)
+}

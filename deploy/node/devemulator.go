@@ -1,0 +1,87 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"path/filepath"
+	"time"
+
+	"dms/deploy/node/task"
+	"dms/tenancy"
+	"dms/tenancy/base/files"
+)
+
+// demoQueues is the queue limit of the demo project. Test suites often create a queue for each test.
+const demoQueues = 1000
+
+// prepareDemo raises the demo project's queue limit if the limit still has its default value, even in an existing data
+// directory. It then applies definitions, the optional text of a definitions file, to the project.
+func (d *Dev) prepareDemo(ctx context.Context, definitions *string) error {
+	var demo tenancy.Project
+	err := task.Retry(ctx, d.log, "raise the queue limit of the demo project", func(ctx context.Context) (err error) {
+		if demo, err = d.tenants.registry.Project(devProjects()[0].ID); err != nil || demo.Limits.Queues != tenancy.DefaultLimits().Queues {
+			return nil // a project that is unavailable must not prevent the start
+		}
+		demo, err = d.tenants.registry.Change(ctx, demo.ID, func(p tenancy.Project) (tenancy.Project, error) {
+			p.Limits.Queues = demoQueues
+			return p, nil
+		})
+		return err
+	})
+	switch {
+	case err != nil || definitions == nil:
+		return err
+	case demo.ID == "":
+		return errors.New("cannot apply definitions: the demo project is unavailable")
+	}
+	return d.facade.Preload(ctx, demo, []byte(*definitions))
+}
+
+// isWildcard reports whether a listen address covers all interfaces, and therefore also loopback.
+func isWildcard(address string) bool {
+	host, _, err := net.SplitHostPort(address)
+	return err == nil && net.ParseIP(host).IsUnspecified()
+}
+
+// urlHost returns the host and port to use in URLs for a listen address. In dms dev it replaces a wildcard host with
+// 127.0.0.1, because the development identity provider requires a loopback URL.
+func (n *Node) urlHost(address string) string {
+	if _, port, _ := net.SplitHostPort(address); n.localURL && isWildcard(address) {
+		return net.JoinHostPort("127.0.0.1", port)
+	}
+	return address
+}
+
+const devTokenRotation = time.Hour
+
+// tokenFile returns the path of the file that holds an access token of the demo user. The file stands in for the token that
+// Kubernetes mounts into a pod.
+func (d *Dev) tokenFile() string { return filepath.Join(d.dir, "token") }
+
+func (d *Dev) writeTokenFile() error {
+	token, err := d.provider.MintAccess(devUser, "", devTokenTTL)
+	if err == nil {
+		err = files.Replace(d.tokenFile(), []byte(token)) // omit the final line break, because some AWS SDKs would send it with the token
+	}
+	if err != nil {
+		return fmt.Errorf("write the token file: %w", err)
+	}
+	return nil
+}
+
+func (d *Dev) rotateTokenFile(ctx context.Context) {
+	tick := time.NewTicker(devTokenRotation)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		if err := d.writeTokenFile(); err != nil {
+			d.log.WarnContext(ctx, "failed to rotate the token file; its token will expire", "err", err)
+		}
+	}
+}

@@ -1,0 +1,197 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"os"
+	"time"
+
+	"dms/deploy/engine"
+	"dms/deploy/membership"
+	"dms/deploy/memory"
+	"dms/deploy/node/servers"
+
+	"github.com/coreos/go-systemd/v22/daemon"
+)
+
+// Start waits for a cluster quorum and starts the API. It returns when the node serves requests, ctx ends or the node
+// fails. The API responds 503 until it has started.
+func (n *Node) Start(ctx context.Context) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.started {
+		return errStarted
+	}
+	n.started = true
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer context.AfterFunc(n.background.Context, func() { cancel(errStopped) })()
+	defer context.AfterFunc(n.failure, func() { cancel(context.Cause(n.failure)) })()
+
+	n.log.Info("waiting for the cluster", "api", n.URL(), "admin", n.AdminURL())
+	_, others := n.components()
+	if err := n.start(ctx, others); err != nil {
+		return cmp.Or(context.Cause(n.failure), err)
+	}
+	n.log.Info("ready", "api", n.URL(), "admin", n.AdminURL())
+	return nil
+}
+
+// fail marks the node as not ready and reports its first failure. Further failures are only logged.
+func (n *Node) fail(err error) {
+	n.draining.Store(true)
+	n.setFailure(err)
+	select {
+	case n.failed <- err:
+	default:
+		n.log.Error("additional node failure", "err", err)
+	}
+}
+
+// Stop drains the API, closes all connections and transfers stream leadership to other nodes. If ctx ends first, the
+// error names the interrupted components. Stop may be called before or during Start, and more than once.
+func (n *Node) Stop(ctx context.Context) error {
+	n.draining.Store(true)
+	n.finishPushRequests(ctx)
+	n.background.Cancel(errStopped)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.started = true
+	return errors.Join(n.stops.run(ctx), n.background.Wait())
+}
+
+// finishPushRequests waits for running requests to HTTP targets to finish. The node keeps serving meanwhile. The wait
+// takes at most three quarters of the time left in ctx. A failed node does not wait, because it may be unable to record
+// the results.
+func (n *Node) finishPushRequests(ctx context.Context) {
+	if failure := context.Cause(n.failure); n.handler.Load() == nil || n.broker == nil || failure != nil && !errors.Is(failure, membership.ErrLeft) {
+		return
+	}
+	if deadline, ok := ctx.Deadline(); ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)*3/4)
+		defer cancel()
+	}
+	n.broker.FinishPushRequests(ctx)
+}
+
+// Run starts the node, calls ready once it serves requests, and stops it when ctx ends or the node fails. After
+// ErrStuck the process must exit: Run stops nothing then, because components that wait for storage would block forever.
+func (n *Node) Run(ctx context.Context, ready func() error) error {
+	err := n.Start(ctx)
+	switch {
+	case err == nil:
+		if err = ready(); err == nil {
+			n.notifySystemd(daemon.SdNotifyReady)
+			err = n.wait(ctx)
+		}
+	case ctx.Err() != nil, errors.Is(err, membership.ErrLeft):
+		err = nil // a requested stop or removal during startup is not an error
+	}
+	if errors.Is(err, ErrStuck) {
+		return err
+	}
+	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), n.config.Stop.Limit)
+	defer cancel()
+	if err != nil {
+		n.log.Error("node failed; shutting down", "err", err)
+	} else {
+		n.log.Info("shutting down")
+		err = n.announceShutdown(min(n.config.Stop.Drain, n.config.Stop.Limit/2))
+	}
+	return errors.Join(err, n.Stop(stopping))
+}
+
+// announceShutdown keeps serving for d while /readyz reports draining, so that load balancers notice. Responses ask
+// clients to close their connections.
+func (n *Node) announceShutdown(d time.Duration) error {
+	n.draining.Store(true)
+	n.notifySystemd(daemon.SdNotifyStopping)
+	if n.handler.Load() == nil {
+		return nil // the API never started, so there is nothing to drain
+	}
+	select {
+	case err := <-n.failed:
+		return err
+	case <-time.After(d):
+		return nil
+	}
+}
+
+// notifySystemd reports the service's state to systemd. It does nothing outside systemd.
+func (n *Node) notifySystemd(state string) {
+	if _, err := daemon.SdNotify(false, state); err != nil {
+		n.log.Warn("failed to notify systemd", "err", err)
+	}
+}
+
+func (n *Node) wait(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+		return nil
+	case err := <-n.failed:
+		if errors.Is(err, membership.ErrLeft) {
+			return nil // an operator retired the node
+		}
+		return err
+	}
+}
+
+// ErrStuck means that the embedded NATS server cannot be shut down. The process must exit, and can be restarted immediately.
+var ErrStuck = engine.ErrStuck
+
+// Run creates a node and runs it until ctx ends or the node fails.
+func Run(ctx context.Context, c Config, log *slog.Logger) error {
+	n, err := New(ctx, c, log)
+	if err != nil {
+		return err
+	}
+	return n.Run(ctx, func() error { return nil })
+}
+
+// permanentError is a failure to start that a restart by systemd cannot fix.
+type permanentError struct{ error }
+
+func (permanentError) NeedsOperator()  {}
+func (e permanentError) Unwrap() error { return e.error }
+
+// Serve runs a node as the main task of a process. c is the configuration loaded from path, and logs go to w. Each
+// signal on reload reloads the file. If the embedded server is stuck, Serve calls reexec to replace the process.
+func Serve(ctx context.Context, path string, c Config, w io.Writer, reload <-chan os.Signal, reexec func() error) error {
+	var level slog.LevelVar
+	log, err := newLogger(c.Log, w, &level)
+	if err != nil {
+		return err
+	}
+	for _, warning := range c.Warnings(path) {
+		log.WarnContext(ctx, "the configuration may have a mistake", "warning", warning)
+	}
+	defer memory.TuneCollector(servers.MemoryBudget(c))()
+	n, err := New(ctx, c, log)
+	if err != nil {
+		// The listen addresses are not checked: one may still appear, or become free.
+		if os.Getenv("NOTIFY_SOCKET") != "" && (errors.Is(err, os.ErrPermission) || checkStorage(c) != nil) {
+			return permanentError{err}
+		}
+		return err
+	}
+	n.background.Go(func(ctx context.Context) {
+		for {
+			select {
+			case <-reload:
+				n.reload(ctx, path, &level)
+			case <-ctx.Done():
+				return
+			}
+		}
+	})
+	err = n.Run(ctx, func() error { return nil })
+	if errors.Is(err, ErrStuck) && ctx.Err() == nil {
+		log.Error("re-executing the process", "err", err)
+		err = errors.Join(err, reexec())
+	}
+	return err
+}

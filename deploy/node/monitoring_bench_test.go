@@ -1,0 +1,225 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"syscall"
+	"testing"
+	"time"
+
+	"dms/deploy/stats"
+	"dms/mapping/domain"
+	"dms/monitor"
+	"dms/monitor/history"
+	"dms/monitor/sample"
+	"dms/tenancy"
+)
+
+// benchFixture holds the sampling components of a development service whose API is not started.
+type benchFixture struct {
+	*stats.Queues
+	history *history.History
+}
+
+func benchService(b *testing.B) *benchFixture {
+	b.Helper()
+	d, err := NewDev(b.Context(), DevOptions{Listen: "127.0.0.1:0", Admin: "127.0.0.1:0", Data: b.TempDir(), DiskLimit: 2 << 30}, quiet())
+	if err != nil {
+		b.Fatal(err)
+	}
+	b.Cleanup(func() {
+		if err := d.Stop(context.Background()); err != nil {
+			b.Log(err) // closing this many streams may exceed the shutdown timeout
+		}
+	})
+	_, components := d.components()
+	until := slices.IndexFunc(components, func(p component) bool { return p.name == "alarms" }) // stop before the node's own sampling starts
+	if err := d.start(b.Context(), components[:until]); err != nil {
+		b.Fatal(err)
+	}
+	samples, err := stats.OpenSamples(b.Context(), d.control, d.config.Monitoring.HistoryBytes(d.maxStore))
+	if err != nil {
+		b.Fatal(err)
+	}
+	return &benchFixture{&d.stats, history.New(samples.Fine, samples.Coarse)}
+}
+
+// BenchmarkFullPass measures one monitoring pass on a real single-process cluster: it samples 200 queues with three
+// groups each, and stores the samples on three replicas.
+func BenchmarkFullPass(b *testing.B) {
+	const queues = 200
+	s := benchService(b)
+	project := devProjects()[0]
+	broker, reg := s.Broker, s.Projects
+	limits := tenancy.Limits{Queues: queues, GroupsPerQueue: 3, StoredBytes: 64 << 20}
+	if err := reg.Put(b.Context(), tenancy.Project{ID: project.ID, Name: project.Name, Limits: limits}); err != nil {
+		b.Fatal(err)
+	}
+	for i := range queues {
+		q, err := broker.CreateQueue(b.Context(), project.ID, domain.NewQueue{Name: fmt.Sprintf("q%d", i), Mode: domain.Normal})
+		if err != nil {
+			b.Fatal(err)
+		}
+		groups, err := broker.CreateGroups(b.Context(), q.Ref, []string{"a", "b", "c"})
+		if err != nil {
+			b.Fatal(err)
+		}
+		if _, err := broker.Send(b.Context(), q.Ref, domain.Send{Messages: []domain.Message{{Payload: []byte(`{"body":1}`)}}}); err != nil {
+			b.Fatal(err)
+		}
+		for _, g := range groups { // the first receive creates the consumer
+			got, err := broker.Receive(b.Context(), g.Ref, domain.Receive{Kind: domain.Live, Max: 1, Wait: 30 * time.Second, AckWait: 5 * time.Minute})
+			if err != nil || len(got.Deliveries) != 1 {
+				b.Fatal(len(got.Deliveries), err)
+			}
+		}
+	}
+	tracker := sample.NewTracker(project.ID)
+	recorder := s.history.Recorder()
+	// Measure the idle CPU usage of the replicated streams and consumers, to subtract it later.
+	idle := cpuTime(b)
+	<-time.After(3 * time.Second)
+	share := float64(cpuTime(b)-idle) / float64(3*time.Second)
+	begin, used := time.Now(), cpuTime(b)
+	for b.Loop() {
+		found, err := s.Collect(b.Context())
+		if err != nil {
+			b.Fatal(err)
+		}
+		for _, p := range found.Projects {
+			if p.Err != nil {
+				b.Fatal(p.Err)
+			}
+			if p.ID != project.ID {
+				continue
+			}
+			if len(p.Queues) != queues || len(p.Queues[0].Groups) != 3 {
+				b.Fatalf("%d queues", len(p.Queues))
+			}
+			if err := recorder.Record(b.Context(), tracker.Advance(found.At, p.Queues, nil)); err != nil {
+				b.Fatal(err)
+			}
+		}
+	}
+	pass := cpuTime(b) - used - time.Duration(share*float64(time.Since(begin)))
+	b.ReportMetric(100*share, "idle-%")
+	b.ReportMetric(float64(pass.Microseconds())/1000/float64(b.N), "cpu-ms/pass")
+}
+
+// cpuTime returns the CPU time that this process has used.
+func cpuTime(b *testing.B) time.Duration {
+	var r syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &r); err != nil {
+		b.Fatal(err)
+	}
+	return time.Duration(r.Utime.Nano() + r.Stime.Nano())
+}
+
+// BenchmarkDataPath sends, receives and acknowledges ten messages on three replicas. It reports CPU time, which other
+// load on the machine affects less than wall time.
+func BenchmarkDataPath(b *testing.B) {
+	s := benchService(b)
+	project := devProjects()[0]
+	limits := tenancy.Limits{Queues: 10, GroupsPerQueue: 3, StoredBytes: 256 << 20}
+	if err := s.Projects.Put(b.Context(), tenancy.Project{ID: project.ID, Name: project.Name, Limits: limits}); err != nil {
+		b.Fatal(err)
+	}
+	tel, err := monitor.Start(monitor.Options{Node: "n1", Log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		b.Fatal(err)
+	}
+	measured, err := tel.Measure(s.Broker, &sample.Traffic{})
+	if err != nil {
+		b.Fatal(err)
+	}
+	for i, m := range []monitor.Messages{s.Broker, measured, s.Broker, measured} {
+		q, err := s.Broker.CreateQueue(b.Context(), project.ID, domain.NewQueue{Name: fmt.Sprintf("q%d", i), Mode: domain.Normal})
+		if err != nil {
+			b.Fatal(err)
+		}
+		groups, err := s.Broker.CreateGroups(b.Context(), q.Ref, []string{"a"})
+		if err != nil {
+			b.Fatal(err)
+		}
+		b.Run([]string{"without", "with"}[i%2], func(b *testing.B) {
+			used := cpuTime(b)
+			for b.Loop() {
+				round(b, m, q.Ref, groups[0].Ref)
+			}
+			b.ReportMetric(float64((cpuTime(b)-used).Microseconds())/float64(b.N), "cpu-µs/op")
+		})
+	}
+}
+
+// round sends, receives and acknowledges ten messages.
+func round(b *testing.B, m monitor.Messages, q domain.QueueRef, g domain.GroupRef) {
+	messages := make([]domain.Message, domain.MaxBatch)
+	for i := range messages {
+		messages[i].Payload = []byte(`{"body":"some text of a usual length"}`)
+	}
+	if _, err := m.Send(b.Context(), q, domain.Send{Messages: messages}); err != nil {
+		b.Fatal(err)
+	}
+	for left := len(messages); left > 0; {
+		batch, err := m.Receive(b.Context(), g, domain.Receive{Kind: domain.Live, Max: left, Wait: 10 * time.Second, AckWait: domain.DefaultAckWait})
+		if err != nil || len(batch.Deliveries) == 0 {
+			b.Fatal(len(batch.Deliveries), err)
+		}
+		acks := make([]domain.Ack, len(batch.Deliveries))
+		for i, d := range batch.Deliveries {
+			acks[i] = domain.Ack{Handle: d.Handle, Success: true}
+		}
+		if _, err := m.Acknowledge(b.Context(), g, domain.Live, acks); err != nil {
+			b.Fatal(err)
+		}
+		left -= len(acks)
+	}
+}
+
+// noopBroker is a fake broker whose operations return immediately.
+type noopBroker struct{}
+
+func (noopBroker) Send(_ context.Context, _ domain.QueueRef, s domain.Send) ([]domain.Sent, error) {
+	return make([]domain.Sent, len(s.Messages)), nil
+}
+func (noopBroker) Receive(context.Context, domain.GroupRef, domain.Receive) (domain.Batch, error) {
+	return domain.Batch{Deliveries: make([]domain.Delivery, 10)}, nil
+}
+func (noopBroker) Acknowledge(_ context.Context, _ domain.GroupRef, _ domain.Kind, acks []domain.Ack) (int, error) {
+	return len(acks), nil
+}
+func (noopBroker) AcknowledgeEach(_ context.Context, _ domain.GroupRef, _ domain.Kind, acks []domain.Ack) ([]error, error) {
+	return make([]error, len(acks)), nil
+}
+
+// BenchmarkInstrumentation measures the overhead of metrics on one send, one receive and one acknowledgement.
+func BenchmarkInstrumentation(b *testing.B) {
+	tel, err := monitor.Start(monitor.Options{Node: "n1", Log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		b.Fatal(err)
+	}
+	measured, err := tel.Measure(noopBroker{}, &sample.Traffic{})
+	if err != nil {
+		b.Fatal(err)
+	}
+	q := domain.QueueRef{Project: "d3500000000000000000000000000001", Queue: domain.NewQueueID()}
+	g := domain.GroupRef{QueueRef: q, Group: domain.NewGroupID()}
+	for name, m := range map[string]monitor.Messages{"without": noopBroker{}, "with": measured} {
+		b.Run(name, func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				if _, err := m.Send(b.Context(), q, domain.Send{Messages: make([]domain.Message, 10)}); err != nil {
+					b.Fatal(err)
+				}
+				if _, err := m.Receive(b.Context(), g, domain.Receive{Kind: domain.Live}); err != nil {
+					b.Fatal(err)
+				}
+				if _, err := m.Acknowledge(b.Context(), g, domain.Live, make([]domain.Ack, 10)); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+}

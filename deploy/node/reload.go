@@ -1,0 +1,55 @@
+package node
+
+import (
+	"context"
+	"log/slog"
+	"reflect"
+	"strings"
+
+	"github.com/coreos/go-systemd/v22/daemon"
+)
+
+// reload rereads the configuration, applies the log level and access keys, and logs which other changes need a restart.
+// Certificates are reloaded independently.
+func (n *Node) reload(ctx context.Context, path string, level *slog.LevelVar) {
+	if n.handler.Load() == nil {
+		n.log.Warn("configuration reload ignored during startup")
+		return
+	}
+	if !n.catchingUp.Load() { // while replicas catch up, systemd must not be told that the node is ready
+		n.notifySystemd(daemon.SdNotifyReloading)
+		defer n.notifySystemd(daemon.SdNotifyReady)
+	}
+	c, err := Check(path)
+	if err != nil {
+		n.log.Error("configuration is invalid; keeping the previous one", "err", err)
+		return
+	}
+	keys, err := c.ReadAccessKeys()
+	if err == nil {
+		if err = n.keystore.Configure(keys); err == nil {
+			n.configured.Want(keys)
+			err = n.configured.CreatePending(ctx)
+		}
+	}
+	if err != nil {
+		n.log.Error("failed to apply the configured access keys", "err", err)
+	}
+	if wanted, err := c.Log.SlogLevel(); err == nil { // Check has already validated the level
+		level.Set(wanted)
+	}
+	n.log.Info("configuration reloaded", "needs_restart", strings.Join(changedSettings(n.config, c), ", "))
+}
+
+// changedSettings returns the configuration sections that differ, ignoring the settings that reload applies.
+func changedSettings(old, now Config) (names []string) {
+	old.AccessKeys, old.Log.Level = now.AccessKeys, now.Log.Level
+	was, is := reflect.ValueOf(old), reflect.ValueOf(now)
+	for i := range was.NumField() {
+		if !reflect.DeepEqual(was.Field(i).Interface(), is.Field(i).Interface()) {
+			name, _, _ := strings.Cut(was.Type().Field(i).Tag.Get("yaml"), ",")
+			names = append(names, name)
+		}
+	}
+	return names
+}

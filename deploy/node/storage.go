@@ -1,0 +1,90 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"dms/deploy/membership"
+	"dms/deploy/node/servers"
+	"dms/deploy/space"
+	"dms/tenancy/storage/noderpc"
+)
+
+// storageStopTimeout limits the shutdown of the embedded server. The leadership transfer takes up to 9 s, and JetStream
+// waits 20 s for a replica that is catching up from a failed node.
+const storageStopTimeout = 30 * time.Second
+
+func (n *Node) startStorage(context.Context) (stop, error) {
+	defer n.progress.ReportRecovery(n.background, n.log)()
+	var err error
+	n.storage, err = n.newStorage(n.config, n.keys, n.parentLog)
+	if err != nil {
+		return nil, err
+	}
+	n.members = noderpc.Fixed(n.memberNames())
+	if server := servers.Sole(n.storage); server != nil {
+		n.roster = membership.NewRoster(server, n.memberNames())
+		n.members = n.roster
+	}
+	return func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, storageStopTimeout)
+		defer cancel()
+		return n.storage.Stop(ctx)
+	}, nil
+}
+
+func (n *Node) joinCluster(ctx context.Context) (stop, error) {
+	n.joining.Store(servers.Sole(n.storage))
+	defer n.joining.Store(nil)
+	if err := n.storage.Joined(ctx); err != nil {
+		return nil, fmt.Errorf("wait for the cluster: %w", err)
+	}
+	if n.roster != nil {
+		n.roster.Poll(ctx) // load the member list now, because later startup steps need it to count a majority
+		n.background.Every(membership.RosterEvery, n.roster.Poll)
+	}
+	return nil, nil
+}
+
+func (n *Node) watchDisk(context.Context) (_ stop, err error) {
+	n.disks, err = space.WatchDisks(n.config, n.log)
+	return closing(n.disks.Close), err
+}
+
+// ErrFolderInUse means that another process has locked the data directory.
+var ErrFolderInUse = errors.New("the directory is in use by another dms process")
+
+const lockFile = "lock"
+
+func (n *Node) lockDataDir(context.Context) (stop, error) { return lockDir(n.config.DataFolder) }
+
+// lockDir creates a directory and locks it against other processes. It returns the unlock function. The lock is also
+// released when the process exits.
+func lockDir(path string) (stop, error) {
+	if err := os.MkdirAll(path, 0o700); err != nil {
+		return nil, fmt.Errorf("data directory: %w", err)
+	}
+	f, err := os.OpenFile(filepath.Join(path, lockFile), os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return nil, fmt.Errorf("data directory: %w", err)
+	}
+	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+		f.Close()
+		if errors.Is(err, syscall.EWOULDBLOCK) {
+			return nil, fmt.Errorf("%s: %w", path, ErrFolderInUse)
+		}
+		return nil, fmt.Errorf("data directory: lock: %w", err)
+	}
+	// Keep the lock file. If it were removed, two processes could each lock a different file of that name.
+	return func(context.Context) error { return f.Close() }, nil
+}
+
+func (n *Node) watchStoreLimit(context.Context) (stop, error) {
+	n.usage.Watch(n.background, n.cluster.PeerLimitUsed)
+	return nil, nil
+}

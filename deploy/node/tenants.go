@@ -1,0 +1,270 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"dms/deploy/auth"
+	"dms/deploy/engine"
+	"dms/deploy/freeze"
+	"dms/deploy/maintenance"
+	"dms/deploy/node/servers"
+	"dms/deploy/node/task"
+	"dms/deploy/space"
+	"dms/deploy/stats"
+	"dms/deploy/upgrade"
+	"dms/monitor/leader"
+	"dms/tenancy"
+	"dms/tenancy/accounts"
+	"dms/tenancy/audit/trail"
+	"dms/tenancy/auth/keystore"
+	"dms/tenancy/registry"
+	"dms/tenancy/storage/control"
+	"dms/tenancy/storage/noderpc"
+
+	"github.com/nats-io/nats.go"
+)
+
+// tenants gives the broker access to projects and their NATS accounts.
+type tenants struct {
+	accounts *accounts.Accounts
+	registry *registry.Registry
+}
+
+// Connect implements mapping.Tenants. It opens a NATS connection to the project's account.
+func (t *tenants) Connect(ctx context.Context, id tenancy.ProjectID) (*nats.Conn, error) {
+	return t.accounts.Connect(ctx, id)
+}
+
+// Settle implements mapping.Tenants. It waits until the servers can store streams of the project.
+func (t *tenants) Settle(ctx context.Context, id tenancy.ProjectID) error {
+	return t.accounts.Settle(ctx, id)
+}
+
+// Project implements mapping.Tenants. It returns the project's name and limits from the registry.
+func (t *tenants) Project(_ context.Context, id tenancy.ProjectID) (tenancy.Project, error) {
+	return t.registry.Project(id)
+}
+
+// name returns a project's name, or "" if the project is unknown or unavailable.
+func (t *tenants) name(id tenancy.ProjectID) string {
+	p, err := t.registry.Project(id)
+	if err != nil {
+		return ""
+	}
+	return p.Name
+}
+
+// suspended reports whether a project is frozen or held. A project that is being restored counts as frozen.
+func (t *tenants) suspended(id tenancy.ProjectID) (frozen, held bool) {
+	s := t.registry.Status(id)
+	return s.Freeze != "" || s.Restoring, s.Held
+}
+
+// serveFreezes stops and resumes the work of projects on this node when they are frozen and unfrozen.
+func (n *Node) serveFreezes() (func(), error) {
+	n.freezer = &freeze.Service{Projects: n.tenants.registry, Broker: n.broker, Nodes: n.nodes, Tasks: n.background}
+	return n.freezer.Start()
+}
+
+// serveStartState tells starting nodes whether this one has tenants.start_held.
+func (n *Node) serveStartState() (func(), error) {
+	n.startHold = &freeze.StartHold{Enabled: n.config.Tenants.StartHeld, Nodes: n.nodes, Connected: n.connectedPeers}
+	return n.startHold.Serve()
+}
+
+func (n *Node) applyStartHold(ctx context.Context) (stop, error) {
+	return nil, n.startHold.Apply(ctx, n.tenants.registry)
+}
+
+// connectSystem connects to the NATS system account, which administers accounts and servers.
+func (n *Node) connectSystem(ctx context.Context) (stop, error) {
+	var conn *nats.Conn
+	err := task.Retry(ctx, n.log, "connect to the system account", func(context.Context) (err error) {
+		conn, err = n.storage.SystemConn()
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("connect to the cluster: %w", err)
+	}
+	n.system = conn
+	return closing(conn.Close), nil
+}
+
+func (n *Node) openAccounts(ctx context.Context) (stop, error) {
+	all, err := accounts.New(accounts.Options{
+		System: n.system, Dial: n.storage.Conn, Signing: n.keys.OperatorSigning(), Master: n.keys.Master(),
+		Nodes: n.config.Members(), Members: n.members.Names, Node: n.config.Node, Log: n.log,
+	})
+	if err != nil {
+		return nil, err
+	}
+	n.tenants.accounts = all
+	return closing(all.Close), task.Retry(ctx, n.log, "read the storage limit", func(context.Context) (err error) {
+		n.maxStore, err = n.storage.MaxStore()
+		return err
+	})
+}
+
+// connectControlAccount connects to the account that holds the service's own data. Every embedded server starts with it.
+func (n *Node) connectControlAccount(ctx context.Context) (stop, error) {
+	err := task.Retry(ctx, n.log, "connect to the control account", func(ctx context.Context) (err error) {
+		n.controlConn, err = n.tenants.accounts.Connect(ctx, accounts.Control)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return closing(n.controlConn.Close), nil
+}
+
+// provisionControlAccount applies the limits of this version and configuration.
+func (n *Node) provisionControlAccount(ctx context.Context) (stop, error) {
+	return nil, task.Retry(ctx, n.log, "provision the control account", func(ctx context.Context) error {
+		return n.tenants.accounts.Provision(ctx, servers.ControlProject(n.config, n.maxStore))
+	})
+}
+
+func (n *Node) openControl(ctx context.Context) (stop, error) {
+	err := task.Retry(ctx, n.log, "open control records", func(ctx context.Context) (err error) {
+		n.control, err = control.Open(ctx, n.controlConn)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	all := n.tenants.accounts
+	n.nodes = &noderpc.Endpoint{Store: n.control, Name: n.config.Node, Members: n.members, Log: n.log}
+	if n.apiNodes == 1 {
+		n.nodes.Members = noderpc.Fixed{n.config.Node}
+	}
+	n.usage = space.Usage{Servers: n.storage, Disks: n.disks, Accounts: all, Nodes: n.nodes, Limit: n.maxStore}
+	n.hibernator = maintenance.Hibernator{
+		After: n.config.Queues.SleepAfter, StreamLimit: servers.StreamLimit(n.config),
+		Nodes: n.nodes, Servers: n.storage, Accounts: all, Tasks: n.background,
+	}
+	return nil, task.Retry(ctx, n.log, "check the data format", func(ctx context.Context) error {
+		return n.control.CheckFormat(ctx, upgrade.Format, engine.Version)
+	})
+}
+
+// openAccessKeys opens the store of access keys, both configured and created through the API.
+func (n *Node) openAccessKeys(ctx context.Context) (stop, error) {
+	sealing, err := n.keys.Sealing("access key")
+	if err != nil {
+		return nil, err
+	}
+	err = task.Retry(ctx, n.log, "open access keys", func(ctx context.Context) (err error) {
+		n.keystore, err = keystore.Open(ctx, keystore.Options{
+			Conn: n.controlConn, Sealing: sealing, Configured: n.accessKeys, MaxLife: n.config.Tenants.AccessKeyLife, Unreadable: n.unreadable, Log: n.log,
+			Memory: n.ledger,
+		})
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return closing(n.keystore.Close), nil
+}
+
+func (n *Node) clusterKeys() auth.ClusterKeys {
+	return auth.ClusterKeys{Store: n.keystore, Nodes: n.nodes}
+}
+
+func (n *Node) serveKeyChanges() (func(), error) { return n.clusterKeys().Serve() }
+
+// openProjects opens the project registry, and creates the projects that the configuration names.
+func (n *Node) openProjects(ctx context.Context) (stop, error) {
+	var all *registry.Registry
+	err := task.Retry(ctx, n.log, "open the list of projects", func(ctx context.Context) (err error) {
+		all, err = registry.Open(ctx, registry.Options{
+			Conn: n.controlConn, Provision: n.tenants.accounts.Provision, Remove: n.removeProject, Invalidate: n.tenants.accounts.Disconnect,
+			Defaults: n.projectLimits(), AutoProvision: n.config.Tenants.AutoProvision,
+			Overcommit: n.config.Tenants.Overcommit, BoundOnly: n.config.Tenants.BoundOnly,
+			TotalBytes: n.maxStore - n.config.Monitoring.HistoryBytes(n.maxStore), Unreadable: n.unreadable, Log: n.log,
+		})
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	n.tenants.registry = all
+	if err := task.Retry(ctx, n.log, "lock out version 0.1.0", all.ShutOut); err != nil { // it ignores the data format
+		return closing(all.Close), err
+	}
+	if err := n.restoreAccounts(ctx, all); err != nil {
+		return closing(all.Close), err
+	}
+	n.background.Go(all.Finish) // finish interrupted project changes in the background, because that can be slow
+	n.configured = &maintenance.ConfiguredProjects{Projects: all, Limits: n.projectLimits(), BoundOnly: n.config.Tenants.BoundOnly, Log: n.log}
+	n.rotation = &maintenance.KeyRotation{Keys: n.keys, Nodes: n.nodes, Projects: all, Tasks: n.background}
+	return closing(all.Close), n.configured.Start(ctx, n.background, n.accessKeys)
+}
+
+// removeProject deletes a project's access keys, alarms and account. Otherwise a new project with the same ID would
+// accept the old keys, and leak information through the old alarms.
+func (n *Node) removeProject(ctx context.Context, id tenancy.ProjectID) error {
+	if err := n.deleteSettings(ctx, id); err != nil {
+		return err
+	}
+	if err := n.members.Refresh(ctx); err != nil { // every current server must confirm the deletion
+		return err
+	}
+	return n.tenants.accounts.Delete(ctx, id)
+}
+
+// deleteSettings deletes a project's access keys and alarms.
+func (n *Node) deleteSettings(ctx context.Context, id tenancy.ProjectID) error {
+	if err := n.keystore.DeleteAll(ctx, id); err != nil {
+		return err
+	}
+	return leader.DeleteAlarms(ctx, stats.Records{Store: n.control}, id)
+}
+
+// projectLimits returns the default limits of a new project.
+func (n *Node) projectLimits() tenancy.Limits { return newProjectLimits(n.config, n.maxStore) }
+
+func newProjectLimits(c Config, maxStore int64) tenancy.Limits {
+	stored := cmp.Or(int64(c.Tenants.Limits.Stored), min(tenancy.DefaultLimits().StoredBytes, maxStore/10))
+	return tenancy.Limits{
+		Queues:         c.Tenants.Limits.Queues,
+		GroupsPerQueue: c.Tenants.Limits.GroupsPerQueue,
+		StoredBytes:    stored,
+	}.WithTopics(c.Tenants.Limits.Topics, c.Tenants.Limits.SubscriptionsPerTopic)
+}
+
+// openTrail opens the audit trail.
+func (n *Node) openTrail(context.Context) (stop, error) {
+	t, err := trail.New(trail.Options{
+		Connect: n.tenants.accounts.Connect, Nodes: n.peerConn, Secret: n.keys.Master(),
+		Node: n.config.Node, Keep: n.config.Audit.Keep, Log: n.log,
+	})
+	if err != nil {
+		return nil, err
+	}
+	n.trail = t
+	return func(ctx context.Context) error { t.Close(ctx); return nil }, nil
+}
+
+// restoreAccounts restores the projects' NATS accounts that the local servers have lost, and waits until their replicas are
+// ready. On some file systems a power cut can lose an account file, and a server with streams of that account would never
+// become ready.
+func (n *Node) restoreAccounts(ctx context.Context, reg *registry.Registry) error {
+	tokens := make(map[string]string)
+	for _, p := range reg.Known() {
+		public, token, err := accounts.Token(servers.AccountOptions(n.config, n.keys), p)
+		if err != nil {
+			return fmt.Errorf("restore account of project %s: %w", p.ID, err)
+		}
+		tokens[public] = token
+	}
+	err := task.Retry(ctx, n.log, "restore accounts", func(ctx context.Context) error { return n.storage.Restore(ctx, tokens) })
+	if err != nil {
+		return fmt.Errorf("restore accounts: %w", err)
+	}
+	if err := n.awaitReplicas(ctx); err != nil {
+		return fmt.Errorf("wait for the cluster: %w", err)
+	}
+	return nil
+}

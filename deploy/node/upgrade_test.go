@@ -1,0 +1,41 @@
+package node_test
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"dms/deploy"
+	"dms/deploy/node/nodetest"
+	"dms/deploy/upgrade"
+)
+
+func TestOnlyThePreviousReleaseIsAccepted(t *testing.T) {
+	for version, accepted := range map[string]bool{
+		"(devel)": false, "v0.0.0-20260101000000-ca962f006579": false, "0.2.0": false, "0.6.0": false,
+		"0.7.0": true, "0.10.0": true, deploy.Build().Version: true,
+	} {
+		if err := upgrade.CheckPeer("n2", version); errors.Is(err, upgrade.ErrOlderNode) == accepted {
+			t.Errorf("version %q: got %v, want accepted = %t", version, err, accepted)
+		}
+	}
+}
+
+func TestAStartingNodeRaisesTheDataFormat(t *testing.T) {
+	t.Parallel()
+	c := nodetest.Start(t)
+	store := c.Node(t, 0).Services().Nodes.Store
+	r, err := store.Get(t.Context(), "format")
+	if err == nil {
+		_, err = store.Put(t.Context(), "format", []byte(`{"format":3,"engine":"2.15.2"}`), r.Revision)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.Stop(t, 2)
+	c.Restart(t, 2)
+	nodetest.WaitWithin(t, nodetest.Recovery, "format 7", func() (string, bool) {
+		format, err := store.Format(t.Context())
+		return fmt.Sprint(format, err), format == 7
+	})
+}
