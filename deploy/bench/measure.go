@@ -15,7 +15,7 @@ import (
 	"time"
 	"unicode"
 
-	"dms/deploy/internal/seccomp"
+	"dms/e2e/seccomp"
 )
 
 // A measurement prepares one side of a row, measures it once and cleans up.

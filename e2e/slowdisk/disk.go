@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dms/e2e"
-	"dms/e2e/internal/seccomp"
+	"dms/e2e/seccomp"
 )
 
 // Disk delays each fsync of the processes that it launched. The zero value adds no delay.

@@ -1,1 +1,0 @@
-../../../deploy/internal/seccomp/fsync_other.go
