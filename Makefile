@@ -269,7 +269,7 @@ chaos: tools
 # A thread in a delayed fsync keeps its scheduler slot for several milliseconds, so three servers in one process need spare slots.
 .PHONY: bench
 bench: tools ## Compare REST with bare JetStream in one run (make bench ONLY="send 10"); FSYNC=40ms delays every fsync
-	$(if $(FSYNC),GOMAXPROCS=16) go run ./deploy/bench $(if $(ONLY),-only "$(ONLY)") $(if $(FSYNC),-fsync "$(FSYNC)") $(if $(CPUPROFILE),-cpuprofile "$(CPUPROFILE)")
+	$(if $(FSYNC),GOMAXPROCS=16) go run ./e2e/bench $(if $(ONLY),-only "$(ONLY)") $(if $(FSYNC),-fsync "$(FSYNC)") $(if $(CPUPROFILE),-cpuprofile "$(CPUPROFILE)")
 
 .PHONY: bench-rabbitmq
 bench-rabbitmq: tools

@@ -59,7 +59,7 @@ func importRules() []importRule {
 		{
 			packages: []string{"dms/..."},
 			except: nodeServices("dms/deploy/freeze", "dms/deploy/node/readiness", "dms/deploy/node/task", "dms/deploy/upgrade",
-				"dms/deploy", "dms/deploy/backup", "dms/deploy/backupservice/restoreplan", "dms/deploy/bench", "dms/deploy/node/nodetest", "dms/deploy/engine/...", "dms/deploy/membership", "dms/deploy/repair", "dms/cmd/..."),
+				"dms/deploy", "dms/deploy/backup", "dms/deploy/backupservice/restoreplan", "dms/e2e/bench", "dms/deploy/node/nodetest", "dms/deploy/engine/...", "dms/deploy/membership", "dms/deploy/repair", "dms/cmd/..."),
 			never: natsServer,
 			why:   "a connection is enough for everyone but the package that embeds the server, and the one that writes its archives",
 		},
