@@ -151,7 +151,7 @@ sample-browser: browser build
 	cd $(CONSOLE) && node e2e/run.mjs queues.test
 
 # The directories of the soak tier's parts. soak-other runs all remaining directories.
-DIRS.soak-outage := deploy/outage|e2e/siteloss
+DIRS.soak-outage := e2e/outage|e2e/siteloss
 DIRS.soak-faults := e2e/(chaos|faults|mutation)
 DIRS.soak-noisy := e2e/noisy
 DIRS.soak-load := e2e/(cluster|overload|scale)

@@ -7,7 +7,7 @@ import (
 	"dms/deploy/engine/enginetest"
 )
 
-// The tests of deploy/outage cover replicas that really are stuck.
+// The tests of e2e/outage cover replicas that really are stuck.
 func TestARunningReplicaThatRetriesACatchUpIsNotStuck(t *testing.T) {
 	members, s := startFour(t)
 	c := &processCluster{}
