@@ -19,7 +19,7 @@ TRIES ?= 10000
 # P is the number of packages tested at once. Tests with clusters mostly wait.
 P ?= 7
 # LONGEST are the packages that "make test" starts first, so that the others run while these wait.
-LONGEST := ./cmd/dms ./deploy/apitest ./mapping ./deploy/backup ./mapping/coordinator ./deploy ./deploy/engine ./tenancy/accounts
+LONGEST := ./cmd/dms ./e2e/api ./mapping ./deploy/backup ./mapping/coordinator ./deploy ./deploy/engine ./tenancy/accounts
 
 # RELEASE is the last released commit, from which CI tests the upgrade.
 RELEASE := 9efd869845346db752267d7246033bd17ed447ea
