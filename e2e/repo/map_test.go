@@ -1,4 +1,4 @@
-package repotest
+package repo
 
 import (
 	"fmt"
@@ -13,7 +13,7 @@ import (
 )
 
 func TestPackageMapMatchesTheCode(t *testing.T) {
-	page, err := os.ReadFile("../docs/development/architecture.md")
+	page, err := os.ReadFile("../../deploy/docs/development/architecture.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package repotest
+package repo
 
 import (
 	"os"
@@ -8,8 +8,8 @@ import (
 )
 
 func TestSystemdUnitsRestartAfterACrashOrHaveADeadline(t *testing.T) {
-	packaged, _ := filepath.Glob("../package/*.service")
-	examples, _ := filepath.Glob("../examples/*/*.service")
+	packaged, _ := filepath.Glob("../../deploy/package/*.service")
+	examples, _ := filepath.Glob("../../deploy/examples/*/*.service")
 	if len(packaged) == 0 || len(examples) == 0 {
 		t.Fatalf("found only the units %v and %v", packaged, examples)
 	}

@@ -1,6 +1,6 @@
 //go:build compat
 
-package repotest
+package repo
 
 import (
 	"bytes"

@@ -1,4 +1,4 @@
-package repotest
+package repo
 
 import (
 	"os"
@@ -17,7 +17,7 @@ func TestPinnedVersionsAreUnchanged(t *testing.T) {
 			"github.com/nats-io/nats.go v1.55.0\n",
 			"github.com/antithesishq/antithesis-sdk-go v0.9.0-default-no-op // indirect\n",
 		},
-		"../../e2e/go.mod": {"github.com/huaweicloud/huaweicloud-sdk-go-v3 v0.1.30\n"},
+		"../go.mod": {"github.com/huaweicloud/huaweicloud-sdk-go-v3 v0.1.30\n"},
 	} {
 		text, err := os.ReadFile(file)
 		if err != nil {

@@ -1,4 +1,4 @@
-package repotest
+package repo
 
 import (
 	"fmt"
@@ -155,7 +155,7 @@ func TestDocsNameOnlyExistingCodesMetricsAndSettings(t *testing.T) {
 
 func TestDocumentedRolesMatchTheCode(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../docs/reference/permissions.md")
+	page, err := os.ReadFile("../../deploy/docs/reference/permissions.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,2 +1,0 @@
-// Package repotest checks the repository: import rules, the package map, documents, examples and pinned versions. It has only tests.
-package repotest
