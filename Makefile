@@ -17,9 +17,9 @@ FAULTS_FOR ?= $(FOR)
 # TRIES is how often "make chaos" sends a message to a queue that is starting to hibernate.
 TRIES ?= 10000
 # P is the number of packages tested at once. Tests with clusters mostly wait.
-P ?= 7
+P ?= 6
 # LONGEST are the packages that "make test" starts first, so that the others run while these wait.
-LONGEST := ./cmd/dms ./e2e/api ./mapping ./deploy/backup ./mapping/coordinator ./deploy ./deploy/engine ./tenancy/accounts
+LONGEST := ./cmd/dms ./mapping ./deploy/backup ./mapping/coordinator ./deploy/node ./deploy/engine ./tenancy/accounts
 
 # RELEASE is the last released commit, from which CI tests the upgrade.
 RELEASE := 9efd869845346db752267d7246033bd17ed447ea
@@ -31,8 +31,8 @@ export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS 2>/dev/null)) -t
 test-race sample-race soak-race: export CGO_ENABLED := 1
 GOTEST := go test -vet=off -count=1 -shuffle=on -timeout 20m
 # CONCURRENT are the packages of "make test-race". "make soak-race" runs the race detector on the others.
-CONCURRENT := ./facade ./facade/middleware ./tenancy/base/ratelimit ./facade/rest/live ./mapping ./mapping/consumers ./tenancy/storage/control ./mapping/coordinator \
-	./mapping/internal/... ./mapping/store ./monitor/... ./tenancy/storage/jsclient
+CONCURRENT := ./facade ./facade/middleware ./tenancy/base/ratelimit ./facade/rest/live ./mapping ./mapping/consumers ./tenancy/storage/control ./mapping/coordinator/... \
+	./mapping/backup ./mapping/browse/... ./mapping/delay ./mapping/forward ./mapping/journal ./mapping/push ./mapping/store ./monitor/... ./tenancy/storage/jsclient
 
 # RACE has the race detector watch all code but the engine's, which has a harmless race (deploy/engine/testdata/race.supp),
 # and three libraries that would spend a quarter of the tests' time in it. What JSON does to our values is seen in reflect.
@@ -99,7 +99,7 @@ run: build ## Run the whole service on this machine, with its data in ./.dms
 test: export GOFLAGS += '-toolexec=env GOGC=400'
 test: tools ## Run the unit, cluster and API tests (needs only Go)
 	@go build -buildvcs=false ./...
-	@exec 3>&1; { [ ! -f e2e/go.mod ] || (cd e2e && ../.ci/in-memory $(GOTEST) -p 2 ./...); } >&3 | .ci/in-memory $(GOTEST) -p $(P) $(LONGEST) ./...
+	@exec 3>&1; { [ ! -f e2e/go.mod ] || (cd e2e && ../.ci/in-memory $(GOTEST) -p 3 ./api . ./...); } >&3 | .ci/in-memory $(GOTEST) -p $(P) $(LONGEST) ./...
 
 .PHONY: check
 check: lint-go ci-selftest lint-js console-test ## Run the linters and the console's unit tests
@@ -185,6 +185,7 @@ soak-guest: tools console
 soak-race:
 	@.ci/in-memory $(GOTEST) $(RACE) -p 2 $$(go list ./... | grep -vxF "$$(go list $(CONCURRENT) ./mapping/groupstate ./deploy/engine/...)")
 	@GORACE=suppressions=$(CURDIR)/deploy/engine/testdata/race.supp $(GOTEST) -race -tags soak ./deploy/engine/...
+	@cd e2e && ../.ci/in-memory $(GOTEST) $(RACE) -p 2 ./api ./outage
 	@cd e2e && $(GOTEST) $(RACE) -tags soak -run 'TheIsolationMatrixOnThreeNodes|ManyClientsRecordAtOnce' . ./history
 	@cd e2e && $(GOTEST) $(RACE) -p 1 -tags durability ./workload ./faults
 
@@ -269,7 +270,7 @@ chaos: tools
 # A thread in a delayed fsync keeps its scheduler slot for several milliseconds, so three servers in one process need spare slots.
 .PHONY: bench
 bench: tools ## Compare REST with bare JetStream in one run (make bench ONLY="send 10"); FSYNC=40ms delays every fsync
-	$(if $(FSYNC),GOMAXPROCS=16) go run ./e2e/bench $(if $(ONLY),-only "$(ONLY)") $(if $(FSYNC),-fsync "$(FSYNC)") $(if $(CPUPROFILE),-cpuprofile "$(CPUPROFILE)")
+	cd e2e && $(if $(FSYNC),GOMAXPROCS=16) go run ./bench $(if $(ONLY),-only "$(ONLY)") $(if $(FSYNC),-fsync "$(FSYNC)") $(if $(CPUPROFILE),-cpuprofile "$(abspath $(CPUPROFILE))")
 
 .PHONY: bench-rabbitmq
 bench-rabbitmq: tools

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// API only assembles the packages below internal/. Handlers belong in one of those.
+// API only assembles the packages below this one. Handlers belong in one of those.
 func TestAPIHasFewMethods(t *testing.T) {
 	const limit = 15
 	files, err := filepath.Glob("*.go")

@@ -73,8 +73,11 @@ func TestGoroutinesStartInOnePlace(t *testing.T) {
 	if err != nil || len(files) < 20 {
 		t.Fatal(len(files), err)
 	}
-	for _, pkg := range []string{"auth", "backupservice", "maintenance", "readiness", "servers", "space", "stats", "upgrade"} {
-		more, _ := filepath.Glob("internal/" + pkg + "/*.go")
+	for _, pkg := range []string{"../auth", "../backupservice", "../maintenance", "readiness", "servers", "../space", "../stats", "../upgrade"} {
+		more, _ := filepath.Glob(pkg + "/*.go")
+		if len(more) == 0 {
+			t.Fatalf("%s has no files", pkg)
+		}
 		files = append(files, more...)
 	}
 	taskGroup := regexp.MustCompile(`(background|[tT]asks)$`)

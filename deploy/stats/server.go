@@ -88,15 +88,15 @@ func readServer(m *engine.Member, account string, state *monitor.Node) ([]mappin
 	return all, nil
 }
 
-// leader is the part of engine.Member that countReplicas uses.
-type leader interface {
+// replicaLeader is the part of engine.Member that countReplicas uses.
+type replicaLeader interface {
 	Name() string
 	FollowerLag(group, peer string) (lag time.Duration, catchingUp bool)
 }
 
 // countReplicas reports whether the server leads a stream or consumer, and adds its Raft group and replicas to state. A replica
 // counts as behind if it is missing or has no leader.
-func countReplicas(state *monitor.Node, c *server.ClusterInfo, member leader, least int) bool {
+func countReplicas(state *monitor.Node, c *server.ClusterInfo, member replicaLeader, least int) bool {
 	if c == nil {
 		return true // not replicated, so there is no other leader
 	}
@@ -144,7 +144,7 @@ const (
 )
 
 // followerLag returns how far a follower is behind, and whether it still counts as current.
-func followerLag(member leader, group string, p *server.PeerInfo) (lag time.Duration, current bool) {
+func followerLag(member replicaLeader, group string, p *server.PeerInfo) (lag time.Duration, current bool) {
 	if p.Current || p.Lag == 0 {
 		return 0, p.Current
 	}
