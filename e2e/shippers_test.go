@@ -135,7 +135,7 @@ func TestShippersLoseNoLineThroughAFullQuotaAndARestart(t *testing.T) {
 	})
 	manager, s := c.Manager(t, 0), &shipping{T: t}
 	t.Cleanup(s.running.Wait)
-	queue, group := manager.MakeQueue()
+	queue, group := manager.CreateQueue()
 	manager.Must(201, "POST", "/access-keys", `{"basic_auth":true,"roles":["producer"]}`, &s.key)
 	urls := []string{c.Manager(t, 1).Base + queue, c.Manager(t, 2).Base + queue}
 	await := func(what string, condition func() bool) {

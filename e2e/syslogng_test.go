@@ -25,7 +25,7 @@ func TestSyslogNGDeliversAcrossARestart(t *testing.T) {
 	address := porttest.Address(t)
 	c := nodetest.StartNodes(t, 1, func(c *node.Config) { c.API.Listen, c.Tenants.Limits.Stored = address, 1<<20 })
 	manager := c.Manager(t, 0)
-	queue, group := manager.MakeQueue()
+	queue, group := manager.CreateQueue()
 	var key struct{ ID, Secret string }
 	manager.Must(201, "POST", "/access-keys", `{"basic_auth":true,"queues":[{"queue_id":"`+filepath.Base(queue)+`","permissions":["produce"]}]}`, &key)
 

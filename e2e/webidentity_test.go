@@ -25,7 +25,7 @@ func TestWebIdentityClients(t *testing.T) {
 	}
 	idp := oidctest.Start(t)
 	c := nodetest.StartNodes(t, 1, func(c *node.Config) {
-		c.Tenants.TemporaryCredentialsLife = 10 * time.Second
+		c.Tenants.TemporaryCredentialsTTL = 10 * time.Second
 		c.IdentityProviders = []node.IdentityProvider{{ID: "idp", Issuer: idp.URL, Audience: []string{oidctest.Audience}}}
 	})
 	project, other := string(c.AccessKey(0).Project), string(c.AccessKey(1).Project)

@@ -71,9 +71,9 @@ func (m *monitoring) TestAlarm(context.Context, tenancy.ProjectID, alarm.ID) ([]
 	return []leader.Delivery{{Notice: "test.1", Webhook: "https://example.com/", Attempt: 1, Error: "connection failed"}}, m.note("TestAlarm")
 }
 
-func (m *monitoring) History(context.Context, tenancy.ProjectID, alarm.ID) ([]leader.Happening, error) {
+func (m *monitoring) History(context.Context, tenancy.ProjectID, alarm.ID) ([]leader.AlarmEvent, error) {
 	v := 11.0
-	return []leader.Happening{
+	return []leader.AlarmEvent{
 		{At: time.UnixMilli(2000), Delivery: &leader.Delivery{Notice: "n", Webhook: hook, Attempt: 2}},
 		{At: time.UnixMilli(1000), Change: &alarm.Change{Key: sample.Key{Queue: queueID, Group: groupID}, From: alarm.Pending, To: alarm.Firing, Value: &v}},
 	}, m.note("History")
@@ -112,11 +112,11 @@ func TestOnlyManagersSeeWebhookURLs(t *testing.T) {
 			return s.do(http.MethodGet, base+"/alarms"+path, "", "X-Auth-Token", token).body
 		}
 	}
-	for what, tell := range told {
-		if got := tell("viewer"); strings.Contains(got, "s3cret") || !strings.Contains(got, "https://hooks.example.com:8443/...") && what != "?format=prometheus" {
+	for what, notify := range told {
+		if got := notify("viewer"); strings.Contains(got, "s3cret") || !strings.Contains(got, "https://hooks.example.com:8443/...") && what != "?format=prometheus" {
 			t.Errorf("%s: a viewer learns %s", what, got)
 		}
-		if got := tell("manager"); !strings.Contains(got, hook) && what != "?format=prometheus" {
+		if got := notify("manager"); !strings.Contains(got, hook) && what != "?format=prometheus" {
 			t.Errorf("%s: a manager learns %s", what, got)
 		}
 	}
@@ -128,9 +128,9 @@ const someAlarm = `{"name":"backlog","metric":"available_messages","comparison":
 func TestAlarmsAreCreatedShownAndUpdated(t *testing.T) {
 	m := &monitoring{}
 	s := monitored(t, m)
-	made := s.do(http.MethodPost, base+"/alarms", someAlarm)
-	if made.status != http.StatusCreated || strings.Contains(made.body, "0123456789abcdef") {
-		t.Fatalf("create: %d %s", made.status, made.body)
+	created := s.do(http.MethodPost, base+"/alarms", someAlarm)
+	if created.status != http.StatusCreated || strings.Contains(created.body, "0123456789abcdef") {
+		t.Fatalf("create: %d %s", created.status, created.body)
 	}
 	half := 50.0
 	want := alarm.Rule{

@@ -38,7 +38,7 @@ func assemble(o Options) (a *API, err error) {
 		Gate: a.gate, Ops: ops, AWS: a.aws,
 		Queues: o.Queues, Groups: o.Groups, Tags: o.Tags, Targets: o.Targets, SQS: o.SQS,
 		Messages: o.Messages, Workbench: o.Workbench, Triage: o.Triage, FilterTests: o.FilterTests, Locator: o.Locator,
-		Metrics: o.Metrics, Alarms: o.Alarms, Figures: o.Figures, Samples: o.Samples, SampleEvery: o.SampleEvery, Heartbeat: o.Heartbeat,
+		Metrics: o.Metrics, Alarms: o.Alarms, Stats: o.Stats, Samples: o.Samples, SampleEvery: o.SampleEvery, Heartbeat: o.Heartbeat,
 		Tenants: o.Tenants, Cluster: o.Cluster, AccessKeys: o.AccessKeys, TemporaryKeys: o.WebIdentity, Audit: o.Audit, Trail: o.Trail,
 		ProjectLimits: o.ProjectLimits, ProjectStates: o.ProjectStates, StoredBytes: o.StoredBytes,
 		Definitions: definitionsTemplate(o, a.confirmations), Encryption: o.Encryption, Draining: draining, Log: o.Log, Now: o.Now,
@@ -59,7 +59,7 @@ func gateOptions(o Options) middleware.Options {
 	options := middleware.Options{
 		Projects: o.Projects, Tenants: o.Tenants, Tokens: o.Tokens, Signatures: o.Signatures, Console: o.Console, Audit: o.Audit, Current: o.Current,
 		DefaultProtocol: rest.Protocol{}, PublicURL: o.PublicURL, Proxies: o.Proxies,
-		Capacity: middleware.Capacity(o.Capacity), Limits: middleware.Limits(o.Limits), Room: o.Room, AdmitSend: o.AdmitSend, Memory: o.Memory,
+		Capacity: middleware.Capacity(o.Capacity), Limits: middleware.Limits(o.Limits), CheckDisks: o.CheckDisks, AdmitSend: o.AdmitSend, Memory: o.Memory,
 		Log: o.Log, Requests: o.Requests, Now: o.Now,
 	}
 	options.Names, _ = o.Queues.(ports.Names)

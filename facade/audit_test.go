@@ -42,7 +42,7 @@ func TestEveryChangeIsRecordedOnce(t *testing.T) {
 	f.removeTags = func(context.Context, domain.QueueRef, []domain.TagRemoval) (int, error) { return 1, nil }
 	f.tenants = []tenancy.Project{{ID: project, Limits: tenancy.DefaultLimits()}}
 	m := &monitoring{rule: alarm.Rule{ID: alarmID, Name: "a", Metric: "queued_messages", Comparison: alarm.Above, Severity: alarm.Major}}
-	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Alarms, o.Metrics, o.Figures = m, m, &figures{} })
+	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Alarms, o.Metrics, o.Stats = m, m, &figures{} })
 	changes, uses := 0, 0
 	for _, rt := range readRoutes(t) {
 		if rt.needs == "public" || rt.needsCluster() || strings.HasSuffix(rt.pattern, "/tags/") {
@@ -275,7 +275,7 @@ func TestRejectionsAreCountedInTheRightTrail(t *testing.T) {
 		f.recorded()
 		s.do(row.method, row.path, "", "X-Auth-Token", row.token)
 		row.want.Source, row.want.Calls = "127.0.0.1", 1
-		want := []recorded{{row.trail, audit.Record{Kind: audit.Refusal, Node: "n", Counts: []audit.Count{row.want}}}}
+		want := []recorded{{row.trail, audit.Record{Kind: audit.Rejection, Node: "n", Counts: []audit.Count{row.want}}}}
 		if diff := cmp.Diff(want, settled(t, f, 1), cmp.AllowUnexported(recorded{})); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", what, diff)
 		}
@@ -305,8 +305,8 @@ func TestIssuedTokensAreCounted(t *testing.T) {
 	}{
 		"for a key":           {tokensPath, password(secret40, ""), project, audit.Use, audit.Count{Action: "createToken", Actor: key}},
 		"for no project":      {tokensPath, password(secret40, `,"scope":"unscoped"`), audit.Service, audit.Use, audit.Count{Action: "createToken", Actor: key}},
-		"for another project": {tokensPath, password(secret40, `,"scope":{"project":{"id":"`+foreign+`"}}`), audit.Service, audit.Refusal, audit.Count{Action: "createToken", Actor: key, Source: "127.0.0.1", Code: "DMS.10240104"}},
-		"a wrong password":    {tokensPath, password("wrong", ""), audit.Service, audit.Refusal, audit.Count{Action: "createToken", Source: "127.0.0.1", Code: "APIGW.0301"}},
+		"for another project": {tokensPath, password(secret40, `,"scope":{"project":{"id":"`+foreign+`"}}`), audit.Service, audit.Rejection, audit.Count{Action: "createToken", Actor: key, Source: "127.0.0.1", Code: "DMS.10240104"}},
+		"a wrong password":    {tokensPath, password("wrong", ""), audit.Service, audit.Rejection, audit.Count{Action: "createToken", Source: "127.0.0.1", Code: "APIGW.0301"}},
 		"federated":           {federationPath, "", audit.Service, audit.Use, audit.Count{Action: "federateByPost", Actor: alice}},
 		"an ID token":         {"/v3.0/OS-AUTH/id-token/tokens", `{"auth":{"id_token":{"id":"good.id.token"}}}`, project, audit.Use, audit.Count{Action: "exchangeToken", Actor: alice}},
 	} {

@@ -143,7 +143,7 @@ func TestEveryRouteChecksTheCaller(t *testing.T) {
 		for _, role := range []tenancy.Role{tenancy.Viewer, tenancy.Producer, tenancy.Consumer, tenancy.Manager, tenancy.Operator} {
 			got := s.do(rt.method, rt.path(project), rt.body(), "X-Auth-Token", string(role))
 			allowed := role.Allows(needs) && (!rt.readsContents() || role.Allows(tenancy.Inspect) || role.Allows(tenancy.Consume))
-			if refused := got.status == 403 && got.code() == "DMS.10240311"; refused == allowed {
+			if rejected := got.status == 403 && got.code() == "DMS.10240311"; rejected == allowed {
 				t.Errorf("%s on %s %s: got %d %s", role, rt.method, rt.pattern, got.status, got.body)
 			}
 		}

@@ -82,7 +82,7 @@ func TestOperatorsSeeClusterStatus(t *testing.T) {
 func TestFullDisksRejectOnlyWrites(t *testing.T) {
 	var roomy atomic.Bool
 	s := serve(t, populated(), func(o *facade.Options, _ *http.Server) {
-		o.Room = func() error {
+		o.CheckDisks = func() error {
 			if roomy.Load() {
 				return nil
 			}

@@ -37,9 +37,9 @@ func TestDrainEndsLongPollsWithAnEmptyResponse(t *testing.T) {
 	f := &fake{receive: waiting(&parked)}
 	s := serve(t, f, nil)
 	const polls = 5
-	answers := make(chan response, polls)
+	responses := make(chan response, polls)
 	for range polls {
-		go func() { answers <- s.do("GET", groupPath+"/messages?time_wait=60", "") }() // received below
+		go func() { responses <- s.do("GET", groupPath+"/messages?time_wait=60", "") }() // received below
 	}
 	testkit.Eventually(t, func() (string, bool) {
 		n := parked.Load()
@@ -49,7 +49,7 @@ func TestDrainEndsLongPollsWithAnEmptyResponse(t *testing.T) {
 	s.api.Drain()
 	for range polls {
 		select {
-		case got := <-answers:
+		case got := <-responses:
 			if got.status != 200 || got.body != "[]" {
 				t.Errorf("got %d %s, want 200 []", got.status, got.body)
 			}
@@ -81,11 +81,11 @@ func TestDrainFailsPollsOfUnverifiedQueues(t *testing.T) {
 		return domain.Batch{}, fmt.Errorf("look the queue up: %w", context.Cause(ctx))
 	}}
 	s := serve(t, f, nil)
-	answers := make(chan response, 1)
-	go func() { answers <- s.do("GET", groupPath+"/messages?time_wait=60", "") }() // received below
+	responses := make(chan response, 1)
+	go func() { responses <- s.do("GET", groupPath+"/messages?time_wait=60", "") }() // received below
 	<-started
 	s.api.Drain()
-	if got := <-answers; got.status != 503 || got.code() != "DMS.10250005" || got.header.Get("Retry-After") == "" {
+	if got := <-responses; got.status != 503 || got.code() != "DMS.10250005" || got.header.Get("Retry-After") == "" {
 		t.Errorf("got %d %s, want 503", got.status, got.body)
 	}
 }
@@ -101,11 +101,11 @@ func TestDrainDeliversReceivedMessages(t *testing.T) {
 		}, nil
 	}}
 	s := serve(t, f, nil)
-	answers := make(chan response, 1)
-	go func() { answers <- s.do("GET", groupPath+"/messages?time_wait=60", "") }() // received below
+	responses := make(chan response, 1)
+	go func() { responses <- s.do("GET", groupPath+"/messages?time_wait=60", "") }() // received below
 	<-started
 	s.api.Drain()
-	if got := <-answers; got.body != `[{"message":{"body":1},"handler":"h"}]` {
+	if got := <-responses; got.body != `[{"message":{"body":1},"handler":"h"}]` {
 		t.Errorf("got %d %s", got.status, got.body)
 	}
 }

@@ -19,11 +19,11 @@ func Published(err error) (status int, code string) {
 
 // Unavailable responds with 503 and the message why, in place of an API that has not started or must not serve.
 func Unavailable(w http.ResponseWriter, r *http.Request, why string) {
-	Refuse(w, r, errcode.Errorf(errcode.Unavailable, "%s", why))
+	Reject(w, r, errcode.Errorf(errcode.Unavailable, "%s", why))
 }
 
-// Refuse writes an error in the format that the request's client expects. It is for requests that do not reach the API.
-func Refuse(w http.ResponseWriter, r *http.Request, err error) {
+// Reject writes an error in the format that the request's client expects. It is for requests that do not reach the API.
+func Reject(w http.ResponseWriter, r *http.Request, err error) {
 	var protocol middleware.Protocol = rest.Protocol{}
 	switch {
 	case aws.Matches(r):
@@ -31,5 +31,5 @@ func Refuse(w http.ResponseWriter, r *http.Request, err error) {
 	case keystone.Matches(r):
 		protocol = keystone.Protocol{}
 	}
-	middleware.Refuse(w, r, protocol, err)
+	middleware.Reject(w, r, protocol, err)
 }

@@ -92,7 +92,7 @@ func TestEveryErrorIsFiveStrings(t *testing.T) {
 			rec := httptest.NewRecorder()
 			req := httptest.NewRequest(http.MethodGet, "/", nil)
 			req.Header.Set("X-Request-Id", "r-12345678")
-			Refuse(rec, req, err)
+			Reject(rec, req, err)
 
 			if rec.Code != row.Status {
 				t.Errorf("%v: status %d, want %d", err, rec.Code, row.Status)
@@ -138,7 +138,7 @@ func TestErrorsWithoutCodeAreTranslated(t *testing.T) {
 func TestPublishedNumbersThatClientsKnow(t *testing.T) {
 	got := make(map[errcode.Code]string)
 	for _, code := range []errcode.Code{
-		errcode.QueueExists, errcode.GroupExists, errcode.QueueNotFound, errcode.GroupNotFound, errcode.MessageTooBig, errcode.BadLabelMatch,
+		errcode.QueueExists, errcode.GroupExists, errcode.QueueNotFound, errcode.GroupNotFound, errcode.MessageTooBig, errcode.BadMessageTagMatch,
 		errcode.TooManyRequests, errcode.SignatureBad, errcode.ProjectMismatch, errcode.HandleInvalid, errcode.HandleOfOther, errcode.HandleOfOtherKind, errcode.TagNotFound,
 	} {
 		row, _ := apierror.Lookup(&errcode.Error{Code: code})
@@ -147,7 +147,7 @@ func TestPublishedNumbersThatClientsKnow(t *testing.T) {
 	want := map[errcode.Code]string{
 		errcode.QueueExists: "400 DMS.10240017 10240017", errcode.GroupExists: "400 DMS.10240018 10240018",
 		errcode.QueueNotFound: "404 DMS.10240401 10240401", errcode.GroupNotFound: "404 DMS.10240405 10240405",
-		errcode.MessageTooBig: "400 DMS.10540011 10540011", errcode.BadLabelMatch: "400 DMS.10550035 10550035",
+		errcode.MessageTooBig: "400 DMS.10540011 10540011", errcode.BadMessageTagMatch: "400 DMS.10550035 10550035",
 		errcode.TooManyRequests: "429 DMS.10240407 10240407", errcode.SignatureBad: "401 APIGW.0301 APIGW.0301",
 		errcode.ProjectMismatch: "401 DMS.10240104 10240104", errcode.HandleInvalid: "400 DMS.10542209 10542209",
 		errcode.HandleOfOther: "400 DMS.10540004 10540004", errcode.HandleOfOtherKind: "400 DMS.10542205 10542205",

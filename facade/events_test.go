@@ -25,17 +25,17 @@ import (
 // figures fakes the statistics of a project's queues; tests change them.
 type figures struct {
 	mu     sync.Mutex
-	queues []domain.QueueFigures
+	queues []domain.QueueStats
 	err    error
 }
 
-func (f *figures) Figures(context.Context, tenancy.ProjectID) ([]domain.QueueFigures, error) {
+func (f *figures) Stats(context.Context, tenancy.ProjectID) ([]domain.QueueStats, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return append([]domain.QueueFigures(nil), f.queues...), f.err
+	return append([]domain.QueueStats(nil), f.queues...), f.err
 }
 
-func (f *figures) set(err error, queues ...domain.QueueFigures) {
+func (f *figures) set(err error, queues ...domain.QueueStats) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.queues, f.err = queues, err
@@ -43,10 +43,10 @@ func (f *figures) set(err error, queues ...domain.QueueFigures) {
 
 const otherQueue = "1c1e3b54-7b3f-4f2e-8d3b-0d5b9e3a1f00"
 
-func queueOf(id domain.QueueID, messages int64) domain.QueueFigures {
-	return domain.QueueFigures{
+func queueOf(id domain.QueueID, messages int64) domain.QueueStats {
+	return domain.QueueStats{
 		Ref: domain.QueueRef{Project: project, Queue: id}, Name: "orders", Mode: domain.Normal, Complete: true, Messages: messages, Bytes: 10 * messages, Last: uint64(messages),
-		Groups: []domain.GroupFigures{{ID: domain.GroupID("g-" + id), Name: "billing", Available: messages, Oldest: time.Unix(1_800_000_000, 0)}},
+		Groups: []domain.GroupStats{{ID: domain.GroupID("g-" + id), Name: "billing", Available: messages, Oldest: time.Unix(1_800_000_000, 0)}},
 	}
 }
 
@@ -153,7 +153,7 @@ func live(t *testing.T, change func(*facade.Options)) (*service, *figures) {
 	f := &figures{}
 	f.set(nil, queueOf(queueID, 3))
 	return serve(t, &fake{tenants: []tenancy.Project{{ID: project}}}, func(o *facade.Options, _ *http.Server) {
-		o.Figures = f
+		o.Stats = f
 		if change != nil {
 			change(o)
 		}
@@ -294,7 +294,7 @@ func TestSignedStreamsEndWithTheirKey(t *testing.T) {
 			var over atomic.Bool
 			f := &fake{tenants: []tenancy.Project{{ID: project}}, signature: func(*http.Request, []byte) (tenancy.Identity, error) { return signed, nil }}
 			s := serve(t, f, func(o *facade.Options, _ *http.Server) {
-				o.Figures, o.Heartbeat = &figures{}, 20*time.Millisecond
+				o.Stats, o.Heartbeat = &figures{}, 20*time.Millisecond
 				o.Current = func(id tenancy.Identity) (tenancy.Identity, error) {
 					if over.Load() {
 						return row.now, row.err

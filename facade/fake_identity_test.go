@@ -240,41 +240,41 @@ func (f *fake) VerifySecret(keyID, secret, source string) (tenancy.Identity, tim
 	return f.secret(keyID, secret, source)
 }
 
-func (f *fake) noteKey(name string) error {
+func (f *fake) recordKey(name string) error {
 	_ = f.note(name) // its default error is about queues
 	return &errcode.Error{Code: errcode.AccessKeyNotFound}
 }
 
 func (f *fake) List(ctx context.Context, p tenancy.ProjectID) ([]tenancy.AccessKey, error) {
-	if err := f.noteKey("ListKeys"); f.listKeys == nil {
+	if err := f.recordKey("ListKeys"); f.listKeys == nil {
 		return nil, err
 	}
 	return f.listKeys(ctx, p)
 }
 
 func (f *fake) Create(ctx context.Context, p tenancy.Project, by tenancy.Identity, k tenancy.NewAccessKey) (tenancy.AccessKey, accesskey.Secret, error) {
-	if err := f.noteKey("CreateKey"); f.createKey == nil {
+	if err := f.recordKey("CreateKey"); f.createKey == nil {
 		return tenancy.AccessKey{}, "", err
 	}
 	return f.createKey(ctx, p, by, k)
 }
 
 func (f *fake) Change(ctx context.Context, p tenancy.ProjectID, id string, by tenancy.Identity, c tenancy.KeyChange) (tenancy.AccessKey, error) {
-	if err := f.noteKey("ChangeKey"); f.changeKey == nil {
+	if err := f.recordKey("ChangeKey"); f.changeKey == nil {
 		return tenancy.AccessKey{}, err
 	}
 	return f.changeKey(ctx, p, id, by, c)
 }
 
 func (f *fake) Rotate(ctx context.Context, p tenancy.ProjectID, id string, by tenancy.Identity, overlap time.Duration) (tenancy.AccessKey, accesskey.Secret, error) {
-	if err := f.noteKey("RotateKey"); f.rotateKey == nil {
+	if err := f.recordKey("RotateKey"); f.rotateKey == nil {
 		return tenancy.AccessKey{}, "", err
 	}
 	return f.rotateKey(ctx, p, id, by, overlap)
 }
 
 func (f *fake) Delete(ctx context.Context, p tenancy.ProjectID, id string) error {
-	if err := f.noteKey("DeleteKey"); f.deleteKey == nil {
+	if err := f.recordKey("DeleteKey"); f.deleteKey == nil {
 		return err
 	}
 	return f.deleteKey(ctx, p, id)

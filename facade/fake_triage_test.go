@@ -41,7 +41,7 @@ func (f fakeSQS) SQSQueue(context.Context, domain.QueueRef) (domain.Queue, domai
 	return domain.Queue{}, groupID, f.w.err
 }
 
-func (f fakeSQS) MakeSQSGroup(context.Context, domain.QueueRef) (domain.GroupID, error) {
+func (f fakeSQS) CreateSQSGroup(context.Context, domain.QueueRef) (domain.GroupID, error) {
 	return groupID, f.w.err
 }
 

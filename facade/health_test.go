@@ -20,14 +20,14 @@ type storedSample struct {
 }
 
 func (s storedSample) Last(context.Context, tenancy.ProjectID) (sample.Frame, bool, error) {
-	return sample.NewTracker(project).Advance(time.Now().Add(-s.age), []domain.QueueFigures{queueOf(queueID, 3)}, nil), true, s.err
+	return sample.NewTracker(project).Advance(time.Now().Add(-s.age), []domain.QueueStats{queueOf(queueID, 3)}, nil), true, s.err
 }
 
 func TestHealthNeedsARecentSampleAndHidesOtherQueues(t *testing.T) {
 	for stored, want := range map[storedSample]string{{}: "healthy", {age: time.Hour}: "unknown", {err: errors.New("no leader")}: "unknown"} {
 		s := serve(t, populated(), func(o *facade.Options, _ *http.Server) {
 			o.Samples, o.SampleEvery = stored, 10*time.Minute
-			o.Figures = &figures{queues: []domain.QueueFigures{queueOf(queueID, 3), queueOf(hiddenQueue, 1)}}
+			o.Stats = &figures{queues: []domain.QueueStats{queueOf(queueID, 3), queueOf(hiddenQueue, 1)}}
 		})
 		got := s.do("GET", base+"/health", "", "X-Auth-Token", "keeper")
 		if !strings.Contains(got.body, `"state":"`+want) || strings.Contains(got.body, hiddenQueue) {

@@ -192,9 +192,9 @@ func TestFullNodeRejectsImmediately(t *testing.T) {
 	f.receive = waiting(&parked)
 	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Capacity.Polls = 4 })
 	const share = 3 // of one project
-	answers := make(chan response, share)
+	responses := make(chan response, share)
 	for range share {
-		go func() { answers <- s.do("GET", groupPath+"/messages?time_wait=60", "") }() // received below
+		go func() { responses <- s.do("GET", groupPath+"/messages?time_wait=60", "") }() // received below
 	}
 	testkit.Eventually(t, func() (string, bool) {
 		return "not all are waiting", parked.Load() == share
@@ -208,7 +208,7 @@ func TestFullNodeRejectsImmediately(t *testing.T) {
 	}
 	s.api.Drain()
 	for range share {
-		if got := <-answers; got.status != 200 {
+		if got := <-responses; got.status != 200 {
 			t.Errorf("a waiting poll: got %d %s", got.status, got.body)
 		}
 	}
@@ -219,8 +219,8 @@ func TestOtherProjectsAreRejectedOnlyWhenTheNodeIsFull(t *testing.T) {
 	f := populated()
 	f.receive = waiting(&parked)
 	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Capacity.Polls = 1 })
-	answers := make(chan response, 1)
-	go func() { answers <- s.do("GET", groupPath+"/messages?time_wait=60", "") }() // received below
+	responses := make(chan response, 1)
+	go func() { responses <- s.do("GET", groupPath+"/messages?time_wait=60", "") }() // received below
 	testkit.Eventually(t, func() (string, bool) { return "it is not waiting", parked.Load() == 1 })
 	other := strings.Replace(groupPath, project, foreign, 1) + "/messages"
 	got := s.do("GET", other, "", "X-Auth-Token", "stranger")
@@ -228,7 +228,7 @@ func TestOtherProjectsAreRejectedOnlyWhenTheNodeIsFull(t *testing.T) {
 		t.Errorf("got %d %s", got.status, got.body)
 	}
 	s.api.Drain()
-	<-answers
+	<-responses
 	if got := s.do("GET", other, "", "X-Auth-Token", "stranger"); got.status != 200 {
 		t.Errorf("afterwards: got %d %s", got.status, got.body)
 	}

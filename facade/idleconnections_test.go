@@ -31,7 +31,7 @@ func (l pipes) Close() error   { return nil }
 
 // serveWithPauses serves a connection that pauses before each piece that it sends. It returns the responses, and the time until the
 // server closes the connection.
-func serveWithPauses(t *testing.T, secure bool, pieces ...any) (answers string, closed time.Duration) {
+func serveWithPauses(t *testing.T, secure bool, pieces ...any) (responses string, closed time.Duration) {
 	t.Helper()
 	server := facade.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if body, err := io.ReadAll(r.Body); err != nil || int64(len(body)) != r.ContentLength {
@@ -67,7 +67,7 @@ func serveWithPauses(t *testing.T, secure bool, pieces ...any) (answers string, 
 		if err != nil {
 			break
 		}
-		answers += fmt.Sprint(res.StatusCode, " ")
+		responses += fmt.Sprint(res.StatusCode, " ")
 		if _, err := io.Copy(io.Discard, res.Body); err != nil {
 			t.Error(err)
 		}
@@ -77,7 +77,7 @@ func serveWithPauses(t *testing.T, secure bool, pieces ...any) (answers string, 
 	close(l)
 	_ = server.Close()
 	<-served
-	return answers, closed
+	return responses, closed
 }
 
 func TestIdleConnectionsAreKept(t *testing.T) {
@@ -100,9 +100,9 @@ func TestIdleConnectionsAreKept(t *testing.T) {
 		for _, secure := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, TLS %t", name, secure), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					answers, closed := serveWithPauses(t, secure, c.pieces...)
-					if answers != c.answers || closed.Round(s) != c.closed {
-						t.Errorf("responses %q and closed after %v, want %q and %v", answers, closed, c.answers, c.closed)
+					responses, closed := serveWithPauses(t, secure, c.pieces...)
+					if responses != c.answers || closed.Round(s) != c.closed {
+						t.Errorf("responses %q and closed after %v, want %q and %v", responses, closed, c.answers, c.closed)
 					}
 				})
 			})

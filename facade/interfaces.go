@@ -34,8 +34,8 @@ type (
 	Locator ports.Locator
 	// Metrics queries the history of queue and group metrics.
 	Metrics ports.Metrics
-	// Figures returns the current statistics of a project's queues and groups, from memory.
-	Figures ports.Figures
+	// Stats returns the current statistics of a project's queues and groups, from memory.
+	Stats ports.Stats
 	// Samples returns the newest sample that the monitoring leader has stored.
 	Samples ports.Samples
 	// Alarms manages the alarms of projects.

@@ -78,20 +78,20 @@ func TestAuthFailuresAreThrottledByAddress(t *testing.T) {
 		t.Helper()
 		return s.do("GET", base+"/queues", "", "X-Auth-Token", token, "X-Forwarded-For", address)
 	}
-	refused := 0
+	rejected := 0
 	for range 200 {
 		// Every kind of invalid credential counts, including at the token exchange.
-		got := from(bad, []string{"nonsense", "expired", "stranger"}[refused%3])
+		got := from(bad, []string{"nonsense", "expired", "stranger"}[rejected%3])
 		switch got.status {
 		case 401:
-			refused++
+			rejected++
 		case 429:
 		default:
 			t.Fatalf("got %d %s", got.status, got.body)
 		}
 	}
-	if refused < 50 || refused > 55 { // a failure is counted after the response
-		t.Errorf("%d failures were looked at, want 50", refused)
+	if rejected < 50 || rejected > 55 { // a failure is counted after the response
+		t.Errorf("%d failures were looked at, want 50", rejected)
 	}
 	got := from(bad, "manager")
 	if got.status != 429 || got.code() != "DMS.10240407" || got.header.Get("Retry-After") == "" {
@@ -159,10 +159,10 @@ func TestConcurrentLongPollsAreLimited(t *testing.T) {
 		f := populated()
 		f.receive = waiting(&parked)
 		s, _ := limited(t, f, l)
-		answers := make(chan response, 2)
+		responses := make(chan response, 2)
 		for range 2 {
 			go func() { // received below
-				answers <- s.do("GET", groupPath+"/messages?time_wait=60", "", "X-Forwarded-For", "192.0.2.1")
+				responses <- s.do("GET", groupPath+"/messages?time_wait=60", "", "X-Forwarded-For", "192.0.2.1")
 			}()
 		}
 		testkit.Eventually(t, func() (string, bool) { return "they are not waiting", parked.Load() == 2 })
@@ -174,12 +174,12 @@ func TestConcurrentLongPollsAreLimited(t *testing.T) {
 			t.Errorf("%s: a request that is not a poll: %d %s", what, got.status, got.body)
 		}
 		go func() {
-			answers <- s.do("GET", strings.Replace(groupPath, project, foreign, 1)+"/messages?time_wait=60", "", "X-Auth-Token", "stranger", "X-Forwarded-For", "192.0.2.1")
+			responses <- s.do("GET", strings.Replace(groupPath, project, foreign, 1)+"/messages?time_wait=60", "", "X-Auth-Token", "stranger", "X-Forwarded-For", "192.0.2.1")
 		}()
 		testkit.Eventually(t, func() (string, bool) { return "another project at the address is not waiting", parked.Load() == 3 })
 		s.api.Drain()
 		for range 3 {
-			if got := <-answers; got.status != 200 {
+			if got := <-responses; got.status != 200 {
 				t.Errorf("%s: a waiting poll: %d %s", what, got.status, got.body)
 			}
 		}
@@ -192,10 +192,10 @@ func TestABusyNodeIsSharedEvenly(t *testing.T) {
 	f := populated()
 	f.receive = waiting(&parked)
 	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Capacity.Polls = 8 })
-	answers := make(chan response, 8)
+	responses := make(chan response, 8)
 	poll := func(p tenancy.ProjectID, token string) {
 		go func() { // received below
-			answers <- s.do("GET", strings.Replace(groupPath, project, string(p), 1)+"/messages?time_wait=60", "", "X-Auth-Token", token)
+			responses <- s.do("GET", strings.Replace(groupPath, project, string(p), 1)+"/messages?time_wait=60", "", "X-Auth-Token", token)
 		}()
 	}
 	for range 6 {
@@ -211,7 +211,7 @@ func TestABusyNodeIsSharedEvenly(t *testing.T) {
 	testkit.Eventually(t, func() (string, bool) { return "the other's second is not waiting", parked.Load() == 8 })
 	s.api.Drain()
 	for range 8 {
-		if got := <-answers; got.status != 200 {
+		if got := <-responses; got.status != 200 {
 			t.Errorf("a waiting poll: %d %s", got.status, got.body)
 		}
 	}

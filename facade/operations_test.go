@@ -33,7 +33,7 @@ func populated() *fake {
 	counters := domain.Counters{Produced: 10, Consumed: 1, Available: 9, DeadProduced: 2, DeadAvailable: 1, OutstandingNow: 2}
 	groups := []domain.Group{
 		{Ref: aGroup(), Name: "g1", Counters: counters},
-		{Ref: domain.GroupRef{QueueRef: aQueue(), Group: "g-00000000-0000-4000-8000-000000000000"}, Name: "g2", Labels: []string{"eu", "new"}, Match: domain.AllLabels},
+		{Ref: domain.GroupRef{QueueRef: aQueue(), Group: "g-00000000-0000-4000-8000-000000000000"}, Name: "g2", MessageTags: []string{"eu", "new"}, Match: domain.AllTags},
 	}
 	return &fake{
 		createQueue: func(_ context.Context, p tenancy.ProjectID, q domain.NewQueue) (domain.Queue, error) {
@@ -252,7 +252,7 @@ func TestRequestsReachTheService(t *testing.T) {
 		{"GET", groupPath + "/messages?max_msgs=&time_wait=&ack_wait=&tag=&tag_type=", ``, nil,
 			[]any{aGroup(), domain.Receive{Kind: domain.Live, Max: 10, Wait: 3 * time.Second, AckWait: 30 * time.Second}}},
 		{"GET", groupPath + "/messages?max_msgs=1&time_wait=60&ack_wait=300&tag=a,b&tag=c&tag=a&tag_type=and", ``, nil,
-			[]any{aGroup(), domain.Receive{Kind: domain.Live, Max: 1, Wait: time.Minute, AckWait: 5 * time.Minute, Labels: []string{"a", "b", "c"}, Match: domain.AllLabels}}},
+			[]any{aGroup(), domain.Receive{Kind: domain.Live, Max: 1, Wait: time.Minute, AckWait: 5 * time.Minute, MessageTags: []string{"a", "b", "c"}, Match: domain.AllTags}}},
 		{"GET", groupPath + "/deadletters?max_msgs=5&time_wait=1&ack_wait=15&tag=a", ``, nil,
 			[]any{aGroup(), domain.Receive{Kind: domain.Dead, Max: 5, Wait: time.Second, AckWait: 15 * time.Second}}},
 		{"POST", groupPath + "/ack", `{"message":[{"handler":"h","status":"fail"}]}`, nil,

@@ -44,8 +44,8 @@ type Options struct {
 	// Metrics and Alarms serve monitoring; nil disables their routes.
 	Metrics Metrics
 	Alarms  Alarms
-	// Figures provides the statistics for event streams and health reports; nil disables both.
-	Figures Figures
+	// Stats provides the statistics for event streams and health reports; nil disables both.
+	Stats Stats
 	// Samples has the states of consumer groups, refreshed every SampleEvery; nil means that they are unknown.
 	Samples     Samples
 	SampleEvery time.Duration
@@ -97,8 +97,8 @@ type Options struct {
 	// Encryption decides whether queues and topics may request encryption at rest.
 	Encryption sqs.Encryption
 
-	// Room, if set, returns an error while writes must be rejected. Only operations that store data call it. It must not block.
-	Room func() error
+	// CheckDisks, if set, returns an error while writes must be rejected. Only operations that store data call it. It must not block.
+	CheckDisks func() error
 	// AdmitSend, if set, may delay a send briefly. It returns an error if there is no memory for it.
 	AdmitSend func(context.Context) error
 	// Memory, if set, limits the memory that each project's requests hold.

@@ -125,7 +125,7 @@ func (n named) request(t *testing.T, queue string) (path, body string) {
 // A caller with all permissions on one queue sends every request that names another queue outside its path.
 func TestEveryQueueInARequestIsAuthorized(t *testing.T) {
 	f := populated()
-	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Figures = &figures{} })
+	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Stats = &figures{} })
 	tried := make(map[string]bool)
 	for _, n := range queueReferences(t) {
 		tried[n.String()] = true

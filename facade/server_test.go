@@ -59,12 +59,12 @@ func TestRequestSmugglingIsPrevented(t *testing.T) {
 				t.Fatal(err)
 			}
 			// The server closes the connection, so that reading ends.
-			answers, err := io.ReadAll(conn)
+			responses, err := io.ReadAll(conn)
 			if err != nil {
-				t.Fatalf("after %q: %v", answers, err)
+				t.Fatalf("after %q: %v", responses, err)
 			}
-			if n := strings.Count(string(answers), "HTTP/1.1 "); n != 1 || !strings.HasPrefix(string(answers), "HTTP/1.1 4") && !strings.HasPrefix(string(answers), "HTTP/1.1 5") {
-				t.Errorf("%d responses: %.300q", n, answers)
+			if n := strings.Count(string(responses), "HTTP/1.1 "); n != 1 || !strings.HasPrefix(string(responses), "HTTP/1.1 4") && !strings.HasPrefix(string(responses), "HTTP/1.1 5") {
+				t.Errorf("%d responses: %.300q", n, responses)
 			}
 		})
 	}

@@ -24,7 +24,7 @@ func TestFailedSQSSignaturesAreAudited(t *testing.T) {
 		r.Header.Set("Authorization", "AWS4-HMAC-SHA256 wrong")
 		s.api.Handler().ServeHTTP(httptest.NewRecorder(), r)
 		got := f.recorded()
-		if len(got) != 1 || got[0].record.Kind != audit.Refusal || got[0].record.Counts[0].Action != action || got[0].record.Counts[0].Code != "SignatureDoesNotMatch" {
+		if len(got) != 1 || got[0].record.Kind != audit.Rejection || got[0].record.Counts[0].Action != action || got[0].record.Counts[0].Code != "SignatureDoesNotMatch" {
 			t.Errorf("%s is recorded as %+v, want a rejected %s", url, got, action)
 		}
 	}

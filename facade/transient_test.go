@@ -71,7 +71,7 @@ func TestTransientConditions(t *testing.T) {
 		{row: "Memory or concurrency of a node", change: func(o *facade.Options) {
 			o.AdmitSend = func(context.Context) error { return errors.New("memory pressure") }
 		}},
-		{row: "Full disks", change: func(o *facade.Options) { o.Room = func() error { return errors.New("full") } }},
+		{row: "Full disks", change: func(o *facade.Options) { o.CheckDisks = func() error { return errors.New("full") } }},
 		{row: "Failover", broker: errcode.Unavailable},
 	} {
 		t.Run(c.row, func(t *testing.T) {

@@ -46,14 +46,14 @@ func (s *service) uploadOf(size int, method, path string, headers ...string) (ne
 	if _, err := io.WriteString(conn, head+"\r\n"); err != nil {
 		s.t.Fatal(err)
 	}
-	answers := bufio.NewReader(conn)
-	return conn, answers, s.status(answers)
+	responses := bufio.NewReader(conn)
+	return conn, responses, s.status(responses)
 }
 
 // status reads the next response, without its body.
-func (s *service) status(answers *bufio.Reader) int {
+func (s *service) status(responses *bufio.Reader) int {
 	s.t.Helper()
-	res, err := http.ReadResponse(answers, nil)
+	res, err := http.ReadResponse(responses, nil)
 	if err != nil {
 		s.t.Fatal(err)
 	}

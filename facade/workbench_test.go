@@ -96,11 +96,11 @@ func withWorkbench() *fake {
 	letter := &domain.DeadLetter{Group: groupID, Sequence: 4, Deliveries: 3, Reason: "no such customer", Died: at}
 	message := domain.Peeked{
 		Sequence: 7, ID: "m-7", Sent: at, Payload: []byte(`{"body":{"foo": "123="},"attributes":{"a":1e400},"tags":["t1"]}`),
-		Labels: []string{"t1"}, State: domain.Leased, Until: at.Add(time.Minute),
+		MessageTags: []string{"t1"}, State: domain.Leased, Until: at.Add(time.Minute),
 	}
 	f.workbench = fakeWorkbench{
 		page:    domain.Page{Messages: []domain.Peeked{message, {Sequence: 8, Sent: at, Payload: []byte(`{"body":"x"}`), Due: at, Dead: letter}}, Next: "AQ", Scanned: 2},
-		history: domain.History{Message: message, Groups: []domain.GroupHistory{{Group: groupID, Name: "g1", State: domain.Buried, Dead: letter, Failed: 3}}},
+		history: domain.History{Message: message, Groups: []domain.GroupHistory{{Group: groupID, Name: "g1", State: domain.DeadLettered, Dead: letter, Failed: 3}}},
 		queue:   domain.Queue{NewQueue: domain.NewQueue{Name: "orders", Mode: domain.Normal, MaxConsumeCount: 3}, Ref: aQueue(), Created: at, Retention: time.Hour},
 		purged:  12, groups: []domain.Group{{Ref: aGroup(), Name: "g1"}},
 		move:    domain.Move{From: 3, To: 1, Repeated: 2, Exact: true},
@@ -116,7 +116,7 @@ func TestMessageManagementMatchesOpenAPI(t *testing.T) {
 		letter = `"dead":{"group_id":"` + groupID + `","source_sequence":4,"failures":3,"reason":"no such customer","cause":"no such customer","died":"2026-01-31T12:00:00.123Z"}`
 		job    = `{"id":"` + jobID + `","type":"redrive","state":"running","queue_id":"` + queueID + `","group_id":"` + groupID + `","target":"group","rate":5,"total":9,"moved":4,"skipped":0,"failed":0,"created":"2026-01-31T12:00:00.123Z","updated":"2026-01-31T12:00:00.123Z"}`
 	)
-	hour, text, most := time.Hour, "d", 3
+	hour, text, limit := time.Hour, "d", 3
 	for _, c := range []struct {
 		method, path, body string
 		status             int
@@ -128,12 +128,12 @@ func TestMessageManagementMatchesOpenAPI(t *testing.T) {
 			[]any{aQueue(), domain.Peek{Source: domain.InQueue, Limit: 100}}},
 		{"GET", queuePath + "/messages?source=backlog&group_id=" + groupID + "&order=newest&from_sequence=9&limit=5&cursor=AQ&tag=a,b&label=c&attribute=k=v=w&text=%C3%A9&filter=size%3E1", ``, 200, "",
 			[]any{aQueue(), domain.Peek{Source: domain.InBacklog, Group: groupID, Newest: true, FromSequence: 9, Limit: 5, Cursor: "AQ",
-				Search: domain.Search{Labels: []string{"a", "b", "c"}, Attributes: []domain.Attribute{{Name: "k", Value: "v=w"}}, Text: "é", Filter: "size>1"}}}},
+				Search: domain.Search{MessageTags: []string{"a", "b", "c"}, Attributes: []domain.Attribute{{Name: "k", Value: "v=w"}}, Text: "é", Filter: "size>1"}}}},
 		{"GET", queuePath + "/messages/7", ``, 200,
 			`{"message":` + first + `,"groups":[{"group_id":"` + groupID + `","name":"g1","state":"dead","failures":3,` + letter + `}]}`, []any{aQueue(), uint64(7)}},
 		{"PATCH", queuePath, `{"description":"d","redrive_policy":"enable","max_consume_count":3,"retention_hours":1}`, 200,
 			`{"id":"` + queueID + `","name":"orders","description":null,"queue_mode":"NORMAL","reservation":60,"created":1769860800000,"eff_date":1769860800000,"max_msg_size_byte":524288,"produced_messages":0,"group_count":0,"redrive_policy":"enable","max_consume_count":3}`,
-			[]any{aQueue(), domain.QueueChange{Description: &text, MaxConsumeCount: &most, Retention: &hour}}},
+			[]any{aQueue(), domain.QueueChange{Description: &text, MaxConsumeCount: &limit, Retention: &hour}}},
 		{"POST", queuePath + "/purge", `{"source":"dead_letters","group_id":"` + groupID + `","dry_run":true}`, 200,
 			`{"source":"dead_letters","dry_run":true,"messages":12}`, []any{aQueue(), domain.Purge{Source: domain.InDead, Group: groupID, DryRun: true}}},
 		{"POST", groupPath + "/position", `{"to":"time","time":"2026-01-31T12:00:00Z","dry_run":true}`, 200,
@@ -334,7 +334,7 @@ func TestConsumeIncludesMetadataOnRequest(t *testing.T) {
 		if r.Meta {
 			d.Meta = &domain.Meta{ID: "m", Sequence: 5, Sent: at, Deliveries: 2, First: at.Add(time.Second)}
 			if r.Kind == domain.Dead {
-				d.Meta.Labels = []string{"eu"}
+				d.Meta.MessageTags = []string{"eu"}
 			}
 		}
 		return domain.Batch{Deliveries: []domain.Delivery{d}, Return: func() {}}, nil

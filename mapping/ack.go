@@ -47,7 +47,7 @@ func (b *Broker) Acknowledge(ctx context.Context, ref domain.GroupRef, kind doma
 			did, err := s.settle(ctx, q, ref, run, stopped, false, &repeated)
 			settled += did
 			if err == nil {
-				b.noteAcknowledged(ctx, run, did < len(run) && endsWholeBatch(q, run[0]))
+				b.recordAcknowledged(ctx, run, did < len(run) && endsWholeBatch(q, run[0]))
 			}
 			switch {
 			case err != nil && settled == 0 && !stopped:
@@ -66,9 +66,9 @@ func (b *Broker) Acknowledge(ctx context.Context, ref domain.GroupRef, kind doma
 
 // AcknowledgeEach applies each positive or negative acknowledgement independently, in any order. refused holds the rejection
 // of each delivery, or nil if it succeeded. err is set if the request failed as a whole.
-func (b *Broker) AcknowledgeEach(ctx context.Context, ref domain.GroupRef, kind domain.Kind, acks []domain.Ack) (refused []error, err error) {
+func (b *Broker) AcknowledgeEach(ctx context.Context, ref domain.GroupRef, kind domain.Kind, acks []domain.Ack) (rejected []error, err error) {
 	var repeated int
-	defer b.reportSettlement(ctx, ref, kind, time.Now(), &repeated, func(s *domain.Settlement) { s.CountEach(acks, refused, err) })
+	defer b.reportSettlement(ctx, ref, kind, time.Now(), &repeated, func(s *domain.Settlement) { s.CountEach(acks, rejected, err) })
 	err = b.withGroup(ctx, ref, func(s *session, q *store.Queue) error {
 		if len(acks) == 0 {
 			return s.CheckExists(ctx, ref.Queue)
@@ -84,18 +84,18 @@ func (b *Broker) AcknowledgeEach(ctx context.Context, ref domain.GroupRef, kind 
 					e.err = store.ToError(err)
 				}
 			}
-			b.noteAcknowledged(ctx, validEntries(run, nil), false)
+			b.recordAcknowledged(ctx, validEntries(run, nil), false)
 		}
-		refused = make([]error, len(all))
+		rejected = make([]error, len(all))
 		for i, e := range all {
-			refused[i] = e.err
+			rejected[i] = e.err
 		}
-		if !slices.ContainsFunc(refused, func(err error) bool { return !errors.Is(err, &errcode.Error{Code: errcode.Unavailable}) }) {
-			return refused[0]
+		if !slices.ContainsFunc(rejected, func(err error) bool { return !errors.Is(err, &errcode.Error{Code: errcode.Unavailable}) }) {
+			return rejected[0]
 		}
 		return nil
 	})
-	return refused, err
+	return rejected, err
 }
 
 // withGroup checks that a consumer group exists, and calls f with its project's session and its queue.
@@ -126,7 +126,7 @@ func (b *Broker) openHandles(ref domain.GroupRef, kind domain.Kind, acks []domai
 			e.err = errcode.Errorf(errcode.HandleOfOtherKind, "message handlers and dead-letter handlers are not interchangeable")
 		case now.After(r.Deadline.Add(coordinator.ClocksApart)): // allow for clock skew; the coordinator checks the exact deadline
 			e.err = coordinator.ErrHandleExpired
-		case slices.ContainsFunc(all[:i], func(o *ackEntry) bool { return o.Batch == r.Batch && o.Place == r.Place }):
+		case slices.ContainsFunc(all[:i], func(o *ackEntry) bool { return o.Batch == r.Batch && o.Index == r.Index }):
 			e.err = errcode.Errorf(errcode.HandleInvalid, "the handler appears twice in the request")
 		}
 		all[i] = e
@@ -175,13 +175,13 @@ func sameKind(all []*ackEntry) int {
 // fields and returns 0. It adds to repeated the number of messages that were already settled.
 func (s *session) settle(ctx context.Context, q *store.Queue, ref domain.GroupRef, run []*ackEntry, stopped, each bool, repeated *int) (int, error) {
 	w := coordinator.SettleRequest{Group: ref.Group, Kind: run[0].Kind, Each: each, Stopped: stopped, All: settlementOf(run)}
-	out, err := coordinator.Ask(ctx, s.Homes, q, coordinator.ToSettle, w)
+	out, err := coordinator.Call(ctx, s.Manager, q, coordinator.MethodSettle, w)
 	if err != nil {
 		return 0, err
 	}
 	*repeated += out.Repeated
 	for i, e := range run {
-		e.err = out.Refused[i].Error()
+		e.err = out.Rejected[i].Error()
 	}
 	if each {
 		return 0, nil
@@ -192,7 +192,7 @@ func (s *session) settle(ctx context.Context, q *store.Queue, ref domain.GroupRe
 func settlementOf(run []*ackEntry) []coordinator.Delivery {
 	all := make([]coordinator.Delivery, len(run))
 	for i, e := range run {
-		all[i] = coordinator.Delivery{Batch: e.Batch[:], Place: int(e.Place), Seq: e.Seq, Count: e.Deliveries, Gen: e.Gen, Until: e.expires.UnixMilli(), Success: e.Success, Release: e.Released, Delay: e.Delay, Reason: e.Reason}
+		all[i] = coordinator.Delivery{Batch: e.Batch[:], Index: int(e.Index), Seq: e.Seq, Count: e.Deliveries, Gen: e.Gen, Until: e.expires.UnixMilli(), Success: e.Success, Release: e.Released, Delay: e.Delay, Reason: e.Reason}
 	}
 	return all
 }

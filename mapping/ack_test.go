@@ -80,11 +80,11 @@ func awaitCounters(t *testing.T, b *Broker, ref domain.GroupRef, want domain.Cou
 // ackEach calls AcknowledgeEach, and returns the error code of each entry, or "" for success.
 func ackEach(t *testing.T, b *Broker, ref domain.GroupRef, kind domain.Kind, as ...domain.Ack) (codes []errcode.Code) {
 	t.Helper()
-	refused, err := b.AcknowledgeEach(t.Context(), ref, kind, as)
+	rejected, err := b.AcknowledgeEach(t.Context(), ref, kind, as)
 	if err != nil {
 		t.Fatalf("acknowledge each: %v", err)
 	}
-	for _, err := range refused {
+	for _, err := range rejected {
 		own, _ := errors.AsType[*errcode.Error](err)
 		if own == nil {
 			own = &errcode.Error{}
@@ -201,7 +201,7 @@ func TestRepeatedDeleteIsReportedOnceOnEveryPath(t *testing.T) {
 	p := newProject(t)
 	nodes := threeNodes(t, p)
 	queue, _ := newQueue(t, nodes[0], p, domain.NewQueue{})
-	id, err := nodes[0].MakeSQSGroup(t.Context(), queue)
+	id, err := nodes[0].CreateSQSGroup(t.Context(), queue)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -214,8 +214,8 @@ func TestRepeatedDeleteIsReportedOnceOnEveryPath(t *testing.T) {
 		send(t, nodes[0], queue, "m")
 		first := receiveExactly(t, nodes[0], group, 1)[0].Handle
 		use := func(b *Broker, uses ...domain.HandleUse) {
-			refused, err := b.UseHandles(t.Context(), group, uses)
-			if err = errors.Join(append(refused, err)...); err != nil {
+			rejected, err := b.UseHandles(t.Context(), group, uses)
+			if err = errors.Join(append(rejected, err)...); err != nil {
 				t.Fatalf("%v: %v", requests, err)
 			}
 		}
@@ -255,8 +255,8 @@ func TestRepeatedAcknowledgementIsReportedOnce(t *testing.T) {
 			send(t, f.b, f.queue, name)
 			got, before := receiveExactly(t, f.b, f.group, 1), settled
 			for attempt := range 2 {
-				refused, err := settle(got)
-				if err = errors.Join(append(refused, err)...); err != nil || settled != before+1 {
+				rejected, err := settle(got)
+				if err = errors.Join(append(rejected, err)...); err != nil || settled != before+1 {
 					t.Errorf("%s, attempt %d: %d messages reported as settled: %v", name, attempt+1, settled-before, err)
 				}
 			}

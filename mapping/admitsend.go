@@ -19,8 +19,8 @@ func (b *Broker) admitSend(ctx context.Context, s *session, q *store.Queue, req 
 	check := s.CheckBatch(q)
 	for i, m := range req.Messages {
 		if err := check.Message(ctx, m); err != nil {
-			if refusal, ok := errors.AsType[*errcode.Error](err); ok && (refusal.Code == errcode.MessageTooBig || refusal.Code == errcode.BadLabel) {
-				refusal.At = errcode.MessageAt(i)
+			if rejection, ok := errors.AsType[*errcode.Error](err); ok && (rejection.Code == errcode.MessageTooBig || rejection.Code == errcode.BadMessageTag) {
+				rejection.At = errcode.MessageAt(i)
 			}
 			return nil, err
 		}
@@ -43,7 +43,7 @@ func (b *Broker) admitSend(ctx context.Context, s *session, q *store.Queue, req 
 // mayBeRetry reports whether a rejected send could be the retry of a stored one. If so, the caller looks for the stored
 // messages first, because a rejection tells the client that nothing is stored.
 func mayBeRetry(req domain.Send, rejection error) bool {
-	return req.Deduplicated() && (req.Rejection != nil || store.NoSpace(rejection) || store.Has(rejection, errcode.BadLabel))
+	return req.Deduplicated() && (req.Rejection != nil || store.NoSpace(rejection) || store.Has(rejection, errcode.BadMessageTag))
 }
 
 // resolveDuplicates builds the response to a rejected send whose messages have their own deduplication IDs. Messages

@@ -73,7 +73,7 @@ func TestTheRetryOfAStoredSendSucceedsInAFullProject(t *testing.T) {
 	if err := s.Store(t.Context(), q, []*store.Outgoing{filler}, nil); err != nil || filler.Err != nil {
 		t.Fatal(err, filler.Err)
 	}
-	if err := s.Bury(t.Context(), schema.Letter{At: schema.GroupGeneration{GroupRef: addGroup(t, b, queue, "filler")}, Seq: 1, Payload: payload(largeBody)}); err != nil {
+	if err := s.StoreDeadLetter(t.Context(), schema.DeadLetter{At: schema.GroupGeneration{GroupRef: addGroup(t, b, queue, "filler")}, Seq: 1, Payload: payload(largeBody)}); err != nil {
 		t.Fatal(err)
 	}
 	stored := func() (n uint64) {

@@ -18,14 +18,14 @@ type BackedUp struct {
 	First, Last uint64    // first and last message sequence; First is Last+1 if there are no messages
 	Messages    uint64    // approximate, because the stream changes during the backup
 	Bytes       uint64    // approximate, because the stream changes during the backup
-	Begun       time.Time // when the backup began to read the stream; for a queue, in the backup's final attempt
+	Started     time.Time // when the backup began to read the stream; for a queue, in the backup's final attempt
 	Created     time.Time // when the stream was created or restored
 	Exact       ExactCopy // set by BackupChanges, for the streams that all queues share
 }
 
 // TakeMessages receives a stream's messages for a backup, in order. If anew is set, it must first discard all messages
 // that it has received for that stream.
-type TakeMessages func(stream string, anew bool, all []jsclient.Message) error
+type TakeMessages func(stream string, restart bool, all []jsclient.Message) error
 
 // BackupBase describes the copy of a project that the caller of BackupChanges already has.
 type BackupBase struct {
@@ -89,19 +89,19 @@ func (b *Broker) withBackupRun(ctx context.Context, id tenancy.ProjectID, take T
 		return err
 	}
 	defer release()
-	wait, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
+	wait, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
 	defer cancel()
 	if err := s.AwaitMigrated(wait); err != nil {
 		return err
 	}
-	return store.ToError(f(backup.NewRun(s.Homes, s.readJobs, take)))
+	return store.ToError(f(backup.NewRun(s.Manager, s.readJobs, take)))
 }
 
 func backedUp(copied []backup.Stream) (all []BackedUp) {
 	for _, s := range copied {
 		all = append(all, BackedUp{
 			Config: s.Config, First: s.First, Last: s.Last, Messages: s.Messages, Bytes: s.Bytes,
-			Begun: s.Begun, Created: s.Created, Exact: ExactCopy(s.Exact),
+			Started: s.Started, Created: s.Created, Exact: ExactCopy(s.Exact),
 		})
 	}
 	return all

@@ -15,8 +15,8 @@ import (
 // memoryBackup is an in-memory backup: message bodies by stream and sequence.
 type memoryBackup map[string]map[uint64]string
 
-func (b memoryBackup) take(stream string, anew bool, all []jsclient.Message) error {
-	if anew || b[stream] == nil {
+func (b memoryBackup) take(stream string, restart bool, all []jsclient.Message) error {
+	if restart || b[stream] == nil {
 		b[stream] = make(map[uint64]string)
 	}
 	for _, m := range all {
@@ -56,13 +56,13 @@ func TestBackupKeepsDeadLettersRedrivenDuringIt(t *testing.T) {
 		return ""
 	})
 	b := make(memoryBackup)
-	all, err := f.b.Backup(t.Context(), f.p.ID, nil, func(stream string, anew bool, some []jsclient.Message) error {
+	all, err := f.b.Backup(t.Context(), f.p.ID, nil, func(stream string, restart bool, some []jsclient.Message) error {
 		if stream == schema.DeadStream && len(some) > 0 {
 			if err := s.Remove(t.Context(), stream, []uint64{some[0].Seq}); err != nil {
 				return err
 			}
 		}
-		return b.take(stream, anew, some)
+		return b.take(stream, restart, some)
 	})
 	dead := slices.DeleteFunc(all, func(one BackedUp) bool { return one.Config.Name != schema.DeadStream })
 	if got := b.bodies(dead)[string(payload("a"))]; err != nil || got != 1 {

@@ -37,7 +37,7 @@ func (b *Broker) BlockedKeys(ctx context.Context, ref domain.GroupRef) (out doma
 		if err != nil || state.Msgs == 0 && redriven == 0 {
 			return err
 		}
-		found, err := coordinator.Ask(ctx, s.Homes, q, coordinator.ToListBlocked, coordinator.BlockedRequest{Group: ref.Group, First: state.FirstSeq})
+		found, err := coordinator.Call(ctx, s.Manager, q, coordinator.MethodListBlocked, coordinator.BlockedRequest{Group: ref.Group, First: state.FirstSeq})
 		if err == nil {
 			out, err = s.describeBlocked(ctx, q, found)
 		}

@@ -42,35 +42,35 @@ type Options struct {
 	MaxSessions int
 	// IdleClose is the idle time after which a project's connection is closed; 0 means 10 minutes.
 	IdleClose time.Duration
-	// Damaged, if set, is called when a stream replica appears to be corrupt. It must not block.
-	Damaged func()
+	// OnCorruption, if set, is called when a stream replica appears to be corrupt. It must not block.
+	OnCorruption func()
 	// Deprecated: Elsewhere is never called. The queue coordinator knows all deliveries.
 	Elsewhere func(ctx context.Context, group domain.GroupRef, from, to uint64) ([]Run, error)
 	// Deprecated: Tell is never called. The queue coordinator knows all acknowledgements.
-	Tell func(ctx context.Context, group domain.GroupRef, gen uint32, sequences []uint64)
+	Notify func(ctx context.Context, group domain.GroupRef, gen uint32, sequences []uint64)
 	// Unreadable, if set, collects reports of stored metadata records that this node cannot decode.
 	Unreadable *stored.Unreadable
-	// Fronts, if set, returns the first sequence of each node's replica of a queue, or 0 for an empty replica. Nodes
+	// ReplicaFirstSeqs, if set, returns the first sequence of each node's replica of a queue, or 0 for an empty replica. Nodes
 	// that do not respond are omitted.
-	Fronts func(ctx context.Context, queue domain.QueueRef) ([]uint64, error)
+	ReplicaFirstSeqs func(ctx context.Context, queue domain.QueueRef) ([]uint64, error)
 	// Held, if set, returns a project's quota usage on this node, in bytes. JetStream reports only the total of all
 	// running nodes. An error means that the result may be too low.
 	Held func(tenancy.ProjectID) (int64, error)
-	// Fullest, if set, returns the highest storage quota usage, in bytes, that any node reports for a project. It returns
+	// MaxUsage, if set, returns the highest storage quota usage, in bytes, that any node reports for a project. It returns
 	// once a majority has responded, because a majority includes an up-to-date node. It fails if too few respond.
-	Fullest func(context.Context, tenancy.ProjectID) (int64, error)
-	// Attendance holds the calls through which nodes tell each other which consumers are active. A single node does not need
+	MaxUsage func(context.Context, tenancy.ProjectID) (int64, error)
+	// ConsumerPresence holds the calls through which nodes tell each other which consumers are active. A single node does not need
 	// it.
-	Attendance Attendance
+	ConsumerPresence ConsumerPresence
 	// Later, if true, defers serving consumer groups until ServeGroups is called.
 	Later bool
-	// Between is the inter-node connection, or nil for a single node. The Broker does not close it.
-	Between *nats.Conn
+	// PeerConn is the inter-node connection, or nil for a single node. The Broker does not close it.
+	PeerConn *nats.Conn
 	// Full, if set, reports whether this node has reached its limit on replicated streams and consumers.
 	Full func() bool
-	// MakeRoom, if set, replaces Full. It is called when the cluster has rejected a new stream, and returns nil once another
+	// EvictStream, if set, replaces Full. It is called when the cluster has rejected a new stream, and returns nil once another
 	// attempt may succeed. Its error says why no stream can be freed.
-	MakeRoom func(context.Context, tenancy.ProjectID) error
+	EvictStream func(context.Context, tenancy.ProjectID) error
 	// Overloaded, if set, reports whether the node is overloaded, and must therefore create fewer streams concurrently. It
 	// must not block.
 	Overloaded func() bool
@@ -81,17 +81,17 @@ type Options struct {
 	MemoryPressure func() bool
 	// Memory, if set, limits the memory that each project holds on this node.
 	Memory *tenancy.MemoryLedger
-	// Crowded, if set, reports whether the node is so close to its stream limit that the remaining capacity is reserved
+	// NearStreamLimit, if set, reports whether the node is so close to its stream limit that the remaining capacity is reserved
 	// for resuming hibernated queues.
-	Crowded func() bool
+	NearStreamLimit func() bool
 	// Node is the name of this node. It is stable across restarts.
 	Node string
-	// Rest calls Broker.Rest on all nodes to check whether a queue is idle and can hibernate. A hibernating queue has no
+	// CheckIdle calls Broker.Rest on all nodes to check whether a queue is idle and can hibernate. A hibernating queue has no
 	// stream until its next use. If this field is nil, no queue hibernates.
-	Rest func(context.Context, RestQuestion) ([]Rest, error)
-	// MadeAsleep, if set, reports whether new queues are created in hibernation, without a stream until their first
+	CheckIdle func(context.Context, IdleCheckRequest) ([]IdleCheckResponse, error)
+	// CreatesHibernated, if set, reports whether new queues are created in hibernation, without a stream until their first
 	// use. All nodes must support hibernation.
-	MadeAsleep func() bool
+	CreatesHibernated func() bool
 	// AllowCopies, if set, is called before a project first copies unacknowledged messages out of their queue's stream. An
 	// error prevents the copying.
 	AllowCopies func(context.Context, tenancy.ProjectID) error
@@ -129,9 +129,9 @@ type Broker struct {
 	log               *slog.Logger
 	maxSessions       int
 	idleClose         time.Duration
-	consumerPeers     Attendance
+	consumerPeers     ConsumerPresence
 	consumers         *consumers.Memory
-	checkIdle         func(context.Context, RestQuestion) ([]Rest, error)
+	checkIdle         func(context.Context, IdleCheckRequest) ([]IdleCheckResponse, error)
 	nearStreamLimit   func() bool
 	createsHibernated func() bool
 
@@ -172,19 +172,19 @@ func New(o Options) (*Broker, error) {
 	}
 	b := &Broker{
 		Host: store.NewHost(store.Host{
-			Tenants: o.Tenants, Nodes: max(o.Nodes, 1), CurrentNodes: o.CurrentNodes, Damaged: o.Damaged, Unreadable: o.Unreadable,
-			Fronts: o.Fronts, Held: o.Held, Fullest: o.Fullest, Full: o.Full, HasSpace: o.HasSpace, AllowCopies: o.AllowCopies,
+			Tenants: o.Tenants, Nodes: max(o.Nodes, 1), CurrentNodes: o.CurrentNodes, OnCorruption: o.OnCorruption, Unreadable: o.Unreadable,
+			ReplicaFirstSeqs: o.ReplicaFirstSeqs, Held: o.Held, MaxUsage: o.MaxUsage, Full: o.Full, HasSpace: o.HasSpace, AllowCopies: o.AllowCopies,
 			Overloaded: o.Overloaded, Memory: o.Memory,
 		}),
 		sealer:             schema.Sealer{Sealer: boxes},
 		log:                o.Log.With("component", "mapping"),
 		maxSessions:        o.MaxSessions,
 		idleClose:          o.IdleClose,
-		consumerPeers:      o.Attendance,
+		consumerPeers:      o.ConsumerPresence,
 		consumers:          consumers.New(),
-		checkIdle:          o.Rest,
-		nearStreamLimit:    o.Crowded,
-		createsHibernated:  o.MadeAsleep,
+		checkIdle:          o.CheckIdle,
+		nearStreamLimit:    o.NearStreamLimit,
+		createsHibernated:  o.CreatesHibernated,
 		allowDelivery:      o.AllowDelivery,
 		allowAuthorization: o.AllowAuthorization,
 		batchIDs:           o.BatchIDs,
@@ -197,14 +197,14 @@ func New(o Options) (*Broker, error) {
 		b.idleClose = 10 * time.Minute
 	}
 	b.base, b.stop = context.WithCancelCause(context.Background())
-	if b.Node, err = coordinator.NewNode(b.base, o.Between); err != nil {
+	if b.Node, err = coordinator.NewNode(b.base, o.PeerConn); err != nil {
 		return nil, err
 	}
 	b.ReclaimSpace = func(ctx context.Context, id tenancy.ProjectID) bool { return b.ReclaimOnAll(ctx, id, b.NodeCount()) }
 	b.OnMeasured = b.AnnounceUsage
-	if o.MakeRoom != nil { // a queue counts as empty only after its consumed messages are removed
-		b.MakeRoom = func(ctx context.Context, id tenancy.ProjectID) error {
-			return b.Freeing.AwaitRoom(ctx, id, func() error { return o.MakeRoom(ctx, id) })
+	if o.EvictStream != nil { // a queue counts as empty only after its consumed messages are removed
+		b.EvictStream = func(ctx context.Context, id tenancy.ProjectID) error {
+			return b.Freeing.AwaitRoom(ctx, id, func() error { return o.EvictStream(ctx, id) })
 		}
 	}
 	b.Host.Node, b.Host.Process = cmp.Or(o.Node, b.Node.Name()), b.Node.Name()
@@ -259,7 +259,7 @@ func (b *Broker) session(ctx context.Context, id tenancy.ProjectID) (*session, f
 	return b.useSession(ctx, id, 1)
 }
 
-// openQueue is session, and also looks up a queue with find: cachedQueue, ExistingQueue or AwakeQueue.
+// openQueue is session, and also looks up a queue with find: cachedQueue, ExistingQueue or ActiveQueue.
 func (b *Broker) openQueue(ctx context.Context, ref domain.QueueRef, find func(*session, context.Context, domain.QueueRef) (*store.Queue, error)) (*session, *store.Queue, func(), error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
@@ -326,11 +326,11 @@ func (b *Broker) useSession(ctx context.Context, id tenancy.ProjectID, writers i
 	return s, release, nil
 }
 
-// GatherWrites makes this node release its writes to one of a project's streams only once per period, for two seconds.
+// CoalesceWrites makes this node release its writes to one of a project's streams only once per period, for two seconds.
 // A period of 0 ends that. It does nothing if the project is not in use on this node.
-func (b *Broker) GatherWrites(id tenancy.ProjectID, stream string, period time.Duration) {
+func (b *Broker) CoalesceWrites(id tenancy.ProjectID, stream string, period time.Duration) {
 	if s := b.existingSession(id); s != nil && s.opened() {
-		s.Calls.Gather(stream, period)
+		s.Calls.CoalesceWrites(stream, period)
 	}
 }
 

@@ -65,7 +65,7 @@ func TestLongPollReturnsOnFirstMessage(t *testing.T) {
 		go func() { got <- receive(t, f.b, f.group, live(10, time.Until(end))) }()
 		s, q := f.opened(t)
 		testkit.Eventually(t, func() (string, bool) {
-			p, err := coordinator.Ask(t.Context(), s.Homes, q, coordinator.ToTellProgress, coordinator.ProgressRequest{Group: f.group.Group, Kind: domain.Live})
+			p, err := coordinator.Call(t.Context(), s.Manager, q, coordinator.MethodProgress, coordinator.ProgressRequest{Group: f.group.Group, Kind: domain.Live})
 			return fmt.Sprint("no poll waits: ", err), p.Waiting == 1
 		})
 		send(t, f.b, f.queue, "hello")
@@ -119,7 +119,7 @@ func TestADelayedMessageAppearsWhenItIsDue(t *testing.T) {
 		f := newFixture(t, domain.NewQueue{Mode: mode})
 		due := time.Now().Add(2 * time.Second)
 		sent, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{
-			{Payload: payload("later"), Delay: 2 * time.Second, Labels: []string{"x"}},
+			{Payload: payload("later"), Delay: 2 * time.Second, MessageTags: []string{"x"}},
 		}})
 		if err != nil || sent[0].Err != nil {
 			t.Fatalf("send: %v, %v", err, sent)
@@ -179,17 +179,17 @@ func TestTagsSelectMessages(t *testing.T) {
 	modes(t, func(t *testing.T, mode domain.Mode) {
 		f := newFixture(t, domain.NewQueue{Mode: mode})
 		sent, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{
-			{Payload: payload("ab"), Labels: []string{"b", "a"}},
+			{Payload: payload("ab"), MessageTags: []string{"b", "a"}},
 			{Payload: payload("none")},
-			{Payload: payload("b"), Labels: []string{"b"}},
-			{Payload: payload("abc"), Labels: []string{"a", "b", "c"}},
-			{Payload: payload("c"), Labels: []string{"c"}},
+			{Payload: payload("b"), MessageTags: []string{"b"}},
+			{Payload: payload("abc"), MessageTags: []string{"a", "b", "c"}},
+			{Payload: payload("c"), MessageTags: []string{"c"}},
 		}})
 		if err != nil || sent[0].Err != nil {
 			t.Fatalf("send: %v, %v", err, sent)
 		}
 		req := live(10, 5*time.Second)
-		req.Labels, req.Match = []string{"b", "a"}, domain.AllLabels
+		req.MessageTags, req.Match = []string{"b", "a"}, domain.AllTags
 		ds := receive(t, f.b, f.group, req)
 		if d := cmp.Diff([]string{"ab", "abc"}, bodies(ds)); d != "" {
 			t.Fatalf("all of a and b (-want +got):\n%s", d)
@@ -198,7 +198,7 @@ func TestTagsSelectMessages(t *testing.T) {
 		if d := cmp.Diff(domain.Counters{Produced: 5, Consumed: 2}, counters(t, f.b, f.group)); d != "" {
 			t.Errorf("counters (-want +got):\n%s", d)
 		}
-		req.Match = domain.AnyLabel
+		req.Match = domain.AnyTag
 		_, err = f.b.Receive(t.Context(), f.group, req)
 		wantCode(t, err, errcode.ConsumeFailed)
 		_, err = f.b.Receive(t.Context(), f.group, live(1, time.Second))
@@ -208,7 +208,7 @@ func TestTagsSelectMessages(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		req.Labels = []string{"a", "c"}
+		req.MessageTags = []string{"a", "c"}
 		ds = receive(t, f.b, groups[0].Ref, req)
 		if d := cmp.Diff([]string{"ab", "abc", "c"}, bodies(ds)); d != "" {
 			t.Fatalf("any of a and c (-want +got):\n%s", d)

@@ -95,7 +95,7 @@ func (b *Broker) TestFilter(ctx context.Context, ref domain.QueueRef, test domai
 		if err != nil {
 			return err
 		}
-		if g != nil && !schema.MatchesLabels(g.Labels, g.Match, m.Labels) {
+		if g != nil && !schema.MatchesTags(g.MessageTags, g.Match, m.MessageTags) {
 			v.Reason = "the group's tag filter does not select the message"
 			return nil
 		}

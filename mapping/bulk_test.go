@@ -85,17 +85,17 @@ func TestBulkSendCountsItsOwnTagSets(t *testing.T) {
 	sendTagged := func(prefix string, n int) error {
 		var req domain.Send
 		for i := range n {
-			req.Messages = append(req.Messages, domain.Message{Payload: payload("m"), Labels: []string{fmt.Sprint(prefix, i)}})
+			req.Messages = append(req.Messages, domain.Message{Payload: payload("m"), MessageTags: []string{fmt.Sprint(prefix, i)}})
 		}
 		_, err := f.b.Send(t.Context(), f.queue, req)
 		return err
 	}
-	const room = schema.MaxLabelSets - 10
+	const room = schema.MaxTagSets - 10
 	if err := sendTagged("a", 10); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 {
-		wantAt(t, sendTagged("b", room+1), errcode.BadLabel, errcode.MessageAt(room))
+		wantAt(t, sendTagged("b", room+1), errcode.BadMessageTag, errcode.MessageAt(room))
 	}
 	if err := sendTagged("c", room); err != nil {
 		t.Errorf("the rejected requests used up tag sets: %v", err)

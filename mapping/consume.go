@@ -34,7 +34,7 @@ func (b *Broker) Receive(ctx context.Context, ref domain.GroupRef, req domain.Re
 	poll.Gets(batch.ID, len(batch.Deliveries), time.Now().Add(req.AckWait))
 	if requeue := batch.Return; requeue != nil {
 		batch.Return = func() {
-			b.noteReturned(batch.ID, len(batch.Deliveries))
+			b.recordReturned(batch.ID, len(batch.Deliveries))
 			requeue()
 		}
 	}
@@ -48,14 +48,14 @@ func (b *Broker) receive(ctx context.Context, ref domain.GroupRef, req domain.Re
 		return domain.Batch{}, err
 	}
 	defer release()
-	q, _, err := s.SleptQueue(ctx, ref.Queue)
+	q, _, err := s.QueueAndRecord(ctx, ref.Queue)
 	if err != nil {
 		return domain.Batch{}, err
 	}
-	req.Labels = slices.Compact(slices.Sorted(slices.Values(req.Labels)))
+	req.MessageTags = slices.Compact(slices.Sorted(slices.Values(req.MessageTags)))
 	if req.Kind == domain.Dead {
 		// Reread the queue's record, because no later step would detect that another node deleted the group or the queue.
-		q.Forget()
+		q.Invalidate()
 		if _, err := s.Group(ctx, q, ref.Group); err != nil {
 			return domain.Batch{}, err
 		}
@@ -84,18 +84,18 @@ func (s *session) idle(ctx context.Context, req domain.Receive) error {
 func (s *session) consume(ctx context.Context, q *store.Queue, ref domain.GroupRef, req domain.Receive) (domain.Batch, error) {
 	end := time.Now().Add(req.Wait)
 	batch := coordinator.RandomBatch()
-	want := coordinator.ConsumeRequest{Group: ref.Group, Kind: req.Kind, Batch: batch[:], Most: min(req.Max, domain.MaxBatch), Bulk: req.Max, AckWait: req.AckWait}
+	want := coordinator.ConsumeRequest{Group: ref.Group, Kind: req.Kind, Batch: batch[:], Limit: min(req.Max, domain.MaxBatch), Bulk: req.Max, AckWait: req.AckWait}
 	for {
 		if req.Kind == domain.Dead {
 			if _, err := s.Group(ctx, q, ref.Group); err != nil { // it may have been deleted while the poll waited
 				return domain.Batch{}, err
 			}
 		} else {
-			g, err := s.lockTagFilter(ctx, q, ref.Group, req.Labels, req.Match)
+			g, err := s.lockTagFilter(ctx, q, ref.Group, req.MessageTags, req.Match)
 			if err != nil {
 				return domain.Batch{}, err
 			}
-			want.Labels = groupstate.Labels{Chosen: 2*g.Freed + 1, Labels: g.Labels, All: g.Match == domain.AllLabels}
+			want.MessageTags = groupstate.MessageTags{Chosen: 2*g.Freed + 1, MessageTags: g.MessageTags, All: g.Match == domain.AllTags}
 			want.Redriven, want.Start, want.Since, want.SQS = g.Redriven, g.Start, g.Since, g.SQS
 			want.Filter, want.Delivery, want.Revision, want.IgnorePolicy = g.Filter, g.Delivery.Policy(), g.Revision, req.IgnorePolicy
 		}
@@ -108,7 +108,7 @@ func (s *session) consume(ctx context.Context, q *store.Queue, ref domain.GroupR
 			continue
 		}
 		if errors.Is(err, coordinator.ErrMoved) {
-			q.Forget()
+			q.Invalidate()
 			if jsclient.Sleep(ctx, jsclient.FirstPause/4) {
 				continue
 			}
@@ -144,9 +144,9 @@ func emptyPollError(ctx context.Context) error {
 
 // await requests messages from the queue coordinator. If the caller cancels, any messages leased to the request are
 // requeued. It returns idle.ErrHibernated unless the queue is known to have a stream.
-func (s *session) await(ctx context.Context, q *store.Queue, want coordinator.ConsumeRequest, req domain.Receive) (coordinator.Granted, error) {
-	if r := q.CachedRecord(); r == nil || r.Stream.Asleep() {
-		return coordinator.Granted{}, idle.ErrHibernated
+func (s *session) await(ctx context.Context, q *store.Queue, want coordinator.ConsumeRequest, req domain.Receive) (coordinator.LeasedBatch, error) {
+	if r := q.CachedRecord(); r == nil || r.Stream.Hibernated() {
+		return coordinator.LeasedBatch{}, idle.ErrHibernated
 	}
 	ctx, cancel := context.WithCancelCause(idle.Passive(ctx))
 	defer cancel(nil)
@@ -162,21 +162,21 @@ func (s *session) await(ctx context.Context, q *store.Queue, want coordinator.Co
 			}
 		}()
 	}
-	got, err := coordinator.Ask(ctx, s.Homes, q, coordinator.ToConsume, want)
+	got, err := coordinator.Call(ctx, s.Manager, q, coordinator.MethodReceive, want)
 	if ctx.Err() == nil {
 		return got, err
 	}
 	s.cancelPoll(q, want)
-	return coordinator.Granted{}, emptyPollError(ctx)
+	return coordinator.LeasedBatch{}, emptyPollError(ctx)
 }
 
 // cancelPoll asynchronously requests that the coordinator cancel a poll, or requeue the messages that it has already
 // assigned to that poll.
 func (s *session) cancelPoll(q *store.Queue, want coordinator.ConsumeRequest) {
 	s.Spawn(func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(s.Base), jsclient.HoldFor)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(s.Base), jsclient.FailoverTimeout)
 		defer cancel()
-		_, err := coordinator.Ask(idle.Passive(ctx), s.Homes, q, coordinator.ToCancel, coordinator.Batch{Group: want.Group, Kind: want.Kind, Batch: want.Batch})
+		_, err := coordinator.Call(idle.Passive(ctx), s.Manager, q, coordinator.MethodCancel, coordinator.Batch{Group: want.Group, Kind: want.Kind, Batch: want.Batch})
 		if err != nil && !errors.Is(err, idle.ErrHibernated) {
 			s.LimitedLog.Warn(ctx, "failed to requeue an undelivered batch; it will be redelivered when ack_wait expires", store.ErrAttr(err))
 		}
@@ -184,14 +184,14 @@ func (s *session) cancelPoll(q *store.Queue, want coordinator.ConsumeRequest) {
 }
 
 // makeBatch converts the coordinator's response to a batch with a receipt handle for each message.
-func (s *session) makeBatch(q *store.Queue, ref domain.GroupRef, got coordinator.Granted, batch [16]byte, req domain.Receive) domain.Batch {
+func (s *session) makeBatch(q *store.Queue, ref domain.GroupRef, got coordinator.LeasedBatch, batch [16]byte, req domain.Receive) domain.Batch {
 	r := schema.Receipt{
 		Ref: ref, Kind: got.Kind, Batch: batch, Size: byte(len(got.Messages)), Node: s.b.Key, Gen: got.Gen, Deadline: time.UnixMilli(got.Deadline),
 	}
 	q.Restored.Load().Stamp(&r)
 	out := domain.Batch{ID: r.BatchKey(), Deliveries: make([]domain.Delivery, len(got.Messages))}
 	for i, m := range got.Messages {
-		r.Place, r.Seq, r.Deliveries = byte(i), m.Seq, uint32(m.Failures+1)
+		r.Index, r.Seq, r.Deliveries = byte(i), m.Seq, uint32(m.Failures+1)
 		out.Deliveries[i] = domain.Delivery{Payload: m.Found.Payload, Handle: s.b.sealer.Seal(r), Trace: schema.TraceOf(m.Found)}
 		if req.Meta {
 			meta := &domain.Meta{ID: schema.IDOf(m.Found), Sequence: m.Seq, Sent: schema.OriginOf(m.Found), Deliveries: m.Failures + 1, First: time.UnixMilli(m.First)}
@@ -206,13 +206,13 @@ func (s *session) makeBatch(q *store.Queue, ref domain.GroupRef, got coordinator
 				meta.Sequence = cmp.Or(browse.SourceOfRedriven(m.Found), m.Seq)
 			}
 			if got.Kind == domain.Dead {
-				meta.Labels = schema.LabelsOf(m.Found.Payload)
+				meta.MessageTags = schema.TagsOf(m.Found.Payload)
 			}
 			out.Deliveries[i].Meta = meta
 		}
 	}
 	back := coordinator.Batch{Group: ref.Group, Kind: req.Kind, Batch: batch[:]}
-	forget := s.ConfirmReachedLater(q, back, req.AckWait)
+	forget := s.ConfirmDeliveryLater(q, back, req.AckWait)
 	out.Return = func() {
 		forget()
 		s.cancelPoll(q, coordinator.ConsumeRequest{Group: back.Group, Kind: back.Kind, Batch: back.Batch})

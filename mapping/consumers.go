@@ -17,18 +17,18 @@ const (
 	evictConsumersEvery = 10
 )
 
-// Attendance holds the inter-node calls that track active consumers.
-type Attendance struct {
+// ConsumerPresence holds the inter-node calls that track active consumers.
+type ConsumerPresence struct {
 	// Ask collects a group's active consumers from Broker.Attending on all nodes. Nodes that do not respond are
 	// omitted.
 	Ask func(context.Context, domain.GroupRef) ([]domain.Consumers, error)
-	// Tell broadcasts which deliveries have ended or been extended. Each node passes these updates to Broker.Attended.
-	Tell func(context.Context, []consumers.Word)
+	// Notify broadcasts which deliveries have ended or been extended. Each node passes these updates to Broker.Attended.
+	Notify func(context.Context, []consumers.Word)
 }
 
-// noteAcknowledged updates the list of active consumers after a client has acknowledged or failed the given deliveries.
+// recordAcknowledged updates the list of active consumers after a client has acknowledged or failed the given deliveries.
 // If whole is set, the other messages of the same batches also stop counting as in flight.
-func (b *Broker) noteAcknowledged(ctx context.Context, run []*ackEntry, whole bool) {
+func (b *Broker) recordAcknowledged(ctx context.Context, run []*ackEntry, whole bool) {
 	by, known := domain.CallerOf(ctx)
 	if !known || len(run) == 0 || run[0].Kind == domain.Dead {
 		return
@@ -45,34 +45,34 @@ func (b *Broker) noteAcknowledged(ctx context.Context, run []*ackEntry, whole bo
 	}
 	for w, bits := range places {
 		w.Places = bits
-		b.consumers.Tell(w)
+		b.consumers.Notify(w)
 	}
 	for batch, size := range sizes {
-		b.noteReturned(batch, size)
+		b.recordReturned(batch, size)
 	}
 }
 
-// noteReturned records in the consumer tracking that no message of a batch is in flight any more.
-func (b *Broker) noteReturned(batch string, size int) {
+// recordReturned records in the consumer tracking that no message of a batch is in flight any more.
+func (b *Broker) recordReturned(batch string, size int) {
 	for offset := 0; offset < size; offset += domain.MaxBatch {
-		b.consumers.Tell(consumers.Word{Batch: batch, Offset: offset, Places: consumers.Whole})
+		b.consumers.Notify(consumers.Word{Batch: batch, Offset: offset, Places: consumers.Whole})
 	}
 }
 
 // updateFor returns a blank update for the list of active consumers. The update covers a block of domain.MaxBatch
 // deliveries, including e. The second result is the bit for e in the update's Places mask.
 func updateFor(e *ackEntry) (consumers.Word, uint16) {
-	bit := e.Place % domain.MaxBatch
-	return consumers.Word{Batch: e.BatchKey(), Offset: int(e.Place - bit)}, 1 << bit
+	bit := e.Index % domain.MaxBatch
+	return consumers.Word{Batch: e.BatchKey(), Offset: int(e.Index - bit)}, 1 << bit
 }
 
-// noteExtended updates consumer tracking with the new visibility deadlines of deliveries.
-func (b *Broker) noteExtended(all []*ackEntry) {
+// recordExtended updates consumer tracking with the new visibility deadlines of deliveries.
+func (b *Broker) recordExtended(all []*ackEntry) {
 	for _, e := range all {
 		if e.Kind != domain.Dead {
 			w, bit := updateFor(e)
 			w.Places, w.Until = bit, e.Deadline.UnixMilli()
-			b.consumers.Tell(w)
+			b.consumers.Notify(w)
 		}
 	}
 }
@@ -95,8 +95,8 @@ func (b *Broker) shareConsumers() {
 		if n%evictConsumersEvery == 0 {
 			b.consumers.Forget()
 		}
-		if news := b.consumers.News(); len(news) > 0 && b.consumerPeers.Tell != nil {
-			b.consumerPeers.Tell(b.base, news)
+		if news := b.consumers.News(); len(news) > 0 && b.consumerPeers.Notify != nil {
+			b.consumerPeers.Notify(b.base, news)
 		}
 	}
 }
@@ -106,7 +106,7 @@ func (b *Broker) Attending(ref domain.GroupRef) domain.Consumers { return b.cons
 
 // Attended applies another node's updates to this node's list of active consumers. The updates identify deliveries that
 // have ended or been extended.
-func (b *Broker) Attended(words []consumers.Word) { b.consumers.Hear(words) }
+func (b *Broker) Attended(words []consumers.Word) { b.consumers.OnReport(words) }
 
 // Consumers returns the group's active consumers on all nodes.
 func (b *Broker) Consumers(ctx context.Context, ref domain.GroupRef) (domain.Consumers, error) {

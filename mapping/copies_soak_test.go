@@ -69,7 +69,7 @@ func TestNoMessageIsLostOrReorderedWhileOthersAreCopied(t *testing.T) {
 			}
 		}
 		s, _ := f.opened(t)
-		awaitStored(t, s, schema.AsideStream, 0)
+		awaitStored(t, s, schema.SpillStream, 0)
 		awaitStored(t, s, schema.StreamName(f.queue.Queue), 0)
 	})
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // pinnedQueue is a fixture with three unsettled messages of one key, at sequences 1, 3 and 4, which exist only as
-// copies in schema.AsideStream. The first is in flight. On a FIFO queue the others have never been delivered.
+// copies in schema.SpillStream. The first is in flight. On a FIFO queue the others have never been delivered.
 type pinnedQueue struct {
 	fixture
 	other *Broker // a node that is not the queue's coordinator
@@ -38,7 +38,7 @@ func newPinnedQueue(t *testing.T, q domain.NewQueue) pinnedQueue {
 			acknowledge(t, f.b, f.group, domain.Live, acks(receive(t, f.b, f.group, hold)), 1)
 			continue
 		}
-		sendWhenThereIsRoom(t, f.b, f.queue, domain.Message{Payload: payload(body), GroupKey: "key", Labels: []string{body}})
+		sendWhenThereIsRoom(t, f.b, f.queue, domain.Message{Payload: payload(body), GroupKey: "key", MessageTags: []string{body}})
 		h, err := f.b.Message(t.Context(), f.queue, uint64(i+1))
 		if err != nil {
 			t.Fatal(err)
@@ -49,7 +49,7 @@ func newPinnedQueue(t *testing.T, q domain.NewQueue) pinnedQueue {
 		}
 	}
 	f.awaitStored(t, schema.StreamName(f.queue.Queue), 0)
-	f.awaitStored(t, schema.AsideStream, 3)
+	f.awaitStored(t, schema.SpillStream, 3)
 	return f
 }
 
@@ -106,14 +106,14 @@ func TestCopiedMessagesAreDeliveredAfterAFailover(t *testing.T) {
 		f := newPinnedQueue(t, domain.NewQueue{Mode: mode})
 		late := addGroup(t, f.b, f.queue, "late")
 		f.stopCoordinator(t)
-		if asleep, err := tryHibernate(t.Context(), f.other, f.queue); asleep || err != nil {
-			t.Fatalf("a queue with copies hibernates: %t, %v", asleep, err)
+		if hibernated, err := tryHibernate(t.Context(), f.other, f.queue); hibernated || err != nil {
+			t.Fatalf("a queue with copies hibernates: %t, %v", hibernated, err)
 		}
 		sendWhenThereIsRoom(t, f.other, f.queue, domain.Message{Payload: payload("d"), GroupKey: "key"})
 		acknowledge(t, f.other, f.group, domain.Live, acks(f.held, false), 0)
 		f.drain(t, f.group, "a", "b", "c", "d")
 		f.drain(t, late, "a", "b", "c", "d")
-		f.awaitStored(t, schema.AsideStream, 0)
+		f.awaitStored(t, schema.SpillStream, 0)
 	})
 }
 
@@ -147,7 +147,7 @@ func TestCopiedMessagesAreListedAndCounted(t *testing.T) {
 		t.Errorf("counters (-want +got):\n%s", d)
 	}
 	enginetest.Wait(t, func() string {
-		all, err := b.Figures(t.Context(), f.p.ID, f.b.TellGroups(readStreamStats(t, f.p.ID)))
+		all, err := b.Stats(t.Context(), f.p.ID, f.b.NotifyGroups(readStreamStats(t, f.p.ID)))
 		if err != nil || len(all) != 1 || all[0].Messages != 4 || all[0].Groups[0].Available != 4 || !all[0].Groups[0].Oldest.Equal(f.sent[0].Sent) {
 			return fmt.Sprintf("metrics: %+v, %v", all, err)
 		}
@@ -155,7 +155,7 @@ func TestCopiedMessagesAreListedAndCounted(t *testing.T) {
 	})
 
 	tagged, want := addGroup(t, b, f.queue, "tagged"), live(1, time.Minute)
-	want.Labels = []string{"b"}
+	want.MessageTags = []string{"b"}
 	if got := bodies(receive(t, b, tagged, want)); !slices.Equal(got, []string{"b"}) || counters(t, b, tagged).Available != 1 {
 		t.Errorf("a group with a tag receives %v, and counts %+v", got, counters(t, b, tagged))
 	}
@@ -192,7 +192,7 @@ func TestCopiesAreDeletedWithTheirMessages(t *testing.T) {
 			t.Parallel()
 			f := newPinnedQueue(t, domain.NewQueue{MaxConsumeCount: 1})
 			remove(t, f)
-			f.awaitStored(t, schema.AsideStream, 0)
+			f.awaitStored(t, schema.SpillStream, 0)
 		})
 	}
 }
@@ -205,7 +205,7 @@ func TestUnreadableCopyIsNotTreatedAsExpired(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := s.Purge(t.Context(), schema.AsideStream, schema.CopyFilter(f.queue.Queue, 3), 0); err != nil {
+	if err := s.Purge(t.Context(), schema.SpillStream, schema.CopyFilter(f.queue.Queue, 3), 0); err != nil {
 		t.Fatal(err)
 	}
 	acknowledge(t, f.b, f.group, domain.Live, acks(f.held), 1)
@@ -234,10 +234,10 @@ func TestARestoredJournalIsReconciledWithTheCopies(t *testing.T) {
 		t.Parallel()
 		f := newPinnedQueue(t, domain.NewQueue{Mode: domain.FIFO})
 		s := f.session(t)
-		if err := s.Purge(t.Context(), schema.AsideStream, schema.CopyFilter(f.queue.Queue, 3), 0); err != nil {
+		if err := s.Purge(t.Context(), schema.SpillStream, schema.CopyFilter(f.queue.Queue, 3), 0); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := s.JS.UpdateStream(testkit.Context(t), schema.RestoredAside(schema.AsideConfig())); err != nil {
+		if _, err := s.JS.UpdateStream(testkit.Context(t), schema.RestoredSpill(schema.SpillConfig())); err != nil {
 			t.Fatal(err)
 		}
 		f.stopCoordinator(t)

@@ -73,7 +73,7 @@ func TestAcknowledgedDeadLettersAreExcluded(t *testing.T) {
 		for i, m := range letters {
 			want := domain.Settled
 			if i >= 2 {
-				want = domain.Buried
+				want = domain.DeadLettered
 			}
 			h, err := f.b.Message(t.Context(), f.queue, m.Dead.Sequence)
 			if err != nil || h.Groups[0].State != want {
@@ -114,14 +114,14 @@ func TestDeadLetterKeepsSendTimeAndTags(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode domain.Mode) {
 		f := newFixture(t, domain.NewQueue{Mode: mode, MaxConsumeCount: 1})
-		labels := []string{"eu"}
-		message := domain.Message{Payload: []byte(`{"body":"a","tags":["eu"]}`), Labels: labels}
+		tags := []string{"eu"}
+		message := domain.Message{Payload: []byte(`{"body":"a","tags":["eu"]}`), MessageTags: tags}
 		if _, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{message}}); err != nil {
 			t.Fatal(err)
 		}
 		sent := peekAll(t, f.b, f.queue, domain.Peek{Source: domain.InQueue, Limit: 1})[0].Sent
 		selected := live(1, 20*time.Second)
-		selected.Labels, selected.Meta = labels, true
+		selected.MessageTags, selected.Meta = tags, true
 		// The message is dead-lettered twice: from the queue, and after a redrive to its group.
 		for _, where := range []string{"in the queue", "given back"} {
 			ds := receive(t, f.b, f.group, selected)
@@ -135,11 +135,11 @@ func TestDeadLetterKeepsSendTimeAndTags(t *testing.T) {
 			if err != nil || len(batch.Deliveries) != 1 {
 				t.Fatalf("%s it is no dead letter: %+v, %v", where, batch, err)
 			}
-			if m := batch.Deliveries[0].Meta; !m.Sent.Equal(sent) || !slices.Equal(m.Labels, labels) {
-				t.Errorf("%s it is consumed as a dead letter with %+v, want %v and %v", where, m, sent, labels)
+			if m := batch.Deliveries[0].Meta; !m.Sent.Equal(sent) || !slices.Equal(m.MessageTags, tags) {
+				t.Errorf("%s it is consumed as a dead letter with %+v, want %v and %v", where, m, sent, tags)
 			}
 			acknowledge(t, f.b, f.group, domain.Dead, acks(batch.Deliveries, false), 0) // failing a dead letter leaves it in place
-			m := peekAll(t, f.b, f.queue, domain.Peek{Source: domain.InDead, Limit: 10, Search: domain.Search{Labels: labels}})
+			m := peekAll(t, f.b, f.queue, domain.Peek{Source: domain.InDead, Limit: 10, Search: domain.Search{MessageTags: tags}})
 			if len(m) != 1 || !m[0].Sent.Equal(sent) || !m[0].Dead.Died.After(sent) {
 				t.Fatalf("%s it is listed as %+v, want it as sent at %v", where, m, sent)
 			}
@@ -171,8 +171,8 @@ func TestADeadLetterIsEitherConsumedOrMoved(t *testing.T) {
 	for part := range 20 {
 		work.Go(func() {
 			for i := part; i < letters; i += 20 {
-				l := schema.Letter{At: schema.GroupGeneration{GroupRef: f.group}, Seq: uint64(i + 1), Payload: payload(fmt.Sprint(i))}
-				if err := s.Bury(t.Context(), l); err != nil {
+				l := schema.DeadLetter{At: schema.GroupGeneration{GroupRef: f.group}, Seq: uint64(i + 1), Payload: payload(fmt.Sprint(i))}
+				if err := s.StoreDeadLetter(t.Context(), l); err != nil {
 					t.Error(err)
 				}
 			}
@@ -236,9 +236,9 @@ func TestGroupKeepsDeadLettersIfDeadLetterQueueIsDeleted(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, domain.NewQueue{Name: "orders"})
 	target, _ := newQueue(t, f.b, f.p, domain.NewQueue{Name: "dead"})
-	most := 1
+	limit := 1
 	err := f.b.ChangeSQS(t.Context(), f.queue, func(map[string]string) (domain.SQSChange, error) {
-		return domain.SQSChange{Attributes: map[string]string{domain.SQSDeadQueue: string(target.Queue)}, MaxConsumeCount: &most}, nil
+		return domain.SQSChange{Attributes: map[string]string{domain.SQSDeadQueue: string(target.Queue)}, MaxConsumeCount: &limit}, nil
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -176,7 +176,7 @@ func TestPurgedDelayedMessagesOnLaggingReplicaAreNotDelivered(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer release()
-	q, err := s.AwakeQueue(t.Context(), f.queue)
+	q, err := s.ActiveQueue(t.Context(), f.queue)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -184,7 +184,7 @@ func TestPurgedDelayedMessagesOnLaggingReplicaAreNotDelivered(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := coordinator.Ask(t.Context(), s.Homes, q, coordinator.ToDelay, coordinator.DelayRequest{Purged: true, PurgedTo: last}); err != nil {
+	if _, err := coordinator.Call(t.Context(), s.Manager, q, coordinator.MethodDelay, coordinator.DelayRequest{Purged: true, PurgedTo: last}); err != nil {
 		t.Fatal(err)
 	}
 	later.Payload = payload("b")
@@ -205,7 +205,7 @@ func TestMessagesDelayedDuringUpgradeAreDelivered(t *testing.T) {
 	f.queue, f.group = newQueue(t, f.b, p, domain.NewQueue{})
 	receive(t, f.b, f.group, live(1, time.Second)) // ensures that the coordinator has already scanned for delayed messages
 	slow, err := New(Options{
-		Later: true, Nodes: 2, Between: cluster.ConnVia(t, 1, accounts.Control), Tenants: tenants{cluster.AccountsVia(1), p},
+		Later: true, Nodes: 2, PeerConn: cluster.ConnVia(t, 1, accounts.Control), Tenants: tenants{cluster.AccountsVia(1), p},
 		SealingKeys: []seal.Key{{ID: 1, Secret: [32]byte{1}}}, Log: testLog(t),
 	})
 	if err != nil {

@@ -50,7 +50,7 @@ func (ps *pubSub) waitingPoll(g domain.GroupRef) <-chan []string {
 	}()
 	s, q := ps.open(g.QueueRef)
 	testkit.Eventually(ps.t, func() (string, bool) {
-		p, err := coordinator.Ask(ps.t.Context(), s.Homes, q, coordinator.ToTellProgress, coordinator.ProgressRequest{Group: g.Group, Kind: domain.Live})
+		p, err := coordinator.Call(ps.t.Context(), s.Manager, q, coordinator.MethodProgress, coordinator.ProgressRequest{Group: g.Group, Kind: domain.Live})
 		return fmt.Sprint("no poll waits: ", err), p.Waiting == 1
 	})
 	return got
@@ -83,7 +83,7 @@ func TestDeliveryPolicy(t *testing.T) {
 			old, err := s.FreshRecord(t.Context(), q)
 			ps.check(err)
 			ps.setPolicy(g, domain.DeliveryPolicy{Paused: true})
-			s.HomeOf(g.Queue).ApplyRoutes(old)
+			s.CoordinatorOf(g.Queue).ApplyRoutes(old)
 			ps.wantHeld(g)
 			acknowledge(t, ps.b, g, domain.Live, acks(got, true, false), 1)
 			ps.wantBodies(bodies(receive(t, ps.b, g, dead(10, time.Minute))), "b")
@@ -91,9 +91,9 @@ func TestDeliveryPolicy(t *testing.T) {
 			ps.restart()
 			s, q = ps.open(g.QueueRef)
 			batch := coordinator.RandomBatch()
-			stale := coordinator.ConsumeRequest{Group: g.Group, Kind: domain.Live, Batch: batch[:], Most: 1, AckWait: time.Minute, Revision: 1}
-			stale.Labels.Chosen = 1
-			if granted, err := coordinator.Ask(t.Context(), s.Homes, q, coordinator.ToConsume, stale); err != nil || len(granted.Messages) > 0 {
+			stale := coordinator.ConsumeRequest{Group: g.Group, Kind: domain.Live, Batch: batch[:], Limit: 1, AckWait: time.Minute, Revision: 1}
+			stale.MessageTags.Chosen = 1
+			if granted, err := coordinator.Call(t.Context(), s.Manager, q, coordinator.MethodReceive, stale); err != nil || len(granted.Messages) > 0 {
 				t.Fatalf("a node with an outdated record received %+v, %v", granted, err)
 			}
 		},
@@ -101,7 +101,7 @@ func TestDeliveryPolicy(t *testing.T) {
 			g := ps.paced(normal, domain.DeliveryPolicy{MaxInFlight: 2}, "a", "b", "c", "d")
 			got := receiveExactly(t, ps.b, g, 2)
 			s, q := ps.open(g.QueueRef)
-			journal, err := s.ReadUnserved(t.Context(), q, nil)
+			journal, err := s.ReadOfflineState(t.Context(), q, nil)
 			if ps.check(err); journal.Summaries(1)[0].Live.Out != 2 {
 				t.Error("the poll was answered before the journal had its lease")
 			}
@@ -140,16 +140,16 @@ func TestDeliveryPolicy(t *testing.T) {
 		"a repeated SQS visibility of 0 keeps the backoff": func(t *testing.T, ps *pubSub) {
 			g := domain.GroupRef{QueueRef: ps.queue("source", domain.Normal)}
 			var err error
-			g.Group, err = ps.b.MakeSQSGroup(t.Context(), g.QueueRef)
+			g.Group, err = ps.b.CreateSQSGroup(t.Context(), g.QueueRef)
 			ps.check(err)
 			ps.setPolicy(g, domain.DeliveryPolicy{Retry: hourBackoff})
 			send(t, ps.b, g.QueueRef, "a")
 			handle := receiveExactly(t, ps.b, g, 1)[0].Handle
 			for _, hide := range []time.Duration{0, 0, time.Millisecond} {
 				ps.wantHeld(g)
-				refused, err := ps.b.UseHandles(t.Context(), g, []domain.HandleUse{{Handle: handle, Hide: hide}})
+				rejected, err := ps.b.UseHandles(t.Context(), g, []domain.HandleUse{{Handle: handle, Hide: hide}})
 				ps.check(err)
-				ps.check(refused[0])
+				ps.check(rejected[0])
 			}
 			receiveExactly(t, ps.b, g, 1)
 		},

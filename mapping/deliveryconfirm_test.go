@@ -27,8 +27,8 @@ func TestOnlyReceivedDeliveriesCountAsFailures(t *testing.T) {
 	}
 	batch := coordinator.RandomBatch()
 	// Lease this message directly, so that its receipt by a client is never confirmed.
-	got, err := coordinator.Ask(t.Context(), s.Homes, q, coordinator.ToConsume, coordinator.ConsumeRequest{
-		Group: group.Group, Kind: domain.Live, Batch: batch[:], Most: 1, Wait: 10 * time.Second, AckWait: 3 * time.Second, Labels: groupstate.Labels{Chosen: 1},
+	got, err := coordinator.Call(t.Context(), s.Manager, q, coordinator.MethodReceive, coordinator.ConsumeRequest{
+		Group: group.Group, Kind: domain.Live, Batch: batch[:], Limit: 1, Wait: 10 * time.Second, AckWait: 3 * time.Second, MessageTags: groupstate.MessageTags{Chosen: 1},
 	})
 	if err != nil || len(got.Messages) != 1 {
 		t.Fatalf("%d messages came, %v", len(got.Messages), err)

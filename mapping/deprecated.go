@@ -16,10 +16,10 @@ type Run struct {
 // Deprecated: the queue coordinator makes all deliveries, so nodes no longer track them.
 func (b *Broker) Given(group domain.GroupRef, from, to uint64) []Run { return nil }
 
-// ConsumerFigures has the statistics of a JetStream consumer of version 0.1.0.
+// ConsumerStats has the statistics of a JetStream consumer of version 0.1.0.
 //
-// Deprecated: use LogFigures.Groups.
-type ConsumerFigures struct {
+// Deprecated: use StreamStats.Groups.
+type ConsumerStats struct {
 	Name        string `json:"n"`
 	Pending     uint64 `json:"p,omitempty"` // number of messages not yet delivered
 	Outstanding uint64 `json:"o,omitempty"` // number of messages delivered but not acknowledged

@@ -43,7 +43,7 @@ func TestEachActiveGroupHasOneDurableConsumer(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode domain.Mode) {
 		f := newFixture(t, domain.NewQueue{Mode: mode})
-		sqs, err := f.b.MakeSQSGroup(t.Context(), f.queue)
+		sqs, err := f.b.CreateSQSGroup(t.Context(), f.queue)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -80,7 +80,7 @@ func TestJetStreamErrorCodesAreMapped(t *testing.T) {
 			if !store.Has(got, row.meaning) || !errors.Is(got, err) {
 				t.Errorf("toError(%s) = %v, want code %s and its cause", name, got, row.meaning)
 			}
-			if got := jsclient.Passing(err); got != row.transient {
+			if got := jsclient.IsTransient(err); got != row.transient {
 				t.Errorf("transient(%s) = %t, want %t", name, got, row.transient)
 			}
 			if got, want := jsclient.WrongSequence(err), strings.HasPrefix(name, "CodeWrongSequence"); got != want {
@@ -148,14 +148,14 @@ func TestOtherErrorsAreMapped(t *testing.T) {
 		if !store.Has(got, row.meaning) {
 			t.Errorf("%s: toError(%v) = %v, want code %s", name, row.err, got, row.meaning)
 		}
-		if got := jsclient.Passing(row.err); got != row.transient {
+		if got := jsclient.IsTransient(row.err); got != row.transient {
 			t.Errorf("%s: transient(%v) = %t, want %t", name, row.err, got, row.transient)
 		}
 	}
 	if err := store.ToError(nil); err != nil {
 		t.Errorf("toError(nil) = %v", err)
 	}
-	if jsclient.Passing(nil) || store.Has(nil, errcode.Internal) || jsclient.Code(nil) != 0 {
+	if jsclient.IsTransient(nil) || store.Has(nil, errcode.Internal) || jsclient.Code(nil) != 0 {
 		t.Error("no error is taken for one")
 	}
 }

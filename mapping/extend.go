@@ -27,7 +27,7 @@ func (b *Broker) Extend(ctx context.Context, ref domain.GroupRef, kind domain.Ki
 		if err := s.extend(ctx, q, ref, all); err != nil {
 			return store.ToError(err)
 		}
-		b.noteExtended(all)
+		b.recordExtended(all)
 		for i, e := range all {
 			handles[i] = b.sealer.Seal(e.Receipt)
 		}
@@ -65,12 +65,12 @@ func (s *session) extend(ctx context.Context, q *store.Queue, ref domain.GroupRe
 		x.Until = append(x.Until, e.Deadline.UnixMilli())
 		x.All[i].Success = true
 	}
-	out, err := coordinator.Ask(ctx, s.Homes, q, coordinator.ToExtend, x)
+	out, err := coordinator.Call(ctx, s.Manager, q, coordinator.MethodExtend, x)
 	if err != nil {
 		return err
 	}
 	for i, e := range all {
-		e.err = out.Refused[i].Error()
+		e.err = out.Rejected[i].Error()
 	}
 	return firstRejection(all)
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func short(most int, ackWait time.Duration) domain.Receive {
-	r := live(most, 10*time.Second)
+func short(limit int, ackWait time.Duration) domain.Receive {
+	r := live(limit, 10*time.Second)
 	r.AckWait, r.Meta = ackWait, true
 	return r
 }

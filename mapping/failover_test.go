@@ -86,9 +86,9 @@ func TestRetriedPollGetsTheSameMessages(t *testing.T) {
 		t.Fatal(err)
 	}
 	batch := coordinator.RandomBatch()
-	want := coordinator.ConsumeRequest{Group: group.Group, Kind: domain.Live, Batch: batch[:], Most: 1, Wait: 5 * time.Second, AckWait: time.Minute, Labels: groupstate.Labels{Chosen: 1}}
+	want := coordinator.ConsumeRequest{Group: group.Group, Kind: domain.Live, Batch: batch[:], Limit: 1, Wait: 5 * time.Second, AckWait: time.Minute, MessageTags: groupstate.MessageTags{Chosen: 1}}
 	for range 2 {
-		got, err := coordinator.Ask(t.Context(), s.Homes, q, coordinator.ToConsume, want)
+		got, err := coordinator.Call(t.Context(), s.Manager, q, coordinator.MethodReceive, want)
 		if err != nil || len(got.Messages) != 1 || got.Messages[0].Seq != 1 {
 			t.Fatalf("%+v, %v", got, err)
 		}
@@ -99,11 +99,11 @@ func TestRetriedPollGetsTheSameMessages(t *testing.T) {
 func TestPurgedInFlightMessagesAreNotCounted(t *testing.T) {
 	t.Parallel()
 	a, _, queue, group := twoBrokers(t, domain.NewQueue{})
-	if _, err := a.Send(t.Context(), queue, domain.Send{Messages: []domain.Message{{Payload: payload("a"), Labels: []string{"eu"}}}}); err != nil {
+	if _, err := a.Send(t.Context(), queue, domain.Send{Messages: []domain.Message{{Payload: payload("a"), MessageTags: []string{"eu"}}}}); err != nil {
 		t.Fatal(err)
 	}
 	eu := live(1, 5*time.Second)
-	eu.Labels = []string{"eu"}
+	eu.MessageTags = []string{"eu"}
 	ds := receive(t, a, group, eu)
 	if _, err := a.Purge(t.Context(), queue, domain.Purge{Source: domain.InQueue}); err != nil {
 		t.Fatal(err)

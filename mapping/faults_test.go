@@ -23,8 +23,8 @@ import (
 )
 
 // shortly returns a receive request with a visibility timeout of one second.
-func shortly(most int) domain.Receive {
-	r := live(most, 20*time.Second)
+func shortly(limit int) domain.Receive {
+	r := live(limit, 20*time.Second)
 	r.AckWait = time.Second
 	return r
 }
@@ -228,24 +228,24 @@ func TestRejectedSendNamesTheOversizedMessage(t *testing.T) {
 func TestTagSetAboveTheLimitIsRejected(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, domain.NewQueue{})
-	for i := 0; i < schema.MaxLabelSets; i += 10 {
+	for i := 0; i < schema.MaxTagSets; i += 10 {
 		var req domain.Send
 		for j := range 10 {
-			req.Messages = append(req.Messages, domain.Message{Payload: payload("m"), Labels: []string{fmt.Sprintf("l%d", i+j)}})
+			req.Messages = append(req.Messages, domain.Message{Payload: payload("m"), MessageTags: []string{fmt.Sprintf("l%d", i+j)}})
 		}
 		if _, err := f.b.Send(t.Context(), f.queue, req); err != nil {
 			t.Fatal(err)
 		}
 	}
 	one := func(label string) error {
-		_, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{{Payload: payload("m"), Labels: []string{label}}}})
+		_, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{{Payload: payload("m"), MessageTags: []string{label}}}})
 		return err
 	}
-	wantCode(t, one("new"), errcode.BadLabel)
+	wantCode(t, one("new"), errcode.BadMessageTag)
 	_, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{
-		{Payload: payload("m"), Labels: []string{"l7"}}, {Payload: payload("m"), Labels: []string{"new"}},
+		{Payload: payload("m"), MessageTags: []string{"l7"}}, {Payload: payload("m"), MessageTags: []string{"new"}},
 	}})
-	wantAt(t, err, errcode.BadLabel, "message 2")
+	wantAt(t, err, errcode.BadMessageTag, "message 2")
 	if err := one("l7"); err != nil {
 		t.Errorf("a known label is refused: %v", err)
 	}

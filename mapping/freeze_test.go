@@ -52,13 +52,13 @@ func TestFrozenProjectIsOnlyRead(t *testing.T) {
 	if err := b.DeleteQueue(t.Context(), queue); !errors.Is(err, tenancy.ErrFrozen) {
 		t.Errorf("deleting a queue returned %v", err)
 	}
-	if asleep, err := b.Sleep(t.Context(), queue, 0); asleep || err != nil {
-		t.Errorf("hibernation returned %t, %v", asleep, err)
+	if hibernated, err := b.Hibernate(t.Context(), queue, 0); hibernated || err != nil {
+		t.Errorf("hibernation returned %t, %v", hibernated, err)
 	}
 
 	frozen.Store(false)
 	if err := testkit.Poll(t.Context(), func() error {
-		if asleep, err := b.Sleep(t.Context(), queue, 0); !asleep {
+		if hibernated, err := b.Hibernate(t.Context(), queue, 0); !hibernated {
 			return errors.Join(err, errQueueInUse)
 		}
 		return nil

@@ -21,7 +21,7 @@ func TestFullClusterRejectsNewQueues(t *testing.T) {
 	p := enginetest.NewProject()
 	c.Provision(t, p)
 	b, err := New(Options{
-		Tenants: tenants{c.Accounts(), p}, SealingKeys: []seal.Key{{ID: 1, Secret: [32]byte{1}}}, Log: testLog(t), Full: c.Members()[0].Full,
+		Tenants: tenants{c.Accounts(), p}, SealingKeys: []seal.Key{{ID: 1, Secret: [32]byte{1}}}, Log: testLog(t), Full: c.Servers()[0].Full,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -38,7 +38,7 @@ func TestFullClusterRejectsNewQueues(t *testing.T) {
 			others = append(others, q.Ref)
 		}
 	}
-	refused := func(what string, do func() error) {
+	rejected := func(what string, do func() error) {
 		t.Helper()
 		begin := time.Now()
 		if err := do(); !store.Has(err, errcode.QuotaExceeded) {
@@ -69,15 +69,15 @@ func TestFullClusterRejectsNewQueues(t *testing.T) {
 		_, err := b.Send(t.Context(), queue, domain.Send{Messages: []domain.Message{{Payload: payload("later"), Delay: time.Hour}}})
 		return err
 	}
-	refused("a queue", func() error {
+	rejected("a queue", func() error {
 		_, err := b.CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: "more", Mode: domain.FIFO})
 		return err
 	})
-	refused("a queue with dead letters", func() error {
+	rejected("a queue with dead letters", func() error {
 		_, err := b.CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: "more", Mode: domain.FIFO, MaxConsumeCount: 1})
 		return err
 	})
-	refused("the first delayed message", delayed)
+	rejected("the first delayed message", delayed)
 
 	// Existing queues keep working, including new groups and seeks.
 	if err := consume(); err != nil {

@@ -31,11 +31,11 @@ func projectWithQuota(t testing.TB, quota int64) tenancy.Project {
 
 func addGroup(t testing.TB, b *Broker, queue domain.QueueRef, name string) domain.GroupRef {
 	t.Helper()
-	made, err := b.CreateGroups(t.Context(), queue, []string{name})
+	created, err := b.CreateGroups(t.Context(), queue, []string{name})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return made[0].Ref
+	return created[0].Ref
 }
 
 // sendWhenThereIsRoom retries a send that the quota rejects.
@@ -69,10 +69,10 @@ func TestDeadLettersLeaveRoomToConsumePurgeAndRedrive(t *testing.T) {
 
 	// Another group's dead letters use up the storage reserve for dead letters.
 	filler := addGroup(t, b, queue, "filler")
-	letter := schema.Letter{At: schema.GroupGeneration{GroupRef: filler}, Seq: 100, Payload: payload(largeBody)}
+	letter := schema.DeadLetter{At: schema.GroupGeneration{GroupRef: filler}, Seq: 100, Payload: payload(largeBody)}
 	enginetest.Wait(t, func() string {
 		letter.Seq++
-		err := s.Bury(t.Context(), letter)
+		err := s.StoreDeadLetter(t.Context(), letter)
 		info, _ := s.Info(t.Context(), schema.DeadStream, nil)
 		used := int(info.State.Bytes) + messages*len(largeBody)
 		if used > quota+24<<20 {

@@ -51,24 +51,24 @@ func (b *Broker) CreateGroupsAt(ctx context.Context, ref domain.QueueRef, wanted
 		return nil, err
 	}
 	now := time.Now()
-	made := make([]schema.Group, len(wanted))
+	created := make([]schema.Group, len(wanted))
 	groups := make([]domain.Group, len(wanted))
 	for i, w := range wanted {
-		made[i] = schema.NewGroup(w.Name, now)
-		if err := s.setRouting(ctx, q, &made[i], w.Routing); err != nil {
+		created[i] = schema.NewGroup(w.Name, now)
+		if err := s.setRouting(ctx, q, &created[i], w.Routing); err != nil {
 			return nil, err
 		}
-		if made[i].Start, err = s.startOf(ctx, q, w); err != nil {
+		if created[i].Start, err = s.startOf(ctx, q, w); err != nil {
 			return nil, store.ToError(err)
 		}
-		s.noteOrigin(ctx, q, w, &made[i])
-		groups[i] = groupOf(ref, made[i])
+		s.recordOrigin(ctx, q, w, &created[i])
+		groups[i] = groupOf(ref, created[i])
 	}
 	if err := s.checkHopSource(ctx, q, wanted); err != nil {
 		return nil, err
 	}
 	r, err := s.ChangeExisting(ctx, q, func(r *schema.Record) error {
-		return cmp.Or(r.AddGroupsWithin(made, limits.Limits), r.CheckRoutingSize())
+		return cmp.Or(r.AddGroupsWithin(created, limits.Limits), r.CheckRoutingSize())
 	})
 	if err == nil && r.HasTargets() {
 		err = s.announceRoutes(ctx, q, r, false)
@@ -123,7 +123,7 @@ func (b *Broker) Groups(ctx context.Context, ref domain.QueueRef, view domain.Gr
 	for i, g := range r.Groups {
 		if groups[i] = groupOf(ref, g); view.Counters && g.Target != nil {
 			groups[i].TargetStatus = new(report.Targets[g.ID].Status)
-			s.noteMissingSecrets(groups[i].Routing.Target, groups[i].TargetStatus) // reported even if the queue has no coordinator
+			s.recordMissingSecrets(groups[i].Routing.Target, groups[i].TargetStatus) // reported even if the queue has no coordinator
 		}
 		if failure, ok := report.FilterFailures[g.ID]; ok {
 			groups[i].FilterFailure = &failure
@@ -173,7 +173,7 @@ func (b *Broker) DeleteGroup(ctx context.Context, ref domain.GroupRef) error {
 
 // lockTagFilter sets or checks a group's tag filter. After a group's creation or a seek, the first consume request sets
 // the filter. Later requests with a different filter get an error.
-func (s *session) lockTagFilter(ctx context.Context, q *store.Queue, id domain.GroupID, labels []string, match domain.Match) (schema.Group, error) {
+func (s *session) lockTagFilter(ctx context.Context, q *store.Queue, id domain.GroupID, tags []string, match domain.Match) (schema.Group, error) {
 	g, err := s.Group(ctx, q, id)
 	if err != nil {
 		return schema.Group{}, err
@@ -184,10 +184,10 @@ func (s *session) lockTagFilter(ctx context.Context, q *store.Queue, id domain.G
 	if g.Target != nil {
 		return schema.Group{}, errcode.Errorf(errcode.BadParameters, "the consumer group delivers to a target queue; consume from that queue")
 	}
-	if g.Used && g.CheckLabels(labels, match) == nil {
+	if g.Used && g.CheckMessageTags(tags, match) == nil {
 		return g, nil
 	}
-	r, err := s.Change(ctx, q, func(r *schema.Record) error { return r.LockLabels(id, labels, match) })
+	r, err := s.Change(ctx, q, func(r *schema.Record) error { return r.LockTags(id, tags, match) })
 	if err != nil {
 		return schema.Group{}, err
 	}

@@ -17,9 +17,9 @@ import (
 
 // This file hibernates idle queues; project/hibernation.go resumes them. project/DESIGN.md explains why no message is lost.
 
-// RestQuestion is a request to a node to check whether a queue is idle and can hibernate, that is, give up its stream until
+// IdleCheckRequest is a request to a node to check whether a queue is idle and can hibernate, that is, give up its stream until
 // its next use.
-type RestQuestion struct {
+type IdleCheckRequest struct {
 	Queue domain.QueueRef `json:"queue"`
 	// Unused is the required idle time. A node agrees to hibernation only if it has not used the queue's stream for this
 	// long. After agreeing, the node must register again before it uses the stream.
@@ -29,9 +29,9 @@ type RestQuestion struct {
 	Replicas bool `json:"replicas,omitempty"`
 }
 
-// Rest is a node's response to a hibernation check (RestQuestion). The field Rests is true if the node agrees that the queue
+// IdleCheckResponse is a node's response to a hibernation check (IdleCheckRequest). The field Rests is true if the node agrees that the queue
 // may hibernate.
-type Rest struct {
+type IdleCheckResponse struct {
 	User     schema.User `json:"user"`
 	Rests    bool        `json:"rests,omitempty"`
 	Replicas []Replica   `json:"replicas,omitempty"` // the node's replicas of the stream, if requested
@@ -44,13 +44,13 @@ type Replica struct {
 	Last     uint64 `json:"last,omitempty"` // sequence of the last message that the replica stored
 }
 
-// Rest reports whether this node agrees that an idle queue may hibernate (give up its stream). The caller fills in the
+// CheckIdle reports whether this node agrees that an idle queue may hibernate (give up its stream). The caller fills in the
 // result's Replicas.
-func (b *Broker) Rest(q RestQuestion) Rest {
-	r := Rest{User: schema.User{Node: b.Host.Node, Process: b.Process}}
+func (b *Broker) CheckIdle(q IdleCheckRequest) IdleCheckResponse {
+	r := IdleCheckResponse{User: schema.User{Node: b.Host.Node, Process: b.Process}}
 	if !q.Replicas {
 		unused := q.Unused
-		if s := b.existingSession(q.Queue.Project); s != nil && s.HomeOf(q.Queue.Queue) != nil {
+		if s := b.existingSession(q.Queue.Project); s != nil && s.CoordinatorOf(q.Queue.Queue) != nil {
 			unused = 0 // the coordinator stops only if it has been idle that long, and its end does not count as a use
 		}
 		b.LetGoUnused(q.Queue, q.Unused)
@@ -69,9 +69,9 @@ const coordinatorStopTimeout = 200 * time.Millisecond
 // errQueueInUse aborts a hibernation attempt because the queue is in use.
 var errQueueInUse = errors.New("the queue is used")
 
-// Sleep hibernates a queue, which deletes the queue's stream until the next use. Sleep acts only if the queue is empty
+// Hibernate hibernates a queue, which deletes the queue's stream until the next use. Sleep acts only if the queue is empty
 // and has been unused on all nodes for the given duration. It reports whether the queue is hibernating.
-func (b *Broker) Sleep(ctx context.Context, ref domain.QueueRef, unused time.Duration) (bool, error) {
+func (b *Broker) Hibernate(ctx context.Context, ref domain.QueueRef, unused time.Duration) (bool, error) {
 	if frozen, _ := b.Suspended(ref.Project); frozen || b.checkIdle == nil {
 		return false, nil
 	}
@@ -80,9 +80,9 @@ func (b *Broker) Sleep(ctx context.Context, ref domain.QueueRef, unused time.Dur
 		return false, err
 	}
 	defer release()
-	info, asleep, err := s.FindStream(ctx, ref.Queue, nil)
-	if asleep != nil || jsclient.NoStream(err) {
-		return asleep != nil, nil
+	info, hibernated, err := s.FindStream(ctx, ref.Queue, nil)
+	if hibernated != nil || jsclient.NoStream(err) {
+		return hibernated != nil, nil
 	}
 	if err != nil {
 		return false, store.ToError(err)
@@ -117,12 +117,12 @@ func (s *session) hibernate(ctx context.Context, ref domain.QueueRef, config jet
 	if err != nil {
 		return err
 	}
-	if r.Stream.Asleep() { // already hibernating, but its last stream was not deleted
+	if r.Stream.Hibernated() { // already hibernating, but its last stream was not deleted
 		return s.RemoveStreams(ctx, ref.Queue, r.Stream.Number)
 	}
 	attempt := rand.Text()
 	r, err = s.Change(ctx, q, func(r *schema.Record) error {
-		if r.Stream.Asleep() {
+		if r.Stream.Hibernated() {
 			return errQueueInUse
 		}
 		r.Stream.Closing = attempt
@@ -157,7 +157,7 @@ func (s *session) finishHibernation(ctx context.Context, q *store.Queue, r *sche
 	if err := s.confirmIdle(ctx, ref, r.Stream.Users, unused); err != nil {
 		return err
 	}
-	if e, err := s.ExtentOf(ctx, q.Queue, r); err != nil || e.Count > 0 {
+	if e, err := s.RetainedRangeOf(ctx, q.Queue, r); err != nil || e.Count > 0 {
 		return errors.Join(err, errQueueInUse)
 	}
 	seq, err := s.lastSequence(ctx, ref)
@@ -167,14 +167,14 @@ func (s *session) finishHibernation(ctx context.Context, q *store.Queue, r *sche
 	if err := s.ClaimName(ctx, name, ref.Queue); err != nil {
 		return err
 	}
-	if err := s.ListSlept(ctx, ref.Queue); err != nil {
+	if err := s.ListHibernated(ctx, ref.Queue); err != nil {
 		return err
 	}
 	_, err = s.Change(ctx, q, func(r *schema.Record) error {
 		if r.Stream.Closing != attempt {
 			return errQueueInUse
 		}
-		r.Stream.Sleep(ref.Queue, config, seq)
+		r.Stream.Hibernate(ref.Queue, config, seq)
 		return nil
 	})
 	return err
@@ -193,15 +193,15 @@ func (s *session) hasDelayed(ctx context.Context, id domain.QueueID) (bool, erro
 // confirmIdle asks all nodes whether a queue may hibernate. users lists the processes that have registered to use the
 // queue's stream. The result is errQueueInUse unless each of them agrees or has exited.
 func (s *session) confirmIdle(ctx context.Context, ref domain.QueueRef, users []schema.User, unused time.Duration) error {
-	answers, err := s.b.checkIdle(ctx, RestQuestion{Queue: ref, Unused: unused})
+	responses, err := s.b.checkIdle(ctx, IdleCheckRequest{Queue: ref, Unused: unused})
 	if err != nil {
 		return err
 	}
 	for _, u := range users {
-		rests := func(a Rest) bool {
+		rests := func(a IdleCheckResponse) bool {
 			return a.Ended == u.Node || a.User.Node == u.Node && (a.Rests || a.User.Process != u.Process)
 		}
-		if !slices.ContainsFunc(answers, rests) {
+		if !slices.ContainsFunc(responses, rests) {
 			return errQueueInUse
 		}
 	}
@@ -215,12 +215,12 @@ func (s *session) lastSequence(ctx context.Context, ref domain.QueueRef) (uint64
 	if err != nil {
 		return 0, err
 	}
-	answers, err := s.b.checkIdle(ctx, RestQuestion{Queue: ref, Replicas: true})
+	responses, err := s.b.checkIdle(ctx, IdleCheckRequest{Queue: ref, Replicas: true})
 	if err != nil {
 		return 0, err
 	}
 	last, empty := info.State.LastSeq, 0
-	for _, a := range answers {
+	for _, a := range responses {
 		for _, r := range a.Replicas {
 			last = max(last, r.Last)
 			if r.Messages == 0 {

@@ -27,12 +27,12 @@ func tryHibernate(ctx context.Context, b *Broker, ref domain.QueueRef) (bool, er
 		return false, err
 	}
 	defer release()
-	info, asleep, err := s.FindStream(ctx, ref.Queue, nil)
+	info, hibernated, err := s.FindStream(ctx, ref.Queue, nil)
 	if err == nil && info.State.Msgs > 0 {
 		return false, endDeduplicationWindow(ctx, s, ref)
 	}
-	if asleep != nil || jsclient.NoStream(err) {
-		return asleep != nil, nil
+	if hibernated != nil || jsclient.NoStream(err) {
+		return hibernated != nil, nil
 	}
 	if err == nil {
 		err = s.hibernate(ctx, ref, info.Config, 0)
@@ -57,11 +57,11 @@ func threeNodes(t testing.TB, p tenancy.Project) []*Broker {
 func awaitHibernation(t testing.TB, b *Broker, ref domain.QueueRef) {
 	t.Helper()
 	for ctx := t.Context(); ; {
-		asleep, err := tryHibernate(ctx, b, ref)
+		hibernated, err := tryHibernate(ctx, b, ref)
 		if err != nil {
 			t.Fatalf("sleep: %v", err)
 		}
-		if asleep {
+		if hibernated {
 			return
 		}
 		if !jsclient.Sleep(ctx, jsclient.FirstPause) {
@@ -127,7 +127,7 @@ func TestHibernatedQueueIsVisibleAndResumes(t *testing.T) {
 			if err != nil || one.Name != "orders" || one.Messages != 0 {
 				t.Errorf("node %d: the queue is %+v, %v", i, one, err)
 			}
-			if all, err := b.Figures(t.Context(), p.ID, nil); err != nil || len(all) != 1 || all[0].Name != "orders" || !all[0].Complete || len(all[0].Groups) != 1 || all[0].Groups[0].Available != 0 {
+			if all, err := b.Stats(t.Context(), p.ID, nil); err != nil || len(all) != 1 || all[0].Name != "orders" || !all[0].Complete || len(all[0].Groups) != 1 || all[0].Groups[0].Available != 0 {
 				t.Errorf("node %d has the figures %+v, %v", i, all, err)
 			}
 			if found, err := b.QueueNamed(t.Context(), p.ID, "orders", true); err != nil || found != queue {
@@ -286,7 +286,7 @@ func deleteDuringResume(t *testing.T, rounds int) {
 		go func() { // exits after sending its result
 			s, release, err := nodes[1].session(t.Context(), p.ID)
 			if err == nil {
-				_, err = s.AwakeQueue(t.Context(), queue)
+				_, err = s.ActiveQueue(t.Context(), queue)
 				release()
 			}
 			woken <- err
@@ -316,25 +316,25 @@ func sendDuringHibernation(t *testing.T, rounds int) {
 	queue, group := newQueue(t, nodes[0], p, domain.NewQueue{Mode: domain.FIFO})
 	random := rand.New(rand.NewPCG(1, 2))
 	// Load decides which side wins, so the test goes on, with a wider or narrower delay, until each has won once.
-	slept, longest, i := 0, 50*time.Millisecond, 0
-	for ; i < rounds || slept == 0 || slept == i; i++ {
+	hibernated, longest, i := 0, 50*time.Millisecond, 0
+	for ; i < rounds || hibernated == 0 || hibernated == i; i++ {
 		switch {
 		case i < rounds:
 		case i == rounds+100:
-			t.Fatalf("the queue has hibernated in %d of %d rounds, want some but not all", slept, i)
-		case slept == 0:
+			t.Fatalf("the queue has hibernated in %d of %d rounds, want some but not all", hibernated, i)
+		case hibernated == 0:
 			longest = min(2*longest, 2*time.Second)
 		default:
 			longest = max(longest/2, 1)
 		}
 		type outcome struct {
-			asleep bool
-			err    error
+			hibernated bool
+			err        error
 		}
 		ended, sleeper := make(chan outcome, 1), nodes[random.IntN(3)]
 		go func() { // exits after sending its result
-			asleep, err := tryHibernate(t.Context(), sleeper, queue)
-			ended <- outcome{asleep, err}
+			hibernated, err := tryHibernate(t.Context(), sleeper, queue)
+			ended <- outcome{hibernated, err}
 		}()
 		body, poller, polled := fmt.Sprint("m", i), nodes[random.IntN(3)], make(chan []domain.Delivery, 1)
 		pollAfter := time.Duration(random.Int64N(int64(longest)))
@@ -354,23 +354,23 @@ func sendDuringHibernation(t *testing.T, rounds int) {
 		if o.err != nil {
 			t.Fatalf("sleep: %v", o.err)
 		}
-		if o.asleep {
-			slept++
+		if o.hibernated {
+			hibernated++
 		}
 		if _, err := nodes[random.IntN(3)].Purge(t.Context(), queue, domain.Purge{Source: domain.InQueue}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	t.Logf("of %d messages %d met a queue that slept or was falling asleep", i, slept)
+	t.Logf("of %d messages %d met a queue that slept or was falling asleep", i, hibernated)
 }
 
 // endDeduplicationWindow purges the consumed messages that a stream keeps only for their deduplication ids.
 func endDeduplicationWindow(ctx context.Context, s *session, ref domain.QueueRef) error {
-	q, r, err := s.SleptQueue(ctx, ref.Queue)
+	q, r, err := s.QueueAndRecord(ctx, ref.Queue)
 	if err != nil {
 		return err
 	}
-	e, err := s.ExtentOf(ctx, q.Queue, r)
+	e, err := s.RetainedRangeOf(ctx, q.Queue, r)
 	if err != nil || e.Removed == 0 || e.Count > 0 {
 		return err
 	}

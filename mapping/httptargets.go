@@ -117,9 +117,9 @@ func (b *Broker) enableAuthorization(ctx context.Context, id tenancy.ProjectID) 
 	return store.ToError(b.allowAuthorization(ctx, id))
 }
 
-// noteMissingSecrets flags an HTTP target's missing secrets in status. A secret from another project or cluster cannot be
+// recordMissingSecrets flags an HTTP target's missing secrets in status. A secret from another project or cluster cannot be
 // decrypted, so it also counts as missing.
-func (s *session) noteMissingSecrets(t *domain.GroupTarget, status *domain.TargetStatus) {
+func (s *session) recordMissingSecrets(t *domain.GroupTarget, status *domain.TargetStatus) {
 	if t.IsHTTP() {
 		status.NeedsSecret = !t.IsSubscription() && s.b.Pushing.Secrets.Open(s.ID, t.HTTP.Sealed) == nil
 		_, status.NeedsAuthorization = s.b.Pushing.Secrets.OpenAuthorization(s.ID, t.HTTP)

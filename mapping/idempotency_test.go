@@ -26,7 +26,7 @@ func messagesOf(text string) (all []domain.Message) {
 		body, label, labelled := strings.Cut(word, ":")
 		m := domain.Message{Payload: payload(body)}
 		if labelled {
-			m.Labels = []string{label}
+			m.MessageTags = []string{label}
 			m.Payload = []byte(`{"body":"` + body + `","tags":["` + label + `"]}`)
 		}
 		if delay != "" {
@@ -136,10 +136,10 @@ func TestRetryIsNotRejectedByStaleLeader(t *testing.T) {
 	if _, err := enginetest.JetStream(t, s.Conn).CreateStream(t.Context(), former); err != nil {
 		t.Fatal(err)
 	}
-	var answers atomic.Int64 // number of responses that the stale leader has yet to give
+	var responses atomic.Int64 // number of responses that the stale leader has yet to give
 	present := s.Present
 	s.Present = func(stream string) string {
-		if answers.Add(-1) >= 0 {
+		if responses.Add(-1) >= 0 {
 			return former.Name
 		}
 		return present(stream)
@@ -150,11 +150,11 @@ func TestRetryIsNotRejectedByStaleLeader(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		answers.Store(2)
+		responses.Store(2)
 		if again, err := f.b.Send(t.Context(), f.queue, req); err != nil || !cmp.Equal(first, again) {
 			t.Errorf("%q again: %+v, %v; want %+v", text, again, err, first)
 		}
-		answers.Store(0)
+		responses.Store(0)
 	}
 }
 
@@ -243,7 +243,7 @@ func TestIdempotencyKeyOutlivesDelayOfOlderNode(t *testing.T) {
 	if err := s.Store(t.Context(), q, nil, later); err != nil {
 		t.Fatal(err)
 	}
-	s.TellDelayed(q, later)
+	s.NotifyDelayed(q, later)
 	receiveExactly(t, f.b, f.group, 2)
 	again, err := f.b.Send(t.Context(), f.queue, req)
 	if want := []domain.Sent{{ID: later[0].ID}, {ID: later[1].ID}}; err != nil || !cmp.Equal(want, again) {

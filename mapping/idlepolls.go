@@ -51,7 +51,7 @@ func (s *session) awaitResume(ctx context.Context, q *store.Queue, ref domain.Gr
 	}
 	wait := time.Until(end)
 	if !poll.Confirmed || wait <= 0 { // a short poll sees every send that was confirmed before it
-		if r, err := s.FreshRecord(ctx, q); err != nil || !r.Stream.Asleep() {
+		if r, err := s.FreshRecord(ctx, q); err != nil || !r.Stream.Hibernated() {
 			return true, err
 		}
 		poll.Confirm()
@@ -63,7 +63,7 @@ func (s *session) awaitResume(ctx context.Context, q *store.Queue, ref domain.Gr
 	defer timer.Stop()
 	select {
 	case <-poll.Changed:
-		q.Forget()
+		q.Invalidate()
 		return true, nil
 	case <-req.Until:
 		return false, nil
@@ -78,7 +78,7 @@ func (s *session) awaitResume(ctx context.Context, q *store.Queue, ref domain.Gr
 		return false, nil
 	}
 	r, err := s.FreshRecord(ctx, q) // without a quorum this fails, so that the client tries another node
-	if err != nil || r.Stream.Asleep() {
+	if err != nil || r.Stream.Hibernated() {
 		return false, err
 	}
 	s.idlePolls.Wake(ref.Queue)
@@ -97,7 +97,7 @@ func (s *session) resumeForDeadLetters(ctx context.Context, q *store.Queue, ref 
 	if left, _, err := s.Left(ctx, q, ref, kind); err != nil || left == 0 {
 		return false, err
 	}
-	defer q.Forget()
+	defer q.Invalidate()
 	return true, s.CheckExists(ctx, ref.Queue)
 }
 
@@ -122,10 +122,10 @@ const consumersPerEntry = 500
 
 // idleConsumers reports the consumers that wait for hibernated queues. Those have no stream, so the entries name the stream of
 // the project's records.
-func (s *session) idleConsumers() (entries []LogFigures) {
+func (s *session) idleConsumers() (entries []StreamStats) {
 	waiting := s.idlePolls.Consumers()
 	for groups := range slices.Chunk(slices.Collect(maps.Keys(waiting)), consumersPerEntry) {
-		entry := LogFigures{Project: s.ID, Name: schema.CtlStream}
+		entry := StreamStats{Project: s.ID, Name: schema.CtlStream}
 		for _, id := range groups {
 			entry.Groups = append(entry.Groups, coordinator.GroupSummary{ID: id, Waiting: waiting[id]})
 		}
@@ -135,7 +135,7 @@ func (s *session) idleConsumers() (entries []LogFigures) {
 }
 
 // addIdleConsumers adds the consumers that idleConsumers has reported on any node to the statistics of their groups.
-func addIdleConsumers(queues []domain.QueueFigures, logs []LogFigures) {
+func addIdleConsumers(queues []domain.QueueStats, logs []StreamStats) {
 	waiting := make(map[domain.GroupID]int64)
 	for _, l := range logs {
 		for _, g := range l.Groups {

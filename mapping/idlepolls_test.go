@@ -41,14 +41,14 @@ type pollResult struct {
 
 // startPoll starts a long poll. The returned function waits for its end.
 func (f *idleFixture) startPoll(ctx context.Context, t *testing.T, req domain.Receive) func() pollResult {
-	begun, ended := time.Now(), make(chan pollResult, 1)
+	started, ended := time.Now(), make(chan pollResult, 1)
 	go func() {
 		batch, err := f.b.Receive(ctx, f.group, req)
 		ended <- pollResult{bodies(batch.Deliveries), err}
 	}()
 	return func() pollResult {
 		r := <-ended
-		if time.Since(begun) >= req.Wait {
+		if time.Since(started) >= req.Wait {
 			t.Error("the poll has waited until its end")
 		}
 		return r
@@ -156,7 +156,7 @@ func TestAQueueHibernatesUnderWaitingPolls(t *testing.T) {
 	abandoned, result := f.startPoll(gone, t, live(1, idleWait)), f.startPoll(t.Context(), t, live(1, idleWait))
 	awaitHibernation(t, f.other, f.queue)
 	f.awaitIdleConsumers(t, 2)
-	all, err := f.other.Figures(t.Context(), f.p.ID, f.b.TellGroups(nil))
+	all, err := f.other.Stats(t.Context(), f.p.ID, f.b.NotifyGroups(nil))
 	if err != nil || len(all) != 1 || all[0].Groups[0].Waiting != 2 {
 		t.Errorf("the statistics must count both consumers: %+v, %v", all, err)
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 func tagged(tag string, delay time.Duration) domain.Message {
-	return domain.Message{Payload: []byte(`{"body":1,"tags":["` + tag + `"]}`), Labels: []string{tag}, Delay: delay}
+	return domain.Message{Payload: []byte(`{"body":1,"tags":["` + tag + `"]}`), MessageTags: []string{tag}, Delay: delay}
 }
 
 func TestTheLimitOfTagSetsHoldsOnEveryPath(t *testing.T) {
@@ -28,10 +28,10 @@ func TestTheLimitOfTagSetsHoldsOnEveryPath(t *testing.T) {
 		return domain.Send{Messages: []domain.Message{tagged(tag, delay)}}
 	}
 	sendAll(t, b, full, one("stored", 0))
-	sendAll(t, b, full, domain.Send{Messages: numberedMessages(schema.MaxLabelSets-1, func(i int, m *domain.Message) { *m = tagged(fmt.Sprint("t", i), time.Hour) })})
+	sendAll(t, b, full, domain.Send{Messages: numberedMessages(schema.MaxTagSets-1, func(i int, m *domain.Message) { *m = tagged(fmt.Sprint("t", i), time.Hour) })})
 	for _, delay := range []time.Duration{0, time.Hour} {
 		_, err := other.Send(ctx, full, one("new", delay))
-		wantCode(t, err, errcode.BadLabel)
+		wantCode(t, err, errcode.BadMessageTag)
 		sendAll(t, other, full, one("t1", delay))
 	}
 
@@ -40,7 +40,7 @@ func TestTheLimitOfTagSetsHoldsOnEveryPath(t *testing.T) {
 		t.Fatal(err)
 	}
 	group := domain.GroupRef{QueueRef: source.Ref}
-	if group.Group, err = b.MakeSQSGroup(ctx, source.Ref); err != nil {
+	if group.Group, err = b.CreateSQSGroup(ctx, source.Ref); err != nil {
 		t.Fatal(err)
 	}
 	sendAll(t, b, source.Ref, one("new", 0))

@@ -64,30 +64,30 @@ func newBrokerOf(t testing.TB, cluster *enginetest.Cluster, p tenancy.Project, m
 	}
 	node := fmt.Sprintf("n%d", member+1)
 	b, err := New(Options{
-		Memory:  ledgerOf(p.ID),
-		Between: between, Node: node, Rest: checkIdleOnAll(cluster, p.ID),
+		Memory:   ledgerOf(p.ID),
+		PeerConn: between, Node: node, CheckIdle: checkIdleOnAll(cluster, p.ID),
 		Held: func(id tenancy.ProjectID) (int64, error) {
 			account, err := cluster.AccountsVia(member).ID(id)
 			if err != nil {
 				return 0, err
 			}
-			return cluster.Trio().Member(member).Held(account, schema.CountsTowardsQuota)
+			return cluster.Trio().Server(member).Held(account, schema.CountsTowardsQuota)
 		},
-		Fullest: func(_ context.Context, id tenancy.ProjectID) (most int64, err error) {
+		MaxUsage: func(_ context.Context, id tenancy.ProjectID) (limit int64, err error) {
 			account, err := cluster.Accounts().ID(id)
 			if err != nil {
 				return 0, err
 			}
-			answers := 0
-			for _, m := range cluster.Members() {
+			responses := 0
+			for _, m := range cluster.Servers() {
 				if held, err := m.Held(account, schema.CountsTowardsQuota); err == nil || errors.Is(err, engine.ErrBehind) {
-					most, answers = max(most, held), answers+1
+					limit, responses = max(limit, held), responses+1
 				}
 			}
-			if answers <= schema.Replicas/2 {
+			if responses <= schema.Replicas/2 {
 				return 0, errors.New("too few answer")
 			}
-			return most, nil
+			return limit, nil
 		},
 		Tenants:     tenants{cluster.AccountsVia(member), p},
 		SealingKeys: []seal.Key{{ID: 1, Secret: [32]byte{1, 2, 3}}},
@@ -114,20 +114,20 @@ var serving sync.Map
 
 // checkIdleOnAll returns an Options.Rest function that sends a hibernation check to all of a project's brokers and NATS
 // servers.
-func checkIdleOnAll(cluster *enginetest.Cluster, id tenancy.ProjectID) func(context.Context, RestQuestion) ([]Rest, error) {
-	return func(_ context.Context, q RestQuestion) ([]Rest, error) {
+func checkIdleOnAll(cluster *enginetest.Cluster, id tenancy.ProjectID) func(context.Context, IdleCheckRequest) ([]IdleCheckResponse, error) {
+	return func(_ context.Context, q IdleCheckRequest) ([]IdleCheckResponse, error) {
 		brokers, _ := serving.Load(id)
-		var answers []Rest
+		var responses []IdleCheckResponse
 		for _, b := range brokers.(*sync.Map).Range {
-			answers = append(answers, b.(*Broker).Rest(q))
+			responses = append(responses, b.(*Broker).CheckIdle(q))
 		}
 		held, err := cluster.Replicas(id)
 		for _, r := range held {
-			if QueueOfLog(r.Stream) == q.Queue.Queue {
-				answers[0].Replicas = append(answers[0].Replicas, Replica{r.Messages, r.Last})
+			if QueueOfStream(r.Stream) == q.Queue.Queue {
+				responses[0].Replicas = append(responses[0].Replicas, Replica{r.Messages, r.Last})
 			}
 		}
-		return answers, err
+		return responses, err
 	}
 }
 
@@ -170,15 +170,15 @@ func newQueue(t testing.TB, b *Broker, p tenancy.Project, q domain.NewQueue) (do
 	if q.Mode == "" {
 		q.Mode = domain.Normal
 	}
-	made, err := b.CreateQueue(t.Context(), p.ID, q)
+	created, err := b.CreateQueue(t.Context(), p.ID, q)
 	if err != nil {
 		t.Fatalf("create queue: %v", err)
 	}
-	groups, err := b.CreateGroups(t.Context(), made.Ref, []string{"readers"})
+	groups, err := b.CreateGroups(t.Context(), created.Ref, []string{"readers"})
 	if err != nil {
 		t.Fatalf("create group: %v", err)
 	}
-	return made.Ref, groups[0].Ref
+	return created.Ref, groups[0].Ref
 }
 
 func payload(body string) []byte { return []byte(`{"body":"` + body + `"}`) }
@@ -206,12 +206,12 @@ func send(t testing.TB, b *Broker, ref domain.QueueRef, bodies ...string) {
 }
 
 // live returns a receive request for ordinary queue messages, with the default visibility timeout.
-func live(most int, wait time.Duration) domain.Receive {
-	return domain.Receive{Kind: domain.Live, Max: most, Wait: wait, AckWait: domain.DefaultAckWait}
+func live(limit int, wait time.Duration) domain.Receive {
+	return domain.Receive{Kind: domain.Live, Max: limit, Wait: wait, AckWait: domain.DefaultAckWait}
 }
 
-func dead(most int, wait time.Duration) domain.Receive {
-	r := live(most, wait)
+func dead(limit int, wait time.Duration) domain.Receive {
+	r := live(limit, wait)
 	r.Kind = domain.Dead
 	return r
 }

@@ -124,7 +124,7 @@ func storeDeadLetters(b *testing.B, s *session, ref domain.GroupRef, n int) {
 			batch[i].Message.Subject = schema.DeadSubject(schema.GroupGeneration{GroupRef: ref}, uint64(done+i+1))
 		}
 		s.StoreEach(b.Context(), batch)
-		store.Forget(batch)
+		store.Cancel(batch)
 		for _, o := range batch {
 			if !o.Stored {
 				b.Fatalf("%v, %v", o.Err, o.Last)

@@ -84,8 +84,8 @@ func TestAQueueIsUpdatedForAllNodes(t *testing.T) {
 	queue, group := newQueue(t, a, p, domain.NewQueue{})
 	send(t, a, queue, "one")
 	ds := receiveExactly(t, b, group, 1)
-	text, most, keep := "changed", 1, 14*24*time.Hour
-	got, err := a.UpdateQueue(t.Context(), queue, domain.QueueChange{Description: &text, MaxConsumeCount: &most, Retention: &keep})
+	text, limit, keep := "changed", 1, 14*24*time.Hour
+	got, err := a.UpdateQueue(t.Context(), queue, domain.QueueChange{Description: &text, MaxConsumeCount: &limit, Retention: &keep})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -212,19 +212,19 @@ func TestSeekUnlocksTagFilter(t *testing.T) {
 		a, b := newBroker(t, p, 0, 2), newBroker(t, p, 1, 2)
 		queue, group := newQueue(t, a, p, domain.NewQueue{Mode: mode})
 		for _, label := range []string{"x", "y", "x", "y"} {
-			if _, err := a.Send(t.Context(), queue, domain.Send{Messages: []domain.Message{{Payload: payload(label), Labels: []string{label}}}}); err != nil {
+			if _, err := a.Send(t.Context(), queue, domain.Send{Messages: []domain.Message{{Payload: payload(label), MessageTags: []string{label}}}}); err != nil {
 				t.Fatal(err)
 			}
 		}
 		x, y := live(10, 10*time.Second), live(10, 10*time.Second)
-		x.Labels, y.Labels, y.Match = []string{"x"}, []string{"y", "z"}, domain.AnyLabel
-		listed := func(labels ...string) {
+		x.MessageTags, y.MessageTags, y.Match = []string{"x"}, []string{"y", "z"}, domain.AnyTag
+		listed := func(tags ...string) {
 			t.Helper()
 			_, groups, err := b.Groups(t.Context(), queue, domain.GroupView{Counters: true})
 			if err != nil {
 				t.Fatal(err)
 			}
-			if d := cmp.Diff(labels, groups[0].Labels); d != "" {
+			if d := cmp.Diff(tags, groups[0].MessageTags); d != "" {
 				t.Errorf("labels of the group (-want +got):\n%s", d)
 			}
 		}

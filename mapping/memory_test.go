@@ -62,11 +62,11 @@ func (m budgeted) fill(to domain.QueueRef, n int, shape func(i int, m *domain.Me
 
 func keyEach(i int, m *domain.Message) { m.GroupKey = strconv.Itoa(i) }
 
-func (m budgeted) awaitHeld(use tenancy.MemoryUse, least, most int64) {
+func (m budgeted) awaitHeld(use tenancy.MemoryUse, least, limit int64) {
 	m.t.Helper()
 	testkit.Eventually(m.t, func() (string, bool) {
 		held := m.Held(use)
-		return fmt.Sprintf("%s has %d bytes, want %d to %d", use, held, least, most), least <= held && held <= most
+		return fmt.Sprintf("%s has %d bytes, want %d to %d", use, held, least, limit), least <= held && held <= limit
 	})
 }
 
@@ -117,7 +117,7 @@ func TestLargeCachesAreDroppedAndReadAgain(t *testing.T) {
 	topic, to := m.create(newTopic("t")), m.queue("to", domain.Normal)
 	m.group(topic, "large", subscribing("to", strings.Repeat("x", 50_000)))
 	m.group(topic, "all", subscribing("to", ""))
-	tag := func(i int, one *domain.Message) { one.Labels = []string{fmt.Sprint("tag", i)} }
+	tag := func(i int, one *domain.Message) { one.MessageTags = []string{fmt.Sprint("tag", i)} }
 	tagged := m.queue("tagged", domain.Normal)
 	m.fill(tagged, 300, tag)
 	s, q := m.open(topic)

@@ -40,14 +40,14 @@ func TestDelayedMessagesBeyondTheBudgetAreMovedInOrder(t *testing.T) {
 		m.check(s.Store(t.Context(), q, nil, chunk))
 	}
 	m.check(s.PrepareDelay(t.Context(), q))
-	var most int64
+	var limit int64
 	testkit.Eventually(t, func() (string, bool) {
-		most = max(most, m.Held(tenancy.MemoryGroups)+m.Held(tenancy.MemoryReadAhead))
+		limit = max(limit, m.Held(tenancy.MemoryGroups)+m.Held(tenancy.MemoryReadAhead))
 		info, err := s.StreamInfo(t.Context(), queue.Queue, nil)
 		return fmt.Sprint("not all are moved: ", err), err == nil && info.State.Msgs >= messages
 	})
-	if m.wantStored(queue, want...); most == 0 || most > 500<<10 {
-		t.Errorf("the timetable held %d bytes", most)
+	if m.wantStored(queue, want...); limit == 0 || limit > 500<<10 {
+		t.Errorf("the timetable held %d bytes", limit)
 	}
 }
 

@@ -40,22 +40,22 @@ func TestGroupsShedTheirLookAheadAndDeliverEverything(t *testing.T) {
 	shedLookAhead(t, domain.FIFO, nil)
 }
 
-func shedLookAhead(t *testing.T, mode domain.Mode, labels []string) {
+func shedLookAhead(t *testing.T, mode domain.Mode, tags []string) {
 	t.Parallel()
 	const messages = 6000
 	m := newBudgeted(t, 256<<20)
 	queue, group := newQueue(t, m.b, m.p, domain.NewQueue{Mode: mode})
 	var want []string
 	m.fill(queue, messages, func(i int, one *domain.Message) {
-		one.GroupKey, one.Labels = strconv.Itoa(i%2), []string{"a"}
+		one.GroupKey, one.MessageTags = strconv.Itoa(i%2), []string{"a"}
 		if i%10 == 9 {
-			one.Labels = nil
+			one.MessageTags = nil
 		}
-		if labels == nil || one.Labels != nil {
+		if tags == nil || one.MessageTags != nil {
 			want = append(want, strconv.Itoa(i))
 		}
 	})
-	poll := domain.Receive{Kind: domain.Live, Max: 1, Wait: time.Second, AckWait: time.Hour, Labels: labels}
+	poll := domain.Receive{Kind: domain.Live, Max: 1, Wait: time.Second, AckWait: time.Hour, MessageTags: tags}
 	var held []domain.Delivery
 	testkit.Eventually(t, func() (string, bool) { // on a FIFO queue, the third poll searches for another key
 		held = append(held, receive(t, m.b, group, poll)...)

@@ -43,7 +43,7 @@ func TestCoordinatorMigratesLegacyConsumersAndCursors(t *testing.T) {
 			createLegacyCursor(t, s, group, batch)
 		}
 		handle := b.sealer.Seal(schema.Receipt{
-			Ref: group, Kind: domain.Live, Batch: batch, Place: 4, Size: 5, Deliveries: 1, Seq: 5, ConsumerSeq: 5, Deadline: time.Now().Add(5 * time.Minute),
+			Ref: group, Kind: domain.Live, Batch: batch, Index: 4, Size: 5, Deliveries: 1, Seq: 5, ConsumerSeq: 5, Deadline: time.Now().Add(5 * time.Minute),
 		})
 		waits := make(chan []domain.Delivery, 1)
 		go func() { // exits when the poll returns
@@ -112,7 +112,7 @@ func createLegacyConsumer(t *testing.T, s *session, group domain.GroupRef) {
 		}
 	}
 	for seq, record := range map[uint64]string{1: `{"charged":[1,2],"reason":"no stock","first":1769860800000}`, 3: `{"charged":[1]}`} {
-		if _, err := s.Records.Put(t.Context(), schema.TallyKey(at, seq), []byte(record), 0, 0); err != nil {
+		if _, err := s.Records.Put(t.Context(), schema.CountersKey(at, seq), []byte(record), 0, 0); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -124,7 +124,7 @@ func lockTagFilter(t *testing.T, s *session, group domain.GroupRef) {
 	t.Helper()
 	q, err := s.Queue(t.Context(), group.Queue)
 	if err == nil {
-		_, err = s.Change(t.Context(), q, func(r *schema.Record) error { return r.LockLabels(group.Group, nil, domain.AnyLabel) })
+		_, err = s.Change(t.Context(), q, func(r *schema.Record) error { return r.LockTags(group.Group, nil, domain.AnyTag) })
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -27,7 +27,7 @@ func (b *Broker) MoveQueued(ctx context.Context, from domain.QueueRef, to domain
 		return domain.Job{}, err
 	}
 	defer release()
-	group, err := b.MakeSQSGroup(ctx, from)
+	group, err := b.CreateSQSGroup(ctx, from)
 	if err != nil {
 		return domain.Job{}, err
 	}
@@ -115,13 +115,13 @@ func (r *redrive) moveQueued(ctx context.Context) (moved int, err error) {
 		r.task.unroutable, r.task.heldSince, r.Failed = make(map[uint64]func()), time.Now(), 0
 	}
 	r.task.waiting = ""
-	most := int64(redriveBatch)
+	limit := int64(redriveBatch)
 	if rate := int64(r.Request.Rate); rate > 0 {
-		most = min(most, rate)
+		limit = min(limit, rate)
 	}
 	before, end := r.Moved, time.Now().Add(jobStep/2)
-	for found := true; found && err == nil && r.leftToMove() > 0 && r.Moved-before < most && time.Now().Before(end); {
-		found, err = r.moveSome(ctx, int(min(domain.MaxBulkReceive, most-(r.Moved-before), r.leftToMove())))
+	for found := true; found && err == nil && r.leftToMove() > 0 && r.Moved-before < limit && time.Now().Before(end); {
+		found, err = r.moveSome(ctx, int(min(domain.MaxBulkReceive, limit-(r.Moved-before), r.leftToMove())))
 		if err == nil && !found {
 			err = r.checkRemaining(ctx)
 		}
@@ -131,7 +131,7 @@ func (r *redrive) moveQueued(ctx context.Context) (moved int, err error) {
 		return 0, r.awaitQuota()
 	}
 	r.task.overQuota = time.Time{}
-	if store.Has(err, errcode.BadLabel) { // the destination has reached its limit of distinct tag sets
+	if store.Has(err, errcode.BadMessageTag) { // the destination has reached its limit of distinct tag sets
 		r.State = domain.JobFailed
 		r.task.release()
 		return moved, err
@@ -188,8 +188,8 @@ func (r *redrive) finishMove() {
 }
 
 // moveSome receives and moves one batch. It reports whether any messages were received.
-func (r *redrive) moveSome(ctx context.Context, most int) (found bool, err error) {
-	batch, err := r.s.b.receive(ctx, r.ref, domain.Receive{Kind: domain.Live, Max: most, Wait: movePoll, AckWait: moveAckWait, Meta: true, IgnorePolicy: true})
+func (r *redrive) moveSome(ctx context.Context, limit int) (found bool, err error) {
+	batch, err := r.s.b.receive(ctx, r.ref, domain.Receive{Kind: domain.Live, Max: limit, Wait: movePoll, AckWait: moveAckWait, Meta: true, IgnorePolicy: true})
 	if err != nil || len(batch.Deliveries) == 0 {
 		return false, err
 	}
@@ -229,11 +229,11 @@ func (r *redrive) deleteMoved(ctx context.Context, moved []domain.Delivery) (fir
 	for i, d := range moved {
 		uses[i] = domain.HandleUse{Handle: d.Handle, Delete: true}
 	}
-	refused, failed := r.s.b.UseHandles(context.WithValue(ctx, endsTransfer{}, true), r.ref, uses)
+	rejected, failed := r.s.b.UseHandles(context.WithValue(ctx, endsTransfer{}, true), r.ref, uses)
 	for i, d := range moved {
 		err := failed
 		if err == nil {
-			err = refused[i]
+			err = rejected[i]
 		}
 		r.task.unconfirmed = slices.DeleteFunc(r.task.unconfirmed, func(seq uint64) bool { return seq == d.Meta.Sequence })
 		if first = cmp.Or(first, err); err == nil {
@@ -258,7 +258,7 @@ func (r *redrive) destinationOf(ctx context.Context, d domain.Delivery) (_ *stor
 	if permitted := r.Request.Permitted; id == "" || len(permitted) > 0 && !slices.Contains(permitted, id) {
 		return nil, &errcode.Error{Code: errcode.QueueNotFound}
 	}
-	return r.s.AwakeQueue(ctx, domain.QueueRef{Project: r.s.ID, Queue: id})
+	return r.s.ActiveQueue(ctx, domain.QueueRef{Project: r.s.ID, Queue: id})
 }
 
 // storeMoved stores the first n messages at their destination, in order and under deterministic IDs that deduplicate retries.
@@ -268,8 +268,8 @@ func (r *redrive) storeMoved(ctx context.Context, target *store.Queue, all []dom
 	var size int64
 	check := r.s.CheckBatch(target)
 	for _, d := range all {
-		m := domain.Message{Payload: d.Payload, Labels: schema.LabelsOf(d.Payload), GroupKey: schema.GroupKeyOf(d.Payload), Trace: d.Trace}
-		if err = check.Labels(ctx, m.Labels); err != nil {
+		m := domain.Message{Payload: d.Payload, MessageTags: schema.TagsOf(d.Payload), GroupKey: schema.GroupKeyOf(d.Payload), Trace: d.Trace}
+		if err = check.MessageTags(ctx, m.MessageTags); err != nil {
 			break // the earlier messages can still move
 		}
 		// The sequence alone does not identify a message, because a restored queue reuses sequences.
@@ -292,6 +292,6 @@ func (r *redrive) storeMoved(ctx context.Context, target *store.Queue, all []dom
 	for n < len(out) && out[n].Stored {
 		n++
 	}
-	r.s.TellStored(target.Ref.Queue, out)
+	r.s.NotifyStored(target.Ref.Queue, out)
 	return n, err
 }

@@ -32,7 +32,7 @@ func TestOneOfTwoNodesCreatesAName(t *testing.T) {
 	a, b := newBroker(t, p, 0, 2), newBroker(t, p, 1, 2)
 	for i := range 20 {
 		q := domain.NewQueue{Name: fmt.Sprintf("name-%d", i), Mode: domain.Normal}
-		var made, refused int
+		var created, rejected int
 		var mu sync.Mutex
 		var wg sync.WaitGroup
 		for _, node := range []*Broker{a, b} {
@@ -42,17 +42,17 @@ func TestOneOfTwoNodesCreatesAName(t *testing.T) {
 				defer mu.Unlock()
 				switch {
 				case err == nil:
-					made++
+					created++
 				case store.Has(err, errcode.QueueExists):
-					refused++
+					rejected++
 				default:
 					t.Errorf("create %s: %v", q.Name, err)
 				}
 			})
 		}
 		wg.Wait()
-		if made != 1 || refused != 1 {
-			t.Fatalf("name %s: %d created, %d refused as existing", q.Name, made, refused)
+		if created != 1 || rejected != 1 {
+			t.Fatalf("name %s: %d created, %d refused as existing", q.Name, created, rejected)
 		}
 	}
 }
@@ -369,7 +369,7 @@ func TestPollFailsWhenItsQueueIsDeleted(t *testing.T) {
 			ended <- err
 		}()
 		for waiting := false; !waiting; {
-			all, err := nodes[c.home].Figures(t.Context(), p.ID, nodes[c.home].TellGroups([]LogFigures{{Project: p.ID, Name: LogName(queue.Queue), Led: true}}))
+			all, err := nodes[c.home].Stats(t.Context(), p.ID, nodes[c.home].NotifyGroups([]StreamStats{{Project: p.ID, Name: LogName(queue.Queue), Led: true}}))
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -43,9 +43,9 @@ func (s *session) addOutcomes(ctx context.Context, q *store.Queue, r *schema.Rec
 	return store.ToError(err)
 }
 
-// noteOrigin records the starting sequence for the outcome counts (acknowledged, expired and so on) of the new consumer
+// recordOrigin records the starting sequence for the outcome counts (acknowledged, expired and so on) of the new consumer
 // group g. The caller must set g.Start first.
-func (s *session) noteOrigin(ctx context.Context, q *store.Queue, wanted domain.NewGroup, g *schema.Group) {
+func (s *session) recordOrigin(ctx context.Context, q *store.Queue, wanted domain.NewGroup, g *schema.Group) {
 	if g.DefaultStart = g.Target != nil && wanted.Position == nil && !q.IsTopic(); g.Start > 0 {
 		return
 	}

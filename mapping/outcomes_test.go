@@ -170,11 +170,11 @@ func TestNewTargetPreservesExistingBacklog(t *testing.T) {
 			ps := newPubSub(t)
 			q, to := ps.create(domain.NewQueue{Name: "orders", Mode: domain.Normal, Keep: domain.KeepUnread}), ps.queue("to", domain.Normal)
 			send(t, ps.b, q, "a", "b", "c")
-			made, err := ps.b.CreateGroupsAt(t.Context(), q, []domain.NewGroup{{Name: "target", Position: c.position, Routing: targeting(to)}})
+			created, err := ps.b.CreateGroupsAt(t.Context(), q, []domain.NewGroup{{Name: "target", Position: c.position, Routing: targeting(to)}})
 			ps.check(err)
 			send(t, ps.b, q, "new")
-			ps.wantLive(made[0].Ref, 0, outcomes{Acknowledged: 1})
-			c.then(ps, q, made[0].Ref)
+			ps.wantLive(created[0].Ref, 0, outcomes{Acknowledged: 1})
+			c.then(ps, q, created[0].Ref)
 			ps.awaitEmpty(q)
 		})
 	}
@@ -192,8 +192,8 @@ func TestStatsOfSubscriptionsWithoutAQueue(t *testing.T) {
 	send(t, ps.b, topic, "a1", "a2", "c")
 	for range 2 {
 		testkit.Eventually(t, func() (string, bool) {
-			queues, err := ps.b.Figures(t.Context(), ps.p.ID, ps.b.TellGroups(readStreamStats(t, ps.p.ID)))
-			got := make(map[string]domain.GroupFigures)
+			queues, err := ps.b.Stats(t.Context(), ps.p.ID, ps.b.NotifyGroups(readStreamStats(t, ps.p.ID)))
+			got := make(map[string]domain.GroupStats)
 			for _, q := range queues {
 				for _, g := range q.Groups {
 					got[g.Name] = g

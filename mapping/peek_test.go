@@ -118,7 +118,7 @@ func TestPeekShowsMessageStates(t *testing.T) {
 				t.Errorf("the dead letter is %+v", d)
 			}
 		}
-		if d := cmp.Diff([]domain.State{domain.Settled, domain.Buried, domain.Leased, last}, states); d != "" {
+		if d := cmp.Diff([]domain.State{domain.Settled, domain.DeadLettered, domain.Leased, last}, states); d != "" {
 			t.Errorf("states (-want +got):\n%s", d)
 		}
 		for source, want := range map[domain.Source][]string{domain.InBacklog: {"held", "waiting"}, domain.InDead: {"dead"}} {
@@ -141,12 +141,12 @@ func TestAPeekShowsDelayedMessages(t *testing.T) {
 		t.Errorf("without any: %v", got)
 	}
 	due := time.Now().Add(time.Hour)
-	_, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{{Payload: payload("later"), Delay: time.Hour, Labels: []string{"x"}}}})
+	_, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{{Payload: payload("later"), Delay: time.Hour, MessageTags: []string{"x"}}}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	got := peekAll(t, f.b, f.queue, look)
-	if len(got) != 1 || got[0].Due.Sub(due).Abs() > time.Minute || !slices.Equal(got[0].Labels, []string{"x"}) {
+	if len(got) != 1 || got[0].Due.Sub(due).Abs() > time.Minute || !slices.Equal(got[0].MessageTags, []string{"x"}) {
 		t.Errorf("got %+v", got)
 	}
 	if n, err := f.b.Purge(t.Context(), f.queue, domain.Purge{Source: domain.InDelay}); err != nil || n != 1 {

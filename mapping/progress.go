@@ -17,8 +17,8 @@ func (s *session) counters(ctx context.Context, q *store.Queue, g schema.Group, 
 	if view.Counters {
 		c.Produced = int64(state.Msgs)
 		meant := state.Msgs // retained messages that match the group's tag filter
-		if len(g.Labels) > 0 {
-			if meant, err = s.CountLabelled(ctx, q, g, 1); err != nil {
+		if len(g.MessageTags) > 0 {
+			if meant, err = s.CountTagged(ctx, q, g, 1); err != nil {
 				return c, store.ToError(err)
 			}
 		}

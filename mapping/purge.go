@@ -44,7 +44,7 @@ func (b *Broker) purgeSource(ctx context.Context, ref domain.QueueRef, p domain.
 		m, err := b.seekGroup(ctx, domain.GroupRef{QueueRef: ref, Group: p.Group}, seek{domain.Position{To: domain.AtEnd}, p.DryRun, true})
 		return m.Skipped, err
 	}
-	find := (*session).AwakeQueue
+	find := (*session).ActiveQueue
 	if p.Source == domain.InDelay && p.DryRun { // counting delayed messages must not resume a hibernating queue
 		find = (*session).ExistingQueue
 	}
@@ -95,9 +95,9 @@ func (b *Broker) purgeSource(ctx context.Context, ref domain.QueueRef, p domain.
 		return n, store.ToError(err)
 	}
 	if p.Source == domain.InDelay {
-		_, err := coordinator.Ask(ctx, s.Homes, q, coordinator.ToDelay, coordinator.DelayRequest{Purged: true, PurgedTo: last})
+		_, err := coordinator.Call(ctx, s.Manager, q, coordinator.MethodDelay, coordinator.DelayRequest{Purged: true, PurgedTo: last})
 		if err == nil {
-			err = s.ForgetDelayedLabels(ctx, q)
+			err = s.ForgetDelayedTags(ctx, q)
 		}
 		return n, err
 	}
@@ -138,7 +138,7 @@ func (s *session) purgeSelected(ctx context.Context, q *store.Queue, p domain.Pu
 func (r *redrive) purgeBatch(ctx context.Context, dryRun bool) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, jobStep)
 	defer cancel()
-	var done groupstate.Runs
+	var done groupstate.SeqRanges
 	if !dryRun {
 		release, err := r.holdDeadLetters(ctx)
 		if err != nil {
@@ -184,7 +184,7 @@ func (s *session) countDeadLetters(ctx context.Context, q *store.Queue, group do
 
 // skipPurged makes the coordinator skip the purged messages. Otherwise it could still read them from a lagging replica.
 func (s *session) skipPurged(ctx context.Context, q *store.Queue, p domain.Purge, last uint64) error {
-	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
+	ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
 	defer cancel()
 	r, err := s.FreshRecord(ctx, q)
 	if err != nil {
@@ -197,7 +197,7 @@ func (s *session) skipPurged(ctx context.Context, q *store.Queue, p domain.Purge
 	var failed error
 	for _, g := range r.Groups {
 		if p.Group == "" || p.Group == g.ID {
-			_, err := coordinator.Ask(ctx, s.Homes, q, coordinator.ToMove, coordinator.MoveRequest{Group: g.ID, Kind: kind, Seq: last + 1, Purged: true})
+			_, err := coordinator.Call(ctx, s.Manager, q, coordinator.MethodMove, coordinator.MoveRequest{Group: g.ID, Kind: kind, Seq: last + 1, Purged: true})
 			failed = errors.Join(failed, err)
 		}
 	}
@@ -252,7 +252,7 @@ func (b *Broker) purgeRedriven(ctx context.Context, ref domain.QueueRef, p domai
 		s.announceRedrivenPurge(ctx, q, g)
 		_, last, err := s.purgeUpTo(ctx, schema.DeadStream, schema.RedrivenFilter(group), false)
 		if err == nil {
-			_, err = coordinator.Ask(ctx, s.Homes, q, coordinator.ToMove, coordinator.MoveRequest{Group: g.ID, Kind: domain.Redriven, Seq: last + 1, Purged: true})
+			_, err = coordinator.Call(ctx, s.Manager, q, coordinator.MethodMove, coordinator.MoveRequest{Group: g.ID, Kind: domain.Redriven, Seq: last + 1, Purged: true})
 		}
 		if err != nil && !jsclient.NoStream(err) {
 			return 0, err

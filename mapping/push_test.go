@@ -184,8 +184,8 @@ func TestPushDeliversMatchingCopiesAfterHibernation(t *testing.T) {
 	paused.Target.Paused = true
 	ps.group(source, "after", paused) // an HTTP target does not count as a forwarding hop, whichever group is created first
 	testkit.Eventually(t, func() (string, bool) {
-		asleep, err := ps.b.Sleep(t.Context(), to, 0)
-		return fmt.Sprint("still active: ", err), asleep
+		hibernated, err := ps.b.Hibernate(t.Context(), to, 0)
+		return fmt.Sprint("still active: ", err), hibernated
 	})
 	send(t, ps.b, source, series("other", 300)...)
 	const trace = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
@@ -264,9 +264,9 @@ func TestPushOutageSparesTheBacklogAndOtherTargets(t *testing.T) {
 	send(t, ps.b, source, all...)
 	stalled.await(64)
 	start := func(name string, r domain.Routing) domain.GroupRef {
-		made, err := ps.b.CreateGroupsAt(t.Context(), source, []domain.NewGroup{{Name: name, Routing: r, Position: &domain.Position{To: domain.AtBegin}}})
+		created, err := ps.b.CreateGroupsAt(t.Context(), source, []domain.NewGroup{{Name: name, Routing: r, Position: &domain.Position{To: domain.AtBegin}}})
 		ps.check(err)
-		return made[0].Ref
+		return created[0].Ref
 	}
 	g := start("down", down.target(domain.HTTPTarget{MaxAttempts: 1}))
 	start("healthy", healthy.target(domain.HTTPTarget{}))
@@ -302,7 +302,7 @@ func TestPushKeepsFIFOOrderAcrossCoordinators(t *testing.T) {
 			return http.StatusOK
 		}
 		// Read the state that a new coordinator would find if the node crashed now.
-		journal, err := s.ReadUnserved(r.Context(), q, nil)
+		journal, err := s.ReadOfflineState(r.Context(), q, nil)
 		if err != nil {
 			t.Error(err)
 		} else if got := journal.Summaries(1)[0].Live; got.Floor != uint64(n-1) || got.Out != 1 {

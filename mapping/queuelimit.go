@@ -17,8 +17,8 @@ import (
 // if another node finishes a creation that began while there was more room.
 
 const (
-	maxConcurrentCreates = 16                   // concurrent queue creations per project and node, far from the queue limit
-	createSlotTimeout    = 2 * jsclient.HoldFor // longest wait for a creation slot; the slots' holders may be busy creating shared streams
+	maxConcurrentCreates = 16                           // concurrent queue creations per project and node, far from the queue limit
+	createSlotTimeout    = 2 * jsclient.FailoverTimeout // longest wait for a creation slot; the slots' holders may be busy creating shared streams
 	// countTTL is how long a cached queue count stays valid after the latest metadata change notification. That
 	// notification's sequence number proves that no earlier one was lost. The count always expires after maxCountAge,
 	// because creating a queue together with its stream sends no notification.
@@ -31,7 +31,7 @@ const (
 
 // queueLimit is a project's limit on either its queues or its topics.
 type queueLimit struct {
-	most   int
+	limit  int
 	topics bool
 }
 
@@ -45,7 +45,7 @@ func (l queueLimit) kind() string {
 
 // exceeded returns the error for an attempt to create more queues or topics than the project may have.
 func (l queueLimit) exceeded() error {
-	return errcode.Errorf(errcode.QuotaExceeded, "the project may have at most %d %s; an operator can raise the limit with \"dms project update --%[2]s\"", l.most, l.kind())
+	return errcode.Errorf(errcode.QuotaExceeded, "the project may have at most %d %s; an operator can raise the limit with \"dms project update --%[2]s\"", l.limit, l.kind())
 }
 
 // limitFor returns the project's topic limit if q is a topic, and its queue limit otherwise. A project that may have no
@@ -54,7 +54,7 @@ func limitFor(q domain.NewQueue, l tenancy.Limits) queueLimit {
 	if q.IsTopic() && l.Queues > 0 {
 		return queueLimit{l.TopicLimit(), true}
 	}
-	return queueLimit{most: l.Queues}
+	return queueLimit{limit: l.Queues}
 }
 
 // recentCount caches a project's queue count, so that creating many hibernated queues does not list all queues each
@@ -81,7 +81,7 @@ func (c *recentCount) follow(sequence uint64) {
 	c.sequence, c.announced = sequence, time.Now()
 }
 
-func (c *recentCount) noteQueue() {
+func (c *recentCount) recordQueue() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.notified++
@@ -114,7 +114,7 @@ func (c *recentCount) begin() (end func(counted int)) {
 
 // countBeforeCreate acquires one of the project's slots for concurrent queue creation, and returns the current number of
 // queues. done releases the slot.
-func (s *session) countBeforeCreate(ctx context.Context, limit queueLimit, asleep bool) (existing int, done func(), err error) {
+func (s *session) countBeforeCreate(ctx context.Context, limit queueLimit, hibernated bool) (existing int, done func(), err error) {
 	waiting, cancel := context.WithTimeout(ctx, createSlotTimeout)
 	defer cancel()
 	for weight := int64(1); ; {
@@ -122,14 +122,14 @@ func (s *session) countBeforeCreate(ctx context.Context, limit queueLimit, aslee
 			return 0, nil, store.ToError(err)
 		}
 		done = func() { s.creating.Release(weight) }
-		if existing, err = s.countQueues(ctx, limit, asleep); err != nil {
+		if existing, err = s.countQueues(ctx, limit, hibernated); err != nil {
 			done()
 			return 0, nil, err
 		}
-		share := int64(max((limit.most-existing)/s.Host.NodeCount(), 1)) // this node's share of the remaining queue limit
+		share := int64(max((limit.limit-existing)/s.Host.NodeCount(), 1)) // this node's share of the remaining queue limit
 		needed := (maxConcurrentCreates + share - 1) / share
 		switch {
-		case existing >= limit.most || needed <= weight && (share > 1 || s.Host.NodeCount() < 2):
+		case existing >= limit.limit || needed <= weight && (share > 1 || s.Host.NodeCount() < 2):
 			return existing, done, nil
 		case needed <= weight:
 			return s.countUnderLock(ctx, limit, done)
@@ -161,15 +161,15 @@ func (s *session) countUnderLock(ctx context.Context, limit queueLimit, endTurn 
 // countQueues returns an upper bound on the number of the project's queues. If the bound reaches limit.most, countQueues
 // counts exactly: it excludes deleted queues and separates topics from queues. asleep means that new queues start in
 // hibernation. Every creation then sends a notification, so a cached count suffices except near the limit.
-func (s *session) countQueues(ctx context.Context, limit queueLimit, asleep bool) (int, error) {
-	if asleep { // concurrent calls share the first call's count, unless counting takes too long
+func (s *session) countQueues(ctx context.Context, limit queueLimit, hibernated bool) (int, error) {
+	if hibernated { // concurrent calls share the first call's count, unless counting takes too long
 		waiting, cancel := context.WithTimeout(ctx, jsclient.LongestPause)
 		defer cancel()
 		if s.counting.Acquire(waiting, 1) == nil {
 			defer s.counting.Release(1)
 		}
 	}
-	if n := s.queueCount.take(); asleep && n > 0 && limit.most-n >= countHeadroom*s.Host.NodeCount() {
+	if n := s.queueCount.take(); hibernated && n > 0 && limit.limit-n >= countHeadroom*s.Host.NodeCount() {
 		return n, nil
 	}
 	counted := s.queueCount.begin()
@@ -177,10 +177,10 @@ func (s *session) countQueues(ctx context.Context, limit queueLimit, asleep bool
 	if err != nil {
 		return 0, err
 	}
-	if asleep { // cache the count; this is safe only once every node calls MarkName before it creates a stream
+	if hibernated { // cache the count; this is safe only once every node calls MarkName before it creates a stream
 		counted(n)
 	}
-	if n < limit.most {
+	if n < limit.limit {
 		return n, nil
 	}
 	all, err := s.ListQueues(ctx)

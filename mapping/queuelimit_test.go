@@ -64,14 +64,14 @@ func TestCachedQueueCountOnlyGrowsAndExpires(t *testing.T) {
 				t.Errorf("at most %d queues, want %d", got, n)
 			}
 		}
-		c.noteQueue()
+		c.recordQueue()
 		want(0)
 		counted := c.begin()
-		c.noteQueue() // a queue created during the count, which may have missed it
+		c.recordQueue() // a queue created during the count, which may have missed it
 		counted(7)
 		want(8)
 		want(9)
-		c.noteQueue()
+		c.recordQueue()
 		want(11)
 		time.Sleep(countTTL + time.Millisecond)
 		want(0)

@@ -36,32 +36,32 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q domain
 		return domain.Queue{}, store.ToError(err)
 	}
 	// "Queue exists" takes precedence over any other rejection, so that a repeated creation always gets that error.
-	refuse := func(err error) (domain.Queue, error) {
+	reject := func(err error) (domain.Queue, error) {
 		return domain.Queue{}, cmp.Or(s.CheckNameFree(ctx, q.Name), err)
 	}
-	asleep := b.createsHibernated != nil && b.createsHibernated()
+	hibernated := b.createsHibernated != nil && b.createsHibernated()
 	limit := limitFor(q, limits.Limits)
-	if limit.topics && limit.most > 0 {
+	if limit.topics && limit.limit > 0 {
 		if err := b.enableRouting(ctx, id, false); err != nil {
 			return domain.Queue{}, err
 		}
 	}
-	existing, done, err := s.countBeforeCreate(ctx, limit, asleep)
+	existing, done, err := s.countBeforeCreate(ctx, limit, hibernated)
 	if err != nil {
 		return domain.Queue{}, err
 	}
 	defer done()
-	if existing >= limit.most {
-		return refuse(limit.exceeded())
+	if existing >= limit.limit {
+		return reject(limit.exceeded())
 	}
 	if b.nearStreamLimit != nil && b.nearStreamLimit() {
-		return refuse(store.ErrNoRoom)
+		return reject(store.ErrNoRoom)
 	}
 	if err := s.prepareJournals(ctx, existing == 0 && !limit.topics); err != nil {
 		return domain.Queue{}, store.ToError(err)
 	}
 	if err := s.checkHopRedrive(ctx, q.Name, nil, q.SQS); err != nil {
-		return refuse(err)
+		return reject(err)
 	}
 	if q.DeadLetters() {
 		// Create the dead-letter stream first. If the cluster has no capacity for it, the queue must not be created.
@@ -71,21 +71,21 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q domain
 	}
 	// The ID and the creation time are chosen once, so internal retries are idempotent. Only a queue with the same name
 	// and a different ID is a conflict.
-	made := domain.Queue{
+	created := domain.Queue{
 		NewQueue: q, Ref: domain.QueueRef{Project: id, Queue: domain.NewQueueID()},
 		Created: time.Now().Truncate(time.Millisecond), Retention: cmp.Or(q.KeepFor, domain.Retention),
 	}
-	config := schema.QueueConfig(made.Ref.Queue, q, made.Created)
-	if asleep {
-		err = s.MakeAsleep(ctx, made, config)
+	config := schema.QueueConfig(created.Ref.Queue, q, created.Created)
+	if hibernated {
+		err = s.CreateHibernated(ctx, created, config)
 	} else {
-		err = s.createWithStream(ctx, made.Ref.Queue, q.Name, config)
+		err = s.createWithStream(ctx, created.Ref.Queue, q.Name, config)
 	}
 	if err != nil {
-		return domain.Queue{}, store.ToError(fmt.Errorf("create queue %s: %w", made.Ref.Queue, err))
+		return domain.Queue{}, store.ToError(fmt.Errorf("create queue %s: %w", created.Ref.Queue, err))
 	}
-	settings.Note(audit.NotesOf(ctx), made, settings.Snapshot{}, settings.Of(made, new(schema.Record)))
-	return made, nil
+	settings.Note(audit.NotesOf(ctx), created, settings.Snapshot{}, settings.Of(created, new(schema.Record)))
+	return created, nil
 }
 
 // createWithStream creates a queue together with its stream.
@@ -125,7 +125,7 @@ func (s *session) prepareJournals(ctx context.Context, first bool) error {
 	if err := s.GroupsStore.Ensure(ctx); err != nil || !first || !s.b.Serving() {
 		return err
 	}
-	return s.NoteMigrated(ctx)
+	return s.RecordMigrated(ctx)
 }
 
 // nameListingTimeout is how long a queue's creation or deletion may take to appear in the stream listing.
@@ -217,11 +217,11 @@ func (b *Broker) DeleteQueue(ctx context.Context, ref domain.QueueRef) error {
 	audit.NotesOf(ctx).Name(string(ref.Queue), found.Name)
 	s.drainTargets(ctx, domain.GroupRef{QueueRef: ref})
 	defer b.announceFreeing(ref.Project)()
-	endHome := func() {
-		s.EndHome(ctx, &store.Queue{Queue: found})
+	endCoordinator := func() {
+		s.EndCoordinator(ctx, &store.Queue{Queue: found})
 		s.Drop(ref.Queue)
 	}
-	if err := s.EndStreams(ctx, ref.Queue, endHome); err != nil {
+	if err := s.EndStreams(ctx, ref.Queue, endCoordinator); err != nil {
 		return store.ToError(fmt.Errorf("delete queue %s: %w", ref.Queue, err))
 	}
 	_ = s.Host.Unreadable.Note("queue "+string(ref.Queue), nil) // clear any report that the queue's record is unreadable
@@ -233,7 +233,7 @@ func (b *Broker) DeleteQueue(ctx context.Context, ref domain.QueueRef) error {
 		s.Purge(ctx, schema.GroupsStream, schema.JournalPrefix+schema.QueueToken(ref.Queue), 0),
 		s.Purge(ctx, schema.DeadStream, schema.DeadQueueFilter(ref.Queue), 0),
 		s.Purge(ctx, schema.DeadStream, schema.RedrivenQueueFilter(ref.Queue), 0),
-		s.Purge(ctx, schema.AsideStream, schema.CopiesFilter(ref.Queue), 0),
+		s.Purge(ctx, schema.SpillStream, schema.CopiesFilter(ref.Queue), 0),
 		s.Purge(ctx, schema.DelayStream, schema.DelayFilter(ref.Queue), 0),
 		s.Purge(ctx, schema.DelayStream, schema.DueFilter(ref.Queue), 0),
 	)

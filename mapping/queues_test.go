@@ -23,19 +23,19 @@ func createOneNameConcurrently(t *testing.T, rounds int) {
 	nodes[2].createsHibernated = nil
 	for round := range rounds {
 		name := fmt.Sprint("queue", round)
-		made := make([]domain.Queue, len(nodes))
+		created := make([]domain.Queue, len(nodes))
 		failed := make([]error, len(nodes))
 		var all sync.WaitGroup
 		for i, b := range nodes {
 			all.Go(func() {
-				made[i], failed[i] = b.CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: name, Mode: domain.Normal})
+				created[i], failed[i] = b.CreateQueue(t.Context(), p.ID, domain.NewQueue{Name: name, Mode: domain.Normal})
 			})
 		}
 		all.Wait()
 		var want []domain.QueueRef
 		for i, err := range failed {
 			if err == nil {
-				want = append(want, made[i].Ref)
+				want = append(want, created[i].Ref)
 			} else if !store.Has(err, errcode.QueueExists) {
 				t.Fatalf("node %d: %v", i, err)
 			}
@@ -85,7 +85,7 @@ func TestPartlyCreatedQueueIsFound(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer release()
-	if err := s.Records.Purge(t.Context(), schema.SleptKey(queue.Queue)); err != nil {
+	if err := s.Records.Purge(t.Context(), schema.HibernatedKey(queue.Queue)); err != nil {
 		t.Fatal(err)
 	}
 	if all, err := b.Queues(t.Context(), p.ID); err != nil || len(all) > 0 {

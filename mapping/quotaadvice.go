@@ -80,7 +80,7 @@ func (s *session) findHolder(ctx context.Context) (spaceHolder, error) {
 // queueHolder returns advice on freeing a queue's storage. If the queue deletes consumed messages, the advice also names
 // the group that is furthest behind.
 func (s *session) queueHolder(ctx context.Context, id domain.QueueID) (spaceHolder, error) {
-	q, r, err := s.SleptQueue(ctx, id)
+	q, r, err := s.QueueAndRecord(ctx, id)
 	if err != nil {
 		return spaceHolder{}, err
 	}
@@ -89,7 +89,7 @@ func (s *session) queueHolder(ctx context.Context, id domain.QueueID) (spaceHold
 		advice = "it has no consumer group; consume or purge its messages"
 		lowest := uint64(math.MaxUint64)
 		for _, g := range r.Groups {
-			p, err := coordinator.Ask(ctx, s.Homes, q, coordinator.ToTellProgress, coordinator.ProgressRequest{Group: g.ID, Kind: domain.Live})
+			p, err := coordinator.Call(ctx, s.Manager, q, coordinator.MethodProgress, coordinator.ProgressRequest{Group: g.ID, Kind: domain.Live})
 			if err != nil {
 				return spaceHolder{}, err
 			}
@@ -110,10 +110,10 @@ func (s *session) sharedHolder(ctx context.Context, stream string) (spaceHolder,
 		return spaceHolder{}, err
 	}
 	id := schema.QueueInSubject(oldest.Subject)
-	if stream == schema.AsideStream {
+	if stream == schema.SpillStream {
 		return s.queueHolder(ctx, id)
 	}
-	q, r, err := s.SleptQueue(ctx, id)
+	q, r, err := s.QueueAndRecord(ctx, id)
 	if err != nil {
 		return spaceHolder{}, err
 	}

@@ -39,11 +39,11 @@ func TestUnreadableRecordAffectsOnlyItsQueue(t *testing.T) {
 	}
 }
 
-func testUnreadableRecord(t *testing.T, asleep, woken bool) {
+func testUnreadableRecord(t *testing.T, hibernated, woken bool) {
 	t.Parallel()
 	p := newProject(t)
 	b := newBroker(t, p, 0, 2)
-	b.createsHibernated = func() bool { return asleep }
+	b.createsHibernated = func() bool { return hibernated }
 	b.Unreadable = stored.NewUnreadable(testLog(t))
 	whole, group := newQueue(t, b, p, domain.NewQueue{})
 	bad, _ := newQueue(t, b, p, domain.NewQueue{Name: "bad"})
@@ -62,7 +62,7 @@ func testUnreadableRecord(t *testing.T, asleep, woken bool) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.Forget(bad.Queue)
+	s.Invalidate(bad.Queue)
 
 	_, created := b.CreateGroups(t.Context(), bad, []string{"more"})
 	_, shown := b.Queue(t.Context(), bad)

@@ -42,7 +42,7 @@ func (b *Broker) Redrive(ctx context.Context, ref domain.GroupRef, req domain.Re
 	if err != nil {
 		return domain.Job{}, err
 	}
-	q, err := s.AwakeQueue(ctx, ref.QueueRef)
+	q, err := s.ActiveQueue(ctx, ref.QueueRef)
 	if err != nil {
 		return domain.Job{}, err
 	}
@@ -51,7 +51,7 @@ func (b *Broker) Redrive(ctx context.Context, ref domain.GroupRef, req domain.Re
 	}
 	if req.Target == domain.ToOther {
 		other := domain.QueueRef{Project: ref.Project, Queue: req.Other}
-		if _, err := s.AwakeQueue(ctx, other); err != nil {
+		if _, err := s.ActiveQueue(ctx, other); err != nil {
 			return domain.Job{}, err
 		}
 	}
@@ -138,7 +138,7 @@ const redriveBatch = 250
 
 // prepare finds the queue, the group and the target of the job. The job fails if one of them was deleted.
 func (r *redrive) prepare(ctx context.Context) (err error) {
-	if r.q, err = r.s.AwakeQueue(ctx, r.ref.QueueRef); err != nil {
+	if r.q, err = r.s.ActiveQueue(ctx, r.ref.QueueRef); err != nil {
 		return err
 	}
 	if _, err = r.s.Group(ctx, r.q, r.Group); err != nil {
@@ -153,7 +153,7 @@ func (r *redrive) prepare(ctx context.Context) (err error) {
 	case domain.ToQueue:
 		r.target = r.q
 	case domain.ToOther:
-		r.target, err = r.s.AwakeQueue(ctx, domain.QueueRef{Project: r.s.ID, Queue: r.Request.Other})
+		r.target, err = r.s.ActiveQueue(ctx, domain.QueueRef{Project: r.s.ID, Queue: r.Request.Other})
 	}
 	return err
 }

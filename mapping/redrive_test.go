@@ -167,8 +167,8 @@ func TestRedriveUsesRequestedDestination(t *testing.T) {
 func buryAll(t testing.TB, s *session, ref domain.GroupRef, from int, bodies []string) {
 	t.Helper()
 	for i, body := range bodies {
-		l := schema.Letter{At: schema.GroupGeneration{GroupRef: ref}, Seq: uint64(from + i), Payload: payload(body)}
-		if err := s.Bury(t.Context(), l); err != nil {
+		l := schema.DeadLetter{At: schema.GroupGeneration{GroupRef: ref}, Seq: uint64(from + i), Payload: payload(body)}
+		if err := s.StoreDeadLetter(t.Context(), l); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -371,7 +371,7 @@ func TestAJobOutlivesItsNode(t *testing.T) {
 // waits returns a condition for enginetest.Wait that is met once a poll is waiting on the group.
 func waits(b *Broker, group domain.GroupRef) func() string {
 	return func() string {
-		told := b.TellGroups([]LogFigures{{Project: group.Project, Name: LogName(group.Queue)}})
+		told := b.NotifyGroups([]StreamStats{{Project: group.Project, Name: LogName(group.Queue)}})
 		if !slices.ContainsFunc(told[0].Groups, func(g coordinator.GroupSummary) bool { return g.ID == group.Group && g.Waiting > 0 }) {
 			return "nobody waits"
 		}

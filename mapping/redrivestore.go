@@ -43,16 +43,16 @@ func (r *redrive) step(ctx context.Context) (moved int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	begun := len(r.unremoved) > 0 // some messages may exist both at their destination and as dead letters
-	var redriven groupstate.Runs
-	if !begun {
+	started := len(r.unremoved) > 0 // some messages may exist both at their destination and as dead letters
+	var redriven groupstate.SeqRanges
+	if !started {
 		before := r.Job
-		if begun, err = r.storeBatch(ctx, &redriven); err != nil {
+		if started, err = r.storeBatch(ctx, &redriven); err != nil {
 			r.Job = before
 		}
 		moved = len(r.unremoved)
 	}
-	var done groupstate.Runs
+	var done groupstate.SeqRanges
 	for _, seq := range r.unremoved {
 		done.Add(seq, seq)
 	}
@@ -61,7 +61,7 @@ func (r *redrive) step(ctx context.Context) (moved int, err error) {
 			r.unremoved = nil
 		}
 	}
-	release(begun && err != nil, done, redriven)
+	release(started && err != nil, done, redriven)
 	return moved, err
 }
 
@@ -70,7 +70,7 @@ func (r *redrive) complete() bool { return r.Through >= r.End && len(r.unremoved
 
 // storeBatch stores the next dead letters at their destination, and marks them for removal. begun reports whether any may
 // have been stored. For a redrive to the group, it adds the messages' new sequences to the set redriven.
-func (r *redrive) storeBatch(ctx context.Context, redriven *groupstate.Runs) (begun bool, err error) {
+func (r *redrive) storeBatch(ctx context.Context, redriven *groupstate.SeqRanges) (started bool, err error) {
 	chosen, err := r.choose(ctx)
 	if err != nil || len(chosen) == 0 {
 		return false, err
@@ -90,7 +90,7 @@ func (r *redrive) storeBatch(ctx context.Context, redriven *groupstate.Runs) (be
 		return true, err
 	}
 	if r.target != nil {
-		r.s.TellStored(r.target.Ref.Queue, out)
+		r.s.NotifyStored(r.target.Ref.Queue, out)
 	}
 	for i, o := range out {
 		if o.Stored {
@@ -116,10 +116,10 @@ func (r *redrive) storeBatch(ctx context.Context, redriven *groupstate.Runs) (be
 // holdDeadLetters pauses delivery of the group's dead letters, and locks them against other jobs. The returned function
 // ends the pause and the lock. If its halfway argument is true, it renews them instead, so that the job can retry a
 // partly moved batch.
-func (r *redrive) holdDeadLetters(ctx context.Context) (release func(halfway bool, moved, redriven groupstate.Runs), err error) {
+func (r *redrive) holdDeadLetters(ctx context.Context) (release func(halfway bool, moved, redriven groupstate.SeqRanges), err error) {
 	hold := coordinator.HoldRequest{Group: r.ref.Group, Job: r.id, For: jobStep + time.Second, Redriven: r.target == nil}
 	for backoff := jsclient.NewBackoff(jsclient.FirstPause, jsclient.LongestPause); ; {
-		held, err := coordinator.Ask(ctx, r.s.Homes, r.q, coordinator.ToHold, hold)
+		held, err := coordinator.Call(ctx, r.s.Manager, r.q, coordinator.MethodHold, hold)
 		if err != nil {
 			return nil, err
 		}
@@ -130,21 +130,21 @@ func (r *redrive) holdDeadLetters(ctx context.Context) (release func(halfway boo
 			return nil, context.Cause(ctx)
 		}
 	}
-	return func(halfway bool, moved, redriven groupstate.Runs) {
+	return func(halfway bool, moved, redriven groupstate.SeqRanges) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), jsclient.AttemptFor)
 		defer cancel()
 		if hold.Moved, hold.Stored = moved, redriven; !halfway {
 			hold.For = 0
 		}
-		_, _ = coordinator.Ask(ctx, r.s.Homes, r.q, coordinator.ToHold, hold) // if this request fails, the pause expires by itself
+		_, _ = coordinator.Call(ctx, r.s.Manager, r.q, coordinator.MethodHold, hold) // if this request fails, the pause expires by itself
 	}, nil
 }
 
 // store publishes the messages to the job's destination.
 func (r *redrive) store(ctx context.Context, out []*store.Outgoing) error {
 	if r.target == nil {
-		defer store.Forget(out)
-		return r.s.Paces.Sends.Hold(ctx, func(ctx context.Context) error {
+		defer store.Cancel(out)
+		return r.s.RTTEstimators.Sends.RetryDuringElection(ctx, func(ctx context.Context) error {
 			r.s.StoreEach(ctx, out)
 			return store.Unknown(out)
 		})
@@ -152,7 +152,7 @@ func (r *redrive) store(ctx context.Context, out []*store.Outgoing) error {
 	fit := make([]*store.Outgoing, 0, len(out))
 	check := r.s.CheckBatch(r.target)
 	for _, o := range out {
-		if o.Err = check.Labels(ctx, schema.SubjectLabels(o.Message.Subject)); o.Err == nil {
+		if o.Err = check.MessageTags(ctx, schema.SubjectTags(o.Message.Subject)); o.Err == nil {
 			fit = append(fit, o)
 		}
 	}
@@ -166,7 +166,7 @@ func (r *redrive) store(ctx context.Context, out []*store.Outgoing) error {
 func (r *redrive) forTarget(f jsclient.Message) *store.Outgoing {
 	id, past := redriveID(r.id, f.Seq), schema.LineageOf(f)
 	if r.target != nil {
-		o := store.NewOutgoing(r.target, domain.Message{Payload: f.Payload, Labels: schema.LabelsOf(f.Payload), GroupKey: schema.GroupKeyOf(f.Payload)}, id)
+		o := store.NewOutgoing(r.target, domain.Message{Payload: f.Payload, MessageTags: schema.TagsOf(f.Payload), GroupKey: schema.GroupKeyOf(f.Payload)}, id)
 		past.Renamed(domain.MessageID(f.Header.Get(schema.HeaderID))).Put(o.Message.Header)
 		return o
 	}

@@ -134,7 +134,7 @@ func (r *queueRestore) run(ctx context.Context) error {
 	}
 	q, err := s.Queue(ctx, id)
 	if err == nil {
-		_, err = coordinator.Ask(ctx, s.Homes, q, coordinator.ToDelay, coordinator.DelayRequest{})
+		_, err = coordinator.Call(ctx, s.Manager, q, coordinator.MethodDelay, coordinator.DelayRequest{})
 	}
 	if err != nil {
 		s.Log.LogAttrs(ctx, slog.LevelWarn, "failed to start the coordinator of a restored queue; its delayed messages may be late", store.ErrAttr(err))
@@ -203,8 +203,8 @@ func (r *queueRestore) checkLimits(ctx context.Context) error {
 	switch {
 	case err != nil:
 		return err
-	case existing >= limit.most:
-		return errcode.Errorf(errcode.QuotaExceeded, "the project has reached its limit of %d %s; an operator can raise the limit with \"dms project update --%[2]s\"", limit.most, limit.kind())
+	case existing >= limit.limit:
+		return errcode.Errorf(errcode.QuotaExceeded, "the project has reached its limit of %d %s; an operator can raise the limit with \"dms project update --%[2]s\"", limit.limit, limit.kind())
 	case r.s.b.nearStreamLimit != nil && r.s.b.nearStreamLimit():
 		return store.ErrNoRoom
 	}
@@ -213,7 +213,7 @@ func (r *queueRestore) checkLimits(ctx context.Context) error {
 
 // rewrite changes a message of the backed-up queue into one of the restored queue, with the same message ID.
 func (r *queueRestore) rewrite(m *jsclient.Message) {
-	if _, _, isLetter := schema.LetterSource(*m); isLetter || schema.HasClientID(*m) {
+	if _, _, isLetter := schema.DeadLetterSource(*m); isLetter || schema.HasClientID(*m) {
 		schema.Detach(m)
 	}
 	m.Subject = r.tokens.Replace(m.Subject)
@@ -222,7 +222,7 @@ func (r *queueRestore) rewrite(m *jsclient.Message) {
 func (r *queueRestore) storeRelated(ctx context.Context, m jsclient.Message) (err error) {
 	switch schema.StreamOf(m.Subject) {
 	case schema.GroupsStream:
-		ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
+		ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
 		defer cancel()
 		return r.journal.Add(ctx, m.Payload)
 	case schema.DeadStream:
@@ -234,7 +234,7 @@ func (r *queueRestore) storeRelated(ctx context.Context, m jsclient.Message) (er
 		if err = r.reschedule(&m); err == nil {
 			err = r.s.DelayStore.Ensure(ctx)
 		}
-	case schema.AsideStream:
+	case schema.SpillStream:
 		_, err = r.s.PrepareCopies(ctx)
 	default:
 		err = errcode.Errorf(errcode.BadManageBody, "unexpected subject %q in the backup of a queue", m.Subject)

@@ -39,11 +39,11 @@ func TestAQueueIsInvisibleUntilItsRestoreIsComplete(t *testing.T) {
 	f := newFixture(t, domain.NewQueue{Name: "other", Mode: domain.Normal})
 	s, _ := f.opened(t)
 	monitored := func(id domain.QueueID, stream string) bool {
-		all, err := f.b.Figures(t.Context(), f.p.ID, []LogFigures{{Name: stream, Led: true, First: 1}})
+		all, err := f.b.Stats(t.Context(), f.p.ID, []StreamStats{{Name: stream, Led: true, First: 1}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		return slices.ContainsFunc(all, func(q domain.QueueFigures) bool { return q.Ref.Queue == id })
+		return slices.ContainsFunc(all, func(q domain.QueueStats) bool { return q.Ref.Queue == id })
 	}
 	restored, err := f.restoreWith(t, "slow", func(id domain.QueueID, stream string) {
 		if monitored(id, stream) {

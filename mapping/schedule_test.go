@@ -199,7 +199,7 @@ func TestTheDelayOfAFIFOQueueDoesNotDependOnPolls(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, domain.NewQueue{Mode: domain.FIFO})
 	var err error
-	if f.group.Group, err = f.b.MakeSQSGroup(t.Context(), f.queue); err != nil {
+	if f.group.Group, err = f.b.CreateSQSGroup(t.Context(), f.queue); err != nil {
 		t.Fatal(err)
 	}
 	setDelay := func(seconds string) {

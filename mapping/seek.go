@@ -31,7 +31,7 @@ func (b *Broker) seekGroup(ctx context.Context, ref domain.GroupRef, to seek) (d
 	if err := to.Validate(); err != nil {
 		return domain.Move{}, err
 	}
-	s, q, release, err := b.openQueue(ctx, ref.QueueRef, (*session).AwakeQueue)
+	s, q, release, err := b.openQueue(ctx, ref.QueueRef, (*session).ActiveQueue)
 	if err != nil {
 		return domain.Move{}, err
 	}
@@ -41,23 +41,23 @@ func (b *Broker) seekGroup(ctx context.Context, ref domain.GroupRef, to seek) (d
 }
 
 func (s *session) seek(ctx context.Context, q *store.Queue, ref domain.GroupRef, to seek) (domain.Move, error) {
-	q.Forget()
+	q.Invalidate()
 	g, err := s.Group(ctx, q, ref.Group)
 	if err != nil {
 		return domain.Move{}, err
 	}
-	place, err := s.sequenceOf(ctx, q, to.Position)
+	index, err := s.sequenceOf(ctx, q, to.Position)
 	if err != nil {
 		return domain.Move{}, err
 	}
-	m, err := s.previewSeek(ctx, q, g, place)
+	m, err := s.previewSeek(ctx, q, g, index)
 	if err != nil || to.dryRun {
 		return m, err
 	}
 	if err := s.announceSeek(ctx, q, g); err != nil {
 		return m, err
 	}
-	return m, s.seekTo(ctx, q, ref, place, to.purge)
+	return m, s.seekTo(ctx, q, ref, index, to.purge)
 }
 
 // sequenceOf resolves a position to the sequence of the first message to read.
@@ -87,26 +87,26 @@ func (s *session) sequenceOf(ctx context.Context, q *store.Queue, to domain.Posi
 }
 
 // previewSeek counts the messages that a seek would skip and redeliver.
-func (s *session) previewSeek(ctx context.Context, q *store.Queue, g schema.Group, place uint64) (domain.Move, error) {
+func (s *session) previewSeek(ctx context.Context, q *store.Queue, g schema.Group, index uint64) (domain.Move, error) {
 	info, err := s.visibleInfo(ctx, q)
 	if err != nil {
 		return domain.Move{}, err
 	}
-	l, err := coordinator.Ask(ctx, s.Homes, q, coordinator.ToTellProgress, coordinator.ProgressRequest{Group: g.ID, Kind: domain.Live, First: info.State.FirstSeq, Seq: place, Exact: true})
+	l, err := coordinator.Call(ctx, s.Manager, q, coordinator.MethodProgress, coordinator.ProgressRequest{Group: g.ID, Kind: domain.Live, First: info.State.FirstSeq, Seq: index, Exact: true})
 	if err != nil {
 		return domain.Move{}, err
 	}
-	if !l.Begun {
+	if !l.Started {
 		l.Floor = max(g.Start, 1) - 1
 		l.Read = l.Floor
 	}
-	unread, err := s.countBetween(ctx, q, g, info.State, l.Read+1, place)
+	unread, err := s.countBetween(ctx, q, g, info.State, l.Read+1, index)
 	if err != nil {
 		return domain.Move{}, err
 	}
-	read, err := s.countBetween(ctx, q, g, info.State, place, l.Read+1)
+	read, err := s.countBetween(ctx, q, g, info.State, index, l.Read+1)
 	return domain.Move{
-		From: max(l.Floor+1, info.State.FirstSeq), To: place, Exact: true,
+		From: max(l.Floor+1, info.State.FirstSeq), To: index, Exact: true,
 		Skipped: unread + int64(l.Known-l.Behind), Repeated: max(read-int64(l.Behind), 0),
 	}, err
 }
@@ -117,33 +117,33 @@ func (s *session) countBetween(ctx context.Context, q *store.Queue, g schema.Gro
 	if from >= to {
 		return 0, nil
 	}
-	if len(g.Labels) == 0 {
+	if len(g.MessageTags) == 0 {
 		c, err := s.ContentsOf(ctx, q)
 		return int64(c.CountBetween(from, to-1)), err
 	}
-	upper, err := s.CountLabelled(ctx, q, g, from)
+	upper, err := s.CountTagged(ctx, q, g, from)
 	if err != nil {
 		return 0, err
 	}
-	lower, err := s.CountLabelled(ctx, q, g, to)
+	lower, err := s.CountTagged(ctx, q, g, to)
 	return int64(upper) - int64(lower), err
 }
 
 // seekTo seeks the group to a sequence. It also unlocks the group's tag filter, so the next consume request can set a new
 // one. It writes the queue's record first, so that no request sets the filter before the seek.
-func (s *session) seekTo(ctx context.Context, q *store.Queue, ref domain.GroupRef, place uint64, purge bool) error {
+func (s *session) seekTo(ctx context.Context, q *store.Queue, ref domain.GroupRef, index uint64, purge bool) error {
 	r, err := s.Change(ctx, q, func(r *schema.Record) error {
 		g := r.Find(ref.Group)
 		if g == nil {
 			return errcode.Errorf(errcode.GroupNotFound, "the consumer group does not exist")
 		}
-		g.Used, g.Freed, g.Start = false, g.Freed+1, place
+		g.Used, g.Freed, g.Start = false, g.Freed+1, index
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	_, err = coordinator.Ask(ctx, s.Homes, q, coordinator.ToMove, coordinator.MoveRequest{Group: ref.Group, Kind: domain.Live, Seq: place, Skip: purge, Chosen: 2 * r.Find(ref.Group).Freed})
+	_, err = coordinator.Call(ctx, s.Manager, q, coordinator.MethodMove, coordinator.MoveRequest{Group: ref.Group, Kind: domain.Live, Seq: index, Skip: purge, Chosen: 2 * r.Find(ref.Group).Freed})
 	return err
 }
 
@@ -151,12 +151,12 @@ func (s *session) seekTo(ctx context.Context, q *store.Queue, ref domain.GroupRe
 // applies changed settings. The call does nothing unless this node coordinates the queue.
 func (s *session) refreshCoordinator(id domain.QueueID) {
 	q, known := s.KnownQueue(id)
-	h := s.HomeOf(id)
+	h := s.CoordinatorOf(id)
 	if !known || h == nil {
 		return
 	}
 	s.Spawn(func() {
-		ctx, cancel := context.WithTimeout(s.Base, jsclient.HoldFor)
+		ctx, cancel := context.WithTimeout(s.Base, jsclient.FailoverTimeout)
 		defer cancel()
 		// An error can be ignored, because the next request also reads the queue's record.
 		if r, err := s.FreshRecord(ctx, q); err == nil {

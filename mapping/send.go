@@ -19,7 +19,7 @@ func (b *Broker) Send(ctx context.Context, ref domain.QueueRef, req domain.Send)
 	}
 	defer release()
 	defer func() {
-		if err != nil && req.Rejection == nil && store.Has(err, errcode.BadLabel) {
+		if err != nil && req.Rejection == nil && store.Has(err, errcode.BadMessageTag) {
 			err = cmp.Or(s.checkNoneConsumed(ctx, q), err)
 		}
 	}()
@@ -95,15 +95,15 @@ func (b *Broker) store(ctx context.Context, s *session, q *store.Queue, p prepar
 		// If all messages are delayed, add a probe that checks whether the queue exists. The stream of delayed messages
 		// would accept them even after another node has deleted the queue.
 		if len(now) == 0 && !p.keyed {
-			later = append(later, store.NewQuestion(q))
+			later = append(later, store.NewExistenceProbe(q))
 		}
 		if err := s.PrepareDelay(ctx, q); err != nil {
 			return nil, store.ToError(err)
 		}
-		defer s.TellDelayed(q, later)
+		defer s.NotifyDelayed(q, later)
 	}
 	if len(now) > 0 {
-		s.TellSending(q)
+		s.NotifySending(q)
 	}
 	switch {
 	case p.bulk != nil:
@@ -120,7 +120,7 @@ func (b *Broker) store(ctx context.Context, s *session, q *store.Queue, p prepar
 	if err != nil {
 		return nil, err
 	}
-	store.OncePerBatch(now, func() { s.TellStored(q.Ref.Queue, now) })
+	store.OncePerBatch(now, func() { s.NotifyStored(q.Ref.Queue, now) })
 	sent := make([]domain.Sent, len(out))
 	for i, o := range out {
 		sent[i] = domain.Sent{ID: o.ID, Err: o.Err, Sequence: o.Sequence}

@@ -25,7 +25,7 @@ import (
 
 // session is this node's connection to one project, with the project's local queue coordinators and its jobs.
 type session struct {
-	*coordinator.Homes
+	*coordinator.Manager
 	b *Broker
 
 	users   int       // number of calls that are using the session; guarded by Broker.mu
@@ -59,10 +59,10 @@ type session struct {
 }
 
 func newSession(b *Broker, id tenancy.ProjectID) *session {
-	s := &session{Homes: coordinator.New(b.Node, store.New(b.base, b.Host, id, b.log)), b: b, lastUse: time.Now()}
+	s := &session{Manager: coordinator.New(b.Node, store.New(b.base, b.Host, id, b.log)), b: b, lastUse: time.Now()}
 	s.jobs, s.creating, s.counting = newJobs(s), semaphore.NewWeighted(maxConcurrentCreates), semaphore.NewWeighted(1)
 	s.finding = semaphore.NewWeighted(maxConcurrentFinds)
-	s.reader = browse.Reader{Homes: s.Homes, Node: b.Node, Slots: semaphore.NewWeighted(searchSlots())}
+	s.reader = browse.Reader{Manager: s.Manager, Node: b.Node, Slots: semaphore.NewWeighted(searchSlots())}
 	return s
 }
 
@@ -82,7 +82,7 @@ func (s *session) open(ctx context.Context) error {
 			}
 		}()
 		defer panics.Recover(s.Log, "connection", &s.err)
-		dial, cancel := context.WithTimeout(s.Base, jsclient.HoldFor)
+		dial, cancel := context.WithTimeout(s.Base, jsclient.FailoverTimeout)
 		defer cancel()
 		if s.err = s.connect(dial); s.err == nil {
 			s.isOpen.Store(true)
@@ -102,7 +102,7 @@ func (s *session) connect(ctx context.Context) (err error) {
 	if s.notifications, err = s.Conn.Subscribe("wake.>", s.receiveNotification); err != nil {
 		return err
 	}
-	s.Homes.Open()
+	s.Manager.Open()
 	s.Spawn(panics.Retrying(s.Base, s.Log, "orphan scan", s.resume))
 	return nil
 }
@@ -116,7 +116,7 @@ func (s *session) resume() {
 	if err := s.jobs.resume(s.Base); err != nil && s.Base.Err() == nil {
 		s.Log.LogAttrs(s.Base, slog.LevelWarn, "failed to list redrive jobs", slog.Any("err", err))
 	}
-	s.ResumeHomes(s.Base)
+	s.ResumeCoordinators(s.Base)
 }
 
 // receiveNotification drops a notification that causes a panic. Notifications can be lost anyway.
@@ -129,7 +129,7 @@ func (s *session) handleNotification(m *nats.Msg) {
 	switch {
 	case strings.HasPrefix(m.Subject, schema.WakeQueue):
 		key, _, _ := strings.Cut(m.Subject[len(schema.WakeQueue):], ".")
-		s.HearMessage(key, m.Header)
+		s.OnMessage(key, m.Header)
 	case strings.HasPrefix(m.Subject, schema.WakeCtl):
 		sequence, err := strconv.ParseUint(m.Header.Get(jetstream.SequenceHeader), 10, 64)
 		if err == nil {
@@ -168,7 +168,7 @@ func (s *session) ctlChanged(tokens []string, value []byte, revision uint64) {
 		}
 	case "slept":
 		s.stats.hibernatedChanged()
-		s.queueCount.noteQueue()
+		s.queueCount.recordQueue()
 	case "job":
 		if id, err := domain.ParseJobID(schema.Hyphenate(tokens[1])); err == nil {
 			s.jobs.changed(id)
@@ -177,7 +177,7 @@ func (s *session) ctlChanged(tokens []string, value []byte, revision uint64) {
 }
 
 // busy reports whether jobs or coordinators require the session to stay open without requests.
-func (s *session) busy() bool { return s.opened() && (s.jobs.busy() || s.Homes.Busy()) }
+func (s *session) busy() bool { return s.opened() && (s.jobs.busy() || s.Manager.Busy()) }
 
 // close stops the session's background work, requeues undelivered messages, and closes the connection. It waits for all
 // of that to finish.
@@ -186,7 +186,7 @@ func (s *session) close() {
 	// Wait for a concurrent open to finish, and prevent a later one.
 	s.once.Do(func() { s.err = jsclient.ErrClosed })
 	if s.opened() {
-		s.Homes.Close()
+		s.Manager.Close()
 	}
 	s.Finish()
 	if s.opened() {

@@ -22,7 +22,7 @@ func (b *Broker) DeadLetterMessage(ctx context.Context, ref domain.GroupRef, seq
 
 func (b *Broker) withdraw(ctx context.Context, ref domain.GroupRef, r coordinator.WithdrawRequest) error {
 	return store.ToError(b.withGroup(ctx, ref, func(s *session, _ *store.Queue) error {
-		q, err := s.AwakeQueue(ctx, ref.QueueRef)
+		q, err := s.ActiveQueue(ctx, ref.QueueRef)
 		if err != nil {
 			return err
 		}
@@ -51,7 +51,7 @@ func (b *Broker) withdraw(ctx context.Context, ref domain.GroupRef, r coordinato
 			defer b.announceFreeing(ref.Project)()
 		}
 		err = b.Freeing.AwaitRoom(ctx, s.ID, func() error {
-			_, err := coordinator.Ask(ctx, s.Homes, q, coordinator.ToWithdraw, r)
+			_, err := coordinator.Call(ctx, s.Manager, q, coordinator.MethodWithdraw, r)
 			return err
 		})
 		if err == nil && r.Kind == domain.Redriven {
@@ -74,7 +74,7 @@ func (s *session) locateLive(ctx context.Context, q *store.Queue, r *coordinator
 		return false, err
 	}
 	p, err := s.ProgressOf(ctx, q, domain.GroupRef{QueueRef: q.Ref, Group: g.ID}, domain.Live)
-	if err != nil || p.Settled(r.Seq) || !schema.MatchesLabels(g.Labels, g.Match, schema.SubjectLabels(m.Subject)) {
+	if err != nil || p.Settled(r.Seq) || !schema.MatchesTags(g.MessageTags, g.Match, schema.SubjectTags(m.Subject)) {
 		return false, err
 	}
 	r.Kind, r.Gen, r.Start, r.Since = domain.Live, p.Gen, g.Start, g.Since

@@ -37,7 +37,7 @@ func (b *Broker) QueueNamed(ctx context.Context, id tenancy.ProjectID, name stri
 		return domain.QueueRef{Project: id, Queue: known.(domain.QueueID)}, nil
 	}
 	s.queueNames.Delete(name)
-	waiting, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
+	waiting, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
 	defer cancel()
 	if err := s.finding.Acquire(waiting, 1); err != nil {
 		return domain.QueueRef{}, errcode.Wrap(errcode.Unavailable, err)
@@ -59,7 +59,7 @@ func (b *Broker) SQSQueue(ctx context.Context, ref domain.QueueRef) (found domai
 		return found, "", err
 	}
 	defer release()
-	q, r, err := s.SleptQueue(ctx, ref.Queue)
+	q, r, err := s.QueueAndRecord(ctx, ref.Queue)
 	if err != nil {
 		return found, "", err
 	}
@@ -87,14 +87,14 @@ func sqsGroupID(r *schema.Record) domain.GroupID {
 	return ""
 }
 
-// MakeSQSGroup creates the consumer group that a queue's SQS clients share, unless it exists. The group starts at the
+// CreateSQSGroup creates the consumer group that a queue's SQS clients share, unless it exists. The group starts at the
 // oldest message.
-func (b *Broker) MakeSQSGroup(ctx context.Context, ref domain.QueueRef) (domain.GroupID, error) {
-	return b.MakeSQSGroupNamed(ctx, ref, sqsGroupNames[:]...)
+func (b *Broker) CreateSQSGroup(ctx context.Context, ref domain.QueueRef) (domain.GroupID, error) {
+	return b.CreateSQSGroupNamed(ctx, ref, sqsGroupNames[:]...)
 }
 
-// MakeSQSGroupNamed is like MakeSQSGroup, but uses the first of names that is not taken. All names must be valid.
-func (b *Broker) MakeSQSGroupNamed(ctx context.Context, ref domain.QueueRef, names ...string) (domain.GroupID, error) {
+// CreateSQSGroupNamed is like CreateSQSGroup, but uses the first of names that is not taken. All names must be valid.
+func (b *Broker) CreateSQSGroupNamed(ctx context.Context, ref domain.QueueRef, names ...string) (domain.GroupID, error) {
 	s, q, release, err := b.openQueue(ctx, ref, (*session).ExistingQueue)
 	if err != nil {
 		return "", err
@@ -106,7 +106,7 @@ func (b *Broker) MakeSQSGroupNamed(ctx context.Context, ref domain.QueueRef, nam
 	}
 	g := schema.NewGroup("", time.Now())
 	g.SQS = true
-	s.noteOrigin(ctx, q, domain.NewGroup{}, &g)
+	s.recordOrigin(ctx, q, domain.NewGroup{}, &g)
 	r, err := s.Change(ctx, q, func(r *schema.Record) (err error) {
 		if r.SQSGroup() != nil {
 			return nil // another node created the group first
@@ -178,12 +178,12 @@ func (b *Broker) PutSQSTags(ctx context.Context, ref domain.QueueRef, tags []dom
 // UseHandles deletes messages or changes their visibility timeouts. refused holds the rejection of each entry, or nil
 // if it succeeded. err is set if no entry is known to have succeeded. The codes are HandleOfOther for a receipt handle
 // that does not belong to the group, HandleInvalid for an expired one, and BadAckWait for a timeout that is too long.
-func (b *Broker) UseHandles(ctx context.Context, ref domain.GroupRef, uses []domain.HandleUse) (refused []error, err error) {
+func (b *Broker) UseHandles(ctx context.Context, ref domain.GroupRef, uses []domain.HandleUse) (rejected []error, err error) {
 	var repeated int
-	defer b.reportSettlement(ctx, ref, domain.Live, time.Now(), &repeated, func(s *domain.Settlement) { s.CountUses(uses, refused, err) })
+	defer b.reportSettlement(ctx, ref, domain.Live, time.Now(), &repeated, func(s *domain.Settlement) { s.CountUses(uses, rejected, err) })
 	err = b.withGroup(ctx, ref, func(s *session, q *store.Queue) error {
 		all := make([]*ackEntry, len(uses))
-		refused = make([]error, len(uses))
+		rejected = make([]error, len(uses))
 		for i, u := range uses {
 			all[i] = &ackEntry{index: i}
 			if all[i].Receipt, err = b.sealer.Open(ref.Project, u.Handle); err != nil || all[i].Ref != ref {
@@ -202,19 +202,19 @@ func (b *Broker) UseHandles(ctx context.Context, ref domain.GroupRef, uses []dom
 				u := uses[e.index]
 				w.All = append(w.All, coordinator.Use{Batch: e.Batch[:], Seq: e.Seq, Gen: e.Gen, Delete: u.Delete, Hide: u.Hide})
 			}
-			out, err := coordinator.Ask(ctx, s.Homes, q, coordinator.ToUse, w)
+			out, err := coordinator.Call(ctx, s.Manager, q, coordinator.MethodApplyHandles, w)
 			repeated += out.Repeated
 			for i, e := range run {
 				if e.err = store.ToError(err); err == nil {
-					e.err = out.Refused[i].Error()
+					e.err = out.Rejected[i].Error()
 				}
 			}
-			b.noteAcknowledged(ctx, validEntries(run, nil), false)
+			b.recordAcknowledged(ctx, validEntries(run, nil), false)
 		}
 		for i, e := range all {
-			refused[i] = e.err
+			rejected[i] = e.err
 		}
 		return nil
 	})
-	return refused, err
+	return rejected, err
 }

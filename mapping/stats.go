@@ -21,10 +21,10 @@ import (
 // maxAgeReads limits how many messages one statistics pass reads to determine their age.
 const maxAgeReads = 200
 
-// Figures computes a project's queue statistics from queue metadata and stream statistics. logs holds the stream
+// Stats computes a project's queue statistics from queue metadata and stream statistics. logs holds the stream
 // statistics of all nodes. Figures reads only data that has changed since the last call, so an idle queue costs no
 // request.
-func (b *Broker) Figures(ctx context.Context, project tenancy.ProjectID, logs []LogFigures) ([]domain.QueueFigures, error) {
+func (b *Broker) Stats(ctx context.Context, project tenancy.ProjectID, logs []StreamStats) ([]domain.QueueStats, error) {
 	s, release, err := b.session(ctx, project)
 	if err != nil {
 		return nil, err
@@ -60,7 +60,7 @@ type statsCollector struct {
 // cachedJournal caches a queue's journal (its stored consumer-group progress) while no node serves the queue. It also
 // keeps the queue record that was current when the journal was read.
 type cachedJournal struct {
-	journal *coordinator.Unserved
+	journal *coordinator.OfflineState
 	record  *schema.Record
 	first   uint64 // the stream's first sequence before the journal was read
 }
@@ -68,12 +68,12 @@ type cachedJournal struct {
 // deadLetterCounts holds a group's counts of dead letters and redriven messages.
 type deadLetterCounts struct {
 	total, waiting, redriven int64
-	at                       [2]coordinator.LineSummary
+	at                       [2]coordinator.StateSummary
 }
 
 // taggedCount caches the number of messages in a consumer group's backlog that match its tag filter.
 type taggedCount struct {
-	at          coordinator.LineSummary
+	at          coordinator.StateSummary
 	first, last uint64
 	available   int64
 }
@@ -121,7 +121,7 @@ func (f *statsCollector) discardCaches() {
 	f.hibernatedChanged()
 }
 
-func (f *statsCollector) collect(ctx context.Context, logs map[string]*LogFigures) (all []domain.QueueFigures, err error) {
+func (f *statsCollector) collect(ctx context.Context, logs map[string]*StreamStats) (all []domain.QueueStats, err error) {
 	if err := f.pass.Acquire(ctx, 1); err != nil { // the sample of all projects must not wait beyond its deadline
 		return nil, store.ToError(err)
 	}
@@ -140,10 +140,10 @@ func (f *statsCollector) collect(ctx context.Context, logs map[string]*LogFigure
 	f.mu.Lock()
 	dirty := f.dirty
 	f.dirty = make(map[string]bool)
-	slept := f.hibernatedStale
+	hibernated := f.hibernatedStale
 	f.hibernatedStale = false
 	f.mu.Unlock()
-	selected, err := f.selectStreams(ctx, logs, slept)
+	selected, err := f.selectStreams(ctx, logs, hibernated)
 	if err != nil {
 		return nil, store.ToError(err)
 	}
@@ -156,7 +156,7 @@ func (f *statsCollector) collect(ctx context.Context, logs map[string]*LogFigure
 	for _, id := range slices.Sorted(maps.Keys(selected)) {
 		stream := selected[id]
 		if !stream.Led {
-			all = append(all, domain.QueueFigures{Ref: domain.QueueRef{Project: f.s.ID, Queue: id}, Unknown: true})
+			all = append(all, domain.QueueStats{Ref: domain.QueueRef{Project: f.s.ID, Queue: id}, Unknown: true})
 			continue
 		}
 		q, err := f.s.Queue(ctx, id)
@@ -164,21 +164,21 @@ func (f *statsCollector) collect(ctx context.Context, logs map[string]*LogFigure
 			continue // the queue was just deleted
 		}
 		if store.Unreadable(err) {
-			all = append(all, domain.QueueFigures{Ref: domain.QueueRef{Project: f.s.ID, Queue: id}, Unknown: true})
+			all = append(all, domain.QueueStats{Ref: domain.QueueRef{Project: f.s.ID, Queue: id}, Unknown: true})
 			continue
 		}
 		if err != nil {
 			return nil, err
 		}
-		one, err := f.queue(ctx, q, stream.LogFigures, dirty, deadLog != nil, f.schedule.of(id, stream.hibernating))
+		one, err := f.queue(ctx, q, stream.StreamStats, dirty, deadLog != nil, f.schedule.of(id, stream.hibernating))
 		if store.Unreadable(err) {
-			all = append(all, domain.QueueFigures{Ref: q.Ref, Unknown: true})
+			all = append(all, domain.QueueStats{Ref: q.Ref, Unknown: true})
 			continue
 		}
 		if err != nil {
 			return nil, err
 		}
-		one.Scheduled = f.countScheduled(ctx, id, stream.LogFigures, logs[schema.DelayStream])
+		one.Scheduled = f.countScheduled(ctx, id, stream.StreamStats, logs[schema.DelayStream])
 		for _, g := range one.Groups {
 			live[g.ID] = true
 		}
@@ -202,13 +202,13 @@ func (f *statsCollector) collect(ctx context.Context, logs map[string]*LogFigure
 	return all, nil
 }
 
-func (f *statsCollector) queue(ctx context.Context, q *store.Queue, log *LogFigures, dirty map[string]bool, buried bool, again rereads) (domain.QueueFigures, error) {
-	out := domain.QueueFigures{
+func (f *statsCollector) queue(ctx context.Context, q *store.Queue, log *StreamStats, dirty map[string]bool, deadLettered bool, again rereads) (domain.QueueStats, error) {
+	out := domain.QueueStats{
 		Ref: q.Ref, Name: q.Name, Mode: q.Mode, Complete: true,
 		Messages: int64(log.Messages), Bytes: int64(log.Bytes), First: log.First, Last: log.Last,
 	}
 	if again.record {
-		q.Forget()
+		q.Invalidate()
 	}
 	r, err := f.s.RecordOf(ctx, q)
 	if err != nil {
@@ -219,7 +219,7 @@ func (f *statsCollector) queue(ctx context.Context, q *store.Queue, log *LogFigu
 	f.settings[q.Ref.Queue] = queueSettings{now, r}
 	out.Retention, out.Keep = now.Retention, now.Keep
 	standings := log.Groups
-	if log.Home {
+	if log.Coordinated {
 		delete(f.journals, q.Ref.Queue)
 	} else {
 		var err error
@@ -227,7 +227,7 @@ func (f *statsCollector) queue(ctx context.Context, q *store.Queue, log *LogFigu
 			return out, store.ToError(err)
 		}
 		if journal := f.journals[q.Ref.Queue].journal; journal != nil {
-			log.Extent = journal.Extent()
+			log.RetainedRange = journal.RetainedRange()
 		}
 	}
 	visible := log.visible()
@@ -244,9 +244,9 @@ func (f *statsCollector) queue(ctx context.Context, q *store.Queue, log *LogFigu
 		if err != nil {
 			return out, err
 		}
-		if buried && (q.DeadLetters() || g.Redriven) {
+		if deadLettered && (q.DeadLetters() || g.Redriven) {
 			have, ok := f.dead[g.ID]
-			if !ok || again.dead || dirty[schema.GroupToken(g.ID)] || have.at != [2]coordinator.LineSummary{at.Dead, at.Redriven} {
+			if !ok || again.dead || dirty[schema.GroupToken(g.ID)] || have.at != [2]coordinator.StateSummary{at.Dead, at.Redriven} {
 				if have, err = f.deadLetters(ctx, q, g, at); err != nil {
 					return out, store.ToError(err)
 				}
@@ -275,8 +275,8 @@ func (f *statsCollector) withoutCoordinator(ctx context.Context, q *store.Queue,
 		known.journal = nil
 	}
 	// Reread the journal if it may be stale. Otherwise recently consumed or purged messages would count as expired.
-	if known.journal == nil || refresh || first != known.first || r.Stream.Asleep() && r != known.record {
-		journal, err := f.s.ReadUnserved(ctx, q, known.journal)
+	if known.journal == nil || refresh || first != known.first || r.Stream.Hibernated() && r != known.record {
+		journal, err := f.s.ReadOfflineState(ctx, q, known.journal)
 		if err != nil {
 			return nil, err
 		}

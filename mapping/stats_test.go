@@ -13,20 +13,20 @@ import (
 )
 
 // readStreamStats collects the project's stream statistics from every NATS server.
-func readStreamStats(t testing.TB, project tenancy.ProjectID) (all []LogFigures) {
+func readStreamStats(t testing.TB, project tenancy.ProjectID) (all []StreamStats) {
 	t.Helper()
 	account, err := cluster.Accounts().ID(project)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, m := range cluster.Members() {
+	for _, m := range cluster.Servers() {
 		info, err := m.Jsz(&server.JSzOptions{Account: account, Streams: true})
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, a := range info.AccountDetails {
 			for _, s := range a.Streams {
-				l := LogFigures{Project: project, Name: s.Name, First: s.State.FirstSeq}
+				l := StreamStats{Project: project, Name: s.Name, First: s.State.FirstSeq}
 				if s.Cluster != nil && s.Cluster.Leader == m.Name() {
 					l.Led, l.Messages, l.Bytes, l.First, l.Last = true, s.State.Msgs, s.State.Bytes, s.State.FirstSeq, s.State.LastSeq
 					l.FirstAt, l.LastAt = s.State.FirstTime.UnixMilli(), s.State.LastTime.UnixMilli()
@@ -39,13 +39,13 @@ func readStreamStats(t testing.TB, project tenancy.ProjectID) (all []LogFigures)
 }
 
 // awaitStats polls until the statistics of the queue's only group, formatted by show, equal want.
-func awaitStats(t *testing.T, f fixture, want string, show func(domain.QueueFigures, domain.GroupFigures) string) {
+func awaitStats(t *testing.T, f fixture, want string, show func(domain.QueueStats, domain.GroupStats) string) {
 	t.Helper()
 	deadline := time.Now().Add(30 * time.Second)
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for {
-		queues, err := f.b.Figures(t.Context(), f.p.ID, f.b.TellGroups(readStreamStats(t, f.p.ID)))
+		queues, err := f.b.Stats(t.Context(), f.p.ID, f.b.NotifyGroups(readStreamStats(t, f.p.ID)))
 		got := fmt.Sprintf("%d queues, %v", len(queues), err)
 		if len(queues) == 1 && len(queues[0].Groups) == 1 {
 			got = show(queues[0], queues[0].Groups[0])
@@ -66,7 +66,7 @@ func TestStatsFollowAGroup(t *testing.T) {
 		t.Run(string(mode), func(t *testing.T) {
 			t.Parallel()
 			f := newFixture(t, domain.NewQueue{Mode: mode, MaxConsumeCount: 1})
-			show := func(q domain.QueueFigures, g domain.GroupFigures) string {
+			show := func(q domain.QueueStats, g domain.GroupStats) string {
 				return fmt.Sprintf("%d retained, %d available, out %v, old %v, dead %d/%d", q.Messages, g.Available, g.Outstanding > 0, !g.Oldest.IsZero(), g.DeadWaiting, g.DeadMade)
 			}
 			awaitStats(t, f, "0 retained, 0 available, out false, old false, dead 0/0", show)
@@ -88,11 +88,11 @@ func TestStatsFollowAGroup(t *testing.T) {
 				}
 			}
 			// The remaining checks ignore the in-flight count.
-			show = func(_ domain.QueueFigures, g domain.GroupFigures) string {
+			show = func(_ domain.QueueStats, g domain.GroupStats) string {
 				return fmt.Sprintf("%d available, old %v, dead %d/%d", g.Available, !g.Oldest.IsZero(), g.DeadWaiting, g.DeadMade)
 			}
 			awaitStats(t, f, "1 available, old true, dead 1/1", show)
-			queues, err := f.b.Figures(t.Context(), f.p.ID, f.b.TellGroups(readStreamStats(t, f.p.ID)))
+			queues, err := f.b.Stats(t.Context(), f.p.ID, f.b.NotifyGroups(readStreamStats(t, f.p.ID)))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -112,7 +112,7 @@ func TestStatsFollowAGroup(t *testing.T) {
 			if _, err := f.b.UpdateQueue(t.Context(), f.queue, domain.QueueChange{Retention: &keep}); err != nil {
 				t.Fatal(err)
 			}
-			awaitStats(t, f, "kept 5h0m0s", func(q domain.QueueFigures, _ domain.GroupFigures) string { return fmt.Sprint("kept ", q.Retention) })
+			awaitStats(t, f, "kept 5h0m0s", func(q domain.QueueStats, _ domain.GroupStats) string { return fmt.Sprint("kept ", q.Retention) })
 		})
 	}
 }
@@ -120,17 +120,17 @@ func TestStatsFollowAGroup(t *testing.T) {
 func TestStatsRespectTagFilter(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, domain.NewQueue{})
-	for _, labels := range [][]string{{"a"}, {"b"}, {"a", "b"}, {"c"}, nil} {
-		if _, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{{Payload: payload("x"), Labels: labels}}}); err != nil {
+	for _, tags := range [][]string{{"a"}, {"b"}, {"a", "b"}, {"c"}, nil} {
+		if _, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{{Payload: payload("x"), MessageTags: tags}}}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if _, err := f.b.Receive(t.Context(), f.group, domain.Receive{
-		Kind: domain.Live, Max: 1, Wait: 10 * time.Second, AckWait: time.Minute, Labels: []string{"a", "b"},
+		Kind: domain.Live, Max: 1, Wait: 10 * time.Second, AckWait: time.Minute, MessageTags: []string{"a", "b"},
 	}); err != nil {
 		t.Fatal(err)
 	}
-	awaitStats(t, f, "3 available, out true", func(_ domain.QueueFigures, g domain.GroupFigures) string {
+	awaitStats(t, f, "3 available, out true", func(_ domain.QueueStats, g domain.GroupStats) string {
 		return fmt.Sprintf("%d available, out %v", g.Available, g.Outstanding > 0)
 	})
 }
@@ -144,7 +144,7 @@ func TestStatsOfLeaderlessQueueAreUnknown(t *testing.T) {
 	for i := range logs {
 		logs[i].Led = false
 	}
-	queues, err := f.b.Figures(t.Context(), f.p.ID, logs)
+	queues, err := f.b.Stats(t.Context(), f.p.ID, logs)
 	if err != nil || len(queues) != 1 || !queues[0].Unknown || queues[0].Ref != f.queue {
 		t.Errorf("figures without leaders: %+v, %v", queues, err)
 	}
@@ -218,7 +218,7 @@ func TestJournalIsReadableWhileCoordinatorWrites(t *testing.T) {
 			reading = false
 		default:
 		}
-		if _, err := s.Homes.ReadUnserved(t.Context(), q, nil); err != nil {
+		if _, err := s.Manager.ReadOfflineState(t.Context(), q, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -237,7 +237,7 @@ func TestStatsRereadOnlyChangedData(t *testing.T) {
 	round := func() (available int64, requests uint64) {
 		before := s.Conn.Stats().OutMsgs
 		for range activeRefreshPasses {
-			queues, err := watching.b.Figures(t.Context(), f.p.ID, readStreamStats(t, f.p.ID))
+			queues, err := watching.b.Stats(t.Context(), f.p.ID, readStreamStats(t, f.p.ID))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -266,13 +266,13 @@ func TestStatsRereadOnlyChangedData(t *testing.T) {
 
 func TestEachQueueIsReadAgainAfterAChange(t *testing.T) {
 	t.Parallel()
-	for _, asleep := range []bool{false, true} {
-		id, log := domain.NewQueueID(), LogFigures{Led: true, Last: 1}
+	for _, hibernated := range []bool{false, true} {
+		id, log := domain.NewQueueID(), StreamStats{Led: true, Last: 1}
 		var r refreshSchedule
 		reads := func(passes int) (n int) {
 			for range passes {
 				r.pass++
-				if r.records.update(r.pass, &log); r.of(id, asleep).record {
+				if r.records.update(r.pass, &log); r.of(id, hibernated).record {
 					n++
 				}
 			}
@@ -291,7 +291,7 @@ func TestEachQueueIsReadAgainAfterAChange(t *testing.T) {
 		} {
 			step.change()
 			if first, later := reads(after), reads(after); first == 0 || later > 0 {
-				t.Errorf("asleep %t: after %s it is read %d times, and later %d times", asleep, step.name, first, later)
+				t.Errorf("asleep %t: after %s it is read %d times, and later %d times", hibernated, step.name, first, later)
 			}
 		}
 	}

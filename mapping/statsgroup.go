@@ -15,18 +15,18 @@ import (
 )
 
 // group returns the statistics of one consumer group.
-func (f *statsCollector) group(ctx context.Context, q *store.Queue, g schema.Group, stream *LogFigures, at coordinator.GroupSummary) (out domain.GroupFigures, err error) {
+func (f *statsCollector) group(ctx context.Context, q *store.Queue, g schema.Group, stream *StreamStats, at coordinator.GroupSummary) (out domain.GroupStats, err error) {
 	l, log := at.Live, stream.visible()
-	if !l.Begun {
+	if !l.Started {
 		l.Floor = max(g.Start, 1) - 1
 	}
-	out = domain.GroupFigures{ID: g.ID, Name: g.Name, Floor: l.Floor, Outstanding: int64(l.Out), Waiting: int64(at.Waiting)}
+	out = domain.GroupStats{ID: g.ID, Name: g.Name, Floor: l.Floor, Outstanding: int64(l.Out), Waiting: int64(at.Waiting)}
 	out.Paused, out.PausedAt = g.Delivery.Policy().Paused, timeOrZero(g.PausedAt)
 	if at.Totals != nil {
-		out.Outcomes = at.Totals.Figures()
+		out.Outcomes = at.Totals.Stats()
 	}
 	switch {
-	case len(g.Labels) > 0:
+	case len(g.MessageTags) > 0:
 		have := f.counted[g.ID]
 		if now := (taggedCount{l, log.First, log.Last, have.available}); now != have || l.Out > 0 {
 			if have.available, err = f.countTagged(ctx, q, g, l, log); err != nil {
@@ -43,7 +43,7 @@ func (f *statsCollector) group(ctx context.Context, q *store.Queue, g schema.Gro
 }
 
 // addTarget adds the condition of a group's target to its statistics. The counts in out must already include redriven messages.
-func (f *statsCollector) addTarget(g schema.Group, a coordinator.Activity, out *domain.GroupFigures) {
+func (f *statsCollector) addTarget(g schema.Group, a coordinator.Activity, out *domain.GroupStats) {
 	t := g.Routing().Target
 	if t == nil {
 		return
@@ -53,16 +53,16 @@ func (f *statsCollector) addTarget(g schema.Group, a coordinator.Activity, out *
 	out.Unconfirmed, out.Held, out.FailingSince = t.Unconfirmed(), held && t.IsHTTP(), timeOrZero(a.FailingSince)
 	if out.Available > 0 {
 		var status domain.TargetStatus
-		f.s.noteMissingSecrets(t, &status)
+		f.s.recordMissingSecrets(t, &status)
 		out.NeedsSecret = status.NeedsSecret || status.NeedsAuthorization
 	}
 }
 
 // countTagged counts the messages in a consumer group's backlog that match its tag filter. If any messages were acknowledged
 // out of order, it has to query the queue's coordinator.
-func (f *statsCollector) countTagged(ctx context.Context, q *store.Queue, g schema.Group, l coordinator.LineSummary, log *LogFigures) (int64, error) {
+func (f *statsCollector) countTagged(ctx context.Context, q *store.Queue, g schema.Group, l coordinator.StateSummary, log *StreamStats) (int64, error) {
 	if l.Done == 0 {
-		n, err := f.s.CountLabelled(ctx, q, g, l.Floor+1)
+		n, err := f.s.CountTagged(ctx, q, g, l.Floor+1)
 		return int64(n), err
 	}
 	n, _, err := f.s.Backlog(ctx, q, g, jetstream.StreamState{FirstSeq: log.First, LastSeq: log.Last, Msgs: log.Messages})
@@ -71,19 +71,19 @@ func (f *statsCollector) countTagged(ctx context.Context, q *store.Queue, g sche
 
 func (f *statsCollector) deadLetters(ctx context.Context, q *store.Queue, g schema.Group, at coordinator.GroupSummary) (d deadLetterCounts, err error) {
 	ref := domain.GroupRef{QueueRef: q.Ref, Group: g.ID}
-	d.at = [2]coordinator.LineSummary{at.Dead, at.Redriven}
-	made, err := f.s.CountToEnd(ctx, schema.DeadStream, schema.DeadFilter(ref), 1)
+	d.at = [2]coordinator.StateSummary{at.Dead, at.Redriven}
+	created, err := f.s.CountToEnd(ctx, schema.DeadStream, schema.DeadFilter(ref), 1)
 	if err != nil {
 		return d, err
 	}
-	d.total = int64(made)
+	d.total = int64(created)
 	if d.waiting, err = f.leftIn(ctx, q, ref, domain.Dead, schema.DeadFilter(ref), at.Dead); err == nil && g.Redriven {
 		d.redriven, err = f.leftIn(ctx, q, ref, domain.Redriven, schema.RedrivenFilter(ref), at.Redriven)
 	}
 	return d, err
 }
 
-func (f *statsCollector) leftIn(ctx context.Context, q *store.Queue, ref domain.GroupRef, kind domain.Kind, filter string, l coordinator.LineSummary) (int64, error) {
+func (f *statsCollector) leftIn(ctx context.Context, q *store.Queue, ref domain.GroupRef, kind domain.Kind, filter string, l coordinator.StateSummary) (int64, error) {
 	if l.Done == 0 {
 		n, err := f.s.CountToEnd(ctx, schema.DeadStream, filter, l.Floor+1)
 		return int64(n), err
@@ -95,12 +95,12 @@ func (f *statsCollector) leftIn(ctx context.Context, q *store.Queue, ref domain.
 // oldest returns when the oldest message in the group's backlog was stored, or the zero time if there is none. While the
 // group is advancing, the time is interpolated between the queue's first and last message. The message itself is read when
 // the group stalls, which is when its age matters.
-func (f *statsCollector) oldest(ctx context.Context, q *store.Queue, g schema.Group, now domain.GroupFigures, log *LogFigures) (time.Time, error) {
+func (f *statsCollector) oldest(ctx context.Context, q *store.Queue, g schema.Group, now domain.GroupStats, log *StreamStats) (time.Time, error) {
 	visible := log.visible()
-	if log.Extent.Removed > 0 {
+	if log.RetainedRange.Removed > 0 {
 		now.Floor = max(now.Floor, visible.First-1)
 	}
-	copied := now.Floor < log.Extent.Removed
+	copied := now.Floor < log.RetainedRange.Removed
 	before, seen := f.firsts[g.ID]
 	h := firstUnsettled{floor: now.Floor}
 	switch {
@@ -139,7 +139,7 @@ func (f *statsCollector) oldest(ctx context.Context, q *store.Queue, g schema.Gr
 // storedAt returns the storage time of the first message at or after sequence from that matches the group's tags, or
 // zero if there is none.
 func (f *statsCollector) storedAt(ctx context.Context, q *store.Queue, g schema.Group, from uint64) (first time.Time, err error) {
-	filters := schema.LabelFilters(q.Ref.Queue, g.Labels, g.Match)
+	filters := schema.TagFilters(q.Ref.Queue, g.MessageTags, g.Match)
 	if len(filters) == 0 {
 		filters = []string{">"}
 	}
@@ -160,7 +160,7 @@ func (f *statsCollector) storedAt(ctx context.Context, q *store.Queue, g schema.
 
 // addActivity adds the counts of delayed and retrying messages and blocked keys to a group's statistics. The counts in
 // out must already include redriven messages.
-func (f *statsCollector) addActivity(ctx context.Context, q *store.Queue, log *LogFigures, a coordinator.Activity, out *domain.GroupFigures) (err error) {
+func (f *statsCollector) addActivity(ctx context.Context, q *store.Queue, log *StreamStats, a coordinator.Activity, out *domain.GroupStats) (err error) {
 	if out.Available == 0 {
 		return nil
 	}

@@ -25,8 +25,8 @@ const countPauseFactor = 10
 
 // countScheduled returns the number of a queue's delayed messages, or the last known number if they cannot be counted
 // now.
-func (f *statsCollector) countScheduled(ctx context.Context, id domain.QueueID, queue, delayed *LogFigures) int64 {
-	if delayed == nil || delayed.Led && delayed.Messages == 0 || queue.Home && !queue.Delays {
+func (f *statsCollector) countScheduled(ctx context.Context, id domain.QueueID, queue, delayed *StreamStats) int64 {
+	if delayed == nil || delayed.Led && delayed.Messages == 0 || queue.Coordinated && !queue.Delays {
 		delete(f.scheduled, id)
 		return 0
 	}
@@ -59,7 +59,7 @@ type queueSettings struct {
 
 // markDeadQueues counts the backlog of each dead-letter queue as dead letters. This includes the dead-letter queues of
 // subscriptions. The count goes to the dead-letter queue's SQS consumer group, or else to its first group.
-func (f *statsCollector) markDeadQueues(all []domain.QueueFigures) {
+func (f *statsCollector) markDeadQueues(all []domain.QueueStats) {
 	queues := make([]domain.Queue, 0, len(f.settings))
 	for _, s := range f.settings {
 		queues = append(queues, s.Queue)

@@ -49,18 +49,18 @@ type streamChange struct {
 type rereads struct{ record, journal, dead bool }
 
 // begin starts the next sampling pass, and checks which shared streams have changed.
-func (r *refreshSchedule) begin(ctx context.Context, s *session, logs map[string]*LogFigures) {
+func (r *refreshSchedule) begin(ctx context.Context, s *session, logs map[string]*StreamStats) {
 	r.pass++
 	r.checkRecords(logs[schema.CtlStream])
 	r.dead.update(r.pass, logs[schema.DeadStream])
 	// The nodes' statistics omit the stream of consumer-group progress. Request its state only if that can save more than
 	// one read.
-	var journals *LogFigures
+	var journals *StreamStats
 	if len(logs) > 2*activeRefreshPasses {
 		asking, cancel := context.WithTimeout(ctx, jsclient.AttemptFor)
 		defer cancel()
 		info, err := s.Info(asking, schema.GroupsStream, nil)
-		journals = &LogFigures{Led: err == nil, Last: info.State.LastSeq, Messages: info.State.Msgs}
+		journals = &StreamStats{Led: err == nil, Last: info.State.LastSeq, Messages: info.State.Msgs}
 	}
 	r.journals.update(r.pass, journals)
 }
@@ -68,7 +68,7 @@ func (r *refreshSchedule) begin(ctx context.Context, s *session, logs map[string
 // checkRecords looks for changes in the project's metadata stream, given that stream's statistics. It schedules a reread
 // of the hibernating queues' records in two cases: a change notification may have been lost, or maxCachedPasses passes
 // have elapsed.
-func (r *refreshSchedule) checkRecords(log *LogFigures) {
+func (r *refreshSchedule) checkRecords(log *StreamStats) {
 	r.records.update(r.pass, log)
 	switch {
 	case log == nil && r.trustedFrom == 0: // the project has no records yet
@@ -84,7 +84,7 @@ func (r *refreshSchedule) invalidateRecords() {
 }
 
 // update marks a stream as changed unless its leader reports the same state as before.
-func (c *streamChange) update(pass int, log *LogFigures) {
+func (c *streamChange) update(pass int, log *StreamStats) {
 	switch {
 	case log == nil || !log.Led:
 		*c = streamChange{pass: pass}
@@ -111,13 +111,13 @@ func (r *refreshSchedule) due(c streamChange, part, round int) bool {
 // listsHibernated reports whether the current statistics sampling pass must reload the list of queues that have hibernated.
 func (r *refreshSchedule) listsHibernated() bool { return r.due(r.records, 1, activeRefreshPasses) }
 
-func (r *refreshSchedule) of(id domain.QueueID, asleep bool) rereads {
+func (r *refreshSchedule) of(id domain.QueueID, hibernated bool) rereads {
 	part, round := int(crc32.ChecksumIEEE([]byte(id))>>1), activeRefreshPasses
-	if asleep {
+	if hibernated {
 		round = hibernatedRefreshPasses
 	}
 	again := rereads{r.due(r.records, part, round), r.due(r.journals, part, round), r.due(r.dead, part, round)}
-	if asleep { // the journal changes only after a resume, which also changes the record
+	if hibernated { // the journal changes only after a resume, which also changes the record
 		again.record = again.record && (r.trustedFrom == 0 || r.pass < r.trustedFrom)
 		again.journal = false
 	}

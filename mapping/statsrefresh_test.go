@@ -13,7 +13,7 @@ import (
 
 func TestHibernatedQueueIsRereadOnlyAfterLostAnnouncement(t *testing.T) {
 	t.Parallel()
-	id, log := domain.NewQueueID(), LogFigures{Led: true, Last: 7}
+	id, log := domain.NewQueueID(), StreamStats{Led: true, Last: 7}
 	var r refreshSchedule
 	reads := func(passes int) (n int) {
 		for range passes {
@@ -66,7 +66,7 @@ func TestStatsFollowQueueActiveOnlyBetweenPasses(t *testing.T) {
 	await := func(groups int, floor uint64) {
 		t.Helper()
 		enginetest.Wait(t, func() string {
-			all, err := nodes[1].Figures(t.Context(), p.ID, readStreamStats(t, p.ID))
+			all, err := nodes[1].Stats(t.Context(), p.ID, readStreamStats(t, p.ID))
 			if err != nil || len(all) != 1 || all[0].Name != "rare" || len(all[0].Groups) != groups || all[0].Groups[0].Floor != floor {
 				return fmt.Sprintf("the figures are %+v, %v; want %d groups at %d", all, err, groups, floor)
 			}
@@ -133,13 +133,13 @@ func TestStatsKeepQueueResumedAfterStreamListing(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer release()
-			var logs []LogFigures
+			var logs []StreamStats
 			await := func(queues int) {
 				t.Helper()
 				enginetest.Wait(t, func() string {
 					logs = readStreamStats(t, p.ID)
-					all, err := b.Figures(t.Context(), p.ID, logs)
-					if err != nil || len(all) != queues || slices.ContainsFunc(all, func(q domain.QueueFigures) bool { return !q.Complete }) {
+					all, err := b.Stats(t.Context(), p.ID, logs)
+					if err != nil || len(all) != queues || slices.ContainsFunc(all, func(q domain.QueueStats) bool { return !q.Complete }) {
 						return fmt.Sprintf("the figures are %+v, %v; want %d complete queues", all, err, queues)
 					}
 					return ""
@@ -150,13 +150,13 @@ func TestStatsKeepQueueResumedAfterStreamListing(t *testing.T) {
 			awaitHibernation(t, b, resumed)
 			await(3)
 			if c.listedAsleep {
-				old = slices.DeleteFunc(old, func(l LogFigures) bool { return l.Name == LogName(resumed.Queue) })
+				old = slices.DeleteFunc(old, func(l StreamStats) bool { return l.Name == LogName(resumed.Queue) })
 			}
 
 			ctx, resume := t.Context(), sync.OnceFunc(func() { send(t, b, resumed, "a") })
 			if c.midPass {
 				// This deleted queue has the highest ID, so the sampling pass looks it up last.
-				old = append(old, LogFigures{Name: LogName("ffffffff-ffff-4fff-bfff-ffffffffffff"), Led: true})
+				old = append(old, StreamStats{Name: LogName("ffffffff-ffff-4fff-bfff-ffffffffffff"), Led: true})
 				delete(s.stats.settings, resumed.Queue)
 				ctx = onRequest{ctx, func() {
 					if _, read := s.stats.settings[resumed.Queue]; read {
@@ -167,7 +167,7 @@ func TestStatsKeepQueueResumedAfterStreamListing(t *testing.T) {
 				resume()
 				// Until the node receives the broadcast of the changed record, it reports the queue as still hibernating.
 				enginetest.Wait(t, func() string {
-					if _, r, err := s.SleptQueue(ctx, resumed.Queue); err != nil || r.Stream.Asleep() {
+					if _, r, err := s.QueueAndRecord(ctx, resumed.Queue); err != nil || r.Stream.Hibernated() {
 						return fmt.Sprintf("the cached record is %+v, %v; want a resumed queue", r, err)
 					}
 					return ""

@@ -13,70 +13,70 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-// LogFigures holds the statistics of one stream, as reported by one NATS server. Only the stream leader's statistics
+// StreamStats holds the statistics of one stream, as reported by one NATS server. Only the stream leader's statistics
 // are current.
-type LogFigures struct {
-	Project  tenancy.ProjectID          `json:"p"`
-	Name     string                     `json:"n"`
-	Led      bool                       `json:"l,omitempty"` // true if the reporting server is the stream's leader
-	Messages uint64                     `json:"m,omitempty"`
-	Bytes    uint64                     `json:"b,omitempty"`
-	First    uint64                     `json:"f,omitempty"` // sequence of the oldest message
-	Last     uint64                     `json:"t,omitempty"`
-	FirstAt  int64                      `json:"fa,omitempty"` // when the oldest message was stored, in Unix milliseconds; 0 if none
-	LastAt   int64                      `json:"ta,omitempty"`
-	Home     bool                       `json:"h,omitempty"` // true if the reporting node coordinates the queue, and has set Groups
-	Groups   []coordinator.GroupSummary `json:"g,omitempty"`
-	Extent   coordinator.Extent         `json:"e,omitzero"`  // which stored messages are still visible; set by the coordinator
-	Delays   bool                       `json:"d,omitempty"` // the queue may have delayed messages; set by the coordinator
+type StreamStats struct {
+	Project       tenancy.ProjectID          `json:"p"`
+	Name          string                     `json:"n"`
+	Led           bool                       `json:"l,omitempty"` // true if the reporting server is the stream's leader
+	Messages      uint64                     `json:"m,omitempty"`
+	Bytes         uint64                     `json:"b,omitempty"`
+	First         uint64                     `json:"f,omitempty"` // sequence of the oldest message
+	Last          uint64                     `json:"t,omitempty"`
+	FirstAt       int64                      `json:"fa,omitempty"` // when the oldest message was stored, in Unix milliseconds; 0 if none
+	LastAt        int64                      `json:"ta,omitempty"`
+	Coordinated   bool                       `json:"h,omitempty"` // true if the reporting node coordinates the queue, and has set Groups
+	Groups        []coordinator.GroupSummary `json:"g,omitempty"`
+	RetainedRange coordinator.RetainedRange  `json:"e,omitzero"`  // which stored messages are still visible; set by the coordinator
+	Delays        bool                       `json:"d,omitempty"` // the queue may have delayed messages; set by the coordinator
 
 	// Deprecated: only nodes of version 0.1.0 report Consumers. Use Groups.
-	Consumers []ConsumerFigures `json:"c,omitempty"`
+	Consumers []ConsumerStats `json:"c,omitempty"`
 }
 
 // OfQuota reports whether the stream counts towards the project's quota. All do, except the audit trail and the stream of
 // consumer-group progress.
-func (l LogFigures) OfQuota() bool { return schema.CountsTowardsQuota(l.Name) }
+func (l StreamStats) OfQuota() bool { return schema.CountsTowardsQuota(l.Name) }
 
-// LogName returns the name of a queue's initial stream, as used in LogFigures.Name.
+// LogName returns the name of a queue's initial stream, as used in StreamStats.Name.
 //
 // Deprecated: use schema.StreamName.
 func LogName(id domain.QueueID) string { return schema.StreamName(id) }
 
-// QueueOfLog returns the queue that owns the named stream, or "" for a project-wide stream.
-func QueueOfLog(name string) domain.QueueID {
+// QueueOfStream returns the queue that owns the named stream, or "" for a project-wide stream.
+func QueueOfStream(name string) domain.QueueID {
 	id, _ := schema.ParseStreamName(name)
 	return id
 }
 
 // mergeStreamStats merges the stream statistics of all nodes. Stream values come from the stream's leader, and group values
 // from the queue coordinator. Led is false if a stream has no leader.
-func mergeStreamStats(logs []LogFigures) map[string]*LogFigures {
-	merged := make(map[string]*LogFigures, len(logs))
+func mergeStreamStats(logs []StreamStats) map[string]*StreamStats {
+	merged := make(map[string]*StreamStats, len(logs))
 	for _, l := range logs {
 		before := merged[l.Name]
 		if before == nil || l.Led {
 			merged[l.Name] = &l
 		}
-		if before != nil && before.Home {
-			merged[l.Name].Home, merged[l.Name].Groups = true, before.Groups
-			merged[l.Name].Extent, merged[l.Name].Delays = before.Extent, before.Delays
-		} else if l.Home {
-			merged[l.Name].Home, merged[l.Name].Groups = true, l.Groups
-			merged[l.Name].Extent, merged[l.Name].Delays = l.Extent, l.Delays
+		if before != nil && before.Coordinated {
+			merged[l.Name].Coordinated, merged[l.Name].Groups = true, before.Groups
+			merged[l.Name].RetainedRange, merged[l.Name].Delays = before.RetainedRange, before.Delays
+		} else if l.Coordinated {
+			merged[l.Name].Coordinated, merged[l.Name].Groups = true, l.Groups
+			merged[l.Name].RetainedRange, merged[l.Name].Delays = l.RetainedRange, l.Delays
 		}
 	}
 	return merged
 }
 
-// TellGroups adds consumer-group progress to this node's stream statistics, for the queues that it coordinates. It appends
+// NotifyGroups adds consumer-group progress to this node's stream statistics, for the queues that it coordinates. It appends
 // entries for the consumers that wait for hibernated queues.
-func (b *Broker) TellGroups(logs []LogFigures) []LogFigures {
-	here := make(map[tenancy.ProjectID]map[string]*coordinator.Home)
-	for _, h := range b.AllHomes() {
+func (b *Broker) NotifyGroups(logs []StreamStats) []StreamStats {
+	here := make(map[tenancy.ProjectID]map[string]*coordinator.Coordinator)
+	for _, h := range b.AllCoordinators() {
 		of := h.Q.Ref.Project
 		if here[of] == nil {
-			here[of] = make(map[string]*coordinator.Home)
+			here[of] = make(map[string]*coordinator.Coordinator)
 		}
 		here[of][h.StreamName()] = h
 	}
@@ -103,10 +103,10 @@ func (b *Broker) TellGroups(logs []LogFigures) []LogFigures {
 }
 
 // addProgress leaves l unchanged after a panic, so the sample uses the queue's journal.
-func (b *Broker) addProgress(l *LogFigures, h *coordinator.Home, deadFirst uint64) {
+func (b *Broker) addProgress(l *StreamStats, h *coordinator.Coordinator, deadFirst uint64) {
 	_ = b.failedSamples.Do(b.log, "sampling", string(h.Q.Ref.Queue), func() error {
-		groups, extent := h.SummariesOf(coordinator.Retained{First: l.First, DeadFirst: deadFirst}), h.Extent()
-		l.Home, l.Groups, l.Extent, l.Delays = true, groups, extent, h.HasDelayed()
+		groups, retained := h.SummariesOf(coordinator.Retained{First: l.First, DeadFirst: deadFirst}), h.RetainedRange()
+		l.Coordinated, l.Groups, l.RetainedRange, l.Delays = true, groups, retained, h.HasDelayed()
 		return nil
 	}, "project", string(l.Project))
 }
@@ -114,15 +114,15 @@ func (b *Broker) addProgress(l *LogFigures, h *coordinator.Home, deadFirst uint6
 // sampledStream holds the stream statistics that a sampling pass uses for a queue. A hibernating queue has an empty
 // placeholder.
 type sampledStream struct {
-	*LogFigures
+	*StreamStats
 	hibernating bool
 }
 
 // selectStreams returns the current stream of each queue. A sampling pass selects them only once, because a queue that
 // resumes meanwhile gets a new stream.
-func (f *statsCollector) selectStreams(ctx context.Context, logs map[string]*LogFigures, listAgain bool) (selected map[domain.QueueID]sampledStream, err error) {
+func (f *statsCollector) selectStreams(ctx context.Context, logs map[string]*StreamStats, listAgain bool) (selected map[domain.QueueID]sampledStream, err error) {
 	if listAgain || f.schedule.listsHibernated() {
-		if f.hibernated, err = f.s.Slept(ctx); err != nil {
+		if f.hibernated, err = f.s.Hibernated(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -132,14 +132,14 @@ func (f *statsCollector) selectStreams(ctx context.Context, logs map[string]*Log
 	selected = make(map[domain.QueueID]sampledStream, len(logs))
 	for name, log := range logs {
 		if id, ok := schema.ParseStreamName(name); ok && name == f.s.PresentStream(id) { // skip obsolete streams that are being deleted
-			selected[id] = sampledStream{LogFigures: log}
+			selected[id] = sampledStream{StreamStats: log}
 		}
 	}
 	for _, id := range f.hibernated {
 		if _, listed := selected[id]; listed {
 			continue
 		}
-		q, r, err := f.s.SleptQueue(ctx, id)
+		q, r, err := f.s.QueueAndRecord(ctx, id)
 		if store.Has(err, errcode.QueueNotFound) || store.Unreadable(err) {
 			continue // still report the other queues
 		}
@@ -147,12 +147,12 @@ func (f *statsCollector) selectStreams(ctx context.Context, logs map[string]*Log
 			return nil, err
 		}
 		switch name, first := f.s.PresentStream(id), q.NextSequence(); {
-		case r.Stream.Asleep() && first > 0:
-			selected[id] = sampledStream{&LogFigures{Name: name, Led: true, First: first, Last: first - 1}, true}
-		case r.Stream.Asleep() || r.Stream.Number > 0:
+		case r.Stream.Hibernated() && first > 0:
+			selected[id] = sampledStream{&StreamStats{Name: name, Led: true, First: first, Last: first - 1}, true}
+		case r.Stream.Hibernated() || r.Stream.Number > 0:
 			// The queue resumed after the nodes listed their streams. Report its statistics as unknown, so that it does
 			// not appear deleted.
-			selected[id] = sampledStream{LogFigures: &LogFigures{Name: name}}
+			selected[id] = sampledStream{StreamStats: &StreamStats{Name: name}}
 		}
 	}
 	return selected, nil
@@ -161,17 +161,17 @@ func (f *statsCollector) selectStreams(ctx context.Context, logs map[string]*Log
 // learnStreams caches each queue's current stream number. The number changes when a queue resumes from hibernation. An
 // unfinished restore also has a numbered stream, which must stay invisible. learnStreams therefore takes the number from
 // the queue's record unless the queue is known to have hibernated.
-func (f *statsCollector) learnStreams(ctx context.Context, logs map[string]*LogFigures) error {
-	slept := make(map[domain.QueueID]bool, len(f.hibernated))
+func (f *statsCollector) learnStreams(ctx context.Context, logs map[string]*StreamStats) error {
+	hibernated := make(map[domain.QueueID]bool, len(f.hibernated))
 	for _, id := range f.hibernated {
-		slept[id] = true
+		hibernated[id] = true
 	}
 	for name := range logs {
 		id, number, ok := schema.ParseNumberedStream(name)
 		if !ok {
 			continue
 		}
-		if number > 0 && !slept[id] && name != f.s.PresentStream(id) {
+		if number > 0 && !hibernated[id] && name != f.s.PresentStream(id) {
 			switch r, _, err := f.s.Records.Of(ctx, id); {
 			case err == nil:
 				number = r.Stream.Number

@@ -202,7 +202,7 @@ func TestTargetsForwardAMessageOnlyOnce(t *testing.T) {
 		ps.check(err)
 		return s.announceRoutes(t.Context(), q, r, false)
 	}))
-	id, err := ps.b.MakeSQSGroup(t.Context(), b)
+	id, err := ps.b.CreateSQSGroup(t.Context(), b)
 	ps.check(err)
 	send(t, ps.b, a, "m")
 	ps.awaitSettled(afterDelay, 1)

@@ -91,9 +91,9 @@ func (ps *pubSub) open(ref domain.QueueRef) (*session, *store.Queue) {
 
 func (ps *pubSub) create(q domain.NewQueue) domain.QueueRef {
 	ps.t.Helper()
-	made, err := ps.b.CreateQueue(ps.t.Context(), ps.p.ID, q)
+	created, err := ps.b.CreateQueue(ps.t.Context(), ps.p.ID, q)
 	ps.check(err)
-	return made.Ref
+	return created.Ref
 }
 
 func (ps *pubSub) queue(name string, mode domain.Mode) domain.QueueRef {
@@ -119,9 +119,9 @@ func subscribing(name, contains string) domain.Routing {
 
 func (ps *pubSub) group(source domain.QueueRef, name string, r domain.Routing) domain.GroupRef {
 	ps.t.Helper()
-	made, err := ps.b.CreateGroupsAt(ps.t.Context(), source, []domain.NewGroup{{Name: name, Routing: r}})
+	created, err := ps.b.CreateGroupsAt(ps.t.Context(), source, []domain.NewGroup{{Name: name, Routing: r}})
 	ps.check(err)
-	return made[0].Ref
+	return created[0].Ref
 }
 
 func (ps *pubSub) update(g domain.GroupRef, change func(*domain.Routing)) {

@@ -31,7 +31,7 @@ func (b *Broker) Routes(ctx context.Context, ref domain.QueueRef) (groups []doma
 }
 
 func groupOf(queue domain.QueueRef, g schema.Group) domain.Group {
-	return domain.Group{Ref: domain.GroupRef{QueueRef: queue, Group: g.ID}, Name: g.Name, Labels: g.Labels, Match: g.Match, Routing: g.Routing()}
+	return domain.Group{Ref: domain.GroupRef{QueueRef: queue, Group: g.ID}, Name: g.Name, MessageTags: g.MessageTags, Match: g.Match, Routing: g.Routing()}
 }
 
 // withRecord calls f with an existing queue and its metadata record, read from storage and not from the cache.
@@ -205,7 +205,7 @@ func (b *Broker) enableRouting(ctx context.Context, id tenancy.ProjectID, delive
 // announceRoutes makes the queue's coordinator apply the filters and targets in the stored queue record r. It skips a
 // hibernating queue, unless that queue needs a coordinator for redriven messages.
 func (s *session) announceRoutes(ctx context.Context, q *store.Queue, r *schema.Record, redriven bool) error {
-	if r.Stream.Asleep() && !redriven {
+	if r.Stream.Hibernated() && !redriven {
 		return nil
 	}
 	_, err := s.SyncRoutes(ctx, q, r, 0)
@@ -218,7 +218,7 @@ func (s *session) drainTargets(ctx context.Context, ref domain.GroupRef) {
 	ctx, cancel := context.WithTimeout(ctx, s.b.drainFor)
 	defer cancel()
 	r, _, err := s.Records.Of(ctx, ref.Queue)
-	if err != nil || !r.HasTargets() || r.Stream.Asleep() {
+	if err != nil || !r.HasTargets() || r.Stream.Hibernated() {
 		return
 	}
 	q, err := s.Queue(ctx, ref.Queue)

@@ -132,7 +132,7 @@ func TestTargetIgnoresOutdatedRecords(t *testing.T) {
 	ps.check(err)
 	ps.update(changed, func(r *domain.Routing) { r.Target.SNS["contains"] = "c" })
 	ps.check(ps.b.DeleteGroup(t.Context(), deleted))
-	h := s.HomeOf(source.Queue)
+	h := s.CoordinatorOf(source.Queue)
 	h.ApplyRoutes(old)
 	if _, revived := s.ReportTargets(t.Context(), q).Targets[deleted.Group]; revived {
 		t.Error("the deleted group is served again")
@@ -189,7 +189,7 @@ func TestTargetsAndTopicsHaveTheirOwnLimits(t *testing.T) {
 	ps.check(err)
 	_, err = ps.b.CreateGroupsAt(t.Context(), source, groups[:1])
 	wantCode(t, err, errcode.TooManyGroups)
-	_, err = ps.b.MakeSQSGroup(t.Context(), source)
+	_, err = ps.b.CreateSQSGroup(t.Context(), source)
 	ps.check(err)
 
 	for _, name := range series("t", domain.MaxTopics-2) {
@@ -222,8 +222,8 @@ func TestTargetsAllowHibernation(t *testing.T) {
 	ps.group(topic, "first", subscribing("to", "a"))
 	for _, ref := range []domain.QueueRef{topic, to} {
 		testkit.Eventually(t, func() (string, bool) {
-			asleep, err := ps.b.Sleep(t.Context(), ref, 0)
-			return fmt.Sprint("still active: ", err), asleep
+			hibernated, err := ps.b.Hibernate(t.Context(), ref, 0)
+			return fmt.Sprint("still active: ", err), hibernated
 		})
 	}
 	g := ps.group(topic, "second", subscribing("to", ""))
@@ -232,7 +232,7 @@ func TestTargetsAllowHibernation(t *testing.T) {
 	ps.awaitCaughtUp(topic, 0)
 	for _, ref := range []domain.QueueRef{topic, to} {
 		s, q := ps.open(ref)
-		if r, err := s.FreshRecord(t.Context(), q); err != nil || !r.Stream.Asleep() {
+		if r, err := s.FreshRecord(t.Context(), q); err != nil || !r.Stream.Hibernated() {
 			t.Errorf("%s was resumed: %v", q.Name, err)
 		}
 	}

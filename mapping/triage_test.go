@@ -31,7 +31,7 @@ func (f *fixture) restart(t *testing.T) {
 	f.b = newBroker(t, f.p, 0, 1)
 }
 
-func showActivity(q domain.QueueFigures, g domain.GroupFigures) string {
+func showActivity(q domain.QueueStats, g domain.GroupStats) string {
 	return fmt.Sprintf("ready %d, in flight %d, delayed %d+%d, blocked %d, busy %v", g.Ready(), g.Outstanding, g.Delayed, q.Scheduled, g.BlockedKeys, g.KeysBusy)
 }
 
@@ -123,7 +123,7 @@ func TestTriageRepeatsAnInterruptedDeadLettering(t *testing.T) {
 	f := newFixture(t, domain.NewQueue{MaxConsumeCount: 9})
 	send(t, f.b, f.queue, "a1")
 	s, _ := f.opened(t)
-	noError(t, s.Bury(t.Context(), schema.Letter{At: schema.GroupGeneration{GroupRef: f.group}, Seq: 1, Payload: payload("a1")}))
+	noError(t, s.StoreDeadLetter(t.Context(), schema.DeadLetter{At: schema.GroupGeneration{GroupRef: f.group}, Seq: 1, Payload: payload("a1")}))
 	f.expectNext(t, "a1")
 	noError(t, f.b.DeadLetterMessage(t.Context(), f.group, 1, ""))
 	if c := counters(t, f.b, f.group); c.DeadAvailable != 1 || c.Available != 0 {
@@ -136,11 +136,11 @@ func TestTriageCountsAndPurgesCausesBeyondOneBatch(t *testing.T) {
 	f := newFixture(t, domain.NewQueue{MaxConsumeCount: 1})
 	s, q := f.opened(t)
 	for i := range uint64(261) {
-		l := schema.Letter{At: schema.GroupGeneration{GroupRef: f.group}, Seq: i + 1, Payload: payload("a"), Reason: "font missing"}
+		l := schema.DeadLetter{At: schema.GroupGeneration{GroupRef: f.group}, Seq: i + 1, Payload: payload("a"), Reason: "font missing"}
 		if i%4 == 0 {
 			l.Reason = fmt.Sprintf("customer %d not found", i)
 		}
-		noError(t, s.Bury(t.Context(), l))
+		noError(t, s.StoreDeadLetter(t.Context(), l))
 	}
 	acknowledge(t, f.b, f.group, domain.Dead, acks(receive(t, f.b, f.group, dead(1, time.Minute))), 1)
 	expect := func(limit int64, want string) {

@@ -14,21 +14,21 @@ import (
 // If a queue deletes consumed messages, its stream may still hold some of them, and unacknowledged messages may exist only
 // as copies in a separate stream; see coordinator.Extent. These helpers return the queue as users see it.
 
-// maxExtentReads limits the concurrent reads of progress logs (journals) during a queue listing. The listing needs the
+// maxRetainedReads limits the concurrent reads of progress logs (journals) during a queue listing. The listing needs the
 // journals to correct its message counts.
-const maxExtentReads = 32
+const maxRetainedReads = 32
 
 // countVisible corrects the message counts in a queue listing. It subtracts consumed messages that await deletion. It
 // adds unacknowledged messages that were moved to a separate stream.
 func (s *session) countVisible(ctx context.Context, all []store.Listed) error {
 	readers, ctx := panics.WithContext(ctx)
-	readers.SetLimit(maxExtentReads)
+	readers.SetLimit(maxRetainedReads)
 	for i, q := range all {
 		if q.Record == nil || q.LastSeq == 0 {
 			continue
 		}
 		readers.Go(func() error {
-			e, err := s.ExtentOf(ctx, q.Queue, q.Record)
+			e, err := s.RetainedRangeOf(ctx, q.Queue, q.Record)
 			all[i].Messages = int64(e.Visible(jetstream.StreamState{Msgs: uint64(q.Messages), LastSeq: q.LastSeq}).Msgs)
 			return err
 		})
@@ -78,8 +78,8 @@ func (s *session) purgeQueue(ctx context.Context, q *store.Queue, dryRun bool) (
 }
 
 // visible returns a copy of the stream statistics with the sequences and the message count that users see.
-func (l LogFigures) visible() *LogFigures {
-	state := l.Extent.Visible(jetstream.StreamState{FirstSeq: l.First, LastSeq: l.Last, Msgs: l.Messages})
+func (l StreamStats) visible() *StreamStats {
+	state := l.RetainedRange.Visible(jetstream.StreamState{FirstSeq: l.First, LastSeq: l.Last, Msgs: l.Messages})
 	l.First, l.Last, l.Messages = state.FirstSeq, state.LastSeq, state.Msgs
 	return &l
 }

@@ -81,13 +81,13 @@ func instrumentOf(m sample.Metric) (name, unit string) {
 // limit of series, it exports those with the most messages.
 func (t *Telemetry) Watch(w Watched) error {
 	i := &instruments{meter: t.provider.Meter("dms/monitor")}
-	figures := make(map[sample.Level][]metric.Int64Observable)
+	stats := make(map[sample.Level][]metric.Int64Observable)
 	for _, m := range sample.All() {
 		name, unit := instrumentOf(m)
 		if m.Kind == sample.Total {
-			figures[m.Level] = append(figures[m.Level], i.total(name, unit, m.Help))
+			stats[m.Level] = append(stats[m.Level], i.total(name, unit, m.Help))
 		} else {
-			figures[m.Level] = append(figures[m.Level], i.gauge(name, unit, m.Help))
+			stats[m.Level] = append(stats[m.Level], i.gauge(name, unit, m.Help))
 		}
 	}
 	retention := i.gauge("dms.queue.retention", "s", "Retention period of the queue.")
@@ -148,7 +148,7 @@ func (t *Telemetry) Watch(w Watched) error {
 				if d := kept[r.Queue]; level == sample.Queue && d > 0 {
 					o.ObserveInt64(retention, int64(d.Seconds()), attrs)
 				}
-				for place, instrument := range figures[level] {
+				for place, instrument := range stats[level] {
 					if v, ok := r.Value(place); ok {
 						o.ObserveInt64(instrument, v, attrs)
 					}

@@ -25,7 +25,7 @@ type Messages interface {
 	Send(context.Context, domain.QueueRef, domain.Send) ([]domain.Sent, error)
 	Receive(context.Context, domain.GroupRef, domain.Receive) (domain.Batch, error)
 	Acknowledge(context.Context, domain.GroupRef, domain.Kind, []domain.Ack) (settled int, err error)
-	AcknowledgeEach(context.Context, domain.GroupRef, domain.Kind, []domain.Ack) (refused []error, err error)
+	AcknowledgeEach(context.Context, domain.GroupRef, domain.Kind, []domain.Ack) (rejected []error, err error)
 }
 
 // settlementSource is Messages that report their own settlements, including those that do not pass through this interface.
@@ -106,7 +106,7 @@ func (m *metered) Send(ctx context.Context, ref domain.QueueRef, req domain.Send
 	if req.Part == 0 {
 		counts.Requests = 1
 	}
-	m.traffic.Add(sample.Place{Project: ref.Project, Queue: ref.Queue}, counts, begin)
+	m.traffic.Add(sample.SeriesKey{Project: ref.Project, Queue: ref.Queue}, counts, begin)
 	return sent, err
 }
 
@@ -161,7 +161,7 @@ func (m *metered) AcknowledgeEach(ctx context.Context, ref domain.GroupRef, kind
 func (m *metered) recordSettlement(ctx context.Context, s domain.Settlement) {
 	if s.Forwarded {
 		counts := sample.Counts{Delivered: uint64(s.Entries), Settled: uint64(s.Settled), Failed: uint64(s.Failed)}
-		m.traffic.Add(sample.Place{Project: s.Group.Project, Queue: s.Group.Queue, Group: s.Group.Group}, counts, s.Begin)
+		m.traffic.Add(sample.SeriesKey{Project: s.Group.Project, Queue: s.Group.Queue, Group: s.Group.Group}, counts, s.Begin)
 		return
 	}
 	var span trace.Span
@@ -179,8 +179,8 @@ func (m *metered) recordSettlement(ctx context.Context, s domain.Settlement) {
 
 // count adds one request to the queue, and the counts to the group.
 func (m *metered) count(ref domain.GroupRef, c sample.Counts, now time.Time) {
-	m.traffic.Add(sample.Place{Project: ref.Project, Queue: ref.Queue}, sample.Counts{Requests: 1}, now)
-	m.traffic.Add(sample.Place{Project: ref.Project, Queue: ref.Queue, Group: ref.Group}, c, now)
+	m.traffic.Add(sample.SeriesKey{Project: ref.Project, Queue: ref.Queue}, sample.Counts{Requests: 1}, now)
+	m.traffic.Add(sample.SeriesKey{Project: ref.Project, Queue: ref.Queue, Group: ref.Group}, c, now)
 }
 
 // end measures a call, and ends its span if it has one.

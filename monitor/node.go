@@ -60,7 +60,7 @@ type Load struct {
 	Running  int
 	Capacity int
 	// Since the start, so many were refused because the node was full, or the project's share of it.
-	RefusedNode, RefusedProject int64
+	RejectedNode, RejectedProject int64
 }
 
 // Node exports the state of this node. read is called for each collection and must not block.
@@ -68,7 +68,7 @@ func (t *Telemetry) Node(read func() Node) error {
 	i := &instruments{meter: t.provider.Meter("dms/monitor")}
 	ready := i.gauge("dms.node.ready", "", "1 while the node is ready to serve requests.")
 	groups := i.gauge("dms.node.raft.groups", "", "Raft groups on this node.")
-	most := i.gauge("dms.node.raft.groups.limit", "", "Maximum Raft groups on this node.")
+	raftLimit := i.gauge("dms.node.raft.groups.limit", "", "Maximum Raft groups on this node.")
 	led := i.gauge("dms.node.raft.leaders", "", "Raft groups led by this node, by kind.")
 	replicas := i.gauge("dms.node.replicas", "", "Followers of the Raft groups led by this node, by state.")
 	lag := i.seconds("dms.node.replica.lag", "Largest lag of the followers of the Raft groups led by this node, by the follower's node. A failover can take that long.")
@@ -83,7 +83,7 @@ func (t *Telemetry) Node(read func() Node) error {
 	paced := i.gauge("dms.node.raft.elections.paced", "", "Raft groups that wait for a paced election, because many have no reachable leader.")
 	running := i.gauge("dms.node.requests.running", "", "Requests in progress, by class. The class polls counts waiting long polls.")
 	capacity := i.gauge("dms.node.requests.capacity", "", "Concurrent request limit, by class.")
-	refused := i.total("dms.node.requests.shed", "", "Requests rejected by the concurrency limit of the node or project.")
+	rejected := i.total("dms.node.requests.shed", "", "Requests rejected by the concurrency limit of the node or project.")
 	purgedEarly := i.total("dms.node.messages.purged_early", "", "Consumed messages deleted within their deduplication window because the project was nearly full.")
 	panicked := i.total("dms.node.panics", "", "Panics that this node has recovered from. Each failed one request or one piece of background work.")
 	lostLeases := i.total("dms.node.leases.lost", "", "In-flight messages that this node had not recorded when another node took over their queue. They are redelivered before their visibility timeout.")
@@ -114,7 +114,7 @@ func (t *Telemetry) Node(read func() Node) error {
 		n := read()
 		o.ObserveInt64(ready, oneIf(n.Ready))
 		o.ObserveInt64(groups, int64(n.RaftGroups))
-		o.ObserveInt64(most, int64(n.RaftLimit))
+		o.ObserveInt64(raftLimit, int64(n.RaftLimit))
 		o.ObserveInt64(led, int64(n.LedStreams), with("kind", "queue"))
 		o.ObserveInt64(led, int64(n.LedConsumers), with("kind", "group"))
 		o.ObserveInt64(replicas, int64(n.Current), with("state", "current"))
@@ -175,8 +175,8 @@ func (t *Telemetry) Node(read func() Node) error {
 		for _, l := range n.Load {
 			o.ObserveInt64(running, int64(l.Running), with("class", l.Class))
 			o.ObserveInt64(capacity, int64(l.Capacity), with("class", l.Class))
-			o.ObserveInt64(refused, l.RefusedNode, with("class", l.Class, "reason", "node_full"))
-			o.ObserveInt64(refused, l.RefusedProject, with("class", l.Class, "reason", "project_share"))
+			o.ObserveInt64(rejected, l.RejectedNode, with("class", l.Class, "reason", "node_full"))
+			o.ObserveInt64(rejected, l.RejectedProject, with("class", l.Class, "reason", "project_share"))
 		}
 		return nil
 	})

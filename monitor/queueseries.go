@@ -20,7 +20,7 @@ type queueSeries struct {
 	limit     int
 
 	mu       sync.Mutex
-	series   map[sample.Place]*series
+	series   map[sample.SeriesKey]*series
 	overflow int64 // counted for the places beyond the limit
 }
 
@@ -32,11 +32,11 @@ type series struct {
 
 func newQueueSeries(operation string, limit int) *queueSeries {
 	// The SDK has the same limit, and reserves one series for the overflow.
-	return &queueSeries{operation: operation, limit: limit - 1, series: make(map[sample.Place]*series)}
+	return &queueSeries{operation: operation, limit: limit - 1, series: make(map[sample.SeriesKey]*series)}
 }
 
 func (q *queueSeries) add(ref domain.QueueRef, group domain.GroupID, n int, now time.Time) {
-	place := sample.Place{Project: ref.Project, Queue: ref.Queue, Group: group}
+	place := sample.SeriesKey{Project: ref.Project, Queue: ref.Queue, Group: group}
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	s := q.series[place]
@@ -85,7 +85,7 @@ func (q *queueSeries) addIdleProjects(projects map[tenancy.ProjectID]bool, befor
 	}
 }
 
-func (q *queueSeries) remove(gone func(sample.Place, *series) bool) {
+func (q *queueSeries) remove(gone func(sample.SeriesKey, *series) bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	maps.DeleteFunc(q.series, gone)
@@ -98,16 +98,16 @@ func (t *Telemetry) DropDeletedSeries(margin time.Duration, latest func(tenancy.
 	projects, idleBefore := make(map[tenancy.ProjectID]bool), time.Now().Add(-margin)
 	t.sent.addIdleProjects(projects, idleBefore)
 	t.consumed.addIdleProjects(projects, idleBefore)
-	sampledAt, exists := make(map[tenancy.ProjectID]time.Time), make(map[sample.Place]bool)
+	sampledAt, exists := make(map[tenancy.ProjectID]time.Time), make(map[sample.SeriesKey]bool)
 	for project := range projects {
 		if f, ok := latest(project); ok {
 			sampledAt[project] = f.At
 			for _, r := range f.Rows {
-				exists[sample.Place{Project: project, Queue: r.Queue, Group: r.Group}] = true
+				exists[sample.SeriesKey{Project: project, Queue: r.Queue, Group: r.Group}] = true
 			}
 		}
 	}
-	gone := func(p sample.Place, s *series) bool {
+	gone := func(p sample.SeriesKey, s *series) bool {
 		return !exists[p] && sampledAt[p.Project].After(s.used.Add(margin))
 	}
 	t.sent.remove(gone)

@@ -76,19 +76,19 @@ func scrapeEverything(t *testing.T) string {
 
 // metricRow gives the ID of a sampled metric of queues or groups, and the labels of any other.
 func metricRow(scraped, name, kind, help string, sampled bool) string {
-	var labels []string
+	var tags []string
 	for _, series := range regexp.MustCompile(`(?m)^`+name+`(_count)?\{.*`).FindAllString(scraped, -1) {
 		for _, label := range regexp.MustCompile(`(\w+)="`).FindAllStringSubmatch(series, -1) {
-			labels = append(labels, "`"+label[1]+"`")
+			tags = append(tags, "`"+label[1]+"`")
 		}
 	}
-	slices.Sort(labels)
-	labels = slices.Compact(labels)
+	slices.Sort(tags)
+	tags = slices.Compact(tags)
 	if !sampled {
-		return testkit.MarkdownRow("`"+name+"`", kind, strings.Join(labels, ", "), help)
+		return testkit.MarkdownRow("`"+name+"`", kind, strings.Join(tags, ", "), help)
 	}
-	if !slices.Contains(labels, "`queue_id`") {
-		help += " Labels: only " + strings.Join(labels, ", ") + "."
+	if !slices.Contains(tags, "`queue_id`") {
+		help += " Labels: only " + strings.Join(tags, ", ") + "."
 	}
 	id := ""
 	for _, m := range sample.All() {

@@ -143,7 +143,7 @@ func watching(groups int) *seen {
 		f.Rows = append(f.Rows, sample.Row{Key: sample.Key{Queue: queueID, Group: domain.NewGroupID()}, QueueName: "orders", GroupName: "billing", Values: v})
 	}
 	f.Rows = append(f.Rows, sample.Row{Key: sample.Key{Queue: queueID}, QueueName: "orders", Values: make([]int64, len(sample.Metrics(sample.Queue)))})
-	queues := []domain.QueueFigures{{Ref: domain.QueueRef{Project: project, Queue: queueID}, Retention: 336 * time.Hour}}
+	queues := []domain.QueueStats{{Ref: domain.QueueRef{Project: project, Queue: queueID}, Retention: 336 * time.Hour}}
 	return &seen{&leader.Latest{
 		At: f.At, Frames: []sample.Frame{f}, Took: 1500 * time.Millisecond, Missing: 1,
 		Projects: []leader.Project{{Project: tenancy.Project{ID: project, Limits: tenancy.DefaultLimits()}, Queues: queues, Used: 77}, {Project: tenancy.Project{ID: "unknown"}, Err: errors.New("x")}},
@@ -224,7 +224,7 @@ func TestTheStateOfTheNodeIsExported(t *testing.T) {
 	if err := tel.Node(func() monitor.Node {
 		return monitor.Node{Ready: true, ClockBehind: behind.Load(), RaftGroups: 7, RaftLimit: 9, LedStreams: 2, Behind: 1, DiskFree: -1, StoreUsed: 5,
 			OlderKeys: map[string]bool{"1": true, "2": false},
-			Load:      []monitor.Load{{Class: "polls", Running: 3, Capacity: 4096, RefusedNode: 6}}}
+			Load:      []monitor.Load{{Class: "polls", Running: 3, Capacity: 4096, RejectedNode: 6}}}
 	}); err != nil {
 		t.Fatal(err)
 	}

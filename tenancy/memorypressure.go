@@ -67,8 +67,8 @@ func (a *MemoryAccount) Pace(messages int) time.Duration {
 // DelayedSends returns how many sends AdmitSend has delayed or rejected.
 func (l *MemoryLedger) DelayedSends() int64 { return l.delayed.Load() }
 
-// NoteWrite records a message that the project publishes through this node, and whether it has a deduplication ID.
-func (a *MemoryAccount) NoteWrite(bytes int, hasID bool) {
+// RecordWrite records a message that the project publishes through this node, and whether it has a deduplication ID.
+func (a *MemoryAccount) RecordWrite(bytes int, hasID bool) {
 	if a == nil {
 		return
 	}
@@ -78,7 +78,7 @@ func (a *MemoryAccount) NoteWrite(bytes int, hasID bool) {
 	}
 }
 
-// TakeWrites calls found for each project with the totals that NoteWrite has recorded since the previous call, unless they are zero.
+// TakeWrites calls found for each project with the totals that RecordWrite has recorded since the previous call, unless they are zero.
 func (l *MemoryLedger) TakeWrites(found func(project ProjectID, bytes, ids int64)) {
 	for id, a := range l.all {
 		if bytes, ids := a.writtenBytes.Swap(0), a.writtenIDs.Swap(0); bytes+ids > 0 {

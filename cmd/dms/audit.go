@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-var auditKinds = []string{string(audit.Change), string(audit.Refusal), string(audit.Use), "all"}
+var auditKinds = []string{string(audit.Change), string(audit.Rejection), string(audit.Use), "all"}
 
 func newAudit() *cobra.Command {
 	var service bool

@@ -205,7 +205,7 @@ func countsRow(r audit.Record) []string {
 	if len(actors) == 1 {
 		actor = actorName(r.Counts[0].Actor)
 	}
-	if r.Kind == audit.Refusal {
+	if r.Kind == audit.Rejection {
 		result = "rejected"
 	}
 	return []string{moment(r.Time), actor, counted(total, "call"), result, strings.Join(parts, ", ")}

@@ -26,7 +26,7 @@ type reached struct {
 func (r *reached) flags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&r.config, "config", "", "configuration file of a node on this machine (instead of --url and --keys)")
 	cmd.Flags().StringVar(&r.URL, "url", "", "base URL of the service (requires --keys)")
-	cmd.Flags().StringVar(&r.KeysFolder, "keys", "", "directory with the cluster's keys (used with --url)")
+	cmd.Flags().StringVar(&r.KeysDir, "keys", "", "directory with the cluster's keys (used with --url)")
 	cmd.Flags().StringVar(&r.CertFile, "ca", "", "PEM file with additional CA certificates for the service and for S3 (default: $DMS_CA_FILE)")
 	cmd.Flags().BoolVar(&r.InsecurePlaintext, "insecure-plaintext", false, "allow plain HTTP to another machine; all data is sent unencrypted")
 }
@@ -34,16 +34,16 @@ func (r *reached) flags(cmd *cobra.Command) {
 // trustedCAs returns the file of --ca, or else that of DMS_CA_FILE.
 func trustedCAs(flag string) string { return cmp.Or(flag, os.Getenv("DMS_CA_FILE")) }
 
-// keysFolder returns the keys directory that the flags name, or "" if they name none.
-func (r *reached) keysFolder() (string, error) {
+// keysDir returns the keys directory that the flags name, or "" if they name none.
+func (r *reached) keysDir() (string, error) {
 	if r.config == "" {
-		return r.KeysFolder, nil
+		return r.KeysDir, nil
 	}
 	c, err := node.Check(r.config)
 	if err != nil {
 		return "", err
 	}
-	return c.KeysFolder, nil
+	return c.KeysDir, nil
 }
 
 func (r *reached) client(cmd *cobra.Command) (*backup.Client, error) {
@@ -56,21 +56,21 @@ func (r *reached) client(cmd *cobra.Command) (*backup.Client, error) {
 		if err != nil {
 			return nil, err
 		}
-		own, err := backup.Listening(c.API.Listen, c.KeysFolder, c.API.TLSCertFile)
+		own, err := backup.Listening(c.API.Listen, c.KeysDir, c.API.TLSCertFile)
 		if err != nil {
 			return nil, err
 		}
 		own.InsecurePlaintext = r.InsecurePlaintext
 		r.Address = own
 	}
-	if r.URL == "" || r.KeysFolder == "" {
+	if r.URL == "" || r.KeysDir == "" {
 		return nil, usage("specify the service with --config, or with --url and --keys")
 	}
 	client, err := backup.Reach(r.Address)
 	if err != nil {
 		return nil, err
 	}
-	client.Tell = func(line string) { cmd.PrintErrln(line) }
+	client.Notify = func(line string) { cmd.PrintErrln(line) }
 	return client, nil
 }
 

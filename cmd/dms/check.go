@@ -24,7 +24,7 @@ func newCheck() *cobra.Command {
 	var name string
 	load := func(path string) (node.Config, error) {
 		c, err := config.Check(path, func(c node.Config) error {
-			name = cmp.Or(name, defaultUser(c.DataFolder))
+			name = cmp.Or(name, defaultUser(c.DataDir))
 			if name == "" {
 				return node.Preflight(c)
 			}
@@ -42,7 +42,7 @@ func newCheck() *cobra.Command {
 		for _, warning := range append(c.Warnings(path), node.EnvironmentWarnings()...) {
 			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", warning)
 		}
-		_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s is valid: node %s, data in %s\n", path, c.Node, c.DataFolder)
+		_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s is valid: node %s, data in %s\n", path, c.Node, c.DataDir)
 		return err
 	})
 	cmd.Flags().StringVar(&name, "user", "", "as root, check with this user's permissions (default: dms, if it owns the data directory)")

@@ -33,9 +33,9 @@ func newConsume() *cobra.Command {
 			return usage("--max must be at least 1; use --follow for no limit")
 		case c.request.Wait == 0:
 			return usage("--wait must be 1s to 60s")
-		case c.request.AllOf && len(c.request.Labels) == 0:
+		case c.request.AllOf && len(c.request.MessageTags) == 0:
 			return usage("--all-tags requires --tag")
-		case c.request.Dead && len(c.request.Labels) > 0:
+		case c.request.Dead && len(c.request.MessageTags) > 0:
 			return usage("--tag cannot be combined with --dead, because dead letters are not filtered")
 		case c.raw && s.format != "table":
 			return errRawFormat
@@ -59,7 +59,7 @@ JSON and YAML output also has the attributes, tags and receipt handle ("handler"
 	f.IntVar(&c.limit, "max", domain.MaxBatch, "maximum number of messages; above 10, poll until none arrive")
 	f.DurationVar(&c.request.Wait, "wait", 3*time.Second, "long-poll timeout, 1s to 60s")
 	f.DurationVar(&c.request.AckWait, "ack-wait", 0, "visibility timeout; 0 uses the service's default")
-	f.StringSliceVar(&c.request.Labels, "tag", nil, "the group's tag filter; repeatable")
+	f.StringSliceVar(&c.request.MessageTags, "tag", nil, "the group's tag filter; repeatable")
 	f.BoolVar(&c.request.AllOf, "all-tags", false, "require all tags instead of any")
 	f.BoolVar(&c.request.Dead, "dead", false, "consume the group's dead letters")
 	f.BoolVar(&c.ack, "ack", false, "acknowledge messages after printing them")

@@ -40,11 +40,11 @@ func (d *deletion) found(kind string, err error) bool {
 
 // delete asks for confirmation, sends the request, and says what was deleted.
 func (s *session) delete(path string, d *deletion) error {
-	question, table := "", [][]string{{"deleted " + d.Object}}
+	request, table := "", [][]string{{"deleted " + d.Object}}
 	for _, dependent := range d.Dependents {
-		question, table = question+"  "+plain(dependent)+"\n", append(table, []string{"  " + dependent})
+		request, table = request+"  "+plain(dependent)+"\n", append(table, []string{"  " + dependent})
 	}
-	if err := s.confirm("%sDelete %s", question, plain(d.Object)); err != nil {
+	if err := s.confirm("%sDelete %s", request, plain(d.Object)); err != nil {
 		return err
 	}
 	if err := s.Call(s.cmd.Context(), http.MethodDelete, path, nil, nil); err != nil {

@@ -25,7 +25,7 @@ func (m *messageFlags) addTo(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringArrayVarP(&m.attributes, "attribute", "a", nil, "text attribute as `name=value`; repeatable")
 	f.StringArrayVar(&m.numbers, "number", nil, "Number attribute as `name=value`; repeatable")
-	f.StringSliceVar(&m.message.Labels, "tag", nil, "message tag; repeatable")
+	f.StringSliceVar(&m.message.MessageTags, "tag", nil, "message tag; repeatable")
 	f.StringVar(&m.message.GroupKey, "group-key", "", "group key")
 	f.BoolVar(&m.isJSON, "json", false, "treat the body as JSON instead of text")
 }
@@ -70,7 +70,7 @@ func (f *matchFlags) run(s *session, args []string) (err error) {
 		return usage("give either BODY or --sequence or --id")
 	case len(args) > 1:
 		f.test.Message, err = f.parse(s, args[1])
-	case len(f.attributes)+len(f.numbers)+len(f.message.Labels)+len(f.message.GroupKey) > 0, f.isJSON:
+	case len(f.attributes)+len(f.numbers)+len(f.message.MessageTags)+len(f.message.GroupKey) > 0, f.isJSON:
 		return usage("--id or --sequence cannot be combined with flags that describe a message")
 	}
 	if err != nil {

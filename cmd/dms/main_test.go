@@ -167,9 +167,9 @@ func TestDevServesUntilItIsStopped(t *testing.T) {
 }
 
 func TestASupportBundleHasNoSecrets(t *testing.T) {
-	folder := t.TempDir()
-	keysFolder, file, out := filepath.Join(folder, "keys"), filepath.Join(folder, "dms.yaml"), filepath.Join(folder, "bundle.tar.gz")
-	if code, _, stderr := execute(t, "keys", "init", "--dir", keysFolder, "--secret", filepath.Join(keysFolder, "first")); code != 0 {
+	dir := t.TempDir()
+	keysDir, file, out := filepath.Join(dir, "keys"), filepath.Join(dir, "dms.yaml"), filepath.Join(dir, "bundle.tar.gz")
+	if code, _, stderr := execute(t, "keys", "init", "--dir", keysDir, "--secret", filepath.Join(keysDir, "first")); code != 0 {
 		t.Fatal(stderr)
 	}
 	text := "admin: {listen: '127.0.0.1:1'}\n" +
@@ -204,7 +204,7 @@ func TestASupportBundleHasNoSecrets(t *testing.T) {
 		}
 	}
 	var secrets []string
-	err = filepath.WalkDir(keysFolder, func(path string, d fs.DirEntry, err error) error {
+	err = filepath.WalkDir(keysDir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || d.Name() == "cluster.id" {
 			return err
 		}

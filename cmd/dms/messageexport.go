@@ -93,7 +93,7 @@ func (e *messageExport) browse(ctx context.Context, queue string, from source, g
 			if bounded && m.Sequence > newest.Messages[0].Sequence && (group == "" || m.Sent.After(began)) {
 				return nil
 			}
-			out := client.Message{Body: m.Body, Attributes: anyValues(m.Attributes), Labels: m.Labels, GroupKey: m.GroupKey}
+			out := client.Message{Body: m.Body, Attributes: anyValues(m.Attributes), MessageTags: m.MessageTags, GroupKey: m.GroupKey}
 			if from.delayed && m.Due != nil {
 				out.Delay = min(max(time.Until(*m.Due), 0), domain.MaxDelay)
 			}
@@ -115,7 +115,7 @@ func (e *messageExport) drain(ctx context.Context, queue string, from source, gr
 	req := client.Consume{Dead: from.dead, Meta: true, AckWait: 2 * time.Minute}
 	for _, g := range groups {
 		if g.ID == group && !from.dead { // a poll must repeat the group's filter
-			req.Labels, req.AllOf = g.Tags, g.TagType == "and"
+			req.MessageTags, req.AllOf = g.Tags, g.TagType == "and"
 		}
 	}
 	for lastPoll := false; ; {
@@ -139,7 +139,7 @@ func (e *messageExport) drain(ctx context.Context, queue string, from source, gr
 		acks := make([]client.Ack, len(batch))
 		for i, d := range batch {
 			m := d.Message
-			out := client.Message{Body: m.Body, Attributes: anyValues(m.Attributes), Labels: append(m.Labels, d.Meta.Labels...), GroupKey: m.GroupKey}
+			out := client.Message{Body: m.Body, Attributes: anyValues(m.Attributes), MessageTags: append(m.MessageTags, d.Meta.MessageTags...), GroupKey: m.GroupKey}
 			if err := e.write(d.Meta.ID, d.Meta.Sent, out); err != nil {
 				return err
 			}

@@ -75,7 +75,7 @@ func parseExportedMessage(text string) (client.Message, error) {
 		return client.Message{}, errors.New(`"body" is missing`)
 	}
 	return client.Message{
-		Body: line.Body, Attributes: anyValues(line.Attributes), Labels: append(line.Tags, line.Labels...),
+		Body: line.Body, Attributes: anyValues(line.Attributes), MessageTags: append(line.Tags, line.Labels...),
 		GroupKey: line.GroupKey, Delay: time.Duration(line.Delay) * time.Millisecond,
 	}, nil
 }

@@ -21,7 +21,7 @@ func (a apis) contents(queue string) (all []string) {
 		page, err := a.Peek(a.Context(), id, p)
 		a.must(err)
 		for _, m := range page.Messages {
-			all = append(all, jsonText([]any{m.Body, anyValues(m.Attributes), m.Labels, m.GroupKey}))
+			all = append(all, jsonText([]any{m.Body, anyValues(m.Attributes), m.MessageTags, m.GroupKey}))
 		}
 		if p.Cursor = page.Next; p.Cursor == "" {
 			return all

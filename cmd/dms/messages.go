@@ -108,7 +108,7 @@ func (o source) resolve(s *session, queue string) (queueID, groupID string, err 
 }
 
 func searchFlags(cmd *cobra.Command, search *client.Search) {
-	cmd.Flags().StringSliceVar(&search.Labels, "tag", nil, "only messages with this tag; repeatable")
+	cmd.Flags().StringSliceVar(&search.MessageTags, "tag", nil, "only messages with this tag; repeatable")
 	cmd.Flags().StringVar(&search.GroupKey, "group-key", "", "only messages with this group key (SQS message group ID)")
 	causeFlag(cmd, &search.Cause)
 	cmd.Flags().StringVar(&search.Text, "text", "", "only messages whose body contains this text")

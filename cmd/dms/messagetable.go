@@ -69,7 +69,7 @@ func messageRows(found client.Location) (rows [][]string) {
 		add("Due", moment(*found.Due))
 	}
 	add("Group key", m.GroupKey)
-	add("Tags", strings.Join(m.Labels, ", "))
+	add("Tags", strings.Join(m.MessageTags, ", "))
 	var attributes []string
 	for _, name := range slices.Sorted(maps.Keys(m.Attributes)) {
 		if !strings.HasPrefix(name, "AWS.") { // data types and other bookkeeping

@@ -36,7 +36,7 @@ project must be absent or unused, or be left over from an earlier move between t
 	flags := cmd.Flags()
 	flags.StringVar(&o.from.URL, "from-url", "", "base URL of the source cluster")
 	flags.StringVar(&o.toURL, "to-url", "", "base URL of the destination cluster")
-	flags.StringVar(&o.from.KeysFolder, "keys", "", "directory with the clusters' keys")
+	flags.StringVar(&o.from.KeysDir, "keys", "", "directory with the clusters' keys")
 	flags.StringVar(&o.toKeys, "to-keys", "", "directory with the destination's keys, if they differ")
 	flags.StringVar(&o.via, "via", "", "directory for a temporary, encrypted backup of the project")
 	flags.BoolVar(&o.ignoreWarnings, "ignore-warnings", false, "move although some access keys, alarms or targets will not work at the destination")
@@ -47,16 +47,16 @@ project must be absent or unused, or be left over from an earlier move between t
 
 func (o *moveOptions) run(cmd *cobra.Command, project string) error {
 	switch {
-	case o.from.URL == "" || o.toURL == "" || o.from.KeysFolder == "" || o.via == "":
+	case o.from.URL == "" || o.toURL == "" || o.from.KeysDir == "" || o.via == "":
 		return usage("specify --from-url, --to-url, --keys and --via")
 	case strings.Contains(o.via, "://"):
 		return usage("--via must be a local directory")
 	}
 	o.from.CertFile = trustedCAs(o.from.CertFile)
 	to := o.from
-	to.URL, to.KeysFolder = o.toURL, cmp.Or(o.toKeys, to.KeysFolder)
-	tell := func(line string) { cmd.PrintErrln(plain(line)) }
-	m := backup.Move{Via: o.via, Version: deploy.Build().Version, IgnoreWarnings: o.ignoreWarnings, Tell: tell}
+	to.URL, to.KeysDir = o.toURL, cmp.Or(o.toKeys, to.KeysDir)
+	notify := func(line string) { cmd.PrintErrln(plain(line)) }
+	m := backup.Move{Via: o.via, Version: deploy.Build().Version, IgnoreWarnings: o.ignoreWarnings, Notify: notify}
 	var err error
 	if m.From, err = backup.Reach(o.from); err != nil {
 		return err
@@ -64,7 +64,7 @@ func (o *moveOptions) run(cmd *cobra.Command, project string) error {
 	if m.To, err = backup.Reach(to); err != nil {
 		return err
 	}
-	m.From.Tell, m.To.Tell = tell, tell
+	m.From.Notify, m.To.Notify = notify, notify
 	ids, err := projectsOfService(cmd.Context(), m.From, []string{project})
 	if err != nil {
 		return err

@@ -135,12 +135,12 @@ func (o *restoreOptions) run(cmd *cobra.Command) error {
 	if err != nil {
 		return fmt.Errorf("%w\nnothing was changed", err)
 	}
-	rejected, question := o.previewAll(cmd, client, projects, verified)
+	rejected, request := o.previewAll(cmd, client, projects, verified)
 	if i := slices.IndexFunc(rejected, isUnresponsive); i >= 0 {
 		return fmt.Errorf("%w\nnothing was changed", rejected[i])
 	}
-	if question != "" {
-		if err := confirmOnTerminal(cmd, question); err != nil {
+	if request != "" {
+		if err := confirmOnTerminal(cmd, request); err != nil {
 			return err
 		}
 	}
@@ -157,7 +157,7 @@ func (o *restoreOptions) run(cmd *cobra.Command) error {
 func (o *restoreOptions) open(cmd *cobra.Command, store backup.Store) (_ *backup.Index, key *backup.Key, err error) {
 	dir := o.backupKeys
 	if dir == "" {
-		dir, err = o.to.keysFolder()
+		dir, err = o.to.keysDir()
 	}
 	if dir != "" {
 		key, err = backup.LoadKey(dir)

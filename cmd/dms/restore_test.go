@@ -130,13 +130,13 @@ func TestBackupCommandsTrustTheCAOfTheEnvironment(t *testing.T) {
 
 func TestVerifyFailsIfAFollowersFileIsLost(t *testing.T) {
 	service(t)
-	client, err := backup.Reach(backup.Address{URL: os.Getenv("DMS_ENDPOINT"), KeysFolder: serviceKeys()})
+	client, err := backup.Reach(backup.Address{URL: os.Getenv("DMS_ENDPOINT"), KeysDir: serviceKeys()})
 	if err != nil {
 		t.Fatal(err)
 	}
 	dir, done := t.TempDir(), make(chan error)
 	ctx, stop := context.WithCancel(t.Context())
-	go func() { done <- client.Follow(ctx, backup.Folder(dir), "test", nil, time.Hour) }()
+	go func() { done <- client.Follow(ctx, backup.Dir(dir), "test", nil, time.Hour) }()
 	testkit.Wait(t, func() string {
 		_, _, stderr := execute(t, "restore", "--list", "--from", dir)
 		return stderr

@@ -36,7 +36,7 @@ func showPreview(cmd *cobra.Command, client *backup.Client, v *backup.Verified, 
 
 // previewAll shows the previews of all projects before the first is restored. It returns an error for each project that cannot be
 // restored, and the question to confirm, if the restore would call any host or leave something broken.
-func (o *restoreOptions) previewAll(cmd *cobra.Command, client *backup.Client, projects []*backup.Project, verified []*backup.Verified) (failed []error, question string) {
+func (o *restoreOptions) previewAll(cmd *cobra.Command, client *backup.Client, projects []*backup.Project, verified []*backup.Verified) (failed []error, request string) {
 	failed = make([]error, len(projects))
 	var broken, calls bool
 	for i, project := range projects {
@@ -49,13 +49,13 @@ func (o *restoreOptions) previewAll(cmd *cobra.Command, client *backup.Client, p
 	}
 	switch {
 	case broken && calls:
-		question = "With --hold, nothing would be called yet. Restore despite the warnings, and call these hosts"
+		request = "With --hold, nothing would be called yet. Restore despite the warnings, and call these hosts"
 	case calls:
-		question = "With --hold, nothing would be called yet. Restore, and call these hosts"
+		request = "With --hold, nothing would be called yet. Restore, and call these hosts"
 	case broken:
-		question = "Restore despite the warnings"
+		request = "Restore despite the warnings"
 	}
-	return failed, question
+	return failed, request
 }
 
 // previewVerified adds the previews to --verify if the flags name a cluster. The backup is intact whatever the cluster responds.

@@ -80,14 +80,14 @@ func projectInBackup(index *backup.Index, name string) (tenancy.ProjectID, error
 }
 
 func projectOfQueue(ctx context.Context, store backup.Store, all []*backup.Project, queue string) (found []*backup.Project, _ error) {
-	var labels []string
+	var tags []string
 	for _, p := range all {
 		summary, err := backup.Summarize(ctx, store, p)
 		if err != nil {
 			return nil, fmt.Errorf("%w; select a project with --project", err)
 		}
 		if _, has := summary.Queues[queue]; has {
-			found, labels = append(found, p), append(labels, fmt.Sprintf("%s (%q)", p.ID, p.Name))
+			found, tags = append(found, p), append(tags, fmt.Sprintf("%s (%q)", p.ID, p.Name))
 		}
 	}
 	switch len(found) {
@@ -96,7 +96,7 @@ func projectOfQueue(ctx context.Context, store backup.Store, all []*backup.Proje
 	case 1:
 		return found, nil
 	}
-	return nil, usage(fmt.Sprintf("%d projects have a queue %q; select one with --project: %s", len(found), queue, strings.Join(labels, ", ")))
+	return nil, usage(fmt.Sprintf("%d projects have a queue %q; select one with --project: %s", len(found), queue, strings.Join(tags, ", ")))
 }
 
 // listBackup prints the selected projects with their queues. A project whose queues cannot be read does not hide the others.

@@ -62,7 +62,7 @@ the service confirmed, and the error names the input to resume from.`
 	f := cmd.Flags()
 	f.StringArrayVarP(&attributes, "attribute", "a", nil, "attribute as `name=value`; repeatable")
 	f.StringArrayVar(&files, "file", nil, "send this `file` as one message (- for standard input); repeatable")
-	f.StringSliceVar(&b.template.Labels, "tag", nil, "message tag; repeatable")
+	f.StringSliceVar(&b.template.MessageTags, "tag", nil, "message tag; repeatable")
 	f.StringVar(&b.template.GroupKey, "group-key", "", "group key; FIFO queues preserve order within a key")
 	f.DurationVar(&b.template.Delay, "delay", 0, "delay before the messages become visible")
 	f.BoolVar(&b.printIDs, "ids", false, `also print the ID of each message, for "dms message show"`)

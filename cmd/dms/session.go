@@ -25,13 +25,13 @@ type session struct {
 // command creates a command whose arguments are declared by use: [X] is optional, and X... is repeatable.
 func command(use, short string, run func(cmd *cobra.Command, args []string) error, examples ...string) *cobra.Command {
 	names := strings.Fields(use)[1:]
-	least, most := 0, len(names)
+	least, limit := 0, len(names)
 	for _, name := range names {
 		if !strings.HasPrefix(name, "[") {
 			least++
 		}
 		if strings.Contains(name, "...") {
-			most = math.MaxInt
+			limit = math.MaxInt
 		}
 	}
 	return &cobra.Command{
@@ -40,7 +40,7 @@ func command(use, short string, run func(cmd *cobra.Command, args []string) erro
 			if len(args) < least {
 				return usage("missing argument: expected " + strings.Join(names, " "))
 			}
-			return noArgs(cmd, args[min(most, len(args)):])
+			return noArgs(cmd, args[min(limit, len(args)):])
 		},
 	}
 }

@@ -86,7 +86,7 @@ func (b *bundle) collect(ctx context.Context, path string, c node.Config) {
 	for _, page := range []string{"readyz", "livez", "metrics"} {
 		b.ask(ctx, c.Admin.Listen, page)
 	}
-	b.add("files.txt", []byte(sizes(c.DataFolder)), nil)
+	b.add("files.txt", []byte(sizes(c.DataDir)), nil)
 	for name, command := range map[string][]string{
 		"disks.txt":   {"df", "-hT"},
 		"memory.txt":  {"free", "-m"},
@@ -143,20 +143,20 @@ func (b *bundle) ask(ctx context.Context, listen, page string) {
 		b.add(page+".txt", nil, err)
 		return
 	}
-	answer, err := (&http.Client{CheckRedirect: noRedirect}).Do(r)
+	response, err := (&http.Client{CheckRedirect: noRedirect}).Do(r)
 	if err != nil {
 		b.add(page+".txt", nil, err)
 		return
 	}
-	defer answer.Body.Close() //nolint:errcheck // it is only read
-	data, err := io.ReadAll(io.LimitReader(answer.Body, bundleLimit))
+	defer response.Body.Close() //nolint:errcheck // it is only read
+	data, err := io.ReadAll(io.LimitReader(response.Body, bundleLimit))
 	b.add(page+".txt", data, err)
 }
 
 // sizes lists the files in a folder, and none of what they hold.
-func sizes(folder string) string {
+func sizes(dir string) string {
 	var b bytes.Buffer
-	err := filepath.WalkDir(folder, func(path string, d fs.DirEntry, err error) error {
+	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
 		}

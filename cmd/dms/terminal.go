@@ -72,13 +72,13 @@ func (s *session) confirm(format string, args ...any) error {
 }
 
 // confirmOnTerminal is confirm for a command without a session.
-func confirmOnTerminal(cmd *cobra.Command, question string) error {
+func confirmOnTerminal(cmd *cobra.Command, request string) error {
 	yes, _ := cmd.Flags().GetBool("yes")
 	dryRun, _ := cmd.Flags().GetBool("dry-run") // false if the command has no such flag
 	if yes || dryRun || !isTerminal(cmd.InOrStdin()) || !isTerminal(cmd.ErrOrStderr()) {
 		return nil
 	}
-	cmd.PrintErrf("%s? [y/N] ", question)
+	cmd.PrintErrf("%s? [y/N] ", request)
 	reply, err := interruptible(cmd.Context(), func() (string, error) { return bufio.NewReader(cmd.InOrStdin()).ReadString('\n') })
 	if reply = strings.ToLower(strings.TrimSpace(reply)); err != nil || reply != "y" && reply != "yes" {
 		return errors.New("cancelled; nothing was changed")

@@ -46,7 +46,7 @@ func TestAuditRowsAreReadable(t *testing.T) {
 		{Kind: audit.Change, Actor: shop, Action: "purgeQueue", Status: 200, Object: audit.Object{Queue: "1", Source: "dead_letters", Messages: new(int64(3))}},
 		{Kind: audit.Change, Actor: shop, Action: "deleteQueue", Status: 503, Code: "DMS.1", Object: audit.Object{Queue: "1", QueueNames: []string{"orders"}}},
 		{Kind: audit.Use, Counts: []audit.Count{{Action: "consume", Actor: shop, Calls: 2}, {Action: "send", Actor: shop, Calls: 5}}},
-		{Kind: audit.Refusal, Counts: []audit.Count{{Action: "send", Actor: shop, Code: "DMS.2", Calls: 1}, {Action: "send", Code: "DMS.2", Calls: 1}}},
+		{Kind: audit.Rejection, Counts: []audit.Count{{Action: "send", Actor: shop, Code: "DMS.2", Calls: 1}, {Action: "send", Code: "DMS.2", Calls: 1}}},
 	}, &auditNames{byID: make(map[string]string)})
 	for i, want := range []string{
 		"shop|purgeQueue|ok|queue orders, 3 messages, from dead letters", "shop|deleteQueue|503 DMS.1|queue orders",

@@ -25,7 +25,7 @@ type Credentials struct {
 	store     *keystore.Store
 	keys      *accesskey.Verifier
 	projects  *registry.Registry
-	maxLife   time.Duration // of temporary credentials
+	maxTTL    time.Duration // of temporary credentials
 }
 
 // New returns the verifier of all credentials. It calls an identity provider when its first token arrives.

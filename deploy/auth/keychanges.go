@@ -22,7 +22,7 @@ type ClusterKeys struct {
 func (k ClusterKeys) Change(ctx context.Context, p tenancy.ProjectID, id string, by tenancy.Identity, c tenancy.KeyChange) (tenancy.AccessKey, error) {
 	key, err := k.Store.Change(ctx, p, id, by, c)
 	if err == nil {
-		_, _ = keysChanged.Ask(ctx, k.Nodes, struct{}{})
+		_, _ = keysChanged.Call(ctx, k.Nodes, struct{}{})
 	}
 	return key, err
 }

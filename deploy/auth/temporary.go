@@ -24,7 +24,7 @@ func (c *Credentials) VerifyWebIdentity(ctx context.Context, raw string) (tenanc
 
 // IssueTemporary implements facade.WebIdentity.
 func (c *Credentials) IssueTemporary(id tenancy.Identity, sessionName string, notAfter time.Time) (tenancy.TemporaryCredentials, error) {
-	session := tenancy.RoleSession{Name: sessionName, Expires: time.Now().Add(c.maxLife)}
+	session := tenancy.RoleSession{Name: sessionName, Expires: time.Now().Add(c.maxTTL)}
 	if notAfter.Before(session.Expires) {
 		session.Expires = notAfter
 	}

@@ -76,8 +76,8 @@ func (s *service) Backup(_ context.Context, _ tenancy.ProjectID, have map[string
 		return nil, err
 	}
 	return []mapping.BackedUp{
-		{Config: jetstream.StreamConfig{Name: queue, MaxAge: 72 * time.Hour}, First: 3, Last: uint64(s.n + 1), Messages: uint64(s.n), Begun: now},
-		{Config: jetstream.StreamConfig{Name: schema.DelayStream}, First: 1, Last: 12, Messages: 2, Begun: now},
+		{Config: jetstream.StreamConfig{Name: queue, MaxAge: 72 * time.Hour}, First: 3, Last: uint64(s.n + 1), Messages: uint64(s.n), Started: now},
+		{Config: jetstream.StreamConfig{Name: schema.DelayStream}, First: 1, Last: 12, Messages: 2, Started: now},
 	}, nil
 }
 
@@ -128,13 +128,13 @@ func (s *service) FinishRestore(_ context.Context, _ tenancy.ProjectID, settings
 }
 
 // serve serves backups, through a handler that may interfere.
-func serve(t *testing.T, s backup.Service, between func(http.Handler) http.Handler) (client *backup.Client, keysFolder string) {
+func serve(t *testing.T, s backup.Service, between func(http.Handler) http.Handler) (client *backup.Client, keysDir string) {
 	t.Helper()
-	keysFolder = filepath.Join(t.TempDir(), "keys")
-	if err := keyring.Init(keysFolder); err != nil {
+	keysDir = filepath.Join(t.TempDir(), "keys")
+	if err := keyring.Init(keysDir); err != nil {
 		t.Fatal(err)
 	}
-	set, err := keyring.Load(keysFolder)
+	set, err := keyring.Load(keysDir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -148,10 +148,10 @@ func serve(t *testing.T, s backup.Service, between func(http.Handler) http.Handl
 	}
 	server := httptest.NewServer(h)
 	t.Cleanup(server.Close)
-	if client, err = backup.Reach(backup.Address{URL: server.URL, KeysFolder: keysFolder}); err != nil {
+	if client, err = backup.Reach(backup.Address{URL: server.URL, KeysDir: keysDir}); err != nil {
 		t.Fatal(err)
 	}
-	return client, keysFolder
+	return client, keysDir
 }
 
 // restoreAll restores the backup, and compares it with what the service had.
@@ -200,23 +200,23 @@ func (c *cut) Write(b []byte) (int, error) {
 func TestABackupGoesOnWhereItsConnectionEnded(t *testing.T) {
 	defer backup.Small()()
 	s := &service{n: 2000}
-	var answers atomic.Int32
+	var responses atomic.Int32
 	client, _ := serve(t, s, func(h http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.Method == http.MethodPost && answers.Add(1) < 3 {
+			if r.Method == http.MethodPost && responses.Add(1) < 3 {
 				w = &cut{w, 100 << 10}
 			}
 			h.ServeHTTP(w, r)
 		})
 	})
-	folder := backup.Folder(filepath.Join(t.TempDir(), "b"))
-	if _, err := client.Take(t.Context(), folder, "1", nil); err != nil {
+	dir := backup.Dir(filepath.Join(t.TempDir(), "b"))
+	if _, err := client.Take(t.Context(), dir, "1", nil); err != nil {
 		t.Fatal(err)
 	}
 	if len(s.asked) != 3 || s.asked[2][queue] == 0 {
 		t.Errorf("the service was asked for what comes behind %v, want three questions, and the last for less than all", s.asked)
 	}
-	restoreAll(t, client, s, folder)
+	restoreAll(t, client, s, dir)
 }
 
 // failing is a store whose disk is full after some files.
@@ -238,31 +238,31 @@ func TestABackupThatWasInterruptedGoesOn(t *testing.T) {
 	defer backup.Small()()
 	s := &service{n: 2000}
 	client, _ := serve(t, s, nil)
-	folder := backup.Folder(filepath.Join(t.TempDir(), "b"))
-	if _, err := client.Take(t.Context(), &failing{folder, 2}, "1", nil); !errors.Is(err, errFull) {
+	dir := backup.Dir(filepath.Join(t.TempDir(), "b"))
+	if _, err := client.Take(t.Context(), &failing{dir, 2}, "1", nil); !errors.Is(err, errFull) {
 		t.Fatalf("the backup ends with %v, want %v", err, errFull)
 	}
-	if _, err := backup.Open(t.Context(), folder, client.Key); err == nil {
+	if _, err := backup.Open(t.Context(), dir, client.Key); err == nil {
 		t.Error("an unfinished backup can be restored")
 	}
-	if _, err := client.Take(t.Context(), folder, "1", nil); err != nil {
+	if _, err := client.Take(t.Context(), dir, "1", nil); err != nil {
 		t.Fatal(err)
 	}
 	if last := s.asked[len(s.asked)-1][queue]; last == 0 {
 		t.Error("the backup begins anew")
 	}
-	restoreAll(t, client, s, folder)
+	restoreAll(t, client, s, dir)
 }
 
 func TestADamagedBackupIsNotRestored(t *testing.T) {
 	s := &service{n: 100}
 	client, _ := serve(t, s, nil)
-	folder := backup.Folder(filepath.Join(t.TempDir(), "b"))
-	index, err := client.Take(t.Context(), folder, "1", nil)
+	dir := backup.Dir(filepath.Join(t.TempDir(), "b"))
+	index, err := client.Take(t.Context(), dir, "1", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	file := filepath.Join(string(folder), "messages-000000")
+	file := filepath.Join(string(dir), "messages-000000")
 	data, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -271,7 +271,7 @@ func TestADamagedBackupIsNotRestored(t *testing.T) {
 	if err := os.WriteFile(file, data, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := client.Restore(t.Context(), folder, index.Project(project), project); err == nil || !strings.Contains(err.Error(), "messages-000000") {
+	if err := client.Restore(t.Context(), dir, index.Project(project), project); err == nil || !strings.Contains(err.Error(), "messages-000000") {
 		t.Errorf("a damaged backup is restored: %v", err)
 	}
 	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 {
@@ -284,7 +284,7 @@ func TestOnlyTheKeysOfTheClusterOpenIt(t *testing.T) {
 	client, _ := serve(t, s, nil)
 	other, _ := serve(t, s, nil)
 	other.URL = client.URL
-	if _, err := other.Take(t.Context(), backup.Folder(t.TempDir()), "1", nil); err == nil || !strings.Contains(err.Error(), "401") {
+	if _, err := other.Take(t.Context(), backup.Dir(t.TempDir()), "1", nil); err == nil || !strings.Contains(err.Error(), "401") {
 		t.Errorf("with the keys of another cluster the answer is %v, want 401", err)
 	}
 	for _, header := range []string{"", "Bearer x", "DMS-Backup", "DMS-Backup x", "DMS-Backup !", "DMS-Backup " + strings.Repeat("A", 200)} {
@@ -293,15 +293,15 @@ func TestOnlyTheKeysOfTheClusterOpenIt(t *testing.T) {
 			t.Fatal(err)
 		}
 		r.Header.Set("Authorization", header)
-		answer, err := (&http.Client{CheckRedirect: testkit.NoRedirect}).Do(r)
+		response, err := (&http.Client{CheckRedirect: testkit.NoRedirect}).Do(r)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if answer.Body.Close(); answer.StatusCode != http.StatusUnauthorized {
-			t.Errorf("%q is answered %d, want 401", header, answer.StatusCode)
+		if response.Body.Close(); response.StatusCode != http.StatusUnauthorized {
+			t.Errorf("%q is answered %d, want 401", header, response.StatusCode)
 		}
 	}
-	if _, err := backup.Reach(backup.Address{URL: "http://dms.example.com", KeysFolder: t.TempDir()}); err == nil {
+	if _, err := backup.Reach(backup.Address{URL: "http://dms.example.com", KeysDir: t.TempDir()}); err == nil {
 		t.Error("messages would travel in plain text")
 	}
 }
@@ -309,11 +309,11 @@ func TestOnlyTheKeysOfTheClusterOpenIt(t *testing.T) {
 func TestWhatIsRefusedIsNotAskedAgain(t *testing.T) {
 	s := &service{n: 1}
 	client, _ := serve(t, s, nil)
-	if _, err := client.Take(t.Context(), backup.Folder(t.TempDir()), "1", []tenancy.ProjectID{"0" + project[1:]}); err == nil {
+	if _, err := client.Take(t.Context(), backup.Dir(t.TempDir()), "1", []tenancy.ProjectID{"0" + project[1:]}); err == nil {
 		t.Error("a project that is not there is backed up")
 	}
 	index := backup.Project{ID: project, Name: "another"}
-	if err := client.Restore(t.Context(), backup.Folder(t.TempDir()), &index, project); err == nil || !strings.Contains(err.Error(), "another") {
+	if err := client.Restore(t.Context(), backup.Dir(t.TempDir()), &index, project); err == nil || !strings.Contains(err.Error(), "another") {
 		t.Errorf("the error is %v, want that of the service", err)
 	}
 }

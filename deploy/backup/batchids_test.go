@@ -30,15 +30,15 @@ func restoredBatchIDs(t *testing.T, s *shop) {
 		}
 		return ""
 	})
-	folder, p := s.backUp()
+	dir, p := s.backUp()
 	if index, err := s.backUpUnencrypted(); err != nil || index.Format != 5 {
 		t.Fatalf("the backup is %+v, %v; want format 5", index, err)
 	}
 
 	whole, single := newShop(t, s.cluster), newShop(t, s.cluster)
-	must(t, whole.client.Restore(t.Context(), folder, p, whole.id))
+	must(t, whole.client.Restore(t.Context(), dir, p, whole.id))
 	single.create()
-	must(t, single.restoreQueue(single.client, folder, p, "bulk", ""))
+	must(t, single.restoreQueue(single.client, dir, p, "bulk", ""))
 	for name, to := range map[string]*shop{"original": s, "project": whole, "queue": single} {
 		var stored withIDs
 		to.Must(200, "GET", to.queues()["bulk"]+"/messages?limit=12&from_sequence="+strconv.Itoa(sequence), "", &stored)

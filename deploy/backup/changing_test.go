@@ -50,10 +50,10 @@ func TestBackupBesideChangingQueues(t *testing.T) {
 }
 
 // askRest answers for a cluster whose queues are empty whenever a test lets them hibernate.
-func (w *world) askRest(_ context.Context, q mapping.RestQuestion) ([]mapping.Rest, error) {
-	answer := w.broker.Rest(q)
-	answer.Replicas = make([]mapping.Replica, schema.Replicas)
-	return []mapping.Rest{answer}, nil
+func (w *world) askRest(_ context.Context, q mapping.IdleCheckRequest) ([]mapping.IdleCheckResponse, error) {
+	response := w.broker.CheckIdle(q)
+	response.Replicas = make([]mapping.Replica, schema.Replicas)
+	return []mapping.IdleCheckResponse{response}, nil
 }
 
 // newQueue creates a queue with a group for SQS clients.
@@ -62,7 +62,7 @@ func (w *world) newQueue() (g domain.GroupRef) {
 	q, err := w.broker.CreateQueue(w.t.Context(), w.project.ID, domain.NewQueue{Name: fmt.Sprint("q", w.sent), Mode: domain.Normal, MaxConsumeCount: 1, Keep: domain.KeepUnread})
 	must(w.t, err)
 	g.QueueRef = q.Ref
-	g.Group, err = w.broker.MakeSQSGroup(w.t.Context(), q.Ref)
+	g.Group, err = w.broker.CreateSQSGroup(w.t.Context(), q.Ref)
 	must(w.t, err)
 	return g
 }
@@ -75,7 +75,7 @@ func (w *world) setAttribute(g domain.GroupRef, name, value string) {
 
 func (w *world) hibernate(g domain.GroupRef) {
 	testkit.Eventually(w.t, func() (string, bool) {
-		asleep, err := w.broker.Sleep(w.t.Context(), g.QueueRef, 0)
+		asleep, err := w.broker.Hibernate(w.t.Context(), g.QueueRef, 0)
 		return fmt.Sprint("not hibernated: ", err), asleep
 	})
 }

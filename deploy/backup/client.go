@@ -19,8 +19,8 @@ type Client struct {
 	Credential *Credential
 	// Key encrypts the backups that the client takes. If it is nil, they are unencrypted.
 	Key *Key
-	// Tell receives progress lines and notices for the operator.
-	Tell func(string)
+	// Notify receives progress lines and notices for the operator.
+	Notify func(string)
 	// Hold makes RestoreProject leave the project held: it calls no endpoint until an operator activates it.
 	Hold bool
 
@@ -32,11 +32,11 @@ type Client struct {
 	patient bool // the node may work on a request for long; see watchdog.watch
 }
 
-// errRefused says that another try would have the same answer.
-var errRefused = errors.New("rejected")
+// errRejected says that another try would have the same answer.
+var errRejected = errors.New("rejected")
 
 // isFinal reports whether retrying a request is pointless.
-func isFinal(err error) bool { return errors.Is(err, errRefused) || errors.Is(err, ErrUnresponsive) }
+func isFinal(err error) bool { return errors.Is(err, errRejected) || errors.Is(err, ErrUnresponsive) }
 
 // withPatience returns a client for the requests of a restore or a freeze.
 func (c *Client) withPatience() *Client {
@@ -76,30 +76,30 @@ func (c *Client) do(ctx context.Context, method, path string, body io.Reader) (*
 	if err != nil {
 		return nil, err
 	}
-	answer, err := c.sendWatched(r, c.patient)
-	if err != nil || answer.StatusCode == http.StatusOK {
-		return answer, err
+	response, err := c.sendWatched(r, c.patient)
+	if err != nil || response.StatusCode == http.StatusOK {
+		return response, err
 	}
-	defer answer.Body.Close() //nolint:errcheck // it is of no use any more
-	if answer.StatusCode == http.StatusUnauthorized && answer.Header.Get(protocolHeader) == "" {
-		return nil, fmt.Errorf("%w: %w", errRefused, errOldNode)
+	defer response.Body.Close() //nolint:errcheck // it is of no use any more
+	if response.StatusCode == http.StatusUnauthorized && response.Header.Get(protocolHeader) == "" {
+		return nil, fmt.Errorf("%w: %w", errRejected, errOldNode)
 	}
-	if answer.StatusCode == http.StatusMethodNotAllowed { // an earlier version takes an unknown operation for the name of a stream
-		return nil, fmt.Errorf("%w: %s: %w", errRefused, answer.Status, errors.ErrUnsupported)
+	if response.StatusCode == http.StatusMethodNotAllowed { // an earlier version takes an unknown operation for the name of a stream
+		return nil, fmt.Errorf("%w: %s: %w", errRejected, response.Status, errors.ErrUnsupported)
 	}
 	var why struct {
 		Message string `json:"detail"`
 	}
-	text, err := io.ReadAll(io.LimitReader(answer.Body, 1<<16))
+	text, err := io.ReadAll(io.LimitReader(response.Body, 1<<16))
 	if err == nil && json.Unmarshal(text, &why) != nil || why.Message == "" {
 		why.Message = "the response is not from a DMS node"
 	}
-	err = fmt.Errorf("%s: %s", answer.Status, why.Message)
-	if answer.StatusCode == http.StatusUnauthorized {
+	err = fmt.Errorf("%s: %s", response.Status, why.Message)
+	if response.StatusCode == http.StatusUnauthorized {
 		err = unauthorized{err}
 	}
-	if answer.StatusCode < http.StatusInternalServerError {
-		err = fmt.Errorf("%w: %w", errRefused, err)
+	if response.StatusCode < http.StatusInternalServerError {
+		err = fmt.Errorf("%w: %w", errRejected, err)
 	}
 	return nil, err
 }
@@ -118,12 +118,12 @@ func (c *Client) ask(ctx context.Context, method, path string, in, out any) erro
 
 // exchange sends a request and decodes the JSON response.
 func (c *Client) exchange(ctx context.Context, method, path string, body io.Reader, out any) error {
-	answer, err := c.do(ctx, method, path, body)
+	response, err := c.do(ctx, method, path, body)
 	if err != nil {
 		return err
 	}
-	defer answer.Body.Close() //nolint:errcheck // it was read
-	return json.NewDecoder(answer.Body).Decode(out)
+	defer response.Body.Close() //nolint:errcheck // it was read
+	return json.NewDecoder(response.Body).Decode(out)
 }
 
 // noRedirect keeps a client from sending credentials to the destination of a redirect.

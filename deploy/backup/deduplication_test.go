@@ -17,7 +17,7 @@ func TestARestoreKeepsTheDeduplicationWindow(t *testing.T) {
 	create := func(name string, retention time.Duration) domain.QueueRef {
 		q, err := w.broker.CreateQueue(t.Context(), w.project.ID, domain.NewQueue{Name: name, Mode: domain.FIFO, KeepFor: retention, SQS: map[string]string{}})
 		must(t, err)
-		_, err = w.broker.MakeSQSGroup(t.Context(), q.Ref)
+		_, err = w.broker.CreateSQSGroup(t.Context(), q.Ref)
 		must(t, err)
 		return q.Ref
 	}

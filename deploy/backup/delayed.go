@@ -34,7 +34,7 @@ func delayedID(m jsclient.Message) string { return m.Subject[strings.LastIndexBy
 
 func (v *Verified) indexDelayed(ctx context.Context) error {
 	s := v.stream(schema.DelayStream)
-	v.delayed = delayedIndex{read: s.Begun, byID: make(map[string][]*delayedEntry)}
+	v.delayed = delayedIndex{read: s.Started, byID: make(map[string][]*delayedEntry)}
 	return v.each(ctx, s, func(int64) {}, func(m jsclient.Message) error {
 		millis, _ := strconv.ParseInt(m.Header.Get(schema.HeaderDue), 10, 64) // without a time, the message is due
 		due, limit := time.UnixMilli(millis), maxDelayed

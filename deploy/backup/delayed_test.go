@@ -14,7 +14,7 @@ import (
 // savedProject returns a backup that holds each message as the only one of its stream.
 func savedProject(t *testing.T, ended time.Time, configs []jetstream.StreamConfig, messages []jsclient.Message) (Store, *Project) {
 	t.Helper()
-	folder, p := Folder(t.TempDir()), &Project{Ended: ended}
+	dir, p := Dir(t.TempDir()), &Project{Ended: ended}
 	for i, m := range messages {
 		w := newPartWriter()
 		m.Seq = 1
@@ -23,12 +23,12 @@ func savedProject(t *testing.T, ended time.Time, configs []jetstream.StreamConfi
 		if err != nil || failed != nil {
 			t.Fatal(err, failed)
 		}
-		if err := folder.Write(t.Context(), fileName(i), part); err != nil {
+		if err := dir.Write(t.Context(), fileName(i), part); err != nil {
 			t.Fatal(err)
 		}
-		p.Streams = append(p.Streams, &Stream{Config: configs[i], First: 1, Last: 1, Begun: ended, Parts: []Part{{File: i, Size: int64(len(part)), Sum: sum(part), Last: 1}}})
+		p.Streams = append(p.Streams, &Stream{Config: configs[i], First: 1, Last: 1, Started: ended, Parts: []Part{{File: i, Size: int64(len(part)), Sum: sum(part), Last: 1}}})
 	}
-	return folder, p
+	return dir, p
 }
 
 func TestADelayedMessageIsRestoredExactlyOnce(t *testing.T) {

@@ -10,15 +10,15 @@ func restoredPolicies(t *testing.T, s *shop) {
 	s.Must(201, "POST", "/queues", `{"name":"paced"}`, nil)
 	s.Must(201, "POST", s.queues()["paced"]+"/groups", `{"groups":[{"name":"g",`+policy+`}]}`, nil)
 	s.send(s.queues()["paced"], "held")
-	folder, p := s.backUp()
+	dir, p := s.backUp()
 	if index, err := s.backUpUnencrypted(); err != nil || index.Format != 5 {
 		t.Fatalf("the backup is %+v, %v; want format 5", index, err)
 	}
 
 	whole, single := newShop(t, s.cluster), newShop(t, s.cluster)
-	must(t, whole.client.Restore(t.Context(), folder, p, whole.id))
+	must(t, whole.client.Restore(t.Context(), dir, p, whole.id))
 	single.create()
-	must(t, single.restoreQueue(single.client, folder, p, "paced", ""))
+	must(t, single.restoreQueue(single.client, dir, p, "paced", ""))
 	for _, to := range []*shop{whole, single} {
 		queue, group := to.find("paced")
 		contains(t, get(to.Caller, queue+"/groups"), policy)

@@ -87,15 +87,15 @@ func TestBackupFilesRevealNoContent(t *testing.T) {
 		return slices.DeleteFunc(slices.Clone(secrets), func(secret string) bool { return !bytes.Contains(text, []byte(secret)) })
 	}
 
-	for name, backUp := range map[string]func(*backup.Client, backup.Folder) error{
-		"ordinary": func(c *backup.Client, to backup.Folder) error {
+	for name, backUp := range map[string]func(*backup.Client, backup.Dir) error{
+		"ordinary": func(c *backup.Client, to backup.Dir) error {
 			_, err := c.Take(ctx, to, "test", nil)
 			return err
 		},
-		"followed": func(c *backup.Client, to backup.Folder) error { return backup.NewFollower(c, to, time.Hour).Pass(ctx) },
+		"followed": func(c *backup.Client, to backup.Dir) error { return backup.NewFollower(c, to, time.Hour).Pass(ctx) },
 	} {
 		plain, encrypted := t.TempDir(), t.TempDir()
-		must(t, errors.Join(backUp(unencrypted(s.client), backup.Folder(plain)), backUp(s.client, backup.Folder(encrypted))))
+		must(t, errors.Join(backUp(unencrypted(s.client), backup.Dir(plain)), backUp(s.client, backup.Dir(encrypted))))
 		if got := found(plain); !slices.Equal(got, secrets) {
 			t.Errorf("%s: in an unencrypted backup, the search finds only %q", name, got)
 		}
@@ -106,7 +106,7 @@ func TestBackupFilesRevealNoContent(t *testing.T) {
 
 	via, searched := t.TempDir(), false
 	destination := newShop(t, nodetest.Start(t))
-	_, err := backup.Move{From: s.client, To: destination.client, Project: s.id, Via: via, IgnoreWarnings: true, Tell: func(line string) {
+	_, err := backup.Move{From: s.client, To: destination.client, Project: s.id, Via: via, IgnoreWarnings: true, Notify: func(line string) {
 		if strings.HasPrefix(line, "[4/5]") {
 			if searched = len(readable(t, via)) > 0; len(found(via)) > 0 {
 				t.Errorf("the staging of a move reveals %q", found(via))
@@ -127,57 +127,57 @@ func TestAnUnfinishedBackupIsEncryptedAndStaysSo(t *testing.T) {
 		if !encrypted {
 			first, second = second, first
 		}
-		folder := backup.Folder(t.TempDir())
-		if _, err := first.Take(t.Context(), noIndex{folder}, "1", nil); !errors.Is(err, errFull) {
+		dir := backup.Dir(t.TempDir())
+		if _, err := first.Take(t.Context(), noIndex{dir}, "1", nil); !errors.Is(err, errFull) {
 			t.Fatal(err)
 		}
 		for _, secret := range []string{"m500 m500", "access key"} {
-			if bytes.Contains(readable(t, string(folder)), []byte(secret)) == encrypted {
+			if bytes.Contains(readable(t, string(dir)), []byte(secret)) == encrypted {
 				t.Errorf("encrypted: %t; %q is readable: %[1]t", encrypted, secret)
 			}
 		}
-		_, err := second.Take(t.Context(), folder, "1", nil)
+		_, err := second.Take(t.Context(), dir, "1", nil)
 		contains(t, fmt.Sprint(err), "--unencrypted")
-		_, err = first.Take(t.Context(), folder, "1", nil)
+		_, err = first.Take(t.Context(), dir, "1", nil)
 		must(t, err)
-		restoreAll(t, first, &s.service, folder)
+		restoreAll(t, first, &s.service, dir)
 	}
 }
 
 func TestOnlyTheKeysReadOrChangeABackup(t *testing.T) {
 	s, ctx := &service{n: 100}, t.Context()
-	client, keysFolder := serve(t, s, nil)
+	client, keysDir := serve(t, s, nil)
 	stranger, _ := serve(t, s, nil)
-	folder := backup.Folder(t.TempDir())
-	_, err := client.Take(ctx, folder, "1", nil)
+	dir := backup.Dir(t.TempDir())
+	_, err := client.Take(ctx, dir, "1", nil)
 	must(t, err)
 
-	if _, err := backup.Open(ctx, folder, stranger.Key); !errors.Is(err, backup.ErrWrongKey) {
+	if _, err := backup.Open(ctx, dir, stranger.Key); !errors.Is(err, backup.ErrWrongKey) {
 		t.Errorf("with other keys: %v", err)
 	}
-	locked, err := backup.Open(ctx, folder, nil)
+	locked, err := backup.Open(ctx, dir, nil)
 	must(t, err)
-	must(t, backup.VerifyChecksums(ctx, folder, locked.Project(project), "", client.Tell))
-	if err := client.Restore(ctx, folder, locked.Project(project), project); !errors.Is(err, backup.ErrNoKey) {
+	must(t, backup.VerifyChecksums(ctx, dir, locked.Project(project), "", client.Notify))
+	if err := client.Restore(ctx, dir, locked.Project(project), project); !errors.Is(err, backup.ErrNoKey) {
 		t.Errorf("a restore without keys: %v", err)
 	}
 
 	for _, kind := range []keyring.Rotated{keyring.Sealing, keyring.Store} {
-		_, err := keyring.Rotate(keysFolder, kind)
+		_, err := keyring.Rotate(keysDir, kind)
 		must(t, err)
 	}
-	stranger.Key, err = backup.LoadKey(keysFolder)
+	stranger.Key, err = backup.LoadKey(keysDir)
 	must(t, err)
-	restoreAll(t, stranger, s, folder)
+	restoreAll(t, stranger, s, dir)
 
-	index, err := folder.Read(ctx, "backup.json", 0, 1<<20)
+	index, err := dir.Read(ctx, "backup.json", 0, 1<<20)
 	must(t, err)
 	index = regexp.MustCompile(`"index_sum":"\w+"`).ReplaceAll(index, []byte(`"index_sum":""`))
 	for name, edit := range map[string][2]string{
 		"dropped parts": {`"parts":\[.*?\]`, `"parts":[]`}, "changed limit": {`"queues":0`, `"queues":9`}, "removed MAC": {`"index_mac":"\w+",`, ``},
 	} {
-		must(t, folder.Write(ctx, "backup.json", regexp.MustCompile(edit[0]).ReplaceAll(index, []byte(edit[1]))))
-		_, err = backup.Open(ctx, folder, client.Key)
+		must(t, dir.Write(ctx, "backup.json", regexp.MustCompile(edit[0]).ReplaceAll(index, []byte(edit[1]))))
+		_, err = backup.Open(ctx, dir, client.Key)
 		contains(t, fmt.Sprint(name, err), "authentication failed")
 	}
 }
@@ -196,7 +196,7 @@ func TestAFollowerEncryptsAnUnencryptedLocation(t *testing.T) {
 				s.send(1, project, other)
 				must(t, plain.Pass(ctx))
 			}
-			isReadable := func() bool { return bytes.Contains(readable(t, string(s.store.Folder)), []byte("Nats-Msg-Id")) }
+			isReadable := func() bool { return bytes.Contains(readable(t, string(s.store.Dir)), []byte("Nats-Msg-Id")) }
 			if !isReadable() {
 				t.Fatal("the search finds no message in the unencrypted location")
 			}

@@ -152,9 +152,9 @@ func TestAStoreThatHangsEndsTheCommand(t *testing.T) {
 	// Like a file on a hung network mount, a FIFO blocks the call that opens it.
 	fifo := filepath.Join(t.TempDir(), "backup.json")
 	must(t, syscall.Mkfifo(fifo, 0o600))
-	folder, err := backup.OpenStore(filepath.Dir(fifo))
+	dir, err := backup.OpenStore(filepath.Dir(fifo))
 	must(t, err)
-	_, err = backup.Open(ctx, folder, client.Key)
+	_, err = backup.Open(ctx, dir, client.Key)
 	wantUnresponsive(t, "directory", err)
 	must(t, os.WriteFile(fifo, nil, 0o600)) // ends the blocked call
 }
@@ -177,10 +177,10 @@ func TestAFrozenNodeEndsTheCommand(t *testing.T) {
 				h.ServeHTTP(w, r)
 			})
 		})
-		folder := backup.Folder(t.TempDir())
-		index, err := client.Take(ctx, folder, "1", nil)
+		dir := backup.Dir(t.TempDir())
+		index, err := client.Take(ctx, dir, "1", nil)
 		if err == nil {
-			err = client.Restore(ctx, folder, index.Project(project), project)
+			err = client.Restore(ctx, dir, index.Project(project), project)
 		}
 		if wantUnresponsive(t, name, err); name == "list" {
 			_, err = client.Projects(ctx) // the first request of a move
@@ -208,15 +208,15 @@ func TestASlowNodeThatRespondsIsAwaitedOrRetried(t *testing.T) {
 			h.ServeHTTP(w, r)
 		})
 	})
-	client.Tell = func(line string) {
+	client.Notify = func(line string) {
 		if strings.Contains(line, "still waiting") && len(waited) == 0 {
 			waited <- struct{}{}
 		}
 	}
-	folder := backup.Folder(t.TempDir())
-	_, err := client.Take(t.Context(), folder, "1", nil)
+	dir := backup.Dir(t.TempDir())
+	_, err := client.Take(t.Context(), dir, "1", nil)
 	must(t, err)
-	restoreAll(t, client, s, folder)
+	restoreAll(t, client, s, dir)
 }
 
 // followUntilExit calls change after the first pass, and returns the error with which the follower ends.
@@ -247,7 +247,7 @@ func TestAFollowerExitsWhenItsS3KeyIsWithdrawn(t *testing.T) {
 
 func TestAFollowerExitsWhenTheCertificateIsRenewed(t *testing.T) {
 	s := &site{t: t, service: service{n: 5}, reported: make(map[tenancy.ProjectID]time.Time)}
-	node, keysFolder := serve(t, s, nil)
+	node, keysDir := serve(t, s, nil)
 	target, err := url.Parse(node.URL)
 	must(t, err)
 	var current atomic.Pointer[tls.Certificate]
@@ -265,11 +265,11 @@ func TestAFollowerExitsWhenTheCertificateIsRenewed(t *testing.T) {
 	api.StartTLS()
 	defer api.Close()
 	start := func() *backup.Client {
-		client, err := backup.Reach(backup.Address{URL: api.URL, KeysFolder: keysFolder, CertFile: file})
+		client, err := backup.Reach(backup.Address{URL: api.URL, KeysDir: keysDir, CertFile: file})
 		must(t, err)
 		return client
 	}
-	folder := backup.Folder(t.TempDir())
-	contains(t, fmt.Sprint(s.followUntilExit(start(), folder, func() { renew(); api.CloseClientConnections() })), "certificate", "a restart loads")
-	must(t, backup.NewFollower(start(), folder, time.Hour).Pass(t.Context()))
+	dir := backup.Dir(t.TempDir())
+	contains(t, fmt.Sprint(s.followUntilExit(start(), dir, func() { renew(); api.CloseClientConnections() })), "certificate", "a restart loads")
+	must(t, backup.NewFollower(start(), dir, time.Hour).Pass(t.Context()))
 }

@@ -37,7 +37,7 @@ type follower struct {
 	interval time.Duration
 
 	owner         *owner    // nil until the location is claimed
-	begun         time.Time // when a follower first claimed the location
+	started       time.Time // when a follower first claimed the location
 	finished      bool      // the location has an indexName
 	converting    bool      // some copies still have unencrypted data
 	projects      map[tenancy.ProjectID]*followed
@@ -127,10 +127,10 @@ func (f *follower) report(ctx context.Context, subject string, err error) {
 	case ctx.Err() != nil: // the follower is stopping, and retries nothing
 	case err != nil && err.Error() != last:
 		f.problems[subject] = err.Error()
-		f.Tell(fmt.Sprintf("%s failed, and will be retried: %v", subject, err))
+		f.Notify(fmt.Sprintf("%s failed, and will be retried: %v", subject, err))
 	case err == nil && last != "":
 		delete(f.problems, subject)
-		f.Tell(subject + " succeeded again")
+		f.Notify(subject + " succeeded again")
 	}
 }
 
@@ -175,7 +175,7 @@ func (f *follower) begin(ctx context.Context) (start passStart, err error) {
 		return start, fmt.Errorf("%w: %w", errStopped, err)
 	}
 	switch {
-	case errors.Is(err, errRefused):
+	case errors.Is(err, errRejected):
 		return start, fmt.Errorf("%w (following requires nodes of version 0.6.0 or later)", err)
 	case err != nil:
 		return start, err
@@ -185,7 +185,7 @@ func (f *follower) begin(ctx context.Context) (start passStart, err error) {
 		if err := f.claim(ctx, start.Instance); err != nil {
 			return start, err
 		}
-		f.Tell(fmt.Sprintf("following %s in %s, every %s", f.URL, f.to, f.interval))
+		f.Notify(fmt.Sprintf("following %s in %s, every %s", f.URL, f.to, f.interval))
 		f.report(ctx, "cleanup", f.sweep(ctx)) // also if no pass ever completes
 		return start, nil
 	case f.owner.Instance != start.Instance:
@@ -247,7 +247,7 @@ func (f *follower) accept(ctx context.Context, pass *projectPass) {
 	}
 	switch {
 	case pass.err == nil && state.good == nil:
-		f.Tell(fmt.Sprintf("%s: copied", describe(p.ID, p.Name)))
+		f.Notify(fmt.Sprintf("%s: copied", describe(p.ID, p.Name)))
 		fallthrough
 	case pass.err == nil:
 		*state = followed{good: p}
@@ -285,7 +285,7 @@ func (f *follower) commit(ctx context.Context, start passStart) error {
 
 // index lists the projects, and forgets those that were deleted long ago.
 func (f *follower) index(start passStart) *Index {
-	x := &Index{Follower: f.owner, Version: f.version, Begun: f.begun, Ended: time.Now().UTC(), Revocations: start.Revocations}
+	x := &Index{Follower: f.owner, Version: f.version, Started: f.started, Ended: time.Now().UTC(), Revocations: start.Revocations}
 	names, known := make(map[tenancy.ProjectID]string), make(map[tenancy.ProjectID]bool)
 	for _, p := range start.Projects {
 		names[p.ID], known[p.ID] = p.Name, true

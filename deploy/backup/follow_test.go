@@ -30,12 +30,12 @@ type instance struct{ recreated atomic.Int64 }
 func (i *instance) Instance(context.Context) (string, error) {
 	return fmt.Sprint("cluster ", i.recreated.Load()), nil
 }
-func (*instance) KnownProjects() []tenancy.ProjectID                                 { return nil }
-func (*instance) NoteBackups(context.Context, map[tenancy.ProjectID]time.Time) error { return nil }
+func (*instance) KnownProjects() []tenancy.ProjectID                                   { return nil }
+func (*instance) RecordBackups(context.Context, map[tenancy.ProjectID]time.Time) error { return nil }
 
 // hookedStore counts the written bytes, and lets a test fail writes.
 type hookedStore struct {
-	backup.Folder
+	backup.Dir
 	written atomic.Int64
 	fail    func(name string) (stored bool, err error)
 }
@@ -47,7 +47,7 @@ func (s *hookedStore) Write(ctx context.Context, name string, data []byte) (err 
 	}
 	if stored {
 		s.written.Add(int64(len(data)))
-		err = errors.Join(err, s.Folder.Write(ctx, name, data))
+		err = errors.Join(err, s.Dir.Write(ctx, name, data))
 	}
 	return err
 }
@@ -84,7 +84,7 @@ type siteProject struct {
 const other = "0" + "f14e45fceea167a5a36dedd4bea2543"
 
 func newSite(t *testing.T) *site {
-	s := &site{service: service{n: 5}, t: t, store: &hookedStore{Folder: backup.Folder(t.TempDir())}, reported: make(map[tenancy.ProjectID]time.Time)}
+	s := &site{service: service{n: 5}, t: t, store: &hookedStore{Dir: backup.Dir(t.TempDir())}, reported: make(map[tenancy.ProjectID]time.Time)}
 	s.projects = map[tenancy.ProjectID]*siteProject{project: {first: 1, last: 3}, other: {first: 1, last: 3}}
 	s.client, _ = serve(t, s, nil)
 	return s
@@ -119,7 +119,7 @@ func (s *site) KnownProjects() []tenancy.ProjectID {
 	return slices.Collect(maps.Keys(s.projects))
 }
 
-func (s *site) NoteBackups(_ context.Context, asOf map[tenancy.ProjectID]time.Time) error {
+func (s *site) RecordBackups(_ context.Context, asOf map[tenancy.ProjectID]time.Time) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	maps.Copy(s.reported, asOf)
@@ -180,11 +180,11 @@ type lasts = map[tenancy.ProjectID]uint64
 
 // files returns the content of each file of the location.
 func (s *site) files() map[string]string {
-	entries, err := os.ReadDir(string(s.store.Folder))
+	entries, err := os.ReadDir(string(s.store.Dir))
 	must(s.t, err)
 	all := make(map[string]string)
 	for _, e := range entries {
-		data, err := os.ReadFile(filepath.Join(string(s.store.Folder), e.Name()))
+		data, err := os.ReadFile(filepath.Join(string(s.store.Dir), e.Name()))
 		must(s.t, err)
 		all[e.Name()] = string(data)
 	}
@@ -419,7 +419,7 @@ func TestAStoppedFollowerAnnouncesNoRetry(t *testing.T) {
 			ctx, stop := context.WithCancel(t.Context())
 			defer stop()
 			arrange(s, stop)
-			s.client.Tell = func(line string) {
+			s.client.Notify = func(line string) {
 				if strings.Contains(line, "retried") {
 					t.Error(line)
 				}

@@ -29,21 +29,21 @@ func updatedBackup(t *testing.T, s *shop) {
 	queue, group := s.create().makeQueue("large")
 	s.send(queue, "consumed", randomText(100_000))
 	s.expect(group, "messages", "success", "consumed")
-	folder, first := s.backUp()
+	dir, first := s.backUp()
 	s.fill()
-	counted := &hookedStore{Folder: folder}
+	counted := &hookedStore{Dir: dir}
 	index, err := s.client.Update(t.Context(), counted, "test")
 	must(t, err)
 	if p := index.Project(s.id); !p.AsOf().After(first.Ended) || counted.written.Load() > 60_000 {
 		t.Errorf("the update is as of %s, and wrote %d bytes", p.AsOf(), counted.written.Load())
 	}
-	s.replaceFrom(folder)
+	s.replaceFrom(dir)
 	s.check()
 	s.expect(group, "messages", "success", randomText(100_000))
 }
 
 func followedProject(t *testing.T, s *shop) {
-	ctx, counted := t.Context(), &hookedStore{Folder: backup.Folder(t.TempDir())}
+	ctx, counted := t.Context(), &hookedStore{Dir: backup.Dir(t.TempDir())}
 	follower := backup.NewFollower(s.client, counted, time.Hour, s.id)
 	pass := func() (written int64) {
 		counted.written.Store(0)
@@ -71,7 +71,7 @@ func followedProject(t *testing.T, s *shop) {
 	if n := strings.Count(get(s.Caller, "/audit"), backup.ActionBackup); n != 1 {
 		t.Errorf("the audit trail has %d records of the follower, want 1", n)
 	}
-	s.replaceFrom(counted.Folder)
+	s.replaceFrom(counted.Dir)
 	s.check()
 	contains(t, get(s.Caller, queue+"/messages?source=delayed"), "kept")
 	if delayed := get(s.Caller, purged+"/messages?source=delayed"); strings.Contains(delayed, "gone") {
@@ -87,19 +87,19 @@ func (s *shop) makeQueue(name string) (queue, group string) {
 
 // followedAcrossRestore has a restore give the sequences of copied messages to other messages.
 func followedAcrossRestore(t *testing.T, s *shop) {
-	queue, group := s.create().MakeQueue()
+	queue, group := s.create().CreateQueue()
 	s.send(queue, "first")
 	nightly, _ := s.backUp()
 	s.send(queue, "undone")
-	folder := backup.Folder(t.TempDir())
-	follower := backup.NewFollower(s.client, folder, time.Hour, s.id)
+	dir := backup.Dir(t.TempDir())
+	follower := backup.NewFollower(s.client, dir, time.Hour, s.id)
 	must(t, follower.Pass(t.Context()))
 	s.replaceFrom(nightly)
 	s.send(queue, "second", "third")
 	s.admin.Must(200, "POST", "/projects/"+string(s.id)+"/freeze", "", nil) // a frozen project is copied too
 	must(t, follower.Pass(t.Context()))
 	s.admin.Must(200, "POST", "/projects/"+string(s.id)+"/unfreeze", "", nil)
-	s.replaceFrom(folder)
+	s.replaceFrom(dir)
 	s.expect(group, "messages", "success", "first", "second", "third")
 }
 
@@ -117,14 +117,14 @@ func backupAge(t *testing.T, s *shop) {
 		}
 		return seconds, m != nil
 	}
-	s.create().MakeQueue()
+	s.create().CreateQueue()
 	if _, exported := age(); exported {
 		t.Error("a project without a backup has an age")
 	}
 	for name, backUp := range map[string]func(){
 		"backup": func() { s.backUp() },
 		"pass": func() {
-			must(t, backup.NewFollower(s.client, backup.Folder(t.TempDir()), time.Hour, s.id).Pass(t.Context()))
+			must(t, backup.NewFollower(s.client, backup.Dir(t.TempDir()), time.Hour, s.id).Pass(t.Context()))
 		},
 	} {
 		began := time.Now()

@@ -40,6 +40,6 @@ func (f *follower) encryptKept(ctx context.Context) {
 		f.converting = f.converting || state.good.hasPlainData()
 	}
 	if !f.converting {
-		f.Tell(fmt.Sprintf("all projects in %s are encrypted; the unencrypted files are deleted in about %s", f.to, max(f.sweeper.keep, keepUnused).Round(time.Minute)))
+		f.Notify(fmt.Sprintf("all projects in %s are encrypted; the unencrypted files are deleted in about %s", f.to, max(f.sweeper.keep, keepUnused).Round(time.Minute)))
 	}
 }

@@ -23,7 +23,7 @@ func (x *Index) content() string {
 	timeless.Ended, timeless.Projects = time.Time{}, nil
 	for _, p := range x.Projects {
 		p = new(*p)
-		p.Begun, p.Ended = time.Time{}, time.Time{}
+		p.Started, p.Ended = time.Time{}, time.Time{}
 		timeless.Projects = append(timeless.Projects, p)
 	}
 	return sum(jsclient.JSON(timeless))
@@ -51,7 +51,7 @@ func (f *follower) storeIndex(ctx context.Context, index *Index) error {
 // storeTimes records the last idle pass when the cluster is lost or the follower stops, so that a restore reports the exact time.
 // If it fails, the location only appears older than it is.
 func (f *follower) storeTimes(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), jsclient.HoldFor)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), jsclient.FailoverTimeout)
 	defer cancel()
 	if f.stored.newer != nil && f.checkOwner(ctx) == nil {
 		_ = f.storeIndex(ctx, f.stored.newer)

@@ -116,7 +116,7 @@ func (f *follower) markLost(file int) {
 	if f.sweeper.lost[file] {
 		return
 	}
-	f.Tell(fmt.Sprintf("warning: %s in %s is missing or corrupt; copying its streams again", fileName(file), f.to))
+	f.Notify(fmt.Sprintf("warning: %s in %s is missing or corrupt; copying its streams again", fileName(file), f.to))
 	lost := map[int]bool{file: true}
 	maps.Copy(lost, f.sweeper.lost)
 	f.sweeper.lost = lost

@@ -16,14 +16,14 @@ import (
 
 // gather makes the present broker hold back its writes to all streams, as it does while a follower lags.
 func (w *world) gather() {
-	names := []string{schema.GroupsStream, schema.DeadStream, schema.DelayStream, schema.AsideStream}
+	names := []string{schema.GroupsStream, schema.DeadStream, schema.DelayStream, schema.SpillStream}
 	for _, g := range w.groups() {
 		names = append(names, schema.StreamName(g.Queue))
 	}
 	broker, ctx := w.broker, w.t.Context()
 	announce := func() {
 		for _, name := range names {
-			broker.GatherWrites(w.project.ID, name, 20*time.Millisecond)
+			broker.CoalesceWrites(w.project.ID, name, 20*time.Millisecond)
 		}
 	}
 	announce()

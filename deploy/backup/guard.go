@@ -29,7 +29,7 @@ const (
 type Guard struct {
 	Audit facade.Audit
 	// Spend marks a credential as used on all nodes, and reports whether this is its first use.
-	Spend             func(ctx context.Context, id string, life time.Duration) (bool, error)
+	Spend             func(ctx context.Context, id string, ttl time.Duration) (bool, error)
 	Proxies           ratelimit.Proxies
 	FailuresPerSecond int // rejected credentials per address; 0 means no limit
 }
@@ -87,7 +87,7 @@ func (h *server) firstUse(ctx context.Context, id string) bool {
 	if first := h.spent.add(id, spentFor); !first || h.Spend == nil {
 		return first
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), jsclient.HoldFor)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), jsclient.FailoverTimeout)
 	defer cancel()
 	first, err := h.Spend(ctx, id, spentFor)
 	if err != nil {
@@ -111,9 +111,9 @@ func (h *server) reject(w http.ResponseWriter, r *http.Request, action string, e
 		} else if source.IsValid() {
 			count.Source = source.String()
 		}
-		h.Audit.Note(audit.Service, audit.Refusal, count)
+		h.Audit.Note(audit.Service, audit.Rejection, count)
 	}
-	facade.Refuse(w, r, err)
+	facade.Reject(w, r, err)
 }
 
 // auditReady fails if a restore could not be recorded.
@@ -137,7 +137,7 @@ func (h *server) record(r *http.Request, action string, object audit.Object, out
 	if address := h.Proxies.Client(r); address.IsValid() {
 		record.Source = address.String()
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), jsclient.HoldFor)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), jsclient.FailoverTimeout)
 	defer cancel()
 	err := h.Audit.Write(ctx, audit.Service, record)
 	if closed := action == ActionStartRestore || action == ActionRestore && outcome != nil; !closed {

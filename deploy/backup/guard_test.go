@@ -17,14 +17,14 @@ import (
 func TestCredentialCoversTheBody(t *testing.T) {
 	s := &service{n: 10}
 	client, _ := serve(t, s, nil)
-	folder := backup.Folder(t.TempDir())
-	index, err := client.Take(t.Context(), folder, "1", nil)
+	dir := backup.Dir(t.TempDir())
+	index, err := client.Take(t.Context(), dir, "1", nil)
 	must(t, err)
 	for old, changed := range map[string]string{`"key":"K"`: `"key":"X"`, `"first":3`: `"first":4`} {
 		altered := intercepted(*client, func(_ *http.Request, body []byte) []byte { return bytes.Replace(body, []byte(old), []byte(changed), 1) })
-		contains(t, fmt.Sprint(altered.Restore(t.Context(), folder, index.Project(project), project)), "401", "signature")
+		contains(t, fmt.Sprint(altered.Restore(t.Context(), dir, index.Project(project), project)), "401", "signature")
 	}
-	restoreAll(t, backup.Legacy(*client), s, folder)
+	restoreAll(t, backup.Legacy(*client), s, dir)
 }
 
 type refusals struct {
@@ -33,7 +33,7 @@ type refusals struct {
 }
 
 func (r *refusals) Note(trail tenancy.ProjectID, kind audit.Kind, c audit.Count) {
-	if trail == audit.Service && kind == audit.Refusal {
+	if trail == audit.Service && kind == audit.Rejection {
 		r.counts = append(r.counts, c)
 	}
 }
@@ -60,6 +60,6 @@ func TestANodeThatKnowsOnlyProtocol1IsRejectedWithAdvice(t *testing.T) {
 	client, _ := serve(t, &service{n: 10}, func(http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) })
 	})
-	_, err := client.Take(t.Context(), backup.Folder(t.TempDir()), "1", nil)
+	_, err := client.Take(t.Context(), backup.Dir(t.TempDir()), "1", nil)
 	contains(t, fmt.Sprint(err), "back it up with that version")
 }

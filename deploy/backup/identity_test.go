@@ -28,7 +28,7 @@ func TestRestoredMessagesKeepTheirIDs(t *testing.T) {
 	}
 	restore := func(s *Stream, m jsclient.Message) jsclient.Message {
 		r := newRewriter(v)
-		if s.Config.Name != schema.AsideStream {
+		if s.Config.Name != schema.SpillStream {
 			r.rewrite(s, &m)
 			return m
 		}
@@ -47,7 +47,7 @@ func TestRestoredMessagesKeepTheirIDs(t *testing.T) {
 		subject string
 	}{
 		{queue, schema.MessageSubject(ref.Queue, nil)},
-		{&Stream{Config: schema.AsideConfig()}, schema.MessageSubject(ref.Queue, nil)},
+		{&Stream{Config: schema.SpillConfig()}, schema.MessageSubject(ref.Queue, nil)},
 		{&Stream{Config: schema.DeadConfig()}, schema.RedrivenSubject(ref, 3)},
 	} {
 		for _, c := range []struct {

@@ -22,8 +22,8 @@ import (
 // Format is the format of backups that all versions can restore.
 const Format = 1
 
-// formatAside is the format of backups that contain schema.AsideStream. Earlier versions would lose its messages.
-const formatAside = 2
+// formatSpill is the format of backups that contain schema.SpillStream. Earlier versions would lose its messages.
+const formatSpill = 2
 
 // formatPubSub is the format of backups that may contain topics, filters or targets. Earlier versions would ignore them.
 const formatPubSub = 3
@@ -62,7 +62,7 @@ type Index struct {
 	// Key identifies the key of an encrypted backup.
 	Key      *KeyID     `json:"key,omitempty"`
 	Version  string     `json:"version"` // of the program
-	Begun    time.Time  `json:"begun"`
+	Started  time.Time  `json:"begun"`
 	Ended    time.Time  `json:"ended,omitzero"`
 	Files    int        `json:"files"` // with parts of streams
 	Projects []*Project `json:"projects"`
@@ -90,7 +90,7 @@ type Project struct {
 	BoundOnly bool              `json:"bound_only,omitempty"`
 	PubSub    bool              `json:"pub_sub,omitempty"`
 	Delivery  bool              `json:"delivery,omitempty"`
-	Begun     time.Time         `json:"begun,omitzero"` // by the clock of the node; earlier versions set none
+	Started   time.Time         `json:"begun,omitzero"` // by the clock of the node; earlier versions set none
 	Ended     time.Time         `json:"ended,omitzero"` // by the clock of the node; zero while the backup goes on
 	Streams   []*Stream         `json:"streams"`
 	// Settings are records of the service about the project: access keys and alarms, with secrets that are sealed.
@@ -138,7 +138,7 @@ type Stream struct {
 	Last     uint64                 `json:"last"`
 	Messages uint64                 `json:"messages"` // about
 	Bytes    uint64                 `json:"bytes"`
-	Begun    time.Time              `json:"begun,omitzero"` // when it was read last, by the clock of the node
+	Started  time.Time              `json:"begun,omitzero"` // when it was read last, by the clock of the node
 	Created  time.Time              `json:"created,omitzero"`
 	Exact    mapping.ExactCopy      `json:"exact,omitzero"`
 	Parts    []Part                 `json:"parts,omitempty"`
@@ -194,7 +194,7 @@ func (p *Project) stream(name string) *Stream {
 }
 
 // AsOf returns the time before which the copy has every accepted message that was not settled.
-func (p *Project) AsOf() time.Time { return cmp.Or(p.Begun, p.Ended) }
+func (p *Project) AsOf() time.Time { return cmp.Or(p.Started, p.Ended) }
 
 // AsOf returns the time of the oldest project in the backup.
 func (x *Index) AsOf() time.Time {
@@ -212,8 +212,8 @@ func (x *Index) encode(key *Key) (_ []byte, err error) {
 	x.Format, x.Sum = Format, ""
 	for _, p := range x.Projects {
 		p.revocations, p.key = x.Revocations, key
-		if slices.ContainsFunc(p.Streams, func(s *Stream) bool { return s.Config.Name == schema.AsideStream && s.Last > 0 }) {
-			x.Format = max(x.Format, formatAside)
+		if slices.ContainsFunc(p.Streams, func(s *Stream) bool { return s.Config.Name == schema.SpillStream && s.Last > 0 }) {
+			x.Format = max(x.Format, formatSpill)
 		}
 		if p.PubSub {
 			x.Format = max(x.Format, formatPubSub)

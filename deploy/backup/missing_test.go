@@ -49,40 +49,40 @@ func failOneProject(t *testing.T, encrypted bool, partialFormat, completeFormat 
 	if !encrypted {
 		client = unencrypted(client)
 	}
-	folder := backup.Folder(t.TempDir())
-	_, err := client.Take(t.Context(), folder, "1", []tenancy.ProjectID{troubled})
+	dir := backup.Dir(t.TempDir())
+	_, err := client.Take(t.Context(), dir, "1", []tenancy.ProjectID{troubled})
 	contains(t, fmt.Sprint(err), "noisy")
-	_, err = backup.Open(t.Context(), folder, client.Key)
+	_, err = backup.Open(t.Context(), dir, client.Key)
 	contains(t, fmt.Sprint(err), "no finished backup")
 
 	for range 2 {
-		if _, err = client.Take(t.Context(), folder, "1", nil); !errors.Is(err, backup.ErrIncomplete) {
+		if _, err = client.Take(t.Context(), dir, "1", nil); !errors.Is(err, backup.ErrIncomplete) {
 			t.Fatal(err)
 		}
 		contains(t, err.Error(), troubled, "noisy", "journal pages are missing")
-		index, err := backup.Open(t.Context(), folder, client.Key)
+		index, err := backup.Open(t.Context(), dir, client.Key)
 		must(t, err)
 		if index.Format != partialFormat || len(index.Missing) != 1 || len(index.Projects) != 1 || index.Project(troubled) != nil {
 			t.Fatalf("the index is %+v; earlier versions read formats up to 3", index)
 		}
-		restoreAll(t, client, &s.service, folder)
+		restoreAll(t, client, &s.service, dir)
 	}
 
 	s.fails, s.asked = false, nil
-	index, err := client.Take(t.Context(), folder, "1", nil)
+	index, err := client.Take(t.Context(), dir, "1", nil)
 	must(t, err)
 	if index.Format != completeFormat || len(index.Projects) != 2 || len(s.asked) != 1 || s.asked[0][queue] == 0 {
 		t.Errorf("the completed backup is %+v, after the requests %v", index, s.asked)
 	}
-	_, err = backup.Verify(t.Context(), folder, index.Project(troubled), "", client.Tell)
+	_, err = backup.Verify(t.Context(), dir, index.Project(troubled), "", client.Notify)
 	must(t, err)
-	restoreAll(t, client, &s.service, folder)
+	restoreAll(t, client, &s.service, dir)
 }
 
 func TestAProjectThatIsDeletedDuringABackupIsNotMissing(t *testing.T) {
 	defer backup.Small()()
 	client, _ := serve(t, &troubledFirst{service: service{n: 10}, fails: true, deleted: true}, nil)
-	index, err := client.Take(t.Context(), backup.Folder(t.TempDir()), "1", nil)
+	index, err := client.Take(t.Context(), backup.Dir(t.TempDir()), "1", nil)
 	if err != nil || len(index.Projects) != 1 {
 		t.Errorf("the backup is %+v, %v", index, err)
 	}

@@ -31,8 +31,8 @@ type Move struct {
 	Version string // of the program
 	// IgnoreWarnings moves the project although some of its keys, alarms or targets will not work at the destination.
 	IgnoreWarnings bool
-	// Tell receives the steps of the move. The clients report their own progress.
-	Tell func(string)
+	// Notify receives the steps of the move. The clients report their own progress.
+	Notify func(string)
 }
 
 const (
@@ -56,7 +56,7 @@ func (m Move) Run(ctx context.Context) (paused time.Duration, err error) {
 	}
 	defer func() {
 		if failed := stage.close(); failed != nil {
-			m.Tell(fmt.Sprintf("warning: failed to delete the temporary backup: %v", failed))
+			m.Notify(fmt.Sprintf("warning: failed to delete the temporary backup: %v", failed))
 		}
 	}()
 	source, err := m.step(ctx, m.From, stepStatus, moveRequest{})
@@ -64,7 +64,7 @@ func (m Move) Run(ctx context.Context) (paused time.Duration, err error) {
 		return 0, err
 	}
 	if source.Move == tenancy.MoveDone {
-		m.Tell("the source has already been handed over")
+		m.Notify("the source has already been handed over")
 		return 0, m.activate(ctx, source.MovedTo)
 	}
 	copyID, frozenAt, err := m.handOver(ctx, withLimits(stage.folder), source)
@@ -76,7 +76,7 @@ func (m Move) Run(ctx context.Context) (paused time.Duration, err error) {
 }
 
 // handOver copies the project to the destination, and commits the move at the source.
-func (m Move) handOver(ctx context.Context, folder Store, source registry.Status) (copyID string, frozenAt time.Time, err error) {
+func (m Move) handOver(ctx context.Context, dir Store, source registry.Status) (copyID string, frozenAt time.Time, err error) {
 	if err := m.check(ctx, source); err != nil {
 		return "", frozenAt, err
 	}
@@ -84,9 +84,9 @@ func (m Move) handOver(ctx context.Context, folder Store, source registry.Status
 	from.temporary = true
 	to.incoming = &IncomingMove{Copy: rand.Text(), Source: source.RestoreID, Created: source.Created}
 
-	m.Tell("[1/5] copying the project")
-	index, err := from.Take(ctx, folder, m.Version, []tenancy.ProjectID{m.Project})
-	v, err := m.verify(ctx, folder, index, nil, err)
+	m.Notify("[1/5] copying the project")
+	index, err := from.Take(ctx, dir, m.Version, []tenancy.ProjectID{m.Project})
+	v, err := m.verify(ctx, dir, index, nil, err)
 	if err == nil {
 		err = m.reserve(ctx, &to, v)
 	}
@@ -94,7 +94,7 @@ func (m Move) handOver(ctx context.Context, folder Store, source registry.Status
 		return "", frozenAt, err
 	}
 
-	m.Tell(fmt.Sprintf("[2/5] freezing the source; expect a pause of about %s", expectedPause(v)))
+	m.Notify(fmt.Sprintf("[2/5] freezing the source; expect a pause of about %s", expectedPause(v)))
 	frozenAt = time.Now()
 	frozen, err := m.stepOnce(ctx, m.From, stepFreeze, moveRequest{})
 	if err != nil {
@@ -104,13 +104,13 @@ func (m Move) handOver(ctx context.Context, folder Store, source registry.Status
 		return "", frozenAt, errors.New("the project at the source was replaced during the move")
 	}
 
-	m.Tell("[3/5] copying the rest")
-	index, err = from.Update(ctx, folder, m.Version)
-	if v, err = m.verify(ctx, folder, index, v.preloaded, err); err != nil {
+	m.Notify("[3/5] copying the rest")
+	index, err = from.Update(ctx, dir, m.Version)
+	if v, err = m.verify(ctx, dir, index, v.preloaded, err); err != nil {
 		return "", frozenAt, err
 	}
 
-	m.Tell("[4/5] restoring at the destination")
+	m.Notify("[4/5] restoring at the destination")
 	if err := to.RestoreProject(ctx, v, m.Project, nil); err != nil {
 		return "", frozenAt, err
 	}
@@ -119,7 +119,7 @@ func (m Move) handOver(ctx context.Context, folder Store, source registry.Status
 		err = errors.New("another move or restore has replaced the copy at the destination")
 	}
 	if err == nil {
-		m.Tell("[5/5] activating the destination")
+		m.Notify("[5/5] activating the destination")
 		_, err = m.step(ctx, m.From, stepHandOver, moveRequest{Freeze: frozen.Freeze, Copy: to.copyID})
 	}
 	return to.copyID, frozenAt, err
@@ -142,7 +142,7 @@ func (m Move) check(ctx context.Context, source registry.Status) error {
 }
 
 // verify checks the backup that a pass has returned together with err.
-func (m Move) verify(ctx context.Context, folder Store, index *Index, preloaded []*Stream, err error) (*Verified, error) {
+func (m Move) verify(ctx context.Context, dir Store, index *Index, preloaded []*Stream, err error) (*Verified, error) {
 	if err != nil {
 		return nil, err
 	}
@@ -150,7 +150,7 @@ func (m Move) verify(ctx context.Context, folder Store, index *Index, preloaded 
 	if p == nil {
 		return nil, errors.New("the project was deleted at the source")
 	}
-	return verify(ctx, folder, p, "", preloaded, m.From.Tell)
+	return verify(ctx, dir, p, "", preloaded, m.From.Notify)
 }
 
 // reserve begins the restore before the source is frozen, and preloads the large queues. All checks of the destination thus precede
@@ -166,13 +166,13 @@ func (m Move) reserve(ctx context.Context, to *Client, v *Verified) error {
 		return fmt.Errorf("parts of the project would not work at the destination; fix that, or use --ignore-warnings:\n  %s", strings.Join(preview.Problems, "\n  "))
 	}
 	for _, line := range preview.Problems {
-		m.Tell("warning: " + line)
+		m.Notify("warning: " + line)
 	}
 	for _, line := range preview.Notices {
-		m.Tell("at the destination: " + line)
+		m.Notify("at the destination: " + line)
 	}
 	for _, line := range preview.Calls {
-		m.Tell("the destination will call " + line)
+		m.Notify("the destination will call " + line)
 	}
 	if err := m.From.requireFreezes(ctx); err != nil {
 		return err
@@ -188,8 +188,8 @@ func (m Move) reserve(ctx context.Context, to *Client, v *Verified) error {
 
 // preload uploads the large queues before the freeze, and returns their streams. A node of version 0.6.0 takes none.
 func (r *restoring) preload(ctx context.Context) (preloaded []*Stream, err error) {
-	if err := r.ask(ctx, http.MethodPut, preloadsPath, struct{}{}, &struct{}{}); errors.Is(err, errRefused) {
-		r.tell("the destination runs version 0.6.0, so all data is restored during the pause")
+	if err := r.ask(ctx, http.MethodPut, preloadsPath, struct{}{}, &struct{}{}); errors.Is(err, errRejected) {
+		r.notify("the destination runs version 0.6.0, so all data is restored during the pause")
 		return nil, nil
 	} else if errors.Is(err, ErrUnresponsive) {
 		return nil, err
@@ -227,7 +227,7 @@ func (r *restoring) continueStream(ctx context.Context, tail *Stream) error {
 	if err == nil || ctx.Err() != nil || errors.Is(err, ErrUnresponsive) {
 		return err
 	}
-	r.tell("stream %s: %v; restoring all its messages", s.Config.Name, err)
+	r.notify("stream %s: %v; restoring all its messages", s.Config.Name, err)
 	private := &Verified{load: r.load, project: r.project, queues: r.queues} // measure changes its receiver
 	if err := private.measure(ctx, s, r.progress); err != nil {
 		return err
@@ -262,7 +262,7 @@ func (m Move) activate(ctx context.Context, copyID string) error {
 		return nil
 	}
 	// While another command restores its own copy, the destination reports only that it is unavailable.
-	if target, failed := m.stepOnce(ctx, m.To, stepStatus, moveRequest{}); errors.Is(err, errRefused) || failed == nil && target.RestoreID != copyID {
+	if target, failed := m.stepOnce(ctx, m.To, stepStatus, moveRequest{}); errors.Is(err, errRejected) || failed == nil && target.RestoreID != copyID {
 		return fmt.Errorf("%w\nthe source stays frozen, because it was handed over to a copy that is not at %s; "+
 			`if that copy is gone for good, use "dms project unfreeze --force"`, err, m.To.URL)
 	}
@@ -296,10 +296,10 @@ func (m Move) abandon(ctx context.Context) string {
 // step retries a step after transient failures.
 func (m Move) step(ctx context.Context, c *Client, step string, req moveRequest) (registry.Status, error) {
 	for attempt := 1; ; attempt++ {
-		limited, cancel := context.WithTimeout(ctx, 2*jsclient.HoldFor)
+		limited, cancel := context.WithTimeout(ctx, 2*jsclient.FailoverTimeout)
 		status, err := m.stepOnce(limited, c, step, req)
 		cancel()
-		if err == nil || errors.Is(err, errRefused) || attempt == stepAttempts || !jsclient.Sleep(ctx, takePause/4) {
+		if err == nil || errors.Is(err, errRejected) || attempt == stepAttempts || !jsclient.Sleep(ctx, takePause/4) {
 			return status, err
 		}
 	}
@@ -309,7 +309,7 @@ func (m Move) stepOnce(ctx context.Context, c *Client, step string, req moveRequ
 	ctx, cancel := context.WithTimeout(ctx, freezeLimit+stallLimit)
 	defer cancel()
 	err = c.withPatience().ask(ctx, http.MethodPut, "/"+string(m.Project)+movePath+step, req, &status)
-	if err != nil && step == stepStatus && errors.Is(err, errRefused) {
+	if err != nil && step == stepStatus && errors.Is(err, errRejected) {
 		err = fmt.Errorf("%w; a move requires the cluster's keys, and version 0.6.0 on all nodes", err)
 	}
 	if err != nil {
@@ -320,7 +320,7 @@ func (m Move) stepOnce(ctx context.Context, c *Client, step string, req moveRequ
 
 // stage holds the temporary backup of a move. It starts empty, so no move can restore the data of an earlier one.
 type stage struct {
-	folder Folder
+	folder Dir
 	lock   *os.File // of the directory that contains folder
 }
 
@@ -334,7 +334,7 @@ func openStage(via string, id tenancy.ProjectID) (*stage, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &stage{folder: Folder(filepath.Join(dir, "backup")), lock: lock}
+	s := &stage{folder: Dir(filepath.Join(dir, "backup")), lock: lock}
 	if err = syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		err = fmt.Errorf("lock %s: %w; another move of the project may be running", dir, err)
 	} else {

@@ -175,8 +175,8 @@ func oldReceiptHandle(w *world) {
 		}
 	}
 	use := func(what string, handle []domain.HandleUse, valid bool) {
-		if refused, err := w.broker.UseHandles(w.t.Context(), w.x, handle); err != nil || (refused[0] == nil) != valid {
-			w.t.Errorf("handle from %s: %v, %v; want valid = %t", what, refused, err, valid)
+		if rejected, err := w.broker.UseHandles(w.t.Context(), w.x, handle); err != nil || (rejected[0] == nil) != valid {
+			w.t.Errorf("handle from %s: %v, %v; want valid = %t", what, rejected, err, valid)
 		}
 	}
 	saved := deliver()

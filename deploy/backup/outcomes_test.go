@@ -27,11 +27,11 @@ func restoredOutcomes(t *testing.T, s *shop) {
 	s.create().fill()
 	_, group := s.find("emptied")
 	s.expect(group, "messages", "success", "redriven")
-	folder, p := s.backUp()
+	dir, p := s.backUp()
 	whole, single := newShop(t, s.cluster), newShop(t, s.cluster).create()
-	must(t, whole.client.Restore(t.Context(), folder, p, whole.id))
+	must(t, whole.client.Restore(t.Context(), dir, p, whole.id))
 	for _, name := range []string{"orders", "emptied"} {
-		must(t, single.restoreQueue(single.client, folder, p, name, ""))
+		must(t, single.restoreQueue(single.client, dir, p, name, ""))
 	}
 	for _, one := range []*shop{s, whole, single} {
 		one.wantOutcomes("orders", orders)

@@ -76,7 +76,7 @@ func (f *follower) claim(ctx context.Context, instance string) error {
 	case err != nil:
 		return err
 	case index == nil:
-		index = &Index{Version: f.version, Begun: time.Now().UTC()}
+		index = &Index{Version: f.version, Started: time.Now().UTC()}
 	case index.Follower.Instance != instance:
 		return f.errOtherCluster()
 	}
@@ -92,7 +92,7 @@ func (f *follower) claim(ctx context.Context, instance string) error {
 	if err := f.to.Write(ctx, f.indexName(), claimed); err != nil {
 		return err
 	}
-	f.owner, f.begun = index.Follower, index.Begun
+	f.owner, f.started = index.Follower, index.Started
 	for _, p := range slices.Concat(index.Projects, index.Deleted) {
 		f.projects[p.ID] = &followed{good: p}
 		f.converting = f.converting || f.Key != nil && p.hasPlainData()
@@ -101,7 +101,7 @@ func (f *follower) claim(ctx context.Context, instance string) error {
 		f.projects[p.ID].claimed = time.Now()
 	}
 	if f.converting {
-		f.Tell(fmt.Sprintf("%s has unencrypted data; encrypting it while the backup stays current", f.to))
+		f.Notify(fmt.Sprintf("%s has unencrypted data; encrypting it while the backup stays current", f.to))
 	}
 	if wasPlain {
 		f.remindOfKeys()

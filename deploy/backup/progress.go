@@ -11,17 +11,17 @@ var progressEvery = 2 * time.Second
 
 // progress reports how many bytes of a backup's files have been processed. It is safe for concurrent use.
 type progress struct {
-	tell  func(string)
-	label string
-	total int64 // 0 if unknown
+	notify func(string)
+	label  string
+	total  int64 // 0 if unknown
 
 	mu   sync.Mutex
 	done int64
 	told time.Time
 }
 
-func newProgress(tell func(string), label string, all []*Stream) *progress {
-	p := &progress{tell: tell, label: label, told: time.Now()}
+func newProgress(notify func(string), label string, all []*Stream) *progress {
+	p := &progress{notify: notify, label: label, told: time.Now()}
 	for _, s := range all {
 		for _, part := range s.Parts {
 			p.total += part.Size
@@ -38,9 +38,9 @@ func (p *progress) add(bytes int64) {
 	}
 	p.told = time.Now()
 	if done := min(p.done, p.total); p.total > 0 { // retries count twice
-		p.tell(fmt.Sprintf("%s %s of %s (%d%%)", p.label, megabytes(done), megabytes(p.total), 100*done/p.total))
+		p.notify(fmt.Sprintf("%s %s of %s (%d%%)", p.label, megabytes(done), megabytes(p.total), 100*done/p.total))
 	} else {
-		p.tell(p.label + " " + megabytes(p.done))
+		p.notify(p.label + " " + megabytes(p.done))
 	}
 }
 

@@ -11,8 +11,8 @@ import (
 	"dms/deploy/engine/enginetest"
 )
 
-func (s *shop) restoreQueue(c *backup.Client, folder backup.Store, p *backup.Project, name, rename string) error {
-	v, err := backup.Verify(s.T.Context(), folder, p, name, c.Tell)
+func (s *shop) restoreQueue(c *backup.Client, dir backup.Store, p *backup.Project, name, rename string) error {
+	v, err := backup.Verify(s.T.Context(), dir, p, name, c.Notify)
 	if err == nil {
 		_, err = c.RestoreQueue(s.T.Context(), v, s.id, rename)
 	}
@@ -22,15 +22,15 @@ func (s *shop) restoreQueue(c *backup.Client, folder backup.Store, p *backup.Pro
 func singleQueues(t *testing.T, s *shop) {
 	s.create().fill()
 	s.Must(201, "POST", s.queues()["reminders"]+"/messages", `{"messages":[{"body":"soon","delay_time":2000}]}`, nil)
-	folder, p := s.backUp()
+	dir, p := s.backUp()
 	s.check()
-	contains(t, fmt.Sprint(s.restoreQueue(s.client, folder, p, "orders", "")), "exists")
-	contains(t, fmt.Sprint(s.restoreQueue(s.client, folder, p, "orders", "not a name")), "400")
-	contains(t, fmt.Sprint(s.restoreQueue(s.client, folder, p, "absent", "")), `no queue "absent"`, "orders")
-	must(t, s.restoreQueue(s.client, folder, p, "orders", "copy"))
+	contains(t, fmt.Sprint(s.restoreQueue(s.client, dir, p, "orders", "")), "exists")
+	contains(t, fmt.Sprint(s.restoreQueue(s.client, dir, p, "orders", "not a name")), "400")
+	contains(t, fmt.Sprint(s.restoreQueue(s.client, dir, p, "absent", "")), `no queue "absent"`, "orders")
+	must(t, s.restoreQueue(s.client, dir, p, "orders", "copy"))
 	for _, name := range shopQueues {
 		s.Must(204, "DELETE", s.queues()[name], "", nil)
-		must(t, s.restoreQueue(s.client, folder, p, name, ""))
+		must(t, s.restoreQueue(s.client, dir, p, name, ""))
 	}
 	_, group := s.find("reminders")
 	s.expect(group, "messages", "success", "soon")
@@ -44,16 +44,16 @@ func singleQueues(t *testing.T, s *shop) {
 // largeQueue needs several parts, and an upload that is still running when the node rejects it.
 func largeQueue(t *testing.T, s *shop) {
 	s.admin.Must(201, "POST", "/projects", fmt.Sprintf(`{"id":%q,"limits":{"stored_bytes":%d}}`, s.id, 128<<20), nil)
-	queue, _ := s.MakeQueue()
+	queue, _ := s.CreateQueue()
 	random, data, bodies := rand.NewChaCha8([32]byte{}), make([]byte, 360_000), make([]string, 24)
 	for i := range bodies {
 		_, _ = random.Read(data) // never fails
 		bodies[i] = base64.StdEncoding.EncodeToString(data)
 	}
 	s.send(queue, bodies...)
-	folder, p := s.backUp()
-	contains(t, fmt.Sprint(s.restoreQueue(s.client, folder, p, "orders", "")), "exists")
-	must(t, s.restoreQueue(s.client, folder, p, "orders", "copy"))
+	dir, p := s.backUp()
+	contains(t, fmt.Sprint(s.restoreQueue(s.client, dir, p, "orders", "")), "exists")
+	must(t, s.restoreQueue(s.client, dir, p, "orders", "copy"))
 	_, group := s.find("copy")
 	s.expect(group, "messages", "success", bodies...)
 }
@@ -69,10 +69,10 @@ func setAside(t *testing.T, s *shop) {
 	s.Must(200, "GET", group+"/messages?max_msgs=1&time_wait=60&ack_wait=300", "", &held)
 	s.expect(group, "messages", "success", "a", "b", "c", "d")
 	s.Must(200, "POST", group+"/ack", fmt.Sprintf(`{"message":[{"handler":%q,"status":"fail"}]}`, held[0].Handler), nil)
-	var folder backup.Folder
+	var dir backup.Dir
 	var p *backup.Project
 	enginetest.Wait(t, func() string {
-		if folder, p = s.backUp(); p.Streams[len(p.Streams)-1].First == 1 {
+		if dir, p = s.backUp(); p.Streams[len(p.Streams)-1].First == 1 {
 			return "the message is still in the queue's stream"
 		}
 		return ""
@@ -81,8 +81,8 @@ func setAside(t *testing.T, s *shop) {
 		t.Fatalf("the backup is %+v, %v; want format 2", index, err)
 	}
 	whole, single := newShop(t, s.cluster), newShop(t, s.cluster).create()
-	must(t, whole.client.Restore(t.Context(), folder, p, whole.id))
-	must(t, single.restoreQueue(single.client, folder, p, "orders", ""))
+	must(t, whole.client.Restore(t.Context(), dir, p, whole.id))
+	must(t, single.restoreQueue(single.client, dir, p, "orders", ""))
 	for _, restored := range []*shop{whole, single} {
 		queue, group := restored.find("orders")
 		restored.expect(group, "messages", "success", "held")
@@ -94,8 +94,8 @@ func setAside(t *testing.T, s *shop) {
 // interruptedQueue also has another queue of the backup corrupt, and room for only one queue.
 func interruptedQueue(t *testing.T, s *shop) {
 	s.admin.Must(201, "POST", "/projects", fmt.Sprintf(`{"id":%q,"limits":{"queues":1}}`, s.id), nil)
-	folder := backup.Folder("testdata/4438fe3")
-	index, err := backup.Open(t.Context(), folder, s.client.Key)
+	dir := backup.Dir("testdata/4438fe3")
+	index, err := backup.Open(t.Context(), dir, s.client.Key)
 	must(t, err)
 	p := index.Projects[0]
 	for _, stream := range p.Streams {
@@ -103,17 +103,17 @@ func interruptedQueue(t *testing.T, s *shop) {
 			stream.Parts = []backup.Part{{Size: 10, Sum: "wrong"}}
 		}
 	}
-	contains(t, fmt.Sprint(s.restoreQueue(s.client, folder, p, "reminders", "")), "corrupt")
+	contains(t, fmt.Sprint(s.restoreQueue(s.client, dir, p, "reminders", "")), "corrupt")
 	broken := intercepted(*s.client, func(_ *http.Request, body []byte) []byte { return body[:len(body)-100] })
 	for _, name := range []string{"emptied", "orders"} {
-		contains(t, fmt.Sprint(s.restoreQueue(broken, folder, p, name, "")), "incomplete request body")
+		contains(t, fmt.Sprint(s.restoreQueue(broken, dir, p, name, "")), "incomplete request body")
 	}
 	if left := s.queues(); len(left) > 0 {
 		t.Errorf("the interrupted restores have left %v", left)
 	}
-	must(t, s.restoreQueue(s.client, folder, p, "orders", ""))
+	must(t, s.restoreQueue(s.client, dir, p, "orders", ""))
 	_, group := s.find("orders")
 	s.expect(group, "messages", "success", "first", "second")
 	s.expect(group, "deadletters", "success", "dead")
-	contains(t, fmt.Sprint(s.restoreQueue(s.client, folder, p, "unused", "")), "limit of 1 queues")
+	contains(t, fmt.Sprint(s.restoreQueue(s.client, dir, p, "unused", "")), "limit of 1 queues")
 }

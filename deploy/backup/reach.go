@@ -18,8 +18,8 @@ import (
 
 // Address says where a service is.
 type Address struct {
-	URL        string
-	KeysFolder string // of the cluster
+	URL     string
+	KeysDir string // of the cluster
 	// CertFile has certificates in PEM that are trusted beside those of the system: of authorities, or that of the service.
 	CertFile string
 	// InsecurePlaintext allows plain HTTP beyond loopback.
@@ -27,7 +27,7 @@ type Address struct {
 }
 
 // Listening is the address of a service on this machine, by its listener.
-func Listening(listen, keysFolder, certFile string) (Address, error) {
+func Listening(listen, keysDir, certFile string) (Address, error) {
 	host, port, err := net.SplitHostPort(listen)
 	if err != nil {
 		return Address{}, err
@@ -39,12 +39,12 @@ func Listening(listen, keysFolder, certFile string) (Address, error) {
 	if certFile != "" {
 		u.Scheme = "https"
 	}
-	return Address{URL: u.String(), KeysFolder: keysFolder, CertFile: certFile}, nil
+	return Address{URL: u.String(), KeysDir: keysDir, CertFile: certFile}, nil
 }
 
 // Reach makes a client for a service. It does not connect.
 func Reach(a Address) (*Client, error) {
-	set, err := keyring.Load(a.KeysFolder)
+	set, err := keyring.Load(a.KeysDir)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +70,7 @@ func Reach(a Address) (*Client, error) {
 		}
 	}
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, TLSHandshakeTimeout: 10 * time.Second, IdleConnTimeout: time.Minute}
-	return &Client{URL: a.URL, HTTP: &http.Client{Transport: transport, CheckRedirect: noRedirect}, Credential: credential, Key: key, Tell: func(string) {}}, nil
+	return &Client{URL: a.URL, HTTP: &http.Client{Transport: transport, CheckRedirect: noRedirect}, Credential: credential, Key: key, Notify: func(string) {}}, nil
 }
 
 // trust adds the certificates of a file to those of the system. A service that is reached by an IP address may have a certificate

@@ -13,7 +13,7 @@ func TestPlainHTTPBeyondLoopbackMustBeAllowed(t *testing.T) {
 	must(t, keyring.Init(dir))
 	for _, allowed := range []bool{false, true} {
 		// Reach does not connect.
-		if _, err := backup.Reach(backup.Address{URL: "http://dms.invalid", KeysFolder: dir, InsecurePlaintext: allowed}); (err == nil) != allowed {
+		if _, err := backup.Reach(backup.Address{URL: "http://dms.invalid", KeysDir: dir, InsecurePlaintext: allowed}); (err == nil) != allowed {
 			t.Errorf("InsecurePlaintext %v: %v", allowed, err)
 		}
 	}

@@ -33,7 +33,7 @@ func readFrames(ctx context.Context, response io.Reader, p *Project, add addPart
 		}
 		p.fingerprint = "" // the streams no longer match it
 		s := p.stream(f.Stream)
-		if f.Anew {
+		if f.Restart {
 			*s = Stream{Config: s.Config}
 		} else if err := add(ctx, s, Part{Size: f.Size, Sum: f.Sum, Last: f.Last, Stored: f.Stored}, f.data); err != nil {
 			return f.frame, fmt.Errorf("%w: %w", errStore, err)
@@ -69,7 +69,7 @@ func readFrame(body *bufio.Reader, part *[]byte) (f frame, _ error) {
 	switch {
 	case f.Error != "":
 		return f, fmt.Errorf("%w: %s", errNodeFailed, f.Error)
-	case f.End != nil, f.Anew:
+	case f.End != nil, f.Restart:
 		return f, nil
 	case f.Size < 1 || f.Size > maxFrame:
 		return f, fmt.Errorf("invalid part size %d", f.Size)

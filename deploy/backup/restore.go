@@ -41,7 +41,7 @@ func Open(ctx context.Context, from Store, key *Key) (*Index, error) {
 
 // Restore verifies a project of a backup and restores it under the ID. See RestoreProject.
 func (c *Client) Restore(ctx context.Context, from Store, p *Project, id tenancy.ProjectID) error {
-	v, err := Verify(ctx, from, p, "", c.Tell)
+	v, err := Verify(ctx, from, p, "", c.Notify)
 	if err != nil {
 		return err
 	}
@@ -75,7 +75,7 @@ func (c *Client) RestoreQueue(ctx context.Context, v *Verified, id tenancy.Proje
 		return restored, fmt.Errorf("queue %q: %w", head.Name, err)
 	}
 	if head.Record.HasTargets() {
-		r.tell(`the targets and subscriptions of %q are paused; resume each with "dms group resume"`, head.Name)
+		r.notify(`the targets and subscriptions of %q are paused; resume each with "dms group resume"`, head.Name)
 	}
 	return restored, nil
 }
@@ -94,13 +94,13 @@ func (c *Client) newRestoring(v *Verified, id tenancy.ProjectID) *restoring {
 	if c.incoming != nil { // a preloaded stream and its tail must agree, whatever changes between them
 		rewriter.age, rewriter.keepsIDs = 0, true
 	}
-	return &restoring{Client: c.withPatience(), rewriter: rewriter, id: id, progress: newProgress(c.Tell, fmt.Sprintf("project %s: restored", id), v.streams)}
+	return &restoring{Client: c.withPatience(), rewriter: rewriter, id: id, progress: newProgress(c.Notify, fmt.Sprintf("project %s: restored", id), v.streams)}
 }
 
-func (r *restoring) tell(format string, args ...any) {
+func (r *restoring) notify(format string, args ...any) {
 	r.progress.mu.Lock()
 	defer r.progress.mu.Unlock()
-	r.Tell(fmt.Sprintf("project %s: ", r.id) + fmt.Sprintf(format, args...))
+	r.Notify(fmt.Sprintf("project %s: ", r.id) + fmt.Sprintf(format, args...))
 }
 
 // start closes the project on the node, and deletes its streams.
@@ -128,7 +128,7 @@ func (r *restoring) run(ctx context.Context, later []*Verified) error {
 	}
 	for _, line := range r.differences(plan) {
 		if !slices.Contains(r.announced, line) {
-			r.tell("%s", line)
+			r.notify("%s", line)
 		}
 	}
 	for _, s := range r.preloaded {
@@ -156,7 +156,7 @@ func (r *restoring) run(ctx context.Context, later []*Verified) error {
 	var end finished
 	err = group.Wait()
 	if err == nil {
-		r.tell("waiting for replication")
+		r.notify("waiting for replication")
 		err = r.ask(ctx, http.MethodPost, "/"+string(r.id)+"/", settings, &end)
 	}
 	if err != nil && r.incoming == nil {
@@ -165,20 +165,20 @@ func (r *restoring) run(ctx context.Context, later []*Verified) error {
 	if err != nil {
 		return err
 	}
-	r.tell("restored %s, %s", counted(len(r.queues), "queue", "queues"), megabytes(r.Bytes()))
+	r.notify("restored %s, %s", counted(len(r.queues), "queue", "queues"), megabytes(r.Bytes()))
 	if plan.Held {
-		r.tell(`held: it calls no HTTP target, SNS subscription or alarm webhook until "dms project activate %s"`, r.id)
+		r.notify(`held: it calls no HTTP target, SNS subscription or alarm webhook until "dms project activate %s"`, r.id)
 	}
 	if n := r.httpTargets(); n > 0 && r.isCopy {
-		r.tell(`paused %s; resume each with "dms group resume", and give a target its secret with --secret-file, `+
+		r.notify(`paused %s; resume each with "dms group resume", and give a target its secret with --secret-file, `+
 			"and any Authorization value with --authorization-file",
 			counted(n, "HTTP target or subscription", "HTTP targets and subscriptions"))
 	}
 	if n := len(r.project.Settings) - end.Left; n > 0 && r.id == r.project.ID && !plan.KeepsSettings && r.incoming == nil {
-		r.tell("restored %s; delete or rotate again any key that you changed after the backup", countedSettings(n))
+		r.notify("restored %s; delete or rotate again any key that you changed after the backup", countedSettings(n))
 	}
 	if end.Left > 0 {
-		r.tell("skipped %s that this cluster cannot decrypt or read", countedSettings(end.Left))
+		r.notify("skipped %s that this cluster cannot decrypt or read", countedSettings(end.Left))
 	}
 	return nil
 }
@@ -246,7 +246,7 @@ func (r *restoring) sendStream(ctx context.Context, method, path string, s *Stre
 		if isFinal(err) || attempt == restoreAttempts || !jsclient.Sleep(ctx, takePause) {
 			return fmt.Errorf("stream %s: %w", s.Config.Name, err)
 		}
-		r.tell("stream %s: %v; retrying", s.Config.Name, err)
+		r.notify("stream %s: %v; retrying", s.Config.Name, err)
 	}
 }
 

@@ -93,34 +93,34 @@ func intercepted(c backup.Client, change func(r *http.Request, body []byte) []by
 }
 
 // restoreTwice restores after an attempt whose last request has failed.
-func (s *shop) restoreTwice(folder backup.Store, p *backup.Project) {
+func (s *shop) restoreTwice(dir backup.Store, p *backup.Project) {
 	broken := intercepted(*s.client, func(r *http.Request, body []byte) []byte {
 		if r.Method == http.MethodPost {
 			return nil
 		}
 		return body
 	})
-	if err := broken.Restore(s.T.Context(), folder, p, s.id); err == nil {
+	if err := broken.Restore(s.T.Context(), dir, p, s.id); err == nil {
 		s.T.Fatal("the interrupted restore succeeded")
 	}
-	must(s.T, s.client.Restore(s.T.Context(), folder, p, s.id))
+	must(s.T, s.client.Restore(s.T.Context(), dir, p, s.id))
 }
 
 func existingProject(t *testing.T, s *shop) {
 	s.create().fill()
 	deleted, rotated := s.addKey("deleted"), s.addKey("rotated")
-	folder, p := s.backUp()
+	dir, p := s.backUp()
 	s.check() // fills the caches of the nodes with later state
 	s.Must(204, "DELETE", deleted, "", nil)
 	s.Must(200, "POST", rotated+"/rotate", `{"overlap_seconds":0}`, nil)
 	s.addKey("added")
 	s.Must(201, "POST", "/alarms", alarm, nil)
 	s.admin.Must(200, "PATCH", "/projects/"+string(s.id), `{"limits":{"queues":17}}`, nil)
-	contains(t, fmt.Sprint(s.client.Restore(t.Context(), folder, p, s.id)), "409")
+	contains(t, fmt.Sprint(s.client.Restore(t.Context(), dir, p, s.id)), "409")
 	s.deleteQueues()
 	keys := get(s.Caller, "/access-keys")
 
-	s.restoreTwice(folder, p)
+	s.restoreTwice(dir, p)
 	if now := get(s.Caller, "/access-keys"); now != keys {
 		t.Errorf("access keys changed from %s to %s", keys, now)
 	}
@@ -139,9 +139,9 @@ func placeholderProject(t *testing.T, s *shop) {
 	s.create().addKey("till")
 	s.Must(201, "POST", "/alarms", alarm, nil)
 	s.admin.Must(200, "PATCH", "/projects/"+string(s.id), `{"limits":{"queues":17}}`, nil)
-	folder, p := s.backUp()
+	dir, p := s.backUp()
 	s.admin.Must(204, "DELETE", "/projects/"+string(s.id), "", nil)
-	s.create().restoreTwice(folder, p)
+	s.create().restoreTwice(dir, p)
 	contains(t, get(s.Caller, "/access-keys"), "till")
 	contains(t, get(s.Caller, "/alarms"), "backlog")
 	contains(t, get(s.admin, "/projects/"+string(s.id)), `"queues":17`)
@@ -151,31 +151,31 @@ func placeholderProject(t *testing.T, s *shop) {
 
 func corruptBackup(t *testing.T, s *shop) {
 	s.create().addKey("till")
-	folder, p := s.backUp()
-	must(t, os.Truncate(filepath.Join(string(folder), "messages-000000"), 10))
-	contains(t, fmt.Sprint(s.client.Restore(t.Context(), folder, p, s.id)), "messages-000000")
+	dir, p := s.backUp()
+	must(t, os.Truncate(filepath.Join(string(dir), "messages-000000"), 10))
+	contains(t, fmt.Sprint(s.client.Restore(t.Context(), dir, p, s.id)), "messages-000000")
 	contains(t, get(s.Caller, "/access-keys"), "till")
 }
 
 func loweredQuota(t *testing.T, s *shop) {
-	queue, group := s.create().MakeQueue()
+	queue, group := s.create().CreateQueue()
 	s.send(queue, "kept")
-	folder, p := s.backUp()
+	dir, p := s.backUp()
 	p.Limits.StoredBytes = 1 << 40
 	other := newShop(t, s.cluster)
-	must(t, other.client.Restore(t.Context(), folder, p, other.id))
+	must(t, other.client.Restore(t.Context(), dir, p, other.id))
 	contains(t, other.told, "quota lowered")
 	other.send(queue, "new")
 	other.expect(group, "messages", "success", "kept", "new")
 }
 
 func releasedBackup(t *testing.T, s *shop) {
-	folder := backup.Folder("testdata/4438fe3")
-	index, err := backup.Open(t.Context(), folder, s.client.Key)
+	dir := backup.Dir("testdata/4438fe3")
+	index, err := backup.Open(t.Context(), dir, s.client.Key)
 	must(t, err)
 	p := index.Projects[0]
 	s.Caller = nodetest.NewCaller(t, s.cluster.URL(t, 1), p.ID, s.cluster.Token(t, p.ID, "manager"))
-	must(t, s.client.Restore(t.Context(), folder, p, p.ID))
+	must(t, s.client.Restore(t.Context(), dir, p, p.ID))
 	s.wantOutcomes("orders", `{"messages":5,"backlog":2,"acknowledged":null,"dead_lettered":null,"filtered":null,"discarded":null,"skipped":null,"expired":null,"unknown":3,"complete":false`)
 	s.check()
 	s.wantOutcomes("orders", `{"messages":6,"backlog":0,"acknowledged":2,"dead_lettered":1,"filtered":null,`)
@@ -189,24 +189,24 @@ func revocations(t *testing.T, s *shop) {
 	must(t, err)
 	r.Header.Set("X-Auth-Token", s.create().Token)
 	r.Header.Set("X-Subject-Token", s.Token)
-	answer, err := s.Client.Do(r)
+	response, err := s.Client.Do(r)
 	must(t, err)
-	must(t, answer.Body.Close())
-	folder, _ := s.backUp()
-	index, err := backup.Open(t.Context(), folder, s.client.Key)
+	must(t, response.Body.Close())
+	dir, _ := s.backUp()
+	index, err := backup.Open(t.Context(), dir, s.client.Key)
 	if must(t, err); len(index.Revocations) != 1 {
-		t.Fatalf("revocation: %s; the backup has %v", answer.Status, index.Revocations)
+		t.Fatalf("revocation: %s; the backup has %v", response.Status, index.Revocations)
 	}
 	index.Revocations[0].Key = "another-token"
-	must(t, s.client.Restore(t.Context(), folder, index.Projects[0], enginetest.NewProject().ID))
+	must(t, s.client.Restore(t.Context(), dir, index.Projects[0], enginetest.NewProject().ID))
 	enginetest.Wait(t, func() string { // other nodes learn of a revocation with a delay
 		if status := s.Do("GET", "/queues", "", nil); status != http.StatusUnauthorized {
 			return fmt.Sprint("the revoked token gets ", status)
 		}
 		return ""
 	})
-	folder, _ = s.backUp()
-	if index, err = backup.Open(t.Context(), folder, s.client.Key); err != nil || len(index.Revocations) != 2 {
+	dir, _ = s.backUp()
+	if index, err = backup.Open(t.Context(), dir, s.client.Key); err != nil || len(index.Revocations) != 2 {
 		t.Errorf("after the restore the service has the revocations %v, %v; want both", index.Revocations, err)
 	}
 }
@@ -224,36 +224,36 @@ func replayedCredential(t *testing.T, s *shop) {
 		r, err := http.NewRequestWithContext(t.Context(), "GET", s.cluster.URL(t, node)+backup.Path, nil)
 		must(t, err)
 		r.Header.Set("Authorization", seen)
-		answer, err := s.Client.Do(r)
+		response, err := s.Client.Do(r)
 		must(t, err)
-		if answer.Body.Close(); answer.StatusCode != http.StatusUnauthorized {
-			t.Errorf("node %d responds to a used credential with %s", node, answer.Status)
+		if response.Body.Close(); response.StatusCode != http.StatusUnauthorized {
+			t.Errorf("node %d responds to a used credential with %s", node, response.Status)
 		}
 	}
 }
 
 // expiredKey reuses an idempotency key whose window has ended between the backup and the restore.
 func expiredKey(t *testing.T, s *shop) {
-	queue, group := s.create().MakeQueue()
+	queue, group := s.create().CreateQueue()
 	send := func(body string) {
 		r, err := http.NewRequestWithContext(t.Context(), "POST", s.Base+queue+"/messages", strings.NewReader(fmt.Sprintf(`{"messages":[{"body":%q}]}`, body)))
 		must(t, err)
 		r.Header = http.Header{"X-Auth-Token": {s.Token}, "Content-Type": {"application/json"}, "Idempotency-Key": {"daily"}}
-		answer, err := s.Client.Do(r)
+		response, err := s.Client.Do(r)
 		must(t, err)
-		if answer.Body.Close(); answer.StatusCode != http.StatusCreated {
-			t.Fatalf("send %q: %s", body, answer.Status)
+		if response.Body.Close(); response.StatusCode != http.StatusCreated {
+			t.Fatalf("send %q: %s", body, response.Status)
 		}
 	}
 	send("monday")
-	folder, p := s.backUp()
+	dir, p := s.backUp()
 	s.deleteQueues()
 	for _, stream := range p.Streams {
 		stream.Config.Duplicates = time.Second
 	}
 	time.Sleep(time.Second)
 	p.Ended = p.Ended.Add(-time.Minute) // keeps the shifted time within the window on a slow machine
-	must(t, s.client.Restore(t.Context(), folder, p, s.id))
+	must(t, s.client.Restore(t.Context(), dir, p, s.id))
 	send("tuesday")
 	s.expect(group, "messages", "success", "monday", "tuesday")
 }

@@ -41,7 +41,7 @@ func (r *rewriter) rewrite(s *Stream, m *jsclient.Message) bool {
 		r.rewriteRecord(m)
 	case schema.DelayStream:
 		return !r.delayed.hasMoved(*m)
-	case schema.AsideStream:
+	case schema.SpillStream:
 		return r.rewriteCopy(m)
 	default:
 		if s.whole != nil {
@@ -59,7 +59,7 @@ func (r *rewriter) rewrite(s *Stream, m *jsclient.Message) bool {
 
 // couldMatchNew reports whether a different message could be discarded as a duplicate of m after the restore.
 func (r *rewriter) couldMatchNew(s *Stream, m jsclient.Message) bool {
-	if group, seq, isLetter := schema.LetterSource(m); isLetter {
+	if group, seq, isLetter := schema.DeadLetterSource(m); isLetter {
 		return seq > r.last[group]
 	}
 	if r.delayed.awaitsSameID(m) {

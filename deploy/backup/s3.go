@@ -37,7 +37,7 @@ func OpenStoreTrusting(name, caFile string) (Store, error) {
 		if name == "" || strings.Contains(name, "://") {
 			return nil, fmt.Errorf("%q is neither a directory nor s3://bucket/prefix", name)
 		}
-		return withLimits(Folder(name)), nil
+		return withLimits(Dir(name)), nil
 	}
 	u, err := url.Parse(name)
 	if err != nil || u.Host == "" || u.User != nil || strings.ContainsAny(name, "?#") {

@@ -109,7 +109,7 @@ func (s credentialSource) retrieve(cc *credentials.CredContext) (credentials.Val
 // isAbsentProfile reports whether an error means that there is no home directory, no readable shared file, or no default
 // profile in it. The libraries have no error values for the first and the last.
 func isAbsentProfile(err error) bool {
-	_, noHome := os.UserHomeDir()
+	_, noCoordinator := os.UserHomeDir()
 	_, unreadable := errors.AsType[*fs.PathError](err)
-	return unreadable || noHome != nil && err.Error() == noHome.Error() || err.Error() == `section "default" does not exist`
+	return unreadable || noCoordinator != nil && err.Error() == noCoordinator.Error() || err.Error() == `section "default" does not exist`
 }

@@ -60,14 +60,14 @@ const stallLimit = time.Minute
 
 // frame is a line of an answer with a backup. If Size is not 0, so many bytes follow, which are a part of the stream.
 type frame struct {
-	Stream string   `json:"stream,omitempty"`
-	Anew   bool     `json:"anew,omitempty"` // the parts of the stream before this line do not count
-	Size   int64    `json:"size,omitempty"`
-	Sum    string   `json:"sum,omitempty"`
-	Last   uint64   `json:"last,omitempty"`
-	Stored int64    `json:"stored,omitempty"`
-	End    *Project `json:"end,omitempty"`   // comes last
-	Error  string   `json:"error,omitempty"` // or this
+	Stream  string   `json:"stream,omitempty"`
+	Restart bool     `json:"anew,omitempty"` // the parts of the stream before this line do not count
+	Size    int64    `json:"size,omitempty"`
+	Sum     string   `json:"sum,omitempty"`
+	Last    uint64   `json:"last,omitempty"`
+	Stored  int64    `json:"stored,omitempty"`
+	End     *Project `json:"end,omitempty"`   // comes last
+	Error   string   `json:"error,omitempty"` // or this
 	// Fingerprint and Unchanged accompany End in a response with changes; see mapping.BackupChanges.
 	Fingerprint string `json:"fingerprint,omitempty"`
 	Unchanged   bool   `json:"unchanged,omitempty"`
@@ -243,7 +243,7 @@ func (h *server) recordBackup(r *http.Request, id tenancy.ProjectID) {
 
 // sendProject responds with the messages that read takes, followed by the project's description.
 func (h *server) sendProject(w http.ResponseWriter, r *http.Request, id tenancy.ProjectID, format int, read func(mapping.TakeMessages) (mapping.BackupChanges, error)) error {
-	begun := time.Now().UTC()
+	started := time.Now().UTC()
 	out := &frames{w: w, control: http.NewResponseController(w), part: newPartWriter()}
 	all, err := read(out.take)
 	if err == nil {
@@ -257,17 +257,17 @@ func (h *server) sendProject(w http.ResponseWriter, r *http.Request, id tenancy.
 		project.Settings, err = h.service.Settings(r.Context(), id)
 	}
 	if err != nil {
-		if !out.begun {
+		if !out.started {
 			return err
 		}
 		h.log.LogAttrs(r.Context(), slog.LevelWarn, "backup interrupted", slog.String("project", string(id)), slog.Any("err", err))
 		_ = out.send(frame{Error: err.Error()}, nil) // the client may be gone
 		return nil
 	}
-	project.Begun, project.Ended = begun, time.Now().UTC()
+	project.Started, project.Ended = started, time.Now().UTC()
 	for _, s := range all.Streams {
 		project.Streams = append(project.Streams, &Stream{
-			Config: s.Config, First: s.First, Last: s.Last, Messages: s.Messages, Bytes: s.Bytes, Begun: s.Begun, Created: s.Created, Exact: s.Exact,
+			Config: s.Config, First: s.First, Last: s.Last, Messages: s.Messages, Bytes: s.Bytes, Started: s.Started, Created: s.Created, Exact: s.Exact,
 		})
 	}
 	_ = out.send(frame{End: &project, Fingerprint: all.Fingerprint, Unchanged: all.Unchanged}, nil) // a client that does not get it asks again
@@ -278,7 +278,7 @@ func (h *server) sendProject(w http.ResponseWriter, r *http.Request, id tenancy.
 type frames struct {
 	w       http.ResponseWriter
 	control *http.ResponseController
-	begun   bool
+	started bool
 	stream  string
 	part    *partWriter
 }
@@ -287,7 +287,7 @@ func (f *frames) send(line frame, part []byte) error {
 	if err := f.control.SetWriteDeadline(time.Now().Add(stallLimit)); err != nil {
 		return err
 	}
-	f.begun = true
+	f.started = true
 	if err := json.NewEncoder(f.w).Encode(line); err != nil {
 		return err
 	}
@@ -298,15 +298,15 @@ func (f *frames) send(line frame, part []byte) error {
 }
 
 // take implements mapping.TakeMessages.
-func (f *frames) take(stream string, anew bool, all []jsclient.Message) error {
-	if stream != f.stream || anew {
+func (f *frames) take(stream string, restart bool, all []jsclient.Message) error {
+	if stream != f.stream || restart {
 		if err := f.flush(); err != nil {
 			return err
 		}
 		f.stream = stream
 	}
-	if anew {
-		if err := f.send(frame{Stream: stream, Anew: true}, nil); err != nil {
+	if restart {
+		if err := f.send(frame{Stream: stream, Restart: true}, nil); err != nil {
 			return err
 		}
 	}

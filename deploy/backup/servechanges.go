@@ -25,8 +25,8 @@ type changesService interface {
 	Instance(ctx context.Context) (string, error)
 	// KnownProjects also lists the projects that cannot be backed up at present, such as those being restored.
 	KnownProjects() []tenancy.ProjectID
-	// NoteBackups records the times as of which projects have been stored.
-	NoteBackups(ctx context.Context, asOf map[tenancy.ProjectID]time.Time) error
+	// RecordBackups records the times as of which projects have been stored.
+	RecordBackups(ctx context.Context, asOf map[tenancy.ProjectID]time.Time) error
 }
 
 // passStart is the response that begins a follower's pass.
@@ -104,7 +104,7 @@ func (h changesServer) stored(_ http.ResponseWriter, r *http.Request) (any, erro
 		err = h.checkInstance(r.Context(), req.Instance)
 	}
 	if err == nil {
-		err = h.NoteBackups(r.Context(), req.AsOf)
+		err = h.RecordBackups(r.Context(), req.AsOf)
 	}
 	return struct{}{}, err
 }

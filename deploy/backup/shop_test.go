@@ -33,9 +33,9 @@ func newShop(t *testing.T, c *nodetest.Cluster) *shop {
 	s := &shop{cluster: c, id: id, Caller: nodetest.NewCaller(t, c.URL(t, 1), id, c.Token(t, id, tenancy.Manager))}
 	s.admin = &nodetest.Caller{T: t, Base: c.URL(t, 0) + "/admin/v1", Token: c.Token(t, c.AccessKey(0).Project, tenancy.Operator), Client: s.Client}
 	var err error
-	s.client, err = backup.Reach(backup.Address{URL: c.URL(t, 0), KeysFolder: c.Config(0).KeysFolder})
+	s.client, err = backup.Reach(backup.Address{URL: c.URL(t, 0), KeysDir: c.Config(0).KeysDir})
 	must(t, err)
-	s.client.Tell = func(line string) { s.told += line + "\n" }
+	s.client.Notify = func(line string) { s.told += line + "\n" }
 	return s
 }
 
@@ -46,9 +46,9 @@ func (s *shop) create() *shop {
 
 func get(via *nodetest.Caller, path string) string {
 	via.T.Helper()
-	var answer json.RawMessage
-	via.Must(200, "GET", path, "", &answer)
-	return string(answer)
+	var response json.RawMessage
+	via.Must(200, "GET", path, "", &response)
+	return string(response)
 }
 
 func contains(t *testing.T, text string, wanted ...string) {
@@ -60,16 +60,16 @@ func contains(t *testing.T, text string, wanted ...string) {
 	}
 }
 
-func (s *shop) backUp() (backup.Folder, *backup.Project) {
-	folder := backup.Folder(s.T.TempDir())
-	index, err := s.client.Take(s.T.Context(), folder, "test", []tenancy.ProjectID{s.id})
+func (s *shop) backUp() (backup.Dir, *backup.Project) {
+	dir := backup.Dir(s.T.TempDir())
+	index, err := s.client.Take(s.T.Context(), dir, "test", []tenancy.ProjectID{s.id})
 	must(s.T, err)
-	return folder, index.Project(s.id)
+	return dir, index.Project(s.id)
 }
 
 // backUpUnencrypted takes a backup whose format depends on the features of the project.
 func (s *shop) backUpUnencrypted() (*backup.Index, error) {
-	return unencrypted(s.client).Take(s.T.Context(), backup.Folder(s.T.TempDir()), "test", []tenancy.ProjectID{s.id})
+	return unencrypted(s.client).Take(s.T.Context(), backup.Dir(s.T.TempDir()), "test", []tenancy.ProjectID{s.id})
 }
 
 // queues returns the paths of the queues by name.

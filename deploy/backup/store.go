@@ -42,17 +42,17 @@ var errCredentialRejected = errors.New("the store rejected the credentials")
 // errInterrupted means that a download has ended early. It says nothing about the file.
 var errInterrupted = errors.New("the download was interrupted")
 
-// Folder is a store on a disk.
-type Folder string
+// Dir is a store on a disk.
+type Dir string
 
-func (f Folder) Write(_ context.Context, name string, data []byte) error {
+func (f Dir) Write(_ context.Context, name string, data []byte) error {
 	if err := os.MkdirAll(string(f), 0o700); err != nil {
 		return err
 	}
 	return files.Replace(filepath.Join(string(f), name), data)
 }
 
-func (f Folder) Read(_ context.Context, name string, at, size int64) ([]byte, error) {
+func (f Dir) Read(_ context.Context, name string, at, size int64) ([]byte, error) {
 	file, err := os.Open(filepath.Join(string(f), name))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%s: %w", filepath.Join(string(f), name), ErrAbsent)
@@ -74,7 +74,7 @@ func readUpTo(r io.Reader, size int64) ([]byte, error) {
 	return data.Bytes(), err
 }
 
-func (f Folder) Remove(_ context.Context, name string) error {
+func (f Dir) Remove(_ context.Context, name string) error {
 	err := os.Remove(filepath.Join(string(f), name))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -82,7 +82,7 @@ func (f Folder) Remove(_ context.Context, name string) error {
 	return err
 }
 
-func (f Folder) list(context.Context) (map[string]int64, error) {
+func (f Dir) list(context.Context) (map[string]int64, error) {
 	entries, err := os.ReadDir(string(f))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
@@ -98,4 +98,4 @@ func (f Folder) list(context.Context) (map[string]int64, error) {
 	return sizes, nil
 }
 
-func (f Folder) String() string { return string(f) }
+func (f Dir) String() string { return string(f) }

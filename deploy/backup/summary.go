@@ -51,7 +51,7 @@ func (p *Project) summarize(ctx context.Context, load partLoader) (*Summary, err
 }
 
 // VerifyChecksums is the part of Verify that needs no key.
-func VerifyChecksums(ctx context.Context, from Store, p *Project, queue string, tell func(string)) error {
+func VerifyChecksums(ctx context.Context, from Store, p *Project, queue string, notify func(string)) error {
 	selected := p.Streams
 	if queue != "" {
 		summary, err := Summarize(ctx, from, p)
@@ -67,7 +67,7 @@ func VerifyChecksums(ctx context.Context, from Store, p *Project, queue string, 
 			return isQueue && s.Config.Name != own || s.Config.Name == schema.AuditStream
 		})
 	}
-	progress := newProgress(tell, fmt.Sprintf("project %s: verified", p.ID), selected)
+	progress := newProgress(notify, fmt.Sprintf("project %s: verified", p.ID), selected)
 	for _, s := range selected {
 		for _, part := range s.Parts {
 			if err := ctx.Err(); err != nil {

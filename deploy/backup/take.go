@@ -50,7 +50,7 @@ type taking struct {
 // If some projects fail, Take stores the others, and returns the index together with an ErrIncomplete. Calling it again adds the
 // missing projects.
 func (c *Client) Take(ctx context.Context, to Store, version string, only []tenancy.ProjectID) (*Index, error) {
-	t := &taking{Client: c, to: to, index: &Index{Begun: time.Now().UTC()}}
+	t := &taking{Client: c, to: to, index: &Index{Started: time.Now().UTC()}}
 	if err := t.resume(ctx); err != nil {
 		return nil, err
 	}
@@ -73,8 +73,8 @@ func (c *Client) Take(ctx context.Context, to Store, version string, only []tena
 	}
 	c.remindOfKeys()
 	// A node of an earlier version rejects the report.
-	if err := c.reportStored(ctx, "", selected); err != nil && !errors.Is(err, errRefused) {
-		c.Tell(fmt.Sprintf("warning: the backup is stored, but the service has not recorded its time: %v", err))
+	if err := c.reportStored(ctx, "", selected); err != nil && !errors.Is(err, errRejected) {
+		c.Notify(fmt.Sprintf("warning: the backup is stored, but the service has not recorded its time: %v", err))
 	}
 	return t.index, t.index.CheckComplete()
 }
@@ -89,7 +89,7 @@ func (t *taking) finish(ctx context.Context) error {
 		return err
 	}
 	if err := t.to.Remove(ctx, unfinishedName); err != nil {
-		t.Tell(fmt.Sprintf("warning: the backup is stored, but its checkpoint could not be deleted: %v", err))
+		t.Notify(fmt.Sprintf("warning: the backup is stored, but its checkpoint could not be deleted: %v", err))
 	}
 	return nil
 }
@@ -105,7 +105,7 @@ func (t *taking) resume(ctx context.Context) error {
 			return err
 		}
 		t.completing = true
-		t.Tell("adding the missing projects to the backup started at " + t.index.Begun.Format(time.RFC3339))
+		t.Notify("adding the missing projects to the backup started at " + t.index.Started.Format(time.RFC3339))
 		return nil
 	}
 	if errors.Is(err, ErrAbsent) {
@@ -126,7 +126,7 @@ func (t *taking) resume(ctx context.Context) error {
 	if err := t.checkEncryption(t.index, t.to); err != nil {
 		return err
 	}
-	t.Tell("resuming the backup started at " + t.index.Begun.Format(time.RFC3339))
+	t.Notify("resuming the backup started at " + t.index.Started.Format(time.RFC3339))
 	return nil
 }
 
@@ -144,7 +144,7 @@ func (c *Client) checkEncryption(x *Index, location Store) error {
 // remindOfKeys tells the operator what the restore of a new backup depends on.
 func (c *Client) remindOfKeys() {
 	if c.Key != nil {
-		c.Tell("the backup is encrypted and cannot be restored without the cluster's keys directory; keep a copy of that directory at another site, apart from the backup")
+		c.Notify("the backup is encrypted and cannot be restored without the cluster's keys directory; keep a copy of that directory at another site, apart from the backup")
 	}
 }
 
@@ -214,7 +214,7 @@ func (t *taking) copyProjects(ctx context.Context, selected []*Project) error {
 	var failures []error
 	dropped := make(map[*Project]bool)
 	for _, p := range selected {
-		t.progress = newProgress(t.Tell, fmt.Sprintf("project %s: copied", p.ID), nil)
+		t.progress = newProgress(t.Notify, fmt.Sprintf("project %s: copied", p.ID), nil)
 		cause := t.project(ctx, p)
 		if cause == nil {
 			continue
@@ -229,10 +229,10 @@ func (t *taking) copyProjects(ctx context.Context, selected []*Project) error {
 		}
 		dropped[p] = true
 		if len(selected) > 1 && !slices.ContainsFunc(now, func(other Project) bool { return other.ID == p.ID }) {
-			t.Tell(describe(p.ID, p.Name) + ": skipped, because it was deleted or is being restored")
+			t.Notify(describe(p.ID, p.Name) + ": skipped, because it was deleted or is being restored")
 			continue
 		}
-		t.Tell(describe(p.ID, p.Name) + ": failed")
+		t.Notify(describe(p.ID, p.Name) + ": failed")
 		missing = append(missing, MissingProject{ID: p.ID, Name: p.Name, Error: cause.Error(), Streams: p.Streams})
 		failures = append(failures, failure)
 	}
@@ -267,7 +267,7 @@ func (t *taking) retry(ctx context.Context, p *Project, fetch func(context.Conte
 		if failures == takeAttempts {
 			return err
 		}
-		t.Tell(fmt.Sprintf("project %s: %v; retrying", p.ID, err))
+		t.Notify(fmt.Sprintf("project %s: %v; retrying", p.ID, err))
 		if !jsclient.Sleep(ctx, takePause) {
 			return context.Cause(ctx)
 		}
@@ -293,12 +293,12 @@ func (p *Project) copiedUpTo() map[string]uint64 {
 
 // fetch requests the missing data of a project once.
 func (t *taking) fetch(ctx context.Context, p *Project) error {
-	answer, err := t.do(ctx, "POST", "/"+string(p.ID), bytes.NewReader(jsclient.JSON(map[string]any{"have": p.copiedUpTo(), "format": newestFormat})))
+	response, err := t.do(ctx, "POST", "/"+string(p.ID), bytes.NewReader(jsclient.JSON(map[string]any{"have": p.copiedUpTo(), "format": newestFormat})))
 	if err != nil {
 		return err
 	}
-	defer answer.Body.Close() //nolint:errcheck // it was read, or is of no use
-	end, err := readFrames(ctx, answer.Body, p, t.add)
+	defer response.Body.Close() //nolint:errcheck // it was read, or is of no use
+	end, err := readFrames(ctx, response.Body, p, t.add)
 	if err != nil {
 		return err
 	}
@@ -369,7 +369,7 @@ func (t *taking) end(p, end *Project) (err error) {
 	var bytes uint64
 	for _, s := range end.Streams {
 		own := p.stream(s.Config.Name)
-		if t.inherited[s.Config.Name] && s.Created.After(t.index.Begun) {
+		if t.inherited[s.Config.Name] && s.Created.After(t.index.Started) {
 			own.Parts, err = nil, errors.New("queues were created or restored after the backup started and must be copied again")
 			delete(t.inherited, s.Config.Name)
 		}
@@ -380,6 +380,6 @@ func (t *taking) end(p, end *Project) (err error) {
 		return err
 	}
 	*p = *end
-	t.Tell(fmt.Sprintf("project %s: backed up %s, %s", p.ID, counted(len(p.Streams), "stream", "streams"), megabytes(int64(bytes))))
+	t.Notify(fmt.Sprintf("project %s: backed up %s, %s", p.ID, counted(len(p.Streams), "stream", "streams"), megabytes(int64(bytes))))
 	return nil
 }

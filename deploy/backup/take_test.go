@@ -30,8 +30,8 @@ func (s *twoProjects) BackedUpProjects() []backup.Project {
 }
 
 func (s *twoProjects) Backup(ctx context.Context, id tenancy.ProjectID, have map[string]uint64, take mapping.TakeMessages) ([]mapping.BackedUp, error) {
-	all, err := s.service.Backup(ctx, id, have, func(stream string, anew bool, some []jsclient.Message) error {
-		return take(stream, anew, slices.DeleteFunc(some, func(m jsclient.Message) bool { return m.Seq == s.purged }))
+	all, err := s.service.Backup(ctx, id, have, func(stream string, restart bool, some []jsclient.Message) error {
+		return take(stream, restart, slices.DeleteFunc(some, func(m jsclient.Message) bool { return m.Seq == s.purged }))
 	})
 	if err == nil {
 		all[0].Created = s.created
@@ -54,15 +54,15 @@ func TestResumedBackupUpdatesFinishedProjects(t *testing.T) {
 	for _, restored := range []bool{false, true} {
 		s := &twoProjects{service: service{n: 1000}}
 		client, _ := serve(t, s, nil)
-		folder := backup.Folder(t.TempDir())
-		if _, err := client.Take(t.Context(), noIndex{folder}, "1", nil); !errors.Is(err, errFull) {
+		dir := backup.Dir(t.TempDir())
+		if _, err := client.Take(t.Context(), noIndex{dir}, "1", nil); !errors.Is(err, errFull) {
 			t.Fatal(err)
 		}
 		resumed := time.Now()
 		if s.n, s.asked = 1010, nil; restored {
 			s.created = resumed
 		}
-		index, err := client.Take(t.Context(), folder, "1", nil)
+		index, err := client.Take(t.Context(), dir, "1", nil)
 		must(t, err)
 		if p := index.Project(project); p.Ended.Before(resumed) || p.Streams[0].Last != 1011 {
 			t.Errorf("the first project is as of %s, up to sequence %d", p.Ended, p.Streams[0].Last)
@@ -78,11 +78,11 @@ func TestRestoredQueueStartsAfterAGap(t *testing.T) {
 	s := &twoProjects{service: service{n: 20}, purged: 15}
 	client, _ := serve(t, s, nil)
 	var told strings.Builder
-	client.Tell = func(line string) { told.WriteString(line) }
-	folder := backup.Folder(t.TempDir())
-	index, err := client.Take(t.Context(), folder, "1", nil)
+	client.Notify = func(line string) { told.WriteString(line) }
+	dir := backup.Dir(t.TempDir())
+	index, err := client.Take(t.Context(), dir, "1", nil)
 	must(t, err)
-	must(t, client.Restore(t.Context(), folder, index.Project(project), project))
+	must(t, client.Restore(t.Context(), dir, index.Project(project), project))
 	got, _ := s.restored.Load(queue)
 	contains(t, fmt.Sprint(got), `"first_seq":16`, "} 16 q.a")
 	contains(t, told.String(), "skipping 13 messages", "copied 0.0 MB", "verified 0.0 MB of", "restored 0.0 MB of 0.0 MB (100%)")
@@ -90,12 +90,12 @@ func TestRestoredQueueStartsAfterAGap(t *testing.T) {
 
 func TestCorruptIndexIsRejected(t *testing.T) {
 	client, _ := serve(t, &service{n: 10}, nil)
-	folder := backup.Folder(t.TempDir())
-	_, err := client.Take(t.Context(), folder, "1", nil)
+	dir := backup.Dir(t.TempDir())
+	_, err := client.Take(t.Context(), dir, "1", nil)
 	must(t, err)
-	data, err := os.ReadFile(filepath.Join(string(folder), "backup.json"))
+	data, err := os.ReadFile(filepath.Join(string(dir), "backup.json"))
 	must(t, err)
-	must(t, folder.Write(t.Context(), "backup.json", bytes.Replace(data, []byte(`"messages":10`), []byte(`"messages":17`), 1)))
-	_, err = backup.Open(t.Context(), folder, client.Key)
+	must(t, dir.Write(t.Context(), "backup.json", bytes.Replace(data, []byte(`"messages":10`), []byte(`"messages":17`), 1)))
+	_, err = backup.Open(t.Context(), dir, client.Key)
 	contains(t, fmt.Sprint(err), "checksum mismatch")
 }

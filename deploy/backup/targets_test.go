@@ -52,19 +52,19 @@ func forwardingHistory(w *world, seed uint64) {
 }
 
 func restoredTargets(t *testing.T, s *shop) {
-	to, _ := s.create().MakeQueue()
+	to, _ := s.create().CreateQueue()
 	id := strings.TrimPrefix(to, "/queues/")
 	s.Must(201, "POST", "/queues", `{"name":"source"}`, nil)
 	s.Must(201, "POST", s.queues()["source"]+"/groups", `{"groups":[{"name":"g","filter":"body != 'no'","target":{"queue_id":"`+id+`"}}]}`, nil)
 	contains(t, get(s.Caller, "/audit"), `"targets":["`+id+`"]`)
 	s.admin.Must(200, "PATCH", "/projects/"+string(s.id), `{"limits":{"topics":0,"subscriptions_per_topic":7}}`, nil)
-	folder, p := s.backUp()
+	dir, p := s.backUp()
 	if index, err := s.backUpUnencrypted(); err != nil || index.Format != 3 {
 		t.Fatalf("the backup is %+v, %v; want format 3", index, err)
 	}
 
 	whole := newShop(t, s.cluster)
-	must(t, whole.client.Restore(t.Context(), folder, p, whole.id))
+	must(t, whole.client.Restore(t.Context(), dir, p, whole.id))
 	contains(t, get(whole.admin, "/projects/"+string(whole.id)), `"topics":0,"subscriptions_per_topic":7`)
 	whole.send(whole.queues()["source"], "no", "in the copy")
 	_, readers := whole.find("orders")
@@ -73,7 +73,7 @@ func restoredTargets(t *testing.T, s *shop) {
 		t.Error("the restored project is not marked for the delivery scan")
 	}
 
-	must(t, s.restoreQueue(s.client, folder, p, "source", "copy"))
+	must(t, s.restoreQueue(s.client, dir, p, "source", "copy"))
 	contains(t, s.told, `"copy" are paused`)
 	queue, group := s.find("copy")
 	contains(t, get(s.Caller, queue+"/groups"), `"paused":true`)

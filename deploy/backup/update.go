@@ -30,7 +30,7 @@ func (c *Client) Update(ctx context.Context, to Store, version string) (*Index, 
 	index.Version = version
 	t := &taking{Client: c, to: to, index: index}
 	for _, p := range index.Projects {
-		t.progress = newProgress(c.Tell, fmt.Sprintf("project %s: copied", p.ID), nil)
+		t.progress = newProgress(c.Notify, fmt.Sprintf("project %s: copied", p.ID), nil)
 		if err := t.retry(ctx, p, t.update); err != nil {
 			return nil, fmt.Errorf("%s: %w", describe(p.ID, p.Name), err)
 		}
@@ -101,7 +101,7 @@ func (c *Client) reportStored(ctx context.Context, instance string, projects []*
 			req.AsOf[p.ID] = p.AsOf()
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*jsclient.HoldFor)
+	ctx, cancel := context.WithTimeout(ctx, 2*jsclient.FailoverTimeout)
 	defer cancel()
 	return c.ask(ctx, http.MethodPost, storedPath, req, &struct{}{})
 }

@@ -42,12 +42,12 @@ type savedQueue struct {
 
 // Verify reads all data of a project in a backup, checks the checksums, and decodes every message. If queue is not empty, it reads
 // only what the queue with that name needs. It reports progress to tell.
-func Verify(ctx context.Context, from Store, p *Project, queue string, tell func(string)) (*Verified, error) {
-	return verify(ctx, from, p, queue, nil, tell)
+func Verify(ctx context.Context, from Store, p *Project, queue string, notify func(string)) (*Verified, error) {
+	return verify(ctx, from, p, queue, nil, notify)
 }
 
 // verify reads only the tails of preloaded streams.
-func verify(ctx context.Context, from Store, p *Project, queue string, preloaded []*Stream, tell func(string)) (*Verified, error) {
+func verify(ctx context.Context, from Store, p *Project, queue string, preloaded []*Stream, notify func(string)) (*Verified, error) {
 	if p.Encrypted != nil {
 		return nil, fmt.Errorf("project %s: %w", p.ID, ErrNoKey)
 	}
@@ -62,7 +62,7 @@ func verify(ctx context.Context, from Store, p *Project, queue string, preloaded
 	if err == nil {
 		err = v.indexDelayed(ctx)
 	}
-	progress := newProgress(tell, fmt.Sprintf("project %s: verified", p.ID), v.streams)
+	progress := newProgress(notify, fmt.Sprintf("project %s: verified", p.ID), v.streams)
 	for _, s := range v.streams {
 		if err == nil {
 			err = v.measure(ctx, s, progress)
@@ -123,7 +123,7 @@ func (v *Verified) findQueues(ctx context.Context) error {
 func (v *Verified) queuesByName() map[string]*savedQueue {
 	all := make(map[string]*savedQueue)
 	for _, q := range v.queues {
-		if _, number, _ := schema.ParseNumberedStream(q.stream.Config.Name); number > q.record.Stream.Number && !q.record.Stream.Asleep() {
+		if _, number, _ := schema.ParseNumberedStream(q.stream.Config.Name); number > q.record.Stream.Number && !q.record.Stream.Hibernated() {
 			continue // left by an unfinished restore
 		}
 		all[q.name] = q
@@ -137,7 +137,7 @@ func (v *Verified) selectQueue(name string) error {
 	if v.only = queues[name]; v.only == nil {
 		return errNoQueue(name, slices.Sorted(maps.Keys(queues)))
 	}
-	v.streams = []*Stream{v.only.stream, v.stream(schema.GroupsStream), v.stream(schema.DeadStream), v.stream(schema.AsideStream), v.stream(schema.DelayStream)}
+	v.streams = []*Stream{v.only.stream, v.stream(schema.GroupsStream), v.stream(schema.DeadStream), v.stream(schema.SpillStream), v.stream(schema.DelayStream)}
 	return nil
 }
 
@@ -181,7 +181,7 @@ func (v *Verified) measure(ctx context.Context, s *Stream, progress *progress) e
 		return fmt.Errorf("queue %q: %w", v.queues[id].name, err)
 	}
 	if expect(s.Last + 1); skipped > 0 {
-		progress.tell(fmt.Sprintf("warning: queue %q: skipping %s removed from it while the backup ran", v.queues[id].name,
+		progress.notify(fmt.Sprintf("warning: queue %q: skipping %s removed from it while the backup ran", v.queues[id].name,
 			counted(skipped, "message that was", "messages that were")))
 	}
 	for _, e := range moved {

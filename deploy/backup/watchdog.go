@@ -56,7 +56,7 @@ func (w *watchdog) watch(ctx context.Context, c *Client, limit time.Duration, pa
 		case !patient || silent > finishLimit:
 			return fmt.Errorf("%s: %w", c.URL, errStalled)
 		default:
-			c.Tell(fmt.Sprintf("still waiting for %s after %s", c.URL, silent.Round(time.Second)))
+			c.Notify(fmt.Sprintf("still waiting for %s after %s", c.URL, silent.Round(time.Second)))
 		}
 	}
 }

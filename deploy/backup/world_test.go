@@ -92,8 +92,8 @@ func (w *world) deleteStream(ctx context.Context, name string) {
 
 func (w *world) RestoreStream(ctx context.Context, _ tenancy.ProjectID, s backup.Stream, archive io.Reader) error {
 	w.deleteStream(ctx, s.Config.Name)
-	if s.Config.Name == schema.AsideStream {
-		s.Config = schema.RestoredAside(s.Config)
+	if s.Config.Name == schema.SpillStream {
+		s.Config = schema.RestoredSpill(s.Config)
 	}
 	return w.account.Restore(ctx, s.Config, s.State(), archive)
 }
@@ -113,7 +113,7 @@ func must(t *testing.T, err error) {
 
 func (w *world) startBroker() {
 	b, err := mapping.New(mapping.Options{
-		Rest: w.askRest, MadeAsleep: func() bool { return w.hibernates }, BatchIDs: func(tenancy.ProjectID) bool { return false },
+		CheckIdle: w.askRest, CreatesHibernated: func() bool { return w.hibernates }, BatchIDs: func(tenancy.ProjectID) bool { return false },
 		Tenants: w, SealingKeys: []seal.Key{{ID: 1, Secret: [32]byte{1}}}, Log: slog.New(slog.NewTextHandler(w.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})),
 	})
 	must(w.t, err)
@@ -136,7 +136,7 @@ func newWorld(t *testing.T, cluster *enginetest.Cluster) *world {
 	}
 	w.x.QueueRef, w.y.QueueRef = create("x"), create("y")
 	for from, to := range map[*domain.GroupRef]domain.QueueID{&w.x: w.y.Queue, &w.y: w.x.Queue} {
-		from.Group, err = w.broker.MakeSQSGroup(t.Context(), from.QueueRef)
+		from.Group, err = w.broker.CreateSQSGroup(t.Context(), from.QueueRef)
 		must(t, err)
 		must(t, w.broker.ChangeSQS(t.Context(), from.QueueRef, func(map[string]string) (domain.SQSChange, error) {
 			return domain.SQSChange{Attributes: map[string]string{domain.SQSDeadQueue: string(to)}}, nil
@@ -259,19 +259,19 @@ func (w *world) interleave(between func(stream string), run func() error) {
 // backUpAndRestore calls between after each read of the backup, and afterwards before the restore.
 func (w *world) backUpAndRestore(between func(stream string), afterwards func()) {
 	client, _ := serve(w.t, w, nil)
-	client.Tell = func(line string) {
+	client.Notify = func(line string) {
 		if strings.Contains(line, "warning: queue") {
 			w.t.Error(line)
 		}
 	}
-	folder := backup.Folder(w.t.TempDir())
+	dir := backup.Dir(w.t.TempDir())
 	if w.passes == 0 {
 		w.interleave(between, func() error {
-			_, err := client.Take(w.t.Context(), folder, "test", nil)
+			_, err := client.Take(w.t.Context(), dir, "test", nil)
 			return err
 		})
 	}
-	follower, random := backup.NewFollower(client, folder, time.Hour), rand.New(rand.NewPCG(uint64(w.sent), 2))
+	follower, random := backup.NewFollower(client, dir, time.Hour), rand.New(rand.NewPCG(uint64(w.sent), 2))
 	for pass := 1; pass <= w.passes; pass++ {
 		during := between
 		if pass < w.passes {
@@ -283,9 +283,9 @@ func (w *world) backUpAndRestore(between func(stream string), afterwards func())
 		w.interleave(during, func() error { return follower.Pass(w.t.Context()) })
 	}
 	afterwards()
-	index, err := backup.Open(w.t.Context(), folder, client.Key)
+	index, err := backup.Open(w.t.Context(), dir, client.Key)
 	must(w.t, err)
-	must(w.t, client.Restore(w.t.Context(), folder, index.Projects[0], w.project.ID))
+	must(w.t, client.Restore(w.t.Context(), dir, index.Projects[0], w.project.ID))
 	w.startBroker()
 }
 

@@ -48,9 +48,9 @@ func (a *Ages) read(ctx context.Context) (times backupTimes, revision uint64, er
 	return times, r.Revision, nil
 }
 
-// NoteBackups records backups, and forgets deleted projects.
-func (a *Ages) NoteBackups(ctx context.Context, asOf map[tenancy.ProjectID]time.Time) error {
-	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
+// RecordBackups records backups, and forgets deleted projects.
+func (a *Ages) RecordBackups(ctx context.Context, asOf map[tenancy.ProjectID]time.Time) error {
+	ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
 	defer cancel()
 	for {
 		old, revision, err := a.read(ctx)

@@ -114,7 +114,7 @@ const instanceKey = "instance"
 // Instance returns the ID of this cluster, and creates it on first use. The ID in the keys directory cannot serve: a second site and
 // a recreated cluster have the same keys.
 func (b Service) Instance(ctx context.Context) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
+	ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
 	defer cancel()
 	for {
 		r, err := b.Control.Get(ctx, instanceKey)

@@ -90,7 +90,7 @@ func (b Service) ContinueStream(ctx context.Context, id tenancy.ProjectID, s bac
 		if got := info.State; err != nil || got.FirstSeq != s.First || got.LastSeq != s.Last || got.Msgs != s.Last+1-s.First {
 			return cmp.Or(err, fmt.Errorf("the stream has %d messages from sequence %d to %d, want all from %d to %d", got.Msgs, got.FirstSeq, got.LastSeq, s.First, s.Last))
 		}
-		js, err := jetstream.New(a.Conn, jetstream.WithDefaultTimeout(jsclient.HoldFor))
+		js, err := jetstream.New(a.Conn, jetstream.WithDefaultTimeout(jsclient.FailoverTimeout))
 		if err == nil {
 			_, err = js.UpdateStream(ctx, s.Config)
 		}

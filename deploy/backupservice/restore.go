@@ -135,7 +135,7 @@ func (b Service) withAccount(ctx context.Context, id tenancy.ProjectID, f func(*
 }
 
 func deleteStream(ctx context.Context, a *jsclient.Account, name string) error {
-	js, err := jetstream.New(a.Conn, jetstream.WithDefaultTimeout(jsclient.HoldFor))
+	js, err := jetstream.New(a.Conn, jetstream.WithDefaultTimeout(jsclient.FailoverTimeout))
 	if err != nil {
 		return err
 	}
@@ -164,8 +164,8 @@ func (b Service) whileRestoring(ctx context.Context, id tenancy.ProjectID, s bac
 }
 
 func (b Service) RestoreStream(ctx context.Context, id tenancy.ProjectID, s backup.Stream, archive io.Reader) error {
-	if s.Config.Name == schema.AsideStream {
-		s.Config = schema.RestoredAside(s.Config)
+	if s.Config.Name == schema.SpillStream {
+		s.Config = schema.RestoredSpill(s.Config)
 	}
 	return b.whileRestoring(ctx, id, s, func(a *jsclient.Account) error {
 		if err := deleteStream(ctx, a, s.Config.Name); err != nil { // skipped by an earlier attempt

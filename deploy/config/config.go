@@ -15,9 +15,9 @@ import (
 // file with a secret. Relative paths begin at the folder of the configuration file. Environment
 // variables set nothing.
 type Config struct {
-	Node       string `yaml:"node"`        // this node's name; never change it once the node has data
-	DataFolder string `yaml:"data_folder"` // messages and cluster state
-	KeysFolder string `yaml:"keys_folder"` // made by "dms keys init", the same on all nodes
+	Node    string `yaml:"node"`        // this node's name; never change it once the node has data
+	DataDir string `yaml:"data_folder"` // messages and cluster state
+	KeysDir string `yaml:"keys_folder"` // made by "dms keys init", the same on all nodes
 
 	API     APIListener     `yaml:"api"`
 	Admin   AdminListener   `yaml:"admin"`
@@ -153,16 +153,16 @@ type TenantOptions struct {
 	// certificate, and so no access keys. It is set at each start. A project that is not there is
 	// made.
 	BoundOnly map[tenancy.ProjectID]bool `yaml:"bound_only"`
-	// AccessKeyLife is the longest life of an access key that is made over the API. 0 means that
+	// AccessKeyTTL is the longest life of an access key that is made over the API. 0 means that
 	// such keys need not end.
-	AccessKeyLife time.Duration `yaml:"access_key_life"`
-	// TemporaryCredentialsLife is the longest lifetime of credentials from AssumeRoleWithWebIdentity, 5s to 12h. 0 means 1h.
-	TemporaryCredentialsLife time.Duration `yaml:"temporary_credentials_life"`
+	AccessKeyTTL time.Duration `yaml:"access_key_life"`
+	// TemporaryCredentialsTTL is the longest lifetime of credentials from AssumeRoleWithWebIdentity, 5s to 12h. 0 means 1h.
+	TemporaryCredentialsTTL time.Duration `yaml:"temporary_credentials_life"`
 }
 
-// MaxTemporaryLife returns TemporaryCredentialsLife or its default.
+// MaxTemporaryLife returns TemporaryCredentialsTTL or its default.
 func (o TenantOptions) MaxTemporaryLife() time.Duration {
-	return cmp.Or(o.TemporaryCredentialsLife, time.Hour)
+	return cmp.Or(o.TemporaryCredentialsTTL, time.Hour)
 }
 
 // TenantLimits are the limits of a new project. tenancy.Limits has their ranges.
@@ -270,12 +270,12 @@ type LogOptions struct {
 func Default() Config {
 	limits := tenancy.DefaultLimits()
 	return Config{
-		DataFolder: "data",
-		KeysFolder: "keys",
-		API:        APIListener{Listen: "127.0.0.1:8080", Region: "local-1", Domain: "Default", KeepIdle: 2 * time.Minute},
-		Admin:      AdminListener{Listen: "127.0.0.1:9090"},
-		Cluster:    ClusterOptions{Listen: "127.0.0.1:6222"},
-		Scrub:      ScrubOptions{AtStart: 10 * time.Second, Every: time.Minute, ReadEvery: 24 * time.Hour, BytesPerSecond: 5 << 20},
+		DataDir: "data",
+		KeysDir: "keys",
+		API:     APIListener{Listen: "127.0.0.1:8080", Region: "local-1", Domain: "Default", KeepIdle: 2 * time.Minute},
+		Admin:   AdminListener{Listen: "127.0.0.1:9090"},
+		Cluster: ClusterOptions{Listen: "127.0.0.1:6222"},
+		Scrub:   ScrubOptions{AtStart: 10 * time.Second, Every: time.Minute, ReadEvery: 24 * time.Hour, BytesPerSecond: 5 << 20},
 		Tenants: TenantOptions{Overcommit: 50, Limits: TenantLimits{
 			Queues:                limits.Queues,
 			GroupsPerQueue:        limits.GroupsPerQueue,

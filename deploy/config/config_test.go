@@ -25,8 +25,8 @@ func TestExampleConfigurationLoads(t *testing.T) {
 	}
 	want := Default()
 	want.Node = "n1"
-	want.DataFolder = filepath.Join(here, "data")
-	want.KeysFolder = filepath.Join(here, "keys")
+	want.DataDir = filepath.Join(here, "data")
+	want.KeysDir = filepath.Join(here, "keys")
 	want.Cluster.Listen = "0.0.0.0:6222"
 	want.Cluster.Peers = []Peer{{Name: "n1", Address: "10.0.0.1:6222"}, {Name: "n2", Address: "10.0.0.2:6222"}, {Name: "n3", Address: "10.0.0.3:6222"}}
 	want.Tenants.AutoProvision = true
@@ -218,7 +218,7 @@ func TestFilesAreReadAsPeopleSaveThem(t *testing.T) {
 		"a byte order mark": "\ufeff" + minimal, "UTF-16": string(utf16), "line ends of Windows": strings.ReplaceAll(minimal, "\n", "\r\n"), "no last line end": strings.TrimSpace(minimal),
 	} {
 		c, err := load(t, text)
-		c.DataFolder, c.KeysFolder = want.DataFolder, want.KeysFolder
+		c.DataDir, c.KeysDir = want.DataDir, want.KeysDir
 		if d := cmp.Diff(want, c, cmp.Comparer(func(a, b netip.Prefix) bool { return a == b })); err != nil || d != "" {
 			t.Errorf("%s: %v (-want +got):\n%s", name, err, d)
 		}

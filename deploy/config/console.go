@@ -12,7 +12,7 @@ import (
 // ConsoleOptions configure console sign-in and sessions.
 type ConsoleOptions struct {
 	SessionIdle time.Duration `yaml:"session_idle"` // without doing anything; 1s to 24h
-	SessionLife time.Duration `yaml:"session_life"` // at most; up to 168h
+	SessionTTL  time.Duration `yaml:"session_life"` // at most; up to 168h
 	// AccessKeySignIn is "true", "false" or "auto", which enables it if there is no identity provider. Empty means "auto".
 	AccessKeySignIn string `yaml:"access_key_sign_in"`
 }
@@ -34,7 +34,7 @@ type ConsoleClient struct {
 }
 
 func defaultConsole() ConsoleOptions {
-	return ConsoleOptions{SessionIdle: session.DefaultIdle, SessionLife: session.DefaultLife, AccessKeySignIn: "auto"}
+	return ConsoleOptions{SessionIdle: session.DefaultIdle, SessionTTL: session.DefaultTTL, AccessKeySignIn: "auto"}
 }
 
 func (c Config) validateConsole() error {
@@ -42,7 +42,7 @@ func (c Config) validateConsole() error {
 	if d := c.Console.SessionIdle; d < time.Second || d > 24*time.Hour {
 		errs = append(errs, fmt.Errorf("console.session_idle: %s, expected 1s to 24h", d))
 	}
-	if d := c.Console.SessionLife; d < c.Console.SessionIdle || d > 168*time.Hour {
+	if d := c.Console.SessionTTL; d < c.Console.SessionIdle || d > 168*time.Hour {
 		errs = append(errs, fmt.Errorf("console.session_life: %s, expected session_idle to 168h", d))
 	}
 	if s := c.Console.AccessKeySignIn; s != "" && s != "auto" && s != "true" && s != "false" {

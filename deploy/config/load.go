@@ -35,7 +35,7 @@ func Check(path string, further func(Config) error) (Config, error) {
 	}
 	c, root, found := parse(data)
 	if root != nil {
-		folder, err := filepath.Abs(filepath.Dir(path))
+		dir, err := filepath.Abs(filepath.Dir(path))
 		if err != nil {
 			return Config{}, fmt.Errorf("configuration: %w", err)
 		}
@@ -45,7 +45,7 @@ func Check(path string, further func(Config) error) (Config, error) {
 		if host, err := os.Hostname(); c.Node == "" && err == nil {
 			c.Node = c.nodeOfHost(host)
 		}
-		misses := errors.Join(c.resolve(folder), c.Validate())
+		misses := errors.Join(c.resolve(dir), c.Validate())
 		if len(found) == 0 && misses == nil {
 			misses = further(c)
 		}
@@ -151,9 +151,9 @@ func plainTypes(err error) (all faults) {
 }
 
 // resolve makes the paths of a configuration absolute. It refuses those that a shell would change, since nothing is expanded here.
-func (c *Config) resolve(folder string) error {
+func (c *Config) resolve(dir string) error {
 	paths := map[string]*string{
-		"data_folder": &c.DataFolder, "keys_folder": &c.KeysFolder,
+		"data_folder": &c.DataDir, "keys_folder": &c.KeysDir,
 		"api.tls_cert_file": &c.API.TLSCertFile, "api.tls_key_file": &c.API.TLSKeyFile, "api.client_ca_file": &c.API.ClientCAFile,
 	}
 	for i := range c.IdentityProviders {
@@ -174,7 +174,7 @@ func (c *Config) resolve(folder string) error {
 			errs = append(errs, fmt.Errorf("%s: %s is not expanded as in a shell: write the full path, or ./%s if that is the literal name", name, *p, *p))
 		}
 		if *p != "" && !filepath.IsAbs(*p) {
-			*p = filepath.Join(folder, *p)
+			*p = filepath.Join(dir, *p)
 		}
 	}
 	return errors.Join(errs...)

@@ -65,7 +65,7 @@ func (o MonitoringOptions) validate() error {
 
 const (
 	leastHistory = 16 << 20
-	mostHistory  = 1 << 30
+	maxHistory   = 1 << 30
 )
 
 // HistoryBytes returns how much the samples may take. total is how much one member stores.
@@ -73,5 +73,5 @@ func (o MonitoringOptions) HistoryBytes(total int64) int64 {
 	if o.HistoryLimit > 0 {
 		return int64(o.HistoryLimit)
 	}
-	return min(max(total/50, leastHistory), mostHistory)
+	return min(max(total/50, leastHistory), maxHistory)
 }

@@ -99,6 +99,6 @@ func (p IdentityProvider) VerifierOptions() oidc.Options {
 	}
 	return oidc.Options{
 		ID: p.ID, Issuer: p.Issuer, Audience: p.Audience, ClientIDAsAudience: p.ClientIDAsAudience, RequireAccessType: p.RequireAccessType,
-		Claims: e, Skew: p.ClockSkew, Life: p.MaxLifetime, StaleKeys: p.StaleKeys,
+		Claims: e, Skew: p.ClockSkew, TTL: p.MaxLifetime, StaleKeys: p.StaleKeys,
 	}
 }

@@ -40,10 +40,10 @@ func (c Config) validateNode() error {
 	if !validName(c.Node) {
 		errs = append(errs, fmt.Errorf("node: %q must be 1 to 32 lower-case letters, digits and hyphens", c.Node))
 	}
-	if c.DataFolder == "" {
+	if c.DataDir == "" {
 		errs = append(errs, errors.New("data_folder: missing"))
 	}
-	if c.KeysFolder == "" {
+	if c.KeysDir == "" {
 		errs = append(errs, errors.New("keys_folder: missing"))
 	}
 	if c.Stop.Limit < time.Second || c.Stop.Limit > 10*time.Minute {
@@ -186,11 +186,11 @@ func (c Config) validateTenants() error {
 			errs = append(errs, fmt.Errorf("tenants.bound_only: project %s would be unreachable: api.client_ca_file is missing", id))
 		}
 	}
-	if life := c.Tenants.AccessKeyLife; life < 0 || life > 0 && life < time.Hour {
-		errs = append(errs, fmt.Errorf("tenants.access_key_life: %s, expected at least 1h, or 0 for no limit", life))
+	if ttl := c.Tenants.AccessKeyTTL; ttl < 0 || ttl > 0 && ttl < time.Hour {
+		errs = append(errs, fmt.Errorf("tenants.access_key_life: %s, expected at least 1h, or 0 for no limit", ttl))
 	}
-	if life := c.Tenants.MaxTemporaryLife(); life < 5*time.Second || life > tenancy.MaxRoleSession {
-		errs = append(errs, fmt.Errorf("tenants.temporary_credentials_life: %s, expected 5s to 12h", life))
+	if ttl := c.Tenants.MaxTemporaryLife(); ttl < 5*time.Second || ttl > tenancy.MaxRoleSession {
+		errs = append(errs, fmt.Errorf("tenants.temporary_credentials_life: %s, expected 5s to 12h", ttl))
 	}
 	return errors.Join(errs...)
 }

@@ -19,7 +19,7 @@ var _ op.DeviceAuthorizationStorage = (*store)(nil)
 func (s *store) StoreDeviceAuthorization(_ context.Context, client, deviceCode, userCode string, _ time.Time, scopes []string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.put(s.devices, deviceCode, &session{id: normalCode(userCode), client: client, scopes: scopes, ends: s.now().Add(signInLife)})
+	return s.put(s.devices, deviceCode, &session{id: normalCode(userCode), client: client, scopes: scopes, ends: s.now().Add(signInTTL)})
 }
 
 // GetDeviceAuthorizatonState reports an approval once, so that a device code cannot be reused. The spelling is op's.

@@ -30,7 +30,7 @@ const (
 	// ProjectsClaim is the claim with the projects of the user.
 	ProjectsClaim = "dms_projects"
 
-	maxTokenLife = 24 * time.Hour
+	maxTokenTTL = 24 * time.Hour
 )
 
 // Options describe a development identity provider.
@@ -118,7 +118,7 @@ func New(o Options) (*Provider, error) {
 		DefaultLogoutRedirectURI: "/",
 		SupportedScopes:          []string{"openid", "profile", "offline_access"},
 		DeviceAuthorization: op.DeviceAuthorizationConfig{
-			Lifetime: signInLife, PollInterval: time.Second, UserFormPath: u.Path + "/device", UserCode: op.UserCodeBase20,
+			Lifetime: signInTTL, PollInterval: time.Second, UserFormPath: u.Path + "/device", UserCode: op.UserCodeBase20,
 		},
 	}, p.store, func(bool) (op.IssuerFromRequest, error) { return p.issuerFor, nil },
 		op.WithAllowInsecure(), op.WithCrypto(p.store), op.WithCORSOptions(nil))

@@ -239,7 +239,7 @@ func TestRequestsAreForgotten(t *testing.T) {
 	p := start(t, func(o *Options) { o.Now = func() time.Time { return now } })
 	a := send(t, browser(t), http.MethodGet, p.Issuer()+"/authorize?"+authorizeQuery().Encode(), nil, nil)
 	request := a.location.Query().Get("request")
-	now = now.Add(signInLife)
+	now = now.Add(signInTTL)
 	if err := p.store.signIn(request, "alice", "wonderland"); err == nil {
 		t.Error("a request of ten minutes ago can still be signed in for")
 	}

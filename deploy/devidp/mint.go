@@ -29,8 +29,8 @@ func (p *Provider) MintID(user string, project tenancy.ProjectID, ttl time.Durat
 }
 
 func (s *store) mint(kind, name string, project tenancy.ProjectID, ttl time.Duration) (string, error) {
-	if ttl <= 0 || ttl > maxTokenLife {
-		return "", fmt.Errorf("mint token: lifetime %s is out of range (maximum %s)", ttl, maxTokenLife)
+	if ttl <= 0 || ttl > maxTokenTTL {
+		return "", fmt.Errorf("mint token: lifetime %s is out of range (maximum %s)", ttl, maxTokenTTL)
 	}
 	u, ok := s.users[name]
 	if !ok {

@@ -30,8 +30,8 @@ func TestMintedTokens(t *testing.T) {
 	if diff := cmp.Diff(identityOf(p, alice()), id, anyTokenID()); diff != "" {
 		t.Errorf("access token (-want +got):\n%s", diff)
 	}
-	if life := until.Sub(before); life < 24*time.Hour-time.Minute || life > 24*time.Hour+time.Minute {
-		t.Errorf("life is %s, want a day", life)
+	if ttl := until.Sub(before); ttl < 24*time.Hour-time.Minute || ttl > 24*time.Hour+time.Minute {
+		t.Errorf("life is %s, want a day", ttl)
 	}
 	one := alice()
 	one.Projects = one.Projects[1:]

@@ -80,7 +80,7 @@ func (c client) LoginURL(id string) string { return c.path + "/login?request=" +
 
 // AccessTokenType lets store.Encrypt choose the form of access tokens.
 func (client) AccessTokenType() op.AccessTokenType { return op.AccessTokenTypeBearer }
-func (client) IDTokenLifetime() time.Duration      { return tokenLife }
+func (client) IDTokenLifetime() time.Duration      { return tokenTTL }
 
 // DevMode allows redirects to plain http.
 func (client) DevMode() bool { return true }

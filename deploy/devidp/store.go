@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	tokenLife   = time.Hour        // access and ID tokens
-	signInLife  = 10 * time.Minute // from the request to the exchange of the code
-	refreshLife = 24 * time.Hour
+	tokenTTL    = time.Hour        // access and ID tokens
+	signInTTL   = 10 * time.Minute // from the request to the exchange of the code
+	refreshTTL  = 24 * time.Hour
 	maxSessions = 1000 // requests, and refresh tokens, at one time
 )
 
@@ -136,7 +136,7 @@ func (s *store) CreateAuthRequest(_ context.Context, r *oidc.AuthRequest, _ stri
 		id: rand.Text(), client: r.ClientID, redirect: r.RedirectURI, state: r.State, nonce: r.Nonce,
 		mode: r.ResponseMode, kind: r.ResponseType, scopes: r.Scopes,
 		challenge: &oidc.CodeChallenge{Challenge: r.CodeChallenge, Method: r.CodeChallengeMethod},
-		ends:      s.now().Add(signInLife),
+		ends:      s.now().Add(signInTTL),
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -201,7 +201,7 @@ func (s *store) create(r op.TokenRequest) (id string, expires time.Time) {
 			delete(s.pending, id)
 		}
 	}
-	id, expires = rand.Text(), now.Add(tokenLife)
+	id, expires = rand.Text(), now.Add(tokenTTL)
 	s.pending[id] = pending{user: r.GetSubject(), client: sessionOf(r).client, scopes: r.GetScopes(), expires: expires}
 	return id, expires
 }
@@ -217,7 +217,7 @@ func (s *store) CreateAccessAndRefreshTokens(_ context.Context, r op.TokenReques
 		delete(s.refreshes, current)
 	}
 	next := sessionOf(r)
-	next.ends = s.now().Add(refreshLife)
+	next.ends = s.now().Add(refreshTTL)
 	refresh := rand.Text()
 	if err := s.put(s.refreshes, refresh, &next); err != nil {
 		return "", "", time.Time{}, err

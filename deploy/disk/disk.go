@@ -34,9 +34,9 @@ func Look(dir string) (Space, error) {
 // Defaults of Options.
 const (
 	defaultEvery = 200 * time.Millisecond
-	mostKept     = 4 << 30
+	maxKept      = 4 << 30
 	leastKept    = 64 << 20
-	mostReserved = 1 << 30
+	maxReserved  = 1 << 30
 	reserveFile  = "reserve"
 )
 
@@ -103,8 +103,8 @@ func Open(o Options) (*Watch, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.KeepFree = cmp.Or(o.KeepFree, max(min(now.Total/100*8, mostKept), min(leastKept, now.Total/5)))
-	o.Reserve = cmp.Or(o.Reserve, min(now.Total/20, mostReserved))
+	o.KeepFree = cmp.Or(o.KeepFree, max(min(now.Total/100*8, maxKept), min(leastKept, now.Total/5)))
+	o.Reserve = cmp.Or(o.Reserve, min(now.Total/20, maxReserved))
 	w := &Watch{o: o, state: State{KeepFree: o.KeepFree}}
 	if info, err := os.Stat(w.path()); err == nil {
 		w.state.Reserve = info.Size() // of an earlier run

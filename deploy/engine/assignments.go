@@ -18,7 +18,7 @@ const assignmentsTimeout = 10 * time.Second
 // until the accepted streams are open. If a shutdown interrupts the opening of a stream, the stream's Raft group fails to
 // start, and nats-server never closes its Raft log. That log would write to the data directory of the next server in this
 // process. Source: nats-server v2.15.3, server/jetstream_cluster.go, createRaftGroup; server/raft.go, initRaftNode.
-func (m *Member) finishAssignments() {
+func (m *Server) finishAssignments() {
 	nodes, err := raftNodesOf(m.server)
 	if err != nil {
 		return // the error was logged at startup

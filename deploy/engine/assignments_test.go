@@ -25,7 +25,7 @@ func TestShutdownWhileOpeningStreamsClosesAllRaftLogs(t *testing.T) {
 	var makers sync.WaitGroup
 	defer makers.Wait()
 	defer stop()
-	var asked, made atomic.Int64
+	var asked, created atomic.Int64
 	for range 16 {
 		makers.Go(func() {
 			for ctx.Err() == nil {
@@ -33,18 +33,18 @@ func TestShutdownWhileOpeningStreamsClosesAllRaftLogs(t *testing.T) {
 				if _, err := js.CreateStream(ctx, jetstream.StreamConfig{Name: name, Replicas: 3}); err != nil {
 					return
 				}
-				made.Add(1)
+				created.Add(1)
 			}
 		})
 	}
 	enginetest.Wait(t, func() string {
-		if n := made.Load(); n < 20 {
+		if n := created.Load(); n < 20 {
 			return fmt.Sprint(n, " streams are made")
 		}
 		return ""
 	})
 	var stops sync.WaitGroup
-	for i := range c.Members() {
+	for i := range c.Servers() {
 		stops.Go(func() { c.Kill(i) })
 	}
 	stops.Wait()

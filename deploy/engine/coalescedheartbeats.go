@@ -45,7 +45,7 @@ type heartbeatCoalescer struct {
 
 // startCoalescer returns a heartbeatCoalescer that answers the peers' combined Raft heartbeats until the caller closes its
 // connection.
-func (m *Member) startCoalescer(nodes raftNodes) (*heartbeatCoalescer, error) {
+func (m *Server) startCoalescer(nodes raftNodes) (*heartbeatCoalescer, error) {
 	conn, err := m.SystemConn(nats.NoEcho())
 	if err != nil {
 		return nil, err

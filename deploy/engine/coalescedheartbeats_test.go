@@ -19,7 +19,7 @@ func TestContactIsRecordedOnlyAtTheSameLogPosition(t *testing.T) {
 	var position string
 	wait(t, func() string {
 		leader, followers = nil, nil
-		for _, m := range cluster.Members() {
+		for _, m := range cluster.Servers() {
 			if node := clusterNode(t, m); node.Leader() {
 				leader = node
 			} else {

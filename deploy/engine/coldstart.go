@@ -54,7 +54,7 @@ func newColdStart(self string, size int, followers func() (map[string]voter, err
 }
 
 // connect exchanges announcements with the peers until the caller closes the returned connection.
-func (c *coldStart) connect(m *Member) (*nats.Conn, error) {
+func (c *coldStart) connect(m *Server) (*nats.Conn, error) {
 	conn, err := m.SystemConn(nats.NoEcho())
 	if err != nil {
 		return nil, err

@@ -10,12 +10,12 @@ import (
 )
 
 // Conn returns an in-process connection to the server. opts must include credentials.
-func (m *Member) Conn(opts ...nats.Option) (*nats.Conn, error) {
+func (m *Server) Conn(opts ...nats.Option) (*nats.Conn, error) {
 	return dial(provider{m}, opts)
 }
 
 // provider opens in-process connections to one server for as long as that server runs.
-type provider struct{ member *Member }
+type provider struct{ member *Server }
 
 func (p provider) InProcessConn() (net.Conn, error) { return openInProcess(p.member.server) }
 

@@ -31,7 +31,7 @@ const (
 )
 
 // repairDivergedLogs makes followers with diverged Raft logs retry a catch-up request as soon as it seems lost.
-func (m *Member) repairDivergedLogs(ctx context.Context, groups <-chan string) {
+func (m *Server) repairDivergedLogs(ctx context.Context, groups <-chan string) {
 	nodes, err := raftNodesOf(m.server)
 	if err != nil {
 		return // runFailover logs the error, which means an incompatible nats-server

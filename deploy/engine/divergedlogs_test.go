@@ -34,8 +34,8 @@ func TestDivergedFollowerRetriesAndToleratesASlowLeader(t *testing.T) {
 					t.Fatalf("with answers after %v, entry %d is not dropped", answerAfter, a.last)
 				}
 			}
-			if took, most := a.now.Sub(lost), 2*initialCatchupTimeout+4*answerAfter; took > most {
-				t.Errorf("with answers after %v, entry %d is dropped after %v, want %v at most", answerAfter, a.last, took, most)
+			if took, limit := a.now.Sub(lost), 2*initialCatchupTimeout+4*answerAfter; took > limit {
+				t.Errorf("with answers after %v, entry %d is dropped after %v, want %v at most", answerAfter, a.last, took, limit)
 			}
 			a.last--
 		}

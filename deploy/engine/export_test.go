@@ -17,18 +17,18 @@ import (
 
 // TrackRequests records the streams that clients request until ctx ends. The returned function reports whether a stream
 // was requested.
-func (m *Member) TrackRequests(ctx context.Context) func(account, stream string) bool {
+func (m *Server) TrackRequests(ctx context.Context) func(account, stream string) bool {
 	a := m.trackRequests(ctx)
 	return func(account, stream string) bool { return a.has(m.GroupOf(account, stream)) }
 }
 
 // GroupOf returns the name of a stream's Raft group, or "" if the server has no replica of it.
-func (m *Member) GroupOf(account, stream string) string {
+func (m *Server) GroupOf(account, stream string) string {
 	return m.groupsOfStreams()[[2]string{account, stream}]
 }
 
 // Suspect makes the server treat the named healthy peers as failed for the duration d.
-func (m *Member) Suspect(ctx context.Context, names []string, d time.Duration) error {
+func (m *Server) Suspect(ctx context.Context, names []string, d time.Duration) error {
 	nodes, err := raftNodesOf(m.server)
 	if err != nil {
 		return err
@@ -50,7 +50,7 @@ func (m *Member) Suspect(ctx context.Context, names []string, d time.Duration) e
 
 // TakeNoStreams stops the server from applying stream assignments until resume is called. It fails while the server is
 // the meta leader.
-func (m *Member) TakeNoStreams() (resume func(), err error) {
+func (m *Server) TakeNoStreams() (resume func(), err error) {
 	nodes, err := raftNodesOf(m.server)
 	if err != nil {
 		return nil, err
@@ -61,11 +61,11 @@ func (m *Member) TakeNoStreams() (resume func(), err error) {
 }
 
 // AccountsDir returns the directory of the server's account files.
-func (m *Member) AccountsDir() string { return m.opts.accountsDir() }
+func (m *Server) AccountsDir() string { return m.opts.accountsDir() }
 
 // LoadWhileAnnounced loads an account, and registers it again while its streams open, as a subscription from a route
 // would. It reports whether that created a second account.
-func (m *Member) LoadWhileAnnounced(account string) (unknown bool, err error) {
+func (m *Server) LoadWhileAnnounced(account string) (unknown bool, err error) {
 	log := m.server.Logger()
 	defer m.server.SetLogger(log, false, false)
 	var told atomic.Bool
@@ -90,10 +90,10 @@ func (l onOpening) Noticef(format string, v ...any) {
 	}
 }
 
-func (m *Member) SkipGap(one Stalled) error { return m.skipGap(one) }
+func (m *Server) SkipGap(one Stalled) error { return m.skipGap(one) }
 
 // BreakRoutes closes the current routes to a peer. The server redials after a second.
-func (m *Member) BreakRoutes(other *Member) error {
+func (m *Server) BreakRoutes(other *Server) error {
 	routes, err := m.routesTo(other)
 	if err != nil {
 		return err
@@ -115,7 +115,7 @@ func (m *Member) BreakRoutes(other *Member) error {
 }
 
 // routesTo lists the server's pooled and per-account route connections to a peer.
-func (m *Member) routesTo(other *Member) (routes []reflect.Value, err error) {
+func (m *Server) routesTo(other *Server) (routes []reflect.Value, err error) {
 	id := reflect.ValueOf(other.server.ID())
 	v := reflect.ValueOf(m.server).Elem()
 	lock, err := fieldOf[sync.RWMutex](v, "mu")
@@ -150,13 +150,13 @@ func fieldOf[T any](of reflect.Value, name string) (*T, error) {
 }
 
 // ClusterTerm returns the server's term in the meta Raft group.
-func (m *Member) ClusterTerm() uint64 {
+func (m *Server) ClusterTerm() uint64 {
 	nodes, _ := raftNodesOf(m.server)
 	return nodes.Of(metaGroup).Term()
 }
 
 // LogCatchupRetry logs the lines with which the server gives up a replica's catch-up, and replays its snapshot.
-func (m *Member) LogCatchupRetry(account, stream string) {
+func (m *Server) LogCatchupRetry(account, stream string) {
 	m.server.Errorf("Error applying stream entries to '%s > %s': %v", account, stream, noLeaderLine)
 	m.server.Warnf("RAFT [%s - %s] Draining and replaying snapshot", m.server.Node(), m.GroupOf(account, stream))
 }

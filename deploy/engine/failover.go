@@ -35,7 +35,7 @@ const (
 
 // runFailover detects failed peers, and immediately starts elections in the Raft groups that they led. Each group would
 // otherwise wait for its election timeout of 4 to 9 s.
-func (m *Member) runFailover(ctx context.Context) {
+func (m *Server) runFailover(ctx context.Context) {
 	nodes, err := raftNodesOf(m.server)
 	if err == nil {
 		_, err = nodes.followers()

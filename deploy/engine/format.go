@@ -13,16 +13,16 @@ import (
 // this build can read.
 const Format = 3
 
-// FormatHomes is the first data format version in which one node per queue, its coordinator or "home", serves the queue's
+// FormatCoordinators is the first data format version in which one node per queue, its coordinator or "home", serves the queue's
 // consumer groups.
-const FormatHomes = 2
+const FormatCoordinators = 2
 
-// FormatSleep is the first data format version in which idle queues hibernate, that is, give up their stream until their
+// FormatHibernation is the first data format version in which idle queues hibernate, that is, give up their stream until their
 // next use.
-const FormatSleep = 3
+const FormatHibernation = 3
 
-// FormatAside is the first data format version in which unacknowledged messages may be stored outside their queue's stream.
-const FormatAside = 4
+// FormatSpill is the first data format version in which unacknowledged messages may be stored outside their queue's stream.
+const FormatSpill = 4
 
 // FormatTargets is the first data format version with topics, and with consumer groups that filter messages or forward them
 // to a target queue.

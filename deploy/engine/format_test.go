@@ -54,12 +54,12 @@ func TestCorruptFilesAreQuarantinedUnlessFromANewerServer(t *testing.T) {
 		if errors.Is(err, ErrNewerData) == known || known && err != nil || prepared != known {
 			t.Errorf("files that the engine %q left: %v, prepared: %t", engine, err, prepared)
 		}
-		folder := o.quarantineDir()
+		dir := o.quarantineDir()
 		if !known {
-			folder = o.storeDir()
+			dir = o.storeDir()
 		}
 		for _, name := range names {
-			if text, err := os.ReadFile(filepath.Join(folder, name)); err != nil || string(text) != "of whatever version" {
+			if text, err := os.ReadFile(filepath.Join(dir, name)); err != nil || string(text) != "of whatever version" {
 				t.Errorf("files that the engine %q left: %q, %v", engine, text, err)
 			}
 		}

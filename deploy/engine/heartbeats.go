@@ -30,7 +30,7 @@ const (
 
 // batchHeartbeats sends the heartbeats of the idle Raft groups that this server leads in batches, which share system
 // calls and wakeups. nats-server would send each one separately, and resumes doing so if this loop ends.
-func (m *Member) batchHeartbeats(ctx context.Context) {
+func (m *Server) batchHeartbeats(ctx context.Context) {
 	nodes, err := raftNodesOf(m.server)
 	if err != nil {
 		m.log.LogAttrs(ctx, slog.LevelWarn, "cannot read nats-server Raft state; idle queues will use more CPU", slog.Any("err", err))

@@ -16,7 +16,7 @@ func TestHeartbeatsAreBatched(t *testing.T) {
 	cluster := start(t)
 	waitReady(t, cluster)
 	nodes := make(map[bool]server.RaftNode) // a leader under true, a follower under false
-	for _, m := range cluster.Members() {
+	for _, m := range cluster.Servers() {
 		node := clusterNode(t, m)
 		nodes[node.Leader()] = node
 	}

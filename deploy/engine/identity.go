@@ -33,17 +33,17 @@ type identity struct {
 	Format int    `json:"format,omitempty"`
 	Engine string `json:"engine,omitempty"`
 
-	stored.Members `json:"-"`
+	stored.UnknownFields `json:"-"`
 }
 
 type plainIdentity identity
 
 func (have *identity) UnmarshalJSON(b []byte) error {
-	return stored.Read(b, (*plainIdentity)(have), &have.Members)
+	return stored.Read(b, (*plainIdentity)(have), &have.UnknownFields)
 }
 
 func (have identity) MarshalJSON() ([]byte, error) {
-	return stored.Write(plainIdentity(have), have.Members)
+	return stored.Write(plainIdentity(have), have.UnknownFields)
 }
 
 // claim verifies the identity file of dir, or creates it if dir is empty. It returns the stored identity, which may

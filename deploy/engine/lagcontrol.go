@@ -6,24 +6,24 @@ import (
 )
 
 const (
-	// A follower is lagging when it lacks at least minLagEntries log entries, and the oldest of them is gatherAbove old.
+	// A follower is lagging when it lacks at least minLagEntries log entries, and the oldest of them is coalesceAbove old.
 	// Fewer entries are the writes in progress.
 	minLagEntries = 3
-	gatherAbove   = 200 * time.Millisecond
-	// maxGatherPeriod is the longest delay that gathering adds to a write. All periods are this one, halved several times,
+	coalesceAbove = 200 * time.Millisecond
+	// maxCoalescePeriod is the longest delay that gathering adds to a write. All periods are this one, halved several times,
 	// so that the release times of a longer period are among those of a shorter one.
-	maxGatherPeriod = 200 * time.Millisecond
-	minGatherPeriod = maxGatherPeriod / 128
+	maxCoalescePeriod = 200 * time.Millisecond
+	minCoalescePeriod = maxCoalescePeriod / 128
 	// entriesPerPeriod is how many entries a follower should be able to store in a period. One release makes two or three.
 	entriesPerPeriod = 4
 	// minDecisionWindow is the shortest time over which the rates of leader and follower are compared.
 	minDecisionWindow = 200 * time.Millisecond
 	// relaxEvery is how often the period is halved while no follower needs it.
 	relaxEvery = time.Second
-	// A follower whose backlog has not shrunk by minGain of work within gatherPatience is ignored for ignoreFor, or until it has caught up.
-	gatherPatience = 10 * time.Second
-	minGain        = time.Second
-	ignoreFor      = 5 * time.Minute
+	// A follower whose backlog has not shrunk by minGain of work within coalescePatience is ignored for ignoreFor, or until it has caught up.
+	coalescePatience = 10 * time.Second
+	minGain          = time.Second
+	ignoreFor        = 5 * time.Minute
 	// maxLogMarks limits the marks of one log. Beyond it, every second mark is dropped.
 	maxLogMarks = 1024
 )
@@ -47,12 +47,12 @@ type followerLag struct {
 	age     time.Duration // of the oldest of them
 
 	storedAtWindow uint64
-	waitedSince    time.Time // start of the current gatherPatience; zero unless writes are gathered for this follower
+	waitedSince    time.Time // start of the current coalescePatience; zero unless writes are gathered for this follower
 	waitedBacklog  uint64    // backlog at that time
 	ignoredUntil   time.Time
 }
 
-func (f *followerLag) lagging() bool { return f.backlog >= minLagEntries && f.age >= gatherAbove }
+func (f *followerLag) lagging() bool { return f.backlog >= minLagEntries && f.age >= coalesceAbove }
 
 // behind reports whether the follower would delay a failover.
 func (f *followerLag) behind() bool { return f.lagging() || f.catchingUp && f.backlog > 0 }
@@ -128,7 +128,7 @@ func (c *lagControl) decide(now time.Time, window time.Duration, appended uint64
 		done := f.stored - min(f.stored, f.storedAtWindow)
 		f.storedAtWindow = f.stored
 		// Gathering cannot help a follower that has stopped, or that needs more than the longest period for one entry.
-		if !c.waitsFor(f, now) || done < 2 || window/time.Duration(done) >= maxGatherPeriod {
+		if !c.waitsFor(f, now) || done < 2 || window/time.Duration(done) >= maxCoalescePeriod {
 			continue
 		}
 		c.needed = now
@@ -136,11 +136,11 @@ func (c *lagControl) decide(now time.Time, window time.Duration, appended uint64
 		gaining, lastRounds := done >= 2*appended, f.catchingUp && !f.lagging()
 		if appended > 0 && (!gaining || lastRounds) {
 			c.entryTime = window / time.Duration(done)
-			raised = max(raised, gatherPeriodFor(max(2*c.period, entriesPerPeriod*c.entryTime)))
+			raised = max(raised, coalescePeriodFor(max(2*c.period, entriesPerPeriod*c.entryTime)))
 		}
 	}
 	if c.period = raised; c.period > 0 && now.Sub(c.needed) >= relaxEvery {
-		if c.period, c.needed = c.period/2, now; c.period < max(c.entryTime, minGatherPeriod) {
+		if c.period, c.needed = c.period/2, now; c.period < max(c.entryTime, minCoalescePeriod) {
 			c.period = 0
 		}
 	}
@@ -156,9 +156,9 @@ func (c *lagControl) waitsFor(f *followerLag, now time.Time) bool {
 	case now.Before(f.ignoredUntil):
 		return false
 	case f.waitedSince.IsZero() && c.period == 0:
-	case f.waitedSince.IsZero(), now.Sub(f.waitedSince) >= gatherPatience && gained >= minGain:
+	case f.waitedSince.IsZero(), now.Sub(f.waitedSince) >= coalescePatience && gained >= minGain:
 		f.waitedSince, f.waitedBacklog = now, f.backlog
-	case now.Sub(f.waitedSince) >= gatherPatience:
+	case now.Sub(f.waitedSince) >= coalescePatience:
 		f.waitedSince, f.ignoredUntil = time.Time{}, now.Add(ignoreFor)
 		return false
 	}
@@ -175,10 +175,10 @@ func (c *lagControl) settled() bool {
 	return c.period == 0
 }
 
-// gatherPeriodFor returns the shortest period that lasts at least d, or else the longest period.
-func gatherPeriodFor(d time.Duration) time.Duration {
-	period := minGatherPeriod
-	for period < min(d, maxGatherPeriod) {
+// coalescePeriodFor returns the shortest period that lasts at least d, or else the longest period.
+func coalescePeriodFor(d time.Duration) time.Duration {
+	period := minCoalescePeriod
+	for period < min(d, maxCoalescePeriod) {
 		period *= 2
 	}
 	return period

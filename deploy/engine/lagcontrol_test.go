@@ -19,7 +19,7 @@ func simulateLag(leader time.Duration, follower func(time.Duration) time.Duratio
 	var c lagControl
 	var leaderFree, followerFree time.Duration
 	start, index, stored, released := time.Unix(0, 0), backlog, uint64(0), 0
-	for now := time.Duration(0); now < time.Minute; now += minGatherPeriod / 25 {
+	for now := time.Duration(0); now < time.Minute; now += minCoalescePeriod / 25 {
 		if c.period > 0 && now%c.period == 0 {
 			released = 3
 		}
@@ -60,7 +60,7 @@ func TestGatheringBoundsTheLagOfAFollower(t *testing.T) {
 		backlog  uint64
 		ok       func(lagRun) bool
 	}{
-		"equal disks delay nothing":     {20 * ms, always(20 * ms), 0, func(r lagRun) bool { return r.longestPeriod == 0 && r.lastAge < gatherAbove }},
+		"equal disks delay nothing":     {20 * ms, always(20 * ms), 0, func(r lagRun) bool { return r.longestPeriod == 0 && r.lastAge < coalesceAbove }},
 		"a disk twice as slow":          {20 * ms, always(40 * ms), 0, func(r lagRun) bool { return r.worstWork < 750*ms }},
 		"a disk slightly slower":        {20 * ms, always(22 * ms), 0, func(r lagRun) bool { return r.worstWork < 500*ms }},
 		"fast disks get a short period": {ms, always(2 * ms), 0, func(r lagRun) bool { return r.worstWork < 750*ms && r.longestPeriod <= 25*ms }},
@@ -72,14 +72,14 @@ func TestGatheringBoundsTheLagOfAFollower(t *testing.T) {
 			return r.longestPeriod > 0 && r.lastGathered < 15*time.Second
 		}},
 		"a disk that keeps falling behind is given up": {20 * ms, always(90 * ms), 0, func(r lagRun) bool {
-			return r.longestPeriod == maxGatherPeriod && r.lastGathered < 15*time.Second && r.lastAge > 30*time.Second
+			return r.longestPeriod == maxCoalescePeriod && r.lastGathered < 15*time.Second && r.lastAge > 30*time.Second
 		}},
 		"a hopeless disk delays nothing": {20 * ms, always(500 * ms), 0, func(r lagRun) bool { return r.longestPeriod == 0 && r.lastAge > 55*time.Second }},
 		"a follower that stops delays nothing": {ms, until(time.Second, ms, time.Hour), 0, func(r lagRun) bool {
 			return r.longestPeriod == 0 && r.lastAge > 58*time.Second
 		}},
 	} {
-		if r := simulateLag(c.leader, c.follower, c.backlog); !c.ok(r) || r.longestPeriod > maxGatherPeriod {
+		if r := simulateLag(c.leader, c.follower, c.backlog); !c.ok(r) || r.longestPeriod > maxCoalescePeriod {
 			t.Errorf("%s: %+v", name, r)
 		}
 	}

@@ -11,8 +11,8 @@ import (
 
 // The messages about lagging followers, all in the system account.
 const (
-	// gatherSubject carries a gatherNotice from a stream's leader to all nodes.
-	gatherSubject = "dms.lag.gather"
+	// coalesceSubject carries a coalesceNotice from a stream's leader to all nodes.
+	coalesceSubject = "dms.lag.gather"
 	// positionPrefix is followed by a follower's Raft ID. The request is a Raft group, and the response its last index.
 	positionPrefix = "dms.lag.position."
 	// behindSubject asks all servers about one. The request is its Raft ID. Each response is the number of Raft groups in
@@ -22,19 +22,19 @@ const (
 	lagResponseTimeout = 300 * time.Millisecond
 )
 
-type gatherNotice struct {
+type coalesceNotice struct {
 	Account string        `json:"account"` // its name
 	Stream  string        `json:"stream"`
 	Period  time.Duration `json:"period"`
 }
 
-// OnGather calls f when the leader of a stream asks all nodes to release their writes to it only once per period. The leader
+// OnCoalesce calls f when the leader of a stream asks all nodes to release their writes to it only once per period. The leader
 // repeats that about twice a second, and ends it with a period of 0. system is a connection to the system account.
-func OnGather(system *nats.Conn, f func(account, stream string, period time.Duration)) (stop func(), err error) {
-	sub, err := system.Subscribe(gatherSubject, func(m *nats.Msg) {
-		var n gatherNotice
+func OnCoalesce(system *nats.Conn, f func(account, stream string, period time.Duration)) (stop func(), err error) {
+	sub, err := system.Subscribe(coalesceSubject, func(m *nats.Msg) {
+		var n coalesceNotice
 		if json.Unmarshal(m.Data, &n) == nil {
-			f(n.Account, n.Stream, min(n.Period, maxGatherPeriod))
+			f(n.Account, n.Stream, min(n.Period, maxCoalescePeriod))
 		}
 	})
 	if err != nil {
@@ -45,8 +45,8 @@ func OnGather(system *nats.Conn, f func(account, stream string, period time.Dura
 
 func (w *lagWatch) announce(group string, period time.Duration) {
 	if name, ok := w.names.find(group, true); ok {
-		notice, _ := json.Marshal(gatherNotice{name.account, name.stream, period}) // strings and a number cannot fail
-		_ = w.conn.Publish(gatherSubject, notice)                                  // the next decision repeats a lost notice
+		notice, _ := json.Marshal(coalesceNotice{name.account, name.stream, period}) // strings and a number cannot fail
+		_ = w.conn.Publish(coalesceSubject, notice)                                  // the next decision repeats a lost notice
 	}
 }
 
@@ -102,7 +102,7 @@ func (w *lagWatch) askCatchingUp(ctx context.Context, group string, positions ma
 }
 
 // countBehind returns the number of Raft groups whose leaders report that this server is behind.
-func (m *Member) countBehind(ctx context.Context, system *nats.Conn) (behind int, err error) {
+func (m *Server) countBehind(ctx context.Context, system *nats.Conn) (behind int, err error) {
 	responses, err := system.SubscribeSync(system.NewInbox())
 	if err != nil {
 		return 0, err

@@ -31,7 +31,7 @@ const (
 // lagWatch measures the lag of the followers of this server's Raft groups, and has all nodes gather their writes to a stream
 // whose follower falls behind.
 type lagWatch struct {
-	member  *Member
+	member  *Server
 	nodes   raftNodes
 	conn    *nats.Conn
 	names   streamNames
@@ -41,7 +41,7 @@ type lagWatch struct {
 }
 
 // watchLag runs the lagWatch until ctx ends.
-func (m *Member) watchLag(ctx context.Context) {
+func (m *Server) watchLag(ctx context.Context) {
 	w := &lagWatch{member: m}
 	w.names.list = func() ([]replica, error) { return m.replicas(server.JSzOptions{Accounts: true, RaftGroups: true}) }
 	var err error
@@ -132,7 +132,7 @@ func lagsOf(c *lagControl) map[string]measuredLag {
 
 // FollowerLag describes a follower of a Raft group that this server leads. lag is the age of the oldest log entry that the
 // follower lacks, to about 0.3 s. A follower that is catching up does not count towards a quorum. peer is its PeerID.
-func (m *Member) FollowerLag(group, peer string) (lag time.Duration, catchingUp bool) {
+func (m *Server) FollowerLag(group, peer string) (lag time.Duration, catchingUp bool) {
 	if all, ok := m.lags.Load(group); ok {
 		lag = all.(map[string]measuredLag)[peer].age
 	}

@@ -32,7 +32,7 @@ const (
 
 // HandOver transfers this server's leadership of all streams and consumers to its peers, and waits several seconds for the
 // new leaders. This server may be elected again later.
-func (m *Member) HandOver(ctx context.Context) error {
+func (m *Server) HandOver(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()
 	all, err := m.replicated()
@@ -63,7 +63,7 @@ type raftGroup struct {
 
 // leaderTransfer tracks the transfer of a server's stream and consumer leaderships to its peers.
 type leaderTransfer struct {
-	member      *Member
+	member      *Server
 	all         map[string][]raftGroup // the local Raft groups, by account
 	steppedDown map[string]bool        // names of the Raft groups in which this server has stepped down
 	ends        map[string]logEnd      // last observed log position, by group name
@@ -141,7 +141,7 @@ func (h *leaderTransfer) shouldTransfer(group string, state server.RaftzGroup, n
 }
 
 // replicated lists the Raft groups of the server's replicated streams and consumers, by account.
-func (m *Member) replicated() (map[string][]raftGroup, error) {
+func (m *Server) replicated() (map[string][]raftGroup, error) {
 	found, err := m.replicas(server.JSzOptions{Accounts: true, Consumer: true, RaftGroups: true})
 	all := make(map[string][]raftGroup)
 	for _, s := range found {

@@ -27,7 +27,7 @@ const (
 
 // awaitLearners makes the local stream leaders treat servers outside their Raft groups as lagging learners (replicas that do
 // not count towards a quorum), until those servers report their progress.
-func (m *Member) awaitLearners(ctx context.Context) {
+func (m *Server) awaitLearners(ctx context.Context) {
 	var once sync.Once
 	warn := func(err error) {
 		once.Do(func() {

@@ -22,7 +22,7 @@ func TestStreamSurvivesLeaderFailureWhileMovingToASlowServer(t *testing.T) {
 	c := &processCluster{}
 	js, _ := s.connect(t, members[0])
 	enginetest.Wait(t, func() string { _, err := js.CreateStream(t.Context(), streamConfig(0)); return problem(err) })
-	var leader, leaving, slow *engine.Member
+	var leader, leaving, slow *engine.Server
 	enginetest.Wait(t, func() string {
 		at := placementOf(t, js)
 		if at.Leader == "" || len(at.Replicas) != 2 || !at.Replicas[0].Current || !at.Replicas[1].Current {
@@ -88,7 +88,7 @@ func TestStreamSurvivesLeaderFailureWhileMovingToASlowServer(t *testing.T) {
 	})
 }
 
-func startFour(t *testing.T) (members [4]*engine.Member, s serverSpec) {
+func startFour(t *testing.T) (members [4]*engine.Server, s serverSpec) {
 	t.Helper()
 	s = serverSpec{Dir: t.TempDir(), Addrs: porttest.Addresses(t, len(members))}
 	if err := keyring.Init(filepath.Join(s.Dir, "keys")); err != nil {

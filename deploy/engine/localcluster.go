@@ -42,7 +42,7 @@ type LocalCluster struct {
 
 	mu      sync.Mutex
 	addrs   [replicas]string
-	members [replicas]*Member // an entry is nil while its server is down
+	members [replicas]*Server // an entry is nil while its server is down
 }
 
 // portAttempts limits the startup attempts when other programs take the chosen ports.
@@ -143,18 +143,18 @@ func freeAddr(taken []string) (string, error) {
 // Size returns the number of servers, including stopped ones.
 func (c *LocalCluster) Size() int { return replicas }
 
-// Member returns server i, counted from 0, or nil while it is down.
-func (c *LocalCluster) Member(i int) *Member {
+// Server returns server i, counted from 0, or nil while it is down.
+func (c *LocalCluster) Server(i int) *Server {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.members[i]
 }
 
-// Members returns the running servers.
-func (c *LocalCluster) Members() []*Member {
+// Servers returns the running servers.
+func (c *LocalCluster) Servers() []*Server {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var out []*Member
+	var out []*Server
 	for _, m := range c.members {
 		if m != nil {
 			out = append(out, m)
@@ -164,13 +164,13 @@ func (c *LocalCluster) Members() []*Member {
 }
 
 // Ready waits until all running servers are ready.
-func (c *LocalCluster) Ready(ctx context.Context) error { return c.await(ctx, (*Member).Ready) }
+func (c *LocalCluster) Ready(ctx context.Context) error { return c.await(ctx, (*Server).Ready) }
 
 // Joined waits until all running servers have joined the cluster. Their replicas may still lag.
-func (c *LocalCluster) Joined(ctx context.Context) error { return c.await(ctx, (*Member).Joined) }
+func (c *LocalCluster) Joined(ctx context.Context) error { return c.await(ctx, (*Server).Joined) }
 
-func (c *LocalCluster) await(ctx context.Context, condition func(*Member, context.Context) error) error {
-	for _, m := range c.Members() {
+func (c *LocalCluster) await(ctx context.Context, condition func(*Server, context.Context) error) error {
+	for _, m := range c.Servers() {
 		if err := condition(m, ctx); err != nil {
 			return err
 		}
@@ -185,15 +185,15 @@ func (c *LocalCluster) Kill(i int) {
 	}
 }
 
-// StopMember shuts down server i gracefully.
-func (c *LocalCluster) StopMember(ctx context.Context, i int) error {
+// StopServer shuts down server i gracefully.
+func (c *LocalCluster) StopServer(ctx context.Context, i int) error {
 	if m := c.take(i); m != nil {
 		return m.Stop(ctx)
 	}
 	return nil
 }
 
-func (c *LocalCluster) take(i int) *Member {
+func (c *LocalCluster) take(i int) *Server {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	m := c.members[i]
@@ -242,7 +242,7 @@ type memberAt struct {
 }
 
 func (p memberAt) InProcessConn() (net.Conn, error) {
-	m := p.cluster.Member(p.index)
+	m := p.cluster.Server(p.index)
 	if m == nil {
 		return nil, wrapf(ErrStopped, "member %d is down", p.index)
 	}

@@ -16,7 +16,7 @@ func TestThreeMembersBecomeReadyAndAgreeOnOneLeader(t *testing.T) {
 	cluster := start(t)
 	waitReady(t, cluster)
 	leaders := 0
-	for _, m := range cluster.Members() {
+	for _, m := range cluster.Servers() {
 		if m.IsClusterLeader() {
 			leaders++
 		}
@@ -55,9 +55,9 @@ func TestAMemberThatRestartsRejoins(t *testing.T) {
 		t.Fatalf("connect: %v", err)
 	}
 	defer nc.Close()
-	name := cluster.Member(1).Name()
+	name := cluster.Server(1).Name()
 	cluster.Kill(1)
-	if got := len(cluster.Members()); got != 2 {
+	if got := len(cluster.Servers()); got != 2 {
 		t.Errorf("%d members run, want 2", got)
 	}
 	wait(t, func() string {
@@ -70,7 +70,7 @@ func TestAMemberThatRestartsRejoins(t *testing.T) {
 		t.Fatalf("restart: %v", err)
 	}
 	waitReady(t, cluster)
-	if got := cluster.Member(1).Name(); got != name {
+	if got := cluster.Server(1).Name(); got != name {
 		t.Errorf("it came back as %s, want %s", got, name)
 	}
 	wait(t, func() string {
@@ -132,7 +132,7 @@ func TestTwoClustersInOneProcessAreIsolated(t *testing.T) {
 	}
 	for _, cluster := range clusters {
 		waitReady(t, cluster)
-		for _, m := range cluster.Members() {
+		for _, m := range cluster.Servers() {
 			info, err := m.Jsz(nil)
 			if err != nil {
 				t.Fatal(err)
@@ -158,7 +158,7 @@ func TestAMemberWithOtherKeysIsNotAdmitted(t *testing.T) {
 	defer m.Abort()
 	// The foreign server dials its peers immediately, so they should have rejected it by the end of this wait.
 	wait(t, func() string {
-		for _, peer := range cluster.Members() {
+		for _, peer := range cluster.Servers() {
 			if peer.server.NumRoutes() == 0 {
 				return peer.Name() + " has no route to its peer"
 			}
@@ -181,8 +181,8 @@ func TestGracefulStopLeaksNoGoroutines(t *testing.T) {
 	nc.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
-	m := cluster.Member(0)
-	if err := cluster.StopMember(ctx, 0); err != nil {
+	m := cluster.Server(0)
+	if err := cluster.StopServer(ctx, 0); err != nil {
 		t.Errorf("stop: %v", err)
 	}
 	if err := m.Stop(ctx); err != nil {
@@ -206,8 +206,8 @@ func TestCanceledStopStillShutsDown(t *testing.T) {
 	waitReady(t, cluster)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	m := cluster.Member(0)
-	if err := cluster.StopMember(ctx, 0); !errors.Is(err, context.Canceled) {
+	m := cluster.Server(0)
+	if err := cluster.StopServer(ctx, 0); !errors.Is(err, context.Canceled) {
 		t.Errorf("got error %v, want %v", err, context.Canceled)
 	}
 	if m.server.Running() {
@@ -219,7 +219,7 @@ func TestAMemberThatLosesItsStorageFails(t *testing.T) {
 	t.Parallel()
 	cluster := start(t)
 	waitReady(t, cluster)
-	m := cluster.Member(0)
+	m := cluster.Server(0)
 	if err := m.server.DisableJetStream(); err != nil {
 		t.Fatal(err)
 	}
@@ -250,7 +250,7 @@ func TestAMemberThatLosesItsStorageFails(t *testing.T) {
 
 func TestClientListenerIsLoopbackAndRequiresCredentials(t *testing.T) {
 	cluster := start(t)
-	u, err := url.Parse(cluster.Member(0).server.ClientURL())
+	u, err := url.Parse(cluster.Server(0).server.ClientURL())
 	if err != nil {
 		t.Fatal(err)
 	}

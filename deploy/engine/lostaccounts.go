@@ -69,7 +69,7 @@ const streamLoadTimeout = 3 * time.Second
 // the server must restart, which has two possible causes. First, recovery abandons the streams of a missing account.
 // Second, the server registers an account twice if it fetches the account just as a peer announces it. The streams then
 // open in a registration that clients cannot reach, yet they look healthy and may become leaders.
-func (m *Member) restore(ctx context.Context, tokens map[string]string) (restart bool, err error) {
+func (m *Server) restore(ctx context.Context, tokens map[string]string) (restart bool, err error) {
 	if err := m.storage(); err != nil {
 		return false, err
 	}
@@ -112,7 +112,7 @@ func (m *Member) restore(ctx context.Context, tokens map[string]string) (restart
 }
 
 // complete reports whether all streams of the account that are assigned to this server are healthy.
-func (m *Member) complete(account string) bool {
+func (m *Server) complete(account string) bool {
 	if m.storage() != nil {
 		return false
 	}
@@ -123,7 +123,7 @@ func (m *Member) complete(account string) bool {
 // Restore stores the NATS accounts that were lost in a power cut; tokens maps their public keys to JWTs. It restarts the
 // server if those accounts have streams on disk, or if their assigned streams do not appear.
 func (s *Supervisor) Restore(ctx context.Context, tokens map[string]string) error {
-	m := s.Member()
+	m := s.Server()
 	if m == nil {
 		return wrapf(ErrStopped, "member %s is down", s.opts.Name)
 	}
@@ -141,10 +141,10 @@ func (s *Supervisor) reloadStreams(ctx context.Context) error {
 
 // awaitAccounts waits for a peer to supply a lost NATS account whose streams are still on disk. It then restarts the
 // server. Restore handles such accounts only at process startup, so awaitAccounts handles them after later server starts.
-func (s *Supervisor) awaitAccounts(ctx context.Context, m *Member) {
+func (s *Supervisor) awaitAccounts(ctx context.Context, m *Server) {
 	t := time.NewTicker(recheckInterval)
 	defer t.Stop()
-	for s.Member() == m {
+	for s.Server() == m {
 		for public := range m.lostAccounts {
 			token, err := os.ReadFile(filepath.Join(s.opts.accountsDir(), public+tokenFile))
 			if err == nil && validAccountToken(public, string(token)) {
@@ -164,7 +164,7 @@ func (s *Supervisor) awaitAccounts(ctx context.Context, m *Member) {
 // Supervisor.Restore.
 func (c *LocalCluster) Restore(ctx context.Context, tokens map[string]string) error {
 	for i := range c.Size() {
-		m := c.Member(i)
+		m := c.Server(i)
 		if m == nil {
 			continue
 		}

@@ -28,7 +28,7 @@ func TestServerCanLeadStreamsOfARestoredAccount(t *testing.T) {
 	}
 	const victim = 2
 	trio := c.Trio()
-	file := filepath.Join(trio.Member(victim).AccountsDir(), account+".jwt")
+	file := filepath.Join(trio.Server(victim).AccountsDir(), account+".jwt")
 	for i := range trio.Size() {
 		c.Kill(i)
 	}
@@ -45,7 +45,7 @@ func TestServerCanLeadStreamsOfARestoredAccount(t *testing.T) {
 	if err := os.WriteFile(file, token, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if unknown, err := trio.Member(victim).LoadWhileAnnounced(account); !unknown || err != nil {
+	if unknown, err := trio.Server(victim).LoadWhileAnnounced(account); !unknown || err != nil {
 		t.Fatalf("the member knew the account before it opened its streams: %t, %v", !unknown, err)
 	}
 	for i := range victim {
@@ -61,7 +61,7 @@ func TestServerCanLeadStreamsOfARestoredAccount(t *testing.T) {
 	js = enginetest.JetStream(t, c.ConnVia(t, 0, p.ID))
 	enginetest.Wait(t, func() string {
 		if i := c.WaitStreamLeader(t, p.ID, "q_1"); i != victim {
-			return "another member leads: " + problem(trio.Member(i).StepDown(account, "q_1"))
+			return "another member leads: " + problem(trio.Server(i).StepDown(account, "q_1"))
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()

@@ -50,10 +50,10 @@ func (m *OneMachine) start() error {
 // Supervisors returns the supervisor of each server.
 func (m *OneMachine) Supervisors() []*Supervisor { return m.all }
 
-// Members returns the running servers.
-func (m *OneMachine) Members() (running []*Member) {
+// Servers returns the running servers.
+func (m *OneMachine) Servers() (running []*Server) {
 	for _, s := range m.all {
-		if member := s.Member(); member != nil {
+		if member := s.Server(); member != nil {
 			running = append(running, member)
 		}
 	}

@@ -32,7 +32,7 @@ func TestALoneMemberWithManyStreamsHoldsNoElections(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	lone := c.Members()[0]
+	lone := c.Servers()[0]
 	terms := func() (sum uint64) {
 		status, err := lone.Raftz(account)
 		if err != nil {

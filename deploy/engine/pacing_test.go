@@ -131,26 +131,26 @@ func TestWritesSlowerThanTheTimeoutDoNotRepeatCampaigns(t *testing.T) {
 func TestCampaignsThatCannotSucceedAreRare(t *testing.T) {
 	const groups, seconds = 500, 50
 	for name, row := range map[string]struct {
-		groups      int
-		routes      []route
-		leader      string
-		delay       time.Duration
-		least, most int
+		groups       int
+		routes       []route
+		leader       string
+		delay        time.Duration
+		least, limit int
 	}{
 		"no route":                        {},
 		"no route to the present leader":  {leader: raftID("b")},
 		"no route to a peer of the group": {routes: []route{{name: "d"}}},
-		"votes are lost":                  {routes: []route{routeToB}, least: groups, most: seconds * maxPaced},
-		"the member is starved":           {routes: []route{routeToB}, delay: time.Second, least: minPaced, most: seconds / 5 * minPaced},
-		"few groups keep their own timer": {groups: paceAbove, least: 12 * paceAbove, most: 12 * paceAbove},
+		"votes are lost":                  {routes: []route{routeToB}, least: groups, limit: seconds * maxPaced},
+		"the member is starved":           {routes: []route{routeToB}, delay: time.Second, least: minPaced, limit: seconds / 5 * minPaced},
+		"few groups keep their own timer": {groups: paceAbove, least: 12 * paceAbove, limit: 12 * paceAbove},
 	} {
 		e := newPacerSimulation(cmp.Or(row.groups, groups), row.routes...)
 		e.delay = row.delay
 		for _, n := range e.nodes {
 			n.hopeless, n.leader = true, row.leader
 		}
-		if e.run(t, seconds*time.Second); e.campaigns < row.least || e.campaigns > row.most {
-			t.Errorf("%s: %d campaigns, want %d to %d", name, e.campaigns, row.least, row.most)
+		if e.run(t, seconds*time.Second); e.campaigns < row.least || e.campaigns > row.limit {
+			t.Errorf("%s: %d campaigns, want %d to %d", name, e.campaigns, row.least, row.limit)
 		}
 	}
 }

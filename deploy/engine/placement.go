@@ -20,7 +20,7 @@ const (
 // announceCapacity broadcasts the server's storage capacity whenever a peer connects. nats-server discards a peer's capacity
 // when their connection closes, and places no streams there until the next report. Reports come every 10 s, and immediately
 // only for restarted peers. This loop also registers offline peers with JetStream's metadata leader.
-func (m *Member) announceCapacity(ctx context.Context) {
+func (m *Server) announceCapacity(ctx context.Context) {
 	system, err := m.SystemConn()
 	if err != nil {
 		m.log.LogAttrs(ctx, slog.LevelWarn, "cannot announce capacity; queue creation may fail for up to 10 s after a partition", slog.Any("err", err))
@@ -42,8 +42,8 @@ func (m *Member) announceCapacity(ctx context.Context) {
 					m.log.LogAttrs(ctx, slog.LevelWarn, "cannot read the nats-server member list; queues may not resume while a node has been down since startup", slog.Any("err", rosterErr))
 				}
 			}
-			if made := routes.newest(now); made.After(newest) {
-				newest, noticed = made, now
+			if created := routes.newest(now); created.After(newest) {
+				newest, noticed = created, now
 			}
 			if now.Sub(noticed) > announceFor {
 				continue
@@ -62,7 +62,7 @@ func (m *Member) announceCapacity(ctx context.Context) {
 
 // registerOfflinePeers marks peers that have never reported to this server as known but offline, until enough servers are
 // known to place three replicas of a new stream. It does nothing unless this server is JetStream's metadata leader.
-func (m *Member) registerOfflinePeers(routes *routeList) error {
+func (m *Server) registerOfflinePeers(routes *routeList) error {
 	if !m.server.JetStreamIsLeader() {
 		return nil
 	}

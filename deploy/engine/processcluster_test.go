@@ -37,7 +37,7 @@ type serverSpec struct {
 
 const serverVariable = "DMS_TEST_SERVER"
 
-func (s serverSpec) start(log io.Writer) (*engine.Member, error) {
+func (s serverSpec) start(log io.Writer) (*engine.Server, error) {
 	set, err := keyring.Load(filepath.Join(s.Dir, "keys"))
 	if err != nil {
 		return nil, err
@@ -68,7 +68,7 @@ func TestMain(m *testing.M) {
 	var s serverSpec
 	err := json.Unmarshal([]byte(text), &s)
 	if err == nil {
-		var member *engine.Member
+		var member *engine.Server
 		if member, err = s.start(os.Stderr); err == nil {
 			_, err = io.Copy(io.Discard, os.Stdin)
 			err = errors.Join(err, member.Abort())
@@ -98,7 +98,7 @@ func logIfFailed(t *testing.T) io.Writer {
 }
 
 type processCluster struct {
-	members [2]*engine.Member
+	members [2]*engine.Server
 	process *exec.Cmd // the child process of the third server
 	js      jetstream.JetStream
 	account string
@@ -152,7 +152,7 @@ func startProcessCluster(t *testing.T) *processCluster {
 }
 
 // connect connects to the account of the project.
-func (s serverSpec) connect(t *testing.T, m *engine.Member) (js jetstream.JetStream, account string) {
+func (s serverSpec) connect(t *testing.T, m *engine.Server) (js jetstream.JetStream, account string) {
 	t.Helper()
 	set, err := keyring.Load(filepath.Join(s.Dir, "keys"))
 	if err != nil {

@@ -31,14 +31,14 @@ type raftLogGuard struct {
 	// accounts returns the number of accounts with JetStream enabled. A shutdown disables them one by one.
 	accounts func() int
 
-	off   atomic.Bool
-	once  sync.Once
-	begun chan struct{} // closed when the server logs the start of the shutdown
-	open  int           // number of accounts when the shutdown began; read only after begun is closed
+	off     atomic.Bool
+	once    sync.Once
+	started chan struct{} // closed when the server logs the start of the shutdown
+	open    int           // number of accounts when the shutdown began; read only after begun is closed
 }
 
 func newRaftLogGuard(accounts func() int) *raftLogGuard {
-	return &raftLogGuard{accounts: accounts, begun: make(chan struct{})}
+	return &raftLogGuard{accounts: accounts, started: make(chan struct{})}
 }
 
 // observe receives each of the server's log lines synchronously. On a full disk, one line shows that the server is about
@@ -50,7 +50,7 @@ func (g *raftLogGuard) observe(text string) {
 	case text == shutdownLine:
 		g.once.Do(func() {
 			g.open = g.accounts()
-			close(g.begun)
+			close(g.started)
 		})
 	case g.off.Load() && strings.HasPrefix(text, applyErrorPrefix) && strings.HasSuffix(text, mismatchSuffix):
 		g.hold()
@@ -62,7 +62,7 @@ func (g *raftLogGuard) hold() {
 	limit := time.NewTimer(holdLimit)
 	defer limit.Stop()
 	select {
-	case <-g.begun:
+	case <-g.started:
 	case <-limit.C:
 		return
 	}

@@ -14,8 +14,8 @@ func TestPrivateRaftFieldsAreAccessible(t *testing.T) {
 	cluster := start(t)
 	waitReady(t, cluster)
 	var follower *raftNode
-	var next *Member
-	for _, m := range cluster.Members() {
+	var next *Server
+	for _, m := range cluster.Servers() {
 		if got, want := raftID(m.Name()), m.server.Node(); got != want {
 			t.Errorf("%s is %s in Raft groups, and is taken for %s", m.Name(), want, got)
 		}
@@ -90,7 +90,7 @@ func testCampaign(t *testing.T, like server.RaftNode) {
 }
 
 // clusterNode returns the server's node in the meta Raft group.
-func clusterNode(t *testing.T, m *Member) server.RaftNode {
+func clusterNode(t *testing.T, m *Server) server.RaftNode {
 	t.Helper()
 	nodes, err := raftNodesOf(m.server)
 	if err != nil {

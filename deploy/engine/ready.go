@@ -14,12 +14,12 @@ import (
 
 // Ready waits until the cluster has a metadata leader and the local replicas are current. It checks every replica, so call
 // it at startup and not per request.
-func (m *Member) Ready(ctx context.Context) error { return m.await(ctx, m.healthy) }
+func (m *Server) Ready(ctx context.Context) error { return m.await(ctx, m.healthy) }
 
 // ReadyToServe is like Ready, but also waits until no leader reports that this server is behind. Once patience has elapsed,
 // it ignores leaderless streams, whose other replicas may be down for days, and lagging logs, because a slow disk may never
 // catch up. It always waits for replicas that are copying a stream's messages.
-func (m *Member) ReadyToServe(ctx context.Context, patience time.Duration) error {
+func (m *Server) ReadyToServe(ctx context.Context, patience time.Duration) error {
 	system, err := m.SystemConn()
 	if err != nil {
 		return err
@@ -53,17 +53,17 @@ func (m *Member) ReadyToServe(ctx context.Context, patience time.Duration) error
 }
 
 // Lagging returns the number of lagging replicas that ReadyToServe is waiting for.
-func (m *Member) Lagging() int { return int(m.lagging.Load()) }
+func (m *Server) Lagging() int { return int(m.lagging.Load()) }
 
 // Joined waits until the server has joined the cluster. Its replicas may still lag.
-func (m *Member) Joined(ctx context.Context) error { return m.await(ctx, m.joined) }
+func (m *Server) Joined(ctx context.Context) error { return m.await(ctx, m.joined) }
 
 // maxPollInterval is the longest pause between two readiness checks.
 const maxPollInterval = 250 * time.Millisecond
 
 // await polls condition until it returns nil, the server fails or ctx ends. A check may visit every replica, so the pause is
 // nine times the duration of the last check, up to maxPollInterval.
-func (m *Member) await(ctx context.Context, condition func() error) error {
+func (m *Server) await(ctx context.Context, condition func() error) error {
 	for {
 		begin := time.Now()
 		last := condition()
@@ -84,7 +84,7 @@ func (m *Member) await(ctx context.Context, condition func() error) error {
 	}
 }
 
-func (m *Member) joined() error {
+func (m *Server) joined() error {
 	// Check storage first, because some nats-server methods panic when JetStream is disabled.
 	if err := m.storage(); err != nil {
 		return err
@@ -101,7 +101,7 @@ func (m *Member) joined() error {
 // enoughJoined returns an error until three servers have joined the cluster, because each stream needs three replicas. Two
 // servers of a new cluster can elect a leader without the third. Servers that are down still count. The configured size is
 // not used, because a growing cluster lists servers that have never run.
-func (m *Member) enoughJoined() error {
+func (m *Server) enoughJoined() error {
 	info, err := m.server.Jsz(nil)
 	if err != nil {
 		return fmt.Errorf("read storage state: %w", err)
@@ -112,7 +112,7 @@ func (m *Member) enoughJoined() error {
 	return nil
 }
 
-func (m *Member) healthy() error {
+func (m *Server) healthy() error {
 	if err := m.joined(); err != nil {
 		return err
 	}
@@ -128,7 +128,7 @@ const laggingLog = "group node unhealthy"
 
 // healthyWhereLed checks the health of the local replicas whose streams have a leader. With mayLag, it accepts those that only
 // lack log entries. It returns the number of leaderless streams.
-func (m *Member) healthyWhereLed(mayLag bool) (int, error) {
+func (m *Server) healthyWhereLed(mayLag bool) (int, error) {
 	if err := m.joined(); err != nil {
 		return 0, err
 	}
@@ -156,7 +156,7 @@ func (m *Member) healthyWhereLed(mayLag bool) (int, error) {
 
 // Serving returns nil if the server can accept writes now, and otherwise the reason. It is cheap. It also fails during the
 // election of JetStream's metadata leader, which takes 4 to 9 s.
-func (m *Member) Serving() error {
+func (m *Server) Serving() error {
 	if err := m.failure(); err != nil {
 		return err
 	}

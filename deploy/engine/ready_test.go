@@ -25,7 +25,7 @@ func TestAMemberServesAlthoughAStreamHasLostTwoReplicas(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	log := logIfFailed(t)
-	run := func(i int) *engine.Member {
+	run := func(i int) *engine.Server {
 		s.I = i
 		m, err := s.start(log)
 		if err != nil {
@@ -34,7 +34,7 @@ func TestAMemberServesAlthoughAStreamHasLostTwoReplicas(t *testing.T) {
 		t.Cleanup(func() { _ = m.Abort() })
 		return m
 	}
-	members := []*engine.Member{run(0), run(1), run(2), run(3), run(4)}
+	members := []*engine.Server{run(0), run(1), run(2), run(3), run(4)}
 	for _, m := range members {
 		if err := m.Ready(ctx); err != nil {
 			t.Fatal(err)

@@ -13,7 +13,7 @@ type Replica struct {
 	Account string // public key of the NATS account that owns the stream
 	Name    string // name of the NATS account that owns the stream
 	Stream  string
-	Made    int64 // creation time of the stream, in Unix nanoseconds
+	Created int64 // creation time of the stream, in Unix nanoseconds
 	First   uint64
 	FirstAt int64 // when the first message was stored, in Unix nanoseconds; 0 if the stream is empty
 	Last    uint64
@@ -26,22 +26,22 @@ type Replica struct {
 }
 
 // Replicas lists the server's stream replicas. It does not read the disk.
-func (m *Member) Replicas() ([]Replica, error) {
+func (m *Server) Replicas() ([]Replica, error) {
 	return m.replicasWith(server.JSzOptions{Accounts: true})
 }
 
 // ReplicasOf lists the server's stream replicas in the account with the given public key.
-func (m *Member) ReplicasOf(account string) ([]Replica, error) {
+func (m *Server) ReplicasOf(account string) ([]Replica, error) {
 	return m.replicasWith(server.JSzOptions{Account: account})
 }
 
-func (m *Member) replicasWith(o server.JSzOptions) ([]Replica, error) {
+func (m *Server) replicasWith(o server.JSzOptions) ([]Replica, error) {
 	o.Config = true
 	found, err := m.replicas(o)
 	all := make([]Replica, len(found))
 	for i, s := range found {
 		all[i] = Replica{
-			Account: s.account, Name: s.name, Stream: s.Name, Made: s.Created.UnixNano(),
+			Account: s.account, Name: s.name, Stream: s.Name, Created: s.Created.UnixNano(),
 			First: s.State.FirstSeq, Last: s.State.LastSeq, Messages: s.State.Msgs, Bytes: s.State.Bytes,
 			Led: s.Cluster.Leader == m.opts.Name,
 		}
@@ -67,7 +67,7 @@ var ErrBehind = errors.New("the member has not caught up")
 // Held returns how many bytes a NATS account uses on this server. account is a public key, and the counts callback
 // selects the streams to include. If the error is ErrBehind, a replica is lagging and the result is a lower bound. Held
 // does not read the disk.
-func (m *Member) Held(account string, counts func(stream string) bool) (held int64, err error) {
+func (m *Server) Held(account string, counts func(stream string) bool) (held int64, err error) {
 	all, err := m.HeldByStream(account, counts)
 	for _, bytes := range all {
 		held += bytes
@@ -77,7 +77,7 @@ func (m *Member) Held(account string, counts func(stream string) bool) (held int
 
 // HeldByStream returns how many bytes each stream of a NATS account uses on this server. The counts callback selects the
 // streams to include. If the error is ErrBehind, a replica is lagging and the sizes are lower bounds.
-func (m *Member) HeldByStream(account string, counts func(stream string) bool) (held map[string]int64, err error) {
+func (m *Server) HeldByStream(account string, counts func(stream string) bool) (held map[string]int64, err error) {
 	if err := m.storage(); err != nil {
 		return nil, err
 	}
@@ -102,7 +102,7 @@ func (m *Member) HeldByStream(account string, counts func(stream string) bool) (
 }
 
 // StepAside steps down as leader of the stream and of its consumers, wherever this server is the leader.
-func (m *Member) StepAside(account, stream string) error {
+func (m *Server) StepAside(account, stream string) error {
 	if m.LeadsStream(account, stream) {
 		if err := m.StepDown(account, stream); err != nil {
 			return err
@@ -129,7 +129,7 @@ func (m *Member) StepAside(account, stream string) error {
 func (s *Supervisor) Store() string { return s.opts.storeDir() }
 
 // LogOf returns the name of the stream's Raft group.
-func (m *Member) LogOf(account, stream string) (string, error) {
+func (m *Server) LogOf(account, stream string) (string, error) {
 	all, err := m.replicas(server.JSzOptions{Account: account, RaftGroups: true})
 	if err != nil {
 		return "", err
@@ -152,7 +152,7 @@ type CatchUp struct {
 
 // CatchUps lists the replicas that are copying missed messages from their stream's leader, and reports whether all others
 // are healthy. It checks every replica, so it is too slow to call for each request.
-func (m *Member) CatchUps() (all []CatchUp, othersHealthy bool, err error) {
+func (m *Server) CatchUps() (all []CatchUp, othersHealthy bool, err error) {
 	if err := m.joined(); err != nil {
 		return nil, false, err
 	}

@@ -25,7 +25,7 @@ func (a *requestedGroups) has(group string) bool {
 
 // trackRequests collects the Raft groups of streams that clients request, until ctx ends or the result's stop function is
 // called.
-func (m *Member) trackRequests(ctx context.Context) *requestedGroups {
+func (m *Server) trackRequests(ctx context.Context) *requestedGroups {
 	a := &requestedGroups{}
 	ctx, a.stop = context.WithCancel(ctx)
 	m.watcher.Go(func() {
@@ -36,7 +36,7 @@ func (m *Member) trackRequests(ctx context.Context) *requestedGroups {
 	return a
 }
 
-func (m *Member) recordRequests(ctx context.Context, a *requestedGroups) error {
+func (m *Server) recordRequests(ctx context.Context, a *requestedGroups) error {
 	system, err := m.SystemConn()
 	if err != nil {
 		return err
@@ -63,7 +63,7 @@ func (m *Member) recordRequests(ctx context.Context, a *requestedGroups) error {
 }
 
 // groupsOfStreams maps the account and stream of each local replica to the name of its Raft group.
-func (m *Member) groupsOfStreams() map[[2]string]string {
+func (m *Server) groupsOfStreams() map[[2]string]string {
 	all, _ := m.replicas(server.JSzOptions{Accounts: true, RaftGroups: true}) // a server whose storage has failed has no replicas
 	groups := make(map[[2]string]string, len(all))
 	for _, r := range all {

@@ -50,15 +50,15 @@ func TestBuiltinAccountsAreDeterministic(t *testing.T) {
 	c := jwt.NewAccountClaims(public)
 	c.Name = "SYS"
 	c.Limits.DiskStorage = 1<<60 + 1 // not representable as a float64
-	made, err := c.Encode(set.OperatorSigning())
+	created, err := c.Encode(set.OperatorSigning())
 	if err != nil {
 		t.Fatal(err)
 	}
-	want, err := jwt.DecodeAccountClaims(made)
+	want, err := jwt.DecodeAccountClaims(created)
 	if err != nil {
 		t.Fatal(err)
 	}
-	token, err := signUndated(made, set.OperatorSigning())
+	token, err := signUndated(created, set.OperatorSigning())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -53,7 +53,7 @@ func (l *routeList) newest(now time.Time) time.Time {
 }
 
 // routes lists the currently connected peers.
-func (m *Member) routes() []route { return (&routeList{server: m.server}).members(time.Now()) }
+func (m *Server) routes() []route { return (&routeList{server: m.server}).members(time.Now()) }
 
 // rejectedRoutes records why a peer's connection (NATS route) was last rejected. nats-server reports that only in its log.
 type rejectedRoutes struct {
@@ -88,14 +88,14 @@ func (r *rejectedRoutes) observe(text string) {
 
 // Neighbours returns the names of the connected peers, and the reason why a peer's connection was recently rejected, or ""
 // if none was.
-func (m *Member) Neighbours() (names []string, refused string) {
+func (m *Server) Neighbours() (names []string, rejected string) {
 	for _, r := range m.routes() {
 		names = append(names, r.name)
 	}
 	m.rejected.mu.Lock()
 	defer m.rejected.mu.Unlock()
 	if time.Since(m.rejected.at) < rejectionTTL {
-		refused = m.rejected.reason
+		rejected = m.rejected.reason
 	}
-	return names, refused
+	return names, rejected
 }

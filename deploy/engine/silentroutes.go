@@ -23,7 +23,7 @@ const (
 
 // closeSilentRoutes closes the connections to hung or partitioned peers early, until ctx ends. While this server is
 // overloaded, only nats-server's longer ping timeout applies.
-func (m *Member) closeSilentRoutes(ctx context.Context) {
+func (m *Server) closeSilentRoutes(ctx context.Context) {
 	var before map[uint64]routeHistory
 	for range ticks(ctx, silentCheckEvery) {
 		peers, err := natspriv.RoutesOf(m.server)

@@ -21,7 +21,7 @@ func TestSilentRouteToALivePeerGetsTheLongTimeout(t *testing.T) {
 	t.Parallel()
 	cluster := start(t)
 	waitReady(t, cluster)
-	s := cluster.Member(0).server
+	s := cluster.Server(0).server
 	list := func() []*server.RouteInfo { return (&routeList{server: s}).get(time.Now()) }
 	var route reflect.Value
 	wait(t, func() string {
@@ -29,7 +29,7 @@ func TestSilentRouteToALivePeerGetsTheLongTimeout(t *testing.T) {
 		if len(all) < 8 || time.Since(all[0].Start) < 2*time.Second {
 			return "members still dial each other"
 		}
-		routes, err := cluster.Member(0).routesTo(cluster.Member(1))
+		routes, err := cluster.Server(0).routesTo(cluster.Server(1))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -32,7 +32,7 @@ const stallTTL = 30 * time.Second
 
 // Stalled lists the server's replicas that lack messages and have no stream leader to fetch them from. That requires reading
 // Raft snapshots, so it searches only if a catch-up recently failed for lack of a leader.
-func (m *Member) Stalled() ([]Stalled, error) {
+func (m *Server) Stalled() ([]Stalled, error) {
 	if time.Since(time.Unix(0, m.lastStall.Load())) > stallTTL {
 		return nil, nil
 	}
@@ -51,7 +51,7 @@ type Whole struct {
 
 // Leaderless lists the local replicas whose streams have no leader. Those in stalled lack messages that their Raft snapshot
 // covers, and those in whole lack none. It reads the snapshots from disk.
-func (m *Member) Leaderless() (stalled []Stalled, whole []Whole, err error) {
+func (m *Server) Leaderless() (stalled []Stalled, whole []Whole, err error) {
 	found, err := m.replicas(server.JSzOptions{Accounts: true, RaftGroups: true})
 	if err != nil {
 		return nil, nil, err
@@ -129,7 +129,7 @@ func snapshotLast(raftDirs []string, group string) (uint64, error) {
 
 // After returns w with First set to the replica's first message after the given sequence, or to Last+1 if there is none. If
 // the stream cannot be read, it returns w unchanged.
-func (m *Member) After(w Whole, sequence uint64) Whole {
+func (m *Server) After(w Whole, sequence uint64) Whole {
 	s, err := natspriv.OpenStream(m.server, w.Account, w.Stream)
 	if err != nil {
 		return w
@@ -146,7 +146,7 @@ func (m *Member) After(w Whole, sequence uint64) Whole {
 // PeersOf returns the PeerID of every server that may hold messages of a stream, including this server. It combines two
 // sets: the peers of the stream's Raft group, and the servers assigned to the stream. While a replica moves, the sets
 // differ and cover more than three servers.
-func (m *Member) PeersOf(account, stream string) ([]string, error) {
+func (m *Server) PeersOf(account, stream string) ([]string, error) {
 	all, err := m.replicas(server.JSzOptions{Account: account})
 	if err != nil {
 		return nil, err
@@ -178,7 +178,7 @@ var ErrNotStalled = errors.New("the replica is no longer stalled")
 // Forward unblocks stalled replicas. Such a replica lacks messages that its Raft snapshot covers, and Forward marks those
 // messages as deleted. Call it only if no other replica holds any of them.
 func (s *Supervisor) Forward(ctx context.Context, all []Stalled) error {
-	m := s.Member()
+	m := s.Server()
 	if m == nil {
 		return wrapf(ErrStopped, "member %s is down", s.opts.Name)
 	}
@@ -197,7 +197,7 @@ func (s *Supervisor) Forward(ctx context.Context, all []Stalled) error {
 // skipGap marks a replica's missing sequences as deleted, as nats-server does when a leader reports a deleted range.
 // Within 5 s the server rechecks the snapshot, finds nothing missing, and syncs the store.
 // Source: nats-server v2.15.3, server/jetstream_cluster.go, processCatchupMsg and processSnapshot.
-func (m *Member) skipGap(one Stalled) error {
+func (m *Server) skipGap(one Stalled) error {
 	s, err := natspriv.OpenStream(m.server, one.Account, one.Stream)
 	if err != nil {
 		return err

@@ -23,7 +23,7 @@ func TestAGapIsSkippedOnlyInAReplicaThatIsStillStalled(t *testing.T) {
 		}
 		return ""
 	})
-	var m *engine.Member
+	var m *engine.Server
 	enginetest.Wait(t, func() string {
 		for _, m = range members {
 			if have, _ := m.ReplicasOf(c.account); len(have) == 1 && !have[0].Led && have[0].Last == last {

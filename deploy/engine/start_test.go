@@ -100,7 +100,7 @@ func TestStartFailsIfThePortIsInUse(t *testing.T) {
 }
 
 // startWithoutFsync starts a server with fsync disabled, which Start never does.
-func startWithoutFsync(t *testing.T, o Options) (*Member, error) {
+func startWithoutFsync(t *testing.T, o Options) (*Server, error) {
 	t.Helper()
 	o.Log = discard()
 	resolver, _, err := openResolver(o, o.MaxStore)
@@ -112,7 +112,7 @@ func startWithoutFsync(t *testing.T, o Options) (*Member, error) {
 		t.Fatal(err)
 	}
 	so.SyncAlways = false
-	m := &Member{opts: o, failed: make(chan error, 1), log: discard()}
+	m := &Server{opts: o, failed: make(chan error, 1), log: discard()}
 	return m, m.run(so)
 }
 
@@ -268,7 +268,7 @@ func TestAStartDoesNotSpinWhileItWaits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &Member{opts: Options{listenTimeout: time.Second}, server: s}
+	m := &Server{opts: Options{listenTimeout: time.Second}, server: s}
 	started := make(chan struct{})
 	close(started)
 	runtime.LockOSThread()

@@ -32,7 +32,7 @@ type Load struct {
 }
 
 // Load returns the server's recent CPU pressure and backlog of Raft elections. It does not block.
-func (m *Member) Load() Load {
+func (m *Server) Load() Load {
 	return Load{
 		SchedulingDelay: time.Duration(m.delay.Load()),
 		PacedElections:  int(m.paced.Load()),
@@ -41,7 +41,7 @@ func (m *Member) Load() Load {
 }
 
 // measureDelay estimates how long goroutines wait for a CPU from the lateness of a periodic timer, until ctx ends.
-func (m *Member) measureDelay(ctx context.Context) {
+func (m *Server) measureDelay(ctx context.Context) {
 	var s starvation
 	t := time.NewTimer(delayEvery)
 	defer t.Stop()

@@ -12,7 +12,7 @@ const watchEvery = time.Second
 
 // watch polls for failed or unresponsive storage. nats-server does not notify the embedding program, for example of a
 // full disk.
-func (m *Member) watch(ctx context.Context) {
+func (m *Server) watch(ctx context.Context) {
 	probe := storageProbe{probe: func() { _, _ = m.server.Jsz(nil) }} // Jsz visits every stream; only its completion matters
 	var reads runawayScan
 	for range ticks(ctx, watchEvery) {
@@ -36,7 +36,7 @@ func (m *Member) watch(ctx context.Context) {
 
 // storage returns an error if the server has stopped or JetStream is disabled. Call it before querying the server,
 // because some nats-server methods panic in that state.
-func (m *Member) storage() error {
+func (m *Server) storage() error {
 	switch {
 	case !m.server.Running():
 		return wrapf(ErrStopped, "the embedded server is not running")

@@ -76,7 +76,7 @@ type StuckReplica struct {
 // StuckInRecovery lists the replicas that may be stuck in nats-server's startup recovery mode, which only a server restart
 // ends. It returns an error while a restart would interrupt a catch-up. The call is cheap unless a replica has retried a
 // catch-up.
-func (m *Member) StuckInRecovery() ([]StuckReplica, error) {
+func (m *Server) StuckInRecovery() ([]StuckReplica, error) {
 	groups := m.replayed.list()
 	if len(groups) == 0 {
 		return nil, nil

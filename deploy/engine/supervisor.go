@@ -48,7 +48,7 @@ type Supervisor struct {
 	failed     chan error
 
 	mu         sync.Mutex
-	member     *Member // nil while the server is down
+	member     *Server // nil while the server is down
 	down       error   // the reason why the server is down
 	restarts   int
 	beforeWork func(context.Context) (end func()) // runs before the server stops for maintenance; set by BeforeWork
@@ -89,7 +89,7 @@ func (s *Supervisor) run(ctx context.Context) {
 	pause := minRestartDelay
 	for {
 		began := time.Now()
-		m := s.Member()
+		m := s.Server()
 		atOnce := false
 		select {
 		case <-ctx.Done():
@@ -168,7 +168,7 @@ func (s *Supervisor) restart(ctx context.Context, pause *time.Duration, atOnce b
 		}
 		atOnce = false
 		err := s.opts.checkRestart()
-		var m *Member
+		var m *Server
 		if err == nil {
 			m, err = Start(s.opts)
 		}
@@ -216,8 +216,8 @@ func (o Options) checkRestart() error {
 
 func (s *Supervisor) Name() string { return s.opts.Name }
 
-// Member returns the current server, or nil while it is down.
-func (s *Supervisor) Member() *Member {
+// Server returns the current server, or nil while it is down.
+func (s *Supervisor) Server() *Server {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.member
@@ -243,7 +243,7 @@ func (s *Supervisor) Unreadable() <-chan string { return s.unreadable }
 
 // Serving returns nil if the server can accept writes, and otherwise the reason.
 func (s *Supervisor) Serving() error {
-	m := s.Member()
+	m := s.Server()
 	if m == nil {
 		return wrapf(ErrStopped, "member %s is down: %v", s.opts.Name, s.Down())
 	}
@@ -251,21 +251,21 @@ func (s *Supervisor) Serving() error {
 }
 
 // Ready waits until the server is ready. It keeps waiting across restarts.
-func (s *Supervisor) Ready(ctx context.Context) error { return s.await(ctx, (*Member).Ready) }
+func (s *Supervisor) Ready(ctx context.Context) error { return s.await(ctx, (*Server).Ready) }
 
 // ReadyToServe is like Ready, but ignores leaderless streams and lagging logs once patience has elapsed.
 func (s *Supervisor) ReadyToServe(ctx context.Context, patience time.Duration) error {
-	return s.await(ctx, func(m *Member, ctx context.Context) error { return m.ReadyToServe(ctx, patience) })
+	return s.await(ctx, func(m *Server, ctx context.Context) error { return m.ReadyToServe(ctx, patience) })
 }
 
 // Joined waits until the server has joined the cluster. It keeps waiting across restarts.
-func (s *Supervisor) Joined(ctx context.Context) error { return s.await(ctx, (*Member).Joined) }
+func (s *Supervisor) Joined(ctx context.Context) error { return s.await(ctx, (*Server).Joined) }
 
-func (s *Supervisor) await(ctx context.Context, condition func(*Member, context.Context) error) error {
+func (s *Supervisor) await(ctx context.Context, condition func(*Server, context.Context) error) error {
 	t := time.NewTicker(pollEvery)
 	defer t.Stop()
 	for {
-		m := s.Member()
+		m := s.Server()
 		var err error
 		if m != nil {
 			if err = condition(m, ctx); err == nil {
@@ -326,7 +326,7 @@ func (s *Supervisor) SystemConn(opts ...nats.Option) (*nats.Conn, error) {
 
 // InProcessConn implements nats.InProcessConnProvider.
 func (s *Supervisor) InProcessConn() (net.Conn, error) {
-	m := s.Member()
+	m := s.Server()
 	if m == nil {
 		return nil, wrapf(ErrStopped, "member %s is down", s.opts.Name)
 	}
@@ -337,7 +337,7 @@ func (s *Supervisor) InProcessConn() (net.Conn, error) {
 func (s *Supervisor) Abort() {
 	s.stop()
 	s.work.Wait()
-	if m := s.Member(); m != nil {
+	if m := s.Server(); m != nil {
 		m.Abort() //nolint:errcheck // Abort logs its error, and the process is exiting
 	}
 }
@@ -356,7 +356,7 @@ func (s *Supervisor) Stop(ctx context.Context) error {
 	case <-ctx.Done():
 		return fmt.Errorf("stop supervisor of %s: %w", s.opts.Name, ctx.Err())
 	}
-	if m := s.Member(); m != nil {
+	if m := s.Server(); m != nil {
 		return m.Stop(ctx)
 	}
 	return nil

@@ -64,7 +64,7 @@ func TestServerRestartsWhenItsStorageRecovers(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	first := s.Member()
+	first := s.Server()
 	// The disk fails, and cannot be read for a while.
 	mark := filepath.Join(s.opts.Dir, identityFile)
 	if err := os.Rename(mark, mark+".away"); err != nil {
@@ -82,7 +82,7 @@ func TestServerRestartsWhenItsStorageRecovers(t *testing.T) {
 	if err := s.Serving(); !errors.Is(err, ErrStopped) {
 		t.Errorf("while it is down it serves: %v", err)
 	}
-	if s.Member() != nil || s.Restarts() != 0 {
+	if s.Server() != nil || s.Restarts() != 0 {
 		t.Errorf("a member runs on a folder without its mark, after %d restarts", s.Restarts())
 	}
 	if _, err := s.InProcessConn(); !errors.Is(err, ErrStopped) {
@@ -92,7 +92,7 @@ func TestServerRestartsWhenItsStorageRecovers(t *testing.T) {
 		t.Fatal(err)
 	}
 	wait(t, func() string {
-		if m := s.Member(); m == nil || m == first {
+		if m := s.Server(); m == nil || m == first {
 			return fmt.Sprintf("no other member runs: %v", s.Down())
 		}
 		return ""
@@ -117,7 +117,7 @@ func TestMaintenanceRunsWhileTheServerIsStopped(t *testing.T) {
 		waitSupervised(t, s)
 	}
 	s := all[1]
-	first := s.Member()
+	first := s.Server()
 	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	broken := errors.New("broken")
@@ -131,7 +131,7 @@ func TestMaintenanceRunsWhileTheServerIsStopped(t *testing.T) {
 	})
 	err := s.Work(ctx, func(store string) error {
 		steps = append(steps, "work")
-		if first.server.Running() || s.Member() != nil {
+		if first.server.Running() || s.Server() != nil {
 			t.Error("the member runs while its folder is worked on")
 		}
 		if _, err := os.Stat(filepath.Join(store, "jetstream")); err != nil {
@@ -146,7 +146,7 @@ func TestMaintenanceRunsWhileTheServerIsStopped(t *testing.T) {
 		t.Errorf("the steps are %v, want %v", steps, want)
 	}
 	waitSupervised(t, s)
-	if s.Member() == first {
+	if s.Server() == first {
 		t.Error("the member is the one from before")
 	}
 }
@@ -174,7 +174,7 @@ func TestRestartRequiresTheIdentityFile(t *testing.T) {
 func TestSupervisorFailsWhenShutdownHangs(t *testing.T) {
 	t.Parallel()
 	for name, begin := range map[string]func(*testing.T, *Supervisor) error{
-		"after a failure": func(_ *testing.T, s *Supervisor) error { return s.Member().server.DisableJetStream() },
+		"after a failure": func(_ *testing.T, s *Supervisor) error { return s.Server().server.DisableJetStream() },
 		"for work on its folder": func(t *testing.T, s *Supervisor) error {
 			err := s.Work(t.Context(), func(string) error {
 				t.Error("the folder was worked on although the member still has it")
@@ -190,7 +190,7 @@ func TestSupervisorFailsWhenShutdownHangs(t *testing.T) {
 			t.Parallel()
 			s := supervised(t)[0]
 			waitSupervised(t, s)
-			m, free := s.Member(), make(chan struct{})
+			m, free := s.Server(), make(chan struct{})
 			t.Cleanup(func() {
 				close(free)
 				m.server.WaitForShutdown()
@@ -225,7 +225,7 @@ func TestSupervisorFailsWhenShutdownHangs(t *testing.T) {
 			case <-time.After(waitTimeout):
 				t.Error("it did not fail")
 			}
-			if s.Member() != nil || s.Restarts() != 0 {
+			if s.Server() != nil || s.Restarts() != 0 {
 				t.Errorf("another member runs beside it, after %d restarts", s.Restarts())
 			}
 		})
@@ -267,11 +267,11 @@ func TestServerRestartsWhenALostAccountArrives(t *testing.T) {
 		t.Fatal(err)
 	}
 	waitRestarts(1)
-	if err := s.Member().server.AccountResolver().Store(public, token); err != nil { // simulates a peer that sends the account
+	if err := s.Server().server.AccountResolver().Store(public, token); err != nil { // simulates a peer that sends the account
 		t.Fatal(err)
 	}
 	waitRestarts(2)
-	if left := s.Member().lostAccounts; len(left) > 0 {
+	if left := s.Server().lostAccounts; len(left) > 0 {
 		t.Errorf("the member still lacks the accounts %v", left)
 	}
 }

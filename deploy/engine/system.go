@@ -13,7 +13,7 @@ import (
 
 // SystemConn returns an in-process connection to the system account, which administers the other accounts. The caller
 // closes it.
-func (m *Member) SystemConn(opts ...nats.Option) (*nats.Conn, error) {
+func (m *Server) SystemConn(opts ...nats.Option) (*nats.Conn, error) {
 	return dialSystem(provider{m}, m.opts.Keys, opts)
 }
 
@@ -35,7 +35,7 @@ func dialSystem(p nats.InProcessConnProvider, set *keyring.Set, opts []nats.Opti
 }
 
 // Jsz returns the server's JetStream statistics.
-func (m *Member) Jsz(o *server.JSzOptions) (*server.JSInfo, error) {
+func (m *Server) Jsz(o *server.JSzOptions) (*server.JSInfo, error) {
 	if err := m.storage(); err != nil {
 		return nil, err
 	}
@@ -54,7 +54,7 @@ type replica struct {
 }
 
 // replicas lists the local stream replicas with the details that o selects. It does not read the disk.
-func (m *Member) replicas(o server.JSzOptions) (all []replica, err error) {
+func (m *Server) replicas(o server.JSzOptions) (all []replica, err error) {
 	o.Streams, o.Limit = true, 1<<20
 	info, err := m.Jsz(&o)
 	if err != nil {
@@ -71,7 +71,7 @@ func (m *Member) replicas(o server.JSzOptions) (all []replica, err error) {
 }
 
 // Varz returns the server's general settings and statistics.
-func (m *Member) Varz() (*server.Varz, error) {
+func (m *Server) Varz() (*server.Varz, error) {
 	if err := m.storage(); err != nil {
 		return nil, err
 	}
@@ -79,11 +79,11 @@ func (m *Member) Varz() (*server.Varz, error) {
 }
 
 // Full reports whether the server has reached its limit on replicated streams and consumers.
-func (m *Member) Full() bool { return m.Fuller(100) }
+func (m *Server) Full() bool { return m.Fuller(100) }
 
 // Fuller reports whether the server uses at least the given percentage of its limit on replicated streams and
 // consumers.
-func (m *Member) Fuller(percent int) bool {
+func (m *Server) Fuller(percent int) bool {
 	nodes, err := raftNodesOf(m.server) // Varz also counts Raft groups, but is much more expensive
 	if err != nil || m.storage() != nil {
 		return false
@@ -93,7 +93,7 @@ func (m *Member) Fuller(percent int) bool {
 
 // Raftz returns the state of one NATS account's Raft groups on this server, keyed by account and then by group name. account
 // is the account's public key.
-func (m *Member) Raftz(account string) (server.RaftzStatus, error) {
+func (m *Server) Raftz(account string) (server.RaftzStatus, error) {
 	if err := m.storage(); err != nil {
 		return nil, err
 	}
@@ -104,20 +104,20 @@ func (m *Member) Raftz(account string) (server.RaftzStatus, error) {
 }
 
 // IsClusterLeader reports whether the server is JetStream's metadata leader, which assigns streams to servers.
-func (m *Member) IsClusterLeader() bool { return m.storage() == nil && m.server.JetStreamIsLeader() }
+func (m *Server) IsClusterLeader() bool { return m.storage() == nil && m.server.JetStreamIsLeader() }
 
 // LeadsStream reports whether this server is the stream's leader. account is the public key of the stream's NATS account.
-func (m *Member) LeadsStream(account, stream string) bool {
+func (m *Server) LeadsStream(account, stream string) bool {
 	return m.storage() == nil && m.server.JetStreamIsStreamLeader(account, stream)
 }
 
 // LeadsConsumer reports whether this server is the consumer's leader.
-func (m *Member) LeadsConsumer(account, stream, consumer string) bool {
+func (m *Server) LeadsConsumer(account, stream, consumer string) bool {
 	return m.storage() == nil && m.server.JetStreamIsConsumerLeader(account, stream, consumer)
 }
 
 // StepDown gives up the leadership of the stream. It fails if this server is not the leader.
-func (m *Member) StepDown(account, stream string) error {
+func (m *Server) StepDown(account, stream string) error {
 	if err := m.storage(); err != nil {
 		return err
 	}
@@ -128,7 +128,7 @@ func (m *Member) StepDown(account, stream string) error {
 }
 
 // StepDownConsumer gives up the leadership of a consumer of the stream.
-func (m *Member) StepDownConsumer(account, stream, consumer string) error {
+func (m *Server) StepDownConsumer(account, stream, consumer string) error {
 	if err := m.storage(); err != nil {
 		return err
 	}

@@ -46,7 +46,7 @@ func TestWorkaroundsMatchUpstreamSource(t *testing.T) {
 			{"filestore.go", "func (mb *msgBlock) indexCacheBuf(buf []byte) error {"},
 			{"filestore.go", "for dseq := mbFirstSeq + uint64(len(idx)); dseq < seq; dseq++ {"},
 		},
-		"member.go": { // Compact holds the lock that rebuildState takes, and so deadlocks
+		"server.go": { // Compact holds the lock that rebuildState takes, and so deadlocks
 			{"filestore.go", "if err = lmb.flushPendingMsgs(); err != nil {"},
 			{"filestore.go", "\t\t// Rebuild fs state too.\n\t\tfs.rebuildState(fsLostData)"},
 		},
@@ -197,7 +197,7 @@ func TestUpstreamLosesInProcessAuthErrors(t *testing.T) {
 		told    bool
 	}{
 		"as the server has it":                {s, false},
-		"with the greeting in the background": {provider{&Member{server: s}}, true},
+		"with the greeting in the background": {provider{&Server{server: s}}, true},
 	} {
 		conn, err := nats.Connect("", nats.InProcessServer(c.through), nats.UserInfo("user", "wrong"))
 		if err == nil {

@@ -131,7 +131,7 @@ func (s *Service) stop(ctx context.Context, id tenancy.ProjectID, local *localFr
 	}
 	reach(drained)
 	for until := time.Now().Add(othersDrainFor); time.Now().Before(until); {
-		r, _ := progressTopic.Ask(ctx, s.Nodes, id) // silent nodes are not waited for
+		r, _ := progressTopic.Call(ctx, s.Nodes, id) // silent nodes are not waited for
 		if len(behind(r, local.Freeze, drained)) == 0 || !jsclient.Sleep(ctx, askEvery) {
 			break
 		}
@@ -163,7 +163,7 @@ func (s *Service) awaitStopped(ctx context.Context, id tenancy.ProjectID, freeze
 		return unconfirmed("unknown members", []string{err.Error()})
 	}
 	for allResponded := time.Now(); ; {
-		r, err := progressTopic.Ask(ctx, s.Nodes, id)
+		r, err := progressTopic.Call(ctx, s.Nodes, id)
 		if err != nil {
 			return unconfirmed("request failed", []string{err.Error()})
 		}

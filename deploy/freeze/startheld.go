@@ -99,7 +99,7 @@ func (h *StartHold) ask(ctx context.Context, peers map[string]startState) (silen
 	}
 	connected := *h.Nodes
 	connected.Members = noderpc.Fixed(names)
-	r, err := startTopic.Ask(ctx, &connected, struct{}{})
+	r, err := startTopic.Call(ctx, &connected, struct{}{})
 	if err != nil {
 		return 0, err
 	}

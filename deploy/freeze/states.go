@@ -133,7 +133,7 @@ func (s *Service) change(ctx context.Context, id tenancy.ProjectID, f func(*regi
 	if err != nil {
 		return p, err
 	}
-	_, _ = progressTopic.Ask(ctx, s.Nodes, id)
+	_, _ = progressTopic.Call(ctx, s.Nodes, id)
 	if p.Freeze == "" {
 		s.Tasks.Go(func(ctx context.Context) { s.resume(ctx, id) })
 	}

@@ -20,7 +20,7 @@ type Tenants struct {
 func (t Tenants) Create(ctx context.Context, p tenancy.Project) error {
 	err := t.Registry.Create(ctx, p)
 	if err == nil {
-		_, _ = progressTopic.Ask(ctx, t.Nodes, p.ID)
+		_, _ = progressTopic.Call(ctx, t.Nodes, p.ID)
 	}
 	return err
 }
@@ -30,7 +30,7 @@ func (t Tenants) Create(ctx context.Context, p tenancy.Project) error {
 func (t Tenants) Change(ctx context.Context, id tenancy.ProjectID, f func(tenancy.Project) (tenancy.Project, error)) (tenancy.Project, error) {
 	p, err := t.Registry.Change(ctx, id, f)
 	if err == nil {
-		_, _ = progressTopic.Ask(ctx, t.Nodes, id)
+		_, _ = progressTopic.Call(ctx, t.Nodes, id)
 	}
 	return p, err
 }

@@ -68,11 +68,11 @@ func Rotate(dir string, what Rotated) (id byte, err error) {
 	if id, ok = following(known); !ok {
 		return 0, fmt.Errorf("%s: no free key ID: remove the keys that are no longer needed", path)
 	}
-	made := seal.Key{ID: id, Secret: randomSecret()}
+	created := seal.Key{ID: id, Secret: randomSecret()}
 	if what == Store {
-		return id, replace(path, slices.Insert(s.store, 0, made))
+		return id, replace(path, slices.Insert(s.store, 0, created))
 	}
-	return id, replace(path, append(s.sealing, made))
+	return id, replace(path, append(s.sealing, created))
 }
 
 // following returns the id of the next key. It returns false if all ids are taken.

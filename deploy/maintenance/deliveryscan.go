@@ -87,7 +87,7 @@ func (d *DeliveryScan) ledPubSubStreams() (led []ledStream) {
 	}
 	replicas, _ := servers.Queues(d.Servers) // a server that is restarting leads nothing
 	for _, r := range replicas {
-		s := ledStream{queue: r.Queue, created: r.Made}
+		s := ledStream{queue: r.Queue, created: r.Created}
 		if r.Messages > 0 {
 			s.last = r.Last
 		}

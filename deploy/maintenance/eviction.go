@@ -35,9 +35,9 @@ const (
 // errRoomSoon is the result at the stream limit while some active queues hold no messages.
 var errRoomSoon = errcode.Errorf(errcode.Unavailable, "the cluster has reached its limit of active queues, and no empty queue can hibernate yet; retry the request")
 
-// MakeRoom returns nil once this node is below its stream limit, and hibernates an empty queue if necessary. Projects take turns.
+// EvictStream returns nil once this node is below its stream limit, and hibernates an empty queue if necessary. Projects take turns.
 // It fails within three seconds if every active queue holds messages, and otherwise shortly before ctx ends.
-func (h *Hibernator) MakeRoom(ctx context.Context, id tenancy.ProjectID) error {
+func (h *Hibernator) EvictStream(ctx context.Context, id tenancy.ProjectID) error {
 	if end, ok := ctx.Deadline(); ok { // leave time to create the stream
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, end.Add(-time.Second))
@@ -79,8 +79,8 @@ func (h *Hibernator) allHoldMessages(ctx context.Context, since time.Time) bool 
 	return !h.anyEmpty && h.emptyChecked.After(since) && time.Since(h.emptyChecked) >= jsclient.LongestPause
 }
 
-// Crowded reports whether the node must reject new queues. With hibernation it never does, because they get no stream.
-func (h *Hibernator) Crowded() bool {
+// NearStreamLimit reports whether the node must reject new queues. With hibernation it never does, because they get no stream.
+func (h *Hibernator) NearStreamLimit() bool {
 	return !h.Enabled() && servers.AtStreamLimit(h.Servers, crowdedPercent)
 }
 
@@ -125,7 +125,7 @@ func (h *Hibernator) evictOne(ctx context.Context, percent int, onlyLed bool) bo
 }
 
 func (h *Hibernator) evict(q domain.QueueRef) bool {
-	ctx, cancel := context.WithTimeout(h.Tasks.Context, jsclient.HoldFor)
+	ctx, cancel := context.WithTimeout(h.Tasks.Context, jsclient.FailoverTimeout)
 	defer cancel()
 	hibernated, err := h.hibernate(ctx, q, evictUnused)
 	if err != nil && h.Tasks.Context.Err() == nil {

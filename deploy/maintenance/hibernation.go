@@ -46,12 +46,12 @@ type Hibernator struct {
 	emptyChecked time.Time
 }
 
-var restTopic = noderpc.Topic[mapping.RestQuestion, mapping.Rest]{Name: "rest"}
+var idleCheckTopic = noderpc.Topic[mapping.IdleCheckRequest, mapping.IdleCheckResponse]{Name: "rest"}
 
 // Serve reports to other nodes whether this node uses a queue, and what its replicas hold.
 func (h *Hibernator) Serve() (stop func(), err error) {
-	return restTopic.Serve(h.Nodes, func(q mapping.RestQuestion) (mapping.Rest, error) {
-		r := h.Broker.Rest(q)
+	return idleCheckTopic.Serve(h.Nodes, func(q mapping.IdleCheckRequest) (mapping.IdleCheckResponse, error) {
+		r := h.Broker.CheckIdle(q)
 		if !q.Replicas {
 			return r, nil
 		}
@@ -63,22 +63,22 @@ func (h *Hibernator) Serve() (stop func(), err error) {
 	})
 }
 
-// Ask asks all nodes whether a queue can hibernate. It adds a response for each node that has left the cluster.
-func (h *Hibernator) Ask(ctx context.Context, q mapping.RestQuestion) ([]mapping.Rest, error) {
+// CheckIdle asks all nodes whether a queue can hibernate. It adds a response for each node that has left the cluster.
+func (h *Hibernator) CheckIdle(ctx context.Context, q mapping.IdleCheckRequest) ([]mapping.IdleCheckResponse, error) {
 	departed, err := membership.Departed(ctx, h.Nodes.Store)
 	if err != nil {
 		return nil, err
 	}
-	r, err := restTopic.AskCurrent(ctx, h.Nodes, q)
+	r, err := idleCheckTopic.CallCurrent(ctx, h.Nodes, q)
 	all := r.All
 	for _, name := range departed {
-		all = append(all, mapping.Rest{Ended: name})
+		all = append(all, mapping.IdleCheckResponse{Ended: name})
 	}
 	return all, err
 }
 
 // lastActive is when a stream was created or last received a message.
-func lastActive(r engine.Replica) time.Time { return time.Unix(0, max(r.Made, r.LastAt)) }
+func lastActive(r engine.Replica) time.Time { return time.Unix(0, max(r.Created, r.LastAt)) }
 
 // idleQueues lists the empty queues whose replica on this node matches, the longest idle first.
 func (h *Hibernator) idleQueues(match func(engine.Replica) bool) (idle []domain.QueueRef, err error) {
@@ -120,7 +120,7 @@ func (h *Hibernator) StartIdleScan() (wait func()) {
 // hibernate confines a panic to the attempt for one queue.
 func (h *Hibernator) hibernate(ctx context.Context, q domain.QueueRef, unused time.Duration) (done bool, err error) {
 	err = h.failed.Do(h.Nodes.Log, "hibernation", string(q.Queue), func() (err error) {
-		done, err = h.Broker.Sleep(ctx, q, unused)
+		done, err = h.Broker.Hibernate(ctx, q, unused)
 		return err
 	}, "project", string(q.Project), "queue", string(q.Queue))
 	return done, err

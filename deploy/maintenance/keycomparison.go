@@ -49,7 +49,7 @@ func (r sealingReport) conflicts(other sealingReport) bool {
 // compareKeys periodically finds the nodes whose keys conflict with this node's, and logs each change.
 func (s *KeyRotation) compareKeys(own sealingReport) {
 	s.Tasks.Every(compareKeysEvery, func(ctx context.Context) {
-		all, err := sealingTopic.Ask(ctx, s.Nodes, struct{}{})
+		all, err := sealingTopic.Call(ctx, s.Nodes, struct{}{})
 		if err != nil {
 			return // an outage is reported elsewhere
 		}

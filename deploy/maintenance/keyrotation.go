@@ -75,12 +75,12 @@ func (s *KeyRotation) Start(c config.Config, reseal func(context.Context) error)
 // sealedFor returns the longest lifetime of a sealed value that clients hold: a token, a receipt handle or a console session. It
 // adds an hour for clock skew and sign-in.
 func sealedFor(c config.Config) time.Duration {
-	return max(token.MaxLife, domain.MaxHold, c.Console.SessionLife) + time.Hour
+	return max(token.MaxTTL, domain.MaxHold, c.Console.SessionTTL) + time.Hour
 }
 
 // CheckAgreement reports whether every member seals with this node's active key. It is not safe for concurrent use.
 func (s *KeyRotation) CheckAgreement(ctx context.Context) (bool, error) {
-	r, err := sealingTopic.AskCurrent(ctx, s.Nodes, struct{}{})
+	r, err := sealingTopic.CallCurrent(ctx, s.Nodes, struct{}{})
 	return err == nil && s.agree(r.All, s.activeKey, len(r.Missing), time.Now()), err
 }
 
@@ -124,7 +124,7 @@ func (s *KeyRotation) OlderKeys() map[string]bool {
 // have issued one.
 func confirmationsSealedFor(projects []tenancy.Project) time.Duration {
 	if slices.ContainsFunc(projects, MayPush) {
-		return domain.ConfirmationLife + time.Hour
+		return domain.ConfirmationTTL + time.Hour
 	}
 	return 0
 }

@@ -10,8 +10,8 @@ import (
 )
 
 func TestOlderKeysAreReleasedAfterAllNodesAgree(t *testing.T) {
-	life := sealedFor(config.Default())
-	s := KeyRotation{needed: life}
+	ttl := sealedFor(config.Default())
+	s := KeyRotation{needed: ttl}
 	begin := time.Now()
 	reports := func(keys string) (all []sealingReport) {
 		for _, k := range keys {
@@ -28,10 +28,10 @@ func TestOlderKeysAreReleasedAfterAllNodesAgree(t *testing.T) {
 		{reports("22"), time.Hour, false, false}, // an earlier version does not respond
 		{reports("222"), 2 * time.Hour, true, false},
 		{reports("22"), 3 * time.Hour, false, false},
-		{reports("222"), 2*time.Hour + life - 1, true, false},
-		{reports("221"), 2*time.Hour + life, false, false}, // one node started with the old keys
+		{reports("222"), 2*time.Hour + ttl - 1, true, false},
+		{reports("221"), 2*time.Hour + ttl, false, false}, // one node started with the old keys
 		{reports("222"), 100 * time.Hour, true, false},
-		{reports("222"), 100*time.Hour + life, true, true},
+		{reports("222"), 100*time.Hour + ttl, true, true},
 		{reports("212"), 200 * time.Hour, false, false},
 	} {
 		now := begin.Add(step.after)
@@ -44,26 +44,26 @@ func TestOlderKeysAreReleasedAfterAllNodesAgree(t *testing.T) {
 		}
 	}
 	s.agree(reports("222"), "2", 0, begin)
-	if s.freed(false, begin.Add(2*life)) || s.free.Load() {
+	if s.freed(false, begin.Add(2*ttl)) || s.free.Load() {
 		t.Error("the older keys are free although a stored secret needs them")
 	}
-	if !s.freed(true, begin.Add(2*life)) || s.freed(true, begin.Add(2*life)) {
+	if !s.freed(true, begin.Add(2*ttl)) || s.freed(true, begin.Add(2*ttl)) {
 		t.Error("that they are free is not said once")
 	}
 }
 
 func TestOlderKeysOutlastTokensAndSessions(t *testing.T) {
-	for life, want := range map[time.Duration]time.Duration{
+	for ttl, want := range map[time.Duration]time.Duration{
 		time.Hour: 25 * time.Hour, 12 * time.Hour: 25 * time.Hour, // tokens live longer
 		100 * time.Hour: 101 * time.Hour, 168 * time.Hour: 169 * time.Hour,
 	} {
 		c := config.Default()
-		c.Console.SessionLife = life
+		c.Console.SessionTTL = ttl
 		s := KeyRotation{needed: sealedFor(c)}
 		begin := time.Now()
 		s.agree([]sealingReport{{Key: "2"}}, "2", 0, begin)
 		if s.freed(true, begin.Add(want-1)) || !s.freed(true, begin.Add(want)) {
-			t.Errorf("with sessions of %s the older keys are needed for %s, want %s", life, s.needed, want)
+			t.Errorf("with sessions of %s the older keys are needed for %s, want %s", ttl, s.needed, want)
 		}
 	}
 }

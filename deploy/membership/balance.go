@@ -21,7 +21,7 @@ const (
 // balance moves replicas away if this node has more than its share and all replicas are current. JetStream places each on the
 // emptiest member that lacks the stream. So only streams that the emptiest member and its zone lack are moved; others would move
 // back.
-func (m *Mover) balance(ctx context.Context, member *engine.Member) error {
+func (m *Mover) balance(ctx context.Context, member *engine.Server) error {
 	m.balanced = time.Now()
 	info, err := member.Jsz(nil)
 	if err != nil || info.Meta == nil || info.Meta.Size <= engine.Replicas {
@@ -57,7 +57,7 @@ func (m *Mover) balance(ctx context.Context, member *engine.Member) error {
 		return err
 	}
 	have = slices.DeleteFunc(have, func(r engine.Replica) bool {
-		return slices.ContainsFunc(r.Others, func(other string) bool { return members[other].Place() == members[emptiest].Place() })
+		return slices.ContainsFunc(r.Others, func(other string) bool { return members[other].FailureDomain() == members[emptiest].FailureDomain() })
 	})
 	putBestFirst(have, members[m.o.Node].Used-members[emptiest].Used)
 	return m.move(ctx, have, surplus)
@@ -89,9 +89,9 @@ func compare(s cluster.State) (fullest, emptiest string, surplus int) {
 	slices.SortStableFunc(members, func(a, b cluster.Member) int { return a.Groups - b.Groups })
 	for _, taker := range members {
 		among := sharersOf(taker, members)
-		most, share := among[len(among)-1], (groupsOf(among)+len(among)-1)/len(among)
-		if most.Groups-taker.Groups > max(1, share/10) {
-			return most.Name, taker.Name, max(1, most.Groups-share)
+		limit, share := among[len(among)-1], (groupsOf(among)+len(among)-1)/len(among)
+		if limit.Groups-taker.Groups > max(1, share/10) {
+			return limit.Name, taker.Name, max(1, limit.Groups-share)
 		}
 	}
 	return "", "", 0
@@ -103,7 +103,7 @@ func sharersOf(taker cluster.Member, members []cluster.Member) []cluster.Member 
 	var zone []cluster.Member
 	places := make(map[string]bool)
 	for _, m := range members {
-		if places[m.Place()] = true; m.Place() == taker.Place() {
+		if places[m.FailureDomain()] = true; m.FailureDomain() == taker.FailureDomain() {
 			zone = append(zone, m)
 		}
 	}

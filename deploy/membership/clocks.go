@@ -43,7 +43,7 @@ func ServeClock(nodes *noderpc.Endpoint) (stop func(), err error) {
 // Compare requests the time of all nodes. With too few responses, the last verdict remains.
 func (c *Clock) Compare(ctx context.Context, nodes *noderpc.Endpoint) {
 	requested := time.Now()
-	all, err := clockTopic.Ask(ctx, nodes, struct{}{})
+	all, err := clockTopic.Call(ctx, nodes, struct{}{})
 	if err != nil {
 		nodes.Log.Debug("failed to compare clocks", "err", err)
 		return
@@ -81,14 +81,14 @@ func measureSkew(ahead []time.Duration) (off time.Duration, known bool) {
 	if len(ahead) < 2 {
 		return 0, false
 	}
-	least, most := slices.Min(ahead), slices.Max(ahead)
+	least, limit := slices.Min(ahead), slices.Max(ahead)
 	switch {
-	case least <= maxSkew && most >= -maxSkew && (least >= -maxSkew || most <= maxSkew):
+	case least <= maxSkew && limit >= -maxSkew && (least >= -maxSkew || limit <= maxSkew):
 		return 0, true // one of them agrees with it
-	case most-least > maxSkew:
+	case limit-least > maxSkew:
 		return 0, false
 	}
-	return least + (most-least)/2, true
+	return least + (limit-least)/2, true
 }
 
 // medianOffset returns how far the median of all clocks is ahead of this one.

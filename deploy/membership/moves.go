@@ -68,7 +68,7 @@ func (m *Mover) Step(ctx context.Context) {
 }
 
 func (m *Mover) step(ctx context.Context) error {
-	member := m.o.Supervisor.Member()
+	member := m.o.Supervisor.Server()
 	if member == nil || m.o.Left == nil {
 		return nil
 	}
@@ -90,7 +90,7 @@ func (m *Mover) step(ctx context.Context) error {
 
 // leave moves all replicas away, and then stops the node. It waits for several empty checks, because a new replica may be placed
 // here meanwhile.
-func (m *Mover) leave(ctx context.Context, member *engine.Member) error {
+func (m *Mover) leave(ctx context.Context, member *engine.Server) error {
 	have, err := member.Replicas()
 	if err != nil {
 		return err
@@ -112,7 +112,7 @@ func (m *Mover) leave(ctx context.Context, member *engine.Member) error {
 }
 
 // move requests moves of the first replicas, until most or movesAtOnce are in progress.
-func (m *Mover) move(ctx context.Context, have []engine.Replica, most int) error {
+func (m *Mover) move(ctx context.Context, have []engine.Replica, limit int) error {
 	var errs []error
 	present := make(map[streamKey]bool, len(have))
 	for _, r := range have {
@@ -121,7 +121,7 @@ func (m *Mover) move(ctx context.Context, have []engine.Replica, most int) error
 	maps.DeleteFunc(m.requested, func(k streamKey, at time.Time) bool { return !present[k] || time.Since(at) > moveRetry })
 	for _, r := range have {
 		k := streamKey{r.Account, r.Stream}
-		if len(m.requested) >= min(most, movesAtOnce) {
+		if len(m.requested) >= min(limit, movesAtOnce) {
 			break
 		}
 		if !m.requested[k].IsZero() {
@@ -154,7 +154,7 @@ func (m *Mover) evacuate(ctx context.Context, r engine.Replica) error {
 
 // removeDeparted removes departed members from the meta group. Only the meta leader calls it, because only it knows which peers
 // are unreachable.
-func (m *Mover) removeDeparted(ctx context.Context, member *engine.Member, all departures) error {
+func (m *Mover) removeDeparted(ctx context.Context, member *engine.Server, all departures) error {
 	info, err := member.Jsz(nil)
 	if err != nil || info.Meta == nil {
 		return err

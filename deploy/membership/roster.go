@@ -79,7 +79,7 @@ func (r *Roster) Poll(ctx context.Context) {
 
 // Refresh brings the list up to date, and waits for an election if necessary. Its error wraps tenancy.ErrUnavailable.
 func (r *Roster) Refresh(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
+	ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
 	defer cancel()
 	err := r.update(ctx)
 	for errors.Is(err, errNoLeader) && jsclient.Sleep(ctx, jsclient.LongestPause) {
@@ -125,7 +125,7 @@ func (r *Roster) update(ctx context.Context) error {
 func (r *Roster) readPeers() (unnamed bool, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	m := r.server.Member()
+	m := r.server.Server()
 	if m == nil {
 		return false, engine.ErrStopped
 	}

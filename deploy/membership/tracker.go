@@ -39,11 +39,11 @@ type TrackerOptions struct {
 	Describe func(brief bool) cluster.Node
 	// DiskFull returns an error while a disk of this node is nearly full.
 	DiskFull func() error
-	// Memory returns what other nodes need to know about this one's memory, and HearMemory takes their reports.
-	Memory     func() memory.Report
-	HearMemory func(node string, r memory.Report)
-	// HearVersion takes the version of each other node that responds.
-	HearVersion func(node, version string)
+	// Memory returns what other nodes need to know about this one's memory, and OnMemory takes their reports.
+	Memory   func() memory.Report
+	OnMemory func(node string, r memory.Report)
+	// OnVersion takes the version of each other node that responds.
+	OnVersion func(node, version string)
 	// Encrypted is true if this node's data is encrypted at rest, by the node or by its volumes.
 	Encrypted bool
 	Log       *slog.Logger
@@ -84,7 +84,7 @@ func (p *Tracker) Serve() (stop func(), err error) {
 	})
 }
 
-// Poll refreshes the reports that Room and HearMemory depend on. Call it every PollEvery.
+// Poll refreshes the reports that Room and OnMemory depend on. Call it every PollEvery.
 func (p *Tracker) Poll(ctx context.Context) {
 	if _, err := p.collect(ctx, briefReport); err != nil && ctx.Err() == nil {
 		p.o.Log.LogAttrs(ctx, slog.LevelDebug, "failed to poll the other nodes", slog.Any("err", err))
@@ -96,7 +96,7 @@ const briefReport = "disk"
 
 // collect returns the reports of all nodes. It includes this node's even if the request fails.
 func (p *Tracker) collect(ctx context.Context, about string) ([]cluster.Node, error) {
-	responses, err := clusterTopic.Ask(ctx, p.o.Nodes, noderpc.Raw(about))
+	responses, err := clusterTopic.Call(ctx, p.o.Nodes, noderpc.Raw(about))
 	own := p.o.Describe(about == briefReport)
 	all := []cluster.Node{own}
 	for _, n := range responses.All {
@@ -104,8 +104,8 @@ func (p *Tracker) collect(ctx context.Context, about string) ([]cluster.Node, er
 			continue
 		}
 		all = append(all, n.Node)
-		p.o.HearMemory(n.Name, n.Report)
-		p.o.HearVersion(n.Name, n.Version)
+		p.o.OnMemory(n.Name, n.Report)
+		p.o.OnVersion(n.Name, n.Version)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -228,8 +228,8 @@ func Withdraw(ctx context.Context, nodes *noderpc.Endpoint, system *nats.Conn) e
 
 var errOthersFull = errors.New("the disks of other nodes are nearly full")
 
-// Room returns an error while sends must be rejected for lack of disk space.
-func (p *Tracker) Room() error {
+// CheckDisks returns an error while sends must be rejected for lack of disk space.
+func (p *Tracker) CheckDisks() error {
 	if err := p.o.DiskFull(); err != nil {
 		return err
 	}
@@ -278,7 +278,7 @@ func (p *Tracker) PeerLimitUsed() (percent int) {
 func Versions(ctx context.Context, nodes *noderpc.Endpoint, names []string, within time.Duration) (map[string]string, error) {
 	named, topic := *nodes, clusterTopic
 	named.Members, topic.Timeout = noderpc.Fixed(names), within
-	r, err := topic.Ask(ctx, &named, noderpc.Raw(briefReport))
+	r, err := topic.Call(ctx, &named, noderpc.Raw(briefReport))
 	versions := make(map[string]string)
 	for _, n := range r.All {
 		versions[n.Name] = n.Version

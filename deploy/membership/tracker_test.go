@@ -52,7 +52,7 @@ func TestSingleMachineChecksItsOwnDisk(t *testing.T) {
 	}
 	defer w.Close()
 	p := NewTracker(TrackerOptions{Nodes: &noderpc.Endpoint{Members: noderpc.Fixed{"n0"}}, DiskFull: w.Full})
-	if err := p.Room(); !errors.Is(err, disk.ErrFull) {
+	if err := p.CheckDisks(); !errors.Is(err, disk.ErrFull) {
 		t.Errorf("a full disk has room: %v", err)
 	}
 }

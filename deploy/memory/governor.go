@@ -19,9 +19,9 @@ const (
 	dropFor = 3 * time.Second
 	// leastShare is the part of the budget that a project must hold to be a possible cause of pressure.
 	leastShare = 64
-	// mostReported limits the projects whose writes a report lists.
-	mostReported = 64
-	replicas     = 3
+	// maxReported limits the projects whose writes a report lists.
+	maxReported = 64
+	replicas    = 3
 )
 
 // Governor decides whom a node throttles. Under pressure the node first drops what it can read again, and then throttles the projects that
@@ -65,8 +65,8 @@ func (g *Governor) Report() Report {
 	return g.own
 }
 
-// Hear takes the report of another node.
-func (g *Governor) Hear(node string, r Report) { g.hear(time.Now(), node, r) }
+// OnReport takes the report of another node.
+func (g *Governor) OnReport(node string, r Report) { g.hear(time.Now(), node, r) }
 
 func (g *Governor) hear(now time.Time, node string, r Report) {
 	g.mu.Lock()
@@ -110,7 +110,7 @@ func (g *Governor) Step(now time.Time, pressure, critical bool) {
 func (g *Governor) chargeStorage(now time.Time) {
 	g.ledger.TakeWrites(func(project tenancy.ProjectID, bytes, ids int64) { g.writes.add(now, project, bytes, ids) })
 	held := g.writes.estimate(now)
-	g.own.Writes = largest(held, mostReported)
+	g.own.Writes = largest(held, maxReported)
 	nodes := 1
 	for _, p := range g.peers {
 		if now.Sub(p.heard) < reportValidFor {

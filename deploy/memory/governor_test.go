@@ -73,7 +73,7 @@ func TestWritesThroughAPeerAreChargedAndThrottledThere(t *testing.T) {
 	held := func() int64 { return replica.ledger.Account(noisy).Held(tenancy.MemoryStorage) }
 	const ids = 100_000
 	for range ids {
-		sender.ledger.Account(noisy).NoteWrite(10, true)
+		sender.ledger.Account(noisy).RecordWrite(10, true)
 	}
 	sender.Step(now, false, false)
 	exchange(sender, replica)

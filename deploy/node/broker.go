@@ -56,12 +56,12 @@ func (n *Node) startBroker(context.Context) (stop, error) {
 	n.broker, err = mapping.New(mapping.Options{
 		Pusher: n.pusher, TargetKeys: targetKeys,
 		Tenants: &n.tenants, SealingKeys: sealing, Nodes: n.apiNodes, CurrentNodes: n.nodes.Count,
-		Damaged: n.repair.Suspect, Unreadable: n.unreadable,
-		Fronts: n.stats.FirstMessages, Held: n.usage.Held, Fullest: n.usage.Fullest,
-		HasSpace:   n.usage.HasSpace,
-		Attendance: n.stats.Attendance(), Between: n.peerConn, MakeRoom: n.hibernator.MakeRoom, Log: n.log,
+		OnCorruption: n.repair.Suspect, Unreadable: n.unreadable,
+		ReplicaFirstSeqs: n.stats.FirstMessages, Held: n.usage.Held, MaxUsage: n.usage.MaxUsage,
+		HasSpace:         n.usage.HasSpace,
+		ConsumerPresence: n.stats.ConsumerPresence(), PeerConn: n.peerConn, EvictStream: n.hibernator.EvictStream, Log: n.log,
 		CompileSubscription: subscriptions, CompileEndpoint: endpoints,
-		Node: n.config.Node, Rest: n.hibernator.Ask, Crowded: n.hibernator.Crowded, MadeAsleep: n.hibernator.Enabled,
+		Node: n.config.Node, CheckIdle: n.hibernator.CheckIdle, NearStreamLimit: n.hibernator.NearStreamLimit, CreatesHibernated: n.hibernator.Enabled,
 		Overloaded:  func() bool { return servers.Load(n.storage).Overloaded },
 		AllowCopies: features.UseCopies, AllowTargets: features.UseTargets, AllowDelivery: features.UseDelivery,
 		AllowAuthorization: features.UseAuthorization, BatchIDs: features.UsesBatchIDs,
@@ -80,10 +80,10 @@ func (n *Node) startBroker(context.Context) (stop, error) {
 	}, nil
 }
 
-// gatherWrites makes the broker gather its writes to a stream while one of the stream's followers lags.
-func (n *Node) gatherWrites() (func(), error) {
-	return engine.OnGather(n.system, func(account, stream string, period time.Duration) {
-		n.broker.GatherWrites(tenancy.ProjectID(account), stream, period)
+// coalesceWrites makes the broker gather its writes to a stream while one of the stream's followers lags.
+func (n *Node) coalesceWrites() (func(), error) {
+	return engine.OnCoalesce(n.system, func(account, stream string, period time.Duration) {
+		n.broker.CoalesceWrites(tenancy.ProjectID(account), stream, period)
 	})
 }
 

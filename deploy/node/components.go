@@ -64,7 +64,7 @@ func (n *Node) components() (first, others []component) {
 		{"migration", n.finishMigration},
 		{"SNS signing key", n.openSigningKeys},
 		{"broker", n.startBroker},
-		{"gathered writes", service(n.gatherWrites)},
+		{"gathered writes", service(n.coalesceWrites)},
 		{"clock", n.compareClocks}, // must run before any queue coordinator starts
 		{"identity providers", n.openCredentials},
 

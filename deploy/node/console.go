@@ -24,7 +24,7 @@ func (n *Node) openSessions(ctx context.Context) (stop, error) {
 	}
 	return nil, task.Retry(ctx, n.log, "open sessions", func(ctx context.Context) (err error) {
 		n.sessions, err = session.Open(ctx, session.Options{
-			Conn: n.controlConn, Sealing: sealing, Idle: n.config.Console.SessionIdle, Life: n.config.Console.SessionLife,
+			Conn: n.controlConn, Sealing: sealing, Idle: n.config.Console.SessionIdle, TTL: n.config.Console.SessionTTL,
 		})
 		return err
 	})

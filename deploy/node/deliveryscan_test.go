@@ -24,7 +24,7 @@ func TestDeliveryScanFindsUnannouncedMessages(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	c.Manager(t, 0).MakeQueue()
+	c.Manager(t, 0).CreateQueue()
 	b, conn, err := c.Node(t, 0).ProjectStorage(ctx, id)
 	check(err)
 	defer conn.Close()
@@ -41,7 +41,7 @@ func TestDeliveryScanFindsUnannouncedMessages(t *testing.T) {
 	check(err)
 	testkit.Eventually(t, func() (string, bool) {
 		b.LetGoUnused(topic.Ref, 0)
-		for _, h := range b.AllHomes() {
+		for _, h := range b.AllCoordinators() {
 			if h.Q.Ref == topic.Ref {
 				return "the topic still has a coordinator", false
 			}

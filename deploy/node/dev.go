@@ -99,7 +99,7 @@ func NewDev(ctx context.Context, o DevOptions, log *slog.Logger) (*Dev, error) {
 	if err != nil {
 		return nil, err
 	}
-	set, err := devKeys(c.KeysFolder)
+	set, err := devKeys(c.KeysDir)
 	if err != nil {
 		return nil, errors.Join(err, unlock(ctx))
 	}
@@ -148,7 +148,7 @@ func (o DevOptions) config() (Config, string, error) {
 	if err != nil {
 		return Config{}, "", fmt.Errorf("data directory: %w", err)
 	}
-	c.DataFolder, c.KeysFolder = filepath.Join(dir, "data"), filepath.Join(dir, "keys")
+	c.DataDir, c.KeysDir = filepath.Join(dir, "data"), filepath.Join(dir, "keys")
 	for _, address := range []string{c.API.Listen, c.Admin.Listen} {
 		if err := config.CheckAddress(address, true); err != nil {
 			return Config{}, "", err

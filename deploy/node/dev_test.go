@@ -245,7 +245,7 @@ func TestDevServicesAreIsolatedAndSurviveARestart(t *testing.T) {
 	if status := call(t, d2.URL()+"/v2/"+before["DMS_PROJECT_ID"]+"/queues", before["DMS_TOKEN"]); status != http.StatusUnauthorized {
 		t.Errorf("a token of the first is answered by the second with %d, want 401", status)
 	}
-	if second, err := NewDev(t.Context(), DevOptions{Listen: "127.0.0.1:0", Admin: "127.0.0.1:0", Data: one}, quiet()); !errors.Is(err, ErrFolderInUse) {
+	if second, err := NewDev(t.Context(), DevOptions{Listen: "127.0.0.1:0", Admin: "127.0.0.1:0", Data: one}, quiet()); !errors.Is(err, ErrDirInUse) {
 		t.Errorf("a second service in the same folder: %v, %v, want ErrFolderInUse", second, err)
 	}
 	stop1()

@@ -30,10 +30,10 @@ func (n *Node) watchStorage(context.Context) (stop, error) {
 // startupStatus describes the progress of startup, including any unreachable or rejected peers.
 func (n *Node) startupStatus() string {
 	s := n.joining.Load()
-	if s == nil || s.Member() == nil {
+	if s == nil || s.Server() == nil {
 		return n.progress.Describe("starting")
 	}
-	connected, rejected := s.Member().Neighbours()
+	connected, rejected := s.Server().Neighbours()
 	if rejected != "" {
 		return "starting: " + rejected
 	}

@@ -95,7 +95,7 @@ func TestAnIsolatedNodeFailsRequestsAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var n Node
 		var api http.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if !jsclient.Sleep(r.Context(), jsclient.HoldFor) {
+			if !jsclient.Sleep(r.Context(), jsclient.FailoverTimeout) {
 				w.WriteHeader(http.StatusServiceUnavailable)
 			}
 		})
@@ -115,9 +115,9 @@ func TestAnIsolatedNodeFailsRequestsAtOnce(t *testing.T) {
 		}
 		want("/v2/p/queues", http.StatusServiceUnavailable, 0)
 		want("/?Action=ListQueues", http.StatusServiceUnavailable, 0)
-		want("/admin/v1/cluster", http.StatusOK, jsclient.HoldFor)
+		want("/admin/v1/cluster", http.StatusOK, jsclient.FailoverTimeout)
 		n.isolation.Observe(false, time.Now())
-		want("/v2/p/queues", http.StatusOK, jsclient.HoldFor)
+		want("/v2/p/queues", http.StatusOK, jsclient.FailoverTimeout)
 	})
 }
 

@@ -50,7 +50,7 @@ func hasStream(t *testing.T, c *nodetest.Cluster, queue string) bool {
 			t.Fatal(err)
 		}
 		for _, r := range all {
-			if string(mapping.QueueOfLog(r.Stream)) == path.Base(queue) {
+			if string(mapping.QueueOfStream(r.Stream)) == path.Base(queue) {
 				return true
 			}
 		}
@@ -62,7 +62,7 @@ func TestWaitingAndLookingKeepNoQueueAwake(t *testing.T) {
 	t.Parallel()
 	c := nodetest.Start(t, func(c *node.Config) { c.Queues.SleepAfter = time.Second })
 	nodes := []*nodetest.Caller{c.Manager(t, 0), c.Manager(t, 1), c.Manager(t, 2)}
-	queue, group := nodes[0].MakeQueue()
+	queue, group := nodes[0].CreateQueue()
 	var copies nodetest.Created
 	nodes[0].Must(201, "POST", "/queues", `{"name":"copies"}`, &copies)
 	nodes[0].Must(200, "PATCH", queue, `{"redrive_policy":"enable","max_consume_count":2}`, nil)
@@ -80,18 +80,18 @@ func TestWaitingAndLookingKeepNoQueueAwake(t *testing.T) {
 		nodes[i%len(nodes)].Must(l.status, l.method, l.path, l.body, nil)
 		if hasStream(t, c, queue) || hasStream(t, c, copies.ID) {
 			t.Errorf("%s %s has resumed a queue", l.method, l.path)
-			c.WaitAsleep(t, queue)
+			c.WaitHibernated(t, queue)
 		}
 	}
-	set, err := keyring.Load(c.Config(0).KeysFolder)
+	set, err := keyring.Load(c.Config(0).KeysDir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	client := backup.Client{URL: c.URL(t, 0), HTTP: http.DefaultClient, Tell: func(string) {}}
+	client := backup.Client{URL: c.URL(t, 0), HTTP: http.DefaultClient, Notify: func(string) {}}
 	if client.Credential, err = backup.NewCredential(set); err != nil {
 		t.Fatal(err)
 	}
-	store := backup.Folder(t.TempDir())
+	store := backup.Dir(t.TempDir())
 	if _, err = client.Take(t.Context(), store, "test", nil); err == nil {
 		_, err = client.Update(t.Context(), store, "test")
 	}
@@ -136,9 +136,9 @@ func TestTheLimitOfActiveQueuesCountsOnlyQueuesWithMessages(t *testing.T) {
 
 	// A consumed message keeps its stream for its deduplication ID, so the rejection is temporary. The second of two quick
 	// acknowledgements takes a moment to show in the queue's count.
-	var made struct{ Groups []nodetest.Created }
-	via.Must(201, "POST", queues[0]+"/groups", `{"groups":[{"name":"g"}]}`, &made)
-	group := queues[0] + "/groups/" + made.Groups[0].ID
+	var created struct{ Groups []nodetest.Created }
+	via.Must(201, "POST", queues[0]+"/groups", `{"groups":[{"name":"g"}]}`, &created)
+	group := queues[0] + "/groups/" + created.Groups[0].ID
 	var got []struct{ Handler string }
 	for range 2 {
 		via.Must(200, "GET", group+"/messages?time_wait=30&max_msgs=1", "", &got)
@@ -149,8 +149,8 @@ func TestTheLimitOfActiveQueuesCountsOnlyQueuesWithMessages(t *testing.T) {
 	// A send takes the slot of an empty queue, although a consumer waits there.
 	via.Must(204, "DELETE", queues[0], "", nil)
 	empty := queues[active+1]
-	via.Must(201, "POST", empty+"/groups", `{"groups":[{"name":"g"}]}`, &made)
-	group = empty + "/groups/" + made.Groups[0].ID
+	via.Must(201, "POST", empty+"/groups", `{"groups":[{"name":"g"}]}`, &created)
+	group = empty + "/groups/" + created.Groups[0].ID
 	via.Must(200, "POST", group+"/position", `{"to":"begin"}`, nil)
 	go func() { // ends with the test
 		r, _ := http.NewRequestWithContext(t.Context(), "GET", via.Base+group+"/messages?time_wait=60", strings.NewReader(""))

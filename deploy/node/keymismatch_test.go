@@ -22,7 +22,7 @@ func TestKeyMismatchBetweenNodesIsReported(t *testing.T) {
 	var log nodetest.Log
 	c := nodetest.StartLogged(t, slog.New(slog.NewTextHandler(&log, nil)), func(o *node.Config) {
 		own := filepath.Join(t.TempDir(), "keys")
-		err := os.CopyFS(own, os.DirFS(o.KeysFolder))
+		err := os.CopyFS(own, os.DirFS(o.KeysDir))
 		paths, _ := filepath.Glob(own + "/*")
 		for _, path := range append(paths, own) {
 			if err == nil {
@@ -35,7 +35,7 @@ func TestKeyMismatchBetweenNodesIsReported(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		o.KeysFolder = own
+		o.KeysDir = own
 	})
 	project := c.AccessKey(0).Project
 	operator := nodetest.NewCaller(t, c.URL(t, 0), project, c.Token(t, project, tenancy.Operator))

@@ -47,14 +47,14 @@ func loneNode(t *testing.T) Config {
 	dir := t.TempDir()
 	c := Default()
 	c.Node = "n1"
-	c.DataFolder, c.KeysFolder = filepath.Join(dir, "data"), filepath.Join(dir, "keys")
+	c.DataDir, c.KeysDir = filepath.Join(dir, "data"), filepath.Join(dir, "keys")
 	c.API.Listen, c.Admin.Listen = "127.0.0.1:0", "127.0.0.1:0"
 	c.Disk.Limit, c.Disk.Reserve = 1<<30, 1<<20
 	for _, name := range []string{"n1", "n2", "n3"} {
 		c.Cluster.Peers = append(c.Cluster.Peers, Peer{Name: name, Address: porttest.Address(t)})
 	}
 	c.Cluster.Listen = c.Cluster.Peers[0].Address
-	if err := keyring.Init(c.KeysFolder); err != nil {
+	if err := keyring.Init(c.KeysDir); err != nil {
 		t.Fatal(err)
 	}
 	return c
@@ -155,7 +155,7 @@ func TestFailedNewReleasesItsResources(t *testing.T) {
 		"the certificate is missing": func(c *Config) {
 			c.API.TLSCertFile, c.API.TLSKeyFile = notAFolder+".crt", notAFolder+".key"
 		},
-		"the keys are missing": func(c *Config) { c.KeysFolder = notAFolder },
+		"the keys are missing": func(c *Config) { c.KeysDir = notAFolder },
 		"a secret is missing": func(c *Config) {
 			c.AccessKeys = []AccessKey{{ID: "K", SecretFile: notAFolder, Project: devProjects()[0].ID, Roles: []tenancy.Role{tenancy.Viewer}}}
 		},
@@ -167,7 +167,7 @@ func TestFailedNewReleasesItsResources(t *testing.T) {
 			if n, err := New(t.Context(), c, quiet()); err == nil {
 				t.Fatalf("made a node: %v", n.Stop(t.Context()))
 			}
-			unlock, err := lockDir(good.DataFolder)
+			unlock, err := lockDir(good.DataDir)
 			if err != nil {
 				t.Fatalf("the data folder is still taken: %v", err)
 			}
@@ -191,7 +191,7 @@ func TestTwoNodesCannotShareADataDirectory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if second, err := New(t.Context(), c, quiet()); !errors.Is(err, ErrFolderInUse) {
+	if second, err := New(t.Context(), c, quiet()); !errors.Is(err, ErrDirInUse) {
 		t.Errorf("a second node got %v, %v, want ErrFolderInUse", second, err)
 	}
 	if err := n.Stop(t.Context()); err != nil {

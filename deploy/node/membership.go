@@ -12,7 +12,7 @@ import (
 
 // checkNotRetired fails startup if the data directory is marked as having left the cluster.
 func (n *Node) checkNotRetired(context.Context) (stop, error) {
-	return nil, membership.CheckNotLeft(n.config.DataFolder)
+	return nil, membership.CheckNotLeft(n.config.DataDir)
 }
 
 // checkNotRemoved fails startup if this node was removed from the cluster while it was down. Otherwise it drops nodes that
@@ -23,7 +23,7 @@ func (n *Node) checkNotRemoved(ctx context.Context) (stop, error) {
 	}
 	departed, err := membership.Departed(ctx, n.control)
 	if slices.Contains(departed, n.config.Node) {
-		return nil, errors.Join(membership.ErrLeft, membership.MarkLeft(n.config.DataFolder, n.config.Node))
+		return nil, errors.Join(membership.ErrLeft, membership.MarkLeft(n.config.DataDir, n.config.Node))
 	}
 	n.roster.UseStore(n.control)
 	n.roster.Poll(ctx)
@@ -57,7 +57,7 @@ func (n *Node) startClusterState(context.Context) (stop, error) {
 	n.cluster = membership.NewTracker(membership.TrackerOptions{
 		Nodes: n.nodes, Servers: n.members, System: n.system,
 		Describe: n.describe, DiskFull: n.usage.Full, Encrypted: n.config.Disk.Encrypted || n.config.Disk.EncryptedVolume, Log: n.log,
-		Memory: n.memoryReport, HearMemory: n.governor.Hear, HearVersion: n.checkPeerVersion,
+		Memory: n.memoryReport, OnMemory: n.governor.OnReport, OnVersion: n.checkPeerVersion,
 	})
 	end, err := n.cluster.Serve()
 	if err != nil {
@@ -77,7 +77,7 @@ func (n *Node) startMoves(context.Context) (stop, error) {
 	m := membership.NewMover(membership.MoverOptions{
 		Store: n.control, Supervisor: one, Accounts: n.tenants.accounts, Tracker: n.cluster, Node: n.config.Node, Log: n.log,
 		Left: func() {
-			if err := membership.MarkLeft(n.config.DataFolder, n.config.Node); err != nil {
+			if err := membership.MarkLeft(n.config.DataDir, n.config.Node); err != nil {
 				n.log.Error("failed to mark the data directory as retired", "err", err)
 			}
 			n.fail(membership.ErrLeft)

@@ -33,7 +33,7 @@ const storedBytes = 10_000
 
 func TestRequestsToAllNodesFollowTheMembers(t *testing.T) {
 	c := &resizedCluster{Cluster: nodetest.Start(t, func(c *node.Config) { c.Scrub.Every = time.Second })}
-	queue, group := c.Manager(t, 0).MakeQueue()
+	queue, group := c.Manager(t, 0).CreateQueue()
 	c.Manager(t, 0).Must(201, "POST", queue+"/messages", `{"messages":[{"body":"`+strings.Repeat("x", storedBytes)+`"}]}`, nil)
 	c.Services, c.group = c.Node(t, 0).Services(), group
 	c.queue = domain.QueueRef{Project: c.AccessKey(0).Project, Queue: domain.QueueID(strings.TrimPrefix(queue, "/queues/"))}
@@ -105,7 +105,7 @@ func (c *resizedCluster) irreversible(t *testing.T, succeeded bool) error {
 func (c *resizedCluster) clusterStatus(t *testing.T) error {
 	var s cluster.State
 	c.operator(t).Do("GET", "/cluster", "", &s)
-	if info, err := c.Member(t, 0).Jsz(nil); err == nil && s.CanLose > 0 && s.Size == c.members && s.Up <= info.Meta.QuorumNeeded {
+	if info, err := c.Server(t, 0).Jsz(nil); err == nil && s.CanLose > 0 && s.Size == c.members && s.Up <= info.Meta.QuorumNeeded {
 		t.Fatalf("the status is %q, but the quorum is %d", s.Verdict, info.Meta.QuorumNeeded)
 	}
 	return expect([]any{s.Size, s.Up, s.Silent, s.CanLose > 0}, []any{c.members, c.members - len(c.down), c.down, c.allUp()})
@@ -155,8 +155,8 @@ func (c *resizedCluster) firstSequence(t *testing.T) error {
 }
 
 func (c *resizedCluster) hibernation(t *testing.T) error {
-	all, err := c.Hibernator.Ask(t.Context(), mapping.RestQuestion{Queue: c.queue, Replicas: true})
-	running := slices.DeleteFunc(all, func(r mapping.Rest) bool { return r.Ended != "" })
+	all, err := c.Hibernator.CheckIdle(t.Context(), mapping.IdleCheckRequest{Queue: c.queue, Replicas: true})
+	running := slices.DeleteFunc(all, func(r mapping.IdleCheckResponse) bool { return r.Ended != "" })
 	return errors.Join(err, expect(len(running), c.members-len(c.down)))
 }
 

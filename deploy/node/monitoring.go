@@ -47,7 +47,7 @@ func (n *Node) startAlarms(ctx context.Context) (stop, error) {
 	w, err := leader.New(leader.Options{
 		Node: n.config.Node, Records: stats.Records{Store: n.control}, Journal: samples.Alarms, History: n.history, Sender: sender, Keys: keys, Alertmanager: manager, Groups: n.broker,
 		Collector: &n.stats, Suspended: n.tenants.suspended,
-		SampleEvery: o.SampleEvery, LeaseEvery: o.LeaseEvery, MostAlarms: o.AlarmsPerProject, Unreadable: n.unreadable, Log: n.log,
+		SampleEvery: o.SampleEvery, LeaseEvery: o.LeaseEvery, MaxAlarms: o.AlarmsPerProject, Unreadable: n.unreadable, Log: n.log,
 	})
 	if err != nil {
 		return nil, err
@@ -134,7 +134,7 @@ func (n *Node) state() monitor.Node {
 			s.Held = append(s.Held, string(p.ID))
 		}
 	}
-	for _, m := range n.storage.Members() {
+	for _, m := range n.storage.Servers() {
 		s.StoreCommitted += n.tenants.registry.Committed()
 		// A server that is stopping returns an error, and is omitted from the totals.
 		if err := stats.AddServer(m, &s); err != nil && n.background.Context.Err() == nil {

@@ -151,7 +151,7 @@ func New(ctx context.Context, c Config, log *slog.Logger) (*Node, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
 	}
-	set, err := keyring.Load(c.KeysFolder)
+	set, err := keyring.Load(c.KeysDir)
 	if err != nil {
 		return nil, err
 	}
@@ -159,7 +159,7 @@ func New(ctx context.Context, c Config, log *slog.Logger) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := variant{apiNodes: c.Members(), newStorage: servers.StartMember}
+	v := variant{apiNodes: c.Members(), newStorage: servers.StartServer}
 	if c.OneMachine() {
 		v = variant{apiNodes: 1, newStorage: servers.StartOneMachine}
 	}
@@ -207,7 +207,7 @@ func (n *Node) URL() string {
 func (n *Node) AdminURL() string { return "http://" + n.urlHost(n.AdminAddr()) }
 
 // Members returns the embedded NATS servers in this process, for operators and tests.
-func (n *Node) Members() []*engine.Member { return n.storage.Members() }
+func (n *Node) Members() []*engine.Server { return n.storage.Servers() }
 
 // Failed delivers one error if the node fails unexpectedly. A failed node does not recover, so call Stop.
 func (n *Node) Failed() <-chan error { return n.failed }

@@ -19,7 +19,7 @@ func TestABurstOfStatusRequestsFailsNoProject(t *testing.T) {
 	for i, n := range []int{64, 4} {
 		project := c.AccessKey(i).Project
 		via := nodetest.NewCaller(t, c.URL(t, 0), project, c.Token(t, project, tenancy.Manager))
-		queue, group := via.MakeQueue()
+		queue, group := via.CreateQueue()
 		via.Must(201, "POST", queue+"/messages", `{"messages":[{"body":"a"}]}`, nil)
 		for range n {
 			clients = append(clients, func(path string) bool {

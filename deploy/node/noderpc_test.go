@@ -21,7 +21,7 @@ func TestMessagesBetweenNodesStayCompatible(t *testing.T) {
 	t.Parallel()
 	c := nodetest.Start(t)
 	via := c.Manager(t, 0)
-	queue, group := via.MakeQueue()
+	queue, group := via.CreateQueue()
 	via.Must(201, "POST", queue+"/messages", `{"messages":[{"body":"a"}]}`, nil)
 	via.Must(200, "GET", group+"/messages?time_wait=30&ack_wait=300", "", nil)
 	ids := strings.NewReplacer("PROJECT", string(c.AccessKey(0).Project), "QUEUE", filepath.Base(queue), "GROUP", filepath.Base(group))
@@ -37,8 +37,8 @@ func TestMessagesBetweenNodesStayCompatible(t *testing.T) {
 	for _, want := range topics {
 		var got any
 		nodetest.WaitWithin(t, time.Minute, want.Topic, func() (string, bool) {
-			answers, err := store.AskAbout(t.Context(), want.Topic, want.Request, nodetest.Size, 5*time.Second)
-			for _, a := range answers {
+			responses, err := store.CallAbout(t.Context(), want.Topic, want.Request, nodetest.Size, 5*time.Second)
+			for _, a := range responses {
 				for _, part := range a.Parts {
 					var v any
 					if len(part) > 0 {
@@ -47,8 +47,8 @@ func TestMessagesBetweenNodesStayCompatible(t *testing.T) {
 					got = mergeShape(got, v)
 				}
 			}
-			state := fmt.Sprintf("%d responses, error %v:\ngot  %v\nwant %v", len(answers), err, got, want.Response)
-			return state, err == nil && len(answers) == nodetest.Size && reflect.DeepEqual(mergeShape(got, want.Response), got)
+			state := fmt.Sprintf("%d responses, error %v:\ngot  %v\nwant %v", len(responses), err, got, want.Response)
+			return state, err == nil && len(responses) == nodetest.Size && reflect.DeepEqual(mergeShape(got, want.Response), got)
 		})
 	}
 }

@@ -68,7 +68,7 @@ func localAddress(address string) (netip.AddrPort, error) {
 }
 
 func checkStorage(c Config) error {
-	set, err := keyring.Load(c.KeysFolder)
+	set, err := keyring.Load(c.KeysDir)
 	if err != nil {
 		return nil // checkFiles reports unreadable keys
 	}
@@ -84,7 +84,7 @@ func checkStorage(c Config) error {
 
 // checkDataDirs checks the data directory of each embedded server, and returns the first server's storage limit in bytes.
 func checkDataDirs(c Config, set *keyring.Set) (limit int64, err error) {
-	if err := cmp.Or(checkWritable(c.DataFolder), servers.CheckLayout(c), membership.CheckNotLeft(c.DataFolder)); err != nil {
+	if err := cmp.Or(checkWritable(c.DataDir), servers.CheckLayout(c), membership.CheckNotLeft(c.DataDir)); err != nil {
 		return 0, err
 	}
 	dirs := servers.Dirs(c)
@@ -143,7 +143,7 @@ func checkFiles(c Config) error {
 			errs = append(errs, fmt.Errorf("%s: %w", setting, err))
 		}
 	}
-	_, err := keyring.Load(c.KeysFolder)
+	_, err := keyring.Load(c.KeysDir)
 	found("keys_folder", err)
 	if c.API.TLSCertFile != "" {
 		_, err := newListenerTLS(c.API, slog.New(slog.DiscardHandler))

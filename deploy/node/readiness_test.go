@@ -52,8 +52,8 @@ func TestStartingNodeReportsRejectedPeers(t *testing.T) {
 	t.Parallel()
 	for reason, differ := range map[string]func(t *testing.T, second *Config){
 		"other keys": func(t *testing.T, second *Config) {
-			second.Node, second.KeysFolder = "n2", filepath.Join(t.TempDir(), "keys")
-			if err := keyring.Init(second.KeysFolder); err != nil {
+			second.Node, second.KeysDir = "n2", filepath.Join(t.TempDir(), "keys")
+			if err := keyring.Init(second.KeysDir); err != nil {
 				t.Fatal(err)
 			}
 		},
@@ -61,7 +61,7 @@ func TestStartingNodeReportsRejectedPeers(t *testing.T) {
 	} {
 		first := loneNode(t)
 		second := first
-		second.Cluster.Listen, second.DataFolder = first.Cluster.Peers[1].Address, t.TempDir()
+		second.Cluster.Listen, second.DataDir = first.Cluster.Peers[1].Address, t.TempDir()
 		differ(t, &second)
 		n, err := New(t.Context(), second, quiet())
 		if err != nil {

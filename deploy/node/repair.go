@@ -35,7 +35,7 @@ func (n *Node) yieldCorruptRecords(ctx context.Context) (stop, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nil, n.repair.YieldDamagedRecords(ctx, account)
+	return nil, n.repair.YieldCorruptRecords(ctx, account)
 }
 
 func (n *Node) startScrub(context.Context) (stop, error) {

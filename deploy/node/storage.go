@@ -56,12 +56,12 @@ func (n *Node) watchDisk(context.Context) (_ stop, err error) {
 	return closing(n.disks.Close), err
 }
 
-// ErrFolderInUse means that another process has locked the data directory.
-var ErrFolderInUse = errors.New("the directory is in use by another dms process")
+// ErrDirInUse means that another process has locked the data directory.
+var ErrDirInUse = errors.New("the directory is in use by another dms process")
 
 const lockFile = "lock"
 
-func (n *Node) lockDataDir(context.Context) (stop, error) { return lockDir(n.config.DataFolder) }
+func (n *Node) lockDataDir(context.Context) (stop, error) { return lockDir(n.config.DataDir) }
 
 // lockDir creates a directory and locks it against other processes. It returns the unlock function. The lock is also
 // released when the process exits.
@@ -76,7 +76,7 @@ func lockDir(path string) (stop, error) {
 	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		f.Close()
 		if errors.Is(err, syscall.EWOULDBLOCK) {
-			return nil, fmt.Errorf("%s: %w", path, ErrFolderInUse)
+			return nil, fmt.Errorf("%s: %w", path, ErrDirInUse)
 		}
 		return nil, fmt.Errorf("data directory: lock: %w", err)
 	}

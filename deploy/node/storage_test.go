@@ -14,7 +14,7 @@ func TestDirectoryLockIsExclusive(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := lockDir(path); !errors.Is(err, ErrFolderInUse) || !strings.Contains(err.Error(), path) {
+	if _, err := lockDir(path); !errors.Is(err, ErrDirInUse) || !strings.Contains(err.Error(), path) {
 		t.Errorf("a second user got %v, want ErrFolderInUse and the folder's name", err)
 	}
 	if err := unlock(t.Context()); err != nil {

@@ -157,7 +157,7 @@ func (n *Node) openAccessKeys(ctx context.Context) (stop, error) {
 	}
 	err = task.Retry(ctx, n.log, "open access keys", func(ctx context.Context) (err error) {
 		n.keystore, err = keystore.Open(ctx, keystore.Options{
-			Conn: n.controlConn, Sealing: sealing, Configured: n.accessKeys, MaxLife: n.config.Tenants.AccessKeyLife, Unreadable: n.unreadable, Log: n.log,
+			Conn: n.controlConn, Sealing: sealing, Configured: n.accessKeys, MaxTTL: n.config.Tenants.AccessKeyTTL, Unreadable: n.unreadable, Log: n.log,
 			Memory: n.ledger,
 		})
 		return err
@@ -190,7 +190,7 @@ func (n *Node) openProjects(ctx context.Context) (stop, error) {
 		return nil, err
 	}
 	n.tenants.registry = all
-	if err := task.Retry(ctx, n.log, "lock out version 0.1.0", all.ShutOut); err != nil { // it ignores the data format
+	if err := task.Retry(ctx, n.log, "lock out version 0.1.0", all.FenceOldNodes); err != nil { // it ignores the data format
 		return closing(all.Close), err
 	}
 	if err := n.restoreAccounts(ctx, all); err != nil {

@@ -50,7 +50,7 @@ func (n *Node) finishMigration(ctx context.Context) (stop, error) {
 
 // connectedPeers returns the names of the embedded servers that have a route to this node.
 func (n *Node) connectedPeers() (names []string) {
-	for _, m := range n.storage.Members() {
+	for _, m := range n.storage.Servers() {
 		peers, _ := m.Neighbours()
 		names = append(names, peers...)
 	}

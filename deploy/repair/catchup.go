@@ -30,7 +30,7 @@ func (r *Repairer) BoundCatchUps(guard *memory.Guard) (stop func(), err error) {
 func (r *Repairer) boundCatchUp(ctx context.Context, one *engine.Supervisor, guard *memory.Guard) {
 	var atRestart []engine.CatchUp
 	for jsclient.Sleep(ctx, time.Second) {
-		m := one.Member()
+		m := one.Server()
 		if m == nil || !guard.UnderPressure() {
 			continue
 		}

@@ -21,19 +21,19 @@ const (
 	yieldFor   = 10 * time.Minute // by then the scrubber reads all files
 )
 
-// YieldDamagedRecords reads the files of the service's own records while the cluster elects its leaders.
+// YieldCorruptRecords reads the files of the service's own records while the cluster elects its leaders.
 // account is the public key of the service's own account.
-func (r *Repairer) YieldDamagedRecords(ctx context.Context, account string) error {
+func (r *Repairer) YieldCorruptRecords(ctx context.Context, account string) error {
 	if r.o.Encrypted {
 		return nil
 	}
 	for _, one := range r.o.Supervisors {
-		folders, err := filepath.Glob(scrub.StreamFolder(one.Store(), scrub.Key{Account: account, Stream: buckets}))
+		folders, err := filepath.Glob(scrub.StreamDir(one.Store(), scrub.Key{Account: account, Stream: buckets}))
 		if err != nil {
 			return err
 		}
-		for _, folder := range folders {
-			k := scrub.Key{Account: account, Stream: filepath.Base(folder)}
+		for _, dir := range folders {
+			k := scrub.Key{Account: account, Stream: filepath.Base(dir)}
 			switch bad, err := scrub.Check(ctx, one.Store(), k); {
 			case err != nil: // the scrubber tries again
 				r.o.Log.LogAttrs(ctx, slog.LevelWarn, "failed to verify a metadata replica", slog.String("stream", k.Stream), slog.Any("err", err))
@@ -54,7 +54,7 @@ func (r *Repairer) yield(ctx context.Context, one *engine.Supervisor, k scrub.Ke
 	ctx, cancel := context.WithTimeout(ctx, yieldFor)
 	defer cancel()
 	for again := true; again && !slices.ContainsFunc(r.scrubbers(), found); again = jsclient.Sleep(ctx, yieldEvery) {
-		if m := one.Member(); m != nil && m.LeadsStream(k.Account, k.Stream) {
+		if m := one.Server(); m != nil && m.LeadsStream(k.Account, k.Stream) {
 			_ = m.StepDown(k.Account, k.Stream) // it is tried again
 		}
 	}

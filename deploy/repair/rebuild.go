@@ -26,7 +26,7 @@ func (b *scrubbing) rebuild(ctx context.Context, k scrub.Key, ready, done func(c
 	if err := ready(ctx); err != nil {
 		return err
 	}
-	m := b.supervisor.Member()
+	m := b.supervisor.Server()
 	if m == nil {
 		return engine.ErrStopped
 	}
@@ -39,7 +39,7 @@ func (b *scrubbing) rebuild(ctx context.Context, k scrub.Key, ready, done func(c
 		if ctx.Err() != nil {
 			return context.Cause(ctx) // another node may hold the lock by now
 		}
-		if err := quarantine(scrub.StreamFolder(store, k), b.quarantineDir(k)); err != nil {
+		if err := quarantine(scrub.StreamDir(store, k), b.quarantineDir(k)); err != nil {
 			return fmt.Errorf("quarantine the replica: %w", err)
 		}
 		moved = true

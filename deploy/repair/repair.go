@@ -25,7 +25,7 @@ type Options struct {
 }
 
 // Repairer repairs the replicas of one node. Its parts start as the node's start allows:
-// WatchStalls and YieldDamagedRecords before there is a quorum, StartScrub after.
+// WatchStalls and YieldCorruptRecords before there is a quorum, StartScrub after.
 type Repairer struct {
 	o        Options
 	scrub    atomic.Pointer[[]memberScrub] // nil until StartScrub

@@ -151,7 +151,7 @@ func report(s *scrub.Scrubber, about string) ([]scrubReport, error) {
 }
 
 func (b *scrubbing) replicas() ([]scrub.Replica, error) {
-	m := b.supervisor.Member()
+	m := b.supervisor.Server()
 	if m == nil {
 		return nil, engine.ErrStopped
 	}
@@ -162,7 +162,7 @@ func (b *scrubbing) replicas() ([]scrub.Replica, error) {
 	all := make([]scrub.Replica, len(found))
 	for i, r := range found {
 		all[i] = scrub.Replica{
-			Key: scrub.Key{Account: r.Account, Stream: r.Stream}, Project: r.Name, Made: r.Made,
+			Key: scrub.Key{Account: r.Account, Stream: r.Stream}, Project: r.Name, Created: r.Created,
 			First: r.First, FirstAt: r.FirstAt, Last: r.Last, Messages: r.Messages, Bytes: r.Bytes, Led: r.Led, Keep: r.Keep,
 			Whole: strings.HasPrefix(r.Stream, queuePrefix),
 		}
@@ -178,7 +178,7 @@ func (b *scrubbing) others(ctx context.Context, q *scrub.Question) ([]scrub.Word
 			about += readSuffix
 		}
 	}
-	responses, err := scrubTopic.Ask(ctx, b.nodes, noderpc.Raw(about))
+	responses, err := scrubTopic.Call(ctx, b.nodes, noderpc.Raw(about))
 	if err != nil {
 		return nil, err
 	}
@@ -201,7 +201,7 @@ func (b *scrubbing) others(ctx context.Context, q *scrub.Question) ([]scrub.Word
 }
 
 func (b *scrubbing) stepDown(k scrub.Key) error {
-	m := b.supervisor.Member()
+	m := b.supervisor.Server()
 	if m == nil {
 		return nil // it leads nothing
 	}
@@ -229,7 +229,7 @@ func (r *Repairer) forwardSuspicions(ctx context.Context, nodes *noderpc.Endpoin
 			continue
 		case <-r.suspects:
 		}
-		if _, err := suspectTopic.Ask(ctx, nodes, nil); err != nil && ctx.Err() == nil {
+		if _, err := suspectTopic.Call(ctx, nodes, nil); err != nil && ctx.Err() == nil {
 			r.o.Log.Warn("failed to request a scrub on all nodes", "err", err)
 		}
 		if !jsclient.Sleep(ctx, suspectEvery) {

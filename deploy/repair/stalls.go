@@ -101,7 +101,7 @@ func (s *stalls) run(ctx context.Context, requests <-chan *nats.Msg) {
 
 // check finds the stalled replicas, and reports whether one has been stalled for stalledChecks.
 func (s *stalls) check() (long bool) {
-	m := s.supervisor.Member()
+	m := s.supervisor.Server()
 	if m == nil {
 		return false
 	}
@@ -144,7 +144,7 @@ func (s *stalls) report() stallReport {
 // stalled replica lacks.
 func (s *stalls) intactReplicas(request []byte) []engine.Whole {
 	var other stallReport
-	m := s.supervisor.Member()
+	m := s.supervisor.Server()
 	if m == nil || json.Unmarshal(request, &other) != nil {
 		return nil
 	}
@@ -185,7 +185,7 @@ func (s *stalls) compare(ctx context.Context, requests <-chan *nats.Msg) {
 		s.log.Warn("failed to collect reports of stalled streams", "err", err)
 		return
 	}
-	m := s.supervisor.Member()
+	m := s.supervisor.Server()
 	if m == nil {
 		return
 	}

@@ -51,7 +51,7 @@ func (b *scrubbing) watchRecovery(ctx context.Context, log *slog.Logger) {
 }
 
 func (b *scrubbing) stuckReplicas() ([]engine.StuckReplica, error) {
-	m := b.supervisor.Member()
+	m := b.supervisor.Server()
 	if m == nil {
 		return nil, engine.ErrStopped
 	}

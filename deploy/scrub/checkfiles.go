@@ -59,7 +59,7 @@ func isCompressed(block []byte) bool { return bytes.HasPrefix(block, compressed)
 
 // Check says which record in the files of a stream is damaged, or returns "". It asks no other node, and cannot read an encrypted store.
 func Check(ctx context.Context, store string, k Key) (string, error) {
-	sums, err := checkFiles(ctx, k.Stream, filepath.Join(StreamFolder(store, k), "msgs"), &throttle{})
+	sums, err := checkFiles(ctx, k.Stream, filepath.Join(StreamDir(store, k), "msgs"), &throttle{})
 	return firstBad(sums), err
 }
 
@@ -88,8 +88,8 @@ const sequenceAt = 4
 // rightSequence returns the sequence with which a damaged record has its checksum: the one that was expected, or its own but for one
 // bit. With a sequence that is out of order the server reads the whole file anew for each of its messages.
 // Source: nats-server v2.15.3, server/filestore.go, loadMsgsWithLock.
-func rightSequence(damaged []byte, expected uint64, check hash.Hash) (right uint64, found bool) {
-	trial, own := bytes.Clone(damaged), binary.LittleEndian.Uint64(damaged[sequenceAt:])
+func rightSequence(corrupt []byte, expected uint64, check hash.Hash) (right uint64, found bool) {
+	trial, own := bytes.Clone(corrupt), binary.LittleEndian.Uint64(corrupt[sequenceAt:])
 	fits := func(seq uint64) bool {
 		binary.LittleEndian.PutUint64(trial[sequenceAt:], seq)
 		_, err := recordAt(trial, 0, check)

@@ -59,7 +59,7 @@ func TestOnlyDamageFailsACheck(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			store := t.TempDir()
-			path := filepath.Join(StreamFolder(store, ours), "msgs", "1.blk")
+			path := filepath.Join(StreamDir(store, ours), "msgs", "1.blk")
 			if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 				t.Fatal(err)
 			}

@@ -18,8 +18,8 @@ const saveCursorEvery = time.Minute
 // position is where a read of all streams continues. Streams are read in the order of their keys.
 type position struct {
 	Key
-	Made int64  `json:"made"`
-	Seq  uint64 `json:"seq"` // the beginning of a range, so that sums stay comparable
+	Created int64  `json:"made"`
+	Seq     uint64 `json:"seq"` // the beginning of a range, so that sums stay comparable
 }
 
 // cursor keeps the position of the scheduled read across restarts. A nil cursor starts at the beginning and keeps nothing.
@@ -53,7 +53,7 @@ func (c *cursor) remaining(all []Replica) (rest []Replica) {
 		return all
 	}
 	for _, r := range all {
-		if r.Key == c.at.Key && r.Made == c.at.Made && r.Whole && r.First < c.at.Seq && c.at.Seq <= r.Last {
+		if r.Key == c.at.Key && r.Created == c.at.Created && r.Whole && r.First < c.at.Seq && c.at.Seq <= r.Last {
 			r = r.part(c.at.Seq, r.Last)
 		}
 		if compareKeys(r.Key, c.at.Key) >= 0 {
@@ -75,8 +75,8 @@ func (r Replica) part(first, last uint64) Replica {
 func (c *cursor) resumesAt(seq uint64) bool { return c != nil && seq > 0 && c.at.Seq == seq }
 
 func (c *cursor) enter(r Replica) {
-	if c != nil && !c.held && (r.Key != c.at.Key || r.Made != c.at.Made) {
-		c.at = position{Key: r.Key, Made: r.Made}
+	if c != nil && !c.held && (r.Key != c.at.Key || r.Created != c.at.Created) {
+		c.at = position{Key: r.Key, Created: r.Created}
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 
 func TestADamagedSequenceEndsItsFile(t *testing.T) {
 	store := damagedStore(t) // with another damage, which the server survives
-	dir := filepath.Join(StreamFolder(store, ours), "msgs")
+	dir := filepath.Join(StreamDir(store, ours), "msgs")
 	first, second := filepath.Join(dir, "1.blk"), filepath.Join(dir, "2.blk")
 	defuse := func() (one, two []byte) {
 		t.Helper()
@@ -47,9 +47,9 @@ func TestADamagedSequenceEndsItsFile(t *testing.T) {
 		}
 		at = r.next
 	}
-	damaged := bytes.Clone(before2)
-	damaged[at+11] ^= 1
-	if err := os.WriteFile(second, damaged, 0o600); err != nil {
+	corrupt := bytes.Clone(before2)
+	corrupt[at+11] ^= 1
+	if err := os.WriteFile(second, corrupt, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	one, two := defuse()
@@ -63,7 +63,7 @@ func TestADamagedSequenceEndsItsFile(t *testing.T) {
 
 func TestEachFlippedBitLowInASequenceIsMended(t *testing.T) {
 	store := t.TempDir()
-	dir := filepath.Join(StreamFolder(store, ours), "msgs")
+	dir := filepath.Join(StreamDir(store, ours), "msgs")
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -79,9 +79,9 @@ func TestEachFlippedBitLowInASequenceIsMended(t *testing.T) {
 			if at > 0 && bit >= 24 && bit < 62 { // it is far away; the two highest bits are marks
 				continue
 			}
-			damaged := bytes.Clone(block)
-			damaged[at+sequenceAt+bit/8] ^= 1 << (bit % 8)
-			if err := os.WriteFile(path, damaged, 0o600); err != nil {
+			corrupt := bytes.Clone(block)
+			corrupt[at+sequenceAt+bit/8] ^= 1 << (bit % 8)
+			if err := os.WriteFile(path, corrupt, 0o600); err != nil {
 				t.Fatal(err)
 			}
 			if err := Defuse(store, time.Minute, slog.New(slog.DiscardHandler)); err != nil {
@@ -96,7 +96,7 @@ func TestEachFlippedBitLowInASequenceIsMended(t *testing.T) {
 
 func TestSequencesThatAreFarByRightStay(t *testing.T) {
 	store := t.TempDir()
-	dir := filepath.Join(StreamFolder(store, ours), "msgs")
+	dir := filepath.Join(StreamDir(store, ours), "msgs")
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -141,7 +141,7 @@ func TestADamagedSequenceEndsALogToo(t *testing.T) {
 
 func TestEachFlippedBitInTheLengthOfHeadersIsMended(t *testing.T) {
 	store := t.TempDir()
-	dir := filepath.Join(StreamFolder(store, ours), "msgs")
+	dir := filepath.Join(StreamDir(store, ours), "msgs")
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -150,9 +150,9 @@ func TestEachFlippedBitInTheLengthOfHeadersIsMended(t *testing.T) {
 	field := len(whole) + headLength + len("a")
 	whole = appendRecord(whole, 1, 3, "a", headers, payload)
 	for bit := range 32 {
-		damaged := bytes.Clone(whole)
-		damaged[field+bit/8] ^= 1 << (bit % 8)
-		if err := os.WriteFile(path, damaged, 0o600); err != nil {
+		corrupt := bytes.Clone(whole)
+		corrupt[field+bit/8] ^= 1 << (bit % 8)
+		if err := os.WriteFile(path, corrupt, 0o600); err != nil {
 			t.Fatal(err)
 		}
 		if err := Defuse(store, time.Minute, slog.New(slog.DiscardHandler)); err != nil {

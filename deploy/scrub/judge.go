@@ -15,7 +15,7 @@ type Key struct {
 type Replica struct {
 	Key
 	Project  string `json:"p,omitempty"` // name of the account
-	Made     int64  `json:"m"`           // when the stream was made, in nanoseconds of Unix time
+	Created  int64  `json:"m"`           // when the stream was made, in nanoseconds of Unix time
 	First    uint64 `json:"f"`
 	Last     uint64 `json:"l"`
 	Messages uint64 `json:"n"`
@@ -64,7 +64,7 @@ type suspicion struct {
 // suspect. Clocks may differ by slack.
 func suspect(own Replica, others []Replica, now time.Time, slack time.Duration) (suspicion, bool) {
 	for _, o := range others {
-		if o.Made != own.Made {
+		if o.Created != own.Created {
 			return suspicion{}, false // the name has been given to a new stream
 		}
 	}

@@ -17,7 +17,7 @@ const largeLast = 10 * rangeLength
 func largeStage(t *testing.T, adjust func(*Options)) (g *stage, dir string) {
 	t.Helper()
 	g = &stage{store: t.TempDir(), late: true, own: []Replica{whole(1, largeLast)}, others: []Words{says(), says()}}
-	dir = filepath.Join(StreamFolder(g.store, ours), "msgs")
+	dir = filepath.Join(StreamDir(g.store, ours), "msgs")
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}

@@ -16,7 +16,7 @@ import (
 func damagedStore(t *testing.T) string {
 	t.Helper()
 	store := t.TempDir()
-	dir := filepath.Join(StreamFolder(store, ours), "msgs")
+	dir := filepath.Join(StreamDir(store, ours), "msgs")
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -70,7 +70,7 @@ func TestDamageIsFoundRightAfterTheStart(t *testing.T) {
 
 func TestAStreamIsReadWhenAnotherNodeWantsIt(t *testing.T) {
 	store := t.TempDir()
-	dir := filepath.Join(StreamFolder(store, ours), "msgs")
+	dir := filepath.Join(StreamDir(store, ours), "msgs")
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -99,7 +99,7 @@ func TestManyStreamsAreReadAndAskedForWithFewLists(t *testing.T) {
 	for i := range 200 {
 		r := whole(1, 3)
 		r.Account = fmt.Sprint("account", i)
-		dir := filepath.Join(StreamFolder(g.store, r.Key), "msgs")
+		dir := filepath.Join(StreamDir(g.store, r.Key), "msgs")
 		if err := os.MkdirAll(dir, 0o700); err != nil {
 			t.Fatal(err)
 		}
@@ -135,7 +135,7 @@ func TestWhatTheStorageCannotReadIsLookedInto(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			store := damagedStore(t)
 			if !c.damaged {
-				writeBlocks(t, filepath.Join(StreamFolder(store, ours), "msgs"), 1, 100, 60)
+				writeBlocks(t, filepath.Join(StreamDir(store, ours), "msgs"), 1, 100, 60)
 			}
 			synctest.Test(t, func(t *testing.T) {
 				g := &stage{store: store, late: true, sealed: c.sealed, own: []Replica{whole(1, 100)}, others: []Words{says(whole(1, 100)), says(leading(whole(1, 100)))}}

@@ -43,7 +43,7 @@ type record struct {
 
 var (
 	errCut     = errors.New("the block ends within a record")
-	errDamaged = errors.New("a record is corrupt")
+	errCorrupt = errors.New("a record is corrupt")
 )
 
 // checksums returns the hash for the records of one file. Its key is made from the name of the
@@ -73,7 +73,7 @@ func recordAt(block []byte, at int, check hash.Hash) (record, error) {
 		least += 4
 	}
 	if length > longestRecord || int(length) < least {
-		return record{}, fmt.Errorf("%w at %d: record length %d, subject length %d", errDamaged, at, length, subject)
+		return record{}, fmt.Errorf("%w at %d: record length %d, subject length %d", errCorrupt, at, length, subject)
 	}
 	if int(length) > len(b) {
 		return record{}, fmt.Errorf("%w at %d", errCut, at)
@@ -88,7 +88,7 @@ func recordAt(block []byte, at int, check hash.Hash) (record, error) {
 		check.Write(b[headLength : headLength+subject])
 		check.Write(content)
 		if !bytes.Equal(check.Sum(nil), b[int(length)-tailLength:length]) {
-			return record{}, fmt.Errorf("%w at %d: checksum mismatch", errDamaged, at)
+			return record{}, fmt.Errorf("%w at %d: checksum mismatch", errCorrupt, at)
 		}
 	}
 	r := record{seq: binary.LittleEndian.Uint64(b[4:]), next: at + int(length)}

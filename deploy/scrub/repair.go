@@ -15,9 +15,9 @@ const (
 	lookEvery    = 500 * time.Millisecond
 	// stepLimit is how long another replica may take to get the lead.
 	stepLimit = 20 * time.Second
-	// mostRebuilds is how often one stream is rebuilt by one process. If it differs even then, the
+	// maxRebuilds is how often one stream is rebuilt by one process. If it differs even then, the
 	// cause is no damage of a disk.
-	mostRebuilds = 5
+	maxRebuilds = 5
 )
 
 // repairAll rebuilds the damaged replicas, one after the other.
@@ -26,7 +26,7 @@ func (s *Scrubber) repairAll(ctx context.Context) {
 		if ctx.Err() != nil || f.State == Repaired {
 			continue
 		}
-		if s.rebuilds[f.Key] >= mostRebuilds && !s.removed[f.Key] {
+		if s.rebuilds[f.Key] >= maxRebuilds && !s.removed[f.Key] {
 			continue
 		}
 		began, reached := time.Now(), s.reached(f.Key)
@@ -193,7 +193,7 @@ func sound(own Replica, before, now []Replica, at time.Time, slack time.Duration
 			}
 		}
 		switch {
-		case r.Made != own.Made:
+		case r.Created != own.Created:
 			return fmt.Errorf("%w: the stream was recreated", errHealthy)
 		case r.Whole && r.holes() > 0:
 			return fmt.Errorf("%w: one lacks %d messages", errHealthy, r.holes())

@@ -31,7 +31,7 @@ type stage struct {
 }
 
 func whole(first, last uint64) Replica {
-	return Replica{Key: ours, Made: 1, First: first, Last: last, Messages: last - first + 1, Bytes: 10 * (last - first + 1), Whole: true}
+	return Replica{Key: ours, Created: 1, First: first, Last: last, Messages: last - first + 1, Bytes: 10 * (last - first + 1), Whole: true}
 }
 
 func leading(r Replica) Replica { r.Led = true; return r }
@@ -188,7 +188,7 @@ func TestAReplicaThatCouldNotBeRemovedIsNotTakenForRepaired(t *testing.T) {
 
 func TestTheOthersAreSoundOnlyIfNothingCanBeMissing(t *testing.T) {
 	now := time.Now()
-	at := func(r Replica, made int64) Replica { r.Made = made; return r }
+	at := func(r Replica, created int64) Replica { r.Created = created; return r }
 	began := func(r Replica) Replica { r.FirstAt = now.UnixNano(); return r }
 	a, l := whole(1, 100), leading(whole(1, 100))
 	for name, c := range map[string]struct {
@@ -207,9 +207,9 @@ func TestTheOthersAreSoundOnlyIfNothingCanBeMissing(t *testing.T) {
 		"one has a hole":               {a, []Replica{a, l}, []Replica{hollow(a), l}, false},
 		"the leader has a hole":        {a, []Replica{a, l}, []Replica{a, hollow(l)}, false},
 		"one lacks the front":          {a, []Replica{a, began(l)}, []Replica{whole(50, 100), began(l)}, false},
-		"one lacks all":                {a, []Replica{a, began(l)}, []Replica{{Key: ours, Made: 1, First: 101, Last: 100}, began(l)}, false},
+		"one lacks all":                {a, []Replica{a, began(l)}, []Replica{{Key: ours, Created: 1, First: 101, Last: 100}, began(l)}, false},
 		"the stream was made anew":     {a, []Replica{a, l}, []Replica{at(a, 2), at(l, 2)}, false},
-		"they do not agree on records": {Replica{Key: ours, Made: 1, First: 1, Last: 100, Messages: 9}, []Replica{a, l}, []Replica{hollow(a), l}, false},
+		"they do not agree on records": {Replica{Key: ours, Created: 1, First: 1, Last: 100, Messages: 9}, []Replica{a, l}, []Replica{hollow(a), l}, false},
 	} {
 		if err := sound(c.own, c.before, c.now, now, time.Minute); (err == nil) != c.sound || err != nil && !errors.Is(err, errHealthy) {
 			t.Errorf("%s: %v", name, err)
@@ -220,7 +220,7 @@ func TestTheOthersAreSoundOnlyIfNothingCanBeMissing(t *testing.T) {
 // Records with a life of their own end on each replica by its own clock.
 func TestADifferenceThatClocksExplainMustLast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		loose := func(n uint64) Replica { return Replica{Key: ours, Made: 1, First: 1, Last: 100, Messages: n} }
+		loose := func(n uint64) Replica { return Replica{Key: ours, Created: 1, First: 1, Last: 100, Messages: n} }
 		g := &stage{own: []Replica{loose(50)}, others: []Words{says(leading(loose(51))), says(loose(51))}}
 		g.remove = func() error { g.own[0] = loose(52); return nil }
 		s := g.start(t)
@@ -241,7 +241,7 @@ func TestWhatIsNotRepairedIsNotForgotten(t *testing.T) {
 	g := &stage{}
 	s := g.start(t)
 	key := func(i int) Key { return Key{Account: "A", Stream: fmt.Sprint("q_", i)} }
-	for i := range 3 * mostRecent {
+	for i := range 3 * maxRecent {
 		s.found(key(i), "", "a bit")
 		if i%2 == 0 {
 			s.mark(key(i), Repaired)
@@ -255,8 +255,8 @@ func TestWhatIsNotRepairedIsNotForgotten(t *testing.T) {
 			open++
 		}
 	}
-	if open != 3*mostRecent/2 || repaired > mostRecent+1 {
-		t.Errorf("%d that are not repaired are known, want %d, and %d that are", open, 3*mostRecent/2, repaired)
+	if open != 3*maxRecent/2 || repaired > maxRecent+1 {
+		t.Errorf("%d that are not repaired are known, want %d, and %d that are", open, 3*maxRecent/2, repaired)
 	}
 }
 

@@ -77,9 +77,9 @@ const (
 	// again is the time between two looks at a suspicious replica.
 	again = 2 * time.Second
 	// aside is how often a damaged replica gives up the lead, if it has it.
-	aside      = 2 * time.Second
-	mostRecent = 100 // findings that are remembered after they were repaired
-	wanted     = 64  // streams that others may want to be read at a time
+	aside     = 2 * time.Second
+	maxRecent = 100 // findings that are remembered after they were repaired
+	wanted    = 64  // streams that others may want to be read at a time
 )
 
 // States of a finding.
@@ -154,7 +154,7 @@ func Start(o Options) (*Scrubber, error) {
 	}
 	s.work.Go(func() { s.compare(ctx) })
 	s.work.Go(func() { s.read(ctx) })
-	s.work.Go(func() { s.keepAside(ctx) })
+	s.work.Go(func() { s.quarantine(ctx) })
 	return s, nil
 }
 
@@ -260,7 +260,7 @@ func (s *Scrubber) untrusted(k Key) bool {
 
 // forget drops the oldest repaired findings if there are too many. s.mu is held.
 func (s *Scrubber) forget() {
-	spare := -mostRecent
+	spare := -maxRecent
 	for _, f := range s.findings {
 		if f.State == Repaired {
 			spare++
@@ -281,8 +281,8 @@ func (s *Scrubber) stepDown(k Key) {
 	}
 }
 
-// keepAside makes damaged replicas give up the lead whenever they get it.
-func (s *Scrubber) keepAside(ctx context.Context) {
+// quarantine makes damaged replicas give up the lead whenever they get it.
+func (s *Scrubber) quarantine(ctx context.Context) {
 	for sleep(ctx, aside) == nil {
 		for _, f := range s.Findings() {
 			if f.State == Found || f.State == Failed {
@@ -295,7 +295,7 @@ func (s *Scrubber) keepAside(ctx context.Context) {
 	}
 }
 
-// StreamFolder returns the folder of a stream in a store.
-func StreamFolder(store string, k Key) string {
+// StreamDir returns the folder of a stream in a store.
+func StreamDir(store string, k Key) string {
 	return filepath.Join(store, "jetstream", k.Account, "streams", k.Stream)
 }

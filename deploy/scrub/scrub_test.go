@@ -110,13 +110,13 @@ func TestEveryFlippedBitIsFound(t *testing.T) {
 	}
 	for at := 0; at < len(data); at += 13 {
 		for bit := range 8 {
-			damaged := append([]byte(nil), data...)
-			damaged[at] ^= 1 << bit
+			corrupt := append([]byte(nil), data...)
+			corrupt[at] ^= 1 << bit
 			s, err := newSumming(1)
 			if err != nil {
 				t.Fatal(err)
 			}
-			feed(t, s, dir, damaged)
+			feed(t, s, dir, corrupt)
 			if s.reached < last {
 				s.open(s.reached + 1)
 				s.bad("the files end early")
@@ -197,7 +197,7 @@ func TestCountsAreComparedAtTheSameSequences(t *testing.T) {
 		return Replica{First: first, Last: last, Messages: n, Bytes: bytes, Whole: true}
 	}
 	loose := func(r Replica) Replica { r.Whole = false; return r }
-	remade := func(r Replica) Replica { r.Made = 1; return r }
+	remade := func(r Replica) Replica { r.Created = 1; return r }
 	for i, c := range []struct {
 		own, one, two Replica
 		looks         int
@@ -271,7 +271,7 @@ func FuzzRecordsNeverLeaveTheBlock(f *testing.F) {
 		for at := 0; at < len(block); {
 			r, err := recordAt(block, at, check)
 			if err != nil {
-				if !errors.Is(err, errCut) && !errors.Is(err, errDamaged) {
+				if !errors.Is(err, errCut) && !errors.Is(err, errCorrupt) {
 					t.Fatal(err)
 				}
 				return

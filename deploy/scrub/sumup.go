@@ -28,7 +28,7 @@ func firstBad(sums []Sum) string {
 
 // readFiles returns the sums of a replica.
 func (s *Scrubber) readFiles(ctx context.Context, r Replica, p *throttle) ([]Sum, error) {
-	dir := filepath.Join(StreamFolder(s.o.Store, r.Key), "msgs")
+	dir := filepath.Join(StreamDir(s.o.Store, r.Key), "msgs")
 	if !r.Whole {
 		return checkFiles(ctx, r.Stream, dir, p)
 	}
@@ -43,14 +43,14 @@ func (s *Scrubber) sumUp(ctx context.Context, r Replica, p *throttle) (bad strin
 
 // sumUpEach reads the files of the streams, until the context ends, and keeps the sums. It tells damaged
 // what cannot be read, and returns how many streams it has read.
-func (s *Scrubber) sumUpEach(ctx context.Context, own []Replica, p *throttle, damaged func(Replica, string) error) (streams int, failed error) {
+func (s *Scrubber) sumUpEach(ctx context.Context, own []Replica, p *throttle, corrupt func(Replica, string) error) (streams int, failed error) {
 	var read []summed
 	kept := time.Now()
 	keep := func() {
 		err := s.keep(read)
 		for _, r := range read {
 			if bad := firstBad(r.sums); err == nil && bad != "" {
-				failed = errors.Join(failed, damaged(r.Replica, bad))
+				failed = errors.Join(failed, corrupt(r.Replica, bad))
 			}
 		}
 		streams, failed, read, kept = streams+len(read), errors.Join(failed, err), nil, time.Now()
@@ -94,7 +94,7 @@ func (s *Scrubber) keep(read []summed) error {
 	for i := range read {
 		r := &read[i]
 		now, there := present[r.Key]
-		if !there || now.Made != r.Made || now.Last < r.Last {
+		if !there || now.Created != r.Created || now.Last < r.Last {
 			r.sums = nil
 		}
 		for r.Whole && now.First != r.First && len(r.sums) > 0 && r.sums[0].From < now.First {

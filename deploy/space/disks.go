@@ -27,7 +27,7 @@ type Disk struct {
 
 // WatchDisks watches every disk of the node and allocates its reserve.
 func WatchDisks(c config.Config, log *slog.Logger) (all Disks, err error) {
-	root, dirs := c.DataFolder, servers.Dirs(c)
+	root, dirs := c.DataDir, servers.Dirs(c)
 	found, err := groupByDisk(root, dirs, deviceOf)
 	if err != nil {
 		return nil, err

@@ -40,12 +40,12 @@ func (u *Usage) ProjectBytes(ctx context.Context, project tenancy.ProjectID) (in
 	if u.Nodes.Count() == 1 {
 		return u.heldSoFar(project)
 	}
-	return u.Fullest(ctx, project)
+	return u.MaxUsage(ctx, project)
 }
 
-// Fullest returns how much a project stores, according to its most complete replicas. Every message is on at least two
+// MaxUsage returns how much a project stores, according to its most complete replicas. Every message is on at least two
 // nodes, so one member may fail to respond.
-func (u *Usage) Fullest(ctx context.Context, project tenancy.ProjectID) (int64, error) {
+func (u *Usage) MaxUsage(ctx context.Context, project tenancy.ProjectID) (int64, error) {
 	if u.Nodes.Count() > config.Replicas {
 		return u.sumStreams(ctx, project)
 	}
@@ -66,7 +66,7 @@ func (u *Usage) sumStreams(ctx context.Context, project tenancy.ProjectID) (tota
 }
 
 func askUsage[A any](ctx context.Context, nodes *noderpc.Endpoint, topic noderpc.Topic[tenancy.ProjectID, A], project tenancy.ProjectID) ([]A, error) {
-	r, err := topic.AskAllBut(ctx, nodes, 1, project)
+	r, err := topic.CallAllBut(ctx, nodes, 1, project)
 	if err == nil && (len(r.Missing) > 1 || r.Responded() == 0) {
 		err = fmt.Errorf("only %d of %d nodes reported their storage usage", r.Responded(), r.Members)
 	}
@@ -83,19 +83,19 @@ func (u *Usage) heldSoFar(project tenancy.ProjectID) (int64, error) {
 }
 
 // Held returns how much of a project's quota is used on this node. With engine.ErrBehind the result is a lower bound.
-func (u *Usage) Held(project tenancy.ProjectID) (most int64, err error) {
+func (u *Usage) Held(project tenancy.ProjectID) (limit int64, err error) {
 	account, err := u.Accounts.ID(project)
 	if err != nil {
 		return 0, err
 	}
-	for _, m := range u.Servers.Members() {
+	for _, m := range u.Servers.Servers() {
 		held, failed := m.Held(account, schema.CountsTowardsQuota)
 		if failed != nil && !errors.Is(failed, engine.ErrBehind) {
 			return 0, failed
 		}
-		most, err = max(most, held), cmp.Or(err, failed)
+		limit, err = max(limit, held), cmp.Or(err, failed)
 	}
-	return most, err
+	return limit, err
 }
 
 // heldByStream returns how much the project stores on this node, by stream.
@@ -105,7 +105,7 @@ func (u *Usage) heldByStream(project tenancy.ProjectID) (map[string]int64, error
 		return nil, err
 	}
 	all := make(map[string]int64)
-	for _, m := range u.Servers.Members() {
+	for _, m := range u.Servers.Servers() {
 		held, err := m.HeldByStream(account, schema.CountsTowardsQuota)
 		if err != nil && !errors.Is(err, engine.ErrBehind) {
 			return nil, err

@@ -22,7 +22,7 @@ func TestFullestNeedsAMajority(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ask := (&Usage{Nodes: &noderpc.Endpoint{Store: store, Members: noderpc.Fixed{"a", "b", "c"}}}).Fullest
+	ask := (&Usage{Nodes: &noderpc.Endpoint{Store: store, Members: noderpc.Fixed{"a", "b", "c"}}}).MaxUsage
 	for _, step := range []struct {
 		node string
 		held int64

@@ -41,20 +41,20 @@ func (c *Queues) ServeSettled() (stop func(), err error) {
 	})
 }
 
-// Attendance lets the broker list the consumers of all nodes.
-func (c *Queues) Attendance() mapping.Attendance {
-	return mapping.Attendance{
+// ConsumerPresence lets the broker list the consumers of all nodes.
+func (c *Queues) ConsumerPresence() mapping.ConsumerPresence {
+	return mapping.ConsumerPresence{
 		Ask: func(ctx context.Context, g domain.GroupRef) ([]domain.Consumers, error) {
-			r, err := consumersTopic.Ask(ctx, c.Nodes, g)
+			r, err := consumersTopic.Call(ctx, c.Nodes, g)
 			return r.All, err
 		},
-		Tell: func(ctx context.Context, words []consumers.Word) { _, _ = settledTopic.Ask(ctx, c.Nodes, words) },
+		Notify: func(ctx context.Context, words []consumers.Word) { _, _ = settledTopic.Call(ctx, c.Nodes, words) },
 	}
 }
 
 // FirstMessages returns the first sequence in each replica of a queue.
 func (c *Queues) FirstMessages(ctx context.Context, queue domain.QueueRef) (firsts []uint64, err error) {
-	all, err := firstTopic.Ask(ctx, c.Nodes, queue)
+	all, err := firstTopic.Call(ctx, c.Nodes, queue)
 	for _, first := range all.All {
 		if first != nil {
 			firsts = append(firsts, *first)

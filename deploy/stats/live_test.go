@@ -32,7 +32,7 @@ func TestLiveStatisticsAreRequestedAgainIfNoNodeResponds(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer stop()
-	if _, err := (&Queues{Nodes: nodes}).Figures(t.Context(), "p"); err != nil || requests.Load() < 2 {
+	if _, err := (&Queues{Nodes: nodes}).Stats(t.Context(), "p"); err != nil || requests.Load() < 2 {
 		t.Errorf("after %d requests: %v, want success after two", requests.Load(), err)
 	}
 }

@@ -64,26 +64,26 @@ func (c *Queues) ServeLive() (stop func(), err error) {
 			return nil, err
 		}
 		local, err := c.localStreams(account)
-		local = slices.DeleteFunc(local, func(l mapping.LogFigures) bool { return l.Project != tenancy.ProjectID(project) })
+		local = slices.DeleteFunc(local, func(l mapping.StreamStats) bool { return l.Project != tenancy.ProjectID(project) })
 		return splitReport("", local, nil), err
 	})
 }
 
 // localStreams returns the statistics of this node's replicas and queue coordinators. An empty account selects all accounts.
-func (c *Queues) localStreams(account string) (all []mapping.LogFigures, err error) {
-	for _, m := range c.Servers.Members() {
+func (c *Queues) localStreams(account string) (all []mapping.StreamStats, err error) {
+	for _, m := range c.Servers.Servers() {
 		found, err := readServer(m, account, nil)
 		if err != nil {
 			return nil, err
 		}
 		all = append(all, found...)
 	}
-	return c.Broker.TellGroups(all), nil
+	return c.Broker.NotifyGroups(all), nil
 }
 
 // ask returns the reports of all nodes, and the number of members that did not respond.
 func (c *Queues) ask(ctx context.Context, topic noderpc.Topic[noderpc.Raw, reportPart], project tenancy.ProjectID) (parts []reportPart, missing int, err error) {
-	r, err := topic.Ask(ctx, c.Nodes, noderpc.Raw(project))
+	r, err := topic.Call(ctx, c.Nodes, noderpc.Raw(project))
 	if err == nil && len(r.All) == 0 {
 		err = errNoResponse
 	}
@@ -95,26 +95,26 @@ var errNoResponse = errors.New("no node responded")
 // liveRetries is for a node that is starved of CPU, and misses even its own response. A node that is down causes no retry.
 const liveRetries = 7
 
-// Figures implements facade.Figures.
-func (c *Queues) Figures(ctx context.Context, project tenancy.ProjectID) ([]domain.QueueFigures, error) {
+// Stats implements facade.Figures.
+func (c *Queues) Stats(ctx context.Context, project tenancy.ProjectID) ([]domain.QueueStats, error) {
 	parts, _, err := c.ask(ctx, liveTopic, project)
 	for i := 0; i < liveRetries && errors.Is(err, errNoResponse) && ctx.Err() == nil; i++ {
 		parts, _, err = c.ask(ctx, liveTopic, project)
 	}
-	var streams []mapping.LogFigures
+	var streams []mapping.StreamStats
 	for _, p := range parts {
 		streams = append(streams, p.Streams...)
 	}
 	if err != nil || len(streams) == 0 {
 		return nil, err
 	}
-	return c.projectFigures(ctx, project, streams)
+	return c.projectStats(ctx, project, streams)
 }
 
-// projectFigures confines a panic to the statistics of one project.
-func (c *Queues) projectFigures(ctx context.Context, id tenancy.ProjectID, streams []mapping.LogFigures) (all []domain.QueueFigures, err error) {
+// projectStats confines a panic to the statistics of one project.
+func (c *Queues) projectStats(ctx context.Context, id tenancy.ProjectID, streams []mapping.StreamStats) (all []domain.QueueStats, err error) {
 	err = c.failed.Do(c.Nodes.Log, "sampling", string(id), func() (err error) {
-		all, err = c.Broker.Figures(ctx, id, streams)
+		all, err = c.Broker.Stats(ctx, id, streams)
 		return err
 	}, "project", string(id))
 	return all, err
@@ -122,9 +122,9 @@ func (c *Queues) projectFigures(ctx context.Context, id tenancy.ProjectID, strea
 
 // reportPart is a part of a node's report about its streams.
 type reportPart struct {
-	Run     string               `json:"run"`
-	Streams []mapping.LogFigures `json:"logs,omitempty"`
-	Traffic []sample.Counted     `json:"traffic,omitempty"`
+	Run     string                `json:"run"`
+	Streams []mapping.StreamStats `json:"logs,omitempty"`
+	Traffic []sample.Counted      `json:"traffic,omitempty"`
 }
 
 // With these sizes a part is much smaller than the largest message.
@@ -135,7 +135,7 @@ const (
 )
 
 // splitReport cuts a report into parts. There is always at least one.
-func splitReport(run string, streams []mapping.LogFigures, traffic []sample.Counted) []reportPart {
+func splitReport(run string, streams []mapping.StreamStats, traffic []sample.Counted) []reportPart {
 	parts := []reportPart{{Run: run}}
 	for len(streams) > 0 {
 		n := 0
@@ -174,7 +174,7 @@ func (c *Queues) Collect(ctx context.Context) (leader.Collected, error) {
 		return leader.Collected{}, err
 	}
 	all := leader.Collected{At: time.Now(), Runs: make(map[string][]sample.Counted), Missing: missing}
-	streams := make(map[tenancy.ProjectID][]mapping.LogFigures)
+	streams := make(map[tenancy.ProjectID][]mapping.StreamStats)
 	for _, p := range parts {
 		all.Runs[p.Run] = append(all.Runs[p.Run], p.Traffic...)
 		for _, s := range p.Streams {
@@ -195,7 +195,7 @@ func (c *Queues) Collect(ctx context.Context) (leader.Collected, error) {
 				one.Used += int64(s.Bytes)
 			}
 		}
-		one.Queues, one.Err = c.projectFigures(ctx, one.ID, found)
+		one.Queues, one.Err = c.projectStats(ctx, one.ID, found)
 	})
 	return all, nil
 }

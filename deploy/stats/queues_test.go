@@ -19,8 +19,8 @@ import (
 
 func TestReportPartsFitIntoMessages(t *testing.T) {
 	const topics, largestPart = 250, 1 << 20
-	group := coordinator.GroupSummary{ID: domain.NewGroupID(), Live: coordinator.LineSummary{Begun: true, Floor: 1e9}, Totals: &coordinator.Totals{}}
-	logs := slices.Repeat([]mapping.LogFigures{{Groups: slices.Repeat([]coordinator.GroupSummary{group}, domain.MaxTargetGroups)}}, topics)
+	group := coordinator.GroupSummary{ID: domain.NewGroupID(), Live: coordinator.StateSummary{Started: true, Floor: 1e9}, Totals: &coordinator.Totals{}}
+	logs := slices.Repeat([]mapping.StreamStats{{Groups: slices.Repeat([]coordinator.GroupSummary{group}, domain.MaxTargetGroups)}}, topics)
 	n := 0
 	for i, p := range splitReport("run", logs, nil) {
 		encoded, err := json.Marshal(p)
@@ -37,20 +37,20 @@ func TestReportPartsFitIntoMessages(t *testing.T) {
 }
 
 // benchStreams returns the reports of queues with three groups each.
-func benchStreams(queues int) (logs []mapping.LogFigures, figures []domain.QueueFigures, project tenancy.ProjectID) {
+func benchStreams(queues int) (logs []mapping.StreamStats, stats []domain.QueueStats, project tenancy.ProjectID) {
 	project = "d3500000000000000000000000000001"
 	for range queues {
-		q := domain.QueueFigures{
+		q := domain.QueueStats{
 			Ref: domain.QueueRef{Project: project, Queue: domain.NewQueueID()}, Name: "orders", Complete: true, Messages: 1000, Bytes: 1 << 20, First: 1, Last: 1000,
 		}
-		l := mapping.LogFigures{Project: project, Name: "q_" + string(q.Ref.Queue), Led: true, Messages: 1000, Bytes: 1 << 20, First: 1, Last: 1000}
+		l := mapping.StreamStats{Project: project, Name: "q_" + string(q.Ref.Queue), Led: true, Messages: 1000, Bytes: 1 << 20, First: 1, Last: 1000}
 		for range 3 {
-			g := domain.GroupFigures{ID: domain.NewGroupID(), Name: "billing", Available: 100, Outstanding: 10, Oldest: time.Now()}
+			g := domain.GroupStats{ID: domain.NewGroupID(), Name: "billing", Available: 100, Outstanding: 10, Oldest: time.Now()}
 			q.Groups = append(q.Groups, g)
 		}
-		logs, figures = append(logs, l), append(figures, q)
+		logs, stats = append(logs, l), append(stats, q)
 	}
-	return logs, figures, project
+	return logs, stats, project
 }
 
 // discard is a stream that keeps nothing.
@@ -74,7 +74,7 @@ func (d *discard) Last(context.Context, string) (at time.Time, value []byte, ok 
 func BenchmarkSamplingPass(b *testing.B) {
 	for _, queues := range []int{200, 1000} {
 		b.Run(fmt.Sprintf("%d queues of 3 groups", queues), func(b *testing.B) {
-			logs, figures, project := benchStreams(queues)
+			logs, stats, project := benchStreams(queues)
 			tracker := sample.NewTracker(project)
 			store := &discard{}
 			recorder := history.New(store, store).Recorder()
@@ -85,7 +85,7 @@ func BenchmarkSamplingPass(b *testing.B) {
 					b.Fatal(err)
 				}
 				at = at.Add(10 * time.Second)
-				if err := recorder.Record(b.Context(), tracker.Advance(at, figures, nil)); err != nil {
+				if err := recorder.Record(b.Context(), tracker.Advance(at, stats, nil)); err != nil {
 					b.Fatal(err)
 				}
 			}
@@ -95,7 +95,7 @@ func BenchmarkSamplingPass(b *testing.B) {
 }
 
 // transit encodes and decodes a report.
-func transit(logs []mapping.LogFigures) error {
+func transit(logs []mapping.StreamStats) error {
 	for _, p := range splitReport("run", logs, nil) {
 		raw, err := json.Marshal(p)
 		if err := errors.Join(err, json.Unmarshal(raw, new(reportPart))); err != nil {

@@ -16,21 +16,21 @@ import (
 )
 
 // AddServer adds the state of an embedded server to a node's metrics.
-func AddServer(m *engine.Member, state *monitor.Node) error {
+func AddServer(m *engine.Server, state *monitor.Node) error {
 	_, err := readServer(m, "", state)
 	return err
 }
 
 // DescribeServer fills in an embedded server's entry in the cluster status. It fails if the server cannot store.
 func DescribeServer(p servers.State, to *cluster.Member) error {
-	if p.Member == nil {
+	if p.Server == nil {
 		return fmt.Errorf("down: %w", p.Down)
 	}
-	if err := p.Member.Serving(); err != nil {
+	if err := p.Server.Serving(); err != nil {
 		return err
 	}
 	var s monitor.Node
-	if err := AddServer(p.Member, &s); err != nil {
+	if err := AddServer(p.Server, &s); err != nil {
 		return err
 	}
 	to.Sees, to.Groups, to.Streams, to.Consumers = s.MetaSees, s.RaftGroups, s.LedStreams, s.LedConsumers
@@ -40,7 +40,7 @@ func DescribeServer(p servers.State, to *cluster.Member) error {
 
 // readServer returns a server's project streams from memory, for one account or for all. If state is not nil, it adds the server's
 // metrics to it.
-func readServer(m *engine.Member, account string, state *monitor.Node) ([]mapping.LogFigures, error) {
+func readServer(m *engine.Server, account string, state *monitor.Node) ([]mapping.StreamStats, error) {
 	info, err := m.Jsz(&server.JSzOptions{Account: account, Streams: true, Consumer: true, Limit: 1 << 20})
 	if err != nil {
 		return nil, fmt.Errorf("read state of member %s: %w", m.Name(), err)
@@ -58,7 +58,7 @@ func readServer(m *engine.Member, account string, state *monitor.Node) ([]mappin
 			state.MetaSees = info.Meta.Leader
 		}
 	}
-	var all []mapping.LogFigures
+	var all []mapping.StreamStats
 	for _, account := range info.AccountDetails {
 		project, err := tenancy.ParseProjectID(account.Name)
 		for _, s := range account.Streams {
@@ -66,7 +66,7 @@ func readServer(m *engine.Member, account string, state *monitor.Node) ([]mappin
 			if state != nil && led {
 				state.LedStreams++
 			}
-			log := mapping.LogFigures{
+			log := mapping.StreamStats{
 				Project: project, Name: s.Name, Led: led, Messages: s.State.Msgs, Bytes: s.State.Bytes,
 				First: s.State.FirstSeq, Last: s.State.LastSeq, FirstAt: millis(s.State.FirstTime), LastAt: millis(s.State.LastTime),
 			}
@@ -78,7 +78,7 @@ func readServer(m *engine.Member, account string, state *monitor.Node) ([]mappin
 			}
 			if !led {
 				// Followers report the stream too, so that it is listed during an election.
-				log = mapping.LogFigures{Project: project, Name: s.Name, First: s.State.FirstSeq}
+				log = mapping.StreamStats{Project: project, Name: s.Name, First: s.State.FirstSeq}
 			}
 			if err == nil && log.OfQuota() {
 				all = append(all, log)

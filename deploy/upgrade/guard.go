@@ -86,13 +86,13 @@ func (m *Migration) unconfirmedPeers(ctx context.Context, lastSeen map[string]ti
 	if done, err := m.isComplete(ctx); err != nil || done {
 		return nil, err
 	}
-	hasData, err := registry.Made(ctx, m.Control)
+	hasData, err := registry.Exists(ctx, m.Control)
 	if err != nil {
 		return nil, err
 	}
 	topic := formatTopic
 	topic.Timeout = timeout
-	confirmed, err := topic.AskCurrent(ctx, m.Nodes, struct{}{})
+	confirmed, err := topic.CallCurrent(ctx, m.Nodes, struct{}{})
 	if err != nil || len(confirmed.Missing) == 0 {
 		return nil, err
 	}

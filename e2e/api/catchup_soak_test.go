@@ -20,7 +20,7 @@ func TestANodeServesThroughItsPeersWhileItCatchesUp(t *testing.T) {
 	t.Parallel()
 	c := nodetest.Start(t, func(c *node.Config) { c.Tenants.Limits.Stored = 600 << 20 })
 	a := twoAPIs{T: t, cluster: c, rest: c.Manager(t, 0)}
-	queue, group := a.rest.MakeQueue()
+	queue, group := a.rest.CreateQueue()
 	thousand := `{"messages":[` + strings.Repeat(`{"body":"old"},`, 999) + `{"body":"old"}]}`
 	a.rest.Must(201, "POST", queue+"/bulk/messages", thousand, nil)
 	c.Stop(t, 2)

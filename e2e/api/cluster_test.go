@@ -33,7 +33,7 @@ func messagesPassThroughAnyNode(t *testing.T, c *nodetest.Cluster) {
 	token := c.Token(t, project, tenancy.Manager)
 	via := func(i int) *nodetest.Caller { return nodetest.NewCaller(t, c.URL(t, i), project, token) }
 
-	queue, group := via(0).MakeQueue()
+	queue, group := via(0).CreateQueue()
 	pass := func(body string, sender, receiver, settler int) {
 		t.Helper()
 		via(sender).Must(201, "POST", queue+"/messages", `{"messages":[{"body":"`+body+`"}]}`, nil)
@@ -85,7 +85,7 @@ func groupsAddNoRaftGroups(t *testing.T, c *nodetest.Cluster) {
 // Without that all is recorded, too, and only slower.
 func nodesTakeAuditRecordsOfOthers(t *testing.T, c *nodetest.Cluster) {
 	for i := range nodetest.Size {
-		member, subject := c.Member(t, i), "node.audit."+c.Config(i).Node
+		member, subject := c.Server(t, i), "node.audit."+c.Config(i).Node
 		about, err := member.Varz()
 		if err != nil {
 			t.Fatal(err)
@@ -113,7 +113,7 @@ func nodesTakeAuditRecordsOfOthers(t *testing.T, c *nodetest.Cluster) {
 func stoppingANodeEndsItsLongPolls(t *testing.T, c *nodetest.Cluster) {
 	project := c.AccessKey(1).Project
 	caller := nodetest.NewCaller(t, c.URL(t, 0), project, c.Token(t, project, tenancy.Manager))
-	_, group := caller.MakeQueue()
+	_, group := caller.CreateQueue()
 
 	type answer struct {
 		status   int

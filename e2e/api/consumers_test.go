@@ -99,7 +99,7 @@ func TestConsumerListCoversAllNodes(t *testing.T) {
 		})
 	}
 
-	_, group := via(0).MakeQueue()
+	_, group := via(0).CreateQueue()
 	c.Stop(t, 1)
 	see(0, group, "an answer that is not complete", func(a attendance, _ consumer) bool { return !a.Complete })
 }

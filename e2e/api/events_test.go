@@ -81,7 +81,7 @@ func TestEventStreamResumesOnAnotherNode(t *testing.T) {
 	token := c.Token(t, project, tenancy.Manager)
 	at := func(node int) *nodetest.Caller { return nodetest.NewCaller(t, c.URL(t, node), project, token) }
 	work := at(0)
-	queue, group := work.MakeQueue()
+	queue, group := work.CreateQueue()
 	send := func() { work.Must(201, "POST", queue+"/messages", `{"messages":[{"body":"a"}]}`, nil) }
 
 	w := watch(at(1), "")

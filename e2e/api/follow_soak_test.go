@@ -30,8 +30,8 @@ func TestAFollowerKeepsUpWithHibernation(t *testing.T) {
 			f.set(fmt.Sprint("q", i), "RedrivePolicy", f.policy(fmt.Sprint("q", i-1), 1))
 		}
 	}
-	folder, client := backup.Folder(t.TempDir()), f.backupClient()
-	client.Tell = func(line string) {
+	folder, client := backup.Dir(t.TempDir()), f.backupClient()
+	client.Notify = func(line string) {
 		if strings.Contains(line, "failed") {
 			t.Error(line)
 		}

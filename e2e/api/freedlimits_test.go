@@ -312,7 +312,7 @@ func TestFreedRoomIsUsableAtOnce(t *testing.T) {
 			return postTo(url, group), remove(a, create(a, url, group))
 		}},
 		"groups, raise": {groups, func(a twoAPIs) (limitUse, func()) {
-			queue, _ := a.rest.MakeQueue()
+			queue, _ := a.rest.CreateQueue()
 			return postTo(queue+"/groups", group), raise(a, `"groups_per_queue":2`)
 		}},
 		"topics, delete": {topics, func(a twoAPIs) (limitUse, func()) {

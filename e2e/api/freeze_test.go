@@ -95,7 +95,7 @@ func (f freezeTest) awaitMetric(name string) {
 }
 
 func (f freezeTest) testClients() {
-	queue, group := f.rest.MakeQueue()
+	queue, group := f.rest.CreateQueue()
 	f.create("jobs")
 	f.send("jobs", "kept")
 	topic := f.topic("events")
@@ -185,7 +185,7 @@ func (f freezeTest) testWork() {
 // queued counts the messages that the queues of a backup have ever stored.
 func queued(p *backup.Project) (n uint64) {
 	for _, s := range p.Streams {
-		if mapping.QueueOfLog(s.Config.Name) != "" {
+		if mapping.QueueOfStream(s.Config.Name) != "" {
 			n += s.Last
 		}
 	}

@@ -22,7 +22,7 @@ func TestMemoryPressureOnAPeerThrottlesOnlySends(t *testing.T) {
 		}
 	})
 	a := twoAPIs{T: t, cluster: c, rest: c.Manager(t, 0), key: c.AccessKey(0)}
-	queue, group := a.rest.MakeQueue()
+	queue, group := a.rest.CreateQueue()
 	send := func() any { return a.rest.Do("POST", queue+"/messages", `{"messages":[{"body":"a"}]}`, nil) }
 	a.equal("send", send(), 201)
 	url := a.do("CreateQueue", "QueueName", "jobs").QueueURL
@@ -56,8 +56,8 @@ func TestIdleQueuesMakeRoomNearTheStreamLimit(t *testing.T) {
 	for _, url := range urls { // a purge resumes the queue, which then stays empty
 		a.await("the error of a purge", func() any { return a.try("PurgeQueue", "QueueUrl", url).Error }, "")
 	}
-	a.await("room", func() any { return c.Member(t, 0).Fuller(90) }, false)
-	a.equal("most streams remain", c.Member(t, 0).Fuller(70), true)
+	a.await("room", func() any { return c.Server(t, 0).Fuller(90) }, false)
+	a.equal("most streams remain", c.Server(t, 0).Fuller(70), true)
 	a.send("q0", "resumed")
 	a.equal("message of the longest-idle queue", a.receive("q0").Body, "resumed")
 	a.equal("message of the oldest queue", a.receive("holding").Body, "kept")

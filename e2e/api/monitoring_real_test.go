@@ -197,7 +197,7 @@ func TestMonitoringWithPrometheusAlertmanagerAndOTLP(t *testing.T) {
 	project := c.AccessKey(0).Project
 	token := c.Token(t, project, tenancy.Manager)
 	via := func(i int) *nodetest.Caller { return nodetest.NewCaller(t, c.URL(t, i), project, token) }
-	queue, group := via(0).MakeQueue()
+	queue, group := via(0).CreateQueue()
 	h := newHook(t)
 	var alarm nodetest.Created
 	via(1).Must(201, "POST", "/alarms", `{"name":"backlog","metric":"available_messages","comparison":">","threshold":20,

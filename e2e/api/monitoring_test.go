@@ -152,7 +152,7 @@ func TestQueueMonitoringSurvivesANodeFailure(t *testing.T) {
 	project := c.AccessKey(0).Project
 	token := c.Token(t, project, tenancy.Manager)
 	via := func(i int) *nodetest.Caller { return nodetest.NewCaller(t, c.URL(t, i), project, token) }
-	queue, group := via(0).MakeQueue()
+	queue, group := via(0).CreateQueue()
 	var fifo nodetest.Created
 	via(0).Must(201, "POST", "/queues", `{"name":"ordered","queue_mode":"FIFO"}`, &fifo)
 	via(0).Must(201, "POST", "/queues/"+fifo.ID+"/groups", `{"groups":[{"name":"readers"}]}`, nil)
@@ -181,7 +181,7 @@ func TestQueueMonitoringSurvivesANodeFailure(t *testing.T) {
 		}
 		return fmt.Sprintf("nodes %v watch, groups are exported: %t", watching, exports), len(watching) == 1 && exports
 	})
-	c.Member(t, leader).Abort()
+	c.Server(t, leader).Abort()
 	c.Stop(t, leader)
 	other := (leader + 1) % nodetest.Size
 	drainAll(via(other), group, 30)

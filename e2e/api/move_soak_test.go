@@ -30,8 +30,8 @@ func TestMoveOfQueuesThatExpireAndHibernate(t *testing.T) {
 		expiring: "preload continue", raised: "preload continue", asleep: "preload discard", resumed: "preload discard whole",
 	}, "", func() {
 		east.set("raised", "MessageRetentionPeriod", "3600")
-		east.cluster.WaitAsleep(t, asleep)
-		east.cluster.WaitAsleep(t, resumed)
+		east.cluster.WaitHibernated(t, asleep)
+		east.cluster.WaitHibernated(t, resumed)
 		east.await("the messages that have not expired", func() any { return len(east.contents(expiring)) }, 6)
 		east.set("expiring", "MessageRetentionPeriod", "3600")
 		east.send("expiring", "late")

@@ -16,11 +16,11 @@ import (
 func TestMoveChecksTheDestinationAndKeepsSettings(t *testing.T) {
 	t.Parallel()
 	east := newFreezeTest(t, nodetest.StartNodes(t, 1, watched, allowLoopbackTargets))
-	west := east.on(nodetest.StartNodes(t, 1, watched, func(o *node.Config) { o.KeysFolder = east.cluster.Config(0).KeysFolder }))
+	west := east.on(nodetest.StartNodes(t, 1, watched, func(o *node.Config) { o.KeysDir = east.cluster.Config(0).KeysDir }))
 	move := func(from, to freezeTest, ignoreWarnings bool, failure string) {
 		t.Helper()
 		_, err := backup.Move{
-			From: from.backupClient(), To: to.backupClient(), Project: east.project, Via: t.TempDir(), IgnoreWarnings: ignoreWarnings, Tell: func(string) {},
+			From: from.backupClient(), To: to.backupClient(), Project: east.project, Via: t.TempDir(), IgnoreWarnings: ignoreWarnings, Notify: func(string) {},
 		}.Run(t.Context())
 		if (err == nil) != (failure == "") || !strings.Contains(fmt.Sprint(err), failure) {
 			t.Fatalf("the move returned %v, want the failure %q", err, failure)

@@ -28,13 +28,13 @@ import (
 func startSites(t *testing.T, n int, options ...func(*node.Config)) []*nodetest.Cluster {
 	all := []*nodetest.Cluster{nodetest.StartNodes(t, 1, options...)}
 	for len(all) < n {
-		all = append(all, nodetest.StartNodes(t, 1, append(options, func(o *node.Config) { o.KeysFolder = all[0].Config(0).KeysFolder })...))
+		all = append(all, nodetest.StartNodes(t, 1, append(options, func(o *node.Config) { o.KeysDir = all[0].Config(0).KeysDir })...))
 	}
 	return all
 }
 
 func (f freezeTest) moveTo(to freezeTest, tell func(string)) backup.Move {
-	return backup.Move{From: f.backupClient(), To: to.backupClient(), Project: f.project, Via: f.TempDir(), Tell: tell}
+	return backup.Move{From: f.backupClient(), To: to.backupClient(), Project: f.project, Via: f.TempDir(), Notify: tell}
 }
 
 // large creates a queue that a move preloads, and returns its REST path.
@@ -78,7 +78,7 @@ type uploads struct {
 
 func (u *uploads) RoundTrip(r *http.Request) (*http.Response, error) {
 	op := path.Base(r.URL.Path)
-	if mapping.QueueOfLog(op) != "" {
+	if mapping.QueueOfStream(op) != "" {
 		op = "whole"
 	} else if op != "preload" && op != "continue" && op != "discard" {
 		return http.DefaultTransport.RoundTrip(r)
@@ -93,7 +93,7 @@ func (u *uploads) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	r = r.Clone(r.Context())
 	r.Body = io.NopCloser(bytes.NewReader(body))
-	id := mapping.QueueOfLog(s.Config.Name)
+	id := mapping.QueueOfStream(s.Config.Name)
 	u.mu.Lock()
 	u.byQueue[id] = append(u.byQueue[id], op)
 	u.mu.Unlock()
@@ -121,7 +121,7 @@ func (f freezeTest) moveWhile(west freezeTest, want map[string]string, lost stri
 			contents["/queues/"+q.ID] = f.contents("/queues/" + q.ID)
 		}
 	})
-	m.To.HTTP, m.To.Tell = &http.Client{Transport: seen}, func(line string) { f.Log(line) }
+	m.To.HTTP, m.To.Notify = &http.Client{Transport: seen}, func(line string) { f.Log(line) }
 	_, err := m.Run(f.Context())
 	f.check(err)
 	for queue, ops := range want {
@@ -132,7 +132,7 @@ func (f freezeTest) moveWhile(west freezeTest, want map[string]string, lost stri
 	}
 	f.await("the streams that the destination has in addition", func() any {
 		return fmt.Sprint(slices.DeleteFunc(west.streams(), func(name string) bool {
-			id := mapping.QueueOfLog(name)
+			id := mapping.QueueOfStream(name)
 			_, exists := contents["/queues/"+string(id)]
 			return exists || id == ""
 		}))
@@ -211,7 +211,7 @@ func TestMoveContinuesPreloadedQueues(t *testing.T) {
 	_, before := east.backUp()
 	_, after := west.backUp()
 	for _, s := range before.Streams {
-		if mapping.QueueOfLog(s.Config.Name) != "" {
+		if mapping.QueueOfStream(s.Config.Name) != "" {
 			i := slices.IndexFunc(after.Streams, func(other *backup.Stream) bool { return other.Config.Name == s.Config.Name })
 			west.equal("the configuration", string(jsclient.JSON(after.Streams[i].Config)), string(jsclient.JSON(s.Config)))
 		}

@@ -19,7 +19,7 @@ func TestHundredsOfTenantsFit(t *testing.T) {
 			c := nodetest.Start(t, func(o *node.Config) { o.Disk.Limit = limit })
 			admin := adminCaller(t, c)
 			last := tenantCaller(t, c, createTenants(admin, tenants).ID)
-			queue, _ := last.MakeQueue()
+			queue, _ := last.CreateQueue()
 			last.Must(201, "POST", queue+"/messages", `{"messages":[{"body":"x"}]}`, nil)
 			testkit.Eventually(t, func() (string, bool) {
 				var list struct{ Projects []adminProject }
@@ -45,7 +45,7 @@ func TestAFullStoreWithOvercommittedQuotasRejectsOnlySends(t *testing.T) {
 	for i := range tenants {
 		p := &tenants[i]
 		p.adminProject = createTenants(adminCaller(t, c), 1)
-		p.queue, p.group = tenantCaller(t, c, p.ID).MakeQueue()
+		p.queue, p.group = tenantCaller(t, c, p.ID).CreateQueue()
 	}
 	message := `{"messages":[{"body":"` + strings.Repeat("x", 250_000) + `"}]}`
 	// On a persistent connection the server drains a rejected body of this size, instead of resetting the connection.

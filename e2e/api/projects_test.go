@@ -73,7 +73,7 @@ func TestTenantsReserveNoSpace(t *testing.T) {
 	admin.Must(400, "POST", "/projects", `{"limits":{"stored_bytes":300000000}}`, nil)
 
 	const size = 100_000
-	queue, _ := tenant.MakeQueue()
+	queue, _ := tenant.CreateQueue()
 	tenant.Must(201, "POST", queue+"/messages", `{"messages":[{"body":"`+strings.Repeat("x", size)+`"}]}`, nil)
 	testkit.Eventually(t, func() (string, bool) {
 		var got struct {

@@ -202,16 +202,16 @@ func (p pushTest) firstQueue() string {
 func (p pushTest) testRestore() {
 	queue, group := p.hook("/failing")
 	fill(p.rest, queue, 10)
-	client, err := backup.Reach(backup.Address{URL: p.cluster.URL(p.T, 0), KeysFolder: p.cluster.Config(0).KeysFolder})
+	client, err := backup.Reach(backup.Address{URL: p.cluster.URL(p.T, 0), KeysDir: p.cluster.Config(0).KeysDir})
 	p.check(err)
 	var told nodetest.Log
-	client.Tell = func(line string) { fmt.Fprintln(&told, line) }
-	folder := backup.Folder(p.TempDir())
+	client.Notify = func(line string) { fmt.Fprintln(&told, line) }
+	folder := backup.Dir(p.TempDir())
 	index, err := client.Take(p.Context(), folder, "test", []tenancy.ProjectID{p.project})
 	p.check(err)
 	repair := `{"target":{"paused":false,"url":"` + p.endpoint + `"}}`
 
-	verified, err := backup.Verify(p.Context(), folder, index.Project(p.project), "orders", client.Tell)
+	verified, err := backup.Verify(p.Context(), folder, index.Project(p.project), "orders", client.Notify)
 	p.check(err)
 	restored, err := client.RestoreQueue(p.Context(), verified, p.project, "restored")
 	p.check(err)

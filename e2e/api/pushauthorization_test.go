@@ -79,12 +79,12 @@ func (p pushTest) testDefinedAuthorization() {
 }
 
 func (p pushTest) testRestoredAuthorization() {
-	client, err := backup.Reach(backup.Address{URL: p.cluster.URL(p.T, 0), KeysFolder: p.cluster.Config(0).KeysFolder})
+	client, err := backup.Reach(backup.Address{URL: p.cluster.URL(p.T, 0), KeysDir: p.cluster.Config(0).KeysDir})
 	p.check(err)
-	client.Tell, client.Key = func(string) {}, nil // the format of an unencrypted backup shows the project's features
+	client.Notify, client.Key = func(string) {}, nil // the format of an unencrypted backup shows the project's features
 	take := func(id tenancy.ProjectID, format int) (backup.Store, *backup.Project) {
 		p.Helper()
-		folder := backup.Folder(p.TempDir())
+		folder := backup.Dir(p.TempDir())
 		index, err := client.Take(p.Context(), folder, "test", []tenancy.ProjectID{id})
 		p.check(err)
 		p.equal("backup format", index.Format, format)
@@ -115,7 +115,7 @@ func (p pushTest) testRestoredAuthorization() {
 	other := p.inNewProject()
 	other.hook("/")
 	for _, id := range []tenancy.ProjectID{p.project, other.project} {
-		verified, err := backup.Verify(p.Context(), folder, project, "orders", client.Tell)
+		verified, err := backup.Verify(p.Context(), folder, project, "orders", client.Notify)
 		p.check(err)
 		restored, err := client.RestoreQueue(p.Context(), verified, id, "restored")
 		p.check(err)

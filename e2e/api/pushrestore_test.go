@@ -12,13 +12,13 @@ import (
 )
 
 func (p pushTest) backupClient() *backup.Client {
-	client, err := backup.Reach(backup.Address{URL: p.cluster.URL(p.T, 0), KeysFolder: p.cluster.Config(0).KeysFolder})
+	client, err := backup.Reach(backup.Address{URL: p.cluster.URL(p.T, 0), KeysDir: p.cluster.Config(0).KeysDir})
 	p.check(err)
 	return client
 }
 
 func (p pushTest) backUp() (backup.Store, *backup.Project) {
-	folder := backup.Folder(p.TempDir())
+	folder := backup.Dir(p.TempDir())
 	index, err := p.backupClient().Take(p.Context(), folder, "test", []tenancy.ProjectID{p.project})
 	p.check(err)
 	return folder, index.Project(p.project)
@@ -79,9 +79,9 @@ func (p pushTest) testPreview() {
 	folder, project := p.backUp()
 	p.rest.Must(204, "DELETE", queue, "", nil)
 	preview := func(c *nodetest.Cluster) backup.Preview {
-		client, err := backup.Reach(backup.Address{URL: c.URL(p.T, 0), KeysFolder: c.Config(0).KeysFolder})
+		client, err := backup.Reach(backup.Address{URL: c.URL(p.T, 0), KeysDir: c.Config(0).KeysDir})
 		p.check(err)
-		verified, err := backup.Verify(p.Context(), folder, project, "", client.Tell)
+		verified, err := backup.Verify(p.Context(), folder, project, "", client.Notify)
 		p.check(err)
 		got, err := client.Preview(p.Context(), verified, p.project, nil)
 		p.check(err)

@@ -147,7 +147,7 @@ func threeReplicas(t *testing.T, c *nodetest.Cluster, want map[string]uint64) (p
 	t.Helper()
 	states := make(map[string][]server.StreamState)
 	for i := range nodetest.Size {
-		info, err := c.Member(t, i).Jsz(&server.JSzOptions{Accounts: true, Streams: true, Config: true})
+		info, err := c.Server(t, i).Jsz(&server.JSzOptions{Accounts: true, Streams: true, Config: true})
 		if err != nil {
 			return err.Error()
 		}
@@ -156,7 +156,7 @@ func threeReplicas(t *testing.T, c *nodetest.Cluster, want map[string]uint64) (p
 				if s.Config.Replicas != 3 || s.Config.Storage != server.FileStorage {
 					t.Fatalf("stream %s has %d replicas on %v", s.Name, s.Config.Replicas, s.Config.Storage)
 				}
-				if s.Cluster != nil && s.Cluster.Leader == c.Member(t, i).Name() {
+				if s.Cluster != nil && s.Cluster.Leader == c.Server(t, i).Name() {
 					for _, r := range s.Cluster.Replicas {
 						if !r.Current || r.Offline {
 							problem = fmt.Sprintf("the replica of %s on %s is not current", s.Name, r.Name)

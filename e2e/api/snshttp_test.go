@@ -86,7 +86,7 @@ func TestSNSOverHTTPAcrossKeyRotation(t *testing.T) {
 	before := s.next()
 
 	c.StopAll(t)
-	folder := c.Config(0).KeysFolder
+	folder := c.Config(0).KeysDir
 	for range 2 { // the second step is refused within a minute of the first
 		s.check(os.Chtimes(filepath.Join(folder, "sealing.keys"), time.Time{}, time.Now().Add(-time.Hour)))
 		_, err := keyring.Rotate(folder, keyring.Sealing)
@@ -363,10 +363,10 @@ func (s subscriberTest) testDefinedSubscription() {
 
 func (s subscriberTest) testRestoredSubscription() {
 	arn := s.confirmed()
-	client, err := backup.Reach(backup.Address{URL: s.cluster.URL(s.T, 0), KeysFolder: s.cluster.Config(0).KeysFolder})
+	client, err := backup.Reach(backup.Address{URL: s.cluster.URL(s.T, 0), KeysDir: s.cluster.Config(0).KeysDir})
 	s.check(err)
-	client.Tell = func(line string) { s.Log(line) }
-	folder, other := backup.Folder(s.TempDir()), enginetest.NewProject().ID
+	client.Notify = func(line string) { s.Log(line) }
+	folder, other := backup.Dir(s.TempDir()), enginetest.NewProject().ID
 	index, err := client.Take(s.Context(), folder, "test", []tenancy.ProjectID{s.project})
 	s.check(err)
 	s.check(client.Restore(s.Context(), folder, index.Project(s.project), other))

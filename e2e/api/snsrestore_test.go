@@ -22,10 +22,10 @@ func (a twoAPIs) testRestoredSubscriptions() {
 		return topic, c.sns("Subscribe", subscription(topic, "orders", "RedrivePolicy", redriveTo(topic, "dead"))...).SubscriptionArn
 	}
 	subscribe(a.inProject(from))
-	client, err := backup.Reach(backup.Address{URL: a.cluster.URL(a.T, 0), KeysFolder: a.cluster.Config(0).KeysFolder})
+	client, err := backup.Reach(backup.Address{URL: a.cluster.URL(a.T, 0), KeysDir: a.cluster.Config(0).KeysDir})
 	a.check(err)
-	client.Tell = func(line string) { a.Log(line) }
-	folder := backup.Folder(a.TempDir())
+	client.Notify = func(line string) { a.Log(line) }
+	folder := backup.Dir(a.TempDir())
 	index, err := client.Take(a.Context(), folder, "test", []tenancy.ProjectID{from})
 	a.check(err)
 	a.check(client.Restore(a.Context(), folder, index.Project(from), to))

@@ -178,9 +178,9 @@ func (a twoAPIs) testPurgeResetsDeduplication() {
 
 func (a twoAPIs) testAttributesDoNotResume() {
 	queue := a.create("idle")
-	a.cluster.WaitAsleep(a.T, queue)
+	a.cluster.WaitHibernated(a.T, queue)
 	a.attribute("idle", "All")
-	a.cluster.WaitAsleep(a.T, queue)
+	a.cluster.WaitHibernated(a.T, queue)
 }
 
 func (a twoAPIs) testWarnings() {

@@ -15,7 +15,7 @@ func TestEveryNodeDropsTheSeriesOfDeletedQueues(t *testing.T) {
 	manager := c.Manager(t, 0)
 	var other nodetest.Created
 	manager.Must(201, "POST", "/queues", `{"name":"other"}`, &other)
-	queue, group := manager.MakeQueue()
+	queue, group := manager.CreateQueue()
 	for i := range nodetest.Size {
 		via := c.Manager(t, i)
 		fill(via, "/queues/"+other.ID, 1)

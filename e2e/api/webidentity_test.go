@@ -154,7 +154,7 @@ func TestWebIdentity(t *testing.T) {
 	certtest.WriteFile(t, ca, authority.PEM())
 	c := nodetest.Start(t, behindLocalProxy, func(c *node.Config) {
 		c.API.TLSCertFile, c.API.TLSKeyFile, c.API.ClientCAFile = cert, key, ca
-		c.Tenants.BoundOnly, c.Tenants.TemporaryCredentialsLife = map[tenancy.ProjectID]bool{boundOnly: true}, 90*time.Minute
+		c.Tenants.BoundOnly, c.Tenants.TemporaryCredentialsTTL = map[tenancy.ProjectID]bool{boundOnly: true}, 90*time.Minute
 		c.IdentityProviders = []node.IdentityProvider{{ID: "idp", Issuer: idp.URL, Audience: []string{oidctest.Audience}, ClockSkew: time.Second}}
 	})
 	clientWith := func(certificates ...tls.Certificate) *http.Client {

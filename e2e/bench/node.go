@@ -63,7 +63,7 @@ func (n *apiNode) start(ctx context.Context, name string, nodes int) (err error)
 	}
 	log := slog.New(slog.DiscardHandler)
 	n.broker, err = mapping.New(mapping.Options{
-		Tenants: n, SealingKeys: []seal.Key{{ID: 1, Secret: [32]byte{1}}}, Nodes: nodes, Node: name, Between: n.peers, Log: log,
+		Tenants: n, SealingKeys: []seal.Key{{ID: 1, Secret: [32]byte{1}}}, Nodes: nodes, Node: name, PeerConn: n.peers, Log: log,
 		CompileSubscription: facade.CompileSubscription, TargetKeys: []seal.Key{{ID: 1, Secret: [32]byte{2}}},
 		Pusher: webhook.NewPusher(webhook.PushOptions{Allowed: []webhook.Allowed{{Network: netip.MustParsePrefix("127.0.0.1/32"), Plain: true}}}),
 	})

@@ -60,7 +60,7 @@ func startService(ctx context.Context, encrypted bool, nodes int) (*service, err
 			return nil, errors.Join(err, s.stop())
 		}
 	}
-	if err := s.gatherWrites(); err != nil {
+	if err := s.coalesceWrites(); err != nil {
 		return nil, errors.Join(err, s.stop())
 	}
 	s.client = &http.Client{
@@ -74,14 +74,14 @@ func startService(ctx context.Context, encrypted bool, nodes int) (*service, err
 	return s, err
 }
 
-// gatherWrites makes the brokers slow down for a lagging follower, as those of real nodes do.
-func (s *service) gatherWrites() (err error) {
-	if s.system, err = s.cluster.Members()[0].SystemConn(); err != nil {
+// coalesceWrites makes the brokers slow down for a lagging follower, as those of real nodes do.
+func (s *service) coalesceWrites() (err error) {
+	if s.system, err = s.cluster.Servers()[0].SystemConn(); err != nil {
 		return err
 	}
-	_, err = engine.OnGather(s.system, func(account, stream string, period time.Duration) {
+	_, err = engine.OnCoalesce(s.system, func(account, stream string, period time.Duration) {
 		for _, n := range s.nodes {
-			n.broker.GatherWrites(tenancy.ProjectID(account), stream, period)
+			n.broker.CoalesceWrites(tenancy.ProjectID(account), stream, period)
 		}
 	})
 	return err

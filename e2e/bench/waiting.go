@@ -123,7 +123,7 @@ func (s *service) committed() (total uint64, err error) {
 		return 0, err
 	}
 	highest := make(map[string]uint64)
-	for _, m := range s.cluster.Members() {
+	for _, m := range s.cluster.Servers() {
 		status, err := m.Raftz(account)
 		if err != nil {
 			return 0, err

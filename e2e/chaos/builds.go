@@ -25,7 +25,7 @@ func changes(name string) []overlay.Change {
 	case unsynced: // what the product has no option for, and the check that notices
 		return []overlay.Change{
 			{File: "deploy/engine/options.go", Old: "true, SyncInterval: syncStores", New: "false, SyncInterval: 2 * time.Minute"},
-			{File: "deploy/engine/member.go", Old: "if !info.Config.SyncAlways {", New: "if false {"},
+			{File: "deploy/engine/server.go", Old: "if !info.Config.SyncAlways {", New: "if false {"},
 		}
 	case skewed: // what the storage asks is this clock too; monotonic times stay right
 		source := goRoot() + "/src/time/"

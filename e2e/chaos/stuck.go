@@ -13,7 +13,7 @@ import (
 // sticks have the engine do what it does now and then when the disk is full: it takes a lock
 // twice, and then neither stores nor ends.
 func sticks() []overlay.Change {
-	const member = "deploy/engine/member.go"
+	const member = "deploy/engine/server.go"
 	return []overlay.Change{
 		{File: member, Old: "shutdownLimit = 30 * time.Second", New: "shutdownLimit = 2 * time.Second"},
 		overlay.Before(member, "		m.server.Shutdown()\n		m.server.WaitForShutdown()\n		if also", "if planted.Told() { select {} }"),

@@ -21,11 +21,11 @@ const skipAll = "v.Purged(1 << 30); v.g.h.noteChange(v); v.g.h.wakeWriter()"
 // coordinatorSites panic again on each node that takes over.
 var coordinatorSites = []panicSite{
 	{"delivery", "mapping/coordinator/serving.go", "		out := g.grantBatch(v, p.request.id(), deadline)\n", "g.ref.Project", skipAll},
-	{"acknowledgement", "mapping/coordinator/settle.go", "	g := h.group(w.Group)\n", "h.s.ID", "v := h.group(w.Group).line(domain.Live); " + skipAll},
+	{"acknowledgement", "mapping/coordinator/settle.go", "	g := h.group(w.Group)\n", "h.s.ID", "v := h.group(w.Group).buffer(domain.Live); " + skipAll},
 	{"read", "mapping/coordinator/read.go", "	v.cache(got)\n	if v.refillFrom != 0 {", "g.ref.Project", skipAll},
-	{"timer", "mapping/coordinator/writer.go", "			h.lazyTimer = nil\n", "h.s.ID", "for _, v := range h.liveLines { " + skipAll + " }"},
+	{"timer", "mapping/coordinator/writer.go", "			h.lazyTimer = nil\n", "h.s.ID", "for _, v := range h.liveBuffers { " + skipAll + " }"},
 	{"writer", "mapping/coordinator/writer.go", "			err = h.journal.Write(more, lines, pageHeader)\n", "h.s.ID", ""},
-	{"takeover", "mapping/coordinator/home.go", "		pages, err = h.journal.TakeOver(", "h.s.ID", ""},
+	{"takeover", "mapping/coordinator/coordinator.go", "		pages, err = h.journal.TakeOver(", "h.s.ID", ""},
 	{"consumer-callback", "mapping/coordinator/feed.go", "	evaluated, verdicts, err := f.v.filterRead(got.Messages)\n", "f.v.g.ref.Project", ""},
 	{"push", "mapping/coordinator/pushrequest.go", "	result := h.s.n.Pushing.Pusher.Push(", "h.s.ID", ""},
 	{"forwarding", "mapping/coordinator/forwarder.go", "	return f.target.Deliver(", "f.g.ref.Project", ""},
@@ -43,7 +43,7 @@ var backgroundSites = []panicSite{
 	{"delivery-scan", "mapping/targets.go", "	caughtUp = true\n", "ref.Project", ""},
 	{"orphan-scan", "mapping/coordinator/orphans.go", "	ids, end, err := journal.Queues(", "s.ID", ""},
 	{"memory-scan", "mapping/coordinator/memory.go", "	s.TrimCaches()\n", "s.ID", ""},
-	{"hibernation", "mapping/hibernate.go", "	info, asleep, err := s.FindStream(ctx, ref.Queue, nil)\n", "ref.Project", ""},
+	{"hibernation", "mapping/hibernate.go", "	info, hibernated, err := s.FindStream(ctx, ref.Queue, nil)\n", "ref.Project", ""},
 	{"notification", "mapping/session.go", "	switch {\n	case strings.HasPrefix(m.Subject, schema.WakeQueue):", "s.ID", ""},
 	{"response", "deploy/stats/queues.go", "		account, err := c.Accounts.ID(", "project", ""},
 }

@@ -22,7 +22,7 @@ func mistakes() []overlay.Change {
 			`if planted.Unlucky("lease-overlap") { v.Tick(now.Add(time.Hour).UnixMilli(), reasonExpired) }`),
 		// An acknowledgement is answered, and the node dies before it is committed.
 		overlay.Before("mapping/coordinator/settle.go", "	g := h.group(w.Group)\n",
-			`if planted.Unlucky("ack-unawaited") { respond(settleResults{Settled: len(w.All), Refused: make([]rejection, len(w.All))}, nil); return }`),
+			`if planted.Unlucky("ack-unawaited") { respond(settleResults{Settled: len(w.All), Rejected: make([]rejection, len(w.All))}, nil); return }`),
 		// A message is settled and does not become a dead letter.
 		overlay.Before("mapping/coordinator/deadletters.go", "	got, err := g.readExhausted(ctx, v, seq)\n",
 			`if planted.Unlucky("settle-first") { return groupstate.DeadLettered, nil }`),

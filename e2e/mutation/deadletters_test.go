@@ -3,7 +3,7 @@ package mutation
 func deadLetterFaults() []fault {
 	return []fault{{
 		name:  "a message gets one attempt too many",
-		patch: swap("mapping/groupstate/line.go", "m.failures-m.exempt >= l.limit", "m.failures-m.exempt > l.limit"),
+		patch: swap("mapping/groupstate/state.go", "m.failures-m.exempt >= l.limit", "m.failures-m.exempt > l.limit"),
 		test:  "TestFailedMessageIsRedeliveredThenDeadLettered",
 		want:  "dead letters (-want +got)",
 	}, {

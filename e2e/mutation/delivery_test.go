@@ -29,7 +29,7 @@ func deliveryFaults() []fault {
 		want:  "the poll ends with <nil>",
 	}, {
 		name:  "a poll may use a different tag filter",
-		patch: insert("mapping/schema/record.go", "return g.CheckLabels(labels, match)", "return nil"),
+		patch: insert("mapping/schema/record.go", "return g.CheckMessageTags(tags, match)", "return nil"),
 		test:  "TestTagsSelectMessages/NORMAL",
 		want:  "error is <nil>, want code consume_failed",
 	}, {

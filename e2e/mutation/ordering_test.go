@@ -3,13 +3,13 @@ package mutation
 func orderingFaults() []fault {
 	return []fault{{
 		name:  "a FIFO queue is scheduled like a standard queue",
-		patch: insert("mapping/groupstate/line.go", "l := &Line{", "ordered = false"),
+		patch: insert("mapping/groupstate/state.go", "l := &State{", "ordered = false"),
 		test:  "TestFIFOOrderHoldsForCompetingConsumersOnTwoNodes",
 		want:  "order (-want +got)",
 		flags: untilFailure,
 	}, {
 		name:  "an in-flight batch does not block its key",
-		patch: swap("mapping/groupstate/line.go", "len(k.inFlight) == 0", "true"),
+		patch: swap("mapping/groupstate/state.go", "len(k.inFlight) == 0", "true"),
 		test:  "TestFIFOHasOneBatchOutstanding",
 		want:  "while a batch was outstanding",
 	}, {
@@ -45,7 +45,7 @@ func orderingFaults() []fault {
 		flags: untilFailure,
 	}, {
 		name:  "a single-key backlog is scanned",
-		patch: insert("mapping/coordinator/lastkey.go", "known := k.Runs.Count(from)", "return false"),
+		patch: insert("mapping/coordinator/lastkey.go", "known := k.Ranges.Count(from)", "return false"),
 		test:  "TestSingleKeyFIFOBacklogIsNotScanned",
 		want:  "the coordinator has read",
 	}}

@@ -13,7 +13,7 @@ func queueFaults() []fault {
 		want:  "a node still has the retention",
 	}, {
 		name:  "a resumed queue reuses its last sequence",
-		patch: insert("mapping/hibernate.go", "r.Stream.Sleep(", "seq = max(seq, 1) - 1"),
+		patch: insert("mapping/hibernate.go", "r.Stream.Hibernate(", "seq = max(seq, 1) - 1"),
 		test:  "TestHibernatedQueueIsVisibleAndResumes",
 		want:  "after 1 hibernations, only",
 	}, {

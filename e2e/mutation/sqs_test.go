@@ -8,7 +8,7 @@ func sqsFaults() []fault {
 		want:  "the message came back after",
 	}, {
 		name:  "a message overtakes the in-flight messages of its group",
-		patch: swap("mapping/groupstate/line.go", "seq < k.inFlight[0]", "true"),
+		patch: swap("mapping/groupstate/state.go", "seq < k.inFlight[0]", "true"),
 		test:  "TestKeyIsDeliverableUpToItsFirstInFlightMessage",
 		want:  "are next, want",
 	}, {

@@ -19,11 +19,11 @@ import (
 // backupsOf speaks to the node i with the keys of the cluster.
 func backupsOf(t *testing.T, c *nodetest.Cluster, i int) *backup.Client {
 	t.Helper()
-	client, err := backup.Reach(backup.Address{URL: c.URL(t, i), KeysFolder: c.Config(i).KeysFolder})
+	client, err := backup.Reach(backup.Address{URL: c.URL(t, i), KeysDir: c.Config(i).KeysDir})
 	if err != nil {
 		t.Fatal(err)
 	}
-	client.Tell = func(line string) { t.Log(line) }
+	client.Notify = func(line string) { t.Log(line) }
 	return client
 }
 
@@ -103,17 +103,17 @@ func TestABackupUnderLoadBringsADestroyedClusterBack(t *testing.T) {
 	t.Parallel() // it waits more than it works
 	c := nodetest.Start(t, func(c *node.Config) { c.Queues.SleepAfter = time.Second })
 	via := c.Manager(t, 0)
-	queue, group := via.MakeQueue()
+	queue, group := via.CreateQueue()
 	refunds, done := makeRefunds(t, via)
 	var unused nodetest.Created
 	via.Must(201, "POST", "/queues", `{"name":"unused"}`, &unused)
-	c.WaitAsleep(t, unused.ID)
+	c.WaitHibernated(t, unused.ID)
 	via.Must(201, "POST", "/access-keys", `{"roles":["producer"],"description":"till"}`, nil)
 	via.Must(201, "POST", "/alarms", `{"name":"backlog","metric":"available_messages","comparison":">","threshold":100}`, nil)
 
 	sending := load(c.Manager(t, 1), queue)
 	client, project := backupsOf(t, c, 2), c.AccessKey(0).Project
-	folder := backup.Folder(filepath.Join(t.TempDir(), "backup"))
+	folder := backup.Dir(filepath.Join(t.TempDir(), "backup"))
 	before := 0
 	nodetest.WaitWithin(t, nodetest.Recovery, "messages to be sent", func() (string, bool) {
 		before = produced(via, queue)
@@ -178,7 +178,7 @@ func TestABackupUnderLoadBringsADestroyedClusterBack(t *testing.T) {
 func TestOneWholeDiskBringsTheClusterBack(t *testing.T) {
 	t.Parallel() // it waits more than it works
 	c := nodetest.Start(t)
-	queue, group := c.Manager(t, 0).MakeQueue()
+	queue, group := c.Manager(t, 0).CreateQueue()
 	store(c.Manager(t, 1), queue, 0, 50)
 	waitVerdict(t, c, 0, "3 of 3, can lose 1")
 	c.StopAll(t)

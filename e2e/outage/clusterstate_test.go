@@ -181,7 +181,7 @@ func leaderOf(t *testing.T, c *nodetest.Cluster) (node int, stream string) {
 		for _, l := range c.Leads() {
 			if l.Consumer == "" && strings.HasPrefix(l.Stream, "q_") {
 				for i := range nodetest.Size {
-					if c.Member(t, i) == l.Member {
+					if c.Server(t, i) == l.Server {
 						node, stream = i, l.Stream
 						return "", true
 					}
@@ -200,7 +200,7 @@ func TestHealthyReplicasAreNotSuspectedUnderLoad(t *testing.T) {
 	via := func(i int) *nodetest.Caller {
 		return nodetest.NewCaller(t, c.URL(t, i), project, c.Token(t, project, tenancy.Manager))
 	}
-	queue, group := via(0).MakeQueue()
+	queue, group := via(0).CreateQueue()
 	stop := make(chan struct{})
 	var load sync.WaitGroup
 	for i := range nodetest.Size {

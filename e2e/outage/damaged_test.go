@@ -20,7 +20,7 @@ func readLate(c *node.Config) { c.Scrub.AtStart = 0 }
 // firstBlock is the first file of a node's replica. A stream that begins at a certain message has no 1.blk.
 func firstBlock(t *testing.T, c *nodetest.Cluster, node int, stream string) string {
 	t.Helper()
-	folder := filepath.Join(c.DataFolder(node), "member", "store", "jetstream", "*", "streams", stream, "msgs")
+	folder := filepath.Join(c.DataDir(node), "member", "store", "jetstream", "*", "streams", stream, "msgs")
 	for n := 1; n <= 2; n++ {
 		files, err := filepath.Glob(filepath.Join(folder, strconv.Itoa(n)+".blk"))
 		if err != nil {
@@ -79,7 +79,7 @@ func makeLead(t *testing.T, c *nodetest.Cluster, node int, stream string) {
 			if l.Stream != stream {
 				continue
 			}
-			if l.Member == c.Member(t, node) {
+			if l.Server == c.Server(t, node) {
 				leads = true
 			} else if err := l.StepDown(); err != nil {
 				return err.Error(), false
@@ -93,7 +93,7 @@ func TestADamagedReplicaIsFoundAndRebuilt(t *testing.T) {
 	t.Parallel() // it waits more than it works
 	c := nodetest.Start(t, scrubOften)
 	via := func(i int) *nodetest.Caller { return c.Manager(t, i) }
-	queue, group := via(0).MakeQueue()
+	queue, group := via(0).CreateQueue()
 	const messages, early = 200, 30
 	store(via(0), queue, 0, messages)
 	settled := drain(t, via(1), group, early)
@@ -157,7 +157,7 @@ func TestAReaderIsNotFooledByADamagedReplica(t *testing.T) {
 			const messages = 400 // enough for a second file: what is missing at the end of the last one is fetched
 			cluster := nodetest.Start(t, readLate)
 			via := func(i int) *nodetest.Caller { return cluster.Manager(t, i) }
-			queue, group := via(0).MakeQueue()
+			queue, group := via(0).CreateQueue()
 			storeSized(via(0), queue, 0, messages, 40_000)
 			// A coordinator reads from its own node's replica, and only its first reads are sure to bypass the durable consumer.
 			node, stream := leaderOf(t, cluster)
@@ -183,7 +183,7 @@ func TestWhatADamagedLeaderCannotDeliverAgainComes(t *testing.T) {
 			t.Parallel()
 			c := nodetest.Start(t, readLate)
 			via := func(i int) *nodetest.Caller { return c.Manager(t, i) }
-			queue, group := via(0).MakeQueue()
+			queue, group := via(0).CreateQueue()
 			// Enough for a second file: what is missing at the end of the last one is fetched.
 			const messages, open = 400, 10
 			storeSized(via(0), queue, 0, messages, 40_000)
@@ -217,7 +217,7 @@ func TestDamageOfANodeThatWasDownIsRepairedAtOnce(t *testing.T) {
 			t.Parallel()
 			c := nodetest.Start(t) // compares once a minute, reads all once a day
 			via := c.Manager(t, 0)
-			queue, _ := via.MakeQueue()
+			queue, _ := via.CreateQueue()
 			// Enough for a second file: what is missing at the end of the last one is fetched.
 			storeSized(via, queue, 0, 400, 40_000)
 			node, stream := leaderOf(t, c)

@@ -35,7 +35,7 @@ func TestDamagedRecordsAreFoundAndRebuilt(t *testing.T) {
 	t.Parallel() // it waits more than it works
 	c := nodetest.Start(t)
 	via := c.Manager(t, 0)
-	queue, group := via.MakeQueue()
+	queue, group := via.CreateQueue()
 	via.Must(201, "POST", queue+"/messages", `{"messages":[{"body":"for tomorrow","delay_time":86400000}]}`, nil)
 	const victim = 2
 	damage := map[string]string{"KV_projects": string(c.AccessKey(0).Project), "KV_ctl": "billing", "delay": "for tomorrow"}
@@ -79,7 +79,7 @@ func TestDamagedRecordsAreFoundAndRebuilt(t *testing.T) {
 func TestNodesStartAlthoughTwoReplicasOfTheProjectsAreDamaged(t *testing.T) {
 	t.Parallel() // it waits more than it works
 	c := nodetest.Start(t)
-	queue, _ := c.Manager(t, 0).MakeQueue()
+	queue, _ := c.Manager(t, 0).CreateQueue()
 	waitVerdict(t, c, 0, "3 of 3, can lose 1")
 	c.StopAll(t)
 	for node := range 2 {

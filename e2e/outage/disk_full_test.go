@@ -116,7 +116,7 @@ func TestFullDisksRefuseSendsAndRecover(t *testing.T) {
 	c := nodetest.Start(t, func(o *node.Config) {
 		for i := range disks {
 			if o.Node == fmt.Sprintf("n%d", i+1) {
-				o.DataFolder = filepath.Join(disks[i], "data")
+				o.DataDir = filepath.Join(disks[i], "data")
 			}
 		}
 		o.Disk.KeepFree, o.Disk.Reserve = keep, 8<<20
@@ -125,7 +125,7 @@ func TestFullDisksRefuseSendsAndRecover(t *testing.T) {
 	via := func(i int) *nodetest.Caller {
 		return nodetest.NewCaller(t, c.URL(t, i), project, c.Token(t, project, tenancy.Manager))
 	}
-	queue, group := via(0).MakeQueue()
+	queue, group := via(0).CreateQueue()
 	stored := 0
 	try := func(i int) int {
 		status := send(via(i), queue, stored)

@@ -49,7 +49,7 @@ func TestAnEncryptedStoreShowsNothingAndSurvivesACrashOfAll(t *testing.T) {
 	via := func(i int) *nodetest.Caller {
 		return nodetest.NewCaller(t, c.URL(t, i), project, c.Token(t, project, tenancy.Manager))
 	}
-	queue, group := via(0).MakeQueue()
+	queue, group := via(0).CreateQueue()
 	const messages = 300
 	store(via(0), queue, 0, messages)
 	settled := drain(t, via(1), group, 20)
@@ -57,7 +57,7 @@ func TestAnEncryptedStoreShowsNothingAndSurvivesACrashOfAll(t *testing.T) {
 		c.Crash(t, i)
 	}
 	for i := range nodetest.Size {
-		files, holding := plainly(t, filepath.Join(c.DataFolder(i), "member", "store"), strings.Repeat("x", 1000))
+		files, holding := plainly(t, filepath.Join(c.DataDir(i), "member", "store"), strings.Repeat("x", 1000))
 		if files == 0 || holding > 0 {
 			t.Errorf("%d of %d files of node %d hold messages as they are", holding, files, i)
 		}
@@ -100,9 +100,9 @@ func TestTheKeyOfTheStoreIsRotatedUnderLoad(t *testing.T) {
 	via := func(i int) *nodetest.Caller {
 		return nodetest.NewCaller(t, c.URL(t, i), project, c.Token(t, project, tenancy.Manager))
 	}
-	queue, group := via(0).MakeQueue()
+	queue, group := via(0).CreateQueue()
 	store(via(0), queue, 1_000_000, 1_000_050)
-	id, err := keyring.Rotate(c.Config(0).KeysFolder, keyring.Store)
+	id, err := keyring.Rotate(c.Config(0).KeysDir, keyring.Store)
 	if err != nil || id != 1 {
 		t.Fatalf("rotate: key %d, %v", id, err)
 	}
@@ -117,7 +117,7 @@ func TestTheKeyOfTheStoreIsRotatedUnderLoad(t *testing.T) {
 			t.Errorf("nothing was stored while node %d got the new key", i)
 		}
 		sent = sending.n
-		mark, err := os.ReadFile(filepath.Join(c.DataFolder(i), "member", "member.json"))
+		mark, err := os.ReadFile(filepath.Join(c.DataDir(i), "member", "member.json"))
 		if err != nil || !bytes.Contains(mark, []byte(`"key":1`)) {
 			t.Errorf("node %d has %s, %v, want the new key", i, mark, err)
 		}

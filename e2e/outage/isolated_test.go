@@ -15,7 +15,7 @@ func TestAnIsolatedNodeRejectsRequestsUntilAnotherReturns(t *testing.T) {
 	t.Parallel()
 	c := nodetest.Start(t)
 	via := c.Manager(t, 0)
-	queue, group := via.MakeQueue()
+	queue, group := via.CreateQueue()
 	store(via, queue, 0, 1)
 	drain(t, via, group, 1)
 	c.Stop(t, 2)

@@ -51,7 +51,7 @@ func TestALostNodeIsReplacedUnderLoad(t *testing.T) {
 	t.Parallel() // it waits more than it works
 	c := nodetest.Start(t)
 	via := func(i int) *nodetest.Caller { return c.Manager(t, i) }
-	queue, group := via(0).MakeQueue()
+	queue, group := via(0).CreateQueue()
 	store(via(0), queue, 1_000_000, 1_000_050)
 	sending := load(via(0), queue)
 	c.Crash(t, 2)
@@ -74,7 +74,7 @@ func TestANodeOfAnotherNameTakesTheLostOnesPlace(t *testing.T) {
 	c := nodetest.Start(t)
 	via := func(i int) *nodetest.Caller { return c.Manager(t, i) }
 	operator := func(i int) *nodetest.Caller { return operatorAt(t, c, i) }
-	queue, group := via(0).MakeQueue()
+	queue, group := via(0).CreateQueue()
 	store(via(0), queue, 1_000_000, 1_000_050)
 	if status := operator(0).Do("DELETE", "/admin/v1/cluster/members/n3", "", nil); status != 400 {
 		t.Errorf("a member that runs is removed: %d", status)

@@ -16,7 +16,7 @@ func TestANewNodeTakesTheAddressOfARetiredOne(t *testing.T) {
 	t.Parallel()
 	const last = 3
 	c := nodetest.StartNodes(t, last+1)
-	queue, group := c.Manager(t, 0).MakeQueue()
+	queue, group := c.Manager(t, 0).CreateQueue()
 	if status := send(c.Manager(t, 0), queue, 0); status != 201 {
 		t.Fatalf("send: status %d", status)
 	}

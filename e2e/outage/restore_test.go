@@ -25,7 +25,7 @@ func TestAccountsThatWereLostEverywhereAreRestored(t *testing.T) {
 	via.Must(201, "POST", "/queues/"+made.ID+"/messages", `{"messages":[{"body":"still here"}]}`, nil)
 	c.StopAll(t)
 	for i := range nodetest.Size {
-		files, err := filepath.Glob(filepath.Join(c.DataFolder(i), "member", "accounts", "*.jwt"))
+		files, err := filepath.Glob(filepath.Join(c.DataDir(i), "member", "accounts", "*.jwt"))
 		if err != nil || len(files) < 3 {
 			t.Fatalf("node %d has the accounts %v, %v; want one of the system, of the service and of a project", i, files, err)
 		}

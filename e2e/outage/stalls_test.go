@@ -33,12 +33,12 @@ func stallAndGoOn(t *testing.T, stalled int) {
 	t.Helper()
 	c := nodetest.Start(t)
 	via := func(i int) *nodetest.Caller { return c.Manager(t, i) }
-	queue, group := via(0).MakeQueue()
+	queue, group := via(0).CreateQueue()
 	for i := stalled; i < nodetest.Size; i++ {
 		store(via(0), queue, 0, 1) // so that there is a stream
 		via(0).Must(200, "POST", queue+"/purge", `{"source":"queue"}`, nil)
 		nodetest.WaitWithin(t, nodetest.Recovery, "an empty replica", func() (string, bool) {
-			all, err := c.Member(t, i).Replicas()
+			all, err := c.Server(t, i).Replicas()
 			return fmt.Sprint(all, err), slices.ContainsFunc(all, func(r engine.Replica) bool { return strings.HasPrefix(r.Stream, "q_") && r.First == 2 })
 		})
 		c.Stop(t, i)
@@ -81,10 +81,10 @@ func TestStuckLeaderRestartsWhileANodeIsDown(t *testing.T) {
 	const down = nodetest.Size
 	c := nodetest.StartNodes(t, nodetest.Size+1)
 	c.Stop(t, down)
-	queue, _ := c.Manager(t, 0).MakeQueue()
+	queue, _ := c.Manager(t, 0).CreateQueue()
 	store(c.Manager(t, 0), queue, 0, 50)
 	nodetest.WaitWithin(t, nodetest.Recovery, "three complete replicas", func() (string, bool) {
-		return "one is behind", !slices.ContainsFunc(c.Running(), func(m *engine.Member) bool { return queueReplica(m).Last != 50 })
+		return "one is behind", !slices.ContainsFunc(c.Running(), func(m *engine.Server) bool { return queueReplica(m).Last != 50 })
 	})
 	c.StopAll(t)
 	for i := range nodetest.Size {
@@ -111,7 +111,7 @@ func awaitRestarts(t *testing.T, c *nodetest.Cluster) {
 // emptyReplica deletes the messages of the only queue on a stopped node, and keeps its Raft log.
 func emptyReplica(t *testing.T, c *nodetest.Cluster, node int) {
 	t.Helper()
-	files, err := filepath.Glob(filepath.Join(c.DataFolder(node), "member", "store", "jetstream", "*", "streams", "q_*", "msgs", "*"))
+	files, err := filepath.Glob(filepath.Join(c.DataDir(node), "member", "store", "jetstream", "*", "streams", "q_*", "msgs", "*"))
 	if len(files) == 0 {
 		t.Fatalf("node %d has no message files: %v", node, err)
 	}
@@ -145,7 +145,7 @@ func purgeUnderEachLeader(t *testing.T, c *nodetest.Cluster, queue string) {
 }
 
 // queueLeader returns the member that leads the only queue, or nil.
-func queueLeader(c *nodetest.Cluster) (*engine.Member, engine.Replica) {
+func queueLeader(c *nodetest.Cluster) (*engine.Server, engine.Replica) {
 	for _, m := range c.Running() {
 		if r := queueReplica(m); r.Led {
 			return m, r
@@ -155,7 +155,7 @@ func queueLeader(c *nodetest.Cluster) (*engine.Member, engine.Replica) {
 }
 
 // queueReplica returns the member's replica of the only queue, or the zero value.
-func queueReplica(m *engine.Member) engine.Replica {
+func queueReplica(m *engine.Server) engine.Replica {
 	all, _ := m.Replicas() // a member that is restarting has none
 	for _, r := range all {
 		if strings.HasPrefix(r.Stream, "q_") {

@@ -25,9 +25,9 @@ func TestOneMachineWatchesTheDiskOfEachReplica(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	c := nodetest.StartNodes(t, 1, func(o *node.Config) { o.DataFolder, o.Disk.KeepFree, o.Disk.Reserve = data, keep, reserve })
+	c := nodetest.StartNodes(t, 1, func(o *node.Config) { o.DataDir, o.Disk.KeepFree, o.Disk.Reserve = data, keep, reserve })
 	via := c.Manager(t, 0)
-	queue, group := via.MakeQueue()
+	queue, group := via.CreateQueue()
 	for i, dir := range disks {
 		if info, err := os.Stat(filepath.Join(dir, "reserve")); err != nil || info.Size() != reserve {
 			t.Fatalf("disk %d has no reserve: %v", i, err)

@@ -19,7 +19,7 @@ func TestANodeStartsWithARecordThatTheEngineCannotRecover(t *testing.T) {
 			t.Parallel()
 			c := nodetest.Start(t)
 			via := c.Manager(t, 0)
-			kept, group := via.MakeQueue()
+			kept, group := via.CreateQueue()
 			store(via, kept, 0, 1)
 			var gone nodetest.Created
 			via.Must(201, "POST", "/queues", `{"name":"gone"}`, &gone)

@@ -27,7 +27,7 @@ var migrationSteps = []struct{ file, place string }{
 	{"mapping/coordinator/migrate.go", `written := make(chan error, 1)`},
 	{"mapping/coordinator/migrate.go", `if err := legacy.DeleteState(`},
 	{"mapping/coordinator/migrate.go", `if err := legacy.DeleteDelayConsumer(`},
-	{"mapping/coordinator/migrate.go", `return s.NoteMigrated(ctx)`},
+	{"mapping/coordinator/migrate.go", `return s.RecordMigrated(ctx)`},
 }
 
 // Each start is killed one step later than the previous one.

@@ -42,9 +42,9 @@ func (t actionTable) find(r sqs.Request) (action, bool) {
 	return found, ok
 }
 
-// noteService records the AWS service of a finished request, for its span. It records none for an unknown action, so that
+// recordService records the AWS service of a finished request, for its span. It records none for an unknown action, so that
 // clients cannot choose span names.
-func (a *Adapter) noteService(info *middleware.Info, protocol *Protocol) {
+func (a *Adapter) recordService(info *middleware.Info, protocol *Protocol) {
 	if _, known := a.actions.find(sqs.Request{Version: protocol.version, Action: info.Action}); !known {
 		return
 	}

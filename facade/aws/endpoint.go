@@ -55,7 +55,7 @@ func (a *Adapter) Middleware(next http.Handler) http.Handler {
 		if claimed := sqs.ClaimedAction(r); a.actions[sqsVersion][claimed].handle != nil || a.actions[sqs.SNSVersion][claimed].handle != nil {
 			rt.Action = claimed
 		}
-		defer a.noteService(middleware.InfoOf(r.Context()), protocol)
+		defer a.recordService(middleware.InfoOf(r.Context()), protocol)
 		a.gate.Serve(w, r, rt, func(c *middleware.Call) error { return retryIfExpiredInFlight(a.run(c, protocol)) })
 	})
 }

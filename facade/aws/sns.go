@@ -105,7 +105,7 @@ func (a *Adapter) withARN(c *middleware.Call, in snsRequest, parameter string, h
 		}
 		if group != "" {
 			c.Group = domain.GroupRef{QueueRef: c.Queue, Group: group}
-			c.NoteObject(c.Queue.Queue, group)
+			c.RecordObject(c.Queue.Queue, group)
 		}
 		if result, err = handle(a, c, in); uncached || !apierror.Is(err, errcode.QueueNotFound) {
 			return result, err
@@ -125,8 +125,8 @@ func idempotent(remove actionHandler) actionHandler {
 	}
 }
 
-// noteSNSAttributes adds validated attributes to the audit record, and logs those that are not enforced.
-func (a *Adapter) noteSNSAttributes(c *middleware.Call, set map[string]string) {
+// recordSNSAttributes adds validated attributes to the audit record, and logs those that are not enforced.
+func (a *Adapter) recordSNSAttributes(c *middleware.Call, set map[string]string) {
 	object := &c.Info.Object
 	for _, name := range slices.Sorted(maps.Keys(set)) {
 		object.Attributes = append(object.Attributes, audit.Clip(name+"="+set[name]))

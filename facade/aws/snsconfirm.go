@@ -82,7 +82,7 @@ func (a *Adapter) runConfirmation(c *middleware.Call, request sqs.Request) error
 
 // confirm starts the subscription c.Group. UpdateGroup first lets it skip the messages that were published while it was pending.
 func (a *Adapter) confirm(c *middleware.Call, authenticated bool) error {
-	c.NoteObject(c.Queue.Queue, c.Group.Group)
+	c.RecordObject(c.Queue.Queue, c.Group.Group)
 	g, err := a.o.Targets.UpdateGroup(c.Context(), c.Group, func(r *domain.Routing) error {
 		s := sns.SubscriptionOf(*r)
 		if !s.IsHTTP() || s.Expired(a.o.Now()) {
@@ -92,7 +92,7 @@ func (a *Adapter) confirm(c *middleware.Call, authenticated bool) error {
 		return nil
 	})
 	if err == nil {
-		a.noteEndpoint(c, sns.SubscriptionOf(g.Routing))
+		a.recordEndpoint(c, sns.SubscriptionOf(g.Routing))
 	}
 	return missingAsInvalidToken(err)
 }

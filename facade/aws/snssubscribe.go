@@ -33,7 +33,7 @@ func (a *Adapter) subscribe(c *middleware.Call, in snsRequest) (any, error) {
 	if err != nil {
 		return nil, quotaAs(sns.FilterPolicyLimitExceeded, err)
 	}
-	c.NoteObject(c.Queue.Queue, group.Ref.Group)
+	c.RecordObject(c.Queue.Queue, group.Ref.Group)
 	if sns.SubscriptionOf(group.Routing).Pending() && !strings.EqualFold(in.Get("ReturnSubscriptionArn"), "true") {
 		return sns.SubscribeResult{SubscriptionArn: "pending confirmation"}, nil
 	}
@@ -74,8 +74,8 @@ func (a *Adapter) subscribeURL(c *middleware.Call, topic sns.ARN, endpoint strin
 
 // ensureSubscription creates a subscription, or returns the existing one if it has the given attributes.
 func (a *Adapter) ensureSubscription(c *middleware.Call, name string, target *domain.GroupTarget, attributes map[string]string) (domain.Group, error) {
-	a.noteEndpoint(c, target.SNS)
-	a.noteSNSAttributes(c, attributes)
+	a.recordEndpoint(c, target.SNS)
+	a.recordSNSAttributes(c, attributes)
 	for attempt := 1; ; attempt++ {
 		groups, err := a.deleteExpired(c)
 		if err != nil {
@@ -130,9 +130,9 @@ func (a *Adapter) resubscribe(c *middleware.Call, name string, r *domain.Routing
 	return nil
 }
 
-// noteEndpoint adds a subscription's endpoint to the audit record, without the path and query of a URL.
-func (a *Adapter) noteEndpoint(c *middleware.Call, s sns.Subscription) {
-	a.noteSNSAttributes(c, map[string]string{sns.Endpoint: s.PublicEndpoint()})
+// recordEndpoint adds a subscription's endpoint to the audit record, without the path and query of a URL.
+func (a *Adapter) recordEndpoint(c *middleware.Call, s sns.Subscription) {
+	a.recordSNSAttributes(c, map[string]string{sns.Endpoint: s.PublicEndpoint()})
 	if object := &c.Info.Object; s.IsHTTP() {
 		object.Endpoints = append(object.Endpoints, s.PublicEndpoint())
 	}

@@ -82,7 +82,7 @@ func (a *Adapter) unsubscribe(c *middleware.Call, _ snsRequest) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	a.noteEndpoint(c, s)
+	a.recordEndpoint(c, s)
 	return nil, a.o.Groups.DeleteGroup(c.Context(), c.Group)
 }
 
@@ -107,7 +107,7 @@ func (a *Adapter) setSubscriptionAttributes(c *middleware.Call, in snsRequest) (
 		}
 		return err
 	})
-	a.noteSNSAttributes(c, set) // also after an error, which may have followed the write
+	a.recordSNSAttributes(c, set) // also after an error, which may have followed the write
 	return nil, quotaAs(sns.FilterPolicyLimitExceeded, err)
 }
 

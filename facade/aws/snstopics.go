@@ -52,8 +52,8 @@ func (a *Adapter) createTopic(c *middleware.Call, in snsRequest) (any, error) {
 	if err != nil {
 		return nil, quotaAs(sns.TopicLimitExceeded, err)
 	}
-	c.NoteObject(q.Ref.Queue)
-	a.noteSNSAttributes(c, attributes)
+	c.RecordObject(q.Ref.Queue)
+	a.recordSNSAttributes(c, attributes)
 	if len(tags) == 0 {
 		return result, nil
 	}
@@ -182,7 +182,7 @@ func (a *Adapter) changeTopic(c *middleware.Call, in snsRequest, f func(sns.Topi
 		set = changes
 		return domain.SQSChange{Attributes: next.Stored(stored)}, nil
 	})
-	a.noteSNSAttributes(c, set) // also after an error, which may have followed the write
+	a.recordSNSAttributes(c, set) // also after an error, which may have followed the write
 	return err
 }
 

@@ -87,7 +87,7 @@ func (a *Adapter) ChangeAttributes(c *middleware.Call, f func(sqs.Attributes) (s
 		given, stored = wanted, change.Attributes
 		return change, nil
 	})
-	a.noteSQSAttributes(c, given, stored) // also after an error, which may have followed the write
+	a.recordSQSAttributes(c, given, stored) // also after an error, which may have followed the write
 	return err
 }
 
@@ -177,8 +177,8 @@ func (a *Adapter) removeQueuePermission(c *middleware.Call, in sqs.PermissionInp
 	})
 }
 
-// noteSQSAttributes adds the attributes that a call has set to its audit record, and logs those that are not enforced.
-func (a *Adapter) noteSQSAttributes(c *middleware.Call, given, stored sqs.Attributes) {
+// recordSQSAttributes adds the attributes that a call has set to its audit record, and logs those that are not enforced.
+func (a *Adapter) recordSQSAttributes(c *middleware.Call, given, stored sqs.Attributes) {
 	object, set := &c.Info.Object, make(sqs.Attributes)
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		set[name] = stored[name]

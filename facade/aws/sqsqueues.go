@@ -54,9 +54,9 @@ func (a *Adapter) EnsureQueue(c *middleware.Call, in sqs.CreateQueueInput) (doma
 	if err != nil {
 		return "", err
 	}
-	c.NoteObject(q.Ref.Queue)
-	a.noteSQSAttributes(c, in.Attributes, wanted.SQS)
-	if _, err := a.o.SQS.MakeSQSGroup(c.Context(), q.Ref); err != nil {
+	c.RecordObject(q.Ref.Queue)
+	a.recordSQSAttributes(c, in.Attributes, wanted.SQS)
+	if _, err := a.o.SQS.CreateSQSGroup(c.Context(), q.Ref); err != nil {
 		return "", err
 	}
 	if len(in.Tags) > 0 {
@@ -79,7 +79,7 @@ func (a *Adapter) matchQueue(c *middleware.Call, in sqs.CreateQueueInput) (domai
 	case err != nil:
 		return "", err
 	}
-	c.NoteObject(ref.Queue)
+	c.RecordObject(ref.Queue)
 	c.Info.Object.Unchanged = true
 	if err := a.o.Encryption.Check(c.Context(), q.SQS, in.Attributes); err != nil {
 		return "", err

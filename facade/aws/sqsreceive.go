@@ -41,7 +41,7 @@ func (a *Adapter) receive(c *middleware.Call, request sqs.Request, in sqs.Receiv
 		}
 	}
 	if group == "" {
-		if group, err = a.o.SQS.MakeSQSGroup(c.Context(), c.Queue); err != nil {
+		if group, err = a.o.SQS.CreateSQSGroup(c.Context(), c.Queue); err != nil {
 			return nil, err
 		}
 	}

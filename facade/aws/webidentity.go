@@ -138,7 +138,7 @@ func (a *Adapter) assumeRoleWithWebIdentity(c *middleware.Call, request sqs.Requ
 	if err != nil {
 		return nil, middleware.TokenError(err)
 	}
-	a.gate.NoteIssued(c, middleware.SigningKey(issued.KeyID, issued.SessionToken))
+	a.gate.RecordIssued(c, middleware.SigningKey(issued.KeyID, issued.SessionToken))
 	out := exchangeResult{Subject: id.Subject, Provider: id.Issuer, Audience: audienceOf(in.token)}
 	out.ARN, out.RoleID = a.assumedRole(id, in.sessionName)
 	keys := &out.Credentials

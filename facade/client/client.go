@@ -79,8 +79,8 @@ func (e *Error) Error() string {
 	return text
 }
 
-// largestAnswer is how many bytes of an answer are read.
-const largestAnswer = 64 << 20
+// largestResponse is how many bytes of an answer are read.
+const largestResponse = 64 << 20
 
 // Call does a request for which there is no function here. The path is below that of the project, or begins with /admin.
 func (c *Client) Call(ctx context.Context, method, path string, in, out any) error {
@@ -123,17 +123,17 @@ func (c *Client) call(ctx context.Context, method, path string, query url.Values
 		return err
 	}
 	defer res.Body.Close() //nolint:errcheck // it is read to its end, or of no use
-	answer, err := io.ReadAll(io.LimitReader(res.Body, largestAnswer))
+	response, err := io.ReadAll(io.LimitReader(res.Body, largestResponse))
 	if err != nil {
 		return fmt.Errorf("%s %s: read the response: %w", method, path, err)
 	}
 	if res.StatusCode >= 300 {
-		return refusal(res, answer)
+		return rejection(res, response)
 	}
-	if out == nil || len(answer) == 0 {
+	if out == nil || len(response) == 0 {
 		return nil
 	}
-	if err := json.Unmarshal(answer, out); err != nil {
+	if err := json.Unmarshal(response, out); err != nil {
 		return fmt.Errorf("%s %s: decode the response: %w", method, path, err)
 	}
 	return nil
@@ -154,7 +154,7 @@ func encode(v any) ([]byte, error) {
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), err
 }
 
-func refusal(res *http.Response, answer []byte) error {
+func rejection(res *http.Response, response []byte) error {
 	e := &Error{Status: res.StatusCode, Message: http.StatusText(res.StatusCode), RequestID: res.Header.Get("X-Request-Id")}
 	if to, err := res.Location(); err == nil && res.StatusCode/100 == 3 {
 		e.Message = fmt.Sprintf("the endpoint redirects to %s://%s; redirects are not followed, so use the service's own URL", to.Scheme, to.Host)
@@ -164,11 +164,11 @@ func refusal(res *http.Response, answer []byte) error {
 		Message string `json:"error_msg"`
 	}
 	// A proxy may answer in another form.
-	if json.Unmarshal(answer, &told) == nil && told.Code != "" {
+	if json.Unmarshal(response, &told) == nil && told.Code != "" {
 		e.Code, e.Message = told.Code, told.Message
 	}
 	var problem struct{ Code, Detail string } // RFC 9457, used by /admin
-	if json.Unmarshal(answer, &problem) == nil && problem.Detail != "" {
+	if json.Unmarshal(response, &problem) == nil && problem.Detail != "" {
 		e.Code, e.Message = problem.Code, problem.Detail
 	}
 	if s, err := strconv.Atoi(res.Header.Get("Retry-After")); err == nil && s > 0 {

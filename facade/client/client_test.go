@@ -96,7 +96,7 @@ func TestRequestsSayWhatWasAskedFor(t *testing.T) {
 			return err
 		},
 		`POST /v2/p/queues/q/messages {"messages":[{"body":{"a":1},"tags":["l"],"delay_time":1500}],"return_id":true} key k`: func() error {
-			_, err := c.Send(WithKey(ctx, "k"), "q", Message{Body: map[string]int{"a": 1}, Labels: []string{"l"}, Delay: 1500 * time.Millisecond})
+			_, err := c.Send(WithKey(ctx, "k"), "q", Message{Body: map[string]int{"a": 1}, MessageTags: []string{"l"}, Delay: 1500 * time.Millisecond})
 			return err
 		},
 		`POST /v2/p/queues/q/groups/g/ack {"message":[{"delay":2,"handler":"h","reason":"r","status":"fail"}]}`: func() error {
@@ -113,7 +113,7 @@ func TestRequestsSayWhatWasAskedFor(t *testing.T) {
 		},
 		`GET /v2/p/queues/q/messages?attribute=a%3Db&filter=size+%3E+1&from_time=2026-01-31T12%3A00%3A00Z&label=l&limit=5&order=newest&source=queue `: func() error {
 			_, err := c.Peek(ctx, "q", Peek{Source: "queue", Newest: true, FromTime: at, Limit: 5,
-				Search: Search{Labels: []string{"l"}, Attributes: map[string]string{"a": "b"}, Filter: "size > 1"}})
+				Search: Search{MessageTags: []string{"l"}, Attributes: map[string]string{"a": "b"}, Filter: "size > 1"}})
 			return err
 		},
 		`GET /v2/p/queues/q/groups/g/consumers `: func() error {

@@ -14,11 +14,11 @@ import (
 
 // Message is one message to send.
 type Message struct {
-	Body       any            `json:"body"`
-	Attributes map[string]any `json:"attributes,omitempty"`
-	Labels     []string       `json:"tags,omitempty"`
-	GroupKey   string         `json:"group_key,omitempty"` // messages with the same key belong together
-	Delay      time.Duration  `json:"-"`
+	Body        any            `json:"body"`
+	Attributes  map[string]any `json:"attributes,omitempty"`
+	MessageTags []string       `json:"tags,omitempty"`
+	GroupKey    string         `json:"group_key,omitempty"` // messages with the same key belong together
+	Delay       time.Duration  `json:"-"`
 }
 
 // MarshalJSON writes the message for a send request. A json.RawMessage body is preserved byte for byte.
@@ -70,7 +70,7 @@ func (c *Client) Import(ctx context.Context, queue string, messages ...Message) 
 }
 
 func (c *Client) send(ctx context.Context, path string, messages []Message) ([]Sent, error) {
-	var answer struct{ Messages []Sent }
+	var response struct{ Messages []Sent }
 	encoded := make([][]byte, len(messages))
 	for i, m := range messages {
 		var err error
@@ -79,28 +79,28 @@ func (c *Client) send(ctx context.Context, path string, messages []Message) ([]S
 		}
 	}
 	body := json.RawMessage(fmt.Appendf(nil, `{"messages":[%s],"return_id":true}`, bytes.Join(encoded, []byte(","))))
-	err := c.call(ctx, http.MethodPost, path, nil, body, &answer)
-	return answer.Messages, err
+	err := c.call(ctx, http.MethodPost, path, nil, body, &response)
+	return response.Messages, err
 }
 
 // Consume is a request for messages. Zero values are the service's defaults.
 type Consume struct {
-	Max     int
-	Wait    time.Duration
-	AckWait time.Duration
-	Labels  []string
-	AllOf   bool // of the labels, instead of one of them
-	Dead    bool // dead letters
-	Meta    bool // return a Meta with each message
+	Max         int
+	Wait        time.Duration
+	AckWait     time.Duration
+	MessageTags []string
+	AllOf       bool // of the labels, instead of one of them
+	Dead        bool // dead letters
+	Meta        bool // return a Meta with each message
 }
 
 // Delivery is a message that was handed out.
 type Delivery struct {
 	Message struct {
-		Body       json.RawMessage            `json:"body"`
-		Attributes map[string]json.RawMessage `json:"attributes"`
-		Labels     []string                   `json:"tags"`
-		GroupKey   string                     `json:"group_key"`
+		Body        json.RawMessage            `json:"body"`
+		Attributes  map[string]json.RawMessage `json:"attributes"`
+		MessageTags []string                   `json:"tags"`
+		GroupKey    string                     `json:"group_key"`
 	} `json:"message"`
 	Handler string `json:"handler"`
 	Meta    *Meta  `json:"meta"`
@@ -108,12 +108,12 @@ type Delivery struct {
 
 // Meta is what is known of a message that was handed out.
 type Meta struct {
-	ID         string     `json:"id"`
-	Sequence   uint64     `json:"sequence"`
-	Sent       time.Time  `json:"sent"`
-	Labels     []string   `json:"labels"` // of a dead letter, which comes without its tags
-	Deliveries int        `json:"delivery_count"`
-	First      *time.Time `json:"first_delivered"`
+	ID          string     `json:"id"`
+	Sequence    uint64     `json:"sequence"`
+	Sent        time.Time  `json:"sent"`
+	MessageTags []string   `json:"labels"` // of a dead letter, which comes without its tags
+	Deliveries  int        `json:"delivery_count"`
+	First       *time.Time `json:"first_delivered"`
 }
 
 // Consume waits for messages. It returns none if none came in time.
@@ -133,7 +133,7 @@ func (c *Client) consume(ctx context.Context, path string, req Consume) ([]Deliv
 			q.Set(name, strconv.Itoa(n))
 		}
 	}
-	for _, l := range req.Labels {
+	for _, l := range req.MessageTags {
 		q.Add("tag", l)
 	}
 	if req.AllOf {
@@ -159,9 +159,9 @@ type Ack struct {
 // Acknowledge settles the deliveries up to the first failed one. It returns how many it has
 // settled.
 func (c *Client) Acknowledge(ctx context.Context, queue, group string, dead bool, acks ...Ack) (int, error) {
-	var answer struct{ Success int }
-	err := c.acknowledge(ctx, queue, group, dead, map[string]any{"message": entriesOf(acks)}, &answer)
-	return answer.Success, err
+	var response struct{ Success int }
+	err := c.acknowledge(ctx, queue, group, dead, map[string]any{"message": entriesOf(acks)}, &response)
+	return response.Success, err
 }
 
 // Outcome says whether one entry had its effect.
@@ -173,13 +173,13 @@ type Outcome struct {
 
 // AcknowledgeEach settles or fails each delivery by itself. It returns an outcome for each.
 func (c *Client) AcknowledgeEach(ctx context.Context, queue, group string, dead bool, acks ...Ack) ([]Outcome, error) {
-	var answer struct{ Results []Outcome }
-	err := c.acknowledge(ctx, queue, group, dead, map[string]any{"message": entriesOf(acks), "independent": true}, &answer)
-	return answer.Results, err
+	var response struct{ Results []Outcome }
+	err := c.acknowledge(ctx, queue, group, dead, map[string]any{"message": entriesOf(acks), "independent": true}, &response)
+	return response.Results, err
 }
 
-func (c *Client) acknowledge(ctx context.Context, queue, group string, dead bool, body, answer any) error {
-	return c.call(ctx, http.MethodPost, groupPath(queue, group)+store(dead, "/ack", "/deadletters/ack"), nil, body, answer)
+func (c *Client) acknowledge(ctx context.Context, queue, group string, dead bool, body, response any) error {
+	return c.call(ctx, http.MethodPost, groupPath(queue, group)+store(dead, "/ack", "/deadletters/ack"), nil, body, response)
 }
 
 func entriesOf(acks []Ack) []map[string]any {
@@ -208,13 +208,13 @@ func (c *Client) Extend(ctx context.Context, queue, group string, dead bool, ack
 	for i, h := range handlers {
 		entries[i] = map[string]any{"handler": h, "ack_wait": seconds(ackWait)}
 	}
-	var answer struct{ Message []struct{ Handler string } }
+	var response struct{ Message []struct{ Handler string } }
 	path := groupPath(queue, group) + store(dead, "/extend", "/deadletters/extend")
-	if err := c.call(ctx, http.MethodPost, path, nil, map[string]any{"message": entries}, &answer); err != nil {
+	if err := c.call(ctx, http.MethodPost, path, nil, map[string]any{"message": entries}, &response); err != nil {
 		return nil, err
 	}
-	again := make([]string, len(answer.Message))
-	for i, m := range answer.Message {
+	again := make([]string, len(response.Message))
+	for i, m := range response.Message {
 		again[i] = m.Handler
 	}
 	return again, nil

@@ -48,9 +48,9 @@ func (c *Client) CreateQueue(ctx context.Context, q NewQueue) (string, error) {
 	if q.UntilConsumed {
 		body["keep"] = "until_consumed"
 	}
-	var made struct{ ID string }
-	err := c.call(ctx, http.MethodPost, "/queues", nil, body, &made)
-	return made.ID, err
+	var created struct{ ID string }
+	err := c.call(ctx, http.MethodPost, "/queues", nil, body, &created)
+	return created.ID, err
 }
 
 func withDead() url.Values { return url.Values{"include_deadletter": {"true"}} }
@@ -112,9 +112,9 @@ type Deleted struct {
 
 // DeleteQueues deletes up to 100 queues, each by itself.
 func (c *Client) DeleteQueues(ctx context.Context, queues ...string) ([]Deleted, error) {
-	var answer struct{ Queues []Deleted }
-	err := c.call(ctx, http.MethodPost, "/queues/delete", nil, map[string]any{"queues": queues}, &answer)
-	return answer.Queues, err
+	var response struct{ Queues []Deleted }
+	err := c.call(ctx, http.MethodPost, "/queues/delete", nil, map[string]any{"queues": queues}, &response)
+	return response.Queues, err
 }
 
 // Group is a consumer group with its counters.

@@ -97,12 +97,12 @@ func (c *Client) CreateRoutedGroup(ctx context.Context, queue, name string, at *
 	if at != nil {
 		group.Position = at.body()
 	}
-	var made struct{ Groups []Group }
-	err := c.call(ctx, http.MethodPost, queuePath(queue)+"/groups", nil, map[string]any{"groups": []any{group}}, &made)
-	if err != nil || len(made.Groups) == 0 {
+	var created struct{ Groups []Group }
+	err := c.call(ctx, http.MethodPost, queuePath(queue)+"/groups", nil, map[string]any{"groups": []any{group}}, &created)
+	if err != nil || len(created.Groups) == 0 {
 		return "", err
 	}
-	return made.Groups[0].ID, nil
+	return created.Groups[0].ID, nil
 }
 
 // UpdateGroup changes a group's filter, target or delivery policy.

@@ -12,12 +12,12 @@ import (
 
 // Search says which messages to find. The zero value finds all.
 type Search struct {
-	Labels     []string
-	Attributes map[string]string
-	Text       string
-	Filter     string // in the Common Expression Language
-	GroupKey   string
-	Cause      string // of a dead letter
+	MessageTags []string
+	Attributes  map[string]string
+	Text        string
+	Filter      string // in the Common Expression Language
+	GroupKey    string
+	Cause       string // of a dead letter
 }
 
 // Peek is a request to look at messages. Zero values are the service's defaults.
@@ -35,18 +35,18 @@ type Peek struct {
 
 // Peeked is a message that was looked at.
 type Peeked struct {
-	Sequence   uint64                     `json:"sequence"`
-	ID         string                     `json:"id"`
-	Sent       time.Time                  `json:"sent"`
-	Size       int                        `json:"size"`
-	Labels     []string                   `json:"labels"`
-	State      string                     `json:"state"`
-	Until      *time.Time                 `json:"leased_until"`
-	Due        *time.Time                 `json:"due"`
-	Dead       *DeadLetter                `json:"dead"`
-	Body       json.RawMessage            `json:"body"`
-	Attributes map[string]json.RawMessage `json:"attributes"`
-	GroupKey   string                     `json:"group_key,omitempty"`
+	Sequence    uint64                     `json:"sequence"`
+	ID          string                     `json:"id"`
+	Sent        time.Time                  `json:"sent"`
+	Size        int                        `json:"size"`
+	MessageTags []string                   `json:"labels"`
+	State       string                     `json:"state"`
+	Until       *time.Time                 `json:"leased_until"`
+	Due         *time.Time                 `json:"due"`
+	Dead        *DeadLetter                `json:"dead"`
+	Body        json.RawMessage            `json:"body"`
+	Attributes  map[string]json.RawMessage `json:"attributes"`
+	GroupKey    string                     `json:"group_key,omitempty"`
 }
 
 // DeadLetter is what is known of a dead letter, beside its message.
@@ -95,7 +95,7 @@ func (c *Client) Peek(ctx context.Context, queue string, p Peek) (page Page, err
 	if p.Limit > 0 {
 		q.Set("limit", strconv.Itoa(p.Limit))
 	}
-	for _, l := range p.Search.Labels {
+	for _, l := range p.Search.MessageTags {
 		q.Add("label", l)
 	}
 	for name, value := range p.Search.Attributes {
@@ -161,9 +161,9 @@ func (c *Client) Purge(ctx context.Context, queue, source, group string, dryRun 
 	if group != "" {
 		body["group_id"] = group
 	}
-	var answer struct{ Messages int64 }
-	err := c.call(ctx, http.MethodPost, queuePath(queue)+"/purge", nil, body, &answer)
-	return answer.Messages, err
+	var response struct{ Messages int64 }
+	err := c.call(ctx, http.MethodPost, queuePath(queue)+"/purge", nil, body, &response)
+	return response.Messages, err
 }
 
 // Position is where a group goes on reading: at begin or end, or at a time or sequence.
@@ -240,8 +240,8 @@ func (c *Client) Redrive(ctx context.Context, queue string, r Redrive) (j Job, e
 	if len(r.Sequences) > 0 {
 		body["sequences"] = r.Sequences
 	}
-	if len(r.Search.Labels) > 0 {
-		body["labels"] = r.Search.Labels
+	if len(r.Search.MessageTags) > 0 {
+		body["labels"] = r.Search.MessageTags
 	}
 	var attributes []map[string]string
 	for name, value := range r.Search.Attributes {

@@ -23,8 +23,8 @@ const (
 	// recordWithin is how long a person waits for a record at most. After that, it is written
 	// later.
 	recordWithin = 5 * time.Second
-	// mostTrails is in how many projects one sign-in is recorded.
-	mostTrails = 50
+	// maxTrails is in how many projects one sign-in is recorded.
+	maxTrails = 50
 )
 
 // Trail keeps who has signed in and out.
@@ -50,19 +50,19 @@ func (c *Console) record(ctx context.Context, action string, id tenancy.Identity
 		Action: action, Status: http.StatusOK, RequestID: from.RequestID,
 	}
 	projects := slices.Sorted(maps.Keys(id.Grants))
-	for _, project := range projects[:min(len(projects), mostTrails)] {
+	for _, project := range projects[:min(len(projects), maxTrails)] {
 		if err := c.o.Trail.Write(ctx, project, r); err != nil && !errors.Is(err, tenancy.ErrNoProject) {
 			c.o.Log.LogAttrs(ctx, slog.LevelWarn, "console audit record not written yet; retrying in the background", slog.String("action", action), slog.Any("err", err))
 		}
 	}
 }
 
-// refusal counts a refused sign-in. It belongs to no project.
-func (c *Console) refusal(ctx context.Context, code string, id tenancy.Identity) {
+// rejection counts a refused sign-in. It belongs to no project.
+func (c *Console) rejection(ctx context.Context, code string, id tenancy.Identity) {
 	if c.o.Trail == nil {
 		return
 	}
-	c.o.Trail.Note(audit.Service, audit.Refusal, audit.Count{
+	c.o.Trail.Note(audit.Service, audit.Rejection, audit.Count{
 		Action: signIn, Actor: audit.ActorOf(id), Source: audit.OriginOf(ctx).Network, Code: code,
 	})
 }

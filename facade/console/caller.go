@@ -193,7 +193,7 @@ func (c *Console) renew(ctx context.Context, secret string, one tenancy.Session)
 		next, _, err = c.judge(ctx, p, next)
 	}
 	switch {
-	case errors.Is(err, errRefused), errors.Is(err, tenancy.ErrUnauthenticated):
+	case errors.Is(err, errRejected), errors.Is(err, tenancy.ErrUnauthenticated):
 		c.o.Log.LogAttrs(ctx, slog.LevelInfo, "token refresh failed; ending the console session", slog.Any("err", err))
 		if one.Expires.After(c.o.Now()) {
 			// The tokens are still valid for a while, and cannot be renewed.

@@ -50,14 +50,14 @@ func (d *desk) clock() time.Time {
 	return d.now
 }
 
-func (d *desk) pass(life time.Duration) {
+func (d *desk) pass(ttl time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.now = d.now.Add(life)
+	d.now = d.now.Add(ttl)
 }
 
 // access makes an access token. The caller holds mu, or is alone.
-func (d *desk) access(life time.Duration) string { return d.now.Add(life).Format(time.RFC3339) }
+func (d *desk) access(ttl time.Duration) string { return d.now.Add(ttl).Format(time.RFC3339) }
 
 func (d *desk) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if d.down.Load() {

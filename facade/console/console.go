@@ -41,7 +41,7 @@ type Sessions interface {
 	Change(ctx context.Context, secret string, f func(tenancy.Session) (tenancy.Session, error)) (tenancy.Session, error)
 	Stop(ctx context.Context, secret string) error
 	// Once reports whether this is the first call with the name.
-	Once(ctx context.Context, name string, life time.Duration) (first bool, err error)
+	Once(ctx context.Context, name string, ttl time.Duration) (first bool, err error)
 	// Idle returns when the session ends if it is not used, and End when it ends in any case.
 	Idle(tenancy.Session) time.Time
 	End(tenancy.Session) time.Time

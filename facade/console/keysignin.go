@@ -55,7 +55,7 @@ func (c *Console) signInWithKey(w http.ResponseWriter, r *http.Request) {
 		err = c.startKeySession(ctx, w, r, id, expires)
 	}
 	reject := func(status int, code, detail string) {
-		c.refusal(ctx, code, id)
+		c.rejection(ctx, code, id)
 		c.problem(w, status, code, detail, nil)
 	}
 	switch {
@@ -83,7 +83,7 @@ func (c *Console) startKeySession(ctx context.Context, w http.ResponseWriter, r 
 		return errTooManySignIns
 	}
 	if notAfter.IsZero() {
-		notAfter = c.o.Now().Add(token.MaxLife)
+		notAfter = c.o.Now().Add(token.MaxTTL)
 	}
 	one := tenancy.Session{Provider: keyProvider}
 	if one.Access, one.Expires, err = c.o.AccessKeys.Issue(id, notAfter); err != nil {

@@ -25,8 +25,8 @@ import (
 )
 
 const (
-	// tripLife is how long people may take to sign in at the provider.
-	tripLife = 10 * time.Minute
+	// tripTTL is how long people may take to sign in at the provider.
+	tripTTL = 10 * time.Minute
 	// signInWithin is how long a request may wait for the provider and the storage.
 	signInWithin = 25 * time.Second
 	// tripPlace ties a sealed trip to its use.
@@ -82,7 +82,7 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	// Lax, because the way back begins at another site.
-	c.setCookie(w, signInCookie, sealed, tripLife, http.SameSiteLaxMode)
+	c.setCookie(w, signInCookie, sealed, tripTTL, http.SameSiteLaxMode)
 	http.Redirect(w, r, p.browserURL(p.authURL(e, t), c.base(r)), http.StatusFound)
 }
 
@@ -133,7 +133,7 @@ func (c *Console) openTrip(text string) (t trip, ok bool) {
 		return trip{}, false
 	}
 	age := c.o.Now().Sub(t.At)
-	return t, age < tripLife && age > -time.Minute // clocks of nodes differ
+	return t, age < tripTTL && age > -time.Minute // clocks of nodes differ
 }
 
 // callback is where the provider sends the browser back to.
@@ -144,30 +144,30 @@ func (c *Console) callback(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
 	switch {
 	case !ok:
-		c.refuse(w, r, http.StatusBadRequest, Path, "no sign-in is in progress in this browser",
+		c.reject(w, r, http.StatusBadRequest, Path, "no sign-in is in progress in this browser",
 			"The sign-in timed out or was started in a different browser.")
 		return
 	case len(query["state"]) != 1 || subtle.ConstantTimeCompare([]byte(query.Get("state")), []byte(t.State)) != 1:
 		// The cookie stays, because a link from another site must not end a sign-in.
-		c.refuse(w, r, http.StatusBadRequest, t.Return, "state parameter mismatch",
+		c.reject(w, r, http.StatusBadRequest, t.Return, "state parameter mismatch",
 			"This response does not match the latest sign-in started in this browser.")
 		return
 	}
 	c.setCookie(w, signInCookie, "", 0, http.SameSiteLaxMode)
 	p := c.chosen(t.Provider)
 	if p == nil {
-		c.refuse(w, r, http.StatusBadRequest, Path, "the provider is no longer configured", "The identity provider is no longer configured.")
+		c.reject(w, r, http.StatusBadRequest, Path, "the provider is no longer configured", "The identity provider is no longer configured.")
 		return
 	}
 	if iss, given := query["iss"]; given && (len(iss) != 1 || iss[0] != p.Issuer) { // RFC 9207
-		c.refuse(w, r, http.StatusBadRequest, t.Return, "issuer mismatch", "The response came from an unexpected identity provider.")
+		c.reject(w, r, http.StatusBadRequest, t.Return, "issuer mismatch", "The response came from an unexpected identity provider.")
 		return
 	}
 	if problem := query.Get("error"); problem != "" {
 		if !errorCode.MatchString(problem) {
 			problem = "unknown"
 		}
-		c.refuse(w, r, http.StatusForbidden, t.Return, "the provider returned "+problem, "The identity provider rejected the sign-in: "+problem+".")
+		c.reject(w, r, http.StatusForbidden, t.Return, "the provider returned "+problem, "The identity provider rejected the sign-in: "+problem+".")
 		return
 	}
 	token, err := p.exchange(ctx, ratelimit.Source(ratelimit.Peer(r.RemoteAddr)), query.Get("code"), t)
@@ -184,9 +184,9 @@ func (c *Console) callback(w http.ResponseWriter, r *http.Request) {
 // once refuses a sign-in that was used before, because some providers accept a code twice. It comes
 // after the sign-in limit, which therefore also bounds its records.
 func (c *Console) once(ctx context.Context, t trip) error {
-	first, err := c.o.Sessions.Once(ctx, "state "+t.State, tripLife+time.Minute)
+	first, err := c.o.Sessions.Once(ctx, "state "+t.State, tripTTL+time.Minute)
 	if err == nil && !first {
-		err = fmt.Errorf("%w: it has been used", errRefused)
+		err = fmt.Errorf("%w: it has been used", errRejected)
 	}
 	return err
 }
@@ -239,10 +239,10 @@ type noProject struct{ who tenancy.Identity }
 
 func (noProject) Error() string { return "the caller has no project" }
 
-// refuse answers a browser whose sign-in is not valid.
-func (c *Console) refuse(w http.ResponseWriter, r *http.Request, status int, back, why, sentence string) {
+// reject answers a browser whose sign-in is not valid.
+func (c *Console) reject(w http.ResponseWriter, r *http.Request, status int, back, why, sentence string) {
 	if status < http.StatusInternalServerError {
-		c.refusal(r.Context(), "refused", tenancy.Identity{})
+		c.rejection(r.Context(), "refused", tenancy.Identity{})
 	}
 	c.turnAway(w, r, status, back, why, sentence)
 }
@@ -258,18 +258,18 @@ func (c *Console) failed(w http.ResponseWriter, r *http.Request, err error, back
 	none, nothing := errors.AsType[noProject](err)
 	switch {
 	case nothing:
-		c.refusal(r.Context(), "no_project", none.who)
+		c.rejection(r.Context(), "no_project", none.who)
 		c.turnAway(w, r, http.StatusForbidden, back, why, "Your account has no access to any project. Contact the service operator.")
 	case errors.Is(err, errTooManySignIns):
 		w.Header().Set("Retry-After", "60")
-		c.refuse(w, r, http.StatusTooManyRequests, back, why, "There have been too many sign-ins. Try again in a minute.")
+		c.reject(w, r, http.StatusTooManyRequests, back, why, "There have been too many sign-ins. Try again in a minute.")
 	case errors.Is(err, tenancy.ErrUnauthenticated):
-		c.refuse(w, r, http.StatusForbidden, back, why, "This service rejected the identity provider's token. The service log has the reason under the request ID below.")
-	case errors.Is(err, errRefused), errors.Is(err, tenancy.ErrExpired):
-		c.refuse(w, r, http.StatusForbidden, back, why, "The identity provider's response is invalid.")
+		c.reject(w, r, http.StatusForbidden, back, why, "This service rejected the identity provider's token. The service log has the reason under the request ID below.")
+	case errors.Is(err, errRejected), errors.Is(err, tenancy.ErrExpired):
+		c.reject(w, r, http.StatusForbidden, back, why, "The identity provider's response is invalid.")
 	default:
 		w.Header().Set("Retry-After", "5")
-		c.refuse(w, r, http.StatusServiceUnavailable, back, why, "The identity provider or this service is temporarily unavailable.")
+		c.reject(w, r, http.StatusServiceUnavailable, back, why, "The identity provider or this service is temporarily unavailable.")
 	}
 }
 

@@ -73,11 +73,11 @@ func TestTripsAreWhatThisServiceSealed(t *testing.T) {
 	if got, ok := c.openTrip(sealed); !ok || got != want {
 		t.Fatalf("opened %+v, %v, want %+v", got, ok, want)
 	}
-	now = now.Add(tripLife)
+	now = now.Add(tripTTL)
 	if _, ok := c.openTrip(sealed); ok {
 		t.Error("it is good for ever")
 	}
-	now = now.Add(-tripLife - 2*time.Minute)
+	now = now.Add(-tripTTL - 2*time.Minute)
 	if _, ok := c.openTrip(sealed); ok {
 		t.Error("it is good before it was made")
 	}

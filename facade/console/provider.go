@@ -162,7 +162,7 @@ func (p *provider) authURL(e *endpoints, t trip) string {
 }
 
 // exchange exchanges a code for tokens, and checks that they belong to this sign-in. If they are
-// refused, the error wraps errRefused. Otherwise the provider could not be reached.
+// refused, the error wraps errRejected. Otherwise the provider could not be reached.
 func (p *provider) exchange(ctx context.Context, source netip.Prefix, code string, t trip) (*oauth2.Token, error) {
 	turn := p.turns[maphash.Comparable(sourceSeed, source)%uint64(len(p.turns))]
 	for _, slots := range []*semaphore.Weighted{turn, p.exchanges} {
@@ -178,37 +178,37 @@ func (p *provider) exchange(ctx context.Context, source netip.Prefix, code strin
 	ctx = gooidc.ClientContext(ctx, p.Client)
 	token, err := p.config(e, t.Redirect).Exchange(ctx, code, oauth2.VerifierOption(t.Verifier))
 	if err != nil {
-		return nil, refusal(err)
+		return nil, rejection(err)
 	}
 	id, err := p.checkID(ctx, e, token)
 	if err != nil {
 		return nil, err
 	}
 	if subtle.ConstantTimeCompare([]byte(id.Nonce), []byte(t.Nonce)) != 1 {
-		return nil, fmt.Errorf("%w: the ID token belongs to a different sign-in", errRefused)
+		return nil, fmt.Errorf("%w: the ID token belongs to a different sign-in", errRejected)
 	}
 	return token, nil
 }
 
-// errRefused means that something from the browser or the provider is not valid.
-var errRefused = errors.New("sign-in refused")
+// errRejected means that something from the browser or the provider is not valid.
+var errRejected = errors.New("sign-in refused")
 
 // checkID checks the ID token, and that the access token belongs to it.
 func (p *provider) checkID(ctx context.Context, e *endpoints, token *oauth2.Token) (*gooidc.IDToken, error) {
 	raw := idToken(token)
 	if raw == "" {
-		return nil, fmt.Errorf("%w: the provider returned no ID token", errRefused)
+		return nil, fmt.Errorf("%w: the provider returned no ID token", errRejected)
 	}
 	id, err := e.verifier.Verify(ctx, raw)
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil, err
 		}
-		return nil, fmt.Errorf("%w: %w", errRefused, err)
+		return nil, fmt.Errorf("%w: %w", errRejected, err)
 	}
 	if id.AccessTokenHash != "" {
 		if err := id.VerifyAccessToken(token.AccessToken); err != nil {
-			return nil, fmt.Errorf("%w: %w", errRefused, err)
+			return nil, fmt.Errorf("%w: %w", errRejected, err)
 		}
 	}
 	return id, nil
@@ -228,7 +228,7 @@ func (p *provider) refresh(ctx context.Context, refresh string) (*oauth2.Token, 
 	ctx = gooidc.ClientContext(ctx, p.Client)
 	token, err := p.config(e, "").TokenSource(ctx, &oauth2.Token{RefreshToken: refresh}).Token()
 	if err != nil {
-		return nil, refusal(err)
+		return nil, rejection(err)
 	}
 	if idToken(token) != "" {
 		if _, err := p.checkID(ctx, e, token); err != nil {
@@ -238,24 +238,24 @@ func (p *provider) refresh(ctx context.Context, refresh string) (*oauth2.Token, 
 	return token, nil
 }
 
-// refusal tells a refusal of the provider from other errors.
-func refusal(err error) error {
+// rejection tells a refusal of the provider from other errors.
+func rejection(err error) error {
 	if r, ok := errors.AsType[*oauth2.RetrieveError](err); ok && r.Response != nil && oidc.IsRejection(r.Response.StatusCode) {
 		// The error has only the code, because the whole answer may have tokens.
-		return fmt.Errorf("%w: %w answers %d %.64q", errRefused, errProvider, r.Response.StatusCode, r.ErrorCode)
+		return fmt.Errorf("%w: %w answers %d %.64q", errRejected, errProvider, r.Response.StatusCode, r.ErrorCode)
 	}
 	return fmt.Errorf("ask %w: %w", errProvider, err)
 }
 
 // fetchUserInfo returns the response of the UserInfo endpoint (OpenID Connect Core 1.0, section 5.3). The verifier checks its
-// contents. If a retry cannot help, the error wraps errRefused.
+// contents. If a retry cannot help, the error wraps errRejected.
 func (p *provider) fetchUserInfo(ctx context.Context, accessToken string) (string, error) {
 	e, err := p.discover(ctx)
 	if err != nil {
 		return "", err
 	}
 	if err := oidc.CheckEndpoint(e.userInfo); err != nil {
-		return "", fmt.Errorf("%w: userinfo_endpoint: %w", errRefused, err)
+		return "", fmt.Errorf("%w: userinfo_endpoint: %w", errRejected, err)
 	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, e.userInfo, nil)
 	if err != nil {
@@ -271,13 +271,13 @@ func (p *provider) fetchUserInfo(ctx context.Context, accessToken string) (strin
 	body, err := io.ReadAll(io.LimitReader(response.Body, oidc.MaxUserInfo+1))
 	switch {
 	case oidc.IsRejection(response.StatusCode):
-		return "", fmt.Errorf("%w: the UserInfo endpoint returned status %d", errRefused, response.StatusCode)
+		return "", fmt.Errorf("%w: the UserInfo endpoint returned status %d", errRejected, response.StatusCode)
 	case response.StatusCode != http.StatusOK:
 		return "", fmt.Errorf("the UserInfo endpoint returned status %d", response.StatusCode)
 	case err != nil:
 		return "", fmt.Errorf("read UserInfo: %w", err)
 	case len(body) == 0:
-		return "", fmt.Errorf("%w: the UserInfo response is empty", errRefused)
+		return "", fmt.Errorf("%w: the UserInfo response is empty", errRejected)
 	}
 	return string(body), nil
 }

@@ -169,10 +169,10 @@ func (c *Console) cookieName(name string) string {
 }
 
 // setCookie sets a cookie that scripts cannot read; an empty value removes it.
-func (c *Console) setCookie(w http.ResponseWriter, name, value string, life time.Duration, site http.SameSite) {
+func (c *Console) setCookie(w http.ResponseWriter, name, value string, ttl time.Duration, site http.SameSite) {
 	k := &http.Cookie{
 		Name: c.cookieName(name), Value: value, Path: "/", HttpOnly: true, Secure: c.o.Secure, SameSite: site,
-		MaxAge: int(life / time.Second),
+		MaxAge: int(ttl / time.Second),
 	}
 	if value == "" {
 		k.MaxAge = -1

@@ -73,7 +73,7 @@ func (it *item) addSQSGroup(wanted string) {
 		if q.group(name) == nil {
 			q.sqsGroup = it.newGroup(name)
 			it.do(putQueues, func(ctx context.Context) (err error) {
-				q.sqsGroup.Ref.Group, err = it.plan.Broker.MakeSQSGroupNamed(ctx, q.Ref, names...)
+				q.sqsGroup.Ref.Group, err = it.plan.Broker.CreateSQSGroupNamed(ctx, q.Ref, names...)
 				return err
 			})
 			return

@@ -34,7 +34,7 @@ type Broker interface {
 	CreateGroups(context.Context, domain.QueueRef, []string) ([]domain.Group, error)
 	CreateGroupsAt(context.Context, domain.QueueRef, []domain.NewGroup) ([]domain.Group, error)
 	UpdateGroup(context.Context, domain.GroupRef, func(*domain.Routing) error) (domain.Group, error)
-	MakeSQSGroupNamed(context.Context, domain.QueueRef, ...string) (domain.GroupID, error)
+	CreateSQSGroupNamed(context.Context, domain.QueueRef, ...string) (domain.GroupID, error)
 	CheckRouting(domain.GroupRef, domain.Mode, domain.Routing) error
 	CheckRoutingSize([]domain.NewGroup) error
 	CheckHTTPTarget(old, next *domain.GroupTarget) error

@@ -74,9 +74,9 @@ func (it *item) normalize(d Queue) wantedQueue {
 	if d.Description != nil && !it.check("description", domain.QueueChange{Description: d.Description}.Validate()) {
 		w.Description = nil
 	}
-	if hours, most := d.RetentionHours, int(domain.MaxRetention/time.Hour); hours != nil {
-		if w.retention = time.Duration(*hours) * time.Hour; *hours < 1 || *hours > most {
-			it.reject("retention_hours must be 1 to %d", most)
+	if hours, limit := d.RetentionHours, int(domain.MaxRetention/time.Hour); hours != nil {
+		if w.retention = time.Duration(*hours) * time.Hour; *hours < 1 || *hours > limit {
+			it.reject("retention_hours must be 1 to %d", limit)
 		}
 	}
 	switch d.Keep {
@@ -167,13 +167,13 @@ func (it *item) updateQueue(w wantedQueue) {
 	default:
 		other.Retention = &retention
 	}
-	most := maxRESTConsumes
+	limit := maxRESTConsumes
 	if q.isSQS || w.isSQS() {
-		most = maxSQSConsumes
+		limit = maxSQSConsumes
 	}
 	switch count := valueOr(w.MaxConsumeCount, q.MaxConsumeCount); {
-	case count < 0 || count > most:
-		it.reject("max_consume_count must be 0 to %d", most)
+	case count < 0 || count > limit:
+		it.reject("max_consume_count must be 0 to %d", limit)
 	case !changes(it, "max_consume_count", q.MaxConsumeCount, count):
 	case count <= maxRESTConsumes:
 		rest.MaxConsumeCount = &count

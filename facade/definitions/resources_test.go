@@ -93,11 +93,11 @@ func measure(t *testing.T, p Project, file []byte, maxSteps int) (c cost, err er
 func checkCost(t *testing.T, file []byte) error {
 	t.Helper()
 	c, err := measure(t, emptyProject(), file, 1<<30)
-	if most := 1<<20 + 12*int64(len(file)) + 12*c.reserved; c.allocated > most || c.reserved > maxMemory {
-		t.Errorf("%.60q: allocated %d bytes and reserved %d; want at most %d and %d", file, c.allocated, c.reserved, most, maxMemory)
+	if limit := 1<<20 + 12*int64(len(file)) + 12*c.reserved; c.allocated > limit || c.reserved > maxMemory {
+		t.Errorf("%.60q: allocated %d bytes and reserved %d; want at most %d and %d", file, c.allocated, c.reserved, limit, maxMemory)
 	}
-	if most := 100 + int(c.reserved/nodeSize); c.steps > most {
-		t.Errorf("%.60q: took %d steps, want at most %d", file, c.steps, most)
+	if limit := 100 + int(c.reserved/nodeSize); c.steps > limit {
+		t.Errorf("%.60q: took %d steps, want at most %d", file, c.steps, limit)
 	}
 	if _, ok := errors.AsType[*errcode.Error](err); err != nil && (!ok || len(err.Error()) > 64<<10) {
 		t.Errorf("%.60q: got %.200v, want a short error for the client", file, err)

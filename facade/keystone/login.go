@@ -124,7 +124,7 @@ func (a *Adapter) issueToken(c *middleware.Call, i tokenInfo, s scope) error {
 	case err != nil:
 		return errcode.Wrap(errcode.Internal, err)
 	}
-	a.gate.NoteIssued(c, middleware.Token(sealed))
+	a.gate.RecordIssued(c, middleware.Token(sealed))
 	i.issued, i.expires = a.o.Now(), expires
 	i.id.TokenID = "" // the ID belongs to the presented token
 	c.Writer.Header().Set(subjectTokenHeader, sealed)

@@ -99,9 +99,9 @@ func (g *Gate) namedObject(c *Call) audit.Object {
 	return notes.Complete(o)
 }
 
-// NoteChange adds a field of the call's object to the audit record, unless its value is the same. The layers below note the settings
+// RecordChange adds a field of the call's object to the audit record, unless its value is the same. The layers below note the settings
 // of queues, groups and alarms themselves.
-func (c *Call) NoteChange(field, from, to string) {
+func (c *Call) RecordChange(field, from, to string) {
 	audit.NotesOf(c.Context()).Compare(audit.Subject{}, audit.Fields{field: {Shown: from}}, audit.Fields{field: {Shown: to}})
 }
 
@@ -113,8 +113,8 @@ func (c *Call) AuditTrail() tenancy.ProjectID {
 	return c.Project.ID
 }
 
-// NoteObject adds to the audit record a queue and groups that the URL does not name.
-func (c *Call) NoteObject(queue domain.QueueID, groups ...domain.GroupID) {
+// RecordObject adds to the audit record a queue and groups that the URL does not name.
+func (c *Call) RecordObject(queue domain.QueueID, groups ...domain.GroupID) {
 	o := &c.Info.Object
 	o.Queue = string(queue)
 	for _, g := range groups {
@@ -139,11 +139,11 @@ func (g *Gate) countCall(info *Info, status int) {
 		status >= 400 && status < 500 && status != statusClientGone && info.authenticated:
 		c.Source, c.Code = sourceText(info), info.Code
 		if info.member {
-			g.o.Audit.Note(info.project, audit.Refusal, c)
+			g.o.Audit.Note(info.project, audit.Rejection, c)
 			return
 		}
 		c.Target = info.project
-		g.o.Audit.Note(audit.Service, audit.Refusal, c)
+		g.o.Audit.Note(audit.Service, audit.Rejection, c)
 	}
 }
 

@@ -152,7 +152,7 @@ func (g *Gate) signedHosts(c *Call) []string {
 
 // SetCaller stores the authenticated identity for the log, the audit trail and the handler.
 func (g *Gate) SetCaller(c *Call, caller tenancy.Identity) {
-	g.noteVerified(c, c.Info.credential, caller)
+	g.recordVerified(c, c.Info.credential, caller)
 	c.Info.caller, c.Info.authenticated = caller, true
 	c.Request = c.Request.WithContext(tenancy.NewContext(c.Context(), caller))
 }

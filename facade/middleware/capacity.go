@@ -131,9 +131,9 @@ func (p *pool) leave(project tenancy.ProjectID) {
 
 // Load counts the running requests of one class, and those that the node has rejected since it started.
 type Load struct {
-	Class                       string
-	Running, Capacity           int
-	RefusedNode, RefusedProject int64
+	Class                         string
+	Running, Capacity             int
+	RejectedNode, RejectedProject int64
 }
 
 // Load returns the load of every request class.

@@ -24,7 +24,7 @@ func (g *Gate) ConsoleHandler(h http.Handler) http.Handler {
 			admitted.Body = io.NopCloser(bytes.NewReader(c.Body))
 			c.shortenReadTimeout()
 			h.ServeHTTP(w, admitted)
-			g.noteNewSession(c)
+			g.recordNewSession(c)
 			return nil
 		})
 	})
@@ -45,8 +45,8 @@ func (g *Gate) admitConsole(c *Call) error {
 	return g.CheckAuthFailures(c, Credential{kind: "sign-in", secret: string(c.Body)})
 }
 
-// noteNewSession records the client as verified if the response starts a session.
-func (g *Gate) noteNewSession(c *Call) {
+// recordNewSession records the client as verified if the response starts a session.
+func (g *Gate) recordNewSession(c *Call) {
 	next := c.Request.WithContext(c.Context())
 	next.Header = make(http.Header)
 	for _, cookie := range (&http.Response{Header: c.Writer.Header()}).Cookies() {
@@ -56,8 +56,8 @@ func (g *Gate) noteNewSession(c *Call) {
 	if !found || err != nil {
 		return
 	}
-	g.noteVerified(c, sessionOf(next), caller)
+	g.recordVerified(c, sessionOf(next), caller)
 	if c.Request.Method == http.MethodPost {
-		g.noteVerified(c, c.Info.credential, caller)
+		g.recordVerified(c, c.Info.credential, caller)
 	}
 }

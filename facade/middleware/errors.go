@@ -33,8 +33,8 @@ func WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	info.protocol.WriteError(w, r, err)
 }
 
-// Refuse writes an error response to a request that does not reach a gate.
-func Refuse(w http.ResponseWriter, r *http.Request, p Protocol, err error) {
+// Reject writes an error response to a request that does not reach a gate.
+func Reject(w http.ResponseWriter, r *http.Request, p Protocol, err error) {
 	info := &Info{RequestID: requestID(r.Header.Get("X-Request-Id")), protocol: p}
 	setHeaders(w.Header(), info.RequestID)
 	WriteError(w, r.WithContext(context.WithValue(r.Context(), infoKey{}, info)), err)

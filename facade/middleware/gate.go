@@ -30,11 +30,11 @@ type Options struct {
 	PublicURL       string
 	Proxies         ratelimit.Proxies
 
-	Capacity  Capacity
-	Limits    Limits
-	Room      func() error
-	AdmitSend func(context.Context) error
-	Memory    *tenancy.MemoryLedger
+	Capacity   Capacity
+	Limits     Limits
+	CheckDisks func() error
+	AdmitSend  func(context.Context) error
+	Memory     *tenancy.MemoryLedger
 
 	Observe  func(context.Context, Observation)
 	Log      *slog.Logger
@@ -57,8 +57,8 @@ func New(o Options) (*Gate, error) {
 	if err := cmp.Or(o.Capacity.validate(), o.Limits.validate()); err != nil {
 		return nil, err
 	}
-	if o.Room == nil {
-		o.Room = func() error { return nil }
+	if o.CheckDisks == nil {
+		o.CheckDisks = func() error { return nil }
 	}
 	g := &Gate{o: o, pools: newPools(o.Capacity, o.Limits), limiters: newLimiters(o.Limits, o.Memory), crossOrigin: http.NewCrossOriginProtection()}
 	if public, err := url.Parse(o.PublicURL); err == nil {

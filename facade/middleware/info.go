@@ -52,8 +52,8 @@ func InfoOf(ctx context.Context) *Info {
 	return &Info{}
 }
 
-// NoteUndelivered records that the response did not reach the client.
-func (i *Info) NoteUndelivered(cause error) { i.clientGone, i.cause = true, cause }
+// RecordUndelivered records that the response did not reach the client.
+func (i *Info) RecordUndelivered(cause error) { i.clientGone, i.cause = true, cause }
 
 func addressText(info *Info) string {
 	if !info.address.IsValid() {

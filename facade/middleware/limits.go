@@ -71,10 +71,10 @@ func (s *sourceCounts) of(project tenancy.ProjectID) *ratelimit.Counts {
 // that, the limit of its address applies.
 func (c *Call) DeferAuthFailures() { c.checkPending = true }
 
-// NoteIssued records a credential that the call has issued as verified from the caller's address.
-func (g *Gate) NoteIssued(c *Call, issued Credential) { g.noteVerified(c, issued, c.Info.caller) }
+// RecordIssued records a credential that the call has issued as verified from the caller's address.
+func (g *Gate) RecordIssued(c *Call, issued Credential) { g.recordVerified(c, issued, c.Info.caller) }
 
-func (g *Gate) noteVerified(c *Call, credential Credential, caller tenancy.Identity) {
+func (g *Gate) recordVerified(c *Call, credential Credential, caller tenancy.Identity) {
 	var project tenancy.ProjectID // the same one for every request of a caller with several
 	for id := range caller.Grants {
 		project = max(project, id)

@@ -33,17 +33,17 @@ func TestRetriesAreSpreadOverTime(t *testing.T) {
 			now := begin.Add(time.Second)
 			p.total = p.size
 			scheduled := make(map[time.Duration]int)
-			most := time.Duration(0)
+			limit := time.Duration(0)
 			for range c.refused {
 				if err := p.enter("a", now); err == nil {
 					t.Fatal("a full pool admitted a request")
 				}
 				wait := p.wait()
 				scheduled[wait]++
-				most = max(most, wait)
+				limit = max(limit, wait)
 			}
-			if want := time.Duration(c.most) * time.Second; most != want {
-				t.Errorf("the longest wait is %v, want %v: %v", most, want, scheduled)
+			if want := time.Duration(c.most) * time.Second; limit != want {
+				t.Errorf("the longest wait is %v, want %v: %v", limit, want, scheduled)
 			}
 			if scheduled[time.Second] > max(c.admitted/minAdmittedPerRetry, c.size/turnoverDivisor, 1) {
 				t.Errorf("%d retries are scheduled for the next second", scheduled[time.Second])
@@ -89,7 +89,7 @@ func TestRetryScheduleFollowsTheAverageRate(t *testing.T) {
 
 // simulate simulates callers of a pool that completes pace requests per second. A rejected caller retries after its Retry-After. If
 // returning is set, a served caller sends its next request immediately.
-func simulate(t *testing.T, callers, pace int, returning bool, seconds int) (served, refused []int) {
+func simulate(t *testing.T, callers, pace int, returning bool, seconds int) (served, rejected []int) {
 	const slots = 100 // per second
 	begin := time.Unix(1_700_000_000, 0)
 	p := &pool{size: 256, share: 256, running: make(map[tenancy.ProjectID]int)}
@@ -97,7 +97,7 @@ func simulate(t *testing.T, callers, pace int, returning bool, seconds int) (ser
 	for i := range callers {
 		arrivals[i%slots]++
 	}
-	served, refused = make([]int, seconds), make([]int, seconds)
+	served, rejected = make([]int, seconds), make([]int, seconds)
 	for slot := range seconds * slots {
 		second := slot / slots
 		// Storage confirms many at a time.
@@ -112,21 +112,21 @@ func simulate(t *testing.T, callers, pace int, returning bool, seconds int) (ser
 		}
 		for range arrivals[slot] {
 			if p.enter("a", begin.Add(time.Duration(slot)*time.Second/slots)) != nil {
-				refused[second]++
+				rejected[second]++
 				arrivals[slot+int(p.wait()/time.Second)*slots]++
 			}
 		}
 	}
-	return served, refused
+	return served, rejected
 }
 
 // A burst is served almost as fast as possible: rejected callers do not wait while the pool is idle.
 func TestBurstIsServedPromptly(t *testing.T) {
 	const pace, within = 200, 10
 	for _, callers := range []int{300, 600, 1000} {
-		served, refused := simulate(t, callers, pace, false, within)
+		served, rejected := simulate(t, callers, pace, false, within)
 		if got := sum(served); got != callers {
-			t.Errorf("%d of %d are served within %ds, where %d can be in one; rejected: %v", got, callers, within, pace, refused)
+			t.Errorf("%d of %d are served within %ds, where %d can be in one; rejected: %v", got, callers, within, pace, rejected)
 		}
 	}
 }
@@ -134,9 +134,9 @@ func TestBurstIsServedPromptly(t *testing.T) {
 // Served callers that return immediately leave no slots for others. Scheduling early retries would only cause more rejections.
 func TestFewRetriesAreRejectedAgain(t *testing.T) {
 	const pace, long = 200, 3 * maxRetryAfter
-	served, refused := simulate(t, 1000, pace, true, long)
-	if done, wasted := sum(served[maxRetryAfter:]), sum(refused[maxRetryAfter:]); done < pace*(long-maxRetryAfter)*9/10 || wasted > done/4 {
-		t.Errorf("%d are served and %d rejected, want at most a quarter; by second: %v", done, wasted, refused)
+	served, rejected := simulate(t, 1000, pace, true, long)
+	if done, wasted := sum(served[maxRetryAfter:]), sum(rejected[maxRetryAfter:]); done < pace*(long-maxRetryAfter)*9/10 || wasted > done/4 {
+		t.Errorf("%d are served and %d rejected, want at most a quarter; by second: %v", done, wasted, rejected)
 	}
 }
 

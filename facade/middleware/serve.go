@@ -157,7 +157,7 @@ const retryWhenFull = "5"
 
 // CheckRoom rejects a request that stores data while the disks are full.
 func (g *Gate) CheckRoom(c *Call) error {
-	if err := g.o.Room(); err != nil {
+	if err := g.o.CheckDisks(); err != nil {
 		c.Writer.Header().Set("Retry-After", retryWhenFull)
 		return &errcode.Error{Code: errcode.Unavailable, Message: "the service's disks are nearly full; writes are rejected until space is freed", Err: err}
 	}

@@ -61,7 +61,7 @@ type SQS interface {
 	SQSQueue(context.Context, domain.QueueRef) (domain.Queue, domain.GroupID, error)
 	// CurrentSQSQueue is SQSQueue without the cache.
 	CurrentSQSQueue(context.Context, domain.QueueRef) (domain.Queue, domain.GroupID, error)
-	MakeSQSGroup(context.Context, domain.QueueRef) (domain.GroupID, error)
+	CreateSQSGroup(context.Context, domain.QueueRef) (domain.GroupID, error)
 	// ChangeSQS updates the attributes with a function, which receives the stored attributes and may be called several times.
 	ChangeSQS(context.Context, domain.QueueRef, func(map[string]string) (domain.SQSChange, error)) error
 	PutSQSTags(context.Context, domain.QueueRef, []domain.Tag) error
@@ -157,9 +157,9 @@ type Metrics interface {
 	Query(ctx context.Context, project tenancy.ProjectID, q history.Query, now time.Time) ([]history.Series, error)
 }
 
-// Figures returns the current statistics of a project's queues and groups, from memory. Unavailable values are marked as such.
-type Figures interface {
-	Figures(context.Context, tenancy.ProjectID) ([]domain.QueueFigures, error)
+// Stats returns the current statistics of a project's queues and groups, from memory. Unavailable values are marked as such.
+type Stats interface {
+	Stats(context.Context, tenancy.ProjectID) ([]domain.QueueStats, error)
 }
 
 // Samples returns the newest sample that the monitoring leader has stored.
@@ -179,7 +179,7 @@ type Alarms interface {
 	// MuteAlarm suppresses notifications until the given time.
 	MuteAlarm(ctx context.Context, project tenancy.ProjectID, id alarm.ID, until time.Time) (alarm.Rule, error)
 	TestAlarm(context.Context, tenancy.ProjectID, alarm.ID) ([]leader.Delivery, error)
-	History(context.Context, tenancy.ProjectID, alarm.ID) ([]leader.Happening, error)
+	History(context.Context, tenancy.ProjectID, alarm.ID) ([]leader.AlarmEvent, error)
 }
 
 // Console is the web console: its pages and its sessions.

@@ -111,7 +111,7 @@ func (a *projectAPI) createAccessKey(c *middleware.Call) error {
 		return apierror.Unavailable(err)
 	}
 	c.Info.Object.AccessKey = k.ID
-	noteKey(c, nil, k)
+	recordKey(c, nil, k)
 	return c.JSON(http.StatusCreated, newAccessKeyItem(k, secret))
 }
 
@@ -125,7 +125,7 @@ func (a *projectAPI) changeAccessKey(c *middleware.Call) error {
 	if err != nil {
 		return apierror.Unavailable(err)
 	}
-	noteKey(c, before, k)
+	recordKey(c, before, k)
 	return c.JSON(http.StatusOK, newAccessKeyItem(k, ""))
 }
 
@@ -138,7 +138,7 @@ func (a *projectAPI) rotateAccessKey(c *middleware.Call) error {
 	if err != nil {
 		return apierror.Unavailable(err)
 	}
-	c.NoteChange("overlap_seconds", "", strconv.Itoa(int(overlap/time.Second)))
+	c.RecordChange("overlap_seconds", "", strconv.Itoa(int(overlap/time.Second)))
 	return c.JSON(http.StatusOK, newAccessKeyItem(k, secret))
 }
 

@@ -35,7 +35,7 @@ type Options struct {
 
 	Metrics     ports.Metrics
 	Alarms      ports.Alarms
-	Figures     ports.Figures
+	Stats       ports.Stats
 	Samples     ports.Samples
 	SampleEvery time.Duration
 	Heartbeat   time.Duration
@@ -81,7 +81,7 @@ func New(o Options) (a *Adapter, err error) {
 			filterTests: o.FilterTests, locator: o.Locator, sqs: o.SQS,
 		},
 		monitoring: &monitoringAPI{
-			gate: o.Gate, workbench: o.Workbench, metrics: o.Metrics, alarms: o.Alarms, figures: o.Figures, samples: o.Samples,
+			gate: o.Gate, workbench: o.Workbench, metrics: o.Metrics, alarms: o.Alarms, stats: o.Stats, samples: o.Samples,
 			sampleEvery: o.SampleEvery, heartbeat: o.Heartbeat, draining: o.Draining, log: o.Log, now: o.Now,
 		},
 		projects: &projectAPI{
@@ -135,7 +135,7 @@ type monitoringAPI struct {
 	workbench   ports.Workbench
 	metrics     ports.Metrics
 	alarms      ports.Alarms
-	figures     ports.Figures
+	stats       ports.Stats
 	samples     ports.Samples
 	sampleEvery time.Duration
 	heartbeat   time.Duration

@@ -156,7 +156,7 @@ type changeItem struct {
 	Reason    string         `json:"reason"`
 }
 
-func newHistoryItem(h leader.Happening, hostsOnly bool) historyItem {
+func newHistoryItem(h leader.AlarmEvent, hostsOnly bool) historyItem {
 	item := historyItem{At: unixMillisOf(h.At)}
 	if c := h.Change; c != nil {
 		item.Change = &changeItem{c.Queue, c.QueueName, c.Group, c.GroupName, c.From, c.To, c.Value, c.Reason}

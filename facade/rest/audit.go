@@ -84,9 +84,9 @@ func parseAuditQuery(c *middleware.Call) (audit.Query, error) {
 		OldestFirst: p.Choice("order", "newest", "oldest") == "oldest",
 	}
 	switch q.Kind = audit.Kind(p.Single("kind")); q.Kind {
-	case "", audit.Change, audit.Refusal, audit.Use:
+	case "", audit.Change, audit.Rejection, audit.Use:
 	default:
-		p.Reject(errcode.Errorf(errcode.BadParameters, "kind must be %q, %q or %q", audit.Change, audit.Refusal, audit.Use))
+		p.Reject(errcode.Errorf(errcode.BadParameters, "kind must be %q, %q or %q", audit.Change, audit.Rejection, audit.Use))
 	}
 	if queue := p.Single("queue"); queue != "" {
 		id, err := domain.ParseQueueID(queue)

@@ -46,8 +46,8 @@ func projectFields(p tenancy.Project) audit.Fields {
 	return fields
 }
 
-// noteProject notes a project's name, and how it differs from before, which is nil for a new project.
-func noteProject(c *middleware.Call, before audit.Fields, p tenancy.Project) {
+// recordProject notes a project's name, and how it differs from before, which is nil for a new project.
+func recordProject(c *middleware.Call, before audit.Fields, p tenancy.Project) {
 	notes := audit.NotesOf(c.Context())
 	notes.Name(string(p.ID), p.Name)
 	notes.Compare(audit.Subject{}, before, projectFields(p))
@@ -60,8 +60,8 @@ func keyFields(k tenancy.AccessKey) audit.Fields {
 	return fields
 }
 
-// noteKey notes how a key differs from before, which is nil for a new key.
-func noteKey(c *middleware.Call, before audit.Fields, k tenancy.AccessKey) {
+// recordKey notes how a key differs from before, which is nil for a new key.
+func recordKey(c *middleware.Call, before audit.Fields, k tenancy.AccessKey) {
 	audit.NotesOf(c.Context()).Compare(audit.Subject{}, before, keyFields(k))
 }
 

@@ -50,14 +50,14 @@ func parseReceive(c *middleware.Call, kind domain.Kind) (domain.Receive, error) 
 	if kind == domain.Dead {
 		return rec, q.Err // dead letters are not filtered
 	}
-	rec.Labels = queryMessageTags(q, "tag")
+	rec.MessageTags = queryMessageTags(q, "tag")
 	switch q.Single("tag_type") {
 	case "", "or":
-		rec.Match = domain.AnyLabel
+		rec.Match = domain.AnyTag
 	case "and":
-		rec.Match = domain.AllLabels
+		rec.Match = domain.AllTags
 	default:
-		q.Reject(&errcode.Error{Code: errcode.BadLabelMatch})
+		q.Reject(&errcode.Error{Code: errcode.BadMessageTagMatch})
 	}
 	return rec, q.Err
 }
@@ -92,16 +92,16 @@ func appendDeliveries(deliveries []domain.Delivery, kind domain.Kind) []byte {
 }
 
 type metaItem struct {
-	ID         domain.MessageID `json:"id,omitempty"`
-	Sequence   uint64           `json:"sequence"`
-	Sent       timestamp        `json:"sent"`
-	Labels     []string         `json:"labels,omitempty"`
-	Deliveries int              `json:"delivery_count"`
-	First      *timestamp       `json:"first_delivered,omitempty"`
+	ID          domain.MessageID `json:"id,omitempty"`
+	Sequence    uint64           `json:"sequence"`
+	Sent        timestamp        `json:"sent"`
+	MessageTags []string         `json:"labels,omitempty"`
+	Deliveries  int              `json:"delivery_count"`
+	First       *timestamp       `json:"first_delivered,omitempty"`
 }
 
 func appendMeta(dst []byte, m domain.Meta) []byte {
-	encoded, err := json.Marshal(metaItem{ID: m.ID, Sequence: m.Sequence, Sent: timestamp(m.Sent), Labels: m.Labels, Deliveries: m.Deliveries, First: timestampOrNil(m.First)})
+	encoded, err := json.Marshal(metaItem{ID: m.ID, Sequence: m.Sequence, Sent: timestamp(m.Sent), MessageTags: m.MessageTags, Deliveries: m.Deliveries, First: timestampOrNil(m.First)})
 	if err != nil { // encoding these types cannot fail
 		return append(dst, "null"...)
 	}

@@ -113,7 +113,7 @@ func (a *monitoringAPI) projectReader(subject string) func(context.Context) live
 		read := func() error { l = a.readProject(ctx, tenancy.ProjectID(subject), turn <= 0, &latest); return nil }
 		if err := failed.Do(a.log, "live events", "", read, "project", subject); err != nil {
 			l, latest = &projectState{seen: live.Seen{Topics: make(map[string][]live.Item)}}, latestSample{}
-			l.noteTopics(err, topicQueues, topicGroups, topicAlarms, topicJobs)
+			l.recordTopics(err, topicQueues, topicGroups, topicAlarms, topicJobs)
 		}
 		if turn--; turn < 0 {
 			stored := len(l.seen.Topics[topicAlarms]) + len(l.seen.Topics[topicJobs])
@@ -131,8 +131,8 @@ func (a *monitoringAPI) readProject(ctx context.Context, project tenancy.Project
 	l.seen.Unsure = func(topic string, i live.Item) bool {
 		return topic == topicStatus || l.incomplete[domain.QueueID(i.Owner)]
 	}
-	queues, figuresErr := a.figures.Figures(ctx, project)
-	if l.noteTopics(figuresErr, topicQueues, topicGroups) {
+	queues, figuresErr := a.stats.Stats(ctx, project)
+	if l.recordTopics(figuresErr, topicQueues, topicGroups) {
 		l.queues(a.now(), queues, a.recentRows(ctx, project, latest))
 		l.seen.Partial = map[string]bool{topicQueues: l.unknown, topicGroups: len(l.incomplete) > 0}
 	}
@@ -141,7 +141,7 @@ func (a *monitoringAPI) readProject(ctx context.Context, project tenancy.Project
 		if a.alarms != nil {
 			rules, states, err := a.alarms.Alarms(ctx, project)
 			errs = append(errs, err)
-			if l.noteTopics(err, topicAlarms) {
+			if l.recordTopics(err, topicAlarms) {
 				for i, rule := range rules {
 					l.add(topicAlarms, string(rule.ID), "", a.newAlarmItem(rule, states[i]))
 					added := l.seen.Topics[topicAlarms]
@@ -151,7 +151,7 @@ func (a *monitoringAPI) readProject(ctx context.Context, project tenancy.Project
 		}
 		jobs, err := a.workbench.Jobs(ctx, domain.QueueRef{Project: project})
 		errs = append(errs, err)
-		if l.noteTopics(err, topicJobs) {
+		if l.recordTopics(err, topicJobs) {
 			for _, j := range jobs {
 				l.add(topicJobs, string(j.ID), "", newJobItem(j))
 			}
@@ -170,8 +170,8 @@ type projectState struct {
 	unknown    bool                    // some queues have no data
 }
 
-// noteTopics records in the status topic whether the topics could be read.
-func (l *projectState) noteTopics(err error, topics ...string) bool {
+// recordTopics records in the status topic whether the topics could be read.
+func (l *projectState) recordTopics(err error, topics ...string) bool {
 	state := "current"
 	if err != nil {
 		state = "stale"
@@ -189,7 +189,7 @@ func (l *projectState) add(topic, id, owner string, v any) {
 	l.seen.Topics[topic] = append(l.seen.Topics[topic], live.Item{ID: id, Owner: owner, Data: mustJSON(v)})
 }
 
-func (l *projectState) queues(now time.Time, queues []domain.QueueFigures, rows map[domain.GroupID]sample.Row) {
+func (l *projectState) queues(now time.Time, queues []domain.QueueStats, rows map[domain.GroupID]sample.Row) {
 	for _, q := range queues {
 		id := q.Ref.Queue
 		if q.Unknown || !q.Complete {

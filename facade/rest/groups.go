@@ -35,7 +35,7 @@ type groupItem struct {
 	Available     count          `json:"available_messages"`
 	DeadProduced  *count         `json:"produced_deadletters,omitempty"`
 	DeadAvailable *count         `json:"available_deadletters,omitempty"`
-	Labels        []string       `json:"tags,omitempty"`
+	MessageTags   []string       `json:"tags,omitempty"`
 	Match         string         `json:"tag_type,omitempty"`
 	Outcomes      *outcomesItem  `json:"outcomes,omitempty"`
 	routingItem
@@ -65,7 +65,7 @@ func (a *queueAPI) createGroups(c *middleware.Call) error {
 	response := createdGroups{Groups: make([]createdGroup, len(created))}
 	for i, g := range created {
 		response.Groups[i] = createdGroup{ID: g.Ref.Group, Name: g.Name}
-		c.NoteObject(c.Queue.Queue, g.Ref.Group)
+		c.RecordObject(c.Queue.Queue, g.Ref.Group)
 	}
 	return c.JSON(http.StatusCreated, response)
 }
@@ -137,9 +137,9 @@ func (a *queueAPI) listGroups(c *middleware.Call) error {
 			produced, available := count(g.DeadProduced), count(g.DeadAvailable)
 			item.DeadProduced, item.DeadAvailable = &produced, &available
 		}
-		if len(g.Labels) > 0 {
-			item.Labels, item.Match = g.Labels, "or"
-			if g.Match == domain.AllLabels {
+		if len(g.MessageTags) > 0 {
+			item.MessageTags, item.Match = g.MessageTags, "or"
+			if g.Match == domain.AllTags {
 				item.Match = "and"
 			}
 		}

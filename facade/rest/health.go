@@ -43,11 +43,11 @@ func (a *monitoringAPI) recentRows(ctx context.Context, project tenancy.ProjectI
 	return latest.rows
 }
 
-func newQueueEvent(q domain.QueueFigures) queueEvent {
+func newQueueEvent(q domain.QueueStats) queueEvent {
 	return queueEvent{q.Ref.Queue, q.Name, q.Mode, q.Messages, q.Bytes, q.Last, q.Scheduled}
 }
 
-func newGroupEvent(now time.Time, q domain.QueueFigures, g domain.GroupFigures, latest sample.Row) groupEvent {
+func newGroupEvent(now time.Time, q domain.QueueStats, g domain.GroupStats, latest sample.Row) groupEvent {
 	status := sample.StatusOf(latest, g)
 	e := groupEvent{
 		ID: g.ID, Queue: q.Ref.Queue, Name: g.Name, Available: g.Available, InFlight: g.Outstanding, Dead: g.DeadWaiting,
@@ -78,7 +78,7 @@ func (a *monitoringAPI) showHealth(c *middleware.Call) (err error) {
 	if c.Query.Err != nil {
 		return c.Query.Err
 	}
-	queues, err := a.figures.Figures(c.Context(), c.Project.ID)
+	queues, err := a.stats.Stats(c.Context(), c.Project.ID)
 	if err != nil {
 		return apierror.Unavailable(err)
 	}

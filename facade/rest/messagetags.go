@@ -19,7 +19,7 @@ func parseMessageTags(r *strictjson.Reader, name string) ([]string, error) {
 	var tags []string
 	err := r.Array(name, func(i int) error {
 		if i == maxTagElements {
-			return errcode.Errorf(errcode.BadLabel, "%s must have at most %d elements, including repeated ones", name, maxTagElements)
+			return errcode.Errorf(errcode.BadMessageTag, "%s must have at most %d elements, including repeated ones", name, maxTagElements)
 		}
 		tag, err := r.Text("a tag")
 		if err != nil {
@@ -47,14 +47,14 @@ func queryMessageTags(q *decode.Query, names ...string) (all []string) {
 
 // addMessageTag validates a message tag and adds it unless it is a duplicate.
 func addMessageTag(tags []string, tag string) ([]string, error) {
-	if err := domain.ValidateLabel(tag); err != nil {
+	if err := domain.ValidateMessageTag(tag); err != nil {
 		return nil, err
 	}
 	if slices.Contains(tags, tag) {
 		return tags, nil
 	}
-	if len(tags) == domain.MaxLabels {
-		return nil, errcode.Errorf(errcode.BadLabel, "at most %d tags may be given", domain.MaxLabels)
+	if len(tags) == domain.MaxMessageTags {
+		return nil, errcode.Errorf(errcode.BadMessageTag, "at most %d tags may be given", domain.MaxMessageTags)
 	}
 	return append(tags, tag), nil
 }

@@ -121,8 +121,8 @@ func parseMetricQuery(c *middleware.Call, now time.Time) (q history.Query, err e
 		}
 		q.Step = time.Duration(n) * time.Second
 	}
-	if p.Err == nil && q.Points() > history.MostPoints {
-		p.Reject(errcode.Errorf(errcode.BadParameters, "step is too small: there would be more than %d points", history.MostPoints))
+	if p.Err == nil && q.Points() > history.MaxPoints {
+		p.Reject(errcode.Errorf(errcode.BadParameters, "step is too small: there would be more than %d points", history.MaxPoints))
 	}
 	return q, p.Err
 }

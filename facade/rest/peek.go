@@ -41,7 +41,7 @@ func parsePeek(c *middleware.Call) (domain.Peek, error) {
 	p := domain.Peek{
 		Source: domain.Source(cmp.Or(q.Single("source"), string(domain.InQueue))), Newest: q.Choice("order", "oldest", "newest") == "newest",
 		FromTime: q.Time("from_time"), Cursor: q.Single("cursor"),
-		Search: domain.Search{Text: q.Single("text"), Filter: q.Single("filter"), Labels: queryMessageTags(q, "tag", "label")},
+		Search: domain.Search{Text: q.Single("text"), Filter: q.Single("filter"), MessageTags: queryMessageTags(q, "tag", "label")},
 	}
 	var err error
 	if group := q.Single("group_id"); group != "" {
@@ -97,15 +97,15 @@ func appendPage(page domain.Page) ([]byte, error) {
 
 // peekedHead holds the fields of a peeked message that precede its body.
 type peekedHead struct {
-	Sequence uint64           `json:"sequence"`
-	ID       domain.MessageID `json:"id,omitempty"`
-	Sent     timestamp        `json:"sent"`
-	Size     int              `json:"size"` // bytes as stored
-	Labels   []string         `json:"labels"`
-	State    domain.State     `json:"state,omitempty"`
-	Until    *timestamp       `json:"leased_until,omitempty"`
-	Due      *timestamp       `json:"due,omitempty"`
-	Dead     *deadItem        `json:"dead,omitempty"`
+	Sequence    uint64           `json:"sequence"`
+	ID          domain.MessageID `json:"id,omitempty"`
+	Sent        timestamp        `json:"sent"`
+	Size        int              `json:"size"` // bytes as stored
+	MessageTags []string         `json:"labels"`
+	State       domain.State     `json:"state,omitempty"`
+	Until       *timestamp       `json:"leased_until,omitempty"`
+	Due         *timestamp       `json:"due,omitempty"`
+	Dead        *deadItem        `json:"dead,omitempty"`
 }
 
 type deadItem struct {
@@ -125,12 +125,12 @@ func newDeadItem(d *domain.DeadLetter) *deadItem {
 }
 
 func appendPeeked(dst []byte, m domain.Peeked) ([]byte, error) {
-	tags := m.Labels
+	tags := m.MessageTags
 	if tags == nil {
 		tags = []string{}
 	}
 	head, err := json.Marshal(peekedHead{
-		Sequence: m.Sequence, ID: m.ID, Sent: timestamp(m.Sent), Size: len(m.Payload), Labels: tags,
+		Sequence: m.Sequence, ID: m.ID, Sent: timestamp(m.Sent), Size: len(m.Payload), MessageTags: tags,
 		State: m.State, Until: timestampOrNil(m.Until), Due: timestampOrNil(m.Due), Dead: newDeadItem(m.Dead),
 	})
 	if err != nil {

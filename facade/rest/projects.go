@@ -122,7 +122,7 @@ func (a *projectAPI) createProject(c *middleware.Call) error {
 	if err := a.tenants.Create(c.Context(), p); err != nil {
 		return projectError(err)
 	}
-	noteProject(c, nil, p)
+	recordProject(c, nil, p)
 	item := newProjectItem(p)
 	if withKey {
 		key, err := a.createFirstKey(c, p)
@@ -165,7 +165,7 @@ func (a *projectAPI) changeProject(c *middleware.Call) error {
 	if err != nil {
 		return projectError(err)
 	}
-	noteProject(c, before, p)
+	recordProject(c, before, p)
 	return c.JSON(http.StatusOK, newProjectItem(p))
 }
 

@@ -51,6 +51,6 @@ func (a *projectAPI) changeState(c *middleware.Call, change func(context.Context
 	if err != nil {
 		return projectError(err)
 	}
-	noteProject(c, projectFields(before), p)
+	recordProject(c, projectFields(before), p)
 	return c.JSON(http.StatusOK, newProjectItem(p))
 }

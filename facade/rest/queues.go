@@ -22,7 +22,7 @@ func (a *queueAPI) createQueue(c *middleware.Call) error {
 	if err != nil {
 		return err
 	}
-	c.NoteObject(created.Ref.Queue)
+	c.RecordObject(created.Ref.Queue)
 	return c.JSON(http.StatusCreated, createdQueue{ID: created.Ref.Queue, Name: created.Name})
 }
 

@@ -24,7 +24,7 @@ func (a *messageAPI) redriveDeadLetters(c *middleware.Call) error {
 		c.Info.Object.Destination = string(c.Queue.Queue)
 	}
 	if group != "" {
-		c.NoteObject(c.Queue.Queue, group)
+		c.RecordObject(c.Queue.Queue, group)
 	}
 	job, err := a.workbench.Redrive(c.Context(), domain.GroupRef{QueueRef: c.Queue, Group: group}, req)
 	if err != nil {
@@ -46,7 +46,7 @@ func parseRedrive(c *middleware.Call) (group domain.GroupID, req domain.Redrive,
 		{"target", decode.Into(&req.Target, decode.Text)},
 		{"queue_id", decode.Into(&req.Other, c.ReadQueueID)},
 		{"sequences", decode.Into(&req.Sequences, parseSequences)},
-		{"labels", decode.Into(&req.Search.Labels, parseMessageTags)},
+		{"labels", decode.Into(&req.Search.MessageTags, parseMessageTags)},
 		{"attributes", decode.Into(&req.Search.Attributes, parseAttributes)},
 		{"text", decode.Into(&req.Search.Text, decode.Text)},
 		{"filter", decode.Into(&req.Search.Filter, decode.Text)},

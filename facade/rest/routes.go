@@ -143,7 +143,7 @@ func (a *Adapter) managementRoutes() []middleware.Route {
 		group   = queue + "/groups/{group}"
 	)
 	noLocator, noFilterTests, noTriage := a.messages.locator == nil, a.messages.filterTests == nil, a.messages.triage == nil
-	noFigures, noSQS := a.monitoring.figures == nil, a.queues.sqs == nil
+	noFigures, noSQS := a.monitoring.stats == nil, a.queues.sqs == nil
 	return []middleware.Route{
 		{Method: patch, Pattern: queue, Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: a.queues.updateQueue},
 		{Method: patch, Pattern: group, Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: a.queues.updateGroup},
@@ -180,7 +180,7 @@ func (a *Adapter) managementRoutes() []middleware.Route {
 func (a *Adapter) eventRoutes() []middleware.Route {
 	return []middleware.Route{{
 		Method: get, Pattern: "/v2/{project}/events", Needs: tenancy.Observe, QueueScoped: true, Class: middleware.Streams, MaxBody: middleware.NoBody,
-		Disabled: a.monitoring.figures == nil, Handler: a.monitoring.streamEvents,
+		Disabled: a.monitoring.stats == nil, Handler: a.monitoring.streamEvents,
 	}}
 }
 

@@ -39,7 +39,7 @@ func (a *queueAPI) seekGroup(c *middleware.Call) error {
 		return err
 	}
 	if !dryRun {
-		c.NoteChange("position", strconv.FormatUint(m.From, 10), strconv.FormatUint(m.To, 10))
+		c.RecordChange("position", strconv.FormatUint(m.From, 10), strconv.FormatUint(m.To, 10))
 	}
 	return c.JSON(http.StatusOK, seekResult{
 		DryRun: dryRun, From: m.From, To: m.To, Skipped: m.Skipped, Repeated: m.Repeated, Exact: m.Exact,
@@ -61,7 +61,7 @@ func parsePosition(r *strictjson.Reader, name string) (p domain.Position, err er
 // checkSeek checks a seek of the call's group.
 func (a *queueAPI) checkSeek(c *middleware.Call, to domain.Position) error {
 	g, err := groupToCheck(c, a.targets, c.Group.Group)
-	switch selective := g.Routing.Filter != "" || len(g.Labels) > 0; {
+	switch selective := g.Routing.Filter != "" || len(g.MessageTags) > 0; {
 	case err != nil:
 		return err
 	case g.Routing.Target != nil: // the target receives the old messages again

@@ -87,7 +87,7 @@ func parseMessage(r *strictjson.Reader) (m domain.Message, size int, err error) 
 		case "attributes":
 			attributes, n, err = parseMessageAttributes(r)
 		case "tags":
-			m.Labels, err = parseMessageTags(r, names[i])
+			m.MessageTags, err = parseMessageTags(r, names[i])
 		case "group_key":
 			m.GroupKey, err = parseGroupKey(r)
 		default:
@@ -106,7 +106,7 @@ func parseMessage(r *strictjson.Reader) (m domain.Message, size int, err error) 
 	if body == nil {
 		return domain.Message{}, 0, errcode.Errorf(errcode.BadFields, "a message has no body")
 	}
-	m.Payload = payload(body, attributes, m.GroupKey, m.Labels)
+	m.Payload = payload(body, attributes, m.GroupKey, m.MessageTags)
 	return m, size, nil
 }
 

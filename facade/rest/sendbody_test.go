@@ -23,7 +23,7 @@ func TestSendBodiesAreAssembledVerbatim(t *testing.T) {
 		"both spellings of clients": {
 			`{"return_id":true,"messages":[{"body":"hello <b>&","attributes":{"a":"v","n":1},"tags":["t1","t2"],"delay_time":6000.9},{"body":{"foo":"test02"}}]}` + "\n",
 			sendRequest{returnIDs: true, messages: []domain.Message{
-				{Payload: []byte(`{"body":"hello <b>&","attributes":{"a":"v","n":1},"tags":["t1","t2"]}`), Labels: []string{"t1", "t2"}, Delay: 6 * time.Second},
+				{Payload: []byte(`{"body":"hello <b>&","attributes":{"a":"v","n":1},"tags":["t1","t2"]}`), MessageTags: []string{"t1", "t2"}, Delay: 6 * time.Second},
 				{Payload: []byte(`{"body":{"foo":"test02"}}`)},
 			}},
 		},
@@ -45,7 +45,7 @@ func TestSendBodiesAreAssembledVerbatim(t *testing.T) {
 		},
 		"labels count once": {
 			`{"messages":[{"body":0,"tags":["b","a","b","c","a"]}]}`,
-			sendRequest{messages: []domain.Message{{Payload: []byte(`{"body":0,"tags":["b","a","c"]}`), Labels: []string{"b", "a", "c"}}}},
+			sendRequest{messages: []domain.Message{{Payload: []byte(`{"body":0,"tags":["b","a","c"]}`), MessageTags: []string{"b", "a", "c"}}}},
 		},
 		"no labels": {
 			`{"messages":[{"body":"","tags":[],"delay_time":-0.5,"attributes":{}}]}`,
@@ -104,11 +104,11 @@ func TestInvalidSendBodiesAreRejected(t *testing.T) {
 		one(`"delay_time":-1e400`):          errcode.BadRequest,
 		many(0):                             errcode.BadRequest,
 		many(11):                            errcode.BadRequest,
-		one(`"tags":[""]`):                  errcode.BadLabel,
-		one(`"tags":["a b"]`):               errcode.BadLabel,
-		one(`"tags":["é"]`):                 errcode.BadLabel,
-		one(`"tags":["` + strings.Repeat("x", 65) + `"]`): errcode.BadLabel,
-		one(`"tags":["a","b","c","d"]`):                   errcode.BadLabel,
+		one(`"tags":[""]`):                  errcode.BadMessageTag,
+		one(`"tags":["a b"]`):               errcode.BadMessageTag,
+		one(`"tags":["é"]`):                 errcode.BadMessageTag,
+		one(`"tags":["` + strings.Repeat("x", 65) + `"]`): errcode.BadMessageTag,
+		one(`"tags":["a","b","c","d"]`):                   errcode.BadMessageTag,
 	} {
 		_, err := parseSend([]byte(body))
 		if codeOf(err) != want {
@@ -190,7 +190,7 @@ func FuzzParseSend(f *testing.F) {
 			if !bytes.Equal(got["body"], sent.Body) || !bytes.Equal(got["attributes"], sent.Attributes) {
 				t.Fatalf("payload %q of %q", m.Payload, body)
 			}
-			if m.Delay < 0 || m.Delay > domain.MaxDelay || len(m.Labels) > domain.MaxLabels || len(m.Labels) > len(sent.Tags) {
+			if m.Delay < 0 || m.Delay > domain.MaxDelay || len(m.MessageTags) > domain.MaxMessageTags || len(m.MessageTags) > len(sent.Tags) {
 				t.Fatalf("message %+v", m)
 			}
 			if bare := stripMessageTags(m.Payload); !bytes.Equal(bare, payload(sent.Body, sent.Attributes, m.GroupKey, nil)) {

@@ -85,7 +85,7 @@ func (o *Ops) Deliver(c *middleware.Call, rec domain.Receive, write func([]domai
 	}
 	delivered = err == nil || errors.Is(err, http.ErrNotSupported)
 	if !delivered {
-		c.Info.NoteUndelivered(err)
+		c.Info.RecordUndelivered(err)
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ func (o *Ops) Purge(c *middleware.Call, p domain.Purge) (int64, error) {
 	}
 	c.Info.DryRun, c.Info.Object.Source = p.DryRun, string(p.Source)
 	if p.Group != "" {
-		c.NoteObject(c.Queue.Queue, p.Group)
+		c.RecordObject(c.Queue.Queue, p.Group)
 	}
 	n, err := o.Workbench.Purge(c.Context(), c.Queue, p)
 	if err == nil && !p.DryRun {
@@ -40,10 +40,10 @@ func (o *Ops) CancelJob(c *middleware.Call, ref domain.QueueRef, id domain.JobID
 	if err != nil {
 		return job, err
 	}
-	if c.NoteObject(job.Group.Queue); job.Group.Group != "" {
-		c.NoteObject(job.Group.Queue, job.Group.Group)
+	if c.RecordObject(job.Group.Queue); job.Group.Group != "" {
+		c.RecordObject(job.Group.Queue, job.Group.Group)
 	}
-	c.NoteChange("jobs."+string(id), "", string(job.State))
+	c.RecordChange("jobs."+string(id), "", string(job.State))
 	return job, nil
 }
 

@@ -46,8 +46,8 @@ func (r rule) normalize(name, value string) (string, error) {
 	if value == "" {
 		return "", nil
 	}
-	if most := cmp.Or(r.maxBytes, maxAttribute); len(value) > most {
-		return "", Invalid(name, "must have at most %d bytes", most)
+	if limit := cmp.Or(r.maxBytes, maxAttribute); len(value) > limit {
+		return "", Invalid(name, "must have at most %d bytes", limit)
 	}
 	if sqs.CheckBody(value) != nil {
 		return "", Invalid(name, "must be UTF-8 without control characters")

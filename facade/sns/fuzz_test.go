@@ -31,14 +31,14 @@ var parsers = map[string]func(Form) error{
 	},
 }
 
-func checkAllocation(t *testing.T, what string, most int, run func()) {
+func checkAllocation(t *testing.T, what string, limit int, run func()) {
 	t.Helper()
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	run()
 	runtime.ReadMemStats(&after)
-	if got := after.TotalAlloc - before.TotalAlloc; got > uint64(most) {
-		t.Fatalf("%s: %d bytes allocated, want at most %d", what, got, most)
+	if got := after.TotalAlloc - before.TotalAlloc; got > uint64(limit) {
+		t.Fatalf("%s: %d bytes allocated, want at most %d", what, got, limit)
 	}
 }
 

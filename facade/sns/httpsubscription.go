@@ -78,7 +78,7 @@ func (s Subscription) Expired(now time.Time) bool {
 // Renewed returns a copy that is pending for the full time. base is the scheme and host of the service.
 func (s Subscription) Renewed(base string, now time.Time) Subscription {
 	next := s.WithFailure(nil)
-	next[pending], next[pendingUntil], next[baseURL] = "true", strconv.FormatInt(now.Add(domain.ConfirmationLife).Unix(), 10), base
+	next[pending], next[pendingUntil], next[baseURL] = "true", strconv.FormatInt(now.Add(domain.ConfirmationTTL).Unix(), 10), base
 	return next
 }
 

@@ -80,10 +80,10 @@ func (r Request) Write(w http.ResponseWriter, result any, requestID string) erro
 		}
 		return r.write(w, http.StatusOK, result)
 	}
-	return writeXML(w, http.StatusOK, xmlAnswer{namespaceOf(r.Version), r.Action, result, requestID})
+	return writeXML(w, http.StatusOK, xmlResponse{namespaceOf(r.Version), r.Action, result, requestID})
 }
 
-type xmlAnswer struct {
+type xmlResponse struct {
 	namespace string
 	action    string
 	result    any
@@ -91,7 +91,7 @@ type xmlAnswer struct {
 }
 
 // MarshalXML implements xml.Marshaler: the names of elements come of the action.
-func (a xmlAnswer) MarshalXML(e *xml.Encoder, _ xml.StartElement) error {
+func (a xmlResponse) MarshalXML(e *xml.Encoder, _ xml.StartElement) error {
 	root := xml.StartElement{Name: xml.Name{Local: a.action + "Response"}, Attr: []xml.Attr{{Name: xml.Name{Local: "xmlns"}, Value: a.namespace}}}
 	if err := e.EncodeToken(root); err != nil {
 		return err

@@ -2,7 +2,7 @@ package sqs
 
 import "strings"
 
-const mostEntries = 10
+const maxEntries = 10
 
 func isEntryID(id string) bool {
 	return id != "" && len(id) <= 80 && !strings.ContainsFunc(id, func(r rune) bool {
@@ -15,7 +15,7 @@ func CheckBatch[T any](all []T, id func(T) string) error {
 	if len(all) == 0 {
 		return Errorf(EmptyBatchRequest, "There should be at least one entry in the request.")
 	}
-	if len(all) > mostEntries {
+	if len(all) > maxEntries {
 		return tooManyEntries(len(all))
 	}
 	seen := make(map[string]bool)
@@ -33,7 +33,7 @@ func CheckBatch[T any](all []T, id func(T) string) error {
 }
 
 func tooManyEntries(n int) error {
-	return Errorf(TooManyEntriesInBatch, "Maximum number of entries per request are %d. You have sent %d.", mostEntries, n)
+	return Errorf(TooManyEntriesInBatch, "Maximum number of entries per request are %d. You have sent %d.", maxEntries, n)
 }
 
 // Fail is the answer for an entry of a batch.
@@ -51,12 +51,12 @@ func (in ReceiveInput) Wait(a Attributes) (int, error) {
 }
 
 // Within returns a number of a request, or the usual one if it is not given.
-func (n *Int) Within(name string, least, most, usual int) (int, error) {
+func (n *Int) Within(name string, least, limit, usual int) (int, error) {
 	if n == nil {
 		return usual, nil
 	}
-	if int(*n) < least || int(*n) > most {
-		return 0, Errorf(InvalidParameterValue, "Value %d for parameter %s is invalid. Reason: Must be between %d and %d, if provided.", *n, name, least, most)
+	if int(*n) < least || int(*n) > limit {
+		return 0, Errorf(InvalidParameterValue, "Value %d for parameter %s is invalid. Reason: Must be between %d and %d, if provided.", *n, name, least, limit)
 	}
 	return int(*n), nil
 }

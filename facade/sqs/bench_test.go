@@ -14,7 +14,7 @@ func BenchmarkCycle(b *testing.B) {
 		"text": strings.Repeat("x", 1024), "json": strings.Repeat(`{"customer":"Example Ltd","n":1}`, 32),
 	} {
 		var sends, deletes []map[string]string
-		for i := range mostEntries {
+		for i := range maxEntries {
 			sends = append(sends, map[string]string{"Id": strconv.Itoa(i), "MessageBody": body})
 			deletes = append(deletes, map[string]string{"Id": strconv.Itoa(i), "ReceiptHandle": strings.Repeat("h", 172)})
 		}

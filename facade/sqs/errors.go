@@ -126,23 +126,23 @@ func (r Request) WriteError(w http.ResponseWriter, e *Error, requestID string) e
 	if e.Kind == QueueDoesNotExist {
 		text = "The specified queue does not exist for this wsdl version."
 	}
-	answer := xmlError{Namespace: namespaceOf(r.Version), Type: e.fault(), Code: e.Code, Message: text, RequestID: requestID}
+	response := xmlError{Namespace: namespaceOf(r.Version), Type: e.fault(), Code: e.Code, Message: text, RequestID: requestID}
 	if r.Action != "DeleteMessageBatch" && r.Action != "ChangeMessageVisibilityBatch" { // whose errors lack it
-		answer.Detail = new(string)
+		response.Detail = new(string)
 	}
-	return writeXML(w, e.Status, answer)
+	return writeXML(w, e.Status, response)
 }
 
-func (r Request) write(w http.ResponseWriter, status int, answer any) error {
-	text, err := marshal(answer)
+func (r Request) write(w http.ResponseWriter, status int, response any) error {
+	text, err := marshal(response)
 	if err != nil {
 		return err
 	}
 	return send(w, status, "application/x-amz-json-1.0", text)
 }
 
-func writeXML(w http.ResponseWriter, status int, answer any) error {
-	text, err := xml.Marshal(answer)
+func writeXML(w http.ResponseWriter, status int, response any) error {
+	text, err := xml.Marshal(response)
 	if err != nil {
 		return err
 	}

@@ -91,7 +91,7 @@ func readHandle(r *strictjson.Reader) (in HandleInput, err error) {
 
 func readHandles(r *strictjson.Reader) (in BatchInput[HandleInput], err error) {
 	err = readMembers(r, member{"QueueUrl", &in.QueueURL}, member{"Entries", func() error {
-		in.Entries = make([]HandleInput, 0, mostEntries)
+		in.Entries = make([]HandleInput, 0, maxEntries)
 		return r.Array("Entries", func(int) error {
 			entry, err := readHandle(r)
 			in.Entries = append(in.Entries, entry)

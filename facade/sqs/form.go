@@ -76,7 +76,7 @@ func structured(entry string, form url.Values) (map[string]any, error) {
 			out[m.member] = all
 			continue
 		}
-		if len(numbers) > mostEntries {
+		if len(numbers) > maxEntries {
 			return nil, tooManyEntries(len(numbers))
 		}
 		var entries []any

@@ -65,7 +65,7 @@ func checkJSONLimits(action string, text []byte) error {
 		}
 	}
 	switch {
-	case entries > mostEntries && strings.HasSuffix(action, "Batch"):
+	case entries > maxEntries && strings.HasSuffix(action, "Batch"):
 		return tooManyEntries(entries)
 	case values > maxValues:
 		return errTooManyValues
@@ -93,12 +93,12 @@ func stringEnd(text []byte, start int) int {
 
 // checkAttributeSize rejects an attribute value above its limit, unless it is no longer than the stored value.
 func checkAttributeSize(name, value, stored string) error {
-	most := maxAttribute
+	limit := maxAttribute
 	if name == Policy || name == RedriveAllowPolicy {
-		most = maxPolicy
+		limit = maxPolicy
 	}
-	if len(value) > max(most, len(stored)) {
-		return Errorf(InvalidAttributeValue, "Invalid value for the parameter %s. Reason: Must have at most %d bytes.", name, most)
+	if len(value) > max(limit, len(stored)) {
+		return Errorf(InvalidAttributeValue, "Invalid value for the parameter %s. Reason: Must have at most %d bytes.", name, limit)
 	}
 	return nil
 }

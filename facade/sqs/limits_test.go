@@ -67,8 +67,8 @@ func fuzzDecoder(f *testing.F, isJSON bool, seeds [][3]string) {
 				}
 			}
 			runtime.ReadMemStats(&after)
-			if got, most := after.TotalAlloc-before.TotalAlloc, uint64(4*len(body)+2<<20); got > most {
-				t.Fatalf("%T: %d bytes allocated for a body of %d bytes, want at most %d", in, got, len(body), most)
+			if got, limit := after.TotalAlloc-before.TotalAlloc, uint64(4*len(body)+2<<20); got > limit {
+				t.Fatalf("%T: %d bytes allocated for a body of %d bytes, want at most %d", in, got, len(body), limit)
 			}
 		}
 	})
@@ -107,11 +107,11 @@ func FuzzForms(f *testing.F) {
 func TestLargestBatchDecodesAlikeInBothProtocols(t *testing.T) {
 	var want SendBatch
 	form := "Action=SendMessageBatch"
-	for i := 1; i <= mostEntries+1; i++ {
+	for i := 1; i <= maxEntries+1; i++ {
 		delay, prefix := Int(i), fmt.Sprintf("&SendMessageBatchRequestEntry.%d.", i)
 		entry := SendInput{ID: "a", MessageBody: `[,"\`, DelaySeconds: &delay, MessageGroupID: text("g"), MessageAttributes: MessageAttributes{}}
 		form += fmt.Sprintf(`%[1]sId=a%[1]sMessageBody=[,"\%[1]sDelaySeconds=%[2]d%[1]sMessageGroupId=g`, prefix, i)
-		for n := range mostAttributes {
+		for n := range maxAttributes {
 			entry.MessageAttributes[fmt.Sprint(n)] = MessageAttribute{DataType: "Binary", BinaryValue: []byte("abc")}
 			form += fmt.Sprintf("%[1]sName=%[2]d%[1]sValue.DataType=Binary%[1]sValue.BinaryValue=YWJj", fmt.Sprintf("%sMessageAttribute.%d.", prefix, n+1), n)
 		}
@@ -123,7 +123,7 @@ func TestLargestBatchDecodesAlikeInBothProtocols(t *testing.T) {
 		for isJSON, body := range map[bool][]byte{true: asJSON, false: []byte(form)} {
 			var got SendBatch
 			err := decodeBody(isJSON, body, &got)
-			if i > mostEntries {
+			if i > maxEntries {
 				if err == nil || !strings.Contains(err.Error(), "You have sent 11.") {
 					t.Errorf("JSON %v, 11 entries: got %v", isJSON, err)
 				}

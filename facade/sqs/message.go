@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	mostAttributes = 10
-	longestName    = 256
+	maxAttributes = 10
+	longestName   = 256
 	// TraceHeader is the only system attribute that a message can be sent with.
 	TraceHeader = "AWSTraceHeader"
 )
@@ -46,8 +46,8 @@ func forbiddenInXML(r rune) bool {
 
 // Check returns what is wrong with the attributes of a message.
 func (a MessageAttributes) Check() error {
-	if len(a) > mostAttributes {
-		return Errorf(InvalidParameterValue, "Number of message attributes [%d] exceeds the allowed maximum [%d].", len(a), mostAttributes)
+	if len(a) > maxAttributes {
+		return Errorf(InvalidParameterValue, "Number of message attributes [%d] exceeds the allowed maximum [%d].", len(a), maxAttributes)
 	}
 	for name, one := range a {
 		if err := checkAttributeName(name); err != nil {

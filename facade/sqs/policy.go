@@ -40,7 +40,7 @@ type statement struct {
 	Resource  any    `json:"Resource"`
 }
 
-const mostActions = 7
+const maxActions = 7
 
 // AddPermission returns the policy with one more statement. arn names a queue or an SNS topic.
 func (a Attributes) AddPermission(arn string, in PermissionInput) (string, error) {
@@ -58,8 +58,8 @@ func (a Attributes) AddPermission(arn string, in PermissionInput) (string, error
 	switch {
 	case in.Label == "" || len(in.Accounts) == 0 || len(in.Actions) == 0:
 		return "", Errorf(MissingParameter, "The request must contain the parameters Label, AWSAccountIds and Actions.")
-	case service == "SQS" && len(in.Actions) > mostActions:
-		return "", Errorf(OverLimit, "%d Actions were found, maximum allowed is %d.", len(in.Actions), mostActions)
+	case service == "SQS" && len(in.Actions) > maxActions:
+		return "", Errorf(OverLimit, "%d Actions were found, maximum allowed is %d.", len(in.Actions), maxActions)
 	case p.find(in.Label) >= 0:
 		return "", Errorf(InvalidParameterValue, "Value %s for parameter Label is invalid. Reason: Already exists.", in.Label)
 	}

@@ -45,8 +45,8 @@ func (a Attributes) Accept(in SendInput) (c Content, delay time.Duration, err er
 	if err := in.MessageAttributes.Check(); err != nil {
 		return c, 0, err
 	}
-	if most := a.Number(MaximumMessageSize); in.size() > most {
-		return c, 0, Errorf(InvalidParameterValue, tooLong+" Reason: Message must be shorter than %d bytes.", most)
+	if limit := a.Number(MaximumMessageSize); in.size() > limit {
+		return c, 0, Errorf(InvalidParameterValue, tooLong+" Reason: Message must be shorter than %d bytes.", limit)
 	}
 	c = Content{Body: in.MessageBody, Attributes: in.MessageAttributes}
 	for _, id := range []struct {

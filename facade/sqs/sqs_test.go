@@ -282,9 +282,9 @@ func TestAnyTextIsStoredAndAnsweredAsItCame(t *testing.T) {
 		if d := cmp.Diff(c, back); err != nil || d != "" {
 			t.Fatalf("%s is read otherwise (%v, -want +got):\n%s", payload, err, d)
 		}
-		answer := ReceivedMessages{Messages: []ReceivedMessage{{Body: c.Body, MessageAttributes: c.Attributes}}}
+		response := ReceivedMessages{Messages: []ReceivedMessage{{Body: c.Body, MessageAttributes: c.Attributes}}}
 		w := httptest.NewRecorder()
-		if err := (Request{Action: "ReceiveMessage"}).Write(w, answer, "id"); err != nil {
+		if err := (Request{Action: "ReceiveMessage"}).Write(w, response, "id"); err != nil {
 			t.Fatal(err)
 		}
 		var got struct {

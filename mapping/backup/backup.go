@@ -28,7 +28,7 @@ const (
 type Stream struct {
 	Config                       jetstream.StreamConfig
 	First, Last, Messages, Bytes uint64
-	Begun, Created               time.Time
+	Started, Created             time.Time
 	Exact                        Exact
 }
 
@@ -37,9 +37,9 @@ type ReadJobs func(ctx context.Context, skip map[domain.JobID]bool) (map[domain.
 
 // Run is the state of one running backup of a project.
 type Run struct {
-	*coordinator.Homes
+	*coordinator.Manager
 	readJobs ReadJobs
-	take     func(stream string, anew bool, all []jsclient.Message) error
+	take     func(stream string, restart bool, all []jsclient.Message) error
 	last     map[string]uint64  // the last sequence read, by stream
 	copied   map[string]*Stream // metadata of the copied streams, by name
 	gone     map[string]bool    // queue streams that were deleted during the backup
@@ -54,8 +54,8 @@ type Run struct {
 }
 
 // NewRun prepares one call of Full or Changes. take receives the messages; see mapping.TakeMessages.
-func NewRun(h *coordinator.Homes, jobs ReadJobs, take func(string, bool, []jsclient.Message) error) *Run {
-	return &Run{Homes: h, readJobs: jobs, take: take, last: make(map[string]uint64), copied: make(map[string]*Stream), gone: make(map[string]bool)}
+func NewRun(h *coordinator.Manager, jobs ReadJobs, take func(string, bool, []jsclient.Message) error) *Run {
+	return &Run{Manager: h, readJobs: jobs, take: take, last: make(map[string]uint64), copied: make(map[string]*Stream), gone: make(map[string]bool)}
 }
 
 // Full copies the whole project, except each queue stream's messages up to the sequence in have.
@@ -119,7 +119,7 @@ var (
 	stateStreams = []string{schema.GroupsStream, schema.CtlStream}
 	// sharedStreams hold messages of all queues. They can be large, so later rounds of a backup read only their new
 	// messages.
-	sharedStreams = []string{schema.DelayStream, schema.AsideStream, schema.DeadStream, schema.AuditStream}
+	sharedStreams = []string{schema.DelayStream, schema.SpillStream, schema.DeadStream, schema.AuditStream}
 )
 
 func (c *Run) round(ctx context.Context) (all []Stream, err error) {
@@ -130,7 +130,7 @@ func (c *Run) round(ctx context.Context) (all []Stream, err error) {
 	if err := c.catchUp(ctx); err != nil {
 		return nil, err
 	}
-	if err := c.noteOldJobs(ctx); err != nil {
+	if err := c.recordOldJobs(ctx); err != nil {
 		return nil, err
 	}
 	c.records, c.recordsAsOf = make(map[domain.QueueID]*schema.Record), 0
@@ -160,7 +160,7 @@ func (c *Run) selectQueues() (unread []string) {
 	c.queues = slices.DeleteFunc(c.queues, func(name string) bool {
 		id, number, _ := schema.ParseNumberedStream(name)
 		r := c.records[id]
-		return r != nil && (number < r.Stream.Number || number == r.Stream.Number && r.Stream.Asleep()) // the stream was deleted by hibernation
+		return r != nil && (number < r.Stream.Number || number == r.Stream.Number && r.Stream.Hibernated()) // the stream was deleted by hibernation
 	})
 	listed := make(map[string]bool, len(c.queues))
 	for _, name := range c.queues {

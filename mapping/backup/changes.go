@@ -143,7 +143,7 @@ func (c *Run) continueShared(base map[string]End, infos map[string]*jetstream.St
 		}
 		// First must be read before the journals: a message that was removed later may have a destination that was already read.
 		state := infos[name].State
-		c.copied[name] = &Stream{Begun: now, First: max(state.FirstSeq, 1), Last: last}
+		c.copied[name] = &Stream{Started: now, First: max(state.FirstSeq, 1), Last: last}
 		if then := base[name].Exact; leftovers(then, state) > 0 {
 			exact[name] = then
 		}

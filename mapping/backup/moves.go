@@ -31,10 +31,10 @@ func (c *Run) destinations(ctx context.Context, name string) (next []string, err
 	switch name {
 	case schema.DeadStream:
 		return c.jobDestinations(ctx, func(j schema.Job) bool { return !j.Request.Queued })
-	case schema.AsideStream:
+	case schema.SpillStream:
 		sources = c.queues
 	default:
-		sources, next = []string{name}, []string{schema.AsideStream}
+		sources, next = []string{name}, []string{schema.SpillStream}
 	}
 	var ids []domain.QueueID
 	for _, source := range sources {
@@ -147,8 +147,8 @@ func (c *Run) jobDestinations(ctx context.Context, selected func(schema.Job) boo
 // batch, and the nodes' clocks may differ.
 const jobGracePeriod = time.Minute
 
-// noteOldJobs marks the jobs that can no longer move messages, so that this backup round ignores them.
-func (c *Run) noteOldJobs(ctx context.Context) error {
+// recordOldJobs marks the jobs that can no longer move messages, so that this backup round ignores them.
+func (c *Run) recordOldJobs(ctx context.Context) error {
 	c.oldJobs = make(map[domain.JobID]bool)
 	jobs, err := c.readJobs(ctx, c.oldJobs)
 	for id, j := range jobs {

@@ -29,7 +29,7 @@ func (c *Run) read(ctx context.Context, name string) (missed bool, err error) {
 		return missed, err
 	}
 	if id, isQueue := schema.ParseStreamName(name); isQueue {
-		return c.noteGone(ctx, id, name)
+		return c.recordGone(ctx, id, name)
 	}
 	_, missed = c.copied[name]
 	delete(c.copied, name)
@@ -40,10 +40,10 @@ func streamIsGone(err error) bool {
 	return jsclient.NoStream(err) || store.Has(err, errcode.QueueNotFound)
 }
 
-// noteGone handles a queue stream that disappeared during the backup. If the queue was deleted, the backup drops it. If
+// recordGone handles a queue stream that disappeared during the backup. If the queue was deleted, the backup drops it. If
 // the queue hibernated, the backup keeps the stream, because the copied queue record refers to one. It reports whether
 // the stream may have had messages that the backup lacks.
-func (c *Run) noteGone(ctx context.Context, id domain.QueueID, name string) (missed bool, err error) {
+func (c *Run) recordGone(ctx context.Context, id domain.QueueID, name string) (missed bool, err error) {
 	now, err := c.PresentInfo(ctx, id)
 	switch one := c.copied[name]; {
 	case streamIsGone(err) || store.Unreadable(err):
@@ -63,7 +63,7 @@ func (c *Run) noteGone(ctx context.Context, id domain.QueueID, name string) (mis
 }
 
 func (c *Run) readExisting(ctx context.Context, name string) (missed bool, err error) {
-	begun := time.Now()
+	started := time.Now()
 	info, err := c.Info(ctx, name, nil)
 	if err != nil {
 		return false, err
@@ -80,7 +80,7 @@ func (c *Run) readExisting(ctx context.Context, name string) (missed bool, err e
 	}
 	one := c.copied[name]
 	if one == nil {
-		one = &Stream{Begun: begun, First: max(info.State.FirstSeq, 1)}
+		one = &Stream{Started: started, First: max(info.State.FirstSeq, 1)}
 		c.copied[name] = one
 	}
 	one.Config, one.Created, one.Messages, one.Bytes = info.Config, info.Created, info.State.Msgs, info.State.Bytes
@@ -93,7 +93,7 @@ func (c *Run) readExisting(ctx context.Context, name string) (missed bool, err e
 	default:
 		var gapEnd uint64
 		if gapEnd, err = c.readMessages(ctx, name, info.State); err != nil {
-			return false, err // one.Last stays, so that noteGone does not take the copy for complete
+			return false, err // one.Last stays, so that recordGone does not take the copy for complete
 		}
 		one.Last, missed = max(one.Last, info.State.LastSeq), gapEnd > 0
 		if isQueue { // readers treat a gap inside a queue as corruption

@@ -73,7 +73,7 @@ func (h *queueHistory) addRecord(id domain.QueueID, r *schema.Record) {
 // usesStream reports whether a queue has a JetStream stream, according to its record r. A queue always records its stream
 // before it stores a message.
 func usesStream(r *schema.Record) bool {
-	return !r.Stream.Asleep() && (r.Stream.Number > 0 || len(r.Stream.Users) > 0)
+	return !r.Stream.Hibernated() && (r.Stream.Number > 0 || len(r.Stream.Users) > 0)
 }
 
 // decodeRecord decodes a queue record. It returns nil if the record is unreadable.

@@ -88,7 +88,7 @@ func (h *groupHistory) addProgress(ctx context.Context) (err error) {
 	}
 	p := h.progress
 	if h.t.inQueue() {
-		h.State, h.Until = progress{p, h.g}.state(seq, schema.SubjectLabels(h.t.message.Subject))
+		h.State, h.Until = progress{p, h.g}.state(seq, schema.SubjectTags(h.t.message.Subject))
 	}
 	if h.Failed = p.View(seq).Failures; h.Failed > 0 {
 		h.LastError = p.Reason
@@ -97,7 +97,7 @@ func (h *groupHistory) addProgress(ctx context.Context) (err error) {
 	switch recorded := p.Message.First.Outcome; {
 	case recorded != "" && (done || h.t.presence != domain.PresenceStored):
 		h.Outcome = recorded
-	case p.Gen == 0 && seq < max(h.g.Start, h.g.Since), h.t.presence == domain.PresenceConsumed && !p.Begun: // the group started after this message
+	case p.Gen == 0 && seq < max(h.g.Start, h.g.Since), h.t.presence == domain.PresenceConsumed && !p.Started: // the group started after this message
 		h.Outcome, h.State = domain.OutcomeSkipped, h.stateOr(domain.Skipped)
 	case h.State == domain.Unwanted && seq >= h.g.Start:
 		h.Outcome = domain.OutcomeFiltered
@@ -143,7 +143,7 @@ func (h *groupHistory) addDeadLetter(ctx context.Context) (err error) {
 	}
 	state := domain.Settled
 	if !dead.Settled(f.Seq) {
-		state, h.Dead, h.DeadSequence = domain.Buried, &letter, f.Seq
+		state, h.Dead, h.DeadSequence = domain.DeadLettered, &letter, f.Seq
 	}
 	if h.t.inQueue() {
 		h.State = state
@@ -228,11 +228,11 @@ func (h *groupHistory) addCopies(ctx context.Context) (err error) {
 // deduce gives a settled message the outcome that the group's counts, dead letters and filter prove, if none is recorded.
 func (h *groupHistory) deduce(ctx context.Context) error {
 	p := h.progress
-	if h.Outcome != domain.OutcomeSettled || !h.t.inQueue() || p.Message.Tally == nil {
+	if h.Outcome != domain.OutcomeSettled || !h.t.inQueue() || p.Message.Counters == nil {
 		return nil
 	}
 	c := proof.Case{
-		Seq: h.t.seq, Tally: *p.Message.Tally, Moved: p.Gen > 0, Origin: h.g.Since, Settled: p.Floor + p.Done,
+		Seq: h.t.seq, Counters: *p.Message.Counters, Moved: p.Gen > 0, Origin: h.g.Since, Settled: p.Floor + p.Done,
 		Consumed: h.t.presence == domain.PresenceConsumed, Routing: h.g.Routing(), NeverSet: h.g.Revision == 0,
 		Selects:       func() (bool, error) { return h.selects(ctx) },
 		HasAllLetters: func() (bool, error) { return h.hasAllLetters(ctx) },
@@ -272,9 +272,9 @@ type progress struct {
 
 // state returns the group's state for a message with the given tags, and its visibility deadline if it is in flight. It
 // does not consider dead letters.
-func (p progress) state(seq uint64, labels []string) (domain.State, time.Time) {
+func (p progress) state(seq uint64, tags []string) (domain.State, time.Time) {
 	switch {
-	case !schema.MatchesLabels(p.g.Labels, p.g.Match, labels):
+	case !schema.MatchesTags(p.g.MessageTags, p.g.Match, tags):
 		return domain.Unwanted, time.Time{}
 	case seq < p.g.Start:
 		return domain.Skipped, time.Time{}

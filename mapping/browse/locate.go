@@ -124,7 +124,7 @@ func (l *locator) findMessage(ctx context.Context) error {
 }
 
 func (l *locator) findInQueue(ctx context.Context) error {
-	v, extent, err := l.s.readableView(ctx, l.q)
+	v, retained, err := l.s.readableView(ctx, l.q)
 	if err != nil {
 		return err
 	}
@@ -138,14 +138,14 @@ func (l *locator) findInQueue(ctx context.Context) error {
 		m, found, err = l.nearCreation(ctx, v)
 	}
 	if found {
-		l.trace.setMessage(m, extent)
+		l.trace.setMessage(m, retained)
 	}
 	return err
 }
 
 // readSource reads the original message from the queue, at the sequence that was requested, or derived from its ID or dead letter.
 func (l *locator) readSource(ctx context.Context) error {
-	v, extent, err := l.s.readableView(ctx, l.q)
+	v, retained, err := l.s.readableView(ctx, l.q)
 	if err != nil || l.trace.seq < v.low || l.trace.seq > v.high {
 		return err
 	}
@@ -154,7 +154,7 @@ func (l *locator) readSource(ctx context.Context) error {
 	switch {
 	case len(got) == 0:
 	case l.id == "" || schema.HasID(got[0], l.id):
-		l.trace.setMessage(got[0], extent)
+		l.trace.setMessage(got[0], retained)
 	default: // a restored queue has reused the sequence for another message
 		l.trace.seq = 0
 	}
@@ -228,29 +228,29 @@ func (l *locator) searchDeadQueue(ctx context.Context, one *domain.GroupHistory)
 
 // readableView returns a view of all messages that a queue still stores, including consumed ones, and the Extent that
 // identifies the consumed ones.
-func (s *Reader) readableView(ctx context.Context, q *store.Queue) (*view, coordinator.Extent, error) {
+func (s *Reader) readableView(ctx context.Context, q *store.Queue) (*view, coordinator.RetainedRange, error) {
 	info, err := s.PresentInfo(ctx, q.Ref.Queue)
 	if err != nil {
-		return nil, coordinator.Extent{}, err
+		return nil, coordinator.RetainedRange{}, err
 	}
 	c, err := s.ContentsOf(ctx, q)
 	if err != nil {
-		return nil, coordinator.Extent{}, err
+		return nil, coordinator.RetainedRange{}, err
 	}
-	extent, first := c.Extent, max(info.State.FirstSeq, 1)
+	retained, first := c.RetainedRange, max(info.State.FirstSeq, 1)
 	v := &view{s: s, q: q, stream: schema.StreamName(q.Ref.Queue), filter: ">", low: first, high: max(info.State.LastSeq, c.Removed), contents: c}
 	v.contents.Removed, v.contents.Copies = min(c.Removed, first-1), c.Copies.Within(1, first-1)
 	if len(v.contents.Copies) > 0 {
 		v.low = v.contents.Copies[0][0]
 	}
-	return v, extent, nil
+	return v, retained, nil
 }
 
 // MessageToTest returns the message for a filter dry run: a stored one, or the caller's sample with the current time,
 // no ID and sequence 0.
 func (s *Reader) MessageToTest(ctx context.Context, q *store.Queue, r *schema.Record, test domain.FilterTest) (filter.Message, error) {
 	if test.Sequence == 0 && test.ID == "" {
-		return filter.Message{Sent: time.Now(), Labels: test.Message.Labels, Payload: test.Message.Payload}, nil
+		return filter.Message{Sent: time.Now(), MessageTags: test.Message.MessageTags, Payload: test.Message.Payload}, nil
 	}
 	l := s.newLocator(q, r, domain.Locate{ID: test.ID}, firstCursor())
 	if test.ID == "" {

@@ -124,7 +124,7 @@ func (s *Reader) narrow(ctx context.Context, v *view, q *store.Queue, g schema.G
 		return err
 	}
 	v.low = max(v.low, p.Floor+1)
-	if source == domain.InFlight && len(p.Views) < coordinator.MostViews {
+	if source == domain.InFlight && len(p.Views) < coordinator.MaxViews {
 		last := uint64(0)
 		if n := len(p.Views); n > 0 {
 			last = p.Views[n-1].Seq
@@ -133,7 +133,7 @@ func (s *Reader) narrow(ctx context.Context, v *view, q *store.Queue, g schema.G
 	}
 	v.describe = func(f jsclient.Message) (domain.Peeked, bool) {
 		m, _ := inQueue(f)
-		m.State, m.Until = progress{p, g}.state(f.Seq, m.Labels)
+		m.State, m.Until = progress{p, g}.state(f.Seq, m.MessageTags)
 		if source == domain.InFlight {
 			return m, m.State == domain.Leased || m.State == domain.Delivered
 		}
@@ -143,12 +143,12 @@ func (s *Reader) narrow(ctx context.Context, v *view, q *store.Queue, g schema.G
 }
 
 func inQueue(f jsclient.Message) (domain.Peeked, bool) {
-	return domain.Peeked{Sequence: f.Seq, ID: schema.IDOf(f), Sent: f.Stored, Payload: f.Payload, Labels: schema.SubjectLabels(f.Subject)}, true
+	return domain.Peeked{Sequence: f.Seq, ID: schema.IDOf(f), Sent: f.Stored, Payload: f.Payload, MessageTags: schema.SubjectTags(f.Subject)}, true
 }
 
 func inDelay(f jsclient.Message) (domain.Peeked, bool) {
 	m, _ := inQueue(f)
-	m.Labels = schema.SubjectLabels(f.Header.Get(schema.HeaderSubject))
+	m.MessageTags = schema.SubjectTags(f.Header.Get(schema.HeaderSubject))
 	if at, err := strconv.ParseInt(f.Header.Get(schema.HeaderDue), 10, 64); err == nil {
 		m.Due = time.UnixMilli(at)
 	}
@@ -158,7 +158,7 @@ func inDelay(f jsclient.Message) (domain.Peeked, bool) {
 // InDead describes a message of the dead-letter stream, and reports whether it is a dead letter.
 func InDead(f jsclient.Message) (domain.Peeked, bool) {
 	m, _ := inQueue(f)
-	m.ID, m.Sent, m.Labels = domain.MessageID(f.Header.Get(schema.HeaderID)), schema.OriginOf(f), schema.LabelsOf(f.Payload)
+	m.ID, m.Sent, m.MessageTags = domain.MessageID(f.Header.Get(schema.HeaderID)), schema.OriginOf(f), schema.TagsOf(f.Payload)
 	letter, ok := schema.DeadLetterOf(f)
 	m.Dead = &letter
 	return m, ok
@@ -197,7 +197,7 @@ func (v *view) limit(newest bool, place uint64) {
 // page scans messages in the requested order until the page is full, the view ends, or a cost limit is reached.
 func (v *view) page(ctx context.Context, p domain.Peek, wanted *filter.Filter) (page domain.Page, err error) {
 	w := &walk{view: v, deadline: time.Now().Add(peekTime)}
-	answer := 0
+	response := 0
 	for !w.over() {
 		batch, err := w.next(ctx, p.Newest, p.Limit-len(page.Messages), p.Search.Empty())
 		if err != nil {
@@ -220,7 +220,7 @@ func (v *view) page(ctx context.Context, p domain.Peek, wanted *filter.Filter) (
 				continue
 			}
 			page.Messages = append(page.Messages, m)
-			if answer += len(m.Payload); len(page.Messages) == p.Limit || answer > peekResponseBytes {
+			if response += len(m.Payload); len(page.Messages) == p.Limit || response > peekResponseBytes {
 				w.done = true
 				break
 			}

@@ -46,8 +46,8 @@ func TestBackwardScanBuffersFewLargeMessages(t *testing.T) {
 	const messages, size = 20, 400 << 10
 	w, payload := &walk{view: &view{low: 1, high: messages}}, make([]byte, size)
 	// Like JetStream, read ends with the message that reaches the byte limit.
-	read := func(_ context.Context, from uint64, most int) (got []jsclient.Message, _ error) {
-		for seq := from; seq <= w.high && len(got) < most && len(got)*size < BatchBytes; seq++ {
+	read := func(_ context.Context, from uint64, limit int) (got []jsclient.Message, _ error) {
+		for seq := from; seq <= w.high && len(got) < limit && len(got)*size < BatchBytes; seq++ {
 			got = append(got, jsclient.Message{Seq: seq, Payload: payload})
 		}
 		return got, nil

@@ -112,7 +112,7 @@ func (s *Reader) redrivenView(ctx context.Context, q *store.Queue, p domain.Peek
 	}
 	v.filter, v.low, v.high = schema.RedrivenFilter(ref), max(info.State.FirstSeq, line.Floor+1), info.State.LastSeq
 	v.describe = func(f jsclient.Message) (domain.Peeked, bool) {
-		m := domain.Peeked{ID: domain.MessageID(f.Header.Get(schema.HeaderID)), Sent: schema.OriginOf(f), Payload: f.Payload, Labels: schema.LabelsOf(f.Payload)}
+		m := domain.Peeked{ID: domain.MessageID(f.Header.Get(schema.HeaderID)), Sent: schema.OriginOf(f), Payload: f.Payload, MessageTags: schema.TagsOf(f.Payload)}
 		m.Sequence = SourceOfRedriven(f)
 		m.State, m.Until = progress{Progress: line}.state(f.Seq, nil)
 		return m, m.State != domain.Settled && (p.Source != domain.InFlight || m.State != domain.Waiting) && inPeekRange(p, m.Sequence, m.Sent)

@@ -16,12 +16,12 @@ type walk struct {
 	deadline        time.Time
 	messages, bytes int
 	window          uint64 // number of sequences that one backward step covers
-	begun, done     bool
+	started, done   bool
 }
 
 func (w *walk) over() bool {
 	return w.done || w.low > w.high || w.messages >= MaxScanned || w.bytes >= peekBytes ||
-		w.begun && time.Now().After(w.deadline)
+		w.started && time.Now().After(w.deadline)
 }
 
 // advance counts a message as scanned, and moves the view's bound past it.
@@ -36,16 +36,16 @@ func (w *walk) advance(f jsclient.Message, newest bool) {
 }
 
 // next reads the next messages in scan order. If a range has none, it advances past that range.
-func (w *walk) next(ctx context.Context, newest bool, most int, all bool) ([]jsclient.Message, error) {
-	w.begun = true
+func (w *walk) next(ctx context.Context, newest bool, limit int, all bool) ([]jsclient.Message, error) {
+	w.started = true
 	if !all {
-		most = BatchMessages
+		limit = BatchMessages
 	}
-	most = min(most, BatchMessages)
+	limit = min(limit, BatchMessages)
 	if newest {
-		return w.readBackward(ctx, most, w.read)
+		return w.readBackward(ctx, limit, w.read)
 	}
-	batch, err := w.read(ctx, w.low, most)
+	batch, err := w.read(ctx, w.low, limit)
 	if len(batch) == 0 {
 		w.low = w.high + 1
 	}
@@ -53,14 +53,14 @@ func (w *walk) next(ctx context.Context, newest bool, most int, all bool) ([]jsc
 }
 
 // read reads messages starting at sequence from, up to the end of the view.
-func (w *walk) read(ctx context.Context, from uint64, most int) ([]jsclient.Message, error) {
-	if copies, err := w.contents.ScanCopies(ctx, from, w.high, most); err != nil || len(copies) > 0 {
+func (w *walk) read(ctx context.Context, from uint64, limit int) ([]jsclient.Message, error) {
+	if copies, err := w.contents.ScanCopies(ctx, from, w.high, limit); err != nil || len(copies) > 0 {
 		return copies, err
 	}
 	if from = max(from, w.contents.Removed+1); from > w.high {
 		return nil, nil
 	}
-	batch, err := w.s.ScanToEnd(ctx, w.stream, w.filter, from, most, BatchBytes)
+	batch, err := w.s.ScanToEnd(ctx, w.stream, w.filter, from, limit, BatchBytes)
 	if jsclient.NoStream(err) {
 		return nil, nil // the stream was just deleted
 	}
@@ -72,9 +72,9 @@ func (w *walk) read(ctx context.Context, from uint64, most int) ([]jsclient.Mess
 
 // readBackward reads the last messages of the view, newest first. JetStream reads only forwards, so this reads a whole window
 // at the end of the view, and widens the next window if it finds few messages.
-func (w *walk) readBackward(ctx context.Context, most int, read func(context.Context, uint64, int) ([]jsclient.Message, error)) ([]jsclient.Message, error) {
+func (w *walk) readBackward(ctx context.Context, limit int, read func(context.Context, uint64, int) ([]jsclient.Message, error)) ([]jsclient.Message, error) {
 	if w.window == 0 {
-		w.window = min(uint64(most), initialScanWindow)
+		w.window = min(uint64(limit), initialScanWindow)
 	}
 	from := w.low
 	if w.high-w.low >= w.window {
@@ -99,13 +99,13 @@ func (w *walk) readBackward(ctx context.Context, most int, read func(context.Con
 			// The window is too large, and only its older part has been read. Retry with a smaller one, because the
 			// newest messages must come first.
 			w.window = max((w.high-from+1)/8, 1)
-			return w.readBackward(ctx, most, read)
+			return w.readBackward(ctx, limit, read)
 		}
 	}
 	if len(batch) == 0 {
 		w.high = from - 1
 	}
-	if len(batch) < most/2 && size < BatchBytes/2 {
+	if len(batch) < limit/2 && size < BatchBytes/2 {
 		w.window = min(2*w.window, maxScanWindow)
 	}
 	slices.Reverse(batch)

@@ -14,7 +14,7 @@ import (
 
 // Reader reads the messages of one project on one node.
 type Reader struct {
-	*coordinator.Homes
+	*coordinator.Manager
 	Node  *coordinator.Node
 	Slots *semaphore.Weighted // limits the filter expressions that requests and jobs compile or evaluate at once
 }
@@ -60,7 +60,7 @@ func (s *Reader) TestRouting(ctx context.Context, group domain.GroupRef, source 
 }
 
 func filterable(m domain.Peeked) filter.Message {
-	f := filter.Message{Sequence: m.Sequence, ID: string(m.ID), Sent: m.Sent, Labels: m.Labels, Payload: m.Payload}
+	f := filter.Message{Sequence: m.Sequence, ID: string(m.ID), Sent: m.Sent, MessageTags: m.MessageTags, Payload: m.Payload}
 	if m.Dead != nil {
 		f.Reason = m.Dead.Reason
 	}

@@ -27,7 +27,7 @@ func (t *trace) inQueue() bool {
 
 // setMessage records that m was found in its queue. The extent e shows whether m is still visible, or has been consumed
 // and awaits deletion.
-func (t *trace) setMessage(m jsclient.Message, e coordinator.Extent) {
+func (t *trace) setMessage(m jsclient.Message, e coordinator.RetainedRange) {
 	t.presence, t.seq, t.message = domain.PresenceStored, m.Seq, m
 	if m.Seq <= e.Removed && !e.Copies.Has(m.Seq) {
 		t.presence = domain.PresenceConsumed
@@ -85,7 +85,7 @@ func (t *trace) filterable() filter.Message {
 	if m == nil || t.inQueue() {
 		return coordinator.Filterable(t.message)
 	}
-	return filter.Message{Sequence: t.seq, ID: string(m.ID), Sent: m.Sent, Labels: m.Labels, Payload: m.Payload}
+	return filter.Message{Sequence: t.seq, ID: string(m.ID), Sent: m.Sent, MessageTags: m.MessageTags, Payload: m.Payload}
 }
 
 // SourceOfRedriven returns the sequence that a redriven message had in its queue, or 0 if that is unknown.

@@ -21,22 +21,22 @@ type Word struct {
 // Whole means all places that one Word covers.
 const Whole = 1<<domain.MaxBatch - 1
 
-// mostNews is how many changes are kept for the other nodes. They get all of them every second, in
+// maxNews is how many changes are kept for the other nodes. They get all of them every second, in
 // one message of about 300 KiB at most.
-const mostNews = 5_000
+const maxNews = 5_000
 
-// Tell notes a change that was made through this node.
-func (m *Memory) Tell(w Word) {
+// Notify notes a change that was made through this node.
+func (m *Memory) Notify(w Word) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	// If a change is lost, the messages count as in flight until their time ends.
-	if !m.change(w) && len(m.news) < mostNews {
+	if !m.change(w) && len(m.news) < maxNews {
 		m.news = append(m.news, w)
 	}
 }
 
-// Hear notes changes that were made through other nodes.
-func (m *Memory) Hear(words []Word) {
+// OnReport notes changes that were made through other nodes.
+func (m *Memory) OnReport(words []Word) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, w := range words {

@@ -11,13 +11,13 @@ import (
 const (
 	// Remembered is for how long an inactive caller is remembered.
 	Remembered = time.Hour
-	// mostOfGroup and most are how many callers are remembered. Who was active last stays.
-	mostOfGroup = 100
-	most        = 10_000
-	// mostHeldOfGroup and mostHeld are how many batches in flight are remembered. A group may have
+	// maxOfGroup and most are how many callers are remembered. Who was active last stays.
+	maxOfGroup = 100
+	most       = 10_000
+	// maxHeldOfGroup and maxHeld are how many batches in flight are remembered. A group may have
 	// at most 10,000 messages in flight.
-	mostHeldOfGroup = 2_000
-	mostHeld        = 20_000
+	maxHeldOfGroup = 2_000
+	maxHeld        = 20_000
 )
 
 // Memory is what one node remembers. Use New.
@@ -122,7 +122,7 @@ func (m *Memory) meet(ref domain.GroupRef, by domain.Caller, now time.Time) *cal
 		m.recent.MoveToFront(c.at)
 		return c
 	}
-	if g != nil && len(g.callers) >= mostOfGroup {
+	if g != nil && len(g.callers) >= maxOfGroup {
 		last := g.last()
 		g.lost = last.seen
 		m.drop(last)
@@ -175,7 +175,7 @@ func (m *Memory) drop(c *caller) {
 }
 
 func (m *Memory) hold(batch string, by *caller, n int, now, until time.Time) {
-	if by.group.held >= mostHeldOfGroup || len(m.held) >= mostHeld {
+	if by.group.held >= maxHeldOfGroup || len(m.held) >= maxHeld {
 		by.group.blind = latest(by.group.blind, until)
 		return
 	}

@@ -42,7 +42,7 @@ func TestWhoConsumesIsRememberedForAnHour(t *testing.T) {
 		time.Sleep(time.Second)
 		acked := time.Now()
 		m.Acknowledges(orders, b)
-		m.Tell(Word{Batch: "1", Places: 1})
+		m.Notify(Word{Batch: "1", Places: 1})
 		until := time.UnixMilli(got.Add(30 * time.Second).UnixMilli())
 		wantConsumers(t, m, domain.Consumer{Caller: b, Acked: acked}, domain.Consumer{Caller: a, Polled: got, InFlight: 2, Since: got, Until: until})
 		time.Sleep(30 * time.Second)
@@ -68,8 +68,8 @@ func TestWhatIsSettledElsewhereIsNotInFlight(t *testing.T) {
 		begin := time.Now()
 		hear := func(w Word) {
 			w.Batch = "1"
-			there.Tell(w)
-			here.Hear(there.News())
+			there.Notify(w)
+			here.OnReport(there.News())
 		}
 		hear(Word{Places: 0b101})
 		wantConsumers(t, here, domain.Consumer{Caller: by, Polled: begin, InFlight: 1, Since: begin, Until: begin.Add(30 * time.Second)})
@@ -91,13 +91,13 @@ func TestMemoryHasBounds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := New()
 		waiting := m.Polls(orders, named("waits"))
-		for i := range mostOfGroup {
+		for i := range maxOfGroup {
 			time.Sleep(time.Second)
 			consumes(m, orders, named(strconv.Itoa(i)), "", 0)
 		}
 		got := m.Consumers(orders)
-		if len(got.Consumers) != mostOfGroup || time.Since(got.Since) != time.Duration(mostOfGroup)*time.Second {
-			t.Errorf("%d callers since %v ago, want %d since the one that was forgotten", len(got.Consumers), time.Since(got.Since), mostOfGroup)
+		if len(got.Consumers) != maxOfGroup || time.Since(got.Since) != time.Duration(maxOfGroup)*time.Second {
+			t.Errorf("%d callers since %v ago, want %d since the one that was forgotten", len(got.Consumers), time.Since(got.Since), maxOfGroup)
 		}
 		time.Sleep(time.Second)
 		waiting.Gets("", 0, time.Now())
@@ -106,20 +106,20 @@ func TestMemoryHasBounds(t *testing.T) {
 		}
 		for i := range most {
 			ref := orders
-			ref.Group = domain.GroupID(strconv.Itoa(i / mostOfGroup))
+			ref.Group = domain.GroupID(strconv.Itoa(i / maxOfGroup))
 			consumes(m, ref, named(strconv.Itoa(i)), "", 0)
 		}
 		if n := m.recent.Len(); n != most || len(m.Consumers(orders).Consumers) > 0 {
 			t.Errorf("%d callers are remembered, want %d", n, most)
 		}
 
-		for i := range mostHeldOfGroup + 1 {
+		for i := range maxHeldOfGroup + 1 {
 			if !m.Consumers(orders).Complete {
 				t.Fatalf("%d batches are too many", i)
 			}
 			m.Polls(orders, named("a")).Gets(strconv.Itoa(i), 1, time.Now().Add(30*time.Second))
 		}
-		if got := m.Consumers(orders); got.Complete || got.Consumers[0].InFlight != mostHeldOfGroup {
+		if got := m.Consumers(orders); got.Complete || got.Consumers[0].InFlight != maxHeldOfGroup {
 			t.Errorf("complete is %v with %d in flight", got.Complete, got.Consumers[0].InFlight)
 		}
 		time.Sleep(31 * time.Second)
@@ -171,7 +171,7 @@ func BenchmarkAPollAndItsAcknowledgement(b *testing.B) {
 		batch := strconv.Itoa(i)
 		m.Polls(orders, by).Gets(batch, domain.MaxBatch, until)
 		m.Acknowledges(orders, by)
-		m.Tell(Word{Batch: batch, Places: Whole})
+		m.Notify(Word{Batch: batch, Places: Whole})
 	}
 }
 

@@ -29,16 +29,16 @@ func (g *servedGroup) activity(first uint64) (a Activity) {
 	if g.forwarder != nil {
 		a.FailingSince = g.forwarder.failingSince(time.UnixMilli(now))
 	}
-	if v := g.lines[domain.Redriven]; v != nil {
+	if v := g.buffers[domain.Redriven]; v != nil {
 		v.AddActivity(&a.Activity, now, 0)
 		a.Known, _ = v.KnownFrom(0)
 	}
-	if v := g.lines[domain.Live]; v != nil {
+	if v := g.buffers[domain.Live]; v != nil {
 		v.AddActivity(&a.Activity, now, first)
 		known, _ := v.KnownFrom(first)
 		a.Known, a.Read = a.Known+known, v.ReadFrom()-1
 		k := &g.h.lastKey
-		a.NoNewKeys = v.HasKey(k.Key) && len(k.Runs) > 0 && k.firstUnknown(v.ReadFrom()) > k.last() || v.Ordered() && !v.Keyed() && k.Key == 0
+		a.NoNewKeys = v.HasKey(k.Key) && len(k.Ranges) > 0 && k.firstUnknown(v.ReadFrom()) > k.last() || v.Ordered() && !v.Keyed() && k.Key == 0
 	}
 	return a
 }
@@ -62,12 +62,12 @@ type BlockedKey struct {
 	Kind domain.Kind `json:"kind"`
 }
 
-func (h *Home) listBlocked(r BlockedRequest, respond func(Blocked, error)) {
+func (h *Coordinator) listBlocked(r BlockedRequest, respond func(Blocked, error)) {
 	h.stopIfFenced()
 	g := h.group(r.Group)
 	var out Blocked
 	for kind, first := range map[domain.Kind]uint64{domain.Live: r.First, domain.Redriven: 0} {
-		v := g.lines[kind]
+		v := g.buffers[kind]
 		if v == nil {
 			continue
 		}
@@ -76,7 +76,7 @@ func (h *Home) listBlocked(r BlockedRequest, respond func(Blocked, error)) {
 		}
 		for k := range v.BlockedKeys(time.Now().UnixMilli(), first) {
 			if kind == domain.Live && k.Key == h.lastKey.Key {
-				k.Behind += h.lastKey.Runs.Count(max(v.LastKnown(), k.Seq) + 1)
+				k.Behind += h.lastKey.Ranges.Count(max(v.LastKnown(), k.Seq) + 1)
 			}
 			out.add(BlockedKey{k, kind})
 		}

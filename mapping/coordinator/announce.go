@@ -6,10 +6,10 @@ import (
 )
 
 // newMessages makes all groups check for new messages.
-func (h *Home) newMessages() { h.announce(0) }
+func (h *Coordinator) newMessages() { h.announce(0) }
 
 // announce notifies all groups that messages are stored up to last, which is 0 if unknown.
-func (h *Home) announce(last uint64) {
+func (h *Coordinator) announce(last uint64) {
 	defer h.contain()
 	h.mu.Lock()
 	defer h.unlock()
@@ -22,21 +22,21 @@ func (h *Home) announce(last uint64) {
 	for _, g := range h.groups {
 		if last == 0 {
 			g.newMessages(domain.Live)
-		} else if v := g.lines[domain.Live]; v != nil && last >= v.ReadFrom() {
-			v.noteStoredUpTo(last)
+		} else if v := g.buffers[domain.Live]; v != nil && last >= v.ReadFrom() {
+			v.recordStoredUpTo(last)
 			v.shortRead = false
 			g.newMessages()
 		}
 	}
 }
 
-// TellSent notifies the queue's coordinator, on any node, that messages were stored.
-func (s *Homes) TellSent(queue domain.QueueID) { s.TellStored(queue, nil) }
+// NotifySent notifies the queue's coordinator, on any node, that messages were stored.
+func (s *Manager) NotifySent(queue domain.QueueID) { s.NotifyStored(queue, nil) }
 
-// TellStored is TellSent with the messages. Their sequence saves the coordinator a request for the end of the stream.
-func (s *Homes) TellStored(queue domain.QueueID, out []*store.Outgoing) {
+// NotifyStored is NotifySent with the messages. Their sequence saves the coordinator a request for the end of the stream.
+func (s *Manager) NotifyStored(queue domain.QueueID, out []*store.Outgoing) {
 	last := store.LastSequence(out)
-	if h := s.HomeOf(queue); h != nil {
+	if h := s.CoordinatorOf(queue); h != nil {
 		h.announce(last)
 		return
 	}

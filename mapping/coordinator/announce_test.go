@@ -13,10 +13,10 @@ func TestAnnouncementRereadsOnlyItsLine(t *testing.T) {
 	t.Parallel()
 	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.takeOver(t)
-	h := a.HomeOf(a.q.Ref.Queue)
+	h := a.CoordinatorOf(a.q.Ref.Queue)
 	queue, group := schema.QueueToken(a.q.Ref.Queue), schema.GroupToken(a.group)
 	kinds := [...]domain.Kind{domain.Live, domain.Dead, domain.Redriven}
-	sent := func() { a.TellSent(a.q.Ref.Queue) }
+	sent := func() { a.NotifySent(a.q.Ref.Queue) }
 	for name, row := range map[string]struct {
 		readAgo time.Duration
 		notify  func()
@@ -30,13 +30,13 @@ func TestAnnouncementRereadsOnlyItsLine(t *testing.T) {
 	} {
 		h.mu.Lock()
 		for _, kind := range kinds {
-			h.group(a.group).line(kind).endSeen = time.Now().Add(-row.readAgo)
+			h.group(a.group).buffer(kind).endSeen = time.Now().Add(-row.readAgo)
 		}
 		h.mu.Unlock()
 		row.notify()
 		h.mu.Lock()
 		for i, kind := range kinds {
-			if got := h.group(a.group).line(kind).endSeen.IsZero(); got != row.want[i] {
+			if got := h.group(a.group).buffer(kind).endSeen.IsZero(); got != row.want[i] {
 				t.Errorf("%s: line %v is read again: %t", name, kind, got)
 			}
 		}

@@ -48,7 +48,7 @@ func (c *startChecks) take() (last uint64, due bool) {
 
 // startIfNeeded starts a coordinator in the background if the queue needs one. It only saves time: the leader of the stream checks
 // periodically as well.
-func (s *Homes) startIfNeeded(id domain.QueueID, last uint64) {
+func (s *Manager) startIfNeeded(id domain.QueueID, last uint64) {
 	if q, known := s.KnownQueue(id); known {
 		if r := q.CachedRecord(); r != nil && !NeedsCoordinator(q, r) {
 			return
@@ -60,7 +60,7 @@ func (s *Homes) startIfNeeded(id domain.QueueID, last uint64) {
 	}
 	s.Spawn(panics.Retrying(s.Base, s.Log, "coordinator start", func() {
 		for last, due := c.take(); due; last, due = c.take() {
-			if q, r, err := s.SleptQueue(s.Base, id); err == nil && NeedsCoordinator(q, r) {
+			if q, r, err := s.QueueAndRecord(s.Base, id); err == nil && NeedsCoordinator(q, r) {
 				_, _ = s.SyncRoutes(s.Base, q, r, last)
 			}
 			if !jsclient.Sleep(s.Base, startCheckEvery) {
@@ -72,12 +72,12 @@ func (s *Homes) startIfNeeded(id domain.QueueID, last uint64) {
 
 // removeUnsubscribed removes the messages of a topic without groups. It reads the last sequence before it confirms the
 // record, so every subscription that the record lacks was created after these messages were published.
-func (h *Home) removeUnsubscribed(ctx context.Context) error {
-	if !h.Q.IsTopic() || h.hasBegunGroups() {
+func (h *Coordinator) removeUnsubscribed(ctx context.Context) error {
+	if !h.Q.IsTopic() || h.hasStartedGroups() {
 		return nil
 	}
 	info, err := h.s.StreamInfo(ctx, h.Q.Ref.Queue, nil)
-	if err != nil || info.State.LastSeq <= h.currentExtent().Removed {
+	if err != nil || info.State.LastSeq <= h.currentRetained().Removed {
 		return err
 	}
 	r, err := h.s.FreshRecord(ctx, h.Q)
@@ -95,10 +95,10 @@ func (h *Home) removeUnsubscribed(ctx context.Context) error {
 	return nil
 }
 
-func (h *Home) hasBegunGroups() bool {
+func (h *Coordinator) hasStartedGroups() bool {
 	h.mu.Lock()
 	defer h.unlock()
-	for range h.liveLines {
+	for range h.liveBuffers {
 		return true
 	}
 	return false

@@ -10,7 +10,7 @@ import (
 )
 
 // AwaitMigrated returns when all groups of version 0.1.0 have been migrated.
-func (s *Homes) AwaitMigrated(ctx context.Context) error {
+func (s *Manager) AwaitMigrated(ctx context.Context) error {
 	for !s.migrated.Load() {
 		if !jsclient.Sleep(ctx, jsclient.LongestPause) {
 			return errcode.Errorf(errcode.Unavailable, "consumer groups of an earlier version have not been migrated yet")
@@ -21,7 +21,7 @@ func (s *Homes) AwaitMigrated(ctx context.Context) error {
 
 // CopyJournals passes the pages of all the project's journals to take, and returns the last sequence. Each journal is
 // complete as of some moment after the call began.
-func (s *Homes) CopyJournals(ctx context.Context, take func([]jsclient.Message) error) (last uint64, err error) {
+func (s *Manager) CopyJournals(ctx context.Context, take func([]jsclient.Message) error) (last uint64, err error) {
 	return journal.Export(ctx, s.Project, take)
 }
 
@@ -29,7 +29,7 @@ func (s *Homes) CopyJournals(ctx context.Context, take func([]jsclient.Message) 
 type JournalImport struct{ importer journal.Importer }
 
 // ImportJournal starts the journal of a queue that has none. groups maps old group IDs to new ones.
-func (s *Homes) ImportJournal(queue domain.QueueID, groups map[domain.GroupID]domain.GroupID) *JournalImport {
+func (s *Manager) ImportJournal(queue domain.QueueID, groups map[domain.GroupID]domain.GroupID) *JournalImport {
 	return &JournalImport{*journal.NewImporter(s.Project, queue, s.n.Name(), groups)}
 }
 

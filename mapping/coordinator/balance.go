@@ -44,7 +44,7 @@ func (n *Node) recordLoad(l peer.Load) {
 // Balance spreads coordinators over the nodes, and stops idle ones. It runs until the broker is closed.
 func (n *Node) Balance() {
 	for jsclient.Sleep(n.base, balanceEvery) {
-		all := n.AllHomes()
+		all := n.AllCoordinators()
 		if n.peers != nil {
 			n.peers.AnnounceLoad(peer.Load{Node: n.Name(), Queues: len(all)})
 		}
@@ -57,7 +57,7 @@ func (n *Node) Balance() {
 
 // rebalance hands over at most excess of this node's coordinators, and returns how many. It chooses queues that are polled through
 // another node, because only that node would take over. A queue that has come back stays here until another node starts.
-func (n *Node) rebalance(all []*Home, excess int) (started int) {
+func (n *Node) rebalance(all []*Coordinator, excess int) (started int) {
 	n.mu.Lock()
 	before := n.handedOver
 	n.mu.Unlock()
@@ -65,7 +65,7 @@ func (n *Node) rebalance(all []*Home, excess int) (started int) {
 	for _, i := range rand.Perm(len(all)) {
 		if h := all[i]; before[h.Q.Ref] {
 			handedOver[h.Q.Ref] = true
-		} else if started < excess && h.handOverIf((*Home).yieldToRemotePoll) {
+		} else if started < excess && h.handOverIf((*Coordinator).yieldToRemotePoll) {
 			handedOver[h.Q.Ref] = true
 			started++
 		}
@@ -78,7 +78,7 @@ func (n *Node) rebalance(all []*Home, excess int) (started int) {
 
 // yieldToRemotePoll reports whether a client of another node is waiting for messages, and if so gives that node precedence as the
 // successor. The caller holds h.mu.
-func (h *Home) yieldToRemotePoll() bool {
+func (h *Coordinator) yieldToRemotePoll() bool {
 	for _, g := range h.groups {
 		for _, polls := range g.polls {
 			h.yields = h.yields || slices.ContainsFunc(polls, func(p *poll) bool { return p.request.sender != nil })
@@ -87,8 +87,8 @@ func (h *Home) yieldToRemotePoll() bool {
 	return h.yields
 }
 
-// AllHomes returns the coordinators on this node.
-func (n *Node) AllHomes() (all []*Home) {
+// AllCoordinators returns the coordinators on this node.
+func (n *Node) AllCoordinators() (all []*Coordinator) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, s := range n.projects {
@@ -118,7 +118,7 @@ func (n *Node) excessCoordinators(own int) int {
 }
 
 // hasPolls reports whether a client is waiting for messages. The caller holds h.mu.
-func (h *Home) hasPolls() bool {
+func (h *Coordinator) hasPolls() bool {
 	for _, g := range h.groups {
 		if g.hasPolls() {
 			return true
@@ -128,8 +128,8 @@ func (h *Home) hasPolls() bool {
 }
 
 // stopIfIdle stops a coordinator that has been idle for the given time, unless it has waiting polls or pending work.
-func (h *Home) stopIfIdle(unused time.Duration) {
-	h.handOverIf(func(h *Home) bool {
+func (h *Coordinator) stopIfIdle(unused time.Duration) {
+	h.handOverIf(func(h *Coordinator) bool {
 		return time.Since(h.lastUsed) > unused && !h.hasPolls() && !h.hasPendingWorkLocked()
 	})
 }

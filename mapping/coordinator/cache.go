@@ -42,8 +42,8 @@ func (g *servedGroup) budget() int {
 	return max(min(int(min(groupBudget, ofProject/projectShare)), free/freeShare), 0)
 }
 
-// hasRoom reports whether the result of another read is likely to stay cached.
-func (g *servedGroup) hasRoom() bool { return g.cached < g.budget()/4*3 }
+// hasCapacity reports whether the result of another read is likely to stay cached.
+func (g *servedGroup) hasCapacity() bool { return g.cached < g.budget()/4*3 }
 
 func (g *servedGroup) addCached(bytes int) {
 	g.cached += bytes
@@ -52,7 +52,7 @@ func (g *servedGroup) addCached(bytes int) {
 }
 
 // keepBody caches a message until it is delivered or evicted.
-func (v *bufferedLine) keepBody(b body) {
+func (v *readBuffer) keepBody(b body) {
 	if v.g.memory.ended {
 		return
 	}
@@ -64,14 +64,14 @@ func (v *bufferedLine) keepBody(b body) {
 	}
 }
 
-func (v *bufferedLine) dropBody(seq uint64) {
+func (v *readBuffer) dropBody(seq uint64) {
 	if b, ok := v.bodies[seq]; ok {
 		v.g.addCached(-b.size())
 		delete(v.bodies, seq)
 	}
 }
 
-func (v *bufferedLine) dropBodies() {
+func (v *readBuffer) dropBodies() {
 	for seq := range v.bodies {
 		v.dropBody(seq)
 	}
@@ -80,7 +80,7 @@ func (v *bufferedLine) dropBodies() {
 }
 
 // dropSettledBodies drops messages that were settled, purged or expired while they were cached.
-func (v *bufferedLine) dropSettledBodies() {
+func (v *readBuffer) dropSettledBodies() {
 	for seq := range v.bodies {
 		if !v.Waits(seq) {
 			v.dropBody(seq)
@@ -94,7 +94,7 @@ func (g *servedGroup) evict() {
 	if g.cached <= budget {
 		return
 	}
-	largestFirst := slices.SortedFunc(maps.Values(g.lines), func(a, b *bufferedLine) int { return len(b.bodies) - len(a.bodies) })
+	largestFirst := slices.SortedFunc(maps.Values(g.buffers), func(a, b *readBuffer) int { return len(b.bodies) - len(a.bodies) })
 	for _, v := range largestFirst {
 		v.dropSettledBodies()
 		awaited := len(g.polls[v.pollKind()]) > 0
@@ -103,7 +103,7 @@ func (g *servedGroup) evict() {
 				return
 			}
 			if !awaited || !slices.Contains(v.next, seq) {
-				v.noteEvicted(seq)
+				v.recordEvicted(seq)
 				v.dropBody(seq)
 			}
 		}
@@ -112,7 +112,7 @@ func (g *servedGroup) evict() {
 
 // sweep returns the memory of idle lines to the node. It runs periodically while anything is cached.
 func (g *servedGroup) sweep() {
-	for _, v := range g.lines {
+	for _, v := range g.buffers {
 		if v.delivered || v.reading {
 			v.dropSettledBodies()
 		} else {
@@ -128,14 +128,14 @@ func (g *servedGroup) sweep() {
 // On a standard queue the scan for other group keys runs far ahead of the cache. A second position follows the consumers and
 // reads the same messages again in bulk, which costs much less than reading each by its sequence.
 
-func (v *bufferedLine) noteEvicted(seq uint64) {
+func (v *readBuffer) recordEvicted(seq uint64) {
 	if v.isRoundRobin() && (v.refillFrom == 0 || seq < v.refillFrom) {
 		v.refillFrom = seq
 	}
 }
 
 // startRefill requests one read if evicted messages fit into the cache again.
-func (g *servedGroup) startRefill(v *bufferedLine) {
+func (g *servedGroup) startRefill(v *readBuffer) {
 	if v.refillFrom != 0 && g.cached+max(domain.MaxMessageSize, v.meanSize) < g.budget() {
 		v.wantsRefill = true
 		g.startReading(v)
@@ -144,7 +144,7 @@ func (g *servedGroup) startRefill(v *bufferedLine) {
 
 // refill caches the next evicted messages. Any that the replica lacks are read by sequence when they are due. The caller
 // holds h.mu, which is released during the read.
-func (g *servedGroup) refill(v *bufferedLine) error {
+func (g *servedGroup) refill(v *readBuffer) error {
 	position, from := v.refillFrom, max(v.refillFrom, v.Floor()+1)
 	var got []jsclient.Message
 	err := g.h.withoutLock(func(ctx context.Context) (err error) {

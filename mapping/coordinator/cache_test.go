@@ -14,12 +14,12 @@ import (
 func TestGroupsShareTheNodeBudgetAndReturnIt(t *testing.T) {
 	t.Parallel()
 	n := &Node{}
-	h := newHome(&Homes{Project: &store.Project{}, n: n}, &store.Queue{Queue: domain.Queue{Ref: domain.QueueRef{Queue: domain.NewQueueID()}}})
+	h := newCoordinator(&Manager{Project: &store.Project{}, n: n}, &store.Queue{Queue: domain.Queue{Ref: domain.QueueRef{Queue: domain.NewQueueID()}}})
 	payload := make([]byte, 100_000)
 	h.mu.Lock()
 	for range 3 * nodeBudget / groupBudget {
 		g := h.group(domain.NewGroupID())
-		for v := g.line(domain.Live); v.ReadFrom() < 60; {
+		for v := g.buffer(domain.Live); v.ReadFrom() < 60; {
 			seq := v.ReadFrom()
 			v.Read(seq, 0, true)
 			v.cache([]jsclient.Message{{Seq: seq, Payload: payload}})
@@ -49,7 +49,7 @@ func TestDeliveryContinuesWhenTheNodeBudgetIsUsedUp(t *testing.T) {
 	var got []string
 	for len(got) < len(sent) {
 		got = append(got, a.await(t, 10).bodies()...)
-		a.withLine(func(*bufferedLine) {
+		a.withLine(func(*readBuffer) {
 			if over := a.n.cached.Load() - nodeBudget; over != 0 {
 				t.Errorf("%d bytes are cached beyond the budget", over)
 			}
@@ -67,10 +67,10 @@ func TestEvictedMessagesAreReadAgainInBulk(t *testing.T) {
 	a.n.cached.Add(nodeBudget - freeShare<<20) // leaves 1 MiB for the group
 	a.sendKeyed(t, strings.Repeat("k", 1000), n)
 	a.await(t, 1)
-	a.awaitLine(t, func(v *bufferedLine) bool { return v.ReadFrom() > n })
+	a.awaitLine(t, func(v *readBuffer) bool { return v.ReadFrom() > n })
 	misses := 0
 	for left := n - 1; left > 0; left -= len(a.await(t, 10).Messages) {
-		a.awaitLine(t, func(v *bufferedLine) bool {
+		a.awaitLine(t, func(v *readBuffer) bool {
 			if next := v.Next(time.Now().UnixMilli(), 10); len(v.inMemory(next)) < len(next) {
 				misses++
 			}

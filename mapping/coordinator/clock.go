@@ -12,7 +12,7 @@ func (n *Node) SetClockWrong(wrong bool) {
 	if n.clockWrong.Store(wrong); !wrong {
 		return
 	}
-	for _, h := range n.AllHomes() {
+	for _, h := range n.AllCoordinators() {
 		h.handOverNow()
 	}
 }

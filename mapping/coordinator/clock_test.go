@@ -13,12 +13,12 @@ func TestNodeWithAWrongClockCoordinatesNothing(t *testing.T) {
 	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	ctx := t.Context()
 	a.consume(t, 1, 0)
-	if a.HomeOf(a.q.Ref.Queue) == nil {
+	if a.CoordinatorOf(a.q.Ref.Queue) == nil {
 		t.Fatal("the first node to get a request is not the coordinator")
 	}
 	a.n.SetClockWrong(true)
 	err := testkit.Poll(ctx, func() error {
-		if a.HomeOf(a.q.Ref.Queue) != nil {
+		if a.CoordinatorOf(a.q.Ref.Queue) != nil {
 			return errors.New("the node still coordinates the queue")
 		}
 		return nil
@@ -30,7 +30,7 @@ func TestNodeWithAWrongClockCoordinatesNothing(t *testing.T) {
 		t.Fatalf("a takeover with a wrong clock returned %v", err)
 	}
 	b.consume(t, 1, 0)
-	if b.HomeOf(b.q.Ref.Queue) == nil {
+	if b.CoordinatorOf(b.q.Ref.Queue) == nil {
 		t.Fatal("the other node did not take over")
 	}
 }

@@ -12,16 +12,16 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// reachedAfter is the longest that the API takes to return a batch that it could not send to its client. After that the
+// confirmAfter is the longest that the API takes to return a batch that it could not send to its client. After that the
 // batch has reached the client, and an expired visibility timeout counts as a failed attempt.
-const reachedAfter = time.Second
+const confirmAfter = time.Second
 
 // confirmEvery is how often such batches are confirmed to their coordinators.
 const confirmEvery = 250 * time.Millisecond
 
 // deliveryConfirmer holds the batches that were recently delivered through this node, until it has confirmed them.
 type deliveryConfirmer struct {
-	s *Homes
+	s *Manager
 
 	// mu guards the fields below.
 	mu      sync.Mutex
@@ -35,10 +35,10 @@ type pendingConfirmation struct {
 	at time.Time
 }
 
-// ConfirmReachedLater confirms to the queue's coordinator, within about a second, that a batch has reached its client.
+// ConfirmDeliveryLater confirms to the queue's coordinator, within about a second, that a batch has reached its client.
 // Calling cancel first prevents that.
-func (s *Homes) ConfirmReachedLater(q *store.Queue, b Batch, ackWait time.Duration) (cancel func()) {
-	return s.reached.add(q, b, min(reachedAfter, ackWait/4))
+func (s *Manager) ConfirmDeliveryLater(q *store.Queue, b Batch, ackWait time.Duration) (cancel func()) {
+	return s.confirmer.add(q, b, min(confirmAfter, ackWait/4))
 }
 
 // add adds a batch, and returns a function that removes it.
@@ -88,7 +88,7 @@ func (r *deliveryConfirmer) confirmAll(ctx context.Context) {
 		if node == "" {
 			continue // a local coordinator takes them when it ends
 		}
-		_, _ = callNode(ctx, r.s, q, node, toConfirmReached, r.take(q), "") // after an error, their timeouts count no failure
+		_, _ = callNode(ctx, r.s, q, node, methodConfirmDelivery, r.take(q), "") // after an error, their timeouts count no failure
 	}
 }
 
@@ -122,7 +122,7 @@ func (r *deliveryConfirmer) confirmLoop() {
 
 // confirm reports batches to their queue's coordinator, and removes them.
 func (r *deliveryConfirmer) confirm(q *store.Queue, all []Batch) {
-	_, err := Ask(r.s.Base, r.s, q, toConfirmReached, all)
+	_, err := Call(r.s.Base, r.s, q, methodConfirmDelivery, all)
 	if r.s.Base.Err() != nil {
 		return // confirmAll or the local coordinator takes them
 	}
@@ -136,11 +136,11 @@ func (r *deliveryConfirmer) confirm(q *store.Queue, all []Batch) {
 	}
 }
 
-// confirmReached records that batches have reached their clients.
-func (h *Home) confirmReached(all []Batch, respond func(struct{}, error)) {
+// confirmDelivery records that batches have reached their clients.
+func (h *Coordinator) confirmDelivery(all []Batch, respond func(struct{}, error)) {
 	changed := false
 	for _, b := range all {
-		changed = h.confirmBatchReached(b) || changed
+		changed = h.confirmBatchDelivery(b) || changed
 	}
 	// The sender does not repeat an accepted confirmation, so one that counts towards a dead letter must survive a failover.
 	if h.writesThrough() || changed && h.Q.MaxConsume() > 0 {
@@ -150,13 +150,13 @@ func (h *Home) confirmReached(all []Batch, respond func(struct{}, error)) {
 	respond(struct{}{}, nil)
 }
 
-// confirmBatchReached is confirmReached for one batch. The caller holds h.mu.
-func (h *Home) confirmBatchReached(b Batch) (changed bool) {
+// confirmBatchDelivery is confirmDelivery for one batch. The caller holds h.mu.
+func (h *Coordinator) confirmBatchDelivery(b Batch) (changed bool) {
 	g := h.group(b.Group)
-	for _, v := range g.lines {
-		if v.Reached(batchNumber(b.Batch), reasonExpired) {
+	for _, v := range g.buffers {
+		if v.DeliveryConfirmed(batchNumber(b.Batch), reasonExpired) {
 			changed = true
-			h.noteChange(v)
+			h.recordChange(v)
 			g.startDeadLettering(v)
 		}
 	}

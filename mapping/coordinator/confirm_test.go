@@ -16,16 +16,16 @@ func TestAConfirmedDeliveryCountsAfterAFailover(t *testing.T) {
 	a, b := twoNodes(t, domain.NewQueue{Mode: domain.FIFO, MaxConsumeCount: 1})
 	a.send(t, "times out", "next")
 	batch := RandomBatch()
-	got, err := Ask(t.Context(), a.Homes, a.q, ToConsume, ConsumeRequest{
-		Group: a.group, Kind: domain.Live, Batch: batch[:], Most: 1, Wait: time.Minute, AckWait: time.Second, Labels: groupstate.Labels{Chosen: 1},
+	got, err := Call(t.Context(), a.Manager, a.q, MethodReceive, ConsumeRequest{
+		Group: a.group, Kind: domain.Live, Batch: batch[:], Limit: 1, Wait: time.Minute, AckWait: time.Second, MessageTags: groupstate.MessageTags{Chosen: 1},
 	})
 	if err != nil || len(got.Messages) != 1 {
 		t.Fatalf("got %d messages, %v", len(got.Messages), err)
 	}
-	if _, err := Ask(t.Context(), b.Homes, b.q, toConfirmReached, []Batch{{Group: a.group, Batch: batch[:]}}); err != nil {
+	if _, err := Call(t.Context(), b.Manager, b.q, methodConfirmDelivery, []Batch{{Group: a.group, Batch: batch[:]}}); err != nil {
 		t.Fatal(err)
 	}
-	a.HomeOf(a.q.Ref.Queue).end(journal.ErrFenced)
+	a.CoordinatorOf(a.q.Ref.Queue).end(journal.ErrFenced)
 	b.takeOver(t)
 	if got := b.await(t, 1).bodies(); !slices.Equal(got, []string{"next"}) {
 		t.Errorf("got %q after the only attempt timed out, want the next message", got)

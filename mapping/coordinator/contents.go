@@ -15,15 +15,15 @@ import (
 
 // Counting and browsing the messages of a queue through its Extent, on any node.
 
-// extentRequest requests the list of copies. It also wakes the journal writer, and so starts a round of removal.
-type extentRequest struct {
+// retainedRequest requests the list of copies. It also wakes the journal writer, and so starts a round of removal.
+type retainedRequest struct {
 	PurgedTo uint64 `json:"purged_to,omitempty"` // the stream was purged up to this sequence, and copies must go too
 	Reread   bool   `json:"reread,omitempty"`    // the queue's record has changed, and its notification may be late
 }
 
-func (h *Home) getExtent(r extentRequest, respond func(Extent, error)) {
+func (h *Coordinator) getRetained(r retainedRequest, respond func(RetainedRange, error)) {
 	if r.PurgedTo > 0 {
-		h.notePurged(r.PurgedTo)
+		h.recordPurged(r.PurgedTo)
 		h.mustWrite = true // a replaced coordinator must not confirm the purge
 	}
 	if r.Reread {
@@ -33,63 +33,63 @@ func (h *Home) getExtent(r extentRequest, respond func(Extent, error)) {
 		})
 	}
 	h.stopIfFenced()
-	e := h.space.extent
+	e := h.space.retained
 	h.whenJournaled(func(err error) { respond(e, err) })
 }
 
-// ExtentOf reads a queue's extent from its journal, without the list of copies. It starts no coordinator.
-func (s *Homes) ExtentOf(ctx context.Context, q domain.Queue, r *schema.Record) (Extent, error) {
-	if !mayHaveExtent(q, r) || r.Stream.Asleep() {
-		return Extent{}, nil
+// RetainedRangeOf reads a queue's extent from its journal, without the list of copies. It starts no coordinator.
+func (s *Manager) RetainedRangeOf(ctx context.Context, q domain.Queue, r *schema.Record) (RetainedRange, error) {
+	if !mayHaveRetained(q, r) || r.Stream.Hibernated() {
+		return RetainedRange{}, nil
 	}
 	last, _, err := s.lastPage(ctx, q.Ref.Queue)
 	if store.Unreadable(err) {
-		return Extent{}, nil // the queue can still be listed and deleted
+		return RetainedRange{}, nil // the queue can still be listed and deleted
 	}
-	return Extent(last.Extent).summary(), store.ToError(err)
+	return RetainedRange(last.RetainedRange).summary(), store.ToError(err)
 }
 
 // VisibleState converts the state of a queue's stream to that of the queue.
-func (s *Homes) VisibleState(ctx context.Context, q *store.Queue, state jetstream.StreamState) (jetstream.StreamState, error) {
-	e, err := s.extentOf(ctx, q)
+func (s *Manager) VisibleState(ctx context.Context, q *store.Queue, state jetstream.StreamState) (jetstream.StreamState, error) {
+	e, err := s.retainedRangeOf(ctx, q)
 	return e.Visible(state), err
 }
 
-func (s *Homes) extentOf(ctx context.Context, q *store.Queue) (Extent, error) {
+func (s *Manager) retainedRangeOf(ctx context.Context, q *store.Queue) (RetainedRange, error) {
 	r, err := s.RecordOf(ctx, q)
-	if err == nil && r.Stream.Asleep() && mayHaveExtent(q.Queue, r) { // it may have resumed since the record was cached
+	if err == nil && r.Stream.Hibernated() && mayHaveRetained(q.Queue, r) { // it may have resumed since the record was cached
 		r, err = s.FreshRecord(ctx, q)
 	}
 	if store.Unreadable(err) {
-		return Extent{}, nil
+		return RetainedRange{}, nil
 	}
 	if err != nil {
-		return Extent{}, err
+		return RetainedRange{}, err
 	}
-	return s.ExtentOf(ctx, q.Queue, r)
+	return s.RetainedRangeOf(ctx, q.Queue, r)
 }
 
 // PurgeCopies removes the copies of messages up to last, after the queue's stream was purged that far.
-func (s *Homes) PurgeCopies(ctx context.Context, q *store.Queue, last uint64) error {
-	e, err := s.extentOf(ctx, q)
+func (s *Manager) PurgeCopies(ctx context.Context, q *store.Queue, last uint64) error {
+	e, err := s.retainedRangeOf(ctx, q)
 	if err == nil && e.Count > 0 {
-		_, err = Ask(ctx, s, q, toGetExtent, extentRequest{PurgedTo: last})
+		_, err = Call(ctx, s, q, methodRetainedRange, retainedRequest{PurgedTo: last})
 	}
 	return err
 }
 
 // Contents is a snapshot of a queue's extent, with access to its copies. The zero value hides and adds nothing.
 type Contents struct {
-	Extent
-	s *Homes
+	RetainedRange
+	s *Manager
 	q *store.Queue
 }
 
 // ContentsOf returns the current contents of a queue.
-func (s *Homes) ContentsOf(ctx context.Context, q *store.Queue) (Contents, error) {
-	e, err := s.extentOf(ctx, q)
+func (s *Manager) ContentsOf(ctx context.Context, q *store.Queue) (Contents, error) {
+	e, err := s.retainedRangeOf(ctx, q)
 	if err == nil && e.Count > 0 {
-		e, err = Ask(ctx, s, q, toGetExtent, extentRequest{})
+		e, err = Call(ctx, s, q, methodRetainedRange, retainedRequest{})
 	}
 	return Contents{e, s, q}, err
 }
@@ -118,20 +118,20 @@ func (c Contents) CountBetween(first, last uint64) uint64 {
 	return c.Copies.Within(first, last).Count(0) + last + 1 - min(last+1, max(first, c.Removed+1))
 }
 
-// CountLabelled counts the queue's messages from a sequence on that the group's tags select.
-func (s *Homes) CountLabelled(ctx context.Context, q *store.Queue, g schema.Group, from uint64) (uint64, error) {
+// CountTagged counts the queue's messages from a sequence on that the group's tags select.
+func (s *Manager) CountTagged(ctx context.Context, q *store.Queue, g schema.Group, from uint64) (uint64, error) {
 	c, err := s.ContentsOf(ctx, q)
 	if err != nil {
 		return 0, err
 	}
-	n, err := s.Project.CountLabelled(ctx, q, g, max(from, c.Removed+1))
+	n, err := s.Project.CountTagged(ctx, q, g, max(from, c.Removed+1))
 	if err != nil || c.Copies.Count(from) == 0 {
 		return n, err
 	}
 	stored, err := s.ListCopies(ctx, q.Ref.Queue)
 	for seq, subject := range stored.Subjects {
 		_, original, _ := schema.ParseCopySubject(subject)
-		if seq >= from && c.Copies.Has(seq) && schema.MatchesLabels(g.Labels, g.Match, schema.SubjectLabels(original)) {
+		if seq >= from && c.Copies.Has(seq) && schema.MatchesTags(g.MessageTags, g.Match, schema.SubjectTags(original)) {
 			n++
 		}
 	}

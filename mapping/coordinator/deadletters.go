@@ -33,7 +33,7 @@ const (
 const quotaRetryPause = 2 * time.Second
 
 // startDeadLettering dead-letters the line's exhausted messages in the background. The caller holds h.mu.
-func (g *servedGroup) startDeadLettering(v *bufferedLine) {
+func (g *servedGroup) startDeadLettering(v *readBuffer) {
 	if !v.deadLettering && len(v.FirstDying(1)) > 0 {
 		v.deadLettering = true
 		g.h.spawn(func() { g.deadLetterAll(v) })
@@ -42,7 +42,7 @@ func (g *servedGroup) startDeadLettering(v *bufferedLine) {
 
 // deadLetterAll runs until the line has no exhausted messages. It journals the final failure, then stores the dead letter,
 // and then settles the message. It holds h.mu except while it waits for storage.
-func (g *servedGroup) deadLetterAll(v *bufferedLine) {
+func (g *servedGroup) deadLetterAll(v *readBuffer) {
 	h := g.h
 	h.mu.Lock()
 	defer h.unlock()
@@ -69,7 +69,7 @@ func (g *servedGroup) deadLetterAll(v *bufferedLine) {
 		}
 		gen, size := v.Gen(), int64(max(v.meanSize, minDeadLetterCost))
 		written := make(chan error, 1)
-		h.changed[v.name] = v.Line
+		h.changed[v.name] = v.State
 		h.whenJournaled(func(err error) { written <- err })
 		stored := make([]bool, len(exhausted))
 		expired := make([]bool, len(exhausted))
@@ -116,7 +116,7 @@ func (g *servedGroup) deadLetterAll(v *bufferedLine) {
 				v.Expired(d.Seq)
 			}
 			if v.Gen() == gen { // after a seek, the message is delivered again
-				v.Buried(d.Seq)
+				v.DeadLettered(d.Seq)
 				v.dropBody(d.Seq)
 			}
 			for _, f := range v.onDeadLettered[d.Seq] {
@@ -124,14 +124,14 @@ func (g *servedGroup) deadLetterAll(v *bufferedLine) {
 			}
 			delete(v.onDeadLettered, d.Seq)
 		}
-		h.noteChange(v)
+		h.recordChange(v)
 		g.newMessages(domain.Dead)
 		g.serve()
 	}
 }
 
 // deadLetterOne stores one dead letter, unless the message has expired.
-func (g *servedGroup) deadLetterOne(ctx context.Context, v *bufferedLine, gen uint32, seq uint64, failures int, reason string) (groupstate.Outcome, error) {
+func (g *servedGroup) deadLetterOne(ctx context.Context, v *readBuffer, gen uint32, seq uint64, failures int, reason string) (groupstate.Outcome, error) {
 	got, err := g.readExhausted(ctx, v, seq)
 	if err != nil || len(got) == 0 {
 		return groupstate.Expired, err
@@ -142,9 +142,9 @@ func (g *servedGroup) deadLetterOne(ctx context.Context, v *bufferedLine, gen ui
 	return groupstate.DeadLettered, g.storeDeadLetter(ctx, v, gen, got[0], failures, reason)
 }
 
-func (g *servedGroup) storeDeadLetter(ctx context.Context, v *bufferedLine, gen uint32, f jsclient.Message, failures int, reason string) error {
+func (g *servedGroup) storeDeadLetter(ctx context.Context, v *readBuffer, gen uint32, f jsclient.Message, failures int, reason string) error {
 	seq := f.Seq
-	l := schema.Letter{At: schema.GroupGeneration{GroupRef: g.ref, Gen: gen}, Seq: seq, ID: schema.IDOf(f), Sent: schema.OriginOf(f), Payload: f.Payload, Failures: failures, Reason: reason}
+	l := schema.DeadLetter{At: schema.GroupGeneration{GroupRef: g.ref, Gen: gen}, Seq: seq, ID: schema.IDOf(f), Sent: schema.OriginOf(f), Payload: f.Payload, Failures: failures, Reason: reason}
 	l.Lineage = schema.LineageOf(f)
 	if v.kind == domain.Redriven {
 		l.RedrivenSeq = seq
@@ -155,18 +155,18 @@ func (g *servedGroup) storeDeadLetter(ctx context.Context, v *bufferedLine, gen 
 		return err
 	}
 	if target != "" {
-		if err := g.h.s.BuryIn(ctx, target, g.h.Q.Name, l, f); err != nil {
+		if err := g.h.s.StoreDeadLetterIn(ctx, target, g.h.Q.Name, l, f); err != nil {
 			return err
 		}
-		g.h.s.TellSent(target)
+		g.h.s.NotifySent(target)
 		return nil
 	}
-	return g.h.s.Bury(ctx, l)
+	return g.h.s.StoreDeadLetter(ctx, l)
 }
 
 // readExhausted reads a message from whichever replica has it. It returns none if the message has expired or was purged.
-func (g *servedGroup) readExhausted(ctx context.Context, v *bufferedLine, seq uint64) ([]jsclient.Message, error) {
-	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
+func (g *servedGroup) readExhausted(ctx context.Context, v *readBuffer, seq uint64) ([]jsclient.Message, error) {
+	ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
 	defer cancel()
 	f, err := g.h.s.readOne(ctx, v.stream, seq)
 	switch {

@@ -21,57 +21,57 @@ type DelayRequest struct {
 	Scheduled bool `json:"scheduled,omitempty"`
 }
 
-func (h *Home) newMover() *delay.Mover {
+func (h *Coordinator) newMover() *delay.Mover {
 	s := h.s
 	return delay.NewMover(delay.Config{
 		Queue: h.Q, Storage: s.Project, Memory: s.Memory, Log: s.Log, Warn: s.LimitedLog,
-		Spawn: h.spawn, ReadBySeq: s.readMessages, OnStored: s.TellStored, Transfer: s.Transfer,
+		Spawn: h.spawn, ReadBySeq: s.readMessages, OnStored: s.NotifyStored, Transfer: s.Transfer,
 	})
 }
 
 // delay activates the mover, and responds once the journal shows that the queue has pending work.
-func (h *Home) delay(d DelayRequest, respond func(struct{}, error)) {
+func (h *Coordinator) delay(d DelayRequest, respond func(struct{}, error)) {
 	h.mover.Notify(h.base, delay.Notice(d))
 	h.whenJournaled(func(err error) { respond(struct{}{}, err) })
 }
 
 // HasDelayed reports whether the queue may have messages that were sent with a delay.
-func (h *Home) HasDelayed() bool { return h.mover.Active() }
+func (h *Coordinator) HasDelayed() bool { return h.mover.Active() }
 
 // PrepareDelay must precede storing a delayed message. It creates the delay stream, and marks the queue's journal, so that the
 // message is moved even if all nodes stop right after it is stored.
-func (s *Homes) PrepareDelay(ctx context.Context, q *store.Queue) error {
+func (s *Manager) PrepareDelay(ctx context.Context, q *store.Queue) error {
 	if err := s.DelayStore.Ensure(ctx); err != nil {
 		return err
 	}
 	s.Delays.Store(true)
-	_, err := Ask(ctx, s, q, ToDelay, DelayRequest{})
+	_, err := Call(ctx, s, q, MethodDelay, DelayRequest{})
 	return err
 }
 
-// TellDelayed reports to the queue's coordinator, in the background, when the first of the stored messages is due.
-func (s *Homes) TellDelayed(q *store.Queue, later []*store.Outgoing) {
+// NotifyDelayed reports to the queue's coordinator, in the background, when the first of the stored messages is due.
+func (s *Manager) NotifyDelayed(q *store.Queue, later []*store.Outgoing) {
 	d := DelayRequest{}
 	for _, o := range later {
-		at, _ := strconv.ParseInt(o.Message.Header.Get(schema.HeaderDue), 10, 64) // a store.NewQuestion has none
+		at, _ := strconv.ParseInt(o.Message.Header.Get(schema.HeaderDue), 10, 64) // a store.NewExistenceProbe has none
 		if at > 0 && (d.Due == 0 || at < d.Due) {
 			d.Due = at
 		}
 	}
 	s.Spawn(func() {
-		ctx, cancel := context.WithTimeout(s.Base, jsclient.HoldFor)
+		ctx, cancel := context.WithTimeout(s.Base, jsclient.FailoverTimeout)
 		defer cancel()
-		if _, err := Ask(ctx, s, q, ToDelay, d); err != nil {
+		if _, err := Call(ctx, s, q, MethodDelay, d); err != nil {
 			s.LimitedLog.Warn(ctx, "failed to notify the queue coordinator; delayed messages may be delivered late", store.ErrAttr(err))
 		}
 	})
 }
 
 // notifyMover delivers a notice to the queue's mover, on any node.
-func (s *Homes) notifyMover(ctx context.Context, id domain.QueueID, n delay.Notice) error {
+func (s *Manager) notifyMover(ctx context.Context, id domain.QueueID, n delay.Notice) error {
 	q, err := s.Queue(ctx, id)
 	if err == nil {
-		_, err = Ask(ctx, s, q, ToDelay, DelayRequest(n))
+		_, err = Call(ctx, s, q, MethodDelay, DelayRequest(n))
 	}
 	return err
 }

@@ -14,7 +14,7 @@ import (
 // Deletion of groups and queues.
 
 // ForgetDeleted removes the groups that the record lacks, after it has confirmed their deletion with the latest record.
-func (h *Home) ForgetDeleted(ctx context.Context, r *schema.Record) error {
+func (h *Coordinator) ForgetDeleted(ctx context.Context, r *schema.Record) error {
 	missing := h.GroupsNotIn(r)
 	if len(missing) == 0 {
 		return nil
@@ -28,7 +28,7 @@ func (h *Home) ForgetDeleted(ctx context.Context, r *schema.Record) error {
 
 // GroupsNotIn returns the groups served here that the queue's record lacks. They were deleted, or created after the record
 // was read.
-func (h *Home) GroupsNotIn(r *schema.Record) (missing []domain.GroupID) {
+func (h *Coordinator) GroupsNotIn(r *schema.Record) (missing []domain.GroupID) {
 	h.mu.Lock()
 	defer h.unlock()
 	for id := range h.groups {
@@ -40,11 +40,11 @@ func (h *Home) GroupsNotIn(r *schema.Record) (missing []domain.GroupID) {
 }
 
 // ForgetGroups removes deleted groups.
-func (h *Home) ForgetGroups(deleted []domain.GroupID) {
+func (h *Coordinator) ForgetGroups(deleted []domain.GroupID) {
 	h.mu.Lock()
 	defer h.unlock()
 	for _, id := range deleted {
-		h.noteDeleted(id)
+		h.recordDeleted(id)
 		if g := h.groups[id]; g != nil {
 			if g.feed != nil { // it may have recreated the consumer since the deletion
 				h.s.DeleteDurable(g.ref)
@@ -57,9 +57,9 @@ func (h *Home) ForgetGroups(deleted []domain.GroupID) {
 	h.wakeWriter() // which removes messages that only they had not settled
 }
 
-// EndHome stops the coordinator of a deleted queue if it is on another node. If the request is lost, the coordinator stops
+// EndCoordinator stops the coordinator of a deleted queue if it is on another node. If the request is lost, the coordinator stops
 // at its next write.
-func (s *Homes) EndHome(ctx context.Context, q *store.Queue) {
+func (s *Manager) EndCoordinator(ctx context.Context, q *store.Queue) {
 	last, _, err := s.lastPage(ctx, q.Ref.Queue)
 	node := last.Node()
 	if err != nil || !s.n.isPeer(node) {
@@ -67,13 +67,13 @@ func (s *Homes) EndHome(ctx context.Context, q *store.Queue) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	_, _ = callNode(ctx, s, q, node, toEnd, struct{}{}, "")
+	_, _ = callNode(ctx, s, q, node, methodEnd, struct{}{}, "")
 }
 
 var errQueueDeleted = errcode.Errorf(errcode.QueueNotFound, "the queue does not exist")
 
 // deleted stops the coordinator of a deleted queue.
-func (h *Home) deleted(_ struct{}, respond func(struct{}, error)) {
+func (h *Coordinator) deleted(_ struct{}, respond func(struct{}, error)) {
 	h.end(errQueueDeleted)
 	respond(struct{}{}, nil)
 }

@@ -31,8 +31,8 @@ type ackSpeed struct {
 	prompt    bool
 }
 
-// TellSending notifies the coordinator of a quiet standard queue, on any node, that this node is about to store messages.
-func (s *Homes) TellSending(q *store.Queue) {
+// NotifySending notifies the coordinator of a quiet standard queue, on any node, that this node is about to store messages.
+func (s *Manager) NotifySending(q *store.Queue) {
 	if q.Mode != domain.Normal || q.IsTopic() {
 		return
 	}
@@ -40,7 +40,7 @@ func (s *Homes) TellSending(q *store.Queue) {
 	if now-s.lookupOf(q.Ref.Queue).lastSend.Swap(now) < journal.ExclusiveFor.Milliseconds() {
 		return
 	}
-	if h := s.HomeOf(q.Ref.Queue); h != nil {
+	if h := s.CoordinatorOf(q.Ref.Queue); h != nil {
 		h.expectMessages()
 	} else if s.n.peers != nil {
 		s.n.peers.AnnounceSending(q.Ref.Queue)
@@ -48,7 +48,7 @@ func (s *Homes) TellSending(q *store.Queue) {
 }
 
 // expectMessages starts an early write if a poll is likely to gain from it.
-func (h *Home) expectMessages() {
+func (h *Coordinator) expectMessages() {
 	defer h.contain()
 	h.mu.Lock()
 	defer h.unlock()
@@ -71,7 +71,7 @@ func (h *Home) expectMessages() {
 // gainsFromEarlyWrite reports whether a poll waits that would get any new message, and is expected to settle it within
 // lazyWriteDelay. For a slower consumer, the early write would be an additional one.
 func (g *servedGroup) gainsFromEarlyWrite() bool {
-	if !g.ackSpeed.prompt || len(g.polls[domain.Live]) == 0 || len(g.line(domain.Live).Chosen().Labels) > 0 {
+	if !g.ackSpeed.prompt || len(g.polls[domain.Live]) == 0 || len(g.buffer(domain.Live).Chosen().MessageTags) > 0 {
 		return false
 	}
 	r := g.route.Load()
@@ -80,12 +80,12 @@ func (g *servedGroup) gainsFromEarlyWrite() bool {
 
 // awaitsEarlyWrite reports whether leasing from a line should wait for the early write. A lease would wait for it anyway, and
 // then for a write of its own. No poll may time out meanwhile, because its empty response would be wrong.
-func (g *servedGroup) awaitsEarlyWrite(v *bufferedLine, now time.Time) bool {
+func (g *servedGroup) awaitsEarlyWrite(v *readBuffer, now time.Time) bool {
 	return g.h.early.running && v.kind == domain.Live && !g.h.isExclusive(now) && g.gainsFromEarlyWrite() && !g.hasOverduePoll()
 }
 
 // endEarlyWrite follows every successful journal write, and serves the polls that have waited. The caller holds h.mu.
-func (h *Home) endEarlyWrite() {
+func (h *Coordinator) endEarlyWrite() {
 	if !h.early.running {
 		return
 	}
@@ -97,8 +97,8 @@ func (h *Home) endEarlyWrite() {
 	}
 }
 
-// noteSettled follows a request that settles messages of a line.
-func (g *servedGroup) noteSettled(v *bufferedLine) {
+// recordSettled follows a request that settles messages of a line.
+func (g *servedGroup) recordSettled(v *readBuffer) {
 	if v.kind == domain.Redriven { // see purgeRedriven
 		g.h.s.n.Freeing.Announce(g.h.s.ID)
 	}

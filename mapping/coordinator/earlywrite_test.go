@@ -12,20 +12,20 @@ import (
 )
 
 // pollQuietQueue starts a long poll of a consumer that has acknowledged promptly, and returns once it waits at an idle coordinator.
-func (s testNode) pollQuietQueue(t *testing.T, h *Home) <-chan receivedBatch {
+func (s testNode) pollQuietQueue(t *testing.T, h *Coordinator) <-chan receivedBatch {
 	t.Helper()
 	polled := make(chan receivedBatch, 1)
 	go func() { polled <- s.consume(t, 1, time.Minute) }()
 	h.awaitState(t, "the poll waits at an idle coordinator", func() bool {
 		g := h.group(s.group)
-		return len(polled) > 0 || g.hasPolls() && !g.line(domain.Live).reading && !h.writing && h.lazyTimer == nil && len(h.changed) == 0
+		return len(polled) > 0 || g.hasPolls() && !g.buffer(domain.Live).reading && !h.writing && h.lazyTimer == nil && len(h.changed) == 0
 	})
 	h.makeQuiet()
 	h.locked(func() { h.group(s.group).ackSpeed.prompt, h.early.attempts = true, 0 })
 	return polled
 }
 
-func (h *Home) awaitState(t *testing.T, what string, reached func() bool) {
+func (h *Coordinator) awaitState(t *testing.T, what string, reached func() bool) {
 	t.Helper()
 	enginetest.Wait(t, func() (problem string) {
 		h.locked(func() {
@@ -38,7 +38,7 @@ func (h *Home) awaitState(t *testing.T, what string, reached func() bool) {
 }
 
 // blockWriter keeps the writer from beginning another write until release is called.
-func (h *Home) blockWriter(t *testing.T) (release func()) {
+func (h *Coordinator) blockWriter(t *testing.T) (release func()) {
 	blocked, unblock := make(chan struct{}), make(chan struct{})
 	h.flush(func(error) { close(blocked); <-unblock })
 	<-blocked
@@ -47,11 +47,11 @@ func (h *Home) blockWriter(t *testing.T) (release func()) {
 	return release
 }
 
-func quietCoordinator(t *testing.T, mode domain.Mode) (a, b testNode, h *Home) {
+func quietCoordinator(t *testing.T, mode domain.Mode) (a, b testNode, h *Coordinator) {
 	t.Helper()
 	a, b = twoNodes(t, domain.NewQueue{Mode: mode})
 	a.takeOver(t)
-	return a, b, a.HomeOf(a.q.Ref.Queue)
+	return a, b, a.CoordinatorOf(a.q.Ref.Queue)
 }
 
 // A starved machine can miss the 100 ms, so the test repeats until one message takes the intended path.
@@ -68,10 +68,10 @@ func TestQuietQueueDeliversWithoutWriteAfterSend(t *testing.T) {
 				polled := a.pollQuietQueue(t, h)
 				before, release := a.journalEnd(t).Number, h.blockWriter(t)
 				b.lookupOf(b.q.Ref.Queue).lastSend.Store(0)
-				b.TellSending(b.q)
+				b.NotifySending(b.q)
 				h.awaitState(t, "the early write is due", func() bool { return h.early.running })
 				b.send(t, "message")
-				h.awaitState(t, "the message is read", func() bool { return len(h.group(a.group).line(domain.Live).bodies) == 1 })
+				h.awaitState(t, "the message is read", func() bool { return len(h.group(a.group).buffer(domain.Live).bodies) == 1 })
 				if len(polled) > 0 {
 					t.Fatal("the message was delivered before the early write")
 				}
@@ -105,11 +105,13 @@ func TestEarlyWriteNeedsPollThatGains(t *testing.T) {
 		"a FIFO queue":      {domain.FIFO, func(*servedGroup) {}, false},
 		"a policy":          {domain.Normal, route(domain.Routing{Delivery: domain.DeliveryPolicy{MaxInFlight: 1}}), false},
 		"a filter":          {domain.Normal, route(domain.Routing{Filter: "true"}), false},
-		"tags":              {domain.Normal, func(g *servedGroup) { g.line(domain.Live).Choose(groupstate.Labels{Chosen: 2, Labels: []string{"a"}}) }, false},
-		"no poll":           {domain.Normal, func(g *servedGroup) { g.cancel(domain.Live, g.polls[domain.Live][0].request.Batch) }, false},
+		"tags": {domain.Normal, func(g *servedGroup) {
+			g.buffer(domain.Live).Choose(groupstate.MessageTags{Chosen: 2, MessageTags: []string{"a"}})
+		}, false},
+		"no poll": {domain.Normal, func(g *servedGroup) { g.cancel(domain.Live, g.polls[domain.Live][0].request.Batch) }, false},
 		"a slow consumer": {domain.Normal, func(g *servedGroup) {
 			g.ackSpeed.responded.Store(time.Now().Add(-lazyWriteDelay).UnixMilli())
-			g.noteSettled(g.line(domain.Live))
+			g.recordSettled(g.buffer(domain.Live))
 		}, false},
 		"an open window":          {domain.Normal, func(g *servedGroup) { g.h.lastWrite = time.Now().Add(time.Hour) }, false},
 		"a window about to close": {domain.Normal, func(g *servedGroup) { g.h.lastWrite, g.h.writeTook = time.Now(), time.Second }, true},
@@ -123,7 +125,7 @@ func TestEarlyWriteNeedsPollThatGains(t *testing.T) {
 			polled := a.pollQuietQueue(t, h)
 			h.blockWriter(t)
 			h.locked(func() { c.change(h.group(a.group)) })
-			a.TellSending(a.q)
+			a.NotifySending(a.q)
 			h.locked(func() {
 				g := h.group(a.group)
 				if h.early.running != c.writes {
@@ -141,11 +143,11 @@ func TestEarlyWriteNeedsPollThatGains(t *testing.T) {
 // Whatever happens while a message waits for the early write, exactly one client gets it, and can acknowledge it.
 func TestEventsDuringEarlyWriteLeaseMessageOnce(t *testing.T) {
 	t.Parallel()
-	for name, event := range map[string]func(t *testing.T, a, b testNode, h *Home){
-		"a takeover":    func(t *testing.T, _, b testNode, _ *Home) { b.takeOver(t) },
-		"a handover":    func(_ *testing.T, _, _ testNode, h *Home) { h.handOverNow() },
-		"write-through": func(_ *testing.T, a, _ testNode, _ *Home) { a.n.writeThrough.Add(1) },
-		"the poll's timeout": func(_ *testing.T, a, _ testNode, h *Home) {
+	for name, event := range map[string]func(t *testing.T, a, b testNode, h *Coordinator){
+		"a takeover":    func(t *testing.T, _, b testNode, _ *Coordinator) { b.takeOver(t) },
+		"a handover":    func(_ *testing.T, _, _ testNode, h *Coordinator) { h.handOverNow() },
+		"write-through": func(_ *testing.T, a, _ testNode, _ *Coordinator) { a.n.writeThrough.Add(1) },
+		"the poll's timeout": func(_ *testing.T, a, _ testNode, h *Coordinator) {
 			h.locked(func() {
 				g := h.group(a.group)
 				g.polls[domain.Live][0].until = time.Now()
@@ -158,9 +160,9 @@ func TestEventsDuringEarlyWriteLeaseMessageOnce(t *testing.T) {
 			a, b, h := quietCoordinator(t, domain.Normal)
 			polled := a.pollQuietQueue(t, h)
 			release := h.blockWriter(t)
-			a.TellSending(a.q)
+			a.NotifySending(a.q)
 			a.send(t, "held")
-			h.awaitState(t, "the message is read", func() bool { return len(h.group(a.group).line(domain.Live).bodies) == 1 })
+			h.awaitState(t, "the message is read", func() bool { return len(h.group(a.group).buffer(domain.Live).bodies) == 1 })
 			event(t, a, b, h)
 			release()
 			got := <-polled
@@ -185,11 +187,11 @@ func TestShortPollBehindEarlyWriteGetsMessage(t *testing.T) {
 	a, _, h := quietCoordinator(t, domain.Normal)
 	long, short := a.pollQuietQueue(t, h), make(chan receivedBatch, 1)
 	release := h.blockWriter(t)
-	a.TellSending(a.q)
+	a.NotifySending(a.q)
 	a.send(t, "1", "2")
-	h.awaitState(t, "the messages are read", func() bool { return len(h.group(a.group).line(domain.Live).bodies) == 2 })
+	h.awaitState(t, "the messages are read", func() bool { return len(h.group(a.group).buffer(domain.Live).bodies) == 2 })
 	go func() { short <- a.consume(t, 1, 0) }()
-	h.awaitState(t, "the short poll has arrived", func() bool { return len(short) > 0 || h.group(a.group).line(domain.Live).Out() == 2 })
+	h.awaitState(t, "the short poll has arrived", func() bool { return len(short) > 0 || h.group(a.group).buffer(domain.Live).Out() == 2 })
 	release()
 	if got := fmt.Sprint((<-long).bodies(), (<-short).bodies()); got != "[1] [2]" {
 		t.Errorf("the polls received %s", got)

@@ -32,7 +32,7 @@ type grantHeadMessage struct {
 	Size    int         `json:"size"`
 }
 
-func encodeGranted(g Granted) []byte {
+func encodeLeasedBatch(g LeasedBatch) []byte {
 	if len(g.Messages) == 0 && !g.Late {
 		return nil
 	}
@@ -53,7 +53,7 @@ func encodeGranted(g Granted) []byte {
 
 var errTruncated = errors.New("truncated response from another node")
 
-func decodeGranted(data []byte, g *Granted) error {
+func decodeLeasedBatch(data []byte, g *LeasedBatch) error {
 	if len(data) == 0 {
 		return nil
 	}
@@ -71,7 +71,7 @@ func decodeGranted(data []byte, g *Granted) error {
 		if m.Size < 0 || m.Size > len(rest) {
 			return errTruncated
 		}
-		g.Messages = append(g.Messages, grantedMessage{m.Delivery, jsclient.Message{Seq: m.Seq, Subject: m.Subject, Header: m.Header, Stored: m.Sent, Payload: rest[:m.Size:m.Size]}})
+		g.Messages = append(g.Messages, leasedMessage{m.Delivery, jsclient.Message{Seq: m.Seq, Subject: m.Subject, Header: m.Header, Stored: m.Sent, Payload: rest[:m.Size:m.Size]}})
 		rest = rest[m.Size:]
 	}
 	return nil

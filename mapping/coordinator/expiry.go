@@ -15,7 +15,7 @@ import (
 const expiryCheckEvery = time.Second
 
 // retentionPeriod is the retention of the line's messages.
-func (v *bufferedLine) retentionPeriod() time.Duration {
+func (v *readBuffer) retentionPeriod() time.Duration {
 	if v.kind != domain.Live {
 		return domain.Retention
 	}
@@ -23,13 +23,13 @@ func (v *bufferedLine) retentionPeriod() time.Duration {
 }
 
 // mayHaveExpired reports whether a cached message must be read again before the poll gets it.
-func (v *bufferedLine) mayHaveExpired(b body, p *poll, now time.Time) bool {
+func (v *readBuffer) mayHaveExpired(b body, p *poll, now time.Time) bool {
 	return now.Sub(b.Stored) > v.retentionPeriod() && (b.read.Before(p.arrivedAt) || now.Sub(b.read) > expiryCheckEvery)
 }
 
 // recheckRetention makes the next poll check the oldest message, regardless of its age. It may have expired under a shorter
 // retention that has been raised again.
-func (v *bufferedLine) recheckRetention() {
+func (v *readBuffer) recheckRetention() {
 	if oldest, _ := v.Oldest(); oldest != 0 && v.kind == domain.Live {
 		v.retentionChanged = time.Now()
 	}
@@ -37,7 +37,7 @@ func (v *bufferedLine) recheckRetention() {
 
 // nextExpiryCheck returns the oldest message of an ordered line, or 0, and when to check that it is still stored. While it is in flight
 // or delayed it blocks its key, and no delivery would discover that it has expired.
-func (v *bufferedLine) nextExpiryCheck() (seq uint64, at time.Time) {
+func (v *readBuffer) nextExpiryCheck() (seq uint64, at time.Time) {
 	if !v.retentionChanged.IsZero() {
 		seq, _ = v.Oldest()
 		return seq, time.Time{}
@@ -56,7 +56,7 @@ func (v *bufferedLine) nextExpiryCheck() (seq uint64, at time.Time) {
 // skipExpired drops the messages that have expired according to both the clock and the stream's leader, and reports whether
 // there were any. It does not query the other replicas: with a node down that takes so long that the next messages expire
 // meanwhile. The caller holds h.mu, which is released during the request.
-func (g *servedGroup) skipExpired(v *bufferedLine) (skipped bool, err error) {
+func (g *servedGroup) skipExpired(v *readBuffer) (skipped bool, err error) {
 	oldest, stored := v.Oldest()
 	if v.kind != domain.Live || stored == 0 || time.Since(time.UnixMilli(stored)) <= v.retentionPeriod() {
 		return false, nil
@@ -85,7 +85,7 @@ func (g *servedGroup) skipExpired(v *bufferedLine) (skipped bool, err error) {
 // skipUnreadExpired runs when a read has found no more messages. An in-flight message that the line knows only from the
 // journal has then expired before this coordinator could read it, and would block the redriven messages of its key. The
 // caller holds h.mu, which is released during the request.
-func (g *servedGroup) skipUnreadExpired(v *bufferedLine) error {
+func (g *servedGroup) skipUnreadExpired(v *readBuffer) error {
 	if v.kind != domain.Live || !v.Ordered() || v.Out() == 0 || v.LastKnown() < v.ReadFrom() {
 		return nil
 	}
@@ -103,12 +103,12 @@ func (g *servedGroup) skipUnreadExpired(v *bufferedLine) error {
 }
 
 // dropMissing drops the wanted messages that a read by sequence did not find.
-func (v *bufferedLine) dropMissing(wanted []uint64, got []jsclient.Message, begun time.Time) {
+func (v *readBuffer) dropMissing(wanted []uint64, got []jsclient.Message, started time.Time) {
 	oldest, _ := v.Oldest()
 	for _, seq := range wanted {
 		switch found := hasSeq(got, seq); {
 		case found && seq == oldest:
-			if v.oldestSeen = time.Now(); begun.After(v.retentionChanged) {
+			if v.oldestSeen = time.Now(); started.After(v.retentionChanged) {
 				v.retentionChanged = time.Time{}
 			}
 		case found:

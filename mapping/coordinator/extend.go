@@ -23,10 +23,10 @@ func (x ExtendRequest) retry(elapsed time.Duration, mayBeApplied bool) ExtendReq
 }
 
 // extend applies the request to all its deliveries, or to none.
-func (h *Home) extend(x ExtendRequest, respond func(settleResults, error)) {
+func (h *Coordinator) extend(x ExtendRequest, respond func(settleResults, error)) {
 	g := h.group(x.Group)
-	v := g.line(x.Kind)
-	out, valid := settleResults{Refused: make([]rejection, len(x.All))}, true
+	v := g.buffer(x.Kind)
+	out, valid := settleResults{Rejected: make([]rejection, len(x.All))}, true
 	for i, o := range x.All {
 		inFlight, cause := v.checkDelivery(o, time.Now().Add(-x.Ago))
 		switch {
@@ -37,13 +37,13 @@ func (h *Home) extend(x ExtendRequest, respond func(settleResults, error)) {
 		case inFlight && x.Until[i] > v.Given(batchNumber(o.Batch), o.Seq)+domain.MaxHold.Milliseconds():
 			cause = inFlightTooLong
 		}
-		out.Refused[i], valid = cause, valid && cause == accepted
+		out.Rejected[i], valid = cause, valid && cause == accepted
 	}
 	if valid {
 		for i, o := range x.All {
 			v.Extend(batchNumber(o.Batch), o.Seq, x.Until[i])
 		}
-		h.changed[v.name] = v.Line
+		h.changed[v.name] = v.State
 		g.startDeadLettering(v)
 	}
 	h.writeBeforeRejecting(out)

@@ -28,7 +28,7 @@ var (
 const maxRestartWait = time.Second
 
 // lockOpen locks h.mu for a request. If the coordinator has ended, it returns an error without the lock.
-func (h *Home) lockOpen() error {
+func (h *Coordinator) lockOpen() error {
 	h.mu.Lock()
 	if h.endedBy != nil {
 		h.mu.Unlock()
@@ -40,7 +40,7 @@ func (h *Home) lockOpen() error {
 
 // unlock releases h.mu, and must be deferred directly. During a panic it fails the coordinator first. The panic then continues,
 // because the callers must not act on the zero results of an interrupted function.
-func (h *Home) unlock() {
+func (h *Coordinator) unlock() {
 	if v := recover(); v != nil {
 		defer h.mu.Unlock()
 		cause := panics.Capture(v)
@@ -51,38 +51,38 @@ func (h *Home) unlock() {
 }
 
 // locked calls f with h.mu held.
-func (h *Home) locked(f func()) {
+func (h *Coordinator) locked(f func()) {
 	h.mu.Lock()
 	defer h.unlock()
 	f()
 }
 
 // unlocked releases h.mu, which the caller holds, while f runs.
-func (h *Home) unlocked(f func()) {
+func (h *Coordinator) unlocked(f func()) {
 	h.mu.Unlock()
 	defer h.mu.Lock()
 	f()
 }
 
 // contain stops a panic, and fails the coordinator. It must be deferred directly, and before h.mu is locked.
-func (h *Home) contain() {
+func (h *Coordinator) contain() {
 	if v := recover(); v != nil {
 		h.fail(v)
 	}
 }
 
 // try calls f, and reports whether it returned without a panic. The caller does not hold h.mu.
-func (h *Home) try(f func()) (ok bool) {
+func (h *Coordinator) try(f func()) (ok bool) {
 	defer h.contain()
 	f()
 	return true
 }
 
 // spawn runs f in a goroutine of the project.
-func (h *Home) spawn(f func()) { h.s.Spawn(func() { h.try(f) }) }
+func (h *Coordinator) spawn(f func()) { h.s.Spawn(func() { h.try(f) }) }
 
 // afterFunc calls f with h.mu held after d.
-func (h *Home) afterFunc(d time.Duration, f func()) *time.Timer {
+func (h *Coordinator) afterFunc(d time.Duration, f func()) *time.Timer {
 	return time.AfterFunc(d, func() {
 		defer h.contain()
 		h.locked(f)
@@ -90,13 +90,13 @@ func (h *Home) afterFunc(d time.Duration, f func()) *time.Timer {
 }
 
 // fail ends the coordinator after a panic with the value v.
-func (h *Home) fail(v any) {
+func (h *Coordinator) fail(v any) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.failLocked(v)
 }
 
-func (h *Home) failLocked(v any) {
+func (h *Coordinator) failLocked(v any) {
 	s, queue := h.s, h.Q.Ref.Queue
 	panics.Report(s.Log, "coordinator", v, "queue", string(queue))
 	if h.failed || h.releaseStream == nil { // an Unserved holds nothing, and its user discards it
@@ -125,7 +125,7 @@ func (h *Home) failLocked(v any) {
 }
 
 // releaseAll frees the memory and the waiters of a failed coordinator. Its state may be corrupt, so each step can panic again.
-func (h *Home) releaseAll() {
+func (h *Coordinator) releaseAll() {
 	step := func(f func()) {
 		defer panics.Recover(h.s.Log, "coordinator", nil)
 		f()
@@ -152,18 +152,18 @@ func callEach(waiting *[]func(error), err error) {
 }
 
 // unregister makes room for the successor of a failed coordinator.
-func (s *Homes) unregister(h *Home) {
+func (s *Manager) unregister(h *Coordinator) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, homes := range []map[domain.QueueID]*Home{s.all, s.ending} {
-		if homes[h.Q.Ref.Queue] == h {
-			delete(homes, h.Q.Ref.Queue)
+	for _, coordinators := range []map[domain.QueueID]*Coordinator{s.all, s.ending} {
+		if coordinators[h.Q.Ref.Queue] == h {
+			delete(coordinators, h.Q.Ref.Queue)
 		}
 	}
 }
 
 // checkRestart returns an error while this node backs off from a queue whose coordinator has panicked here.
-func (s *Homes) checkRestart(queue domain.QueueID) error {
+func (s *Manager) checkRestart(queue domain.QueueID) error {
 	switch left := s.restarts.Remaining(string(queue)); {
 	case left > maxRestartWait:
 		return errPanicked

@@ -19,7 +19,7 @@ func TestPanicUnderTheLockJournalsNothing(t *testing.T) {
 	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.send(t, "a", "b", "c")
 	a.settle(t, a.consume(t, 1, 5*time.Second), 0)
-	h, written := a.HomeOf(a.q.Ref.Queue), make(chan error, 2)
+	h, written := a.CoordinatorOf(a.q.Ref.Queue), make(chan error, 2)
 	h.try(func() {
 		defer func() { // the writer runs before the panic is recovered
 			if err := <-written; err == nil {
@@ -27,9 +27,9 @@ func TestPanicUnderTheLockJournalsNothing(t *testing.T) {
 			}
 		}()
 		h.locked(func() {
-			v := h.group(a.group).line(domain.Live)
+			v := h.group(a.group).buffer(domain.Live)
 			v.Purged(3)
-			h.noteChange(v)
+			h.recordChange(v)
 			h.whenJournaled(func(err error) { written <- err })
 			panic("planted")
 		})
@@ -48,7 +48,7 @@ func TestPanicInTheWriterReleasesAllWaiters(t *testing.T) {
 	t.Parallel()
 	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.consume(t, 1, 0)
-	h, polled, written := a.HomeOf(a.q.Ref.Queue), make(chan []string, 2), make(chan error, 2)
+	h, polled, written := a.CoordinatorOf(a.q.Ref.Queue), make(chan []string, 2), make(chan error, 2)
 	for _, n := range []testNode{a, b} {
 		go func() { polled <- n.consume(t, 1, 30*time.Second).bodies() }()
 	}
@@ -74,16 +74,16 @@ func TestPanicInTheWriterReleasesAllWaiters(t *testing.T) {
 func TestFailedCoordinatorRestartsWithoutRequests(t *testing.T) {
 	t.Parallel()
 	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
-	var failed []*Home
-	explode := method[int, int]{handle: func(h *Home, _ int, _ func(int, error)) {
+	var failed []*Coordinator
+	explode := method[int, int]{handle: func(h *Coordinator, _ int, _ func(int, error)) {
 		failed = append(failed, h)
 		panic("planted")
 	}}
-	if _, err := Ask(t.Context(), a.Homes, a.q, explode, 0); !errors.Is(err, errPanicked) || len(failed) != 1 {
+	if _, err := Call(t.Context(), a.Manager, a.q, explode, 0); !errors.Is(err, errPanicked) || len(failed) != 1 {
 		t.Fatalf("got %v after %d attempts", err, len(failed))
 	}
 	enginetest.Wait(t, func() string {
-		if h := a.HomeOf(a.q.Ref.Queue); h == nil || h == failed[0] {
+		if h := a.CoordinatorOf(a.q.Ref.Queue); h == nil || h == failed[0] {
 			return "there is no successor"
 		}
 		return ""

@@ -32,7 +32,7 @@ const (
 // feed connects a group's live line to its consumer. Home.mu guards it.
 type feed struct {
 	consumer pull.Consumer
-	v        *bufferedLine
+	v        *readBuffer
 	ctx      context.Context // ends when the feed is closed
 	cancel   context.CancelFunc
 	ticker   *time.Timer
@@ -58,12 +58,12 @@ type feed struct {
 	acks feedAcks
 }
 
-func (s *Homes) durableOf(ref domain.GroupRef) pull.Consumer {
+func (s *Manager) durableOf(ref domain.GroupRef) pull.Consumer {
 	return pull.Consumer{Conn: s.Conn, JS: s.JS, Stream: s.PresentStream(ref.Queue), Name: pull.Name(ref.Group), Creating: s.creating}
 }
 
 // DeleteDurable deletes the consumer of a deleted group in the background.
-func (s *Homes) DeleteDurable(ref domain.GroupRef) {
+func (s *Manager) DeleteDurable(ref domain.GroupRef) {
 	s.Spawn(func() { s.durableOf(ref).Delete(s.Base) })
 }
 
@@ -74,7 +74,7 @@ func (g *servedGroup) useFeed(now time.Time) {
 		if !g.h.s.Memory.TryAdd(tenancy.MemoryConsumers, consumerCost) {
 			return
 		}
-		f := &feed{consumer: g.h.s.durableOf(g.ref), v: g.line(domain.Live), late: true, startBy: now.Add(startFor)}
+		f := &feed{consumer: g.h.s.durableOf(g.ref), v: g.buffer(domain.Live), late: true, startBy: now.Add(startFor)}
 		f.ctx, f.cancel = context.WithCancel(g.h.base)
 		f.ticker = g.h.afterFunc(feedTick, f.tick)
 		g.feed = f
@@ -84,13 +84,13 @@ func (g *servedGroup) useFeed(now time.Time) {
 }
 
 // feedIsStarting reports whether direct reads only bridge the creation of the consumer. Scheduling by key needs read-ahead at once.
-func (v *bufferedLine) feedIsStarting() bool {
+func (v *readBuffer) feedIsStarting() bool {
 	f := v.g.feed
 	return f != nil && f.v == v && !v.Keyed() && time.Now().Before(f.startBy)
 }
 
 // directLimit is how many messages the next direct read requests: while the consumer starts, only what the waiting polls need.
-func (v *bufferedLine) directLimit() int {
+func (v *readBuffer) directLimit() int {
 	if f := v.g.forwarder; f != nil && f.load.lowOnMemory() {
 		return forwardBatch
 	}
@@ -171,7 +171,7 @@ func (f *feed) notify() {
 
 // usable reports whether the line's next message can come from the consumer. Copies in the side stream cannot.
 func (f *feed) usable() bool {
-	return f.ctx.Err() == nil && f.gap == 0 && f.v.ReadFrom() > f.v.g.h.space.extent.Removed
+	return f.ctx.Err() == nil && f.gap == 0 && f.v.ReadFrom() > f.v.g.h.space.retained.Removed
 }
 
 // demand takes the next step towards an outstanding pull at the line's read position.
@@ -250,7 +250,7 @@ func (f *feed) position() error {
 		return errors.Join(notCreated, err)
 	}
 	f.positioning, f.puller, f.next, f.acks.sent = false, p, from, from-1
-	f.v.noteStoredUpTo(from - 1 + pending)
+	f.v.recordStoredUpTo(from - 1 + pending)
 	f.notify()
 	return nil
 }
@@ -289,7 +289,7 @@ func (f *feed) accept(got pull.Result, verdicts filtered) {
 	v, now := f.v, time.Now()
 	last := got.Messages[len(got.Messages)-1].Seq
 	f.next, f.acks.delivery = last+1, got.Delivery
-	v.noteStoredUpTo(last + got.Pending)
+	v.recordStoredUpTo(last + got.Pending)
 	if last >= f.missed {
 		f.missed = 0
 	}
@@ -306,7 +306,7 @@ func (f *feed) accept(got pull.Result, verdicts filtered) {
 	}
 	v.g.admit(v, fresh, verdicts, now)
 	v.g.h.s.n.readByConsumer.Add(int64(len(fresh)))
-	v.g.h.noteChange(v)
+	v.g.h.recordChange(v)
 	// Only a direct read satisfies an announcement without a sequence.
 	v.readFailed, v.shortRead = false, v.ReadFrom() > v.lastStored && !v.lastDirect.Before(v.announcedAt)
 	if got.Ended || v.shortRead {
@@ -342,8 +342,8 @@ func (f *feed) await() bool {
 	return true
 }
 
-// noteDirect records the messages that a sequential direct read got before the consumer.
-func (f *feed) noteDirect(got []jsclient.Message) {
+// recordDirect records the messages that a sequential direct read got before the consumer.
+func (f *feed) recordDirect(got []jsclient.Message) {
 	if hasSeq(got, f.gap) {
 		f.gaps++
 	}

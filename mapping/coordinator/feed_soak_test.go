@@ -52,11 +52,11 @@ func TestAConsumerOnACorruptReplicaLosesNothing(t *testing.T) {
 		last = a.store(t, body, readAhead)
 	}
 	a.awaitDurable(t, func(c jetstream.ConsumerInfo) bool { return c.NumPending == last })
-	member, err := cluster.Trio().Member(spareServer).Jsz(nil)
+	member, err := cluster.Trio().Server(spareServer).Jsz(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := cluster.Trio().StopMember(t.Context(), spareServer); err != nil {
+	if err := cluster.Trio().StopServer(t.Context(), spareServer); err != nil {
 		t.Fatal(err)
 	}
 	blocks, _ := filepath.Glob(filepath.Join(member.Config.StoreDir, "*", "streams", a.durable().Stream, "msgs", "1.blk"))
@@ -73,7 +73,7 @@ func TestAConsumerOnACorruptReplicaLosesNothing(t *testing.T) {
 	}
 	cluster.Restart(t, spareServer)
 	a.expect(t, body, 1, 1)
-	a.awaitLine(t, func(v *bufferedLine) bool { return v.g.feed.puller != nil })
+	a.awaitLine(t, func(v *readBuffer) bool { return v.g.feed.puller != nil })
 	a.expect(t, body, 2, last)
 	a.passThroughDurable(t, body)
 }
@@ -87,7 +87,7 @@ func TestAMillionMessagesPassAHeldOneThroughTheConsumer(t *testing.T) {
 	a.passThroughDurable(t, "x")
 	last := a.store(t, "held", 1)
 	inFlight := a.await(t, 1)
-	a.withLine(func(v *bufferedLine) {
+	a.withLine(func(v *readBuffer) {
 		v.Extend(batchNumber(inFlight.batch), last, time.Now().Add(time.Hour).UnixMilli())
 	})
 	subject := schema.MessageSubject(a.q.Ref.Queue, nil)
@@ -106,11 +106,11 @@ func TestAMillionMessagesPassAHeldOneThroughTheConsumer(t *testing.T) {
 				if m.Seq != from {
 					t.Fatalf("got message %d, want %d", m.Seq, from)
 				}
-				settle.All = append(settle.All, Delivery{Batch: got.batch, Place: i, Seq: from, Gen: got.Gen, Until: got.Deadline, Success: true})
+				settle.All = append(settle.All, Delivery{Batch: got.batch, Index: i, Seq: from, Gen: got.Gen, Until: got.Deadline, Success: true})
 				from++
 			}
 		}
-		if _, err := Ask(t.Context(), a.Homes, a.q, ToSettle, settle); err != nil {
+		if _, err := Call(t.Context(), a.Manager, a.q, MethodSettle, settle); err != nil {
 			t.Fatal(err)
 		}
 		if n := a.awaitDurable(t, anyDurable).NumAckPending; n >= 2*pull.AckWindow {

@@ -45,7 +45,7 @@ func (s testNode) store(t *testing.T, body string, n int) uint64 {
 	if err := s.Store(t.Context(), s.q, out, nil); err != nil || out[0].Err != nil {
 		t.Fatal(err, out[0].Err)
 	}
-	s.TellStored(s.q.Ref.Queue, out)
+	s.NotifyStored(s.q.Ref.Queue, out)
 	return store.LastSequence(out)
 }
 
@@ -105,9 +105,9 @@ func TestPollsNeitherWaitNorReadAheadWhileTheConsumerStarts(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	begun := time.Now()
+	started := time.Now()
 	a.expect(t, "x", 1, 2*domain.MaxBatch)
-	if _, direct := a.n.MessagesRead(); direct != 2*domain.MaxBatch && time.Since(begun) < startFor {
+	if _, direct := a.n.MessagesRead(); direct != 2*domain.MaxBatch && time.Since(started) < startFor {
 		t.Errorf("two polls read %d messages directly, want %d", direct, 2*domain.MaxBatch)
 	}
 	for range pull.MaxCreating {
@@ -131,7 +131,7 @@ func TestTheConsumerFollowsASeek(t *testing.T) {
 	a.passThroughDurable(t, "x")
 	for _, back := range []uint64{5, 2 * readAhead} {
 		last := a.store(t, "x", readAhead+50)
-		if _, err := Ask(t.Context(), a.Homes, a.q, ToMove, MoveRequest{Group: a.group, Kind: domain.Live, Seq: last - back}); err != nil {
+		if _, err := Call(t.Context(), a.Manager, a.q, MethodMove, MoveRequest{Group: a.group, Kind: domain.Live, Seq: last - back}); err != nil {
 			t.Fatal(err)
 		}
 		a.expect(t, "x", last-back, last)
@@ -151,7 +151,7 @@ func TestTwoCoordinatorsPullAtOnce(t *testing.T) {
 	}
 	b.awaitDurable(t, func(c jetstream.ConsumerInfo) bool {
 		b.consume(t, 1, 50*time.Millisecond)
-		return c.NumWaiting == 2 || a.HomeOf(a.q.Ref.Queue) == nil
+		return c.NumWaiting == 2 || a.CoordinatorOf(a.q.Ref.Queue) == nil
 	})
 	b.expect(t, "x", first, b.store(t, "x", 3*readAhead))
 	b.passThroughDurable(t, "x")
@@ -197,7 +197,7 @@ func TestAnUnusedConsumerExpiresDespiteUnacknowledgedMessages(t *testing.T) {
 		"crash": func(a testNode) { a.Conn.Close() },
 		"idle": func(a testNode) {
 			var f *feed
-			a.withLine(func(v *bufferedLine) { f, v.g.feed.lastPoll = v.g.feed, time.Now().Add(-2*idleTimeout) })
+			a.withLine(func(v *readBuffer) { f, v.g.feed.lastPoll = v.g.feed, time.Now().Add(-2*idleTimeout) })
 			f.v.g.h.locked(f.tick)
 		},
 	} {

@@ -16,7 +16,7 @@ type feedAcks struct {
 }
 
 // ackJournaled follows a successful journal write. The caller holds h.mu.
-func (h *Home) ackJournaled() {
+func (h *Coordinator) ackJournaled() {
 	for _, g := range h.groups {
 		if f := g.feed; f != nil {
 			f.acks.journaled = f.acks.writing

@@ -9,8 +9,8 @@ import (
 
 // writeBeforeRejecting forces a write before a response that rejects a receipt handle, because a successor may have issued
 // that handle. The caller holds h.mu.
-func (h *Home) writeBeforeRejecting(out settleResults) {
-	if !h.isExclusive(time.Now()) && slices.ContainsFunc(out.Refused, func(r rejection) bool { return r != accepted }) {
+func (h *Coordinator) writeBeforeRejecting(out settleResults) {
+	if !h.isExclusive(time.Now()) && slices.ContainsFunc(out.Rejected, func(r rejection) bool { return r != accepted }) {
 		h.mustWrite = true
 	}
 }
@@ -19,7 +19,7 @@ func (h *Home) writeBeforeRejecting(out settleResults) {
 const checkEvery = 30 * time.Second
 
 // stopIfFenced starts that check in the background if it is due, and stops a replaced coordinator. The caller holds h.mu.
-func (h *Home) stopIfFenced() {
+func (h *Coordinator) stopIfFenced() {
 	serves := h.base != nil // an Unserved does not
 	if !serves || time.Since(h.lastWrite) < checkEvery || time.Since(h.lastCheck) < checkEvery {
 		return

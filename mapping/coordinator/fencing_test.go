@@ -14,13 +14,13 @@ func TestReplacedCoordinatorRejectsNoValidHandle(t *testing.T) {
 	t.Parallel()
 	for name, call := range map[string]func(*testing.T, testNode, Delivery) (settleResults, error){
 		"settle": func(t *testing.T, s testNode, d Delivery) (settleResults, error) {
-			return Ask(t.Context(), s.Homes, s.q, ToSettle, SettleRequest{Group: s.group, Kind: domain.Live, All: []Delivery{d}})
+			return Call(t.Context(), s.Manager, s.q, MethodSettle, SettleRequest{Group: s.group, Kind: domain.Live, All: []Delivery{d}})
 		},
 		"extend": func(t *testing.T, s testNode, d Delivery) (settleResults, error) {
-			return Ask(t.Context(), s.Homes, s.q, ToExtend, ExtendRequest{Group: s.group, Kind: domain.Live, All: []Delivery{d}, Until: []int64{d.Until + 1000}})
+			return Call(t.Context(), s.Manager, s.q, MethodExtend, ExtendRequest{Group: s.group, Kind: domain.Live, All: []Delivery{d}, Until: []int64{d.Until + 1000}})
 		},
 		"use": func(t *testing.T, s testNode, d Delivery) (settleResults, error) {
-			return Ask(t.Context(), s.Homes, s.q, ToUse, UseRequest{Group: s.group, Kind: domain.Live, All: []Use{{Batch: d.Batch, Seq: d.Seq, Gen: d.Gen, Delete: true}}})
+			return Call(t.Context(), s.Manager, s.q, MethodApplyHandles, UseRequest{Group: s.group, Kind: domain.Live, All: []Use{{Batch: d.Batch, Seq: d.Seq, Gen: d.Gen, Delete: true}}})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -30,7 +30,7 @@ func TestReplacedCoordinatorRejectsNoValidHandle(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if cause := out.Refused[0].Error(); cause != nil {
+			if cause := out.Rejected[0].Error(); cause != nil {
 				t.Errorf("rejected: %v", cause)
 			}
 		})
@@ -42,12 +42,12 @@ func TestReplacedCoordinatorStopsAfterReadOnlyRequests(t *testing.T) {
 	t.Parallel()
 	a, b, got := replaced(t)
 	b.settle(t, got, 0)
-	h := a.HomeOf(a.q.Ref.Queue)
+	h := a.CoordinatorOf(a.q.Ref.Queue)
 	h.mu.Lock()
 	h.lastWrite = h.lastWrite.Add(-checkEvery)
 	h.mu.Unlock()
 	enginetest.Wait(t, func() string {
-		l, err := Ask(t.Context(), a.Homes, a.q, ToTellProgress, ProgressRequest{Group: a.group, Kind: domain.Live})
+		l, err := Call(t.Context(), a.Manager, a.q, MethodProgress, ProgressRequest{Group: a.group, Kind: domain.Live})
 		if err != nil || l.Floor != 2 {
 			return fmt.Sprintf("%d of 2 are settled: %v", l.Floor, err)
 		}
@@ -65,7 +65,7 @@ func replaced(t *testing.T) (a, b testNode, got receivedBatch) {
 	if got = b.consume(t, 1, 5*time.Second); len(got.Messages) != 1 {
 		t.Fatalf("%d messages were received", len(got.Messages))
 	}
-	if a.HomeOf(a.q.Ref.Queue) == nil {
+	if a.CoordinatorOf(a.q.Ref.Queue) == nil {
 		t.Fatal("the first coordinator has noticed")
 	}
 	return a, b, got

@@ -14,17 +14,17 @@ const countedRuns = 256
 // filterFailures tracks the messages that a route could not evaluate. Home.mu guards it.
 type filterFailures struct {
 	last    domain.FilterFailure
-	counted groupstate.Runs // a message is evaluated again if its read or delivery is repeated
-	gen     uint32          // of the group when they were counted
+	counted groupstate.SeqRanges // a message is evaluated again if its read or delivery is repeated
+	gen     uint32               // of the group when they were counted
 }
 
-// noteFailure counts a message that the filter could not evaluate. The caller does not hold h.mu.
-func (r *route) noteFailure(seq uint64, verdict domain.Verdict) {
+// recordFailure counts a message that the filter could not evaluate. The caller does not hold h.mu.
+func (r *route) recordFailure(seq uint64, verdict domain.Verdict) {
 	h, f := r.g.h, &r.failures
 	h.mu.Lock()
 	defer h.unlock()
 	f.last = domain.FilterFailure{Reason: verdict.Reason, OverLimit: verdict.OverLimit, At: time.Now()}
-	v := r.g.line(domain.Live)
+	v := r.g.buffer(domain.Live)
 	if f.gen != v.Gen() {
 		f.counted, f.gen = nil, v.Gen()
 	}
@@ -41,7 +41,7 @@ func (r *route) noteFailure(seq uint64, verdict domain.Verdict) {
 }
 
 // lastFilterFailures returns the groups whose filters have failed. The caller holds h.mu.
-func (h *Home) lastFilterFailures() map[domain.GroupID]domain.FilterFailure {
+func (h *Coordinator) lastFilterFailures() map[domain.GroupID]domain.FilterFailure {
 	all := make(map[domain.GroupID]domain.FilterFailure)
 	for id, g := range h.groups {
 		if r := g.route.Load(); r != nil && r.failures.last.Reason != "" {

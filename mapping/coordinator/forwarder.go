@@ -58,7 +58,7 @@ func (g *servedGroup) addForwarder(start uint64) {
 	f.ctx, f.cancel = context.WithCancel(g.h.base)
 	f.target = forward.QueueTarget{Project: g.h.s.Project, Notifier: g.h.s, Source: g.h.Q, Group: g.ref.Group}
 	g.forwarder = f
-	g.line(domain.Live).begin(origin{Start: start})
+	g.buffer(domain.Live).begin(origin{Start: start})
 	r := g.route.Load()
 	if r.Target.IsHTTP() {
 		f.http = &pusher{forwarder: f}
@@ -72,21 +72,21 @@ func (g *servedGroup) addForwarder(start uint64) {
 				v.ReturnBatch(id)
 			}
 		}
-		g.h.noteChange(v)
+		g.h.recordChange(v)
 	}
 }
 
-func (f *forwarder) lines() []*bufferedLine {
-	return f.g.linesFor(&poll{request: ConsumeRequest{Kind: domain.Live}})
+func (f *forwarder) lines() []*readBuffer {
+	return f.g.buffersFor(&poll{request: ConsumeRequest{Kind: domain.Live}})
 }
 
 // hasWork reports whether messages may be waiting. The caller holds h.mu.
 func (f *forwarder) hasWork() bool {
 	return f.ctx.Err() == nil && !f.status.NeedsSecret && !f.status.NeedsAuthorization && !f.g.paused() &&
-		slices.ContainsFunc(f.lines(), (*bufferedLine).mayHaveUnsettled)
+		slices.ContainsFunc(f.lines(), (*readBuffer).mayHaveUnsettled)
 }
 
-func (v *bufferedLine) mayHaveUnsettled() bool {
+func (v *readBuffer) mayHaveUnsettled() bool {
 	known, _ := v.KnownFrom(0)
 	return known > 0 || v.mayHaveUnread()
 }
@@ -199,10 +199,10 @@ func (f *forwarder) forwardNext() (*forward.Batch, error) {
 		f.settle(b)
 		if err == nil && b.TargetMissing {
 			// Otherwise a successor could deliver these to a recreated queue, behind later messages of their keys.
-			_, err = h.journaledExtent(f.ctx, false)
+			_, err = h.journaledRetained(f.ctx, false)
 		}
 	}
-	f.noteResult(b, err)
+	f.recordResult(b, err)
 	return b, err
 }
 
@@ -229,7 +229,7 @@ func (f *forwarder) awaitRead() bool {
 	h := f.g.h
 	h.mu.Lock()
 	defer h.unlock()
-	v := f.g.line(domain.Live)
+	v := f.g.buffer(domain.Live)
 	if v.reading {
 		idle := make(chan struct{})
 		v.whenIdle = append(v.whenIdle, func() { close(idle) })
@@ -245,20 +245,20 @@ func (f *forwarder) awaitRead() bool {
 }
 
 // startPoll starts a short poll for at most maxCount messages. The caller holds h.mu.
-func (f *forwarder) startPoll(maxCount int, lease time.Duration) (*poll, <-chan response[Granted]) {
+func (f *forwarder) startPoll(maxCount int, lease time.Duration) (*poll, <-chan response[LeasedBatch]) {
 	g, id, now := f.g, RandomBatch(), time.Now()
-	responses := make(chan response[Granted], 1)
+	responses := make(chan response[LeasedBatch], 1)
 	p := &poll{
-		request: ConsumeRequest{Kind: domain.Live, Batch: id[:], Most: maxCount, AckWait: lease}, arrivedAt: now, until: now,
-		respond: func(got Granted, err error) {
+		request: ConsumeRequest{Kind: domain.Live, Batch: id[:], Limit: maxCount, AckWait: lease}, arrivedAt: now, until: now,
+		respond: func(got LeasedBatch, err error) {
 			select {
-			case responses <- response[Granted]{got, err}:
+			case responses <- response[LeasedBatch]{got, err}:
 			default: // a failed coordinator also rejects the polls that it has just served
 			}
 		},
 	}
 	if g.hasRedriven {
-		g.line(domain.Redriven).begin(origin{})
+		g.buffer(domain.Redriven).begin(origin{})
 	}
 	if f.wantsFeed(now) {
 		g.useFeed(now)
@@ -271,7 +271,7 @@ func (f *forwarder) startPoll(maxCount int, lease time.Duration) (*poll, <-chan 
 // lease performs a short poll. It returns nil if no message is deliverable.
 func (f *forwarder) lease() (*forward.Batch, error) {
 	var p *poll
-	var responses <-chan response[Granted]
+	var responses <-chan response[LeasedBatch]
 	f.g.h.locked(func() {
 		if f.hasWork() {
 			p, responses = f.startPoll(forwardBatch, forwardLease)
@@ -303,7 +303,7 @@ func (f *forwarder) settle(b *forward.Batch) {
 	g, now := f.g, time.Now()
 	g.h.mu.Lock()
 	defer g.h.unlock()
-	v := g.line(b.Kind)
+	v := g.buffer(b.Kind)
 	if f.ctx.Err() != nil || v.Gen() != b.Gen {
 		return
 	}
@@ -328,13 +328,13 @@ func (f *forwarder) settle(b *forward.Batch) {
 	copies, _ := b.Copies()
 	g.gate.refund(len(b.Messages) - copies)
 	g.h.lastUsed = now
-	g.h.noteChange(v)
+	g.h.recordChange(v)
 	g.serve()
 	f.afterBatch(v, report.Settled, now)
 }
 
-// noteResult records the outcome of an attempt. Tenants see only errors that were written for them.
-func (f *forwarder) noteResult(b *forward.Batch, err error) {
+// recordResult records the outcome of an attempt. Tenants see only errors that were written for them.
+func (f *forwarder) recordResult(b *forward.Batch, err error) {
 	h, now := f.g.h, time.Now()
 	h.mu.Lock()
 	defer h.unlock()

@@ -26,7 +26,7 @@ func (f *forwarder) wantsFeed(now time.Time) bool {
 }
 
 // afterBatch frees what the forwarder does not need for its next batch. The caller holds h.mu.
-func (f *forwarder) afterBatch(v *bufferedLine, settled int, now time.Time) {
+func (f *forwarder) afterBatch(v *readBuffer, settled int, now time.Time) {
 	if now.Sub(f.load.since) > feedTick {
 		f.load.since, f.load.messages = now, 0
 	}
@@ -48,7 +48,7 @@ func (f *forwarder) afterBatch(v *bufferedLine, settled int, now time.Time) {
 }
 
 // slowsTargets does not wait for the node to throttle a project that is an obvious cause of pressure: copies fill memory fast.
-func (s *Homes) slowsTargets() bool {
+func (s *Manager) slowsTargets() bool {
 	obvious := s.Memory.UnderPressure() && s.Memory.Held(tenancy.MemoryStorage) > s.Memory.Pool(tenancy.MemoryStorage)/8
 	return obvious || s.Memory.Throttled() || s.n.MemoryPressure != nil && s.n.MemoryPressure()
 }

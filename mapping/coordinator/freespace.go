@@ -29,9 +29,9 @@ const (
 // purgeRemoved purges removed messages from the queue's stream. A restarted replica rebuilds its deduplication IDs from the
 // stored messages, and users search them by ID. They therefore stay for the deduplication window, counted from their
 // removal, unless space is tight.
-func (h *Home) purgeRemoved(ctx context.Context) error {
+func (h *Coordinator) purgeRemoved(ctx context.Context) error {
 	var due bool
-	h.locked(func() { due = h.space.purged < h.space.extent.Removed })
+	h.locked(func() { due = h.space.purged < h.space.retained.Removed })
 	if !due {
 		return nil
 	}
@@ -39,7 +39,7 @@ func (h *Home) purgeRemoved(ctx context.Context) error {
 	if err != nil || !tight && time.Now().Before(h.space.remover.nextPurge) {
 		return err
 	}
-	e, err := h.journaledExtent(ctx, false)
+	e, err := h.journaledRetained(ctx, false)
 	if err != nil {
 		return err
 	}
@@ -105,7 +105,7 @@ func (r *removals) olderThan(age time.Duration, removed uint64, now time.Time) u
 }
 
 // lastStoredBefore returns the sequence up to which a stream has only messages that were stored before the time.
-func (h *Home) lastStoredBefore(ctx context.Context, info jetstream.StreamInfo, at time.Time) (uint64, error) {
+func (h *Coordinator) lastStoredBefore(ctx context.Context, info jetstream.StreamInfo, at time.Time) (uint64, error) {
 	switch state := info.State; {
 	case state.Msgs == 0 || state.LastTime.Before(at):
 		return state.LastSeq, nil
@@ -120,13 +120,13 @@ func (h *Home) lastStoredBefore(ctx context.Context, info jetstream.StreamInfo, 
 }
 
 // sweepCopies deletes the stored copies that are outside the extent.
-func (h *Home) sweepCopies(ctx context.Context) error {
+func (h *Coordinator) sweepCopies(ctx context.Context) error {
 	var due bool
 	h.locked(func() { due = h.space.sweepDue })
 	if !due {
 		return nil
 	}
-	e, err := h.journaledExtent(ctx, false)
+	e, err := h.journaledRetained(ctx, false)
 	if err != nil {
 		return err
 	}
@@ -144,7 +144,7 @@ func (h *Home) sweepCopies(ctx context.Context) error {
 	}
 	// One purge covers them all, unless a successor has stored copies that a lagging or corrupt leader does not list.
 	if len(garbage) > sweepAtOnce && e.Count == 0 && !unlisted {
-		if _, err := h.journaledExtent(ctx, true); err != nil {
+		if _, err := h.journaledRetained(ctx, true); err != nil {
 			return err
 		}
 		garbage = []string{schema.CopiesFilter(h.Q.Ref.Queue)}
@@ -153,7 +153,7 @@ func (h *Home) sweepCopies(ctx context.Context) error {
 	for some := range slices.Chunk(garbage, sweepAtOnce) {
 		var purges panics.Group
 		for _, subject := range some {
-			purges.Go(func() error { return h.s.Purge(ctx, schema.AsideStream, subject, stored.End+1) })
+			purges.Go(func() error { return h.s.Purge(ctx, schema.SpillStream, subject, stored.End+1) })
 		}
 		if err := purges.Wait(); err != nil || time.Since(began) > copyTime {
 			return err
@@ -161,18 +161,18 @@ func (h *Home) sweepCopies(ctx context.Context) error {
 	}
 	h.mu.Lock()
 	defer h.unlock()
-	h.space.unlisted, h.space.sweepDue = unlisted, !e.equal(h.space.extent)
+	h.space.unlisted, h.space.sweepDue = unlisted, !e.equal(h.space.retained)
 	return nil
 }
 
 // sweepIfDeleted deletes the copies that an ended coordinator may have stored while its queue was being deleted.
-func (h *Home) sweepIfDeleted() {
+func (h *Coordinator) sweepIfDeleted() {
 	var due bool
 	h.locked(func() { due = h.space.unlisted && store.Has(h.endedBy, errcode.QueueNotFound) })
 	if !due {
 		return
 	}
-	if err := h.s.Purge(h.s.Base, schema.AsideStream, schema.CopiesFilter(h.Q.Ref.Queue), 0); err != nil {
+	if err := h.s.Purge(h.s.Base, schema.SpillStream, schema.CopiesFilter(h.Q.Ref.Queue), 0); err != nil {
 		h.s.LimitedLog.Warn(h.s.Base, "cannot delete the copied messages of a deleted queue", store.ErrAttr(err))
 	}
 }

@@ -23,22 +23,22 @@ const (
 	// thawCheckEvery is how often suspended work checks whether its project is still frozen.
 	thawCheckEvery = 250 * time.Millisecond
 	// transfersGrace is how long Drain waits for transfers. They take longer only while storage is unavailable.
-	transfersGrace = 2 * jsclient.HoldFor
+	transfersGrace = 2 * jsclient.FailoverTimeout
 )
 
-func (s *Homes) frozen() bool {
+func (s *Manager) frozen() bool {
 	frozen, _ := s.n.Suspended(s.ID)
 	return frozen
 }
 
 // mayPush reports whether the project may start a request to an endpoint.
-func (s *Homes) mayPush() bool {
+func (s *Manager) mayPush() bool {
 	frozen, held := s.n.Suspended(s.ID)
 	return !frozen && !held
 }
 
 // awaitThaw waits while the project is frozen. It returns false if ctx ends first.
-func (s *Homes) awaitThaw(ctx context.Context) bool {
+func (s *Manager) awaitThaw(ctx context.Context) bool {
 	for s.frozen() {
 		if !jsclient.Sleep(ctx, thawCheckEvery) {
 			return false
@@ -48,13 +48,13 @@ func (s *Homes) awaitThaw(ctx context.Context) bool {
 }
 
 // beginTransfer returns false if the project is frozen. In either case end must be called, and may be called repeatedly.
-func (s *Homes) beginTransfer() (end func(), ok bool) {
+func (s *Manager) beginTransfer() (end func(), ok bool) {
 	s.transfers.Add(1) // before the check, so that Drain misses none
 	return sync.OnceFunc(func() { s.transfers.Add(-1) }), !s.frozen()
 }
 
 // Transfer waits while the project is frozen, and then runs one transfer.
-func (s *Homes) Transfer(ctx context.Context, transfer func() error) error {
+func (s *Manager) Transfer(ctx context.Context, transfer func() error) error {
 	for {
 		end, ok := s.beginTransfer()
 		if ok {
@@ -67,14 +67,14 @@ func (s *Homes) Transfer(ctx context.Context, transfer func() error) error {
 	}
 }
 
-func (s *Homes) coordinators() []*Home {
+func (s *Manager) coordinators() []*Coordinator {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Collect(maps.Values(s.all))
 }
 
 // Drain waits for the running pushes and transfers of a frozen project, and until the journals have their results.
-func (s *Homes) Drain(ctx context.Context) error {
+func (s *Manager) Drain(ctx context.Context) error {
 	drainRequests(ctx, s.coordinators, func(time.Duration) {})
 	ctx, cancel := context.WithTimeout(ctx, transfersGrace)
 	defer cancel()
@@ -83,14 +83,14 @@ func (s *Homes) Drain(ctx context.Context) error {
 			return context.Cause(ctx)
 		}
 	}
-	homes := s.coordinators()
-	written := make(chan error, 2*len(homes)) // a coordinator that panics may report twice
-	for _, h := range homes {
+	coordinators := s.coordinators()
+	written := make(chan error, 2*len(coordinators)) // a coordinator that panics may report twice
+	for _, h := range coordinators {
 		if !h.try(func() { h.flush(func(err error) { written <- err }) }) {
 			written <- errPanicked
 		}
 	}
-	for range homes {
+	for range coordinators {
 		select {
 		case err := <-written:
 			if err != nil {
@@ -105,7 +105,7 @@ func (s *Homes) Drain(ctx context.Context) error {
 
 // StopCoordinators ends the project's coordinators after their next write. Their waiting polls look for a successor, and fail if the
 // project is frozen.
-func (s *Homes) StopCoordinators() {
+func (s *Manager) StopCoordinators() {
 	for _, h := range s.coordinators() {
 		h.try(h.handOverNow)
 	}

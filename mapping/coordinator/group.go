@@ -13,9 +13,9 @@ import (
 // servedGroup is a consumer group at its coordinator: its lines and its waiting polls. Home.mu guards it, and its methods
 // expect the caller to hold that lock unless they say otherwise.
 type servedGroup struct {
-	h           *Home
+	h           *Coordinator
 	ref         domain.GroupRef
-	lines       map[domain.Kind]*bufferedLine
+	buffers     map[domain.Kind]*readBuffer
 	polls       map[domain.Kind][]*poll // domain.Live or domain.Dead
 	hasRedriven bool                    // dead letters have been redriven to the group
 	forSQS      bool                    // SQS clients receive from it
@@ -33,15 +33,15 @@ type servedGroup struct {
 	settling outcomeContext
 }
 
-// line returns the group's line for a kind of message, and creates it if necessary.
-func (g *servedGroup) line(kind domain.Kind) *bufferedLine {
-	v := g.lines[kind]
+// buffer returns the group's line for a kind of message, and creates it if necessary.
+func (g *servedGroup) buffer(kind domain.Kind) *readBuffer {
+	v := g.buffers[kind]
 	if v != nil {
 		return v
 	}
 	q := g.h.Q
-	v = &bufferedLine{
-		Line: groupstate.New(kind == domain.Dead || q.Mode == domain.FIFO), g: g, q: q, name: journal.LineName(g.ref.Group, kind), kind: kind,
+	v = &readBuffer{
+		State: groupstate.New(kind == domain.Dead || q.Mode == domain.FIFO), g: g, q: q, name: journal.StateName(g.ref.Group, kind), kind: kind,
 		stream: schema.StreamName(q.Ref.Queue), filter: ">", bodies: make(map[uint64]body), onDeadLettered: make(map[uint64][]func()),
 	}
 	switch kind {
@@ -54,35 +54,35 @@ func (g *servedGroup) line(kind domain.Kind) *bufferedLine {
 		v.CountEach()
 	}
 	g.applyBackoff(v)
-	g.lines[kind] = v
+	g.buffers[kind] = v
 	return v
 }
 
 // serveSQS switches to the SQS rule that every receive of a message counts as an attempt.
 func (g *servedGroup) serveSQS() {
 	g.forSQS = true
-	for kind, v := range g.lines {
+	for kind, v := range g.buffers {
 		if kind != domain.Dead {
 			v.CountEach()
 		}
 	}
 }
 
-// linesFor returns the lines that serve a poll, in order of priority.
-func (g *servedGroup) linesFor(p *poll) []*bufferedLine {
+// buffersFor returns the lines that serve a poll, in order of priority.
+func (g *servedGroup) buffersFor(p *poll) []*readBuffer {
 	switch {
 	case p.request.Kind == domain.Dead:
-		return []*bufferedLine{g.line(domain.Dead)}
+		return []*readBuffer{g.buffer(domain.Dead)}
 	case g.hasRedriven:
-		redriven, live := g.line(domain.Redriven), g.line(domain.Live)
-		groupstate.Link(live.Line, redriven.Line)
-		return []*bufferedLine{redriven, live}
+		redriven, live := g.buffer(domain.Redriven), g.buffer(domain.Live)
+		groupstate.Link(live.State, redriven.State)
+		return []*readBuffer{redriven, live}
 	}
-	return []*bufferedLine{g.line(domain.Live)}
+	return []*readBuffer{g.buffer(domain.Live)}
 }
 
 // applySettings passes the queue's current settings to a line.
-func (g *servedGroup) applySettings(v *bufferedLine) {
+func (g *servedGroup) applySettings(v *readBuffer) {
 	if kept := v.retentionPeriod(); kept != v.retention {
 		v.retention = kept
 		v.recheckRetention()
@@ -102,13 +102,13 @@ func (g *servedGroup) applySettings(v *bufferedLine) {
 }
 
 // SettingsChanged applies the queue's current settings to all groups, including idle ones and those with waiting polls.
-func (h *Home) SettingsChanged() {
+func (h *Coordinator) SettingsChanged() {
 	h.mu.Lock()
 	defer h.unlock()
 	for _, g := range h.groups {
-		for _, v := range g.lines {
+		for _, v := range g.buffers {
 			v.recheckRetention() // two quick changes may look like none
-			h.noteChange(v)
+			h.recordChange(v)
 		}
 		g.serve()
 	}

@@ -30,9 +30,9 @@ type handover struct {
 	leasesUnwritten, leasesInWrite int
 }
 
-// noteUnsavedLeases schedules the write for leases that are granted ahead of the journal. The caller holds h.mu.
-func (g *servedGroup) noteUnsavedLeases(v *bufferedLine, messages int) {
-	g.h.noteChange(v)
+// recordUnsavedLeases schedules the write for leases that are granted ahead of the journal. The caller holds h.mu.
+func (g *servedGroup) recordUnsavedLeases(v *readBuffer, messages int) {
+	g.h.recordChange(v)
 	if g.forwarder == nil { // a forwarder's lease ends with its coordinator anyway
 		g.h.leasesUnwritten += messages
 	}
@@ -40,7 +40,7 @@ func (g *servedGroup) noteUnsavedLeases(v *bufferedLine, messages int) {
 
 // handOverIf starts a handover if may, which runs under h.mu, returns true. The coordinator keeps serving until its requests to HTTP
 // targets have finished, and the journal has every lease, however slow storage is. Its successor serves the polls that wait here.
-func (h *Home) handOverIf(may func(*Home) bool) (started bool) {
+func (h *Coordinator) handOverIf(may func(*Coordinator) bool) (started bool) {
 	defer h.contain()
 	h.mu.Lock()
 	defer h.unlock()
@@ -52,7 +52,7 @@ func (h *Home) handOverIf(may func(*Home) bool) (started bool) {
 		return true
 	}
 	h.spawn(func() {
-		drainRequests(h.base, func() []*Home { return []*Home{h} }, func(limit time.Duration) {
+		drainRequests(h.base, func() []*Coordinator { return []*Coordinator{h} }, func(limit time.Duration) {
 			h.mu.Lock()
 			defer h.unlock()
 			h.drainLimit = limit
@@ -63,14 +63,14 @@ func (h *Home) handOverIf(may func(*Home) bool) (started bool) {
 }
 
 // handOverNow is a handover that cancels the running requests to HTTP targets, for a coordinator that must not keep serving.
-func (h *Home) handOverNow() {
+func (h *Coordinator) handOverNow() {
 	h.mu.Lock()
 	defer h.unlock()
 	h.leave()
 }
 
 // leave ends the coordinator after its next write. The caller holds h.mu.
-func (h *Home) leave() {
+func (h *Coordinator) leave() {
 	if h.endedBy == nil && !h.leaving {
 		h.leaving = true
 		h.whenJournaled(func(error) { h.stop(peer.ErrElsewhere) }) // after an error, the coordinator has already ended
@@ -78,7 +78,7 @@ func (h *Home) leave() {
 }
 
 // endGracefully rejects further requests, writes the last page, and then lets a successor take over.
-func (h *Home) endGracefully(cause error) {
+func (h *Coordinator) endGracefully(cause error) {
 	if !h.beginEnding(cause) {
 		return
 	}
@@ -94,14 +94,14 @@ func (h *Home) endGracefully(cause error) {
 }
 
 // beginEnding moves the coordinator from Homes.all to Homes.ending. It returns false if the coordinator has already ended.
-func (h *Home) beginEnding(cause error) bool {
+func (h *Coordinator) beginEnding(cause error) bool {
 	h.mu.Lock()
 	defer h.unlock()
 	if h.endedBy != nil {
 		return false
 	}
-	for _, b := range h.s.reached.take(h.Q) {
-		h.confirmBatchReached(b)
+	for _, b := range h.s.confirmer.take(h.Q) {
+		h.confirmBatchDelivery(b)
 	}
 	h.s.mu.Lock()
 	h.s.ending[h.Q.Ref.Queue] = h
@@ -111,7 +111,7 @@ func (h *Home) beginEnding(cause error) bool {
 }
 
 // finishEnding takes the result of the last write, and unregisters the coordinator.
-func (h *Home) finishEnding(err error) {
+func (h *Coordinator) finishEnding(err error) {
 	h.mu.Lock()
 	defer h.unlock()
 	if err != nil {
@@ -129,12 +129,12 @@ func (h *Home) finishEnding(err error) {
 }
 
 // gracePeriod is how long a write may take once the coordinator is stopping.
-func (h *Home) gracePeriod() time.Duration {
+func (h *Coordinator) gracePeriod() time.Duration {
 	defer h.contain()
 	h.mu.Lock()
 	defer h.unlock()
 	if h.leasesUnwritten+h.leasesInWrite > 0 {
-		return jsclient.HoldFor
+		return jsclient.FailoverTimeout
 	}
 	return jsclient.AttemptFor
 }
@@ -153,7 +153,7 @@ func extendContext(ctx context.Context, by func() time.Duration) (context.Contex
 }
 
 // reportLostLeases logs and counts the leases that a failed coordinator could not save. The caller holds h.mu.
-func (h *Home) reportLostLeases(cause error) {
+func (h *Coordinator) reportLostLeases(cause error) {
 	lost := h.leasesUnwritten + h.leasesInWrite
 	h.leasesUnwritten, h.leasesInWrite = 0, 0
 	if lost == 0 || store.Has(cause, errcode.QueueNotFound) {
@@ -168,7 +168,7 @@ func (h *Home) reportLostLeases(cause error) {
 func (n *Node) LostLeases() int64 { return n.lostLeases.Load() }
 
 // endingCoordinator returns the queue's coordinator if it is writing its last page.
-func (s *Homes) endingCoordinator(queue domain.QueueID) *Home {
+func (s *Manager) endingCoordinator(queue domain.QueueID) *Coordinator {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.ending[queue]
@@ -176,12 +176,12 @@ func (s *Homes) endingCoordinator(queue domain.QueueID) *Home {
 
 // isHandingOver reports whether a queue's coordinator on this node is writing its last page.
 func (n *Node) isHandingOver(project tenancy.ProjectID, queue domain.QueueID) bool {
-	s := n.homesOfProject(project)
+	s := n.managerOfProject(project)
 	return s != nil && s.endingCoordinator(queue) != nil
 }
 
 // awaitHandover waits until the queue's previous coordinator on this node has written its last page.
-func (s *Homes) awaitHandover(ctx context.Context, queue domain.QueueID) error {
+func (s *Manager) awaitHandover(ctx context.Context, queue domain.QueueID) error {
 	h := s.endingCoordinator(queue)
 	if h == nil {
 		return nil
@@ -195,13 +195,13 @@ func (s *Homes) awaitHandover(ctx context.Context, queue domain.QueueID) error {
 }
 
 // awaitAllEnded waits until all coordinators of a stopping project have ended, for at most one write and the last one.
-func (s *Homes) awaitAllEnded(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor+jsclient.AttemptFor)
+func (s *Manager) awaitAllEnded(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout+jsclient.AttemptFor)
 	defer cancel()
 	s.mu.Lock()
-	homes := slices.AppendSeq(slices.Collect(maps.Values(s.all)), maps.Values(s.ending))
+	coordinators := slices.AppendSeq(slices.Collect(maps.Values(s.all)), maps.Values(s.ending))
 	s.mu.Unlock()
-	for _, h := range homes {
+	for _, h := range coordinators {
 		select {
 		case <-h.writerDone:
 		case <-ctx.Done():

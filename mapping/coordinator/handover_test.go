@@ -15,7 +15,7 @@ func holdLease(t *testing.T, s testNode) (inFlight receivedBatch, release func()
 	t.Helper()
 	s.send(t, "settled", "held", "free")
 	s.settle(t, s.consume(t, 1, 5*time.Second), 0)
-	h := s.HomeOf(s.q.Ref.Queue)
+	h := s.CoordinatorOf(s.q.Ref.Queue)
 	release = h.blockWriter(t)
 	h.mu.Lock()
 	h.lastWrite = time.Now().Add(time.Hour) // keeps the window for asynchronous leases open
@@ -25,7 +25,7 @@ func holdLease(t *testing.T, s testNode) (inFlight receivedBatch, release func()
 
 func TestPlannedHandoverKeepsEveryLease(t *testing.T) {
 	t.Parallel()
-	handOverIf := func(s testNode) { s.HomeOf(s.q.Ref.Queue).handOverIf(func(*Home) bool { return true }) }
+	handOverIf := func(s testNode) { s.CoordinatorOf(s.q.Ref.Queue).handOverIf(func(*Coordinator) bool { return true }) }
 	for name, c := range map[string]struct {
 		start    func(testNode)
 		sameNode bool
@@ -41,7 +41,7 @@ func TestPlannedHandoverKeepsEveryLease(t *testing.T) {
 				next = a
 			}
 			inFlight, release := holdLease(t, a)
-			h := a.HomeOf(a.q.Ref.Queue)
+			h := a.CoordinatorOf(a.q.Ref.Queue)
 			c.start(a)
 			// The poll arrives while the lease is unsaved. It must not cause a takeover.
 			polled := make(chan receivedBatch, 1)
@@ -49,7 +49,7 @@ func TestPlannedHandoverKeepsEveryLease(t *testing.T) {
 			enginetest.Wait(t, func() string {
 				h.mu.Lock()
 				defer h.mu.Unlock()
-				if g := h.group(a.group); g.line(domain.Live).Out() < 2 && !g.hasPolls() && len(polled) == 0 {
+				if g := h.group(a.group); g.buffer(domain.Live).Out() < 2 && !g.hasPolls() && len(polled) == 0 {
 					return "the poll has not arrived"
 				}
 				return ""
@@ -84,8 +84,8 @@ func TestRepeatedHandoversDeliverEachMessageOnce(t *testing.T) {
 			seen[body] = true
 		}
 		if i%4 == 3 {
-			for _, h := range append(a.n.AllHomes(), b.n.AllHomes()...) {
-				h.handOverIf(func(*Home) bool { return true })
+			for _, h := range append(a.n.AllCoordinators(), b.n.AllCoordinators()...) {
+				h.handOverIf(func(*Coordinator) bool { return true })
 				<-h.base.Done()
 			}
 		}
@@ -99,7 +99,7 @@ func TestFencedCoordinatorCountsUnsavedLeases(t *testing.T) {
 	t.Parallel()
 	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	_, release := holdLease(t, a)
-	h := a.HomeOf(a.q.Ref.Queue)
+	h := a.CoordinatorOf(a.q.Ref.Queue)
 	b.takeOver(t)
 	release()
 	<-h.writerDone
@@ -114,7 +114,7 @@ func TestStoppingNodeDoesNotBecomeCoordinator(t *testing.T) {
 	a.Stop(ErrStopping)
 	a.Finish()
 	batch := RandomBatch()
-	if _, err := Ask(t.Context(), a.Homes, a.q, ToCancel, Batch{Group: a.group, Kind: domain.Live, Batch: batch[:]}); err != ErrStopping {
+	if _, err := Call(t.Context(), a.Manager, a.q, MethodCancel, Batch{Group: a.group, Kind: domain.Live, Batch: batch[:]}); err != ErrStopping {
 		t.Errorf("got %v, want ErrStopping", err)
 	}
 	if _, seq, err := a.lastPage(t.Context(), a.q.Ref.Queue); err != nil || seq != 0 {

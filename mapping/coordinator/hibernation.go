@@ -13,12 +13,12 @@ import (
 // closingTimeout is how long a poll waits for an attempt to hibernate its queue. An attempt takes a few writes, unless its node fails.
 const closingTimeout = 2 * time.Second
 
-// checkAwake returns idle.ErrHibernated if starting a coordinator would resume the queue. It waits for a running attempt to
+// checkActive returns idle.ErrHibernated if starting a coordinator would resume the queue. It waits for a running attempt to
 // hibernate the queue, which a new coordinator would abort. Other errors are left to the start of the coordinator.
-func (s *Homes) checkAwake(ctx context.Context, q *store.Queue) error {
+func (s *Manager) checkActive(ctx context.Context, q *store.Queue) error {
 	r, err := s.RecordOf(ctx, q)
-	for end := time.Now().Add(closingTimeout); err == nil && (r.Stream.Asleep() || r.Stream.Closing != "") && time.Now().Before(end); {
-		if r, err = s.FreshRecord(ctx, q); err == nil && r.Stream.Asleep() {
+	for end := time.Now().Add(closingTimeout); err == nil && (r.Stream.Hibernated() || r.Stream.Closing != "") && time.Now().Before(end); {
+		if r, err = s.FreshRecord(ctx, q); err == nil && r.Stream.Hibernated() {
 			return idle.ErrHibernated
 		}
 		if err == nil && r.Stream.Closing != "" && !jsclient.Sleep(ctx, jsclient.FirstPause) {
@@ -32,6 +32,6 @@ func (s *Homes) checkAwake(ctx context.Context, q *store.Queue) error {
 // polls and requests that change nothing do not count.
 func (n *Node) LetGoUnused(ref domain.QueueRef, unused time.Duration) {
 	if h := n.coordinatorOf(ref.Project, ref.Queue); h != nil {
-		h.handOverIf(func(h *Home) bool { return time.Since(h.lastWrite) > unused && !h.hasPendingWorkLocked() })
+		h.handOverIf(func(h *Coordinator) bool { return time.Since(h.lastWrite) > unused && !h.hasPendingWorkLocked() })
 	}
 }

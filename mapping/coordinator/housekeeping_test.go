@@ -23,7 +23,7 @@ func (s testNode) journalEnd(t *testing.T) journal.Page {
 }
 
 // makeQuiet puts the coordinator into the state that it has after a long time without messages.
-func (h *Home) makeQuiet() {
+func (h *Coordinator) makeQuiet() {
 	h.locked(func() { h.lastWrite, h.space.floorRaised = time.Time{}, time.Time{} })
 }
 
@@ -32,7 +32,7 @@ func TestQuietQueueWritesOnlyLeaseAndAcknowledgement(t *testing.T) {
 	t.Parallel()
 	deleteMessage := func(s testNode, t *testing.T, g receivedBatch, _ ...int) {
 		use := UseRequest{Group: s.group, Kind: domain.Live, All: []Use{{Batch: g.batch, Seq: g.Messages[0].Seq, Gen: g.Gen, Delete: true}}}
-		if _, err := Ask(t.Context(), s.Homes, s.q, ToUse, use); err != nil {
+		if _, err := Call(t.Context(), s.Manager, s.q, MethodApplyHandles, use); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -54,13 +54,13 @@ func TestQuietQueueWritesOnlyLeaseAndAcknowledgement(t *testing.T) {
 				groups = append(groups, a.addGroup(t))
 			}
 			a.takeOver(t)
-			h := a.HomeOf(a.q.Ref.Queue)
+			h := a.CoordinatorOf(a.q.Ref.Queue)
 			enginetest.Wait(t, func() string {
 				before := a.journalEnd(t).Number
 				a.send(t, "message")
 				var seq uint64
 				for _, g := range groups {
-					if e := h.Extent(); seq > 0 && e.Removed >= seq {
+					if e := h.RetainedRange(); seq > 0 && e.Removed >= seq {
 						t.Fatalf("message %d was removed before the last group received it", seq)
 					}
 					h.makeQuiet()
@@ -69,8 +69,8 @@ func TestQuietQueueWritesOnlyLeaseAndAcknowledgement(t *testing.T) {
 					seq = got.Messages[0].Seq
 				}
 				last := other.journalEnd(t)
-				if pages := last.Number - before; pages != uint64(2*c.groups) || last.Extent.Removed != seq {
-					return fmt.Sprintf("message %d took %d pages, and the last has the extent %+v", seq, pages, last.Extent)
+				if pages := last.Number - before; pages != uint64(2*c.groups) || last.RetainedRange.Removed != seq {
+					return fmt.Sprintf("message %d took %d pages, and the last has the extent %+v", seq, pages, last.RetainedRange)
 				}
 				return ""
 			})
@@ -117,7 +117,7 @@ func TestPurgesScaleWithFreedBytes(t *testing.T) {
 				t.Fatal(err)
 			}
 			a.takeOver(t)
-			h := a.HomeOf(a.q.Ref.Queue)
+			h := a.CoordinatorOf(a.q.Ref.Queue)
 			state := &h.space.remover
 			h.locked(func() {
 				h.space.running = true // the test runs the purges instead of the rounds

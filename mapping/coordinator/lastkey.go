@@ -30,15 +30,15 @@ type keyRuns journal.KeyRuns
 
 // last returns the highest sequence about which anything is known.
 func (k *keyRuns) last() uint64 {
-	if len(k.Runs) == 0 {
+	if len(k.Ranges) == 0 {
 		return k.After
 	}
-	return k.Runs[len(k.Runs)-1][1]
+	return k.Ranges[len(k.Ranges)-1][1]
 }
 
 // firstUnknown returns the first sequence at or after from that is not in the runs.
 func (k *keyRuns) firstUnknown(from uint64) uint64 {
-	for _, r := range k.Runs {
+	for _, r := range k.Ranges {
 		if r[0] <= from && from <= r[1] {
 			return r[1] + 1
 		}
@@ -49,8 +49,8 @@ func (k *keyRuns) firstUnknown(from uint64) uint64 {
 // discardThrough drops the knowledge of all sequences up to upTo.
 func (k *keyRuns) discardThrough(upTo uint64) {
 	k.After = max(k.After, upTo)
-	if k.Runs = slices.DeleteFunc(k.Runs, func(r groupstate.Run) bool { return r[1] <= upTo }); len(k.Runs) > 0 {
-		k.Runs[0][0] = max(k.Runs[0][0], upTo+1)
+	if k.Ranges = slices.DeleteFunc(k.Ranges, func(r groupstate.Run) bool { return r[1] <= upTo }); len(k.Ranges) > 0 {
+		k.Ranges[0][0] = max(k.Ranges[0][0], upTo+1)
 	}
 }
 
@@ -69,17 +69,17 @@ func (k *lastKey) note(seq, key uint64) {
 		k.Key, k.unstored = key, 0
 	}
 	switch {
-	case seq <= k.After || key == k.Key && k.Runs.Has(seq):
+	case seq <= k.After || key == k.Key && k.Ranges.Has(seq):
 	case key != k.Key:
 		k.discardThrough(seq)
 	default:
-		k.Runs.Add(seq, seq)
-		k.Runs = slices.Delete(k.Runs, 0, max(len(k.Runs)-maxKeyRuns, 0))
+		k.Ranges.Add(seq, seq)
+		k.Ranges = slices.Delete(k.Ranges, 0, max(len(k.Ranges)-maxKeyRuns, 0))
 		k.unstored++
 	}
 }
 
-func (k *lastKey) noteAll(read []jsclient.Message) {
+func (k *lastKey) recordAll(read []jsclient.Message) {
 	for _, f := range read {
 		k.note(f.Seq, schema.GroupKeyHash(f))
 	}
@@ -87,22 +87,22 @@ func (k *lastKey) noteAll(read []jsclient.Message) {
 
 // toStore returns the runs for the next journal page, or nil if they would not save a successor a read.
 func (k *lastKey) toStore(snapshot bool) *journal.KeyRuns {
-	if k.Runs.Count(0) < readAhead || k.unstored < readAhead && !snapshot {
+	if k.Ranges.Count(0) < readAhead || k.unstored < readAhead && !snapshot {
 		return nil
 	}
 	k.unstored = 0
-	return &journal.KeyRuns{Key: k.Key, Runs: slices.Clone(k.Runs), After: k.After}
+	return &journal.KeyRuns{Key: k.Key, Ranges: slices.Clone(k.Ranges), After: k.After}
 }
 
-// HearMessage processes JetStream's announcement of a message, if the queue's coordinator is on this node. queue is the
+// OnMessage processes JetStream's announcement of a message, if the queue's coordinator is on this node. queue is the
 // queue's token in subjects.
-func (s *Homes) HearMessage(queue string, header nats.Header) {
+func (s *Manager) OnMessage(queue string, header nats.Header) {
 	seq, err := strconv.ParseUint(header.Get(jetstream.SequenceHeader), 10, 64)
 	if err != nil || len(queue) != 32 {
-		s.WakeHome(queue)
+		s.WakeCoordinator(queue)
 		return
 	}
-	if h := s.HomeOf(domain.QueueID(schema.Hyphenate(queue))); h != nil {
+	if h := s.CoordinatorOf(domain.QueueID(schema.Hyphenate(queue))); h != nil {
 		defer h.contain()
 		h.locked(func() {
 			if seq >= h.lastKey.last() {
@@ -116,12 +116,12 @@ func (s *Homes) HearMessage(queue string, header nats.Header) {
 
 // canSkipScan reports whether a line without deliverable messages should stop reading, because the unread messages are
 // mostly known to have a blocked key. The coordinator reads the unknown ones once for all groups. The caller holds h.mu.
-func (h *Home) canSkipScan(v *bufferedLine, now time.Time) bool {
+func (h *Coordinator) canSkipScan(v *readBuffer, now time.Time) bool {
 	k, from := &h.lastKey, v.ReadFrom()
-	if v.kind != domain.Live || len(k.Runs) == 0 || from <= k.After || !v.hasEnoughAhead() || !v.KeyWaits(k.Key) {
+	if v.kind != domain.Live || len(k.Ranges) == 0 || from <= k.After || !v.hasEnoughAhead() || !v.KeyWaits(k.Key) {
 		return false
 	}
-	known := k.Runs.Count(from)
+	known := k.Ranges.Count(from)
 	unknown := max(k.last()+1, from) - from - known
 	if unknown > known || known < readAhead && k.checked.IsZero() {
 		return false
@@ -141,13 +141,13 @@ func (h *Home) canSkipScan(v *bufferedLine, now time.Time) bool {
 
 // readKeys reads messages whose announcements were lost, or were sent while the queue had no coordinator. If that fails, the
 // groups scan.
-func (h *Home) readKeys(from uint64) {
-	ctx, cancel := context.WithTimeout(h.base, jsclient.HoldFor)
+func (h *Coordinator) readKeys(from uint64) {
+	ctx, cancel := context.WithTimeout(h.base, jsclient.FailoverTimeout)
 	defer cancel()
 	read, _ := h.s.ScanToEnd(ctx, schema.StreamName(h.Q.Ref.Queue), ">", from, readAhead, domain.MaxMessageSize)
 	h.locked(func() {
 		k := &h.lastKey
-		if k.noteAll(read); !k.Runs.Has(from) {
+		if k.recordAll(read); !k.Ranges.Has(from) {
 			k.discardThrough(from)
 		}
 		k.reading = false
@@ -156,8 +156,8 @@ func (h *Home) readKeys(from uint64) {
 }
 
 // checkLastKey looks for messages after the last known one. If their announcements were lost, no gap would show it.
-func (h *Home) checkLastKey(known uint64) {
-	ctx, cancel := context.WithTimeout(h.base, jsclient.HoldFor)
+func (h *Coordinator) checkLastKey(known uint64) {
+	ctx, cancel := context.WithTimeout(h.base, jsclient.FailoverTimeout)
 	defer cancel()
 	stream := schema.StreamName(h.Q.Ref.Queue)
 	info, err := h.s.Info(ctx, stream, nil)

@@ -28,7 +28,7 @@ func withAnnouncedBacklog(t *testing.T, key string) (a, b testNode, inFlight rec
 	_, err := a.Conn.Subscribe(schema.WakeQueue+">", func(m *nats.Msg) {
 		if m.Header.Get(schema.HeaderKey) != schema.GroupKeyHeader("lost") {
 			queue, _, _ := strings.Cut(strings.TrimPrefix(m.Subject, schema.WakeQueue), ".")
-			a.HearMessage(queue, m.Header)
+			a.OnMessage(queue, m.Header)
 			announcements.Add(1)
 		}
 	})
@@ -59,7 +59,7 @@ func (s testNode) pollWithoutScan(t *testing.T, key string) {
 			t.Errorf("message %d was received", got.Messages[0].Seq)
 		}
 	}
-	s.withLine(func(v *bufferedLine) {
+	s.withLine(func(v *readBuffer) {
 		if v.ReadFrom() > 3*readAhead {
 			t.Errorf("with the key %q the coordinator has read %d messages", key, v.ReadFrom()-1)
 		}
@@ -107,7 +107,7 @@ func TestSuccessorDoesNotRepeatScan(t *testing.T) {
 	inFlight := a.await(t, 1)
 	enginetest.Wait(t, func() (problem string) {
 		a.consume(t, 1, 100*time.Millisecond)
-		a.withLine(func(v *bufferedLine) {
+		a.withLine(func(v *readBuffer) {
 			if v.ReadFrom() <= announcedBacklog {
 				problem = "the first coordinator has not searched all"
 			}
@@ -138,12 +138,12 @@ func TestKeyRunsAreCorrectInAnyOrder(t *testing.T) {
 			noted[next] = true
 			for i, key := range keys {
 				seq := uint64(i)
-				if k.Runs.Has(seq) && (key != k.Key || !noted[i] || seq <= k.After) || noted[i] && (seq > k.last() || key != k.Key && seq > k.After) {
+				if k.Ranges.Has(seq) && (key != k.Key || !noted[i] || seq <= k.After) || noted[i] && (seq > k.last() || key != k.Key && seq > k.After) {
 					t.Fatalf("after message %d it knows %+v, but message %d has the key %d (noted: %t)", next, k.keyRuns, seq, key, noted[i])
 				}
 			}
-			if len(k.Runs) > maxKeyRuns {
-				t.Fatalf("it keeps %d runs", len(k.Runs))
+			if len(k.Ranges) > maxKeyRuns {
+				t.Fatalf("it keeps %d runs", len(k.Ranges))
 			}
 		}
 	}

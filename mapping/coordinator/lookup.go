@@ -20,7 +20,7 @@ type coordinatorLookup struct {
 	node        atomic.Value              // a string: the name of the coordinator's node; empty if unknown
 	takingOver  atomic.Bool               // this node is taking the queue over
 	yieldsUntil atomic.Pointer[time.Time] // see yieldFor
-	lastSend    atomic.Int64              // when this node last began a send, Unix milliseconds; see TellSending
+	lastSend    atomic.Int64              // when this node last began a send, Unix milliseconds; see NotifySending
 	startChecks startChecks
 }
 
@@ -31,8 +31,8 @@ func (l *coordinatorLookup) cachedNode() string {
 
 // locate returns the queue's coordinator if it is on this node, and otherwise the name of its node. If there is none, this
 // node takes over, unless ctx is idle.Passive and the queue is hibernated.
-func (s *Homes) locate(ctx context.Context, q *store.Queue) (*Home, string, error) {
-	if h := s.HomeOf(q.Ref.Queue); h != nil {
+func (s *Manager) locate(ctx context.Context, q *store.Queue) (*Coordinator, string, error) {
+	if h := s.CoordinatorOf(q.Ref.Queue); h != nil {
 		return h, "", nil
 	}
 	l := s.lookupOf(q.Ref.Queue)
@@ -40,7 +40,7 @@ func (s *Homes) locate(ctx context.Context, q *store.Queue) (*Home, string, erro
 		return nil, "", err
 	}
 	defer l.turn.End()
-	if h := s.HomeOf(q.Ref.Queue); h != nil {
+	if h := s.CoordinatorOf(q.Ref.Queue); h != nil {
 		return h, "", nil
 	}
 	if err := s.awaitHandover(ctx, q.Ref.Queue); err != nil {
@@ -73,7 +73,7 @@ func (s *Homes) locate(ctx context.Context, q *store.Queue) (*Home, string, erro
 		return nil, "", err
 	}
 	if idle.IsPassive(ctx) {
-		if err := s.checkAwake(ctx, q); err != nil {
+		if err := s.checkActive(ctx, q); err != nil {
 			return nil, "", err
 		}
 	}
@@ -89,13 +89,13 @@ func (s *Homes) locate(ctx context.Context, q *store.Queue) (*Home, string, erro
 	return h, "", nil
 }
 
-func (s *Homes) lastPage(ctx context.Context, queue domain.QueueID) (journal.Page, uint64, error) {
+func (s *Manager) lastPage(ctx context.Context, queue domain.QueueID) (journal.Page, uint64, error) {
 	return journal.LastPage(ctx, s.Project, queue)
 }
 
 // register makes a coordinator visible to requests. It fails if the coordinator has already ended, because nothing would
 // unregister it.
-func (s *Homes) register(h *Home) error {
+func (s *Manager) register(h *Coordinator) error {
 	h.mu.Lock()
 	defer h.unlock()
 	if h.endedBy != nil {
@@ -107,7 +107,7 @@ func (s *Homes) register(h *Home) error {
 	return nil
 }
 
-func (s *Homes) lookupOf(id domain.QueueID) *coordinatorLookup {
+func (s *Manager) lookupOf(id domain.QueueID) *coordinatorLookup {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := s.lookups[id]
@@ -118,24 +118,24 @@ func (s *Homes) lookupOf(id domain.QueueID) *coordinatorLookup {
 	return l
 }
 
-// HomeOf returns the queue's coordinator, or nil if it is not on this node.
-func (s *Homes) HomeOf(id domain.QueueID) *Home {
+// CoordinatorOf returns the queue's coordinator, or nil if it is not on this node.
+func (s *Manager) CoordinatorOf(id domain.QueueID) *Coordinator {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.all[id]
 }
 
-// coordinatorOf is HomeOf for a queue of any project.
-func (n *Node) coordinatorOf(project tenancy.ProjectID, queue domain.QueueID) *Home {
-	if s := n.homesOfProject(project); s != nil {
-		return s.HomeOf(queue)
+// coordinatorOf is CoordinatorOf for a queue of any project.
+func (n *Node) coordinatorOf(project tenancy.ProjectID, queue domain.QueueID) *Coordinator {
+	if s := n.managerOfProject(project); s != nil {
+		return s.CoordinatorOf(queue)
 	}
 	return nil
 }
 
 // isOpening reports whether this node is taking the queue over.
 func (n *Node) isOpening(project tenancy.ProjectID, queue domain.QueueID) bool {
-	s := n.homesOfProject(project)
+	s := n.managerOfProject(project)
 	if s == nil {
 		return false
 	}
@@ -145,7 +145,7 @@ func (n *Node) isOpening(project tenancy.ProjectID, queue domain.QueueID) bool {
 	return l != nil && l.takingOver.Load()
 }
 
-func (n *Node) homesOfProject(project tenancy.ProjectID) *Homes {
+func (n *Node) managerOfProject(project tenancy.ProjectID) *Manager {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.projects[project]

@@ -33,7 +33,7 @@ func (tenants) Project(context.Context, tenancy.ProjectID) (tenancy.Project, err
 
 // testNode is one of two nodes that serve a queue with one group.
 type testNode struct {
-	*Homes
+	*Manager
 	q       *store.Queue
 	group   domain.GroupID
 	control *nats.Conn // leads to the other nodes
@@ -83,7 +83,7 @@ func twoNodes(t *testing.T, q domain.NewQueue) (a, b testNode) {
 }
 
 // end shuts the project down on this node.
-func (s *Homes) end() {
+func (s *Manager) end() {
 	s.Stop(ErrStopping)
 	s.Close()
 	s.Finish()
@@ -98,15 +98,15 @@ func (s testNode) send(t *testing.T, bodies ...string) {
 			t.Fatalf("send %s: %v, %v", body, err, one.Err)
 		}
 	}
-	s.TellSent(s.q.Ref.Queue)
+	s.NotifySent(s.q.Ref.Queue)
 }
 
 // consume polls for up to maxCount messages.
 func (s testNode) consume(t *testing.T, maxCount int, wait time.Duration) receivedBatch {
 	t.Helper()
 	batch := RandomBatch()
-	got, err := Ask(t.Context(), s.Homes, s.q, ToConsume, ConsumeRequest{
-		Group: s.group, Kind: domain.Live, Batch: batch[:], Most: maxCount, Wait: wait, AckWait: time.Minute, Labels: groupstate.Labels{Chosen: 1},
+	got, err := Call(t.Context(), s.Manager, s.q, MethodReceive, ConsumeRequest{
+		Group: s.group, Kind: domain.Live, Batch: batch[:], Limit: maxCount, Wait: wait, AckWait: time.Minute, MessageTags: groupstate.MessageTags{Chosen: 1},
 	})
 	if err != nil {
 		t.Errorf("consume: %v", err)
@@ -116,7 +116,7 @@ func (s testNode) consume(t *testing.T, maxCount int, wait time.Duration) receiv
 
 // taken is a batch with its ID.
 type receivedBatch struct {
-	Granted
+	LeasedBatch
 	batch []byte
 }
 
@@ -132,9 +132,9 @@ func (s testNode) settle(t *testing.T, g receivedBatch, indexes ...int) {
 	t.Helper()
 	w := SettleRequest{Group: s.group, Kind: domain.Live}
 	for _, i := range indexes {
-		w.All = append(w.All, Delivery{Batch: g.batch, Place: i, Seq: g.Messages[i].Seq, Gen: g.Gen, Until: g.Deadline, Success: true})
+		w.All = append(w.All, Delivery{Batch: g.batch, Index: i, Seq: g.Messages[i].Seq, Gen: g.Gen, Until: g.Deadline, Success: true})
 	}
-	if out, err := Ask(t.Context(), s.Homes, s.q, ToSettle, w); err != nil || out.Settled != len(indexes) {
+	if out, err := Call(t.Context(), s.Manager, s.q, MethodSettle, w); err != nil || out.Settled != len(indexes) {
 		t.Errorf("settle %v of %v: %+v, %v", indexes, g.bodies(), out, err)
 	}
 }

@@ -24,8 +24,8 @@ const (
 	// consumerCost covers a durable consumer, its subscriptions and its assignment on every node.
 	consumerCost = 64 << 10
 
-	// minRoom is how many messages a group may always track. It falls to readAhead if its project alone exceeds the pool.
-	minRoom = 1000
+	// minCapacity is how many messages a group may always track. It falls to readAhead if its project alone exceeds the pool.
+	minCapacity = 1000
 	// pressureDivisor divides a group's look-ahead while the node is short of memory.
 	pressureDivisor = 8
 
@@ -66,12 +66,12 @@ func (g *servedGroup) chargeState() {
 			bytes += int64(len(name) + len(value))
 		}
 	}
-	for _, v := range g.lines {
+	for _, v := range g.buffers {
 		bytes += v.Footprint()
 	}
 	g.h.s.Memory.Set(tenancy.MemoryGroups, &g.memory.state, bytes)
-	for _, v := range g.lines {
-		v.SetRoom(v.allowedRoom())
+	for _, v := range g.buffers {
+		v.SetCapacity(v.allowedCapacity())
 	}
 }
 
@@ -81,12 +81,12 @@ func (g *servedGroup) releaseState() {
 	g.memory.ended = true
 }
 
-// allowedRoom gives a line half of what the project's other groups leave, so busy groups converge on equal shares.
-func (v *bufferedLine) allowedRoom() int {
+// allowedCapacity gives a line half of what the project's other groups leave, so busy groups converge on equal shares.
+func (v *readBuffer) allowedCapacity() int {
 	account := v.g.h.s.Memory
 	bytes := (account.Free(tenancy.MemoryGroups)+v.g.memory.state)/2 - v.ReasonBytes()
 	room := int(min(bytes/groupstate.EntryCost, groupstate.MaxKnown))
-	least := minRoom
+	least := minCapacity
 	if account.Held(tenancy.MemoryGroups) > account.Pool(tenancy.MemoryGroups) {
 		least = readAhead
 	}
@@ -96,10 +96,10 @@ func (v *bufferedLine) allowedRoom() int {
 	return max(room, least)
 }
 
-// fitRoom sheds the messages that a line has read beyond its room. No read may be in progress. The caller holds h.mu.
-func (v *bufferedLine) fitRoom() {
+// fitCapacity sheds the messages that a line has read beyond its room. No read may be in progress. The caller holds h.mu.
+func (v *readBuffer) fitCapacity() {
 	// The margin lets the room vary without reads being wasted. A line that could shed nothing is left alone until it has changed.
-	if room := v.Room(); v.Tracked() > room+room/4+readAhead && v.Tracked() != v.unsheddable {
+	if room := v.Capacity(); v.Tracked() > room+room/4+readAhead && v.Tracked() != v.unsheddable {
 		if !v.shed(max(room-v.Pinned(), readAhead)) {
 			v.unsheddable = v.Tracked()
 		}
@@ -107,12 +107,12 @@ func (v *bufferedLine) fitRoom() {
 }
 
 // shed is Line.Shed for a line that is being served. No read may be in progress. The caller holds h.mu.
-func (v *bufferedLine) shed(keep int) bool {
+func (v *readBuffer) shed(keep int) bool {
 	read := v.ReadFrom() - 1
 	if !v.Shed(keep) {
 		return false
 	}
-	v.noteStoredUpTo(read)
+	v.recordStoredUpTo(read)
 	v.endSeen, v.shortRead, v.upTo = time.Time{}, false, 0
 	v.next, v.withoutBody = nil, nil
 	if v.refillFrom >= v.ReadFrom() {
@@ -147,24 +147,24 @@ func (n *Node) Reclaim() {
 
 // accountOf returns nil unless the project is open on this node.
 func (n *Node) accountOf(project tenancy.ProjectID) *tenancy.MemoryAccount {
-	if s := n.homesOfProject(project); s != nil {
+	if s := n.managerOfProject(project); s != nil {
 		return s.Memory
 	}
 	return nil
 }
 
-func (s *Homes) nearLimit() bool {
+func (s *Manager) nearLimit() bool {
 	return slices.ContainsFunc([]tenancy.MemoryUse{tenancy.MemoryGroups, tenancy.MemoryReadAhead, tenancy.MemoryCaches}, func(use tenancy.MemoryUse) bool {
 		return s.Memory.Held(use) > s.Memory.Limit(use)/2
 	})
 }
 
-func (s *Homes) reclaim() {
+func (s *Manager) reclaim() {
 	s.TrimCaches()
 	s.mu.Lock()
-	homes := slices.Collect(maps.Values(s.all))
+	coordinators := slices.Collect(maps.Values(s.all))
 	s.mu.Unlock()
-	for _, h := range homes {
+	for _, h := range coordinators {
 		short := s.Memory.Free(tenancy.MemoryGroups) < 0
 		h.reclaim(short)
 		if short || s.Memory.UnderPressure() && s.Memory.Throttled() {
@@ -174,7 +174,7 @@ func (s *Homes) reclaim() {
 }
 
 // reclaim fits the groups into their shares. If the project is short of memory, groups that are not in use keep no look-ahead.
-func (h *Home) reclaim(short bool) {
+func (h *Coordinator) reclaim(short bool) {
 	defer h.contain()
 	h.mu.Lock()
 	defer h.unlock()
@@ -188,13 +188,13 @@ func (h *Home) reclaim(short bool) {
 	for _, g := range h.groups {
 		g.chargeState()
 		polled := len(g.polls[domain.Live])+len(g.polls[domain.Dead]) > 0
-		for _, v := range g.lines {
+		for _, v := range g.buffers {
 			switch {
 			case v.reading:
 			case short && !polled && !v.delivered:
 				v.shed(0)
 			default:
-				v.fitRoom()
+				v.fitCapacity()
 			}
 			v.Compact()
 		}

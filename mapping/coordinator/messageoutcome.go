@@ -15,8 +15,8 @@ type MessageOutcome struct {
 	Done     bool   `json:"done,omitempty"`
 	First    Result `json:"first,omitzero"`
 	Redriven Result `json:"redriven,omitzero"` // of its latest redrive to the group
-	// Tally is the evidence for a settled message without a First.
-	Tally *groupstate.Tally `json:"tally,omitempty"`
+	// Counters is the evidence for a settled message without a First.
+	Counters *groupstate.Counters `json:"tally,omitempty"`
 	// Letters is the number of dead letters that the group has counted, or 0 while it is storing another.
 	Letters uint64 `json:"letters,omitempty"`
 }
@@ -31,8 +31,8 @@ type outcomeContext struct {
 	sources map[uint64]uint64
 }
 
-// noteSources records the original sequences of the redriven messages in a batch. The caller holds h.mu.
-func (v *bufferedLine) noteSources(batch []grantedMessage) {
+// recordSources records the original sequences of the redriven messages in a batch. The caller holds h.mu.
+func (v *readBuffer) recordSources(batch []leasedMessage) {
 	if v.kind != domain.Redriven {
 		return
 	}
@@ -48,8 +48,8 @@ func (v *bufferedLine) noteSources(batch []grantedMessage) {
 	}
 }
 
-// noteOutcome is called once for each live or redriven message that gets an outcome here. The caller holds h.mu.
-func (v *bufferedLine) noteOutcome(run groupstate.Run, o domain.Outcome) {
+// recordOutcome is called once for each live or redriven message that gets an outcome here. The caller holds h.mu.
+func (v *readBuffer) recordOutcome(run groupstate.Run, o domain.Outcome) {
 	g, r := v.g, Result{Outcome: o, Gen: v.Gen()}
 	switch {
 	case g.h.endedBy != nil:
@@ -78,15 +78,15 @@ func (v *bufferedLine) noteOutcome(run groupstate.Run, o domain.Outcome) {
 }
 
 // messageOutcome returns what is known about one sequence. The caller holds h.mu.
-func (v *bufferedLine) messageOutcome(seq uint64) MessageOutcome {
+func (v *readBuffer) messageOutcome(seq uint64) MessageOutcome {
 	if v.kind != domain.Live || seq == 0 {
 		return MessageOutcome{}
 	}
 	recent, group := &v.g.h.recent, v.g.ref.Group
 	o := MessageOutcome{Done: v.Done(seq), First: recent.lookup(group, domain.Live, seq), Redriven: recent.lookup(group, domain.Redriven, seq)}
 	if live, _, redriven, ok := v.g.tallies(Retained{}); ok && o.Done && o.First.Outcome == "" {
-		o.Tally, o.Letters = &live, live.Total[groupstate.DeadLettered]+redriven.Total[groupstate.DeadLettered]
-		for _, l := range v.g.lines {
+		o.Counters, o.Letters = &live, live.Total[groupstate.DeadLettered]+redriven.Total[groupstate.DeadLettered]
+		for _, l := range v.g.buffers {
 			if len(l.FirstDying(1)) > 0 {
 				o.Letters = 0
 			}

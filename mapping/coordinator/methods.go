@@ -14,7 +14,7 @@ import (
 type method[Q, A any] struct {
 	name string
 	// handle must not block. It may respond later, from any goroutine, and with Home.mu held.
-	handle func(h *Home, request Q, respond func(A, error))
+	handle func(h *Coordinator, request Q, respond func(A, error))
 	// once is set if a retry from another node must not be applied again.
 	once bool
 	// optional is set if a periodic scan makes up for the request, so that it need not wait for Node.ServeGroups.
@@ -42,46 +42,46 @@ type codec[A any] struct {
 
 // The methods of a coordinator. A new one must also be listed in remoteMethods.
 var (
-	// ToConsume polls for messages.
-	ToConsume = method[ConsumeRequest, Granted]{
-		name: "consume", handle: whileOpen((*Home).consume), retry: ConsumeRequest.retry, codec: &codec[Granted]{encodeGranted, decodeGranted},
+	// MethodReceive polls for messages.
+	MethodReceive = method[ConsumeRequest, LeasedBatch]{
+		name: "consume", handle: whileOpen((*Coordinator).consume), retry: ConsumeRequest.retry, codec: &codec[LeasedBatch]{encodeLeasedBatch, decodeLeasedBatch},
 		poll: &pollOptions[ConsumeRequest]{
 			wait:        func(c ConsumeRequest) time.Duration { return c.Wait },
 			statusCheck: func(c ConsumeRequest) ConsumeRequest { c.Check = true; return c },
 			setSender:   func(c *ConsumeRequest, alive context.Context) { c.sender = alive },
 		},
 	}
-	// ToSettle acknowledges, fails or releases deliveries.
-	ToSettle = method[SettleRequest, settleResults]{name: "settle", handle: whileOpen((*Home).settle), once: true, retry: SettleRequest.retry}
-	// ToExtend changes the visibility timeouts of deliveries.
-	ToExtend = method[ExtendRequest, settleResults]{name: "extend", handle: whileOpen((*Home).extend), once: true, retry: ExtendRequest.retry}
-	// ToUse applies the receipt handles of SQS clients.
-	ToUse = method[UseRequest, settleResults]{name: "use", handle: whileOpen((*Home).use), once: true, retry: UseRequest.retry}
-	// ToCancel ends a poll, or requeues its batch.
-	ToCancel = method[Batch, struct{}]{name: "cancel", handle: whileOpen((*Home).cancel), once: true}
-	// ToWithdraw settles one message without a receipt handle. Repeating it has no further effect.
-	ToWithdraw = method[WithdrawRequest, struct{}]{name: "withdraw", handle: whileOpen((*Home).withdraw), once: true}
-	// ToMove resets a group's position, or reports a purge.
-	ToMove = method[MoveRequest, struct{}]{name: "move", handle: whileOpen((*Home).move), once: true}
-	// ToHold pauses or resumes the delivery of a group's dead letters.
-	ToHold = method[HoldRequest, bool]{name: "hold", handle: whileOpen((*Home).hold), once: true}
-	// ToDelay reports a change to the queue's delayed messages.
-	ToDelay = method[DelayRequest, struct{}]{name: "delay", handle: whileOpen((*Home).delay), optional: true}
-	// ToTellProgress returns a group's progress.
-	ToTellProgress = method[ProgressRequest, Progress]{name: "look", handle: whileOpen((*Home).progress)}
-	// ToListBlocked returns a group's blocked keys.
-	ToListBlocked = method[BlockedRequest, Blocked]{name: "blocked", handle: whileOpen((*Home).listBlocked)}
+	// MethodSettle acknowledges, fails or releases deliveries.
+	MethodSettle = method[SettleRequest, settleResults]{name: "settle", handle: whileOpen((*Coordinator).settle), once: true, retry: SettleRequest.retry}
+	// MethodExtend changes the visibility timeouts of deliveries.
+	MethodExtend = method[ExtendRequest, settleResults]{name: "extend", handle: whileOpen((*Coordinator).extend), once: true, retry: ExtendRequest.retry}
+	// MethodApplyHandles applies the receipt handles of SQS clients.
+	MethodApplyHandles = method[UseRequest, settleResults]{name: "use", handle: whileOpen((*Coordinator).use), once: true, retry: UseRequest.retry}
+	// MethodCancel ends a poll, or requeues its batch.
+	MethodCancel = method[Batch, struct{}]{name: "cancel", handle: whileOpen((*Coordinator).cancel), once: true}
+	// MethodWithdraw settles one message without a receipt handle. Repeating it has no further effect.
+	MethodWithdraw = method[WithdrawRequest, struct{}]{name: "withdraw", handle: whileOpen((*Coordinator).withdraw), once: true}
+	// MethodMove resets a group's position, or reports a purge.
+	MethodMove = method[MoveRequest, struct{}]{name: "move", handle: whileOpen((*Coordinator).move), once: true}
+	// MethodHold pauses or resumes the delivery of a group's dead letters.
+	MethodHold = method[HoldRequest, bool]{name: "hold", handle: whileOpen((*Coordinator).hold), once: true}
+	// MethodDelay reports a change to the queue's delayed messages.
+	MethodDelay = method[DelayRequest, struct{}]{name: "delay", handle: whileOpen((*Coordinator).delay), optional: true}
+	// MethodProgress returns a group's progress.
+	MethodProgress = method[ProgressRequest, Progress]{name: "look", handle: whileOpen((*Coordinator).progress)}
+	// MethodListBlocked returns a group's blocked keys.
+	MethodListBlocked = method[BlockedRequest, Blocked]{name: "blocked", handle: whileOpen((*Coordinator).listBlocked)}
 
-	toConfirmReached = method[[]Batch, struct{}]{name: "reach", handle: whileOpen((*Home).confirmReached)}
-	toEnd            = method[struct{}, struct{}]{name: "end", handle: (*Home).deleted}
-	toGetExtent      = method[extentRequest, Extent]{name: "extent", handle: whileOpen((*Home).getExtent)}
-	toSyncRoutes     = method[syncRequest, RouteReport]{name: "routes", handle: (*Home).syncRoutes}
-	toReportTargets  = method[reportRequest, RouteReport]{name: "targets", handle: (*Home).report}
+	methodConfirmDelivery = method[[]Batch, struct{}]{name: "reach", handle: whileOpen((*Coordinator).confirmDelivery)}
+	methodEnd             = method[struct{}, struct{}]{name: "end", handle: (*Coordinator).deleted}
+	methodRetainedRange   = method[retainedRequest, RetainedRange]{name: "extent", handle: whileOpen((*Coordinator).getRetained)}
+	methodSyncRoutes      = method[syncRequest, RouteReport]{name: "routes", handle: (*Coordinator).syncRoutes}
+	methodReportTargets   = method[reportRequest, RouteReport]{name: "targets", handle: (*Coordinator).report}
 )
 
 // whileOpen returns a handler that calls handle with h.mu held, or rejects the request if the coordinator has ended.
-func whileOpen[Q, A any](handle func(*Home, Q, func(A, error))) func(*Home, Q, func(A, error)) {
-	return func(h *Home, request Q, respond func(A, error)) {
+func whileOpen[Q, A any](handle func(*Coordinator, Q, func(A, error))) func(*Coordinator, Q, func(A, error)) {
+	return func(h *Coordinator, request Q, respond func(A, error)) {
 		if err := h.lockOpen(); err != nil {
 			respond(*new(A), err)
 			return
@@ -93,14 +93,14 @@ func whileOpen[Q, A any](handle func(*Home, Q, func(A, error))) func(*Home, Q, f
 
 // remoteMethods are the methods that other nodes may call, by name.
 var remoteMethods = indexMethods(
-	ToConsume, ToSettle, ToExtend, ToUse, ToCancel, ToWithdraw, ToMove, ToHold, ToDelay, ToTellProgress, ToListBlocked,
-	toConfirmReached, toEnd, toGetExtent, toSyncRoutes, toReportTargets,
+	MethodReceive, MethodSettle, MethodExtend, MethodApplyHandles, MethodCancel, MethodWithdraw, MethodMove, MethodHold, MethodDelay, MethodProgress, MethodListBlocked,
+	methodConfirmDelivery, methodEnd, methodRetainedRange, methodSyncRoutes, methodReportTargets,
 )
 
 // remoteMethod is a method without its type parameters.
 type remoteMethod interface {
 	wireName() string
-	serveRemote(*Home, peer.Incoming)
+	serveRemote(*Coordinator, peer.Incoming)
 }
 
 func indexMethods(all ...remoteMethod) map[string]remoteMethod {

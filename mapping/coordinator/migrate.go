@@ -17,7 +17,7 @@ import (
 // The migration of consumer groups from version 0.1.0. It begins when no node of that version is running any more.
 
 // migrateQueues starts a coordinator for each queue, which migrates its groups.
-func (s *Homes) migrateQueues(ctx context.Context) error {
+func (s *Manager) migrateQueues(ctx context.Context) error {
 	names, err := s.Names(ctx, schema.QueuePrefixSubject)
 	if err != nil {
 		return err
@@ -38,7 +38,7 @@ func (s *Homes) migrateQueues(ctx context.Context) error {
 		}
 		q, err := s.Queue(ctx, id)
 		if err == nil {
-			_, err = Ask(ctx, s, q, toConfirmReached, nil) // a no-op that returns once the coordinator is open
+			_, err = Call(ctx, s, q, methodConfirmDelivery, nil) // a no-op that returns once the coordinator is open
 		}
 		if err != nil && !store.Has(err, errcode.QueueNotFound) && !store.Unreadable(err) {
 			return err
@@ -47,11 +47,11 @@ func (s *Homes) migrateQueues(ctx context.Context) error {
 	if err := legacy.DeleteDelayConsumer(ctx, s.Project); err != nil {
 		return err
 	}
-	return s.NoteMigrated(ctx)
+	return s.RecordMigrated(ctx)
 }
 
-// NoteMigrated records that all groups of the project have been migrated.
-func (s *Homes) NoteMigrated(ctx context.Context) error {
+// RecordMigrated records that all groups of the project have been migrated.
+func (s *Manager) RecordMigrated(ctx context.Context) error {
 	err := legacy.MarkMigrated(ctx, s.Project)
 	s.migrated.Store(err == nil)
 	return err
@@ -59,11 +59,11 @@ func (s *Homes) NoteMigrated(ctx context.Context) error {
 
 // migrateGroups imports the queue's groups that are not in the journal, and deletes their old state once the journal has them. It
 // runs while the coordinator opens, before requests can reach it.
-func (h *Home) migrateGroups(ctx context.Context, r *schema.Record) error {
+func (h *Coordinator) migrateGroups(ctx context.Context, r *schema.Record) error {
 	for _, g := range r.Groups {
 		for _, kind := range []domain.Kind{domain.Live, domain.Dead, domain.Redriven} {
-			v := h.group(g.ID).line(kind)
-			if v.Begun() {
+			v := h.group(g.ID).buffer(kind)
+			if v.Started() {
 				continue
 			}
 			state, found, err := legacy.ReadState(ctx, h.s.Project, h.Q, g, kind)
@@ -72,7 +72,7 @@ func (h *Home) migrateGroups(ctx context.Context, r *schema.Record) error {
 			}
 			if found {
 				v.Migrate(time.Now().UnixMilli(), state)
-				h.changed[v.name] = v.Line
+				h.changed[v.name] = v.State
 			}
 		}
 	}

@@ -64,9 +64,9 @@ type Node struct {
 
 	// mu guards the maps, but not the Homes in them. See Home.mu for the lock order.
 	mu         sync.Mutex
-	projects   map[tenancy.ProjectID]*Homes // those that are open
-	others     map[string]peerLoad          // by node name
-	handedOver map[domain.QueueRef]bool     // see rebalance
+	projects   map[tenancy.ProjectID]*Manager // those that are open
+	others     map[string]peerLoad            // by node name
+	handedOver map[domain.QueueRef]bool       // see rebalance
 }
 
 // NewNode returns a node that accepts requests from other nodes on toNodes, which is nil if there are none.
@@ -75,7 +75,7 @@ func NewNode(base context.Context, toNodes *nats.Conn) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{base: base, served: make(chan struct{}), projects: make(map[tenancy.ProjectID]*Homes), others: make(map[string]peerLoad)}
+	n := &Node{base: base, served: make(chan struct{}), projects: make(map[tenancy.ProjectID]*Manager), others: make(map[string]peerLoad)}
 	n.creating, n.forwarding = pull.NewThrottle(), forward.NewNodeSlots()
 	n.pushSlots, n.Freeing = push.NewSlots(push.NodeLimits), freeing
 	n.Suspended = func(tenancy.ProjectID) (frozen, held bool) { return false, false }
@@ -104,9 +104,9 @@ func (n *Node) Serving() bool {
 
 var errNotServing = errcode.Errorf(errcode.Unavailable, "this node does not serve consumer groups yet; retry the request")
 
-// awaitServing waits for ServeGroups, for at most jsclient.HoldFor.
+// awaitServing waits for ServeGroups, for at most jsclient.FailoverTimeout.
 func (n *Node) awaitServing(ctx context.Context) error {
-	timer := time.NewTimer(jsclient.HoldFor)
+	timer := time.NewTimer(jsclient.FailoverTimeout)
 	defer timer.Stop()
 	select {
 	case <-n.served:

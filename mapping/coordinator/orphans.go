@@ -17,9 +17,9 @@ import (
 // A queue with pending work needs a coordinator even without requests: visibility timeouts must expire, and delayed messages
 // must become due.
 
-// ResumeHomes first migrates the groups of version 0.1.0. Then, until ctx ends, it periodically takes over queues that have
+// ResumeCoordinators first migrates the groups of version 0.1.0. Then, until ctx ends, it periodically takes over queues that have
 // pending work but no coordinator, and reports overdue delayed messages.
-func (s *Homes) ResumeHomes(ctx context.Context) {
+func (s *Manager) ResumeCoordinators(ctx context.Context) {
 	select {
 	case <-s.n.served:
 	case <-ctx.Done():
@@ -54,12 +54,12 @@ func (s *Homes) ResumeHomes(ctx context.Context) {
 	}
 }
 
-// orphanScanEvery is how often ResumeHomes scans.
+// orphanScanEvery is how often ResumeCoordinators scans.
 const orphanScanEvery = 20 * time.Second
 
 // resumeOrphans checks the last page of every journal, unless the journals' stream still ends at quiet. It returns the
 // stream's last sequence if no queue had pending work, and otherwise 0.
-func (s *Homes) resumeOrphans(ctx context.Context, idleAt uint64) (uint64, error) {
+func (s *Manager) resumeOrphans(ctx context.Context, idleAt uint64) (uint64, error) {
 	if s.orphaned.Swap(false) { // a failed coordinator writes no last page
 		idleAt = 0
 	}
@@ -67,7 +67,7 @@ func (s *Homes) resumeOrphans(ctx context.Context, idleAt uint64) (uint64, error
 	if err != nil || end == idleAt {
 		return idleAt, err
 	}
-	pending, err := journal.WithPendingWork(ctx, s.Project, slices.DeleteFunc(ids, func(id domain.QueueID) bool { return s.HomeOf(id) != nil }))
+	pending, err := journal.WithPendingWork(ctx, s.Project, slices.DeleteFunc(ids, func(id domain.QueueID) bool { return s.CoordinatorOf(id) != nil }))
 	idleAt = end
 	if err != nil {
 		idleAt = 0

@@ -34,7 +34,7 @@ func TestOnlyQueuesWithPendingWorkAreResumed(t *testing.T) {
 	if d := cmp.Diff([]domain.QueueID{id}, out); d != "" || err != nil {
 		t.Errorf("%v; queues with pending work (-want +got):\n%s", err, d)
 	}
-	if _, err := b.resumeOrphans(ctx, 0); err != nil || b.HomeOf(id) == nil {
-		t.Errorf("the queue has the coordinator %v: %v", b.HomeOf(id), err)
+	if _, err := b.resumeOrphans(ctx, 0); err != nil || b.CoordinatorOf(id) == nil {
+		t.Errorf("the queue has the coordinator %v: %v", b.CoordinatorOf(id), err)
 	}
 }

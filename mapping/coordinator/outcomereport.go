@@ -44,22 +44,22 @@ func originsOf(groups []schema.Group) map[domain.GroupID]origin {
 
 // Outcomes returns the outcomes of a queue's groups. It reads the journal unless a coordinator responds: starting one would
 // keep the queue from hibernating.
-func (s *Homes) Outcomes(ctx context.Context, q *store.Queue, r *schema.Record, at Retained) (map[domain.GroupID]domain.GroupOutcomes, error) {
+func (s *Manager) Outcomes(ctx context.Context, q *store.Queue, r *schema.Record, at Retained) (map[domain.GroupID]domain.GroupOutcomes, error) {
 	req := reportRequest{Groups: originsOf(r.Groups), Retained: at}
 	if report := s.reportIfServed(ctx, q, req); report.Outcomes != nil || len(r.Groups) == 0 {
 		return report.Outcomes, nil
 	}
-	unserved, err := s.ReadUnserved(ctx, q, nil)
+	offline, err := s.ReadOfflineState(ctx, q, nil)
 	if err != nil {
 		return nil, err
 	}
-	unserved.OpenTallies(r)
-	return unserved.outcomes(req), nil
+	offline.OpenTallies(r)
+	return offline.outcomes(req), nil
 }
 
 // reportIfServed returns an empty report unless the queue has a coordinator.
-func (s *Homes) reportIfServed(ctx context.Context, q *store.Queue, req reportRequest) (report RouteReport) {
-	if h := s.HomeOf(q.Ref.Queue); h != nil {
+func (s *Manager) reportIfServed(ctx context.Context, q *store.Queue, req reportRequest) (report RouteReport) {
+	if h := s.CoordinatorOf(q.Ref.Queue); h != nil {
 		responses := make(chan RouteReport, 1)
 		h.report(req, func(r RouteReport, _ error) { responses <- r })
 		select {
@@ -70,27 +70,27 @@ func (s *Homes) reportIfServed(ctx context.Context, q *store.Queue, req reportRe
 	}
 	last, _, err := s.lastPage(ctx, q.Ref.Queue)
 	if node := last.Node(); err == nil && s.n.peers != nil && node != "" && !last.Ended {
-		report, _ = callNode(ctx, s, q, node, toReportTargets, req, "")
+		report, _ = callNode(ctx, s, q, node, methodReportTargets, req, "")
 	}
 	return report
 }
 
 // AnnounceRemoval must precede a purge or a seek that concerns the groups. A failure only makes the counts inexact, so it is logged.
-func (s *Homes) AnnounceRemoval(ctx context.Context, q *store.Queue, groups []schema.Group, r Removal) {
+func (s *Manager) AnnounceRemoval(ctx context.Context, q *store.Queue, groups []schema.Group, r Removal) {
 	if len(groups) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor/2)
+	ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout/2)
 	defer cancel()
-	if _, err := Ask(ctx, s, q, toReportTargets, reportRequest{Groups: originsOf(groups), Removal: &r}); err != nil {
+	if _, err := Call(ctx, s, q, methodReportTargets, reportRequest{Groups: originsOf(groups), Removal: &r}); err != nil {
 		s.LimitedLog.Warn(ctx, "failed to announce a purge or seek to the queue coordinator; skipped and expired messages may be miscounted", store.ErrAttr(err))
 	}
 }
 
 // report does not count as use of the coordinator, unless it announces a removal.
-func (h *Home) report(req reportRequest, respond func(RouteReport, error)) {
+func (h *Coordinator) report(req reportRequest, respond func(RouteReport, error)) {
 	if req.Removal != nil {
-		h.noteRemoval(req, func(err error) { respond(RouteReport{}, err) })
+		h.recordRemoval(req, func(err error) { respond(RouteReport{}, err) })
 		return
 	}
 	if req.Groups == nil {
@@ -109,7 +109,7 @@ func (h *Home) report(req reportRequest, respond func(RouteReport, error)) {
 	}
 }
 
-func (h *Home) noteRemoval(req reportRequest, done func(error)) {
+func (h *Coordinator) recordRemoval(req reportRequest, done func(error)) {
 	if err := h.lockOpen(); err != nil {
 		done(err)
 		return
@@ -118,11 +118,11 @@ func (h *Home) noteRemoval(req reportRequest, done func(error)) {
 	h.openOrigins(req.Groups)
 	for id := range req.Groups {
 		if g := h.groups[id]; g != nil {
-			v := g.line(req.Removal.Kind)
-			v.openTally(req.Groups[id])
+			v := g.buffer(req.Removal.Kind)
+			v.openCounters(req.Groups[id])
 			v.countRemoved(max(req.Removal.First, 1)-1, groupstate.Expired)
 			v.ExpectPurge(req.Removal.Through)
-			v.SaveTally() // the record may be about to lose the group's origin
+			v.SaveCounters() // the record may be about to lose the group's origin
 		}
 	}
 	h.whenJournaled(done)
@@ -130,11 +130,11 @@ func (h *Home) noteRemoval(req reportRequest, done func(error)) {
 
 // needsExpiryCount reports whether a message before first may still be acknowledged, which must not replace its expiry. Other expired
 // messages are counted when the group passes them. The caller holds h.mu.
-func (h *Home) needsExpiryCount(first uint64) bool {
+func (h *Coordinator) needsExpiryCount(first uint64) bool {
 	if h.base == nil || first == 0 { // an Unserved changes nothing
 		return false
 	}
-	for _, v := range h.liveLines {
+	for _, v := range h.liveBuffers {
 		if v.HasUncountedDelivery(first - 1) {
 			return true
 		}
@@ -144,7 +144,7 @@ func (h *Home) needsExpiryCount(first uint64) bool {
 
 // countExpired queries the replicas for the queue's first sequence in the background, because one alone may be corrupt, and
 // counts the messages before it. Then it calls done with h.mu held. The caller holds h.mu.
-func (h *Home) countExpired(done func()) {
+func (h *Coordinator) countExpired(done func()) {
 	h.spawn(func() {
 		ctx, cancel := context.WithTimeout(h.base, jsclient.AttemptFor)
 		defer cancel()
@@ -152,7 +152,7 @@ func (h *Home) countExpired(done func()) {
 		h.mu.Lock()
 		defer h.unlock()
 		if errors.Join(err, h.endedBy) == nil && first > 0 {
-			for _, v := range h.liveLines {
+			for _, v := range h.liveBuffers {
 				v.countRemoved(first-1, groupstate.Expired)
 			}
 		}
@@ -161,7 +161,7 @@ func (h *Home) countExpired(done func()) {
 }
 
 // outcomes returns the counts of the requested groups. The caller holds h.mu, or is the only user of an Unserved.
-func (h *Home) outcomes(req reportRequest) map[domain.GroupID]domain.GroupOutcomes {
+func (h *Coordinator) outcomes(req reportRequest) map[domain.GroupID]domain.GroupOutcomes {
 	all := make(map[domain.GroupID]domain.GroupOutcomes, len(req.Groups))
 	for id := range req.Groups {
 		g := h.groups[id]
@@ -178,11 +178,11 @@ func (h *Home) outcomes(req reportRequest) map[domain.GroupID]domain.GroupOutcom
 }
 
 // tallies returns false if the group does not count yet. The caller holds h.mu.
-func (g *servedGroup) tallies(at Retained) (live groupstate.Tally, backlog uint64, redriven groupstate.Tally, ok bool) {
-	if v := g.lines[domain.Live]; v != nil {
-		live, backlog, ok = v.Account(g.h.space.extent.firstSeq(at.First), at.Last, v.absent())
+func (g *servedGroup) tallies(at Retained) (live groupstate.Counters, backlog uint64, redriven groupstate.Counters, ok bool) {
+	if v := g.buffers[domain.Live]; v != nil {
+		live, backlog, ok = v.Account(g.h.space.retained.firstSeq(at.First), at.Last, v.absent())
 	}
-	if v := g.lines[domain.Redriven]; v != nil {
+	if v := g.buffers[domain.Redriven]; v != nil {
 		redriven, _, _ = v.Account(at.DeadFirst, 0, nil)
 	}
 	return live, backlog, redriven, ok
@@ -194,8 +194,8 @@ type Totals struct {
 	FilterErrors uint64            `json:"e,omitempty"`
 }
 
-// Figures converts the totals to their form in metrics.
-func (t Totals) Figures() domain.OutcomeTotals {
+// Stats converts the totals to their form in metrics.
+func (t Totals) Stats() domain.OutcomeTotals {
 	return domain.OutcomeTotals{Known: true, OutcomeCounts: countsOf(t.Outcomes), FilterErrors: int64(t.FilterErrors)}
 }
 
@@ -220,7 +220,7 @@ func countsOf(c groupstate.Counts) domain.OutcomeCounts {
 }
 
 // OpenTallies starts counting for the groups of the queue's record that the journal has no counts for.
-func (u *Unserved) OpenTallies(r *schema.Record) {
+func (u *OfflineState) OpenTallies(r *schema.Record) {
 	u.mu.Lock()
 	defer u.unlock()
 	u.openOrigins(originsOf(r.Groups))

@@ -23,49 +23,49 @@ func originOf(g schema.Group) origin {
 	return origin{Start: g.Start, Since: g.Since, Spare: g.DefaultStart && g.Freed == 0, Redriven: g.Redriven}
 }
 
-// openTally starts counting unless the line does already. The caller holds h.mu.
-func (v *bufferedLine) openTally(at origin) {
+// openCounters starts counting unless the line does already. The caller holds h.mu.
+func (v *readBuffer) openCounters(at origin) {
 	switch {
 	case v.kind == domain.Dead:
 		return
 	case v.kind == domain.Redriven:
-		v.OpenSharedTally()
+		v.OpenSharedCounters()
 	case at.Start > 0:
-		v.OpenTally(at.Start, true, at.Spare)
+		v.OpenCounters(at.Start, true, at.Spare)
 	default:
-		v.OpenTally(at.Since, at.Since > 0, false)
+		v.OpenCounters(at.Since, at.Since > 0, false)
 	}
-	v.Observe(func(r groupstate.Run, o groupstate.Outcome) { v.noteOutcome(r, proof.Name(o)) })
-	v.noteFilter()
+	v.Observe(func(r groupstate.Run, o groupstate.Outcome) { v.recordOutcome(r, proof.Name(o)) })
+	v.recordFilter()
 }
 
-// noteFilter records in the tally which filter decides on the messages that the line reads from now on. The caller holds h.mu.
-func (v *bufferedLine) noteFilter() {
+// recordFilter records in the tally which filter decides on the messages that the line reads from now on. The caller holds h.mu.
+func (v *readBuffer) recordFilter() {
 	if r := v.g.route.Load(); r != nil && v.kind == domain.Live {
 		// The first revision can add a filter to a group that consumers poll, but a group has its target from the start.
-		v.NoteFilter(r.filterSum, r.revision == 1 && (r.Filter == "" || r.Target != nil))
+		v.RecordFilter(r.filterSum, r.revision == 1 && (r.Filter == "" || r.Target != nil))
 	}
 }
 
 // openOrigins starts counting for groups, including those that have never polled. The caller holds h.mu.
-func (h *Home) openOrigins(groups map[domain.GroupID]origin) {
+func (h *Coordinator) openOrigins(groups map[domain.GroupID]origin) {
 	for id, at := range groups {
 		if _, deleted := h.deletedAt[id]; deleted {
 			continue
 		}
 		g := h.group(id)
-		if g.line(domain.Live).openTally(at); at.Redriven {
-			g.line(domain.Redriven).openTally(at)
+		if g.buffer(domain.Live).openCounters(at); at.Redriven {
+			g.buffer(domain.Redriven).openCounters(at)
 		}
 	}
 }
 
 // begin starts a line that has not begun. The caller holds h.mu.
-func (v *bufferedLine) begin(at origin) {
-	if v.Begun() {
+func (v *readBuffer) begin(at origin) {
+	if v.Started() {
 		return
 	}
-	if v.openTally(at); v.kind != domain.Live {
+	if v.openCounters(at); v.kind != domain.Live {
 		at.Start = 1
 	}
 	v.Begin(0, at.Start)
@@ -73,23 +73,23 @@ func (v *bufferedLine) begin(at origin) {
 }
 
 // absent returns the sequences that were removed as consumed before the line began. The caller holds h.mu.
-func (v *bufferedLine) absent() groupstate.Runs {
-	if e := v.g.h.space.extent; v.kind == domain.Live && !v.Begun() {
+func (v *readBuffer) absent() groupstate.SeqRanges {
+	if e := v.g.h.space.retained; v.kind == domain.Live && !v.Started() {
 		return e.Copies.Gaps(1, e.Removed)
 	}
 	return nil
 }
 
 // countRemoved gives an outcome to the line's unsettled messages up to last. The caller holds h.mu.
-func (v *bufferedLine) countRemoved(last uint64, o groupstate.Outcome) {
+func (v *readBuffer) countRemoved(last uint64, o groupstate.Outcome) {
 	v.CountRemoved(last, v.absent(), o)
-	v.g.h.noteChange(v)
+	v.g.h.recordChange(v)
 }
 
 // seek resets a group's position. The messages that it passes are skipped, and the counts since the last seek restart unless
 // m purges the backlog. The caller holds h.mu.
-func (v *bufferedLine) seek(m MoveRequest) {
-	v.openTally(origin{Start: m.Seq})
+func (v *readBuffer) seek(m MoveRequest) {
+	v.openCounters(origin{Start: m.Seq})
 	if v.countRemoved(m.Seq-1, groupstate.Skipped); m.Skip {
 		v.SkipTo(v.Gen()+1, m.Seq)
 	} else {
@@ -99,11 +99,11 @@ func (v *bufferedLine) seek(m MoveRequest) {
 }
 
 // expectRedriven records the sequences of messages that were redriven to the group. The caller holds h.mu.
-func (g *servedGroup) expectRedriven(stored groupstate.Runs) {
+func (g *servedGroup) expectRedriven(stored groupstate.SeqRanges) {
 	if len(stored) > 0 {
-		v := g.line(domain.Redriven)
-		v.openTally(origin{})
+		v := g.buffer(domain.Redriven)
+		v.openCounters(origin{})
 		v.Expect(stored)
-		g.h.noteChange(v)
+		g.h.recordChange(v)
 	}
 }

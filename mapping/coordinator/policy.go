@@ -14,31 +14,31 @@ const minTokenWait = 10 * time.Millisecond
 
 // applyPolicy follows a change of the route. The journal must have been replayed.
 func (g *servedGroup) applyPolicy(p domain.DeliveryPolicy) {
-	for _, v := range g.lines {
+	for _, v := range g.buffers {
 		if at := time.UnixMilli(v.Paced()); v.Paced() > 0 && at.After(g.gate.spentAt) {
 			g.gate.spentAt = at
 		}
 	}
 	g.gate.configure(p, time.Now())
-	for _, v := range g.lines {
+	for _, v := range g.buffers {
 		g.applyBackoff(v)
 	}
 }
 
 // applyBackoff has a line delay the messages that time out.
-func (g *servedGroup) applyBackoff(v *bufferedLine) {
+func (g *servedGroup) applyBackoff(v *readBuffer) {
 	if v.SetBackoff(nil); v.backsOff() {
 		v.SetBackoff(func(failures int) int64 { return g.gate.backoff().Delay(failures, rand.Float64()).Milliseconds() })
 	}
 }
 
 // backsOff reports whether the policy delays the line's failures. A forwarder applies the policy's delays itself.
-func (v *bufferedLine) backsOff() bool {
+func (v *readBuffer) backsOff() bool {
 	return v.kind != domain.Dead && v.g.gate.backoff() != domain.Backoff{} && v.g.route.Load().Target == nil
 }
 
 // retryAt returns when a message that a client fails is deliverable again. A positive delay replaces the backoff.
-func (v *bufferedLine) retryAt(seq uint64, now time.Time, delay time.Duration, random float64) int64 {
+func (v *readBuffer) retryAt(seq uint64, now time.Time, delay time.Duration, random float64) int64 {
 	if delay <= 0 && v.backsOff() {
 		delay = v.g.gate.backoff().Delay(v.FailuresOf(seq)+1, random)
 	}
@@ -47,7 +47,7 @@ func (v *bufferedLine) retryAt(seq uint64, now time.Time, delay time.Duration, r
 
 func (g *servedGroup) inFlight() (n int) {
 	for _, kind := range [...]domain.Kind{domain.Live, domain.Redriven} {
-		if v := g.lines[kind]; v != nil {
+		if v := g.buffers[kind]; v != nil {
 			n += v.Out()
 		}
 	}
@@ -83,12 +83,12 @@ func (g *servedGroup) batchLimit(p *poll, now time.Time) int {
 }
 
 // chargeLease accounts for a new lease of n messages, and reports whether the poll must wait for the journal.
-func (g *servedGroup) chargeLease(v *bufferedLine, p *poll, n int, now time.Time) (needsJournal bool) {
+func (g *servedGroup) chargeLease(v *readBuffer, p *poll, n int, now time.Time) (needsJournal bool) {
 	if !p.underPolicy() {
 		return false
 	}
 	if g.gate.take(n, now, g.inFlight()); g.gate.rate() > 0 {
-		v.NotePaced(now.UnixMilli())
+		v.RecordPaced(now.UnixMilli())
 	}
 	return g.gate.needsJournal()
 }
@@ -97,7 +97,7 @@ func (g *servedGroup) chargeLease(v *bufferedLine, p *poll, n int, now time.Time
 func (g *servedGroup) throttle() domain.Throttle { return g.gate.throttle(time.Now(), g.inFlight()) }
 
 // throttledGroups returns nil if no group is throttled.
-func (h *Home) throttledGroups() (all map[domain.GroupID]domain.Throttle) {
+func (h *Coordinator) throttledGroups() (all map[domain.GroupID]domain.Throttle) {
 	for id, g := range h.groups {
 		if limit := g.throttle(); limit != "" {
 			if all == nil {

@@ -12,7 +12,7 @@ import (
 // groupWithRouting returns a group without a coordinator.
 func groupWithRouting(r domain.Routing) *servedGroup {
 	g := &servedGroup{}
-	g.lines = map[domain.Kind]*bufferedLine{domain.Live: {Line: groupstate.New(false), g: g, kind: domain.Live}}
+	g.buffers = map[domain.Kind]*readBuffer{domain.Live: {State: groupstate.New(false), g: g, kind: domain.Live}}
 	g.route.Store(&route{Route: &forward.Route{Routing: r}})
 	g.applyPolicy(r.Delivery)
 	return g
@@ -21,8 +21,8 @@ func groupWithRouting(r domain.Routing) *servedGroup {
 func TestPollEndsEmptyWhenBackoffFillsTheGroup(t *testing.T) {
 	for retry, want := range map[domain.Backoff]error{{}: errNoRoom, {Min: time.Hour, Max: time.Hour}: nil} {
 		g, now := groupWithRouting(domain.Routing{Delivery: domain.DeliveryPolicy{Retry: retry}}), time.Now()
-		v := g.lines[domain.Live]
-		v.SetRoom(1)
+		v := g.buffers[domain.Live]
+		v.SetCapacity(1)
 		v.Read(1, 0, true)
 		v.Lease(1, now.UnixMilli(), now.UnixMilli(), v.Next(now.UnixMilli(), 1))
 		v.Fail(1, 1, v.retryAt(1, now, time.Minute, 0), "")
@@ -42,7 +42,7 @@ func TestBackoffReplacesTheRetryPauseOfATarget(t *testing.T) {
 	if got := f.retryPause(3, time.Second); got < 4*time.Minute || got > 5*time.Minute {
 		t.Errorf("after three failures: %v", got)
 	}
-	if f.g.lines[domain.Live].backsOff() {
+	if f.g.buffers[domain.Live].backsOff() {
 		t.Error("an expired lease of a forwarder would be delayed")
 	}
 }
@@ -51,11 +51,11 @@ func TestBackoffReplacesTheRetryPauseOfATarget(t *testing.T) {
 func TestRemovalDeadLettersNothingWhileTheCoordinatorOpens(t *testing.T) {
 	t.Parallel()
 	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal, MaxConsumeCount: 1})
-	h := newHome(a.Homes, a.q)
+	h := newCoordinator(a.Manager, a.q)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.opening = true
-	v := h.group(a.group).line(domain.Live)
+	v := h.group(a.group).buffer(domain.Live)
 	v.Begin(0, 1)
 	v.Read(1, 0, true)
 	v.Read(2, 0, true)

@@ -18,22 +18,22 @@ type poll struct {
 	request   ConsumeRequest
 	arrivedAt time.Time
 	until     time.Time
-	respond   func(Granted, error)
+	respond   func(LeasedBatch, error)
 }
 
 // ConsumeRequest polls a coordinator for messages.
 type ConsumeRequest struct {
-	Group    domain.GroupID    `json:"group"`
-	Kind     domain.Kind       `json:"kind"`
-	Batch    []byte            `json:"batch"` // a retry with the same batch ID gets the same messages
-	Most     int               `json:"most"`
-	Wait     time.Duration     `json:"wait"`
-	AckWait  time.Duration     `json:"ack_wait"`
-	Labels   groupstate.Labels `json:"labels,omitzero"`
-	Redriven bool              `json:"lane,omitempty"`  // the group has redriven dead letters
-	SQS      bool              `json:"sqs,omitempty"`   // SQS clients receive from the group
-	Start    uint64            `json:"start,omitempty"` // the first sequence for the group, if it has not begun yet
-	Since    uint64            `json:"since,omitempty"` // see schema.Group
+	Group       domain.GroupID         `json:"group"`
+	Kind        domain.Kind            `json:"kind"`
+	Batch       []byte                 `json:"batch"` // a retry with the same batch ID gets the same messages
+	Limit       int                    `json:"most"`
+	Wait        time.Duration          `json:"wait"`
+	AckWait     time.Duration          `json:"ack_wait"`
+	MessageTags groupstate.MessageTags `json:"labels,omitzero"`
+	Redriven    bool                   `json:"lane,omitempty"`  // the group has redriven dead letters
+	SQS         bool                   `json:"sqs,omitempty"`   // SQS clients receive from the group
+	Start       uint64                 `json:"start,omitempty"` // the first sequence for the group, if it has not begun yet
+	Since       uint64                 `json:"since,omitempty"` // see schema.Group
 	// Check requests only the status of the poll. It must not start a second poll, whose response would have no receiver.
 	Check bool `json:"check,omitempty"`
 	// Filter, Delivery and Revision are from the sender's record, which the coordinator may not have seen yet.
@@ -53,30 +53,30 @@ func (c ConsumeRequest) retry(elapsed time.Duration, _ bool) ConsumeRequest {
 	return c
 }
 
-func (c ConsumeRequest) limit() int { return min(max(c.Most, c.Bulk), groupstate.MaxLease) }
+func (c ConsumeRequest) limit() int { return min(max(c.Limit, c.Bulk), groupstate.MaxLease) }
 
 func (c ConsumeRequest) id() uint64 { return batchNumber(c.Batch) }
 
 // batchNumber shortens a batch ID to the form that a line uses.
 func batchNumber(batch []byte) uint64 { return binary.BigEndian.Uint64(batch) }
 
-// Granted is a batch that a coordinator delivers.
-type Granted struct {
+// LeasedBatch is a batch that a coordinator delivers.
+type LeasedBatch struct {
 	Kind     domain.Kind `json:"Kind"`
 	Gen      uint32      `json:"Gen"`
 	Deadline int64       `json:"Deadline"` // Unix milliseconds
 	// Late means that the deadline passed before the lease was journaled. The poll must be retried with a new batch ID.
-	Late     bool             `json:"Late"`
-	Messages []grantedMessage `json:"Messages"`
+	Late     bool            `json:"Late"`
+	Messages []leasedMessage `json:"Messages"`
 }
 
-type grantedMessage struct {
+type leasedMessage struct {
 	groupstate.Delivery
 	Found jsclient.Message `json:"Found"`
 }
 
 // consume responds with messages as soon as there are some, or with none when the poll times out.
-func (h *Home) consume(request ConsumeRequest, respond func(Granted, error)) {
+func (h *Coordinator) consume(request ConsumeRequest, respond func(LeasedBatch, error)) {
 	g := h.group(request.Group)
 	g.hasRedriven = g.hasRedriven || request.Redriven
 	changed := g.setRoute(request.Revision, domain.Routing{Filter: request.Filter, Delivery: request.Delivery}, nil)
@@ -87,40 +87,40 @@ func (h *Home) consume(request ConsumeRequest, respond func(Granted, error)) {
 }
 
 // addPoll starts a poll, or continues the one that the request repeats. The caller holds h.mu.
-func (g *servedGroup) addPoll(request ConsumeRequest, respond func(Granted, error)) {
+func (g *servedGroup) addPoll(request ConsumeRequest, respond func(LeasedBatch, error)) {
 	if request.SQS && !g.forSQS {
 		g.serveSQS()
 	}
 	if i := slices.IndexFunc(g.polls[request.Kind], func(p *poll) bool { return bytes.Equal(p.request.Batch, request.Batch) }); i >= 0 {
 		p := g.polls[request.Kind][i]
 		p.respond, p.request.sender = respond, request.sender // the earlier attempt may have been abandoned
-		respond(Granted{}, peer.ErrStillWaiting)
+		respond(LeasedBatch{}, peer.ErrStillWaiting)
 		return
 	}
 	now := time.Now()
 	p := &poll{request: request, arrivedAt: now, until: now.Add(request.Wait), respond: respond}
-	for _, v := range g.linesFor(p) {
+	for _, v := range g.buffersFor(p) {
 		v.begin(origin{Start: request.Start, Since: request.Since})
 		if all, until := v.Leased(request.id()); len(all) > 0 {
 			g.repeatBatch(v, p, all, until)
 			return
 		}
 		if v.Knows(request.id()) { // the batch has ended, and its receipt handles must not apply to a new one
-			respond(Granted{Late: true}, nil)
+			respond(LeasedBatch{Late: true}, nil)
 			return
 		}
 	}
 	if request.Check {
-		respond(Granted{}, peer.ErrNotApplied)
+		respond(LeasedBatch{}, peer.ErrNotApplied)
 		return
 	}
-	if v := g.line(domain.Live); request.Kind == domain.Live {
+	if v := g.buffer(domain.Live); request.Kind == domain.Live {
 		switch have := v.Chosen().Chosen; {
-		case request.Labels.Chosen < have:
-			respond(Granted{}, ErrMoved)
+		case request.MessageTags.Chosen < have:
+			respond(LeasedBatch{}, ErrMoved)
 			return
-		case request.Labels.Chosen > have:
-			v.Choose(request.Labels)
+		case request.MessageTags.Chosen > have:
+			v.Choose(request.MessageTags)
 		}
 		if !g.paused() {
 			g.useFeed(now)
@@ -131,31 +131,31 @@ func (g *servedGroup) addPoll(request ConsumeRequest, respond func(Granted, erro
 }
 
 // repeatBatch responds to a retried poll with the batch that it has already leased. The caller holds h.mu.
-func (g *servedGroup) repeatBatch(v *bufferedLine, p *poll, all []groupstate.Delivery, until int64) {
+func (g *servedGroup) repeatBatch(v *readBuffer, p *poll, all []groupstate.Delivery, until int64) {
 	seqs := make([]uint64, len(all))
 	for i, d := range all {
 		seqs[i] = d.Seq
 	}
-	out := Granted{Kind: v.kind, Gen: v.Gen(), Deadline: until}
+	out := LeasedBatch{Kind: v.kind, Gen: v.Gen(), Deadline: until}
 	g.h.spawn(func() {
-		ctx, cancel := context.WithTimeout(g.h.s.Base, jsclient.HoldFor)
+		ctx, cancel := context.WithTimeout(g.h.s.Base, jsclient.FailoverTimeout)
 		defer cancel()
 		got, err := g.readBySeq(ctx, v, seqs)
 		if err != nil {
-			p.respond(Granted{}, readError(err))
+			p.respond(LeasedBatch{}, readError(err))
 			return
 		}
 		for _, d := range all {
 			for _, f := range got {
 				if f.Seq == d.Seq {
-					out.Messages = append(out.Messages, grantedMessage{d, f})
+					out.Messages = append(out.Messages, leasedMessage{d, f})
 				}
 			}
 		}
 		g.h.mu.Lock()
 		defer g.h.unlock()
 		if g.h.endedBy != nil {
-			p.respond(Granted{}, peer.ErrElsewhere)
+			p.respond(LeasedBatch{}, peer.ErrElsewhere)
 			return
 		}
 		g.h.whenJournaled(func(err error) { p.respond(out, err) }) // the first response may have preceded the write
@@ -170,7 +170,7 @@ type Batch struct {
 }
 
 // cancel ends a poll. If the poll has leased a batch, that is requeued, because it has reached no client.
-func (h *Home) cancel(b Batch, respond func(struct{}, error)) {
+func (h *Coordinator) cancel(b Batch, respond func(struct{}, error)) {
 	h.group(b.Group).cancel(b.Kind, b.Batch)
 	h.whenJournaled(func(err error) { respond(struct{}{}, err) })
 }

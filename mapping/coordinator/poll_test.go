@@ -15,7 +15,7 @@ import (
 
 // polls returns the number of polls that wait at the node's coordinator.
 func (s testNode) polls() int {
-	h := s.HomeOf(s.q.Ref.Queue)
+	h := s.CoordinatorOf(s.q.Ref.Queue)
 	if h == nil {
 		return 0
 	}
@@ -64,7 +64,7 @@ func TestPollKeepsItsDeadlineAfterFailover(t *testing.T) {
 	a.awaitPoll(t)
 	a.end()
 	b.awaitPoll(t)
-	h := b.HomeOf(b.q.Ref.Queue)
+	h := b.CoordinatorOf(b.q.Ref.Queue)
 	h.mu.Lock()
 	left := h.group(b.group).polls[domain.Live][0].request.Wait
 	h.mu.Unlock()
@@ -82,8 +82,8 @@ func park(t *testing.T, a, b testNode) <-chan error {
 	ended := make(chan error, 1)
 	go func() { // ends with the test
 		batch := RandomBatch()
-		_, err := callNode(t.Context(), b.Homes, b.q, a.n.Name(), ToConsume, ConsumeRequest{
-			Group: b.group, Kind: domain.Live, Batch: batch[:], Most: 1, Wait: time.Minute, AckWait: time.Minute, Labels: groupstate.Labels{Chosen: 1},
+		_, err := callNode(t.Context(), b.Manager, b.q, a.n.Name(), MethodReceive, ConsumeRequest{
+			Group: b.group, Kind: domain.Live, Batch: batch[:], Limit: 1, Wait: time.Minute, AckWait: time.Minute, MessageTags: groupstate.MessageTags{Chosen: 1},
 		}, "")
 		ended <- err
 	}()

@@ -29,48 +29,48 @@ type ProgressRequest struct {
 
 // Progress is a group's progress with one kind of message.
 type Progress struct {
-	Begun   bool              `json:"begun,omitempty"` // false if the group has never polled
-	Gen     uint32            `json:"gen,omitempty"`
-	Floor   uint64            `json:"floor,omitempty"`
-	Done    uint64            `json:"done,omitempty"`   // number of settled sequences above the floor
-	Known   int               `json:"known,omitempty"`  // unsettled messages up to Read
-	Behind  int               `json:"behind,omitempty"` // those of them at or after the requested sequence
-	Reason  string            `json:"reason,omitempty"` // of the last failure of the requested sequence
-	Read    uint64            `json:"read,omitempty"`
-	Out     int               `json:"out,omitempty"`
-	Waiting int               `json:"waiting,omitempty"` // polls
-	Views   []groupstate.View `json:"views,omitempty"`
-	Runs    groupstate.Runs   `json:"runs,omitempty"`
-	Told    uint64            `json:"told,omitempty"` // Views and Runs are complete up to this sequence; 0 if they are not truncated
+	Started bool                 `json:"begun,omitempty"` // false if the group has never polled
+	Gen     uint32               `json:"gen,omitempty"`
+	Floor   uint64               `json:"floor,omitempty"`
+	Done    uint64               `json:"done,omitempty"`   // number of settled sequences above the floor
+	Known   int                  `json:"known,omitempty"`  // unsettled messages up to Read
+	Behind  int                  `json:"behind,omitempty"` // those of them at or after the requested sequence
+	Reason  string               `json:"reason,omitempty"` // of the last failure of the requested sequence
+	Read    uint64               `json:"read,omitempty"`
+	Out     int                  `json:"out,omitempty"`
+	Waiting int                  `json:"waiting,omitempty"` // polls
+	Views   []groupstate.View    `json:"views,omitempty"`
+	Ranges  groupstate.SeqRanges `json:"runs,omitempty"`
+	Told    uint64               `json:"told,omitempty"` // Views and Runs are complete up to this sequence; 0 if they are not truncated
 
 	Message MessageOutcome `json:"message,omitzero"` // of the requested sequence
 }
 
-// MostViews limits the views and the runs in a Progress.
-const MostViews = 10_000
+// MaxViews limits the views and the runs in a Progress.
+const MaxViews = 10_000
 
-// detail adds views and runs, up to MostViews of each.
-func (l *Progress) detail(views []groupstate.View, runs groupstate.Runs) {
-	if len(views) > MostViews {
-		views = views[:MostViews]
-		l.Told = views[MostViews-1].Seq
+// detail adds views and runs, up to MaxViews of each.
+func (l *Progress) detail(views []groupstate.View, runs groupstate.SeqRanges) {
+	if len(views) > MaxViews {
+		views = views[:MaxViews]
+		l.Told = views[MaxViews-1].Seq
 	}
-	if len(runs) > MostViews {
-		runs = runs[:MostViews]
-		if last := runs[MostViews-1][1]; l.Told == 0 || last < l.Told {
+	if len(runs) > MaxViews {
+		runs = runs[:MaxViews]
+		if last := runs[MaxViews-1][1]; l.Told == 0 || last < l.Told {
 			l.Told = last
 		}
 	}
-	l.Views, l.Runs = views, runs
+	l.Views, l.Ranges = views, runs
 }
 
-func (h *Home) progress(l ProgressRequest, respond func(Progress, error)) {
+func (h *Coordinator) progress(l ProgressRequest, respond func(Progress, error)) {
 	h.stopIfFenced()
 	g := h.group(l.Group)
-	v := g.line(l.Kind)
+	v := g.buffer(l.Kind)
 	reply := func() {
 		out := Progress{
-			Begun: v.Begun(), Gen: v.Gen(), Floor: v.Floor(), Done: v.DoneFrom(l.First), Read: v.ReadFrom() - 1, Waiting: g.waitingConsumers(),
+			Started: v.Started(), Gen: v.Gen(), Floor: v.Floor(), Done: v.DoneFrom(l.First), Read: v.ReadFrom() - 1, Waiting: g.waitingConsumers(),
 		}
 		out.Known, out.Out = v.KnownFrom(l.First)
 		if g.forSQS { // SQS reports hidden messages as in flight
@@ -87,7 +87,7 @@ func (h *Home) progress(l ProgressRequest, respond func(Progress, error)) {
 		}
 		respond(out, nil)
 	}
-	if !l.Exact || !v.Begun() || v.Scanned() >= v.LastKnown() {
+	if !l.Exact || !v.Started() || v.Scanned() >= v.LastKnown() {
 		reply()
 		return
 	}
@@ -97,7 +97,7 @@ func (h *Home) progress(l ProgressRequest, respond func(Progress, error)) {
 }
 
 // Settled reports whether the group has settled the message.
-func (c Progress) Settled(seq uint64) bool { return seq <= c.Floor || c.Runs.Has(seq) }
+func (c Progress) Settled(seq uint64) bool { return seq <= c.Floor || c.Ranges.Has(seq) }
 
 // View describes a message that is in flight or has failed. It is empty for other messages.
 func (c Progress) View(seq uint64) groupstate.View {
@@ -109,21 +109,21 @@ func (c Progress) View(seq uint64) groupstate.View {
 }
 
 // ProgressOf returns a group's detailed progress with one kind of message.
-func (s *Homes) ProgressOf(ctx context.Context, q *store.Queue, ref domain.GroupRef, kind domain.Kind) (Progress, error) {
+func (s *Manager) ProgressOf(ctx context.Context, q *store.Queue, ref domain.GroupRef, kind domain.Kind) (Progress, error) {
 	return s.ProgressAt(ctx, q, ref, kind, 0)
 }
 
 // ProgressAt is ProgressOf with the outcome and the last failure of one message.
-func (s *Homes) ProgressAt(ctx context.Context, q *store.Queue, ref domain.GroupRef, kind domain.Kind, seq uint64) (Progress, error) {
+func (s *Manager) ProgressAt(ctx context.Context, q *store.Queue, ref domain.GroupRef, kind domain.Kind, seq uint64) (Progress, error) {
 	request := ProgressRequest{Group: ref.Group, Kind: kind, Seq: seq, Detail: true}
-	l, err := Ask(idle.Passive(ctx), s, q, ToTellProgress, request)
+	l, err := Call(idle.Passive(ctx), s, q, MethodProgress, request)
 	if errors.Is(err, idle.ErrHibernated) {
 		l, err = s.progressInJournal(ctx, q, request)
 	}
 	if err != nil {
 		return Progress{}, err
 	}
-	if !l.Begun && kind == domain.Live {
+	if !l.Started && kind == domain.Live {
 		g, err := s.Group(ctx, q, ref.Group)
 		if err != nil {
 			return Progress{}, err
@@ -134,32 +134,32 @@ func (s *Homes) ProgressAt(ctx context.Context, q *store.Queue, ref domain.Group
 }
 
 // progressInJournal responds for a hibernated queue. The request must not be Exact.
-func (s *Homes) progressInJournal(ctx context.Context, q *store.Queue, request ProgressRequest) (p Progress, err error) {
-	unserved, err := s.ReadUnserved(ctx, q, nil)
+func (s *Manager) progressInJournal(ctx context.Context, q *store.Queue, request ProgressRequest) (p Progress, err error) {
+	offline, err := s.ReadOfflineState(ctx, q, nil)
 	if err == nil {
-		whileOpen((*Home).progress)(unserved.Home, request, func(got Progress, failed error) { p, err = got, failed })
+		whileOpen((*Coordinator).progress)(offline.Coordinator, request, func(got Progress, failed error) { p, err = got, failed })
 	}
 	return p, err
 }
 
 // Backlog returns how many messages the group has not settled, and how many of them are in flight.
-func (s *Homes) Backlog(ctx context.Context, q *store.Queue, g schema.Group, state jetstream.StreamState) (available, outstanding uint64, err error) {
-	l, err := Ask(ctx, s, q, ToTellProgress, ProgressRequest{Group: g.ID, Kind: domain.Live, First: state.FirstSeq, Exact: len(g.Labels) > 0})
+func (s *Manager) Backlog(ctx context.Context, q *store.Queue, g schema.Group, state jetstream.StreamState) (available, outstanding uint64, err error) {
+	l, err := Call(ctx, s, q, MethodProgress, ProgressRequest{Group: g.ID, Kind: domain.Live, First: state.FirstSeq, Exact: len(g.MessageTags) > 0})
 	if err != nil {
 		return 0, 0, err
 	}
-	if !l.Begun {
+	if !l.Started {
 		l.Floor = max(g.Start, 1) - 1
 		l.Read = l.Floor
 	}
-	if len(g.Labels) > 0 {
-		n, err := s.CountLabelled(ctx, q, g, l.Read+1)
+	if len(g.MessageTags) > 0 {
+		n, err := s.CountTagged(ctx, q, g, l.Read+1)
 		return uint64(l.Known) + n, uint64(l.Out), err
 	}
 	if state.Msgs > 0 && l.Floor < state.LastSeq {
 		all := state.LastSeq - max(l.Floor, state.FirstSeq-1)
 		available = all - min(l.Done, all)
-		if hasCopies := state.Msgs <= state.LastSeq-state.FirstSeq; hasCopies && !l.Begun {
+		if hasCopies := state.Msgs <= state.LastSeq-state.FirstSeq; hasCopies && !l.Started {
 			c, err := s.ContentsOf(ctx, q)
 			if err != nil {
 				return 0, 0, err
@@ -175,7 +175,7 @@ func (s *Homes) Backlog(ctx context.Context, q *store.Queue, g schema.Group, sta
 }
 
 // UnreadDelayed counts the messages after read, up to last, that are still hidden by the delay of a FIFO queue.
-func (s *Homes) UnreadDelayed(ctx context.Context, q *store.Queue, read, last uint64) (uint64, error) {
+func (s *Manager) UnreadDelayed(ctx context.Context, q *store.Queue, read, last uint64) (uint64, error) {
 	delay := time.Duration(q.Delay.Load())
 	if delay == 0 || read >= last {
 		return 0, nil
@@ -193,15 +193,15 @@ func (s *Homes) UnreadDelayed(ctx context.Context, q *store.Queue, read, last ui
 
 // Left returns how many of the group's dead letters or redriven messages are not settled, and how many of them are in
 // flight.
-func (s *Homes) Left(ctx context.Context, q *store.Queue, ref domain.GroupRef, kind domain.Kind) (left, outstanding int64, err error) {
+func (s *Manager) Left(ctx context.Context, q *store.Queue, ref domain.GroupRef, kind domain.Kind) (left, outstanding int64, err error) {
 	filter := schema.DeadFilter(ref)
 	if kind == domain.Redriven {
 		filter = schema.RedrivenFilter(ref)
 	}
-	if r, err := s.RecordOf(ctx, q); err == nil && r.Stream.Asleep() && s.HomeOf(q.Ref.Queue) == nil {
+	if r, err := s.RecordOf(ctx, q); err == nil && r.Stream.Hibernated() && s.CoordinatorOf(q.Ref.Queue) == nil {
 		return s.leftInJournal(ctx, q, ref.Group, kind)
 	}
-	l, err := Ask(ctx, s, q, ToTellProgress, ProgressRequest{Group: ref.Group, Kind: kind, Exact: true})
+	l, err := Call(ctx, s, q, MethodProgress, ProgressRequest{Group: ref.Group, Kind: kind, Exact: true})
 	if err != nil {
 		return 0, 0, err
 	}
@@ -210,16 +210,16 @@ func (s *Homes) Left(ctx context.Context, q *store.Queue, ref domain.GroupRef, k
 }
 
 // leftInJournal is Left for a hibernating queue, which starting a coordinator would resume.
-func (s *Homes) leftInJournal(ctx context.Context, q *store.Queue, group domain.GroupID, kind domain.Kind) (left, inFlight int64, err error) {
-	unserved, err := s.ReadUnserved(ctx, q, nil)
+func (s *Manager) leftInJournal(ctx context.Context, q *store.Queue, group domain.GroupID, kind domain.Kind) (left, inFlight int64, err error) {
+	offline, err := s.ReadOfflineState(ctx, q, nil)
 	if err != nil {
 		return 0, 0, err
 	}
-	v := unserved.group(group).line(kind)
+	v := offline.group(group).buffer(kind)
 	p := Progress{Floor: v.Floor()}
-	_, p.Runs = v.Views()
+	_, p.Ranges = v.Views()
 	from := p.Floor + 1
-	for _, settled := range p.Runs {
+	for _, settled := range p.Ranges {
 		for from < settled[0] {
 			got, err := s.ScanToEnd(ctx, v.stream, v.filter, from, readAhead, domain.MaxMessageSize)
 			if err != nil || len(got) == 0 {

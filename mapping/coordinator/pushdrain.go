@@ -25,12 +25,12 @@ const (
 func (n *Node) FinishPushRequests(ctx context.Context) {
 	limit := func(latency time.Duration) { n.stoppingLimit.Store(&latency) }
 	limit(0)
-	drainRequests(ctx, n.AllHomes, limit)
+	drainRequests(ctx, n.AllCoordinators, limit)
 }
 
 // drainRequests waits for the requests of some coordinators. It calls limit with the latency below which an endpoint may still get
 // requests. That limit is 0 before and after the call.
-func drainRequests(ctx context.Context, homes func() []*Home, limit func(time.Duration)) {
+func drainRequests(ctx context.Context, coordinators func() []*Coordinator, limit func(time.Duration)) {
 	ctx, cancel := context.WithTimeout(ctx, 2*longestLease)
 	defer cancel()
 	defer limit(0)
@@ -40,7 +40,7 @@ func drainRequests(ctx context.Context, homes func() []*Home, limit func(time.Du
 	}
 	for allowed := time.Duration(0); ; {
 		var slowest time.Duration
-		for _, h := range homes() {
+		for _, h := range coordinators() {
 			h.try(func() { h.locked(func() { slowest = max(slowest, h.slowestRequest()) }) })
 		}
 		if slowest == 0 && allowed == 0 { // so no request has started during the check
@@ -56,7 +56,7 @@ func drainRequests(ctx context.Context, homes func() []*Home, limit func(time.Du
 }
 
 // slowestRequest returns the highest latency of the endpoints that have a running request, or 0 if none has. The caller holds h.mu.
-func (h *Home) slowestRequest() (slowest time.Duration) {
+func (h *Coordinator) slowestRequest() (slowest time.Duration) {
 	for _, g := range h.groups {
 		if p := g.pusher(); p != nil && (p.leasing || len(p.requests) > 0) {
 			slowest = max(slowest, p.latency(), time.Nanosecond)

@@ -71,12 +71,12 @@ func TestHandoverFinishesRequestsAndServesOtherGroups(t *testing.T) {
 	slow("1")
 	fast("1")
 
-	h := a.HomeOf(a.q.Ref.Queue)
-	h.handOverIf(func(*Home) bool { return true })
+	h := a.CoordinatorOf(a.q.Ref.Queue)
+	h.handOverIf(func(*Coordinator) bool { return true })
 	b.send(t, "2")
 	fast("2")
 	b.settle(t, b.consume(t, 1, 30*time.Second), 0)
-	if a.HomeOf(a.q.Ref.Queue) != h {
+	if a.CoordinatorOf(a.q.Ref.Queue) != h {
 		t.Fatal("the coordinator ended while a request was running")
 	}
 	close(release)
@@ -90,7 +90,7 @@ func TestBalancingRepeatsNoHandoverThatMovesNothing(t *testing.T) {
 	t.Parallel()
 	a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	// balance returns the number of handovers in a pass during which a client of the given node waits.
-	balance := func(from *Home, client testNode) int {
+	balance := func(from *Coordinator, client testNode) int {
 		polled := make(chan struct{})
 		go func() {
 			defer close(polled)
@@ -101,7 +101,7 @@ func TestBalancingRepeatsNoHandoverThatMovesNothing(t *testing.T) {
 			defer from.mu.Unlock()
 			return fmt.Sprint("no poll waits; ended by ", from.endedBy), from.hasPolls()
 		})
-		started := from.s.n.rebalance([]*Home{from}, 1)
+		started := from.s.n.rebalance([]*Coordinator{from}, 1)
 		if started > 0 {
 			<-from.writerDone
 		}
@@ -111,13 +111,13 @@ func TestBalancingRepeatsNoHandoverThatMovesNothing(t *testing.T) {
 	}
 	a.consume(t, 1, 0)
 	queue := a.q.Ref.Queue
-	if balance(a.HomeOf(queue), a) != 0 {
+	if balance(a.CoordinatorOf(queue), a) != 0 {
 		t.Fatal("a queue with only local clients was handed over")
 	}
-	if balance(a.HomeOf(queue), b) != 1 || b.HomeOf(queue) == nil || balance(b.HomeOf(queue), a) != 1 || a.HomeOf(queue) == nil {
+	if balance(a.CoordinatorOf(queue), b) != 1 || b.CoordinatorOf(queue) == nil || balance(b.CoordinatorOf(queue), a) != 1 || a.CoordinatorOf(queue) == nil {
 		t.Fatal("the queue did not follow its clients")
 	}
-	if balance(a.HomeOf(queue), b)+balance(a.HomeOf(queue), b) != 0 {
+	if balance(a.CoordinatorOf(queue), b)+balance(a.CoordinatorOf(queue), b) != 0 {
 		t.Error("a queue that had come back was handed over again")
 	}
 }

@@ -77,7 +77,7 @@ func (p *pusher) configure(topic map[string]string) {
 func (p *pusher) retryNow() {
 	for _, v := range p.lines() {
 		v.RetryNow(time.Now().UnixMilli())
-		p.g.h.noteChange(v)
+		p.g.h.recordChange(v)
 	}
 }
 
@@ -118,7 +118,7 @@ func (p *pusher) dispatch() (started bool, wake time.Time) {
 	h.locked(func() { t = p.current })
 	endpoint, err := t.endpoint()
 	if err != nil {
-		p.noteOwnFailure(err)
+		p.recordOwnFailure(err)
 		return false, wake
 	}
 
@@ -126,7 +126,7 @@ func (p *pusher) dispatch() (started bool, wake time.Time) {
 	var size int64
 	h.locked(func() {
 		admitted, wake = p.admits(endpoint)
-		size, probe = int64(p.g.line(domain.Live).meanSize), p.breaker.Throttled()
+		size, probe = int64(p.g.buffer(domain.Live).meanSize), p.breaker.Throttled()
 	})
 	if !admitted {
 		return false, wake
@@ -173,8 +173,8 @@ func (p *pusher) admits(endpoint domain.Endpoint) (ok bool, wake time.Time) {
 }
 
 // next returns the message that the breaker chooses, if it is in this line. The caller holds h.mu.
-func (p *pusher) next(v *bufferedLine, now time.Time) []uint64 {
-	return p.breaker.Next(now, func(kind domain.Kind) *groupstate.Line { return p.g.line(kind).Line }, v.kind, p.concurrent())
+func (p *pusher) next(v *readBuffer, now time.Time) []uint64 {
+	return p.breaker.Next(now, func(kind domain.Kind) *groupstate.State { return p.g.buffer(kind).State }, v.kind, p.concurrent())
 }
 
 // nextChange returns when the next delay or lease ends, or next if that is earlier and not zero. It also has a running read wake the
@@ -212,19 +212,19 @@ func (r *pushRequest) startLease(endpoint domain.Endpoint) bool {
 	return true
 }
 
-// noteOwnFailure records a failure that is not the endpoint's, and so counts no attempt.
-func (p *pusher) noteOwnFailure(err error) {
+// recordOwnFailure records a failure that is not the endpoint's, and so counts no attempt.
+func (p *pusher) recordOwnFailure(err error) {
 	h := p.g.h
 	h.s.LimitedLog.Warn(p.ctx, "failed to prepare a request to an HTTP target; retrying", slog.String("group", string(p.g.ref.Group)), store.ErrAttr(err))
 	h.mu.Lock()
 	defer h.unlock()
 	now := time.Now()
 	p.failures.add(now)
-	p.noteFailure("the request cannot be prepared at the moment", now)
+	p.recordFailure("the request cannot be prepared at the moment", now)
 }
 
-// noteFailure needs h.mu.
-func (p *pusher) noteFailure(reason string, now time.Time) {
+// recordFailure needs h.mu.
+func (p *pusher) recordFailure(reason string, now time.Time) {
 	if p.status.LastError, p.status.LastErrorAt = reason, now; p.status.FailingSince.IsZero() {
 		p.status.FailingSince = now
 	}

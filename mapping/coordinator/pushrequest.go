@@ -32,9 +32,9 @@ type pushRequest struct {
 	began     time.Time
 	url       string // empty until the request is prepared; Home.mu guards it
 	batch     uint64
-	granted   <-chan response[Granted] // nil once it has been read
-	journaled bool                     // the grant waits for the journal
-	grant     Granted
+	granted   <-chan response[LeasedBatch] // nil once it has been read
+	journaled bool                         // the grant waits for the journal
+	grant     LeasedBatch
 }
 
 // awaitGrant reports whether the poll has got a message. Its errors are logged where they arise, and the dispatcher polls again.
@@ -65,7 +65,7 @@ func (r *pushRequest) run() {
 	if len(r.grant.Messages) == 0 || r.ctx.Err() != nil {
 		return
 	}
-	v := g.line(r.grant.Kind)
+	v := g.buffer(r.grant.Kind)
 	switch {
 	case v.Gen() != r.grant.Gen:
 		return
@@ -76,7 +76,7 @@ func (r *pushRequest) run() {
 		settle(v, now)
 	}
 	g.h.lastUsed = now
-	g.h.noteChange(v)
+	g.h.recordChange(v)
 	g.serve()
 	if len(r.requests) == 0 || r.settled >= forwardBatch {
 		r.afterBatch(v, r.settled, now)
@@ -85,7 +85,7 @@ func (r *pushRequest) run() {
 }
 
 // sendInSlot is send once the lease allows it. It releases the slot.
-func (r *pushRequest) sendInSlot() (settle func(*bufferedLine, time.Time)) {
+func (r *pushRequest) sendInSlot() (settle func(*readBuffer, time.Time)) {
 	defer r.slot.Release()
 	if r.awaitGrant() && r.awaitOrder() {
 		return r.send()
@@ -110,7 +110,7 @@ func (r *pushRequest) awaitOrder() bool {
 }
 
 // send returns the function that settles the message under h.mu, or nil if it has sent no request.
-func (r *pushRequest) send() (settle func(*bufferedLine, time.Time)) {
+func (r *pushRequest) send() (settle func(*readBuffer, time.Time)) {
 	h, m := r.g.h, r.grant.Messages[0]
 	var t *pushTarget
 	var breaker *push.Breaker
@@ -120,7 +120,7 @@ func (r *pushRequest) send() (settle func(*bufferedLine, time.Time)) {
 	h.locked(func() {
 		t, breaker, hasWork = r.current, r.breaker, r.hasWork() // read after the lease, so that no message meets a replaced target
 		attempt = push.Attempt{Message: push.Message{Kind: r.grant.Kind, Gen: r.grant.Gen, Seq: m.Seq}, Failures: m.Failures, Began: r.began}
-		attempt.Retry, _ = r.g.line(r.grant.Kind).RetryState(m.Seq)
+		attempt.Retry, _ = r.g.buffer(r.grant.Kind).RetryState(m.Seq)
 		failures = breaker.Failures(attempt.Message, m.Failures)
 		r.url = t.URL
 	})
@@ -130,13 +130,13 @@ func (r *pushRequest) send() (settle func(*bufferedLine, time.Time)) {
 	endpoint, req, err := h.s.renderRequest(r.ctx, t, r.grant.Kind, m.Found)
 	switch {
 	case errors.Is(err, errUnconvertible):
-		return func(v *bufferedLine, now time.Time) {
+		return func(v *readBuffer, now time.Time) {
 			v.GiveUp(r.batch, m.Seq, forward.ReasonFormat)
 			r.status.LastError, r.status.LastErrorAt = forward.ReasonFormat, now
 			r.g.gate.refund(1)
 		}
 	case err != nil && r.ctx.Err() == nil:
-		r.noteOwnFailure(err)
+		r.recordOwnFailure(err)
 		jsclient.Sleep(r.ctx, ownFailurePause)
 		return nil
 	case err != nil, time.Until(time.UnixMilli(r.grant.Deadline)) < t.Timeout: // the request must not outlast its lease
@@ -160,14 +160,14 @@ func (r *pushRequest) send() (settle func(*bufferedLine, time.Time)) {
 	result := h.s.n.Pushing.Pusher.Push(r.ctx, req)
 	h.s.n.pushed.Add(1)
 	attempt.Status, attempt.Class, attempt.RetryAfter = result.Status, endpoint.Classify(result), result.RetryAfter
-	return func(v *bufferedLine, now time.Time) {
+	return func(v *readBuffer, now time.Time) {
 		if breaker != r.breaker && attempt.Class != domain.PushDelivered { // the failure belongs to the previous URL or secret
 			h.s.n.pushFailures.Add(1)
 			v.ReturnBatch(r.batch)
 			return
 		}
 		action, delay := push.Rules{Endpoint: endpoint, Policy: r.current.routing.Delivery.Retry}.Decide(breaker, now, attempt, rand.Float64())
-		action.Apply(v.Line, r.batch, m.Seq, now.Add(delay), result.Reason)
+		action.Apply(v.State, r.batch, m.Seq, now.Add(delay), result.Reason)
 		r.record(action, result, now)
 		if action != push.Acknowledge {
 			r.response = newLastResponse(req, result, now)
@@ -190,7 +190,7 @@ func (r *pushRequest) record(action push.Action, result domain.PushResult, now t
 	} else {
 		report.Failed = 1
 		n.pushFailures.Add(1)
-		r.noteFailure(result.Reason, now)
+		r.recordFailure(result.Reason, now)
 	}
 	if n.Forwarded != nil {
 		n.Forwarded(report)
@@ -208,7 +208,7 @@ func (p *pusher) countOutcome(run groupstate.Run, o domain.Outcome) {
 }
 
 // renderRequest builds the headers and body for a message. The subscriptions of a project share a part of the cores for signing.
-func (s *Homes) renderRequest(ctx context.Context, t *pushTarget, kind domain.Kind, m jsclient.Message) (e domain.Endpoint, req domain.PushRequest, err error) {
+func (s *Manager) renderRequest(ctx context.Context, t *pushTarget, kind domain.Kind, m jsclient.Message) (e domain.Endpoint, req domain.PushRequest, err error) {
 	if e, err = t.endpoint(); err != nil {
 		return nil, req, err
 	}

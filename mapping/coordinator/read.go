@@ -30,7 +30,7 @@ const (
 )
 
 // startReading starts readLoop unless it is running. The caller holds h.mu.
-func (g *servedGroup) startReading(v *bufferedLine) {
+func (g *servedGroup) startReading(v *readBuffer) {
 	if !v.reading {
 		v.reading = true
 		g.h.spawn(func() { g.readLoop(v) })
@@ -38,7 +38,7 @@ func (g *servedGroup) startReading(v *bufferedLine) {
 }
 
 // readLoop reads until the line needs nothing more. It holds h.mu except during each read.
-func (g *servedGroup) readLoop(v *bufferedLine) {
+func (g *servedGroup) readLoop(v *readBuffer) {
 	h := g.h
 	h.mu.Lock()
 	defer h.unlock()
@@ -53,11 +53,11 @@ func (g *servedGroup) readLoop(v *bufferedLine) {
 	}
 }
 
-func (g *servedGroup) readWhileNeeded(v *bufferedLine) {
+func (g *servedGroup) readWhileNeeded(v *readBuffer) {
 	h := g.h
 	for reads, sequential := 1, false; h.endedBy == nil; reads++ {
 		if from := v.ReadFrom(); from > v.upTo {
-			if v.fitRoom(); v.ReadFrom() < from {
+			if v.fitCapacity(); v.ReadFrom() < from {
 				g.serve() // shedding has discarded the reads that the waiting polls need
 			}
 		}
@@ -80,7 +80,7 @@ func (g *servedGroup) readWhileNeeded(v *bufferedLine) {
 			g.failPolls(v, readError(err))
 			return
 		}
-		h.noteChange(v)
+		h.recordChange(v)
 		v.withoutBody, v.wantsMore = nil, false
 		g.serve()
 		if v.isRoundRobin() && reads < maxScanReads && v.canReadMore() && len(v.whenIdle) == 0 {
@@ -91,9 +91,9 @@ func (g *servedGroup) readWhileNeeded(v *bufferedLine) {
 
 // withoutLock releases h.mu, which the caller holds, runs read, and locks it again. The group may have been reset or deleted
 // meanwhile, so callers must recheck the state that they rely on.
-func (h *Home) withoutLock(read func(context.Context) error) (err error) {
+func (h *Coordinator) withoutLock(read func(context.Context) error) (err error) {
 	h.unlocked(func() {
-		ctx, cancel := context.WithTimeout(h.s.Base, jsclient.HoldFor)
+		ctx, cancel := context.WithTimeout(h.s.Base, jsclient.FailoverTimeout)
 		defer cancel()
 		err = read(ctx)
 	})
@@ -101,7 +101,7 @@ func (h *Home) withoutLock(read func(context.Context) error) (err error) {
 }
 
 // readNext reads the next messages of the stream into the line. The caller holds h.mu, which is released during the read.
-func (g *servedGroup) readNext(v *bufferedLine) error {
+func (g *servedGroup) readNext(v *readBuffer) error {
 	if v.kind == domain.Live && (!v.mayHaveUnread() || g.feed != nil && g.feed.await()) {
 		return nil
 	}
@@ -110,8 +110,8 @@ func (g *servedGroup) readNext(v *bufferedLine) error {
 
 // readDirectly is readNext without the durable consumer, which may deliver the same messages meanwhile. It also releases
 // h.mu.
-func (g *servedGroup) readDirectly(v *bufferedLine) error {
-	h, from, limit, begun := g.h, v.ReadFrom(), v.directLimit(), time.Now()
+func (g *servedGroup) readDirectly(v *readBuffer) error {
+	h, from, limit, started := g.h, v.ReadFrom(), v.directLimit(), time.Now()
 	var got []jsclient.Message
 	var evaluated int
 	var verdicts filtered
@@ -126,17 +126,17 @@ func (g *servedGroup) readDirectly(v *bufferedLine) error {
 		return err
 	}
 	got = got[:evaluated]
-	v.lastRead, v.shortRead = begun, len(got) < limit && sizeOf(got) < domain.MaxMessageSize/2
-	v.lastDirect = begun
+	v.lastRead, v.shortRead = started, len(got) < limit && sizeOf(got) < domain.MaxMessageSize/2
+	v.lastDirect = started
 	if len(got) == 0 {
-		v.noteEnd(begun)
+		v.recordEnd(started)
 	}
 	got = v.unread(got)
 	v.countDirect(len(got))
 	if v.kind == domain.Live && g.feed != nil {
-		g.feed.noteDirect(got)
+		g.feed.recordDirect(got)
 	}
-	g.admit(v, got, verdicts, begun)
+	g.admit(v, got, verdicts, started)
 	if len(got) == 0 && v.ReadFrom() == from {
 		return g.skipUnreadExpired(v)
 	}
@@ -144,30 +144,30 @@ func (g *servedGroup) readDirectly(v *bufferedLine) error {
 }
 
 // unread omits the leading messages that the line has passed.
-func (v *bufferedLine) unread(got []jsclient.Message) []jsclient.Message {
+func (v *readBuffer) unread(got []jsclient.Message) []jsclient.Message {
 	for from := v.ReadFrom(); len(got) > 0 && got[0].Seq < from; {
 		got = got[1:]
 	}
 	return got
 }
 
-func (v *bufferedLine) countDirect(messages int) {
+func (v *readBuffer) countDirect(messages int) {
 	if v.kind == domain.Live {
 		v.g.h.s.n.readDirectly.Add(int64(messages))
 	}
 }
 
 // admit adds the next messages of the stream to the line and its cache.
-func (g *servedGroup) admit(v *bufferedLine, got []jsclient.Message, verdicts filtered, begun time.Time) {
+func (g *servedGroup) admit(v *readBuffer, got []jsclient.Message, verdicts filtered, started time.Time) {
 	if v.kind == domain.Live && g.h.Q.Mode == domain.FIFO {
-		g.h.lastKey.noteAll(got)
+		g.h.lastKey.recordAll(got)
 	}
 	g.applySettings(v)
 	v.skipUnconfirmed(got, verdicts)
 	for _, f := range got {
-		v.ReadDelayed(f.Seq, v.keyOf(f), v.kind != domain.Live || wantsLabels(v, f) && !verdicts.rejected[f.Seq], v.dueOf(f, begun))
+		v.ReadDelayed(f.Seq, v.keyOf(f), v.kind != domain.Live || wantsTags(v, f) && !verdicts.rejected[f.Seq], v.dueOf(f, started))
 	}
-	v.noteReplacedFilter(verdicts)
+	v.recordReplacedFilter(verdicts)
 	v.cache(got)
 	if v.refillFrom != 0 { // the room is needed for earlier messages
 		for _, f := range got {
@@ -178,8 +178,8 @@ func (g *servedGroup) admit(v *bufferedLine, got []jsclient.Message, verdicts fi
 
 // readBodies reads known messages that are not cached, about as many as fit into two responses. The caller holds h.mu, which
 // is released during the read.
-func (g *servedGroup) readBodies(v *bufferedLine) error {
-	h, gen, begun := g.h, v.Gen(), time.Now()
+func (g *servedGroup) readBodies(v *readBuffer) error {
+	h, gen, started := g.h, v.Gen(), time.Now()
 	wanted := slices.Clone(v.withoutBody[:min(len(v.withoutBody), bodiesAtOnce, 1+2*domain.MaxMessageSize/(v.meanSize+1))])
 	if skipped, err := g.skipExpired(v); skipped || err != nil {
 		return err
@@ -195,10 +195,10 @@ func (g *servedGroup) readBodies(v *bufferedLine) error {
 	if err != nil || v.Gen() != gen {
 		return err
 	}
-	v.lastRead, v.shortRead = begun, false
+	v.lastRead, v.shortRead = started, false
 	v.countDirect(min(len(got), len(wanted)))
 	v.cache(got)
-	v.dropMissing(wanted, got, begun)
+	v.dropMissing(wanted, got, started)
 	if first > 0 { // discovering expiry batch by batch could take hours
 		v.Purged(first - 1)
 		v.dropSettledBodies()
@@ -207,21 +207,21 @@ func (g *servedGroup) readBodies(v *bufferedLine) error {
 }
 
 // cache keeps the messages that wait for delivery. The next serve enforces the budget.
-func (v *bufferedLine) cache(got []jsclient.Message) {
+func (v *readBuffer) cache(got []jsclient.Message) {
 	if len(got) == 0 {
 		return
 	}
 	v.meanSize = sizeOf(got) / len(got)
 	now := time.Now()
 	for _, f := range got {
-		if v.NoteStored(f.Seq, f.Stored.UnixMilli()) {
+		if v.RecordStored(f.Seq, f.Stored.UnixMilli()) {
 			v.keepBody(body{f, now})
 		}
 	}
 }
 
 // dueOf returns when the queue's delay of a message ends, in Unix milliseconds, or 0 if it has ended.
-func (v *bufferedLine) dueOf(f jsclient.Message, now time.Time) int64 {
+func (v *readBuffer) dueOf(f jsclient.Message, now time.Time) int64 {
 	delay := time.Duration(v.q.Delay.Load())
 	if due := f.Stored.Add(delay); delay > 0 && v.kind == domain.Live && due.After(now) {
 		return due.UnixMilli()
@@ -237,7 +237,7 @@ func sizeOf(all []jsclient.Message) (n int) {
 }
 
 // keyOf returns the key by which the line schedules a message. Redriven messages have theirs only in the payload.
-func (v *bufferedLine) keyOf(f jsclient.Message) uint64 {
+func (v *readBuffer) keyOf(f jsclient.Message) uint64 {
 	switch {
 	case v.kind == domain.Live:
 		return schema.GroupKeyHash(f)
@@ -247,21 +247,21 @@ func (v *bufferedLine) keyOf(f jsclient.Message) uint64 {
 	return 0
 }
 
-func wantsLabels(v *bufferedLine, f jsclient.Message) bool {
+func wantsTags(v *readBuffer, f jsclient.Message) bool {
 	l := v.Chosen()
-	match := domain.AnyLabel
+	match := domain.AnyTag
 	if l.All {
-		match = domain.AllLabels
+		match = domain.AllTags
 	}
-	return len(l.Labels) == 0 || schema.MatchesLabels(l.Labels, match, schema.SubjectLabels(f.Subject))
+	return len(l.MessageTags) == 0 || schema.MatchesTags(l.MessageTags, match, schema.SubjectTags(f.Subject))
 }
 
 // failPolls responds with an error to the polls that wait for an unreadable stream.
-func (g *servedGroup) failPolls(v *bufferedLine, err error) {
+func (g *servedGroup) failPolls(v *readBuffer, err error) {
 	v.withoutBody, v.wantsMore = nil, false
 	kind := v.pollKind()
 	for _, p := range g.polls[kind] {
-		p.respond(Granted{}, err)
+		p.respond(LeasedBatch{}, err)
 	}
 	delete(g.polls, kind)
 }
@@ -276,7 +276,7 @@ func readError(err error) error {
 }
 
 // readBySeq reads messages of a line by sequence, from any replica that has them. The caller does not hold h.mu.
-func (g *servedGroup) readBySeq(ctx context.Context, v *bufferedLine, seqs []uint64) ([]jsclient.Message, error) {
+func (g *servedGroup) readBySeq(ctx context.Context, v *readBuffer, seqs []uint64) ([]jsclient.Message, error) {
 	if v.kind == domain.Live {
 		return g.h.readLive(ctx, seqs)
 	}
@@ -284,7 +284,7 @@ func (g *servedGroup) readBySeq(ctx context.Context, v *bufferedLine, seqs []uin
 }
 
 // readMessages reads messages of a stream by sequence. It omits those that were deleted, and may add neighbours.
-func (s *Homes) readMessages(ctx context.Context, stream, filter string, seqs []uint64) (got []jsclient.Message, err error) {
+func (s *Manager) readMessages(ctx context.Context, stream, filter string, seqs []uint64) (got []jsclient.Message, err error) {
 	first, last := seqs[0], seqs[0]
 	for _, seq := range seqs {
 		first, last = min(first, seq), max(last, seq)
@@ -321,7 +321,7 @@ func (s *Homes) readMessages(ctx context.Context, stream, filter string, seqs []
 
 // readOne reads a message from the nearest replica, and from the leader only if that lacks it. The leader responds in JSON,
 // with workers that all projects share.
-func (s *Homes) readOne(ctx context.Context, stream string, seq uint64) (jsclient.Message, error) {
+func (s *Manager) readOne(ctx context.Context, stream string, seq uint64) (jsclient.Message, error) {
 	got, err := s.Scan(ctx, stream, ">", seq, 1, 1)
 	switch {
 	case err != nil:
@@ -335,7 +335,7 @@ func (s *Homes) readOne(ctx context.Context, stream string, seq uint64) (jsclien
 }
 
 // readFrom reads the next messages of a line. Only the leader can confirm that there are none.
-func (s *Homes) readFrom(ctx context.Context, queue domain.QueueRef, v *bufferedLine, from uint64, limit int) ([]jsclient.Message, error) {
+func (s *Manager) readFrom(ctx context.Context, queue domain.QueueRef, v *readBuffer, from uint64, limit int) ([]jsclient.Message, error) {
 	got, err := s.Scan(ctx, v.stream, v.filter, from, limit, domain.MaxMessageSize)
 	if v.kind != domain.Live && jsclient.NoStream(err) {
 		return nil, nil // the project has never had a dead letter

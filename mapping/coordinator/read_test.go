@@ -29,7 +29,7 @@ func (s testNode) sendKeyed(t *testing.T, key string, n int) {
 			t.Fatal(err)
 		}
 	}
-	s.TellSent(s.q.Ref.Queue)
+	s.NotifySent(s.q.Ref.Queue)
 }
 
 func TestASlowConsumerFindsAKeyBehindABacklog(t *testing.T) {
@@ -38,11 +38,11 @@ func TestASlowConsumerFindsAKeyBehindABacklog(t *testing.T) {
 	a.sendKeyed(t, "noisy", 10*readAhead)
 	a.sendKeyed(t, "quiet", 1)
 	a.consume(t, 1, 10*time.Second)
-	h := a.HomeOf(a.q.Ref.Queue)
+	h := a.CoordinatorOf(a.q.Ref.Queue)
 	enginetest.Wait(t, func() string { // the consumer works on its message
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		if h.groups[a.group].line(domain.Live).reading {
+		if h.groups[a.group].buffer(domain.Live).reading {
 			return "the coordinator reads"
 		}
 		return ""
@@ -53,18 +53,18 @@ func TestASlowConsumerFindsAKeyBehindABacklog(t *testing.T) {
 }
 
 // withLine calls f with the group's live line under the coordinator's lock. The coordinator must be on this node.
-func (s testNode) withLine(f func(*bufferedLine)) {
-	h := s.HomeOf(s.q.Ref.Queue)
+func (s testNode) withLine(f func(*readBuffer)) {
+	h := s.CoordinatorOf(s.q.Ref.Queue)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	f(h.group(s.group).line(domain.Live))
+	f(h.group(s.group).buffer(domain.Live))
 }
 
 // room is how many more messages a line may track after crowd.
 const room = 1000
 
 // crowd makes a line track nearly its maximum of messages. They lie far ahead, so they need not be stored.
-func crowd(v *bufferedLine) {
+func crowd(v *readBuffer) {
 	for i := range uint64(groupstate.MaxKnown - room) {
 		v.Apply(groupstate.Failures(1<<40+i, 0, 0, ""))
 	}
@@ -130,7 +130,7 @@ func TestExpiredBacklogIsSkippedAtOnce(t *testing.T) {
 		}
 		return ""
 	})
-	a.withLine((*bufferedLine).dropCache)
+	a.withLine((*readBuffer).dropCache)
 	a.settle(t, inFlight, 0)
 	sent := a.Conn.Stats().OutMsgs
 	if got := a.await(t, 1); got.Messages[0].Seq != first {
@@ -146,7 +146,7 @@ func TestSecondConsumerOfLongFIFOQueueWaitsWithoutError(t *testing.T) {
 	t.Parallel()
 	a, _, _ := blocked(t, "")
 	enginetest.Wait(t, func() (cause string) {
-		a.withLine(func(v *bufferedLine) {
+		a.withLine(func(v *readBuffer) {
 			if !v.Full() {
 				cause = "the line has room"
 			}

@@ -29,7 +29,7 @@ const (
 type copyReader func(ctx context.Context, seq uint64) (jsclient.Message, bool, error)
 
 // scan reads the first of the copies. It returns none only if all are gone.
-func (read copyReader) scan(ctx context.Context, copies groupstate.Runs, maxCount int) (got []jsclient.Message, err error) {
+func (read copyReader) scan(ctx context.Context, copies groupstate.SeqRanges, maxCount int) (got []jsclient.Message, err error) {
 	for seq := range copies.All() {
 		m, found, err := read(ctx, seq)
 		if err != nil {
@@ -46,7 +46,7 @@ func (read copyReader) scan(ctx context.Context, copies groupstate.Runs, maxCoun
 }
 
 // search returns the last copy whose original was stored before the time, and the first of the others; 0 means none.
-func (read copyReader) search(ctx context.Context, copies groupstate.Runs, at time.Time) (before, from uint64, err error) {
+func (read copyReader) search(ctx context.Context, copies groupstate.SeqRanges, at time.Time) (before, from uint64, err error) {
 	for seqs := slices.Collect(copies.All()); len(seqs) > 0; {
 		i := len(seqs) / 2
 		switch m, found, err := read(ctx, seqs[i]); {
@@ -64,13 +64,13 @@ func (read copyReader) search(ctx context.Context, copies groupstate.Runs, at ti
 }
 
 // readCopy is a copyReader. A copy that the journal lists is never taken for expired: a replica that lacks it is corrupt.
-func (h *Home) readCopy(ctx context.Context, seq uint64) (jsclient.Message, bool, error) {
+func (h *Coordinator) readCopy(ctx context.Context, seq uint64) (jsclient.Message, bool, error) {
 	for attempt := 0; ; attempt++ {
 		m, missing := h.s.ReadCopy(ctx, h.Q.Ref.Queue, seq)
 		if !errors.Is(missing, store.ErrNoCopy) {
 			return m, missing == nil, missing
 		}
-		if e, err := h.journaledExtent(ctx, true); err != nil || !e.Copies.Has(seq) {
+		if e, err := h.journaledRetained(ctx, true); err != nil || !e.Copies.Has(seq) {
 			return m, false, err
 		}
 		if attempt > otherLeaders {
@@ -78,8 +78,8 @@ func (h *Home) readCopy(ctx context.Context, seq uint64) (jsclient.Message, bool
 		}
 		wait, cancel := context.WithTimeout(ctx, electionTime)
 		if attempt > 0 {
-			h.s.Host.Damaged()
-			_ = h.s.StepDown(wait, schema.AsideStream) // the next read shows whether it worked
+			h.s.Host.OnCorruption()
+			_ = h.s.StepDown(wait, schema.SpillStream) // the next read shows whether it worked
 		}
 		<-wait.Done()
 		cancel()
@@ -87,26 +87,26 @@ func (h *Home) readCopy(ctx context.Context, seq uint64) (jsclient.Message, bool
 }
 
 // readSequential reads the next messages of a line, starting at from. The caller does not hold h.mu.
-func (h *Home) readSequential(ctx context.Context, v *bufferedLine, from uint64, limit int) ([]jsclient.Message, error) {
+func (h *Coordinator) readSequential(ctx context.Context, v *readBuffer, from uint64, limit int) ([]jsclient.Message, error) {
 	if v.kind != domain.Live {
 		return h.s.readFrom(ctx, h.Q.Ref, v, from, limit)
 	}
-	for e := h.currentExtent(); ; {
+	for e := h.currentRetained(); ; {
 		got, err := copyReader(h.readCopy).scan(ctx, e.Copies.Within(from, e.Removed), limit)
 		if err != nil || len(got) > 0 {
 			return got, err
 		}
 		from = max(from, e.Removed+1)
 		got, err = h.s.readFrom(ctx, h.Q.Ref, v, from, limit)
-		if e = h.currentExtent(); err != nil || e.Copies.Count(from) == 0 {
+		if e = h.currentRetained(); err != nil || e.Copies.Count(from) == 0 {
 			return got, err
 		}
 	}
 }
 
 // readLive reads messages of the queue by sequence. It omits those that have expired or were purged, and may add neighbours.
-func (h *Home) readLive(ctx context.Context, seqs []uint64) (got []jsclient.Message, err error) {
-	e := h.currentExtent()
+func (h *Coordinator) readLive(ctx context.Context, seqs []uint64) (got []jsclient.Message, err error) {
+	e := h.currentRetained()
 	if inStream := slices.DeleteFunc(slices.Clone(seqs), func(seq uint64) bool { return seq <= e.Removed }); len(inStream) > 0 {
 		if got, err = h.s.readMessages(ctx, schema.StreamName(h.Q.Ref.Queue), ">", inStream); err != nil {
 			return nil, err
@@ -114,7 +114,7 @@ func (h *Home) readLive(ctx context.Context, seqs []uint64) (got []jsclient.Mess
 		if got, err = h.s.AddMissing(ctx, h.Q.Ref, inStream, got); err != nil {
 			return nil, err
 		}
-		e = h.currentExtent()
+		e = h.currentRetained()
 	}
 	for _, seq := range seqs {
 		if !e.Copies.Has(seq) || hasSeq(got, seq) {
@@ -132,17 +132,17 @@ func (h *Home) readLive(ctx context.Context, seqs []uint64) (got []jsclient.Mess
 }
 
 // firstSeq returns the sequence of the queue's first message, which may be a copy.
-func (h *Home) firstSeq(ctx context.Context) (uint64, error) {
+func (h *Coordinator) firstSeq(ctx context.Context) (uint64, error) {
 	first, err := h.s.FirstSeq(ctx, h.Q.Ref)
 	if err != nil {
 		return 0, err
 	}
-	return h.currentExtent().firstSeq(first), nil
+	return h.currentRetained().firstSeq(first), nil
 }
 
 // expireCopies removes the copies whose originals are older than the queue's retention period.
-func (h *Home) expireCopies(ctx context.Context) error {
-	e, state := h.currentExtent(), &h.space.remover
+func (h *Coordinator) expireCopies(ctx context.Context) error {
+	e, state := h.currentRetained(), &h.space.remover
 	if e.Count == 0 {
 		return nil
 	}

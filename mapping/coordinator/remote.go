@@ -60,7 +60,7 @@ func (n *Node) dispatch(in peer.Incoming) {
 	}
 }
 
-func (m method[Q, A]) serveRemote(h *Home, in peer.Incoming) {
+func (m method[Q, A]) serveRemote(h *Coordinator, in peer.Incoming) {
 	var request Q
 	if err := json.Unmarshal(in.Body, &request); err != nil {
 		in.Reject(err)

@@ -28,7 +28,7 @@ const (
 
 // space is a coordinator's state for removing messages. Home.mu guards it, except for remover.
 type space struct {
-	extent        Extent
+	retained      RetainedRange
 	purged        uint64 // the stream has no messages up to this sequence
 	listUnsaved   bool   // the journal lacks the current list of copies
 	sweepDue      bool   // copies outside the extent may be stored
@@ -47,7 +47,7 @@ type space struct {
 
 // pending reports whether the coordinator has work to do even without requests.
 func (s *space) pending() bool {
-	return s.extent.Count > 0 || s.purged < s.extent.Removed || s.sweepDue
+	return s.retained.Count > 0 || s.purged < s.retained.Removed || s.sweepDue
 }
 
 // remover is the state that only the rounds use, so it needs no lock.
@@ -65,17 +65,17 @@ type remover struct {
 
 // StartRemoving ensures that a queue has a coordinator after a change of its record that may allow settled messages to be
 // removed. A new coordinator begins with a round, and the request starts one at a running coordinator.
-func (s *Homes) StartRemoving(ctx context.Context, q *store.Queue, r *schema.Record) {
-	if q.Settings(r).Keep != domain.KeepUnread || r.Stream.Asleep() || len(r.Groups) == 0 {
+func (s *Manager) StartRemoving(ctx context.Context, q *store.Queue, r *schema.Record) {
+	if q.Settings(r).Keep != domain.KeepUnread || r.Stream.Hibernated() || len(r.Groups) == 0 {
 		return
 	}
-	if _, err := Ask(ctx, s, q, toGetExtent, extentRequest{Reread: true}); err != nil {
+	if _, err := Call(ctx, s, q, methodRetainedRange, retainedRequest{Reread: true}); err != nil {
 		s.LimitedLog.Warn(ctx, "failed to start a queue coordinator; consumed messages are removed after the next poll", store.ErrAttr(err))
 	}
 }
 
 // startRemoving starts the rounds unless they are running.
-func (h *Home) startRemoving() {
+func (h *Coordinator) startRemoving() {
 	h.mu.Lock()
 	defer h.unlock()
 	s := &h.space
@@ -85,16 +85,16 @@ func (h *Home) startRemoving() {
 	}
 }
 
-func (h *Home) runRounds() {
+func (h *Coordinator) runRounds() {
 	for more := true; more; {
 		var pinned bool
 		var failed error
 		for _, step := range []func(context.Context) error{
 			func(ctx context.Context) error { return h.removeSettled(ctx, h.settledByAll(), copied{}) },
-			func(ctx context.Context) (err error) { pinned, err = h.setAside(ctx); return err },
+			func(ctx context.Context) (err error) { pinned, err = h.spill(ctx); return err },
 			h.removeUnsubscribed, h.expireSpared, h.purgeRemoved, h.expireCopies, h.sweepCopies, h.purgeRedriven,
 		} {
-			ctx, cancel := context.WithTimeout(h.base, jsclient.HoldFor)
+			ctx, cancel := context.WithTimeout(h.base, jsclient.FailoverTimeout)
 			failed = errors.Join(failed, step(ctx))
 			cancel()
 		}
@@ -114,7 +114,7 @@ func (h *Home) runRounds() {
 
 // removeBeforeWrite lets the page with an acknowledgement also hold the extent that results from it. That saves a quiet queue
 // one write for each message. A busy queue leaves the removal to the rounds, and so does a quiet one if its record is slow to read.
-func (h *Home) removeBeforeWrite(ctx context.Context) {
+func (h *Coordinator) removeBeforeWrite(ctx context.Context) {
 	if !h.Q.Trims.Load() {
 		return
 	}
@@ -133,12 +133,12 @@ func (h *Home) removeBeforeWrite(ctx context.Context) {
 
 // settledMore reports whether all groups have raised their floor since the previous call. removeNow reports
 // whether the floor of a quiet queue has risen. cached is the queue's record, or nil.
-func (h *Home) settledMore(cached *schema.Record) (more, removeNow bool) {
+func (h *Coordinator) settledMore(cached *schema.Record) (more, removeNow bool) {
 	h.mu.Lock()
 	defer h.unlock()
 	s, now := &h.space, time.Now()
 	floor := uint64(math.MaxUint64)
-	for _, v := range h.liveLines {
+	for _, v := range h.liveBuffers {
 		floor = min(floor, v.Floor())
 	}
 	if floor == math.MaxUint64 {
@@ -148,22 +148,22 @@ func (h *Home) settledMore(cached *schema.Record) (more, removeNow bool) {
 	if s.floor = floor; rose {
 		s.floorRaised = now
 	}
-	return rose && (cached == nil || h.allBegun(cached)), rose && quiet
+	return rose && (cached == nil || h.allStarted(cached)), rose && quiet
 }
 
 // settledByAll returns the messages that all groups served here have settled, or none if the queue retains them.
-func (h *Home) settledByAll() groupstate.Runs {
+func (h *Coordinator) settledByAll() groupstate.SeqRanges {
 	h.mu.Lock()
 	defer h.unlock()
 	return h.settledByAllLocked()
 }
 
-func (h *Home) settledByAllLocked() (all groupstate.Runs) {
+func (h *Coordinator) settledByAllLocked() (all groupstate.SeqRanges) {
 	if !h.Q.Trims.Load() {
 		return nil
 	}
 	first := true
-	for _, v := range h.liveLines {
+	for _, v := range h.liveBuffers {
 		if own := v.Settled(2 * maxCopies); first {
 			all, first = own, false
 		} else {
@@ -173,18 +173,18 @@ func (h *Home) settledByAllLocked() (all groupstate.Runs) {
 	return h.withoutSpared(all)
 }
 
-// allBegun reports whether the queue has groups, and all of them have begun here. The caller holds h.mu.
-func (h *Home) allBegun(r *schema.Record) bool {
+// allStarted reports whether the queue has groups, and all of them have begun here. The caller holds h.mu.
+func (h *Coordinator) allStarted(r *schema.Record) bool {
 	return len(r.Groups) > 0 && !slices.ContainsFunc(r.Groups, func(g schema.Group) bool {
 		served := h.groups[g.ID]
-		return served == nil || served.lines[domain.Live] == nil || !served.lines[domain.Live].Begun()
+		return served == nil || served.buffers[domain.Live] == nil || !served.buffers[domain.Live].Started()
 	})
 }
 
 // removeSettled shrinks the extent by the messages that were settled before the call and still are. It reads the record
 // afterwards, so a group that the record lacks was created after they were settled.
-func (h *Home) removeSettled(ctx context.Context, settled groupstate.Runs, c copied) error {
-	if e := h.currentExtent(); e.advance(settled.Union(c.expired), c.seqs).equal(e) {
+func (h *Coordinator) removeSettled(ctx context.Context, settled groupstate.SeqRanges, c copied) error {
+	if e := h.currentRetained(); e.advance(settled.Union(c.expired), c.seqs).equal(e) {
 		return nil
 	}
 	r, err := h.s.FreshRecord(ctx, h.Q)
@@ -193,21 +193,21 @@ func (h *Home) removeSettled(ctx context.Context, settled groupstate.Runs, c cop
 	}
 	h.mu.Lock()
 	defer h.unlock()
-	if h.endedBy != nil || !h.allBegun(r) {
+	if h.endedBy != nil || !h.allStarted(r) {
 		return nil
 	}
-	next := h.space.extent.advance(settled.Intersect(h.settledByAllLocked()).Union(c.expired), c.seqs)
+	next := h.space.retained.advance(settled.Intersect(h.settledByAllLocked()).Union(c.expired), c.seqs)
 	if len(c.seqs) > 0 {
 		next.Epoch = c.epoch
 	}
-	h.setExtent(next)
+	h.setRetained(next)
 	return nil
 }
 
 // settledRedriven returns the floors of the groups that have settled redriven messages to purge. The caller holds h.mu.
-func (h *Home) settledRedriven() (floors map[domain.GroupRef]uint64) {
+func (h *Coordinator) settledRedriven() (floors map[domain.GroupRef]uint64) {
 	for id, g := range h.groups {
-		if v := g.lines[domain.Redriven]; v != nil && v.Floor() > h.space.purgedRedriven[id] {
+		if v := g.buffers[domain.Redriven]; v != nil && v.Floor() > h.space.purgedRedriven[id] {
 			if floors == nil {
 				floors = make(map[domain.GroupRef]uint64)
 			}
@@ -218,13 +218,13 @@ func (h *Home) settledRedriven() (floors map[domain.GroupRef]uint64) {
 }
 
 // purgeRedriven frees the space of settled redriven messages, which nothing can list or replay.
-func (h *Home) purgeRedriven(ctx context.Context) error {
+func (h *Coordinator) purgeRedriven(ctx context.Context) error {
 	var floors map[domain.GroupRef]uint64
 	h.locked(func() { floors = h.settledRedriven() })
 	if len(floors) == 0 {
 		return nil
 	}
-	if _, err := h.journaledExtent(ctx, false); err != nil { // the same write has the floors
+	if _, err := h.journaledRetained(ctx, false); err != nil { // the same write has the floors
 		return err
 	}
 	for group, floor := range floors {

@@ -28,7 +28,7 @@ func TestRemovalKeepsMessagesForGroupThatJustBegan(t *testing.T) {
 	b := a.addGroup(t)
 	a.send(t, "1", "2")
 	a.settle(t, a.consume(t, 2, 5*time.Second), 0, 1)
-	h := a.HomeOf(a.q.Ref.Queue)
+	h := a.CoordinatorOf(a.q.Ref.Queue)
 	settled := h.settledByAll()
 	if settled.Count(0) != 2 {
 		t.Fatalf("the first group has settled %v", settled)
@@ -41,7 +41,7 @@ func TestRemovalKeepsMessagesForGroupThatJustBegan(t *testing.T) {
 	if d := cmp.Diff([]string{"1", "2"}, got); d != "" {
 		t.Errorf("the second group gets (-want +got):\n%s", d)
 	}
-	if e := h.Extent(); e.Removed != 0 {
+	if e := h.RetainedRange(); e.Removed != 0 {
 		t.Errorf("messages up to %d were removed", e.Removed)
 	}
 }
@@ -59,7 +59,7 @@ func TestADeletedGroupKeepsNoMessages(t *testing.T) {
 	}
 	b.settle(t, b.consume(t, 1, 5*time.Second), 0)
 	enginetest.Wait(t, func() string {
-		e, err := b.extentOf(t.Context(), b.q)
+		e, err := b.retainedRangeOf(t.Context(), b.q)
 		if err != nil {
 			return err.Error()
 		}
@@ -82,7 +82,7 @@ func TestRemovalStartsBeforeTheCoordinatorSeesTheNewSetting(t *testing.T) {
 	a.q.Trims.Store(false) // the notification of the change is late
 	b.StartRemoving(t.Context(), b.q, r)
 	enginetest.Wait(t, func() string {
-		e, err := b.extentOf(t.Context(), b.q)
+		e, err := b.retainedRangeOf(t.Context(), b.q)
 		if err != nil {
 			return err.Error()
 		}

@@ -65,7 +65,7 @@ func TestLostRequestOrResponseIsRetried(t *testing.T) {
 	if d := cmp.Diff([]string{"2", "3"}, got); d != "" {
 		t.Errorf("messages (-want +got):\n%s", d)
 	}
-	if a.HomeOf(a.q.Ref.Queue) == nil {
+	if a.CoordinatorOf(a.q.Ref.Queue) == nil {
 		t.Error("the coordinator has changed")
 	}
 }
@@ -109,14 +109,14 @@ func TestRetriedRequestIsAppliedOnce(t *testing.T) {
 	lose <- "response"
 	moved := make(chan error, 1)
 	go func() {
-		_, err := Ask(t.Context(), b.Homes, b.q, ToMove, MoveRequest{Group: b.group, Kind: domain.Live, Seq: 1})
+		_, err := Call(t.Context(), b.Manager, b.q, MethodMove, MoveRequest{Group: b.group, Kind: domain.Live, Seq: 1})
 		moved <- err
 	}()
-	h := a.HomeOf(a.q.Ref.Queue)
+	h := a.CoordinatorOf(a.q.Ref.Queue)
 	enginetest.Wait(t, func() string {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		if h.group(a.group).line(domain.Live).Gen() == 0 {
+		if h.group(a.group).buffer(domain.Live).Gen() == 0 {
 			return "the group has not moved"
 		}
 		return ""
@@ -130,10 +130,10 @@ func TestRetriedRequestIsAppliedOnce(t *testing.T) {
 		t.Errorf("after the seek and one acknowledgement, received %v", got.bodies())
 	}
 	lose <- "response"
-	out, err := Ask(t.Context(), b.Homes, b.q, ToSettle, SettleRequest{Group: b.group, Kind: domain.Live, All: []Delivery{
+	out, err := Call(t.Context(), b.Manager, b.q, MethodSettle, SettleRequest{Group: b.group, Kind: domain.Live, All: []Delivery{
 		{Batch: got.batch, Seq: got.Messages[0].Seq, Gen: got.Gen, Until: time.Now().Add(time.Minute).UnixMilli(), Release: true},
 	}})
-	if err != nil || out.Settled != 0 || out.Refused[0] != accepted {
+	if err != nil || out.Settled != 0 || out.Rejected[0] != accepted {
 		t.Errorf("a message that was released: %+v, %v", out, err)
 	}
 	if len(lose) > 0 {
@@ -149,10 +149,10 @@ func TestRetryDoesNotReviveExpiredHandle(t *testing.T) {
 	got := a.consume(t, 1, 5*time.Second)
 	ended := time.Now().Add(-time.Second).UnixMilli()
 	for ago, valid := range map[time.Duration]bool{0: false, 2 * time.Second: true} {
-		out, err := Ask(t.Context(), a.Homes, a.q, ToSettle, SettleRequest{Group: a.group, Kind: domain.Live, Again: true, Ago: ago, All: []Delivery{
+		out, err := Call(t.Context(), a.Manager, a.q, MethodSettle, SettleRequest{Group: a.group, Kind: domain.Live, Again: true, Ago: ago, All: []Delivery{
 			{Batch: got.batch, Seq: got.Messages[0].Seq, Gen: got.Gen, Until: ended, Success: true},
 		}})
-		if err != nil || (out.Refused[0].Error() == nil) != valid {
+		if err != nil || (out.Rejected[0].Error() == nil) != valid {
 			t.Errorf("first attempt %v ago: %+v, %v", ago, out, err)
 		}
 	}
@@ -165,10 +165,10 @@ func TestRetryCannotFailSettledMessage(t *testing.T) {
 		a.send(t, "settled")
 		got := a.consume(t, 1, 5*time.Second)
 		a.settle(t, got, 0)
-		out, err := Ask(t.Context(), a.Homes, a.q, ToSettle, SettleRequest{Group: a.group, Kind: domain.Live, Again: true, All: []Delivery{
+		out, err := Call(t.Context(), a.Manager, a.q, MethodSettle, SettleRequest{Group: a.group, Kind: domain.Live, Again: true, All: []Delivery{
 			{Batch: got.batch, Seq: got.Messages[0].Seq, Gen: got.Gen, Until: time.Now().Add(time.Minute).UnixMilli()},
 		}})
-		if err != nil || out.Refused[0] != handleUsed {
+		if err != nil || out.Rejected[0] != handleUsed {
 			t.Errorf("%s: %+v, %v", mode, out, err)
 		}
 	}
@@ -182,13 +182,13 @@ func TestUnjournaledFailureIsNotConfirmed(t *testing.T) {
 	a.send(t, "fails")
 	got := a.consume(t, 1, 5*time.Second)
 	fail := func(batch []byte, count uint32) rejection {
-		out, err := Ask(t.Context(), a.Homes, a.q, ToSettle, SettleRequest{Group: a.group, Kind: domain.Live, Again: true, All: []Delivery{
+		out, err := Call(t.Context(), a.Manager, a.q, MethodSettle, SettleRequest{Group: a.group, Kind: domain.Live, Again: true, All: []Delivery{
 			{Batch: batch, Seq: got.Messages[0].Seq, Count: count, Gen: got.Gen, Until: got.Deadline},
 		}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		return out.Refused[0]
+		return out.Rejected[0]
 	}
 	unjournaled := RandomBatch()
 	if fail(unjournaled[:], 1) == accepted {
@@ -212,11 +212,11 @@ func TestUnknownHandleIsRejectedAfterFailure(t *testing.T) {
 	got := a.consume(t, 1, 5*time.Second)
 	settle := func(d Delivery) rejection {
 		d.Seq, d.Gen, d.Until = got.Messages[0].Seq, got.Gen, got.Deadline
-		out, err := Ask(t.Context(), a.Homes, a.q, ToSettle, SettleRequest{Group: a.group, Kind: domain.Live, Each: true, All: []Delivery{d}})
+		out, err := Call(t.Context(), a.Manager, a.q, MethodSettle, SettleRequest{Group: a.group, Kind: domain.Live, Each: true, All: []Delivery{d}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		return out.Refused[0]
+		return out.Rejected[0]
 	}
 	if cause := settle(Delivery{Batch: got.batch, Count: 1}); cause != accepted {
 		t.Fatalf("the failure is rejected: %v", cause.Error())
@@ -242,9 +242,9 @@ func TestUndeliveredRequestIsNotMarkedAsRetry(t *testing.T) {
 			for i, g := range got {
 				w.All = append(w.All, Delivery{Batch: g.batch, Seq: g.Messages[0].Seq, Gen: g.Gen, Until: g.Deadline, Success: i > 0, Release: i == 0})
 			}
-			return Ask(t.Context(), b.Homes, b.q, ToSettle, w)
+			return Call(t.Context(), b.Manager, b.q, MethodSettle, w)
 		}
-		if out, err := settle(first); err != nil || out.Refused[0] != accepted {
+		if out, err := settle(first); err != nil || out.Rejected[0] != accepted {
 			t.Fatalf("the message is not requeued: %+v, %v", out, err)
 		}
 		second := a.consume(t, 1, 5*time.Second)
@@ -258,7 +258,7 @@ func TestUndeliveredRequestIsNotMarkedAsRetry(t *testing.T) {
 				return ""
 			})
 		}
-		if out, err := settle(first, second); err != nil || out.Refused[0] == accepted {
+		if out, err := settle(first, second); err != nil || out.Rejected[0] == accepted {
 			t.Errorf("the handle that was used is accepted again: %+v, %v", out, err)
 		}
 	}

@@ -24,14 +24,14 @@ func receiveFour(t *testing.T, mode domain.Mode) (a, b testNode, got receivedBat
 // successes returns an acknowledgement for each of the places.
 func (r receivedBatch) successes(places ...int) (all []Delivery) {
 	for _, p := range places {
-		all = append(all, Delivery{Batch: r.batch, Place: p, Seq: r.Messages[p].Seq, Gen: r.Gen, Until: r.Deadline, Success: true})
+		all = append(all, Delivery{Batch: r.batch, Index: p, Seq: r.Messages[p].Seq, Gen: r.Gen, Until: r.Deadline, Success: true})
 	}
 	return all
 }
 
 func wantResults[Q any](t *testing.T, n testNode, m method[Q, settleResults], request Q, want settleResults) {
 	t.Helper()
-	got, err := Ask(t.Context(), n.Homes, n.q, m, request)
+	got, err := Call(t.Context(), n.Manager, n.q, m, request)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,10 +72,10 @@ func TestRetryAfterFailoverRepeatsTheAcknowledgement(t *testing.T) {
 				a, b, got := receiveFour(t, mode)
 				w := SettleRequest{Group: a.group, Kind: domain.Live, Stopped: c.stopped, Each: c.each, All: got.successes(c.places...)}
 				w.All[len(w.All)-1].Success = !c.lastFails
-				want := settleResults{Settled: settled, Refused: make([]rejection, len(w.All))}
-				wantResults(t, a, ToSettle, w, want)
+				want := settleResults{Settled: settled, Rejected: make([]rejection, len(w.All))}
+				wantResults(t, a, MethodSettle, w, want)
 				a.end()
-				wantResults(t, b, ToSettle, retryOf(ToSettle, w, 0), want)
+				wantResults(t, b, MethodSettle, retryOf(MethodSettle, w, 0), want)
 			})
 		}
 	}
@@ -87,36 +87,36 @@ func TestRetryInOrderIsRejectedIfAnotherRequestRequeuedIt(t *testing.T) {
 	for _, mode := range []domain.Mode{domain.Normal, domain.FIFO} {
 		a, _, got := receiveFour(t, mode)
 		w := SettleRequest{Group: a.group, Kind: domain.Live, Stopped: true, All: got.successes(0, 1)}
-		wantResults(t, a, ToSettle, w, settleResults{Refused: []rejection{accepted, accepted}})
+		wantResults(t, a, MethodSettle, w, settleResults{Rejected: []rejection{accepted, accepted}})
 		w.Stopped = false
-		wantResults(t, a, ToSettle, retryOf(ToSettle, w, 0), settleResults{Refused: []rejection{deliveryEnded, deliveryEnded}})
+		wantResults(t, a, MethodSettle, retryOf(MethodSettle, w, 0), settleResults{Rejected: []rejection{deliveryEnded, deliveryEnded}})
 	}
 }
 
 func TestRetryAfterFailoverRepeatsTheVisibilityChange(t *testing.T) {
 	t.Parallel()
-	ok := settleResults{Refused: []rejection{accepted}}
+	ok := settleResults{Rejected: []rejection{accepted}}
 	for _, mode := range []domain.Mode{domain.Normal, domain.FIFO} {
 		t.Run(fmt.Sprint(mode, " the old handle expires meanwhile"), func(t *testing.T) {
 			t.Parallel()
 			a, b, got := receiveFour(t, mode)
 			x := ExtendRequest{Group: a.group, Kind: domain.Live, All: got.successes(0), Until: []int64{time.Now().Add(time.Hour).UnixMilli()}}
-			wantResults(t, a, ToExtend, x, ok)
+			wantResults(t, a, MethodExtend, x, ok)
 			a.end()
 			x.All[0].Until = time.Now().UnixMilli()
-			wantResults(t, b, ToExtend, x, settleResults{Refused: []rejection{handleExpired}})
-			wantResults(t, b, ToExtend, retryOf(ToExtend, x, time.Minute), ok)
+			wantResults(t, b, MethodExtend, x, settleResults{Rejected: []rejection{handleExpired}})
+			wantResults(t, b, MethodExtend, retryOf(MethodExtend, x, time.Minute), ok)
 		})
 		t.Run(fmt.Sprint(mode, " the new timeout expires meanwhile"), func(t *testing.T) {
 			t.Parallel()
 			a, b, got := receiveFour(t, mode)
 			a.settle(t, got, 0, 1, 2)
 			x := ExtendRequest{Group: a.group, Kind: domain.Live, All: got.successes(3), Until: []int64{time.Now().UnixMilli()}}
-			wantResults(t, a, ToExtend, x, ok)
+			wantResults(t, a, MethodExtend, x, ok)
 			a.end()
 			next := b.consume(t, 1, 5*time.Second)
-			wantResults(t, b, ToExtend, x, settleResults{Refused: []rejection{deliveryEnded}})
-			wantResults(t, b, ToExtend, retryOf(ToExtend, x, 0), ok)
+			wantResults(t, b, MethodExtend, x, settleResults{Rejected: []rejection{deliveryEnded}})
+			wantResults(t, b, MethodExtend, retryOf(MethodExtend, x, 0), ok)
 			b.settle(t, next, 0)
 		})
 		t.Run(fmt.Sprint(mode, " SQS timeout of zero"), func(t *testing.T) {
@@ -124,12 +124,12 @@ func TestRetryAfterFailoverRepeatsTheVisibilityChange(t *testing.T) {
 			a, b, got := receiveFour(t, mode)
 			a.settle(t, got, 0, 1, 2)
 			w := UseRequest{Group: a.group, Kind: domain.Live, All: []Use{{Batch: got.batch, Seq: got.Messages[3].Seq, Gen: got.Gen}}}
-			wantResults(t, a, ToUse, w, ok)
+			wantResults(t, a, MethodApplyHandles, w, ok)
 			a.end()
 			next := b.consume(t, 1, 5*time.Second)
-			wantResults(t, b, ToUse, retryOf(ToUse, w, 0), ok)
+			wantResults(t, b, MethodApplyHandles, retryOf(MethodApplyHandles, w, 0), ok)
 			// The retry has left the next delivery in flight.
-			wantResults(t, b, ToSettle, SettleRequest{Group: a.group, Kind: domain.Live, All: next.successes(0)}, settleResults{Settled: 1, Refused: ok.Refused})
+			wantResults(t, b, MethodSettle, SettleRequest{Group: a.group, Kind: domain.Live, All: next.successes(0)}, settleResults{Settled: 1, Rejected: ok.Rejected})
 		})
 	}
 }

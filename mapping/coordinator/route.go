@@ -38,9 +38,9 @@ func (g *servedGroup) setRoute(revision uint32, routing domain.Routing, topic ma
 	}
 	r := &route{revision: revision, filterSum: proof.FilterSum(routing), topic: topic, g: g}
 	r.ctx, r.cancel = context.WithCancel(g.h.base)
-	r.Route = forward.NewRoute(r.ctx, routing, forward.RouteConfig{Memory: g.h.s.Memory, Compile: g.compile, OnFailure: r.noteFailure})
+	r.Route = forward.NewRoute(r.ctx, routing, forward.RouteConfig{Memory: g.h.s.Memory, Compile: g.compile, OnFailure: r.recordFailure})
 	g.route.Swap(r).stop()
-	g.line(domain.Live).noteFilter()
+	g.buffer(domain.Live).recordFilter()
 	g.applyPolicy(routing.Delivery)
 	return true
 }
@@ -65,7 +65,7 @@ type filtered struct {
 // filterRead applies the filter of a group to the first n messages. The other messages must be read again. A group with a target
 // queue filters after the lease instead, so that a change covers its whole backlog.
 // The caller does not hold h.mu.
-func (v *bufferedLine) filterRead(got []jsclient.Message) (n int, f filtered, err error) {
+func (v *readBuffer) filterRead(got []jsclient.Message) (n int, f filtered, err error) {
 	r := v.g.route.Load()
 	f.route = r
 	if r == nil || !r.Target.IsHTTP() && (r.Filter == "" || r.Target != nil) || v.kind != domain.Live {
@@ -83,11 +83,11 @@ func (v *bufferedLine) filterRead(got []jsclient.Message) (n int, f filtered, er
 
 // skipUnconfirmed counts the messages that an unconfirmed subscription has rejected as skipped, because no filter has seen them.
 // The caller holds h.mu.
-func (v *bufferedLine) skipUnconfirmed(got []jsclient.Message, f filtered) {
+func (v *readBuffer) skipUnconfirmed(got []jsclient.Message, f filtered) {
 	if f.route == nil || !f.route.Target.Unconfirmed() {
 		return
 	}
-	var missed groupstate.Runs
+	var missed groupstate.SeqRanges
 	for _, m := range got {
 		if f.rejected[m.Seq] {
 			missed.Add(m.Seq, m.Seq)
@@ -96,12 +96,12 @@ func (v *bufferedLine) skipUnconfirmed(got []jsclient.Message, f filtered) {
 	v.FinishAs(missed, groupstate.Skipped)
 }
 
-// noteReplacedFilter keeps the tally from crediting the current filter with messages that its predecessor has decided on. The
+// recordReplacedFilter keeps the tally from crediting the current filter with messages that its predecessor has decided on. The
 // caller holds h.mu, and has just added them to the line.
-func (v *bufferedLine) noteReplacedFilter(f filtered) {
+func (v *readBuffer) recordReplacedFilter(f filtered) {
 	if r := v.g.route.Load(); v.kind == domain.Live && r != f.route && (f.route == nil || f.route.filterSum != r.filterSum) {
-		v.NoteFilter(0, false)
-		v.noteFilter()
+		v.RecordFilter(0, false)
+		v.recordFilter()
 	}
 }
 

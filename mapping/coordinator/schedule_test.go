@@ -28,10 +28,10 @@ func (s testNode) storeSilently(t *testing.T, messages ...domain.Message) {
 }
 
 // awaitLine waits until the line is not reading and meets a condition.
-func (s testNode) awaitLine(t *testing.T, met func(*bufferedLine) bool) {
+func (s testNode) awaitLine(t *testing.T, met func(*readBuffer) bool) {
 	t.Helper()
 	enginetest.Wait(t, func() (problem string) {
-		s.withLine(func(v *bufferedLine) {
+		s.withLine(func(v *readBuffer) {
 			if v.reading || !met(v) {
 				problem = fmt.Sprintf("the line is at %d, reading: %t", v.ReadFrom(), v.reading)
 			}
@@ -79,13 +79,13 @@ func TestExpiredMessagesAreSkippedTogether(t *testing.T) {
 	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.sendKeyed(t, "old", n)
 	a.settle(t, a.await(t, 1), 0)
-	a.awaitLine(t, func(v *bufferedLine) bool { return v.ReadFrom() > n })
+	a.awaitLine(t, func(v *readBuffer) bool { return v.ReadFrom() > n })
 	a.expireAll(t)
 	before := a.Conn.Stats().OutMsgs
 	if got := a.consume(t, 1, 0).bodies(); len(got) > 0 {
 		t.Errorf("received expired messages %v", got)
 	}
-	a.awaitLine(t, func(v *bufferedLine) bool { return v.Floor() == n })
+	a.awaitLine(t, func(v *readBuffer) bool { return v.Floor() == n })
 	if requests := a.Conn.Stats().OutMsgs - before; requests > n/2 {
 		t.Errorf("skipping %d messages took %d requests", n, requests)
 	}
@@ -102,7 +102,7 @@ func TestAnExpiredInFlightMessageFreesItsKey(t *testing.T) {
 			a.expireAll(t)
 			if !takeover {
 				a.consume(t, 1, 0)
-				a.awaitLine(t, func(v *bufferedLine) bool {
+				a.awaitLine(t, func(v *readBuffer) bool {
 					known, _ := v.KnownFrom(0)
 					return known == 0
 				})
@@ -130,7 +130,7 @@ func TestRaisingTheRetentionDoesNotReviveExpiredMessages(t *testing.T) {
 		inFlight := a.await(t, 1)
 		a.expireAll(t)
 		a.setRetention(t, 3600)
-		a.HomeOf(a.q.Ref.Queue).SettingsChanged()
+		a.CoordinatorOf(a.q.Ref.Queue).SettingsChanged()
 		a.sendKeyed(t, "key", 1)
 		if got := a.await(t, 1); got.Messages[0].Seq != 3 {
 			t.Errorf("%s: received message %d", mode, got.Messages[0].Seq)
@@ -144,7 +144,7 @@ func TestAShortPollFindsAnUnannouncedMessage(t *testing.T) {
 	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.consume(t, 1, 0)
 	a.storeSilently(t, domain.Message{Payload: []byte("m")})
-	a.withLine(func(v *bufferedLine) { v.endSeen = time.Now().Add(-recheck) })
+	a.withLine(func(v *readBuffer) { v.endSeen = time.Now().Add(-recheck) })
 	if got := a.consume(t, 1, 0).bodies(); len(got) != 1 {
 		t.Errorf("received %v", got)
 	}
@@ -155,7 +155,7 @@ func TestAShortPollSearchesBehindABlockedKey(t *testing.T) {
 	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.FIFO})
 	a.sendKeyed(t, "held", 1)
 	a.await(t, 1)
-	a.awaitLine(t, func(*bufferedLine) bool { return true })
+	a.awaitLine(t, func(*readBuffer) bool { return true })
 	a.sendKeyed(t, "held", 3*readAhead)
 	a.sendKeyed(t, "other", 1)
 	for {
@@ -177,13 +177,13 @@ func TestABlockedKeyStaysWithinTheGroupBudget(t *testing.T) {
 	pair := []domain.Message{{Payload: []byte(strings.Repeat("a", 50_000)), GroupKey: "a"}, {Payload: []byte("b"), GroupKey: "b"}}
 	a.storeSilently(t, slices.Repeat(pair, n)...)
 	inFlight := a.await(t, 1)
-	a.withLine(func(v *bufferedLine) { v.Extend(batchNumber(inFlight.batch), 1, time.Now().Add(time.Hour).UnixMilli()) })
+	a.withLine(func(v *readBuffer) { v.Extend(batchNumber(inFlight.batch), 1, time.Now().Add(time.Hour).UnixMilli()) })
 	for left := n; left > 0; {
 		got := a.await(t, min(left, 10))
 		a.settle(t, got, []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}[:len(got.Messages)]...)
 		left -= len(got.Messages)
 		size := 0
-		a.withLine(func(v *bufferedLine) {
+		a.withLine(func(v *readBuffer) {
 			for _, b := range v.bodies {
 				size += len(b.Payload)
 			}
@@ -201,8 +201,8 @@ func TestAnEarlierSQSHandleChangesTheCurrentDelivery(t *testing.T) {
 		a.send(t, "m")
 		first := a.await(t, 1)
 		for _, want := range []rejection{accepted, want} {
-			out, err := Ask(t.Context(), a.Homes, a.q, ToUse, UseRequest{Group: a.group, Kind: domain.Live, All: []Use{{Batch: first.batch, Seq: 1}}})
-			if err != nil || out.Refused[0] != want {
+			out, err := Call(t.Context(), a.Manager, a.q, MethodApplyHandles, UseRequest{Group: a.group, Kind: domain.Live, All: []Use{{Batch: first.batch, Seq: 1}}})
+			if err != nil || out.Rejected[0] != want {
 				t.Fatalf("%s: visibility change: %+v, %v; want %d", mode, out, err, want)
 			}
 			if got := a.consume(t, 1, 0).bodies(); (len(got) == 1) != (want == accepted) {

@@ -21,38 +21,38 @@ type MoveRequest struct {
 	Skip   bool           `json:"skip,omitempty"`   // the seek purges the backlog, so the counts of outcomes continue
 }
 
-func (h *Home) move(m MoveRequest, respond func(struct{}, error)) {
+func (h *Coordinator) move(m MoveRequest, respond func(struct{}, error)) {
 	g := h.group(m.Group)
-	v := g.line(m.Kind)
+	v := g.buffer(m.Kind)
 	switch {
 	case m.Purged:
 		if v.ExpectPurge(m.Seq - 1); m.Kind == domain.Live {
 			v.countRemoved(m.Seq-1, groupstate.Skipped)
-			h.notePurged(m.Seq - 1)
+			h.recordPurged(m.Seq - 1)
 		}
 		if m.Kind == domain.Redriven {
 			v.begin(origin{})
 		}
-		if v.Begun() {
+		if v.Started() {
 			v.Purged(m.Seq - 1)
 		}
 	default:
 		g.closeFeed() // nothing may be read until the next poll has chosen the labels
 		v.seek(m)
-		v.Choose(groupstate.Labels{Chosen: m.Chosen})
+		v.Choose(groupstate.MessageTags{Chosen: m.Chosen})
 		for _, p := range g.polls[domain.Live] {
-			p.respond(Granted{}, ErrMoved)
+			p.respond(LeasedBatch{}, ErrMoved)
 		}
 		delete(g.polls, domain.Live)
 	}
 	v.dropCache()
-	h.changed[v.name] = v.Line
+	h.changed[v.name] = v.State
 	h.whenJournaled(func(err error) { respond(struct{}{}, err) })
 	g.serve()
 }
 
 // dropCache empties the line's cache, so that the messages are read again. Their delivery state stays.
-func (v *bufferedLine) dropCache() {
+func (v *readBuffer) dropCache() {
 	v.dropBodies()
 	v.endSeen = time.Time{}
 }

@@ -11,7 +11,7 @@ import (
 
 func (s testNode) seekTo(t *testing.T, seq uint64) {
 	t.Helper()
-	if _, err := Ask(t.Context(), s.Homes, s.q, ToMove, MoveRequest{Group: s.group, Kind: domain.Live, Seq: seq}); err != nil {
+	if _, err := Call(t.Context(), s.Manager, s.q, MethodMove, MoveRequest{Group: s.group, Kind: domain.Live, Seq: seq}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -43,7 +43,7 @@ func TestBackwardSeekRedeliversMessageBeingDeadLettered(t *testing.T) {
 	a.consume(t, 1, 5*time.Second)
 	got := a.consume(t, 1, 5*time.Second)
 	deadLettered := make(chan error, 1)
-	ToSettle.handle(a.HomeOf(a.q.Ref.Queue), SettleRequest{Group: a.group, Kind: domain.Live, All: []Delivery{{Batch: got.batch, Seq: 2, Until: got.Deadline}}},
+	MethodSettle.handle(a.CoordinatorOf(a.q.Ref.Queue), SettleRequest{Group: a.group, Kind: domain.Live, All: []Delivery{{Batch: got.batch, Seq: 2, Until: got.Deadline}}},
 		func(_ settleResults, err error) { deadLettered <- err })
 	runtime.Gosched()
 	a.seekTo(t, 1)

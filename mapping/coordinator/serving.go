@@ -29,12 +29,12 @@ func (g *servedGroup) serve() {
 		return
 	}
 	now := time.Now()
-	for _, v := range g.lines {
+	for _, v := range g.buffers {
 		g.applySettings(v)
 		before := v.Out()
 		v.Tick(now.UnixMilli(), reasonExpired)
 		if v.Out() != before {
-			g.h.noteChange(v)
+			g.h.recordChange(v)
 		}
 		g.startDeadLettering(v)
 	}
@@ -44,16 +44,16 @@ func (g *servedGroup) serve() {
 		for _, p := range polls {
 			switch held := g.batchLimit(p, now) == 0; {
 			case p.request.sender != nil && p.request.sender.Err() != nil:
-				p.respond(Granted{}, peer.ErrNotApplied) // if the node is alive after all, it retries
+				p.respond(LeasedBatch{}, peer.ErrNotApplied) // if the node is alive after all, it retries
 			case held && now.Before(p.until):
 				left = append(left, p)
 			case held:
-				p.respond(Granted{}, nil)
+				p.respond(LeasedBatch{}, nil)
 			case !queued && g.deliverTo(p, now): // in order of arrival
 			case now.Before(p.until) || g.awaitsRead(p):
 				left, queued = append(left, p), true
 			default:
-				p.respond(Granted{}, g.emptyPollError(p))
+				p.respond(LeasedBatch{}, g.emptyPollError(p))
 			}
 		}
 		g.polls[kind] = left
@@ -67,7 +67,7 @@ func (g *servedGroup) serve() {
 
 // deliverTo leases a batch to a poll, and responds. If no messages are cached, it starts a read and returns false.
 func (g *servedGroup) deliverTo(p *poll, now time.Time) bool {
-	for _, v := range g.linesFor(p) {
+	for _, v := range g.buffersFor(p) {
 		seqs, wait := v.nextBatch(p, now)
 		if v.kind != domain.Dead {
 			g.prefetchFresh(now)
@@ -100,12 +100,12 @@ func (g *servedGroup) deliverTo(p *poll, now time.Time) bool {
 		out := g.grantBatch(v, p.request.id(), deadline)
 		needsJournal := g.chargeLease(v, p, len(seqs), now)
 		if !needsJournal && v.kind == domain.Live && (g.h.Q.Mode == domain.Normal || g.forwarder != nil) && g.h.isExclusive(now) && !g.h.writesThrough() {
-			g.noteUnsavedLeases(v, len(seqs))
+			g.recordUnsavedLeases(v, len(seqs))
 			g.h.early.attempts = 0
 			g.ackSpeed.responded.Store(now.UnixMilli())
 			p.respond(out, nil)
 		} else {
-			g.h.changed[v.name] = v.Line
+			g.h.changed[v.name] = v.State
 			g.h.whenJournaled(func(err error) {
 				journaled := time.Now().UnixMilli()
 				out.Late = p.request.AckWait > 0 && journaled >= deadline
@@ -126,7 +126,7 @@ func (g *servedGroup) deliverTo(p *poll, now time.Time) bool {
 // prefetchFresh reads ahead when only retries are deliverable. They may fill every batch, and then no poll would trigger a
 // read.
 func (g *servedGroup) prefetchFresh(now time.Time) {
-	if v := g.line(domain.Live); v.NeedsFresh() && v.canReadMore() && !g.h.canSkipScan(v, now) {
+	if v := g.buffer(domain.Live); v.NeedsFresh() && v.canReadMore() && !g.h.canSkipScan(v, now) {
 		v.prefetch = true
 		g.startReading(v)
 	}
@@ -135,7 +135,7 @@ func (g *servedGroup) prefetchFresh(now time.Time) {
 // awaitsRead reports whether a poll must outlast its timeout for a read in progress: no read has succeeded since it arrived,
 // or the read may return messages for it. An empty response would be wrong while the stream is unreadable.
 func (g *servedGroup) awaitsRead(p *poll) bool {
-	return slices.ContainsFunc(g.linesFor(p), func(v *bufferedLine) bool {
+	return slices.ContainsFunc(g.buffersFor(p), func(v *readBuffer) bool {
 		return v.reading && (v.lastRead.Before(p.arrivedAt) || len(v.withoutBody) > 0 || v.isScanning(p) && time.Since(p.arrivedAt) < maxScanWait)
 	})
 }
@@ -153,7 +153,7 @@ func (g *servedGroup) hasOverduePoll() bool {
 
 // emptyPollError returns the error for a poll that gets no messages although there may be some.
 func (g *servedGroup) emptyPollError(p *poll) error {
-	for _, v := range g.linesFor(p) {
+	for _, v := range g.buffersFor(p) {
 		switch {
 		case v.readFailed:
 			return errcode.Errorf(errcode.Unavailable, "the consumer group's messages are temporarily unreadable; retry the request")
@@ -169,15 +169,15 @@ func (g *servedGroup) emptyPollError(p *poll) error {
 }
 
 // grantBatch returns the response for a leased batch, and removes its messages from the cache.
-func (g *servedGroup) grantBatch(v *bufferedLine, id uint64, deadline int64) Granted {
+func (g *servedGroup) grantBatch(v *readBuffer, id uint64, deadline int64) LeasedBatch {
 	v.delivered = true
 	all, _ := v.Leased(id)
-	out := Granted{Kind: v.kind, Gen: v.Gen(), Deadline: deadline}
+	out := LeasedBatch{Kind: v.kind, Gen: v.Gen(), Deadline: deadline}
 	for _, d := range all {
-		out.Messages = append(out.Messages, grantedMessage{d, v.bodies[d.Seq].Message})
+		out.Messages = append(out.Messages, leasedMessage{d, v.bodies[d.Seq].Message})
 		v.dropBody(d.Seq)
 	}
-	v.noteSources(out.Messages)
+	v.recordSources(out.Messages)
 	return out
 }
 
@@ -189,7 +189,7 @@ func (g *servedGroup) setTimer(now time.Time) {
 			next = d
 		}
 	}
-	for _, v := range g.lines {
+	for _, v := range g.buffers {
 		if at := v.Wakes(); at > 0 {
 			sooner(time.UnixMilli(at).Sub(now))
 		}
@@ -221,7 +221,7 @@ func (g *servedGroup) setTimer(now time.Time) {
 
 // recheck serves the group, and checks for new messages unless it has done so recently.
 func (g *servedGroup) recheck() {
-	for _, v := range g.lines {
+	for _, v := range g.buffers {
 		if time.Since(v.endSeen) >= recheck {
 			v.endSeen = time.Time{}
 		}
@@ -233,7 +233,7 @@ func (g *servedGroup) recheck() {
 // the other kinds too.
 func (g *servedGroup) newMessages(kinds ...domain.Kind) {
 	now := time.Now()
-	for kind, v := range g.lines {
+	for kind, v := range g.buffers {
 		if slices.Contains(kinds, kind) {
 			v.endSeen, v.announcedAt = time.Time{}, now
 			v.shortRead = v.shortRead && kind != domain.Live // the consumer may have delivered only some of them
@@ -260,7 +260,7 @@ func (g *servedGroup) endPolls(err error) {
 	}
 	g.closeFeed()
 	g.releaseState()
-	for _, v := range g.lines {
+	for _, v := range g.buffers {
 		v.dropBodies()
 	}
 	if g.sweeper != nil && g.sweeper.Stop() {
@@ -271,7 +271,7 @@ func (g *servedGroup) endPolls(err error) {
 	}
 	for kind, polls := range g.polls {
 		for _, p := range polls {
-			p.respond(Granted{}, err)
+			p.respond(LeasedBatch{}, err)
 		}
 		delete(g.polls, kind)
 	}
@@ -282,14 +282,14 @@ func (g *servedGroup) cancel(kind domain.Kind, batch []byte) {
 	for i, p := range g.polls[kind] {
 		if string(p.request.Batch) == string(batch) {
 			g.polls[kind] = slices.Delete(g.polls[kind], i, i+1)
-			p.respond(Granted{}, nil)
+			p.respond(LeasedBatch{}, nil)
 			return
 		}
 	}
-	for _, v := range g.lines {
+	for _, v := range g.buffers {
 		before := v.Out()
 		if v.ReturnBatch(batchNumber(batch)); v.Out() != before {
-			g.h.noteChange(v)
+			g.h.recordChange(v)
 		}
 	}
 	g.serve()

@@ -31,7 +31,7 @@ func (w SettleRequest) retry(elapsed time.Duration, mayBeApplied bool) SettleReq
 // Delivery identifies one delivery of a message, and says what the client did with it.
 type Delivery struct {
 	Batch   []byte        `json:"batch"`
-	Place   int           `json:"place"`
+	Index   int           `json:"place"`
 	Seq     uint64        `json:"seq"`
 	Count   uint32        `json:"count,omitempty"` // the message's delivery count, from 1; 0 if unknown
 	Gen     uint32        `json:"gen,omitempty"`
@@ -44,8 +44,8 @@ type Delivery struct {
 
 // settleResults are the results for the deliveries of a request.
 type settleResults struct {
-	Settled int         `json:"settled"`
-	Refused []rejection `json:"refused,omitempty"` // one for each delivery
+	Settled  int         `json:"settled"`
+	Rejected []rejection `json:"refused,omitempty"` // one for each delivery
 	// Repeated counts the accepted acknowledgements of messages that an earlier request of a client had settled.
 	Repeated int `json:"repeated,omitempty"`
 }
@@ -94,7 +94,7 @@ var errHandleReset = errcode.Errorf(errcode.HandleInvalid, "the consumer group's
 
 // checkDelivery reports whether a delivery is still in flight, and why it must be rejected. A delivery that its own receipt
 // handle has settled is neither in flight nor rejected, so a retried acknowledgement succeeds.
-func (v *bufferedLine) checkDelivery(o Delivery, requested time.Time) (inFlight bool, cause rejection) {
+func (v *readBuffer) checkDelivery(o Delivery, requested time.Time) (inFlight bool, cause rejection) {
 	if o.Until <= requested.UnixMilli() {
 		return false, handleExpired
 	}
@@ -119,22 +119,22 @@ func (v *bufferedLine) checkDelivery(o Delivery, requested time.Time) (inFlight 
 }
 
 // settle applies a request, and responds once the journal has it.
-func (h *Home) settle(w SettleRequest, respond func(settleResults, error)) {
+func (h *Coordinator) settle(w SettleRequest, respond func(settleResults, error)) {
 	g := h.group(w.Group)
-	v := g.line(w.Kind)
+	v := g.buffer(w.Kind)
 	g.applySettings(v)
 	v.Tick(time.Now().UnixMilli(), reasonExpired)
-	out := settleResults{Refused: make([]rejection, len(w.All))}
+	out := settleResults{Rejected: make([]rejection, len(w.All))}
 	inFlight := make([]bool, len(w.All))
 	ordered := v.kind != domain.Live || h.Q.Mode != domain.Normal
 	valid := true
 	for i, o := range w.All {
-		inFlight[i], out.Refused[i] = v.checkDelivery(o, time.Now().Add(-w.Ago))
-		valid = valid && (out.Refused[i] == accepted || w.Again && v.endedByFirstAttempt(w, i, out.Refused[i], ordered))
+		inFlight[i], out.Rejected[i] = v.checkDelivery(o, time.Now().Add(-w.Ago))
+		valid = valid && (out.Rejected[i] == accepted || w.Again && v.endedByFirstAttempt(w, i, out.Rejected[i], ordered))
 	}
 	h.writeBeforeRejecting(out)
 	if w.Again && valid && !w.Each {
-		clear(out.Refused)
+		clear(out.Rejected)
 	}
 	switch {
 	case w.Each:
@@ -145,8 +145,8 @@ func (h *Home) settle(w SettleRequest, respond func(settleResults, error)) {
 				v.Settle(batchNumber(o.Batch), o.Seq)
 			case inFlight[i]:
 				failures = append(failures, o)
-			case !o.Success && out.Refused[i] == alreadyFailed:
-				out.Refused[i] = accepted // a retry; the failure has been counted
+			case !o.Success && out.Rejected[i] == alreadyFailed:
+				out.Rejected[i] = accepted // a retry; the failure has been counted
 			}
 		}
 		v.fail(failures)
@@ -157,12 +157,12 @@ func (h *Home) settle(w SettleRequest, respond func(settleResults, error)) {
 		out.Settled = v.settleInOrder(w, inFlight)
 	}
 	for i, o := range w.All {
-		if !w.Again && o.Success && !inFlight[i] && out.Refused[i] == accepted && (w.Each || i < out.Settled) {
+		if !w.Again && o.Success && !inFlight[i] && out.Rejected[i] == accepted && (w.Each || i < out.Settled) {
 			out.Repeated++
 		}
 	}
-	h.changed[v.name] = v.Line
-	g.noteSettled(v)
+	h.changed[v.name] = v.State
+	g.recordSettled(v)
 	g.startDeadLettering(v)
 	h.respondAfterDeadLetters(v, w, func(err error) { respond(out, err) })
 	g.serve()
@@ -170,7 +170,7 @@ func (h *Home) settle(w SettleRequest, respond func(settleResults, error)) {
 
 // endedByFirstAttempt reports whether the first attempt of a retried request may have caused the rejection of delivery i. A
 // line keeps every batch with a requeued message, so an unknown batch was never journaled, and neither was that attempt.
-func (v *bufferedLine) endedByFirstAttempt(w SettleRequest, i int, cause rejection, ordered bool) bool {
+func (v *readBuffer) endedByFirstAttempt(w SettleRequest, i int, cause rejection, ordered bool) bool {
 	requeued := cause == deliveryEnded && v.Knows(batchNumber(w.All[i].Batch))
 	if slices.ContainsFunc(w.All[:i+1], func(o Delivery) bool { return !o.Success }) {
 		return requeued || cause == alreadyFailed || cause == positionReset
@@ -185,16 +185,16 @@ func (w SettleRequest) consecutive(fromStart bool) (n int) {
 	for ; n < len(w.All) && !w.Stopped && w.All[n].Success; n++ {
 		o := w.All[n]
 		id := batchNumber(o.Batch)
-		if want, seen := next[id]; (seen || fromStart) && o.Place != want {
+		if want, seen := next[id]; (seen || fromStart) && o.Index != want {
 			break
 		}
-		next[id] = o.Place + 1
+		next[id] = o.Index + 1
 	}
 	return n
 }
 
 // fail fails or releases deliveries in the order of the queue, so that they become dead letters in that order.
-func (v *bufferedLine) fail(all []Delivery) {
+func (v *readBuffer) fail(all []Delivery) {
 	slices.SortFunc(all, func(a, b Delivery) int { return cmp.Compare(a.Seq, b.Seq) })
 	now, random := time.Now(), rand.Float64() // the same for all, so that a snapshot can merge their states
 	for _, o := range all {
@@ -209,7 +209,7 @@ func (v *bufferedLine) fail(all []Delivery) {
 // settleUpToFailure acknowledges deliveries of an unordered line, up to the first one that the client has failed or that
 // does not follow the previous one in its batch. The rest are requeued. Only those that the client has failed count as
 // failed attempts.
-func (v *bufferedLine) settleUpToFailure(w SettleRequest, inFlight []bool) (n int) {
+func (v *readBuffer) settleUpToFailure(w SettleRequest, inFlight []bool) (n int) {
 	n = w.consecutive(false)
 	for _, o := range w.All[:n] {
 		v.Settle(batchNumber(o.Batch), o.Seq)
@@ -231,7 +231,7 @@ func (v *bufferedLine) settleUpToFailure(w SettleRequest, inFlight []bool) (n in
 // settleInOrder acknowledges deliveries of an ordered line from the start of their batch, up to the first one that the
 // client has failed or that is out of order. The batch then ends, and its unsettled messages are redelivered in order. A
 // failure does not count if an earlier message was left out.
-func (v *bufferedLine) settleInOrder(w SettleRequest, inFlight []bool) (n int) {
+func (v *readBuffer) settleInOrder(w SettleRequest, inFlight []bool) (n int) {
 	for ; n < len(w.All) && !w.Stopped; n++ {
 		o := w.All[n]
 		if !o.Success {
@@ -270,7 +270,7 @@ func (v *bufferedLine) settleInOrder(w SettleRequest, inFlight []bool) (n int) {
 
 // respondAfterDeadLetters responds once the journal has the request, and its exhausted messages have been dead-lettered. It
 // waits at most deadLetterWait for the latter. The caller holds h.mu.
-func (h *Home) respondAfterDeadLetters(v *bufferedLine, w SettleRequest, respond func(error)) {
+func (h *Coordinator) respondAfterDeadLetters(v *readBuffer, w SettleRequest, respond func(error)) {
 	left := 0
 	done := make(chan struct{}, len(w.All))
 	for _, o := range w.All {

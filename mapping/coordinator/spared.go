@@ -11,9 +11,9 @@ import (
 // freed only once another group has settled them, or when they expire.
 
 // spared returns the sequence up to which no group here reads the queue. The caller holds h.mu.
-func (h *Home) spared() uint64 {
+func (h *Coordinator) spared() uint64 {
 	last := uint64(math.MaxUint64)
-	for _, v := range h.liveLines {
+	for _, v := range h.liveBuffers {
 		last = min(last, v.Spared())
 	}
 	if last == math.MaxUint64 {
@@ -23,7 +23,7 @@ func (h *Home) spared() uint64 {
 }
 
 // withoutSpared removes them from the messages that all groups have settled. The caller holds h.mu.
-func (h *Home) withoutSpared(settled groupstate.Runs) groupstate.Runs {
+func (h *Coordinator) withoutSpared(settled groupstate.SeqRanges) groupstate.SeqRanges {
 	if last := h.spared(); last > 0 {
 		return settled.Within(last+1, math.MaxUint64)
 	}
@@ -31,9 +31,9 @@ func (h *Home) withoutSpared(settled groupstate.Runs) groupstate.Runs {
 }
 
 // expireSpared removes spared messages that have expired. No group would notice, and they would pin all later ones.
-func (h *Home) expireSpared(ctx context.Context) error {
+func (h *Coordinator) expireSpared(ctx context.Context) error {
 	var spared, removed uint64
-	h.locked(func() { spared, removed = h.spared(), h.space.extent.Removed })
+	h.locked(func() { spared, removed = h.spared(), h.space.retained.Removed })
 	if spared <= removed || !h.Q.Trims.Load() {
 		return nil
 	}

@@ -33,23 +33,23 @@ type Use struct {
 	Hide   time.Duration `json:"hide,omitempty"`
 }
 
-func (h *Home) use(w UseRequest, respond func(settleResults, error)) {
+func (h *Coordinator) use(w UseRequest, respond func(settleResults, error)) {
 	g := h.group(w.Group)
-	v := g.line(w.Kind)
+	v := g.buffer(w.Kind)
 	now := time.Now()
 	v.Tick(now.UnixMilli(), reasonExpired)
-	out := settleResults{Refused: make([]rejection, len(w.All))}
+	out := settleResults{Rejected: make([]rejection, len(w.All))}
 	for i, u := range w.All {
 		if w.Again && !u.Delete && u.Hide == 0 && v.Fate(batchNumber(u.Batch), u.Seq) == groupstate.Failed {
 			continue // the first attempt has requeued the message
 		}
 		repeated := u.Delete && !w.Again && v.Done(u.Seq) && v.Fate(batchNumber(u.Batch), u.Seq) != groupstate.Held
-		if out.Refused[i] = v.use(u, now); repeated && out.Refused[i] == accepted {
+		if out.Rejected[i] = v.use(u, now); repeated && out.Rejected[i] == accepted {
 			out.Repeated++
 		}
 	}
-	h.changed[v.name] = v.Line
-	g.noteSettled(v)
+	h.changed[v.name] = v.State
+	g.recordSettled(v)
 	g.startDeadLettering(v)
 	h.writeBeforeRejecting(out)
 	h.whenJournaled(func(err error) { respond(out, err) })
@@ -59,7 +59,7 @@ func (h *Home) use(w UseRequest, respond func(settleResults, error)) {
 // use deletes or hides one message. An ordered line requires the handle of the in-flight delivery. In other lines any handle
 // deletes its message, because the client has done its work even if the message was redelivered meanwhile. Likewise, an
 // earlier handle changes the visibility of the current delivery.
-func (v *bufferedLine) use(u Use, now time.Time) rejection {
+func (v *readBuffer) use(u Use, now time.Time) rejection {
 	id, until := batchNumber(u.Batch), now.Add(u.Hide).UnixMilli()
 	inFlight := v.Fate(id, u.Seq) == groupstate.Held
 	if !inFlight && !u.Delete && !v.Ordered() {
@@ -74,7 +74,7 @@ func (v *bufferedLine) use(u Use, now time.Time) rejection {
 	case u.Delete && v.Ordered():
 		return handleExpired
 	case u.Delete:
-		v.Finish(groupstate.Runs{{u.Seq, u.Seq}})
+		v.Finish(groupstate.SeqRanges{{u.Seq, u.Seq}})
 	case v.Done(u.Seq):
 		return handleUsed
 	case inFlight && until > v.Given(id, u.Seq)+domain.MaxHold.Milliseconds():

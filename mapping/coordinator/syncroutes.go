@@ -37,17 +37,17 @@ type TargetReport struct {
 
 // SyncRoutes starts the queue's coordinator if necessary, and returns once that applies r or a later record. It also announces messages
 // up to last, which is 0 if unknown.
-func (s *Homes) SyncRoutes(ctx context.Context, q *store.Queue, r *schema.Record, last uint64) (RouteReport, error) {
+func (s *Manager) SyncRoutes(ctx context.Context, q *store.Queue, r *schema.Record, last uint64) (RouteReport, error) {
 	req := syncRequest{Revisions: make(map[domain.GroupID]uint32), Last: last}
 	for _, g := range r.Groups {
 		if g.Revision > 0 {
 			req.Revisions[g.ID] = g.Revision
 		}
 	}
-	return Ask(ctx, s, q, toSyncRoutes, req)
+	return Call(ctx, s, q, methodSyncRoutes, req)
 }
 
-func (h *Home) syncRoutes(req syncRequest, respond func(RouteReport, error)) {
+func (h *Coordinator) syncRoutes(req syncRequest, respond func(RouteReport, error)) {
 	finish := func() {
 		h.announce(req.Last)
 		if err := h.lockOpen(); err != nil {
@@ -64,7 +64,7 @@ func (h *Home) syncRoutes(req syncRequest, respond func(RouteReport, error)) {
 		return
 	}
 	h.spawn(func() {
-		ctx, cancel := context.WithTimeout(h.s.Base, jsclient.HoldFor)
+		ctx, cancel := context.WithTimeout(h.s.Base, jsclient.FailoverTimeout)
 		defer cancel()
 		r, err := h.s.LatestRecord(ctx, h.Q)
 		if err == nil {
@@ -79,7 +79,7 @@ func (h *Home) syncRoutes(req syncRequest, respond func(RouteReport, error)) {
 	})
 }
 
-func (h *Home) revisions() map[domain.GroupID]uint32 {
+func (h *Coordinator) revisions() map[domain.GroupID]uint32 {
 	h.mu.Lock()
 	defer h.unlock()
 	all := make(map[domain.GroupID]uint32)
@@ -92,7 +92,7 @@ func (h *Home) revisions() map[domain.GroupID]uint32 {
 }
 
 // ApplyRoutes applies the filters and targets of a record, except those that are known to be outdated.
-func (h *Home) ApplyRoutes(r *schema.Record) {
+func (h *Coordinator) ApplyRoutes(r *schema.Record) {
 	h.mu.Lock()
 	defer h.unlock()
 	h.openOrigins(originsOf(r.Groups))
@@ -126,8 +126,8 @@ func (h *Home) ApplyRoutes(r *schema.Record) {
 // deletedGroupTTL is much longer than a cached record can be outdated.
 const deletedGroupTTL = 10 * time.Minute
 
-// noteDeleted keeps an outdated record from reviving a group, which would deliver its messages again. The caller holds h.mu.
-func (h *Home) noteDeleted(id domain.GroupID) {
+// recordDeleted keeps an outdated record from reviving a group, which would deliver its messages again. The caller holds h.mu.
+func (h *Coordinator) recordDeleted(id domain.GroupID) {
 	if h.deletedAt == nil {
 		h.deletedAt = make(map[domain.GroupID]time.Time)
 	}
@@ -136,12 +136,12 @@ func (h *Home) noteDeleted(id domain.GroupID) {
 }
 
 // routeReport reports on the targets' progress up to sequence last. The caller holds h.mu.
-func (h *Home) routeReport(last uint64) RouteReport {
-	report := RouteReport{Targets: make(map[domain.GroupID]TargetReport), Removed: h.space.extent.Removed, FilterFailures: h.lastFilterFailures()}
+func (h *Coordinator) routeReport(last uint64) RouteReport {
+	report := RouteReport{Targets: make(map[domain.GroupID]TargetReport), Removed: h.space.retained.Removed, FilterFailures: h.lastFilterFailures()}
 	report.Throttled = h.throttledGroups()
 	for id, g := range h.groups {
 		if f := g.forwarder; f != nil {
-			behind := g.line(domain.Live).Floor() < last || g.hasRedriven && g.line(domain.Redriven).mayHaveUnsettled()
+			behind := g.buffer(domain.Live).Floor() < last || g.hasRedriven && g.buffer(domain.Redriven).mayHaveUnsettled()
 			report.Targets[id] = TargetReport{f.status, behind && !f.status.NeedsSecret && !f.status.NeedsAuthorization && !g.paused()}
 		}
 	}
@@ -149,6 +149,6 @@ func (h *Home) routeReport(last uint64) RouteReport {
 }
 
 // ReportTargets returns an empty report unless the queue has a coordinator. Starting one would keep the queue from hibernating.
-func (s *Homes) ReportTargets(ctx context.Context, q *store.Queue) RouteReport {
+func (s *Manager) ReportTargets(ctx context.Context, q *store.Queue) RouteReport {
 	return s.reportIfServed(ctx, q, reportRequest{})
 }

@@ -57,7 +57,7 @@ func newLastResponse(request domain.PushRequest, result domain.PushResult, now t
 }
 
 // reportTargets responds with routeReport and the last responses. The caller does not hold h.mu.
-func (h *Home) reportTargets(respond func(RouteReport, error)) {
+func (h *Coordinator) reportTargets(respond func(RouteReport, error)) {
 	var report RouteReport
 	responses := make(map[domain.GroupID]*lastResponse)
 	h.locked(func() {

@@ -31,7 +31,7 @@ func (n *Node) ReclaimOnAll(ctx context.Context, id tenancy.ProjectID, nodes int
 	return n.peers.Reclaim(ctx, id, nodes)
 }
 
-func (n *Node) openProject(id tenancy.ProjectID) *Homes {
+func (n *Node) openProject(id tenancy.ProjectID) *Manager {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.projects[id]
@@ -56,25 +56,25 @@ func (n *Node) reclaimSpace(id tenancy.ProjectID) (freeing bool) {
 
 // announceIfWanted announces space that can be freed while a node may still rely on a measurement that found none. The caller
 // holds h.mu.
-func (h *Home) announceIfWanted() {
+func (h *Coordinator) announceIfWanted() {
 	if h.s.Quota.Pressed() && h.canFreeSpace() {
 		h.s.n.Freeing.Announce(h.s.ID)
 	}
 }
 
 // canFreeSpace reports whether the next rounds will delete messages if space is tight. The caller holds h.mu.
-func (h *Home) canFreeSpace() bool {
+func (h *Coordinator) canFreeSpace() bool {
 	record := h.Q.CachedRecord()
 	s := &h.space
 	switch {
 	case h.endedBy != nil || h.failed:
 		return false
-	case s.purged < s.extent.Removed || s.sweepDue && !s.cannotCopy || len(h.settledRedriven()) > 0:
+	case s.purged < s.retained.Removed || s.sweepDue && !s.cannotCopy || len(h.settledRedriven()) > 0:
 		return true
-	case record != nil && !h.allBegun(record):
+	case record != nil && !h.allStarted(record):
 		return false
 	}
 	settled := h.settledByAllLocked()
-	end, _ := s.extent.longestPrefix(settled, math.MaxUint64, 1)
-	return end > 0 && !s.cannotCopy || !s.extent.advance(settled, nil).equal(s.extent)
+	end, _ := s.retained.longestPrefix(settled, math.MaxUint64, 1)
+	return end > 0 && !s.cannotCopy || !s.retained.advance(settled, nil).equal(s.retained)
 }

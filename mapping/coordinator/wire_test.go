@@ -53,7 +53,7 @@ func roundTripOf[Q, A any](m method[Q, A]) roundTrip {
 		if err := json.Unmarshal([]byte(request), &q); err != nil {
 			t.Error(err)
 		}
-		a, err := callNode(testkit.Context(t), s.Homes, s.q, node, m, q, "ID")
+		a, err := callNode(testkit.Context(t), s.Manager, s.q, node, m, q, "ID")
 		if err != nil {
 			t.Error(err)
 		}
@@ -62,11 +62,11 @@ func roundTripOf[Q, A any](m method[Q, A]) roundTrip {
 }
 
 var releasedMethods = map[string]roundTrip{
-	"consume": roundTripOf(ToConsume), "settle": roundTripOf(ToSettle), "extend": roundTripOf(ToExtend), "cancel": roundTripOf(ToCancel),
-	"reach": roundTripOf(toConfirmReached), "move": roundTripOf(ToMove), "look": roundTripOf(ToTellProgress), "hold": roundTripOf(ToHold),
-	"delay": roundTripOf(ToDelay), "use": roundTripOf(ToUse), "end": roundTripOf(toEnd), "extent": roundTripOf(toGetExtent),
-	"withdraw": roundTripOf(ToWithdraw), "blocked": roundTripOf(ToListBlocked), "routes": roundTripOf(toSyncRoutes),
-	"targets": roundTripOf(toReportTargets),
+	"consume": roundTripOf(MethodReceive), "settle": roundTripOf(MethodSettle), "extend": roundTripOf(MethodExtend), "cancel": roundTripOf(MethodCancel),
+	"reach": roundTripOf(methodConfirmDelivery), "move": roundTripOf(MethodMove), "look": roundTripOf(MethodProgress), "hold": roundTripOf(MethodHold),
+	"delay": roundTripOf(MethodDelay), "use": roundTripOf(MethodApplyHandles), "end": roundTripOf(methodEnd), "extent": roundTripOf(methodRetainedRange),
+	"withdraw": roundTripOf(MethodWithdraw), "blocked": roundTripOf(MethodListBlocked), "routes": roundTripOf(methodSyncRoutes),
+	"targets": roundTripOf(methodReportTargets),
 }
 
 func readGolden(t *testing.T, name string) string {

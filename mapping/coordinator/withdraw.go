@@ -27,10 +27,10 @@ const reasonWithdrawn = "dead-lettered manually"
 var errWithdrawReset = errcode.Errorf(errcode.Unavailable, "the consumer group's position was reset during the request; check the message and retry")
 
 // withdraw stores the dead letter before it settles the message, so a failure in between leaves a duplicate and loses nothing.
-func (h *Home) withdraw(r WithdrawRequest, respond func(struct{}, error)) {
+func (h *Coordinator) withdraw(r WithdrawRequest, respond func(struct{}, error)) {
 	done := func(err error) { respond(struct{}{}, err) }
 	g := h.group(r.Group)
-	v := g.line(r.Kind)
+	v := g.buffer(r.Kind)
 	v.begin(origin{Start: r.Start, Since: r.Since})
 	if !r.DeadLetter || v.Gen() != r.Gen || v.Done(r.Seq) {
 		g.settleWithdrawn(v, r, groupstate.Skipped, done)
@@ -56,14 +56,14 @@ func (h *Home) withdraw(r WithdrawRequest, respond func(struct{}, error)) {
 }
 
 // settleWithdrawn calls done once the journal has the settlement. The caller holds h.mu.
-func (g *servedGroup) settleWithdrawn(v *bufferedLine, r WithdrawRequest, o groupstate.Outcome, done func(error)) {
+func (g *servedGroup) settleWithdrawn(v *readBuffer, r WithdrawRequest, o groupstate.Outcome, done func(error)) {
 	if v.Gen() != r.Gen {
 		done(errWithdrawReset)
 		return
 	}
 	v.WithdrawAs(r.Seq, o)
 	v.dropBody(r.Seq)
-	g.h.changed[v.name] = v.Line
+	g.h.changed[v.name] = v.State
 	g.h.whenJournaled(done)
 	g.serve()
 }

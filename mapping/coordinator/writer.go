@@ -10,7 +10,7 @@ import (
 
 // whenJournaled calls f once the journal has all changes made so far, or with an error if the coordinator ends first. f must
 // not block or take h.mu, because end calls it under that lock. The caller holds h.mu.
-func (h *Home) whenJournaled(f func(error)) {
+func (h *Coordinator) whenJournaled(f func(error)) {
 	if h.failed {
 		f(errFailed)
 		return
@@ -19,17 +19,17 @@ func (h *Home) whenJournaled(f func(error)) {
 	h.wakeWriter()
 }
 
-func (h *Home) wakeWriter() { signal(h.writeSignal) }
+func (h *Coordinator) wakeWriter() { signal(h.writeSignal) }
 
-// noteChange schedules a write of the line's operations within lazyWriteDelay. The caller holds h.mu.
-func (h *Home) noteChange(v *bufferedLine) {
-	h.changed[v.name] = v.Line
+// recordChange schedules a write of the line's operations within lazyWriteDelay. The caller holds h.mu.
+func (h *Coordinator) recordChange(v *readBuffer) {
+	h.changed[v.name] = v.State
 	h.announceIfWanted()
 	h.wakeWriterSoon()
 }
 
 // wakeWriterSoon wakes the writer within lazyWriteDelay, so that a change can join a write for a request. The caller holds h.mu.
-func (h *Home) wakeWriterSoon() {
+func (h *Coordinator) wakeWriterSoon() {
 	if h.lazyTimer == nil {
 		h.lazyTimer = h.afterFunc(lazyWriteDelay, func() {
 			h.lazyTimer = nil
@@ -40,7 +40,7 @@ func (h *Home) wakeWriterSoon() {
 
 // runWriter journals the operations of the lines, one write at a time, until the coordinator ends. Operations that arise
 // during a write are batched into the next.
-func (h *Home) runWriter(ctx context.Context) {
+func (h *Coordinator) runWriter(ctx context.Context) {
 	defer close(h.writerDone)
 	h.try(func() { h.writeUntilEnd(ctx) })
 	for len(h.inWrite) > 0 { // only after a panic
@@ -48,7 +48,7 @@ func (h *Home) runWriter(ctx context.Context) {
 	}
 }
 
-func (h *Home) writeUntilEnd(ctx context.Context) {
+func (h *Coordinator) writeUntilEnd(ctx context.Context) {
 	for {
 		select {
 		case <-h.writeSignal:
@@ -58,7 +58,7 @@ func (h *Home) writeUntilEnd(ctx context.Context) {
 		}
 		h.removeBeforeWrite(ctx)
 		lines, pageHeader, due := h.takeChanges(false)
-		begun := time.Now()
+		started := time.Now()
 		var err error
 		writes := due || pageHeader.Pending && !h.pendingJournaled
 		if writes {
@@ -72,8 +72,8 @@ func (h *Home) writeUntilEnd(ctx context.Context) {
 		} else if writes {
 			h.pendingJournaled = pageHeader.Pending
 			h.locked(func() {
-				h.lastWrite, h.leasesInWrite = begun, 0
-				h.writing, h.writeTook = false, time.Since(begun)
+				h.lastWrite, h.leasesInWrite = started, 0
+				h.writing, h.writeTook = false, time.Since(started)
 				h.ackJournaled()
 				h.endEarlyWrite()
 			})
@@ -89,7 +89,7 @@ func (h *Home) writeUntilEnd(ctx context.Context) {
 // takeChanges returns the operations to write, the other fields of the pages, and whether a write is due. It moves the callbacks
 // that wait for them to h.inWrite. For the coordinator's last write it returns a snapshot, if the journal has grown
 // since the previous one.
-func (h *Home) takeChanges(last bool) (lines map[string][]groupstate.Op, pageHeader journal.Page, due bool) {
+func (h *Coordinator) takeChanges(last bool) (lines map[string][]groupstate.Op, pageHeader journal.Page, due bool) {
 	h.mu.Lock()
 	defer h.unlock()
 	if h.failed {
@@ -110,13 +110,13 @@ func (h *Home) takeChanges(last bool) (lines map[string][]groupstate.Op, pageHea
 		if g.feed != nil {
 			g.feed.acks.writing = g.feed.v.Floor()
 		}
-		for _, v := range g.lines {
+		for _, v := range g.buffers {
 			if snapshot {
 				lines[v.name] = v.Snapshot()
 			}
 		}
 	}
-	pageHeader = journal.Page{Pending: h.hasPendingWorkLocked(), Snapshot: snapshot, Ended: last, Extent: journal.Extent(h.extentToStore(snapshot))}
+	pageHeader = journal.Page{Pending: h.hasPendingWorkLocked(), Snapshot: snapshot, Ended: last, RetainedRange: journal.RetainedRange(h.retainedToStore(snapshot))}
 	if due = due || len(lines) > 0; due {
 		h.writing = true
 		pageHeader.LastKey = h.lastKey.toStore(snapshot)
@@ -125,7 +125,7 @@ func (h *Home) takeChanges(last bool) (lines map[string][]groupstate.Op, pageHea
 }
 
 // hasPendingWorkLocked reports whether messages are in flight, delayed, or have to be forwarded, dead-lettered or deleted. The caller holds h.mu.
-func (h *Home) hasPendingWorkLocked() bool {
+func (h *Coordinator) hasPendingWorkLocked() bool {
 	if h.mover.Active() || h.space.pending() {
 		return true
 	}
@@ -133,7 +133,7 @@ func (h *Home) hasPendingWorkLocked() bool {
 		if g.forwarder != nil && g.forwarder.running {
 			return true
 		}
-		for _, v := range g.lines {
+		for _, v := range g.buffers {
 			if v.Out() > 0 || len(v.FirstDying(1)) > 0 {
 				return true
 			}
@@ -142,7 +142,7 @@ func (h *Home) hasPendingWorkLocked() bool {
 	return false
 }
 
-func (h *Home) hasPendingWork() bool {
+func (h *Coordinator) hasPendingWork() bool {
 	defer h.contain()
 	h.mu.Lock()
 	defer h.unlock()

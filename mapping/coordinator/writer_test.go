@@ -16,16 +16,16 @@ func TestSuccessorKnowsAllInFlightMessages(t *testing.T) {
 			t.Parallel()
 			a, b := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 			a.consume(t, 1, 0)
-			h := a.HomeOf(a.q.Ref.Queue)
+			h := a.CoordinatorOf(a.q.Ref.Queue)
 			stored := make(chan error, 1)
 			h.mu.Lock()
-			v, now := h.group(a.group).line(domain.Live), time.Now()
+			v, now := h.group(a.group).buffer(domain.Live), time.Now()
 			for first := uint64(1); first < out; first += 2 {
 				v.Read(first, 0, true)
 				v.Read(first+1, 0, true)
 				v.Lease(1<<40+first, now.UnixMilli(), now.Add(time.Hour).UnixMilli(), []uint64{first, first + 1})
 			}
-			h.noteChange(v)
+			h.recordChange(v)
 			h.whenJournaled(func(err error) { stored <- err })
 			h.mu.Unlock()
 			if err := <-stored; err != nil {
@@ -35,7 +35,7 @@ func TestSuccessorKnowsAllInFlightMessages(t *testing.T) {
 				a.end()
 			}
 			b.takeOver(t)
-			l, err := Ask(t.Context(), b.Homes, b.q, ToTellProgress, ProgressRequest{Group: b.group, Kind: domain.Live})
+			l, err := Call(t.Context(), b.Manager, b.q, MethodProgress, ProgressRequest{Group: b.group, Kind: domain.Live})
 			if err != nil || l.Out != out {
 				t.Errorf("the successor knows of %d in-flight messages, want %d: %v", l.Out, out, err)
 			}

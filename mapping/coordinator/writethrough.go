@@ -9,7 +9,7 @@ import "context"
 // earlier responses are journaled, or ctx ends. A node calls it before it restarts its embedded NATS server.
 func (n *Node) WriteThrough(ctx context.Context) (end func()) {
 	n.writeThrough.Add(1)
-	all := n.AllHomes()
+	all := n.AllCoordinators()
 	stored := make(chan error, len(all))
 	for _, h := range all {
 		h.try(func() { h.flush(func(err error) { stored <- err }) })
@@ -24,7 +24,7 @@ func (n *Node) WriteThrough(ctx context.Context) (end func()) {
 }
 
 // flush is whenJournaled for a caller that does not hold h.mu.
-func (h *Home) flush(f func(error)) {
+func (h *Coordinator) flush(f func(error)) {
 	h.mu.Lock()
 	defer h.unlock()
 	if h.endedBy != nil {
@@ -35,6 +35,6 @@ func (h *Home) flush(f func(error)) {
 }
 
 // writesThrough reports whether every response must wait for the journal. The caller holds h.mu.
-func (h *Home) writesThrough() bool {
+func (h *Coordinator) writesThrough() bool {
 	return h.leaving || h.s.Base.Err() != nil || h.s.n.writeThrough.Load() > 0
 }

@@ -24,7 +24,7 @@ func TestWriteThroughPreventsRedelivery(t *testing.T) {
 			if when == "before" {
 				defer a.n.WriteThrough(t.Context())()
 			}
-			a.HomeOf(a.q.Ref.Queue).end(journal.ErrFenced) // it stores nothing more
+			a.CoordinatorOf(a.q.Ref.Queue).end(journal.ErrFenced) // it stores nothing more
 			if got := b.consume(t, 10, 5*time.Second).bodies(); !slices.Equal(got, []string{"free"}) {
 				t.Errorf("%v was received while a client held %v", got, inFlight.bodies())
 			}

@@ -8,14 +8,14 @@ import (
 
 // Published limits of sending and consuming.
 const (
-	MaxBatch       = 10
-	MaxLabels      = 3
-	MaxGroupKey    = 128
-	MaxDelay       = 7 * 24 * time.Hour
-	DefaultMax     = 10
-	DefaultWait    = 3 * time.Second
-	DefaultAckWait = 30 * time.Second
-	maxLabelLen    = 64
+	MaxBatch         = 10
+	MaxMessageTags   = 3
+	MaxGroupKey      = 128
+	MaxDelay         = 7 * 24 * time.Hour
+	DefaultMax       = 10
+	DefaultWait      = 3 * time.Second
+	DefaultAckWait   = 30 * time.Second
+	maxMessageTagLen = 64
 )
 
 // Message is one message to send.
@@ -23,8 +23,8 @@ type Message struct {
 	// Payload is the JSON object that consumers get as "message": body, attributes and tags. The
 	// values are byte for byte as they were sent. If there are labels, they are the last member,
 	// without white space.
-	Payload []byte
-	Labels  []string // at most 3, each 1 to 64 letters, digits, "-" and "_"
+	Payload     []byte
+	MessageTags []string // at most 3, each 1 to 64 letters, digits, "-" and "_"
 	// GroupKey is the key of messages that belong together, at most MaxGroupKey characters. It is
 	// also in the payload. A FIFO queue keeps the order of each key. In a NORMAL queue, the keys
 	// take turns.
@@ -36,13 +36,13 @@ type Message struct {
 	Once string
 }
 
-// ValidateLabel checks one label of a message or of a filter.
-func ValidateLabel(s string) error {
-	if n := len(s); n < 1 || n > maxLabelLen {
-		return errcode.Errorf(errcode.BadLabel, "a tag must have 1 to 64 characters")
+// ValidateMessageTag checks one label of a message or of a filter.
+func ValidateMessageTag(s string) error {
+	if n := len(s); n < 1 || n > maxMessageTagLen {
+		return errcode.Errorf(errcode.BadMessageTag, "a tag must have 1 to 64 characters")
 	}
 	if !plainName(s) {
-		return errcode.Errorf(errcode.BadLabel, "a tag may contain only letters, digits, hyphens and underscores")
+		return errcode.Errorf(errcode.BadMessageTag, "a tag may contain only letters, digits, hyphens and underscores")
 	}
 	return nil
 }
@@ -94,19 +94,19 @@ const Again = Redriven
 type Match uint8
 
 const (
-	AnyLabel  Match = iota // at least one label of the filter is on the message
-	AllLabels              // every label of the filter is on the message
+	AnyTag  Match = iota // at least one label of the filter is on the message
+	AllTags              // every label of the filter is on the message
 )
 
 // Receive is one request to consume.
 type Receive struct {
-	Kind    Kind
-	Max     int           // 1 to MaxBulkReceive
-	Wait    time.Duration // how long to wait for the first message, 1 to 60 s
-	AckWait time.Duration // how long the caller may take to acknowledge, at most MaxHold
-	Labels  []string      // at most 3; empty means no filter
-	Match   Match
-	Meta    bool // return a Meta with each delivery
+	Kind        Kind
+	Max         int           // 1 to MaxBulkReceive
+	Wait        time.Duration // how long to wait for the first message, 1 to 60 s
+	AckWait     time.Duration // how long the caller may take to acknowledge, at most MaxHold
+	MessageTags []string      // at most 3; empty means no filter
+	Match       Match
+	Meta        bool // return a Meta with each delivery
 	// IgnorePolicy exempts a job that moves messages from the group's pause, rate and limit on messages in flight.
 	IgnorePolicy bool
 	// Until ends the wait early when it is closed. If the queue or group does not exist, that is
@@ -124,10 +124,10 @@ type Delivery struct {
 
 // Meta is what is known of a message that is handed out.
 type Meta struct {
-	ID       MessageID
-	Sequence uint64    // its place in the store it was read from
-	Sent     time.Time // when it became visible; for a dead letter of earlier versions, when it died
-	Labels   []string  // only for a dead letter, because its message has no labels
+	ID          MessageID
+	Sequence    uint64    // its place in the store it was read from
+	Sent        time.Time // when it became visible; for a dead letter of earlier versions, when it died
+	MessageTags []string  // only for a dead letter, because its message has no labels
 	// Deliveries is how often the message was offered to the group, with this time. In NORMAL
 	// queues this includes offers to consumers who had stopped waiting.
 	Deliveries int

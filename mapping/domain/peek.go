@@ -33,10 +33,10 @@ func (s Source) NeedsGroup() bool { return s == InBacklog || s == InFlight }
 
 // Search says which messages to find. The zero value finds all. All conditions must hold.
 type Search struct {
-	Labels     []string    `json:"Labels"`     // each of them is on the message
-	Attributes []Attribute `json:"Attributes"` // each of them is on the message
-	Text       string      `json:"Text"`       // the body holds it, whatever the case of its letters
-	Filter     string      `json:"Filter"`     // a CEL expression that is true
+	MessageTags []string    `json:"Labels"`     // each of them is on the message
+	Attributes  []Attribute `json:"Attributes"` // each of them is on the message
+	Text        string      `json:"Text"`       // the body holds it, whatever the case of its letters
+	Filter      string      `json:"Filter"`     // a CEL expression that is true
 }
 
 // Attribute is an attribute of a message and its value. A value that is no JSON string is written
@@ -56,16 +56,16 @@ func (a Attribute) Validate() error {
 
 // Empty reports whether the search finds all messages.
 func (s Search) Empty() bool {
-	return len(s.Labels) == 0 && len(s.Attributes) == 0 && s.Text == "" && s.Filter == ""
+	return len(s.MessageTags) == 0 && len(s.Attributes) == 0 && s.Text == "" && s.Filter == ""
 }
 
 // Validate checks all but the filter. That is checked when it is compiled.
 func (s Search) Validate() error {
-	if len(s.Labels) > MaxLabels {
-		return errcode.Errorf(errcode.BadParameters, "a search can have at most %d tags", MaxLabels)
+	if len(s.MessageTags) > MaxMessageTags {
+		return errcode.Errorf(errcode.BadParameters, "a search can have at most %d tags", MaxMessageTags)
 	}
-	for _, l := range s.Labels {
-		if err := ValidateLabel(l); err != nil {
+	for _, l := range s.MessageTags {
+		if err := ValidateMessageTag(l); err != nil {
 			return err
 		}
 	}
@@ -139,28 +139,28 @@ type Page struct {
 type State string
 
 const (
-	Waiting   State = "waiting"      // it has not been handed out
-	Leased    State = "in_flight"    // it is handed out, or on its way back
-	Delivered State = "delivered"    // it is in flight, or settled while an earlier one is in flight
-	Settled   State = "acked"        // it has been acknowledged
-	Skipped   State = "skipped"      // the group was positioned behind it
-	Buried    State = "dead"         // it became a dead letter of the group
-	Unwanted  State = "not_selected" // its labels are not those the group reads
+	Waiting      State = "waiting"      // it has not been handed out
+	Leased       State = "in_flight"    // it is handed out, or on its way back
+	Delivered    State = "delivered"    // it is in flight, or settled while an earlier one is in flight
+	Settled      State = "acked"        // it has been acknowledged
+	Skipped      State = "skipped"      // the group was positioned behind it
+	DeadLettered State = "dead"         // it became a dead letter of the group
+	Unwanted     State = "not_selected" // its labels are not those the group reads
 )
 
 // Peeked is one message that was looked at.
 type Peeked struct {
 	// Sequence is the place of the message in its store. For dead letters and delayed messages that
 	// is the project's, otherwise the queue's. Places grow and are never used again.
-	Sequence uint64
-	ID       MessageID // "" for dead letters of earlier versions, which did not keep it
-	Sent     time.Time // when it became visible, or was sent with a delay; see Meta.Sent
-	Payload  []byte    // see Message.Payload
-	Labels   []string
-	State    State     // for the sources of a group
-	Until    time.Time // of a message in flight, when it is offered again, if that is known
-	Due      time.Time // of a delayed message
-	Dead     *DeadLetter
+	Sequence    uint64
+	ID          MessageID // "" for dead letters of earlier versions, which did not keep it
+	Sent        time.Time // when it became visible, or was sent with a delay; see Meta.Sent
+	Payload     []byte    // see Message.Payload
+	MessageTags []string
+	State       State     // for the sources of a group
+	Until       time.Time // of a message in flight, when it is offered again, if that is known
+	Due         time.Time // of a delayed message
+	Dead        *DeadLetter
 }
 
 // DeadLetter is what is known of a dead letter, beside its message.

@@ -25,8 +25,8 @@ const (
 	maxTargetAuthorization           = 4096    // bytes
 )
 
-// ConfirmationLife is how long the endpoint of an SNS subscription has to confirm it.
-const ConfirmationLife = 48 * time.Hour
+// ConfirmationTTL is how long the endpoint of an SNS subscription has to confirm it.
+const ConfirmationTTL = 48 * time.Hour
 
 // Defaults of HTTP targets.
 const (

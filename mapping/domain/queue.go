@@ -270,9 +270,9 @@ type Queue struct {
 type Group struct {
 	Ref  GroupRef
 	Name string
-	// Labels are what the group consumes, nil for all messages.
-	Labels []string
-	Match  Match
+	// MessageTags are what the group consumes, nil for all messages.
+	MessageTags []string
+	Match       Match
 	Counters
 	Routing Routing
 	// TargetStatus is set for a group with a target, if counters were requested.

@@ -36,7 +36,7 @@ func TestNamesAndLabelsHoldPlainCharactersOnly(t *testing.T) {
 	}{
 		{"queue name", queueName, 64, errcode.BadQueueName, errcode.BadNameChars},
 		{"group name", ValidateGroupName, 32, errcode.BadGroupName, errcode.BadNameChars},
-		{"label", ValidateLabel, 64, errcode.BadLabel, errcode.BadLabel},
+		{"label", ValidateMessageTag, 64, errcode.BadMessageTag, errcode.BadMessageTag},
 	} {
 		wantCode(t, c.what+" left empty", c.check(""), c.length)
 		wantCode(t, c.what+" at its longest", c.check(strings.Repeat("a", c.longest)), "")

@@ -16,12 +16,12 @@ import (
 
 // Message is what a search can use of a message.
 type Message struct {
-	Sequence uint64
-	ID       string
-	Sent     time.Time
-	Labels   []string
-	Payload  []byte
-	Reason   string // of a dead letter
+	Sequence    uint64
+	ID          string
+	Sent        time.Time
+	MessageTags []string
+	Payload     []byte
+	Reason      string // of a dead letter
 }
 
 // Filter is a compiled search. Several goroutines may use it.
@@ -84,8 +84,8 @@ func OverLimit(sequence uint64) error {
 // Evaluate applies the search to a message, and returns an error only if the context ends. With explain, the verdict also says why
 // the expression did not match.
 func (f *Filter) Evaluate(ctx context.Context, m Message, explain bool) (domain.Verdict, error) {
-	for _, l := range f.search.Labels {
-		if !slices.Contains(m.Labels, l) {
+	for _, l := range f.search.MessageTags {
+		if !slices.Contains(m.MessageTags, l) {
 			return domain.Verdict{}, nil
 		}
 	}
@@ -105,7 +105,7 @@ func (f *Filter) Evaluate(ctx context.Context, m Message, explain bool) (domain.
 		return domain.Verdict{Matches: found}, nil
 	}
 	return f.expr.Evaluate(ctx, expression.Message{
-		Body: p.Body, Attributes: p.Attributes, Labels: m.Labels, GroupKey: p.GroupKey, ID: m.ID, Sequence: m.Sequence, Sent: m.Sent,
+		Body: p.Body, Attributes: p.Attributes, MessageTags: m.MessageTags, GroupKey: p.GroupKey, ID: m.ID, Sequence: m.Sequence, Sent: m.Sent,
 		Size: len(m.Payload), Reason: m.Reason,
 	}, explain)
 }

@@ -12,7 +12,7 @@ import (
 
 func order() Message {
 	return Message{
-		Sequence: 7, ID: "m-7", Sent: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC), Labels: []string{"eu", "vip"},
+		Sequence: 7, ID: "m-7", Sent: time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC), MessageTags: []string{"eu", "vip"},
 		Payload: []byte(`{"body":{"order": 17, "total": 9.5, "note":"Très URGENT", "items":["a","b"]},"attributes":{"kind":"invoice","n":3,"big":1e400,"flag":true},"tags":["eu","vip"]}`),
 		Reason:  "no such customer",
 	}
@@ -24,8 +24,8 @@ func TestASearchWantsWhatItSays(t *testing.T) {
 		want   bool
 	}{
 		{domain.Search{}, true},
-		{domain.Search{Labels: []string{"eu"}}, true},
-		{domain.Search{Labels: []string{"eu", "us"}}, false},
+		{domain.Search{MessageTags: []string{"eu"}}, true},
+		{domain.Search{MessageTags: []string{"eu", "us"}}, false},
 		{domain.Search{Attributes: []domain.Attribute{{Name: "kind", Value: "invoice"}}}, true},
 		{domain.Search{Attributes: []domain.Attribute{{Name: "kind", Value: "Invoice"}}}, false},
 		{domain.Search{Attributes: []domain.Attribute{{Name: "n", Value: "3"}, {Name: "flag", Value: "true"}}}, true},
@@ -40,7 +40,7 @@ func TestASearchWantsWhatItSays(t *testing.T) {
 		{domain.Search{Filter: `body.items.exists(i, i == "b")`}, true},
 		{domain.Search{Filter: `body.missing.deeper == 1`}, false},
 		{domain.Search{Filter: `attributes.big == "1e400"`}, true},
-		{domain.Search{Labels: []string{"eu"}, Text: "URGENT", Filter: `false`}, false},
+		{domain.Search{MessageTags: []string{"eu"}, Text: "URGENT", Filter: `false`}, false},
 	} {
 		f, err := Compile(c.search)
 		if err != nil {

@@ -41,7 +41,7 @@ func TestResultsEqualThoseOfTheCELInterpreter(t *testing.T) {
 	}
 	m := order()
 	m.Payload = []byte(`{"body":{"i":1,"f":1.5,"s":"a","b":true,"n":null,"l":[1,"a",[2]],"m":{"a":1},"a-b":2}}`)
-	variables := map[string]any{"sent": m.Sent, "labels": m.Labels, "size": len(m.Payload), "body": map[string]any{
+	variables := map[string]any{"sent": m.Sent, "labels": m.MessageTags, "size": len(m.Payload), "body": map[string]any{
 		"i": 1, "f": 1.5, "s": "a", "b": true, "n": nil, "l": []any{1, "a", []any{2}}, "m": map[string]any{"a": 1}, "a-b": 2,
 	}}
 	r, compared := rand.New(rand.NewPCG(1, 2)), 0

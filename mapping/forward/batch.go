@@ -145,7 +145,7 @@ func (s *Slots) SignBatch(ctx context.Context, by Selector, b *Batch, topic map[
 		return err
 	}
 	b.signed = make([]domain.Subscription, len(b.Messages))
-	begun := time.Now()
+	started := time.Now()
 	for i, m := range b.remaining {
 		if err := s.filter.Acquire(ctx, 1); err != nil {
 			return err
@@ -154,7 +154,7 @@ func (s *Slots) SignBatch(ctx context.Context, by Selector, b *Batch, topic map[
 			defer s.filter.Release(1)
 			b.signed[i], err = sign(Published(m, b.Kind))
 		}()
-		if err != nil || time.Since(begun) >= maxFilterTime {
+		if err != nil || time.Since(started) >= maxFilterTime {
 			b.shorten(i + 1)
 			break
 		}

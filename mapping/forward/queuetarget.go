@@ -31,8 +31,8 @@ const (
 type Notifier interface {
 	// PrepareDelay must succeed before delayed messages are stored.
 	PrepareDelay(context.Context, *store.Queue) error
-	TellDelayed(*store.Queue, []*store.Outgoing)
-	TellStored(domain.QueueID, []*store.Outgoing)
+	NotifyDelayed(*store.Queue, []*store.Outgoing)
+	NotifyStored(domain.QueueID, []*store.Outgoing)
 }
 
 // A QueueTarget stores copies of one group's messages in another queue. It is not safe for concurrent use.
@@ -131,7 +131,7 @@ func (t *QueueTarget) store(ctx context.Context, b *Batch, s Selector, to *store
 		switch err := check.Message(ctx, rendered); {
 		case store.Has(err, errcode.MessageTooBig):
 			b.reject(i, reasonTooLarge)
-		case store.Has(err, errcode.BadLabel):
+		case store.Has(err, errcode.BadMessageTag):
 			b.reject(i, reasonTagSets)
 		case err != nil:
 			return err
@@ -172,10 +172,10 @@ func (t *QueueTarget) publish(ctx context.Context, to *store.Queue, out []*store
 		if err := t.Notifier.PrepareDelay(ctx, to); err != nil {
 			return store.ToError(err)
 		}
-		defer t.Notifier.TellDelayed(to, out)
-		return p.Store(ctx, to, nil, append(slices.Clip(out), store.NewQuestion(to)))
+		defer t.Notifier.NotifyDelayed(to, out)
+		return p.Store(ctx, to, nil, append(slices.Clip(out), store.NewExistenceProbe(to)))
 	}
-	defer t.Notifier.TellStored(to.Ref.Queue, out)
+	defer t.Notifier.NotifyStored(to.Ref.Queue, out)
 	if t.Source.Mode == domain.FIFO || to.Mode == domain.FIFO {
 		return p.StorePrefix(ctx, to, out)
 	}

@@ -61,7 +61,7 @@ func (s Selector) Evaluate(ctx context.Context, m filter.Message, explain bool) 
 
 // Filterable returns a message of a queue as a group's filter sees it.
 func Filterable(m jsclient.Message) filter.Message {
-	return filter.Message{Sequence: m.Seq, ID: string(schema.IDOf(m)), Sent: schema.OriginOf(m), Labels: schema.SubjectLabels(m.Subject), Payload: m.Payload}
+	return filter.Message{Sequence: m.Seq, ID: string(schema.IDOf(m)), Sent: schema.OriginOf(m), MessageTags: schema.SubjectTags(m.Subject), Payload: m.Payload}
 }
 
 // matches reports whether the group gets a message. It gets those that its filter cannot evaluate, so that they are not lost.
@@ -87,9 +87,9 @@ func (s Selector) render(m jsclient.Message, kind domain.Kind, target domain.Mod
 		}
 		out.Payload, out.GroupKey = rendered.Payload, rendered.GroupKey
 	case kind == domain.Redriven:
-		out.Labels, out.GroupKey = schema.LabelsOf(m.Payload), schema.GroupKeyOf(m.Payload)
+		out.MessageTags, out.GroupKey = schema.TagsOf(m.Payload), schema.GroupKeyOf(m.Payload)
 	default:
-		if out.Labels = schema.SubjectLabels(m.Subject); schema.GroupKeyHash(m) != 0 {
+		if out.MessageTags = schema.SubjectTags(m.Subject); schema.GroupKeyHash(m) != 0 {
 			out.GroupKey = schema.GroupKeyOf(m.Payload)
 		}
 	}

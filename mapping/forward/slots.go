@@ -82,9 +82,9 @@ func (s *Slots) FilterPrefix(ctx context.Context, by Selector, all []jsclient.Me
 		return len(all), nil, nil
 	}
 	rejected = make(map[uint64]bool)
-	for rest, begun := all, time.Now(); ; {
+	for rest, started := all, time.Now(); ; {
 		rest, err = s.filterSome(ctx, by, rest, rejected)
-		if err != nil || len(rest) == 0 || time.Since(begun) >= maxFilterTime {
+		if err != nil || len(rest) == 0 || time.Since(started) >= maxFilterTime {
 			return len(all) - len(rest), rejected, err
 		}
 	}
@@ -97,7 +97,7 @@ func (s *Slots) filterSome(ctx context.Context, by Selector, all []jsclient.Mess
 		return all, err
 	}
 	defer s.filter.Release(1)
-	begun := time.Now()
+	started := time.Now()
 	for i, m := range all {
 		matches, err := by.matches(ctx, m)
 		if err != nil {
@@ -106,7 +106,7 @@ func (s *Slots) filterSome(ctx context.Context, by Selector, all []jsclient.Mess
 		if !matches {
 			rejected[m.Seq] = true
 		}
-		if time.Since(begun) >= filterTimeSlice {
+		if time.Since(started) >= filterTimeSlice {
 			return all[i+1:], nil
 		}
 	}

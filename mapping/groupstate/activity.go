@@ -14,11 +14,11 @@ type Failure struct {
 
 // LastFailure returns the consumer group's latest failed delivery attempt, or the zero Failure if there is none. Failure
 // times are not persisted, so At is 0 if the failure was loaded from storage.
-func (l *Line) LastFailure() Failure { return l.lastFailure }
+func (l *State) LastFailure() Failure { return l.lastFailure }
 
 // ReasonOf returns the reason for the last failed delivery of message seq, or "" if the message has not failed or the group
 // has finished with it.
-func (l *Line) ReasonOf(seq uint64) string {
+func (l *State) ReasonOf(seq uint64) string {
 	if m := l.tracked[seq]; m != nil {
 		return m.reason
 	}
@@ -39,7 +39,7 @@ type Activity struct {
 
 // AddActivity adds l's counts to a: delayed messages, retrying messages, and FIFO keys by state. It ignores messages with a
 // sequence number below first. now is in Unix milliseconds.
-func (l *Line) AddActivity(a *Activity, now int64, first uint64) {
+func (l *State) AddActivity(a *Activity, now int64, first uint64) {
 	a.LastFailure = max(a.LastFailure, l.lastFailure.At)
 	for seq, m := range l.tracked {
 		switch {
@@ -65,7 +65,7 @@ func (l *Line) AddActivity(a *Activity, now int64, first uint64) {
 }
 
 // HasKey reports whether a FIFO group has waiting or in-flight messages with the given group key hash.
-func (l *Line) HasKey(key uint64) bool { return l.orderedKeys[key] != nil }
+func (l *State) HasKey(key uint64) bool { return l.orderedKeys[key] != nil }
 
 // BlockedKey describes a FIFO group key whose first message has failed, which blocks the later ones.
 type BlockedKey struct {
@@ -81,7 +81,7 @@ type BlockedKey struct {
 
 // BlockedKeys yields, in no particular order, the FIFO keys whose first message has failed. It ignores messages before
 // sequence first. now is in Unix milliseconds.
-func (l *Line) BlockedKeys(now int64, first uint64) iter.Seq[BlockedKey] {
+func (l *State) BlockedKeys(now int64, first uint64) iter.Seq[BlockedKey] {
 	return func(yield func(BlockedKey) bool) {
 		for m := range l.keyHeads(first) {
 			if m.failures == 0 {
@@ -106,7 +106,7 @@ func (l *Line) BlockedKeys(now int64, first uint64) iter.Seq[BlockedKey] {
 
 func (m *message) blockedSince(now int64) int64 { return cmp.Or(m.firstDelivered, m.stored, now) }
 
-func (l *Line) countOfKey(key uint64) uint64 {
+func (l *State) countOfKey(key uint64) uint64 {
 	n := l.backlogs.byKey[key].Count(0)
 	if k := l.orderedKeys[key]; k != nil {
 		n += uint64(len(k.waiting) + len(k.inFlight))
@@ -116,7 +116,7 @@ func (l *Line) countOfKey(key uint64) uint64 {
 
 // keyHeads yields, for each FIFO group key, the earliest unfinished message that l holds in memory. It ignores sequence
 // numbers below first.
-func (l *Line) keyHeads(first uint64) iter.Seq[*message] {
+func (l *State) keyHeads(first uint64) iter.Seq[*message] {
 	first = max(first, l.purged+1)
 	return func(yield func(*message) bool) {
 		if !l.ordered {

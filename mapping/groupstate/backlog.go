@@ -10,7 +10,7 @@ const MaxBacklog = 2_000_000
 
 // backlogs holds, for each group key, the sequence ranges of the waiting messages that are not tracked individually.
 type backlogs struct {
-	byKey    map[uint64]Runs // sequence ranges of waiting messages by group key hash; no entry is empty
+	byKey    map[uint64]SeqRanges // sequence ranges of waiting messages by group key hash; no entry is empty
 	runs     int
 	messages uint64
 }
@@ -23,18 +23,18 @@ type backlogThresholds struct {
 }
 
 // HasBacklog reports whether any group key has waiting messages that are kept only as sequence ranges.
-func (l *Line) HasBacklog() bool { return l.backlogs.runs > 0 }
+func (l *State) HasBacklog() bool { return l.backlogs.runs > 0 }
 
 // joinsBacklog reports whether the next message of the given group key goes into the key's backlog (compact sequence ranges)
 // instead of getting its own entry. Backlogs leave memory for reading ahead to other keys, so a queue without keys has no
 // backlog.
-func (l *Line) joinsBacklog(key uint64) bool {
-	return l.backlogs.byKey[key] != nil || l.keyed && len(l.tracked) >= min(l.thresholds.tracked, l.Room()/2) && l.waitingBefore(key, l.read) >= l.thresholds.perKey
+func (l *State) joinsBacklog(key uint64) bool {
+	return l.backlogs.byKey[key] != nil || l.keyed && len(l.tracked) >= min(l.thresholds.tracked, l.Capacity()/2) && l.waitingBefore(key, l.read) >= l.thresholds.perKey
 }
 
 // waitingBefore returns how many messages with the given message group key have an entry in memory and await delivery. In a FIFO
 // group, only those before seq count.
-func (l *Line) waitingBefore(key, seq uint64) int {
+func (l *State) waitingBefore(key, seq uint64) int {
 	if k := l.orderedKeys[key]; k != nil {
 		return k.waitingBefore(seq)
 	}
@@ -47,11 +47,11 @@ func (l *Line) waitingBefore(key, seq uint64) int {
 // refillFromBacklogs moves waiting messages from backlogs (compact sequence ranges) to individual entries, so that they can
 // be delivered. It refills each message group key that has few entries left. batch is the number of messages that the next
 // delivery needs.
-func (l *Line) refillFromBacklogs(batch int) {
+func (l *State) refillFromBacklogs(batch int) {
 	for key, runs := range l.backlogs.byKey {
 		// A FIFO group skips the capacity check: a key has only one batch in flight, so it never needs more entries than
 		// when its backlog began.
-		for len(runs) > 0 && l.waitingBefore(key, runs[0][0]) < max(l.thresholds.perKey, batch) && (l.ordered || len(l.tracked) < MaxKnown && len(l.tracked)-len(l.ahead) < l.Room()) {
+		for len(runs) > 0 && l.waitingBefore(key, runs[0][0]) < max(l.thresholds.perKey, batch) && (l.ordered || len(l.tracked) < MaxKnown && len(l.tracked)-len(l.ahead) < l.Capacity()) {
 			seq := runs[0][0]
 			l.backlogs.removeOf(key, Run{seq, seq})
 			l.makeAvailable(l.track(seq, key))
@@ -63,7 +63,7 @@ func (l *Line) refillFromBacklogs(batch int) {
 // add adds sequence number seq to the ranges of waiting messages with the given message group key.
 func (b *backlogs) add(key, seq uint64) {
 	if b.byKey == nil {
-		b.byKey = make(map[uint64]Runs)
+		b.byKey = make(map[uint64]SeqRanges)
 	}
 	runs := b.byKey[key]
 	b.runs -= len(runs)

@@ -8,7 +8,7 @@ import (
 
 // NewCrowded returns a Line that tracks only two waiting messages per key individually, and keeps the rest as backlog
 // ranges.
-func NewCrowded(ordered bool) *Line {
+func NewCrowded(ordered bool) *State {
 	l := New(ordered)
 	l.thresholds = backlogThresholds{perKey: 2}
 	return l
@@ -18,7 +18,7 @@ const noisy, quiet = 1, 2
 
 // withLargeBacklog returns a Line that has read up to a million messages, as far as its limits allow. Every hundredth
 // message has the low-traffic key. The first message has failed, and is redeliverable at time 100.
-func withLargeBacklog(t *testing.T, ordered bool) (l *Line, others []uint64) {
+func withLargeBacklog(t *testing.T, ordered bool) (l *State, others []uint64) {
 	t.Helper()
 	l = New(ordered)
 	l.Begin(0, 1)
@@ -39,7 +39,7 @@ func withLargeBacklog(t *testing.T, ordered bool) (l *Line, others []uint64) {
 }
 
 // drain delivers and acknowledges up to the given number of batches at time now, and returns their sequences.
-func drain(l *Line, now int64, batches int) (all []uint64) {
+func drain(l *State, now int64, batches int) (all []uint64) {
 	for range batches {
 		seqs := l.Next(now, 10)
 		if len(seqs) == 0 {
@@ -147,7 +147,7 @@ func TestADelayedMessageDoesNotOvertakeTheBacklogOfItsKey(t *testing.T) {
 
 func TestRunsAreASet(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
-	var runs Runs
+	var runs SeqRanges
 	var set [64]bool
 	for range 10_000 {
 		from := 1 + r.Uint64N(55)

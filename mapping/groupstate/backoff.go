@@ -6,22 +6,22 @@ import "math/bits"
 // the timeout counts as a failed attempt. delay receives the message's number of failures, including that timeout, and
 // returns milliseconds. A nil delay means immediate redelivery. The resulting redelivery times are persisted, but this
 // setting is not.
-func (l *Line) SetBackoff(delay func(failures int) int64) { l.backoff = delay }
+func (l *State) SetBackoff(delay func(failures int) int64) { l.backoff = delay }
 
 // PreferFresh sets whether Next returns never-delivered messages before all others. The setting is not persisted.
-func (l *Line) PreferFresh(on bool) { l.preferFresh = on }
+func (l *State) PreferFresh(on bool) { l.preferFresh = on }
 
 // backOff applies the consumer group's retry backoff after a visibility timeout. The operation o lists the timed-out messages
 // of batch b. If a message's timeout counts as a failed attempt, backOff requeues that message with a delay. The returned
 // operation lists the remaining messages, which the caller requeues without a delay.
-func (l *Line) backOff(b *batch, o Op, now int64) Op {
+func (l *State) backOff(b *batch, o Op, now int64) Op {
 	if l.backoff == nil {
 		return o
 	}
 	left := o.Charged | o.Late
 	if l.perMessage {
-		for place := range b.extended { // no backoff if an SQS client has set its own visibility timeout
-			left &^= 1 << place
+		for index := range b.extended { // no backoff if an SQS client has set its own visibility timeout
+			left &^= 1 << index
 		}
 	}
 	for left != 0 {
@@ -43,18 +43,18 @@ func (l *Line) backOff(b *batch, o Op, now int64) Op {
 // only returns a copy of the requeue operation o that affects only the messages selected by places. Bit i of places selects
 // message i of the batch.
 func (o Op) only(places uint16) Op {
-	o.Places, o.Charged, o.Late = o.Places&places, o.Charged&places, o.Late&places
+	o.Indexes, o.Charged, o.Late = o.Indexes&places, o.Charged&places, o.Late&places
 	return o
 }
 
 // HasDelayed reports whether any message is scheduled for later delivery because its delivery delay or retry delay has not
 // ended.
-func (l *Line) HasDelayed() bool { return l.has(delayed) }
+func (l *State) HasDelayed() bool { return l.has(delayed) }
 
-// NotePaced records a delivery under the group's rate limit. now is the delivery time in Unix milliseconds. The latest such
+// RecordPaced records a delivery under the group's rate limit. now is the delivery time in Unix milliseconds. The latest such
 // time is persisted, so that a node that takes over the queue knows when the next delivery is allowed.
-func (l *Line) NotePaced(now int64) { l.paced, l.pacedUnsaved = max(l.paced, now), true }
+func (l *State) RecordPaced(now int64) { l.paced, l.pacedUnsaved = max(l.paced, now), true }
 
 // Paced returns the time of the latest delivery that was subject to the group's rate limit, in Unix milliseconds, or 0 if
 // there was none.
-func (l *Line) Paced() int64 { return l.paced }
+func (l *State) Paced() int64 { return l.paced }

@@ -7,7 +7,7 @@ import (
 
 // backingOff returns a Line with messages 1 to 3 of one key. A timeout delays a message by 100 ms for each of its
 // failures.
-func backingOff(ordered, each bool) *Line {
+func backingOff(ordered, each bool) *State {
 	l := New(ordered)
 	if each {
 		l.CountEach()
@@ -22,9 +22,9 @@ func backingOff(ordered, each bool) *Line {
 
 // wantDue checks which messages are deliverable at time now, both in l and in copies that are rebuilt from its journal
 // and its snapshot without a backoff function.
-func wantDue(t *testing.T, l *Line, now int64, want ...uint64) {
+func wantDue(t *testing.T, l *State, now int64, want ...uint64) {
 	t.Helper()
-	lines := map[string]*Line{"coordinator": l}
+	lines := map[string]*State{"coordinator": l}
 	for name, ops := range map[string][]Op{"journal": l.ops, "snapshot": l.Snapshot()} {
 		next := New(l.ordered)
 		if l.perMessage {
@@ -49,62 +49,62 @@ func TestTimeoutsBackOff(t *testing.T) {
 	const a, b = firstKnownBatch, firstKnownBatch + 1
 	for name, c := range map[string]struct {
 		ordered, each bool
-		play          func(*testing.T, *Line)
+		play          func(*testing.T, *State)
 	}{
-		"each message by its own failures": {play: func(t *testing.T, l *Line) {
+		"each message by its own failures": {play: func(t *testing.T, l *State) {
 			deliver(t, l, a, 0, 1, 1)
 			l.Fail(a, 1, 0, "")
 			deliver(t, l, b, 0, 2, 1, 2)
-			l.Reached(b, "")
+			l.DeliveryConfirmed(b, "")
 			l.Tick(10, "")
 			wantDue(t, l, 109, 3)
 			wantDue(t, l, 110, 2, 3)
 			wantDue(t, l, 209, 2, 3)
 			wantDue(t, l, 210, 1, 2, 3)
 		}},
-		"before the batch is known to have reached its client": {play: func(t *testing.T, l *Line) {
+		"before the batch is known to have reached its client": {play: func(t *testing.T, l *State) {
 			deliver(t, l, a, 0, 1, 1)
 			l.Tick(10, "")
-			l.Reached(a, "")
+			l.DeliveryConfirmed(a, "")
 			wantDue(t, l, 109, 2, 3)
 			wantDue(t, l, 110, 1, 2, 3)
 		}},
-		"an extension is no delay": {play: func(t *testing.T, l *Line) {
+		"an extension is no delay": {play: func(t *testing.T, l *State) {
 			deliver(t, l, a, 0, 1, 1)
 			l.Extend(a, 1, 50)
 			l.Tick(50, "")
 			wantDue(t, l, 149, 2, 3)
 			wantDue(t, l, 150, 1, 2, 3)
 		}},
-		"an SQS visibility timeout replaces the backoff": {each: true, play: func(t *testing.T, l *Line) {
+		"an SQS visibility timeout replaces the backoff": {each: true, play: func(t *testing.T, l *State) {
 			deliver(t, l, a, 0, 2, 1, 2)
 			l.Extend(a, 1, 10)
 			l.Tick(10, "")
 			wantDue(t, l, 10, 1, 3)
 			wantDue(t, l, 110, 1, 2, 3)
 		}},
-		"a delayed head blocks its key": {ordered: true, play: func(t *testing.T, l *Line) {
+		"a delayed head blocks its key": {ordered: true, play: func(t *testing.T, l *State) {
 			deliver(t, l, a, 0, 2, 1, 2)
-			l.Reached(a, "")
+			l.DeliveryConfirmed(a, "")
 			l.Tick(10, "")
 			wantDue(t, l, 109)
 			wantDue(t, l, 110, 1, 2, 3)
 		}},
-		"a delayed head blocks its SQS message group": {ordered: true, each: true, play: func(t *testing.T, l *Line) {
+		"a delayed head blocks its SQS message group": {ordered: true, each: true, play: func(t *testing.T, l *State) {
 			deliver(t, l, a, 0, 2, 1, 2)
 			l.Extend(a, 2, 10)
 			l.Tick(10, "")
 			wantDue(t, l, 109)
 			wantDue(t, l, 110, 1, 2, 3)
 		}},
-		"the last failure is not delayed": {each: true, play: func(t *testing.T, l *Line) {
+		"the last failure is not delayed": {each: true, play: func(t *testing.T, l *State) {
 			l.SetLimit(1)
 			deliver(t, l, a, 0, 1, 1)
 			if l.Tick(10, ""); !l.IsDying(1) {
 				t.Error("the message is not dead-lettered")
 			}
 		}},
-		"a returned batch is not delayed": {play: func(t *testing.T, l *Line) {
+		"a returned batch is not delayed": {play: func(t *testing.T, l *State) {
 			deliver(t, l, a, 0, 2, 1, 2)
 			l.ReturnBatch(a)
 			wantDue(t, l, 0, 1, 2, 3)
@@ -146,7 +146,7 @@ func TestPacedSurvivesReplayAndSeek(t *testing.T) {
 	l := backingOff(false, false)
 	l.Unsaved()
 	deliver(t, l, firstKnownBatch, 40, 1, 1)
-	l.NotePaced(40)
+	l.RecordPaced(40)
 	l.Settle(firstKnownBatch, 1) // the journal omits a lease that is already settled
 	l.Begin(1, 1)
 	for name, ops := range map[string][]Op{"journal": l.Unsaved(), "snapshot": l.Snapshot()} {

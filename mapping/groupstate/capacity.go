@@ -10,7 +10,7 @@ import (
 
 // Approximate heap sizes, in bytes, of a Line and of each item that it holds. Footprint uses them to estimate memory use.
 const (
-	lineCost    = 1200
+	stateCost   = 1200
 	messageCost = 130
 	slotCost    = 30 // bytes per map entry, counted at the peak size because Go maps never shrink
 	keyCost     = 90
@@ -29,13 +29,13 @@ type window struct {
 	reasons  int    // total bytes of the tracked messages' failure reasons
 }
 
-// SetRoom sets how many entries (single messages, or ranges of waiting messages) l may hold in memory before Full returns
+// SetCapacity sets how many entries (single messages, or ranges of waiting messages) l may hold in memory before Full returns
 // true. Lowering the number evicts nothing.
-func (l *Line) SetRoom(entries int) { l.window.capacity = max(entries, 1) }
+func (l *State) SetCapacity(entries int) { l.window.capacity = max(entries, 1) }
 
-// Room returns how many entries (single messages, or ranges of waiting messages) l may hold in memory: the value given to
-// SetRoom, with MaxKnown as the default and the maximum.
-func (l *Line) Room() int {
+// Capacity returns how many entries (single messages, or ranges of waiting messages) l may hold in memory: the value given to
+// SetCapacity, with MaxKnown as the default and the maximum.
+func (l *State) Capacity() int {
 	if l.window.capacity == 0 {
 		return MaxKnown
 	}
@@ -45,30 +45,30 @@ func (l *Line) Room() int {
 // Tracked returns the number of entries (single messages, or ranges of waiting messages) that count against l's memory
 // capacity. It excludes messages that were loaded from saved state and lie beyond the stream read position. If those filled
 // the capacity, a FIFO group could never read far enough to deliver them.
-func (l *Line) Tracked() int { return len(l.tracked) - len(l.ahead) + l.backlogs.runs }
+func (l *State) Tracked() int { return len(l.tracked) - len(l.ahead) + l.backlogs.runs }
 
 // Pinned estimates how many messages cannot be evicted from memory, because they are in flight or were requeued.
-func (l *Line) Pinned() int {
+func (l *State) Pinned() int {
 	return min(l.inFlight+len(l.lists[prompt])+len(l.lists[retry])+len(l.lists[delayed]), l.Tracked())
 }
 
 // Footprint estimates the heap size of l in bytes.
-func (l *Line) Footprint() int64 {
+func (l *State) Footprint() int64 {
 	keys := len(l.orderedKeys) + len(l.ring.byKey) + len(l.backlogs.byKey)
 	l.window.slots = max(l.window.slots, l.slotsInUse())
 	runs := l.backlogs.runs + len(l.settled) + len(l.timers)
-	return int64(lineCost + len(l.tracked)*messageCost + keys*keyCost + l.window.slots*slotCost + runs*runCost + len(l.batches)*batchCost + l.window.reasons)
+	return int64(stateCost + len(l.tracked)*messageCost + keys*keyCost + l.window.slots*slotCost + runs*runCost + len(l.batches)*batchCost + l.window.reasons)
 }
 
 // ReasonBytes returns the bytes of memory that failure reasons use. Footprint includes them.
-func (l *Line) ReasonBytes() int64 { return int64(l.window.reasons) }
+func (l *State) ReasonBytes() int64 { return int64(l.window.reasons) }
 
-func (l *Line) setReason(m *message, reason string) {
+func (l *State) setReason(m *message, reason string) {
 	l.window.reasons += len(reason) - len(m.reason)
 	m.reason = reason
 }
 
-func (l *Line) slotsInUse() int {
+func (l *State) slotsInUse() int {
 	return len(l.tracked) + len(l.orderedKeys) + len(l.ring.byKey) + len(l.backlogs.byKey) + len(l.batches)
 }
 
@@ -81,7 +81,7 @@ func (m *message) evictable() bool {
 // again later. keep is the maximum number of evictable entries (messages or ranges of them) to retain. It reports whether
 // anything was evicted. Redriven dead letters are never evicted, because they must keep blocking the queue's messages with
 // the same message group key.
-func (l *Line) Shed(keep int) bool {
+func (l *State) Shed(keep int) bool {
 	if l.redriven || l.ledger.Shared || l.Tracked() <= keep {
 		return false
 	}
@@ -105,7 +105,7 @@ func (l *Line) Shed(keep int) bool {
 }
 
 // rewind moves the read position back to the given sequence, and evicts later messages that have no delivery state.
-func (l *Line) rewind(to uint64) {
+func (l *State) rewind(to uint64) {
 	later := Run{to + 1, l.read}
 	l.backlogs.remove(later)
 	var kept []uint64
@@ -126,11 +126,11 @@ func (l *Line) rewind(to uint64) {
 
 // Scanned returns the sequence number up to which the stream has been examined. Every message up to it is settled
 // (acknowledged or otherwise finished), is held in memory, or was read and then evicted by Shed.
-func (l *Line) Scanned() uint64 { return l.nextUnsettled(max(l.read, l.window.scanned)) - 1 }
+func (l *State) Scanned() uint64 { return l.nextUnsettled(max(l.read, l.window.scanned)) - 1 }
 
 // ShedFrom counts the messages that Shed evicted from memory and that have not been read from the stream again. It ignores
 // sequence numbers below first.
-func (l *Line) ShedFrom(first uint64) int {
+func (l *State) ShedFrom(first uint64) int {
 	from, to := max(first, l.read+1, l.floor+1, l.purged+1), l.window.scanned
 	if from > to {
 		return 0
@@ -142,7 +142,7 @@ func (l *Line) ShedFrom(first uint64) int {
 
 // ForgetBatches frees the state kept about delivered batches, provided that no message is in flight. That state serves to
 // check receipt handles, so call it only for consumer groups that issue none.
-func (l *Line) ForgetBatches() {
+func (l *State) ForgetBatches() {
 	if l.inFlight == 0 && len(l.timers) > 0 {
 		clear(l.batches)
 		l.timers = slices.DeleteFunc(l.timers, func(m timer) bool { return m.batch })
@@ -152,7 +152,7 @@ func (l *Line) ForgetBatches() {
 }
 
 // Compact frees the excess capacity of maps and slices that have shrunk a lot.
-func (l *Line) Compact() {
+func (l *State) Compact() {
 	if l.window.slots <= 2*l.slotsInUse()+32 {
 		return
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // shed evicts messages, and checks that l still accounts for every message that it has read.
-func shed(t *testing.T, l *groupstate.Line, keep int) {
+func shed(t *testing.T, l *groupstate.State, keep int) {
 	t.Helper()
 	count := func() [2]uint64 {
 		known, _ := l.KnownFrom(0)
@@ -73,7 +73,7 @@ func TestReplayedFailuresDoNotUseUpCapacity(t *testing.T) {
 	for _, o := range old.Snapshot() {
 		l.Apply(o)
 	}
-	l.SetRoom(5)
+	l.SetCapacity(5)
 	var got []uint64
 	for range n {
 		for seq := l.ReadFrom(); seq <= n && !l.Full(); seq = l.ReadFrom() {
@@ -113,7 +113,7 @@ func TestBlockedKeyLeavesCapacityForOtherKeys(t *testing.T) {
 	const blocked, other, n = 1, 2, 100_000
 	l := groupstate.New(true)
 	l.Begin(0, 1)
-	l.SetRoom(1000)
+	l.SetCapacity(1000)
 	l.Read(1, blocked, true)
 	l.Lease(1<<40, 1, 100, l.Next(1, 1))
 	for seq := uint64(2); seq < n && !l.Full(); seq++ {

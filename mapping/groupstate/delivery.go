@@ -6,7 +6,7 @@ import (
 
 // Lease marks the messages seqs as in flight in a new batch with the given id. now is the delivery time and until is the end
 // of the visibility timeout, both in Unix milliseconds. seqs must be the result of Next, or a prefix of that result.
-func (l *Line) Lease(id uint64, now, until int64, seqs []uint64) {
+func (l *State) Lease(id uint64, now, until int64, seqs []uint64) {
 	l.advance(seqs)
 	for part := range slices.Chunk(seqs, partSize) {
 		l.leasePart(id, now, until, part)
@@ -14,8 +14,8 @@ func (l *Line) Lease(id uint64, now, until int64, seqs []uint64) {
 	}
 }
 
-func (l *Line) leasePart(id uint64, now, until int64, seqs []uint64) {
-	o := Op{Do: opLease, Batch: id, At: now, Until: until, Seqs: seqs, Reached: l.perMessage}
+func (l *State) leasePart(id uint64, now, until int64, seqs []uint64) {
+	o := Op{Do: opLease, Batch: id, At: now, Until: until, Seqs: seqs, DeliveryConfirmed: l.perMessage}
 	for i, seq := range seqs {
 		if key := l.tracked[seq].key; key != 0 {
 			if o.Keys == nil {
@@ -36,7 +36,7 @@ type Delivery struct {
 
 // Leased returns the messages delivered in batch id, and the end of their visibility timeout in Unix milliseconds. It
 // returns nil and 0 if the batch is unknown or any of its messages is no longer in flight.
-func (l *Line) Leased(id uint64) (all []Delivery, until int64) {
+func (l *State) Leased(id uint64) (all []Delivery, until int64) {
 	if l.batches[id] == nil {
 		return nil, 0
 	}
@@ -53,7 +53,7 @@ func (l *Line) Leased(id uint64) (all []Delivery, until int64) {
 }
 
 // Given returns the time at which message seq was delivered in batch id, in Unix milliseconds, or 0 if the batch is unknown.
-func (l *Line) Given(id, seq uint64) int64 {
+func (l *State) Given(id, seq uint64) int64 {
 	if b, _ := l.find(id, seq); b != nil {
 		return b.delivered
 	}
@@ -62,7 +62,7 @@ func (l *Line) Given(id, seq uint64) int64 {
 
 // BatchOf returns the ID of the delivered batch in which message seq is in flight, or 0 and false if the message is not in
 // flight.
-func (l *Line) BatchOf(seq uint64) (id uint64, inFlight bool) {
+func (l *State) BatchOf(seq uint64) (id uint64, inFlight bool) {
 	if m := l.tracked[seq]; m != nil && m.batch != nil {
 		return m.batch.id, true
 	}
@@ -84,7 +84,7 @@ const (
 // find looks up the delivery of message seq in batch id. It returns the batch and the mask 1<<i, where i is the message's
 // index in the batch. The mask is 0 if there is no such delivery. Deliveries migrated from earlier DMS versions are found by
 // seq alone, because their batch IDs are unknown.
-func (l *Line) find(id, seq uint64) (*batch, uint16) {
+func (l *State) find(id, seq uint64) (*batch, uint16) {
 	for offset := range maxParts {
 		if b := l.batches[partID(id, offset)]; b != nil {
 			if i := slices.Index(b.seqs, seq); i >= 0 {
@@ -100,7 +100,7 @@ func (l *Line) find(id, seq uint64) (*batch, uint16) {
 }
 
 // Fate returns the status of the delivery of message seq in batch id.
-func (l *Line) Fate(id, seq uint64) Fate {
+func (l *State) Fate(id, seq uint64) Fate {
 	b, bit := l.find(id, seq)
 	switch {
 	case bit == 0 && l.Done(seq):
@@ -119,7 +119,7 @@ func (l *Line) Fate(id, seq uint64) Fate {
 
 // Knows reports whether l still has state for the delivered batch id. A batch is dropped as soon as all its messages are
 // acknowledged with the receipt handles issued for that batch.
-func (l *Line) Knows(id uint64) bool {
+func (l *State) Knows(id uint64) bool {
 	for range l.parts(id) {
 		return true
 	}
@@ -127,7 +127,7 @@ func (l *Line) Knows(id uint64) bool {
 }
 
 // First reports whether message seq is the first in-flight message of its message group key in batch id.
-func (l *Line) First(id, seq uint64) bool {
+func (l *State) First(id, seq uint64) bool {
 	m := l.firstOfKey(id, seq)
 	return m != nil && m.seq == seq
 }
@@ -135,13 +135,13 @@ func (l *Line) First(id, seq uint64) bool {
 // CanSettleUnknown reports whether message seq can be acknowledged although l does not know batch id, in which it was
 // delivered. It returns true only if the group is non-FIFO and the message is waiting for delivery. Unknown batches come
 // from an earlier DMS version, or from a node that crashed before saving the delivery.
-func (l *Line) CanSettleUnknown(id, seq uint64) bool {
+func (l *State) CanSettleUnknown(id, seq uint64) bool {
 	m := l.tracked[seq]
 	return !l.ordered && m != nil && m.batch == nil && !l.isExhausted(m) && !l.Knows(id)
 }
 
 // FailuresOf returns the number of failed delivery attempts of message seq, or 0 if l does not hold the message in memory.
-func (l *Line) FailuresOf(seq uint64) int {
+func (l *State) FailuresOf(seq uint64) int {
 	if m := l.tracked[seq]; m != nil {
 		return m.failures
 	}
@@ -149,70 +149,70 @@ func (l *Line) FailuresOf(seq uint64) int {
 }
 
 // Settle acknowledges the delivery of message seq in batch id.
-func (l *Line) Settle(id, seq uint64) { l.SettleAs(id, seq, Acknowledged) }
+func (l *State) Settle(id, seq uint64) { l.SettleAs(id, seq, Acknowledged) }
 
 // SettleAs finishes message seq, delivered in batch id, so that it is not delivered again. The group's statistics count the
 // message under outcome o.
-func (l *Line) SettleAs(id, seq uint64, o Outcome) {
+func (l *State) SettleAs(id, seq uint64, o Outcome) {
 	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
-		l.do(Op{Do: opSettle, Batch: b.id, Places: bit, outcome: o})
+		l.do(Op{Do: opSettle, Batch: b.id, Indexes: bit, outcome: o})
 	} else if l.CanSettleUnknown(id, seq) {
-		l.FinishAs(Runs{{seq, seq}}, o)
+		l.FinishAs(SeqRanges{{seq, seq}}, o)
 	}
 }
 
 // Fail records a client's failure report for message seq in batch id. The message can be redelivered at time from, in Unix
 // milliseconds.
-func (l *Line) Fail(id, seq uint64, from int64, reason string) {
+func (l *State) Fail(id, seq uint64, from int64, reason string) {
 	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
-		l.do(Op{Do: opRequeue, Batch: b.id, Places: bit, Charged: bit, Told: bit, From: from, Reason: reason})
+		l.do(Op{Do: opRequeue, Batch: b.id, Indexes: bit, Charged: bit, Told: bit, From: from, Reason: reason})
 	}
 }
 
 // Return requeues message seq, which is in flight in batch id, without counting a failed attempt. It is for deliveries that
 // did not reach a client, or that the client did not report as failed.
-func (l *Line) Return(id, seq uint64) {
+func (l *State) Return(id, seq uint64) {
 	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
-		l.do(Op{Do: opRequeue, Batch: b.id, Places: bit})
+		l.do(Op{Do: opRequeue, Batch: b.id, Indexes: bit})
 	}
 }
 
 // Release requeues the in-flight message seq of batch id at the client's request. It counts no failed attempt. The message
 // can be redelivered at time from, in Unix milliseconds.
-func (l *Line) Release(id, seq uint64, from int64) {
+func (l *State) Release(id, seq uint64, from int64) {
 	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
-		l.do(Op{Do: opRequeue, Batch: b.id, Places: bit, Told: bit, From: from})
+		l.do(Op{Do: opRequeue, Batch: b.id, Indexes: bit, Told: bit, From: from})
 	}
 }
 
 // ReturnAll requeues all in-flight messages of batch id, without counting failed attempts. It does nothing unless message
 // seq was delivered in that batch.
-func (l *Line) ReturnAll(id, seq uint64) {
+func (l *State) ReturnAll(id, seq uint64) {
 	if b, bit := l.find(id, seq); bit != 0 {
 		l.ReturnBatch(b.id)
 	}
 }
 
 // ReturnBatch requeues all in-flight messages of a batch, without counting failed attempts.
-func (l *Line) ReturnBatch(id uint64) {
+func (l *State) ReturnBatch(id uint64) {
 	for b := range l.parts(id) {
 		if b.inFlight != 0 {
-			l.do(Op{Do: opRequeue, Batch: b.id, Places: b.inFlight})
+			l.do(Op{Do: opRequeue, Batch: b.id, Indexes: b.inFlight})
 		}
 	}
 }
 
 // Extend sets a new visibility deadline for the in-flight message seq of batch id. until is the deadline in Unix
 // milliseconds.
-func (l *Line) Extend(id, seq uint64, until int64) {
+func (l *State) Extend(id, seq uint64, until int64) {
 	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
-		l.do(Op{Do: opExtend, Batch: b.id, Places: bit, Until: until})
+		l.do(Op{Do: opExtend, Batch: b.id, Indexes: bit, Until: until})
 	}
 }
 
 // Hide postpones the delivery of message seq. from is the earliest delivery time, in Unix milliseconds. Hide does nothing
 // unless the message is waiting for delivery.
-func (l *Line) Hide(seq uint64, from int64) {
+func (l *State) Hide(seq uint64, from int64) {
 	if m := l.tracked[seq]; m != nil && m.batch == nil {
 		o := m.state()
 		o.From = from
@@ -220,10 +220,10 @@ func (l *Line) Hide(seq uint64, from int64) {
 	}
 }
 
-// Reached records that the client has received batch id, so that its visibility timeouts count as failed attempts. Timeouts
+// DeliveryConfirmed records that the client has received batch id, so that its visibility timeouts count as failed attempts. Timeouts
 // that have already expired are counted now, with the given failure reason. It returns false if the batch is unknown or was
 // already marked as received.
-func (l *Line) Reached(id uint64, reason string) bool {
+func (l *State) DeliveryConfirmed(id uint64, reason string) bool {
 	changed := false
 	for b := range l.parts(id) {
 		if !b.received {
@@ -236,20 +236,20 @@ func (l *Line) Reached(id uint64, reason string) bool {
 
 // Withdraw removes message seq from the consumer group's pending messages and counts it as Skipped, without needing a
 // receipt handle. The message may be unread, waiting or in flight.
-func (l *Line) Withdraw(seq uint64) { l.WithdrawAs(seq, Skipped) }
+func (l *State) Withdraw(seq uint64) { l.WithdrawAs(seq, Skipped) }
 
 // WithdrawAs removes message seq from the consumer group's pending messages, without needing a receipt handle, and counts it
 // under outcome o.
-func (l *Line) WithdrawAs(seq uint64, o Outcome) {
+func (l *State) WithdrawAs(seq uint64, o Outcome) {
 	if m := l.tracked[seq]; m != nil && m.batch != nil {
 		m.batch.withdrawn |= 1 << slices.Index(m.batch.seqs, seq)
 	}
-	l.FinishAs(Runs{{seq, seq}}, o)
+	l.FinishAs(SeqRanges{{seq, seq}}, o)
 }
 
 // Withdrawn reports whether Withdraw removed message seq while it was in flight in batch id. This fact is kept only in
 // memory.
-func (l *Line) Withdrawn(id, seq uint64) bool {
+func (l *State) Withdrawn(id, seq uint64) bool {
 	b, bit := l.find(id, seq)
 	return bit != 0 && b.withdrawn&bit != 0
 }

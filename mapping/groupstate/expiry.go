@@ -4,7 +4,7 @@ import "slices"
 
 // Tick advances l's clock to now, in Unix milliseconds. It requeues deliveries whose visibility timeout has expired, and
 // records reason as their failure reason. Messages become deliverable if their delay has ended.
-func (l *Line) Tick(now int64, reason string) {
+func (l *State) Tick(now int64, reason string) {
 	l.now = now
 	l.pruneEnded()
 	l.pruneTimers()
@@ -31,24 +31,24 @@ func (l *Line) Tick(now int64, reason string) {
 
 // A batch has ended when it has nothing in flight. A Line keeps ended batches only to respond to retried requests and to
 // reject used receipt handles. The latest minEnded batches stay until their handles expire. Older ones stay for keepEnded
-// milliseconds. At most maxEnded batches are kept, or proportionally fewer if SetRoom has lowered the Line's memory
+// milliseconds. At most maxEnded batches are kept, or proportionally fewer if SetCapacity has lowered the Line's memory
 // capacity.
 const (
 	minEnded = 256
 	maxEnded = 10_000
 )
 
-// noteIfEnded schedules batch b for later removal from memory (by pruneEnded) if none of its messages is in flight any more.
-func (l *Line) noteIfEnded(b *batch) {
+// recordIfEnded schedules batch b for later removal from memory (by pruneEnded) if none of its messages is in flight any more.
+func (l *State) recordIfEnded(b *batch) {
 	if b.inFlight == 0 && b.keepUntil == 0 {
 		b.keepUntil = max(l.now, b.delivered) + keepEnded
 		l.ended = append(l.ended, b)
 	}
 }
 
-func (l *Line) pruneEnded() {
-	most := max(maxEnded*l.Room()/MaxKnown, minEnded)
-	for len(l.ended) > most || len(l.ended) > minEnded && l.ended[0].keepUntil <= l.now {
+func (l *State) pruneEnded() {
+	limit := max(maxEnded*l.Capacity()/MaxKnown, minEnded)
+	for len(l.ended) > limit || len(l.ended) > minEnded && l.ended[0].keepUntil <= l.now {
 		if b := l.ended[0]; l.batches[b.id] == b {
 			delete(l.batches, b.id)
 		}
@@ -62,7 +62,7 @@ const minTimersToPrune = 1000
 
 // pruneTimers reduces the timer heap to one entry per batch whenever the heap has doubled in size since the last pruning.
 // Obsolete entries could otherwise stay for up to twelve hours.
-func (l *Line) pruneTimers() {
+func (l *State) pruneTimers() {
 	if len(l.timers) < 2*l.keptTimers+minTimersToPrune {
 		return
 	}
@@ -75,7 +75,7 @@ func (l *Line) pruneTimers() {
 }
 
 // Wakes returns the next time at which Tick must be called, in Unix milliseconds, or 0 if nothing is scheduled.
-func (l *Line) Wakes() (at int64) {
+func (l *State) Wakes() (at int64) {
 	if len(l.timers) > 0 {
 		at = l.timers[0].at
 	}
@@ -96,8 +96,8 @@ func (b *batch) timedOut(now int64) (places uint16) {
 	return places
 }
 
-func (b *batch) deadline(place int) int64 {
-	if until, ok := b.extended[place]; ok {
+func (b *batch) deadline(index int) int64 {
+	if until, ok := b.extended[index]; ok {
 		return until
 	}
 	return b.until
@@ -131,7 +131,7 @@ func (b *batch) lastDeadline() int64 {
 // timed-out messages. In both masks, bit i stands for message i of batch b. In a FIFO group without SQS semantics only the
 // first message of each message group key counts, because the client never got to the others. seen collects the keys already
 // met, across all batches of one consume response.
-func (l *Line) failedOnTimeout(b *batch, over uint16, seen map[uint64]bool) uint16 {
+func (l *State) failedOnTimeout(b *batch, over uint16, seen map[uint64]bool) uint16 {
 	if !l.ordered || l.perMessage {
 		return over
 	}
@@ -151,16 +151,16 @@ func (l *Line) failedOnTimeout(b *batch, over uint16, seen map[uint64]bool) uint
 
 // Dying returns the messages that have exhausted their delivery attempts and are no longer delivered. The caller
 // dead-letters them and then calls Buried for each.
-func (l *Line) Dying() []Dying { return l.FirstDying(len(l.exhausted)) }
+func (l *State) Dying() []Dying { return l.FirstDying(len(l.exhausted)) }
 
 // FirstDying returns the first messages that have exhausted their delivery attempts and await dead-lettering. most is the
 // maximum number to return.
-func (l *Line) FirstDying(most int) (all []Dying) {
+func (l *State) FirstDying(limit int) (all []Dying) {
 	for len(l.exhausted) > 0 && !l.IsDying(l.exhausted[0]) {
 		l.exhausted = l.exhausted[1:]
 	}
 	for _, seq := range l.exhausted {
-		if len(all) == most {
+		if len(all) == limit {
 			break
 		}
 		// Skip duplicates: a message is appended each time it becomes available, for example when it is read after a
@@ -173,7 +173,7 @@ func (l *Line) FirstDying(most int) (all []Dying) {
 }
 
 // IsDying reports whether a message has exhausted its attempts and awaits dead-lettering.
-func (l *Line) IsDying(seq uint64) bool {
+func (l *State) IsDying(seq uint64) bool {
 	m := l.tracked[seq]
 	return m != nil && m.batch == nil && l.isExhausted(m)
 }
@@ -185,8 +185,8 @@ type Dying struct {
 	Reason   string
 }
 
-// Buried records that message seq has been stored as a dead letter, so the consumer group has finished with it.
-func (l *Line) Buried(seq uint64) { l.finishWaiting(seq, DeadLettered) }
+// DeadLettered records that message seq has been stored as a dead letter, so the consumer group has finished with it.
+func (l *State) DeadLettered(seq uint64) { l.finishWaiting(seq, DeadLettered) }
 
 // GiveUpOnly is an attempt limit for SetLimit that no message can reach. With this limit, only a call of GiveUp dead-letters
 // a message.
@@ -194,7 +194,7 @@ const GiveUpOnly = 1 << 30
 
 // GiveUp fails the delivery of message seq in batch id permanently: the message will be dead-lettered regardless of its
 // failure count. The caller must have called SetLimit(GiveUpOnly).
-func (l *Line) GiveUp(id, seq uint64, reason string) {
+func (l *State) GiveUp(id, seq uint64, reason string) {
 	if l.Fate(id, seq) != Held {
 		return
 	}

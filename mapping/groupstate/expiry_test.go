@@ -6,7 +6,7 @@ import (
 )
 
 func TestGiveUpSurvivesReplayAndBlocksKeyUntilDeadLettered(t *testing.T) {
-	read := func(l *Line) *Line {
+	read := func(l *State) *State {
 		l.SetLimit(GiveUpOnly)
 		l.Read(1, 7, true)
 		l.Read(2, 7, true)
@@ -19,7 +19,7 @@ func TestGiveUpSurvivesReplayAndBlocksKeyUntilDeadLettered(t *testing.T) {
 	l.Lease(batch+1, 0, 100, l.Next(0, 1))
 	l.GiveUp(batch, 1, "the lease has ended")
 	l.GiveUp(batch+1, 1, "last")
-	lines := map[string]*Line{"original": l}
+	lines := map[string]*State{"original": l}
 	for name, ops := range map[string][]Op{"journal": l.Unsaved(), "snapshot": l.Snapshot()} {
 		replayed := New(true)
 		for _, o := range ops {
@@ -31,7 +31,7 @@ func TestGiveUpSurvivesReplayAndBlocksKeyUntilDeadLettered(t *testing.T) {
 		if got, want := l.Dying(), []Dying{{Seq: 1, Failures: 2, Reason: "last"}}; !slices.Equal(got, want) || len(l.Next(0, 1)) > 0 {
 			t.Errorf("%s: dying %v, next %v", name, got, l.Next(0, 1))
 		}
-		if l.Buried(1); len(l.Dying()) > 0 || !slices.Equal(l.Next(0, 1), []uint64{2}) {
+		if l.DeadLettered(1); len(l.Dying()) > 0 || !slices.Equal(l.Next(0, 1), []uint64{2}) {
 			t.Errorf("%s: after the dead letter: dying %v, next %v", name, l.Dying(), l.Next(0, 1))
 		}
 	}

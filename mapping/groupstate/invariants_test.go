@@ -28,7 +28,7 @@ type simulation struct {
 	*testing.T
 	rng           *rand.Rand
 	ordered, each bool
-	lines         [2]*Line
+	lines         [2]*State
 	sent          [2][]*simMessage
 	unsettled     []*simMessage
 	held          []simBatch
@@ -161,13 +161,13 @@ func (s *simulation) units() (units [listCount][]*simMessage) {
 	return units
 }
 
-func (s *simulation) poll(most int) {
+func (s *simulation) poll(limit int) {
 	units, b := s.units(), simBatch{id: firstKnownBatch + uint64(s.now)}
 	var seqs []uint64
 	for i, l := range s.lines {
-		next := l.Next(s.now, most)
-		if again := l.Next(s.now, most); !slices.Equal(next, again) || len(next) > most || len(next) > 0 && len(seqs) > 0 {
-			s.Fatalf("line %d offers %v, then %v, for a batch of %d; the other line offers %v", i, next, again, most, seqs)
+		next := l.Next(s.now, limit)
+		if again := l.Next(s.now, limit); !slices.Equal(next, again) || len(next) > limit || len(next) > 0 && len(seqs) > 0 {
+			s.Fatalf("line %d offers %v, then %v, for a batch of %d; the other line offers %v", i, next, again, limit, seqs)
 		}
 		for _, seq := range next {
 			m := s.sent[i][seq-1]
@@ -230,7 +230,7 @@ func (s *simulation) checkFairness(units [listCount][]*simMessage, batch []*simM
 	}
 }
 
-func (s *simulation) checkMemory(l *Line) {
+func (s *simulation) checkMemory(l *State) {
 	entries := len(slices.Concat(l.lists[:]...))
 	for _, k := range l.ring.byKey {
 		entries += len(k.seqs)

@@ -18,7 +18,7 @@ func partID(id uint64, offset int) uint64 { return id + uint64(offset)*partStrid
 
 // parts yields the batches of one Lease call in order. Lease splits its messages into batches of up to 16. id is the ID of
 // any of these batches. Batches that are no longer in memory are skipped.
-func (l *Line) parts(id uint64) iter.Seq[*batch] {
+func (l *State) parts(id uint64) iter.Seq[*batch] {
 	return func(yield func(*batch) bool) {
 		for offset := 1 - maxParts; offset < maxParts; offset++ {
 			if b := l.batches[partID(id, offset)]; b != nil && !yield(b) {
@@ -30,7 +30,7 @@ func (l *Line) parts(id uint64) iter.Seq[*batch] {
 
 // firstOfKey returns the first in-flight message with the same message group key as message seq. It searches the messages
 // delivered under batch ID id, including seq. It returns nil if seq is no longer in flight under that ID.
-func (l *Line) firstOfKey(id, seq uint64) *message {
+func (l *State) firstOfKey(id, seq uint64) *message {
 	own, bit := l.find(id, seq)
 	if bit == 0 || own.inFlight&bit == 0 {
 		return nil
@@ -48,15 +48,15 @@ func (l *Line) firstOfKey(id, seq uint64) *message {
 
 // timeOut requeues the timed-out messages that were delivered under batch ID id, and records reason as their failure reason.
 // now is in Unix milliseconds.
-func (l *Line) timeOut(id uint64, now int64, reason string) {
+func (l *State) timeOut(id uint64, now int64, reason string) {
 	seenKeys := make(map[uint64]bool, 1)
 	for b := range l.parts(id) {
 		over := b.timedOut(now)
-		o := Op{Do: opRequeue, Batch: b.id, Places: over, Charged: l.failedOnTimeout(b, over, seenKeys), Reason: reason}
+		o := Op{Do: opRequeue, Batch: b.id, Indexes: over, Charged: l.failedOnTimeout(b, over, seenKeys), Reason: reason}
 		if !b.received {
 			o.Late, o.Charged = o.Charged, 0
 		}
-		if o = l.backOff(b, o, now); o.Places != 0 {
+		if o = l.backOff(b, o, now); o.Indexes != 0 {
 			l.do(o)
 		}
 	}

@@ -6,13 +6,13 @@ import "testing"
 func TestLeaseInParts(t *testing.T) {
 	const id, size, settled, until = 1 << 40, 100, 20, 1000
 	for name, c := range map[string]struct {
-		end      func(*Line)
+		end      func(*State)
 		failures int // expected failure count of the first unsettled message
 	}{
-		"timeout":            {func(l *Line) { l.Reached(id, "late"); l.Tick(until, "late") }, 1},
-		"late confirmation":  {func(l *Line) { l.Tick(until, "late"); l.Reached(id, "late") }, 1},
-		"cancellation":       {func(l *Line) { l.ReturnBatch(id) }, 0},
-		"return by the last": {func(l *Line) { l.ReturnAll(id, size) }, 0},
+		"timeout":            {func(l *State) { l.DeliveryConfirmed(id, "late"); l.Tick(until, "late") }, 1},
+		"late confirmation":  {func(l *State) { l.Tick(until, "late"); l.DeliveryConfirmed(id, "late") }, 1},
+		"cancellation":       {func(l *State) { l.ReturnBatch(id) }, 0},
+		"return by the last": {func(l *State) { l.ReturnAll(id, size) }, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			original, replayed := New(true), New(true)
@@ -33,7 +33,7 @@ func TestLeaseInParts(t *testing.T) {
 			for seq := replayed.ReadFrom(); seq <= size; seq++ {
 				replayed.ReadDelayed(seq, 7, true, 0)
 			}
-			for _, l := range []*Line{original, replayed} {
+			for _, l := range []*State{original, replayed} {
 				for seq := uint64(1); seq <= size; seq++ {
 					if l.First(id, seq) != (seq == settled+1) || (l.Fate(id, seq) == Held) != (seq > settled) {
 						t.Fatalf("message %d: first %t, fate %v", seq, l.First(id, seq), l.Fate(id, seq))

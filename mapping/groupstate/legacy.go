@@ -10,29 +10,29 @@ const firstKnownBatch = 1 << 32
 
 // EarlierState is the consumer-group state that DMS releases up to commit ca962f0 stored.
 type EarlierState struct {
-	Gen    uint32
-	Floor  uint64
-	Labels Labels
-	Done   Runs // sequence ranges above Floor that the group has finished with
-	Out    []Handed
-	Failed []Op
-	Pause  Pause
+	Gen         uint32
+	Floor       uint64
+	MessageTags MessageTags
+	Done        SeqRanges // sequence ranges above Floor that the group has finished with
+	Out         []Handed
+	Failed      []Op
+	Pause       Pause
 }
 
 // Handed is a batch of in-flight messages as an earlier DMS version stored it.
 type Handed struct {
-	Batch   uint64 // batch ID; 0 if unknown
-	Seqs    []uint64
-	Until   int64
-	Reached bool // the client received the batch, so a timeout counts as a failed attempt
+	Batch             uint64 // batch ID; 0 if unknown
+	Seqs              []uint64
+	Until             int64
+	DeliveryConfirmed bool // the client received the batch, so a timeout counts as a failed attempt
 }
 
 // Migrate initializes l from the state that an earlier version stored.
-func (l *Line) Migrate(now int64, p EarlierState) {
+func (l *State) Migrate(now int64, p EarlierState) {
 	l.Begin(p.Gen, p.Floor+1)
-	l.Choose(p.Labels)
+	l.Choose(p.MessageTags)
 	if len(p.Done) > 0 {
-		l.do(Op{Do: opFinish, Runs: p.Done})
+		l.do(Op{Do: opFinish, Ranges: p.Done})
 	}
 	next := uint64(1)
 	for _, h := range p.Out {
@@ -41,7 +41,7 @@ func (l *Line) Migrate(now int64, p EarlierState) {
 			if id == 0 {
 				id, next = next, next+1
 			}
-			l.do(Op{Do: opBatchState, Batch: id, At: now, Until: h.Until, Seqs: seqs, Places: fullMask(len(seqs)), Reached: h.Reached})
+			l.do(Op{Do: opBatchState, Batch: id, At: now, Until: h.Until, Seqs: seqs, Indexes: fullMask(len(seqs)), DeliveryConfirmed: h.DeliveryConfirmed})
 		}
 	}
 	for _, f := range p.Failed {

@@ -5,9 +5,9 @@ import "testing"
 // Unsaved operations accumulate while the journal is unavailable. A batch that is dropped meanwhile must not be
 // journaled as settled.
 func TestUnsettledMessagesAreNotJournaledAsSettled(t *testing.T) {
-	for name, forget := range map[string]func(*Line){
-		"the group moves":     func(l *Line) { l.Begin(1, 1) },
-		"the batch has ended": func(l *Line) { l.Tick(10+keepEnded, "") },
+	for name, forget := range map[string]func(*State){
+		"the group moves":     func(l *State) { l.Begin(1, 1) },
+		"the batch has ended": func(l *State) { l.Tick(10+keepEnded, "") },
 	} {
 		l := newPerMessage(t)
 		deliver(t, l, firstKnownBatch, 0, 2, 1, 2)
@@ -35,7 +35,7 @@ func TestSettledMessagesUseNoMemory(t *testing.T) {
 		case seq == 1: // this message stays in flight
 		case seq%100 == 0:
 			l.Fail(firstKnownBatch+seq, seq, 0, "")
-			l.Buried(l.Dying()[0].Seq)
+			l.DeadLettered(l.Dying()[0].Seq)
 		default:
 			l.Settle(firstKnownBatch+seq, seq)
 		}

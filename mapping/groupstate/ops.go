@@ -8,36 +8,36 @@ import (
 // Op is one change of a consumer group's state, as stored in the group's log of changes (the journal). Applying all
 // operations in order rebuilds the state, except for messages that were read but never delivered.
 type Op struct {
-	Do      string   `json:"do"`
-	Batch   uint64   `json:"batch,omitempty"`
-	Seqs    []uint64 `json:"seqs,omitempty"`
-	Keys    []uint64 `json:"keys,omitempty"`    // group key hash for each of Seqs; nil if no message has a key
-	At      int64    `json:"at,omitempty"`      // when the messages were delivered, in Unix milliseconds
-	Until   int64    `json:"until,omitempty"`   // end of the visibility timeout, in Unix milliseconds
-	Places  uint16   `json:"places,omitempty"`  // bit i is set if the operation affects message i of the batch
-	Charged uint16   `json:"charged,omitempty"` // bit i is set if message i of the batch incurs a failed attempt
-	Told    uint16   `json:"told,omitempty"`    // bit i is set if the client failed or released message i of the batch
-	Late    uint16   `json:"late,omitempty"`    // bit i is set if message i timed out; the failure counts once the batch is marked as received
-	Ended   uint16   `json:"ended,omitempty"`
-	Reached bool     `json:"reached,omitempty"`
-	From    int64    `json:"from,omitempty"` // earliest time of redelivery, in Unix milliseconds
-	Reason  string   `json:"reason,omitempty"`
-	Runs    []Run    `json:"runs,omitempty"`
-	Gen     uint32   `json:"gen,omitempty"`
-	Floor   uint64   `json:"floor,omitempty"`
-	Count   int      `json:"count,omitempty"` // failed delivery attempts of each message in Seqs
-	Labels  *Labels  `json:"labels,omitempty"`
-	Longer  []Longer `json:"longer,omitempty"`
-	Pause   *Pause   `json:"pause,omitempty"`
+	Do                string       `json:"do"`
+	Batch             uint64       `json:"batch,omitempty"`
+	Seqs              []uint64     `json:"seqs,omitempty"`
+	Keys              []uint64     `json:"keys,omitempty"`    // group key hash for each of Seqs; nil if no message has a key
+	At                int64        `json:"at,omitempty"`      // when the messages were delivered, in Unix milliseconds
+	Until             int64        `json:"until,omitempty"`   // end of the visibility timeout, in Unix milliseconds
+	Indexes           uint16       `json:"places,omitempty"`  // bit i is set if the operation affects message i of the batch
+	Charged           uint16       `json:"charged,omitempty"` // bit i is set if message i of the batch incurs a failed attempt
+	Told              uint16       `json:"told,omitempty"`    // bit i is set if the client failed or released message i of the batch
+	Late              uint16       `json:"late,omitempty"`    // bit i is set if message i timed out; the failure counts once the batch is marked as received
+	Ended             uint16       `json:"ended,omitempty"`
+	DeliveryConfirmed bool         `json:"reached,omitempty"`
+	From              int64        `json:"from,omitempty"` // earliest time of redelivery, in Unix milliseconds
+	Reason            string       `json:"reason,omitempty"`
+	Ranges            []Run        `json:"runs,omitempty"`
+	Gen               uint32       `json:"gen,omitempty"`
+	Floor             uint64       `json:"floor,omitempty"`
+	Count             int          `json:"count,omitempty"` // failed delivery attempts of each message in Seqs
+	MessageTags       *MessageTags `json:"labels,omitempty"`
+	Longer            []Longer     `json:"longer,omitempty"`
+	Pause             *Pause       `json:"pause,omitempty"`
 
 	// Earlier versions reject unknown operations but ignore unknown fields, so the fields below extend existing
 	// operations.
-	Purged    uint64 `json:"purged,omitempty"`    // the stream has deleted all messages up to this sequence number
-	Unlimited *bool  `json:"unlimited,omitempty"` // true disables dead-lettering, false enables it, nil changes nothing
-	Exempt    int    `json:"exempt,omitempty"`    // how many of the Count failures do not count towards dead-lettering
-	Tally     *Tally `json:"tally,omitempty"`     // the group's totals of acknowledged, expired etc. messages after this operation, or nil
-	Expected  []Run  `json:"expected,omitempty"`  // sequence ranges of redriven dead letters yet to be counted; see Line.Expect
-	Paced     int64  `json:"paced,omitempty"`     // time of the latest rate-limited delivery, in Unix milliseconds
+	Purged    uint64    `json:"purged,omitempty"`    // the stream has deleted all messages up to this sequence number
+	Unlimited *bool     `json:"unlimited,omitempty"` // true disables dead-lettering, false enables it, nil changes nothing
+	Exempt    int       `json:"exempt,omitempty"`    // how many of the Count failures do not count towards dead-lettering
+	Counters  *Counters `json:"tally,omitempty"`     // the group's totals of acknowledged, expired etc. messages after this operation, or nil
+	Expected  []Run     `json:"expected,omitempty"`  // sequence ranges of redriven dead letters yet to be counted; see Line.Expect
+	Paced     int64     `json:"paced,omitempty"`     // time of the latest rate-limited delivery, in Unix milliseconds
 
 	outcome Outcome // how the messages that this operation finishes are counted; only the totals in Tally are persisted
 }
@@ -45,7 +45,7 @@ type Op struct {
 // Longer is an extended visibility deadline (Until, in Unix milliseconds) for the message at index Place of a delivered
 // batch.
 type Longer struct {
-	Place int   `json:"place"`
+	Index int   `json:"place"`
 	Until int64 `json:"until"`
 }
 
@@ -70,22 +70,22 @@ func (o Op) Known() bool {
 	return slices.Contains([]string{opSeek, opSetTags, opPause, opFinish, opLease, opSettle, opRequeue, opExtend, opReceived, opBatchState, opMessageState}, o.Do)
 }
 
-func (l *Line) do(o Op) {
+func (l *State) do(o Op) {
 	l.Apply(o)
 	o.outcome = Unknown
 	if last := len(l.ops) - 1; o.Do == opSettle && last >= 0 && l.ops[last].Do == opSettle && l.ops[last].Batch == o.Batch {
-		l.ops[last].Places |= o.Places
+		l.ops[last].Indexes |= o.Indexes
 		return
 	}
 	l.ops = append(l.ops, o)
 }
 
 // Unsaved returns the state changes made since the previous call, in order. The caller must persist them.
-func (l *Line) Unsaved() []Op {
+func (l *State) Unsaved() []Op {
 	ops := l.withoutSettled(l.ops)
 	l.ops = nil
 	if len(l.skipped) > 0 {
-		ops = append(ops, Op{Do: opFinish, Runs: l.skipped})
+		ops = append(ops, Op{Do: opFinish, Ranges: l.skipped})
 		l.skipped = nil
 	}
 	if l.pacedUnsaved {
@@ -97,7 +97,7 @@ func (l *Line) Unsaved() []Op {
 
 // withoutSettled removes a batch's operations from ops if the batch was both delivered and completely finished since the
 // last save. Only the sequence numbers of such a batch need to be stored, so withoutSettled adds them to l.skipped.
-func (l *Line) withoutSettled(ops []Op) []Op {
+func (l *State) withoutSettled(ops []Op) []Op {
 	settled := make(map[uint64]bool)
 	for _, o := range ops {
 		if o.Do == opSettle && l.batches[o.Batch] == nil {
@@ -122,14 +122,14 @@ func (l *Line) withoutSettled(ops []Op) []Op {
 }
 
 // Apply applies operation o to the group's state. It does not add o to the changes that Unsaved returns for storage.
-func (l *Line) Apply(o Op) {
+func (l *State) Apply(o Op) {
 	switch o.Do {
 	case opSeek:
 		if o.Gen != l.gen {
 			l.ledger = l.ledger.afterSeek(o.Floor)
 		}
-		*l = Line{
-			ordered: l.ordered, perMessage: l.perMessage, limit: l.limit, begun: true, tagFilter: l.tagFilter, pause: l.pause, thresholds: l.thresholds, ops: l.ops, gen: o.Gen, floor: o.Floor, read: o.Floor,
+		*l = State{
+			ordered: l.ordered, perMessage: l.perMessage, limit: l.limit, started: true, tagFilter: l.tagFilter, pause: l.pause, thresholds: l.thresholds, ops: l.ops, gen: o.Gen, floor: o.Floor, read: o.Floor,
 			delay: l.delay, unlimited: l.unlimited, now: l.now, ticket: l.ticket, retryOwed: l.retryOwed, peer: l.peer, redriven: l.redriven, ledger: l.ledger,
 			backoff: l.backoff, preferFresh: l.preferFresh, paced: l.paced, pacedUnsaved: l.pacedUnsaved,
 		}
@@ -138,13 +138,13 @@ func (l *Line) Apply(o Op) {
 			l.peer.rescheduleKeys()
 		}
 	case opSetTags:
-		l.tagFilter = *o.Labels
+		l.tagFilter = *o.MessageTags
 	case opPause:
 		l.pause = *o.Pause
 		l.timers.push(timer{l.pause.Until, 0, false}) // make the caller wake up and call Next when the pause ends
 	case opFinish:
 		l.paced = max(l.paced, o.Paced)
-		for _, r := range o.Runs {
+		for _, r := range o.Ranges {
 			l.applyFinish(r, o.outcome)
 		}
 		if o.Purged > l.purged {
@@ -157,19 +157,19 @@ func (l *Line) Apply(o Op) {
 	case opLease:
 		l.applyLease(o, fullMask(len(o.Seqs)))
 	case opBatchState:
-		b := l.applyLease(o, o.Places)
-		b.requeued, b.reported, b.late, b.received, b.lateReason = o.Ended, o.Told, o.Late, o.Reached, o.Reason
+		b := l.applyLease(o, o.Indexes)
+		b.requeued, b.reported, b.late, b.received, b.lateReason = o.Ended, o.Told, o.Late, o.DeliveryConfirmed, o.Reason
 		for _, longer := range o.Longer {
-			b.extend(1<<longer.Place, longer.Until)
+			b.extend(1<<longer.Index, longer.Until)
 		}
-		l.noteIfEnded(b)
+		l.recordIfEnded(b)
 	case opMessageState:
 		for i, seq := range o.Seqs {
 			m := l.track(seq, keyAt(o, i))
 			m.failures, m.firstDelivered, m.notBefore = o.Count, o.At, o.From
 			l.setReason(m, o.Reason)
 			m.exempt, m.strikes = o.Exempt, max(m.strikes, uint8(min(o.Count, promptStrikes+1)))
-			l.noteRequeue(m, false)
+			l.recordRequeue(m, false)
 			if m.batch == nil {
 				l.makeAvailable(m)
 			}
@@ -184,12 +184,12 @@ func (l *Line) Apply(o Op) {
 
 // applyFinish marks all messages in sequence range r as finished, including those in flight, and counts them under outcome
 // o.
-func (l *Line) applyFinish(r Run, o Outcome) {
+func (l *State) applyFinish(r Run, o Outcome) {
 	if r[0] == r[1] || len(l.tracked) > 0 {
 		for _, seq := range l.trackedIn(r) {
 			b := l.tracked[seq].batch
 			if l.untrack(seq); b != nil {
-				l.noteIfEnded(b)
+				l.recordIfEnded(b)
 			}
 		}
 	}
@@ -197,7 +197,7 @@ func (l *Line) applyFinish(r Run, o Outcome) {
 	l.finish(r[0], r[1], o)
 }
 
-func (l *Line) trackedIn(r Run) []uint64 {
+func (l *State) trackedIn(r Run) []uint64 {
 	if r[1]-r[0] < uint64(len(l.tracked)) {
 		var some []uint64
 		for seq := r[0]; seq <= r[1]; seq++ {
@@ -213,7 +213,7 @@ func (l *Line) trackedIn(r Run) []uint64 {
 }
 
 // untrack removes a message from all in-memory tracking.
-func (l *Line) untrack(seq uint64) {
+func (l *State) untrack(seq uint64) {
 	m := l.tracked[seq]
 	if m == nil {
 		return
@@ -238,9 +238,9 @@ func keyAt(o Op, i int) uint64 {
 	return o.Keys[i]
 }
 
-func (l *Line) applyLease(o Op, out uint16) *batch {
-	l.begun = true // a consume request that was already waiting can receive messages before Begin is called
-	b := &batch{id: o.Batch, delivered: o.At, until: o.Until, seqs: o.Seqs, inFlight: out, received: o.Reached}
+func (l *State) applyLease(o Op, out uint16) *batch {
+	l.started = true // a consume request that was already waiting can receive messages before Begin is called
+	b := &batch{id: o.Batch, delivered: o.At, until: o.Until, seqs: o.Seqs, inFlight: out, received: o.DeliveryConfirmed}
 	for i, seq := range o.Seqs {
 		if out&(1<<i) == 0 {
 			continue
@@ -260,7 +260,7 @@ func (l *Line) applyLease(o Op, out uint16) *batch {
 	return b
 }
 
-func (l *Line) applyTo(b *batch, o Op) {
+func (l *State) applyTo(b *batch, o Op) {
 	// Any acknowledgement, failure or extension proves that the client received the batch. Migrated batches are
 	// excluded, because they combine deliveries to several clients.
 	if b.id >= firstKnownBatch && (o.Do == opSettle || o.Do == opExtend || o.Told != 0) {
@@ -269,19 +269,19 @@ func (l *Line) applyTo(b *batch, o Op) {
 	switch o.Do {
 	case opSettle:
 		for i, seq := range b.seqs {
-			if o.Places&(1<<i) != 0 && b.inFlight&(1<<i) != 0 {
+			if o.Indexes&(1<<i) != 0 && b.inFlight&(1<<i) != 0 {
 				l.untrack(seq)
 				l.finish(seq, seq, o.outcome)
 			}
 		}
 	case opRequeue:
-		b.requeued, b.reported, b.late = b.requeued|o.Places, b.reported|o.Told, b.late|o.Late
+		b.requeued, b.reported, b.late = b.requeued|o.Indexes, b.reported|o.Told, b.late|o.Late
 		if o.Late != 0 {
 			b.lateReason = o.Reason
 		}
 		for i, seq := range b.seqs {
 			bit := uint16(1) << i
-			if o.Places&b.inFlight&bit == 0 {
+			if o.Indexes&b.inFlight&bit == 0 {
 				continue
 			}
 			if seq <= l.purged {
@@ -291,7 +291,7 @@ func (l *Line) applyTo(b *batch, o Op) {
 			}
 			m := l.tracked[seq]
 			l.leaveKey(m)
-			l.noteRequeue(m, (o.Charged|o.Told|o.Late)&bit != 0)
+			l.recordRequeue(m, (o.Charged|o.Told|o.Late)&bit != 0)
 			b.inFlight &^= bit
 			l.inFlight--
 			m.notBefore = max(m.notBefore, o.From)
@@ -303,7 +303,7 @@ func (l *Line) applyTo(b *batch, o Op) {
 			l.makeAvailable(m)
 		}
 	case opExtend:
-		b.extend(o.Places, o.Until)
+		b.extend(o.Indexes, o.Until)
 		l.timers.push(timer{b.nextTimer(), b.id, true})
 	case opReceived:
 		l.markReceived(b, o.Reason)
@@ -311,13 +311,13 @@ func (l *Line) applyTo(b *batch, o Op) {
 	if b.inFlight|b.requeued == 0 {
 		delete(l.batches, b.id) // all messages are acknowledged, so Done can answer a repeated acknowledgement
 	} else {
-		l.noteIfEnded(b)
+		l.recordIfEnded(b)
 	}
 }
 
 // markReceived records that the client received a batch. Its deliveries that have already timed out now count as failed
 // attempts.
-func (l *Line) markReceived(b *batch, reason string) {
+func (l *State) markReceived(b *batch, reason string) {
 	b.received = true
 	for i, seq := range b.seqs {
 		if m := l.tracked[seq]; b.late&(1<<i) != 0 && m != nil {
@@ -331,7 +331,7 @@ func (l *Line) markReceived(b *batch, reason string) {
 	b.late = 0
 }
 
-func (l *Line) countFailure(m *message, reason string) {
+func (l *State) countFailure(m *message, reason string) {
 	m.failures++
 	l.setReason(m, reason)
 	l.lastFailure = Failure{l.now, reason}
@@ -349,20 +349,20 @@ func (b *batch) extend(places uint16, until int64) {
 }
 
 // Snapshot returns operations that rebuild the current state.
-func (l *Line) Snapshot() []Op {
-	ops := []Op{{Do: opSetTags, Labels: new(l.tagFilter)}}
-	if l.begun {
+func (l *State) Snapshot() []Op {
+	ops := []Op{{Do: opSetTags, MessageTags: new(l.tagFilter)}}
+	if l.started {
 		ops = append(ops, Op{Do: opSeek, Gen: l.gen, Floor: l.floor})
 	}
 	if l.pause != (Pause{}) {
 		ops = append(ops, Op{Do: opPause, Pause: new(l.pause)})
 	}
 	if len(l.settled) > 0 {
-		ops = append(ops, Op{Do: opFinish, Runs: slices.Clone(l.settled)})
+		ops = append(ops, Op{Do: opFinish, Ranges: slices.Clone(l.settled)})
 	}
 	for _, id := range slices.Sorted(maps.Keys(l.batches)) {
 		b := l.batches[id]
-		o := Op{Do: opBatchState, Batch: id, At: b.delivered, Until: b.until, Seqs: b.seqs, Places: b.inFlight, Ended: b.requeued, Told: b.reported, Late: b.late, Reached: b.received, Reason: b.lateReason}
+		o := Op{Do: opBatchState, Batch: id, At: b.delivered, Until: b.until, Seqs: b.seqs, Indexes: b.inFlight, Ended: b.requeued, Told: b.reported, Late: b.late, DeliveryConfirmed: b.received, Reason: b.lateReason}
 		for i, seq := range b.seqs {
 			if m := l.tracked[seq]; m != nil && m.key != 0 {
 				if o.Keys == nil {
@@ -371,8 +371,8 @@ func (l *Line) Snapshot() []Op {
 				o.Keys[i] = m.key
 			}
 		}
-		for _, place := range slices.Sorted(maps.Keys(b.extended)) {
-			o.Longer = append(o.Longer, Longer{place, b.extended[place]})
+		for _, index := range slices.Sorted(maps.Keys(b.extended)) {
+			o.Longer = append(o.Longer, Longer{index, b.extended[index]})
 		}
 		ops = append(ops, o)
 	}
@@ -393,7 +393,7 @@ func (l *Line) Snapshot() []Op {
 		ops = append(ops, Op{Do: opFinish, Paced: l.paced})
 	}
 	if l.ledger.open {
-		ops = append(ops, Op{Do: opFinish, Tally: new(l.ledger.Tally), Expected: slices.Clone(l.ledger.expected)})
+		ops = append(ops, Op{Do: opFinish, Counters: new(l.ledger.Counters), Expected: slices.Clone(l.ledger.expected)})
 	}
 	return ops
 }

@@ -33,8 +33,8 @@ const (
 // Counts holds the number of messages that ended in each way (acknowledged, expired and so on), indexed by Outcome.
 type Counts [outcomeCount]uint64
 
-// Tally is the persisted state of a consumer group's outcome counters (messages acknowledged, expired and so on).
-type Tally struct {
+// Counters is the persisted state of a consumer group's outcome counters (messages acknowledged, expired and so on).
+type Counters struct {
 	Total  Counts `json:"total"`            // number of messages per outcome since the consumer group was created
 	AtSeek Counts `json:"at_seek,omitzero"` // value of Total when the group's read position was last reset
 	// Counted is the sequence number up to which all messages are accounted for in the totals and must not be counted again,
@@ -69,7 +69,7 @@ type Tally struct {
 
 // SinceSeek returns the number of messages per outcome since the consumer group's read position was last reset or, if it
 // never was, since the group was created.
-func (t Tally) SinceSeek() (c Counts) {
+func (t Counters) SinceSeek() (c Counts) {
 	for o := range c {
 		c[o] = t.Total[o] - t.AtSeek[o]
 	}
@@ -83,25 +83,25 @@ const maxExpected = 1000
 // ledger holds a consumer group's outcome counters (messages acknowledged, expired and so on) and the in-memory state that
 // maintains them.
 type ledger struct {
-	Tally
+	Counters
 	open, unsaved bool
-	expected      Runs // sequence ranges of redriven dead letters not yet counted as acknowledged, expired etc.; see Expect
+	expected      SeqRanges // sequence ranges of redriven dead letters not yet counted as acknowledged, expired etc.; see Expect
 	observer      func(Run, Outcome)
 }
 
 // Observe registers f to be called whenever a range of messages is counted as acknowledged, expired and so on. f receives
 // the sequence range and that outcome.
-func (l *Line) Observe(f func(Run, Outcome)) { l.ledger.observer = f }
+func (l *State) Observe(f func(Run, Outcome)) { l.ledger.observer = f }
 
-// OpenTally starts the group's outcome counters (messages acknowledged, expired and so on) at sequence number first, unless
+// OpenCounters starts the group's outcome counters (messages acknowledged, expired and so on) at sequence number first, unless
 // they already exist. Messages that are already finished count as Unknown. If sure is false, first may be lower than the
 // number of the group's real first message. If spare is true, messages before first do not count as consumed by the group
 // (see Tally.Spared).
-func (l *Line) OpenTally(first uint64, sure, spare bool) {
+func (l *State) OpenCounters(first uint64, sure, spare bool) {
 	if l.ledger.open {
 		return
 	}
-	t := Tally{Counted: max(first, 1) - 1}
+	t := Counters{Counted: max(first, 1) - 1}
 	if spare {
 		t.Spared = t.Counted
 	}
@@ -113,26 +113,26 @@ func (l *Line) OpenTally(first uint64, sure, spare bool) {
 		t.Highest[Unknown] = max(l.LastKnown(), t.Counted)
 	}
 	t.Unsure = !sure && l.LastKnown() <= max(first, 1)-1
-	l.ledger.Tally, l.ledger.open, l.ledger.unsaved = t, true, true
+	l.ledger.Counters, l.ledger.open, l.ledger.unsaved = t, true, true
 }
 
 // Spared returns the sequence number of the last message before the group's start, if the group started at the end of the
 // queue by default. The group has not consumed that message. Spared returns 0 if there is no such message.
-func (l *Line) Spared() uint64 { return l.ledger.Spared }
+func (l *State) Spared() uint64 { return l.ledger.Spared }
 
-// OpenSharedTally starts the outcome counters (messages acknowledged, expired and so on) of a Line that tracks redriven dead
+// OpenSharedCounters starts the outcome counters (messages acknowledged, expired and so on) of a Line that tracks redriven dead
 // letters, whose stream also holds other groups' messages. It does nothing if the counters exist.
-func (l *Line) OpenSharedTally() {
+func (l *State) OpenSharedCounters() {
 	if !l.ledger.open {
-		l.ledger.Tally = Tally{Shared: true, Partial: l.floor > 0 || len(l.settled) > 0}
+		l.ledger.Counters = Counters{Shared: true, Partial: l.floor > 0 || len(l.settled) > 0}
 		l.ledger.open, l.ledger.unsaved = true, true
 	}
 }
 
 // Expect records the sequence numbers of newly stored redriven messages (dead letters sent back to the group), so that the
 // group's statistics include them even if they expire or are purged before they are read.
-func (l *Line) Expect(stored Runs) {
-	var left Runs
+func (l *State) Expect(stored SeqRanges) {
+	var left SeqRanges
 	for _, r := range stored {
 		left = slices.AppendSeq(left, l.uncounted(r[0], r[1]))
 	}
@@ -143,16 +143,16 @@ func (l *Line) Expect(stored Runs) {
 
 // CountFilterErrors adds n to the number of times that the group's message filter could not be evaluated. The count is
 // persisted with the next state change.
-func (l *Line) CountFilterErrors(n int) {
+func (l *State) CountFilterErrors(n int) {
 	if n > 0 {
 		l.ledger.FilterErrors += uint64(n)
 		l.ledger.unsaved = true
 	}
 }
 
-// NoteFilter records that the filter with the given checksum applies from now on. If first is true, the group has had no
+// RecordFilter records that the filter with the given checksum applies from now on. If first is true, the group has had no
 // other filter. The change is persisted with the next state change, which is the first that can depend on it.
-func (l *Line) NoteFilter(sum uint64, first bool) {
+func (l *State) RecordFilter(sum uint64, first bool) {
 	g := &l.ledger
 	if !g.open || g.FilterSum == sum {
 		return
@@ -164,24 +164,24 @@ func (l *Line) NoteFilter(sum uint64, first bool) {
 
 // ExpectPurge records that the messages up to sequence number last are about to be purged, so a read that misses them does
 // not count them as expired.
-func (l *Line) ExpectPurge(last uint64) {
+func (l *State) ExpectPurge(last uint64) {
 	if l.ledger.open && last > l.ledger.Purge {
 		l.ledger.Purge = last
-		l.SaveTally()
+		l.SaveCounters()
 	}
 }
 
 // CountRemoved adds the unfinished messages up to sequence number last to the group's counter for outcome o, except the
 // messages in absent. It changes only the statistics, not which messages are delivered.
-func (l *Line) CountRemoved(last uint64, absent Runs, o Outcome) {
+func (l *State) CountRemoved(last uint64, absent SeqRanges, o Outcome) {
 	if l.countThrough(last, absent, o) {
-		l.SaveTally()
+		l.SaveCounters()
 	}
 }
 
 // countThrough adds the messages up to sequence number last to the group's counter for outcome o, except those already
 // counted or listed in absent. It reports whether the counters' state changed and must be saved.
-func (l *Line) countThrough(last uint64, absent Runs, o Outcome) bool {
+func (l *State) countThrough(last uint64, absent SeqRanges, o Outcome) bool {
 	if !l.ledger.open || last <= max(l.ledger.Counted, l.floor) {
 		return false
 	}
@@ -192,9 +192,9 @@ func (l *Line) countThrough(last uint64, absent Runs, o Outcome) bool {
 	return true
 }
 
-// SaveTally makes the next call of Unsaved include the group's outcome counters (messages acknowledged, expired and so on),
+// SaveCounters makes the next call of Unsaved include the group's outcome counters (messages acknowledged, expired and so on),
 // even if no message was finished.
-func (l *Line) SaveTally() {
+func (l *State) SaveCounters() {
 	l.ledger.unsaved = true
 	l.do(Op{Do: opFinish})
 }
@@ -203,18 +203,18 @@ func (l *Line) SaveTally() {
 // messages. first and last are the sequence numbers that bound the stream's contents, and absent lists numbers to ignore.
 // Unfinished messages before first count as expired, even if no read has detected that yet. ok is false if counting has not
 // started.
-func (l *Line) Account(first, last uint64, absent Runs) (t Tally, backlog uint64, ok bool) {
+func (l *State) Account(first, last uint64, absent SeqRanges) (t Counters, backlog uint64, ok bool) {
 	first = max(first, 1)
-	preview := ledger{Tally: l.ledger.Tally}
+	preview := ledger{Counters: l.ledger.Counters}
 	for _, r := range l.backlogIn(1, first-1, absent) {
 		preview.add(r, Expired)
 	}
-	return preview.Tally, l.backlogIn(first, last, absent).Count(0), l.ledger.open
+	return preview.Counters, l.backlogIn(first, last, absent).Count(0), l.ledger.open
 }
 
 // HasUncountedDelivery reports whether any message up to sequence number last has been delivered but not yet counted as
 // finished, so it may still be acknowledged.
-func (l *Line) HasUncountedDelivery(last uint64) bool {
+func (l *State) HasUncountedDelivery(last uint64) bool {
 	counted := max(l.floor, l.ledger.Counted)
 	if !l.ledger.open || last <= counted {
 		return false
@@ -230,8 +230,8 @@ func (l *Line) HasUncountedDelivery(last uint64) bool {
 // SkipTo discards the group's pending messages by moving its read position forward to sequence number from. gen is the
 // group's new count of position resets. Unlike Begin, SkipTo does not restart the outcome counters (messages acknowledged,
 // expired and so on), and later messages that are already finished stay finished.
-func (l *Line) SkipTo(gen uint32, from uint64) {
-	before, later := l.ledger.Tally, l.Settled(len(l.settled)).Within(max(from, 1), l.LastKnown())
+func (l *State) SkipTo(gen uint32, from uint64) {
+	before, later := l.ledger.Counters, l.Settled(len(l.settled)).Within(max(from, 1), l.LastKnown())
 	l.Begin(gen, from)
 	l.ledger.AtSeek, l.ledger.Spared, l.ledger.FilterAfter = before.AtSeek, before.Spared, before.FilterAfter
 	l.FinishAs(later, Absent)
@@ -239,12 +239,12 @@ func (l *Line) SkipTo(gen uint32, from uint64) {
 
 // backlogIn returns the group's messages in the sequence range [from, to] that have not yet been counted as acknowledged,
 // expired and so on. absent lists sequence numbers to leave out.
-func (l *Line) backlogIn(from, to uint64, absent Runs) (all Runs) {
+func (l *State) backlogIn(from, to uint64, absent SeqRanges) (all SeqRanges) {
 	all = slices.Collect(l.uncounted(from, to))
 	switch {
 	case len(all) == 0:
 	case l.ledger.Shared:
-		var known Runs
+		var known SeqRanges
 		for _, seq := range l.trackedIn(Run{from, to}) {
 			known.Add(seq, seq)
 		}
@@ -257,7 +257,7 @@ func (l *Line) backlogIn(from, to uint64, absent Runs) (all Runs) {
 
 // uncounted yields the sequence ranges within [from, to] whose messages are neither finished nor included in the group's
 // outcome counters (messages acknowledged, expired and so on).
-func (l *Line) uncounted(from, to uint64) iter.Seq[Run] {
+func (l *State) uncounted(from, to uint64) iter.Seq[Run] {
 	return func(yield func(Run) bool) {
 		from := max(from, l.floor+1, l.ledger.Counted+1)
 		for _, done := range l.settled[l.settled.after(from):] {
@@ -277,7 +277,7 @@ func (l *Line) uncounted(from, to uint64) iter.Seq[Run] {
 
 // count adds the messages in the sequence range [from, to], which are about to be marked as finished, to the group's counter
 // for outcome o. It skips those already counted.
-func (l *Line) count(from, to uint64, o Outcome) {
+func (l *State) count(from, to uint64, o Outcome) {
 	g := &l.ledger
 	for r := range l.uncounted(from, to) {
 		g.unsaved = true // save the totals even if unchanged, or reloading the state would count the range as Unknown
@@ -336,8 +336,8 @@ func (g *ledger) apply(o Op) {
 	for _, r := range o.Expected {
 		g.expected.Add(r[0], r[1])
 	}
-	if o.Tally != nil {
-		g.Tally, g.open, g.unsaved = *o.Tally, true, false
+	if o.Counters != nil {
+		g.Counters, g.open, g.unsaved = *o.Counters, true, false
 	}
 	g.expected.remove(Run{0, g.Counted})
 	g.expected = g.expected[:min(len(g.expected), maxExpected)]
@@ -347,16 +347,16 @@ func (g *ledger) apply(o Op) {
 // the counters have unsaved changes.
 func (g *ledger) appendTo(ops []Op) {
 	if g.open && g.unsaved && len(ops) > 0 {
-		ops[len(ops)-1].Tally, g.unsaved = new(g.Tally), false
+		ops[len(ops)-1].Counters, g.unsaved = new(g.Counters), false
 	}
 }
 
-// TallySnapshot returns operations that restore only the outcome counters (messages acknowledged, expired and so on) of a
+// CountersSnapshot returns operations that restore only the outcome counters (messages acknowledged, expired and so on) of a
 // Line for redriven dead letters. They contain no sequence numbers, so they remain valid for a stream whose messages are
 // renumbered.
-func (l *Line) TallySnapshot() []Op {
-	l.OpenSharedTally()
-	t := l.ledger.Tally
+func (l *State) CountersSnapshot() []Op {
+	l.OpenSharedCounters()
+	t := l.ledger.Counters
 	t.Counted, t.Purge = 0, 0
-	return []Op{{Do: opFinish, Tally: &t}}
+	return []Op{{Do: opFinish, Counters: &t}}
 }

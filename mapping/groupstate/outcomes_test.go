@@ -10,7 +10,7 @@ import (
 
 // countedLine is a Line with its journal, and the expected outcome of each message since the group's start.
 type countedLine struct {
-	*groupstate.Line
+	*groupstate.State
 	t        *testing.T
 	journal  []groupstate.Op
 	start    uint64
@@ -31,21 +31,21 @@ func (c *countedLine) settle(from, to uint64, o groupstate.Outcome) {
 // none.
 func (c *countedLine) takeOver(earlierVersion bool) {
 	c.journal = append(c.journal, copied(c.t, c.Unsaved())...)
-	c.Line = groupstate.New(c.Ordered())
+	c.State = groupstate.New(c.Ordered())
 	for _, o := range c.journal {
 		if earlierVersion {
-			o.Tally = nil
+			o.Counters = nil
 		}
 		c.Apply(o)
 	}
 	if !earlierVersion {
-		c.OpenTally(c.start, true, false)
+		c.OpenCounters(c.start, true, false)
 		c.Observe(c.observe)
 	}
 }
 
 func (c *countedLine) observe(r groupstate.Run, o groupstate.Outcome) {
-	for seq := range (groupstate.Runs{r}).All() {
+	for seq := range (groupstate.SeqRanges{r}).All() {
 		if _, twice := c.observed[seq]; twice || c.outcomes[seq] != o {
 			c.t.Fatalf("message %d gets outcome %d, want %d once", seq, o, c.outcomes[seq])
 		}
@@ -93,7 +93,7 @@ func (c *countedLine) work(r *rand.Rand, acknowledged, filtered groupstate.Outco
 func TestEveryMessageHasOneOutcome(t *testing.T) {
 	for seed := range uint64(60) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		c := &countedLine{Line: groupstate.New(seed%2 == 0), t: t, start: 5, last: 4, outcomes: map[uint64]groupstate.Outcome{}, observed: map[uint64]groupstate.Outcome{}}
+		c := &countedLine{State: groupstate.New(seed%2 == 0), t: t, start: 5, last: 4, outcomes: map[uint64]groupstate.Outcome{}, observed: map[uint64]groupstate.Outcome{}}
 		c.takeOver(false)
 		c.Begin(0, c.start)
 		for range 150 {
@@ -137,7 +137,7 @@ func TestEveryMessageHasOneOutcome(t *testing.T) {
 }
 
 func TestOutcomesAreUnknownAfterASnapshotOfAnEarlierVersion(t *testing.T) {
-	c := &countedLine{Line: groupstate.New(false), t: t, start: 5, last: 20, outcomes: map[uint64]groupstate.Outcome{}, observed: map[uint64]groupstate.Outcome{}}
+	c := &countedLine{State: groupstate.New(false), t: t, start: 5, last: 20, outcomes: map[uint64]groupstate.Outcome{}, observed: map[uint64]groupstate.Outcome{}}
 	r := rand.New(rand.NewPCG(1, 0))
 	c.takeOver(false)
 	c.Begin(0, c.start)
@@ -159,10 +159,10 @@ func TestCountingAddsNoOperation(t *testing.T) {
 	for i := range journals {
 		l := groupstate.New(false)
 		if i == 1 {
-			l.OpenTally(1, true, false)
+			l.OpenCounters(1, true, false)
 		}
 		l.Begin(0, 1)
-		for seq := range (groupstate.Runs{{1, 20}}).All() {
+		for seq := range (groupstate.SeqRanges{{1, 20}}).All() {
 			l.Read(seq, 0, true)
 			l.CountFilterErrors(1)
 			journals[i] = append(journals[i], l.Unsaved()...)
@@ -179,7 +179,7 @@ func TestCountingAddsNoOperation(t *testing.T) {
 
 func TestMessagesBeforeAnUnknownStartHaveNotExpired(t *testing.T) {
 	l := groupstate.New(false)
-	l.OpenTally(0, false, false)
+	l.OpenCounters(0, false, false)
 	l.Begin(0, 0)
 	l.Read(11, 0, true)
 	l.Read(14, 0, true)
@@ -191,28 +191,28 @@ func TestMessagesBeforeAnUnknownStartHaveNotExpired(t *testing.T) {
 // Replay counts a finished sequence as Unknown unless a tally follows it, so an operation that changes no count needs one too.
 func TestReplayRestoresTheTallyAfterEachOperation(t *testing.T) {
 	const batch = 1 << 32
-	deliver := func(l *groupstate.Line) {
+	deliver := func(l *groupstate.State) {
 		l.Read(7, 0, true)
 		l.Lease(batch, 1, 1000, []uint64{7})
 	}
-	for name, steps := range map[string][]func(*groupstate.Line){
-		"read past a gap":  {deliver, func(l *groupstate.Line) { l.Settle(batch, 7) }},
-		"read to the end":  {func(l *groupstate.Line) { l.ReadTo(5) }, func(l *groupstate.Line) { l.ReadTo(9) }},
-		"filter":           {func(l *groupstate.Line) { l.Read(7, 0, false) }},
-		"finish as absent": {func(l *groupstate.Line) { l.FinishAs(groupstate.Runs{{1, 2}, {4, 5}}, groupstate.Absent) }},
-		"remove as absent": {func(l *groupstate.Line) { l.CountRemoved(5, nil, groupstate.Absent) }, deliver},
-		"purge":            {func(l *groupstate.Line) { l.Purged(3) }, deliver, func(l *groupstate.Line) { l.Purged(9) }, func(l *groupstate.Line) { l.ReturnBatch(batch) }},
-		"expire":           {func(l *groupstate.Line) { l.Read(7, 0, true) }, func(l *groupstate.Line) { l.Expired(7) }},
-		"withdraw":         {func(l *groupstate.Line) { l.Withdraw(7) }, func(l *groupstate.Line) { l.SkipTo(1, 3) }},
+	for name, steps := range map[string][]func(*groupstate.State){
+		"read past a gap":  {deliver, func(l *groupstate.State) { l.Settle(batch, 7) }},
+		"read to the end":  {func(l *groupstate.State) { l.ReadTo(5) }, func(l *groupstate.State) { l.ReadTo(9) }},
+		"filter":           {func(l *groupstate.State) { l.Read(7, 0, false) }},
+		"finish as absent": {func(l *groupstate.State) { l.FinishAs(groupstate.SeqRanges{{1, 2}, {4, 5}}, groupstate.Absent) }},
+		"remove as absent": {func(l *groupstate.State) { l.CountRemoved(5, nil, groupstate.Absent) }, deliver},
+		"purge":            {func(l *groupstate.State) { l.Purged(3) }, deliver, func(l *groupstate.State) { l.Purged(9) }, func(l *groupstate.State) { l.ReturnBatch(batch) }},
+		"expire":           {func(l *groupstate.State) { l.Read(7, 0, true) }, func(l *groupstate.State) { l.Expired(7) }},
+		"withdraw":         {func(l *groupstate.State) { l.Withdraw(7) }, func(l *groupstate.State) { l.SkipTo(1, 3) }},
 	} {
 		for _, redriven := range []bool{false, true} {
 			l, replayed := groupstate.New(false), groupstate.New(false)
-			start := func(l *groupstate.Line) {
+			start := func(l *groupstate.State) {
 				if redriven {
-					l.OpenSharedTally()
-					l.Expect(groupstate.Runs{{7, 7}})
+					l.OpenSharedCounters()
+					l.Expect(groupstate.SeqRanges{{7, 7}})
 				}
-				l.OpenTally(1, true, false)
+				l.OpenCounters(1, true, false)
 				l.Begin(0, 1)
 			}
 			for i, step := range slices.Insert(slices.Clone(steps), 0, start) {

@@ -6,7 +6,7 @@ import (
 )
 
 // newPerMessage returns a FIFO Line with SQS semantics (CountEach) and messages 1 to 4 of one key.
-func newPerMessage(t *testing.T) *Line {
+func newPerMessage(t *testing.T) *State {
 	t.Helper()
 	l := New(true)
 	l.CountEach()
@@ -18,9 +18,9 @@ func newPerMessage(t *testing.T) *Line {
 }
 
 // deliver leases the next batch, and checks that it consists of the wanted messages.
-func deliver(t *testing.T, l *Line, id uint64, now int64, most int, want ...uint64) {
+func deliver(t *testing.T, l *State, id uint64, now int64, limit int, want ...uint64) {
 	t.Helper()
-	got := l.Next(now, most)
+	got := l.Next(now, limit)
 	if !slices.Equal(got, want) {
 		t.Fatalf("%v are next, want %v", got, want)
 	}
@@ -31,17 +31,17 @@ func deliver(t *testing.T, l *Line, id uint64, now int64, most int, want ...uint
 
 func TestKeyIsDeliverableUpToItsFirstInFlightMessage(t *testing.T) {
 	const a, b, c = firstKnownBatch, firstKnownBatch + 1, firstKnownBatch + 2
-	for name, f := range map[string]func(*Line){
-		"one is out, and nothing behind it is offered": func(l *Line) {
+	for name, f := range map[string]func(*State){
+		"one is out, and nothing behind it is offered": func(l *State) {
 			deliver(t, l, a, 0, 1, 1)
 			deliver(t, l, b, 0, 9)
 		},
-		"the first is given back": func(l *Line) {
+		"the first is given back": func(l *State) {
 			deliver(t, l, a, 0, 2, 1, 2)
 			l.Fail(a, 1, 0, "")
 			deliver(t, l, b, 0, 9, 1)
 		},
-		"the first is done": func(l *Line) {
+		"the first is done": func(l *State) {
 			deliver(t, l, a, 0, 3, 1, 2, 3)
 			l.Settle(a, 1)
 			deliver(t, l, b, 0, 9)
@@ -49,7 +49,7 @@ func TestKeyIsDeliverableUpToItsFirstInFlightMessage(t *testing.T) {
 			l.Settle(a, 2)
 			deliver(t, l, b, 0, 9, 4)
 		},
-		"the second is extended, and the others expire": func(l *Line) {
+		"the second is extended, and the others expire": func(l *State) {
 			deliver(t, l, a, 0, 3, 1, 2, 3)
 			l.Extend(a, 2, 100)
 			l.Tick(10, "")
@@ -57,7 +57,7 @@ func TestKeyIsDeliverableUpToItsFirstInFlightMessage(t *testing.T) {
 			l.Settle(b, 1)
 			deliver(t, l, c, 10, 9)
 		},
-		"all expire, and all count": func(l *Line) {
+		"all expire, and all count": func(l *State) {
 			deliver(t, l, a, 0, 3, 1, 2, 3)
 			l.Tick(10, "")
 			deliver(t, l, b, 10, 9, 1, 2, 3, 4)
@@ -65,12 +65,12 @@ func TestKeyIsDeliverableUpToItsFirstInFlightMessage(t *testing.T) {
 				t.Error("message 3 was received once")
 			}
 		},
-		"a message that failed too often makes room": func(l *Line) {
+		"a message that failed too often makes room": func(l *State) {
 			l.SetLimit(1)
 			deliver(t, l, a, 0, 1, 1)
 			l.Fail(a, 1, 0, "")
 			deliver(t, l, b, 0, 9)
-			l.Buried(1)
+			l.DeadLettered(1)
 			deliver(t, l, b, 0, 9, 2, 3, 4)
 		},
 	} {

@@ -9,22 +9,22 @@ import (
 // Run is a range of message sequence numbers: {first, last}, both inclusive.
 type Run [2]uint64
 
-// Runs is a set of message sequence numbers, stored as sorted ranges that neither overlap nor touch.
-type Runs []Run
+// SeqRanges is a set of message sequence numbers, stored as sorted ranges that neither overlap nor touch.
+type SeqRanges []Run
 
 // after returns the index of the first range that ends at or after seq, or len(r) if there is none.
-func (r Runs) after(seq uint64) int {
+func (r SeqRanges) after(seq uint64) int {
 	return sort.Search(len(r), func(i int) bool { return r[i][1] >= seq })
 }
 
 // Has reports whether the set contains seq.
-func (r Runs) Has(seq uint64) bool {
+func (r SeqRanges) Has(seq uint64) bool {
 	i := r.after(seq)
 	return i < len(r) && r[i][0] <= seq
 }
 
 // Add adds the sequences in [from, to] to the set.
-func (r *Runs) Add(from, to uint64) {
+func (r *SeqRanges) Add(from, to uint64) {
 	if from > to {
 		return
 	}
@@ -38,7 +38,7 @@ func (r *Runs) Add(from, to uint64) {
 }
 
 // remove removes a range, and returns how many of its sequences were in the set.
-func (r *Runs) remove(gone Run) (n uint64) {
+func (r *SeqRanges) remove(gone Run) (n uint64) {
 	all := *r
 	i := all.after(gone[0])
 	j := i
@@ -64,7 +64,7 @@ func (r *Runs) remove(gone Run) (n uint64) {
 }
 
 // Count returns the number of sequences in the set that are at least first.
-func (r Runs) Count(first uint64) (n uint64) {
+func (r SeqRanges) Count(first uint64) (n uint64) {
 	for _, run := range r[r.after(first):] {
 		n += run[1] - max(run[0], first) + 1
 	}
@@ -73,14 +73,14 @@ func (r Runs) Count(first uint64) (n uint64) {
 
 // Settled returns the sequence numbers of the messages that the group has finished with: the unbroken range that starts at
 // 1, followed by the ranges finished out of order. most limits the number of those later ranges.
-func (l *Line) Settled(most int) Runs {
-	var all Runs
+func (l *State) Settled(limit int) SeqRanges {
+	var all SeqRanges
 	all.Add(1, l.floor)
-	return append(all, l.settled[:min(most, len(l.settled))]...)
+	return append(all, l.settled[:min(limit, len(l.settled))]...)
 }
 
 // Intersect returns the sequences that are in both r and other.
-func (r Runs) Intersect(other Runs) (both Runs) {
+func (r SeqRanges) Intersect(other SeqRanges) (both SeqRanges) {
 	for len(r) > 0 && len(other) > 0 {
 		both.Add(max(r[0][0], other[0][0]), min(r[0][1], other[0][1]))
 		if r[0][1] < other[0][1] {
@@ -93,7 +93,7 @@ func (r Runs) Intersect(other Runs) (both Runs) {
 }
 
 // Union returns the sequences that are in r or other.
-func (r Runs) Union(other Runs) (all Runs) {
+func (r SeqRanges) Union(other SeqRanges) (all SeqRanges) {
 	for len(r)+len(other) > 0 {
 		if len(r) == 0 || len(other) > 0 && other[0][0] < r[0][0] {
 			r, other = other, r
@@ -105,10 +105,10 @@ func (r Runs) Union(other Runs) (all Runs) {
 }
 
 // Within returns the sequences of r from first to last, inclusive.
-func (r Runs) Within(first, last uint64) Runs { return r.Intersect(Runs{{first, last}}) }
+func (r SeqRanges) Within(first, last uint64) SeqRanges { return r.Intersect(SeqRanges{{first, last}}) }
 
 // Gaps returns the sequences from first to last, inclusive, that are not in r. The argument first must be positive.
-func (r Runs) Gaps(first, last uint64) (gaps Runs) {
+func (r SeqRanges) Gaps(first, last uint64) (gaps SeqRanges) {
 	for _, run := range r.Within(first, last) {
 		gaps.Add(first, run[0]-1)
 		first = run[1] + 1
@@ -118,7 +118,7 @@ func (r Runs) Gaps(first, last uint64) (gaps Runs) {
 }
 
 // All yields the sequences in order.
-func (r Runs) All() iter.Seq[uint64] {
+func (r SeqRanges) All() iter.Seq[uint64] {
 	return func(yield func(uint64) bool) {
 		for _, run := range r {
 			for seq := run[0]; seq <= run[1]; seq++ {

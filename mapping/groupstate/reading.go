@@ -1,11 +1,11 @@
 package groupstate
 
 // ReadFrom returns the sequence number of the next message that the caller must read from the stream and pass to Read.
-func (l *Line) ReadFrom() uint64 { return l.nextUnsettled(l.read) }
+func (l *State) ReadFrom() uint64 { return l.nextUnsettled(l.read) }
 
 // nextUnsettled returns the first sequence number after seq whose message is not settled (acknowledged or otherwise
 // finished).
-func (l *Line) nextUnsettled(seq uint64) uint64 {
+func (l *State) nextUnsettled(seq uint64) uint64 {
 	next := max(seq, l.floor) + 1
 	if i := l.settled.after(next); i < len(l.settled) && l.settled[i][0] <= next {
 		next = l.settled[i][1] + 1
@@ -16,11 +16,11 @@ func (l *Line) nextUnsettled(seq uint64) uint64 {
 // Read adds the stream's next message to l. seq is its sequence number, and key is its group key hash (0 for none). wanted
 // is false if the group's filter rejects the message. Sequence numbers skipped since the previous message are marked as
 // finished: those messages have expired or are not for this group.
-func (l *Line) Read(seq, key uint64, wanted bool) { l.ReadDelayed(seq, key, wanted, 0) }
+func (l *State) Read(seq, key uint64, wanted bool) { l.ReadDelayed(seq, key, wanted, 0) }
 
 // ReadDelayed adds the stream's next message to l, as Read does. It is for delayed FIFO messages: due is the earliest
 // delivery time in Unix milliseconds. A due of 0 means no delay.
-func (l *Line) ReadDelayed(seq, key uint64, wanted bool, due int64) {
+func (l *State) ReadDelayed(seq, key uint64, wanted bool, due int64) {
 	if seq <= l.read {
 		return
 	}
@@ -47,7 +47,7 @@ func (l *Line) ReadDelayed(seq, key uint64, wanted bool, due int64) {
 
 // ReadTo advances the stream read position to sequence number last. Call it when the stream has no unread messages for the
 // group up to that number.
-func (l *Line) ReadTo(last uint64) {
+func (l *State) ReadTo(last uint64) {
 	at := max(l.read, l.floor) + 1
 	if last < at {
 		return
@@ -64,7 +64,7 @@ func (l *Line) ReadTo(last uint64) {
 
 // reachTracked is called when the stream read position reaches message seq. It reports whether l already had that message
 // from saved state. In a FIFO group, such a message becomes deliverable only with this call.
-func (l *Line) reachTracked(seq uint64) bool {
+func (l *State) reachTracked(seq uint64) bool {
 	if len(l.ahead) == 0 || l.ahead[0] != seq {
 		return false
 	}
@@ -77,7 +77,7 @@ func (l *Line) reachTracked(seq uint64) bool {
 
 // skip finishes the messages in the sequence range [from, to] with outcome o. The group will not receive them. The change
 // need not be persisted immediately, because a node that takes over the queue would skip them again.
-func (l *Line) skip(from, to uint64, o Outcome) {
+func (l *State) skip(from, to uint64, o Outcome) {
 	if from > to {
 		return
 	}
@@ -85,7 +85,7 @@ func (l *Line) skip(from, to uint64, o Outcome) {
 	l.finish(from, to, o)
 }
 
-func (l *Line) finish(from, to uint64, o Outcome) {
+func (l *State) finish(from, to uint64, o Outcome) {
 	if from = max(from, l.floor+1); from > to {
 		return
 	}
@@ -101,21 +101,21 @@ func (l *Line) finish(from, to uint64, o Outcome) {
 
 // Expired marks the waiting message seq as finished and counts it as expired. Call it when the stream no longer has the
 // message.
-func (l *Line) Expired(seq uint64) { l.finishWaiting(seq, Expired) }
+func (l *State) Expired(seq uint64) { l.finishWaiting(seq, Expired) }
 
-func (l *Line) finishWaiting(seq uint64, o Outcome) {
+func (l *State) finishWaiting(seq uint64, o Outcome) {
 	if l.Waits(seq) {
-		l.FinishAs(Runs{{seq, seq}}, o)
+		l.FinishAs(SeqRanges{{seq, seq}}, o)
 	}
 }
 
 // Finish marks the messages in the given sequence ranges as acknowledged, including those in flight.
-func (l *Line) Finish(all Runs) { l.FinishAs(all, Acknowledged) }
+func (l *State) Finish(all SeqRanges) { l.FinishAs(all, Acknowledged) }
 
 // FinishAs marks the messages in the given sequence ranges as finished, including those in flight, and counts them under
 // outcome o.
-func (l *Line) FinishAs(all Runs, o Outcome) {
+func (l *State) FinishAs(all SeqRanges, o Outcome) {
 	if len(all) > 0 {
-		l.do(Op{Do: opFinish, Runs: all, outcome: o})
+		l.do(Op{Do: opFinish, Ranges: all, outcome: o})
 	}
 }

@@ -4,7 +4,7 @@ package groupstate
 // letters that were sent back to the group. Afterwards, Next returns messages from at most one of the two Lines: the one
 // whose next message has priority. In a FIFO group, a redriven message waits for the in-flight messages of its key, and
 // blocks that key's live messages until it is finished. The caller must read all redriven messages before calling live.Next.
-func Link(live, redriven *Line) {
+func Link(live, redriven *State) {
 	if live.peer == redriven {
 		return
 	}
@@ -20,11 +20,11 @@ func Link(live, redriven *Line) {
 // memory capacity to read more of them. The unread ones could have any message group key, so the caller must not deliver the
 // queue's own messages while unread redriven messages may exist. In this state l.Next no longer gives the queue's own
 // messages priority.
-func (l *Line) BlocksPeer() bool { return l.redriven && l.ordered && l.Full() }
+func (l *State) BlocksPeer() bool { return l.redriven && l.ordered && l.Full() }
 
 // peerLeads reports whether the next message of priority class id should come from l.peer rather than from l. l.peer is the
 // same consumer group's other Line: one tracks queue messages, and the other redriven dead letters.
-func (l *Line) peerLeads(id listID) bool {
+func (l *State) peerLeads(id listID) bool {
 	switch {
 	case !l.peer.has(id):
 		return false
@@ -38,7 +38,7 @@ func (l *Line) peerLeads(id listID) bool {
 
 // peerBlocks reports whether a FIFO key is blocked by messages with the same key in l.peer, the same consumer group's other
 // Line. One of the two tracks queue messages, and the other redriven dead letters.
-func (l *Line) peerBlocks(key uint64) bool {
+func (l *State) peerBlocks(key uint64) bool {
 	if l.peer == nil {
 		return false
 	}
@@ -48,7 +48,7 @@ func (l *Line) peerBlocks(key uint64) bool {
 
 // correctKey sets the message group key of message seq when the message is read from the stream. A message loaded from saved
 // state may lack its key, because earlier DMS versions saved redriven messages without keys.
-func (l *Line) correctKey(seq, key uint64) {
+func (l *State) correctKey(seq, key uint64) {
 	m := l.tracked[seq]
 	if m == nil || m.key == key || !l.ordered {
 		return

@@ -5,7 +5,7 @@ import "testing"
 func TestARedrivenMessageJournaledWithoutItsKeyBlocksThatKey(t *testing.T) {
 	live, redriven := drive(true, false, "ab"), drive(true, false, "")
 	redriven.Apply(Op{Do: opLease, Batch: firstKnownBatch, Until: twelveHours, Seqs: []uint64{1}})
-	Link(live.Line, redriven.Line)
+	Link(live.State, redriven.State)
 	redriven.Read(1, 'a', true)
 	live.want(t, 10, "b")
 	redriven.settle(1)
@@ -15,7 +15,7 @@ func TestARedrivenMessageJournaledWithoutItsKeyBlocksThatKey(t *testing.T) {
 func TestSeekingFreesTheKeysThatRedrivenMessagesWaitFor(t *testing.T) {
 	live, redriven := drive(true, false, "a"), drive(true, false, "a")
 	live.poll(1)
-	Link(live.Line, redriven.Line)
+	Link(live.State, redriven.State)
 	redriven.want(t, 1, "")
 	live.Begin(1, 2)
 	redriven.want(t, 1, "a")
@@ -23,11 +23,11 @@ func TestSeekingFreesTheKeysThatRedrivenMessagesWaitFor(t *testing.T) {
 
 func TestFullRedrivenStateBlocksLiveMessages(t *testing.T) {
 	live, redriven := drive(true, true, "b"), drive(true, true, "a")
-	Link(live.Line, redriven.Line)
+	Link(live.State, redriven.State)
 	redriven.want(t, 1, "a")
 	redriven.fail(1)
 	redriven.want(t, 1, "") // a fresh live message precedes the retry
-	if redriven.SetRoom(1); !redriven.BlocksPeer() {
+	if redriven.SetCapacity(1); !redriven.BlocksPeer() {
 		t.Error("a full line does not block the live line")
 	}
 	redriven.want(t, 1, "a")

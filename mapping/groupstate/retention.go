@@ -8,7 +8,7 @@ import (
 // Purged records that the stream has no messages up to sequence last. In-flight messages among them unblock their FIFO keys
 // and are never redelivered, but their receipt handles stay valid. The messages count as expired unless ExpectPurge
 // announced their removal beforehand.
-func (l *Line) Purged(last uint64) {
+func (l *State) Purged(last uint64) {
 	l.ReadTo(last)
 	gone := l.backlogs.upTo(last)
 	for seq, m := range l.tracked {
@@ -17,7 +17,7 @@ func (l *Line) Purged(last uint64) {
 		}
 	}
 	slices.SortFunc(gone, func(a, b Run) int { return cmp.Compare(a[0], b[0]) })
-	var all Runs
+	var all SeqRanges
 	for _, r := range gone {
 		all.Add(r[0], r[1])
 	}
@@ -27,7 +27,7 @@ func (l *Line) Purged(last uint64) {
 	}
 }
 
-func (l *Line) applyPurged(last uint64) {
+func (l *State) applyPurged(last uint64) {
 	l.purged = last
 	for seq, m := range l.tracked {
 		if seq <= last && m.batch != nil {
@@ -36,9 +36,9 @@ func (l *Line) applyPurged(last uint64) {
 	}
 }
 
-// NoteStored records that message seq was stored in the stream at the given time, in Unix milliseconds. It reports whether
+// RecordStored records that message seq was stored in the stream at the given time, in Unix milliseconds. It reports whether
 // the message is waiting for delivery, as opposed to in flight or unknown.
-func (l *Line) NoteStored(seq uint64, at int64) (waits bool) {
+func (l *State) RecordStored(seq uint64, at int64) (waits bool) {
 	m := l.tracked[seq]
 	if m == nil {
 		return false
@@ -51,7 +51,7 @@ func (l *Line) NoteStored(seq uint64, at int64) (waits bool) {
 
 // Oldest returns the sequence number of the first message that has been read and is neither finished nor purged, or 0 if
 // there is none. stored is when the stream stored that message, in Unix milliseconds, or 0 if unknown.
-func (l *Line) Oldest() (seq uint64, stored int64) {
+func (l *State) Oldest() (seq uint64, stored int64) {
 	seq = l.nextUnsettled(l.purged)
 	if m := l.tracked[seq]; m != nil && seq <= l.read {
 		return seq, m.stored
@@ -61,7 +61,7 @@ func (l *Line) Oldest() (seq uint64, stored int64) {
 
 // LastStoredBefore returns the highest sequence number among the messages in memory that are known to have been stored
 // before at (Unix milliseconds). It returns 0 if there is none.
-func (l *Line) LastStoredBefore(at int64) (last uint64) {
+func (l *State) LastStoredBefore(at int64) (last uint64) {
 	for seq, m := range l.tracked {
 		if m.stored != 0 && m.stored < at {
 			last = max(last, seq)
@@ -72,7 +72,7 @@ func (l *Line) LastStoredBefore(at int64) (last uint64) {
 
 // SetDelay sets how many milliseconds must pass between storing a message and its first delivery. The delay also applies to
 // messages that are already waiting.
-func (l *Line) SetDelay(delay int64) {
+func (l *State) SetDelay(delay int64) {
 	if l.delay == delay {
 		return
 	}
@@ -82,7 +82,7 @@ func (l *Line) SetDelay(delay int64) {
 	}
 }
 
-func (l *Line) applyDelay(m *message) {
+func (l *State) applyDelay(m *message) {
 	if m.due = 0; l.delay > 0 && m.stored != 0 {
 		m.due = m.stored + l.delay
 	}

@@ -38,10 +38,10 @@ func (r *keyRing) moveToBack(key uint64) { r.order.MoveToBack(r.byKey[key].eleme
 
 // fill appends message sequence numbers to seqs, taking one from each key in turn, until len(seqs) reaches most or none are
 // left. It returns the extended slice, and does not modify the ring.
-func (r *keyRing) fill(seqs []uint64, most int) []uint64 {
+func (r *keyRing) fill(seqs []uint64, limit int) []uint64 {
 	for round, found := 0, true; found; round++ {
 		found = false
-		for e := r.order.Front(); e != nil && len(seqs) < most; e = e.Next() {
+		for e := r.order.Front(); e != nil && len(seqs) < limit; e = e.Next() {
 			if k := e.Value.(*ringKey); round < len(k.seqs) {
 				seqs, found = append(seqs, k.seqs[round]), true
 			}

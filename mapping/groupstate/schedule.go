@@ -26,38 +26,38 @@ const promptStrikes = 3
 
 // Next returns the sequence numbers of the messages to deliver at now (Unix milliseconds), in order. most is the maximum
 // number to return. The messages stay scheduled until they are passed to Lease.
-func (l *Line) Next(now int64, most int) []uint64 {
+func (l *State) Next(now int64, limit int) []uint64 {
 	switch {
 	case l.preferFresh:
-		return l.nextFrom(now, most, fresh, prompt, retry) // retries go last: they rejoin their list after each failure, and could starve the others
+		return l.nextFrom(now, limit, fresh, prompt, retry) // retries go last: they rejoin their list after each failure, and could starve the others
 	case l.retryOwed:
-		return l.nextFrom(now, most, prompt, retry, fresh)
+		return l.nextFrom(now, limit, prompt, retry, fresh)
 	}
-	return l.nextFrom(now, most, prompt, fresh, retry)
+	return l.nextFrom(now, limit, prompt, fresh, retry)
 }
 
 // nextFrom returns the sequence numbers of the messages to deliver. The parameter "order" names the lists of waiting
 // messages to search, and "most" limits the number of results. nextFrom returns nil if delivery is paused or no message is
 // ready.
-func (l *Line) nextFrom(now int64, most int, order ...listID) []uint64 {
+func (l *State) nextFrom(now int64, limit int, order ...listID) []uint64 {
 	if l.Held(now) {
 		return nil
 	}
-	l.prepare(now, most)
+	l.prepare(now, limit)
 	peer := l.peer != nil && !l.peer.Held(now) && !l.BlocksPeer()
 	if peer {
-		l.peer.prepare(now, most)
+		l.peer.prepare(now, limit)
 	}
 	var seqs []uint64
 	for _, id := range order {
-		if len(seqs) >= most || peer && l.peerLeads(id) {
+		if len(seqs) >= limit || peer && l.peerLeads(id) {
 			break
 		}
 		if l.has(id) {
 			if seqs == nil {
-				seqs = make([]uint64, 0, most)
+				seqs = make([]uint64, 0, limit)
 			}
-			seqs = l.fill(seqs, id, most)
+			seqs = l.fill(seqs, id, limit)
 		}
 		if peer && id != retry && l.peer.has(id) {
 			break
@@ -68,33 +68,33 @@ func (l *Line) nextFrom(now int64, most int, order ...listID) []uint64 {
 
 // prepare readies l for selecting a batch. most is the maximum batch size. prepare ends the delays that have expired at now
 // (Unix milliseconds), and gives entries to waiting messages that were kept only as sequence ranges.
-func (l *Line) prepare(now int64, most int) {
+func (l *State) prepare(now int64, limit int) {
 	l.now = now
 	l.endDelays(now)
-	l.refillFromBacklogs(most)
+	l.refillFromBacklogs(limit)
 }
 
-func (l *Line) has(id listID) bool {
+func (l *State) has(id listID) bool {
 	return len(l.lists[id]) > 0 || id == fresh && len(l.ring.byKey) > 0
 }
 
 // fill appends the sequence numbers of deliverable messages from list id to seqs, until len(seqs) reaches most or the list
 // ends. It returns the extended slice.
-func (l *Line) fill(seqs []uint64, id listID, most int) []uint64 {
+func (l *State) fill(seqs []uint64, id listID, limit int) []uint64 {
 	if id == fresh && !l.ordered {
-		return l.ring.fill(seqs, most)
+		return l.ring.fill(seqs, limit)
 	}
 	for m := range l.lists[id].ascending {
 		seqs = append(seqs, m.seq)
 		if k := l.orderedKeys[m.key]; k != nil {
 			for _, seq := range k.waiting[1:] {
-				if n := l.tracked[seq]; len(seqs) == most || n.deliverableAt() > l.now || l.isExhausted(n) || !l.canFollow(k, seq) {
+				if n := l.tracked[seq]; len(seqs) == limit || n.deliverableAt() > l.now || l.isExhausted(n) || !l.canFollow(k, seq) {
 					break
 				}
 				seqs = append(seqs, seq)
 			}
 		}
-		if len(seqs) == most {
+		if len(seqs) == limit {
 			break
 		}
 	}
@@ -103,7 +103,7 @@ func (l *Line) fill(seqs []uint64, id listID, most int) []uint64 {
 
 // advance updates the fairness state for the messages seqs, which are about to be delivered: the round-robin order of keys,
 // and whether retries go first next time.
-func (l *Line) advance(seqs []uint64) {
+func (l *State) advance(seqs []uint64) {
 	var took [listCount]bool
 	for _, seq := range seqs {
 		m := l.tracked[seq]
@@ -117,14 +117,14 @@ func (l *Line) advance(seqs []uint64) {
 	}
 }
 
-func (l *Line) retriesWait() bool { return l.has(retry) || l.peer != nil && l.peer.has(retry) }
+func (l *State) retriesWait() bool { return l.has(retry) || l.peer != nil && l.peer.has(retry) }
 
 // NeedsFresh reports whether retries are waiting while no never-delivered message is ready. The caller should then read more
 // messages from the stream, or retries alone would fill the next batches.
-func (l *Line) NeedsFresh() bool { return l.retriesWait() && !l.has(fresh) }
+func (l *State) NeedsFresh() bool { return l.retriesWait() && !l.has(fresh) }
 
 // reschedule updates the delivery order after the state of message m has changed. It repositions m or m's FIFO key.
-func (l *Line) reschedule(m *message) {
+func (l *State) reschedule(m *message) {
 	if !l.ordered {
 		l.enlist(m)
 	} else if k := l.orderedKeys[m.key]; k != nil {
@@ -132,14 +132,14 @@ func (l *Line) reschedule(m *message) {
 	}
 }
 
-func (l *Line) rescheduleKeys() {
+func (l *State) rescheduleKeys() {
 	for key, k := range l.orderedKeys {
 		l.scheduleKey(key, k)
 	}
 }
 
 // scheduleKey schedules the first waiting message of a FIFO key, or unschedules it if the key is blocked.
-func (l *Line) scheduleKey(key uint64, k *orderedKey) {
+func (l *State) scheduleKey(key uint64, k *orderedKey) {
 	var head *message
 	if len(k.waiting) > 0 && l.canFollow(k, k.waiting[0]) && !l.peerBlocks(key) {
 		head = l.tracked[k.waiting[0]]
@@ -154,7 +154,7 @@ func (l *Line) scheduleKey(key uint64, k *orderedKey) {
 
 // keyChanged recomputes a FIFO key's place in the delivery order after one of its messages was added, removed or delivered.
 // It does the same in l.peer, the consumer group's other Line (see Link).
-func (l *Line) keyChanged(key uint64, k *orderedKey) {
+func (l *State) keyChanged(key uint64, k *orderedKey) {
 	l.scheduleKey(key, k)
 	if len(k.waiting)+len(k.inFlight) == 0 {
 		delete(l.orderedKeys, key)
@@ -168,7 +168,7 @@ func (l *Line) keyChanged(key uint64, k *orderedKey) {
 
 // classify returns the list of waiting messages in which m belongs, and m's sort key in that list. Messages with equal sort
 // keys are ordered by sequence number. classify returns unlisted if m is in flight or has exhausted its attempts.
-func (l *Line) classify(m *message) (listID, int64) {
+func (l *State) classify(m *message) (listID, int64) {
 	switch {
 	case m.batch != nil || l.isExhausted(m):
 		return unlisted, 0
@@ -186,7 +186,7 @@ func (l *Line) classify(m *message) (listID, int64) {
 	return retry, m.ticket
 }
 
-func (l *Line) enlist(m *message) {
+func (l *State) enlist(m *message) {
 	id, rank := l.classify(m)
 	if id == m.list && rank == m.rank {
 		return
@@ -200,7 +200,7 @@ func (l *Line) enlist(m *message) {
 	}
 }
 
-func (l *Line) unlist(m *message) {
+func (l *State) unlist(m *message) {
 	switch {
 	case m.list == fresh && !l.ordered:
 		l.ring.remove(m)
@@ -212,7 +212,7 @@ func (l *Line) unlist(m *message) {
 
 // endDelays makes delayed messages deliverable if they are due by the given time (Unix milliseconds). The caller must not
 // pass a time after l.now.
-func (l *Line) endDelays(by int64) {
+func (l *State) endDelays(by int64) {
 	for l.has(delayed) && l.lists[delayed][0].rank <= by {
 		m := l.lists[delayed][0]
 		if m.ticket != 0 {
@@ -222,9 +222,9 @@ func (l *Line) endDelays(by int64) {
 	}
 }
 
-// noteRequeue updates the position of the requeued message m in the retry order. strike means that m failed, was released or
+// recordRequeue updates the position of the requeued message m in the retry order. strike means that m failed, was released or
 // timed out; m then moves to the back. Otherwise m keeps its position, ahead of any message that caused the requeue.
-func (l *Line) noteRequeue(m *message, strike bool) {
+func (l *State) recordRequeue(m *message, strike bool) {
 	if strike {
 		m.strikes = min(m.strikes, promptStrikes) + 1
 	}
@@ -233,7 +233,7 @@ func (l *Line) noteRequeue(m *message, strike bool) {
 	}
 }
 
-func (l *Line) nextTicket() int64 {
+func (l *State) nextTicket() int64 {
 	if l.peer != nil {
 		l.ticket = max(l.ticket, l.peer.ticket)
 	}
@@ -244,8 +244,8 @@ func (l *Line) nextTicket() int64 {
 // OutOfTurn records that a client responded to message seq of batch id, but skipped an earlier message of that batch with
 // the same message group key. The skipped message loses scheduling priority as if it had failed. Otherwise a client that always
 // skips it would receive the same batch forever.
-func (l *Line) OutOfTurn(id, seq uint64) {
+func (l *State) OutOfTurn(id, seq uint64) {
 	if m := l.firstOfKey(id, seq); m != nil && m.seq != seq {
-		l.noteRequeue(m, true)
+		l.recordRequeue(m, true)
 	}
 }

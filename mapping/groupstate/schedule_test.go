@@ -8,7 +8,7 @@ import (
 
 // driver simulates the coordinator of one Line. Each byte of keys is the group key of one message.
 type driver struct {
-	*Line
+	*State
 	keys  string
 	batch uint64
 }
@@ -16,7 +16,7 @@ type driver struct {
 const twelveHours = 12 * 3600 * 1000
 
 func drive(ordered, each bool, keys string) *driver {
-	d := &driver{Line: New(ordered), keys: keys, batch: firstKnownBatch}
+	d := &driver{State: New(ordered), keys: keys, batch: firstKnownBatch}
 	if each {
 		d.CountEach()
 	}
@@ -32,8 +32,8 @@ func (d *driver) readAll() {
 }
 
 // poll leases the next batch and returns its keys.
-func (d *driver) poll(most int) (keys string) {
-	seqs := d.Next(0, most)
+func (d *driver) poll(limit int) (keys string) {
+	seqs := d.Next(0, limit)
 	if len(seqs) > 0 {
 		d.batch++
 		d.Lease(d.batch, 0, twelveHours, seqs)
@@ -44,9 +44,9 @@ func (d *driver) poll(most int) (keys string) {
 	return keys
 }
 
-func (d *driver) want(t *testing.T, most int, want string) {
+func (d *driver) want(t *testing.T, limit int, want string) {
 	t.Helper()
-	if got := d.poll(most); got != want {
+	if got := d.poll(limit); got != want {
 		t.Fatalf("received keys %q, want %q", got, want)
 	}
 }
@@ -55,7 +55,7 @@ func (d *driver) fail(seq uint64)   { d.Fail(d.tracked[seq].batch.id, seq, 0, ""
 func (d *driver) settle(seq uint64) { d.Settle(d.tracked[seq].batch.id, seq) }
 
 // replay builds a Line from serialized operations, as a new coordinator does.
-func replay(t *testing.T, ordered bool, ops []Op) *Line {
+func replay(t *testing.T, ordered bool, ops []Op) *State {
 	t.Helper()
 	var stored []Op
 	text, err := json.Marshal(ops)
@@ -103,8 +103,8 @@ func TestFIFOOrderMatchesAmazonSQS(t *testing.T) {
 		{"111", []int{5}, []uint64{1, 2}, nil, "11"},
 	} {
 		d := drive(true, true, c.sent)
-		for _, most := range c.polls {
-			d.poll(most)
+		for _, limit := range c.polls {
+			d.poll(limit)
 		}
 		for _, seq := range c.released {
 			d.fail(seq)

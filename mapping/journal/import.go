@@ -17,12 +17,12 @@ import (
 type Importer struct {
 	writer  *Writer
 	groups  map[domain.GroupID]domain.GroupID // new IDs by old ones
-	letters map[string]*groupstate.Line       // by LineName, with the old group ID
+	letters map[string]*groupstate.State      // by StateName, with the old group ID
 }
 
 // NewImporter starts the journal of a queue that has none. groups maps old group IDs to new ones.
 func NewImporter(p *store.Project, queue domain.QueueID, node string, groups map[domain.GroupID]domain.GroupID) *Importer {
-	return &Importer{writer: NewWriter(p, queue, node, "restore"), groups: groups, letters: make(map[string]*groupstate.Line)}
+	return &Importer{writer: NewWriter(p, queue, node, "restore"), groups: groups, letters: make(map[string]*groupstate.State)}
 }
 
 // Add stores the next page of the old journal.
@@ -36,14 +36,14 @@ func (im *Importer) Add(ctx context.Context, data []byte) error {
 		clear(im.letters)
 	}
 	live := make(map[string][]groupstate.Op)
-	for name, ops := range p.Lines {
-		group, kind, err := ParseLineName(name)
+	for name, ops := range p.States {
+		group, kind, err := ParseStateName(name)
 		switch {
 		case err != nil:
 			return err
 		case im.groups[group] == "": // deleted
 		case kind == domain.Live:
-			live[LineName(im.groups[group], kind)] = ops
+			live[StateName(im.groups[group], kind)] = ops
 		default:
 			if im.letters[name] == nil {
 				im.letters[name] = groupstate.New(false)
@@ -52,22 +52,22 @@ func (im *Importer) Add(ctx context.Context, data []byte) error {
 				im.letters[name].Apply(o)
 			}
 			if kind == domain.Redriven {
-				live[LineName(im.groups[group], kind)] = im.letters[name].TallySnapshot()
+				live[StateName(im.groups[group], kind)] = im.letters[name].CountersSnapshot()
 			}
 		}
 	}
-	p.Lines = live
-	if p.Extent.Count > 0 {
+	p.States = live
+	if p.RetainedRange.Count > 0 {
 		if _, err := im.writer.project.PrepareCopies(ctx); err != nil {
 			return err
 		}
-		p.Extent.Epoch = "imported" // matches no stream, so the coordinator reconciles the list with the copies
+		p.RetainedRange.Epoch = "imported" // matches no stream, so the coordinator reconciles the list with the copies
 	}
 	return im.writer.put(ctx, []Page{p}, p.Snapshot)
 }
 
 // Settled reports whether the group with the old ID had settled a dead letter or a redriven message.
 func (im *Importer) Settled(group domain.GroupID, kind domain.Kind, seq uint64) bool {
-	l := im.letters[LineName(group, kind)]
+	l := im.letters[StateName(group, kind)]
 	return l != nil && l.Done(seq)
 }

@@ -28,26 +28,26 @@ type Page struct {
 	Pending  bool   `json:"out,omitempty"`      // the queue needs a coordinator even without requests
 	Ended    bool   `json:"ended,omitempty"`    // the writer has stopped serving
 
-	Lines   map[string][]groupstate.Op `json:"lines,omitempty"` // by LineName
-	Extent  Extent                     `json:"extent,omitzero"`
-	LastKey *KeyRuns                   `json:"last_key,omitempty"` // an optional hint, written occasionally
+	States        map[string][]groupstate.Op `json:"lines,omitempty"` // by StateName
+	RetainedRange RetainedRange              `json:"extent,omitzero"`
+	LastKey       *KeyRuns                   `json:"last_key,omitempty"` // an optional hint, written occasionally
 }
 
-// Extent describes the messages that remain in a queue that deletes consumed messages.
-type Extent struct {
+// RetainedRange describes the messages that remain in a queue that deletes consumed messages.
+type RetainedRange struct {
 	Removed uint64 `json:"removed,omitempty"` // messages up to this sequence remain only if they were copied
 	Count   uint64 `json:"count,omitempty"`   // number of copies
 	First   uint64 `json:"first,omitempty"`   // sequence of the first copy
 	Epoch   string `json:"epoch,omitempty"`   // of the stream that holds the copies
 	// Copies is never modified in place. Pages omit it while it is unchanged.
-	Copies groupstate.Runs `json:"copies,omitempty"`
+	Copies groupstate.SeqRanges `json:"copies,omitempty"`
 }
 
 // KeyRuns are ranges at the end of a FIFO queue whose messages all have the same group key, or none.
 type KeyRuns struct {
-	Key   uint64          `json:"key,omitempty"`
-	Runs  groupstate.Runs `json:"runs"`
-	After uint64          `json:"after,omitempty"` // nothing is known up to this sequence
+	Key    uint64               `json:"key,omitempty"`
+	Ranges groupstate.SeqRanges `json:"runs"`
+	After  uint64               `json:"after,omitempty"` // nothing is known up to this sequence
 }
 
 // Node returns the name of the node that wrote the page. It is empty for the zero page.
@@ -71,13 +71,13 @@ func (p Page) follows(seq, previous uint64) bool {
 
 func subjectOf(queue domain.QueueID) string { return schema.JournalPrefix + schema.QueueToken(queue) }
 
-// LineName is the key under which pages store a group's state for one kind of message.
-func LineName(id domain.GroupID, kind domain.Kind) string {
+// StateName is the key under which pages store a group's state for one kind of message.
+func StateName(id domain.GroupID, kind domain.Kind) string {
 	return fmt.Sprintf("%s.%d", schema.GroupToken(id), kind)
 }
 
-// ParseLineName reverses LineName.
-func ParseLineName(name string) (domain.GroupID, domain.Kind, error) {
+// ParseStateName reverses StateName.
+func ParseStateName(name string) (domain.GroupID, domain.Kind, error) {
 	key, kind, _ := strings.Cut(name, ".")
 	if len(key) == 32 && len(kind) == 1 {
 		id, err := domain.ParseGroupID("g-" + schema.Hyphenate(key))
@@ -90,25 +90,25 @@ func ParseLineName(name string) (domain.GroupID, domain.Kind, error) {
 func splitPages(lines map[string][]groupstate.Op, header Page) []Page {
 	pages, size := []Page{header}, 0
 	add := func(name string, o groupstate.Op) {
-		n := 200 + 24*(len(o.Seqs)+len(o.Keys)+2*len(o.Runs)+2*len(o.Longer))
+		n := 200 + 24*(len(o.Seqs)+len(o.Keys)+2*len(o.Ranges)+2*len(o.Longer))
 		if o.Reason != "" {
 			n += len(jsclient.JSON(o.Reason))
 		}
 		if size += n; size > maxPage {
 			header.Part++
-			header.Extent.Copies = nil
+			header.RetainedRange.Copies = nil
 			pages, size = append(pages, header), n
 		}
 		p := &pages[len(pages)-1]
-		if p.Lines == nil {
-			p.Lines = make(map[string][]groupstate.Op)
+		if p.States == nil {
+			p.States = make(map[string][]groupstate.Op)
 		}
-		p.Lines[name] = append(p.Lines[name], o)
+		p.States[name] = append(p.States[name], o)
 	}
 	for name, ops := range lines {
 		for _, o := range ops {
-			for ; len(o.Runs) > maxRuns; o.Runs = o.Runs[maxRuns:] {
-				add(name, groupstate.Op{Do: o.Do, Runs: o.Runs[:maxRuns]})
+			for ; len(o.Ranges) > maxRuns; o.Ranges = o.Ranges[maxRuns:] {
+				add(name, groupstate.Op{Do: o.Do, Ranges: o.Ranges[:maxRuns]})
 			}
 			add(name, o)
 		}

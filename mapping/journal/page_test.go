@@ -17,7 +17,7 @@ func TestLargestStateFitsIntoOneAtomicBatch(t *testing.T) {
 	reason := strings.Repeat("x", domain.MaxReason)
 	for i := range uint64(groupstate.MaxKnown) {
 		seq := 1e10 + 2*i
-		ops[0].Runs = append(ops[0].Runs, groupstate.Run{seq, seq})
+		ops[0].Ranges = append(ops[0].Ranges, groupstate.Run{seq, seq})
 		ops = append(ops, groupstate.Op{Do: "past", Seqs: []uint64{seq + 1}, Count: 1, Reason: reason})
 	}
 	pages := splitPages(map[string][]groupstate.Op{"a": ops}, Page{})
@@ -26,12 +26,12 @@ func TestLargestStateFitsIntoOneAtomicBatch(t *testing.T) {
 		if size := len(jsclient.JSON(p)); size > schema.FormerMaxStored {
 			t.Errorf("page %d has %d bytes", p.Part, size)
 		}
-		for _, o := range p.Lines["a"] {
-			runs = append(runs, o.Runs...)
+		for _, o := range p.States["a"] {
+			runs = append(runs, o.Ranges...)
 		}
 	}
-	if len(pages) > maxPages || !slices.Equal(runs, ops[0].Runs) {
-		t.Errorf("%d pages have %d runs of %d", len(pages), len(runs), len(ops[0].Runs))
+	if len(pages) > maxPages || !slices.Equal(runs, ops[0].Ranges) {
+		t.Errorf("%d pages have %d runs of %d", len(pages), len(runs), len(ops[0].Ranges))
 	}
 }
 

@@ -74,7 +74,7 @@ type reader struct {
 }
 
 func newReader(p *store.Project, queue domain.QueueID, snapshot, end uint64) *reader {
-	return &reader{source: p, onCorrupt: p.Host.Damaged, subject: subjectOf(queue), end: end, next: max(snapshot, 1)}
+	return &reader{source: p, onCorrupt: p.Host.OnCorruption, subject: subjectOf(queue), end: end, next: max(snapshot, 1)}
 }
 
 // readAll reads from the nearest replica, and from the leader where that lacks a page. It returns ErrFenced if it finds a

@@ -63,8 +63,8 @@ func (w *Writer) ID() string { return w.id }
 // that is not the last page any more.
 func (w *Writer) Claim(ctx context.Context, last Page, seq uint64) error {
 	w.last, w.snapshot, w.claimed = seq, last.snapshotSeq(seq), time.Now()
-	last.Extent.Copies = nil
-	return w.put(ctx, []Page{{Pending: last.Pending, Extent: last.Extent}}, false)
+	last.RetainedRange.Copies = nil
+	return w.put(ctx, []Page{{Pending: last.Pending, RetainedRange: last.RetainedRange}}, false)
 }
 
 // TakeOver returns all pages since the latest snapshot. It must follow Claim, because the previous coordinator can write
@@ -89,7 +89,7 @@ func (w *Writer) awaitPages(ctx context.Context) ([]Page, error) {
 			return pages, err
 		}
 		if time.Now().After(end) {
-			w.project.Host.Damaged()
+			w.project.Host.OnCorruption()
 			return nil, errcode.Wrap(errcode.Unavailable, err)
 		}
 		if !jsclient.Sleep(ctx, jsclient.FirstPause) {
@@ -164,7 +164,7 @@ func (w *Writer) put(ctx context.Context, pages []Page, snapshot bool) error {
 // same previous sequence, so nothing is stored twice.
 func (w *Writer) store(ctx context.Context, all []*nats.Msg) (uint64, error) {
 	c := w.project.Calls.Expect()
-	defer c.Forget()
+	defer c.Cancel()
 	for backoff := jsclient.NewBackoff(jsclient.FirstPause/4, 2*jsclient.FirstPause); ; { // retries add load to slow storage
 		ack, err := w.publish(ctx, c, all)
 		switch {
@@ -209,7 +209,7 @@ func (w *Writer) publish(ctx context.Context, c *jsclient.Call, all []*nats.Msg)
 		}
 		return ack, err
 	}
-	err = w.project.Paces.Writes.Hold(ctx, func(ctx context.Context) error {
+	err = w.project.RTTEstimators.Writes.RetryDuringElection(ctx, func(ctx context.Context) error {
 		if err := c.Put(all[0]); err != nil {
 			return err
 		}

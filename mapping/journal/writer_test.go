@@ -43,14 +43,14 @@ func TestPagesKeepTheirReleasedFormat(t *testing.T) {
 	}
 	w := claim(t, p, "node1", "a")
 	record("first claim", nil)
-	extent := Extent{Removed: 9, Count: 2, First: 3, Epoch: "e", Copies: groupstate.Runs{{3, 4}}}
+	retained := RetainedRange{Removed: 9, Count: 2, First: 3, Epoch: "e", Copies: groupstate.SeqRanges{{3, 4}}}
 	ops := map[string][]groupstate.Op{
-		LineName(group, domain.Live):     {{Do: "lease", Batch: 7, Seqs: []uint64{10, 11}, At: 1000, Until: 2000}, groupstate.Failures(12, 2, 500, "failed")},
-		LineName(group, domain.Redriven): {{Do: "finish", Runs: groupstate.Runs{{1, 5}}}},
+		StateName(group, domain.Live):     {{Do: "lease", Batch: 7, Seqs: []uint64{10, 11}, At: 1000, Until: 2000}, groupstate.Failures(12, 2, 500, "failed")},
+		StateName(group, domain.Redriven): {{Do: "finish", Ranges: groupstate.SeqRanges{{1, 5}}}},
 	}
-	record("changes", w.Write(ctx, ops, Page{Pending: true, Extent: extent, LastKey: &KeyRuns{Key: 5, Runs: groupstate.Runs{{2, 300}}, After: 1}}))
+	record("changes", w.Write(ctx, ops, Page{Pending: true, RetainedRange: retained, LastKey: &KeyRuns{Key: 5, Ranges: groupstate.SeqRanges{{2, 300}}, After: 1}}))
 	large := groupstate.Op{Do: "past", Reason: strings.Repeat("x", maxPage/2)}
-	record("snapshot", w.Write(ctx, map[string][]groupstate.Op{LineName(group, domain.Dead): {large, large}}, Page{Snapshot: true, Pending: true, Extent: extent}))
+	record("snapshot", w.Write(ctx, map[string][]groupstate.Op{StateName(group, domain.Dead): {large, large}}, Page{Snapshot: true, Pending: true, RetainedRange: retained}))
 	w = claim(t, p, "node2", "b")
 	record("second claim", nil)
 	record("last page", w.Write(ctx, nil, Page{Ended: true}))

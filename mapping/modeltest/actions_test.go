@@ -43,9 +43,9 @@ func drawLabels(t *rapid.T, n int) []string {
 	if rapid.Bool().Draw(t, "bare") {
 		return nil
 	}
-	labels := rapid.SliceOfNDistinct(rapid.SampledFrom([]string{"a", "b", "c", "d"}), 1, n, rapid.ID[string]).Draw(t, "labels")
-	slices.Sort(labels)
-	return labels
+	tags := rapid.SliceOfNDistinct(rapid.SampledFrom([]string{"a", "b", "c", "d"}), 1, n, rapid.ID[string]).Draw(t, "labels")
+	slices.Sort(tags)
+	return tags
 }
 
 func (w *world) send(t *rapid.T) {
@@ -63,7 +63,7 @@ func (w *world) compose(t *rapid.T, n int) []*refMessage {
 	ms := make([]*refMessage, n)
 	for i := range ms {
 		w.serial++
-		ms[i] = &refMessage{body: fmt.Sprintf("m%d", w.serial), labels: drawLabels(t, domain.MaxLabels)}
+		ms[i] = &refMessage{body: fmt.Sprintf("m%d", w.serial), labels: drawLabels(t, domain.MaxMessageTags)}
 		if keyed {
 			ms[i].key = rapid.SampledFrom([]string{"", "here", "there"}).Draw(t, "group_key")
 		}
@@ -101,7 +101,7 @@ func (w *world) put(t *rapid.T, q *refQueue, key string, ms []*refMessage) {
 	req := domain.Send{Key: key}
 	var words []string
 	for _, m := range ms {
-		req.Messages = append(req.Messages, domain.Message{Payload: payloadOf(m), Labels: m.labels, Delay: m.delay, GroupKey: m.key})
+		req.Messages = append(req.Messages, domain.Message{Payload: payloadOf(m), MessageTags: m.labels, Delay: m.delay, GroupKey: m.key})
 		words = append(words, fmt.Sprint(m.body, m.labels, m.delay, m.key))
 	}
 	from := time.Now()
@@ -132,11 +132,11 @@ func (w *world) put(t *rapid.T, q *refQueue, key string, ms []*refMessage) {
 
 func (w *world) consume(t *rapid.T) {
 	g := w.group(t)
-	labels, match := g.labels, g.match
+	tags, match := g.labels, g.match
 	if !g.used && rapid.IntRange(0, 2).Draw(t, "filter") == 0 || rapid.IntRange(0, 19).Draw(t, "others") == 0 {
-		labels, match = drawLabels(t, 2), rapid.SampledFrom([]domain.Match{domain.AnyLabel, domain.AllLabels}).Draw(t, "match")
+		tags, match = drawLabels(t, 2), rapid.SampledFrom([]domain.Match{domain.AnyTag, domain.AllTags}).Draw(t, "match")
 	}
-	w.take(t, g, domain.Live, labels, match, false)
+	w.take(t, g, domain.Live, tags, match, false)
 }
 
 func (w *world) consumeDead(t *rapid.T) {
@@ -158,16 +158,16 @@ func (w *world) giveBack(t *rapid.T) {
 	w.take(t, g, domain.Live, g.labels, g.match, true)
 }
 
-func (w *world) take(t *rapid.T, g *refGroup, kind domain.Kind, labels []string, match domain.Match, back bool) {
+func (w *world) take(t *rapid.T, g *refGroup, kind domain.Kind, tags []string, match domain.Match, back bool) {
 	b, i := w.node(t)
 	req := domain.Receive{
-		Kind: kind, Max: rapid.IntRange(1, domain.MaxBatch).Draw(t, "max"), Labels: labels, Match: match,
+		Kind: kind, Max: rapid.IntRange(1, domain.MaxBatch).Draw(t, "max"), MessageTags: tags, Match: match,
 		AckWait: rapid.SampledFrom([]time.Duration{1500 * time.Millisecond, 2 * time.Second, 30 * time.Second, 30 * time.Second, 2 * time.Minute}).Draw(t, "ack_wait"),
 	}
 	patient := rapid.IntRange(0, 4).Draw(t, "patient") > 0
-	if kind == domain.Live && g.lock(labels, match) {
+	if kind == domain.Live && g.lock(tags, match) {
 		_, err := b.Receive(w.ctx, g.Ref, req)
-		w.note("node %d: consume %s with other labels %v %v -> %v", i, g, labels, match, err)
+		w.note("node %d: consume %s with other labels %v %v -> %v", i, g, tags, match, err)
 		if got := w.codeOf(err); got != errcode.ConsumeFailed {
 			w.deviate("consume with other labels: %q, want %q", got, errcode.ConsumeFailed)
 		}
@@ -178,8 +178,8 @@ func (w *world) take(t *rapid.T, g *refGroup, kind domain.Kind, labels []string,
 
 // receive consumes; a patient call asks again for what must come, until it does.
 func (w *world) receive(g *refGroup, i int, req domain.Receive, patient, back bool) []*delivery {
-	begun := time.Now()
-	must := patient && g.pending(req.Kind, begun)
+	started := time.Now()
+	must := patient && g.pending(req.Kind, started)
 	req.Wait = 60 * time.Millisecond
 	if must {
 		req.Wait = onePoll
@@ -208,7 +208,7 @@ func (w *world) receive(g *refGroup, i int, req domain.Receive, patient, back bo
 		if !must || len(bodies) > 0 {
 			break
 		}
-		if time.Since(begun) > w.long {
+		if time.Since(started) > w.long {
 			w.deviate("consume %s kind %d: nothing came within %v", g, req.Kind, w.long)
 			return nil
 		}
@@ -237,8 +237,8 @@ func (w *world) receive(g *refGroup, i int, req domain.Receive, patient, back bo
 }
 
 // batches are the handles of the group that were handed out in one call, newest first.
-func (w *world) batches(g *refGroup, most int) (bs [][]*delivery) {
-	for i := len(w.handed) - 1; i >= 0 && len(bs) < most; {
+func (w *world) batches(g *refGroup, limit int) (bs [][]*delivery) {
+	for i := len(w.handed) - 1; i >= 0 && len(bs) < limit; {
 		j := i
 		for j > 0 && w.handed[j-1].batch == w.handed[i].batch {
 			j--
@@ -395,14 +395,14 @@ func (w *world) acknowledgeEach(g *refGroup, i int, kind domain.Kind, items []it
 	}
 	acks, told := acksOf(items)
 	from := time.Now()
-	refused, err := w.nodes[i].AcknowledgeEach(w.ctx, g.Ref, kind, acks)
-	w.note("node %d: ack each %s kind %d [%s] took %v -> %v %v", i, g, kind, told, time.Since(from).Round(time.Millisecond), refused, err)
+	rejected, err := w.nodes[i].AcknowledgeEach(w.ctx, g.Ref, kind, acks)
+	w.note("node %d: ack each %s kind %d [%s] took %v -> %v %v", i, g, kind, told, time.Since(from).Round(time.Millisecond), rejected, err)
 	if w.codeOf(err) != "" {
 		w.deviate("acknowledge each: %v", err)
 		return
 	}
-	codes := make([]errcode.Code, len(refused))
-	for j, err := range refused {
+	codes := make([]errcode.Code, len(rejected))
+	for j, err := range rejected {
 		codes[j] = w.codeOf(err)
 	}
 	if err := g.acknowledgedEach(kind, items, from, time.Now(), codes); err != nil {
@@ -458,10 +458,10 @@ func (w *world) differs(i int, q *refQueue) string {
 		return fmt.Sprintf("groups of %s: %d, want %d: %v", q.Name, len(groups), len(q.groups), err)
 	}
 	for j, g := range q.groups {
-		least, most := g.bounds(from)
+		least, limit := g.bounds(from)
 		_, mostNow := g.bounds(time.Now())
 		least.Available = min(least.Available, mostNow.Available)
-		if c := groups[j].Counters; groups[j].Ref != g.Ref || !within(c, least, widest(most, mostNow)) {
+		if c := groups[j].Counters; groups[j].Ref != g.Ref || !within(c, least, widest(limit, mostNow)) {
 			return fmt.Sprintf("counters of %s:\n got %+v\nfrom %+v\n to  %+v", g, c, least, mostNow)
 		}
 	}

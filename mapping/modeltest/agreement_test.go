@@ -178,20 +178,20 @@ func (s *service) checkMetrics() {
 	})
 }
 
-func (s *service) gauges(sampler *mapping.Broker) map[domain.GroupID]domain.GroupFigures {
-	var streams []mapping.LogFigures
+func (s *service) gauges(sampler *mapping.Broker) map[domain.GroupID]domain.GroupStats {
+	var streams []mapping.StreamStats
 	for _, r := range s.streams() {
-		streams = append(streams, mapping.LogFigures{
+		streams = append(streams, mapping.StreamStats{
 			Project: s.base.project.ID, Name: r.Stream, Led: true, Messages: r.Messages, Bytes: r.Bytes, First: r.First, Last: r.Last,
 			FirstAt: time.Unix(0, r.FirstAt).UnixMilli(), LastAt: time.Unix(0, r.LastAt).UnixMilli(),
 		})
 	}
 	for _, b := range s.base.nodes {
-		streams = b.TellGroups(streams)
+		streams = b.NotifyGroups(streams)
 	}
-	queues, err := sampler.Figures(s.t.Context(), s.base.project.ID, streams)
+	queues, err := sampler.Stats(s.t.Context(), s.base.project.ID, streams)
 	s.must(err)
-	gauges := make(map[domain.GroupID]domain.GroupFigures)
+	gauges := make(map[domain.GroupID]domain.GroupStats)
 	for _, q := range queues {
 		for _, g := range q.Groups {
 			gauges[g.ID] = g

@@ -42,7 +42,7 @@ func (s *service) crashStorage() {
 	for i := range nodeCount {
 		s.stopNode(i)
 	}
-	for i := range cluster.Members() {
+	for i := range cluster.Servers() {
 		cluster.Kill(i)
 		cluster.Restart(s.t, i)
 	}

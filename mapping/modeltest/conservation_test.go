@@ -154,9 +154,9 @@ func (s *service) visit(fate int) {
 	if fate == 0 {
 		group.Routing.Filter = "has(attributes.other)"
 	}
-	made, err := s.base.nodes[c.node].CreateGroupsAt(s.t.Context(), q.ref, []domain.NewGroup{group})
+	created, err := s.base.nodes[c.node].CreateGroupsAt(s.t.Context(), q.ref, []domain.NewGroup{group})
 	s.must(err)
-	g := &apiGroup{q: q, id: made[0].Ref.Group}
+	g := &apiGroup{q: q, id: created[0].Ref.Group}
 	check := func(before func()) {
 		s.eventually(conservation, func() string {
 			before()
@@ -169,9 +169,9 @@ func (s *service) visit(fate int) {
 	outcome, poll := domain.OutcomeSkipped, func() {}
 	switch fate {
 	case 0, 1:
-		req := domain.Receive{Kind: domain.Live, Max: 1, AckWait: domain.MaxHold, Labels: [][]string{nil, {"other"}}[fate]}
+		req := domain.Receive{Kind: domain.Live, Max: 1, AckWait: domain.MaxHold, MessageTags: [][]string{nil, {"other"}}[fate]}
 		outcome, poll = domain.OutcomeFiltered, func() {
-			got, err := s.base.nodes[c.node].Receive(s.t.Context(), made[0].Ref, req)
+			got, err := s.base.nodes[c.node].Receive(s.t.Context(), created[0].Ref, req)
 			if s.must(err); len(got.Deliveries) > 0 {
 				s.violated(safety, "a group received a message that it filters out")
 			}
@@ -189,5 +189,5 @@ func (s *service) visit(fate int) {
 		s.restartNodes()
 		check(func() {})
 	}
-	s.must(s.base.nodes[c.node].DeleteGroup(s.t.Context(), made[0].Ref))
+	s.must(s.base.nodes[c.node].DeleteGroup(s.t.Context(), created[0].Ref))
 }

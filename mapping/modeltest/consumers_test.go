@@ -19,15 +19,15 @@ type received struct {
 }
 
 // poll requests messages. A wait of 0 seconds is a short poll, which only SQS has.
-func (c client) poll(g *apiGroup, most, wait int) response {
+func (c client) poll(g *apiGroup, limit, wait int) response {
 	if c.via == viaSQS {
 		return c.sqs("ReceiveMessage", g.q, object{
-			"MaxNumberOfMessages": most, "WaitTimeSeconds": wait, "VisibilityTimeout": leaseSeconds,
+			"MaxNumberOfMessages": limit, "WaitTimeSeconds": wait, "VisibilityTimeout": leaseSeconds,
 			"MessageSystemAttributeNames": []string{"All"}, "MessageAttributeNames": []string{"All"},
 		})
 	}
-	query := fmt.Sprintf("?include=meta&max_msgs=%d&time_wait=%d&ack_wait=%d", most, max(wait, 1), leaseSeconds)
-	return c.rest(http.MethodGet, g.path()+messagesPath(most)+query, nil)
+	query := fmt.Sprintf("?include=meta&max_msgs=%d&time_wait=%d&ack_wait=%d", limit, max(wait, 1), leaseSeconds)
+	return c.rest(http.MethodGet, g.path()+messagesPath(limit)+query, nil)
 }
 
 func (c client) deliveries(r response) []received {
@@ -85,28 +85,28 @@ func (r response) restDeliveries() (all []received) {
 }
 
 // receive polls once if nothing is deliverable, and otherwise until it gets a batch.
-func (s *service) receive(g *apiGroup, most int) []*entry {
+func (s *service) receive(g *apiGroup, limit int) []*entry {
 	c, wait, deliverable := s.clientFor(g), s.rng.IntN(2), g.deliverable()
-	if most > domain.MaxBatch {
+	if limit > domain.MaxBatch {
 		c.via = viaREST
 	}
 	if len(deliverable) == 0 && g.sqs {
-		c.via, wait, most = viaSQS, 0, min(most, domain.MaxBatch)
+		c.via, wait, limit = viaSQS, 0, min(limit, domain.MaxBatch)
 	}
 	var got []received
 	s.eventually(progress, func() string {
-		if got = c.deliveries(c.poll(g, most, wait)); len(got) == 0 && len(deliverable) > 0 {
+		if got = c.deliveries(c.poll(g, limit, wait)); len(got) == 0 && len(deliverable) > 0 {
 			return fmt.Sprintf("%v: polls of %v (wait %d) are empty although %v are deliverable", c, g, wait, deliverable)
 		}
 		return ""
 	})
-	return s.checkBatch(c, g, most, deliverable, got)
+	return s.checkBatch(c, g, limit, deliverable, got)
 }
 
 // checkBatch checks the result of a poll against the messages that were deliverable, and records its leases.
-func (s *service) checkBatch(c client, g *apiGroup, most int, deliverable []*entry, got []received) (batch []*entry) {
-	if len(got) > most {
-		s.violated(safety, "%v: %d messages in a batch of at most %d", g, len(got), most)
+func (s *service) checkBatch(c client, g *apiGroup, limit int, deliverable []*entry, got []received) (batch []*entry) {
+	if len(got) > limit {
+		s.violated(safety, "%v: %d messages in a batch of at most %d", g, len(got), limit)
 	}
 	for _, d := range got {
 		e, err := g.lease(d, batch)
@@ -116,7 +116,7 @@ func (s *service) checkBatch(c client, g *apiGroup, most int, deliverable []*ent
 		s.checkDelivery(c, e, d)
 		batch = append(batch, e)
 	}
-	s.operation("%v: receive %d from %v -> %v", c, most, g, batch)
+	s.operation("%v: receive %d from %v -> %v", c, limit, g, batch)
 	s.checkProgress(g, deliverable, batch)
 	for _, e := range batch {
 		e.deliveries++
@@ -126,8 +126,8 @@ func (s *service) checkBatch(c client, g *apiGroup, most int, deliverable []*ent
 }
 
 // consume receives a batch and treats each message as its behaviour says. The two steps may use different APIs.
-func (s *service) consume(g *apiGroup, most int) {
-	batch := s.receive(g, most)
+func (s *service) consume(g *apiGroup, limit int) {
+	batch := s.receive(g, limit)
 	finished := slices.DeleteFunc(slices.Clone(batch), func(e *entry) bool { return e.behaviour == slow })
 	c := s.clientFor(g)
 	switch {
@@ -247,9 +247,9 @@ func (s *service) fixConsumers(g *apiGroup) {
 }
 
 // consumeGood consumes until only failing messages are deliverable.
-func (s *service) consumeGood(g *apiGroup, most int) {
+func (s *service) consumeGood(g *apiGroup, limit int) {
 	for slices.ContainsFunc(g.deliverable(), func(e *entry) bool { return !e.fails() }) {
-		s.consume(g, most)
+		s.consume(g, limit)
 	}
 }
 

@@ -143,14 +143,14 @@ func (p *pacing) inFlight() (n int) {
 
 // poll checks a batch against the policy. With a visibility other than leaseSeconds, it lets the batch time out.
 func (p *pacing) poll(c client, wait, visibility int) int {
-	most, began := 1+p.rng.IntN(domain.MaxBatch), time.Now()
+	limit, began := 1+p.rng.IntN(domain.MaxBatch), time.Now()
 	var got []received
 	if visibility == leaseSeconds {
-		got = c.deliveries(c.poll(p.g, most, wait))
+		got = c.deliveries(c.poll(p.g, limit, wait))
 	} else {
-		got = c.deliveries(c.sqs("ReceiveMessage", p.g.q, object{"MaxNumberOfMessages": most, "VisibilityTimeout": visibility}))
+		got = c.deliveries(c.sqs("ReceiveMessage", p.g.q, object{"MaxNumberOfMessages": limit, "VisibilityTimeout": visibility}))
 	}
-	p.operation("%v polls for %d with a visibility of %d s, and receives %d", c, most, visibility, len(got))
+	p.operation("%v polls for %d with a visibility of %d s, and receives %d", c, limit, visibility, len(got))
 	p.refill(began)
 	p.tokens -= float64(len(got))
 	switch {

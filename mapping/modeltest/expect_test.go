@@ -81,60 +81,60 @@ func (g *refGroup) dying(m *refMessage, by time.Time) bool {
 }
 
 // bounds are the least and the largest that the counters may be.
-func (g *refGroup) bounds(now time.Time) (least, most domain.Counters) {
+func (g *refGroup) bounds(now time.Time) (least, limit domain.Counters) {
 	for _, m := range g.q.messages {
 		if !now.Before(m.until) {
 			least.Produced++
 		}
 		if !now.Before(m.from) {
-			most.Produced++
+			limit.Produced++
 		}
 		if !g.wants(m) {
 			continue
 		}
 		s := g.at(m)
 		if s.phase == settled || s.phase == dead {
-			least.Consumed, most.Consumed = least.Consumed+1, most.Consumed+1
+			least.Consumed, limit.Consumed = least.Consumed+1, limit.Consumed+1
 		}
 		if s.phase == dead {
-			least.DeadProduced, most.DeadProduced = least.DeadProduced+1, most.DeadProduced+1
+			least.DeadProduced, limit.DeadProduced = least.DeadProduced+1, limit.DeadProduced+1
 			if !s.deadDone {
-				least.DeadAvailable, most.DeadAvailable = least.DeadAvailable+1, most.DeadAvailable+1
+				least.DeadAvailable, limit.DeadAvailable = least.DeadAvailable+1, limit.DeadAvailable+1
 			}
 		}
 		if (s.phase == leased && !now.Before(s.d.lo) || s.phase == free) && g.dies(s.fmax+1) {
-			most.Consumed, most.DeadProduced, most.DeadAvailable = most.Consumed+1, most.DeadProduced+1, most.DeadAvailable+1
+			limit.Consumed, limit.DeadProduced, limit.DeadAvailable = limit.Consumed+1, limit.DeadProduced+1, limit.DeadAvailable+1
 		}
 		if s.phase == leased && now.Before(s.d.lo) {
 			least.OutstandingNow++
 		}
 		if s.phase != settled && s.phase != dead {
-			most.OutstandingNow++
+			limit.OutstandingNow++
 		}
 		if s.phase != settled && s.phase != dead && !now.Before(m.from) {
-			most.Available++
+			limit.Available++
 			if !now.Before(m.until) && !(s.phase == leased && !now.Before(s.d.lo) && g.dies(s.fmax+1)) && !(s.phase == free && g.dies(s.fmax)) {
 				least.Available++
 			}
 		}
 	}
 	if g.r.wrong == "takes settled for waiting" {
-		least.Available, most.Available = least.Available+most.Consumed, most.Available+most.Consumed
+		least.Available, limit.Available = least.Available+limit.Consumed, limit.Available+limit.Consumed
 	}
 	if g.r.wrong == "forgets dead letters" {
-		least.DeadProduced, most.DeadProduced = least.DeadAvailable, most.DeadAvailable
+		least.DeadProduced, limit.DeadProduced = least.DeadAvailable, limit.DeadAvailable
 	}
-	return least, most
+	return least, limit
 }
 
-func within(c, least, most domain.Counters) bool {
+func within(c, least, limit domain.Counters) bool {
 	in := func(n, low, high int64) bool { return low <= n && n <= high }
-	return in(c.Produced, least.Produced, most.Produced) &&
-		in(c.Consumed, least.Consumed, most.Consumed) &&
-		in(c.Available, least.Available, most.Available) &&
-		in(c.DeadProduced, least.DeadProduced, most.DeadProduced) &&
-		in(c.DeadAvailable, least.DeadAvailable, most.DeadAvailable) &&
-		in(c.OutstandingNow, least.OutstandingNow, most.OutstandingNow)
+	return in(c.Produced, least.Produced, limit.Produced) &&
+		in(c.Consumed, least.Consumed, limit.Consumed) &&
+		in(c.Available, least.Available, limit.Available) &&
+		in(c.DeadProduced, least.DeadProduced, limit.DeadProduced) &&
+		in(c.DeadAvailable, least.DeadAvailable, limit.DeadAvailable) &&
+		in(c.OutstandingNow, least.OutstandingNow, limit.OutstandingNow)
 }
 
 // shaken loosens what is known when a member goes down: a delivery on its way may be

@@ -175,11 +175,11 @@ func TestNoMessageIsLostWhenTheNodeOfARedriveDies(t *testing.T) {
 }
 
 // once checks that all messages came, each at least once and at most most times.
-func (s shop) once(got map[string]int, messages, most int) {
+func (s shop) once(got map[string]int, messages, limit int) {
 	s.t.Helper()
 	var wrong []string
 	for i := range messages {
-		if n := got[fmt.Sprintf("m%d", i)]; n < 1 || n > most {
+		if n := got[fmt.Sprintf("m%d", i)]; n < 1 || n > limit {
 			wrong = append(wrong, fmt.Sprintf("m%d came %d times", i, n))
 		}
 	}

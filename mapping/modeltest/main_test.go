@@ -95,14 +95,14 @@ func (w *world) newBroker(member int) (*mapping.Broker, error) {
 		return nil, err
 	}
 	return mapping.New(mapping.Options{
-		Between:             between,
+		PeerConn:            between,
 		Tenants:             tenants{cluster.AccountsVia(member), w},
 		SealingKeys:         []seal.Key{{ID: 1, Secret: [32]byte{1, 2, 3}}},
 		Nodes:               len(w.nodes),
 		Node:                strconv.Itoa(member),
-		Rest:                w.askRest,
-		Fronts:              firstSequences,
-		MadeAsleep:          func() bool { return true },
+		CheckIdle:           w.askRest,
+		ReplicaFirstSeqs:    firstSequences,
+		CreatesHibernated:   func() bool { return true },
 		CompileSubscription: compileRaw,
 		Log:                 slog.New(slog.NewTextHandler(logLine{w, member}, nil)),
 	})
@@ -113,7 +113,7 @@ func firstSequences(_ context.Context, queue domain.QueueRef) (firsts []uint64, 
 	replicas, err := cluster.Replicas(queue.Project)
 	for _, r := range replicas {
 		switch {
-		case mapping.QueueOfLog(r.Stream) != queue.Queue:
+		case mapping.QueueOfStream(r.Stream) != queue.Queue:
 		case r.Messages == 0:
 			firsts = append(firsts, 0)
 		default:

@@ -204,7 +204,7 @@ func (s *service) expire(whileEmpty func()) {
 func (s *service) replicas(q *apiQueue) []engine.Replica {
 	all, err := cluster.Replicas(s.base.project.ID)
 	s.must(err)
-	return slices.DeleteFunc(all, func(r engine.Replica) bool { return mapping.QueueOfLog(r.Stream) != q.ref.Queue })
+	return slices.DeleteFunc(all, func(r engine.Replica) bool { return mapping.QueueOfStream(r.Stream) != q.ref.Queue })
 }
 
 // hibernate tries to hibernate a queue, and reports whether it did. Reading its attributes must not resume it. As no idle time
@@ -212,14 +212,14 @@ func (s *service) replicas(q *apiQueue) []engine.Replica {
 func (s *service) hibernate(q *apiQueue) bool {
 	b := s.base.nodes[s.rng.IntN(nodeCount)]
 	try := func() bool {
-		asleep, err := b.Sleep(s.t.Context(), q.ref, 0)
+		hibernated, err := b.Hibernate(s.t.Context(), q.ref, 0)
 		s.must(err)
-		return asleep
+		return hibernated
 	}
-	asleep := try()
-	s.operation("hibernate %s -> %t", q.name, asleep)
+	hibernated := try()
+	s.operation("hibernate %s -> %t", q.name, hibernated)
 	s.restartProgress()
-	if asleep {
+	if hibernated {
 		s.eventually(bounded, func() string {
 			if try() {
 				s.checkCounts(q)
@@ -227,28 +227,28 @@ func (s *service) hibernate(q *apiQueue) bool {
 			return mismatch("the number of replicas of a hibernating queue", len(s.replicas(q)), 0)
 		})
 	}
-	return asleep
+	return hibernated
 }
 
 // pollThroughHibernation hibernates the empty work queue under a waiting poll, and then sends a message, which must end that poll.
 func (s *service) pollThroughHibernation() {
 	const wait = 20 * time.Second
 	g, polled := s.work.groups[0], make(chan response, 1)
-	c, begun := s.clientFor(g), time.Time{}
+	c, started := s.clientFor(g), time.Time{}
 	s.expire(func() { // with a longer retention, the deduplication window would keep the queue active
 		if len(g.unsettled) == 0 && !slices.ContainsFunc(s.work.groups, (*apiGroup).mayHoldLease) {
-			begun = time.Now()
+			started = time.Now()
 			go func() { polled <- c.poll(g, 1, int(wait/time.Second)) }()
 			s.eventually(bounded, func() string { return mismatch("hibernation under a poll", s.hibernate(s.work), true) })
 		}
 	})
-	if begun.IsZero() {
+	if started.IsZero() {
 		return
 	}
 	s.send(s.message(good, "a", 0))
-	early := time.Since(begun) < wait/2
+	early := time.Since(started) < wait/2
 	got := c.deliveries(<-polled)
-	if early && time.Since(begun) >= wait {
+	if early && time.Since(started) >= wait {
 		s.violated(progress, "%v: lost wake-up: a poll of %v waited until its end", c, g)
 	}
 	if len(got) > 0 {

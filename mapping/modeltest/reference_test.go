@@ -156,7 +156,7 @@ func (g *refGroup) wants(m *refMessage) bool {
 			n++
 		}
 	}
-	return n == len(g.labels) || g.match == domain.AnyLabel && n > 0
+	return n == len(g.labels) || g.match == domain.AnyTag && n > 0
 }
 
 // meant are the messages of the queue that the group gets.
@@ -205,12 +205,12 @@ func (q *refQueue) sent(r *reference, key string, ms []*refMessage, ids []domain
 
 // lock takes the labels of the first consume, or of the first after a move. It reports whether a consume with them
 // is refused.
-func (g *refGroup) lock(labels []string, match domain.Match) (refused bool) {
+func (g *refGroup) lock(tags []string, match domain.Match) (rejected bool) {
 	if !g.used {
-		g.used, g.labels, g.match = true, labels, match
+		g.used, g.labels, g.match = true, tags, match
 		return false
 	}
-	return !slices.Equal(g.labels, labels) || len(labels) > 1 && g.match != match
+	return !slices.Equal(g.labels, tags) || len(tags) > 1 && g.match != match
 }
 
 // delivered takes the outcome of a consume call.

@@ -39,9 +39,9 @@ func TestAPIModelScenarios(t *testing.T) {
 }
 
 // consumeOnce consumes one batch in each group of the work queue.
-func (s *service) consumeOnce(most int) {
+func (s *service) consumeOnce(limit int) {
 	for _, g := range s.work.groups {
-		s.consume(g, most)
+		s.consume(g, limit)
 	}
 }
 

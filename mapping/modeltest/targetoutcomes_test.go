@@ -105,7 +105,7 @@ func (f *fanOut) expireTopic() {
 		return mismatch("presence of expired messages", stored || q.Messages > 0, false)
 	})
 	if f.oneIn(2) {
-		_, err := f.broker().Sleep(f.base.ctx, f.topic, 0)
+		_, err := f.broker().Hibernate(f.base.ctx, f.topic, 0)
 		f.must(err)
 	}
 	retain(24 * time.Hour)

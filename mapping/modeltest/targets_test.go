@@ -49,15 +49,15 @@ func (f *fanOut) broker() *mapping.Broker { return f.base.nodes[f.rng.IntN(nodeC
 
 func (f *fanOut) create(q domain.NewQueue) domain.QueueRef {
 	q.Mode, q.Keep = f.mode, domain.KeepUnread
-	made, err := f.broker().CreateQueue(f.base.ctx, f.base.project.ID, q)
+	created, err := f.broker().CreateQueue(f.base.ctx, f.base.project.ID, q)
 	f.must(err)
-	return made.Ref
+	return created.Ref
 }
 
 func (f *fanOut) addGroup(queue domain.QueueRef, r domain.Routing) domain.GroupRef {
-	made, err := f.broker().CreateGroupsAt(f.base.ctx, queue, []domain.NewGroup{{Name: f.unique("g"), Routing: r}})
+	created, err := f.broker().CreateGroupsAt(f.base.ctx, queue, []domain.NewGroup{{Name: f.unique("g"), Routing: r}})
 	f.must(err)
-	return made[0].Ref
+	return created[0].Ref
 }
 
 func (f *fanOut) publish(n int) {

@@ -23,7 +23,7 @@ func (w *world) createQueue(t *rapid.T) {
 		MaxConsumeCount: rapid.IntRange(0, 3).Draw(t, "max_consume_count"),
 	}
 	b, i := w.node(t)
-	made, err := b.CreateQueue(w.ctx, w.project.ID, q)
+	created, err := b.CreateQueue(w.ctx, w.project.ID, q)
 	w.note("node %d: create queue %+v -> %v", i, q, err)
 	want := errcode.Code("")
 	if slices.ContainsFunc(w.ref.queues, func(o *refQueue) bool { return o.Name == q.Name }) {
@@ -36,7 +36,7 @@ func (w *world) createQueue(t *rapid.T) {
 		w.deviate("create queue %s: %q, want %q", q.Name, got, want)
 	}
 	if err == nil {
-		w.ref.queues = append(w.ref.queues, &refQueue{Queue: made, keys: make(map[string][]*refMessage)})
+		w.ref.queues = append(w.ref.queues, &refQueue{Queue: created, keys: make(map[string][]*refMessage)})
 	}
 }
 
@@ -44,7 +44,7 @@ func (w *world) createGroup(t *rapid.T) {
 	q := w.queue(t)
 	names := rapid.SliceOfN(rapid.SampledFrom([]string{"one", "two", "three", "four"}), 1, 2).Draw(t, "names")
 	b, i := w.node(t)
-	made, err := b.CreateGroups(w.ctx, q.Ref, names)
+	created, err := b.CreateGroups(w.ctx, q.Ref, names)
 	w.note("node %d: create groups %s %v -> %v", i, q.Name, names, err)
 	want := make(map[errcode.Code]bool)
 	for j, name := range names {
@@ -61,7 +61,7 @@ func (w *world) createGroup(t *rapid.T) {
 		}
 		return
 	}
-	for j, g := range made {
+	for j, g := range created {
 		if g.Name != names[j] {
 			w.deviate("create groups: %s at the place of %s", g.Name, names[j])
 		}
@@ -105,7 +105,7 @@ func (w *world) knock(t *rapid.T) {
 	if !slices.Contains(w.ref.queues, g.q) {
 		want = errcode.QueueNotFound
 	}
-	req := domain.Receive{Kind: domain.Live, Max: 1, Wait: 60 * time.Millisecond, AckWait: 30 * time.Second, Labels: g.labels, Match: g.match}
+	req := domain.Receive{Kind: domain.Live, Max: 1, Wait: 60 * time.Millisecond, AckWait: 30 * time.Second, MessageTags: g.labels, Match: g.match}
 	message := domain.Message{Payload: []byte(`{"body":"to nobody"}`)}
 	var do func() (did int, err error)
 	what := rapid.SampledFrom([]string{"consume", "consume dead", "ack", "delete", "groups", "send", "send later"}).Draw(t, "what")
@@ -258,7 +258,7 @@ func (w *world) drainStore(g *refGroup, i int, kind domain.Kind) {
 		}
 	}
 	end := time.Now().Add(4 * lostFor)
-	req := domain.Receive{Kind: kind, Max: domain.MaxBatch, AckWait: domain.DefaultAckWait, Labels: g.labels, Match: g.match}
+	req := domain.Receive{Kind: kind, Max: domain.MaxBatch, AckWait: domain.DefaultAckWait, MessageTags: g.labels, Match: g.match}
 	for w.err == nil && (g.left(kind) > 0 || g.unsure() > 0 && time.Now().Before(w.unsure)) {
 		if time.Now().After(end) {
 			w.deviate("drain %s kind %d: %d are left", g, kind, g.left(kind))
@@ -335,26 +335,26 @@ func (q *refQueue) delaying(now time.Time) bool {
 func (w *world) sleep(t *rapid.T) {
 	q := w.queue(t)
 	node, i := w.node(t)
-	asleep, err := node.Sleep(w.ctx, q.Ref, 0)
-	w.note("node %d: sleep %s -> %t %v", i, q.Name, asleep, err)
+	hibernated, err := node.Hibernate(w.ctx, q.Ref, 0)
+	w.note("node %d: sleep %s -> %t %v", i, q.Name, hibernated, err)
 	if w.codeOf(err) != "" {
 		w.deviate("sleep: %v", err)
 	}
 }
 
 // askRest asks all nodes and members whether a queue can sleep.
-func (w *world) askRest(_ context.Context, q mapping.RestQuestion) ([]mapping.Rest, error) {
-	var answers []mapping.Rest
+func (w *world) askRest(_ context.Context, q mapping.IdleCheckRequest) ([]mapping.IdleCheckResponse, error) {
+	var responses []mapping.IdleCheckResponse
 	for _, b := range w.nodes {
 		if b != nil {
-			answers = append(answers, b.Rest(q))
+			responses = append(responses, b.CheckIdle(q))
 		}
 	}
 	held, err := cluster.Replicas(w.project.ID)
 	for _, r := range held {
-		if mapping.QueueOfLog(r.Stream) == q.Queue.Queue {
-			answers = append(answers, mapping.Rest{Replicas: []mapping.Replica{{Messages: r.Messages, Last: r.Last}}})
+		if mapping.QueueOfStream(r.Stream) == q.Queue.Queue {
+			responses = append(responses, mapping.IdleCheckResponse{Replicas: []mapping.Replica{{Messages: r.Messages, Last: r.Last}}})
 		}
 	}
-	return answers, err
+	return responses, err
 }

@@ -33,7 +33,7 @@ func (w *world) peek(t *rapid.T) {
 	wanted := func(*refMessage) bool { return true }
 	switch rapid.IntRange(0, 3).Draw(t, "search") {
 	case 0:
-		p.Search.Labels = []string{"a"}
+		p.Search.MessageTags = []string{"a"}
 		wanted = func(m *refMessage) bool { return slices.Contains(m.labels, "a") }
 	case 1:
 		p.Search.Filter = `body.endsWith("7")`

@@ -40,7 +40,7 @@ type world struct {
 	long    time.Duration // how long to wait for what must come; a node that stops may lose a delivery
 	serial  int
 	unsure  time.Time // until then what a member lost may still come
-	begun   time.Time
+	started time.Time
 	err     error
 	open    bool          // a call was answered by "try again"
 	done    *atomic.Int64 // operations
@@ -63,12 +63,12 @@ func (l logLine) Write(b []byte) (int, error) {
 
 // newWorld makes a project with one or two nodes and a first queue with a group.
 func newWorld(tb testing.TB, t *rapid.T, w wrong, done *atomic.Int64) *world {
-	made := bareWorld(tb, w, done)
-	made.nodes = make([]*mapping.Broker, rapid.IntRange(1, 2).Draw(t, "nodes"))
-	for i := range made.nodes {
-		made.start(i)
+	created := bareWorld(tb, w, done)
+	created.nodes = make([]*mapping.Broker, rapid.IntRange(1, 2).Draw(t, "nodes"))
+	for i := range created.nodes {
+		created.start(i)
 	}
-	return made
+	return created
 }
 
 // bareWorld makes a project that no node serves yet.
@@ -76,7 +76,7 @@ func bareWorld(tb testing.TB, w wrong, done *atomic.Int64) *world {
 	p := enginetest.NewProject()
 	cluster.Provision(tb, p)
 	return &world{
-		ctx: tb.Context(), tb: tb, project: p, down: -1, long: lostFor + 13*time.Second, begun: time.Now(), done: done,
+		ctx: tb.Context(), tb: tb, project: p, down: -1, long: lostFor + 13*time.Second, started: time.Now(), done: done,
 		ref:     &reference{wrong: w, ids: make(map[domain.MessageID]bool)},
 		unheard: make(map[domain.QueueID]time.Time),
 	}
@@ -135,12 +135,12 @@ func (w *world) deviate(format string, args ...any) {
 			w.err = fmt.Errorf("%w: %w", errUndecided, w.err)
 		}
 		w.note("DEVIATION: %v", w.err)
-		w.noteContents()
+		w.recordContents()
 	}
 }
 
-// noteContents notes the latest messages that there are, to tell what is late from what is lost.
-func (w *world) noteContents() {
+// recordContents notes the latest messages that there are, to tell what is late from what is lost.
+func (w *world) recordContents() {
 	i := slices.IndexFunc(w.nodes, func(b *mapping.Broker) bool { return b != nil })
 	if i < 0 {
 		return
@@ -160,7 +160,7 @@ func (w *world) noteContents() {
 func (w *world) note(format string, args ...any) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.trace = append(w.trace, fmt.Sprintf("%7.3fs ", time.Since(w.begun).Seconds())+fmt.Sprintf(format, args...))
+	w.trace = append(w.trace, fmt.Sprintf("%7.3fs ", time.Since(w.started).Seconds())+fmt.Sprintf(format, args...))
 }
 
 func (w *world) story() string {

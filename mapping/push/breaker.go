@@ -22,7 +22,7 @@ type Message struct {
 }
 
 // Lines returns a group's state for its live or redriven messages.
-type Lines func(domain.Kind) *groupstate.Line
+type Lines func(domain.Kind) *groupstate.State
 
 // Probing reports whether the breaker assumes an outage.
 func (b *Breaker) Probing() bool { return b.streak.probing() }
@@ -114,7 +114,7 @@ func (b *Breaker) recordFailure(now time.Time, a Attempt) (counts bool, uncounte
 }
 
 func (b *Breaker) recordSuccess(now time.Time, a Attempt) {
-	b.history.noteSuccess(now, a, b.streak.budget)
+	b.history.recordSuccess(now, a, b.streak.budget)
 	b.streak = streak{}
 }
 

@@ -35,7 +35,7 @@ const (
 )
 
 // Apply ends the lease of a message.
-func (a Action) Apply(l *groupstate.Line, batch, seq uint64, retryAt time.Time, reason string) {
+func (a Action) Apply(l *groupstate.State, batch, seq uint64, retryAt time.Time, reason string) {
 	at := retryAt.Add(time.Millisecond - 1).UnixMilli() // rounded up, so that no retry is early
 	switch a {
 	case Acknowledge:

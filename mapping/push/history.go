@@ -72,9 +72,9 @@ func (h *history) store(m Message, r record) {
 	}
 }
 
-// noteSuccess saves the rest of the budget of the streak that has ended. It discards all records when a retry succeeds, because the
+// recordSuccess saves the rest of the budget of the streak that has ended. It discards all records when a retry succeeds, because the
 // endpoint has then failed a good message.
-func (h *history) noteSuccess(now time.Time, a Attempt, spent budget) {
+func (h *history) recordSuccess(now time.Time, a Attempt, spent budget) {
 	h.saved.first += firstAttempts - spent.first
 	h.saved.further += max(errorAttempts-spent.further, 0)
 	if a.Retry {

@@ -18,7 +18,7 @@ type simulation struct {
 	settings
 	rules   Rules
 	breaker Breaker
-	line    *groupstate.Line
+	line    *groupstate.State
 	random  *rand.Rand
 	// respond returns the endpoint's result for a request that begins now.
 	respond func(*simulated) domain.PushResult
@@ -146,7 +146,7 @@ func (s *simulation) dispatch() time.Duration {
 		var seqs []uint64
 		ok, wake := s.breaker.Admit(now, len(s.running))
 		if ok && len(s.running) < s.concurrency {
-			seqs = s.breaker.Next(now, func(domain.Kind) *groupstate.Line { return s.line }, domain.Live, len(s.running))
+			seqs = s.breaker.Next(now, func(domain.Kind) *groupstate.State { return s.line }, domain.Live, len(s.running))
 		}
 		if len(seqs) == 0 {
 			return cmp.Or(wake, now.Add(time.Hour)).Sub(epoch)
@@ -186,7 +186,7 @@ func (s *simulation) finish(r request) {
 		s.charged = append(s.charged, m)
 	}
 	if m.delivered, m.dead = action == Acknowledge, s.line.IsDying(m.seq); m.dead {
-		s.line.Buried(m.seq)
+		s.line.DeadLettered(m.seq)
 		if m.requests < s.attempts && r.Class != domain.PushRejected {
 			s.t.Fatalf("message %d is a dead letter after %d requests", m.seq, m.requests)
 		}

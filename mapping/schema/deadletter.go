@@ -12,8 +12,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// Letter is a message that is about to be dead-lettered.
-type Letter struct {
+// DeadLetter is a message that is about to be dead-lettered.
+type DeadLetter struct {
 	At          GroupGeneration
 	Seq         uint64
 	ID          domain.MessageID
@@ -27,9 +27,9 @@ type Letter struct {
 
 // InQueue builds the message that stores l in a dead-letter queue, and returns it with its deduplication ID. target is the
 // dead-letter queue, from is the name of the source queue, and m is the failed message as the source queue stores it.
-func (l Letter) InQueue(target domain.QueueID, from string, m jsclient.Message) (letter *nats.Msg, id string) {
+func (l DeadLetter) InQueue(target domain.QueueID, from string, m jsclient.Message) (letter *nats.Msg, id string) {
 	letter, id = l.Message()
-	letter.Subject = MessageSubject(target, SubjectLabels(m.Subject))
+	letter.Subject = MessageSubject(target, SubjectTags(m.Subject))
 	letter.Header.Del(jetstream.ExpectedLastSubjSeqHeader)
 	letter.Header.Set(headerDeadFrom, from)
 	for _, name := range [...]string{HeaderTrace, HeaderKey, HeaderForwarded} {
@@ -51,7 +51,7 @@ func FailedElsewhere(f jsclient.Message) (queue string, failures int) {
 
 // redriveSuffix returns the subject and ID suffix for a redriven message that failed again. The suffix keeps the new dead
 // letter from being a duplicate of the earlier one. redriveSuffix returns "" if the message was never redriven.
-func (l Letter) redriveSuffix() string {
+func (l DeadLetter) redriveSuffix() string {
 	if l.RedrivenSeq == 0 {
 		return ""
 	}
@@ -60,7 +60,7 @@ func (l Letter) redriveSuffix() string {
 
 // Message returns l as a message to publish to the project's dead-letter stream, and its deduplication ID. JetStream rejects
 // a second message with the same subject.
-func (l Letter) Message() (m *nats.Msg, id string) {
+func (l DeadLetter) Message() (m *nats.Msg, id string) {
 	m = &nats.Msg{
 		Subject: DeadSubject(l.At, l.Seq) + l.redriveSuffix(),
 		Data:    l.Payload,

@@ -17,7 +17,7 @@ type Delivery struct {
 	RetryMin    int     `json:"retry_min_seconds,omitempty"`
 	RetryMax    int     `json:"retry_max_seconds,omitempty"`
 
-	stored.Members `json:"-"`
+	stored.UnknownFields `json:"-"`
 }
 
 // Policy converts the stored settings d to a domain.DeliveryPolicy. If d is nil, it returns the zero policy, which imposes no
@@ -35,7 +35,7 @@ func (d *Delivery) Policy() domain.DeliveryPolicy {
 func (d *Delivery) with(p domain.DeliveryPolicy) *Delivery {
 	next := Delivery{Paused: p.Paused, Rate: p.Rate, MaxInFlight: p.MaxInFlight, RetryMin: int(p.Retry.Min / time.Second), RetryMax: int(p.Retry.Max / time.Second)}
 	if d != nil {
-		next.Members = d.Members
+		next.UnknownFields = d.UnknownFields
 	}
 	if next == (Delivery{}) {
 		return nil
@@ -54,7 +54,7 @@ type HTTPTarget struct {
 
 	SealedAuthorization string `json:"authorization,omitempty"` // encrypted Authorization header value; requires DMS data format 7
 
-	stored.Members `json:"-"`
+	stored.UnknownFields `json:"-"`
 }
 
 func (t *HTTPTarget) get() *domain.HTTPTarget {
@@ -78,7 +78,7 @@ func (t *HTTPTarget) with(to *domain.HTTPTarget) *HTTPTarget {
 		Concurrency: to.Concurrency, Timeout: int(to.Timeout / time.Second), MaxAttempts: to.MaxAttempts,
 	}
 	if t != nil {
-		next.Members = t.Members
+		next.UnknownFields = t.UnknownFields
 	}
 	return &next
 }

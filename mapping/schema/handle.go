@@ -35,7 +35,7 @@ type Receipt struct {
 	Ref         domain.GroupRef
 	Kind        domain.Kind
 	Batch       [16]byte // ID of the consume request that returned the message
-	Place, Size byte     // Place is the message's zero-based index in the delivered batch of Size messages
+	Index, Size byte     // Place is the message's zero-based index in the delivered batch of Size messages
 	Node        [8]byte  // ID of the node process that delivered the message
 	Deliveries  uint32
 	Seq         uint64 // the message's sequence number in the stream that it was read from
@@ -79,7 +79,7 @@ func associatedData(project tenancy.ProjectID, version byte) []byte {
 func (r Receipt) put(b []byte) {
 	b = appendHex(b, QueueToken(r.Ref.Queue))
 	b = appendHex(b, GroupToken(r.Ref.Group))
-	b = append(b, byte(r.Kind), r.Place, r.Size)
+	b = append(b, byte(r.Kind), r.Index, r.Size)
 	b = append(b, r.Batch[:]...)
 	b = append(b, r.Node[:]...)
 	b = binary.BigEndian.AppendUint32(b, r.Deliveries)
@@ -124,7 +124,7 @@ func (s Sealer) Open(project tenancy.ProjectID, h domain.Handle) (Receipt, error
 	r := Receipt{Ref: domain.GroupRef{QueueRef: domain.QueueRef{Project: project}}}
 	r.Ref.Queue = domain.QueueID(Hyphenate(hex.EncodeToString(p[:16])))
 	r.Ref.Group = domain.GroupID("g-" + Hyphenate(hex.EncodeToString(p[16:32])))
-	r.Kind, r.Place, r.Size = domain.Kind(p[32]), p[33], p[34]
+	r.Kind, r.Index, r.Size = domain.Kind(p[32]), p[33], p[34]
 	copy(r.Batch[:], p[35:51])
 	copy(r.Node[:], p[51:59])
 	r.Deliveries = binary.BigEndian.Uint32(p[59:63])

@@ -37,7 +37,7 @@ func testSealer(t testing.TB, ids ...byte) Sealer {
 func sampleReceipt() Receipt {
 	return Receipt{
 		Ref: refOf(queueA, groupA), Kind: domain.Live,
-		Batch: [16]byte{1, 2, 3}, Place: 2, Size: 10, Node: [8]byte{9, 8},
+		Batch: [16]byte{1, 2, 3}, Index: 2, Size: 10, Node: [8]byte{9, 8},
 		Deliveries: 4, Seq: 1234567, ConsumerSeq: 7654321, Deadline: time.UnixMilli(1767225630000),
 	}
 }
@@ -57,14 +57,14 @@ func TestHandleRoundTrip(t *testing.T) {
 		{Ref: refOf("00000000-0000-0000-0000-000000000000", "g-00000000-0000-0000-0000-000000000000"), Deadline: time.UnixMilli(0)},
 		{
 			Ref:  refOf("ffffffff-ffff-ffff-ffff-ffffffffffff", "g-ffffffff-ffff-ffff-ffff-ffffffffffff"),
-			Kind: math.MaxUint8, Place: math.MaxUint8, Size: math.MaxUint8, Deliveries: math.MaxUint32,
+			Kind: math.MaxUint8, Index: math.MaxUint8, Size: math.MaxUint8, Deliveries: math.MaxUint32,
 			Seq: math.MaxUint64, ConsumerSeq: math.MaxUint64, Deadline: time.UnixMilli(math.MaxInt64),
 		},
 	}
 	for range 200 {
 		r := Receipt{
 			Ref: refOf(domain.NewQueueID(), domain.NewGroupID()), Kind: domain.Kind(1 + rnd.IntN(2)),
-			Batch: uuid.New(), Place: byte(rnd.IntN(10)), Size: byte(rnd.IntN(11)),
+			Batch: uuid.New(), Index: byte(rnd.IntN(10)), Size: byte(rnd.IntN(11)),
 			Deliveries: rnd.Uint32(), Seq: rnd.Uint64(), ConsumerSeq: rnd.Uint64(), Deadline: time.UnixMilli(rnd.Int64N(1 << 42)),
 		}
 		for i := range r.Node {

@@ -113,8 +113,8 @@ func GroupKeyOf(payload []byte) string {
 	return m.GroupKey
 }
 
-// LabelsOf returns the "tags" field of a message's JSON payload, or nil if there is none.
-func LabelsOf(payload []byte) []string {
+// TagsOf returns the "tags" field of a message's JSON payload, or nil if there is none.
+func TagsOf(payload []byte) []string {
 	var m struct {
 		Tags []string `json:"tags"`
 	}

@@ -29,7 +29,7 @@ type Stream struct {
 	// hibernating (idle and without a stream).
 	Next json.RawMessage `json:"next,omitempty"`
 
-	stored.Members `json:"-"`
+	stored.UnknownFields `json:"-"`
 }
 
 // User identifies a node process that is registered to use a queue's stream.
@@ -37,15 +37,15 @@ type User struct {
 	Node    string `json:"node"`
 	Process string `json:"process"`
 
-	stored.Members `json:"-"`
+	stored.UnknownFields `json:"-"`
 }
 
-// Asleep reports whether the queue is hibernating (idle and without a stream).
-func (s *Stream) Asleep() bool { return len(s.Next) > 0 }
+// Hibernated reports whether the queue is hibernating (idle and without a stream).
+func (s *Stream) Hibernated() bool { return len(s.Next) > 0 }
 
 // NeverWoken reports whether the queue was created without a stream and has not been used since. Such a queue has never had
 // a stream, a coordinating node or stored delivery state.
-func (s *Stream) NeverWoken() bool { return s.Asleep() && s.Number < s.First }
+func (s *Stream) NeverWoken() bool { return s.Hibernated() && s.Number < s.First }
 
 // Admit registers process u as a user of the queue's stream, and aborts any attempt to delete the stream as idle. u replaces
 // the entry of an earlier process of the same node, because that process has exited.
@@ -54,9 +54,9 @@ func (s *Stream) Admit(u User) {
 	s.Users = append(slices.DeleteFunc(s.Users, func(have User) bool { return have.Node == u.Node }), u)
 }
 
-// Sleep marks the queue as hibernating (idle and without a stream). last and seq are the configuration and the last sequence
+// Hibernate marks the queue as hibernating (idle and without a stream). last and seq are the configuration and the last sequence
 // number of the stream being given up. The queue's next stream will have the same settings and start at seq+1.
-func (s *Stream) Sleep(id domain.QueueID, last jetstream.StreamConfig, seq uint64) {
+func (s *Stream) Hibernate(id domain.QueueID, last jetstream.StreamConfig, seq uint64) {
 	last.Name = NumberedStream(id, s.Number+1)
 	last.Subjects = []string{QueueSubjects(id)} // omit NameSubject, because a metadata record now reserves the queue's name
 	last.FirstSeq = seq + 1
@@ -67,20 +67,22 @@ func (s *Stream) Sleep(id domain.QueueID, last jetstream.StreamConfig, seq uint6
 		}
 	}
 	last.Metadata = kept
-	*s = Stream{Number: s.Number, First: s.First, Next: jsclient.JSON(last), Members: s.Members}
+	*s = Stream{Number: s.Number, First: s.First, Next: jsclient.JSON(last), UnknownFields: s.UnknownFields}
 }
 
 // Unused returns the Stream value for a new queue that gets no stream until its first use. first is the configuration for
 // that stream.
 func Unused(id domain.QueueID, first jetstream.StreamConfig) Stream {
 	s := Stream{First: 1}
-	s.Sleep(id, first, 0)
+	s.Hibernate(id, first, 0)
 	return s
 }
 
 // Wake marks a queue that was hibernating (idle and without a stream) as active again, and increments s.Number to refer to
 // the queue's new stream.
-func (s *Stream) Wake() { *s = Stream{Number: s.Number + 1, First: s.First, Members: s.Members} }
+func (s *Stream) Wake() {
+	*s = Stream{Number: s.Number + 1, First: s.First, UnknownFields: s.UnknownFields}
+}
 
 // NextConfig returns the configuration of the stream to create when the queue resumes from hibernation.
 func (s *Stream) NextConfig() (c jetstream.StreamConfig, err error) {

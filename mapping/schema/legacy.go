@@ -31,9 +31,9 @@ func CursorKey(ref domain.GroupRef, kind domain.Kind) string {
 	return store + QueueToken(ref.Queue) + "." + GroupToken(ref.Group)
 }
 
-// TallyKey returns the key of a metadata record of earlier DMS versions. The record lists a consumer group's failed delivery
+// CountersKey returns the key of a metadata record of earlier DMS versions. The record lists a consumer group's failed delivery
 // attempts for message seq.
-func TallyKey(at GroupGeneration, seq uint64) string {
+func CountersKey(at GroupGeneration, seq uint64) string {
 	return "tally." + QueueToken(at.Queue) + "." + GroupToken(at.Group) + "." + strconv.FormatUint(seq, 10) + generationSuffix("-", at.Gen)
 }
 

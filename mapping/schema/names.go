@@ -26,7 +26,7 @@ const (
 	noTag         = "~"
 	// QueuePrefixSubject matches the subjects of all queue streams, and of no other stream.
 	QueuePrefixSubject = "q.*.>"
-	MaxLabelSets       = 1000
+	MaxTagSets         = 1000
 	WakeCtl            = "wake.ctl."
 	WakeQueue          = "wake.q."
 	WakeDead           = "wake.dead."
@@ -122,9 +122,9 @@ func QueueSubjects(id domain.QueueID) string { return "q." + QueueToken(id) + ".
 
 // MessageSubject returns the subject for a message with the given tags. The tags are sorted, deduplicated and padded
 // with "~", so each distinct tag set has its own subject.
-func MessageSubject(id domain.QueueID, labels []string) string {
-	sorted := slices.Compact(slices.Sorted(slices.Values(labels)))
-	for len(sorted) < domain.MaxLabels {
+func MessageSubject(id domain.QueueID, tags []string) string {
+	sorted := slices.Compact(slices.Sorted(slices.Values(tags)))
+	for len(sorted) < domain.MaxMessageTags {
 		sorted = append(sorted, noTag)
 	}
 	return "q." + QueueToken(id) + "." + strings.Join(sorted, ".")
@@ -133,87 +133,87 @@ func MessageSubject(id domain.QueueID, labels []string) string {
 // QueueOfSubject returns the queue ID in the subject of a queue message. It returns false for any other subject.
 func QueueOfSubject(subject string) (domain.QueueID, bool) {
 	tokens := strings.Split(subject, ".")
-	if len(tokens) != 2+domain.MaxLabels || tokens[0] != "q" || len(tokens[1]) != 32 {
+	if len(tokens) != 2+domain.MaxMessageTags || tokens[0] != "q" || len(tokens[1]) != 32 {
 		return "", false
 	}
 	id, err := domain.ParseQueueID(Hyphenate(tokens[1]))
 	return id, err == nil
 }
 
-// SubjectLabels returns the message tags that MessageSubject encoded in a subject.
-func SubjectLabels(subject string) []string {
+// SubjectTags returns the message tags that MessageSubject encoded in a subject.
+func SubjectTags(subject string) []string {
 	tokens := strings.Split(subject, ".")
-	if len(tokens) != 2+domain.MaxLabels {
+	if len(tokens) != 2+domain.MaxMessageTags {
 		return nil
 	}
-	var labels []string
+	var tags []string
 	for _, t := range tokens[2:] {
 		if t != noTag {
-			labels = append(labels, t)
+			tags = append(tags, t)
 		}
 	}
-	return labels
+	return tags
 }
 
-// LabelFilters returns the subject filters that implement a consumer group's tag filter, or nil if there are no tags.
+// TagFilters returns the subject filters that implement a consumer group's tag filter, or nil if there are no tags.
 // JetStream delivers a message once even if it matches several filters.
-func LabelFilters(id domain.QueueID, labels []string, match domain.Match) []string {
-	if len(labels) == 0 {
+func TagFilters(id domain.QueueID, tags []string, match domain.Match) []string {
+	if len(tags) == 0 {
 		return nil
 	}
-	sorted := slices.Compact(slices.Sorted(slices.Values(labels)))
-	if match == domain.AllLabels {
-		return LabelSubjects(id, sorted)
+	sorted := slices.Compact(slices.Sorted(slices.Values(tags)))
+	if match == domain.AllTags {
+		return TagSubjects(id, sorted)
 	}
 	var filters []string
 	for _, l := range sorted {
-		filters = append(filters, LabelSubjects(id, []string{l})...)
+		filters = append(filters, TagSubjects(id, []string{l})...)
 	}
 	return filters
 }
 
-// LabelSubjects returns subject filters for the queue's messages that have all the given tags. The tags must be sorted. The
+// TagSubjects returns subject filters for the queue's messages that have all the given tags. The tags must be sorted. The
 // last three tokens of a message's subject hold its sorted tags. Each filter covers one way to place the given tags in those
 // tokens. No message matches two filters.
-func LabelSubjects(id domain.QueueID, sorted []string) []string {
+func TagSubjects(id domain.QueueID, sorted []string) []string {
 	var filters []string
-	places := make([]string, domain.MaxLabels)
-	var put func(place, next int)
-	put = func(place, next int) {
-		if domain.MaxLabels-place < len(sorted)-next {
+	places := make([]string, domain.MaxMessageTags)
+	var put func(index, next int)
+	put = func(index, next int) {
+		if domain.MaxMessageTags-index < len(sorted)-next {
 			return
 		}
-		if place == domain.MaxLabels {
+		if index == domain.MaxMessageTags {
 			filters = append(filters, "q."+QueueToken(id)+"."+strings.Join(places, "."))
 			return
 		}
 		if next < len(sorted) {
-			places[place] = sorted[next]
-			put(place+1, next+1)
+			places[index] = sorted[next]
+			put(index+1, next+1)
 		}
-		places[place] = "*"
-		put(place+1, next)
+		places[index] = "*"
+		put(index+1, next)
 	}
 	put(0, 0)
 	return filters
 }
 
-// MatchesLabels reports whether a message's tags (labels) include any or all of the tags in filter, as match specifies. An
+// MatchesTags reports whether a message's tags (labels) include any or all of the tags in filter, as match specifies. An
 // empty filter matches every message.
-func MatchesLabels(filter []string, match domain.Match, labels []string) bool {
+func MatchesTags(filter []string, match domain.Match, tags []string) bool {
 	if len(filter) == 0 {
 		return true
 	}
 	for _, f := range filter {
-		has := slices.Contains(labels, f)
-		if has && match == domain.AnyLabel {
+		has := slices.Contains(tags, f)
+		if has && match == domain.AnyTag {
 			return true
 		}
-		if !has && match == domain.AllLabels {
+		if !has && match == domain.AllTags {
 			return false
 		}
 	}
-	return match == domain.AllLabels
+	return match == domain.AllTags
 }
 
 // Keys in the control bucket, the key-value store for a project's metadata.
@@ -227,16 +227,16 @@ func RecordKey(id domain.QueueID) string { return RecordPrefix + QueueToken(id) 
 // first hibernates (gives up its stream because it is idle).
 func NameKey(name string) string { return "name." + nameHash(name) }
 
-// SleptPrefix is the key prefix of the marker records of queues that have ever been hibernating (idle and without a stream).
+// HibernatedPrefix is the key prefix of the marker records of queues that have ever been hibernating (idle and without a stream).
 // The markers allow queues without a stream to be listed.
-const SleptPrefix = "slept."
+const HibernatedPrefix = "slept."
 
-func SleptKey(id domain.QueueID) string { return SleptPrefix + QueueToken(id) }
+func HibernatedKey(id domain.QueueID) string { return HibernatedPrefix + QueueToken(id) }
 
-// ParseSleptSubject returns the queue ID in the subject of a hibernation marker record (see SleptPrefix). It returns false
+// ParseHibernatedSubject returns the queue ID in the subject of a hibernation marker record (see HibernatedPrefix). It returns false
 // for any other subject.
-func ParseSleptSubject(subject string) (domain.QueueID, bool) {
-	key, ok := strings.CutPrefix(subject, CtlPrefix+SleptPrefix)
+func ParseHibernatedSubject(subject string) (domain.QueueID, bool) {
+	key, ok := strings.CutPrefix(subject, CtlPrefix+HibernatedPrefix)
 	if !ok || len(key) != 32 {
 		return "", false
 	}
@@ -247,12 +247,12 @@ func ParseSleptSubject(subject string) (domain.QueueID, bool) {
 // QueueCtlKeys returns key patterns that match all of a queue's records in the control bucket (the project's key-value store
 // of metadata), except the record that maps the queue's name to its ID.
 func QueueCtlKeys(id domain.QueueID) []string {
-	return append(EarlierKeys(id), RecordKey(id), SleptKey(id), DelayedLabelsKey(id))
+	return append(EarlierKeys(id), RecordKey(id), HibernatedKey(id), DelayedTagsKey(id))
 }
 
-// DelayedLabelsKey returns the key of the metadata record that lists the tag sets (distinct combinations of message tags) of
+// DelayedTagsKey returns the key of the metadata record that lists the tag sets (distinct combinations of message tags) of
 // a queue's delayed messages.
-func DelayedLabelsKey(id domain.QueueID) string { return "delayedtags." + QueueToken(id) }
+func DelayedTagsKey(id domain.QueueID) string { return "delayedtags." + QueueToken(id) }
 
 // LockKey returns the key of the record that implements the named cluster-wide lock.
 func LockKey(name string) string { return "lock." + name }
@@ -382,8 +382,8 @@ func StreamOf(subject string) string {
 	if strings.HasPrefix(subject, CtlPrefix) {
 		return CtlStream
 	}
-	if strings.HasPrefix(subject, asidePrefix) {
-		return AsideStream
+	if strings.HasPrefix(subject, spillPrefix) {
+		return SpillStream
 	}
 	if strings.HasPrefix(subject, JournalPrefix) {
 		return GroupsStream
@@ -400,7 +400,7 @@ func OwnSubject(stream string) string {
 	return ""
 }
 
-// QueueInSubject returns the queue ID in the subject of a dead letter, a delayed message or a message copy in AsideStream.
+// QueueInSubject returns the queue ID in the subject of a dead letter, a delayed message or a message copy in SpillStream.
 // It returns "" if the subject contains no queue ID.
 func QueueInSubject(subject string) domain.QueueID {
 	for token := range strings.SplitSeq(subject, ".") {

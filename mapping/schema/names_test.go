@@ -48,7 +48,7 @@ func matching(filters []string, subject string) (n int) {
 	return n
 }
 
-func setOf(labels []string) []string { return slices.Compact(slices.Sorted(slices.Values(labels))) }
+func setOf(tags []string) []string { return slices.Compact(slices.Sorted(slices.Values(tags))) }
 
 func TestParseStreamName(t *testing.T) {
 	for _, id := range []domain.QueueID{queueA, queueB, domain.NewQueueID()} {
@@ -96,7 +96,7 @@ func TestMessageSubjectEncodesTagSet(t *testing.T) {
 		if want := prefix + c.tail; subject != want {
 			t.Errorf("messageSubject(%q) = %s, want %s", c.labels, subject, want)
 		}
-		if d := cmp.Diff(setOf(c.labels), SubjectLabels(subject)); d != "" {
+		if d := cmp.Diff(setOf(c.labels), SubjectTags(subject)); d != "" {
 			t.Errorf("labels of %s (-want +got):\n%s", subject, d)
 		}
 		if id, ok := QueueOfSubject(subject); !ok || id != queueA {
@@ -118,7 +118,7 @@ func TestNonMessageSubjectsAreRejected(t *testing.T) {
 			t.Errorf("queueOfSubject(%q) = %s, want it refused", s, id)
 		}
 	}
-	if got := SubjectLabels("q." + key + ".a.b"); got != nil {
+	if got := SubjectTags("q." + key + ".a.b"); got != nil {
 		t.Errorf("a subject of four tokens has labels %q", got)
 	}
 }
@@ -131,14 +131,14 @@ func FuzzMessageSubject(f *testing.F) {
 	f.Add("a", "b", "", "a-b", "", "")
 	f.Fuzz(func(t *testing.T, a1, a2, a3, b1, b2, b3 string) {
 		valid := func(all ...string) []string {
-			return setOf(slices.DeleteFunc(all, func(l string) bool { return domain.ValidateLabel(l) != nil }))
+			return setOf(slices.DeleteFunc(all, func(l string) bool { return domain.ValidateMessageTag(l) != nil }))
 		}
 		a, b := valid(a1, a2, a3), valid(b1, b2, b3)
 		sa, sb := MessageSubject(queueA, a), MessageSubject(queueA, b)
 		if (sa == sb) != slices.Equal(a, b) {
 			t.Errorf("labels %q give %s, labels %q give %s", a, sa, b, sb)
 		}
-		if got := SubjectLabels(sa); !slices.Equal(got, a) {
+		if got := SubjectTags(sa); !slices.Equal(got, a) {
 			t.Errorf("%s has labels %q, want %q", sa, got, a)
 		}
 		if strings.ContainsAny(sa, "*> \t\r\n") || strings.Count(sa, ".") != 4 {
@@ -158,7 +158,7 @@ func FuzzNamesOfStreamsAndSubjects(f *testing.F) {
 		if id, ok := QueueOfSubject(s); ok && !subjectMatches(QueueSubjects(id), s) {
 			t.Errorf("subject %q is taken for one of %s", s, id)
 		}
-		SubjectLabels(s) // must not panic on any input
+		SubjectTags(s) // must not panic on any input
 	})
 }
 
@@ -195,31 +195,31 @@ func FuzzNameSubject(f *testing.F) {
 func TestLabelFiltersAgreeWithMatchesLabels(t *testing.T) {
 	alphabet := []string{"-", "B", "_", "a", "ab", "b"}
 	tuples := [][]string{nil}
-	for from := 0; len(tuples[from]) < domain.MaxLabels; from++ {
+	for from := 0; len(tuples[from]) < domain.MaxMessageTags; from++ {
 		for _, l := range alphabet {
 			tuples = append(tuples, append(slices.Clone(tuples[from]), l))
 		}
 	}
 	messages := make(map[string]bool)
-	for _, labels := range tuples {
-		messages[MessageSubject(queueA, labels)] = true
+	for _, tags := range tuples {
+		messages[MessageSubject(queueA, tags)] = true
 	}
 	if want := 1 + 6 + 15 + 20; len(messages) != want {
 		t.Fatalf("%d distinct subjects, want %d", len(messages), want)
 	}
-	for _, match := range []domain.Match{domain.AnyLabel, domain.AllLabels} {
+	for _, match := range []domain.Match{domain.AnyTag, domain.AllTags} {
 		for _, filter := range tuples {
-			subjects := LabelFilters(queueA, filter, match)
+			subjects := TagFilters(queueA, filter, match)
 			if (subjects == nil) != (len(filter) == 0) {
 				t.Fatalf("labels %q read the subjects %q", filter, subjects)
 			}
 			for subject := range messages {
 				n := matching(subjects, subject)
 				selected := subjects == nil || n > 0
-				if want := MatchesLabels(filter, match, SubjectLabels(subject)); selected != want {
+				if want := MatchesTags(filter, match, SubjectTags(subject)); selected != want {
 					t.Errorf("labels %q (match %d) read %q: %s is selected: %t, want %t", filter, match, subjects, subject, selected, want)
 				}
-				if match == domain.AllLabels && n > 1 {
+				if match == domain.AllTags && n > 1 {
 					t.Errorf("all of %q read %q, of which %d match %s", filter, subjects, n, subject)
 				}
 			}
@@ -246,7 +246,7 @@ func TestAckSubjectMatchesJetStreamFormat(t *testing.T) {
 func TestKeysOfAQueueAreFoundByTheirFilters(t *testing.T) {
 	keys := func(queue domain.QueueID) []string {
 		ref := refOf(queue, groupA)
-		return []string{RecordKey(queue), CursorKey(ref, domain.Live), CursorKey(ref, domain.Dead), CursorKey(ref, domain.Redriven), TallyKey(GroupGeneration{GroupRef: ref}, 7), TallyKey(GroupGeneration{ref, 3}, 7)}
+		return []string{RecordKey(queue), CursorKey(ref, domain.Live), CursorKey(ref, domain.Dead), CursorKey(ref, domain.Redriven), CountersKey(GroupGeneration{GroupRef: ref}, 7), CountersKey(GroupGeneration{ref, 3}, 7)}
 	}
 	for _, key := range keys(queueA) {
 		if n := matching(QueueCtlKeys(queueA), key); n != 1 {

@@ -21,7 +21,7 @@ type Record struct {
 	Stream     Stream     `json:"stream,omitzero"`
 	Restored   *Restored  `json:"restored,omitempty"`
 
-	stored.Members `json:"-"`
+	stored.UnknownFields `json:"-"`
 }
 
 // Attributes holds the queue attributes that were updated after creation. A nil field means that the attribute still has its
@@ -34,7 +34,7 @@ type Attributes struct {
 	Keep        *domain.Keep      `json:"keep,omitempty"`
 	SQS         map[string]string `json:"sqs,omitempty"`
 
-	stored.Members `json:"-"`
+	stored.UnknownFields `json:"-"`
 }
 
 // Apply overwrites the creation-time attributes in q with the updated ones.
@@ -103,7 +103,7 @@ type tagRecord struct {
 	Key   string `json:"k"`
 	Value string `json:"v"`
 
-	stored.Members `json:"-"`
+	stored.UnknownFields `json:"-"`
 }
 
 type Group struct {
@@ -112,9 +112,9 @@ type Group struct {
 	Created int64          `json:"created"` // creation time of the consumer group, in Unix milliseconds
 	// Used is set by the consumer group's first consume request. That request also fixes the group's tag filter, which
 	// cannot change until the group's read position is reset.
-	Used   bool         `json:"used,omitempty"`
-	Labels []string     `json:"labels,omitempty"` // the message tags by which the group filters, sorted
-	Match  domain.Match `json:"match,omitempty"`
+	Used        bool         `json:"used,omitempty"`
+	MessageTags []string     `json:"labels,omitempty"` // the message tags by which the group filters, sorted
+	Match       domain.Match `json:"match,omitempty"`
 	// Freed counts how often the group's tag filter was unlocked. A reset of the read position unlocks the filter, so that the
 	// next consume request can set a new one. The same count is kept by the queue coordinator (the node that manages the queue's
 	// deliveries). The coordinator compares the two counts to detect a node with a stale copy of this record.
@@ -144,7 +144,7 @@ type Group struct {
 	Delivery *Delivery `json:"delivery,omitempty"`
 	PausedAt int64     `json:"paused_at,omitempty"` // start of the pause of Delivery or Target, in Unix milliseconds; 0 if unknown
 
-	stored.Members `json:"-"`
+	stored.UnknownFields `json:"-"`
 }
 
 func (r *Record) Find(id domain.GroupID) *Group {
@@ -208,31 +208,31 @@ func (r *Record) RemoveGroup(id domain.GroupID) error {
 	return nil
 }
 
-// LockLabels sets the tag filter (labels and match) of consumer group id when the group is first used. Later calls return an
+// LockTags sets the tag filter (labels and match) of consumer group id when the group is first used. Later calls return an
 // error unless they pass the same filter.
-func (r *Record) LockLabels(id domain.GroupID, labels []string, match domain.Match) error {
+func (r *Record) LockTags(id domain.GroupID, tags []string, match domain.Match) error {
 	g := r.Find(id)
 	if g == nil {
 		return errcode.Errorf(errcode.GroupNotFound, "the consumer group does not exist")
 	}
 	if g.Used {
-		return g.CheckLabels(labels, match)
+		return g.CheckMessageTags(tags, match)
 	}
-	g.Used, g.Labels, g.Match = true, labels, match
+	g.Used, g.MessageTags, g.Match = true, tags, match
 	return nil
 }
 
-// CheckLabels returns an error unless labels (message tags) and match equal the consumer group's tag filter. labels must be
+// CheckMessageTags returns an error unless labels (message tags) and match equal the consumer group's tag filter. labels must be
 // sorted.
-func (g *Group) CheckLabels(labels []string, match domain.Match) error {
+func (g *Group) CheckMessageTags(tags []string, match domain.Match) error {
 	// With a single tag, "any" and "all" are equivalent.
-	if slices.Equal(g.Labels, labels) && (g.Match == match || len(labels) < 2) {
+	if slices.Equal(g.MessageTags, tags) && (g.Match == match || len(tags) < 2) {
 		return nil
 	}
-	if len(g.Labels) == 0 {
+	if len(g.MessageTags) == 0 {
 		return errcode.Errorf(errcode.ConsumeFailed, "the consumer group has no tag filter; reset its position to set one")
 	}
-	return errcode.Errorf(errcode.ConsumeFailed, "the consumer group filters by the tags %s; reset its position to change them", strings.Join(g.Labels, ", "))
+	return errcode.Errorf(errcode.ConsumeFailed, "the consumer group filters by the tags %s; reset its position to change them", strings.Join(g.MessageTags, ", "))
 }
 
 // PutTags adds queue tags, and overwrites the values of existing keys.
@@ -240,7 +240,7 @@ func (r *Record) PutTags(tags []domain.Tag) error { return r.PutTagsUpTo(tags, d
 
 // PutTagsUpTo adds queue tags, and overwrites the values of existing keys. The parameter "most" limits the resulting number
 // of tags; exceeding it is an error.
-func (r *Record) PutTagsUpTo(tags []domain.Tag, most int) error {
+func (r *Record) PutTagsUpTo(tags []domain.Tag, limit int) error {
 	for _, t := range tags {
 		i := slices.IndexFunc(r.Tags, func(have tagRecord) bool { return have.Key == t.Key })
 		if i >= 0 {
@@ -249,8 +249,8 @@ func (r *Record) PutTagsUpTo(tags []domain.Tag, most int) error {
 			r.Tags = append(r.Tags, tagRecord{Key: t.Key, Value: t.Value})
 		}
 	}
-	if len(r.Tags) > most {
-		return errcode.Errorf(errcode.TooManyTags, "a queue may have at most %d tags", most)
+	if len(r.Tags) > limit {
+		return errcode.Errorf(errcode.TooManyTags, "a queue may have at most %d tags", limit)
 	}
 	return nil
 }

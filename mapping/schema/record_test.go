@@ -26,7 +26,7 @@ func groupNamed(id domain.GroupID, name string) Group {
 func TestGroupsAreAddedAllOrNone(t *testing.T) {
 	a, b, c := groupNamed("g-a", "a"), groupNamed("g-b", "b"), groupNamed("g-c", "c")
 	used := a
-	used.Used, used.Labels = true, []string{"x"}
+	used.Used, used.MessageTags = true, []string{"x"}
 	for name, row := range map[string]struct {
 		have, add, want []Group
 		limit           int
@@ -76,40 +76,40 @@ func TestFirstConsumeLocksTagFilter(t *testing.T) {
 		labels []string
 		match  domain.Match
 	}
-	none, one, oneAll := consume{}, consume{[]string{"a"}, domain.AnyLabel}, consume{[]string{"a"}, domain.AllLabels}
-	anyTwo, allTwo := consume{[]string{"a", "b"}, domain.AnyLabel}, consume{[]string{"a", "b"}, domain.AllLabels}
+	none, one, oneAll := consume{}, consume{[]string{"a"}, domain.AnyTag}, consume{[]string{"a"}, domain.AllTags}
+	anyTwo, allTwo := consume{[]string{"a", "b"}, domain.AnyTag}, consume{[]string{"a", "b"}, domain.AllTags}
 	for name, row := range map[string]struct {
 		first, second consume
 		refused       bool
 	}{
 		"none, none":                  {none, none, false},
-		"none, none but all of it":    {none, consume{nil, domain.AllLabels}, false},
-		"none, an empty list":         {none, consume{[]string{}, domain.AnyLabel}, false},
+		"none, none but all of it":    {none, consume{nil, domain.AllTags}, false},
+		"none, an empty list":         {none, consume{[]string{}, domain.AnyTag}, false},
 		"none, one":                   {none, one, true},
 		"one, none":                   {one, none, true},
 		"one, one":                    {one, one, false},
 		"any of one, all of one":      {one, oneAll, false},
 		"all of one, any of one":      {oneAll, one, false},
-		"one, another":                {one, consume{[]string{"b"}, domain.AnyLabel}, true},
-		"one, in capitals":            {one, consume{[]string{"A"}, domain.AnyLabel}, true},
+		"one, another":                {one, consume{[]string{"b"}, domain.AnyTag}, true},
+		"one, in capitals":            {one, consume{[]string{"A"}, domain.AnyTag}, true},
 		"one, two":                    {one, anyTwo, true},
 		"two, one":                    {anyTwo, one, true},
 		"any of two, any of two":      {anyTwo, anyTwo, false},
 		"all of two, all of two":      {allTwo, allTwo, false},
 		"any of two, all of two":      {anyTwo, allTwo, true},
 		"all of two, any of two":      {allTwo, anyTwo, true},
-		"two, two of which one other": {anyTwo, consume{[]string{"a", "c"}, domain.AnyLabel}, true},
+		"two, two of which one other": {anyTwo, consume{[]string{"a", "c"}, domain.AnyTag}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := &Record{Groups: []Group{groupNamed("g-o", "other"), groupNamed("g-a", "a")}}
-			if err := r.LockLabels("g-a", row.first.labels, row.first.match); err != nil {
+			if err := r.LockTags("g-a", row.first.labels, row.first.match); err != nil {
 				t.Fatalf("first consume: %v", err)
 			}
 			if r.Groups[0].Used || !r.Groups[1].Used {
 				t.Errorf("groups are %+v, want the second one used", r.Groups)
 			}
 			first := r.Groups[1]
-			err := r.LockLabels("g-a", row.second.labels, row.second.match)
+			err := r.LockTags("g-a", row.second.labels, row.second.match)
 			if row.refused {
 				wantCode(t, err, errcode.ConsumeFailed)
 			} else if err != nil {
@@ -120,7 +120,7 @@ func TestFirstConsumeLocksTagFilter(t *testing.T) {
 			}
 		})
 	}
-	wantCode(t, (&Record{}).LockLabels("g-a", nil, domain.AnyLabel), errcode.GroupNotFound)
+	wantCode(t, (&Record{}).LockTags("g-a", nil, domain.AnyTag), errcode.GroupNotFound)
 }
 
 func numberedTags(from, to int) (tags []domain.Tag) {
@@ -194,7 +194,7 @@ func TestRecordFormatIsStable(t *testing.T) {
 	r := &Record{
 		Groups: []Group{
 			{ID: groupA, Name: "a", Created: 1},
-			{ID: groupB, Name: "b", Created: 2, Used: true, Labels: []string{"x", "y"}, Match: domain.AllLabels},
+			{ID: groupB, Name: "b", Created: 2, Used: true, MessageTags: []string{"x", "y"}, Match: domain.AllTags},
 		},
 		Tags: []tagRecord{{Key: "k", Value: ""}, {Key: "größe", Value: "<&>"}},
 	}

@@ -21,15 +21,17 @@ type Restored struct {
 	At   int64  `json:"at"`   // time of the restore in Unix milliseconds; also serves as the ID of the restore
 	Last uint64 `json:"last"` // the queue's last sequence in the backup
 
-	stored.Members `json:"-"`
+	stored.UnknownFields `json:"-"`
 }
 
 type plainRestored Restored
 
 func (r *Restored) UnmarshalJSON(b []byte) error {
-	return stored.Read(b, (*plainRestored)(r), &r.Members)
+	return stored.Read(b, (*plainRestored)(r), &r.UnknownFields)
 }
-func (r Restored) MarshalJSON() ([]byte, error) { return stored.Write(plainRestored(r), r.Members) }
+func (r Restored) MarshalJSON() ([]byte, error) {
+	return stored.Write(plainRestored(r), r.UnknownFields)
+}
 
 // Stamp writes the time of the queue's restore from a backup into receipt, to mark the receipt handle as issued after that
 // restore. It does nothing if r is nil, which means that the queue was never restored.
@@ -70,9 +72,9 @@ func QueueOfRecord(subject string) (domain.QueueID, bool) {
 	return ParseStreamName(queuePrefix + token)
 }
 
-// LetterSource returns the consumer group that dead-lettered m, and the sequence number that m had in its source queue. m
+// DeadLetterSource returns the consumer group that dead-lettered m, and the sequence number that m had in its source queue. m
 // may be from DeadStream or from a dead-letter queue. ok is false if m is not a dead letter.
-func LetterSource(m jsclient.Message) (group domain.GroupID, seq uint64, ok bool) {
+func DeadLetterSource(m jsclient.Message) (group domain.GroupID, seq uint64, ok bool) {
 	parts := strings.SplitN(m.Header.Get(jetstream.MsgIDHeader), "-", 4)
 	if len(parts) < 3 || parts[0] != "dead" || len(parts[1]) != 32 {
 		return ParseDeadSubject(m.Subject)

@@ -30,7 +30,7 @@ func announce(t *testing.T, s *Project, id domain.QueueID) (reads *int) {
 func createHibernated(t *testing.T, s *Project, name string) (domain.QueueID, error) {
 	t.Helper()
 	q := domain.Queue{NewQueue: domain.NewQueue{Name: name, Mode: domain.Normal}, Ref: domain.QueueRef{Project: s.ID, Queue: domain.NewQueueID()}}
-	return q.Ref.Queue, s.MakeAsleep(t.Context(), q, schema.QueueConfig(q.Ref.Queue, q.NewQueue, time.Now()))
+	return q.Ref.Queue, s.CreateHibernated(t.Context(), q, schema.QueueConfig(q.Ref.Queue, q.NewQueue, time.Now()))
 }
 
 func TestAnnouncedRecordSavesAReadAndLosesNoUpdate(t *testing.T) {
@@ -42,7 +42,7 @@ func TestAnnouncedRecordSavesAReadAndLosesNoUpdate(t *testing.T) {
 	}
 	s.Drop(id) // simulate a node that has not cached the queue
 	reads := announce(t, s, id)
-	q, _, err := s.SleptQueue(t.Context(), id)
+	q, _, err := s.QueueAndRecord(t.Context(), id)
 	if err != nil {
 		t.Fatal(err)
 	}

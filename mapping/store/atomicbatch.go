@@ -94,6 +94,6 @@ func (t *atomicBatch) put(all []*nats.Msg) error {
 // release stops waiting for JetStream's response to the published batch.
 func (t *atomicBatch) release() {
 	if t.call != nil {
-		t.call.Forget()
+		t.call.Cancel()
 	}
 }

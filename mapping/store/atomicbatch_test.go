@@ -19,7 +19,7 @@ func TestUnconfirmedMessagesOfABatchAreRetried(t *testing.T) {
 			id := MessageID(q.Ref, "key", i)
 			b.out = append(b.out, NewOutgoing(q, domain.Message{Payload: fmt.Appendf(nil, "m%d", i)}, id))
 		}
-		t.Cleanup(func() { b.release(); Forget(b.out) })
+		t.Cleanup(func() { b.release(); Cancel(b.out) })
 		return b
 	}
 	unanswered := func(b *atomicBatch) (n int) {
@@ -46,7 +46,7 @@ func TestUnconfirmedMessagesOfABatchAreRetried(t *testing.T) {
 	if store(again); !again.oneByOne {
 		t.Fatal("a repeated batch is not found")
 	}
-	Forget(again.out)
+	Cancel(again.out)
 	for _, o := range again.out[1:] {
 		o.Stored = false // simulate acknowledgements that timed out
 	}

@@ -34,24 +34,24 @@ func (b *BatchCheck) Message(ctx context.Context, m domain.Message) error {
 	if len(m.Payload) > schema.LargestPayload {
 		return errcode.Errorf(errcode.MessageTooBig, "the message has %d bytes including whitespace, more than the limit of %d", len(m.Payload), schema.LargestPayload)
 	}
-	if err := b.Labels(ctx, m.Labels); err != nil || m.Delay == 0 || len(m.Labels) == 0 {
+	if err := b.MessageTags(ctx, m.MessageTags); err != nil || m.Delay == 0 || len(m.MessageTags) == 0 {
 		return err
 	}
 	if b.delays == nil {
 		b.delays = make(map[string]time.Duration)
 	}
-	set := strings.TrimPrefix(schema.MessageSubject(b.q.Ref.Queue, m.Labels), subjectPrefix(b.q))
+	set := strings.TrimPrefix(schema.MessageSubject(b.q.Ref.Queue, m.MessageTags), subjectPrefix(b.q))
 	b.delays[set] = max(b.delays[set], m.Delay)
 	return nil
 }
 
-// Labels returns an error if a message with the given tags (labels) would exceed the queue's limit on tag sets (distinct
+// MessageTags returns an error if a message with the given tags (labels) would exceed the queue's limit on tag sets (distinct
 // combinations of message tags). Batches that are checked concurrently can together exceed that limit.
-func (b *BatchCheck) Labels(ctx context.Context, labels []string) error {
-	if len(labels) == 0 {
+func (b *BatchCheck) MessageTags(ctx context.Context, tags []string) error {
+	if len(tags) == 0 {
 		return nil
 	}
-	subject := schema.MessageSubject(b.q.Ref.Queue, labels)
+	subject := schema.MessageSubject(b.q.Ref.Queue, tags)
 	if err := b.s.admitTagSet(ctx, b.q, subject, b.pending); err != nil {
 		return err
 	}

@@ -31,8 +31,8 @@ func NewBulk(q *Queue, req domain.Send, fingerprint string) *Bulk {
 	last := len(req.Messages) - 1
 	for i, m := range req.Messages {
 		o := &Outgoing{ID: b.id.MessageID(i), fingerprint: fingerprint, Message: &nats.Msg{Subject: untagged, Data: m.Payload}}
-		if len(m.Labels) > 0 {
-			o.Message.Subject = schema.MessageSubject(q.Ref.Queue, m.Labels)
+		if len(m.MessageTags) > 0 {
+			o.Message.Subject = schema.MessageSubject(q.Ref.Queue, m.MessageTags)
 		}
 		if i == last || m.Trace != "" || m.GroupKey != "" {
 			o.Message.Header = nats.Header{}
@@ -83,7 +83,7 @@ func (q *Queue) AdmitBulk(ctx context.Context) (release func(), err error) {
 		return func() { <-q.bulk.taken }, nil
 	case <-ctx.Done():
 		return nil, errcode.Wrap(errcode.Unavailable, context.Cause(ctx))
-	case <-time.After(jsclient.HoldFor):
+	case <-time.After(jsclient.FailoverTimeout):
 		return nil, errcode.Errorf(errcode.Unavailable, "too many concurrent bulk sends to this queue; nothing was stored, retry the request")
 	}
 }

@@ -85,5 +85,5 @@ func (q *Queue) dropCaches() {
 // chargeWrite counts a published message of any kind against the project's memory budget, because it uses memory on
 // every replica.
 func (s *Project) chargeWrite(m *nats.Msg) {
-	s.Memory.NoteWrite(len(m.Data), m.Header[jetstream.MsgIDHeader] != nil)
+	s.Memory.RecordWrite(len(m.Data), m.Header[jetstream.MsgIDHeader] != nil)
 }

@@ -79,7 +79,7 @@ func (q *quota) receiveClaims(m *nats.Msg) {
 // putClaim adds or replaces the cluster-wide reservation id, which holds size bytes of storage quota for ttl. If admit is
 // not nil, it is first called with the bytes already reserved, and can reject the reservation by returning an error.
 func (q *quota) putClaim(ctx context.Context, id string, size int64, ttl time.Duration, admit func(claimed int64) error) error {
-	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
+	ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
 	defer cancel()
 	if err := q.claiming.Take(ctx); err != nil {
 		return ToError(err)

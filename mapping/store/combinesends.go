@@ -96,9 +96,9 @@ func (j *sendCombiner) lead(s *Project, own *waitingSend) {
 			p.mustLead <- false
 		}
 	}()
-	begun := time.Now()
-	pace := &s.Paces.Sends
-	ctx, cancel := context.WithTimeout(s.Base, pace.Limit(0, jsclient.HoldFor))
+	started := time.Now()
+	pace := &s.RTTEstimators.Sends
+	ctx, cancel := context.WithTimeout(s.Base, pace.Limit(0, jsclient.FailoverTimeout))
 	defer cancel()
 	if len(all) == 1 {
 		s.StoreEach(ctx, all)
@@ -117,12 +117,12 @@ func (j *sendCombiner) lead(s *Project, own *waitingSend) {
 	if !all[0].Stored {
 		return
 	}
-	Forget(all)
+	Cancel(all)
 	ended := time.Now()
-	pace.Note(ended.Sub(begun))
+	pace.Observe(ended.Sub(started))
 	if !full {
 		j.mu.Lock()
-		j.commit.noteBatch(1+len(others), len(j.waiting), begun, ended)
+		j.commit.recordBatch(1+len(others), len(j.waiting), started, ended)
 		j.mu.Unlock()
 	}
 }
@@ -146,7 +146,7 @@ func (j *sendCombiner) gather() {
 	}
 	j.mu.Lock()
 	j.gathered = nil
-	j.commit.noteWait(1 + len(j.waiting))
+	j.commit.recordWait(1 + len(j.waiting))
 }
 
 // take fills one batch with the caller's send request (own) and the waiting requests that fit. It removes those requests

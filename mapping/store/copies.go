@@ -13,33 +13,33 @@ import (
 )
 
 // A message that a consumer group still needs prevents the purge of later messages. This file copies such messages to a
-// separate stream, schema.AsideStream, so that the queue's stream can be purged. The queue's journal (the stored log of
+// separate stream, schema.SpillStream, so that the queue's stream can be purged. The queue's journal (the stored log of
 // consumer-group state changes) records which copies are valid.
 
-// ErrNoCopy means that neither the nearest replica nor the leader of schema.AsideStream has the requested message. That
+// ErrNoCopy means that neither the nearest replica nor the leader of schema.SpillStream has the requested message. That
 // stream holds copies of still-needed messages that were purged from their queues.
 var ErrNoCopy = errors.New("the copy of the message was not found")
 
-// StoredCopies lists the messages of one queue that were copied to schema.AsideStream so that the queue's own stream could
+// StoredCopies lists the messages of one queue that were copied to schema.SpillStream so that the queue's own stream could
 // be purged.
 type StoredCopies struct {
-	Exists   bool              // whether the project has the stream of message copies, schema.AsideStream
-	Epoch    string            // ID of the latest restore of schema.AsideStream from a backup; "" if never restored
+	Exists   bool              // whether the project has the stream of message copies, schema.SpillStream
+	Epoch    string            // ID of the latest restore of schema.SpillStream from a backup; "" if never restored
 	Subjects map[uint64]string // subject of each message copy, keyed by the original message's sequence number
-	End      uint64            // last sequence number of schema.AsideStream, the stream of message copies
+	End      uint64            // last sequence number of schema.SpillStream, the stream of message copies
 }
 
-// ListCopies lists the messages of a queue that were copied to schema.AsideStream so that the originals could be purged. It
+// ListCopies lists the messages of a queue that were copied to schema.SpillStream so that the originals could be purged. It
 // asks that stream's leader, and returns the zero value if the stream does not exist.
 func (s *Project) ListCopies(ctx context.Context, id domain.QueueID) (StoredCopies, error) {
-	info, err := s.Info(ctx, schema.AsideStream, jsclient.JSON(map[string]string{"subjects_filter": schema.CopiesFilter(id)}))
+	info, err := s.Info(ctx, schema.SpillStream, jsclient.JSON(map[string]string{"subjects_filter": schema.CopiesFilter(id)}))
 	if jsclient.NoStream(err) {
 		return StoredCopies{}, nil
 	}
 	if err != nil {
 		return StoredCopies{}, err
 	}
-	c := StoredCopies{Exists: true, Epoch: schema.AsideEpoch(info.Config), Subjects: make(map[uint64]string), End: info.State.LastSeq}
+	c := StoredCopies{Exists: true, Epoch: schema.SpillEpoch(info.Config), Subjects: make(map[uint64]string), End: info.State.LastSeq}
 	for subject := range info.State.Subjects {
 		if seq, _, ok := schema.ParseCopySubject(subject); ok {
 			c.Subjects[seq] = subject
@@ -48,26 +48,26 @@ func (s *Project) ListCopies(ctx context.Context, id domain.QueueID) (StoredCopi
 	return c, nil
 }
 
-// PrepareCopies creates the project's stream of message copies (schema.AsideStream) if necessary. epoch identifies that
+// PrepareCopies creates the project's stream of message copies (schema.SpillStream) if necessary. epoch identifies that
 // stream's latest restore from a backup, and is "" if there was none. Creation fails if Host.AllowCopies does.
 func (s *Project) PrepareCopies(ctx context.Context) (epoch string, err error) {
-	info, err := s.Info(ctx, schema.AsideStream, nil)
+	info, err := s.Info(ctx, schema.SpillStream, nil)
 	if !jsclient.NoStream(err) {
-		return schema.AsideEpoch(info.Config), err
+		return schema.SpillEpoch(info.Config), err
 	}
 	if s.Host.AllowCopies != nil {
 		if err := s.Host.AllowCopies(ctx, s.ID); err != nil {
 			return "", err
 		}
 	}
-	if err := s.ensure(ctx, schema.AsideConfig()); err != nil {
+	if err := s.ensure(ctx, schema.SpillConfig()); err != nil {
 		return "", err
 	}
-	info, err = s.Info(ctx, schema.AsideStream, nil)
-	return schema.AsideEpoch(info.Config), err
+	info, err = s.Info(ctx, schema.SpillStream, nil)
+	return schema.SpillEpoch(info.Config), err
 }
 
-// StoreCopy copies message m of queue id to schema.AsideStream, so that the original can be purged. It returns nil once a
+// StoreCopy copies message m of queue id to schema.SpillStream, so that the original can be purged. It returns nil once a
 // quorum of replicas has the copy, from this call or an earlier one.
 func (s *Project) StoreCopy(ctx context.Context, id domain.QueueID, m jsclient.Message) error {
 	settle, err := s.Quota.ReserveMove(ctx, int64(len(m.Payload))+RecordOverhead)
@@ -84,10 +84,10 @@ func (s *Project) StoreCopy(ctx context.Context, id domain.QueueID, m jsclient.M
 	return err
 }
 
-// ReadCopy reads the copy of the queue's message seq from schema.AsideStream, and returns the message as the queue stored
+// ReadCopy reads the copy of the queue's message seq from schema.SpillStream, and returns the message as the queue stored
 // it. The error wraps ErrNoCopy if there is no copy.
 func (s *Project) ReadCopy(ctx context.Context, id domain.QueueID, seq uint64) (jsclient.Message, error) {
-	got, err := s.ScanToEnd(ctx, schema.AsideStream, schema.CopyFilter(id, seq), 1, 1, 1)
+	got, err := s.ScanToEnd(ctx, schema.SpillStream, schema.CopyFilter(id, seq), 1, 1, 1)
 	if err != nil && !jsclient.NoStream(err) {
 		return jsclient.Message{}, err
 	}

@@ -44,7 +44,7 @@ func (s *Project) Create(ctx context.Context, c jetstream.StreamConfig) error {
 	if err := s.Host.Tenants.Settle(ctx, s.ID); err != nil {
 		return unavailableUnlessDeleted(err)
 	}
-	limited, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
+	limited, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
 	defer cancel()
 	for backoff := jsclient.NewBackoff(jsclient.FirstPause, jsclient.LongestPause); ; {
 		if err = s.requestStream(limited, c); !errors.Is(err, errNoPeers) {
@@ -52,7 +52,7 @@ func (s *Project) Create(ctx context.Context, c jetstream.StreamConfig) error {
 		}
 		done() // other projects must not wait for this one's room
 		// If the cluster is not full, "no peers" is transient: the servers have not discovered each other yet.
-		if err := s.makeRoom(limited); err != nil {
+		if err := s.evictStream(limited); err != nil {
 			return err
 		}
 		if !backoff.Wait(limited) {
@@ -68,7 +68,7 @@ func (s *Project) Create(ctx context.Context, c jetstream.StreamConfig) error {
 var errNoPeers = errors.New("too few servers can take another stream")
 
 func (s *Project) requestStream(ctx context.Context, c jetstream.StreamConfig) error {
-	return s.Host.creations.Hold(ctx, func(ctx context.Context) error {
+	return s.Host.creations.RetryDuringElection(ctx, func(ctx context.Context) error {
 		_, err := s.JS.CreateStream(ctx, c)
 		switch jsclient.Code(err) {
 		case jsclient.CodeNoStream: // an earlier attempt is still in progress; see confirmMissing in tenancy/storage/jsclient
@@ -80,9 +80,9 @@ func (s *Project) requestStream(ctx context.Context, c jetstream.StreamConfig) e
 	})
 }
 
-func (s *Project) makeRoom(ctx context.Context) error {
-	if s.Host.MakeRoom != nil {
-		return s.Host.MakeRoom(ctx, s.ID)
+func (s *Project) evictStream(ctx context.Context) error {
+	if s.Host.EvictStream != nil {
+		return s.Host.EvictStream(ctx, s.ID)
 	}
 	if s.Host.Full() {
 		return ErrNoRoom
@@ -96,9 +96,9 @@ func (s *Project) makeRoom(ctx context.Context) error {
 func acquireCreateSlot(ctx context.Context, project, node *semaphore.Weighted, overloaded bool) (done func(), err error) {
 	ofProject, ofNode, longest := int64(1), int64(1), slotTimeout
 	if overloaded {
-		ofProject, ofNode, longest = projectCreateSlots, nodeCreateSlots/overloadedCreateSlots, jsclient.HoldFor/2
+		ofProject, ofNode, longest = projectCreateSlots, nodeCreateSlots/overloadedCreateSlots, jsclient.FailoverTimeout/2
 	}
-	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
+	ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
 	defer cancel()
 	if err := project.Acquire(ctx, ofProject); err != nil {
 		return nil, ToError(err)
@@ -121,7 +121,7 @@ func acquireCreateSlot(ctx context.Context, project, node *semaphore.Weighted, o
 // ensure creates a stream unless it exists. Like Create, it returns once the stream is listed by the JetStream meta leader
 // (the server that manages the cluster's streams).
 func (s *Project) ensure(ctx context.Context, c jetstream.StreamConfig) error {
-	err := jsclient.Hold(ctx, func(ctx context.Context) error {
+	err := jsclient.RetryDuringElection(ctx, func(ctx context.Context) error {
 		_, err := s.JS.Stream(ctx, c.Name)
 		return err
 	})

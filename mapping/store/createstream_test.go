@@ -93,12 +93,12 @@ func TestCreateSlotsAndWaitsTimeOut(t *testing.T) {
 			all.Go(func() { _, errs[i] = acquireCreateSlot(t.Context(), project, node, false) }) // no caller releases its slot
 		}
 		all.Wait()
-		refused := slices.DeleteFunc(errs, func(err error) bool { return err == nil })
-		if had := 100 - len(refused); had < projectCreateSlots*int(jsclient.HoldFor/slotTimeout) || len(refused) == 0 || time.Since(begin) > jsclient.HoldFor {
+		rejected := slices.DeleteFunc(errs, func(err error) bool { return err == nil })
+		if had := 100 - len(rejected); had < projectCreateSlots*int(jsclient.FailoverTimeout/slotTimeout) || len(rejected) == 0 || time.Since(begin) > jsclient.FailoverTimeout {
 			t.Fatalf("%d had a turn, and the others have waited for %v", had, time.Since(begin))
 		}
-		if !Has(refused[0], errcode.Unavailable) {
-			t.Errorf("who gets no turn hears %v", refused[0])
+		if !Has(rejected[0], errcode.Unavailable) {
+			t.Errorf("who gets no turn hears %v", rejected[0])
 		}
 		time.Sleep(2 * slotTimeout)
 		if !project.TryAcquire(projectCreateSlots) || !node.TryAcquire(nodeCreateSlots) {
@@ -112,7 +112,7 @@ func TestLazyStreamWaitersShareOneFailure(t *testing.T) {
 		unled := errors.New("nobody leads")
 		outcome := unled
 		stream := lazyStream{create: func(ctx context.Context) error {
-			if !jsclient.Sleep(ctx, jsclient.HoldFor) {
+			if !jsclient.Sleep(ctx, jsclient.FailoverTimeout) {
 				return ctx.Err()
 			}
 			return outcome
@@ -121,7 +121,7 @@ func TestLazyStreamWaitersShareOneFailure(t *testing.T) {
 		var all sync.WaitGroup
 		for range 10 {
 			all.Go(func() {
-				if err := stream.Ensure(t.Context()); !errors.Is(err, unled) || time.Since(begin) > jsclient.HoldFor {
+				if err := stream.Ensure(t.Context()); !errors.Is(err, unled) || time.Since(begin) > jsclient.FailoverTimeout {
 					t.Errorf("after %v: %v", time.Since(begin), err)
 				}
 			})

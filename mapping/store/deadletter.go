@@ -14,10 +14,10 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// BuryIn moves a failed message to a dead-letter queue. target is that queue's ID, from is the source queue's name, l
-// describes the failure, and f is the stored message. BuryIn falls back to the consumer group's own dead letters if target
+// StoreDeadLetterIn moves a failed message to a dead-letter queue. target is that queue's ID, from is the source queue's name, l
+// describes the failure, and f is the stored message. StoreDeadLetterIn falls back to the consumer group's own dead letters if target
 // no longer exists or has reached its limit on tag sets (distinct combinations of message tags).
-func (s *Project) BuryIn(ctx context.Context, target domain.QueueID, from string, l schema.Letter, f jsclient.Message) error {
+func (s *Project) StoreDeadLetterIn(ctx context.Context, target domain.QueueID, from string, l schema.DeadLetter, f jsclient.Message) error {
 	done, err := s.Use(ctx, target)
 	if err == nil {
 		defer done()
@@ -28,8 +28,8 @@ func (s *Project) BuryIn(ctx context.Context, target domain.QueueID, from string
 		s.expectCurrentStream(target, m)
 		err = s.publishDeadLetter(ctx, m, id)
 	}
-	if Has(err, errcode.BadLabel) || err != nil && Has(s.CheckExists(ctx, target), errcode.QueueNotFound) {
-		return s.Bury(ctx, l)
+	if Has(err, errcode.BadMessageTag) || err != nil && Has(s.CheckExists(ctx, target), errcode.QueueNotFound) {
+		return s.StoreDeadLetter(ctx, l)
 	}
 	if err != nil {
 		return fmt.Errorf("move message %d of group %s to queue %s: %w", l.Seq, l.At.Group, target, err)
@@ -38,21 +38,21 @@ func (s *Project) BuryIn(ctx context.Context, target domain.QueueID, from string
 }
 
 func (s *Project) checkDeadLetterTags(ctx context.Context, target domain.QueueID, m jsclient.Message) error {
-	labels := schema.SubjectLabels(m.Subject)
-	if len(labels) == 0 {
+	tags := schema.SubjectTags(m.Subject)
+	if len(tags) == 0 {
 		return nil
 	}
 	q, err := s.Queue(ctx, target)
 	if err != nil {
 		return err
 	}
-	return s.CheckLabels(ctx, q, labels)
+	return s.CheckMessageTags(ctx, q, tags)
 }
 
-// Bury dead-letters a message by storing it among its consumer group's dead letters. It is idempotent, because JetStream
+// StoreDeadLetter dead-letters a message by storing it among its consumer group's dead letters. It is idempotent, because JetStream
 // accepts only one message under the dead letter's subject. The caller must mark the original message as finished only after
 // Bury succeeds.
-func (s *Project) Bury(ctx context.Context, l schema.Letter) error {
+func (s *Project) StoreDeadLetter(ctx context.Context, l schema.DeadLetter) error {
 	if err := s.DeadStore.Ensure(ctx); err != nil {
 		return err
 	}
@@ -122,7 +122,7 @@ func (s *Project) rebindDeadQueue(ctx context.Context, q *Queue, source domain.Q
 	if err != nil {
 		return "", err
 	}
-	found, record, err := s.SleptQueue(ctx, id)
+	found, record, err := s.QueueAndRecord(ctx, id)
 	if err != nil {
 		return "", err
 	}

@@ -33,10 +33,10 @@ type delayedTagSets map[string]int64
 
 // ErrTagSetsUncertain rejects a new tag combination while the count at the limit may include messages that have left the queue.
 var ErrTagSetsUncertain = errcode.Errorf(errcode.TooManyRequests,
-	"the queue's current and recent messages have reached its limit of %d distinct tag sets; retry later", schema.MaxLabelSets)
+	"the queue's current and recent messages have reached its limit of %d distinct tag sets; retry later", schema.MaxTagSets)
 
 func errTooManyTagSets() error {
-	return errcode.Errorf(errcode.BadLabel, "the queue would exceed its limit of %d distinct tag sets", schema.MaxLabelSets)
+	return errcode.Errorf(errcode.BadMessageTag, "the queue would exceed its limit of %d distinct tag sets", schema.MaxTagSets)
 }
 
 func subjectPrefix(q *Queue) string {
@@ -44,7 +44,7 @@ func subjectPrefix(q *Queue) string {
 }
 
 func (s *Project) readDelayedTagSets(ctx context.Context, q *Queue) (delayedTagSets, uint64, error) {
-	value, revision, err := s.Records.Get(ctx, schema.DelayedLabelsKey(q.Ref.Queue))
+	value, revision, err := s.Records.Get(ctx, schema.DelayedTagsKey(q.Ref.Queue))
 	all := make(delayedTagSets)
 	if err != nil || revision == 0 {
 		return all, 0, err
@@ -127,12 +127,12 @@ func (b *BatchCheck) RecordDelayed(ctx context.Context) error {
 	for {
 		all, revision, err := b.s.readDelayedTagSets(ctx, b.q)
 		if err == nil && all.extend(b.delays) {
-			if len(all) > schema.MaxLabelSets {
+			if len(all) > schema.MaxTagSets {
 				if err := b.dropUnused(ctx, all); err != nil {
 					return err
 				}
 			}
-			_, err = b.s.Records.Put(ctx, schema.DelayedLabelsKey(b.q.Ref.Queue), jsclient.JSON(all), revision, all.lifetime())
+			_, err = b.s.Records.Put(ctx, schema.DelayedTagsKey(b.q.Ref.Queue), jsclient.JSON(all), revision, all.lifetime())
 		}
 		if err == nil {
 			sets.delayed, sets.delayedRead = all, time.Now()
@@ -150,23 +150,23 @@ func (b *BatchCheck) dropUnused(ctx context.Context, all delayedTagSets) error {
 	for set := range b.delays {
 		used[prefix+set] = struct{}{}
 	}
-	if err := b.s.scanDelayedSubjects(ctx, b.q, used, schema.MaxLabelSets+1); err != nil {
+	if err := b.s.scanDelayedSubjects(ctx, b.q, used, schema.MaxTagSets+1); err != nil {
 		return err
 	}
-	if len(used) > schema.MaxLabelSets {
+	if len(used) > schema.MaxTagSets {
 		return errTooManyTagSets()
 	}
 	maps.DeleteFunc(all, func(set string, _ int64) bool { _, ok := used[prefix+set]; return !ok })
 	return nil
 }
 
-// ForgetDelayedLabels deletes the stored list of tag combinations that the queue's delayed messages use, so that these no
+// ForgetDelayedTags deletes the stored list of tag combinations that the queue's delayed messages use, so that these no
 // longer count towards the queue's limit on distinct combinations. Call it after purging the delayed messages.
-func (s *Project) ForgetDelayedLabels(ctx context.Context, q *Queue) error {
+func (s *Project) ForgetDelayedTags(ctx context.Context, q *Queue) error {
 	if err := q.tagSets.lock.Take(ctx); err != nil {
 		return err
 	}
 	defer q.tagSets.lock.End()
 	q.tagSets.delayed, q.tagSets.delayedRead = nil, time.Time{}
-	return ToError(s.Records.Purge(ctx, schema.DelayedLabelsKey(q.Ref.Queue)))
+	return ToError(s.Records.Purge(ctx, schema.DelayedTagsKey(q.Ref.Queue)))
 }

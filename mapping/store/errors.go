@@ -45,7 +45,7 @@ func ToError(err error) error {
 	if Unreadable(err) || errors.Is(err, tenancy.ErrUnavailable) {
 		return errcode.Wrap(errcode.Unavailable, err)
 	}
-	if errors.Is(err, context.Canceled) || errors.Is(err, jsclient.ErrClosed) || errors.Is(err, nats.ErrConnectionClosed) || jsclient.Passing(err) {
+	if errors.Is(err, context.Canceled) || errors.Is(err, jsclient.ErrClosed) || errors.Is(err, nats.ErrConnectionClosed) || jsclient.IsTransient(err) {
 		return errcode.Wrap(errcode.Unavailable, err)
 	}
 	return errcode.Wrap(errcode.Internal, err)

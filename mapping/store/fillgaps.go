@@ -111,7 +111,7 @@ func (s *Project) readRange(ctx context.Context, queue domain.QueueRef, from, to
 		// Messages may have expired or been purged between two requests, so report corruption only from the second
 		// attempt on.
 		if attempt > 0 {
-			s.Host.Damaged()
+			s.Host.OnCorruption()
 		}
 		if err == nil && attempt > 0 && attempt <= maxStepDowns {
 			step, cancel := context.WithTimeout(ctx, stepDownTimeout)

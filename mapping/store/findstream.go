@@ -22,8 +22,8 @@ func (s *Project) CheckExists(ctx context.Context, id domain.QueueID) error {
 // it first creates the stream. request is the JSON body of the JetStream info request, or nil for the defaults.
 func (s *Project) StreamInfo(ctx context.Context, id domain.QueueID, request []byte) (jetstream.StreamInfo, error) {
 	for {
-		info, asleep, err := s.FindStream(ctx, id, request)
-		if asleep == nil || err != nil {
+		info, hibernated, err := s.FindStream(ctx, id, request)
+		if hibernated == nil || err != nil {
 			return info, err
 		}
 		done, err := s.Use(ctx, id)
@@ -37,11 +37,11 @@ func (s *Project) StreamInfo(ctx context.Context, id domain.QueueID, request []b
 // PresentInfo returns the JetStream info of the queue's current stream. If the queue is hibernating (idle and without a
 // stream), it builds the info from the queue's metadata record and creates no stream.
 func (s *Project) PresentInfo(ctx context.Context, id domain.QueueID) (jetstream.StreamInfo, error) {
-	info, asleep, err := s.FindStream(ctx, id, nil)
-	if asleep == nil || err != nil {
+	info, hibernated, err := s.FindStream(ctx, id, nil)
+	if hibernated == nil || err != nil {
 		return info, err
 	}
-	return hibernatedInfo(asleep)
+	return hibernatedInfo(hibernated)
 }
 
 // hibernatedInfo builds the info of an empty stream from r, the metadata record of a queue that is hibernating (idle and
@@ -55,9 +55,9 @@ func hibernatedInfo(r *schema.Record) (info jetstream.StreamInfo, err error) {
 // FindStream returns a queue's stream info from the stream leader. If the queue is hibernating (idle and without a stream),
 // the result "asleep" holds the queue's metadata record instead. Otherwise asleep is nil. request is the optional JSON body
 // of the info request.
-func (s *Project) FindStream(ctx context.Context, id domain.QueueID, request []byte) (info jetstream.StreamInfo, asleep *schema.Record, err error) {
+func (s *Project) FindStream(ctx context.Context, id domain.QueueID, request []byte) (info jetstream.StreamInfo, hibernated *schema.Record, err error) {
 	if q, ok := s.KnownQueue(id); ok && q.hibernating.Load() { // the queue probably still has no stream, so check its record first
-		if r, _, err := s.Records.Of(ctx, id); err == nil && r.Stream.Asleep() {
+		if r, _, err := s.Records.Of(ctx, id); err == nil && r.Stream.Hibernated() {
 			return info, r, nil
 		}
 	}
@@ -73,7 +73,7 @@ func (s *Project) FindStream(ctx context.Context, id domain.QueueID, request []b
 		switch {
 		case failed != nil:
 			return info, nil, failed
-		case r.Stream.Asleep():
+		case r.Stream.Hibernated():
 			return info, r, nil
 		case !exists:
 			s.Drop(id)
@@ -87,7 +87,7 @@ func (s *Project) FindStream(ctx context.Context, id domain.QueueID, request []b
 // may have cached that name since the failed lookup. If exists is false, the queue was deleted.
 func (s *Project) resolveMissingStream(ctx context.Context, id domain.QueueID, stream string) (r *schema.Record, exists bool, err error) {
 	r, revision, err := s.Records.Of(ctx, id)
-	if err != nil || r.Stream.Asleep() {
+	if err != nil || r.Stream.Hibernated() {
 		return r, true, err
 	}
 	s.LearnStream(id, r.Stream.Number)
@@ -102,5 +102,5 @@ func (s *Project) resolveMissingStream(ctx context.Context, id domain.QueueID, s
 		return r, false, err
 	}
 	s.LearnStream(id, r.Stream.Number)
-	return r, r.Stream.Asleep() || s.PresentStream(id) != stream, nil
+	return r, r.Stream.Hibernated() || s.PresentStream(id) != stream, nil
 }

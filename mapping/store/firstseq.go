@@ -41,7 +41,7 @@ func (s *Project) FirstSeq(ctx context.Context, queue domain.QueueRef) (uint64, 
 			return 0, context.Cause(ctx)
 		}
 	}
-	s.Host.Damaged()
+	s.Host.OnCorruption()
 	return s.lowestFirstSeq(ctx, queue, first)
 }
 
@@ -50,14 +50,14 @@ func (s *Project) FirstSeq(ctx context.Context, queue domain.QueueRef) (uint64, 
 func (s *Project) lowestFirstSeq(ctx context.Context, queue domain.QueueRef, first uint64) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, firstSeqTimeout)
 	defer cancel()
-	if s.Host.Fronts == nil { // there is no other node
+	if s.Host.ReplicaFirstSeqs == nil { // there is no other node
 		f, err := s.localFirstSeq(ctx, queue)
 		if err != nil || f == 0 {
 			return first, err
 		}
 		return min(first, f), nil
 	}
-	fronts, err := s.Host.Fronts(ctx, queue)
+	fronts, err := s.Host.ReplicaFirstSeqs(ctx, queue)
 	if err != nil {
 		return 0, err
 	}

@@ -26,10 +26,10 @@ type groupCommit struct {
 	skip      int       // number of upcoming batches to write without waiting for more sends
 }
 
-// noteBatch records a completed write of a batch that was not full, in order to plan the next one. answered is the number of
+// recordBatch records a completed write of a batch that was not full, in order to plan the next one. answered is the number of
 // send requests in the batch, behind is the number that are waiting now, and begun and ended are the times of the write.
-func (g *groupCommit) noteBatch(answered, behind int, begun, ended time.Time) {
-	g.completed, g.behind, g.until = answered, behind, ended.Add(min(ended.Sub(begun), maxGroupWait))
+func (g *groupCommit) recordBatch(answered, behind int, started, ended time.Time) {
+	g.completed, g.behind, g.until = answered, behind, ended.Add(min(ended.Sub(started), maxGroupWait))
 }
 
 // plan returns how many send requests the next batch should wait for, and for how long at most. present is the number that
@@ -47,10 +47,10 @@ func (g *groupCommit) plan(present int, now time.Time) (expected int, wait time.
 	return expected, wait
 }
 
-// noteWait records the result of a batch's wait for more send requests. present is the number of requests at the end of the
+// recordWait records the result of a batch's wait for more send requests. present is the number of requests at the end of the
 // wait. The wait was worthwhile if three quarters of the previous batch's senders sent again. If it was not, a growing
 // number of later batches skip the wait.
-func (g *groupCommit) noteWait(present int) {
+func (g *groupCommit) recordWait(present int) {
 	if 4*(present-g.behind) >= 3*g.completed {
 		g.penalty = max(g.penalty-1, 0)
 		return

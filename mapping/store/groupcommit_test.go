@@ -24,11 +24,11 @@ func simulateBatches(arrivals []time.Duration, next func(answered time.Duration,
 			if now += wait; expected <= len(arrivals) {
 				now = min(now, arrivals[expected-1])
 			}
-			g.noteWait(present())
+			g.recordWait(present())
 		}
-		n, begun := present(), now
+		n, started := present(), now
 		arrivals, now = arrivals[n:], now+write
-		g.noteBatch(n, present(), at(begun), at(now))
+		g.recordBatch(n, present(), at(started), at(now))
 		for i := range n {
 			arrivals = append(arrivals, next(now, i)...)
 		}
@@ -73,16 +73,16 @@ func TestGroupCommitWaitsOnlyWhenWorthwhile(t *testing.T) {
 
 func TestGroupCommitLimitsTheWait(t *testing.T) {
 	var g groupCommit
-	begun := time.Unix(0, 0)
-	ended := begun.Add(time.Second)
-	g.noteBatch(10, 5, begun, ended)
+	started := time.Unix(0, 0)
+	ended := started.Add(time.Second)
+	g.recordBatch(10, 5, started, ended)
 	if expected, wait := g.plan(5, ended); expected != 15 || wait != maxGroupWait {
 		t.Errorf("after a slow write, the batch waits %v for %d requests", wait, expected)
 	}
 	if _, wait := g.plan(5, ended); wait != 0 {
 		t.Errorf("after a failed or full batch, the next one waits %v", wait)
 	}
-	g.noteBatch(10, 5, begun, ended)
+	g.recordBatch(10, 5, started, ended)
 	if _, wait := g.plan(1, ended.Add(maxGroupWait)); wait != 0 {
 		t.Errorf("a send to an idle queue waits %v", wait)
 	}

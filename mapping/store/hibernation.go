@@ -96,7 +96,7 @@ func (s *Project) Use(ctx context.Context, id domain.QueueID) (done func(), err 
 			s.Host.uses.end(u)
 		}
 	}()
-	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
+	ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
 	defer cancel()
 	select {
 	case u.registering <- struct{}{}:
@@ -120,7 +120,7 @@ func (s *Project) register(ctx context.Context, id domain.QueueID, u *streamUse)
 		r, revision, err := s.Records.Of(ctx, id)
 		switch {
 		case err != nil:
-		case r.Stream.Asleep():
+		case r.Stream.Hibernated():
 			r, err = s.resume(ctx, id, r)
 		default:
 			if isEmptyRecord(r, revision) {
@@ -148,7 +148,7 @@ func (s *Project) register(ctx context.Context, id domain.QueueID, u *streamUse)
 // addSelf adds this process to the users of a queue's stream, which the queue's metadata record r lists. It returns
 // errHibernating if the queue is hibernating (idle and without a stream).
 func (s *Project) addSelf(r *schema.Record) error {
-	if r.Stream.Asleep() {
+	if r.Stream.Hibernated() {
 		return errHibernating
 	}
 	r.Stream.Admit(schema.User{Node: s.Host.Node, Process: s.Host.Process})
@@ -174,7 +174,7 @@ func (s *Project) resume(ctx context.Context, id domain.QueueID, r *schema.Recor
 		// Another stream has the queue's subjects. Record r may have come from a replaced leader of the metadata store, so
 		// read it again linearizably.
 		now, _, err := s.Records.latest(ctx, id)
-		if err == nil && (now.Stream.Number != number || !now.Stream.Asleep()) {
+		if err == nil && (now.Stream.Number != number || !now.Stream.Hibernated()) {
 			err = errHibernating
 		}
 		if err == nil {
@@ -191,7 +191,7 @@ func (s *Project) resume(ctx context.Context, id domain.QueueID, r *schema.Recor
 		return nil, err
 	}
 	r, err = s.Records.change(ctx, id, func(r *schema.Record) error {
-		if r.Stream.Number < number || r.Stream.Number == number && !r.Stream.Asleep() {
+		if r.Stream.Number < number || r.Stream.Number == number && !r.Stream.Hibernated() {
 			return errcode.Errorf(errcode.QueueNotFound, "the queue does not exist")
 		}
 		if r.Stream.Number == number {
@@ -234,12 +234,12 @@ func (s *Project) RemoveStreams(ctx context.Context, id domain.QueueID, number u
 
 // EndStreams deletes a queue's stream and clears the queue's metadata record, so that no node can recreate the stream.
 // Another node may create or delete a stream for the queue meanwhile, so EndStreams retries if the record has changed.
-// Before clearing the record it calls endHome, which must stop the queue's deliveries and notify waiting requests.
-func (s *Project) EndStreams(ctx context.Context, id domain.QueueID, endHome func()) error {
+// Before clearing the record it calls endCoordinator, which must stop the queue's deliveries and notify waiting requests.
+func (s *Project) EndStreams(ctx context.Context, id domain.QueueID, endCoordinator func()) error {
 	for {
 		r, revision, err := s.Records.Of(ctx, id)
 		if Unreadable(err) { // no node can decode the record, so none can resume the queue
-			defer endHome()
+			defer endCoordinator()
 			return s.RemoveStreams(ctx, id, math.MaxUint32)
 		}
 		if err != nil {
@@ -251,7 +251,7 @@ func (s *Project) EndStreams(ctx context.Context, id domain.QueueID, endHome fun
 		if err := s.EndStream(ctx, id, s.PresentStream(id)); err != nil {
 			return err
 		}
-		endHome()
+		endCoordinator()
 		_, err = s.Records.Put(ctx, schema.RecordKey(id), []byte(emptyRecord), revision, time.Minute)
 		if errors.Is(err, ErrConflict) && jsclient.Sleep(ctx, jsclient.FirstPause) {
 			continue
@@ -272,7 +272,7 @@ func (s *Project) EndStream(ctx context.Context, id domain.QueueID, stream strin
 
 // DeleteStream deletes a stream. A missing stream is not an error.
 func (s *Project) DeleteStream(ctx context.Context, name string) error {
-	err := jsclient.Hold(ctx, func(ctx context.Context) error { return s.JS.DeleteStream(ctx, name) })
+	err := jsclient.RetryDuringElection(ctx, func(ctx context.Context) error { return s.JS.DeleteStream(ctx, name) })
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		return nil
 	}

@@ -33,7 +33,7 @@ func RequestOf(req domain.Send) string {
 	}
 	h := sha256.New()
 	for _, m := range req.Messages {
-		fmt.Fprintf(h, "%d %q %d\n", m.Delay, m.Labels, len(m.Payload))
+		fmt.Fprintf(h, "%d %q %d\n", m.Delay, m.MessageTags, len(m.Payload))
 		h.Write(m.Payload)
 	}
 	return base64.RawURLEncoding.EncodeToString(h.Sum(nil)[:16])
@@ -45,14 +45,14 @@ func RequestOf(req domain.Send) string {
 // place is usually the message ID too. A delayed message gets a different ID, because a client may reuse the key before the
 // message is due. older means that the cluster has nodes of earlier DMS versions. The message ID is then always place, as on
 // those nodes.
-func NewIdempotent(q *Queue, m domain.Message, place domain.MessageID, request string, older bool) *Outgoing {
-	id := place
+func NewIdempotent(q *Queue, m domain.Message, index domain.MessageID, request string, older bool) *Outgoing {
+	id := index
 	if m.Delay > 0 && !older {
-		id = DerivedID([]byte(string(place) + request))
+		id = DerivedID([]byte(string(index) + request))
 	}
 	o := NewOutgoing(q, m, id)
-	o.keyedID, o.fingerprint = place, request
-	o.Message.Header[jetstream.MsgIDHeader] = []string{string(place)}
+	o.keyedID, o.fingerprint = index, request
+	o.Message.Header[jetstream.MsgIDHeader] = []string{string(index)}
 	o.Message.Header[schema.HeaderRequest] = []string{request}
 	return o
 }
@@ -60,7 +60,7 @@ func NewIdempotent(q *Queue, m domain.Message, place domain.MessageID, request s
 // StoreOnce stores the messages of a request with an Idempotency-Key, and records the result in each. A repeated request
 // stores nothing new. It returns KeyReused if a different request has used the key.
 func (s *Project) StoreOnce(ctx context.Context, q *Queue, out []*Outgoing) error {
-	defer Forget(out)
+	defer Cancel(out)
 	first := out[0]
 	var now, later []*Outgoing
 	for _, o := range out {
@@ -152,7 +152,7 @@ func (s *Project) lookupDeduplicationID(ctx context.Context, subject string, id 
 	if err != nil {
 		return 0, err
 	}
-	defer c.Forget()
+	defer c.Cancel()
 	var ack jsclient.Ack
 	err = c.Committed(ctx, &ack)
 	if jsclient.WrongSequence(err) {
@@ -236,7 +236,7 @@ func (s *Project) compareMoved(ctx context.Context, o *Outgoing) error {
 	}
 	switch err := s.ConfirmLeader(ctx, schema.StreamName(queue)); {
 	case jsclient.NoStream(err): // the queue has a newer stream, or was deleted
-		return cmp.Or(s.CheckExists(ctx, queue), jsclient.MayPass(err))
+		return cmp.Or(s.CheckExists(ctx, queue), jsclient.MarkTransient(err))
 	case err != nil:
 		return err
 	}
@@ -281,7 +281,7 @@ func (s *Project) FindDuplicate(ctx context.Context, q *Queue, o *Outgoing) (seq
 	if err != nil {
 		return 0, err
 	}
-	err = jsclient.Hold(ctx, func(ctx context.Context) (err error) {
+	err = jsclient.RetryDuringElection(ctx, func(ctx context.Context) (err error) {
 		if seq, err = s.lookupDeduplicationID(ctx, o.Message.Subject, domain.MessageID(id)); !errors.Is(err, nats.ErrNoResponders) {
 			return err
 		}
@@ -295,8 +295,8 @@ func (s *Project) FindDuplicate(ctx context.Context, q *Queue, o *Outgoing) (seq
 
 func (s *Project) hasStreamFor(ctx context.Context, q *Queue, o *Outgoing) (bool, error) {
 	if !o.Delayed {
-		_, asleep, err := s.FindStream(ctx, q.Ref.Queue, nil)
-		return asleep == nil, err
+		_, hibernated, err := s.FindStream(ctx, q.Ref.Queue, nil)
+		return hibernated == nil, err
 	}
 	_, err := s.Info(ctx, schema.DelayStream, nil)
 	if jsclient.NoStream(err) {

@@ -21,8 +21,8 @@ func TestDueMessageIsFoundDespiteStaleLeader(t *testing.T) {
 	if err := s.DelayStore.Ensure(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	m, place := domain.Message{Payload: []byte("a"), Delay: time.Second}, MessageID(q.Ref, "key", 0)
-	o := NewIdempotent(q, m, place, "request", false)
+	m, index := domain.Message{Payload: []byte("a"), Delay: time.Second}, MessageID(q.Ref, "key", 0)
+	o := NewIdempotent(q, m, index, "request", false)
 	confirmed := sync.OnceFunc(func() {
 		if _, err := s.Publish(t.Context(), nats.NewMsg(schema.MessageSubject(q.Ref.Queue, nil)), string(o.ID)); err != nil {
 			t.Error(err)
@@ -36,12 +36,12 @@ func TestDueMessageIsFoundDespiteStaleLeader(t *testing.T) {
 		return present(stream)
 	}
 	compare := func(o *Outgoing) error { // retries as a send does, because a new stream may not respond yet
-		return jsclient.Hold(t.Context(), func(ctx context.Context) error { return s.compareMoved(ctx, o) })
+		return jsclient.RetryDuringElection(t.Context(), func(ctx context.Context) error { return s.compareMoved(ctx, o) })
 	}
 	if err := compare(o); err != nil {
 		t.Errorf("the same request: %v", err)
 	}
-	if err := compare(NewIdempotent(q, m, place, "another request", false)); !Has(err, errcode.KeyReused) {
+	if err := compare(NewIdempotent(q, m, index, "another request", false)); !Has(err, errcode.KeyReused) {
 		t.Errorf("another request: %v; want that its key is refused", err)
 	}
 }
@@ -61,7 +61,7 @@ func TestDueMessageLookupRetriesAfterStreamChange(t *testing.T) {
 		s.Present = present
 		return "deleted"
 	}
-	if err := s.compareMoved(t.Context(), o); !jsclient.Passing(err) {
+	if err := s.compareMoved(t.Context(), o); !jsclient.IsTransient(err) {
 		t.Errorf("%v; want an error that may pass", err)
 	}
 }

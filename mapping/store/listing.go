@@ -37,10 +37,10 @@ func (s *Project) List(ctx context.Context) ([]Listed, error) {
 }
 
 // describe returns the queues that have one of the named streams or have ever hibernated, newest first.
-func (s *Project) describe(ctx context.Context, names []string, infos []*jetstream.StreamInfo, slept []domain.QueueID) ([]Listed, error) {
-	present := make(map[domain.QueueID]*jetstream.StreamInfo, len(infos)+len(slept)) // the value is nil for a queue without a stream
+func (s *Project) describe(ctx context.Context, names []string, infos []*jetstream.StreamInfo, hibernated []domain.QueueID) ([]Listed, error) {
+	present := make(map[domain.QueueID]*jetstream.StreamInfo, len(infos)+len(hibernated)) // the value is nil for a queue without a stream
 	numbers := make(map[domain.QueueID]uint32)
-	for _, id := range slept {
+	for _, id := range hibernated {
 		present[id] = nil
 	}
 	for i, info := range infos {
@@ -81,10 +81,10 @@ func (s *Project) listed(ctx context.Context, ref domain.QueueRef, info *jetstre
 	case info != nil:
 		q, state, err = parseInfo(ref, *info)
 		err = s.Host.Unreadable.Met("stream of queue "+string(ref.Queue), err)
-	case r != nil && r.Stream.Asleep():
-		var asleep jetstream.StreamInfo
-		if asleep, err = hibernatedInfo(r); err == nil {
-			q, state, err = parseInfo(ref, asleep)
+	case r != nil && r.Stream.Hibernated():
+		var hibernated jetstream.StreamInfo
+		if hibernated, err = hibernatedInfo(r); err == nil {
+			q, state, err = parseInfo(ref, hibernated)
 		}
 	case r == nil: // the name is unknown; list the queue under its ID so that it can be deleted
 		q = domain.Queue{Ref: ref, NewQueue: domain.NewQueue{Name: string(ref.Queue), Mode: domain.Normal}}
@@ -123,15 +123,15 @@ func parseInfo(ref domain.QueueRef, info jetstream.StreamInfo) (domain.Queue, je
 	return q, info.State, ToError(err)
 }
 
-// Slept returns the IDs of the queues that have ever been hibernating (idle and without a stream). Some may since have
+// Hibernated returns the IDs of the queues that have ever been hibernating (idle and without a stream). Some may since have
 // become active again or been deleted.
-func (s *Project) Slept(ctx context.Context) (ids []domain.QueueID, err error) {
-	info, err := s.Info(ctx, schema.CtlStream, jsclient.JSON(map[string]any{"subjects_filter": schema.CtlPrefix + schema.SleptPrefix + "*"}))
+func (s *Project) Hibernated(ctx context.Context) (ids []domain.QueueID, err error) {
+	info, err := s.Info(ctx, schema.CtlStream, jsclient.JSON(map[string]any{"subjects_filter": schema.CtlPrefix + schema.HibernatedPrefix + "*"}))
 	if jsclient.NoStream(err) {
 		return nil, nil
 	}
 	for subject := range info.State.Subjects {
-		if id, ok := schema.ParseSleptSubject(subject); ok {
+		if id, ok := schema.ParseHibernatedSubject(subject); ok {
 			ids = append(ids, id)
 		}
 	}

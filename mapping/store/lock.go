@@ -22,7 +22,7 @@ const (
 // The lock expires after lockTTL, even if it is still in use, so it must not be relied on to keep data consistent.
 func (s *Project) Lock(ctx context.Context, name string) (unlock func(), err error) {
 	key := schema.LockKey(name)
-	deadline := time.Now().Add(lockTTL + jsclient.HoldFor)
+	deadline := time.Now().Add(lockTTL + jsclient.FailoverTimeout)
 	for backoff := jsclient.NewBackoff(jsclient.FirstPause, jsclient.LongestPause); ; {
 		value, revision, err := s.Records.Get(ctx, key)
 		if err == nil && string(value) != lockHeld {

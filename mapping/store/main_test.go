@@ -44,18 +44,18 @@ func open(t testing.TB, q domain.NewQueue) (*Project, *Queue) {
 	if err := s.Create(t.Context(), schema.QueueConfig(id, q, time.Now())); err != nil {
 		t.Fatal(err)
 	}
-	made, err := s.Queue(t.Context(), id)
+	created, err := s.Queue(t.Context(), id)
 	if err != nil {
 		t.Fatal(err)
 	}
 	// Some tests make a single attempt, so wait until the new stream responds.
-	if err := jsclient.Hold(t.Context(), func(ctx context.Context) error {
+	if err := jsclient.RetryDuringElection(t.Context(), func(ctx context.Context) error {
 		_, err := s.lookupDeduplicationID(ctx, schema.MessageSubject(id, nil), "probe")
 		return err
 	}); err != nil {
 		t.Fatal(err)
 	}
-	return s, made
+	return s, created
 }
 
 // bodies returns the bodies of all messages in the queue.

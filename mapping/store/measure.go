@@ -43,7 +43,7 @@ func (m measurement) current() bool {
 // measure updates q.measured with a measurement that began after the given time. Concurrent calls share one. With reclaim,
 // the coordinators on all nodes first start to delete consumed messages.
 func (q *quota) measure(ctx context.Context, after time.Time, reclaim bool) error {
-	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
+	ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
 	defer cancel()
 	if err := q.reading.Take(ctx); err != nil {
 		return err

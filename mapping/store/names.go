@@ -64,7 +64,7 @@ func (s *Project) CountQueues(ctx context.Context) (int, error) {
 	}
 	var unclaimed []domain.QueueID
 	for id, entry := range all {
-		if !entry.slept {
+		if !entry.hibernated {
 			unclaimed = append(unclaimed, id)
 		}
 	}
@@ -171,7 +171,7 @@ func (s *Project) ReleaseName(ctx context.Context, name string, id domain.QueueI
 const namePlaceholderTTL = 5 * time.Minute
 
 // MarkName writes a temporary metadata record for a queue name, and must be called before a queue is created with a stream.
-// The record lasts until every node has seen the new stream in CountQueues. MakeAsleep, which creates queues without
+// The record lasts until every node has seen the new stream in CountQueues. CreateHibernated, which creates queues without
 // streams, relies on this: it need not search for a new stream if the name has no record.
 func (s *Project) MarkName(ctx context.Context, name string) error {
 	for revision := uint64(0); ; {
@@ -189,9 +189,9 @@ func (s *Project) MarkName(ctx context.Context, name string) error {
 	}
 }
 
-// MakeAsleep creates a queue that has no stream until its first use. first is the configuration for that stream. CountQueues
+// CreateHibernated creates a queue that has no stream until its first use. first is the configuration for that stream. CountQueues
 // must have been called recently, because the check for a duplicate name relies on the queues that it saw.
-func (s *Project) MakeAsleep(ctx context.Context, q domain.Queue, first jetstream.StreamConfig) error {
+func (s *Project) CreateHibernated(ctx context.Context, q domain.Queue, first jetstream.StreamConfig) error {
 	id, name := q.Ref.Queue, q.Name
 	if s.streamMayHave(name) {
 		if err := s.CheckNoStreamHas(ctx, name); err != nil {
@@ -199,7 +199,7 @@ func (s *Project) MakeAsleep(ctx context.Context, q domain.Queue, first jetstrea
 		}
 	}
 	r := schema.Record{Stream: schema.Unused(id, first)}
-	own, listed := write{schema.RecordKey(id), jsclient.JSON(r), 0}, write{schema.SleptKey(id), []byte("{}"), 0}
+	own, listed := write{schema.RecordKey(id), jsclient.JSON(r), 0}, write{schema.HibernatedKey(id), []byte("{}"), 0}
 	var marked bool // the name had a record, so a stream created since the last CountQueues may reserve it
 	err := s.claimName(ctx, name, id, func(claim write) error {
 		marked = marked || claim.revision > 0
@@ -210,7 +210,7 @@ func (s *Project) MakeAsleep(ctx context.Context, q domain.Queue, first jetstrea
 		taken, err = s.Names(ctx, schema.NameSubject(name))
 	}
 	if len(taken) > 0 { // a queue that was created with a stream has the name
-		return errors.Join(NameTaken(name), s.Records.Purge(ctx, schema.RecordKey(id), schema.SleptKey(id)), s.ReleaseName(ctx, name, id))
+		return errors.Join(NameTaken(name), s.Records.Purge(ctx, schema.RecordKey(id), schema.HibernatedKey(id)), s.ReleaseName(ctx, name, id))
 	}
 	if err == nil {
 		s.cacheQueue(q, &r)
@@ -218,10 +218,10 @@ func (s *Project) MakeAsleep(ctx context.Context, q domain.Queue, first jetstrea
 	return err
 }
 
-// ListSlept writes the metadata record that marks a queue as having been hibernating (idle and without a stream). Listings
+// ListHibernated writes the metadata record that marks a queue as having been hibernating (idle and without a stream). Listings
 // find queues without a stream through these markers (see Slept).
-func (s *Project) ListSlept(ctx context.Context, id domain.QueueID) error {
-	_, err := s.Records.Put(ctx, schema.SleptKey(id), []byte("{}"), 0, 0)
+func (s *Project) ListHibernated(ctx context.Context, id domain.QueueID) error {
+	_, err := s.Records.Put(ctx, schema.HibernatedKey(id), []byte("{}"), 0, 0)
 	if errors.Is(err, ErrConflict) {
 		return nil // the marker already exists
 	}
@@ -231,11 +231,11 @@ func (s *Project) ListSlept(ctx context.Context, id domain.QueueID) error {
 // ensureListed writes the queue's marker record if an interrupted creation left it out. Listings need the marker to find a
 // queue without a stream. A client that retries the creation gets "already exists", so the queue must appear in listings.
 func (s *Project) ensureListed(ctx context.Context, id domain.QueueID) error {
-	_, revision, err := s.Records.Get(ctx, schema.SleptKey(id))
+	_, revision, err := s.Records.Get(ctx, schema.HibernatedKey(id))
 	if err != nil || revision > 0 {
 		return err
 	}
-	return s.ListSlept(ctx, id)
+	return s.ListHibernated(ctx, id)
 }
 
 // ClaimName writes a metadata record that reserves the name for queue id. A queue needs this record when it has no stream

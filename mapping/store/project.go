@@ -38,20 +38,20 @@ type Host struct {
 	Nodes   int
 	// CurrentNodes returns the current number of nodes in the cluster. If it is nil, the fixed number in the Nodes field is
 	// used.
-	CurrentNodes func() int
-	Damaged      func()
-	Unreadable   *stored.Unreadable
-	Fronts       func(context.Context, domain.QueueRef) ([]uint64, error)
-	Held         func(tenancy.ProjectID) (int64, error)
-	Fullest      func(context.Context, tenancy.ProjectID) (int64, error)
-	Full         func() bool
-	Overloaded   func() bool
-	HasSpace     func(size int64) bool
-	Node         string // node name; stable across restarts
-	Process      string // identifies this run of the node's process; changes with each restart
+	CurrentNodes     func() int
+	OnCorruption     func()
+	Unreadable       *stored.Unreadable
+	ReplicaFirstSeqs func(context.Context, domain.QueueRef) ([]uint64, error)
+	Held             func(tenancy.ProjectID) (int64, error)
+	MaxUsage         func(context.Context, tenancy.ProjectID) (int64, error)
+	Full             func() bool
+	Overloaded       func() bool
+	HasSpace         func(size int64) bool
+	Node             string // node name; stable across restarts
+	Process          string // identifies this run of the node's process; changes with each restart
 
-	// MakeRoom frees a stream when the cluster has reached its limit. If it is nil, Full decides whether a creation fails.
-	MakeRoom func(context.Context, tenancy.ProjectID) error
+	// EvictStream frees a stream when the cluster has reached its limit. If it is nil, Full decides whether a creation fails.
+	EvictStream func(context.Context, tenancy.ProjectID) error
 
 	// ReclaimSpace makes the coordinators on all nodes delete a project's consumed messages, and reports whether there are any.
 	ReclaimSpace func(context.Context, tenancy.ProjectID) bool
@@ -59,7 +59,7 @@ type Host struct {
 	OnMeasured func(tenancy.ProjectID, int64)
 
 	// AllowCopies is an optional check that runs before the node creates a project's stream of message copies
-	// (schema.AsideStream). An error prevents the creation.
+	// (schema.SpillStream). An error prevents the creation.
 	AllowCopies func(context.Context, tenancy.ProjectID) error
 
 	// Memory tracks and limits the memory that each project uses on this node. If it is nil, there is no limit.
@@ -77,14 +77,14 @@ type Host struct {
 
 // NewHost initializes a Host, with defaults for unset callbacks.
 func NewHost(h Host) *Host {
-	if h.Damaged == nil {
-		h.Damaged = func() {}
+	if h.OnCorruption == nil {
+		h.OnCorruption = func() {}
 	}
 	if h.Held == nil {
 		h.Held = func(tenancy.ProjectID) (int64, error) { return 0, nil }
 	}
-	if h.Fullest == nil {
-		h.Fullest = func(context.Context, tenancy.ProjectID) (int64, error) { return 0, errors.ErrUnsupported }
+	if h.MaxUsage == nil {
+		h.MaxUsage = func(context.Context, tenancy.ProjectID) (int64, error) { return 0, errors.ErrUnsupported }
 	}
 	if h.ReclaimSpace == nil {
 		h.ReclaimSpace = func(context.Context, tenancy.ProjectID) bool { return false }
@@ -139,7 +139,7 @@ type Project struct {
 
 	closing struct {
 		sync.Mutex
-		begun bool
+		started bool
 	}
 
 	queuesMu sync.Mutex
@@ -207,7 +207,7 @@ func unavailableUnlessDeleted(err error) error {
 func (s *Project) Spawn(f func()) {
 	s.closing.Lock()
 	defer s.closing.Unlock()
-	if !s.closing.begun {
+	if !s.closing.started {
 		s.work.Go(func() {
 			defer panics.Recover(s.Log, "background task", nil)
 			f()
@@ -218,7 +218,7 @@ func (s *Project) Spawn(f func()) {
 // Finish waits for all goroutines that Spawn started, and makes later calls of Spawn do nothing.
 func (s *Project) Finish() {
 	s.closing.Lock()
-	s.closing.begun = true
+	s.closing.started = true
 	s.closing.Unlock()
 	s.work.Wait()
 	defer panics.Recover(s.Log, "memory scan", nil)

@@ -54,11 +54,11 @@ func (s *Project) Queue(ctx context.Context, id domain.QueueID) (*Queue, error) 
 	return s.cacheQueue(found, &schema.Record{}), nil
 }
 
-// SleptQueue returns a queue and its metadata record. It is optimized for a queue that is probably hibernating (idle and
+// QueueAndRecord returns a queue and its metadata record. It is optimized for a queue that is probably hibernating (idle and
 // without a stream). The record then has all attributes, which saves a stream lookup.
-func (s *Project) SleptQueue(ctx context.Context, id domain.QueueID) (*Queue, *schema.Record, error) {
+func (s *Project) QueueAndRecord(ctx context.Context, id domain.QueueID) (*Queue, *schema.Record, error) {
 	if _, known := s.KnownQueue(id); !known {
-		if r, revision, err := s.Records.recent(ctx, id); err == nil && r.Stream.Asleep() {
+		if r, revision, err := s.Records.recent(ctx, id); err == nil && r.Stream.Hibernated() {
 			info, err := hibernatedInfo(r)
 			if found, _, unparsed := parseInfo(domain.QueueRef{Project: s.ID, Queue: id}, info); err == nil && unparsed == nil {
 				// Cache the record only if no newer revision was broadcast. Until now the queue had no cache entry, so a broadcast could not
@@ -132,8 +132,8 @@ func (q *Queue) applySettings(r *schema.Record, version uint64) {
 	q.maxAttempts.Store(int64(now.MaxConsumeCount))
 	q.KeptFor.Store(int64(now.Retention))
 	q.Trims.Store(now.Keep == domain.KeepUnread)
-	q.hibernating.Store(r.Stream.Asleep())
-	if r.Stream.Asleep() {
+	q.hibernating.Store(r.Stream.Hibernated())
+	if r.Stream.Hibernated() {
 		config, _ := r.Stream.NextConfig() // after a decoding error the sequence is 0, which means unknown
 		q.next.Store(config.FirstSeq)
 	}
@@ -154,17 +154,17 @@ func (q *Queue) NextSequence() uint64 { return q.next.Load() }
 // and revision for later reads, and invalidates the decoded record that is cached for the queue.
 func (s *Project) RecordChanged(id domain.QueueID, value []byte, revision uint64) {
 	s.Records.announcements.add(id, value, revision)
-	s.Forget(id)
+	s.Invalidate(id)
 }
 
-// Forget removes the queue's metadata record from this node's cache, so that the next use reads it again.
-func (s *Project) Forget(id domain.QueueID) {
+// Invalidate removes the queue's metadata record from this node's cache, so that the next use reads it again.
+func (s *Project) Invalidate(id domain.QueueID) {
 	if q, ok := s.KnownQueue(id); ok {
-		q.Forget()
+		q.Invalidate()
 	}
 }
 
-func (q *Queue) Forget() {
+func (q *Queue) Invalidate() {
 	q.mu.Lock()
 	q.record, q.version = nil, q.version+1
 	q.mu.Unlock()
@@ -256,7 +256,7 @@ func (s *Project) Change(ctx context.Context, q *Queue, f func(*schema.Record) e
 	r, err := s.changeAudited(ctx, q, f)
 	if Has(err, errcode.GroupNotFound) {
 		// The cached record was stale: the group was deleted, possibly with its queue.
-		q.Forget()
+		q.Invalidate()
 		if _, err := s.ExistingQueue(ctx, q.Ref); err != nil {
 			return nil, err
 		}
@@ -264,7 +264,7 @@ func (s *Project) Change(ctx context.Context, q *Queue, f func(*schema.Record) e
 	if err != nil {
 		return nil, ToError(err)
 	}
-	q.Forget()
+	q.Invalidate()
 	return r, nil
 }
 
@@ -278,7 +278,7 @@ func (s *Project) ChangeExisting(ctx context.Context, q *Queue, f func(*schema.R
 		}
 	}
 	return s.Change(ctx, q, func(r *schema.Record) error {
-		if !asked && !r.Stream.Asleep() {
+		if !asked && !r.Stream.Hibernated() {
 			if _, err := s.ExistingQueue(ctx, q.Ref); err != nil {
 				return err
 			}
@@ -296,9 +296,9 @@ func (s *Project) ExistingQueue(ctx context.Context, ref domain.QueueRef) (*Queu
 	return s.Queue(ctx, ref.Queue)
 }
 
-// AwakeQueue returns the queue after confirming with JetStream that it exists. If the queue is hibernating (idle and without
+// ActiveQueue returns the queue after confirming with JetStream that it exists. If the queue is hibernating (idle and without
 // a stream), it creates the stream, for callers that need one.
-func (s *Project) AwakeQueue(ctx context.Context, ref domain.QueueRef) (*Queue, error) {
+func (s *Project) ActiveQueue(ctx context.Context, ref domain.QueueRef) (*Queue, error) {
 	if err := s.CheckExists(ctx, ref.Queue); err != nil {
 		return nil, err
 	}
@@ -311,7 +311,7 @@ func (s *Project) GroupNow(ctx context.Context, ref domain.GroupRef) (schema.Gro
 	if err != nil {
 		return schema.Group{}, err
 	}
-	q.Forget()
+	q.Invalidate()
 	return s.Group(ctx, q, ref.Group)
 }
 

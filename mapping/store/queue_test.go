@@ -18,10 +18,10 @@ func TestSettingsComeFromTheLatestReadOfTheRecord(t *testing.T) {
 		cached *schema.Record
 	}{
 		"no change during the read":       {func(q *Queue) { q.cacheRecord(latest, 0) }, latest},
-		"a change during the first read":  {func(q *Queue) { q.Forget(); q.cacheRecord(latest, 0) }, nil},
-		"a change during every read":      {func(q *Queue) { q.Forget(); q.cacheRecord(older, 0); q.Forget(); q.cacheRecord(latest, 1) }, nil},
-		"an earlier read ends last":       {func(q *Queue) { q.Forget(); q.cacheRecord(latest, 1); q.cacheRecord(older, 0) }, latest},
-		"a read ends after an own change": {func(q *Queue) { q.Forget(); q.Learn(latest); q.cacheRecord(older, 0) }, nil},
+		"a change during the first read":  {func(q *Queue) { q.Invalidate(); q.cacheRecord(latest, 0) }, nil},
+		"a change during every read":      {func(q *Queue) { q.Invalidate(); q.cacheRecord(older, 0); q.Invalidate(); q.cacheRecord(latest, 1) }, nil},
+		"an earlier read ends last":       {func(q *Queue) { q.Invalidate(); q.cacheRecord(latest, 1); q.cacheRecord(older, 0) }, latest},
+		"a read ends after an own change": {func(q *Queue) { q.Invalidate(); q.Learn(latest); q.cacheRecord(older, 0) }, nil},
 	} {
 		q := &Queue{Queue: domain.Queue{NewQueue: domain.NewQueue{Mode: domain.FIFO, Keep: domain.KeepUnread}, Retention: time.Hour}}
 		q.Learn(&schema.Record{})

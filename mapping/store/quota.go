@@ -184,7 +184,7 @@ func (q *quota) unlocked(f func() error) error {
 // in-flight sends, so they remain counted locally. Reading it visits every stream of the project and every write near the quota asks for it,
 // so a result is reused for recentSlot.
 func (q *quota) refresh(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
+	ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
 	defer cancel()
 	if err := q.reading.Take(ctx); err != nil {
 		return err

@@ -38,7 +38,7 @@ func TestNodesAreQueriedWhenUsageMayBeUnderstated(t *testing.T) {
 func TestUnsupportedUsageQueryIsNotRepeatedForEachSend(t *testing.T) {
 	t.Parallel()
 	asked := 0
-	h := NewHost(Host{Fullest: func(ctx context.Context, _ tenancy.ProjectID) (int64, error) {
+	h := NewHost(Host{MaxUsage: func(ctx context.Context, _ tenancy.ProjectID) (int64, error) {
 		asked++
 		<-ctx.Done()
 		return 0, ctx.Err()
@@ -58,7 +58,7 @@ func TestUnsupportedUsageQueryIsNotRepeatedForEachSend(t *testing.T) {
 func TestSupportedUsageQueryIsRetriedSoon(t *testing.T) {
 	t.Parallel()
 	var failed error
-	h := NewHost(Host{Fullest: func(context.Context, tenancy.ProjectID) (int64, error) { return 7, failed }})
+	h := NewHost(Host{MaxUsage: func(context.Context, tenancy.ProjectID) (int64, error) { return 7, failed }})
 	f := replicaUsage{s: New(t.Context(), h, "", slog.New(slog.DiscardHandler))}
 	f.get()
 	f.until, failed = time.Time{}, context.DeadlineExceeded

@@ -42,7 +42,7 @@ var ErrConflict = errors.New("the record has changed")
 // Get returns the metadata record stored under key, and its revision. Revision 0 means that there is no such record.
 func (c *records) Get(ctx context.Context, key string) (value []byte, revision uint64, err error) {
 	if !c.reading.TryAcquire(1) {
-		waiting, cancel := context.WithTimeout(ctx, jsclient.HoldFor)
+		waiting, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
 		defer cancel()
 		if err := c.reading.Acquire(waiting, 1); err != nil {
 			return nil, 0, errcode.Wrap(errcode.Unavailable, err)

@@ -41,7 +41,7 @@ func TestStaleRecordDoesNotHideAGroup(t *testing.T) {
 		t.Errorf("the second group: %+v, %v", got, err)
 	}
 	old = 2
-	if _, err := s.Change(t.Context(), q, func(r *schema.Record) error { return r.LockLabels(second.ID, nil, domain.AnyLabel) }); err != nil {
+	if _, err := s.Change(t.Context(), q, func(r *schema.Record) error { return r.LockTags(second.ID, nil, domain.AnyTag) }); err != nil {
 		t.Errorf("its labels are not fixed: %v", err)
 	}
 	if _, err := s.Group(t.Context(), q, domain.NewGroupID()); !errors.Is(err, &errcode.Error{Code: errcode.GroupNotFound}) {

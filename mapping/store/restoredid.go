@@ -35,7 +35,7 @@ func (s *Project) presentID(ctx context.Context, q *Queue, o *Outgoing, id strin
 		return id, err
 	}
 	alias := schema.IDAlias(id)
-	err = jsclient.Hold(ctx, func(ctx context.Context) error {
+	err = jsclient.RetryDuringElection(ctx, func(ctx context.Context) error {
 		at, err := s.lookupDeduplicationID(ctx, o.Message.Subject, domain.MessageID(alias))
 		if errors.Is(err, nats.ErrNoResponders) {
 			if exists, failed := s.hasStreamFor(ctx, q, o); failed != nil || !exists {

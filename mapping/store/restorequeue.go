@@ -66,7 +66,7 @@ func (s *Project) DeleteUnpublished(ctx context.Context, id domain.QueueID) erro
 		s.Purge(ctx, schema.DeadStream, schema.DeadQueueFilter(id), 0),
 		s.Purge(ctx, schema.DeadStream, schema.RedrivenQueueFilter(id), 0),
 		s.Purge(ctx, schema.DelayStream, schema.DelayFilter(id), 0),
-		s.Purge(ctx, schema.AsideStream, schema.CopiesFilter(id), 0),
+		s.Purge(ctx, schema.SpillStream, schema.CopiesFilter(id), 0),
 	)
 }
 
@@ -88,6 +88,6 @@ func (s *Project) PublishRestore(ctx context.Context, name string, id domain.Que
 			return cmp.Or[error](err, errUsedEarly)
 		}
 		return s.Records.putAtomic(ctx, claim, write{schema.RecordKey(id), jsclient.JSON(r), 0},
-			write{schema.SleptKey(id), []byte("{}"), 0}, write{schema.RestoringKey(name), jsclient.JSON(""), revision})
+			write{schema.HibernatedKey(id), []byte("{}"), 0}, write{schema.RestoringKey(name), jsclient.JSON(""), revision})
 	})
 }

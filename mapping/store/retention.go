@@ -23,7 +23,7 @@ func (s *Project) ApplyRetention(ctx context.Context, q *Queue) error {
 			return err
 		}
 		want, changed := r.Attributes.KeptFor()
-		if !changed || r.Stream.Asleep() {
+		if !changed || r.Stream.Hibernated() {
 			return nil // the retention is unchanged, or will be applied when the queue resumes
 		}
 		info, err := s.StreamInfo(ctx, q.Ref.Queue, nil)
@@ -44,7 +44,7 @@ func (s *Project) ApplyRetention(ctx context.Context, q *Queue) error {
 const retentionTries = 5
 
 func (s *Project) updateStream(ctx context.Context, c jetstream.StreamConfig) error {
-	return jsclient.Hold(ctx, func(ctx context.Context) error {
+	return jsclient.RetryDuringElection(ctx, func(ctx context.Context) error {
 		_, err := s.JS.UpdateStream(ctx, c)
 		return err
 	})
@@ -85,7 +85,7 @@ func (s *Project) forceExpiry(ctx context.Context, id domain.QueueID, info *jets
 	err := s.updateStream(update, info.Config)
 	// The stream update may have overwritten a concurrent change of the retention, so apply the stored retention again, even
 	// if ctx is cancelled.
-	correction, cancel := context.WithTimeout(context.WithoutCancel(ctx), jsclient.HoldFor)
+	correction, cancel := context.WithTimeout(context.WithoutCancel(ctx), jsclient.FailoverTimeout)
 	defer cancel()
 	return s.ApplyRetention(correction, q) == nil && err == nil
 }

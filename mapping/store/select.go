@@ -43,8 +43,8 @@ func (s *Project) Select(ctx context.Context, limit int, wanted func(id domain.Q
 type catalog map[domain.QueueID]catalogEntry
 
 type catalogEntry struct {
-	streams []string
-	slept   bool // the queue has hibernated at some time
+	streams    []string
+	hibernated bool // the queue has hibernated at some time
 }
 
 // readCatalog needs two requests, whatever the number of queues.
@@ -53,14 +53,14 @@ func (s *Project) readCatalog(ctx context.Context) (catalog, error) {
 	if err != nil {
 		return nil, err
 	}
-	slept, err := s.Slept(ctx) // read after the stream names, to include queues that hibernate meanwhile
-	all := make(catalog, len(streams)+len(slept))
-	for _, id := range slept {
-		all[id] = catalogEntry{slept: true}
+	hibernated, err := s.Hibernated(ctx) // read after the stream names, to include queues that hibernate meanwhile
+	all := make(catalog, len(streams)+len(hibernated))
+	for _, id := range hibernated {
+		all[id] = catalogEntry{hibernated: true}
 	}
 	for _, stream := range streams {
 		if id, _, ok := schema.ParseNumberedStream(stream); ok {
-			all[id] = catalogEntry{append(all[id].streams, stream), all[id].slept}
+			all[id] = catalogEntry{append(all[id].streams, stream), all[id].hibernated}
 		}
 	}
 	return all, err
@@ -95,10 +95,10 @@ func (s *Project) namesOf(ctx context.Context, all catalog) (map[domain.QueueID]
 // describeSome reads the queues with the given IDs, and omits those that do not exist.
 func (s *Project) describeSome(ctx context.Context, all catalog, ids []domain.QueueID) ([]Listed, error) {
 	var streams []string
-	var slept []domain.QueueID
+	var hibernated []domain.QueueID
 	for _, id := range ids {
-		if streams = append(streams, all[id].streams...); all[id].slept {
-			slept = append(slept, id)
+		if streams = append(streams, all[id].streams...); all[id].hibernated {
+			hibernated = append(hibernated, id)
 		}
 	}
 	infos, err := s.Infos(ctx, streams)
@@ -107,9 +107,9 @@ func (s *Project) describeSome(ctx context.Context, all catalog, ids []domain.Qu
 	}
 	for i, info := range infos {
 		// A stream that has vanished since the catalog was read may belong to a queue that has just hibernated. Its record decides.
-		if id, _, _ := schema.ParseNumberedStream(streams[i]); info.Config.Name == "" && !all[id].slept {
-			slept = append(slept, id)
+		if id, _, _ := schema.ParseNumberedStream(streams[i]); info.Config.Name == "" && !all[id].hibernated {
+			hibernated = append(hibernated, id)
 		}
 	}
-	return s.describe(ctx, streams, infos, slept)
+	return s.describe(ctx, streams, infos, hibernated)
 }

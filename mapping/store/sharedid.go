@@ -86,13 +86,13 @@ func (b *sharedBatch) attempt(ctx context.Context) error {
 	ack, err := b.submit(ctx)
 	if jsclient.Code(err) == jsclient.CodeBatchDuplicate {
 		if b.idempotent() {
-			return jsclient.MayPass(err) // the next attempt finds the stored request
+			return jsclient.MarkTransient(err) // the next attempt finds the stored request
 		}
 		err = nil
 	}
 	switch {
 	case isOutdated(err):
-		return jsclient.MayPass(err)
+		return jsclient.MarkTransient(err)
 	case err != nil && mayBeStored(ctx, err):
 		return err
 	case err != nil:

@@ -50,7 +50,7 @@ func (s *Project) Store(ctx context.Context, q *Queue, now, later []*Outgoing) e
 		return nil
 	}
 	all := append(append(make([]*Outgoing, 0, len(now)+len(later)), now...), later...)
-	defer Forget(all)
+	defer Cancel(all)
 	attempt := func(ctx context.Context) { s.StoreEach(ctx, all) }
 	if q.Mode == domain.FIFO && len(now) > 1 {
 		t := &atomicBatch{s: s, out: now}
@@ -85,7 +85,7 @@ func (s *Project) useFor(ctx context.Context, q *Queue, out []*Outgoing) (done f
 
 // retrySend retries attempt until it succeeds, fails permanently, or the request times out.
 func (s *Project) retrySend(ctx context.Context, q *Queue, attempt func(context.Context) error) error {
-	return ToError(s.Paces.Sends.Hold(ctx, func(ctx context.Context) error {
+	return ToError(s.RTTEstimators.Sends.RetryDuringElection(ctx, func(ctx context.Context) error {
 		err := attempt(ctx)
 		if errors.Is(err, nats.ErrNoResponders) {
 			// Either the queue was deleted or its stream has no leader.
@@ -158,7 +158,7 @@ func (s *Project) awaitStored(ctx context.Context, o *Outgoing) {
 		err = s.awaitIdempotent(ctx, o)
 	}
 	if err = s.raiseSizeLimit(ctx, o.Message.Subject, err); errors.Is(err, errSizeLimitRaised) || !o.isProbe && isOutdated(err) {
-		err = jsclient.MayPass(err)
+		err = jsclient.MarkTransient(err)
 	}
 	switch {
 	case err == nil, o.isProbe && jsclient.Code(err) == jsclient.CodeOtherStream:
@@ -173,7 +173,7 @@ func (s *Project) awaitStored(ctx context.Context, o *Outgoing) {
 // mayBeStored reports whether a message may have been stored despite err. Only a rejection by JetStream is a definite
 // failure. If the wait ends without a response, as during shutdown, the result is unknown.
 func mayBeStored(ctx context.Context, err error) bool {
-	return jsclient.Passing(err) || errors.Is(err, nats.ErrConnectionClosed) || ctx.Err() != nil && errors.Is(err, context.Cause(ctx))
+	return jsclient.IsTransient(err) || errors.Is(err, nats.ErrConnectionClosed) || ctx.Err() != nil && errors.Is(err, context.Cause(ctx))
 }
 
 var errSizeLimitRaised = errors.New("the stream takes the message now")
@@ -181,9 +181,9 @@ var errSizeLimitRaised = errors.New("the stream takes the message now")
 // raiseSizeLimit raises the message size limit of a stream that an earlier version created, after the stream has rejected a
 // message as too large. refused is the error from publishing to subject. raiseSizeLimit returns errSizeLimitRaised if the
 // caller should retry. If the old limit did not cause the rejection, it returns refused unchanged.
-func (s *Project) raiseSizeLimit(ctx context.Context, subject string, refused error) error {
-	if jsclient.Code(refused) != jsclient.CodeTooLarge {
-		return refused
+func (s *Project) raiseSizeLimit(ctx context.Context, subject string, rejected error) error {
+	if jsclient.Code(rejected) != jsclient.CodeTooLarge {
+		return rejected
 	}
 	info, err := s.Info(ctx, schema.StreamOf(subject), nil)
 	switch {
@@ -192,24 +192,24 @@ func (s *Project) raiseSizeLimit(ctx context.Context, subject string, refused er
 	case info.Config.MaxMsgSize == schema.MaxStored:
 		return errSizeLimitRaised // the limit was just raised, and the stream leader has not applied it yet
 	case info.Config.MaxMsgSize != schema.FormerMaxStored:
-		return refused
+		return rejected
 	}
 	info.Config.MaxMsgSize = schema.MaxStored
 	return cmp.Or(s.updateStream(ctx, info.Config), errSizeLimitRaised)
 }
 
-// Forget stops waiting for the publish acknowledgements of the messages.
-func Forget(out []*Outgoing) {
+// Cancel stops waiting for the publish acknowledgements of the messages.
+func Cancel(out []*Outgoing) {
 	for _, o := range out {
 		if o.call != nil {
-			o.call.Forget()
+			o.call.Cancel()
 			o.call = nil
 		}
 	}
 }
 
 func NewOutgoing(q *Queue, m domain.Message, id domain.MessageID) *Outgoing {
-	subject := schema.MessageSubject(q.Ref.Queue, m.Labels)
+	subject := schema.MessageSubject(q.Ref.Queue, m.MessageTags)
 	o := &Outgoing{ID: id, Delayed: m.Delay > 0}
 	if o.Delayed {
 		o.Message = schema.Delayed(q.Ref.Queue, id, subject, m, time.Now())
@@ -223,10 +223,10 @@ func NewOutgoing(q *Queue, m domain.Message, id domain.MessageID) *Outgoing {
 	return o
 }
 
-// NewQuestion returns a probe message that tests whether the queue exists. The probe names a wrong expected stream, so the
+// NewExistenceProbe returns a probe message that tests whether the queue exists. The probe names a wrong expected stream, so the
 // leader of the queue's stream rejects it; a deleted queue has no responders. A stream info request would also work, but
 // takes seconds with many senders, because each server has only two API workers.
-func NewQuestion(q *Queue) *Outgoing {
+func NewExistenceProbe(q *Queue) *Outgoing {
 	return &Outgoing{isProbe: true, Message: &nats.Msg{
 		Subject: schema.MessageSubject(q.Ref.Queue, nil),
 		Header:  nats.Header{jetstream.ExpectedStreamHeader: {"none"}},
@@ -246,7 +246,7 @@ func (o *Outgoing) setOptionalHeaders(m domain.Message) {
 
 // MessageID returns a random message ID if key is empty. Otherwise it derives the ID from that Idempotency-Key and the
 // message's index in the request (place), so a retry gets the same IDs on every node.
-func MessageID(ref domain.QueueRef, key string, place int) domain.MessageID {
+func MessageID(ref domain.QueueRef, key string, index int) domain.MessageID {
 	if key == "" {
 		id, err := uuid.NewV7()
 		if err != nil {
@@ -254,7 +254,7 @@ func MessageID(ref domain.QueueRef, key string, place int) domain.MessageID {
 		}
 		return domain.MessageID(id.String())
 	}
-	return DerivedID(fmt.Appendf(nil, "%s\n%s\n%d\n%s", ref.Project, ref.Queue, place, key))
+	return DerivedID(fmt.Appendf(nil, "%s\n%s\n%d\n%s", ref.Project, ref.Queue, index, key))
 }
 
 func DerivedID(from []byte) domain.MessageID {

@@ -46,7 +46,7 @@ func (s *Project) StoreInOrder(ctx context.Context, q *Queue, out []*Outgoing) e
 // tryAtomic makes one attempt to store the messages as an atomic batch, which fails if any is a duplicate. If the
 // batch is applied after the timeout, deduplication prevents a retry from storing the messages twice.
 func (s *Project) tryAtomic(ctx context.Context, out []*Outgoing) {
-	ctx, cancel := context.WithTimeout(ctx, s.Paces.Sends.Limit(0, jsclient.HoldFor))
+	ctx, cancel := context.WithTimeout(ctx, s.RTTEstimators.Sends.Limit(0, jsclient.FailoverTimeout))
 	defer cancel()
 	t := &atomicBatch{s: s, out: out}
 	defer t.release()
@@ -62,7 +62,7 @@ func (s *Project) tryAtomic(ctx context.Context, out []*Outgoing) {
 // storeSequenced stores one message and sets o.Sequence to the message's sequence number in queue q.
 func (s *Project) storeSequenced(ctx context.Context, q *Queue, o *Outgoing) error {
 	one := []*Outgoing{o}
-	defer Forget(one)
+	defer Cancel(one)
 	o.needsSequence = true
 	err := s.retrySend(ctx, q, func(ctx context.Context) error {
 		s.StoreEach(ctx, one)

@@ -53,7 +53,7 @@ func (t *tagCounts) near(want tagCount, first, limit uint64) (tagCount, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, c := range slices.Backward(t.all) {
-		same := c.filter.Match == want.filter.Match && slices.Equal(c.filter.Labels, want.filter.Labels)
+		same := c.filter.Match == want.filter.Match && slices.Equal(c.filter.MessageTags, want.filter.MessageTags)
 		if same && c.from >= first && c.end <= want.end && c.distance(want) <= limit {
 			return c, true
 		}
@@ -76,9 +76,9 @@ func (t *tagCounts) put(c tagCount) {
 	t.all = t.all[max(0, len(t.all)-maxTagCounts):]
 }
 
-// CountLabelled counts the messages in queue q that match the tag filter of consumer group g, starting at sequence number
+// CountTagged counts the messages in queue q that match the tag filter of consumer group g, starting at sequence number
 // from.
-func (s *Project) CountLabelled(ctx context.Context, q *Queue, g schema.Group, from uint64) (uint64, error) {
+func (s *Project) CountTagged(ctx context.Context, q *Queue, g schema.Group, from uint64) (uint64, error) {
 	if from <= 1 {
 		return s.countAtServer(ctx, q, g, from)
 	}
@@ -145,7 +145,7 @@ func (s *Project) countByReading(ctx context.Context, q *Queue, g schema.Group, 
 			if m.Seq != from {
 				return 0, false
 			}
-			if schema.MatchesLabels(g.Labels, g.Match, schema.SubjectLabels(m.Subject)) {
+			if schema.MatchesTags(g.MessageTags, g.Match, schema.SubjectTags(m.Subject)) {
 				n++
 			}
 			from++
@@ -158,18 +158,18 @@ func (s *Project) countByReading(ctx context.Context, q *Queue, g schema.Group, 
 // from. The subject filters for "has all of these tags" are disjoint, so their counts are added. Those for different tags
 // overlap, so "has any of these tags" is computed by inclusion-exclusion.
 func (s *Project) countAtServer(ctx context.Context, q *Queue, g schema.Group, from uint64) (uint64, error) {
-	if g.Match == domain.AllLabels {
-		return s.countAll(ctx, q, g.Labels, from)
+	if g.Match == domain.AllTags {
+		return s.countAll(ctx, q, g.MessageTags, from)
 	}
 	var total int64
-	for set := uint(1); set < 1<<len(g.Labels); set++ {
-		var labels []string
-		for i, l := range g.Labels {
+	for set := uint(1); set < 1<<len(g.MessageTags); set++ {
+		var tags []string
+		for i, l := range g.MessageTags {
 			if set&(1<<i) != 0 {
-				labels = append(labels, l)
+				tags = append(tags, l)
 			}
 		}
-		n, err := s.countAll(ctx, q, labels, from)
+		n, err := s.countAll(ctx, q, tags, from)
 		if err != nil {
 			return 0, err
 		}
@@ -182,8 +182,8 @@ func (s *Project) countAtServer(ctx context.Context, q *Queue, g schema.Group, f
 	return uint64(max(total, 0)), nil
 }
 
-func (s *Project) countAll(ctx context.Context, q *Queue, labels []string, from uint64) (total uint64, err error) {
-	for _, filter := range schema.LabelSubjects(q.Ref.Queue, labels) {
+func (s *Project) countAll(ctx context.Context, q *Queue, tags []string, from uint64) (total uint64, err error) {
+	for _, filter := range schema.TagSubjects(q.Ref.Queue, tags) {
 		n, err := s.CountToEnd(ctx, schema.StreamName(q.Ref.Queue), filter, from)
 		if err != nil {
 			return 0, err

@@ -41,17 +41,17 @@ func (l *tagSets) drop() {
 	}
 }
 
-// CheckLabels returns an error if one message with the given tags (labels) would exceed the queue's limit on tag sets
+// CheckMessageTags returns an error if one message with the given tags (labels) would exceed the queue's limit on tag sets
 // (distinct combinations of message tags).
-func (s *Project) CheckLabels(ctx context.Context, q *Queue, labels []string) error {
-	return s.CheckBatch(q).Labels(ctx, labels)
+func (s *Project) CheckMessageTags(ctx context.Context, q *Queue, tags []string) error {
+	return s.CheckBatch(q).MessageTags(ctx, tags)
 }
 
 // admitTagSet returns an error if subject encodes a new combination of message tags, and the queue already has the maximum
-// number of combinations (schema.MaxLabelSets). pending lists the subjects of accepted messages that are not stored yet,
+// number of combinations (schema.MaxTagSets). pending lists the subjects of accepted messages that are not stored yet,
 // which count too.
 func (s *Project) admitTagSet(ctx context.Context, q *Queue, subject string, pending []string) error {
-	end := time.Now().Add(jsclient.HoldFor) // start the timeout before waiting for the lock; earlier lock holders time out sooner
+	end := time.Now().Add(jsclient.FailoverTimeout) // start the timeout before waiting for the lock; earlier lock holders time out sooner
 	if err := q.tagSets.lock.Take(ctx); err != nil {
 		return err
 	}
@@ -71,15 +71,15 @@ func (s *Project) admitTagSet(ctx context.Context, q *Queue, subject string, pen
 	if err := s.addStoredSubjects(ctx, q, known); err != nil {
 		return err
 	}
-	full := func() bool { _, ok := known[subject]; return !ok && len(known) >= schema.MaxLabelSets }
+	full := func() bool { _, ok := known[subject]; return !ok && len(known) >= schema.MaxTagSets }
 	stored := len(known)
 	if err := s.addDelayedSubjects(ctx, q, known); err != nil {
 		return err
 	}
-	if full() && stored < schema.MaxLabelSets {
+	if full() && stored < schema.MaxTagSets {
 		// The registered combinations outlive their delayed messages, so count the messages. Read the queue last, because they move there.
 		known = setOf(pending)
-		if err := s.scanDelayedSubjects(ctx, q, known, schema.MaxLabelSets); err != nil {
+		if err := s.scanDelayedSubjects(ctx, q, known, schema.MaxTagSets); err != nil {
 			return err
 		}
 		if err := s.addStoredSubjects(ctx, q, known); err != nil {
@@ -90,7 +90,7 @@ func (s *Project) admitTagSet(ctx context.Context, q *Queue, subject string, pen
 		return errTooManyTagSets()
 	}
 	known[subject] = struct{}{}
-	q.tagSets.known, q.tagSets.refreshed, q.tagSets.spare = known, time.Now(), (schema.MaxLabelSets-len(known))/tagSetShares
+	q.tagSets.known, q.tagSets.refreshed, q.tagSets.spare = known, time.Now(), (schema.MaxTagSets-len(known))/tagSetShares
 	return nil
 }
 

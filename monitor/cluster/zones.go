@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Place is the same for members of which only one may have a replica of a queue: those of a zone.
-func (m Member) Place() string {
+// FailureDomain is the same for members of which only one may have a replica of a queue: those of a zone.
+func (m Member) FailureDomain() string {
 	if m.Zone != "" {
 		return "zone " + m.Zone
 	}
@@ -49,7 +49,7 @@ func (s State) adviseOnZones() string {
 func mayDoWithout(name string, others []Member) error {
 	places := make(map[string]bool)
 	for _, m := range others {
-		places[m.Place()] = true
+		places[m.FailureDomain()] = true
 	}
 	switch {
 	case len(others) < replicasOfQueue:

@@ -65,11 +65,11 @@ func oneOf(known ...string) parser {
 	}
 }
 
-func integer(least, most int) parser {
+func integer(least, limit int) parser {
 	return func(value string) (string, error) {
 		n, err := strconv.Atoi(value)
-		if err != nil || n < least || n > most {
-			return "", fmt.Errorf("%q is not an integer from %d to %d", value, least, most)
+		if err != nil || n < least || n > limit {
+			return "", fmt.Errorf("%q is not an integer from %d to %d", value, least, limit)
 		}
 		return strconv.Itoa(n), nil
 	}

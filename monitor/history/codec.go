@@ -128,9 +128,9 @@ func (d *decoder) uvarint() uint64 {
 }
 
 // count reads how many things follow. Each needs at least a byte.
-func (d *decoder) count(most uint64) uint64 {
+func (d *decoder) count(limit uint64) uint64 {
 	n := d.uvarint()
-	if d.bad || n > most || n > uint64(len(d.b)) {
+	if d.bad || n > limit || n > uint64(len(d.b)) {
 		d.bad = d.bad || n > 0
 		return 0
 	}

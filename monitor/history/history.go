@@ -99,7 +99,7 @@ type Query struct {
 	Step     time.Duration
 }
 
-const MostPoints = 2000 // of one series
+const MaxPoints = 2000 // of one series
 
 // Points returns the number of points of each series.
 func (q Query) Points() int { return int((q.To.Sub(q.From) + q.Step - 1) / q.Step) }
@@ -121,7 +121,7 @@ type cell struct {
 
 // Query returns the selected series.
 func (h *History) Query(ctx context.Context, project tenancy.ProjectID, q Query, now time.Time) ([]Series, error) {
-	if q.Step <= 0 || !q.To.After(q.From) || q.Points() > MostPoints {
+	if q.Step <= 0 || !q.To.After(q.From) || q.Points() > MaxPoints {
 		return nil, errors.New("query: the range does not fit the step")
 	}
 	log := h.fine

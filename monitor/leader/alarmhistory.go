@@ -14,9 +14,9 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-// Happening is an entry of an alarm's history: a change of a status, or an attempt to send a
+// AlarmEvent is an entry of an alarm's history: a change of a status, or an attempt to send a
 // notification.
-type Happening struct {
+type AlarmEvent struct {
 	At       time.Time     `json:"at"`
 	Change   *alarm.Change `json:"change,omitempty"`
 	Delivery *Delivery     `json:"delivery,omitempty"`
@@ -31,16 +31,16 @@ type Delivery struct {
 	GivenUp bool   `json:"given_up,omitempty"`
 }
 
-const mostHistory = 500 // entries that History returns
+const maxHistory = 500 // entries that History returns
 
 // History returns the history of the alarm, newest first.
-func (r *Rules) History(ctx context.Context, project tenancy.ProjectID, id alarm.ID) ([]Happening, error) {
+func (r *Rules) History(ctx context.Context, project tenancy.ProjectID, id alarm.ID) ([]AlarmEvent, error) {
 	if _, _, err := r.get(ctx, project, id); err != nil {
 		return nil, err
 	}
-	var all []Happening
+	var all []AlarmEvent
 	err := r.journal.Read(ctx, journalKey(project, id), time.Time{}, func(_ time.Time, value []byte) error {
-		var h Happening
+		var h AlarmEvent
 		if json.Unmarshal(value, &h) == nil { // a damaged entry is left out
 			all = append(all, h)
 		}
@@ -50,7 +50,7 @@ func (r *Rules) History(ctx context.Context, project tenancy.ProjectID, id alarm
 		return nil, unavailable(err)
 	}
 	slices.Reverse(all)
-	return all[:min(len(all), mostHistory)], nil
+	return all[:min(len(all), maxHistory)], nil
 }
 
 // TestAlarm sends one test notification to each webhook of the alarm, and returns the results.
@@ -73,7 +73,7 @@ func (r *Rules) TestAlarm(ctx context.Context, project tenancy.ProjectID, id ala
 		if err != nil {
 			all[i].Error = err.Error()
 		}
-		h := Happening{At: r.now().UTC(), Delivery: &all[i]}
+		h := AlarmEvent{At: r.now().UTC(), Delivery: &all[i]}
 		if err := r.journal.Append(ctx, journalKey(project, id), fmt.Sprintf("%s.%d", notice, i), mustJSON(h)); err != nil {
 			return nil, unavailable(err)
 		}

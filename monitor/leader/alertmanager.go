@@ -94,13 +94,13 @@ func (m *Alertmanager) post(ctx context.Context, alarms map[string]*watchedAlarm
 }
 
 func newAlert(a *watchedAlarm, t alarm.Target, until time.Time) alert {
-	labels := map[string]string{
+	tags := map[string]string{
 		"alertname": a.rule.AlertName(), "severity": string(a.rule.Severity), "project": string(a.project), "alarm_id": string(a.rule.ID),
 		"metric": a.rule.Metric, "queue": t.QueueName, "queue_id": string(t.Queue),
 	}
 	if t.Group != "" {
-		labels["group"], labels["group_id"] = t.GroupName, string(t.Group)
+		tags["group"], tags["group_id"] = t.GroupName, string(t.Group)
 	}
 	summary := cmp.Or(a.rule.Description, fmt.Sprintf("%s %s %g", a.rule.Metric, a.rule.Comparison, a.rule.Threshold))
-	return alert{Labels: labels, Annotations: map[string]string{"summary": summary}, StartsAt: t.Since, EndsAt: until}
+	return alert{Labels: tags, Annotations: map[string]string{"summary": summary}, StartsAt: t.Since, EndsAt: until}
 }

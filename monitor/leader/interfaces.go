@@ -41,7 +41,7 @@ type Journal interface {
 // Project is what all nodes know of a project.
 type Project struct {
 	tenancy.Project
-	Queues []domain.QueueFigures
+	Queues []domain.QueueStats
 	Used   int64 // bytes stored
 	Err    error // why nothing is known at the moment
 }

@@ -42,7 +42,7 @@ func (r *watcher) send(ctx context.Context) {
 		for _, n := range a.state.Due(now) {
 			key := n.ID + " " + n.Webhook
 			// A project holds fewer slots than are free, so slow webhooks leave some to other projects.
-			if ctx.Err() != nil || r.sending[key] != "" || held[a.project] >= min(projectSends, mostSends-len(r.sending)) {
+			if ctx.Err() != nil || r.sending[key] != "" || held[a.project] >= min(projectSends, maxSends-len(r.sending)) {
 				continue
 			}
 			var m webhook.Message
@@ -134,7 +134,7 @@ func (r *watcher) record(res result) bool {
 		d.Error = res.err.Error()
 	}
 	id := fmt.Sprintf("%s.%s.%d", res.n.ID, res.n.Webhook, d.Attempt)
-	if err := r.addHistory(ctx, res.a, id, Happening{At: now.UTC(), Delivery: d}); err != nil {
+	if err := r.addHistory(ctx, res.a, id, AlarmEvent{At: now.UTC(), Delivery: d}); err != nil {
 		r.w.log.LogAttrs(ctx, slog.LevelWarn, "failed to add a notification to the alarm history", slog.Any("err", err))
 	}
 	return true

@@ -170,13 +170,13 @@ func TestAReceiverThatRefusesIsAskedAgain(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		refused := 0
+		rejected := 0
 		for _, h := range all {
 			if h.Delivery != nil && strings.Contains(h.Delivery.Error, "503") {
-				refused++
+				rejected++
 			}
 		}
-		return fmt.Sprintf("%d refusals in the history", refused), refused == 2
+		return fmt.Sprintf("%d refusals in the history", rejected), rejected == 2
 	})
 }
 
@@ -315,7 +315,7 @@ func TestAStateWhoseAnswerIsLostIsInTheHistory(t *testing.T) {
 	w.await("firing")
 	testkit.Eventually(t, func() (string, bool) {
 		all, err := n.Rules().History(t.Context(), project, r.ID)
-		fired := slices.ContainsFunc(all, func(h Happening) bool { return h.Change != nil && h.Change.To == alarm.Firing })
+		fired := slices.ContainsFunc(all, func(h AlarmEvent) bool { return h.Change != nil && h.Change.To == alarm.Firing })
 		return fmt.Sprintf("lost %v, the history is %+v, %v", lost, all, err), lost && fired
 	})
 }
@@ -323,7 +323,7 @@ func TestAStateWhoseAnswerIsLostIsInTheHistory(t *testing.T) {
 func TestUnfinishedNotificationsLeaveSlotsToOtherProjects(t *testing.T) {
 	r := newWatcher(newWorld(t).node("n1", func(o *Options) { o.Begin = make(chan struct{}) }))
 	for _, id := range []tenancy.ProjectID{"noisy", "other"} {
-		for i := range mostSends {
+		for i := range maxSends {
 			key := fmt.Sprint(id, i)
 			r.alarms[key] = &watchedAlarm{project: id, state: alarm.State{Outbox: []alarm.Notice{{ID: key}}}}
 		}

@@ -11,7 +11,7 @@ import (
 )
 
 func (r *Rules) errLimit() error {
-	return errcode.Errorf(errcode.QuotaExceeded, "the project may have at most %d alarms; an operator can raise monitoring.alarms_per_project", r.most)
+	return errcode.Errorf(errcode.QuotaExceeded, "the project may have at most %d alarms; an operator can raise monitoring.alarms_per_project", r.limit)
 }
 
 // spareDeletions is how many deleted rules a project may have beyond its limit of alarms. The monitoring leader removes them one by
@@ -35,9 +35,9 @@ func (r *Rules) admit(ctx context.Context, project tenancy.ProjectID) error {
 		}
 	}
 	switch {
-	case live >= r.most:
+	case live >= r.limit:
 		return r.errLimit()
-	case deleted >= r.most+spareDeletions:
+	case deleted >= r.limit+spareDeletions:
 		return errcode.Errorf(errcode.TooManyRequests, "%d deleted alarms of the project are still being removed; retry after the next sample", deleted)
 	}
 	return nil
@@ -61,7 +61,7 @@ func (r *Rules) undoIfOverLimit(ctx context.Context, project tenancy.ProjectID, 
 			earlier++
 		}
 	}
-	if earlier < r.most {
+	if earlier < r.limit {
 		return nil
 	}
 	return cmp.Or(r.DeleteAlarm(ctx, project, id), r.errLimit())

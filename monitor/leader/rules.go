@@ -47,15 +47,15 @@ type storedRule struct {
 	alarm.Rule
 	Deleted bool `json:"deleted,omitempty"`
 
-	stored.Members `json:"-"`
+	stored.UnknownFields `json:"-"`
 }
 
 type plainRule storedRule
 
 func (r *storedRule) UnmarshalJSON(b []byte) error {
-	return stored.Read(b, (*plainRule)(r), &r.Members)
+	return stored.Read(b, (*plainRule)(r), &r.UnknownFields)
 }
-func (r storedRule) MarshalJSON() ([]byte, error) { return stored.Write(plainRule(r), r.Members) }
+func (r storedRule) MarshalJSON() ([]byte, error) { return stored.Write(plainRule(r), r.UnknownFields) }
 
 func decodeRule(r Record) (storedRule, error)   { return decodeRecord(r, storedRule{Deleted: true}) }
 func decodeState(r Record) (alarm.State, error) { return decodeRecord(r, alarm.State{}) }
@@ -78,7 +78,7 @@ type Rules struct {
 	sealer  sealer
 	sender  *webhook.Sender
 	groups  Groups // may be nil
-	most    int
+	limit   int
 	now     func() time.Time
 }
 
@@ -159,7 +159,7 @@ func (r *Rules) ReplaceAlarm(ctx context.Context, project tenancy.ProjectID, id 
 			if at < 0 {
 				continue
 			}
-			next.Webhooks[i].Members = old.Webhooks[at].Members
+			next.Webhooks[i].UnknownFields = old.Webhooks[at].UnknownFields
 			if w.Secret == "" {
 				secret, err := r.sealer.open(project, id, old.Webhooks[at].Secret)
 				if err != nil {

@@ -155,7 +155,7 @@ func TestDeletedAlarmsThatAwaitRemovalAreLimited(t *testing.T) {
 	w := newWorld(t)
 	n := w.node("n1", nil)
 	stop(t, n) // no leader removes them
-	for range n.Rules().most + spareDeletions {
+	for range n.Rules().limit + spareDeletions {
 		if err := n.Rules().DeleteAlarm(t.Context(), project, w.alarm(n, nil).ID); err != nil {
 			t.Fatal(err)
 		}

@@ -24,7 +24,7 @@ func TestAWatcherStopsInTimeWhenResultsCannotBeStored(t *testing.T) {
 		r := newWatcher(w.node("n1", func(o *Options) { o.Journal, o.Begin = silentJournal{w.m}, make(chan struct{}) }))
 		a := &watchedAlarm{project: project}
 		r.alarms[journalKey(project, a.rule.ID)] = a
-		for i := range mostSends {
+		for i := range maxSends {
 			n := alarm.Notice{ID: strconv.Itoa(i)}
 			r.sending[n.ID+" "+n.Webhook] = project
 			r.results <- result{a: a, n: n}

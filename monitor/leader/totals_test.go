@@ -32,7 +32,7 @@ func (c *counting) Collect(ctx context.Context) (Collected, error) {
 	all.Runs = map[string][]sample.Counted{"run": c.traffic.Counted(all.At)}
 	switch p := &all.Projects[0]; c.fault {
 	case noLeader:
-		p.Queues[0] = domain.QueueFigures{Ref: p.Queues[0].Ref, Unknown: true}
+		p.Queues[0] = domain.QueueStats{Ref: p.Queues[0].Ref, Unknown: true}
 	case noGroups:
 		p.Queues[0].Groups, p.Queues[0].Complete = nil, false
 	case noProject:
@@ -69,7 +69,7 @@ func TestTotalsGoOnThroughASampleThatFails(t *testing.T) {
 						r = newWatcher(w)
 					}
 					count := func(group domain.GroupID, counts sample.Counts) {
-						c.traffic.Add(sample.Place{Project: project, Queue: queueID, Group: group}, counts, time.Now())
+						c.traffic.Add(sample.SeriesKey{Project: project, Queue: queueID, Group: group}, counts, time.Now())
 					}
 					count("", sample.Counts{Bytes: 100})
 					count(groupID, sample.Counts{Delivered: 11, Settled: 10, Failed: 1})

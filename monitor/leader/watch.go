@@ -30,7 +30,7 @@ type Options struct {
 	Alertmanager *Alertmanager // also gets all alarms that fire
 	SampleEvery  time.Duration // 10 s in production
 	LeaseEvery   time.Duration // between renewals of the lease; 3 s in production
-	MostAlarms   int           // rules of one project
+	MaxAlarms    int           // rules of one project
 	// Groups, if set, gives a new alarm the names of its queue and group without waiting for a sample.
 	Groups Groups
 	// Suspended, if set, reports whether a project is frozen or held. Its notifications then wait. It must not block.
@@ -47,8 +47,8 @@ func (o Options) check() error {
 	switch {
 	case o.Node == "" || o.Records == nil || o.Journal == nil || o.History == nil || o.Collector == nil || o.Sender == nil || o.Log == nil:
 		return errors.New("watch: a required option is missing")
-	case o.SampleEvery <= 0 || o.LeaseEvery <= 0 || o.MostAlarms <= 0:
-		return fmt.Errorf("watch: sampling every %v, lease every %v, %d alarms: expected more than 0", o.SampleEvery, o.LeaseEvery, o.MostAlarms)
+	case o.SampleEvery <= 0 || o.LeaseEvery <= 0 || o.MaxAlarms <= 0:
+		return fmt.Errorf("watch: sampling every %v, lease every %v, %d alarms: expected more than 0", o.SampleEvery, o.LeaseEvery, o.MaxAlarms)
 	}
 	return nil
 }
@@ -115,7 +115,7 @@ func New(o Options) (*Watch, error) {
 	}
 	w := &Watch{
 		o: o, log: o.Log.With(slog.String("component", "watch")),
-		rules: &Rules{records: o.Records, journal: o.Journal, sealer: sealer{boxes}, sender: o.Sender, groups: o.Groups, most: o.MostAlarms, now: o.Now},
+		rules: &Rules{records: o.Records, journal: o.Journal, sealer: sealer{boxes}, sender: o.Sender, groups: o.Groups, limit: o.MaxAlarms, now: o.Now},
 	}
 	w.base, w.stop = context.WithCancelCause(context.Background())
 	w.work.Go(w.run)

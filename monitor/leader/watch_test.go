@@ -105,11 +105,11 @@ func (w *world) Collect(context.Context) (Collected, error) {
 		return Collected{}, errDown
 	}
 	n := w.backlog.Load()
-	q := domain.QueueFigures{
+	q := domain.QueueStats{
 		Ref: domain.QueueRef{Project: project, Queue: queueID}, Name: "orders", Complete: true, Messages: n, First: 1, Last: uint64(n),
-		Groups: []domain.GroupFigures{{ID: groupID, Name: "billing", Available: n}},
+		Groups: []domain.GroupStats{{ID: groupID, Name: "billing", Available: n}},
 	}
-	return Collected{At: time.Now(), Projects: []Project{{Project: tenancy.Project{ID: project}, Queues: []domain.QueueFigures{q}}}}, nil
+	return Collected{At: time.Now(), Projects: []Project{{Project: tenancy.Project{ID: project}, Queues: []domain.QueueStats{q}}}}, nil
 }
 
 // node starts a node that watches; change may alter its options.
@@ -122,7 +122,7 @@ func (w *world) node(name string, change func(*Options)) *Watch {
 	o := Options{
 		Node: name, Records: w.m, Journal: w.m, History: history.New(w.m, newMemory()), Collector: w,
 		Sender: webhook.New(webhook.Options{Allowed: []webhook.Allowed{allowed}}), Keys: []seal.Key{{ID: 1, Secret: [32]byte{1}}},
-		SampleEvery: every, LeaseEvery: every, MostAlarms: 3, Log: slog.New(slog.DiscardHandler),
+		SampleEvery: every, LeaseEvery: every, MaxAlarms: 3, Log: slog.New(slog.DiscardHandler),
 	}
 	if change != nil {
 		change(&o)
@@ -153,11 +153,11 @@ func (w *world) alarm(n *Watch, change func(*alarm.Rule)) alarm.Rule {
 	if change != nil {
 		change(&r)
 	}
-	made, err := n.Rules().CreateAlarm(w.t.Context(), project, r)
+	created, err := n.Rules().CreateAlarm(w.t.Context(), project, r)
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	return made
+	return created
 }
 
 func (w *world) await(want string) {

@@ -46,7 +46,7 @@ type watchedAlarm struct {
 }
 
 const (
-	mostSends    = 256         // notifications that are being sent at the same time
+	maxSends     = 256         // notifications that are being sent at the same time
 	projectSends = 16          // those of one project
 	outboxEvery  = time.Second // between looks for notifications that are due
 )
@@ -58,7 +58,7 @@ func newWatcher(w *Watch) *watcher {
 	return &watcher{
 		w: w, recorder: w.o.History.Recorder(), unsampled: make(sample.Unsampled), deleted: make(map[string]bool),
 		trackers: make(map[tenancy.ProjectID]*sample.Tracker), alarms: make(map[string]*watchedAlarm),
-		results: make(chan result, mostSends), sending: make(map[string]tenancy.ProjectID),
+		results: make(chan result, maxSends), sending: make(map[string]tenancy.ProjectID),
 	}
 }
 
@@ -139,7 +139,7 @@ func (r *watcher) sampleAll(ctx context.Context, begin time.Time) error {
 	}
 	failed = errors.Join(failed, r.evaluateAll(ctx, latest.Frames))
 	maps.DeleteFunc(r.trackers, func(id tenancy.ProjectID, _ *sample.Tracker) bool { return !live[id] })
-	maps.DeleteFunc(r.unsampled, func(id tenancy.ProjectID, _ map[sample.Place]sample.Counts) bool { return !live[id] })
+	maps.DeleteFunc(r.unsampled, func(id tenancy.ProjectID, _ map[sample.SeriesKey]sample.Counts) bool { return !live[id] })
 	latest.Firing = r.firing()
 	latest.Took = time.Since(begin)
 	r.w.latest.Store(latest)
@@ -313,7 +313,7 @@ func (r *watcher) evaluate(ctx context.Context, f sample.Frame) error {
 		}
 		for _, c := range changes {
 			id := fmt.Sprintf("%s.%s/%s.%s.%d", a.rule.ID, c.Queue, c.Group, c.To, c.At.UnixNano())
-			failed = errors.Join(failed, r.addHistory(ctx, a, id, Happening{At: c.At, Change: &c}))
+			failed = errors.Join(failed, r.addHistory(ctx, a, id, AlarmEvent{At: c.At, Change: &c}))
 		}
 	}
 	return failed
@@ -338,7 +338,7 @@ func (r *watcher) save(ctx context.Context, a *watchedAlarm, next alarm.State) e
 	return nil
 }
 
-func (r *watcher) addHistory(ctx context.Context, a *watchedAlarm, id string, h Happening) error {
+func (r *watcher) addHistory(ctx context.Context, a *watchedAlarm, id string, h AlarmEvent) error {
 	return r.w.o.Journal.Append(ctx, journalKey(a.project, a.rule.ID), id, mustJSON(h))
 }
 

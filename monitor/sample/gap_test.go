@@ -12,7 +12,7 @@ func TestAGroupStaysStuckForWhoGoesOnFromAGap(t *testing.T) {
 		w.step(0, Counts{}, Counts{})
 		w.step(10*time.Minute, Counts{}, Counts{})
 		for range 2 {
-			gap := w.tracker.Gap(w.at, map[Place]Counts{{project, "q", "g"}: {Settled: settled}})
+			gap := w.tracker.Gap(w.at, map[SeriesKey]Counts{{project, "q", "g"}: {Settled: settled}})
 			w.tracker = NewTracker(project)
 			w.tracker.Resume(Frame{At: gap.At, Rows: gap.Carried})
 		}

@@ -21,7 +21,7 @@ func (h Health) NeedsAttention() bool { return h.Value != "healthy" && h.Value !
 
 // Assess returns a group's health at a time, from its current figures and its latest row, which is empty if there is no recent
 // sample. Recent losses take precedence, and keep the reason of the problem that may explain them.
-func Assess(at time.Time, q domain.QueueFigures, g domain.GroupFigures, latest Row) Health {
+func Assess(at time.Time, q domain.QueueStats, g domain.GroupStats, latest Row) Health {
 	h := deliveryHealth(g)
 	if h.Value == "" {
 		h = backlogHealth(at, q, g, latest)
@@ -40,13 +40,13 @@ func Assess(at time.Time, q domain.QueueFigures, g domain.GroupFigures, latest R
 // HealthOf returns the value of a group's health, without the warning that its backlog expires soon.
 //
 // Deprecated: Use Assess.
-func HealthOf(latest Row, now domain.GroupFigures) string {
-	return Assess(time.Time{}, domain.QueueFigures{}, now, latest).Value
+func HealthOf(latest Row, now domain.GroupStats) string {
+	return Assess(time.Time{}, domain.QueueStats{}, now, latest).Value
 }
 
 // deliveryHealth returns the problem that keeps messages from being delivered, or the zero value. These problems are certain, so they
 // need neither a sample nor the threshold.
-func deliveryHealth(g domain.GroupFigures) Health {
+func deliveryHealth(g domain.GroupStats) Health {
 	switch {
 	case g.Unconfirmed:
 		return Health{Value: "unconfirmed", Reason: "not_confirmed"}
@@ -65,7 +65,7 @@ func deliveryHealth(g domain.GroupFigures) Health {
 }
 
 // backlogHealth follows the group's state.
-func backlogHealth(at time.Time, q domain.QueueFigures, g domain.GroupFigures, latest Row) Health {
+func backlogHealth(at time.Time, q domain.QueueStats, g domain.GroupStats, latest Row) Health {
 	s, paused := StatusOf(latest, g), g.Paused || g.TargetPaused
 	if stalled := s.State == "stuck" || s.State == "blocked" || s.State == "falling_behind"; stalled && g.Available == 0 || s.Reason == "target_paused" {
 		if s = conditions[healthy]; g.DeadWaiting > 0 { // the sample is older than the last settlement or the end of the pause
@@ -90,7 +90,7 @@ func backlogHealth(at time.Time, q domain.QueueFigures, g domain.GroupFigures, l
 
 // recentLoss returns "discarding" or "expiring" for a group that has lost messages within LossWindow. Otherwise known reports whether
 // a loss would have been noticed.
-func recentLoss(latest Row, g domain.GroupFigures) (health string, known bool) {
+func recentLoss(latest Row, g domain.GroupStats) (health string, known bool) {
 	known = g.Outcomes.Known
 	for _, l := range []struct {
 		health        string

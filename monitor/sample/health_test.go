@@ -8,7 +8,7 @@ import (
 )
 
 func TestHealthFromTheFirstSampleOn(t *testing.T) {
-	type figures = domain.GroupFigures
+	type figures = domain.GroupStats
 	discarded := domain.OutcomeTotals{OutcomeCounts: domain.OutcomeCounts{Discarded: 1}}
 	for name, c := range map[string]struct {
 		group        figures
@@ -54,7 +54,7 @@ func TestHealthFromTheFirstSampleOn(t *testing.T) {
 
 func TestAResumedTargetIsHealthyBeforeTheNextSample(t *testing.T) {
 	w := newWorld(t)
-	*w.group() = domain.GroupFigures{ID: "g", Available: 1, HasTarget: true, TargetPaused: true, Outcomes: domain.OutcomeTotals{Known: true}}
+	*w.group() = domain.GroupStats{ID: "g", Available: 1, HasTarget: true, TargetPaused: true, Outcomes: domain.OutcomeTotals{Known: true}}
 	w.step(0, Counts{}, Counts{})
 	_, row := w.step(time.Minute, Counts{}, Counts{})
 	w.group().TargetPaused = false

@@ -44,7 +44,7 @@ type Status struct {
 
 // StatusOf returns the state in a group's latest row, which is empty if there is no recent sample. A group that has neither a
 // backlog nor dead letters now is healthy without waiting for a sample.
-func StatusOf(latest Row, now domain.GroupFigures) Status {
+func StatusOf(latest Row, now domain.GroupStats) Status {
 	if now.Available == 0 && now.DeadWaiting == 0 {
 		return conditions[healthy]
 	}
@@ -88,7 +88,7 @@ func (s *stateTrack) resume(at time.Time, r Row) {
 
 // expectsProgress reports whether the stuck clock runs. A recent failure bridges short retry delays, but one failure alone cannot
 // reach the threshold.
-func (k *track) expectsProgress(at time.Time, g domain.GroupFigures, threshold time.Duration) bool {
+func (k *track) expectsProgress(at time.Time, g domain.GroupStats, threshold time.Duration) bool {
 	if g.Available == 0 || g.DeadQueue || pausedByPolicy(g) {
 		return false
 	}
@@ -103,10 +103,10 @@ func (k *track) expectsProgress(at time.Time, g domain.GroupFigures, threshold t
 }
 
 // pausedByPolicy reports whether nobody is to blame for a backlog. A paused target is reported as stuck.
-func pausedByPolicy(g domain.GroupFigures) bool { return g.Paused && !g.TargetPaused }
+func pausedByPolicy(g domain.GroupStats) bool { return g.Paused && !g.TargetPaused }
 
 // updateState sets the state metrics in v.
-func (k *track) updateState(at time.Time, g domain.GroupFigures, passed Counts, threshold time.Duration, v []int64) {
+func (k *track) updateState(at time.Time, g domain.GroupStats, passed Counts, threshold time.Duration, v []int64) {
 	s := &k.state
 	if passed.Polls > 0 || passed.Delivered > 0 || g.Waiting > 0 {
 		s.polled = at
@@ -132,7 +132,7 @@ func (k *track) updateState(at time.Time, g domain.GroupFigures, passed Counts, 
 
 // condition returns the first condition that applies, and when it began. A blocked key explains missing acknowledgements, so it
 // precedes them.
-func (k *track) condition(at time.Time, g domain.GroupFigures, threshold time.Duration) (condition, time.Time) {
+func (k *track) condition(at time.Time, g domain.GroupStats, threshold time.Duration) (condition, time.Time) {
 	stuck := at.Sub(k.settles) >= threshold
 	switch {
 	case g.DeadQueue && g.Available > 0:

@@ -8,7 +8,7 @@ import (
 )
 
 func TestGroupStates(t *testing.T) {
-	type figures = domain.GroupFigures
+	type figures = domain.GroupStats
 	polling, working := Counts{Polls: 1}, Counts{Polls: 1, Delivered: 5, Settled: 5}
 	for name, c := range map[string]struct {
 		group   figures

@@ -26,7 +26,7 @@ type track struct {
 	settledInGap               int64 // since the last sample with its figures
 	stuckFor                   int64 // seconds, in that sample
 	seen                       bool
-	before                     domain.GroupFigures
+	before                     domain.GroupStats
 	first, last                uint64    // sequences of the queue at the last sample
 	settles                    time.Time // when the group settled something last, or could not be expected to
 	points                     []point
@@ -83,7 +83,7 @@ func (t *Tracker) track(k Key) *track {
 }
 
 // Advance returns a new sample. passed is what was counted since the last one.
-func (t *Tracker) Advance(at time.Time, queues []domain.QueueFigures, passed map[Place]Counts) Frame {
+func (t *Tracker) Advance(at time.Time, queues []domain.QueueStats, passed map[SeriesKey]Counts) Frame {
 	f := Frame{Project: t.project, At: at, Partial: make(map[domain.QueueID]bool)}
 	f.Rows = slices.Grow(f.Rows, len(t.tracks))
 	sampled := make(map[Key]bool, len(t.tracks))
@@ -94,14 +94,14 @@ func (t *Tracker) Advance(at time.Time, queues []domain.QueueFigures, passed map
 			continue
 		}
 		sampled[key] = true
-		f.Rows = append(f.Rows, t.queue(at, key, q, passed[Place{t.project, key.Queue, ""}]))
+		f.Rows = append(f.Rows, t.queue(at, key, q, passed[SeriesKey{t.project, key.Queue, ""}]))
 		if !q.Complete {
 			f.Partial[key.Queue] = true
 		}
 		for _, g := range q.Groups {
 			key := Key{key.Queue, g.ID}
 			sampled[key] = true
-			f.Rows = append(f.Rows, t.group(at, key, q, g, passed[Place{t.project, key.Queue, g.ID}]))
+			f.Rows = append(f.Rows, t.group(at, key, q, g, passed[SeriesKey{t.project, key.Queue, g.ID}]))
 		}
 	}
 	maps.DeleteFunc(t.tracks, func(key Key, _ *track) bool { return !sampled[key] && !f.Partial[key.Queue] })
@@ -111,7 +111,7 @@ func (t *Tracker) Advance(at time.Time, queues []domain.QueueFigures, passed map
 	return f
 }
 
-func (t *Tracker) queue(at time.Time, key Key, q domain.QueueFigures, passed Counts) Row {
+func (t *Tracker) queue(at time.Time, key Key, q domain.QueueStats, passed Counts) Row {
 	k := t.track(key)
 	k.totals = k.totals.plus(passed)
 	then, now := k.point(point{at: at, totals: k.totals, produced: q.Last})
@@ -122,15 +122,15 @@ func (t *Tracker) queue(at time.Time, key Key, q domain.QueueFigures, passed Cou
 	return Row{Key: key, QueueName: q.Name, Values: v}
 }
 
-func (t *Tracker) group(at time.Time, key Key, q domain.QueueFigures, g domain.GroupFigures, passed Counts) Row {
+func (t *Tracker) group(at time.Time, key Key, q domain.QueueStats, g domain.GroupStats, passed Counts) Row {
 	k := t.track(key)
 	k.totals = k.totals.plus(passed)
 	before, acknowledged := k.settled, k.settledInGap+int64(passed.Settled)
 	k.settledInGap = 0
 	if k.seen {
-		made := max(g.DeadMade-k.before.DeadMade, 0)
-		settled := acknowledged + made
-		k.deadEver += made
+		created := max(g.DeadMade-k.before.DeadMade, 0)
+		settled := acknowledged + created
+		k.deadEver += created
 		if g.DeadQueue {
 			k.deadEver += int64(q.Last - min(k.last, q.Last))
 		}
@@ -185,7 +185,7 @@ func (t *Tracker) group(at time.Time, key Key, q domain.QueueFigures, g domain.G
 // mayHaveExpired reports whether unsettled messages can have expired since the last sample. A queue
 // that removes consumed messages also loses those whose settlement is not counted yet, and those that
 // moved to a dead-letter queue, so there the age decides. The age is an estimate, hence the margin.
-func (k *track) mayHaveExpired(at time.Time, q domain.QueueFigures) bool {
+func (k *track) mayHaveExpired(at time.Time, q domain.QueueStats) bool {
 	if q.Keep != domain.KeepUnread {
 		return true
 	}
@@ -200,7 +200,7 @@ func (k *track) mayHaveExpired(at time.Time, q domain.QueueFigures) bool {
 // settled. These are the messages that were stored and are neither available nor settled. There
 // cannot be more than the queue has lost above the group's floor. This limit matters when counts
 // arrive late.
-func (k *track) expired(q domain.QueueFigures, g domain.GroupFigures, settled int64) int64 {
+func (k *track) expired(q domain.QueueStats, g domain.GroupStats, settled int64) int64 {
 	from := max(k.first, k.before.Floor+1)
 	if q.First <= from {
 		return 0

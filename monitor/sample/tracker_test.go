@@ -16,23 +16,23 @@ type world struct {
 	t       *testing.T
 	tracker *Tracker
 	at      time.Time
-	q       domain.QueueFigures
+	q       domain.QueueStats
 }
 
 func newWorld(t *testing.T) *world {
-	return &world{t: t, tracker: NewTracker(project), at: start(), q: domain.QueueFigures{
+	return &world{t: t, tracker: NewTracker(project), at: start(), q: domain.QueueStats{
 		Ref: domain.QueueRef{Project: project, Queue: "q"}, Name: "orders", Complete: true, First: 1,
-		Groups: []domain.GroupFigures{{ID: "g", Name: "billing"}},
+		Groups: []domain.GroupStats{{ID: "g", Name: "billing"}},
 	}}
 }
 
-func (w *world) group() *domain.GroupFigures { return &w.q.Groups[0] }
+func (w *world) group() *domain.GroupStats { return &w.q.Groups[0] }
 
 // step lets time pass and returns the samples of the queue and of the group.
 func (w *world) step(after time.Duration, queue, group Counts) (q, g Row) {
 	w.t.Helper()
 	w.at = w.at.Add(after)
-	f := w.tracker.Advance(w.at, []domain.QueueFigures{w.q}, map[Place]Counts{
+	f := w.tracker.Advance(w.at, []domain.QueueStats{w.q}, map[SeriesKey]Counts{
 		{project, "q", ""}: queue, {project, "q", "g"}: group,
 	})
 	if len(f.Rows) != 2 {
@@ -197,7 +197,7 @@ func TestGroupsThatCannotBeAskedAreGaps(t *testing.T) {
 	_, _ = w.step(time.Second, Counts{}, Counts{Delivered: 5})
 	groups := w.q.Groups
 	w.q.Groups, w.q.Complete = nil, false
-	f := w.tracker.Advance(w.at.Add(time.Second), []domain.QueueFigures{w.q}, nil)
+	f := w.tracker.Advance(w.at.Add(time.Second), []domain.QueueStats{w.q}, nil)
 	if len(f.Rows) != 1 || !f.Partial["q"] {
 		t.Fatalf("%d rows, partial %v: want the queue's only, and partial", len(f.Rows), f.Partial)
 	}
@@ -207,7 +207,7 @@ func TestGroupsThatCannotBeAskedAreGaps(t *testing.T) {
 }
 
 func TestMetersCountWhatNobodyElseHasCounted(t *testing.T) {
-	place := Place{project, "q", "g"}
+	place := SeriesKey{project, "q", "g"}
 	counted := func(n, before uint64) []Counted {
 		return []Counted{{place, Counts{Delivered: n}, Counts{Delivered: before}}}
 	}
@@ -232,7 +232,7 @@ func TestMetersCountWhatNobodyElseHasCounted(t *testing.T) {
 func TestTrafficIsForgottenWhenNothingPasses(t *testing.T) {
 	var traffic Traffic
 	now := start()
-	p, q := Place{project, "q", ""}, Place{project, "q", "g"}
+	p, q := SeriesKey{project, "q", ""}, SeriesKey{project, "q", "g"}
 	traffic.Add(p, Counts{Requests: 1}, now)
 	traffic.Add(q, Counts{Polls: 1}, now)
 	traffic.Add(p, Counts{Requests: 2, Bytes: 9}, now.Add(50*time.Minute))
@@ -265,7 +265,7 @@ func TestMetricsAreNamedOnce(t *testing.T) {
 func TestAQueueWithoutALeaderIsAGap(t *testing.T) {
 	w := newWorld(t)
 	w.step(0, Counts{Bytes: 4}, Counts{})
-	f := w.tracker.Advance(w.at.Add(time.Second), []domain.QueueFigures{{Ref: w.q.Ref, Unknown: true}}, nil)
+	f := w.tracker.Advance(w.at.Add(time.Second), []domain.QueueStats{{Ref: w.q.Ref, Unknown: true}}, nil)
 	if len(f.Rows) != 0 || !f.Partial["q"] {
 		t.Fatalf("%d rows, partial %v: want none, and partial", len(f.Rows), f.Partial)
 	}

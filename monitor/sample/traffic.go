@@ -37,8 +37,8 @@ func (c Counts) since(o Counts) Counts {
 	}
 }
 
-// Place names a queue or group of a project.
-type Place struct {
+// SeriesKey names a queue or group of a project.
+type SeriesKey struct {
 	Project tenancy.ProjectID `json:"p"`
 	Queue   domain.QueueID    `json:"q"`
 	Group   domain.GroupID    `json:"g,omitempty"`
@@ -46,7 +46,7 @@ type Place struct {
 
 // Counted are the counts of one place.
 type Counted struct {
-	Place
+	SeriesKey
 	Counts
 	// Before are the counts in the node's last answer, whoever has asked.
 	Before Counts `json:"before,omitzero"`
@@ -58,7 +58,7 @@ const forgetAfter = time.Hour // without traffic
 // be used.
 type Traffic struct {
 	mu     sync.RWMutex
-	places map[Place]*counter
+	places map[SeriesKey]*counter
 }
 
 type counter struct {
@@ -67,14 +67,14 @@ type counter struct {
 	used         time.Time
 }
 
-func (t *Traffic) Add(p Place, c Counts, now time.Time) {
+func (t *Traffic) Add(p SeriesKey, c Counts, now time.Time) {
 	t.mu.RLock()
 	at := t.places[p]
 	t.mu.RUnlock()
 	if at == nil {
 		t.mu.Lock()
 		if t.places == nil {
-			t.places = make(map[Place]*counter)
+			t.places = make(map[SeriesKey]*counter)
 		}
 		if at = t.places[p]; at == nil {
 			at = &counter{}
@@ -108,51 +108,51 @@ func (t *Traffic) Counted(now time.Time) []Counted {
 
 // Meters add up the counts of several nodes.
 type Meters struct {
-	nodes map[string]map[Place]Counts // the last counts of each run of a node
+	nodes map[string]map[SeriesKey]Counts // the last counts of each run of a node
 }
 
 // Advance returns what was counted since the last call. runs has the counts of each run of a node.
 // For a new run only the counts after Counted.Before are added, because the node that watched
 // before has added the others.
-func (m *Meters) Advance(runs map[string][]Counted) map[Place]Counts {
-	added := make(map[Place]Counts)
+func (m *Meters) Advance(runs map[string][]Counted) map[SeriesKey]Counts {
+	added := make(map[SeriesKey]Counts)
 	if m.nodes == nil {
-		m.nodes = make(map[string]map[Place]Counts)
+		m.nodes = make(map[string]map[SeriesKey]Counts)
 	}
 	for run, counted := range runs {
 		before, seen := m.nodes[run]
-		now := make(map[Place]Counts, len(counted))
+		now := make(map[SeriesKey]Counts, len(counted))
 		for _, c := range counted {
-			now[c.Place] = c.Counts
+			now[c.SeriesKey] = c.Counts
 			from := c.Before
 			if seen {
-				from = before[c.Place]
+				from = before[c.SeriesKey]
 			}
-			added[c.Place] = added[c.Place].plus(c.since(from))
+			added[c.SeriesKey] = added[c.SeriesKey].plus(c.since(from))
 		}
 		m.nodes[run] = now
 	}
 	for run := range m.nodes {
 		// A run that is missing may come back, so it is only forgotten if there are many.
-		if _, ok := runs[run]; !ok && len(m.nodes) > mostRuns {
+		if _, ok := runs[run]; !ok && len(m.nodes) > maxRuns {
 			delete(m.nodes, run)
 		}
 	}
 	return added
 }
 
-const mostRuns = 32
+const maxRuns = 32
 
 // Unsampled is what was counted and is in no sample yet, by project.
-type Unsampled map[tenancy.ProjectID]map[Place]Counts
+type Unsampled map[tenancy.ProjectID]map[SeriesKey]Counts
 
-func (u Unsampled) Add(passed map[Place]Counts) {
+func (u Unsampled) Add(passed map[SeriesKey]Counts) {
 	for p, c := range passed {
 		if c == (Counts{}) {
 			continue
 		}
 		if u[p.Project] == nil {
-			u[p.Project] = make(map[Place]Counts)
+			u[p.Project] = make(map[SeriesKey]Counts)
 		}
 		u[p.Project][p] = u[p.Project][p].plus(c)
 	}

@@ -129,9 +129,9 @@ func parseHead(text string) *http.Response {
 // maxKept is how many bytes of a failed response a caller gets. It exceeds what is shown, because secrets and white space are removed.
 const maxKept = 2 << 10
 
-// notePeer has a request set peer to the address of its connection. The host's name proves nothing, because it can resolve to another
+// recordPeer has a request set peer to the address of its connection. The host's name proves nothing, because it can resolve to another
 // address at any time.
-func notePeer(ctx context.Context, peer *netip.AddrPort) context.Context {
+func recordPeer(ctx context.Context, peer *netip.AddrPort) context.Context {
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(info httptrace.GotConnInfo) {
 		address, _ := info.Conn.RemoteAddr().(*net.TCPAddr)
 		*peer = address.AddrPort()

@@ -118,7 +118,7 @@ func (p *Pusher) Push(ctx context.Context, r domain.PushRequest) domain.PushResu
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
 	var peer netip.AddrPort
-	req, err := newPost(notePeer(ctx, &peer), r.URL, r.Body)
+	req, err := newPost(recordPeer(ctx, &peer), r.URL, r.Body)
 	if err != nil {
 		return domain.PushResult{Reason: errNoAddress.Error()}
 	}
@@ -139,7 +139,7 @@ func (p *Pusher) Push(ctx context.Context, r domain.PushRequest) domain.PushResu
 		if r.KeepResponse && res.StatusCode/100 != 2 {
 			kept = p.keepResponse(req, res, peer)
 		}
-		_, _ = io.CopyN(io.Discard, res.Body, maxAnswer)
+		_, _ = io.CopyN(io.Discard, res.Body, maxResponse)
 	}
 	if res.StatusCode/100 == 2 {
 		return domain.PushResult{Status: res.StatusCode}

@@ -77,8 +77,8 @@ func (n *fakeNetwork) pusher(t *testing.T, allow ...string) *Pusher {
 const publicIP = "93.184.216.34"
 
 // newEndpoint returns a pusher for which https://example.com is a loopback server.
-func newEndpoint(t *testing.T, answer http.HandlerFunc) (*fakeNetwork, *Pusher) {
-	n := &fakeNetwork{server: newHook(t, true, answer), answers: [][]string{{publicIP}}}
+func newEndpoint(t *testing.T, response http.HandlerFunc) (*fakeNetwork, *Pusher) {
+	n := &fakeNetwork{server: newHook(t, true, response), answers: [][]string{{publicIP}}}
 	return n, n.pusher(t)
 }
 
@@ -191,7 +191,7 @@ func TestPushBoundsTheResponse(t *testing.T) {
 				_, err = w.Write(make([]byte, 4096))
 			}
 		}, time.Hour, domain.PushResult{Status: 200}},
-		"huge header": {raw("HTTP/1.1 200 OK\r\nX: " + strings.Repeat("x", 2*maxAnswer)), time.Hour, domain.PushResult{Reason: "the connection failed"}},
+		"huge header": {raw("HTTP/1.1 200 OK\r\nX: " + strings.Repeat("x", 2*maxResponse)), time.Hour, domain.PushResult{Reason: "the connection failed"}},
 		"not HTTP":    {raw("-ERR internal banner\r\n"), time.Hour, domain.PushResult{Reason: "the connection failed"}},
 		"upgrade": {
 			raw("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: x\r\n\r\n"), time.Hour,

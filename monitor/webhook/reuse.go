@@ -36,7 +36,7 @@ type pool struct {
 func newPool(c *connector) *pool {
 	transport := func(reuse bool) *http.Transport {
 		return &http.Transport{
-			DialContext: recording(c.connectPlain), DialTLSContext: recording(c.connectTLS), DisableCompression: true, MaxResponseHeaderBytes: maxAnswer,
+			DialContext: recording(c.connectPlain), DialTLSContext: recording(c.connectTLS), DisableCompression: true, MaxResponseHeaderBytes: maxResponse,
 			DisableKeepAlives: !reuse, MaxIdleConnsPerHost: idlePerHost, MaxIdleConns: idleInTotal, IdleConnTimeout: idleTimeout,
 		}
 	}
@@ -66,7 +66,7 @@ func (p *pool) send(req *http.Request, timeout time.Duration) (*http.Response, e
 	case !reused || err == nil || responded.Load():
 		return res, err
 	}
-	p.noteFailure(host, began)
+	p.recordFailure(host, began)
 	if err := req.Context().Err(); err != nil {
 		return nil, err
 	}
@@ -77,7 +77,7 @@ func (p *pool) send(req *http.Request, timeout time.Duration) (*http.Response, e
 	return exchange(again, p.fresh.RoundTrip)
 }
 
-func (p *pool) noteFailure(host string, began time.Time) {
+func (p *pool) recordFailure(host string, began time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.failed) == idleInTotal {

@@ -22,13 +22,13 @@ type pooledEndpoint struct {
 }
 
 // newPooledEndpoint passes later requests to answer, except those on the idle connections, which the test has to serve.
-func newPooledEndpoint(t *testing.T, secure bool, answer http.HandlerFunc) *pooledEndpoint {
+func newPooledEndpoint(t *testing.T, secure bool, response http.HandlerFunc) *pooledEndpoint {
 	e := &pooledEndpoint{old: make(chan net.Conn, pooled)}
 	var arrived, requests sync.WaitGroup
 	arrived.Add(pooled)
 	e.hook = newHook(t, secure, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/open" {
-			answer(w, r)
+			response(w, r)
 			return
 		}
 		arrived.Done()

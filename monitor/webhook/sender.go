@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	timeout   = 5 * time.Second
-	maxAnswer = 64 << 10 // bytes of an answer that are read
-	MaxBody   = 64 << 10 // bytes of a notification
+	timeout     = 5 * time.Second
+	maxResponse = 64 << 10 // bytes of an answer that are read
+	MaxBody     = 64 << 10 // bytes of a notification
 )
 
 // Message is a notification for one address.
@@ -52,7 +52,7 @@ func New(o Options) *Sender {
 			Transport: &http.Transport{
 				// A proxy could connect to forbidden addresses.
 				Proxy: nil, DialContext: recording(dialer.DialContext), DialTLSContext: recording((&tls.Dialer{NetDialer: dialer, Config: config}).DialContext),
-				DisableKeepAlives: true, MaxResponseHeaderBytes: maxAnswer, ForceAttemptHTTP2: true,
+				DisableKeepAlives: true, MaxResponseHeaderBytes: maxResponse, ForceAttemptHTTP2: true,
 			},
 		}
 	}
@@ -97,7 +97,7 @@ func (s *Sender) Send(ctx context.Context, m Message) error {
 		return errors.New("connection failed")
 	}
 	defer res.Body.Close()
-	_, _ = io.Copy(io.Discard, io.LimitReader(res.Body, maxAnswer)) // so that the other side can finish
+	_, _ = io.Copy(io.Discard, io.LimitReader(res.Body, maxResponse)) // so that the other side can finish
 	if res.StatusCode < 200 || res.StatusCode > 299 {
 		return fmt.Errorf("the webhook returned status %d", res.StatusCode)
 	}

@@ -26,7 +26,7 @@ type hook struct {
 	body  atomic.Pointer[string]
 }
 
-func newHook(t *testing.T, secure bool, answer http.HandlerFunc) *hook {
+func newHook(t *testing.T, secure bool, response http.HandlerFunc) *hook {
 	t.Helper()
 	h := &hook{}
 	f := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -38,8 +38,8 @@ func newHook(t *testing.T, secure bool, answer http.HandlerFunc) *hook {
 		text := string(body)
 		h.body.Store(&text)
 		h.last.Store(r)
-		if answer != nil {
-			answer(w, r)
+		if response != nil {
+			response(w, r)
 		}
 	})
 	if secure {

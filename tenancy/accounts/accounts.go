@@ -25,8 +25,8 @@ var (
 	// ErrUnavailable means that too few nodes answered. They may have done what was asked, or not.
 	// It is safe to ask again.
 	ErrUnavailable = errors.New("too few cluster nodes responded")
-	// ErrRefused means that a node refused, and would refuse again.
-	ErrRefused = errors.New("the cluster rejected the request")
+	// ErrRejected means that a node refused, and would refuse again.
+	ErrRejected = errors.New("the cluster rejected the request")
 )
 
 type Options struct {

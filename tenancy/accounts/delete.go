@@ -123,13 +123,13 @@ type replica struct {
 // replicas lists the account's replicas of streams on the nodes that answer, and counts these nodes. It fails if less than a
 // majority answers.
 func (a *Accounts) replicas(ctx context.Context, public string) (all []replica, nodes int, err error) {
-	question, err := json.Marshal(map[string]any{"account": public, "streams": true})
+	request, err := json.Marshal(map[string]any{"account": public, "streams": true})
 	if err != nil {
 		return nil, 0, fmt.Errorf("list streams: %w", err)
 	}
 	var bad error
 	silent := 0
-	nodes, err = a.ask(ctx, subjectJsz, question, a.majority(), func(m *nats.Msg) {
+	nodes, err = a.ask(ctx, subjectJsz, request, a.majority(), func(m *nats.Msg) {
 		var r struct {
 			Data struct {
 				Disabled bool `json:"disabled"`

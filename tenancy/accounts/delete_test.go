@@ -28,7 +28,7 @@ func TestDeleteRemovesTheDataAndARecreatedProjectIsEmpty(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, m := range cluster.Members() {
+	for _, m := range cluster.Servers() {
 		info, err := m.Jsz(&server.JSzOptions{Account: account})
 		if err != nil {
 			t.Fatalf("%s: %v", m.Name(), err)
@@ -140,9 +140,9 @@ func TestNobodyIsAskedForADeletedProject(t *testing.T) {
 			for i := range 100 {
 				c := queue()
 				c.Name, c.Subjects = fmt.Sprint("q_", i), []string{fmt.Sprintf("q.%d", i)}
-				question, err := json.Marshal(c)
+				request, err := json.Marshal(c)
 				if err == nil {
-					err = nc.PublishRequest("$JS.API.STREAM.CREATE."+c.Name, nc.NewInbox(), question)
+					err = nc.PublishRequest("$JS.API.STREAM.CREATE."+c.Name, nc.NewInbox(), request)
 				}
 				if err != nil {
 					t.Error(err)

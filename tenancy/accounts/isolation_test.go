@@ -243,7 +243,7 @@ func TestThousandsOfGuessesReachNothing(t *testing.T) {
 		intruder := cluster.ConnVia(t, i, enginetest.NewProject().ID)
 		intruder.SetErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}) // refusals are expected
 		prefix := intruder.NewInbox()
-		answers, err := intruder.SubscribeSync(prefix + ".>")
+		responses, err := intruder.SubscribeSync(prefix + ".>")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -265,7 +265,7 @@ func TestThousandsOfGuessesReachNothing(t *testing.T) {
 			t.Fatal(err)
 		}
 		for { // until it has been quiet for a second; what comes is judged
-			m, err := answers.NextMsg(time.Second)
+			m, err := responses.NextMsg(time.Second)
 			if err != nil {
 				break
 			}

@@ -129,10 +129,10 @@ func refused(m *nats.Msg) error {
 		} `json:"error"`
 	}
 	if err := json.Unmarshal(m.Data, &r); err != nil {
-		return fmt.Errorf("%w: invalid response: %w", ErrRefused, err)
+		return fmt.Errorf("%w: invalid response: %w", ErrRejected, err)
 	}
 	if r.Error != nil {
-		return fmt.Errorf("%w: %s", ErrRefused, r.Error.Description)
+		return fmt.Errorf("%w: %s", ErrRejected, r.Error.Description)
 	}
 	return nil
 }
@@ -147,7 +147,7 @@ func (a *Accounts) lookup(ctx context.Context, public string) (known []*jwt.Acco
 		}
 		c, err := jwt.DecodeAccountClaims(string(m.Data))
 		if err != nil {
-			bad = fmt.Errorf("%w: unreadable account: %w", ErrRefused, err)
+			bad = fmt.Errorf("%w: unreadable account: %w", ErrRejected, err)
 			return
 		}
 		known = append(known, c)

@@ -61,7 +61,7 @@ func (a *Accounts) usable(ctx context.Context, public string) error {
 			} `json:"data"`
 		}
 		if err := json.Unmarshal(m.Data, &r); err != nil {
-			bad = fmt.Errorf("%w: invalid response: %w", ErrRefused, err)
+			bad = fmt.Errorf("%w: invalid response: %w", ErrRejected, err)
 			return
 		}
 		if r.Server.JetStream && (r.Data.Expired || !r.Data.Complete || !r.Data.JetStream) {

@@ -21,7 +21,7 @@ func TestAProjectIsSettledWhenNoMemberRefusesToStoreForIt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	about, err := cluster.Members()[2].Varz()
+	about, err := cluster.Servers()[2].Varz()
 	if err != nil {
 		t.Fatal(err)
 	}

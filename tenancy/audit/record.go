@@ -13,9 +13,9 @@ import (
 type Kind string
 
 const (
-	Change  Kind = "change"  // one call that has changed something, or may have
-	Refusal Kind = "refusal" // the number of refused calls
-	Use     Kind = "use"     // the number of calls that moved messages or issued tokens
+	Change    Kind = "change"  // one call that has changed something, or may have
+	Rejection Kind = "refusal" // the number of refused calls
+	Use       Kind = "use"     // the number of calls that moved messages or issued tokens
 )
 
 // Actor is the caller, as far as the credential tells.

@@ -51,7 +51,7 @@ func (r *Registry) Create(ctx context.Context, p tenancy.Project) error {
 // with the limits that it has or will have soon. f is called again if another node changes the project
 // at the same time. Change returns an error of f as it is.
 func (r *Registry) Change(ctx context.Context, id tenancy.ProjectID, f func(tenancy.Project) (tenancy.Project, error)) (tenancy.Project, error) {
-	var refused error
+	var rejected error
 	p, err := r.change(ctx, id, func(e entry) (tenancy.Project, error) {
 		if e.rec == nil || e.rec.Deleting {
 			return tenancy.Project{}, tenancy.ErrNoProject
@@ -60,12 +60,12 @@ func (r *Registry) Change(ctx context.Context, id tenancy.ProjectID, f func(tena
 		if err == nil {
 			err = p.Limits.Validate()
 		}
-		p.ID, refused = id, err
+		p.ID, rejected = id, err
 		return p, err
 	})
 	switch {
-	case refused != nil:
-		return tenancy.Project{}, refused
+	case rejected != nil:
+		return tenancy.Project{}, rejected
 	case err != nil:
 		return tenancy.Project{}, fmt.Errorf("change project %s: %w", id, explain(err))
 	}
@@ -232,15 +232,15 @@ func (r *Registry) Delete(ctx context.Context, id tenancy.ProjectID) error {
 }
 
 // delete deletes a project. If begun is true, it only continues a deletion that has begun.
-func (r *Registry) delete(ctx context.Context, id tenancy.ProjectID, begun bool) error {
+func (r *Registry) delete(ctx context.Context, id tenancy.ProjectID, started bool) error {
 	return r.editAny(ctx, id, func(ctx context.Context, e entry) error {
 		if e.unreadable != nil { // it can be deleted all the same
 			e.rec = &record{}
 		}
-		if e.rec == nil || begun && !e.rec.Deleting {
+		if e.rec == nil || started && !e.rec.Deleting {
 			return nil // another node has finished the deletion, and perhaps the project was created again
 		}
-		begun = e.rec.Deleting
+		started = e.rec.Deleting
 		rec := *e.rec
 		rec.Deleting = true
 		// The record is written each time, so that a node that is late gets a conflict. Otherwise it
@@ -265,11 +265,11 @@ func (r *Registry) delete(ctx context.Context, id tenancy.ProjectID, begun bool)
 // minute, because another node may be working on it.
 func (r *Registry) Finish(ctx context.Context) { r.finish(ctx, finishEvery, changeWithin) }
 
-func (r *Registry) finish(ctx context.Context, every, begun time.Duration) {
+func (r *Registry) finish(ctx context.Context, every, started time.Duration) {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
 	last := ""
-	for stood := time.Duration(0); ; stood = begun {
+	for stood := time.Duration(0); ; stood = started {
 		err := r.resumeAll(ctx, stood)
 		if err == nil {
 			last = ""

@@ -97,8 +97,8 @@ func TestDeletionIsTakenUpAgain(t *testing.T) {
 	if diff := cmp.Diff([]tenancy.Project{kept}, r.All()); diff != "" {
 		t.Errorf("projects (-want +got):\n%s", diff)
 	}
-	if _, made := s.storage.count(); made != 1 {
-		t.Errorf("there is storage of %d projects, want 1", made)
+	if _, created := s.storage.count(); created != 1 {
+		t.Errorf("there is storage of %d projects, want 1", created)
 	}
 	if err := r.Delete(t.Context(), gone.ID); err != nil {
 		t.Errorf("delete what is gone: %v", err)
@@ -139,8 +139,8 @@ func TestADeletionGoesOnUntilItIsDone(t *testing.T) {
 		}
 		return ""
 	})
-	if _, made := s.storage.count(); made != 0 {
-		t.Errorf("there is storage of %d projects, want none", made)
+	if _, created := s.storage.count(); created != 0 {
+		t.Errorf("there is storage of %d projects, want none", created)
 	}
 }
 
@@ -180,8 +180,8 @@ func TestADeletionThatIsTakenUpLateLeavesWhatWasMadeAnew(t *testing.T) {
 	if e := mustRead(t, other, id); !e.usable() {
 		t.Errorf("the new project is gone: %+v", e.rec)
 	}
-	if _, made := s.storage.count(); made != 1 {
-		t.Errorf("there is storage of %d projects, want 1", made)
+	if _, created := s.storage.count(); created != 1 {
+		t.Errorf("there is storage of %d projects, want 1", created)
 	}
 }
 
@@ -207,8 +207,8 @@ func TestNodesThatDeleteTheSameProject(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if _, made := s.storage.count(); made != 0 {
-		t.Errorf("there is storage of %d projects, want none", made)
+	if _, created := s.storage.count(); created != 0 {
+		t.Errorf("there is storage of %d projects, want none", created)
 	}
 }
 
@@ -239,8 +239,8 @@ func TestNodesThatChangeTheSameProjectAgreeInTheEnd(t *testing.T) {
 	if got[0] != got[1] {
 		t.Errorf("nodes differ: %+v, %+v", got[0], got[1])
 	}
-	if made := s.storage.limits(p.ID); made != got[0].Limits {
-		t.Errorf("storage has %+v, the record %+v", made, got[0].Limits)
+	if created := s.storage.limits(p.ID); created != got[0].Limits {
+		t.Errorf("storage has %+v, the record %+v", created, got[0].Limits)
 	}
 	if want := fmt.Sprint("change ", got[0].Limits.Queues-1); got[0].Name != want {
 		t.Errorf("two changes are mixed: %+v", got[0])
@@ -260,8 +260,8 @@ func TestProjectWithoutRoomLeavesNothingBehind(t *testing.T) {
 	if e := r.get(id); e.rec != nil {
 		t.Errorf("its record is %+v", e.rec)
 	}
-	if _, made := s.storage.count(); made != 2 {
-		t.Errorf("there is storage of %d projects, want 2", made)
+	if _, created := s.storage.count(); created != 2 {
+		t.Errorf("there is storage of %d projects, want 2", created)
 	}
 	// A project that is in use keeps what it has when there is no room for more.
 	wider := kept[0]

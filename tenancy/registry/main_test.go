@@ -69,7 +69,7 @@ func (s *storage) set(change func(*storage)) {
 }
 
 // count returns the number of provisions and of what is there.
-func (s *storage) count() (provisions, made int) {
+func (s *storage) count() (provisions, created int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.provisions, len(s.made)

@@ -19,17 +19,17 @@ func TestCreateMakesAProjectOnce(t *testing.T) {
 		work.Go(func() { errs[i] = r.Create(t.Context(), p) }) // awaited below
 	}
 	work.Wait()
-	made := 0
+	created := 0
 	for _, err := range errs {
 		switch {
 		case err == nil:
-			made++
+			created++
 		case !errors.Is(err, tenancy.ErrExists) || errors.Is(err, tenancy.ErrUnavailable):
 			t.Errorf("got %v, want ErrExists alone", err)
 		}
 	}
-	if made != 1 {
-		t.Errorf("%d nodes made the project, want one: %v", made, errs)
+	if created != 1 {
+		t.Errorf("%d nodes made the project, want one: %v", created, errs)
 	}
 	bad := tenancy.Project{ID: newID()}
 	if err := nodes[0].Create(t.Context(), bad); err == nil {
@@ -68,8 +68,8 @@ func TestChangesOfSeveralNodesAreAllMade(t *testing.T) {
 	if want := p.Limits.Queues + 3*each; err != nil || got.Limits.Queues != want {
 		t.Errorf("the project has %d queues, %v, want %d", got.Limits.Queues, err, want)
 	}
-	refusal := errors.New("no")
-	if _, err := nodes[0].Change(t.Context(), p.ID, func(p tenancy.Project) (tenancy.Project, error) { return p, refusal }); err != refusal { //nolint:errorlint // as it is
+	rejection := errors.New("no")
+	if _, err := nodes[0].Change(t.Context(), p.ID, func(p tenancy.Project) (tenancy.Project, error) { return p, rejection }); err != rejection { //nolint:errorlint // as it is
 		t.Errorf("a change that is refused: %v", err)
 	}
 	if _, err := nodes[0].Change(t.Context(), newID(), func(p tenancy.Project) (tenancy.Project, error) { return p, nil }); !errors.Is(err, tenancy.ErrNoProject) {

@@ -33,13 +33,15 @@ type record struct {
 	Move    tenancy.MoveState `json:"move,omitempty"`
 	MovedTo string            `json:"moved_to,omitempty"`
 
-	stored.Members `json:"-"`
+	stored.UnknownFields `json:"-"`
 }
 
 type plainRecord record
 
-func (r *record) UnmarshalJSON(b []byte) error { return stored.Read(b, (*plainRecord)(r), &r.Members) }
-func (r record) MarshalJSON() ([]byte, error)  { return stored.Write(plainRecord(r), r.Members) }
+func (r *record) UnmarshalJSON(b []byte) error {
+	return stored.Read(b, (*plainRecord)(r), &r.UnknownFields)
+}
+func (r record) MarshalJSON() ([]byte, error) { return stored.Write(plainRecord(r), r.UnknownFields) }
 
 // limits is the stored form of tenancy.Limits.
 type limits struct {
@@ -51,13 +53,15 @@ type limits struct {
 	Topics                tenancy.OptionalLimit `json:"topics,omitempty"`
 	SubscriptionsPerTopic tenancy.OptionalLimit `json:"subscriptions_per_topic,omitempty"`
 
-	stored.Members `json:"-"`
+	stored.UnknownFields `json:"-"`
 }
 
 type plainLimits limits
 
-func (l *limits) UnmarshalJSON(b []byte) error { return stored.Read(b, (*plainLimits)(l), &l.Members) }
-func (l limits) MarshalJSON() ([]byte, error)  { return stored.Write(plainLimits(l), l.Members) }
+func (l *limits) UnmarshalJSON(b []byte) error {
+	return stored.Read(b, (*plainLimits)(l), &l.UnknownFields)
+}
+func (l limits) MarshalJSON() ([]byte, error) { return stored.Write(plainLimits(l), l.UnknownFields) }
 
 // known returns the limits without members of later versions.
 func (l limits) known() tenancy.Limits {

@@ -96,7 +96,7 @@ func Open(ctx context.Context, o Options) (*Registry, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open registry: %w", err)
 	}
-	life, stop := context.WithCancel(context.Background())
+	ttl, stop := context.WithCancel(context.Background())
 	r := &Registry{
 		opts: o, log: o.Log.With("component", "registry"), bucket: b, stop: stop,
 		done: make(chan struct{}), next: 1, mirror: make(map[tenancy.ProjectID]entry),
@@ -105,17 +105,17 @@ func Open(ctx context.Context, o Options) (*Registry, error) {
 		stop()
 		return nil, fmt.Errorf("open registry: %w", err)
 	}
-	go r.refresh(life) // until Close
+	go r.refresh(ttl) // until Close
 	return r, nil
 }
 
-// Made reports whether the service has a list of projects. It has one from its first start on.
-func Made(ctx context.Context, conn *nats.Conn) (bool, error) {
-	made, err := kv.Made(ctx, conn, bucket().Name)
+// Exists reports whether the service has a list of projects. It has one from its first start on.
+func Exists(ctx context.Context, conn *nats.Conn) (bool, error) {
+	created, err := kv.Exists(ctx, conn, bucket().Name)
 	if err != nil {
 		return false, fmt.Errorf("look for the list of projects: %w", err)
 	}
-	return made, nil
+	return created, nil
 }
 
 // Close stops the refreshing and waits for its end.
@@ -124,9 +124,9 @@ func (r *Registry) Close() {
 	<-r.done
 }
 
-// ShutOut keeps nodes from starting that can only read data of format 1.
-func (r *Registry) ShutOut(ctx context.Context) error {
-	if err := r.bucket.ShutOut(ctx); err != nil {
+// FenceOldNodes keeps nodes from starting that can only read data of format 1.
+func (r *Registry) FenceOldNodes(ctx context.Context) error {
+	if err := r.bucket.FenceOldNodes(ctx); err != nil {
 		return fmt.Errorf("keep older versions out: %w", err)
 	}
 	return nil

@@ -21,13 +21,15 @@ type Kept struct {
 	Settings bool `json:"settings,omitempty"` // access keys and alarms
 	Trail    bool `json:"trail,omitempty"`
 
-	stored.Members `json:"-"`
+	stored.UnknownFields `json:"-"`
 }
 
 type plainKept Kept
 
-func (k *Kept) UnmarshalJSON(b []byte) error { return stored.Read(b, (*plainKept)(k), &k.Members) }
-func (k Kept) MarshalJSON() ([]byte, error)  { return stored.Write(plainKept(k), k.Members) }
+func (k *Kept) UnmarshalJSON(b []byte) error {
+	return stored.Read(b, (*plainKept)(k), &k.UnknownFields)
+}
+func (k Kept) MarshalJSON() ([]byte, error) { return stored.Write(plainKept(k), k.UnknownFields) }
 
 // RestoreTarget is the state of a project before a restore.
 type RestoreTarget struct {

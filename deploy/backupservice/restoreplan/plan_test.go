@@ -50,7 +50,7 @@ func TestWhatAnExistingProjectKeeps(t *testing.T) {
 		want     registry.Kept
 	}{
 		"unused":                    {},
-		"only rejected requests":    {history: one(audit.Refusal, "", -time.Hour)},
+		"only rejected requests":    {history: one(audit.Rejection, "", -time.Hour)},
 		"only backed up, later":     {history: one(audit.Change, backup.ActionBackup, time.Hour)},
 		"first changed later":       {history: one(audit.Change, "createQueue", time.Hour), want: registry.Kept{Trail: true}},
 		"changed before the backup": {history: one(audit.Change, "createQueue", -time.Hour), want: all},

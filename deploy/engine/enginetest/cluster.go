@@ -200,8 +200,8 @@ func NewProject() tenancy.Project {
 // Trio returns the underlying three-server cluster.
 func (c *Cluster) Trio() *engine.LocalCluster { return c.local }
 
-// Members returns the running servers.
-func (c *Cluster) Members() []*engine.Member { return c.local.Members() }
+// Servers returns the running servers.
+func (c *Cluster) Servers() []*engine.Server { return c.local.Servers() }
 
 // Replicas returns the replicas of the project's streams on all running servers.
 func (c *Cluster) Replicas(id tenancy.ProjectID) (all []engine.Replica, err error) {
@@ -209,7 +209,7 @@ func (c *Cluster) Replicas(id tenancy.ProjectID) (all []engine.Replica, err erro
 	if err != nil {
 		return nil, err
 	}
-	for _, m := range c.Members() {
+	for _, m := range c.Servers() {
 		held, err := m.ReplicasOf(account)
 		if err != nil {
 			return nil, err
@@ -228,7 +228,7 @@ func (c *Cluster) AccountsVia(i int) *accounts.Accounts { return c.accounts[i] }
 // ConnTCP connects to the project's account through the first member's listener on
 // loopback, as a client in another process would. The caller closes the connection.
 func (c *Cluster) ConnTCP(ctx context.Context, id tenancy.ProjectID) (*nats.Conn, error) {
-	about, err := c.local.Member(0).Varz()
+	about, err := c.local.Server(0).Varz()
 	if err != nil {
 		return nil, fmt.Errorf("find the listener: %w", err)
 	}

@@ -83,7 +83,7 @@ func TestAStreamFindsANewLeader(t *testing.T) {
 		t.Errorf("member %d leads though it is down", third)
 	}
 	c.Restart(t, second)
-	if leader := c.WaitClusterLeader(t); c.Trio().Member(leader) == nil {
+	if leader := c.WaitClusterLeader(t); c.Trio().Server(leader) == nil {
 		t.Errorf("member %d leads the cluster though it is down", leader)
 	}
 }
@@ -110,7 +110,7 @@ func TestLeadershipTransferCoversAllGroups(t *testing.T) {
 		c.WaitConsumerLeader(t, p.ID, name(i), "g_1")
 	}
 	c.WaitReady(t)
-	m := c.Trio().Member(c.WaitStreamLeader(t, p.ID, name(0)))
+	m := c.Trio().Server(c.WaitStreamLeader(t, p.ID, name(0)))
 	if err := m.HandOver(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -141,7 +141,7 @@ func TestLeadershipTransferCoversAllGroups(t *testing.T) {
 	for i := range streams {
 		Wait(t, func() string { // the new leaders are elected, but may not be serving yet
 			led, read := 0, 0
-			for _, other := range c.Members() {
+			for _, other := range c.Servers() {
 				if other.LeadsStream(account, name(i)) && other != m {
 					led++
 				}
@@ -172,7 +172,7 @@ func TestServerRecoversFromCorruptSnapshots(t *testing.T) {
 	publish(t, js, messages)
 	c.WaitReady(t)
 	const victim = 2
-	if err := c.Trio().StopMember(t.Context(), victim); err != nil { // a graceful shutdown writes snapshots
+	if err := c.Trio().StopServer(t.Context(), victim); err != nil { // a graceful shutdown writes snapshots
 		t.Fatal(err)
 	}
 	all, err := filepath.Glob(filepath.Join(c.dir, engine.LocalName(victim), "store", "jetstream", "*", "_js_", "*", "snapshots", "snap.*"))
@@ -226,7 +226,7 @@ func TestServerRecoversFromCorruptConsumerState(t *testing.T) {
 	c.WaitReady(t)
 	const victim = 2
 	for _, left := range []int64{1, 5} {
-		if err := c.Trio().StopMember(t.Context(), victim); err != nil {
+		if err := c.Trio().StopServer(t.Context(), victim); err != nil {
 			t.Fatal(err)
 		}
 		all, err := filepath.Glob(filepath.Join(c.dir, engine.LocalName(victim), "store", "jetstream", "*", "streams", "*", "obs", "*", "o.dat"))
@@ -244,14 +244,14 @@ func TestServerRecoversFromCorruptConsumerState(t *testing.T) {
 		t.Fatal(err)
 	}
 	Wait(t, func() string { // move the consumer's leadership to the repaired server
-		for i, m := range c.Members() {
+		for i, m := range c.Servers() {
 			if i != victim && m.LeadsConsumer(account, "q_1", "g_1") {
 				if err := m.StepDownConsumer(account, "q_1", "g_1"); err != nil {
 					return err.Error()
 				}
 			}
 		}
-		if !c.Members()[victim].LeadsConsumer(account, "q_1", "g_1") {
+		if !c.Servers()[victim].LeadsConsumer(account, "q_1", "g_1") {
 			return "another one leads"
 		}
 		return ""

@@ -23,7 +23,7 @@ func TestDivergedLeaderCatchesUpAsAFollower(t *testing.T) {
 	others := []int{(old + 1) % 3, (old + 2) % 3}
 	nc := c.ConnVia(t, old, p.ID)
 	entries := func(member int) (last, applied uint64) {
-		all, err := c.Trio().Member(member).Raftz(account)
+		all, err := c.Trio().Server(member).Raftz(account)
 		if err != nil {
 			t.Fatal(err)
 		}

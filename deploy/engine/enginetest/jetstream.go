@@ -28,16 +28,16 @@ type retryingJetStream struct{ jetstream.JetStream }
 // noPeers is JetStream's error code for a stream that cannot be placed on any server.
 const noPeers = 10005
 
-func repeated[T any](ctx context.Context, do func() (T, error)) (made T, err error) {
+func repeated[T any](ctx context.Context, do func() (T, error)) (created T, err error) {
 	for end := time.Now().Add(5 * time.Second); ; {
-		made, err = do()
+		created, err = do()
 		api, ok := errors.AsType[*jetstream.APIError](err)
 		if !ok || api.ErrorCode != noPeers || time.Now().After(end) {
-			return made, err
+			return created, err
 		}
 		select {
 		case <-ctx.Done():
-			return made, err
+			return created, err
 		case <-time.After(20 * time.Millisecond):
 		}
 	}

@@ -17,14 +17,14 @@ func TestAStreamThatWasEmptyHasItsMessagesAfterAPowerCut(t *testing.T) {
 	const victim, messages = 2, 50
 	stop := func() {
 		t.Helper()
-		if err := c.Trio().StopMember(t.Context(), victim); err != nil {
+		if err := c.Trio().StopServer(t.Context(), victim); err != nil {
 			t.Fatal(err)
 		}
 	}
 	wantStored := func(want uint64) {
 		t.Helper()
 		Wait(t, func() string {
-			info, err := c.Trio().Member(victim).Jsz(nil)
+			info, err := c.Trio().Server(victim).Jsz(nil)
 			if err != nil {
 				return err.Error()
 			}

@@ -21,7 +21,7 @@ func (c *Cluster) WaitStreamLeader(t testing.TB, id tenancy.ProjectID, stream st
 	if err != nil {
 		t.Fatalf("account of project: %v", err)
 	}
-	return c.waitLeader(t, "stream "+stream, func(m *engine.Member) bool { return m.LeadsStream(account, stream) })
+	return c.waitLeader(t, "stream "+stream, func(m *engine.Server) bool { return m.LeadsStream(account, stream) })
 }
 
 // WaitConsumerLeader waits until a running server leads the consumer, and returns that server's index.
@@ -31,7 +31,7 @@ func (c *Cluster) WaitConsumerLeader(t testing.TB, id tenancy.ProjectID, stream,
 	if err != nil {
 		t.Fatalf("account of project: %v", err)
 	}
-	return c.waitLeader(t, "consumer "+consumer, func(m *engine.Member) bool {
+	return c.waitLeader(t, "consumer "+consumer, func(m *engine.Server) bool {
 		return m.LeadsConsumer(account, stream, consumer)
 	})
 }
@@ -39,15 +39,15 @@ func (c *Cluster) WaitConsumerLeader(t testing.TB, id tenancy.ProjectID, stream,
 // WaitClusterLeader waits until a running server is the meta leader, and returns that server's index.
 func (c *Cluster) WaitClusterLeader(t testing.TB) int {
 	t.Helper()
-	return c.waitLeader(t, "cluster", (*engine.Member).IsClusterLeader)
+	return c.waitLeader(t, "cluster", (*engine.Server).IsClusterLeader)
 }
 
-func (c *Cluster) waitLeader(t testing.TB, what string, leads func(*engine.Member) bool) int {
+func (c *Cluster) waitLeader(t testing.TB, what string, leads func(*engine.Server) bool) int {
 	t.Helper()
 	leader := -1
 	Wait(t, func() string {
 		for i := range c.local.Size() {
-			if m := c.local.Member(i); m != nil && leads(m) {
+			if m := c.local.Server(i); m != nil && leads(m) {
 				leader = i
 				return ""
 			}
@@ -65,7 +65,7 @@ func (c *Cluster) StepDown(t testing.TB, id tenancy.ProjectID, stream string) {
 		t.Fatalf("account of project: %v", err)
 	}
 	leader := c.WaitStreamLeader(t, id, stream)
-	m := c.local.Member(leader)
+	m := c.local.Server(leader)
 	if m == nil {
 		t.Fatalf("member %d went down", leader)
 	}

@@ -10,10 +10,10 @@ import (
 )
 
 // Run runs dms dev on free ports until the test ends. It writes dev.env to folder.
-func Run(t *testing.T, folder string) {
+func Run(t *testing.T, dir string) {
 	t.Helper()
 	d, err := node.NewDev(t.Context(), node.DevOptions{
-		Listen: "127.0.0.1:0", Admin: "127.0.0.1:0", Data: folder, DiskLimit: 1 << 30,
+		Listen: "127.0.0.1:0", Admin: "127.0.0.1:0", Data: dir, DiskLimit: 1 << 30,
 	}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)

@@ -62,8 +62,8 @@ func (c *Caller) Must(want int, method, path, body string, out any) {
 // Created is the answer to making something.
 type Created struct{ ID string }
 
-// MakeQueue makes a queue with a group, and returns their paths.
-func (c *Caller) MakeQueue() (queue, group string) {
+// CreateQueue makes a queue with a group, and returns their paths.
+func (c *Caller) CreateQueue() (queue, group string) {
 	c.T.Helper()
 	var q Created
 	c.Must(201, "POST", "/queues", `{"name":"orders"}`, &q)

@@ -68,15 +68,15 @@ func StartNodes(t testing.TB, size int, options ...func(*node.Config)) *Cluster 
 func start(t testing.TB, size int, log *slog.Logger, options []func(*node.Config)) *Cluster {
 	t.Helper()
 	c := &Cluster{dir: t.TempDir(), log: log, configs: make([]node.Config, size), nodes: make([]*node.Node, size)}
-	keysFolder := filepath.Join(c.dir, "keys")
-	if err := keyring.Init(keysFolder); err != nil {
+	keysDir := filepath.Join(c.dir, "keys")
+	if err := keyring.Init(keysDir); err != nil {
 		t.Fatal(err)
 	}
 	var err error
-	if c.keys, err = keyring.Load(keysFolder); err != nil {
+	if c.keys, err = keyring.Load(keysDir); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.configure(keysFolder, porttest.Addresses(t, size), options); err != nil {
+	if err := c.configure(keysDir, porttest.Addresses(t, size), options); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.startAll(t); err != nil {
@@ -91,7 +91,7 @@ func start(t testing.TB, size int, log *slog.Logger, options []func(*node.Config
 }
 
 // configure makes the configuration of every node.
-func (c *Cluster) configure(keysFolder string, addresses []string, options []func(*node.Config)) error {
+func (c *Cluster) configure(keysDir string, addresses []string, options []func(*node.Config)) error {
 	var peers []node.Peer
 	for i, a := range addresses {
 		peers = append(peers, node.Peer{Name: fmt.Sprintf("n%d", i+1), Address: a})
@@ -106,8 +106,8 @@ func (c *Cluster) configure(keysFolder string, addresses []string, options []fun
 	for i, p := range peers {
 		o := node.Default()
 		o.Node = p.Name
-		o.DataFolder = filepath.Join(c.dir, p.Name)
-		o.KeysFolder = keysFolder
+		o.DataDir = filepath.Join(c.dir, p.Name)
+		o.KeysDir = keysDir
 		o.API.Listen, o.Admin.Listen = "127.0.0.1:0", "127.0.0.1:0"
 		if len(peers) > 1 {
 			o.Cluster = node.ClusterOptions{Listen: p.Address, Peers: peers}
@@ -221,17 +221,17 @@ func (c *Cluster) Node(t testing.TB, i int) *node.Node {
 // URL returns the base URL of the API of node i.
 func (c *Cluster) URL(t testing.TB, i int) string { t.Helper(); return c.Node(t, i).URL() }
 
-// Member returns the storage member of node i.
-func (c *Cluster) Member(t testing.TB, i int) *engine.Member {
+// Server returns the storage member of node i.
+func (c *Cluster) Server(t testing.TB, i int) *engine.Server {
 	t.Helper()
 	return c.Node(t, i).Members()[0]
 }
 
-// DataFolder is where node i keeps its data, whether it runs or not.
-func (c *Cluster) DataFolder(i int) string {
+// DataDir is where node i keeps its data, whether it runs or not.
+func (c *Cluster) DataDir(i int) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.configs[i].DataFolder
+	return c.configs[i].DataDir
 }
 
 // AccessKey returns the access key of one of the two projects, i from 0.

@@ -70,7 +70,7 @@ func (c *Cluster) Lose(t testing.TB, i int) {
 	if running {
 		t.Fatalf("node %d runs", i)
 	}
-	if err := os.RemoveAll(c.DataFolder(i)); err != nil {
+	if err := os.RemoveAll(c.DataDir(i)); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -86,7 +86,7 @@ func (c *Cluster) Replace(t testing.TB, i int, name string) {
 		t.Fatalf("node %d runs", i)
 	}
 	o := &c.configs[i]
-	o.Node, o.DataFolder = name, filepath.Join(c.dir, name)
+	o.Node, o.DataDir = name, filepath.Join(c.dir, name)
 	o.Cluster.Listen = address
 	o.Cluster.Peers = slices.Clone(o.Cluster.Peers)
 	o.Cluster.Peers[i] = node.Peer{Name: name, Address: address}
@@ -106,12 +106,12 @@ func (c *Cluster) Grow(t testing.TB) {
 	c.configs, c.nodes = nil, make([]*node.Node, Size)
 	for _, p := range peers {
 		o := one
-		o.Node, o.DataFolder = p.Name, filepath.Join(c.dir, "grown", p.Name)
+		o.Node, o.DataDir = p.Name, filepath.Join(c.dir, "grown", p.Name)
 		o.Cluster = node.ClusterOptions{Listen: p.Address, Peers: peers}
-		if err := os.MkdirAll(o.DataFolder, 0o700); err != nil {
+		if err := os.MkdirAll(o.DataDir, 0o700); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.Rename(filepath.Join(one.DataFolder, p.Name), filepath.Join(o.DataFolder, "member")); err != nil {
+		if err := os.Rename(filepath.Join(one.DataDir, p.Name), filepath.Join(o.DataDir, "member")); err != nil {
 			t.Fatal(err)
 		}
 		c.configs = append(c.configs, o)
@@ -126,7 +126,7 @@ func (c *Cluster) Add(t testing.TB, name string) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	o := c.configs[0]
-	o.Node, o.DataFolder = name, filepath.Join(c.dir, name)
+	o.Node, o.DataDir = name, filepath.Join(c.dir, name)
 	o.Cluster.Listen = address
 	o.Cluster.Peers = append(slices.Clone(o.Cluster.Peers), node.Peer{Name: name, Address: address})
 	c.configs, c.nodes = append(c.configs, o), append(c.nodes, nil)
@@ -135,10 +135,10 @@ func (c *Cluster) Add(t testing.TB, name string) int {
 
 // Running returns the storage members of the nodes that run. Unlike the other methods
 // it may be called while a node is stopped or started.
-func (c *Cluster) Running() []*engine.Member {
+func (c *Cluster) Running() []*engine.Server {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var out []*engine.Member
+	var out []*engine.Server
 	for _, n := range c.nodes {
 		if n != nil {
 			out = append(out, n.Members()...)
@@ -149,16 +149,16 @@ func (c *Cluster) Running() []*engine.Member {
 
 // Lead is a stream that a member leads, or a consumer of a stream.
 type Lead struct {
-	Member                    *engine.Member
+	Server                    *engine.Server
 	Account, Stream, Consumer string // Consumer is empty when the stream is meant
 }
 
 // StepDown makes the member give up the lead.
 func (l Lead) StepDown() error {
 	if l.Consumer != "" {
-		return l.Member.StepDownConsumer(l.Account, l.Stream, l.Consumer)
+		return l.Server.StepDownConsumer(l.Account, l.Stream, l.Consumer)
 	}
-	return l.Member.StepDown(l.Account, l.Stream)
+	return l.Server.StepDown(l.Account, l.Stream)
 }
 
 // Leads returns all streams and replicated consumers of all accounts that the running members
@@ -173,11 +173,11 @@ func (c *Cluster) Leads() []Lead {
 		for _, a := range info.AccountDetails {
 			for _, s := range a.Streams {
 				if m.LeadsStream(a.Id, s.Name) {
-					out = append(out, Lead{Member: m, Account: a.Id, Stream: s.Name})
+					out = append(out, Lead{Server: m, Account: a.Id, Stream: s.Name})
 				}
 				for _, o := range s.Consumer {
 					if o.Cluster != nil && o.Cluster.RaftGroup != "" && m.LeadsConsumer(a.Id, s.Name, o.Name) {
-						out = append(out, Lead{Member: m, Account: a.Id, Stream: s.Name, Consumer: o.Name})
+						out = append(out, Lead{Server: m, Account: a.Id, Stream: s.Name, Consumer: o.Name})
 					}
 				}
 			}

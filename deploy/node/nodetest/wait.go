@@ -15,16 +15,16 @@ import (
 const Recovery = 3 * time.Minute
 
 // WaitWithin polls the condition, and fails the test with its last state when that takes too long.
-func WaitWithin(t testing.TB, most time.Duration, what string, condition func() (state string, ok bool)) {
+func WaitWithin(t testing.TB, limit time.Duration, what string, condition func() (state string, ok bool)) {
 	t.Helper()
-	testkit.WaitWithin(t, most, func() (string, bool) {
+	testkit.WaitWithin(t, limit, func() (string, bool) {
 		state, ok := condition()
 		return "waiting for " + what + ": " + state, ok
 	})
 }
 
-// WaitAsleep waits until no member has a stream of the queue, which is a path.
-func (c *Cluster) WaitAsleep(t testing.TB, queue string) {
+// WaitHibernated waits until no member has a stream of the queue, which is a path.
+func (c *Cluster) WaitHibernated(t testing.TB, queue string) {
 	t.Helper()
 	WaitWithin(t, Recovery, "the queue to sleep", func() (string, bool) {
 		var has []string
@@ -34,7 +34,7 @@ func (c *Cluster) WaitAsleep(t testing.TB, queue string) {
 				t.Fatal(err)
 			}
 			for _, r := range all {
-				if id := mapping.QueueOfLog(r.Stream); id != "" && strings.HasSuffix(queue, string(id)) {
+				if id := mapping.QueueOfStream(r.Stream); id != "" && strings.HasSuffix(queue, string(id)) {
 					has = append(has, fmt.Sprintf("%s has %s with %d messages", m.Name(), r.Stream, r.Messages))
 				}
 			}

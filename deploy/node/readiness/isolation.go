@@ -46,7 +46,7 @@ func (i *Isolation) Serve(next http.Handler, w http.ResponseWriter, r *http.Requ
 	case connected == nil:
 		next.ServeHTTP(w, r)
 	case (*connected).Err() != nil:
-		facade.Refuse(w, r, errIsolated)
+		facade.Reject(w, r, errIsolated)
 	default:
 		ctx, cancel := context.WithCancelCause(r.Context())
 		defer cancel(nil)

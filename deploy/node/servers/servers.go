@@ -29,8 +29,8 @@ type Set interface {
 	// MaxStore returns the storage limit of one server, in bytes.
 	MaxStore() (int64, error)
 	Stop(context.Context) error
-	// Members returns the running servers.
-	Members() []*engine.Member
+	// Servers returns the running servers.
+	Servers() []*engine.Server
 	// Supervisors returns the supervisors that restart the servers. dms dev has none.
 	Supervisors() []*engine.Supervisor
 	// States returns the state of each server, running or not.
@@ -44,7 +44,7 @@ type Set interface {
 // State describes one embedded server.
 type State struct {
 	Name     string
-	Member   *engine.Member // nil while it is down
+	Server   *engine.Server // nil while it is down
 	Down     error          // the reason, if Member is nil
 	Restarts int
 }
@@ -64,8 +64,8 @@ const leaderTimeout = 45 * time.Second
 
 func (m clusterNode) Ready(ctx context.Context) error { return m.ReadyToServe(ctx, leaderTimeout) }
 
-// StartMember starts the server of a node in a multi-node cluster.
-func StartMember(c config.Config, set *keyring.Set, log *slog.Logger) (Set, error) {
+// StartServer starts the server of a node in a multi-node cluster.
+func StartServer(c config.Config, set *keyring.Set, log *slog.Logger) (Set, error) {
 	if err := CheckLayout(c); err != nil {
 		return nil, err
 	}
@@ -79,7 +79,7 @@ func StartMember(c config.Config, set *keyring.Set, log *slog.Logger) (Set, erro
 		}
 	}
 	m, err := engine.Supervise(engine.Options{
-		Name: c.Node, Dir: filepath.Join(c.DataFolder, serverDir), Keys: set,
+		Name: c.Node, Dir: filepath.Join(c.DataDir, serverDir), Keys: set,
 		RouteAddr: c.Cluster.Listen, Advertise: advertise, Routes: routes, Zone: zone, Peers: peers,
 		MaxStore: int64(c.Disk.Limit), Encrypted: c.Disk.Encrypted, Accounts: controlAccount(c, set), Prepare: corruptionScan(c, log), Log: log,
 		MaxAssets: StreamLimit(c), CatchUpWindow: MemoryBudget(c).CatchUpWindow(),
@@ -106,9 +106,9 @@ func corruptionScan(c config.Config, log *slog.Logger) func(store string, thorou
 
 func (s clusterNode) Supervisors() []*engine.Supervisor { return []*engine.Supervisor{s.Supervisor} }
 
-func (s clusterNode) Members() []*engine.Member {
-	if m := s.Member(); m != nil {
-		return []*engine.Member{m}
+func (s clusterNode) Servers() []*engine.Server {
+	if m := s.Server(); m != nil {
+		return []*engine.Server{m}
 	}
 	return nil
 }
@@ -116,12 +116,12 @@ func (s clusterNode) Members() []*engine.Member {
 func (s clusterNode) States() []State { return []State{stateOf(s.Supervisor)} }
 
 func stateOf(s *engine.Supervisor) State {
-	return State{Name: s.Name(), Member: s.Member(), Down: s.Down(), Restarts: s.Restarts()}
+	return State{Name: s.Name(), Server: s.Server(), Down: s.Down(), Restarts: s.Restarts()}
 }
 
-func (s clusterNode) MaxStore() (int64, error) { return maxStore(s.Member()) }
+func (s clusterNode) MaxStore() (int64, error) { return maxStore(s.Server()) }
 
-func maxStore(m *engine.Member) (int64, error) {
+func maxStore(m *engine.Server) (int64, error) {
 	if m == nil {
 		return 0, fmt.Errorf("storage: %w", engine.ErrStopped)
 	}
@@ -141,7 +141,7 @@ func StartOneMachine(c config.Config, set *keyring.Set, log *slog.Logger) (Set, 
 		return nil, err
 	}
 	m, err := engine.SuperviseThree(engine.LocalClusterOptions{
-		Dir: c.DataFolder, Keys: set, MaxStore: int64(c.Disk.Limit), Encrypted: c.Disk.Encrypted,
+		Dir: c.DataDir, Keys: set, MaxStore: int64(c.Disk.Limit), Encrypted: c.Disk.Encrypted,
 		Accounts: controlAccount(c, set), Prepare: corruptionScan(c, log), Log: log,
 		MaxAssets: StreamLimit(c), CatchUpWindow: MemoryBudget(c).CatchUpWindow(),
 		DisableRaftOptimizations: c.Cluster.DisableRaftOptimizations,
@@ -160,7 +160,7 @@ func (s singleMachine) States() (all []State) {
 	return all
 }
 
-func (s singleMachine) MaxStore() (int64, error) { return maxStore(s.Supervisors()[0].Member()) }
+func (s singleMachine) MaxStore() (int64, error) { return maxStore(s.Supervisors()[0].Server()) }
 
 func (s singleMachine) Stop(ctx context.Context) error { return abort(ctx, s.Abort) }
 
@@ -174,7 +174,7 @@ func StartDev(c config.Config, set *keyring.Set, log *slog.Logger) (Set, error) 
 		log = nil
 	}
 	t, err := engine.StartThree(engine.LocalClusterOptions{
-		Dir: c.DataFolder, Keys: set, MaxStore: int64(c.Disk.Limit), MaxAssets: StreamLimit(c), Accounts: controlAccount(c, set), Log: log,
+		Dir: c.DataDir, Keys: set, MaxStore: int64(c.Disk.Limit), MaxAssets: StreamLimit(c), Accounts: controlAccount(c, set), Log: log,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("storage: %w", err)
@@ -191,16 +191,16 @@ func (s devCluster) SystemConn(o ...nats.Option) (*nats.Conn, error) {
 func (s devCluster) States() []State {
 	all := make([]State, s.Size())
 	for i := range all {
-		all[i] = State{Name: engine.LocalName(i), Member: s.Member(i), Down: engine.ErrStopped}
+		all[i] = State{Name: engine.LocalName(i), Server: s.Server(i), Down: engine.ErrStopped}
 	}
 	return all
 }
 
-func (s devCluster) MaxStore() (int64, error) { return maxStore(s.Member(0)) }
+func (s devCluster) MaxStore() (int64, error) { return maxStore(s.Server(0)) }
 
 // Serving checks the first server, which all connections use.
 func (s devCluster) Serving() error {
-	if m := s.Member(0); m != nil {
+	if m := s.Server(0); m != nil {
 		return m.Serving()
 	}
 	return engine.ErrStopped

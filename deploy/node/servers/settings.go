@@ -22,18 +22,18 @@ const serverDir = "member"
 // Dirs returns the data directories of a node's servers, by name.
 func Dirs(c config.Config) map[string]string {
 	if !c.OneMachine() {
-		return map[string]string{c.Node: filepath.Join(c.DataFolder, serverDir)}
+		return map[string]string{c.Node: filepath.Join(c.DataDir, serverDir)}
 	}
 	dirs := make(map[string]string)
 	for i := range config.Replicas {
-		dirs[engine.LocalName(i)] = filepath.Join(c.DataFolder, engine.LocalName(i))
+		dirs[engine.LocalName(i)] = filepath.Join(c.DataDir, engine.LocalName(i))
 	}
 	return dirs
 }
 
 // exists reports whether the data directory has an entry with this name.
 func exists(c config.Config, name string) bool {
-	_, err := os.Stat(filepath.Join(c.DataFolder, name))
+	_, err := os.Stat(filepath.Join(c.DataDir, name))
 	return !errors.Is(err, fs.ErrNotExist)
 }
 

@@ -15,7 +15,7 @@ import (
 
 // Load combines the load of the embedded servers in this process.
 func Load(s Set) (all engine.Load) {
-	for _, m := range s.Members() {
+	for _, m := range s.Servers() {
 		one := m.Load()
 		all.SchedulingDelay = max(all.SchedulingDelay, one.SchedulingDelay)
 		all.PacedElections += one.PacedElections
@@ -26,12 +26,12 @@ func Load(s Set) (all engine.Load) {
 
 // AtStreamLimit reports whether any server has reached the given percentage of its stream limit.
 func AtStreamLimit(s Set, percent int) bool {
-	return slices.ContainsFunc(s.Members(), func(m *engine.Member) bool { return m.Fuller(percent) })
+	return slices.ContainsFunc(s.Servers(), func(m *engine.Server) bool { return m.Fuller(percent) })
 }
 
 // StoredBytes returns the usage of the fullest running server.
 func StoredBytes(s Set) (used int64) {
-	for _, m := range s.Members() {
+	for _, m := range s.Servers() {
 		if info, err := m.Jsz(nil); err == nil {
 			used = max(used, int64(info.Store))
 		}
@@ -45,13 +45,13 @@ func ReplicasOf(s Set, ids *accounts.Accounts, queue domain.QueueRef) (all []eng
 	if err != nil {
 		return nil, err
 	}
-	for _, m := range s.Members() {
+	for _, m := range s.Servers() {
 		held, err := m.ReplicasOf(account)
 		if err != nil {
 			return nil, err
 		}
 		for _, r := range held {
-			if mapping.QueueOfLog(r.Stream) == queue.Queue {
+			if mapping.QueueOfStream(r.Stream) == queue.Queue {
 				all = append(all, r)
 			}
 		}
@@ -67,12 +67,12 @@ type QueueReplica struct {
 
 // Queues lists the replicas of queues. If a server is restarting, it returns an error and the replicas of the others.
 func Queues(s Set) (all []QueueReplica, err error) {
-	for _, m := range s.Members() {
+	for _, m := range s.Servers() {
 		held, failed := m.Replicas()
 		err = cmp.Or(err, failed)
 		for _, r := range held {
 			project, err := tenancy.ParseProjectID(r.Name)
-			if queue := mapping.QueueOfLog(r.Stream); err == nil && queue != "" {
+			if queue := mapping.QueueOfStream(r.Stream); err == nil && queue != "" {
 				all = append(all, QueueReplica{r, domain.QueueRef{Project: project, Queue: queue}})
 			}
 		}
@@ -83,7 +83,7 @@ func Queues(s Set) (all []QueueReplica, err error) {
 // StreamsByProject counts the stream replicas of each project.
 func StreamsByProject(s Set) map[tenancy.ProjectID]int {
 	counts := make(map[tenancy.ProjectID]int)
-	for _, m := range s.Members() {
+	for _, m := range s.Servers() {
 		info, err := m.Jsz(&server.JSzOptions{Accounts: true, Streams: true, Limit: 1 << 20})
 		if err != nil {
 			continue // the member is restarting
@@ -100,12 +100,12 @@ func StreamsByProject(s Set) map[tenancy.ProjectID]int {
 // CatchUps sums up the running catch-ups, and reports whether they concern only queues while all else is healthy.
 func CatchUps(s Set) (copied, remaining uint64, onlyQueues bool) {
 	onlyQueues = true
-	for _, m := range s.Members() {
+	for _, m := range s.Servers() {
 		all, othersHealthy, err := m.CatchUps()
 		onlyQueues = onlyQueues && err == nil && othersHealthy
 		for _, c := range all {
 			copied, remaining = copied+c.Copied, remaining+c.Remaining
-			onlyQueues = onlyQueues && mapping.QueueOfLog(c.Stream) != ""
+			onlyQueues = onlyQueues && mapping.QueueOfStream(c.Stream) != ""
 		}
 	}
 	return copied, remaining, onlyQueues
@@ -113,7 +113,7 @@ func CatchUps(s Set) (copied, remaining uint64, onlyQueues bool) {
 
 // Lagging counts the lagging replicas that startup is waiting for.
 func Lagging(s Set) (replicas int) {
-	for _, m := range s.Members() {
+	for _, m := range s.Servers() {
 		replicas += m.Lagging()
 	}
 	return replicas

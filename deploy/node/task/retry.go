@@ -41,5 +41,5 @@ func Retry(ctx context.Context, log *slog.Logger, what string, step func(context
 
 // Transient reports whether an error means that there is no quorum at the moment, or that the local server is restarting.
 func Transient(err error) bool {
-	return errors.Is(err, engine.ErrStopped) || jsclient.PassesInTime(err) || errors.Is(err, tenancy.ErrUnavailable) || errors.Is(err, accounts.ErrUnavailable)
+	return errors.Is(err, engine.ErrStopped) || jsclient.IsRetryable(err) || errors.Is(err, tenancy.ErrUnavailable) || errors.Is(err, accounts.ErrUnavailable)
 }

@@ -59,11 +59,11 @@ func TestRetryExplainsItsTimeout(t *testing.T) {
 }
 
 func TestRetryStopsAtAPermanentError(t *testing.T) {
-	refused := errors.New("the bucket is not replicated")
+	rejected := errors.New("the bucket is not replicated")
 	synctest.Test(t, func(t *testing.T) {
 		calls := 0
-		err := Retry(t.Context(), slog.New(slog.DiscardHandler), "open", func(context.Context) error { calls++; return refused })
-		if err != refused || calls != 1 { //nolint:errorlint // the error must not be wrapped
+		err := Retry(t.Context(), slog.New(slog.DiscardHandler), "open", func(context.Context) error { calls++; return rejected })
+		if err != rejected || calls != 1 { //nolint:errorlint // the error must not be wrapped
 			t.Errorf("after %d calls: %v", calls, err)
 		}
 	})

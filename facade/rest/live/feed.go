@@ -12,13 +12,13 @@ import (
 	"sync"
 )
 
-// mostWaits is how many incomplete looks at a new topic are ignored. After that, what was seen
+// maxWaits is how many incomplete looks at a new topic are ignored. After that, what was seen
 // counts as all.
-const mostWaits = 5
+const maxWaits = 5
 
-// mostGone is how many removed items a topic remembers. A client that was away for longer gets
+// maxGone is how many removed items a topic remembers. A client that was away for longer gets
 // everything again.
-const mostGone = 1000
+const maxGone = 1000
 
 // Item is one thing of a topic.
 type Item struct {
@@ -82,7 +82,7 @@ func (f *feed) see(s Seen) {
 	changed := false
 	for name, items := range s.Topics {
 		t := f.topics[name]
-		if t == nil && s.Partial[name] && f.waits[name] < mostWaits {
+		if t == nil && s.Partial[name] && f.waits[name] < maxWaits {
 			f.waits[name]++
 			continue
 		}
@@ -125,7 +125,7 @@ func (f *feed) see(s Seen) {
 
 // forget drops the oldest removed items if there are too many.
 func (t *topic) forget() {
-	if t.gone <= mostGone {
+	if t.gone <= maxGone {
 		return
 	}
 	var gone []*entry
@@ -135,7 +135,7 @@ func (t *topic) forget() {
 		}
 	}
 	slices.SortFunc(gone, func(a, b *entry) int { return cmp.Compare(a.count, b.count) })
-	for _, e := range gone[:len(gone)-mostGone/2] {
+	for _, e := range gone[:len(gone)-maxGone/2] {
 		t.floor = max(t.floor, e.count)
 		delete(t.items, e.ID)
 		t.gone--

@@ -113,11 +113,11 @@ func TestAPartIsNotTakenForTheWhole(t *testing.T) {
 		t.Errorf("what is known already waits for nothing (-want +got):\n%s", d)
 	}
 	f = newFeed()
-	for range mostWaits + 1 {
+	for range maxWaits + 1 {
 		f.see(s)
 	}
 	if _, updates, _ := f.since(0); len(updates) != 1 {
-		t.Errorf("told %v after %d looks at a part", told(updates), mostWaits+1)
+		t.Errorf("told %v after %d looks at a part", told(updates), maxWaits+1)
 	}
 }
 
@@ -126,14 +126,14 @@ func TestWhatIsGoneIsNotRememberedForEver(t *testing.T) {
 	f.see(seen("q", "a1"))
 	before, _, _ := f.since(0)
 	var last uint64
-	for i := range mostGone + 10 {
+	for i := range maxGone + 10 {
 		f.see(Seen{Topics: map[string][]Item{"q": {{ID: "a", Owner: "oa", Data: []byte("1")}, {ID: fmt.Sprint(i), Data: []byte("x")}}}})
 		last, _, _ = f.since(0)
 	}
 	f.mu.Lock()
 	n := len(f.topics["q"].items)
 	f.mu.Unlock()
-	if n > mostGone+2 {
+	if n > maxGone+2 {
 		t.Errorf("%d items are remembered", n)
 	}
 	_, updates, _ := f.since(before)

@@ -21,9 +21,9 @@ func FilterSum(r domain.Routing) uint64 {
 
 // A Case is the evidence about a message that is still readable, and that its group has settled.
 type Case struct {
-	Seq   uint64
-	Tally groupstate.Tally
-	Moved bool // the group's position has been reset
+	Seq      uint64
+	Counters groupstate.Counters
+	Moved    bool // the group's position has been reset
 	// Origin is the sequence at which the group's counts begin, or 0 if that is unknown.
 	Origin uint64
 	// Settled is the number of sequences that the group has settled, including those before Origin.
@@ -46,7 +46,7 @@ func (c Case) Outcome() (groupstate.Outcome, error) {
 		return groupstate.Skipped, nil
 	}
 	possible := c.possible()
-	if len(possible) > 1 && possible[groupstate.Filtered] && c.Seq > c.Tally.Counted {
+	if len(possible) > 1 && possible[groupstate.Filtered] && c.Seq > c.Counters.Counted {
 		if err := c.applyFilter(possible); err != nil {
 			return groupstate.Unknown, err
 		}
@@ -69,7 +69,7 @@ func (c Case) Outcome() (groupstate.Outcome, error) {
 // countsEverySequence reports whether the group has passed no message without counting it.
 func (c Case) countsEverySequence() bool {
 	var counted uint64
-	for _, n := range c.Tally.Total {
+	for _, n := range c.Counters.Total {
 		counted += n
 	}
 	return !c.Moved && c.Settled == counted+max(c.Origin, 1)-1
@@ -78,20 +78,20 @@ func (c Case) countsEverySequence() bool {
 // inSkippedPrefix reports whether the group has skipped every message from its origin through this one, as a subscription does
 // until it is confirmed.
 func (c Case) inSkippedPrefix() bool {
-	last := c.Tally.Highest[groupstate.Skipped]
-	return !c.Moved && 0 < c.Origin && c.Origin <= c.Seq && c.Seq <= last && c.Tally.Total[groupstate.Skipped] == last-c.Origin+1
+	last := c.Counters.Highest[groupstate.Skipped]
+	return !c.Moved && 0 < c.Origin && c.Origin <= c.Seq && c.Seq <= last && c.Counters.Total[groupstate.Skipped] == last-c.Origin+1
 }
 
 // possible returns the outcomes that the counts allow. A message that is still readable has not expired.
 func (c Case) possible() map[groupstate.Outcome]bool {
-	all, counts := make(map[groupstate.Outcome]bool), c.Tally.SinceSeek()
-	if c.Seq <= c.Tally.Counted { // it is older than the latest seek
-		if counts = c.Tally.Total; c.Origin == 0 || c.Seq < c.Origin {
+	all, counts := make(map[groupstate.Outcome]bool), c.Counters.SinceSeek()
+	if c.Seq <= c.Counters.Counted { // it is older than the latest seek
+		if counts = c.Counters.Total; c.Origin == 0 || c.Seq < c.Origin {
 			all[groupstate.Skipped] = true
 		}
 	}
 	for o, n := range counts {
-		if highest := c.Tally.Highest[o]; n > 0 && groupstate.Outcome(o) != groupstate.Expired && (highest == 0 || c.Seq <= highest) {
+		if highest := c.Counters.Highest[o]; n > 0 && groupstate.Outcome(o) != groupstate.Expired && (highest == 0 || c.Seq <= highest) {
 			all[groupstate.Outcome(o)] = true
 		}
 	}
@@ -102,7 +102,7 @@ func (c Case) possible() map[groupstate.Outcome]bool {
 func (c Case) applyFilter(possible map[groupstate.Outcome]bool) (err error) {
 	selects := true
 	if !c.NeverSet {
-		if c.Tally.FilterSum != FilterSum(c.Routing) || c.Seq <= c.Tally.FilterAfter {
+		if c.Counters.FilterSum != FilterSum(c.Routing) || c.Seq <= c.Counters.FilterAfter {
 			return nil
 		}
 		if selects, err = c.Selects(); err != nil {

@@ -77,7 +77,7 @@ func (c *Client) awaitResponse(ctx context.Context, node string, r Request) (*na
 	if err != nil {
 		return nil, err
 	}
-	defer call.Forget()
+	defer call.Cancel()
 	isPoll, checking, timeout := r.StatusCheck != nil, false, responseTimeout
 	if isPoll {
 		timeout = SilenceLimit
@@ -85,7 +85,7 @@ func (c *Client) awaitResponse(ctx context.Context, node string, r Request) (*na
 	for {
 		attempt, cancel := context.WithTimeout(ctx, timeout)
 		stop := context.AfterFunc(c.WhileAlive(node), cancel)
-		m, err := call.Hear(attempt)
+		m, err := call.OnReport(attempt)
 		stop()
 		cancel()
 		switch {
@@ -114,10 +114,10 @@ func (c *Client) Coordinates(ctx context.Context, node string, queue domain.Queu
 	ctx, cancel := context.WithTimeout(ctx, SilenceLimit)
 	defer cancel()
 	call := c.calls.Expect()
-	defer call.Forget()
+	defer call.Cancel()
 	for ctx.Err() == nil && call.Put(Request{Queue: queue}.message(node)) == nil {
 		attempt, cancel := context.WithTimeout(ctx, probeEvery)
-		m, err := call.Hear(attempt)
+		m, err := call.OnReport(attempt)
 		cancel()
 		if !errors.Is(err, context.DeadlineExceeded) {
 			return err == nil && m.Header.Get(headerRejected) == ""

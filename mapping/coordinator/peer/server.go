@@ -39,7 +39,7 @@ const (
 	// exchangeCost is the approximate heap size of an exchange, in bytes.
 	exchangeCost = 500
 	// retryWindow is how long after its first attempt a request can be retried.
-	retryWindow = jsclient.HoldFor + responseTimeout
+	retryWindow = jsclient.FailoverTimeout + responseTimeout
 )
 
 // NewServer returns a server that sends its responses with publish. The handler must not block, and may respond later.

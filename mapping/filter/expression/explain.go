@@ -22,11 +22,11 @@ func (p *Program) text(n *node) string {
 	return shorten(text, 200)
 }
 
-func shorten(text string, most int) string {
-	if len(text) <= most {
+func shorten(text string, limit int) string {
+	if len(text) <= limit {
 		return text
 	}
-	return strings.ToValidUTF8(text[:most], "") + "..."
+	return strings.ToValidUTF8(text[:limit], "") + "..."
 }
 
 // describe names the failed part of the expression and the types of its operands, but not their values.

@@ -26,7 +26,7 @@ func variableNames() string { return strings.Join(slices.Sorted(maps.Keys(variab
 type Message struct {
 	Body         json.RawMessage
 	Attributes   map[string]json.RawMessage
-	Labels       []string
+	MessageTags  []string
 	GroupKey, ID string
 	Sequence     uint64
 	Sent         time.Time
@@ -83,11 +83,11 @@ func (e *evaluation) decodeVariable(name string) any {
 	case "attributes":
 		return decodeAttributes(m.Attributes)
 	case "labels":
-		labels := make([]any, len(m.Labels))
-		for i, label := range m.Labels {
-			labels[i] = label
+		tags := make([]any, len(m.MessageTags))
+		for i, label := range m.MessageTags {
+			tags[i] = label
 		}
-		return labels
+		return tags
 	case "group_key":
 		return m.GroupKey
 	case "id":

@@ -30,8 +30,8 @@ func FuzzMatches(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if got, most := len(m.program.Inst), 2*parsed.Size()+4; got > most {
-			t.Errorf("%q has %d instructions, want at most %d", pattern, got, most)
+		if got, limit := len(m.program.Inst), 2*parsed.Size()+4; got > limit {
+			t.Errorf("%q has %d instructions, want at most %d", pattern, got, limit)
 		}
 		for range 2 { // a matcher is reused
 			if got := m.Matches(text); meter.Err() == nil && got != regexp.MustCompile(pattern).MatchString(text) {

@@ -55,9 +55,9 @@ func readConsumer(ctx context.Context, p *store.Project, q *store.Queue, at sche
 			continue
 		}
 		var r failureRecord
-		value, revision, err := p.Records.Get(ctx, schema.TallyKey(at, seq))
+		value, revision, err := p.Records.Get(ctx, schema.CountersKey(at, seq))
 		if err == nil && revision > 0 {
-			err = p.Read("record "+schema.TallyKey(at, seq), value, &r)
+			err = p.Read("record "+schema.CountersKey(at, seq), value, &r)
 		}
 		if err != nil {
 			return s, false, err

@@ -70,7 +70,7 @@ func (c cursor) state(now time.Time) groupstate.EarlierState {
 		s.Failed = append(s.Failed, groupstate.Failures(c.Head, c.Failures, c.First, c.Reason))
 	}
 	if seqs := c.inFlight(); len(seqs) > 0 {
-		s.Out = []groupstate.Handed{{Batch: batchNumber(c.Lease.Batch), Seqs: seqs, Until: now.Add(c.Lease.AckWait + time.Second).UnixMilli(), Reached: true}}
+		s.Out = []groupstate.Handed{{Batch: batchNumber(c.Lease.Batch), Seqs: seqs, Until: now.Add(c.Lease.AckWait + time.Second).UnixMilli(), DeliveryConfirmed: true}}
 	}
 	switch {
 	case c.Job != "":

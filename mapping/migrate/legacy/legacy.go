@@ -49,9 +49,9 @@ func ReadState(ctx context.Context, p *store.Project, q *store.Queue, g schema.G
 		s = c.state(time.Now())
 	}
 	if kind == domain.Live {
-		s.Labels = groupstate.Labels{Chosen: 2 * g.Freed, Labels: g.Labels, All: g.Match == domain.AllLabels}
+		s.MessageTags = groupstate.MessageTags{Chosen: 2 * g.Freed, MessageTags: g.MessageTags, All: g.Match == domain.AllTags}
 		if g.Used {
-			s.Labels.Chosen++
+			s.MessageTags.Chosen++
 		}
 	}
 	return s, found, err

@@ -37,10 +37,10 @@ func TestCursorConversion(t *testing.T) {
 		`{"floor":4,"gen":2,"head":5,"failures":1,"reason":"r","first":7,` +
 			`"lease":{"batch":"00000000000000090000000000000000","ack_wait":2000000000,"seqs":[5,6,7,8]},` +
 			`"fates":[{"seq":6,"settled":true},{"seq":7,"back":true,"failures":3,"reason":"s"}]}`: {
-			Gen: 2, Floor: 4, Done: groupstate.Runs{{6, 6}}, Failed: []groupstate.Op{groupstate.Failures(7, 3, 0, "s"), groupstate.Failures(5, 1, 7, "r")},
-			Out: []groupstate.Handed{{Batch: 9, Seqs: []uint64{5, 8}, Until: 3000, Reached: true}},
+			Gen: 2, Floor: 4, Done: groupstate.SeqRanges{{6, 6}}, Failed: []groupstate.Op{groupstate.Failures(7, 3, 0, "s"), groupstate.Failures(5, 1, 7, "r")},
+			Out: []groupstate.Handed{{Batch: 9, Seqs: []uint64{5, 8}, Until: 3000, DeliveryConfirmed: true}},
 		},
-		`{"lease":{"batch":"other","seqs":[1]}}`:                    {Out: []groupstate.Handed{{Seqs: []uint64{1}, Until: 1000, Reached: true}}},
+		`{"lease":{"batch":"other","seqs":[1]}}`:                    {Out: []groupstate.Handed{{Seqs: []uint64{1}, Until: 1000, DeliveryConfirmed: true}}},
 		`{"lease":{"ack_wait":2000000000,"seqs":[1],"pause":true}}`: {Pause: groupstate.Pause{For: "delay", Until: 2000}},
 		`{"job":"j"}`: {Pause: groupstate.Pause{For: "j", Until: 9000}},
 	} {

@@ -21,7 +21,7 @@ import (
 // next one, as an atomic batch.
 
 const (
-	mostTogether = 100
+	maxTogether = 100
 	// largestTogether keeps a record that the stream may refuse from taking others with it.
 	largestTogether = maxRecord / 2
 	// longestYield bounds how long a node leaves the end of the chain to others.
@@ -127,7 +127,7 @@ func (l *projectTrail) tryAppend(ctx context.Context, p *pendingRecord) error {
 		}
 	}
 	l.endKnown = false // until JetStream has confirmed the records
-	begun := time.Now()
+	started := time.Now()
 	if err := publish(ctx, l.account, p.sealed); err != nil {
 		if jsclient.Code(err) == jsclient.CodeNoBatches {
 			l.streamMade = false // its configuration is looked at again
@@ -138,7 +138,7 @@ func (l *projectTrail) tryAppend(ctx context.Context, p *pendingRecord) error {
 		l.run.after = p.sealed.after
 	}
 	l.end, l.run.end = p.sealed.end, p.sealed.end
-	l.endKnown, p.sealed.stored, l.writeTook = true, true, time.Since(begun)
+	l.endKnown, p.sealed.stored, l.writeTook = true, true, time.Since(started)
 	return nil
 }
 
@@ -161,7 +161,7 @@ func (l *projectTrail) seal(first *pendingRecord) error {
 			return err
 		}
 		p.sealed, b.records, b.end = b, append(b.records, l.message(p, data)), chainEnd{b.end.sequence + 1, hash}
-		if large || !l.batches || len(b.records) == mostTogether {
+		if large || !l.batches || len(b.records) == maxTogether {
 			break
 		}
 	}

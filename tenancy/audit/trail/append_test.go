@@ -42,7 +42,7 @@ func TestRecordsThatWaitAreStoredTogether(t *testing.T) {
 				}
 				return ""
 			})
-			records := make([]*pendingRecord, mostTogether+20)
+			records := make([]*pendingRecord, maxTogether+20)
 			var writers sync.WaitGroup
 			err := tr.with(t.Context(), project, func(_ context.Context, l *projectTrail) error {
 				for i := range records {
@@ -230,9 +230,9 @@ func TestARecordIsNotStoredAgainForWhatAFormerLeaderLacks(t *testing.T) {
 		}
 		first.sealed.stored = false
 		l.announced.Load().forget() // as if that was lost, too
-		answers := 2                // that it is still to give
+		responses := 2              // that it is still to give
 		l.account.Present = func(stream string) string {
-			if answers--; answers >= 0 {
+			if responses--; responses >= 0 {
 				return former.Name
 			}
 			return stream

@@ -34,15 +34,15 @@ const (
 
 	writerHolds    = 500 * time.Millisecond // for how long a node counts as the writer after its last record
 	handoverWithin = time.Second
-	mostHandovers  = 4 // rounds for one record; then its own node appends it
+	maxHandovers   = 4 // rounds for one record; then its own node appends it
 	// handoverReach is how far behind the sequence of its handover a record may be stored, and so how many are read to find it.
-	handoverReach = 3 * mostTogether
+	handoverReach = 3 * maxTogether
 )
 
 // Answers to a handover. Any other leaves open what has become of the record.
 const (
-	answerStored  = "stored"
-	answerRefused = "refused" // it is not stored, and will not be
+	answerStored   = "stored"
+	answerRejected = "refused" // it is not stored, and will not be
 )
 
 // errOtherWriter says that a record is not stored, and that this node should not store it now.
@@ -113,16 +113,16 @@ func (n *otherNodes) close() {
 }
 
 // take stores the record of a handover, and returns the answer.
-func (t *Trail) take(question []byte) string {
+func (t *Trail) take(request []byte) string {
 	var h handover
-	d := json.NewDecoder(bytes.NewReader(question))
+	d := json.NewDecoder(bytes.NewReader(request))
 	d.DisallowUnknownFields() // those of a later version would be lost
 	if d.Decode(&h) != nil {
-		return answerRefused
+		return answerRejected
 	}
 	l, err := t.acquire(h.Project)
 	if err != nil {
-		return answerRefused
+		return answerRejected
 	}
 	defer t.release(l)
 	ctx, cancel := context.WithTimeout(t.base, handoverWithin)
@@ -131,7 +131,7 @@ func (t *Trail) take(question []byte) string {
 	case err == nil:
 		return answerStored
 	case errors.Is(err, errOtherWriter):
-		return answerRefused
+		return answerRejected
 	}
 	return ""
 }
@@ -160,15 +160,15 @@ func (l *projectTrail) handOver(ctx context.Context, p *pendingRecord, w *announ
 	ctx, cancel := context.WithTimeout(ctx, handoverWithin)
 	defer cancel()
 	h := handover{ID: randomID(), Project: l.project, After: w.sequence, Record: p.record}
-	var answer *nats.Msg
+	var response *nats.Msg
 	c, err := l.t.nodes.calls.Start(&nats.Msg{Subject: writerPrefix + w.writer(), Data: jsclient.JSON(h)})
 	if err == nil {
-		answer, err = c.Wait(ctx)
+		response, err = c.Wait(ctx)
 	}
 	switch p.handedAfter = h.After; {
-	case err == nil && string(answer.Data) == answerStored:
+	case err == nil && string(response.Data) == answerStored:
 		return true
-	case err == nil && string(answer.Data) == answerRefused, errors.Is(err, nats.ErrNoResponders):
+	case err == nil && string(response.Data) == answerRejected, errors.Is(err, nats.ErrNoResponders):
 	default:
 		p.unanswered = &unanswered{id: h.ID, writer: w.writer(), read: h.After, last: h.After + handoverReach}
 	}

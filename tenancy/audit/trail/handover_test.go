@@ -41,7 +41,7 @@ func newTwoNodes(t *testing.T) *twoNodes {
 	}
 	enginetest.Wait(t, func() string { // the members may have yet to hear who listens
 		n.appendAt(n.writer)
-		if n.heard() == nil || n.ask([]byte("?")) != answerRefused {
+		if n.heard() == nil || n.ask([]byte("?")) != answerRejected {
 			return "the other node does not reach the writer"
 		}
 		return ""
@@ -77,8 +77,8 @@ func (n *twoNodes) freeze() {
 	n.heard().heard = time.Now().Add(time.Hour)
 }
 
-func (n *twoNodes) ask(question []byte) string {
-	c, err := n.other.nodes.calls.Start(&nats.Msg{Subject: writerPrefix + "n1", Data: question})
+func (n *twoNodes) ask(request []byte) string {
+	c, err := n.other.nodes.calls.Start(&nats.Msg{Subject: writerPrefix + "n1", Data: request})
 	if err != nil {
 		n.t.Fatal(err)
 	}
@@ -92,7 +92,7 @@ func (n *twoNodes) ask(question []byte) string {
 }
 
 // intercept gives the questions to the writer to f, and answers none.
-func (n *twoNodes) intercept(f func(question []byte)) {
+func (n *twoNodes) intercept(f func(request []byte)) {
 	n.writer.nodes.close()
 	if _, err := n.other.o.Nodes.Subscribe(writerPrefix+"n1", func(m *nats.Msg) { f(m.Data) }); err != nil {
 		n.t.Fatal(err)
@@ -148,17 +148,17 @@ func TestARecordIsStoredOnceWhateverBecomesOfItsHandover(t *testing.T) {
 			n := newTwoNodes(t)
 			n.freeze()
 			asked := make(chan []byte, 1)
-			n.intercept(func(question []byte) { asked <- question })
+			n.intercept(func(request []byte) { asked <- request })
 			mine, done := n.next(), make(chan error, 1)
-			var question []byte
+			var request []byte
 			err := n.other.with(t.Context(), n.project, func(context.Context, *projectTrail) error { // it cannot look before the writer is through
 				go func() { done <- n.other.Write(t.Context(), n.project, mine) }()
-				question = <-asked
+				request = <-asked
 				for range c.before {
 					n.appendAt(n.writer)
 				}
 				if c.takes {
-					n.writer.take(question)
+					n.writer.take(request)
 				}
 				return nil
 			})
@@ -166,7 +166,7 @@ func TestARecordIsStoredOnceWhateverBecomesOfItsHandover(t *testing.T) {
 				t.Fatal(err)
 			}
 			for i := 0; c.late && i < 2; i++ { // before the writer has written again, and after
-				n.writer.take(question)
+				n.writer.take(request)
 				n.appendAt(n.writer)
 			}
 			wantEachOnce(t, n.other, n.project, n.written)
@@ -177,11 +177,11 @@ func TestARecordIsStoredOnceWhateverBecomesOfItsHandover(t *testing.T) {
 func TestANodeHearsNoAnswersToItsFormerLife(t *testing.T) {
 	replies := make(map[string]bool)
 	for range 2 {
-		question := &nats.Msg{Subject: writerPrefix + "hung"}
-		if _, err := trailOf(t, 0, joined(t, 0)).nodes.calls.Start(question); err != nil {
+		request := &nats.Msg{Subject: writerPrefix + "hung"}
+		if _, err := trailOf(t, 0, joined(t, 0)).nodes.calls.Start(request); err != nil {
 			t.Fatal(err)
 		}
-		replies[question.Reply] = true
+		replies[request.Reply] = true
 	}
 	if len(replies) != 2 {
 		t.Errorf("both lives wait for an answer at %v", replies)
@@ -216,13 +216,13 @@ func TestARecordIsStoredByItsNodeWhenTheWriterHasEnded(t *testing.T) {
 
 func TestARecordOfALaterVersionIsLeftToItsNode(t *testing.T) {
 	n := newTwoNodes(t)
-	question := string(jsclient.JSON(handover{ID: "1", Project: n.project, After: uint64(n.written), Record: change(n.written)}))
-	later := strings.Replace(question, `"record":{`, `"record":{"mood":"fine",`, 1)
-	if !json.Valid([]byte(later)) || later == question {
+	request := string(jsclient.JSON(handover{ID: "1", Project: n.project, After: uint64(n.written), Record: change(n.written)}))
+	later := strings.Replace(request, `"record":{`, `"record":{"mood":"fine",`, 1)
+	if !json.Valid([]byte(later)) || later == request {
 		t.Fatal(later)
 	}
-	if answer := n.ask([]byte(later)); answer != answerRefused {
-		t.Errorf("the answer is %q", answer)
+	if response := n.ask([]byte(later)); response != answerRejected {
+		t.Errorf("the answer is %q", response)
 	}
 	wantEachOnce(t, n.other, n.project, n.written)
 }

@@ -137,7 +137,7 @@ func (l *projectTrail) upgrade(ctx context.Context, js jetstream.JetStream, c je
 
 // refresh reads the end of the chain from the leader of the stream.
 func (l *projectTrail) refresh(ctx context.Context) error {
-	begun := time.Now()
+	started := time.Now()
 	l.endKnown = false
 	if err := l.open(ctx); err != nil {
 		return err
@@ -150,7 +150,7 @@ func (l *projectTrail) refresh(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	l.end, l.endKnown, l.refreshed = end, true, begun
+	l.end, l.endKnown, l.refreshed = end, true, started
 	return nil
 }
 

@@ -74,7 +74,7 @@ func retry(ctx context.Context, f func(context.Context) error) error {
 		if err == nil || errors.Is(err, tenancy.ErrNoProject) {
 			return err
 		}
-		return jsclient.MayPass(err)
+		return jsclient.MarkTransient(err)
 	})
 	if err == nil || errors.Is(err, tenancy.ErrNoProject) {
 		return err

@@ -49,7 +49,7 @@ type Options struct {
 type Trail struct {
 	o     Options
 	log   *slog.Logger
-	tally *audit.Tally
+	tally *audit.RejectionCounter
 	nodes *otherNodes // nil if there are none
 
 	base context.Context // ends with the trail
@@ -87,7 +87,7 @@ func New(o Options) (*Trail, error) {
 		o.Now = time.Now
 	}
 	t := &Trail{
-		o: o, log: o.Log.With("component", "audit"), tally: audit.NewTally(o.Node),
+		o: o, log: o.Log.With("component", "audit"), tally: audit.NewRejectionCounter(o.Node),
 		done:     make(chan struct{}),
 		projects: make(map[tenancy.ProjectID]*projectTrail),
 		held:     make(map[tenancy.ProjectID]int), pending: make(map[tenancy.ProjectID][]*pendingRecord),
@@ -178,7 +178,7 @@ func (t *Trail) store(ctx context.Context, project tenancy.ProjectID, p *pending
 		return err
 	}
 	defer t.release(l)
-	for p.handoversLeft = mostHandovers; ; p.handoversLeft = max(p.handoversLeft-1, 0) {
+	for p.handoversLeft = maxHandovers; ; p.handoversLeft = max(p.handoversLeft-1, 0) {
 		if w := l.writerFor(p); w != nil {
 			if l.handOver(ctx, p, w) {
 				return nil

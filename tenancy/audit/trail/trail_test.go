@@ -241,7 +241,7 @@ func TestCountsAreWrittenWhenTheTrailIsClosed(t *testing.T) {
 	tr := trailOf(t, 0, nil)
 	for range 5 {
 		tr.Note(project, audit.Use, audit.Count{Action: "sendMessages", Actor: audit.Actor{KeyID: "K"}})
-		tr.Note(project, audit.Refusal, audit.Count{Code: "DMS.10240311", Source: "192.0.2.1"})
+		tr.Note(project, audit.Rejection, audit.Count{Code: "DMS.10240311", Source: "192.0.2.1"})
 	}
 	tr.Close(t.Context())
 	var calls []int64

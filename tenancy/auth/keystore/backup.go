@@ -104,9 +104,9 @@ func (s *Store) RestoreRevocation(ctx context.Context, tokenID string, data []by
 
 // Spend marks a single-use credential as used, on all nodes, for the given time. It returns false if it was used before. The ID
 // consists of letters and digits.
-func (s *Store) Spend(ctx context.Context, id string, life time.Duration) (first bool, err error) {
+func (s *Store) Spend(ctx context.Context, id string, ttl time.Duration) (first bool, err error) {
 	// The random value lets a retried write recognise its own record.
-	_, err = s.bucket.Write(ctx, kindSpent+id, jsclient.JSON(rand.Text()), 0, life)
+	_, err = s.bucket.Write(ctx, kindSpent+id, jsclient.JSON(rand.Text()), 0, ttl)
 	if errors.Is(err, kv.ErrConflict) {
 		return false, nil
 	}

@@ -64,9 +64,9 @@ func (s *Store) Create(ctx context.Context, p tenancy.Project, by tenancy.Identi
 }
 
 // room returns an error if the project has more than most keys.
-func (s *Store) room(ctx context.Context, project tenancy.ProjectID, most int) error {
+func (s *Store) room(ctx context.Context, project tenancy.ProjectID, limit int) error {
 	ids, err := s.keysOf(ctx, project)
-	if err == nil && len(ids) > most {
+	if err == nil && len(ids) > limit {
 		return &errcode.Error{Code: errcode.TooManyAccessKeys}
 	}
 	return err
@@ -261,7 +261,7 @@ func (s *Store) save(ctx context.Context, id string, at uint64, rec record) (ent
 }
 
 func (s *Store) remove(ctx context.Context, project tenancy.ProjectID, id string, at uint64) error {
-	i, err := s.bucket.Delete(ctx, kindKey+id, string(project), at, markLife)
+	i, err := s.bucket.Delete(ctx, kindKey+id, string(project), at, markTTL)
 	if err != nil {
 		return err
 	}

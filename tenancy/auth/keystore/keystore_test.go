@@ -45,45 +45,45 @@ func TestAKeyLivesOnEveryNodeUntilItIsDeleted(t *testing.T) {
 	s := newService()
 	one, two := s.open(t, 0, nil), s.open(t, 1, nil)
 	p := tenancy.Project{ID: enginetest.NewProject().ID, Name: "shop"}
-	made, secret := mustCreate(t, one, p, tenancy.NewAccessKey{Description: "billing", KeyScope: tenancy.KeyScope{Roles: []tenancy.Role{tenancy.Producer}}})
-	if !regexp.MustCompile(`^[A-Z0-9]{20}$`).MatchString(made.ID) || !regexp.MustCompile(`^[A-Za-z0-9]{40}$`).MatchString(string(secret)) {
-		t.Errorf("the key is %q with a secret of %d characters", made.ID, len(secret))
+	created, secret := mustCreate(t, one, p, tenancy.NewAccessKey{Description: "billing", KeyScope: tenancy.KeyScope{Roles: []tenancy.Role{tenancy.Producer}}})
+	if !regexp.MustCompile(`^[A-Z0-9]{20}$`).MatchString(created.ID) || !regexp.MustCompile(`^[A-Za-z0-9]{40}$`).MatchString(string(secret)) {
+		t.Errorf("the key is %q with a secret of %d characters", created.ID, len(secret))
 	}
 	want := tenancy.AccessKey{
-		ID: made.ID, Project: p.ID, Description: "billing", Created: made.Created, CreatedBy: "alice",
+		ID: created.ID, Project: p.ID, Description: "billing", Created: created.Created, CreatedBy: "alice",
 		KeyScope: tenancy.KeyScope{Roles: []tenancy.Role{tenancy.Producer}},
 	}
-	if diff := cmp.Diff(want, made); diff != "" || time.Since(made.Created).Abs() > time.Minute {
-		t.Errorf("the key at %s (-want +got):\n%s", made.Created, diff)
+	if diff := cmp.Diff(want, created); diff != "" || time.Since(created.Created).Abs() > time.Minute {
+		t.Errorf("the key at %s (-want +got):\n%s", created.Created, diff)
 	}
-	if _, ok := opens(t, one, s.now, made.ID, secret); !ok {
+	if _, ok := opens(t, one, s.now, created.ID, secret); !ok {
 		t.Error("the node that made the key refuses it")
 	}
 	// The list is true at once, whatever the other node has heard by itself.
 	list, err := two.List(t.Context(), p.ID)
-	if err != nil || len(list) != 1 || list[0].ID != made.ID {
+	if err != nil || len(list) != 1 || list[0].ID != created.ID {
 		t.Fatalf("the other node lists %+v, %v", list, err)
 	}
-	id, ok := opens(t, two, s.now, made.ID, secret)
-	if grant := id.Grants[p.ID]; !ok || len(id.Grants) != 1 || grant.Name != "shop" || !cmp.Equal(grant.Roles, made.Roles) {
+	id, ok := opens(t, two, s.now, created.ID, secret)
+	if grant := id.Grants[p.ID]; !ok || len(id.Grants) != 1 || grant.Name != "shop" || !cmp.Equal(grant.Roles, created.Roles) {
 		t.Errorf("the other node: %t, %+v", ok, id)
 	}
-	if err := two.Delete(t.Context(), p.ID, made.ID); err != nil {
+	if err := two.Delete(t.Context(), p.ID, created.ID); err != nil {
 		t.Fatal(err)
 	}
-	if _, ok := opens(t, two, s.now, made.ID, secret); ok {
+	if _, ok := opens(t, two, s.now, created.ID, secret); ok {
 		t.Error("the node that deleted the key accepts it")
 	}
 	deleted := time.Now()
 	enginetest.Wait(t, func() string {
-		if _, ok := opens(t, one, s.now, made.ID, secret); ok {
+		if _, ok := opens(t, one, s.now, created.ID, secret); ok {
 			return "the other node accepts the deleted key"
 		}
 		return ""
 	})
 	t.Logf("the other node refused the deleted key after %s", time.Since(deleted).Round(10*time.Millisecond))
 	for _, store := range []*Store{one, two} {
-		if err := store.Delete(t.Context(), p.ID, made.ID); !isCode(err, errcode.AccessKeyNotFound) {
+		if err := store.Delete(t.Context(), p.ID, created.ID); !isCode(err, errcode.AccessKeyNotFound) {
 			t.Errorf("deleting it again: %v", err)
 		}
 	}
@@ -227,7 +227,7 @@ func TestAKeyGivesNoMoreThanItsMakerHas(t *testing.T) {
 
 func TestAKeyDoesNotOutliveTheKeyThatMadeIt(t *testing.T) {
 	s := newService()
-	store := s.open(t, 0, func(o *Options) { o.MaxLife = 48 * time.Hour })
+	store := s.open(t, 0, func(o *Options) { o.MaxTTL = 48 * time.Hour })
 	p := enginetest.NewProject()
 	n := roles(tenancy.Manager)
 	n.Expires = s.now().Add(time.Hour).UTC().Truncate(time.Second)

@@ -11,10 +11,10 @@ import (
 
 const (
 	usageEvery = 10 * time.Minute // the stored time of the last use is this exact
-	usageLife  = 400 * 24 * time.Hour
+	usageTTL   = 400 * 24 * time.Hour
 	usageBatch = 20 // records that one round writes, and removes, at most
-	// sweptLife is how long the tombstone of a last-use record lasts. A node that misses it removes the record again.
-	sweptLife = time.Minute
+	// sweptTTL is how long the tombstone of a last-use record lasts. A node that misses it removes the record again.
+	sweptTTL = time.Minute
 )
 
 // usage is when keys were last used on this node.
@@ -71,7 +71,7 @@ func (s *Store) flushUsage(ctx context.Context) error {
 	s.usage.mu.Unlock()
 	s.mu.RUnlock()
 	for id, at := range due {
-		i, err := s.bucket.Put(ctx, kindUsed+id, strconv.AppendInt(nil, at.Unix(), 10), usageLife)
+		i, err := s.bucket.Put(ctx, kindUsed+id, strconv.AppendInt(nil, at.Unix(), 10), usageTTL)
 		if err != nil {
 			return err
 		}
@@ -83,7 +83,7 @@ func (s *Store) flushUsage(ctx context.Context) error {
 // sweepUsage removes the last-use records of deleted keys.
 func (s *Store) sweepUsage(ctx context.Context) error {
 	for _, id := range s.orphanedUsage() {
-		i, err := s.bucket.Put(ctx, kindUsed+id, nil, sweptLife)
+		i, err := s.bucket.Put(ctx, kindUsed+id, nil, sweptTTL)
 		if err != nil {
 			return err
 		}
@@ -101,7 +101,7 @@ func (s *Store) orphanedUsage() (ids []string) {
 		if _, configured := s.configured.AccessKey(id); configured || e.rec != nil || e.unusable != nil {
 			continue
 		}
-		if known || now.Sub(at) > markLife { // an unknown key in recent use may be in another node's configuration
+		if known || now.Sub(at) > markTTL { // an unknown key in recent use may be in another node's configuration
 			if ids = append(ids, id); len(ids) == usageBatch {
 				break
 			}

@@ -45,7 +45,7 @@ func (s *Store) checkEndsWith(by tenancy.Identity, expires, now time.Time, actio
 // boundedEnd returns the expiry of a key that is to expire at the wanted time, or as late as allowed if that is zero.
 func (s *Store) boundedEnd(by tenancy.Identity, wanted, now time.Time) (time.Time, error) {
 	latest, err := s.callerEnd(by, now)
-	if longest := now.Add(s.opts.MaxLife); s.opts.MaxLife > 0 && outlives(latest, longest) {
+	if longest := now.Add(s.opts.MaxTTL); s.opts.MaxTTL > 0 && outlives(latest, longest) {
 		latest = longest
 	}
 	switch {

@@ -31,13 +31,13 @@ type record struct {
 	FormerUntil time.Time           `json:"former_until,omitzero"`
 	BasicAuth   bool                `json:"basic_auth,omitempty"`
 
-	stored.Members `json:"-"`
+	stored.UnknownFields `json:"-"`
 }
 
 const (
-	// markLife is how long the mark of a deleted key lasts. A node that got no answers for a shorter
+	// markTTL is how long the mark of a deleted key lasts. A node that got no answers for a shorter
 	// time still learns of the deletion; after a longer time it reads everything again.
-	markLife = 25 * time.Hour
+	markTTL = 25 * time.Hour
 	// revokedSpare is how much longer a revocation lasts than its token, because clocks differ.
 	revokedSpare = time.Hour
 )
@@ -58,8 +58,10 @@ func bucket() kv.Config {
 
 type plainRecord record
 
-func (r *record) UnmarshalJSON(b []byte) error { return stored.Read(b, (*plainRecord)(r), &r.Members) }
-func (r record) MarshalJSON() ([]byte, error)  { return stored.Write(plainRecord(r), r.Members) }
+func (r *record) UnmarshalJSON(b []byte) error {
+	return stored.Read(b, (*plainRecord)(r), &r.UnknownFields)
+}
+func (r record) MarshalJSON() ([]byte, error) { return stored.Write(plainRecord(r), r.UnknownFields) }
 
 // entry is a record at one revision. A deleted record leaves an entry without a record, so that an
 // older record cannot come back into the mirror.

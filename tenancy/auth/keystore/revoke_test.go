@@ -94,7 +94,7 @@ func TestARevocationLastsAsLongAsItsToken(t *testing.T) {
 	}
 	// As a node of an earlier version writes it, with a member of a later one.
 	data := fmt.Appendf(nil, `{"until":%q,"by":"somebody","more":1}`, end.UTC().Format(time.RFC3339Nano))
-	if _, err := store.bucket.Put(t.Context(), kindRevoked+"early", data, markLife); err != nil {
+	if _, err := store.bucket.Put(t.Context(), kindRevoked+"early", data, markTTL); err != nil {
 		t.Fatal(err)
 	}
 	enginetest.Wait(t, func() string { return short("early") })

@@ -137,5 +137,5 @@ func (s *Store) admitTombstone(project tenancy.ProjectID) error {
 		return nil
 	}
 	return errcode.Errorf(errcode.TooManyRequests, "the project has deleted %d access keys within %.0f hours; rotate an existing key, or retry later",
-		maxTombstones, markLife.Hours())
+		maxTombstones, markTTL.Hours())
 }

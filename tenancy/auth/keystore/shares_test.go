@@ -85,7 +85,7 @@ func TestTombstonesLimitOnlyTheCreationOfKeys(t *testing.T) {
 	one, two := s.open(t, 0, nil), s.open(t, 1, nil)
 	p := enginetest.NewProject()
 	for i := range maxTombstones - 1 {
-		one.learn(kv.Item{Key: fmt.Sprint(kindKey, i), Note: string(p.ID), Revision: 1, Ends: s.now().Add(markLife)})
+		one.learn(kv.Item{Key: fmt.Sprint(kindKey, i), Note: string(p.ID), Revision: 1, Ends: s.now().Add(markTTL)})
 	}
 	first, _ := mustCreate(t, one, p, roles(tenancy.Viewer))
 	second, _ := mustCreate(t, one, p, roles(tenancy.Viewer))
@@ -97,7 +97,7 @@ func TestTombstonesLimitOnlyTheCreationOfKeys(t *testing.T) {
 	must(t, err)
 	must(t, one.DeleteAll(t.Context(), p.ID))
 	mustCreate(t, one, enginetest.NewProject(), roles(tenancy.Viewer))
-	s.pass(markLife + time.Minute)
+	s.pass(markTTL + time.Minute)
 	mustCreate(t, one, p, roles(tenancy.Viewer))
 }
 
@@ -108,7 +108,7 @@ func TestLastUseIsRemovedWithItsKey(t *testing.T) {
 	store.Used(kept.ID)
 	store.Used(deleted.ID)
 	must(t, store.flushUsage(t.Context()))
-	_, err := store.bucket.Put(t.Context(), kindUsed+"DELETEDLONGAGO", []byte("1000"), usageLife)
+	_, err := store.bucket.Put(t.Context(), kindUsed+"DELETEDLONGAGO", []byte("1000"), usageTTL)
 	must(t, err)
 	must(t, store.Delete(t.Context(), p.ID, deleted.ID))
 	enginetest.Wait(t, func() string {
@@ -185,11 +185,11 @@ func TestTheMirrorIsChargedToItsProjects(t *testing.T) {
 	}
 	assumeRevoked(store, p.ID, manager(p.ID), 100, s.now().Add(time.Hour))
 	assumeRevoked(store, other.ID, manager(other.ID), 7, s.now().Add(time.Hour))
-	store.learn(kv.Item{Key: kindKey + "deleted", Note: string(p.ID), Revision: 1, Ends: s.now().Add(markLife)})
+	store.learn(kv.Item{Key: kindKey + "deleted", Note: string(p.ID), Revision: 1, Ends: s.now().Add(markTTL)})
 	if got := heldAfter(pruneEvery) - key; got != 101*512 {
 		t.Errorf("100 revocations and a tombstone are charged %d bytes", got)
 	}
-	if got := heldAfter(markLife); got != key || len(memory.Charges()) != 1 {
+	if got := heldAfter(markTTL); got != key || len(memory.Charges()) != 1 {
 		t.Errorf("after they have expired, the charges are %v, want only %d bytes", memory.Charges(), key)
 	}
 }

@@ -159,15 +159,15 @@ func TestKeysSurviveARestartAndAMemberDown(t *testing.T) {
 	if _, ok := opens(t, again, s.now, gone.ID, goneSecret); ok {
 		t.Error("the deleted key is back")
 	}
-	var made tenancy.AccessKey
+	var created tenancy.AccessKey
 	enginetest.Wait(t, func() string {
 		var err error
-		if made, _, err = again.Create(t.Context(), p, manager(p.ID), roles(tenancy.Viewer)); err != nil {
+		if created, _, err = again.Create(t.Context(), p, manager(p.ID), roles(tenancy.Viewer)); err != nil {
 			return err.Error()
 		}
 		return ""
 	})
-	if list, err := again.List(t.Context(), p.ID); err != nil || len(list) != 2 || made.ID == "" {
+	if list, err := again.List(t.Context(), p.ID); err != nil || len(list) != 2 || created.ID == "" {
 		t.Errorf("the list is %v, %v", list, err)
 	}
 }
@@ -235,7 +235,7 @@ func TestOpenRefusesWhatCannotWork(t *testing.T) {
 		"no connection":   {Sealing: []seal.Key{sealing(1)}},
 		"no sealing key":  {Conn: conn},
 		"one key twice":   {Conn: conn, Sealing: []seal.Key{sealing(1), sealing(1)}},
-		"a negative life": {Conn: conn, Sealing: []seal.Key{sealing(1)}, MaxLife: -1},
+		"a negative life": {Conn: conn, Sealing: []seal.Key{sealing(1)}, MaxTTL: -1},
 		"a bad key":       {Conn: conn, Sealing: []seal.Key{sealing(1)}, Configured: []accesskey.Key{{ID: "x"}}},
 	} {
 		if store, err := Open(t.Context(), o); err == nil {

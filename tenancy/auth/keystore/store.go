@@ -33,7 +33,7 @@ const (
 	// pruneEvery is the interval between passes over the whole mirror, during which authentication waits.
 	pruneEvery = 10 * time.Second
 	// If a node got no answers for startOverAfter, it reads all records again. By then it may have
-	// missed marks of deleted keys. It is shorter than markLife.
+	// missed marks of deleted keys. It is shorter than markTTL.
 	startOverAfter = time.Hour
 	openWithin     = time.Minute
 	// rereadEvery is the pause before a record is read again after a conflict.
@@ -48,9 +48,9 @@ type Options struct {
 	Sealing []seal.Key
 	// Configured keys are in the configuration. Users cannot change them.
 	Configured []accesskey.Key
-	// MaxLife limits the life of keys that are created or changed; 0 means no limit.
-	MaxLife time.Duration
-	Now     func() time.Time // nil means time.Now
+	// MaxTTL limits the life of keys that are created or changed; 0 means no limit.
+	MaxTTL time.Duration
+	Now    func() time.Time // nil means time.Now
 	// Unreadable lists keys that cannot be used; it may be nil.
 	Unreadable *stored.Unreadable
 	Log        *slog.Logger          // nil discards
@@ -103,8 +103,8 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 	if o.Conn == nil {
 		return nil, errors.New("keystore needs a connection")
 	}
-	if o.MaxLife < 0 {
-		return nil, fmt.Errorf("keystore: invalid maximum key lifetime %s", o.MaxLife)
+	if o.MaxTTL < 0 {
+		return nil, fmt.Errorf("keystore: invalid maximum key lifetime %s", o.MaxTTL)
 	}
 	if o.Now == nil {
 		o.Now = time.Now
@@ -124,7 +124,7 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open keystore: %w", err)
 	}
-	life, stop := context.WithCancel(context.Background())
+	ttl, stop := context.WithCancel(context.Background())
 	s := &Store{
 		opts: o, log: o.Log.With("component", "keystore"), bucket: b, boxes: boxes, configured: configured,
 		stop: stop, done: make(chan struct{}), mirror: newMirror(), usage: newUsage(),
@@ -137,8 +137,8 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 	go func() { // until Close
 		defer close(s.done)
 		var writer sync.WaitGroup
-		writer.Go(func() { s.maintain(life) })
-		s.refresh(life)
+		writer.Go(func() { s.maintain(ttl) })
+		s.refresh(ttl)
 		writer.Wait()
 	}()
 	return s, nil

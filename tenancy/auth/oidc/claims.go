@@ -145,10 +145,10 @@ func (v *Verifier) checkTimes(o object, now time.Time) (time.Time, error) {
 		return time.Time{}, errors.New("iat is in the future")
 	case hasStart && start.After(now.Add(v.o.Skew)):
 		return time.Time{}, errors.New("nbf is in the future")
-	case hasIssued && expires.Sub(issued) > v.o.Life:
-		return time.Time{}, fmt.Errorf("lifetime %s exceeds %s (max_lifetime)", expires.Sub(issued), v.o.Life)
-	case !hasIssued && expires.Sub(now) > v.o.Life:
-		return time.Time{}, fmt.Errorf("exp is more than %s away and there is no iat", v.o.Life)
+	case hasIssued && expires.Sub(issued) > v.o.TTL:
+		return time.Time{}, fmt.Errorf("lifetime %s exceeds %s (max_lifetime)", expires.Sub(issued), v.o.TTL)
+	case !hasIssued && expires.Sub(now) > v.o.TTL:
+		return time.Time{}, fmt.Errorf("exp is more than %s away and there is no iat", v.o.TTL)
 	case !now.Before(end):
 		return time.Time{}, fmt.Errorf("%w at %s", tenancy.ErrExpired, expires.Format(time.RFC3339))
 	}

@@ -145,7 +145,7 @@ func BenchmarkBadToken(b *testing.B) {
 			set.Verify(b.Context(), corpus[i%len(corpus)].Token) //nolint:errcheck // see above
 		}
 	})
-	dearest, most := oidctest.BadToken{}, time.Duration(0)
+	dearest, limit := oidctest.BadToken{}, time.Duration(0)
 	for _, bad := range corpus {
 		least := time.Hour
 		for range 5 {
@@ -153,8 +153,8 @@ func BenchmarkBadToken(b *testing.B) {
 			set.Verify(b.Context(), bad.Token) //nolint:errcheck // see above
 			least = min(least, time.Since(begin))
 		}
-		if least > most {
-			dearest, most = bad, least
+		if least > limit {
+			dearest, limit = bad, least
 		}
 	}
 	b.Run("dearest", func(b *testing.B) {

@@ -39,8 +39,8 @@ type keySet struct {
 	now    func() time.Time
 	log    *slog.Logger
 
-	// life is the context of all fetches, and running counts them.
-	life    context.Context
+	// ttl is the context of all fetches, and running counts them.
+	ttl     context.Context
 	end     context.CancelCauseFunc
 	running sync.WaitGroup
 
@@ -55,10 +55,10 @@ type keySet struct {
 }
 
 func newKeySet(o Options) *keySet {
-	life, end := context.WithCancelCause(context.Background())
+	ttl, end := context.WithCancelCause(context.Background())
 	return &keySet{
 		issuer: o.Issuer, client: guardedClient(o.Client), read: o.ReadKeys, stale: o.StaleKeys, now: o.Now,
-		log: o.Log.With("component", "oidc", "provider", o.ID), life: life, end: end, missing: make(map[string]time.Time),
+		log: o.Log.With("component", "oidc", "provider", o.ID), ttl: ttl, end: end, missing: make(map[string]time.Time),
 	}
 }
 
@@ -122,7 +122,7 @@ func (k *keySet) find(ctx context.Context, h header) (providerKey, error) {
 	}
 	key, err = choose(keys, h)
 	if err != nil && wait != nil {
-		k.noteMissing(h.KeyID)
+		k.recordMissing(h.KeyID)
 	}
 	return key, err
 }
@@ -137,7 +137,7 @@ func (k *keySet) current(missing bool) ([]providerKey, <-chan struct{}) {
 	had := !k.fetched.IsZero()
 	if had && age > k.stale && k.keys != nil {
 		k.keys = nil
-		k.log.LogAttrs(k.life, slog.LevelError, "cached identity provider keys expired; its tokens cannot be verified", slog.Duration("age", age))
+		k.log.LogAttrs(k.ttl, slog.LevelError, "cached identity provider keys expired; its tokens cannot be verified", slog.Duration("age", age))
 	}
 	pause := firstPause
 	if had {
@@ -161,7 +161,7 @@ func (k *keySet) holds(name keyName) bool {
 }
 
 func (k *keySet) fetch(done chan struct{}) {
-	ctx, cancel := context.WithTimeout(k.life, fetchTimeout)
+	ctx, cancel := context.WithTimeout(k.ttl, fetchTimeout)
 	defer cancel()
 	keys, err := k.load(ctx)
 	k.mu.Lock()
@@ -169,7 +169,7 @@ func (k *keySet) fetch(done chan struct{}) {
 	defer close(done)
 	k.waiting = nil
 	if err != nil {
-		if k.failure == nil && k.life.Err() == nil { // logged once for each outage
+		if k.failure == nil && k.ttl.Err() == nil { // logged once for each outage
 			k.log.LogAttrs(ctx, slog.LevelWarn, "failed to fetch identity provider keys", slog.Any("error", err))
 		}
 		k.failure = err
@@ -209,7 +209,7 @@ func (k *keySet) refresh() {
 	defer timer.Stop()
 	for {
 		select {
-		case <-k.life.Done():
+		case <-k.ttl.Done():
 			return
 		case <-timer.C:
 		}
@@ -234,8 +234,8 @@ func (k *keySet) isMissing(kid string) bool {
 	return ok && k.now().Sub(since) < missingFor
 }
 
-// noteMissing remembers that the last fetch did not find the name, if that fetch succeeded.
-func (k *keySet) noteMissing(kid string) {
+// recordMissing remembers that the last fetch did not find the name, if that fetch succeeded.
+func (k *keySet) recordMissing(kid string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.failure != nil {

@@ -25,8 +25,8 @@ const (
 	DefaultSkew = 60 * time.Second
 	MaxSkew     = 5 * time.Minute
 
-	DefaultLife = 24 * time.Hour
-	MaxLife     = 30 * 24 * time.Hour
+	DefaultTTL = 24 * time.Hour
+	MaxTTL     = 30 * 24 * time.Hour
 
 	MinStaleKeys = 24 * time.Hour // also the default
 	MaxStaleKeys = 30 * 24 * time.Hour
@@ -51,9 +51,9 @@ type Options struct {
 	// Skew is how much the clocks of the provider and of the nodes may differ, up to MaxSkew. A
 	// token is accepted so much earlier and later than it says. 0 means DefaultSkew.
 	Skew time.Duration
-	// Life is the longest life of a token, up to MaxLife. It counts from iat, or from now if there
-	// is no iat. 0 means DefaultLife.
-	Life time.Duration
+	// TTL is the longest life of a token, up to MaxTTL. It counts from iat, or from now if there
+	// is no iat. 0 means DefaultTTL.
+	TTL time.Duration
 	// StaleKeys is how long old keys are used when no new ones can be fetched: MinStaleKeys to
 	// MaxStaleKeys. 0 means MinStaleKeys.
 	StaleKeys time.Duration
@@ -83,17 +83,17 @@ func (o *Options) check() (*claims.Mapping, error) {
 		name          string
 		value         *time.Duration
 		least, normal time.Duration
-		most          time.Duration
+		limit         time.Duration
 	}{
 		{"skew", &o.Skew, time.Second, DefaultSkew, MaxSkew},
-		{"life", &o.Life, time.Minute, DefaultLife, MaxLife},
+		{"life", &o.TTL, time.Minute, DefaultTTL, MaxTTL},
 		{"stale keys", &o.StaleKeys, MinStaleKeys, MinStaleKeys, MaxStaleKeys},
 	} {
 		if *d.value == 0 {
 			*d.value = d.normal
 		}
-		if *d.value < d.least || *d.value > d.most {
-			return nil, fmt.Errorf("identity provider %s: %s is %s, expected %s to %s", o.ID, d.name, *d.value, d.least, d.most)
+		if *d.value < d.least || *d.value > d.limit {
+			return nil, fmt.Errorf("identity provider %s: %s is %s, expected %s to %s", o.ID, d.name, *d.value, d.least, d.limit)
 		}
 	}
 	mapping, err := claims.Compile(o.Claims)
@@ -262,11 +262,11 @@ func checkURL(s string) error {
 // VerifyWebIdentity is Verifier.VerifyIDToken of the provider that the token names as its issuer.
 func (s *Set) VerifyWebIdentity(ctx context.Context, raw string) (tenancy.Identity, time.Time, error) {
 	if len(raw) > maxToken {
-		return refuse(fmt.Errorf("token has %d bytes, more than %d", len(raw), maxToken))
+		return reject(fmt.Errorf("token has %d bytes, more than %d", len(raw), maxToken))
 	}
 	v, err := s.issuerOf(raw)
 	if err != nil {
-		return refuse(err)
+		return reject(err)
 	}
 	return v.VerifyIDToken(ctx, raw)
 }

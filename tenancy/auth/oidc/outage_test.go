@@ -127,8 +127,8 @@ func TestAFloodOfUnknownKeys(t *testing.T) {
 			refused(t, v, fresh(t, p, time.Now().Format("150405.000"), key), tenancy.ErrUnauthenticated)
 			time.Sleep(time.Second)
 		}
-		if got, most := p.Fetches.Load(), int64(flood/fetchPause)+1; got > most {
-			t.Errorf("%d fetches in %s, want at most %d", got, flood, most)
+		if got, limit := p.Fetches.Load(), int64(flood/fetchPause)+1; got > limit {
+			t.Errorf("%d fetches in %s, want at most %d", got, flood, limit)
 		}
 		p.Set(func(p *idp) { p.Keys = append(p.Keys, oidctest.Public("new", "EdDSA", key.Public())) })
 		time.Sleep(fetchPause)

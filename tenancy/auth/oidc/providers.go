@@ -43,7 +43,7 @@ func (s *Set) Close() {
 // this name yet, so it only chooses the verifier.
 func (s *Set) Verify(ctx context.Context, raw string) (tenancy.Identity, time.Time, error) {
 	if len(raw) > maxToken {
-		return refuse(fmt.Errorf("token has %d bytes, more than %d", len(raw), maxToken))
+		return reject(fmt.Errorf("token has %d bytes, more than %d", len(raw), maxToken))
 	}
 	sum := digest(presented{raw: raw})
 	// To look into all memories is faster than to read the issuer in the token.
@@ -54,7 +54,7 @@ func (s *Set) Verify(ctx context.Context, raw string) (tenancy.Identity, time.Ti
 	}
 	v, err := s.issuerOf(raw)
 	if err != nil {
-		return refuse(err)
+		return reject(err)
 	}
 	return v.verify(ctx, presented{raw: raw}, sum)
 }
@@ -86,12 +86,12 @@ func (s *Set) Verified() (recalled, verified int64) {
 func (s *Set) VerifyIDToken(ctx context.Context, provider, raw string) (tenancy.Identity, time.Time, error) {
 	v, ok := s.byID[provider]
 	if !ok {
-		return refuse(fmt.Errorf("no identity provider %.64q", provider))
+		return reject(fmt.Errorf("no identity provider %.64q", provider))
 	}
 	return v.VerifyIDToken(ctx, raw)
 }
 
-func refuse(err error) (tenancy.Identity, time.Time, error) {
+func reject(err error) (tenancy.Identity, time.Time, error) {
 	return tenancy.Identity{}, time.Time{}, fmt.Errorf("%w: %w", tenancy.ErrUnauthenticated, err)
 }
 

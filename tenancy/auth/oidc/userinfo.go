@@ -19,7 +19,7 @@ const MaxUserInfo = 16 << 10
 func (s *Set) VerifyWithUserInfo(ctx context.Context, provider, raw, userInfo string) (tenancy.Identity, time.Time, error) {
 	v, ok := s.byID[provider]
 	if !ok {
-		return refuse(fmt.Errorf("no identity provider %.64q", provider))
+		return reject(fmt.Errorf("no identity provider %.64q", provider))
 	}
 	return v.recallOrVerify(ctx, presented{raw: raw, exchange: true, userInfo: userInfo})
 }

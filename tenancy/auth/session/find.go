@@ -23,8 +23,8 @@ const (
 	// next use tries again.
 	useEvery  = time.Minute
 	useWithin = time.Second
-	// mostSeen limits the sessions that a node remembers.
-	mostSeen = 10_000
+	// maxSeen limits the sessions that a node remembers.
+	maxSeen = 10_000
 )
 
 // readSession is a session and when this node has read it.
@@ -104,7 +104,7 @@ func (s *Store) remember(key string, one tenancy.Session) {
 		s.pruned = now
 		maps.DeleteFunc(s.seen, func(_ string, old readSession) bool { return now.Sub(old.at) > staleFor })
 	}
-	if _, known := s.seen[key]; !known && len(s.seen) >= mostSeen {
+	if _, known := s.seen[key]; !known && len(s.seen) >= maxSeen {
 		return // then this session is read for each request
 	}
 	s.seen[key] = readSession{one, now}

@@ -88,7 +88,7 @@ func (s *Store) charge(ctx context.Context, key string, one tenancy.Session, byt
 	added := indexEntry{Key: key, Owner: base64.RawURLEncoding.EncodeToString(owner[:12]), KiB: kibOf(bytes), Ends: s.ends(one).Unix()}
 	return s.changeIndex(ctx, one.Project, func(x index) (index, error) {
 		now := s.now()
-		x = slices.DeleteFunc(x, func(e indexEntry) bool { return e.Key == key || e.Ends < now.Add(-s.life).Unix() })
+		x = slices.DeleteFunc(x, func(e indexEntry) bool { return e.Key == key || e.Ends < now.Add(-s.ttl).Unix() })
 		x = append(x, added)
 		for i := x.victim(now); i >= 0; i = x.victim(now) {
 			var err error
@@ -138,7 +138,7 @@ func (s *Store) changeIndex(ctx context.Context, project tenancy.ProjectID, f fu
 		if err != nil {
 			return err
 		}
-		_, err = s.bucket.Write(ctx, key, data, stored.Revision, s.life.Truncate(time.Second)+markLife)
+		_, err = s.bucket.Write(ctx, key, data, stored.Revision, s.ttl.Truncate(time.Second)+markTTL)
 		if !errors.Is(err, kv.ErrConflict) || ctx.Err() != nil {
 			return err
 		}

@@ -126,7 +126,7 @@ func TestASessionEndsInAnyCase(t *testing.T) {
 	c := testkit.NewClock(time.Now())
 	s := open(t, enginetest.NewProject().ID, 0, c)
 	secret := start(t, s)
-	for range int(session.DefaultLife/(20*time.Minute)) - 1 {
+	for range int(session.DefaultTTL/(20*time.Minute)) - 1 {
 		c.Advance(20 * time.Minute)
 		s.Use(t.Context(), secret, find(t, s, secret))
 	}

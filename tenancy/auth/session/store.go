@@ -21,15 +21,15 @@ import (
 )
 
 const (
-	// A session ends when it was not used for DefaultIdle, and after DefaultLife in any case.
+	// A session ends when it was not used for DefaultIdle, and after DefaultTTL in any case.
 	DefaultIdle = 30 * time.Minute
-	DefaultLife = 12 * time.Hour
+	DefaultTTL  = 12 * time.Hour
 
 	openWithin = time.Minute
 	// startWithin allows for the election of a leader.
 	startWithin = 15 * time.Second
-	// markLife is how long the mark of a session that was ended lasts.
-	markLife = time.Minute
+	// markTTL is how long the mark of a session that was ended lasts.
+	markTTL = time.Minute
 	// secretLength is the length of two rand.Text.
 	secretLength = 52
 )
@@ -41,16 +41,16 @@ type Options struct {
 	// Sealing are the keys that seal stored tokens: the first one seals, all can open.
 	Sealing []seal.Key
 	Idle    time.Duration    // 0 means DefaultIdle
-	Life    time.Duration    // 0 means DefaultLife
+	TTL     time.Duration    // 0 means DefaultTTL
 	Now     func() time.Time // nil means time.Now
 }
 
 // Store keeps sessions. It is safe for concurrent use, and need not be closed.
 type Store struct {
-	bucket     *kv.Bucket
-	boxes      *seal.Sealer
-	idle, life time.Duration
-	now        func() time.Time
+	bucket    *kv.Bucket
+	boxes     *seal.Sealer
+	idle, ttl time.Duration
+	now       func() time.Time
 
 	mu     sync.Mutex
 	seen   map[string]readSession // by record key
@@ -61,7 +61,7 @@ type Store struct {
 // Open opens the bucket, and creates it if there is none. It tries until ctx ends, for a minute at
 // most.
 func Open(ctx context.Context, o Options) (*Store, error) {
-	if o.Conn == nil || o.Idle < 0 || o.Life < 0 {
+	if o.Conn == nil || o.Idle < 0 || o.TTL < 0 {
 		return nil, errors.New("sessions require a connection and non-negative timeouts")
 	}
 	boxes, err := seal.New(o.Sealing)
@@ -69,7 +69,7 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 		return nil, fmt.Errorf("sessions: %w", err)
 	}
 	s := &Store{
-		boxes: boxes, idle: cmp.Or(o.Idle, DefaultIdle), life: cmp.Or(o.Life, DefaultLife), now: o.Now,
+		boxes: boxes, idle: cmp.Or(o.Idle, DefaultIdle), ttl: cmp.Or(o.TTL, DefaultTTL), now: o.Now,
 		seen: make(map[string]readSession), turns: make(map[tenancy.ProjectID]*projectTurn),
 	}
 	if s.now == nil {
@@ -90,7 +90,7 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 func (s *Store) Idle(one tenancy.Session) time.Time { return one.Used.Add(s.idle) }
 
 // End returns when the session ends even if it is used.
-func (s *Store) End(one tenancy.Session) time.Time { return one.Started.Add(s.life) }
+func (s *Store) End(one tenancy.Session) time.Time { return one.Started.Add(s.ttl) }
 
 func (s *Store) ends(one tenancy.Session) time.Time {
 	if idle := s.Idle(one); idle.Before(s.End(one)) {
@@ -135,13 +135,15 @@ func keyOf(secret string) string {
 // record is a session as it is sealed and stored.
 type record struct {
 	tenancy.Session
-	stored.Members `json:"-"`
+	stored.UnknownFields `json:"-"`
 }
 
 type plainRecord record
 
-func (r *record) UnmarshalJSON(b []byte) error { return stored.Read(b, (*plainRecord)(r), &r.Members) }
-func (r record) MarshalJSON() ([]byte, error)  { return stored.Write(plainRecord(r), r.Members) }
+func (r *record) UnmarshalJSON(b []byte) error {
+	return stored.Read(b, (*plainRecord)(r), &r.UnknownFields)
+}
+func (r record) MarshalJSON() ([]byte, error) { return stored.Write(plainRecord(r), r.UnknownFields) }
 
 func (s *Store) write(ctx context.Context, key string, one record, at uint64) (kv.Item, error) {
 	plain, err := json.Marshal(one)
@@ -149,8 +151,8 @@ func (s *Store) write(ctx context.Context, key string, one record, at uint64) (k
 		return kv.Item{}, err
 	}
 	// JetStream counts the life of a record in whole seconds.
-	life := max(s.ends(one.Session).Sub(s.now()), time.Second).Round(time.Second) + time.Second
-	return s.bucket.Write(ctx, key, s.boxes.Append(nil, plain, []byte(key)), at, life)
+	ttl := max(s.ends(one.Session).Sub(s.now()), time.Second).Round(time.Second) + time.Second
+	return s.bucket.Write(ctx, key, s.boxes.Append(nil, plain, []byte(key)), at, ttl)
 }
 
 // read returns the session and its record, or tenancy.ErrNoSession if there is none or it has
@@ -219,15 +221,15 @@ func (s *Store) Stop(ctx context.Context, secret string) error {
 func (s *Store) remove(ctx context.Context, key string) error {
 	s.forget(key)
 	defer s.forget(key)
-	_, err := s.bucket.Put(ctx, key, nil, markLife)
+	_, err := s.bucket.Put(ctx, key, nil, markTTL)
 	return err
 }
 
 // Once reports whether no node has called it with this name before, within the life.
-func (s *Store) Once(ctx context.Context, name string, life time.Duration) (first bool, err error) {
+func (s *Store) Once(ctx context.Context, name string, ttl time.Duration) (first bool, err error) {
 	sum := sha256.Sum256([]byte(name))
 	// The value is random, so that Write can tell the record of another node from its own.
-	_, err = s.bucket.Write(ctx, "o."+hex.EncodeToString(sum[:]), []byte(rand.Text()), 0, life)
+	_, err = s.bucket.Write(ctx, "o."+hex.EncodeToString(sum[:]), []byte(rand.Text()), 0, ttl)
 	switch {
 	case err == nil:
 		return true, nil

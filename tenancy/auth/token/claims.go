@@ -107,8 +107,8 @@ func (c claims) read() (Opened, error) {
 	if c.Subject == "" || c.Issuer == "" {
 		return Opened{}, errors.New("no issuer or no subject")
 	}
-	if life := c.Expires - c.Issued; life < 0 || life > int64(MaxLife/time.Second) {
-		return Opened{}, fmt.Errorf("lifetime of %d s is out of range", life)
+	if ttl := c.Expires - c.Issued; ttl < 0 || ttl > int64(MaxTTL/time.Second) {
+		return Opened{}, fmt.Errorf("lifetime of %d s is out of range", ttl)
 	}
 	id := tenancy.Identity{
 		Issuer: c.Issuer, Subject: c.Subject, Name: c.Name, KeyID: c.KeyID, KeyGeneration: c.Generation, Origins: c.Origins,

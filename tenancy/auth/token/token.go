@@ -15,7 +15,7 @@ import (
 
 const (
 	prefix   = "dmst1." // of every token of this version; a JWT begins with "eyJ"
-	MaxLife  = 24 * time.Hour
+	MaxTTL   = 24 * time.Hour
 	maxToken = 8 << 10 // bytes, so that a token fits into a header
 )
 
@@ -66,12 +66,12 @@ var ErrTooOften = errors.New("the token was exchanged too often")
 var ErrTooLarge = errors.New("the token would be too large for a header")
 
 // Seal returns a token for an identity with one project, or with none and offers. The token ends at
-// notAfter, or after MaxLife if that is earlier. Seal returns this time, rounded down to a second.
+// notAfter, or after MaxTTL if that is earlier. Seal returns this time, rounded down to a second.
 // It returns an error if the time has passed. The token gets an id of its own, and the identity's
 // Origins.
 func (s *Sealer) Seal(id tenancy.Identity, notAfter time.Time) (token string, expires time.Time, err error) {
 	now := s.now()
-	expires = now.Add(MaxLife)
+	expires = now.Add(MaxTTL)
 	if notAfter.Before(expires) {
 		expires = notAfter
 	}

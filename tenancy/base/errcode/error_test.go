@@ -10,7 +10,7 @@ import (
 func TestErrorsNameTheirCodeMessageAndCause(t *testing.T) {
 	for want, err := range map[string]error{
 		"internal":                        &Error{Code: Internal},
-		"bad_label: a tag is 3 too long":  Errorf(BadLabel, "a tag is %d too long", 3),
+		"bad_label: a tag is 3 too long":  Errorf(BadMessageTag, "a tag is %d too long", 3),
 		"unavailable: EOF":                Wrap(Unavailable, io.EOF),
 		"queue_exists: taken: EOF":        &Error{Code: QueueExists, Message: "taken", Err: io.EOF},
 		"create: quota_exceeded: too big": fmt.Errorf("create: %w", Errorf(QuotaExceeded, "too big")),

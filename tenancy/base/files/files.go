@@ -26,8 +26,8 @@ func Private(info fs.FileInfo) bool {
 	return others == 0 || others == 0o040 && ownedByRoot(info)
 }
 
-// PrivateFolder is Private for a folder. That of Kubernetes is open to all, but root owns the files.
-func PrivateFolder(info fs.FileInfo) bool {
+// PrivateDir is Private for a folder. That of Kubernetes is open to all, but root owns the files.
+func PrivateDir(info fs.FileInfo) bool {
 	return info.Mode().Perm()&0o077 == 0 || info.Mode()&fs.ModeSticky != 0 && ownedByRoot(info)
 }
 

@@ -9,15 +9,15 @@ import (
 // Counts limits how many of something each source may have at a time. Several goroutines may use
 // it.
 type Counts struct {
-	most int
+	limit int
 
 	mu   sync.Mutex
 	held map[netip.Prefix]int
 }
 
 // NewCounts allows so many for each source; 0 means no limit.
-func NewCounts(most int) *Counts {
-	return &Counts{most: most, held: make(map[netip.Prefix]int)}
+func NewCounts(limit int) *Counts {
+	return &Counts{limit: limit, held: make(map[netip.Prefix]int)}
 }
 
 // Enter counts one more, if the limit permits it. The caller then calls Leave.
@@ -28,12 +28,12 @@ func (c *Counts) Leave(source netip.Prefix) { c.Return(source, 1) }
 
 // Take counts n more, if the limit permits it. The caller then calls Return.
 func (c *Counts) Take(source netip.Prefix, n int) bool {
-	if c.most == 0 {
+	if c.limit == 0 {
 		return true
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.held[source]+n > c.most {
+	if c.held[source]+n > c.limit {
 		return false
 	}
 	c.held[source] += n
@@ -42,7 +42,7 @@ func (c *Counts) Take(source netip.Prefix, n int) bool {
 
 // Return undoes a successful Take.
 func (c *Counts) Return(source netip.Prefix, n int) {
-	if c.most == 0 {
+	if c.limit == 0 {
 		return
 	}
 	c.mu.Lock()
@@ -54,11 +54,11 @@ func (c *Counts) Return(source netip.Prefix, n int) {
 
 // Listen returns a listener that closes connections above the limit of their source. Connections of
 // trusted proxies are not counted.
-func Listen(l net.Listener, most int, proxies Proxies) net.Listener {
-	if most == 0 {
+func Listen(l net.Listener, limit int, proxies Proxies) net.Listener {
+	if limit == 0 {
 		return l
 	}
-	return &listener{Listener: l, counts: NewCounts(most), proxies: proxies}
+	return &listener{Listener: l, counts: NewCounts(limit), proxies: proxies}
 }
 
 type listener struct {

@@ -22,24 +22,28 @@ type thing struct {
 	Other *part   `json:"other,omitempty"`
 	Plain float64 // goes by its own name
 
-	stored.Members `json:"-"`
+	stored.UnknownFields `json:"-"`
 }
 
 type plainThing thing
 
-func (t *thing) UnmarshalJSON(b []byte) error { return stored.Read(b, (*plainThing)(t), &t.Members) }
-func (t thing) MarshalJSON() ([]byte, error)  { return stored.Write(plainThing(t), t.Members) }
+func (t *thing) UnmarshalJSON(b []byte) error {
+	return stored.Read(b, (*plainThing)(t), &t.UnknownFields)
+}
+func (t thing) MarshalJSON() ([]byte, error) { return stored.Write(plainThing(t), t.UnknownFields) }
 
 type part struct {
 	N int `json:"n,omitempty"`
 
-	stored.Members `json:"-"`
+	stored.UnknownFields `json:"-"`
 }
 
 type plainPart part
 
-func (p *part) UnmarshalJSON(b []byte) error { return stored.Read(b, (*plainPart)(p), &p.Members) }
-func (p part) MarshalJSON() ([]byte, error)  { return stored.Write(plainPart(p), p.Members) }
+func (p *part) UnmarshalJSON(b []byte) error {
+	return stored.Read(b, (*plainPart)(p), &p.UnknownFields)
+}
+func (p part) MarshalJSON() ([]byte, error) { return stored.Write(plainPart(p), p.UnknownFields) }
 
 func TestUnknownMembersAreKept(t *testing.T) {
 	storedtest.Keeps(t, new(thing))
@@ -61,8 +65,8 @@ func TestUnknownMembersAreKept(t *testing.T) {
 		}
 	}
 	// What a member was before does not outlive another reading.
-	one := thing{Members: `"old":1`}
-	if err := json.Unmarshal([]byte(`{"name":"b"}`), &one); err != nil || one.Members != "" {
+	one := thing{UnknownFields: `"old":1`}
+	if err := json.Unmarshal([]byte(`{"name":"b"}`), &one); err != nil || one.UnknownFields != "" {
 		t.Errorf("read anew: %+v, %v", one, err)
 	}
 }

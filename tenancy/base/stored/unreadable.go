@@ -41,7 +41,7 @@ func (u *Unreadable) Note(record string, err error) error { return u.note(record
 // deleted, so it is listed for an hour.
 func (u *Unreadable) Met(record string, err error) error { return u.note(record, err, metFor) }
 
-func (u *Unreadable) note(record string, err error, life time.Duration) error {
+func (u *Unreadable) note(record string, err error, ttl time.Duration) error {
 	if u == nil || err == nil && !u.some.Load() {
 		return err
 	}
@@ -51,8 +51,8 @@ func (u *Unreadable) note(record string, err error, life time.Duration) error {
 	_, known := u.all[record]
 	if err != nil {
 		u.all[record] = time.Time{}
-		if life > 0 {
-			u.all[record] = time.Now().Add(life)
+		if ttl > 0 {
+			u.all[record] = time.Now().Add(ttl)
 		}
 	} else {
 		delete(u.all, record)

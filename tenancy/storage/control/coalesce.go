@@ -66,7 +66,7 @@ func (b *backlog) next(ctx context.Context) (body string, ids []string) {
 	return body, ids
 }
 
-// roundKey identifies equal calls of AskNodes.
+// roundKey identifies equal calls of CallNodes.
 type roundKey struct {
 	topic, about, names string
 	need                int
@@ -76,7 +76,7 @@ type roundKey struct {
 // round is one request to all nodes. Its result is set when done is closed.
 type round struct {
 	done    chan struct{}
-	answers []Answer
+	answers []Response
 	err     error
 }
 
@@ -87,7 +87,7 @@ type rounds struct {
 }
 
 // join returns a round that has not been sent yet, so its responses are never older than the call.
-func (rs *rounds) join(key roundKey, send func() ([]Answer, error)) *round {
+func (rs *rounds) join(key roundKey, send func() ([]Response, error)) *round {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	r, running := rs.next[key]
@@ -102,7 +102,7 @@ func (rs *rounds) join(key roundKey, send func() ([]Answer, error)) *round {
 }
 
 // run sends the rounds of a key until no caller waits.
-func (rs *rounds) run(key roundKey, send func() ([]Answer, error)) {
+func (rs *rounds) run(key roundKey, send func() ([]Response, error)) {
 	for r := rs.take(key); r != nil; r = rs.take(key) {
 		go func() { // ends with the request's timeout, or with the connection
 			defer close(r.done)

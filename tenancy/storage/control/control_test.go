@@ -283,7 +283,7 @@ func TestAllNodesAreAskedAndAnswerInPieces(t *testing.T) {
 	// Subscriptions reach the other members a moment after they are made.
 	deadline := time.Now().Add(30 * time.Second)
 	for {
-		all, err := stores[1].Ask(t.Context(), "test", 2, 2*time.Second)
+		all, err := stores[1].Call(t.Context(), "test", 2, 2*time.Second)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -300,12 +300,12 @@ func TestAllNodesAreAskedAndAnswerInPieces(t *testing.T) {
 		}
 	}
 	// One that fails is not waited for beyond the time.
-	if all, err := stores[0].Ask(t.Context(), "test", 3, time.Second); err != nil || len(all) > 2 {
+	if all, err := stores[0].Call(t.Context(), "test", 3, time.Second); err != nil || len(all) > 2 {
 		t.Errorf("%d nodes answer, %v", len(all), err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := stores[0].Ask(ctx, "test", 3, time.Minute); err == nil {
+	if _, err := stores[0].Call(ctx, "test", 3, time.Minute); err == nil {
 		t.Error("who has gone gets an answer")
 	}
 }
@@ -355,7 +355,7 @@ func TestARequestThatAReconnectInterruptsCanBeRetried(t *testing.T) {
 			running = false
 		default:
 		}
-		if _, err := s.Ask(t.Context(), "nobody", 0, time.Minute); err != nil && !jsclient.Passing(err) {
+		if _, err := s.Call(t.Context(), "nobody", 0, time.Minute); err != nil && !jsclient.IsTransient(err) {
 			t.Errorf("permanent error: %v", err)
 		}
 	}

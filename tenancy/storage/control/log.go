@@ -80,7 +80,7 @@ func (l *Log) Append(ctx context.Context, key, id string, value []byte) error {
 	if err != nil {
 		return fmt.Errorf("append to log %s: %w", l.name, err)
 	}
-	l.noteAppended(len(value) + entryOverhead)
+	l.recordAppended(len(value) + entryOverhead)
 	return nil
 }
 

@@ -19,8 +19,8 @@ const (
 	trimTimeout = time.Minute
 )
 
-// noteAppended starts a trim in the background when one is due.
-func (l *Log) noteAppended(bytes int) {
+// recordAppended starts a trim in the background when one is due.
+func (l *Log) recordAppended(bytes int) {
 	if l.bytes <= 0 || l.appended.Add(int64(bytes)) < l.bytes/trimChecks || !l.trimming.CompareAndSwap(false, true) {
 		return
 	}

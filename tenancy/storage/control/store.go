@@ -66,25 +66,25 @@ func Open(ctx context.Context, conn *nats.Conn) (*Store, error) {
 // ensure opens a stream, and makes or changes it if needed. It tries until ctx ends, because nobody
 // may answer while a cluster starts.
 func (s *Store) ensure(ctx context.Context, config jetstream.StreamConfig) (jetstream.Stream, error) {
-	var made jetstream.Stream
+	var created jetstream.Stream
 	err := jsclient.Retry(ctx, func(ctx context.Context) (err error) {
-		if made, err = s.js.Stream(ctx, config.Name); err == nil {
-			have := made.CachedInfo().Config
+		if created, err = s.js.Stream(ctx, config.Name); err == nil {
+			have := created.CachedInfo().Config
 			if have.MaxBytes == config.MaxBytes && have.MaxAge == config.MaxAge && have.Compression == config.Compression {
 				return nil
 			}
-			made, err = s.js.UpdateStream(ctx, config)
+			created, err = s.js.UpdateStream(ctx, config)
 			return err
 		}
 		if errors.Is(err, jetstream.ErrStreamNotFound) {
-			made, err = s.js.CreateStream(ctx, config)
+			created, err = s.js.CreateStream(ctx, config)
 		}
 		if errors.Is(err, jetstream.ErrStreamNotFound) {
 			return jetstream.ErrNoStreamResponse // another node is just making it
 		}
 		return err
 	})
-	return made, err
+	return created, err
 }
 
 // Get reads a record from the leader. Revision 0 means that there is none.

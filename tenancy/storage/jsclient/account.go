@@ -30,9 +30,9 @@ const (
 
 // Account reads and writes the streams of one account.
 type Account struct {
-	Conn  *nats.Conn
-	Calls *Client // requests and their single replies
-	Paces struct{ Sends, Writes ResponseTimes }
+	Conn          *nats.Conn
+	Calls         *Client // requests and their single replies
+	RTTEstimators struct{ Sends, Writes ResponseTimes }
 	// subjectOf returns a subject that only this stream uses. With it, Account can check the answer
 	// of a member that a stream does not exist; see confirmMissing. If it is empty, the answer counts.
 	subjectOf func(stream string) string
@@ -58,13 +58,13 @@ func Open(conn *nats.Conn, streamOf, subjectOf func(string) string) (*Account, e
 		return nil, err
 	}
 	a := &Account{Conn: conn, Calls: calls, subjectOf: subjectOf}
-	a.Paces.Sends.gathered, a.Paces.Writes.gathered = &calls.gathered, &calls.gathered
+	a.RTTEstimators.Sends.gathered, a.RTTEstimators.Writes.gathered = &calls.gathered, &calls.gathered
 	return a, nil
 }
 
-// askEach sends n requests at once, then calls f with each reply or error. It leaves out a request that
+// requestEach sends n requests at once, then calls f with each reply or error. It leaves out a request that
 // is nil. It returns one of the errors of f.
-func (a *Account) askEach(ctx context.Context, n int, request func(i int) *nats.Msg, f func(i int, m *nats.Msg, err error) error) (failed error) {
+func (a *Account) requestEach(ctx context.Context, n int, request func(i int) *nats.Msg, f func(i int, m *nats.Msg, err error) error) (failed error) {
 	calls := make([]*Call, n)
 	for i := range calls {
 		if m := request(i); m != nil {
@@ -109,7 +109,7 @@ const infosAtOnce = 32
 
 // Infos asks the leaders of many streams. The info of a stream that does not exist any more is empty.
 func (a *Account) Infos(ctx context.Context, names []string) ([]*jetstream.StreamInfo, error) {
-	ctx, cancel := context.WithTimeout(ctx, HoldFor)
+	ctx, cancel := context.WithTimeout(ctx, FailoverTimeout)
 	defer cancel()
 	infos := make([]*jetstream.StreamInfo, len(names))
 	var all panics.Group
@@ -200,8 +200,8 @@ func (a *Account) PublishTogether(ctx context.Context, all []*nats.Msg) error {
 
 func (a *Account) publish(ctx context.Context, put func(*Call) error, into any) error {
 	c := a.Calls.Expect()
-	defer c.Forget()
-	return a.Paces.Writes.Hold(ctx, func(ctx context.Context) error {
+	defer c.Cancel()
+	return a.RTTEstimators.Writes.RetryDuringElection(ctx, func(ctx context.Context) error {
 		if err := put(c); err != nil {
 			return err
 		}
@@ -217,8 +217,8 @@ func (a *Account) Purge(ctx context.Context, stream, filter string, before uint6
 		Before uint64 `json:"seq,omitempty"`
 	}{filter, before})
 	// Only the reply to the last attempt counts: one that is still on its way might remove what the caller stores next.
-	err := holdWith(ctx, a.Calls.gathered.attemptLimit, func(ctx context.Context) error {
-		m, err := a.Calls.ask(ctx, subject, request)
+	err := retryWith(ctx, a.Calls.gathered.attemptLimit, func(ctx context.Context) error {
+		m, err := a.Calls.request(ctx, subject, request)
 		if err != nil {
 			return err
 		}
@@ -242,8 +242,8 @@ func (a *Account) Remove(ctx context.Context, stream string, places []uint64) er
 	limit := func(number int, left time.Duration) time.Duration {
 		return max(a.Calls.gathered.attemptLimit(number, left), min(time.Duration(len(places))*removalTakes, AttemptFor, left))
 	}
-	return holdWith(ctx, limit, func(ctx context.Context) error {
-		return a.askEach(ctx, len(places), func(i int) *nats.Msg {
+	return retryWith(ctx, limit, func(ctx context.Context) error {
+		return a.requestEach(ctx, len(places), func(i int) *nats.Msg {
 			if gone[i] {
 				return nil
 			}
@@ -268,7 +268,7 @@ func (a *Account) Remove(ctx context.Context, stream string, places []uint64) er
 					}
 				}
 				if places[i] >= next {
-					return MayPass(err)
+					return MarkTransient(err)
 				}
 				err = nil
 			}
@@ -287,7 +287,7 @@ func (a *Account) Usage(ctx context.Context) (jetstream.AccountInfo, error) {
 
 // StepDown makes the leader of a stream hand over to another member.
 func (a *Account) StepDown(ctx context.Context, stream string) error {
-	_, err := a.Calls.ask(ctx, stepDownPrefix+a.present(stream), nil)
+	_, err := a.Calls.request(ctx, stepDownPrefix+a.present(stream), nil)
 	return err
 }
 

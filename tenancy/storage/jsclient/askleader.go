@@ -11,21 +11,21 @@ import (
 // they are busy. So a late reply counts, and a request is repeated less and less often: otherwise one slow read keeps them busy with
 // replies that nobody waits for any more.
 
-// How long askLeader waits before it sends a request again: at first, at most, and at most if it would hear of a new leader.
+// How long requestLeader waits before it sends a request again: at first, at most, and at most if it would hear of a new leader.
 const (
 	repeatFirst   = 100 * time.Millisecond
 	repeatEvery   = 800 * time.Millisecond
 	repeatWatched = 2 * time.Second
 )
 
-// untilAnswered gives an attempt all the time that is left.
-func untilAnswered(_ int, left time.Duration) time.Duration { return left }
+// untilResponded gives an attempt all the time that is left.
+func untilResponded(_ int, left time.Duration) time.Duration { return left }
 
-// read asks a leader, and passes the reply to f. While the error may pass it asks anew, for up to HoldFor.
+// read asks a leader, and passes the reply to f. While the error may pass it asks anew, for up to FailoverTimeout.
 func (w *Client) read(ctx context.Context, subject string, data []byte, f func(context.Context, *nats.Msg) error) error {
-	return holdWith(ctx, untilAnswered, func(ctx context.Context) error {
+	return retryWith(ctx, untilResponded, func(ctx context.Context) error {
 		newLeader := w.leaders.nextChange(subject)
-		m, err := w.askLeader(ctx, subject, data)
+		m, err := w.requestLeader(ctx, subject, data)
 		if err == nil {
 			err = f(ctx, m)
 		}
@@ -34,21 +34,21 @@ func (w *Client) read(ctx context.Context, subject string, data []byte, f func(c
 }
 
 // readAs is read for a reply that only has to be decoded.
-func readAs[T any](ctx context.Context, w *Client, subject string, data []byte) (answer T, err error) {
-	err = w.read(ctx, subject, data, func(_ context.Context, m *nats.Msg) error { return Reply(m, &answer) })
-	return answer, err
+func readAs[T any](ctx context.Context, w *Client, subject string, data []byte) (response T, err error) {
+	err = w.read(ctx, subject, data, func(_ context.Context, m *nats.Msg) error { return Reply(m, &response) })
+	return response, err
 }
 
-// askLeader is ask for requests that change nothing and that only a leader answers. Other members
+// requestLeader is ask for requests that change nothing and that only a leader answers. Other members
 // drop them and send no reply. So the request is sent again and again until a reply comes, which may
 // be a late one to an earlier attempt.
-func (w *Client) askLeader(ctx context.Context, subject string, data []byte) (*nats.Msg, error) {
-	question := &nats.Msg{Subject: subject, Data: data}
-	c, err := w.Start(question)
+func (w *Client) requestLeader(ctx context.Context, subject string, data []byte) (*nats.Msg, error) {
+	request := &nats.Msg{Subject: subject, Data: data}
+	c, err := w.Start(request)
 	if err != nil {
 		return nil, err
 	}
-	defer c.Forget()
+	defer c.Cancel()
 	every, longest := repeatFirst, repeatEvery
 	if c.newLeader != nil {
 		longest = repeatWatched
@@ -64,7 +64,7 @@ func (w *Client) askLeader(ctx context.Context, subject string, data []byte) (*n
 			every = FirstPause
 			again.Reset(every)
 		case <-again.C:
-			if err := c.Put(question); err != nil {
+			if err := c.Put(request); err != nil {
 				return nil, err
 			}
 			every = min(2*every, longest)

@@ -33,7 +33,7 @@ func TestALookIsRepeatedUntilSomebodyAnswers(t *testing.T) {
 	}
 	patient, end := context.WithTimeout(t.Context(), 20*time.Second)
 	defer end()
-	m, err := w.askLeader(patient, "node.look", []byte("question"))
+	m, err := w.requestLeader(patient, "node.look", []byte("question"))
 	if err != nil || string(m.Data) != "answer" {
 		t.Fatalf("the answer is %v, %v", m, err)
 	}
@@ -44,10 +44,10 @@ func TestALookIsRepeatedUntilSomebodyAnswers(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
-	if _, err := w.askLeader(ctx, "node.look", nil); err == nil {
+	if _, err := w.requestLeader(ctx, "node.look", nil); err == nil {
 		t.Error("a look without an answer does not end with its context")
 	}
-	if _, err := w.askLeader(patient, "node.nobody", nil); err != nats.ErrNoResponders {
+	if _, err := w.requestLeader(patient, "node.nobody", nil); err != nats.ErrNoResponders {
 		t.Errorf("where nobody listens a look ends with %v", err)
 	}
 }
@@ -57,7 +57,7 @@ func TestOnlyALeaderSaysWhatAStreamHas(t *testing.T) {
 	t.Parallel()
 	for leader, want := range map[string]bool{"": false, "n1": true} {
 		err := checkLeader(&jetstream.StreamInfo{Cluster: &jetstream.ClusterInfo{Leader: leader}})
-		if (err == nil) != want || err != nil && !Passing(err) {
+		if (err == nil) != want || err != nil && !IsTransient(err) {
 			t.Errorf("an answer with the leader %q: %v", leader, err)
 		}
 	}

@@ -84,7 +84,7 @@ func TestThatItIsBeingStoredIsNoAnswer(t *testing.T) {
 					t.Errorf("heard %v, want %v", err, want)
 				}
 			}
-			c1.Forget()
+			c1.Cancel()
 			if len(w.waiting) > 0 {
 				t.Error("what is forgotten is still waited for")
 			}

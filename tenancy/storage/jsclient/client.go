@@ -26,7 +26,7 @@ type Client struct {
 	sub      *nats.Subscription
 	next     atomic.Uint64
 	leaders  leaderChanges
-	gathered gatherer
+	gathered coalesceer
 
 	mu      sync.Mutex
 	waiting map[string]func(*nats.Msg) // by token, until forgotten
@@ -84,7 +84,7 @@ type Call struct {
 	client  *Client
 	subject string // of the replies
 	reply   chan *nats.Msg
-	Forget  func()
+	Cancel  func()
 	// Immediate exempts the call from Client.Gather. Set it if the stream will probably reject the message, because that
 	// makes no log entry.
 	Immediate bool
@@ -98,7 +98,7 @@ type Call struct {
 func (w *Client) Expect() *Call {
 	c := &Call{client: w, reply: make(chan *nats.Msg, 2)} // a repeated request is answered twice
 	var forget func()
-	c.Forget = func() {
+	c.Cancel = func() {
 		w.gathered.withdraw(c)
 		forget()
 	}
@@ -191,16 +191,16 @@ func (w *Client) Start(m *nats.Msg) (*Call, error) {
 	c := w.Expect()
 	c.Immediate = streamDeletedFrom(m.Subject) == ""
 	if err := c.Put(m); err != nil {
-		c.Forget()
+		c.Cancel()
 		return nil, err
 	}
 	return c, nil
 }
 
-// Hear returns the next reply, or the cause of the context if it ends first. If nobody serves the
+// OnReport returns the next reply, or the cause of the context if it ends first. If nobody serves the
 // subject, the error is nats.ErrNoResponders. If the stream has got another leader since the last
 // Put, the error is errNewLeader, and the caller should Put again.
-func (c *Call) Hear(ctx context.Context) (*nats.Msg, error) {
+func (c *Call) OnReport(ctx context.Context) (*nats.Msg, error) {
 	err := errNewLeader
 	select {
 	case m := <-c.reply:
@@ -220,8 +220,8 @@ func (c *Call) Hear(ctx context.Context) (*nats.Msg, error) {
 
 // Wait is Hear and then Forget.
 func (c *Call) Wait(ctx context.Context) (*nats.Msg, error) {
-	defer c.Forget()
-	return c.Hear(ctx)
+	defer c.Cancel()
+	return c.OnReport(ctx)
 }
 
 // Committed waits until JetStream has stored a message, and decodes the reply like Reply. After a
@@ -230,7 +230,7 @@ func (c *Call) Wait(ctx context.Context) (*nats.Msg, error) {
 // the same message, and only that sender gets the final reply.
 func (c *Call) Committed(ctx context.Context, into any) error {
 	for {
-		m, err := c.Hear(ctx)
+		m, err := c.OnReport(ctx)
 		if err == nil {
 			err = Reply(m, into)
 		}
@@ -249,8 +249,8 @@ func checkServed(m *nats.Msg) (*nats.Msg, error) {
 	return m, nil
 }
 
-// ask sends a request and waits for the reply.
-func (w *Client) ask(ctx context.Context, subject string, data []byte) (*nats.Msg, error) {
+// request sends a request and waits for the reply.
+func (w *Client) request(ctx context.Context, subject string, data []byte) (*nats.Msg, error) {
 	c, err := w.Start(&nats.Msg{Subject: subject, Data: data})
 	if err != nil {
 		return nil, err

@@ -55,12 +55,12 @@ func Code(err error) jetstream.ErrorCode {
 	return 0
 }
 
-// Passing reports whether the same request may succeed a little later. Examples are a stream without
+// IsTransient reports whether the same request may succeed a little later. Examples are a stream without
 // a leader, a lost reply, a member that has not loaded a new account yet, and a member that has just
 // joined and does not know the others. CodeNoPeers is among them: streams reserve no space, so there
 // is room on every member that is known.
-func Passing(err error) bool {
-	if _, ok := errors.AsType[mayPass](err); ok {
+func IsTransient(err error) bool {
+	if _, ok := errors.AsType[transientError](err); ok {
 		return true
 	}
 	switch Code(err) {
@@ -76,14 +76,14 @@ func Passing(err error) bool {
 	return false
 }
 
-// MayPass marks an error so that Passing and Retry take it for one that may pass, whatever
+// MarkTransient marks an error so that Passing and Retry take it for one that may pass, whatever
 // code JetStream has given it.
-func MayPass(err error) error { return mayPass{err} }
+func MarkTransient(err error) error { return transientError{err} }
 
-type mayPass struct{ error }
+type transientError struct{ error }
 
 // Unwrap returns the error as it was before.
-func (e mayPass) Unwrap() error { return e.error }
+func (e transientError) Unwrap() error { return e.error }
 
 // WrongSequence reports whether a message was refused because the stream, or its subject, does
 // not end where the sender expected.

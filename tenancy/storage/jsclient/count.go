@@ -45,9 +45,9 @@ func (a *Account) CountToEnd(ctx context.Context, stream, filter string, from ui
 
 // countAtReplica reads up to batch messages or most bytes, and counts them with those that follow. If the replica has sent
 // all it has, next is the sequence to go on with; otherwise it is 0.
-func (a *Account) countAtReplica(ctx context.Context, stream, filter string, from uint64, batch, most int) (n, next uint64, err error) {
+func (a *Account) countAtReplica(ctx context.Context, stream, filter string, from uint64, batch, limit int) (n, next uint64, err error) {
 	from = max(from, 1)
-	replies, err := a.readBatch(ctx, a.present(stream), JSON(map[string]any{"seq": from, "next_by_subj": filter, "batch": batch, "max_bytes": most}), false)
+	replies, err := a.readBatch(ctx, a.present(stream), JSON(map[string]any{"seq": from, "next_by_subj": filter, "batch": batch, "max_bytes": limit}), false)
 	if NoStream(err) {
 		return 0, 0, nil
 	}

@@ -8,15 +8,15 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-// While a stream has no leader, Hold repeats a request for up to HoldFor. There is another one soon
+// While a stream has no leader, Hold repeats a request for up to FailoverTimeout. There is another one soon
 // when a node has died, and after 4 to 9 seconds when JetStream is left to itself. So the client gets
 // a late answer instead of an error.
 const (
-	HoldFor        = 12 * time.Second
-	AttemptFor     = 3 * time.Second
-	FirstPause     = 20 * time.Millisecond
-	LongestPause   = 250 * time.Millisecond
-	longestAttempt = 1500 * time.Millisecond
+	FailoverTimeout = 12 * time.Second
+	AttemptFor      = 3 * time.Second
+	FirstPause      = 20 * time.Millisecond
+	LongestPause    = 250 * time.Millisecond
+	longestAttempt  = 1500 * time.Millisecond
 	// From electionsFrom on there may be a new leader at any moment. It does not answer requests
 	// that were sent before, so the attempts are short then.
 	electionsFrom   = 3500 * time.Millisecond
@@ -31,13 +31,13 @@ const (
 var firstAttempts = [...]time.Duration{300 * time.Millisecond, 300 * time.Millisecond, 600 * time.Millisecond, 1200 * time.Millisecond}
 
 // attemptLimit returns the time limit of an attempt. number counts from 0, and left is what remains
-// of HoldFor. The last attempt is long and begins when an election must be over. It succeeds if
+// of FailoverTimeout. The last attempt is long and begins when an election must be over. It succeeds if
 // storage has a leader and is only slow.
 func attemptLimit(number int, left time.Duration) time.Duration {
 	switch {
 	case left < lastAttempt+leastAttempt:
 		return left
-	case left <= HoldFor-electionsFrom:
+	case left <= FailoverTimeout-electionsFrom:
 		return min(electionAttempt, left-lastAttempt)
 	case number < len(firstAttempts):
 		return firstAttempts[number]
@@ -45,15 +45,15 @@ func attemptLimit(number int, left time.Duration) time.Duration {
 	return longestAttempt
 }
 
-// Hold calls f until it succeeds, fails for good, or HoldFor is over. f must be safe to repeat: what
+// RetryDuringElection calls f until it succeeds, fails for good, or FailoverTimeout is over. f must be safe to repeat: what
 // it stores must have the same id each time.
-func Hold(ctx context.Context, f func(context.Context) error) error {
-	return holdWith(ctx, attemptLimit, f)
+func RetryDuringElection(ctx context.Context, f func(context.Context) error) error {
+	return retryWith(ctx, attemptLimit, f)
 }
 
-// holdWith is Hold with other time limits for the attempts.
-func holdWith(ctx context.Context, limit func(number int, left time.Duration) time.Duration, f func(context.Context) error) error {
-	end := time.Now().Add(HoldFor)
+// retryWith is Hold with other time limits for the attempts.
+func retryWith(ctx context.Context, limit func(number int, left time.Duration) time.Duration, f func(context.Context) error) error {
+	end := time.Now().Add(FailoverTimeout)
 	pause := FirstPause
 	for number := 0; ; number++ {
 		// Only the attempts have a context with a deadline. Most requests need just one attempt, and
@@ -61,7 +61,7 @@ func holdWith(ctx context.Context, limit func(number int, left time.Duration) ti
 		attempt, done := context.WithTimeout(ctx, limit(number, time.Until(end)))
 		err := f(attempt)
 		done()
-		if err == nil || !Passing(err) {
+		if err == nil || !IsTransient(err) {
 			return err
 		}
 		stream, _ := errors.AsType[unled](err)

@@ -14,7 +14,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-func refuse(c jetstream.ErrorCode) error {
+func reject(c jetstream.ErrorCode) error {
 	return &jetstream.APIError{Code: 400, ErrorCode: c, Description: "as the engine puts it"}
 }
 
@@ -31,17 +31,17 @@ func TestAReplyIsDecodedOrItsErrorReturned(t *testing.T) {
 		t.Errorf("an error reply gives %v and sequence %d", err, ack.Sequence)
 	}
 	for _, data := range []string{"", "-ERR", `{"seq":-1}`} {
-		if err := Reply(&nats.Msg{Data: []byte(data)}, &ack); err == nil || Passing(err) {
+		if err := Reply(&nats.Msg{Data: []byte(data)}, &ack); err == nil || IsTransient(err) {
 			t.Errorf("reply %q gives %v, want an error for good", data, err)
 		}
 	}
 }
 
 func TestHoldRepeatsUntilTheLeaderIsBack(t *testing.T) {
-	for _, fault := range []error{refuse(CodeNotLeader), nats.ErrNoResponders, fmt.Errorf("publish: %w", context.DeadlineExceeded)} {
+	for _, fault := range []error{reject(CodeNotLeader), nats.ErrNoResponders, fmt.Errorf("publish: %w", context.DeadlineExceeded)} {
 		synctest.Test(t, func(t *testing.T) {
 			start, calls := time.Now(), 0
-			err := Hold(t.Context(), func(context.Context) error {
+			err := RetryDuringElection(t.Context(), func(context.Context) error {
 				if calls++; time.Since(start) < 9*time.Second {
 					return fault
 				}
@@ -60,12 +60,12 @@ func TestHoldRepeatsUntilTheLeaderIsBack(t *testing.T) {
 
 func TestHoldCallsOnceWhenThatIsEnough(t *testing.T) {
 	for _, want := range []error{
-		nil, refuse(CodeAccountFull), refuse(CodeWrongSequence), errors.New("disk on fire"),
+		nil, reject(CodeAccountFull), reject(CodeWrongSequence), errors.New("disk on fire"),
 		errcode.Errorf(errcode.QueueNotFound, "gone"), context.Canceled,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			start, calls := time.Now(), 0
-			err := Hold(t.Context(), func(context.Context) error { calls++; return want })
+			err := RetryDuringElection(t.Context(), func(context.Context) error { calls++; return want })
 			if err != want || calls != 1 || !time.Now().Equal(start) {
 				t.Errorf("hold = %v after %d calls and %v, want %v at once", err, calls, time.Since(start), want)
 			}
@@ -76,11 +76,11 @@ func TestHoldCallsOnceWhenThatIsEnough(t *testing.T) {
 func TestHoldStopsAtTheFirstErrorForGood(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		calls := 0
-		err := Hold(t.Context(), func(context.Context) error {
+		err := RetryDuringElection(t.Context(), func(context.Context) error {
 			if calls++; calls < 4 {
 				return nats.ErrNoResponders
 			}
-			return refuse(CodeAccountFull)
+			return reject(CodeAccountFull)
 		})
 		if Code(err) != CodeAccountFull || calls != 4 {
 			t.Errorf("hold = %v after %d calls", err, calls)
@@ -96,16 +96,16 @@ func stuck(ctx context.Context) error {
 
 func TestHoldGivesUpInTime(t *testing.T) {
 	for name, f := range map[string]func(context.Context) error{
-		"refused at once": func(context.Context) error { return refuse(CodeUnavailable) },
+		"refused at once": func(context.Context) error { return reject(CodeUnavailable) },
 		"no answer":       stuck,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			start := time.Now()
-			err := Hold(t.Context(), f)
+			err := RetryDuringElection(t.Context(), f)
 			if !errors.Is(err, &errcode.Error{Code: errcode.Unavailable}) {
 				t.Errorf("%s: hold gives up with %v", name, err)
 			}
-			if !Passing(errors.Unwrap(err)) {
+			if !IsTransient(errors.Unwrap(err)) {
 				t.Errorf("%s: the cause of %v is lost", name, err)
 			}
 			if got, want := time.Since(start), 12*time.Second; got != want {
@@ -121,7 +121,7 @@ func TestHoldNoticesALeaderSoonAfterAnyElection(t *testing.T) {
 	for elected := 4 * time.Second; elected <= 8500*time.Millisecond; elected += 70 * time.Millisecond {
 		synctest.Test(t, func(t *testing.T) {
 			start := time.Now()
-			err := Hold(t.Context(), func(ctx context.Context) error {
+			err := RetryDuringElection(t.Context(), func(ctx context.Context) error {
 				if time.Since(start) < elected {
 					return stuck(ctx)
 				}
@@ -139,7 +139,7 @@ func TestHoldNoticesALeaderSoonAfterAnyElection(t *testing.T) {
 func TestEveryAttemptOfHoldHasItsEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start, calls := time.Now(), 0
-		err := Hold(t.Context(), func(ctx context.Context) error {
+		err := RetryDuringElection(t.Context(), func(ctx context.Context) error {
 			if calls++; calls == 1 {
 				return stuck(ctx) // the reply was lost
 			}
@@ -150,7 +150,7 @@ func TestEveryAttemptOfHoldHasItsEnd(t *testing.T) {
 		}
 	})
 	synctest.Test(t, func(t *testing.T) {
-		err := Hold(t.Context(), func(ctx context.Context) error {
+		err := RetryDuringElection(t.Context(), func(ctx context.Context) error {
 			select {
 			case <-ctx.Done():
 				return ctx.Err()
@@ -165,8 +165,8 @@ func TestEveryAttemptOfHoldHasItsEnd(t *testing.T) {
 }
 
 func TestHoldEndsWithItsCaller(t *testing.T) {
-	refused := func(context.Context) error { return nats.ErrNoResponders }
-	for name, f := range map[string]func(context.Context) error{"between attempts": refused, "in an attempt": stuck} {
+	rejected := func(context.Context) error { return nats.ErrNoResponders }
+	for name, f := range map[string]func(context.Context) error{"between attempts": rejected, "in an attempt": stuck} {
 		for how, end := range map[string]func(context.Context) (context.Context, context.CancelFunc){
 			"cancelled": func(ctx context.Context) (context.Context, context.CancelFunc) {
 				ctx, cancel := context.WithCancel(ctx)
@@ -181,7 +181,7 @@ func TestHoldEndsWithItsCaller(t *testing.T) {
 				ctx, cancel := end(t.Context())
 				defer cancel()
 				start := time.Now()
-				err := Hold(ctx, f)
+				err := RetryDuringElection(ctx, f)
 				if got := time.Since(start); got != time.Second {
 					t.Errorf("%s, %s: hold ended after %v, want the caller's %v", how, name, got, time.Second)
 				}

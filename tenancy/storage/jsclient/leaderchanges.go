@@ -30,14 +30,14 @@ func (e unled) Unwrap() error { return e.error }
 
 // untilLed marks an error as unled if it may pass.
 func untilLed(err error, newLeader <-chan struct{}) error {
-	if err == nil || newLeader == nil || !Passing(err) {
+	if err == nil || newLeader == nil || !IsTransient(err) {
 		return err
 	}
 	return unled{err, newLeader}
 }
 
-// mostWatchedStreams limits the memory for streams, some of which may not exist any more.
-const mostWatchedStreams = 100_000
+// maxWatchedStreams limits the memory for streams, some of which may not exist any more.
+const maxWatchedStreams = 100_000
 
 // leaderChanges tells callers that wait for a reply when the stream gets another leader.
 type leaderChanges struct {
@@ -50,8 +50,8 @@ type leaderChanges struct {
 // streamAsked returns the stream whose leader answers a request to the subject. It is empty for
 // requests that must not be repeated.
 func (l *leaderChanges) streamAsked(subject string) string {
-	for _, question := range [...]string{infoPrefix, msgGetPrefix} {
-		if stream, ok := strings.CutPrefix(subject, question); ok {
+	for _, request := range [...]string{infoPrefix, msgGetPrefix} {
+		if stream, ok := strings.CutPrefix(subject, request); ok {
 			return stream
 		}
 	}
@@ -72,7 +72,7 @@ func (l *leaderChanges) nextChange(subject string) <-chan struct{} {
 	defer l.mu.Unlock()
 	c := l.change[stream]
 	if c == nil {
-		if len(l.change) >= mostWatchedStreams { // callers that wait repeat their request once without need
+		if len(l.change) >= maxWatchedStreams { // callers that wait repeat their request once without need
 			for _, c := range l.change {
 				close(c)
 			}

@@ -72,7 +72,7 @@ func TestAnAnswerIsNotAwaitedFromWhoLeadsNoMore(t *testing.T) {
 				w.answer(c, isStored)
 			}
 		}
-		c.Forget()
+		c.Cancel()
 	}
 	c := w.Expect()
 	c.puts, c.newLeader = 1, w.leaders.nextChange(subject)
@@ -87,7 +87,7 @@ func TestAnAnswerIsNotAwaitedFromWhoLeadsNoMore(t *testing.T) {
 	if err := c.Committed(over, nil); Code(err) != CodeDuplicateInWork {
 		t.Errorf("an answer of the one who led before is awaited: %v", err)
 	}
-	if !Passing(errNewLeader) {
+	if !IsTransient(errNewLeader) {
 		t.Error("what another leader may store is given up")
 	}
 }
@@ -98,8 +98,8 @@ func TestAPauseBetweenAttemptsEndsWithTheElection(t *testing.T) {
 		w, begin := deafClient(), time.Now()
 		time.AfterFunc(election, func() { w.leaders.leaderElected(&nats.Msg{Subject: LedPrefix + "q"}) })
 		c := w.Expect()
-		defer c.Forget()
-		err := Hold(t.Context(), func(ctx context.Context) error {
+		defer c.Cancel()
+		err := RetryDuringElection(t.Context(), func(ctx context.Context) error {
 			c.newLeader = w.leaders.nextChange("q.1")
 			if time.Since(begin) < election {
 				w.answer(c, isRefused)
@@ -124,11 +124,11 @@ func TestTheEngineTellsWhoLeads(t *testing.T) {
 	if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "things", Subjects: []string{"q.things"}, Replicas: 3}); err != nil {
 		t.Fatal(err)
 	}
-	anew := a.Calls.leaders.nextChange("q.things")
+	restart := a.Calls.leaders.nextChange("q.things")
 	enginetest.Wait(t, func() string { // a member tells nobody while it has yet to hear who listens
 		cluster.StepDown(t, p.ID, "things")
 		select {
-		case <-anew:
+		case <-restart:
 			return ""
 		case <-time.After(5 * time.Second):
 			return "nobody hears that a stream has another leader"

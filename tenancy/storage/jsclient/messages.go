@@ -45,11 +45,11 @@ func (m Message) StoredHeader() []byte {
 
 // Scan reads up to batch messages that match the filter, beginning with the sequence from. It stops
 // after most bytes, but always reads one message. Any replica may answer; it can be behind the leader.
-func (a *Account) Scan(ctx context.Context, stream, filter string, from uint64, batch, most int) (got []Message, err error) {
+func (a *Account) Scan(ctx context.Context, stream, filter string, from uint64, batch, limit int) (got []Message, err error) {
 	stream = a.present(stream)
 	request := map[string]any{"seq": from, "next_by_subj": filter}
 	if batch > 1 { // JetStream counts the remaining messages for each request that has a batch size
-		request["batch"], request["max_bytes"] = batch, most
+		request["batch"], request["max_bytes"] = batch, limit
 	}
 	replies, err := a.readBatch(ctx, stream, JSON(request), batch <= 1)
 	got = slices.Grow(got, len(replies))
@@ -68,8 +68,8 @@ func (a *Account) Scan(ctx context.Context, stream, filter string, from uint64, 
 }
 
 // ScanToEnd is Scan that returns no message only if the leader has none either.
-func (a *Account) ScanToEnd(ctx context.Context, stream, filter string, from uint64, batch, most int) ([]Message, error) {
-	got, err := a.Scan(ctx, stream, filter, from, batch, most)
+func (a *Account) ScanToEnd(ctx context.Context, stream, filter string, from uint64, batch, limit int) ([]Message, error) {
+	got, err := a.Scan(ctx, stream, filter, from, batch, limit)
 	if err != nil || len(got) > 0 {
 		return got, err
 	}
@@ -112,7 +112,7 @@ func (a *Account) readBatch(ctx context.Context, stream string, request []byte, 
 			forget()
 		}
 	}()
-	err = Hold(ctx, func(ctx context.Context) error {
+	err = RetryDuringElection(ctx, func(ctx context.Context) error {
 		if len(whole) == 0 {
 			inbox, forget := a.Calls.expectBatch(whole, single)
 			attempts = append(attempts, forget)
@@ -154,13 +154,13 @@ func (a *Account) Get(ctx context.Context, stream string, seq uint64) (Message, 
 	return a.Find(ctx, stream, map[string]any{"seq": seq})
 }
 
-var errBehind = MayPass(errors.New("the responding leader lacks a committed message"))
+var errBehind = MarkTransient(errors.New("the responding leader lacks a committed message"))
 
 // GetStored is Get for a sequence at which a message is known to have been stored. A leader that has hung or was cut off answers
 // until it hears of its successor, and lacks what that has stored. So its word that the message is gone is not enough.
 func (a *Account) GetStored(ctx context.Context, stream string, seq uint64) (m Message, err error) {
 	confirmed := false
-	err = holdWith(ctx, untilAnswered, func(ctx context.Context) (gone error) {
+	err = retryWith(ctx, untilResponded, func(ctx context.Context) (gone error) {
 		if m, gone = a.Get(ctx, stream, seq); Code(gone) != CodeNoMessage {
 			return gone
 		}
@@ -201,8 +201,8 @@ const NoSequence uint64 = 1e15
 // of its successor. A stream that denies the removal of messages is not confirmed.
 func (a *Account) ConfirmLeader(ctx context.Context, stream string) error {
 	request := JSON(map[string]any{"seq": NoSequence, "no_erase": true})
-	return a.Calls.read(ctx, msgDeletePrefix+a.present(stream), request, func(_ context.Context, answer *nats.Msg) error {
-		if err := Reply(answer, nil); Code(err) != CodeDeleteFailed {
+	return a.Calls.read(ctx, msgDeletePrefix+a.present(stream), request, func(_ context.Context, response *nats.Msg) error {
+		if err := Reply(response, nil); Code(err) != CodeDeleteFailed {
 			return err
 		}
 		return nil
@@ -211,7 +211,7 @@ func (a *Account) ConfirmLeader(ctx context.Context, stream string) error {
 
 // Find reads one message from the leader of the stream. The request is that of JetStream's API.
 func (a *Account) Find(ctx context.Context, stream string, request map[string]any) (f Message, err error) {
-	err = a.Calls.read(ctx, msgGetPrefix+a.present(stream), JSON(request), func(_ context.Context, answer *nats.Msg) (err error) {
+	err = a.Calls.read(ctx, msgGetPrefix+a.present(stream), JSON(request), func(_ context.Context, response *nats.Msg) (err error) {
 		var m struct {
 			Message struct {
 				Subject string    `json:"subject"`
@@ -221,7 +221,7 @@ func (a *Account) Find(ctx context.Context, stream string, request map[string]an
 				Time    time.Time `json:"time"`
 			} `json:"message"`
 		}
-		if err := Reply(answer, &m); err != nil {
+		if err := Reply(response, &m); err != nil {
 			return err
 		}
 		f = Message{Seq: m.Message.Seq, Subject: m.Message.Subject, Header: nats.Header{}, Stored: m.Message.Time, Payload: m.Message.Data}

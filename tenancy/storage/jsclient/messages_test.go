@@ -80,7 +80,7 @@ func TestALeaderIsConfirmedByAWriteThatChangesNothing(t *testing.T) {
 	}
 	committed := func() (entries uint64) {
 		t.Helper()
-		for _, m := range cluster.Members() {
+		for _, m := range cluster.Servers() {
 			all, err := m.Raftz(account)
 			if err != nil {
 				t.Fatal(err)

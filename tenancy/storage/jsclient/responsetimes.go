@@ -13,18 +13,18 @@ import (
 type ResponseTimes struct {
 	mu           sync.Mutex
 	mean, spread time.Duration
-	running      int       // calls
-	gathered     *gatherer // of the client that makes the calls, or nil
+	running      int         // calls
+	gathered     *coalesceer // of the client that makes the calls, or nil
 }
 
-// Hold is like the function Hold, but gives each attempt as much time as most requests took lately.
-func (p *ResponseTimes) Hold(ctx context.Context, f func(context.Context) error) error {
+// RetryDuringElection is like the function Hold, but gives each attempt as much time as most requests took lately.
+func (p *ResponseTimes) RetryDuringElection(ctx context.Context, f func(context.Context) error) error {
 	begin := time.Now()
 	p.addRunning(1)
 	defer p.addRunning(-1)
-	err := holdWith(ctx, p.Limit, f)
+	err := retryWith(ctx, p.Limit, f)
 	if err == nil {
-		p.Note(time.Since(begin))
+		p.Observe(time.Since(begin))
 	}
 	return err
 }
@@ -48,10 +48,10 @@ func (p *ResponseTimes) longest() time.Duration {
 	return max(longestAttempt, time.Duration(p.running)*longestTurn)
 }
 
-// Note adds a measured time. Calls that ran at the same time count together as much as one call, because their times
+// Observe adds a measured time. Calls that ran at the same time count together as much as one call, because their times
 // depend on each other.
 // Source: RFC 7323, appendix G.
-func (p *ResponseTimes) Note(took time.Duration) {
+func (p *ResponseTimes) Observe(took time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	took = min(took, p.longest())

@@ -31,7 +31,7 @@ func TestSlowStorageIsNotAskedAgain(t *testing.T) {
 			last := 0
 			for range 30 {
 				calls := 0
-				if err := p.Hold(t.Context(), slow(took, &calls)); err != nil {
+				if err := p.RetryDuringElection(t.Context(), slow(took, &calls)); err != nil {
 					t.Fatal(err)
 				}
 				last = calls
@@ -59,7 +59,7 @@ func TestWhatIsConfirmedFirstDoesNotHurryTheOthers(t *testing.T) {
 						took = 1100 * time.Millisecond
 					}
 					calls := 0
-					if err := p.Hold(t.Context(), slow(took, &calls)); err != nil {
+					if err := p.RetryDuringElection(t.Context(), slow(took, &calls)); err != nil {
 						t.Error(err)
 					}
 					if time.Until(end) < 15*time.Second { // it has settled
@@ -81,17 +81,17 @@ func TestCallsThatWaitBehindManyOthersAreNotRepeated(t *testing.T) {
 		var p ResponseTimes
 		var again atomic.Int64
 		var all sync.WaitGroup
-		settled := time.Now().Add(3 * HoldFor)
+		settled := time.Now().Add(3 * FailoverTimeout)
 		for i := range 80 {
 			all.Go(func() {
 				time.Sleep(time.Duration(i) * 40 * time.Millisecond)
-				for time.Since(settled) < HoldFor {
-					begun, calls := time.Now(), 0
-					answered := begun.Add(3*time.Second + time.Duration(i%3)*time.Second)
-					if err := p.Hold(t.Context(), func(ctx context.Context) error { return slow(time.Until(answered), &calls)(ctx) }); err != nil {
+				for time.Since(settled) < FailoverTimeout {
+					started, calls := time.Now(), 0
+					answered := started.Add(3*time.Second + time.Duration(i%3)*time.Second)
+					if err := p.RetryDuringElection(t.Context(), func(ctx context.Context) error { return slow(time.Until(answered), &calls)(ctx) }); err != nil {
 						t.Error(err)
 					}
-					if begun.After(settled) {
+					if started.After(settled) {
 						again.Add(int64(calls - 1))
 					}
 				}
@@ -112,14 +112,14 @@ func TestCallsThatWaitBehindManyOthersAreNotRepeated(t *testing.T) {
 func TestThePaceIsForgotten(t *testing.T) {
 	var p ResponseTimes
 	for range 100 {
-		p.Note(5 * time.Second)
+		p.Observe(5 * time.Second)
 	}
 	if got := p.usualMost(); got != longestAttempt {
 		t.Errorf("storage that takes seconds is waited for %v, want no more than %v", got, longestAttempt)
 	}
 	const few = 30
 	for range few {
-		p.Note(3 * time.Millisecond)
+		p.Observe(3 * time.Millisecond)
 	}
 	if got := p.usualMost(); got > firstAttempts[0] {
 		t.Errorf("after %d quick answers storage is still waited for %v", few, got)
@@ -129,9 +129,9 @@ func TestThePaceIsForgotten(t *testing.T) {
 func TestThePaceLeavesTimeForTheLastAttempt(t *testing.T) {
 	var fresh, tired ResponseTimes
 	for range 100 {
-		tired.Note(time.Minute)
+		tired.Observe(time.Minute)
 	}
-	for left := HoldFor; left > 0; left -= 10 * time.Millisecond {
+	for left := FailoverTimeout; left > 0; left -= 10 * time.Millisecond {
 		for number := range 12 {
 			if got, want := fresh.Limit(number, left), attemptLimit(number, left); got != want {
 				t.Fatalf("attempt %d with %v left takes %v, want %v as nothing is known", number, left, got, want)

@@ -22,7 +22,7 @@ const (
 // Restore makes a stream of an archive in JetStream's format, with the sequences and times that the messages had. It returns
 // when the stream's leader has all of them. If it fails, a part of the stream may be there.
 func (a *Account) Restore(ctx context.Context, c jetstream.StreamConfig, s jetstream.StreamState, archive io.Reader) error {
-	m, err := a.Calls.ask(ctx, restorePrefix+c.Name, JSON(map[string]any{"config": c, "state": s}))
+	m, err := a.Calls.request(ctx, restorePrefix+c.Name, JSON(map[string]any{"config": c, "state": s}))
 	var to struct {
 		Subject string `json:"deliver_subject"`
 	}
@@ -42,7 +42,7 @@ func (a *Account) sendArchive(ctx context.Context, subject string, archive io.Re
 	var sent []*Call
 	defer func() {
 		for _, c := range sent {
-			c.Forget()
+			c.Cancel()
 		}
 	}()
 	for first := true; ; first = false {
@@ -64,10 +64,10 @@ func (a *Account) sendArchive(ctx context.Context, subject string, archive io.Re
 		}
 		sent = append(sent, c)
 		for len(sent) > restoreAhead || n == 0 && len(sent) > 0 { // an empty chunk says that this was all
-			if err := restored(sent[0].Hear(ctx)); err != nil {
+			if err := restored(sent[0].OnReport(ctx)); err != nil {
 				return err
 			}
-			sent[0].Forget()
+			sent[0].Cancel()
 			sent = sent[1:]
 		}
 		if n == 0 {
@@ -79,7 +79,7 @@ func (a *Account) sendArchive(ctx context.Context, subject string, archive io.Re
 // sendFirst sends the first chunk of an archive, again until somebody hears it: other members learn with a delay which one
 // restores the stream.
 func (a *Account) sendFirst(ctx context.Context, m *nats.Msg) error {
-	for end := time.Now().Add(HoldFor); ; {
+	for end := time.Now().Add(FailoverTimeout); ; {
 		c, err := a.Calls.Start(m)
 		if err != nil {
 			return err

@@ -27,7 +27,7 @@ func RetryNew(ctx context.Context, opened time.Time, f func(context.Context) err
 	return Retry(ctx, func(ctx context.Context) error {
 		err := f(ctx)
 		if NoStream(err) && time.Since(opened) < newFor {
-			return MayPass(err)
+			return MarkTransient(err)
 		}
 		return err
 	})
@@ -39,7 +39,7 @@ func RetryEach(ctx context.Context, within time.Duration, f func(context.Context
 		attempt, cancel := context.WithTimeout(ctx, within)
 		err := f(attempt)
 		cancel()
-		if err == nil || !PassesInTime(err) {
+		if err == nil || !IsRetryable(err) {
 			return err
 		}
 		if !backoff.Wait(ctx) {
@@ -48,20 +48,20 @@ func RetryEach(ctx context.Context, within time.Duration, f func(context.Context
 	}
 }
 
-// PassesInTime is Passing for callers who can wait longer. They can also wait until new members
+// IsRetryable is Passing for callers who can wait longer. They can also wait until new members
 // with free space have joined the cluster.
-func PassesInTime(err error) bool { return Passing(err) || Code(err) == CodeServerFull }
+func IsRetryable(err error) bool { return IsTransient(err) || Code(err) == CodeServerFull }
 
-var errWriteInProgress = MayPass(errors.New("another write to the record is in progress"))
+var errWriteInProgress = MarkTransient(errors.New("another write to the record is in progress"))
 
 // CompareAndSet calls publish, which expects a last sequence for its subject, and returns its error. If WrongSequence is true
 // for that error, the subject has changed.
 //
 // While the leader processes a write to the subject, it rejects other writes without comparing their sequences. That write may
 // never be committed, or may be the caller's previous one, which the leader acknowledges before it has finished processing it.
-// CompareAndSet retries in that case, for up to HoldFor.
+// CompareAndSet retries in that case, for up to FailoverTimeout.
 func CompareAndSet(ctx context.Context, publish func() error) error {
-	end := time.Now().Add(HoldFor)
+	end := time.Now().Add(FailoverTimeout)
 	for backoff := NewBackoff(time.Millisecond, FirstPause); ; {
 		if err := publish(); Code(err) != CodeWrongSequence2 {
 			return err

@@ -7,7 +7,7 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-// Turn is a mutex for those who ask JetStream while they hold it. Each of them may take HoldFor, so the wait for it has to end
+// Turn is a mutex for those who ask JetStream while they hold it. Each of them may take FailoverTimeout, so the wait for it has to end
 // with the caller's time. The zero value is free.
 type Turn struct {
 	made sync.Once

@@ -69,13 +69,13 @@ func Open(ctx context.Context, conn *nats.Conn, c Config) (*Bucket, error) {
 		if b, err = tryOpen(ctx, js, c); err == nil || errors.Is(err, ErrUnsafe) {
 			return err
 		}
-		return jsclient.MayPass(err)
+		return jsclient.MarkTransient(err)
 	})
 	return b, err
 }
 
-// Made reports whether the bucket exists.
-func Made(ctx context.Context, conn *nats.Conn, name string) (bool, error) {
+// Exists reports whether the bucket exists.
+func Exists(ctx context.Context, conn *nats.Conn, name string) (bool, error) {
 	js, err := jetstream.New(conn)
 	if err != nil {
 		return false, err
@@ -128,10 +128,10 @@ func tryOpen(ctx context.Context, js jetstream.JetStream, c Config) (*Bucket, er
 	return b, nil
 }
 
-// ShutOut keeps nodes that can only read data of format 1 from opening the bucket. They refuse a
+// FenceOldNodes keeps nodes that can only read data of format 1 from opening the bucket. They refuse a
 // bucket whose records can expire, unless they need that themselves. JetStream cannot undo this
 // setting.
-func (b *Bucket) ShutOut(ctx context.Context) error {
+func (b *Bucket) FenceOldNodes(ctx context.Context) error {
 	return jsclient.Retry(ctx, func(ctx context.Context) error {
 		info, err := b.stream.Info(ctx)
 		if err != nil || info.Config.AllowMsgTTL {
@@ -184,8 +184,8 @@ func (b *Bucket) ask(ctx context.Context, f func(context.Context) (*jetstream.Ra
 
 func (b *Bucket) itemOf(m *jetstream.RawStreamMsg) Item {
 	i := Item{Key: strings.TrimPrefix(m.Subject, b.subjects), Revision: m.Sequence, Written: m.Time}
-	if life, err := time.ParseDuration(m.Header.Get(jetstream.MsgTTLHeader)); err == nil {
-		i.Ends = m.Time.Add(life)
+	if ttl, err := time.ParseDuration(m.Header.Get(jetstream.MsgTTLHeader)); err == nil {
+		i.Ends = m.Time.Add(ttl)
 	}
 	if m.Header.Get(operation) == "" {
 		i.Data = m.Data
@@ -200,27 +200,27 @@ func (b *Bucket) itemOf(m *jetstream.RawStreamMsg) Item {
 // expires after its life; 0 means never. If no answer comes, Write sends the request again until
 // ctx ends. If that fails with a conflict, Write reads the record to see whether the first request
 // has stored it.
-func (b *Bucket) Write(ctx context.Context, key string, data []byte, at uint64, life time.Duration) (Item, error) {
-	return b.publish(ctx, key, data, "", life, &at)
+func (b *Bucket) Write(ctx context.Context, key string, data []byte, at uint64, ttl time.Duration) (Item, error) {
+	return b.publish(ctx, key, data, "", ttl, &at)
 }
 
 // Delete is Write with nil data, and stores a note in the tombstone. Earlier versions ignore the note.
-func (b *Bucket) Delete(ctx context.Context, key, note string, at uint64, life time.Duration) (Item, error) {
-	return b.publish(ctx, key, nil, note, life, &at)
+func (b *Bucket) Delete(ctx context.Context, key, note string, at uint64, ttl time.Duration) (Item, error) {
+	return b.publish(ctx, key, nil, note, ttl, &at)
 }
 
 // Put is Write without a comparison.
-func (b *Bucket) Put(ctx context.Context, key string, data []byte, life time.Duration) (Item, error) {
-	return b.publish(ctx, key, data, "", life, nil)
+func (b *Bucket) Put(ctx context.Context, key string, data []byte, ttl time.Duration) (Item, error) {
+	return b.publish(ctx, key, data, "", ttl, nil)
 }
 
-func (b *Bucket) publish(ctx context.Context, key string, data []byte, note string, life time.Duration, at *uint64) (Item, error) {
+func (b *Bucket) publish(ctx context.Context, key string, data []byte, note string, ttl time.Duration, at *uint64) (Item, error) {
 	var opts []jetstream.PublishOpt
 	if at != nil {
 		opts = append(opts, jetstream.WithExpectLastSequencePerSubject(*at))
 	}
-	if life > 0 {
-		opts = append(opts, jetstream.WithMsgTTL(life))
+	if ttl > 0 {
+		opts = append(opts, jetstream.WithMsgTTL(ttl))
 	}
 	var i Item
 	unanswered := false
@@ -250,8 +250,8 @@ func (b *Bucket) publish(ctx context.Context, key string, data []byte, note stri
 			return err
 		}
 		i = Item{Key: key, Data: data, Note: note, Revision: ack.Sequence, Written: time.Now()}
-		if life > 0 {
-			i.Ends = i.Written.Add(life)
+		if ttl > 0 {
+			i.Ends = i.Written.Add(ttl)
 		}
 		return nil
 	})
@@ -261,5 +261,5 @@ func (b *Bucket) publish(ctx context.Context, key string, data []byte, note stri
 	return i, err
 }
 
-// Passing reports whether an error may pass with time.
-func Passing(err error) bool { return jsclient.PassesInTime(err) }
+// IsTransient reports whether an error may pass with time.
+func IsTransient(err error) bool { return jsclient.IsRetryable(err) }

@@ -160,7 +160,7 @@ func TestAQuestionThatNobodyHeardIsAskedAgain(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	done := make(chan error, 1)
-	go func() { done <- b.ShutOut(ctx) }()
+	go func() { done <- b.FenceOldNodes(ctx) }()
 	if _, err := asked.NextMsgWithContext(ctx); err != nil {
 		t.Fatal(err)
 	}

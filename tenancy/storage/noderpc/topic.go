@@ -102,29 +102,29 @@ type Responses[A any] struct {
 // Responded returns how many members responded.
 func (r Responses[A]) Responded() int { return r.Members - len(r.Missing) }
 
-// Ask waits until every member has responded, or until the topic's timeout. A missing response is not an error.
-func (t Topic[Q, A]) Ask(ctx context.Context, e *Endpoint, q Q) (Responses[A], error) {
-	return t.AskAllBut(ctx, e, 0, q)
+// Call waits until every member has responded, or until the topic's timeout. A missing response is not an error.
+func (t Topic[Q, A]) Call(ctx context.Context, e *Endpoint, q Q) (Responses[A], error) {
+	return t.CallAllBut(ctx, e, 0, q)
 }
 
-// AskCurrent is Ask for decisions that cannot be undone. It fails if the current members cannot be determined.
-func (t Topic[Q, A]) AskCurrent(ctx context.Context, e *Endpoint, q Q) (Responses[A], error) {
+// CallCurrent is Ask for decisions that cannot be undone. It fails if the current members cannot be determined.
+func (t Topic[Q, A]) CallCurrent(ctx context.Context, e *Endpoint, q Q) (Responses[A], error) {
 	if err := e.Members.Refresh(ctx); err != nil {
 		return Responses[A]{}, err
 	}
-	return t.Ask(ctx, e, q)
+	return t.Call(ctx, e, q)
 }
 
-// AskAllBut is Ask, but does not wait for the slowest n members. It always waits for at least one.
-func (t Topic[Q, A]) AskAllBut(ctx context.Context, e *Endpoint, n int, q Q) (Responses[A], error) {
+// CallAllBut is Ask, but does not wait for the slowest n members. It always waits for at least one.
+func (t Topic[Q, A]) CallAllBut(ctx context.Context, e *Endpoint, n int, q Q) (Responses[A], error) {
 	body, err := encode(q)
 	if err != nil {
 		return Responses[A]{}, err
 	}
 	names := e.Members.Names()
-	answers, err := e.Store.AskNodes(ctx, t.Name, string(body), names, max(len(names)-n, 1), cmp.Or(t.Timeout, defaultTimeout))
+	responses, err := e.Store.CallNodes(ctx, t.Name, string(body), names, max(len(names)-n, 1), cmp.Or(t.Timeout, defaultTimeout))
 	r := Responses[A]{ByNode: make(map[string][]A), Members: len(names)}
-	for _, a := range answers {
+	for _, a := range responses {
 		for _, raw := range a.Parts {
 			part, err := decode[A](raw)
 			if err != nil {

@@ -92,13 +92,13 @@ func (p *OP) Token(t testing.TB) string {
 		t.Fatal(err)
 	}
 	defer res.Body.Close()
-	var answer struct {
+	var response struct {
 		Token string `json:"access_token"`
 	}
-	if err := json.NewDecoder(res.Body).Decode(&answer); err != nil || res.StatusCode != http.StatusOK || strings.Count(answer.Token, ".") != 2 {
-		t.Fatalf("token of the provider: status %d, %q, %v", res.StatusCode, answer.Token, err)
+	if err := json.NewDecoder(res.Body).Decode(&response); err != nil || res.StatusCode != http.StatusOK || strings.Count(response.Token, ".") != 2 {
+		t.Fatalf("token of the provider: status %d, %q, %v", res.StatusCode, response.Token, err)
 	}
-	return answer.Token
+	return response.Token
 }
 
 // Rotate makes a new key that signs from now on. Those before stay published.

@@ -36,7 +36,7 @@ func Keeps(t *testing.T, record any) {
 func fill(t *testing.T, v reflect.Value) {
 	t.Helper()
 	switch {
-	case v.Type() == reflect.TypeFor[stored.Members]():
+	case v.Type() == reflect.TypeFor[stored.UnknownFields]():
 		v.SetString(`"added later":{"x":[1]}`)
 		return
 	case v.Type() == reflect.TypeFor[time.Time]():
@@ -81,10 +81,10 @@ func fillStruct(t *testing.T, v reflect.Value) {
 	keeps := false
 	for i := range v.NumField() {
 		f := v.Type().Field(i)
-		if strings.HasPrefix(f.Tag.Get("json"), "-") && f.Type != reflect.TypeFor[stored.Members]() {
+		if strings.HasPrefix(f.Tag.Get("json"), "-") && f.Type != reflect.TypeFor[stored.UnknownFields]() {
 			continue
 		}
-		keeps = keeps || f.Type == reflect.TypeFor[stored.Members]()
+		keeps = keeps || f.Type == reflect.TypeFor[stored.UnknownFields]()
 		if f.Anonymous && f.Type.Kind() == reflect.Struct { // its members are those of this one
 			for k := range f.Type.NumField() {
 				fill(t, v.Field(i).Field(k))

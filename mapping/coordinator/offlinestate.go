@@ -14,22 +14,22 @@ import (
 // only the summaries.
 
 const (
-	// maxUnservedBytes is how many bytes of group state are kept for such a queue.
-	maxUnservedBytes = 32 << 10
+	// maxOfflineStateBytes is how many bytes of group state are kept for such a queue.
+	maxOfflineStateBytes = 32 << 10
 	// summaryTTL is how long summaries are reused although some of their messages are delayed or in flight.
 	summaryTTL = time.Minute
 )
 
-// Unserved is the journaled state of a queue that has no coordinator.
-type Unserved struct {
-	*Home
+// OfflineState is the journaled state of a queue that has no coordinator.
+type OfflineState struct {
+	*Coordinator
 	seq  uint64         // of the last page
 	kept *keptSummaries // nil while the state is kept
 }
 
-// ReadUnserved reads the journal of a queue that has no coordinator. It returns known, which may be nil, if nothing was written since
+// ReadOfflineState reads the journal of a queue that has no coordinator. It returns known, which may be nil, if nothing was written since
 // that was read.
-func (s *Homes) ReadUnserved(ctx context.Context, q *store.Queue, known *Unserved) (*Unserved, error) {
+func (s *Manager) ReadOfflineState(ctx context.Context, q *store.Queue, known *OfflineState) (*OfflineState, error) {
 	var knownSeq uint64
 	if known != nil {
 		knownSeq = known.seq
@@ -41,7 +41,7 @@ func (s *Homes) ReadUnserved(ctx context.Context, q *store.Queue, known *Unserve
 	if known != nil && seq == knownSeq {
 		return known, nil
 	}
-	u := &Unserved{Home: newHome(s, q), seq: seq}
+	u := &OfflineState{Coordinator: newCoordinator(s, q), seq: seq}
 	if err := u.apply(pages); err != nil {
 		return nil, err
 	}
@@ -56,7 +56,7 @@ type keptSummaries struct {
 }
 
 // Statistics returns the summaries of the record's groups. The journal must not be Outdated.
-func (u *Unserved) Statistics(r *schema.Record, at Retained) []GroupSummary {
+func (u *OfflineState) Statistics(r *schema.Record, at Retained) []GroupSummary {
 	if u.kept != nil {
 		return u.kept.all
 	}
@@ -66,11 +66,11 @@ func (u *Unserved) Statistics(r *schema.Record, at Retained) []GroupSummary {
 	defer u.unlock()
 	var bytes int64
 	for _, g := range u.groups {
-		for _, v := range g.lines {
+		for _, v := range g.buffers {
 			bytes += v.Footprint()
 		}
 	}
-	if bytes > maxUnservedBytes {
+	if bytes > maxOfflineStateBytes {
 		u.kept = &keptSummaries{all, at, time.Now()}
 		clear(u.groups)
 		clear(u.changed)
@@ -79,13 +79,13 @@ func (u *Unserved) Statistics(r *schema.Record, at Retained) []GroupSummary {
 }
 
 // Outdated reports whether Statistics needs the journal to be read again, even if the journal has not changed.
-func (u *Unserved) Outdated(r *schema.Record, at Retained) bool {
+func (u *OfflineState) Outdated(r *schema.Record, at Retained) bool {
 	k := u.kept
 	if k == nil {
 		return false
 	}
 	changed := func(s GroupSummary) bool {
-		return s.Redriven.Begun && at.DeadFirst != k.at.DeadFirst || s.Activity.Delayed+s.Live.Out > 0 && time.Since(k.taken) > summaryTTL
+		return s.Redriven.Started && at.DeadFirst != k.at.DeadFirst || s.Activity.Delayed+s.Live.Out > 0 && time.Since(k.taken) > summaryTTL
 	}
 	missing := func(g schema.Group) bool {
 		return !slices.ContainsFunc(k.all, func(s GroupSummary) bool { return s.ID == g.ID })

@@ -27,7 +27,7 @@ func TestReplacedCoordinatorCannotWrite(t *testing.T) {
 	first := a.consume(t, 1, 5*time.Second)
 	b.takeOver(t)
 	a.settle(t, first, 0)
-	if a.HomeOf(a.q.Ref.Queue) != nil {
+	if a.CoordinatorOf(a.q.Ref.Queue) != nil {
 		t.Error("the first node is still the coordinator")
 	}
 	if got := a.consume(t, 10, 10*time.Second).bodies(); !slices.Equal(got, []string{"b"}) {
@@ -51,7 +51,7 @@ func (s testNode) takeOver(t *testing.T) {
 }
 
 // open opens a coordinator without registering it.
-func (s testNode) open(t *testing.T) *Home {
+func (s testNode) open(t *testing.T) *Coordinator {
 	t.Helper()
 	last, seq, err := s.lastPage(t.Context(), s.q.Ref.Queue)
 	if err != nil {
@@ -70,7 +70,7 @@ func TestCoordinatorThatEndsWhileOpeningIsNotRegistered(t *testing.T) {
 	a.send(t, "a")
 	h := a.open(t)
 	h.end(journal.ErrFenced)
-	if a.register(h) == nil || a.HomeOf(a.q.Ref.Queue) == h {
+	if a.register(h) == nil || a.CoordinatorOf(a.q.Ref.Queue) == h {
 		t.Fatal("an ended coordinator is registered")
 	}
 	if got := a.consume(t, 1, 5*time.Second).bodies(); !slices.Equal(got, []string{"a"}) {
@@ -98,10 +98,10 @@ func TestASnapshotReplacesPages(t *testing.T) {
 	a.send(t, "a", "b", "c")
 	left := a.consume(t, 3, 5*time.Second)
 	a.settle(t, left, 0)
-	h := a.HomeOf(a.q.Ref.Queue)
+	h := a.CoordinatorOf(a.q.Ref.Queue)
 	grown := make(chan error, 1)
 	h.flush(func(error) { // runs on the writer's goroutine
-		large := map[string][]groupstate.Op{journal.LineName(a.group, domain.Dead): {groupstate.Failures(1, 1, 1, strings.Repeat("x", 64<<10))}}
+		large := map[string][]groupstate.Op{journal.StateName(a.group, domain.Dead): {groupstate.Failures(1, 1, 1, strings.Repeat("x", 64<<10))}}
 		grown <- h.journal.Write(t.Context(), large, journal.Page{Pending: true})
 	})
 	if err := <-grown; err != nil {
@@ -117,7 +117,7 @@ func TestASnapshotReplacesPages(t *testing.T) {
 	})
 	a.end()
 	b.settle(t, left, 2)
-	l, err := Ask(t.Context(), b.Homes, b.q, ToTellProgress, ProgressRequest{Group: b.group, Kind: domain.Live})
+	l, err := Call(t.Context(), b.Manager, b.q, MethodProgress, ProgressRequest{Group: b.group, Kind: domain.Live})
 	if err != nil || l.Floor != 3 {
 		t.Errorf("the successor has settled %d of 3: %v", l.Floor, err)
 	}
@@ -131,7 +131,7 @@ func TestWaitingPollSurvivesHandover(t *testing.T) {
 	inFlight := a.consume(t, 1, 5*time.Second)
 	polled := make(chan []string, 1)
 	go func() { polled <- b.consume(t, 1, 30*time.Second).bodies() }()
-	h := a.HomeOf(a.q.Ref.Queue)
+	h := a.CoordinatorOf(a.q.Ref.Queue)
 	enginetest.Wait(t, func() string {
 		h.mu.Lock()
 		defer h.mu.Unlock()
@@ -140,9 +140,9 @@ func TestWaitingPollSurvivesHandover(t *testing.T) {
 		}
 		return ""
 	})
-	h.handOverIf((*Home).hasPolls)
+	h.handOverIf((*Coordinator).hasPolls)
 	enginetest.Wait(t, func() string {
-		if a.HomeOf(a.q.Ref.Queue) == h {
+		if a.CoordinatorOf(a.q.Ref.Queue) == h {
 			return "the coordinator has not ended"
 		}
 		return ""
@@ -163,9 +163,9 @@ func TestPollFailsAtInFlightLimit(t *testing.T) {
 		t.Fatalf("an empty queue gives %v", got)
 	}
 	a.send(t, "a")
-	h := a.HomeOf(a.q.Ref.Queue)
+	h := a.CoordinatorOf(a.q.Ref.Queue)
 	h.mu.Lock()
-	v, now := h.group(a.group).line(domain.Live), time.Now()
+	v, now := h.group(a.group).buffer(domain.Live), time.Now()
 	var seqs []uint64
 	for seq := uint64(1); seq <= groupstate.MaxKnown; seq++ {
 		v.Read(seq, 0, true)
@@ -178,8 +178,8 @@ func TestPollFailsAtInFlightLimit(t *testing.T) {
 	wantAtLimit := func(when string, want bool) {
 		t.Helper()
 		batch := RandomBatch()
-		_, err := Ask(t.Context(), b.Homes, b.q, ToConsume, ConsumeRequest{
-			Group: a.group, Kind: domain.Live, Batch: batch[:], Most: 1, AckWait: time.Minute, Labels: groupstate.Labels{Chosen: 1},
+		_, err := Call(t.Context(), b.Manager, b.q, MethodReceive, ConsumeRequest{
+			Group: a.group, Kind: domain.Live, Batch: batch[:], Limit: 1, AckWait: time.Minute, MessageTags: groupstate.MessageTags{Chosen: 1},
 		})
 		if want && !errors.Is(err, &errcode.Error{Code: errcode.ConsumeFailed}) || !want && err != nil {
 			t.Errorf("%s: the poll ends with %v", when, err)
@@ -188,7 +188,7 @@ func TestPollFailsAtInFlightLimit(t *testing.T) {
 	use := func(u Use) {
 		t.Helper()
 		u.Batch = binary.BigEndian.AppendUint64(nil, 1)
-		if out, err := Ask(t.Context(), a.Homes, a.q, ToUse, UseRequest{Group: a.group, Kind: domain.Live, All: []Use{u}}); err != nil || out.Refused[0] != accepted {
+		if out, err := Call(t.Context(), a.Manager, a.q, MethodApplyHandles, UseRequest{Group: a.group, Kind: domain.Live, All: []Use{u}}); err != nil || out.Rejected[0] != accepted {
 			t.Fatal(out, err)
 		}
 	}
@@ -198,7 +198,7 @@ func TestPollFailsAtInFlightLimit(t *testing.T) {
 	wantAtLimit("after the redelivery", true)
 	use(Use{Seq: 2, Delete: true})
 	wantAtLimit("after a deletion", false)
-	a.withLine(func(v *bufferedLine) {
+	a.withLine(func(v *readBuffer) {
 		v.Read(groupstate.MaxKnown+1, 0, true)
 		v.Lease(groupstate.MaxKnown+1, now.UnixMilli(), now.Add(time.Minute).UnixMilli(), []uint64{groupstate.MaxKnown + 1})
 	})
@@ -214,16 +214,16 @@ func TestAnnouncementDuringReadIsNotMissed(t *testing.T) {
 	if got := a.consume(t, 1, 100*time.Millisecond).bodies(); len(got) > 0 {
 		t.Fatalf("an empty queue gives %v", got)
 	}
-	h := a.HomeOf(a.q.Ref.Queue)
+	h := a.CoordinatorOf(a.q.Ref.Queue)
 	h.mu.Lock()
-	v, begun := h.group(a.group).line(domain.Live), time.Now()
+	v, started := h.group(a.group).buffer(domain.Live), time.Now()
 	if v.endSeen.IsZero() {
 		t.Error("the coordinator has not found out that the queue is empty")
 	}
 	h.mu.Unlock()
 	a.send(t, "new")
 	h.mu.Lock()
-	v.noteEnd(begun)
+	v.recordEnd(started)
 	h.mu.Unlock()
 	if got := a.consume(t, 1, recheck-time.Second).bodies(); !slices.Equal(got, []string{"new"}) {
 		t.Errorf("before the periodic check, received %v", got)
@@ -236,16 +236,16 @@ func TestExtensionIsLimitedToTwelveHours(t *testing.T) {
 	a, _ := twoNodes(t, domain.NewQueue{Mode: domain.Normal})
 	a.send(t, "held")
 	a.consume(t, 1, 5*time.Second)
-	h, now := a.HomeOf(a.q.Ref.Queue), time.Now()
+	h, now := a.CoordinatorOf(a.q.Ref.Queue), time.Now()
 	h.mu.Lock()
-	h.group(a.group).line(domain.Live).Apply(groupstate.Op{Do: "lease", Batch: 7, Seqs: []uint64{1}, At: now.Add(-11 * time.Hour).UnixMilli(), Until: now.Add(time.Hour).UnixMilli()})
+	h.group(a.group).buffer(domain.Live).Apply(groupstate.Op{Do: "lease", Batch: 7, Seqs: []uint64{1}, At: now.Add(-11 * time.Hour).UnixMilli(), Until: now.Add(time.Hour).UnixMilli()})
 	h.mu.Unlock()
 	for wait, want := range map[time.Duration]bool{30 * time.Minute: true, 2 * time.Hour: false} {
-		out, err := Ask(t.Context(), a.Homes, a.q, ToExtend, ExtendRequest{Group: a.group, Kind: domain.Live, Until: []int64{now.Add(wait).UnixMilli()}, All: []Delivery{
+		out, err := Call(t.Context(), a.Manager, a.q, MethodExtend, ExtendRequest{Group: a.group, Kind: domain.Live, Until: []int64{now.Add(wait).UnixMilli()}, All: []Delivery{
 			{Batch: []byte{7: 7}, Seq: 1, Until: now.Add(time.Hour).UnixMilli(), Success: true},
 		}})
-		if err != nil || (out.Refused[0].Error() == nil) != want {
-			t.Errorf("%v more after eleven hours: %v, %v", wait, out.Refused, err)
+		if err != nil || (out.Rejected[0].Error() == nil) != want {
+			t.Errorf("%v more after eleven hours: %v, %v", wait, out.Rejected, err)
 		}
 	}
 }

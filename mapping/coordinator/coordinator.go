@@ -16,11 +16,11 @@ import (
 	"dms/tenancy/base/panics"
 )
 
-// Home is the coordinator of one queue, and serves all its consumer groups. The coordinator is the node that wrote to the
+// Coordinator is the coordinator of one queue, and serves all its consumer groups. The coordinator is the node that wrote to the
 // queue's journal last. It changes the state of a group in memory first, and responds once the journal has the change.
-type Home struct {
+type Coordinator struct {
 	// These fields do not change once the coordinator is open.
-	s             *Homes
+	s             *Manager
 	Q             *store.Queue
 	mover         *delay.Mover    // has its own lock
 	base          context.Context // ends with the coordinator; nil in an Unserved
@@ -44,38 +44,40 @@ type Home struct {
 	// changed when it returns. Release it only with the functions of failure.go.
 	mu          sync.Mutex
 	groups      map[domain.GroupID]*servedGroup
-	changed     map[string]*groupstate.Line // lines with operations that are not journaled yet, by journal.LineName
-	onJournaled []func(error)               // called after the next write
-	mustWrite   bool                        // the next write happens even without changes, to prove that this coordinator is not fenced
-	lazyTimer   *time.Timer                 // starts the write of changes that no request waits for
-	endedBy     error                       // why the coordinator has ended; nil while it serves
-	failed      bool                        // it has panicked, so its state may be inconsistent
-	opening     bool                        // the groups may lack their routes, and so their limits of attempts
-	lastUsed    time.Time                   // when the last request arrived
-	lastWrite   time.Time                   // when the latest successful write began; no other node was the coordinator then
-	writeTook   time.Duration               // by that write
-	writing     bool                        // a write is in progress
+	changed     map[string]*groupstate.State // lines with operations that are not journaled yet, by journal.StateName
+	onJournaled []func(error)                // called after the next write
+	mustWrite   bool                         // the next write happens even without changes, to prove that this coordinator is not fenced
+	lazyTimer   *time.Timer                  // starts the write of changes that no request waits for
+	endedBy     error                        // why the coordinator has ended; nil while it serves
+	failed      bool                         // it has panicked, so its state may be inconsistent
+	opening     bool                         // the groups may lack their routes, and so their limits of attempts
+	lastUsed    time.Time                    // when the last request arrived
+	lastWrite   time.Time                    // when the latest successful write began; no other node was the coordinator then
+	writeTook   time.Duration                // by that write
+	writing     bool                         // a write is in progress
 	early       earlyWrite
 	lastCheck   time.Time // see stopIfFenced
 	lastKey     lastKey
 	handover
 	space     space
 	recent    recentOutcomes
-	deletedAt map[domain.GroupID]time.Time // see noteDeleted
+	deletedAt map[domain.GroupID]time.Time // see recordDeleted
 }
 
 // lazyWriteDelay is when changes are journaled that no request waits for.
 const lazyWriteDelay = 100 * time.Millisecond
 
 // isExclusive reports whether it is certain that no other node serves the queue now. The caller holds h.mu.
-func (h *Home) isExclusive(now time.Time) bool { return now.Sub(h.lastWrite) < journal.ExclusiveFor }
+func (h *Coordinator) isExclusive(now time.Time) bool {
+	return now.Sub(h.lastWrite) < journal.ExclusiveFor
+}
 
 // ClocksApart is added to visibility timeouts after a takeover, because the new coordinator's clock may be ahead.
 const ClocksApart = 5 * time.Second
 
 // openCoordinator makes this node the queue's coordinator. It fails if another node has written to the journal since last,
 // which is stored at seq.
-func (s *Homes) openCoordinator(ctx context.Context, q *store.Queue, last journal.Page, seq uint64) (*Home, error) {
+func (s *Manager) openCoordinator(ctx context.Context, q *store.Queue, last journal.Page, seq uint64) (*Coordinator, error) {
 	if seq == 0 {
 		if err := s.GroupsStore.Ensure(ctx); err != nil {
 			return nil, err
@@ -88,7 +90,7 @@ func (s *Homes) openCoordinator(ctx context.Context, q *store.Queue, last journa
 	if err != nil {
 		return nil, err
 	}
-	h := newHome(s, q)
+	h := newCoordinator(s, q)
 	h.releaseStream = sync.OnceFunc(done)
 	if !h.try(func() { err = h.open(ctx, last, seq) }) {
 		return nil, errPanicked
@@ -101,7 +103,7 @@ func (s *Homes) openCoordinator(ctx context.Context, q *store.Queue, last journa
 }
 
 // open claims and replays the journal, and starts serving.
-func (h *Home) open(ctx context.Context, last journal.Page, seq uint64) error {
+func (h *Coordinator) open(ctx context.Context, last journal.Page, seq uint64) error {
 	// After a node failure each of the three streams may lack a leader, so the requests run concurrently.
 	var pages []journal.Page
 	var record *schema.Record
@@ -129,7 +131,7 @@ func (h *Home) open(ctx context.Context, last journal.Page, seq uint64) error {
 	if err := h.apply(pages); err != nil {
 		return err
 	}
-	if err := h.openExtent(ctx, record, last); err != nil {
+	if err := h.openRetained(ctx, record, last); err != nil {
 		return err
 	}
 	h.locked(func() {
@@ -155,7 +157,7 @@ func (h *Home) open(ctx context.Context, last journal.Page, seq uint64) error {
 	defer h.unlock()
 	h.opening = false
 	for _, g := range h.groups {
-		for _, v := range g.lines {
+		for _, v := range g.buffers {
 			v.GiveMoreTime(time.Now().UnixMilli(), ClocksApart.Milliseconds())
 		}
 		g.serve()
@@ -163,26 +165,26 @@ func (h *Home) open(ctx context.Context, last journal.Page, seq uint64) error {
 	return nil
 }
 
-func newHome(s *Homes, q *store.Queue) *Home {
+func newCoordinator(s *Manager, q *store.Queue) *Coordinator {
 	id := RandomBatch()
-	h := &Home{
+	h := &Coordinator{
 		s: s, Q: q, journal: journal.NewWriter(s.Project, q.Ref.Queue, s.n.Name(), hex.EncodeToString(id[:4])),
 		writeSignal: make(chan struct{}, 1), writerDone: make(chan struct{}), failure: make(chan struct{}),
-		groups: make(map[domain.GroupID]*servedGroup), changed: make(map[string]*groupstate.Line),
+		groups: make(map[domain.GroupID]*servedGroup), changed: make(map[string]*groupstate.State),
 	}
 	h.mover = h.newMover()
 	return h
 }
 
 // apply replays the pages of the journal.
-func (h *Home) apply(pages []journal.Page) error {
+func (h *Coordinator) apply(pages []journal.Page) error {
 	for _, p := range pages {
-		h.space.extent = h.space.extent.followedBy(p)
+		h.space.retained = h.space.retained.followedBy(p)
 		if p.LastKey != nil {
 			h.lastKey.keyRuns = keyRuns(*p.LastKey)
 		}
-		for name, ops := range p.Lines {
-			v, err := h.lineNamed(name)
+		for name, ops := range p.States {
+			v, err := h.bufferNamed(name)
 			if err != nil {
 				return err
 			}
@@ -199,7 +201,7 @@ func (h *Home) apply(pages []journal.Page) error {
 
 // readGroups applies the queue's record: it marks the groups that have redriven messages or serve SQS clients, migrates
 // groups of version 0.1.0, and removes those that were deleted while the queue had no coordinator.
-func (h *Home) readGroups(ctx context.Context, r *schema.Record) error {
+func (h *Coordinator) readGroups(ctx context.Context, r *schema.Record) error {
 	h.locked(func() {
 		for _, g := range r.Groups {
 			if g.Redriven {
@@ -218,27 +220,27 @@ func (h *Home) readGroups(ctx context.Context, r *schema.Record) error {
 	return h.ForgetDeleted(ctx, r)
 }
 
-// lineNamed returns the line with the given journal.LineName.
-func (h *Home) lineNamed(name string) (*bufferedLine, error) {
-	id, kind, err := journal.ParseLineName(name)
+// bufferNamed returns the line with the given journal.StateName.
+func (h *Coordinator) bufferNamed(name string) (*readBuffer, error) {
+	id, kind, err := journal.ParseStateName(name)
 	if err != nil {
 		return nil, err
 	}
-	return h.group(id).line(kind), nil
+	return h.group(id).buffer(kind), nil
 }
 
 // group returns a group, and creates its state if necessary. The caller holds h.mu, or the coordinator is not shared yet.
-func (h *Home) group(id domain.GroupID) *servedGroup {
+func (h *Coordinator) group(id domain.GroupID) *servedGroup {
 	g := h.groups[id]
 	if g == nil {
-		g = &servedGroup{h: h, ref: domain.GroupRef{QueueRef: h.Q.Ref, Group: id}, lines: make(map[domain.Kind]*bufferedLine), polls: make(map[domain.Kind][]*poll)}
+		g = &servedGroup{h: h, ref: domain.GroupRef{QueueRef: h.Q.Ref, Group: id}, buffers: make(map[domain.Kind]*readBuffer), polls: make(map[domain.Kind][]*poll)}
 		h.groups[id] = g
 	}
 	return g
 }
 
 // end stops the coordinator without a last write. Waiting requests are retried at its successor.
-func (h *Home) end(err error) {
+func (h *Coordinator) end(err error) {
 	h.mu.Lock()
 	defer h.unlock()
 	if h.endedBy != nil {
@@ -251,7 +253,7 @@ func (h *Home) end(err error) {
 }
 
 // rejectAll rejects all waiting polls and further requests. The caller holds h.mu.
-func (h *Home) rejectAll(err error) {
+func (h *Coordinator) rejectAll(err error) {
 	h.endedBy = err
 	h.stop(err)
 	h.recent.release(h.s.Memory)

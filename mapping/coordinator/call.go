@@ -23,9 +23,9 @@ type response[A any] struct {
 	err   error
 }
 
-// Ask sends a request to the queue's coordinator, on any node, and starts one if there is none. It retries after a failover
+// Call sends a request to the queue's coordinator, on any node, and starts one if there is none. It retries after a failover
 // or a lost response, so a request may be applied by two coordinators.
-func Ask[Q, A any](ctx context.Context, s *Homes, q *store.Queue, m method[Q, A], request Q) (result A, err error) {
+func Call[Q, A any](ctx context.Context, s *Manager, q *store.Queue, m method[Q, A], request Q) (result A, err error) {
 	select {
 	case <-s.n.served:
 	default: // a program that embeds the broker has not called ServeGroups yet
@@ -36,16 +36,16 @@ func Ask[Q, A any](ctx context.Context, s *Homes, q *store.Queue, m method[Q, A]
 			return result, err
 		}
 	}
-	timeout := jsclient.HoldFor
+	timeout := jsclient.FailoverTimeout
 	if m.poll != nil {
 		timeout += m.poll.wait(request)
 	}
-	original, begun, id, mayBeApplied := request, time.Now(), rand.Text(), false
+	original, started, id, mayBeApplied := request, time.Now(), rand.Text(), false
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, errNoCoordinator)
 	defer cancel()
 	// The pauses grow slowly, because a successor usually serves within half a second.
 	for backoff := jsclient.NewSlowBackoff(jsclient.FirstPause, jsclient.LongestPause); ; {
-		var h *Home
+		var h *Coordinator
 		var node string
 		h, node, err = s.locate(ctx, q)
 		located := err == nil
@@ -74,7 +74,7 @@ func Ask[Q, A any](ctx context.Context, s *Homes, q *store.Queue, m method[Q, A]
 		}
 		mayBeApplied = mayBeApplied || located && !errors.Is(err, peer.ErrNotApplied)
 		if m.retry != nil {
-			request = m.retry(original, time.Since(begun), mayBeApplied)
+			request = m.retry(original, time.Since(started), mayBeApplied)
 		}
 		if !backoff.Wait(ctx) {
 			return result, errcode.Wrap(errcode.Unavailable, err)
@@ -87,11 +87,11 @@ func isRetryable(err error, located bool) bool {
 	if own, ok := errors.AsType[*errcode.Error](err); ok && own.Code != errcode.Unavailable && own.Code != errcode.Internal {
 		return false
 	}
-	return !located || errors.Is(err, peer.ErrElsewhere) || errors.Is(err, journal.ErrFenced) || errors.Is(err, peer.ErrNoResponse) || jsclient.Passing(err)
+	return !located || errors.Is(err, peer.ErrElsewhere) || errors.Is(err, journal.ErrFenced) || errors.Is(err, peer.ErrNoResponse) || jsclient.IsTransient(err)
 }
 
 // callLocal makes one attempt at a coordinator on this node. It returns false if ctx ends first.
-func callLocal[Q, A any](ctx context.Context, h *Home, m method[Q, A], request Q) (r response[A], responded bool) {
+func callLocal[Q, A any](ctx context.Context, h *Coordinator, m method[Q, A], request Q) (r response[A], responded bool) {
 	responses := make(chan response[A], 1)
 	respond := func(a A, err error) {
 		select {
@@ -119,7 +119,7 @@ func callLocal[Q, A any](ctx context.Context, h *Home, m method[Q, A], request Q
 }
 
 // callNode makes one attempt at the coordinator on another node. All attempts of a request have the same id.
-func callNode[Q, A any](ctx context.Context, s *Homes, q *store.Queue, node string, m method[Q, A], request Q, id string) (result A, err error) {
+func callNode[Q, A any](ctx context.Context, s *Manager, q *store.Queue, node string, m method[Q, A], request Q, id string) (result A, err error) {
 	r := peer.Request{Queue: q.Ref, Method: m.name, Body: jsclient.JSON(request)}
 	if m.once {
 		r.ID = id

@@ -14,7 +14,7 @@ import (
 func at(d time.Duration) time.Time { return time.Unix(1_000_000, 0).UTC().Add(d) }
 
 func TestUsesAreCountedPerMinuteOperationAndKey(t *testing.T) {
-	tally := NewTally("n1")
+	tally := NewRejectionCounter("n1")
 	ada, key := Actor{Issuer: "i", Subject: "ada"}, Actor{Issuer: "access-key", Subject: "K1", KeyID: "K1"}
 	for range 3 {
 		tally.Add(project, Use, Count{Action: "sendMessages", Actor: ada, Source: "192.0.2.1"}, at(0))
@@ -41,9 +41,9 @@ func TestUsesAreCountedPerMinuteOperationAndKey(t *testing.T) {
 }
 
 func TestRefusalsAreFoldedBySourceAndReason(t *testing.T) {
-	tally := NewTally("n1")
+	tally := NewRejectionCounter("n1")
 	for i := range 1000 {
-		tally.Add(project, Refusal, Count{
+		tally.Add(project, Rejection, Count{
 			Action: "deleteQueue", Actor: Actor{Subject: fmt.Sprint("user", i)}, Source: "192.0.2.1", Code: "DMS.10240311",
 		}, at(0))
 	}
@@ -60,19 +60,19 @@ func TestRefusalsAreFoldedBySourceAndReason(t *testing.T) {
 // TestNobodyCanFillATrailByBeingRefused lets three nodes refuse callers from ever new
 // addresses for ninety days.
 func TestNobodyCanFillATrailByBeingRefused(t *testing.T) {
-	tally := NewTally("a-node-with-a-name-of-32-letters")
+	tally := NewRejectionCounter("a-node-with-a-name-of-32-letters")
 	const step, days = time.Minute, 90
 	bytes := 0
 	for now, n := time.Duration(0), 0; now < days*24*time.Hour; now += step {
 		for range 20 {
 			n++
-			tally.Add(project, Refusal, Count{
+			tally.Add(project, Rejection, Count{
 				Action: "consumeDeadLetters", Actor: Actor{Issuer: "https://login.example.com/realms/main", Subject: "an-attacker-with-a-token"},
 				Source: fmt.Sprintf("2001:db8:%x:%x::/64", n>>16, n&0xffff), Code: "DMS.10240311",
 			}, at(now))
 		}
 		for _, d := range tally.Take(at(now), false) {
-			if n := len(d.Record.Counts); n > maxRefusals+1 {
+			if n := len(d.Record.Counts); n > maxRejections+1 {
 				t.Fatalf("a record with %d counts", n)
 			}
 			data, err := json.Marshal(d.Record)
@@ -88,13 +88,13 @@ func TestNobodyCanFillATrailByBeingRefused(t *testing.T) {
 }
 
 func TestAfterAQuietTimeRefusalsAreTimedByTheMinuteAgain(t *testing.T) {
-	tally := NewTally("n1")
-	refuse := func(now time.Duration) { tally.Add(project, Refusal, Count{Code: "c"}, at(now)) }
-	refuse(0)
+	tally := NewRejectionCounter("n1")
+	reject := func(now time.Duration) { tally.Add(project, Rejection, Count{Code: "c"}, at(now)) }
+	reject(0)
 	if due := tally.Take(at(time.Minute), false); len(due) != 1 {
 		t.Fatalf("first: %+v", due)
 	}
-	refuse(time.Minute)
+	reject(time.Minute)
 	if due := tally.Take(at(2*time.Minute), false); len(due) != 0 {
 		t.Errorf("refusals that go on are recorded as often: %+v", due)
 	}
@@ -102,18 +102,18 @@ func TestAfterAQuietTimeRefusalsAreTimedByTheMinuteAgain(t *testing.T) {
 		t.Errorf("the second: %+v", due)
 	}
 	tally.Take(at(time.Hour), false)
-	refuse(time.Hour)
+	reject(time.Hour)
 	if due := tally.Take(at(time.Hour+time.Minute), false); len(due) != 1 {
 		t.Errorf("after a quiet hour: %+v", due)
 	}
 }
 
 func TestATallyIsBounded(t *testing.T) {
-	tally := NewTally("n1")
+	tally := NewRejectionCounter("n1")
 	for i := range 3 * maxProjects {
 		id := tenancy.ProjectID(fmt.Sprintf("%032x", i))
 		tally.Add(id, Use, Count{Action: "a"}, at(0))
-		tally.Add(id, Refusal, Count{Code: "c"}, at(0))
+		tally.Add(id, Rejection, Count{Code: "c"}, at(0))
 	}
 	for i := range 1000 {
 		tally.Add(project, Use, Count{Action: fmt.Sprint("a", i%5), Actor: Actor{Subject: fmt.Sprint(i)}}, at(0))

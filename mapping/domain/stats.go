@@ -2,9 +2,9 @@ package domain
 
 import "time"
 
-// QueueFigures is the state of a queue and its groups at one moment, for the monitoring. Unknown
+// QueueStats is the state of a queue and its groups at one moment, for the monitoring. Unknown
 // figures are left out. So if a group is not in Groups, it may still exist.
-type QueueFigures struct {
+type QueueStats struct {
 	Ref  QueueRef
 	Name string
 	Mode Mode
@@ -16,13 +16,13 @@ type QueueFigures struct {
 	First     uint64 // sequence of the oldest retained message
 	Last      uint64 // sequence of the newest message ever stored
 	Scheduled int64  // sent with a delay and not yet due; not part of Messages
-	Groups    []GroupFigures
+	Groups    []GroupStats
 	Complete  bool // Groups has every group of the queue
 	Unknown   bool // nothing but Ref is known: the queue has no leader at this moment
 }
 
-// GroupFigures is the state of a consumer group at one moment.
-type GroupFigures struct {
+// GroupStats is the state of a consumer group at one moment.
+type GroupStats struct {
 	ID          GroupID
 	Name        string
 	Available   int64     // retained messages the group has not settled
@@ -57,7 +57,7 @@ type GroupFigures struct {
 }
 
 // Ready is the number of unsettled messages that are neither in flight nor delayed.
-func (g GroupFigures) Ready() int64 { return max(g.Available-g.Outstanding-g.Delayed, 0) }
+func (g GroupStats) Ready() int64 { return max(g.Available-g.Outstanding-g.Delayed, 0) }
 
 // Outcome is how a message left a consumer group's backlog. The first outcome is final.
 type Outcome string

@@ -41,8 +41,8 @@ func TestGatheredWrites(t *testing.T) {
 			abandoned, whole := put(w, "a.1"), w.Expect()
 			batch(whole, "a.2", "a.3")
 			put(w, "a.4")
-			abandoned.Forget()
-			whole.Forget()
+			abandoned.Cancel()
+			whole.Cancel()
 		}, "end a.4"},
 		"a retry takes the place of its write": {func(w *Client) {
 			first := w.Expect()
@@ -73,11 +73,11 @@ func TestGatheredWrites(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, sent := gatheringClient(t)
-			w.Gather("a", forever)
+			w.CoalesceWrites("a", forever)
 			w.gathered.streams["a"].expiry.Stop()
 			c.write(w)
 			put(w, "end")
-			w.Gather("a", 0)
+			w.CoalesceWrites("a", 0)
 			var got []string
 			for len(sent) > 0 {
 				got = append(got, <-sent)
@@ -92,8 +92,8 @@ func TestGatheredWrites(t *testing.T) {
 func TestGatheredWritesLeaveWithoutFurtherNotice(t *testing.T) {
 	for name, period := range map[string]time.Duration{"at the end of the period": 20 * time.Millisecond, "when the leader fails": 1000 * time.Hour} {
 		w, sent := gatheringClient(t)
-		w.Gather("a", period)
-		if period < gatherExpiry {
+		w.CoalesceWrites("a", period)
+		if period < coalesceExpiry {
 			w.gathered.streams["a"].expiry.Stop()
 		}
 		if err := w.Expect().Put(&nats.Msg{Subject: "a.1"}); err != nil {

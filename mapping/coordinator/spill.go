@@ -12,7 +12,7 @@ import (
 )
 
 // JetStream can purge only a prefix of a stream cheaply, so one unsettled message pins all later ones. The coordinator copies
-// such messages to schema.AsideStream, and then removes the prefix that holds them.
+// such messages to schema.SpillStream, and then removes the prefix that holds them.
 
 const (
 	// maxCopies is the limit for one queue.
@@ -32,14 +32,14 @@ const (
 
 // copied is the result of copying unsettled messages.
 type copied struct {
-	seqs    groupstate.Runs // confirmed by a quorum
-	expired groupstate.Runs // no replica has these any more
+	seqs    groupstate.SeqRanges // confirmed by a quorum
+	expired groupstate.SeqRanges // no replica has these any more
 	epoch   string
 }
 
 // longestPrefix returns the end of the longest prefix up to last that has ratio settled messages for each unsettled one, and
 // how many are settled. Both are 0 if there is none.
-func (e Extent) longestPrefix(settled groupstate.Runs, last, ratio uint64) (end, freed uint64) {
+func (e RetainedRange) longestPrefix(settled groupstate.SeqRanges, last, ratio uint64) (end, freed uint64) {
 	var done uint64
 	for _, run := range settled.Within(e.Removed+1, last) {
 		done += run[1] - run[0] + 1
@@ -54,9 +54,9 @@ func (e Extent) longestPrefix(settled groupstate.Runs, last, ratio uint64) (end,
 	return end, freed
 }
 
-// setAside copies unsettled messages if that frees enough space. It reports whether unsettled messages pin settled ones.
-func (h *Home) setAside(ctx context.Context) (pinned bool, err error) {
-	state, settled, e := &h.space.remover, h.settledByAll(), h.currentExtent()
+// spill copies unsettled messages if that frees enough space. It reports whether unsettled messages pin settled ones.
+func (h *Coordinator) spill(ctx context.Context) (pinned bool, err error) {
+	state, settled, e := &h.space.remover, h.settledByAll(), h.currentRetained()
 	if len(settled) == 0 {
 		return false, nil
 	}
@@ -86,14 +86,14 @@ func (h *Home) setAside(ctx context.Context) (pinned bool, err error) {
 }
 
 // choosePrefix returns the end of the prefix to remove, or 0 if none is worth its copies.
-func (h *Home) choosePrefix(ctx context.Context, e Extent, settled groupstate.Runs, last uint64) (uint64, error) {
+func (h *Coordinator) choosePrefix(ctx context.Context, e RetainedRange, settled groupstate.SeqRanges, last uint64) (uint64, error) {
 	r, err := h.s.RecordOf(ctx, h.Q)
 	if err != nil {
 		return 0, err
 	}
-	var begun bool
-	h.locked(func() { begun = h.allBegun(r) })
-	if !begun {
+	var started bool
+	h.locked(func() { started = h.allStarted(r) })
+	if !started {
 		return 0, nil
 	}
 	quota, tight, err := h.s.Quota.Pressure(ctx)
@@ -120,7 +120,7 @@ func (h *Home) choosePrefix(ctx context.Context, e Extent, settled groupstate.Ru
 }
 
 // copyMessages copies as many of the messages as one round may, in order. The result is valid even after an error.
-func (h *Home) copyMessages(ctx context.Context, wanted groupstate.Runs, into *copied) error {
+func (h *Coordinator) copyMessages(ctx context.Context, wanted groupstate.SeqRanges, into *copied) error {
 	size, began := 0, time.Now()
 	for seqs := range slices.Chunk(slices.Collect(wanted.All()), copyAtOnce) {
 		got, err := h.s.readMessages(ctx, schema.StreamName(h.Q.Ref.Queue), ">", seqs)

@@ -10,19 +10,19 @@ import (
 	"dms/mapping/schema"
 )
 
-// openExtent checks the journaled extent against the streams before a new coordinator serves.
+// openRetained checks the journaled extent against the streams before a new coordinator serves.
 //
 // They disagree only after a restore, because a backup reads the journal first. Messages that were copied later are
 // added to the extent, and those that were settled later are removed from it.
-func (h *Home) openExtent(ctx context.Context, r *schema.Record, last journal.Page) error {
-	if !mayHaveExtent(h.Q.Queue, r) {
+func (h *Coordinator) openRetained(ctx context.Context, r *schema.Record, last journal.Page) error {
+	if !mayHaveRetained(h.Q.Queue, r) {
 		return nil
 	}
 	info, err := h.s.StreamInfo(ctx, h.Q.Ref.Queue, nil)
 	if err != nil {
 		return err
 	}
-	e := h.space.extent
+	e := h.space.retained
 	h.space.purged, h.space.sweepDue = max(info.State.FirstSeq, 1)-1, last.Pending
 	if e.Count == 0 && h.space.purged <= e.Removed {
 		return nil
@@ -31,7 +31,7 @@ func (h *Home) openExtent(ctx context.Context, r *schema.Record, last journal.Pa
 	if err != nil || !stored.Exists {
 		return err
 	}
-	var have groupstate.Runs
+	var have groupstate.SeqRanges
 	for _, seq := range slices.Sorted(maps.Keys(stored.Subjects)) {
 		have.Add(seq, seq)
 	}
@@ -53,8 +53,8 @@ func (h *Home) openExtent(ctx context.Context, r *schema.Record, last journal.Pa
 	}
 	h.mu.Lock()
 	defer h.unlock()
-	h.setExtent(next)
-	for _, v := range h.liveLines {
+	h.setRetained(next)
+	for _, v := range h.liveBuffers {
 		h.skipRemoved(v, groupstate.Unknown)
 	}
 	return nil

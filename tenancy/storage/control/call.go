@@ -18,12 +18,12 @@ import (
 
 // Subjects of questions to all nodes, and of their answers. Nothing stores them.
 const (
-	askSubject    = "node.ask."
-	answerSubject = "node.answer."
+	requestSubject  = "node.ask."
+	responseSubject = "node.answer."
 )
 
-// Answer is the answer of one node.
-type Answer struct {
+// Response is the answer of one node.
+type Response struct {
 	Node  string   `json:"node"`
 	Parts [][]byte `json:"-"`
 }
@@ -46,7 +46,7 @@ func (s *Store) Serve(topic, node string, f func(context.Context) ([][]byte, err
 // ServeAbout is Serve for requests with a body. Waiting requests with the same body share one call of f.
 func (s *Store) ServeAbout(topic, node string, f func(ctx context.Context, about string) ([][]byte, error), failed func(error)) (stop func(), err error) {
 	waiting := &backlog{ids: make(map[string][]string), ready: make(chan struct{}, 1)}
-	sub, err := s.conn.Subscribe(askSubject+topic, func(m *nats.Msg) {
+	sub, err := s.conn.Subscribe(requestSubject+topic, func(m *nats.Msg) {
 		id, about, _ := strings.Cut(string(m.Data), "\n")
 		if err := waiting.add(id, about); err != nil {
 			failed(err)
@@ -66,7 +66,7 @@ func (s *Store) ServeAbout(topic, node string, f func(ctx context.Context, about
 			}
 			for _, id := range ids {
 				for _, p := range parts {
-					if err := s.conn.Publish(answerSubject+topic, jsclient.JSON(piece{id, node, len(parts), p})); err != nil {
+					if err := s.conn.Publish(responseSubject+topic, jsclient.JSON(piece{id, node, len(parts), p})); err != nil {
 						failed(err)
 					}
 				}
@@ -80,21 +80,21 @@ func (s *Store) ServeAbout(topic, node string, f func(ctx context.Context, about
 	}, nil
 }
 
-// Ask asks all nodes. It returns the complete answers as soon as there are enough for the number of
+// Call asks all nodes. It returns the complete answers as soon as there are enough for the number of
 // nodes, or when the time is over.
-func (s *Store) Ask(ctx context.Context, topic string, nodes int, within time.Duration) ([]Answer, error) {
-	return s.AskAbout(ctx, topic, "", nodes, within)
+func (s *Store) Call(ctx context.Context, topic string, nodes int, within time.Duration) ([]Response, error) {
+	return s.CallAbout(ctx, topic, "", nodes, within)
 }
 
-// AskAbout is Ask, and tells the nodes what the question is about. That must be one line.
-func (s *Store) AskAbout(ctx context.Context, topic, about string, nodes int, within time.Duration) ([]Answer, error) {
+// CallAbout is Ask, and tells the nodes what the question is about. That must be one line.
+func (s *Store) CallAbout(ctx context.Context, topic, about string, nodes int, within time.Duration) ([]Response, error) {
 	return s.ask(ctx, topic, about, nil, nodes, within)
 }
 
-// AskNodes is AskAbout, but waits for need of the named nodes. Responses of other nodes are returned, but do not count.
+// CallNodes is CallAbout, but waits for need of the named nodes. Responses of other nodes are returned, but do not count.
 // Concurrent callers with the same arguments share a request that is sent after their calls, and must not modify the result.
-func (s *Store) AskNodes(ctx context.Context, topic, about string, names []string, need int, within time.Duration) ([]Answer, error) {
-	r := s.rounds.join(roundKey{topic, about, strings.Join(names, " "), need, within}, func() ([]Answer, error) {
+func (s *Store) CallNodes(ctx context.Context, topic, about string, names []string, need int, within time.Duration) ([]Response, error) {
+	r := s.rounds.join(roundKey{topic, about, strings.Join(names, " "), need, within}, func() ([]Response, error) {
 		return s.ask(context.Background(), topic, about, names, need, within)
 	})
 	select {
@@ -106,10 +106,10 @@ func (s *Store) AskNodes(ctx context.Context, topic, about string, names []strin
 }
 
 // ask sends one request. If names is nil, every node counts.
-func (s *Store) ask(ctx context.Context, topic, about string, names []string, need int, within time.Duration) ([]Answer, error) {
+func (s *Store) ask(ctx context.Context, topic, about string, names []string, need int, within time.Duration) ([]Response, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, within, errEnough)
 	defer cancel()
-	sub, err := s.conn.SubscribeSync(answerSubject + topic)
+	sub, err := s.conn.SubscribeSync(responseSubject + topic)
 	if err != nil {
 		return nil, fmt.Errorf("ask %s: %w", topic, err)
 	}
@@ -122,15 +122,15 @@ func (s *Store) ask(ctx context.Context, topic, about string, names []string, ne
 		}
 		return nil, fmt.Errorf("ask %s: %w", topic, err)
 	}
-	question := id
+	request := id
 	if about != "" {
-		question += "\n" + about
+		request += "\n" + about
 	}
-	if err := s.conn.Publish(askSubject+topic, []byte(question)); err != nil {
+	if err := s.conn.Publish(requestSubject+topic, []byte(request)); err != nil {
 		return nil, fmt.Errorf("ask %s: %w", topic, err)
 	}
-	heard := make(map[string]*Answer)
-	var whole []Answer
+	heard := make(map[string]*Response)
+	var whole []Response
 	for need > 0 {
 		m, err := sub.NextMsgWithContext(ctx)
 		if err != nil {
@@ -146,7 +146,7 @@ func (s *Store) ask(ctx context.Context, topic, about string, names []string, ne
 		}
 		a := heard[p.Node]
 		if a == nil {
-			a = &Answer{Node: p.Node}
+			a = &Response{Node: p.Node}
 			heard[p.Node] = a
 		}
 		if a.Parts = append(a.Parts, p.Data); len(a.Parts) == p.Total {

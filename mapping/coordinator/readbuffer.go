@@ -9,12 +9,12 @@ import (
 	"dms/mapping/store"
 )
 
-// bufferedLine is a group's state for one kind of message, with the messages that were read ahead for it. Home.mu guards it.
-type bufferedLine struct {
-	*groupstate.Line
+// readBuffer is a group's state for one kind of message, with the messages that were read ahead for it. Home.mu guards it.
+type readBuffer struct {
+	*groupstate.State
 	g      *servedGroup
 	q      *store.Queue
-	name   string // see journal.LineName
+	name   string // see journal.StateName
 	kind   domain.Kind
 	stream string
 	filter string
@@ -43,19 +43,19 @@ type bufferedLine struct {
 	readFailed       bool     // the last read failed
 	shortRead        bool     // the last read returned few messages
 	whenIdle         []func() // called when reading ends
-	unsheddable      int      // see fitRoom
+	unsheddable      int      // see fitCapacity
 	deadLettering    bool
 	onDeadLettered   map[uint64][]func() // called once the message has been dead-lettered
 }
 
 // isRoundRobin reports whether delivery is round-robin across group keys. A key with few messages may then lie behind one
 // with many. A forwarder delivers everything anyway, and a line with the minimum room cannot afford the scan.
-func (v *bufferedLine) isRoundRobin() bool {
-	return v.Keyed() && v.kind == domain.Live && v.q.Mode == domain.Normal && v.g.forwarder == nil && v.Room() > minRoom
+func (v *readBuffer) isRoundRobin() bool {
+	return v.Keyed() && v.kind == domain.Live && v.q.Mode == domain.Normal && v.g.forwarder == nil && v.Capacity() > minCapacity
 }
 
 // pollKind is the kind of the polls that the line serves.
-func (v *bufferedLine) pollKind() domain.Kind {
+func (v *readBuffer) pollKind() domain.Kind {
 	if v.kind == domain.Dead {
 		return domain.Dead
 	}
@@ -63,36 +63,36 @@ func (v *bufferedLine) pollKind() domain.Kind {
 }
 
 // canReadMore reports whether the stream may have unread messages and the line has room for them.
-func (v *bufferedLine) canReadMore() bool { return v.mayHaveUnread() && !v.Full() }
+func (v *readBuffer) canReadMore() bool { return v.mayHaveUnread() && !v.Full() }
 
-func (v *bufferedLine) mayHaveUnread() bool {
+func (v *readBuffer) mayHaveUnread() bool {
 	return v.endSeen.IsZero() || v.ReadFrom() <= v.lastStored
 }
 
 // isScanning reports whether the line has nothing for the poll yet, and has not reached the end of the stream since the poll
 // arrived.
-func (v *bufferedLine) isScanning(p *poll) bool {
+func (v *readBuffer) isScanning(p *poll) bool {
 	return v.wantsMore && len(v.next) == 0 && v.lastEnd.Before(p.arrivedAt)
 }
 
 // wantsReadAhead reports whether more messages should be read before a poll has to wait for them.
-func (v *bufferedLine) wantsReadAhead() bool {
+func (v *readBuffer) wantsReadAhead() bool {
 	switch {
 	case !v.Keyed() || v.g.forwarder != nil:
-		return len(v.bodies) < readAhead/2 && v.g.hasRoom() && !v.feedIsStarting()
+		return len(v.bodies) < readAhead/2 && v.g.hasCapacity() && !v.feedIsStarting()
 	case v.isRoundRobin():
 		return true
 	}
-	return len(v.bodies) < keyedAhead && v.g.hasRoom()
+	return len(v.bodies) < keyedAhead && v.g.hasCapacity()
 }
 
 // hasEnoughAhead reports whether the next batches of one group key need no read.
-func (v *bufferedLine) hasEnoughAhead() bool {
+func (v *readBuffer) hasEnoughAhead() bool {
 	return len(v.bodies) >= readAhead/2 || v.g.cached >= v.g.budget()/2
 }
 
 // inMemory returns the messages before the first one that is not cached.
-func (v *bufferedLine) inMemory(seqs []uint64) []uint64 {
+func (v *readBuffer) inMemory(seqs []uint64) []uint64 {
 	for i, seq := range seqs {
 		if _, has := v.bodies[seq]; !has {
 			return seqs[:i]
@@ -102,7 +102,7 @@ func (v *bufferedLine) inMemory(seqs []uint64) []uint64 {
 }
 
 // nextBatch selects the next batch for a poll. If wait is true, messages must be read first.
-func (v *bufferedLine) nextBatch(p *poll, now time.Time) (seqs []uint64, wait bool) {
+func (v *readBuffer) nextBatch(p *poll, now time.Time) (seqs []uint64, wait bool) {
 	v.next, v.withoutBody, v.wantsMore = nil, v.withoutBody[:0], false
 	if v.Held(now.UnixMilli()) {
 		return nil, false
@@ -139,17 +139,17 @@ func (v *bufferedLine) nextBatch(p *poll, now time.Time) (seqs []uint64, wait bo
 	return seqs, len(v.withoutBody) > 0 || v.wantsMore && !((v.shortRead || v.HasBacklog()) && len(seqs) > 0)
 }
 
-func (v *bufferedLine) noteStoredUpTo(seq uint64) {
+func (v *readBuffer) recordStoredUpTo(seq uint64) {
 	v.lastStored, v.storedNoted = max(v.lastStored, seq), time.Now()
 }
 
-// noteEnd records that a read found no more messages. That does not count if new ones were announced meanwhile.
-func (v *bufferedLine) noteEnd(begun time.Time) {
-	v.lastEnd = begun
-	if begun.After(v.storedNoted) {
+// recordEnd records that a read found no more messages. That does not count if new ones were announced meanwhile.
+func (v *readBuffer) recordEnd(started time.Time) {
+	v.lastEnd = started
+	if started.After(v.storedNoted) {
 		v.lastStored = 0 // any unread messages up to there have expired or were purged
 	}
-	if begun.After(v.announcedAt) {
-		v.endSeen = begun
+	if started.After(v.announcedAt) {
+		v.endSeen = started
 	}
 }

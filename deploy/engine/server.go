@@ -26,8 +26,8 @@ const (
 	shutdownLimit = 30 * time.Second
 )
 
-// Member is one running embedded NATS server of the cluster.
-type Member struct {
+// Server is one running embedded NATS server of the cluster.
+type Server struct {
 	opts          Options
 	log           *slog.Logger
 	server        *server.Server
@@ -58,7 +58,7 @@ type Member struct {
 
 // Start starts an embedded server, and returns when it is listening. Use Ready to wait for its peers. If a startup
 // check fails, the error wraps one of this package's Err variables.
-func Start(o Options) (*Member, error) {
+func Start(o Options) (*Server, error) {
 	if err := o.check(); err != nil {
 		return nil, err
 	}
@@ -94,7 +94,7 @@ func Start(o Options) (*Member, error) {
 		resolver.Close()
 		return nil, err
 	}
-	m := &Member{
+	m := &Server{
 		opts: o, knownAccounts: known, lostAccounts: lost, failed: make(chan error, 1),
 		log: o.Log.With(slog.String("component", "engine"), slog.String("member", o.Name)),
 	}
@@ -136,7 +136,7 @@ func probePort(addr string) error {
 
 // run starts the server, verifies its settings and starts the background goroutines. On failure it leaves nothing
 // running.
-func (m *Member) run(so *server.Options) error {
+func (m *Server) run(so *server.Options) error {
 	s, err := server.NewServer(so)
 	if err != nil {
 		return fmt.Errorf("create embedded server: %w", err)
@@ -188,7 +188,7 @@ func (m *Member) run(so *server.Options) error {
 
 // awaitListeners waits until the server listens. Store recovery has no time limit: after a crash it takes minutes for
 // hundreds of millions of messages, and an aborted recovery would start over.
-func (m *Member) awaitListeners(started <-chan struct{}) error {
+func (m *Server) awaitListeners(started <-chan struct{}) error {
 	begin, limit := time.Now(), cmp.Or(m.opts.listenTimeout, listenLimit)
 	due := time.NewTicker(limit)
 	defer due.Stop()
@@ -209,7 +209,7 @@ func (m *Member) awaitListeners(started <-chan struct{}) error {
 }
 
 // verify returns an error if JetStream is disabled, or would confirm writes before they are on disk.
-func (m *Member) verify() error {
+func (m *Server) verify() error {
 	info, err := m.server.Jsz(nil)
 	if err != nil {
 		return fmt.Errorf("read storage state: %w", err)
@@ -224,7 +224,7 @@ func (m *Member) verify() error {
 }
 
 // fail records and reports the server's first failure. It ignores later ones.
-func (m *Member) fail(err error) {
+func (m *Server) fail(err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.cause != nil || m.stopped {
@@ -237,7 +237,7 @@ func (m *Member) fail(err error) {
 	}
 }
 
-func (m *Member) failure() error {
+func (m *Server) failure() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.cause
@@ -245,14 +245,14 @@ func (m *Member) failure() error {
 
 // Failed delivers one error if the server fails unexpectedly. A failed server does not recover: stop it and start a new
 // one.
-func (m *Member) Failed() <-chan error { return m.failed }
+func (m *Server) Failed() <-chan error { return m.failed }
 
-func (m *Member) Name() string { return m.opts.Name }
+func (m *Server) Name() string { return m.opts.Name }
 
 // Stop shuts down gracefully: it transfers leadership, closes connections and waits for the server to exit. If ctx ends
 // first, Stop skips the remaining graceful steps and returns the context's error. It returns ErrStuck if the server
 // does not exit. A stopped server cannot be reused.
-func (m *Member) Stop(ctx context.Context) error {
+func (m *Server) Stop(ctx context.Context) error {
 	if !m.markStopped() {
 		return m.shutdown(nil)
 	}
@@ -278,14 +278,14 @@ func (m *Member) Stop(ctx context.Context) error {
 
 // Abort stops the server without transferring leadership, and waits for it to exit. ErrStuck means that it did not
 // exit; its listeners and files then stay open until the process ends.
-func (m *Member) Abort() error {
+func (m *Server) Abort() error {
 	m.markStopped()
 	return m.shutdown(nil)
 }
 
 // shutdown stops the server and waits for it to exit. If the given channel is not nil, shutdown waits for it to close
 // too.
-func (m *Member) shutdown(also <-chan struct{}) error {
+func (m *Server) shutdown(also <-chan struct{}) error {
 	defer m.logLimiter.flush()
 	done := make(chan struct{})
 	go func() { // ends with the server, or with the process
@@ -314,7 +314,7 @@ func (m *Member) shutdown(also <-chan struct{}) error {
 
 // markStopped records that the stop is intentional, and ends the background goroutines. It reports whether this was the
 // first call.
-func (m *Member) markStopped() bool {
+func (m *Server) markStopped() bool {
 	m.mu.Lock()
 	first := !m.stopped
 	m.stopped = true

@@ -18,7 +18,7 @@ func TestAnExtentLosesOnlySettledMessagesAndNeverRegainsOne(t *testing.T) {
 	t.Parallel()
 	const last = 40
 	random := rand.New(rand.NewPCG(1, 2))
-	some := func() (r groupstate.Runs) {
+	some := func() (r groupstate.SeqRanges) {
 		for seq, share := uint64(1), random.Float64(); seq <= last; seq++ {
 			if random.Float64() < share {
 				r.Add(seq, seq)
@@ -27,7 +27,7 @@ func TestAnExtentLosesOnlySettledMessagesAndNeverRegainsOne(t *testing.T) {
 		return r
 	}
 	for range 1000 {
-		var e Extent
+		var e RetainedRange
 		for range 5 {
 			settled, copied := some(), some()
 			next := e.advance(settled, copied)
@@ -43,7 +43,7 @@ func TestAnExtentLosesOnlySettledMessagesAndNeverRegainsOne(t *testing.T) {
 					left++
 				}
 			}
-			if e = next; (Contents{Extent: e}).CountBetween(1, last) != left {
+			if e = next; (Contents{RetainedRange: e}).CountBetween(1, last) != left {
 				t.Fatalf("%+v does not count %d messages", e, left)
 			}
 		}
@@ -53,15 +53,15 @@ func TestAnExtentLosesOnlySettledMessagesAndNeverRegainsOne(t *testing.T) {
 func TestAPrefixIsMostlySettledAndNeedsFewCopies(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		have    Extent
-		settled groupstate.Runs
+		have    RetainedRange
+		settled groupstate.SeqRanges
 		want    uint64
 	}{
-		"nothing pinned":         {Extent{}, groupstate.Runs{{1, 50}}, 0},
-		"one in ten":             {Extent{}, groupstate.Runs{{2, 10}}, 10},
-		"one in nine":            {Extent{}, groupstate.Runs{{2, 9}}, 0},
-		"stops before a backlog": {Extent{Removed: 5}, groupstate.Runs{{1, 5}, {7, 50}, {90, 91}}, 50},
-		"limit of copies":        {Extent{Count: maxCopies - 1}, groupstate.Runs{{2, 50}, {52, 99}}, 50},
+		"nothing pinned":         {RetainedRange{}, groupstate.SeqRanges{{1, 50}}, 0},
+		"one in ten":             {RetainedRange{}, groupstate.SeqRanges{{2, 10}}, 10},
+		"one in nine":            {RetainedRange{}, groupstate.SeqRanges{{2, 9}}, 0},
+		"stops before a backlog": {RetainedRange{Removed: 5}, groupstate.SeqRanges{{1, 5}, {7, 50}, {90, 91}}, 50},
+		"limit of copies":        {RetainedRange{Count: maxCopies - 1}, groupstate.SeqRanges{{2, 50}, {52, 99}}, 50},
 	} {
 		if got, _ := c.have.longestPrefix(c.settled, 100, settledPerCopy); got != c.want {
 			t.Errorf("%s: the prefix ends at %d, want %d", name, got, c.want)
@@ -89,14 +89,14 @@ func TestAReplacedCoordinatorDeletesNoCopy(t *testing.T) {
 	a.send(t, "held", "settled")
 	a.consume(t, 1, time.Minute)
 	a.settle(t, a.consume(t, 1, time.Minute), 0)
-	old := a.HomeOf(id)
+	old := a.CoordinatorOf(id)
 	var c copied
 	_, err := a.PrepareCopies(ctx)
 	for range 2 { // the second attempt finds the copy of the first
-		err = errors.Join(err, old.copyMessages(ctx, groupstate.Runs{{1, 1}}, &c))
+		err = errors.Join(err, old.copyMessages(ctx, groupstate.SeqRanges{{1, 1}}, &c))
 	}
 	err = errors.Join(err, old.removeSettled(ctx, old.settledByAll(), c))
-	if e, failed := old.journaledExtent(ctx, false); err != nil || failed != nil || e.Count != 1 {
+	if e, failed := old.journaledRetained(ctx, false); err != nil || failed != nil || e.Count != 1 {
 		t.Fatalf("extent %+v: %v, %v", e, err, failed)
 	}
 	last, seq, err := b.lastPage(ctx, id)

@@ -17,8 +17,8 @@ import (
 type store []uint64
 
 // feed reads up to the given number of messages into l, including some that the group filters out.
-func (s store) feed(l *groupstate.Line, most int) {
-	for range most {
+func (s store) feed(l *groupstate.State, limit int) {
+	for range limit {
 		at := l.ReadFrom()
 		if at > uint64(len(s)) {
 			l.ReadTo(uint64(len(s)))
@@ -51,7 +51,7 @@ func playSeeds(t *testing.T, step uint64) {
 	}
 }
 
-func play(t *testing.T, r *rand.Rand, newLine func(bool) *groupstate.Line, ordered, each bool) {
+func play(t *testing.T, r *rand.Rand, newLine func(bool) *groupstate.State, ordered, each bool) {
 	const limit = 3
 	sheds := r.IntN(2) == 0
 	messages := make(store, 60)
@@ -106,7 +106,7 @@ func play(t *testing.T, r *rand.Rand, newLine func(bool) *groupstate.Line, order
 			handles = append(handles, handle{batches, seq, now + 100})
 		}
 		if r.IntN(10) > 0 {
-			l.Reached(batches, "late")
+			l.DeliveryConfirmed(batches, "late")
 		}
 		return len(seqs)
 	}
@@ -118,7 +118,7 @@ func play(t *testing.T, r *rand.Rand, newLine func(bool) *groupstate.Line, order
 				t.Fatalf("%d dies after %d failures", d.Seq, d.Failures)
 			}
 			dead[d.Seq] = true
-			l.Buried(d.Seq)
+			l.DeadLettered(d.Seq)
 		}
 		switch r.IntN(5) {
 		case 0, 1:
@@ -144,7 +144,7 @@ func play(t *testing.T, r *rand.Rand, newLine func(bool) *groupstate.Line, order
 				l.Hide(h.seq, now+r.Int64N(50))
 				continue
 			case n == 3 && each: // settle by sequence, regardless of which consumer now holds the message
-				l.Finish(groupstate.Runs{{h.seq, h.seq}})
+				l.Finish(groupstate.SeqRanges{{h.seq, h.seq}})
 				done[h.seq] = true
 			default:
 				l.Settle(h.batch, h.seq)
@@ -177,7 +177,7 @@ func play(t *testing.T, r *rand.Rand, newLine func(bool) *groupstate.Line, order
 		l.Tick(now, "time")
 		for _, d := range l.Dying() {
 			dead[d.Seq] = true
-			l.Buried(d.Seq)
+			l.DeadLettered(d.Seq)
 		}
 		messages.feed(l, 100)
 		if seqs := l.Next(now, 10); len(seqs) > 0 {
@@ -220,18 +220,18 @@ func copied(t *testing.T, ops []groupstate.Op) (again []groupstate.Op) {
 	return again
 }
 
-func same(t *testing.T, a, b *groupstate.Line) {
+func same(t *testing.T, a, b *groupstate.State) {
 	t.Helper()
 	type state struct {
 		Floor, Done uint64
 		Out         int
 		Known       []groupstate.View
-		Runs        []groupstate.Run
+		Ranges      []groupstate.Run
 		Dying       []groupstate.Dying
 	}
-	of := func(l *groupstate.Line) state {
+	of := func(l *groupstate.State) state {
 		s := state{Floor: l.Floor(), Done: l.DoneFrom(0), Out: l.Out()}
-		s.Known, s.Runs = l.Views()
+		s.Known, s.Ranges = l.Views()
 		s.Dying = l.Dying()
 		slices.SortFunc(s.Dying, func(a, b groupstate.Dying) int { return int(a.Seq) - int(b.Seq) })
 		return s

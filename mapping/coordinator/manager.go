@@ -19,12 +19,12 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// Homes are the coordinators of one project's queues on this node.
-type Homes struct {
+// Manager are the coordinators of one project's queues on this node.
+type Manager struct {
 	*store.Project
 	n *Node
 
-	reached   deliveryConfirmer
+	confirmer deliveryConfirmer
 	migrated  atomic.Bool    // no group of version 0.1.0 remains
 	restarts  panics.Backoff // by queue ID; see checkRestart
 	orphaned  atomic.Bool    // a coordinator has failed since the last scan for orphans
@@ -40,17 +40,17 @@ type Homes struct {
 
 	// mu guards the three maps, but not their values. No other lock is taken under it; see Home.mu for the order.
 	mu      sync.Mutex
-	all     map[domain.QueueID]*Home
+	all     map[domain.QueueID]*Coordinator
 	lookups map[domain.QueueID]*coordinatorLookup
-	ending  map[domain.QueueID]*Home // coordinators that are writing their last page
+	ending  map[domain.QueueID]*Coordinator // coordinators that are writing their last page
 }
 
 // New returns the coordinators of a project on a node, of which there are none yet.
-func New(n *Node, p *store.Project) *Homes {
-	s := &Homes{Project: p, n: n, all: make(map[domain.QueueID]*Home), lookups: make(map[domain.QueueID]*coordinatorLookup)}
-	s.ending = make(map[domain.QueueID]*Home)
+func New(n *Node, p *store.Project) *Manager {
+	s := &Manager{Project: p, n: n, all: make(map[domain.QueueID]*Coordinator), lookups: make(map[domain.QueueID]*coordinatorLookup)}
+	s.ending = make(map[domain.QueueID]*Coordinator)
 	s.Dropped = s.queueDropped
-	s.reached.s = s
+	s.confirmer.s = s
 	s.ensureCoordinator = s.startIfNeeded
 	s.slots = forward.NewSlots(n.forwarding, p.Memory)
 	s.creating = n.creating.Share()
@@ -60,8 +60,8 @@ func New(n *Node, p *store.Project) *Homes {
 }
 
 // Open accepts requests from other nodes. The project must be connected.
-func (s *Homes) Open() {
-	if previous := s.n.homesOfProject(s.ID); previous != nil && previous != s {
+func (s *Manager) Open() {
+	if previous := s.n.managerOfProject(s.ID); previous != nil && previous != s {
 		previous.awaitAllEnded(s.Base) // an evicted session may still be closing
 	}
 	s.n.mu.Lock()
@@ -71,7 +71,7 @@ func (s *Homes) Open() {
 
 // Close stops accepting them, and sends the pending delivery confirmations. The coordinators end with the project, and Close
 // waits for their last writes, so that no other node takes over before those.
-func (s *Homes) Close() {
+func (s *Manager) Close() {
 	if s.Base.Err() != nil {
 		s.awaitAllEnded(context.Background())
 	}
@@ -82,14 +82,14 @@ func (s *Homes) Close() {
 	s.n.mu.Unlock()
 	soon, cancel := context.WithTimeout(context.WithoutCancel(s.Base), drainFor)
 	defer cancel()
-	s.reached.confirmAll(soon)
+	s.confirmer.confirmAll(soon)
 }
 
 // drainFor limits how long Close sends confirmations.
 const drainFor = 2 * time.Second
 
 // queueDropped stops the coordinator of a deleted queue, if it is on this node.
-func (s *Homes) queueDropped(id domain.QueueID) {
+func (s *Manager) queueDropped(id domain.QueueID) {
 	s.mu.Lock()
 	h := s.all[id]
 	delete(s.lookups, id)
@@ -99,23 +99,23 @@ func (s *Homes) queueDropped(id domain.QueueID) {
 	}
 }
 
-// WakeHome makes a queue's coordinator read new messages, if it is on this node. key is the queue's token in subjects.
-func (s *Homes) WakeHome(key string) {
+// WakeCoordinator makes a queue's coordinator read new messages, if it is on this node. key is the queue's token in subjects.
+func (s *Manager) WakeCoordinator(key string) {
 	if len(key) != 32 {
 		return
 	}
-	if h := s.HomeOf(domain.QueueID(schema.Hyphenate(key))); h != nil {
+	if h := s.CoordinatorOf(domain.QueueID(schema.Hyphenate(key))); h != nil {
 		h.newMessages()
 	}
 }
 
 // WakeGroup makes a group read its new dead letters or redriven messages, if its coordinator is on this node. queue and
 // group are their tokens in subjects.
-func (s *Homes) WakeGroup(queue, group string, kind domain.Kind) {
+func (s *Manager) WakeGroup(queue, group string, kind domain.Kind) {
 	if len(queue) != 32 || len(group) != 32 {
 		return
 	}
-	h := s.HomeOf(domain.QueueID(schema.Hyphenate(queue)))
+	h := s.CoordinatorOf(domain.QueueID(schema.Hyphenate(queue)))
 	if h == nil {
 		return
 	}
@@ -128,7 +128,9 @@ func (s *Homes) WakeGroup(queue, group string, kind domain.Kind) {
 }
 
 // StreamName is the name of the queue's stream.
-func (h *Home) StreamName() string { return h.s.PresentStream(h.Q.Ref.Queue) }
+func (h *Coordinator) StreamName() string { return h.s.PresentStream(h.Q.Ref.Queue) }
 
 // Busy reports whether a coordinator has work even without requests, such as in-flight or delayed messages.
-func (s *Homes) Busy() bool { return slices.ContainsFunc(s.coordinators(), (*Home).hasPendingWork) }
+func (s *Manager) Busy() bool {
+	return slices.ContainsFunc(s.coordinators(), (*Coordinator).hasPendingWork)
+}

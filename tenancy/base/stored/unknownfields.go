@@ -10,18 +10,18 @@ import (
 	"sync"
 )
 
-// Members are the members of a stored JSON object that this version does not know. They are JSON
+// UnknownFields are the members of a stored JSON object that this version does not know. They are JSON
 // without the braces. A type that is read and written back embeds Members and has these methods:
 //
 //	type plainRecord record
 //
 //	func (r *record) UnmarshalJSON(b []byte) error { return stored.Read(b, (*plainRecord)(r), &r.Members) }
 //	func (r record) MarshalJSON() ([]byte, error)  { return stored.Write(plainRecord(r), r.Members) }
-type Members string
+type UnknownFields string
 
 // Read decodes an object into a pointer to a struct without methods. It puts the members that the
 // struct does not have into unknown.
-func Read(text []byte, into any, unknown *Members) error {
+func Read(text []byte, into any, unknown *UnknownFields) error {
 	if err := json.Unmarshal(text, into); err != nil {
 		return err
 	}
@@ -36,7 +36,7 @@ func Read(text []byte, into any, unknown *Members) error {
 		}
 		more = append(more, member...)
 	}
-	*unknown = Members(more)
+	*unknown = UnknownFields(more)
 	return nil
 }
 
@@ -85,7 +85,7 @@ func plain(name []byte) (s string) {
 }
 
 // Write encodes a struct without methods, and adds the unknown members.
-func Write(from any, unknown Members) ([]byte, error) {
+func Write(from any, unknown UnknownFields) ([]byte, error) {
 	b, err := json.Marshal(from)
 	if err != nil || unknown == "" {
 		return b, err

@@ -14,15 +14,15 @@ const MaxKnown = 120_000
 // with a slow clock could accept the batch's expired receipt handles.
 const keepEnded = 60_000
 
-// Line is the state of one consumer group in one stream: the ranges of messages that are settled (acknowledged or otherwise
+// State is the state of one consumer group in one stream: the ranges of messages that are settled (acknowledged or otherwise
 // finished), in-flight messages and failure counts. Times are Unix milliseconds.
-type Line struct {
+type State struct {
 	ordered    bool
 	perMessage bool // treat each message independently of its batch, as SQS does; see CountEach
 	limit      int
 	gen        uint32
-	tagFilter  Labels
-	begun      bool
+	tagFilter  MessageTags
+	started    bool
 	pause      Pause
 
 	delay     int64 // milliseconds between storing a message and its first delivery; see SetDelay
@@ -36,10 +36,10 @@ type Line struct {
 	now       int64 // time passed to the latest Tick or Next, in Unix milliseconds
 	lists     [listCount]messageHeap
 	ring      keyRing
-	ticket    int64 // last position in the retry order that was assigned to a requeued message
-	retryOwed bool  // retries were passed over, so the next batch takes them before never-delivered messages
-	peer      *Line // the group's other Line, or nil: one tracks queue messages, the other redriven dead letters
-	redriven  bool  // this Line tracks redriven dead letters rather than the queue's own messages
+	ticket    int64  // last position in the retry order that was assigned to a requeued message
+	retryOwed bool   // retries were passed over, so the next batch takes them before never-delivered messages
+	peer      *State // the group's other Line, or nil: one tracks queue messages, the other redriven dead letters
+	redriven  bool   // this Line tracks redriven dead letters rather than the queue's own messages
 
 	lastFailure Failure
 
@@ -47,10 +47,10 @@ type Line struct {
 	backlogs   backlogs
 	window     window
 
-	floor       uint64 // the group has finished with all messages up to this sequence number
-	settled     Runs   // sequence ranges above floor that the group has finished with
-	read        uint64 // sequence number up to which the stream's messages have been read into this Line
-	purged      uint64 // the stream has deleted all messages up to this sequence number; some may still be in flight
+	floor       uint64    // the group has finished with all messages up to this sequence number
+	settled     SeqRanges // sequence ranges above floor that the group has finished with
+	read        uint64    // sequence number up to which the stream's messages have been read into this Line
+	purged      uint64    // the stream has deleted all messages up to this sequence number; some may still be in flight
 	ahead       []uint64
 	tracked     map[uint64]*message
 	orderedKeys map[uint64]*orderedKey // waiting and in-flight messages by group key hash; FIFO groups only
@@ -62,17 +62,17 @@ type Line struct {
 	keptTimers  int // number of timers that remained when pruneTimers last removed obsolete ones
 	inFlight    int
 
-	skipped Runs // sequence ranges of finished messages that Unsaved has yet to return for storage
+	skipped SeqRanges // sequence ranges of finished messages that Unsaved has yet to return for storage
 	ops     []Op
 	ledger  ledger
 }
 
-// Labels is a consumer group's tag filter: the group receives only messages with any, or all, of the listed tags.
-type Labels struct {
+// MessageTags is a consumer group's tag filter: the group receives only messages with any, or all, of the listed tags.
+type MessageTags struct {
 	// Chosen is the revision number of this tag filter. A filter with a higher revision replaces one with a lower revision.
-	Chosen uint32   `json:"chosen,omitempty"`
-	Labels []string `json:"labels,omitempty"`
-	All    bool     `json:"all,omitempty"` // if true, a message must have all of the filter's tags; otherwise one suffices
+	Chosen      uint32   `json:"chosen,omitempty"`
+	MessageTags []string `json:"labels,omitempty"`
+	All         bool     `json:"all,omitempty"` // if true, a message must have all of the filter's tags; otherwise one suffices
 }
 
 // message is the in-memory delivery state of a message that the consumer group has not finished with.
@@ -119,20 +119,20 @@ type batch struct {
 
 // New returns the state of a consumer group that has read nothing yet. If ordered is set (FIFO), a message is not
 // delivered while an earlier one with the same group key is in flight or awaits redelivery.
-func New(ordered bool) *Line {
-	l := &Line{ordered: ordered, thresholds: backlogThresholds{tracked: MaxKnown / 2, perKey: 200}}
+func New(ordered bool) *State {
+	l := &State{ordered: ordered, thresholds: backlogThresholds{tracked: MaxKnown / 2, perKey: 200}}
 	l.resetMaps()
 	return l
 }
 
-func (l *Line) resetMaps() {
+func (l *State) resetMaps() {
 	l.tracked, l.orderedKeys, l.ring.byKey, l.batches = make(map[uint64]*message), make(map[uint64]*orderedKey), make(map[uint64]*ringKey), make(map[uint64]*batch)
 }
 
 // CountEach enables SQS semantics, which treat each message independently of its batch. In a FIFO group, a requeued
 // message can then be redelivered while later ones of its key are in flight. Every visibility timeout counts as a
 // failed attempt, whether or not the client received the message.
-func (l *Line) CountEach() {
+func (l *State) CountEach() {
 	if l.perMessage {
 		return
 	}
@@ -143,19 +143,19 @@ func (l *Line) CountEach() {
 }
 
 // Ordered reports whether messages are delivered in FIFO order within each group key.
-func (l *Line) Ordered() bool { return l.ordered }
+func (l *State) Ordered() bool { return l.ordered }
 
 // Begin resets the consumer group's read position so that delivery starts at sequence number from. gen is the group's new
 // generation, which counts such resets. Begin ends all in-flight deliveries and clears all failure counts.
-func (l *Line) Begin(gen uint32, from uint64) {
+func (l *State) Begin(gen uint32, from uint64) {
 	l.do(Op{Do: opSeek, Gen: gen, Floor: max(from, 1) - 1})
 }
 
 // Choose sets the tag filter that selects which messages the consumer group receives.
-func (l *Line) Choose(c Labels) { l.do(Op{Do: opSetTags, Labels: &c}) }
+func (l *State) Choose(c MessageTags) { l.do(Op{Do: opSetTags, MessageTags: &c}) }
 
-// Begun reports whether the consumer group has a read position: Begin has set one, or a message has been delivered.
-func (l *Line) Begun() bool { return l.begun }
+// Started reports whether the consumer group has a read position: Begin has set one, or a message has been delivered.
+func (l *State) Started() bool { return l.started }
 
 // Pause describes a suspension of a consumer group's deliveries. For identifies the background job that requested it, and
 // Until is its end in Unix milliseconds.
@@ -166,7 +166,7 @@ type Pause struct {
 
 // Hold pauses the group's deliveries until p.Until, while the background job p.For moves messages. It returns false if
 // another job's pause is still active at now. A p.Until in the past resumes delivery. Times are in Unix milliseconds.
-func (l *Line) Hold(now int64, p Pause) bool {
+func (l *State) Hold(now int64, p Pause) bool {
 	if l.pause.Until > now && l.pause.For != p.For {
 		return false
 	}
@@ -177,12 +177,12 @@ func (l *Line) Hold(now int64, p Pause) bool {
 }
 
 // Held reports whether delivery is paused (see Hold) at now, in Unix milliseconds.
-func (l *Line) Held(now int64) bool { return l.pause.Until > now }
+func (l *State) Held(now int64) bool { return l.pause.Until > now }
 
 // SetLimit sets the number of failed attempts after which a message is dead-lettered; 0 means never. When the limit changes
 // from 0 to a positive number, earlier failures do not count towards it. They do count in a group with SQS semantics (see
 // CountEach), because SQS compares the total receive count.
-func (l *Line) SetLimit(n int) {
+func (l *State) SetLimit(n int) {
 	if l.unlimited != (n == 0) && !l.perMessage {
 		l.do(Op{Do: opFinish, Unlimited: new(n == 0)})
 	}
@@ -200,7 +200,7 @@ func (l *Line) SetLimit(n int) {
 	slices.Sort(l.exhausted)
 }
 
-func (l *Line) applyUnlimited(unlimited bool) {
+func (l *State) applyUnlimited(unlimited bool) {
 	if l.unlimited && !unlimited {
 		for _, m := range l.tracked {
 			m.exempt = m.failures
@@ -211,27 +211,27 @@ func (l *Line) applyUnlimited(unlimited bool) {
 }
 
 // Gen returns the consumer group's generation: a counter that grows each time the group's read position is reset.
-func (l *Line) Gen() uint32 { return l.gen }
+func (l *State) Gen() uint32 { return l.gen }
 
 // Chosen returns the tag filter, set by Choose, that selects which messages the consumer group receives.
-func (l *Line) Chosen() Labels { return l.tagFilter }
+func (l *State) Chosen() MessageTags { return l.tagFilter }
 
 // Floor returns the sequence number up to which all messages are settled (acknowledged or otherwise finished).
-func (l *Line) Floor() uint64 { return l.floor }
+func (l *State) Floor() uint64 { return l.floor }
 
 // Out returns the number of in-flight messages.
-func (l *Line) Out() int { return l.inFlight }
+func (l *State) Out() int { return l.inFlight }
 
 // Done reports whether message seq is settled (acknowledged or otherwise finished).
-func (l *Line) Done(seq uint64) bool { return seq <= l.floor || l.settled.Has(seq) }
+func (l *State) Done(seq uint64) bool { return seq <= l.floor || l.settled.Has(seq) }
 
 // DoneFrom counts the messages that the group finished out of order, that is, after a message that is still pending. It
 // ignores sequence numbers below first.
-func (l *Line) DoneFrom(first uint64) uint64 { return l.settled.Count(first) }
+func (l *State) DoneFrom(first uint64) uint64 { return l.settled.Count(first) }
 
 // LastKnown returns the highest message sequence number that l knows of, whether the message was read from the stream, is
 // finished, or was loaded from saved state.
-func (l *Line) LastKnown() uint64 {
+func (l *State) LastKnown() uint64 {
 	top := max(l.read, l.floor)
 	if n := len(l.settled); n > 0 {
 		top = max(top, l.settled[n-1][1])
@@ -244,7 +244,7 @@ func (l *Line) LastKnown() uint64 {
 
 // GiveMoreTime postpones the visibility deadline of every in-flight batch. more is the extension in milliseconds. No
 // deadline is moved beyond now (Unix milliseconds) plus the length of the batch's visibility timeout.
-func (l *Line) GiveMoreTime(now, more int64) {
+func (l *State) GiveMoreTime(now, more int64) {
 	for _, b := range l.batches {
 		if b.inFlight != 0 {
 			b.until = max(b.until, min(b.until+more, now+b.until-b.delivered))
@@ -255,7 +255,7 @@ func (l *Line) GiveMoreTime(now, more int64) {
 
 // KnownFrom counts the unfinished messages in memory whose sequence number is at least first. known is their total number,
 // and out is how many of them are in flight.
-func (l *Line) KnownFrom(first uint64) (known, out int) {
+func (l *State) KnownFrom(first uint64) (known, out int) {
 	if first = max(first, l.purged+1); first <= l.floor+1 {
 		return len(l.tracked) + int(l.backlogs.messages), l.inFlight
 	}
@@ -274,7 +274,7 @@ func (l *Line) KnownFrom(first uint64) (known, out int) {
 
 // Hidden returns the number of waiting messages whose delivery delay or retry delay has not ended at now (Unix
 // milliseconds).
-func (l *Line) Hidden(now int64) (n int) {
+func (l *State) Hidden(now int64) (n int) {
 	for _, m := range l.tracked {
 		if m.batch == nil && m.deliverableAt() > now {
 			n++
@@ -284,23 +284,23 @@ func (l *Line) Hidden(now int64) (n int) {
 }
 
 // KeyWaits reports whether a FIFO group holds a message in memory that has the given group key hash and awaits delivery.
-func (l *Line) KeyWaits(key uint64) bool {
+func (l *State) KeyWaits(key uint64) bool {
 	k := l.orderedKeys[key]
 	return k != nil && len(k.waiting) > 0
 }
 
 // Keyed reports whether any message that l has seen so far had a group key (like an SQS MessageGroupId).
-func (l *Line) Keyed() bool { return l.keyed }
+func (l *State) Keyed() bool { return l.keyed }
 
 // Full reports whether l has reached its capacity for messages in memory. The caller should then stop reading from the
 // stream.
-func (l *Line) Full() bool {
-	return l.AtLimit() || l.Tracked() >= l.Room()
+func (l *State) Full() bool {
+	return l.AtLimit() || l.Tracked() >= l.Capacity()
 }
 
 // AtLimit reports whether l has reached MaxKnown or MaxBacklog, the fixed limits on messages in memory. Raising the capacity
-// with SetRoom then does not help.
-func (l *Line) AtLimit() bool {
+// with SetCapacity then does not help.
+func (l *State) AtLimit() bool {
 	return len(l.tracked)+l.backlogs.runs >= MaxKnown || l.backlogs.messages >= MaxBacklog
 }
 
@@ -313,7 +313,7 @@ type View struct {
 
 // Views returns the in-flight and failed messages in sequence order. done holds the sequence ranges that the group finished
 // out of order, after its first pending message.
-func (l *Line) Views() (all []View, done Runs) {
+func (l *State) Views() (all []View, done SeqRanges) {
 	for _, m := range l.tracked {
 		if m.batch == nil && m.failures == 0 {
 			continue
@@ -328,7 +328,7 @@ func (l *Line) Views() (all []View, done Runs) {
 	return all, slices.Clone(l.settled)
 }
 
-func (l *Line) track(seq, key uint64) *message {
+func (l *State) track(seq, key uint64) *message {
 	m := l.tracked[seq]
 	if m == nil {
 		m = &message{seq: seq, key: key}
@@ -343,7 +343,7 @@ func (l *Line) track(seq, key uint64) *message {
 }
 
 // makeAvailable schedules a message for delivery, or for dead-lettering if it has exhausted its attempts.
-func (l *Line) makeAvailable(m *message) {
+func (l *State) makeAvailable(m *message) {
 	m.batch = nil
 	switch {
 	case !l.ordered:
@@ -356,7 +356,7 @@ func (l *Line) makeAvailable(m *message) {
 	l.checkFailures(m)
 }
 
-func (l *Line) checkFailures(m *message) {
+func (l *State) checkFailures(m *message) {
 	if l.isExhausted(m) {
 		l.exhausted = append(l.exhausted, m.seq)
 	}
@@ -371,9 +371,9 @@ func (m *message) deliverableAt() int64 {
 	return m.due
 }
 
-func (l *Line) isExhausted(m *message) bool { return l.limit > 0 && m.failures-m.exempt >= l.limit }
+func (l *State) isExhausted(m *message) bool { return l.limit > 0 && m.failures-m.exempt >= l.limit }
 
-func (l *Line) orderedKey(key uint64) *orderedKey {
+func (l *State) orderedKey(key uint64) *orderedKey {
 	n := l.orderedKeys[key]
 	if n == nil {
 		n = &orderedKey{}
@@ -384,7 +384,7 @@ func (l *Line) orderedKey(key uint64) *orderedKey {
 
 // canFollow reports whether message seq of FIFO key k may be delivered: either no message of k is in flight, or the group
 // has SQS semantics and seq precedes all in-flight messages of k.
-func (l *Line) canFollow(k *orderedKey, seq uint64) bool {
+func (l *State) canFollow(k *orderedKey, seq uint64) bool {
 	return len(k.inFlight) == 0 || l.perMessage && seq < k.inFlight[0]
 }
 
@@ -395,7 +395,7 @@ func (k *orderedKey) waitingBefore(seq uint64) int {
 }
 
 // occupyKey moves a message from the waiting set of its FIFO key to the in-flight set.
-func (l *Line) occupyKey(m *message) {
+func (l *State) occupyKey(m *message) {
 	k := l.orderedKey(m.key)
 	k.waiting.remove(m.seq)
 	k.inFlight.add(m.seq)
@@ -403,7 +403,7 @@ func (l *Line) occupyKey(m *message) {
 }
 
 // leaveKey removes a message from the waiting or in-flight set of its FIFO key.
-func (l *Line) leaveKey(m *message) {
+func (l *State) leaveKey(m *message) {
 	k := l.orderedKeys[m.key]
 	if k == nil {
 		return
@@ -417,7 +417,7 @@ func (l *Line) leaveKey(m *message) {
 }
 
 // Waits reports whether message seq is held in memory and is waiting: neither finished nor in flight.
-func (l *Line) Waits(seq uint64) bool {
+func (l *State) Waits(seq uint64) bool {
 	m := l.tracked[seq]
 	return m != nil && m.batch == nil
 }

@@ -15,13 +15,13 @@ const (
 	minute  = time.Minute
 	longest = time.Hour
 	// For each project, so many kinds of calls are counted apart. The others are counted together.
-	maxUses     = 64
-	maxRefusals = 16
-	maxProjects = 4096 // that are counted apart
+	maxUses       = 64
+	maxRejections = 16
+	maxProjects   = 4096 // that are counted apart
 )
 
-// Tally counts calls for each project. It is safe for concurrent use, and its memory is limited.
-type Tally struct {
+// RejectionCounter counts calls for each project. It is safe for concurrent use, and its memory is limited.
+type RejectionCounter struct {
 	node string
 
 	mu      sync.Mutex
@@ -46,13 +46,13 @@ type callKind struct {
 	action, subject, key, queue, source, code string
 }
 
-// NewTally returns a tally. The records get the name of the node.
-func NewTally(node string) *Tally {
-	return &Tally{node: node, windows: make(map[window]*counts)}
+// NewRejectionCounter returns a tally. The records get the name of the node.
+func NewRejectionCounter(node string) *RejectionCounter {
+	return &RejectionCounter{node: node, windows: make(map[window]*counts)}
 }
 
 // Add counts one call. It ignores c.Calls.
-func (t *Tally) Add(project tenancy.ProjectID, kind Kind, c Count, now time.Time) {
+func (t *RejectionCounter) Add(project tenancy.ProjectID, kind Kind, c Count, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	w := window{project, kind}
@@ -70,13 +70,13 @@ func (t *Tally) Add(project tenancy.ProjectID, kind Kind, c Count, now time.Time
 	if n.since.IsZero() {
 		n.since = now
 	}
-	s, most := callKind{source: c.Source, code: c.Code}, maxRefusals
+	s, limit := callKind{source: c.Source, code: c.Code}, maxRejections
 	if kind == Use {
-		s, most = callKind{action: c.Action, subject: c.Actor.Subject, key: c.Actor.KeyID, queue: c.Queue}, maxUses
+		s, limit = callKind{action: c.Action, subject: c.Actor.Subject, key: c.Actor.KeyID, queue: c.Queue}, maxUses
 		c.Source = "" // a caller may call from anywhere
 	}
 	known, ok := n.calls[s]
-	if !ok && len(n.calls) >= most {
+	if !ok && len(n.calls) >= limit {
 		if kind == Use {
 			s, c = callKind{action: c.Action}, Count{Action: c.Action}
 		} else {
@@ -99,7 +99,7 @@ type Due struct {
 }
 
 // Take returns the records whose time is over, or all records.
-func (t *Tally) Take(now time.Time, all bool) []Due {
+func (t *RejectionCounter) Take(now time.Time, all bool) []Due {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	var due []Due
@@ -110,7 +110,7 @@ func (t *Tally) Take(now time.Time, all bool) []Due {
 		case !n.since.IsZero() && (all || now.Sub(n.since) >= n.span):
 			due = append(due, Due{Project: w.project, Record: n.record(w.kind, t.node, now)})
 			n.since, n.ended, n.calls = time.Time{}, now, make(map[callKind]*Count)
-			if w.kind == Refusal {
+			if w.kind == Rejection {
 				n.span = min(2*n.span, longest)
 			}
 		}

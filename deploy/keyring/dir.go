@@ -151,7 +151,7 @@ func Load(dir string) (*Set, error) {
 	if !info.IsDir() {
 		return nil, fmt.Errorf("%s: %w: not a directory", dir, ErrCorrupt)
 	}
-	if !files.PrivateFolder(info) {
+	if !files.PrivateDir(info) {
 		return nil, fmt.Errorf("%s: %w: its mode is %04o, expected 0700", dir, ErrExposed, info.Mode().Perm())
 	}
 	content := make(map[string][]byte)

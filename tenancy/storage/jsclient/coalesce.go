@@ -18,14 +18,14 @@ import (
 // deploy/engine/DESIGN.md, "Lagging followers".
 
 const (
-	// gatherExpiry is how long a call of Gather stays in effect, in case the stream's leader fails.
-	gatherExpiry = 2 * time.Second
+	// coalesceExpiry is how long a call of Gather stays in effect, in case the stream's leader fails.
+	coalesceExpiry = 2 * time.Second
 	// maxGatheredBytes limits the messages that one client holds back. Larger amounts fill whole log entries anyway.
 	maxGatheredBytes = 1 << 20
 )
 
-// gatherer delays writes, and keeps their order within each stream.
-type gatherer struct {
+// coalesceer delays writes, and keeps their order within each stream.
+type coalesceer struct {
 	longest atomic.Int64 // the longest period in streams; 0 if there is none
 
 	mu      sync.Mutex
@@ -46,9 +46,9 @@ type heldWrite struct {
 	bytes    int
 }
 
-// Gather makes the client send its writes to a stream only at multiples of period on the wall clock. Each write waits for
+// CoalesceWrites makes the client send its writes to a stream only at multiples of period on the wall clock. Each write waits for
 // at most one period. The effect ends after two seconds, or with a period of 0.
-func (w *Client) Gather(stream string, period time.Duration) {
+func (w *Client) CoalesceWrites(stream string, period time.Duration) {
 	g := &w.gathered
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -56,7 +56,7 @@ func (w *Client) Gather(stream string, period time.Duration) {
 	switch {
 	case s != nil && period > 0:
 		s.period = period
-		s.expiry.Reset(gatherExpiry)
+		s.expiry.Reset(coalesceExpiry)
 	case s != nil:
 		s.expiry.Stop()
 		g.flush(s)
@@ -65,7 +65,7 @@ func (w *Client) Gather(stream string, period time.Duration) {
 		if g.streams == nil {
 			g.streams = make(map[string]*gatheredStream)
 		}
-		g.streams[stream] = &gatheredStream{period: period, expiry: time.AfterFunc(gatherExpiry, func() { w.Gather(stream, 0) })}
+		g.streams[stream] = &gatheredStream{period: period, expiry: time.AfterFunc(coalesceExpiry, func() { w.CoalesceWrites(stream, 0) })}
 	}
 	var longest time.Duration
 	for _, s := range g.streams {
@@ -75,7 +75,7 @@ func (w *Client) Gather(stream string, period time.Duration) {
 }
 
 // delay returns the longest time for which a write is held back now. g may be nil.
-func (g *gatherer) delay() time.Duration {
+func (g *coalesceer) delay() time.Duration {
 	if g == nil {
 		return 0
 	}
@@ -83,14 +83,14 @@ func (g *gatherer) delay() time.Duration {
 }
 
 // attemptLimit is the function attemptLimit, extended by the time that writes are held back.
-func (g *gatherer) attemptLimit(number int, left time.Duration) time.Duration {
+func (g *coalesceer) attemptLimit(number int, left time.Duration) time.Duration {
 	limit := attemptLimit(number, left)
 	return max(limit, min(limit+2*g.delay(), left-lastAttempt))
 }
 
 // hold keeps a copy of a call's messages for their stream's next release, in place of any that the call has there already.
 // If it returns false, the caller sends the messages.
-func (g *gatherer) hold(c *Call, messages iter.Seq[*nats.Msg], subject string) bool {
+func (g *coalesceer) hold(c *Call, messages iter.Seq[*nats.Msg], subject string) bool {
 	if g.delay() == 0 || c.Immediate || c.client.Conn.IsClosed() {
 		return false
 	}
@@ -144,7 +144,7 @@ func streamDeletedFrom(subject string) string {
 }
 
 // withdraw discards the write that a call has given up, so that it cannot follow the caller's later requests.
-func (g *gatherer) withdraw(c *Call) {
+func (g *coalesceer) withdraw(c *Call) {
 	if c.held.Load() != nil {
 		g.mu.Lock()
 		defer g.mu.Unlock()
@@ -153,7 +153,7 @@ func (g *gatherer) withdraw(c *Call) {
 }
 
 // drop removes a call's held write, and reports whether it had one. The caller holds g.mu.
-func (g *gatherer) drop(c *Call) bool {
+func (g *coalesceer) drop(c *Call) bool {
 	write := c.held.Swap(nil)
 	if write != nil {
 		g.bytes -= write.bytes
@@ -162,7 +162,7 @@ func (g *gatherer) drop(c *Call) bool {
 }
 
 // flush sends the held writes of a stream. The caller holds g.mu.
-func (g *gatherer) flush(s *gatheredStream) {
+func (g *coalesceer) flush(s *gatheredStream) {
 	if len(s.calls) > 0 {
 		s.release.Stop()
 	}
