@@ -31,7 +31,7 @@ type AccessKey struct {
 	BasicAuth  bool      // the key may be sent with HTTP Basic authentication
 }
 
-// KeyScope is what a key permits: roles in the whole project, or permissions on single queues.
+// KeyScope lists a key's permissions: roles in the whole project, or permissions on single queues.
 type KeyScope struct {
 	Roles  []Role
 	Queues map[string][]Permission
@@ -174,7 +174,7 @@ func ValidateKeyDescription(s string) error {
 	return nil
 }
 
-// KeyChange is a change of a key. What is nil stays as it is.
+// KeyChange is a change of a key. Nil fields are left unchanged.
 type KeyChange struct {
 	Description *string
 	Scope       *KeyScope

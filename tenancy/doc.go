@@ -1,3 +1,3 @@
-// Package tenancy says who calls, in which project, and what the project may use. It does no I/O:
-// the packages below it verify credentials, and package facade reads requests.
+// Package tenancy defines caller identities, projects and their limits. It does no I/O:
+// its subpackages verify credentials, and package facade reads requests.
 package tenancy

@@ -80,7 +80,7 @@ func (r Role) Allows(p Permission) bool {
 	return false
 }
 
-// Grant is what an identity may do in one project.
+// Grant holds an identity's permissions in one project.
 type Grant struct {
 	Name  string // the project's name, where the credential carries one
 	Roles []Role
@@ -167,7 +167,7 @@ func (id Identity) Scoped(project ProjectID) (Identity, bool) {
 // Token is a verified bearer token.
 type Token struct {
 	Identity Identity
-	Issued   time.Time // zero if it does not say
+	Issued   time.Time // zero if unknown
 	Expires  time.Time
 }
 

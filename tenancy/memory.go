@@ -59,7 +59,7 @@ var ErrMemoryBudget = errors.New("the project has reached its memory budget")
 const (
 	// reserveWait is how long Reserve waits for memory.
 	reserveWait = 2 * time.Second
-	// smallReservation is what each project can reserve even if others have exhausted the pool.
+	// smallReservation is the amount that each project can reserve even if others have exhausted the pool.
 	smallReservation = 2 << 20
 	unlimitedMemory  = 1 << 50
 )
@@ -104,7 +104,7 @@ type MemoryAccount struct {
 	writtenBytes, writtenIDs atomic.Int64 // since TakeWrites
 
 	mu         sync.Mutex
-	released   chan struct{} // closed when a reservation ends; nil while nobody waits
+	released   chan struct{} // closed when a reservation ends; nil without waiters
 	pacedUntil time.Time     // see Pace
 }
 
@@ -212,7 +212,7 @@ func (a *MemoryAccount) release(use MemoryUse, bytes int64) {
 	}
 }
 
-// MemoryCharge is what one project holds for one use.
+// MemoryCharge is the memory that one project holds for one use.
 type MemoryCharge struct {
 	Project ProjectID
 	Use     MemoryUse

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// What a node's ledger does under memory pressure.
+// The behavior of a node's ledger under memory pressure.
 
 // SetPressure empties the pools of optional memory while the node is short of memory.
 func (l *MemoryLedger) SetPressure(pressure bool) { l.pressure.Store(pressure) }

@@ -60,7 +60,7 @@ const (
 	MoveIncoming MoveState = "incoming" // the copy, until the move activates it
 )
 
-// Limits are what a project may use. They are checked before anything is stored.
+// Limits are a project's quotas. They are checked before anything is stored.
 type Limits struct {
 	Queues         int   // queues at one time, 0 to MaxQueues
 	GroupsPerQueue int   // consumer groups of one queue, 1 to 100
@@ -116,7 +116,7 @@ var (
 	ErrFrozen          = errors.New("the project is frozen")
 	ErrUnauthenticated = errors.New("not authenticated")
 	ErrExpired         = errors.New("credential expired")
-	// ErrUnavailable means that nobody can decide at the moment, for example because a provider's
+	// ErrUnavailable means that no decision is possible at the moment, for example because a provider's
 	// keys or the project's storage are missing. A later attempt may succeed.
 	ErrUnavailable = errors.New("temporarily unavailable")
 )

@@ -15,10 +15,10 @@ type Session struct {
 	Access   string `json:"Access"`   // access token
 	ID       string `json:"ID"`       // ID token
 	Refresh  string `json:"Refresh"`  // "" if the provider gave none
-	// ByID means that the ID token says who the caller is. Then the access token is for the
+	// ByID means that the ID token identifies the caller. Then the access token is for the
 	// provider only.
 	ByID    bool      `json:"ByID"`
-	Expires time.Time `json:"Expires"` // of the token that says who the caller is
+	Expires time.Time `json:"Expires"` // of the token that identifies the caller
 	// Received is when the tokens were received. It is zero in sessions of older nodes.
 	Received time.Time `json:"Received,omitzero"`
 	// UserInfo is the provider's UserInfo response, which adds claims to the ID token, or "".

@@ -22,10 +22,10 @@ import (
 const Control = tenancy.Control
 
 var (
-	// ErrUnavailable means that too few nodes answered. They may have done what was asked, or not.
-	// It is safe to ask again.
+	// ErrUnavailable means that too few nodes responded. The request may have been applied.
+	// It is safe to retry.
 	ErrUnavailable = errors.New("too few cluster nodes responded")
-	// ErrRejected means that a node refused, and would refuse again.
+	// ErrRejected means that a node rejected the request, and would reject a retry.
 	ErrRejected = errors.New("the cluster rejected the request")
 )
 
@@ -52,7 +52,7 @@ type Accounts struct {
 	opts Options
 	log  *slog.Logger
 
-	silent atomic.Int64 // when a node did not answer the last time, in Unix nanoseconds
+	silent atomic.Int64 // when a node last failed to respond, in Unix nanoseconds
 
 	mu     sync.Mutex
 	conns  map[tenancy.ProjectID]map[*nats.Conn]struct{}

@@ -67,7 +67,7 @@ func (a *Accounts) pair(info string) (nkeys.KeyPair, error) {
 	return pair, nil
 }
 
-// Token returns the account of a project as Provision makes it, and the cluster's name for it. It
+// Token returns the account of a project as Provision creates it, and the cluster's name for it. It
 // sends nothing, so it can restore a lost account. It only uses the keys and the number of nodes of
 // the options.
 func Token(o Options, p tenancy.Project) (public, token string, err error) {
@@ -120,8 +120,8 @@ func (a *Accounts) claims(p tenancy.Project, k accountKeys) (*jwt.AccountClaims,
 	return c, nil
 }
 
-// permissions returns what every connection into a project's account may do. In the service's own
-// account the nodes also send each other requests, and write logs.
+// permissions returns the permissions of every connection to a project's account. In the service's own
+// account the nodes also send each other requests, and write to streams.
 func permissions(id tenancy.ProjectID) jwt.Permissions {
 	p := jwt.Permissions{
 		Pub: jwt.Permission{Allow: jwt.StringList{
@@ -132,7 +132,7 @@ func permissions(id tenancy.ProjectID) jwt.Permissions {
 		Sub: jwt.Permission{Allow: jwt.StringList{
 			"_INBOX.>", "wake.>",
 			"$JS.EVENT.ADVISORY.CONSUMER.MSG_TERMINATED.>", // deliveries that JetStream settles by itself
-			"$JS.EVENT.ADVISORY.*.LEADER_ELECTED.>",        // who leads
+			"$JS.EVENT.ADVISORY.*.LEADER_ELECTED.>",        // leader changes
 		}},
 	}
 	if id == Control {

@@ -51,7 +51,7 @@ func (a *Accounts) Connect(ctx context.Context, id tenancy.ProjectID) (*nats.Con
 		nc.Close()
 		return nil, fmt.Errorf("connect to account of project %s: %w", id, nats.ErrConnectionClosed)
 	}
-	// Requests are refused until the cluster's leader has loaded the account's storage. If that takes
+	// Requests are rejected until the cluster's leader has loaded the account's storage. If that takes
 	// too long, the caller gets the connection all the same.
 	settled, cancel := context.WithTimeout(ctx, storageWithin)
 	defer cancel()
@@ -61,14 +61,14 @@ func (a *Accounts) Connect(ctx context.Context, id tenancy.ProjectID) (*nats.Con
 	return nc, nil
 }
 
-// errNotYet means that the account exists, but a node still refuses its users.
+// errNotYet means that the account exists, but a node still rejects its users.
 var errNotYet = errors.New("the node does not know the account yet")
 
-// renewAfter is how long a node may refuse an account before all nodes are told the account again.
+// renewAfter is how long a node may reject an account before it is sent to all nodes again.
 const renewAfter = 500 * time.Millisecond
 
 // repeat calls f until its result is final, or ctx ends. If f returns errNotYet for some time, repeat
-// tells all nodes the account again.
+// sends the account to all nodes again.
 func (a *Accounts) repeat(ctx context.Context, id tenancy.ProjectID, f func() (final bool, err error)) error {
 	t := time.NewTicker(pollEvery)
 	defer t.Stop()
@@ -92,8 +92,8 @@ func (a *Accounts) repeat(ctx context.Context, id tenancy.ProjectID, f func() (f
 	}
 }
 
-// dial tries again while the account exists and the node refuses its users. Then the node does not
-// know the account yet, or takes it for expired (see DESIGN.md).
+// dial retries while the account exists and the node rejects its users. Then the node does not
+// know the account yet, or considers it expired (see DESIGN.md).
 func (a *Accounts) dial(ctx context.Context, id tenancy.ProjectID, options []nats.Option, end time.Time) (nc *nats.Conn, err error) {
 	err = a.repeat(ctx, id, func() (bool, error) {
 		timeout := nats.Timeout(max(time.Until(end), pollEvery))
@@ -108,7 +108,7 @@ func (a *Accounts) dial(ctx context.Context, id tenancy.ProjectID, options []nat
 	return nc, err
 }
 
-// renew tells all nodes the account again in a new token, so that they take it for changed.
+// renew sends the account to all nodes in a new token, so that they treat it as changed.
 func (a *Accounts) renew(ctx context.Context, id tenancy.ProjectID) error {
 	k, err := a.derive(id)
 	if err != nil {
@@ -158,8 +158,8 @@ func (a *Accounts) userOptions(id tenancy.ProjectID, k accountKeys) ([]nats.Opti
 	}, nil
 }
 
-// explain returns what a failed connect means. An in-process connection may also report a closed
-// pipe when the node refuses the credential or is stopping.
+// explain classifies a connection failure. An in-process connection may also report a closed
+// pipe when the node rejects the credential or is stopping.
 func (a *Accounts) explain(ctx context.Context, id tenancy.ProjectID, err error) error {
 	if !errors.Is(err, nats.ErrAuthorization) && !errors.Is(err, io.ErrClosedPipe) {
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)
@@ -174,7 +174,7 @@ func (a *Accounts) explain(ctx context.Context, id tenancy.ProjectID, err error)
 	return fmt.Errorf("%w: %w: %w", ErrUnavailable, errNotYet, err)
 }
 
-// keep remembers the connection. It returns false after Close.
+// keep tracks the connection. It returns false after Close.
 func (a *Accounts) keep(id tenancy.ProjectID, nc *nats.Conn) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()

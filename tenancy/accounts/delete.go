@@ -20,7 +20,7 @@ const (
 	subjectJsz   = "$SYS.REQ.SERVER.PING.JSZ"
 	pollEvery    = 20 * time.Millisecond
 	deleteWithin = 30 * time.Second
-	// purgeSeen is how long the deletion waits for nodes that do not answer. If a node still has
+	// purgeSeen is how long the deletion waits for nodes that do not respond. If a node still has
 	// streams when the project is created again, they are listed there.
 	purgeSeen = 10 * time.Second
 )
@@ -41,7 +41,7 @@ func (a *Accounts) Delete(ctx context.Context, id tenancy.ProjectID) error {
 	if err != nil {
 		return fmt.Errorf("delete account of project %s: %w", id, err)
 	}
-	// Responses to a lookup are anonymous, so they cannot prove that each named member lacks the account.
+	// Responses to a lookup are anonymous, so they cannot prove that each named server lacks the account.
 	if len(known) == 0 && nodes == a.nodes() && a.opts.Members == nil {
 		return nil
 	}
@@ -68,7 +68,7 @@ func (a *Accounts) closeAll(id tenancy.ProjectID) {
 	}
 }
 
-// lockOut closes all connections into the account on all nodes, so that nobody stores anything
+// lockOut closes all connections into the account on all nodes, so that nothing is stored
 // while the data is deleted.
 func (a *Accounts) lockOut(ctx context.Context, id tenancy.ProjectID, k accountKeys) error {
 	c, err := a.claims(tenancy.Project{ID: id, Limits: tenancy.DefaultLimits()}, k)
@@ -80,11 +80,11 @@ func (a *Accounts) lockOut(ctx context.Context, id tenancy.ProjectID, k accountK
 }
 
 // purge removes all streams, and waits until no node has one. It only waits for purgeSeen for nodes
-// that do not answer.
+// that do not respond.
 func (a *Accounts) purge(ctx context.Context, id tenancy.ProjectID, public string) error {
 	patience := time.Now().Add(purgeSeen)
 	return a.repeat(ctx, id, func() (bool, error) {
-		// This is asked each time, because a new leader does not know what the last one was asked.
+		// The request is sent each time, because a new leader does not know of requests to its predecessor.
 		if err := a.askPurge(ctx, public); err != nil {
 			return false, err
 		}
@@ -111,7 +111,7 @@ func (a *Accounts) askPurge(ctx context.Context, public string) error {
 	return refused(m)
 }
 
-// replica is one member's replica of a stream.
+// replica is one server's replica of a stream.
 type replica struct {
 	Name  string `json:"name"`
 	State struct {
@@ -120,8 +120,8 @@ type replica struct {
 	} `json:"state"`
 }
 
-// replicas lists the account's replicas of streams on the nodes that answer, and counts these nodes. It fails if less than a
-// majority answers.
+// replicas lists the account's replicas of streams on the nodes that respond, and counts these nodes. It fails if less than a
+// majority responds.
 func (a *Accounts) replicas(ctx context.Context, public string) (all []replica, nodes int, err error) {
 	request, err := json.Marshal(map[string]any{"account": public, "streams": true})
 	if err != nil {

@@ -19,8 +19,8 @@ const (
 	subjectUpdate = "$SYS.REQ.CLAIMS.UPDATE"
 	subjectDelete = "$SYS.REQ.CLAIMS.DELETE"
 	subjectLookup = "$SYS.REQ.ACCOUNT.%s.CLAIMS.LOOKUP"
-	// When enough nodes have answered, a request waits lastWithin for the others. If a node has not
-	// answered within the last silentFor, it is probably down, and a request only waits
+	// When enough nodes have responded, a request waits lastWithin for the others. If a node has not
+	// responded within the last silentFor, it is probably down, and a request only waits
 	// silentWithin.
 	lastWithin   = time.Second
 	silentWithin = 100 * time.Millisecond
@@ -99,7 +99,7 @@ func (a *Accounts) push(ctx context.Context, c *jwt.AccountClaims) error {
 	return a.tell(ctx, subjectUpdate, []byte(token), a.majority())
 }
 
-// tell asks all nodes to do something. It fails if fewer than enough nodes did it.
+// tell sends a command to all nodes. It fails unless enough nodes carry it out.
 func (a *Accounts) tell(ctx context.Context, subject string, data []byte, enough int) error {
 	done := 0
 	var bad error
@@ -121,7 +121,7 @@ func (a *Accounts) tell(ctx context.Context, subject string, data []byte, enough
 	return nil
 }
 
-// refused returns the error that a node has answered, or nil.
+// refused returns the error in a node's response, or nil.
 func refused(m *nats.Msg) error {
 	var r struct {
 		Error *struct {
@@ -137,8 +137,8 @@ func refused(m *nats.Msg) error {
 	return nil
 }
 
-// lookup asks all nodes for the account. It returns the account from each node that knows it, and the
-// number of nodes that answered. It fails if less than a majority answers.
+// lookup queries all nodes for the account. It returns the account from each node that knows it, and the
+// number of nodes that responded. It fails if less than a majority responds.
 func (a *Accounts) lookup(ctx context.Context, public string) (known []*jwt.AccountClaims, nodes int, err error) {
 	var bad error
 	nodes, err = a.ask(ctx, fmt.Sprintf(subjectLookup, public), nil, a.majority(), func(m *nats.Msg) {
@@ -163,8 +163,8 @@ func (a *Accounts) lookup(ctx context.Context, public string) (known []*jwt.Acco
 	return known, nodes, nil
 }
 
-// ask sends a request to all nodes, calls each with every answer, and returns the number of
-// answers. It returns when all nodes have answered, or some time after enough have.
+// ask sends a request to all nodes, calls each with every response, and returns the number of
+// responses. It returns when all nodes have responded, or some time after enough have.
 func (a *Accounts) ask(ctx context.Context, subject string, data []byte, enough int, each func(*nats.Msg)) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerWithin)
 	defer cancel()

@@ -32,8 +32,8 @@ func (a *Accounts) StreamReplicated(ctx context.Context, id tenancy.ProjectID, s
 	return nil
 }
 
-// Replicated returns nil if each stream of a project has so many replicas with the same messages. It is for a project that nobody
-// uses. JetStream's own answer, whether a replica is current, is yes before it begins to copy a stream that was restored.
+// Replicated returns nil if each stream of a project has that many replicas with the same messages. The project must be
+// idle. JetStream itself reports a replica as current before it begins to copy a restored stream.
 func (a *Accounts) Replicated(ctx context.Context, id tenancy.ProjectID, least int) error {
 	k, err := a.derive(id)
 	if err != nil {

@@ -17,8 +17,8 @@ const (
 	settleWithin = 5 * time.Second
 )
 
-// Settle returns when every node that answers can store for the project. It must be called before a
-// stream is created: if one member cannot have its replica, the cluster's leader deletes the whole
+// Settle returns when every node that responds can store data for the project. It must be called before a
+// stream is created: if one server cannot create its replica, the cluster's leader deletes the whole
 // stream, even if the others have stored messages in it. The error wraps ErrUnavailable if a node still
 // cannot store after some seconds.
 func (a *Accounts) Settle(ctx context.Context, id tenancy.ProjectID) error {
@@ -41,8 +41,8 @@ func (a *Accounts) Settle(ctx context.Context, id tenancy.ProjectID) error {
 // usable asks all nodes whether they have loaded the account and its storage. Nodes without storage
 // do not count, because they get no replicas.
 func (a *Accounts) usable(ctx context.Context, public string) error {
-	// A node loads an account when it is asked for the account's connections. The answer is not needed,
-	// because a node handles the requests of one connection one after the other.
+	// A node loads an account when it receives a request for the account's connections. The response is not needed,
+	// because a node handles the requests of one connection in order.
 	load := fmt.Sprintf(subjectLoad, public)
 	if err := a.opts.System.PublishRequest(load, a.opts.System.NewInbox(), []byte(`{"limit":1}`)); err != nil {
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)
@@ -71,7 +71,7 @@ func (a *Accounts) usable(ctx context.Context, public string) error {
 	switch {
 	case err != nil:
 		return err
-	case n < a.majority(), n < a.nodes() && ctx.Err() != nil: // the last node had no time to answer
+	case n < a.majority(), n < a.nodes() && ctx.Err() != nil: // the last node had no time to respond
 		return fmt.Errorf("%w: %d of %d", ErrUnavailable, n, a.nodes())
 	}
 	return bad

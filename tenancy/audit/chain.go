@@ -14,8 +14,8 @@ import (
 )
 
 // Chain seals the records of one project. A stored record has the hash of the record before, and a
-// hash over its sequence, that hash and its content. The hashes need a key, so somebody who can
-// write to the stream cannot forge a chain.
+// hash over its sequence, that hash and its content. The hashes need a key, so write access
+// to the stream is not enough to forge a chain.
 type Chain struct{ key []byte }
 
 // NewChain derives the project's key from a secret of at least 32 bytes.

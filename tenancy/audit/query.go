@@ -64,6 +64,6 @@ type Break struct {
 
 func (b *Break) Error() string { return b.Reason }
 
-// Service stands for the service's own trail. It has the calls of operators, and refusals of
-// callers who belong to no project.
+// Service stands for the service's own trail. It has the calls of operators, and rejections of
+// callers that belong to no project.
 const Service = tenancy.Control

@@ -14,11 +14,11 @@ type Kind string
 
 const (
 	Change    Kind = "change"  // one call that has changed something, or may have
-	Rejection Kind = "refusal" // the number of refused calls
+	Rejection Kind = "refusal" // the number of rejected calls
 	Use       Kind = "use"     // the number of calls that moved messages or issued tokens
 )
 
-// Actor is the caller, as far as the credential tells.
+// Actor is the caller, as far as the credential identifies it.
 type Actor struct {
 	Issuer  string `json:"issuer,omitempty"`
 	Subject string `json:"subject,omitempty"`
@@ -39,7 +39,7 @@ func (a Actor) Is(name string) bool {
 	return name != "" && (a.Subject == name || a.KeyID == name || a.Client == name)
 }
 
-// Object is what was changed or used. It has no secrets and no message contents.
+// Object is the resource that was changed or used. It has no secrets and no message contents.
 type Object struct {
 	Project   tenancy.ProjectID `json:"project,omitempty"` // only where it is not the project of the trail
 	Queue     string            `json:"queue,omitempty"`
@@ -70,17 +70,17 @@ type Object struct {
 // Count is the number of calls of one kind. An empty field stands for several values.
 type Count struct {
 	Action string            `json:"action,omitempty"`
-	Actor  Actor             `json:"actor,omitzero"`  // for refusals, that of the first call
+	Actor  Actor             `json:"actor,omitzero"`  // for rejections, that of the first call
 	Queue  string            `json:"queue,omitempty"` // whose messages were looked at
 	Source string            `json:"source,omitempty"`
-	Code   string            `json:"code,omitempty"`    // why the calls were refused
+	Code   string            `json:"code,omitempty"`    // why the calls were rejected
 	Target tenancy.ProjectID `json:"project,omitempty"` // project of the first call
 	Calls  int64             `json:"calls"`
 }
 
 // Record is one stored entry of a trail.
 type Record struct {
-	Time time.Time `json:"time"` // of the answer, or the end of the time for which calls were counted; UTC
+	Time time.Time `json:"time"` // of the response, or the end of the time for which calls were counted; UTC
 	Kind Kind      `json:"kind"`
 	Node string    `json:"node"` // that has written the record
 
@@ -94,7 +94,7 @@ type Record struct {
 	RequestID string `json:"request_id,omitempty"`
 	DryRun    bool   `json:"dry_run,omitempty"` // the call was a preview, and changed nothing
 
-	// for Refusal and Use
+	// for Rejection and Use
 	Since  *time.Time `json:"since,omitempty"`
 	Counts []Count    `json:"counts,omitempty"`
 }
@@ -122,10 +122,10 @@ func Clip(s string) string {
 	return strings.ToValidUTF8(s[:cut], "\uFFFD")
 }
 
-// Origin says where a request comes from.
+// Origin is the source of a request.
 type Origin struct {
 	Source    string // address of the client
-	Network   string // refusals are counted together for each network
+	Network   string // rejections are counted together for each network
 	RequestID string
 }
 

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// Calls are counted for a minute, and then written in one record. If refusals do not stop, this time
-	// grows up to longest, so that nobody can fill a trail by being refused.
+	// Calls are counted for a minute, and then written in one record. If rejections do not stop, this time
+	// grows up to longest, so that rejected calls cannot fill a trail.
 	minute  = time.Minute
 	longest = time.Hour
 	// For each project, so many kinds of calls are counted apart. The others are counted together.
@@ -36,12 +36,12 @@ type window struct {
 
 type counts struct {
 	since time.Time // when the first call was counted; zero if none was
-	ended time.Time // when the last record was made
+	ended time.Time // when the last record was created
 	span  time.Duration
 	calls map[callKind]*Count
 }
 
-// callKind tells calls apart. Refusals only differ in source and code.
+// callKind distinguishes calls. Rejections only differ in source and code.
 type callKind struct {
 	action, subject, key, queue, source, code string
 }

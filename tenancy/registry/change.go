@@ -221,7 +221,7 @@ func (r *Registry) SetBoundOnly(ctx context.Context, id tenancy.ProjectID, only 
 	return nil
 }
 
-// Delete removes a project and everything that it stores. As soon as it begins, nobody is admitted to
+// Delete removes a project and everything that it stores. As soon as it begins, no request is admitted to
 // the project. If Delete fails half-way, the next Delete or Resume continues. It is no error if the
 // project does not exist.
 func (r *Registry) Delete(ctx context.Context, id tenancy.ProjectID) error {

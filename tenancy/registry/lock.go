@@ -16,7 +16,7 @@ type locks struct {
 
 // hold is a lock for which a goroutine can wait until a context ends.
 type hold struct {
-	free  chan struct{} // holds one value while nobody has the lock
+	free  chan struct{} // holds one value while the lock is free
 	users int           // goroutines that have it or wait for it; guarded by locks.mu
 }
 

@@ -25,7 +25,7 @@ func entryOf(i kv.Item) entry {
 }
 
 // read reads a record from the bucket into the mirror. If the stored record cannot be read, it
-// returns both the entry and an error, so that nobody overwrites the record by mistake.
+// returns both the entry and an error, so that the record is not overwritten by mistake.
 func (r *Registry) read(ctx context.Context, id tenancy.ProjectID) (entry, error) {
 	i, err := r.bucket.Read(ctx, string(id))
 	if err != nil {
@@ -85,7 +85,7 @@ func (r *Registry) note(id tenancy.ProjectID, e entry) {
 }
 
 // reread reads a record again after a write has found another revision than old. The leader may
-// still answer with the old revision, because the other write is agreed on but not applied yet. A
+// still return the old revision, because the other write is committed but not applied yet. A
 // new attempt would fail again, so reread waits for a new revision.
 func (r *Registry) reread(ctx context.Context, id tenancy.ProjectID, old uint64) (entry, error) {
 	tick := time.NewTicker(rereadEvery)

@@ -9,7 +9,7 @@ import (
 	"dms/tenancy/base/stored"
 )
 
-// record is the stored record of a project, in JSON. A later version may add members. They are
+// record is the stored record of a project, in JSON. A later version may add fields. They are
 // kept, and this version can ignore them.
 type record struct {
 	Name     string  `json:"name,omitempty"`
@@ -22,7 +22,7 @@ type record struct {
 	BoundOnly           bool      `json:"bound_only,omitempty"`
 	Delivery            bool      `json:"delivery,omitempty"`             // of tenancy.Project
 	TargetAuthorization bool      `json:"target_authorization,omitempty"` // of tenancy.Project
-	Restoring           bool      `json:"restoring,omitempty"`            // from a backup; nobody is admitted until that has ended
+	Restoring           bool      `json:"restoring,omitempty"`            // from a backup; no request is admitted until that has ended
 	RestoreID           string    `json:"restore_id,omitempty"`           // random, of the latest restore
 	Kept                Kept      `json:"kept,omitzero"`                  // while Restoring, and in the copy of a move
 	Created             time.Time `json:"created"`
@@ -63,7 +63,7 @@ func (l *limits) UnmarshalJSON(b []byte) error {
 }
 func (l limits) MarshalJSON() ([]byte, error) { return stored.Write(plainLimits(l), l.UnknownFields) }
 
-// known returns the limits without members of later versions.
+// known returns the limits without fields of later versions.
 func (l limits) known() tenancy.Limits {
 	return tenancy.Limits{
 		Queues: l.Queues, GroupsPerQueue: l.GroupsPerQueue, StoredBytes: l.StoredBytes,
@@ -71,7 +71,7 @@ func (l limits) known() tenancy.Limits {
 	}
 }
 
-// as returns the limits with other values, and keeps members of later versions.
+// as returns the limits with other values, and keeps fields of later versions.
 func (l limits) as(t tenancy.Limits) limits {
 	l.Queues, l.GroupsPerQueue, l.StoredBytes = t.Queues, t.GroupsPerQueue, t.StoredBytes
 	l.Topics, l.SubscriptionsPerTopic = t.Topics, t.SubscriptionsPerTopic

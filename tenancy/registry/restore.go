@@ -148,7 +148,7 @@ func (r *Registry) EndRestore(ctx context.Context, id tenancy.ProjectID) error {
 			return tenancy.ErrNoProject
 		}
 		if !e.rec.Restoring {
-			return nil // an earlier call did it, and its answer was lost
+			return nil // an earlier call did it, and its response was lost
 		}
 		rec := *e.rec
 		applied := rec.Limits

@@ -12,15 +12,15 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// The leader of the stream announces each record that it has stored. That spares nodes that write in turn the reading of the end.
-// Nothing depends on it: an announcement may be lost, and a write behind an end that is not the last one is refused.
+// The stream's leader announces each stored record, so nodes that write alternately need not read the end of the chain.
+// Announcements are only a hint: one may be lost, and a write after a stale end is rejected.
 
 const (
 	// announcedTo is among the subjects that accounts of all versions may listen to, and that only the engine can write to.
 	announcedTo = "_INBOX.audit"
 	// announcementHolds is for how long a stored record shows that another one can be stored.
 	announcementHolds = 100 * time.Millisecond
-	// announcementsKept is how many records others may store while a node hears that its own was refused.
+	// announcementsKept is how many records other nodes may store before a node learns that its own was rejected.
 	announcementsKept = 16
 )
 
@@ -33,11 +33,11 @@ type announcement struct {
 
 func (a *announcement) writer() string { return a.header.Get(writerHeader) }
 
-// announcements are those that one connection hears.
+// announcements are those that one connection receives.
 type announcements struct {
 	conn   *nats.Conn
 	last   atomic.Pointer[announcement]
-	latest atomic.Pointer[announcement]                    // the same, and never forgotten: it tells who writes
+	latest atomic.Pointer[announcement]                    // the same, but never cleared: it identifies the writer
 	kept   [announcementsKept]atomic.Pointer[announcement] // by sequence, in turn
 	more   chan struct{}                                   // holds a value when last has changed
 }

@@ -22,13 +22,13 @@ import (
 
 const (
 	maxTogether = 100
-	// largestTogether keeps a record that the stream may refuse from taking others with it.
+	// largestTogether keeps a record that the stream may reject from failing a whole batch.
 	largestTogether = maxRecord / 2
 	// longestYield bounds how long a node leaves the end of the chain to others.
 	longestYield = 500 * time.Millisecond
 )
 
-// pendingRecord is a record that is to be added to the chain. It belongs to whoever has the lock of the project's trail.
+// pendingRecord is a record that is to be added to the chain. It belongs to the holder of the project's trail lock.
 type pendingRecord struct {
 	record audit.Record
 	sealed *sealedBatch // in which it was sent last
@@ -95,8 +95,8 @@ func (l *projectTrail) append(ctx context.Context, p *pendingRecord) error {
 	return err
 }
 
-// yield waits for the records of another node that has taken the place behind a sequence. Until they are stored they cannot be
-// read, and every attempt would be refused again. If they are not announced, the end has to be read.
+// yield waits for the records of another node that has taken the position after a sequence. Until they are stored they cannot be
+// read, and every attempt would be rejected again. If they are not announced, the end has to be read.
 func (l *projectTrail) yield(ctx context.Context, after uint64) error {
 	l.endKnown = l.announced.Load().await(ctx, after, min(2*l.writeTook+jsclient.FirstPause, longestYield))
 	return context.Cause(ctx)
@@ -168,7 +168,7 @@ func (l *projectTrail) seal(first *pendingRecord) error {
 	return nil
 }
 
-// message returns what is sent to store a sealed record.
+// message returns the message that stores a sealed record.
 func (l *projectTrail) message(p *pendingRecord, data []byte) *nats.Msg {
 	m := &nats.Msg{Subject: subject, Data: data, Header: nats.Header{jetstream.ExpectedStreamHeader: {streamName}}}
 	if l.t.nodes != nil {

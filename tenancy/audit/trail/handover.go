@@ -20,12 +20,12 @@ import (
 // Nodes that race for the end of a chain store one record with each write, and the one with the longest way starves. So a node hands
 // its record over to the writer, the node that has just written, which takes it along with its own.
 //
-// A handover names a sequence that was stored before it. The writer takes the record only while all behind that sequence is of its own
-// writing. So a node that gets no answer reads what the writer has stored since; if its record is not there it appends it itself, which
+// A handover names a sequence that was stored before it. The writer takes the record only while all later records are its
+// own. So a node that gets no response reads the records stored since; if its record is missing, it appends the record itself, which
 // ends the writer's run.
 
 const (
-	// A node takes records under writerPrefix and its name. For answers to it, answersInfix and two tokens follow.
+	// A node receives records under writerPrefix and its name. For responses to the node, answersInfix and two tokens follow.
 	writerPrefix = "node.audit."
 	answersInfix = ".answers."
 
@@ -39,13 +39,13 @@ const (
 	handoverReach = 3 * maxTogether
 )
 
-// Answers to a handover. Any other leaves open what has become of the record.
+// Responses to a handover. Any other response leaves the record's outcome unknown.
 const (
 	answerStored   = "stored"
 	answerRejected = "refused" // it is not stored, and will not be
 )
 
-// errOtherWriter says that a record is not stored, and that this node should not store it now.
+// errOtherWriter means that a record is not stored, and that this node should not store it now.
 var errOtherWriter = errors.New("another node writes the trail")
 
 // handover is a record that one node asks another to store.
@@ -84,7 +84,7 @@ func randomID() string { return strconv.FormatUint(rand.Uint64(), 36) }
 // joinNodes lets the trail hand over records, and take those of other nodes.
 func (t *Trail) joinNodes(conn *nats.Conn) (err error) {
 	n := &otherNodes{}
-	// A writer that has hung answers late, perhaps to the next life of this node.
+	// A stalled writer responds late, perhaps after this node has restarted.
 	if n.calls, err = jsclient.NewClient(conn, writerPrefix+t.o.Node+answersInfix+randomID()+".", nil); err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (t *Trail) joinNodes(conn *nats.Conn) (err error) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		if !n.closed {
-			n.taking.Go(func() { _ = m.Respond([]byte(t.take(m.Data))) }) // who hears nothing reads the trail
+			n.taking.Go(func() { _ = m.Respond([]byte(t.take(m.Data))) }) // without a response, the sender reads the trail
 		}
 	})
 	if err != nil {
@@ -112,7 +112,7 @@ func (n *otherNodes) close() {
 	n.calls.Close()
 }
 
-// take stores the record of a handover, and returns the answer.
+// take stores the record of a handover, and returns the response.
 func (t *Trail) take(request []byte) string {
 	var h handover
 	d := json.NewDecoder(bytes.NewReader(request))
@@ -155,7 +155,7 @@ func (l *projectTrail) writerFor(p *pendingRecord) *announcement {
 	return w
 }
 
-// handOver asks the writer to store a record, and reports whether it has said so.
+// handOver asks the writer to store a record, and reports whether the writer confirmed it.
 func (l *projectTrail) handOver(ctx context.Context, p *pendingRecord, w *announcement) (stored bool) {
 	ctx, cancel := context.WithTimeout(ctx, handoverWithin)
 	defer cancel()

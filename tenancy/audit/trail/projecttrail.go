@@ -20,7 +20,7 @@ type projectTrail struct {
 	t       *Trail
 	project tenancy.ProjectID
 	chain   *audit.Chain
-	lock    chan struct{} // holds one value while nobody uses the fields at the end
+	lock    chan struct{} // holds one value while the fields at the end are not in use
 
 	users   int              // guarded by Trail.mu
 	lastUse time.Time        // guarded by Trail.mu
@@ -28,7 +28,7 @@ type projectTrail struct {
 
 	announced atomic.Pointer[announcements] // to the latest connection
 
-	// The fields below belong to whoever has taken the value out of lock.
+	// The fields below belong to the goroutine that has taken the value out of lock.
 	account    *jsclient.Account // nil without a connection
 	streamMade bool              // the stream is known to exist, and waits for no upgrade
 	batches    bool              // it takes several records at once
@@ -60,7 +60,7 @@ func newProjectTrail(t *Trail, project tenancy.ProjectID) (*projectTrail, error)
 }
 
 func (l *projectTrail) close() {
-	<-l.lock // everybody who holds it has a time limit
+	<-l.lock // every holder has a timeout
 	l.disconnect()
 	l.lock <- struct{}{}
 }
@@ -75,9 +75,9 @@ func (l *projectTrail) disconnect() {
 // connected reports whether there is a connection that is not closed.
 func (l *projectTrail) connected() bool { return l.account != nil && !l.account.Conn.IsClosed() }
 
-// open connects to the account and makes the stream, unless that was done before.
+// open connects to the account and creates the stream, unless that was done before.
 func (l *projectTrail) open(ctx context.Context) error {
-	if !l.connected() { // the account may have been deleted, and made again
+	if !l.connected() { // the account may have been deleted and recreated
 		l.disconnect()
 		conn, err := l.t.o.Connect(ctx, l.project)
 		if err != nil {
@@ -119,8 +119,8 @@ func (l *projectTrail) open(ctx context.Context) error {
 	return nil
 }
 
-// upgrade has a stream of an earlier version take batches and announce records. It works without both. So nobody waits while
-// the node upgrades another one: then this one is left as it is, and the result is false.
+// upgrade enables batches and announcements on a stream of an earlier version. Both are optional, so it does not wait while
+// the node upgrades another stream: it then leaves this one unchanged and returns false.
 func (l *projectTrail) upgrade(ctx context.Context, js jetstream.JetStream, c jetstream.StreamConfig) bool {
 	if l.batches = c.AllowAtomicPublish; l.batches && c.RePublish != nil {
 		return true
@@ -145,7 +145,7 @@ func (l *projectTrail) refresh(ctx context.Context) error {
 	l.announced.Load().forget() // the stream may be another one by now
 	end, err := l.readEnd(ctx)
 	if jsclient.NoStream(err) {
-		l.streamMade = false // the account was deleted and made again
+		l.streamMade = false // the account was deleted and recreated
 	}
 	if err != nil {
 		return err
@@ -161,7 +161,7 @@ func (l *projectTrail) readEnd(ctx context.Context) (chainEnd, error) {
 		if _, last, err = bounds(ctx, l.account); err != nil || last == 0 {
 			return chainEnd{}, err
 		}
-		// Another node may have written the last record between the two questions.
+		// Another node may have written the last record between the two requests.
 		if m, err = l.account.Get(ctx, streamName, last); jsclient.Code(err) == jsclient.CodeNoMessage {
 			return chainEnd{sequence: last}, nil
 		}
@@ -172,8 +172,8 @@ func (l *projectTrail) readEnd(ctx context.Context) (chainEnd, error) {
 	return l.endAt(m.Seq, m.Payload), nil
 }
 
-// endAt is the end of the chain if this record is the last. If somebody else has written it into the stream, the next record has no
-// predecessor, and Verify reports that. Refusing all changes from then on would help nobody.
+// endAt is the end of the chain if this record is the last. If a foreign writer has stored it, the next record has no
+// predecessor, and Verify reports that. Rejecting all changes from then on would not help.
 func (l *projectTrail) endAt(sequence uint64, data []byte) chainEnd {
 	return chainEnd{sequence, l.chain.HashOf(sequence, data)}
 }

@@ -49,7 +49,7 @@ func (t *Trail) Verify(ctx context.Context, project tenancy.ProjectID) (audit.Re
 				return err
 			}
 			if len(some) == 0 {
-				break // what is missing is said by the report
+				break // the report lists the missing records
 			}
 			for _, m := range some {
 				if v.Next(m.Seq, m.Payload) != nil {
@@ -102,7 +102,7 @@ func (t *Trail) withBounds(ctx context.Context, project tenancy.ProjectID, f fun
 }
 
 // nextBlock reads the next records, up to the sequence last, which the leader has. A replica that is
-// behind is asked again. The result is empty if the records are missing.
+// behind is retried. The result is empty if the records are missing.
 func nextBlock(ctx context.Context, account *jsclient.Account, from, last uint64) (some []jsclient.Message, err error) {
 	tries := 0
 	err = retry(ctx, func(ctx context.Context) error {

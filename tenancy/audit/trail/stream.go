@@ -20,7 +20,7 @@ const (
 	maxRecord = 64 << 10 // bytes; counts of a minute are the largest
 )
 
-// streamConfig describes the stream of a trail. Nobody can delete or purge its records. The
+// streamConfig describes the stream of a trail. Its records cannot be deleted or purged. The
 // oldest ones are removed when they are too old, or when the stream is full.
 func streamConfig(keep time.Duration) jetstream.StreamConfig {
 	return jetstream.StreamConfig{
@@ -42,7 +42,7 @@ func streamConfig(keep time.Duration) jetstream.StreamConfig {
 		AllowAtomicPublish: true,
 		DenyPurge:          true,
 		RePublish:          &jetstream.RePublish{Source: subject, Destination: announcedTo},
-		AllowDirect:        true, // any replica may answer when many records are read at once
+		AllowDirect:        true, // any replica may respond when many records are read at once
 	}
 }
 

@@ -82,7 +82,7 @@ func (t *Trail) flushProject(ctx context.Context, project tenancy.ProjectID, ent
 	}
 }
 
-// closeIdle closes the connections of projects that nobody uses.
+// closeIdle closes the connections of idle projects.
 func (t *Trail) closeIdle() {
 	t.mu.Lock()
 	var idle []*projectTrail

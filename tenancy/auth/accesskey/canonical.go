@@ -163,7 +163,7 @@ func collapseSpace(s string) string {
 }
 
 // payloadHash returns the hash of the body, or what the client has declared instead. A declared
-// hash must be that of the body. Otherwise somebody who sees a signed request could add the header
+// hash must be that of the body. Otherwise an attacker who sees a signed request could add the header
 // with the old hash, and send another body.
 func payloadHash(h http.Header, contentHeader string, body []byte) (string, error) {
 	sum := hashHex(body)

@@ -66,7 +66,7 @@ func (k Key) Validate() error {
 
 func (k Key) scope() tenancy.KeyScope { return tenancy.KeyScope{Roles: k.Roles, Queues: k.Queues} }
 
-// Grant returns what the key permits in its project.
+// Grant returns the key's permissions in its project.
 func (k Key) Grant() tenancy.Grant {
 	return tenancy.Grant{Name: k.ProjectName, Roles: slices.Clone(k.Roles), Queues: k.Queues}
 }
@@ -90,10 +90,10 @@ func (k Key) Until(generation int, now time.Time) (until time.Time, ok bool) {
 	return until, until.IsZero() || now.Before(until)
 }
 
-// Identity returns the identity of a caller who has used the present secret.
+// Identity returns the identity of a caller that has used the current secret.
 func (k Key) Identity() tenancy.Identity { return k.identity(k.Generation) }
 
-// identity returns the identity of a caller who has used the secret of the generation.
+// identity returns the identity of a caller that has used the secret of the generation.
 func (k Key) identity(generation int) tenancy.Identity {
 	return tenancy.Identity{
 		Issuer: Issuer, Subject: k.ID, KeyID: k.ID, KeyGeneration: generation,

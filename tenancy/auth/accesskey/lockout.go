@@ -12,13 +12,13 @@ const (
 	lockAfter = 5               // wrong signatures in a row
 	lockFor   = 5 * time.Minute // after the last of them
 	// maxSuspects limits the memory. Each suspect needs about 200 bytes. Wrong signatures for keys that
-	// do not exist are not counted, so that nobody can fill the memory with invented ids.
+	// do not exist are not counted, so that invented ids cannot fill the memory.
 	maxSuspects = 16_384
 	maxHost     = 253 + len(":65535") // bytes of a host name with its port
 )
 
-// suspect is a key and the address from which somebody tries it. Only the pair is locked. So nobody
-// can lock a key for its owner, who calls from another address.
+// suspect is a key and the address from which it is tried. Only the pair is locked, so an attacker
+// cannot lock a key for its owner, who calls from another address.
 type suspect struct{ key, source string }
 
 // tries counts the wrong signatures of a suspect in a row.
@@ -27,7 +27,7 @@ type tries struct {
 	wrong   int
 	last    time.Time
 	// host is the host that all of them were signed for, or "". A proxy may have replaced the host.
-	// Then the secret is right, and only signatures for this host are refused.
+	// Then the secret is right, and only signatures for this host are rejected.
 	host string
 	// right is the host of the last right signature. If a signature for this host is wrong, the
 	// secret is wrong.
@@ -46,7 +46,7 @@ func newLockout() *lockout {
 }
 
 // allow counts a right or wrong signature, and reports whether the request may pass. host is the
-// host that was signed, or "". While a suspect is locked, its requests are refused and not counted.
+// host that was signed, or "". While a suspect is locked, its requests are rejected and not counted.
 // A right signature sets the count to 0.
 func (l *lockout) allow(s suspect, host string, right bool, now time.Time) bool {
 	l.mu.Lock()
@@ -74,7 +74,7 @@ func (l *lockout) allow(s suspect, host string, right bool, now time.Time) bool 
 	switch {
 	case locked && (t.host == "" || t.host == host):
 		return false
-	case right && locked: // only signatures for another host are refused
+	case right && locked: // only signatures for another host are rejected
 	case right:
 		t.wrong, t.host, t.right = 0, "", host
 	default:

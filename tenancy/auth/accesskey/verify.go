@@ -14,8 +14,8 @@ import (
 
 const (
 	dateLayout = "20060102T150405Z"
-	// maxSkew is how far X-Sdk-Date may be before or after our clock. For so long somebody can send
-	// the same signed request again. TLS keeps strangers from seeing it, and a send can have an
+	// maxSkew is how far X-Sdk-Date may be before or after the local clock. A signed request can be replayed
+	// for that long. TLS hides the request from third parties, and a send can have an
 	// Idempotency-Key.
 	maxSkew = 15 * time.Minute
 )
@@ -29,8 +29,8 @@ type Options struct {
 	// Used is called with the id of each key that was used with its secret; it may be nil. It must
 	// not block.
 	Used func(keyID string)
-	// Fresh learns what other nodes have changed; it may be nil. It is called before a request is
-	// refused because of an unknown key or a wrong secret, since another node may just have changed
+	// Fresh loads changes from other nodes; it may be nil. It is called before a request is
+	// rejected because of an unknown key or a wrong secret, since another node may just have changed
 	// the key.
 	Fresh func()
 	// OpenSession returns the identity and the secret in the session token of temporary credentials; nil rejects them.
@@ -39,14 +39,14 @@ type Options struct {
 }
 
 // Verifier verifies signed requests and secrets. It is safe for concurrent use. After five wrong secrets
-// in a row for a key from one address, it refuses the key from there for five minutes.
+// in a row for a key from one address, it rejects the key from there for five minutes.
 type Verifier struct {
 	o           Options
 	locks       *lockout
 	signingKeys *signingKeys
 }
 
-// NewVerifier returns a verifier. It asks o.Keys for each request, so the keys may change.
+// NewVerifier returns a verifier. It calls o.Keys for each request, so the keys may change.
 func NewVerifier(o Options) (*Verifier, error) {
 	if o.Keys == nil {
 		return nil, errors.New("access keys: no keys")
@@ -63,7 +63,7 @@ func NewVerifier(o Options) (*Verifier, error) {
 	return &Verifier{o, newLockout(), new(signingKeys)}, nil
 }
 
-// New returns a verifier of fixed keys; see NewSet. Without keys it refuses every request. A nil
+// New returns a verifier of fixed keys; see NewSet. Without keys it rejects every request. A nil
 // now means time.Now.
 func New(keys []Key, now func() time.Time) (*Verifier, error) {
 	set, err := NewSet(keys)
@@ -216,7 +216,7 @@ func (v *Verifier) verify(c signedRequest, body []byte) (tenancy.Identity, error
 func (v *Verifier) judge(keyID, source, host string, fits func(Secret) bool) (tenancy.Identity, time.Time, error) {
 	who := suspect{keyID, sourceOf(source)}
 	key, known, generation, right := v.try(keyID, fits)
-	// This is done for a locked key, too. Otherwise the time would tell that the key exists.
+	// This is done for a locked key, too. Otherwise the timing would reveal that the key exists.
 	if !right {
 		v.o.Fresh()
 		key, known, generation, right = v.try(keyID, fits)
@@ -236,7 +236,7 @@ func (v *Verifier) judge(keyID, source, host string, fits func(Secret) bool) (te
 	return key.identity(generation), until, nil
 }
 
-// try tries two secrets unless the current one fits, so that the time of a failure does not tell whether the key exists, or has
+// try tries two secrets unless the current one matches, so that the time of a failure does not reveal whether the key exists, or has
 // a former secret.
 func (v *Verifier) try(keyID string, fits func(Secret) bool) (key Key, known bool, generation int, right bool) {
 	key, known = v.o.Keys.AccessKey(keyID)

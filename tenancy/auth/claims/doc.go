@@ -3,5 +3,5 @@
 // Language, that do this. They are compiled once. Each evaluation has a limit, because others write
 // the claims.
 //
-// Package oidc decides before whether a token is genuine and meant for this service.
+// Package oidc first decides whether a token is genuine and meant for this service.
 package claims

@@ -10,7 +10,7 @@ import (
 	"cel.dev/cel-go/cel"
 )
 
-// Expressions say what the claims of a token mean. An empty one stands for its default. The
+// Expressions interpret the claims of a token. An empty one stands for its default. The
 // variable claims has all claims of the token; see newEnv for the functions.
 type Expressions struct {
 	// Subject is the caller's name, which never changes: a text of 1 to 255 bytes.
@@ -26,13 +26,13 @@ type Expressions struct {
 	Projects string
 	// Roles is a list of roles, for projects that have no roles in Projects.
 	Roles string
-	// Rules refuse genuine tokens that the operator does not want.
+	// Rules reject genuine tokens that the operator does not want.
 	Rules []Rule
 	// AccessToken is a condition that is true for access tokens and false for ID tokens. It has no default.
 	AccessToken string
 }
 
-// Rule is a condition on the claims. A token is refused if the condition is not true.
+// Rule is a condition on the claims. A token is rejected if the condition is not true.
 type Rule struct {
 	Expression string
 	Message    string // for the log

@@ -22,8 +22,8 @@ const MaxOverlap = 7 * 24 * time.Hour
 // changeAttempts is how often a change is tried when other nodes change the same record.
 const changeAttempts = 10
 
-// Create creates a key and returns its secret, which nobody can read later. The key may permit only
-// what the caller may do. If the caller uses an access key, the new key ends with that one at the
+// Create creates a key and returns its secret, which cannot be read later. The key may permit only
+// what the caller may do. If the caller uses an access key, the new key expires with that one at the
 // latest.
 func (s *Store) Create(ctx context.Context, p tenancy.Project, by tenancy.Identity, n tenancy.NewAccessKey) (tenancy.AccessKey, accesskey.Secret, error) {
 	now := s.now()
@@ -161,7 +161,7 @@ func (s *Store) Rotate(ctx context.Context, project tenancy.ProjectID, id string
 	return e.describe(id, s.lastUsed(id)), secret, nil
 }
 
-// Delete deletes a key. All nodes refuse the key and its tokens within seconds.
+// Delete deletes a key. All nodes reject the key and its tokens within seconds.
 func (s *Store) Delete(ctx context.Context, project tenancy.ProjectID, id string) error {
 	for range changeAttempts {
 		e, err := s.find(ctx, project, id)

@@ -43,7 +43,7 @@ func (s *Store) lastUsed(id string) time.Time {
 	return s.lastUsedLocked(id)
 }
 
-// lastUsedLocked is lastUsed for a caller who holds s.mu.
+// lastUsedLocked is lastUsed for a caller that holds s.mu.
 func (s *Store) lastUsedLocked(id string) time.Time {
 	at := s.mirror.used[id]
 	s.usage.mu.Lock()

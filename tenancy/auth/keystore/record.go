@@ -13,7 +13,7 @@ import (
 	"dms/tenancy/storage/kv"
 )
 
-// record is the stored record of an access key, in JSON. A later version may add members. They are
+// record is the stored record of an access key, in JSON. A later version may add fields. They are
 // kept, and this version can ignore them.
 type record struct {
 	Project     tenancy.ProjectID   `json:"project"`
@@ -35,7 +35,7 @@ type record struct {
 }
 
 const (
-	// markTTL is how long the mark of a deleted key lasts. A node that got no answers for a shorter
+	// markTTL is how long the tombstone of a deleted key lasts. A node that got no responses for a shorter
 	// time still learns of the deletion; after a longer time it reads everything again.
 	markTTL = 25 * time.Hour
 	// revokedSpare is how much longer a revocation lasts than its token, because clocks differ.
@@ -69,14 +69,14 @@ type entry struct {
 	rec      *record
 	scope    tenancy.KeyScope
 	key      accesskey.Key
-	unusable error // why nobody can use the key
+	unusable error // why the key is unusable
 	revision uint64
 	written  time.Time
 	size     int64 // of the stored record
 }
 
-// entryOf reads a record. If the record is damaged, or sealed with a key that is gone, it can still
-// be listed and deleted, but nobody can use the key.
+// entryOf reads a record. If the record is corrupt, or sealed with a key that is gone, it can still
+// be listed and deleted, but the key is unusable.
 func entryOf(boxes *seal.Sealer, id string, i kv.Item) entry {
 	e := entry{revision: i.Revision, written: i.Written, size: int64(len(i.Data))}
 	if i.Data == nil {
@@ -113,7 +113,7 @@ func entryOf(boxes *seal.Sealer, id string, i kv.Item) entry {
 	return e
 }
 
-// describe returns what users may see of the key.
+// describe returns the user-visible fields of the key.
 func (e entry) describe(id string, used time.Time) tenancy.AccessKey {
 	k := tenancy.AccessKey{
 		ID: id, Project: e.rec.Project, Description: e.rec.Description, KeyScope: e.scope,

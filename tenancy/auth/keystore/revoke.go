@@ -15,7 +15,7 @@ import (
 
 type revocation struct {
 	until   time.Time // the end of the token
-	by      string    // who revoked it
+	by      string    // the revoking caller
 	project tenancy.ProjectID
 }
 
@@ -37,8 +37,8 @@ func revocationOf(i kv.Item) revocation {
 	return revocation{until: r.Until, by: r.By, project: r.Project}
 }
 
-// Revoke makes a token worthless, and all tokens that it was exchanged for. All nodes refuse them
-// within seconds. The id has at most 64 letters, digits and hyphens. If the token has ended, Revoke
+// Revoke invalidates a token and all tokens that it was exchanged for. All nodes reject them
+// within seconds. The id has at most 64 letters, digits and hyphens. If the token has expired, Revoke
 // does nothing. The revocation counts against a project of the caller.
 func (s *Store) Revoke(ctx context.Context, tokenID string, until time.Time, by tenancy.Identity) error {
 	if !isTokenID(tokenID) {

@@ -13,8 +13,8 @@ import (
 	"dms/tenancy/storage/kv"
 )
 
-// bound returns what a secret is sealed with. It names the place of the secret, so that nobody can
-// copy a sealed secret into another record. No part can contain the separator.
+// bound returns the associated data for sealing a secret. It names the secret's location, so a sealed
+// secret cannot be copied into another record. No part can contain the separator.
 func bound(project tenancy.ProjectID, id string, generation int) []byte {
 	return fmt.Appendf(nil, "dms access key 1\x00%s\x00%s\x00%d", project, id, generation)
 }
@@ -40,7 +40,7 @@ func (s *Store) Reseal(ctx context.Context) error {
 	s.mu.RLock()
 	for id, e := range s.mirror.keys {
 		switch {
-		case errors.Is(e.unusable, stored.ErrUnreadable): // nobody knows which key it needs
+		case errors.Is(e.unusable, stored.ErrUnreadable): // the key that it needs is unknown
 			unread = fmt.Errorf("access key %s: %w", id, e.unusable)
 		case e.rec != nil:
 			due[id] = e
@@ -64,7 +64,7 @@ func (s *Store) Reseal(ctx context.Context) error {
 	return unread
 }
 
-// anew seals a secret with the first key, and reports whether that was necessary.
+// anew reseals a secret with the first key, and reports whether that was necessary.
 func (s *Store) anew(box *[]byte, place []byte) bool {
 	if len(*box) == 0 || s.boxes.Newest(*box) {
 		return false

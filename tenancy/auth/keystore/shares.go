@@ -13,7 +13,7 @@ import (
 // The bucket has no total size, so that no number of full projects affects another. These limits bound each project.
 const (
 	maxRevocations = 5_000
-	// A caller with fewer than fewRevocations may exceed the share by revocationReserve, so that one member cannot block the others.
+	// A caller with fewer than fewRevocations may exceed the share by revocationReserve, so that one user cannot block the others.
 	revocationReserve = 1_000
 	fewRevocations    = 100
 	// maxTombstones is enforced when a key is created, because a deletion must not fail.

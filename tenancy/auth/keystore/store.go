@@ -22,9 +22,9 @@ import (
 )
 
 const (
-	// refreshEvery is how often a node asks the leader for changes.
+	// refreshEvery is how often a node polls the leader for changes.
 	refreshEvery = time.Second
-	// If callers present unknown keys, the node asks more often, but not more often than
+	// If callers present unknown keys, the node polls more often, but not more often than
 	// freshEvery. freshWithin is how long such a caller waits.
 	freshEvery  = 100 * time.Millisecond
 	freshWithin = 2 * time.Second
@@ -32,8 +32,8 @@ const (
 	maintainWithin = 10 * time.Second
 	// pruneEvery is the interval between passes over the whole mirror, during which authentication waits.
 	pruneEvery = 10 * time.Second
-	// If a node got no answers for startOverAfter, it reads all records again. By then it may have
-	// missed marks of deleted keys. It is shorter than markTTL.
+	// If a node got no responses for startOverAfter, it reads all records again. By then it may have
+	// missed tombstones of deleted keys. It is shorter than markTTL.
 	startOverAfter = time.Hour
 	openWithin     = time.Minute
 	// rereadEvery is the pause before a record is read again after a conflict.
@@ -255,7 +255,7 @@ func (s *Store) refresh(ctx context.Context) {
 	}
 }
 
-// maintain makes the store's own writes until ctx ends. It runs beside refresh, so that these writes delay no revocation.
+// maintain performs the store's own writes until ctx ends. It runs beside refresh, so that these writes delay no revocation.
 func (s *Store) maintain(ctx context.Context) {
 	tick := time.NewTicker(refreshEvery)
 	defer tick.Stop()
@@ -328,7 +328,7 @@ func (s *Store) AccessKey(id string) (accesskey.Key, bool) {
 	return s.accessKeyLocked(id)
 }
 
-// accessKeyLocked is AccessKey for a caller who holds s.mu.
+// accessKeyLocked is AccessKey for a caller that holds s.mu.
 func (s *Store) accessKeyLocked(id string) (accesskey.Key, bool) {
 	if k, ok := s.configured.AccessKey(id); ok {
 		return k, true
@@ -341,7 +341,7 @@ func (s *Store) accessKeyLocked(id string) (accesskey.Key, bool) {
 }
 
 // List returns the keys of the project: first the configured ones, then the others, oldest first.
-// It asks the leader, so it includes keys that another node has just created.
+// It reads from the leader, so it includes keys that another node has just created.
 func (s *Store) List(ctx context.Context, project tenancy.ProjectID) ([]tenancy.AccessKey, error) {
 	if err := s.scan(ctx); err != nil {
 		return nil, explain(fmt.Errorf("list access keys: %w", err))

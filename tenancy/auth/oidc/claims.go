@@ -93,7 +93,7 @@ func (v *Verifier) identity(payload []byte, o object) (tenancy.Identity, time.Ti
 	return id, expires, nil
 }
 
-// told returns a text that nothing depends on, or "" if there is none.
+// told returns an informational claim, or "" if there is none.
 func (o object) told(name string) string {
 	var s string
 	if o.text(name, &s) != nil {
@@ -103,8 +103,8 @@ func (o object) told(name string) string {
 }
 
 // readConfirmation returns the certificate that the token is bound to (RFC 8705), or zero if it is
-// not bound. A token that is bound to anything else is refused, because nobody can check here
-// whether the caller has that.
+// not bound. A token that is bound to anything else is rejected, because the service cannot check
+// that the caller holds it.
 func readConfirmation(raw json.RawMessage) (tenancy.Thumbprint, error) {
 	if raw == nil {
 		return tenancy.Thumbprint{}, nil

@@ -14,10 +14,10 @@ import (
 
 const (
 	maxResponse = 1 << 20  // bytes of a discovery document or a key set
-	maxHeader   = 64 << 10 // bytes of the header of an answer
+	maxHeader   = 64 << 10 // bytes of the header of a response
 )
 
-// fetchKeys asks the provider for the address of its keys, and then for the keys.
+// fetchKeys fetches the address of the provider's keys, and then the keys.
 func fetchKeys(ctx context.Context, client *http.Client, issuer string) ([]providerKey, error) {
 	provider, err := gooidc.NewProvider(gooidc.ClientContext(ctx, client), issuer)
 	if err != nil {
@@ -52,7 +52,7 @@ func fetchKeys(ctx context.Context, client *http.Client, issuer string) ([]provi
 }
 
 // NewClient returns a client for other requests to a provider. It follows no redirects, and limits
-// the time and size of the answers.
+// the time and size of the responses.
 func NewClient(transport http.RoundTripper) *http.Client {
 	return guardedClient(&http.Client{Transport: transport, CheckRedirect: rejectRedirect})
 }

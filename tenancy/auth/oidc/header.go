@@ -18,7 +18,7 @@ func algorithms() []string {
 	}
 }
 
-// header has the members of a token's header that are used.
+// header has the fields of a token's header that are used.
 type header struct {
 	Algorithm string
 	KeyID     string
@@ -74,10 +74,10 @@ func readHeader(raw string) (header, error) {
 	return h, nil
 }
 
-// isAccess reports whether the header says that this is an access token.
+// isAccess reports whether the header declares an access token.
 func (h header) isAccess() bool { return h.Type == "at+jwt" }
 
-// checkType refuses tokens for other purposes, such as logout tokens. Providers sign them with the
+// checkType rejects tokens for other purposes, such as logout tokens. Providers sign them with the
 // same keys.
 func (h header) checkType(accessOnly bool) error {
 	if h.isAccess() {

@@ -148,7 +148,7 @@ func fits(key jose.JSONWebKey, algorithm string) bool {
 }
 
 // choose returns the key that the header names. If the header names none, there must be only one
-// key. If two keys have the same name, the token is refused.
+// key. If two keys have the same name, the token is rejected.
 func choose(keys []providerKey, h header) (providerKey, error) {
 	var skipped []providerKey
 	if i := slices.IndexFunc(keys, func(key providerKey) bool { return key.unusable != nil }); i >= 0 {

@@ -24,11 +24,11 @@ const (
 	refreshEvery = 10 * time.Minute // in the background
 	retryEvery   = time.Minute      // in the background, after a failure
 	missingFor   = time.Minute      // a name that was not found is not looked for again for so long
-	maxMissing   = 1000             // names that were not found and are remembered
+	maxMissing   = 1000             // cached key names that were not found
 )
 
 // keySet has the keys of one provider. The key set of go-oidc fetches keys for each unknown name
-// and never forgets a key. This one forgets a key when the provider has withdrawn it, after
+// and never evicts a key. This one evicts a key when the provider has withdrawn it, after
 // refreshEvery at most. If the provider is down, it continues with the old keys for the time of
 // stale.
 type keySet struct {
@@ -153,7 +153,7 @@ func (k *keySet) current(missing bool) ([]providerKey, <-chan struct{}) {
 	return k.keys, k.waiting
 }
 
-// holds reports whether the provider still has the key. It also refreshes old keys, because a remembered
+// holds reports whether the provider still has the key. It also refreshes old keys, because a cached
 // token causes no other call.
 func (k *keySet) holds(name keyName) bool {
 	keys, _ := k.current(false)
@@ -202,7 +202,7 @@ func (k *keySet) lastFailure() error {
 	return k.failure
 }
 
-// refresh fetches the keys regularly, so that a withdrawn key is forgotten even if nobody sends
+// refresh fetches the keys regularly, so that a withdrawn key is evicted even if no client sends
 // tokens.
 func (k *keySet) refresh() {
 	timer := time.NewTimer(refreshEvery)
@@ -234,7 +234,7 @@ func (k *keySet) isMissing(kid string) bool {
 	return ok && k.now().Sub(since) < missingFor
 }
 
-// recordMissing remembers that the last fetch did not find the name, if that fetch succeeded.
+// recordMissing records that the last fetch did not find the name, if that fetch succeeded.
 func (k *keySet) recordMissing(kid string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -16,13 +16,13 @@ const (
 	grantSize     = 128     // bytes for each project of an identity, roughly
 )
 
-// tokenDigest is the hash of a token and of how it was presented. Only somebody who has the token
+// tokenDigest is the hash of a token and of how it was presented. Only a holder of the token
 // can compute it. So digests need not be compared in constant time.
 type tokenDigest [sha256.Size]byte
 
 func digest(p presented) tokenDigest {
 	if len(p.raw) > maxToken {
-		return tokenDigest{} // never remembered
+		return tokenDigest{} // never cached
 	}
 	h := sha256.New()
 	h.Write(strconv.AppendBool(nil, p.exchange))
@@ -40,10 +40,10 @@ type verified struct {
 	size     int     // bytes, roughly
 }
 
-// memory remembers good tokens, so that their signatures and claims are not checked for each
+// memory caches valid tokens, so that their signatures and claims are not checked for each
 // request. It has two generations. When the young one is full, it becomes the old one, and the old
-// one is forgotten. A token that is used moves into the young generation. The caller checks whether
-// a remembered token is still valid. The zero value is empty.
+// one is dropped. A token that is used moves into the young generation. The caller checks whether
+// a cached token is still valid. The zero value is empty.
 type memory struct {
 	mu         sync.Mutex
 	young, old map[tokenDigest]verified

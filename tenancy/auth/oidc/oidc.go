@@ -32,7 +32,7 @@ const (
 	MaxStaleKeys = 30 * 24 * time.Hour
 )
 
-// Options say which provider is trusted, and for what.
+// Options specify which provider is trusted, and for what.
 type Options struct {
 	ID       string   // name of the provider in this service, as X-Idp-Id carries it
 	Issuer   string   // exact; https, or http on a loopback address
@@ -42,14 +42,14 @@ type Options struct {
 	// ReadKeys, if set, returns the signing keys as a JSON Web Key Set, and the provider is never called.
 	// It is called as often as keys would be fetched.
 	ReadKeys func() ([]byte, error)
-	// RequireAccessType refuses bearer tokens without the type at+jwt of RFC 9068. It should be set
-	// for each provider that can write the type. Without it, only the claims tell ID tokens from
+	// RequireAccessType rejects bearer tokens without the type at+jwt of RFC 9068. It should be set
+	// for each provider that can write the type. Without it, only the claims distinguish ID tokens from
 	// access tokens.
 	RequireAccessType bool
-	// Claims say what the claims of a token mean. The zero value stands for claims.Default.
+	// Claims interpret the claims of a token. The zero value stands for claims.Default.
 	Claims claims.Expressions
 	// Skew is how much the clocks of the provider and of the nodes may differ, up to MaxSkew. A
-	// token is accepted so much earlier and later than it says. 0 means DefaultSkew.
+	// token is accepted that long before and after its validity period. 0 means DefaultSkew.
 	Skew time.Duration
 	// TTL is the longest life of a token, up to MaxTTL. It counts from iat, or from now if there
 	// is no iat. 0 means DefaultTTL.
@@ -111,7 +111,7 @@ type Verifier struct {
 	memory  memory
 }
 
-// New returns a verifier. It does not ask the provider anything yet.
+// New returns a verifier. It does not contact the provider yet.
 func New(o Options) (*Verifier, error) {
 	mapping, err := o.check()
 	if err != nil {
@@ -134,7 +134,7 @@ func (v *Verifier) ID() string { return v.o.ID }
 // Issuer is the provider's issuer URL.
 func (v *Verifier) Issuer() string { return v.o.Issuer }
 
-// Verify returns the identity and the end of an access token. ID tokens are refused. If the identity
+// Verify returns the identity and the expiry of an access token. ID tokens are rejected. If the identity
 // names a certificate, the token is bound to it, and the caller must check that the client has it. The
 // error wraps tenancy.ErrExpired, tenancy.ErrUnavailable if there are no keys to check the token, or
 // tenancy.ErrUnauthenticated. The reason in the error is for the log only. The identity's grants must not
@@ -164,7 +164,7 @@ func (v *Verifier) recallOrVerify(ctx context.Context, p presented) (tenancy.Ide
 	return v.verify(ctx, p, sum)
 }
 
-// recall returns the remembered result for a token. The token must not have ended, and the provider
+// recall returns the cached result for a token. The token must not have expired, and the provider
 // must still have its key.
 func (v *Verifier) recall(sum tokenDigest) (tenancy.Identity, time.Time, bool) {
 	t, ok := v.memory.get(sum)

@@ -18,7 +18,7 @@ type Set struct {
 }
 
 // NewSet returns a set of verifiers with different ids and issuers. Close closes them. An empty set
-// refuses every token.
+// rejects every token.
 func NewSet(verifiers ...*Verifier) (*Set, error) {
 	s := &Set{byID: make(map[string]*Verifier), byIssuer: make(map[string]*Verifier)}
 	for _, v := range verifiers {
@@ -39,8 +39,8 @@ func (s *Set) Close() {
 	}
 }
 
-// Verify is Verifier.Verify of the provider that the token names as its issuer. Nobody has verified
-// this name yet, so it only chooses the verifier.
+// Verify is Verifier.Verify of the provider that the token names as its issuer. That name is not
+// verified yet, so it only selects the verifier.
 func (s *Set) Verify(ctx context.Context, raw string) (tenancy.Identity, time.Time, error) {
 	if len(raw) > maxToken {
 		return reject(fmt.Errorf("token has %d bytes, more than %d", len(raw), maxToken))
@@ -72,7 +72,7 @@ func (s *Set) issuerOf(raw string) (*Verifier, error) {
 	return v, nil
 }
 
-// Verified returns how many tokens were remembered, and how many were verified, good or bad, since
+// Verified returns how many tokens were found in the cache, and how many were verified, valid or not, since
 // the start.
 func (s *Set) Verified() (recalled, verified int64) {
 	for _, v := range s.byID {

@@ -3,8 +3,8 @@
 // itself.
 //
 // The browser has a random secret of 256 bits. The bucket has the SHA-256 of the secret and the
-// tokens, which are sealed with the cluster's keys. So nobody can sign in with the bucket or a
-// backup of it. All records expire.
+// tokens, which are sealed with the cluster's keys. So neither the bucket nor a
+// backup of it allows a sign-in. All records expire.
 //
 //	s.<SHA-256 of the secret>   a session
 //	p.<project>                 the sessions that count against a project's limits

@@ -23,7 +23,7 @@ const (
 	// next use tries again.
 	useEvery  = time.Minute
 	useWithin = time.Second
-	// maxSeen limits the sessions that a node remembers.
+	// maxSeen limits the sessions that a node caches.
 	maxSeen = 10_000
 )
 

@@ -15,7 +15,7 @@ import (
 )
 
 // Limits of live sessions, for the whole cluster. An owner is an access key or a user. A sign-in beyond a limit ends other sessions
-// instead of failing, so that abandoned sessions lock nobody out.
+// instead of failing, so that abandoned sessions cause no lockout.
 const (
 	maxOwnerSessions   = 32
 	maxOwnerKiB        = 256

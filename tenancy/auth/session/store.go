@@ -86,7 +86,7 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 	return s, nil
 }
 
-// Idle returns when the session ends if nobody uses it.
+// Idle returns when the session expires if it stays unused.
 func (s *Store) Idle(one tenancy.Session) time.Time { return one.Used.Add(s.idle) }
 
 // End returns when the session ends even if it is used.
@@ -125,7 +125,7 @@ func (s *Store) Start(ctx context.Context, one tenancy.Session) (secret string, 
 	return secret, nil
 }
 
-// keyOf returns the key of the record. The time of a look-up may tell something about this hash,
+// keyOf returns the key of the record. The time of a look-up may reveal something about this hash,
 // but that does not lead to the secret.
 func keyOf(secret string) string {
 	sum := sha256.Sum256([]byte(secret))

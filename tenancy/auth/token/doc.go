@@ -1,6 +1,6 @@
 // Package token seals the service's own bearer tokens. A client gets such a token in exchange for a
 // token of an identity provider, or for an access key. The token names the caller and has all that
-// a node needs to know, so every node can open it without asking others. Package keystore knows
+// a node needs to know, so every node can open it without contacting others. Package keystore knows
 // whether a token or its access key was revoked.
 //
 // A token is for one project, or for none. A token for no project lists the projects for which it

@@ -42,7 +42,7 @@ func New(keys []seal.Key, now func() time.Time) (*Sealer, error) {
 // Is reports whether a bearer token has the form of a sealed one.
 func Is(token string) bool { return strings.HasPrefix(token, prefix) }
 
-// Opened is what a token says.
+// Opened is the content of a token.
 type Opened struct {
 	ID       string           // random; names the token in revocations
 	Identity tenancy.Identity // with one grant, or with offers only

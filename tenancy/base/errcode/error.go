@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// Code says what went wrong. Package facade has one row for each code, with its HTTP status, number
+// Code identifies an error. Package facade has one row for each code, with its HTTP status, number
 // and text.
 type Code string
 
@@ -100,7 +100,7 @@ const (
 type Error struct {
 	Code    Code
 	At      string // the part of the request it is about, such as "message 2"; empty for all of it
-	Message string // what to tell the caller; empty means the code's own text
+	Message string // message for the caller; empty means the code's own text
 	Err     error  // cause, for operators
 }
 

@@ -1,3 +1,3 @@
-// Package files writes small files that only their owner can read. What is written is on the disk
+// Package files writes small files that only their owner can read. The data is on disk
 // when a function returns.
 package files

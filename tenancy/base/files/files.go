@@ -19,14 +19,14 @@ func Write(path string, data []byte) error {
 	return errors.Join(err, f.Truncate(int64(len(data))), f.Sync(), f.Close())
 }
 
-// Private reports whether only its owner can read a file. If that is root, a group may read it as well: so Kubernetes hands
-// secrets to those who are not root.
+// Private reports whether only its owner can read a file. If that is root, a group may read it as well: that is how Kubernetes passes
+// secrets to non-root users.
 func Private(info fs.FileInfo) bool {
 	others := info.Mode().Perm() & 0o077
 	return others == 0 || others == 0o040 && ownedByRoot(info)
 }
 
-// PrivateDir is Private for a folder. That of Kubernetes is open to all, but root owns the files.
+// PrivateDir is Private for a directory. A Kubernetes secret directory is open to all, but root owns the files.
 func PrivateDir(info fs.FileInfo) bool {
 	return info.Mode().Perm()&0o077 == 0 || info.Mode()&fs.ModeSticky != 0 && ownedByRoot(info)
 }
@@ -36,7 +36,7 @@ func ownedByRoot(info fs.FileInfo) bool {
 	return ok && of.Uid == 0
 }
 
-// Sync brings the names of the files in a folder to disk.
+// Sync flushes the names of the files in a directory to disk.
 func Sync(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {

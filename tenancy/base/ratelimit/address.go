@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Proxies are the networks of trusted proxies. Only they may say which client a request comes from.
+// Proxies are the networks of trusted proxies. Only they may name the client of a request.
 type Proxies []netip.Prefix
 
 // Trusted reports whether the address is that of a trusted proxy.
@@ -24,7 +24,7 @@ func (p Proxies) Client(r *http.Request) netip.Addr {
 		return peer
 	}
 	// Each proxy adds at the end the address from which it got the request. So the list is read
-	// from its end. What stands before the first address that is not trusted may be invented.
+	// from its end. Entries before the first untrusted address may be forged.
 	said := r.Header.Values("X-Forwarded-For")
 	for i := len(said) - 1; i >= 0; i-- {
 		for rest := said[i]; ; {
@@ -101,7 +101,7 @@ func Source(a netip.Addr) netip.Prefix {
 var forwardingHeaders = []string{"X-Forwarded-For", "X-Forwarded-Host", "X-Real-Ip", "Forwarded", "Via"}
 
 // Confidential reports whether the client sent a request over TLS or a loopback connection. For a forwarded request, only a trusted
-// proxy can say so, in X-Forwarded-Proto.
+// proxy can assert this, in X-Forwarded-Proto.
 func (p Proxies) Confidential(r *http.Request) bool {
 	peer := Peer(r.RemoteAddr)
 	protocols := r.Header.Values("X-Forwarded-Proto")

@@ -9,7 +9,7 @@ import (
 
 const (
 	// maxSources is how many addresses with failures are kept. While there are more, failures of
-	// new addresses are not counted, so that nobody is refused for what others did.
+	// new addresses are not counted, so that no caller is rejected for the failures of others.
 	maxSources = 1 << 16
 	// burstSeconds is how many seconds' worth of failures may come at once, because people mistype
 	// and programs repeat requests.

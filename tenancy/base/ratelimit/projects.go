@@ -23,7 +23,7 @@ type Projects struct {
 
 	mu      sync.Mutex
 	buckets map[tenancy.ProjectID]*buckets
-	swept   time.Time // when full buckets were last forgotten
+	swept   time.Time // when full buckets were last evicted
 }
 
 type buckets struct{ requests, bytes *rate.Limiter }
@@ -38,7 +38,7 @@ func NewProjects(requests, bytes int) *Projects {
 	}
 }
 
-// Verdict says whether a request is admitted.
+// Verdict reports whether a request is admitted.
 type Verdict struct {
 	OK        bool
 	Remaining int           // requests that are left in the bucket
@@ -67,7 +67,7 @@ func (p *Projects) Admit(id tenancy.ProjectID, now time.Time) Verdict {
 	return Verdict{OK: true, Remaining: max(int(left), 0)}
 }
 
-// Charge counts the bytes of a request and its answer. They are known only at the end, so a project
+// Charge counts the bytes of a request and its response. They are known only at the end, so a project
 // may use more than its limit, and then has to wait.
 func (p *Projects) Charge(id tenancy.ProjectID, bytes int64, now time.Time) {
 	if p.bytes == 0 || bytes <= 0 {

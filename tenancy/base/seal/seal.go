@@ -85,7 +85,7 @@ var (
 	ErrForged = errors.New("not authentic")
 )
 
-// Open returns what a box contains. The error is ErrKey if its key is gone, otherwise ErrForged.
+// Open returns the plaintext of a box. The error is ErrKey if its key is gone, otherwise ErrForged.
 func (s *Sealer) Open(box, associated []byte) ([]byte, error) {
 	if len(box) < Overhead {
 		return nil, ErrForged

@@ -10,8 +10,8 @@ import (
 	"sync"
 )
 
-// UnknownFields are the members of a stored JSON object that this version does not know. They are JSON
-// without the braces. A type that is read and written back embeds Members and has these methods:
+// UnknownFields are the fields of a stored JSON object that this version does not know. They are JSON
+// without the braces. A type that is read and written back embeds UnknownFields and has these methods:
 //
 //	type plainRecord record
 //
@@ -19,7 +19,7 @@ import (
 //	func (r record) MarshalJSON() ([]byte, error)  { return stored.Write(plainRecord(r), r.Members) }
 type UnknownFields string
 
-// Read decodes an object into a pointer to a struct without methods. It puts the members that the
+// Read decodes an object into a pointer to a struct without methods. It puts the fields that the
 // struct does not have into unknown.
 func Read(text []byte, into any, unknown *UnknownFields) error {
 	if err := json.Unmarshal(text, into); err != nil {
@@ -40,7 +40,7 @@ func Read(text []byte, into any, unknown *UnknownFields) error {
 	return nil
 }
 
-// members yields the name and the whole text of each member of an object, which must be valid JSON.
+// members yields the name and the whole text of each field of an object, which must be valid JSON.
 func members(object []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(name, member []byte) bool) {
 		begin, end, colon, depth := 0, 0, 0, 0
@@ -84,7 +84,7 @@ func plain(name []byte) (s string) {
 	return s
 }
 
-// Write encodes a struct without methods, and adds the unknown members.
+// Write encodes a struct without methods, and adds the unknown fields.
 func Write(from any, unknown UnknownFields) ([]byte, error) {
 	b, err := json.Marshal(from)
 	if err != nil || unknown == "" {

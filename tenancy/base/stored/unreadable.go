@@ -15,8 +15,8 @@ import (
 // ErrUnreadable means that a record exists but this version cannot read it.
 var ErrUnreadable = errors.New("the record is unreadable: it is corrupt or was written by a newer version")
 
-// Unreadable lists the records that this node has found and cannot read, because they are damaged
-// or of a newer version. Nobody overwrites them, and what they describe cannot be used. It is safe
+// Unreadable lists the records that this node has found and cannot read, because they are corrupt
+// or of a newer version. They are never overwritten, and their objects cannot be used. It is safe
 // for concurrent use. A nil Unreadable lists nothing.
 type Unreadable struct {
 	log *slog.Logger

@@ -16,19 +16,19 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// Subjects of questions to all nodes, and of their answers. Nothing stores them.
+// Subjects of requests to all nodes, and of their responses. Nothing stores them.
 const (
 	requestSubject  = "node.ask."
 	responseSubject = "node.answer."
 )
 
-// Response is the answer of one node.
+// Response is the reply of one node.
 type Response struct {
 	Node  string   `json:"node"`
 	Parts [][]byte `json:"-"`
 }
 
-// piece is one message of an answer. Large answers have several.
+// piece is one message of a response. Large responses have several.
 type piece struct {
 	ID    string `json:"id"`
 	Node  string `json:"node"`
@@ -36,9 +36,9 @@ type piece struct {
 	Data  []byte `json:"data"`
 }
 
-// Serve answers questions about a topic. f returns the parts of the answer, each at most 512 KiB.
-// It is called for one question at a time. stop ends that, and waits for an answer that is being
-// made.
+// Serve handles requests on a topic. f returns the parts of the response, each at most 512 KiB.
+// It is called for one request at a time. stop ends serving, and waits for a response that is in
+// progress.
 func (s *Store) Serve(topic, node string, f func(context.Context) ([][]byte, error), failed func(error)) (stop func(), err error) {
 	return s.ServeAbout(topic, node, func(ctx context.Context, _ string) ([][]byte, error) { return f(ctx) }, failed)
 }
@@ -80,13 +80,13 @@ func (s *Store) ServeAbout(topic, node string, f func(ctx context.Context, about
 	}, nil
 }
 
-// Call asks all nodes. It returns the complete answers as soon as there are enough for the number of
-// nodes, or when the time is over.
+// Call queries all nodes. It returns the complete responses as soon as there are enough for the number of
+// nodes, or at the timeout.
 func (s *Store) Call(ctx context.Context, topic string, nodes int, within time.Duration) ([]Response, error) {
 	return s.CallAbout(ctx, topic, "", nodes, within)
 }
 
-// CallAbout is Ask, and tells the nodes what the question is about. That must be one line.
+// CallAbout is Call with an argument for the nodes. The argument must be a single line.
 func (s *Store) CallAbout(ctx context.Context, topic, about string, nodes int, within time.Duration) ([]Response, error) {
 	return s.ask(ctx, topic, about, nil, nodes, within)
 }
@@ -115,7 +115,7 @@ func (s *Store) ask(ctx context.Context, topic, about string, names []string, ne
 	}
 	defer func() { _ = sub.Unsubscribe() }()
 	id := nats.NewInbox()
-	// The other nodes must know the subscription before they get the question.
+	// The other nodes must know the subscription before they get the request.
 	if err := s.conn.FlushWithContext(ctx); err != nil && ctx.Err() == nil {
 		if errors.Is(err, nats.ErrConnectionClosed) && !s.conn.IsClosed() { // nats.go ends a flush with this error when it reconnects
 			err = nats.ErrConnectionReconnecting

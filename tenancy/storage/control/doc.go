@@ -1,4 +1,4 @@
-// Package control stores what the service itself needs on all its nodes: records that are changed
-// by compare-and-set, and logs that drop their oldest entries. Through it, a node can also ask all
-// nodes a question. It works in the service's own account.
+// Package control stores the service's own cluster-wide state: records that are changed
+// by compare-and-set, and append-only logs that drop their oldest entries. Through it, a node can also send a
+// request to all nodes. It works in the service's own account.
 package control

@@ -11,7 +11,7 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// formatKey is the record of the format of the cluster's data. Data folders have it, too, but that
+// formatKey is the record of the format of the cluster's data. Data directories have it, too, but the directory
 // of a new node is empty.
 const formatKey = "format"
 

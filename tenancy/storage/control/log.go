@@ -17,13 +17,13 @@ import (
 
 const (
 	logSubjects = "log."
-	// readAtOnce and readBytes limit one answer to a read.
+	// readAtOnce and readBytes limit one response to a read.
 	readAtOnce = 500
 	readBytes  = 4 << 20
 	readWithin = 10 * time.Second
 )
 
-// LogOptions say what a log keeps. It drops the oldest entries of the projects that hold the most.
+// LogOptions set the retention of a Log, which drops the oldest entries of the projects that hold the most.
 type LogOptions struct {
 	Name   string        // one word, part of the names it is stored under
 	MaxAge time.Duration // 0 keeps entries until there are too many
@@ -47,9 +47,9 @@ type Entry struct {
 	Value []byte
 }
 
-// Log opens a log, and makes it if needed. It tries until ctx ends. Entries are not compressed,
+// Log opens a log, and creates its stream if needed. It retries until ctx ends. Entries are not compressed,
 // because JetStream has had errors with compressed blocks that it cuts, encrypts or sends to other
-// members. Logs that an earlier version has compressed stay readable.
+// servers. Streams that an earlier version has compressed stay readable.
 func (s *Store) Log(ctx context.Context, o LogOptions) (*Log, error) {
 	_, err := s.ensure(ctx, jetstream.StreamConfig{
 		Name: "log_" + o.Name, Subjects: []string{logSubjects + o.Name + ".>"}, Storage: jetstream.FileStorage,
@@ -62,7 +62,7 @@ func (s *Store) Log(ctx context.Context, o LogOptions) (*Log, error) {
 	return &Log{s: s, name: o.Name, bytes: o.Bytes}, nil
 }
 
-// dedupe returns for how long the id of an entry is remembered.
+// dedupe returns the deduplication window for entry ids.
 func dedupe(age time.Duration) time.Duration {
 	if age > 0 {
 		return min(age, 2*time.Minute)
@@ -109,7 +109,7 @@ func (l *Log) Read(ctx context.Context, key string, from time.Time, f func(Entry
 // Last returns the newest entry of the key. ok is false if there is none.
 func (l *Log) Last(ctx context.Context, key string) (e Entry, ok bool, err error) {
 	err = jsclient.Retry(ctx, func(ctx context.Context) error {
-		// The library would ask any replica, and one may not have the last change yet.
+		// The library would query any replica, and one may not have the last change yet.
 		m, err := l.s.conn.RequestWithContext(ctx, "$JS.API.STREAM.MSG.GET.log_"+l.name, jsclient.JSON(map[string]any{"last_by_subj": logSubjects + l.name + "." + key}))
 		if err != nil {
 			return err
@@ -170,7 +170,7 @@ func (l *Log) batch(ctx context.Context, request map[string]any, f func(Entry) e
 		}
 		switch status := m.Header.Get("Status"); status {
 		case "":
-		case "204": // the end of the answer; it says how many entries are left
+		case "204": // the end of the response; it has the number of remaining entries
 			return last, last > 0 && m.Header.Get("Nats-Num-Pending") != "0", nil
 		case "404":
 			return last, false, nil

@@ -42,7 +42,7 @@ type Store struct {
 	rounds *rounds
 }
 
-// Open opens the records, and makes their stream if needed. It tries until ctx ends. The caller
+// Open opens the records, and creates their stream if needed. It retries until ctx ends. The caller
 // closes the connection after the last use.
 func Open(ctx context.Context, conn *nats.Conn) (*Store, error) {
 	js, err := jetstream.New(conn)
@@ -53,7 +53,7 @@ func Open(ctx context.Context, conn *nats.Conn) (*Store, error) {
 	config := jetstream.StreamConfig{
 		Name: stream, Subjects: []string{prefix + ">"}, Storage: jetstream.FileStorage, Replicas: replicas,
 		MaxMsgsPerSubject: 1, MaxMsgSize: maxRecord, Discard: jetstream.DiscardNew, AllowRollup: true,
-		// No direct gets, because a follower may answer them with an old record.
+		// No direct gets, because a follower may return a stale record.
 		AllowDirect: false,
 	}
 	if s.kv, err = s.ensure(ctx, config); err != nil {
@@ -63,8 +63,8 @@ func Open(ctx context.Context, conn *nats.Conn) (*Store, error) {
 	return s, nil
 }
 
-// ensure opens a stream, and makes or changes it if needed. It tries until ctx ends, because nobody
-// may answer while a cluster starts.
+// ensure opens a stream, and creates or updates it if needed. It retries until ctx ends, because no server
+// may respond while a cluster starts.
 func (s *Store) ensure(ctx context.Context, config jetstream.StreamConfig) (jetstream.Stream, error) {
 	var created jetstream.Stream
 	err := jsclient.Retry(ctx, func(ctx context.Context) (err error) {
@@ -107,7 +107,7 @@ func (s *Store) Get(ctx context.Context, key string) (r Record, err error) {
 }
 
 // Put replaces the record if it has this revision, 0 for a new one. It returns the new revision, or
-// ErrConflict. If an answer is lost, the write is repeated with the same id. So the result is
+// ErrConflict. If a response is lost, the write is retried with the same id. So the result is
 // always that of this write.
 func (s *Store) Put(ctx context.Context, key string, value []byte, revision uint64) (uint64, error) {
 	m := nats.NewMsg(prefix + key)

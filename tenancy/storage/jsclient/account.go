@@ -33,8 +33,8 @@ type Account struct {
 	Conn          *nats.Conn
 	Calls         *Client // requests and their single replies
 	RTTEstimators struct{ Sends, Writes ResponseTimes }
-	// subjectOf returns a subject that only this stream uses. With it, Account can check the answer
-	// of a member that a stream does not exist; see confirmMissing. If it is empty, the answer counts.
+	// subjectOf returns a subject that only this stream uses. With it, Account can verify a server's
+	// response that a stream does not exist; see confirmMissing. If it is empty, the response is trusted.
 	subjectOf func(stream string) string
 	// Present, if set, returns the name that a stream has at present. All methods take the others, too.
 	Present func(stream string) string
@@ -85,7 +85,7 @@ func (a *Account) requestEach(ctx context.Context, n int, request func(i int) *n
 	return failed
 }
 
-// Names returns the names of the streams that use the subject. The leader of the cluster answers
+// Names returns the names of the streams that use the subject. The leader of the cluster responds
 // from its own list, so the streams need no leaders.
 func (a *Account) Names(ctx context.Context, subject string) (names []string, err error) {
 	type page struct {
@@ -104,10 +104,10 @@ func (a *Account) Names(ctx context.Context, subject string) (names []string, er
 	}
 }
 
-// infosAtOnce is how many requests of one call of Infos wait in the members' queues, ahead of those of other projects.
+// infosAtOnce is how many requests of one call of Infos wait in the servers' queues, ahead of those of other projects.
 const infosAtOnce = 32
 
-// Infos asks the leaders of many streams. The info of a stream that does not exist any more is empty.
+// Infos queries the leaders of many streams. The info of a stream that does not exist any more is empty.
 func (a *Account) Infos(ctx context.Context, names []string) ([]*jetstream.StreamInfo, error) {
 	ctx, cancel := context.WithTimeout(ctx, FailoverTimeout)
 	defer cancel()
@@ -130,8 +130,8 @@ func (a *Account) Infos(ctx context.Context, names []string) ([]*jetstream.Strea
 	return infos, all.Wait()
 }
 
-// errLeaderless says that a member has answered that knows no leader of the stream. It tells what it has itself, which may
-// be nothing yet.
+// errLeaderless means that the responding server knows no leader of the stream. It reports its own state, which may
+// still be empty.
 var errLeaderless = fmt.Errorf("%w: only a leaderless replica responded", jetstream.ErrNoStreamResponse)
 
 func checkLeader(info *jetstream.StreamInfo) error {
@@ -141,7 +141,7 @@ func checkLeader(info *jetstream.StreamInfo) error {
 	return nil
 }
 
-// Info asks the stream's leader; request may be nil.
+// Info queries the stream's leader; request may be nil.
 func (a *Account) Info(ctx context.Context, stream string, request []byte) (info jetstream.StreamInfo, err error) {
 	stream = a.present(stream)
 	err = a.Calls.read(ctx, infoPrefix+stream, request, func(ctx context.Context, m *nats.Msg) error {
@@ -155,9 +155,9 @@ func (a *Account) Info(ctx context.Context, stream string, request []byte) (info
 	return info, err
 }
 
-// confirmMissing checks the answer that a stream does not exist against the list of the cluster. A
-// member of a new stream gives this answer until it has made its own replica, although the others
-// have already elected a leader. If the list has the stream, the request can be repeated.
+// confirmMissing checks the response that a stream does not exist against the list of the cluster. A
+// server of a new stream responds so until it has created its own replica, although the others
+// have already elected a leader. If the list has the stream, the request can be retried.
 func (a *Account) confirmMissing(ctx context.Context, stream string, missing error) error {
 	subject := a.subjectOf(stream)
 	if subject == "" {
@@ -173,7 +173,7 @@ func (a *Account) confirmMissing(ctx context.Context, stream string, missing err
 	return missing
 }
 
-// Ack is JetStream's answer to a stored message.
+// Ack is JetStream's response to a stored message.
 type Ack struct {
 	Stream    string `json:"stream"`
 	Sequence  uint64 `json:"seq"`
@@ -192,7 +192,7 @@ func (a *Account) Publish(ctx context.Context, m *nats.Msg, id string) (Ack, err
 // PublishTogether is Publish for messages that have their ids, and are stored all together or not at all.
 func (a *Account) PublishTogether(ctx context.Context, all []*nats.Msg) error {
 	err := a.publish(ctx, func(c *Call) error { return c.PutTogether(all) }, nil)
-	if Code(err) == CodeBatchDuplicate { // they are stored, and the answer to that was lost
+	if Code(err) == CodeBatchDuplicate { // they are stored, and the response to that was lost
 		return nil
 	}
 	return err
@@ -230,7 +230,7 @@ func (a *Account) Purge(ctx context.Context, stream, filter string, before uint6
 	return err
 }
 
-// removalTakes is how long a busy leader may need for each message. To ask again before it is through would add to its work.
+// removalTakes is how long a busy leader may need for each message. A retry before it has finished would add to its work.
 const removalTakes = 12 * time.Millisecond
 
 // Remove removes messages by their sequences. It is no error if one does not exist any more. A purge would be faster, even at the
@@ -253,9 +253,9 @@ func (a *Account) Remove(ctx context.Context, stream string, places []uint64) er
 				err = Reply(m, nil)
 			}
 			if Code(err) == CodeDeleteFailed {
-				// JetStream gives this answer when the message does not exist, and for other reasons,
-				// too. So the leader is asked which message it still has. One question mostly does for
-				// all places. With one for each, a repeated call would not end on a busy machine.
+				// JetStream gives this response when the message does not exist, and for other reasons,
+				// too. So the leader is asked which message it still has. One request usually covers
+				// all sequences. With one request for each, a retried call would never finish on a busy machine.
 				if places[i] < from || places[i] >= next {
 					found, failed := a.Next(ctx, stream, ">", places[i])
 					switch {
@@ -280,18 +280,18 @@ func (a *Account) Remove(ctx context.Context, stream string, places []uint64) er
 	})
 }
 
-// Usage tells what the account stores.
+// Usage returns the account's storage usage.
 func (a *Account) Usage(ctx context.Context) (jetstream.AccountInfo, error) {
 	return readAs[jetstream.AccountInfo](ctx, a.Calls, accountInfo, nil)
 }
 
-// StepDown makes the leader of a stream hand over to another member.
+// StepDown makes the leader of a stream transfer leadership to another server.
 func (a *Account) StepDown(ctx context.Context, stream string) error {
 	_, err := a.Calls.request(ctx, stepDownPrefix+a.present(stream), nil)
 	return err
 }
 
-// ConsumerInfo asks the leader of a consumer.
+// ConsumerInfo queries the leader of a consumer.
 func (a *Account) ConsumerInfo(ctx context.Context, stream, consumer string) (jetstream.ConsumerInfo, error) {
 	return readAs[jetstream.ConsumerInfo](ctx, a.Calls, consumerInfoPrefix+stream+"."+consumer, nil)
 }

@@ -7,11 +7,11 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// Each member has a few workers for JetStream's API, and all projects share them. Silence may mean that a request is lost, or that
-// they are busy. So a late reply counts, and a request is repeated less and less often: otherwise one slow read keeps them busy with
-// replies that nobody waits for any more.
+// Each server has a few workers for JetStream's API, and all projects share them. Silence may mean that a request is lost, or that
+// they are busy. So a late reply counts, and a request is retried with backoff: otherwise one slow read keeps them busy with
+// replies that no caller waits for any more.
 
-// How long requestLeader waits before it sends a request again: at first, at most, and at most if it would hear of a new leader.
+// How long requestLeader waits before it sends a request again: initially, at most, and at most if leader changes are reported.
 const (
 	repeatFirst   = 100 * time.Millisecond
 	repeatEvery   = 800 * time.Millisecond
@@ -21,7 +21,7 @@ const (
 // untilResponded gives an attempt all the time that is left.
 func untilResponded(_ int, left time.Duration) time.Duration { return left }
 
-// read asks a leader, and passes the reply to f. While the error may pass it asks anew, for up to FailoverTimeout.
+// read queries a leader, and passes the reply to f. It retries transient errors for up to FailoverTimeout.
 func (w *Client) read(ctx context.Context, subject string, data []byte, f func(context.Context, *nats.Msg) error) error {
 	return retryWith(ctx, untilResponded, func(ctx context.Context) error {
 		newLeader := w.leaders.nextChange(subject)
@@ -39,8 +39,8 @@ func readAs[T any](ctx context.Context, w *Client, subject string, data []byte) 
 	return response, err
 }
 
-// requestLeader is ask for requests that change nothing and that only a leader answers. Other members
-// drop them and send no reply. So the request is sent again and again until a reply comes, which may
+// requestLeader sends a read-only request that only a leader serves. Other servers
+// drop it and send no reply. So the request is resent until a reply comes, which may
 // be a late one to an earlier attempt.
 func (w *Client) requestLeader(ctx context.Context, subject string, data []byte) (*nats.Msg, error) {
 	request := &nats.Msg{Subject: subject, Data: data}
@@ -60,7 +60,7 @@ func (w *Client) requestLeader(ctx context.Context, subject string, data []byte)
 		case m := <-c.reply:
 			return checkServed(m)
 		case <-c.newLeader:
-			c.newLeader = nil // until the next Put, which comes soon: a new leader needs a moment to answer
+			c.newLeader = nil // until the next Put, which comes soon: a new leader needs a moment to respond
 			every = FirstPause
 			again.Reset(every)
 		case <-again.C:

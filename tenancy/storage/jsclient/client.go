@@ -29,7 +29,7 @@ type Client struct {
 	gathered coalesceer
 
 	mu      sync.Mutex
-	waiting map[string]func(*nats.Msg) // by token, until forgotten
+	waiting map[string]func(*nats.Msg) // by token, until removed
 }
 
 var ErrClosed = errors.New("the connection is closed")
@@ -85,8 +85,8 @@ type Call struct {
 	subject string // of the replies
 	reply   chan *nats.Msg
 	Cancel  func()
-	// Immediate exempts the call from Client.Gather. Set it if the stream will probably reject the message, because that
-	// makes no log entry.
+	// Immediate exempts the call from Client.CoalesceWrites. Set it if the stream will probably reject the message, because that
+	// creates no Raft log entry.
 	Immediate bool
 	held      atomic.Pointer[heldWrite] // changed under gatherer.mu
 	newLeader <-chan struct{}           // closed when the stream gets another leader than it had at the last Put
@@ -94,9 +94,9 @@ type Call struct {
 	answers   atomic.Int64 // replies so far; only the latest are kept
 }
 
-// Expect prepares a call without sending anything. The caller must call Forget or Wait.
+// Expect prepares a call without sending anything. The caller must call Cancel or Wait.
 func (w *Client) Expect() *Call {
-	c := &Call{client: w, reply: make(chan *nats.Msg, 2)} // a repeated request is answered twice
+	c := &Call{client: w, reply: make(chan *nats.Msg, 2)} // a retried request gets two replies
 	var forget func()
 	c.Cancel = func() {
 		w.gathered.withdraw(c)
@@ -197,7 +197,7 @@ func (w *Client) Start(m *nats.Msg) (*Call, error) {
 	return c, nil
 }
 
-// OnReport returns the next reply, or the cause of the context if it ends first. If nobody serves the
+// OnReport returns the next reply, or the cause of the context if it ends first. If no server handles the
 // subject, the error is nats.ErrNoResponders. If the stream has got another leader since the last
 // Put, the error is errNewLeader, and the caller should Put again.
 func (c *Call) OnReport(ctx context.Context) (*nats.Msg, error) {
@@ -206,7 +206,7 @@ func (c *Call) OnReport(ctx context.Context) (*nats.Msg, error) {
 	case m := <-c.reply:
 		return checkServed(m)
 	case <-c.newLeader:
-		c.answers.Store(c.puts) // the former leader does not answer any more
+		c.answers.Store(c.puts) // the former leader does not respond any more
 	case <-ctx.Done():
 		err = context.Cause(ctx)
 	}
@@ -218,14 +218,14 @@ func (c *Call) OnReport(ctx context.Context) (*nats.Msg, error) {
 	}
 }
 
-// Wait is Hear and then Forget.
+// Wait is OnReport followed by Cancel.
 func (c *Call) Wait(ctx context.Context) (*nats.Msg, error) {
 	defer c.Cancel()
 	return c.OnReport(ctx)
 }
 
 // Committed waits until JetStream has stored a message, and decodes the reply like Reply. After a
-// repeated Put, JetStream may answer that the same message is already being stored. Committed ignores
+// repeated Put, JetStream may respond that the same message is already being stored. Committed ignores
 // that while a reply to an earlier Put is still missing. If none is missing, another sender has sent
 // the same message, and only that sender gets the final reply.
 func (c *Call) Committed(ctx context.Context, into any) error {
@@ -240,7 +240,7 @@ func (c *Call) Committed(ctx context.Context, into any) error {
 	}
 }
 
-// checkServed returns nats.ErrNoResponders for the reply that the server itself sends when nobody
+// checkServed returns nats.ErrNoResponders for the reply that the server itself sends when no subscriber
 // serves the subject.
 func checkServed(m *nats.Msg) (*nats.Msg, error) {
 	if len(m.Data) == 0 && m.Header.Get(statusHeader) == "503" {

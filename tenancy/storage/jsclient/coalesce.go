@@ -132,7 +132,7 @@ func (g *coalesceer) hold(c *Call, messages iter.Seq[*nats.Msg], subject string)
 	return true
 }
 
-// streamDeletedFrom returns the stream of a request that deletes or purges messages, and otherwise "". Such a request makes a log
+// streamDeletedFrom returns the stream of a request that deletes or purges messages, and otherwise "". Such a request creates a Raft log
 // entry, as a message does.
 func streamDeletedFrom(subject string) string {
 	for _, prefix := range [...]string{msgDeletePrefix, purgePrefix} {

@@ -56,9 +56,9 @@ func Code(err error) jetstream.ErrorCode {
 }
 
 // IsTransient reports whether the same request may succeed a little later. Examples are a stream without
-// a leader, a lost reply, a member that has not loaded a new account yet, and a member that has just
+// a leader, a lost reply, a server that has not loaded a new account yet, and a server that has just
 // joined and does not know the others. CodeNoPeers is among them: streams reserve no space, so there
-// is room on every member that is known.
+// is room on every known server.
 func IsTransient(err error) bool {
 	if _, ok := errors.AsType[transientError](err); ok {
 		return true
@@ -85,20 +85,20 @@ type transientError struct{ error }
 // Unwrap returns the error as it was before.
 func (e transientError) Unwrap() error { return e.error }
 
-// WrongSequence reports whether a message was refused because the stream, or its subject, does
+// WrongSequence reports whether a message was rejected because the stream, or its subject, does
 // not end where the sender expected.
 func WrongSequence(err error) bool {
 	c := Code(err)
 	return c == CodeWrongSequence || c == CodeWrongSequence2
 }
 
-// NoStream reports whether an error says that there is no such stream.
+// NoStream reports whether an error means that the stream does not exist.
 func NoStream(err error) bool { return Code(err) == CodeNoStream }
 
-// Absent reports whether an error says that what was to be read is not there.
+// Absent reports whether an error means that the requested data does not exist.
 func Absent(err error) bool { return Code(err) == CodeNoMessage || Code(err) == CodeNoStream }
 
-// Reply decodes a JSON answer of JetStream; an error in it is returned as such.
+// Reply decodes a JSON response of JetStream; an error in it is returned as such.
 func Reply(m *nats.Msg, into any) error {
 	if into != nil && !bytes.Contains(m.Data, []byte(`"error"`)) { // it may have megabytes
 		return json.Unmarshal(m.Data, into)

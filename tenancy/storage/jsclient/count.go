@@ -14,13 +14,13 @@ const (
 	countedBytes    = 64 << 10
 )
 
-// Count is how many messages from the sequence on match the filter. Any replica may answer; it can be behind the leader.
+// Count is how many messages from the sequence on match the filter. Any replica may respond; it can be behind the leader.
 func (a *Account) Count(ctx context.Context, stream, filter string, from uint64) (n uint64, err error) {
 	n, _, err = a.countAtReplica(ctx, stream, filter, from, 1, 1)
 	return n, err
 }
 
-// CountToEnd is Count with what the leader has beyond the replica. A replica tells where its count ends only by
+// CountToEnd is Count with the messages that the leader has beyond the replica. A replica reveals where its count ends only by
 // sending its last message, so of more than countedMessages or countedBytes the newest may still be left out.
 func (a *Account) CountToEnd(ctx context.Context, stream, filter string, from uint64) (total uint64, err error) {
 	for total <= countedMessages { // which also ends it while messages keep coming

@@ -1,3 +1,3 @@
 // Package jsclient is the JetStream client of the service: it reads and writes the streams of one
-// account. It repeats a request until the leader of the stream answers.
+// account. It retries a request until the leader of the stream responds.
 package jsclient

@@ -8,16 +8,16 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-// While a stream has no leader, Hold repeats a request for up to FailoverTimeout. There is another one soon
-// when a node has died, and after 4 to 9 seconds when JetStream is left to itself. So the client gets
-// a late answer instead of an error.
+// While a stream has no leader, RetryDuringElection retries a request for up to FailoverTimeout. A new leader is
+// elected soon after a node failure, or after 4 to 9 seconds if JetStream is left to itself. So the client gets
+// a late response instead of an error.
 const (
 	FailoverTimeout = 12 * time.Second
 	AttemptFor      = 3 * time.Second
 	FirstPause      = 20 * time.Millisecond
 	LongestPause    = 250 * time.Millisecond
 	longestAttempt  = 1500 * time.Millisecond
-	// From electionsFrom on there may be a new leader at any moment. It does not answer requests
+	// From electionsFrom on there may be a new leader at any moment. It does not respond to requests
 	// that were sent before, so the attempts are short then.
 	electionsFrom   = 3500 * time.Millisecond
 	electionAttempt = 600 * time.Millisecond
@@ -25,12 +25,12 @@ const (
 	lastAttempt     = AttemptFor + LongestPause // with the pause before it
 )
 
-// firstAttempts are the time limits of the first attempts. When a leader hands over, requests on
-// their way are lost and nobody answers them. The next leader is there soon, so these attempts are
+// firstAttempts are the time limits of the first attempts. When a leader steps down, requests in
+// flight are lost and get no response. The next leader is elected soon, so these attempts are
 // short.
 var firstAttempts = [...]time.Duration{300 * time.Millisecond, 300 * time.Millisecond, 600 * time.Millisecond, 1200 * time.Millisecond}
 
-// attemptLimit returns the time limit of an attempt. number counts from 0, and left is what remains
+// attemptLimit returns the time limit of an attempt. number counts from 0, and left is the remainder
 // of FailoverTimeout. The last attempt is long and begins when an election must be over. It succeeds if
 // storage has a leader and is only slow.
 func attemptLimit(number int, left time.Duration) time.Duration {
@@ -79,7 +79,7 @@ func retryWith(ctx context.Context, limit func(number int, left time.Duration) t
 	}
 }
 
-// Sleep reports whether the context is still good after the time.
+// Sleep waits for d, and reports whether the context is still active.
 func Sleep(ctx context.Context, d time.Duration) bool {
 	if d <= 0 {
 		return ctx.Err() == nil

@@ -8,8 +8,8 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// When the leader of a stream changes, requests to the former leader are lost and nobody answers
-// them. The server publishes an event about each new leader. With that event a request can be sent
+// When the leader of a stream changes, requests to the former leader are lost and get no
+// response. The server publishes an event about each new leader. With that event a request can be sent
 // again at once, without waiting for the end of its time limit.
 
 // LedPrefix begins the subjects of these events. The name of the stream follows.
@@ -39,7 +39,7 @@ func untilLed(err error, newLeader <-chan struct{}) error {
 // maxWatchedStreams limits the memory for streams, some of which may not exist any more.
 const maxWatchedStreams = 100_000
 
-// leaderChanges tells callers that wait for a reply when the stream gets another leader.
+// leaderChanges notifies callers that wait for a reply when the stream gets another leader.
 type leaderChanges struct {
 	streamOf func(subject string) string // which stream stores what is published there; empty is none
 
@@ -47,8 +47,8 @@ type leaderChanges struct {
 	change map[string]chan struct{} // by the name of the stream
 }
 
-// streamAsked returns the stream whose leader answers a request to the subject. It is empty for
-// requests that must not be repeated.
+// streamAsked returns the stream whose leader serves a request to the subject. It is empty for
+// requests that must not be retried.
 func (l *leaderChanges) streamAsked(subject string) string {
 	for _, request := range [...]string{infoPrefix, msgGetPrefix} {
 		if stream, ok := strings.CutPrefix(subject, request); ok {
@@ -61,8 +61,8 @@ func (l *leaderChanges) streamAsked(subject string) string {
 	return l.streamOf(subject)
 }
 
-// nextChange returns a channel that is closed when another leader begins to answer requests to the
-// subject. It is nil for requests that must not be repeated.
+// nextChange returns a channel that is closed when another leader begins to serve requests to the
+// subject. It is nil for requests that must not be retried.
 func (l *leaderChanges) nextChange(subject string) <-chan struct{} {
 	stream := l.streamAsked(subject)
 	if stream == "" {

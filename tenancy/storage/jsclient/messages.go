@@ -23,7 +23,7 @@ type Message struct {
 	Payload []byte      `json:"Payload"`
 }
 
-// replyHeaders are what JetStream adds to the headers of a message that it hands out.
+// replyHeaders are the headers that JetStream adds to a message that it returns.
 var replyHeaders = []string{jetstream.StreamHeader, jetstream.SubjectHeader, jetstream.SequenceHeader, jetstream.TimeStampHeaer, "Nats-Num-Pending", "Nats-Last-Sequence"}
 
 // StoredHeader is the header as it was stored, in the form of the protocol. Without one it is empty.
@@ -44,7 +44,7 @@ func (m Message) StoredHeader() []byte {
 }
 
 // Scan reads up to batch messages that match the filter, beginning with the sequence from. It stops
-// after most bytes, but always reads one message. Any replica may answer; it can be behind the leader.
+// at the byte limit, but always reads one message. Any replica may respond; it can be behind the leader.
 func (a *Account) Scan(ctx context.Context, stream, filter string, from uint64, batch, limit int) (got []Message, err error) {
 	stream = a.present(stream)
 	request := map[string]any{"seq": from, "next_by_subj": filter}
@@ -98,7 +98,7 @@ func (w *Client) expectBatch(whole chan<- batchReply, single bool) (reply string
 		}
 		select {
 		case whole <- batchReply{messages, m.Header}:
-		default: // another attempt was answered first
+		default: // another attempt got its response first
 		}
 	})
 }
@@ -156,8 +156,8 @@ func (a *Account) Get(ctx context.Context, stream string, seq uint64) (Message, 
 
 var errBehind = MarkTransient(errors.New("the responding leader lacks a committed message"))
 
-// GetStored is Get for a sequence at which a message is known to have been stored. A leader that has hung or was cut off answers
-// until it hears of its successor, and lacks what that has stored. So its word that the message is gone is not enough.
+// GetStored is Get for a sequence at which a message is known to have been stored. A stalled or partitioned leader responds
+// until it learns of its successor, and lacks the successor's writes. So its "not found" is not conclusive.
 func (a *Account) GetStored(ctx context.Context, stream string, seq uint64) (m Message, err error) {
 	confirmed := false
 	err = retryWith(ctx, untilResponded, func(ctx context.Context) (gone error) {
@@ -197,7 +197,7 @@ func (a *Account) GetStored(ctx context.Context, stream string, seq uint64) (m M
 // NoSequence is one that no stream will ever come to.
 const NoSequence uint64 = 1e15
 
-// ConfirmLeader has a quorum agree to a write that changes nothing. A former leader that still answers proposes it too, and so hears
+// ConfirmLeader has a quorum commit a no-op write. A former leader that still responds proposes it too, and so learns
 // of its successor. A stream that denies the removal of messages is not confirmed.
 func (a *Account) ConfirmLeader(ctx context.Context, stream string) error {
 	request := JSON(map[string]any{"seq": NoSequence, "no_erase": true})

@@ -7,7 +7,7 @@ import (
 )
 
 // ResponseTimes measures how long JetStream takes to confirm what it stores, for one project and one
-// kind of work on this node. Under load that takes long, and repeating requests too early would make
+// kind of work on this node. Under load that takes long, and retrying requests too early would make
 // it worse. The estimate is the one that RFC 6298 has for retransmissions: a smoothed mean and a
 // smoothed deviation.
 type ResponseTimes struct {

@@ -13,13 +13,13 @@ import (
 
 const (
 	restorePrefix = "$JS.API.STREAM.RESTORE."
-	// restoreChunk is how much of an archive one message carries. restoreAhead is how many are on their way: JetStream answers
+	// restoreChunk is how much of an archive one message carries. restoreAhead is how many are in flight: JetStream acknowledges
 	// each when it has stored it.
 	restoreChunk = 256 << 10
 	restoreAhead = 16
 )
 
-// Restore makes a stream of an archive in JetStream's format, with the sequences and times that the messages had. It returns
+// Restore creates a stream from an archive in JetStream's format, with the sequences and times that the messages had. It returns
 // when the stream's leader has all of them. If it fails, a part of the stream may be there.
 func (a *Account) Restore(ctx context.Context, c jetstream.StreamConfig, s jetstream.StreamState, archive io.Reader) error {
 	m, err := a.Calls.request(ctx, restorePrefix+c.Name, JSON(map[string]any{"config": c, "state": s}))
@@ -63,7 +63,7 @@ func (a *Account) sendArchive(ctx context.Context, subject string, archive io.Re
 			return err
 		}
 		sent = append(sent, c)
-		for len(sent) > restoreAhead || n == 0 && len(sent) > 0 { // an empty chunk says that this was all
+		for len(sent) > restoreAhead || n == 0 && len(sent) > 0 { // an empty chunk marks the end
 			if err := restored(sent[0].OnReport(ctx)); err != nil {
 				return err
 			}
@@ -76,7 +76,7 @@ func (a *Account) sendArchive(ctx context.Context, subject string, archive io.Re
 	}
 }
 
-// sendFirst sends the first chunk of an archive, again until somebody hears it: other members learn with a delay which one
+// sendFirst sends the first chunk of an archive until a server receives it: other servers learn with a delay which one
 // restores the stream.
 func (a *Account) sendFirst(ctx context.Context, m *nats.Msg) error {
 	for end := time.Now().Add(FailoverTimeout); ; {
@@ -91,7 +91,7 @@ func (a *Account) sendFirst(ctx context.Context, m *nats.Msg) error {
 	}
 }
 
-// restored reads the answer to a chunk. It is empty if the chunk was taken, and describes the stream after the last one.
+// restored reads the response to a chunk. It is empty if the chunk was accepted, and describes the stream after the last one.
 func restored(m *nats.Msg, err error) error {
 	if err != nil || len(m.Data) == 0 {
 		return err

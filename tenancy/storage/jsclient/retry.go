@@ -10,7 +10,7 @@ import (
 )
 
 // answerWithin is how long one attempt of Retry waits. A stream without a leader drops requests
-// and never answers them, so they must be sent again.
+// without responding, so they must be sent again.
 const answerWithin = 2 * time.Second
 
 // Retry calls f until it succeeds, fails for good, or ctx ends. Each attempt has a time limit of
@@ -48,7 +48,7 @@ func RetryEach(ctx context.Context, within time.Duration, f func(context.Context
 	}
 }
 
-// IsRetryable is Passing for callers who can wait longer. They can also wait until new members
+// IsRetryable is IsTransient for callers that can wait longer. They can also wait until new servers
 // with free space have joined the cluster.
 func IsRetryable(err error) bool { return IsTransient(err) || Code(err) == CodeServerFull }
 

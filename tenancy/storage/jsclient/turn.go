@@ -7,14 +7,14 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-// Turn is a mutex for those who ask JetStream while they hold it. Each of them may take FailoverTimeout, so the wait for it has to end
-// with the caller's time. The zero value is free.
+// Turn is a mutex that is held across JetStream requests. Each holder may take FailoverTimeout, so the wait for it has to end
+// at the caller's deadline. The zero value is unlocked.
 type Turn struct {
 	made sync.Once
 	held chan struct{}
 }
 
-// Take waits until nobody else has the turn. Unless it returns an error, the caller calls End.
+// Take waits until the turn is free. Unless it returns an error, the caller calls End.
 func (t *Turn) Take(ctx context.Context) error {
 	if t.TryTake() {
 		return nil

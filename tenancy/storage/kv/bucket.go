@@ -48,7 +48,7 @@ type Item struct {
 	Ends     time.Time // when it expires, to about a second; zero if never
 }
 
-// Bucket reads and writes records. The leader answers every read. It is safe for concurrent use.
+// Bucket reads and writes records. The leader serves every read. It is safe for concurrent use.
 type Bucket struct {
 	js       jetstream.JetStream
 	stream   jetstream.Stream
@@ -92,7 +92,7 @@ func Exists(ctx context.Context, conn *nats.Conn, name string) (bool, error) {
 
 func tryOpen(ctx context.Context, js jetstream.JetStream, c Config) (*Bucket, error) {
 	b := &Bucket{js: js, name: "KV_" + c.Name, subjects: "$KV." + c.Name + ".", opened: time.Now()}
-	// The key-value API of NATS would allow direct gets, which followers answer with old data.
+	// The key-value API of NATS would allow direct gets, which followers serve with stale data.
 	config := jetstream.StreamConfig{
 		Name:              b.name,
 		Description:       c.Description,
@@ -128,7 +128,7 @@ func tryOpen(ctx context.Context, js jetstream.JetStream, c Config) (*Bucket, er
 	return b, nil
 }
 
-// FenceOldNodes keeps nodes that can only read data of format 1 from opening the bucket. They refuse a
+// FenceOldNodes keeps nodes that can only read data of format 1 from opening the bucket. They reject a
 // bucket whose records can expire, unless they need that themselves. JetStream cannot undo this
 // setting.
 func (b *Bucket) FenceOldNodes(ctx context.Context) error {
@@ -197,7 +197,7 @@ func (b *Bucket) itemOf(m *jetstream.RawStreamMsg) Item {
 
 // Write replaces the record if it still has the revision at, otherwise it returns ErrConflict. Nil
 // data marks the record as deleted. Revision 0 means that there never was a record. The record
-// expires after its life; 0 means never. If no answer comes, Write sends the request again until
+// expires after its TTL; 0 means never. If no response comes, Write sends the request again until
 // ctx ends. If that fails with a conflict, Write reads the record to see whether the first request
 // has stored it.
 func (b *Bucket) Write(ctx context.Context, key string, data []byte, at uint64, ttl time.Duration) (Item, error) {
@@ -246,7 +246,7 @@ func (b *Bucket) publish(ctx context.Context, key string, data []byte, note stri
 			return ErrConflict
 		}
 		if err != nil {
-			unanswered = true // or JetStream has refused the write, which makes no difference here
+			unanswered = true // or JetStream has rejected the write, which makes no difference here
 			return err
 		}
 		i = Item{Key: key, Data: data, Note: note, Revision: ack.Sequence, Written: time.Now()}

@@ -19,7 +19,7 @@ const defaultTimeout = time.Second
 type Members interface {
 	// Names returns the last known members, including those that are down. The caller must not modify the result.
 	Names() []string
-	// Refresh brings Names up to date. It fails if the members cannot be determined.
+	// Refresh brings Names up to date. It fails if the membership cannot be determined.
 	Refresh(context.Context) error
 }
 
@@ -46,7 +46,7 @@ type Raw []byte
 // A Topic is one kind of request Q with its response A. Nodes of different versions exchange its name and both encodings.
 type Topic[Q, A any] struct {
 	Name    string
-	Timeout time.Duration // how long Ask waits; 0 means one second
+	Timeout time.Duration // how long Call waits; 0 means one second
 	// Failure is logged at Level if this node cannot respond. The default is a general debug message.
 	Failure string
 	Level   slog.Level
@@ -95,7 +95,7 @@ func (t Topic[Q, A]) ServeParts(e *Endpoint, respond func(Q) ([]A, error)) (stop
 type Responses[A any] struct {
 	All     []A            // the parts of all responses, in order of arrival
 	ByNode  map[string][]A // the same parts, by sender
-	Members int            // how many members were asked
+	Members int            // how many members were called
 	Missing []string       // the members that did not respond
 }
 
@@ -107,7 +107,7 @@ func (t Topic[Q, A]) Call(ctx context.Context, e *Endpoint, q Q) (Responses[A], 
 	return t.CallAllBut(ctx, e, 0, q)
 }
 
-// CallCurrent is Ask for decisions that cannot be undone. It fails if the current members cannot be determined.
+// CallCurrent is Call for decisions that cannot be undone. It fails if the current members cannot be determined.
 func (t Topic[Q, A]) CallCurrent(ctx context.Context, e *Endpoint, q Q) (Responses[A], error) {
 	if err := e.Members.Refresh(ctx); err != nil {
 		return Responses[A]{}, err
@@ -115,7 +115,7 @@ func (t Topic[Q, A]) CallCurrent(ctx context.Context, e *Endpoint, q Q) (Respons
 	return t.Call(ctx, e, q)
 }
 
-// CallAllBut is Ask, but does not wait for the slowest n members. It always waits for at least one.
+// CallAllBut is Call, but does not wait for the slowest n members. It always waits for at least one.
 func (t Topic[Q, A]) CallAllBut(ctx context.Context, e *Endpoint, n int, q Q) (Responses[A], error) {
 	body, err := encode(q)
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// BadToken is a token that must be refused, whatever is asked with it.
+// BadToken is a token that must be rejected, whatever the request.
 type BadToken struct {
 	Name  string
 	Token string
@@ -14,10 +14,10 @@ type BadToken struct {
 	Exchange bool
 }
 
-// maxToken is the size above which a token is refused unread.
+// maxToken is the size above which a token is rejected unread.
 const maxToken = 16 << 10
 
-// corpus collects bad tokens. Each is the good one but for what its name says.
+// corpus collects bad tokens. Each differs from the valid token only as its name describes.
 type corpus struct {
 	t      testing.TB
 	p      *Provider

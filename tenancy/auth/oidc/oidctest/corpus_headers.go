@@ -7,7 +7,7 @@ import (
 )
 
 // headers try to have the token choose its own key or rules. All are signed with the
-// right key, so that only the header can be why they are refused.
+// right key, so that only the header can be why they are rejected.
 func (c *corpus) headers() {
 	k := Public("mine", "ES256", c.keys.OtherEC.Public())
 	jwk, err := k.MarshalJSON()
@@ -27,7 +27,7 @@ func (c *corpus) headers() {
 			c.header("header: "+name+" "+v, `{"alg":"RS256","kid":"rsa","typ":"at+jwt","`+name+`":`+v+`}`)
 		}
 	}
-	// What an attacker would really send: the own key, and a signature by it.
+	// A realistic attack: the attacker's own key, and a signature by it.
 	for name, member := range ordered("jwk", `"jwk":`+string(jwk), "jku", `"jku":"`+c.p.URL+`/attacker/keys"`, "x5c", `"x5c":["`+certificate+`"]`) {
 		token := Sign(c.t, "ES256", "mine", "at+jwt", c.keys.OtherEC, c.p.Claims(nil))
 		parts := strings.Split(token, ".")
@@ -71,7 +71,7 @@ func (c *corpus) types() {
 			c.tokens[len(c.tokens)-1].Exchange = true
 		}
 	}
-	// As Keycloak says it, whose access tokens are of the kind Bearer.
+	// As in Keycloak, whose access tokens have the kind Bearer.
 	for name, claims := range orderedBy[M](
 		"says so", M{"typ": "ID"}, "says so and has a nonce", M{"typ": "ID", "nonce": "x"}, "has a hash", M{"typ": "Bearer", "at_hash": "x"},
 		"is of another kind", M{"typ": "Refresh", "nonce": "x"}, "is of several kinds", M{"typ": []string{"Bearer"}, "nonce": "x"},

@@ -20,16 +20,16 @@ import (
 	"github.com/zitadel/oidc/v3/pkg/op"
 )
 
-// OP is an OpenID provider made of zitadel's op package and its example storage. Its
+// OP is an OpenID provider built from zitadel's op package and its example storage. Its
 // tokens are those that op writes: real time, type JWT, groups instead of projects.
 type OP struct {
 	Issuer  string
-	Fetches atomic.Int64 // how often keys were asked for
+	Fetches atomic.Int64 // number of key requests
 	Subject string       // of every token
 	store   *opStore
 	client  *http.Client
 	down    atomic.Bool
-	slow    atomic.Int64 // nanoseconds before each answer
+	slow    atomic.Int64 // nanoseconds before each response
 }
 
 // StartOP runs a provider with one signing key. Every token is for Audience, of a client
@@ -71,10 +71,10 @@ func StartOP(t testing.TB, groups ...string) *OP {
 	return p
 }
 
-// SetDown makes the provider answer 503 to everything, or ends that.
+// SetDown makes the provider return 503 for every request, or recover.
 func (p *OP) SetDown(down bool) { p.down.Store(down) }
 
-// SetSlow makes the provider wait before each answer.
+// SetSlow makes the provider wait before each response.
 func (p *OP) SetSlow(wait time.Duration) { p.slow.Store(int64(wait)) }
 
 // Token signs a client in and returns its access token.
@@ -101,7 +101,7 @@ func (p *OP) Token(t testing.TB) string {
 	return response.Token
 }
 
-// Rotate makes a new key that signs from now on. Those before stay published.
+// Rotate creates a new key that signs from now on. Earlier keys stay published.
 func (p *OP) Rotate(t testing.TB) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

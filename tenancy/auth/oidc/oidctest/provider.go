@@ -11,15 +11,15 @@ import (
 	jose "github.com/go-jose/go-jose/v4"
 )
 
-// Provider is an identity provider whose answers a test can change, through Set.
+// Provider is an identity provider whose responses a test can change, through Set.
 type Provider struct {
 	*httptest.Server
-	Discoveries, Fetches atomic.Int64 // how often it was asked for its document and its keys
+	Discoveries, Fetches atomic.Int64 // number of requests for its discovery document and its keys
 
 	mu        sync.Mutex
 	Keys      []jose.JSONWebKey
-	Discovery http.HandlerFunc // in place of the real answer
-	JWKS      http.HandlerFunc // in place of the real answer
+	Discovery http.HandlerFunc // in place of the real response
+	JWKS      http.HandlerFunc // in place of the real response
 }
 
 // Start runs a provider with the public keys of Keys: "rsa", "ec" and "ed", which are
@@ -45,7 +45,7 @@ func New(t testing.TB) *Provider {
 	}}
 }
 
-// Handler answers as the provider.
+// Handler serves the provider's endpoints.
 func (p *Provider) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/.well-known/openid-configuration", func(w http.ResponseWriter, r *http.Request) {
@@ -73,7 +73,7 @@ func (p *Provider) Handler() http.Handler {
 func (p *Provider) Document() map[string]any {
 	return map[string]any{
 		"issuer": p.URL, "jwks_uri": p.URL + "/keys", "authorization_endpoint": p.URL + "/a", "token_endpoint": p.URL + "/t",
-		// What a provider advertises must not matter.
+		// The advertised algorithms must not matter.
 		"id_token_signing_alg_values_supported": []string{"none", "HS256", "RS256"},
 	}
 }
@@ -91,9 +91,9 @@ func (p *Provider) Set(change func(*Provider)) {
 	change(p)
 }
 
-// WriteJSON answers with a JSON value.
+// WriteJSON responds with a JSON value.
 func WriteJSON(w http.ResponseWriter, v any) {
 	w.Header().Set("Content-Type", "application/json")
-	// The test sees a broken answer.
+	// The test sees a broken response.
 	_ = json.NewEncoder(w).Encode(v)
 }

@@ -17,14 +17,14 @@ import (
 	"dms/tenancy"
 )
 
-// What the tokens say.
+// Claim values of the tokens.
 const (
 	Project1 tenancy.ProjectID = "0123456789abcdef0123456789abcdef"
 	Project2 tenancy.ProjectID = "fedcba9876543210fedcba9876543210"
 	Audience                   = "dms"
 )
 
-// Noon is when tokens begin, unless their claims say otherwise. They end an hour later.
+// Noon is when tokens become valid, unless their claims say otherwise. They expire an hour later.
 func Noon() time.Time { return time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC) }
 
 // M is a JSON object.
@@ -55,7 +55,7 @@ func (p *Provider) Access(t testing.TB, changes M) string {
 	return Sign(t, jose.RS256, "rsa", "at+jwt", Keys(t).RSA, p.Claims(changes))
 }
 
-// Sign makes a token with go-jose.
+// Sign creates a token with go-jose.
 func Sign(t testing.TB, algorithm jose.SignatureAlgorithm, kid, typ string, key any, claims any) string {
 	t.Helper()
 	o := (&jose.SignerOptions{}).WithHeader("kid", kid)

@@ -13,8 +13,8 @@ import (
 	"dms/tenancy/base/stored"
 )
 
-// Keeps fills a record with something everywhere, and with a member that nobody knows in
-// every object of it, and demands that all is there after it has been stored and read. The
+// Keeps fills every field of a record, adds an unknown field to each of its
+// objects, and checks that all of them survive being stored and read. The
 // record is a pointer to its zero value.
 func Keeps(t *testing.T, record any) {
 	t.Helper()
@@ -85,7 +85,7 @@ func fillStruct(t *testing.T, v reflect.Value) {
 			continue
 		}
 		keeps = keeps || f.Type == reflect.TypeFor[stored.UnknownFields]()
-		if f.Anonymous && f.Type.Kind() == reflect.Struct { // its members are those of this one
+		if f.Anonymous && f.Type.Kind() == reflect.Struct { // its fields are promoted to this struct
 			for k := range f.Type.NumField() {
 				fill(t, v.Field(i).Field(k))
 			}

@@ -23,7 +23,7 @@ type Authority struct {
 	key  *ecdsa.PrivateKey
 }
 
-// NewAuthority makes an authority with a key of its own.
+// NewAuthority creates a CA with a key of its own.
 func NewAuthority(t testing.TB) *Authority {
 	t.Helper()
 	key := newKey(t)
@@ -55,20 +55,20 @@ func (a *Authority) PEM() []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: a.cert.Raw})
 }
 
-// Issue makes a certificate with a new key, good for an hour.
+// Issue creates a certificate with a new key, valid for an hour.
 func (a *Authority) Issue(t testing.TB, name string) tls.Certificate {
 	t.Helper()
 	return a.sign(t, name, newKey(t), time.Now().Add(time.Hour))
 }
 
-// Renew makes another certificate of the same name and key.
+// Renew creates another certificate of the same name and key.
 func (a *Authority) Renew(t testing.TB, c tls.Certificate) tls.Certificate {
 	t.Helper()
 	key, _ := c.PrivateKey.(*ecdsa.PrivateKey)
 	return a.sign(t, c.Leaf.Subject.CommonName, key, time.Now().Add(time.Hour))
 }
 
-// Ended makes a certificate that has ended.
+// Ended creates an expired certificate.
 func (a *Authority) Ended(t testing.TB, name string) tls.Certificate {
 	t.Helper()
 	return a.sign(t, name, newKey(t), time.Now().Add(-time.Minute))
@@ -92,7 +92,7 @@ func (a *Authority) sign(t testing.TB, name string, key *ecdsa.PrivateKey, end t
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}
 }
 
-// Thumbprint is what a token is bound to the certificate by.
+// Thumbprint returns the value that binds a token to the certificate.
 func Thumbprint(c tls.Certificate) tenancy.Thumbprint { return tenancy.ThumbprintOf(c.Leaf.Raw) }
 
 // Write writes the certificate and its key as PEM files.

@@ -1,3 +1,3 @@
-// Package certtest makes certificate authorities and certificates for tests of TLS.
+// Package certtest creates certificate authorities and certificates for tests of TLS.
 // Nothing else may import it.
 package certtest

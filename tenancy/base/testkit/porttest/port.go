@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// The ports lie below those that the system hands out and those of engine.LocalCluster.
+// The ports lie below those that the system assigns and those of engine.LocalCluster.
 // The console's tests take theirs from here too, in the same way.
 const first, count = 10_100, 1_900
 
