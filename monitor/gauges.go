@@ -76,8 +76,8 @@ func instrumentOf(m sample.Metric) (name, unit string) {
 	return strings.Replace(name, "_", ".", 2), unit
 }
 
-// Watch exports the figures of queues and groups, and figures of the watching itself. Only the node
-// that watches exports them, so none occurs twice. If there are more queues or groups than the
+// Watch exports the metrics of queues and groups, and of sampling and alarm evaluation. Only the
+// monitoring leader exports them, so none occurs twice. If there are more queues or groups than the
 // limit of series, it exports those with the most messages.
 func (t *Telemetry) Watch(w Watched) error {
 	i := &instruments{meter: t.provider.Meter("dms/monitor")}

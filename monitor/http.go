@@ -10,7 +10,7 @@ import (
 	"go.opentelemetry.io/otel/metric"
 )
 
-// Request is an answered HTTP request.
+// Request is a completed HTTP request.
 type Request struct {
 	Method   string
 	Route    string // pattern of the route, "" when the URL is unknown
@@ -22,7 +22,7 @@ type Request struct {
 	AWSService, Action string
 }
 
-// Requests measures HTTP requests as OpenTelemetry's conventions say.
+// Requests measures HTTP requests according to OpenTelemetry's conventions.
 type Requests struct {
 	duration metric.Float64Histogram
 	series   *attributeCache[requestSeries]
@@ -48,7 +48,7 @@ func (t *Telemetry) durations(name, help string, boundaries ...float64) (metric.
 	return h, nil
 }
 
-// Record adds a request. Each attribute has a limited number of values, because each value makes a new
+// Record adds a request. Each attribute has a limited number of values, because each value creates a new
 // series.
 func (r *Requests) Record(ctx context.Context, q Request) {
 	series := requestSeries{method: knownMethod(q.Method), route: q.Route, code: q.Code, status: q.Status, tls: q.TLS}

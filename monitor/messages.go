@@ -55,7 +55,7 @@ type metered struct {
 	sent, consumed *queueSeries
 }
 
-// Measure returns Messages that measure and trace each call as OpenTelemetry's conventions say, and
+// Measure returns Messages that measure and trace each call according to OpenTelemetry's conventions, and
 // count it for the samples.
 func (t *Telemetry) Measure(next Messages, traffic *sample.Traffic) (Messages, error) {
 	meter := t.provider.Meter("dms/monitor")

@@ -14,7 +14,7 @@ import (
 
 type Node struct {
 	Ready        bool
-	RaftGroups   int // Raft logs that this node has a replica of
+	RaftGroups   int // Raft groups that this node has a replica of
 	RaftLimit    int // how many it may have
 	LedStreams   int
 	LedConsumers int
@@ -26,7 +26,7 @@ type Node struct {
 	MetaSees                 string                   // the leader that this node sees
 	StoreUsed, StoreLimit    int64
 	StoreCommitted           int64 // sum of all quotas and their reserves
-	DiskFree                 int64 // bytes on the disk of the data folder; negative is not known
+	DiskFree                 int64 // bytes on the disk of the data directory; negative means unknown
 	// ClockBehind is how far the node's clock is behind the median of all nodes, to half a second.
 	// Negative is ahead; nil is not known.
 	ClockBehind *time.Duration
@@ -41,17 +41,17 @@ type Node struct {
 	// Queue messages that the coordinators on this node have read, by path.
 	ReadByConsumer, ReadDirectly int64
 	Routing                      domain.RoutingTotals
-	// Tokens of identity providers that were remembered, and those that were verified.
+	// Tokens of identity providers that were found in the cache, and those that were verified.
 	TokensRecalled, TokensVerified int64
 	OlderKeys                      map[string]bool // by the id of a replaced sealing key: whether it is still needed
 	KeyConflicts                   int64           // nodes whose keys conflict with this node's
 	Frozen, Held                   []string        // IDs of the projects in these states
 }
 
-// Scrubbed are totals of the search for damaged replicas, since the start of the node.
+// Scrubbed are totals of the search for corrupt replicas, since the start of the node.
 type Scrubbed struct {
 	Passes, Readings, Bytes int64
-	Found, Repaired         int64 // replicas of this node that were damaged
+	Found, Repaired         int64 // replicas of this node that were corrupt
 }
 
 // Load is the number of requests of one class at a node.
@@ -59,7 +59,7 @@ type Load struct {
 	Class    string
 	Running  int
 	Capacity int
-	// Since the start, so many were refused because the node was full, or the project's share of it.
+	// Rejections since the start because the node, or the project's share of it, was full.
 	RejectedNode, RejectedProject int64
 }
 
@@ -192,7 +192,7 @@ func observeProjects(o metric.Observer, gauge metric.Int64Observable, ids []stri
 }
 
 // Probes measure the storage of a node with very small requests. So a slow disk or cluster can be
-// told from one that has much to do.
+// distinguished from a busy one.
 type Probes struct {
 	sync, commit metric.Float64Histogram
 }

@@ -91,7 +91,7 @@ func (t *Telemetry) Handler() http.Handler {
 	return promhttp.HandlerFor(t.registry, promhttp.HandlerOpts{ErrorLog: scrapeLog{t.log}})
 }
 
-// Stop pushes what is left and ends the providers. It is no error if the collector does not answer.
+// Stop pushes the remaining data and shuts down the providers. It is no error if the collector does not respond.
 func (t *Telemetry) Stop(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, lastPush)
 	defer cancel()

@@ -1,3 +1,3 @@
-// Package alarm decides when a figure of a queue is so bad that somebody must be told. It has the
+// Package alarm decides when a queue metric breaches a threshold and a notification is due. It has the
 // rules and their states, and does no I/O: package leader evaluates, stores and notifies.
 package alarm

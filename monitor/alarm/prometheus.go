@@ -34,7 +34,7 @@ func Prometheus(project tenancy.ProjectID, rules []Rule) []byte {
 		if m.Level == sample.Group {
 			by += ", group_id, group"
 		}
-		// For a moment two nodes may export the figures of a queue.
+		// For a moment two nodes may export the metrics of a queue.
 		expr := fmt.Sprintf("max by (%s) (%s{%s}) %s %s", by, m.Prometheus, selector, r.Comparison, strconv.FormatFloat(r.Threshold, 'g', -1, 64))
 		fmt.Fprintf(&b, "\n      - alert: %s\n        expr: %s\n        for: %ds", quote(r.AlertName()), quote(expr), int64(r.For.Seconds()))
 		if s := int64(r.ResolveFor.Seconds()); s > 0 {

@@ -40,7 +40,7 @@ func ParseID(s string) (ID, bool) {
 	return ID(s), true
 }
 
-// Comparison says on which side of the threshold a figure is bad.
+// Comparison specifies which side of the threshold is a breach.
 type Comparison string
 
 const (
@@ -112,9 +112,9 @@ type Rule struct {
 	Metric      string     `json:"metric"`
 	Comparison  Comparison `json:"comparison"`
 	Threshold   float64    `json:"threshold"`
-	// For is how long the figure must be bad before the alarm fires.
+	// For is how long the metric must breach the threshold before the alarm fires.
 	For time.Duration `json:"for"`
-	// The alarm resolves when the figure was on the good side of Resolve for ResolveFor. Nil means
+	// The alarm resolves when the metric has been on the healthy side of Resolve for ResolveFor. Nil means
 	// Threshold.
 	Resolve    *float64       `json:"resolve,omitempty"`
 	ResolveFor time.Duration  `json:"resolve_for,omitempty"`
@@ -132,7 +132,7 @@ type Rule struct {
 	GroupName string `json:"group_name,omitempty"`
 }
 
-// Muted reports whether nobody is to be notified at the time.
+// Muted reports whether notifications are suppressed at the time.
 func (r Rule) Muted(now time.Time) bool { return now.Before(r.MutedUntil) }
 
 // Validate returns the first mistake. The error names the field.

@@ -6,7 +6,7 @@ import (
 	"dms/monitor/sample"
 )
 
-// Missing says which part of an alarm's scope does not exist. It is empty if the alarm has something to watch.
+// Missing names which part of an alarm's scope does not exist. It is empty if the alarm has something to watch.
 type Missing string
 
 const (
@@ -15,7 +15,7 @@ const (
 )
 
 // Follow returns the rule bound to the queue and group that it means in a sample: those with its IDs, or else those with its names.
-// Following a name is within the rights of the caller who set the alarm, because that needs "manage" on the whole project.
+// Following a name is within the rights of the caller that set the alarm, because that needs "manage" on the whole project.
 //
 // known is false if the sample cannot tell whether anything is missing.
 func (r Rule) Follow(f sample.Frame) (_ Rule, _ Missing, known bool) {

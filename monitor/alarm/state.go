@@ -27,7 +27,7 @@ type Target struct {
 	GroupName string    `json:"group_name,omitempty"`
 	Status    Status    `json:"status"`
 	Since     time.Time `json:"since"` // begin of the status
-	// Bad is when the figure became bad, and Good when it became good again while the alarm fired. Times
+	// Bad is when the breach began, and Good when the metric recovered while the alarm fired. Times
 	// without data do not count, so they move Bad and Good.
 	Bad    time.Time `json:"bad,omitzero"`
 	Good   time.Time `json:"good,omitzero"`
@@ -51,7 +51,7 @@ func (t Target) MarshalJSON() ([]byte, error) { return stored.Write(plainTarget(
 // id returns the key of a target in State.Targets.
 func id(k sample.Key) string { return string(k.Queue) + "/" + string(k.Group) }
 
-// step returns the target after a new figure; nil means that there is none.
+// step returns the target after a new value; nil means that there is none.
 func (t Target) step(r Rule, v *float64, at time.Time) Target {
 	if v == nil {
 		if t.NoData.IsZero() {
@@ -104,7 +104,7 @@ func (t Target) step(r Rule, v *float64, at time.Time) Target {
 	return t
 }
 
-// State is what is stored of an alarm between evaluations. It is one record that is changed by
+// State is the stored state of an alarm between evaluations. It is one record that is changed by
 // compare-and-set, so the result of only one node counts.
 type State struct {
 	Targets map[string]Target `json:"targets,omitempty"`
@@ -187,7 +187,7 @@ func (s State) Evaluate(r Rule, f sample.Frame) (State, []Change) {
 	return next, append(changes, gone...)
 }
 
-// settled reports whether a target with the status OK can be forgotten.
+// settled reports whether a target with the status OK can be removed.
 func (t Target) settled() bool { return t.Told != Firing }
 
 // retire sets targets to OK that are not judged any more.
@@ -299,7 +299,7 @@ func backOff(attempts int) time.Duration {
 }
 
 // Due returns the notifications that can be sent now. For each webhook it is the oldest one only,
-// so that nobody reads of the end before the beginning.
+// so that a resolution never arrives before its firing notification.
 func (s State) Due(now time.Time) []Notice {
 	var due []Notice
 	first := make(map[string]bool)

@@ -1,3 +1,3 @@
-// Package cluster sums up what the nodes report: how many members store, and how many can be lost.
+// Package cluster aggregates the nodes' reports: how many members store data, and how many can be lost.
 // It does no I/O.
 package cluster

@@ -14,16 +14,16 @@ var (
 	ErrNotNow   = errors.New("the node cannot be removed now")
 )
 
-// Member is a member as its own node sees it.
+// Member is an embedded server as its own node reports it.
 type Member struct {
 	Name      string `json:"name"`
 	Up        bool   `json:"up"`               // it can store
 	Why       string `json:"reason,omitempty"` // why it cannot
 	Sees      string `json:"sees"`             // the leader of the cluster that it sees, or ""
-	Groups    int    `json:"raft_groups"`      // Raft logs that it has a replica of, with that of the cluster
+	Groups    int    `json:"raft_groups"`      // Raft groups that it has a replica of, including the cluster's meta group
 	Streams   int    `json:"led_streams"`
 	Consumers int    `json:"led_consumers"`
-	// These are replicas, on other members, of what it leads.
+	// These are replicas, on other members, of the groups that it leads.
 	Current  int    `json:"replicas_current"`
 	Behind   int    `json:"replicas_behind"`
 	Offline  int    `json:"replicas_offline"`
@@ -67,7 +67,7 @@ type Scrub struct {
 	Repaired    int64      `json:"repaired"`
 }
 
-// Node is what a node reports of itself.
+// Node is a node's report about itself.
 type Node struct {
 	Name     string    `json:"name"`
 	Version  string    `json:"version"`
@@ -84,16 +84,16 @@ type Node struct {
 
 // State sums up what the nodes report.
 type State struct {
-	Verdict string   `json:"verdict"` // for people: how many members store, and how many can be lost
+	Verdict string   `json:"verdict"` // human-readable: how many members store data, and how many can be lost
 	Stores  bool     `json:"stores"`  // the service stores messages
 	CanLose int      `json:"can_lose"`
 	Size    int      `json:"size"`   // current members, including those that are down
-	Up      int      `json:"up"`     // members that store
+	Up      int      `json:"up"`     // members that store data
 	Leader  string   `json:"leader"` // of the cluster, or ""
 	Nodes   []Node   `json:"nodes"`
 	Silent  []string `json:"silent_members"`   // members that no node reports
 	Advice  string   `json:"advice,omitempty"` // for people: how the cluster would carry more
-	// Backups is nil if the node cannot tell.
+	// Backups is nil if their state is unknown.
 	Backups *Backups `json:"backups,omitempty"`
 }
 
@@ -106,7 +106,7 @@ type Backups struct {
 }
 
 // Sum returns the state of a cluster. names are its current members. full means that
-// messages are refused because of the disks.
+// messages are rejected because of the disks.
 func Sum(names []string, nodes []Node, full bool) State {
 	s := State{Size: len(names), Nodes: slices.Clone(nodes), Silent: []string{}}
 	slices.SortFunc(s.Nodes, func(a, b Node) int { return cmp.Compare(a.Name, b.Name) })
@@ -136,7 +136,7 @@ func Sum(names []string, nodes []Node, full bool) State {
 	}
 	s.Size = max(s.Size, len(spoken))
 	for leader, n := range votes {
-		// Members that see another leader are cut off from these.
+		// Members that see another leader are partitioned from these.
 		if n > s.Up || n == s.Up && leader < s.Leader {
 			s.Up, s.Leader = n, leader
 		}
@@ -182,7 +182,7 @@ func replicas(n int) string {
 const replicasOfQueue = 3
 
 // MayRemove returns why the member cannot be removed now, or nil. Without it, enough members must
-// store.
+// store data.
 func (s State) MayRemove(name string) error {
 	var others []Member
 	for _, m := range s.Members() {
@@ -196,8 +196,8 @@ func (s State) MayRemove(name string) error {
 	return mayDoWithout(name, others)
 }
 
-// MayRetire returns why the member cannot leave the cluster now, or nil. Enough others must store what it
-// has.
+// MayRetire returns why the member cannot leave the cluster now, or nil. Enough other members must be able to
+// store its data.
 func (s State) MayRetire(name string) error {
 	found := false
 	var others []Member

@@ -23,7 +23,7 @@ func (s State) Members() (all []Member) {
 	return all
 }
 
-// adviseOnZones says so if a zone has more than a third of the members, since it gets a third of the replicas at most.
+// adviseOnZones warns if a zone has more than a third of the members, since it gets a third of the replicas at most.
 func (s State) adviseOnZones() string {
 	sizes, all := make(map[string]int), 0
 	for _, m := range s.Members() {
@@ -45,7 +45,7 @@ func (s State) adviseOnZones() string {
 	return fmt.Sprintf("the zones have unequal numbers of nodes (%s); add nodes to the smallest zones, which limit capacity", strings.Join(each, ", "))
 }
 
-// mayDoWithout returns why these others cannot store what a member has, or nil.
+// mayDoWithout returns why these others cannot store a member's data, or nil.
 func mayDoWithout(name string, others []Member) error {
 	places := make(map[string]bool)
 	for _, m := range others {

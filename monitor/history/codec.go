@@ -17,7 +17,7 @@ import (
 // plus 1.
 const version = 1
 
-// A damaged frame could claim to have more rows or values. Real ones have far fewer.
+// A corrupt frame could claim to have more rows or values. Real ones have far fewer.
 const (
 	maxRows   = 1 << 20
 	maxValues = 1 << 10
@@ -94,7 +94,7 @@ func decode(b []byte, f func(sample.Row)) error {
 	return nil
 }
 
-// decoder reads a stored frame. bad means that the frame is damaged.
+// decoder reads a stored frame. bad means that the frame is corrupt.
 type decoder struct {
 	b   []byte
 	bad bool

@@ -18,7 +18,7 @@ const (
 	coarse    = time.Minute
 )
 
-// Log stores entries and forgets old ones. It returns the entries of a key in the order in which
+// Log stores entries and drops old ones. It returns the entries of a key in the order in which
 // they were added.
 type Log interface {
 	// Append stores an entry, once for each id.
@@ -61,7 +61,7 @@ func (r *Recorder) Record(ctx context.Context, f sample.Frame) error {
 		return fmt.Errorf("record sample: %w", err)
 	}
 	minute := f.At.Truncate(coarse)
-	if len(f.Rows) == 0 || !minute.After(r.last[f.Project]) { // a later sample of the minute may have figures
+	if len(f.Rows) == 0 || !minute.After(r.last[f.Project]) { // a later sample of the minute may have metrics
 		return nil
 	}
 	// If another node has stored a sample of this minute, the id keeps this one out.
@@ -143,7 +143,7 @@ func (h *History) Query(ctx context.Context, project tenancy.ProjectID, q Query,
 		if at.Before(q.From) || i >= q.Points() {
 			return nil
 		}
-		// A damaged sample is a gap in the series.
+		// A corrupt sample is a gap in the series.
 		_ = decode(value, func(r sample.Row) {
 			if q.Key.Queue != "" && r.Queue != q.Key.Queue || q.Key.Group != "" && r.Group != q.Key.Group || q.Queues != nil && !q.Queues[r.Queue] {
 				return

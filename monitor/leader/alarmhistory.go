@@ -41,7 +41,7 @@ func (r *Rules) History(ctx context.Context, project tenancy.ProjectID, id alarm
 	var all []AlarmEvent
 	err := r.journal.Read(ctx, journalKey(project, id), time.Time{}, func(_ time.Time, value []byte) error {
 		var h AlarmEvent
-		if json.Unmarshal(value, &h) == nil { // a damaged entry is left out
+		if json.Unmarshal(value, &h) == nil { // a corrupt entry is left out
 			all = append(all, h)
 		}
 		return nil

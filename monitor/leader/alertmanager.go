@@ -16,8 +16,8 @@ import (
 	"dms/monitor/alarm"
 )
 
-// Alertmanager is a client of a Prometheus Alertmanager. It sends all alarms that fire again and
-// again, because the Alertmanager takes an alarm for resolved if it does not hear of it for some
+// Alertmanager is a client of a Prometheus Alertmanager. It resends all firing alarms
+// periodically, because the Alertmanager considers an alarm resolved if it gets no update for some
 // time.
 type Alertmanager struct {
 	client *http.Client

@@ -38,7 +38,7 @@ type Journal interface {
 	Forget(ctx context.Context, key string) error
 }
 
-// Project is what all nodes know of a project.
+// Project is the state that all nodes have of a project.
 type Project struct {
 	tenancy.Project
 	Queues []domain.QueueStats
@@ -46,12 +46,12 @@ type Project struct {
 	Err    error // why nothing is known at the moment
 }
 
-// Collected are the answers of all nodes.
+// Collected are the responses of all nodes.
 type Collected struct {
 	At       time.Time
 	Projects []Project
 	Runs     map[string][]sample.Counted // by the run of a node
-	Missing  int                         // nodes that did not answer
+	Missing  int                         // nodes that did not respond
 }
 
 type Collector interface {

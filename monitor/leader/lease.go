@@ -41,7 +41,7 @@ func (l *lease) step(ctx context.Context) bool {
 		case err == nil:
 			l.rev, l.renewed = rev, begin
 		case errors.Is(err, ErrConflict):
-			// This node may have written it without getting the answer.
+			// This node may have written it without getting the response.
 			r, err := l.records.Get(ctx, leaseKey)
 			if l.held = err == nil && string(r.Value) == l.me; l.held {
 				l.rev, l.renewed = r.Revision, begin

@@ -72,7 +72,7 @@ type Latest struct {
 	Projects []Project
 	Frames   []sample.Frame
 	Firing   []FiringCount
-	Missing  int // nodes that did not answer
+	Missing  int // nodes that did not respond
 	Took     time.Duration
 }
 
@@ -127,7 +127,7 @@ func (w *Watch) Rules() *Rules { return w.rules }
 // Latest returns the last sample, or nil on a node that does not watch.
 func (w *Watch) Latest() *Latest { return w.latest.Load() }
 
-// Close stops the watching, and gives up the lease so that another node can watch.
+// Close stops sampling and alarm evaluation, and releases the lease so that another node can take over.
 func (w *Watch) Close(ctx context.Context) error {
 	w.stop(errClosed)
 	done := make(chan struct{})

@@ -34,7 +34,7 @@ type watcher struct {
 	sending map[string]tenancy.ProjectID // notifications that are being sent, by id and webhook
 	// unrecorded are attempts that have ended but whose results could not be stored yet.
 	unrecorded []result
-	// recording ends some time after the watcher is told to stop, so that attempts under way can be stored.
+	// recording ends some time after the watcher is stopped, so that attempts in progress can be stored.
 	recording context.Context
 }
 
@@ -53,7 +53,7 @@ const (
 
 func newWatcher(w *Watch) *watcher {
 	if w.o.Alertmanager != nil {
-		w.o.Alertmanager.told = make(map[string]alert) // another node may have told it since
+		w.o.Alertmanager.told = make(map[string]alert) // another node may have notified it since
 	}
 	return &watcher{
 		w: w, recorder: w.o.History.Recorder(), unsampled: make(sample.Unsampled), deleted: make(map[string]bool),
@@ -117,7 +117,7 @@ func (r *watcher) takeSample(ctx context.Context) {
 }
 
 func (r *watcher) sampleAll(ctx context.Context, begin time.Time) error {
-	// The nodes are asked last, since they take what they have answered for counted.
+	// The nodes are queried last, because they treat the counts in a response as collected.
 	if err := r.readRules(ctx); err != nil {
 		return fmt.Errorf("read alarms: %w", err)
 	}
@@ -284,7 +284,7 @@ func (r *watcher) readState(ctx context.Context, a *watchedAlarm, id alarm.ID) e
 	return err
 }
 
-// evaluateAll judges all alarms by rules that are no older than the sample: one may have been muted while the nodes were asked.
+// evaluateAll evaluates all alarms by rules that are no older than the sample: one may have been muted while the nodes were queried.
 func (r *watcher) evaluateAll(ctx context.Context, frames []sample.Frame) (failed error) {
 	if err := r.readRules(ctx); err != nil {
 		return fmt.Errorf("read alarms: %w", err)

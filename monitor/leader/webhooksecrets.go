@@ -15,7 +15,7 @@ import (
 // sealer seals the stored secrets of webhooks.
 type sealer struct{ *seal.Sealer }
 
-// seal binds a secret to its project and alarm, so that nobody can copy it into another record.
+// seal binds a secret to its project and alarm, so that it cannot be copied into another record.
 func (s sealer) seal(project tenancy.ProjectID, id alarm.ID, secret alarm.Secret) alarm.Secret {
 	return alarm.Secret(base64.RawStdEncoding.EncodeToString(s.Append(nil, []byte(secret), sealedFor(project, id))))
 }
@@ -44,7 +44,7 @@ func (r *Rules) Reseal(ctx context.Context) error {
 		project, _, ok := splitKey(record.Key)
 		stored, err := decodeRule(record)
 		if err != nil {
-			unread = err // nobody knows which key it needs
+			unread = err // the key that it needs is unknown
 		}
 		if !ok || err != nil || stored.Deleted {
 			continue

@@ -1,3 +1,3 @@
-// Package sample computes the figures of queues and groups for histories, alarms and dashboards. It
+// Package sample computes the metrics of queues and groups for histories, alarms and dashboards. It
 // does no I/O, and time is a parameter.
 package sample

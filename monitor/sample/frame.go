@@ -20,7 +20,7 @@ func (k Key) Level() Level {
 	return Group
 }
 
-// Row has the figures of a queue or group, in the order of Metrics.
+// Row has the metrics of a queue or group, in the order of Metrics.
 type Row struct {
 	Key
 	QueueName string // empty in a stored row
@@ -28,8 +28,8 @@ type Row struct {
 	Values    []int64
 }
 
-// Value returns the figure at the place, and false if it is not known. Rows of an earlier version
-// may have fewer figures.
+// Value returns the metric at the index, and false if it is not known. Rows of an earlier version
+// may have fewer metrics.
 func (r Row) Value(place int) (int64, bool) {
 	if place >= len(r.Values) || r.Values[place] == Missing {
 		return 0, false

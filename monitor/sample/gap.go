@@ -2,12 +2,12 @@ package sample
 
 import "time"
 
-// Gap returns the sample of a project whose figures cannot be read. It only carries the totals.
+// Gap returns the sample of a project whose metrics cannot be read. It only carries the totals.
 func (t *Tracker) Gap(at time.Time, passed map[SeriesKey]Counts) Frame {
 	return Frame{Project: t.project, At: at, Carried: t.carry(passed, func(Key) bool { return true })}
 }
 
-// carry adds what was counted to the queues and groups that have no figures now, and returns their totals.
+// carry adds the new counts to the queues and groups that have no metrics now, and returns their totals.
 func (t *Tracker) carry(passed map[SeriesKey]Counts, inGap func(Key) bool) (rows []Row) {
 	for p, c := range passed {
 		key := Key{p.Queue, p.Group}

@@ -19,7 +19,7 @@ type Health struct {
 // NeedsAttention reports whether the group is known to have a problem.
 func (h Health) NeedsAttention() bool { return h.Value != "healthy" && h.Value != "unknown" }
 
-// Assess returns a group's health at a time, from its current figures and its latest row, which is empty if there is no recent
+// Assess returns a group's health at a time, from its current metrics and its latest row, which is empty if there is no recent
 // sample. Recent losses take precedence, and keep the reason of the problem that may explain them.
 func Assess(at time.Time, q domain.QueueStats, g domain.GroupStats, latest Row) Health {
 	h := deliveryHealth(g)

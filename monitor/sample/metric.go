@@ -2,7 +2,7 @@ package sample
 
 import "slices"
 
-// Level says whether a metric is about queues or groups.
+// Level specifies whether a metric is about queues or groups.
 type Level string
 
 const (
@@ -17,7 +17,7 @@ const (
 	Total Kind = "total" // only grows, also over restarts
 )
 
-// Metric is one figure. If the original service had it (namespace SYS.DMS), it has the same id.
+// Metric is one measured quantity. If the original service had it (namespace SYS.DMS), it has the same id.
 type Metric struct {
 	ID    string `json:"id"`
 	Level Level  `json:"level"`
@@ -28,7 +28,7 @@ type Metric struct {
 	Prometheus string `json:"-"`
 }
 
-// Missing is the value of a figure that is not known. It is never shown as 0.
+// Missing is the value of a metric that is not known. It is never shown as 0.
 const Missing = -1 << 63
 
 // NeverDrains is the time to drain, in seconds, of a group that does not catch up. It is above

@@ -9,7 +9,7 @@ import (
 // LossWindow is how long a discarded or expired message counts as recent, and keeps its group from being healthy.
 const LossWindow = 15 * time.Minute
 
-// outcomeTrack turns a group's journaled counts into totals that only grow, and remembers its recent losses.
+// outcomeTrack turns a group's journaled counts into totals that only grow, and records its recent losses.
 type outcomeTrack struct {
 	known  bool
 	totals [FilterErrors - OutcomeAcknowledged + 1]steadyTotal // in the order of their places

@@ -102,7 +102,7 @@ func (k *track) expectsProgress(at time.Time, g domain.GroupStats, threshold tim
 	return deliverable || g.Retrying > 0 || at.Sub(g.LastFailure) < threshold/2
 }
 
-// pausedByPolicy reports whether nobody is to blame for a backlog. A paused target is reported as stuck.
+// pausedByPolicy reports whether a backlog is intended. A paused target is reported as stuck.
 func pausedByPolicy(g domain.GroupStats) bool { return g.Paused && !g.TargetPaused }
 
 // updateState sets the state metrics in v.

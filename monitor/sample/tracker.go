@@ -11,19 +11,19 @@ import (
 
 const Window = time.Minute // for which rates are computed
 
-// Tracker makes the samples of one project. It is not safe for concurrent use.
+// Tracker creates the samples of one project. It is not safe for concurrent use.
 type Tracker struct {
 	project   tenancy.ProjectID
 	tracks    map[Key]*track
 	threshold time.Duration
 }
 
-// track is what the tracker remembers of a queue or group.
+// track is the tracker's state for a queue or group.
 type track struct {
 	totals Counts
 	// of a group
 	settled, skipped, deadEver int64
-	settledInGap               int64 // since the last sample with its figures
+	settledInGap               int64 // since the last sample with its metrics
 	stuckFor                   int64 // seconds, in that sample
 	seen                       bool
 	before                     domain.GroupStats
@@ -34,7 +34,7 @@ type track struct {
 	outcomes                   outcomeTrack
 }
 
-// point has the figures of one time in the window.
+// point has the metrics of one time in the window.
 type point struct {
 	at        time.Time
 	totals    Counts
@@ -82,7 +82,7 @@ func (t *Tracker) track(k Key) *track {
 	return at
 }
 
-// Advance returns a new sample. passed is what was counted since the last one.
+// Advance returns a new sample. passed has the counts since the last one.
 func (t *Tracker) Advance(at time.Time, queues []domain.QueueStats, passed map[SeriesKey]Counts) Frame {
 	f := Frame{Project: t.project, At: at, Partial: make(map[domain.QueueID]bool)}
 	f.Rows = slices.Grow(f.Rows, len(t.tracks))
@@ -139,7 +139,7 @@ func (t *Tracker) group(at time.Time, key Key, q domain.QueueStats, g domain.Gro
 			k.skipped += k.expired(q, g, settled)
 		}
 	} else {
-		// If there was a sample before, another node has made it. Only what was counted since is known.
+		// If there was a sample before, another node has taken it. Only the counts since then are known.
 		k.settled += acknowledged
 		k.deadEver = max(k.deadEver, g.DeadMade)
 	}

@@ -8,7 +8,7 @@ import (
 	"dms/tenancy"
 )
 
-// Counts are what a node has counted for a queue or a group since it started.
+// Counts are a node's counters for a queue or a group since it started.
 type Counts struct {
 	Requests  uint64 `json:"r,omitempty"` // for queues: to send, consume and acknowledge
 	Bytes     uint64 `json:"b,omitempty"` // for queues: sent
@@ -22,8 +22,8 @@ func (c Counts) plus(o Counts) Counts {
 	return Counts{c.Requests + o.Requests, c.Bytes + o.Bytes, c.Delivered + o.Delivered, c.Settled + o.Settled, c.Failed + o.Failed, c.Polls + o.Polls}
 }
 
-// since returns what was counted after o. If a counter is smaller than in o, the node has started
-// again.
+// since returns the increase after o. If a counter is smaller than in o, the node has
+// restarted.
 func (c Counts) since(o Counts) Counts {
 	d := func(now, before uint64) uint64 {
 		if now < before {
@@ -48,7 +48,7 @@ type SeriesKey struct {
 type Counted struct {
 	SeriesKey
 	Counts
-	// Before are the counts in the node's last answer, whoever has asked.
+	// Before are the counts in the node's last response, to any requester.
 	Before Counts `json:"before,omitzero"`
 }
 
@@ -87,7 +87,7 @@ func (t *Traffic) Add(p SeriesKey, c Counts, now time.Time) {
 	at.mu.Unlock()
 }
 
-// Counted returns all counts. It forgets places without traffic for an hour.
+// Counted returns all counts. It evicts series without traffic for an hour.
 func (t *Traffic) Counted(now time.Time) []Counted {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -111,9 +111,9 @@ type Meters struct {
 	nodes map[string]map[SeriesKey]Counts // the last counts of each run of a node
 }
 
-// Advance returns what was counted since the last call. runs has the counts of each run of a node.
-// For a new run only the counts after Counted.Before are added, because the node that watched
-// before has added the others.
+// Advance returns the increase since the last call. runs has the counts of each run of a node.
+// For a new run only the counts after Counted.Before are added, because the previous monitoring
+// leader has added the others.
 func (m *Meters) Advance(runs map[string][]Counted) map[SeriesKey]Counts {
 	added := make(map[SeriesKey]Counts)
 	if m.nodes == nil {
@@ -133,7 +133,7 @@ func (m *Meters) Advance(runs map[string][]Counted) map[SeriesKey]Counts {
 		m.nodes[run] = now
 	}
 	for run := range m.nodes {
-		// A run that is missing may come back, so it is only forgotten if there are many.
+		// A run that is missing may come back, so it is only evicted if there are many.
 		if _, ok := runs[run]; !ok && len(m.nodes) > maxRuns {
 			delete(m.nodes, run)
 		}
@@ -143,7 +143,7 @@ func (m *Meters) Advance(runs map[string][]Counted) map[SeriesKey]Counts {
 
 const maxRuns = 32
 
-// Unsampled is what was counted and is in no sample yet, by project.
+// Unsampled holds the counts that are in no sample yet, by project.
 type Unsampled map[tenancy.ProjectID]map[SeriesKey]Counts
 
 func (u Unsampled) Add(passed map[SeriesKey]Counts) {

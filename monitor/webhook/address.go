@@ -118,7 +118,7 @@ func parse(raw string) (*url.URL, error) {
 	return u, nil
 }
 
-// Check refuses URLs to which nothing could ever be sent: http if it is not allowed, and forbidden
+// Check rejects URLs to which nothing could ever be sent: http if it is not allowed, and forbidden
 // addresses written as numbers. A name is checked when the service connects.
 func (s *Sender) Check(raw string) error {
 	u, err := parse(raw)

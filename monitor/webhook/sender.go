@@ -14,7 +14,7 @@ import (
 
 const (
 	timeout     = 5 * time.Second
-	maxResponse = 64 << 10 // bytes of an answer that are read
+	maxResponse = 64 << 10 // bytes of a response that are read
 	MaxBody     = 64 << 10 // bytes of a notification
 )
 
@@ -64,7 +64,7 @@ func New(o Options) *Sender {
 }
 
 // Send makes one attempt. Only a status of 200 to 299 is a success. Tenants read the error, so it
-// says nothing about what is behind the address.
+// reveals nothing about what is behind the address.
 func (s *Sender) Send(ctx context.Context, m Message) error {
 	u, err := parse(m.URL)
 	if err != nil {
