@@ -15,7 +15,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// An archive is what JetStream restores a stream from: the stream's state, its messages, and an empty entry, compressed with S2.
+// An archive is JetStream's restore format for a stream: the stream's state, its messages, and an empty entry, compressed with S2.
 
 const stateEntry = "state.json"
 

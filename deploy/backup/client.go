@@ -32,7 +32,7 @@ type Client struct {
 	patient bool // the node may work on a request for long; see watchdog.watch
 }
 
-// errRejected says that another try would have the same answer.
+// errRejected means that a retry would get the same response.
 var errRejected = errors.New("rejected")
 
 // isFinal reports whether retrying a request is pointless.
@@ -70,7 +70,7 @@ func (c *Client) send(r *http.Request) (*http.Response, error) {
 	return client.Do(r)
 }
 
-// do sends a request below Path, and returns the answer if it is a success. The caller closes its body.
+// do sends a request below Path, and returns the response if it is a success. The caller closes its body.
 func (c *Client) do(ctx context.Context, method, path string, body io.Reader) (*http.Response, error) {
 	r, err := c.newRequest(ctx, method, path, body)
 	if err != nil {

@@ -1,3 +1,3 @@
-// Package backup copies what a running service stores into a folder or an object store, and makes the projects of a service of
-// such a copy. DESIGN.md says what a backup looks like.
+// Package backup copies the data of a running service into a directory or an object store, and restores projects from
+// such a copy. DESIGN.md describes the format.
 package backup

@@ -67,7 +67,7 @@ type followed struct {
 
 // Follow updates the backup of all projects, or of some, once in every interval. It retries after failures of the service or the
 // store, except those that need a restart, and returns nil when ctx ends. It fails without changing the location if that belongs to another cluster or holds a backup
-// that no follower made.
+// that no follower created.
 func (c *Client) Follow(ctx context.Context, to Store, version string, only []tenancy.ProjectID, interval time.Duration) error {
 	f, err := c.newFollower(to, version, only, interval)
 	if err != nil {
@@ -121,7 +121,7 @@ func (c *Client) newFollower(to Store, version string, only []tenancy.ProjectID,
 	}, nil
 }
 
-// report tells the operator when a subject begins to fail, fails differently, or recovers.
+// report notifies the operator when a subject begins to fail, fails differently, or recovers.
 func (f *follower) report(ctx context.Context, subject string, err error) {
 	switch last := f.problems[subject]; {
 	case ctx.Err() != nil: // the follower is stopping, and retries nothing
@@ -283,7 +283,7 @@ func (f *follower) commit(ctx context.Context, start passStart) error {
 	return nil
 }
 
-// index lists the projects, and forgets those that were deleted long ago.
+// index lists the projects, and drops those that were deleted long ago.
 func (f *follower) index(start passStart) *Index {
 	x := &Index{Follower: f.owner, Version: f.version, Started: f.started, Ended: time.Now().UTC(), Revocations: start.Revocations}
 	names, known := make(map[tenancy.ProjectID]string), make(map[tenancy.ProjectID]bool)

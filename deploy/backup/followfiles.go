@@ -13,7 +13,7 @@ var dataFile = regexp.MustCompile(`^messages-\d+(\.new)?$`)
 // partFiles collects the parts of all projects into files. It is safe for concurrent use.
 //
 // A file's number is the time of its first part in microseconds. No name is therefore used for two contents, and neither a late
-// write of a killed follower nor a second follower can damage a file that an index lists.
+// write of a killed follower nor a second follower can corrupt a file that an index lists.
 type partFiles struct {
 	to Store
 

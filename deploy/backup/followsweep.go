@@ -28,7 +28,7 @@ const (
 	removedAtOnce = 8
 )
 
-// sweeper is what the last sweep has found. Running passes share lost and sparse, so those are replaced and never modified.
+// sweeper holds the results of the last sweep. Running passes share lost and sparse, so those are replaced and never modified.
 type sweeper struct {
 	at     time.Time
 	unused map[string]time.Time
@@ -122,7 +122,7 @@ func (f *follower) markLost(file int) {
 	f.sweeper.lost = lost
 }
 
-// deleteUnused deletes those of the files that have been unused long enough, and remembers the others.
+// deleteUnused deletes those of the files that have been unused long enough, and records the others.
 func (f *follower) deleteUnused(ctx context.Context, files iter.Seq[string]) error {
 	if f.sweeper.unused == nil {
 		data, err := f.to.Read(ctx, unusedName, 0, maxIndex)

@@ -15,7 +15,7 @@ type DeliveryService interface {
 	AllowDelivery(ctx context.Context) error
 }
 
-// These are the formatPaths of freezes and holds, and of preloaded streams.
+// These are the URL paths of freezes and holds, and of preloaded streams.
 const (
 	freezesPath  = "/formats/freezes"
 	preloadsPath = "/formats/preloads"

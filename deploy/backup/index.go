@@ -54,7 +54,7 @@ const (
 	unfinishedName = "unfinished.json"
 )
 
-// Index says what a backup has, and where. It is stored last, so each of its Projects is complete.
+// Index lists the contents of a backup and their locations. It is stored last, so each of its Projects is complete.
 type Index struct {
 	Format int `json:"format"`
 	// Follower is set in a location that Follow keeps current. It precedes all fields of variable size; see checkOwner.
@@ -146,7 +146,7 @@ type Stream struct {
 	whole *Stream // of which this is the tail; see tailOf
 }
 
-// State is what JetStream is told of a stream that it restores.
+// State returns the stream state that JetStream needs for a restore.
 func (s Stream) State() jetstream.StreamState {
 	return jetstream.StreamState{Msgs: min(s.Messages, s.Last+1-s.First), Bytes: s.Bytes, FirstSeq: s.First, LastSeq: s.Last}
 }

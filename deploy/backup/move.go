@@ -321,7 +321,7 @@ func (m Move) stepOnce(ctx context.Context, c *Client, step string, req moveRequ
 // stage holds the temporary backup of a move. It starts empty, so no move can restore the data of an earlier one.
 type stage struct {
 	folder Dir
-	lock   *os.File // of the directory that contains folder
+	lock   *os.File // of the directory that contains directory
 }
 
 // openStage fails if another move of the project uses the directory.

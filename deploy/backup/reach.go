@@ -16,7 +16,7 @@ import (
 	"dms/tenancy/base/textfile"
 )
 
-// Address says where a service is.
+// Address locates a service.
 type Address struct {
 	URL     string
 	KeysDir string // of the cluster
@@ -42,7 +42,7 @@ func Listening(listen, keysDir, certFile string) (Address, error) {
 	return Address{URL: u.String(), KeysDir: keysDir, CertFile: certFile}, nil
 }
 
-// Reach makes a client for a service. It does not connect.
+// Reach creates a client for a service. It does not connect.
 func Reach(a Address) (*Client, error) {
 	set, err := keyring.Load(a.KeysDir)
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
-// bucket is a store in S3, or in something that answers as S3 does.
+// bucket is a store in S3, or in an S3-compatible service.
 type bucket struct {
 	client       *minio.Client
 	credentials  *credentialChain
@@ -162,7 +162,7 @@ func (b *bucket) list(ctx context.Context) (map[string]int64, error) {
 // the style: a store that ignores the host name would take the prefix for another bucket.
 var pathStyleRejected = regexp.MustCompile(`(?i)virtual.?(host|style)|path.?style|DomainForbidden|InvalidPathAccess`)
 
-// call makes a request, and repeats it with a virtual-hosted address if the store requires that.
+// call makes a request, and retries it with a virtual-hosted address if the store requires that.
 func (b *bucket) call(name string, request func() error) error {
 	wasVirtual := b.virtualHosted.Load()
 	err := request()

@@ -16,19 +16,19 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// Path is below which a node answers requests for backups.
+// Path is the URL prefix of the backup API.
 const Path = "/admin/v1/backup"
 
-// Service is what a node does for backups.
+// Service is a node's backup interface.
 type Service interface {
 	// BackedUpProjects lists the projects, without their streams and settings.
 	BackedUpProjects() []Project
 	// Backup is that of mapping.Broker.
 	Backup(ctx context.Context, id tenancy.ProjectID, have map[string]uint64, take mapping.TakeMessages) ([]mapping.BackedUp, error)
 	Settings(ctx context.Context, id tenancy.ProjectID) ([]Setting, error)
-	// BeginRestore makes an empty project that nobody can use yet. It fails if the project has queues.
+	// BeginRestore creates an empty project that cannot be used yet. It fails if the project has queues.
 	BeginRestore(ctx context.Context, p Project) error
-	// RestoreStream makes a stream of an archive.
+	// RestoreStream creates a stream from an archive.
 	RestoreStream(ctx context.Context, id tenancy.ProjectID, s Stream, archive io.Reader) error
 	// FinishRestore lets callers use the project when all replicas are there. It returns how many settings cannot be read with the keys of
 	// this cluster, and are left out.
@@ -58,7 +58,7 @@ type CachingService interface {
 // stallLimit is how long a client may take to read or write a little.
 const stallLimit = time.Minute
 
-// frame is a line of an answer with a backup. If Size is not 0, so many bytes follow, which are a part of the stream.
+// frame is a line of a backup response. If Size is not 0, that many bytes follow, which are a part of the stream.
 type frame struct {
 	Stream  string   `json:"stream,omitempty"`
 	Restart bool     `json:"anew,omitempty"` // the parts of the stream before this line do not count
@@ -215,7 +215,7 @@ func (h *server) projectFor(ctx context.Context, id tenancy.ProjectID, format in
 	return Project{}, &errcode.Error{Code: errcode.ProjectNotFound}
 }
 
-// take answers with everything that a project stores.
+// take responds with all data of a project.
 func (h *server) take(w http.ResponseWriter, r *http.Request) (any, error) {
 	var asked struct {
 		Have   map[string]uint64 `json:"have"`
@@ -270,11 +270,11 @@ func (h *server) sendProject(w http.ResponseWriter, r *http.Request, id tenancy.
 			Config: s.Config, First: s.First, Last: s.Last, Messages: s.Messages, Bytes: s.Bytes, Started: s.Started, Created: s.Created, Exact: s.Exact,
 		})
 	}
-	_ = out.send(frame{End: &project, Fingerprint: all.Fingerprint, Unchanged: all.Unchanged}, nil) // a client that does not get it asks again
+	_ = out.send(frame{End: &project, Fingerprint: all.Fingerprint, Unchanged: all.Unchanged}, nil) // a client that does not receive it retries
 	return nil
 }
 
-// frames writes the answer.
+// frames writes the response.
 type frames struct {
 	w       http.ResponseWriter
 	control *http.ResponseController

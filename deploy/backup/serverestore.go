@@ -213,7 +213,7 @@ type PreviewResponse struct {
 	SealingKeys []int       `json:"sealing_keys"`       // the IDs of the node's keys
 }
 
-// Verdict says why a Dependency would not work. The zero value means that it would.
+// Verdict explains why a Dependency would not work. The zero value means that it would.
 type Verdict struct {
 	Undecryptable bool   `json:"undecryptable,omitempty"`
 	Problem       string `json:"problem,omitempty"` // any other cause

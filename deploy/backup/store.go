@@ -30,7 +30,7 @@ type listingStore interface {
 	list(ctx context.Context) (map[string]int64, error)
 }
 
-// ErrAbsent says that a store has no such file.
+// ErrAbsent means that a store has no such file.
 var ErrAbsent = errors.New("file not found")
 
 // errDenied means that an object store has denied access.

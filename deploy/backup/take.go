@@ -19,12 +19,12 @@ import (
 var (
 	// maxFile is about how large the files of a backup are. One is kept in memory.
 	maxFile = 32 << 20
-	// takePause is the time before a node is asked again.
+	// takePause is the time before a request to a node is retried.
 	takePause = 2 * time.Second
 )
 
 const (
-	// takeAttempts is how often a node is asked again that has not given anything since the last time.
+	// takeAttempts limits consecutive retries that receive no data.
 	takeAttempts = 10
 	maxIndex     = 1 << 30
 	maxFrame     = 64 << 20
@@ -322,7 +322,7 @@ func (t *taking) summarize(ctx context.Context, p *Project) (err error) {
 	return err
 }
 
-// noEnd is the error of an answer that has no end.
+// noEnd is the error of a response without its end frame.
 func noEnd(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF

@@ -93,7 +93,7 @@ func (p *Project) base() mapping.BackupBase {
 	return base
 }
 
-// reportStored tells the service the times of the complete copies among projects. An empty instance means any cluster.
+// reportStored reports to the service the times of the complete copies among projects. An empty instance means any cluster.
 func (c *Client) reportStored(ctx context.Context, instance string, projects []*Project) error {
 	req := storedRequest{Instance: instance, AsOf: make(map[tenancy.ProjectID]time.Time)}
 	for _, p := range projects {

@@ -48,7 +48,7 @@ func (a *Ages) read(ctx context.Context) (times backupTimes, revision uint64, er
 	return times, r.Revision, nil
 }
 
-// RecordBackups records backups, and forgets deleted projects.
+// RecordBackups records backups, and removes deleted projects.
 func (a *Ages) RecordBackups(ctx context.Context, asOf map[tenancy.ProjectID]time.Time) error {
 	ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
 	defer cancel()

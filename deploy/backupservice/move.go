@@ -59,7 +59,7 @@ func incomingStatus(move *backup.IncomingMove) *registry.Status {
 const appendedMessages, appendedBytes = 500, 1 << 20
 
 // PreloadStream restores a queue without its retention, which the source may still raise. It replaces no stream, so that a late
-// request of another move cannot damage a finished copy.
+// request of another move cannot corrupt a finished copy.
 func (b Service) PreloadStream(ctx context.Context, id tenancy.ProjectID, s backup.Stream, archive io.Reader) error {
 	s.Config.MaxAge = 0
 	return b.whileRestoring(ctx, id, s, func(a *jsclient.Account) error {

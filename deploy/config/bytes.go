@@ -16,7 +16,7 @@ func byteUnits() map[string]int64 {
 	return map[string]int64{"": 1, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30, "TiB": 1 << 40}
 }
 
-// ParseBytes reads a size such as "20GiB" or "20 GiB". It refuses negative sizes, fractions and
+// ParseBytes reads a size such as "20GiB" or "20 GiB". It rejects negative sizes, fractions and
 // sizes that are too large.
 func ParseBytes(s string) (Bytes, error) {
 	digits := strings.TrimRight(s, "BGKMTi")

@@ -12,12 +12,12 @@ import (
 
 // Config is the configuration of one node, as in dms.yaml. Settings that are not in the file have
 // the values of Default. Secrets are never in the file itself: settings that end in _file name a
-// file with a secret. Relative paths begin at the folder of the configuration file. Environment
+// file with a secret. Relative paths begin at the directory of the configuration file. Environment
 // variables set nothing.
 type Config struct {
 	Node    string `yaml:"node"`        // this node's name; never change it once the node has data
 	DataDir string `yaml:"data_folder"` // messages and cluster state
-	KeysDir string `yaml:"keys_folder"` // made by "dms keys init", the same on all nodes
+	KeysDir string `yaml:"keys_folder"` // created by "dms keys init", the same on all nodes
 
 	API     APIListener     `yaml:"api"`
 	Admin   AdminListener   `yaml:"admin"`
@@ -41,21 +41,21 @@ type Config struct {
 }
 
 // APIListener is where clients connect. Without a certificate, the address must be a loopback
-// address, unless InsecurePlaintext says that something else protects the traffic. The node reads
+// address, unless InsecurePlaintext declares that something else protects the traffic. The node reads
 // the files again when they change.
 type APIListener struct {
 	Listen      string `yaml:"listen"` // host:port; port 0 lets the system choose
 	TLSCertFile string `yaml:"tls_cert_file"`
 	TLSKeyFile  string `yaml:"tls_key_file"`
-	// ClientCAFile has the authorities of client certificates, in PEM. With it, clients are asked
+	// ClientCAFile has the CAs of client certificates, in PEM. With it, clients are asked
 	// for a certificate. They need one only if their token is bound to it.
 	ClientCAFile      string `yaml:"client_ca_file"`
 	InsecurePlaintext bool   `yaml:"insecure_plaintext"`
-	// TrustedProxies are the networks of proxies. The service believes what they say in
-	// X-Forwarded-For and X-Forwarded-Host: where a request comes from and to which host it was
+	// TrustedProxies are the networks of proxies. The service trusts their
+	// X-Forwarded-For and X-Forwarded-Host: the source of a request and the host to which it was
 	// sent. Otherwise it uses the address of the connection and Host.
 	TrustedProxies []netip.Prefix `yaml:"trusted_proxies"`
-	// PublicURL is where clients find the API, as a scheme and a host. The service tells it to
+	// PublicURL is where clients find the API, as a scheme and a host. The service advertises it to
 	// clients in its catalog, and accepts requests that are signed for it although a proxy has
 	// changed their host. Empty means the host that each request was sent to.
 	PublicURL string `yaml:"public_url"`
@@ -66,7 +66,7 @@ type APIListener struct {
 	KeepIdle time.Duration `yaml:"keep_idle"`
 }
 
-// AdminListener serves only /metrics, /livez and /readyz. It asks for no credentials, so only
+// AdminListener serves only /metrics, /livez and /readyz. It requires no credentials, so only
 // operators should reach it.
 type AdminListener struct {
 	Listen string `yaml:"listen"`
@@ -75,17 +75,17 @@ type AdminListener struct {
 
 // ClusterOptions name the members. All nodes have the same list.
 type ClusterOptions struct {
-	Listen string `yaml:"listen"` // host:port for the other members; the traffic is mutual TLS
+	Listen string `yaml:"listen"` // host:port for the other nodes; the traffic is mutual TLS
 	Peers  []Peer `yaml:"peers"`  // three or more, this node included; none means that this node has all replicas
 	// DisableRaftOptimizations turns off the uses of private nats-server state that only save time or CPU.
 	DisableRaftOptimizations bool `yaml:"disable_raft_optimizations"`
 }
 
-// Peer is a member, and where the others reach it.
+// Peer is a cluster member and the address at which the others reach it.
 type Peer struct {
 	Name    string `yaml:"name"`
 	Address string `yaml:"address"` // host:port
-	// Zone is what the member shares with others that may fail together: a room, a power supply.
+	// Zone is the member's failure domain: a room, a power supply.
 	// The replicas of a queue lie in three zones. All members have one, or none.
 	Zone string `yaml:"zone"`
 }
@@ -97,17 +97,17 @@ const firstMember = "dms-1"
 // OneMachine reports whether this node is the whole cluster.
 func (c Config) OneMachine() bool { return len(c.Cluster.Peers) == 0 }
 
-// Members is how many members the cluster has.
+// Members returns the number of cluster members.
 func (c Config) Members() int { return max(len(c.Cluster.Peers), Replicas) }
 
 // DiskOptions limit what the node stores.
 type DiskOptions struct {
-	Limit Bytes `yaml:"limit"` // of messages; 0 means 65 % of the disk that holds the data folder
-	// KeepFree is how much of the disk stays free. With less, sends are refused with 503, and all
-	// else goes on. 0 means 8 % of the disk, 64 MiB to 4 GiB.
+	Limit Bytes `yaml:"limit"` // of messages; 0 means 65 % of the disk that holds the data directory
+	// KeepFree is how much of the disk stays free. With less, sends are rejected with 503, and all
+	// other operations continue. 0 means 8 % of the disk, 64 MiB to 4 GiB.
 	KeepFree Bytes `yaml:"keep_free"`
-	// Encrypted encrypts all that is stored, with a key of the keys folder. A new data folder uses
-	// the newest key. The setting and the key never change for a data folder.
+	// Encrypted encrypts all stored data, with a key from the keys directory. A new data directory uses
+	// the newest key. The setting and the key never change for a data directory.
 	Encrypted bool `yaml:"encrypted"`
 	// EncryptedVolume declares that the volumes under the data directory are encrypted.
 	EncryptedVolume bool `yaml:"encrypted_volume"`
@@ -121,7 +121,7 @@ type MemoryOptions struct {
 	Budget Bytes `yaml:"budget"` // 0 means the cgroup's limit, or else 75% of the machine's memory
 }
 
-// ScrubOptions say how often a node compares its replicas with those of the others.
+// ScrubOptions specify how often a node compares its replicas with those of the others.
 type ScrubOptions struct {
 	AtStart        time.Duration `yaml:"at_start"`         // of reading messages fast after a start, 0s to 10m
 	Every          time.Duration `yaml:"every"`            // counts and sequences, 1s to 1h
@@ -131,30 +131,30 @@ type ScrubOptions struct {
 
 // QueueOptions are for the queues of all projects.
 type QueueOptions struct {
-	// SleepAfter is after which time a queue without messages that nobody uses gives up its stream, which costs memory and
-	// processor time on three nodes. The next use brings it back, and a new queue has none until it is used. 0 means that all
+	// SleepAfter is the idle time after which an empty queue hibernates: it gives up its stream, which costs memory and
+	// CPU on three nodes. The next use recreates the stream, and a new queue has none until it is used. 0 means that all
 	// queues always have one; else 1s to 8760h.
 	SleepAfter time.Duration `yaml:"sleep_after"`
 	// MaxActive limits the stream replicas on a node. 0 derives it from the memory budget.
 	MaxActive int `yaml:"max_active"`
 }
 
-// TenantOptions say which projects exist and what they may use.
+// TenantOptions define the projects and their limits.
 type TenantOptions struct {
-	// AutoProvision makes a project when a caller with a valid credential for it first calls.
-	// Otherwise only the projects of the configuration exist, and those that operators make.
+	// AutoProvision creates a project when a caller with a valid credential for it first calls.
+	// Otherwise only the projects of the configuration exist, and those that operators create.
 	AutoProvision bool         `yaml:"auto_provision"`
 	Limits        TenantLimits `yaml:"limits"`
 	// StartHeld holds all projects when the cluster starts.
 	StartHeld bool `yaml:"start_held"`
 	// Overcommit is the factor by which the sum of all storage quotas may exceed the disk limit. 0 means 1.
 	Overcommit int `yaml:"overcommit"`
-	// BoundOnly says for single projects whether they admit only tokens that are bound to a client
-	// certificate, and so no access keys. It is set at each start. A project that is not there is
-	// made.
+	// BoundOnly specifies per project whether it admits only tokens that are bound to a client
+	// certificate, and so no access keys. It is set at each start. A missing project is
+	// created.
 	BoundOnly map[tenancy.ProjectID]bool `yaml:"bound_only"`
-	// AccessKeyTTL is the longest life of an access key that is made over the API. 0 means that
-	// such keys need not end.
+	// AccessKeyTTL is the maximum lifetime of an access key that is created through the API. 0 means that
+	// such keys need not expire.
 	AccessKeyTTL time.Duration `yaml:"access_key_life"`
 	// TemporaryCredentialsTTL is the longest lifetime of credentials from AssumeRoleWithWebIdentity, 5s to 12h. 0 means 1h.
 	TemporaryCredentialsTTL time.Duration `yaml:"temporary_credentials_life"`
@@ -178,7 +178,7 @@ type TenantLimits struct {
 type RequestLimits struct {
 	RequestsPerSecond    int   `yaml:"requests_per_second"`    // of one project
 	BytesPerSecond       Bytes `yaml:"bytes_per_second"`       // of one project, both ways
-	FailuresPerSecond    int   `yaml:"failures_per_second"`    // refused credentials from one address
+	FailuresPerSecond    int   `yaml:"failures_per_second"`    // rejected credentials from one address
 	ConnectionsPerSource int   `yaml:"connections_per_source"` // from one address that is no trusted proxy
 	PollsPerSource       int   `yaml:"polls_per_source"`       // requests from one address that wait for messages
 	PollsPerProject      int   `yaml:"polls_per_project"`      // 0 means three quarters of what the node takes
@@ -187,7 +187,7 @@ type RequestLimits struct {
 	StreamsPerProject    int   `yaml:"streams_per_project"`    // 0 means three quarters of what the node takes
 }
 
-// AuditOptions say for how long the audit trail is kept.
+// AuditOptions set the retention of the audit trail.
 type AuditOptions struct {
 	Keep time.Duration `yaml:"keep"` // 64 MiB of a project are kept at most
 }
@@ -206,7 +206,7 @@ type IdentityProvider struct {
 	DiscoveryTokenFile string `yaml:"discovery_token_file"`
 	// ClientIDAsAudience compares client_id with Audience if a token has no aud claim.
 	ClientIDAsAudience bool `yaml:"client_id_as_audience"`
-	// RequireAccessType refuses bearer tokens without the type at+jwt. Set it for every issuer that
+	// RequireAccessType rejects bearer tokens without the type at+jwt. Set it for every issuer that
 	// writes the type.
 	RequireAccessType bool             `yaml:"require_access_type"`
 	ClockSkew         time.Duration    `yaml:"clock_skew"`   // 1s to 5m; 0 means 1m
@@ -231,7 +231,7 @@ type ClaimExpressions struct {
 	AccessToken string `yaml:"access_token"`
 }
 
-// ClaimRule refuses tokens if the expression is not true for their claims.
+// ClaimRule rejects tokens if the expression is not true for their claims.
 type ClaimRule struct {
 	Expression string `yaml:"expression"`
 	Message    string `yaml:"message"` // for the log
@@ -249,24 +249,24 @@ type AccessKey struct {
 
 // ShutdownOptions limit how long a stop takes.
 type ShutdownOptions struct {
-	// Drain is how long the node goes on to serve while /readyz says that it stops, so that load balancers notice. It is at most
+	// Drain is how long the node keeps serving while /readyz reports draining, so that load balancers notice. It is at most
 	// half of the limit.
 	Drain time.Duration `yaml:"drain"`
 	Limit time.Duration `yaml:"limit"` // how long the whole stop may take
 }
 
-// LogOptions say what is logged to standard error.
+// LogOptions configure logging to standard error.
 type LogOptions struct {
 	Level  string `yaml:"level"`  // debug, info, warn or error
 	Format string `yaml:"format"` // text or json
-	// Requests has a line for each request on standard output. The log itself goes to standard error.
+	// Requests writes a line for each request to standard output. The log itself goes to standard error.
 	Requests bool `yaml:"requests"`
 	// RequestsTo replaces standard output for them.
 	RequestsTo io.Writer `yaml:"-"`
 }
 
 // Default returns the default configuration. It lacks the settings without a default: the node's
-// name, the peers, and who may call.
+// name, the peers, and the credentials of callers.
 func Default() Config {
 	limits := tenancy.DefaultLimits()
 	return Config{

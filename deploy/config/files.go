@@ -45,7 +45,7 @@ func (c Config) ReadAccessKeys() ([]accesskey.Key, error) {
 // maxSecret bounds a secret file, in bytes.
 const maxSecret = 4096
 
-// ReadSecret returns the text of a file without white space around it. It refuses a file that other
+// ReadSecret returns the text of a file without white space around it. It rejects a file that other
 // users can read. Its errors never quote the file.
 func ReadSecret(path string) (string, error) {
 	f, err := open(path)
@@ -111,7 +111,7 @@ func ReadBounded(path string, limit int64) ([]byte, error) {
 	return b, nil
 }
 
-// open opens a file for reading. It does not wait for somebody to write into a pipe.
+// open opens a file for reading. It does not wait for the writer of a pipe.
 func open(path string) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {

@@ -26,7 +26,7 @@ func Load(path string) (Config, error) {
 	return Check(path, func(Config) error { return nil })
 }
 
-// Check is Load with a further check, which is done if the file itself can be understood. What it finds should begin with the
+// Check is Load with a further check, which is done if the file itself can be parsed. Its errors should begin with the
 // name of a setting, as the errors of Validate do.
 func Check(path string, further func(Config) error) (Config, error) {
 	data, err := ReadBounded(path, maxConfigFile)
@@ -150,7 +150,7 @@ func plainTypes(err error) (all faults) {
 	return all
 }
 
-// resolve makes the paths of a configuration absolute. It refuses those that a shell would change, since nothing is expanded here.
+// resolve makes the paths of a configuration absolute. It rejects those that a shell would change, since nothing is expanded here.
 func (c *Config) resolve(dir string) error {
 	paths := map[string]*string{
 		"data_folder": &c.DataDir, "keys_folder": &c.KeysDir,

@@ -10,7 +10,7 @@ import (
 	"dms/monitor/webhook"
 )
 
-// MonitoringOptions say how queues are watched.
+// MonitoringOptions configure sampling and alarms.
 type MonitoringOptions struct {
 	SampleEvery time.Duration `yaml:"sample_every"` // 200ms to 10m; alarms are evaluated as often
 	LeaseEvery  time.Duration `yaml:"lease_every"`  // renewals of the lease of the node that watches, 100ms to 1m
@@ -68,7 +68,7 @@ const (
 	maxHistory   = 1 << 30
 )
 
-// HistoryBytes returns how much the samples may take. total is how much one member stores.
+// HistoryBytes returns the storage limit for samples. total is one server's storage limit.
 func (o MonitoringOptions) HistoryBytes(total int64) int64 {
 	if o.HistoryLimit > 0 {
 		return int64(o.HistoryLimit)

@@ -54,7 +54,7 @@ func (c Config) validateProviders() error {
 				errs = append(errs, fmt.Errorf("%s.audience: values must not be empty", at))
 			}
 		}
-		// The errors above say more than those of the verifier, so they come first.
+		// The errors above are more specific than those of the verifier, so they come first.
 		if len(errs) == before {
 			if err := p.VerifierOptions().Validate(); err != nil {
 				errs = append(errs, fmt.Errorf("%s: %w", at, err))
@@ -67,8 +67,8 @@ func (c Config) validateProviders() error {
 	return errors.Join(errs...)
 }
 
-// checkIssuer accepts https URLs, and http on this machine only. It refuses the development
-// identity provider, because that gives tokens to everybody.
+// checkIssuer accepts https URLs, and http on this machine only. It rejects the development
+// identity provider, because that gives tokens to any caller.
 func checkIssuer(issuer string) error {
 	u, err := url.Parse(issuer)
 	switch {
@@ -91,7 +91,7 @@ func isDevelopmentIssuer(u *url.URL) bool {
 	return strings.TrimRight(u.Path, "/") == devidp.Path
 }
 
-// VerifierOptions returns the options of a verifier of its tokens, without what the files say.
+// VerifierOptions returns the options of a verifier of its tokens, without the settings that come from files.
 func (p IdentityProvider) VerifierOptions() oidc.Options {
 	e := claims.Expressions{Subject: p.Claims.Subject, Name: p.Claims.Name, Projects: p.Claims.Projects, Roles: p.Claims.Roles, AccessToken: p.Claims.AccessToken}
 	for _, r := range p.Claims.Rules {

@@ -32,7 +32,7 @@ var (
 	readText = reflect.TypeFor[encoding.TextUnmarshaler]()
 )
 
-// check compares a value with the type of its setting. What is wrong is reported and taken out, so that the rest can still be
+// check compares a value with the type of its setting. Invalid values are reported and removed, so that the rest can still be
 // decoded and checked. Durations and numbers are rewritten in the syntax of the YAML library.
 func (f *faults) check(name string, node *yaml.Node, t reflect.Type) {
 	if node.Kind == yaml.AliasNode {
@@ -91,7 +91,7 @@ func (f *faults) check(name string, node *yaml.Node, t reflect.Type) {
 	}
 }
 
-// checkMembers checks the members of a group of settings.
+// checkMembers checks the fields of a group of settings.
 func (f *faults) checkMembers(name string, node *yaml.Node, t reflect.Type) {
 	inside := strings.TrimPrefix(name+".", ".")
 	for i := 0; i+1 < len(node.Content); i += 2 {
@@ -101,7 +101,7 @@ func (f *faults) checkMembers(name string, node *yaml.Node, t reflect.Type) {
 			for _, merged := range value.Content {
 				f.check(name, merged, t)
 			}
-		case key.Value == "<<": // the members of another group
+		case key.Value == "<<": // the fields of another group
 			f.check(name, value, t)
 		case t.Kind() == reflect.Map:
 			f.check(inside+key.Value, value, t.Elem())
@@ -170,7 +170,7 @@ func lineOf(root *yaml.Node, sentence string) (line int) {
 	return line
 }
 
-// memberOf returns the value of a member, and the line of its name.
+// memberOf returns the value of a field, and the line of its name.
 func memberOf(node *yaml.Node, name string) (*yaml.Node, int) {
 	if node.Kind == yaml.AliasNode {
 		node = node.Alias

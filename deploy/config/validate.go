@@ -15,7 +15,7 @@ import (
 	"dms/tenancy"
 )
 
-// Replicas is on how many members each message is stored. It is no setting.
+// Replicas is the number of replicas of each message. It is not configurable.
 const Replicas = 3
 
 // Validate returns everything that is wrong with the configuration, not only the first error.

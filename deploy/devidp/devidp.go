@@ -18,14 +18,14 @@ import (
 )
 
 const (
-	// Path is where dms dev serves the provider. Services that are not for development refuse an
+	// Path is where dms dev serves the provider. Services that are not for development reject an
 	// issuer that ends in it.
 	Path = "/idp"
 	// ConsoleClient is the id of the console, a public client: it has no secret and must use PKCE.
 	ConsoleClient = "dms-console"
 	// CLIClient is the ID of "dms login", a public client that uses the device authorization grant.
 	CLIClient = "dms-cli"
-	// Audience is what access tokens and ID tokens are for.
+	// Audience is the audience of access tokens and ID tokens.
 	Audience = "dms"
 	// ProjectsClaim is the claim with the projects of the user.
 	ProjectsClaim = "dms_projects"
@@ -35,7 +35,7 @@ const (
 
 // Options describe a development identity provider.
 type Options struct {
-	// Development must be true. So whoever reads the caller sees that this is not for production.
+	// Development must be true, so that the calling code shows that this is not for production.
 	Development bool
 	// Issuer is a base URL followed by Path, or by another path if the provider is beside a
 	// service.
@@ -55,7 +55,7 @@ type Options struct {
 	Now func() time.Time // nil means time.Now
 }
 
-// User is somebody who can sign in.
+// User is an account that can sign in.
 type User struct {
 	Name     string // to sign in with, and the subject of tokens: lower-case letters, digits, ".", "_", "-"
 	Password string
@@ -66,7 +66,7 @@ type User struct {
 // LogValue keeps the password out of logs.
 func (u User) LogValue() slog.Value { return slog.StringValue(u.Name) }
 
-// Membership is what a user may do in one project. Tokens have a list of them in ProjectsClaim.
+// Membership holds a user's roles in one project. Tokens have a list of them in ProjectsClaim.
 type Membership struct {
 	Project tenancy.ProjectID `json:"id"`
 	Name    string            `json:"name"`
@@ -83,7 +83,7 @@ type Provider struct {
 
 var userName = regexp.MustCompile(`^[a-z0-9._-]{1,64}$`)
 
-// New makes a provider. It reads the signing key in Dir, or makes one.
+// New creates a provider. It reads the signing key in Dir, or generates one.
 func New(o Options) (*Provider, error) {
 	if !o.Development {
 		return nil, errors.New("the development identity provider is not for production")

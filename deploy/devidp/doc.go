@@ -2,6 +2,6 @@
 // console and call the API without any other setup. It speaks OpenID Connect through zitadel's
 // package op. Its users are in memory.
 //
-// Never use it in production. Everybody knows its passwords, it does not slow down guessing, and
-// its signing key never changes. New therefore asks for a mark that no configuration file can set.
+// Never use it in production. Its passwords are public, it does not slow down guessing, and
+// its signing key never changes. New therefore requires a flag that no configuration file can set.
 package devidp

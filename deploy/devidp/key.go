@@ -42,8 +42,8 @@ func (k publicKey) Algorithm() jose.SignatureAlgorithm { return jose.ES256 }
 func (k publicKey) Use() string                        { return "sig" }
 func (k publicKey) Key() any                           { return &k.private.PublicKey }
 
-// loadKey reads the key in the folder, or makes one there. Without a folder the key is kept
-// nowhere.
+// loadKey reads the key in the directory, or generates one there. Without a directory the key is not
+// stored.
 func loadKey(dir string) (signingKey, error) {
 	if dir == "" {
 		return newKey()

@@ -16,13 +16,13 @@ import (
 // accessType is the type of access tokens by RFC 9068.
 const accessType = "at+jwt"
 
-// MintAccess makes an access token for a user, for scripts. It is for one project of the user, or
+// MintAccess creates an access token for a user, for scripts. It is for one project of the user, or
 // for all if project is empty. ttl is at most 24 hours.
 func (p *Provider) MintAccess(user string, project tenancy.ProjectID, ttl time.Duration) (string, error) {
 	return p.store.mint(accessType, user, project, ttl)
 }
 
-// MintID makes an ID token in the same way. It has no nonce, so it is good for the token exchange
+// MintID creates an ID token in the same way. It has no nonce, so it is valid for the token exchange
 // and not for signing in.
 func (p *Provider) MintID(user string, project tenancy.ProjectID, ttl time.Duration) (string, error) {
 	return p.store.mint("JWT", user, project, ttl)
@@ -50,7 +50,7 @@ func (s *store) mint(kind, name string, project tenancy.ProjectID, ttl time.Dura
 	return s.sign(kind, u, ConsoleClient, rand.Text(), audience, nil, s.now().Add(ttl))
 }
 
-// claims are the claims of our own tokens. op makes the ID tokens of sign-ins, and userinfo.go adds
+// claims are the claims of the provider's own tokens. op creates the ID tokens of sign-ins, and userinfo.go adds
 // the projects.
 type claims struct {
 	Issuer   string       `json:"iss"`
@@ -87,7 +87,7 @@ func (s *store) sign(kind string, u User, client, id string, audience, scopes []
 	return jws.CompactSerialize()
 }
 
-// verify reads a token that sign has made.
+// verify reads a token that sign has created.
 func (s *store) verify(token string) (claims, error) {
 	jws, err := jose.ParseSignedCompact(token, []jose.SignatureAlgorithm{jose.ES256})
 	if err != nil {

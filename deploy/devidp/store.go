@@ -40,7 +40,7 @@ type store struct {
 	pending   map[string]pending  // access tokens to be signed, by id
 }
 
-// pending is an access token that is made and not signed yet. op asks for that in two calls, one
+// pending is an access token that is created but not signed yet. op requests it in two calls, one
 // right after the other.
 type pending struct {
 	user    string
@@ -102,7 +102,7 @@ func (s *store) live(all map[string]*session, key string) (*session, bool) {
 	return r, true
 }
 
-// put adds a session and removes those that have ended. If there are too many, it refuses new ones.
+// put adds a session and removes those that have expired. If there are too many, it rejects new ones.
 // The caller holds mu.
 func (s *store) put(all map[string]*session, key string, r *session) error {
 	for k, old := range all {
@@ -124,7 +124,7 @@ func (s *store) put(all map[string]*session, key string, r *session) error {
 
 func (s *store) CreateAuthRequest(_ context.Context, r *oidc.AuthRequest, _ string) (op.AuthRequest, error) {
 	if len(r.Prompt) == 1 && r.Prompt[0] == oidc.PromptNone {
-		// Nobody is signed in before.
+		// There is never an existing sign-in.
 		return nil, oidc.ErrLoginRequired()
 	}
 	// op itself would notice a missing challenge only when the code is exchanged, and would accept
@@ -238,8 +238,8 @@ func (s *store) TokenRequestByRefreshToken(_ context.Context, token string) (op.
 	return &own, nil
 }
 
-// Encrypt makes a text that means nothing to clients. For a code it is random. For an access token,
-// op passes the id and the subject, and the text is a JWT of RFC 9068. op cannot make one, because
+// Encrypt returns a string that is opaque to clients. For a code it is random. For an access token,
+// op passes the id and the subject, and the text is a JWT of RFC 9068. op cannot create one, because
 // it gives all its JWTs the type of ID tokens.
 func (s *store) Encrypt(text string) (string, error) {
 	id, _, isToken := strings.Cut(text, ":")

@@ -17,7 +17,7 @@ func (s *store) SetUserinfoFromRequest(_ context.Context, info *oidc.UserInfo, r
 	return s.describe(info, r.GetSubject())
 }
 
-// SetUserinfoFromToken answers the userinfo endpoint.
+// SetUserinfoFromToken serves the userinfo endpoint.
 func (s *store) SetUserinfoFromToken(_ context.Context, info *oidc.UserInfo, _, subject, _ string) error {
 	return s.describe(info, subject)
 }
@@ -72,7 +72,7 @@ func (s *store) TerminateSession(_ context.Context, user, client string) error {
 	return nil
 }
 
-// RevokeToken removes a refresh token. An access token cannot be revoked, because nobody asks the
+// RevokeToken removes a refresh token. An access token cannot be revoked, because verifiers never query the
 // provider about it.
 func (s *store) RevokeToken(_ context.Context, token, _, client string) *oidc.Error {
 	s.mu.Lock()

@@ -14,14 +14,14 @@ import (
 	"time"
 )
 
-// Space is what a disk has, in bytes.
+// Space describes a disk's capacity, in bytes.
 type Space struct {
 	Total int64 // of the file system
 	Used  int64
 	Free  int64 // that may still be written
 }
 
-// Look reads the space of the disk that holds a folder.
+// Look reads the space of the disk that holds a directory.
 func Look(dir string) (Space, error) {
 	var s syscall.Statfs_t
 	if err := syscall.Statfs(dir, &s); err != nil {
@@ -40,23 +40,23 @@ const (
 	reserveFile  = "reserve"
 )
 
-// Options say what to watch.
+// Options specify the disk to watch.
 type Options struct {
-	Dir      string // folder on the disk; the reserve is a file in it
+	Dir      string // directory on the disk; the reserve is a file in it
 	KeepFree int64  // bytes below which the disk is full; 0 is 8 % of it, 64 MiB to 4 GiB
 	Reserve  int64  // bytes in the reserve; 0 is 5 % of the disk, at most 1 GiB; negative is none
-	// Look reads the space. nil reads that of the folder's disk.
+	// Look reads the space. nil reads that of the directory's disk.
 	Look func() (Space, error)
 	// Every is the time between two looks; 0 means 200 ms.
 	Every time.Duration
-	// Try writes to the disk. nil writes a block to a file in the folder.
+	// Try writes to the disk. nil writes a block to a file in the directory.
 	Try func() error
 	// TryEvery is the time between two such writes; 0 means 2 s.
 	TryEvery time.Duration
 	Log      *slog.Logger
 }
 
-// State is what is known of the disk.
+// State is the last known state of the disk.
 type State struct {
 	Space
 	KeepFree int64 // with less than this free the disk is full
@@ -84,7 +84,7 @@ type Watch struct {
 	tried  time.Time // begin of the trial under way; zero is none
 }
 
-// ErrFull says that nothing more should be stored.
+// ErrFull means that nothing more should be stored.
 var ErrFull = errors.New("the disk is nearly full")
 
 // Open takes the reserve and watches the disk until Close.
@@ -117,7 +117,7 @@ func Open(o Options) (*Watch, error) {
 	return w, nil
 }
 
-// Close ends the watching. The reserve stays.
+// Close stops monitoring. The reserve stays.
 func (w *Watch) Close() {
 	w.stop()
 	w.work.Wait()
@@ -137,7 +137,7 @@ func every(ctx context.Context, d time.Duration, f func()) {
 	}
 }
 
-// State returns what was seen last.
+// State returns the last measurement.
 func (w *Watch) State() State {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -224,7 +224,7 @@ func (w *Watch) reserve(held int64, now Space) int64 {
 	return held
 }
 
-// take makes the file of the reserve, with blocks on the disk.
+// take creates the file of the reserve, with blocks on the disk.
 func (w *Watch) take() (err error) {
 	f, err := os.OpenFile(w.path(), os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
 	if err != nil {

@@ -1,3 +1,3 @@
-// Package disk watches the space of one disk. It says when nothing more should be stored, keeps a
-// reserve for what must be written all the same, and checks that the disk takes writes at all.
+// Package disk watches the space of one disk. It reports when nothing more should be stored, keeps a
+// reserve for essential writes, and checks that the disk accepts writes at all.
 package disk

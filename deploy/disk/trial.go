@@ -19,7 +19,7 @@ const (
 	trialBytes = 4096
 )
 
-// ErrBroken says that the disk takes no writes.
+// ErrBroken means that the disk accepts no writes.
 var ErrBroken = errors.New("the disk is failing")
 
 // Broken returns an error that wraps ErrBroken while the disk takes no writes. A full disk is not
@@ -57,7 +57,7 @@ func (w *Watch) try() {
 	}
 }
 
-// tryWrite writes a block to a file in the folder, and waits until it is on the disk.
+// tryWrite writes a block to a file in the directory, and waits until it is on the disk.
 func tryWrite(dir string) error {
 	return files.Write(filepath.Join(dir, trialFile), make([]byte, trialBytes))
 }

@@ -43,7 +43,7 @@ type heartbeatCoalescer struct {
 	sent      int
 }
 
-// startCoalescer returns a heartbeatCoalescer that answers the peers' combined Raft heartbeats until the caller closes its
+// startCoalescer returns a heartbeatCoalescer that responds to the peers' combined Raft heartbeats until the caller closes its
 // connection.
 func (m *Server) startCoalescer(nodes raftNodes) (*heartbeatCoalescer, error) {
 	conn, err := m.SystemConn(nats.NoEcho())

@@ -14,7 +14,7 @@ const (
 	// startingSubject carries the server ID of a server that has started and knows of no leader.
 	startingSubject = "dms.starting"
 	// announceStartFor is how long a server keeps announcing its start after it has detected a cold start or seen a leader. Peers
-	// need that time to hear it. It is shorter than a turn, so a peer that starts later disturbs no election.
+	// need that time to receive the announcement. It is shorter than a turn, so a peer that starts later disturbs no election.
 	announceStartFor = turnFor / 2
 	// coldStartFor is how long a server campaigns after a cold start. By then, nats-server's own election timers fire.
 	coldStartFor = 4 * time.Second

@@ -13,7 +13,7 @@ import (
 // this build can read.
 const Format = 3
 
-// FormatCoordinators is the first data format version in which one node per queue, its coordinator or "home", serves the queue's
+// FormatCoordinators is the first data format version in which one node per queue, its coordinator, serves the queue's
 // consumer groups.
 const FormatCoordinators = 2
 

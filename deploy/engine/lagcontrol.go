@@ -28,7 +28,7 @@ const (
 	maxLogMarks = 1024
 )
 
-// followerPosition is what a leader knows about a follower that responds.
+// followerPosition is a leader's view of a follower that responds.
 type followerPosition struct {
 	stored     uint64 // index of its last log entry
 	catchingUp bool   // it fetches missed entries, and does not count towards a quorum
@@ -81,7 +81,7 @@ func (c *lagControl) observe(now time.Time, index uint64, positions map[string]f
 		if f == nil {
 			f = &followerLag{storedAtWindow: p.stored}
 		}
-		if p.catchingUp { // the leader's own figure stands still during a catch-up, and the follower is not always asked
+		if p.catchingUp { // the leader's own value does not advance during a catch-up, and the follower is not always queried
 			p.stored = max(p.stored, f.stored)
 		}
 		f.followerPosition, f.backlog, f.age = p, index-min(index, p.stored), 0
@@ -110,7 +110,7 @@ func (c *lagControl) firstMarkAfter(index uint64) int {
 	return len(c.marks)
 }
 
-// dropMarks forgets the marks up to an index that all followers have, and thins out the others if there are too many.
+// dropMarks removes the marks up to an index that all followers have, and thins out the others if there are too many.
 func (c *lagControl) dropMarks(stored uint64) {
 	c.marks = c.marks[c.firstMarkAfter(stored):]
 	if len(c.marks) > maxLogMarks {

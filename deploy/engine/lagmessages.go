@@ -50,7 +50,7 @@ func (w *lagWatch) announce(group string, period time.Duration) {
 	}
 }
 
-// serveQuestions answers the other servers until the connection closes. They time out if a response is lost.
+// serveQuestions responds to the other servers until the connection closes. They time out if a response is lost.
 func (w *lagWatch) serveQuestions() error {
 	self := w.member.server.Node()
 	_, err := w.conn.Subscribe(positionPrefix+self, func(m *nats.Msg) {

@@ -14,7 +14,7 @@ import (
 )
 
 // A leader puts concurrent proposals into one log entry, but a follower syncs each entry separately from an unbounded inbox,
-// and answers no vote until that is empty. A quorum needs only the faster follower, so nothing slows the leader down for the
+// and responds to no vote request until that is empty. A quorum needs only the faster follower, so nothing slows the leader down for the
 // other one. Source: nats-server v2.15.3, server/raft.go, runAsLeader and processAppendEntries.
 
 const (
@@ -37,7 +37,7 @@ type lagWatch struct {
 	names   streamNames
 	polled  atomic.Int64 // number of Raft groups that are being polled
 	running sync.Map     // set of the Raft groups that a goroutine is looking at
-	asked   sync.Map     // set of the Raft groups for which a leader's question about this server's position is being answered
+	asked   sync.Map     // set of the Raft groups for which a leader's request about this server's position is being handled
 }
 
 // watchLag runs the lagWatch until ctx ends.

@@ -26,7 +26,7 @@ type Stalled struct {
 	Snapshot uint64 `json:"snapshot"` // last sequence that the replica's Raft snapshot covers
 }
 
-// stallTTL is how long Member.Stalled keeps searching for stuck replicas after nats-server logs that a replica has no leader
+// stallTTL is how long Server.Stalled keeps searching for stuck replicas after nats-server logs that a replica has no leader
 // to catch up from.
 const stallTTL = 30 * time.Second
 

@@ -12,7 +12,7 @@ const streamGroupPrefix = "S-"
 
 type streamName struct{ account, stream string }
 
-// streamNames caches which stream each local Raft group replicates. nats-server tells that only in its list of all replicas,
+// streamNames caches which stream each local Raft group replicates. nats-server reports that only in its list of all replicas,
 // which waits for every fsync in progress.
 type streamNames struct {
 	list func() ([]replica, error)

@@ -18,7 +18,7 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// What can be wrong with a folder of keys. The errors of Init and Load wrap these, and name the
+// Errors of a keys directory. The errors of Init and Load wrap these, and name the
 // file.
 var (
 	ErrExists  = errors.New("key material already exists and is never overwritten")
@@ -37,13 +37,13 @@ const (
 	fileSealing  = "sealing.keys" // one "id hexadecimal-key" per line: see DESIGN.md
 	fileStore    = "store.keys"   // the same, newest first; absent until the first rotation
 	fileCA       = "route-ca.pem"
-	fileCAKey    = "route-ca.key" // only to make further certificates; Load does not read it
+	fileCAKey    = "route-ca.key" // only to issue further certificates; Load does not read it
 	fileCert     = "route.pem"
 	fileCertKey  = "route.key"
 )
 
-// Init makes the keys of a new cluster in a folder, which it makes (mode 0700) if needed. If the
-// folder has any such file, the error wraps ErrExists. If Init fails, it leaves no file.
+// Init generates the keys of a new cluster in a directory, which it creates (mode 0700) if needed. If the
+// directory has any such file, the error wraps ErrExists. If Init fails, it leaves no file.
 func Init(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return fmt.Errorf("create key directory: %w", err)
@@ -62,8 +62,8 @@ func Init(dir string) error {
 	if err != nil {
 		return err
 	}
-	// The id of the cluster comes last. Load refuses a folder without it, so that keys from an Init
-	// that a crash has cut short are never used.
+	// The id of the cluster comes last. Load rejects a directory without it, so that keys from an Init
+	// that a crash has interrupted are never used.
 	for i, name := range names() {
 		if err := writeNew(filepath.Join(dir, name), content[name]); err != nil {
 			for _, written := range names()[:i] {
@@ -110,7 +110,7 @@ func generate(now time.Time) (map[string][]byte, error) {
 	return files, nil
 }
 
-// NewSecret makes a file with a new secret for an access key of the configuration. It replaces no file.
+// NewSecret creates a file with a new secret for an access key of the configuration. It replaces no file.
 func NewSecret(path string) error {
 	return writeNew(path, []byte(randomHex()+"\n"))
 }

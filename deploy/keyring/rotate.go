@@ -20,7 +20,7 @@ type Rotated string
 const (
 	// Sealing keys seal handles, tokens and stored secrets.
 	Sealing Rotated = "sealing"
-	// Store keys encrypt what new data folders hold.
+	// Store keys encrypt the contents of new data directories.
 	Store Rotated = "store"
 )
 
@@ -43,7 +43,7 @@ func Rotate(dir string, what Rotated) (id byte, err error) {
 	if !ok {
 		return 0, ErrNotRotated
 	}
-	s, err := Load(dir) // refuses a folder that is exposed, damaged or not there
+	s, err := Load(dir) // rejects a directory that is exposed, corrupt or missing
 	if err != nil {
 		return 0, err
 	}

@@ -34,7 +34,7 @@ type Set struct {
 	routePin  string
 }
 
-// ClusterID tells one cluster from another. It is not secret.
+// ClusterID identifies the cluster. It is not secret.
 func (s *Set) ClusterID() uuid.UUID { return s.clusterID }
 
 // OperatorSigning signs accounts and deletes them.
@@ -46,8 +46,8 @@ func (s *Set) System() nkeys.KeyPair { return s.system }
 // Master returns a copy of the secret from which account keys are derived.
 func (s *Set) Master() []byte { return append([]byte(nil), s.master...) }
 
-// Store returns the secrets with which members encrypt their stores, newest first. A new data
-// folder uses the first one. An older folder has the id of its key. The last key has the id 0, is
+// Store returns the secrets with which servers encrypt their stores, newest first. A new data
+// directory uses the first one. An older directory has the id of its key. The last key has the id 0, is
 // derived from the master secret, and is always there.
 func (s *Set) Store() ([]seal.Key, error) {
 	first, err := hkdf.Key(sha256.New, s.master, nil, "dms store", secretLen)

@@ -20,7 +20,7 @@ import (
 // admits them.
 const routeName = "dms-node"
 
-// routeLifetime is long because nobody renews the certificate. The pin admits exactly one key, and
+// routeLifetime is long because the certificate is never renewed. The pin admits exactly one key, and
 // a date would only keep a cluster from starting.
 const routeLifetime = 30 * 365 * 24 * time.Hour
 

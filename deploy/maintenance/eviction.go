@@ -106,7 +106,7 @@ func (h *Hibernator) evictOne(ctx context.Context, percent int, onlyLed bool) bo
 		h.tried = make(map[domain.QueueRef]time.Time)
 	}
 	maps.DeleteFunc(h.tried, func(_ domain.QueueRef, at time.Time) bool { return time.Since(at) > evictRetry })
-	idle, _ := h.idleQueues(func(r engine.Replica) bool { // none while the member is down
+	idle, _ := h.idleQueues(func(r engine.Replica) bool { // none while the server is down
 		return (r.Led || !onlyLed) && time.Since(lastActive(r)) > evictAge
 	})
 	for _, q := range idle {

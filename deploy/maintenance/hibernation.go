@@ -22,7 +22,7 @@ import (
 const (
 	// idleScanInterval is how often a node looks for queues to hibernate.
 	idleScanInterval = time.Minute
-	// unusedFor is how long no node may have used a queue. It is shorter than queues.sleep_after, because nodes do not remember use
+	// unusedFor is how long no node may have used a queue. It is shorter than queues.sleep_after, because nodes do not track use
 	// across restarts.
 	unusedFor = 10 * time.Minute
 )

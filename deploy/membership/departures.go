@@ -60,7 +60,7 @@ func changeDepartures(ctx context.Context, store *control.Store, change func(dep
 	}
 }
 
-// leave notes that a member has left.
+// leave records that a member has left.
 func (d departures) leave(name string) {
 	since := d[name].Since
 	if since.IsZero() {
@@ -79,7 +79,7 @@ func (d departures) anyLeaving() bool {
 	return false
 }
 
-// ErrLeft stops a node that has left the cluster, and refuses its start.
+// ErrLeft stops a node that has left the cluster, and rejects its start.
 var ErrLeft = errors.New("this node has left the cluster permanently; to reuse the machine, start it with a new name and an empty data directory")
 
 // leftFile marks the data directory of a node that has left. Without it, the node would rejoin at each start before it is

@@ -37,7 +37,7 @@ const (
 // MoverOptions configure a Mover.
 type MoverOptions struct {
 	Store      *control.Store
-	Supervisor *engine.Supervisor // of this node's member
+	Supervisor *engine.Supervisor // of this node's embedded server
 	Accounts   *accounts.Accounts
 	Tracker    *Tracker
 	Node       string

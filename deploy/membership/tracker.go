@@ -39,7 +39,7 @@ type TrackerOptions struct {
 	Describe func(brief bool) cluster.Node
 	// DiskFull returns an error while a disk of this node is nearly full.
 	DiskFull func() error
-	// Memory returns what other nodes need to know about this one's memory, and OnMemory takes their reports.
+	// Memory returns this node's memory report for its peers, and OnMemory receives their reports.
 	Memory   func() memory.Report
 	OnMemory func(node string, r memory.Report)
 	// OnVersion takes the version of each other node that responds.

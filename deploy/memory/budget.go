@@ -35,12 +35,12 @@ func derive(cgroup, machine int64) Budget {
 	return fallbackBudget
 }
 
-// Streams returns how many replicated streams each of the members in the process may hold.
+// Streams returns how many replicated streams each of the embedded servers in the process may hold.
 func (b Budget) Streams(members int) int {
 	return min(max(int(b/streamCost)/members/streamStep*streamStep, MinStreams), maxStreams)
 }
 
-// CatchUpWindow returns how many bytes a member may have in flight to replicas that are catching up.
+// CatchUpWindow returns how many bytes a server may have in flight to replicas that are catching up.
 func (b Budget) CatchUpWindow() int64 { return min(int64(b)/64, 64<<20) }
 
 // runtimeLimit leaves room for the executable's pages and for allocations during a collection.

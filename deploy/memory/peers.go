@@ -14,7 +14,7 @@ const (
 	longestThrottle = 6 * time.Minute
 )
 
-// Report is what a node tells the others about its memory. A send costs memory on every replica, whichever node accepts it.
+// Report is the memory state that a node shares with its peers. A send costs memory on every replica, whichever node accepts it.
 type Report struct {
 	// All asks to throttle every project.
 	All bool `json:"memory_pressure,omitempty"`

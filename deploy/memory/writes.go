@@ -32,7 +32,7 @@ func (w recentWrites) add(now time.Time, project tenancy.ProjectID, bytes, ids i
 	w[project].ids.add(now, ids)
 }
 
-// estimate returns the bytes by project, and forgets the projects without any.
+// estimate returns the bytes by project, and removes the projects without any.
 func (w recentWrites) estimate(now time.Time) map[tenancy.ProjectID]int64 {
 	all := make(map[tenancy.ProjectID]int64, len(w))
 	for project, p := range w {

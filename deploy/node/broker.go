@@ -80,7 +80,7 @@ func (n *Node) startBroker(context.Context) (stop, error) {
 	}, nil
 }
 
-// coalesceWrites makes the broker gather its writes to a stream while one of the stream's followers lags.
+// coalesceWrites makes the broker coalesce its writes to a stream while one of the stream's followers lags.
 func (n *Node) coalesceWrites() (func(), error) {
 	return engine.OnCoalesce(n.system, func(account, stream string, period time.Duration) {
 		n.broker.CoalesceWrites(tenancy.ProjectID(account), stream, period)

@@ -79,7 +79,7 @@ func (n *Node) components() (first, others []component) {
 		n.afterCatchUp(component{"scrub", n.startScrub}),
 		{"sealing keys", service(n.watchKeyRotation)},
 
-		// These components answer requests from other nodes, and do periodic work on queues.
+		// These components serve requests from other nodes, and do periodic work on queues.
 		{"live figures", service(n.stats.ServeLive)},
 		{"first messages", service(n.stats.ServeFirstMessages)},
 		{"rest", service(n.hibernator.Serve)},

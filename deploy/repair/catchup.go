@@ -9,7 +9,7 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// A replica that catches up remembers the deduplication ID of every message it copies, however old, and sweeps them only once
+// A replica that catches up caches the deduplication ID of every message it copies, however old, and sweeps them only once
 // per deduplication window. No option or request makes a follower sweep sooner. A restarted server loads only the IDs that
 // are still valid, and the copy continues where it stopped.
 // Source: nats-server v2.15.3, server/jetstream_cluster.go, processCatchupMsg; server/stream.go, rebuildDedupe.
@@ -19,7 +19,7 @@ const (
 	idLifetime = 2 * time.Minute
 )
 
-// BoundCatchUps restarts a member whose catch-up has filled the memory with expired deduplication IDs. The caller must call
+// BoundCatchUps restarts a server whose catch-up has filled the memory with expired deduplication IDs. The caller must call
 // stop even after an error.
 func (r *Repairer) BoundCatchUps(guard *memory.Guard) (stop func(), err error) {
 	return r.startEach(func(one *engine.Supervisor) (func(), error) {

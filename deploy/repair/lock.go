@@ -20,19 +20,19 @@ const (
 	unlockLimit = 10 * time.Second
 )
 
-// clusterLock allows one repair at a time in the cluster, because each repair restarts a member.
+// clusterLock allows one repair at a time in the cluster, because each repair restarts a server.
 type clusterLock struct {
 	store     *control.Store
 	node, run string
-	local     chan struct{} // full while a goroutine of this member uses the record; guards released
-	released  bool          // the record is known not to name this member
+	local     chan struct{} // full while a goroutine of this server uses the record; guards released
+	released  bool          // the record is known not to name this server
 }
 
 func newClusterLock(store *control.Store, node, run string) *clusterLock {
 	return &clusterLock{store: store, node: node, run: run, local: make(chan struct{}, 1)}
 }
 
-// acquire waits until this member may repair.
+// acquire waits until this server may repair.
 func (l *clusterLock) acquire(ctx context.Context) (release func() error, err error) {
 	select {
 	case l.local <- struct{}{}:
@@ -87,7 +87,7 @@ func (l *clusterLock) free(ctx context.Context, revision uint64) error {
 	return err
 }
 
-// releaseAbandoned frees a lock that this member held when it crashed, or failed to release. Other nodes would wait for
+// releaseAbandoned frees a lock that this server held when it crashed, or failed to release. Other nodes would wait for
 // repairStale. After it has succeeded once, it makes no request until the next failure.
 func (l *clusterLock) releaseAbandoned(ctx context.Context) error {
 	select {

@@ -13,10 +13,10 @@ import (
 
 // Options configure a Repairer.
 type Options struct {
-	Supervisors []*engine.Supervisor // of the members in this process; none in dms dev
+	Supervisors []*engine.Supervisor // of the embedded servers in this process; none in dms dev
 	Members     noderpc.Members      // all embedded servers of the cluster
 	Encrypted   bool                 // the stored files cannot be parsed
-	// Disk returns the state of the disk that holds a member's data.
+	// Disk returns the state of the disk that holds a server's data.
 	Disk func(member string) disk.State
 	// Go runs work in the background. The work's context must end before a stop function of the
 	// Repairer is called.
@@ -36,7 +36,7 @@ type Repairer struct {
 // New returns a Repairer with none of its parts started.
 func New(o Options) *Repairer { return &Repairer{o: o, suspects: make(chan struct{}, 1)} }
 
-// startEach calls start for each member. The caller must call stop even after an error.
+// startEach calls start for each embedded server. The caller must call stop even after an error.
 func (r *Repairer) startEach(start func(*engine.Supervisor) (stop func(), err error)) (stop func(), err error) {
 	var stops []func()
 	stop = func() {

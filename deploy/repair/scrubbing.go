@@ -39,7 +39,7 @@ var (
 	suspectTopic = noderpc.Topic[noderpc.Raw, noderpc.Raw]{Name: "suspect", Timeout: scrubTimeout}
 )
 
-// scrubbing connects package scrub to the member of this node, and to the other nodes.
+// scrubbing connects package scrub to the embedded server of this node, and to the other nodes.
 type scrubbing struct {
 	supervisor *engine.Supervisor
 	disk       func(member string) disk.State
@@ -58,7 +58,7 @@ type ScrubOptions struct {
 	Busy                      func() bool
 }
 
-// StartScrub compares the replicas with those of other members and rebuilds corrupt ones. It also restarts a member
+// StartScrub compares the replicas with those of other servers and rebuilds corrupt ones. It also restarts a server
 // whose replicas are stuck in recovery mode. The caller must call stop even after an error.
 func (r *Repairer) StartScrub(o ScrubOptions) (stop func(), err error) {
 	var all []memberScrub
@@ -73,7 +73,7 @@ func (r *Repairer) StartScrub(o ScrubOptions) (stop func(), err error) {
 	return stop, err
 }
 
-// memberScrub compares and repairs the replicas of one member.
+// serverScrub compares and repairs the replicas of one member.
 type memberScrub struct {
 	member string
 	*scrub.Scrubber

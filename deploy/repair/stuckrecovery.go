@@ -20,11 +20,11 @@ const (
 	stuckFollowerWait = time.Hour
 	// restartTimeout is shorter than repairStale, after which another node takes the lock.
 	restartTimeout = 10 * time.Minute
-	// electionWait is how long a restarted member waits for streams without a leader before the next node may restart.
+	// electionWait is how long a restarted server waits for streams without a leader before the next node may restart.
 	electionWait = 30 * time.Second
 )
 
-// watchRecovery restarts the member when a replica is stuck in recovery mode, until ctx ends. See engine.StuckReplica.
+// watchRecovery restarts the server when a replica is stuck in recovery mode, until ctx ends. See engine.StuckReplica.
 func (b *scrubbing) watchRecovery(ctx context.Context, log *slog.Logger) {
 	var since time.Time // when a stuck replica was first seen
 	for jsclient.Sleep(ctx, stuckCheckInterval) {
@@ -33,7 +33,7 @@ func (b *scrubbing) watchRecovery(ctx context.Context, log *slog.Logger) {
 		}
 		stuck, err := b.stuckReplicas()
 		switch {
-		case err != nil: // the member is down or catching up
+		case err != nil: // the server is down or catching up
 			continue
 		case len(stuck) == 0:
 			since = time.Time{}
@@ -74,7 +74,7 @@ func longestWait(stuck []engine.StuckReplica) time.Duration {
 	return stuckFollowerWait
 }
 
-// restartStuck restarts the member under the repair lock, so that nodes restart one at a time.
+// restartStuck restarts the server under the repair lock, so that nodes restart one at a time.
 func (b *scrubbing) restartStuck(ctx context.Context, log *slog.Logger, since time.Time) (err error) {
 	release, err := b.lock.acquire(ctx)
 	if err != nil {
@@ -83,7 +83,7 @@ func (b *scrubbing) restartStuck(ctx context.Context, log *slog.Logger, since ti
 	defer func() { err = errors.Join(err, release()) }()
 	ctx, cancel := context.WithTimeout(ctx, restartTimeout)
 	defer cancel()
-	stuck, err := b.stuckReplicas() // a rebuild may have restarted the member meanwhile
+	stuck, err := b.stuckReplicas() // a rebuild may have restarted the server meanwhile
 	if len(stuck) == 0 || !b.mayRestart(ctx, stuck, since) {
 		return err
 	}

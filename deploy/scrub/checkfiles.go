@@ -11,12 +11,12 @@ import (
 	"path/filepath"
 )
 
-// compressed begins a block that an earlier version has had compressed. Its records cannot be read here.
+// compressed begins a block that an earlier version has compressed. Its records cannot be read here.
 // Source: nats-server v2.15.3, server/filestore.go, MarshalMetadata.
 var compressed = []byte("cmp\x01")
 
-// checkFiles is readSums for a stream that deletes in its middle. Each replica tidies its files when it likes, so
-// their contents cannot be compared: its one sum only says whether all records have their checksums.
+// checkFiles is readSums for a stream with interior deletes. Each replica compacts its files independently, so
+// their contents cannot be compared: its single checksum only shows whether all records match their checksums.
 func checkFiles(ctx context.Context, stream, dir string, p *throttle) ([]Sum, error) {
 	blocks, err := listBlocks(dir)
 	if err != nil {
@@ -42,8 +42,8 @@ func checkFiles(ctx context.Context, stream, dir string, p *throttle) ([]Sum, er
 	return []Sum{{}}, nil
 }
 
-// failedChecks returns the replicas in which checkFiles has found damage. They do not lead even before the others have confirmed
-// that: a leader says that a record is not there if it cannot read it, and the others may need that record to start.
+// failedChecks returns the replicas in which checkFiles has found corruption. They do not lead even before the others have confirmed
+// that: a leader reports a record as missing if it cannot read it, and the others may need that record to start.
 func (s *Scrubber) failedChecks() (all []Key) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -57,7 +57,7 @@ func (s *Scrubber) failedChecks() (all []Key) {
 
 func isCompressed(block []byte) bool { return bytes.HasPrefix(block, compressed) }
 
-// Check says which record in the files of a stream is damaged, or returns "". It asks no other node, and cannot read an encrypted store.
+// Check reports which record in the files of a stream is corrupt, or returns "". It contacts no other node, and cannot read an encrypted store.
 func Check(ctx context.Context, store string, k Key) (string, error) {
 	sums, err := checkFiles(ctx, k.Stream, filepath.Join(StreamDir(store, k), "msgs"), &throttle{})
 	return firstBad(sums), err
@@ -66,8 +66,8 @@ func Check(ctx context.Context, store string, k Key) (string, error) {
 // endOfHeaders is the empty line behind them.
 var endOfHeaders = []byte("\r\n\r\n")
 
-// wrongHeaderLength returns where a record has the length of its headers, and what that should be, if it is another. It is the one
-// field that the checksum does not cover: the server keeps such a record, and cannot read it, or reads another payload.
+// wrongHeaderLength returns the offset of a record's header length and the correct value, if the stored one is wrong. It is the one
+// field that the checksum does not cover: the server keeps such a record, and cannot read it, or reads a wrong payload.
 // Source: nats-server v2.15.3, server/filestore.go, msgFromBufEx.
 func (r record) wrongHeaderLength() (at int, right uint32, wrong bool) {
 	if r.gone || binary.LittleEndian.Uint32(r.same)&withHeaders == 0 {
@@ -85,8 +85,8 @@ func (r record) wrongHeaderLength() (at int, right uint32, wrong bool) {
 // sequenceAt is where a record has its sequence.
 const sequenceAt = 4
 
-// rightSequence returns the sequence with which a damaged record has its checksum: the one that was expected, or its own but for one
-// bit. With a sequence that is out of order the server reads the whole file anew for each of its messages.
+// rightSequence returns the sequence with which a corrupt record matches its checksum: the one that was expected, or its own except for one
+// bit. With a sequence that is out of order the server rereads the whole file for each of its messages.
 // Source: nats-server v2.15.3, server/filestore.go, loadMsgsWithLock.
 func rightSequence(corrupt []byte, expected uint64, check hash.Hash) (right uint64, found bool) {
 	trial, own := bytes.Clone(corrupt), binary.LittleEndian.Uint64(corrupt[sequenceAt:])

@@ -22,7 +22,7 @@ func (s *Scrubber) compare(ctx context.Context) {
 			return
 		case <-t.C:
 		case <-s.now:
-			s.repairAll(ctx) // a reading has found damage: repair that first
+			s.repairAll(ctx) // a scan has found corruption: repair that first
 		}
 		if err := s.pass(ctx); err != nil && ctx.Err() == nil {
 			s.o.Log.LogAttrs(ctx, slog.LevelDebug, "failed to compare replicas", slog.Any("err", err))
@@ -74,7 +74,7 @@ func (s *Scrubber) pass(ctx context.Context) error {
 				continue
 			}
 			suspect, wrong := suspect(r, theirs, now, s.o.Slack)
-			// If the difference changes, it is not the same damage, unless messages are missing in
+			// If the difference changes, it is not the same corruption, unless messages are missing in
 			// between.
 			if !wrong || look > 1 && suspect.looks > 2 && seen[r.Key].what != suspect.what {
 				continue
@@ -103,7 +103,7 @@ func (s *Scrubber) pass(ctx context.Context) error {
 		}
 	}
 	if silent != nil {
-		maps.Copy(s.lasting, lasting) // what they store was not compared
+		maps.Copy(s.lasting, lasting) // their contents were not compared
 		return silent
 	}
 	s.lasting = lasting
@@ -116,7 +116,7 @@ func (s *Scrubber) pass(ctx context.Context) error {
 
 var errSilent = errors.New("not all nodes reported their replicas")
 
-// others asks the other nodes. With errSilent it returns the answers that have come.
+// others queries the other nodes. With errSilent it returns the responses that have arrived.
 func (s *Scrubber) others(ctx context.Context, about *Question) ([]Words, error) {
 	others, err := s.o.Others(ctx, about)
 	want := s.o.Nodes

@@ -17,17 +17,17 @@ import (
 // takes about a second to go over so many sequences.
 const farAway = 1 << 24
 
-// Defuse cuts files before damaged sequences that would keep a server from ever starting. No server
-// may use the store. Before the server checks the checksum of a record, it goes over all sequences
-// up to that of the record. If one bit high up in a sequence is flipped, this lasts for ever.
-// Defuse takes away the length of such a record. So the server takes the file to end there, and the
-// rest is rebuilt. It also mends sequences that are less wrong, and damaged lengths of headers.
-// Defuse reads the files that were written last first, until the time is over.
+// Defuse truncates files before corrupt sequences that would keep a server from ever starting. No server
+// may use the store. Before the server checks the checksum of a record, it iterates over all sequences
+// up to that of the record. If a high bit of a sequence is flipped, this never finishes.
+// Defuse clears the length of such a record, so the server treats it as the end of the file, and the
+// rest is rebuilt. It also repairs smaller sequence errors and corrupt header lengths.
+// Defuse reads the newest files first, until the timeout.
 // Source: nats-server v2.15.3, server/filestore.go, indexCacheBuf.
 func Defuse(store string, within time.Duration, log *slog.Logger) error {
 	end := time.Now().Add(within)
 	var paths []string
-	for _, kind := range []string{"streams", "_js_"} { // logs are files of the same kind
+	for _, kind := range []string{"streams", "_js_"} { // Raft logs are files of the same kind
 		found, err := filepath.Glob(filepath.Join(store, "jetstream", "*", kind, "*", "msgs", "*.blk"))
 		if err != nil {
 			return fmt.Errorf("scan for corrupt sequence numbers: %w", err)
@@ -52,7 +52,7 @@ func Defuse(store string, within time.Duration, log *slog.Logger) error {
 	return nil
 }
 
-// defuseFile cuts a file at the first record that is far ahead and has a wrong checksum, and mends the records before it.
+// defuseFile truncates a file at the first record that is far ahead and has a wrong checksum, and repairs the records before it.
 func defuseFile(path string, log *slog.Logger) error {
 	var number uint64
 	if _, err := fmt.Sscanf(filepath.Base(path), "%d.blk", &number); err != nil {

@@ -11,11 +11,11 @@ type Key struct {
 	Stream  string `json:"s"`
 }
 
-// Replica is what one node stores of one stream.
+// Replica describes one node's copy of one stream.
 type Replica struct {
 	Key
 	Project  string `json:"p,omitempty"` // name of the account
-	Created  int64  `json:"m"`           // when the stream was made, in nanoseconds of Unix time
+	Created  int64  `json:"m"`           // when the stream was created, in Unix nanoseconds
 	First    uint64 `json:"f"`
 	Last     uint64 `json:"l"`
 	Messages uint64 `json:"n"`
@@ -24,7 +24,7 @@ type Replica struct {
 	// none.
 	FirstAt int64 `json:"t,omitempty"`
 	Led     bool  `json:"d,omitempty"` // by this node
-	// Whole streams lose messages only at their front, so that any hole is damage.
+	// Whole streams lose messages only at their front, so that any gap is corruption.
 	Whole bool `json:"-"`
 	// Keep is for how long messages are kept, as far as this node knows; 0 is for ever.
 	Keep time.Duration `json:"-"`

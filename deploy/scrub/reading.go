@@ -108,8 +108,8 @@ func (s *Scrubber) readAll(ctx context.Context, from *cursor) error {
 	return failed
 }
 
-// readAtStart reads as many streams as it has time for. The checksums in the files show damage
-// without the other nodes. Then they are asked, too.
+// readAtStart reads as many streams as it has time for. The checksums in the files reveal corruption
+// without the other nodes. Those are then queried, too.
 func (s *Scrubber) readAtStart(ctx context.Context) error {
 	if s.o.AtStart <= 0 || s.o.Unreadable {
 		return nil
@@ -139,18 +139,18 @@ func (s *Scrubber) readAtStart(ctx context.Context) error {
 	return failed
 }
 
-// rateAtStart leaves enough of the disk and the processor for the rest of the node.
+// rateAtStart leaves enough disk and CPU capacity for the rest of the node.
 const rateAtStart = 256 << 20 // bytes a second
 
 const (
-	// confirmTries is how often the others are asked for their sums of a stream, and confirmEvery
+	// confirmTries is how often the others are asked for their checksums of a stream, and confirmEvery
 	// the pause between.
 	confirmTries = 10
 	confirmEvery = time.Second
 )
 
-// examine reads a stream that is damaged as the storage says. If files cannot be read, it believes
-// the storage.
+// examine reads a stream that the server reports as corrupt. If files cannot be read, it trusts
+// that report.
 func (s *Scrubber) examine(ctx context.Context, stream string) error {
 	own, err := s.o.Replicas()
 	if err != nil {
@@ -179,13 +179,13 @@ func (s *Scrubber) examine(ctx context.Context, stream string) error {
 	return s.confirmAll(ctx, damage{r, bad})
 }
 
-// damage is a replica, and what cannot be read of it.
+// damage is a replica and a description of its corruption.
 type damage struct {
 	Replica
 	bad string
 }
 
-// confirmAll confirms all before it asks for their repair: nothing is compared while the member is down for that.
+// confirmAll confirms all findings before it requests their repair: nothing is compared while the server is down for that.
 func (s *Scrubber) confirmAll(ctx context.Context, all ...damage) (failed error) {
 	for _, d := range all {
 		failed = errors.Join(failed, s.confirm(ctx, d.Replica, d.bad))
@@ -196,11 +196,11 @@ func (s *Scrubber) confirmAll(ctx context.Context, all ...damage) (failed error)
 	return failed
 }
 
-// confirm asks the others to read a stream that this node cannot read whole.
+// confirm asks the others to read a stream that this node cannot read completely.
 func (s *Scrubber) confirm(ctx context.Context, r Replica, bad string) error {
 	s.o.Log.LogAttrs(ctx, slog.LevelWarn, "replica is partly unreadable", slog.String("stream", r.Stream), slog.String("what", bad))
 	for try := range confirmTries {
-		// It asks again, because a node that has just started may not listen yet.
+		// Retry, because a node that has just started may not listen yet.
 		if _, err := s.others(ctx, &Question{Key: r.Key, Read: try%3 == 0}); err != nil && !errors.Is(err, errSilent) {
 			return err
 		}
@@ -239,7 +239,7 @@ func (s *Scrubber) readWanted(ctx context.Context, k Key) error {
 }
 
 // compareSums finds ranges that differ from both others. It reads the files again before it
-// believes that.
+// reports them.
 func (s *Scrubber) compareSums(ctx context.Context, own []Replica, p *throttle) error {
 	for _, r := range own {
 		s.mu.Lock()

@@ -25,7 +25,7 @@ import (
 const (
 	headLength = 22
 	tailLength = 8
-	// The server takes a longer record for damage.
+	// The server treats a longer record as corrupt.
 	longestRecord = 32 << 20
 
 	withHeaders = uint32(1) << 31
@@ -46,7 +46,7 @@ var (
 	errCorrupt = errors.New("a record is corrupt")
 )
 
-// checksums returns the hash for the records of one file. Its key is made from the name of the
+// checksums returns the hash for the records of one file. Its key is derived from the name of the
 // stream and the number of the file.
 func checksums(stream string, number uint64) (hash.Hash, error) {
 	key := sha256.Sum256(fmt.Appendf(nil, "%s-%d", stream, number))
@@ -96,7 +96,7 @@ func recordAt(block []byte, at int, check hash.Hash) (record, error) {
 		r.seq &^= erased | tombstone
 		return r, nil
 	}
-	// The lengths count, too: a byte that moves from the headers to the payload is damage.
+	// The lengths count, too: a byte that moves from the headers to the payload is corruption.
 	r.same = b[:int(length)-tailLength]
 	return r, nil
 }

@@ -16,11 +16,11 @@ const (
 	// stepLimit is how long another replica may take to get the lead.
 	stepLimit = 20 * time.Second
 	// maxRebuilds is how often one stream is rebuilt by one process. If it differs even then, the
-	// cause is no damage of a disk.
+	// cause is not disk corruption.
 	maxRebuilds = 5
 )
 
-// repairAll rebuilds the damaged replicas, one after the other.
+// repairAll rebuilds the corrupt replicas, one after the other.
 func (s *Scrubber) repairAll(ctx context.Context) {
 	for _, f := range s.Findings() {
 		if ctx.Err() != nil || f.State == Repaired {
@@ -52,7 +52,7 @@ func (s *Scrubber) reached(k Key) uint64 {
 	if !s.removed[k] {
 		return 0
 	}
-	all, _ := s.o.Replicas() // a member that is down makes no progress
+	all, _ := s.o.Replicas() // a server that is down makes no progress
 	if i := slices.IndexFunc(all, func(r Replica) bool { return r.Key == k }); i >= 0 && all[i].holes() == 0 {
 		return all[i].Last
 	}
@@ -227,7 +227,7 @@ func (s *Scrubber) follows(ctx context.Context, k Key) (Replica, error) {
 }
 
 // own returns this node's replica. The error is errGone if no node has one, and errAbsent if only
-// this node has none: that is so while a member starts, and after the files were removed.
+// this node has none: that happens while a server starts, and after the files were removed.
 func (s *Scrubber) own(ctx context.Context, k Key) (Replica, error) {
 	all, err := s.o.Replicas()
 	if err != nil {

@@ -11,39 +11,39 @@ import (
 	"time"
 )
 
-// Words is what a node reports of its replicas: what it stores or, if the question was about one
-// stream, the sums of that.
+// Words is a node's report on its replicas: their state or, if the request was about one
+// stream, that stream's checksums.
 type Words struct {
 	Replicas []Replica
-	Sums     []Sum // nil when it was asked about none, or has not read it
-	// Suspect are the replicas that the node does not trust. Nobody may rebuild from them.
+	Sums     []Sum // nil if no stream was requested, or the node has not read it
+	// Suspect are the replicas that the node does not trust. They must not be the source of a rebuild.
 	Suspect map[Key]bool
 }
 
-// Question asks a node for the sums of a stream.
+// Question requests a node's checksums of a stream.
 type Question struct {
 	Key
-	Read bool // the stream is to be read soon, and be asked for again
+	Read bool // the node should read the stream soon; the request will be repeated
 }
 
-// Options say what is scrubbed and how. All functions but Busy and Discard are required.
+// Options configure the scrub. All functions but Busy and Discard are required.
 type Options struct {
 	// Replicas lists what this node stores, at this moment.
 	Replicas func() ([]Replica, error)
-	// Store is the folder of the store, below which streams have their files.
+	// Store is the directory of the store, below which streams have their files.
 	Store string
-	// Others asks the other nodes, for the sums of a stream unless about is nil. Those that have a
-	// replica must answer before it is judged.
+	// Others queries the other nodes, for the checksums of a stream unless about is nil. Those that have a
+	// replica must respond before it is checked.
 	Others func(ctx context.Context, about *Question) ([]Words, error)
 	Nodes  int // the others
 	// CurrentNodes, if set, replaces Nodes in a cluster whose members can change.
 	CurrentNodes func() int
 
-	// StepDown makes this node give up the lead of a stream and of its consumers.
+	// StepDown makes this node give up leadership of a stream and of its consumers.
 	StepDown func(Key) error
-	// Rebuild removes the replica, and returns when the member runs again. Before, it calls ready,
+	// Rebuild removes the replica, and returns when the server runs again. First it calls ready,
 	// which returns an error if the replica must stay. Afterwards it calls done, which returns when
-	// the replica is whole again. Meanwhile no other node rebuilds a replica.
+	// the replica is intact again. Meanwhile no other node rebuilds a replica.
 	Rebuild func(ctx context.Context, k Key, ready, done func(context.Context) error) error
 	// Discard deletes the files that Rebuild has removed. It is called when the new replica is complete.
 	Discard func(Key) error
@@ -53,7 +53,7 @@ type Options struct {
 	CursorFile string
 
 	// AtStart is for how long messages are read right after the start. They are read much faster
-	// than later, so that a damaged replica does not lead first.
+	// than later, so that a corrupt replica does not lead first.
 	AtStart        time.Duration
 	Every          time.Duration // between comparisons of what is stored; 0 is a minute
 	ReadEvery      time.Duration // between readings of all files; 0 is a day
@@ -76,9 +76,9 @@ const (
 	firstReading = 10 * time.Minute
 	// again is the time between two looks at a suspicious replica.
 	again = 2 * time.Second
-	// aside is how often a damaged replica gives up the lead, if it has it.
+	// aside is how often a corrupt replica gives up leadership, if it has it.
 	aside     = 2 * time.Second
-	maxRecent = 100 // findings that are remembered after they were repaired
+	maxRecent = 100 // findings that are kept after they were repaired
 	wanted    = 64  // streams that others may want to be read at a time
 )
 
@@ -90,7 +90,7 @@ const (
 	Failed    = "failed"
 )
 
-// Finding is a damaged replica of this node.
+// Finding is a corrupt replica of this node.
 type Finding struct {
 	At      time.Time
 	Key     Key
@@ -113,10 +113,10 @@ type Scrubber struct {
 	o     Options
 	stop  context.CancelFunc
 	work  sync.WaitGroup
-	now   chan struct{} // asks for a pass
-	reads chan struct{} // asks for a reading
-	wants chan Key      // asks for a reading of one stream
-	torn  chan string   // asks for a look into a stream of this name
+	now   chan struct{} // requests a pass
+	reads chan struct{} // requests a scan of all files
+	wants chan Key      // requests a scan of one stream
+	torn  chan string   // requests a check of the named stream
 	first chan struct{} // closed when replicas have been compared after the start
 
 	// Only the goroutine that compares uses these: how often replicas were removed, which of them
@@ -165,9 +165,9 @@ func (s *Scrubber) Close() {
 	s.work.Wait()
 }
 
-// Now asks for a comparison at once.
+// Now requests an immediate comparison.
 func (s *Scrubber) Now() {
-	offer(s.now, struct{}{}) // if it is full, one is asked for already
+	offer(s.now, struct{}{}) // if it is full, one is already pending
 }
 
 // offer sends v unless the channel is full.
@@ -178,12 +178,12 @@ func offer[T any](to chan<- T, v T) {
 	}
 }
 
-// ReadNow asks for a reading of all files at once.
+// ReadNow requests an immediate scan of all files.
 func (s *Scrubber) ReadNow() {
 	offer(s.reads, struct{}{})
 }
 
-// LookInto asks for a check of a stream in which the storage could not read a message.
+// LookInto requests a check of a stream in which the server could not read a message.
 func (s *Scrubber) LookInto(stream string) {
 	offer(s.torn, stream)
 }
@@ -191,7 +191,7 @@ func (s *Scrubber) LookInto(stream string) {
 // Words returns the report of this node, about one stream unless about is nil.
 func (s *Scrubber) Words(about *Question) (Words, error) {
 	if about != nil && about.Read {
-		offer(s.wants, about.Key) // if there are too many, it is asked for again
+		offer(s.wants, about.Key) // if there are too many, the request is repeated
 	}
 	w := Words{Suspect: make(map[Key]bool)}
 	if about == nil {
@@ -238,7 +238,7 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// found notes a damaged replica, and makes it give up the lead at once.
+// found records a corrupt replica, and makes it give up leadership at once.
 func (s *Scrubber) found(k Key, project, what string) {
 	s.mu.Lock()
 	if s.untrusted(k) {
@@ -253,7 +253,7 @@ func (s *Scrubber) found(k Key, project, what string) {
 	s.stepDown(k)
 }
 
-// untrusted reports whether the replica is damaged and not repaired yet. s.mu is held.
+// untrusted reports whether the replica is corrupt and not repaired yet. s.mu is held.
 func (s *Scrubber) untrusted(k Key) bool {
 	return slices.ContainsFunc(s.findings, func(f Finding) bool { return f.Key == k && f.State != Repaired })
 }
@@ -281,7 +281,7 @@ func (s *Scrubber) stepDown(k Key) {
 	}
 }
 
-// quarantine makes damaged replicas give up the lead whenever they get it.
+// quarantine makes corrupt replicas give up leadership whenever they get it.
 func (s *Scrubber) quarantine(ctx context.Context) {
 	for sleep(ctx, aside) == nil {
 		for _, f := range s.Findings() {
@@ -295,7 +295,7 @@ func (s *Scrubber) quarantine(ctx context.Context) {
 	}
 }
 
-// StreamDir returns the folder of a stream in a store.
+// StreamDir returns the directory of a stream in a store.
 func StreamDir(store string, k Key) string {
 	return filepath.Join(store, "jetstream", k.Account, "streams", k.Stream)
 }

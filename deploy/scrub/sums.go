@@ -63,12 +63,12 @@ func (p *throttle) read(ctx context.Context, n int) error {
 	return sleep(ctx, owed)
 }
 
-// settle is how long a file must stay the same before a cut record counts as damaged. Before that,
-// it may be just being written.
+// settle is how long a file must stay the same before a truncated record counts as corrupt. Before that,
+// a write may be in progress.
 const settle = 2 * time.Second
 
-// readSums reads all blocks of a stream and returns the sums of its messages, from first on. If
-// messages up to last are missing, a sum says so. A stream without blocks has no sums, also if it
+// readSums reads all blocks of a stream and returns the checksums of its messages, from first on. If
+// messages up to last are missing, an entry reports that. A stream without blocks has no checksums, also if it
 // is being deleted. If it is interrupted, it returns the completed ranges with the error.
 func readSums(ctx context.Context, stream, dir string, first, last uint64, p *throttle) ([]Sum, error) {
 	blocks, err := listBlocks(dir)
@@ -138,7 +138,7 @@ type summing struct {
 }
 
 func newSumming(first uint64) (*summing, error) {
-	sum, err := highwayhash.New64(make([]byte, highwayhash.Size)) // damage chooses no collisions, so the key need not be secret
+	sum, err := highwayhash.New64(make([]byte, highwayhash.Size)) // corruption is not adversarial, so the key need not be secret
 	if err != nil {
 		return nil, fmt.Errorf("checksum records: %w", err)
 	}
@@ -164,9 +164,9 @@ func (s *summing) block(ctx context.Context, path string, check hash.Hash, newes
 	return p.read(ctx, len(data))
 }
 
-// readBlock reads a file up to the first record that cannot be read, and says what is wrong with
-// it. In the newest file, that record may be just being written. Then it counts only if it is still there when the
-// file is read again: cut off in a file that does not change any more, or damaged.
+// readBlock reads a file up to the first record that cannot be read, and describes the fault in
+// it. In the newest file, that record may still be in progress. Then it counts only if it is still there when the
+// file is read again: truncated in a file that does not change any more, or corrupt.
 func readBlock(ctx context.Context, path string, check hash.Hash, newest bool) (data []byte, cut, err error) {
 	data, err = os.ReadFile(path)
 	if err != nil || isCompressed(data) {

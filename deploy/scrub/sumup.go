@@ -18,7 +18,7 @@ type summed struct {
 	sums []Sum
 }
 
-// firstBad says what cannot be read.
+// firstBad describes the first unreadable range.
 func firstBad(sums []Sum) string {
 	if i := slices.IndexFunc(sums, func(one Sum) bool { return one.Bad != "" }); i >= 0 {
 		return sums[i].Bad
@@ -35,14 +35,14 @@ func (s *Scrubber) readFiles(ctx context.Context, r Replica, p *throttle) ([]Sum
 	return readSums(ctx, r.Stream, dir, r.First, r.Last, p)
 }
 
-// sumUp reads the files of one stream and keeps the sums. It returns what cannot be read.
+// sumUp reads the files of one stream and keeps the checksums. It returns a description of any corruption.
 func (s *Scrubber) sumUp(ctx context.Context, r Replica, p *throttle) (bad string, err error) {
 	_, err = s.sumUpEach(ctx, []Replica{r}, p, func(_ Replica, what string) error { bad = what; return nil })
 	return bad, errors.Join(err, context.Cause(ctx))
 }
 
-// sumUpEach reads the files of the streams, until the context ends, and keeps the sums. It tells damaged
-// what cannot be read, and returns how many streams it has read.
+// sumUpEach reads the files of the streams, until the context ends, and keeps the checksums. It reports
+// corruption to the callback, and returns how many streams it has read.
 func (s *Scrubber) sumUpEach(ctx context.Context, own []Replica, p *throttle, corrupt func(Replica, string) error) (streams int, failed error) {
 	var read []summed
 	kept := time.Now()
@@ -78,8 +78,8 @@ func (s *Scrubber) sumUpEach(ctx context.Context, own []Replica, p *throttle, co
 	return streams, failed
 }
 
-// keep keeps sums, without those of messages that have expired since they were read. Of a stream that was deleted it keeps none, nor
-// if the member has started again, because it has written the newest files again then.
+// keep stores checksums, without those of messages that have expired since they were read. Of a stream that was deleted it keeps none, nor
+// if the server has restarted, because a restart rewrites the newest files.
 func (s *Scrubber) keep(read []summed) error {
 	all, err := s.o.Replicas()
 	if err != nil {

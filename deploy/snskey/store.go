@@ -76,7 +76,7 @@ func (s *Store) SigningKey(ctx context.Context) (crypto.Signer, string, error) {
 }
 
 // Certificate returns a certificate in PEM format, or nil if there is none with this ID. Another node may have just created it, so
-// only a read that began after the call can say that it does not exist.
+// only a read that began after the call can show that it does not exist.
 func (s *Store) Certificate(ctx context.Context, id string) ([]byte, error) {
 	called := time.Now()
 	st, err := s.update(ctx, func(st *state) bool { return st.pems[id] != nil || st.readAt.After(called) }, func(*state) bool { return false })

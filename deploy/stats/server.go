@@ -88,7 +88,7 @@ func readServer(m *engine.Server, account string, state *monitor.Node) ([]mappin
 	return all, nil
 }
 
-// replicaLeader is the part of engine.Member that countReplicas uses.
+// replicaLeader is the part of engine.Server that countReplicas uses.
 type replicaLeader interface {
 	Name() string
 	FollowerLag(group, peer string) (lag time.Duration, catchingUp bool)

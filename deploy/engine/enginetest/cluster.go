@@ -49,7 +49,7 @@ func StartCarrying(t testing.TB, assets int) *Cluster {
 	return c
 }
 
-// Open runs a cluster for all tests of a package, in a folder of its own. Call it in
+// Open runs a cluster for all tests of a package, in a directory of its own. Call it in
 // TestMain, and Stop before the process exits:
 //
 //	func TestMain(m *testing.M) {
@@ -225,7 +225,7 @@ func (c *Cluster) Accounts() *accounts.Accounts { return c.accounts[0] }
 // AccountsVia returns the account manager that is connected to server i, counted from 0.
 func (c *Cluster) AccountsVia(i int) *accounts.Accounts { return c.accounts[i] }
 
-// ConnTCP connects to the project's account through the first member's listener on
+// ConnTCP connects to the project's account through the first server's listener on
 // loopback, as a client in another process would. The caller closes the connection.
 func (c *Cluster) ConnTCP(ctx context.Context, id tenancy.ProjectID) (*nats.Conn, error) {
 	about, err := c.local.Server(0).Varz()
@@ -244,7 +244,7 @@ func (c *Cluster) ConnTCP(ctx context.Context, id tenancy.ProjectID) (*nats.Conn
 }
 
 // Conn provisions the project with the limits of NewProject and connects to its account
-// through the first member. The connection is closed at the test's end.
+// through the first server. The connection is closed at the test's end.
 func (c *Cluster) Conn(t testing.TB, id tenancy.ProjectID) *nats.Conn {
 	t.Helper()
 	return c.ConnVia(t, 0, id)

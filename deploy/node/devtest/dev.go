@@ -9,7 +9,7 @@ import (
 	"dms/deploy/node"
 )
 
-// Run runs dms dev on free ports until the test ends. It writes dev.env to folder.
+// Run runs dms dev on free ports until the test ends. It writes dev.env to dir.
 func Run(t *testing.T, dir string) {
 	t.Helper()
 	d, err := node.NewDev(t.Context(), node.DevOptions{

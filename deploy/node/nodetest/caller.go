@@ -25,7 +25,7 @@ func NewCaller(t *testing.T, url string, project tenancy.ProjectID, token string
 	return &Caller{t, url + "/v2/" + string(project), token, &http.Client{CheckRedirect: testkit.NoRedirect, Transport: &http.Transport{DisableKeepAlives: true}}}
 }
 
-// Do answers with the status, after decoding a JSON answer into out.
+// Do returns the status, after decoding a JSON response into out.
 func (c *Caller) Do(method, path, body string, out any) int {
 	c.T.Helper()
 	req, err := http.NewRequestWithContext(c.T.Context(), method, c.Base+path, strings.NewReader(body))
@@ -59,10 +59,10 @@ func (c *Caller) Must(want int, method, path, body string, out any) {
 	}
 }
 
-// Created is the answer to making something.
+// Created is the response to a create request.
 type Created struct{ ID string }
 
-// CreateQueue makes a queue with a group, and returns their paths.
+// CreateQueue creates a queue with a group, and returns their paths.
 func (c *Caller) CreateQueue() (queue, group string) {
 	c.T.Helper()
 	var q Created
@@ -72,7 +72,7 @@ func (c *Caller) CreateQueue() (queue, group string) {
 	return "/queues/" + q.ID, "/queues/" + q.ID + "/groups/" + g.Groups[0].ID
 }
 
-// Manager is a caller on the node i who may do everything in the first project.
+// Manager is a caller on node i with all permissions in the first project.
 func (c *Cluster) Manager(t *testing.T, i int) *Caller {
 	t.Helper()
 	project := c.AccessKey(0).Project

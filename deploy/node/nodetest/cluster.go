@@ -30,7 +30,7 @@ const Size = 3
 const (
 	startLimit = 90 * time.Second
 	stopLimit  = 30 * time.Second
-	// diskLimit is per member. The files are sparse, so it costs no disk.
+	// diskLimit is per server. The files are sparse, so it costs no disk.
 	diskLimit = 1 << 30
 )
 
@@ -90,7 +90,7 @@ func start(t testing.TB, size int, log *slog.Logger, options []func(*node.Config
 	return c
 }
 
-// configure makes the configuration of every node.
+// configure builds the configuration of every node.
 func (c *Cluster) configure(keysDir string, addresses []string, options []func(*node.Config)) error {
 	var peers []node.Peer
 	for i, a := range addresses {
@@ -100,7 +100,7 @@ func (c *Cluster) configure(keysDir string, addresses []string, options []func(*
 	if err != nil {
 		return err
 	}
-	if len(peers) == 1 { // one machine has all members
+	if len(peers) == 1 { // one machine has all servers
 		peers[0].Name = engine.LocalName(0)
 	}
 	for i, p := range peers {
@@ -123,7 +123,7 @@ func (c *Cluster) configure(keysDir string, addresses []string, options []func(*
 	return nil
 }
 
-// accessKeys makes two projects with a manager's access key each.
+// accessKeys creates two projects with a manager's access key each.
 func (c *Cluster) accessKeys() ([]node.AccessKey, error) {
 	c.access = nil
 	var out []node.AccessKey
@@ -221,7 +221,7 @@ func (c *Cluster) Node(t testing.TB, i int) *node.Node {
 // URL returns the base URL of the API of node i.
 func (c *Cluster) URL(t testing.TB, i int) string { t.Helper(); return c.Node(t, i).URL() }
 
-// Server returns the storage member of node i.
+// Server returns the embedded server of node i.
 func (c *Cluster) Server(t testing.TB, i int) *engine.Server {
 	t.Helper()
 	return c.Node(t, i).Members()[0]

@@ -14,8 +14,8 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// Crash ends the node i at once: it hands nothing over, finishes no request and cuts
-// every connection. What it had on disk stays, and Restart takes it up.
+// Crash stops node i at once: it transfers no leadership, finishes no request and cuts
+// every connection. Its data stays on disk, and Restart reuses it.
 func (c *Cluster) Crash(t testing.TB, i int) {
 	t.Helper()
 	n := c.Node(t, i)
@@ -43,7 +43,7 @@ func (c *Cluster) RestartAll(t testing.TB) {
 	}
 }
 
-// Config is what the node i was started with last.
+// Config returns the configuration with which node i was last started.
 func (c *Cluster) Config(i int) node.Config {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -92,7 +92,7 @@ func (c *Cluster) Replace(t testing.TB, i int, name string) {
 	o.Cluster.Peers[i] = node.Peer{Name: name, Address: address}
 }
 
-// Grow makes three nodes of a cluster of one machine, which is stopped. StartAll starts them.
+// Grow turns a stopped single-machine cluster into three nodes. StartAll starts them.
 func (c *Cluster) Grow(t testing.TB) {
 	t.Helper()
 	addresses := porttest.Addresses(t, Size)
@@ -133,7 +133,7 @@ func (c *Cluster) Add(t testing.TB, name string) int {
 	return len(c.nodes) - 1
 }
 
-// Running returns the storage members of the nodes that run. Unlike the other methods
+// Running returns the embedded servers of the running nodes. Unlike the other methods
 // it may be called while a node is stopped or started.
 func (c *Cluster) Running() []*engine.Server {
 	c.mu.Lock()
@@ -147,13 +147,13 @@ func (c *Cluster) Running() []*engine.Server {
 	return out
 }
 
-// Lead is a stream that a member leads, or a consumer of a stream.
+// Lead is a stream that a server leads, or a consumer of a stream.
 type Lead struct {
 	Server                    *engine.Server
 	Account, Stream, Consumer string // Consumer is empty when the stream is meant
 }
 
-// StepDown makes the member give up the lead.
+// StepDown makes the server give up leadership.
 func (l Lead) StepDown() error {
 	if l.Consumer != "" {
 		return l.Server.StepDownConsumer(l.Account, l.Stream, l.Consumer)
@@ -161,8 +161,8 @@ func (l Lead) StepDown() error {
 	return l.Server.StepDown(l.Account, l.Stream)
 }
 
-// Leads returns all streams and replicated consumers of all accounts that the running members
-// lead at the moment. Members that are just starting or stopping are left out.
+// Leads returns all streams and replicated consumers of all accounts that the running servers
+// lead at the moment. Servers that are just starting or stopping are left out.
 func (c *Cluster) Leads() []Lead {
 	var out []Lead
 	for _, m := range c.Running() {

@@ -10,8 +10,8 @@ import (
 	"dms/tenancy/base/testkit"
 )
 
-// Recovery is how long tests wait for nodes that are started anew, replaced or repaired:
-// a start alone is held for minutes on a machine that does much else.
+// Recovery is how long tests wait for nodes that are restarted, replaced or repaired:
+// a start alone can take minutes on a busy machine.
 const Recovery = 3 * time.Minute
 
 // WaitWithin polls the condition, and fails the test with its last state when that takes too long.
@@ -23,7 +23,7 @@ func WaitWithin(t testing.TB, limit time.Duration, what string, condition func()
 	})
 }
 
-// WaitHibernated waits until no member has a stream of the queue, which is a path.
+// WaitHibernated waits until no server has a stream of the queue, which is a path.
 func (c *Cluster) WaitHibernated(t testing.TB, queue string) {
 	t.Helper()
 	WaitWithin(t, Recovery, "the queue to sleep", func() (string, bool) {

@@ -19,7 +19,7 @@ import (
 // Set is the embedded servers of this process: one in a multi-node cluster, and three on a single machine.
 type Set interface {
 	// Joined waits until the servers have joined the cluster. Ready also waits until their replicas have caught up, but only for a limited
-	// time for streams without a leader, and for logs that lag.
+	// time for streams without a leader, and for Raft logs that lag.
 	Joined(context.Context) error
 	Ready(context.Context) error
 	// Restore reinstalls lost accounts. tokens maps public keys to account JWTs.
@@ -45,7 +45,7 @@ type Set interface {
 type State struct {
 	Name     string
 	Server   *engine.Server // nil while it is down
-	Down     error          // the reason, if Member is nil
+	Down     error          // the reason, if Server is nil
 	Restarts int
 }
 

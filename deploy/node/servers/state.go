@@ -86,7 +86,7 @@ func StreamsByProject(s Set) map[tenancy.ProjectID]int {
 	for _, m := range s.Servers() {
 		info, err := m.Jsz(&server.JSzOptions{Accounts: true, Streams: true, Limit: 1 << 20})
 		if err != nil {
-			continue // the member is restarting
+			continue // the server is restarting
 		}
 		for _, account := range info.AccountDetails {
 			if project, err := tenancy.ParseProjectID(account.Name); err == nil {

@@ -18,7 +18,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 )
 
-// user runs the service in the image. These folders are theirs, for volumes.
+// user runs the service in the image. It owns these directories, for volumes.
 const user = 10001
 
 var ownFolders = []string{"var/lib/dms", "keys"}
@@ -82,7 +82,7 @@ func must(c *v1.ConfigFile, err error) *v1.ConfigFile {
 	return c
 }
 
-// pack makes a tar archive of the folder.
+// pack creates a tar archive of the directory.
 func pack(root fs.FS, at time.Time) ([]byte, error) {
 	var b bytes.Buffer
 	w := tar.NewWriter(&b)
