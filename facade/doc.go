@@ -1,3 +1,3 @@
 // Package facade assembles the HTTP API of a node from the packages below it: the request path that all protocols share
-// (gate and queueops), and an adapter for each protocol (rest, aws and keystone). Package console serves the web console.
+// (middleware and service), and an adapter for each protocol (rest, aws and keystone). Package console serves the web console.
 package facade

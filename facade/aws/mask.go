@@ -51,7 +51,7 @@ func (a *Adapter) MaskAttributes(c *middleware.Call, attributes map[string]strin
 	return masked
 }
 
-// maskEndpoint shows the path and query of a URL, which may contain a token, only to callers who manage the topic.
+// maskEndpoint shows the path and query of a URL, which may contain a token, only to callers that manage the topic.
 func (a *Adapter) maskEndpoint(c *middleware.Call, topic domain.QueueID, s sns.Subscription) string {
 	switch {
 	case !s.IsHTTP():

@@ -62,13 +62,13 @@ func New(o Options) (*Client, error) {
 	return &Client{root: root, base: root + "/v2/" + url.PathEscape(o.Project), token: o.Token, http: &own}, nil
 }
 
-// Error is an error that the service answers.
+// Error is an error that the service returns.
 type Error struct {
 	Status     int
 	Code       string // for example "DMS.10240401"
 	Message    string
 	RequestID  string
-	RetryAfter time.Duration // what the service asks to wait for; 0 if it does not
+	RetryAfter time.Duration // the wait that the service requests; 0 if none
 }
 
 func (e *Error) Error() string {
@@ -79,7 +79,7 @@ func (e *Error) Error() string {
 	return text
 }
 
-// largestResponse is how many bytes of an answer are read.
+// largestResponse is how many bytes of a response are read.
 const largestResponse = 64 << 20
 
 // Call does a request for which there is no function here. The path is below that of the project, or begins with /admin.
@@ -87,7 +87,7 @@ func (c *Client) Call(ctx context.Context, method, path string, in, out any) err
 	return c.call(ctx, method, path, nil, in, out)
 }
 
-// call does one request. in is the body, or nil. out gets the answer, unless it is nil.
+// call does one request. in is the body, or nil. out gets the response, unless it is nil.
 func (c *Client) call(ctx context.Context, method, path string, query url.Values, in, out any) error {
 	var body []byte
 	if in != nil {
@@ -163,7 +163,7 @@ func rejection(res *http.Response, response []byte) error {
 		Code    string `json:"error_code"`
 		Message string `json:"error_msg"`
 	}
-	// A proxy may answer in another form.
+	// A proxy may respond in another format.
 	if json.Unmarshal(response, &told) == nil && told.Code != "" {
 		e.Code, e.Message = told.Code, told.Message
 	}

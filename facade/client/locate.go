@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Location says where a message is, and what its outcome is in each group.
+// Location is a message's position, and its outcome in each group.
 type Location struct {
 	Status   string         `json:"status"` // stored, delayed, consumed, gone or unknown
 	Sequence uint64         `json:"sequence"`

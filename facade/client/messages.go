@@ -39,7 +39,7 @@ func (m Message) MarshalJSON() ([]byte, error) {
 	return slices.Concat([]byte(`{"body":`), body, rest[len(`{"body":null`):]), nil
 }
 
-// Sent is the outcome of one message: an id, or why it was refused.
+// Sent is the outcome of one message: an id, or why it was rejected.
 type Sent struct {
 	ID    string `json:"id"`
 	State int    `json:"state"` // 0: on disk on a quorum of the replicas
@@ -48,8 +48,8 @@ type Sent struct {
 
 type keyOfSend struct{}
 
-// WithKey makes a send repeatable. A message is stored only once for a key within two minutes.
-// Another request with the same key is refused.
+// WithKey makes a send idempotent. A message is stored only once for a key within two minutes.
+// Another request with the same key is rejected.
 func WithKey(ctx context.Context, key string) context.Context {
 	return context.WithValue(ctx, keyOfSend{}, key)
 }
@@ -89,12 +89,12 @@ type Consume struct {
 	Wait        time.Duration
 	AckWait     time.Duration
 	MessageTags []string
-	AllOf       bool // of the labels, instead of one of them
+	AllOf       bool // match all of the message tags, instead of any
 	Dead        bool // dead letters
 	Meta        bool // return a Meta with each message
 }
 
-// Delivery is a message that was handed out.
+// Delivery is a delivered message.
 type Delivery struct {
 	Message struct {
 		Body        json.RawMessage            `json:"body"`
@@ -106,7 +106,7 @@ type Delivery struct {
 	Meta    *Meta  `json:"meta"`
 }
 
-// Meta is what is known of a message that was handed out.
+// Meta is the metadata of a delivered message.
 type Meta struct {
 	ID          string     `json:"id"`
 	Sequence    uint64     `json:"sequence"`
@@ -164,7 +164,7 @@ func (c *Client) Acknowledge(ctx context.Context, queue, group string, dead bool
 	return response.Success, err
 }
 
-// Outcome says whether one entry had its effect.
+// Outcome reports whether one entry was applied.
 type Outcome struct {
 	Status string `json:"status"`     // success or fail
 	Code   string `json:"error_code"` // why it had none, for example "DMS.10542209"

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// NewQueue is a queue to make. MaxConsumeCount 0 means no dead letters.
+// NewQueue is a queue to create. MaxConsumeCount 0 means no dead letters.
 type NewQueue struct {
 	Name            string
 	FIFO            bool
@@ -33,7 +33,7 @@ type Queue struct {
 // Retention is how long the queue keeps messages.
 func (q Queue) Retention() time.Duration { return time.Duration(q.Minutes) * time.Minute }
 
-// CreateQueue makes a queue and returns its id.
+// CreateQueue creates a queue and returns its id.
 func (c *Client) CreateQueue(ctx context.Context, q NewQueue) (string, error) {
 	body := map[string]any{"name": q.Name}
 	if q.FIFO {
@@ -68,7 +68,7 @@ func (c *Client) Queue(ctx context.Context, queue string) (q Queue, err error) {
 	return q, err
 }
 
-// QueueChange is what to change about a queue. nil changes nothing.
+// QueueChange lists changes to a queue. nil changes nothing.
 type QueueChange struct {
 	Description     *string
 	MaxConsumeCount *int // 0 switches dead letters off
@@ -102,7 +102,7 @@ func (c *Client) DeleteQueue(ctx context.Context, queue string) error {
 	return c.call(ctx, http.MethodDelete, queuePath(queue), nil, nil, nil)
 }
 
-// Deleted says whether one of several queues was deleted.
+// Deleted reports whether one of several queues was deleted.
 type Deleted struct {
 	ID      string `json:"id"`
 	Deleted bool   `json:"deleted"`
@@ -142,13 +142,13 @@ type Group struct {
 	Outcomes *Outcomes `json:"outcomes,omitempty"` // see GroupsWithOutcomes
 }
 
-// CreateGroup makes a group and returns its id. It begins at the position, nil for the oldest
+// CreateGroup creates a group and returns its id. It begins at the position, nil for the oldest
 // message.
 func (c *Client) CreateGroup(ctx context.Context, queue, name string, at *Position) (string, error) {
 	return c.CreateRoutedGroup(ctx, queue, name, at, Routing{})
 }
 
-// Groups lists the groups of a queue in the order they were made.
+// Groups lists the groups of a queue in the order of creation.
 func (c *Client) Groups(ctx context.Context, queue string) ([]Group, error) {
 	var list struct{ Groups []Group }
 	err := c.call(ctx, http.MethodGet, queuePath(queue)+"/groups", withDead(), nil, &list)
@@ -196,17 +196,17 @@ func (c *Client) GroupsWithOutcomes(ctx context.Context, queue string) ([]Group,
 	return list.Groups, err
 }
 
-// Consumers are those who consume from a group.
+// Consumers lists the clients that consume from a group.
 type Consumers struct {
-	Consumers []Consumer `json:"consumers"` // who was there last first
-	Since     time.Time  `json:"since"`     // from when on everybody is remembered
-	Complete  bool       `json:"complete"`  // false if a node did not tell all
+	Consumers []Consumer `json:"consumers"` // most recently seen first
+	Since     time.Time  `json:"since"`     // the start of the period that the list covers
+	Complete  bool       `json:"complete"`  // false if a node's report is incomplete
 }
 
 // Consumer is a caller at an address.
 type Consumer struct {
 	Actor       Actor      `json:"actor"`
-	Address     string     `json:"address"` // "" for those who may not change the queue
+	Address     string     `json:"address"` // "" for callers that may not change the queue
 	Waiting     int        `json:"waiting_polls"`
 	LastPoll    *time.Time `json:"last_poll"`
 	LastAck     *time.Time `json:"last_ack"`
@@ -216,7 +216,7 @@ type Consumer struct {
 	UserAgent   string     `json:"user_agent,omitempty"` // of the latest poll; shown like Address
 }
 
-// Actor is who calls, as far as the credential tells.
+// Actor is the caller, as far as the credential identifies it.
 type Actor struct {
 	Issuer  string `json:"issuer"`
 	Subject string `json:"subject"`
@@ -224,7 +224,7 @@ type Actor struct {
 	KeyID   string `json:"key_id"` // access key
 }
 
-// Consumers tells who consumes from a group, and who holds its messages.
+// Consumers lists a group's consumers, and shows which of them have messages in flight.
 func (c *Client) Consumers(ctx context.Context, queue, group string) (found Consumers, err error) {
 	err = c.call(ctx, http.MethodGet, groupPath(queue, group)+"/consumers", nil, nil, &found)
 	return found, err

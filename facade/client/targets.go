@@ -40,7 +40,7 @@ type GroupTarget struct {
 
 	// For an HTTP target:
 	Host        string `json:"host,omitempty"` // with scheme and port
-	URL         string `json:"url,omitempty"`  // only for callers who manage the queue
+	URL         string `json:"url,omitempty"`  // only for callers that manage the queue
 	Concurrency int    `json:"concurrency,omitempty"`
 	Timeout     int    `json:"timeout,omitempty"` // seconds
 	MaxAttempts int    `json:"max_attempts,omitempty"`
@@ -83,7 +83,7 @@ type TargetStatus struct {
 
 	NeedsAuthorization bool `json:"needs_authorization,omitempty"`
 
-	LastResponse     string `json:"last_response,omitempty"` // only for callers who manage the queue and may read its messages
+	LastResponse     string `json:"last_response,omitempty"` // only for callers that manage the queue and may read its messages
 	ResponseWithheld bool   `json:"last_response_withheld,omitempty"`
 }
 

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Search says which messages to find. The zero value finds all.
+// Search specifies which messages to find. The zero value finds all.
 type Search struct {
 	MessageTags []string
 	Attributes  map[string]string
@@ -30,7 +30,7 @@ type Peek struct {
 	Limit        int
 	Cursor       string
 	Search       Search
-	LastSequence bool // asks for Page.LastSequence
+	LastSequence bool // requests Page.LastSequence
 }
 
 // Peeked is a message that was looked at.
@@ -49,7 +49,7 @@ type Peeked struct {
 	GroupKey    string                     `json:"group_key,omitempty"`
 }
 
-// DeadLetter is what is known of a dead letter, beside its message.
+// DeadLetter is the metadata of a dead letter, apart from its message.
 type DeadLetter struct {
 	Group    string    `json:"group_id"`
 	Sequence uint64    `json:"source_sequence"`
@@ -184,7 +184,7 @@ func (p Position) body() map[string]any {
 	return body
 }
 
-// Move says what a move of a group has done, or would do.
+// Move is the actual or predicted result of a seek.
 type Move struct {
 	From     uint64 `json:"from_sequence"`
 	To       uint64 `json:"to_sequence"`
@@ -193,7 +193,7 @@ type Move struct {
 	Exact    bool   `json:"exact"`
 }
 
-// Move makes a group go on reading somewhere else. A dry run only says what that would do.
+// Move resets a group's position (a seek). A dry run only reports the effect.
 func (c *Client) Move(ctx context.Context, queue, group string, to Position, dryRun bool) (m Move, err error) {
 	body := to.body()
 	body["dry_run"] = dryRun
@@ -206,7 +206,7 @@ type Redrive struct {
 	Group     string   // whose dead letters they are
 	Target    string   // group, queue or other
 	Other     string   // the queue, for the target other
-	Sequences []uint64 // chosen ones, by the places that a peek told; none means all
+	Sequences []uint64 // selected messages, by the sequence numbers from a peek; none means all
 	Search    Search
 	Rate      int // messages in a second at most; 0 is no limit
 	Stop      bool
@@ -231,7 +231,7 @@ type Job struct {
 	FilterErrors FilterErrors `json:"filter_errors,omitzero"`
 }
 
-// Redrive starts a job. A dry run starts none and says what it would do.
+// Redrive starts a job. A dry run starts none and reports the effect.
 func (c *Client) Redrive(ctx context.Context, queue string, r Redrive) (j Job, err error) {
 	body := map[string]any{"group_id": r.Group, "target": r.Target, "rate": r.Rate, "stop_on_failure": r.Stop, "dry_run": r.DryRun}
 	if r.Other != "" {
@@ -285,7 +285,7 @@ func (c *Client) CancelJob(ctx context.Context, id string) (j Job, err error) {
 	return j, err
 }
 
-// Await waits until a job has ended. It asks for it again and again.
+// Await polls a job until it has ended.
 func (c *Client) Await(ctx context.Context, id string, every time.Duration) (Job, error) {
 	tick := time.NewTicker(every)
 	defer tick.Stop()

@@ -15,7 +15,7 @@ import (
 	"strings"
 )
 
-// "make console" builds the application before the program. Without it, the folder has only a
+// "make console" builds the application before the program. Without it, the directory has only a
 // placeholder, and the program still builds.
 //
 //go:embed all:dist
@@ -25,9 +25,9 @@ func builtIn() (fs.FS, error) { return fs.Sub(dist, "dist") }
 
 const (
 	index = "index.html"
-	// assets is the folder of files with a hash of their content in their names.
+	// assets is the directory of files with a hash of their content in their names.
 	assets = "assets/"
-	// noncePlace stands in index.html where each answer has its nonce.
+	// noncePlace is the placeholder in index.html for each response's nonce.
 	noncePlace = "__CSP_NONCE__"
 )
 

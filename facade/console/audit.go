@@ -27,7 +27,7 @@ const (
 	maxTrails = 50
 )
 
-// Trail keeps who has signed in and out.
+// Trail records sign-ins and sign-outs.
 type Trail interface {
 	// Write returns when the record is on disk. If there is no such project, the error wraps
 	// tenancy.ErrNoProject.
@@ -36,7 +36,7 @@ type Trail interface {
 	Note(tenancy.ProjectID, audit.Kind, audit.Count)
 }
 
-// record writes what somebody did into the audit trails of their projects. People can sign in and
+// record writes a user's action to the audit trails of their projects. Users can sign in and
 // out even if that fails.
 func (c *Console) record(ctx context.Context, action string, id tenancy.Identity) {
 	if c.o.Trail == nil {
@@ -57,7 +57,7 @@ func (c *Console) record(ctx context.Context, action string, id tenancy.Identity
 	}
 }
 
-// rejection counts a refused sign-in. It belongs to no project.
+// rejection counts a rejected sign-in. It belongs to no project.
 func (c *Console) rejection(ctx context.Context, code string, id tenancy.Identity) {
 	if c.o.Trail == nil {
 		return

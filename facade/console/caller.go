@@ -20,7 +20,7 @@ const (
 	refreshPoll   = 200 * time.Millisecond
 )
 
-// Caller returns who has signed in with the session of the request's cookie, and false if there is
+// Caller returns the identity of the session of the request's cookie, and false if there is
 // no cookie. If the session has ended, the error wraps tenancy.ErrExpired. If that cannot be known
 // now, it wraps tenancy.ErrUnavailable, and otherwise tenancy.ErrUnauthenticated. The caller must
 // check that the request comes from this site.
@@ -84,7 +84,7 @@ func (c *Console) verify(ctx context.Context, one tenancy.Session) (tenancy.Iden
 	return id, expires, err
 }
 
-// judge finds out which token says who the caller is. It should be the access token, but some
+// judge determines which token identifies the caller. It should be the access token, but some
 // providers issue access tokens that only they can read.
 func (c *Console) judge(ctx context.Context, p *provider, one tenancy.Session) (tenancy.Session, tenancy.Identity, error) {
 	one.ByID, one.UserInfo, one.Received = false, "", c.o.Now().UTC()

@@ -25,7 +25,7 @@ const Path = "/console/"
 const (
 	loginPath    = Path + "login"    // GET ?provider=ID&return=/console/...: goes to the provider
 	callbackPath = Path + "callback" // GET: the provider sends the browser back here
-	sessionPath  = Path + "session"  // GET tells who has signed in, POST signs in with an access key, DELETE signs out
+	sessionPath  = Path + "session"  // GET returns the signed-in user, POST signs in with an access key, DELETE signs out
 	logoutPath   = Path + "logout"   // GET: goes on to sign out at the provider
 )
 
@@ -60,7 +60,7 @@ type UserInfoTokens interface {
 	VerifyWithUserInfo(ctx context.Context, provider, token, userInfo string) (tenancy.Identity, time.Time, error)
 }
 
-// Options are what the console needs.
+// Options configure the console.
 type Options struct {
 	// Providers are the identity providers with which people can sign in.
 	Providers []Provider
@@ -68,7 +68,7 @@ type Options struct {
 	AccessKeys AccessKeys
 	Sessions   Sessions
 	Tokens     Tokens
-	// Trail, if set, is told who signs in and out.
+	// Trail, if set, records sign-ins and sign-outs.
 	Trail Trail
 	// Sealing has the keys for what a browser carries to the provider and back. All nodes need the
 	// same.
@@ -79,10 +79,10 @@ type Options struct {
 	// Secure means that browsers always use TLS. Without it, cookies have no protection, so that
 	// only this machine should reach the service.
 	Secure bool
-	// Instance is a part of the cookies' names. It tells this service from others on the same host,
+	// Instance is a part of the cookies' names. It distinguishes this service from others on the same host,
 	// and must be the same on all its nodes. It may be empty if there is no other.
 	Instance string
-	// ProjectName, if set, is what a project is called here, or "".
+	// ProjectName, if set, returns a project's display name, or "".
 	ProjectName func(tenancy.ProjectID) string
 	// Files is the built application. nil means the one in the program.
 	Files fs.FS
@@ -103,7 +103,7 @@ type Console struct {
 	signIns signInCounter
 }
 
-// New makes the console. It does not call the providers.
+// New creates the console. It does not call the providers.
 func New(o Options) (*Console, error) {
 	if o.Sessions == nil || o.Tokens == nil || o.Log == nil {
 		return nil, errors.New("console: a required option is missing")
@@ -197,8 +197,8 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// only calls h for one method, and refuses all others. The others that it names are listed in the
-// answer. HEAD is answered like GET if it is the first of them.
+// only calls h for one method, and rejects all others. The others that it names are listed in the
+// response. HEAD is served like GET if it is the first of them.
 func (c *Console) only(w http.ResponseWriter, r *http.Request, method string, h http.HandlerFunc, others ...string) {
 	if r.Method == method || r.Method == http.MethodHead && len(others) > 0 && others[0] == http.MethodHead {
 		h(w, r)

@@ -7,7 +7,7 @@ import (
 	"strconv"
 )
 
-// head sets the headers of every answer. Pages have a policy of their own.
+// head sets the headers of every response. Pages have a policy of their own.
 func (c *Console) head(w http.ResponseWriter) {
 	h := w.Header()
 	h.Set("Content-Security-Policy", "default-src 'none'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'")
@@ -22,7 +22,7 @@ func (c *Console) head(w http.ResponseWriter) {
 	}
 }
 
-// policy lets a page use this service, and scripts and styles with the nonce of this answer. It
+// policy lets a page use this service, and scripts and styles with the nonce of this response. It
 // returns the nonce. Component libraries need it, because they add style sheets at run time.
 func policy(w http.ResponseWriter) (nonce string) {
 	nonce = rand.Text()
@@ -32,7 +32,7 @@ func policy(w http.ResponseWriter) (nonce string) {
 	return nonce
 }
 
-// answer answers with JSON.
+// answer writes a JSON response.
 func answer(w http.ResponseWriter, status int, kind string, v any) {
 	body, err := json.Marshal(v)
 	if err != nil { // of types that are all ours
@@ -45,7 +45,7 @@ func answer(w http.ResponseWriter, status int, kind string, v any) {
 	_, _ = w.Write(body)
 }
 
-// problem answers with an error of RFC 9457. more are further members.
+// problem writes an RFC 9457 error. more has additional fields.
 func (c *Console) problem(w http.ResponseWriter, status int, code, detail string, more map[string]any) {
 	body := map[string]any{
 		"type": "about:blank", "title": http.StatusText(status), "status": status,

@@ -33,14 +33,14 @@ const (
 	tripPlace = "dms console sign-in 1"
 )
 
-// trip is what a browser carries to the provider and back. It is sealed, so that any node can go on
-// with the sign-in.
+// trip is the state that a browser carries to the provider and back. It is sealed, so that any node can continue
+// the sign-in.
 type trip struct {
 	Provider string    `json:"p"`
 	State    string    `json:"s"`
 	Nonce    string    `json:"n"`
 	Verifier string    `json:"v"` // of PKCE
-	Redirect string    `json:"u"` // as the provider was told
+	Redirect string    `json:"u"` // as sent to the provider
 	Return   string    `json:"r"` // path in the console
 	At       time.Time `json:"t"`
 }
@@ -181,7 +181,7 @@ func (c *Console) callback(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, t.Return, http.StatusSeeOther)
 }
 
-// once refuses a sign-in that was used before, because some providers accept a code twice. It comes
+// once rejects a sign-in that was used before, because some providers accept a code twice. It comes
 // after the sign-in limit, which therefore also bounds its records.
 func (c *Console) once(ctx context.Context, t trip) error {
 	first, err := c.o.Sessions.Once(ctx, "state "+t.State, tripTTL+time.Minute)
@@ -193,7 +193,7 @@ func (c *Console) once(ctx context.Context, t trip) error {
 
 var errorCode = regexp.MustCompile(`^[a-z_]{1,40}$`)
 
-// begin makes a session of the tokens.
+// begin creates a session from the tokens.
 func (c *Console) begin(ctx context.Context, w http.ResponseWriter, r *http.Request, p *provider, t trip, token *oauth2.Token) error {
 	one, id, err := c.judge(ctx, p, tenancy.Session{
 		Provider: p.ID, Access: token.AccessToken, ID: idToken(token), Refresh: token.RefreshToken,
@@ -239,7 +239,7 @@ type noProject struct{ who tenancy.Identity }
 
 func (noProject) Error() string { return "the caller has no project" }
 
-// reject answers a browser whose sign-in is not valid.
+// reject responds to a browser whose sign-in is not valid.
 func (c *Console) reject(w http.ResponseWriter, r *http.Request, status int, back, why, sentence string) {
 	if status < http.StatusInternalServerError {
 		c.rejection(r.Context(), "refused", tenancy.Identity{})
@@ -252,7 +252,7 @@ func (c *Console) turnAway(w http.ResponseWriter, r *http.Request, status int, b
 	c.show(w, status, message{Title: "You are not signed in", Text: sentence, Again: again(back)})
 }
 
-// failed answers after an error during a sign-in.
+// failed responds after an error during a sign-in.
 func (c *Console) failed(w http.ResponseWriter, r *http.Request, err error, back string) {
 	why := fmt.Sprint(err)
 	none, nothing := errors.AsType[noProject](err)

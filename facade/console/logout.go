@@ -26,7 +26,7 @@ const leaveWithin = time.Minute
 
 // leave returns where the browser signs out at the provider, or nil. The provider needs the ID
 // token. It must not be in a URL, because URLs are logged. So it is kept in a session of its own,
-// with which nobody can sign in.
+// which cannot be used to sign in.
 func (c *Console) leave(ctx context.Context, w http.ResponseWriter, r *http.Request, one tenancy.Session) *string {
 	p, to := c.signOutAt(ctx, one)
 	if to == "" {

@@ -13,7 +13,7 @@ import (
 //go:embed pages/message.html
 var messagePage string
 
-// message is a page without the application: the application was not built, or somebody signs in or
+// message is a page without the application: the application was not built, or a user signs in or
 // out.
 type message struct {
 	Title, Text, Hint string

@@ -44,7 +44,7 @@ type Provider struct {
 	Client *http.Client
 }
 
-// Secret is a client secret. Logs and prints do not show it.
+// Secret is a client secret. Logs and formatted output do not show it.
 type Secret = accesskey.Secret
 
 // discoverAfter is for how long the endpoints of a provider are kept.
@@ -66,13 +66,13 @@ type provider struct {
 	turns     [1024]*semaphore.Weighted // by the hash of a client's address: one exchange at a time
 }
 
-// endpoints is what a provider publishes about itself.
+// endpoints is the metadata that a provider publishes about itself.
 type endpoints struct {
 	auth     oauth2.Endpoint
 	verifier *gooidc.IDTokenVerifier
 	signOut  string   // "" if it has none
 	userInfo string   // "" if it has none
-	scopes   []string // nil if it does not say
+	scopes   []string // nil if the provider lists none
 	entra    bool     // it is Microsoft Entra ID
 	fetched  time.Time
 }
@@ -140,7 +140,7 @@ func (p *provider) browserURL(endpoint, base string) string {
 	return endpoint
 }
 
-// offers reports whether the provider has the scope. Some refuse a request with a scope that they
+// offers reports whether the provider has the scope. Some reject a request with a scope that they
 // do not have.
 func (e *endpoints) offers(scope string) bool {
 	return e.scopes == nil || slices.Contains(e.scopes, scope)
@@ -162,7 +162,7 @@ func (p *provider) authURL(e *endpoints, t trip) string {
 }
 
 // exchange exchanges a code for tokens, and checks that they belong to this sign-in. If they are
-// refused, the error wraps errRejected. Otherwise the provider could not be reached.
+// rejected, the error wraps errRejected. Otherwise the provider could not be reached.
 func (p *provider) exchange(ctx context.Context, source netip.Prefix, code string, t trip) (*oauth2.Token, error) {
 	turn := p.turns[maphash.Comparable(sourceSeed, source)%uint64(len(p.turns))]
 	for _, slots := range []*semaphore.Weighted{turn, p.exchanges} {
@@ -238,10 +238,10 @@ func (p *provider) refresh(ctx context.Context, refresh string) (*oauth2.Token, 
 	return token, nil
 }
 
-// rejection tells a refusal of the provider from other errors.
+// rejection distinguishes a rejection by the provider from other errors.
 func rejection(err error) error {
 	if r, ok := errors.AsType[*oauth2.RetrieveError](err); ok && r.Response != nil && oidc.IsRejection(r.Response.StatusCode) {
-		// The error has only the code, because the whole answer may have tokens.
+		// The error has only the code, because the whole response may contain tokens.
 		return fmt.Errorf("%w: %w answers %d %.64q", errRejected, errProvider, r.Response.StatusCode, r.ErrorCode)
 	}
 	return fmt.Errorf("ask %w: %w", errProvider, err)

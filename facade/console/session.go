@@ -14,7 +14,7 @@ import (
 	"dms/tenancy"
 )
 
-// sessionInfo is who has signed in.
+// sessionInfo describes the signed-in user.
 type sessionInfo struct {
 	Subject  string        `json:"subject"`
 	Name     string        `json:"name"`
@@ -43,7 +43,7 @@ type providerInfo struct {
 	Name string `json:"name"`
 }
 
-// showSession tells who has signed in. This is no use of the session.
+// showSession returns the signed-in user. It does not count as a use of the session.
 func (c *Console) showSession(w http.ResponseWriter, r *http.Request) {
 	secret := c.cookie(r, sessionCookie)
 	if secret == "" {
@@ -109,7 +109,7 @@ func (c *Console) offered() []providerInfo {
 	return all
 }
 
-// nobody answers that nobody has signed in, and lists the providers.
+// nobody responds that no user is signed in, and lists the providers.
 func (c *Console) nobody(w http.ResponseWriter, code, detail string) {
 	c.problem(w, http.StatusUnauthorized, code, detail, map[string]any{"providers": c.offered(), "access_keys": c.o.AccessKeys != nil})
 }
@@ -180,7 +180,7 @@ func (c *Console) setCookie(w http.ResponseWriter, name, value string, ttl time.
 	http.SetCookie(w, k)
 }
 
-// cookie returns the value of the cookie, or "". If there are two, somebody else has set one, and
+// cookie returns the value of the cookie, or "". If there are two, a third party has set one, and
 // neither counts.
 func (c *Console) cookie(r *http.Request, name string) string {
 	found := r.CookiesNamed(c.cookieName(name))

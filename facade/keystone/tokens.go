@@ -10,7 +10,7 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-// showToken describes the token in X-Subject-Token. Any caller who has the token may inspect it, because that caller could also
+// showToken describes the token in X-Subject-Token. Any caller that has the token may inspect it, because that caller could also
 // use it.
 func (a *Adapter) showToken(c *middleware.Call) error {
 	t, err := a.subjectToken(c)

@@ -164,7 +164,7 @@ func (g *Gate) admit(ctx context.Context, caller tenancy.Identity, id tenancy.Pr
 	return tenancy.Project{}, apierror.Unavailable(err)
 }
 
-// OnlyProject returns the project of a caller who has permissions in exactly one.
+// OnlyProject returns the project of a caller that has permissions in exactly one.
 func OnlyProject(caller tenancy.Identity) (tenancy.ProjectID, bool) {
 	for id := range caller.Grants {
 		return id, len(caller.Grants) == 1

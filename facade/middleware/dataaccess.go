@@ -9,7 +9,7 @@ import (
 // A route's permission says who may call it. The checks in this file add what an operation needs because of the messages that it
 // touches. REST, SQS, SNS and definitions all decide through CheckData.
 
-// DataUse is what an operation does with the messages of a queue.
+// DataUse is how an operation uses the messages of a queue.
 type DataUse uint8
 
 const (

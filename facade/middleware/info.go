@@ -13,7 +13,7 @@ type Info struct {
 	RequestID string
 	Action    string       // name of the operation, "" if the URL is unknown
 	Code      string       // error code that the client received
-	Object    audit.Object // what the call acts on
+	Object    audit.Object // the object of the call
 	DryRun    bool         // the call is a preview and changes nothing
 	Inspects  bool         // the call shows messages: the audit trail counts successes by queue
 	CountUse  bool         // the call moves messages or issues a token: the audit trail counts successes

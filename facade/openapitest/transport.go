@@ -17,7 +17,7 @@ import (
 	"github.com/getkin/kin-openapi/routers"
 )
 
-// Transport passes requests on and fails those whose answer is not as described: an
+// Transport passes requests on and fails those whose response is not as described: an
 // unknown URL, method or status, a missing header, a body of another shape.
 type Transport struct {
 	base http.RoundTripper
@@ -38,7 +38,7 @@ func NewTransport(base http.RoundTripper) (*Transport, error) {
 }
 
 // Document returns the parsed and validated description. Reading it takes a second with
-// the race detector, so it is read once; nobody may change it.
+// the race detector, so it is read once; callers must not modify it.
 var Document = sync.OnceValues(func() (*openapi3.T, error) {
 	doc, err := openapi3.NewLoader().LoadFromData(facade.OpenAPI())
 	if err != nil {
@@ -50,7 +50,7 @@ var Document = sync.OnceValues(func() (*openapi3.T, error) {
 	return doc, nil
 })
 
-// RoundTrip implements http.RoundTripper. The body of the answer has been read to its
+// RoundTrip implements http.RoundTripper. The body of the response has been read to its
 // end when it returns.
 func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	return RoundTrip(t.base, req, t.check)

@@ -48,7 +48,7 @@ type webhookItem struct {
 	URL string `json:"url"`
 }
 
-// redactWebhooks reduces a rule's webhook URLs to their hosts, for callers who may not change it. The rest of a URL is often a secret.
+// redactWebhooks reduces a rule's webhook URLs to their hosts, for callers that may not change it. The rest of a URL is often a secret.
 func redactWebhooks(r alarm.Rule) alarm.Rule {
 	r.Webhooks = slices.Clone(r.Webhooks)
 	for i := range r.Webhooks {

@@ -27,7 +27,7 @@ type httpTargetItem struct {
 	PendingUntil *timestamp `json:"pending_until,omitempty"`
 }
 
-// newHTTPTargetItem shows the URL, which may contain a token, only to callers who manage the queue.
+// newHTTPTargetItem shows the URL, which may contain a token, only to callers that manage the queue.
 func newHTTPTargetItem(c *middleware.Call, r domain.Routing) (item httpTargetItem) {
 	if !r.Target.IsHTTP() {
 		return item

@@ -96,7 +96,7 @@ func (a *messageAPI) explain(c *middleware.Call, seq uint64, groups []groupHisto
 	return nil
 }
 
-// locateMessage finds a message by its ID. Only a caller who may inspect the queue gets its contents, because a consumer could not
+// locateMessage finds a message by its ID. Only a caller that may inspect the queue gets its contents, because a consumer could not
 // otherwise read a settled message.
 func (a *messageAPI) locateMessage(c *middleware.Call) error {
 	const operation = "finding a message"

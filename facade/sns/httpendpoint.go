@@ -10,7 +10,7 @@ import (
 	"dms/mapping/domain"
 )
 
-// Service is what the messages of all subscriptions have in common.
+// Service holds the values that the messages of all subscriptions share.
 type Service struct {
 	Keys      ports.SigningKeys
 	Accounts  Accounts

@@ -14,10 +14,10 @@ type List[T any] struct {
 	Members []T `xml:"member"`
 }
 
-// Add appends a member.
+// Add appends an element.
 func (l *List[T]) Add(member T) { l.Members = append(l.Members, member) }
 
-// TopicResult is the result of CreateTopic, and a member of TopicList.
+// TopicResult is the result of CreateTopic, and an element of TopicList.
 type TopicResult struct{ TopicArn string }
 
 // TopicList is the result of ListTopics.
@@ -29,7 +29,7 @@ type TopicList struct {
 // SubscribeResult is the result of Subscribe.
 type SubscribeResult struct{ SubscriptionArn string }
 
-// ListedSubscription is a member of SubscriptionList.
+// ListedSubscription is an element of SubscriptionList.
 type ListedSubscription struct{ SubscriptionArn, TopicArn, Owner, Protocol, Endpoint string }
 
 // SubscriptionList is the result of ListSubscriptions and ListSubscriptionsByTopic.
@@ -38,13 +38,13 @@ type SubscriptionList struct {
 	NextToken     string `xml:",omitempty"`
 }
 
-// Tag is a member of TagList.
+// Tag is an element of TagList.
 type Tag struct{ Key, Value string }
 
 // TagList is the result of ListTagsForResource.
 type TagList struct{ Tags List[Tag] }
 
-// PublishResult is the result of Publish, and a member of BatchResult.
+// PublishResult is the result of Publish, and an element of BatchResult.
 type PublishResult struct {
 	ID             string `xml:"Id,omitempty"`
 	MessageID      string `xml:"MessageId"`
@@ -77,7 +77,7 @@ func attributesResult(all map[string]string) (r AttributesResult) {
 // SequenceNumber formats the position of a message in a FIFO topic.
 func SequenceNumber(sequence uint64) string { return fmt.Sprintf("%020d", sequence) }
 
-// PageSize is the most members in a list of topics or subscriptions.
+// PageSize is the maximum number of elements in a list of topics or subscriptions.
 const PageSize = 100
 
 // NextToken encodes the sort key at which the next page starts.

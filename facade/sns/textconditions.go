@@ -25,7 +25,7 @@ var (
 	caselessOperators = map[string]textOperator{"prefix": comparing(hasPrefixFold, 1), "suffix": comparing(hasSuffixFold, 1)}
 )
 
-// comparing makes an operator from a test whose work is limited by the length of the operand.
+// comparing builds an operator from a test whose work is limited by the length of the operand.
 func comparing(test func(value, operand string) bool, bytesPerStep int) textOperator {
 	return func(operand string) (textTest, error) {
 		return func(m *domain.Meter, value string) bool {

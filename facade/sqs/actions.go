@@ -1,8 +1,8 @@
 package sqs
 
-// The members of requests and answers, as the JSON protocol names them.
+// The fields of requests and responses, as the JSON protocol names them.
 
-// OfQueue is the member that names the queue of a request.
+// OfQueue is the field that names the queue of a request.
 type OfQueue struct {
 	QueueURL string `json:"QueueUrl"`
 }
@@ -10,14 +10,14 @@ type OfQueue struct {
 // URL is the URL of the queue, "" if the request does not name one.
 func (q OfQueue) URL() string { return q.QueueURL }
 
-// CreateQueueInput are the members of CreateQueue.
+// CreateQueueInput has the fields of CreateQueue.
 type CreateQueueInput struct {
 	QueueName  string
 	Attributes Attributes
 	Tags       Tags
 }
 
-// QueueInput are the members of requests about a queue that have few others.
+// QueueInput has the fields of requests about a queue that have few others.
 type QueueInput struct {
 	OfQueue
 	QueueName      string // of GetQueueUrl
@@ -28,7 +28,7 @@ type QueueInput struct {
 	Account        string `json:"QueueOwnerAWSAccountId"`
 }
 
-// ListInput are the members of requests that list queues.
+// ListInput has the fields of requests that list queues.
 type ListInput struct {
 	OfQueue
 	QueueNamePrefix string
@@ -36,29 +36,29 @@ type ListInput struct {
 	NextToken       string
 }
 
-// QueueURL is the answer that names a queue.
+// QueueURL is the response that names a queue.
 type QueueURL struct {
 	QueueUrl string //nolint:revive,staticcheck // as clients know it
 }
 
-// QueueList is the answer to ListQueues.
+// QueueList is the response to ListQueues.
 type QueueList struct {
 	QueueUrls []string `json:",omitempty" xml:"QueueUrl"`
 	NextToken string   `json:",omitempty" xml:",omitempty"`
 }
 
-// SourceList is the answer to ListDeadLetterSourceQueues.
+// SourceList is the response to ListDeadLetterSourceQueues.
 type SourceList struct {
 	QueueUrls []string `json:"queueUrls" xml:"QueueUrl"`
 	NextToken string   `json:",omitempty" xml:",omitempty"`
 }
 
-// QueueAttributes is the answer to GetQueueAttributes.
+// QueueAttributes is the response to GetQueueAttributes.
 type QueueAttributes struct {
 	Attributes Attributes `json:",omitempty" xml:"Attribute"`
 }
 
-// QueueTags is the answer to ListQueueTags.
+// QueueTags is the response to ListQueueTags.
 type QueueTags struct {
 	Tags Tags `json:",omitempty" xml:"Tag"`
 }
@@ -75,13 +75,13 @@ type SendInput struct {
 	DeduplicationID         *string `json:"MessageDeduplicationId"`
 }
 
-// SendBatch are the members of SendMessageBatch.
+// SendBatch has the fields of SendMessageBatch.
 type SendBatch struct {
 	OfQueue
 	Entries []SendInput
 }
 
-// SentMessage is the answer for a message that was sent.
+// SentMessage is the response for a message that was sent.
 type SentMessage struct {
 	ID                           string `json:"Id,omitempty" xml:"Id,omitempty"`
 	MessageID                    string `json:"MessageId" xml:"MessageId"`
@@ -91,7 +91,7 @@ type SentMessage struct {
 	SequenceNumber               string `json:",omitempty" xml:",omitempty"`
 }
 
-// ReceiveInput are the members of ReceiveMessage.
+// ReceiveInput has the fields of ReceiveMessage.
 type ReceiveInput struct {
 	OfQueue
 	MaxNumberOfMessages         *Int
@@ -102,7 +102,7 @@ type ReceiveInput struct {
 	MessageAttributeNames       []string
 }
 
-// ReceivedMessages is the answer to ReceiveMessage.
+// ReceivedMessages is the response to ReceiveMessage.
 type ReceivedMessages struct {
 	Messages []ReceivedMessage `json:",omitempty" xml:"Message"`
 }
@@ -145,25 +145,25 @@ type Failed struct {
 	SenderFault bool
 }
 
-// SendResult is the answer to SendMessageBatch.
+// SendResult is the response to SendMessageBatch.
 type SendResult struct {
 	Successful []SentMessage `json:",omitempty" xml:"SendMessageBatchResultEntry"`
 	Failed     []Failed      `json:",omitempty" xml:"BatchResultErrorEntry"`
 }
 
-// DeleteResult is the answer to DeleteMessageBatch.
+// DeleteResult is the response to DeleteMessageBatch.
 type DeleteResult struct {
 	Successful []Done   `json:",omitempty" xml:"DeleteMessageBatchResultEntry"`
 	Failed     []Failed `json:",omitempty" xml:"BatchResultErrorEntry"`
 }
 
-// ChangeResult is the answer to ChangeMessageVisibilityBatch.
+// ChangeResult is the response to ChangeMessageVisibilityBatch.
 type ChangeResult struct {
 	Successful []Done   `json:",omitempty" xml:"ChangeMessageVisibilityBatchResultEntry"`
 	Failed     []Failed `json:",omitempty" xml:"BatchResultErrorEntry"`
 }
 
-// PermissionInput are the members of AddPermission and RemovePermission.
+// PermissionInput has the fields of AddPermission and RemovePermission.
 type PermissionInput struct {
 	OfQueue
 	Label    string
@@ -171,7 +171,7 @@ type PermissionInput struct {
 	Actions  []string
 }
 
-// MoveInput are the members of requests about tasks that move messages.
+// MoveInput has the fields of requests about tasks that move messages.
 type MoveInput struct {
 	SourceArn                    string
 	DestinationArn               string
@@ -184,12 +184,12 @@ type TaskHandle struct {
 	TaskHandle string
 }
 
-// MovedMessages is the answer to CancelMessageMoveTask.
+// MovedMessages is the response to CancelMessageMoveTask.
 type MovedMessages struct {
 	Moved int64 `json:"ApproximateNumberOfMessagesMoved" xml:"ApproximateNumberOfMessagesMoved"`
 }
 
-// MoveTasks is the answer to ListMessageMoveTasks.
+// MoveTasks is the response to ListMessageMoveTasks.
 type MoveTasks struct {
 	Results []MoveTask `json:",omitempty" xml:"ListMessageMoveTasksResultEntry"`
 }

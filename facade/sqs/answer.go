@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 )
 
-// Answers are written from one description: the JSON protocol has the lists and maps by their names, the Query protocol has their
-// elements one after the other. What is empty is left out.
+// Responses are written from one description: the JSON protocol has the lists and maps by their names, the Query protocol has their
+// elements one after the other. Empty values are omitted.
 
 // Attributes are named texts.
 type Attributes map[string]string
@@ -71,7 +71,7 @@ func encodeMap[V any](e *xml.Encoder, start xml.StartElement, all map[string]V, 
 	return nil
 }
 
-// Write answers with the result of an action; nil is none.
+// Write responds with the result of an action; nil is none.
 func (r Request) Write(w http.ResponseWriter, result any, requestID string) error {
 	w.Header().Set(requestHeader, requestID)
 	if r.JSON {

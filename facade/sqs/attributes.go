@@ -57,7 +57,7 @@ var (
 	texts    = []string{RedrivePolicy, RedriveAllowPolicy, Policy, kmsKey}
 )
 
-// Set returns the attributes of a queue after a change. created says that the queue is new, so that its kind can be chosen.
+// Set returns the attributes of a queue after a change. created means that the queue is new, so that its kind can be chosen.
 func (a Attributes) Set(change Attributes, created bool) (Attributes, error) {
 	next := maps.Clone(a)
 	if next == nil {
@@ -199,7 +199,7 @@ func (a Attributes) Seconds(name string) time.Duration {
 	return time.Duration(a.Number(name)) * time.Second
 }
 
-// All returns what a client reads: what was set, the defaults, and what the caller adds.
+// All returns the attributes that a client reads: the stored ones, the defaults, and those in more.
 func (a Attributes) All(more Attributes) Attributes {
 	all := make(Attributes)
 	for name, r := range numbers {
@@ -221,12 +221,12 @@ func (a Attributes) All(more Attributes) Attributes {
 	return all
 }
 
-// Counts reports whether an attribute, or what a client asks for in place of one, has a number of messages.
+// Counts reports whether an attribute, or a name that stands for several, includes a message count.
 func Counts(name string) bool {
 	return slices.Contains([]string{"All", ApproximateVisible, ApproximateInFlight, ApproximateDelayed}, name)
 }
 
-// Check refuses tags that a queue cannot have.
+// Check rejects tags that a queue cannot have.
 func (t Tags) Check() error {
 	if len(t) == 0 {
 		return Errorf(MissingParameter, "The request must contain the parameter Tags.")
@@ -242,7 +242,7 @@ func (t Tags) Check() error {
 	return nil
 }
 
-// Select returns the attributes that a client has asked for.
+// Select returns the attributes that a client has requested.
 func (a Attributes) Select(names []string) (Attributes, error) {
 	if slices.Contains(names, "All") {
 		return a, nil
@@ -261,7 +261,7 @@ func (a Attributes) Select(names []string) (Attributes, error) {
 	return some, nil
 }
 
-// Differs returns an error if an existing queue does not have the attributes that CreateQueue asks for. It compares values, not
+// Differs returns an error if an existing queue does not have the attributes that CreateQueue requests. It compares values, not
 // their spelling.
 func (a Attributes) Differs(wanted Attributes) error {
 	base := maps.Clone(a)

@@ -10,7 +10,7 @@ func isEntryID(id string) bool {
 	})
 }
 
-// CheckBatch refuses a batch as a whole. id returns the id of an entry.
+// CheckBatch rejects a batch as a whole. id returns the id of an entry.
 func CheckBatch[T any](all []T, id func(T) string) error {
 	if len(all) == 0 {
 		return Errorf(EmptyBatchRequest, "There should be at least one entry in the request.")
@@ -36,7 +36,7 @@ func tooManyEntries(n int) error {
 	return Errorf(TooManyEntriesInBatch, "Maximum number of entries per request are %d. You have sent %d.", maxEntries, n)
 }
 
-// Fail is the answer for an entry of a batch.
+// Fail is the response for an entry of a batch.
 func (e *Error) Fail(id string) Failed {
 	return Failed{ID: id, Code: e.Code, Message: e.Message, SenderFault: e.Sender()}
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // Content is what SQS clients send and receive. It is stored as messages of the REST API are, so that both read each other's:
-// the body is a string, and the attributes are members. What the attributes cannot say by themselves is in attributes whose
+// the body is a string, and the attributes are fields. Information that these cannot express is in attributes whose
 // names begin with "AWS.", which no client may use.
 type Content struct {
 	Body            string

@@ -63,7 +63,7 @@ var (
 	ErrNoQueue                       = &Error{QueueDoesNotExist, "The specified queue does not exist."}
 )
 
-// SignatureKind is the kind of an error about a signature. Whether a key exists is not told.
+// SignatureKind is the kind of an error about a signature. It does not reveal whether a key exists.
 func SignatureKind(err error) Kind {
 	if _, ok := errors.AsType[*accesskey.DateError](err); ok {
 		return RequestExpired
@@ -111,7 +111,7 @@ type xmlError struct {
 	RequestID string   `xml:"RequestId"`
 }
 
-// WriteError answers with an error.
+// WriteError writes an error response.
 func (r Request) WriteError(w http.ResponseWriter, e *Error, requestID string) error {
 	w.Header().Set(requestHeader, requestID)
 	if r.JSON {
@@ -151,7 +151,7 @@ func writeXML(w http.ResponseWriter, status int, response any) error {
 
 func send(w http.ResponseWriter, status int, kind string, text []byte) error {
 	w.Header().Set("Content-Type", kind)
-	w.Header().Set("Content-Length", strconv.Itoa(len(text))) // otherwise a long answer goes in chunks
+	w.Header().Set("Content-Length", strconv.Itoa(len(text))) // otherwise a long response is chunked
 	w.WriteHeader(status)
 	_, err := w.Write(text)
 	return err

@@ -9,9 +9,9 @@ import (
 )
 
 // In the Query protocol a request is a flat form. Lists and maps are numbered from 1, and some clients leave the number out if
-// there is one. What follows makes of it what the JSON protocol sends.
+// there is one. This file converts a form to the JSON protocol's structure.
 
-// listMembers are the members that are lists of texts, by the names of their parameters.
+// listMembers are the fields that are lists of strings, by the names of their parameters.
 var listMembers = map[string]string{
 	"AttributeName": "AttributeNames", "MessageSystemAttributeName": "MessageSystemAttributeNames", "MessageAttributeName": "MessageAttributeNames",
 	"TagKey": "TagKeys", "AWSAccountId": "AWSAccountIds", "ActionName": "Actions",
@@ -25,13 +25,13 @@ var mapMembers = map[string]struct{ member, key, value string }{
 	"MessageSystemAttribute": {"MessageSystemAttributes", "Name", "Value"},
 }
 
-// emptyMembers are members by which some clients say that a list or a map is empty.
+// emptyMembers are fields with which some clients mark a list or a map as empty.
 var emptyMembers = []string{
 	"Entries", "AttributeNames", "MessageSystemAttributeNames", "MessageAttributeNames", "TagKeys", "AWSAccountIds", "Actions",
 	"Attributes", "Tags", "MessageAttributes", "MessageSystemAttributes",
 }
 
-// structured returns the members of a form. entry is the prefix of batch entries, or "" within an entry: they do not nest.
+// structured returns the fields of a form. entry is the prefix of batch entries, or "" within an entry: they do not nest.
 func structured(entry string, form url.Values) (map[string]any, error) {
 	out := make(map[string]any)
 	groups := make(map[string]map[int]url.Values) // parts of lists, maps and entries, by name and number

@@ -12,13 +12,13 @@ import (
 // storedDepth is how deeply the body or the attributes of a message from the REST API may nest.
 const storedDepth = 1000
 
-// member is a member of a JSON object, and where its value goes, or a function that reads it.
+// member is a field of a JSON object, and where its value goes, or a function that reads it.
 type member struct {
 	name string
 	to   any
 }
 
-// readMembers reads an object. Members of others are skipped.
+// readMembers reads an object. Unknown fields are skipped.
 func readMembers(r *strictjson.Reader, all ...member) error {
 	names := make([]string, len(all))
 	for i := range all {

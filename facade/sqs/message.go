@@ -16,7 +16,7 @@ const (
 	TraceHeader = "AWSTraceHeader"
 )
 
-// CheckBody refuses texts that XML could not carry.
+// CheckBody rejects texts that XML could not carry.
 func CheckBody(body string) error {
 	if body == "" {
 		return Errorf(MissingParameter, "The request must contain the parameter MessageBody.")
@@ -44,7 +44,7 @@ func forbiddenInXML(r rune) bool {
 	return r < ' ' && r != '\t' && r != '\n' && r != '\r' || r == 0xFFFE || r == 0xFFFF
 }
 
-// Check returns what is wrong with the attributes of a message.
+// Check validates the attributes of a message.
 func (a MessageAttributes) Check() error {
 	if len(a) > maxAttributes {
 		return Errorf(InvalidParameterValue, "Number of message attributes [%d] exceeds the allowed maximum [%d].", len(a), maxAttributes)
@@ -99,7 +99,7 @@ func (a MessageAttributes) Size() (size int) {
 	return size
 }
 
-// Select returns the attributes that a receiver has asked for: by name, by a prefix such as "abc.*", or all.
+// Select returns the attributes that a receiver has requested: by name, by a prefix such as "abc.*", or all.
 func (a MessageAttributes) Select(names []string) MessageAttributes {
 	some := make(MessageAttributes)
 	for name, one := range a {

@@ -14,7 +14,7 @@ const FIFO = ".fifo"
 
 var queueName = regexp.MustCompile(`^[A-Za-z0-9_-]{1,80}$`)
 
-// CheckName refuses names that a queue cannot have.
+// CheckName rejects names that a queue cannot have.
 func CheckName(name string, fifo bool) error {
 	plain, ends := strings.CutSuffix(name, FIFO)
 	switch {

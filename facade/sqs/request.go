@@ -33,7 +33,7 @@ type Request struct {
 	form    url.Values      // of the Query protocol
 }
 
-// IsJSON reports whether a request is one of the JSON protocol. The content type tells, since some clients send the header of
+// IsJSON reports whether a request is one of the JSON protocol. The content type decides, since some clients send the header of
 // that protocol with forms.
 func IsJSON(r *http.Request) bool {
 	return strings.HasPrefix(strings.ToLower(r.Header.Get("Content-Type")), jsonType)
@@ -155,7 +155,7 @@ func readForm(r *http.Request, body []byte) (url.Values, error) {
 	return form, nil
 }
 
-// Decode reads the members of the request.
+// Decode reads the fields of the request.
 func (r Request) Decode(into any) error {
 	err := r.decode(into)
 	if _, ok := errors.AsType[*Error](err); ok {

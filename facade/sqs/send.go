@@ -14,7 +14,7 @@ const (
 	longestGroup = 128
 )
 
-// TraceOf is the trace that the headers of a request tell, as far as it is text.
+// TraceOf returns the trace from a request's headers, provided that it is text.
 func TraceOf(h http.Header) string {
 	if trace := h.Get("X-Amzn-Trace-Id"); len(trace) <= maxTrace && isText(trace) {
 		return trace
@@ -25,7 +25,7 @@ func TraceOf(h http.Header) string {
 // tooLong begins the error for a message that is too long. In a batch it has other words.
 const tooLong, tooLongInBatch = "One or more parameters are invalid.", "One or more parameters cannot be validated."
 
-// InBatch is an error as the answer to a batch has it.
+// InBatch converts an error to its form in a batch response.
 func InBatch(err error) error {
 	own, ok := errors.AsType[*Error](err)
 	if !ok {
@@ -37,7 +37,7 @@ func InBatch(err error) error {
 // size is how many bytes of a message count.
 func (in SendInput) size() int { return len(in.MessageBody) + in.MessageAttributes.Size() }
 
-// Accept checks a message for a queue with these attributes, and returns what is stored, and for how long it is delayed.
+// Accept checks a message for a queue with these attributes, and returns the content to store and its delay.
 func (a Attributes) Accept(in SendInput) (c Content, delay time.Duration, err error) {
 	if err := CheckBody(in.MessageBody); err != nil {
 		return c, 0, err
@@ -82,7 +82,7 @@ func (a Attributes) Accept(in SendInput) (c Content, delay time.Duration, err er
 	return c, time.Duration(seconds) * time.Second, nil
 }
 
-// checkFIFO checks what a message for a FIFO queue needs, and gives it an id if the queue makes one of its body.
+// checkFIFO checks what a message for a FIFO queue needs, and gives it an id if the queue derives one from its body.
 func (a Attributes) checkFIFO(in SendInput, c *Content) error {
 	if c.GroupID == "" {
 		return Errorf(MissingParameter, "The request must contain the parameter MessageGroupId.")
@@ -109,7 +109,7 @@ func checkID(parameter, id string) error {
 	return nil
 }
 
-// CheckEntries refuses a batch of messages as a whole.
+// CheckEntries rejects a batch of messages as a whole.
 func (a Attributes) CheckEntries(all []SendInput) error {
 	size := 0
 	for _, in := range all {

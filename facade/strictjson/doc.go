@@ -1,4 +1,4 @@
-// Package strictjson reads JSON from strangers. It accepts one value in UTF-8. The names of members
-// must be exact and known, and each may be there once. Values that the caller wants as they are are
+// Package strictjson reads untrusted JSON. It accepts one value in UTF-8. The names of fields
+// must be exact and known, and each may occur once. Values that the caller reads raw are
 // not copied.
 package strictjson

@@ -5,7 +5,7 @@ import (
 	"unicode/utf8"
 )
 
-// Error says why a text was refused. The sender may see it.
+// Error explains why a text was rejected. The sender may see it.
 type Error struct {
 	// Syntax is true if the text is no JSON or UTF-8, or is nested too deeply. Otherwise the JSON
 	// has something that the reader does not take.
@@ -15,9 +15,9 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Text }
 
-// ElementError says which element of an array was refused.
+// ElementError identifies which element of an array was rejected.
 type ElementError struct {
-	Array string // what the caller calls the array
+	Array string // the caller's name for the array
 	Index int
 	Err   error
 }
@@ -36,7 +36,7 @@ func shape(format string, args ...any) error {
 	return &Error{Text: fmt.Sprintf(format, args...)}
 }
 
-// maxShownName is how many bytes of a member's name an error repeats.
+// maxShownName is how many bytes of a field's name an error repeats.
 const maxShownName = 64
 
 func shown(name []byte) string {

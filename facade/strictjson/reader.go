@@ -51,16 +51,16 @@ func (k Kind) String() string {
 // Reader reads one JSON text from start to end. Each method that reads a value goes on behind it.
 // The text must not change while the reader or its results are in use.
 type Reader struct {
-	// Nullable names members of the outermost object that are read even if they are null. All other
-	// members that are null count as absent.
+	// Nullable names fields of the outermost object that are read even if they are null. All other
+	// fields that are null count as absent.
 	Nullable []string
-	// Lenient has unknown members skipped, and the last one count of those that are repeated.
+	// Lenient skips unknown fields, and uses the last value of a repeated field.
 	Lenient bool
 
 	data  []byte
 	pos   int
 	depth int
-	names []byte // member name being compared, when it had to be unescaped
+	names []byte // field name being compared, when it had to be unescaped
 }
 
 // NewReader returns a reader of data. The caller limits the size of data.
@@ -97,8 +97,8 @@ func (r *Reader) want(k Kind, what string) error {
 	}
 }
 
-// Object reads an object. For each member it calls member with the index of its name, and member
-// must read the value. Unless the reader is lenient, unknown and repeated names are refused, also names
+// Object reads an object. For each field it calls member with the index of its name, and member
+// must read the value. Unless the reader is lenient, unknown and repeated names are rejected, also names
 // that differ only in case.
 // There may be at most 64 names. Inside of the text, an empty array also counts as an empty object,
 // because some languages have one type for both.
@@ -149,7 +149,7 @@ func (r *Reader) Object(what string, names []string, member func(i int) error) e
 	}
 }
 
-// member reads the value of a member, unless it is null and counts as absent.
+// member reads the value of a field, unless it is null and counts as absent.
 func (r *Reader) member(name string, read func() error) error {
 	if r.depth > 1 || !slices.Contains(r.Nullable, name) {
 		if absent, err := r.Null(); absent || err != nil {
@@ -162,7 +162,7 @@ func (r *Reader) member(name string, read func() error) error {
 // unknown is the index of a name that a lenient reader skips.
 const unknown = -1
 
-// name reads a member name and the colon after it.
+// name reads a field name and the colon after it.
 func (r *Reader) name(names []string) (int, error) {
 	if r.next() != '"' {
 		return 0, r.unexpected()
@@ -309,7 +309,7 @@ func (r *Reader) Float(what string) (float64, error) {
 }
 
 // Raw reads any value, and returns its bytes as they are. compact is their number without white
-// space between values. The value may nest maxDepth deep, and may repeat members.
+// space between values. The value may nest maxDepth deep, and may repeat fields.
 func (r *Reader) Raw(maxDepth int) (raw []byte, compact int, err error) {
 	r.space()
 	start := r.pos

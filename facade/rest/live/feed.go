@@ -16,20 +16,20 @@ import (
 // counts as all.
 const maxWaits = 5
 
-// maxGone is how many removed items a topic remembers. A client that was away for longer gets
+// maxGone is how many removed items a topic keeps. A client that was disconnected for longer gets
 // everything again.
 const maxGone = 1000
 
 // Item is one thing of a topic.
 type Item struct {
 	ID    string // within its topic
-	Owner string // what it belongs to, for those who may see only some
+	Owner string // the object that it belongs to, for clients with restricted access
 	Data  []byte // JSON
-	// Less, if set, is for those who may see only a part of Data. It changes together with Data.
+	// Less, if set, is for clients that may see only a part of Data. It changes together with Data.
 	Less []byte
 }
 
-// Seen is what was found in one look.
+// Seen is the result of one read.
 type Seen struct {
 	// Topics are those that could be read. The others stay as they are.
 	Topics map[string][]Item
@@ -39,7 +39,7 @@ type Seen struct {
 	Partial map[string]bool
 }
 
-// Update is what has changed in a topic.
+// Update holds the changes in a topic.
 type Update struct {
 	Topic   string
 	Full    bool // Changed has all items; otherwise the others are as before
@@ -49,7 +49,7 @@ type Update struct {
 
 // feed keeps the current items. Several goroutines may use it.
 type feed struct {
-	run string // tells its marks from those of other feeds and nodes
+	run string // distinguishes its marks from those of other feeds and nodes
 
 	mu      sync.Mutex
 	count   uint64
@@ -59,7 +59,7 @@ type feed struct {
 }
 
 type topic struct {
-	floor uint64 // items that were removed up to this count are forgotten
+	floor uint64 // items that were removed up to this count are dropped
 	items map[string]*entry
 	gone  int
 }

@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// Options are what a hub needs.
+// Options configure a hub.
 type Options struct {
-	// Look begins to read a subject. One goroutine calls the function that it returns, again and
-	// again. That function returns what there is, and must end with its context.
+	// Look begins to read a subject. One goroutine calls the function that it returns
+	// repeatedly. That function returns the current items, and must end with its context.
 	Look  func(subject string) func(context.Context) Seen
 	Every time.Duration // time between two looks
 	// Linger is how long a subject is still read after its last client has left. A client that
