@@ -64,7 +64,7 @@ func (b *Broker) Acknowledge(ctx context.Context, ref domain.GroupRef, kind doma
 	return settled, err
 }
 
-// AcknowledgeEach applies each positive or negative acknowledgement independently, in any order. refused holds the rejection
+// AcknowledgeEach applies each positive or negative acknowledgement independently, in any order. rejected holds the rejection
 // of each delivery, or nil if it succeeded. err is set if the request failed as a whole.
 func (b *Broker) AcknowledgeEach(ctx context.Context, ref domain.GroupRef, kind domain.Kind, acks []domain.Ack) (rejected []error, err error) {
 	var repeated int

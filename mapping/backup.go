@@ -23,7 +23,7 @@ type BackedUp struct {
 	Exact       ExactCopy // set by BackupChanges, for the streams that all queues share
 }
 
-// TakeMessages receives a stream's messages for a backup, in order. If anew is set, it must first discard all messages
+// TakeMessages receives a stream's messages for a backup, in order. If restart is set, it must first discard all messages
 // that it has received for that stream.
 type TakeMessages func(stream string, restart bool, all []jsclient.Message) error
 

@@ -34,7 +34,7 @@ type Options struct {
 	SealingKeys []seal.Key // keys that encrypt receipt handles; newest first, the same on all nodes
 	// Nodes is how many brokers serve the same projects; 0 means 1.
 	Nodes int
-	// CurrentNodes, if set, returns the current number of nodes. It overrides Nodes in a cluster whose members can change.
+	// CurrentNodes, if set, returns the current number of nodes. It overrides Nodes in a cluster whose nodes can change.
 	// It must not block.
 	CurrentNodes func() int
 	Log          *slog.Logger
@@ -59,7 +59,7 @@ type Options struct {
 	// MaxUsage, if set, returns the highest storage quota usage, in bytes, that any node reports for a project. It returns
 	// once a majority has responded, because a majority includes an up-to-date node. It fails if too few respond.
 	MaxUsage func(context.Context, tenancy.ProjectID) (int64, error)
-	// ConsumerPresence holds the calls through which nodes tell each other which consumers are active. A single node does not need
+	// ConsumerPresence holds the calls through which nodes exchange their active consumers. A single node does not need
 	// it.
 	ConsumerPresence ConsumerPresence
 	// Later, if true, defers serving consumer groups until ServeGroups is called.
@@ -86,7 +86,7 @@ type Options struct {
 	NearStreamLimit func() bool
 	// Node is the name of this node. It is stable across restarts.
 	Node string
-	// CheckIdle calls Broker.Rest on all nodes to check whether a queue is idle and can hibernate. A hibernating queue has no
+	// CheckIdle calls Broker.CheckIdle on all nodes to check whether a queue is idle and can hibernate. A hibernating queue has no
 	// stream until its next use. If this field is nil, no queue hibernates.
 	CheckIdle func(context.Context, IdleCheckRequest) ([]IdleCheckResponse, error)
 	// CreatesHibernated, if set, reports whether new queues are created in hibernation, without a stream until their first

@@ -79,7 +79,7 @@ func (b *Broker) CreateGroupsAt(ctx context.Context, ref domain.QueueRef, wanted
 	return groups, nil
 }
 
-// checkGroupCounts returns an error if a request asks for more consumer groups than the project allows per queue. It
+// checkGroupCounts returns an error if a request would create more consumer groups than the project allows per queue. It
 // ignores existing groups. This cheap check runs before the request compiles filters and looks up targets.
 func checkGroupCounts(wanted []domain.NewGroup, limits tenancy.Limits) error {
 	groups := make([]schema.Group, len(wanted))

@@ -15,7 +15,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// This file hibernates idle queues; project/hibernation.go resumes them. project/DESIGN.md explains why no message is lost.
+// This file hibernates idle queues; store/hibernation.go resumes them. store/DESIGN.md explains why no message is lost.
 
 // IdleCheckRequest is a request to a node to check whether a queue is idle and can hibernate, that is, give up its stream until
 // its next use.
@@ -24,7 +24,7 @@ type IdleCheckRequest struct {
 	// Unused is the required idle time. A node agrees to hibernation only if it has not used the queue's stream for this
 	// long. After agreeing, the node must register again before it uses the stream.
 	Unused time.Duration `json:"unused"`
-	// Replicas, if true, asks the node for the state of its replicas of the queue's stream, instead of its consent to
+	// Replicas, if true, requests from the node the state of its replicas of the queue's stream, instead of its consent to
 	// hibernation.
 	Replicas bool `json:"replicas,omitempty"`
 }
@@ -69,7 +69,7 @@ const coordinatorStopTimeout = 200 * time.Millisecond
 // errQueueInUse aborts a hibernation attempt because the queue is in use.
 var errQueueInUse = errors.New("the queue is used")
 
-// Hibernate hibernates a queue, which deletes the queue's stream until the next use. Sleep acts only if the queue is empty
+// Hibernate hibernates a queue, which deletes the queue's stream until the next use. It acts only if the queue is empty
 // and has been unused on all nodes for the given duration. It reports whether the queue is hibernating.
 func (b *Broker) Hibernate(ctx context.Context, ref domain.QueueRef, unused time.Duration) (bool, error) {
 	if frozen, _ := b.Suspended(ref.Project); frozen || b.checkIdle == nil {
@@ -190,7 +190,7 @@ func (s *session) hasDelayed(ctx context.Context, id domain.QueueID) (bool, erro
 	return false, nil
 }
 
-// confirmIdle asks all nodes whether a queue may hibernate. users lists the processes that have registered to use the
+// confirmIdle checks with all nodes whether a queue may hibernate. users lists the processes that have registered to use the
 // queue's stream. The result is errQueueInUse unless each of them agrees or has exited.
 func (s *session) confirmIdle(ctx context.Context, ref domain.QueueRef, users []schema.User, unused time.Duration) error {
 	responses, err := s.b.checkIdle(ctx, IdleCheckRequest{Queue: ref, Unused: unused})

@@ -17,7 +17,7 @@ import (
 )
 
 // A poll on a hibernated queue waits here, without a stream or a coordinator. Every resumption changes the queue's record before it
-// stores a message, and the notification of that change wakes the poll. See "Polls" in project/DESIGN.md.
+// stores a message, and the notification of that change wakes the poll. See "Polls" in store/DESIGN.md.
 
 const (
 	// recordCheckEvery is how often a node with waiting polls checks for lost notifications. It takes two checks to find one.

@@ -158,8 +158,8 @@ func (s *session) countUnderLock(ctx context.Context, limit queueLimit, endTurn 
 	return existing, done, nil
 }
 
-// countQueues returns an upper bound on the number of the project's queues. If the bound reaches limit.most, countQueues
-// counts exactly: it excludes deleted queues and separates topics from queues. asleep means that new queues start in
+// countQueues returns an upper bound on the number of the project's queues. If the bound reaches the limit, countQueues
+// counts exactly: it excludes deleted queues and separates topics from queues. hibernated means that new queues start in
 // hibernation. Every creation then sends a notification, so a cached count suffices except near the limit.
 func (s *session) countQueues(ctx context.Context, limit queueLimit, hibernated bool) (int, error) {
 	if hibernated { // concurrent calls share the first call's count, unless counting takes too long

@@ -297,7 +297,7 @@ func (r *redrive) run(ctx context.Context) error {
 	return nil
 }
 
-// failed records the error of a step, and fails the job if the error is permanent or the request asks to stop on
+// failed records the error of a step, and fails the job if the error is permanent or the request is set to stop on
 // errors.
 func (r *redrive) failed(err error) {
 	r.s.Log.LogAttrs(r.s.Base, slog.LevelWarn, "redrive step failed", slog.String("job", string(r.id)), slog.Any("err", err))

@@ -175,7 +175,7 @@ func (b *Broker) PutSQSTags(ctx context.Context, ref domain.QueueRef, tags []dom
 	return b.changeRecord(ctx, ref, func(r *schema.Record) error { return r.PutTagsUpTo(tags, domain.MaxSQSTags) })
 }
 
-// UseHandles deletes messages or changes their visibility timeouts. refused holds the rejection of each entry, or nil
+// UseHandles deletes messages or changes their visibility timeouts. rejected holds the rejection of each entry, or nil
 // if it succeeded. err is set if no entry is known to have succeeded. The codes are HandleOfOther for a receipt handle
 // that does not belong to the group, HandleInvalid for an expired one, and BadAckWait for a timeout that is too long.
 func (b *Broker) UseHandles(ctx context.Context, ref domain.GroupRef, uses []domain.HandleUse) (rejected []error, err error) {

@@ -22,7 +22,7 @@ import (
 const maxAgeReads = 200
 
 // Stats computes a project's queue statistics from queue metadata and stream statistics. logs holds the stream
-// statistics of all nodes. Figures reads only data that has changed since the last call, so an idle queue costs no
+// statistics of all nodes. Stats reads only data that has changed since the last call, so an idle queue costs no
 // request.
 func (b *Broker) Stats(ctx context.Context, project tenancy.ProjectID, logs []StreamStats) ([]domain.QueueStats, error) {
 	s, release, err := b.session(ctx, project)

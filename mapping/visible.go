@@ -12,7 +12,7 @@ import (
 )
 
 // If a queue deletes consumed messages, its stream may still hold some of them, and unacknowledged messages may exist only
-// as copies in a separate stream; see coordinator.Extent. These helpers return the queue as users see it.
+// as copies in a separate stream; see coordinator.RetainedRange. These helpers return the queue as users see it.
 
 // maxRetainedReads limits the concurrent reads of progress logs (journals) during a queue listing. The listing needs the
 // journals to correct its message counts.

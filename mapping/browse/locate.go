@@ -226,7 +226,7 @@ func (l *locator) searchDeadQueue(ctx context.Context, one *domain.GroupHistory)
 	return err
 }
 
-// readableView returns a view of all messages that a queue still stores, including consumed ones, and the Extent that
+// readableView returns a view of all messages that a queue still stores, including consumed ones, and the RetainedRange that
 // identifies the consumed ones.
 func (s *Reader) readableView(ctx context.Context, q *store.Queue) (*view, coordinator.RetainedRange, error) {
 	info, err := s.PresentInfo(ctx, q.Ref.Queue)

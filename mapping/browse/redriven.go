@@ -89,7 +89,7 @@ func (s *Reader) remainingParts(ctx context.Context, v *view, p domain.Peek) ([]
 }
 
 // redrivenView returns a view of the redriven dead letters that the group p.Group has yet to consume. The view is empty
-// unless p asks for a group's backlog or in-flight messages.
+// unless p requests a group's backlog or in-flight messages.
 func (s *Reader) redrivenView(ctx context.Context, q *store.Queue, p domain.Peek) (*view, error) {
 	v := &view{s: s, q: q, stream: schema.DeadStream, low: 1}
 	if !p.Source.NeedsGroup() {

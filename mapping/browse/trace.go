@@ -25,7 +25,7 @@ func (t *trace) inQueue() bool {
 	return t.presence == domain.PresenceStored || t.presence == domain.PresenceConsumed
 }
 
-// setMessage records that m was found in its queue. The extent e shows whether m is still visible, or has been consumed
+// setMessage records that m was found in its queue. The retained range e shows whether m is still visible, or has been consumed
 // and awaits deletion.
 func (t *trace) setMessage(m jsclient.Message, e coordinator.RetainedRange) {
 	t.presence, t.seq, t.message = domain.PresenceStored, m.Seq, m

@@ -6,26 +6,26 @@ import (
 	"dms/mapping/domain"
 )
 
-// Word is a change of a batch in flight. If this node has not handed out the batch, it tells the
+// Word is a change of a batch in flight. If this node did not deliver the batch, it notifies the
 // other nodes.
 type Word struct {
 	Batch  string `json:"batch"`
 	Places uint16 `json:"places"` // in the batch, as bits
-	// Offset is the place of the lowest bit, a multiple of domain.MaxBatch.
+	// Offset is the index of the lowest bit, a multiple of domain.MaxBatch.
 	Offset int `json:"offset,omitempty"`
-	// Until is when the messages are offered again, in Unix milliseconds. 0 means that the caller
+	// Until is when the messages are redelivered, in Unix milliseconds. 0 means that the caller
 	// does not have them any more.
 	Until int64 `json:"until,omitempty"`
 }
 
-// Whole means all places that one Word covers.
+// Whole means all indexes that one Word covers.
 const Whole = 1<<domain.MaxBatch - 1
 
 // maxNews is how many changes are kept for the other nodes. They get all of them every second, in
 // one message of about 300 KiB at most.
 const maxNews = 5_000
 
-// Notify notes a change that was made through this node.
+// Notify records a change that was made through this node.
 func (m *Memory) Notify(w Word) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -35,7 +35,7 @@ func (m *Memory) Notify(w Word) {
 	}
 }
 
-// OnReport notes changes that were made through other nodes.
+// OnReport records changes that were made through other nodes.
 func (m *Memory) OnReport(words []Word) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

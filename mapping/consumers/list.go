@@ -32,8 +32,8 @@ func (m *Memory) Consumers(ref domain.GroupRef) domain.Consumers {
 	return out
 }
 
-// Merge combines the lists of all nodes. Who was active last comes first. If a node has not
-// answered, the result is not complete.
+// Merge combines the lists of all nodes. The most recently active consumer comes first. If a node has not
+// responded, the result is not complete.
 func Merge(told []domain.Consumers, nodes int) domain.Consumers {
 	out := domain.Consumers{Complete: len(told) >= nodes}
 	all := make(map[domain.Caller]*domain.Consumer)

@@ -20,7 +20,7 @@ const (
 	maxHeld        = 20_000
 )
 
-// Memory is what one node remembers. Use New.
+// Memory tracks the consumers of one node. Use New.
 type Memory struct {
 	started time.Time
 
@@ -55,7 +55,7 @@ type caller struct {
 type hold struct {
 	by    *caller
 	since time.Time
-	until []int64 // by place, in Unix milliseconds; 0 is settled or given back
+	until []int64 // by index, in Unix milliseconds; 0 is settled or released
 }
 
 // New returns an empty memory.
@@ -71,7 +71,7 @@ type Poll struct {
 	by *caller
 }
 
-// Polls notes that a caller waits for messages, until a method of Poll is called.
+// Polls records that a caller waits for messages, until a method of Poll is called.
 func (m *Memory) Polls(ref domain.GroupRef, by domain.Caller) *Poll {
 	now := time.Now()
 	m.mu.Lock()
@@ -96,14 +96,14 @@ func (p *Poll) Gets(batch string, n int, until time.Time) {
 	}
 }
 
-// Refused ends a poll of a group that does not exist. Nothing is remembered.
+// Refused ends a poll of a group that does not exist. The poll is not recorded.
 func (p *Poll) Refused() {
 	p.m.mu.Lock()
 	defer p.m.mu.Unlock()
 	p.m.drop(p.by)
 }
 
-// Acknowledges notes a successful acknowledgement of the caller.
+// Acknowledges records a successful acknowledgement of the caller.
 func (m *Memory) Acknowledges(ref domain.GroupRef, by domain.Caller) {
 	now := time.Now()
 	m.mu.Lock()
@@ -111,7 +111,7 @@ func (m *Memory) Acknowledges(ref domain.GroupRef, by domain.Caller) {
 	m.meet(ref, by, now).acked = now
 }
 
-// meet returns the caller, who is active now. It makes room for a new one. m.mu must be held for
+// meet returns the caller, and marks it active. It frees a slot for a new one. m.mu must be held for
 // this method and those below.
 func (m *Memory) meet(ref domain.GroupRef, by domain.Caller, now time.Time) *caller {
 	by = keyOf(by)
@@ -158,7 +158,7 @@ func (g *group) last() (last *caller) {
 	return last
 }
 
-// drop forgets a caller and its batches.
+// drop removes a caller and its batches.
 func (m *Memory) drop(c *caller) {
 	if c.at == nil {
 		return
@@ -205,7 +205,7 @@ func (h *hold) inFlight(now time.Time) (n int, until int64) {
 	return n, until
 }
 
-// Forget drops what is too old. Call it every few seconds.
+// Forget removes expired entries. Call it every few seconds.
 func (m *Memory) Forget() {
 	now := time.Now()
 	m.mu.Lock()

@@ -56,7 +56,7 @@ type Blocked struct {
 	LastFailure groupstate.Failure `json:"last_failure"`
 }
 
-// BlockedKey is a blocked key of the live or the redriven line.
+// BlockedKey is a blocked key of the live or the redriven group state.
 type BlockedKey struct {
 	groupstate.BlockedKey
 	Kind domain.Kind `json:"kind"`

@@ -110,7 +110,7 @@ func (g *servedGroup) evict() {
 	}
 }
 
-// sweep returns the memory of idle lines to the node. It runs periodically while anything is cached.
+// sweep returns the memory of idle group states to the node. It runs periodically while anything is cached.
 func (g *servedGroup) sweep() {
 	for _, v := range g.buffers {
 		if v.delivered || v.reading {

@@ -13,7 +13,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// Counting and browsing the messages of a queue through its Extent, on any node.
+// Counting and browsing the messages of a queue through its RetainedRange, on any node.
 
 // retainedRequest requests the list of copies. It also wakes the journal writer, and so starts a round of removal.
 type retainedRequest struct {
@@ -37,7 +37,7 @@ func (h *Coordinator) getRetained(r retainedRequest, respond func(RetainedRange,
 	h.whenJournaled(func(err error) { respond(e, err) })
 }
 
-// RetainedRangeOf reads a queue's extent from its journal, without the list of copies. It starts no coordinator.
+// RetainedRangeOf reads a queue's retained range from its journal, without the list of copies. It starts no coordinator.
 func (s *Manager) RetainedRangeOf(ctx context.Context, q domain.Queue, r *schema.Record) (RetainedRange, error) {
 	if !mayHaveRetained(q, r) || r.Stream.Hibernated() {
 		return RetainedRange{}, nil
@@ -78,7 +78,7 @@ func (s *Manager) PurgeCopies(ctx context.Context, q *store.Queue, last uint64) 
 	return err
 }
 
-// Contents is a snapshot of a queue's extent, with access to its copies. The zero value hides and adds nothing.
+// Contents is a snapshot of a queue's retained range, with access to its copies. The zero value hides and adds nothing.
 type Contents struct {
 	RetainedRange
 	s *Manager

@@ -23,7 +23,7 @@ type Coordinator struct {
 	s             *Manager
 	Q             *store.Queue
 	mover         *delay.Mover    // has its own lock
-	base          context.Context // ends with the coordinator; nil in an Unserved
+	base          context.Context // ends with the coordinator; nil in an OfflineState
 	stop          context.CancelCauseFunc
 	releaseStream func()        // allows the queue to hibernate
 	writeSignal   chan struct{} // wakes runWriter
@@ -37,14 +37,15 @@ type Coordinator struct {
 
 	// mu guards the fields below and everything reachable from them, unless a field says otherwise.
 	//
-	// Lock order: mapping.Broker.mu, Home.mu, the lock of peer.Server, Node.mu, Homes.mu. The locks of delay.Mover and
-	// deliveryConfirmer are taken under Home.mu, and none of those five is taken under them. No goroutine holds the locks of two coordinators.
+	// Lock order: mapping.Broker.mu, Coordinator.mu, the lock of peer.Server, Node.mu, Manager.mu. The locks of delay.Mover and
+	// deliveryConfirmer are taken under Coordinator.mu, and none of those five is taken under them. No goroutine holds the locks of
+	// two coordinators.
 	//
 	// Do not wait for a reply or evaluate a filter under mu. A function that releases its caller's lock says so; any state may have
 	// changed when it returns. Release it only with the functions of failure.go.
 	mu          sync.Mutex
 	groups      map[domain.GroupID]*servedGroup
-	changed     map[string]*groupstate.State // lines with operations that are not journaled yet, by journal.StateName
+	changed     map[string]*groupstate.State // group states with operations that are not journaled yet, by journal.StateName
 	onJournaled []func(error)                // called after the next write
 	mustWrite   bool                         // the next write happens even without changes, to prove that this coordinator is not fenced
 	lazyTimer   *time.Timer                  // starts the write of changes that no request waits for
@@ -220,7 +221,7 @@ func (h *Coordinator) readGroups(ctx context.Context, r *schema.Record) error {
 	return h.ForgetDeleted(ctx, r)
 }
 
-// bufferNamed returns the line with the given journal.StateName.
+// bufferNamed returns the group state with the given journal.StateName.
 func (h *Coordinator) bufferNamed(name string) (*readBuffer, error) {
 	id, kind, err := journal.ParseStateName(name)
 	if err != nil {

@@ -32,7 +32,7 @@ const (
 // quotaRetryPause is the retry interval while the project has no room for dead letters.
 const quotaRetryPause = 2 * time.Second
 
-// startDeadLettering dead-letters the line's exhausted messages in the background. The caller holds h.mu.
+// startDeadLettering dead-letters the group state's exhausted messages in the background. The caller holds h.mu.
 func (g *servedGroup) startDeadLettering(v *readBuffer) {
 	if !v.deadLettering && len(v.FirstDying(1)) > 0 {
 		v.deadLettering = true
@@ -40,7 +40,7 @@ func (g *servedGroup) startDeadLettering(v *readBuffer) {
 	}
 }
 
-// deadLetterAll runs until the line has no exhausted messages. It journals the final failure, then stores the dead letter,
+// deadLetterAll runs until the group state has no exhausted messages. It journals the final failure, then stores the dead letter,
 // and then settles the message. It holds h.mu except while it waits for storage.
 func (g *servedGroup) deadLetterAll(v *readBuffer) {
 	h := g.h
@@ -89,7 +89,7 @@ func (g *servedGroup) deadLetterAll(v *readBuffer) {
 			for i := 0; i < len(exhausted) && err == nil; i++ {
 				if unordered {
 					concurrent.Go(func() error { return storeOne(i) })
-				} else { // an ordered line keeps its order, and stops at the first error
+				} else { // an ordered group state keeps its order, and stops at the first error
 					err = storeOne(i)
 				}
 			}

@@ -1,12 +1,12 @@
 // Package coordinator is the queue coordinator. One node at a time coordinates a queue: it delivers messages to all its consumer
 // groups, and applies their acknowledgements. Other nodes forward requests to it.
 //
-// A Home is the coordinator of one queue, Homes are those of one project on this node, and Node is shared by all projects.
-// A group has up to three lines (see package groupstate): its state for live messages, for dead letters and for redriven messages.
+// A Coordinator serves one queue, a Manager holds the coordinators of one project on this node, and Node is shared by all projects.
+// A group has up to three states (see package groupstate): for live messages, for dead letters and for redriven messages.
 // To settle a message means to finish it for a group, by acknowledgement or otherwise.
 //
-// This package keeps the state that Home.mu guards. Work that needs no such state is in mapping/internal: the journal,
+// This package keeps the state that Coordinator.mu guards. Work that needs no such state is in other packages: the journal,
 // requests between nodes, delays, forwarding, the durable consumer and the migration from 0.1.0.
 //
-// A request enters at Ask, and methods.go lists its handler. See mapping/DESIGN.md for an overview, and DESIGN.md for details.
+// A request enters at Call, and methods.go lists its handler. See mapping/DESIGN.md for an overview, and DESIGN.md for details.
 package coordinator

@@ -19,7 +19,7 @@ const (
 	retryEvery = 16
 )
 
-// earlyWrite is a coordinator's state for these writes. Home.mu guards it.
+// earlyWrite is a coordinator's state for these writes. Coordinator.mu guards it.
 type earlyWrite struct {
 	running  bool // long polls wait for it
 	attempts int  // since the last delivery ahead of the journal, including the skipped ones
@@ -27,7 +27,7 @@ type earlyWrite struct {
 
 // ackSpeed records whether a group settles a lease before the coordinator would journal it.
 type ackSpeed struct {
-	responded atomic.Int64 // when the latest lease was sent to its client, Unix milliseconds; written without Home.mu
+	responded atomic.Int64 // when the latest lease was sent to its client, Unix milliseconds; written without Coordinator.mu
 	prompt    bool
 }
 
@@ -78,7 +78,7 @@ func (g *servedGroup) gainsFromEarlyWrite() bool {
 	return r == nil || r.Filter == "" && r.Target == nil && g.gate.policy == domain.DeliveryPolicy{}
 }
 
-// awaitsEarlyWrite reports whether leasing from a line should wait for the early write. A lease would wait for it anyway, and
+// awaitsEarlyWrite reports whether leasing from a group state should wait for the early write. A lease would wait for it anyway, and
 // then for a write of its own. No poll may time out meanwhile, because its empty response would be wrong.
 func (g *servedGroup) awaitsEarlyWrite(v *readBuffer, now time.Time) bool {
 	return g.h.early.running && v.kind == domain.Live && !g.h.isExclusive(now) && g.gainsFromEarlyWrite() && !g.hasOverduePoll()
@@ -97,7 +97,7 @@ func (h *Coordinator) endEarlyWrite() {
 	}
 }
 
-// recordSettled follows a request that settles messages of a line.
+// recordSettled follows a request that settles messages of a group state.
 func (g *servedGroup) recordSettled(v *readBuffer) {
 	if v.kind == domain.Redriven { // see purgeRedriven
 		g.h.s.n.Freeing.Announce(g.h.s.ID)

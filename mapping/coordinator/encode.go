@@ -15,7 +15,7 @@ import (
 
 // The response to a poll is the length of a JSON header, that header, and the unchanged payloads.
 
-// grantHead is the JSON of Granted, without the payloads.
+// grantHead is the JSON of LeasedBatch, without the payloads.
 type grantHead struct {
 	Kind     domain.Kind        `json:"kind"`
 	Gen      uint32             `json:"gen,omitempty"`

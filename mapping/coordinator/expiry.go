@@ -14,7 +14,7 @@ import (
 // expiryCheckEvery is how long a read proves that a message past its retention is still stored.
 const expiryCheckEvery = time.Second
 
-// retentionPeriod is the retention of the line's messages.
+// retentionPeriod is the retention of the group state's messages.
 func (v *readBuffer) retentionPeriod() time.Duration {
 	if v.kind != domain.Live {
 		return domain.Retention
@@ -35,8 +35,8 @@ func (v *readBuffer) recheckRetention() {
 	}
 }
 
-// nextExpiryCheck returns the oldest message of an ordered line, or 0, and when to check that it is still stored. While it is in flight
-// or delayed it blocks its key, and no delivery would discover that it has expired.
+// nextExpiryCheck returns the oldest message of an ordered group state, or 0, and when to check that it is still stored. While it
+// is in flight or delayed it blocks its key, and no delivery would discover that it has expired.
 func (v *readBuffer) nextExpiryCheck() (seq uint64, at time.Time) {
 	if !v.retentionChanged.IsZero() {
 		seq, _ = v.Oldest()
@@ -82,7 +82,7 @@ func (g *servedGroup) skipExpired(v *readBuffer) (skipped bool, err error) {
 	return true, nil
 }
 
-// skipUnreadExpired runs when a read has found no more messages. An in-flight message that the line knows only from the
+// skipUnreadExpired runs when a read has found no more messages. An in-flight message that the group state knows only from the
 // journal has then expired before this coordinator could read it, and would block the redriven messages of its key. The
 // caller holds h.mu, which is released during the request.
 func (g *servedGroup) skipUnreadExpired(v *readBuffer) error {

@@ -14,13 +14,13 @@ import (
 // A panic fails one coordinator, as a crash of its node would: the coordinator starts no further write, and a successor replays
 // the journal. Two rules ensure that:
 //
-//   - Only this file releases Home.mu, so a coordinator has failed before any other goroutine can see a half-applied change.
+//   - Only this file releases Coordinator.mu, so a coordinator has failed before any other goroutine can see a half-applied change.
 //   - Every goroutine, timer and callback of a coordinator, and every call from a pass over all coordinators, defers contain.
 
 var (
 	// errFailed makes the requests that wait at a failed coordinator retry at its successor.
 	errFailed = fmt.Errorf("%w: the previous coordinator has panicked", peer.ErrElsewhere)
-	// errPanicked is not retried by Ask, because the request may have caused the panic.
+	// errPanicked is not retried by Call, because the request may have caused the panic.
 	errPanicked = errcode.Errorf(errcode.Unavailable, "the queue's coordinator is restarting after an internal error; retry the request")
 )
 
@@ -99,7 +99,7 @@ func (h *Coordinator) fail(v any) {
 func (h *Coordinator) failLocked(v any) {
 	s, queue := h.s, h.Q.Ref.Queue
 	panics.Report(s.Log, "coordinator", v, "queue", string(queue))
-	if h.failed || h.releaseStream == nil { // an Unserved holds nothing, and its user discards it
+	if h.failed || h.releaseStream == nil { // an OfflineState holds nothing, and its user discards it
 		return
 	}
 	serving := h.endedBy == nil

@@ -13,7 +13,7 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// An active group receives new messages from its durable consumer. Only the message that the line needs next is accepted, so
+// An active group receives new messages from its durable consumer. Only the message that the group state needs next is accepted, so
 // a consumer in any state can cause a direct read, but cannot lose or reorder messages.
 
 const (
@@ -29,7 +29,7 @@ const (
 	startFor = 2 * time.Second
 )
 
-// feed connects a group's live line to its consumer. Home.mu guards it.
+// feed connects a group's live state to its consumer. Coordinator.mu guards it.
 type feed struct {
 	consumer pull.Consumer
 	v        *readBuffer
@@ -169,12 +169,12 @@ func (f *feed) notify() {
 	}
 }
 
-// usable reports whether the line's next message can come from the consumer. Copies in the side stream cannot.
+// usable reports whether the group state's next message can come from the consumer. Copies in the spill stream cannot.
 func (f *feed) usable() bool {
 	return f.ctx.Err() == nil && f.gap == 0 && f.v.ReadFrom() > f.v.g.h.space.retained.Removed
 }
 
-// demand takes the next step towards an outstanding pull at the line's read position.
+// demand takes the next step towards an outstanding pull at the group state's read position.
 func (f *feed) demand() {
 	if f.positioning || !f.usable() {
 		return
@@ -221,7 +221,7 @@ func (f *feed) startPositioning() {
 	})
 }
 
-// position creates the consumer if necessary, and resets it to the line's read position. While it runs, it owns exists,
+// position creates the consumer if necessary, and resets it to the group state's read position. While it runs, it owns exists,
 // replace and pullFailed. The caller does not hold h.mu.
 func (f *feed) position() error {
 	h := f.v.g.h
@@ -255,7 +255,7 @@ func (f *feed) position() error {
 	return nil
 }
 
-// receive passes deliveries to the line. It runs on the subscription's goroutine, without h.mu.
+// receive passes deliveries to the group state. It runs on the subscription's goroutine, without h.mu.
 func (f *feed) receive(p *pull.Puller, got pull.Result) {
 	evaluated, verdicts, err := f.v.filterRead(got.Messages)
 	left := uint64(len(got.Messages) - evaluated) // the consumer is reset to deliver these again
@@ -284,7 +284,7 @@ func (f *feed) receive(p *pull.Puller, got pull.Result) {
 	f.notify()
 }
 
-// accept reads the messages into the line, up to the first gap.
+// accept reads the messages into the group state, up to the first gap.
 func (f *feed) accept(got pull.Result, verdicts filtered) {
 	v, now := f.v, time.Now()
 	last := got.Messages[len(got.Messages)-1].Seq
@@ -314,7 +314,7 @@ func (f *feed) accept(got pull.Result, verdicts filtered) {
 	}
 }
 
-// await requests messages, and waits briefly if some are known to be stored. It reports whether the line has advanced. The
+// await requests messages, and waits briefly if some are known to be stored. It reports whether the group state has advanced. The
 // caller holds h.mu, which is released during the wait.
 func (f *feed) await() bool {
 	v, h, from, timeout := f.v, f.v.g.h, f.v.ReadFrom(), newPullTimeout

@@ -20,7 +20,7 @@ const checkEvery = 30 * time.Second
 
 // stopIfFenced starts that check in the background if it is due, and stops a replaced coordinator. The caller holds h.mu.
 func (h *Coordinator) stopIfFenced() {
-	serves := h.base != nil // an Unserved does not
+	serves := h.base != nil // an OfflineState does not
 	if !serves || time.Since(h.lastWrite) < checkEvery || time.Since(h.lastCheck) < checkEvery {
 		return
 	}

@@ -8,10 +8,10 @@ import (
 	"dms/mapping/groupstate"
 )
 
-// countedRuns limits how many ranges of failed messages a route remembers.
+// countedRuns limits how many ranges of failed messages a route keeps.
 const countedRuns = 256
 
-// filterFailures tracks the messages that a route could not evaluate. Home.mu guards it.
+// filterFailures tracks the messages that a route could not evaluate. Coordinator.mu guards it.
 type filterFailures struct {
 	last    domain.FilterFailure
 	counted groupstate.SeqRanges // a message is evaluated again if its read or delivery is repeated

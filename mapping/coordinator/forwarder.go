@@ -28,7 +28,7 @@ const (
 	maxReadWait = time.Second
 )
 
-// forwarder delivers a group's messages to its target. Home.mu guards running, status, failures and load. Unless a method says
+// forwarder delivers a group's messages to its target. Coordinator.mu guards running, status, failures and load. Unless a method says
 // otherwise, its caller does not hold that lock.
 type forwarder struct {
 	g        *servedGroup

@@ -10,7 +10,7 @@ import (
 
 // A project may have tens of thousands of forwarders, so each keeps little more than its next batch.
 
-// forwardLoad is how busy a forwarder is. Home.mu guards it.
+// forwardLoad is how busy a forwarder is. Coordinator.mu guards it.
 type forwardLoad struct {
 	since         time.Time
 	messages      int       // settled since then
@@ -36,7 +36,7 @@ func (f *forwarder) afterBatch(v *readBuffer, settled int, now time.Time) {
 		f.load.lowOnMemoryAt = now
 		f.g.dropFeed()
 	}
-	// Reading evicted messages in sequence is cheaper than reading each. A line that tracks more has searched behind a blocked key.
+	// Reading evicted messages in sequence is cheaper than reading each. A group state that tracks more has searched behind a blocked key.
 	if !v.reading && v.Tracked()-v.Pinned() > len(v.bodies) && v.Tracked() <= 2*readAhead {
 		v.shed(len(v.bodies))
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// Deletion of the data outside a queue's journaled Extent.
+// Deletion of the data outside a queue's journaled RetainedRange.
 
 const (
 	// purgesPerWindow is how often a stream can be purged during one deduplication window.
@@ -82,7 +82,7 @@ func worthPurging(info jetstream.StreamInfo, last uint64, quota int64, sinceLast
 	return sinceLastPurge >= info.Config.Duplicates || freed >= uint64(min(quota/purgeShare, purgeBytes))
 }
 
-// removals records how Extent.Removed has grown during the last deduplication window.
+// removals records how RetainedRange.Removed has grown during the last deduplication window.
 type removals struct {
 	recent []removal
 	old    uint64
@@ -93,7 +93,7 @@ type removal struct {
 	seen    time.Time
 }
 
-// olderThan notes the current value of Extent.Removed, and returns the highest one that was noted at least age ago.
+// olderThan records the current value of RetainedRange.Removed, and returns the highest one that was recorded at least age ago.
 func (r *removals) olderThan(age time.Duration, removed uint64, now time.Time) uint64 {
 	if n := len(r.recent); n == 0 || r.recent[n-1].through < removed {
 		r.recent = append(r.recent, removal{removed, now})
@@ -119,7 +119,7 @@ func (h *Coordinator) lastStoredBefore(ctx context.Context, info jetstream.Strea
 	return max(m.Seq, 1) - 1, err
 }
 
-// sweepCopies deletes the stored copies that are outside the extent.
+// sweepCopies deletes the stored copies that are outside the retained range.
 func (h *Coordinator) sweepCopies(ctx context.Context) error {
 	var due bool
 	h.locked(func() { due = h.space.sweepDue })

@@ -10,7 +10,7 @@ import (
 	"dms/mapping/schema"
 )
 
-// servedGroup is a consumer group at its coordinator: its lines and its waiting polls. Home.mu guards it, and its methods
+// servedGroup is a consumer group at its coordinator: its states and its waiting polls. Coordinator.mu guards it, and its methods
 // expect the caller to hold that lock unless they say otherwise.
 type servedGroup struct {
 	h           *Coordinator
@@ -27,13 +27,13 @@ type servedGroup struct {
 	gate        gate
 	ackSpeed    ackSpeed
 
-	route     atomic.Pointer[route] // nil without a filter, target or policy; also read without Home.mu
+	route     atomic.Pointer[route] // nil without a filter, target or policy; also read without Coordinator.mu
 	forwarder *forwarder            // nil without a target
 
 	settling outcomeContext
 }
 
-// buffer returns the group's line for a kind of message, and creates it if necessary.
+// buffer returns the group's state for a kind of message, and creates it if necessary.
 func (g *servedGroup) buffer(kind domain.Kind) *readBuffer {
 	v := g.buffers[kind]
 	if v != nil {
@@ -68,7 +68,7 @@ func (g *servedGroup) serveSQS() {
 	}
 }
 
-// buffersFor returns the lines that serve a poll, in order of priority.
+// buffersFor returns the group states that serve a poll, in order of priority.
 func (g *servedGroup) buffersFor(p *poll) []*readBuffer {
 	switch {
 	case p.request.Kind == domain.Dead:
@@ -81,7 +81,7 @@ func (g *servedGroup) buffersFor(p *poll) []*readBuffer {
 	return []*readBuffer{g.buffer(domain.Live)}
 }
 
-// applySettings passes the queue's current settings to a line.
+// applySettings passes the queue's current settings to a group state.
 func (g *servedGroup) applySettings(v *readBuffer) {
 	if kept := v.retentionPeriod(); kept != v.retention {
 		v.retention = kept

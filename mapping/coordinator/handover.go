@@ -20,7 +20,7 @@ import (
 // A planned handover keeps every lease. A successor's first write fences the coordinator, so the coordinator stays visible to
 // all nodes until its own last write has returned.
 
-// handover is the state with which a coordinator ends. Home.mu guards it.
+// handover is the state with which a coordinator ends. Coordinator.mu guards it.
 type handover struct {
 	draining   bool          // the coordinator leaves once its requests to HTTP targets have finished
 	drainLimit time.Duration // see drainRequests
@@ -93,7 +93,7 @@ func (h *Coordinator) endGracefully(cause error) {
 	callEach(&h.inWrite, err)
 }
 
-// beginEnding moves the coordinator from Homes.all to Homes.ending. It returns false if the coordinator has already ended.
+// beginEnding moves the coordinator from Manager.all to Manager.ending. It returns false if the coordinator has already ended.
 func (h *Coordinator) beginEnding(cause error) bool {
 	h.mu.Lock()
 	defer h.unlock()

@@ -54,7 +54,7 @@ func (k *keyRuns) discardThrough(upTo uint64) {
 	}
 }
 
-// lastKey is a coordinator's keyRuns, with the state of their upkeep. Home.mu guards it.
+// lastKey is a coordinator's keyRuns, with the state of their upkeep. Coordinator.mu guards it.
 type lastKey struct {
 	keyRuns
 	unstored int       // messages recorded since the runs were last journaled
@@ -114,7 +114,7 @@ func (s *Manager) OnMessage(queue string, header nats.Header) {
 	}
 }
 
-// canSkipScan reports whether a line without deliverable messages should stop reading, because the unread messages are
+// canSkipScan reports whether a group state without deliverable messages should stop reading, because the unread messages are
 // mostly known to have a blocked key. The coordinator reads the unknown ones once for all groups. The caller holds h.mu.
 func (h *Coordinator) canSkipScan(v *readBuffer, now time.Time) bool {
 	k, from := &h.lastKey, v.ReadFrom()

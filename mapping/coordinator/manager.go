@@ -38,7 +38,7 @@ type Manager struct {
 	// ensureCoordinator is startIfNeeded, which both calls a method and is reached from its handler. A direct call would be an initialization cycle.
 	ensureCoordinator func(domain.QueueID, uint64)
 
-	// mu guards the three maps, but not their values. No other lock is taken under it; see Home.mu for the order.
+	// mu guards the three maps, but not their values. No other lock is taken under it; see Coordinator.mu for the order.
 	mu      sync.Mutex
 	all     map[domain.QueueID]*Coordinator
 	lookups map[domain.QueueID]*coordinatorLookup

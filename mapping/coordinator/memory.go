@@ -14,7 +14,7 @@ import (
 )
 
 // The state of coordinators and groups is charged to their project. Its budget decides how many messages each group tracks,
-// which is called its room. See "Memory bounds" in DESIGN.md.
+// which is called its capacity. See "Memory bounds" in DESIGN.md.
 
 const (
 	// Approximate heap sizes in bytes, without tracked messages.
@@ -44,7 +44,7 @@ type groupMemory struct {
 	ended bool  // nothing may be charged any more
 }
 
-// chargeState updates the group's charge, and the room of its lines. The caller holds h.mu.
+// chargeState updates the group's charge, and the capacity of its group states. The caller holds h.mu.
 func (g *servedGroup) chargeState() {
 	if g.memory.ended {
 		return
@@ -81,7 +81,7 @@ func (g *servedGroup) releaseState() {
 	g.memory.ended = true
 }
 
-// allowedCapacity gives a line half of what the project's other groups leave, so busy groups converge on equal shares.
+// allowedCapacity gives a group state half of what the project's other groups leave, so busy groups converge on equal shares.
 func (v *readBuffer) allowedCapacity() int {
 	account := v.g.h.s.Memory
 	bytes := (account.Free(tenancy.MemoryGroups)+v.g.memory.state)/2 - v.ReasonBytes()
@@ -96,9 +96,9 @@ func (v *readBuffer) allowedCapacity() int {
 	return max(room, least)
 }
 
-// fitCapacity sheds the messages that a line has read beyond its room. No read may be in progress. The caller holds h.mu.
+// fitCapacity sheds the messages that a group state has read beyond its capacity. No read may be in progress. The caller holds h.mu.
 func (v *readBuffer) fitCapacity() {
-	// The margin lets the room vary without reads being wasted. A line that could shed nothing is left alone until it has changed.
+	// The margin lets the capacity vary without reads being wasted. A group state that could shed nothing is left alone until it has changed.
 	if room := v.Capacity(); v.Tracked() > room+room/4+readAhead && v.Tracked() != v.unsheddable {
 		if !v.shed(max(room-v.Pinned(), readAhead)) {
 			v.unsheddable = v.Tracked()
@@ -106,7 +106,7 @@ func (v *readBuffer) fitCapacity() {
 	}
 }
 
-// shed is Line.Shed for a line that is being served. No read may be in progress. The caller holds h.mu.
+// shed is State.Shed for a group state that is being served. No read may be in progress. The caller holds h.mu.
 func (v *readBuffer) shed(keep int) bool {
 	read := v.ReadFrom() - 1
 	if !v.Shed(keep) {
@@ -198,7 +198,7 @@ func (h *Coordinator) reclaim(short bool) {
 			}
 			v.Compact()
 		}
-		if g.evict(); polled { // a line that was full may have room again
+		if g.evict(); polled { // a group state that was full may have capacity again
 			g.recheck()
 		}
 		g.chargeState()

@@ -24,7 +24,7 @@ type MessageOutcome struct {
 // maxRedrivenSources bounds outcomeContext.sources. The outcomes of further messages in flight are not recorded.
 const maxRedrivenSources = 1000
 
-// outcomeContext is what a group needs to know about its settlements beyond their sequences. Home.mu guards it.
+// outcomeContext is what a group needs to know about its settlements beyond their sequences. Coordinator.mu guards it.
 type outcomeContext struct {
 	destination domain.QueueID // of the copies whose batch a forwarder is settling
 	// sources has the queue's sequence for each redriven message that was delivered and has no outcome yet.

@@ -13,7 +13,7 @@ import (
 // different versions.
 type method[Q, A any] struct {
 	name string
-	// handle must not block. It may respond later, from any goroutine, and with Home.mu held.
+	// handle must not block. It may respond later, from any goroutine, and with Coordinator.mu held.
 	handle func(h *Coordinator, request Q, respond func(A, error))
 	// once is set if a retry from another node must not be applied again.
 	once bool

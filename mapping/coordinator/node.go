@@ -62,7 +62,7 @@ type Node struct {
 	pushed, pushFailures atomic.Int64                  // requests
 	stoppingLimit        atomic.Pointer[time.Duration] // see drainRequests; nil until FinishPushRequests is called
 
-	// mu guards the maps, but not the Homes in them. See Home.mu for the lock order.
+	// mu guards the maps, but not the Managers in them. See Coordinator.mu for the lock order.
 	mu         sync.Mutex
 	projects   map[tenancy.ProjectID]*Manager // those that are open
 	others     map[string]peerLoad            // by node name

@@ -48,7 +48,7 @@ func (s *Manager) ReadOfflineState(ctx context.Context, q *store.Queue, known *O
 	return u, nil
 }
 
-// keptSummaries replace the state of an Unserved's groups.
+// keptSummaries replace the state of an OfflineState's groups.
 type keptSummaries struct {
 	all   []GroupSummary
 	at    Retained

@@ -10,10 +10,10 @@ import (
 	"dms/mapping/schema"
 )
 
-// openRetained checks the journaled extent against the streams before a new coordinator serves.
+// openRetained checks the journaled retained range against the streams before a new coordinator serves.
 //
 // They disagree only after a restore, because a backup reads the journal first. Messages that were copied later are
-// added to the extent, and those that were settled later are removed from it.
+// added to the retained range, and those that were settled later are removed from it.
 func (h *Coordinator) openRetained(ctx context.Context, r *schema.Record, last journal.Page) error {
 	if !mayHaveRetained(h.Q.Queue, r) {
 		return nil

@@ -131,7 +131,7 @@ func (h *Coordinator) recordRemoval(req reportRequest, done func(error)) {
 // needsExpiryCount reports whether a message before first may still be acknowledged, which must not replace its expiry. Other expired
 // messages are counted when the group passes them. The caller holds h.mu.
 func (h *Coordinator) needsExpiryCount(first uint64) bool {
-	if h.base == nil || first == 0 { // an Unserved changes nothing
+	if h.base == nil || first == 0 { // an OfflineState changes nothing
 		return false
 	}
 	for _, v := range h.liveBuffers {
@@ -160,7 +160,7 @@ func (h *Coordinator) countExpired(done func()) {
 	})
 }
 
-// outcomes returns the counts of the requested groups. The caller holds h.mu, or is the only user of an Unserved.
+// outcomes returns the counts of the requested groups. The caller holds h.mu, or is the only user of an OfflineState.
 func (h *Coordinator) outcomes(req reportRequest) map[domain.GroupID]domain.GroupOutcomes {
 	all := make(map[domain.GroupID]domain.GroupOutcomes, len(req.Groups))
 	for id := range req.Groups {

@@ -7,8 +7,8 @@ import (
 	"dms/mapping/schema"
 )
 
-// Counting the outcomes of a group's messages. The counts, called a tally, are part of the group's state; see
-// line/outcomes.go.
+// Counting the outcomes of a group's messages. The counters are part of the group's state; see
+// groupstate/outcomes.go.
 
 // origin is where a group's counts begin. The fields are those of schema.Group.
 type origin struct {
@@ -23,7 +23,7 @@ func originOf(g schema.Group) origin {
 	return origin{Start: g.Start, Since: g.Since, Spare: g.DefaultStart && g.Freed == 0, Redriven: g.Redriven}
 }
 
-// openCounters starts counting unless the line does already. The caller holds h.mu.
+// openCounters starts counting unless the group state does already. The caller holds h.mu.
 func (v *readBuffer) openCounters(at origin) {
 	switch {
 	case v.kind == domain.Dead:
@@ -39,7 +39,7 @@ func (v *readBuffer) openCounters(at origin) {
 	v.recordFilter()
 }
 
-// recordFilter records in the tally which filter decides on the messages that the line reads from now on. The caller holds h.mu.
+// recordFilter records in the counters which filter decides on the messages that the group state reads from now on. The caller holds h.mu.
 func (v *readBuffer) recordFilter() {
 	if r := v.g.route.Load(); r != nil && v.kind == domain.Live {
 		// The first revision can add a filter to a group that consumers poll, but a group has its target from the start.
@@ -60,7 +60,7 @@ func (h *Coordinator) openOrigins(groups map[domain.GroupID]origin) {
 	}
 }
 
-// begin starts a line that has not begun. The caller holds h.mu.
+// begin starts a group state that has not begun. The caller holds h.mu.
 func (v *readBuffer) begin(at origin) {
 	if v.Started() {
 		return
@@ -72,7 +72,7 @@ func (v *readBuffer) begin(at origin) {
 	v.g.h.skipRemoved(v, groupstate.Absent)
 }
 
-// absent returns the sequences that were removed as consumed before the line began. The caller holds h.mu.
+// absent returns the sequences that were removed as consumed before the group state began. The caller holds h.mu.
 func (v *readBuffer) absent() groupstate.SeqRanges {
 	if e := v.g.h.space.retained; v.kind == domain.Live && !v.Started() {
 		return e.Copies.Gaps(1, e.Removed)
@@ -80,7 +80,7 @@ func (v *readBuffer) absent() groupstate.SeqRanges {
 	return nil
 }
 
-// countRemoved gives an outcome to the line's unsettled messages up to last. The caller holds h.mu.
+// countRemoved gives an outcome to the group state's unsettled messages up to last. The caller holds h.mu.
 func (v *readBuffer) countRemoved(last uint64, o groupstate.Outcome) {
 	v.CountRemoved(last, v.absent(), o)
 	v.g.h.recordChange(v)

@@ -25,14 +25,14 @@ func (g *servedGroup) applyPolicy(p domain.DeliveryPolicy) {
 	}
 }
 
-// applyBackoff has a line delay the messages that time out.
+// applyBackoff has a group state delay the messages that time out.
 func (g *servedGroup) applyBackoff(v *readBuffer) {
 	if v.SetBackoff(nil); v.backsOff() {
 		v.SetBackoff(func(failures int) int64 { return g.gate.backoff().Delay(failures, rand.Float64()).Milliseconds() })
 	}
 }
 
-// backsOff reports whether the policy delays the line's failures. A forwarder applies the policy's delays itself.
+// backsOff reports whether the policy delays the group state's failures. A forwarder applies the policy's delays itself.
 func (v *readBuffer) backsOff() bool {
 	return v.kind != domain.Dead && v.g.gate.backoff() != domain.Backoff{} && v.g.route.Load().Target == nil
 }

@@ -41,7 +41,7 @@ type ConsumeRequest struct {
 	Delivery     domain.DeliveryPolicy `json:"delivery,omitzero"`
 	Revision     uint32                `json:"revision,omitempty"`
 	IgnorePolicy bool                  `json:"ignore_policy,omitempty"` // see domain.Receive
-	// Bulk replaces Most if it is larger.
+	// Bulk replaces Limit if it is larger.
 	Bulk int `json:"bulk,omitempty"`
 
 	sender context.Context // at the coordinator: ends when the sending node is down; nil for this node
@@ -57,7 +57,7 @@ func (c ConsumeRequest) limit() int { return min(max(c.Limit, c.Bulk), groupstat
 
 func (c ConsumeRequest) id() uint64 { return batchNumber(c.Batch) }
 
-// batchNumber shortens a batch ID to the form that a line uses.
+// batchNumber shortens a batch ID to the form that a group state uses.
 func batchNumber(batch []byte) uint64 { return binary.BigEndian.Uint64(batch) }
 
 // LeasedBatch is a batch that a coordinator delivers.

@@ -23,8 +23,8 @@ type ProgressRequest struct {
 	Kind   domain.Kind    `json:"kind"`
 	First  uint64         `json:"first,omitempty"`  // the first sequence of the stream
 	Seq    uint64         `json:"place,omitempty"`  // for Behind, Reason and Message
-	Exact  bool           `json:"exact,omitempty"`  // read until the line knows every unsettled message up to Read
-	Detail bool           `json:"detail,omitempty"` // include Views and Runs
+	Exact  bool           `json:"exact,omitempty"`  // read until the group state knows every unsettled message up to Read
+	Detail bool           `json:"detail,omitempty"` // include Views and Ranges
 }
 
 // Progress is a group's progress with one kind of message.
@@ -41,7 +41,7 @@ type Progress struct {
 	Waiting int                  `json:"waiting,omitempty"` // polls
 	Views   []groupstate.View    `json:"views,omitempty"`
 	Ranges  groupstate.SeqRanges `json:"runs,omitempty"`
-	Told    uint64               `json:"told,omitempty"` // Views and Runs are complete up to this sequence; 0 if they are not truncated
+	Told    uint64               `json:"told,omitempty"` // Views and Ranges are complete up to this sequence; 0 if they are not truncated
 
 	Message MessageOutcome `json:"message,omitzero"` // of the requested sequence
 }

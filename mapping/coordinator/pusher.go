@@ -26,7 +26,7 @@ const (
 	requestCost = 64 << 10
 )
 
-// pusher is the forwarder of a group with an HTTP target. Home.mu guards its fields, except share.
+// pusher is the forwarder of a group with an HTTP target. Coordinator.mu guards its fields, except share.
 type pusher struct {
 	*forwarder
 	current       *pushTarget
@@ -47,7 +47,7 @@ type pushTarget struct {
 	routing           domain.Routing
 	secret            []byte
 	authorization     domain.TargetSecret
-	endpoint          func() (domain.Endpoint, error) // compiles at the first call, which must not hold Home.mu
+	endpoint          func() (domain.Endpoint, error) // compiles at the first call, which must not hold Coordinator.mu
 }
 
 // pusher returns nil unless the group has an HTTP target. The caller holds h.mu.
@@ -172,7 +172,7 @@ func (p *pusher) admits(endpoint domain.Endpoint) (ok bool, wake time.Time) {
 	return p.hasWork(), wake
 }
 
-// next returns the message that the breaker chooses, if it is in this line. The caller holds h.mu.
+// next returns the message that the breaker chooses, if it is in this group state. The caller holds h.mu.
 func (p *pusher) next(v *readBuffer, now time.Time) []uint64 {
 	return p.breaker.Next(now, func(kind domain.Kind) *groupstate.State { return p.g.buffer(kind).State }, v.kind, p.concurrent())
 }

@@ -30,7 +30,7 @@ type pushRequest struct {
 	*pusher
 	slot      *push.Slot
 	began     time.Time
-	url       string // empty until the request is prepared; Home.mu guards it
+	url       string // empty until the request is prepared; Coordinator.mu guards it
 	batch     uint64
 	granted   <-chan response[LeasedBatch] // nil once it has been read
 	journaled bool                         // the grant waits for the journal

@@ -37,7 +37,7 @@ func (g *servedGroup) startReading(v *readBuffer) {
 	}
 }
 
-// readLoop reads until the line needs nothing more. It holds h.mu except during each read.
+// readLoop reads until the group state needs nothing more. It holds h.mu except during each read.
 func (g *servedGroup) readLoop(v *readBuffer) {
 	h := g.h
 	h.mu.Lock()
@@ -100,7 +100,7 @@ func (h *Coordinator) withoutLock(read func(context.Context) error) (err error) 
 	return err
 }
 
-// readNext reads the next messages of the stream into the line. The caller holds h.mu, which is released during the read.
+// readNext reads the next messages of the stream into the group state. The caller holds h.mu, which is released during the read.
 func (g *servedGroup) readNext(v *readBuffer) error {
 	if v.kind == domain.Live && (!v.mayHaveUnread() || g.feed != nil && g.feed.await()) {
 		return nil
@@ -143,7 +143,7 @@ func (g *servedGroup) readDirectly(v *readBuffer) error {
 	return nil
 }
 
-// unread omits the leading messages that the line has passed.
+// unread omits the leading messages that the group state has passed.
 func (v *readBuffer) unread(got []jsclient.Message) []jsclient.Message {
 	for from := v.ReadFrom(); len(got) > 0 && got[0].Seq < from; {
 		got = got[1:]
@@ -157,7 +157,7 @@ func (v *readBuffer) countDirect(messages int) {
 	}
 }
 
-// admit adds the next messages of the stream to the line and its cache.
+// admit adds the next messages of the stream to the group state and its cache.
 func (g *servedGroup) admit(v *readBuffer, got []jsclient.Message, verdicts filtered, started time.Time) {
 	if v.kind == domain.Live && g.h.Q.Mode == domain.FIFO {
 		g.h.lastKey.recordAll(got)
@@ -169,7 +169,7 @@ func (g *servedGroup) admit(v *readBuffer, got []jsclient.Message, verdicts filt
 	}
 	v.recordReplacedFilter(verdicts)
 	v.cache(got)
-	if v.refillFrom != 0 { // the room is needed for earlier messages
+	if v.refillFrom != 0 { // the capacity is needed for earlier messages
 		for _, f := range got {
 			v.dropBody(f.Seq)
 		}
@@ -236,7 +236,7 @@ func sizeOf(all []jsclient.Message) (n int) {
 	return n
 }
 
-// keyOf returns the key by which the line schedules a message. Redriven messages have theirs only in the payload.
+// keyOf returns the key by which the group state schedules a message. Redriven messages have theirs only in the payload.
 func (v *readBuffer) keyOf(f jsclient.Message) uint64 {
 	switch {
 	case v.kind == domain.Live:
@@ -275,7 +275,7 @@ func readError(err error) error {
 	return err
 }
 
-// readBySeq reads messages of a line by sequence, from any replica that has them. The caller does not hold h.mu.
+// readBySeq reads messages of a group state by sequence, from any replica that has them. The caller does not hold h.mu.
 func (g *servedGroup) readBySeq(ctx context.Context, v *readBuffer, seqs []uint64) ([]jsclient.Message, error) {
 	if v.kind == domain.Live {
 		return g.h.readLive(ctx, seqs)
@@ -334,7 +334,7 @@ func (s *Manager) readOne(ctx context.Context, stream string, seq uint64) (jscli
 	return s.Get(ctx, stream, seq)
 }
 
-// readFrom reads the next messages of a line. Only the leader can confirm that there are none.
+// readFrom reads the next messages of a group state. Only the leader can confirm that there are none.
 func (s *Manager) readFrom(ctx context.Context, queue domain.QueueRef, v *readBuffer, from uint64, limit int) ([]jsclient.Message, error) {
 	got, err := s.Scan(ctx, v.stream, v.filter, from, limit, domain.MaxMessageSize)
 	if v.kind != domain.Live && jsclient.NoStream(err) {

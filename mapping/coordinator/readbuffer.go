@@ -9,7 +9,7 @@ import (
 	"dms/mapping/store"
 )
 
-// readBuffer is a group's state for one kind of message, with the messages that were read ahead for it. Home.mu guards it.
+// readBuffer is a group's state for one kind of message, with the messages that were read ahead for it. Coordinator.mu guards it.
 type readBuffer struct {
 	*groupstate.State
 	g      *servedGroup
@@ -49,12 +49,12 @@ type readBuffer struct {
 }
 
 // isRoundRobin reports whether delivery is round-robin across group keys. A key with few messages may then lie behind one
-// with many. A forwarder delivers everything anyway, and a line with the minimum room cannot afford the scan.
+// with many. A forwarder delivers everything anyway, and a group state with the minimum capacity cannot afford the scan.
 func (v *readBuffer) isRoundRobin() bool {
 	return v.Keyed() && v.kind == domain.Live && v.q.Mode == domain.Normal && v.g.forwarder == nil && v.Capacity() > minCapacity
 }
 
-// pollKind is the kind of the polls that the line serves.
+// pollKind is the kind of the polls that the group state serves.
 func (v *readBuffer) pollKind() domain.Kind {
 	if v.kind == domain.Dead {
 		return domain.Dead
@@ -62,14 +62,14 @@ func (v *readBuffer) pollKind() domain.Kind {
 	return domain.Live
 }
 
-// canReadMore reports whether the stream may have unread messages and the line has room for them.
+// canReadMore reports whether the stream may have unread messages and the group state has capacity for them.
 func (v *readBuffer) canReadMore() bool { return v.mayHaveUnread() && !v.Full() }
 
 func (v *readBuffer) mayHaveUnread() bool {
 	return v.endSeen.IsZero() || v.ReadFrom() <= v.lastStored
 }
 
-// isScanning reports whether the line has nothing for the poll yet, and has not reached the end of the stream since the poll
+// isScanning reports whether the group state has nothing for the poll yet, and has not reached the end of the stream since the poll
 // arrived.
 func (v *readBuffer) isScanning(p *poll) bool {
 	return v.wantsMore && len(v.next) == 0 && v.lastEnd.Before(p.arrivedAt)

@@ -14,7 +14,7 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// Reads of a queue through its Extent. The extent changes before the stream is purged, so checking it again after a read
+// Reads of a queue through its RetainedRange. The retained range changes before the stream is purged, so checking it again after a read
 // of the stream tells a copied message from an expired one.
 
 const (
@@ -86,7 +86,7 @@ func (h *Coordinator) readCopy(ctx context.Context, seq uint64) (jsclient.Messag
 	}
 }
 
-// readSequential reads the next messages of a line, starting at from. The caller does not hold h.mu.
+// readSequential reads the next messages of a group state, starting at from. The caller does not hold h.mu.
 func (h *Coordinator) readSequential(ctx context.Context, v *readBuffer, from uint64, limit int) ([]jsclient.Message, error) {
 	if v.kind != domain.Live {
 		return h.s.readFrom(ctx, h.Q.Ref, v, from, limit)

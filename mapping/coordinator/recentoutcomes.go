@@ -51,7 +51,7 @@ func (b *resultBlock) code(r Result) uint8 {
 	return uint8(i + 1)
 }
 
-// recentOutcomes is the buffer of one queue. Home.mu guards it.
+// recentOutcomes is the buffer of one queue. Coordinator.mu guards it.
 type recentOutcomes struct {
 	blocks map[blockKey]*resultBlock
 	order  []blockKey // oldest first
@@ -79,7 +79,7 @@ func (o *recentOutcomes) record(account *tenancy.MemoryAccount, group domain.Gro
 	}
 }
 
-// nextRecorded returns the first sequence of the line's next block, or limit if that is lower.
+// nextRecorded returns the first sequence of the group state's next block, or limit if that is lower.
 func (o *recentOutcomes) nextRecorded(after blockKey, limit uint64) uint64 {
 	for _, k := range o.order {
 		if k.group == after.group && k.kind == after.kind && k.number > after.number {

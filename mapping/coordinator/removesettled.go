@@ -15,7 +15,7 @@ import (
 )
 
 // If a queue keeps messages only until they are consumed, its coordinator removes those that all groups have settled. Each
-// round first shrinks the queue's Extent, and then deletes the data outside it (freespace.go).
+// round first shrinks the queue's RetainedRange, and then deletes the data outside it (freespace.go).
 
 const (
 	// removeEvery is the pause between two rounds.
@@ -26,16 +26,16 @@ const (
 	recordWait = 20 * time.Millisecond
 )
 
-// space is a coordinator's state for removing messages. Home.mu guards it, except for remover.
+// space is a coordinator's state for removing messages. Coordinator.mu guards it, except for remover.
 type space struct {
 	retained      RetainedRange
 	purged        uint64 // the stream has no messages up to this sequence
 	listUnsaved   bool   // the journal lacks the current list of copies
-	sweepDue      bool   // copies outside the extent may be stored
-	unlisted      bool   // copies above Extent.Removed may be stored
+	sweepDue      bool   // copies outside the retained range may be stored
+	unlisted      bool   // copies above RetainedRange.Removed may be stored
 	cannotCopy    bool   // the last attempt to copy unsettled messages found no room or no stream
 	running       bool   // rounds are running
-	countsExpired bool   // see Home.countExpired
+	countsExpired bool   // see Coordinator.countExpired
 	written       bool   // the journal writer has run since the last round began
 	remover       remover
 
@@ -112,7 +112,7 @@ func (h *Coordinator) runRounds() {
 	}
 }
 
-// removeBeforeWrite lets the page with an acknowledgement also hold the extent that results from it. That saves a quiet queue
+// removeBeforeWrite lets the page with an acknowledgement also hold the retained range that results from it. That saves a quiet queue
 // one write for each message. A busy queue leaves the removal to the rounds, and so does a quiet one if its record is slow to read.
 func (h *Coordinator) removeBeforeWrite(ctx context.Context) {
 	if !h.Q.Trims.Load() {
@@ -181,7 +181,7 @@ func (h *Coordinator) allStarted(r *schema.Record) bool {
 	})
 }
 
-// removeSettled shrinks the extent by the messages that were settled before the call and still are. It reads the record
+// removeSettled shrinks the retained range by the messages that were settled before the call and still are. It reads the record
 // afterwards, so a group that the record lacks was created after they were settled.
 func (h *Coordinator) removeSettled(ctx context.Context, settled groupstate.SeqRanges, c copied) error {
 	if e := h.currentRetained(); e.advance(settled.Union(c.expired), c.seqs).equal(e) {

@@ -15,7 +15,7 @@ import (
 // RetainedRange says which messages remain in a queue that deletes consumed messages: those above Removed in its stream, and those
 // that were copied to schema.SpillStream. The stream keeps removed messages for its deduplication window.
 //
-// An extent only shrinks, and is journaled before any data is deleted. So deleting what is outside a journaled extent is
+// A retained range only shrinks, and is journaled before any data is deleted. So deleting what is outside a journaled retained range is
 // safe at any time, even for a coordinator that has been replaced.
 type RetainedRange journal.RetainedRange
 
@@ -33,7 +33,7 @@ func (e RetainedRange) summary() RetainedRange {
 	return e
 }
 
-// followedBy returns the extent after a journal page.
+// followedBy returns the retained range after a journal page.
 func (e RetainedRange) followedBy(p journal.Page) RetainedRange {
 	next := RetainedRange(p.RetainedRange)
 	if next.Count > 0 && next.Copies == nil {
@@ -83,7 +83,7 @@ func mayHaveRetained(q domain.Queue, r *schema.Record) bool {
 	return q.Keep == domain.KeepUnread || r.Attributes.Keep != nil
 }
 
-// RetainedRange returns the queue's extent without the list of copies.
+// RetainedRange returns the queue's retained range without the list of copies.
 func (h *Coordinator) RetainedRange() RetainedRange { return h.currentRetained().summary() }
 
 func (h *Coordinator) currentRetained() RetainedRange {
@@ -92,7 +92,7 @@ func (h *Coordinator) currentRetained() RetainedRange {
 	return h.space.retained
 }
 
-// setRetained changes the extent, and schedules a journal write for it. The caller holds h.mu.
+// setRetained changes the retained range, and schedules a journal write for it. The caller holds h.mu.
 func (h *Coordinator) setRetained(e RetainedRange) {
 	s := &h.space
 	if e.equal(s.retained) {
@@ -104,7 +104,7 @@ func (h *Coordinator) setRetained(e RetainedRange) {
 	h.wakeWriterSoon()
 }
 
-// retainedToStore returns the extent for the next journal write. The caller holds h.mu.
+// retainedToStore returns the retained range for the next journal write. The caller holds h.mu.
 func (h *Coordinator) retainedToStore(snapshot bool) RetainedRange {
 	if !snapshot && !h.space.listUnsaved {
 		return h.space.retained.summary()
@@ -113,7 +113,7 @@ func (h *Coordinator) retainedToStore(snapshot bool) RetainedRange {
 	return h.space.retained
 }
 
-// journaledRetained returns the current extent once the journal has it. With forceWrite it writes even without changes, which
+// journaledRetained returns the current retained range once the journal has it. With forceWrite it writes even without changes, which
 // fails if this coordinator has been replaced.
 func (h *Coordinator) journaledRetained(ctx context.Context, forceWrite bool) (RetainedRange, error) {
 	written := make(chan error, 1)
@@ -135,7 +135,7 @@ func (h *Coordinator) journaledRetained(ctx context.Context, forceWrite bool) (R
 	}
 }
 
-// skipRemoved settles the removed messages in a line that has just begun or changed its position. The caller holds h.mu.
+// skipRemoved settles the removed messages in a group state that has just begun or changed its position. The caller holds h.mu.
 func (h *Coordinator) skipRemoved(v *readBuffer, o groupstate.Outcome) {
 	if e := h.space.retained; v.kind == domain.Live && v.Floor() < e.Removed {
 		v.FinishAs(e.Copies.Gaps(v.Floor()+1, e.Removed), o)
@@ -151,7 +151,7 @@ func (h *Coordinator) removeThrough(last uint64, o groupstate.Outcome) {
 		return
 	}
 	for _, g := range h.groups {
-		g.buffer(domain.Live).countRemoved(last, o) // while the extent shows which messages a group that has not begun would get
+		g.buffer(domain.Live).countRemoved(last, o) // while the retained range shows which messages a group that has not begun would get
 	}
 	h.setRetained(next)
 	for g, v := range h.liveBuffers {

@@ -11,7 +11,7 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// route is one revision of a group's filter and target. It is compiled and evaluated without Home.mu.
+// route is one revision of a group's filter and target. It is compiled and evaluated without Coordinator.mu.
 type route struct {
 	*forward.Route
 	revision  uint32
@@ -96,8 +96,8 @@ func (v *readBuffer) skipUnconfirmed(got []jsclient.Message, f filtered) {
 	v.FinishAs(missed, groupstate.Skipped)
 }
 
-// recordReplacedFilter keeps the tally from crediting the current filter with messages that its predecessor has decided on. The
-// caller holds h.mu, and has just added them to the line.
+// recordReplacedFilter keeps the counters from crediting the current filter with messages that its predecessor has decided on. The
+// caller holds h.mu, and has just added them to the group state.
 func (v *readBuffer) recordReplacedFilter(f filtered) {
 	if r := v.g.route.Load(); v.kind == domain.Live && r != f.route && (f.route == nil || f.route.filterSum != r.filterSum) {
 		v.RecordFilter(0, false)

@@ -37,7 +37,7 @@ func (h *Coordinator) move(m MoveRequest, respond func(struct{}, error)) {
 			v.Purged(m.Seq - 1)
 		}
 	default:
-		g.closeFeed() // nothing may be read until the next poll has chosen the labels
+		g.closeFeed() // nothing may be read until the next poll has chosen the tags
 		v.seek(m)
 		v.Choose(groupstate.MessageTags{Chosen: m.Chosen})
 		for _, p := range g.polls[domain.Live] {
@@ -51,7 +51,7 @@ func (h *Coordinator) move(m MoveRequest, respond func(struct{}, error)) {
 	g.serve()
 }
 
-// dropCache empties the line's cache, so that the messages are read again. Their delivery state stays.
+// dropCache empties the group state's cache, so that the messages are read again. Their delivery state stays.
 func (v *readBuffer) dropCache() {
 	v.dropBodies()
 	v.endSeen = time.Time{}

@@ -86,7 +86,7 @@ func (g *servedGroup) deliverTo(p *poll, now time.Time) bool {
 			seqs = v.inMemory(seqs) // the poll has timed out, so it gets a partial batch
 		}
 		if len(seqs) == 0 && v.BlocksPeer() && v.mayHaveUnread() {
-			return false // a live message could overtake a redriven one that there is no room for
+			return false // a live message could overtake a redriven one that there is no capacity for
 		}
 		if len(seqs) == 0 {
 			continue
@@ -158,7 +158,7 @@ func (g *servedGroup) emptyPollError(p *poll) error {
 		case v.readFailed:
 			return errcode.Errorf(errcode.Unavailable, "the consumer group's messages are temporarily unreadable; retry the request")
 		case v.Ordered() && !v.Keyed(): // nothing is deliverable until the in-flight batch is settled, however many messages wait
-		case v.backsOff() && v.HasDelayed(): // the policy holds back the messages that fill the line
+		case v.backsOff() && v.HasDelayed(): // the policy holds back the messages that fill the group state
 		case v.Full() && !v.AtLimit():
 			return errNoRoom
 		case v.Full():

@@ -169,7 +169,7 @@ func (h *Coordinator) settle(w SettleRequest, respond func(settleResults, error)
 }
 
 // endedByFirstAttempt reports whether the first attempt of a retried request may have caused the rejection of delivery i. A
-// line keeps every batch with a requeued message, so an unknown batch was never journaled, and neither was that attempt.
+// group state keeps every batch with a requeued message, so an unknown batch was never journaled, and neither was that attempt.
 func (v *readBuffer) endedByFirstAttempt(w SettleRequest, i int, cause rejection, ordered bool) bool {
 	requeued := cause == deliveryEnded && v.Knows(batchNumber(w.All[i].Batch))
 	if slices.ContainsFunc(w.All[:i+1], func(o Delivery) bool { return !o.Success }) {
@@ -206,7 +206,7 @@ func (v *readBuffer) fail(all []Delivery) {
 	}
 }
 
-// settleUpToFailure acknowledges deliveries of an unordered line, up to the first one that the client has failed or that
+// settleUpToFailure acknowledges deliveries of an unordered group state, up to the first one that the client has failed or that
 // does not follow the previous one in its batch. The rest are requeued. Only those that the client has failed count as
 // failed attempts.
 func (v *readBuffer) settleUpToFailure(w SettleRequest, inFlight []bool) (n int) {
@@ -228,7 +228,7 @@ func (v *readBuffer) settleUpToFailure(w SettleRequest, inFlight []bool) (n int)
 	return n
 }
 
-// settleInOrder acknowledges deliveries of an ordered line from the start of their batch, up to the first one that the
+// settleInOrder acknowledges deliveries of an ordered group state from the start of their batch, up to the first one that the
 // client has failed or that is out of order. The batch then ends, and its unsettled messages are redelivered in order. A
 // failure does not count if an earlier message was left out.
 func (v *readBuffer) settleInOrder(w SettleRequest, inFlight []bool) (n int) {

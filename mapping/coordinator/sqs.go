@@ -56,7 +56,7 @@ func (h *Coordinator) use(w UseRequest, respond func(settleResults, error)) {
 	g.serve()
 }
 
-// use deletes or hides one message. An ordered line requires the handle of the in-flight delivery. In other lines any handle
+// use deletes or hides one message. An ordered group state requires the handle of the in-flight delivery. Otherwise any handle
 // deletes its message, because the client has done its work even if the message was redelivered meanwhile. Likewise, an
 // earlier handle changes the visibility of the current delivery.
 func (v *readBuffer) use(u Use, now time.Time) rejection {

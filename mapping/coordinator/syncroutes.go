@@ -21,7 +21,7 @@ type syncRequest struct {
 // RouteReport is a coordinator's progress with the targets of its queue.
 type RouteReport struct {
 	Targets map[domain.GroupID]TargetReport `json:"targets"`
-	Removed uint64                          `json:"removed"` // see Extent
+	Removed uint64                          `json:"removed"` // see RetainedRange
 
 	FilterFailures map[domain.GroupID]domain.FilterFailure `json:"filter_failures,omitempty"`
 	Throttled      map[domain.GroupID]domain.Throttle      `json:"throttled,omitempty"`

@@ -8,7 +8,7 @@ import (
 	"dms/tenancy/base/panics"
 )
 
-// A node that finds a project full asks all coordinators whether space is about to be freed, and shares its measurements.
+// A node that finds a project full checks with all coordinators whether space is about to be freed, and shares its measurements.
 
 // AnnounceUsage reports a project's measured storage usage to the other nodes.
 func (n *Node) AnnounceUsage(id tenancy.ProjectID, bytes int64) {

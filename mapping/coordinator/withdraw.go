@@ -15,7 +15,7 @@ type WithdrawRequest struct {
 	Group      domain.GroupID `json:"group"`
 	Kind       domain.Kind    `json:"kind"`
 	Gen        uint32         `json:"gen"`
-	Start      uint64         `json:"start"`           // where the line begins if the group has never polled
+	Start      uint64         `json:"start"`           // where the group state begins if the group has never polled
 	Since      uint64         `json:"since,omitempty"` // see schema.Group
 	Seq        uint64         `json:"seq"`
 	DeadLetter bool           `json:"dead_letter"`

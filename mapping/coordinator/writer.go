@@ -21,7 +21,7 @@ func (h *Coordinator) whenJournaled(f func(error)) {
 
 func (h *Coordinator) wakeWriter() { signal(h.writeSignal) }
 
-// recordChange schedules a write of the line's operations within lazyWriteDelay. The caller holds h.mu.
+// recordChange schedules a write of the group state's operations within lazyWriteDelay. The caller holds h.mu.
 func (h *Coordinator) recordChange(v *readBuffer) {
 	h.changed[v.name] = v.State
 	h.announceIfWanted()
@@ -38,7 +38,7 @@ func (h *Coordinator) wakeWriterSoon() {
 	}
 }
 
-// runWriter journals the operations of the lines, one write at a time, until the coordinator ends. Operations that arise
+// runWriter journals the operations of the group states, one write at a time, until the coordinator ends. Operations that arise
 // during a write are batched into the next.
 func (h *Coordinator) runWriter(ctx context.Context) {
 	defer close(h.writerDone)

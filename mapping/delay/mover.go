@@ -135,7 +135,7 @@ func (m *Mover) scanFrom(ctx context.Context, from time.Time) {
 }
 
 // run moves messages until ctx ends or none are left. In the first case the mover stays Active, so the coordinator's last
-// journal page asks for a successor.
+// journal page requests a successor.
 func (m *Mover) run(ctx context.Context) {
 	t := newTimetable(&m.config, time.Time{})
 	defer t.release()

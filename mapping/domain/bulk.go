@@ -9,7 +9,7 @@ const (
 
 // Series describes a request that is stored in parts, because it may exceed one atomic batch. The caller sends each part, in order,
 // with the same Series, Key and context. It stops at the first error, and cancels the context in the end, which releases the quota
-// that the first part has reserved for all. The messages must have no labels, group keys, delays or deduplication IDs.
+// that the first part has reserved for all. The messages must have no tags, group keys, delays or deduplication IDs.
 //
 // The results of a part that an earlier request with the same Key has stored may have no message IDs.
 type Series struct {

@@ -35,7 +35,7 @@ type Consumer struct {
 	Polled   time.Time `json:"Polled"`   // when a poll last began or ended
 	Acked    time.Time `json:"Acked"`    // when an acknowledgement last succeeded
 	InFlight int       `json:"InFlight"` // messages that were handed to the caller and are not settled
-	Since    time.Time `json:"Since"`    // when the first of these was handed out
+	Since    time.Time `json:"Since"`    // when the first of these was delivered
 	Until    time.Time `json:"Until"`    // when the last of these is offered again
 }
 
@@ -43,5 +43,5 @@ type Consumer struct {
 type Consumers struct {
 	Consumers []Consumer `json:"Consumers"`
 	Since     time.Time  `json:"Since"`    // from when on everybody is remembered
-	Complete  bool       `json:"Complete"` // all nodes have told all they had to
+	Complete  bool       `json:"Complete"` // every node has sent its complete list
 }

@@ -98,7 +98,7 @@ type FilterFailure struct {
 	At        time.Time `json:"At"`
 }
 
-// FilterTest asks whether a filter matches a message.
+// FilterTest is a request to test whether a filter matches a message.
 type FilterTest struct {
 	Group    GroupID // whose filter or subscription is tested; "" for Routing
 	Routing  Routing

@@ -40,7 +40,7 @@ const (
 type Redrive struct {
 	Target Target  `json:"Target"`
 	Other  QueueID `json:"Other"` // for ToOther
-	// Sequences are the places of the chosen dead letters, as a peek has returned them. If there
+	// Sequences identify the chosen dead letters, as a peek has returned them. If there
 	// are none, the search chooses.
 	Sequences []uint64 `json:"Sequences"`
 	Search    Search   `json:"Search"`

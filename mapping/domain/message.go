@@ -21,22 +21,22 @@ const (
 // Message is one message to send.
 type Message struct {
 	// Payload is the JSON object that consumers get as "message": body, attributes and tags. The
-	// values are byte for byte as they were sent. If there are labels, they are the last member,
+	// values are byte for byte as they were sent. If there are tags, they are the last field,
 	// without white space.
 	Payload     []byte
 	MessageTags []string // at most 3, each 1 to 64 letters, digits, "-" and "_"
 	// GroupKey is the key of messages that belong together, at most MaxGroupKey characters. It is
-	// also in the payload. A FIFO queue keeps the order of each key. In a NORMAL queue, the keys
-	// take turns.
+	// also in the payload. A FIFO queue keeps the order of each key. A NORMAL queue delivers
+	// round-robin across keys.
 	GroupKey string
 	Delay    time.Duration // 0 to 7 days; the message is invisible until it has passed
 	Trace    string        // W3C traceparent of the send, kept beside the payload; "" unless it is sampled
-	// Once, if set, is stored once in a FIFO queue within OnceFor. The answer to a later message with the same text is that
+	// Once, if set, is stored once in a FIFO queue within OnceFor. The response to a later message with the same text is that
 	// to the first.
 	Once string
 }
 
-// ValidateMessageTag checks one label of a message or of a filter.
+// ValidateMessageTag checks one tag of a message or of a filter.
 func ValidateMessageTag(s string) error {
 	if n := len(s); n < 1 || n > maxMessageTagLen {
 		return errcode.Errorf(errcode.BadMessageTag, "a tag must have 1 to 64 characters")
@@ -50,7 +50,7 @@ func ValidateMessageTag(s string) error {
 // Send is one request to store messages.
 type Send struct {
 	Messages []Message // 1 to MaxBulkSend
-	// Key makes the request repeatable. Within two minutes, messages with the same key and place
+	// Key makes the request repeatable. Within two minutes, messages with the same key and index
 	// get the same id and are stored once. Empty means no key.
 	Key string
 	// InOrder stores the messages in their order, each with an outcome of its own. They must not be delayed.
@@ -74,7 +74,7 @@ const OnceFor = 5 * time.Minute
 type Sent struct {
 	ID  MessageID
 	Err error // a *Error; nil when the message is on disk on a quorum of replicas
-	// Sequence is the message's place in the queue, if the request was InOrder.
+	// Sequence is the message's sequence number in the queue, if the request was InOrder.
 	Sequence uint64
 }
 
@@ -90,12 +90,12 @@ const (
 // Again is another name of Redriven.
 const Again = Redriven
 
-// Match says how a filter combines its labels.
+// Match says how a filter combines its tags.
 type Match uint8
 
 const (
-	AnyTag  Match = iota // at least one label of the filter is on the message
-	AllTags              // every label of the filter is on the message
+	AnyTag  Match = iota // at least one tag of the filter is on the message
+	AllTags              // every tag of the filter is on the message
 )
 
 // Receive is one request to consume.
@@ -119,19 +119,19 @@ type Delivery struct {
 	Payload []byte // as stored; see Message.Payload
 	Handle  Handle
 	Trace   string // see Message.Trace
-	Meta    *Meta  // nil unless asked for
+	Meta    *Meta  // nil unless requested
 }
 
-// Meta is what is known of a message that is handed out.
+// Meta is the metadata of a delivered message.
 type Meta struct {
 	ID          MessageID
-	Sequence    uint64    // its place in the store it was read from
+	Sequence    uint64    // its sequence number in the store it was read from
 	Sent        time.Time // when it became visible; for a dead letter of earlier versions, when it died
-	MessageTags []string  // only for a dead letter, because its message has no labels
+	MessageTags []string  // only for a dead letter, because its message has no tags
 	// Deliveries is how often the message was offered to the group, with this time. In NORMAL
 	// queues this includes offers to consumers who had stopped waiting.
 	Deliveries int
-	First      time.Time // when it was first handed out; zero if that is not on record
+	First      time.Time // when it was first delivered; zero if that is not on record
 	DeadFrom   string    // the name of the queue whose dead letter it is, if it was moved from there
 	Accepted   time.Time // when a delayed message was sent; zero for other messages
 	FormerIDs  string    // the IDs that it had before it was copied or redriven; only for storing it again
@@ -159,7 +159,7 @@ type Ack struct {
 	Reason string
 }
 
-// Limits of hiding a message, of the time to acknowledge, and of a reason.
+// Limits of hiding a message, of the visibility timeout, and of a reason.
 const (
 	MaxHold   = 12 * time.Hour
 	MaxReason = 256
@@ -173,8 +173,8 @@ type HandleUse struct {
 	Hide time.Duration
 }
 
-// Extend asks for more time to acknowledge a delivery.
+// Extend is a request to extend the visibility timeout of a delivery.
 type Extend struct {
 	Handle  Handle
-	AckWait time.Duration // from now; at most MaxHold from when it was handed out
+	AckWait time.Duration // from now; at most MaxHold from when it was delivered
 }

@@ -13,7 +13,7 @@ const (
 	// MaxSearchText is the largest size of the text, the filter and each attribute of a search, in
 	// bytes.
 	MaxSearchText = 1024
-	// MaxSearchAttributes is how many attributes one search may ask for.
+	// MaxSearchAttributes is how many attributes one search may specify.
 	MaxSearchAttributes = 10
 )
 
@@ -139,19 +139,19 @@ type Page struct {
 type State string
 
 const (
-	Waiting      State = "waiting"      // it has not been handed out
-	Leased       State = "in_flight"    // it is handed out, or on its way back
+	Waiting      State = "waiting"      // it has not been delivered
+	Leased       State = "in_flight"    // it is in flight, or being requeued
 	Delivered    State = "delivered"    // it is in flight, or settled while an earlier one is in flight
 	Settled      State = "acked"        // it has been acknowledged
 	Skipped      State = "skipped"      // the group was positioned behind it
 	DeadLettered State = "dead"         // it became a dead letter of the group
-	Unwanted     State = "not_selected" // its labels are not those the group reads
+	Unwanted     State = "not_selected" // its tags are not those the group reads
 )
 
 // Peeked is one message that was looked at.
 type Peeked struct {
-	// Sequence is the place of the message in its store. For dead letters and delayed messages that
-	// is the project's, otherwise the queue's. Places grow and are never used again.
+	// Sequence is the sequence number of the message in its store. For dead letters and delayed messages that
+	// is the project's, otherwise the queue's. Sequence numbers grow and are never reused.
 	Sequence    uint64
 	ID          MessageID // "" for dead letters of earlier versions, which did not keep it
 	Sent        time.Time // when it became visible, or was sent with a delay; see Meta.Sent
@@ -166,7 +166,7 @@ type Peeked struct {
 // DeadLetter is what is known of a dead letter, beside its message.
 type DeadLetter struct {
 	Group      GroupID
-	Sequence   uint64 // the place that the message had in its queue
+	Sequence   uint64 // the sequence number that the message had in its queue
 	Deliveries int    // how often it failed; 0 if that is not known
 	Reason     string // of the last failure, as the consumer gave it
 	Died       time.Time

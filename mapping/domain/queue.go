@@ -266,7 +266,7 @@ type Queue struct {
 	Groups    int   // consumer groups
 }
 
-// Group is an existing consumer group. The counters are zero unless asked for.
+// Group is an existing consumer group. The counters are zero unless requested.
 type Group struct {
 	Ref  GroupRef
 	Name string
@@ -291,7 +291,7 @@ type Counters struct {
 	Available      int64 // retained messages the group has not settled
 	DeadProduced   int64 // dead letters the group has made
 	DeadAvailable  int64 // dead letters not yet acknowledged
-	OutstandingNow int64 // of Available, those handed out or on their way back at this moment
+	OutstandingNow int64 // of Available, those in flight or being requeued at this moment
 }
 
 // ValidateGroupName checks a group's name: 1 to 32 letters, digits, "-" and "_".

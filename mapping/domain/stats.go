@@ -3,7 +3,7 @@ package domain
 import "time"
 
 // QueueStats is the state of a queue and its groups at one moment, for the monitoring. Unknown
-// figures are left out. So if a group is not in Groups, it may still exist.
+// values are omitted. So if a group is not in Groups, it may still exist.
 type QueueStats struct {
 	Ref  QueueRef
 	Name string
@@ -26,7 +26,7 @@ type GroupStats struct {
 	ID          GroupID
 	Name        string
 	Available   int64     // retained messages the group has not settled
-	Outstanding int64     // of Available, those handed out or on their way back
+	Outstanding int64     // of Available, those in flight or being requeued
 	Floor       uint64    // everything up to this sequence is settled or has expired
 	Waiting     int64     // polls that wait for messages of the queue
 	Oldest      time.Time // when the oldest unsettled message was stored; zero without one

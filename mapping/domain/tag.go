@@ -18,7 +18,7 @@ const (
 	maxSearchTagVal = 255
 )
 
-// Tag is a resource tag of a queue. It has nothing to do with message labels.
+// Tag is a resource tag of a queue. It is unrelated to message tags.
 type Tag struct{ Key, Value string }
 
 // TagValues is a tag key of a project with all its values, sorted.

@@ -5,10 +5,10 @@ import (
 	"slices"
 )
 
-// The queue coordinator limits how many messages a Line tracks in memory. Messages that were read but never delivered can be
+// The queue coordinator limits how many messages a State tracks in memory. Messages that were read but never delivered can be
 // evicted. The state is then the same as after a journal replay, and the evicted messages are read again later.
 
-// Approximate heap sizes, in bytes, of a Line and of each item that it holds. Footprint uses them to estimate memory use.
+// Approximate heap sizes, in bytes, of a State and of each item that it holds. Footprint uses them to estimate memory use.
 const (
 	stateCost   = 1200
 	messageCost = 130
@@ -17,15 +17,15 @@ const (
 	runCost     = 24
 	batchCost   = 200
 
-	// EntryCost is the approximate memory, in bytes, that a Line needs for one message with a unique message group key.
+	// EntryCost is the approximate memory, in bytes, that a State needs for one message with a unique message group key.
 	EntryCost = messageCost + keyCost + 2*slotCost
 )
 
-// window holds the capacity and memory accounting for the messages that a Line tracks.
+// window holds the capacity and memory accounting for the messages that a State tracks.
 type window struct {
 	capacity int    // maximum number of messages and sequence ranges to keep in memory; 0 means MaxKnown
 	scanned  uint64 // highest sequence number that had been read before Shed evicted messages
-	slots    int    // peak total number of entries in the Line's maps, as observed by Footprint
+	slots    int    // peak total number of entries in the State's maps, as observed by Footprint
 	reasons  int    // total bytes of the tracked messages' failure reasons
 }
 

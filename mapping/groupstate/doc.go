@@ -2,10 +2,10 @@
 // redelivery, and which are settled. A message is settled once the group has finished with it: it was acknowledged,
 // dead-lettered, filtered out or skipped, or has expired.
 //
-// A Line is a state machine without a clock, locks or storage. Its caller is the queue coordinator, the node that manages
-// the queue's deliveries. The coordinator supplies the time, and the stream's messages in order. It stores the Line's
+// A State is a state machine without a clock, locks or storage. Its caller is the queue coordinator, the node that manages
+// the queue's deliveries. The coordinator supplies the time, and the stream's messages in order. It stores the State's
 // operations in a log, the journal. Another node can rebuild the same state from the journal.
 //
-// Messages are identified by their stream sequence. In exported names, "done" means settled, and a "place" is a zero-based
+// Messages are identified by their stream sequence. In exported names, "done" means settled. A "place" is a zero-based
 // index in a batch.
 package groupstate

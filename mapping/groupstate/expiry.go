@@ -29,9 +29,9 @@ func (l *State) Tick(now int64, reason string) {
 	l.endDelays(now)
 }
 
-// A batch has ended when it has nothing in flight. A Line keeps ended batches only to respond to retried requests and to
+// A batch has ended when it has nothing in flight. A State keeps ended batches only to respond to retried requests and to
 // reject used receipt handles. The latest minEnded batches stay until their handles expire. Older ones stay for keepEnded
-// milliseconds. At most maxEnded batches are kept, or proportionally fewer if SetCapacity has lowered the Line's memory
+// milliseconds. At most maxEnded batches are kept, or proportionally fewer if SetCapacity has lowered the State's memory
 // capacity.
 const (
 	minEnded = 256
@@ -150,7 +150,7 @@ func (l *State) failedOnTimeout(b *batch, over uint16, seen map[uint64]bool) uin
 }
 
 // Dying returns the messages that have exhausted their delivery attempts and are no longer delivered. The caller
-// dead-letters them and then calls Buried for each.
+// dead-letters them and then calls DeadLettered for each.
 func (l *State) Dying() []Dying { return l.FirstDying(len(l.exhausted)) }
 
 // FirstDying returns the first messages that have exhausted their delivery attempts and await dead-lettering. most is the

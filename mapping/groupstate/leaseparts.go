@@ -10,7 +10,7 @@ const (
 	maxParts   = 7
 	partStride = 0x9e3779b97f4a7c15
 
-	// MaxLease is the largest number of messages that one call of Line.Lease can mark as in flight.
+	// MaxLease is the largest number of messages that one call of State.Lease can mark as in flight.
 	MaxLease = partSize * maxParts
 )
 

@@ -36,13 +36,13 @@ type Op struct {
 	Unlimited *bool     `json:"unlimited,omitempty"` // true disables dead-lettering, false enables it, nil changes nothing
 	Exempt    int       `json:"exempt,omitempty"`    // how many of the Count failures do not count towards dead-lettering
 	Counters  *Counters `json:"tally,omitempty"`     // the group's totals of acknowledged, expired etc. messages after this operation, or nil
-	Expected  []Run     `json:"expected,omitempty"`  // sequence ranges of redriven dead letters yet to be counted; see Line.Expect
+	Expected  []Run     `json:"expected,omitempty"`  // sequence ranges of redriven dead letters yet to be counted; see State.Expect
 	Paced     int64     `json:"paced,omitempty"`     // time of the latest rate-limited delivery, in Unix milliseconds
 
-	outcome Outcome // how the messages that this operation finishes are counted; only the totals in Tally are persisted
+	outcome Outcome // how the messages that this operation finishes are counted; only the totals in Counters are persisted
 }
 
-// Longer is an extended visibility deadline (Until, in Unix milliseconds) for the message at index Place of a delivered
+// Longer is an extended visibility deadline (Until, in Unix milliseconds) for the message at Index in a delivered
 // batch.
 type Longer struct {
 	Index int   `json:"place"`
@@ -52,13 +52,13 @@ type Longer struct {
 // Operation types (Op.Do), each with the fields of Op that it uses.
 const (
 	opSeek     = "begin"   // reset the group's read position; uses the Op fields Gen and Floor
-	opSetTags  = "choose"  // set the group's tag filter; uses Op.Labels
+	opSetTags  = "choose"  // set the group's tag filter; uses Op.MessageTags
 	opPause    = "hold"    // pause delivery; uses Op.Pause
-	opFinish   = "finish"  // mark sequence ranges as finished; uses the Op fields Runs, Purged and Unlimited
+	opFinish   = "finish"  // mark sequence ranges as finished; uses the Op fields Ranges, Purged and Unlimited
 	opLease    = "lease"   // deliver a batch; uses the Op fields Batch, At, Until, Seqs, Keys
-	opSettle   = "settle"  // acknowledge deliveries; uses the Op fields Batch, Places
-	opRequeue  = "back"    // requeue deliveries; uses the Op fields Batch, Places, Charged, Told, Late, From, Reason
-	opExtend   = "extend"  // change visibility timeouts; uses the Op fields Batch, Places, Until
+	opSettle   = "settle"  // acknowledge deliveries; uses the Op fields Batch, Indexes
+	opRequeue  = "back"    // requeue deliveries; uses the Op fields Batch, Indexes, Charged, Told, Late, From, Reason
+	opExtend   = "extend"  // change visibility timeouts; uses the Op fields Batch, Indexes, Until
 	opReceived = "reached" // confirm that the client received a batch; uses the Op fields Batch, Reason
 	// The next two operations appear in snapshots and in state migrated from earlier versions.
 	opBatchState   = "handed" // restore a delivered batch; uses the Op fields of opLease, the bitmasks, and Reason (for Op.Late)
@@ -309,7 +309,7 @@ func (l *State) applyTo(b *batch, o Op) {
 		l.markReceived(b, o.Reason)
 	}
 	if b.inFlight|b.requeued == 0 {
-		delete(l.batches, b.id) // all messages are acknowledged, so Done can answer a repeated acknowledgement
+		delete(l.batches, b.id) // all messages are acknowledged, so Done can respond to a repeated acknowledgement
 	} else {
 		l.recordIfEnded(b)
 	}

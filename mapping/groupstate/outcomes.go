@@ -47,7 +47,7 @@ type Counters struct {
 	// front of the stream may have been removed before the group was created.
 	Unsure bool `json:"unsure,omitempty"`
 	// Shared means that the stream also holds other consumer groups' messages, so the length of a sequence range is not a count
-	// of this group's messages. If a range has no recorded outcome, the Line then sets Partial to mark the totals as incomplete.
+	// of this group's messages. If a range has no recorded outcome, the State then sets Partial to mark the totals as incomplete.
 	Shared  bool `json:"shared,omitempty"`
 	Partial bool `json:"partial,omitempty"`
 
@@ -57,7 +57,7 @@ type Counters struct {
 
 	FilterErrors uint64 `json:"filter_errors,omitempty"`
 
-	// Earlier versions drop the fields below when they store a tally, so a zero value proves nothing.
+	// Earlier versions drop the fields below when they store the counters, so a zero value proves nothing.
 
 	// Highest has the highest sequence number that was dead-lettered, discarded, skipped or counted as Unknown. It is 0 if
 	// that is not known.
@@ -76,7 +76,7 @@ func (t Counters) SinceSeek() (c Counts) {
 	return c
 }
 
-// maxExpected limits the sequence ranges that Line.Expect keeps for the group's statistics. The ranges hold redriven
+// maxExpected limits the sequence ranges that State.Expect keeps for the group's statistics. The ranges hold redriven
 // messages (dead letters sent back to the group). Messages in further ranges are counted only after they have been read.
 const maxExpected = 1000
 
@@ -96,7 +96,7 @@ func (l *State) Observe(f func(Run, Outcome)) { l.ledger.observer = f }
 // OpenCounters starts the group's outcome counters (messages acknowledged, expired and so on) at sequence number first, unless
 // they already exist. Messages that are already finished count as Unknown. If sure is false, first may be lower than the
 // number of the group's real first message. If spare is true, messages before first do not count as consumed by the group
-// (see Tally.Spared).
+// (see Counters.Spared).
 func (l *State) OpenCounters(first uint64, sure, spare bool) {
 	if l.ledger.open {
 		return
@@ -120,7 +120,7 @@ func (l *State) OpenCounters(first uint64, sure, spare bool) {
 // queue by default. The group has not consumed that message. Spared returns 0 if there is no such message.
 func (l *State) Spared() uint64 { return l.ledger.Spared }
 
-// OpenSharedCounters starts the outcome counters (messages acknowledged, expired and so on) of a Line that tracks redriven dead
+// OpenSharedCounters starts the outcome counters (messages acknowledged, expired and so on) of a State that tracks redriven dead
 // letters, whose stream also holds other groups' messages. It does nothing if the counters exist.
 func (l *State) OpenSharedCounters() {
 	if !l.ledger.open {
@@ -331,7 +331,7 @@ func (g ledger) afterSeek(floor uint64) ledger {
 	return g
 }
 
-// apply updates the group's outcome counters (messages acknowledged, expired and so on) from o.Tally and o.Expected.
+// apply updates the group's outcome counters (messages acknowledged, expired and so on) from o.Counters and o.Expected.
 func (g *ledger) apply(o Op) {
 	for _, r := range o.Expected {
 		g.expected.Add(r[0], r[1])
@@ -352,7 +352,7 @@ func (g *ledger) appendTo(ops []Op) {
 }
 
 // CountersSnapshot returns operations that restore only the outcome counters (messages acknowledged, expired and so on) of a
-// Line for redriven dead letters. They contain no sequence numbers, so they remain valid for a stream whose messages are
+// State for redriven dead letters. They contain no sequence numbers, so they remain valid for a stream whose messages are
 // renumbered.
 func (l *State) CountersSnapshot() []Op {
 	l.OpenSharedCounters()

@@ -1,7 +1,7 @@
 package groupstate
 
 // A consumer group that pushes to an HTTP endpoint limits the rate of retries separately from that of first attempts. Its
-// Lines use GiveUpOnly as their attempt limit, and put every failed message in the retry list.
+// States use GiveUpOnly as their attempt limit, and put every failed message in the retry list.
 
 // hasFailed reports whether an attempt to deliver the message has failed, even one that only set a retry time and did not
 // raise the failure count. It uses only persisted fields, so the result survives a reload of the state.

@@ -1,7 +1,7 @@
 package groupstate
 
-// Link joins the scheduling of a consumer group's two Lines: live tracks the queue's own messages, and redriven tracks dead
-// letters that were sent back to the group. Afterwards, Next returns messages from at most one of the two Lines: the one
+// Link joins the scheduling of a consumer group's two States: live tracks the queue's own messages, and redriven tracks dead
+// letters that were sent back to the group. Afterwards, Next returns messages from at most one of the two States: the one
 // whose next message has priority. In a FIFO group, a redriven message waits for the in-flight messages of its key, and
 // blocks that key's live messages until it is finished. The caller must read all redriven messages before calling live.Next.
 func Link(live, redriven *State) {
@@ -23,7 +23,7 @@ func Link(live, redriven *State) {
 func (l *State) BlocksPeer() bool { return l.redriven && l.ordered && l.Full() }
 
 // peerLeads reports whether the next message of priority class id should come from l.peer rather than from l. l.peer is the
-// same consumer group's other Line: one tracks queue messages, and the other redriven dead letters.
+// same consumer group's other State: one tracks queue messages, and the other redriven dead letters.
 func (l *State) peerLeads(id listID) bool {
 	switch {
 	case !l.peer.has(id):
@@ -37,7 +37,7 @@ func (l *State) peerLeads(id listID) bool {
 }
 
 // peerBlocks reports whether a FIFO key is blocked by messages with the same key in l.peer, the same consumer group's other
-// Line. One of the two tracks queue messages, and the other redriven dead letters.
+// State. One of the two tracks queue messages, and the other redriven dead letters.
 func (l *State) peerBlocks(key uint64) bool {
 	if l.peer == nil {
 		return false

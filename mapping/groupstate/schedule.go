@@ -7,7 +7,7 @@ package groupstate
 // retry (the rest). If a batch took fresh messages and left all retries waiting, the next batch takes retries before fresh
 // messages. The order is not stored: it is rebuilt from the saved failures and sequence numbers.
 
-// listID identifies one of the lists (prompt, fresh, retry, delayed) into which a Line sorts waiting messages by delivery
+// listID identifies one of the lists (prompt, fresh, retry, delayed) into which a State sorts waiting messages by delivery
 // priority.
 type listID uint8
 
@@ -153,7 +153,7 @@ func (l *State) scheduleKey(key uint64, k *orderedKey) {
 }
 
 // keyChanged recomputes a FIFO key's place in the delivery order after one of its messages was added, removed or delivered.
-// It does the same in l.peer, the consumer group's other Line (see Link).
+// It does the same in l.peer, the consumer group's other State (see Link).
 func (l *State) keyChanged(key uint64, k *orderedKey) {
 	l.scheduleKey(key, k)
 	if len(k.waiting)+len(k.inFlight) == 0 {

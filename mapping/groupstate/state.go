@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// MaxKnown limits the number of unfinished messages that a Line tracks in memory: those that are in flight, have failed, or
+// MaxKnown limits the number of unfinished messages that a State tracks in memory: those that are in flight, have failed, or
 // wait behind others with the same group key. Consecutive waiting messages that are kept as a single sequence range count as
 // one.
 const MaxKnown = 120_000
@@ -38,8 +38,8 @@ type State struct {
 	ring      keyRing
 	ticket    int64  // last position in the retry order that was assigned to a requeued message
 	retryOwed bool   // retries were passed over, so the next batch takes them before never-delivered messages
-	peer      *State // the group's other Line, or nil: one tracks queue messages, the other redriven dead letters
-	redriven  bool   // this Line tracks redriven dead letters rather than the queue's own messages
+	peer      *State // the group's other State, or nil: one tracks queue messages, the other redriven dead letters
+	redriven  bool   // this State tracks redriven dead letters rather than the queue's own messages
 
 	lastFailure Failure
 
@@ -49,7 +49,7 @@ type State struct {
 
 	floor       uint64    // the group has finished with all messages up to this sequence number
 	settled     SeqRanges // sequence ranges above floor that the group has finished with
-	read        uint64    // sequence number up to which the stream's messages have been read into this Line
+	read        uint64    // sequence number up to which the stream's messages have been read into this State
 	purged      uint64    // the stream has deleted all messages up to this sequence number; some may still be in flight
 	ahead       []uint64
 	tracked     map[uint64]*message
@@ -304,7 +304,7 @@ func (l *State) AtLimit() bool {
 	return len(l.tracked)+l.backlogs.runs >= MaxKnown || l.backlogs.messages >= MaxBacklog
 }
 
-// View is the delivery state of an in-flight or failed message, as Line.Views reports it.
+// View is the delivery state of an in-flight or failed message, as State.Views reports it.
 type View struct {
 	Seq      uint64 `json:"seq"`
 	Until    int64  `json:"until,omitempty"` // visibility deadline in Unix milliseconds; 0 unless the message is in flight

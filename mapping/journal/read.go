@@ -54,7 +54,7 @@ func Read(ctx context.Context, p *store.Project, queue domain.QueueID, known uin
 
 // source is the stream that holds the journals.
 type source interface {
-	// Scan reads from the nearest replica, which answers even if it lags or is corrupt.
+	// Scan reads from the nearest replica, which responds even if it lags or is corrupt.
 	Scan(ctx context.Context, stream, filter string, from uint64, batch, bytes int) ([]jsclient.Message, error)
 	// Next reads one message from the leader.
 	Next(ctx context.Context, stream, filter string, from uint64) (*jsclient.Message, error)

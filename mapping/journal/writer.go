@@ -99,7 +99,7 @@ func (w *Writer) awaitPages(ctx context.Context) ([]Page, error) {
 }
 
 // Write stores the operations atomically, in pages that have the other fields of header. It may remove failure reasons
-// from lines.
+// from group states.
 func (w *Writer) Write(ctx context.Context, lines map[string][]groupstate.Op, header Page) error {
 	reserved, before := w.limitReasons(lines, header.Snapshot), w.size.growth
 	if err := w.put(ctx, splitPages(lines, header), header.Snapshot); err != nil {

@@ -17,7 +17,7 @@ type Breaker struct {
 // Message identifies a message within its group.
 type Message struct {
 	Kind domain.Kind
-	Gen  uint32 // of its line, which a seek changes
+	Gen  uint32 // of its group state, which a seek changes
 	Seq  uint64
 }
 

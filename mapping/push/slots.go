@@ -145,7 +145,7 @@ func (s *Slots) hasRoomFor(project *Share) bool {
 	return project.held.belowFree(s.held, s.limits.Node) && Load{}.belowFree(project.held, s.limits.Project)
 }
 
-// grant serves the waiting slots until none is eligible. Projects take turns.
+// grant serves the waiting slots until none is eligible. It goes round-robin across projects.
 func (s *Slots) grant() {
 	for skipped := 0; skipped < s.waiting.Len(); {
 		project := s.waiting.Front().Value.(*Share)

@@ -84,7 +84,7 @@ func (s *streak) charge(now time.Time, a Attempt) (counts bool) {
 		counts = true
 	case early && a.Class == domain.PushFailed: // errorAttempts remain for the suspect
 		counts = true
-	case a.Message == s.suspect, vacant && (early || a.Retry || !s.probing()): // retries take turns, so FIFO keys do too
+	case a.Message == s.suspect, vacant && (early || a.Retry || !s.probing()): // retries go round-robin, so FIFO keys do too
 		counts = s.budget.allows(now, a.Class)
 	}
 	if counts {

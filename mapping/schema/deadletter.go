@@ -44,7 +44,7 @@ func (l DeadLetter) InQueue(target domain.QueueID, from string, m jsclient.Messa
 // messages it returns "" and 0.
 func FailedElsewhere(f jsclient.Message) (queue string, failures int) {
 	if queue = f.Header.Get(headerDeadFrom); queue != "" {
-		failures, _ = strconv.Atoi(f.Header.Get(headerFailures)) // Letter.Message always writes a valid number
+		failures, _ = strconv.Atoi(f.Header.Get(headerFailures)) // DeadLetter.Message always writes a valid number
 	}
 	return queue, failures
 }

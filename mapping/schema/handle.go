@@ -35,7 +35,7 @@ type Receipt struct {
 	Ref         domain.GroupRef
 	Kind        domain.Kind
 	Batch       [16]byte // ID of the consume request that returned the message
-	Index, Size byte     // Place is the message's zero-based index in the delivered batch of Size messages
+	Index, Size byte     // Index is the message's zero-based index in the delivered batch of Size messages
 	Node        [8]byte  // ID of the node process that delivered the message
 	Deliveries  uint32
 	Seq         uint64 // the message's sequence number in the stream that it was read from

@@ -198,7 +198,7 @@ func TagSubjects(id domain.QueueID, sorted []string) []string {
 	return filters
 }
 
-// MatchesTags reports whether a message's tags (labels) include any or all of the tags in filter, as match specifies. An
+// MatchesTags reports whether a message's tags include any or all of the tags in filter, as match specifies. An
 // empty filter matches every message.
 func MatchesTags(filter []string, match domain.Match, tags []string) bool {
 	if len(filter) == 0 {

@@ -208,7 +208,7 @@ func (r *Record) RemoveGroup(id domain.GroupID) error {
 	return nil
 }
 
-// LockTags sets the tag filter (labels and match) of consumer group id when the group is first used. Later calls return an
+// LockTags sets the tag filter (tags and match) of consumer group id when the group is first used. Later calls return an
 // error unless they pass the same filter.
 func (r *Record) LockTags(id domain.GroupID, tags []string, match domain.Match) error {
 	g := r.Find(id)
@@ -222,7 +222,7 @@ func (r *Record) LockTags(id domain.GroupID, tags []string, match domain.Match) 
 	return nil
 }
 
-// CheckMessageTags returns an error unless labels (message tags) and match equal the consumer group's tag filter. labels must be
+// CheckMessageTags returns an error unless tags and match equal the consumer group's tag filter. tags must be
 // sorted.
 func (g *Group) CheckMessageTags(tags []string, match domain.Match) error {
 	// With a single tag, "any" and "all" are equivalent.

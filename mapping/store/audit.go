@@ -8,7 +8,7 @@ import (
 	"dms/tenancy/audit"
 )
 
-// changeAudited updates a queue's record, and notes the changed settings if the request gets an audit record. It also notes them
+// changeAudited updates a queue's record, and records the changed settings if the request gets an audit record. It also records them
 // after a failed write, which may have been applied.
 func (s *Project) changeAudited(ctx context.Context, q *Queue, f func(*schema.Record) error) (*schema.Record, error) {
 	notes := audit.NotesOf(ctx)

@@ -45,7 +45,7 @@ func (b *BatchCheck) Message(ctx context.Context, m domain.Message) error {
 	return nil
 }
 
-// MessageTags returns an error if a message with the given tags (labels) would exceed the queue's limit on tag sets (distinct
+// MessageTags returns an error if a message with the given tags would exceed the queue's limit on tag sets (distinct
 // combinations of message tags). Batches that are checked concurrently can together exceed that limit.
 func (b *BatchCheck) MessageTags(ctx context.Context, tags []string) error {
 	if len(tags) == 0 {

@@ -163,7 +163,7 @@ func (q *quota) keepClaim(id string, size int64, ended <-chan struct{}) {
 	}
 }
 
-// CheckPart fails if storing the next size bytes of a multi-batch request would endanger the space set aside
+// CheckPart fails if storing the next size bytes of a multi-batch request would endanger the space reserved
 // for consumer-group state and metadata. That can happen despite the request's reservation if the quota was lowered, or if a
 // node missed the reservation.
 func (q *quota) CheckPart(ctx context.Context, size int64) error {

@@ -30,7 +30,7 @@ type StoredCopies struct {
 }
 
 // ListCopies lists the messages of a queue that were copied to schema.SpillStream so that the originals could be purged. It
-// asks that stream's leader, and returns the zero value if the stream does not exist.
+// queries that stream's leader, and returns the zero value if the stream does not exist.
 func (s *Project) ListCopies(ctx context.Context, id domain.QueueID) (StoredCopies, error) {
 	info, err := s.Info(ctx, schema.SpillStream, jsclient.JSON(map[string]string{"subjects_filter": schema.CopiesFilter(id)}))
 	if jsclient.NoStream(err) {

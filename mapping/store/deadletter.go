@@ -51,7 +51,7 @@ func (s *Project) checkDeadLetterTags(ctx context.Context, target domain.QueueID
 
 // StoreDeadLetter dead-letters a message by storing it among its consumer group's dead letters. It is idempotent, because JetStream
 // accepts only one message under the dead letter's subject. The caller must mark the original message as finished only after
-// Bury succeeds.
+// StoreDeadLetter succeeds.
 func (s *Project) StoreDeadLetter(ctx context.Context, l schema.DeadLetter) error {
 	if err := s.DeadStore.Ensure(ctx); err != nil {
 		return err

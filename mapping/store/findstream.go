@@ -53,7 +53,7 @@ func hibernatedInfo(r *schema.Record) (info jetstream.StreamInfo, err error) {
 }
 
 // FindStream returns a queue's stream info from the stream leader. If the queue is hibernating (idle and without a stream),
-// the result "asleep" holds the queue's metadata record instead. Otherwise asleep is nil. request is the optional JSON body
+// the result "hibernated" holds the queue's metadata record instead. Otherwise hibernated is nil. request is the optional JSON body
 // of the info request.
 func (s *Project) FindStream(ctx context.Context, id domain.QueueID, request []byte) (info jetstream.StreamInfo, hibernated *schema.Record, err error) {
 	if q, ok := s.KnownQueue(id); ok && q.hibernating.Load() { // the queue probably still has no stream, so check its record first

@@ -45,7 +45,7 @@ func (s *Project) FirstSeq(ctx context.Context, queue domain.QueueRef) (uint64, 
 	return s.lowestFirstSeq(ctx, queue, first)
 }
 
-// lowestFirstSeq asks the queue's replicas for the sequence number of their oldest message. It returns the minimum of their
+// lowestFirstSeq queries the queue's replicas for the sequence number of their oldest message. It returns the minimum of their
 // responses and the parameter "first". It ignores empty replicas, and fails if too few replicas respond.
 func (s *Project) lowestFirstSeq(ctx context.Context, queue domain.QueueRef, first uint64) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, firstSeqTimeout)

@@ -27,7 +27,7 @@ type groupCommit struct {
 }
 
 // recordBatch records a completed write of a batch that was not full, in order to plan the next one. answered is the number of
-// send requests in the batch, behind is the number that are waiting now, and begun and ended are the times of the write.
+// send requests in the batch, behind is the number that are waiting now, and started and ended are the times of the write.
 func (g *groupCommit) recordBatch(answered, behind int, started, ended time.Time) {
 	g.completed, g.behind, g.until = answered, behind, ended.Add(min(ended.Sub(started), maxGroupWait))
 }

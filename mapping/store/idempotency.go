@@ -39,11 +39,11 @@ func RequestOf(req domain.Send) string {
 	return base64.RawURLEncoding.EncodeToString(h.Sum(nil)[:16])
 }
 
-// NewIdempotent prepares message m of a request with an Idempotency-Key for publishing. place is the deduplication ID,
+// NewIdempotent prepares message m of a request with an Idempotency-Key for publishing. index is the deduplication ID,
 // derived from the key and the message's index, and request is the hash of the request's content.
 //
-// place is usually the message ID too. A delayed message gets a different ID, because a client may reuse the key before the
-// message is due. older means that the cluster has nodes of earlier DMS versions. The message ID is then always place, as on
+// index is usually the message ID too. A delayed message gets a different ID, because a client may reuse the key before the
+// message is due. older means that the cluster has nodes of earlier DMS versions. The message ID is then always index, as on
 // those nodes.
 func NewIdempotent(q *Queue, m domain.Message, index domain.MessageID, request string, older bool) *Outgoing {
 	id := index

@@ -106,7 +106,7 @@ func (s *Project) ListQueues(ctx context.Context) ([]domain.Queue, error) {
 	return queues, err
 }
 
-// ReadQueue asks JetStream for the queue's attributes and the state of its stream.
+// ReadQueue queries JetStream for the queue's attributes and the state of its stream.
 func (s *Project) ReadQueue(ctx context.Context, ref domain.QueueRef) (domain.Queue, jetstream.StreamState, error) {
 	info, err := s.PresentInfo(ctx, ref.Queue)
 	if err != nil {

@@ -219,7 +219,7 @@ func (s *Project) CreateHibernated(ctx context.Context, q domain.Queue, first je
 }
 
 // ListHibernated writes the metadata record that marks a queue as having been hibernating (idle and without a stream). Listings
-// find queues without a stream through these markers (see Slept).
+// find queues without a stream through these markers (see Hibernated).
 func (s *Project) ListHibernated(ctx context.Context, id domain.QueueID) error {
 	_, err := s.Records.Put(ctx, schema.HibernatedKey(id), []byte("{}"), 0, 0)
 	if errors.Is(err, ErrConflict) {

@@ -181,7 +181,7 @@ func (q *quota) unlocked(f func() error) error {
 }
 
 // refresh reloads the project's storage usage and quota. The usage that JetStream reports may not include recent and
-// in-flight sends, so they remain counted locally. Reading it visits every stream of the project and every write near the quota asks for it,
+// in-flight sends, so they remain counted locally. Reading it visits every stream of the project and every write near the quota needs it,
 // so a result is reused for recentSlot.
 func (q *quota) refresh(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)

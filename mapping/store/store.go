@@ -122,7 +122,7 @@ func LastSequence(out []*Outgoing) (last uint64) {
 }
 
 // StoreEach publishes, individually, each message in out that is not yet stored or rejected. It then waits for JetStream's
-// acknowledgements and records the result in each message. The caller must eventually call Forget(out) to stop listening for
+// acknowledgements and records the result in each message. The caller must eventually call Cancel(out) to stop listening for
 // late responses.
 func (s *Project) StoreEach(ctx context.Context, out []*Outgoing) {
 	for _, o := range out {
@@ -179,8 +179,8 @@ func mayBeStored(ctx context.Context, err error) bool {
 var errSizeLimitRaised = errors.New("the stream takes the message now")
 
 // raiseSizeLimit raises the message size limit of a stream that an earlier version created, after the stream has rejected a
-// message as too large. refused is the error from publishing to subject. raiseSizeLimit returns errSizeLimitRaised if the
-// caller should retry. If the old limit did not cause the rejection, it returns refused unchanged.
+// message as too large. rejected is the error from publishing to subject. raiseSizeLimit returns errSizeLimitRaised if the
+// caller should retry. If the old limit did not cause the rejection, it returns rejected unchanged.
 func (s *Project) raiseSizeLimit(ctx context.Context, subject string, rejected error) error {
 	if jsclient.Code(rejected) != jsclient.CodeTooLarge {
 		return rejected
@@ -245,7 +245,7 @@ func (o *Outgoing) setOptionalHeaders(m domain.Message) {
 }
 
 // MessageID returns a random message ID if key is empty. Otherwise it derives the ID from that Idempotency-Key and the
-// message's index in the request (place), so a retry gets the same IDs on every node.
+// message's index in the request, so a retry gets the same IDs on every node.
 func MessageID(ref domain.QueueRef, key string, index int) domain.MessageID {
 	if key == "" {
 		id, err := uuid.NewV7()

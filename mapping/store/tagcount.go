@@ -111,7 +111,7 @@ func (s *Project) countCached(ctx context.Context, q *Queue, g schema.Group, fro
 	return c.n, nil
 }
 
-// recount asks JetStream to count all messages that match c's tag filter, starting at sequence number c.from. before is the
+// recount has JetStream count all messages that match c's tag filter, starting at sequence number c.from. before is the
 // stream's state before the call. exact is true if no message was sent shortly before or during the count.
 func (s *Project) recount(ctx context.Context, q *Queue, c tagCount, before jetstream.StreamState) (n uint64, exact bool, err error) {
 	idle := time.Since(before.LastTime) > replicaLag

@@ -41,7 +41,7 @@ func (l *tagSets) drop() {
 	}
 }
 
-// CheckMessageTags returns an error if one message with the given tags (labels) would exceed the queue's limit on tag sets
+// CheckMessageTags returns an error if one message with the given tags would exceed the queue's limit on tag sets
 // (distinct combinations of message tags).
 func (s *Project) CheckMessageTags(ctx context.Context, q *Queue, tags []string) error {
 	return s.CheckBatch(q).MessageTags(ctx, tags)

@@ -17,7 +17,7 @@ const replicaUsageTimeout = 300 * time.Millisecond
 type replicaUsage struct {
 	s *Project
 
-	mu     sync.Mutex // held while the nodes are asked for their usage, so that concurrent sends share one query
+	mu     sync.Mutex // held while the nodes are queried for their usage, so that concurrent sends share one query
 	stored int64
 	until  time.Time // when the cached storage usage expires
 }

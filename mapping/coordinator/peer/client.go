@@ -41,7 +41,7 @@ type Request struct {
 	// ID is set if the request must not be applied twice. All attempts have the same ID.
 	ID string
 	// StatusCheck is set for a poll, which may wait indefinitely. It returns the body of a request that the coordinator
-	// answers at once with ErrStillWaiting.
+	// responds at once with ErrStillWaiting.
 	StatusCheck func() []byte
 }
 
@@ -69,7 +69,7 @@ func (c *Client) Call(ctx context.Context, node string, r Request) (body []byte,
 	return m.Data, false, nil
 }
 
-// awaitResponse waits for a poll as long as the node answers its status checks, and for another request up to
+// awaitResponse waits for a poll as long as the node responds to its status checks, and for another request up to
 // responseTimeout. A request or its response can be lost, for example when an embedded NATS server restarts.
 func (c *Client) awaitResponse(ctx context.Context, node string, r Request) (*nats.Msg, error) {
 	request := r.message(node)

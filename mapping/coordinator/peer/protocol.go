@@ -18,7 +18,7 @@ const (
 
 	headerProject  = "Project"
 	headerQueue    = "Queue"
-	headerMethod   = "Topic"   // empty in a probe, which asks whether the node coordinates the queue
+	headerMethod   = "Topic"   // empty in a probe, which checks whether the node coordinates the queue
 	headerID       = "Once"    // see Request.ID
 	headerRejected = "Refused" // one of the statuses below, or an error code with its message as the body
 	headerStarting = "Opening" // with statusElsewhere: see ErrStarting
