@@ -18,7 +18,7 @@ type Node struct {
 	RaftLimit    int // how many it may have
 	LedStreams   int
 	LedConsumers int
-	// These are replicas, on other nodes, of what this node leads.
+	// These are replicas, on other nodes, of the Raft groups that this node leads.
 	Current, Behind, Offline int
 	ReplicaLag               map[string]time.Duration // the largest lag among those replicas, by the node that holds them
 	MetaLeader               bool                     // this node leads the cluster, and so decides where streams are placed

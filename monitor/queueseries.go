@@ -21,7 +21,7 @@ type queueSeries struct {
 
 	mu       sync.Mutex
 	series   map[sample.SeriesKey]*series
-	overflow int64 // counted for the places beyond the limit
+	overflow int64 // counted for the series beyond the limit
 }
 
 type series struct {

@@ -54,7 +54,7 @@ func (t *Telemetry) Trace(next http.Handler) http.Handler {
 	})
 }
 
-// End adds to the request's span what the request was.
+// End adds the request's attributes to its span.
 func (q Request) End(ctx context.Context) {
 	span := trace.SpanFromContext(ctx)
 	if !span.IsRecording() {

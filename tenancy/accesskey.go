@@ -73,7 +73,7 @@ func (s KeyScope) Validate() error {
 }
 
 // Within reports whether the caller has all permissions of the scope in the project, and so may
-// give them away.
+// grant them to others.
 func (s KeyScope) Within(id Identity, project ProjectID) bool {
 	for _, r := range s.Roles {
 		for p := Observe; p <= Inspect; p++ {
@@ -130,7 +130,7 @@ func PermissionNames(queues map[string][]Permission) map[string][]string {
 	return names
 }
 
-// ParsePermissions reads what PermissionNames returns.
+// ParsePermissions parses the result of PermissionNames.
 func ParsePermissions(names map[string][]string) (map[string][]Permission, error) {
 	if len(names) == 0 {
 		return nil, nil

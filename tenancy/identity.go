@@ -16,7 +16,7 @@ const (
 	Consume                       // receive and acknowledge messages
 	Manage                        // create, change and delete queues, groups and tags
 	Operate                       // act on the whole service, not on one project
-	Inspect                       // look at messages without consuming them
+	Inspect                       // browse messages without consuming them
 )
 
 // permissionNames are used in stored records, access keys and routes.
@@ -92,7 +92,7 @@ type Grant struct {
 type Identity struct {
 	Issuer  string // the identity provider; "access-key" for signed requests
 	Subject string // the caller's name at the issuer, which never changes
-	Name    string // for people; may be empty
+	Name    string // for display; may be empty
 	KeyID   string // the access key that was used; may be empty
 	Client  string // the program that got the token; may be empty
 	Grants  map[ProjectID]Grant

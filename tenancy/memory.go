@@ -28,7 +28,7 @@ const (
 	MemoryFilters
 	// MemoryCaches is data that the node can read again or do without.
 	MemoryCaches
-	// MemoryStorage estimates what the embedded server holds for streams, recent writes and deduplication IDs, and the key store's mirror.
+	// MemoryStorage estimates the embedded server's memory for streams, recent writes and deduplication IDs, and the key store's mirror.
 	MemoryStorage
 	memoryUses
 )

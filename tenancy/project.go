@@ -36,7 +36,7 @@ type Project struct {
 	Limits Limits
 	// BoundOnly admits only callers whose credentials are bound to a certificate.
 	BoundOnly bool
-	// PubSub is set, for good, before the project stores its first topic, filter or target.
+	// PubSub is set, permanently, before the project stores its first topic, filter or target.
 	PubSub bool
 	// Delivery is set permanently before the project stores data of format 6: a delivery policy, an HTTP target, or a message whose
 	// ID derives from its bulk request.

@@ -13,7 +13,7 @@ import (
 
 // Client takes backups of a service, and restores them there.
 type Client struct {
-	// URL is that of the API of any node, or of what balances their load.
+	// URL is that of the API of any node, or of a load balancer.
 	URL        string
 	HTTP       *http.Client
 	Credential *Credential

@@ -43,7 +43,7 @@ func (f *follower) sweepIfDue(ctx context.Context) {
 	}
 }
 
-// makeRoom deletes what earlier sweeps have found, in case a write has failed because the location is full.
+// makeRoom deletes the unused files that earlier sweeps have found, in case a write has failed because the location is full.
 func (f *follower) makeRoom(ctx context.Context) {
 	if time.Since(f.sweeper.at) >= sweepEvery && len(f.sweeper.unused) > 0 {
 		f.sweeper.at = time.Now()

@@ -90,7 +90,7 @@ type Peer struct {
 	Zone string `yaml:"zone"`
 }
 
-// firstMember is the name of a node that is the whole cluster, unless it is given one. It can keep that
+// firstMember is the default name of the node of a single-machine cluster. It can keep that name
 // when others join it.
 const firstMember = "dms-1"
 
@@ -181,10 +181,10 @@ type RequestLimits struct {
 	FailuresPerSecond    int   `yaml:"failures_per_second"`    // rejected credentials from one address
 	ConnectionsPerSource int   `yaml:"connections_per_source"` // from one address that is no trusted proxy
 	PollsPerSource       int   `yaml:"polls_per_source"`       // requests from one address that wait for messages
-	PollsPerProject      int   `yaml:"polls_per_project"`      // 0 means three quarters of what the node takes
-	UploadsPerSource     Bytes `yaml:"uploads_per_source"`     // of bodies from one address that arrive and have no place yet
+	PollsPerProject      int   `yaml:"polls_per_project"`      // 0 means three quarters of the node's limit
+	UploadsPerSource     Bytes `yaml:"uploads_per_source"`     // of bodies from one address that are still arriving and have no slot yet
 	StreamsPerSource     int   `yaml:"streams_per_source"`     // streams of events to one address
-	StreamsPerProject    int   `yaml:"streams_per_project"`    // 0 means three quarters of what the node takes
+	StreamsPerProject    int   `yaml:"streams_per_project"`    // 0 means three quarters of the node's limit
 }
 
 // AuditOptions set the retention of the audit trail.
@@ -197,7 +197,7 @@ type IdentityProvider struct {
 	ID       string   `yaml:"id"` // as clients name it in X-Idp-Id
 	Issuer   string   `yaml:"issuer"`
 	Audience []string `yaml:"audience"` // a token must be for one of these
-	// CAFile has the authorities of the issuer's certificate, in PEM. Empty means those of the
+	// CAFile has the CAs of the issuer's certificate, in PEM. Empty means those of the
 	// system.
 	CAFile string `yaml:"ca_file"`
 	// JWKSFile has the signing keys as a JSON Web Key Set. If it is set, tokens are verified without calling the issuer.
@@ -211,9 +211,9 @@ type IdentityProvider struct {
 	RequireAccessType bool             `yaml:"require_access_type"`
 	ClockSkew         time.Duration    `yaml:"clock_skew"`   // 1s to 5m; 0 means 1m
 	MaxLifetime       time.Duration    `yaml:"max_lifetime"` // of a token, 1m to 720h; 0 means 24h
-	StaleKeys         time.Duration    `yaml:"stale_keys"`   // keys are used this long while the issuer is away, 24h to 720h; 0 means 24h
+	StaleKeys         time.Duration    `yaml:"stale_keys"`   // keys are used this long while the issuer is down, 24h to 720h; 0 means 24h
 	Claims            ClaimExpressions `yaml:"claims"`
-	// Console lets people sign in to the console with this provider. Without it they cannot.
+	// Console lets users sign in to the console with this provider. Without it they cannot.
 	Console *ConsoleClient `yaml:"console"`
 	// CLI enables "dms login" with this provider.
 	CLI *CLIClient `yaml:"cli"`

@@ -20,7 +20,7 @@ type ConsoleOptions struct {
 // ConsoleClient is the console as a client of an identity provider. Its redirect URL there is <the
 // service>/console/callback.
 type ConsoleClient struct {
-	Name     string `yaml:"name"` // of the provider, for people; its id if empty
+	Name     string `yaml:"name"` // of the provider, for display; its id if empty
 	ClientID string `yaml:"client_id"`
 	// ClientSecretFile is empty for a public client, which only PKCE protects.
 	ClientSecretFile string   `yaml:"client_secret_file"`

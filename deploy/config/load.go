@@ -21,7 +21,7 @@ import (
 // maxConfigFile bounds what Load reads.
 const maxConfigFile = 1 << 20
 
-// Load reads a configuration file over the defaults and checks it. The error names everything that is wrong, with its line.
+// Load reads a configuration file over the defaults and checks it. The error names every problem, with its line.
 func Load(path string) (Config, error) {
 	return Check(path, func(Config) error { return nil })
 }

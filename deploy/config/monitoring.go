@@ -13,7 +13,7 @@ import (
 // MonitoringOptions configure sampling and alarms.
 type MonitoringOptions struct {
 	SampleEvery time.Duration `yaml:"sample_every"` // 200ms to 10m; alarms are evaluated as often
-	LeaseEvery  time.Duration `yaml:"lease_every"`  // renewals of the lease of the node that watches, 100ms to 1m
+	LeaseEvery  time.Duration `yaml:"lease_every"`  // renewals of the monitoring leader's lease, 100ms to 1m
 	// HistoryLimit is how much the samples may take. 0 means a fiftieth of the disk limit, at most
 	// 1 GiB.
 	HistoryLimit     Bytes `yaml:"history_limit"`

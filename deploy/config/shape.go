@@ -15,7 +15,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// faults are sentences about what is wrong, each with its line if it has one.
+// faults are error messages, each with its line if it has one.
 type faults []string
 
 func (f *faults) add(line int, format string, args ...any) {
@@ -64,7 +64,7 @@ func (f *faults) check(name string, node *yaml.Node, t reflect.Type) {
 			refuse("%s: invalid value %q: %v", name, node.Value, err)
 		}
 	case t.Kind() == reflect.Int && node.Kind == yaml.ScalarNode:
-		// The library would read 010 as eight, cut 1.5 to one, and reject "10", as which templates write numbers.
+		// The library would read 010 as eight, truncate 1.5 to one, and reject "10", which is how templates write numbers.
 		n, err := strconv.ParseFloat(strings.ReplaceAll(node.Value, "_", ""), 64)
 		if ambiguous := textfile.CheckNumber(node.Value); ambiguous != nil {
 			refuse("%s: %s is ambiguous: %v", name, node.Value, ambiguous)

@@ -59,7 +59,7 @@ type Options struct {
 type User struct {
 	Name     string // to sign in with, and the subject of tokens: lower-case letters, digits, ".", "_", "-"
 	Password string
-	FullName string // for people; may be empty
+	FullName string // for display; may be empty
 	Projects []Membership
 }
 

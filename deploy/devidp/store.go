@@ -93,7 +93,7 @@ func (s *store) signIn(id, name, password string) error {
 	return nil
 }
 
-// live returns a session that has not ended. The caller holds mu.
+// live returns a session that has not expired. The caller holds mu.
 func (s *store) live(all map[string]*session, key string) (*session, bool) {
 	r, ok := all[key]
 	if !ok || !s.now().Before(r.ends) {
@@ -233,7 +233,7 @@ func (s *store) TokenRequestByRefreshToken(_ context.Context, token string) (op.
 	if !ok {
 		return nil, errUnknown
 	}
-	// op changes the scopes of what it gets.
+	// op changes the scopes of its argument.
 	own := *r
 	return &own, nil
 }

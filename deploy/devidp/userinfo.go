@@ -34,7 +34,7 @@ func (s *store) describe(info *oidc.UserInfo, subject string) error {
 	return nil
 }
 
-// SetUserinfoFromScopes does nothing, because SetUserinfoFromRequest takes its place.
+// SetUserinfoFromScopes does nothing, because SetUserinfoFromRequest replaces it.
 func (s *store) SetUserinfoFromScopes(context.Context, *oidc.UserInfo, string, string, []string) error {
 	return nil
 }

@@ -47,7 +47,7 @@ type Options struct {
 	Reserve  int64  // bytes in the reserve; 0 is 5 % of the disk, at most 1 GiB; negative is none
 	// Look reads the space. nil reads that of the directory's disk.
 	Look func() (Space, error)
-	// Every is the time between two looks; 0 means 200 ms.
+	// Every is the time between two checks; 0 means 200 ms.
 	Every time.Duration
 	// Try writes to the disk. nil writes a block to a file in the directory.
 	Try func() error
@@ -75,7 +75,7 @@ type Watch struct {
 	stop context.CancelFunc
 	work sync.WaitGroup
 	// given is how much of the reserve was given up. It does not count as room, because it is taken
-	// again. Only the goroutine that looks uses it.
+	// again. Only the goroutine that runs look uses it.
 	given int64
 
 	mu     sync.Mutex

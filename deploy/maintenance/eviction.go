@@ -26,7 +26,7 @@ const (
 	// evictAge protects a queue that has just resumed.
 	evictAge = 10 * time.Second
 	// evictUnused is how long no node may have used a queue. Stopping an idle coordinator counts as a use, so this is shorter
-	// than Broker.Rest waits.
+	// than Broker.CheckIdle waits.
 	evictUnused = 50 * time.Millisecond
 	// evictRetry is how long a queue that could not hibernate is left alone. An attempt costs a write.
 	evictRetry = 30 * time.Second

@@ -84,7 +84,7 @@ func (p *Tracker) Serve() (stop func(), err error) {
 	})
 }
 
-// Poll refreshes the reports that Room and OnMemory depend on. Call it every PollEvery.
+// Poll refreshes the reports that CheckDisks and OnMemory depend on. Call it every PollEvery.
 func (p *Tracker) Poll(ctx context.Context) {
 	if _, err := p.collect(ctx, briefReport); err != nil && ctx.Err() == nil {
 		p.o.Log.LogAttrs(ctx, slog.LevelDebug, "failed to poll the other nodes", slog.Any("err", err))

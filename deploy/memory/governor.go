@@ -24,7 +24,7 @@ const (
 	replicas    = 3
 )
 
-// Governor decides whom a node throttles. Under pressure the node first drops what it can read again, and then throttles the projects that
+// Governor decides which projects a node throttles. Under pressure the node first drops its caches, and then throttles the projects that
 // hold the most. It throttles all projects only if the memory is almost exhausted, or if no project explains the pressure.
 type Governor struct {
 	budget  Budget

@@ -73,7 +73,7 @@ func (r *Repairer) StartScrub(o ScrubOptions) (stop func(), err error) {
 	return stop, err
 }
 
-// serverScrub compares and repairs the replicas of one member.
+// memberScrub compares and repairs the replicas of one server.
 type memberScrub struct {
 	member string
 	*scrub.Scrubber

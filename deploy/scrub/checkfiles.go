@@ -48,7 +48,7 @@ func (s *Scrubber) failedChecks() (all []Key) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for k, sums := range s.sums {
-		if len(sums) == 1 && sums[0].From == 0 && sums[0].Bad != "" { // sums of messages begin at a sequence
+		if len(sums) == 1 && sums[0].From == 0 && sums[0].Bad != "" { // checksums of messages begin at a sequence
 			all = append(all, k)
 		}
 	}
@@ -57,13 +57,13 @@ func (s *Scrubber) failedChecks() (all []Key) {
 
 func isCompressed(block []byte) bool { return bytes.HasPrefix(block, compressed) }
 
-// Check reports which record in the files of a stream is corrupt, or returns "". It contacts no other node, and cannot read an encrypted store.
+// Check names the corrupt record in a stream's files, or returns "". It contacts no other node, and cannot read an encrypted store.
 func Check(ctx context.Context, store string, k Key) (string, error) {
 	sums, err := checkFiles(ctx, k.Stream, filepath.Join(StreamDir(store, k), "msgs"), &throttle{})
 	return firstBad(sums), err
 }
 
-// endOfHeaders is the empty line behind them.
+// endOfHeaders is the empty line after the headers.
 var endOfHeaders = []byte("\r\n\r\n")
 
 // wrongHeaderLength returns the offset of a record's header length and the correct value, if the stored one is wrong. It is the one

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// compare compares the replicas and repairs what it has found, until ctx ends.
+// compare compares the replicas and repairs the corrupt ones, until ctx ends.
 func (s *Scrubber) compare(ctx context.Context) {
 	t := time.NewTicker(s.o.Every)
 	defer t.Stop()

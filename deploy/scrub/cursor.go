@@ -19,7 +19,7 @@ const saveCursorEvery = time.Minute
 type position struct {
 	Key
 	Created int64  `json:"made"`
-	Seq     uint64 `json:"seq"` // the beginning of a range, so that sums stay comparable
+	Seq     uint64 `json:"seq"` // the beginning of a range, so that checksums stay comparable
 }
 
 // cursor keeps the position of the scheduled read across restarts. A nil cursor starts at the beginning and keeps nothing.

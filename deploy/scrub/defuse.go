@@ -14,7 +14,7 @@ import (
 )
 
 // farAway is how far ahead of the record before it a record may be without a check. The server
-// takes about a second to go over so many sequences.
+// takes about a second to iterate over that many sequences.
 const farAway = 1 << 24
 
 // Defuse truncates files before corrupt sequences that would keep a server from ever starting. No server
@@ -77,7 +77,7 @@ func defuseFile(path string, log *slog.Logger) error {
 	for at := 0; at < len(data); {
 		r, err := recordAt(data, at, nil)
 		if err != nil {
-			return nil // the server ends there by itself
+			return nil // the server stops there by itself
 		}
 		if (r.gone || r.seq != last+1) && !whole(at) {
 			if last > 0 && r.seq > last+farAway {
@@ -91,7 +91,7 @@ func defuseFile(path string, log *slog.Logger) error {
 				if err := overwrite(path, at+sequenceAt, field); err != nil {
 					return err
 				}
-				continue // with the same record, which is whole now
+				continue // with the same record, which is intact now
 			}
 		}
 		if field, right, wrong := r.wrongHeaderLength(); wrong && whole(at) { // the checksum covers all else

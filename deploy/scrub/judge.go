@@ -26,7 +26,7 @@ type Replica struct {
 	Led     bool  `json:"d,omitempty"` // by this node
 	// Whole streams lose messages only at their front, so that any gap is corruption.
 	Whole bool `json:"-"`
-	// Keep is for how long messages are kept, as far as this node knows; 0 is for ever.
+	// Keep is the retention, as far as this node knows; 0 is unlimited.
 	Keep time.Duration `json:"-"`
 }
 
@@ -56,7 +56,7 @@ type suspicion struct {
 	// looks is how often in a row the difference must be seen.
 	looks int
 	// A lasting difference must also be there, unchanged, for as long as clocks may differ. Each
-	// replica removes messages with a life of their own by its own clock.
+	// replica removes messages with their own TTL by its own clock.
 	lasting bool
 }
 

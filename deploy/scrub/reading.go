@@ -10,10 +10,10 @@ import (
 	"time"
 )
 
-// compareEvery is how often earlier sums are compared again. The other nodes read at other times.
+// compareEvery is how often earlier checksums are compared again. The other nodes read at other times.
 const compareEvery = time.Hour
 
-// read reads all files regularly, and compares their sums with those of the others.
+// read reads all files regularly, and compares their checksums with those of the others.
 func (s *Scrubber) read(ctx context.Context) {
 	reading := time.NewTimer(min(s.o.ReadEvery, firstReading))
 	defer reading.Stop()
@@ -273,7 +273,7 @@ func (s *Scrubber) compareSums(ctx context.Context, own []Replica, p *throttle) 
 	return nil
 }
 
-// differs describes how the sums of a stream differ from those of the others, or returns "".
+// differs describes how the checksums of a stream differ from those of the others, or returns "".
 func (s *Scrubber) differs(ctx context.Context, k Key) (string, error) {
 	s.mu.Lock()
 	own := s.sums[k]
@@ -292,7 +292,7 @@ func (s *Scrubber) differs(ctx context.Context, k Key) (string, error) {
 		}
 	}
 	if len(theirs) != otherReplicas {
-		return "", err // one has no sums yet, or is silent
+		return "", err // one has no checksums yet, or does not respond
 	}
 	return differ(own, theirs), nil
 }

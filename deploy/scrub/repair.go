@@ -13,7 +13,7 @@ const (
 	// rebuildLimit is how long one repair may take. All others wait for it.
 	rebuildLimit = 10 * time.Minute
 	lookEvery    = 500 * time.Millisecond
-	// stepLimit is how long another replica may take to get the lead.
+	// stepLimit is how long another replica may take to become the leader.
 	stepLimit = 20 * time.Second
 	// maxRebuilds is how often one stream is rebuilt by one process. If it differs even then, the
 	// cause is not disk corruption.
@@ -135,7 +135,7 @@ func (s *Scrubber) awaitEqual(ctx context.Context, k Key) error {
 	return until(ctx, func() error { return s.equal(ctx, k) })
 }
 
-// awaitSound waits until both others are whole, and each has all that either of them had a moment
+// awaitSound waits until both others are intact, and each has all that either of them had a moment
 // before. Every confirmed message is on two of the three replicas, and so on at least one of these
 // two, and then on both. So this replica is not needed.
 func (s *Scrubber) awaitSound(ctx context.Context, k Key) error {

@@ -28,7 +28,7 @@ type Question struct {
 
 // Options configure the scrub. All functions but Busy and Discard are required.
 type Options struct {
-	// Replicas lists what this node stores, at this moment.
+	// Replicas lists this node's current replicas.
 	Replicas func() ([]Replica, error)
 	// Store is the directory of the store, below which streams have their files.
 	Store string
@@ -55,7 +55,7 @@ type Options struct {
 	// AtStart is for how long messages are read right after the start. They are read much faster
 	// than later, so that a corrupt replica does not lead first.
 	AtStart        time.Duration
-	Every          time.Duration // between comparisons of what is stored; 0 is a minute
+	Every          time.Duration // between comparisons of the replicas' states; 0 is a minute
 	ReadEvery      time.Duration // between readings of all files; 0 is a day
 	BytesPerSecond int64         // of reading; 0 is 5 MiB
 	// Unreadable files, such as encrypted ones, are not read: only counts are compared.
@@ -74,7 +74,7 @@ const (
 	// firstReading is when all files are read first. It is short, so that nodes which start often
 	// read them at all.
 	firstReading = 10 * time.Minute
-	// again is the time between two looks at a suspicious replica.
+	// again is the time between two checks of a suspicious replica.
 	again = 2 * time.Second
 	// aside is how often a corrupt replica gives up leadership, if it has it.
 	aside     = 2 * time.Second
@@ -104,11 +104,11 @@ type Counts struct {
 	Passes, Readings int64 // of comparisons, and of all files
 	Bytes            int64 // stored in streams that were read
 	Found, Repaired  int64
-	// Passed and Read are when the last of these ended; zero is never.
+	// Passed and Read are when the last pass and the last scan finished; zero is never.
 	Passed, Read time.Time
 }
 
-// Scrubber judges the replicas of one node until it is closed.
+// Scrubber checks the replicas of one node until it is closed.
 type Scrubber struct {
 	o     Options
 	stop  context.CancelFunc
@@ -120,7 +120,7 @@ type Scrubber struct {
 	first chan struct{} // closed when replicas have been compared after the start
 
 	// Only the goroutine that compares uses these: how often replicas were removed, which of them
-	// are not whole yet, and differences that clocks may explain.
+	// are not intact yet, and differences that clocks may explain.
 	rebuilds map[Key]int
 	removed  map[Key]bool
 	lasting  map[Key]since
@@ -158,8 +158,8 @@ func Start(o Options) (*Scrubber, error) {
 	return s, nil
 }
 
-// Close ends the scrubbing and waits for it. If a replica is being rebuilt, JetStream goes on with
-// it.
+// Close stops the scrubbing and waits for it. If a replica is being rebuilt, JetStream continues
+// the rebuild.
 func (s *Scrubber) Close() {
 	s.stop()
 	s.work.Wait()

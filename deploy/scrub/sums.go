@@ -16,11 +16,11 @@ import (
 	"github.com/minio/highwayhash"
 )
 
-// rangeLength is how many sequences one sum covers.
+// rangeLength is how many sequences one checksum covers.
 const rangeLength = 4096
 
-// Sum is the sum of at most 4096 messages that follow each other, all within one range of that
-// length. Stored messages never change, so all replicas of a stream have the same sums.
+// Sum is the checksum of at most 4096 consecutive messages, all within one range of that
+// length. Stored messages never change, so all replicas of a stream have the same checksums.
 type Sum struct {
 	From uint64 `json:"f"`
 	To   uint64 `json:"e"`
@@ -190,7 +190,7 @@ func readBlock(ctx context.Context, path string, check hash.Hash, newest bool) (
 	return again[:end2], cut2, nil
 }
 
-// lastRecord returns where the last whole record ends, and what is wrong with the next one.
+// lastRecord returns where the last intact record ends, and the fault in the next one.
 func lastRecord(data []byte, check hash.Hash) (int, error) {
 	at := 0
 	for at < len(data) {
@@ -207,7 +207,7 @@ func (s *summing) data(data []byte) {
 	for at := 0; at < len(data); {
 		r, err := recordAt(data, at, nil)
 		if err != nil {
-			return // readBlock has said so
+			return // readBlock has reported it
 		}
 		at = r.next
 		if r.gone || r.seq < s.first || s.began && r.seq <= s.reached {

@@ -9,10 +9,10 @@ import (
 	"time"
 )
 
-// keepEvery is for how long streams are read before their sums are kept. That takes a list of all replicas.
+// keepEvery is for how long streams are read before their checksums are kept. That takes a list of all replicas.
 const keepEvery = time.Second
 
-// summed is a replica as it was before its files were read, and their sums.
+// summed is a replica as it was before its files were read, and their checksums.
 type summed struct {
 	Replica
 	sums []Sum
@@ -26,7 +26,7 @@ func firstBad(sums []Sum) string {
 	return ""
 }
 
-// readFiles returns the sums of a replica.
+// readFiles returns the checksums of a replica.
 func (s *Scrubber) readFiles(ctx context.Context, r Replica, p *throttle) ([]Sum, error) {
 	dir := filepath.Join(StreamDir(s.o.Store, r.Key), "msgs")
 	if !r.Whole {
@@ -100,7 +100,7 @@ func (s *Scrubber) keep(read []summed) error {
 		for r.Whole && now.First != r.First && len(r.sums) > 0 && r.sums[0].From < now.First {
 			r.sums = r.sums[1:]
 		}
-		if r.Whole && r.First > now.First && r.sums != nil { // a resumed read leaves the earlier sums in place
+		if r.Whole && r.First > now.First && r.sums != nil { // a resumed read leaves the earlier checksums in place
 			earlier := slices.DeleteFunc(slices.Clone(s.sums[r.Key]), func(one Sum) bool { return one.From < now.First || one.To >= r.First })
 			r.sums = append(earlier, r.sums...)
 		}

@@ -20,7 +20,7 @@ type Search struct {
 	Cause       string // of a dead letter
 }
 
-// Peek is a request to look at messages. Zero values are the service's defaults.
+// Peek is a request to browse messages. Zero values are the service's defaults.
 type Peek struct {
 	Source       string // queue, backlog, in_flight, dead_letters or delayed
 	Group        string
@@ -58,7 +58,7 @@ type DeadLetter struct {
 	Died     time.Time `json:"died"`
 }
 
-// Page is a part of what a peek finds. It may be empty although there is a next one.
+// Page is a part of a peek's results. It may be empty although there is a next one.
 type Page struct {
 	Messages []Peeked `json:"messages"`
 	Scanned  int      `json:"scanned"`
@@ -69,7 +69,7 @@ type Page struct {
 	LastSequence uint64 `json:"last_sequence,omitempty"`
 }
 
-// Peek looks at messages without consuming them.
+// Peek returns messages without consuming them.
 func (c *Client) Peek(ctx context.Context, queue string, p Peek) (page Page, err error) {
 	q := url.Values{}
 	for name, value := range map[string]string{
@@ -105,7 +105,7 @@ func (c *Client) Peek(ctx context.Context, queue string, p Peek) (page Page, err
 	return page, err
 }
 
-// All goes through all pages of a peek. It ends after an error.
+// All iterates over all pages of a peek. It stops after an error.
 func (c *Client) All(ctx context.Context, queue string, p Peek) iter.Seq2[Peeked, error] {
 	return func(yield func(Peeked, error) bool) {
 		for {
@@ -148,7 +148,7 @@ type GroupHistory struct {
 	DeadLetterCopy *MessageRef      `json:"dead_letter_copy,omitempty"`
 }
 
-// Message returns one message of a queue by its place.
+// Message returns one message of a queue by its sequence number.
 func (c *Client) Message(ctx context.Context, queue string, sequence uint64) (h History, err error) {
 	err = c.call(ctx, http.MethodGet, queuePath(queue)+"/messages/"+strconv.FormatUint(sequence, 10), nil, nil, &h)
 	return h, err
@@ -166,7 +166,7 @@ func (c *Client) Purge(ctx context.Context, queue, source, group string, dryRun 
 	return response.Messages, err
 }
 
-// Position is where a group goes on reading: at begin or end, or at a time or sequence.
+// Position is where a group continues reading: at begin or end, or at a time or sequence.
 type Position struct {
 	To       string
 	Time     time.Time
@@ -279,7 +279,7 @@ func (c *Client) Job(ctx context.Context, id string) (j Job, err error) {
 	return j, err
 }
 
-// CancelJob ends a job; what it has moved stays moved.
+// CancelJob stops a job; messages that it has moved stay moved.
 func (c *Client) CancelJob(ctx context.Context, id string) (j Job, err error) {
 	err = c.call(ctx, http.MethodPost, "/jobs/"+url.PathEscape(id)+"/cancel", nil, nil, &j)
 	return j, err

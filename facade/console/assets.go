@@ -36,7 +36,7 @@ var hashedName = regexp.MustCompile(`^assets/(?:.*/)?[^/]+-[A-Za-z0-9_-]{8,}\.[a
 // application is the built application, in memory.
 type application struct {
 	files map[string]file
-	page  [][]byte // index.html, cut at the places of the nonce; nil if nothing was built
+	page  [][]byte // index.html, split at the nonce placeholders; nil if nothing was built
 }
 
 // file is one file of the application, plain and compressed.

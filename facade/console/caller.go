@@ -41,7 +41,7 @@ func (c *Console) Presented(r *http.Request) bool {
 	return c.cookie(r, sessionCookie) != "" || r.Method == http.MethodPost && r.URL.Path == sessionPath
 }
 
-// UsedBy notes that a person uses the session of the request, so that it does not end.
+// UsedBy records a use of the request's session, so that it does not expire.
 func (c *Console) UsedBy(r *http.Request) {
 	// An open page is no use of the session.
 	if strings.Contains(r.Header.Get("Accept"), "text/event-stream") {
@@ -175,7 +175,7 @@ func (c *Console) renew(ctx context.Context, secret string, one tenancy.Session)
 	if p == nil {
 		return one, fmt.Errorf("%w: its identity provider is no longer configured", tenancy.ErrExpired)
 	}
-	// The refresh token works only once, so this must go on if the client leaves.
+	// The refresh token works only once, so this must continue if the client disconnects.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), refreshFor-time.Second)
 	defer cancel()
 	spent := one.Refresh

@@ -26,7 +26,7 @@ const (
 	loginPath    = Path + "login"    // GET ?provider=ID&return=/console/...: goes to the provider
 	callbackPath = Path + "callback" // GET: the provider sends the browser back here
 	sessionPath  = Path + "session"  // GET returns the signed-in user, POST signs in with an access key, DELETE signs out
-	logoutPath   = Path + "logout"   // GET: goes on to sign out at the provider
+	logoutPath   = Path + "logout"   // GET: continues to sign out at the provider
 )
 
 // Sessions keeps the sessions, for all nodes.
@@ -35,14 +35,14 @@ type Sessions interface {
 	Start(context.Context, tenancy.Session) (secret string, err error)
 	// Find returns an error that wraps tenancy.ErrNoSession or tenancy.ErrUnavailable.
 	Find(ctx context.Context, secret string) (tenancy.Session, error)
-	// Use notes that the session is used, so that it does not end.
+	// Use records that the session is used, so that it does not expire.
 	Use(ctx context.Context, secret string, one tenancy.Session)
 	// Change replaces the session by the result of f, which may be called several times.
 	Change(ctx context.Context, secret string, f func(tenancy.Session) (tenancy.Session, error)) (tenancy.Session, error)
 	Stop(ctx context.Context, secret string) error
 	// Once reports whether this is the first call with the name.
 	Once(ctx context.Context, name string, ttl time.Duration) (first bool, err error)
-	// Idle returns when the session ends if it is not used, and End when it ends in any case.
+	// Idle returns when the session expires if it is not used, and End when it expires in any case.
 	Idle(tenancy.Session) time.Time
 	End(tenancy.Session) time.Time
 }
@@ -62,7 +62,7 @@ type UserInfoTokens interface {
 
 // Options configure the console.
 type Options struct {
-	// Providers are the identity providers with which people can sign in.
+	// Providers are the identity providers with which users can sign in.
 	Providers []Provider
 	// AccessKeys, if set, enables sign-in with an access key.
 	AccessKeys AccessKeys
@@ -70,7 +70,7 @@ type Options struct {
 	Tokens     Tokens
 	// Trail, if set, records sign-ins and sign-outs.
 	Trail Trail
-	// Sealing has the keys for what a browser carries to the provider and back. All nodes need the
+	// Sealing has the keys for the state that a browser carries to the provider and back. All nodes need the
 	// same.
 	Sealing []seal.Key
 	// BaseURL is where browsers find the service, as a scheme and a host. Empty means the host of
@@ -171,7 +171,7 @@ func (c *Console) Route(path string) string {
 	return Path + "*"
 }
 
-// ServeHTTP serves what is below Path.
+// ServeHTTP serves the paths below Path.
 func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c.head(w)
 	switch r.URL.Path {

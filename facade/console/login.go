@@ -25,7 +25,7 @@ import (
 )
 
 const (
-	// tripTTL is how long people may take to sign in at the provider.
+	// tripTTL is how long users may take to sign in at the provider.
 	tripTTL = 10 * time.Minute
 	// signInWithin is how long a request may wait for the provider and the storage.
 	signInWithin = 25 * time.Second
@@ -96,7 +96,7 @@ func (c *Console) chosen(id string) *provider {
 	return nil
 }
 
-// returnTo accepts only paths of the console. Otherwise a link could send people to another site.
+// returnTo accepts only paths of the console. Otherwise a link could send users to another site.
 func returnTo(s string) string {
 	u, err := url.Parse(s)
 	if err != nil || len(s) > 1024 || u.IsAbs() || u.Host != "" || u.User != nil || strings.ContainsAny(s, "\\\r\n\t") ||

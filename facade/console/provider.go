@@ -23,10 +23,10 @@ import (
 	"golang.org/x/sync/singleflight"
 )
 
-// Provider is an identity provider with which people can sign in.
+// Provider is an identity provider with which users can sign in.
 type Provider struct {
 	ID     string // as tokens and clients of the API know it
-	Name   string // for people; empty means the ID
+	Name   string // for display; empty means the ID
 	Issuer string // exact
 	// ClientID and Secret are those of the console at the provider. Without a secret, only PKCE
 	// protects it.
@@ -146,7 +146,7 @@ func (e *endpoints) offers(scope string) bool {
 	return e.scopes == nil || slices.Contains(e.scopes, scope)
 }
 
-// authURL returns where people sign in.
+// authURL returns where users sign in.
 func (p *provider) authURL(e *endpoints, t trip) string {
 	o := []oauth2.AuthCodeOption{gooidc.Nonce(t.Nonce), oauth2.S256ChallengeOption(t.Verifier)}
 	if !e.offers(gooidc.ScopeOfflineAccess) {

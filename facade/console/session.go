@@ -23,7 +23,7 @@ type sessionInfo struct {
 	Operator bool          `json:"operator"`
 	Projects []projectInfo `json:"projects"`
 	Started  time.Time     `json:"started_at"`
-	// Expires is when the session ends if it is not used, and Ends when it ends in any case.
+	// Expires is when the session expires if it is not used, and Ends when it expires in any case.
 	Expires   time.Time      `json:"expires_at"`
 	Ends      time.Time      `json:"ends_at"`
 	Words     string         `json:"words"`
@@ -100,7 +100,7 @@ func (c *Console) info(one tenancy.Session, id tenancy.Identity) sessionInfo {
 	return info
 }
 
-// offered lists the providers with which people can sign in.
+// offered lists the providers with which users can sign in.
 func (c *Console) offered() []providerInfo {
 	all := make([]providerInfo, len(c.providers))
 	for i, p := range c.providers {
@@ -130,7 +130,7 @@ func (c *Console) signOut(w http.ResponseWriter, r *http.Request) {
 		var who tenancy.Identity
 		if err == nil {
 			ended.LogoutURL = c.leave(ctx, w, r, one)
-			who, _, _ = c.verify(ctx, one) // the zero identity if the tokens have ended
+			who, _, _ = c.verify(ctx, one) // the zero identity if the tokens have expired
 		}
 		if err == nil || errors.Is(err, tenancy.ErrUnavailable) {
 			err = c.o.Sessions.Stop(ctx, secret)

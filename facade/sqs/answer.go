@@ -90,7 +90,7 @@ type xmlResponse struct {
 	requestID string
 }
 
-// MarshalXML implements xml.Marshaler: the names of elements come of the action.
+// MarshalXML implements xml.Marshaler: the names of elements derive from the action.
 func (a xmlResponse) MarshalXML(e *xml.Encoder, _ xml.StartElement) error {
 	root := xml.StartElement{Name: xml.Name{Local: a.action + "Response"}, Attr: []xml.Attr{{Name: xml.Name{Local: "xmlns"}, Value: a.namespace}}}
 	if err := e.EncodeToken(root); err != nil {

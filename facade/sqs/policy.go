@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Policies are kept and shown, and permit nothing: what a caller may do hangs on its access key.
+// Policies are kept and shown, and permit nothing: a caller's permissions depend on its access key.
 
 // policy preserves the fields and statements that it does not change.
 type policy struct {

@@ -48,7 +48,7 @@ func (k Kind) String() string {
 	return "no JSON value"
 }
 
-// Reader reads one JSON text from start to end. Each method that reads a value goes on behind it.
+// Reader reads one JSON text from start to end. Each method that reads a value advances past it.
 // The text must not change while the reader or its results are in use.
 type Reader struct {
 	// Nullable names fields of the outermost object that are read even if they are null. All other

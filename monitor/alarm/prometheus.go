@@ -63,7 +63,7 @@ func (r Rule) AlertName() string {
 // literal escapes a text of a tenant, because annotations are templates.
 func literal(s string) string { return strings.ReplaceAll(s, "{{", `{{"{{"}}`) }
 
-// quote writes a string for YAML, and escapes what is not printable.
+// quote writes a string for YAML, and escapes unprintable characters.
 func quote(s string) string {
 	var b strings.Builder
 	b.WriteByte('"')

@@ -64,7 +64,7 @@ func (c Comparison) holds(v, threshold float64) bool {
 	return false
 }
 
-// reaches reports whether the value is at the threshold or on its good side.
+// reaches reports whether the value is at the threshold or on its healthy side.
 func (c Comparison) reaches(v, threshold float64) bool {
 	if c == Above || c == AtLeast {
 		return v <= threshold
@@ -104,7 +104,7 @@ type Secret string
 func (s Secret) String() string   { return "[secret]" }
 func (s Secret) GoString() string { return "[secret]" }
 
-// Rule is an alarm of a project. It judges each queue or group that it selects on its own.
+// Rule is an alarm of a project. It evaluates each queue or group that it selects on its own.
 type Rule struct {
 	ID          ID         `json:"id"`
 	Name        string     `json:"name"`
@@ -172,7 +172,7 @@ func (r Rule) Validate() error {
 	return nil
 }
 
-// resolves reports whether Resolve is a number that is not on the bad side of the threshold.
+// resolves reports whether Resolve is a number that is not on the breaching side of the threshold.
 func (r Rule) resolves() bool {
 	return !math.IsInf(*r.Resolve, 0) && r.Comparison.reaches(*r.Resolve, r.Threshold)
 }
@@ -206,7 +206,7 @@ func metricIDs() (ids []string) {
 func (r Rule) bad(v float64) bool { return r.Comparison.holds(v, r.Threshold) }
 
 // good reports whether a firing alarm can resolve with the value. A value between the two thresholds
-// is neither bad nor good. So the alarm does not change its state all the time.
+// is neither breaching nor healthy, so the alarm does not flap.
 func (r Rule) good(v float64) bool {
 	return !r.bad(v) && (r.Resolve == nil || r.Comparison.reaches(v, *r.Resolve))
 }

@@ -16,7 +16,7 @@ type Status string
 
 const (
 	OK      Status = "ok"
-	Pending Status = "pending" // bad, but not for long enough
+	Pending Status = "pending" // breaching, but not for long enough
 	Firing  Status = "firing"
 )
 
@@ -190,7 +190,7 @@ func (s State) Evaluate(r Rule, f sample.Frame) (State, []Change) {
 // settled reports whether a target with the status OK can be removed.
 func (t Target) settled() bool { return t.Told != Firing }
 
-// retire sets targets to OK that are not judged any more.
+// retire sets targets to OK that are not evaluated any more.
 func (s State) retire(at time.Time, reason string, which func(Target) bool) (State, []Change) {
 	var changes []Change
 	for _, key := range slices.Sorted(maps.Keys(s.Targets)) {
@@ -231,7 +231,7 @@ func (s State) Firing() []Target {
 }
 
 // Notify adds notifications to the outbox: for alarms that fire, and for alarms that resolved after
-// a notification. It adds none while the rule is muted. After that it only adds what is still true.
+// a notification. It adds none while the rule is muted. After that it only adds those that are still true.
 func (s State) Notify(project tenancy.ProjectID, r Rule, now time.Time) State {
 	if r.Muted(now) {
 		return s
@@ -292,7 +292,7 @@ func (n Notice) Firing() bool { return n.Target.Status == Firing }
 
 const maxAttempts = 12 // to deliver one notification
 
-// backOff returns the pause after so many failed attempts: one second, then twice as long each time, ten
+// backOff returns the pause after that many failed attempts: one second, then twice as long each time, ten
 // minutes at most. All pauses together are about half an hour.
 func backOff(attempts int) time.Duration {
 	return min(time.Second<<min(attempts-1, 20), 10*time.Minute)

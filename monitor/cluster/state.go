@@ -40,7 +40,7 @@ type Disk struct {
 	Used     int64 `json:"used_bytes"` // also by other programs
 	Free     int64 `json:"free_bytes"`
 	KeepFree int64 `json:"keep_free_bytes"` // if less is free, no messages are stored
-	Reserve  int64 `json:"reserve_bytes"`   // for what must be written even then
+	Reserve  int64 `json:"reserve_bytes"`   // for essential writes on a full disk
 	Full     bool  `json:"full"`
 	// LimitUsed is the stored data as a percentage of disk.limit.
 	LimitUsed int `json:"limit_used_percent,omitempty"`
@@ -52,7 +52,7 @@ type Finding struct {
 	Member  string    `json:"member"`
 	Project string    `json:"project,omitempty"` // "" is the service's own account
 	Stream  string    `json:"stream"`
-	What    string    `json:"what"`  // for people
+	What    string    `json:"what"`  // human-readable
 	State   string    `json:"state"` // found, repairing, repaired or failed
 }
 
@@ -82,7 +82,7 @@ type Node struct {
 	KeysDiffer []string `json:"keys_differ_from,omitempty"`
 }
 
-// State sums up what the nodes report.
+// State aggregates the nodes' reports.
 type State struct {
 	Verdict string   `json:"verdict"` // human-readable: how many members store data, and how many can be lost
 	Stores  bool     `json:"stores"`  // the service stores messages
@@ -92,12 +92,12 @@ type State struct {
 	Leader  string   `json:"leader"` // of the cluster, or ""
 	Nodes   []Node   `json:"nodes"`
 	Silent  []string `json:"silent_members"`   // members that no node reports
-	Advice  string   `json:"advice,omitempty"` // for people: how the cluster would carry more
+	Advice  string   `json:"advice,omitempty"` // human-readable: how to increase the cluster's capacity
 	// Backups is nil if their state is unknown.
 	Backups *Backups `json:"backups,omitempty"`
 }
 
-// Backups sums up the last backup of each project.
+// Backups summarizes the last backup of each project.
 type Backups struct {
 	Projects      int    `json:"projects"`         // that have a backup
 	Without       int    `json:"projects_without"` // that have none

@@ -11,7 +11,7 @@ import (
 // Problem is a variable, or a part of its value, that is ignored.
 type Problem struct{ Variable, Reason string }
 
-// environment holds the OTEL_* variables, and records which of them were read and what is wrong with them.
+// environment holds the OTEL_* variables, and records which of them were read and their errors.
 type environment struct {
 	values   map[string]string // without empty values, which count as unset
 	read     map[string]bool

@@ -36,7 +36,7 @@ type History struct {
 // longer.
 func New(fine, coarse Log) *History { return &History{fine: fine, coarse: coarse} }
 
-// Recorder stores samples. Only the node that watches has one. It is not safe for concurrent use.
+// Recorder stores samples. Only the monitoring leader has one. It is not safe for concurrent use.
 type Recorder struct {
 	h    *History
 	last map[tenancy.ProjectID]time.Time // time of the last sample in History.coarse
@@ -112,7 +112,7 @@ type Series struct {
 	Points []*float64
 }
 
-// cell sums up the values of one point.
+// cell aggregates the values of one point.
 type cell struct {
 	sum  float64
 	n    int

@@ -43,7 +43,7 @@ type Project struct {
 	tenancy.Project
 	Queues []domain.QueueStats
 	Used   int64 // bytes stored
-	Err    error // why nothing is known at the moment
+	Err    error // why no data is available now
 }
 
 // Collected are the responses of all nodes.

@@ -67,7 +67,7 @@ func (r *watcher) send(ctx context.Context) {
 }
 
 const (
-	// deliverFor limits an attempt, also while the node stops watching.
+	// deliverFor limits an attempt, also while the node gives up the lease.
 	deliverFor = 10 * time.Second
 	// endWithin is how long a watcher that stops has for all attempts under way, and to store their results.
 	endWithin = deliverFor + 2*time.Second

@@ -66,7 +66,7 @@ type Watch struct {
 	stats  stats
 }
 
-// Latest is the last sample. Only the node that watches has one.
+// Latest is the last sample. Only the monitoring leader has one.
 type Latest struct {
 	At       time.Time
 	Projects []Project
@@ -143,7 +143,7 @@ func (w *Watch) Close(ctx context.Context) error {
 	}
 }
 
-// run watches while this node has the lease, until Close.
+// run samples and evaluates alarms while this node has the lease, until Close.
 func (w *Watch) run() {
 	if w.o.Begin != nil {
 		select {

@@ -32,7 +32,7 @@ type watcher struct {
 
 	results chan result
 	sending map[string]tenancy.ProjectID // notifications that are being sent, by id and webhook
-	// unrecorded are attempts that have ended but whose results could not be stored yet.
+	// unrecorded are attempts that have finished but whose results could not be stored yet.
 	unrecorded []result
 	// recording ends some time after the watcher is stopped, so that attempts in progress can be stored.
 	recording context.Context
@@ -48,7 +48,7 @@ type watchedAlarm struct {
 const (
 	maxSends     = 256         // notifications that are being sent at the same time
 	projectSends = 16          // those of one project
-	outboxEvery  = time.Second // between looks for notifications that are due
+	outboxEvery  = time.Second // between checks for notifications that are due
 )
 
 func newWatcher(w *Watch) *watcher {
@@ -223,7 +223,7 @@ func (r *watcher) readRules(ctx context.Context) error {
 		if a == nil {
 			a = &watchedAlarm{project: project}
 			if err := r.readState(ctx, a, id); errors.Is(err, stored.ErrUnreadable) {
-				continue // until the rule is changed, or another node watches
+				continue // until the rule is changed, or another node becomes the monitoring leader
 			} else if err != nil {
 				return err
 			}
@@ -295,7 +295,7 @@ func (r *watcher) evaluateAll(ctx context.Context, frames []sample.Frame) (faile
 	return failed
 }
 
-// evaluate judges the alarms of a sample's project.
+// evaluate checks the alarms of a sample's project.
 func (r *watcher) evaluate(ctx context.Context, f sample.Frame) error {
 	var failed error
 	for _, a := range r.alarms {
@@ -328,7 +328,7 @@ func (r *watcher) save(ctx context.Context, a *watchedAlarm, next alarm.State) e
 	}
 	revision, err := r.w.o.Records.Put(ctx, stateKey(a.project, a.rule.ID), after, a.revision)
 	if err != nil {
-		// The state may have been stored all the same, so it is read again.
+		// The state may have been stored despite the error, so it is read again.
 		if unread := r.readState(ctx, a, a.rule.ID); unread != nil || string(mustJSON(a.state)) != string(after) {
 			return errors.Join(err, unread)
 		}

@@ -46,6 +46,6 @@ type Frame struct {
 	// missing, it does not exist.
 	Partial map[domain.QueueID]bool
 	// Carried are the totals of the queues and groups that exist and have no row. They are stored with the rows,
-	// so that the next node that watches goes on from them.
+	// so that the next monitoring leader continues from them.
 	Carried []Row
 }

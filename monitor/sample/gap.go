@@ -11,7 +11,7 @@ func (t *Tracker) Gap(at time.Time, passed map[SeriesKey]Counts) Frame {
 func (t *Tracker) carry(passed map[SeriesKey]Counts, inGap func(Key) bool) (rows []Row) {
 	for p, c := range passed {
 		key := Key{p.Queue, p.Group}
-		// Requests are counted also if they name what does not exist.
+		// Requests are counted also if they name a queue or group that does not exist.
 		exists := t.tracks[key] != nil || c.Bytes+c.Delivered+c.Settled > 0
 		if p.Project == t.project && exists && inGap(key) {
 			k := t.track(key)
@@ -22,7 +22,7 @@ func (t *Tracker) carry(passed map[SeriesKey]Counts, inGap func(Key) bool) (rows
 	for key, k := range t.tracks {
 		if inGap(key) {
 			v := k.values(key.Level())
-			if k.stuckFor > 0 && k.settledInGap == 0 { // the next watcher goes on from that, too
+			if k.stuckFor > 0 && k.settledInGap == 0 { // the next monitoring leader continues from that, too
 				v[StuckFor] = k.stuckFor
 			}
 			rows = append(rows, Row{Key: key, Values: v})

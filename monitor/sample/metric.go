@@ -35,7 +35,7 @@ const Missing = -1 << 63
 // every threshold.
 const NeverDrains = 30 * 24 * 3600
 
-// Places of the metrics in a row. Rows are stored, so new places are only added at the end.
+// Indexes of the metrics in a row. Rows are stored, so new metrics are only added at the end.
 const (
 	QueuedMessages = iota
 	MessageSize
@@ -138,7 +138,7 @@ func Metrics(level Level) []Metric {
 
 func All() []Metric { return slices.Concat(Metrics(Queue), Metrics(Group)) }
 
-// Find returns the metric with the id, and its place in a row.
+// Find returns the metric with the id, and its index in a row.
 func Find(id string) (m Metric, place int, ok bool) {
 	for _, level := range []Level{Queue, Group} {
 		for i, m := range Metrics(level) {

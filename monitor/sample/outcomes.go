@@ -12,7 +12,7 @@ const LossWindow = 15 * time.Minute
 // outcomeTrack turns a group's journaled counts into totals that only grow, and records its recent losses.
 type outcomeTrack struct {
 	known  bool
-	totals [FilterErrors - OutcomeAcknowledged + 1]steadyTotal // in the order of their places
+	totals [FilterErrors - OutcomeAcknowledged + 1]steadyTotal // in the order of their indexes
 	losses []loss                                              // oldest first, about one a minute
 }
 

@@ -44,7 +44,7 @@ type SeriesKey struct {
 	Group   domain.GroupID    `json:"g,omitempty"`
 }
 
-// Counted are the counts of one place.
+// Counted are the counts of one series.
 type Counted struct {
 	SeriesKey
 	Counts

@@ -13,8 +13,8 @@ import (
 
 const (
 	connsPerNode = 24 // much more than needed; it only stops a leak
-	// serviceStreams are the streams of a project that are not queues: control records, what is
-	// known of groups, dead letters, delayed messages, copied messages and the audit trail.
+	// serviceStreams are the streams of a project that are not queues: control records, the
+	// state of groups, dead letters, delayed messages, copied messages and the audit trail.
 	serviceStreams = 6
 	// consumersPerStream is enough for the groups of a queue and their temporary readers.
 	consumersPerStream = 320

@@ -41,7 +41,7 @@ type Fields map[string]Value
 // Value is the value of a setting. Hidden is compared, but never recorded.
 type Value struct{ Shown, Hidden string }
 
-// Notes collects the names and changes for the record of one request. The code that stores a change notes it, so that all APIs
+// Notes collects the names and changes for the record of one request. The code that stores a change adds it, so that all APIs
 // record it alike. It is safe for concurrent use, and a nil Notes ignores every call.
 type Notes struct {
 	mu      sync.Mutex
@@ -68,7 +68,7 @@ func NotesOf(ctx context.Context) *Notes {
 	return n
 }
 
-// Name notes the name of an object.
+// Name records the name of an object.
 func (n *Notes) Name(id, name string) {
 	if n == nil || id == "" || name == "" {
 		return
@@ -78,7 +78,7 @@ func (n *Notes) Name(id, name string) {
 	n.names[id] = Clip(name)
 }
 
-// Compare notes the differences between two states of an object. Of a new object, it omits the settings that are empty or off.
+// Compare records the differences between two states of an object. For a new object, it omits the settings that are empty or off.
 func (n *Notes) Compare(s Subject, before, after Fields) {
 	if n == nil || before == nil && after == nil {
 		return

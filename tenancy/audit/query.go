@@ -43,7 +43,7 @@ type Entry struct {
 type Page struct {
 	Entries []Entry
 	// Next is the After of the next page, or 0 if there is none. A page can have few or no records
-	// although there is a next one, because one search only looks at a limited number.
+	// although there is a next one, because one search only scans a limited number.
 	Next uint64
 }
 
@@ -53,7 +53,7 @@ type Report struct {
 	Records     int64
 	From, To    time.Time // times of the first and the last record
 	Head        []byte    // hash of the last record; if it is noted down, later changes before it show
-	Broken      *Break    // nil if the chain is whole
+	Broken      *Break    // nil if the chain is intact
 }
 
 // Break is the first mistake in a chain.

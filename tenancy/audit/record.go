@@ -109,7 +109,7 @@ func (r Record) Matches(action, actor string) bool {
 
 const maxText = 256 // bytes of each text that a caller or an identity provider chooses
 
-// Clip shortens a text that a caller or an identity provider has chosen, and replaces what is not
+// Clip shortens a text that a caller or an identity provider has chosen, and replaces invalid
 // UTF-8.
 func Clip(s string) string {
 	if len(s) <= maxText {

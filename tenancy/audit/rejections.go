@@ -14,7 +14,7 @@ const (
 	// grows up to longest, so that rejected calls cannot fill a trail.
 	minute  = time.Minute
 	longest = time.Hour
-	// For each project, so many kinds of calls are counted apart. The others are counted together.
+	// For each project, this many kinds of calls are counted separately. The others are counted together.
 	maxUses       = 64
 	maxRejections = 16
 	maxProjects   = 4096 // that are counted apart

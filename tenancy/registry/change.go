@@ -145,7 +145,7 @@ func (r *Registry) put(ctx context.Context, p tenancy.Project, e entry) error {
 	return err
 }
 
-// settle gives the project's storage the limits that its record wants, and notes that in the record.
+// settle gives the project's storage the limits that its record wants, and records that in the record.
 // If another node changes the record meanwhile, settle continues with the new limits. If there is no
 // room for a new project, settle removes its record.
 func (r *Registry) settle(ctx context.Context, id tenancy.ProjectID, e entry) (entry, error) {
@@ -172,7 +172,7 @@ func (r *Registry) settle(ctx context.Context, id tenancy.ProjectID, e entry) (e
 		rec := *e.rec
 		var applied limits
 		if rec.Applied != nil {
-			applied = *rec.Applied // with what a newer version has applied
+			applied = *rec.Applied // with the fields that a newer version has applied
 		}
 		applied = applied.as(rec.Limits.known())
 		applied.PubSub = rec.Limits.PubSub
@@ -234,7 +234,7 @@ func (r *Registry) Delete(ctx context.Context, id tenancy.ProjectID) error {
 // delete deletes a project. If begun is true, it only continues a deletion that has begun.
 func (r *Registry) delete(ctx context.Context, id tenancy.ProjectID, started bool) error {
 	return r.editAny(ctx, id, func(ctx context.Context, e entry) error {
-		if e.unreadable != nil { // it can be deleted all the same
+		if e.unreadable != nil { // it can still be deleted
 			e.rec = &record{}
 		}
 		if e.rec == nil || started && !e.rec.Deleting {
@@ -260,9 +260,9 @@ func (r *Registry) delete(ctx context.Context, id tenancy.ProjectID, started boo
 	})
 }
 
-// Finish calls Resume again and again until ctx ends. This is needed because a project cannot be
-// deleted while a node is down. After the first time it leaves out what has changed in the last
-// minute, because another node may be working on it.
+// Finish calls Resume periodically until ctx ends. This is needed because a project cannot be
+// deleted while a node is down. After the first pass it skips records changed in the last
+// minute, because another node may be working on them.
 func (r *Registry) Finish(ctx context.Context) { r.finish(ctx, finishEvery, changeWithin) }
 
 func (r *Registry) finish(ctx context.Context, every, started time.Duration) {

@@ -27,11 +27,11 @@ const (
 	openWithin   = time.Minute
 	admitWithin  = 15 * time.Second
 	changeWithin = time.Minute
-	// finishEvery is the pause between attempts to finish what was left half-way.
+	// finishEvery is the pause between attempts to finish interrupted changes.
 	finishEvery = 20 * time.Second
 )
 
-// ErrFull means that the disks have no room for what the project may store.
+// ErrFull means that the disks have no room for the project's quota.
 var ErrFull = tenancy.ErrNoRoom
 
 // Options configure a registry.
@@ -43,8 +43,8 @@ type Options struct {
 	Provision func(context.Context, tenancy.Project) error
 	// Remove removes the project's storage with all data. It may be called again.
 	Remove func(context.Context, tenancy.ProjectID) error
-	// Invalidate, if set, discards what this node has cached of a project's storage. It is called when a restore has started or
-	// ended, before any caller is admitted. It must not call the registry.
+	// Invalidate, if set, discards this node's cache of a project's storage. It is called when a restore has started or
+	// finished, before any caller is admitted. It must not call the registry.
 	Invalidate func(tenancy.ProjectID)
 	// Defaults are the limits of the projects that Admit creates.
 	Defaults tenancy.Limits
@@ -65,7 +65,7 @@ type Registry struct {
 	log    *slog.Logger
 	bucket *kv.Bucket
 	stop   context.CancelFunc
-	done   chan struct{} // closed when the refreshing goroutine has ended
+	done   chan struct{} // closed when the refreshing goroutine has exited
 	locks  locks
 
 	// scanning lets only one scan run at a time. It is taken before mu.

@@ -180,7 +180,7 @@ func (r *Registry) RestoreState(ctx context.Context, id tenancy.ProjectID) (kept
 	return e.rec.Kept, e.rec.Restoring && !e.rec.Deleting, nil
 }
 
-// restoredSince reports whether a restore has started or ended since the old entry.
+// restoredSince reports whether a restore has started or finished since the old entry.
 func (e entry) restoredSince(old entry) bool {
 	return e.rec != nil && old.rec != nil && (e.rec.RestoreID != old.rec.RestoreID || e.rec.Restoring != old.rec.Restoring)
 }

@@ -149,7 +149,7 @@ func randomHex(n int) string {
 	return hex.EncodeToString(b)
 }
 
-// startAll starts all nodes at once that do not stay away, since none is ready without another.
+// startAll starts all nodes except away at once, since none is ready without another.
 func (c *Cluster) startAll(t testing.TB, away ...int) error {
 	var started []int
 	for i := range c.configs {
@@ -306,7 +306,7 @@ func (c *Cluster) StopAll(t testing.TB) {
 // StartAll runs all nodes again on their data, at once.
 func (c *Cluster) StartAll(t testing.TB) { t.Helper(); c.StartWithout(t) }
 
-// StartWithout is StartAll but for some nodes that stay away.
+// StartWithout is StartAll without the nodes in away.
 func (c *Cluster) StartWithout(t testing.TB, away ...int) {
 	t.Helper()
 	if err := c.startAll(t, away...); err != nil {

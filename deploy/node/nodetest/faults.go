@@ -22,7 +22,7 @@ func (c *Cluster) Crash(t testing.TB, i int) {
 	for _, m := range n.Members() {
 		m.Abort()
 	}
-	// Without any time the stop cuts short whatever it would wait for, which is an
+	// With no time left, the stop aborts every wait, and so returns an
 	// error by design.
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -76,7 +76,7 @@ func (c *Cluster) Lose(t testing.TB, i int) {
 }
 
 // Replace puts a node of another name, with an empty disk, in the place of the node i,
-// which is stopped. Restart starts it. The others learn of it when it comes.
+// which is stopped. Restart starts it. The others learn of it when it joins.
 func (c *Cluster) Replace(t testing.TB, i int, name string) {
 	t.Helper()
 	address := porttest.Address(t)

@@ -12,8 +12,8 @@ import (
 	"sync"
 )
 
-// maxWaits is how many incomplete looks at a new topic are ignored. After that, what was seen
-// counts as all.
+// maxWaits is how many incomplete reads of a new topic are ignored. After that, the result
+// counts as complete.
 const maxWaits = 5
 
 // maxGone is how many removed items a topic keeps. A client that was disconnected for longer gets
@@ -54,7 +54,7 @@ type feed struct {
 	mu      sync.Mutex
 	count   uint64
 	topics  map[string]*topic
-	waits   map[string]int // looks that saw a part of a topic nothing is known of
+	waits   map[string]int // incomplete reads of a new topic
 	changed chan struct{}  // closed at the next change
 }
 
@@ -74,7 +74,7 @@ func newFeed() *feed {
 	return &feed{run: rand.Text()[:10], topics: make(map[string]*topic), waits: make(map[string]int), changed: make(chan struct{})}
 }
 
-// see compares the items with what was found now.
+// see compares the items with the latest read.
 func (f *feed) see(s Seen) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -87,7 +87,7 @@ func (f *feed) see(s Seen) {
 			continue
 		}
 		if t == nil {
-			// The first look is a change even if it has found nothing, because clients did not know
+			// The first read is a change even if it has found nothing, because clients did not know
 			// that.
 			t = &topic{items: make(map[string]*entry), floor: next}
 			f.topics[name] = t

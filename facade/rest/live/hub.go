@@ -12,9 +12,9 @@ type Options struct {
 	// Look begins to read a subject. One goroutine calls the function that it returns
 	// repeatedly. That function returns the current items, and must end with its context.
 	Look  func(subject string) func(context.Context) Seen
-	Every time.Duration // time between two looks
+	Every time.Duration // time between two reads
 	// Linger is how long a subject is still read after its last client has left. A client that
-	// comes back in this time gets only what it has missed.
+	// reconnects in this time gets only what it has missed.
 	Linger time.Duration
 }
 

@@ -135,7 +135,7 @@ func (s *Service) release(project tenancy.ProjectID) {
 	}
 }
 
-// confirmation has what stays the same in all attempts.
+// confirmation has the values that stay the same in all attempts.
 type confirmation struct {
 	group     domain.GroupRef
 	id, token string

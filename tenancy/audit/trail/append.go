@@ -44,7 +44,7 @@ func (p *pendingRecord) needsPlace() bool { return p.sealed == nil || p.sealed.d
 
 func (p *pendingRecord) isStored() bool { return p.sealed != nil && p.sealed.stored }
 
-// sealedBatch has records that were sealed for one place of the chain. They are stored there together or not at all.
+// sealedBatch has records that were sealed for one position in the chain. They are stored there together or not at all.
 type sealedBatch struct {
 	id        string
 	after     uint64 // the sequence before the first record
@@ -52,7 +52,7 @@ type sealedBatch struct {
 	records   []*nats.Msg
 	end       chainEnd
 	stored    bool
-	displaced bool // another record has taken the place
+	displaced bool // another record has taken the position
 }
 
 // appendInTurn appends a record, unless a call that came before has taken it along.
@@ -67,7 +67,7 @@ func (l *projectTrail) appendInTurn(ctx context.Context, p *pendingRecord) error
 	}
 	defer leave()
 	return l.t.with(ctx, l.project, func(ctx context.Context, l *projectTrail) error {
-		defer leave() // so that the next in turn does not take along what is left to another node
+		defer leave() // so that the next lock holder does not store records that are left to another node
 		return l.append(ctx, p)
 	})
 }
@@ -180,7 +180,7 @@ func (l *projectTrail) message(p *pendingRecord, data []byte) *nats.Msg {
 	return m
 }
 
-// learnOutcome finds out what has become of a batch whose attempt has failed. While its place is free it is neither stored nor
+// learnOutcome determines the outcome of a batch whose attempt has failed. While its position is free it is neither stored nor
 // displaced, and has to be sent again as it is.
 func (l *projectTrail) learnOutcome(ctx context.Context, b *sealedBatch) error {
 	if l.end.sequence <= b.after {
@@ -214,7 +214,7 @@ func (l *projectTrail) storedAt(ctx context.Context, sequence uint64) (jsclient.
 	return m, err
 }
 
-// publish stores a batch if the stream ends just before its place.
+// publish stores a batch if the stream ends just before its position.
 func publish(ctx context.Context, a *jsclient.Account, b *sealedBatch) error {
 	all := b.records
 	all[0].Header.Set(jetstream.ExpectedLastSeqHeader, strconv.FormatUint(b.after, 10))

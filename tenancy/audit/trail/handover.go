@@ -17,8 +17,8 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// Nodes that race for the end of a chain store one record with each write, and the one with the longest way starves. So a node hands
-// its record over to the writer, the node that has just written, which takes it along with its own.
+// Nodes that race for the end of a chain store one record with each write, and the one with the highest latency starves. So a node hands
+// its record over to the writer, the node that has just written, which stores it together with its own.
 //
 // A handover names a sequence that was stored before it. The writer takes the record only while all later records are its
 // own. So a node that gets no response reads the records stored since; if its record is missing, it appends the record itself, which
@@ -68,7 +68,7 @@ type run struct {
 	end   chainEnd
 }
 
-// otherNodes is the line to the other nodes.
+// otherNodes is the connection to the other nodes.
 type otherNodes struct {
 	calls *jsclient.Client
 	sub   *nats.Subscription

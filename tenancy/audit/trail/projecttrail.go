@@ -112,7 +112,7 @@ func (l *projectTrail) open(ctx context.Context) error {
 		return fmt.Errorf("find the stream: %w", err)
 	default:
 		if !l.upgrade(ctx, js, stream.CachedInfo().Config) {
-			return nil // the next read of the end looks at it again
+			return nil // the next read of the end checks it again
 		}
 	}
 	l.streamMade = true

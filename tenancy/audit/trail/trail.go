@@ -54,7 +54,7 @@ type Trail struct {
 
 	base context.Context // ends with the trail
 	stop context.CancelFunc
-	done chan struct{} // closed when the writing goroutine has ended
+	done chan struct{} // closed when the writing goroutine has exited
 
 	upgrading sync.Mutex // a stream of an earlier version
 

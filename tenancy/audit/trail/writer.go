@@ -10,7 +10,7 @@ import (
 	"dms/tenancy"
 )
 
-// write writes what is due until the trail is closed.
+// write writes due records until the trail is closed.
 func (t *Trail) write() {
 	defer close(t.done)
 	tick := time.NewTicker(tickEvery)

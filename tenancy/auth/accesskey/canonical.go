@@ -186,7 +186,7 @@ func escape(s string) string { return strings.ReplaceAll(url.QueryEscape(s), "+"
 // selectingHeaders choose the action of a request or its object. Every signing scheme must cover those that are present.
 var selectingHeaders = []string{"x-amz-target", "x-subject-token"}
 
-// checkCoverage rejects a signature that leaves out a part of the request which selects what is done.
+// checkCoverage rejects a signature that leaves out a part of the request which selects the operation.
 //
 // The host is required only in Signature Version 4, because the official DMS SDKs do not sign it. The service in the scope is
 // not checked, because Perl's SQS client signs for "s3" on hosts that it does not know.

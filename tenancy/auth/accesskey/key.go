@@ -71,8 +71,8 @@ func (k Key) Grant() tenancy.Grant {
 	return tenancy.Grant{Name: k.ProjectName, Roles: slices.Clone(k.Roles), Queues: k.Queues}
 }
 
-// Until returns when the secret of the generation ends; zero means never. ok is false if it has
-// ended. Everything that was issued for a secret ends with it.
+// Until returns when the secret of the generation expires; zero means never. ok is false if it has
+// expired. Everything that was issued for a secret expires with it.
 func (k Key) Until(generation int, now time.Time) (until time.Time, ok bool) {
 	until = k.Expires
 	switch generation {
@@ -173,7 +173,7 @@ func (keys *signingKeys) signedWith(c *signedRequest, secret Secret, canonicals 
 		return false
 	}
 	key := c.form.key(c.keyID, secret, c.scope)
-	if !matches(key) || subtle.ConstantTimeCompare([]byte(secret), []byte(decoySecret)) == 1 { // anybody can sign with the decoy
+	if !matches(key) || subtle.ConstantTimeCompare([]byte(secret), []byte(decoySecret)) == 1 { // any caller can sign with the decoy
 		return false
 	}
 	slot.Store(&signingKey{inputs, key})

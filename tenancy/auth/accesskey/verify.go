@@ -73,7 +73,7 @@ func New(keys []Key, now func() time.Time) (*Verifier, error) {
 	return NewVerifier(Options{Keys: set, Now: now})
 }
 
-// DateError means that the date of a signed request is too far from our clock. Everybody may read
+// DateError means that the date of a signed request is too far from the local clock. Any caller may read
 // it, because the time is no secret.
 type DateError struct {
 	Signed, Now time.Time
@@ -115,7 +115,7 @@ func (v *Verifier) VerifyRequest(r *http.Request, hosts []string, body func() ([
 	return id, nil
 }
 
-// VerifySecret returns the identity of a key, and when the secret ends; zero means never. The
+// VerifySecret returns the identity of a key, and when the secret expires; zero means never. The
 // source is the address of the caller, with or without a port. The errors are those of
 // VerifySignature.
 func (v *Verifier) VerifySecret(keyID, secret, source string) (tenancy.Identity, time.Time, error) {
@@ -211,7 +211,7 @@ func (v *Verifier) verify(c signedRequest, body []byte) (tenancy.Identity, error
 	return id, err
 }
 
-// judge looks for the secret of the key that fits, and returns the identity that it stands for.
+// judge finds the key's matching secret, and returns the identity that it stands for.
 // host is the host that was signed, or "".
 func (v *Verifier) judge(keyID, source, host string, fits func(Secret) bool) (tenancy.Identity, time.Time, error) {
 	who := suspect{keyID, sourceOf(source)}

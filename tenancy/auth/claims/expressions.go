@@ -15,7 +15,7 @@ import (
 type Expressions struct {
 	// Subject is the caller's name, which never changes: a text of 1 to 255 bytes.
 	Subject string
-	// Name is shown to people: a text of 0 to 255 bytes.
+	// Name is shown to users: a text of 0 to 255 bytes.
 	Name string
 	// Projects are the caller's projects, as a list or as a map:
 	//

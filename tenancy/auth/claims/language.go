@@ -87,7 +87,7 @@ func compile(env *cel.Env, field, text string, yields func(*cel.Type) string) (*
 	return &expression{field, ast, program}, nil
 }
 
-// evaluate returns the value of the expression. An error names the place in the expression. It
+// evaluate returns the value of the expression. An error names the position in the expression. It
 // leaves out the text of CEL's error, which may contain claims.
 func (x *expression) evaluate(claims map[string]any) (ref.Val, error) {
 	v, _, err := x.program.Eval(map[string]any{"claims": claims})

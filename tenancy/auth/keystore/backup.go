@@ -43,7 +43,7 @@ func (s *Store) CheckRecord(project tenancy.ProjectID, id string, data []byte) e
 	return e.unusable
 }
 
-// Restore stores the record of an access key, unless the key exists. It returns false if the key is unusable here: its secret is sealed with
+// Restore stores the record of an access key, unless the key exists. It returns false if the key is unusable: its secret is sealed with
 // another cluster's keys, or it is no key of the project.
 func (s *Store) Restore(ctx context.Context, project tenancy.ProjectID, id string, data []byte) (bool, error) {
 	for {

@@ -134,8 +134,8 @@ func (s *Store) Change(ctx context.Context, project tenancy.ProjectID, id string
 }
 
 // Rotate gives a key a new secret and returns it. The old secret stays valid for the overlap, or
-// until the key ends. Tokens that were issued for a secret end with it. If an even older secret is
-// still valid from the rotation before, it ends now. A caller cannot rotate a key that outlives its own.
+// until the key expires. Tokens that were issued for a secret expire with it. If an even older secret is
+// still valid from the rotation before, it expires now. A caller cannot rotate a key that outlives its own.
 func (s *Store) Rotate(ctx context.Context, project tenancy.ProjectID, id string, by tenancy.Identity, overlap time.Duration) (tenancy.AccessKey, accesskey.Secret, error) {
 	if overlap < 0 || overlap > MaxOverlap {
 		return tenancy.AccessKey{}, "", errcode.Errorf(errcode.BadManageBody, "the overlap must be 0 to %d seconds", int(MaxOverlap/time.Second))

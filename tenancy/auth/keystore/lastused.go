@@ -27,8 +27,8 @@ type usage struct {
 
 func newUsage() usage { return usage{last: make(map[string]time.Time)} }
 
-// Used notes that a key was used now. It needs no I/O: the time is stored later, and is lost if the
-// node ends before.
+// Used records that a key was used now. It needs no I/O: the time is stored later, and is lost if the
+// node stops first.
 func (s *Store) Used(id string) {
 	now := s.opts.Now()
 	s.usage.mu.Lock()

@@ -104,8 +104,8 @@ func (s *Store) Revoked(tokenIDs ...string) bool {
 }
 
 // Current returns the identity of a token with the permissions that it has now. A token that was
-// issued for an access key permits what the key permits now. It permits nothing after the key or
-// the secret has ended. The error wraps tenancy.ErrUnauthenticated.
+// issued for an access key has the key's current permissions. It permits nothing after the key or
+// the secret has expired. The error wraps tenancy.ErrUnauthenticated.
 func (s *Store) Current(id tenancy.Identity) (tenancy.Identity, error) {
 	if s.Revoked(append(id.Origins[:len(id.Origins):len(id.Origins)], id.TokenID)...) {
 		return tenancy.Identity{}, fmt.Errorf("%w: the token was revoked", tenancy.ErrUnauthenticated)

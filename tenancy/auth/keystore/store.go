@@ -48,7 +48,7 @@ type Options struct {
 	Sealing []seal.Key
 	// Configured keys are in the configuration. Users cannot change them.
 	Configured []accesskey.Key
-	// MaxTTL limits the life of keys that are created or changed; 0 means no limit.
+	// MaxTTL limits the lifetime of keys that are created or changed; 0 means no limit.
 	MaxTTL time.Duration
 	Now    func() time.Time // nil means time.Now
 	// Unreadable lists keys that cannot be used; it may be nil.
@@ -64,7 +64,7 @@ type Store struct {
 	bucket *kv.Bucket
 	boxes  *seal.Sealer
 	stop   context.CancelFunc
-	done   chan struct{} // closed when the background goroutines have ended
+	done   chan struct{} // closed when the background goroutines have exited
 
 	// scanning lets only one scan run at a time. It is taken before mu, and mu before usage.mu.
 	scanning jsclient.Turn
@@ -310,7 +310,7 @@ func (s *Store) note(m *mirror, i kv.Item) {
 	}
 }
 
-// prune removes revocations of tokens that have ended, and marks of keys that were deleted long
+// prune removes revocations of expired tokens, and tombstones of keys that were deleted long
 // ago.
 func (m *mirror) prune(now time.Time) {
 	m.pruned = now

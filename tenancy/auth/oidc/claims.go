@@ -85,7 +85,7 @@ func (v *Verifier) identity(payload []byte, o object) (tenancy.Identity, time.Ti
 	if id.Client = o.told("client_id"); id.Client == "" {
 		id.Client = o.told("azp")
 	}
-	// The times are checked last, so that only a token that was good is called expired.
+	// The times are checked last, so that only an otherwise valid token is reported as expired.
 	expires, err := v.checkTimes(o, v.o.Now())
 	if err != nil {
 		return fail(err)

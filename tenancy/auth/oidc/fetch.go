@@ -88,7 +88,7 @@ func NewTransport() *http.Transport {
 	}
 }
 
-// bounded ends the bodies of responses at maxResponse.
+// bounded truncates response bodies at maxResponse.
 type bounded struct{ transport http.RoundTripper }
 
 // CloseIdleConnections is called by http.Client.

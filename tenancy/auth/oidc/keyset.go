@@ -15,7 +15,7 @@ import (
 	"dms/tenancy"
 )
 
-// Strangers can send tokens with any name of a key. These limits keep them from causing a fetch for each
+// Unauthenticated callers can send any key name. These limits keep them from causing a fetch for each
 // token.
 const (
 	fetchPause   = 30 * time.Second // least time between two fetches
@@ -23,7 +23,7 @@ const (
 	fetchTimeout = 5 * time.Second  // of one fetch, discovery included
 	refreshEvery = 10 * time.Minute // in the background
 	retryEvery   = time.Minute      // in the background, after a failure
-	missingFor   = time.Minute      // a name that was not found is not looked for again for so long
+	missingFor   = time.Minute      // how long a missing key name causes no further fetch
 	maxMissing   = 1000             // cached key names that were not found
 )
 
@@ -35,7 +35,7 @@ type keySet struct {
 	issuer string
 	client *http.Client
 	read   func() ([]byte, error) // if set, returns the keys in place of the provider
-	stale  time.Duration          // for so long old keys are used when no new ones can be fetched
+	stale  time.Duration          // how long old keys are used when no new ones can be fetched
 	now    func() time.Time
 	log    *slog.Logger
 
@@ -71,7 +71,7 @@ func (k *keySet) close() {
 	k.client.CloseIdleConnections()
 }
 
-// tokenSignature checks the signature of one token for go-oidc. It keeps what go-oidc does not return.
+// tokenSignature checks the signature of one token for go-oidc. It keeps the details that go-oidc does not return.
 type tokenSignature struct {
 	keys        *keySet
 	header      header

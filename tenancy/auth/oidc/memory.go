@@ -32,7 +32,7 @@ func digest(p presented) tokenDigest {
 	return tokenDigest(h.Sum(nil))
 }
 
-// verified is the result for a good token.
+// verified is the result for a valid token.
 type verified struct {
 	identity tenancy.Identity
 	expires  time.Time

@@ -51,7 +51,7 @@ type Options struct {
 	// Skew is how much the clocks of the provider and of the nodes may differ, up to MaxSkew. A
 	// token is accepted that long before and after its validity period. 0 means DefaultSkew.
 	Skew time.Duration
-	// TTL is the longest life of a token, up to MaxTTL. It counts from iat, or from now if there
+	// TTL is the maximum lifetime of a token, up to MaxTTL. It counts from iat, or from now if there
 	// is no iat. 0 means DefaultTTL.
 	TTL time.Duration
 	// StaleKeys is how long old keys are used when no new ones can be fetched: MinStaleKeys to

@@ -46,7 +46,7 @@ func (s *Set) Verify(ctx context.Context, raw string) (tenancy.Identity, time.Ti
 		return reject(fmt.Errorf("token has %d bytes, more than %d", len(raw), maxToken))
 	}
 	sum := digest(presented{raw: raw})
-	// To look into all memories is faster than to read the issuer in the token.
+	// Searching all caches is faster than parsing the token's issuer.
 	for _, v := range s.byID {
 		if id, expires, ok := v.recall(sum); ok {
 			return id, expires, nil

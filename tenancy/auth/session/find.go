@@ -11,7 +11,7 @@ import (
 
 const (
 	// freshFor is how long a node uses a session without reading it again, because a page sends
-	// many requests at once. If another node has ended the session, it can be used here for so
+	// many requests at once. If another node has ended the session, it can be used here for that
 	// long.
 	freshFor = 2 * time.Second
 	// staleFor is the same while the bucket has no leader. An election takes 4 to 9 seconds.
@@ -67,7 +67,7 @@ func (s *Store) Find(ctx context.Context, secret string) (tenancy.Session, error
 	return tenancy.Session{}, unavailable("find session", err)
 }
 
-// Use notes that the session is in use, which keeps it from ending. one is the session as Find has
+// Use records that the session is in use, which keeps it from expiring. one is the session as Find has
 // returned it. Use stores the time about once a minute. It ignores errors, because a later use
 // stores the time again.
 func (s *Store) Use(ctx context.Context, secret string, one tenancy.Session) {

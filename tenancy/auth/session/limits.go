@@ -38,7 +38,7 @@ type indexEntry struct {
 // kibOf rounds the size of a record up.
 func kibOf(bytes int) int { return (bytes + 1023) / 1024 }
 
-// usage sums up the entries of each owner, and of all.
+// usage totals the entries of each owner, and of all.
 func (x index) usage() (owners map[string]usage, all usage) {
 	owners = make(map[string]usage)
 	for _, e := range x {

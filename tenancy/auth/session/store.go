@@ -21,14 +21,14 @@ import (
 )
 
 const (
-	// A session ends when it was not used for DefaultIdle, and after DefaultTTL in any case.
+	// A session expires when it was not used for DefaultIdle, and after DefaultTTL in any case.
 	DefaultIdle = 30 * time.Minute
 	DefaultTTL  = 12 * time.Hour
 
 	openWithin = time.Minute
 	// startWithin allows for the election of a leader.
 	startWithin = 15 * time.Second
-	// markTTL is how long the mark of a session that was ended lasts.
+	// markTTL is how long the tombstone of an ended session lasts.
 	markTTL = time.Minute
 	// secretLength is the length of two rand.Text.
 	secretLength = 52
@@ -89,7 +89,7 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 // Idle returns when the session expires if it stays unused.
 func (s *Store) Idle(one tenancy.Session) time.Time { return one.Used.Add(s.idle) }
 
-// End returns when the session ends even if it is used.
+// End returns when the session expires even if it is used.
 func (s *Store) End(one tenancy.Session) time.Time { return one.Started.Add(s.ttl) }
 
 func (s *Store) ends(one tenancy.Session) time.Time {
@@ -150,7 +150,7 @@ func (s *Store) write(ctx context.Context, key string, one record, at uint64) (k
 	if err != nil {
 		return kv.Item{}, err
 	}
-	// JetStream counts the life of a record in whole seconds.
+	// JetStream counts the TTL of a record in whole seconds.
 	ttl := max(s.ends(one.Session).Sub(s.now()), time.Second).Round(time.Second) + time.Second
 	return s.bucket.Write(ctx, key, s.boxes.Append(nil, plain, []byte(key)), at, ttl)
 }
@@ -180,7 +180,7 @@ func (s *Store) read(ctx context.Context, key string) (record, kv.Item, error) {
 }
 
 // Change replaces the session by the one that f returns. f may be called several times. An error of
-// f ends the change.
+// f aborts the change.
 func (s *Store) Change(ctx context.Context, secret string, f func(tenancy.Session) (tenancy.Session, error)) (tenancy.Session, error) {
 	key := keyOf(secret)
 	for {
@@ -225,7 +225,7 @@ func (s *Store) remove(ctx context.Context, key string) error {
 	return err
 }
 
-// Once reports whether no node has called it with this name before, within the life.
+// Once reports whether no node has called it with this name before, within ttl.
 func (s *Store) Once(ctx context.Context, name string, ttl time.Duration) (first bool, err error) {
 	sum := sha256.Sum256([]byte(name))
 	// The value is random, so that Write can tell the record of another node from its own.

@@ -65,7 +65,7 @@ var ErrTooOften = errors.New("the token was exchanged too often")
 // ErrTooLarge means that the identity does not fit into a token.
 var ErrTooLarge = errors.New("the token would be too large for a header")
 
-// Seal returns a token for an identity with one project, or with none and offers. The token ends at
+// Seal returns a token for an identity with one project, or with none and offers. The token expires at
 // notAfter, or after MaxTTL if that is earlier. Seal returns this time, rounded down to a second.
 // It returns an error if the time has passed. The token gets an id of its own, and the identity's
 // Origins.
@@ -90,7 +90,7 @@ func (s *Sealer) Seal(id tenancy.Identity, notAfter time.Time) (token string, ex
 	return token, expires, nil
 }
 
-// Open opens a token. The error wraps tenancy.ErrExpired if the token has ended, otherwise
+// Open opens a token. The error wraps tenancy.ErrExpired if the token has expired, otherwise
 // tenancy.ErrUnauthenticated. The identity's maps and slices are shared and must not be modified.
 func (s *Sealer) Open(token string) (Opened, error) {
 	o, err := s.read(token, prefix, decode)

@@ -104,7 +104,7 @@ type Error struct {
 	Err     error  // cause, for operators
 }
 
-// ErrNoSpaceYet rejects a write for which the storage quota may have room once other writes or deletions have ended.
+// ErrNoSpaceYet rejects a write for which the storage quota may have room once other writes or deletions have finished.
 var ErrNoSpaceYet = Errorf(Unavailable, "the project is close to its storage quota, and storage is still being written or freed; retry the request")
 
 // Errorf returns an error with a code and a message for the caller.

@@ -31,7 +31,7 @@ func (p Proxies) Client(r *http.Request) netip.Addr {
 			comma := strings.LastIndexByte(rest, ',')
 			a, ok := parseForwarded(strings.TrimSpace(rest[comma+1:]))
 			if !ok {
-				return peer // whatever it is, it is not an address; the last good one is
+				return peer // not an address, so the last valid one counts
 			}
 			if peer = a; !p.Trusted(a) {
 				return a

@@ -15,7 +15,7 @@ type Counts struct {
 	held map[netip.Prefix]int
 }
 
-// NewCounts allows so many for each source; 0 means no limit.
+// NewCounts allows limit for each source; 0 means no limit.
 func NewCounts(limit int) *Counts {
 	return &Counts{limit: limit, held: make(map[netip.Prefix]int)}
 }

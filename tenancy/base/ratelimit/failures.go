@@ -11,7 +11,7 @@ const (
 	// maxSources is how many addresses with failures are kept. While there are more, failures of
 	// new addresses are not counted, so that no caller is rejected for the failures of others.
 	maxSources = 1 << 16
-	// burstSeconds is how many seconds' worth of failures may come at once, because people mistype
+	// burstSeconds is how many seconds' worth of failures may come at once, because users mistype
 	// and programs repeat requests.
 	burstSeconds = 5
 	// sweepEvery is the least time between two searches for entries that can be removed. It keeps
@@ -34,7 +34,7 @@ type debt struct {
 	at    time.Time
 }
 
-// NewFailures allows so many failures a second of each address, and five seconds' worth at once. 0
+// NewFailures allows perSecond failures a second for each address, and five seconds' worth at once. 0
 // means no limit.
 func NewFailures(perSecond int) *Failures {
 	return &Failures{

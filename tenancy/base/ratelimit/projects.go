@@ -28,7 +28,7 @@ type Projects struct {
 
 type buckets struct{ requests, bytes *rate.Limiter }
 
-// NewProjects allows so many requests and bytes per second. A project may use a second's worth at
+// NewProjects allows the given requests and bytes per second. A project may use a second's worth at
 // once. 0 means no limit.
 func NewProjects(requests, bytes int) *Projects {
 	return &Projects{

@@ -55,7 +55,7 @@ func New(keys []Key) (*Sealer, error) {
 
 const head = 1 + chacha20poly1305.NonceSizeX
 
-// Overhead is how many bytes longer a box is than what it holds.
+// Overhead is how many bytes longer a box is than its plaintext.
 const Overhead = head + chacha20poly1305.Overhead
 
 // Append seals plain into a box, appends the box to dst and returns the result. Open needs the same
@@ -79,7 +79,7 @@ func named(associated []byte, id byte) []byte {
 // Newest reports whether the box was sealed with the first key.
 func (s *Sealer) Newest(box []byte) bool { return len(box) > 0 && box[0] == s.newest }
 
-// Why a box cannot be opened. Strangers may read these errors.
+// Why a box cannot be opened. Untrusted callers may read these errors.
 var (
 	ErrKey    = errors.New("sealed with a key that is not in use")
 	ErrForged = errors.New("not authentic")

@@ -68,7 +68,7 @@ func (l *Log) trim(ctx context.Context) error {
 	return nil
 }
 
-// entryOverhead is about what the stream stores with each entry: subject, ID and framing.
+// entryOverhead approximates the bytes that the stream stores with each entry: subject, ID and framing.
 const entryOverhead = 160
 
 // entrySize estimates the mean size of a subject's entries from the first and the last, because a stream counts no bytes by subject.

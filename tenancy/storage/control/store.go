@@ -80,7 +80,7 @@ func (s *Store) ensure(ctx context.Context, config jetstream.StreamConfig) (jets
 			created, err = s.js.CreateStream(ctx, config)
 		}
 		if errors.Is(err, jetstream.ErrStreamNotFound) {
-			return jetstream.ErrNoStreamResponse // another node is just making it
+			return jetstream.ErrNoStreamResponse // another node is creating it
 		}
 		return err
 	})
@@ -133,7 +133,7 @@ func (s *Store) Put(ctx context.Context, key string, value []byte, revision uint
 	return next, nil
 }
 
-// Delete removes a record whatever its revision.
+// Delete removes a record regardless of its revision.
 func (s *Store) Delete(ctx context.Context, key string) error {
 	err := jsclient.RetryNew(ctx, s.opened, func(ctx context.Context) error {
 		return s.kv.Purge(ctx, jetstream.WithPurgeSubject(prefix+key))

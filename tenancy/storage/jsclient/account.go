@@ -216,7 +216,7 @@ func (a *Account) Purge(ctx context.Context, stream, filter string, before uint6
 		Filter string `json:"filter,omitempty"`
 		Before uint64 `json:"seq,omitempty"`
 	}{filter, before})
-	// Only the reply to the last attempt counts: one that is still on its way might remove what the caller stores next.
+	// Only the reply to the last attempt counts: one that is still in flight might remove what the caller stores next.
 	err := retryWith(ctx, a.Calls.gathered.attemptLimit, func(ctx context.Context) error {
 		m, err := a.Calls.request(ctx, subject, request)
 		if err != nil {

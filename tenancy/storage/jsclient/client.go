@@ -14,7 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// Client sends requests on one connection and hands each reply to the caller that waits for it. All
+// Client sends requests on one connection and passes each reply to the caller that waits for it. All
 // replies come through one subscription. So a request needs no subscription of its own, and a caller
 // can send many requests before it waits for the first reply.
 type Client struct {
@@ -88,7 +88,7 @@ type Call struct {
 	// Immediate exempts the call from Client.CoalesceWrites. Set it if the stream will probably reject the message, because that
 	// creates no Raft log entry.
 	Immediate bool
-	held      atomic.Pointer[heldWrite] // changed under gatherer.mu
+	held      atomic.Pointer[heldWrite] // changed under coalesceer.mu
 	newLeader <-chan struct{}           // closed when the stream gets another leader than it had at the last Put
 	puts      int64
 	answers   atomic.Int64 // replies so far; only the latest are kept
@@ -120,7 +120,7 @@ func (w *Client) Expect() *Call {
 }
 
 // Put sends the request. It can be called again to repeat it. A write can leave the node after Put has returned; see
-// Client.Gather.
+// Client.CoalesceWrites.
 func (c *Call) Put(m *nats.Msg) error {
 	m.Reply = c.subject
 	return c.send(m.Subject, func(yield func(*nats.Msg) bool) { yield(m) })
@@ -148,7 +148,7 @@ func (w *Client) publish(m *nats.Msg) error {
 	return w.Conn.PublishMsg(m)
 }
 
-// Headers of a batch that is stored whole or not at all.
+// Headers of a batch that is stored atomically.
 const (
 	HeaderBatchID       = "Nats-Batch-Id"
 	HeaderBatchSequence = "Nats-Batch-Sequence" // starts at 1
@@ -186,7 +186,7 @@ func (c *Call) PutBatch(batch string, all []*nats.Msg) error {
 	})
 }
 
-// Start sends a request and returns at once. The caller must call Wait. Only deletes and purges can be held back by Gather.
+// Start sends a request and returns at once. The caller must call Wait. Only deletes and purges can be held back by CoalesceWrites.
 func (w *Client) Start(m *nats.Msg) (*Call, error) {
 	c := w.Expect()
 	c.Immediate = streamDeletedFrom(m.Subject) == ""

@@ -18,9 +18,9 @@ import (
 // deploy/engine/DESIGN.md, "Lagging followers".
 
 const (
-	// coalesceExpiry is how long a call of Gather stays in effect, in case the stream's leader fails.
+	// coalesceExpiry is how long a call of CoalesceWrites stays in effect, in case the stream's leader fails.
 	coalesceExpiry = 2 * time.Second
-	// maxGatheredBytes limits the messages that one client holds back. Larger amounts fill whole log entries anyway.
+	// maxGatheredBytes limits the messages that one client holds back. Larger amounts fill whole Raft log entries anyway.
 	maxGatheredBytes = 1 << 20
 )
 

@@ -76,7 +76,7 @@ func IsTransient(err error) bool {
 	return false
 }
 
-// MarkTransient marks an error so that Passing and Retry take it for one that may pass, whatever
+// MarkTransient marks an error so that IsTransient and Retry treat it as transient, whatever
 // code JetStream has given it.
 func MarkTransient(err error) error { return transientError{err} }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// CountToEnd reads at most so many messages and bytes to find the last one that a replica has.
+// CountToEnd reads at most this many messages and bytes to find the last one that a replica has.
 const (
 	countedMessages = 64
 	countedBytes    = 64 << 10
@@ -43,8 +43,8 @@ func (a *Account) CountToEnd(ctx context.Context, stream, filter string, from ui
 	return total, nil
 }
 
-// countAtReplica reads up to batch messages or most bytes, and counts them with those that follow. If the replica has sent
-// all it has, next is the sequence to go on with; otherwise it is 0.
+// countAtReplica reads up to batch messages within the byte limit, and counts them with those that follow. If the replica has sent
+// all it has, next is the sequence to continue from; otherwise it is 0.
 func (a *Account) countAtReplica(ctx context.Context, stream, filter string, from uint64, batch, limit int) (n, next uint64, err error) {
 	from = max(from, 1)
 	replies, err := a.readBatch(ctx, a.present(stream), JSON(map[string]any{"seq": from, "next_by_subj": filter, "batch": batch, "max_bytes": limit}), false)

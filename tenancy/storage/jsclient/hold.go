@@ -45,13 +45,13 @@ func attemptLimit(number int, left time.Duration) time.Duration {
 	return longestAttempt
 }
 
-// RetryDuringElection calls f until it succeeds, fails for good, or FailoverTimeout is over. f must be safe to repeat: what
+// RetryDuringElection calls f until it succeeds, fails permanently, or FailoverTimeout has elapsed. f must be safe to repeat: data that
 // it stores must have the same id each time.
 func RetryDuringElection(ctx context.Context, f func(context.Context) error) error {
 	return retryWith(ctx, attemptLimit, f)
 }
 
-// retryWith is Hold with other time limits for the attempts.
+// retryWith is RetryDuringElection with other time limits for the attempts.
 func retryWith(ctx context.Context, limit func(number int, left time.Duration) time.Duration, f func(context.Context) error) error {
 	end := time.Now().Add(FailoverTimeout)
 	pause := FirstPause

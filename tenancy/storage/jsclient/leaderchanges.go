@@ -41,7 +41,7 @@ const maxWatchedStreams = 100_000
 
 // leaderChanges notifies callers that wait for a reply when the stream gets another leader.
 type leaderChanges struct {
-	streamOf func(subject string) string // which stream stores what is published there; empty is none
+	streamOf func(subject string) string // maps a subject to the stream that stores it; "" means none
 
 	mu     sync.Mutex
 	change map[string]chan struct{} // by the name of the stream

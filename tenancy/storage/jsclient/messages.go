@@ -103,7 +103,7 @@ func (w *Client) expectBatch(whole chan<- batchReply, single bool) (reply string
 	})
 }
 
-// readBatch requests several messages from any replica. The first whole reply counts, also if it is a late one to an earlier attempt.
+// readBatch requests several messages from any replica. The first complete reply counts, also if it is a late one to an earlier attempt.
 func (a *Account) readBatch(ctx context.Context, stream string, request []byte, single bool) (got []*nats.Msg, err error) {
 	whole := make(chan batchReply, 1)
 	var attempts []func()

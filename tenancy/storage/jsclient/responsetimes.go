@@ -17,7 +17,7 @@ type ResponseTimes struct {
 	gathered     *coalesceer // of the client that makes the calls, or nil
 }
 
-// RetryDuringElection is like the function Hold, but gives each attempt as much time as most requests took lately.
+// RetryDuringElection is like the package-level function, but gives each attempt as much time as most requests took lately.
 func (p *ResponseTimes) RetryDuringElection(ctx context.Context, f func(context.Context) error) error {
 	begin := time.Now()
 	p.addRunning(1)

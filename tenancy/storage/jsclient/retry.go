@@ -13,7 +13,7 @@ import (
 // without responding, so they must be sent again.
 const answerWithin = 2 * time.Second
 
-// Retry calls f until it succeeds, fails for good, or ctx ends. Each attempt has a time limit of
+// Retry calls f until it succeeds, fails permanently, or ctx ends. Each attempt has a time limit of
 // its own. f may be called several times, so it must be safe to repeat.
 func Retry(ctx context.Context, f func(context.Context) error) error {
 	return RetryEach(ctx, answerWithin, f)

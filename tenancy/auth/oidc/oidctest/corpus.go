@@ -10,7 +10,7 @@ import (
 type BadToken struct {
 	Name  string
 	Token string
-	// Exchange is set for ID tokens, which are good in the exchange and nowhere else.
+	// Exchange is set for ID tokens, which are valid in the exchange and nowhere else.
 	Exchange bool
 }
 
@@ -26,7 +26,7 @@ type corpus struct {
 	names  map[string]bool
 }
 
-// head is the header of the good token.
+// head is the header of the valid token.
 const head = `{"alg":"RS256","kid":"rsa","typ":"at+jwt"}`
 
 // BadTokens returns the corpus for a provider: every token is signed as well as its kind
@@ -63,7 +63,7 @@ func (c *corpus) add(name, token string) {
 	c.tokens = append(c.tokens, BadToken{Name: name, Token: token})
 }
 
-// good is the payload of the good token.
+// good is the payload of the valid token.
 func (c *corpus) good() string { return JSON(c.t, c.p.Claims(nil)) }
 
 // header adds a token with another header, which is signed correctly.

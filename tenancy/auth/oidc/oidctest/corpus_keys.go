@@ -77,7 +77,7 @@ func (c *corpus) nameOf(key any) string {
 	return "another RSA key"
 }
 
-// publicKeysAsSecrets are signed with HMAC, with what everybody knows for a secret.
+// publicKeysAsSecrets are signed with HMAC, with a public key as the secret.
 func (c *corpus) publicKeysAsSecrets() {
 	must := func(b []byte, err error) []byte {
 		if err != nil {

@@ -23,7 +23,7 @@ type Provider struct {
 }
 
 // Start runs a provider with the public keys of Keys: "rsa", "ec" and "ed", which are
-// good; "weak", which is too short; "rs-only", which is for RS256 alone; and "enc",
+// valid; "weak", which is too short; "rs-only", which is for RS256 alone; and "enc",
 // which is not for signatures.
 func Start(t testing.TB) *Provider {
 	t.Helper()

@@ -36,7 +36,7 @@ type Raw string
 // MarshalJSON returns the text itself, which must be JSON.
 func (r Raw) MarshalJSON() ([]byte, error) { return []byte(r), nil }
 
-// Claims are good claims at noon, with changes; a nil value removes a claim.
+// Claims are valid claims at noon, with changes; a nil value removes a claim.
 func (p *Provider) Claims(changes M) M {
 	noon := Noon()
 	c := M{
@@ -49,7 +49,7 @@ func (p *Provider) Claims(changes M) M {
 	return c
 }
 
-// Access signs good claims with changes as an access token, with RS256.
+// Access signs valid claims with changes as an access token, with RS256.
 func (p *Provider) Access(t testing.TB, changes M) string {
 	t.Helper()
 	return Sign(t, jose.RS256, "rsa", "at+jwt", Keys(t).RSA, p.Claims(changes))

@@ -43,14 +43,14 @@ func NewAuthority(t testing.TB) *Authority {
 	return &Authority{cert, key}
 }
 
-// Pool holds the authority alone.
+// Pool holds only this CA.
 func (a *Authority) Pool() *x509.CertPool {
 	pool := x509.NewCertPool()
 	pool.AddCert(a.cert)
 	return pool
 }
 
-// PEM is the authority's certificate.
+// PEM is the CA's certificate.
 func (a *Authority) PEM() []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: a.cert.Raw})
 }
