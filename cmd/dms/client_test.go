@@ -132,8 +132,8 @@ func TestClientCommands(t *testing.T) {
 		"causes": testCauses, "sqs": testSQSTriage, "topics": testTopics,
 		"webhooks": testDefinitionWebhooks, "resume": testMessageImportResumes,
 		"show": testShowByID, "tail": testTailReportsMissedMessages,
-		"policy": testDeliveryPolicy,
-		"topic":  testTopicCommands, "views": testViews, "tailfilter": testTailFilter,
+		"policy": testDeliveryPolicy, "webhooklists": testWebhookLists,
+		"topic": testTopicCommands, "views": testViews, "tailfilter": testTailFilter,
 		"keys": func(t *testing.T, q string) { testKeysAndProfiles(t, q, connection) },
 	} {
 		run(name, test)

@@ -46,7 +46,8 @@ func newApply() *cobra.Command {
 		return s.showApplied(result)
 	}, "dms apply definitions.yaml --dry-run", "dms export --profile staging | dms apply -")
 	cmd.Long = `Validate a YAML or JSON file (- for standard input), then create and update its objects.
-Nothing is deleted, omitted fields keep their values, and repeating the command is safe.
+No object is deleted, omitted fields keep their values, and repeating the command is safe.
+An alarm's "webhooks" replaces its list of webhooks.
 
 A setting that is immutable or could delete messages is not applied. Its object is
 listed as "differs", and the exit status is 1.`

@@ -76,8 +76,9 @@ func (s *session) deleteQueue(q client.Queue) error {
 		s.findTargets(d, source, q)
 	}
 	if groups, err := s.Groups(s.cmd.Context(), q.ID); d.found("its groups", err) {
+		queues, _ := s.Queues(s.cmd.Context())
 		for _, g := range groups {
-			if g.Target != nil {
+			if hasLiveTarget(g, queues) {
 				d.affects("%s gets no more messages from it", groupTarget(g, groups))
 			}
 		}
@@ -93,6 +94,17 @@ func (s *session) deleteQueue(q client.Queue) error {
 		}
 	}
 	return s.delete("/queues/"+q.ID, d)
+}
+
+// hasLiveTarget reports whether a group has a target other than a deleted queue. queues is empty if the listing has failed.
+func hasLiveTarget(g client.Group, queues []client.Queue) bool {
+	t := g.Target
+	if t == nil || t.Host != "" {
+		return t != nil
+	}
+	return len(queues) == 0 || slices.ContainsFunc(queues, func(q client.Queue) bool {
+		return q.ID == t.QueueID || t.QueueID == "" && q.Name == t.QueueName // a subscription can be bound by name
+	})
 }
 
 func groupTarget(g client.Group, all []client.Group) string {
@@ -136,7 +148,9 @@ func (s *session) findAlarms(d *deletion, field, id string) {
 func (s *session) deleteGroup(queueID string, g client.Group, label string) error {
 	d := newDeletion("%s with a backlog of %s and %s", label, counted(g.Available, "message"), counted(g.DeadAvailable, "dead letter"))
 	if g.Target != nil && !isSNS(g) {
-		d.affects("%s gets no more messages from it", groupTarget(g, nil))
+		if queues, _ := s.Queues(s.cmd.Context()); hasLiveTarget(g, queues) {
+			d.affects("%s gets no more messages from it", groupTarget(g, nil))
+		}
 	}
 	s.findAlarms(d, "group_id", g.ID)
 	return s.delete("/queues/"+queueID+"/groups/"+g.ID, d)

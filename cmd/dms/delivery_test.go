@@ -42,7 +42,7 @@ topics:
 	if exported := succeeds(t, "", "export"); strings.Count(exported, "rate: 2.5") != 3 {
 		t.Errorf("the export lacks a policy:\n%s", exported)
 	}
-	applies(t, with("{max_in_flight: 4}"), `delivery.rate: "2.5" -> "0"`)
+	applies(t, with("{max_in_flight: 4}"), `delivery.rate: "2.5" -> "unlimited"`)
 	wantEverywhere("paused, max 4 in flight")
 	applies(t, with("null"), "unchanged")
 	expect(t, with("{retry: {min_seconds: 0}}"), exitFailure, "whole numbers from 1 to 43200", "apply -")

@@ -50,7 +50,11 @@ func runRoot(ctx context.Context, root *cobra.Command, args []string) int {
 		fmt.Fprintf(stderr, "dms: %v\nSee \"%s --help\".\n", err, cmd.CommandPath())
 		return exitUsage
 	}
-	fmt.Fprintf(stderr, "dms: %s\n", escapeUnprintable(err.Error(), goEscape))
+	message := err.Error()
+	if slices.Contains([]string{"backup", "restore", "move"}, cmd.Name()) { // new keys would match no cluster and no backup
+		message = strings.ReplaceAll(message, `create it with "dms keys init"`, "copy the keys directory from a node of the cluster, or from your off-site copy")
+	}
+	fmt.Fprintf(stderr, "dms: %s\n", escapeUnprintable(message, goEscape))
 	// Errors in a configuration keep only the text of their cause.
 	if text := err.Error(); strings.Contains(text, "permission denied") && !strings.Contains(text, "bind:") && slices.Contains([]string{"dev", "serve", "init"}, cmd.Name()) {
 		fmt.Fprintf(stderr, "User %d needs access: run \"chown -R %[1]d\" on the directory (for a bind mount, on the host), or run dms as its owner (docker run --user).\n", os.Geteuid())

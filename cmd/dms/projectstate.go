@@ -55,7 +55,7 @@ func newActivate() *cobra.Command {
 	cmd.Long = `End the hold that "dms restore --hold" or tenants.start_held has set. The project starts to
 call its HTTP targets, SNS subscriptions and alarm webhooks, except those that its users have
 paused. First make sure that no other cluster serves the project. A frozen project stays frozen.`
-	cmd.Flags().BoolVar(&all, "all", false, "activate all held projects")
+	cmd.Flags().BoolVar(&all, "all", false, "activate all held projects, except those that are moving or have moved away")
 	return cmd
 }
 
@@ -63,6 +63,8 @@ paused. First make sure that no other cluster serves the project. A frozen proje
 type heldProject struct {
 	ID   string `json:"id"`
 	Name string `json:"name"`
+
+	move tenancy.MoveState
 }
 
 func (p heldProject) String() string { return cmp.Or(p.Name, p.ID) }
@@ -79,15 +81,20 @@ func (s *session) heldProjects() ([]heldProject, error) {
 	held := []heldProject{}
 	for _, p := range projects {
 		if p.Held {
-			held = append(held, heldProject{p.ID, p.Name})
+			held = append(held, heldProject{p.ID, p.Name, p.Move})
 		}
 	}
 	return held, nil
 }
 
-// activateAll continues after a failure, and shows the projects that it has activated.
+// activateAll continues after a failure, and shows the projects that it has activated. It skips both copies of a move, because
+// another cluster may serve the project.
 func (s *session) activateAll() error {
+	ctx := s.cmd.Context()
 	held, err := s.heldProjects()
+	if hasStatus(err, http.StatusTooManyRequests) || hasStatus(err, http.StatusServiceUnavailable) { // a wrong address fails at once
+		held, err = retryTransient(ctx, s.heldProjects)
+	}
 	if err != nil {
 		return err
 	}
@@ -98,9 +105,18 @@ func (s *session) activateAll() error {
 	activated, table := []record{}, [][]string{{"ID", "NAME", "STATE"}}
 	var failed error
 	for _, p := range held {
-		var r record
+		if p.move == tenancy.MoveDone {
+			s.cmd.PrintErrf("project %s stays held: it has moved to another cluster\n", plain(p.String()))
+			continue
+		} else if p.move != "" {
+			failed = errors.Join(failed, fmt.Errorf(`project %s stays held: its move is unfinished; repeat "dms project move"`, p))
+			continue
+		}
 		var details []projectDetails
-		err := s.Call(s.cmd.Context(), http.MethodPost, projectsPath+"/"+p.ID+"/activate", nil, &r)
+		r, err := retryTransient(ctx, func() (r record, err error) {
+			err = s.Call(ctx, http.MethodPost, projectsPath+"/"+p.ID+"/activate", nil, &r)
+			return r, err
+		})
 		if err == nil {
 			err = decodeRecords([]record{r}, &details)
 		}

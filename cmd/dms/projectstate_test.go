@@ -1,7 +1,11 @@
 package main
 
 import (
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"dms/deploy/node"
@@ -35,4 +39,28 @@ func TestActivateAllAfterAHeldStart(t *testing.T) {
 		t.Errorf("projects are still held:\n%s", out)
 	}
 	succeeds(t, "no project is held", "project activate --all")
+}
+
+func TestActivateAllRetriesAndSkipsMoves(t *testing.T) {
+	var calls atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.Method == http.MethodGet:
+			_, _ = io.WriteString(w, `{"projects":[{"id":"a","held":true,"move":"moved"},{"id":"b","held":true,"move":"outgoing"},
+				{"id":"c","held":true,"move":"incoming"},{"id":"d","name":"shop","held":true}]}`)
+		case !strings.HasSuffix(r.URL.Path, "/d/activate"):
+			t.Errorf("unexpected request for %s", r.URL.Path)
+		case calls.Add(1) == 1:
+			w.WriteHeader(http.StatusTooManyRequests)
+		default:
+			_, _ = io.WriteString(w, `{"id":"d"}`)
+		}
+	}))
+	defer server.Close()
+	t.Setenv("DMS_ENDPOINT", server.URL)
+	t.Setenv("DMS_PROJECT_ID", testProject)
+	t.Setenv("DMS_ACCESS_KEY", "")
+	for _, notice := range []string{"a stays held: it has moved", "b stays held: its move is unfinished", "c stays held"} {
+		contains(t, expect(t, "", exitFailure, notice, "project activate --all"), "shop  active")
+	}
 }

@@ -3,12 +3,12 @@ package main
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"net/http"
 	"strings"
 	"time"
 
 	"dms/facade/client"
+	"dms/facade/definitions"
 	"dms/facade/sqs"
 	"dms/mapping/domain"
 
@@ -114,7 +114,9 @@ func (o *createQueueFlags) sqsAttributes(s *session) (map[string]string, error) 
 			return nil, usage(fmt.Sprintf("--%s cannot be combined with --sqs-attribute %s", flag, name))
 		}
 	}
-	maps.Copy(attributes, others)
+	for name, value := range others {
+		attributes[name] = definitions.InUnit(name, value)
+	}
 	if s.changed("retention") {
 		attributes[sqs.RetentionPeriod] = number(int64(o.retention / time.Second))
 	}

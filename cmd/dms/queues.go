@@ -125,9 +125,9 @@ func newPurge() *cobra.Command {
 			}
 			total += n
 		}
-		summary := counted(total, "message")
+		summary := "purged " + counted(total, "message")
 		if dryRun {
-			summary += " would be purged"
+			summary = counted(total, "message") + " would be purged"
 		}
 		return s.show(map[string]int64{"messages": total}, [][]string{{summary}})
 	}, "dms queue purge orders --dry-run", "dms queue purge orders --dead --group billing")

@@ -16,6 +16,7 @@ import (
 	"dms/deploy/backup"
 	"dms/tenancy/base/testkit"
 	"dms/tenancy/base/testkit/certtest"
+	"dms/tenancy/base/testkit/porttest"
 )
 
 func TestRestoreVerifiesWithoutAService(t *testing.T) {
@@ -157,5 +158,14 @@ func TestConfigDoesNotOverrideTheURL(t *testing.T) {
 	code, _, stderr := execute(t, "backup", "--config", "dms.yaml", "--url", "http://127.0.0.1:1", "--to", t.TempDir())
 	if code != exitUsage || !strings.Contains(stderr, "do not combine") {
 		t.Errorf("exit %d: %s", code, stderr)
+	}
+}
+
+func TestMissingKeysAreCopiedNotCreated(t *testing.T) {
+	url, dir := "http://"+porttest.Address(t), t.TempDir()
+	for _, line := range []string{
+		"backup --url " + url + " --to", "restore --url " + url + " --from", "project move p --from-url " + url + " --to-url " + url + " --via",
+	} {
+		fails(t, "copy the keys directory from a node", line, dir, "--keys", filepath.Join(dir, "absent"))
 	}
 }

@@ -23,6 +23,7 @@ func TestCommandsDoWhatWasTyped(t *testing.T) {
 		"stdin": testDashIsStandardInput, "attributes": testAttributeFlags, "empty": testEmptyBodies,
 		"plans": testPlansShowValues, "values": testDefinitionValues, "fifo": testFIFODefinitions, "spellings": testSpellingsAreEqual,
 		"applies": testSimultaneousApplies, "subscribes": testSimultaneousSubscribes,
+		"defaults": testPlansShowDefaults, "deleted targets": testDeletedTargetsAreNoDependents, "durations": testAttributeDurations,
 	} {
 		t.Run(name, test)
 	}
@@ -289,6 +290,8 @@ func testDefinitionValues(t *testing.T) {
 }
 
 func testFIFODefinitions(t *testing.T) {
+	expect(t, "queues: [{name: a.fifo, sqs_attributes: {FifoQueue: false}}]", exitFailure, "remove the attribute or the suffix", "apply -")
+	expect(t, "queues: [{name: a, sqs_attributes: {FifoQueue: false}}]", exitFailure, "remove it for a standard queue", "apply -")
 	expect(t, "queues: [{name: ordered, sqs_attributes: {FifoQueue: true}}]", exitFailure, `ends in ".fifo"`, "apply -")
 	applies(t, "queues: [{name: ordered, queue_mode: FIFO, sqs_attributes: {}}]", "create")
 	succeeds(t, "4d, or until consumed", "queue show ordered")

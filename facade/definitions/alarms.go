@@ -68,7 +68,8 @@ func (p *plan) matchAlarms(all []Alarm) []alarm.Rule {
 			trial.mergeRule(d, r)
 			changes(&trial, "queue", queue, d.Queue)
 			changes(&trial, "group", group, d.Group)
-			pairs = append(pairs, pair{i, j, len(trial.Details)})
+			_, added, dropped := matchWebhooks(d.Webhooks, r.Webhooks)
+			pairs = append(pairs, pair{i, j, len(trial.Details) + len(added) + len(dropped)})
 		}
 	}
 	slices.SortStableFunc(pairs, func(a, b pair) int { return cmp.Compare(a.distance, b.distance) })
@@ -173,35 +174,4 @@ func (it *item) alarmScope(d Alarm, old alarm.Rule) func() (domain.QueueID, doma
 		return func() (domain.QueueID, domain.GroupID) { return cmp.Or(q.Ref.Queue, placeholder), "" }
 	}
 	return func() (domain.QueueID, domain.GroupID) { return old.Queue, old.Group }
-}
-
-// mergeWebhooks adds webhooks and replaces secrets. Errors number the webhooks, because their URLs may be secret.
-func (it *item) mergeWebhooks(ctx context.Context, given []Webhook, old alarm.Rule) ([]alarm.Webhook, error) {
-	if len(given) > alarm.MaxWebhooks {
-		it.reject("webhooks must have at most %d elements", alarm.MaxWebhooks)
-		return nil, nil
-	}
-	all := slices.Clone(old.Webhooks)
-	for n, d := range given {
-		w := alarm.Webhook{URL: d.URL, Secret: d.Secret}
-		switch i := slices.IndexFunc(old.Webhooks, func(o alarm.Webhook) bool { return o.URL == w.URL }); {
-		case i < 0 && w.Secret == "":
-			it.warn("webhook %d is not added: set its secret in the file", n+1)
-		case i < 0:
-			it.check(fmt.Sprintf("webhook %d", n+1), domain.CheckNewSecret("secret", string(w.Secret)))
-			all = append(all, w)
-			it.note("add webhook %d: %s", n+1, visibleURL(w.URL, ""))
-		case w.Secret != "":
-			same, err := it.plan.Alarms.HasWebhook(ctx, it.plan.ID, old.ID, w)
-			if err != nil {
-				return nil, err
-			}
-			if !same {
-				it.check(fmt.Sprintf("webhook %d", n+1), domain.CheckNewSecret("secret", string(w.Secret)))
-				all[i] = w
-				it.note("replace the secret of webhook %d", n+1)
-			}
-		}
-	}
-	return all, nil
 }

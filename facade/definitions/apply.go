@@ -71,7 +71,7 @@ func (p Project) prepare(ctx context.Context, file []byte, m *meter, subscriptio
 	return newPlan(ctx, p, f, m, problems{oneLine: !bytes.Contains(bytes.TrimSpace(file), []byte("\n"))})
 }
 
-// Apply creates and updates the objects of a YAML or JSON file. It deletes nothing.
+// Apply creates and updates the objects of a YAML or JSON file. It deletes no object.
 func (p Project) Apply(ctx context.Context, file []byte, o Options) (Result, error) {
 	m := &meter{reserve: o.Reserve}
 	defer m.close()

@@ -120,6 +120,9 @@ func (d *decoder) list(name string, node *yaml.Node, into reflect.Value) {
 	if d.objects += len(node.Content); !d.spend(node.Line, 0, int(into.Type().Elem().Size())*len(node.Content)) {
 		return
 	}
+	if len(node.Content) == 0 && into.Type() == reflect.TypeFor[[]Webhook]() { // unlike an omitted list, it removes the webhooks
+		into.Set(reflect.ValueOf([]Webhook{}))
+	}
 	into.Grow(len(node.Content))
 	element := "an element of " + name
 	for _, child := range node.Content {

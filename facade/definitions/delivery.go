@@ -61,10 +61,17 @@ func (it *item) checkDelivery(field string, d *Delivery, old domain.DeliveryPoli
 		return false
 	}
 	changes(it, field+": delivery.paused", old.Paused, next.Paused)
-	changes(it, field+": delivery.rate", old.Rate, next.Rate)
-	changes(it, field+": delivery.max_in_flight", old.MaxInFlight, next.MaxInFlight)
+	changes(it, field+": delivery.rate", limitText(old.Rate), limitText(next.Rate))
+	changes(it, field+": delivery.max_in_flight", limitText(old.MaxInFlight), limitText(next.MaxInFlight))
 	changes(it, field+": delivery.retry", retryText(old.Retry), retryText(next.Retry))
 	return old != next
+}
+
+func limitText[T int | float64](limit T) string {
+	if limit == 0 {
+		return "unlimited"
+	}
+	return fmt.Sprint(limit)
 }
 
 func retryText(b domain.Backoff) string {

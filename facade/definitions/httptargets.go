@@ -85,12 +85,22 @@ func (it *item) checkHTTPTarget(field string, d *Target, g *domain.Group) (chang
 		it.note("replace the secret of %s", field)
 		changed = true
 	}
+	effective := domain.Routing{Target: &domain.GroupTarget{HTTP: &was}, Delivery: g.Routing.Delivery}.EffectiveHTTP()
 	return slices.Contains([]bool{
-		changed, it.checkAuthorization(field, d, &was), changes(it, field+": concurrency", was.Concurrency, next.Concurrency),
-		changes(it, field+": timeout", int(was.Timeout/time.Second), int(next.Timeout/time.Second)),
-		changes(it, field+": max_attempts", was.MaxAttempts, next.MaxAttempts),
+		changed, it.checkAuthorization(field, d, &was),
+		it.changesNumber(field+": concurrency", was.Concurrency, effective.Concurrency, next.Concurrency),
+		it.changesNumber(field+": timeout", int(was.Timeout/time.Second), int(effective.Timeout/time.Second), int(next.Timeout/time.Second)),
+		it.changesNumber(field+": max_attempts", was.MaxAttempts, effective.MaxAttempts, next.MaxAttempts),
 		changes(it, field+": paused", old.Paused, valueOr(d.Paused, old.Paused)),
 	}, true)
+}
+
+// changesNumber is changes for a setting whose stored value 0 selects a default. The plan shows the effective value.
+func (it *item) changesNumber(field string, stored, effective, next int) bool {
+	if stored != next && !changes(it, field, effective, next) && it.Action != Create {
+		it.note("%s: set to %d, which was the default", field, next)
+	}
+	return stored != next
 }
 
 // checkAuthorization reports whether the Authorization value of a target changes.

@@ -29,6 +29,13 @@ func (it *item) normalizeAttributes(w *wantedQueue) {
 		it.check("sqs_attributes", err)
 		return one
 	}
+	if strings.EqualFold(given[sqs.FifoQueue], "false") {
+		if delete(given, sqs.FifoQueue); strings.HasSuffix(w.Name, sqs.FIFO) {
+			it.reject("FifoQueue is false, but a name that ends in %q makes a FIFO queue: remove the attribute or the suffix", sqs.FIFO)
+		} else {
+			it.reject("FifoQueue can only be true, as in CreateQueue: remove it for a standard queue")
+		}
+	}
 	if take(sqs.FifoQueue) != nil {
 		if w.Mode == domain.Normal {
 			it.reject("FifoQueue contradicts queue_mode")

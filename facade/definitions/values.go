@@ -14,7 +14,7 @@ import (
 // units lists the fields and SQS attributes that hold a duration, with the unit of a plain number.
 var units = map[string]time.Duration{
 	"retention_hours": time.Hour, "timeout": time.Second, "min_seconds": time.Second, "max_seconds": time.Second,
-	"for_seconds": time.Second, "resolve_for_seconds": time.Second,
+	"for_seconds": time.Second, "resolve_for_seconds": time.Second, "KmsDataKeyReusePeriodSeconds": time.Second,
 	sqs.DelaySeconds: time.Second, sqs.RetentionPeriod: time.Second, sqs.WaitTimeSeconds: time.Second, sqs.VisibilityTimeout: time.Second,
 }
 
@@ -26,10 +26,15 @@ func (d *decoder) number(name string, node *yaml.Node) string {
 		d.add(node.Line, "%s in %.64s is ambiguous: %v", node.Value, name, err)
 		return "1" // avoids a second error
 	}
-	if duration, err := textfile.ParseDuration(node.Value); err == nil && units[name] != 0 {
+	return InUnit(name, node.Value)
+}
+
+// InUnit converts a duration such as 1m30s to a number in the unit of a field or SQS attribute. It returns other values unchanged.
+func InUnit(name, value string) string {
+	if duration, err := textfile.ParseDuration(value); err == nil && units[name] != 0 {
 		return strconv.FormatFloat(float64(duration)/float64(units[name]), 'f', -1, 64)
 	}
-	return node.Value
+	return value
 }
 
 // freeText lists the fields whose values may start with a typographic quote. Exports write such values without further quotes.
