@@ -46,18 +46,18 @@ func (s *session) seek(ctx context.Context, q *store.Queue, ref domain.GroupRef,
 	if err != nil {
 		return domain.Move{}, err
 	}
-	index, err := s.sequenceOf(ctx, q, to.Position)
+	seq, err := s.sequenceOf(ctx, q, to.Position)
 	if err != nil {
 		return domain.Move{}, err
 	}
-	m, err := s.previewSeek(ctx, q, g, index)
+	m, err := s.previewSeek(ctx, q, g, seq)
 	if err != nil || to.dryRun {
 		return m, err
 	}
 	if err := s.announceSeek(ctx, q, g); err != nil {
 		return m, err
 	}
-	return m, s.seekTo(ctx, q, ref, index, to.purge)
+	return m, s.seekTo(ctx, q, ref, seq, to.purge)
 }
 
 // sequenceOf resolves a position to the sequence of the first message to read.
@@ -87,12 +87,12 @@ func (s *session) sequenceOf(ctx context.Context, q *store.Queue, to domain.Posi
 }
 
 // previewSeek counts the messages that a seek would skip and redeliver.
-func (s *session) previewSeek(ctx context.Context, q *store.Queue, g schema.Group, index uint64) (domain.Move, error) {
+func (s *session) previewSeek(ctx context.Context, q *store.Queue, g schema.Group, seq uint64) (domain.Move, error) {
 	info, err := s.visibleInfo(ctx, q)
 	if err != nil {
 		return domain.Move{}, err
 	}
-	l, err := coordinator.Call(ctx, s.Manager, q, coordinator.MethodProgress, coordinator.ProgressRequest{Group: g.ID, Kind: domain.Live, First: info.State.FirstSeq, Seq: index, Exact: true})
+	l, err := coordinator.Call(ctx, s.Manager, q, coordinator.MethodProgress, coordinator.ProgressRequest{Group: g.ID, Kind: domain.Live, First: info.State.FirstSeq, Seq: seq, Exact: true})
 	if err != nil {
 		return domain.Move{}, err
 	}
@@ -100,13 +100,13 @@ func (s *session) previewSeek(ctx context.Context, q *store.Queue, g schema.Grou
 		l.Floor = max(g.Start, 1) - 1
 		l.Read = l.Floor
 	}
-	unread, err := s.countBetween(ctx, q, g, info.State, l.Read+1, index)
+	unread, err := s.countBetween(ctx, q, g, info.State, l.Read+1, seq)
 	if err != nil {
 		return domain.Move{}, err
 	}
-	read, err := s.countBetween(ctx, q, g, info.State, index, l.Read+1)
+	read, err := s.countBetween(ctx, q, g, info.State, seq, l.Read+1)
 	return domain.Move{
-		From: max(l.Floor+1, info.State.FirstSeq), To: index, Exact: true,
+		From: max(l.Floor+1, info.State.FirstSeq), To: seq, Exact: true,
 		Skipped: unread + int64(l.Known-l.Behind), Repeated: max(read-int64(l.Behind), 0),
 	}, err
 }
@@ -131,19 +131,19 @@ func (s *session) countBetween(ctx context.Context, q *store.Queue, g schema.Gro
 
 // seekTo seeks the group to a sequence. It also unlocks the group's tag filter, so the next consume request can set a new
 // one. It writes the queue's record first, so that no request sets the filter before the seek.
-func (s *session) seekTo(ctx context.Context, q *store.Queue, ref domain.GroupRef, index uint64, purge bool) error {
+func (s *session) seekTo(ctx context.Context, q *store.Queue, ref domain.GroupRef, seq uint64, purge bool) error {
 	r, err := s.Change(ctx, q, func(r *schema.Record) error {
 		g := r.Find(ref.Group)
 		if g == nil {
 			return errcode.Errorf(errcode.GroupNotFound, "the consumer group does not exist")
 		}
-		g.Used, g.Freed, g.Start = false, g.Freed+1, index
+		g.Used, g.Freed, g.Start = false, g.Freed+1, seq
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	_, err = coordinator.Call(ctx, s.Manager, q, coordinator.MethodMove, coordinator.MoveRequest{Group: ref.Group, Kind: domain.Live, Seq: index, Skip: purge, Chosen: 2 * r.Find(ref.Group).Freed})
+	_, err = coordinator.Call(ctx, s.Manager, q, coordinator.MethodMove, coordinator.MoveRequest{Group: ref.Group, Kind: domain.Live, Seq: seq, Skip: purge, Chosen: 2 * r.Find(ref.Group).Freed})
 	return err
 }
 

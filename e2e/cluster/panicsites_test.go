@@ -16,7 +16,7 @@ type panicSite struct {
 }
 
 // skipAll settles all messages of the line v, and asks for a write.
-const skipAll = "v.Purged(1 << 30); v.g.h.noteChange(v); v.g.h.wakeWriter()"
+const skipAll = "v.Purged(1 << 30); v.g.h.recordChange(v); v.g.h.wakeWriter()"
 
 // coordinatorSites panic again on each node that takes over.
 var coordinatorSites = []panicSite{

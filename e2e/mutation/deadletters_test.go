@@ -47,7 +47,7 @@ func deadLetterFaults() []fault {
 		flags: untilFailure,
 	}, {
 		name:  "a seek ends one message after its preview",
-		patch: insert("mapping/seek.go", "return m, s.seekTo(", "place++"),
+		patch: insert("mapping/seek.go", "return m, s.seekTo(", "seq++"),
 		test:  "TestSeekRedeliversOrSkipsMessages",
 		want:  "received 3 messages, want 4",
 	}}

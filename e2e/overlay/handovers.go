@@ -7,7 +7,7 @@ func Handovers() []Change {
 	for jsclient.Sleep(n.base, 100*time.Millisecond) {
 		for _, h := range n.AllCoordinators() {
 			if rand.IntN(10) == 0 && planted.Counted() {
-				h.handOverIf(func(*Home) bool { return true })
+				h.handOverIf(func(*Coordinator) bool { return true })
 			}
 		}
 	}

@@ -39,20 +39,20 @@ func RequestOf(req domain.Send) string {
 	return base64.RawURLEncoding.EncodeToString(h.Sum(nil)[:16])
 }
 
-// NewIdempotent prepares message m of a request with an Idempotency-Key for publishing. index is the deduplication ID,
+// NewIdempotent prepares message m of a request with an Idempotency-Key for publishing. keyedID is the deduplication ID,
 // derived from the key and the message's index, and request is the hash of the request's content.
 //
-// index is usually the message ID too. A delayed message gets a different ID, because a client may reuse the key before the
-// message is due. older means that the cluster has nodes of earlier DMS versions. The message ID is then always index, as on
+// keyedID is usually the message ID too. A delayed message gets a different ID, because a client may reuse the key before the
+// message is due. older means that the cluster has nodes of earlier DMS versions. The message ID is then always keyedID, as on
 // those nodes.
-func NewIdempotent(q *Queue, m domain.Message, index domain.MessageID, request string, older bool) *Outgoing {
-	id := index
+func NewIdempotent(q *Queue, m domain.Message, keyedID domain.MessageID, request string, older bool) *Outgoing {
+	id := keyedID
 	if m.Delay > 0 && !older {
-		id = DerivedID([]byte(string(index) + request))
+		id = DerivedID([]byte(string(keyedID) + request))
 	}
 	o := NewOutgoing(q, m, id)
-	o.keyedID, o.fingerprint = index, request
-	o.Message.Header[jetstream.MsgIDHeader] = []string{string(index)}
+	o.keyedID, o.fingerprint = keyedID, request
+	o.Message.Header[jetstream.MsgIDHeader] = []string{string(keyedID)}
 	o.Message.Header[schema.HeaderRequest] = []string{request}
 	return o
 }
