@@ -2571,7 +2571,7 @@ paths:
       tags: [queues]
       summary: Apply definitions
       description: |
-        Validates the whole file, then creates and updates its objects. Nothing is deleted, and omitted fields keep their
+        Validates the whole file, then creates and updates its objects. No object is deleted, and omitted fields keep their
         values. Repeat the request until `remaining` is 0. The body is YAML or JSON of at most 1 MiB.
       parameters:
         - name: dry_run

@@ -19,9 +19,9 @@ const (
 
 // ConsumerPresence holds the inter-node calls that track active consumers.
 type ConsumerPresence struct {
-	// Ask collects a group's active consumers from Broker.Attending on all nodes. Nodes that do not respond are
+	// Query collects a group's active consumers from Broker.Attending on all nodes. Nodes that do not respond are
 	// omitted.
-	Ask func(context.Context, domain.GroupRef) ([]domain.Consumers, error)
+	Query func(context.Context, domain.GroupRef) ([]domain.Consumers, error)
 	// Notify broadcasts which deliveries have ended or been extended. Each node passes these updates to Broker.Attended.
 	Notify func(context.Context, []consumers.Word)
 }
@@ -119,8 +119,8 @@ func (b *Broker) Consumers(ctx context.Context, ref domain.GroupRef) (domain.Con
 		return domain.Consumers{}, store.ToError(err)
 	}
 	told := []domain.Consumers{b.Attending(ref)}
-	if b.consumerPeers.Ask != nil {
-		all, err := b.consumerPeers.Ask(ctx, ref)
+	if b.consumerPeers.Query != nil {
+		all, err := b.consumerPeers.Query(ctx, ref)
 		if err != nil {
 			s.LimitedLog.Warn(ctx, "failed to query other nodes for consumers; the list is incomplete", slog.Any("err", err))
 		}

@@ -50,8 +50,8 @@ func (w *lagWatch) announce(group string, period time.Duration) {
 	}
 }
 
-// serveQuestions responds to the other servers until the connection closes. They time out if a response is lost.
-func (w *lagWatch) serveQuestions() error {
+// serveRequests responds to the other servers until the connection closes. They time out if a response is lost.
+func (w *lagWatch) serveRequests() error {
 	self := w.member.server.Node()
 	_, err := w.conn.Subscribe(positionPrefix+self, func(m *nats.Msg) {
 		group := string(m.Data)

@@ -50,7 +50,7 @@ func (m *Server) watchLag(ctx context.Context) {
 	}
 	if err == nil {
 		defer w.conn.Close()
-		err = w.serveQuestions()
+		err = w.serveRequests()
 	}
 	if err != nil {
 		m.log.LogAttrs(ctx, slog.LevelWarn, "cannot measure the lag of replicas; a slow disk can delay a failover", slog.Any("err", err))

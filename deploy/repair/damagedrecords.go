@@ -48,7 +48,7 @@ func (r *Repairer) YieldCorruptRecords(ctx context.Context, account string) erro
 
 // yield steps down whenever the server leads the stream, until the scrubber takes over.
 func (r *Repairer) yield(ctx context.Context, one *engine.Supervisor, k scrub.Key) {
-	found := func(s memberScrub) bool {
+	found := func(s serverScrub) bool {
 		return s.member == one.Name() && slices.ContainsFunc(s.Findings(), func(f scrub.Finding) bool { return f.Key == k })
 	}
 	ctx, cancel := context.WithTimeout(ctx, yieldFor)

@@ -28,7 +28,7 @@ type Options struct {
 // WatchStalls and YieldCorruptRecords before there is a quorum, StartScrub after.
 type Repairer struct {
 	o        Options
-	scrub    atomic.Pointer[[]memberScrub] // nil until StartScrub
+	scrub    atomic.Pointer[[]serverScrub] // nil until StartScrub
 	suspects chan struct{}                 // a reader has found a replica that looks corrupt
 	lastSkip atomic.Int64
 }

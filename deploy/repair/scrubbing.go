@@ -61,10 +61,10 @@ type ScrubOptions struct {
 // StartScrub compares the replicas with those of other servers and rebuilds corrupt ones. It also restarts a server
 // whose replicas are stuck in recovery mode. The caller must call stop even after an error.
 func (r *Repairer) StartScrub(o ScrubOptions) (stop func(), err error) {
-	var all []memberScrub
+	var all []serverScrub
 	stop, err = r.startEach(func(one *engine.Supervisor) (func(), error) {
 		s, end, err := r.scrubMember(one, o)
-		all = append(all, memberScrub{one.Name(), s})
+		all = append(all, serverScrub{one.Name(), s})
 		return end, err
 	})
 	if err == nil {
@@ -73,8 +73,8 @@ func (r *Repairer) StartScrub(o ScrubOptions) (stop func(), err error) {
 	return stop, err
 }
 
-// memberScrub compares and repairs the replicas of one server.
-type memberScrub struct {
+// serverScrub compares and repairs the replicas of one server.
+type serverScrub struct {
 	member string
 	*scrub.Scrubber
 }
@@ -239,7 +239,7 @@ func (r *Repairer) forwardSuspicions(ctx context.Context, nodes *noderpc.Endpoin
 }
 
 // scrubbers returns the scrubbers of this node's servers.
-func (r *Repairer) scrubbers() []memberScrub {
+func (r *Repairer) scrubbers() []serverScrub {
 	if all := r.scrub.Load(); all != nil {
 		return *all
 	}

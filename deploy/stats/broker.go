@@ -44,7 +44,7 @@ func (c *Queues) ServeSettled() (stop func(), err error) {
 // ConsumerPresence lets the broker list the consumers of all nodes.
 func (c *Queues) ConsumerPresence() mapping.ConsumerPresence {
 	return mapping.ConsumerPresence{
-		Ask: func(ctx context.Context, g domain.GroupRef) ([]domain.Consumers, error) {
+		Query: func(ctx context.Context, g domain.GroupRef) ([]domain.Consumers, error) {
 			r, err := consumersTopic.Call(ctx, c.Nodes, g)
 			return r.All, err
 		},

@@ -84,7 +84,7 @@ func (v *readBuffer) messageOutcome(seq uint64) MessageOutcome {
 	}
 	recent, group := &v.g.h.recent, v.g.ref.Group
 	o := MessageOutcome{Done: v.Done(seq), First: recent.lookup(group, domain.Live, seq), Redriven: recent.lookup(group, domain.Redriven, seq)}
-	if live, _, redriven, ok := v.g.tallies(Retained{}); ok && o.Done && o.First.Outcome == "" {
+	if live, _, redriven, ok := v.g.counters(Retained{}); ok && o.Done && o.First.Outcome == "" {
 		o.Counters, o.Letters = &live, live.Total[groupstate.DeadLettered]+redriven.Total[groupstate.DeadLettered]
 		for _, l := range v.g.buffers {
 			if len(l.FirstDying(1)) > 0 {

@@ -168,7 +168,7 @@ func (h *Coordinator) outcomes(req reportRequest) map[domain.GroupID]domain.Grou
 		if g == nil {
 			continue
 		}
-		live, backlog, redriven, _ := g.tallies(req.Retained)
+		live, backlog, redriven, _ := g.counters(req.Retained)
 		o := domain.GroupOutcomes{FilterErrors: int64(live.FilterErrors)}
 		o.OutcomeCounts, o.Redriven.OutcomeCounts = countsOf(live.SinceSeek()), countsOf(redriven.Total)
 		o.Backlog, o.Incomplete, o.Redriven.Incomplete = int64(backlog), o.Unknown > 0, redriven.Partial
@@ -177,8 +177,8 @@ func (h *Coordinator) outcomes(req reportRequest) map[domain.GroupID]domain.Grou
 	return all
 }
 
-// tallies returns false if the group does not count yet. The caller holds h.mu.
-func (g *servedGroup) tallies(at Retained) (live groupstate.Counters, backlog uint64, redriven groupstate.Counters, ok bool) {
+// counters returns false if the group does not count yet. The caller holds h.mu.
+func (g *servedGroup) counters(at Retained) (live groupstate.Counters, backlog uint64, redriven groupstate.Counters, ok bool) {
 	if v := g.buffers[domain.Live]; v != nil {
 		live, backlog, ok = v.Account(g.h.space.retained.firstSeq(at.First), at.Last, v.absent())
 	}
@@ -201,7 +201,7 @@ func (t Totals) Stats() domain.OutcomeTotals {
 
 // totals returns nil if the group does not count yet. The caller holds h.mu.
 func (g *servedGroup) totals(at Retained) *Totals {
-	live, _, redriven, ok := g.tallies(at)
+	live, _, redriven, ok := g.counters(at)
 	if !ok {
 		return nil
 	}

@@ -165,7 +165,7 @@ func (l *State) SettleAs(id, seq uint64, o Outcome) {
 // milliseconds.
 func (l *State) Fail(id, seq uint64, from int64, reason string) {
 	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
-		l.do(Op{Do: opRequeue, Batch: b.id, Indexes: bit, Charged: bit, Told: bit, From: from, Reason: reason})
+		l.do(Op{Do: opRequeue, Batch: b.id, Indexes: bit, Charged: bit, Reported: bit, From: from, Reason: reason})
 	}
 }
 
@@ -181,7 +181,7 @@ func (l *State) Return(id, seq uint64) {
 // can be redelivered at time from, in Unix milliseconds.
 func (l *State) Release(id, seq uint64, from int64) {
 	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
-		l.do(Op{Do: opRequeue, Batch: b.id, Indexes: bit, Told: bit, From: from})
+		l.do(Op{Do: opRequeue, Batch: b.id, Indexes: bit, Reported: bit, From: from})
 	}
 }
 

@@ -16,7 +16,7 @@ type Op struct {
 	Until             int64        `json:"until,omitempty"`   // end of the visibility timeout, in Unix milliseconds
 	Indexes           uint16       `json:"places,omitempty"`  // bit i is set if the operation affects message i of the batch
 	Charged           uint16       `json:"charged,omitempty"` // bit i is set if message i of the batch incurs a failed attempt
-	Told              uint16       `json:"told,omitempty"`    // bit i is set if the client failed or released message i of the batch
+	Reported          uint16       `json:"told,omitempty"`    // bit i is set if the client failed or released message i of the batch
 	Late              uint16       `json:"late,omitempty"`    // bit i is set if message i timed out; the failure counts once the batch is marked as received
 	Ended             uint16       `json:"ended,omitempty"`
 	DeliveryConfirmed bool         `json:"reached,omitempty"`
@@ -158,7 +158,7 @@ func (l *State) Apply(o Op) {
 		l.applyLease(o, fullMask(len(o.Seqs)))
 	case opBatchState:
 		b := l.applyLease(o, o.Indexes)
-		b.requeued, b.reported, b.late, b.received, b.lateReason = o.Ended, o.Told, o.Late, o.DeliveryConfirmed, o.Reason
+		b.requeued, b.reported, b.late, b.received, b.lateReason = o.Ended, o.Reported, o.Late, o.DeliveryConfirmed, o.Reason
 		for _, longer := range o.Longer {
 			b.extend(1<<longer.Index, longer.Until)
 		}
@@ -263,7 +263,7 @@ func (l *State) applyLease(o Op, out uint16) *batch {
 func (l *State) applyTo(b *batch, o Op) {
 	// Any acknowledgement, failure or extension proves that the client received the batch. Migrated batches are
 	// excluded, because they combine deliveries to several clients.
-	if b.id >= firstKnownBatch && (o.Do == opSettle || o.Do == opExtend || o.Told != 0) {
+	if b.id >= firstKnownBatch && (o.Do == opSettle || o.Do == opExtend || o.Reported != 0) {
 		l.markReceived(b, b.lateReason)
 	}
 	switch o.Do {
@@ -275,7 +275,7 @@ func (l *State) applyTo(b *batch, o Op) {
 			}
 		}
 	case opRequeue:
-		b.requeued, b.reported, b.late = b.requeued|o.Indexes, b.reported|o.Told, b.late|o.Late
+		b.requeued, b.reported, b.late = b.requeued|o.Indexes, b.reported|o.Reported, b.late|o.Late
 		if o.Late != 0 {
 			b.lateReason = o.Reason
 		}
@@ -291,7 +291,7 @@ func (l *State) applyTo(b *batch, o Op) {
 			}
 			m := l.tracked[seq]
 			l.leaveKey(m)
-			l.recordRequeue(m, (o.Charged|o.Told|o.Late)&bit != 0)
+			l.recordRequeue(m, (o.Charged|o.Reported|o.Late)&bit != 0)
 			b.inFlight &^= bit
 			l.inFlight--
 			m.notBefore = max(m.notBefore, o.From)
@@ -362,7 +362,7 @@ func (l *State) Snapshot() []Op {
 	}
 	for _, id := range slices.Sorted(maps.Keys(l.batches)) {
 		b := l.batches[id]
-		o := Op{Do: opBatchState, Batch: id, At: b.delivered, Until: b.until, Seqs: b.seqs, Indexes: b.inFlight, Ended: b.requeued, Told: b.reported, Late: b.late, DeliveryConfirmed: b.received, Reason: b.lateReason}
+		o := Op{Do: opBatchState, Batch: id, At: b.delivered, Until: b.until, Seqs: b.seqs, Indexes: b.inFlight, Ended: b.requeued, Reported: b.reported, Late: b.late, DeliveryConfirmed: b.received, Reason: b.lateReason}
 		for i, seq := range b.seqs {
 			if m := l.tracked[seq]; m != nil && m.key != 0 {
 				if o.Keys == nil {

@@ -101,5 +101,5 @@ func (a *Accounts) Close() {
 	}
 }
 
-// answerWithin limits the time for one request to all nodes.
-const answerWithin = 4 * time.Second
+// responseTimeout limits the time for one request to all nodes.
+const responseTimeout = 4 * time.Second

@@ -85,7 +85,7 @@ func (a *Accounts) purge(ctx context.Context, id tenancy.ProjectID, public strin
 	patience := time.Now().Add(purgeSeen)
 	return a.repeat(ctx, id, func() (bool, error) {
 		// The request is sent each time, because a new leader does not know of requests to its predecessor.
-		if err := a.askPurge(ctx, public); err != nil {
+		if err := a.requestPurge(ctx, public); err != nil {
 			return false, err
 		}
 		left, nodes, err := a.replicas(ctx, public)
@@ -101,14 +101,14 @@ func (a *Accounts) purge(ctx context.Context, id tenancy.ProjectID, public strin
 	})
 }
 
-func (a *Accounts) askPurge(ctx context.Context, public string) error {
-	ctx, cancel := context.WithTimeout(ctx, answerWithin)
+func (a *Accounts) requestPurge(ctx context.Context, public string) error {
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	m, err := a.opts.System.RequestWithContext(ctx, fmt.Sprintf(subjectPurge, public), nil)
 	if err != nil {
 		return fmt.Errorf("query the cluster leader: %w", err)
 	}
-	return refused(m)
+	return rejected(m)
 }
 
 // replica is one server's replica of a stream.
@@ -129,7 +129,7 @@ func (a *Accounts) replicas(ctx context.Context, public string) (all []replica, 
 	}
 	var bad error
 	silent := 0
-	nodes, err = a.ask(ctx, subjectJsz, request, a.majority(), func(m *nats.Msg) {
+	nodes, err = a.request(ctx, subjectJsz, request, a.majority(), func(m *nats.Msg) {
 		var r struct {
 			Data struct {
 				Disabled bool `json:"disabled"`
@@ -142,7 +142,7 @@ func (a *Accounts) replicas(ctx context.Context, public string) (all []replica, 
 			bad = fmt.Errorf("read a node's storage usage: %w", err)
 			return
 		}
-		if r.Data.Disabled || refused(m) != nil { // it may have streams
+		if r.Data.Disabled || rejected(m) != nil { // it may have streams
 			silent++
 		}
 		for _, acc := range r.Data.Accounts {
@@ -171,5 +171,5 @@ func (a *Accounts) remove(ctx context.Context, public string) error {
 	if err != nil {
 		return fmt.Errorf("sign deletion: %w", err)
 	}
-	return a.tell(ctx, subjectDelete, []byte(token), a.nodes())
+	return a.notify(ctx, subjectDelete, []byte(token), a.nodes())
 }

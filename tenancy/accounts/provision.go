@@ -96,15 +96,15 @@ func (a *Accounts) push(ctx context.Context, c *jwt.AccountClaims) error {
 	if err != nil {
 		return fmt.Errorf("sign account: %w", err)
 	}
-	return a.tell(ctx, subjectUpdate, []byte(token), a.majority())
+	return a.notify(ctx, subjectUpdate, []byte(token), a.majority())
 }
 
-// tell sends a command to all nodes. It fails unless enough nodes carry it out.
-func (a *Accounts) tell(ctx context.Context, subject string, data []byte, enough int) error {
+// notify sends a command to all nodes. It fails unless enough nodes carry it out.
+func (a *Accounts) notify(ctx context.Context, subject string, data []byte, enough int) error {
 	done := 0
 	var bad error
-	n, err := a.ask(ctx, subject, data, enough, func(m *nats.Msg) {
-		if err := refused(m); err != nil {
+	n, err := a.request(ctx, subject, data, enough, func(m *nats.Msg) {
+		if err := rejected(m); err != nil {
 			bad = err
 		} else {
 			done++
@@ -121,8 +121,8 @@ func (a *Accounts) tell(ctx context.Context, subject string, data []byte, enough
 	return nil
 }
 
-// refused returns the error in a node's response, or nil.
-func refused(m *nats.Msg) error {
+// rejected returns the error in a node's response, or nil.
+func rejected(m *nats.Msg) error {
 	var r struct {
 		Error *struct {
 			Description string `json:"description"`
@@ -141,7 +141,7 @@ func refused(m *nats.Msg) error {
 // number of nodes that responded. It fails if less than a majority responds.
 func (a *Accounts) lookup(ctx context.Context, public string) (known []*jwt.AccountClaims, nodes int, err error) {
 	var bad error
-	nodes, err = a.ask(ctx, fmt.Sprintf(subjectLookup, public), nil, a.majority(), func(m *nats.Msg) {
+	nodes, err = a.request(ctx, fmt.Sprintf(subjectLookup, public), nil, a.majority(), func(m *nats.Msg) {
 		if len(m.Data) == 0 {
 			return // this node does not know it
 		}
@@ -163,10 +163,10 @@ func (a *Accounts) lookup(ctx context.Context, public string) (known []*jwt.Acco
 	return known, nodes, nil
 }
 
-// ask sends a request to all nodes, calls each with every response, and returns the number of
+// request sends a request to all nodes, calls each with every response, and returns the number of
 // responses. It returns when all nodes have responded, or some time after enough have.
-func (a *Accounts) ask(ctx context.Context, subject string, data []byte, enough int, each func(*nats.Msg)) (int, error) {
-	ctx, cancel := context.WithTimeout(ctx, answerWithin)
+func (a *Accounts) request(ctx context.Context, subject string, data []byte, enough int, each func(*nats.Msg)) (int, error) {
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 	inbox := a.opts.System.NewInbox()
 	sub, err := a.opts.System.SubscribeSync(inbox)

@@ -48,7 +48,7 @@ func (a *Accounts) usable(ctx context.Context, public string) error {
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
 	var bad error
-	n, err := a.ask(ctx, fmt.Sprintf(subjectState, public), nil, a.majority(), func(m *nats.Msg) {
+	n, err := a.request(ctx, fmt.Sprintf(subjectState, public), nil, a.majority(), func(m *nats.Msg) {
 		var r struct {
 			Server struct {
 				Name      string `json:"name"`

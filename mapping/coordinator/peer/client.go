@@ -85,7 +85,7 @@ func (c *Client) awaitResponse(ctx context.Context, node string, r Request) (*na
 	for {
 		attempt, cancel := context.WithTimeout(ctx, timeout)
 		stop := context.AfterFunc(c.WhileAlive(node), cancel)
-		m, err := call.OnReport(attempt)
+		m, err := call.NextReply(attempt)
 		stop()
 		cancel()
 		switch {
@@ -117,7 +117,7 @@ func (c *Client) Coordinates(ctx context.Context, node string, queue domain.Queu
 	defer call.Cancel()
 	for ctx.Err() == nil && call.Put(Request{Queue: queue}.message(node)) == nil {
 		attempt, cancel := context.WithTimeout(ctx, probeEvery)
-		m, err := call.OnReport(attempt)
+		m, err := call.NextReply(attempt)
 		cancel()
 		if !errors.Is(err, context.DeadlineExceeded) {
 			return err == nil && m.Header.Get(headerRejected) == ""

@@ -49,8 +49,8 @@ func (s *Store) Reseal(ctx context.Context) error {
 	s.mu.RUnlock()
 	for id, e := range due {
 		rec := *e.rec
-		one := s.anew(&rec.Secret, bound(rec.Project, id, rec.Generation))
-		if other := s.anew(&rec.Former, bound(rec.Project, id, rec.Generation-1)); !one && !other {
+		one := s.resealSecret(&rec.Secret, bound(rec.Project, id, rec.Generation))
+		if other := s.resealSecret(&rec.Former, bound(rec.Project, id, rec.Generation-1)); !one && !other {
 			continue
 		}
 		_, err := s.save(ctx, id, e.revision, rec)
@@ -64,8 +64,8 @@ func (s *Store) Reseal(ctx context.Context) error {
 	return unread
 }
 
-// anew reseals a secret with the first key, and reports whether that was necessary.
-func (s *Store) anew(box *[]byte, place []byte) bool {
+// resealSecret reseals a secret with the first key, and reports whether that was necessary.
+func (s *Store) resealSecret(box *[]byte, place []byte) bool {
 	if len(*box) == 0 || s.boxes.Newest(*box) {
 		return false
 	}

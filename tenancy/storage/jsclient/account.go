@@ -58,7 +58,7 @@ func Open(conn *nats.Conn, streamOf, subjectOf func(string) string) (*Account, e
 		return nil, err
 	}
 	a := &Account{Conn: conn, Calls: calls, subjectOf: subjectOf}
-	a.RTTEstimators.Sends.gathered, a.RTTEstimators.Writes.gathered = &calls.gathered, &calls.gathered
+	a.RTTEstimators.Sends.coalesced, a.RTTEstimators.Writes.coalesced = &calls.coalesced, &calls.coalesced
 	return a, nil
 }
 
@@ -217,7 +217,7 @@ func (a *Account) Purge(ctx context.Context, stream, filter string, before uint6
 		Before uint64 `json:"seq,omitempty"`
 	}{filter, before})
 	// Only the reply to the last attempt counts: one that is still in flight might remove what the caller stores next.
-	err := retryWith(ctx, a.Calls.gathered.attemptLimit, func(ctx context.Context) error {
+	err := retryWith(ctx, a.Calls.coalesced.attemptLimit, func(ctx context.Context) error {
 		m, err := a.Calls.request(ctx, subject, request)
 		if err != nil {
 			return err
@@ -240,7 +240,7 @@ func (a *Account) Remove(ctx context.Context, stream string, places []uint64) er
 	gone := make([]bool, len(places))
 	var from, next uint64 // the leader has no message from the one up to the other
 	limit := func(number int, left time.Duration) time.Duration {
-		return max(a.Calls.gathered.attemptLimit(number, left), min(time.Duration(len(places))*removalTakes, AttemptFor, left))
+		return max(a.Calls.coalesced.attemptLimit(number, left), min(time.Duration(len(places))*removalTakes, AttemptFor, left))
 	}
 	return retryWith(ctx, limit, func(ctx context.Context) error {
 		return a.requestEach(ctx, len(places), func(i int) *nats.Msg {

@@ -22,11 +22,11 @@ type Client struct {
 	// Published, if set before the client is used, is called with each message that it sends. It must not block.
 	Published func(*nats.Msg)
 
-	prefix   string
-	sub      *nats.Subscription
-	next     atomic.Uint64
-	leaders  leaderChanges
-	gathered coalesceer
+	prefix    string
+	sub       *nats.Subscription
+	next      atomic.Uint64
+	leaders   leaderChanges
+	coalesced coalescer
 
 	mu      sync.Mutex
 	waiting map[string]func(*nats.Msg) // by token, until removed
@@ -88,7 +88,7 @@ type Call struct {
 	// Immediate exempts the call from Client.CoalesceWrites. Set it if the stream will probably reject the message, because that
 	// creates no Raft log entry.
 	Immediate bool
-	held      atomic.Pointer[heldWrite] // changed under coalesceer.mu
+	held      atomic.Pointer[heldWrite] // changed under coalescer.mu
 	newLeader <-chan struct{}           // closed when the stream gets another leader than it had at the last Put
 	puts      int64
 	answers   atomic.Int64 // replies so far; only the latest are kept
@@ -99,7 +99,7 @@ func (w *Client) Expect() *Call {
 	c := &Call{client: w, reply: make(chan *nats.Msg, 2)} // a retried request gets two replies
 	var forget func()
 	c.Cancel = func() {
-		w.gathered.withdraw(c)
+		w.coalesced.withdraw(c)
 		forget()
 	}
 	c.subject, forget = w.expect(func(m *nats.Msg) {
@@ -130,7 +130,7 @@ func (c *Call) Put(m *nats.Msg) error {
 func (c *Call) send(subject string, messages iter.Seq[*nats.Msg]) error {
 	c.puts++
 	c.newLeader = c.client.leaders.nextChange(subject)
-	if c.client.gathered.hold(c, messages, subject) {
+	if c.client.coalesced.hold(c, messages, subject) {
 		return nil
 	}
 	for m := range messages {
@@ -197,10 +197,10 @@ func (w *Client) Start(m *nats.Msg) (*Call, error) {
 	return c, nil
 }
 
-// OnReport returns the next reply, or the cause of the context if it ends first. If no server handles the
+// NextReply returns the next reply, or the cause of the context if it ends first. If no server handles the
 // subject, the error is nats.ErrNoResponders. If the stream has got another leader since the last
 // Put, the error is errNewLeader, and the caller should Put again.
-func (c *Call) OnReport(ctx context.Context) (*nats.Msg, error) {
+func (c *Call) NextReply(ctx context.Context) (*nats.Msg, error) {
 	err := errNewLeader
 	select {
 	case m := <-c.reply:
@@ -221,7 +221,7 @@ func (c *Call) OnReport(ctx context.Context) (*nats.Msg, error) {
 // Wait is OnReport followed by Cancel.
 func (c *Call) Wait(ctx context.Context) (*nats.Msg, error) {
 	defer c.Cancel()
-	return c.OnReport(ctx)
+	return c.NextReply(ctx)
 }
 
 // Committed waits until JetStream has stored a message, and decodes the reply like Reply. After a
@@ -230,7 +230,7 @@ func (c *Call) Wait(ctx context.Context) (*nats.Msg, error) {
 // the same message, and only that sender gets the final reply.
 func (c *Call) Committed(ctx context.Context, into any) error {
 	for {
-		m, err := c.OnReport(ctx)
+		m, err := c.NextReply(ctx)
 		if err == nil {
 			err = Reply(m, into)
 		}

@@ -20,20 +20,20 @@ import (
 const (
 	// coalesceExpiry is how long a call of CoalesceWrites stays in effect, in case the stream's leader fails.
 	coalesceExpiry = 2 * time.Second
-	// maxGatheredBytes limits the messages that one client holds back. Larger amounts fill whole Raft log entries anyway.
-	maxGatheredBytes = 1 << 20
+	// maxCoalescedBytes limits the messages that one client holds back. Larger amounts fill whole Raft log entries anyway.
+	maxCoalescedBytes = 1 << 20
 )
 
-// coalesceer delays writes, and keeps their order within each stream.
-type coalesceer struct {
+// coalescer delays writes, and keeps their order within each stream.
+type coalescer struct {
 	longest atomic.Int64 // the longest period in streams; 0 if there is none
 
 	mu      sync.Mutex
-	streams map[string]*gatheredStream
+	streams map[string]*coalescedStream
 	bytes   int
 }
 
-type gatheredStream struct {
+type coalescedStream struct {
 	period  time.Duration
 	expiry  *time.Timer
 	release *time.Timer // runs while calls is not empty
@@ -49,7 +49,7 @@ type heldWrite struct {
 // CoalesceWrites makes the client send its writes to a stream only at multiples of period on the wall clock. Each write waits for
 // at most one period. The effect ends after two seconds, or with a period of 0.
 func (w *Client) CoalesceWrites(stream string, period time.Duration) {
-	g := &w.gathered
+	g := &w.coalesced
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	s := g.streams[stream]
@@ -63,9 +63,9 @@ func (w *Client) CoalesceWrites(stream string, period time.Duration) {
 		delete(g.streams, stream)
 	case period > 0 && w.leaders.streamOf != nil:
 		if g.streams == nil {
-			g.streams = make(map[string]*gatheredStream)
+			g.streams = make(map[string]*coalescedStream)
 		}
-		g.streams[stream] = &gatheredStream{period: period, expiry: time.AfterFunc(coalesceExpiry, func() { w.CoalesceWrites(stream, 0) })}
+		g.streams[stream] = &coalescedStream{period: period, expiry: time.AfterFunc(coalesceExpiry, func() { w.CoalesceWrites(stream, 0) })}
 	}
 	var longest time.Duration
 	for _, s := range g.streams {
@@ -75,7 +75,7 @@ func (w *Client) CoalesceWrites(stream string, period time.Duration) {
 }
 
 // delay returns the longest time for which a write is held back now. g may be nil.
-func (g *coalesceer) delay() time.Duration {
+func (g *coalescer) delay() time.Duration {
 	if g == nil {
 		return 0
 	}
@@ -83,14 +83,14 @@ func (g *coalesceer) delay() time.Duration {
 }
 
 // attemptLimit is the function attemptLimit, extended by the time that writes are held back.
-func (g *coalesceer) attemptLimit(number int, left time.Duration) time.Duration {
+func (g *coalescer) attemptLimit(number int, left time.Duration) time.Duration {
 	limit := attemptLimit(number, left)
 	return max(limit, min(limit+2*g.delay(), left-lastAttempt))
 }
 
 // hold keeps a copy of a call's messages for their stream's next release, in place of any that the call has there already.
 // If it returns false, the caller sends the messages.
-func (g *coalesceer) hold(c *Call, messages iter.Seq[*nats.Msg], subject string) bool {
+func (g *coalescer) hold(c *Call, messages iter.Seq[*nats.Msg], subject string) bool {
 	if g.delay() == 0 || c.Immediate || c.client.Conn.IsClosed() {
 		return false
 	}
@@ -106,7 +106,7 @@ func (g *coalesceer) hold(c *Call, messages iter.Seq[*nats.Msg], subject string)
 	}
 	var write heldWrite
 	for m := range messages {
-		if write.bytes += m.Size(); g.bytes+write.bytes > maxGatheredBytes {
+		if write.bytes += m.Size(); g.bytes+write.bytes > maxCoalescedBytes {
 			g.flush(s)
 			return false
 		}
@@ -144,7 +144,7 @@ func streamDeletedFrom(subject string) string {
 }
 
 // withdraw discards the write that a call has given up, so that it cannot follow the caller's later requests.
-func (g *coalesceer) withdraw(c *Call) {
+func (g *coalescer) withdraw(c *Call) {
 	if c.held.Load() != nil {
 		g.mu.Lock()
 		defer g.mu.Unlock()
@@ -153,7 +153,7 @@ func (g *coalesceer) withdraw(c *Call) {
 }
 
 // drop removes a call's held write, and reports whether it had one. The caller holds g.mu.
-func (g *coalesceer) drop(c *Call) bool {
+func (g *coalescer) drop(c *Call) bool {
 	write := c.held.Swap(nil)
 	if write != nil {
 		g.bytes -= write.bytes
@@ -162,7 +162,7 @@ func (g *coalesceer) drop(c *Call) bool {
 }
 
 // flush sends the held writes of a stream. The caller holds g.mu.
-func (g *coalesceer) flush(s *gatheredStream) {
+func (g *coalescer) flush(s *coalescedStream) {
 	if len(s.calls) > 0 {
 		s.release.Stop()
 	}

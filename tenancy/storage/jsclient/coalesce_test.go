@@ -66,7 +66,7 @@ func TestGatheredWrites(t *testing.T) {
 		}, infoPrefix + "a " + purgePrefix + "b end " + msgDeletePrefix + "a " + purgePrefix + "a"},
 		"the limit in bytes releases in order": {func(w *Client) {
 			for _, subject := range []string{"a.1", "a.2", "a.3"} {
-				_ = w.Expect().Put(&nats.Msg{Subject: subject, Data: []byte(subject + strings.Repeat(" ", maxGatheredBytes/3))})
+				_ = w.Expect().Put(&nats.Msg{Subject: subject, Data: []byte(subject + strings.Repeat(" ", maxCoalescedBytes/3))})
 			}
 			put(w, "a.4")
 		}, "a.1 a.2 a.3 end a.4"},
@@ -74,7 +74,7 @@ func TestGatheredWrites(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w, sent := gatheringClient(t)
 			w.CoalesceWrites("a", forever)
-			w.gathered.streams["a"].expiry.Stop()
+			w.coalesced.streams["a"].expiry.Stop()
 			c.write(w)
 			put(w, "end")
 			w.CoalesceWrites("a", 0)
@@ -82,8 +82,8 @@ func TestGatheredWrites(t *testing.T) {
 			for len(sent) > 0 {
 				got = append(got, <-sent)
 			}
-			if got := strings.Join(got, " "); got != c.want || w.gathered.bytes != 0 || w.gathered.delay() != 0 {
-				t.Errorf("sent %q, want %q; %d bytes are still held", got, c.want, w.gathered.bytes)
+			if got := strings.Join(got, " "); got != c.want || w.coalesced.bytes != 0 || w.coalesced.delay() != 0 {
+				t.Errorf("sent %q, want %q; %d bytes are still held", got, c.want, w.coalesced.bytes)
 			}
 		})
 	}
@@ -94,7 +94,7 @@ func TestGatheredWritesLeaveWithoutFurtherNotice(t *testing.T) {
 		w, sent := gatheringClient(t)
 		w.CoalesceWrites("a", period)
 		if period < coalesceExpiry {
-			w.gathered.streams["a"].expiry.Stop()
+			w.coalesced.streams["a"].expiry.Stop()
 		}
 		if err := w.Expect().Put(&nats.Msg{Subject: "a.1"}); err != nil {
 			t.Fatal(err)

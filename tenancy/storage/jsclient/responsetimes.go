@@ -13,8 +13,8 @@ import (
 type ResponseTimes struct {
 	mu           sync.Mutex
 	mean, spread time.Duration
-	running      int         // calls
-	gathered     *coalesceer // of the client that makes the calls, or nil
+	running      int        // calls
+	coalesced    *coalescer // of the client that makes the calls, or nil
 }
 
 // RetryDuringElection is like the package-level function, but gives each attempt as much time as most requests took lately.
@@ -31,7 +31,7 @@ func (p *ResponseTimes) RetryDuringElection(ctx context.Context, f func(context.
 
 // Limit returns the time limit of an attempt. It is that of attemptLimit, or longer.
 func (p *ResponseTimes) Limit(number int, left time.Duration) time.Duration {
-	return max(p.gathered.attemptLimit(number, left), min(p.usualMost(), left-lastAttempt))
+	return max(p.coalesced.attemptLimit(number, left), min(p.usualMost(), left-lastAttempt))
 }
 
 func (p *ResponseTimes) addRunning(n int) {

@@ -64,7 +64,7 @@ func (a *Account) sendArchive(ctx context.Context, subject string, archive io.Re
 		}
 		sent = append(sent, c)
 		for len(sent) > restoreAhead || n == 0 && len(sent) > 0 { // an empty chunk marks the end
-			if err := restored(sent[0].OnReport(ctx)); err != nil {
+			if err := restored(sent[0].NextReply(ctx)); err != nil {
 				return err
 			}
 			sent[0].Cancel()

@@ -9,14 +9,14 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-// answerWithin is how long one attempt of Retry waits. A stream without a leader drops requests
+// responseTimeout is how long one attempt of Retry waits. A stream without a leader drops requests
 // without responding, so they must be sent again.
-const answerWithin = 2 * time.Second
+const responseTimeout = 2 * time.Second
 
 // Retry calls f until it succeeds, fails permanently, or ctx ends. Each attempt has a time limit of
 // its own. f may be called several times, so it must be safe to repeat.
 func Retry(ctx context.Context, f func(context.Context) error) error {
-	return RetryEach(ctx, answerWithin, f)
+	return RetryEach(ctx, responseTimeout, f)
 }
 
 // newFor is how long a node that lags behind may deny that a new stream exists.

@@ -4,7 +4,7 @@ export const definitions = {
   'definitions.omitted': ['Not exported: {list}', 'Non exporté : {list}'],
   'definitions.import': ['Import definitions', 'Importer des définitions'],
   'definitions.file': ['File', 'Fichier'],
-  'definitions.hint': ['A YAML or JSON file with queues, consumer groups and alarms. Importing deletes nothing.', 'Un fichier YAML ou JSON de files, de groupes de consommateurs et d’alarmes. L’import ne supprime rien.'],
+  'definitions.hint': ['A YAML or JSON file with queues, consumer groups and alarms. Importing deletes no object.', 'Un fichier YAML ou JSON de files, de groupes de consommateurs et d’alarmes. L’import ne supprime aucun objet.'],
   'definitions.validating': ['Validating the file', 'Validation du fichier'],
   'definitions.invalid': ['This file cannot be imported', 'Ce fichier ne peut pas être importé'],
   'definitions.large': ['The file is larger than 1 MiB. Split it into several files.', 'Le fichier dépasse 1 Mio. Divisez-le en plusieurs fichiers.'],
