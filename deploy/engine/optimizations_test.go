@@ -34,7 +34,7 @@ func TestOneOptionDisablesAllRaftOptimizations(t *testing.T) {
 				stacks := strings.Split(dump.String(), "\n\n")
 				for loop, isOptional := range optional {
 					runs := slices.ContainsFunc(stacks, func(s string) bool {
-						return strings.Contains(s, t.Name()) && strings.Contains(s, "(*Member)."+loop+"+")
+						return strings.Contains(s, t.Name()) && strings.Contains(s, "(*Server)."+loop+"+")
 					})
 					if runs == (disabled && isOptional) {
 						return fmt.Sprintf("%s runs: %t", loop, runs)

@@ -12,7 +12,7 @@ import (
 
 type noServers struct{ servers.Set }
 
-func (noServers) Members() []*engine.Server { return nil }
+func (noServers) Servers() []*engine.Server { return nil }
 
 // The API admits sends as soon as the other nodes report room. HasSpace must agree, because its rejection is not retried.
 func TestRoomOnOtherNodesCountsOnceItIsReported(t *testing.T) {
