@@ -8,6 +8,8 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"slices"
+	"strings"
 	"testing"
 
 	"dms/e2e"
@@ -20,7 +22,7 @@ var (
 	released = make(map[string]string)
 )
 
-var onlyFrom = flag.String("upgrade.from", "", "build only the release with this commit; use it with tests that cover every release")
+var onlyFrom = flag.String("upgrade.from", "", "build only the releases with these commits, separated by commas; use it with tests that cover every release")
 
 func TestMain(m *testing.M) {
 	flag.Parse()
@@ -35,7 +37,7 @@ func TestMain(m *testing.M) {
 func withPrograms(tests func() int) (code int, err error) {
 	ctx := context.Background()
 	for _, r := range releases() {
-		if *onlyFrom != "" && r.commit != *onlyFrom {
+		if *onlyFrom != "" && !slices.Contains(strings.Split(*onlyFrom, ","), r.commit) {
 			continue
 		}
 		if released[r.name], err = e2e.BuildRelease(ctx, r.commit); err != nil {
