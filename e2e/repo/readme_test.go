@@ -22,7 +22,8 @@ import (
 // apart from IDs, receipt handles, secrets and times.
 func TestDocCommandsProduceTheDocumentedOutput(t *testing.T) {
 	dir := t.TempDir()
-	build := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-o", filepath.Join(dir, "bin", "dms"), "../../cmd/dms")
+	build := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-o", filepath.Join(dir, "bin", "dms"), "./cmd/dms")
+	build.Dir = moduleRoot(t)
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build dms: %v\n%s", err, out)
 	}
