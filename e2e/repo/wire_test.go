@@ -43,10 +43,10 @@ func jsonStructs(t *testing.T, root string) (structs [][]string, unnamed []strin
 		}
 		return true
 	}
-	for _, dir := range []string{"deploy", "facade/backupapi", "mapping", "monitor", "tenancy"} {
+	for _, dir := range []string{"deploy", "mapping", "monitor", "tenancy"} {
 		err := filepath.WalkDir(filepath.Join(root, dir), func(path string, _ fs.DirEntry, err error) error {
-			if !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") || strings.HasSuffix(filepath.Dir(path), "test") {
-				return nil
+			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") || strings.HasSuffix(filepath.Dir(path), "test") {
+				return err
 			}
 			file, err := parser.ParseFile(files, path, nil, parser.SkipObjectResolution)
 			if err == nil {
