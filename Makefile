@@ -16,8 +16,8 @@ SEED ?= 0
 FAULTS_FOR ?= $(FOR)
 # TRIES is how often "make chaos" sends a message to a queue that is starting to hibernate.
 TRIES ?= 10000
-# P is the number of packages tested at once. Tests with clusters mostly wait.
-P ?= 6
+# P is the number of packages tested at once, besides two of e2e. On two cores, more would starve their clusters.
+P ?= 4
 # LONGEST are the packages that "make test" starts first, so that the others run while these wait.
 LONGEST := ./cmd/dms ./mapping ./deploy/backup ./mapping/coordinator ./deploy/node ./deploy/engine ./tenancy/accounts
 
@@ -99,7 +99,7 @@ run: build ## Run the whole service on this machine, with its data in ./.dms
 test: export GOFLAGS += '-toolexec=env GOGC=400'
 test: tools ## Run the unit, cluster and API tests (needs only Go)
 	@go build -buildvcs=false ./...
-	@exec 3>&1; { [ ! -f e2e/go.mod ] || (cd e2e && ../.ci/in-memory $(GOTEST) -p 3 ./api . ./...); } >&3 | .ci/in-memory $(GOTEST) -p $(P) $(LONGEST) ./...
+	@exec 3>&1; { [ ! -f e2e/go.mod ] || (cd e2e && ../.ci/in-memory $(GOTEST) -p 2 ./api . ./...); } >&3 | .ci/in-memory $(GOTEST) -p $(P) $(LONGEST) ./...
 
 .PHONY: check
 check: lint-go ci-selftest lint-js console-test ## Run the linters and the console's unit tests

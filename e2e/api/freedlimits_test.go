@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 
@@ -176,7 +177,7 @@ func TestFreedRoomIsUsableAtOnce(t *testing.T) {
 		target := path.Base(a.create("q"))
 		return postTo(a.pathOf("topic:t")+"/groups", `{"groups":[{"name":"NAME","target":{"queue_id":"`+target+`"}}]}`), a.subscribeRaw(arn, "q")
 	}
-	cases := &subtestGroup{t: t, slots: make(chan struct{}, 10)} // most of them wait for the usage to fall
+	cases := &subtestGroup{t: t, slots: make(chan struct{}, 8)} // most of them wait for the usage to fall
 	defer cases.wait()
 	for name, row := range map[string]struct {
 		limits string
@@ -287,7 +288,9 @@ func TestFreedRoomIsUsableAtOnce(t *testing.T) {
 			for i := range all {
 				all[i] = fmt.Sprintf(`{"body":"a","tags":["t%d"]}`, i)
 			}
-			a.call("POST", queue+"/bulk/messages", `{"messages":[`+strings.Join(all, ",")+`]}`)()
+			for part := range slices.Chunk(all, 100) { // each new combination near the limit costs a read
+				a.equal("the send", a.untilFinal(postTo(queue+"/bulk/messages", `{"messages":[`+strings.Join(part, ",")+`]}`), ""), succeeded)
+			}
 			return postTo(queue+"/messages", `{"messages":[{"body":"a","tags":["NAME"]}]}`), purge(a, queue, "queue", "")
 		}},
 		"queue name, delete": {"", func(a twoAPIs) (limitUse, func()) { return postTo("/queues", named), remove(a, a.create("new")) }},
