@@ -2575,13 +2575,27 @@ paths:
       tags: [queues]
       summary: Apply definitions
       description: |
-        Validates the whole file, then creates and updates its objects. No object is deleted, and omitted fields keep their
-        values. Repeat the request until `remaining` is 0. The body is YAML or JSON of at most 1 MiB.
+        Validates the whole file, then creates and updates its objects. Without `prune`, no object is deleted, and omitted fields
+        keep their values. Repeat the request until `remaining` is 0. The body is YAML or JSON of at most 1 MiB.
       parameters:
         - name: dry_run
           in: query
           description: Only validate the file and list the changes.
           schema: {type: boolean, default: false}
+        - name: prune
+          in: query
+          description: |
+            Removes the `extra` objects and fields of the file's owner. Send any value with `dry_run`, and then the `prune` of each
+            response. If the removals have changed meanwhile, the request fails with 400 and changes nothing.
+          schema: {type: string}
+        - name: delete_messages
+          in: query
+          description: Confirms the loss of messages in the objects for which the dry run has shown some, and in groups with a target.
+          schema: {type: boolean, default: false}
+        - name: adopt
+          in: query
+          description: Takes over the objects that the file names from this owner, or from `none`.
+          schema: {type: string}
       requestBody:
         required: true
         content:
@@ -6458,6 +6472,9 @@ components:
       additionalProperties: false
       properties:
         format: {type: integer, minimum: 1, maximum: 2}
+        owner: {type: string, description: Marks the objects that the file creates. Only these are pruned.}
+        source: {type: string, description: 'The text of a file that declares `variables` or `secrets`. Send only `values` with it.'}
+        values: {type: object, additionalProperties: {type: string}, description: 'The value of each name that `source` declares.'}
         queues:
           type: array
           items:
@@ -6480,6 +6497,7 @@ components:
       required: [name]
       properties:
         name: {type: string}
+        external: {type: boolean, description: 'The file only adds groups to the queue, and never owns it.'}
         queue_mode: {type: string, enum: [NORMAL, FIFO]}
         description: {type: string}
         retention_hours: {type: integer, minimum: 1, maximum: 336}
@@ -6522,6 +6540,7 @@ components:
       required: [name]
       properties:
         name: {type: string}
+        external: {type: boolean, description: 'The file only adds subscriptions and groups to the topic, and never owns it.'}
         region: {type: string, description: Region of the TopicArn in envelopes.}
         attributes: {type: object, additionalProperties: {type: string}}
         subscriptions:
@@ -6585,6 +6604,23 @@ components:
                 description: With `differs`, a setting is not applied because it is immutable or could delete messages.
               details: {type: array, items: {type: string}}
         warnings: {type: array, items: {type: string}}
+        extra:
+          type: array
+          description: The objects and fields that exist but are not in the file, removals first.
+          items:
+            type: object
+            additionalProperties: false
+            required: [kind, name, action, messages, drift]
+            properties:
+              kind: {type: string}
+              name: {type: string}
+              field: {type: string}
+              value: {type: string}
+              action: {type: string, enum: [delete, reset, keep], description: What pruning does.}
+              reason: {type: string, description: Why pruning keeps it.}
+              messages: {type: integer, description: How many messages its removal can lose.}
+              drift: {type: boolean, description: 'False for what belongs to others, and for what files leave alone.'}
+        prune: {type: string, description: The `prune` parameter of the next request.}
         remaining: {type: integer, description: Objects that the next request continues with.}
     DeleteQueues:
       type: object

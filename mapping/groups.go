@@ -56,6 +56,7 @@ func (b *Broker) CreateGroupsAt(ctx context.Context, ref domain.QueueRef, wanted
 	groups := make([]domain.Group, len(wanted))
 	for i, w := range wanted {
 		created[i] = schema.NewGroup(w.Name, now)
+		created[i].Owner = schema.NewOwner(created[i].ID, w.Owner)
 		if err := s.setRouting(ctx, q, &created[i], w.Routing); err != nil {
 			return nil, err
 		}
@@ -196,7 +197,7 @@ func (s *session) lockTagFilter(ctx context.Context, q *store.Queue, id domain.G
 }
 
 func groupOf(queue domain.QueueRef, g schema.Group) domain.Group {
-	return domain.Group{Ref: domain.GroupRef{QueueRef: queue, Group: g.ID}, Name: g.Name, MessageTags: g.MessageTags, Match: g.Match, Routing: g.Routing()}
+	return domain.Group{Ref: domain.GroupRef{QueueRef: queue, Group: g.ID}, Name: g.Name, Owner: g.Owner.Of(string(g.ID)), MessageTags: g.MessageTags, Match: g.Match, Routing: g.Routing()}
 }
 
 // UpdateGroup changes a group's filter, target or delivery policy. The change callback edits a deep copy of these

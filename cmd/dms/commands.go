@@ -33,7 +33,7 @@ and credentials are written to dev.env in that directory.`,
 				return cli.Usage(err.Error())
 			}
 			if definitions != "" {
-				file, err := cli.ReadDefinitions(cmd, definitions)
+				file, err := cli.ResolveDefinitions(cmd, definitions)
 				if err != nil {
 					return err
 				}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"dms/facade/client"
+	"dms/facade/definitions"
 	"dms/facade/openapitest"
 	"dms/facade/service/sqsqueue"
 	"dms/tenancy/base/testkit"
@@ -71,7 +72,8 @@ func receives(t *testing.T, queue, body string) {
 func applies(t *testing.T, file, part string) {
 	t.Helper()
 	expect(t, file, exitOK, part, "apply -")
-	if again := expect(t, file, exitOK, "", "apply -"); strings.Count(again, " unchanged") != strings.Count(again, "\n")-1 {
+	again := expect(t, file, exitOK, "", "apply -")
+	if changes, _, _ := strings.Cut(again, "\n\n"); strings.Count(changes, " unchanged") != strings.Count(strings.TrimSpace(changes), "\n") {
 		t.Errorf("the second run has changes:\n%s", again)
 	}
 }
@@ -221,7 +223,7 @@ func testDefinitionResponses(t *testing.T) {
 	if err := c.Call(t.Context(), http.MethodGet, "/definitions", nil, nil); err != nil {
 		t.Error(err)
 	}
-	if _, err := c.ApplyDefinitions(t.Context(), []byte(sampleDefinitions), true); err != nil {
+	if _, err := c.ApplyDefinitions(t.Context(), []byte("owner: a"+sampleDefinitions), definitions.Options{DryRun: true, Prune: "plan"}); err != nil {
 		t.Error(err)
 	}
 }

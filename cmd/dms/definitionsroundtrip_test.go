@@ -30,7 +30,8 @@ func checkExportApplies(t *testing.T) string {
 			}
 		})
 		applies(t, exported, "")
-		if out := expect(t, asJSON, exitOK, "", "apply -"); strings.Count(out, " unchanged") != strings.Count(out, "\n")-1 {
+		out, _, _ := strings.Cut(expect(t, asJSON, exitOK, "", "apply -"), "\n\n")
+		if strings.Count(out, " unchanged") != strings.Count(strings.TrimSpace(out), "\n") {
 			t.Errorf("the JSON export differs from the YAML export:\n%s", out)
 		}
 		want, _, _ := strings.Cut(exported, "\nomitted:\n")

@@ -25,6 +25,7 @@ const (
 	exitOK       = 0
 	exitFailure  = 1  // what was asked did not succeed
 	exitUsage    = 2  // what was asked was not understood
+	exitDrift    = 3  // "dms apply --check" has found differences
 	exitOperator = 78 // a restart cannot help; EX_CONFIG of sysexits.h
 )
 
@@ -60,6 +61,9 @@ func runRoot(ctx context.Context, root *cobra.Command, args []string) int {
 	// Errors in a configuration keep only the text of their cause.
 	if text := err.Error(); strings.Contains(text, "permission denied") && !strings.Contains(text, "bind:") && slices.Contains([]string{"dev", "serve", "init"}, cmd.Name()) {
 		fmt.Fprintf(stderr, "User %d needs access: run \"chown -R %[1]d\" on the directory (for a bind mount, on the host), or run dms as its owner (docker run --user).\n", os.Geteuid())
+	}
+	if errors.Is(err, cli.ErrDrift) {
+		return exitDrift
 	}
 	var final interface{ NeedsOperator() }
 	if errors.As(err, &final) {

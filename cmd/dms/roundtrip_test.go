@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"dms/facade/client"
+	"dms/facade/definitions"
 	"dms/tenancy/base/testkit"
 )
 
@@ -135,7 +136,7 @@ func (a apis) subscribe(topic, queue string, attributes ...string) error {
 
 // apply returns the error of a definitions file.
 func (a apis) apply(file string) error {
-	_, err := a.ApplyDefinitions(a.Context(), []byte(file), false)
+	_, err := a.ApplyDefinitions(a.Context(), []byte(file), definitions.Options{})
 	return err
 }
 

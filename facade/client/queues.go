@@ -99,7 +99,14 @@ func (c *Client) UpdateSubscription(ctx context.Context, topic, group string, ch
 	return c.call(ctx, http.MethodPatch, "/topics/"+url.PathEscape(topic)+"/subscriptions/"+url.PathEscape(group), nil, change, nil)
 }
 
-// ApplyDefinitions applies a YAML or JSON definitions file. Call it again until Remaining is 0.
-func (c *Client) ApplyDefinitions(ctx context.Context, file []byte, dryRun bool) (definitions.Result, error) {
-	return request[definitions.Result](ctx, c, http.MethodPost, "/definitions", url.Values{"dry_run": {strconv.FormatBool(dryRun)}}, document(file))
+// ApplyDefinitions applies a YAML or JSON definitions file. Call it again, with the result's Prune, until Remaining is 0.
+func (c *Client) ApplyDefinitions(ctx context.Context, file []byte, o definitions.Options) (definitions.Result, error) {
+	query := url.Values{"dry_run": {strconv.FormatBool(o.DryRun)}}
+	if o.Prune != "" {
+		query["prune"], query["delete_messages"] = []string{o.Prune}, []string{strconv.FormatBool(o.DeleteMessages)}
+	}
+	if o.Adopt != "" {
+		query.Set("adopt", o.Adopt)
+	}
+	return request[definitions.Result](ctx, c, http.MethodPost, "/definitions", query, document(file))
 }

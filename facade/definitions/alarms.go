@@ -62,6 +62,12 @@ func (p *plan) matchAlarms(all []Alarm) []alarm.Rule {
 	type pair struct{ definition, rule, distance int }
 	var pairs []pair
 	for j, r := range p.alarms {
+		foreign := 0 // the file's own rules match first, and those of another file only if it adopts them
+		if p.owner != "" && r.Owner != p.owner {
+			if foreign = math.MaxInt16; r.Owner != "" && r.Owner != p.adopt {
+				continue
+			}
+		}
 		queue, group := p.scopeOf(r)
 		for i, d := range all {
 			if d.Name != r.Name || d.Queue != "" && queue != "" && d.Queue != queue || d.Group != "" && group != "" && d.Group != group {
@@ -72,7 +78,7 @@ func (p *plan) matchAlarms(all []Alarm) []alarm.Rule {
 			changes(&trial, "queue", queue, d.Queue)
 			changes(&trial, "group", group, d.Group)
 			_, added, dropped := matchWebhooks(d.Webhooks, r.Webhooks)
-			pairs = append(pairs, pair{i, j, len(trial.Details) + len(added) + len(dropped)})
+			pairs = append(pairs, pair{i, j, foreign + len(trial.Details) + len(added) + len(dropped)})
 		}
 	}
 	slices.SortStableFunc(pairs, func(a, b pair) int { return cmp.Compare(a.distance, b.distance) })
@@ -116,14 +122,22 @@ func (it *item) mergeRule(d Alarm, r alarm.Rule) alarm.Rule {
 }
 
 func (it *item) putAlarm(ctx context.Context, d Alarm, old alarm.Rule) (err error) {
-	p, rule := it.plan, it.mergeRule(d, old)
+	p, base := it.plan, old
+	if it.Action == Create {
+		base.Owner = p.owner
+		p.watch(d.Name, d.Queue, d.Group)
+	} else {
+		it.claim("the alarm", &base.Owner)
+		p.namedAlarms[old.ID], base = true, it.resetRule(d, base)
+	}
+	rule := it.mergeRule(d, base)
 	if it.Action == Create && d.Threshold == nil {
 		it.reject("threshold is missing")
 	}
-	if rule.Webhooks, err = it.mergeWebhooks(ctx, d.Webhooks, old); err != nil {
+	if rule.Webhooks, err = it.mergeWebhooks(ctx, d.Webhooks, base); err != nil {
 		return err
 	}
-	scope := it.alarmScope(d, old)
+	scope := it.alarmScope(d, base)
 	trial := rule
 	trial.Queue, trial.Group = scope()
 	trial.Webhooks = slices.Clone(rule.Webhooks)
@@ -211,7 +225,7 @@ func (p *plan) createAlarm(ctx context.Context, rule alarm.Rule, copies int) err
 func (p *plan) newCopies(ctx context.Context, rule alarm.Rule) ([]alarm.Rule, error) {
 	all, _, err := p.Alarms.Alarms(ctx, p.ID)
 	return slices.DeleteFunc(all, func(r alarm.Rule) bool {
-		return r.Name != rule.Name || r.Queue != rule.Queue || r.Group != rule.Group || settingsOf(r) != settingsOf(rule) ||
+		return r.Name != rule.Name || r.Owner != rule.Owner || r.Queue != rule.Queue || r.Group != rule.Group || settingsOf(r) != settingsOf(rule) ||
 			slices.ContainsFunc(p.alarms, func(old alarm.Rule) bool { return old.ID == r.ID })
 	}), err
 }
@@ -286,9 +300,9 @@ func (it *item) mergeWebhooks(ctx context.Context, given []Webhook, old alarm.Ru
 	}
 	for _, n := range skipped {
 		if len(dropped) > 0 { // skipping it would either keep calling the old URL, or silence the alarm
-			it.reject("webhook %d has a new URL, and a stored secret is used only for its own URL: set its secret in the file", n)
+			it.reject("webhook %d has a new URL, and a stored secret is used only for its own URL: %s", n, setSecret)
 		} else {
-			it.warn("webhook %d is not added: set its secret in the file", n)
+			it.warn("webhook %d is not added: %s", n, setSecret)
 		}
 	}
 	for removed, i := range dropped {

@@ -2,8 +2,10 @@ package definitions
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -16,6 +18,12 @@ import (
 // Options control Apply.
 type Options struct {
 	DryRun bool
+	// Prune, unless empty, removes the owner's extras. It is the Result.Prune of the last request; a dry run accepts any value.
+	Prune string
+	// DeleteMessages confirms the loss of the messages in the objects for which that plan has shown some.
+	DeleteMessages bool
+	// Adopt, unless empty, is the present owner of objects that the file names and takes over, or NoOwner.
+	Adopt string
 	// Budget, unless zero, is the time after which no further object is started. At least one always is.
 	// An object with many steps, such as a topic with its subscriptions, is left unfinished after three times as long.
 	Budget time.Duration
@@ -27,7 +35,10 @@ type Options struct {
 type Result struct {
 	DryRun   bool     `json:"dry_run"`
 	Changes  []Change `json:"changes"`
+	Extra    []*Extra `json:"extra"`
 	Warnings []string `json:"warnings"`
+	// Prune is the Options.Prune of the next request.
+	Prune string `json:"prune,omitempty"`
 	// Remaining counts the objects that are not finished. Applying the file again continues with them.
 	Remaining int `json:"remaining"`
 	// Queues are those that may have been written to, also after an error.
@@ -46,46 +57,67 @@ func (e *StepError) Error() string { return e.Object + ": " + e.Err.Error() }
 func (e *StepError) Unwrap() error { return e.Err }
 
 // prepare parses and plans a file in the project's turn.
-func (p Project) prepare(ctx context.Context, file []byte, m *meter) (*plan, error) {
+func (p Project) prepare(ctx context.Context, file []byte, o Options, m *meter) (*plan, error) {
 	end, err := p.Turns.take(ctx, p.ID)
 	if err != nil {
 		return nil, err
 	}
 	defer end()
-	f, err := parse(ctx, file, m)
+	file, values := unwrap(file)
+	f, err := parse(ctx, file, values, m)
 	if err != nil {
 		return nil, err
 	}
-	return newPlan(ctx, p, f, m, problems{oneLine: !bytes.Contains(bytes.TrimSpace(file), []byte("\n"))})
+	return newPlan(ctx, p, f, o, m, problems{oneLine: !bytes.Contains(bytes.TrimSpace(file), []byte("\n"))})
 }
 
-// Apply creates and updates the objects of a YAML or JSON file. It deletes no object.
+// Apply creates and updates the objects of a YAML or JSON file. It deletes objects only if it prunes.
 func (p Project) Apply(ctx context.Context, file []byte, o Options) (Result, error) {
 	m := &meter{reserve: o.Reserve}
 	defer m.close()
-	planned, err := p.prepare(ctx, file, m)
+	planned, err := p.prepare(ctx, file, o, m)
+	if err == nil {
+		err = planned.countMessages(ctx)
+	}
 	if err != nil {
 		return Result{}, err
 	}
-	r := Result{DryRun: o.DryRun, Changes: []Change{}, Warnings: planned.warnings}
+	r := Result{DryRun: o.DryRun, Changes: []Change{}, Extra: append([]*Extra{}, planned.extras...), Warnings: planned.warnings.list()}
+	rank := func(e *Extra) string { return fmt.Sprint(e.Action == Keep, !e.Drift) } // removals first, then other drift
+	slices.SortStableFunc(r.Extra, func(a, b *Extra) int { return cmp.Compare(rank(a), rank(b)) })
 	for _, it := range planned.items {
-		r.Changes = append(r.Changes, it.Change)
+		if it.Action != Delete {
+			r.Changes = append(r.Changes, it.Change)
+		}
 	}
 	if o.DryRun {
+		if planned.prune {
+			r.Prune = planned.token(func(e *Extra) bool { return e.Messages > 0 || e.pushes })
+		}
 		return r, nil
 	}
+	if planned.prune {
+		if err := planned.confirm(o.Prune, o.DeleteMessages); err != nil {
+			return Result{}, err
+		}
+	}
+	confirmed := planned
 	_, before := planned.pending()
 	r.Writes = before > 0
 	r.Queues, err = planned.run(ctx, o.Budget)
 	if errors.Is(err, &errcode.Error{Code: errcode.QueueExists}) || errors.Is(err, &errcode.Error{Code: errcode.GroupExists}) {
 		// Another client has just created the object. Continue only if a new plan is shorter, so that callers cannot loop.
-		if next, failure := p.prepare(ctx, file, m); failure == nil {
+		if next, failure := p.prepare(ctx, file, o, m); failure == nil {
 			if _, after := next.pending(); after < before {
 				planned, err = next, nil
 			}
 		}
 	}
-	r.Remaining, _ = planned.pending()
+	if r.Remaining, _ = planned.pending(); err == nil && r.Remaining > 0 && planned.prune {
+		if planned, err = p.prepare(ctx, file, o, m); err == nil {
+			r.Prune, err = confirmed.continuation(planned)
+		}
+	}
 	return r, err
 }
 

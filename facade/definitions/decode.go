@@ -45,7 +45,8 @@ type decoder struct {
 	problems
 	ctx      context.Context
 	meter    *meter
-	warnings []string
+	warnings warnings
+	secrets  map[string]string // by their reference, ${NAME}
 	expanded int
 	objects  int
 	stopped  bool  // by a limit or a failure
@@ -81,8 +82,10 @@ func (d *decoder) visit(node *yaml.Node) *yaml.Node {
 	if node = resolved(node); !d.spend(node.Line, nodeSize+len(node.Value), 0) || node.Tag == nullTag {
 		return nil
 	}
-	if textfile.HasVariable(node.Value) {
-		d.warn(node.Line, "the value contains a template variable, which DMS does not expand")
+	if d.hasSecret(node.Value) {
+		d.add(node.Line, "plans would show this secret: use it only in secret, authorization, or the password or query of a url")
+	} else if textfile.HasVariable(node.Value) {
+		d.warn(node.Line, "the value contains a template variable, which DMS does not expand unless it is ${NAME} and listed under variables or secrets")
 	}
 	return node
 }
@@ -94,7 +97,7 @@ func isBlank(node *yaml.Node) bool {
 func isNullWord(node *yaml.Node) bool { return resolved(node).Tag == nullTag && !isBlank(node) }
 
 func (d *decoder) decode(name string, node *yaml.Node, into reflect.Value) {
-	if node = d.visit(node); node == nil {
+	if node = d.visit(d.withSecrets(name, node)); node == nil {
 		return
 	}
 	if into.Kind() == reflect.Pointer {
@@ -250,9 +253,7 @@ func (d *decoder) checkEmpty(key, value *yaml.Node, kind reflect.Kind) {
 }
 
 func (d *decoder) warn(line int, format string, args ...any) {
-	if len(d.warnings) < maxProblems {
-		d.warnings = append(d.warnings, fmt.Sprintf("line %d: %s", line, fmt.Sprintf(format, args...)))
-	}
+	d.warnings.add(fmt.Sprint("line ", line), format, args...)
 }
 
 // checkComment warns of free text that a comment may have cut short, as in "description: Order #1".

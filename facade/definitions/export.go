@@ -57,6 +57,9 @@ func (f *File) addQueue(q *queueState) {
 		Name: q.Name, Mode: q.Mode, Description: q.Description, Keep: cmp.Or(string(q.Keep), keepRetained),
 		MaxConsumeCount: &q.MaxConsumeCount, DeadLetterQueue: q.deadLetterQueue, Tags: q.tags,
 	}
+	if valueOr(d.Description, "") == "" {
+		d.Description = nil
+	}
 	if q.isSQS {
 		d.SQSAttributes = q.exportedAttributes()
 		d.SQSAttributes[sqsqueue.RetentionPeriod] = strconv.Itoa(int(q.Retention / time.Second))

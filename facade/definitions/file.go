@@ -17,10 +17,14 @@ const (
 
 // File describes objects of a project. An omitted field keeps its current value, or gets its default in a new object.
 type File struct {
-	Format int     `json:"format"`
-	Queues []Queue `json:"queues"`
-	Topics []Topic `json:"topics,omitempty"`
-	Alarms []Alarm `json:"alarms"`
+	Format int `json:"format"`
+	// Owner marks the objects that the file creates. Only these are pruned.
+	Owner     string     `json:"owner,omitempty"`
+	Variables []Variable `json:"variables,omitempty"`
+	Secrets   []Variable `json:"secrets,omitempty"`
+	Queues    []Queue    `json:"queues"`
+	Topics    []Topic    `json:"topics,omitempty"`
+	Alarms    []Alarm    `json:"alarms"`
 	// Omitted lists the settings that Export has left out. Apply ignores it.
 	Omitted []string `json:"omitted,omitempty"`
 
@@ -36,6 +40,7 @@ func (p *position) setLine(line int) { p.line = line }
 type Queue struct {
 	position
 	Name            string              `json:"name"`
+	External        bool                `json:"external,omitempty"` // the file only adds groups to it
 	Mode            domain.Mode         `json:"queue_mode,omitempty"`
 	Description     *string             `json:"description,omitempty"`
 	RetentionHours  *int                `json:"retention_hours,omitempty"`

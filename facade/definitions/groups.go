@@ -20,12 +20,12 @@ func (it *item) addGroups(w wantedQueue) {
 	p, q := it.plan, it.queue
 	limit := max(len(q.groups)-q.targets(), p.Limits.GroupsPerQueue)
 	targetLimit := max(q.targets(), p.Limits.SubscriptionLimit())
-	var names []string
+	var plain []domain.NewGroup
 	var routed []Group
 	seen := make(map[string]bool)
 	for _, d := range w.Groups {
 		switch {
-		case len(names) > limit, len(routed) > limit+targetLimit: // rejected below
+		case len(plain) > limit, len(routed) > limit+targetLimit: // rejected below
 		case !it.check("group "+d.Name, domain.ValidateGroupName(d.Name)):
 		case seen[d.Name]:
 			it.reject("group %s is given twice", d.Name)
@@ -33,13 +33,13 @@ func (it *item) addGroups(w wantedQueue) {
 			routed = append(routed, d)
 		case d.Name == w.SQSGroupName, d.Name == sqsGroupName && w.isSQS() && w.SQSGroup == nil && w.SQSGroupName == "": // the group of SQS clients
 		case q.group(d.Name) == nil:
-			names = append(names, it.newGroup(d.Name).Name)
+			plain = append(plain, domain.NewGroup{Name: it.newGroup(d.Name).Name, Owner: p.owner})
 		}
 		seen[d.Name] = true
 	}
-	if len(names) > 0 {
+	if len(plain) > 0 {
 		it.do(putQueues, func(ctx context.Context) error {
-			created, err := p.Broker.CreateGroups(ctx, q.Ref, names)
+			created, err := p.Broker.CreateGroupsAt(ctx, q.Ref, plain)
 			for _, g := range created {
 				q.group(g.Name).Ref = g.Ref
 			}

@@ -11,6 +11,8 @@ import (
 	"dms/mapping/domain"
 )
 
+const setSecret = `set secret: "${NAME}", and list the environment variable NAME under secrets`
+
 // describeHTTP leaves out the secret, the Authorization value, and the settings that follow their defaults.
 func describeHTTP(t *domain.HTTPTarget) *Target {
 	given := func(n int) *int {
@@ -82,7 +84,7 @@ func (it *item) checkHTTPTarget(field string, d *Target, g *domain.Group) (chang
 	}
 	switch {
 	case d.Secret == "" && was.Sealed == "":
-		it.warn("%s delivers nothing until its target has a secret: set it in the file", field)
+		it.warn("%s delivers nothing until its target has a secret: %s", field, setSecret)
 	case d.Secret != "" && old.HTTP != nil && !p.Broker.HasTargetSecret(p.ID, old.HTTP, d.Secret):
 		it.note("replace the secret of %s", field)
 		changed = true

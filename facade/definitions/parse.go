@@ -26,7 +26,7 @@ type source interface {
 
 // parse reads a YAML or JSON file in UTF-8 or UTF-16. It checks syntax, field names and types. It charges m for the result,
 // and meanwhile for the syntax tree.
-func parse(ctx context.Context, data []byte, m *meter) (f File, _ error) {
+func parse(ctx context.Context, data []byte, values map[string]string, m *meter) (f File, _ error) {
 	s, err := scan(data)
 	if err != nil {
 		return f, invalid(err.Error())
@@ -44,14 +44,16 @@ func parse(ctx context.Context, data []byte, m *meter) (f File, _ error) {
 		return f, invalid(err.Error())
 	}
 	d := decoder{ctx: ctx, meter: m}
-	d.decode("the file", root, reflect.ValueOf(&f).Elem())
+	if d.expandVariables(root, values); d.err() == nil {
+		d.decode("the file", root, reflect.ValueOf(&f).Elem())
+	}
 	if d.failure != nil {
 		return f, d.failure
 	}
 	if f.Format < 0 || f.Format > format {
 		return f, invalid(fmt.Sprintf("format %d is not supported: this version reads formats 1 to %d", f.Format, format))
 	}
-	if f.warnings = d.warnings; d.err() != nil {
+	if f.warnings = d.warnings.list(); d.err() != nil {
 		return f, d.err()
 	}
 	return f, m.charge(-s.Memory())

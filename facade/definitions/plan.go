@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"dms/mapping/domain"
+	"dms/mapping/policy"
+	"dms/monitor/alarm"
 )
 
 // Actions of a Change.
@@ -37,6 +39,9 @@ const (
 	linkQueues
 	addRoutes // after linkQueues, which may remove a hop that would make a new target the second one
 	putAlarms
+	resetFields
+	deleteGroups // and alarms
+	deleteQueues
 	phases
 )
 
@@ -49,8 +54,9 @@ type item struct {
 	steps [phases][]func(context.Context) error
 	// routes holds the filters and targets that the steps write, by group name.
 	routes map[string]domain.Routing
-	// updates and tags say which actions the steps need in the access policy.
-	updates, tags bool
+	// updates and needs say which actions the steps need in the access policy.
+	updates bool
+	needs   []policy.Action
 }
 
 // plan is a validated list of changes.
@@ -59,12 +65,21 @@ type plan struct {
 	state
 	problems
 	items    []*item
-	warnings []string
+	warnings warnings
 	// references plan the links between objects, once all queues are known.
 	references []func()
 	hopChecks  []func(domain.Hops)
 	filters    map[string]error // the result of compiling each filter, which aliases can repeat
 	newAlarms  map[string]int   // how many alarms with the same scope and settings the file adds
+
+	owner, adopt string
+	prune        bool
+	// comparisons list the extra fields of the file's queues and topics, once their links are checked.
+	comparisons []func()
+	extras      []*Extra
+	named       map[*domain.Group]*domain.Routing // the groups in the file, with their routing after pruning
+	namedAlarms map[alarm.ID]bool
+	needed      map[string]string // why a queue, or a "queue/group", must not be deleted
 }
 
 func (p *plan) newItem(kind, name string, at position) *item {
@@ -89,7 +104,7 @@ func (it *item) check(field string, err error) bool {
 }
 
 func (it *item) warn(format string, args ...any) {
-	it.plan.warnings = append(it.plan.warnings, fmt.Sprintf("%s: %s", it, fmt.Sprintf(format, args...)))
+	it.plan.warnings.add(it.String(), format, args...)
 }
 
 func (it *item) note(format string, args ...any) {
@@ -119,7 +134,7 @@ func (it *item) do(when phase, step func(context.Context) error) {
 }
 
 // newPlan validates a file against the project, including its limits.
-func newPlan(ctx context.Context, project Project, f File, m *meter, none problems) (_ *plan, err error) {
+func newPlan(ctx context.Context, project Project, f File, o Options, m *meter, none problems) (_ *plan, err error) {
 	named := make(map[string]bool)
 	for _, q := range f.Queues {
 		named[q.Name] = true
@@ -130,7 +145,12 @@ func newPlan(ctx context.Context, project Project, f File, m *meter, none proble
 	for _, a := range f.Alarms {
 		named[a.Queue] = true
 	}
-	p := &plan{Project: project, problems: none, warnings: append([]string{}, f.warnings...), filters: make(map[string]error), newAlarms: make(map[string]int)}
+	p := &plan{
+		Project: project, problems: none, warnings: warnings{texts: slices.Clone(f.warnings)}, owner: f.Owner, adopt: o.Adopt, prune: o.Prune != "",
+		filters: make(map[string]error), newAlarms: make(map[string]int),
+		named: make(map[*domain.Group]*domain.Routing), namedAlarms: make(map[alarm.ID]bool), needed: make(map[string]string),
+	}
+	p.checkOwner(f)
 	if p.state, err = project.read(ctx, func(name string) bool { return named[name] }); err != nil {
 		return nil, err
 	}
@@ -158,6 +178,9 @@ func newPlan(ctx context.Context, project Project, f File, m *meter, none proble
 	if err := p.checkHops(ctx); err != nil {
 		return nil, err
 	}
+	for i := 0; i < len(p.comparisons) && len(p.listed) == 0; i++ {
+		p.comparisons[i]()
+	}
 	if err := p.planAlarms(ctx, slices.SortedStableFunc(slices.Values(f.Alarms), compareAlarms)); err != nil {
 		return nil, err
 	}
@@ -165,6 +188,7 @@ func newPlan(ctx context.Context, project Project, f File, m *meter, none proble
 		p.listed = append(p.listed, f.warnings...)
 		return p, p.err()
 	}
+	p.planDeletions()
 	return p, p.enforcePolicies()
 }
 

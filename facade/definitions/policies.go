@@ -42,12 +42,9 @@ func (p *plan) enforcePolicies() error {
 		if p.Call == nil || it.queue == nil || it.Action == Create {
 			continue
 		}
-		var actions []policy.Action
+		actions := it.needs
 		if it.updates {
 			actions = append(actions, policy.Update)
-		}
-		if it.tags {
-			actions = append(actions, policy.Tag)
 		}
 		for name := range it.routes {
 			if g := it.queue.group(name); g != nil && g.Ref.Group != "" { // it exists already

@@ -1,8 +1,8 @@
 package definitions
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"strings"
 
@@ -14,10 +14,9 @@ import (
 	"dms/monitor/alarm"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-	"dms/tenancy/base/panics"
 )
 
-// concurrency is how many queues are read or changed at a time.
+// concurrency is how many queues are counted or changed at a time.
 const concurrency = 4
 
 // Project gives access to the definitions of one project. The caller must have project-wide permissions.
@@ -40,6 +39,9 @@ type queueState struct {
 	tags       sqsqueue.Tags
 	// deadLetterQueue is the name of the existing or planned queue that receives its dead letters, or "".
 	deadLetterQueue string
+	unreadable      bool // its groups and tags are unknown
+	// named and dropsSQSGroup say whether the file has the queue, and with sqs_group: false.
+	named, dropsSQSGroup bool
 }
 
 func (q *queueState) group(name string) *domain.Group {
@@ -57,38 +59,32 @@ type state struct {
 
 func nameInARN(arn string) string { return arn[strings.LastIndexByte(arn, ':')+1:] }
 
-// read takes a snapshot. It includes groups and tags only for the queues that detailed selects.
-func (p Project) read(ctx context.Context, detailed func(name string) bool) (s state, err error) {
+// read takes a snapshot. It fails if a queue that needed selects is unreadable.
+func (p Project) read(ctx context.Context, needed func(name string) bool) (s state, err error) {
 	if s.alarms, _, err = p.Alarms.Alarms(ctx, p.ID); err != nil {
 		return s, err
 	}
-	queues, err := p.Broker.Queues(ctx, p.ID)
+	all, err := p.Broker.Configurations(ctx, p.ID)
 	if err != nil {
 		return s, err
 	}
-	found := make([]*queueState, len(queues))
-	reads, ctx := panics.WithContext(ctx)
-	reads.SetLimit(concurrency)
-	for i, stored := range queues {
-		reads.Go(func() (err error) {
-			q := &queueState{Queue: stored, tags: sqsqueue.Tags{}}
-			if detailed(q.Name) {
-				err = p.readDetails(ctx, q)
-			}
-			if errors.Is(err, &errcode.Error{Code: errcode.QueueNotFound}) { // deleted meanwhile
-				return nil
-			}
-			q.attributes, q.isSQS = sqsqueue.Settings(q.Queue), sqsqueue.Configured(q.Queue)
-			found[i] = q
-			return err
-		})
-	}
-	err = reads.Wait()
-	s.queues = make(map[string]*queueState, len(found))
-	for _, q := range found {
-		if q != nil {
-			s.queues[q.Name] = q
+	s.queues = make(map[string]*queueState, len(all))
+	for _, c := range all {
+		if c.Unreadable && needed(c.Queue.Name) {
+			_, err := p.Broker.Routes(ctx, c.Queue.Ref) // for the cause
+			return s, cmp.Or[error](err, &errcode.Error{Code: errcode.Unavailable})
 		}
+		q := &queueState{Queue: c.Queue, tags: sqsqueue.Tags{}, unreadable: c.Unreadable}
+		q.attributes, q.isSQS = sqsqueue.Settings(q.Queue), sqsqueue.Configured(q.Queue)
+		for _, g := range c.Groups {
+			if q.groups = append(q.groups, &g); g.Ref.Group == c.SQSGroup {
+				q.sqsGroup = &g
+			}
+		}
+		for _, tag := range c.Tags {
+			q.tags[tag.Key] = tag.Value
+		}
+		s.queues[q.Name] = q
 	}
 	for _, q := range s.queues {
 		if target := s.queues[nameInARN(q.attributes.Redrive().Target)]; target != nil && q.DeadLettersGoTo(target.Queue) {
@@ -98,26 +94,5 @@ func (p Project) read(ctx context.Context, detailed func(name string) bool) (s s
 	for i := range s.alarms {
 		s.followNames(&s.alarms[i])
 	}
-	return s, err
-}
-
-func (p Project) readDetails(ctx context.Context, q *queueState) error {
-	_, groups, err := p.Broker.Groups(ctx, q.Ref, domain.GroupView{})
-	if err != nil {
-		return err
-	}
-	_, sqsGroup, err := p.Broker.SQSQueue(ctx, q.Ref)
-	if err != nil {
-		return err
-	}
-	for _, g := range groups {
-		if q.groups = append(q.groups, &g); g.Ref.Group == sqsGroup {
-			q.sqsGroup = &g
-		}
-	}
-	tags, err := p.Broker.QueueTags(ctx, q.Ref)
-	for _, tag := range tags {
-		q.tags[tag.Key] = tag.Value
-	}
-	return err
+	return s, nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"dms/facade/service/sqsqueue"
 	"dms/mapping/domain"
+	"dms/mapping/policy"
 )
 
 const (
@@ -18,7 +19,7 @@ const (
 	maxSQSConsumes  = 1000
 
 	immutable       = "it is fixed at creation"
-	deletesMessages = "the change could delete messages; update the queue directly"
+	deletesMessages = "the change could delete messages; update the queue directly, or prune"
 )
 
 // wantedQueue is a definition in which each setting has only one spelling.
@@ -49,14 +50,21 @@ func (p *plan) planQueues(ctx context.Context, all []Queue) {
 		}
 		w := it.normalize(d)
 		var stored sqsqueue.Attributes
-		if it.queue = p.queues[d.Name]; it.queue == nil {
+		settings := d
+		settings.position, settings.Name, settings.External, settings.Groups = position{}, "", false, nil
+		it.queue = p.queues[d.Name]
+		if it.claimQueue(d.External, settings); it.queue == nil {
 			it.createQueue(w)
 		} else {
 			stored = it.queue.attributes
 		}
 		it.check("sqs_attributes", p.Encryption.Check(ctx, stored, w.SQSAttributes))
+		it.queue.named, p.comparisons = true, append(p.comparisons, func() { it.compareQueue(w) })
 		it.updateQueue(w)
 		it.updateAttributes(w)
+		if d.External {
+			w.SQSGroup = new(false)
+		}
 		it.addGroups(w)
 		it.putTags(w.Tags)
 		p.references = append(p.references, func() { it.linkDeadLetterQueue(w) })
@@ -131,6 +139,7 @@ func (it *item) createQueue(w wantedQueue) {
 // addQueue plans the creation of a validated queue or topic.
 func (it *item) addQueue(q domain.NewQueue) {
 	p := it.plan
+	q.Owner = p.owner
 	it.Action, it.queue = Create, &queueState{Queue: domain.Queue{NewQueue: q, Retention: q.KeepFor}, tags: sqsqueue.Tags{}}
 	it.queue.attributes, it.queue.isSQS = sqsqueue.Settings(it.queue.Queue), sqsqueue.Configured(it.queue.Queue)
 	p.queues[q.Name] = it.queue
@@ -155,14 +164,19 @@ func (it *item) updateQueue(w wantedQueue) {
 	if w.Description != nil && changes(it, "description", valueOr(q.Description, ""), *w.Description) {
 		rest.Description = w.Description
 	}
+	lossy := func(field string, value any) {
+		if !it.plan.prune || !it.plan.owns(q.Owner) { // otherwise see compareRetention
+			it.keeps(field, value, deletesMessages)
+		}
+	}
 	if keep := valueOr(w.keep, q.Keep); keep != q.Keep && keep == domain.KeepUnread {
-		it.keeps("keep", keepRetained, deletesMessages)
+		lossy("keep", keepRetained)
 	} else if changes(it, "keep", cmp.Or(q.Keep, keepRetained), cmp.Or(keep, keepRetained)) {
 		rest.Keep = &keep
 	}
 	switch retention := cmp.Or(w.retention, q.Retention); {
 	case retention < q.Retention:
-		it.keeps("retention", q.Retention, deletesMessages)
+		lossy("retention", q.Retention)
 	case !changes(it, "retention", q.Retention, retention):
 	case retention%time.Hour == 0:
 		rest.Retention = &retention
@@ -183,13 +197,17 @@ func (it *item) updateQueue(w wantedQueue) {
 		other.MaxConsumeCount = &count
 	}
 	if rest != (domain.QueueChange{}) {
-		it.do(putQueues, func(ctx context.Context) error {
-			_, err := it.plan.Broker.UpdateQueue(ctx, q.Ref, rest)
-			return err
-		})
+		it.do(putQueues, it.update(rest))
 	}
 	if other.Retention != nil || other.MaxConsumeCount != nil {
 		it.changeSQS(putQueues, nil, func(c *domain.SQSChange) { c.Retention, c.MaxConsumeCount = other.Retention, other.MaxConsumeCount })
+	}
+}
+
+func (it *item) update(change domain.QueueChange) func(context.Context) error {
+	return func(ctx context.Context) error {
+		_, err := it.plan.Broker.UpdateQueue(ctx, it.queue.Ref, change)
+		return err
 	}
 }
 
@@ -219,7 +237,7 @@ func (it *item) putTags(tags sqsqueue.Tags) {
 		}
 	}
 	if maps.Copy(q.tags, tags); len(changed) > 0 && it.check("tags", checkTags(q.tags)) {
-		it.tags = true
+		it.needs = append(it.needs, policy.Tag)
 		it.exempt(func() {
 			it.do(putQueues, func(ctx context.Context) error { return it.plan.Broker.PutSQSTags(ctx, q.Ref, changed) })
 		})

@@ -23,7 +23,9 @@ type noObjects struct {
 	compiled *int
 }
 
-func (noObjects) Queues(context.Context, tenancy.ProjectID) ([]domain.Queue, error) { return nil, nil }
+func (noObjects) Configurations(context.Context, tenancy.ProjectID) ([]domain.Configuration, error) {
+	return nil, nil
+}
 func (noObjects) Flows(context.Context, tenancy.ProjectID) (domain.Flows, error) {
 	return domain.Flows{}, nil
 }
@@ -169,7 +171,7 @@ func TestThePlanIsChargedInFull(t *testing.T) {
 	}
 	for name, file := range plannedFiles() {
 		m, p, before := new(meter), emptyProject(), heap()
-		planned, err := p.prepare(t.Context(), []byte(file), m)
+		planned, err := p.prepare(t.Context(), []byte(file), Options{}, m)
 		if held := heap() - before; err != nil || held > m.used {
 			t.Errorf("%s: the plan holds %d bytes, %v; %d are charged", name, held, err, m.used)
 		}

@@ -79,7 +79,7 @@ func (it *item) routeGroup(d Group) {
 			return
 		}
 		it.do(addRoutes, func(ctx context.Context) error {
-			created, err := p.Broker.CreateGroupsAt(ctx, q.Ref, []domain.NewGroup{{Name: d.Name, Routing: p.mergeRouting(d, g.Routing)}})
+			created, err := p.Broker.CreateGroupsAt(ctx, q.Ref, []domain.NewGroup{{Name: d.Name, Owner: p.owner, Routing: p.mergeRouting(d, g.Routing)}})
 			if err == nil {
 				g.Ref = created[0].Ref
 			}

@@ -167,7 +167,11 @@ func deadLetterARN(source *queueState, target sqsqueue.Attributes, targetName, o
 
 // changeSQS plans what SetQueueAttributes would do. complete can add to the change.
 func (it *item) changeSQS(when phase, wanted sqsqueue.Attributes, complete func(*domain.SQSChange)) {
-	it.do(when, func(ctx context.Context) error {
+	it.do(when, it.sqsStep(wanted, complete))
+}
+
+func (it *item) sqsStep(wanted sqsqueue.Attributes, complete func(*domain.SQSChange)) func(context.Context) error {
+	return func(ctx context.Context) error {
 		return it.plan.Broker.ChangeSQS(ctx, it.queue.Ref, func(stored map[string]string) (domain.SQSChange, error) {
 			q := it.queue.Queue
 			q.SQS = stored
@@ -180,5 +184,5 @@ func (it *item) changeSQS(when phase, wanted sqsqueue.Attributes, complete func(
 			}
 			return change, err
 		})
-	})
+	}
 }

@@ -61,7 +61,7 @@ func (it *item) putSubscriptions(all []Subscription) {
 		case g == nil && d.URL != "":
 			it.addHTTPSubscription(d)
 		case g == nil:
-			added = append(added, domain.NewGroup{Name: name, Routing: it.addSubscription(d, it.queueSubscriber(d.Name)).Routing})
+			added = append(added, domain.NewGroup{Name: name, Owner: it.plan.owner, Routing: it.addSubscription(d, it.queueSubscriber(d.Name)).Routing})
 		case snstopic.SubscriptionOf(g.Routing) == nil:
 			it.reject("subscription %s: another consumer group has its name %s", d.label(), name)
 		default:
@@ -241,7 +241,7 @@ func (it *item) addHTTPSubscription(d Subscription) {
 		return
 	}
 	g := it.addSubscription(d, target)
-	wanted := domain.NewGroup{Name: g.Name, Routing: g.Routing}
+	wanted := domain.NewGroup{Name: g.Name, Owner: p.owner, Routing: g.Routing}
 	it.do(addRoutes, func(ctx context.Context) error {
 		created, err := p.Service.AddSubscription(ctx, q.Ref, wanted)
 		g.Ref = created.Ref

@@ -16,7 +16,8 @@ import (
 type Topic struct {
 	position
 	Name          string              `json:"name"`
-	Region        string              `json:"region,omitempty"` // of the TopicArn in envelopes
+	External      bool                `json:"external,omitempty"` // the file only adds subscriptions and groups to it
+	Region        string              `json:"region,omitempty"`   // of the TopicArn in envelopes
 	Attributes    sqsqueue.Attributes `json:"attributes,omitempty"`
 	Subscriptions []Subscription      `json:"subscriptions,omitempty"`
 	Groups        []Group             `json:"groups,omitempty"` // other than subscriptions
@@ -66,12 +67,14 @@ func (p *plan) planTopics(ctx context.Context, all []Topic) {
 			it.reject("region must have at most 64 letters, digits, hyphens or underscores")
 		default:
 			var stored sqsqueue.Attributes
-			if it.queue = p.queues[domain.TopicPrefix+d.Name]; it.queue == nil {
+			it.queue = p.queues[domain.TopicPrefix+d.Name]
+			if it.claimQueue(d.External, Topic{Region: d.Region, Attributes: d.Attributes, Tags: d.Tags}); it.queue == nil {
 				it.addQueue(t.Queue())
 			} else {
 				stored = snstopic.TopicOf(it.queue.NewQueue).Attributes
 			}
 			it.check("attributes", p.Encryption.Check(ctx, stored, d.Attributes))
+			it.queue.named, p.comparisons = true, append(p.comparisons, func() { it.compareTopic(d) })
 			it.updateTopic(d)
 			it.putTags(d.Tags)
 			it.addGroups(wantedQueue{Queue: Queue{Groups: d.Groups}})
@@ -103,11 +106,18 @@ func (it *item) updateTopic(d Topic) {
 	if !setsPolicy { // a routine deployment does not set it again
 		delete(attributes, sqsqueue.Policy)
 	}
+	it.changeTopic(putQueues, changed, attributes, setsPolicy)
+}
+
+// changeTopic plans to set attributes, of which the named ones change.
+func (it *item) changeTopic(when phase, changed []string, attributes map[string]string, setsPolicy bool) {
 	change := func(t snstopic.Topic, _ map[string]string) (snstopic.Topic, bool, error) {
 		next, err := t.With(attributes)
 		return next, setsPolicy, err
 	}
 	it.changeAttributes(changed, func() {
-		it.do(putQueues, func(ctx context.Context) error { return it.plan.Service.ChangeTopic(ctx, it.queue.Ref, d.Name, change) })
+		it.do(when, func(ctx context.Context) error {
+			return it.plan.Service.ChangeTopic(ctx, it.queue.Ref, it.Name, change)
+		})
 	})
 }

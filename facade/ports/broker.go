@@ -32,6 +32,11 @@ type Queues interface {
 	SQSQueue(context.Context, domain.QueueRef) (domain.Queue, domain.GroupID, error)
 	// CurrentSQSQueue is SQSQueue without the cache.
 	CurrentSQSQueue(context.Context, domain.QueueRef) (domain.Queue, domain.GroupID, error)
+	// Configurations lists all queues of the project with their groups and tags, without counters.
+	Configurations(context.Context, tenancy.ProjectID) ([]domain.Configuration, error)
+	// SetOwner and CountLoss mean the queue if the reference names no group. CountLoss counts the messages that a deletion would lose.
+	SetOwner(ctx context.Context, ref domain.GroupRef, owner string) error
+	CountLoss(context.Context, domain.GroupRef) (int64, error)
 	// Flows returns the queues to which each queue of the project passes messages.
 	Flows(context.Context, tenancy.ProjectID) (domain.Flows, error)
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,13 +37,16 @@ func (a *definitionsAPI) exportDefinitions(c *middleware.Call) error {
 }
 
 func (a *definitionsAPI) applyDefinitions(c *middleware.Call) error {
-	o := definitions.Options{DryRun: c.Query.Flag("dry_run", false), Budget: applyBudget}
+	o := definitions.Options{
+		DryRun: c.Query.Flag("dry_run", false), Prune: c.Query.Values.Get("prune"), DeleteMessages: c.Query.Flag("delete_messages", false),
+		Adopt: c.Query.Values.Get("adopt"), Budget: applyBudget,
+	}
 	if c.Query.Err != nil {
 		return c.Query.Err
 	}
 	for name, values := range c.Query.Values {
-		if name != "dry_run" || values[0] == "" { // a mistyped dry run must not apply the file
-			return errcode.Errorf(errcode.BadParameters, "the only valid parameter is dry_run=true or false")
+		if !slices.Contains([]string{"dry_run", "prune", "delete_messages", "adopt"}, name) || values[0] == "" { // a mistyped dry run must not apply the file
+			return errcode.Errorf(errcode.BadParameters, "the only valid parameters are dry_run=true or false, prune, delete_messages and adopt, each with a value")
 		}
 	}
 	if err := c.CheckData(middleware.MovesMessages, middleware.AllQueues, "a definitions file"); err != nil { // it can set targets

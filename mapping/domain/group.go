@@ -9,12 +9,14 @@ type NewGroup struct {
 	Name     string
 	Position *Position
 	Routing  Routing
+	Owner    string // see NewQueue.Owner
 }
 
 // Group is an existing consumer group. The counters are zero unless requested.
 type Group struct {
-	Ref  GroupRef
-	Name string
+	Ref   GroupRef
+	Name  string
+	Owner string
 	// MessageTags are what the group consumes, nil for all messages.
 	MessageTags []string
 	Match       Match

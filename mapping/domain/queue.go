@@ -42,6 +42,8 @@ type NewQueue struct {
 	// SQS is what clients of Amazon SQS have set, letter for letter; nil is that the queue is not one of theirs. Names that
 	// begin with "dms." are ours.
 	SQS map[string]string
+	// Owner is that of the definitions file that has created or adopted the queue, or "".
+	Owner string
 }
 
 // What SQS clients have set for a queue, as far as the queue goes by it.
@@ -260,6 +262,15 @@ type Queue struct {
 	Retention time.Duration
 	Messages  int64 // retained messages, delayed ones not counted
 	Groups    int   // consumer groups
+}
+
+// Configuration is a queue with its groups and tags, which are unknown if it is Unreadable.
+type Configuration struct {
+	Queue      Queue
+	Groups     []Group
+	SQSGroup   GroupID
+	Tags       []Tag
+	Unreadable bool
 }
 
 // SendDelay returns the delay of a message that is sent without its own. It is 0 for a FIFO queue, whose coordinator applies

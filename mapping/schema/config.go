@@ -35,6 +35,7 @@ const (
 	metaDescription = "dms.description"
 	metaMaxConsume  = "dms.max-consume-count"
 	metaKeep        = "dms.keep"
+	metaOwner       = "dms.owner"
 	metaSQS         = "dms.sqs"     // key of the queue's SQS attributes, stored as a JSON object
 	metaCreated     = "dms.created" // key of the creation time in Unix milliseconds, by which queue listings are sorted
 )
@@ -78,6 +79,9 @@ func QueueConfig(id domain.QueueID, q domain.NewQueue, created time.Time) jetstr
 	if q.Keep != "" {
 		c.Metadata[metaKeep] = string(q.Keep)
 	}
+	if q.Owner != "" {
+		c.Metadata[metaOwner] = string(NewOwner(id, q.Owner))
+	}
 	if q.SQS != nil {
 		c.Metadata[metaSQS] = string(jsclient.JSON(q.SQS))
 	}
@@ -113,6 +117,7 @@ func ParseQueueConfig(ref domain.QueueRef, c jetstream.StreamConfig) (domain.Que
 	}
 	q := domain.Queue{Ref: ref, Created: time.UnixMilli(created), Retention: c.MaxAge}
 	q.Name = c.Metadata[metaName]
+	q.Owner = Owner(c.Metadata[metaOwner]).Of(string(ref.Queue))
 	q.Mode = domain.Mode(c.Metadata[metaMode])
 	q.Keep = domain.Keep(c.Metadata[metaKeep])
 	if d, ok := c.Metadata[metaDescription]; ok {

@@ -33,6 +33,7 @@ type Attributes struct {
 	Seconds     *int              `json:"retention_seconds,omitempty"` // retention period in seconds; nil if it is a whole number of hours
 	Keep        *domain.Keep      `json:"keep,omitempty"`
 	SQS         map[string]string `json:"sqs,omitempty"`
+	Owner       *Owner            `json:"owner,omitempty"`
 
 	stored.UnknownFields
 }
@@ -53,6 +54,9 @@ func (a Attributes) Apply(q *domain.Queue) {
 	}
 	if a.Keep != nil {
 		q.Keep = *a.Keep
+	}
+	if a.Owner != nil {
+		q.Owner = a.Owner.Of(string(q.Ref.Queue))
 	}
 }
 
@@ -143,6 +147,7 @@ type Group struct {
 	Target   *Target   `json:"target,omitempty"`
 	Delivery *Delivery `json:"delivery,omitempty"`
 	PausedAt int64     `json:"paused_at,omitempty"` // start of the pause of Delivery, in Unix milliseconds; 0 if unknown
+	Owner    Owner     `json:"owner,omitempty"`
 
 	stored.UnknownFields
 }

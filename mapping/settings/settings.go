@@ -32,6 +32,9 @@ func Of(q domain.Queue, r *schema.Record) Snapshot {
 	for _, g := range r.Groups {
 		routing := g.Routing()
 		s.groups[g.ID] = groupFields(routing)
+		if owner := g.Owner.Of(string(g.ID)); owner != "" {
+			s.groups[g.ID]["owner"] = shown(owner)
+		}
 		s.listed = append(s.listed, domain.Group{Ref: domain.GroupRef{Group: g.ID}, Name: g.Name, Routing: routing})
 	}
 	return s
@@ -64,6 +67,9 @@ func queueFields(q domain.Queue) audit.Fields {
 	f := audit.Fields{
 		"queue_mode": shown(q.Mode), "description": shown(*cmp.Or(q.Description, new(string))), "max_consume_count": shown(q.MaxConsumeCount),
 		"retention_seconds": seconds(q.Retention), "keep": shown(cmp.Or(q.Keep, "retention")),
+	}
+	if q.Owner != "" {
+		f["owner"] = shown(q.Owner)
 	}
 	for name, value := range q.SQS {
 		if !strings.HasPrefix(name, "dms.") { // those are bookkeeping

@@ -120,6 +120,7 @@ type Rule struct {
 	MutedUntil time.Time      `json:"muted_until,omitzero"`
 	Created    time.Time      `json:"created"`
 	Changed    time.Time      `json:"changed"`
+	Owner      string         `json:"owner,omitempty"` // of the definitions file that has created or adopted it
 
 	// The names of Queue and Group, as far as they are known; see Follow.
 	QueueName string `json:"queue_name,omitempty"`

@@ -25,6 +25,9 @@ func (r *Rules) auditFields(project tenancy.ProjectID, rule storedRule) audit.Fi
 		"queue": {Shown: cmp.Or(rule.QueueName, string(rule.Queue)), Hidden: string(rule.Queue)},
 		"group": {Shown: cmp.Or(rule.GroupName, string(rule.Group)), Hidden: string(rule.Group)},
 	}
+	if rule.Owner != "" {
+		f["owner"] = text(rule.Owner)
+	}
 	if rule.Resolve != nil {
 		f["resolve_threshold"] = number(*rule.Resolve)
 	}

@@ -152,6 +152,7 @@ func (r *Rules) ReplaceAlarm(ctx context.Context, project tenancy.ProjectID, id 
 	return r.edit(ctx, project, id, func(old *alarm.Rule) error {
 		next := rule
 		next.ID, next.Created, next.MutedUntil = id, old.Created, old.MutedUntil
+		next.Owner = cmp.Or(rule.Owner, old.Owner)
 		next.Webhooks = slices.Clone(rule.Webhooks)
 		for i, w := range next.Webhooks {
 			at := slices.IndexFunc(old.Webhooks, func(o alarm.Webhook) bool { return o.URL == w.URL })

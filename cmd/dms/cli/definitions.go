@@ -5,9 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 
 	"dms/facade/definitions"
+	"dms/tenancy/base/textfile"
 
 	"github.com/spf13/cobra"
 )
@@ -32,27 +36,119 @@ Messages, access keys and webhook secrets are not included.`
 	return cmd
 }
 
+// ErrDrift is the result of "dms apply --check" for a project that does not match the file.
+var ErrDrift = errors.New("the project differs from the file")
+
 func newApply() *cobra.Command {
-	var dryRun bool
+	var o definitions.Options
+	var check, prune bool
 	cmd := call("apply FILE", "Create and update queues, topics, groups and alarms from a definitions file", func(s *session, args []string) error {
-		file, err := ReadDefinitions(s.cmd, args[0])
+		if o.DeleteMessages && !prune {
+			return Usage("--delete-messages requires --prune")
+		}
+		file, err := ResolveDefinitions(s.cmd, args[0])
 		if err != nil {
 			return err
 		}
-		result, err := s.apply(file, dryRun)
-		if err != nil {
-			return err
+		if o.DryRun = o.DryRun || check; prune {
+			o.Prune = "plan"
 		}
-		return s.showApplied(result)
-	}, "dms apply definitions.yaml --dry-run", "dms export --profile staging | dms apply -")
+		if prune && !o.DryRun {
+			return s.prune(file, o)
+		}
+		result, err := s.apply(file, o)
+		if err == nil {
+			err = s.showApplied(result)
+		}
+		switch {
+		case err != nil:
+			return err
+		case check && (slices.ContainsFunc(result.Extra, func(e *definitions.Extra) bool { return e.Drift }) ||
+			slices.ContainsFunc(result.Changes, func(c definitions.Change) bool { return c.Action != definitions.Unchanged })):
+			return ErrDrift
+		case result.DryRun:
+			s.cmd.PrintErrln("dry run: nothing was changed")
+		}
+		return notApplied(result)
+	}, "dms apply definitions.yaml --dry-run", "dms apply definitions.yaml --prune", "dms export --profile staging | dms apply -")
 	cmd.Long = `Validate a YAML or JSON file (- for standard input), then create and update its objects.
-No object is deleted, omitted fields keep their values, and repeating the command is safe.
-An alarm's "webhooks" replaces its list of webhooks.
+The plan also lists the objects and fields that exist but are not in the file. They
+stay without --prune. Repeating the command is safe.
+
+--prune removes only what belongs to the file's "owner": the objects that it has created
+or adopted. It shows the plan and asks first; without a terminal it needs --yes.
 
 A setting that is immutable or could delete messages is not applied. Its object is
 listed as "differs", and the exit status is 1.`
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "validate the file and show the changes without applying them")
+	f := cmd.Flags()
+	f.BoolVar(&o.DryRun, "dry-run", false, "validate the file and show the changes without applying them")
+	f.BoolVar(&check, "check", false, "like --dry-run, but exit with 3 if the project differs from the file")
+	f.BoolVar(&prune, "prune", false, "delete the owner's objects and reset its fields that are not in the file")
+	f.BoolVar(&o.DeleteMessages, "delete-messages", false, "let --prune delete the objects for which the plan shows messages")
+	f.StringVar(&o.Adopt, "adopt", "", "take over the file's existing objects that have no owner, or with --adopt=`OWNER` that owner")
+	f.Lookup("adopt").NoOptDefVal = definitions.NoOwner
+	Destructive(cmd)
 	return cmd
+}
+
+// prune shows the plan, asks for its confirmations, and applies exactly its removals.
+func (s *session) prune(file []byte, o definitions.Options) error {
+	plan, err := s.apply(file, definitions.Options{DryRun: true, Prune: o.Prune, Adopt: o.Adopt})
+	if err != nil {
+		return err
+	}
+	o.Prune, plan.Prune, plan.DryRun = plan.Prune, "", false
+	if err := s.showApplied(plan); err != nil {
+		return err
+	}
+	actions, holders := make(map[string]int), 0
+	for _, e := range plan.Extra {
+		actions[e.Action]++
+		holders += int(min(e.Messages, 1))
+	}
+	yes, _ := s.cmd.Flags().GetBool("yes")
+	asks := !yes && isTerminal(s.cmd.InOrStdin()) && isTerminal(s.cmd.ErrOrStderr())
+	removals := fmt.Sprintf("%s and reset %s", Counted(actions[definitions.Delete], "object"), Counted(actions[definitions.Reset], "field"))
+	switch {
+	case actions[definitions.Keep] == len(plan.Extra):
+	case holders > 0 && !o.DeleteMessages && !asks:
+		return fmt.Errorf("nothing was changed: pruning would lose the messages of %s; add --delete-messages to confirm", Counted(holders, "object"))
+	case !yes && !asks:
+		return fmt.Errorf("nothing was changed: add --yes to delete %s", removals)
+	default:
+		err = s.confirm("Delete %s", removals)
+	}
+	if err == nil && holders > 0 && !o.DeleteMessages {
+		o.DeleteMessages, err = true, Confirm(s.cmd, fmt.Sprintf("Delete the messages of %s for good, with any that arrive there meanwhile", Counted(holders, "object")))
+	}
+	if err == nil {
+		plan, err = s.apply(file, o)
+	}
+	if err != nil {
+		return err
+	}
+	s.cmd.PrintErrln("the plan was applied")
+	return notApplied(plan)
+}
+
+// ResolveDefinitions reads a definitions file with its variables and secrets. Their paths are relative to the file.
+func ResolveDefinitions(cmd *cobra.Command, path string) ([]byte, error) {
+	file, err := ReadDefinitions(cmd, path)
+	if err != nil {
+		return nil, err
+	}
+	return definitions.Resolve(cmd.Context(), file, func(v definitions.Variable) (string, error) {
+		if v.File == "" {
+			if value := textfile.Trim(os.Getenv(v.Name)); value != "" {
+				return value, nil
+			}
+			return "", errors.New("the environment variable is not set, or empty")
+		}
+		if !filepath.IsAbs(v.File) {
+			v.File = filepath.Join(filepath.Dir(path), v.File)
+		}
+		return interruptible(cmd.Context(), func() (string, error) { return readValue(v.File, nil) })
+	})
 }
 
 // ReadDefinitions reads a definitions file, or standard input for "-".
@@ -68,40 +164,58 @@ func ReadDefinitions(cmd *cobra.Command, path string) ([]byte, error) {
 }
 
 // apply repeats the request until the service has finished. The first response lists all changes.
-func (s *session) apply(file []byte, dryRun bool) (definitions.Result, error) {
+func (s *session) apply(file []byte, o definitions.Options) (definitions.Result, error) {
 	status := newProgress(s.cmd)
 	defer status.clear()
-	first, err := s.ApplyDefinitions(s.cmd.Context(), file, dryRun)
-	for err == nil && first.Remaining > 0 {
-		status.update("%d of %d done", len(first.Changes)-first.Remaining, len(first.Changes))
-		next, err := s.ApplyDefinitions(s.cmd.Context(), file, dryRun)
-		if err != nil {
-			return first, fmt.Errorf("the file is partly applied: %w", err)
+	first, err := s.ApplyDefinitions(s.cmd.Context(), file, o)
+	for last := first; err == nil && last.Remaining > 0; {
+		status.update("%s remaining", Counted(last.Remaining, "object"))
+		o.Prune = last.Prune
+		if last, err = s.ApplyDefinitions(s.cmd.Context(), file, o); err != nil {
+			err = fmt.Errorf("the file is partly applied: %w", err)
 		}
-		first.Remaining = next.Remaining
 	}
+	first.Remaining = 0
 	return first, err
 }
 
+// maxKept limits the rows of a table for what pruning keeps, which can be most of a shared project.
+const maxKept = 30
+
 func (s *session) showApplied(result definitions.Result) error {
-	table, differing := [][]string{{"KIND", "NAME", "ACTION", "DETAILS"}}, 0
+	table := [][]string{{"KIND", "NAME", "ACTION", "DETAILS"}}
 	for _, c := range result.Changes {
 		table = append(table, []string{c.Kind, c.Name, c.Action, strings.Join(c.Details, "; ")})
-		if c.Action == "differs" {
-			differing++
+	}
+	if len(result.Extra) > 0 {
+		table = append(table, nil, []string{"NOT IN THE FILE", "NAME", "WITH --prune", "DETAILS"})
+	}
+	kept := 0
+	for _, e := range result.Extra {
+		details := []string{e.Field, e.Value, e.Reason}
+		if e.Messages > 0 {
+			details[2] = "loses " + map[string]string{definitions.Reset: "up to "}[e.Action] + Counted(e.Messages, "message")
 		}
+		if e.Action == definitions.Keep {
+			if kept++; kept > maxKept {
+				continue
+			}
+		}
+		table = append(table, []string{e.Kind, e.Name, e.Action, strings.Join(slices.DeleteFunc(details, func(d string) bool { return d == "" }), ": ")})
 	}
-	if err := s.Show(result, table); err != nil {
-		return err
+	if kept > maxKept {
+		table = append(table, []string{fmt.Sprintf("and %d more to keep; --output json lists them", kept-maxKept)})
 	}
+	err := s.Show(result, table)
 	for _, warning := range result.Warnings {
 		s.cmd.PrintErrln("warning:", Plain(warning))
 	}
-	if result.DryRun {
-		s.cmd.PrintErrln("dry run: nothing was changed")
-	}
-	if differing > 0 {
-		return fmt.Errorf("some settings of %s cannot be applied", Counted(differing, "object"))
+	return err
+}
+
+func notApplied(result definitions.Result) error {
+	if n := len(slices.DeleteFunc(result.Changes, func(c definitions.Change) bool { return c.Action != definitions.Differs })); n > 0 {
+		return fmt.Errorf("some settings of %s cannot be applied", Counted(n, "object"))
 	}
 	return nil
 }

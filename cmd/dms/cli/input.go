@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"iter"
 	"os"
 	"strings"
@@ -152,22 +153,29 @@ const maxSecretFile = 64 << 10
 // readSecretFile returns the value in the file that a flag names, where "-" means stdin.
 func readSecretFile(cmd *cobra.Command, flag, path string) (string, error) {
 	return interruptible(cmd.Context(), func() (string, error) {
-		from := cmd.InOrStdin()
-		if path != "-" {
-			f, err := os.Open(path)
-			if err != nil {
-				return "", fmt.Errorf("--%s: %w", flag, err)
-			}
-			defer f.Close() //nolint:errcheck // read only
-			from = f
-		}
-		secret, err := textfile.Read(from, maxSecretFile)
-		if err == nil {
-			err = textfile.CheckValue(string(secret))
-		}
-		if err != nil {
+		secret, err := readValue(path, cmd.InOrStdin())
+		if _, unopened := errors.AsType[*fs.PathError](err); unopened {
+			return "", fmt.Errorf("--%s: %w", flag, err)
+		} else if err != nil {
 			return "", Usage(fmt.Sprintf("--%s: %v", flag, err))
 		}
-		return string(secret), nil
+		return secret, nil
 	})
+}
+
+// readValue returns the one value in a file. The path "-" means stdin, unless that is nil.
+func readValue(path string, stdin io.Reader) (string, error) {
+	if path != "-" || stdin == nil {
+		f, err := os.Open(path)
+		if err != nil {
+			return "", err
+		}
+		defer f.Close() //nolint:errcheck // read only
+		stdin = f
+	}
+	value, err := textfile.Read(stdin, maxSecretFile)
+	if err == nil {
+		err = textfile.CheckValue(string(value))
+	}
+	return string(value), err
 }

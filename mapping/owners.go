@@ -1,0 +1,77 @@
+package mapping
+
+import (
+	"context"
+
+	"dms/mapping/domain"
+	"dms/mapping/schema"
+	"dms/mapping/store"
+	"dms/tenancy"
+	"dms/tenancy/base/errcode"
+)
+
+// This file has the operations that only definitions files use.
+
+// Configurations lists all queues of a project with their groups and tags, without counters.
+func (b *Broker) Configurations(ctx context.Context, id tenancy.ProjectID) ([]domain.Configuration, error) {
+	s, release, err := b.readingSession(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	listed, err := s.store.List(ctx)
+	all := make([]domain.Configuration, len(listed))
+	for i, q := range currentSettings(listed) {
+		r := listed[i].Record
+		if all[i].Queue, all[i].Unreadable = q, r == nil; r == nil {
+			continue
+		}
+		all[i].SQSGroup, all[i].Tags = sqsGroupID(r), r.AllTags()
+		for _, g := range r.Groups {
+			all[i].Groups = append(all[i].Groups, groupOf(q.Ref, g))
+		}
+	}
+	return all, err
+}
+
+// SetOwner changes the owner of a group, or of the queue if ref names no group.
+func (b *Broker) SetOwner(ctx context.Context, ref domain.GroupRef, owner string) error {
+	return b.changeRecord(ctx, ref.QueueRef, func(r *schema.Record) error {
+		if ref.Group == "" {
+			r.Attributes.Owner = new(schema.NewOwner(ref.Queue, owner))
+		} else if g := r.Find(ref.Group); g != nil {
+			g.Owner = schema.NewOwner(g.ID, owner)
+		} else {
+			return &errcode.Error{Code: errcode.GroupNotFound}
+		}
+		return nil
+	})
+}
+
+// CountLoss counts the messages that the deletion of a group would lose, or of the queue if ref names no group: delayed, stored or
+// unsettled, redriven and dead ones. It counts in that order, in which messages move, so that none is missed.
+func (b *Broker) CountLoss(ctx context.Context, ref domain.GroupRef) (int64, error) {
+	n, err := b.Purge(ctx, ref.QueueRef, domain.Purge{Source: domain.InDelay, DryRun: true})
+	if err != nil {
+		return 0, err
+	}
+	err = b.withRecord(ctx, ref.QueueRef, func(s *session, q *store.Queue, r *schema.Record) error {
+		_, state, err := s.store.ReadQueue(ctx, ref.QueueRef)
+		if err == nil {
+			state, err = s.coordinators.VisibleState(ctx, q, state)
+		}
+		if ref.Group == "" {
+			n += int64(state.Msgs)
+			state.Msgs = 0 // which leaves only redriven messages in the backlogs
+		}
+		for _, g := range r.Groups {
+			if err == nil && (ref.Group == "" || ref.Group == g.ID) {
+				var c domain.Counters
+				c, err = s.counters(ctx, q, g, state, domain.GroupView{Counters: true, DeadLetters: true})
+				n += c.Available + c.DeadAvailable
+			}
+		}
+		return err
+	})
+	return n, store.ToError(err)
+}
