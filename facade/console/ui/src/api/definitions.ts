@@ -9,10 +9,23 @@ export const maxFileSize = 1 << 20;
 
 export const readDefinitions = (project: string) => json<Definitions>(project, { method: 'GET', path: '/definitions' });
 
+export type Extra = NonNullable<Applied['extra']>[number];
+
+export interface ApplyOptions {
+  dryRun?: boolean;
+  /** The token of the plan whose removals are confirmed. A dry run accepts any text. */
+  prune?: string | undefined;
+  deleteMessages?: boolean;
+  onProgress?: (remaining: number) => void;
+}
+
 /** applyDefinitions sends the bytes unchanged, so that the service can check their encoding. It returns all changes. */
-export async function applyDefinitions(project: string, file: Blob, dryRun: boolean, onProgress?: (remaining: number) => void): Promise<Applied> {
-  const post = () => json<Applied>(project, { method: 'POST', path: '/definitions', query: { dry_run: String(dryRun) } }, { file });
-  const first = await post();
-  for (let { remaining } = first; remaining > 0; { remaining } = await post()) onProgress?.(remaining);
+export async function applyDefinitions(project: string, file: Blob, o: ApplyOptions): Promise<Applied> {
+  const post = (prune: string | undefined) => {
+    const query = { dry_run: String(!!o.dryRun), ...(prune ? { prune, delete_messages: String(!!o.deleteMessages) } : {}) };
+    return json<Applied>(project, { method: 'POST', path: '/definitions', query }, { file });
+  };
+  const first = await post(o.prune);
+  for (let last = first; last.remaining > 0; last = await post(last.prune)) o.onProgress?.(last.remaining);
   return first;
 }

@@ -1,10 +1,12 @@
 import Alert from '@cloudscape-design/components/alert';
+import Box from '@cloudscape-design/components/box';
+import Checkbox from '@cloudscape-design/components/checkbox';
 import FormField from '@cloudscape-design/components/form-field';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
 import Table from '@cloudscape-design/components/table';
 import { useMutation, useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
-import { applyDefinitions, maxFileSize, type Applied } from '../api/definitions';
+import { applyDefinitions, maxFileSize, type Applied, type Extra } from '../api/definitions';
 import { ApiError } from '../api/http';
 import { useFlash } from '../app/flash';
 import { useProject } from '../app/session';
@@ -38,6 +40,50 @@ function Preview({ plan }: { plan: Applied }) {
   );
 }
 
+const extraIndicators = { delete: 'error', reset: 'warning', keep: 'stopped' } as const;
+
+/** maxKept limits the rows for what pruning keeps, which can be most of a shared project. */
+const maxKept = 30;
+
+/** Extras lists what exists but is not in the file, in two columns that fit a phone. */
+function Extras({ all }: { all: Extra[] }) {
+  const t = useT();
+  const kept = all.filter((e) => e.action === 'keep');
+  return (
+    <Table
+      variant="embedded"
+      wrapLines
+      header={t('definitions.extra', { count: all.length })}
+      footer={kept.length > maxKept && t('definitions.moreKept', { count: kept.length - maxKept })}
+      ariaLabels={{ tableLabel: t('definitions.extra', { count: all.length }) }}
+      items={[...all.filter((e) => e.action !== 'keep'), ...kept.slice(0, maxKept)]}
+      columnDefinitions={[
+        {
+          id: 'name',
+          header: t('definitions.name'),
+          isRowHeader: true,
+          cell: (e) => (
+            <div style={{ overflowWrap: 'anywhere' }}>
+              {e.name}
+              <Box variant="small" display="block">{[t('definitions.kind', { kind: e.kind }), e.field, e.value].filter(Boolean).join(' · ')}</Box>
+            </div>
+          ),
+        },
+        {
+          id: 'action',
+          header: t('definitions.ifPruned'),
+          cell: (e) => (
+            <>
+              <StatusIndicator type={extraIndicators[e.action]} wrapText={false}>{t(`definitions.${e.action}`)}</StatusIndicator>
+              <div>{e.messages > 0 ? t('definitions.loses', { count: e.messages }) : e.reason}</div>
+            </>
+          ),
+        },
+      ]}
+    />
+  );
+}
+
 /** ImportDefinitions previews a definitions file with a dry run, and then applies it. */
 export function ImportDefinitions({ onClose }: { onClose: () => void }) {
   const t = useT();
@@ -46,23 +92,29 @@ export function ImportDefinitions({ onClose }: { onClose: () => void }) {
   const flash = useFlash();
   const [remaining, setRemaining] = useState(0);
   const [choices, setChoices] = useState(0);
+  const [deleteMessages, setDeleteMessages] = useState(false);
   const preview = useMutation({
-    mutationFn: async (chosen: File) => {
+    mutationFn: async ({ chosen, prune }: { chosen: Blob; prune?: boolean }) => {
       if (chosen.size > maxFileSize) throw new ApiError(400, '', t('definitions.large'), '');
       // A copy, so that the previewed bytes are applied even if the file changes.
       const file = new Blob([await chosen.arrayBuffer()], { type: 'application/yaml' });
-      return { file, plan: await applyDefinitions(project, file, true) };
+      return { file, plan: await applyDefinitions(project, file, { dryRun: true, prune: prune ? 'plan' : undefined }) };
     },
   });
   const { data, error } = preview;
-  const choose = (file: File | undefined) => {
+  const choose = (chosen: Blob | undefined, prune = false) => {
     setChoices(choices + 1);
-    if (file) preview.mutate(file);
+    setDeleteMessages(false);
+    if (chosen) preview.mutate({ chosen, prune });
     else preview.reset();
   };
+  const extra = data?.plan.extra ?? [];
+  const removals = { objects: extra.filter((e) => e.action === 'delete').length, fields: extra.filter((e) => e.action === 'reset').length };
+  const prune = data?.plan.prune;
+  const holders = prune ? extra.filter((e) => e.messages > 0).length : 0;
   const run = async () => {
     try {
-      const result = await applyDefinitions(project, data!.file, false, setRemaining);
+      const result = await applyDefinitions(project, data!.file, { prune, deleteMessages, onProgress: setRemaining });
       const total = counts(result);
       flash({ type: total['differs'] || result.warnings.length > 0 ? 'warning' : 'success', content: lines([t('definitions.applied', total), ...result.warnings]) });
     } finally {
@@ -71,7 +123,7 @@ export function ImportDefinitions({ onClose }: { onClose: () => void }) {
     }
   };
   return (
-    <Dialog title={t('definitions.import')} act={t('definitions.apply')} size="large" disabled={!data} subject={choices} run={run} onClose={onClose}>
+    <Dialog title={t('definitions.import')} act={t('definitions.apply')} size="large" disabled={!data || (holders > 0 && !deleteMessages)} subject={choices} run={run} onClose={onClose}>
       <FormField label={t('definitions.file')} constraintText={t('definitions.hint')}>
         <input
           type="file"
@@ -92,6 +144,11 @@ export function ImportDefinitions({ onClose }: { onClose: () => void }) {
         error && <Failure error={error} />
       )}
       {data && data.plan.warnings.length > 0 && <Alert type="warning">{lines(data.plan.warnings)}</Alert>}
+      {extra.length > 0 && <Extras all={extra} />}
+      {data && removals.objects + removals.fields > 0 && (
+        <Checkbox checked={!!prune} onChange={(e) => choose(data.file, e.detail.checked)}>{t('definitions.prune', removals)}</Checkbox>
+      )}
+      {holders > 0 && <Checkbox checked={deleteMessages} onChange={(e) => setDeleteMessages(e.detail.checked)}>{t('definitions.deleteMessages', { count: holders })}</Checkbox>}
       {data && <Preview plan={data.plan} />}
     </Dialog>
   );
