@@ -38,7 +38,7 @@ api:
   # Idle connection timeout, 75s to 1h. It must exceed the load balancer's idle timeout, or the
   # balancer may send requests on a connection that is closing.
   keep_idle: 2m
-  # Networks of proxies whose X-Forwarded-For, X-Forwarded-Host and X-Forwarded-Proto headers are trusted.
+  # Addresses or networks of proxies whose X-Forwarded-For, X-Forwarded-Host and X-Forwarded-Proto headers are trusted.
   # trusted_proxies: [10.0.0.0/8]
 
 # The /metrics, /livez and /readyz endpoints.

@@ -106,6 +106,7 @@ paths:
       tags: [queues]
       summary: List the queues of the project, newest first
       parameters:
+        - {name: name, in: query, description: Lists only the one with this name or ID., schema: {type: string}}
         - $ref: '#/components/parameters/IncludeSQS'
         - $ref: '#/components/parameters/IncludeDeadletter'
         - $ref: '#/components/parameters/IncludeMessagesNumIgnored'
@@ -3090,6 +3091,8 @@ paths:
       operationId: listTopics
       tags: [topics]
       summary: List topics
+      parameters:
+        - {name: name, in: query, description: Lists only the one with this name or ID., schema: {type: string}}
       responses:
         "200":
           description: The topics that the caller may observe, newest first.
@@ -5146,6 +5149,7 @@ components:
                   authorization: {$ref: '#/components/schemas/TargetAuthorization'}
                   timeout: {$ref: '#/components/schemas/TargetTimeout'}
                   max_attempts: {$ref: '#/components/schemas/TargetMaxAttempts'}
+                  raw: {$ref: '#/components/schemas/TargetRaw'}
     TargetURL:
       type: string
       maxLength: 2048
@@ -5194,6 +5198,9 @@ components:
       minimum: 1
       maximum: 60
       description: Seconds until a request fails. The default is 15.
+    TargetRaw:
+      type: boolean
+      description: Requests have only the `body` of a message, and a string as its text. Not for SNS subscriptions.
     TargetMaxAttempts:
       type: integer
       minimum: 1
@@ -5272,6 +5279,7 @@ components:
             authorization: {$ref: '#/components/schemas/TargetAuthorization'}
             timeout: {$ref: '#/components/schemas/TargetTimeout'}
             max_attempts: {$ref: '#/components/schemas/TargetMaxAttempts'}
+            raw: {$ref: '#/components/schemas/TargetRaw'}
     FilterTest:
       type: object
       description: Set one of `filter`, `filter_policy` and `group_id`, and one of `message`, `sequence` and `message_id`.
@@ -5370,6 +5378,7 @@ components:
         pending_until: {type: string, format: date-time, description: Present until the endpoint confirms the subscription. After this time it cannot.}
         timeout: {$ref: '#/components/schemas/TargetTimeout'}
         max_attempts: {$ref: '#/components/schemas/TargetMaxAttempts'}
+        raw: {$ref: '#/components/schemas/TargetRaw'}
         effective: {$ref: '#/components/schemas/EffectiveSettings'}
         subscription: {type: object, additionalProperties: {type: string}, description: 'The attributes of an SNS subscription. Without `manage` on the topic, a URL in `Endpoint` is reduced to `host`.'}
         dead_letter_queue_name: {type: string, description: From the redrive policy of a subscription.}
@@ -5887,7 +5896,8 @@ components:
       required: [queue_id, permissions]
       properties:
         queue_id:
-          $ref: '#/components/schemas/QueueID'
+          type: string
+          description: A queue's ID, or a name prefix such as `payments*` or `topic:payments*`, which also covers later queues.
         permissions:
           type: array
           minItems: 1
@@ -6533,6 +6543,7 @@ components:
                   remove_authorization: {type: boolean, description: Removes the stored value.}
                   timeout: {$ref: '#/components/schemas/TargetTimeout'}
                   max_attempts: {$ref: '#/components/schemas/TargetMaxAttempts'}
+                  raw: {$ref: '#/components/schemas/TargetRaw'}
         tags: {type: object, additionalProperties: {type: string}}
     TopicDefinition:
       type: object

@@ -90,8 +90,22 @@ func (r Role) Allows(p Permission) bool {
 type Grant struct {
 	Name  string // the project's name, where the credential carries one
 	Roles []Role
-	// Queues are permissions on single queues, by queue id. A grant has either roles or these.
+	// Queues are permissions on single queues, by queue id, or by the start of their names and "*". A grant has either roles or these.
 	Queues map[string][]Permission
+}
+
+// On returns the permissions on a queue. It calls name only if it needs it; "" matches no prefix. A topic's name has a colon, and
+// so must a prefix that matches it.
+func (g Grant) On(queue string, name func() string) []Permission {
+	all := slices.Clip(g.Queues[queue])
+	for key, permissions := range g.Queues {
+		if prefix, ok := strings.CutSuffix(key, "*"); ok {
+			if rest, ok := strings.CutPrefix(name(), prefix); ok && prefix != "" && !strings.Contains(rest, ":") {
+				all = append(all, permissions...)
+			}
+		}
+	}
+	return all
 }
 
 // Identity is a verified caller. The zero value may do nothing.
@@ -141,10 +155,15 @@ func (id Identity) Operates() bool {
 // CanOn reports whether the caller has the permission on the queue, by a role or for this queue
 // alone. Every permission on a queue includes observe.
 func (id Identity) CanOn(p Permission, project ProjectID, queue string) bool {
+	return id.CanOnNamed(p, project, queue, func() string { return "" })
+}
+
+// CanOnNamed is CanOn with the permissions for name prefixes.
+func (id Identity) CanOnNamed(p Permission, project ProjectID, queue string, name func() string) bool {
 	if id.Can(p, project) {
 		return true
 	}
-	given := id.Grants[project].Queues[queue]
+	given := id.Grants[project].On(queue, name)
 	return slices.Contains(given, p) || p == Observe && len(given) > 0
 }
 

@@ -94,12 +94,15 @@ func projectOfQueue(ctx context.Context, store backupstore.Store, all []*backup.
 	}
 	switch len(found) {
 	case 0:
-		return nil, fmt.Errorf("the backup has no queue %q; use --list to see its queues", queue)
+		return nil, fmt.Errorf("the backup has no queue %q; use --list with --project to see its queues", queue)
 	case 1:
 		return found, nil
 	}
 	return nil, cli.Usage(fmt.Sprintf("%d projects have a queue %q; select one with --project: %s", len(found), queue, strings.Join(tags, ", ")))
 }
+
+// maxListedQueues is how many queues of a project are listed without --project.
+const maxListedQueues = 5
 
 // listBackup prints the selected projects with their queues. A project whose queues cannot be read does not hide the others.
 func (o *restoreOptions) listBackup(cmd *cobra.Command, store backupstore.Store, index *backup.Index) error {
@@ -130,8 +133,14 @@ func (o *restoreOptions) listBackup(cmd *cobra.Command, store backupstore.Store,
 			failed = append(failed, err)
 			continue
 		}
+		named := len(o.projects) > 0 || len(summary.Queues) <= maxListedQueues
+		if !named {
+			fmt.Fprintf(&text, "  queues: %d; list them with --project\n", len(summary.Queues))
+		}
 		for _, name := range summary.QueueNames() {
-			fmt.Fprintf(&text, "  queue %s\n", cli.Plain(name))
+			if named {
+				fmt.Fprintf(&text, "  queue %s\n", cli.Plain(name))
+			}
 			for _, effect := range cli.PolicyEffects(summary.Policies[name]) {
 				fmt.Fprintf(&text, "    policy of %s: %s\n", cli.Plain(name), cli.Plain(effect))
 			}

@@ -77,3 +77,14 @@ func TestValuesAreReadAsTyped(t *testing.T) {
 		}
 	}
 }
+
+func TestTrustedProxiesAreAddressesOrNetworks(t *testing.T) {
+	t.Parallel()
+	c, _, found := parse([]byte(`api: {trusted_proxies: [10.0.0.1, "::1", "::ffff:10.0.0.2", 10.1.0.0/16]}`))
+	if got := fmt.Sprint(c.API.TrustedProxies); len(found) > 0 || got != "[10.0.0.1/32 ::1/128 10.0.0.2/32 10.1.0.0/16]" {
+		t.Errorf("got %s, %q", got, found)
+	}
+	if _, _, found := parse([]byte(`api: {trusted_proxies: [proxy.example]}`)); !strings.Contains(fmt.Sprint(found), "expected an IP address or a network") {
+		t.Errorf("got %q", found)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"encoding"
 	"fmt"
 	"math"
+	"net/netip"
 	"reflect"
 	"regexp"
 	"strconv"
@@ -54,6 +55,12 @@ func (f *faults) check(name string, node *yaml.Node, t reflect.Type) {
 			refuse("%s: invalid duration %q: %v", name, node.Value, err)
 		} else {
 			node.Tag, node.Value = "!!str", d.String()
+		}
+	case t == reflect.TypeFor[netip.Prefix]():
+		if address, err := netip.ParseAddr(node.Value); err == nil {
+			node.Value = netip.PrefixFrom(address.Unmap(), address.Unmap().BitLen()).String()
+		} else if _, err := netip.ParsePrefix(node.Value); err != nil {
+			refuse("%s: expected an IP address or a network, such as 10.0.0.1 or 10.0.0.0/8, not %q", name, node.Value)
 		}
 	case pointer.Implements(readsOwn):
 		if err := reflect.New(t).Interface().(yaml.Unmarshaler).UnmarshalYAML(node); err != nil {

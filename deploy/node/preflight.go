@@ -149,7 +149,7 @@ func checkFiles(c config.Config) error {
 	found("keys_folder", err)
 	if c.API.TLSCertFile != "" {
 		_, err := newListenerTLS(c.API, slog.New(slog.DiscardHandler))
-		found("api.tls_cert_file", err)
+		errs = append(errs, err) // which names its setting
 	}
 	for i, p := range c.IdentityProviders {
 		at := fmt.Sprintf("identity_providers[%d]", i)

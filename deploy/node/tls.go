@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -66,14 +67,15 @@ func (t *listenerTLS) load() (changed bool, err error) {
 	if t.clientCAFile != "" {
 		files = append(files, t.clientCAFile)
 	}
+	settings := []string{"api.tls_cert_file", "api.tls_key_file", "api.client_ca_file"}
 	content := make([][]byte, len(files))
 	h := sha256.New()
 	for i, path := range files {
 		if content[i], err = config.ReadBounded(path, maxTLSFile); err != nil {
-			return false, fmt.Errorf("api certificate: %w", err)
+			return false, fmt.Errorf("%s: %w", settings[i], err)
 		}
 		if content[i], err = textfile.ReadPEM(bytes.NewReader(content[i])); err != nil {
-			return false, fmt.Errorf("api certificate: %s: %w", path, err)
+			return false, fmt.Errorf("%s: %s: %w", settings[i], path, err)
 		}
 		fmt.Fprintf(h, "%d\n", len(content[i]))
 		h.Write(content[i])
@@ -84,7 +86,12 @@ func (t *listenerTLS) load() (changed bool, err error) {
 	}
 	pair, err := tls.X509KeyPair(content[0], content[1])
 	if err != nil {
-		return false, fmt.Errorf("api certificate: %w", err)
+		// The library checks the certificate first, so this error about a missing key means that the certificate is valid.
+		_, alone := tls.X509KeyPair(content[0], nil)
+		if strings.Contains(alone.Error(), "key input") && !strings.HasPrefix(err.Error(), "x509:") {
+			return false, fmt.Errorf("%s: %w", settings[1], err)
+		}
+		return false, fmt.Errorf("%s: %w", settings[0], err)
 	}
 	c := &tls.Config{
 		MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{pair},

@@ -42,6 +42,7 @@ type TargetChange struct {
 	Authorization *string `json:"authorization,omitzero"` // the value of that header; "" removes it
 	Timeout       *int    `json:"timeout,omitzero"`       // seconds
 	MaxAttempts   *int    `json:"max_attempts,omitzero"`
+	Raw           *bool   `json:"raw,omitzero"`
 }
 
 // DeliveryChange sets parts of a delivery policy. null resets a field.
@@ -148,6 +149,7 @@ type GroupTarget struct {
 	URL              string             `json:"url,omitempty"`  // only for callers that manage the queue
 	Timeout          int                `json:"timeout,omitempty"`
 	MaxAttempts      int                `json:"max_attempts,omitempty"`
+	Raw              bool               `json:"raw,omitempty"`
 	HasAuthorization bool               `json:"has_authorization,omitempty"`
 	Protocol         string             `json:"protocol,omitempty"` // of an SNS subscription
 	PendingUntil     time.Time          `json:"pending_until,omitzero"`

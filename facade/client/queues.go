@@ -30,6 +30,14 @@ func (c *Client) Queues(ctx context.Context) ([]api.Queue, error) {
 	return list.Queues, err
 }
 
+// QueuesNamed lists the queues with a name or ID. An earlier server lists all queues.
+func (c *Client) QueuesNamed(ctx context.Context, name string) ([]api.Queue, error) {
+	query := withDead()
+	query.Set("name", name)
+	list, err := request[api.QueueList](ctx, c, http.MethodGet, "/queues", query, nil)
+	return list.Queues, err
+}
+
 // UpdateQueue changes a queue and returns it.
 func (c *Client) UpdateQueue(ctx context.Context, queue string, change api.QueueChange) (api.Queue, error) {
 	return request[api.Queue](ctx, c, http.MethodPatch, queuePath(queue), nil, change)

@@ -54,11 +54,8 @@ func (p Project) Export(ctx context.Context, manager bool) (File, error) {
 
 func (f *File) addQueue(q *queueState) {
 	d := Queue{
-		Name: q.Name, Mode: q.Mode, Description: q.Description, Keep: cmp.Or(string(q.Keep), keepRetained),
+		Name: q.Name, Mode: q.Mode, Description: unlessZero(valueOr(q.Description, "")), Keep: cmp.Or(string(q.Keep), keepRetained),
 		MaxConsumeCount: &q.MaxConsumeCount, DeadLetterQueue: q.deadLetterQueue, Tags: q.tags,
-	}
-	if valueOr(d.Description, "") == "" {
-		d.Description = nil
 	}
 	if q.isSQS {
 		d.SQSAttributes = q.exportedAttributes()

@@ -90,6 +90,14 @@ type Webhook struct {
 	Secret alarm.Secret `json:"secret,omitempty"`
 }
 
+// unlessZero returns nil for the zero value, which an export omits.
+func unlessZero[T comparable](value T) *T {
+	if value == *new(T) {
+		return nil
+	}
+	return &value
+}
+
 // valueOr returns the value of an optional field.
 func valueOr[T any](field *T, omitted T) T {
 	if field == nil {

@@ -15,13 +15,7 @@ const setSecret = `set secret: "${NAME}", and list the environment variable NAME
 
 // describeHTTP leaves out the secret, the Authorization value, and the settings that follow their defaults.
 func describeHTTP(t *domain.HTTPTarget) *Target {
-	given := func(n int) *int {
-		if n == 0 {
-			return nil
-		}
-		return &n
-	}
-	return &Target{URL: t.URL, Timeout: given(int(t.Timeout / time.Second)), MaxAttempts: given(t.MaxAttempts)}
+	return &Target{URL: t.URL, Timeout: unlessZero(int(t.Timeout / time.Second)), MaxAttempts: unlessZero(t.MaxAttempts), Raw: unlessZero(t.Raw)}
 }
 
 // omitHTTPTargets says that secrets are not exported. It removes the groups from the snapshot unless the caller may see their URLs.
@@ -45,7 +39,7 @@ func (f *File) omitHTTPTargets(q *queueState, manager bool) {
 }
 
 func (d *Target) hasHTTPFields() bool {
-	return d.URL != "" || d.Secret != "" || d.Timeout != nil || d.MaxAttempts != nil ||
+	return d.URL != "" || d.Secret != "" || d.Timeout != nil || d.MaxAttempts != nil || d.Raw != nil ||
 		d.Authorization != nil || d.RemoveAuthorization
 }
 
@@ -53,7 +47,7 @@ func (d *Target) hasHTTPFields() bool {
 func (d *Target) mergeHTTP(old *domain.HTTPTarget) *domain.HTTPTarget {
 	t := valueOr(old, domain.HTTPTarget{})
 	t.URL, t.Secret = cmp.Or(d.URL, t.URL), d.Secret
-	t.MaxAttempts = valueOr(d.MaxAttempts, t.MaxAttempts)
+	t.MaxAttempts, t.Raw = valueOr(d.MaxAttempts, t.MaxAttempts), valueOr(d.Raw, t.Raw)
 	t.Timeout = time.Duration(valueOr(d.Timeout, int(t.Timeout/time.Second))) * time.Second
 	if t.Authorization = d.Authorization; d.RemoveAuthorization {
 		t.Authorization = new(domain.TargetSecret)
@@ -91,7 +85,7 @@ func (it *item) checkHTTPTarget(field string, d *Target, g *domain.Group) (chang
 	}
 	effective := domain.Routing{Target: &domain.GroupTarget{HTTP: &was}, Delivery: g.Routing.Delivery}.EffectiveHTTP()
 	return slices.Contains([]bool{
-		changed, it.checkAuthorization(field, d, &was),
+		changed, it.checkAuthorization(field, d, &was), changes(it, field+": raw", was.Raw, next.Raw),
 		it.changesNumber(field+": timeout", int(was.Timeout/time.Second), int(effective.Timeout/time.Second), int(next.Timeout/time.Second)),
 		it.changesNumber(field+": max_attempts", was.MaxAttempts, effective.MaxAttempts, next.MaxAttempts),
 	}, true)

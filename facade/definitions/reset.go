@@ -186,22 +186,26 @@ func (it *item) compareGroups(all []Group) {
 		}
 		f, t := fields{it, string(g.Ref.Group), g.Owner, "group " + d.Name + ": "}, g.Routing.Target
 		filter := f.resets(d.Filter == nil && g.Routing.Filter != "", "filter", g.Routing.Filter)
-		var timeout, attempts bool
+		var timeout, attempts, raw bool
 		if t != nil && d.Target == nil {
 			f.list("target", cmp.Or(t.Queue.Name, "URL"), immutable).Drift = g.Owner == it.plan.owner
 		} else if t.IsHTTP() {
 			timeout = f.resets(d.Target.Timeout == nil && t.HTTP.Timeout != 0, "timeout", t.HTTP.Timeout)
 			attempts = f.resets(d.Target.MaxAttempts == nil && t.HTTP.MaxAttempts != 0, "max_attempts", t.HTTP.MaxAttempts)
+			raw = f.resets(d.Target.Raw == nil && t.HTTP.Raw, "raw", true)
 			if t.HTTP.SealedAuthorization != "" && d.Target.Authorization == nil && !d.Target.RemoveAuthorization {
 				f.list("authorization", "", "only remove_authorization removes it")
 			}
 		}
-		f.resetGroup(g, d.Delivery, filter || timeout || attempts, func(r *domain.Routing) error {
+		f.resetGroup(g, d.Delivery, filter || timeout || attempts || raw, func(r *domain.Routing) error {
 			if filter {
 				r.Filter = ""
 			}
 			if timeout {
 				r.Target.HTTP.Timeout = 0
+			}
+			if raw {
+				r.Target.HTTP.Raw = false
 			}
 			if attempts {
 				r.Target.HTTP.MaxAttempts = 0

@@ -15,6 +15,7 @@ type Target struct {
 	Secret      domain.TargetSecret `json:"secret,omitempty"`
 	Timeout     *int                `json:"timeout,omitempty"`
 	MaxAttempts *int                `json:"max_attempts,omitempty"`
+	Raw         *bool               `json:"raw,omitempty"`
 
 	// An empty Authorization is an error, because an unset variable of a template must not remove the value.
 	Authorization       *domain.TargetSecret `json:"authorization,omitempty"`

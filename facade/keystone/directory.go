@@ -56,9 +56,9 @@ func (a *Adapter) usableProjects(caller tenancy.Identity) map[tenancy.ProjectID]
 	return all
 }
 
-// projectName returns a project's display name. Clients cannot use an empty name, so the ID replaces it.
+// projectName returns a project's name as operators and the console see it. Clients cannot use an empty name, so the ID replaces it.
 func (a *Adapter) projectName(id tenancy.ProjectID, grant tenancy.Grant) string {
-	return cmp.Or(grant.Name, a.deps.ProjectName(id), string(id))
+	return cmp.Or(a.deps.ProjectName(id), grant.Name, string(id))
 }
 
 // listOwnProjects lists the caller's projects, optionally filtered by name.

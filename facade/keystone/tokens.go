@@ -82,7 +82,7 @@ type scope struct {
 // namesProject reports whether name refers to the project id among the caller's projects. Some clients send their region as the
 // project name, which is accepted if the caller has only one project.
 func (a *Adapter) namesProject(name string, id tenancy.ProjectID, projects map[tenancy.ProjectID]tenancy.Grant) bool {
-	return name == a.projectName(id, projects[id]) || name == a.deps.Region && len(projects) == 1
+	return name == a.projectName(id, projects[id]) || name != "" && name == projects[id].Name || name == a.deps.Region && len(projects) == 1
 }
 
 // chooseProject returns the project for which the token is issued, or "" for a token without one.

@@ -16,9 +16,15 @@ import (
 // that a request names through it, by ParseQueueID or by service.FindQueue. A queue that the caller may not observe is reported as
 // not found.
 func (c *Call) Authorize(queue domain.QueueID) error {
-	switch {
-	case !c.QueueScoped, c.May(c.Route.Needs, queue): // authorizeMember has checked the permissions on the whole project
+	if !c.QueueScoped { // authorizeMember has checked the permissions on the whole project
 		return nil
+	}
+	var failure error
+	switch {
+	case c.Caller().CanOnNamed(c.Route.Needs, c.Project.ID, string(queue), func() string { return c.nameOf(queue, &failure) }):
+		return nil
+	case failure != nil && !errors.Is(failure, &errcode.Error{Code: errcode.QueueNotFound}): // an outage must not look like a deletion
+		return errcode.Wrap(errcode.Unavailable, failure)
 	case c.May(tenancy.Observe, queue):
 		return &errcode.Error{Code: errcode.AccessDenied}
 	}
@@ -48,7 +54,22 @@ func (c *Call) checkQueueScope() error {
 
 // May reports whether the caller has a permission on a queue of the call's project.
 func (c *Call) May(p tenancy.Permission, queue domain.QueueID) bool {
-	return c.Caller().CanOn(p, c.Project.ID, string(queue))
+	return c.Grants(c.Caller(), p, queue)
+}
+
+// Grants is May for another version of the caller's identity.
+func (c *Call) Grants(caller tenancy.Identity, p tenancy.Permission, queue domain.QueueID) bool {
+	return caller.CanOnNamed(p, c.Project.ID, string(queue), func() string { return c.nameOf(queue, new(error)) })
+}
+
+// nameOf returns the name of a queue, which never changes, or "".
+func (c *Call) nameOf(queue domain.QueueID, failure *error) string {
+	if queue == AllQueues {
+		return ""
+	}
+	q, _, err := c.gate.deps.Broker.SQSQueue(c.Context(), domain.QueueRef{Project: c.Project.ID, Queue: queue})
+	*failure = err
+	return q.Name
 }
 
 // MayObserve reports whether the caller may know that a queue exists.

@@ -156,7 +156,7 @@ func (c *Call) PolicyRequest(account string, queue domain.QueueID, action policy
 	caller := c.Caller()
 	grant := caller.Grants[c.Project.ID]
 	roles := slices.Clip(grant.Roles)
-	for _, permission := range grant.Queues[string(queue)] {
+	for _, permission := range grant.On(string(queue), func() string { return c.nameOf(queue, new(error)) }) {
 		roles = append(roles, impliedRoles[permission])
 	}
 	r := policy.Request{Action: action, Account: account, Address: c.Info.address, Secure: c.Info.secure, Time: c.gate.deps.Now()}

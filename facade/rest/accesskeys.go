@@ -3,6 +3,7 @@ package rest
 import (
 	"cmp"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -165,6 +166,8 @@ func parseRoles(names []string) ([]tenancy.Role, error) {
 	})
 }
 
+var namePrefix = regexp.MustCompile(`^(topic:[\w.-]{0,80}|[\w.-]{1,80})\*$`)
+
 func parseQueueGrants(c *middleware.Call, grants []api.QueueGrant) (map[string][]tenancy.Permission, error) {
 	if grants == nil {
 		return nil, nil
@@ -174,7 +177,14 @@ func parseQueueGrants(c *middleware.Call, grants []api.QueueGrant) (map[string][
 	}
 	queues := make(map[string][]tenancy.Permission)
 	_, err := decode.Each("queues", grants, func(g api.QueueGrant) (domain.QueueID, error) {
-		id, err := optional(g.Queue, c.ParseQueueID)
+		id, err := optional(g.Queue, func(text string) (domain.QueueID, error) {
+			if namePrefix.MatchString(text) {
+				return domain.QueueID(text), nil
+			} else if strings.Contains(text, "*") {
+				return "", invalidf(`a prefix is the start of a queue name and one "*", such as payments* or topic:payments*`)
+			}
+			return c.ParseQueueID(text)
+		})
 		switch _, twice := queues[string(id)]; {
 		case err != nil:
 		case id == "":

@@ -10,6 +10,7 @@ import (
 	"dms/facade/apierror"
 	"dms/facade/middleware"
 	"dms/facade/rest/live"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
@@ -99,10 +100,9 @@ func visibleUpdates(c *middleware.Call, updates []live.Update) []live.Update {
 	if !c.QueueScoped {
 		return updates
 	}
-	caller := c.Caller()
 	keep := func(items []live.Item) (kept []live.Item) {
 		for _, i := range items {
-			if caller.CanOn(tenancy.Observe, c.Project.ID, i.Owner) {
+			if c.May(tenancy.Observe, domain.QueueID(i.Owner)) {
 				kept = append(kept, i)
 			}
 		}

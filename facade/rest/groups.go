@@ -118,8 +118,7 @@ func (a *messageAPI) listConsumers(c *middleware.Call) error {
 	if err != nil {
 		return err
 	}
-	caller := c.Caller()
-	addresses := caller.CanOn(tenancy.Manage, c.Project.ID, string(c.Queue.Queue)) || caller.Operates()
+	addresses := c.May(tenancy.Manage, c.Queue.Queue) || c.Caller().Operates()
 	list := api.Consumers{Consumers: make([]api.Consumer, len(found.Consumers)), Since: timestamp(found.Since), Complete: found.Complete}
 	for i, f := range found.Consumers {
 		list.Consumers[i] = api.Consumer{

@@ -11,6 +11,7 @@ import (
 	"dms/facade/apierror"
 	"dms/facade/decode"
 	"dms/facade/middleware"
+	"dms/facade/service"
 	"dms/facade/service/snstopic"
 	"dms/facade/service/sqsqueue"
 	"dms/mapping/domain"
@@ -119,21 +120,61 @@ func (a *queueAPI) listQueues(c *middleware.Call) error {
 	if c.Query.Err != nil {
 		return c.Query.Err
 	}
-	queues, err := a.Broker.Queues(c.Context(), c.Project.ID)
+	queues, err := a.visibleQueues(c, "")
 	if err != nil {
 		return err
-	}
-	if c.QueueScoped {
-		queues = slices.DeleteFunc(slices.Clone(queues), func(q domain.Queue) bool { return !c.MayObserve(q.Ref.Queue) })
 	}
 	list := api.QueueList{Total: count(len(queues)), Queues: make([]api.Queue, len(queues))}
 	for i, q := range queues {
 		list.Queues[i] = a.newQueueItem(c, q, dead)
 	}
+	if links && c.Query.Values.Get("name") != "" {
+		if queues, err = a.linkedQueues(c, queues...); err != nil {
+			return err
+		}
+	}
 	if links {
 		a.addSQSLinks(c, list.Queues, queues)
 	}
 	return c.JSON(http.StatusOK, list)
+}
+
+// visibleQueues returns the queues that the caller may observe. The parameter "name" selects those with this ID or, after
+// prefix, this name, at a cost that does not depend on the others.
+func (a *queueAPI) visibleQueues(c *middleware.Call, prefix string) (queues []domain.Queue, err error) {
+	name := c.Query.Values.Get("name")
+	var ref domain.QueueRef
+	if _, notID := domain.ParseQueueID(name); name != "" && notID != nil {
+		if ref, err = a.Broker.QueueNamed(c.Context(), c.Project.ID, prefix+name, true); err == nil {
+			queues = make([]domain.Queue, 1)
+			queues[0], err = a.Broker.Queue(c.Context(), ref)
+		}
+		if apierror.Is(err, errcode.QueueNotFound) {
+			return nil, nil
+		}
+	} else if name != "" { // which a name can also look like
+		queues, err = a.Broker.SelectQueues(c.Context(), c.Project.ID, 2, func(id domain.QueueID, n string) bool { return string(id) == name || n == prefix+name })
+		for i := 0; i < len(queues) && err == nil; i++ {
+			queues[i], err = a.Broker.Queue(c.Context(), queues[i].Ref)
+		}
+	}
+	if name == "" || err != nil { // only the listing has an unreadable queue
+		queues, err = a.Broker.Queues(c.Context(), c.Project.ID)
+	}
+	return slices.DeleteFunc(slices.Clone(queues), func(q domain.Queue) bool {
+		return name != "" && q.Name != prefix+name && string(q.Ref.Queue) != name || !c.MayObserve(q.Ref.Queue)
+	}), err
+}
+
+// linkedQueues returns some queues with their possible dead-letter queues and sources. It finds them in cached settings.
+func (a *queueAPI) linkedQueues(c *middleware.Call, some ...domain.Queue) ([]domain.Queue, error) {
+	links := func(from, to domain.Queue) bool {
+		return from.SQS[domain.SQSDeadQueue] == string(to.Ref.Queue) || from.DeadQueueName() == to.Name
+	}
+	return a.Broker.SelectQueues(c.Context(), c.Project.ID, service.Unlimited, func(id domain.QueueID, _ string) bool {
+		other, _, err := a.Broker.SQSQueue(c.Context(), domain.QueueRef{Project: c.Project.ID, Queue: id})
+		return err != nil || slices.ContainsFunc(some, func(q domain.Queue) bool { return q.Ref == other.Ref || links(q, other) || links(other, q) })
+	})
 }
 
 func (a *queueAPI) showQueue(c *middleware.Call) error {
@@ -148,10 +189,13 @@ func (a *queueAPI) showQueue(c *middleware.Call) error {
 	}
 	items := []api.Queue{a.newQueueItem(c, q, dead)}
 	var queues []domain.Queue
-	if links || sources {
-		if queues, err = a.Broker.Queues(c.Context(), c.Project.ID); err != nil {
-			return err
-		}
+	if sources {
+		queues, err = a.Broker.Queues(c.Context(), c.Project.ID)
+	} else if links {
+		queues, err = a.linkedQueues(c, q)
+	}
+	if err != nil {
+		return err
 	}
 	if links {
 		a.addSQSLinks(c, items, queues)

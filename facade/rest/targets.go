@@ -51,6 +51,7 @@ func newRoutingItem(c *middleware.Call, g domain.Group) api.Routing {
 func addHTTPTarget(c *middleware.Call, item *api.GroupTarget, r domain.Routing) {
 	t := r.EffectiveHTTP()
 	item.Host, item.Timeout, item.MaxAttempts, item.HasAuthorization = t.Origin(), int(t.Timeout/time.Second), t.MaxAttempts, t.SealedAuthorization != ""
+	item.Raw = t.Raw
 	if s := snstopic.SubscriptionOf(r); s != nil {
 		item.Protocol, item.PendingUntil = s.Protocol(), timestamp(s.PendingUntil())
 	}
@@ -120,9 +121,12 @@ func changeTarget(target *domain.GroupTarget, change api.TargetChange) error {
 	case t != nil && change.QueueID != nil:
 		return invalidf("a target with a url cannot have a queue_id; create another group to deliver to a queue")
 	case t == nil && change != api.TargetChange{QueueID: change.QueueID}:
-		return invalidf("a target with a queue_id cannot have url, secret, authorization, timeout or max_attempts; create another group to deliver to a URL")
+		return invalidf("a target with a queue_id cannot have url, secret, authorization, timeout, max_attempts or raw; create another group to deliver to a URL")
+	case change.Raw != nil && target.IsSubscription():
+		return invalidf("a subscription has the attribute RawMessageDelivery instead of target.raw")
 	case t != nil:
 		t.URL, t.MaxAttempts = api.ValueOr(change.URL, t.URL), api.ValueOr(change.MaxAttempts, t.MaxAttempts)
+		t.Raw = api.ValueOr(change.Raw, t.Raw)
 		t.Secret, t.Authorization = domain.TargetSecret(api.Value(change.Secret)), (*domain.TargetSecret)(change.Authorization)
 		t.Timeout = cmp.Or(time.Duration(api.Value(change.Timeout))*time.Second, t.Timeout)
 	case change.QueueID != nil && domain.QueueID(*change.QueueID) != target.Queue.ID:

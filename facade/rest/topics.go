@@ -25,13 +25,13 @@ func (a *queueAPI) newTopicItem(c *middleware.Call, q domain.Queue) api.Queue {
 }
 
 func (a *queueAPI) listTopics(c *middleware.Call) error {
-	queues, err := a.Broker.Queues(c.Context(), c.Project.ID)
+	queues, err := a.visibleQueues(c, domain.TopicPrefix)
 	if err != nil {
 		return err
 	}
 	list := api.TopicList{Topics: []api.Queue{}}
 	for _, q := range queues {
-		if q.IsTopic() && c.MayObserve(q.Ref.Queue) {
+		if q.IsTopic() {
 			list.Topics = append(list.Topics, a.newTopicItem(c, q))
 		}
 	}

@@ -103,13 +103,15 @@ func (s *Service) MaskDeadLetter(c *middleware.Call, l *domain.DeadLetter) *doma
 
 // mayObserveName is Call.MayObserve for a queue name. A queue that is missing or cannot be read counts as hidden.
 func (s *Service) mayObserveName(c *middleware.Call, name string) bool {
-	if !c.QueueScoped {
+	if !c.QueueScoped || c.Caller().CanOnNamed(tenancy.Observe, c.Project.ID, "", func() string { return name }) {
 		return true
 	}
 	if c.VisibleNames == nil {
 		c.VisibleNames = make(map[string]bool)
 		for id := range c.Caller().Grants[c.Project.ID].Queues {
-			c.VisibleNames[s.QueueName(c, domain.QueueID(id))] = true
+			if !strings.HasSuffix(id, "*") {
+				c.VisibleNames[s.QueueName(c, domain.QueueID(id))] = true
+			}
 		}
 	}
 	return name != "" && c.VisibleNames[name]

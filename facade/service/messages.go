@@ -126,7 +126,7 @@ func (s *Service) checkStillConsumes(c *middleware.Call) error {
 	if err != nil {
 		return err
 	}
-	if !caller.CanOn(tenancy.Consume, c.Project.ID, string(c.Queue.Queue)) {
+	if !c.Grants(caller, tenancy.Consume, c.Queue.Queue) {
 		return &errcode.Error{Code: errcode.AccessDenied}
 	}
 	return c.Enforce(c.Queue.Queue, policy.Receive)

@@ -42,7 +42,8 @@ type HTTPTarget struct {
 	Secret      TargetSecret // input only: the broker seals it into Sealed and clears it
 	Sealed      string       // opaque and never shown; empty for SNS subscriptions
 	Timeout     time.Duration
-	MaxAttempts int // not used for SNS subscriptions
+	MaxAttempts int  // not used for SNS subscriptions
+	Raw         bool // requests have only the body of a message; not used for SNS subscriptions
 
 	// Authorization sets the value of that request header: nil keeps the stored value, and "" removes it. Like Secret, it is input only.
 	Authorization       *TargetSecret

@@ -1,8 +1,10 @@
 package push
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"math/rand/v2"
 	"time"
 
@@ -88,16 +90,36 @@ func (r Rules) backoff(failures int, random float64) time.Duration {
 	return r.Endpoint.RetryDelay(failures)
 }
 
-// REST is the domain.Endpoint of a target of the REST API. The body of a request is the message as consumers receive it.
+// REST is the domain.Endpoint of a target of the REST API. The body of a request is the message as consumers receive it,
+// or with Raw only its body.
 type REST struct {
 	Group    domain.GroupRef
 	Attempts int
+	Raw      bool
 }
 
 func (e REST) Request(_ context.Context, m domain.Published) (domain.PushRequest, error) {
-	return domain.PushRequest{Body: m.Payload, Header: map[string]string{
-		"Content-Type": "application/json", "Dms-Message-Id": string(m.ID), "Dms-Queue-Id": string(e.Group.Queue), "Dms-Group-Id": string(e.Group.Group),
+	body, contentType := m.Payload, "application/json"
+	if e.Raw {
+		body, contentType = bareBody(m.Payload)
+	}
+	return domain.PushRequest{Body: body, Header: map[string]string{
+		"Content-Type": contentType, "Dms-Message-Id": string(m.ID), "Dms-Queue-Id": string(e.Group.Queue), "Dms-Group-Id": string(e.Group.Group),
 	}}, nil
+}
+
+// bareBody returns a string as its text, which may itself be JSON, and any other body as it was sent.
+func bareBody(payload []byte) (body []byte, contentType string) {
+	var fields map[string]json.RawMessage
+	_ = json.Unmarshal(payload, &fields) // a stored payload is an object
+	var text string
+	if body = fields["body"]; bytes.HasPrefix(body, []byte(`"`)) && json.Unmarshal(body, &text) == nil {
+		body = []byte(text)
+	}
+	if json.Valid(body) {
+		return body, "application/json"
+	}
+	return body, "text/plain; charset=utf-8"
 }
 
 func (REST) Classify(r domain.PushResult) domain.PushClass { return domain.ClassifyPush(r) }
@@ -132,5 +154,5 @@ func (c Config) Endpoint(group domain.GroupRef, r domain.Routing, topic map[stri
 	case r.Target.IsSubscription():
 		return c.Compile(group, r.Target.SNS, topic)
 	}
-	return REST{Group: group, Attempts: r.EffectiveHTTP().MaxAttempts}, nil
+	return REST{Group: group, Attempts: r.EffectiveHTTP().MaxAttempts, Raw: r.Target.HTTP.Raw}, nil
 }

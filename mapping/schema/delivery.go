@@ -52,6 +52,7 @@ type HTTPTarget struct {
 	Concurrency int    `json:"concurrency,omitempty"` // only read; see Group.Routing
 	Timeout     int    `json:"timeout_seconds,omitempty"`
 	MaxAttempts int    `json:"max_attempts,omitempty"`
+	Raw         bool   `json:"raw,omitempty"`
 
 	SealedAuthorization string `json:"authorization,omitempty"` // encrypted Authorization header value
 
@@ -64,7 +65,7 @@ func (t *HTTPTarget) get() *domain.HTTPTarget {
 	}
 	return &domain.HTTPTarget{
 		URL: t.URL, Sealed: t.Sealed, SealedAuthorization: t.SealedAuthorization,
-		Timeout: time.Duration(t.Timeout) * time.Second, MaxAttempts: t.MaxAttempts,
+		Timeout: time.Duration(t.Timeout) * time.Second, MaxAttempts: t.MaxAttempts, Raw: t.Raw,
 	}
 }
 
@@ -76,7 +77,7 @@ func (t *HTTPTarget) with(to *domain.HTTPTarget) *HTTPTarget {
 	}
 	next := HTTPTarget{
 		URL: to.URL, Sealed: to.Sealed, SealedAuthorization: to.SealedAuthorization,
-		Timeout: int(to.Timeout / time.Second), MaxAttempts: to.MaxAttempts,
+		Timeout: int(to.Timeout / time.Second), MaxAttempts: to.MaxAttempts, Raw: to.Raw,
 	}
 	if t != nil {
 		next.UnknownFields = t.UnknownFields

@@ -103,6 +103,9 @@ func groupFields(r domain.Routing) audit.Fields {
 	h := t.HTTP
 	f["target.url"], f["target.secret"] = audit.Value{Shown: h.Origin(), Hidden: h.URL}, audit.Value{Hidden: h.Sealed}
 	f["target.timeout"], f["target.max_attempts"] = seconds(h.Timeout), shown(h.MaxAttempts)
+	if h.Raw {
+		f["target.raw"] = shown(true)
+	}
 	if h.SealedAuthorization != "" {
 		f["target.authorization"] = audit.Value{Shown: "set", Hidden: h.SealedAuthorization}
 	}

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"net/url"
 	"reflect"
+	"strings"
 	"time"
 
 	"dms/deploy/keyring"
@@ -84,7 +85,7 @@ func (o *keyOptions) flags(cmd *cobra.Command, defaultRoles ...string) {
 	f.StringVar(&o.description, "description", "", "description of the key")
 	allowEmpty(cmd, "description")
 	f.StringSliceVar(&o.roles, "role", defaultRoles, "viewer, producer, consumer, manager or operator; repeatable")
-	f.StringSliceVar(&o.queues, "queue", nil, "restrict the key to this queue instead of granting roles; repeatable")
+	f.StringSliceVar(&o.queues, "queue", nil, "restrict the key to this queue, or to a prefix such as 'payments*', instead of granting roles; repeatable")
 	f.StringSliceVar(&o.permissions, "permission", nil, "with --queue: observe, produce, consume, inspect or manage; repeatable")
 	f.DurationVar(&o.lifetime, "expires-in", 0, "time until the key expires; 0 is never, if the service allows that")
 	f.BoolVar(&o.basicAuth, "basic-auth", false, "allow HTTP Basic authentication, for a key that can only send")
@@ -100,11 +101,14 @@ func (o *keyOptions) request(s *session) (body api.KeyChange, _ error) {
 			return body, Usage("--queue and --permission must be set together")
 		}
 		for _, name := range o.queues {
-			q, err := s.queue(name)
-			if err != nil {
-				return body, err
+			if !strings.Contains(name, "*") {
+				q, err := s.queue(name)
+				if err != nil {
+					return body, err
+				}
+				name = q.ID
 			}
-			body.Queues = append(body.Queues, api.QueueGrant{Queue: &q.ID, Permissions: o.permissions})
+			body.Queues = append(body.Queues, api.QueueGrant{Queue: &name, Permissions: o.permissions})
 		}
 	case o.basicAuth && len(o.roles) > 0 && !s.changed("role"): // the default roles can also receive
 		body.Roles = []string{"producer"}

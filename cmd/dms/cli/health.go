@@ -85,9 +85,19 @@ func rateCell(perSecond *float64) string {
 // health returns a lookup by group ID, for one queue or, with "", all. A failure is only a warning, so that the
 // counts are still shown while the statistics are unavailable.
 func (s *session) health(queue string) func(group string) groupHealth {
+	lookup, _ := s.healthReport(queue)
+	return lookup
+}
+
+// healthReport is health, and also tells whether the report proves that a listed queue has no backlog and needs no attention.
+func (s *session) healthReport(queue string) (lookup func(group string) groupHealth, idle func(api.Queue) bool) {
 	var report struct {
+		Queues []api.QueueStats
 		Groups []struct {
-			ID string
+			ID        string
+			Queue     string `json:"queue_id"`
+			Available int64  `json:"available_messages"`
+			Dead      int64  `json:"dead_letters"`
 			groupHealth
 		}
 	}
@@ -95,11 +105,20 @@ func (s *session) health(queue string) func(group string) groupHealth {
 		s.cmd.PrintErrln("warning: group states are unavailable:", Plain(err.Error()))
 	}
 	byID := make(map[string]groupHealth, len(report.Groups))
+	idleGroups, messages := make(map[string]int64), make(map[string]int64)
 	for _, g := range report.Groups {
-		byID[g.ID] = g.groupHealth
+		if byID[g.ID] = g.groupHealth; !g.NeedsAttention && g.Available+g.Dead+api.Value(g.Delayed) == 0 {
+			idleGroups[g.Queue]++
+		}
 	}
-	return func(group string) groupHealth {
+	for _, q := range report.Queues {
+		messages[string(q.ID)] = q.Messages
+	}
+	lookup = func(group string) groupHealth {
 		return cmp.Or(byID[group], groupHealth{State: "unknown", Reason: "no_recent_sample"})
+	}
+	return lookup, func(q api.Queue) bool { // the report can be older than the listing
+		return idleGroups[q.ID] == int64(q.Groups) && messages[q.ID] == int64(q.Messages) && (q.Groups > 0 || q.Messages == 0)
 	}
 }
 

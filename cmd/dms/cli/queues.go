@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,17 +13,20 @@ import (
 )
 
 func newQueue() *cobra.Command {
-	list := call("list", "List the queues of the project", func(s *session, _ []string) error {
+	var prefix string
+	list := call("list", "List the queues of the project by name", func(s *session, _ []string) error {
 		queues, err := s.Queues(s.cmd.Context())
 		if err != nil {
 			return err
 		}
+		queues = withPrefix(queues, prefix)
 		table := [][]string{{"NAME", "MODE", "MESSAGES", "GROUPS", "RETENTION", "CREATED"}}
 		for _, q := range queues {
 			table = append(table, []string{q.Name, q.Mode, number(q.Messages), number(q.Groups), durationText(q.Retention()), moment(time.UnixMilli(q.CreatedMillis))})
 		}
 		return s.Show(format[[]queueFormat](queues), table)
-	}, "dms queue list")
+	}, "dms queue list", "dms queue list --prefix payments")
+	list.Flags().StringVar(&prefix, "prefix", "", "list only the names that start with this `text`")
 	remove := call("delete QUEUE", "Delete a queue with its messages and groups", onQueue(func(s *session, q api.Queue, _ []string) error {
 		return s.deleteQueue("/queues/", q)
 	}), "dms queue delete orders")
@@ -31,6 +35,15 @@ func newQueue() *cobra.Command {
 		return s.showQueue(q.ID)
 	}), "dms queue show orders")
 	return family("queue", "Manage queues", list, show, newCreateQueue(), newUpdateQueue(), newQueueTag(), newPurge(), newRedriveQueue(), remove)
+}
+
+// withPrefix returns the queues whose names have a prefix, sorted by name. Only a prefix with "topic:" selects such names.
+func withPrefix(all []api.Queue, prefix string) []api.Queue {
+	slices.SortFunc(all, func(a, b api.Queue) int { return strings.Compare(a.Name, b.Name) })
+	return slices.DeleteFunc(all, func(q api.Queue) bool {
+		rest, ok := strings.CutPrefix(q.Name, strings.TrimSuffix(prefix, "*"))
+		return !ok || strings.Contains(rest, ":")
+	})
 }
 
 func newPurge() *cobra.Command {

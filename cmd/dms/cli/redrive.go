@@ -79,7 +79,7 @@ func (s *session) resolveRedriveTarget(queueID string, r *api.Redrive) error {
 	if !s.changed("to") {
 		return nil
 	}
-	queues, err := s.Queues(s.cmd.Context())
+	queues, err := s.QueuesNamed(s.cmd.Context(), r.Target)
 	if err != nil {
 		return err
 	}

@@ -81,14 +81,15 @@ func byIDOrName[T any](all []T, wanted string, keys func(T) (id, name string)) (
 
 // queue finds a queue by its name or id.
 func (s *session) queue(name string) (api.Queue, error) {
-	queues, err := s.Queues(s.cmd.Context())
+	queues, err := s.QueuesNamed(s.cmd.Context(), name)
 	if err != nil {
 		return api.Queue{}, err
 	}
 	if q, ok := byIDOrName(queues, name, func(q api.Queue) (string, string) { return q.ID, q.Name }); ok {
 		return q, nil
 	}
-	if topic := domain.TopicPrefix + name; slices.ContainsFunc(queues, func(q api.Queue) bool { return q.Name == topic }) {
+	topic := domain.TopicPrefix + name
+	if queues, _ = s.QueuesNamed(s.cmd.Context(), topic); slices.ContainsFunc(queues, func(q api.Queue) bool { return q.Name == topic }) {
 		return api.Queue{}, fmt.Errorf("queue %q not found; for the topic, write %q", name, topic)
 	}
 	return api.Queue{}, fmt.Errorf("queue %q not found", name)

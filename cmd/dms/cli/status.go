@@ -69,8 +69,9 @@ func (s *session) statusLines() ([]statusLine, error) {
 	if err != nil {
 		return nil, err
 	}
-	health, all := s.health(""), []statusLine{}
-	for _, q := range queues {
+	health, idle := s.healthReport("")
+	all := []statusLine{}
+	for _, q := range slices.DeleteFunc(queues, idle) {
 		groups, err := s.Groups(s.cmd.Context(), q.ID)
 		if e, ok := errors.AsType[*client.Error](err); ok && e.Status == http.StatusForbidden { // such as by the queue's policy
 			s.cmd.PrintErrln(Plain(fmt.Sprintf("warning: queue %q is omitted: %s", q.Name, e.Message)))

@@ -115,7 +115,11 @@ func newSubscriptions() *cobra.Command {
 		health := s.health(t.ID)
 		table := [][]string{{"ENDPOINT", "HEALTH", "BACKLOG", "DELIVERED", "FILTERED OUT", "DEAD-LETTERED", "DISCARDED", "SKIPPED", "RAW", "FILTER", "DELIVERY", "LAST ERROR"}}
 		for _, g := range groups {
-			table = append(table, subscriptionRow(g, health(g.ID)))
+			row := subscriptionRow(g, health(g.ID))
+			if slices.ContainsFunc(groups, func(other api.Group) bool { return other.ID != g.ID && endpointOf(other) == row[0] }) {
+				row[0] += " (" + g.Name + ")"
+			}
+			table = append(table, row)
 		}
 		slices.SortStableFunc(table[1:], func(a, b []string) int { return cmp.Compare(a[0], b[0]) })
 		return s.showWithNotes(all, table, targetNotes(groups))
@@ -131,7 +135,7 @@ func subscriptionRow(g api.Group, h groupHealth) []string {
 	t, a := g.Target, accountOf(g)
 	return []string{
 		endpointOf(g), h.state(), number(g.Available), outcomeCell(a, a.Acknowledged), outcomeCell(a, a.Filtered), outcomeCell(a, a.DeadLettered),
-		outcomeCell(a, a.Discarded), outcomeCell(a, a.Skipped), yesNo(!isSNS(g) || t.Subscription["RawMessageDelivery"] == "true"), cmp.Or(filterOf(g), "-"), deliveryCell(g), cmp.Or(lastFailure(t), "-"),
+		outcomeCell(a, a.Discarded), outcomeCell(a, a.Skipped), yesNo(!isSNS(g) && t.Host == "" || t.Raw || t.Subscription["RawMessageDelivery"] == "true"), cmp.Or(filterOf(g), "-"), deliveryCell(g), cmp.Or(lastFailure(t), "-"),
 	}
 }
 
@@ -162,7 +166,7 @@ Change the rate and retries with "dms group update topic:TOPIC ENDPOINT".`
 	f.StringVar(&o.queue, "queue", "", "deliver to this `queue`")
 	f.StringVar(&o.policy, "filter-policy", "", "for SNS: deliver only messages that match this SNS filter `policy`")
 	scopeFlag(cmd, &o.scope)
-	f.BoolVar(&o.raw, "raw", false, "for SNS: deliver messages without the SNS envelope")
+	f.BoolVar(&o.raw, "raw", false, "deliver only the body of each message, without an envelope")
 	f.StringVar(&o.deadQueue, "dead-letter-queue", "", "for SNS: move undeliverable messages to this `queue` instead of discarding them")
 	f.StringVar(&o.url, "url", "", "deliver to this `URL`")
 	f.BoolVar(&o.sns, "sns", false, "use the SNS protocol for the URL")
@@ -191,7 +195,7 @@ func (o *subscribeFlags) run(s *session, topic api.Queue, _ []string) error {
 	}
 	subscribe, other, flags := o.subscribeSNS, "--url without --sns", []string{"secret-file", "authorization-file", "filter"}
 	if o.url != "" && !o.sns {
-		subscribe, other, flags = o.subscribeURL, "--queue or --sns", []string{"filter-policy", "filter-scope", "raw", "dead-letter-queue"}
+		subscribe, other, flags = o.subscribeURL, "--queue or --sns", []string{"filter-policy", "filter-scope", "dead-letter-queue"}
 	}
 	if i := slices.IndexFunc(flags, s.changed); i >= 0 {
 		return Usage("--" + flags[i] + " requires " + other)
@@ -255,7 +259,7 @@ func (o *subscribeFlags) subscribeURL(s *session, topic api.Queue) error {
 	case o.secretFile == "":
 		return Usage("--url requires --secret-file, or --sns")
 	}
-	r := api.GroupChange{Filter: ifChanged(s, "filter", o.filter), Target: &api.TargetChange{URL: &o.url}}
+	r := api.GroupChange{Filter: ifChanged(s, "filter", o.filter), Target: &api.TargetChange{URL: &o.url, Raw: unlessZero(o.raw)}}
 	if err := readTargetSecrets(s.cmd, o.secretFile, o.authorizationFile, r.Target); err != nil {
 		return err
 	}

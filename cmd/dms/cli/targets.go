@@ -166,6 +166,7 @@ type httpTargetFlags struct {
 	url, secretFile, authorizationFile string
 	maxAttempts                        int
 	timeout                            time.Duration
+	raw                                bool
 }
 
 func (f *httpTargetFlags) addTo(cmd *cobra.Command) {
@@ -173,6 +174,7 @@ func (f *httpTargetFlags) addTo(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.secretFile, "secret-file", "", "sign the requests with the secret in this `file`; - reads standard input")
 	cmd.Flags().StringVar(&f.authorizationFile, "authorization-file", "", authorizationUsage)
 	cmd.Flags().DurationVar(&f.timeout, "target-timeout", 0, "fail a request after this `duration` (initially 15s)")
+	cmd.Flags().BoolVar(&f.raw, "raw", false, "POST only the body of each message, without its attributes")
 	cmd.Flags().IntVar(&f.maxAttempts, "max-attempts", 0, "dead-letter a message after this `number` of failed requests (initially 20)")
 }
 
@@ -185,6 +187,9 @@ func (f *httpTargetFlags) applyTo(cmd *cobra.Command, t *api.TargetChange) error
 		return Usage("--max-attempts must be at least 1")
 	case given("target-timeout") && (f.timeout < time.Second || f.timeout%time.Second != 0):
 		return Usage("--target-timeout must be whole seconds, such as 30s")
+	}
+	if given("raw") {
+		t.Raw = &f.raw
 	}
 	t.URL, t.Timeout, t.MaxAttempts = unlessZero(f.url), unlessZero(int(f.timeout/time.Second)), unlessZero(f.maxAttempts)
 	return readTargetSecrets(cmd, f.secretFile, f.authorizationFile, t)

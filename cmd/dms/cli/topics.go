@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/url"
 	"strings"
 	"time"
 
@@ -16,17 +18,20 @@ import (
 )
 
 func newTopic() *cobra.Command {
-	list := call("list", "List the topics of the project", func(s *session, _ []string) error {
+	var prefix string
+	list := call("list", "List the topics of the project by name", func(s *session, _ []string) error {
 		topics, err := s.Topics(s.cmd.Context())
 		if err != nil {
 			return err
 		}
+		topics = withPrefix(topics, prefix)
 		table := [][]string{{"NAME", "MODE", "MESSAGES", "GROUPS", "CREATED"}}
 		for _, t := range topics {
 			table = append(table, []string{t.Name, t.Mode, number(t.Messages), number(t.Groups), moment(time.UnixMilli(t.CreatedMillis))})
 		}
 		return s.Show(format[[]queueFormat](topics), table)
 	}, "dms topic list")
+	list.Flags().StringVar(&prefix, "prefix", "", "list only the names that start with this `text`")
 	show := call("show TOPIC", "Show a topic's settings", onTopic(func(s *session, t api.Queue, _ []string) error {
 		return s.showQueue(t.ID)
 	}), "dms topic show events")
@@ -65,11 +70,11 @@ func newCreateTopic() *cobra.Command {
 
 // topic finds a topic by its name or ID.
 func (s *session) topic(name string) (api.Queue, error) {
-	topics, err := s.Topics(s.cmd.Context())
-	if err != nil {
+	var list api.TopicList
+	if err := s.Call(s.cmd.Context(), http.MethodGet, "/topics?name="+url.QueryEscape(strings.TrimPrefix(name, domain.TopicPrefix)), nil, &list); err != nil {
 		return api.Queue{}, err
 	}
-	if t, ok := byIDOrName(topics, strings.TrimPrefix(name, domain.TopicPrefix), func(t api.Queue) (string, string) { return t.ID, t.Name }); ok {
+	if t, ok := byIDOrName(list.Topics, strings.TrimPrefix(name, domain.TopicPrefix), func(t api.Queue) (string, string) { return t.ID, t.Name }); ok {
 		return t, nil
 	}
 	return api.Queue{}, fmt.Errorf("topic %q not found", name)
