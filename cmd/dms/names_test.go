@@ -64,7 +64,7 @@ func testRawWebhooks(t *testing.T) {
 	const secret = "a secret of the endpoint"
 	expect(t, secret, exitOK, "", "topic subscribe news --raw --secret-file - --url", endpoint.URL)
 	expect(t, secret, exitOK, "", "group create topic:news second --filter false --secret-file - --target-url", endpoint.URL)
-	eventuallyMatches(t, `\(127-\S+\) .* yes .*\n.* \(second\) .* no `, "topic subscriptions news")
+	eventuallyMatches(t, `\(127-\S+\) .* yes .*\n.* \(second\) .* no `, "topic", "subscriptions", "news")
 	succeeds(t, "raw: true", "export")
 	path := "api POST /queues/" + connect(t, "").queueID("topic:news") + "/messages"
 	for body, want := range map[string]string{

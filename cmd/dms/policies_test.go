@@ -8,6 +8,7 @@ func testPolicies(t *testing.T, q string) {
 	}
 	fails(t, "has no policy", "policy show", q)
 	fails(t, "aws:sourceVpc", "policy set", q, file("*", `"StringEquals":{"aws:sourceVpc":"a"}`))
+	succeeds(t, "", "message send", q, "x") // status skips idle queues
 	succeeds(t, "", "policy set", q, file("*", ""))
 	succeeds(t, "Guard", "policy show", q)
 	succeeds(t, `queue "`+q+`" is omitted`, "status")

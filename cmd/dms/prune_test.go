@@ -242,3 +242,14 @@ queues:
 	fails(t, `only "dms apply" reads`, "api POST /definitions", `{"variables":["TEXT"],"queues":[{"name":"q","description":"${TEXT}"}]}`)
 	expect(t, "topics: [{name: t, subscriptions: [a, b, c, d, e]}]", exitOK, "(and 2 more of this kind)", "apply - --dry-run")
 }
+
+// A denied removal prevents all changes.
+func TestPruneObeysAccessPolicies(t *testing.T) {
+	service(t)
+	const guarded = `{name: guarded, sqs_attributes: {Policy: {Statement: [{Effect: Deny, Principal: "*", Resource: "*", Action: ["sqs:DeleteQueue", "sqs:UntagQueue"]}]}}`
+	applies(t, "{owner: a, queues: [free, "+guarded+", tags: {k: v}}]}", "create")
+	before := succeeds(t, "", "export")
+	expect(t, "{owner: a, queues: [new]}", exitFailure, "DeleteQueue", prunes)
+	expect(t, "{owner: a, queues: ["+guarded+"}]}", exitFailure, "UntagQueue", prunes)
+	succeeds(t, before, "export")
+}

@@ -277,16 +277,21 @@ func TestListenerTLSNeedsItsFiles(t *testing.T) {
 	dir := t.TempDir()
 	good := config.APIListener{TLSCertFile: filepath.Join(dir, "crt"), TLSKeyFile: filepath.Join(dir, "key")}
 	certtest.Write(t, certtest.NewAuthority(t).Issue(t, "x"), good.TLSCertFile, good.TLSKeyFile)
+	certtest.Write(t, certtest.NewAuthority(t).Issue(t, "y"), good.TLSCertFile+"2", good.TLSKeyFile+"2")
 	for name, change := range map[string]func(*config.APIListener){
-		"no certificate":     func(l *config.APIListener) { l.TLSCertFile += "x" },
-		"no key":             func(l *config.APIListener) { l.TLSKeyFile += "x" },
-		"no authorities":     func(l *config.APIListener) { l.ClientCAFile = filepath.Join(dir, "none") },
-		"key as authorities": func(l *config.APIListener) { l.ClientCAFile = l.TLSKeyFile },
+		"api.tls_cert_file: missing":      func(l *config.APIListener) { l.TLSCertFile += "x" },
+		"api.tls_cert_file: a key":        func(l *config.APIListener) { l.TLSCertFile = l.TLSKeyFile },
+		"api.tls_key_file: missing":       func(l *config.APIListener) { l.TLSKeyFile += "x" },
+		"api.tls_key_file: a certificate": func(l *config.APIListener) { l.TLSKeyFile = l.TLSCertFile },
+		"api.tls_key_file: another key":   func(l *config.APIListener) { l.TLSKeyFile += "2" },
+		"api.client_ca_file: missing":     func(l *config.APIListener) { l.ClientCAFile = filepath.Join(dir, "none") },
+		"api.client_ca_file: a key":       func(l *config.APIListener) { l.ClientCAFile = l.TLSKeyFile },
 	} {
 		l := good
 		change(&l)
-		if _, err := newListenerTLS(l, slog.New(slog.DiscardHandler)); err == nil {
-			t.Errorf("%s: accepted", name)
+		setting, _, _ := strings.Cut(name, " ")
+		if _, err := newListenerTLS(l, slog.New(slog.DiscardHandler)); err == nil || !strings.HasPrefix(err.Error(), setting) {
+			t.Errorf("%s: got %v", name, err)
 		}
 	}
 }
