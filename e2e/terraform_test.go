@@ -45,3 +45,20 @@ output "policy" { value = aws_sqs_queue.payments.redrive_policy }
 		t.Errorf("outputs:\n%s", got)
 	}
 }
+
+func TestTerraformSharesATopicBetweenProjects(t *testing.T) {
+	t.Parallel()
+	other := service.Env.Projects[1]
+	provider := strings.Replace(manualBlock(t, "sqs.md", `provider "aws"`), "{", fmt.Sprintf("{\nalias = \"analytics\"\naccess_key = %q\nsecret_key = %q", other.AccessKey, other.SecretKey), 1)
+	tofu := applyTerraform(t, provider+manualBlock(t, "sharing.md", `resource "aws_sns_topic"`)+`
+output "topic" { value = aws_sns_topic.orders.arn }
+output "queue" { value = aws_sqs_queue.inbox.url }
+`)
+	s := newSandbox(t).withEndpoint()
+	s.run(s.home, "aws", "sns", "publish", "--topic-arn", tofu("output", "-raw", "topic"), "--message", "order 17")
+	s.env = append(s.env, "AWS_ACCESS_KEY_ID="+other.AccessKey, "AWS_SECRET_ACCESS_KEY="+other.SecretKey)
+	if got := s.run(s.home, "aws", "sqs", "receive-message", "--queue-url", tofu("output", "-raw", "queue"), "--wait-time-seconds", "20"); !strings.Contains(got, "order 17") {
+		t.Errorf("the other project received %q", got)
+	}
+	tofu("destroy", "-auto-approve")
+}

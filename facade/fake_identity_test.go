@@ -162,6 +162,9 @@ func (f *fake) Project(id tenancy.ProjectID) (tenancy.Project, error) {
 // fakeTenants adapts the fake to Tenants, whose method names collide with those of AccessKeys.
 type fakeTenants struct{ *fake }
 
+func (fakeTenants) OfAccount(string) tenancy.ProjectID { return "" }
+func (fakeTenants) Refresh(context.Context) error      { return nil }
+
 func (f fakeTenants) Create(_ context.Context, p tenancy.Project) error {
 	if _, err := f.Project(p.ID); err == nil {
 		return fmt.Errorf("secret detail: %w", tenancy.ErrExists)

@@ -3478,6 +3478,83 @@ paths:
         "429": {$ref: '#/components/responses/TooManyRequests'}
         "500": {$ref: '#/components/responses/Failed'}
         "503": {$ref: '#/components/responses/Unavailable'}
+  /v2/{project_id}/queues/{queue_id}/shared-topics:
+    servers:
+      - url: /
+    parameters:
+      - $ref: '#/components/parameters/ProjectID'
+      - $ref: '#/components/parameters/QueueID'
+    get:
+      operationId: listSharedTopics
+      tags: [topics]
+      summary: List the queue's subscriptions to topics of other projects
+      description: A subscription that the topic's project has created is listed after its first delivery.
+      responses:
+        "200":
+          description: The subscriptions, sorted by account and topic.
+          headers:
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/SharedTopicList'}
+        "400": {$ref: '#/components/responses/BadRequest'}
+        "401": {$ref: '#/components/responses/Unauthorized'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/NotFound'}
+        "415": {$ref: '#/components/responses/BadEncoding'}
+        "429": {$ref: '#/components/responses/TooManyRequests'}
+        "500": {$ref: '#/components/responses/Failed'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+  /v2/{project_id}/queues/{queue_id}/shared-topics/{topic_arn}:
+    servers:
+      - url: /
+    parameters:
+      - $ref: '#/components/parameters/ProjectID'
+      - $ref: '#/components/parameters/QueueID'
+      - {name: topic_arn, in: path, required: true, schema: {type: string}, description: 'The ARN of a topic in another project, with any region.'}
+    put:
+      operationId: subscribeQueue
+      tags: [topics]
+      summary: Subscribe the queue to a topic of another project
+      description: |
+        Creates the subscription, or changes the given attributes. The topic's policy must allow `sns:Subscribe`, or the response is 404.
+        Messages wait until the queue's policy allows the topic. Requires `manage` and `consume` on the project.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/SubscriptionChange'}
+      responses:
+        "204":
+          description: The queue is subscribed.
+          headers:
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+        "400": {$ref: '#/components/responses/BadRequest'}
+        "401": {$ref: '#/components/responses/Unauthorized'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/NotFound'}
+        "415": {$ref: '#/components/responses/BadEncoding'}
+        "429": {$ref: '#/components/responses/TooManyRequests'}
+        "500": {$ref: '#/components/responses/Failed'}
+        "503": {$ref: '#/components/responses/Unavailable'}
+    delete:
+      operationId: unsubscribeQueue
+      tags: [topics]
+      summary: Delete the queue's subscription to a topic of another project
+      description: Needs no grant. Requires `manage` on the project.
+      responses:
+        "204":
+          description: The queue is not subscribed.
+          headers:
+            X-Request-Id: {$ref: '#/components/headers/RequestID'}
+        "400": {$ref: '#/components/responses/BadRequest'}
+        "401": {$ref: '#/components/responses/Unauthorized'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/NotFound'}
+        "415": {$ref: '#/components/responses/BadEncoding'}
+        "429": {$ref: '#/components/responses/TooManyRequests'}
+        "500": {$ref: '#/components/responses/Failed'}
+        "503": {$ref: '#/components/responses/Unavailable'}
   /v2/{project_id}/queues/{queue_id}/policy-test:
     servers:
       - url: /
@@ -5094,6 +5171,17 @@ components:
           type: array
           items: {type: string}
           description: One entry for each attribute or policy statement that is stored but not enforced, such as KmsMasterKeyId. Absent if there are none.
+        grants:
+          type: array
+          description: What the policy offers to other accounts, subject to its conditions and denials. Absent if it names none.
+          items:
+            type: object
+            additionalProperties: false
+            required: [account, actions, active]
+            properties:
+              account: {type: string}
+              actions: {type: array, items: {type: string}}
+              active: {type: boolean, description: 'If false, the grant has no effect until the policy is set again.'}
         sqs_attributes:
           type: object
           additionalProperties: {type: string}
@@ -5308,9 +5396,10 @@ components:
       required: [action]
       properties:
         action: {type: string, description: 'An action of SQS for a queue, or of SNS for a topic.', examples: ['sqs:ReceiveMessage']}
+        account: {type: string, pattern: '^[0-9]{12}$', description: 'The account of the caller or of `source`, to test a grant to another project.'}
         principal: {type: string, description: 'An access key ID, or `PROVIDER/SUBJECT` for a user. It has only the given `roles`.'}
         roles: {type: array, maxItems: 4, items: {type: string}}
-        source: {type: string, description: 'Test a delivery from this queue, or from `topic:NAME`. Excludes all fields except `action`.'}
+        source: {type: string, description: 'Test a delivery from this queue, or from `topic:NAME`. Excludes all fields except `action` and `account`.'}
         source_ip: {type: string}
         secure_transport: {type: boolean}
         endpoint: {type: string, description: 'For `sns:Subscribe`, the URL or the name of the queue.'}
@@ -5320,7 +5409,7 @@ components:
       required: [denied, action, principal, statements]
       properties:
         denied: {type: boolean}
-        statement: {type: string, description: The name of the statement that denies the request.}
+        statement: {type: string, description: 'The name of the statement that denies the request, or that grants it to another project.'}
         action: {type: string}
         principal: {type: string}
         statements:
@@ -5382,31 +5471,7 @@ components:
         effective: {$ref: '#/components/schemas/EffectiveSettings'}
         subscription: {type: object, additionalProperties: {type: string}, description: 'The attributes of an SNS subscription. Without `manage` on the topic, a URL in `Endpoint` is reduced to `host`.'}
         dead_letter_queue_name: {type: string, description: From the redrive policy of a subscription.}
-        status:
-          type: object
-          description: Since the queue's coordinator started. It restarts after a failover or five idle minutes.
-          additionalProperties: false
-          required: [delivered, filtered, discarded, dead_lettered, failing]
-          properties:
-            delivered: {type: integer, format: int64}
-            filtered: {type: integer, format: int64, description: Messages that did not match.}
-            discarded: {type: integer, format: int64, description: Messages that a subscription dropped because its queue was missing.}
-            dead_lettered: {type: integer, format: int64, description: Messages that went to the group's dead letters or the subscription's dead-letter queue.}
-            failing: {type: boolean, description: 'The latest attempt failed and will be retried. For a pending subscription, the latest confirmation request failed.'}
-            last_success_at: {type: string, format: date-time}
-            last_error: {type: string}
-            last_error_at: {type: string, format: date-time}
-            last_status: {type: integer, description: The HTTP status of the latest request. Absent if it got no response.}
-            last_response:
-              type: string
-              maxLength: 512
-              description: |
-                The start of the response that caused `last_error`, as one line of text, with `[hidden]` for the target's
-                secrets. Only for callers with `manage`, and `inspect` or `consume`, on the queue.
-            last_response_withheld: {type: boolean, description: 'Only `targets.allow` opens the address, and the operator has not set `targets.show_responses`.'}
-            probing: {type: boolean, description: 'The endpoint keeps failing, so it gets one retry at a time.'}
-            needs_secret: {type: boolean, description: Nothing is delivered until `target.secret` is set.}
-            needs_authorization: {type: boolean, description: Nothing is delivered until `target.authorization` is set again or removed.}
+        status: {$ref: '#/components/schemas/TargetStatus'}
     CreatedGroups:
       type: object
       additionalProperties: false
@@ -6515,6 +6580,17 @@ components:
         redrive_policy: {type: string, enum: [enable, disable]}
         max_consume_count: {type: integer, minimum: 0, maximum: 1000, description: 0 disables dead-lettering.}
         dead_letter_queue: {type: string, description: Name of the SQS dead-letter queue.}
+        subscribes_to:
+          type: array
+          description: Subscriptions to topics of other projects.
+          items:
+            type: object
+            additionalProperties: false
+            required: [topic]
+            properties:
+              topic: {type: string, description: The topic's ARN.}
+              attributes: {type: object}
+              dead_letter_queue: {type: string}
         sqs_attributes: {type: object, additionalProperties: {type: string}}
         sqs_group: {type: boolean, description: Create the consumer group of SQS clients. The default is true for SQS queues.}
         sqs_group_name:
@@ -7039,7 +7115,7 @@ components:
       additionalProperties: false
       description: Set either `queue` or `url`.
       properties:
-        queue: {type: string, description: 'The name of a queue. As in SNS, the queue need not exist yet.'}
+        queue: {type: string, description: 'The name of a queue, or its ARN in any project. As in SNS, the queue need not exist yet.'}
         url: {type: string, description: An HTTP or HTTPS endpoint that speaks the SNS protocol.}
         attributes: {$ref: '#/components/schemas/SubscriptionAttributes'}
         dead_letter_queue: {$ref: '#/components/schemas/SubscriptionDeadLetterQueue'}
@@ -7055,7 +7131,52 @@ components:
       description: SNS attributes, such as FilterPolicy and RawMessageDelivery. An empty FilterPolicy removes the filter.
     SubscriptionDeadLetterQueue:
       type: string
-      description: The name of the queue for undeliverable messages, in place of the attribute RedrivePolicy. The empty string removes it.
+      description: The name or ARN of the queue for undeliverable messages, in place of the attribute RedrivePolicy. The empty string removes it.
+    TargetStatus:
+      type: object
+      description: Since the queue's coordinator started. It restarts after a failover or five idle minutes.
+      additionalProperties: false
+      required: [delivered, filtered, discarded, dead_lettered, failing]
+      properties:
+        delivered: {type: integer, format: int64}
+        filtered: {type: integer, format: int64, description: Messages that did not match.}
+        discarded: {type: integer, format: int64, description: 'Messages that a subscription dropped, for example because its queue was missing.'}
+        dead_lettered: {type: integer, format: int64, description: Messages that went to the group's dead letters or the subscription's dead-letter queue.}
+        failing: {type: boolean, description: 'The latest attempt failed and will be retried. For a pending subscription, the latest confirmation request failed.'}
+        last_success_at: {type: string, format: date-time}
+        last_error: {type: string}
+        last_error_at: {type: string, format: date-time}
+        last_status: {type: integer, description: The HTTP status of the latest request. Absent if it got no response.}
+        last_response:
+          type: string
+          maxLength: 512
+          description: |
+            The start of the response that caused `last_error`, as one line of text, with `[hidden]` for the target's
+            secrets. Only for callers with `manage`, and `inspect` or `consume`, on the queue.
+        last_response_withheld: {type: boolean, description: 'Only `targets.allow` opens the address, and the operator has not set `targets.show_responses`.'}
+        probing: {type: boolean, description: 'The endpoint keeps failing, so it gets one retry at a time.'}
+        needs_secret: {type: boolean, description: Nothing is delivered until `target.secret` is set.}
+        needs_authorization: {type: boolean, description: Nothing is delivered until `target.authorization` is set again or removed.}
+    SharedTopicList:
+      type: object
+      additionalProperties: false
+      required: [topics]
+      properties:
+        topics:
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            required: [arn, backlog]
+            properties:
+              arn: {type: string}
+              unavailable: {type: boolean, description: 'The topic cannot be read now, so the other fields are unknown.'}
+              attributes: {$ref: '#/components/schemas/SubscriptionAttributes'}
+              dead_letter_queue: {type: string}
+              backlog: {type: integer, format: int64, description: Messages that wait in the topic.}
+              paused: {type: boolean, description: The topic's project has paused the delivery.}
+              revoked: {type: boolean, description: The topic's policy no longer allows the subscription.}
+              status: {$ref: '#/components/schemas/TargetStatus'}
     SubscriptionList:
       type: object
       additionalProperties: false

@@ -139,7 +139,7 @@ func TestEveryQueueInARequestIsAuthorized(t *testing.T) {
 			}
 			f.prepare(n.listed)
 			path, body := n.request(t, queue)
-			if f.workbench.asked = nil; f.workbench.topic { // a subscription has queue names, and a hidden queue must look like a missing one
+			if f.workbench.asked = nil; f.workbench.topic || strings.Contains(n.pattern, "/shared-topics/") { // a subscription has queue names, and a hidden queue must look like a missing one
 				got := s.do(n.method, path, body, "X-Auth-Token", "keeper", "X-Request-Id", "request-0001")
 				path, body = n.request(t, "missing")
 				missing := s.do(n.method, path, body, "X-Auth-Token", "keeper", "X-Request-Id", "request-0001")

@@ -327,7 +327,7 @@ func readRoutes(t *testing.T) []listed {
 }
 
 func (l listed) path(project string) string {
-	return strings.NewReplacer("{project}", project, "{queue}", queueID, "{group}", groupID, "{key}", "k", "{access_key}", keyID, "{alarm}", alarmID, "{message_id}", "019a8c2e-5b1a-7c3e-9f00-1a2b3c4d5e6f", "{sequence}", "7", "{job}", jobID, "{member}", "n3").Replace(l.pattern)
+	return strings.NewReplacer("{project}", project, "{queue}", queueID, "{group}", groupID, "{key}", "k", "{access_key}", keyID, "{alarm}", alarmID, "{message_id}", "019a8c2e-5b1a-7c3e-9f00-1a2b3c4d5e6f", "{sequence}", "7", "{job}", jobID, "{member}", "n3", "{topic_arn}", "arn:aws:sns:local-1:111122223333:events").Replace(l.pattern)
 }
 
 // readsContents reports whether the route needs the inspect or consume permission, besides the one that is listed.

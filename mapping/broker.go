@@ -90,7 +90,7 @@ func New(o Options) (*Broker, error) {
 		drainFor: defaultDrain, sessions: make(map[tenancy.ProjectID]*session),
 	}
 	b.base, b.stop = context.WithCancelCause(context.Background())
-	targets := coordinator.Targets{CompileSubscription: o.CompileSubscription, Pushing: pushing, Forwarded: b.reportForwarded}
+	targets := coordinator.Targets{CompileSubscription: o.CompileSubscription, Partners: b, Pushing: pushing, Forwarded: b.reportForwarded}
 	if b.Node, err = coordinator.NewNode(b.base, o.PeerConn, targets); err != nil {
 		return nil, err
 	}

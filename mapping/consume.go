@@ -212,7 +212,7 @@ func (s *session) makeBatch(q *store.Queue, ref domain.GroupRef, got coordinator
 		if req.Meta {
 			meta := &domain.Meta{ID: schema.IDOf(m.Found), Sequence: m.Seq, Sent: schema.OriginOf(m.Found), Deliveries: m.Failures + 1, First: time.UnixMilli(m.First)}
 			past := schema.LineageOf(m.Found)
-			meta.Accepted, meta.FormerIDs = past.Accepted, past.FormerIDs
+			meta.Accepted, meta.FormerIDs, meta.Sender = past.Accepted, past.FormerIDs, past.Sender
 			if got.Kind == domain.Live {
 				var before int
 				meta.DeadFrom, before = schema.FailedElsewhere(m.Found)

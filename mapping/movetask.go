@@ -274,7 +274,7 @@ func (r *redrive) storeMoved(ctx context.Context, target *store.Queue, all []dom
 		}
 		// The sequence alone does not identify a message, because a restored queue reuses sequences.
 		o := store.NewOutgoing(target, m, store.DerivedID(fmt.Appendf(nil, "move\n%s\n%d\n%d", r.id, d.Meta.Sequence, d.Meta.Sent.UnixNano())))
-		schema.Lineage{FormerIDs: d.Meta.FormerIDs}.Renamed(d.Meta.ID).Put(o.Message.Header)
+		schema.Lineage{FormerIDs: d.Meta.FormerIDs, Sender: d.Meta.Sender}.Renamed(d.Meta.ID).Put(o.Message.Header)
 		out, size = append(out, o), size+int64(len(m.Payload))+store.RecordOverhead
 	}
 	if len(out) == 0 {

@@ -26,7 +26,7 @@ func (b *Broker) Configurations(ctx context.Context, id tenancy.ProjectID) ([]do
 		if all[i].Queue, all[i].Unreadable = q, r == nil; r == nil {
 			continue
 		}
-		all[i].SQSGroup, all[i].Tags = sqsGroupID(r), r.AllTags()
+		all[i].SQSGroup, all[i].Tags, all[i].HasSharedTopics = sqsGroupID(r), r.AllTags(), len(r.SharedTopics) > 0
 		for _, g := range r.Groups {
 			all[i].Groups = append(all[i].Groups, groupOf(q.Ref, g))
 		}

@@ -211,16 +211,23 @@ func (b *Broker) Policy(ctx context.Context, ref domain.QueueRef, current bool) 
 		return nil, err
 	}
 	defer release()
-	q, known := s.store.KnownQueue(ref.Queue)
-	if !known {
-		if q, _, err = s.store.QueueAndRecord(ctx, ref.Queue); err != nil {
-			return nil, err
-		}
+	q, err := s.knownQueue(ctx, ref.Queue)
+	if err != nil {
+		return nil, err
 	}
 	if current {
 		return s.store.CurrentPolicy(ctx, q)
 	}
 	return s.store.Policy(ctx, q)
+}
+
+// knownQueue does no I/O for a queue that this node has used, although it may have been deleted since.
+func (s *session) knownQueue(ctx context.Context, id domain.QueueID) (q *store.Queue, err error) {
+	q, known := s.store.KnownQueue(id)
+	if !known {
+		q, _, err = s.store.QueueAndRecord(ctx, id)
+	}
+	return q, err
 }
 
 // DeleteQueue removes the queue with its messages, groups and dead letters.

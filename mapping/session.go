@@ -55,8 +55,9 @@ type session struct {
 
 	idlePolls idlePolls
 
-	queueNames sync.Map            // caches queue IDs by name, for SQS requests
-	finding    *semaphore.Weighted // see maxConcurrentFinds
+	queueNames    sync.Map            // caches queue IDs by name, for SQS requests
+	finding       *semaphore.Weighted // see maxConcurrentFinds
+	findingShared *semaphore.Weighted // see maxSharedFinds
 
 	series sync.Map // maps each running multi-part send (*domain.Series) to the number of parts that earlier attempts stored
 }
@@ -65,7 +66,7 @@ func newSession(b *Broker, id tenancy.ProjectID) *session {
 	project := store.New(b.base, b.Host, id, b.log)
 	s := &session{store: project, coordinators: coordinator.New(b.Node, project), b: b, lastUse: time.Now()}
 	s.jobs, s.creating, s.counting = newJobs(s), semaphore.NewWeighted(maxConcurrentCreates), semaphore.NewWeighted(1)
-	s.finding = semaphore.NewWeighted(maxConcurrentFinds)
+	s.finding, s.findingShared = semaphore.NewWeighted(maxConcurrentFinds), semaphore.NewWeighted(maxSharedFinds)
 	s.reader = browse.Reader{Store: project, Coordinators: s.coordinators, Node: b.Node, Slots: semaphore.NewWeighted(searchSlots())}
 	return s
 }

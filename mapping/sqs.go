@@ -14,6 +14,8 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
+
+	"golang.org/x/sync/semaphore"
 )
 
 // This file has the operations that only the SQS API uses.
@@ -33,18 +35,24 @@ func (b *Broker) QueueNamed(ctx context.Context, id tenancy.ProjectID, name stri
 		return domain.QueueRef{}, err
 	}
 	defer release()
+	return s.queueNamed(ctx, s.finding, name, sure)
+}
+
+// queueNamed is QueueNamed. A lookup without the cache takes one of the slots.
+func (s *session) queueNamed(ctx context.Context, slots *semaphore.Weighted, name string, sure bool) (domain.QueueRef, error) {
+	id := s.store.ID
 	if known, ok := s.queueNames.Load(name); ok && !sure {
 		return domain.QueueRef{Project: id, Queue: known.(domain.QueueID)}, nil
 	}
-	s.queueNames.Delete(name)
 	waiting, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
 	defer cancel()
-	if err := s.finding.Acquire(waiting, 1); err != nil {
+	if err := slots.Acquire(waiting, 1); err != nil {
 		return domain.QueueRef{}, errcode.Wrap(errcode.Unavailable, err)
 	}
-	defer s.finding.Release(1)
+	defer slots.Release(1)
 	queue, err := s.store.FindByName(ctx, name)
 	if err != nil {
+		s.queueNames.Delete(name)
 		return domain.QueueRef{}, err
 	}
 	s.queueNames.Store(name, queue)

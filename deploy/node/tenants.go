@@ -14,6 +14,7 @@ import (
 	"dms/deploy/node/task"
 	"dms/deploy/space"
 	"dms/deploy/upgrade"
+	"dms/facade/service/sqsqueue"
 	"dms/monitor/leader"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
@@ -193,7 +194,7 @@ func (n *Node) openProjects(ctx context.Context) (stop, error) {
 		all, err = registry.Open(ctx, registry.Options{
 			Conn: n.controlConn, Provision: n.tenants.accounts.Provision, Remove: n.removeProject, Invalidate: n.tenants.accounts.Disconnect,
 			Defaults: n.projectLimits(), AutoProvision: n.config.Tenants.AutoProvision,
-			Overcommit: n.config.Tenants.Overcommit, BoundOnly: n.config.Tenants.BoundOnly,
+			Overcommit: n.config.Tenants.Overcommit, BoundOnly: n.config.Tenants.BoundOnly, AccountOf: sqsqueue.Accounts(n.accountNumbers).Of,
 			TotalBytes: n.maxStore - n.config.Monitoring.HistoryBytes(n.maxStore), Unreadable: n.unreadable, Log: n.log,
 		})
 		return err

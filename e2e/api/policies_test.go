@@ -39,7 +39,6 @@ func TestAccessPolicies(t *testing.T) {
 	run("a subscription's protocol", 1, twoAPIs.testSubscriptionProtocol)
 	run("a key for one queue has the roles of its permissions", 1, twoAPIs.testScopedKeyRoles)
 	run("definitions change a subscription", 1, twoAPIs.testDefinedSubscription)
-	run("an Allow opens nothing to another project", 1, func(a twoAPIs) { a.testNoSharing(client(a.T, 0)) })
 }
 
 func taskHandle(job, source string) string {
@@ -182,14 +181,6 @@ func (a twoAPIs) testSubscriptionProtocol() {
 	a.subscribeRaw(topic, "anywhere")
 	a.snsFails("AuthorizationError", "Subscribe", "TopicArn", topic, "Protocol", "http", "Endpoint", "http://127.0.0.1:1/")
 	a.rest.Must(403, "POST", a.pathOf("topic:internal")+"/groups", `{"groups":[{"name":"push","target":{"url":"http://127.0.0.1:1/","secret":"`+targetSecret+`"}}]}`, nil)
-}
-
-func (a twoAPIs) testNoSharing(other twoAPIs) {
-	queue := a.create("offered")
-	a.do("AddPermission", "QueueUrl", "offered", "Label", "a", "AWSAccountIds", []string{sqsqueue.Account(string(other.key.Project))}, "Actions", []string{"*"})
-	url := a.do("GetQueueUrl", "QueueName", "offered").QueueURL
-	a.equal("error", other.try("SendMessage", "QueueUrl", url, "MessageBody", "x").Error, "QueueDoesNotExist")
-	a.contains("warnings", a.body(queue), "grants nothing to other projects")
 }
 
 func (a twoAPIs) testScopedKeyRoles() {

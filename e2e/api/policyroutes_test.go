@@ -14,10 +14,11 @@ import (
 type policyCall struct{ action, operation, parameters, body string }
 
 const (
-	onSecret  = `{"QueueUrl":"secret"}`
-	oneToSend = `{"messages":[{"body":"x"}]}`
-	onTopicID = "queue_id=$topicID"
-	onSub     = "queue_id=$topicID&group_id=$subscriptionID"
+	onSecret      = `{"QueueUrl":"secret"}`
+	oneToSend     = `{"messages":[{"body":"x"}]}`
+	onTopicID     = "queue_id=$topicID"
+	noSharedTopic = "topic_arn=arn:aws:sns:local-1:111122223333:absent"
+	onSub         = "queue_id=$topicID&group_id=$subscriptionID"
 )
 
 var policyCalls = []policyCall{
@@ -63,6 +64,7 @@ var policyCalls = []policyCall{
 
 	{"sqs:GetQueueAttributes", "listGroups", "", ""},
 	{"sqs:GetQueueAttributes", "listGroupsAlias", "", ""},
+	{"sqs:GetQueueAttributes", "listSharedTopics", "", ""},
 	{"sqs:GetQueueAttributes", "listConsumers", "", ""},
 	{"sqs:ListQueueTags", "queueTags", "", ""},
 	{"sqs:ListQueueTags", "sqs:ListQueueTags", "", onSecret},
@@ -76,6 +78,8 @@ var policyCalls = []policyCall{
 
 	{"sqs:SetQueueAttributes", "updateQueue", "", `{"description":"x"}`},
 	{"sqs:SetQueueAttributes", "updateSQSAttributes", "", `{"attributes":{"DelaySeconds":"0","Policy":""}}`},
+	{"sqs:SetQueueAttributes", "subscribeQueue", noSharedTopic, `{}`},
+	{"sqs:SetQueueAttributes", "unsubscribeQueue", noSharedTopic, ""},
 	{"sqs:SetQueueAttributes", "createGroups", "", `{"groups":[{"name":"plain"}]}`},
 	{"sqs:SetQueueAttributes", "applyDefinitions", "", `{"queues":[{"name":"secret","description":"y"}]}`},
 	{"sqs:SetQueueAttributes", "sqs:SetQueueAttributes", "", `{"QueueUrl":"secret","Attributes":{"DelaySeconds":"0"}}`},

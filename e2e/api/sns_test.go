@@ -182,7 +182,7 @@ func (a twoAPIs) testTopicIsolation() {
 		a.equal("visible subscriptions", len(outsider.sns("ListSubscriptions").Subscriptions), 0)
 	}
 	other.snsFails("NotFound", "GetSubscriptionAttributes", "SubscriptionArn", namesake+strings.TrimPrefix(arn, topic))
-	other.snsFails("InvalidParameter", "Subscribe", append(subscription(topic, "private"), "TopicArn", namesake)...)
+	other.sns("Subscribe", append(subscription(topic, "private"), "TopicArn", namesake)...) // which delivers nothing without a grant
 	other.snsFails("InvalidParameter", "Subscribe", subscription(namesake, "private", "RedrivePolicy", redriveTo(topic, "private"))...)
 	other.subscribeRaw(namesake, "private")
 	other.sns("Publish", "TopicArn", namesake, "Message", "foreign")

@@ -25,6 +25,8 @@ type Plan struct {
 	Outages time.Duration
 	// LateDeletes adds an SQS client that deletes messages after their last visibility timeout.
 	LateDeletes bool
+	// SharedTopics adds a standard and a FIFO subscription to topics of the other project.
+	SharedTopics bool
 }
 
 // Usual is a run with every behaviour and every fault in it.

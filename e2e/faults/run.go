@@ -71,6 +71,11 @@ func Run(t testing.TB, p Plan, folder string) (*Outcome, error) {
 			return nil, err
 		}
 	}
+	for i := 0; i < 2 && p.SharedTopics; i++ {
+		if err := w.AddSharedTopic(t.Context(), cluster.AccessKey(i), cluster.AccessKey(1-i), i == 1); err != nil {
+			return nil, err
+		}
+	}
 	n := &nemesis{w: w, plan: p, cluster: cluster, log: warnings}
 	n.load(t)
 	if out.Outcome, err = w.Finish(t.Context(), n.windows); err != nil {

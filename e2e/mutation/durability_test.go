@@ -56,6 +56,11 @@ func durabilityFaults() []fault {
 		test:  "TestAForeignProjectsHandleAndIDsAreUnknown",
 		want:  "want code handle_invalid",
 	}, {
+		name:  "a grant needs no statement that names the account",
+		patch: swap("mapping/policy/grants.go", "!slices.Contains(st.accounts, r.Account)", "false"),
+		test:  "TestNoPolicyGrantsToAProjectThatItDoesNotName",
+		want:  "but admits it",
+	}, {
 		name:  "a long poll does not check its credential again",
 		patch: insert("facade/middleware/access.go", "caller, err := g.reauthenticate(c)", "return c.Caller(), nil"),
 		test:  "TestPermissionsAlarmsAndAudit/an_open_poll_ends_with_its_credential",

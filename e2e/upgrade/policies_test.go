@@ -12,6 +12,7 @@ import (
 	"dms/deploy/backup"
 	"dms/deploy/backup/backupstore"
 	"dms/facade/api"
+	"dms/facade/service/sqsqueue"
 	"dms/mapping/policy"
 )
 
@@ -20,11 +21,12 @@ func TestStoredPoliciesAreListedAndThenEnforced(t *testing.T) {
 	const (
 		deny    = `{"Sid":"Guard","Effect":"Deny","Principal":"*","Action":["sqs:SendMessage","sns:Publish"]}`
 		unknown = `{"Sid":"Network","Effect":"Deny","Principal":"*","Action":"*","Condition":{"StringNotEquals":{"aws:sourceVpc":"a"}}}`
-		grant   = `{"Effect":"Allow","Principal":{"AWS":"111122223333"},"Action":"*"}`
 	)
 	old := released[lastRelease]
 	c := startCluster(t, old, nil)
 	user, url, project := customerAt(t, c, 0), "http://"+c.Nodes[0].Address, c.Projects[0]
+	partner := sqsqueue.Account(c.Projects[1].ID)
+	grant := `{"Effect":"Allow","Principal":{"AWS":"` + partner + `"},"Action":"*"}`
 	run := func(program string, args ...string) string {
 		t.Helper()
 		cmd := exec.CommandContext(t.Context(), program, args...)
@@ -49,7 +51,7 @@ func TestStoredPoliciesAreListedAndThenEnforced(t *testing.T) {
 	define("queues", "sqs_attributes", "shared", grant)
 	define("topics", "attributes", "news", deny)
 	for _, listing := range []string{run(present, "policy", "list"), run(present, "restore", "--from", save(old), "--list")} {
-		for _, want := range []string{`"Guard" denies sqs:SendMessage`, `"Guard" denies sns:Publish`, `"Network" is not enforced`, "111122223333"} {
+		for _, want := range []string{`"Guard" denies sqs:SendMessage`, `"Guard" denies sns:Publish`, `"Network" is not enforced`, partner} {
 			if !strings.Contains(listing, want) {
 				t.Errorf("the listing lacks %q:\n%s", want, listing)
 			}
@@ -78,7 +80,7 @@ func TestStoredPoliciesAreListedAndThenEnforced(t *testing.T) {
 		must(t, err)
 		summary, err := backup.Summarize(t.Context(), store, index.Projects[0])
 		must(t, err)
-		if got := policy.Compile(summary.Policies["shared"]).Dormant(); got != want {
+		if got := policy.Compile(summary.Policies["shared"]).Grants()[0].Project == ""; got != want {
 			t.Errorf("%s: the grant is dormant: %t", when, got)
 		}
 	}

@@ -10,14 +10,18 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 
 	"dms/e2e/history"
+	"dms/facade/service/sqsqueue"
+	"dms/tenancy/auth/accesskey"
 )
 
 // snsTopic delivers raw messages to one SQS queue or HTTP endpoint. The history records a publish as a send to a queue.
 type snsTopic struct {
 	arn    string
-	groups string // REST path of its subscriptions
+	groups string    // REST path of its subscriptions
+	owner  *sqsQueue // has its name, project and key
 }
 
 // AddSNSTopic is AddSQSQueue with producers that publish to a topic, to which the queue is subscribed.
@@ -26,25 +30,53 @@ func (w *World) AddSNSTopic(ctx context.Context, project, keyID, secret string, 
 	if err != nil {
 		return err
 	}
+	return w.subscribeQueue(ctx, q, q)
+}
+
+// AddSharedTopic is AddSNSTopic with a topic in another project, so that each message crosses between the projects twice.
+func (w *World) AddSharedTopic(ctx context.Context, subscriber, owner accesskey.Key, fifo bool) error {
+	q, err := w.addSQSQueue(ctx, string(subscriber.Project), subscriber.ID, string(subscriber.Secret), "-shared", fifo)
+	if err != nil {
+		return err
+	}
+	t := w.tenants[slices.IndexFunc(w.tenants, func(t *tenant) bool { return t.id == string(owner.Project) })]
+	topic := &sqsQueue{tenant: t, keyID: owner.ID, secret: string(owner.Secret), name: t.mark + strings.TrimPrefix(q.name, q.tenant.mark)}
+	c := w.caller(q.tenant, "setup-policy-%s", q.name)
+	out := c.insist(ctx, c.sqsRequest(q, "SetQueueAttributes", object{"Attributes": object{"Policy": grantTo("aws:SourceAccount", t)}}))
+	if out.status != http.StatusOK {
+		return fmt.Errorf("set the policy of %s: %d %.300s", q.name, out.status, out.body)
+	}
+	return w.subscribeQueue(ctx, q, topic)
+}
+
+// grantTo returns a policy that allows everything if a key has the account of a tenant.
+func grantTo(key string, t *tenant) string {
+	return fmt.Sprintf(`{"Statement":{"Effect":"Allow","Principal":"*","Action":"*","Condition":{"StringEquals":{%q:%q}}}}`, key, sqsqueue.Account(t.id))
+}
+
+func (w *World) subscribeQueue(ctx context.Context, q, owner *sqsQueue) error {
 	c := w.caller(q.tenant, "setup-topic-%s", q.name)
 	var queue struct{ Attributes struct{ QueueArn string } }
 	out := c.insist(ctx, c.sqsRequest(q, "GetQueueAttributes", object{"AttributeNames": []string{"QueueArn"}}))
 	if out.status != http.StatusOK || json.Unmarshal(out.body, &queue) != nil {
 		return fmt.Errorf("get the ARN of %s: %d %.300s", q.name, out.status, out.body)
 	}
-	return c.createTopic(ctx, q, url.Values{"Protocol": {"sqs"}, "Endpoint": {queue.Attributes.QueueArn}})
+	return c.createTopic(ctx, q, owner, url.Values{"Protocol": {"sqs"}, "Endpoint": {queue.Attributes.QueueArn}})
 }
 
-// createTopic creates the topic of q, with one subscription for raw messages.
-func (c *caller) createTopic(ctx context.Context, q *sqsQueue, subscription url.Values) error {
+// createTopic creates the topic of q, with one subscription for raw messages. owner has its name, project and key.
+func (c *caller) createTopic(ctx context.Context, q, owner *sqsQueue, subscription url.Values) error {
 	var topic struct {
 		ARN string `xml:"CreateTopicResult>TopicArn"`
 	}
-	form := url.Values{"Name": {q.name}}
+	form := url.Values{"Name": {owner.name}}
+	if owner != q {
+		form["Attributes.entry.2.key"], form["Attributes.entry.2.value"] = []string{"Policy"}, []string{grantTo("aws:PrincipalAccount", q.tenant)}
+	}
 	if q.fifo {
 		form["Attributes.entry.1.key"], form["Attributes.entry.1.value"] = []string{"FifoTopic"}, []string{"true"}
 	}
-	out := c.insist(ctx, c.snsRequest(q, "CreateTopic", form))
+	out := c.insist(ctx, c.snsRequest(owner, "CreateTopic", form))
 	if out.status != http.StatusOK || xml.Unmarshal(out.body, &topic) != nil {
 		return fmt.Errorf("create topic %s: %d %.300s", q.name, out.status, out.body)
 	}
@@ -54,13 +86,13 @@ func (c *caller) createTopic(ctx context.Context, q *sqsQueue, subscription url.
 	}
 	type named struct{ ID, Name string }
 	var list struct{ Queues []named }
-	out = c.insist(ctx, request{method: http.MethodGet, path: "/queues"})
+	out = c.w.caller(owner.tenant, "list-topic-%s", q.name).insist(ctx, request{method: http.MethodGet, path: "/queues"})
 	_ = json.Unmarshal(out.body, &list) // reported below
-	at := slices.IndexFunc(list.Queues, func(n named) bool { return n.Name == "topic:"+q.name })
+	at := slices.IndexFunc(list.Queues, func(n named) bool { return n.Name == "topic:"+owner.name })
 	if at < 0 {
 		return fmt.Errorf("topic %s is not listed: %d %.300s", q.name, out.status, out.body)
 	}
-	q.topic = &snsTopic{arn: topic.ARN, groups: "/queues/" + list.Queues[at].ID + "/groups"}
+	q.topic = &snsTopic{arn: topic.ARN, groups: "/queues/" + list.Queues[at].ID + "/groups", owner: owner}
 	return nil
 }
 
@@ -118,7 +150,7 @@ func (c *caller) emptyTopic(ctx context.Context, q *sqsQueue) bool {
 			Backlog int `json:"available_messages"`
 		}
 	}
-	out := c.insist(ctx, request{method: http.MethodGet, path: q.topic.groups})
+	out := c.w.caller(q.topic.owner.tenant, "topic-%s", q.name).insist(ctx, request{method: http.MethodGet, path: q.topic.groups})
 	return json.Unmarshal(out.body, &list) == nil && len(list.Groups) == 1 && list.Groups[0].Backlog == 0
 }
 
@@ -126,7 +158,7 @@ func (c *caller) removeTopic(ctx context.Context, q *sqsQueue) error {
 	if q.topic == nil {
 		return nil
 	}
-	if out := c.insist(ctx, c.snsRequest(q, "DeleteTopic", url.Values{"TopicArn": {q.topic.arn}})); out.status != http.StatusOK {
+	if out := c.insist(ctx, c.snsRequest(q.topic.owner, "DeleteTopic", url.Values{"TopicArn": {q.topic.arn}})); out.status != http.StatusOK {
 		return fmt.Errorf("delete topic %s: %d %.300s", q.name, out.status, out.body)
 	}
 	return nil

@@ -93,7 +93,7 @@ func (w *World) addSubscription(ctx context.Context, q *sqsQueue) error {
 	t, address := w.newTarget(&queue{tenant: q.tenant, id: q.name})
 	t.topic, t.group.id = q, "subscription"
 	c := w.caller(q.tenant, "setup-topic-%s", q.name)
-	err := c.createTopic(ctx, q, url.Values{
+	err := c.createTopic(ctx, q, q, url.Values{
 		"Protocol": {"http"}, "Endpoint": {address}, "Attributes.entry.2.key": {"DeliveryPolicy"},
 		"Attributes.entry.2.value": {fmt.Sprintf(`{"healthyRetryPolicy":{"numRetries":%d,"minDelayTarget":1,"maxDelayTarget":2}}`, snsRetries)},
 	})

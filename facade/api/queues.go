@@ -43,6 +43,7 @@ type Queue struct {
 	SQS      map[string]string `json:"sqs_attributes,omitzero"` // nil unless an SQS client has configured the queue
 	SNS      map[string]string `json:"sns_attributes,omitzero"` // nil unless the queue is a topic
 	Warnings []string          `json:"warnings,omitempty"`
+	Grants   []PolicyGrant     `json:"grants,omitempty"`
 	Sources  []Ref             `json:"sources,omitempty"`
 
 	// With include_sqs:
@@ -150,7 +151,7 @@ type TopicList struct {
 
 // NewSubscription is the request to subscribe either a queue or a URL to a topic.
 type NewSubscription struct {
-	Queue string `json:"queue,omitzero"` // a name
+	Queue string `json:"queue,omitzero"` // a name, or the ARN of a queue in any project
 	URL   string `json:"url,omitzero"`
 	SubscriptionChange
 }
@@ -158,7 +159,7 @@ type NewSubscription struct {
 // SubscriptionChange is the request to update an SNS subscription.
 type SubscriptionChange struct {
 	Attributes      map[string]string `json:"attributes,omitzero"`
-	DeadLetterQueue *string           `json:"dead_letter_queue,omitzero"` // a name; "" removes it
+	DeadLetterQueue *string           `json:"dead_letter_queue,omitzero"` // like Queue; "" removes it
 }
 
 // SubscriptionList lists the SNS subscriptions of a topic.
@@ -169,12 +170,37 @@ type SubscriptionList struct {
 // PolicyTest describes a request to the access policy of a queue or topic. Omitted fields have the values of the call itself.
 type PolicyTest struct {
 	Action    string   `json:"action"`
+	Account   string   `json:"account,omitzero"`
 	Principal string   `json:"principal,omitzero"`
 	Roles     []string `json:"roles,omitzero"`
 	Source    string   `json:"source,omitzero"`
 	SourceIP  string   `json:"source_ip,omitzero"`
 	Secure    *bool    `json:"secure_transport,omitzero"`
 	Endpoint  string   `json:"endpoint,omitzero"`
+}
+
+// PolicyGrant is what an access policy offers to another account.
+type PolicyGrant struct {
+	Account string   `json:"account"`
+	Actions []string `json:"actions"`
+	Active  bool     `json:"active"`
+}
+
+// SharedTopicList lists the subscriptions of a queue to topics of other projects.
+type SharedTopicList struct {
+	Topics []SharedTopic `json:"topics"`
+}
+
+// SharedTopic is a subscription as the project of its queue sees it. Only ARN is known while the topic is Unavailable.
+type SharedTopic struct {
+	ARN             string            `json:"arn"`
+	Unavailable     bool              `json:"unavailable,omitzero"`
+	Attributes      map[string]string `json:"attributes,omitzero"`
+	DeadLetterQueue string            `json:"dead_letter_queue,omitzero"`
+	Backlog         int64             `json:"backlog"`
+	Paused          bool              `json:"paused,omitzero"`
+	Revoked         bool              `json:"revoked,omitzero"`
+	Status          *TargetStatus     `json:"status,omitzero"`
 }
 
 // PolicyResult is the decision on a PolicyTest.

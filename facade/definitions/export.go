@@ -71,7 +71,7 @@ func (f *File) addQueue(q *queueState) {
 	if q.sqsGroup != nil && q.sqsGroup.Name != sqsGroupName {
 		d.SQSGroupName = q.sqsGroup.Name
 	}
-	d.Groups = groupsOf(q)
+	d.Groups, d.SubscribesTo = groupsOf(q), f.sharedTopicsOf(q)
 	f.Queues = append(f.Queues, d)
 }
 

@@ -55,6 +55,7 @@ type Queue struct {
 	SQSGroupName string        `json:"sqs_group_name,omitempty"`
 	Groups       []Group       `json:"groups,omitempty"`
 	Tags         sqsqueue.Tags `json:"tags,omitempty"`
+	SubscribesTo []SharedTopic `json:"subscribes_to,omitempty"`
 }
 
 // Group describes a consumer group.

@@ -1,19 +1,24 @@
 package definitions
 
 import (
+	"context"
 	"slices"
 
 	"dms/mapping/policy"
 )
 
-// acceptPolicy validates the access policy that the file sets. next holds the planned stored attributes.
-func (it *item) acceptPolicy(field string, next map[string]string) {
+// acceptPolicy validates the access policy that the file sets. next holds the planned stored attributes. Unless the policy changes, it
+// is not set again, and its grants stay as they are.
+func (it *item) acceptPolicy(field string, next map[string]string, changes bool) {
 	p, q := it.plan, it.queue
 	old := q.SQS
 	if it.Action == Create {
 		old = nil
 	}
-	if it.check(field, p.Service.AcceptPolicy(p.ID, q.Name, old, next)) {
+	if it.check(field, p.Service.AcceptPolicy(context.Background(), p.ID, q.Name, old, next)) {
+		if !changes && old != nil {
+			next = old
+		}
 		for _, warning := range p.Service.PolicyWarnings(p.ID, q.Name, next) {
 			it.warn("%s", warning)
 		}

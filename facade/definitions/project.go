@@ -37,6 +37,7 @@ type queueState struct {
 	groups     []*domain.Group
 	sqsGroup   *domain.Group // one of groups, or nil
 	tags       sqsqueue.Tags
+	shared     []service.SharedTopic // its subscriptions to other projects' topics, except those that the file names
 	// deadLetterQueue is the name of the existing or planned queue that receives its dead letters, or "".
 	deadLetterQueue string
 	unreadable      bool // its groups and tags are unknown
@@ -84,7 +85,11 @@ func (p Project) read(ctx context.Context, needed func(name string) bool) (s sta
 		for _, tag := range c.Tags {
 			q.tags[tag.Key] = tag.Value
 		}
-		s.queues[q.Name] = q
+		if s.queues[q.Name] = q; c.HasSharedTopics && p.Call != nil {
+			if q.shared, err = p.Service.SharedTopics(p.Call, q.Ref, q.Name); err != nil {
+				return s, err
+			}
+		}
 	}
 	for _, q := range s.queues {
 		if target := s.queues[nameInARN(q.attributes.Redrive().Target)]; target != nil && q.DeadLettersGoTo(target.Queue) {

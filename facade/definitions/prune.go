@@ -77,6 +77,7 @@ func (p *plan) planDeletions() {
 		for _, g := range q.groups {
 			p.planGroupDeletion(q, g)
 		}
+		p.planUnsubscribes(q)
 		if q.unreadable {
 			unreadable = fmt.Sprintf("the settings of %q cannot be read, and may refer to it", name)
 		}
@@ -114,7 +115,7 @@ func (p *plan) planGroupDeletion(q *queueState, g *domain.Group) {
 		Reason: p.needed[q.Name+"/"+g.Name], id: string(g.Ref.Group), holder: g.Ref, pushes: g.Routing.Target != nil,
 	}
 	if t := g.Routing.Target; t.IsSubscription() {
-		if e.Kind = "subscription"; t.IsHTTP() {
+		if e.Kind, e.Drift = "subscription", t.Subscriber == ""; t.IsHTTP() {
 			e.Value = g.Name // which tells URLs of one host apart
 		}
 	}

@@ -67,6 +67,7 @@ func (p *plan) planQueues(ctx context.Context, all []Queue) {
 		}
 		it.addGroups(w)
 		it.putTags(w.Tags)
+		it.exempt(func() { it.subscribeTo(d.SubscribesTo) })
 		p.references = append(p.references, func() { it.linkDeadLetterQueue(w) })
 	}
 }
@@ -144,7 +145,7 @@ func (it *item) addQueue(q domain.NewQueue) {
 	it.queue.attributes, it.queue.isSQS = sqsqueue.Settings(it.queue.Queue), sqsqueue.Configured(it.queue.Queue)
 	p.queues[q.Name] = it.queue
 	it.do(putQueues, func(ctx context.Context) error {
-		if err := p.Service.AcceptPolicy(p.ID, q.Name, nil, q.SQS); err != nil {
+		if err := p.Service.AcceptPolicy(ctx, p.ID, q.Name, nil, q.SQS); err != nil {
 			return err
 		}
 		created, err := p.Broker.CreateQueue(ctx, p.ID, q)

@@ -46,7 +46,7 @@ func (m *meter) close() {
 func (f *File) planMemory() int64 {
 	objects, groups := len(f.Queues)+len(f.Topics)+len(f.Alarms), 0
 	for _, q := range f.Queues {
-		groups += len(q.Groups)
+		objects, groups = objects+len(q.SubscribesTo), groups+len(q.Groups)
 	}
 	for _, t := range f.Topics {
 		objects, groups = objects+len(t.Subscriptions), groups+len(t.Groups)

@@ -105,7 +105,7 @@ func (it *item) updateAttributes(w wantedQueue) {
 		return
 	}
 	if w.SQSAttributes[sqsqueue.Policy] != "" {
-		it.acceptPolicy("sqs_attributes", maps.Clone(next))
+		it.acceptPolicy("sqs_attributes", maps.Clone(next), differs(sqsqueue.Policy))
 	}
 	var changed []string
 	for _, name := range slices.Sorted(maps.Keys(w.SQSAttributes)) {
@@ -177,7 +177,7 @@ func (it *item) sqsStep(wanted sqsqueue.Attributes, complete func(*domain.SQSCha
 			q.SQS = stored
 			change, err := sqsqueue.Change(q, wanted, time.Now())
 			if _, given := wanted[sqsqueue.Policy]; given && err == nil {
-				err = it.plan.Service.AcceptPolicy(it.plan.ID, q.Name, stored, change.Attributes)
+				err = it.plan.Service.AcceptPolicy(ctx, it.plan.ID, q.Name, stored, change.Attributes)
 			}
 			if err == nil {
 				complete(&change)

@@ -10,6 +10,8 @@ import (
 	"dms/facade/service/snstopic"
 	"dms/facade/service/sqsqueue"
 	"dms/mapping/domain"
+	"dms/mapping/policy"
+	"dms/tenancy"
 )
 
 // Subscription describes the subscription of a queue or a URL to a topic.
@@ -20,25 +22,35 @@ type Subscription struct {
 	DeadLetterQueue string              `json:"dead_letter_queue,omitempty"`
 	Attributes      sqsqueue.Attributes `json:"attributes,omitempty"`
 	Delivery        *Delivery           `json:"delivery,omitempty"`
+
+	project tenancy.ProjectID // of both queues if it is not the topic's; their names are then ACCOUNT:NAME
 }
 
 func (f *File) subscriptionsOf(topic *queueState) (all []Subscription) {
 	for _, g := range topic.groups {
 		stored, target := snstopic.SubscriptionOf(g.Routing), g.Routing.Target
-		if stored == nil {
+		if stored == nil || target.Subscriber != "" { // the other project's export has it
 			continue
 		}
-		d := Subscription{Name: target.Queue.Name, DeadLetterQueue: target.DeadLetter.Name, Attributes: sqsqueue.Attributes{}, Delivery: describeDelivery(g.Routing.Delivery)}
+		d := Subscription{Name: target.Queue.Name, DeadLetterQueue: target.DeadLetter.Name, Attributes: settable(stored), Delivery: describeDelivery(g.Routing.Delivery)}
 		if target.IsHTTP() {
 			d.URL = target.HTTP.URL
+		} else if target.Queue.Project != "" {
+			d.Name, d.DeadLetterQueue = stored[snstopic.Endpoint], stored.DeadLetterARN()
 		}
-		for _, name := range stored.Differences(nil) {
-			d.Attributes[name] = stored[name]
-		}
-		delete(d.Attributes, snstopic.RedrivePolicy)
 		all = append(all, d)
 	}
 	slices.SortFunc(all, func(a, b Subscription) int { return cmp.Or(cmp.Compare(a.URL, b.URL), cmp.Compare(a.Name, b.Name)) })
+	return all
+}
+
+// settable returns the attributes of a subscription that a file can set, and that do not have their default.
+func settable(stored snstopic.Subscription) sqsqueue.Attributes {
+	all := sqsqueue.Attributes{}
+	for _, name := range stored.Differences(nil) {
+		all[name] = stored[name]
+	}
+	delete(all, snstopic.RedrivePolicy)
 	return all
 }
 
@@ -57,11 +69,11 @@ func (it *item) putSubscriptions(all []Subscription) {
 			it.reject("subscription %.80q: set either queue or url", d.Name)
 		case seen[name]:
 			it.reject("subscription %.80q is given twice", d.label())
-		case d.URL == "" && !it.checkSubscriber(d.Name), d.DeadLetterQueue != "" && !it.checkSubscriber(d.DeadLetterQueue):
+		case d.project == "" && (d.URL == "" && !it.checkSubscriber(d.Name) || d.DeadLetterQueue != "" && !it.checkSubscriber(d.DeadLetterQueue)):
 		case g == nil && d.URL != "":
 			it.addHTTPSubscription(d)
 		case g == nil:
-			added = append(added, domain.NewGroup{Name: name, Owner: it.plan.owner, Routing: it.addSubscription(d, it.queueSubscriber(d.Name)).Routing})
+			added = append(added, domain.NewGroup{Name: name, Owner: it.plan.owner, Routing: it.addSubscription(d, it.queueSubscriber(d)).Routing})
 		case snstopic.SubscriptionOf(g.Routing) == nil:
 			it.reject("subscription %s: another consumer group has its name %s", d.label(), name)
 		default:
@@ -123,15 +135,20 @@ func (it *item) topicARN() snstopic.ARN {
 	return snstopic.ARN{Region: snstopic.TopicOf(it.queue.NewQueue).Region, Account: it.plan.Accounts.Of(it.plan.ID), Topic: it.Name}
 }
 
-// rootPrincipal is the creator of the subscriptions of a file.
-func rootPrincipal(topic snstopic.ARN) string { return "arn:aws:iam::" + topic.Account + ":root" }
-
-func (it *item) queueSubscriber(name string) *domain.GroupTarget {
+func (it *item) queueSubscriber(d Subscription) *domain.GroupTarget {
 	arn := it.topicARN()
-	return &domain.GroupTarget{
-		Queue: domain.Destination{Name: name, ByName: true},
-		SNS:   snstopic.NewSubscription(arn, sqsqueue.ARN(arn.Region, arn.Account, name), rootPrincipal(arn), it.baseURL()),
+	return &domain.GroupTarget{Queue: d.destination(d.Name), SNS: snstopic.NewSubscription(arn, d.arnOf(d.Name, arn), policy.RootARN(arn.Account), it.baseURL())}
+}
+
+func (d Subscription) destination(queue string) domain.Destination {
+	return domain.Destination{Name: queue, ByName: true, Project: d.project}
+}
+
+func (d Subscription) arnOf(queue string, topic snstopic.ARN) string {
+	if d.project != "" {
+		topic.Account, queue = d.destination(queue).Shared()
 	}
+	return sqsqueue.ARN(topic.Region, topic.Account, queue)
 }
 
 // addSubscription applies a definition to a new target, and adds its group to the planned topic.
@@ -201,10 +218,10 @@ func (d Subscription) applyTo(target *domain.GroupTarget, topic snstopic.ARN) er
 	maps.Copy(set, d.Attributes)
 	delete(set, snstopic.RedrivePolicy)
 	if d.DeadLetterQueue != "" && d.DeadLetterQueue != target.DeadLetter.Name {
-		set[snstopic.RedrivePolicy] = snstopic.RedrivePolicyTo(sqsqueue.ARN(topic.Region, topic.Account, d.DeadLetterQueue))
+		set[snstopic.RedrivePolicy] = snstopic.RedrivePolicyTo(d.arnOf(d.DeadLetterQueue, topic))
 	}
 	return snstopic.Configure(target, set, func(string) (domain.Destination, error) {
-		return domain.Destination{Name: d.DeadLetterQueue, ByName: true}, nil
+		return d.destination(d.DeadLetterQueue), nil
 	})
 }
 
@@ -236,7 +253,7 @@ func (it *item) baseURL() string { return cmp.Or(it.plan.PublicURL, it.plan.Base
 // addHTTPSubscription plans a new subscription of a URL. It starts pending, and its endpoint gets a confirmation request.
 func (it *item) addHTTPSubscription(d Subscription) {
 	p, q, field, arn := it.plan, it.queue, "subscription "+d.label(), it.topicARN()
-	target, err := snstopic.NewHTTPTarget(arn, d.URL, rootPrincipal(arn), it.baseURL(), time.Now())
+	target, err := snstopic.NewHTTPTarget(arn, d.URL, policy.RootARN(arn.Account), it.baseURL(), time.Now())
 	if !it.check(field, err) || !it.check(field, p.Broker.CheckHTTPTarget(nil, target)) {
 		return
 	}

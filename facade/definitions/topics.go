@@ -57,6 +57,7 @@ func (p *plan) planTopics(ctx context.Context, all []Topic) {
 			return
 		}
 		it := p.newItem("topic", d.Name, d.position)
+		d.Subscriptions = it.resolveSubscribers(ctx, d.Subscriptions)
 		t, err := snstopic.NewTopic(d.Name, cmp.Or(d.Region, p.Region), d.Attributes)
 		switch {
 		case i > 0 && all[i-1].Name == d.Name:
@@ -94,7 +95,7 @@ func (it *item) updateTopic(d Topic) {
 	next, err := old.With(d.Attributes)
 	changed := old.Differences(next)
 	if err == nil && d.Attributes[sqsqueue.Policy] != "" {
-		it.acceptPolicy("attributes", next.Stored(nil))
+		it.acceptPolicy("attributes", next.Stored(nil), slices.Contains(changed, sqsqueue.Policy))
 	}
 	if !it.check("attributes", err) || len(changed) == 0 {
 		return

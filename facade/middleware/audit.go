@@ -59,11 +59,13 @@ func (g *Gate) WriteAuditRecord(c *Call, trail tenancy.ProjectID, status int, co
 	object := g.namedObject(c)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.Context()), auditTimeout)
 	defer cancel()
-	return g.deps.Audit.Write(ctx, trail, audit.Record{
+	r := audit.Record{
 		Time: g.deps.Now().UTC(), Kind: audit.Change,
 		Actor: audit.ActorOf(c.Info.caller), Source: addressText(c.Info), Action: c.Route.Action,
 		Object: object, DryRun: c.Info.DryRun, Status: status, Code: code, RequestID: c.Info.RequestID,
-	})
+	}
+	defer g.writeSharedRecords(c, r)
+	return g.deps.Audit.Write(ctx, trail, r)
 }
 
 // nameTimeout limits the lookup of the names for an audit record.
@@ -132,7 +134,9 @@ func (g *Gate) countCall(info *Info, status int) {
 		c.Queue = info.Object.Queue
 		g.deps.Audit.Note(info.project, audit.Use, c)
 	case status < 300 && info.CountUse && info.member:
-		g.deps.Audit.Note(info.project, audit.Use, c)
+		if g.deps.Audit.Note(info.project, audit.Use, c); info.owner != "" {
+			g.deps.Audit.Note(info.owner, audit.Use, audit.Count{Action: c.Action, Actor: g.accountActor(info.project)})
+		}
 	case status < 300 && info.CountUse: // a token without a project
 		g.deps.Audit.Note(audit.Service, audit.Use, c)
 	case status == http.StatusUnauthorized || status == http.StatusTooManyRequests,

@@ -190,10 +190,11 @@ type Info struct {
 	protocol    Protocol
 	route       string
 	project     tenancy.ProjectID
-	cause       error // for operators only
-	clientGone  bool  // the client disconnected before the response
-	interrupted bool  // the node stopped reading the body, which net/http treats as a disconnect
-	received    int64 // bytes of the body
+	owner       tenancy.ProjectID // of a shared queue
+	cause       error             // for operators only
+	clientGone  bool              // the client disconnected before the response
+	interrupted bool              // the node stopped reading the body, which net/http treats as a disconnect
+	received    int64             // bytes of the body
 
 	address       netip.Addr   // of the client
 	source        netip.Prefix // the address or network by which limits count

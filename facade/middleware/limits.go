@@ -39,6 +39,8 @@ type limiters struct {
 	uploads  *uploads
 	polls    *sourceCounts
 	streams  *sourceCounts
+	// sharedFrom limits the audit records that one project writes to the trail of another, and sharedInto those of all projects.
+	sharedFrom, sharedInto *ratelimit.Pairs
 }
 
 func newLimiters(l Limits, memory *tenancy.MemoryLedger) limiters {
@@ -50,6 +52,8 @@ func newLimiters(l Limits, memory *tenancy.MemoryLedger) limiters {
 		uploads:  newUploads(budget, int64(l.UploadsPerSource)),
 		polls:    &sourceCounts{limit: l.PollsPerSource},
 		streams:  &sourceCounts{limit: l.StreamsPerSource},
+
+		sharedFrom: ratelimit.NewPairs(10*time.Minute, 100), sharedInto: ratelimit.NewPairs(5*time.Minute, 1000),
 	}
 }
 

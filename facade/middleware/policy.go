@@ -35,6 +35,7 @@ var policyActions = map[string]policy.Action{
 	"queueTags": listTags, "addTag": policy.Tag, "deleteTag": policy.Untag, "deleteTagWithoutKey": policy.Untag,
 	"listGroups": listSubs, "listGroupsAlias": listSubs, "listSubscriptions": listSubs,
 	"updateGroup": change, "setSubscriptionAttributes": change, "deleteGroup": remove, "unsubscribe": remove,
+	"subscribeQueue": change, "unsubscribeQueue": change,
 	"ackMessages": policy.Settle, "ackDeadLetters": policy.Settle, "extendMessages": extend, "extendDeadLetters": extend,
 	"purgeQueue": purge, "moveGroup": {Queue: "PurgeQueue", Topic: "SetSubscriptionAttributes"}, "skipMessage": discard, "deadLetterMessage": discard,
 	"redriveDeadLetters": move, "redriveToSource": move, "locateMessage": policy.Receive,
@@ -95,6 +96,8 @@ func (c *Call) EnforceRouting(source domain.QueueID, t *domain.GroupTarget) erro
 		case t == nil:
 		case t.IsHTTP():
 			r.SetEndpoint(t.HTTP.URL)
+		case t.Queue.Project != "":
+			r.SetEndpoint(policy.ARN(t.Queue.Shared()))
 		case t.Queue.Name != "":
 			r.SetEndpoint(policy.ARN(r.Account, t.Queue.Name))
 		default:
@@ -106,6 +109,9 @@ func (c *Call) EnforceRouting(source domain.QueueID, t *domain.GroupTarget) erro
 
 // enforce decides by the cached policy, and confirms a denial with the current one. describe, if set, adds to the request.
 func (c *Call) enforce(queue domain.QueueID, action policy.Action, describe func(*policy.Request)) error {
+	if c.Shared() && queue == c.Queue.Queue {
+		return c.enforceShared(action, describe)
+	}
 	for current := false; ; current = true {
 		p, err := c.gate.deps.Broker.Policy(c.Context(), domain.QueueRef{Project: c.Project.ID, Queue: queue}, current)
 		switch {

@@ -40,6 +40,13 @@ type Queues interface {
 	// Flows returns the queues to which each queue of the project passes messages.
 	Flows(context.Context, tenancy.ProjectID) (domain.Flows, error)
 
+	// FindShared finds a queue or topic of owner for a request of another project. Without a grant, or with orSubscribed a
+	// subscription, the error is QueueNotFound.
+	FindShared(ctx context.Context, owner tenancy.ProjectID, name string, r policy.Request, orSubscribed, uncached bool) (domain.QueueRef, error)
+	// SharedTopics returns the ARNs of the topics in other projects that were noted for a queue.
+	SharedTopics(context.Context, domain.QueueRef) ([]string, error)
+	NoteSharedTopic(ctx context.Context, queue domain.QueueRef, arn string) error
+	ForgetSharedTopic(ctx context.Context, queue domain.QueueRef, arn string) error
 	// Policy returns the access policy of a queue or topic, or nil if none is enforced. Unless current is set, it may be cached.
 	Policy(ctx context.Context, ref domain.QueueRef, current bool) (*policy.Policy, error)
 

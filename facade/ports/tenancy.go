@@ -21,6 +21,9 @@ type Tenants interface {
 	// All and Project read this node's cache. Changes made through other nodes arrive within seconds.
 	All() []tenancy.Project
 	Project(tenancy.ProjectID) (tenancy.Project, error)
+	// OfAccount returns the project that has an AWS account number, or "". It reads the cache too, which Refresh updates.
+	OfAccount(account string) tenancy.ProjectID
+	Refresh(context.Context) error
 	// Create creates a project. If it exists, the error wraps tenancy.ErrExists.
 	Create(context.Context, tenancy.Project) error
 	// Change updates a project with a function, which may be called several times.

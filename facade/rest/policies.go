@@ -8,12 +8,10 @@ import (
 	"dms/facade/decode"
 	"dms/facade/middleware"
 	"dms/facade/service"
+	"dms/facade/service/sqsqueue"
 	"dms/mapping/policy"
 	"dms/tenancy"
 )
-
-// maxPolicyFact limits the texts of a policy test, whose cost grows with their length.
-const maxPolicyFact = 2048
 
 func (a *queueAPI) testPolicy(c *middleware.Call) error {
 	test, err := parsePolicyTest(c.Body)
@@ -39,12 +37,14 @@ func parsePolicyTest(body []byte) (t service.PolicyTest, _ error) {
 	switch {
 	case err != nil:
 		return t, err
-	case len(req.Principal)+len(req.Source)+len(req.Endpoint) > maxPolicyFact || len(req.Roles) > 4:
-		return t, invalidf("principal, source and endpoint must have at most %d bytes together, and roles at most 4 elements", maxPolicyFact)
+	case len(req.Principal)+len(req.Source)+len(req.Endpoint) > service.MaxPolicyFact || len(req.Roles) > 4:
+		return t, invalidf("principal, source and endpoint must have at most %d bytes together, and roles at most 4 elements", service.MaxPolicyFact)
+	case req.Account != "" && !sqsqueue.IsAccount(req.Account):
+		return t, invalidf("account must have 12 digits")
 	case req.Source != "" && (req.Principal+req.SourceIP+req.Endpoint != "" || len(req.Roles) > 0 || req.Secure != nil):
-		return t, invalidf("source describes a delivery, and can only be combined with action")
+		return t, invalidf("source describes a delivery, and can only be combined with action and account")
 	}
-	t = service.PolicyTest{Action: req.Action, Principal: req.Principal, Source: req.Source, Secure: req.Secure, Endpoint: req.Endpoint}
+	t = service.PolicyTest{Action: req.Action, Account: req.Account, Principal: req.Principal, Source: req.Source, Secure: req.Secure, Endpoint: req.Endpoint}
 	if t.Address, err = netip.ParseAddr(req.SourceIP); err != nil && req.SourceIP != "" {
 		return t, invalidf("source_ip must be an IP address")
 	}

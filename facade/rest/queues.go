@@ -244,8 +244,11 @@ func (a *queueAPI) newQueueItem(c *middleware.Call, q domain.Queue, deadLetters 
 	for i, warning := range item.Warnings {
 		item.Warnings[i] = a.svc.MaskARNs(c, warning)
 	}
+	item.Grants = convert(a.svc.ListedPolicy(c, q).Grants(), func(g policy.Grant) api.PolicyGrant {
+		return api.PolicyGrant{Account: g.Account, Actions: g.Actions, Active: g.Project != ""}
+	})
 	if !a.svc.MayDescribe(c, q) {
-		item.SQS, item.SNS, item.Warnings = nil, nil, nil
+		item.SQS, item.SNS, item.Warnings, item.Grants = nil, nil, nil, nil
 	}
 	item.SQS, item.SNS = a.svc.MaskAttributes(c, item.SQS), a.svc.MaskAttributes(c, item.SNS)
 	if deadLetters {

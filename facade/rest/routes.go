@@ -179,6 +179,7 @@ func (a *Adapter) topicRoutes() []middleware.Route {
 		topics        = "/v2/{project}/topics"
 		topic         = topics + "/{queue}"
 		subscriptions = topic + "/subscriptions"
+		shared        = "/v2/{project}/queues/{queue}/shared-topics"
 	)
 	q := a.queues
 	return []middleware.Route{
@@ -191,6 +192,9 @@ func (a *Adapter) topicRoutes() []middleware.Route {
 		{Method: post, Pattern: subscriptions, Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Stores: true, Handler: q.subscribe},
 		{Method: patch, Pattern: subscriptions + "/{group}", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: q.updateSubscription},
 		{Method: del, Pattern: subscriptions + "/{group}", Needs: tenancy.Manage, MaxBody: middleware.NoBody, Handler: q.unsubscribe},
+		{Method: get, Pattern: shared, Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: q.listSharedTopics},
+		{Method: put, Pattern: shared + "/{topic_arn}", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Stores: true, Handler: q.subscribeQueue},
+		{Method: del, Pattern: shared + "/{topic_arn}", Needs: tenancy.Manage, MaxBody: middleware.NoBody, Handler: q.unsubscribeQueue},
 	}
 }
 

@@ -106,7 +106,7 @@ func (a *queueAPI) subscribe(c *middleware.Call) error {
 	case err != nil:
 		return err
 	case req.Queue != "" && req.URL == "":
-		wanted.Endpoint = a.svc.QueueARN(c, req.Queue)
+		wanted.Endpoint = a.queueARN(c, req.Queue)
 	case req.Queue != "" || !snstopic.IsURL(req.URL):
 		return invalidf("set either queue, or an http or https url")
 	}
@@ -143,10 +143,18 @@ func (a *queueAPI) subscriptionAttributes(c *middleware.Call, req api.Subscripti
 	}
 	attributes := map[string]string{snstopic.RedrivePolicy: ""}
 	if *req.DeadLetterQueue != "" {
-		attributes[snstopic.RedrivePolicy] = snstopic.RedrivePolicyTo(a.svc.QueueARN(c, *req.DeadLetterQueue))
+		attributes[snstopic.RedrivePolicy] = snstopic.RedrivePolicyTo(a.queueARN(c, *req.DeadLetterQueue))
 	}
 	maps.Copy(attributes, req.Attributes)
 	return attributes, nil
+}
+
+// queueARN returns the ARN of a queue that a request names by its name or its ARN.
+func (a *queueAPI) queueARN(c *middleware.Call, queue string) string {
+	if sqsqueue.AccountOfARN(queue) != "" {
+		return queue
+	}
+	return a.svc.QueueARN(c, queue)
 }
 
 func (a *queueAPI) unsubscribe(c *middleware.Call) error {

@@ -35,7 +35,13 @@ func (s *Service) Send(c *middleware.Call, req domain.Send) ([]domain.Sent, erro
 	keepTrace(c.Request.Header, req.Messages)
 	begin := time.Now()
 	ctx := s.Meter.StartSend(c.Context(), req.Messages)
-	sent, err := s.Broker.Send(ctx, c.Queue, req)
+	var sent []domain.Sent
+	var err error
+	if c.Shared() {
+		sent, err = s.sendShared(ctx, c, req)
+	} else {
+		sent, err = s.Broker.Send(ctx, c.Queue, req)
+	}
 	s.Meter.RecordSend(ctx, c.Queue, req, begin, sent, err)
 	if req.Rejection != nil && err == nil {
 		c.Writer.Header().Del("Retry-After")
@@ -84,7 +90,12 @@ func (s *Service) Deliver(c *middleware.Call, rec domain.Receive, write func([]d
 	})()
 
 	begin := time.Now()
-	batch, err := s.Broker.Receive(ctx, c.Group, rec)
+	var batch domain.Batch
+	if c.Shared() {
+		batch, err = s.receiveShared(ctx, c, rec)
+	} else {
+		batch, err = s.Broker.Receive(ctx, c.Group, rec)
+	}
 	s.Meter.RecordReceive(ctx, c.Group, rec.Kind, begin, batch.Deliveries, err)
 	switch {
 	case err != nil && errors.Is(context.Cause(ctx), errDraining):

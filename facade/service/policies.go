@@ -2,6 +2,7 @@ package service
 
 import (
 	"cmp"
+	"context"
 	"net/netip"
 	"strings"
 
@@ -37,8 +38,8 @@ func (s *Service) PolicyWarnings(project tenancy.ProjectID, name string, stored 
 	return s.PolicyOf(project, name, stored).Warnings()
 }
 
-// listedPolicy is PolicyOf for an existing queue or topic. It compiles nothing if the broker has the same policy.
-func (s *Service) listedPolicy(c *middleware.Call, q domain.Queue) *policy.Policy {
+// ListedPolicy is PolicyOf for an existing queue or topic. It compiles nothing if the broker has the same policy.
+func (s *Service) ListedPolicy(c *middleware.Call, q domain.Queue) *policy.Policy {
 	source := s.policySource(c.Project.ID, q.Name, q.SQS)
 	if source.Text == "" || !s.enforcesPolicies() {
 		return nil
@@ -54,31 +55,33 @@ func (s *Service) ListedWarnings(c *middleware.Call, q domain.Queue) []string {
 	if !s.enforcesPolicies() {
 		return s.PolicyWarnings(c.Project.ID, q.Name, q.SQS)
 	}
-	return s.listedPolicy(c, q).Warnings()
+	return s.ListedPolicy(c, q).Warnings()
 }
 
-// AcceptPolicy validates the policy that a request sets, and marks it as set in next. old and next are the stored attributes of the
-// named queue or topic before and after the request.
-func (s *Service) AcceptPolicy(project tenancy.ProjectID, name string, old, next map[string]string) error {
-	if err := s.PolicyOf(project, name, next).Check(s.PolicyOf(project, name, old)); err != nil {
+// AcceptPolicy validates the policy that a request sets, and puts its grants into effect in next. old and next are the stored
+// attributes of the named queue or topic before and after the request.
+func (s *Service) AcceptPolicy(ctx context.Context, project tenancy.ProjectID, name string, old, next map[string]string) error {
+	before, after := s.PolicyOf(project, name, old), s.PolicyOf(project, name, next)
+	if err := after.Check(before); err != nil {
 		return awserr.Errorf(awserr.InvalidAttributeValue, "Invalid value for the parameter Policy. Reason: %s.", err)
 	}
-	if s.enforcesPolicies() && next != nil {
-		s.policySource(project, name, next).Confirm(next)
+	if !s.enforcesPolicies() || next == nil {
+		return nil
 	}
-	return nil
-}
-
-// editsPolicy reports whether the call adds or removes one statement.
-func editsPolicy(c *middleware.Call) bool {
-	return c.Route.Action == "AddPermission" || c.Route.Action == "RemovePermission"
-}
-
-// setsPolicy reports whether a change of attributes counts as setting the policy. The edit of one statement must not put the dormant
-// grants of the others into effect.
-func (s *Service) setsPolicy(c *middleware.Call, name string, old, changes map[string]string) bool {
-	_, given := changes[sqsqueue.Policy]
-	return given && (!editsPolicy(c) || !s.PolicyOf(c.Project.ID, name, old).Dormant())
+	var accounts []string
+	for _, g := range after.Grants() {
+		accounts = append(accounts, g.Account)
+	}
+	grantees, err := s.projectsOf(ctx, accounts...)
+	if action := middleware.InfoOf(ctx).Action; action == "AddPermission" || action == "RemovePermission" {
+		for _, g := range before.Grants() { // the edit of one statement must not put the others into effect
+			if g.Project == "" {
+				delete(grantees, g.Account)
+			}
+		}
+	}
+	s.policySource(project, name, next).Confirm(next, grantees)
+	return err
 }
 
 // checkUpdate enforces the policy on a manager's change of attributes, which the gate admits. Only replacing the policy is exempt.
@@ -91,7 +94,7 @@ func (s *Service) checkUpdate(c *middleware.Call, changes map[string]string) err
 
 // MayDescribe reports whether a listing may show the attributes of a queue or topic.
 func (s *Service) MayDescribe(c *middleware.Call, q domain.Queue) bool {
-	return c.ManagesProject() || !c.Denied(s.listedPolicy(c, q), q.Ref.Queue, policy.Describe)
+	return c.ManagesProject() || !c.Denied(s.ListedPolicy(c, q), q.Ref.Queue, policy.Describe)
 }
 
 // EnforceMove enforces a queue's policy on a redrive or move task from it, with the actions that AWS requires. The caller must
@@ -100,9 +103,13 @@ func (s *Service) EnforceMove(c *middleware.Call, from domain.QueueID) error {
 	return c.Enforce(from, policy.Named("StartMessageMoveTask"), policy.Action{Queue: "ReceiveMessage"}, policy.Action{Queue: "DeleteMessage"})
 }
 
+// MaxPolicyFact limits the texts that a caller passes to a policy, whose cost grows with their length.
+const MaxPolicyFact = 2048
+
 // A PolicyTest describes a request. Empty fields have the values of the call itself.
 type PolicyTest struct {
 	Action    string
+	Account   string // of the principal or the source, if that is another project
 	Principal string // an access key ID or PROVIDER/SUBJECT
 	Roles     []tenancy.Role
 	Source    string // the queue or topic that delivers, instead of a principal
@@ -130,10 +137,11 @@ func (s *Service) TestPolicy(c *middleware.Call, t PolicyTest) (v PolicyVerdict,
 		return v, errcode.Errorf(errcode.BadManageBody, "action: %s", err)
 	}
 	r := s.testRequest(c, action, t)
-	v = PolicyVerdict{Decision: policy.Decision{Allowed: true}, Action: source.ActionName(action), Principal: r.Principal()}
-	if p := s.PolicyOf(c.Project.ID, q.Name, q.SQS); p != nil {
-		v.Decision, v.Steps = p.Evaluate(&r), p.Explain(&r)
+	if r.Account != source.Account { // an unknown account stands for a project without a grant
+		r.From = cmp.Or(s.Tenants.OfAccount(r.Account), tenancy.Control)
 	}
+	p := s.PolicyOf(c.Project.ID, q.Name, q.SQS)
+	v = PolicyVerdict{Decision: p.Evaluate(&r), Action: source.ActionName(action), Principal: r.Principal(), Steps: p.Explain(&r)}
 	for i, step := range v.Steps {
 		v.Steps[i].Mismatch = s.MaskARNs(c, step.Mismatch)
 	}
@@ -141,15 +149,18 @@ func (s *Service) TestPolicy(c *middleware.Call, t PolicyTest) (v PolicyVerdict,
 }
 
 func (s *Service) testRequest(c *middleware.Call, action policy.Action, t PolicyTest) policy.Request {
-	account := s.Account(c)
+	account := cmp.Or(t.Account, s.Account(c))
 	if t.Source != "" {
 		r := policy.Delivery(account, t.Source, s.Now())
 		r.Action = action
 		return r
 	}
 	r := c.PolicyRequest(account, c.Queue.Queue, action)
-	if t.Principal != "" || len(t.Roles) > 0 {
+	if t.Principal != "" || len(t.Roles) > 0 || account != s.Account(c) {
 		r.ARNs, r.Session = nil, ""
+	}
+	if r.ARNs == nil && t.Principal == "" && len(t.Roles) == 0 {
+		r.ARNs = []string{policy.RootARN(account)}
 	}
 	if t.Principal != "" {
 		r.ARNs = append(r.ARNs, policy.UserARN(account, strings.TrimPrefix(t.Principal, policy.UserARN(account, ""))))

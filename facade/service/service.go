@@ -10,7 +10,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"path"
 	"regexp"
 	"strconv"
 	"strings"
@@ -34,19 +33,19 @@ type Service struct {
 // Account returns the AWS account number of the call's project.
 func (s *Service) Account(c *middleware.Call) string { return s.Accounts.Of(c.Project.ID) }
 
-// QueueURL returns the URL of a queue in the call's project.
+// QueueURL returns the URL of a queue in the project of the call's queue, or else in the caller's.
 func (s *Service) QueueURL(c *middleware.Call, name string) string {
-	return sqsqueue.URL(s.baseURL(c.Request), s.Account(c), name)
+	return sqsqueue.URL(s.baseURL(c.Request), s.Owner(c), name)
 }
 
-// QueueARN returns a queue's ARN in the client's region.
+// QueueARN is QueueURL for an ARN, which is in the client's region.
 func (s *Service) QueueARN(c *middleware.Call, name string) string {
-	return sqsqueue.ARN(s.region(c), s.Account(c), name)
+	return sqsqueue.ARN(s.region(c), s.Owner(c), name)
 }
 
-// TopicARN returns a topic's ARN in the client's region.
+// TopicARN is QueueARN for a topic.
 func (s *Service) TopicARN(c *middleware.Call, name string) snstopic.ARN {
-	return snstopic.ARN{Region: s.region(c), Account: s.Account(c), Topic: name}
+	return snstopic.ARN{Region: s.region(c), Account: s.Owner(c), Topic: name}
 }
 
 var regionName = regexp.MustCompile(`^[a-z]{2}[a-z-]*-[0-9]{1,2}$`)
@@ -64,10 +63,10 @@ func (s *Service) CallerARN(c *middleware.Call) string {
 	return c.UserARN(s.Account(c))
 }
 
-// OwnsAccount reports whether an account number means the caller's project. Without verified credentials any number does,
+// OwnsAccount reports whether an account number, or none, means the caller's project. Without verified credentials any number does,
 // because test setups hard-code the number of their emulator.
 func (s *Service) OwnsAccount(c *middleware.Call, account string) bool {
-	return s.AnyCaller != nil || account == s.Account(c)
+	return s.AnyCaller != nil || account == "" || account == s.Account(c)
 }
 
 // inOwnAccount prepares attributes for a comparison. If any account number means the caller's project, it puts the project's own
@@ -85,17 +84,9 @@ func (s *Service) inOwnAccount(c *middleware.Call, attributes map[string]string)
 	return own
 }
 
-// QueueOfURL returns the name of the queue that a URL means in the caller's project.
-func (s *Service) QueueOfURL(c *middleware.Call, queueURL string) (string, error) {
-	if s.AnyCaller != nil {
-		queueURL = path.Base(queueURL)
-	}
-	return sqsqueue.QueueOf(s.Account(c), queueURL)
-}
-
-// QueueOfARN is QueueOfURL for an ARN.
+// QueueOfARN returns the name of the queue that an ARN means in the caller's project.
 func (s *Service) QueueOfARN(c *middleware.Call, arn string) (name string, ok bool) {
-	if parts := strings.SplitN(arn, ":", 6); len(parts) == 6 && s.OwnsAccount(c, parts[4]) {
+	if parts := strings.SplitN(arn, ":", 6); len(parts) == 6 && parts[4] != "" && s.OwnsAccount(c, parts[4]) {
 		return sqsqueue.QueueOfARN(parts[4], arn)
 	}
 	return "", false

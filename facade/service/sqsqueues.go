@@ -37,7 +37,7 @@ func (s *Service) CreateSQSQueue(c *middleware.Call, name string, attributes sqs
 		err = s.Encryption.Check(c.Context(), nil, wanted.SQS)
 	}
 	if err == nil {
-		err = s.AcceptPolicy(c.Project.ID, name, nil, wanted.SQS)
+		err = s.AcceptPolicy(c.Context(), c.Project.ID, name, nil, wanted.SQS)
 	}
 	if err == nil {
 		err = s.bindDeadLetterQueue(c, wanted.SQS, wanted)
@@ -106,8 +106,8 @@ func (s *Service) UpdateSQSQueue(c *middleware.Call, f func(sqsqueue.Attributes)
 		if change, err = sqsqueue.Change(q, wanted, s.Now()); err != nil {
 			return change, err
 		}
-		if s.setsPolicy(c, q.Name, have, wanted) {
-			if err := s.AcceptPolicy(c.Project.ID, q.Name, have, change.Attributes); err != nil {
+		if _, setsPolicy := wanted[sqsqueue.Policy]; setsPolicy {
+			if err := s.AcceptPolicy(c.Context(), c.Project.ID, q.Name, have, change.Attributes); err != nil {
 				return change, err
 			}
 		}

@@ -9,7 +9,9 @@ import (
 	"dms/facade/aws/awserr"
 	"dms/facade/middleware"
 	"dms/facade/service/snstopic"
+	"dms/facade/service/sqsqueue"
 	"dms/mapping/domain"
+	"dms/mapping/policy"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
@@ -20,6 +22,7 @@ type NewSubscription struct {
 	Attributes map[string]string
 	// Exclusive rejects an endpoint that is already subscribed, even with the same attributes.
 	Exclusive bool
+	Owner     string // of a new subscription; see domain.NewGroup
 }
 
 // Subscribe subscribes an endpoint to the call's topic, or returns its existing subscription if that has the same attributes. A URL
@@ -31,14 +34,21 @@ func (s *Service) Subscribe(c *middleware.Call, in NewSubscription) (g domain.Gr
 	}
 	s.recordEndpoint(c, target.SNS)
 	s.recordTopicAttributes(c, in.Attributes)
+	if c.Shared() { // first, so that the queue's project finds every subscription
+		if err := s.noteSharedTopic(c, target); err != nil {
+			return g, err
+		}
+	}
 	for attempt := 1; ; attempt++ {
 		groups, err := s.deleteExpired(c)
 		if err != nil {
 			return g, err
 		}
 		switch i := slices.IndexFunc(groups, func(g domain.Group) bool { return g.Name == name }); {
+		case i < 0 && c.Shared() && len(groups) >= domain.MaxSharedSubscriptions:
+			return g, errcode.Errorf(errcode.TooManyGroups, "a project can have at most %d subscriptions to a topic of another project", domain.MaxSharedSubscriptions)
 		case i < 0:
-			g, err = s.AddSubscription(c.Context(), c.Queue, domain.NewGroup{Name: name, Routing: domain.Routing{Target: target}})
+			g, err = s.AddSubscription(c.Context(), c.Queue, domain.NewGroup{Name: name, Owner: in.Owner, Routing: domain.Routing{Target: target}})
 		case in.Exclusive:
 			return g, errcode.Errorf(errcode.GroupExists, "%s is already subscribed", snstopic.Subscription(target.SNS).PublicEndpoint())
 		default:
@@ -61,14 +71,19 @@ func (s *Service) newTarget(c *middleware.Call, in NewSubscription) (name string
 	if err := cmp.Or(snstopic.CheckEndpoint(in.Endpoint), err); err != nil {
 		return "", nil, err
 	}
-	arn, base := snstopic.ARN{Region: topic.Region, Account: s.Account(c), Topic: topic.Name}, s.baseURL(c.Request)
-	if snstopic.IsURL(in.Endpoint) {
+	arn, base := snstopic.ARN{Region: topic.Region, Account: s.Owner(c), Topic: topic.Name}, s.baseURL(c.Request)
+	if snstopic.IsURL(in.Endpoint) && !c.Shared() {
 		name = snstopic.HTTPGroupName(in.Endpoint)
 		target, err = snstopic.NewHTTPTarget(arn, in.Endpoint, s.CallerARN(c), base, s.Now())
 	} else {
 		target = &domain.GroupTarget{SNS: snstopic.NewSubscription(arn, in.Endpoint, s.CallerARN(c), base)}
 		target.Queue, err = s.bindQueue(c, snstopic.Endpoint, in.Endpoint)
-		name = snstopic.GroupName(target.Queue.Name)
+		if name = snstopic.GroupName(target.Queue.Name); target.Queue.Project != "" {
+			target.SNS[snstopic.Principal] = policy.RootARN(s.Account(c)) // both projects read it
+		}
+		if c.Shared() {
+			target.SNS[snstopic.Owner], target.Subscriber = s.Account(c), s.subscriberOf(c, in.Endpoint)
+		}
 	}
 	if err == nil {
 		err = s.configure(c, target, in.Attributes)
@@ -84,8 +99,11 @@ func (s *Service) newTarget(c *middleware.Call, in NewSubscription) (name string
 
 // configure changes the attributes of a subscription, and checks that the caller may route the call's topic to the resulting queues.
 func (s *Service) configure(c *middleware.Call, target *domain.GroupTarget, changes map[string]string) error {
-	target.SNS = snstopic.Subscription(target.SNS).InAccount(s.Account(c))
+	target.SNS = snstopic.Subscription(target.SNS).InAccount(s.Owner(c))
 	err := snstopic.Configure(target, changes, func(arn string) (domain.Destination, error) { return s.bindQueue(c, snstopic.RedrivePolicy, arn) })
+	if err == nil {
+		err = CheckDeadLetterProject(target)
+	}
 	if err != nil {
 		return err
 	}
@@ -95,11 +113,14 @@ func (s *Service) configure(c *middleware.Call, target *domain.GroupTarget, chan
 // bindQueue resolves a queue's ARN. A project manager binds to the name, as in SNS. A restricted key binds to the ID, because
 // it has no rights on a later queue of the same name.
 func (s *Service) bindQueue(c *middleware.Call, parameter, arn string) (domain.Destination, error) {
-	name, ok := s.QueueOfARN(c, arn)
-	if !ok || !snstopic.ValidQueueName(name) {
+	account := sqsqueue.AccountOfARN(arn)
+	name, ok := sqsqueue.QueueOfARN(account, arn)
+	switch own := s.OwnsAccount(c, account); {
+	case !ok || account == "" || !snstopic.ValidQueueName(name) || !own && (c.Shared() || c.QueueScoped):
 		return domain.Destination{}, awserr.Invalid(parameter, "%q is not the ARN of an SQS queue in this account", arn)
-	}
-	if !c.QueueScoped {
+	case !own || c.Shared():
+		return s.SharedQueue(c.Context(), parameter, account, name)
+	case !c.QueueScoped:
 		return domain.Destination{Name: name, ByName: true}, nil
 	}
 	ref, err := s.resolve(c, name, true)
@@ -109,10 +130,14 @@ func (s *Service) bindQueue(c *middleware.Call, parameter, arn string) (domain.D
 	return domain.Destination{ID: ref.Queue, Name: name}, err
 }
 
-// deleteExpired deletes the subscriptions of c.Queue that were not confirmed in time, and returns the remaining groups.
+// deleteExpired deletes the subscriptions of c.Queue that were not confirmed in time, and returns the remaining groups. A caller
+// of another project sees only its own.
 func (s *Service) deleteExpired(c *middleware.Call) (remaining []domain.Group, err error) {
 	groups, err := s.Broker.Routes(c.Context(), c.Queue)
 	for _, g := range groups {
+		if c.Shared() && !g.Routing.Target.DeliversTo(c.Project.ID) {
+			continue
+		}
 		if !snstopic.SubscriptionOf(g.Routing).Expired(s.Now()) {
 			remaining = append(remaining, g)
 		} else if err := s.Broker.DeleteGroup(c.Context(), g.Ref); err != nil && !apierror.Is(err, errcode.GroupNotFound) {
@@ -124,7 +149,7 @@ func (s *Service) deleteExpired(c *middleware.Call) (remaining []domain.Group, e
 
 // resubscribe compares the attributes of a repeated Subscribe. It renews bindings by ID, whose queues may have been recreated.
 func (s *Service) resubscribe(c *middleware.Call, name string, r *domain.Routing, wanted *domain.GroupTarget, attributes map[string]string) error {
-	have := snstopic.SubscriptionOf(*r).InAccount(s.Account(c))
+	have := snstopic.SubscriptionOf(*r).InAccount(s.Owner(c))
 	if have == nil {
 		return awserr.Invalid(snstopic.Endpoint, "the consumer group %s is not a subscription; delete it first", name)
 	}
@@ -132,6 +157,9 @@ func (s *Service) resubscribe(c *middleware.Call, name string, r *domain.Routing
 	next, err := old.With(s.inOwnAccount(c, attributes))
 	if err != nil || len(old.Differences(next)) > 0 {
 		return awserr.Invalid("Attributes", "Subscription already exists with different attributes")
+	}
+	if r.Target.Subscriber != "" && wanted.Subscriber != "" {
+		r.Target.Subscriber = wanted.Subscriber
 	}
 	if !r.Target.Queue.ByName {
 		r.Target.Queue = wanted.Queue
@@ -174,9 +202,12 @@ func (s *Service) storeSubscription(project tenancy.ProjectID, r domain.Routing,
 }
 
 // Subscriptions returns the groups of a topic that are subscriptions and have not expired, sorted by name. They are not masked.
+// Of another project's topic, it returns only those of the caller's queues.
 func (s *Service) Subscriptions(c *middleware.Call, topic domain.QueueRef) ([]domain.Group, error) {
 	groups, err := s.Broker.Routes(c.Context(), topic)
-	groups = slices.DeleteFunc(groups, func(g domain.Group) bool { return !s.isSubscription(g.Routing) })
+	groups = slices.DeleteFunc(groups, func(g domain.Group) bool {
+		return !s.isSubscription(g.Routing) || topic.Project != c.Project.ID && !g.Routing.Target.DeliversTo(c.Project.ID)
+	})
 	slices.SortFunc(groups, func(x, y domain.Group) int { return cmp.Compare(x.Name, y.Name) })
 	return groups, err
 }
@@ -199,8 +230,11 @@ func (s *Service) Subscription(c *middleware.Call) (domain.Group, error) {
 func (s *Service) UpdateSubscription(c *middleware.Call, attributes map[string]string) (domain.Group, error) {
 	var set map[string]string
 	g, err := s.Broker.UpdateGroup(c.Context(), c.Group, func(r *domain.Routing) error {
-		if !s.isSubscription(*r) {
+		switch {
+		case !s.isSubscription(*r), c.Shared() && !r.Target.DeliversTo(c.Project.ID):
 			return &errcode.Error{Code: errcode.GroupNotFound}
+		case c.Shared() && r.Target.Subscriber == "":
+			return errcode.Errorf(errcode.AccessDenied, "the topic's project has created this subscription, and only it can change it")
 		}
 		err := s.configure(c, r.Target, attributes)
 		if err == nil {
@@ -243,6 +277,9 @@ func (s *Service) Unsubscribe(c *middleware.Call) error {
 // recordEndpoint adds a subscription's endpoint to the audit record, without the path and query of a URL.
 func (s *Service) recordEndpoint(c *middleware.Call, sub snstopic.Subscription) {
 	s.recordTopicAttributes(c, map[string]string{snstopic.Endpoint: sub.PublicEndpoint()})
+	if c.Shared() {
+		s.recordTopicAttributes(c, map[string]string{"TopicArn": sub.InAccount(s.Owner(c)).TopicARN()})
+	}
 	if object := &c.Info.Object; sub.IsHTTP() {
 		object.Endpoints = append(object.Endpoints, sub.PublicEndpoint())
 	}

@@ -18,9 +18,12 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-// FindTopic is FindQueue for a topic.
-func (s *Service) FindTopic(c *middleware.Call, name string, uncached bool) error {
-	return s.find(c, domain.TopicPrefix+name, uncached)
+// FindTopic is FindQueue for a topic. endpoint is that of a new subscription, on which another project's grant can depend.
+func (s *Service) FindTopic(c *middleware.Call, arn snstopic.ARN, endpoint string, uncached bool) error {
+	if s.OwnsAccount(c, arn.Account) {
+		return s.find(c, domain.TopicPrefix+arn.Topic, uncached)
+	}
+	return s.findShared(c, c.Route.Action, arn.Account, domain.TopicPrefix+arn.Topic, endpoint, uncached)
 }
 
 // CreateTopic creates a topic unless it exists with the same attributes and tags, and sets c.Queue. A call that needs less than
@@ -45,7 +48,7 @@ func (s *Service) CreateTopic(c *middleware.Call, name string, attributes map[st
 		return false, err
 	}
 	wanted := topic.Queue()
-	if err := s.AcceptPolicy(c.Project.ID, wanted.Name, nil, wanted.SQS); err != nil {
+	if err := s.AcceptPolicy(c.Context(), c.Project.ID, wanted.Name, nil, wanted.SQS); err != nil {
 		return false, err
 	}
 	if len(tags) > 0 {
@@ -77,7 +80,7 @@ func digestOf(tags sqsqueue.Tags) string {
 
 // matchTopic returns an error unless the topic exists with the given attributes and tags.
 func (s *Service) matchTopic(c *middleware.Call, name string, attributes map[string]string, tags sqsqueue.Tags) error {
-	if err := s.FindTopic(c, name, true); err != nil {
+	if err := s.find(c, domain.TopicPrefix+name, true); err != nil {
 		return err
 	}
 	q, err := s.Broker.Queue(c.Context(), c.Queue)
@@ -155,7 +158,8 @@ func (s *Service) UpdateTopic(c *middleware.Call, f func(snstopic.Topic) (map[st
 		if err == nil {
 			set = changes
 		}
-		return next, s.setsPolicy(c, domain.TopicPrefix+topic.Name, stored, changes), err
+		_, setsPolicy = changes[sqsqueue.Policy]
+		return next, setsPolicy, err
 	})
 	s.recordTopicAttributes(c, set) // also after an error, which may have followed the write
 	return err
@@ -170,7 +174,7 @@ func (s *Service) ChangeTopic(ctx context.Context, ref domain.QueueRef, name str
 		next, setsPolicy, err := change(snstopic.TopicOf(domain.NewQueue{Name: name, SQS: stored}), stored)
 		attributes := next.Stored(stored)
 		if err == nil && setsPolicy {
-			err = s.AcceptPolicy(ref.Project, domain.TopicPrefix+name, stored, attributes)
+			err = s.AcceptPolicy(ctx, ref.Project, domain.TopicPrefix+name, stored, attributes)
 		}
 		return domain.SQSChange{Attributes: attributes}, err
 	})

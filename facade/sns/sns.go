@@ -81,24 +81,25 @@ func (a adapter) withARNParameter(parameter string, handle handler) aws.Handler 
 	return withForm(func(c *middleware.Call, in request) (any, error) { return a.withARN(c, in, parameter, handle) })
 }
 
-var errOtherAccount = awserr.Errorf(awserr.NotFound, "Topic does not exist: the account in the ARN is not the account of the access key")
-
 // withARN sets c.Queue and c.Group from a parameter, checks the caller's permission on the topic, and calls handle.
 func (a adapter) withARN(c *middleware.Call, in request, parameter string, handle handler) (result any, err error) {
 	arn, group, err := snstopic.ParseARN(parameter, in.Get(parameter))
 	if err != nil {
 		return nil, err
 	}
-	if !a.svc.OwnsAccount(c, arn.Account) {
-		return nil, errOtherAccount
+	var endpoint string
+	if c.Route.Action == "Subscribe" {
+		endpoint = in.Get("Endpoint")
+		endpoint = endpoint[:min(len(endpoint), service.MaxPolicyFact)] // a longer one is rejected later
 	}
-	in.topic = a.svc.TopicARN(c, arn.Topic)
 	// Publishing tries the cached name first. The topic may have been recreated since.
 	for uncached := c.Route.Class != middleware.Sends; ; uncached = true {
-		if err := a.svc.FindTopic(c, arn.Topic, uncached); err != nil {
+		if err := a.svc.FindTopic(c, arn, endpoint, uncached); err != nil && !a.svc.OwnsAccount(c, arn.Account) {
+			return nil, otherAccount(err)
+		} else if err != nil {
 			return nil, err
 		}
-		if group != "" {
+		if in.topic = a.svc.TopicARN(c, arn.Topic); group != "" {
 			c.Group = domain.GroupRef{QueueRef: c.Queue, Group: group}
 			c.RecordObject(c.Queue.Queue, group)
 		}
@@ -108,12 +109,22 @@ func (a adapter) withARN(c *middleware.Call, in request, parameter string, handl
 	}
 }
 
+var errOtherAccount = awserr.Errorf(awserr.NotFound, "Topic does not exist: the account in the ARN is not the account of the access key, and has not shared such a topic for this action")
+
+// otherAccount explains a topic of another account that was not found. Deleting it is not idempotent, because it may exist.
+func otherAccount(err error) error {
+	if apierror.Is(err, errcode.QueueNotFound) {
+		return errOtherAccount
+	}
+	return err
+}
+
 // idempotent lets the deletion of a missing object succeed. A restricted key gets the error for a missing topic, because the
-// topic may only be hidden from it.
+// topic may only be hidden from it. So may a subscription from another project.
 func idempotent(remove aws.Handler) aws.Handler {
 	return func(c *middleware.Call, r aws.Request) (any, error) {
 		result, err := remove(c, r)
-		if apierror.Is(err, errcode.GroupNotFound) || apierror.Is(err, errcode.QueueNotFound) && !c.QueueScoped {
+		if apierror.Is(err, errcode.GroupNotFound) && !c.Shared() || apierror.Is(err, errcode.QueueNotFound) && !c.QueueScoped {
 			return nil, nil
 		}
 		return result, err

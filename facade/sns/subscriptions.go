@@ -100,7 +100,7 @@ func (a adapter) subscriptionPage(c *middleware.Call, in request, topics []domai
 func (a adapter) listedSubscription(c *middleware.Call, topic snstopic.ARN, g domain.Group) ListedSubscription {
 	s := snstopic.SubscriptionOf(g.Routing).InAccount(topic.Account)
 	listed := ListedSubscription{
-		SubscriptionArn: snstopic.SubscriptionARN(topic.String(), g.Ref.Group), TopicArn: topic.String(), Owner: topic.Account,
+		SubscriptionArn: snstopic.SubscriptionARN(topic.String(), g.Ref.Group), TopicArn: topic.String(), Owner: cmp.Or(s[snstopic.Owner], topic.Account),
 		Protocol: s.Protocol(), Endpoint: a.svc.MaskEndpoint(c, g.Ref.Queue, s),
 	}
 	if s.Pending() {

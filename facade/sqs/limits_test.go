@@ -36,7 +36,7 @@ func validate(in any) (err error) {
 		_, _, err = accept(sqsqueue.Attributes{}, *in)
 	case *QueueInput:
 		if _, err = (sqsqueue.Attributes{}).Set(in.Attributes, true); err == nil {
-			_, err = sqsqueue.QueueOf("1", in.QueueURL)
+			_, _, err = sqsqueue.QueueOf(in.QueueURL)
 		}
 	case *PermissionInput:
 		_, err = sqsqueue.Attributes{}.AddPermission("arn", sqsqueue.Permission{Label: in.Label, Accounts: in.Accounts, Actions: in.Actions})

@@ -52,7 +52,7 @@ func (a adapter) findQueueByARN(c *middleware.Call, parameter, arn string) (stri
 	if !ok {
 		return "", missing
 	}
-	err := a.svc.FindQueue(c, name, true)
+	err := a.svc.FindQueue(c, "", name, true)
 	if apierror.Is(err, errcode.QueueNotFound) {
 		return "", missing
 	}

@@ -12,7 +12,6 @@ import (
 	"dms/facade/service"
 	"dms/facade/service/sqsqueue"
 	"dms/mapping/domain"
-	"dms/tenancy/base/errcode"
 )
 
 func (a adapter) createQueue(c *middleware.Call, in CreateQueueInput) (any, error) {
@@ -24,10 +23,7 @@ func (a adapter) getQueueURL(c *middleware.Call, in QueueInput) (any, error) {
 	if in.QueueName == "" {
 		return nil, awserr.Errorf(awserr.MissingParameter, "The request must contain the parameter QueueName.")
 	}
-	if in.Account != "" && !a.svc.OwnsAccount(c, in.Account) {
-		return nil, &errcode.Error{Code: errcode.QueueNotFound}
-	}
-	if err := a.svc.FindQueue(c, in.QueueName, true); err != nil {
+	if err := a.svc.FindQueue(c, in.Account, in.QueueName, true); err != nil {
 		return nil, err
 	}
 	return QueueURL{QueueUrl: a.svc.QueueURL(c, in.QueueName)}, nil
@@ -146,6 +142,11 @@ func (a adapter) getQueueAttributes(c *middleware.Call, in QueueInput) (any, err
 		more[sqsqueue.ApproximateVisible] = strconv.FormatInt(max(visible, 0), 10)
 		more[sqsqueue.ApproximateInFlight] = strconv.FormatInt(out, 10)
 		more[sqsqueue.ApproximateDelayed] = strconv.FormatInt(delayed, 10)
+	}
+	if c.Shared() { // they name the owner's other partners and queues
+		for _, name := range []string{sqsqueue.Policy, sqsqueue.RedrivePolicy, sqsqueue.RedriveAllowPolicy} {
+			delete(attrs, name)
+		}
 	}
 	some, err := attrs.All(more).Select(in.AttributeNames)
 	return QueueAttributes{Attributes: a.svc.MaskAttributes(c, some)}, err

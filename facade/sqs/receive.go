@@ -102,7 +102,7 @@ func (a adapter) receivedMessage(c *middleware.Call, request aws.Request, in Rec
 		content.GroupID = cmp.Or(content.GroupID, defaultMessageGroup)
 	}
 	system := sqsqueue.Attributes{
-		"SenderId": a.svc.Account(c), "SentTimestamp": strconv.FormatInt(cmp.Or(d.Meta.Accepted, d.Meta.Sent).UnixMilli(), 10),
+		"SenderId": cmp.Or(d.Meta.Sender, a.svc.Owner(c)), "SentTimestamp": strconv.FormatInt(cmp.Or(d.Meta.Accepted, d.Meta.Sent).UnixMilli(), 10),
 		"ApproximateReceiveCount": strconv.Itoa(d.Meta.Deliveries), "ApproximateFirstReceiveTimestamp": strconv.FormatInt(d.Meta.First.UnixMilli(), 10),
 		"MessageGroupId": content.GroupID, "MessageDeduplicationId": content.DeduplicationID, "AWSTraceHeader": content.Trace,
 	}
@@ -110,7 +110,9 @@ func (a adapter) receivedMessage(c *middleware.Call, request aws.Request, in Rec
 		system["SequenceNumber"] = fmt.Sprintf("%020d", d.Meta.Sequence)
 	}
 	if d.Meta.DeadFrom != "" {
-		system["DeadLetterQueueSourceArn"] = a.svc.MaskARNs(c, a.svc.QueueARN(c, d.Meta.DeadFrom))
+		if !c.Shared() {
+			system["DeadLetterQueueSourceArn"] = a.svc.MaskARNs(c, a.svc.QueueARN(c, d.Meta.DeadFrom))
+		}
 		if content.DeduplicationID != "" { // under its original ID, the source would drop a dead letter that is sent back
 			system["MessageDeduplicationId"] = m.MessageID
 		}

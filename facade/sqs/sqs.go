@@ -9,6 +9,7 @@ import (
 	"dms/facade/aws/awserr"
 	"dms/facade/middleware"
 	"dms/facade/service"
+	"dms/facade/service/sqsqueue"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
@@ -68,7 +69,7 @@ func withQueue[In interface{ URL() string }](s *service.Service, handle func(*mi
 		if queueURL == "" {
 			return nil, awserr.Errorf(awserr.MissingParameter, "The request must contain the parameter QueueUrl.")
 		}
-		name, err := s.QueueOfURL(c, queueURL)
+		account, name, err := sqsqueue.QueueOf(queueURL)
 		if err != nil {
 			return nil, err
 		}
@@ -76,7 +77,7 @@ func withQueue[In interface{ URL() string }](s *service.Service, handle func(*mi
 		original := c.Request
 		for uncached := false; ; uncached = true {
 			c.Request = original // a poll leaves a canceled context behind
-			if err := s.FindQueue(c, name, uncached); err != nil {
+			if err := s.FindQueue(c, account, name, uncached); err != nil {
 				return nil, err
 			}
 			result, err := handle(c, in)

@@ -58,7 +58,7 @@ func (n *Node) RoutingTotals() domain.RoutingTotals {
 func (g *servedGroup) addForwarder(start uint64) {
 	f := &forwarder{g: g, arrived: make(chan struct{}, 1), reconfigured: make(chan struct{}, 1)}
 	f.ctx, f.cancel = context.WithCancel(g.h.base)
-	f.target = forward.QueueTarget{Project: g.h.s.Store, Notifier: g.h.s, Source: g.h.Q, Group: g.ref.Group}
+	f.target = forward.QueueTarget{Project: g.h.s.Store, Notifier: g.h.s, Partners: g.h.s.n.Targets.Partners, Source: g.h.Q, Group: g.ref.Group}
 	g.forwarder = f
 	g.buffer(domain.Live).begin(origin{Start: start})
 	r := g.route.Load()
@@ -339,6 +339,9 @@ func (f *forwarder) recordResult(b *forward.Batch, err error) {
 	h, now := f.g.h, time.Now()
 	h.mu.Lock()
 	defer h.unlock()
+	if b != nil && err == nil {
+		err = b.Refusal
+	}
 	switch {
 	case b == nil: // the target was not tried
 	case err != nil, b.TargetMissing && slices.Contains(b.Results, forward.Undeliverable):

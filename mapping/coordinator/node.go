@@ -59,6 +59,8 @@ type Node struct {
 type Targets struct {
 	// CompileSubscription compiles the settings of an SNS subscription. Without it, subscriptions deliver nothing.
 	CompileSubscription domain.SubscriptionCompiler
+	// Partners opens the target queues in other projects.
+	Partners forward.Partners
 	// Pushing enables HTTP targets.
 	Pushing push.Config
 	// Forwarded is called with the outcome of each batch for a target. It is required, and must not block.

@@ -32,6 +32,7 @@ type Message struct {
 	Delay    time.Duration // 0 to 7 days; the message is invisible until it has passed
 	NoDelay  bool          // a Delay of 0 is meant; otherwise a send replaces it with the queue's SendDelay
 	Trace    string        // W3C traceparent of the send, kept beside the payload; "" unless it is sampled
+	Sender   string        // the sender's account, if it is another project's
 	// Once, if set, is stored once in a FIFO queue within OnceFor. The response to a later message with the same text is that
 	// to the first.
 	Once string
@@ -142,6 +143,7 @@ type Meta struct {
 	DeadFrom   string    // the name of the queue whose dead letter it is, if it was moved from there
 	Accepted   time.Time // when a delayed message was sent; zero for other messages
 	FormerIDs  string    // the IDs that it had before it was copied or redriven; only for storing it again
+	Sender     string    // see Message.Sender
 }
 
 // Batch has the deliveries for one request, in the order in which they must be acknowledged. If the

@@ -271,6 +271,8 @@ type Configuration struct {
 	SQSGroup   GroupID
 	Tags       []Tag
 	Unreadable bool
+	// HasSharedTopics is set if the queue may be subscribed to topics of other projects.
+	HasSharedTopics bool
 }
 
 // SendDelay returns the delay of a message that is sent without its own. It is 0 for a FIFO queue, whose coordinator applies

@@ -19,6 +19,9 @@ const (
 	MaxFilterPolicy = 16 << 10                             // bytes of a subscription's filter policy
 	MaxRoutingBytes = 256 << 10                            // of all groups of a queue, as stored
 	maxTopicName    = 256
+
+	MaxSharedTopics        = 100 // of other projects that one queue lists
+	MaxSharedSubscriptions = 10  // that one project can create on a topic of another
 )
 
 // IsTopic reports whether the queue stores an SNS topic.
@@ -39,6 +42,19 @@ type Destination struct {
 	ID     QueueID // ignored if ByName
 	Name   string  // filled in by the broker unless ByName
 	ByName bool    // whichever queue has the name at the time of delivery; it need not exist
+	// Project is set for a queue of another project. Its Name is ACCOUNT:NAME, which no queue of the source's project can have.
+	Project tenancy.ProjectID
+}
+
+// SharedDestination returns the destination for a queue of another project.
+func SharedDestination(project tenancy.ProjectID, account, name string) Destination {
+	return Destination{Project: project, Name: account + ":" + name, ByName: true}
+}
+
+// Shared returns the account and the name of a queue of another project.
+func (d Destination) Shared() (account, name string) {
+	account, name, _ = strings.Cut(d.Name, ":")
+	return account, name
 }
 
 // GroupTarget is where the queue coordinator delivers a group's messages.
@@ -49,6 +65,13 @@ type GroupTarget struct {
 	DeadLetter Destination
 	// SNS holds the attributes of a subscription, and is empty for other targets. Only the SubscriptionCompiler interprets it.
 	SNS map[string]string
+	// Subscriber is set if the project of Queue has subscribed to another project's topic: the JSON of that policy.Request.
+	Subscriber string
+}
+
+// DeliversTo reports whether the target, which can be nil, is a queue of the given project, which does not own the source.
+func (t *GroupTarget) DeliversTo(project tenancy.ProjectID) bool {
+	return t != nil && t.Queue.Project == project
 }
 
 // IsSubscription reports whether the target is an SNS subscription.

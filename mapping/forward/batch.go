@@ -38,7 +38,8 @@ type Batch struct {
 	Results       []Result
 	Reasons       []string       // why a message did not reach the target; never contains message content
 	TargetMissing bool           // the target queue does not exist
-	Destination   domain.QueueID // the queue in which copies were stored
+	Destination   domain.QueueID // the queue in which copies were stored, unless it is in another project
+	Refusal       error          // why the target takes no messages, if the batch was discarded instead of waiting
 
 	letter *schema.DeadLetter    // the facts of the only message, if an HTTP target has given up on it
 	signed []domain.Subscription // renders each message after SignBatch; nil for unsigned copies

@@ -12,30 +12,21 @@ import (
 
 // denial returns why the policy of q denies an action to the target, or "". It confirms a denial with the current policy.
 func (t *QueueTarget) denial(ctx context.Context, q *store.Queue, action policy.Action, count int) (string, error) {
-	decide := func(p *policy.Policy) string {
-		if !p.MayDeny(action) {
-			return ""
-		}
-		r := policy.Delivery(p.Account, t.Source.Name, time.Now())
-		r.Action = action
-		if d := p.Evaluate(&r); !d.Allowed {
-			// The reason names no queue, because its readers may not be allowed to know the other one.
-			return fmt.Sprintf("statement %q denies %s", d.Statement, p.ActionName(action))
-		}
-		return ""
-	}
 	p, err := t.Project.Policy(ctx, q)
-	if err != nil || decide(p) == "" {
+	if err != nil || !p.MayDeny(action) {
 		return "", err
 	}
-	if p, err = t.Project.CurrentPolicy(ctx, q); err != nil {
+	r := policy.Delivery(p.Account, t.Source.Name, time.Now())
+	r.Action = action
+	p, d, err := t.Project.Decide(ctx, q, &r)
+	if err != nil || d.Allowed {
 		return "", err
 	}
-	reason := decide(p)
-	if reason != "" && t.Project.Host.Denied != nil {
+	if t.Project.Host.Denied != nil {
 		t.Project.Host.Denied(p.ActionName(action), count)
 	}
-	return reason, nil
+	// The reason names no queue, because its readers may not be allowed to know the other one.
+	return fmt.Sprintf("statement %q denies %s", d.Statement, p.ActionName(action)), nil
 }
 
 // CheckSource returns an error while the policy of the source queue denies that the target receives its messages, which then wait.

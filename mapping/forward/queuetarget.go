@@ -39,12 +39,15 @@ type Notifier interface {
 type QueueTarget struct {
 	Project  *store.Project
 	Notifier Notifier
+	Partners Partners
 	Source   *store.Queue
 	Group    domain.GroupID
 
 	// The result of the last lookup.
 	resolved domain.Destination
 	queue    *store.Queue
+
+	sender string // the source's account, if Project and Notifier are those of another project
 }
 
 // Deliver sets the results of the batch's Undelivered messages. After an error, some may remain Undelivered.
@@ -59,6 +62,9 @@ func (t *QueueTarget) Deliver(ctx context.Context, b *Batch, s Selector, target 
 	}
 	ctx, cancel := context.WithTimeout(ctx, attemptTimeout)
 	defer cancel()
+	if target.Queue.Project != "" {
+		return t.deliverShared(ctx, b, s, target)
+	}
 	if err := t.CheckSource(ctx); err != nil {
 		return err
 	}
@@ -174,8 +180,11 @@ func (t *QueueTarget) store(ctx context.Context, b *Batch, s Selector, to *store
 			return err
 		default:
 			o := store.NewOutgoing(to, rendered, CopyID(t.Group, b.Gen, b.Kind, m, to.Ref.Queue))
-			o.Message.Header.Set(schema.HeaderForwarded, "1")
-			schema.LineageOf(m).Renamed(schema.IDOf(m)).Put(o.Message.Header)
+			past := schema.LineageOf(m).Renamed(schema.IDOf(m))
+			if past.Sender = cmp.Or(t.sender, past.Sender); t.sender == "" { // another project may forward its copy once: no target is a topic
+				o.Message.Header.Set(schema.HeaderForwarded, "1")
+			}
+			past.Put(o.Message.Header)
 			if result == Redirected {
 				t.letterOf(b, i).Mark(o.Message.Header, schema.GroupKeyOf(m.Payload))
 			}
@@ -194,7 +203,10 @@ func (t *QueueTarget) store(ctx context.Context, b *Batch, s Selector, to *store
 	}
 	for i, o := range out {
 		if err = cmp.Or(err, o.Err); o.Stored {
-			b.Results[indexes[i]], b.Destination = result, to.Ref.Queue
+			b.Results[indexes[i]] = result
+			if t.sender == "" {
+				b.Destination = to.Ref.Queue
+			}
 		}
 	}
 	return err
@@ -206,14 +218,22 @@ func (t *QueueTarget) letterOf(b *Batch, i int) schema.DeadLetter {
 		return *b.letter
 	}
 	l := LetterOf(t.Source, schema.GroupGeneration{GroupRef: domain.GroupRef{QueueRef: t.Source.Ref, Group: t.Group}}, b.Kind, b.Messages[i])
-	l.Failures, l.Reason = 1, b.Reasons[i]
+	if l.Failures, l.Reason = 1, b.Reasons[i]; t.sender != "" {
+		l.QueueName = t.sender + ":" + l.QueueName
+	}
 	return l
 }
 
 // publish stores copies, of which all or none are delayed.
 func (t *QueueTarget) publish(ctx context.Context, to *store.Queue, out []*store.Outgoing) error {
 	p := t.Project
-	settle, err := p.Quota.ReserveForwarded(ctx, out)
+	var settle func()
+	var err error
+	if t.sender == "" {
+		settle, err = p.Quota.ReserveForwarded(ctx, out)
+	} else { // the reserve is for emptying the project's own topics
+		settle, err = p.Quota.Reserve(ctx, store.StoredSize(out))
+	}
 	if err != nil {
 		return err
 	}

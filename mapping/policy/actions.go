@@ -75,13 +75,16 @@ func (s *service) describe(set actionSet) string {
 	if set&s.all == s.all {
 		return s.prefix + "*"
 	}
-	var names []string
+	return strings.Join(s.list(set), ", ")
+}
+
+func (s *service) list(set actionSet) (names []string) {
 	for _, name := range s.names {
 		if set&s.bits[name] != 0 {
 			names = append(names, s.prefix+name)
 		}
 	}
-	return strings.Join(names, ", ")
+	return names
 }
 
 func (s Source) service() *service {

@@ -24,7 +24,7 @@ const (
 
 var keys = map[string]key{
 	"aws:sourcearn":        {func(r *Request) string { return r.SourceARN }, true},
-	"aws:sourceowner":      {func(r *Request) string { return r.Account }, true}, // also of a caller, as in the default policy of a topic
+	"aws:sourceowner":      {sourceOwner, true},
 	"aws:sourceaccount":    {func(r *Request) string { return when(r.Service != "", r.Account) }, true},
 	"aws:principalaccount": {func(r *Request) string { return when(r.Service == "", r.Account) }, true},
 	keyPrincipalARN:        {func(r *Request) string { return when(r.Service == "", r.Principal()) }, true},
@@ -39,6 +39,12 @@ var keys = map[string]key{
 	// The operators of these keys read the request itself.
 	keySourceIP:    {value: func(r *Request) string { return when(r.Address.IsValid(), "present") }},
 	keyCurrentTime: {value: func(*Request) string { return "present" }},
+}
+
+// sourceOwner also applies to callers, as the default policy of a topic needs. On a queue, the key is meant for an account's topics,
+// so it must not admit that account's callers.
+func sourceOwner(r *Request) string {
+	return when(r.From == "" || r.Service != "" || r.onTopic, r.Account)
 }
 
 func when(present bool, value string) string {

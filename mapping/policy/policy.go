@@ -1,7 +1,7 @@
 // Package policy compiles and evaluates the access policies of queues and topics, in the language of AWS IAM. It does no I/O.
 //
 // A caller of the owner's project is allowed unless a Deny applies, because its permissions take the place of an identity policy.
-// A caller of another project also needs an Allow that names its account.
+// A caller of another project also needs an Allow that names its account, which that project had when the policy was set.
 package policy
 
 import (
@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"dms/tenancy"
 )
 
 // A Policy is compiled for one queue or topic. It is immutable. A nil Policy denies nothing.
@@ -17,7 +19,8 @@ type Policy struct {
 	Source
 	statements []statement
 	denied     actionSet // the actions of all enforced Deny statements
-	grants     bool      // Allow statements count
+	// grantees has the project that each account of an Allow means. Statements grant nothing to other accounts.
+	grantees map[string]tenancy.ProjectID
 }
 
 type statement struct {
@@ -37,12 +40,12 @@ func Compile(s Source) *Policy {
 	if s.Text == "" {
 		return nil
 	}
-	p := &Policy{Source: s, statements: parse(s), grants: s.confirmed()}
+	p := &Policy{Source: s, statements: parse(s), grantees: s.Grantees()}
 	for _, st := range p.statements {
 		switch {
 		case !st.deny:
 		case st.problem != nil: // it may be the limit of an Allow
-			p.grants = false
+			p.grantees = nil
 		case !st.elsewhere:
 			p.denied |= st.actions
 		}
@@ -77,17 +80,21 @@ type Decision struct {
 	Statement string
 }
 
-// Evaluate decides a request. The policy must not be nil.
+// Evaluate decides a request.
 func (p *Policy) Evaluate(r *Request) Decision {
-	action, own := p.bit(r.Action), r.Account == p.Account
-	d := Decision{Allowed: own}
+	if p == nil {
+		return Decision{Allowed: r.From == ""}
+	}
+	action := p.bit(r.Action)
+	d := Decision{Allowed: r.From == "" && r.Account == p.Account}
+	r.onTopic = p.IsTopic()
 	for i := range p.statements {
 		switch st := &p.statements[i]; {
 		case st.deny:
 			if st.mismatch(action, r) == "" {
 				return Decision{Statement: st.name}
 			}
-		case !d.Allowed && p.grants && action&shareable != 0 && slices.Contains(st.accounts, r.Account) && st.mismatch(action, r) == "":
+		case !d.Allowed && st.mismatch(action, r) == "" && p.withholds(st, action, r) == "":
 			d = Decision{Allowed: true, Statement: st.name}
 		}
 	}
@@ -124,28 +131,31 @@ type Step struct {
 // Explain returns the result of each statement.
 func (p *Policy) Explain(r *Request) (steps []Step) {
 	for _, st := range p.all() {
+		r.onTopic = p.IsTopic()
 		step := Step{Statement: st.name, Deny: st.deny, Mismatch: st.mismatch(p.bit(r.Action), r)}
 		if st.problem != nil {
 			step.Mismatch += ": " + st.problem.Error()
+		} else if !st.deny && step.Mismatch == "" && r.Account != p.Account {
+			step.Mismatch = p.withholds(&st, p.bit(r.Action), r)
 		}
 		steps = append(steps, step)
 	}
 	return steps
 }
 
-// OtherAccounts returns the accounts of other projects that Allow statements name, sorted.
-func (p *Policy) OtherAccounts() (accounts []string) {
-	for _, st := range p.all() {
-		if !st.deny && st.problem == nil {
-			accounts = append(accounts, st.accounts...)
+// Warnings describes the statements and grants that do not have the effect that their author expects.
+func (p *Policy) Warnings() []string {
+	all := p.Unenforced()
+	for _, g := range p.Grants() {
+		if g.Project == "" {
+			all = append(all, g.Describe(false))
 		}
 	}
-	slices.Sort(accounts)
-	return slices.DeleteFunc(slices.Compact(accounts), func(account string) bool { return account == p.Account })
+	return all
 }
 
-// Warnings describes the statements that do not have the effect that their author expects.
-func (p *Policy) Warnings() (all []string) {
+// Unenforced describes the Deny statements that have no effect.
+func (p *Policy) Unenforced() (all []string) {
 	for _, st := range p.all() {
 		switch {
 		case st.problem != nil && st.deny:
@@ -153,9 +163,6 @@ func (p *Policy) Warnings() (all []string) {
 		case st.elsewhere && st.deny:
 			all = append(all, fmt.Sprintf("Policy statement %q has no effect: its Resource does not match this %s", st.name, p.Kind()))
 		}
-	}
-	if others := p.OtherAccounts(); len(others) > 0 {
-		all = append(all, "Policy grants nothing to other projects, although it names "+strings.Join(others, ", "))
 	}
 	return all
 }

@@ -19,13 +19,16 @@ const (
 	third   = "777788889999"
 )
 
+// projects has every other account as a grantee, so that only the statements of a policy limit its grants.
+var projects = map[string]tenancy.ProjectID{partner: "analytics", third: "billing"}
+
 var noon = time.Date(2009, 1, 31, 13, 0, 0, 0, time.UTC)
 
 // stored returns the attributes of a queue whose policy has been set with these statements.
 func stored(name, statements string) map[string]string {
 	text := strings.NewReplacer("'", `"`, "OWNER", owner, "PARTNER", partner, "THIRD", third).Replace(`{"Version":"2012-10-17","Statement":[` + statements + `]}`)
 	attributes := map[string]string{queueKey: text, topicKey: text}
-	SourceOf("shop", owner, name, attributes).Confirm(attributes)
+	SourceOf("shop", owner, name, attributes).Confirm(attributes, projects)
 	return attributes
 }
 
@@ -35,7 +38,7 @@ func compile(name, statements string) *Policy {
 
 // by returns a request of the user "alice". Each fact is key=value.
 func by(account, action string, facts ...string) Request {
-	r := Request{Action: Named(action), Account: account, ARNs: []string{UserARN(account, "alice")}, Secure: true, Time: noon, Address: netip.MustParseAddr("198.51.100.1")}
+	r := Request{Action: Named(action), Account: account, From: projects[account], ARNs: []string{UserARN(account, "alice")}, Secure: true, Time: noon, Address: netip.MustParseAddr("198.51.100.1")}
 	for _, fact := range facts {
 		switch key, value, _ := strings.Cut(fact, "="); key {
 		case "user":
@@ -55,7 +58,11 @@ func by(account, action string, facts ...string) Request {
 	return r
 }
 
-func from(account, source string) Request { return Delivery(account, source, noon) }
+func from(account, source string) Request {
+	r := Delivery(account, source, noon)
+	r.From = projects[account]
+	return r
+}
 
 type requests = []Request
 
@@ -243,10 +250,15 @@ func TestOnlyAPolicyThatWasSetHereGrants(t *testing.T) {
 		"with an unenforced Deny":       {SourceOf("shop", owner, "q", stored("q", grant+deny+`,{'Effect':'Deny'}`)), false},
 	} {
 		p := Compile(c.Source)
-		if got := p.Evaluate(new(by(partner, "SendMessage"))).Allowed; got != c.grants || p.Dormant() == c.grants {
-			t.Errorf("%s: grants %t, dormant %t", name, got, p.Dormant())
+		if got := p.Evaluate(new(by(partner, "SendMessage"))).Allowed; got != c.grants || (p.Grants()[0].Project != "") != c.grants {
+			t.Errorf("%s: grants %t, reported as %+v", name, got, p.Grants())
 		}
-		if p.Evaluate(new(by(c.Account, "ReceiveMessage"))).Allowed {
+		successor := by(partner, "SendMessage")
+		if successor.From = "another project with that number"; p.Evaluate(&successor).Allowed {
+			t.Errorf("%s: the grant follows the number", name)
+		}
+		own := by(c.Account, "ReceiveMessage")
+		if own.From = ""; p.Evaluate(&own).Allowed {
 			t.Errorf("%s: the Deny does not hold", name)
 		}
 	}
@@ -315,7 +327,7 @@ func FuzzCompile(f *testing.F) {
 	f.Add(`{"Statement":[null,1,{"Effect":"Deny","Principal":{"AWS":[null]},"Action":"","Resource":"","Condition":{"Null":null}}]}`)
 	f.Fuzz(func(t *testing.T, text string) {
 		attributes := map[string]string{queueKey: text}
-		SourceOf("shop", owner, "q", attributes).Confirm(attributes)
+		SourceOf("shop", owner, "q", attributes).Confirm(attributes, projects)
 		p, r := Compile(SourceOf("shop", owner, "q", attributes)), by(partner, "SendMessage")
 		_, _, _ = p.Restrictions(), p.Warnings(), p.Explain(&r)
 		if p != nil && p.Evaluate(&r).Allowed && !strings.Contains(text, partner) && !strings.Contains(text, `\u`) {

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"encoding/json"
 	"net/netip"
 	"strings"
 	"time"
@@ -15,22 +16,27 @@ const (
 	queueService = "sqs.amazonaws.com"
 )
 
-// A Request is an action with the facts that statements can test. Empty facts are absent.
+// A Request is an action with the facts that statements can test. Empty facts are absent. A subscription of another project stores
+// the JSON of the request that created it.
 type Request struct {
-	Action Action
-	// Account is the caller's account, or for a delivery that of its source.
-	Account string
+	Action Action `json:"-"`
+	// Account is the caller's account, or for a delivery that of its source. From is its project, unless that owns the policy.
+	Account string            `json:"account"`
+	From    tenancy.ProjectID `json:"from"`
 	// ARNs are those of the caller's user and roles, and Session that of its temporary credentials.
-	ARNs    []string
-	Session string
+	ARNs    []string `json:"arns,omitempty"`
+	Session string   `json:"session,omitempty"`
 	// Service and SourceARN are set for a delivery.
-	Service, SourceARN string
+	Service, SourceARN string `json:"-"`
 
-	Address netip.Addr
-	Secure  bool
-	Time    time.Time
+	Address netip.Addr `json:"address,omitzero"`
+	Secure  bool       `json:"secure,omitempty"`
+	Time    time.Time  `json:"-"`
 	// Protocol and Endpoint describe a subscription; see SetEndpoint.
-	Protocol, Endpoint string
+	Protocol string `json:"protocol,omitempty"`
+	Endpoint string `json:"endpoint,omitempty"`
+
+	onTopic bool
 }
 
 // Delivery returns the request with which a subscription or a target stores messages from the named queue or topic.
@@ -40,6 +46,13 @@ func Delivery(account, source string, now time.Time) Request {
 		r.Service = topicService
 	}
 	return r
+}
+
+// SubscriberRequest repeats the request that domain.GroupTarget.Subscriber holds.
+func SubscriberRequest(stored string, now time.Time) (Request, error) {
+	r := Request{Action: Receive, Time: now}
+	err := json.Unmarshal([]byte(stored), &r)
+	return r, err
 }
 
 // SetEndpoint describes the subscription of a URL, or of a queue's ARN.
@@ -68,6 +81,9 @@ func ARN(account, name string) string {
 
 // UserARN returns the ARN of an access key, or of a user of an identity provider, whose name is PROVIDER/SUBJECT.
 func UserARN(account, name string) string { return "arn:aws:iam::" + account + ":user/" + name }
+
+// RootARN returns the ARN of a whole account.
+func RootARN(account string) string { return "arn:aws:iam::" + account + ":root" }
 
 // RoleARN returns the ARN of a role.
 func RoleARN(account, role string) string { return "arn:aws:iam::" + account + ":role/" + role }

@@ -3,6 +3,8 @@ package policy
 import (
 	"crypto/sha256"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"dms/mapping/domain"
@@ -13,9 +15,9 @@ import (
 const (
 	queueKey = "Policy"
 	topicKey = "sns.Policy"
-	// markerKey holds the queue's name and a digest of the project, that name and the text. Version 0.7.0, which stored policies
-	// without enforcing them, keeps the entry when it replaces the text, and a restore copies it. In both cases the digest no longer
-	// matches, and the policy grants nothing to other projects until it is set again.
+	// markerKey holds the queue's name, a digest, and ACCOUNT=PROJECT for each grantee. The digest covers the project, that name, the
+	// grantees and the text. Version 0.7.0, which stored policies without enforcing them, keeps the entry when it replaces the text, and
+	// a restore copies it. In both cases the digest no longer matches, and the policy grants nothing until it is set again.
 	markerKey = "dms.policy-set"
 )
 
@@ -37,21 +39,35 @@ func SourceOf(project tenancy.ProjectID, account, name string, stored map[string
 	return s
 }
 
-// Confirm records in the stored attributes that the owner has set the policy, knowing that it is enforced.
-func (s Source) Confirm(stored map[string]string) {
-	if stored[markerKey] = s.wantedMarker(); s.Text == "" {
+// Confirm records in the stored attributes that the owner has set the policy, and which project each account of its grants means.
+// An account number is too short to identify a project for good: one that nobody has yet can be obtained by choosing a project ID.
+func (s Source) Confirm(stored map[string]string, grantees map[string]tenancy.ProjectID) {
+	if stored[markerKey] = s.markerFor(grantees); s.Text == "" {
 		delete(stored, markerKey)
 	}
 }
 
-func (s Source) wantedMarker() string {
-	return fmt.Sprintf("%s %x", s.Name, sha256.Sum256(fmt.Appendf(nil, "%s\n%s\n%s", s.Project, s.Name, s.Text)))
+func (s Source) markerFor(grantees map[string]tenancy.ProjectID) string {
+	var list []byte
+	for _, account := range slices.Sorted(maps.Keys(grantees)) {
+		list = fmt.Appendf(list, " %s=%s", account, grantees[account])
+	}
+	return fmt.Sprintf("%s %x%s", s.Name, sha256.Sum256(fmt.Appendf(nil, "%s\n%s\n%s\n%s", s.Project, s.Name, list, s.Text)), list)
 }
 
-func (s Source) confirmed() bool { return s.marker == s.wantedMarker() }
-
-// Dormant reports whether the policy names other accounts, but must be set again before it can grant them anything.
-func (p *Policy) Dormant() bool { return p != nil && !p.grants && len(p.OtherAccounts()) > 0 }
+// Grantees returns what Confirm has recorded, or nil if the policy was replaced or copied since.
+func (s Source) Grantees() map[string]tenancy.ProjectID {
+	grantees := make(map[string]tenancy.ProjectID)
+	for field := range strings.FieldsSeq(s.marker) {
+		if account, project, ok := strings.Cut(field, "="); ok {
+			grantees[account] = tenancy.ProjectID(project)
+		}
+	}
+	if len(grantees) == 0 || s.marker != s.markerFor(grantees) {
+		return nil
+	}
+	return grantees
+}
 
 // IsTopic reports whether the policy belongs to a topic.
 func (s Source) IsTopic() bool { return strings.HasPrefix(s.Name, domain.TopicPrefix) }

@@ -15,6 +15,7 @@ import (
 const (
 	headerAccepted  = "Dms-Accepted"   // header with the send time of a delayed message, in Unix nanoseconds
 	headerFormerIDs = "Dms-Former-Ids" // header with the message's previous IDs, comma-separated, oldest first
+	headerSender    = "Dms-Sender"     // header with the account of a sender from another project
 )
 
 // maxFormerIDs limits the number of previous message IDs in the header of a message that is redriven repeatedly.
@@ -27,12 +28,13 @@ type Lineage struct {
 	// FormerIDs lists the IDs that the message had before it was forwarded or redriven to a queue, oldest first, separated
 	// by commas.
 	FormerIDs string
+	Sender    string // see domain.Message.Sender
 }
 
 // LineageOf reads a stored message's history (the send time of a delayed message, and previous message IDs) from its
 // headers. Missing headers give zero fields.
 func LineageOf(m jsclient.Message) Lineage {
-	l := Lineage{FormerIDs: m.Header.Get(headerFormerIDs)}
+	l := Lineage{FormerIDs: m.Header.Get(headerFormerIDs), Sender: m.Header.Get(headerSender)}
 	if text := m.Header.Get(headerAccepted); text != "" {
 		if at, err := strconv.ParseInt(text, 10, 64); err == nil {
 			l.Accepted = time.Unix(0, at)
@@ -49,22 +51,25 @@ func (l Lineage) Renamed(previous domain.MessageID) Lineage {
 	if len(ids) > maxFormerIDs {
 		ids = slices.Delete(ids, 2, 3)
 	}
-	return Lineage{FormerIDs: strings.Join(ids, ",")}
+	return Lineage{FormerIDs: strings.Join(ids, ","), Sender: l.Sender}
 }
 
 // Previous undoes Renamed: it returns the ID and the history that a copy's original had.
 func (l Lineage) Previous() (domain.MessageID, Lineage) {
 	last := strings.LastIndexByte(l.FormerIDs, ',')
-	return domain.MessageID(l.FormerIDs[last+1:]), Lineage{FormerIDs: l.FormerIDs[:max(last, 0)]}
+	return domain.MessageID(l.FormerIDs[last+1:]), Lineage{FormerIDs: l.FormerIDs[:max(last, 0)], Sender: l.Sender}
 }
 
-// Put writes the send time and the previous message IDs in l to the message headers h. It omits zero fields.
+// Put writes l to the message headers h. It omits zero fields.
 func (l Lineage) Put(h nats.Header) {
 	if !l.Accepted.IsZero() {
 		h[headerAccepted] = OriginHeader(l.Accepted)
 	}
 	if l.FormerIDs != "" {
 		h[headerFormerIDs] = []string{l.FormerIDs}
+	}
+	if l.Sender != "" {
+		h[headerSender] = []string{l.Sender}
 	}
 }
 

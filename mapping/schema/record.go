@@ -20,6 +20,8 @@ type Record struct {
 	Attributes Attributes `json:"attributes,omitzero"`
 	Stream     Stream     `json:"stream,omitzero"`
 	Restored   *Restored  `json:"restored,omitempty"`
+	// SharedTopics has the ARNs of other projects' topics to which the queue is or was subscribed.
+	SharedTopics []string `json:"shared_topics,omitempty"`
 
 	stored.UnknownFields
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/stored"
 
@@ -21,7 +22,8 @@ const HeaderForwarded = "Dms-Forwarded"
 type Target struct {
 	Queue      Destination       `json:"queue"`
 	DeadLetter Destination       `json:"dead_letter,omitzero"`
-	Paused     bool              `json:"paused,omitempty"` // only read; see Group.Routing
+	Subscriber string            `json:"subscriber,omitempty"`
+	Paused     bool              `json:"paused,omitempty"` // for 0.7.0; see Group.Routing
 	SNS        map[string]string `json:"sns,omitempty"`
 	HTTP       *HTTPTarget       `json:"http,omitempty"`
 
@@ -31,29 +33,33 @@ type Target struct {
 // Destination is the stored form of domain.Destination: a reference, by ID or by name, to a queue that receives forwarded
 // messages.
 type Destination struct {
-	ID     domain.QueueID `json:"id,omitempty"`
-	Name   string         `json:"name,omitempty"`
-	ByName bool           `json:"by_name,omitempty"`
+	ID      domain.QueueID    `json:"id,omitempty"`
+	Name    string            `json:"name,omitempty"`
+	ByName  bool              `json:"by_name,omitempty"`
+	Project tenancy.ProjectID `json:"project,omitempty"`
 
 	stored.UnknownFields
 }
 
 func (d Destination) get() domain.Destination {
-	return domain.Destination{ID: d.ID, Name: d.Name, ByName: d.ByName}
+	return domain.Destination{ID: d.ID, Name: d.Name, ByName: d.ByName, Project: d.Project}
 }
 
-func (d *Destination) set(to domain.Destination) { d.ID, d.Name, d.ByName = to.ID, to.Name, to.ByName }
+func (d *Destination) set(to domain.Destination) {
+	d.ID, d.Name, d.ByName, d.Project = to.ID, to.Name, to.ByName, to.Project
+}
 
 // Routing returns a deep copy of the group's message filter, target (a queue or HTTP endpoint to which DMS pushes its
 // messages) and delivery policy.
 //
 // Releases up to 0.7.0 also store a pause and a concurrency in the target, even while they run beside this one. Both become part of
-// the policy here, and SetRouting stores them there.
+// the policy here, and SetRouting stores them there. A target in another project is always stored as paused, because 0.7.0 would
+// find no such queue and discard the messages.
 func (g *Group) Routing() domain.Routing {
 	r := domain.Routing{Filter: g.Filter, Delivery: g.Delivery.policy()}
 	if t := g.Target; t != nil {
-		r.Target = &domain.GroupTarget{Queue: t.Queue.get(), DeadLetter: t.DeadLetter.get(), SNS: maps.Clone(t.SNS), HTTP: t.HTTP.get()}
-		r.Delivery.Paused = r.Delivery.Paused || t.Paused
+		r.Target = &domain.GroupTarget{Queue: t.Queue.get(), DeadLetter: t.DeadLetter.get(), SNS: maps.Clone(t.SNS), HTTP: t.HTTP.get(), Subscriber: t.Subscriber}
+		r.Delivery.Paused = r.Delivery.Paused || t.Paused && t.Queue.Project == ""
 		if t.HTTP != nil && t.HTTP.Concurrency > 0 {
 			r.Delivery.MaxInFlight = min(t.HTTP.Concurrency, cmp.Or(r.Delivery.MaxInFlight, t.HTTP.Concurrency))
 		}
@@ -81,7 +87,7 @@ func (g *Group) SetRouting(r domain.Routing) {
 	}
 	t.Queue.set(r.Target.Queue)
 	t.DeadLetter.set(r.Target.DeadLetter)
-	t.Paused, t.SNS = false, maps.Clone(r.Target.SNS)
+	t.Paused, t.SNS, t.Subscriber = t.Queue.Project != "", maps.Clone(r.Target.SNS), r.Target.Subscriber
 	t.HTTP = t.HTTP.with(r.Target.HTTP)
 	g.Target = &t
 }

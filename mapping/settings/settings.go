@@ -12,7 +12,9 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/policy"
 	"dms/mapping/schema"
+	"dms/tenancy"
 	"dms/tenancy/audit"
 )
 
@@ -21,11 +23,17 @@ type Snapshot struct {
 	queue  audit.Fields
 	groups map[domain.GroupID]audit.Fields
 	listed []domain.Group
+	// grantees has the projects to which the policy grants access, by their accounts.
+	grantees map[string]tenancy.ProjectID
 }
 
 // Of returns the snapshot of a queue with its current attributes, and the groups and tags of its record.
 func Of(q domain.Queue, r *schema.Record) Snapshot {
 	s := Snapshot{queue: queueFields(q), groups: make(map[domain.GroupID]audit.Fields)}
+	s.grantees = policy.SourceOf(q.Ref.Project, "", q.Name, q.SQS).Grantees()
+	for account := range s.grantees {
+		s.queue["grants."+account] = shown(true)
+	}
 	for _, t := range r.AllTags() {
 		s.queue["tags."+t.Key] = shown(t.Value)
 	}
@@ -55,8 +63,36 @@ func Record(n *audit.Notes, q domain.Queue, before, after Snapshot) {
 			seen[id] = true
 			n.Name(string(id), g.Label())
 			n.Compare(audit.Subject{Queue: queue, Group: string(id), Subscription: g.Routing.Target.IsSubscription()}, before.groups[id], after.groups[id])
+			if t := g.Routing.Target; t != nil && t.Queue.Project != "" {
+				change := event("subscription of "+t.Queue.Name, before.groups[id], after.groups[id])
+				n.Share(t.Queue.Project, q.Name, change)
+				n.Share(q.Ref.Project, q.Name, change)
+			}
 		}
 	}
+	for account, project := range after.grantees {
+		if before.grantees[account] == "" {
+			n.Share(project, q.Name, audit.FieldChange{Field: "grant", To: "created"})
+		}
+	}
+	for account, project := range before.grantees {
+		if after.grantees[account] == "" {
+			n.Share(project, q.Name, audit.FieldChange{Field: "grant", To: "deleted"})
+		}
+	}
+}
+
+// event describes what has happened to an object, without its settings. It returns the zero value if nothing has.
+func event(object string, before, after audit.Fields) audit.FieldChange {
+	switch {
+	case before == nil:
+		return audit.FieldChange{Field: object, To: "created"}
+	case after == nil:
+		return audit.FieldChange{Field: object, To: "deleted"}
+	case maps.Equal(before, after):
+		return audit.FieldChange{}
+	}
+	return audit.FieldChange{Field: object, To: "changed"}
 }
 
 func shown(v any) audit.Value { return audit.Value{Shown: fmt.Sprint(v)} }

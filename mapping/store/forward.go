@@ -10,7 +10,7 @@ import (
 // FindDestination returns the queue that d identifies by name or ID, or nil and no error if there is no such queue. It
 // checks with JetStream instead of trusting the cache. It does not create a stream for a hibernating queue.
 func (s *Project) FindDestination(ctx context.Context, d domain.Destination) (q *Queue, err error) {
-	if d.ByName {
+	if d.ByName && d.Project == "" {
 		d.ID, err = s.FindByName(ctx, d.Name)
 	}
 	if err == nil && d.ID != "" {

@@ -78,6 +78,18 @@ func (s *Project) CurrentPolicy(ctx context.Context, q *Queue) (*policy.Policy, 
 	return s.Policy(ctx, q)
 }
 
+// Decide evaluates a request with the cached policy of a queue, and confirms a denial with the current one.
+func (s *Project) Decide(ctx context.Context, q *Queue, r *policy.Request) (*policy.Policy, policy.Decision, error) {
+	p, err := s.Policy(ctx, q)
+	if d := p.Evaluate(r); err == nil && d.Allowed {
+		return p, d, nil
+	}
+	if p, err = s.CurrentPolicy(ctx, q); err != nil {
+		return nil, policy.Decision{}, err
+	}
+	return p, p.Evaluate(r), nil
+}
+
 func (q *Queue) cachedPolicy() cachedPolicy {
 	q.mu.Lock()
 	defer q.mu.Unlock()

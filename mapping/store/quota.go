@@ -276,6 +276,14 @@ func (q *quota) Pressure(ctx context.Context) (limit int64, tight bool, err erro
 	return q.limit, q.used > q.limit/4*3 || q.expected(largeSend) > q.limit || q.Pressed(), err
 }
 
+// BacklogLimit returns how many bytes may wait for one subscriber that refuses them: the free quota, but at least 1% of the whole.
+func (q *quota) BacklogLimit(ctx context.Context) (int64, error) {
+	err := q.refresh(ctx)
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return max(q.limit-q.used, q.limit/100), ToError(err)
+}
+
 // CountPurgedEarly adds n to the node's count of messages that were purged before their deduplication window ended, because
 // their project was short of storage.
 func (h *Host) CountPurgedEarly(n uint64) { h.purgedEarly.Add(n) }

@@ -211,6 +211,7 @@ func newExistenceProbe(q *Queue) *Outgoing {
 // setOptionalHeaders adds headers to o for the hash of m's group key (like an SQS MessageGroupId) and for m's trace context, if m has
 // them. The trace context lets a consumer's trace link to the sender's.
 func (o *Outgoing) setOptionalHeaders(m domain.Message) {
+	schema.Lineage{Sender: m.Sender}.Put(o.Message.Header)
 	if m.Trace != "" {
 		o.Message.Header[schema.HeaderTrace] = []string{m.Trace}
 	}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"dms/tenancy"
 )
 
 // topicPrefix starts the name of the queue that stores a topic.
@@ -19,6 +21,8 @@ const (
 	// maxChangeBytes and maxObjectBytes keep a record well below the size that a trail accepts.
 	maxChangeBytes = 16 << 10
 	maxObjectBytes = 40 << 10
+	// maxSharedBytes limits the changes that one request writes to the trail of another project.
+	maxSharedBytes = 2 << 10
 )
 
 // FieldChange is one changed field. From and To are both empty if only a secret part of the value has changed.
@@ -48,6 +52,7 @@ type Notes struct {
 	names   map[string]string
 	changes []noted
 	dropped int
+	shared  map[tenancy.ProjectID][]FieldChange
 }
 
 type noted struct {
@@ -59,7 +64,7 @@ type notesKey struct{}
 
 // WithNotes returns a context with empty notes.
 func WithNotes(ctx context.Context) context.Context {
-	return context.WithValue(ctx, notesKey{}, &Notes{names: make(map[string]string)})
+	return context.WithValue(ctx, notesKey{}, &Notes{names: make(map[string]string), shared: make(map[tenancy.ProjectID][]FieldChange)})
 }
 
 // NotesOf returns nil unless the context belongs to a request that gets a record.
@@ -108,6 +113,40 @@ func (n *Notes) Compare(s Subject, before, after Fields) {
 	}
 }
 
+// Share records a change of a queue or topic for the trail of a project that it concerns. It ignores the zero change.
+func (n *Notes) Share(with tenancy.ProjectID, queue string, c FieldChange) {
+	if n == nil || c == (FieldChange{}) {
+		return
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if c.Of = label("queue", queue); len(n.shared[with]) < maxNoted {
+		n.shared[with] = append(n.shared[with], c)
+	}
+}
+
+// Shared returns the objects for the records in the trails that Share has named.
+func (n *Notes) Shared() map[tenancy.ProjectID]Object {
+	if n == nil {
+		return nil
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	all := make(map[tenancy.ProjectID]Object)
+	for project, changes := range n.shared {
+		kept := fit(slices.Clone(changes), maxSharedBytes)
+		all[project] = Object{Changes: kept, MoreChanges: len(changes) - len(kept)}
+	}
+	return all
+}
+
+func label(kind, name string) string {
+	if topic, ok := strings.CutPrefix(name, topicPrefix); ok && kind == "queue" {
+		return "topic " + topic
+	}
+	return kind + " " + name
+}
+
 // add needs n.mu.
 func (n *Notes) add(s Subject, c FieldChange) {
 	if len(n.changes) == maxNoted {
@@ -149,13 +188,7 @@ func (n *Notes) Complete(o Object) Object {
 // describe names the parts of a subject that the object does not identify. It needs n.mu.
 func (n *Notes) describe(s Subject, o Object) string {
 	var parts []string
-	add := func(kind, id string) {
-		name := cmp.Or(n.names[id], id)
-		if topic, ok := strings.CutPrefix(name, topicPrefix); ok && kind == "queue" {
-			kind, name = "topic", topic
-		}
-		parts = append(parts, kind+" "+name)
-	}
+	add := func(kind, id string) { parts = append(parts, label(kind, cmp.Or(n.names[id], id))) }
 	if s.Queue != "" && s.Queue != o.Queue {
 		add("queue", s.Queue)
 	}

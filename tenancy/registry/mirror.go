@@ -74,6 +74,10 @@ func (r *Registry) get(id tenancy.ProjectID) entry {
 func (r *Registry) note(id tenancy.ProjectID, e entry) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if _, known := r.mirror[id]; !known && r.opts.AccountOf != nil {
+		account := r.opts.AccountOf(id)
+		r.accounts[account] = append(r.accounts[account], id)
+	}
 	if old := r.mirror[id]; e.revision >= old.revision {
 		if e.since = old.since; e.revision > old.revision {
 			e.since = time.Now()

@@ -50,6 +50,8 @@ type Options struct {
 	Defaults tenancy.Limits
 	// AutoProvision lets Admit create a project when it is used for the first time.
 	AutoProvision bool
+	// AccountOf, if set, returns the AWS account number of a project.
+	AccountOf func(tenancy.ProjectID) string
 	// BoundOnly lists projects that have BoundOnly from the moment they are created.
 	BoundOnly map[tenancy.ProjectID]bool
 	// TotalBytes limits the footprint of one project. Multiplied by Overcommit, it limits the sum of all footprints.
@@ -75,6 +77,8 @@ type Registry struct {
 
 	mu     sync.RWMutex
 	mirror map[tenancy.ProjectID]entry
+	// accounts has the IDs in mirror by their account number, including those of deleted projects.
+	accounts map[string][]tenancy.ProjectID
 }
 
 // Open reads the list of projects, and creates it if there is none. It tries until ctx ends, for a
@@ -99,7 +103,7 @@ func Open(ctx context.Context, o Options) (*Registry, error) {
 	ttl, stop := context.WithCancel(context.Background())
 	r := &Registry{
 		opts: o, log: o.Log.With("component", "registry"), bucket: b, stop: stop,
-		done: make(chan struct{}), next: 1, mirror: make(map[tenancy.ProjectID]entry),
+		done: make(chan struct{}), next: 1, mirror: make(map[tenancy.ProjectID]entry), accounts: make(map[string][]tenancy.ProjectID),
 	}
 	if err := r.scan(ctx); err != nil {
 		stop()
@@ -156,6 +160,9 @@ func (r *Registry) admit(ctx context.Context, id tenancy.ProjectID, name string,
 	defer cancel()
 	err := r.edit(ctx, id, func(ctx context.Context, now entry) (err error) {
 		if e = now; e.rec == nil && provision {
+			if err := r.checkAccountFree(ctx, id); err != nil {
+				return err
+			}
 			e, err = r.write(ctx, id, e.revision, record{
 				Name: name, Limits: limits{}.as(r.opts.Defaults), Created: time.Now().UTC(),
 				BoundOnly: r.opts.BoundOnly[id],

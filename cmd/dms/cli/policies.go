@@ -59,15 +59,21 @@ func (s *session) setPolicy(q api.Queue, text string) error {
 	return err
 }
 
-// PolicyEffects describes what a stored policy denies, and which of its statements have no effect.
-func PolicyEffects(source policy.Source) []string {
+// PolicyEffects describes what a stored policy denies and grants, and which of its statements have no effect. reported are the grants
+// according to the server, for a source without its bookkeeping.
+func PolicyEffects(source policy.Source, reported ...api.PolicyGrant) []string {
 	source.Account = cmp.Or(source.Account, sqsqueue.Account(string(source.Project)))
 	p := policy.Compile(source)
-	return slices.Concat(p.Restrictions(), p.Warnings())
+	effects := slices.Concat(p.Restrictions(), p.Unenforced())
+	for _, g := range p.Grants() {
+		active := slices.ContainsFunc(reported, func(r api.PolicyGrant) bool { return r.Account == g.Account && r.Active })
+		effects = append(effects, g.Describe(active || g.Project != ""))
+	}
+	return effects
 }
 
 func newListPolicies() *cobra.Command {
-	cmd := call("list", "List what the project's access policies deny", func(s *session, _ []string) error {
+	cmd := call("list", "List what the project's access policies deny and grant", func(s *session, _ []string) error {
 		var list api.QueueList
 		if err := s.Call(s.cmd.Context(), http.MethodGet, "/queues?include_sqs=true", nil, &list); err != nil {
 			return err
@@ -83,7 +89,7 @@ func newListPolicies() *cobra.Command {
 			if policyOf(q) == "" || len(arn) < 6 {
 				continue
 			}
-			effects := PolicyEffects(policy.Source{Account: arn[4], Name: q.Name, Text: policyOf(q)})
+			effects := PolicyEffects(policy.Source{Account: arn[4], Name: q.Name, Text: policyOf(q)}, q.Grants...)
 			all = append(all, listed{q.Name, append([]string{}, effects...)})
 			if len(effects) == 0 {
 				effects = []string{"denies nothing"}
@@ -94,9 +100,9 @@ func newListPolicies() *cobra.Command {
 		}
 		return s.Show(all, table)
 	}, "dms policy list")
-	cmd.Long = `List the queues and topics that have an access policy, with what it denies and the
-statements that have no effect. The command evaluates the policies itself, so it also
-shows what an upgrade from 0.7.0 will enforce.`
+	cmd.Long = `List the queues and topics that have an access policy, with what it denies, what it
+grants to other projects, and the statements that have no effect. The command evaluates
+the policies itself, so it also shows what an upgrade from 0.7.0 will enforce.`
 	return cmd
 }
 
@@ -116,6 +122,9 @@ func newTestPolicy() *cobra.Command {
 		if err := s.Show(result, table); err != nil {
 			return err
 		}
+		if result.Denied && result.Statement == "" {
+			return fmt.Errorf("no statement grants %s to %s", result.Action, result.Principal)
+		}
 		if result.Denied {
 			return fmt.Errorf("statement %q denies %s to %s", result.Statement, result.Action, result.Principal)
 		}
@@ -130,6 +139,7 @@ func newTestPolicy() *cobra.Command {
 By default, the request is your own. Permissions are not considered. The exit status is 1
 if the policy denies the request.`
 	f := cmd.Flags()
+	f.StringVar(&test.Account, "account", "", "test a caller or a topic of the project with this account `number`")
 	f.StringVar(&test.Principal, "principal", "", "test this `caller`, an access key ID or PROVIDER/SUBJECT, with the roles of --role")
 	f.StringSliceVar(&test.Roles, "role", nil, "test a caller with this `role`; repeatable")
 	f.StringVar(&test.Source, "from", "", "test a delivery from this `queue`, or from topic:NAME")

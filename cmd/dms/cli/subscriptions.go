@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"dms/facade/api"
@@ -67,7 +68,7 @@ func findGroup(groups []api.Group, name string) (g api.Group, found bool, err er
 	}
 	var names []string
 	for _, candidate := range groups {
-		if t := candidate.Target; t != nil && name != "" && (endpointOf(candidate) == name || t.Host == name || groupLabel(candidate, groups) == name) {
+		if t := candidate.Target; t != nil && name != "" && (endpointOf(candidate) == name || t.Subscription["Endpoint"] == name || t.Host == name || groupLabel(candidate, groups) == name) {
 			label := groupLabel(candidate, groups)
 			if label == name { // which the other candidates share
 				label = candidate.Name
@@ -125,7 +126,7 @@ func newSubscriptions() *cobra.Command {
 		return s.showWithNotes(all, table, targetNotes(groups))
 	}), "dms topic subscriptions events")
 	cmd.Long = `List a topic's subscriptions, and count each one's messages by outcome. DISCARDED
-messages were lost, because the subscribed queue was missing. A subscription has
+messages were lost, for example because the queue was missing. A subscription has
 SKIPPED the messages that were published before its endpoint confirmed it. A dead
 letter that is redriven to the subscription counts again, under its new outcome.`
 	return cmd
@@ -151,15 +152,19 @@ type subscribeFlags struct {
 
 func newSubscribe() *cobra.Command {
 	var o subscribeFlags
-	cmd := call("subscribe TOPIC", "Subscribe a queue or a URL to a topic", onTopic(o.run),
+	cmd := call("subscribe TOPIC", "Subscribe a queue or a URL to a topic", onAnyTopic(o.run, o.subscribeShared),
 		`dms topic subscribe events --queue orders-eu --raw --filter-policy '{"region": ["eu"]}'`,
-		`dms topic subscribe events --url https://example.com/hook --secret-file hook.secret`)
+		`dms topic subscribe events --url https://example.com/hook --secret-file hook.secret`,
+		"dms topic subscribe arn:aws:sns:local-1:111122223333:orders --queue analytics")
 	cmd.Long = `Subscribe a queue or a URL to the messages that are published from now on.
 
 A queue gets an SNS subscription, which wraps each message in the SNS envelope unless
 --raw is set. A URL becomes an HTTP target, which gets a signed POST for each message.
 With --sns, the URL gets an SNS subscription instead, which is pending until the
 endpoint confirms it.
+
+TOPIC or the queue can be an ARN in another project, whose policy must allow it. For
+such a topic, repeating the command changes the given options.
 
 Change the rate and retries with "dms group update topic:TOPIC ENDPOINT".`
 	f := cmd.Flags()
@@ -200,12 +205,11 @@ func (o *subscribeFlags) run(s *session, topic api.Queue, _ []string) error {
 	if i := slices.IndexFunc(flags, s.changed); i >= 0 {
 		return Usage("--" + flags[i] + " requires " + other)
 	}
+	var err error
 	if o.queue != "" {
-		q, err := s.queue(o.queue)
-		if err != nil {
+		if o.queue, err = s.queueNameOrARN(o.queue); err != nil {
 			return err
 		}
-		o.queue = q.Name
 	}
 	endpoint := cmp.Or(o.queue, o.url)
 	isNew := func(g api.Group) bool { return endpointOf(g) == endpoint }
@@ -226,29 +230,30 @@ func (o *subscribeFlags) run(s *session, topic api.Queue, _ []string) error {
 }
 
 func (o *subscribeFlags) subscribeSNS(s *session, topic api.Queue) error {
-	scope, err := policyScope(o.scope)
+	change, err := o.attributes(s)
 	if err != nil {
 		return err
 	}
-	attributes := make(map[string]string)
-	subscription := api.NewSubscription{Queue: o.queue, URL: o.url, SubscriptionChange: api.SubscriptionChange{Attributes: attributes}}
-	if o.policy != "" {
-		attributes["FilterPolicy"] = o.policy
+	return s.Subscribe(s.cmd.Context(), topic.ID, api.NewSubscription{Queue: o.queue, URL: o.url, SubscriptionChange: change})
+}
+
+// attributes returns the options of an SNS subscription that the command line sets.
+func (o *subscribeFlags) attributes(s *session) (change api.SubscriptionChange, _ error) {
+	scope, err := policyScope(o.scope)
+	change.Attributes = make(map[string]string)
+	if s.changed("filter-policy") {
+		change.Attributes["FilterPolicy"] = o.policy
 	}
 	if scope != "" {
-		attributes["FilterPolicyScope"] = scope
+		change.Attributes["FilterPolicyScope"] = scope
 	}
-	if o.raw {
-		attributes["RawMessageDelivery"] = "true"
+	if s.changed("raw") {
+		change.Attributes["RawMessageDelivery"] = strconv.FormatBool(o.raw)
 	}
-	if s.changed("dead-letter-queue") {
-		dead, err := s.queue(o.deadQueue)
-		if err != nil {
-			return err
-		}
-		subscription.DeadLetterQueue = &dead.Name
+	if change.DeadLetterQueue = ifChanged(s, "dead-letter-queue", o.deadQueue); err == nil && o.deadQueue != "" {
+		*change.DeadLetterQueue, err = s.queueNameOrARN(o.deadQueue)
 	}
-	return s.Subscribe(s.cmd.Context(), topic.ID, subscription)
+	return change, err
 }
 
 func (o *subscribeFlags) subscribeURL(s *session, topic api.Queue) error {
@@ -290,13 +295,13 @@ func isNamedAfterURL(g api.Group) bool {
 }
 
 func newUnsubscribe() *cobra.Command {
-	cmd := call("unsubscribe TOPIC ENDPOINT", "Delete the subscription of a queue or a URL", onTopic(func(s *session, t api.Queue, args []string) error {
+	cmd := call("unsubscribe TOPIC ENDPOINT", "Delete the subscription of a queue or a URL", onAnyTopic(func(s *session, t api.Queue, args []string) error {
 		g, err := s.subscription(t, args[0])
 		if err != nil {
 			return err
 		}
 		return s.deleteGroup(t.ID, g, fmt.Sprintf("subscription %q of topic %q", groupLabel(g, nil), t.Name))
-	}), "dms topic unsubscribe events orders-eu")
+	}, unsubscribeShared), "dms topic unsubscribe events orders-eu", "dms topic unsubscribe arn:aws:sns:local-1:111122223333:orders analytics")
 	Destructive(cmd)
 	return cmd
 }

@@ -25,6 +25,7 @@ const (
 	Endpoint  = "Endpoint"
 	topicARN  = "TopicArn" // as envelopes have it
 	Principal = "SubscriptionPrincipal"
+	Owner     = "Owner"   // stored only if another project has subscribed
 	baseURL   = "BaseURL" // of the URLs in messages; not an SNS attribute
 )
 
@@ -71,6 +72,9 @@ func (s Subscription) InAccount(account string) Subscription {
 	}
 	return moved
 }
+
+// TopicARN returns the ARN of the subscription's topic.
+func (s Subscription) TopicARN() string { return s[topicARN] }
 
 // CheckEndpoint rejects an endpoint that cannot be stored as an attribute.
 func CheckEndpoint(endpoint string) error {
@@ -144,7 +148,7 @@ func (s Subscription) Differences(other Subscription) []string {
 // Describe returns the result of GetSubscriptionAttributes. Only a subscription over HTTP needs the settings of its topic.
 func (s Subscription) Describe(topic ARN, settings Topic, group domain.GroupID) map[string]string {
 	all := map[string]string{
-		"SubscriptionArn": SubscriptionARN(topic.String(), group), "Owner": topic.Account, protocol: queueProtocol,
+		"SubscriptionArn": SubscriptionARN(topic.String(), group), Owner: topic.Account, protocol: queueProtocol,
 		pending: "false", authenticated: "true", RawMessageDelivery: "false",
 	}
 	maps.Copy(all, s.InAccount(topic.Account))

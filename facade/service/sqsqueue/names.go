@@ -39,6 +39,9 @@ func Account(project string) string {
 	return fmt.Sprintf("%012d", binary.BigEndian.Uint64(sum[:])%1_000_000_000_000)
 }
 
+// IsAccount reports whether a text has the form of an account number.
+func IsAccount(text string) bool { return len(text) == 12 && strings.Trim(text, "0123456789") == "" }
+
 // URL is the address of a queue. base is the scheme and the host of the service.
 func URL(base, account, name string) string { return base + "/" + account + "/" + name }
 
@@ -47,17 +50,25 @@ func ARN(region, account, name string) string {
 	return "arn:aws:sqs:" + region + ":" + account + ":" + name
 }
 
-// QueueOf reads which queue of the account a request means, by a URL, a path or the name alone. Only the last two parts count,
+// QueueOf reads which queue a request means, by a URL, a path or the name alone, which has no account. Only the last two parts count,
 // since clients may reach the service by another name.
-func QueueOf(account, url string) (name string, err error) {
+func QueueOf(url string) (account, name string, err error) {
 	parent, name := path.Split(strings.TrimSuffix(url, "/"))
 	if name == "" {
-		return "", awserr.Errorf(awserr.InvalidAddress, "The address %s is not valid for this endpoint.", url)
+		return "", "", awserr.Errorf(awserr.InvalidAddress, "The address %s is not valid for this endpoint.", url)
 	}
-	if parent != "" && parent != account+"/" && !strings.HasSuffix(parent, "/"+account+"/") {
-		return "", awserr.ErrNoQueue
+	if parent != "" {
+		account = path.Base(parent)
 	}
-	return name, nil
+	return account, name, nil
+}
+
+// AccountOfARN returns the account number in an ARN, or "".
+func AccountOfARN(arn string) string {
+	if parts := strings.SplitN(arn, ":", 6); len(parts) == 6 && parts[0] == "arn" {
+		return parts[4]
+	}
+	return ""
 }
 
 // QueueOfARN reads the name of a queue of the account. Any region will do, since clients put in the one they are set to.

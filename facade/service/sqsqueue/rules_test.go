@@ -30,10 +30,11 @@ func TestChecksumsAreThoseOfOtherClients(t *testing.T) {
 func TestQueuesAreFoundByWhatClientsSend(t *testing.T) {
 	const account = "123456789012"
 	for url, want := range map[string]string{
-		"http://anywhere:1/" + account + "/q.fifo": "q.fifo", account + "/q": "q", "q": "q", "https://a/b/" + account + "/q/": "q",
-		"http://a/123456789013/q": awserr.QueueDoesNotExist.Shape, "http://a/": awserr.QueueDoesNotExist.Shape, "/": awserr.InvalidAddress.Shape,
+		"http://anywhere:1/" + account + "/q.fifo": account + " q.fifo", account + "/q": account + " q", "q": " q", "https://a/b/" + account + "/q/": account + " q",
+		"http://a/": "http: a", "/": awserr.InvalidAddress.Shape,
 	} {
-		got, err := QueueOf(account, url)
+		owner, name, err := QueueOf(url)
+		got := owner + " " + name
 		if own, ok := errors.AsType[*awserr.Error](err); ok {
 			got = own.Shape
 		}

@@ -1,0 +1,87 @@
+package rest
+
+import (
+	"net/http"
+
+	"dms/facade/api"
+	"dms/facade/decode"
+	"dms/facade/middleware"
+	"dms/facade/service"
+	"dms/facade/service/snstopic"
+	"dms/tenancy/base/errcode"
+)
+
+// These routes manage the subscriptions of a queue to topics of other projects.
+
+func (a *queueAPI) listSharedTopics(c *middleware.Call) error {
+	q, _, err := a.Broker.CurrentSQSQueue(c.Context(), c.Queue)
+	if err != nil {
+		return err
+	}
+	all, err := a.svc.SharedTopics(c, c.Queue, q.Name)
+	if err != nil {
+		return err
+	}
+	list := api.SharedTopicList{Topics: []api.SharedTopic{}}
+	for _, t := range all {
+		list.Topics = append(list.Topics, a.newSharedTopic(c, t))
+	}
+	return c.JSON(http.StatusOK, list)
+}
+
+func (a *queueAPI) newSharedTopic(c *middleware.Call, t service.SharedTopic) api.SharedTopic {
+	item := api.SharedTopic{ARN: t.ARN.String(), Unavailable: t.Unavailable, Revoked: t.Revoked}
+	if t.Unavailable {
+		return item
+	}
+	r := t.Group.Routing
+	item.Attributes = a.svc.MaskAttributes(c, snstopic.SubscriptionOf(r).Describe(t.ARN, snstopic.Topic{}, t.Group.Ref.Group))
+	if _, dead := r.Target.DeadLetter.Shared(); !c.QueueScoped {
+		item.DeadLetterQueue = dead
+	}
+	item.Backlog, item.Paused, item.Status = t.Group.Available, r.Delivery.Paused, newRoutingItem(c, t.Group).Target.Status
+	return item
+}
+
+// sharedTopic returns the topic in the URL, and the name of the call's queue.
+func (a *queueAPI) sharedTopic(c *middleware.Call) (topic snstopic.ARN, queue string, _ error) {
+	topic, _, err := snstopic.ParseARN("topic_arn", c.Item)
+	if err != nil {
+		return topic, "", errcode.Errorf(errcode.BadParameters, "the topic must be given as arn:aws:sns:REGION:ACCOUNT:TOPIC")
+	}
+	q, _, err := a.Broker.CurrentSQSQueue(c.Context(), c.Queue)
+	if err == nil && q.IsTopic() {
+		err = invalidf("a topic cannot subscribe to another")
+	}
+	return topic, q.Name, err
+}
+
+func (a *queueAPI) subscribeQueue(c *middleware.Call) error {
+	req, err := decode.Body[api.SubscriptionChange](c.Body)
+	if err != nil {
+		return err
+	}
+	attributes, err := a.subscriptionAttributes(c, req)
+	if err != nil {
+		return err
+	}
+	topic, queue, err := a.sharedTopic(c)
+	if err == nil {
+		err = a.svc.SubscribeQueue(c, topic, queue, attributes, "")
+	}
+	if err != nil {
+		return err
+	}
+	return c.NoContent()
+}
+
+func (a *queueAPI) unsubscribeQueue(c *middleware.Call) error {
+	topic, queue, err := a.sharedTopic(c)
+	if err == nil {
+		err = a.svc.UnsubscribeQueue(c, topic, c.Queue, queue)
+	}
+	if err != nil {
+		return err
+	}
+	return c.NoContent()
+}

@@ -1,0 +1,125 @@
+package forward
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/policy"
+	"dms/mapping/store"
+	"dms/tenancy"
+	"dms/tenancy/base/errcode"
+)
+
+// Partners opens the queues of other projects.
+type Partners interface {
+	// WithSharedQueue calls f with a queue whose policy allows the delivery, and returns QueueNotFound if there is none.
+	WithSharedQueue(ctx context.Context, d domain.Destination, delivery policy.Request, f func(*store.Project, Notifier, *store.Queue) error) error
+}
+
+// Both projects read these reasons, so they reveal nothing that a grant does not.
+const (
+	reasonNotShared = "the queue does not exist, or its policy does not allow this topic"
+	reasonFull      = "the queue or its project is full"
+	reasonFrozen    = "the queue's project is frozen or has moved"
+	reasonRevoked   = "the topic's policy no longer allows the subscription"
+	reasonInactive  = "the topic's grant is not in effect for this subscription: set the topic's policy again, or subscribe again"
+)
+
+// deliverShared is Deliver for a subscribed queue of another project.
+func (t *QueueTarget) deliverShared(ctx context.Context, b *Batch, s Selector, target *domain.GroupTarget) error {
+	switch reason, err := t.checkSubscriber(ctx, target); {
+	case err != nil:
+		return err
+	case reason == reasonRevoked:
+		for i := range b.remaining {
+			b.Results[i], b.Reasons[i] = Discarded, reason
+		}
+		return nil
+	case reason != "":
+		return t.shed(ctx, b, reason)
+	}
+	err := t.storeShared(ctx, b, s, target, target.Queue, Delivered)
+	if store.Has(err, errcode.QueueNotFound) && target.DeadLetter.Project != "" {
+		b.TargetMissing = true
+		for i := range b.remaining {
+			b.Reasons[i] = reasonNotShared
+		}
+		err = t.storeShared(ctx, b, s, target, target.DeadLetter, Redirected)
+	}
+	switch {
+	case err == nil:
+		return nil
+	case store.Has(err, errcode.QueueNotFound):
+		return t.shed(ctx, b, reasonNotShared)
+	case store.Has(err, errcode.QuotaExceeded):
+		return t.shed(ctx, b, reasonFull)
+	case errors.Is(err, tenancy.ErrFrozen):
+		return t.shed(ctx, b, reasonFrozen)
+	}
+	return errcode.Wrap(errcode.Unavailable, err) // which hides the other project's message
+}
+
+// checkSubscriber returns why the topic's policy would not allow the request that created the subscription, or "".
+func (t *QueueTarget) checkSubscriber(ctx context.Context, target *domain.GroupTarget) (reason string, _ error) {
+	if target.Subscriber == "" { // the topic's own project has created it
+		return "", nil
+	}
+	r, err := policy.SubscriberRequest(target.Subscriber, time.Now())
+	if err != nil {
+		return "", err
+	}
+	p, d, err := t.Project.Decide(ctx, t.Source, &r)
+	switch {
+	case err != nil || d.Allowed:
+		return "", err
+	case t.Project.Host.AccountOf == nil, d.Statement == "" && p.Offers(&r):
+		return reasonInactive, nil
+	}
+	return reasonRevoked, nil
+}
+
+// storeShared is store in the account of the destination's project.
+func (t *QueueTarget) storeShared(ctx context.Context, b *Batch, s Selector, target *domain.GroupTarget, d domain.Destination, result Result) error {
+	accountOf := t.Project.Host.AccountOf
+	if accountOf == nil { // no policy is enforced, so none grants
+		return &errcode.Error{Code: errcode.QueueNotFound}
+	}
+	r := policy.Delivery(accountOf(t.Project.ID), t.Source.Name, time.Now())
+	r.From = t.Project.ID
+	return t.Partners.WithSharedQueue(ctx, d, r, func(p *store.Project, n Notifier, q *store.Queue) error {
+		if target.CheckQueue(t.Source.Queue, q.Queue) != nil {
+			return &errcode.Error{Code: errcode.QueueNotFound}
+		}
+		other := QueueTarget{Project: p, Notifier: n, Source: t.Source, Group: t.Group, sender: r.Account}
+		return other.store(ctx, b, s, q, result)
+	})
+}
+
+// shed lets the remaining messages wait for a subscriber that refuses them for the given reason, and returns the error to show. So that
+// they cannot fill the topic's project, it discards the oldest while the backlog is larger than the project's free quota.
+func (t *QueueTarget) shed(ctx context.Context, b *Batch, reason string) error {
+	refusal := errcode.Errorf(errcode.Unavailable, "%s", reason)
+	limit, err := t.Project.Quota.BacklogLimit(ctx)
+	if err != nil || b.Kind != domain.Live {
+		return refusal
+	}
+	info, err := t.Project.PresentInfo(ctx, t.Source.Ref.Queue)
+	if err != nil {
+		return refusal
+	}
+	meanSize := info.State.Bytes / max(info.State.Msgs, 1)
+	for i, m := range b.remaining {
+		if m.Seq <= info.State.LastSeq && int64((info.State.LastSeq-m.Seq+1)*meanSize) > limit {
+			b.Results[i], b.Reasons[i] = Discarded, reason
+			refusal.Message = reason + "; the oldest messages are discarded, because the backlog exceeds the free quota of the topic's project"
+		}
+	}
+	if slices.Contains(b.Results, Undelivered) {
+		return refusal
+	}
+	b.Refusal = refusal // the next batch need not wait
+	return nil
+}

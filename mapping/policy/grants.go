@@ -1,0 +1,60 @@
+package policy
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"dms/tenancy"
+)
+
+// withholds returns why an Allow that matches a request of another project still grants nothing, or "".
+func (p *Policy) withholds(st *statement, action actionSet, r *Request) string {
+	switch {
+	case action&shareable == 0:
+		return "the action cannot be granted to another project"
+	case !slices.Contains(st.accounts, r.Account):
+		return "the statement does not name the account"
+	case r.From == "" || p.grantees[r.Account] != r.From:
+		return "the grant is not in effect until the policy is set again"
+	}
+	return ""
+}
+
+// A Grant is what the Allow statements of a policy offer to another account, subject to their conditions and to Deny statements.
+type Grant struct {
+	Account string
+	Project tenancy.ProjectID // "" if the grant is not in effect
+	Actions []string
+}
+
+// Describe returns a sentence about the grant.
+func (g Grant) Describe(inEffect bool) string {
+	if inEffect {
+		return "Policy grants " + strings.Join(g.Actions, ", ") + " to account " + g.Account
+	}
+	return "Policy grants nothing to account " + g.Account + " until it is set again, while a project has that account and every Deny is enforced"
+}
+
+// Grants returns the grants of a policy, sorted by account.
+func (p *Policy) Grants() (all []Grant) {
+	offered := make(map[string]actionSet)
+	for _, st := range p.all() {
+		for _, account := range st.accounts {
+			if actions := st.actions & shareable & p.service().all; !st.deny && st.problem == nil && !st.elsewhere && actions != 0 && account != p.Account {
+				offered[account] |= actions
+			}
+		}
+	}
+	for _, account := range slices.Sorted(maps.Keys(offered)) {
+		all = append(all, Grant{account, p.grantees[account], p.service().list(offered[account])})
+	}
+	return all
+}
+
+// Offers reports whether an Allow names the account of a request for its action, whether or not the grant applies or is in effect.
+func (p *Policy) Offers(r *Request) bool {
+	return slices.ContainsFunc(p.Grants(), func(g Grant) bool {
+		return g.Account == r.Account && slices.Contains(g.Actions, p.ActionName(r.Action))
+	})
+}
