@@ -20,7 +20,7 @@ const prunes = "apply - --prune --yes"
 func TestPrune(t *testing.T) {
 	service(t, "--any-credentials")
 	t.Run("converges", func(t *testing.T) {
-		for seed := range 12 {
+		for seed := range 20 {
 			t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { testPruneConverges(t, newChooser(seed)) })
 		}
 	})
@@ -32,7 +32,7 @@ func TestPrune(t *testing.T) {
 }
 
 // randomFile returns a valid file. A name fixes what cannot change: the kind of a queue and of a group.
-func randomFile(c chooser) string {
+func randomFile(c chooser, url string) string {
 	some := func(all ...object) (chosen []object) {
 		for _, o := range all {
 			if c.IntN(4) > 0 {
@@ -65,7 +65,10 @@ func randomFile(c chooser) string {
 	}
 	forward := routed(pick(c, "to1", "to2"))
 	forward["target"] = sink
-	rest["groups"] = some(routed(pick(c, "g", "h")), forward)
+	const secret = "a secret of the endpoint"
+	hook, target := routed(pick(c, "hook1", "hook1", "hook2")), c.some(object{"timeout": 7, "max_attempts": 3, "raw": true})
+	hook["target"], target["url"], target["secret"] = target, url, secret
+	rest["groups"] = some(routed(pick(c, "g", "h")), forward, hook)
 	topic := named(pick(c, "t", "t", "u"), object{"tags": tags(), "attributes": c.some(object{"DisplayName": pick(c, "x", "y"), "SignatureVersion": "2"})})
 	subscription := c.some(object{
 		"dead_letter_queue": sink, "delivery": object{"max_in_flight": 4},
@@ -75,6 +78,7 @@ func randomFile(c chooser) string {
 	topic["subscriptions"] = some(subscription)
 	alarm := named(pick(c, "late", "late", "slow"), object{
 		"description": "x", "queue": sink, "for_seconds": 5, "resolve_for_seconds": 6, "resolve_threshold": 1, "severity": "info", "enabled": false,
+		"webhooks": []object{{"url": url, "secret": secret}},
 	})
 	alarm["metric"], alarm["comparison"], alarm["threshold"] = "available_messages", ">", pick(c, 10, 20)
 	return jsonText(object{"owner": "mine", "queues": append(some(jobs, rest), sqs(sink)), "topics": some(topic), "alarms": some(alarm)})
@@ -89,7 +93,8 @@ func testPruneConverges(t *testing.T, c chooser) {
 		succeeds(t, "", "queue create application")
 	}
 	others()
-	a, b := randomFile(c), randomFile(c)
+	url := "http://" + porttest.Address(t) // which gets no request
+	a, b := randomFile(c, url), randomFile(c, url)
 	expect(t, a, exitOK, "", "apply -")
 	plan := expect(t, b, exitOK, "", prunes)
 	expect(t, b, exitOK, "", "apply - --check")

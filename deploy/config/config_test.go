@@ -154,7 +154,7 @@ func TestLoadRefuses(t *testing.T) {
 		{"no time to stop", minimal + "stop: {limit: 0s}\n", "stop.limit"},
 		{"a negative limit", minimal + "limits: {bytes_per_second: 1KiB, polls_per_source: -1}\n", "limits.polls_per_source"},
 		{"records for an hour", minimal + "audit: {keep: 1h}\n", "audit.keep"},
-		{"a proxy that is no network", minimal + "api: {trusted_proxies: [10.0.0.1]}\n", `line 8: api.trusted_proxies[0]: invalid value "10.0.0.1"`},
+		{"a proxy that is no network", minimal + "api: {trusted_proxies: [10.0.0]}\n", `line 8: api.trusted_proxies[0]: expected an IP address`},
 		{"a time without a unit", minimal + "audit: {keep: 30}\n", `line 8: audit.keep: invalid duration "30": expected a duration such as 30s`},
 		{"a list that is none", minimal + "access_keys: x\n", "line 8: access_keys: expected a list"},
 		{"a group that is none", minimal + "api: x\n", "line 8: api: expected a mapping"},

@@ -225,7 +225,8 @@ func (it *item) compareSubscription(d Subscription) {
 	if maps.Copy(given, d.Attributes); d.DeadLetterQueue != "" || given[snstopic.RedrivePolicy] != "" {
 		given[snstopic.RedrivePolicy] = ""
 	} else if delete(given, snstopic.RedrivePolicy); it.plan.owns(g.Owner) {
-		it.plan.named[g].Target = &domain.GroupTarget{Queue: it.plan.named[g].Target.Queue}
+		pruned := *it.plan.named[g].Target
+		pruned.DeadLetter, it.plan.named[g].Target = domain.Destination{}, &pruned
 	}
 	removed := f.resetAttributes(stored.Differences(nil), stored, given)
 	f.resetGroup(g, d.Delivery, len(removed) > 0, func(r *domain.Routing) error {

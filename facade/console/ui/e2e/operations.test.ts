@@ -340,6 +340,30 @@ function clipped(): string[] {
   return [document.documentElement, ...all].filter((e) => scrolls(e) || overflows(e)).map((e) => `${e.scrollWidth} px in ${e.clientWidth}: ${e.textContent.slice(0, 60)}`);
 }
 
+test('an import lists what is not in the file, and prunes on a phone after two confirmations', async () => {
+  const old = 'orders-of-the-european-web-shop-before-the-rename';
+  await w.api('/definitions', { owner: 'shop', queues: [{ name: old }, { name: 'shop', tags: { team: 'web' } }] });
+  await send(await idOf(old), 2);
+  onTestFinished(() => page.setViewportSize({ width: 1440, height: 900 }));
+  await page.setViewportSize({ width: 390, height: 900 });
+  await go('/queues');
+  await click('More');
+  await role('menuitem', 'Import definitions…').click();
+  const choose = (text: string) => dialog().locator('input[type=file]').setInputFiles({ name: 'd.yaml', mimeType: 'application/yaml', buffer: Buffer.from(text) });
+  await choose('{variables: [HOME], queues: [shop]}');
+  await shows('only "dms apply" reads variables', dialog());
+  await choose('{owner: shop, queues: [shop]}');
+  await shows('Can lose 2 messages', dialog());
+  await role('checkbox', 'Prune: delete 1 object and reset 1 field').click();
+  const loss = role('checkbox', /^Permanently delete the messages of 1 object/);
+  await loss.waitFor();
+  expect(await role('button', 'Import', dialog()).isDisabled()).toBe(true);
+  await accessible();
+  await loss.check();
+  await confirm('Import');
+  expect((await w.api<QueueList>('/queues')).queues.map((q) => q.name)).not.toContain(old);
+});
+
 test('nothing is clipped at 1440 or 390 pixels, and settings have one label', async () => {
   const { queue, group } = await furnish(w, 'orders-of-the-european-web-shop');
   const filter = 'attributes.region == "eu" && body.customer.tier in ["gold", "platinum"]';
