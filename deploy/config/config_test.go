@@ -185,7 +185,7 @@ func TestAllFaultsAreToldWithTheirLines(t *testing.T) {
   keep_idle: soon
   trusted_proxies:
     - 10.0.0.0/8
-    - 10.0.0.1
+    - 10.0.0
 log: {level: loud}
 access_keys:
   - id: A

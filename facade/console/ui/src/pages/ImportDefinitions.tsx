@@ -21,6 +21,16 @@ const counts = ({ changes }: Applied) => Object.fromEntries(actions.map((action)
 
 const lines = (texts: string[]) => [...new Set(texts)].map((text) => <div key={text}>{text}</div>);
 
+// The tables have two columns, so that they fit a phone.
+const wrapped = { overflowWrap: 'anywhere' } as const;
+
+const nameCell = (name: string, ...below: (string | undefined)[]) => (
+  <div style={wrapped}>
+    {name}
+    <Box variant="small" display="block">{below.filter(Boolean).join(' · ')}</Box>
+  </div>
+);
+
 function Preview({ plan }: { plan: Applied }) {
   const t = useT();
   return (
@@ -31,10 +41,17 @@ function Preview({ plan }: { plan: Applied }) {
       ariaLabels={{ tableLabel: t('definitions.import') }}
       items={actions.flatMap((action) => plan.changes.filter((c) => c.action === action))}
       columnDefinitions={[
-        { id: 'name', header: t('definitions.name'), isRowHeader: true, cell: (c) => c.name },
-        { id: 'kind', header: t('definitions.type'), cell: (c) => t('definitions.kind', { kind: c.kind }) },
-        { id: 'action', header: t('definitions.action'), cell: (c) => <StatusIndicator type={indicators[c.action]} wrapText={false}>{t(`definitions.${c.action}`)}</StatusIndicator> },
-        { id: 'details', header: t('definitions.details'), cell: (c) => lines(c.details) },
+        { id: 'name', header: t('definitions.name'), isRowHeader: true, cell: (c) => nameCell(c.name, t('definitions.kind', { kind: c.kind })) },
+        {
+          id: 'action',
+          header: t('definitions.action'),
+          cell: (c) => (
+            <div style={wrapped}>
+              <StatusIndicator type={indicators[c.action]} wrapText={false}>{t(`definitions.${c.action}`)}</StatusIndicator>
+              {lines(c.details)}
+            </div>
+          ),
+        },
       ]}
     />
   );
@@ -45,7 +62,7 @@ const extraIndicators = { delete: 'error', reset: 'warning', keep: 'stopped' } a
 /** maxKept limits the rows for what pruning keeps, which can be most of a shared project. */
 const maxKept = 30;
 
-/** Extras lists what exists but is not in the file, in two columns that fit a phone. */
+/** Extras lists what exists but is not in the file. */
 function Extras({ all }: { all: Extra[] }) {
   const t = useT();
   const kept = all.filter((e) => e.action === 'keep');
@@ -58,17 +75,7 @@ function Extras({ all }: { all: Extra[] }) {
       ariaLabels={{ tableLabel: t('definitions.extra', { count: all.length }) }}
       items={[...all.filter((e) => e.action !== 'keep'), ...kept.slice(0, maxKept)]}
       columnDefinitions={[
-        {
-          id: 'name',
-          header: t('definitions.name'),
-          isRowHeader: true,
-          cell: (e) => (
-            <div style={{ overflowWrap: 'anywhere' }}>
-              {e.name}
-              <Box variant="small" display="block">{[t('definitions.kind', { kind: e.kind }), e.field, e.value].filter(Boolean).join(' · ')}</Box>
-            </div>
-          ),
-        },
+        { id: 'name', header: t('definitions.name'), isRowHeader: true, cell: (e) => nameCell(e.name, t('definitions.kind', { kind: e.kind }), e.field, e.value) },
         {
           id: 'action',
           header: t('definitions.ifPruned'),
