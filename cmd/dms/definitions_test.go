@@ -244,5 +244,10 @@ func testDefinitionWebhooks(t *testing.T, q string) {
 	}
 	applies(t, exported, "")
 	expect(t, file("confidential-two"), exitOK, "unchanged", "apply -")
+	bare, _, _ := strings.Cut(file(""), ", webhooks")
+	expect(t, "owner: "+q+"\n"+bare+"}]", exitOK, "reset webhooks", prunes+" --adopt")
+	if strings.Contains(succeeds(t, "", "export"), url) {
+		t.Error("pruning has kept the webhook")
+	}
 	succeeds(t, "", "alarm delete", q)
 }

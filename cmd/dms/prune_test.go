@@ -78,7 +78,6 @@ func randomFile(c chooser, url string) string {
 	topic["subscriptions"] = some(subscription)
 	alarm := named(pick(c, "late", "late", "slow"), object{
 		"description": "x", "queue": sink, "for_seconds": 5, "resolve_for_seconds": 6, "resolve_threshold": 1, "severity": "info", "enabled": false,
-		"webhooks": []object{{"url": strings.Replace(url, "http", "https", 1), "secret": secret}},
 	})
 	alarm["metric"], alarm["comparison"], alarm["threshold"] = "available_messages", ">", pick(c, 10, 20)
 	return jsonText(object{"owner": "mine", "queues": append(some(jobs, rest), sqs(sink)), "topics": some(topic), "alarms": some(alarm)})
