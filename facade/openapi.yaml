@@ -5634,6 +5634,13 @@ components:
             stored. Either all messages of a request have one, or none; they are stored in order,
             but not atomically. It cannot be combined with a delay or an Idempotency-Key.
             Consumers receive it as the attribute AWS.MessageDeduplicationId.
+        source_id:
+          type: [string, 'null']
+          pattern: '^[!-~]{1,128}$'
+          description: |
+            The message's ID in the system that it is moved from. It replaces deduplication_id, under
+            the same rules, but works on every queue, and consumers do not receive it. The message
+            skips a NORMAL queue's delay. If one message fails, so do the later ones of the request.
     GroupKey: {type: string, minLength: 1, maxLength: 128, description: The group key. Absent if the message was sent without one.}
     SendResult:
       type: object

@@ -21,6 +21,7 @@ type NewMessage struct {
 	Delay           *float64        `json:"delay_time,omitzero"` // milliseconds
 	LegacyDelay     *float64        `json:"delayTime,omitzero"`
 	DeduplicationID *string         `json:"deduplication_id,omitzero"`
+	SourceID        *string         `json:"source_id,omitzero"`
 }
 
 // SendResult is the response to a Send: one element for each message, in order.

@@ -47,7 +47,7 @@ func (a *messageAPI) send(c *middleware.Call, parse func([]byte) (sendRequest, e
 	if err := a.deduplicate(c, req, key); err != nil {
 		return err
 	}
-	sent, err := a.svc.Send(c, domain.Send{Messages: req.messages, Key: key, InOrder: len(req.deduplicationIDs) > 0})
+	sent, err := a.svc.Send(c, domain.Send{Messages: req.messages, Key: key, InOrder: len(req.deduplicationIDs) > 0, Strict: req.sourceIDs > 0})
 	if err != nil {
 		return err
 	}
@@ -77,6 +77,8 @@ func (a *messageAPI) deduplicate(c *middleware.Call, req sendRequest, key string
 	switch {
 	case len(req.deduplicationIDs) == 0:
 		return nil
+	case req.sourceIDs > 0 && (req.sourceIDs < len(req.messages) || key != ""):
+		return errcode.Errorf(errcode.BadFields, "source_id requires that all messages of a request have one, and that it has no Idempotency-Key")
 	case len(req.deduplicationIDs) < len(req.messages):
 		return errcode.Errorf(errcode.BadFields, "either all messages of a request have a deduplication_id, or none")
 	case key != "":
@@ -86,7 +88,7 @@ func (a *messageAPI) deduplicate(c *middleware.Call, req sendRequest, key string
 	if err != nil {
 		return err
 	}
-	if q.Mode != domain.FIFO {
+	if q.Mode != domain.FIFO && req.sourceIDs == 0 {
 		return errcode.Errorf(errcode.BadFields, "deduplication_id requires a FIFO queue; use the Idempotency-Key header")
 	}
 	for i, id := range req.deduplicationIDs {
@@ -128,6 +130,7 @@ type sendRequest struct {
 	messages         []domain.Message
 	returnIDs        bool
 	deduplicationIDs []string // of the messages that have one
+	sourceIDs        int      // how many of those are source IDs
 }
 
 // parseSend parses the body of a send. Bodies and attributes are copied into the payloads byte for byte, which preserves very large
@@ -167,6 +170,7 @@ func parseMessages(body []byte, limit int, check func(domain.Message, api.NewMes
 		return sendRequest{}, errcode.Errorf(errcode.BadRequest, "messages must have 1 to %d elements", limit)
 	}
 	var ids []string
+	sourceIDs := 0
 	messages, err := decode.Each("messages", req.Messages, func(in api.NewMessage) (domain.Message, error) {
 		m, err := parseMessage(in)
 		if err != nil {
@@ -174,10 +178,12 @@ func parseMessages(body []byte, limit int, check func(domain.Message, api.NewMes
 		}
 		if in.DeduplicationID != nil {
 			ids = append(ids, *in.DeduplicationID)
+		} else if in.SourceID != nil {
+			ids, sourceIDs = append(ids, " "+*in.SourceID), sourceIDs+1 // no deduplication ID has a space
 		}
 		return m, check(m, in)
 	})
-	return sendRequest{messages, api.Value(cmp.Or(req.ReturnID, req.LegacyReturnID)), ids}, err
+	return sendRequest{messages, api.Value(cmp.Or(req.ReturnID, req.LegacyReturnID)), ids, sourceIDs}, err
 }
 
 // parseMessage validates one message. Some clients send a delay with a fraction, which is truncated.
@@ -198,6 +204,8 @@ func parseMessage(in api.NewMessage) (m domain.Message, err error) {
 		return m, errcode.Errorf(errcode.BadRequest, "delay_time (or delayTime) must be 0 to %d milliseconds", domain.MaxDelay.Milliseconds())
 	case in.Body == nil:
 		return m, errcode.Errorf(errcode.BadFields, "a message has no body")
+	case in.SourceID != nil && (!sqsqueue.IsID(*in.SourceID) || in.DeduplicationID != nil || delay > 0):
+		return m, errcode.Errorf(errcode.BadFields, "source_id must have 1 to 128 visible ASCII characters, and cannot be combined with a deduplication_id or a delay")
 	case in.DeduplicationID == nil:
 	case !sqsqueue.IsID(*in.DeduplicationID):
 		return m, errcode.Errorf(errcode.BadFields, "deduplication_id must have 1 to 128 visible ASCII characters")
@@ -206,7 +214,7 @@ func parseMessage(in api.NewMessage) (m domain.Message, err error) {
 	default:
 		in.Attributes = sqsqueue.WithDeduplicationID(in.Attributes, *in.DeduplicationID)
 	}
-	m.NoDelay = delay == 0 && cmp.Or(in.Delay, in.LegacyDelay) != nil
+	m.NoDelay = delay == 0 && cmp.Or(in.Delay, in.LegacyDelay) != nil || in.SourceID != nil
 	m.MessageTags, err = parseMessageTags("tags", in.Tags)
 	m.Delay, m.Payload = time.Duration(delay)*time.Millisecond, payload(in.Body, in.Attributes, m.GroupKey, m.MessageTags)
 	return m, err

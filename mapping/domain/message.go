@@ -57,6 +57,8 @@ type Send struct {
 	Key string
 	// InOrder stores the messages in their order, each with an outcome of its own. They must not be delayed.
 	InOrder bool
+	// Strict makes the messages of an InOrder request that follow a rejected one fail too, so that none overtakes it.
+	Strict bool
 	// Rejection, if set, is the error for messages that are not stored yet. Only the retry of a stored send can succeed.
 	Rejection error
 	// Series, if set, is the whole request, and Messages is its part with the index Part.

@@ -53,6 +53,7 @@ func NewBatch(q *Queue, req domain.Send, fingerprint string) Batch {
 		} else {
 			b.Messages[i] = newIdempotent(q, m, id, fingerprint)
 		}
+		b.Messages[i].strict = req.Strict
 	}
 	return b
 }
@@ -113,7 +114,7 @@ func (s *Project) storeInOrder(ctx context.Context, q *Queue, out []*Outgoing) e
 		switch {
 		case Has(o.Err, errcode.QueueNotFound):
 			return o.Err
-		case Has(o.Err, errcode.Unavailable):
+		case Has(o.Err, errcode.Unavailable), o.Err != nil && o.strict:
 			for _, later := range out[i+1:] {
 				later.Err = o.Err
 			}

@@ -36,6 +36,7 @@ type Outgoing struct {
 	Stored          bool
 	Err             error // permanent error from publishing; the message is not retried
 	Last            error // retryable error from the latest attempt to publish the message
+	strict          bool  // see domain.Send.Strict
 }
 
 // storeIndependent publishes the messages in now to the queue, and those in later to the stream of delayed messages.

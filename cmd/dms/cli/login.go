@@ -29,7 +29,9 @@ const (
 func NoRedirect(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 
 func (p profile) httpClient() (*http.Client, error) {
-	c := &http.Client{Timeout: requestTimeout, CheckRedirect: NoRedirect}
+	transport := http.DefaultTransport.(*http.Transport).Clone()
+	transport.MaxIdleConnsPerHost = transport.MaxIdleConns // for commands that send concurrently
+	c := &http.Client{Timeout: requestTimeout, CheckRedirect: NoRedirect, Transport: transport}
 	if p.CA == "" {
 		return c, nil
 	}
@@ -44,9 +46,7 @@ func (p profile) httpClient() (*http.Client, error) {
 	if !roots.AppendCertsFromPEM(pem) {
 		return nil, fmt.Errorf("CA file %s contains no PEM certificate", p.CA)
 	}
-	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.TLSClientConfig = &tls.Config{RootCAs: roots}
-	c.Transport = transport
 	return c, nil
 }
 

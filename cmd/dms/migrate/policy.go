@@ -1,0 +1,88 @@
+package migrate
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"dms/mapping/domain"
+	"dms/mapping/policy"
+
+	"github.com/aws/aws-sdk-go-v2/aws/arn"
+)
+
+var (
+	// accountNumber matches an account in an ARN, as a value of its own, or in a resource of 2008. It does not match in a name.
+	accountNumber = regexp.MustCompile(`:\d{12}:|"\d{12}"|"/\d{12}/`)
+	// awsName matches an ARN or a service principal, and portable those that mean the same in DMS.
+	awsName  = regexp.MustCompile(`arn:aws[\w-]*:[^"]*|[\w.-]+\.amazonaws\.com`)
+	portable = regexp.MustCompile(`^(arn:aws:(sqs|sns|\*):.*|arn:aws:iam::\d+:root|(sqs|sns)\.amazonaws\.com)$`)
+)
+
+// rewrite replaces the partition and account of the source with those of the project. DMS ignores regions.
+func (t *translator) rewrite(text string, owner arn.ARN) string {
+	text = strings.ReplaceAll(text, `"arn:`+owner.Partition+":", `"arn:aws:`)
+	return accountNumber.ReplaceAllStringFunc(text, func(match string) string { return strings.Replace(match, owner.AccountID, t.account, 1) })
+}
+
+// policy translates an access policy. It drops an Allow that names a party outside the project, because the same name could mean
+// another party in DMS. It keeps such a Deny, which then errs towards denying. It lists both.
+func (t *translator) policy(object string, owner arn.ARN, text string) string {
+	var p struct {
+		Version   string `json:",omitempty"`
+		ID        string `json:"Id,omitempty"`
+		Statement json.RawMessage
+	}
+	if json.Unmarshal([]byte(t.rewrite(text, owner)), &p) != nil {
+		t.omit("%s: Policy, which is not a JSON policy", object)
+		return ""
+	}
+	var statements, kept []json.RawMessage
+	if len(p.Statement) > 0 && json.Unmarshal(p.Statement, &statements) != nil {
+		statements = []json.RawMessage{p.Statement} // a single statement needs no list
+	}
+	source := policy.Source{Account: t.account, Name: owner.Resource}
+	if owner.Service == "sns" {
+		source.Name = domain.TopicPrefix + source.Name
+	}
+	for i, raw := range statements {
+		var st struct{ Sid, Effect string }
+		_ = json.Unmarshal(raw, &st) // a malformed statement counts as an Allow, unless Check rejects it
+		source.Text = `{"Statement":` + string(raw) + "}"
+		compiled, name := policy.Compile(source), fmt.Sprintf("%s: Policy statement %q", object, cmp.Or(st.Sid, fmt.Sprint("#", i+1)))
+		others := strings.ReplaceAll(t.outsiders(string(raw), compiled.OtherAccounts()), t.account, owner.AccountID) // as the source names them
+		switch err := compiled.Check(nil); {
+		case err != nil:
+			t.omit("%s, a Deny that DMS cannot enforce: %v", name, errors.Unwrap(err))
+		case others == "":
+			kept = append(kept, raw)
+		case st.Effect == "Deny":
+			kept = append(kept, raw)
+			t.omit("%s is kept, but its names need review: %s", name, others)
+		default:
+			t.omit("%s, which allows %s", name, others)
+		}
+	}
+	if len(kept) == 0 {
+		return ""
+	}
+	p.Statement, _ = json.Marshal(kept) // they have been decoded
+	translated, _ := json.Marshal(p)
+	return string(translated)
+}
+
+// outsiders adds to found the other accounts, IAM identities and AWS services that a rewritten statement names.
+func (t *translator) outsiders(statement string, found []string) string {
+	for _, match := range accountNumber.FindAllString(statement, -1) {
+		if account := strings.Trim(match, `:"/`); account != t.account {
+			found = append(found, account)
+		}
+	}
+	found = append(found, slices.DeleteFunc(awsName.FindAllString(statement, -1), portable.MatchString)...)
+	slices.Sort(found)
+	return strings.Join(slices.Compact(found), ", ")
+}

@@ -1,0 +1,263 @@
+package migrate
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dms/facade/client"
+	"dms/mapping/domain"
+	"dms/tenancy/base/tick"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+)
+
+const (
+	// receiversPerQueue limits the extra receivers of one queue.
+	receiversPerQueue = 15
+	// minWeight is the least that a batch counts towards memory. That keeps a move far below the in-flight limit of SQS, 120,000.
+	minWeight = 256 << 10
+	// A receive waits for shortWait seconds, or for longWait in a move that follows.
+	shortWait, longWait = 1, 20
+)
+
+// queueMove moves one queue. Receivers pass batches to one goroutine, which stores as many as are waiting in one request and then
+// starts their deletion. A FIFO source returns no message of a key while an earlier one is in flight, which keeps the order.
+type queueMove struct {
+	*Move
+	*queue
+	target string // the queue's ID in the project
+
+	fail      func(error) // stops the move at its first error
+	batches   chan batch
+	receiving sync.WaitGroup
+	deleting  sync.WaitGroup
+	extra     atomic.Int32 // receivers
+	pending   atomic.Int32 // batches between their receive and their deletion
+	deleted   atomic.Int64
+
+	mu   sync.Mutex
+	held map[string]lease // by message ID: received and not deleted
+
+	rejected, left int             // left also counts the messages behind a rejected one; only the storing goroutine uses these
+	blocked        map[string]bool // FIFO keys with a rejected message
+}
+
+// lease is the latest receive of a message.
+type lease struct {
+	handle *string
+	since  time.Time
+}
+
+// batch holds the messages of one receive.
+type batch struct {
+	messages []*message
+	weight   int64
+}
+
+func (q *queueMove) run(ctx context.Context) Result {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	r := Result{Queue: q.name}
+	var failure sync.Once
+	q.fail = func(err error) {
+		if err != nil && !errors.Is(err, context.Canceled) {
+			failure.Do(func() {
+				stop()
+				r.Error = err.Error()
+				q.Report(fmt.Sprintf("queue %q stopped: %v", q.name, err))
+			})
+		}
+	}
+	q.batches = make(chan batch, domain.MaxBulkSend/domain.MaxBatch/2)
+	keeping, stopKeeping := context.WithCancel(context.WithoutCancel(ctx))
+	var keeper sync.WaitGroup
+	keeper.Go(func() {
+		for tick.Sleep(keeping, q.Visibility/4) {
+			q.hide(keeping, q.Visibility/4, q.Visibility)
+		}
+	})
+	go func() {
+		q.fail(q.poll(ctx))
+		q.receiving.Wait()
+		close(q.batches)
+	}()
+	q.storeAll(ctx)
+	q.deleting.Wait()
+	stopKeeping()
+	keeper.Wait()
+
+	r.Moved, r.Rejected = q.deleted.Load(), q.rejected
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
+	defer cancel()
+	q.hide(ctx, 0, 0)
+	if a, err := q.Source.attributes(ctx, q.queue); err == nil {
+		r.Remaining = new(count(a))
+	}
+	return r
+}
+
+// poll receives until the queue is empty, or has yielded nothing for longer than a killed move hides its messages.
+func (q *queueMove) poll(ctx context.Context) error {
+	wait := int32(shortWait)
+	if q.Follow {
+		wait = longWait
+	}
+	for active := time.Now(); ctx.Err() == nil; {
+		busy := q.pending.Load() > 0 || q.extra.Load() > 0 // the source may hold back messages until those are deleted
+		n, err := q.receive(ctx, wait)
+		if err != nil {
+			return err
+		}
+		if n > 0 || busy || q.Follow {
+			active = time.Now()
+			continue
+		}
+		var remaining int
+		err = q.retry(ctx, func(context.Context) error {
+			a, err := q.Source.attributes(ctx, q.queue)
+			remaining = count(a)
+			return err
+		})
+		if err != nil || remaining <= len(q.leases(0)) || time.Since(active) > q.Visibility+5*time.Second {
+			return err
+		}
+	}
+	return nil
+}
+
+// receive passes on one batch, and returns its size. A full batch starts another receiver, which ends when it gets no full batch.
+func (q *queueMove) receive(ctx context.Context, wait int32) (int, error) {
+	in := &sqs.ReceiveMessageInput{
+		QueueUrl: &q.url, MaxNumberOfMessages: domain.MaxBatch, WaitTimeSeconds: wait, VisibilityTimeout: int32(client.Seconds(q.Visibility)),
+		MessageAttributeNames: []string{"All"}, MessageSystemAttributeNames: []types.MessageSystemAttributeName{"All"},
+		//lint:ignore SA1019 older servers know only this parameter
+		AttributeNames: []types.QueueAttributeName{"All"},
+	}
+	if q.fifo() {
+		in.ReceiveRequestAttemptId = new(rand.Text()) // the retry after a lost response gets the same messages
+	}
+	var out *sqs.ReceiveMessageOutput
+	err := q.retry(ctx, func(context.Context) (err error) {
+		out, err = q.Source.sqs.ReceiveMessage(ctx, in)
+		return err
+	})
+	if err != nil || len(out.Messages) == 0 {
+		return 0, err
+	}
+	q.mu.Lock()
+	for _, m := range out.Messages {
+		q.held[aws.ToString(m.MessageId)] = lease{m.ReceiptHandle, time.Now()}
+	}
+	q.mu.Unlock()
+	var b batch
+	for _, received := range out.Messages {
+		m, err := q.convert(received)
+		if err != nil {
+			return 0, err
+		}
+		b.messages, b.weight = append(b.messages, m), b.weight+int64(len(m.json))
+	}
+	b.weight = min(max(b.weight, minWeight), memory)
+	if err := q.memory.Acquire(ctx, b.weight); err != nil {
+		return 0, err
+	}
+	q.pending.Add(1)
+	q.batches <- b
+	if len(b.messages) == domain.MaxBatch && q.extra.Load() < receiversPerQueue && q.receivers.TryAcquire(1) {
+		q.extra.Add(1)
+		q.receiving.Go(func() {
+			defer q.receivers.Release(1)
+			defer q.extra.Add(-1)
+			for n, err := domain.MaxBatch, error(nil); n == domain.MaxBatch; q.fail(err) {
+				n, err = q.receive(ctx, shortWait)
+			}
+		})
+	}
+	return len(b.messages), nil
+}
+
+// finish deletes the stored messages of a batch at the source.
+func (q *queueMove) finish(ctx context.Context, b batch) {
+	defer q.pending.Add(-1)
+	defer q.memory.Release(b.weight)
+	stored := slices.DeleteFunc(b.messages, func(m *message) bool { return !m.stored })
+	if len(stored) == 0 {
+		return
+	}
+	err := q.retry(ctx, func(ctx context.Context) error {
+		in := &sqs.DeleteMessageBatchInput{QueueUrl: &q.url}
+		for i, m := range stored {
+			in.Entries = append(in.Entries, types.DeleteMessageBatchRequestEntry{Id: new(strconv.Itoa(i)), ReceiptHandle: m.handle})
+		}
+		out, err := q.Source.sqs.DeleteMessageBatch(ctx, in)
+		if err != nil {
+			return err
+		}
+		q.deleted.Add(int64(len(out.Successful)))
+		q.moved.Add(int64(len(out.Successful)))
+		var again []*message
+		q.mu.Lock()
+		defer q.mu.Unlock()
+		for i, m := range stored {
+			at := slices.IndexFunc(out.Failed, func(f types.BatchResultErrorEntry) bool { return aws.ToString(f.Id) == strconv.Itoa(i) })
+			if at >= 0 && !expired(out.Failed[at]) { // a message with an expired handle is received again, and not stored twice
+				f := out.Failed[at]
+				if again, err = append(again, m), errors.New(aws.ToString(f.Code)+": "+aws.ToString(f.Message)); !f.SenderFault {
+					err = fmt.Errorf("%w: %w", errTransient, err)
+				}
+			} else if q.held[m.id].handle == m.handle {
+				delete(q.held, m.id)
+			}
+		}
+		stored = again
+		return err
+	})
+	if err != nil {
+		q.fail(fmt.Errorf("messages are stored in DMS, but not deleted at the source: %w", err))
+	}
+}
+
+func expired(f types.BatchResultErrorEntry) bool {
+	return strings.Contains(aws.ToString(f.Code)+aws.ToString(f.Message), "ReceiptHandle")
+}
+
+// leases returns the receipt handles of the messages that have been held for at least the given time.
+func (q *queueMove) leases(age time.Duration) (handles []*string) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, l := range q.held {
+		if time.Since(l.since) >= age {
+			handles = append(handles, l.handle)
+		}
+	}
+	return handles
+}
+
+// hide sets the visibility timeout of held messages. A message that reappeared would count another receive towards the source's
+// redrive policy, and once it is dead-lettered, the later ones of its key would overtake it.
+func (q *queueMove) hide(ctx context.Context, age, timeout time.Duration) {
+	chunks := slices.Collect(slices.Chunk(q.leases(age), domain.MaxBatch))
+	_ = each(ctx, len(chunks), func(ctx context.Context, n int) error {
+		in := &sqs.ChangeMessageVisibilityBatchInput{QueueUrl: &q.url}
+		for i, handle := range chunks[n] {
+			in.Entries = append(in.Entries, types.ChangeMessageVisibilityBatchRequestEntry{
+				Id: new(strconv.Itoa(i)), ReceiptHandle: handle, VisibilityTimeout: int32(client.Seconds(timeout)),
+			})
+		}
+		// An entry fails if its message has just been deleted, or will be received again.
+		if _, err := q.Source.sqs.ChangeMessageVisibilityBatch(ctx, in); err != nil && ctx.Err() == nil && !transient(err) {
+			q.fail(err)
+		}
+		return nil
+	})
+}

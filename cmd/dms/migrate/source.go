@@ -1,0 +1,182 @@
+// Package migrate reads the definitions of an SQS and SNS account, and moves its messages to a project.
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"dms/facade/service/sqsqueue"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/arn"
+	"github.com/aws/aws-sdk-go-v2/aws/ratelimit"
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
+	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/service/sns"
+	"github.com/aws/aws-sdk-go-v2/service/sqs"
+	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
+	"golang.org/x/sync/errgroup"
+)
+
+// readers is how many queues or topics are described at once. SNS throttles some of these calls at 15 a second.
+const readers = 4
+
+// Options select a source. An empty field leaves the choice to the AWS SDK.
+type Options struct {
+	Profile, Region, Endpoint string
+	// TargetEndpoint and TargetKey belong to DMS. The AWS variables of a shell often do too, so Open checks for them.
+	TargetEndpoint, TargetKey string
+}
+
+// Source is one region of an SQS and SNS account.
+type Source struct {
+	sqs *sqs.Client
+	sns *sns.Client
+}
+
+// Open loads the AWS SDK's configuration and credentials. It never uses those of DMS.
+func Open(ctx context.Context, o Options) (*Source, error) {
+	client := awshttp.NewBuildableClient().WithTimeout(time.Minute).WithTransportOptions(func(t *http.Transport) { t.MaxIdleConnsPerHost = t.MaxIdleConns })
+	cfg, err := config.LoadDefaultConfig(ctx, config.WithSharedConfigProfile(o.Profile), config.WithRegion(o.Region),
+		config.WithBaseEndpoint(o.Endpoint), config.WithHTTPClient(client), config.WithRetryer(newRetryer))
+	if err != nil {
+		return nil, fmt.Errorf("configure the source: %w", err)
+	}
+	var endpoint *string // overrides the variables for single services too
+	if o.Endpoint != "" {
+		endpoint = &o.Endpoint
+	}
+	s := &Source{
+		sqs.NewFromConfig(cfg, func(c *sqs.Options) { c.BaseEndpoint = cmp.Or(endpoint, c.BaseEndpoint) }),
+		sns.NewFromConfig(cfg, func(c *sns.Options) { c.BaseEndpoint = cmp.Or(endpoint, c.BaseEndpoint) }),
+	}
+	for _, used := range []*string{cfg.BaseEndpoint, s.sqs.Options().BaseEndpoint, s.sns.Options().BaseEndpoint} {
+		if endpoint == nil && used != nil && hostOf(*used) == hostOf(o.TargetEndpoint) {
+			return nil, errors.New("AWS_ENDPOINT_URL or the AWS profile points to this DMS, not to the source; remove that setting, or pass --source-endpoint")
+		}
+	}
+	if cfg.Region == "" {
+		return nil, errors.New("the source has no region; pass --source-region")
+	}
+	credentials, err := cfg.Credentials.Retrieve(ctx)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("no AWS credentials for the source; pass --source-profile, or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY: %w", err)
+	case credentials.AccessKeyID == o.TargetKey:
+		return nil, fmt.Errorf("the AWS access key %q is the key for this DMS, not for the source; pass --source-profile, or change AWS_ACCESS_KEY_ID", o.TargetKey)
+	}
+	return s, nil
+}
+
+func hostOf(endpoint string) string {
+	if u, err := url.Parse(endpoint); err == nil {
+		return strings.Replace(strings.ToLower(u.Host), "localhost", "127.0.0.1", 1)
+	}
+	return endpoint
+}
+
+// String names the source for people.
+func (s *Source) String() string {
+	o := s.sqs.Options()
+	return cmp.Or(aws.ToString(o.BaseEndpoint), "Amazon") + " in region " + o.Region
+}
+
+// newRetryer waits out throttling. The SDK's default gives up after three attempts, or when many requests have failed.
+func newRetryer() aws.Retryer {
+	return retry.AddWithErrorCodes(retry.NewStandard(func(o *retry.StandardOptions) {
+		o.MaxAttempts, o.RateLimiter = 10, ratelimit.None
+		o.Backoff = retry.BackoffDelayerFunc(func(attempt int, _ error) (time.Duration, error) { return backoff(attempt), nil })
+	}), "Throttled", "KmsThrottled", "KMS.ThrottlingException", "OverLimit") // OverLimit: too many messages are in flight
+}
+
+// backoff doubles from about 50 ms to about 5 s.
+func backoff(attempt int) time.Duration {
+	d := 25 * time.Millisecond << min(attempt, 7)
+	return d + rand.N(d)
+}
+
+// queue is a queue of the source.
+type queue struct {
+	name, url  string
+	arn        arn.ARN
+	attributes sqsqueue.Attributes
+}
+
+func (q *queue) fifo() bool { return strings.HasSuffix(q.name, sqsqueue.FIFO) }
+
+// selects reports whether a name matches one of the patterns.
+func selects(patterns []string, name string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool {
+		ok, _ := path.Match(pattern, name) // an invalid pattern matches nothing, which checkPatterns reports
+		return ok
+	})
+}
+
+// checkPatterns rejects a pattern that matches none of the names.
+func (s *Source) checkPatterns(patterns, names []string) error {
+	for _, pattern := range patterns {
+		if !slices.ContainsFunc(names, func(name string) bool { return selects([]string{pattern}, name) }) {
+			return fmt.Errorf("no name matches %q at %s", pattern, s)
+		}
+	}
+	return nil
+}
+
+// queues describes the selected queues in name order, and returns the names of all queues.
+func (s *Source) queues(ctx context.Context, patterns []string) (selected []*queue, names []string, _ error) {
+	// Without MaxResults, SQS returns 1,000 queues and no token for the rest.
+	for pages := sqs.NewListQueuesPaginator(s.sqs, &sqs.ListQueuesInput{MaxResults: aws.Int32(1000)}); pages.HasMorePages(); {
+		page, err := pages.NextPage(ctx)
+		if err != nil {
+			return nil, nil, fmt.Errorf("list the queues at %s: %w", s, err)
+		}
+		for _, address := range page.QueueUrls {
+			if names = append(names, path.Base(address)); selects(patterns, path.Base(address)) {
+				selected = append(selected, &queue{name: path.Base(address), url: address})
+			}
+		}
+	}
+	slices.SortFunc(selected, func(a, b *queue) int { return cmp.Compare(a.name, b.name) })
+	return selected, names, each(ctx, len(selected), func(ctx context.Context, i int) (err error) {
+		q := selected[i]
+		if q.attributes, err = s.attributes(ctx, q); err == nil {
+			q.arn, err = arn.Parse(q.attributes[sqsqueue.QueueArn])
+		}
+		return about("queue", q.name, err)
+	})
+}
+
+func (s *Source) attributes(ctx context.Context, q *queue) (sqsqueue.Attributes, error) {
+	out, err := s.sqs.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{QueueUrl: &q.url, AttributeNames: []types.QueueAttributeName{"All"}})
+	if err != nil {
+		return nil, err
+	}
+	return out.Attributes, nil
+}
+
+// each calls read for the indexes below n, until one fails.
+func each(ctx context.Context, n int, read func(context.Context, int) error) error {
+	all, ctx := errgroup.WithContext(ctx)
+	all.SetLimit(readers)
+	for i := range n {
+		all.Go(func() error { return read(ctx, i) })
+	}
+	return all.Wait()
+}
+
+func about(kind, name string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s %q: %w", kind, name, err)
+}

@@ -1,0 +1,63 @@
+//go:build compat
+
+package e2e
+
+import (
+	"cmp"
+	"encoding/json"
+	"net"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"dms/facade/service/sqsqueue"
+	"dms/tenancy/base/testkit/porttest"
+)
+
+func TestMigrationFromMoto(t *testing.T) {
+	t.Parallel()
+	bin, address := cmp.Or(os.Getenv("MOTO_PREFIX"), "/opt/dms-moto")+"/bin/", porttest.Address(t)
+	host, port, _ := net.SplitHostPort(address)
+	m := migration{from: side{Project: Project{AccessKey: "moto", SecretKey: "moto"}, endpoint: "http://" + address}, to: newSide(t, 0)}
+	python := func(program string, args ...string) *exec.Cmd {
+		cmd := exec.CommandContext(t.Context(), bin+program, args...)
+		cmd.Env = m.command().Env
+		return cmd
+	}
+	moto := python("moto_server", "-H", host, "-p", port)
+	must(0, moto.Start())(t)
+	t.Cleanup(func() { _ = moto.Wait() }) // the end of the test kills it
+	waitFor(t, func() (bool, string) {
+		c, err := net.Dial("tcp", address)
+		return err == nil && c.Close() == nil, "Moto does not listen"
+	})
+	if out, err := python("python", "python/migrate.py").CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+
+	export := m.copyDefinitions("read 3 queues and 121 topics", `"partner", which allows 999999999999`, `"role", which allows arn:aws:iam::123456789012:role/producer`,
+		`"bucket", which allows s3.amazonaws.com`, `"banned" is kept`, `"vpc", a Deny that DMS cannot enforce`, "with encryption (3)",
+		"subscription of arn:aws:sqs:eu-west-1:999999999999:orders, which is not", "email subscription")
+	text := strings.ReplaceAll(string(must(json.Marshal(export))(t)), `\"`, `"`)
+	for part, want := range map[string]bool{
+		`"dead_letter_queue":"dead-123456789012"`: true, `"max_consume_count":5`: true, `"VisibilityTimeout":"77"`: true, `"team":"shop"`: true,
+		`"subscriptions":[{"queue":"orders","attributes":{"FilterPolicy":"{"kind":["order"]}","RawMessageDelivery":"true"}}]`: true,
+		":" + sqsqueue.Account(m.to.ID) + ":events": true, "888888888888": true, ":123456789012:": false, "999999999999": false, "role/": false,
+	} {
+		if strings.Contains(text, part) != want {
+			t.Errorf("the export has %s: %t\n%.3000s", part, !want, text)
+		}
+	}
+
+	m.run(0, "migrate messages *", "orders 100 0 0", "payments.fifo 100 0 0")
+	m.to.wantNumbers("payments.fifo", 100, 3)
+	bodies := make(map[string]bool)
+	for _, one := range m.to.stored("orders") {
+		bodies[string(one.Body)] = true
+	}
+	first := m.to.receive("payments.fifo")[0]
+	if len(bodies) != 100 || string(first.MessageAttributes["bytes"].BinaryValue) != "\x00\xff" || first.Attributes["MessageDeduplicationId"] != "id-"+*first.Body {
+		t.Errorf("%d orders; the first payment is %+v", len(bodies), first)
+	}
+}
