@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+	"sync"
 	"testing"
 
 	"dms/facade/service/sqsqueue"
@@ -50,14 +51,22 @@ func TestMigrationFromMoto(t *testing.T) {
 		}
 	}
 
-	m.run(0, "migrate messages *", "orders 100 0 0", "payments.fifo 100 0 0")
+	m.run(0, "migrate messages orders dead*") // Moto can return a message to two concurrent receivers
+	var one sync.Mutex                        // which must not happen in a FIFO queue
+	m.from.t = t
+	m.from = m.from.proxied(func(_ string, _ []byte, forward func() (int, []byte)) (int, []byte) {
+		one.Lock()
+		defer one.Unlock()
+		return forward()
+	})
+	m.run(0, "migrate messages payments.fifo", "payments.fifo 100 0 0")
 	m.to.wantNumbers("payments.fifo", 100, 3)
-	bodies := make(map[string]bool)
-	for _, one := range m.to.stored("orders") {
+	orders, bodies := m.to.stored("orders"), make(map[string]bool)
+	for _, one := range orders {
 		bodies[string(one.Body)] = true
 	}
 	first := m.to.receive("payments.fifo")[0]
-	if len(bodies) != 100 || string(first.MessageAttributes["bytes"].BinaryValue) != "\x00\xff" || first.Attributes["MessageDeduplicationId"] != "id-"+*first.Body {
-		t.Errorf("%d orders; the first payment is %+v", len(bodies), first)
+	if len(orders) != 100 || len(bodies) != 100 || string(first.MessageAttributes["bytes"].BinaryValue) != "\x00\xff" || first.Attributes["MessageDeduplicationId"] != "id-"+*first.Body {
+		t.Errorf("%d orders, %d distinct; the first payment is %+v", len(orders), len(bodies), first)
 	}
 }

@@ -25,7 +25,7 @@ func TestALargeAccountMigrates(t *testing.T) {
 
 // TestMigrationSpeed compares the command with 16 consumers that only receive and delete, beside the source and 10 ms away from it.
 func TestMigrationSpeed(t *testing.T) {
-	const n = 30_000
+	const n = 20_000
 	m := migration{from: newSide(t, 0), to: newSide(t, 1)}
 	for i, latency := range []time.Duration{0, 10 * time.Millisecond} {
 		queue, m := fmt.Sprint("timed", i), m
@@ -40,11 +40,11 @@ func TestMigrationSpeed(t *testing.T) {
 		})
 		var alone, moving time.Duration
 		for range 3 {
-			m.from.fill(queue, n, n)
+			m.from.fill(queue, n, 1)
 			begin := time.Now()
 			drain(t, source, queue, n)
 			alone += time.Since(begin)
-			m.from.fill(queue, n, n)
+			m.from.fill(queue, n, 1)
 			begin = time.Now()
 			m.run(0, "migrate messages "+queue, fmt.Sprint(queue, " ", n, " 0 0"))
 			moving += time.Since(begin)

@@ -41,4 +41,12 @@ func testMessageImportResumes(t *testing.T, q string) {
 	}
 	expect(t, "oops\n\n"+good, exitOK, "1 sent", "message import --from-line 3", q, "-")
 	eventually(t, "produced_messages: 11\n", "queue show -o yaml "+q)
+	expect(t, good+`{"body":"`+strings.Repeat("x", 3<<20)+`"}`, exitFailure, "after 1 message: line 2: the message has 3 MiB", "message import", q, "-")
+
+	const listed = `"body":{"n":[1,2]},"attributes":{"a":{"b":1}},"tags":["eu"],"group_key":"k"}`
+	expect(t, "{"+listed, exitOK, "1 sent", "message import", q, "-")
+	expect(t, succeeds(t, "", "message list -o json --limit 100", q), exitOK, "13 sent", "message import", q, "-")
+	if exported := succeeds(t, "", "message export", q, "-"); strings.Count(exported, listed) != 2 {
+		t.Errorf("a listed message has changed:\n%s", exported)
+	}
 }

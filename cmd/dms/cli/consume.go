@@ -25,7 +25,7 @@ type consumer struct {
 }
 
 func newConsume() *cobra.Command {
-	c := consumer{request: client.Consume{Meta: true}}
+	var c consumer
 	cmd := call("consume QUEUE GROUP", "Consume messages as a member of a consumer group", func(s *session, args []string) error {
 		switch {
 		case c.follow && s.changed("max"):
@@ -71,10 +71,11 @@ JSON and YAML output also has the attributes, tags and receipt handle ("handler"
 
 func (c *consumer) consume(ctx context.Context, queue, group string) error {
 	for {
-		if c.request.Max = domain.MaxBatch; !c.follow {
-			c.request.Max = min(domain.MaxBatch, c.limit-c.printed)
+		if c.request.Max = domain.MaxBulkReceive; !c.follow {
+			c.request.Max = min(domain.MaxBulkReceive, c.limit-c.printed)
 		}
-		batch, err := c.Consume(ctx, queue, group, c.request)
+		c.request.Meta = !c.raw
+		batch, err := c.ConsumeBulk(ctx, queue, group, c.request)
 		if err != nil {
 			if c.follow && ctx.Err() != nil {
 				return nil
@@ -119,6 +120,13 @@ func deliveryRow(d api.Delivery) []string {
 // print writes a batch. Without --raw and --follow, all batches form one table or list.
 func (c *consumer) print(batch []api.Delivery) (err error) {
 	switch {
+	case c.raw && !isTerminal(c.out):
+		var text []byte
+		for _, d := range batch {
+			text = append(append(text, bodyOf(d.Message.Body)...), '\n')
+		}
+		_, err = c.out.Write(text)
+		return err
 	case c.raw, c.follow:
 		for _, d := range batch {
 			if c.raw {
@@ -131,6 +139,8 @@ func (c *consumer) print(batch []api.Delivery) (err error) {
 			}
 		}
 		return nil
+	case c.format == "yaml":
+		return c.Show(format[[]deliveryFormat](batch), nil)
 	case c.format == "json":
 		text, err := toJSON(format[[]deliveryFormat](batch))
 		if err != nil {
@@ -149,7 +159,7 @@ func (c *consumer) print(batch []api.Delivery) (err error) {
 	for _, d := range batch {
 		table = append(table, deliveryRow(d))
 	}
-	return c.Show(format[[]deliveryFormat](batch), table)
+	return c.Show(nil, table)
 }
 
 func (c *consumer) finish() (err error) {

@@ -12,7 +12,6 @@ import (
 
 	"dms/facade/api"
 	"dms/facade/client"
-	"dms/mapping/domain"
 	"dms/tenancy/base/tick"
 
 	"github.com/spf13/cobra"
@@ -41,8 +40,7 @@ func newMessageImport() *cobra.Command {
 			defer f.Close() //nolint:errcheck // read only
 			in = f
 		}
-		const envelope = 2 * domain.MaxBulkSend // commas and the enclosing object
-		b := sender{maxCount: domain.MaxBulkSend, maxSize: domain.MaxBulkBytes - envelope}
+		var b sender
 		b.parse = func(text string) (client.Message, error) {
 			m, err := parseMessage(text)
 			m.GroupKey = cmp.Or(m.GroupKey, groupKey)
@@ -58,7 +56,8 @@ func newMessageImport() *cobra.Command {
 	cmd.Long = `Send the messages in FILE (- for standard input) in order, up to 1,000 per request.
 The file can have any size. Each line is a JSON object with "body", and optionally
 "attributes", "tags", "group_key" and "delay_time" (milliseconds). Exports of the CLI
-and the console have this form. Messages get new IDs and timestamps.
+and the console have this form, and "dms message list -o json" is accepted too.
+Messages get new IDs and timestamps.
 
 FILE can also hold the output of one or more runs of
   aws sqs receive-message --attribute-names All --message-attribute-names All

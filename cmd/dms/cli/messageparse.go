@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -64,10 +65,12 @@ func parseExportedMessage(text string) (client.Message, error) {
 		Body         json.RawMessage
 		Attributes   map[string]json.RawMessage
 		Tags, Labels []string
-		GroupKey     string  `json:"group_key"`
-		Delay        *uint32 `json:"delay_time"`
+		GroupKey     string    `json:"group_key"`
+		Delay        *uint32   `json:"delay_time"`
+		Due          time.Time // of a listed delayed message
 
-		ID, Sequence, Sent json.RawMessage // ignored
+		ID, Sequence, Sent, Size, State, Dead json.RawMessage // ignored
+		Until                                 json.RawMessage `json:"leased_until"`
 	}
 	if err := decodeStrictly(text, &line); err != nil {
 		return client.Message{}, err
@@ -75,9 +78,18 @@ func parseExportedMessage(text string) (client.Message, error) {
 	if line.Body == nil || string(line.Body) == "null" {
 		return client.Message{}, errors.New(`"body" is missing`)
 	}
+	delay := time.Duration(api.Value(line.Delay)) * time.Millisecond
+	if !line.Due.IsZero() {
+		delay = max(time.Until(line.Due), 0)
+	}
+	if line.Size != nil { // a list indents its bodies
+		var compact bytes.Buffer
+		_ = json.Compact(&compact, line.Body) // it has been decoded
+		line.Body = compact.Bytes()
+	}
 	return client.Message{
 		Body: line.Body, Attributes: anyValues(line.Attributes), MessageTags: append(line.Tags, line.Labels...),
-		GroupKey: line.GroupKey, Delay: time.Duration(api.Value(line.Delay)) * time.Millisecond, NoDelay: line.Delay != nil,
+		GroupKey: line.GroupKey, Delay: delay, NoDelay: line.Delay != nil || !line.Due.IsZero(),
 	}, nil
 }
 

@@ -20,8 +20,14 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// linger is how long an incomplete batch waits for more input.
-const linger = 50 * time.Millisecond
+const (
+	// linger is how long an incomplete batch waits for more input.
+	linger = 50 * time.Millisecond
+	// maxBatchSize leaves room for the commas and the enclosing object.
+	maxBatchSize = domain.MaxBulkBytes - 2*domain.MaxBulkSend
+	// maxImported is the largest request of an import, which no message can exceed.
+	maxImported = domain.MaxBulkBytes + 128<<10
+)
 
 func newSend() *cobra.Command {
 	var b sender
@@ -47,9 +53,11 @@ func newSend() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		b.maxCount, b.maxSize, b.parse = domain.MaxBatch, domain.MaxMessageSize, b.parseBody
-		b.template.NoDelay = s.changed("delay")
+		b.parse, b.template.NoDelay = b.parseBody, s.changed("delay")
 		b.send = func(ctx context.Context, batch []client.Message) ([]api.Sent, error) {
+			if len(batch) > 1 {
+				return s.SendBulk(context.WithoutCancel(ctx), q.ID, batch...)
+			}
 			ctx = deduplicate(ctx, q, &batch[0], dedupID)
 			return s.Send(context.WithoutCancel(ctx), q.ID, batch...)
 		}
@@ -118,12 +126,11 @@ func bodies(args, files []string, stdin io.Reader) iter.Seq[input] {
 	}
 }
 
-// sender batches messages by count, size and time.
+// sender batches messages by count, size and time. It prepares a batch while the previous one is sent.
 type sender struct {
 	parse func(text string) (client.Message, error)
 	// send lets a request finish after an interrupt, so that the count is exact.
-	send              func(context.Context, []client.Message) ([]api.Sent, error)
-	maxCount, maxSize int
+	send func(context.Context, []client.Message) ([]api.Sent, error)
 
 	template client.Message
 	isJSON   bool
@@ -131,16 +138,18 @@ type sender struct {
 	progress *progress
 
 	batch   []client.Message
-	origins []string // of the batch's messages
-	size    int      // encoded size of the batch
-	sent    int      // messages confirmed by the service
-	ids     []string // of those messages, if printIDs is set
+	origins []string   // of the batch's messages
+	size    int        // encoded size of the batch
+	sending chan error // gets the result of the request under way; nil without one
+	sent    int        // messages confirmed by the service
+	ids     []string   // of those messages, if printIDs is set
 }
 
 // run sends all input and prints the count.
 func (b *sender) run(s *session, all iter.Seq[input]) error {
 	b.progress = newProgress(s.cmd)
 	err := b.sendAll(s.cmd.Context(), all)
+	err = cmp.Or(b.await(), err) // the request under way has earlier messages
 	b.progress.clear()
 	if err != nil {
 		err = fmt.Errorf("after %s: %w", Counted(b.sent, "message"), err)
@@ -158,7 +167,7 @@ func (b *sender) run(s *session, all iter.Seq[input]) error {
 func (b *sender) sendAll(ctx context.Context, all iter.Seq[input]) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	inputs := make(chan input)
+	inputs := make(chan input, 8)
 	go func() { // not awaited: a read from stdin cannot be interrupted
 		defer close(inputs)
 		for in := range all {
@@ -175,11 +184,13 @@ func (b *sender) sendAll(ctx context.Context, all iter.Seq[input]) error {
 		select {
 		case in, ok := <-inputs:
 			if !ok {
-				return cmp.Or(b.flush(ctx), context.Cause(ctx))
+				return cmp.Or(b.flush(ctx), b.await(), context.Cause(ctx))
 			}
 			if err = b.add(ctx, in); len(b.batch) == 1 {
 				due = time.After(linger)
 			}
+		case err = <-b.sending:
+			b.sending = nil
 		case <-due:
 			err = b.flush(ctx)
 		case <-ctx.Done():
@@ -207,10 +218,14 @@ func (b *sender) parseBody(text string) (client.Message, error) {
 func (b *sender) add(ctx context.Context, in input) error {
 	m, invalid := b.parse(in.text)
 	encoded, err := m.MarshalJSON()
+	if len(encoded) > maxImported {
+		err = fmt.Errorf("the message has %s, but DMS stores at most 2 MiB", byteSize(int64(len(encoded))))
+	}
 	if err = cmp.Or(in.err, invalid, err); err != nil {
 		return cmp.Or(b.flush(ctx), fmt.Errorf("%s: %w", in.origin, err))
 	}
-	if len(b.batch) == b.maxCount || b.size+len(encoded) > b.maxSize {
+	// A message that may be too large starts a batch, so that its rejection spares the earlier ones.
+	if len(b.batch) == domain.MaxBulkSend || b.size+len(encoded) > maxBatchSize || len(encoded) > domain.MaxMessageSize {
 		if err := b.flush(ctx); err != nil {
 			return err
 		}
@@ -219,12 +234,26 @@ func (b *sender) add(ctx context.Context, in input) error {
 	return nil
 }
 
-func (b *sender) flush(ctx context.Context) error {
-	if len(b.batch) == 0 {
-		return nil
+// await returns the error of the request under way.
+func (b *sender) await() (err error) {
+	if b.sending != nil {
+		err, b.sending = <-b.sending, nil
 	}
-	batch, origins := b.batch, b.origins
-	b.batch, b.origins, b.size = nil, nil, 0
+	return err
+}
+
+// flush starts to send the batch, once the previous one is stored.
+func (b *sender) flush(ctx context.Context) error {
+	if err := cmp.Or(b.await(), context.Cause(ctx)); err != nil || len(b.batch) == 0 {
+		return err
+	}
+	batch, origins, done := b.batch, b.origins, make(chan error, 1)
+	b.batch, b.origins, b.size, b.sending = nil, nil, 0, done
+	go func() { done <- b.store(ctx, batch, origins) }()
+	return nil
+}
+
+func (b *sender) store(ctx context.Context, batch []client.Message, origins []string) error {
 	results, err := b.send(ctx, batch)
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Status < http.StatusInternalServerError {
 		return fmt.Errorf("nothing was stored from %s on: %w", origins[0], err)
