@@ -155,6 +155,9 @@ func (a twoAPIs) testRESTDeduplicationID() {
 		a.do("DeleteMessage", "QueueUrl", name, "ReceiptHandle", m.ReceiptHandle)
 	}
 
+	for _, fields := range []string{`""`, `"a","delay_time":1`, `"a","deduplication_id":"b"`, `"a"},{"body":2`, `"a"},{"body":2,"deduplication_id":"b"`} {
+		a.rest.Must(400, "POST", path, fmt.Sprintf(`{"messages":[{"body":1,"source_id":%s}]}`, fields), nil)
+	}
 	const valid = `{"messages":[{"body":1,"deduplication_id":"5"}]}`
 	for _, fields := range []string{`""`, `"a b"`, `"5","delay_time":1`, `"5"},{"body":2`} {
 		a.rest.Must(400, "POST", path, fmt.Sprintf(`{"messages":[{"body":1,"deduplication_id":%s}]}`, fields), nil)

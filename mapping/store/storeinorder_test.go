@@ -44,6 +44,23 @@ func TestStoreInOrderReturnsSequences(t *testing.T) {
 	}
 }
 
+func TestNoMessageOfAStrictSendOvertakesARejectedOne(t *testing.T) {
+	t.Parallel()
+	s, q := open(t, domain.NewQueue{Mode: domain.FIFO})
+	req := domain.Send{InOrder: true, Strict: true}
+	for _, letter := range []string{"a", "b", "c"} {
+		req.Messages = append(req.Messages, domain.Message{Payload: []byte(letter), Once: letter})
+	}
+	b := NewBatch(q, req, "")
+	b.Messages[1].Message.Data = make([]byte, domain.MaxBulkBytes+100<<10)
+	if err := s.Publish(t.Context(), q, b); err != nil {
+		t.Fatal(err)
+	}
+	if err := b.Messages[1].Err; err == nil || Has(err, errcode.Unavailable) || b.Messages[2].Err == nil || !slices.Equal(bodies(t, s, q), []string{"a"}) {
+		t.Errorf("the outcomes are %v and %v; stored are %.10q", err, b.Messages[2].Err, bodies(t, s, q))
+	}
+}
+
 func TestNoMessageOvertakesARetryableFailure(t *testing.T) {
 	t.Parallel()
 	s, q := open(t, domain.NewQueue{Mode: domain.FIFO})

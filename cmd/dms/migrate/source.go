@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
+	"os"
 	"path"
 	"slices"
 	"strings"
@@ -60,9 +61,9 @@ func Open(ctx context.Context, o Options) (*Source, error) {
 		sqs.NewFromConfig(cfg, func(c *sqs.Options) { c.BaseEndpoint = cmp.Or(endpoint, c.BaseEndpoint) }),
 		sns.NewFromConfig(cfg, func(c *sns.Options) { c.BaseEndpoint = cmp.Or(endpoint, c.BaseEndpoint) }),
 	}
-	for _, used := range []*string{cfg.BaseEndpoint, s.sqs.Options().BaseEndpoint, s.sns.Options().BaseEndpoint} {
+	for _, used := range []*string{cfg.BaseEndpoint, s.sqs.Options().BaseEndpoint, s.sns.Options().BaseEndpoint, new(os.Getenv("AWS_ENDPOINT_URL_STS"))} {
 		if endpoint == nil && used != nil && hostOf(*used) == hostOf(o.TargetEndpoint) {
-			return nil, errors.New("AWS_ENDPOINT_URL or the AWS profile points to this DMS, not to the source; remove that setting, or pass --source-endpoint")
+			return nil, errors.New("an AWS_ENDPOINT_URL* variable or the AWS profile points to this DMS, not to the source; remove that setting, or pass --source-endpoint")
 		}
 	}
 	if cfg.Region == "" {
