@@ -60,7 +60,7 @@ func newSide(t *testing.T, project int) side {
 
 func (s side) apply(file string) {
 	s.t.Helper()
-	for must(s.rest.ApplyDefinitions(s.t.Context(), []byte(file), false))(s.t).Remaining > 0 {
+	for must(s.rest.ApplyDefinitions(s.t.Context(), []byte(file), definitions.Options{}))(s.t).Remaining > 0 {
 	}
 }
 
@@ -155,7 +155,7 @@ func (m migration) copyDefinitions(notes ...string) (export definitions.File) {
 	t := m.to.t
 	t.Helper()
 	m.to.apply(m.run(0, "migrate definitions", notes...))
-	plan := must(m.to.rest.ApplyDefinitions(t.Context(), []byte(m.run(0, "migrate definitions")), true))(t)
+	plan := must(m.to.rest.ApplyDefinitions(t.Context(), []byte(m.run(0, "migrate definitions")), definitions.Options{DryRun: true}))(t)
 	for _, c := range plan.Changes {
 		if c.Action != "unchanged" {
 			t.Errorf("the second plan has %+v", c)
@@ -259,7 +259,7 @@ func testMigratedDefinitions(m migration, n int) {
 	m.from.apply(file(sqsqueue.Account(m.from.ID)))
 	m.from = m.from.throttled()
 	export := m.copyDefinitions(fmt.Sprintf("read %d queues and %d topics", n, n/2))
-	plan := must(m.to.rest.ApplyDefinitions(t.Context(), []byte(file(sqsqueue.Account(m.to.ID))), true))(t)
+	plan := must(m.to.rest.ApplyDefinitions(t.Context(), []byte(file(sqsqueue.Account(m.to.ID))), definitions.Options{DryRun: true}))(t)
 	for _, c := range plan.Changes {
 		if c.Action != "unchanged" {
 			t.Errorf("the target lacks a setting of the source: %+v", c)
