@@ -60,5 +60,5 @@ output "queue" { value = aws_sqs_queue.inbox.url }
 	if got := s.run(s.home, "aws", "sqs", "receive-message", "--queue-url", tofu("output", "-raw", "queue"), "--wait-time-seconds", "20"); !strings.Contains(got, "order 17") {
 		t.Errorf("the other project received %q", got)
 	}
-	tofu("destroy", "-auto-approve")
+	tofu("destroy", "-auto-approve", "-target=aws_sns_topic_subscription.inbox")
 }

@@ -10,7 +10,7 @@ export interface Visitor {
 
 export interface World {
   env: Record<string, string>;
-  api: <T = unknown>(path: string, body?: unknown, method?: string) => Promise<T>;
+  api: <T = unknown>(path: string, body?: unknown, method?: string, project?: string, token?: string) => Promise<T>;
   open: (options?: { user?: string; width?: number; theme?: string }) => Promise<Visitor>;
   queueWithGroup: (name: string, settings?: object) => Promise<{ queue: string; group: string }>;
   stop: () => Promise<void>;

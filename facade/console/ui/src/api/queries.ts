@@ -3,7 +3,7 @@ import { groupLabel } from '../lib/subscription';
 import { latest, over, type Range } from './figures';
 import { overlay } from '../live/patch';
 import { json } from './http';
-import type { AccessKey, Alarm, AlarmHistory, AuditList, AuditReport, Cluster, ConsumerList, GroupList, HealthReport, Job, Project, Queue, QueueList, QuotaList, Tag } from './types';
+import type { AccessKey, Alarm, AlarmHistory, AuditList, AuditReport, Cluster, ConsumerList, GroupList, HealthReport, Job, Project, Queue, QueueList, QuotaList, SharedTopic, Tag } from './types';
 
 // The first member of a key says what has to change for the answer to change; the live
 // events go by it.
@@ -113,6 +113,14 @@ export const queueTags = (project: string, queue: string) =>
   queryOptions({
     queryKey: ['tags', project, queue],
     queryFn: ({ signal }) => json<{ tags: Tag[] }>(project, { method: 'GET', path: `/queue/${queue}/tags` }, { signal }),
+  });
+
+/** listSharedTopics polls, because no event of this project reports a change in another. */
+export const listSharedTopics = (project: string, queue: string) =>
+  queryOptions({
+    queryKey: ['shared', project, queue],
+    queryFn: ({ signal }) => json<{ topics: SharedTopic[] }>(project, { method: 'GET', path: `/queues/${queue}/shared-topics` }, { signal }),
+    refetchInterval: 5000,
   });
 
 export interface AuditFilter {

@@ -45,6 +45,8 @@ export type HealthReport = Schemas['Health'];
 export type GroupStatus = HealthReport['groups'][number];
 export type BlockedKeys = Schemas['BlockedKeys'];
 export type Causes = Schemas['Causes'];
+export type PolicyTestResult = Schemas['PolicyTestResult'];
+export type SharedTopic = Schemas['SharedTopicList']['topics'][number];
 export type Tag = Schemas['Tag'];
 export type FoundQueues = Schemas['FoundQueues'];
 

@@ -8,6 +8,8 @@ import { usePreferences } from './preferences';
 export function sentence(t: T, err: unknown): string {
   if (!(err instanceof ApiError)) return t('error.other', { text: err instanceof Error ? err.message : String(err) });
   if (err.status === 0) return t('error.network');
+  const [, statement, action] = /^statement "(.*)" in the policy of .* denies (\S+) to /.exec(err.message) ?? [];
+  if (statement && action) return t('error.policy', { statement, action });
   const number = 'error.' + (/\d{8}$/.exec(err.code)?.[0] ?? '');
   if (known(number)) return t(number);
   const status = 'error.' + (err.status >= 502 && err.status <= 504 ? 503 : err.status);

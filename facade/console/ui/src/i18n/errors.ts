@@ -2,6 +2,7 @@ export const errors = {
   'error.network': ['The service is unreachable. Check your connection and try again.', 'Le service est injoignable. Vérifiez votre connexion puis réessayez.'],
   'error.401': ['Your session has expired. Sign in again; your input is preserved.', 'Votre session a expiré. Reconnectez-vous ; votre saisie est conservée.'],
   'error.403': ['Your role does not permit this action. Contact a project manager.', 'Votre rôle ne le permet pas. Adressez-vous à un responsable du projet.'],
+  'error.policy': ['Statement “{statement}” of the access policy denies {action}.', 'La déclaration « {statement} » de la stratégie d’accès interdit {action}.'],
   'error.404': ['The resource does not exist in this project, or was deleted.', 'La ressource n’existe pas dans ce projet, ou a été supprimée.'],
   'error.429': ['Too many requests. Wait a moment, then try again.', 'Trop de requêtes. Patientez un instant puis réessayez.'],
   'error.500': ['Internal error. Report the request ID to the operator.', 'Erreur interne. Communiquez l’ID de la requête à l’exploitant.'],

@@ -1,3 +1,4 @@
+import { access } from './access';
 import { cluster } from './cluster';
 import { definitions } from './definitions';
 import { delivery } from './delivery';
@@ -15,4 +16,4 @@ import { subscriptions } from './subscriptions';
 import { targets } from './targets';
 import { topics } from './topics';
 
-export const messages = { ...frame, ...signin, ...definitions, ...errors, ...queues, ...bodies, ...groups, ...health, ...sqs, ...targets, ...topics, ...subscriptions, ...delivery, ...outcomes, ...project, ...cluster } satisfies Record<string, readonly [en: string, fr: string]>;
+export const messages = { ...frame, ...access, ...signin, ...definitions, ...errors, ...queues, ...bodies, ...groups, ...health, ...sqs, ...targets, ...topics, ...subscriptions, ...delivery, ...outcomes, ...project, ...cluster } satisfies Record<string, readonly [en: string, fr: string]>;

@@ -40,14 +40,18 @@ export function subscriptionForm(target?: Target): SubscriptionForm {
   };
 }
 
-/** subscriptionRequest updates a subscription's group, or creates one. It sends only the settings that differ from before, so that it does not revert another client's changes. */
-export function subscriptionRequest(topicID: string, before: SubscriptionForm, form: SubscriptionForm, groupID?: string): Request {
+/** subscriptionChange has only the settings that differ from before, so that it does not revert another client's changes. */
+export function subscriptionChange(before: SubscriptionForm, form: SubscriptionForm) {
   const attributes: Record<string, string> = {};
   if (form.policy.trim() !== before.policy.trim()) attributes.FilterPolicy = form.policy.trim() || '{}';
   if (form.scope !== before.scope) attributes.FilterPolicyScope = form.scope;
   if (form.raw !== before.raw) attributes.RawMessageDelivery = String(form.raw);
-  const deadLetterQueue = form.deadLetterQueue === before.deadLetterQueue ? undefined : form.deadLetterQueue;
-  const [path, change] = [`/topics/${topicID}/subscriptions`, { attributes, dead_letter_queue: deadLetterQueue }];
+  return { attributes, dead_letter_queue: form.deadLetterQueue === before.deadLetterQueue ? undefined : form.deadLetterQueue };
+}
+
+/** subscriptionRequest updates a subscription's group, or creates one. */
+export function subscriptionRequest(topicID: string, before: SubscriptionForm, form: SubscriptionForm, groupID?: string): Request {
+  const [path, change] = [`/topics/${topicID}/subscriptions`, subscriptionChange(before, form)];
   if (groupID) return { method: 'PATCH', path: `${path}/${groupID}`, body: JSON.stringify(change) };
   return { method: 'POST', path, body: JSON.stringify({ ...(form.url ? { url: form.url } : { queue: form.queue }), ...change }) };
 }

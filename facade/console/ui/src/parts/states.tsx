@@ -33,7 +33,7 @@ export function Failure({ error, retry }: { error: unknown; retry?: () => void }
   if (error instanceof ApiError && error.status === 403) {
     return (
       <Alert type="warning" header={t('state.nopermission')}>
-        {t('error.403')} <span className="muted">{t('top.roles', { roles: who.project.roles.join(', ') })}</span>
+        {sentence(t, error)} <span className="muted">{t('top.roles', { roles: who.project.roles.join(', ') })}</span>
       </Alert>
     );
   }

@@ -13,6 +13,7 @@ import { useProject, useWho } from '../../app/session';
 import { useFormat } from '../../app/words';
 import { useT, type Key } from '../../i18n';
 import { countOf } from '../../lib/outcomes';
+import { isSharedName } from '../../lib/policy';
 import { endpointOf, filterOf } from '../../lib/subscription';
 import { Ago, To, Visible } from '../../parts/text';
 import type { GroupProps } from './change';
@@ -23,7 +24,7 @@ function QueueLink({ id, name }: { id?: string; name: string }) {
   const t = useT();
   const queues = useQuery(listQueues(useProject())).data?.queues;
   const queue = queues?.find((q) => (id ? q.id === id : q.name === name));
-  return queue ? <To path={`/queues/${queue.id}`}>{name}</To> : <>{name} {queues && <span className="muted">({t('target.missing')})</span>}</>;
+  return queue ? <To path={`/queues/${queue.id}`}>{name}</To> : <>{name} {queues && <span className="muted">({t(isSharedName(name) ? 'shared.other' : 'target.missing')})</span>}</>;
 }
 
 export function TargetLink({ target }: { target: Target }) {

@@ -24,6 +24,8 @@ import { formErrors, QueueFields } from '../../parts/queuefields';
 import { Failure } from '../../parts/states';
 import { Time, Visible } from '../../parts/text';
 import { DeleteQueues } from '../DeleteQueues';
+import { Access } from './Access';
+import { SharedTopics } from './SharedTopics';
 import { Tags } from './Tags';
 import type { TabProps } from './tabprops';
 
@@ -40,9 +42,11 @@ export default function QueueSettings({ queue }: TabProps) {
       {queue.warnings && <Alert type="warning">{queue.warnings.map((warning) => <div key={warning}>{warning}</div>)}</Alert>}
       {isSQS(queue) && queue.sqs_attributes && Object.keys(queue.sqs_attributes).length > 0 && (
         <Container header={<Header variant="h2">{t('settings.sqs')}</Header>}>
-          <KeyValuePairs columns={3} items={Object.entries(queue.sqs_attributes).sort().map(([label, value]) => ({ label, value: <Visible text={value} /> }))} />
+          <KeyValuePairs columns={3} items={Object.entries(queue.sqs_attributes).filter(([name]) => name !== 'Policy').sort().map(([label, value]) => ({ label, value: <Visible text={value} /> }))} />
         </Container>
       )}
+      <Access queue={queue} />
+      {!isTopic(queue) && <SharedTopics queue={queue} />}
       <Tags queue={queue.id} />
       <div className="danger">
         <Container header={<Header variant="h2" description={t(isTopic(queue) ? 'topics.deletetext' : 'settings.deletetext')} actions={<Button disabled={!can('manage')} onClick={() => setDeleting(true)}>{t('action.delete')}…</Button>}>{t(isTopic(queue) ? 'topics.delete' : 'settings.delete')}</Header>} />

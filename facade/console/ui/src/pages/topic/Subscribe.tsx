@@ -12,6 +12,7 @@ import { useProject } from '../../app/session';
 import { useT } from '../../i18n';
 import type { Request } from '../../lib/code';
 import { httpChange, httpForm, isComplete, newSecret } from '../../lib/httptarget';
+import { isSharedName } from '../../lib/policy';
 import { displayName, isTopic } from '../../lib/queuekind';
 import { subscriptionForm, subscriptionRequest, type SubscriptionForm } from '../../lib/subscription';
 import { Choice, type Option } from '../../parts/choice';
@@ -93,17 +94,19 @@ interface FieldsProps {
   form: SubscriptionForm;
   /** It stays a choice even if the queue has been deleted. */
   savedDeadLetterQueue?: string;
+  /** The topic is in another project, and the subscribed queue stands for it. */
+  shared?: boolean;
   onChange: (form: SubscriptionForm) => void;
 }
 
-function SubscriptionFields({ topic, form, savedDeadLetterQueue: saved = '', onChange }: FieldsProps) {
+export function SubscriptionFields({ topic, form, savedDeadLetterQueue: saved = '', shared, onChange }: FieldsProps) {
   const t = useT();
-  const others = useSubscribable(topic).filter((o) => o.value !== form.queue && o.value !== saved);
+  const others = useSubscribable(topic).filter((o) => o.value !== form.queue && o.value !== saved && !isSharedName(form.queue));
   return (
     <SpaceBetween size="m">
       <PolicyField queue={topic} value={form} onChange={(policy) => onChange({ ...form, ...policy })} />
       <Checkbox checked={form.raw} description={t('subscribe.rawhint')} onChange={(e) => onChange({ ...form, raw: e.detail.checked })}>{t('subscribe.raw')}</Checkbox>
-      <FormField label={t('sqs.dlq')} constraintText={t(form.url ? 'subscribe.dlqhttp' : 'subscribe.dlqhint')} stretch>
+      <FormField label={t('sqs.dlq')} constraintText={t(form.url ? 'subscribe.dlqhttp' : shared || isSharedName(form.queue) ? 'shared.dlqhint' : 'subscribe.dlqhint')} stretch>
         <Choice value={form.deadLetterQueue} options={[{ value: '', label: t('state.none') }, ...(saved ? [{ value: saved, label: saved }] : []), ...others]} onChange={(deadLetterQueue) => onChange({ ...form, deadLetterQueue })} />
       </FormField>
     </SpaceBetween>

@@ -1,0 +1,79 @@
+// Access policies and sharing between the two projects of "dms dev", on a phone.
+import type { Locator, Page } from 'playwright-core';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { Queue } from '../src/api/types';
+import { barriers } from './axe.mjs';
+import { until, world, type Visitor, type World } from './world.mjs';
+
+let w: World;
+let page: Page;
+let go: Visitor['go'];
+
+beforeAll(async () => {
+  w = await world();
+  ({ page, go } = await w.open({ width: 390 }));
+});
+
+afterAll(() => w?.stop());
+
+const click = (name: string, within: Page | Locator = page) => within.getByRole('button', { name, exact: true }).click();
+const dialog = () => page.getByRole('dialog');
+const shows = (text: string | RegExp) => page.getByText(text).filter({ visible: true }).first().waitFor();
+
+async function confirm(action: string) {
+  await click(action, dialog());
+  await dialog().waitFor({ state: 'detached' });
+}
+
+async function expectUsable() {
+  expect(await barriers(page)).toEqual([]);
+  expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBeLessThanOrEqual(390);
+}
+
+test('a topic is shared, and the other project subscribes a queue', async () => {
+  const other = <T>(path: string, body?: unknown) => w.api<T>(path, body, undefined, w.env.DMS_PROJECT2_ID, w.env.DMS_TOKEN2);
+  const topic = await w.api<Queue>('/topics', { name: 'orders' });
+  const inbox = await other<Queue>('/sqs-queues', { name: 'inbox' });
+  const arn = (await w.api<Queue>(`/topics/${topic.id}`)).sqs_arn!;
+  const account = (await other<Queue>(`/queues/${inbox.id}?include_sqs=true`)).sqs_arn!.split(':')[4]!;
+  const subscribe = async () => {
+    await go(`/queues/${inbox.id}?tab=settings&project=${w.env.DMS_PROJECT2_ID}`);
+    await click('Subscribe to a shared topic…');
+    await page.getByRole('textbox', { name: 'Topic ARN' }).fill(arn);
+    await click('Subscribe', dialog());
+  };
+  await subscribe();
+  await shows('The topic does not exist, or is not shared with this project.');
+
+  await go(`/queues/${topic.id}?tab=settings&project=${w.env.DMS_PROJECT_ID}`);
+  await click('Share…');
+  await dialog().getByRole('textbox', { name: 'Account' }).fill(account);
+  await confirm('Share');
+  await shows('In effect');
+  await page.getByRole('textbox', { name: 'Caller’s account' }).fill(account);
+  await click('Test policy');
+  await shows('No statement grants this.'); // only subscribing is shared
+  await expectUsable();
+
+  await subscribe();
+  await shows('Subscribed');
+  await expectUsable();
+  await w.api(`/queues/${topic.id}/messages`, { messages: [{ body: 'order 17' }] });
+  await until('the copy', async () => JSON.stringify(await other(`/queues/${inbox.id}/messages`)).includes('order 17'));
+  await w.api(`/topics/${topic.id}`, { attributes: { Policy: '' } }, 'PATCH');
+  await shows('No longer allowed by the topic');
+  await click(`Delete: ${arn}`);
+  await dialog().getByRole('textbox').fill('orders');
+  await confirm('Delete');
+  await shows('No subscriptions');
+});
+
+test('a denial names its statement', async () => {
+  const { id } = await w.api<Queue>('/sqs-queues', { name: 'guarded' });
+  await go(`/queues/${id}?tab=settings&project=${w.env.DMS_PROJECT_ID}`);
+  await click('Edit policy…');
+  await dialog().getByRole('textbox').fill('{"Statement": [\n  {"Sid": "Keep", "Effect": "Deny", "Principal": "*", "Action": "sqs:PurgeQueue"}\n]}');
+  await confirm('Save changes');
+  await click('Purge…');
+  await shows('Statement “Keep” of the access policy denies sqs:PurgeQueue.');
+});
