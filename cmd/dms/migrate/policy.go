@@ -16,8 +16,8 @@ import (
 )
 
 var (
-	// accountNumber matches an account in an ARN, as a value of its own, or in a resource of 2008. It does not match in a name.
-	accountNumber = regexp.MustCompile(`:\d{12}:|"\d{12}"|"/\d{12}/`)
+	// accountNumber matches an account in an ARN, as a string or number of its own, or in a resource of 2008. It does not match in a name.
+	accountNumber = regexp.MustCompile(`:\d{12}:|"\d{12}"|"/\d{12}/|\b\d{12}\s*[,\]}]`)
 	// awsName matches an ARN or a service principal, and portable those that mean the same in DMS.
 	awsName  = regexp.MustCompile(`arn:aws[\w-]*:[^"]*|[\w.-]+\.amazonaws\.com`)
 	portable = regexp.MustCompile(`^(arn:aws:(sqs|sns|\*):.*|arn:aws:iam::\d+:root|(sqs|sns)\.amazonaws\.com)$`)
@@ -54,7 +54,7 @@ func (t *translator) policy(object string, owner arn.ARN, text string) string {
 		_ = json.Unmarshal(raw, &st) // a malformed statement counts as an Allow, unless Check rejects it
 		source.Text = `{"Statement":` + string(raw) + "}"
 		compiled, name := policy.Compile(source), fmt.Sprintf("%s: Policy statement %q", object, cmp.Or(st.Sid, fmt.Sprint("#", i+1)))
-		others := strings.ReplaceAll(t.outsiders(string(raw), compiled.OtherAccounts()), t.account, owner.AccountID) // as the source names them
+		others := strings.ReplaceAll(t.outsiders(string(raw)), t.account, owner.AccountID) // as the source names them
 		switch err := compiled.Check(nil); {
 		case err != nil:
 			t.omit("%s, a Deny that DMS cannot enforce: %v", name, errors.Unwrap(err))
@@ -75,10 +75,11 @@ func (t *translator) policy(object string, owner arn.ARN, text string) string {
 	return string(translated)
 }
 
-// outsiders adds to found the other accounts, IAM identities and AWS services that a rewritten statement names.
-func (t *translator) outsiders(statement string, found []string) string {
+// outsiders returns the other accounts, IAM identities and AWS services that a rewritten statement names.
+func (t *translator) outsiders(statement string) string {
+	var found []string
 	for _, match := range accountNumber.FindAllString(statement, -1) {
-		if account := strings.Trim(match, `:"/`); account != t.account {
+		if account := strings.Trim(match, ":\"/,]} \t\r\n"); account != t.account {
 			found = append(found, account)
 		}
 	}
