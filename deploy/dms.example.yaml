@@ -113,9 +113,9 @@ tenants:
   # Quotas of new projects. Change those of existing projects with "dms project update".
   limits:
     # Queues per project, 0 to 5000.
-    queues: 30
+    queues: 1000
     # Consumer groups per queue, 1 to 100.
-    groups_per_queue: 3
+    groups_per_queue: 20
     # Topics per project, 0 to 5000. They do not count as queues.
     topics: 500
     # Subscriptions per topic, and consumer groups with a target per queue, 0 to 200.
@@ -286,8 +286,8 @@ monitoring:
   # Maximum queues or groups exported per metric and node. Those with the fewest messages are
   # dropped first. 100 to 1000000.
   series_limit: 5000
-  # Maximum alarms per project, 1 to 1000.
-  alarms_per_project: 100
+  # Maximum alarms of a project without its own quota, 1 to 1000.
+  alarms_per_project: 1000
   # Webhook destinations allowed in addition to public HTTPS addresses on port 443: a network, an
   # address or address:port. The prefix http:// allows plain HTTP.
   # webhook_allow: ["10.20.0.0/16", "http://10.1.2.3:8080"]

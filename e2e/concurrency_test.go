@@ -75,9 +75,9 @@ func TestGroupsAndTagsMadeTogetherKeepTheirLimits(t *testing.T) {
 	expectTally(t, "groups of one name", c.together(6, func(int) (string, string, string) {
 		return "POST", "/queues/" + queue + "/groups", `{"groups":[{"name":"shared"}]}`
 	}), map[string]int{"201 ": 1, "400 DMS.10240018": 5})
-	expectTally(t, "groups", c.together(6, func(i int) (string, string, string) {
+	expectTally(t, "groups", c.together(23, func(i int) (string, string, string) {
 		return "POST", "/queues/" + queue + "/groups", fmt.Sprintf(`{"groups":[{"name":"g%d"}]}`, i)
-	}), map[string]int{"201 ": 2, "400 DMS.10240019": 4})
+	}), map[string]int{"201 ": 19, "400 DMS.10240019": 4})
 	expectTally(t, "tags", c.together(12, func(i int) (string, string, string) {
 		return "POST", "/queue/" + queue + "/tags", fmt.Sprintf(`{"tag":{"key":"k%d","value":"v"}}`, i)
 	}), map[string]int{"204 ": 10, "400 DMS.10240044": 2})

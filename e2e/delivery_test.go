@@ -128,7 +128,6 @@ func TestEveryGroupGetsEveryMessage(t *testing.T) {
 		if b := bodies(t, c.take(4, queue, late)); !slices.Equal(slices.Sorted(slices.Values(b)), sent) {
 			t.Errorf("%s: a group of later got %v", mode, b)
 		}
-		c.refused(400, "DMS.10240019", "POST", "/queues/"+queue+"/groups", `{"groups":[{"name":"fourth"}]}`)
 		// A new group of an old name does not go on where the old one stood.
 		c.must(204, nil, "DELETE", groupPath(queue, early[0]), "")
 		c.refused(404, "DMS.10240405", "GET", groupPath(queue, early[0])+"/messages", "")

@@ -173,7 +173,7 @@ func TestBothSpellingsOfSendAreUnderstoodOnAllVersions(t *testing.T) {
 		}
 		for _, member := range []string{"delayTime", "delay_time"} {
 			path := version + "/" + c.project.ID + "/queues/" + queue + "/messages"
-			if a := c.at("POST", path, `{"messages":[{"body":"x","`+member+`":604800001}]}`); a.Status != 400 || errorCode(a) != "DMS.10540010" {
+			if a := c.at("POST", path, `{"messages":[{"body":"x","`+member+`":31622400001}]}`); a.Status != 400 || errorCode(a) != "DMS.10540010" {
 				t.Errorf("%s with too long a %s: %v", version, member, a)
 			}
 		}

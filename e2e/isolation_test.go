@@ -166,6 +166,7 @@ func reaches() map[string]reach {
 		"updateQueue":        {body: fixed(`{"description":"intruder"}`)},
 		"deleteQueues":       {own: true, names: true, body: func(v victim) string { return `{"queues":["` + v.queue + `"]}` }},
 		"peekMessages":       {},
+		"cancelMessage":      {},
 		"locateMessage":      {},
 		"showMessage":        {},
 		"purgeQueue":         {body: fixed(`{"source":"queue"}`)},

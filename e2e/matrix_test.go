@@ -358,7 +358,7 @@ func allowed(op Operation, roles []tenancy.Role) bool {
 		needs = tenancy.Operate
 	case strings.Contains(op.Path, "/access-keys"):
 	case strings.HasSuffix(op.Path, "/audit") || strings.HasSuffix(op.Path, "/verify"):
-	case strings.HasSuffix(op.Path, "/messages") && op.Method == http.MethodPost:
+	case strings.HasSuffix(op.Path, "/messages") && op.Method == http.MethodPost, op.ID == "cancelMessage":
 		needs = tenancy.Produce
 	case strings.HasSuffix(op.Path, "/queues/{queue_id}/messages") || strings.HasSuffix(op.Path, "/{sequence}"),
 		op.ID == "locateMessage", op.ID == "listBlockedKeys", op.ID == "listDeadLetterCauses":

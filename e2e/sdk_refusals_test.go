@@ -102,15 +102,15 @@ func TestSDKIsToldWhatIsWrongWithAGroup(t *testing.T) {
 			{"name with a star", 400, "DMS.10240007", create("*")},
 			{"name that is taken", 400, "DMS.10240018", create("fresh", "taken")},
 			{"name that is given twice", 400, "DMS.10240018", create("twin", "twin")},
-			{"four groups", 400, "DMS.10240019", create("a", "b", "c", "d")},
-			{"three groups beside one", 400, "DMS.10240019", create("a", "b", "c")},
+			{"21 groups", 400, "DMS.10240019", create(strings.Split("abcdefghijklmnopqrstu", "")...)},
+			{"20 groups beside one", 400, "DMS.10240019", create(strings.Split("abcdefghijklmnopqrst", "")...)},
 		})
 		// None of the requests may have created a part of its groups.
 		if got := *c.listed(queue, false).GroupCount; got != 1 {
 			t.Errorf("there are %d groups after refused requests, want 1", got)
 		}
-		c.groups(queue, "a", "b")
-		c.expectRefusals([]refusal{{"a fourth group", 400, "DMS.10240019", create("c")}})
+		c.groups(queue, strings.Split("abcdefghijklmnopqrs", "")...)
+		c.expectRefusals([]refusal{{"a 21st group", 400, "DMS.10240019", create("t")}})
 	})
 }
 

@@ -25,6 +25,10 @@ func (f fakeTriage) DeadLetterCauses(context.Context, domain.QueueRef, domain.Gr
 	return domain.Causes{Counted: 1, Causes: []domain.Cause{{Cause: "unknown", Count: 1, Last: time.Unix(1_700_000_000, 0)}}}, f.w.err
 }
 
+func (f fakeTriage) CancelMessage(context.Context, domain.QueueRef, domain.MessageID) error {
+	return f.w.err
+}
+
 func (f fakeTriage) SkipMessage(context.Context, domain.GroupRef, uint64) error { return f.w.err }
 
 func (f fakeTriage) DeadLetterMessage(context.Context, domain.GroupRef, uint64, string) error {

@@ -13,7 +13,7 @@ info:
 
     In request bodies, null is the same as an absent field unless the field's description says
     otherwise. A number may be sent as a string, and an empty object as an empty array. An error in a
-    list names the entry, as in `message 3: delay_time must be 0 to 604800000 milliseconds`.
+    list names the entry, as in `message 3: delay_time (or delayTime) must be 0 to 366d, in milliseconds`.
 
     Delivery is at-least-once, and every consumer group receives every message of its queue. A consumed
     message is hidden from the group for the visibility timeout (`ack_wait` seconds) and is redelivered
@@ -2914,6 +2914,37 @@ paths:
           $ref: '#/components/responses/Failed'
         "503":
           $ref: '#/components/responses/Unavailable'
+  /v2/{project_id}/queues/{queue_id}/delayed/{message_id}:
+    servers:
+      - url: /
+    parameters:
+      - $ref: '#/components/parameters/ProjectID'
+      - $ref: '#/components/parameters/QueueID'
+      - name: message_id
+        in: path
+        required: true
+        description: The ID that a REST, SQS or SNS send returned, in lower or upper case.
+        schema: {type: string}
+    delete:
+      operationId: cancelMessage
+      tags: [messages]
+      summary: Cancel a delayed message
+      description: |
+        Needs the permission to send. After 204 the message is never delivered, and a repeated request gets
+        204 for 24 hours. 409 means that the message is not delayed any more, and 404 that the queue lacks
+        a message that would not be due yet. After a 5xx response, repeat the request. A message that waits
+        for a FIFO queue's own delay is already in the queue, and does not count as delayed.
+      responses:
+        "204": {$ref: '#/components/responses/Done'}
+        "400": {$ref: '#/components/responses/BadRequest'}
+        "401": {$ref: '#/components/responses/Unauthorized'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/NotFound'}
+        "409": {$ref: '#/components/responses/TooLate'}
+        "415": {$ref: '#/components/responses/BadEncoding'}
+        "429": {$ref: '#/components/responses/TooManyRequests'}
+        "500": {$ref: '#/components/responses/Failed'}
+        "503": {$ref: '#/components/responses/Unavailable'}
   /v2/{project_id}/queues/{queue_id}/purge:
     servers:
       - url: /
@@ -4674,6 +4705,15 @@ components:
         application/json:
           schema:
             $ref: '#/components/schemas/Error'
+    TooLate:
+      description: The message is not cancelled, because it is not delayed any more.
+      headers:
+        X-Request-Id:
+          $ref: '#/components/headers/RequestID'
+      content:
+        application/json:
+          schema:
+            $ref: '#/components/schemas/Error'
     ProjectHeld:
       description: The project is held, and calls no webhook.
       headers:
@@ -4783,6 +4823,7 @@ components:
         stored_bytes: {type: integer, minimum: 1048576}
         topics: {type: integer, minimum: 0, maximum: 5000}
         subscriptions_per_topic: {type: integer, minimum: 0, maximum: 200, description: Also limits the groups with a target of each queue.}
+        alarms: {type: integer, minimum: 0, maximum: 5000, description: 0 or absent if monitoring.alarms_per_project applies.}
     Project:
       type: object
       additionalProperties: false
@@ -5126,6 +5167,7 @@ components:
           description: Required if redrive_policy is enable.
         keep:
           $ref: '#/components/schemas/Keep'
+        max_bytes: {$ref: '#/components/schemas/MaxBytes'}
         retention_hours:
           type: integer
           description: Rejected on creation. A new queue retains messages for 72 hours; change that with updateQueue.
@@ -5167,6 +5209,7 @@ components:
           $ref: '#/components/schemas/RedrivePolicy'
         max_consume_count: {type: integer, minimum: 1, maximum: 1000, description: Above 100 only if an SQS client has set it. Absent when redrive_policy is disable.}
         keep: {type: string, const: until_consumed, description: Absent when messages are kept for the whole retention.}
+        max_bytes: {type: integer, minimum: 1, description: Absent without a limit.}
         warnings:
           type: array
           items: {type: string}
@@ -5619,12 +5662,16 @@ components:
         delay_time:
           type: [number, 'null']
           minimum: 0
-          maximum: 604800000
+          maximum: 31622400000
           description: |
             Milliseconds until the message can be consumed. Also spelled delayTime. On a NORMAL
             queue, it defaults to the SQS attribute DelaySeconds, and 0 overrides that. A FIFO
             queue adds its DelaySeconds to every message.
         delayTime: {type: [number, 'null']}
+        deliver_at:
+          type: [string, 'null']
+          format: date-time
+          description: When the message can be consumed, at most 366 days ahead, instead of delay_time. A past time means now.
         deduplication_id:
           type: [string, 'null']
           pattern: '^[!-~]{1,128}$'
@@ -6539,6 +6586,13 @@ components:
                 oneOf:
                   - type: 'null'
                   - $ref: '#/components/schemas/Notification'
+    MaxBytes:
+      type: [integer, 'null']
+      minimum: 0
+      maximum: 1125899906842624
+      description: |
+        The queue rejects sends that would take its messages, delayed messages and dead letters above this
+        size. 0 is no limit. SQS and SNS clients use the attribute DMS.MaxBytes.
     QueueChange:
       type: object
       additionalProperties: false
@@ -6549,6 +6603,7 @@ components:
         retention_hours: {type: [integer, 'null'], minimum: 1, maximum: 336}
         keep:
           $ref: '#/components/schemas/Keep'
+        max_bytes: {$ref: '#/components/schemas/MaxBytes'}
     Definitions:
       type: object
       additionalProperties: false
@@ -6584,6 +6639,7 @@ components:
         description: {type: string}
         retention_hours: {type: integer, minimum: 1, maximum: 336}
         keep: {type: string, enum: [retention, until_consumed]}
+        max_bytes: {type: [integer, string], description: 'Bytes, or a size such as 512MiB. 0 is no limit.'}
         redrive_policy: {type: string, enum: [enable, disable]}
         max_consume_count: {type: integer, minimum: 0, maximum: 1000, description: 0 disables dead-lettering.}
         dead_letter_queue: {type: string, description: Name of the SQS dead-letter queue.}
@@ -6808,7 +6864,7 @@ components:
           description: |
             `consumed`: removed because all groups have settled it. `gone`: it has left the queue, but
             a dead letter or its FIFO ID shows that it was there. `unknown`: not found.
-          enum: [stored, delayed, consumed, gone, unknown]
+          enum: [stored, delayed, cancelled, consumed, gone, unknown]
         sequence: {type: integer, minimum: 1, description: The message's sequence number in the queue.}
         due: {type: string, format: date-time, description: When a delayed message becomes visible.}
         groups: {type: array, items: {$ref: '#/components/schemas/GroupHistory'}}
@@ -6848,7 +6904,7 @@ components:
         target. `filtered`: filtered out by the group's filter, filter policy or tags. `skipped`: also
         purged, before the group's start, or missed by an unconfirmed subscription. `settled`: the outcome
         is neither recorded nor proven by the group's counts, dead letters or filter.
-      enum: [pending, acknowledged, delivered, dead_lettered, filtered, discarded, skipped, expired, settled, unknown]
+      enum: [pending, acknowledged, delivered, dead_lettered, filtered, discarded, skipped, expired, cancelled, settled, unknown]
     MessageReference:
       type: object
       description: The message in a target or a dead-letter queue. Absent if the caller cannot see that queue.

@@ -107,7 +107,7 @@ func TestOperationsRespondAsPublished(t *testing.T) {
 		q          = "/queues/" + queueID
 		g          = q + "/groups/" + groupID
 		tags       = "/queue/" + queueID + "/tags"
-		quotas     = `{"quotas":{"resources":[{"type":"queue","quota":30,"used":2,"min":0,"max":500}]}}`
+		quotas     = `{"quotas":{"resources":[{"type":"queue","quota":1000,"used":2,"min":0,"max":1000}]}}`
 	)
 	s := serve(t, populated(), nil)
 	for _, version := range []string{"/v1", "/v1.0", "/v2"} {

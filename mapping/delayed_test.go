@@ -40,11 +40,11 @@ func storeDelayed(t *testing.T, s *session, queue domain.QueueID, due time.Time,
 func awaitDelayedCount(t *testing.T, s *session, want uint64) {
 	t.Helper()
 	enginetest.Wait(t, func() string {
-		info, err := s.store.Account.Info(t.Context(), schema.DelayStream, nil)
+		n, err := s.store.Account.CountToEnd(t.Context(), schema.DelayStream, schema.AllDelayed, 1)
 		if err != nil {
 			return err.Error()
 		}
-		return cmp.Diff(want, info.State.Msgs)
+		return cmp.Diff(want, n)
 	})
 }
 

@@ -128,6 +128,7 @@ func TestAQuotaErrorNamesTheQueueAndGroupToCallersWhoMaySeeThem(t *testing.T) {
 	send(t, b, queue, "a")
 	acknowledge(t, b, group, domain.Live, acks(receiveExactly(t, b, group, 1)), 1)
 	awaitQuotaError(t, b, queue, `queue "orders" uses the most space and its consumer group "idle"`)
+	awaitQuotaError(t, b, queue, `the largest queues are "orders" (1.`)
 
 	grant := tenancy.Grant{Queues: map[string][]tenancy.Permission{string(other.Queue): {tenancy.Produce}}}
 	ctx := tenancy.NewContext(t.Context(), tenancy.Identity{Grants: map[tenancy.ProjectID]tenancy.Grant{p.ID: grant}})

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"dms/mapping/coordinator"
+	"dms/mapping/delay"
 	"dms/mapping/domain"
 	"dms/mapping/filter"
 	"dms/mapping/groupstate"
@@ -37,6 +38,16 @@ func (b *Broker) Purge(ctx context.Context, ref domain.QueueRef, p domain.Purge)
 	}
 	redriven, err := b.purgeRedriven(ctx, ref, p)
 	return n + redriven, store.ToError(err)
+}
+
+// CancelMessage removes one delayed message; see delay.Cancel.
+func (b *Broker) CancelMessage(ctx context.Context, ref domain.QueueRef, id domain.MessageID) error {
+	s, _, release, err := b.openQueue(ctx, ref, (*store.Project).CachedQueue)
+	if err != nil {
+		return err
+	}
+	defer release()
+	return store.ToError(delay.Cancel(ctx, s.store, ref.Queue, id))
 }
 
 // purgeSource implements Purge, but does not remove a group's redriven messages.

@@ -11,6 +11,7 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/schema"
 	"dms/tenancy"
+	"dms/tenancy/base/textfile"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -41,12 +42,37 @@ func (b *Broker) announceFreeing(id tenancy.ProjectID) (done func()) {
 	return func() { b.Node.Freeing.Announce(id) }
 }
 
+// quotaAdvice says how to free storage, and lists the largest queues. It names only queues that the caller may observe. The caller
+// holds s.holder.lock.
+func (s *session) quotaAdvice(ctx context.Context) string {
+	caller, known := tenancy.FromContext(ctx)
+	visible := func(id domain.QueueID) bool { return !known || caller.CanOn(tenancy.Observe, s.store.ID, string(id)) }
+	advice := s.holder.advice
+	if advice == "" || !visible(s.holder.queue) {
+		advice = genericQuotaAdvice
+	}
+	separator := "; the largest queues are "
+	for _, stream := range s.store.Quota.LargestStreams() {
+		if id, ok := schema.ParseStreamName(stream.Name); ok && visible(id) {
+			if q, err := s.store.Queue(ctx, id); err == nil {
+				advice += fmt.Sprintf("%s%q (%s)", separator, q.Name, textfile.FormatBytes(stream.Bytes))
+				separator = ", "
+			}
+		}
+	}
+	return advice
+}
+
 func (s *session) findHolder(ctx context.Context) (spaceHolder, error) {
-	stream := s.store.Quota.LargestStream()
+	largest := s.store.Quota.LargestStreams()
+	if len(largest) == 0 {
+		return spaceHolder{}, nil
+	}
+	stream := largest[0].Name
 	if id, ok := schema.ParseStreamName(stream); ok {
 		return s.queueHolder(ctx, id)
 	}
-	if stream == "" || stream == schema.CtlStream {
+	if stream == schema.CtlStream {
 		return spaceHolder{}, nil
 	}
 	return s.sharedHolder(ctx, stream)
@@ -80,7 +106,11 @@ func (s *session) queueHolder(ctx context.Context, id domain.QueueID) (spaceHold
 // sharedHolder returns advice on freeing storage in a project-wide stream. The advice names the owner of the stream's
 // oldest message: a queue and, if there is one, a consumer group.
 func (s *session) sharedHolder(ctx context.Context, stream string) (spaceHolder, error) {
-	oldest, err := s.store.Account.Next(ctx, stream, ">", 1)
+	filter := ">"
+	if stream == schema.DelayStream {
+		filter = schema.AllDelayed
+	}
+	oldest, err := s.store.Account.Next(ctx, stream, filter, 1)
 	if err != nil || oldest == nil {
 		return spaceHolder{}, err
 	}

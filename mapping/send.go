@@ -10,7 +10,6 @@ import (
 	"dms/mapping/domain"
 	"dms/mapping/schema"
 	"dms/mapping/store"
-	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
 
@@ -139,10 +138,7 @@ func (s *session) admitSend(ctx context.Context, q *store.Queue, req domain.Send
 		}
 	}
 	size := store.StoredSize(out)
-	err = s.awaitQuota(ctx, func() (err error) {
-		settle, err = s.store.Quota.Reserve(ctx, size)
-		return err
-	})
+	settle, err = s.reserve(ctx, q, size, func() (func(), error) { return s.store.Quota.Reserve(ctx, size) })
 	if err != nil {
 		return nil, err
 	}
@@ -151,6 +147,24 @@ func (s *session) admitSend(ctx context.Context, q *store.Queue, req domain.Send
 		return nil, err
 	}
 	return settle, nil
+}
+
+// reserve admits size bytes to the queue, and then calls inProject to reserve the project's quota.
+func (s *session) reserve(ctx context.Context, q *store.Queue, size int64, inProject func() (func(), error)) (settle func(), _ error) {
+	settleQueue, err := s.coordinators.AdmitBytes(ctx, q, size)
+	if err != nil {
+		return nil, err
+	}
+	var settleProject func()
+	err = s.awaitQuota(ctx, func() (err error) {
+		settleProject, err = inProject()
+		return err
+	})
+	if err != nil {
+		settleQueue()
+		return nil, err
+	}
+	return func() { settleQueue(); settleProject() }, nil
 }
 
 // mayBeRetry reports whether a rejected send could be the retry of a stored one. If so, the caller looks for the stored
@@ -195,9 +209,5 @@ func (s *session) awaitQuota(ctx context.Context, reserve func() error) error {
 		s.holder.found = time.Now()
 		s.holder.spaceHolder, _ = s.findHolder(search) // the advice is empty after an error
 	}
-	advice := s.holder.advice
-	if caller, ok := tenancy.FromContext(ctx); advice == "" || ok && !caller.CanOn(tenancy.Observe, s.store.ID, string(s.holder.queue)) {
-		advice = genericQuotaAdvice
-	}
-	return errcode.Errorf(errcode.QuotaExceeded, "%s: %s", full.Message, advice)
+	return &errcode.Error{Code: errcode.QuotaExceeded, Message: full.Message, Private: s.quotaAdvice(ctx)}
 }

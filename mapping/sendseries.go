@@ -91,13 +91,11 @@ func (s *session) admitSeries(ctx context.Context, q *store.Queue, req domain.Se
 		if req.Rejection != nil {
 			return req.Rejection
 		}
-		err = s.awaitQuota(ctx, func() (err error) {
-			settle, err = s.store.Quota.ReserveSeries(ctx, seriesSize(req, rest), begun)
-			if begun && store.Has(err, errcode.QuotaExceeded) { // a rejection would imply that nothing is stored
-				return errcode.Errorf(errcode.Unavailable, "the request is partly stored, and the project's storage quota has no room for the rest; retry it")
-			}
-			return err
-		})
+		size := seriesSize(req, rest)
+		settle, err = s.reserve(ctx, q, size, func() (func(), error) { return s.store.Quota.ReserveSeries(ctx, size, begun) })
+		if begun && (store.Has(err, errcode.QuotaExceeded) || errors.Is(err, store.ErrQueueFull)) { // a rejection would imply that nothing is stored
+			return errcode.Errorf(errcode.Unavailable, "the request is partly stored, and the project's storage quota or the queue has no room for the rest; retry it")
+		}
 		if err != nil {
 			return err
 		}

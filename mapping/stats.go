@@ -217,7 +217,7 @@ func (f *statsCollector) queue(ctx context.Context, q *store.Queue, log *StreamS
 	now := q.Queue
 	r.Attributes.Apply(&now)
 	f.settings[q.Ref.Queue] = queueSettings{now, r}
-	out.Retention, out.Keep = now.Retention, now.Keep
+	out.Retention, out.Keep, out.MaxBytes = now.Retention, now.Keep, now.MaxBytes
 	standings := log.Groups
 	if log.Coordinated {
 		delete(f.journals, q.Ref.Queue)

@@ -63,6 +63,7 @@ type Limits struct {
 
 	Topics                OptionalLimit // see TopicLimit
 	SubscriptionsPerTopic OptionalLimit // see SubscriptionLimit
+	Alarms                int           // up to MaxQueues; 0 leaves the limit to the node's configuration
 }
 
 // MaxQueues is the highest queue limit of a project.
@@ -77,7 +78,7 @@ func (e *NoRoomError) Unwrap() error { return ErrNoRoom }
 // DefaultLimits returns the published limits of the service. A node with a small disk lowers
 // StoredBytes.
 func DefaultLimits() Limits {
-	return Limits{Queues: 30, GroupsPerQueue: 3, StoredBytes: 10 << 30}
+	return Limits{Queues: 1000, GroupsPerQueue: 20, StoredBytes: 10 << 30}
 }
 
 // AuditBytes is the size of a project's audit trail. It does not count towards the project's quota.
@@ -97,6 +98,8 @@ func (l Limits) Validate() error {
 		return fmt.Errorf("the queue limit is %d, expected 0 to %d", l.Queues, MaxQueues)
 	case l.GroupsPerQueue < 1 || l.GroupsPerQueue > 100:
 		return fmt.Errorf("limit of groups per queue is %d, expected 1 to 100", l.GroupsPerQueue)
+	case l.Alarms < 0 || l.Alarms > MaxQueues:
+		return fmt.Errorf("the alarm limit is %d, expected 1 to %d, or 0 for the default", l.Alarms, MaxQueues)
 	case l.StoredBytes < 1<<20:
 		return fmt.Errorf("limit of stored bytes is %d, expected at least %d", l.StoredBytes, 1<<20)
 	}

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strconv"
@@ -30,12 +31,17 @@ type delayedEntry struct {
 }
 
 // delayedID returns the message ID of an entry in schema.DelayStream.
-func delayedID(m jsclient.Message) string { return m.Subject[strings.LastIndexByte(m.Subject, '.')+1:] }
+func delayedID(m jsclient.Message) string {
+	return cmp.Or(m.Header.Get(schema.HeaderID), m.Subject[strings.LastIndexByte(m.Subject, '.')+1:])
+}
 
 func (v *Verified) indexDelayed(ctx context.Context) error {
 	s := v.stream(schema.DelayStream)
 	v.delayed = delayedIndex{read: s.Started, byID: make(map[string][]*delayedEntry)}
 	return v.each(ctx, s, func(int64) {}, func(m jsclient.Message) error {
+		if strings.HasPrefix(m.Subject, "due.") && m.Header.Get(schema.HeaderSubject) == "" { // a seal or a tombstone
+			return nil
+		}
 		millis, _ := strconv.ParseInt(m.Header.Get(schema.HeaderDue), 10, 64) // without a time, the message is due
 		due, limit := time.UnixMilli(millis), maxDelayed
 		if due.Before(v.project.Ended.Add(clocksApart)) {

@@ -93,6 +93,7 @@ type Limits struct {
 
 	Topics                tenancy.OptionalLimit `json:"topics,omitempty"`
 	SubscriptionsPerTopic tenancy.OptionalLimit `json:"subscriptions_per_topic,omitempty"`
+	Alarms                int                   `json:"alarms,omitempty"`
 }
 
 // Setting is one record.

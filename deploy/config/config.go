@@ -7,15 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"net/netip"
-	"strconv"
-	"strings"
 	"time"
 
 	"dms/monitor/webhook"
 	"dms/tenancy"
 	"dms/tenancy/audit/trail"
+	"dms/tenancy/base/textfile"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -334,25 +332,11 @@ func (o TargetOptions) validate() error {
 // Bytes is a size. In a file it is a whole number, which may have the unit KiB, MiB, GiB or TiB.
 type Bytes int64
 
-func byteUnits() map[string]int64 {
-	return map[string]int64{"": 1, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30, "TiB": 1 << 40}
-}
-
 // ParseBytes reads a size such as "20GiB" or "20 GiB". It rejects negative sizes, fractions and
 // sizes that are too large.
 func ParseBytes(s string) (Bytes, error) {
-	digits := strings.TrimRight(s, "BGKMTi")
-	unit := s[len(digits):]
-	factor, ok := byteUnits()[unit]
-	digits = strings.TrimSuffix(digits, " ")
-	n, err := strconv.ParseUint(digits, 10, 63)
-	if !ok || err != nil {
-		return 0, fmt.Errorf("invalid size %q: expected an integer, optionally with KiB, MiB, GiB or TiB", s)
-	}
-	if int64(n) > math.MaxInt64/factor {
-		return 0, fmt.Errorf("%q is too large", s)
-	}
-	return Bytes(int64(n) * factor), nil
+	n, err := textfile.ParseBytes(s)
+	return Bytes(n), err
 }
 
 // UnmarshalYAML reads a size from a scalar.

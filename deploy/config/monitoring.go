@@ -28,7 +28,7 @@ type MonitoringOptions struct {
 func defaultMonitoring() MonitoringOptions {
 	return MonitoringOptions{
 		SampleEvery: 10 * time.Second, LeaseEvery: 3 * time.Second,
-		SeriesLimit: monitor.DefaultSeries, AlarmsPerProject: 100,
+		SeriesLimit: monitor.DefaultSeries, AlarmsPerProject: 1000,
 	}
 }
 

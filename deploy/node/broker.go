@@ -66,6 +66,7 @@ func (n *Node) startBroker(context.Context) (stop, error) {
 		Environment: store.Environment{
 			Node: n.config.Node, Projects: &n.tenants, Cluster: brokerCluster{&n.stats, n}, Capacity: brokerCapacity{n},
 			Memory: n.ledger, Unreadable: n.unreadable, AccountOf: accountOf, Denied: denied,
+			CheckVersions: func(ctx context.Context) error { return n.cluster.CheckVersions(ctx) },
 		},
 		SealingKeys: sealing, PeerConn: n.peerConn, Log: n.log,
 		Pusher: n.pusher, TargetKeys: targetKeys, CompileSubscription: subscriptions, CompileEndpoint: endpoints,

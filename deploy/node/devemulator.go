@@ -2,40 +2,23 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"path/filepath"
 	"time"
 
-	"dms/deploy/node/task"
-	"dms/tenancy"
 	"dms/tenancy/base/files"
 	"dms/tenancy/base/tick"
 )
 
-// demoQueues is the queue limit of the demo project. Test suites often create a queue for each test.
-const demoQueues = 1000
-
-// prepareDemo raises the demo project's queue limit if the limit still has its default value, even in an existing data
-// directory. It then applies definitions, the optional text of a definitions file, to the project.
+// prepareDemo applies definitions, the optional text of a definitions file, to the demo project.
 func (d *Dev) prepareDemo(ctx context.Context, definitions *string) error {
-	var demo tenancy.Project
-	err := task.Retry(ctx, d.log, "raise the queue limit of the demo project", func(ctx context.Context) (err error) {
-		if demo, err = d.tenants.registry.Project(devProjects()[0].ID); err != nil || demo.Limits.Queues != tenancy.DefaultLimits().Queues {
-			return nil // a project that is unavailable must not prevent the start
-		}
-		demo, err = d.tenants.registry.Change(ctx, demo.ID, func(p tenancy.Project) (tenancy.Project, error) {
-			p.Limits.Queues = demoQueues
-			return p, nil
-		})
-		return err
-	})
-	switch {
-	case err != nil || definitions == nil:
-		return err
-	case demo.ID == "":
-		return errors.New("cannot apply definitions: the demo project is unavailable")
+	if definitions == nil {
+		return nil
+	}
+	demo, err := d.tenants.registry.Project(devProjects()[0].ID)
+	if err != nil {
+		return fmt.Errorf("cannot apply definitions: the demo project is unavailable: %w", err)
 	}
 	return d.facade.Preload(ctx, demo, []byte(*definitions))
 }

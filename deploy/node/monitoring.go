@@ -46,7 +46,7 @@ func (n *Node) startAlarms(ctx context.Context) (stop, error) {
 	n.history = history.New(samples.Fine, samples.Coarse)
 	w, err := leader.New(leader.Options{
 		Node: n.config.Node, Records: n.control, Journal: samples.Alarms, History: n.history, Sender: sender, Keys: keys, Alertmanager: manager, Groups: n.broker,
-		Collector: &n.stats, Suspended: n.tenants.Suspended,
+		Collector: &n.stats, Suspended: n.tenants.Suspended, AlarmQuota: n.tenants.alarmQuota,
 		SampleEvery: o.SampleEvery, LeaseEvery: o.LeaseEvery, MaxAlarms: o.AlarmsPerProject, Unreadable: n.unreadable, Log: n.log,
 	})
 	if err != nil {

@@ -63,6 +63,11 @@ func (t *tenants) Suspended(id tenancy.ProjectID) (frozen, held bool) {
 	return s.Freeze != "" || s.Restoring, s.Held
 }
 
+func (t *tenants) alarmQuota(id tenancy.ProjectID) int {
+	p, _ := t.registry.Project(id) // the default applies to an unknown project
+	return p.Limits.Alarms
+}
+
 // EnablePubSub implements store.Projects. It gives the account room for topics, and enables the delivery scan.
 func (t *tenants) EnablePubSub(ctx context.Context, id tenancy.ProjectID) error {
 	if p, err := t.registry.Project(id); err == nil && p.PubSub {

@@ -136,6 +136,7 @@ var gateCalls = []gateCall{
 	// Sending, and changing settings.
 	{"sendMessages", 201, "", `{"messages":[{"body":"x"}]}`},
 	{"bulkSendMessages", 201, "", `{"messages":[{"body":"x"}]}`},
+	{"cancelMessage", 409, "message_id=019a8c2e-5b1a-7c3e-9f00-1a2b3c4d5e6f", ""},
 	{"sendLines", 201, "", "x"},
 	{"importMessages", 201, "", `{"messages":[{"body":"x"}]}`},
 	{"sqs:SendMessage", 200, "", `{"QueueUrl":"secret","MessageBody":"x"}`},

@@ -25,6 +25,7 @@ var policyCalls = []policyCall{
 	{"sqs:SendMessage", "sendMessages", "", oneToSend},
 	{"sqs:SendMessage", "bulkSendMessages", "", oneToSend},
 	{"sqs:SendMessage", "importMessages", "", oneToSend},
+	{"sqs:SendMessage", "cancelMessage", "", ""},
 	{"sqs:SendMessage", "sendLines", "", "x"},
 	{"sqs:SendMessage", "sqs:SendMessage", "", `{"QueueUrl":"secret","MessageBody":"x"}`},
 	{"sqs:SendMessage", "sqs:SendMessageBatch", "", `{"QueueUrl":"secret","Entries":[{"Id":"a","MessageBody":"x"}]}`},

@@ -33,7 +33,7 @@ func TestHistoryUnderFaults(t *testing.T) {
 	}
 	t.Logf("seed %d", *seed)
 	plan := Usual(*seed, *loadFor, *rate)
-	plan.MinStored, plan.LateDeletes, plan.SharedTopics = leastStored, true, true
+	plan.MinStored, plan.LateDeletes, plan.SharedTopics, plan.Cancels = leastStored, true, true, true
 	out, err := Run(t, plan, folder)
 	if err != nil {
 		t.Fatal(err)

@@ -27,6 +27,8 @@ type Plan struct {
 	LateDeletes bool
 	// SharedTopics adds a standard and a FIFO subscription to topics of the other project.
 	SharedTopics bool
+	// Cancels adds a client that cancels delayed messages around their due time.
+	Cancels bool
 }
 
 // Usual is a run with every behaviour and every fault in it.

@@ -76,6 +76,11 @@ func Run(t testing.TB, p Plan, folder string) (*Outcome, error) {
 			return nil, err
 		}
 	}
+	if key := cluster.AccessKey(0); p.Cancels {
+		if err := w.AddCancels(t.Context(), string(key.Project), key.ID, string(key.Secret)); err != nil {
+			return nil, err
+		}
+	}
 	n := &nemesis{w: w, plan: p, cluster: cluster, log: warnings}
 	n.load(t)
 	if out.Outcome, err = w.Finish(t.Context(), n.windows); err != nil {

@@ -39,6 +39,11 @@ func sendingFaults() []fault {
 		want:  "the message came",
 		flags: untilFailure,
 	}, {
+		name:  "a mover ignores tombstones",
+		patch: swap("mapping/delay/timetable.go", "{ return d.Cancelled }", "{ return false }"),
+		test:  "TestMoverPublishesMessagesWhenDue",
+		want:  "unless they have a tombstone",
+	}, {
 		name:  "a due message is moved without a deduplication ID",
 		patch: insert("mapping/schema/delayed.go", "past := LineageOf(d.Message)", "m.Header.Del(jetstream.MsgIDHeader)"),
 		test:  "TestDelayedMessageMovedTwiceIsStoredOnce",

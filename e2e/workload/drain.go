@@ -23,6 +23,9 @@ func (w *World) drain(ctx context.Context) (left []string) {
 	for _, q := range w.sqsQueues {
 		wg.Go(func() { w.drainSQS(ctx, q) })
 	}
+	for _, q := range w.cancelQueues {
+		wg.Go(func() { w.drainCancels(ctx, q) })
+	}
 	for _, q := range w.lateQueues {
 		wg.Go(func() { w.drainLate(ctx, q) })
 	}
@@ -46,6 +49,11 @@ func (w *World) drain(ctx context.Context) (left []string) {
 	for _, q := range w.sqsQueues {
 		if !q.drained {
 			left = append(left, "SQS queue "+q.name)
+		}
+	}
+	for _, q := range w.cancelQueues {
+		if !q.judged {
+			left = append(left, "delayed messages of queue "+q.name)
 		}
 	}
 	for _, q := range w.lateQueues {

@@ -12,6 +12,9 @@ func (w *World) Load(ctx context.Context) {
 	for _, q := range w.sqsQueues {
 		wg.Go(func() { w.loadSQS(ctx, q) })
 	}
+	for _, q := range w.cancelQueues {
+		wg.Go(func() { w.caller(q.tenant, "c-%s", q.name).cancelAroundDue(ctx, q) })
+	}
 	for _, q := range w.lateQueues {
 		wg.Go(func() { w.caller(q.source.tenant, "c-%s", q.source.name).deleteLate(ctx, q) })
 	}

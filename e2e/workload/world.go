@@ -91,14 +91,15 @@ type World struct {
 	http    *http.Client
 	tenants []*tenant
 
-	lateQueues []*lateQueue
-	sqsQueues  []*sqsQueue
-	targets    []*target
-	endpoint   *endpoint // nil without targets
-	paced      *group    // nil unless it was added
-	handovers  []history.Window
-	steady     []func(context.Context) // one iteration of each client of the steady queues
-	stored     atomic.Int64            // messages whose send succeeded
+	lateQueues   []*lateQueue
+	cancelQueues []*cancelQueue
+	sqsQueues    []*sqsQueue
+	targets      []*target
+	endpoint     *endpoint // nil without targets
+	paced        *group    // nil unless it was added
+	handovers    []history.Window
+	steady       []func(context.Context) // one iteration of each client of the steady queues
+	stored       atomic.Int64            // messages whose send succeeded
 
 	mark time.Time // when the part of the run began that is under way
 	took map[string]time.Duration

@@ -20,6 +20,7 @@ type NewMessage struct {
 	GroupKey        *string         `json:"group_key,omitzero"`
 	Delay           *float64        `json:"delay_time,omitzero"` // milliseconds
 	LegacyDelay     *float64        `json:"delayTime,omitzero"`
+	DeliverAt       *string         `json:"deliver_at,omitzero"` // RFC 3339
 	DeduplicationID *string         `json:"deduplication_id,omitzero"`
 	SourceID        *string         `json:"source_id,omitzero"`
 }
@@ -158,7 +159,7 @@ type History struct {
 
 // Location is the response to a search for a message ID.
 type Location struct {
-	Status   string         `json:"status"` // stored, delayed, consumed, gone or unknown
+	Status   string         `json:"status"` // stored, delayed, cancelled, consumed, gone or unknown
 	Sequence uint64         `json:"sequence,omitempty"`
 	Due      time.Time      `json:"due,omitzero"`
 	Groups   []GroupHistory `json:"groups"`

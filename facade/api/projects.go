@@ -41,6 +41,7 @@ type LimitsChange struct {
 	StoredBytes           *int64 `json:"stored_bytes,omitzero"`
 	Topics                *int   `json:"topics,omitzero"`
 	SubscriptionsPerTopic *int   `json:"subscriptions_per_topic,omitzero"`
+	Alarms                *int   `json:"alarms,omitzero"`
 }
 
 // AccessKeyList lists access keys.
@@ -97,6 +98,7 @@ type ProjectLimits struct {
 	StoredBytes           int64 `json:"stored_bytes"`
 	Topics                int   `json:"topics"`
 	SubscriptionsPerTopic int   `json:"subscriptions_per_topic"`
+	Alarms                int   `json:"alarms,omitempty"` // absent for the default
 }
 
 // ProjectUsage is how much of its quotas a project uses.

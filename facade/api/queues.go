@@ -8,7 +8,8 @@ type QueueChange struct {
 	RedrivePolicy   *string `json:"redrive_policy,omitzero"` // enable or disable
 	MaxConsumeCount *int    `json:"max_consume_count,omitzero"`
 	RetentionHours  *int    `json:"retention_hours,omitzero"`
-	Keep            *string `json:"keep,omitzero"` // retention or until_consumed
+	Keep            *string `json:"keep,omitzero"`      // retention or until_consumed
+	MaxBytes        *int64  `json:"max_bytes,omitzero"` // 0 is no limit
 }
 
 // NewQueue is the request to create a queue. Only an update can set RetentionHours.
@@ -39,6 +40,7 @@ type Queue struct {
 	RedrivePolicy   string  `json:"redrive_policy,omitempty"`
 	MaxConsumeCount int     `json:"max_consume_count,omitempty"`
 	Keep            string  `json:"keep,omitempty"` // absent for the default
+	MaxBytes        int64   `json:"max_bytes,omitempty"`
 
 	SQS      map[string]string `json:"sqs_attributes,omitzero"` // nil unless an SQS client has configured the queue
 	SNS      map[string]string `json:"sns_attributes,omitzero"` // nil unless the queue is a topic

@@ -64,7 +64,7 @@ func Rows() []Row {
 		{errcode.TooManyGroups, 400, 10240019, service, "the limit of consumer groups per queue is exceeded"},
 		{errcode.QuotaExceeded, 400, 10240020, service, "the project's quota is exceeded"},
 		{errcode.BadMaxConsume, 400, 10240022, service, "max_consume_count must be 1 to 100"},
-		{errcode.BadRetention, 400, 10240027, service, "retention_hours must be a whole number from 1 to 336"},
+		{errcode.BadRetention, 400, 10240027, service, "retention_hours must be a whole number from 1 to 336 (14d)"},
 		{errcode.RetentionNotSet, 400, 10240028, service, "retention_hours cannot be set on creation: update the queue to change the default of 72 hours"},
 
 		{errcode.BadManageBody, 400, 10240009, service, "the request body is invalid for this operation"},
@@ -77,9 +77,10 @@ func Rows() []Row {
 		{errcode.BadMessageTagMatch, 400, 10550035, service, `tag_type must be "or" or "and"`},
 		{errcode.BadMaxMessages, 400, 10240014, service, "max_msgs must be 1 to 10"},
 		{errcode.BadTimeWait, 400, 10240021, service, "time_wait must be 1 to 60 seconds"},
-		{errcode.BadAckWait, 400, 10542206, service, "ack_wait must be 0 to 43200 seconds"},
+		{errcode.BadAckWait, 400, 10542206, service, "ack_wait must be 0 to 43200 seconds (12h)"},
 		{errcode.BadAckStatus, 400, 10540003, service, `status must be "success", "fail" or "release"`},
 		{errcode.KeyReused, 409, 10240409, service, "the Idempotency-Key was used for another request less than two minutes ago: nothing was stored"},
+		{errcode.TooLate, 409, 10240605, service, "too late to cancel: the message is no longer delayed"},
 
 		{errcode.ConsumeFailed, 400, 10542204, service, "the tag filter differs from the group's, or the group has too many messages in flight"},
 		{errcode.HandleOfOther, 400, 10540004, service, "the receipt handle (handler) belongs to another queue or consumer group"},
@@ -152,6 +153,9 @@ func Lookup(err error) (Row, string) {
 	message := row.Message
 	if e.Message != "" && row.Code == e.Code {
 		message = e.Message
+	}
+	if e.Private != "" {
+		message += ": " + e.Private
 	}
 	if e.At != "" {
 		message = e.At + ": " + message

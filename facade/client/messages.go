@@ -21,7 +21,8 @@ type Message struct {
 	MessageTags     []string
 	GroupKey        string
 	Delay           time.Duration
-	NoDelay         bool // a Delay of 0 overrides the queue's delay
+	NoDelay         bool      // a Delay of 0 overrides the queue's delay
+	DeliverAt       time.Time // instead of a Delay
 	DeduplicationID string
 }
 
@@ -36,6 +37,9 @@ func (m Message) Request() (out api.NewMessage, err error) {
 	}
 	if ms := m.Delay.Milliseconds(); ms != 0 || m.NoDelay {
 		out.Delay = new(float64(ms))
+	}
+	if !m.DeliverAt.IsZero() {
+		out.DeliverAt = new(m.DeliverAt.Format(time.RFC3339Nano))
 	}
 	if out.Body, err = encode(m.Body); err == nil && len(m.Attributes) > 0 {
 		out.Attributes, err = encode(m.Attributes)

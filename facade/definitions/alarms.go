@@ -36,7 +36,8 @@ func (s state) followNames(r *alarm.Rule) {
 }
 
 func (p *plan) planAlarms(ctx context.Context, all []Alarm) error {
-	limit, total := max(len(p.alarms), p.Alarms.MaxAlarms()), len(all)
+	quota := cmp.Or(p.Limits.Alarms, p.Alarms.MaxAlarms())
+	limit, total := max(len(p.alarms), quota), len(all)
 	if total <= limit {
 		total = len(p.alarms)
 		for i, old := range p.matchAlarms(all) {
@@ -51,7 +52,7 @@ func (p *plan) planAlarms(ctx context.Context, all []Alarm) error {
 		}
 	}
 	if total > limit {
-		p.add(0, "the project's alarm limit is %d, but the file needs %d: ask the operator to raise it", p.Alarms.MaxAlarms(), total)
+		p.add(0, "the project's alarm limit is %d, but the file needs %d: ask the operator to raise it", quota, total)
 	}
 	return nil
 }

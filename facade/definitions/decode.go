@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"dms/facade/api"
+	"dms/mapping/domain"
 	"dms/tenancy/base/textfile"
 
 	"go.yaml.in/yaml/v3"
@@ -160,6 +161,10 @@ func setScalar(text string, into reflect.Value) (want string, ok bool) {
 		n, err := strconv.ParseFloat(text, 64)
 		into.SetInt(int64(n))
 		return "a whole number", err == nil && n == math.Trunc(n) && math.Abs(n) <= math.MaxInt32
+	case reflect.Int64:
+		n, err := textfile.ParseBytes(text)
+		into.SetInt(n)
+		return "a size, such as 1048576 or 512MiB", err == nil && n <= domain.HighestMaxBytes
 	case reflect.Float64:
 		n, err := strconv.ParseFloat(text, 64)
 		into.SetFloat(n)

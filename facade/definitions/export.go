@@ -55,13 +55,14 @@ func (p Project) Export(ctx context.Context, manager bool) (File, error) {
 func (f *File) addQueue(q *queueState) {
 	d := Queue{
 		Name: q.Name, Mode: q.Mode, Description: unlessZero(valueOr(q.Description, "")), Keep: cmp.Or(string(q.Keep), keepRetained),
-		MaxConsumeCount: &q.MaxConsumeCount, DeadLetterQueue: q.deadLetterQueue, Tags: q.tags,
+		MaxConsumeCount: &q.MaxConsumeCount, DeadLetterQueue: q.deadLetterQueue, Tags: q.tags, MaxBytes: unlessZero(q.MaxBytes),
 	}
 	if q.isSQS {
 		d.SQSAttributes = q.exportedAttributes()
 		d.SQSAttributes[sqsqueue.RetentionPeriod] = strconv.Itoa(int(q.Retention / time.Second))
 		delete(d.SQSAttributes, sqsqueue.RedrivePolicy)
 		delete(d.SQSAttributes, sqsqueue.FifoQueue)
+		delete(d.SQSAttributes, sqsqueue.MaxBytes)
 	} else {
 		d.RetentionHours = new(int(q.Retention / time.Hour))
 	}

@@ -45,6 +45,7 @@ type Queue struct {
 	Description     *string             `json:"description,omitempty"`
 	RetentionHours  *int                `json:"retention_hours,omitempty"`
 	Keep            string              `json:"keep,omitempty"`
+	MaxBytes        *int64              `json:"max_bytes,omitempty"`
 	RedrivePolicy   string              `json:"redrive_policy,omitempty"`
 	MaxConsumeCount *int                `json:"max_consume_count,omitempty"`
 	DeadLetterQueue string              `json:"dead_letter_queue,omitempty"`

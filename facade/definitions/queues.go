@@ -84,7 +84,7 @@ func (it *item) normalize(d Queue) wantedQueue {
 	}
 	if hours, limit := d.RetentionHours, int(domain.MaxRetention/time.Hour); hours != nil {
 		if w.retention = time.Duration(*hours) * time.Hour; *hours < 1 || *hours > limit {
-			it.reject("retention_hours must be 1 to %d", limit)
+			it.reject("retention_hours must be 1 to %d (14d)", limit)
 		}
 	}
 	switch d.Keep {
@@ -133,6 +133,7 @@ func (it *item) createQueue(w wantedQueue) {
 		it.check("name", q.Validate())
 	}
 	q.Keep, q.KeepFor = valueOr(w.keep, q.Keep), cmp.Or(w.retention, q.KeepFor)
+	q.MaxBytes = valueOr(w.MaxBytes, 0)
 	q.MaxConsumeCount = min(valueOr(w.MaxConsumeCount, 0), maxRESTConsumes)
 	it.addQueue(q)
 }
@@ -174,6 +175,9 @@ func (it *item) updateQueue(w wantedQueue) {
 		lossy("keep", keepRetained)
 	} else if changes(it, "keep", cmp.Or(q.Keep, keepRetained), cmp.Or(keep, keepRetained)) {
 		rest.Keep = &keep
+	}
+	if changes(it, "max_bytes", q.MaxBytes, valueOr(w.MaxBytes, q.MaxBytes)) {
+		rest.MaxBytes = w.MaxBytes
 	}
 	switch retention := cmp.Or(w.retention, q.Retention); {
 	case retention < q.Retention:

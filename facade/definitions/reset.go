@@ -70,6 +70,9 @@ func (it *item) compareQueue(w wantedQueue) {
 	if f.resets(w.MaxConsumeCount == nil && w.DeadLetterQueue == "" && q.DeadLetters(), "max_consume_count", q.MaxConsumeCount) {
 		change.MaxConsumeCount = new(0)
 	}
+	if f.resets(w.MaxBytes == nil && q.MaxBytes > 0, "max_bytes", q.MaxBytes) {
+		change.MaxBytes = new(int64(0))
+	}
 	if change != (domain.QueueChange{}) {
 		it.do(resetFields, it.update(change))
 	}
@@ -132,7 +135,7 @@ func (f fields) compareSQSAttributes(w wantedQueue) {
 		if name == sqsqueue.DeduplicationScope && given[name] == "" && stored[name] != defaults[name] {
 			f.list(name, stored[name], immutable)
 		}
-		return stored[name] == defaults[name] || slices.Contains([]string{sqsqueue.RetentionPeriod, sqsqueue.RedrivePolicy, sqsqueue.DeduplicationScope}, name)
+		return stored[name] == defaults[name] || slices.Contains([]string{sqsqueue.RetentionPeriod, sqsqueue.RedrivePolicy, sqsqueue.DeduplicationScope, sqsqueue.MaxBytes}, name)
 	})
 	if removed := slices.Collect(maps.Keys(f.resetAttributes(names, stored, given))); len(removed) > 0 {
 		f.changeAttributes(removed, func() {

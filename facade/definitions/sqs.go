@@ -49,6 +49,12 @@ func (it *item) normalizeAttributes(w *wantedQueue) {
 		}
 		w.retention = one.Seconds(sqsqueue.RetentionPeriod)
 	}
+	if one := take(sqsqueue.MaxBytes); one != nil {
+		if w.MaxBytes != nil {
+			it.reject("set either max_bytes or %s", sqsqueue.MaxBytes)
+		}
+		w.MaxBytes = new(int64(one.Number(sqsqueue.MaxBytes)))
+	}
 	if one := take(sqsqueue.RedrivePolicy); one != nil {
 		if w.DeadLetterQueue != "" || w.MaxConsumeCount != nil {
 			it.reject("set either RedrivePolicy, or dead_letter_queue and max_consume_count")

@@ -96,6 +96,7 @@ type Messages interface {
 	Extend(context.Context, domain.GroupRef, domain.Kind, []domain.Extend) ([]domain.Handle, error)
 	// UseHandles deletes messages or changes their visibility as SQS does, and returns an error or nil for each.
 	UseHandles(context.Context, domain.GroupRef, []domain.HandleUse) (rejected []error, err error)
+	CancelMessage(context.Context, domain.QueueRef, domain.MessageID) error
 	SkipMessage(ctx context.Context, ref domain.GroupRef, seq uint64) error
 	DeadLetterMessage(ctx context.Context, ref domain.GroupRef, seq uint64, reason string) error
 

@@ -85,7 +85,7 @@ func parseAck(in api.Ack) (domain.Ack, error) {
 	case !entry.Success && !entry.Released && status != "fail":
 		return entry, errcode.Errorf(errcode.BadAckStatus, `status is %q, must be "success", "fail" or "release"`, apierror.Shorten(status))
 	case delay < 0 || delay > domain.MaxHold:
-		return entry, errcode.Errorf(errcode.BadFields, "delay must be a whole number of seconds from 0 to %d", domain.MaxHold/time.Second)
+		return entry, errcode.Errorf(errcode.BadFields, "delay must be a whole number of seconds from 0 to %d (12h)", domain.MaxHold/time.Second)
 	case in.Reason != nil && (entry.Reason == "" || utf8.RuneCountInString(entry.Reason) > domain.MaxReason):
 		return entry, errcode.Errorf(errcode.BadFields, "reason must have 1 to %d characters", domain.MaxReason)
 	case entry.Handle == "":

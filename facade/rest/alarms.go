@@ -90,7 +90,7 @@ func (a *monitoringAPI) muteAlarm(c *middleware.Call) error {
 	}
 	seconds := api.ValueOr(req.Seconds, -1)
 	if maximum := int(alarm.MaxMute / time.Second); seconds < 0 || seconds > maximum {
-		return invalidf("seconds must be 0 to %d", maximum)
+		return invalidf("seconds must be 0 to %d (%dd)", maximum, alarm.MaxMute/(24*time.Hour))
 	}
 	until := a.Now().Add(time.Duration(seconds) * time.Second)
 	if _, err := a.Alarms.MuteAlarm(c.Context(), c.Project.ID, c.Alarm, until); err != nil {
@@ -129,7 +129,7 @@ func parseRule(c *middleware.Call) (r alarm.Rule, _ error) {
 	case err != nil:
 		return r, err
 	case min(req.For, req.ResolveFor) < 0 || max(req.For, req.ResolveFor) > alarm.MaxFor.Seconds():
-		return r, invalidf("for_seconds and resolve_for_seconds must be 0 to %d", int(alarm.MaxFor.Seconds()))
+		return r, invalidf("for_seconds and resolve_for_seconds must be 0 to %d (1d)", int(alarm.MaxFor.Seconds()))
 	case len(req.Webhooks) > alarm.MaxWebhooks:
 		return r, invalidf("webhooks must have at most %d elements", alarm.MaxWebhooks)
 	}

@@ -87,7 +87,7 @@ func parseMetricQuery(c *middleware.Call, now time.Time) (q history.Query, err e
 	if v := p.Single("step"); v != "" {
 		n, err := strconv.Atoi(v)
 		if err != nil || n < int(minStep/time.Second) || n > int(maxStep/time.Second) {
-			p.Reject(errcode.Errorf(errcode.BadParameters, "step must be 1 to 86400 seconds"))
+			p.Reject(errcode.Errorf(errcode.BadParameters, "step must be 1 to 86400 seconds (1d)"))
 		}
 		q.Step = time.Duration(n) * time.Second
 	}

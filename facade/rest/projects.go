@@ -30,7 +30,7 @@ func newProjectItem(p tenancy.Project) api.Project {
 	l := p.Limits
 	return api.Project{ID: p.ID, Name: p.Name, Frozen: p.Frozen, Held: p.Held, Move: p.Move, Limits: api.ProjectLimits{
 		Queues: l.Queues, GroupsPerQueue: l.GroupsPerQueue, StoredBytes: l.StoredBytes,
-		Topics: l.TopicLimit(), SubscriptionsPerTopic: l.SubscriptionLimit(),
+		Topics: l.TopicLimit(), SubscriptionsPerTopic: l.SubscriptionLimit(), Alarms: l.Alarms,
 	}}
 }
 
@@ -204,7 +204,7 @@ func applyProjectChange(p tenancy.Project, change api.ProjectChange) (tenancy.Pr
 		return p, invalidf("limits.topics and limits.subscriptions_per_topic must not be negative")
 	}
 	l.Queues, l.GroupsPerQueue = api.ValueOr(to.Queues, l.Queues), api.ValueOr(to.GroupsPerQueue, l.GroupsPerQueue)
-	l.StoredBytes = api.ValueOr(to.StoredBytes, l.StoredBytes)
+	l.StoredBytes, l.Alarms = api.ValueOr(to.StoredBytes, l.StoredBytes), api.ValueOr(to.Alarms, l.Alarms)
 	p.Name, p.Limits = api.ValueOr(change.Name, p.Name), l.WithTopics(topics, subscriptions)
 	if err := p.Limits.Validate(); err != nil {
 		return p, invalidf("%s", err)

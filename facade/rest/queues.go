@@ -39,6 +39,7 @@ func parseNewQueue(body []byte) (domain.NewQueue, error) {
 		return domain.NewQueue{}, err
 	}
 	q := domain.NewQueue{Name: req.Name, Mode: domain.Mode(api.ValueOr(req.Mode, string(domain.Normal))), Description: req.Description, Keep: api.Value(keepOf(req.Keep))}
+	q.MaxBytes = api.Value(req.MaxBytes)
 	if strings.HasPrefix(string(q.Mode), "KAFKA_") {
 		return q, invalidf("Kafka queues are not supported: queue_mode must be NORMAL or FIFO")
 	}
@@ -72,7 +73,7 @@ func parseQueueChange(body []byte) (change domain.QueueChange, err error) {
 	if err != nil {
 		return change, err
 	}
-	change = domain.QueueChange{Description: req.Description, MaxConsumeCount: req.MaxConsumeCount, Keep: keepOf(req.Keep)}
+	change = domain.QueueChange{Description: req.Description, MaxConsumeCount: req.MaxConsumeCount, Keep: keepOf(req.Keep), MaxBytes: req.MaxBytes}
 	if api.ValueOr(req.MaxConsumeCount, 1) < 1 {
 		return change, &errcode.Error{Code: errcode.BadMaxConsume}
 	}
@@ -231,7 +232,7 @@ func (a *queueAPI) newQueueItem(c *middleware.Call, q domain.Queue, deadLetters 
 	item := api.Queue{
 		ID: string(q.Ref.Queue), Name: q.Name, Description: q.Description, Mode: string(q.Mode),
 		Minutes: int64(cmp.Or(q.Retention, domain.Retention) / time.Minute), CreatedMillis: q.Created.Unix() * 1000, EffDate: q.Created.Unix() * 1000,
-		MaxSize: domain.MaxMessageSize, Messages: count(q.Messages), Groups: count(q.Groups), Keep: string(q.Keep),
+		MaxSize: domain.MaxMessageSize, Messages: count(q.Messages), Groups: count(q.Groups), Keep: string(q.Keep), MaxBytes: q.MaxBytes,
 	}
 	if q.IsTopic() {
 		stored := sqsqueue.Attributes(snstopic.TopicOf(q.NewQueue).Attributes)

@@ -148,6 +148,7 @@ func (a *Adapter) managementRoutes() []middleware.Route {
 		{Method: get, Pattern: queue + "/messages", Needs: tenancy.Inspect, MaxBody: middleware.NoBody, Handler: a.messages.peekMessages},
 		{Method: get, Pattern: queue + "/messages/{sequence}", Needs: tenancy.Inspect, MaxBody: middleware.NoBody, Handler: a.messages.showMessage},
 		{Method: get, Pattern: queue + "/messages/by-id/{message_id}", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.messages.locateMessage},
+		{Method: del, Pattern: queue + "/delayed/{message_id}", Needs: tenancy.Produce, Class: middleware.Acks, MaxBody: middleware.NoBody, Handler: a.messages.cancelMessage},
 		{Method: post, Pattern: queue + "/filter-test", Needs: tenancy.Observe, MaxBody: sendBody, Handler: a.messages.testFilter},
 		{Method: post, Pattern: queue + "/policy-test", Needs: tenancy.Observe, MaxBody: middleware.ManageBody, Handler: a.queues.testPolicy},
 		{Method: post, Pattern: queue + "/purge", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: a.messages.purgeQueue},

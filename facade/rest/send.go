@@ -201,7 +201,11 @@ func parseMessage(in api.NewMessage) (m domain.Message, err error) {
 	case in.Delay != nil && in.LegacyDelay != nil:
 		return m, errcode.Errorf(errcode.BadFields, "delay_time and delayTime are both given")
 	case delay < 0 || delay > float64(domain.MaxDelay.Milliseconds()):
-		return m, errcode.Errorf(errcode.BadRequest, "delay_time (or delayTime) must be 0 to %d milliseconds", domain.MaxDelay.Milliseconds())
+		return m, errcode.Errorf(errcode.BadRequest, "delay_time (or delayTime) must be 0 to 366d, in milliseconds")
+	case in.DeliverAt != nil && cmp.Or(in.Delay, in.LegacyDelay) != nil:
+		return m, errcode.Errorf(errcode.BadFields, "deliver_at and delay_time are both given")
+	case in.DeliverAt != nil && !m.Schedule(*in.DeliverAt):
+		return m, errcode.Errorf(errcode.BadRequest, "deliver_at must be %s", domain.ScheduleRule)
 	case in.Body == nil:
 		return m, errcode.Errorf(errcode.BadFields, "a message has no body")
 	case in.SourceID != nil && (!sqsqueue.IsID(*in.SourceID) || in.DeduplicationID != nil || delay > 0):
@@ -209,14 +213,14 @@ func parseMessage(in api.NewMessage) (m domain.Message, err error) {
 	case in.DeduplicationID == nil:
 	case !sqsqueue.IsID(*in.DeduplicationID):
 		return m, errcode.Errorf(errcode.BadFields, "deduplication_id must have 1 to 128 visible ASCII characters")
-	case delay > 0:
+	case delay > 0 || in.DeliverAt != nil:
 		return m, errcode.Errorf(errcode.BadFields, "deduplication_id cannot be combined with a delay")
 	default:
 		in.Attributes = sqsqueue.WithDeduplicationID(in.Attributes, *in.DeduplicationID)
 	}
 	m.NoDelay = delay == 0 && cmp.Or(in.Delay, in.LegacyDelay) != nil || in.SourceID != nil
 	m.MessageTags, err = parseMessageTags("tags", in.Tags)
-	m.Delay, m.Payload = time.Duration(delay)*time.Millisecond, payload(in.Body, in.Attributes, m.GroupKey, m.MessageTags)
+	m.Delay, m.Payload = cmp.Or(m.Delay, time.Duration(delay)*time.Millisecond), payload(in.Body, in.Attributes, m.GroupKey, m.MessageTags)
 	return m, err
 }
 

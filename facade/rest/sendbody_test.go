@@ -28,7 +28,7 @@ func TestSendBodiesAreAssembledVerbatim(t *testing.T) {
 			}},
 		},
 		"old spellings": {
-			`{"messages":[{"delayTime":604800000,"body":1}],"returnId":true}`,
+			`{"messages":[{"delayTime":31622400000,"body":1}],"returnId":true}`,
 			sendRequest{returnIDs: true, messages: []domain.Message{{Payload: []byte(`{"body":1}`), Delay: domain.MaxDelay}}},
 		},
 		"nulls are absent": {
@@ -99,7 +99,7 @@ func TestInvalidSendBodiesAreRejected(t *testing.T) {
 		one(`"delay_time":"1 s"`):           errcode.BadFields,
 		one(`"delay_time":1,"delayTime":1`): errcode.BadFields,
 		one(`"delay_time":-1`):              errcode.BadRequest,
-		one(`"delay_time":604800001`):       errcode.BadRequest,
+		one(`"delay_time":31622400001`):     errcode.BadRequest,
 		one(`"delay_time":1e400`):           errcode.BadRequest,
 		one(`"delay_time":-1e400`):          errcode.BadRequest,
 		many(0):                             errcode.BadRequest,

@@ -49,6 +49,17 @@ func (a *messageAPI) listCauses(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, list)
 }
 
+func (a *messageAPI) cancelMessage(c *middleware.Call) error {
+	id, err := parseMessageID(c.Item)
+	if err == nil {
+		err = a.Broker.CancelMessage(c.Context(), c.Queue, id)
+	}
+	if err != nil {
+		return err
+	}
+	return c.NoContent()
+}
+
 func (a *messageAPI) skipMessage(c *middleware.Call) error {
 	seq, _, err := parseWithdrawal[struct{}](c)
 	if err != nil {

@@ -97,7 +97,7 @@ func (s *Service) sendShared(ctx context.Context, c *middleware.Call, req domain
 		}
 	}
 	mask := func(err error) error {
-		if own, ok := errors.AsType[*errcode.Error](err); ok && own.Code == errcode.QuotaExceeded {
+		if own, ok := errors.AsType[*errcode.Error](err); ok && (own.Code == errcode.QuotaExceeded || own.Private != "") {
 			return errcode.Errorf(own.Code, "the destination or its project is full")
 		}
 		return err

@@ -171,10 +171,14 @@ type TopicChange func(topic snstopic.Topic, stored map[string]string) (next snst
 // ChangeTopic stores the result of change, which may be called several times. It checks no permissions.
 func (s *Service) ChangeTopic(ctx context.Context, ref domain.QueueRef, name string, change TopicChange) error {
 	return s.Broker.ChangeSQS(ctx, ref, func(stored map[string]string) (domain.SQSChange, error) {
-		next, setsPolicy, err := change(snstopic.TopicOf(domain.NewQueue{Name: name, SQS: stored}), stored)
+		const unchanged = -1
+		next, setsPolicy, err := change(snstopic.TopicOf(domain.NewQueue{Name: name, SQS: stored, MaxBytes: unchanged}), stored)
 		attributes := next.Stored(stored)
 		if err == nil && setsPolicy {
 			err = s.AcceptPolicy(ctx, ref.Project, domain.TopicPrefix+name, stored, attributes)
+		}
+		if limit := next.MaxBytes(); limit != unchanged {
+			return domain.SQSChange{Attributes: attributes, MaxBytes: &limit}, err
 		}
 		return domain.SQSChange{Attributes: attributes}, err
 	})

@@ -83,7 +83,7 @@ func (a adapter) storeInTopic(c *middleware.Call, parse func(snstopic.Topic) ([]
 		if e.Err != nil {
 			continue
 		}
-		var m domain.Message
+		m := e.Schedule
 		e.Content.Trace, m.GroupKey = trace, e.Content.GroupID
 		if m.Payload, err = e.Content.Payload(); err != nil {
 			return nil, nil, err
@@ -114,9 +114,10 @@ const (
 
 // Entry is a validated message.
 type Entry struct {
-	ID      string // within a batch
-	Content sqsqueue.Content
-	Err     error // why the entry fails, although the rest of its batch is published
+	ID       string // within a batch
+	Content  sqsqueue.Content
+	Schedule domain.Message // has only the delay
+	Err      error          // why the entry fails, although the rest of its batch is published
 }
 
 // parseBatch returns the messages of PublishBatch. As in SNS, an invalid subject fails its entry, and any other error fails the batch.
@@ -175,6 +176,9 @@ func parseEntry(t snstopic.Topic, f form, attributes sqsqueue.MessageAttributes)
 	}
 	if err := setIDs(t, &c, f); err != nil {
 		return Entry{}, err
+	}
+	if err := c.TakeSchedule(&e.Schedule, t.FIFO()); err != nil {
+		return Entry{}, awserr.Invalid("MessageAttributes", "%s", aws.Translate(err).Message)
 	}
 	if f.Get("MessageStructure") == "json" { // SNS ignores other values, and clients send "string"
 		c.Body, c.Bodies, err = snstopic.SplitBodies(c.Body)

@@ -49,11 +49,13 @@ func prepareMessage(c *middleware.Call, q domain.Queue, attrs sqsqueue.Attribute
 	if content.Trace == "" {
 		content.Trace = sqsqueue.TraceOf(c.Request.Header)
 	}
-	payload, err := content.Payload()
-	if err != nil {
+	m := domain.Message{GroupKey: content.GroupID, Delay: delay, NoDelay: in.DelaySeconds != nil && delay == 0}
+	if err := content.TakeSchedule(&m, q.Mode == domain.FIFO); err != nil {
 		return nil, err
 	}
-	m := domain.Message{Payload: payload, GroupKey: content.GroupID, Delay: delay, NoDelay: in.DelaySeconds != nil && delay == 0}
+	if m.Payload, err = content.Payload(); err != nil {
+		return nil, err
+	}
 	if q.Mode == domain.FIFO {
 		m.Once = service.DeduplicationKey(q, content)
 	}

@@ -163,7 +163,7 @@ func parseExchange(form url.Values) (exchangeRequest, error) {
 	if form.Has("DurationSeconds") {
 		seconds, err := strconv.ParseInt(form.Get("DurationSeconds"), 10, 32)
 		if in.duration = time.Duration(seconds) * time.Second; err != nil || in.duration < minDuration || in.duration > tenancy.MaxRoleSession {
-			return in, awserr.Errorf(awserr.ValidationError, "DurationSeconds must be %.0f to %.0f.", minDuration.Seconds(), tenancy.MaxRoleSession.Seconds())
+			return in, awserr.Errorf(awserr.ValidationError, "DurationSeconds must be %.0f to %.0f (15m to 12h).", minDuration.Seconds(), tenancy.MaxRoleSession.Seconds())
 		}
 	}
 	return in, nil

@@ -41,8 +41,12 @@ func (s *Reader) History(ctx context.Context, q *store.Queue, seq uint64) (domai
 func (s *Reader) historyOf(ctx context.Context, q *store.Queue, g schema.Group, t trace) (domain.GroupHistory, error) {
 	h := groupHistory{s: s, q: q, g: g, t: t, ref: domain.GroupRef{QueueRef: q.Ref, Group: g.ID}}
 	h.GroupHistory = domain.GroupHistory{Group: g.ID, Name: g.Name, Outcome: domain.OutcomeUnknown}
-	if t.presence == domain.PresenceDelayed {
+	switch t.presence {
+	case domain.PresenceDelayed:
 		h.Outcome = domain.OutcomePending
+		return h.GroupHistory, nil
+	case domain.PresenceCancelled:
+		h.Outcome = domain.OutcomeCancelled
 		return h.GroupHistory, nil
 	}
 	for _, step := range []func(context.Context) error{h.addProgress, h.addDeadLetter, h.addRedriven, h.deduce, h.addCopies} {

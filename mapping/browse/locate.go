@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dms/mapping/coordinator"
+	"dms/mapping/delay"
 	"dms/mapping/domain"
 	"dms/mapping/filter"
 	"dms/mapping/schema"
@@ -98,9 +99,15 @@ func (s *Reader) Locate(ctx context.Context, q *store.Queue, r *schema.Record, r
 // findMessage searches the queue and its delayed messages for the requested ID. It checks the delayed messages first,
 // because one may move into the queue during the search.
 func (l *locator) findMessage(ctx context.Context) error {
-	delayed, err := l.s.Store.Account.Find(ctx, schema.DelayStream, map[string]any{"last_by_subj": schema.DelayedWithID(l.q.Ref.Queue, l.id)})
-	isDelayed := err == nil
-	if !isDelayed && !jsclient.Absent(err) {
+	found, err := delay.Find(ctx, l.s.Store.Account, l.q.Ref.Queue, l.id)
+	var delayed jsclient.Message
+	isDelayed := len(found) > 0
+	if err != nil {
+		return err
+	} else if isDelayed {
+		delayed = found[len(found)-1]
+	} else if cancelled, err := delay.WasCancelled(ctx, l.s.Store.Account, l.q.Ref.Queue, l.id); err != nil || cancelled {
+		l.trace.presence = domain.PresenceCancelled
 		return err
 	}
 	if m, _ := inDelay(delayed); !isDelayed || time.Until(m.Due) < coordinator.ClocksApart {
@@ -167,7 +174,7 @@ func (l *locator) readSource(ctx context.Context) error {
 func (l *locator) findLetters(ctx context.Context) error {
 	t := &l.trace
 	moved := slices.ContainsFunc(l.record.Groups, func(g schema.Group) bool { return g.Redriven || g.Freed > 0 })
-	if t.presence == domain.PresenceDelayed || t.inQueue() && !moved {
+	if t.presence == domain.PresenceDelayed || t.presence == domain.PresenceCancelled || t.inQueue() && !moved {
 		return nil
 	}
 	dead, err := l.s.view(ctx, l.q, domain.InDead, "")

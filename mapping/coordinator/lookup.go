@@ -16,6 +16,8 @@ import (
 
 // coordinatorLookup caches the location of one queue's coordinator.
 type coordinatorLookup struct {
+	usage queueUsage
+
 	turn        jsclient.Turn             // held during a lookup, and while a coordinator opens on this node
 	node        atomic.Value              // a string: the name of the coordinator's node; empty if unknown
 	takingOver  atomic.Bool               // this node is taking the queue over

@@ -81,6 +81,7 @@ func (t *timetable) sort() {
 
 // rewind makes the next load find the messages that did not fit.
 func (t *timetable) rewind() {
+	t.from = t.from.Truncate(schema.Period) // the slot of its runs
 	clear(t.slots)
 	clear(t.hours)
 	t.budget.overflow = nil

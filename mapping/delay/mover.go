@@ -94,13 +94,19 @@ func (m *Mover) Notify(ctx context.Context, n Notice) {
 func (m *Mover) Resume(ctx context.Context) {
 	c := &m.config
 	for backoff := tick.NewBackoff(jsclient.FirstPause, jsclient.LongestPause); ; {
-		first, err := c.Storage.Next(ctx, schema.DelayStream, schema.DelayFilter(c.Queue.Ref.Queue), 1)
+		filter := schema.DelayFilter(c.Queue.Ref.Queue)
+		first, err := c.Storage.Next(ctx, schema.DelayStream, filter, 1)
+		if err == nil && first == nil {
+			return
+		}
+		var from time.Time
 		if err == nil {
-			if first != nil {
-				m.mu.Lock()
-				m.scanFrom(ctx, earliestDue(first.Stored))
-				m.mu.Unlock()
-			}
+			from, err = earliestDue(ctx, c.Storage, filter, first.Stored)
+		}
+		if err == nil {
+			m.mu.Lock()
+			m.scanFrom(ctx, from)
+			m.mu.Unlock()
 			return
 		}
 		if ctx.Err() != nil {

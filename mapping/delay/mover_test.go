@@ -14,23 +14,25 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
 
 // memoryStorage is a delay stream and a queue in memory, for tests with a fake clock.
 type memoryStorage struct {
-	Storage // Info is not needed
-	queue   *store.Queue
+	queue *store.Queue
 
 	mu         sync.Mutex
 	lastSeq    uint64
 	delayed    []jsclient.Message
-	moved      map[string]time.Time // by message ID
+	moved      map[string]time.Time // by payload
 	failStores int
+	reads      int
 }
 
 func (s *memoryStorage) add(id string, delay time.Duration) Notice {
@@ -45,6 +47,7 @@ func (s *memoryStorage) add(id string, delay time.Duration) Notice {
 func (s *memoryStorage) ScanToEnd(_ context.Context, _, filter string, from uint64, _, _ int) (got []jsclient.Message, _ error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.reads++
 	pattern := regexp.MustCompile("^" + strings.NewReplacer(".", `\.`, "*", `[^.]+`, ">", ".+").Replace(filter) + "$")
 	for _, m := range s.delayed {
 		if m.Seq >= from && pattern.MatchString(m.Subject) {
@@ -75,11 +78,28 @@ func (s *memoryStorage) Publish(_ context.Context, _ *store.Queue, b store.Batch
 	}
 	for _, o := range out {
 		o.Stored = true
-		if id := o.Message.Header.Get(jetstream.MsgIDHeader); s.moved[id].IsZero() {
+		if id := string(o.Message.Data); s.moved[id].IsZero() {
 			s.moved[id] = time.Now()
 		}
 	}
 	return nil
+}
+
+func (s *memoryStorage) Append(_ context.Context, m *nats.Msg, _ string) (uint64, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lastSeq++
+	s.delayed = append(s.delayed, jsclient.Message{Seq: s.lastSeq, Subject: m.Subject, Header: m.Header})
+	return s.lastSeq, nil
+}
+
+func (s *memoryStorage) Info(ctx context.Context, stream string, _ []byte) (info jetstream.StreamInfo, _ error) {
+	got, err := s.ScanToEnd(ctx, stream, schema.AllDelayed, 1, 0, 0)
+	info.State.Subjects = make(map[string]uint64)
+	for _, m := range got {
+		info.State.Subjects[m.Subject]++
+	}
+	return info, err
 }
 
 func (s *memoryStorage) Remove(_ context.Context, _ string, seqs []uint64) error {
@@ -127,6 +147,17 @@ func TestMoverPublishesMessagesWhenDue(t *testing.T) {
 			s.failStores = 2
 			m.Notify(ctx, s.add("a", time.Second))
 		}, map[string]time.Duration{"a": 3 * time.Second}},
+		"within a period": {func(ctx context.Context, m *Mover, s *memoryStorage) {
+			m.Notify(ctx, s.add("b", 29*time.Minute))
+			m.Notify(ctx, s.add("a", 21*time.Minute))
+		}, map[string]time.Duration{"a": 21 * time.Minute, "b": 29 * time.Minute}},
+		"unless they have a tombstone": {func(ctx context.Context, m *Mover, s *memoryStorage) {
+			s.add("cancelled", time.Second)
+			m.Notify(ctx, s.add("a", time.Second))
+			synctest.Wait() // the mover has read both
+			d, _ := schema.NewDueMessage(s.delayed[0])
+			_, _ = s.Append(ctx, d.Tombstone(), "")
+		}, map[string]time.Duration{"a": time.Second}},
 		"unless they were purged": {func(ctx context.Context, m *Mover, s *memoryStorage) {
 			m.Notify(ctx, s.add("a", time.Second))
 			synctest.Wait()
@@ -150,8 +181,9 @@ func TestMoverPublishesMessagesWhenDue(t *testing.T) {
 			if !maps.Equal(got, c.want) {
 				t.Errorf("%s: moved %v, want %v", name, got, c.want)
 			}
-			if held := m.config.Memory.Held(tenancy.MemoryGroups); m.Active() || len(s.delayed) > 0 || held > 0 {
-				t.Errorf("%s: active: %t, with %d stored messages and %d bytes", name, m.Active(), len(s.delayed), held)
+			left, _ := s.Count(t.Context(), "", schema.AllDelayed, 1)
+			if held := m.config.Memory.Held(tenancy.MemoryGroups); m.Active() || left > 0 || held > 0 {
+				t.Errorf("%s: active: %t, with %d stored messages and %d bytes", name, m.Active(), left, held)
 			}
 		})
 	}
@@ -166,6 +198,28 @@ func TestStoppedMoverStillReportsPendingWork(t *testing.T) {
 		stop()
 		if synctest.Wait(); !m.Active() {
 			t.Error("the coordinator's last page would not ask for a successor")
+		}
+	})
+}
+
+func TestATakeoverAfterMonthsDoesNotReadEveryHour(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const day = 24 * time.Hour
+		m, s := newTestMover()
+		m.config.ReadBySeq = func(context.Context, string, string, []uint64) ([]jsclient.Message, error) { return s.delayed, nil }
+		begin := time.Now()
+		s.add("overdue", 299*day)
+		s.add("late", 301*day+7*time.Minute)
+		time.Sleep(300 * day)
+		m.Resume(t.Context())
+		synctest.Wait()
+		if s.reads > 100 || s.moved["overdue"].IsZero() {
+			t.Errorf("%d reads have moved %v", s.reads, s.moved)
+		}
+		time.Sleep(2 * day)
+		synctest.Wait()
+		if got := s.moved["late"].Sub(begin); got != 301*day+7*time.Minute {
+			t.Errorf("the message was moved after %v", got)
 		}
 	})
 }

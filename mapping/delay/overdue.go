@@ -40,7 +40,11 @@ func (o *OverdueScanner) Scan(ctx context.Context) error {
 		return err
 	}
 	if o.from.IsZero() {
-		o.from = earliestDue(info.State.FirstTime)
+		from, err := earliestDue(ctx, o.Storage, schema.AllDelayed, info.State.FirstTime)
+		if err != nil {
+			return err
+		}
+		o.from = from
 	}
 	for o.from.Before(until) {
 		length, filter := schema.SlotLength, schema.AllOfSlot(o.from)

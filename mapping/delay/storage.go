@@ -9,6 +9,7 @@ import (
 	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
 
@@ -22,6 +23,8 @@ const (
 	maxBulkRead = 500
 	// clockSkew is how much the clocks of two nodes may differ.
 	clockSkew = time.Hour
+	// maxWalk is the longest past that is read hour by hour.
+	maxWalk = 8 * 24 * time.Hour
 	// arrivalWindow is how long a message may still be in transit to the delay stream after its Notice.
 	arrivalWindow = time.Minute
 )
@@ -33,6 +36,8 @@ type Storage interface {
 	Next(ctx context.Context, stream, filter string, from uint64) (*jsclient.Message, error)
 	ScanToEnd(ctx context.Context, stream, filter string, from uint64, batch, bytes int) ([]jsclient.Message, error)
 	Publish(context.Context, *store.Queue, store.Batch) error
+	// Append stores an entry in the delay stream under a deduplication ID, and returns its sequence.
+	Append(ctx context.Context, m *nats.Msg, id string) (uint64, error)
 	Remove(ctx context.Context, stream string, seqs []uint64) error
 }
 
@@ -46,6 +51,11 @@ type projectStorage struct {
 
 func (s projectStorage) Publish(ctx context.Context, q *store.Queue, b store.Batch) error {
 	return s.project.Publish(ctx, q, b)
+}
+
+func (s projectStorage) Append(ctx context.Context, m *nats.Msg, id string) (uint64, error) {
+	ack, err := s.Account.Publish(ctx, m, id)
+	return ack.Sequence, err
 }
 
 // Logger logs warnings that a tenant can cause at any rate.
@@ -76,8 +86,21 @@ func scan(ctx context.Context, s Storage, log Logger, filter string, from uint64
 	}
 }
 
-// earliestDue returns the hour before which no message can be due, given when the oldest one was stored.
-func earliestDue(stored time.Time) time.Time { return stored.Add(-clockSkew).Truncate(schema.SlotHour) }
+// earliestDue returns the hour before which no message that matches the filter is due, given when the oldest one was stored. If that
+// is long ago, listing the subjects is cheaper than reading every hour since.
+func earliestDue(ctx context.Context, s Storage, filter string, stored time.Time) (time.Time, error) {
+	if time.Since(stored) < maxWalk {
+		return stored.Add(-clockSkew).Truncate(schema.SlotHour), nil
+	}
+	info, err := s.Info(ctx, schema.DelayStream, jsclient.JSON(map[string]string{"subjects_filter": filter}))
+	first := time.Now().Add(-clockSkew).Truncate(schema.SlotHour)
+	for subject := range info.State.Subjects { // a partial list has the first ones
+		if hour := schema.HourOfDelayed(subject); hour.Before(first) {
+			first = hour
+		}
+	}
+	return first, err
+}
 
 func later(a, b time.Time) time.Time {
 	if a.After(b) {

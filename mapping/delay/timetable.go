@@ -25,7 +25,8 @@ type timetable struct {
 	hours    map[time.Time]uint64 // the same for hours that were read at once
 	knownDue time.Time            // when some stored message is due; until then the queue has delayed messages
 
-	budget budget
+	budget    budget
+	decisions decisions
 }
 
 func newTimetable(c *Config, from time.Time) timetable {
@@ -47,7 +48,7 @@ func (t *timetable) move(ctx context.Context) (next time.Time, err error) {
 			n++
 		}
 		if err := t.config.transfer(ctx, func() error { return t.store(ctx, t.waiting[:n]) }); err != nil {
-			t.waiting = slices.DeleteFunc(t.waiting, func(d *schema.DueMessage) bool { return d.Moved })
+			t.waiting = slices.DeleteFunc(t.waiting, func(d *schema.DueMessage) bool { return d.Removed })
 			return next, err
 		}
 		clear(t.waiting[:n])
@@ -105,7 +106,7 @@ func (t *timetable) load(ctx context.Context, now, until time.Time) error {
 		if err != nil {
 			return err
 		}
-		if end := at.Add(length); end.After(now) {
+		if end := at.Add(length); end.After(now) || t.budget.overflow != nil {
 			read[at] = seq
 		} else {
 			delete(read, at) // it will be empty if it is read again
@@ -135,35 +136,43 @@ func (t *timetable) store(ctx context.Context, batch []*schema.DueMessage) error
 	if err := t.fetch(ctx, batch); err != nil {
 		return err
 	}
-	out := make([]*store.Outgoing, 0, len(batch))
-	for _, d := range batch {
-		if d.Payload != nil {
-			out = append(out, &store.Outgoing{Message: d.InQueue()})
-		}
+	pending := slices.DeleteFunc(slices.Clone(batch), func(d *schema.DueMessage) bool { return d.Moved || d.Payload == nil })
+	if err := t.decisions.decide(ctx, c.Storage, pending); err != nil {
+		return err
+	}
+	pending = slices.DeleteFunc(pending, func(d *schema.DueMessage) bool { return d.Cancelled })
+	out := make([]*store.Outgoing, len(pending))
+	for i, d := range pending {
+		out[i] = &store.Outgoing{Message: d.InQueue()}
 	}
 	err := c.Storage.Publish(ctx, c.Queue, store.Batch{Messages: out})
-	var done []uint64
-	i := 0
-	for _, d := range batch {
-		if d.Payload != nil {
-			if d.Moved = out[i].Stored; !d.Moved {
-				err = cmp.Or(err, out[i].Err, out[i].Last)
-			}
-			i++
-		}
-		if d.Moved || d.Payload == nil { // a message without a payload was purged
-			d.Moved = true
-			done = append(done, d.Seq)
+	for i, d := range pending {
+		if d.Moved = out[i].Stored; !d.Moved {
+			err = cmp.Or(err, out[i].Err, out[i].Last)
 		}
 	}
 	c.OnStored(t.queue(), out)
-	return errors.Join(err, c.Storage.Remove(ctx, schema.DelayStream, done)) // a message that remains is read again and deduplicated
+	done := func(d *schema.DueMessage) bool { return d.Moved || d.Cancelled || d.Payload == nil } // without a payload, it was removed
+	var seqs []uint64
+	for _, d := range batch {
+		if done(d) {
+			seqs = append(seqs, d.Seq)
+		}
+	}
+	failed := c.Storage.Remove(ctx, schema.DelayStream, seqs)
+	for _, d := range batch {
+		d.Removed = failed == nil && done(d)
+	}
+	return errors.Join(err, failed)
 }
 
 // fetch reads the payloads that were not kept in memory.
 func (t *timetable) fetch(ctx context.Context, batch []*schema.DueMessage) error {
 	var missing []uint64
 	for _, d := range batch {
+		if time.Since(d.Due) > schema.TombstoneTTL/2 { // as after a freeze: it may be cancelled, and its tombstone gone
+			d.Payload = nil
+		}
 		if d.Payload == nil {
 			missing = append(missing, d.Seq)
 		}

@@ -58,7 +58,7 @@ func NewBackoff(minSeconds, maxSeconds *int) (Backoff, error) {
 func (b Backoff) validate() error {
 	for _, d := range []time.Duration{b.Min, b.Max} {
 		if d < MinRetryDelay || d > MaxRetryDelay || d%time.Second != 0 {
-			return errcode.Errorf(errcode.BadManageBody, "delivery.retry.min_seconds and max_seconds must be whole numbers from 1 to %d", MaxRetryDelay/time.Second)
+			return errcode.Errorf(errcode.BadManageBody, "delivery.retry.min_seconds and max_seconds must be whole numbers from 1 to %d (12h)", MaxRetryDelay/time.Second)
 		}
 	}
 	if b.Min > b.Max {

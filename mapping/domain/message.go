@@ -11,7 +11,7 @@ const (
 	MaxBatch         = 10
 	MaxMessageTags   = 3
 	MaxGroupKey      = 128
-	MaxDelay         = 7 * 24 * time.Hour
+	MaxDelay         = 366 * 24 * time.Hour
 	DefaultMax       = 10
 	DefaultWait      = 3 * time.Second
 	DefaultAckWait   = 30 * time.Second
@@ -29,13 +29,26 @@ type Message struct {
 	// also in the payload. A FIFO queue keeps the order of each key. A NORMAL queue delivers
 	// round-robin across keys.
 	GroupKey string
-	Delay    time.Duration // 0 to 7 days; the message is invisible until it has passed
+	Delay    time.Duration // 0 to MaxDelay; the message is invisible until it has passed
+	At       time.Time     // when the delay ends, if the sender has given a time; see Schedule
 	NoDelay  bool          // a Delay of 0 is meant; otherwise a send replaces it with the queue's SendDelay
 	Trace    string        // W3C traceparent of the send, kept beside the payload; "" unless it is sampled
 	Sender   string        // the sender's account, if it is another project's
 	// Once, if set, is stored once in a FIFO queue within OnceFor. The response to a later message with the same text is that
 	// to the first.
 	Once string
+}
+
+// ScheduleRule describes the times that Schedule accepts.
+const ScheduleRule = "a time such as 2030-01-31T09:00:00Z, at most 366d ahead"
+
+// Schedule delays the message until a time in RFC 3339, and reports whether that is valid. A time that has passed still gives a delay,
+// so that a late retry is deduplicated in the same stream as its first attempt.
+func (m *Message) Schedule(at string) bool {
+	var err error
+	m.At, err = time.Parse(time.RFC3339, at)
+	m.Delay = max(time.Until(m.At), time.Millisecond)
+	return err == nil && m.Delay <= MaxDelay
 }
 
 // ValidateMessageTag checks one tag of a message or of a filter.

@@ -234,6 +234,7 @@ type BlockedKey struct {
 const (
 	OutcomePending   Outcome = "pending"   // the message is in the group's backlog, or delayed
 	OutcomeDelivered Outcome = "delivered" // OutcomeAcknowledged in a group with a target
+	OutcomeCancelled Outcome = "cancelled" // before it was due, so no group has counted it
 	OutcomeSettled   Outcome = "settled"   // it has left the backlog, but how is not recorded
 )
 
@@ -257,11 +258,12 @@ type Locate struct {
 type Presence string
 
 const (
-	PresenceStored   Presence = "stored"   // in the queue
-	PresenceDelayed  Presence = "delayed"  // not in the queue yet
-	PresenceConsumed Presence = "consumed" // removed because no group needs it, but still readable
-	PresenceGone     Presence = "gone"     // no longer in the queue, but a dead letter or its ID shows that it was
-	PresenceUnknown  Presence = "unknown"  // not found
+	PresenceStored    Presence = "stored"    // in the queue
+	PresenceDelayed   Presence = "delayed"   // not in the queue yet
+	PresenceCancelled Presence = "cancelled" // while it was delayed
+	PresenceConsumed  Presence = "consumed"  // removed because no group needs it, but still readable
+	PresenceGone      Presence = "gone"      // no longer in the queue, but a dead letter or its ID shows that it was
+	PresenceUnknown   Presence = "unknown"   // not found
 )
 
 // Location is the result of Locate.

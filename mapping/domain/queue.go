@@ -39,6 +39,7 @@ type NewQueue struct {
 	MaxConsumeCount int
 	Keep            Keep
 	KeepFor         time.Duration // 0 is Retention
+	MaxBytes        int64         // above which the queue rejects sends; 0 is no limit
 	// SQS is what clients of Amazon SQS have set, letter for letter; nil is that the queue is not one of theirs. Names that
 	// begin with "dms." are ours.
 	SQS map[string]string
@@ -64,6 +65,7 @@ type SQSChange struct {
 	Attributes      map[string]string // all of them
 	MaxConsumeCount *int
 	Retention       *time.Duration
+	MaxBytes        *int64
 }
 
 // Keep is how long a queue keeps messages.
@@ -86,6 +88,9 @@ func (q NewQueue) DeadLetters() bool { return q.MaxConsumeCount > 0 }
 
 // Validate checks all that needs no look-up.
 func (q NewQueue) Validate() error {
+	if err := validateMaxBytes(&q.MaxBytes); err != nil {
+		return err
+	}
 	if q.SQS != nil {
 		return q.validateSQS()
 	}
@@ -126,6 +131,16 @@ func (q NewQueue) validateSQS() error {
 	return q.Keep.validate()
 }
 
+// HighestMaxBytes is the highest limit of a queue.
+const HighestMaxBytes = 1 << 50
+
+func validateMaxBytes(n *int64) error {
+	if n != nil && (*n < 0 || *n > HighestMaxBytes) {
+		return errcode.Errorf(errcode.BadManageBody, "max_bytes must be 0 (no limit) to %d (1024 TiB)", int64(HighestMaxBytes))
+	}
+	return nil
+}
+
 func validateDescription(d *string) error {
 	if d == nil {
 		return nil
@@ -145,12 +160,13 @@ type QueueChange struct {
 	MaxConsumeCount *int           // 0 to 100; 0 means no dead letters from now on
 	Retention       *time.Duration // whole hours, MinRetention to MaxRetention
 	Keep            *Keep
+	MaxBytes        *int64
 }
 
 // Validate checks all that needs no look-up.
 func (c QueueChange) Validate() error {
 	if c == (QueueChange{}) {
-		return errcode.Errorf(errcode.BadManageBody, "the update is empty: set description, redrive_policy, max_consume_count, retention_hours or keep")
+		return errcode.Errorf(errcode.BadManageBody, "the update is empty: set description, redrive_policy, max_consume_count, retention_hours, keep or max_bytes")
 	}
 	if c.Keep != nil {
 		if err := c.Keep.validate(); err != nil {
@@ -164,9 +180,9 @@ func (c QueueChange) Validate() error {
 		return errcode.Errorf(errcode.BadMaxConsume, "max_consume_count must be 1 to 100")
 	}
 	if r := c.Retention; r != nil && (*r < MinRetention || *r > MaxRetention || *r%time.Hour != 0) {
-		return errcode.Errorf(errcode.BadRetention, "retention_hours must be a whole number from %d to %d", MinRetention/time.Hour, MaxRetention/time.Hour)
+		return errcode.Errorf(errcode.BadRetention, "retention_hours must be a whole number from %d to %d (14d)", MinRetention/time.Hour, MaxRetention/time.Hour)
 	}
-	return nil
+	return validateMaxBytes(c.MaxBytes)
 }
 
 // Purge is a request to remove messages.

@@ -16,6 +16,7 @@ type QueueStats struct {
 	// Retention is how long messages are kept.
 	Retention time.Duration
 	Keep      Keep
+	MaxBytes  int64
 	Messages  int64  // retained
 	Bytes     int64  // of the retained messages, counted once and not per replica
 	First     uint64 // sequence of the oldest retained message

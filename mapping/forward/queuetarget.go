@@ -3,6 +3,7 @@ package forward
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -29,6 +30,8 @@ const (
 
 // Notifier informs the coordinator of a target queue about new messages.
 type Notifier interface {
+	// AdmitCopies must succeed before copies are stored.
+	AdmitCopies(_ context.Context, _ *store.Queue, size int64) (settle func(), _ error)
 	// PrepareDelay must succeed before delayed messages are stored.
 	PrepareDelay(context.Context, *store.Queue) error
 	NotifyDelayed(*store.Queue, []*store.Outgoing)
@@ -51,7 +54,7 @@ type QueueTarget struct {
 }
 
 // Deliver sets the results of the batch's Undelivered messages. After an error, some may remain Undelivered.
-func (t *QueueTarget) Deliver(ctx context.Context, b *Batch, s Selector, target *domain.GroupTarget) error {
+func (t *QueueTarget) Deliver(ctx context.Context, b *Batch, s Selector, target *domain.GroupTarget) (err error) {
 	for i, m := range b.remaining {
 		if m.Header.Get(schema.HeaderForwarded) != "" {
 			b.reject(i, reasonSecondHop)
@@ -68,13 +71,17 @@ func (t *QueueTarget) Deliver(ctx context.Context, b *Batch, s Selector, target 
 	if err := t.CheckSource(ctx); err != nil {
 		return err
 	}
+	defer func() {
+		if isFull(err) && t.Source.IsTopic() {
+			err = t.shed(ctx, b, reasonFull)
+		}
+	}()
 	if t.queue != nil && t.resolved == target.Queue {
 		if err := t.deliver(ctx, b, s, target); !store.Has(err, errcode.QueueNotFound) {
 			return err
 		}
 	}
 	t.resolved = target.Queue
-	var err error
 	if t.queue, err = t.resolve(ctx, target, target.Queue); err != nil {
 		return err
 	}
@@ -90,7 +97,7 @@ func (t *QueueTarget) deliver(ctx context.Context, b *Batch, s Selector, target 
 	case err != nil:
 		return err
 	case admitted:
-		return t.store(ctx, b, s, t.queue, Delivered)
+		return t.storeOrRedirect(ctx, b, s, target)
 	}
 	fallback, err := t.deadLetterQueue(ctx, target)
 	if fallback != nil {
@@ -100,6 +107,28 @@ func (t *QueueTarget) deliver(ctx context.Context, b *Batch, s Selector, target 
 		b.rejectRemaining()
 	}
 	return err
+}
+
+// storeOrRedirect stores the remaining messages in the resolved queue. While that is full, they go to the subscription's dead-letter
+// queue, or else wait.
+func (t *QueueTarget) storeOrRedirect(ctx context.Context, b *Batch, s Selector, target *domain.GroupTarget) error {
+	full := t.store(ctx, b, s, t.queue, Delivered)
+	if !isFull(full) {
+		return full
+	}
+	fallback, err := t.deadLetterQueue(ctx, target)
+	if fallback == nil {
+		return cmp.Or(err, full)
+	}
+	for i := range b.remaining {
+		b.Reasons[i] = reasonFull
+	}
+	return t.store(ctx, b, s, fallback, Redirected)
+}
+
+// isFull reports whether a measurement has shown that a queue is at its max_bytes. An estimate only delays messages.
+func isFull(err error) bool {
+	return errors.Is(err, store.ErrQueueFull) && store.Has(err, errcode.QuotaExceeded)
 }
 
 // deadLetterQueue returns the target's dead-letter queue, or nil if it is missing or its policy denies the delivery.
@@ -227,8 +256,12 @@ func (t *QueueTarget) letterOf(b *Batch, i int) schema.DeadLetter {
 // publish stores copies, of which all or none are delayed.
 func (t *QueueTarget) publish(ctx context.Context, to *store.Queue, out []*store.Outgoing) error {
 	p := t.Project
+	settleQueue, err := t.Notifier.AdmitCopies(ctx, to, store.StoredSize(out))
+	if err != nil {
+		return err
+	}
+	defer settleQueue()
 	var settle func()
-	var err error
 	if t.sender == "" {
 		settle, err = p.Quota.ReserveForwarded(ctx, out)
 	} else { // the reserve is for emptying the project's own topics

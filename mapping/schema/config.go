@@ -36,6 +36,7 @@ const (
 	metaMaxConsume  = "dms.max-consume-count"
 	metaKeep        = "dms.keep"
 	metaOwner       = "dms.owner"
+	metaMaxBytes    = "dms.max-bytes"
 	metaSQS         = "dms.sqs"     // key of the queue's SQS attributes, stored as a JSON object
 	metaCreated     = "dms.created" // key of the creation time in Unix milliseconds, by which queue listings are sorted
 )
@@ -82,6 +83,9 @@ func QueueConfig(id domain.QueueID, q domain.NewQueue, created time.Time) jetstr
 	if q.Owner != "" {
 		c.Metadata[metaOwner] = string(NewOwner(id, q.Owner))
 	}
+	if q.MaxBytes > 0 {
+		c.Metadata[metaMaxBytes] = strconv.FormatInt(q.MaxBytes, 10)
+	}
 	if q.SQS != nil {
 		c.Metadata[metaSQS] = string(jsclient.JSON(q.SQS))
 	}
@@ -120,6 +124,7 @@ func ParseQueueConfig(ref domain.QueueRef, c jetstream.StreamConfig) (domain.Que
 	q.Owner = Owner(c.Metadata[metaOwner]).Of(string(ref.Queue))
 	q.Mode = domain.Mode(c.Metadata[metaMode])
 	q.Keep = domain.Keep(c.Metadata[metaKeep])
+	q.MaxBytes, _ = strconv.ParseInt(c.Metadata[metaMaxBytes], 10, 64) // 0 if absent
 	if d, ok := c.Metadata[metaDescription]; ok {
 		q.Description = &d
 	}

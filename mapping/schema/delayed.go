@@ -25,11 +25,19 @@ const HeaderDue = "Dms-Due"
 
 // Delayed builds the message that holds m in DelayStream until m.Delay has passed. target is the queue subject to which the
 // message is then moved. The message ID is also stored in HeaderID, because the deduplication ID differs from the message ID
-// if the request has an Idempotency-Key.
+// if the request has an Idempotency-Key. A message with a long delay gets an ID that names its Run.
 func Delayed(queue domain.QueueID, id domain.MessageID, target string, m domain.Message, now time.Time) *nats.Msg {
 	due := now.Add(m.Delay)
+	if m.At.After(now) {
+		due = m.At
+	} else if !m.At.IsZero() {
+		due = now
+	}
+	if due.Sub(now) > ShortDelay {
+		id = newRunID(queue, now, due)
+	}
 	return &nats.Msg{
-		Subject: DelaySubject(queue, id, due),
+		Subject: delayedSubject(queue, id, now, due),
 		Data:    m.Payload,
 		Header: nats.Header{
 			jetstream.MsgIDHeader: {string(id)},
@@ -40,12 +48,19 @@ func Delayed(queue domain.QueueID, id domain.MessageID, target string, m domain.
 	}
 }
 
+func delayedSubject(queue domain.QueueID, id domain.MessageID, now, due time.Time) string {
+	if run, ok := RunOf(id); ok && due.Sub(now) > ShortDelay && periodNumber(run.Period) == periodNumber(due) {
+		return run.Subject(queue)
+	}
+	return DelaySubject(queue, id, due)
+}
+
 // DueMessage is a delayed message that is being moved from DelayStream to its queue.
 type DueMessage struct {
 	jsclient.Message
-	Queue domain.QueueID
-	Due   time.Time
-	Moved bool
+	Queue                     domain.QueueID
+	Due                       time.Time
+	Moved, Cancelled, Removed bool
 }
 
 func NewDueMessage(f jsclient.Message) (*DueMessage, error) {
@@ -72,7 +87,7 @@ func AcceptedAt(m jsclient.Message) time.Time {
 // now, because a coordinator would miss a message whose due time is much earlier than its storage time.
 func (d *DueMessage) Reschedule(queue domain.QueueID) {
 	due := max(d.Due.UnixMilli(), time.Now().UnixMilli())
-	d.Subject = DelaySubject(queue, IDOf(d.Message), time.UnixMilli(due))
+	d.Subject = delayedSubject(queue, IDOf(d.Message), time.Now(), time.UnixMilli(due))
 	d.Header.Set(HeaderDue, strconv.FormatInt(due, 10))
 	d.Header.Set(HeaderSubject, strings.Replace(d.Header.Get(HeaderSubject), QueueToken(d.Queue), QueueToken(queue), 1))
 }

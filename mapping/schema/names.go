@@ -352,6 +352,12 @@ func delayHours(due time.Time) string {
 	return "dly." + strconv.FormatInt(due.Unix()/int64(SlotHour/time.Second), 10) + "."
 }
 
+// HourOfDelayed returns the hour in a subject that matches AllDelayed.
+func HourOfDelayed(subject string) time.Time {
+	hour, _ := strconv.ParseInt(strings.Split(subject, ".")[1], 10, 64)
+	return time.Unix(hour*int64(SlotHour/time.Second), 0)
+}
+
 // DelayFilter returns the subject filter for all delayed messages of a queue.
 func DelayFilter(id domain.QueueID) string { return "dly.*.*." + QueueToken(id) + ".>" }
 

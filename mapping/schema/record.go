@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -34,6 +35,7 @@ type Attributes struct {
 	Retention   *int              `json:"retention_hours,omitempty"`
 	Seconds     *int              `json:"retention_seconds,omitempty"` // retention period in seconds; nil if it is a whole number of hours
 	Keep        *domain.Keep      `json:"keep,omitempty"`
+	MaxBytes    *int64            `json:"max_bytes,omitempty"`
 	SQS         map[string]string `json:"sqs,omitempty"`
 	Owner       *Owner            `json:"owner,omitempty"`
 
@@ -60,6 +62,9 @@ func (a Attributes) Apply(q *domain.Queue) {
 	if a.Owner != nil {
 		q.Owner = a.Owner.Of(string(q.Ref.Queue))
 	}
+	if a.MaxBytes != nil {
+		q.MaxBytes = *a.MaxBytes
+	}
 }
 
 // KeptFor returns the updated retention period, or false if it was never updated.
@@ -75,7 +80,7 @@ func (a Attributes) KeptFor() (time.Duration, bool) {
 
 // ChangeSQS records an attribute update from the SQS API.
 func (a *Attributes) ChangeSQS(c domain.SQSChange) {
-	a.SQS = c.Attributes
+	a.SQS, a.MaxBytes = c.Attributes, cmp.Or(c.MaxBytes, a.MaxBytes)
 	if c.MaxConsumeCount != nil {
 		a.MaxConsume = c.MaxConsumeCount
 	}
@@ -103,6 +108,7 @@ func (a *Attributes) Change(c domain.QueueChange) {
 	if c.Keep != nil {
 		a.Keep = c.Keep
 	}
+	a.MaxBytes = cmp.Or(c.MaxBytes, a.MaxBytes)
 }
 
 type tagRecord struct {

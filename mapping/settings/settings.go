@@ -107,6 +107,9 @@ func queueFields(q domain.Queue) audit.Fields {
 	if q.Owner != "" {
 		f["owner"] = shown(q.Owner)
 	}
+	if q.MaxBytes > 0 {
+		f["max_bytes"] = shown(q.MaxBytes)
+	}
 	for name, value := range q.SQS {
 		if !strings.HasPrefix(name, "dms.") { // those are bookkeeping
 			f[strings.TrimPrefix(name, "sns.")] = shown(value)

@@ -33,6 +33,9 @@ func RequestOf(req domain.Send) string {
 	}
 	h := sha256.New()
 	for _, m := range req.Messages {
+		if !m.At.IsZero() { // a retry has the same time, but a shorter delay
+			m.Delay = -time.Duration(m.At.UnixMilli())
+		}
 		fmt.Fprintf(h, "%d %q %d\n", m.Delay, m.MessageTags, len(m.Payload))
 		h.Write(m.Payload)
 	}
@@ -229,7 +232,7 @@ func (s *Project) compareMoved(ctx context.Context, o *Outgoing) error {
 	if err := s.compareDue(ctx, o); !errors.Is(err, errNotDue) {
 		return err
 	}
-	return &errcode.Error{Code: errcode.KeyReused}
+	return errcode.Errorf(errcode.KeyReused, "the Idempotency-Key was used less than two minutes ago, for another request or for a message that has been cancelled or purged: nothing was stored")
 }
 
 var errNotDue = errors.New("no message with the id has come due")

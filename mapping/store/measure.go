@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -10,6 +11,8 @@ import (
 	"dms/mapping/schema"
 	"dms/tenancy/base/tick"
 	"dms/tenancy/storage/jsclient"
+
+	"github.com/nats-io/nats.go/jetstream"
 )
 
 // The estimate in quota.go can only admit a write. If it leaves no room, the node measures the usage.
@@ -20,7 +23,8 @@ const (
 	pauseFactor    = 4
 	pausePerStream = 2 * time.Millisecond
 	// pressedFor is how long space counts as tight after a write has found no room. It outlasts the measurement that follows.
-	pressedFor = 4 * time.Second
+	pressedFor     = 4 * time.Second
+	largestStreams = 5
 )
 
 // measurement is a project's storage usage according to the leaders of its streams. It includes every write and every
@@ -28,7 +32,7 @@ const (
 type measurement struct {
 	bytes   int64
 	pause   time.Duration // until the next measurement
-	largest string        // the name of the largest stream
+	largest []StreamSize  // the largest streams, in descending order
 
 	// reclaimed means that the coordinators were first asked to delete consumed messages, and freeing that some had any.
 	reclaimed, freeing bool
@@ -86,10 +90,10 @@ func (q *quota) sumStreams(ctx context.Context, m *measurement) error {
 	if err != nil {
 		return err
 	}
-	var largest uint64
-	for _, info := range infos {
-		if m.bytes += int64(info.State.Bytes); info.State.Bytes > largest {
-			m.largest, largest = info.Config.Name, info.State.Bytes
+	slices.SortFunc(infos, func(a, b *jetstream.StreamInfo) int { return cmp.Compare(b.State.Bytes, a.State.Bytes) })
+	for i, info := range infos {
+		if m.bytes += int64(info.State.Bytes); i < largestStreams && info.State.Bytes > 0 {
+			m.largest = append(m.largest, StreamSize{info.Config.Name, int64(info.State.Bytes)})
 		}
 	}
 	m.pause = min(max(pauseFactor*time.Since(began), time.Duration(len(infos))*pausePerStream), usageLag)
@@ -110,8 +114,14 @@ func (q *quota) lastMeasurement() measurement {
 	return q.measured
 }
 
-// LargestStream returns the name of the stream that used the most storage at the last measurement, or "" if there is none.
-func (q *quota) LargestStream() string { return q.lastMeasurement().largest }
+// StreamSize is the measured size of a stream.
+type StreamSize struct {
+	Name  string
+	Bytes int64
+}
+
+// LargestStreams returns the streams that used the most storage at the last measurement, largest first.
+func (q *quota) LargestStreams() []StreamSize { return q.lastMeasurement().largest }
 
 // Press makes Pressure report that space is tight for the next few seconds, however little of the quota is used.
 func (q *quota) Press() { q.pressedUntil.Store(new(time.Now().Add(pressedFor))) }

@@ -24,6 +24,7 @@ type Queue struct {
 	Trims        atomic.Bool                     // true if messages are deleted as soon as all consumer groups have finished with them
 	Delay        atomic.Int64                    // delivery delay for all messages of a FIFO queue, in nanoseconds
 	sendDelay    atomic.Int64                    // see domain.Queue.SendDelay
+	maxBytes     atomic.Int64                    // see domain.Queue.MaxBytes
 	deadQueue    atomic.Value                    // domain.QueueID of the dead-letter queue; "" if each group stores its own dead letters
 	hibernating  atomic.Bool                     // true if the queue was idle and had no stream when its metadata was last read
 	next         atomic.Uint64                   // first sequence number of a hibernating queue's next stream; 0 if unknown
@@ -150,6 +151,7 @@ func (q *Queue) applySettings(r *schema.Record, version uint64) {
 		q.next.Store(config.FirstSeq)
 	}
 	q.deadQueue.Store(domain.QueueID(now.SQS[domain.SQSDeadQueue]))
+	q.maxBytes.Store(now.MaxBytes)
 	q.sendDelay.Store(int64(now.SendDelay()))
 	if source := policy.SourceOf(q.Ref.Project, "", q.Name, now.SQS); source != q.policy.source {
 		q.policy = cachedPolicy{source: source}

@@ -37,9 +37,12 @@ func (q *quota) reserveGrowth(ctx context.Context, size, eighths int64) (settle 
 // errDisksFull is transient, because the nodes' reports of their disks are cached and other projects can free space.
 var errDisksFull = errcode.Errorf(errcode.Unavailable, "the service's storage is full (an operator can raise disk.limit); nothing was stored, retry later")
 
+// ErrQueueFull is the cause of a rejection by a queue's own limit.
+var ErrQueueFull = errors.New("the queue is full")
+
 // NoSpace reports whether a write failed for lack of space, permanently or not.
 func NoSpace(err error) bool {
-	return Has(err, errcode.QuotaExceeded) || errors.Is(err, errcode.ErrNoSpaceYet) || errors.Is(err, errDisksFull)
+	return Has(err, errcode.QuotaExceeded) || errors.Is(err, errcode.ErrNoSpaceYet) || errors.Is(err, errDisksFull) || errors.Is(err, ErrQueueFull)
 }
 
 // checkSpace fails if the disks have no room for size bytes. With overcommitted quotas, the disks can fill up before a

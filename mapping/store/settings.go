@@ -77,6 +77,12 @@ func (s *Project) refreshSettings(ctx context.Context, q *Queue) error {
 	return nil
 }
 
+// MaxBytes returns the queue's limit, or 0 if it has none.
+func (s *Project) MaxBytes(ctx context.Context, q *Queue) (int64, error) {
+	err := s.refreshSettings(ctx, q)
+	return q.maxBytes.Load(), err
+}
+
 // reread returns the running read of the queue's record, or starts one, and says how long a request may wait for it.
 func (s *Project) reread(q *Queue) (*sharedRead, time.Duration) {
 	q.mu.Lock()

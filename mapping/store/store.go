@@ -189,6 +189,7 @@ func NewOutgoing(q *Queue, m domain.Message, id domain.MessageID) *Outgoing {
 	o := &Outgoing{ID: id, Delayed: m.Delay > 0}
 	if o.Delayed {
 		o.Message = schema.Delayed(q.Ref.Queue, id, subject, m, time.Now())
+		o.ID = domain.MessageID(o.Message.Header.Get(schema.HeaderID))
 	} else {
 		o.Message = &nats.Msg{Subject: subject, Data: m.Payload, Header: nats.Header{jetstream.MsgIDHeader: {string(id)}}}
 	}

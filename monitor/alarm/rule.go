@@ -145,9 +145,9 @@ func (r Rule) Validate() error {
 	case math.IsNaN(r.Threshold) || math.IsInf(r.Threshold, 0) || math.Abs(r.Threshold) > 1e15:
 		return fmt.Errorf("threshold must be a number of at most 15 digits")
 	case r.For < 0 || r.For > MaxFor:
-		return fmt.Errorf("for_seconds must be 0 to %d", int(MaxFor.Seconds()))
+		return fmt.Errorf("for_seconds must be 0 to %d (1d)", int(MaxFor.Seconds()))
 	case r.ResolveFor < 0 || r.ResolveFor > MaxFor:
-		return fmt.Errorf("resolve_for_seconds must be 0 to %d", int(MaxFor.Seconds()))
+		return fmt.Errorf("resolve_for_seconds must be 0 to %d (1d)", int(MaxFor.Seconds()))
 	case r.Resolve != nil && !r.resolves():
 		return fmt.Errorf("resolve_threshold must not itself breach threshold")
 	case m.Level == sample.Queue && r.Group != "":

@@ -75,7 +75,7 @@ func (r *Rules) RestoreRule(ctx context.Context, project tenancy.ProjectID, valu
 // CheckAlarm validates a rule as CreateAlarm does, without storing it.
 func (r *Rules) CheckAlarm(rule alarm.Rule) error { return r.check(rule) }
 
-// MaxAlarms returns how many alarms a project may have.
+// MaxAlarms returns how many alarms a project without its own quota may have.
 func (r *Rules) MaxAlarms() int { return r.limit }
 
 // HasWebhook reports whether an alarm has a webhook with this URL and secret. An unreadable secret equals no other.

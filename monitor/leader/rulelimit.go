@@ -11,8 +11,10 @@ import (
 	"dms/tenancy/storage/kv"
 )
 
-func (r *Rules) errLimit() error {
-	return errcode.Errorf(errcode.QuotaExceeded, "the project may have at most %d alarms; an operator can raise monitoring.alarms_per_project", r.limit)
+func (r *Rules) limitOf(project tenancy.ProjectID) int { return cmp.Or(r.quota(project), r.limit) }
+
+func errLimit(limit int) error {
+	return errcode.Errorf(errcode.QuotaExceeded, `the project may have at most %d alarms; an operator can raise the limit with "dms project update --alarms"`, limit)
 }
 
 // spareDeletions is how many deleted rules a project may have beyond its limit of alarms. The monitoring leader removes them one by
@@ -35,10 +37,10 @@ func (r *Rules) admit(ctx context.Context, project tenancy.ProjectID) error {
 			live++
 		}
 	}
-	switch {
-	case live >= r.limit:
-		return r.errLimit()
-	case deleted >= r.limit+spareDeletions:
+	switch limit := r.limitOf(project); {
+	case live >= limit:
+		return errLimit(limit)
+	case deleted >= limit+spareDeletions:
 		return errcode.Errorf(errcode.TooManyRequests, "%d deleted alarms of the project are still being removed; retry after the next sample", deleted)
 	}
 	return nil
@@ -62,8 +64,8 @@ func (r *Rules) undoIfOverLimit(ctx context.Context, project tenancy.ProjectID, 
 			earlier++
 		}
 	}
-	if earlier < r.limit {
-		return nil
+	if limit := r.limitOf(project); earlier >= limit {
+		return cmp.Or(r.DeleteAlarm(ctx, project, id), errLimit(limit))
 	}
-	return cmp.Or(r.DeleteAlarm(ctx, project, id), r.errLimit())
+	return nil
 }

@@ -77,7 +77,8 @@ type Rules struct {
 	sealer  sealer
 	sender  *webhook.Sender
 	groups  Groups // may be nil
-	limit   int
+	limit   int    // of a project without a quota
+	quota   func(tenancy.ProjectID) int
 	now     func() time.Time
 }
 

@@ -33,6 +33,8 @@ type Options struct {
 	SampleEvery  time.Duration // 10 s in production
 	LeaseEvery   time.Duration // between renewals of the lease; 3 s in production
 	MaxAlarms    int           // rules of one project
+	// AlarmQuota, if set, returns a project's own limit of rules, or 0 for MaxAlarms. It must not block.
+	AlarmQuota func(tenancy.ProjectID) int
 	// Groups, if set, gives a new alarm the names of its queue and group without waiting for a sample.
 	Groups Groups
 	// Suspended, if set, reports whether a project is frozen or held. Its notifications then wait. It must not block.
@@ -111,13 +113,16 @@ func New(o Options) (*Watch, error) {
 	if o.Suspended == nil {
 		o.Suspended = func(tenancy.ProjectID) (frozen, held bool) { return false, false }
 	}
+	if o.AlarmQuota == nil {
+		o.AlarmQuota = func(tenancy.ProjectID) int { return 0 }
+	}
 	boxes, err := seal.New(o.Keys)
 	if err != nil {
 		return nil, err
 	}
 	w := &Watch{
 		o: o, log: o.Log.With(slog.String("component", "watch")),
-		rules: &Rules{records: o.Records, journal: o.Journal, sealer: sealer{boxes}, sender: o.Sender, groups: o.Groups, limit: o.MaxAlarms, now: o.Now},
+		rules: &Rules{records: o.Records, journal: o.Journal, sealer: sealer{boxes}, sender: o.Sender, groups: o.Groups, limit: o.MaxAlarms, quota: o.AlarmQuota, now: o.Now},
 	}
 	w.base, w.stop = context.WithCancelCause(context.Background())
 	w.work.Go(w.run)

@@ -44,6 +44,7 @@ const (
 	ProducedMessages
 	SentBytes
 	ScheduledMessages
+	MaxBytes
 	queueMetrics
 )
 
@@ -96,6 +97,7 @@ func Metrics(level Level) []Metric {
 			{"produced_messages", Queue, Total, "count", "Messages ever stored in the queue.", "dms_queue_produced_messages_total"},
 			{"sent_bytes", Queue, Total, "bytes", "Bytes of messages ever sent.", "dms_queue_sent_bytes_total"},
 			{"scheduled_messages", Queue, Gauge, "count", "Messages sent with a delay that are not due yet.", "dms_queue_messages_scheduled"},
+			{"max_bytes", Queue, Gauge, "bytes", "Size at which the queue rejects sends; absent without a limit.", "dms_queue_max_bytes"},
 		}
 	}
 	return []Metric{

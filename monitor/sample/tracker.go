@@ -1,6 +1,7 @@
 package sample
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -117,7 +118,7 @@ func (t *Tracker) queue(at time.Time, key Key, q domain.QueueStats, passed Count
 	then, now := k.point(point{at: at, totals: k.totals, produced: q.Last})
 	v := k.values(Queue)
 	v[QueuedMessages], v[StoredBytes], v[ProducedMessages] = q.Messages, q.Bytes, int64(q.Last)
-	v[ScheduledMessages] = q.Scheduled
+	v[ScheduledMessages], v[MaxBytes] = q.Scheduled, cmp.Or(q.MaxBytes, Missing)
 	v[MessageSize], v[RequestCount] = int64(now.totals.Bytes-then.totals.Bytes), int64(now.totals.Requests-then.totals.Requests)
 	return Row{Key: key, QueueName: q.Name, Values: v}
 }

@@ -51,6 +51,7 @@ type limits struct {
 
 	Topics                tenancy.OptionalLimit `json:"topics,omitempty"`
 	SubscriptionsPerTopic tenancy.OptionalLimit `json:"subscriptions_per_topic,omitempty"`
+	Alarms                int                   `json:"alarms,omitempty"`
 
 	stored.UnknownFields
 }
@@ -59,14 +60,14 @@ type limits struct {
 func (l limits) known() tenancy.Limits {
 	return tenancy.Limits{
 		Queues: l.Queues, GroupsPerQueue: l.GroupsPerQueue, StoredBytes: l.StoredBytes,
-		Topics: l.Topics, SubscriptionsPerTopic: l.SubscriptionsPerTopic,
+		Topics: l.Topics, SubscriptionsPerTopic: l.SubscriptionsPerTopic, Alarms: l.Alarms,
 	}
 }
 
 // as returns the limits with other values, and keeps fields of later versions.
 func (l limits) as(t tenancy.Limits) limits {
 	l.Queues, l.GroupsPerQueue, l.StoredBytes = t.Queues, t.GroupsPerQueue, t.StoredBytes
-	l.Topics, l.SubscriptionsPerTopic = t.Topics, t.SubscriptionsPerTopic
+	l.Topics, l.SubscriptionsPerTopic, l.Alarms = t.Topics, t.SubscriptionsPerTopic, t.Alarms
 	return l
 }
 

@@ -23,6 +23,7 @@ type queueFormat struct {
 	Groups          int     `json:"group_count"`
 	MaxConsumeCount int     `json:"max_consume_count"`
 	Keep            string  `json:"keep"`
+	MaxBytes        int64   `json:"max_bytes,omitempty"`
 }
 
 type groupFormat struct {

@@ -66,7 +66,7 @@ func parseExportedMessage(text string) (client.Message, error) {
 		Attributes   map[string]json.RawMessage
 		Tags, Labels []string
 		GroupKey     string    `json:"group_key"`
-		Delay        *uint32   `json:"delay_time"`
+		Delay        *uint64   `json:"delay_time"`
 		Due          time.Time // of a listed delayed message
 
 		ID, Sequence, Sent, Size, State, Dead json.RawMessage // ignored
@@ -78,7 +78,7 @@ func parseExportedMessage(text string) (client.Message, error) {
 	if line.Body == nil || string(line.Body) == "null" {
 		return client.Message{}, errors.New(`"body" is missing`)
 	}
-	delay := time.Duration(api.Value(line.Delay)) * time.Millisecond
+	delay := time.Duration(min(api.Value(line.Delay), 1<<40)) * time.Millisecond
 	if !line.Due.IsZero() {
 		delay = max(time.Until(line.Due), 0)
 	}

@@ -3,10 +3,13 @@ package cli
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"time"
 
 	"dms/facade/api"
 	"dms/facade/client"
+	"dms/facade/service/sqsqueue"
+	"dms/mapping/domain"
 
 	"github.com/spf13/cobra"
 )
@@ -19,7 +22,7 @@ const (
 func newMessage() *cobra.Command {
 	return family("message", "Send, browse, consume and redrive messages",
 		newSend(), newList(), newShowMessage(), newTail(), newConsume(), newRedrive("group"),
-		newMatch(), newCauses(), newSkip(), newDeadLetter(),
+		newMatch(), newCauses(), newCancel(), newSkip(), newDeadLetter(),
 		newMessageImport(), newMessageExport(),
 		newSettle("ack", "Acknowledge messages by receipt handle", "success"),
 		newSettle("fail", "Requeue messages and count a failed attempt", "fail"),
@@ -52,14 +55,14 @@ type listedMessage struct {
 func (o source) list(queue string, messages []api.Peeked) ([]listedMessage, [][]string) {
 	all, table := []listedMessage{}, [][]string{{"SEQUENCE", "SENT", "BODY"}}
 	if o.delayed {
-		table[0][0] = "ID"
+		table[0] = []string{"ID", "SENT", "DUE", "BODY"}
 	} else if o.dead {
 		table[0] = append(table[0], "REASON")
 	}
 	for _, m := range messages {
 		listed, cells := listedMessage{Sequence: m.Sequence, messageFormat: format[messageFormat](m)}, row(m)
 		if o.delayed {
-			listed.Sequence, cells[0] = 0, m.ID
+			listed.Sequence, cells = 0, []string{m.ID, cells[1], moment(m.Due), cells[2]}
 		} else if o.dead {
 			dead := cmp.Or(m.Dead, new(api.DeadLetter))
 			listed.Sequence, listed.DeadSequence = dead.Sequence, m.Sequence
@@ -108,6 +111,9 @@ func (o source) resolve(s *session, queue string) (queueID, groupID string, err 
 		return q, g.ID, err
 	}
 	q, err := s.queue(queue)
+	if delay := sqsqueue.Attributes(q.SQS).Seconds(sqsqueue.DelaySeconds); o.delayed && q.Mode == string(domain.FIFO) && delay > 0 {
+		fmt.Fprintf(s.cmd.ErrOrStderr(), "dms: messages that wait for this FIFO queue's own delay of %s are already in the queue, and --delayed leaves them out\n", durationText(delay))
+	}
 	return q.ID, "", err
 }
 

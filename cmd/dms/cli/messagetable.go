@@ -74,6 +74,8 @@ func messageRows(found api.Location) (rows view) {
 	switch {
 	case found.Message != nil:
 		add("Body", abridged(bodyOf(m.Body), "--raw"))
+	case found.Status == string(domain.PresenceCancelled):
+		add("Body", "(cancelled before it was due)")
 	case found.Status == string(domain.PresenceGone):
 		add("Body", `(no longer stored, or needs the "inspect" permission)`)
 	default:

@@ -15,6 +15,8 @@ import (
 	"unicode"
 	"unicode/utf16"
 
+	"dms/tenancy/base/textfile"
+
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
 )
@@ -241,13 +243,7 @@ func showView[T any](s *session, method, path string, body any, describe func(T)
 }
 
 // byteSize returns a size in binary units, such as "1.5 MiB".
-func byteSize(n int64) string {
-	size, units := float64(n), []string{"B", "KiB", "MiB", "GiB", "TiB"}
-	for size >= 1024 && len(units) > 1 {
-		size, units = size/1024, units[1:]
-	}
-	return strings.TrimSuffix(strconv.FormatFloat(size, 'f', 1, 64), ".0") + " " + units[0]
-}
+func byteSize(n int64) string { return textfile.FormatBytes(n) }
 
 func yesNo(b bool) string {
 	if b {

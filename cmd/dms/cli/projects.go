@@ -80,6 +80,7 @@ A name that another project has is rejected, unless --id is set.`
 		cmd.Flags().IntVar(&o.groups, "groups-per-queue", 0, "maximum number of consumer groups per queue")
 		cmd.Flags().IntVar(&o.topics, "topics", 0, "maximum number of topics")
 		cmd.Flags().IntVar(&o.subscriptions, "subscriptions-per-topic", 0, "maximum number of subscriptions per topic, and of groups with a target per queue")
+		cmd.Flags().IntVar(&o.alarms, "alarms", 0, "maximum number of alarms; 0 is the cluster's default")
 		cmd.Flags().StringVar(&o.stored, "stored", "", "storage quota, such as 2GiB")
 	}
 	remove := call("delete PROJECT", "Delete a project and all its data", func(s *session, args []string) error {
@@ -111,16 +112,17 @@ func (s *session) checkProjectName(name, id string) error {
 }
 
 type projectOptions struct {
-	id, name, stored      string
-	queues, groups        int
-	topics, subscriptions int
-	firstKey              bool
+	id, name, stored       string
+	queues, groups, alarms int
+	topics, subscriptions  int
+	firstKey               bool
 }
 
 func (o *projectOptions) request(s *session) (api.ProjectChange, error) {
 	body := api.ProjectChange{Name: ifChanged(s, "name", o.name), Limits: api.LimitsChange{
 		Queues: ifChanged(s, "queues", o.queues), GroupsPerQueue: ifChanged(s, "groups-per-queue", o.groups),
 		Topics: ifChanged(s, "topics", o.topics), SubscriptionsPerTopic: ifChanged(s, "subscriptions-per-topic", o.subscriptions),
+		Alarms: ifChanged(s, "alarms", o.alarms),
 	}}
 	if s.changed("stored") {
 		size, err := config.ParseBytes(o.stored)

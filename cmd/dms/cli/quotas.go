@@ -61,6 +61,9 @@ func describeProject(p api.Project) (v view) {
 	v.add("Topics", topics)
 	v.add("Groups", fmt.Sprintf("at most %d per queue", p.Limits.GroupsPerQueue))
 	v.add("Subscriptions", fmt.Sprintf("at most %d per topic", p.Limits.SubscriptionsPerTopic))
+	if p.Limits.Alarms > 0 {
+		v.add("Alarms", "at most "+number(p.Limits.Alarms))
+	}
 	v.add("Access key", api.Value(p.AccessKey).ID)
 	v.add("Secret", api.Value(p.AccessKey).Secret)
 	return v

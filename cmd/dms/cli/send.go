@@ -32,7 +32,7 @@ const (
 func newSend() *cobra.Command {
 	var b sender
 	var attributes, files []string
-	var dedupID string
+	var dedupID, at string
 	cmd := call("send QUEUE [BODY...]", "Send messages", func(s *session, args []string) (err error) {
 		if len(files) > 0 && len(args) > 1 {
 			return Usage("--file cannot be combined with BODY arguments")
@@ -48,6 +48,11 @@ func newSend() *cobra.Command {
 		}
 		if err := checkText(b.template.GroupKey, false); err != nil {
 			return Usage("--group-key: " + err.Error())
+		}
+		if s.changed("at") {
+			if b.template.DeliverAt, err = time.Parse(time.RFC3339, at); err != nil || s.changed("delay") {
+				return Usage("--at must be " + domain.ScheduleRule + ", and cannot be combined with --delay")
+			}
 		}
 		q, err := s.queue(args[0])
 		if err != nil {
@@ -80,9 +85,10 @@ the service confirmed, and the error names the input to resume from.`
 	f.StringArrayVar(&files, "file", nil, "send this `file` as one message (- for standard input); repeatable")
 	f.StringSliceVar(&b.template.MessageTags, "tag", nil, "message tag; repeatable")
 	f.StringVar(&b.template.GroupKey, "group-key", "", "group key; FIFO queues preserve order within a key")
-	f.DurationVar(&b.template.Delay, "delay", 0, "delay before the messages become visible, instead of a standard queue's own")
+	f.DurationVar(&b.template.Delay, "delay", 0, "delay before the messages become visible, up to 366d, instead of a standard queue's own")
+	f.StringVar(&at, "at", "", "`time` at which the messages become visible, such as 2030-01-31T09:00:00+01:00")
 	f.StringVar(&dedupID, "dedup-id", "", dedupUsage)
-	f.BoolVar(&b.printIDs, "ids", false, `also print the ID of each message, for "dms message show"`)
+	f.BoolVar(&b.printIDs, "ids", false, `also print the ID of each message, for "dms message show" and "dms message cancel"`)
 	f.BoolVar(&b.isJSON, "json", false, "treat bodies as JSON instead of text")
 	return cmd
 }

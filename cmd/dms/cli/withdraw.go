@@ -24,6 +24,18 @@ func newSkip() *cobra.Command {
 	return cmd
 }
 
+func newCancel() *cobra.Command {
+	cmd := call("cancel QUEUE ID", "Cancel a delayed message", onQueue(func(s *session, q api.Queue, args []string) error {
+		if err := s.Call(s.cmd.Context(), http.MethodDelete, "/queues/"+q.ID+"/delayed/"+url.PathEscape(args[1]), nil, nil); err != nil {
+			return err
+		}
+		return s.Show(object{"id": args[1], "outcome": domain.OutcomeCancelled}, [][]string{{"cancelled message " + args[1]}})
+	}), "dms message cancel reminders 019a8c2e-5b1a-8000-9f2d-c1a2b3c4d5e6")
+	cmd.Long = `Cancel a delayed message, so that it is never delivered. The command fails if the
+message is already due, and can be repeated for 24 hours.`
+	return cmd
+}
+
 func newDeadLetter() *cobra.Command {
 	var reason string
 	cmd := call("dead-letter QUEUE GROUP MESSAGE", "Dead-letter one message of a group's backlog", func(s *session, args []string) error {
@@ -80,7 +92,7 @@ func (s *session) identify(queue, message string) (api.Peeked, error) {
 	case err != nil:
 		return m, err
 	case found.Status == string(domain.PresenceDelayed):
-		return m, fmt.Errorf("message %s is delayed, and enters the backlog only when it is due", id)
+		return m, fmt.Errorf("message %s is delayed, and enters the backlog only when it is due; use \"dms message cancel\"", id)
 	case found.Sequence == 0:
 		return m, fmt.Errorf("message %s is not in the queue", id)
 	case found.Message != nil:

@@ -193,6 +193,7 @@ func NewProject() tenancy.Project {
 	var b [16]byte
 	rand.Read(b[:])
 	limits := tenancy.DefaultLimits()
+	limits.Queues, limits.GroupsPerQueue = 30, 3 // low enough for tests to reach
 	limits.StoredBytes = 64 << 20
 	return tenancy.Project{ID: tenancy.ProjectID(hex.EncodeToString(b[:])), Name: "test", Limits: limits}
 }

@@ -106,6 +106,7 @@ func (c *Cluster) configure(keysDir string, addresses []string, options []func(*
 	}
 	for i, p := range peers {
 		o := config.Default()
+		o.Tenants.Limits.Queues, o.Tenants.Limits.GroupsPerQueue = 30, 3 // low enough for tests to reach
 		o.Node = p.Name
 		o.DataDir = filepath.Join(c.dir, p.Name)
 		o.KeysDir = keysDir

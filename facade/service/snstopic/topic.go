@@ -31,6 +31,8 @@ const (
 // messageSizes limits the bytes of a message with its attributes, and of a batch.
 var messageSizes = &numberRange{least: 1 << 10, most: 1 << 20, byDefault: 256 << 10}
 
+var byteLimits = &numberRange{most: domain.HighestMaxBytes}
+
 var topicRules = func() rules {
 	all := rules{
 		FifoTopic:                   boolean,
@@ -39,6 +41,7 @@ var topicRules = func() rules {
 		sqsqueue.Policy:             {object: true, maxBytes: 30 << 10},
 		deliveryPolicy:              {object: true},
 		sqsqueue.MaximumMessageSize: {numbers: messageSizes},
+		sqsqueue.MaxBytes:           {numbers: byteLimits},
 		"DisplayName":               {},
 		"KmsMasterKeyId":            {},
 		signatureVersion:            {choices: []string{"1", "2"}},
@@ -77,8 +80,14 @@ func TopicOf(q domain.NewQueue) Topic {
 			t.Attributes[name] = value
 		}
 	}
+	if q.MaxBytes != 0 {
+		t.Attributes[sqsqueue.MaxBytes] = strconv.FormatInt(q.MaxBytes, 10)
+	}
 	return t
 }
+
+// MaxBytes returns the limit of the topic's queue.
+func (t Topic) MaxBytes() int64 { return int64(byteLimits.of(t.Attributes[sqsqueue.MaxBytes])) }
 
 // FIFO reports whether the topic orders and deduplicates messages.
 func (t Topic) FIFO() bool { return isFIFO(t.Name) }
@@ -96,7 +105,7 @@ func (t Topic) DeduplicatesPerGroup() bool { return t.Attributes[throughputScope
 
 // Queue returns the queue to create for the topic.
 func (t Topic) Queue() domain.NewQueue {
-	q := domain.NewQueue{Name: domain.TopicPrefix + t.Name, Mode: domain.Normal, Keep: domain.KeepUnread, KeepFor: domain.MaxRetention, SQS: t.Stored(nil)}
+	q := domain.NewQueue{Name: domain.TopicPrefix + t.Name, Mode: domain.Normal, Keep: domain.KeepUnread, KeepFor: domain.MaxRetention, SQS: t.Stored(nil), MaxBytes: t.MaxBytes()}
 	if t.FIFO() {
 		q.Mode = domain.FIFO
 	}
@@ -114,6 +123,7 @@ func (t Topic) Stored(previous map[string]string) map[string]string {
 	for name, value := range t.Attributes {
 		stored[storedPrefix+name] = value
 	}
+	delete(stored, storedPrefix+sqsqueue.MaxBytes) // a setting of the queue
 	return stored
 }
 
@@ -133,7 +143,9 @@ func (t Topic) With(changes map[string]string) (Topic, error) {
 			return Topic{}, err
 		}
 	}
-	delete(next, FifoTopic)
+	if delete(next, FifoTopic); next[sqsqueue.MaxBytes] == "0" {
+		delete(next, sqsqueue.MaxBytes)
+	}
 	t.Attributes = next
 	return t, nil
 }

@@ -68,6 +68,7 @@ const (
 	ContentDedupe       = "ContentBasedDeduplication"
 	DeduplicationScope  = "DeduplicationScope"
 	throughputLimit     = "FifoThroughputLimit"
+	MaxBytes            = "DMS.MaxBytes" // of queues and topics; see domain.Queue
 	QueueArn            = "QueueArn"
 	CreatedTimestamp    = "CreatedTimestamp"
 	LastModified        = "LastModifiedTimestamp"
@@ -79,7 +80,7 @@ const (
 // numbers are the attributes that are whole numbers, with their range and default.
 var numbers = map[string]struct{ least, most, usual int }{
 	DelaySeconds: {0, 900, 0}, MaximumMessageSize: {1024, 1048576, 1048576}, RetentionPeriod: {60, 1209600, 345600},
-	WaitTimeSeconds: {0, 20, 0}, VisibilityTimeout: {0, 43200, 30}, kmsReuse: {60, 86400, 300},
+	WaitTimeSeconds: {0, 20, 0}, VisibilityTimeout: {0, 43200, 30}, kmsReuse: {60, 86400, 300}, MaxBytes: {0, domain.HighestMaxBytes, 0},
 }
 
 // choices are those that have one of a few values, the default first.
@@ -240,7 +241,7 @@ func (a Attributes) Seconds(name string) time.Duration {
 func (a Attributes) All(more Attributes) Attributes {
 	all := make(Attributes)
 	for name, r := range numbers {
-		if name != kmsReuse {
+		if name != kmsReuse && name != MaxBytes {
 			all[name] = strconv.Itoa(r.usual)
 		}
 	}

@@ -138,7 +138,7 @@ func (s *Store) Change(ctx context.Context, project tenancy.ProjectID, id string
 // still valid from the rotation before, it expires now. A caller cannot rotate a key that outlives its own.
 func (s *Store) Rotate(ctx context.Context, project tenancy.ProjectID, id string, by tenancy.Identity, overlap time.Duration) (tenancy.AccessKey, accesskey.Secret, error) {
 	if overlap < 0 || overlap > MaxOverlap {
-		return tenancy.AccessKey{}, "", errcode.Errorf(errcode.BadManageBody, "the overlap must be 0 to %d seconds", int(MaxOverlap/time.Second))
+		return tenancy.AccessKey{}, "", errcode.Errorf(errcode.BadManageBody, "the overlap must be 0 to %d seconds (7d)", int(MaxOverlap/time.Second))
 	}
 	now := s.now()
 	secret := accesskey.Secret(random(secretLetters, secretLength))

@@ -45,6 +45,7 @@ const (
 	BadTimeWait        Code = "bad_time_wait"
 	BadAckWait         Code = "bad_ack_wait"
 	BadAckStatus       Code = "bad_ack_status"
+	TooLate            Code = "too_late_to_cancel"
 	KeyReused          Code = "idempotency_key_reused"
 
 	// Consuming and acknowledging.
@@ -102,6 +103,7 @@ type Error struct {
 	Code    Code
 	At      string // the part of the request it is about, such as "message 2"; empty for all of it
 	Message string // message for the caller; empty means the code's own text
+	Private string // follows Message; it names objects of the project, so callers from other projects must not see it
 	Err     error  // cause, for operators
 }
 
@@ -121,7 +123,7 @@ func MessageAt(i int) string { return "message " + strconv.Itoa(i+1) }
 
 func (e *Error) Error() string {
 	text := string(e.Code)
-	for _, more := range []string{e.At, e.Message} {
+	for _, more := range []string{e.At, e.Message, e.Private} {
 		if more != "" {
 			text += ": " + more
 		}
