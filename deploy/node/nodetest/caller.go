@@ -14,14 +14,14 @@ import (
 
 // Caller speaks to one node with a token, on connections of its own.
 type Caller struct {
-	T      *testing.T
+	T      testing.TB
 	Base   string // of the project
 	Token  string
 	Client *http.Client
 }
 
 // NewCaller has a token used for one project.
-func NewCaller(t *testing.T, url string, project tenancy.ProjectID, token string) *Caller {
+func NewCaller(t testing.TB, url string, project tenancy.ProjectID, token string) *Caller {
 	return &Caller{t, url + "/v2/" + string(project), token, &http.Client{CheckRedirect: testkit.NoRedirect, Transport: &http.Transport{DisableKeepAlives: true}}}
 }
 
