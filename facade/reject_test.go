@@ -25,7 +25,7 @@ func TestClientThatSendsALargeBodyFirstGetsTheError(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer conn.Close()
-			r := httptest.NewRequest("POST", c.path, bytes.NewReader(make([]byte, 8<<20)))
+			r := httptest.NewRequest("POST", c.path, bytes.NewReader(make([]byte, 50<<20)))
 			r.Header.Set("X-Auth-Token", c.token)
 			if err := r.Write(conn); err != nil {
 				t.Fatal(err)

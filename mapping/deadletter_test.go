@@ -252,3 +252,51 @@ func TestGroupKeepsDeadLettersIfDeadLetterQueueIsDeleted(t *testing.T) {
 		t.Errorf("the dead letters of the group are %v, want a", got)
 	}
 }
+
+// failAll sends messages with the given number of keys, fails each once, and returns how long failing took.
+func failAll(t testing.TB, f fixture, messages, keys int) (spent time.Duration) {
+	var all []domain.Message
+	for i := range messages {
+		key := fmt.Sprint(i % keys)
+		all = append(all, domain.Message{Payload: fmt.Appendf(nil, `{"body":"%s %04d","group_key":%[1]q}`, key, i), GroupKey: key})
+	}
+	for part := range slices.Chunk(all, domain.MaxBulkSend) {
+		if _, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: part}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for messages > 0 {
+		got := receive(t, f.b, f.group, live(domain.MaxBulkReceive, 20*time.Second))
+		begin := time.Now()
+		acknowledge(t, f.b, f.group, domain.Live, acks(got, make([]bool, len(got))...), 0)
+		spent, messages = spent+time.Since(begin), messages-len(got)
+	}
+	return spent
+}
+
+func TestDeadLettersOfEachKeyAreInOrder(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, domain.NewQueue{Mode: domain.FIFO, MaxConsumeCount: 1})
+	failAll(t, f, 200, 5)
+	got, last := peekedBodies(peekAll(t, f.b, f.queue, domain.Peek{Source: domain.InDead, Limit: 100})), make(map[byte]string)
+	for _, body := range got {
+		if body <= last[body[0]] {
+			t.Errorf("%q follows %q", body, last[body[0]])
+		}
+		last[body[0]] = body
+	}
+	if len(got) != 200 {
+		t.Errorf("got %d dead letters, want 200", len(got))
+	}
+}
+
+// BenchmarkFIFODeadLetters reports the time for 5,000 dead letters with a key each, relative to a standard queue.
+func BenchmarkFIFODeadLetters(b *testing.B) {
+	spent := make(map[domain.Mode]time.Duration)
+	for b.Loop() {
+		for _, mode := range []domain.Mode{domain.Normal, domain.FIFO} {
+			spent[mode] += failAll(b, newFixture(b, domain.NewQueue{Mode: mode, MaxConsumeCount: 1}), 5000, 5000)
+		}
+	}
+	b.ReportMetric(spent[domain.FIFO].Seconds()/spent[domain.Normal].Seconds(), "ratio")
+}

@@ -47,8 +47,8 @@ type record struct {
 type state struct {
 	record
 	revision uint64
-	readAt   time.Time       // when the read began
-	key      *rsa.PrivateKey // nil if there is none, or if no sealing key opens it
+	readAt   time.Time // when the read began
+	key      *signer   // nil if there is none, or if no sealing key opens it
 	keyID    string
 	pems     map[string][]byte // by ID
 }
@@ -147,8 +147,9 @@ func (s *Store) cache(r record, revision uint64, readAt time.Time) *state {
 			st.pems[idOf(der)] = pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
 		}
 		if der, err := s.sealer.Open(r.Key, nil); err == nil && len(r.Certificates) > 0 {
-			st.key, _ = x509.ParsePKCS1PrivateKey(der) // nil after an error, so that it is replaced
-			st.keyID = idOf(r.Certificates[0])
+			if key, err := x509.ParsePKCS1PrivateKey(der); err == nil { // otherwise it is replaced
+				st.key, st.keyID = newSigner(key), idOf(r.Certificates[0])
+			}
 		}
 	}
 	st.readAt = readAt

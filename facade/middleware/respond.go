@@ -108,7 +108,7 @@ const (
 	// serverDiscards is how much of an unread request body net/http discards. With more left, it closes the connection.
 	serverDiscards = 256 << 10
 	// discardBytes and discardTime limit the work for the body of a rejected request.
-	discardBytes = 16 << 20
+	discardBytes = 256 << 20
 	discardTime  = 5 * time.Second
 )
 

@@ -1,7 +1,6 @@
 package coordinator
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -19,8 +18,8 @@ import (
 
 // Dead-lettering of messages that have used up their attempts.
 
-// A journal write covers deadLetterConcurrency dead letters of a standard queue, which are stored at once, or deadLettersInOrder
-// others, which are stored one after another.
+// A journal write covers deadLetterConcurrency dead letters, which are stored at once, except that those of one FIFO key are stored one
+// after another, at most deadLettersInOrder.
 const deadLetterConcurrency, deadLettersInOrder = 256, 16
 
 // deadLetterBytes limits the messages that all groups of a project read at once to dead-letter them. Each counts as
@@ -51,11 +50,7 @@ func (g *servedGroup) deadLetterAll(v *readBuffer) {
 	backoff := tick.NewBackoff(jsclient.FirstPause, jsclient.LongestPause)
 	endTransfer := func() {}
 	defer func() { endTransfer() }()
-	batchSize, unordered := deadLettersInOrder, v.kind == domain.Live && h.Q.Mode == domain.Normal
-	if unordered {
-		batchSize = deadLetterConcurrency
-	}
-	for maxCount := batchSize; ; endTransfer() {
+	for maxCount := deadLetterConcurrency; ; endTransfer() {
 		exhausted := v.FirstDying(maxCount)
 		if h.endedBy != nil || len(exhausted) == 0 {
 			return
@@ -84,19 +79,23 @@ func (g *servedGroup) deadLetterAll(v *readBuffer) {
 			return err
 		}
 		var err error
+		chains := g.deadLetterChains(v, exhausted)
 		h.unlocked(func() {
-			err = <-written
-			var concurrent panics.Group
-			for i := 0; i < len(exhausted) && err == nil; i++ {
-				if unordered {
-					concurrent.Go(func() error { return storeOne(i) })
-				} else { // an ordered group state keeps its order, and stops at the first error
-					err = storeOne(i)
-				}
+			if err = <-written; err != nil {
+				return
 			}
-			err = cmp.Or(err, concurrent.Wait())
+			var concurrent panics.Group
+			for _, chain := range chains {
+				concurrent.Go(func() (err error) {
+					for i := 0; i < len(chain) && err == nil; i++ {
+						err = storeOne(chain[i])
+					}
+					return err
+				})
+			}
+			err = concurrent.Wait()
 		})
-		maxCount = batchSize
+		maxCount = deadLetterConcurrency
 		if !slices.Contains(stored, true) {
 			pause := backoff.Next()
 			if store.NoSpace(err) {
@@ -129,6 +128,24 @@ func (g *servedGroup) deadLetterAll(v *readBuffer) {
 		g.newMessages(domain.Dead)
 		g.serve()
 	}
+}
+
+// deadLetterChains groups the indexes of exhausted messages that must keep their order. The caller holds h.mu.
+func (g *servedGroup) deadLetterChains(v *readBuffer, exhausted []groupstate.Dying) map[uint64][]int {
+	chains := make(map[uint64][]int)
+	keyless := slices.ContainsFunc(exhausted, func(d groupstate.Dying) bool { return v.KeyOf(d.Seq) == 0 }) // its key may be unread
+	for i, d := range exhausted {
+		var key uint64
+		if g.h.Q.Mode == domain.Normal {
+			key = d.Seq
+		} else if !keyless {
+			key = v.KeyOf(d.Seq)
+		}
+		if len(chains[key]) < deadLettersInOrder {
+			chains[key] = append(chains[key], i)
+		}
+	}
+	return chains
 }
 
 // deadLetterOne stores one dead letter, unless the message has expired.

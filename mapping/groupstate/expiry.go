@@ -180,6 +180,9 @@ func (l *State) FirstDying(limit int) (all []Dying) {
 	return all
 }
 
+// KeyOf returns the hash of a tracked message's group key, or 0 if it has none.
+func (l *State) KeyOf(seq uint64) uint64 { return l.tracked[seq].key }
+
 // IsDying reports whether a message has exhausted its attempts and awaits dead-lettering.
 func (l *State) IsDying(seq uint64) bool {
 	m := l.tracked[seq]
