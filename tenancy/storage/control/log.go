@@ -57,7 +57,7 @@ func OpenLog(ctx context.Context, conn *nats.Conn, o LogOptions) (*Log, error) {
 		Discard: jetstream.DiscardOld, AllowDirect: true, Duplicates: min(cmp.Or(o.MaxAge, dedupeWindow), dedupeWindow),
 	}
 	err = jsclient.Retry(ctx, func(ctx context.Context) error {
-		stream, err := js.Stream(ctx, config.Name)
+		stream, err := jsclient.FindStream(ctx, js, config.Name)
 		if err == nil {
 			if have := stream.CachedInfo().Config; have.MaxBytes != config.MaxBytes || have.MaxAge != config.MaxAge || have.Compression != config.Compression {
 				_, err = js.UpdateStream(ctx, config)

@@ -8,6 +8,8 @@ import (
 
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/tick"
+
+	"github.com/nats-io/nats.go/jetstream"
 )
 
 // While a stream has no leader, RetryDuringElection retries a request for up to FailoverTimeout. A new leader is
@@ -89,6 +91,32 @@ const responseTimeout = 2 * time.Second
 // its own. f may be called several times, so it must be safe to repeat.
 func Retry(ctx context.Context, f func(context.Context) error) error {
 	return RetryEach(ctx, responseTimeout, f)
+}
+
+// FindStream is js.Stream for a cluster that may have just started. A stream without a leader drops requests, so it sends further ones
+// without giving up the earlier, and returns the first response. ctx must have a deadline.
+func FindStream(ctx context.Context, js jetstream.JetStream, name string) (jetstream.Stream, error) {
+	type response struct {
+		stream jetstream.Stream
+		err    error
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	first := make(chan response, 1)
+	for pause := 2 * FirstPause; ; pause = min(2*pause, LongestPause) {
+		go func() { // ends with ctx
+			stream, err := js.Stream(ctx, name)
+			select {
+			case first <- response{stream, err}:
+			default:
+			}
+		}()
+		select {
+		case r := <-first:
+			return r.stream, r.err
+		case <-time.After(pause):
+		}
+	}
 }
 
 // newFor is how long a node that lags behind may deny that a new stream exists.

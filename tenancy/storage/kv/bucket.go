@@ -88,7 +88,7 @@ func Exists(ctx context.Context, conn *nats.Conn, name string) (bool, error) {
 		return false, err
 	}
 	err = jsclient.Retry(ctx, func(ctx context.Context) error {
-		_, err := js.Stream(ctx, "KV_"+name)
+		_, err := jsclient.FindStream(ctx, js, "KV_"+name)
 		return err
 	})
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
@@ -115,7 +115,7 @@ func tryOpen(ctx context.Context, js jetstream.JetStream, c Config) (*Bucket, er
 		AllowMsgTTL:       c.Expiring,
 		AllowDirect:       false,
 	}
-	stream, err := js.Stream(ctx, config.Name)
+	stream, err := jsclient.FindStream(ctx, js, config.Name)
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		stream, err = js.CreateStream(ctx, config)
 	}
