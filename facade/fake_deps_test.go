@@ -48,6 +48,8 @@ func (b fakeBroker) SelectQueues(ctx context.Context, p tenancy.ProjectID, limit
 	return all[:min(limit, len(all))], err
 }
 
+func (fakeBroker) SharedTopics(context.Context, domain.QueueRef) ([]string, error) { return nil, nil }
+
 func (fakeBroker) Flows(context.Context, tenancy.ProjectID) (domain.Flows, error) {
 	return domain.Flows{}, nil
 }

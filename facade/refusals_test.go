@@ -333,8 +333,10 @@ func (l listed) path(project string) string {
 // readsContents reports whether the route needs the inspect or consume permission, besides the one that is listed.
 func (l listed) readsContents() bool { return strings.Contains(l.pattern, "/by-id/") }
 
-// needsCluster reports whether the fakes cannot serve the route. The CLI tests cover it.
-func (l listed) needsCluster() bool { return strings.HasSuffix(l.pattern, "/definitions") }
+// needsCluster reports whether the fakes cannot serve the route. The CLI tests or those of e2e/api cover it.
+func (l listed) needsCluster() bool {
+	return strings.HasSuffix(l.pattern, "/definitions") || strings.Contains(l.pattern, "/shared-topics")
+}
 
 // body returns a valid body for the route.
 func (l listed) body() string {
