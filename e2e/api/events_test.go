@@ -14,7 +14,7 @@ import (
 
 // watcher follows the events of a project at one node.
 type watcher struct {
-	t     *testing.T
+	t     testing.TB
 	lines *bufio.Reader
 	mark  string // of the last event
 	last  string

@@ -5,6 +5,7 @@ import (
 	"path"
 	"strings"
 	"testing"
+	"time"
 
 	"dms/deploy/backup"
 	"dms/deploy/config"
@@ -27,8 +28,14 @@ func TestMoveChecksTheDestinationAndKeepsSettings(t *testing.T) {
 		}
 	}
 	queue, _ := east.hook("/target")
-	east.create("jobs")
+	jobs := east.create("jobs")
 	east.send("jobs", "kept")
+	due := time.Now().Add(30 * 24 * time.Hour).Truncate(time.Second)
+	schedule := func() string {
+		return east.sendForID(jobs+"/messages", fmt.Sprintf(`{"body":"x","deliver_at":%q}`, due.Format(time.RFC3339)))
+	}
+	scheduled, cancelled := schedule(), schedule()
+	east.rest.Must(204, "DELETE", jobs+"/delayed/"+cancelled, "", nil)
 	var alarm nodetest.Created
 	east.rest.Must(201, "POST", "/alarms", `{"name":"a","metric":"queued_messages","comparison":">","threshold":9,"queue_id":"`+path.Base(queue)+`"}`, &alarm)
 
@@ -42,9 +49,23 @@ func TestMoveChecksTheDestinationAndKeepsSettings(t *testing.T) {
 	move(east, west, false, "stays frozen at the source") // the freeze is the operator's
 	move(east, west, true, "")
 	west.equal("the message, with the access key of the source", west.receive("jobs").Body, "kept")
-	folder, saved := east.backUp()
+	expectSchedule := func(queue string) {
+		t.Helper()
+		west.equal("due", west.awaitLocation(queue, scheduled, "delayed: pending").Due.Unix(), due.Unix())
+		west.equal("the cancelled message is back", strings.Contains(west.body(queue+"/messages?source=delayed"), cancelled), false)
+		west.rest.Must(204, "DELETE", queue+"/delayed/"+scheduled, "", nil)
+	}
+	folder, saved := west.backUp()
+	verified, err := backup.Verify(west.Context(), folder, saved, "jobs", func(string) {})
+	west.check(err)
+	restored, err := west.backupClient().RestoreQueue(west.Context(), verified, west.project, "restored")
+	west.check(err)
+	expectSchedule(jobs)
+	expectSchedule("/queues/" + string(restored.ID))
+
+	folder, saved = east.backUp()
 	east.equal("a backup of the moved source is held", saved.Held, true)
-	verified, err := backup.Verify(east.Context(), folder, saved, "", func(string) {})
+	verified, err = backup.Verify(east.Context(), folder, saved, "", func(string) {})
 	east.check(err)
 	preview, err := east.backupClient().Preview(east.Context(), verified, east.project, nil)
 	east.check(err)

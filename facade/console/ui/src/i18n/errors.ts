@@ -19,6 +19,7 @@ export const errors = {
   'error.10542209': ['The visibility timeout has expired, or the message was already acknowledged. It may be redelivered.', 'Le délai de visibilité a expiré, ou le message a déjà été acquitté. Il peut être redistribué.'],
   'error.10240401': ['The queue does not exist in this project, or was deleted.', 'La file n’existe pas dans ce projet, ou a été supprimée.'],
   'error.10240405': ['The consumer group does not exist, or was deleted.', 'Le groupe de consommateurs n’existe pas, ou a été supprimé.'],
+  'error.10240605': ['Too late to cancel: the message is no longer delayed.', 'Trop tard pour annuler : le message n’est plus différé.'],
   'error.10240411': ['Message not found. It may have expired or been deleted.', 'Message introuvable. Il a peut-être expiré ou été supprimé.'],
   'error.10250006': ['Unavailable while the project is frozen.', 'Indisponible tant que le projet est gelé.'],
 } as const;

@@ -11,7 +11,7 @@ import { Time, To, Visible } from './text';
 type State = NonNullable<GroupHistory['state']>;
 
 const outcomeIcons: Record<ReturnType<typeof outcomeWord>, StatusIndicatorProps.Type> = {
-  delivered: 'success', filtered: 'stopped', dead_lettered: 'error', discarded: 'error', skipped: 'stopped', expired: 'error', unknown: 'info',
+  delivered: 'success', filtered: 'stopped', dead_lettered: 'error', discarded: 'error', skipped: 'stopped', expired: 'error', cancelled: 'stopped', unknown: 'info',
 };
 
 /** The state "acked" does not tell how a message ended. */

@@ -11,6 +11,7 @@ import { displayName, isTopic } from '../lib/queuekind';
 import { oneLine } from '../lib/visible';
 import { useLive } from '../live/live';
 import { BodyLine } from './body';
+import { CancelMessage } from './cancel';
 import { AsCode } from './code';
 import { isPending, OutcomeTable } from './outcomes';
 import { Failure, Skeleton } from './states';
@@ -61,6 +62,7 @@ function Located({ queue, id, found, cursor }: Props) {
             {attributes.map((a) => <div key={a.name}><dt><Visible text={a.name} /></dt><dd><Visible text={oneLine(a.value, 200)} /></dd></div>)}
           </dl>
         )}
+        {status === 'delayed' && <CancelMessage queue={queue} id={id} />}
         <OutcomeTable queue={queue} sequence={status === 'stored' ? sequence : undefined} groups={groups} />
       </SpaceBetween>
     </Container>

@@ -18,6 +18,7 @@ import { useT } from '../../i18n';
 import { deletesConsumed, isSQS, sqsGroup } from '../../lib/queuekind';
 import { useLive } from '../../live/live';
 import { BodyLine } from '../../parts/body';
+import { CancelMessage } from '../../parts/cancel';
 import { AsCode } from '../../parts/code';
 import { MessageState } from '../../parts/outcomes';
 import { SettleActions } from '../../parts/settle';
@@ -134,7 +135,7 @@ function Browse({ queue, health }: HealthTabProps) {
       ownHistory={source !== 'delayed'}
       onStep={step}
       onClose={close}
-      actions={ofGroup && consumerGroup && <SettleActions key={shown.sequence} queue={queue} group={consumerGroup} sequence={shown.sequence} onDone={close} />}
+      actions={source === 'delayed' ? shown.id && <CancelMessage key={shown.id} queue={queue} id={shown.id} onDone={close} /> : ofGroup && consumerGroup && <SettleActions key={shown.sequence} queue={queue} group={consumerGroup} sequence={shown.sequence} onDone={close} />}
     />
   );
 
