@@ -285,6 +285,27 @@ func TestWhatIsFailedOfABatchIsChargedAndNothingElse(t *testing.T) {
 	}
 }
 
+// The first receive reads ahead without a filter. What it has read must not reach the consumer that fixes the filter.
+func TestAReceiveCanLeaveTheTagFilterOpen(t *testing.T) {
+	t.Parallel()
+	c := newCustomer(t)
+	for _, mode := range []string{"NORMAL", "FIFO"} {
+		queue := c.queue(`,"queue_mode":"` + mode + `"`)
+		group := c.group(queue, "g")
+		c.send(queue, `{"body":"us","tags":["us"]}`, `{"body":"none"}`, `{"body":"eu","tags":["eu"]}`, `{"body":"eu2","tags":["eu"]}`)
+		for _, step := range [][3]string{{"tag_type=group", "us", "release"}, {"tag=eu", "eu", "success"}, {"tag_type=group", "eu2", "success"}} {
+			batch := c.consume(queue, group, step[0]+"&max_msgs=1&time_wait=20")
+			if got := bodies(t, batch); !slices.Equal(got, step[1:2]) {
+				t.Fatalf("%s: %s gives %v, want %s", mode, step[0], got, step[1])
+			}
+			c.settle(groupPath(queue, group)+"/ack", step[2], batch...)
+		}
+		if more := c.consume(queue, group, "tag=eu&time_wait=1"); len(more) != 0 {
+			t.Errorf("%s: %v came after everything", mode, bodies(t, more))
+		}
+	}
+}
+
 func TestLabelsAreGivenByCommaOrByRepeating(t *testing.T) {
 	t.Parallel()
 	c := newCustomer(t)

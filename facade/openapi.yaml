@@ -981,6 +981,13 @@ paths:
       description: |
         The secret is returned once, in this response. A key cannot have more permissions than its
         creator. A key created with another access key expires no later than that key.
+      parameters:
+        - name: Idempotency-Key
+          in: header
+          description: |
+            Makes retries safe. If its creator repeats the request with the same value, the response has the
+            same key and secret for two minutes, and is 409 afterwards.
+          schema: {type: string, pattern: '^[!-~]{1,255}$'}
       requestBody:
         required: true
         content:
@@ -1005,6 +1012,8 @@ paths:
           $ref: '#/components/responses/Forbidden'
         "404":
           $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/KeyReused'
         "415":
           $ref: '#/components/responses/BadEncoding'
         "429":
@@ -4550,8 +4559,8 @@ components:
     TagType:
       name: tag_type
       in: query
-      description: Whether a message needs one of the tags or all of them.
-      schema: {type: string, enum: [or, and], default: or}
+      description: Whether a message needs one of the tags or all of them. `group`, without `tag`, uses the group's filter and does not fix one.
+      schema: {type: string, enum: [or, and, group], default: or}
     IdempotencyKey:
       name: Idempotency-Key
       in: header
@@ -5644,7 +5653,7 @@ components:
       properties:
         body:
           description: Any JSON value except null, nested at most 1000 levels. A topic or an SQS queue rejects the empty string.
-        attributes: {type: [object, 'null'], description: Nested at most 1000 levels.}
+        attributes: {type: [object, 'null'], description: 'Nested at most 1000 levels. Names must be unique and not empty. For an SQS queue or a topic, names and values must be valid in SQS.'}
         tags:
           type: [array, 'null']
           maxItems: 3
@@ -6020,7 +6029,7 @@ components:
         permissions:
           type: array
           minItems: 1
-          maxItems: 4
+          maxItems: 5
           items: {type: string, enum: [observe, produce, consume, manage, inspect]}
     AccessKeyChange:
       type: object
@@ -6467,7 +6476,7 @@ components:
             required: [url]
             properties:
               url: {type: string, description: 'An HTTPS URL with a public address, unless monitoring.webhook_allow permits others.'}
-              secret: {type: [string, 'null'], minLength: 16, maxLength: 256, description: The signing secret. It is never returned.}
+              secret: {type: [string, 'null'], minLength: 16, maxLength: 256, description: 'The signing secret, which is never returned. Required, except that an update keeps the secret of a URL that the alarm already has.'}
     Alarm:
       type: object
       additionalProperties: false

@@ -105,7 +105,9 @@ func (s *session) consume(ctx context.Context, q *store.Queue, ref domain.GroupR
 			if err != nil {
 				return domain.Batch{}, err
 			}
-			want.MessageTags = groupstate.MessageTags{Chosen: 2*g.Freed + 1, MessageTags: g.MessageTags, All: g.Match == domain.AllTags}
+			if want.MessageTags = (groupstate.MessageTags{Chosen: 2 * g.Freed}); g.Used {
+				want.MessageTags = groupstate.MessageTags{Chosen: 2*g.Freed + 1, MessageTags: g.MessageTags, All: g.Match == domain.AllTags}
+			}
 			want.Redriven, want.Start, want.Since, want.SQS = g.Redriven, g.Start, g.Since, g.SQS
 			want.Filter, want.Delivery, want.Revision, want.IgnorePolicy = g.Filter, g.Routing().Delivery, g.Revision, req.IgnorePolicy
 		}

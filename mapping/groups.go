@@ -186,7 +186,7 @@ func (s *session) lockTagFilter(ctx context.Context, q *store.Queue, id domain.G
 	if g.Target != nil {
 		return schema.Group{}, errcode.Errorf(errcode.BadParameters, "the consumer group delivers to a target queue; consume from that queue")
 	}
-	if g.Used && g.CheckMessageTags(tags, match) == nil {
+	if match == domain.GroupsTags || g.Used && g.CheckMessageTags(tags, match) == nil {
 		return g, nil
 	}
 	r, err := s.store.Change(ctx, q, func(r *schema.Record) error { return r.LockTags(id, tags, match) })

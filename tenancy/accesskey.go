@@ -154,6 +154,7 @@ type NewAccessKey struct {
 	KeyScope
 	Expires   time.Time // zero means never
 	BasicAuth bool
+	Request   string // if set, it identifies the request, whose repetitions by the same caller create no other key
 }
 
 // Validate returns the first mistake in the request.

@@ -139,8 +139,9 @@ func (o DevOptions) config() (config.Config, string, error) {
 	// Disable the per-address limit on failed requests: all clients share one address, and would be throttled for each
 	// other's errors.
 	c.Limits.FailuresPerSecond = 0
-	if !o.AllowRemote { // remote clients must not reach this machine's local services through HTTP targets
+	if !o.AllowRemote { // remote clients must not reach this machine's local services through HTTP targets or alarms
 		c.Targets.Allow, c.Targets.ShowResponses = []string{"http://127.0.0.0/8", "http://::1"}, true
+		c.Monitoring.WebhookAllow = c.Targets.Allow
 	}
 	c.Stop.Drain = 0 // no load balancer needs time to notice the shutdown
 	c.API.Listen, c.Admin.Listen = cmp.Or(o.Listen, c.API.Listen), cmp.Or(o.Admin, c.Admin.Listen)

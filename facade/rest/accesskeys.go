@@ -75,6 +75,11 @@ func (a *projectAPI) createAccessKey(c *middleware.Call) error {
 	n := tenancy.NewAccessKey{
 		Description: api.Value(change.Description), KeyScope: api.Value(change.Scope), Expires: api.Value(change.Expires), BasicAuth: api.Value(change.BasicAuth),
 	}
+	if n.Request, err = idempotencyKey(c.Request.Header); err != nil {
+		return err
+	} else if n.Request != "" {
+		n.Request += " " + string(c.Body)
+	}
 	k, secret, err := a.AccessKeys.Create(c.Context(), c.Project, c.Caller(), n)
 	if err != nil {
 		return apierror.Unavailable(err)

@@ -56,6 +56,10 @@ func parseReceive(c *middleware.Call, kind domain.Kind) (domain.Receive, error) 
 		rec.Match = domain.AnyTag
 	case "and":
 		rec.Match = domain.AllTags
+	case "group":
+		if rec.Match = domain.GroupsTags; len(rec.MessageTags) > 0 {
+			q.Reject(errcode.Errorf(errcode.BadParameters, "tag cannot be combined with tag_type=group"))
+		}
 	default:
 		q.Reject(&errcode.Error{Code: errcode.BadMessageTagMatch})
 	}

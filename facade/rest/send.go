@@ -13,6 +13,7 @@ import (
 
 	"dms/facade/api"
 	"dms/facade/apierror"
+	"dms/facade/aws/awserr"
 	"dms/facade/decode"
 	"dms/facade/middleware"
 	"dms/facade/service"
@@ -25,11 +26,9 @@ func (a *messageAPI) sendMessages(c *middleware.Call) error { return a.send(c, p
 
 func (a *messageAPI) sendBulk(c *middleware.Call) error { return a.send(c, parseBulkSend) }
 
-// importMessages leaves the size of a message to the broker, so that it accepts every message that an export can contain.
+// importMessages checks neither the size nor the attributes of a message, so that it accepts all that an export can contain.
 func (a *messageAPI) importMessages(c *middleware.Call) error {
-	return a.send(c, func(body []byte) (sendRequest, error) {
-		return parseMessages(body, domain.MaxBulkSend, func(domain.Message, api.NewMessage) error { return nil })
-	})
+	return a.send(c, func(body []byte) (sendRequest, error) { return parseMessages(body, domain.MaxBulkSend, nil) })
 }
 
 func (a *messageAPI) send(c *middleware.Call, parse func([]byte) (sendRequest, error)) error {
@@ -41,7 +40,7 @@ func (a *messageAPI) send(c *middleware.Call, parse func([]byte) (sendRequest, e
 	if err != nil {
 		return err
 	}
-	if err := a.checkEmptyBodies(c, req.messages); err != nil {
+	if err := a.checkForSQS(c, req); err != nil {
 		return err
 	}
 	if err := a.deduplicate(c, req, key); err != nil {
@@ -58,16 +57,19 @@ func (a *messageAPI) send(c *middleware.Call, parse func([]byte) (sendRequest, e
 	return nil
 }
 
-// checkEmptyBodies rejects an empty body for a topic, or for a queue that SQS clients use. SQS and SNS have no such messages, so
-// their clients do not expect them.
-func (a *messageAPI) checkEmptyBodies(c *middleware.Call, messages []domain.Message) error {
-	i := slices.IndexFunc(messages, func(m domain.Message) bool { return bytes.HasPrefix(m.Payload, []byte(`{"body":""`)) })
-	if i < 0 {
+// checkForSQS rejects an empty body or an invalid attribute for a topic, or for a queue that SQS clients use. SQS and SNS have no
+// such messages, so their clients do not expect them.
+func (a *messageAPI) checkForSQS(c *middleware.Call, req sendRequest) error {
+	i := slices.IndexFunc(req.messages, func(m domain.Message) bool { return bytes.HasPrefix(m.Payload, []byte(`{"body":""`)) })
+	if i < 0 && req.notSQS == nil {
 		return nil
 	}
 	q, sqsGroup, err := a.Broker.SQSQueue(c.Context(), c.Queue)
 	if err != nil || sqsGroup == "" && !q.IsTopic() && !sqsqueue.Configured(q) {
 		return err
+	}
+	if invalid, ok := errors.AsType[*awserr.Error](req.notSQS); ok {
+		return errcode.Errorf(errcode.BadFields, "SQS queues and topics do not accept this attribute: %.400s", invalid.Message)
 	}
 	return errcode.Errorf(errcode.BadFields, "message %d of the request has an empty body, which SQS queues and topics do not accept", i+1)
 }
@@ -131,6 +133,7 @@ type sendRequest struct {
 	returnIDs        bool
 	deduplicationIDs []string // of the messages that have one
 	sourceIDs        int      // how many of those are source IDs
+	notSQS           error    // the first attribute that SQS would reject
 }
 
 // parseSend parses the body of a send. Bodies and attributes are copied into the payloads byte for byte, which preserves very large
@@ -156,7 +159,7 @@ func messageSize(m api.NewMessage) int {
 	return body + attributes
 }
 
-// parseMessages parses a send of at most limit messages, and passes each to check.
+// parseMessages parses a send of at most limit messages, and passes each to check. Without check, attributes are not validated.
 func parseMessages(body []byte, limit int, check func(domain.Message, api.NewMessage) error) (sendRequest, error) {
 	req, err := decode.MessageBody[api.Send](body)
 	switch {
@@ -170,6 +173,7 @@ func parseMessages(body []byte, limit int, check func(domain.Message, api.NewMes
 		return sendRequest{}, errcode.Errorf(errcode.BadRequest, "messages must have 1 to %d elements", limit)
 	}
 	var ids []string
+	var notSQS error
 	sourceIDs := 0
 	messages, err := decode.Each("messages", req.Messages, func(in api.NewMessage) (domain.Message, error) {
 		m, err := parseMessage(in)
@@ -181,9 +185,17 @@ func parseMessages(body []byte, limit int, check func(domain.Message, api.NewMes
 		} else if in.SourceID != nil {
 			ids, sourceIDs = append(ids, " "+*in.SourceID), sourceIDs+1 // no deduplication ID has a space
 		}
-		return m, check(m, in)
+		if check == nil {
+			return m, nil
+		}
+		if in.Attributes != nil {
+			var invalid error
+			invalid, err = sqsqueue.CheckAttributes(in.Attributes)
+			notSQS = cmp.Or(notSQS, invalid)
+		}
+		return m, cmp.Or(err, check(m, in))
 	})
-	return sendRequest{messages, api.Value(cmp.Or(req.ReturnID, req.LegacyReturnID)), ids, sourceIDs}, err
+	return sendRequest{messages, api.Value(cmp.Or(req.ReturnID, req.LegacyReturnID)), ids, sourceIDs, notSQS}, err
 }
 
 // parseMessage validates one message. Some clients send a delay with a fraction, which is truncated.

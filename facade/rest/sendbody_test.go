@@ -36,8 +36,8 @@ func TestSendBodiesAreAssembledVerbatim(t *testing.T) {
 			sendRequest{messages: []domain.Message{{Payload: []byte(`{"body":false}`)}}},
 		},
 		"numbers, repeated members and white space are kept": {
-			`{"messages":[{"attributes": {"a" : 1, "a":2} ,"body":[ 9007199254740993, 1e400 ,{"x":1,"x":1,"X":-0}, "\ud800" ]}]}`,
-			sendRequest{messages: []domain.Message{{Payload: []byte(`{"body":[ 9007199254740993, 1e400 ,{"x":1,"x":1,"X":-0}, "\ud800" ],"attributes":{"a" : 1, "a":2}}`)}}},
+			`{"messages":[{"attributes": {"a" : 1, "b":{"a":2,"a":3}} ,"body":[ 9007199254740993, 1e400 ,{"x":1,"x":1,"X":-0}, "\ud800" ]}]}`,
+			sendRequest{messages: []domain.Message{{Payload: []byte(`{"body":[ 9007199254740993, 1e400 ,{"x":1,"x":1,"X":-0}, "\ud800" ],"attributes":{"a" : 1, "b":{"a":2,"a":3}}}`)}}},
 		},
 		"a number as text, and an empty map as some languages write it": {
 			`{"messages":[{"body":[],"attributes":[ ],"delay_time":"6000.9"}]}`,

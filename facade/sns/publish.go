@@ -248,9 +248,6 @@ func (f form) messageAttributes() (sqsqueue.MessageAttributes, error) {
 		if invalid, ok := errors.AsType[*awserr.Error](sqsqueue.MessageAttributes{name: a}.Check()); ok {
 			return nil, &awserr.Error{Kind: awserr.ParameterValueInvalid, Message: invalid.Message}
 		}
-		if strings.HasPrefix(a.DataType, "Number") && !snstopic.IsNumber(text) {
-			return nil, awserr.Errorf(awserr.ParameterValueInvalid, "Could not cast message attribute '%s' value to number.", name)
-		}
 		if _, repeated := all[name]; repeated {
 			return nil, awserr.Errorf(awserr.ParameterValueInvalid, "The message attribute '%s' is given twice.", name)
 		}

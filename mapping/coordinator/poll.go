@@ -139,7 +139,9 @@ func (g *servedGroup) addPoll(request ConsumeRequest, respond func(LeasedBatch, 
 			respond(LeasedBatch{}, ErrMoved)
 			return
 		case request.MessageTags.Chosen > have:
-			v.Choose(request.MessageTags)
+			if v.Choose(request.MessageTags); len(request.MessageTags.MessageTags) > 0 {
+				v.dropCache() // polls that left the filter open may have read messages that it rejects
+			}
 		}
 		if !g.paused() {
 			g.useFeed(now)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
@@ -206,7 +207,8 @@ func (g *servedGroup) readBodies(v *readBuffer) error {
 	return nil
 }
 
-// cache keeps the messages that wait for delivery. The next serve enforces the budget.
+// cache keeps the messages that wait for delivery. The next serve enforces the budget. It skips those that were admitted before
+// the group had its tag filter, and do not match.
 func (v *readBuffer) cache(got []jsclient.Message) {
 	if len(got) == 0 {
 		return
@@ -214,8 +216,12 @@ func (v *readBuffer) cache(got []jsclient.Message) {
 	v.meanSize = sizeOf(got) / len(got)
 	now := time.Now()
 	for _, f := range got {
-		if v.RecordStored(f.Seq, f.Stored.UnixMilli()) {
+		switch {
+		case !v.RecordStored(f.Seq, f.Stored.UnixMilli()):
+		case v.kind != domain.Live || wantsTags(v, f):
 			v.keepBody(body{f, now})
+		default:
+			v.WithdrawAs(f.Seq, groupstate.Filtered)
 		}
 	}
 }

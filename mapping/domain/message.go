@@ -113,6 +113,8 @@ type Match uint8
 const (
 	AnyTag  Match = iota // at least one tag of the filter is on the message
 	AllTags              // every tag of the filter is on the message
+	// GroupsTags makes a Receive use the group's filter, and leave it open if no request has fixed it.
+	GroupsTags
 )
 
 // Receive is one request to consume.

@@ -49,7 +49,7 @@ func attributeValues(attributes sqsqueue.MessageAttributes) map[string]any {
 }
 
 func attributeValue(dataType, text string) any {
-	if strings.HasPrefix(dataType, "Number") && IsNumber(text) {
+	if strings.HasPrefix(dataType, "Number") && sqsqueue.IsNumber(text) {
 		return json.Number(text)
 	}
 	if dataType == "String.Array" {
@@ -257,10 +257,4 @@ func show(value any) string {
 		return strconv.FormatFloat(v, 'g', 15, 64)
 	}
 	return fmt.Sprint(value)
-}
-
-// IsNumber accepts finite decimal numbers. ParseFloat alone also accepts "NaN", "Inf" and hexadecimal.
-func IsNumber(text string) bool {
-	_, err := strconv.ParseFloat(text, 64)
-	return err == nil && strings.Trim(text, "0123456789+-.eE") == ""
 }

@@ -2,9 +2,12 @@ package sqsqueue
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"maps"
 	"strings"
+
+	"dms/tenancy/base/errcode"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
@@ -51,6 +54,41 @@ func WithDeduplicationID(attributes []byte, id string) []byte {
 	}
 	out, _ = jsontext.AppendQuote(append(out, `"`+storedDuplication+`":`...), id) // an ID is ASCII
 	return append(out, '}')
+}
+
+// CheckAttributes validates the attributes of a REST message, which are a valid JSON object. No queue accepts a missing or repeated
+// name. notSQS is why SQS and SNS clients could not have sent them, apart from their number.
+func CheckAttributes(attributes []byte) (notSQS, err error) {
+	all := make(map[string]jsontext.Value)
+	d := jsontext.NewDecoder(bytes.NewBuffer(attributes), storedOptions)
+	for _, _ = d.ReadToken(); d.PeekKind() == '"'; {
+		token, _ := d.ReadToken()
+		name := token.String()
+		if name == "" || all[name] != nil {
+			return nil, errcode.Errorf(errcode.BadFields, "the attribute name %.64q is empty or given twice", name)
+		}
+		value, _ := d.ReadValue()
+		all[name] = value.Clone()
+	}
+	types := typesOf(all)
+	for name, raw := range all {
+		if strings.HasPrefix(name, ownAttributes) {
+			continue
+		}
+		a := readAttribute(types[name], raw)
+		a.DataType = cmp.Or(types[name], a.DataType) // a Binary value that is not base64 is read as a String
+		if notSQS = cmp.Or(checkAttributeName(name), a.check(name)); notSQS != nil {
+			break
+		}
+	}
+	return notSQS, nil
+}
+
+func typesOf(attributes map[string]jsontext.Value) (types map[string]string) {
+	if raw, ok := attributes[storedTypes]; ok {
+		_ = json.Unmarshal(raw, &types, storedOptions) // a REST client may have written anything there
+	}
+	return types
 }
 
 // Payload is the message as it is stored.
@@ -110,10 +148,7 @@ func ReadContent(payload []byte) (c Content, err error) {
 	if err := json.Unmarshal(payload, &stored, storedOptions); err != nil {
 		return c, err
 	}
-	types := make(map[string]string)
-	if raw, ok := stored.Attributes[storedTypes]; ok {
-		_ = json.Unmarshal(raw, &types, storedOptions) // a REST client may have written anything there
-	}
+	types := typesOf(stored.Attributes)
 	c = Content{
 		Body: string(stored.Body), GroupID: string(stored.GroupKey), Attributes: make(MessageAttributes),
 		Trace: textOf(stored.Attributes[storedTrace]), DeduplicationID: textOf(stored.Attributes[storedDuplication]),

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -116,8 +117,16 @@ func (a MessageAttribute) check(name string) error {
 		return invalid("has a value of another type.")
 	case kind != "Binary" && !IsText(a.Text()):
 		return invalid("has characters that are not allowed.")
+	case kind == "Number" && !IsNumber(a.Text()):
+		return awserr.Errorf(awserr.InvalidParameterValue, "Could not cast message attribute '%s' value to number.", name)
 	}
 	return nil
+}
+
+// IsNumber accepts finite decimal numbers. ParseFloat alone also accepts "NaN", "Inf" and hexadecimal.
+func IsNumber(text string) bool {
+	_, err := strconv.ParseFloat(text, 64)
+	return err == nil && strings.Trim(text, "0123456789+-.eE") == ""
 }
 
 // Size is how many bytes count towards the size of a message.

@@ -156,3 +156,18 @@ func TestRepeatedNamesAndHalfSurrogatesCanBeReceived(t *testing.T) {
 		t.Errorf("got %+v, %v", c, err)
 	}
 }
+
+func TestAttributesOfRESTMessages(t *testing.T) {
+	for attributes, want := range map[string]string{
+		`{}`: "", `[ ]`: "", `{"a":1.5,"b":{"x":1,"x":2},"c":null,"AWS.Subject":"s"}`: "",
+		`{"n":"007","b":"AP8=","AWS.Types":{"n":"Number.int","b":"Binary"}}`: "",
+		`{"a":1,"\u0061":2}`: "never", `{"":1}`: "never",
+		`{"a b":1}`: "not SQS", `{"a":""}`: "not SQS",
+		`{"n":"abc","AWS.Types":{"n":"Number"}}`: "not SQS", `{"b":"!","AWS.Types":{"b":"Binary"}}`: "not SQS",
+	} {
+		notSQS, err := CheckAttributes([]byte(attributes))
+		if (err != nil) != (want == "never") || (notSQS != nil) != (want == "not SQS") {
+			t.Errorf("%s: %v and %v, want %q", attributes, notSQS, err, want)
+		}
+	}
+}

@@ -3,6 +3,8 @@ package keystore
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/base32"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -22,6 +24,9 @@ const MaxOverlap = 7 * 24 * time.Hour
 // changeAttempts is how often a change is tried when other nodes change the same record.
 const changeAttempts = 10
 
+// repeatFor is for how long the repetition of a request gets the secret of the key that the request has created.
+const repeatFor = 2 * time.Minute
+
 // Create creates a key and returns its secret, which cannot be read later. The key may permit only
 // what the caller may do. If the caller uses an access key, the new key expires with that one at the
 // latest.
@@ -37,13 +42,25 @@ func (s *Store) Create(ctx context.Context, p tenancy.Project, by tenancy.Identi
 	if err != nil {
 		return tenancy.AccessKey{}, "", err
 	}
+	id, secret := random(idLetters, idLength), accesskey.Secret(random(secretLetters, secretLength))
+	if n.Request != "" {
+		sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %s", p.ID, by.Issuer, by.Subject, n.Request))
+		id = base32.StdEncoding.EncodeToString(sum[:])[:idLength]
+		switch e, err := s.find(ctx, p.ID, id); {
+		case err == nil && e.unusable == nil && e.rec.Generation == 0 && now.Sub(e.rec.Created) < repeatFor:
+			return e.describe(id, time.Time{}), e.key.Secret, nil
+		case err == nil:
+			return tenancy.AccessKey{}, "", errcode.Errorf(errcode.KeyReused, "this request has already created the access key %s; rotate it to get a secret", id)
+		case errors.Is(err, tenancy.ErrUnavailable):
+			return tenancy.AccessKey{}, "", err
+		}
+	}
 	if err := s.room(ctx, p.ID, tenancy.MaxAccessKeys-1); err != nil {
 		return tenancy.AccessKey{}, "", err
 	}
 	if err := s.admitTombstone(p.ID); err != nil {
 		return tenancy.AccessKey{}, "", err
 	}
-	id, secret := random(idLetters, idLength), accesskey.Secret(random(secretLetters, secretLength))
 	rec := record{
 		Project: p.ID, ProjectName: p.Name, Description: n.Description, BasicAuth: n.BasicAuth,
 		Created: now, CreatedBy: by.Subject, Expires: expires, Secret: s.boxes.Append(nil, []byte(secret), bound(p.ID, id, 0)),

@@ -64,3 +64,23 @@ func TestAnExpiringSecretCannotTakeOverALongerLivedKey(t *testing.T) {
 		}
 	}
 }
+
+func TestARepeatedRequestCreatesNoSecondKey(t *testing.T) {
+	s := newService()
+	one, two, p := s.open(t, 0, nil), s.open(t, 1, nil), enginetest.NewProject()
+	n := roles(tenancy.Viewer)
+	n.Request = "r"
+	first, secret := mustCreate(t, one, p, n)
+	if again, same := mustCreate(t, two, p, n); again.ID != first.ID || same != secret {
+		t.Errorf("the repetition got the key %s, want %s with the same secret", again.ID, first.ID)
+	}
+	other := manager(p.ID)
+	other.Subject += "2"
+	if k, _, err := one.Create(t.Context(), p, other, n); err != nil || k.ID == first.ID {
+		t.Errorf("another caller got the key %s, %v", k.ID, err)
+	}
+	s.pass(repeatFor)
+	if _, late, err := one.Create(t.Context(), p, manager(p.ID), n); late != "" || !isCode(err, errcode.KeyReused) {
+		t.Errorf("a late repetition: %v", err)
+	}
+}
