@@ -16,13 +16,15 @@ export interface ApplyOptions {
   /** The token of the plan whose removals are confirmed. A dry run accepts any text. */
   prune?: string | undefined;
   deleteMessages?: boolean;
+  /** The owner from which the file takes over the objects that it names, or "none". */
+  adopt?: string | undefined;
   onProgress?: (remaining: number) => void;
 }
 
 /** applyDefinitions sends the bytes unchanged, so that the service can check their encoding. It returns all changes. */
 export async function applyDefinitions(project: string, file: Blob, o: ApplyOptions): Promise<Applied> {
   const post = (prune: string | undefined) => {
-    const query = { dry_run: String(!!o.dryRun), ...(prune ? { prune, delete_messages: String(!!o.deleteMessages) } : {}) };
+    const query = { dry_run: String(!!o.dryRun), adopt: o.adopt, ...(prune ? { prune, delete_messages: String(!!o.deleteMessages) } : {}) };
     return json<Applied>(project, { method: 'POST', path: '/definitions', query }, { file });
   };
   const first = await post(o.prune);

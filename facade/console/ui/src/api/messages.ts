@@ -109,14 +109,14 @@ export interface Consume {
   most: number;
   wait: number;
   ackWait: number;
-  tags?: string[];
 }
 
+/** consumeRequest receives with the group's own tag filter, and does not fix one for its real consumers. */
 export function consumeRequest(queue: string, c: Consume): Request {
   return {
     method: 'GET',
     path: `/queues/${queue}/groups/${c.group}/${c.dead ? 'deadletters' : 'messages'}`,
-    query: { max_msgs: c.most, time_wait: c.wait, ack_wait: c.ackWait, include: 'meta', tag: c.tags?.join(',') },
+    query: { max_msgs: c.most, time_wait: c.wait, ack_wait: c.ackWait, include: 'meta', tag_type: c.dead ? undefined : 'group' },
   };
 }
 

@@ -1,5 +1,6 @@
 import { createContext, useCallback, useContext, useMemo, useState, type ReactNode } from 'react';
 import { useT } from '../i18n';
+import { randomID } from '../lib/browser';
 import { Icon } from '../plain';
 
 export interface Flash {
@@ -29,7 +30,7 @@ export function FlashProvider({ children }: { children: ReactNode }) {
   const dismiss = useCallback((id: string) => set((l) => l.filter((x) => x.id !== id)), []);
   const flash = useCallback(
     (f: Flash) => {
-      const id = crypto.randomUUID();
+      const id = randomID();
       set((l) => [...l.slice(-4), { ...f, id }]);
       if (f.type === 'success') setTimeout(() => dismiss(id), successFor);
     },

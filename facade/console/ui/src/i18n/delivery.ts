@@ -11,7 +11,7 @@ export const delivery = {
   'delivery.nolimit': ['No limit', 'Aucune limite'],
   'delivery.default': ['Default', 'Par défaut'],
   'delivery.rate': ['Rate limit', 'Débit maximal'],
-  'delivery.ratehint': ['Fractions like 0.5 are allowed.', 'Les fractions sont permises, par exemple 0.5.'],
+  'delivery.ratehint': ['Fractions like 0.5 are allowed.', 'Les fractions sont permises, par exemple 0,5.'],
   'delivery.persecond': ['{rate, number}/s', '{rate, number}/s'],
   'delivery.maxInFlight': ['Maximum in flight', 'Maximum en cours'],
   'delivery.inflighthint': ['Messages that are delivered and not yet settled.', 'Messages livrés et pas encore terminés.'],

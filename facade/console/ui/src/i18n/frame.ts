@@ -103,6 +103,7 @@ export const frame = {
   'code.copy': ['Copy {what}', 'Copier {what}'],
   'confirm.type': ['To confirm, type {word}', 'Pour confirmer, saisissez {word}'],
   'confirm.mismatch': ['The text does not match {word}.', 'Le texte ne correspond pas à {word}.'],
+  'confirm.missing': ['Type the confirmation first.', 'Saisissez d’abord la confirmation.'],
   'palette.title': ['Search or run a command', 'Recherche ou commande'],
   'palette.placeholder': ['Queue, topic, message ID, page or action', 'File, rubrique, ID de message, page ou action'],
   'palette.none': ['No matches', 'Aucun résultat'],

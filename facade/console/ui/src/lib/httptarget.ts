@@ -4,11 +4,12 @@ import type { Target } from '../api/types';
 export const httpLimits = { timeout: 60, max_attempts: 1000 } as const;
 
 export type HTTPNumber = keyof typeof httpLimits;
-export type HTTPText = 'url' | 'secret' | 'authorization' | HTTPNumber;
+type HTTPText = 'url' | 'secret' | 'authorization' | HTTPNumber;
 export type HTTPForm = Record<HTTPText, string> & {
   /** The origin for which an Authorization value is stored. */
   authorizedHost?: string;
   removeAuthorization?: boolean;
+  raw: boolean;
 };
 
 export const httpNumbers = Object.keys(httpLimits) as HTTPNumber[];
@@ -16,7 +17,7 @@ export const httpNumbers = Object.keys(httpLimits) as HTTPNumber[];
 export function httpForm(target?: Target): HTTPForm {
   return {
     url: target?.url ?? '', secret: '', authorization: '', authorizedHost: target?.has_authorization ? target.host : undefined,
-    timeout: String(target?.timeout ?? ''), max_attempts: String(target?.max_attempts ?? ''),
+    timeout: String(target?.timeout ?? ''), max_attempts: String(target?.max_attempts ?? ''), raw: Boolean(target?.raw),
   };
 }
 
@@ -25,7 +26,8 @@ export const newSecret = () => `whsec_${btoa(String.fromCharCode(...crypto.getRa
 
 export const isURL = (text: string) => /^https?:\/\/[^\s/]\S*$/i.test(text);
 
-export const isSecret = (text: string) => text.length >= 16 && text.length <= 256;
+/** isSecret accepts an empty text only if it keeps a stored secret. */
+export const isSecret = (text: string, stored: boolean) => (text.length >= 16 && text.length <= 256) || (stored && text === '');
 
 function originOf(url: string): string {
   try {
@@ -41,15 +43,17 @@ export function authorizationProblem({ url, authorization, authorizedHost, remov
   return authorizedHost && originOf(url) !== originOf(authorizedHost) ? 'http.neworigin' : undefined;
 }
 
-export const inRange = (form: HTTPForm, name: HTTPNumber) => form[name] === '' || (/^[1-9]\d*$/.test(form[name]) && Number(form[name]) <= httpLimits[name]);
+const inRange = (form: HTTPForm, name: HTTPNumber) => form[name] === '' || (/^[1-9]\d*$/.test(form[name]) && Number(form[name]) <= httpLimits[name]);
 
-export function isComplete(form: HTTPForm, creating: boolean): boolean {
-  return isURL(form.url) && (isSecret(form.secret) || (!creating && form.secret === '')) && !authorizationProblem(form) && httpNumbers.every((name) => inRange(form, name));
+/** httpProblem returns the text that says why the form cannot be sent. */
+export function httpProblem(form: HTTPForm, creating: boolean): 'http.nourl' | 'wrong.marked' | undefined {
+  if (form.url === '') return 'http.nourl';
+  return isURL(form.url) && isSecret(form.secret, !creating) && !authorizationProblem(form) && httpNumbers.every((name) => inRange(form, name)) ? undefined : 'wrong.marked';
 }
 
 /** httpChange contains the fields that were edited and are not empty. An empty `authorization` removes the stored value. */
-export function httpChange(before: HTTPForm, form: HTTPForm): Record<string, string | number> {
-  const edited = (['url', 'secret', ...httpNumbers] as const).filter((name) => form[name] !== '' && form[name] !== before[name]);
+export function httpChange(before: HTTPForm, form: HTTPForm): Record<string, string | number | boolean> {
+  const edited = (['url', 'secret', 'raw', ...httpNumbers] as const).filter((name) => form[name] !== '' && form[name] !== before[name]);
   const change = Object.fromEntries(edited.map((name) => [name, name in httpLimits ? Number(form[name]) : form[name]]));
   const authorization = form.removeAuthorization ? '' : form.authorization.trim();
   return authorization || form.removeAuthorization ? { ...change, authorization } : change;

@@ -6,6 +6,7 @@ import Input from '@cloudscape-design/components/input';
 import Multiselect from '@cloudscape-design/components/multiselect';
 import RadioGroup from '@cloudscape-design/components/radio-group';
 import SpaceBetween from '@cloudscape-design/components/space-between';
+import StatusIndicator from '@cloudscape-design/components/status-indicator';
 import { useQuery, useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import { json, send } from '../api/http';
@@ -15,11 +16,14 @@ import { PageHeader } from '../app/page';
 import { useProject, useWho } from '../app/session';
 import { useT } from '../i18n';
 import { sendsOnly } from '../lib/accesskey';
+import { randomID } from '../lib/browser';
 import { Dialog } from '../parts/dialog';
 import { KeySecret } from '../parts/keysecret';
+import { NumberField } from '../parts/numberfield';
 import { Empty, Failure, Needs } from '../parts/states';
 import { Table } from '../parts/table';
 import { Time, Visible } from '../parts/text';
+import { marked, wrongDecimal } from '../parts/wrong';
 
 export default function AccessKeys() {
   const t = useT();
@@ -107,6 +111,8 @@ function Keys() {
 
 const roles = ['viewer', 'producer', 'consumer', 'manager'] as const;
 const permissions = ['observe', 'produce', 'consume', 'inspect', 'manage'] as const;
+const namePrefix = /^(topic:[\w.-]{0,80}|[\w.-]{1,80})\*$/;
+const mostQueues = 50;
 
 function CreateKey({ onClose, onCreated }: { onClose: () => void; onCreated: (k: AccessKeyWithSecret) => void }) {
   const t = useT();
@@ -117,32 +123,47 @@ function CreateKey({ onClose, onCreated }: { onClose: () => void; onCreated: (k:
   const [scope, setScope] = useState('project');
   const [chosenRoles, setRoles] = useState<readonly string[]>(['producer', 'consumer']);
   const [chosenQueues, setQueues] = useState<readonly string[]>([]);
+  const [prefixText, setPrefixText] = useState('');
   const [chosen, setChosen] = useState<readonly string[]>(['produce']);
   const [days, setDays] = useState('90');
   const [basicAuth, setBasicAuth] = useState(false);
   const [now] = useState(Date.now);
-  const n = Number(days);
+  // With this key, a retry after a lost answer gets the access key that the first attempt has created.
+  const [idempotencyKey] = useState(randomID);
+  const prefixes = [...new Set(prefixText.split(/[\s,]+/).filter(Boolean))];
+  const badPrefix = prefixes.find((prefix) => !namePrefix.test(prefix));
+  const granted = [...chosenQueues, ...prefixes];
+  const errors = {
+    description: description.length > 160 && t('wrong.long', { n: description.length, most: 160 }),
+    rights: (scope === 'project' ? chosenRoles : chosen).length === 0 && t('keys2.chooseone'),
+    queues: scope === 'queues' && granted.length > mostQueues && t('keys2.toomany', { most: mostQueues }),
+    prefixes: scope === 'queues' && badPrefix && t('keys2.badprefix', { prefix: badPrefix }),
+    days: days && wrongDecimal(t, days, 0.001, 3650),
+  };
+  const blocked = marked(t, ...Object.values(errors)) || (scope === 'queues' && granted.length === 0 && t('keys2.noqueues'));
   const basicAllowed = sendsOnly(scope === 'project' ? chosenRoles : chosen);
   const body: NewAccessKey = {
     ...(description ? { description } : {}),
-    ...(scope === 'project' ? { roles: chosenRoles as Role[] } : { queues: chosenQueues.map((queue_id) => ({ queue_id, permissions: chosen as (typeof permissions)[number][] })) }),
-    ...(days ? { expires_at: new Date(now + n * 86_400_000).toISOString() } : {}),
+    ...(scope === 'project' ? { roles: chosenRoles as Role[] } : { queues: granted.map((queue_id) => ({ queue_id, permissions: chosen as (typeof permissions)[number][] })) }),
+    ...(days && !errors.days ? { expires_at: new Date(now + Number(days) * 86_400_000).toISOString() } : {}),
     ...(basicAuth && basicAllowed ? { basic_auth: true } : {}),
   };
   const request = { method: 'POST', path: '/access-keys', body: JSON.stringify(body) } as const;
-  const valid = (scope === 'project' ? chosenRoles.length > 0 : chosenQueues.length > 0 && chosenQueues.length <= 50 && chosen.length > 0 && chosen.length <= 4) && (days === '' || (n > 0 && n <= 3650)) && description.length <= 160;
   const option = (value: string, label: string) => ({ value, label });
   const queueOptions = (queues.data?.queues ?? []).map((q) => option(q.id, q.name));
   const permissionOptions = permissions.map((p) => option(p, t(`perm.${p}`)));
   const pick = (options: { value: string; label: string }[], values: readonly string[]) => options.filter((o) => values.includes(o.value));
   const taken = (e: { detail: { selectedOptions: readonly { value?: string }[] } }) => e.detail.selectedOptions.map((o) => o.value ?? '');
   const run = async () => {
-    onCreated(await json<AccessKeyWithSecret>(project, request));
-    await client.invalidateQueries({ queryKey: ['keys'] });
+    try {
+      onCreated(await json<AccessKeyWithSecret>(project, request, { headers: { 'Idempotency-Key': idempotencyKey } }));
+    } finally {
+      void client.invalidateQueries({ queryKey: ['keys'] });
+    }
   };
   return (
-    <Dialog title={t('keys2.create')} act={t('action.create')} disabled={!valid} code={{ request }} run={run} onClose={onClose}>
-      <FormField label={t('keys2.description')}><Input value={description} onChange={(e) => setDescription(e.detail.value)} /></FormField>
+    <Dialog title={t('keys2.create')} act={t('action.create')} blocked={blocked} code={{ request }} run={run} onClose={onClose}>
+      <FormField label={t('keys2.description')} errorText={errors.description}><Input value={description} onChange={(e) => setDescription(e.detail.value)} /></FormField>
       <FormField label={t('keys2.scope')}>
         <RadioGroup value={scope} onChange={(e) => setScope(e.detail.value)} items={[{ value: 'project', label: t('keys2.everywhere') }, { value: 'queues', label: t('keys2.single') }]} />
       </FormField>
@@ -150,14 +171,18 @@ function CreateKey({ onClose, onCreated }: { onClose: () => void; onCreated: (k:
         <fieldset className="roles">
           <legend>{t('keys2.roles')}</legend>
           {roles.map((r) => <Checkbox key={r} checked={chosenRoles.includes(r)} description={t(`role.${r}`)} onChange={(e) => setRoles(roles.filter((x) => (x === r ? e.detail.checked : chosenRoles.includes(x))))}>{r}</Checkbox>)}
+          {errors.rights && <StatusIndicator type="error">{errors.rights}</StatusIndicator>}
         </fieldset>
       ) : (
         <>
-          <FormField label={t('keys2.queues')}><Multiselect filteringType="auto" selectedOptions={pick(queueOptions, chosenQueues)} options={queueOptions} onChange={(e) => setQueues(taken(e))} /></FormField>
-          <FormField label={t('keys2.permissions')}><Multiselect selectedOptions={pick(permissionOptions, chosen)} options={permissionOptions} onChange={(e) => setChosen(taken(e))} /></FormField>
+          <FormField label={t('keys2.queues')} errorText={errors.queues}><Multiselect filteringType="auto" selectedOptions={pick(queueOptions, chosenQueues)} options={queueOptions} onChange={(e) => setQueues(taken(e))} /></FormField>
+          <FormField label={t('keys2.prefixes')} constraintText={t('keys2.prefixhint')} errorText={errors.prefixes}>
+            <Input value={prefixText} placeholder="payments*" spellcheck={false} autoComplete={false} onChange={(e) => setPrefixText(e.detail.value)} />
+          </FormField>
+          <FormField label={t('keys2.permissions')} errorText={errors.rights}><Multiselect selectedOptions={pick(permissionOptions, chosen)} options={permissionOptions} onChange={(e) => setChosen(taken(e))} /></FormField>
         </>
       )}
-      <FormField label={t('keys2.days')} constraintText={t('keys2.dayshint')}><Input type="number" inputMode="numeric" value={days} onChange={(e) => setDays(e.detail.value)} /></FormField>
+      <NumberField label={t('keys2.days')} hint={t('keys2.dayshint')} error={errors.days} value={days} onChange={setDays} />
       <Checkbox checked={basicAuth && basicAllowed} disabled={!basicAllowed} description={t('keys2.basichint')} onChange={(e) => setBasicAuth(e.detail.checked)}>{t('keys2.basic')}</Checkbox>
     </Dialog>
   );

@@ -1,5 +1,4 @@
 import './call.css';
-import Button from '@cloudscape-design/components/button';
 import FormField from '@cloudscape-design/components/form-field';
 import Input from '@cloudscape-design/components/input';
 import Select from '@cloudscape-design/components/select';
@@ -10,6 +9,7 @@ import { listGroups, listQueues } from '../api/queries';
 import { useProject } from '../app/session';
 import { useLocale, useT } from '../i18n';
 import type { Request } from '../lib/code';
+import { Submit } from '../parts/submit';
 import { notes, sample, shape, typeName, type Document, type Operation, type Parameter } from './openapi';
 import { pretty } from '../lib/rawjson';
 import { Text } from '../parts/bodytext';
@@ -127,7 +127,7 @@ function Try({ request, ready }: { request: Request; ready: boolean }) {
   };
   return (
     <>
-      <div><Button iconName="play" loading={busy} disabled={!ready} onClick={() => void go()}>{t('api.try')}</Button></div>
+      <div><Submit variant="normal" iconName="play" loading={busy} blocked={!ready && t('wrong.parameters')} onClick={() => void go()}>{t('api.try')}</Submit></div>
       {error !== null && <Failure error={error} />}
       {answer && <><span className="muted" role="status">{t('api.answered', { ms: answer.ms })}</span><Text text={pretty(answer.text)} label={t('api.answered', { ms: answer.ms })} /></>}
     </>

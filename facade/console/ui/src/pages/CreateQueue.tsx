@@ -22,7 +22,8 @@ import { changes, defaults, type QueueForm } from '../lib/queueform';
 import { SnippetTabs } from '../parts/codetabs';
 import { formErrors, QueueFields } from '../parts/queuefields';
 import { Failure, Needs } from '../parts/states';
-import { wrongName } from '../parts/wrong';
+import { Submit } from '../parts/submit';
+import { marked, wrongName } from '../parts/wrong';
 
 export default function CreateQueue() {
   return (
@@ -52,13 +53,15 @@ function CreateForm() {
   const name = stem + suffix;
   const longest = sqs ? 80 - suffix.length : 64;
   const group = sqs ? '' : groupName;
-  const form = { ...defaults(sqs), deadLettering: !sqs, ...edits };
+  // Edits of the fields that only SQS has are kept, but apply only to it.
+  const { visibility, delay, deadLetterARN } = defaults(sqs);
+  const form = { ...defaults(sqs), deadLettering: !sqs, ...edits, ...(sqs ? {} : { visibility, delay, deadLetterARN }) };
   const errors = {
     ...formErrors(t, defaults(sqs), form, sqs),
     name: wrongName(t, stem, longest) || (!busy && queues.data?.queues.some((q) => q.name === name) ? t('create.nametaken') : ''),
     group: group === '' ? '' : wrongName(t, group, 32),
   };
-  const valid = Object.values(errors).every((e) => e === '');
+  const blocked = typedName === '' ? errors.name : marked(t, ...Object.values(errors));
   const { attributes, rest } = changes(defaults(sqs), form, sqs);
   if (suffix) attributes.FifoQueue = 'true';
   // Settings that the create request does not accept are applied afterwards.
@@ -68,7 +71,7 @@ function CreateForm() {
   const request: Request = { method: 'POST', path: sqs ? '/sqs-queues' : '/queues', body: JSON.stringify(wanted) };
 
   const create = async () => {
-    if (!valid || busy) return;
+    if (blocked || busy) return;
     setBusy(true);
     setError(null);
     try {
@@ -101,10 +104,10 @@ function CreateForm() {
         <form onSubmit={(e) => (e.preventDefault(), void create())}>
           <Form
             actions={
-              <SpaceBetween direction="horizontal" size="xs">
+              <div className="form-footer">
                 <Button variant="link" formAction="none" onClick={() => void go('/queues')}>{t('action.cancel')}</Button>
-                <Button variant="primary" loading={busy} disabled={!valid}>{t('queues.create')}</Button>
-              </SpaceBetween>
+                <Submit loading={busy} blocked={blocked}>{t('queues.create')}</Submit>
+              </div>
             }
           >
             <SpaceBetween size="l">
@@ -117,7 +120,7 @@ function CreateForm() {
                     <FormField label={t('create.api')}>
                       <RadioGroup
                         value={sqs ? 'sqs' : 'rest'}
-                        onChange={(e) => (setSQS(e.detail.value === 'sqs'), setEdits({ description: form.description }))}
+                        onChange={(e) => setSQS(e.detail.value === 'sqs')}
                         items={[{ value: 'sqs', label: 'SQS', description: t('create.sqs') }, { value: 'rest', label: 'REST', description: t('create.rest') }]}
                       />
                     </FormField>
@@ -129,7 +132,7 @@ function CreateForm() {
                       />
                     </FormField>
                   </div>
-                  <QueueFields form={form} errors={errors} sqs={sqs} queue={{ name, queue_mode: mode }} onChange={(edit) => setEdits({ ...edits, ...edit })} />
+                  <QueueFields form={form} errors={errors} sqs={sqs} queue={{ name, queue_mode: mode }} onChange={(edit) => setEdits({ ...edits, ...(edit.unit && { retention: form.retention }), ...edit })} />
                   {!sqs && (
                     <FormField label={<>{t('create.group')} <i>– {t('create.optional')}</i></>} constraintText={errors.group ? '' : t('create.grouphint')} errorText={errors.group}>
                       <Input value={group} onChange={(e) => setGroup(e.detail.value)} autoComplete={false} spellcheck={false} placeholder="billing" />

@@ -53,7 +53,7 @@ export function DeleteQueues({ queues, onClose, onDeleted }: { queues: Queue[]; 
       title={topic ? t('topics.delete') : t('delete.title', { n: queues.length })}
       act={results.size > 0 ? t('delete.retry') : t('action.delete')}
       word={word}
-      disabled={contents.isPending}
+      blocked={contents.isPending && t('wrong.waiting')}
       code={{ request: { method: 'POST', path: '/queues/delete', body: JSON.stringify({ queues: left.slice(0, atOnce).map((queue) => queue.id) }) } }}
       run={run}
       onClose={onClose}

@@ -18,7 +18,7 @@ import { Charts } from '../parts/charts';
 import { Copy } from '../parts/copy';
 import { DeadLetterQueueLink } from '../parts/deadletterqueue';
 import { HealthMark, Problem } from '../parts/health';
-import { Failure, failureTitle, NotFound, Skeleton } from '../parts/states';
+import { Failure, failureTitle, NotFound, Skeleton, useOnly } from '../parts/states';
 import { Tiles } from '../parts/tiles';
 import { Consumers } from './Consumers';
 import { Failures } from './Failures';
@@ -57,6 +57,7 @@ function Details({ queue, group, above }: { queue: Queue; group: Group; above: C
   const go = useNavigate();
   const live = useLive();
   const { can, project } = useWho();
+  const only = useOnly();
   const latest = useQuery({ ...showLatest(project.id, queue.id), refetchInterval: live.every(10_000) });
   const health = useHealth(queue.id).of(queue);
   const status = health.groups.find((g) => g.id === group.id);
@@ -72,7 +73,7 @@ function Details({ queue, group, above }: { queue: Queue; group: Group; above: C
         actions={
           <SpaceBetween direction="horizontal" size="xs">
             <GroupActions queue={queue} group={group} />
-            <Button variant="primary" disabled={!can('inspect')} onClick={() => void go(`${path}?tab=messages&source=backlog&group=${group.id}`)}>{t('groups.backlog')}</Button>
+            <Button variant="primary" {...only('inspect')} onClick={() => void go(`${path}?tab=messages&source=backlog&group=${group.id}`)}>{t('groups.backlog')}</Button>
           </SpaceBetween>
         }
       />

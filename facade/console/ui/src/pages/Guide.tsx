@@ -5,6 +5,7 @@ import { ackRequest, consume, outgoing, settle, store } from '../api/messages';
 import { useProject } from '../app/session';
 import { useT } from '../i18n';
 import { createBoto3, receiveLoop } from '../lib/awscode';
+import { randomID } from '../lib/browser';
 import { suggest } from '../lib/names';
 import { Alert, Button, Container, Header, SpaceBetween, StatusIndicator } from '../plain';
 import { Code, Environment } from '../parts/codeblock';
@@ -42,7 +43,7 @@ export default function Guide({ onBegin, onClose }: { onBegin: () => void; onClo
       return true;
     },
     async () => {
-      await store(project, outgoing(queue, [{ body: JSON.stringify(greeting), tags: [] }]), crypto.randomUUID());
+      await store(project, outgoing(queue, [{ body: JSON.stringify(greeting), tags: [] }]), randomID());
       return true;
     },
     async () => {

@@ -1,7 +1,9 @@
 import Alert from '@cloudscape-design/components/alert';
 import Box from '@cloudscape-design/components/box';
+import Button from '@cloudscape-design/components/button';
 import Checkbox from '@cloudscape-design/components/checkbox';
 import FormField from '@cloudscape-design/components/form-field';
+import Input from '@cloudscape-design/components/input';
 import StatusIndicator from '@cloudscape-design/components/status-indicator';
 import Table from '@cloudscape-design/components/table';
 import { useMutation, useQueryClient } from '@tanstack/react-query';
@@ -13,6 +15,7 @@ import { useProject } from '../app/session';
 import { useT } from '../i18n';
 import { Dialog } from '../parts/dialog';
 import { Failure } from '../parts/states';
+import { unpreviewed } from '../parts/wrong';
 
 const actions = ['differs', 'create', 'update', 'unchanged'] as const;
 const indicators = { differs: 'warning', create: 'success', update: 'info', unchanged: 'stopped' } as const;
@@ -100,28 +103,34 @@ export function ImportDefinitions({ onClose }: { onClose: () => void }) {
   const [remaining, setRemaining] = useState(0);
   const [choices, setChoices] = useState(0);
   const [deleteMessages, setDeleteMessages] = useState(false);
+  const [adopting, setAdopting] = useState(false);
+  const [owner, setOwner] = useState('');
   const preview = useMutation({
-    mutationFn: async ({ chosen, prune }: { chosen: Blob; prune?: boolean }) => {
+    mutationFn: async ({ chosen, prune, adopt }: { chosen: Blob; prune: boolean; adopt: string | undefined }) => {
       if (chosen.size > maxFileSize) throw new ApiError(400, '', t('definitions.large'), '');
       // A copy, so that the previewed bytes are applied even if the file changes.
-      const file = new Blob([await chosen.arrayBuffer()], { type: 'application/yaml' });
-      return { file, plan: await applyDefinitions(project, file, { dryRun: true, prune: prune ? 'plan' : undefined }) };
+      const copy = new Blob([await chosen.arrayBuffer()], { type: 'application/yaml' });
+      return { file: copy, plan: await applyDefinitions(project, copy, { dryRun: true, prune: prune ? 'plan' : undefined, adopt }) };
     },
   });
   const { data, error } = preview;
-  const choose = (chosen: Blob | undefined, prune = false) => {
+  const adoption = (on: boolean) => (on ? owner.trim() || 'none' : undefined);
+  const file = data?.file ?? preview.variables?.chosen;
+  const choose = (chosen: Blob | undefined, prune = false, adopt = adopting) => {
     setChoices(choices + 1);
     setDeleteMessages(false);
-    if (chosen) preview.mutate({ chosen, prune });
+    if (chosen) preview.mutate({ chosen, prune, adopt: adoption(adopt) });
     else preview.reset();
   };
   const extra = data?.plan.extra ?? [];
   const removals = { objects: extra.filter((e) => e.action === 'delete').length, fields: extra.filter((e) => e.action === 'reset').length };
   const prune = data?.plan.prune;
   const holders = prune ? extra.filter((e) => e.messages > 0).length : 0;
+  const stale = preview.variables?.adopt !== adoption(adopting);
+  const blocked = !file ? t('definitions.nofile') : stale ? t('definitions.stale') : unpreviewed(t, { data, error }) || (holders > 0 && !deleteMessages && t('definitions.unconfirmed'));
   const run = async () => {
     try {
-      const result = await applyDefinitions(project, data!.file, { prune, deleteMessages, onProgress: setRemaining });
+      const result = await applyDefinitions(project, data!.file, { prune, deleteMessages, adopt: adoption(adopting), onProgress: setRemaining });
       const total = counts(result);
       flash({ type: total['differs'] || result.warnings.length > 0 ? 'warning' : 'success', content: lines([t('definitions.applied', total), ...result.warnings]) });
     } finally {
@@ -130,7 +139,7 @@ export function ImportDefinitions({ onClose }: { onClose: () => void }) {
     }
   };
   return (
-    <Dialog title={t('definitions.import')} act={t('definitions.apply')} size="large" disabled={!data || (holders > 0 && !deleteMessages)} subject={choices} run={run} onClose={onClose}>
+    <Dialog title={t('definitions.import')} act={t('definitions.apply')} size="large" blocked={blocked} subject={choices} run={run} onClose={onClose}>
       <FormField label={t('definitions.file')} constraintText={t('definitions.hint')}>
         <input
           type="file"
@@ -143,6 +152,12 @@ export function ImportDefinitions({ onClose }: { onClose: () => void }) {
           onChange={(e) => choose(e.target.files?.[0])}
         />
       </FormField>
+      <Checkbox checked={adopting} description={t('definitions.adopthint')} onChange={(e) => (setAdopting(e.detail.checked), choose(file, false, e.detail.checked))}>{t('definitions.adopt')}</Checkbox>
+      {adopting && (
+        <FormField label={t('definitions.owner')} constraintText={t('definitions.ownerhint')} secondaryControl={file && stale && <Button formAction="none" onClick={() => choose(file)}>{t('definitions.revalidate')}</Button>}>
+          <Input value={owner} spellcheck={false} autoComplete={false} onChange={(e) => setOwner(e.detail.value)} />
+        </FormField>
+      )}
       {preview.isPending && <StatusIndicator type="loading">{t('definitions.validating')}</StatusIndicator>}
       {remaining > 0 && <StatusIndicator type="loading">{t('definitions.remaining', { remaining })}</StatusIndicator>}
       {error instanceof ApiError && error.status === 400 ? (

@@ -12,7 +12,7 @@ import { displayName } from '../lib/queuekind';
 import { useHealth } from '../live/health';
 import { useLive } from '../live/live';
 import { Button, Container, Header, SpaceBetween, StatusIndicator } from '../plain';
-import { AllClear, Empty, Failure, Skeleton } from '../parts/states';
+import { AllClear, Empty, Failure, Skeleton, useOnly } from '../parts/states';
 import { Ago, Line, To, Visible } from '../parts/text';
 import { Tiles } from '../parts/tiles';
 import { Attention } from './Attention';
@@ -28,6 +28,7 @@ export default function Overview() {
   const go = useNavigate();
   const live = useLive();
   const { can, project } = useWho();
+  const only = useOnly();
   const queues = useQuery(listQueues(project.id));
   const latest = useQuery({ ...showLatest(project.id), refetchInterval: live.every(10_000) });
   const alarms = useQuery(listAlarms(project.id));
@@ -53,7 +54,7 @@ export default function Overview() {
   const header = (
     <PageHeader
       title={t('nav.overview')}
-      actions={<Button variant="primary" disabled={!can('manage')} onClick={() => void go('/queues/create')}>{t('queues.create')}</Button>}
+      actions={<Button variant="primary" {...only('manage')} onClick={() => void go('/queues/create')}>{t('queues.create')}</Button>}
     />
   );
   if (!queues.data) {

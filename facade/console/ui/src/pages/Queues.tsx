@@ -28,7 +28,7 @@ import { useLive } from '../live/live';
 import { Code, Environment } from '../parts/codeblock';
 import { HealthMark } from '../parts/health';
 import { Hour } from '../parts/spark';
-import { Empty, Failure } from '../parts/states';
+import { Empty, Failure, useOnly } from '../parts/states';
 import { Num, Time, To } from '../parts/text';
 import { DeleteQueues } from './DeleteQueues';
 import { ImportDefinitions } from './ImportDefinitions';
@@ -63,6 +63,7 @@ export default function Queues() {
   const narrow = useNarrow();
   const live = useLive();
   const { project, can } = useWho();
+  const only = useOnly();
   const { preferences, change } = usePreferences();
   const [params, setParams] = useSearchParams();
   const [selected, setSelected] = useState<Row[]>([]);
@@ -136,7 +137,7 @@ export default function Queues() {
   const pages = Math.max(1, Math.ceil(found.length / size));
   const page = Math.min(pages, Number(params.get('page') ?? 1) || 1);
   const visible = found.slice((page - 1) * size, page * size);
-  const chosen = all.filter((r) => selected.some((s) => s.queue.id === r.queue.id));
+  const chosen = found.filter((r) => selected.some((s) => s.queue.id === r.queue.id));
 
   const cells: Record<Column, (r: Row) => ReactNode> = {
     name: (r) => (
@@ -200,11 +201,11 @@ export default function Queues() {
           <ButtonDropdown
             variant="icon"
             ariaLabel={t('definitions.menu')}
-            items={[{ id: 'export', text: t('definitions.export') }, { id: 'import', text: t('definitions.import') + '…', disabled: !can('manage') }]}
+            items={[{ id: 'export', text: t('definitions.export') }, { id: 'import', text: t('definitions.import') + '…', ...only('manage') }]}
             onItemClick={(e) => (e.detail.id === 'import' ? setImporting(true) : void exportAll())}
           />
-          {chosen.length > 0 && <Button disabled={!can('manage')} onClick={() => setDeleting(chosen)}>{t('queues.deleten', { n: chosen.length })}</Button>}
-          <Button variant="primary" disabled={!can('manage')} onClick={() => void go('/queues/create')}>{t('queues.create')}</Button>
+          {chosen.length > 0 && <Button {...only('manage')} onClick={() => setDeleting(chosen)}>{t('queues.deleten', { n: chosen.length })}</Button>}
+          <Button variant="primary" {...only('manage')} onClick={() => void go('/queues/create')}>{t('queues.create')}</Button>
         </SpaceBetween>
       }
     />

@@ -1,6 +1,5 @@
 import Alert from '@cloudscape-design/components/alert';
 import FormField from '@cloudscape-design/components/form-field';
-import Input from '@cloudscape-design/components/input';
 import RadioGroup from '@cloudscape-design/components/radio-group';
 import { useQuery, useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
@@ -11,7 +10,9 @@ import { useProject } from '../app/session';
 import { useFormat } from '../app/words';
 import { useT } from '../i18n';
 import { Dialog } from '../parts/dialog';
+import { NumberField } from '../parts/numberfield';
 import { Failure } from '../parts/states';
+import { marked, unpreviewed, wrongNumber } from '../parts/wrong';
 
 const places = ['begin', 'end', 'time', 'sequence'] as const;
 
@@ -31,7 +32,8 @@ export function Reset({ queue, group, onClose }: { queue: string; group: { id: s
   const [time, setTime] = useState(() => localTime(new Date(Date.now() - 3_600_000)));
   const [number, setNumber] = useState('1');
   const when = new Date(time);
-  const valid = to === 'time' ? !Number.isNaN(when.getTime()) : to === 'sequence' ? Number.isInteger(Number(number)) && Number(number) >= 1 : true;
+  const error = to === 'sequence' ? wrongNumber(t, number, 1, Number.MAX_SAFE_INTEGER) : to === 'time' && Number.isNaN(when.getTime()) ? t('wrong.time') : '';
+  const valid = !error;
   const body: Move = { to, ...(to === 'time' && valid ? { time: when.toISOString() } : {}), ...(to === 'sequence' ? { sequence: Number(number) } : {}) };
   const path = `/queues/${queue}/groups/${group.id}/position`;
   const dry = useQuery({
@@ -46,22 +48,18 @@ export function Reset({ queue, group, onClose }: { queue: string; group: { id: s
     await client.invalidateQueries({ queryKey: ['groups'] });
   };
   return (
-    <Dialog title={t('reset.title', { name: group.name })} act={t('reset.move')} word={group.name} code={{ request }} disabled={!valid || !dry.data} run={run} onClose={onClose}>
+    <Dialog title={t('reset.title', { name: group.name })} act={t('reset.move')} word={group.name} code={{ request }} blocked={marked(t, error) || unpreviewed(t, dry)} run={run} onClose={onClose}>
       <FormField label={t('reset.where')}>
         <RadioGroup value={to} onChange={(e) => setTo(e.detail.value as Move['to'])} items={places.map((p) => ({ value: p, label: t(`reset.${p}`), description: t(`reset.${p}hint`) }))} />
       </FormField>
       {to === 'time' && (
-        <FormField label={t('reset.when')} constraintText={t('reset.whenhint')}>
+        <FormField label={t('reset.when')} constraintText={t('reset.whenhint')} errorText={error}>
           <input type="datetime-local" step="1" className="datetime" value={time} onChange={(e) => setTime(e.target.value)} aria-label={t('reset.when')} />
         </FormField>
       )}
-      {to === 'sequence' && (
-        <FormField label={t('reset.number')}>
-          <Input type="number" inputMode="numeric" value={number} onChange={(e) => setNumber(e.detail.value)} />
-        </FormField>
-      )}
+      {to === 'sequence' && <NumberField label={t('reset.number')} error={error} value={number} onChange={setNumber} />}
       <div aria-live="polite">
-        {dry.error ? <Failure error={dry.error} retry={() => void dry.refetch()} /> : (
+        {dry.error ? <Failure error={dry.error} retry={() => void dry.refetch()} /> : valid && (
           <Alert type="warning" header={t('reset.preview')}>
             {dry.data ? (
               <>

@@ -15,9 +15,13 @@ import { useProject } from '../app/session';
 import { useFormat } from '../app/words';
 import { known, useT, type T } from '../i18n';
 import { firings, round, worst } from '../lib/alarm';
+import { isSecret, isURL, newSecret } from '../lib/httptarget';
 import { useLive } from '../live/live';
 import { Dialog } from './dialog';
+import { NumberField } from './numberfield';
+import { SecretField } from './secretfield';
 import { Threshold } from './threshold';
+import { marked, wrongDecimal } from './wrong';
 
 export function metricName(t: T, id: string): string {
   const key = `metric.${id}`;
@@ -59,7 +63,11 @@ export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
   const [group, setGroup] = useState(from?.group_id ?? '');
   const [enabled, setEnabled] = useState(alarm?.enabled ?? true);
   const [url, setURL] = useState(alarm?.webhooks[0]?.url ?? '');
-  const [secret, setSecret] = useState('');
+  const [typedSecret, setSecret] = useState<string>();
+  const [generated] = useState(newSecret);
+  // The service keeps the secret of a URL that the alarm already has.
+  const stored = alarm?.webhooks.some((w) => w.url === url) ?? false;
+  const secret = url === '' ? '' : (typedSecret ?? (stored ? '' : generated));
 
   const grouped = where !== '' && !ofQueues.includes(metric);
   const groups = useQuery({ ...listGroups(project, where), enabled: grouped });
@@ -97,8 +105,14 @@ export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
   };
   const request = { method: alarm ? 'PUT' : 'POST', path: alarm ? `/alarms/${alarm.id}` : '/alarms', body: JSON.stringify(body) } as const;
   const shown = { ...request, body: JSON.stringify(secret ? { ...body, webhooks: [{ url, secret: 'WEBHOOK_SECRET' }, ...others] } : body) };
-  const number = (text: string) => text.trim() !== '' && Number.isFinite(Number(text));
-  const valid = name.length > 0 && name.length <= 64 && number(threshold) && number(seconds) && Number(seconds) >= 0 && Number(seconds) <= 86_400 && (secret === '' || (secret.length >= 16 && url !== ''));
+  const errors = {
+    name: name.trim() === '' ? t('wrong.empty') : name.length > 64 ? t('wrong.long', { n: name.length, most: 64 }) : '',
+    threshold: threshold !== '' && Number.isFinite(Number(threshold)) ? '' : t('wrong.nan'),
+    seconds: wrongDecimal(t, seconds, 0, day),
+    url: url !== '' && !isURL(url) && t('http.badurl'),
+    secret: url !== '' && !isSecret(secret, stored),
+  };
+  const suggesting = typed === undefined && threshold === '';
   const run = async () => {
     await json(project, request);
     await client.invalidateQueries({ queryKey: ['alarms'] });
@@ -111,8 +125,8 @@ export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
   const places = [{ value: '', label: t('alarms.all') }, ...(queues.data?.queues ?? []).map((q) => ({ value: q.id, label: q.name }))];
   const groupOptions = [{ value: '', label: t('alarms.allgroups') }, ...(groups.data?.groups ?? []).map((g) => ({ value: g.id, label: g.name }))];
   return (
-    <Dialog title={t(alarm ? 'alarms.edit' : 'alarms.create')} act={t(alarm ? 'action.save' : 'action.create')} size="large" disabled={!valid} code={{ request: shown }} run={run} onClose={onClose}>
-      <FormField label={t('alarms.name')}><Input value={name} onChange={(e) => setName(e.detail.value)} /></FormField>
+    <Dialog title={t(alarm ? 'alarms.edit' : 'alarms.create')} act={t(alarm ? 'action.save' : 'action.create')} size="large" blocked={suggesting ? t('wrong.waiting') : marked(t, ...Object.values(errors))} code={{ request: shown }} run={run} onClose={onClose}>
+      <FormField label={t('alarms.name')} errorText={errors.name}><Input value={name} onChange={(e) => setName(e.detail.value)} /></FormField>
       <div className="pair">
         <FormField label={t('alarms.metric')}>
           <Select selectedOption={{ value: metric, label: metricName(t, metric) }} options={metrics.map((m) => ({ value: m, label: metricName(t, m) }))} onChange={(e) => setMetric(e.detail.selectedOption.value!)} />
@@ -120,10 +134,8 @@ export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
         <FormField label={t('alarms.comparison')}>
           <Select selectedOption={{ value: comparison, label: comparison }} options={comparisons.map((c) => ({ value: c, label: c }))} onChange={(e) => setComparison(e.detail.selectedOption.value as NewAlarm['comparison'])} />
         </FormField>
-        <FormField label={t('alarms.threshold')}>
-          <Input type="number" value={threshold} onFocus={() => pin({ subject, value: threshold })} onBlur={() => threshold === '' && pin(undefined)} onChange={(e) => setThreshold(e.detail.value)} />
-        </FormField>
-        <FormField label={t('alarms.seconds')}><Input type="number" value={seconds} onChange={(e) => setSeconds(e.detail.value)} /></FormField>
+        <NumberField label={t('alarms.threshold')} error={suggesting ? '' : errors.threshold} value={threshold} onFocus={() => pin({ subject, value: threshold })} onBlur={() => threshold === '' && pin(undefined)} onChange={setThreshold} />
+        <NumberField label={t('alarms.seconds')} error={errors.seconds} value={seconds} onChange={setSeconds} />
       </div>
       <div className="pair">
         <FormField label={t('alarms.queue')}>
@@ -140,22 +152,18 @@ export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
       </div>
       {curve.some((v) => v !== null) ? (
         <>
-          <Threshold values={curve} threshold={Number(threshold)} write={show} onChange={(n) => setThreshold(String(n))} />
-          {number(threshold) && tail.isSuccess && (
+          <Threshold values={curve} threshold={errors.threshold ? 0 : Number(threshold)} write={show} onChange={(n) => setThreshold(String(n))} />
+          {!errors.threshold && tail.isSuccess && (
             <StatusIndicator type={now > 0 ? 'warning' : 'info'}>
               {now > 0 ? t(ofQueues.includes(metric) ? 'alarms.nowqueues' : 'alarms.nowgroups', { n: now }) : t('alarms.wouldhave', { n: times })}
             </StatusIndicator>
           )}
         </>
       ) : <Box color="text-body-secondary">{t(range.isPending ? 'state.loading' : range.isError ? 'state.failed' : 'alarms.nodata')}</Box>}
-      <FormField label={<>{t('alarms.webhook')} <i>– {t('create.optional')}</i></>} constraintText={t('alarms.webhookhint')}>
-        <Input type="url" value={url} placeholder="https://hooks.example.org/dms" onChange={(e) => setURL(e.detail.value)} />
+      <FormField label={<>{t('alarms.webhook')} <i>– {t('create.optional')}</i></>} constraintText={t('alarms.webhookhint')} errorText={errors.url}>
+        <Input type="url" value={url} placeholder="https://hooks.example.org/dms" onChange={(e) => setURL(e.detail.value.trim())} />
       </FormField>
-      {url !== '' && (
-        <FormField label={<>{t('alarms.secret')} <i>– {t('create.optional')}</i></>} constraintText={t('alarms.secrethint')}>
-          <Input type="password" autoComplete={false} value={secret} onChange={(e) => setSecret(e.detail.value)} />
-        </FormField>
-      )}
+      {url !== '' && <SecretField value={secret} stored={stored} onChange={setSecret} />}
       {url === '' && others.length === 0 && <Alert type="warning">{t('alarms.nobodytold')}</Alert>}
       <Checkbox checked={enabled} onChange={(e) => setEnabled(e.detail.checked)}>{t('alarms.enabled')}</Checkbox>
     </Dialog>

@@ -19,7 +19,7 @@ import { download } from '../lib/export';
 import { AlarmForm, metricName } from './alarmform';
 import { Dialog } from './dialog';
 import { GroupName } from './groupname';
-import { Empty, Failure, Skeleton } from './states';
+import { Empty, Failure, Skeleton, useOnly } from './states';
 import { Table } from './table';
 import { Time, To, Visible } from './text';
 
@@ -38,7 +38,8 @@ export function AlarmTable({ queue }: { queue?: Queue }) {
   const f = useFormat();
   const flash = useFlash();
   const client = useQueryClient();
-  const { can, project } = useWho();
+  const { project } = useWho();
+  const only = useOnly();
   const alarms = useQuery(listAlarms(project.id));
   const queues = useQuery(listQueues(project.id));
   const [form, setForm] = useState<{ alarm: Alarm | null; draft: NewAlarm | null } | null>(null);
@@ -76,9 +77,9 @@ export function AlarmTable({ queue }: { queue?: Queue }) {
   const counter = alarms.data ? `(${list.length})` : '';
   const actions = (
     <SpaceBetween direction="horizontal" size="xs">
-      <Button iconName="download" onClick={() => void save()} disabled={list.length === 0}>{t('alarms.prometheus')}</Button>
-      <ButtonDropdown disabled={!can('manage')} items={ready.map(([key], i) => ({ id: String(i), text: t(key) }))} onItemClick={(e) => setForm({ alarm: null, draft: ready[Number(e.detail.id)]![1] })}>{t('alarms.tellme')}</ButtonDropdown>
-      <Button variant="primary" disabled={!can('manage')} onClick={() => setForm({ alarm: null, draft: null })}>{t('alarms.create')}</Button>
+      <Button iconName="download" onClick={() => void save()} disabled={list.length === 0} disabledReason={t('wrong.emptylist')}>{t('alarms.prometheus')}</Button>
+      <ButtonDropdown {...only('manage')} items={ready.map(([key], i) => ({ id: String(i), text: t(key) }))} onItemClick={(e) => setForm({ alarm: null, draft: ready[Number(e.detail.id)]![1] })}>{t('alarms.tellme')}</ButtonDropdown>
+      <Button variant="primary" {...only('manage')} onClick={() => setForm({ alarm: null, draft: null })}>{t('alarms.create')}</Button>
     </SpaceBetween>
   );
   if (alarms.error && !alarms.data) {
@@ -126,10 +127,10 @@ export function AlarmTable({ queue }: { queue?: Queue }) {
                 ariaLabel={t('alarms.actionsof', { name: a.name })}
                 items={[
                   { id: 'history', text: t('alarms.history') },
-                  { id: 'edit', text: t('alarms.edit'), disabled: !can('manage') },
-                  { id: a.muted_until ? 'unmute' : 'mute', text: t(a.muted_until ? 'alarms.unmute' : 'alarms.mute'), disabled: !can('manage') },
-                  { id: 'test', text: t('alarms.test'), disabled: !can('manage') },
-                  { id: 'delete', text: t('action.delete'), disabled: !can('manage') },
+                  { id: 'edit', text: t('alarms.edit'), ...only('manage') },
+                  { id: a.muted_until ? 'unmute' : 'mute', text: t(a.muted_until ? 'alarms.unmute' : 'alarms.mute'), ...only('manage') },
+                  { id: 'test', text: t('alarms.test'), ...only('manage') },
+                  { id: 'delete', text: t('action.delete'), ...only('manage') },
                 ]}
                 onItemClick={(e) => void act(a, e.detail.id)}
               />
@@ -139,7 +140,7 @@ export function AlarmTable({ queue }: { queue?: Queue }) {
         empty={
           <Empty title={t('alarms.none')} text={t('alarms.nonetext')}>
             <SpaceBetween size="xs" alignItems="center">
-              {ready.map(([key, draft]) => <Button key={key} disabled={!can('manage')} onClick={() => setForm({ alarm: null, draft })}>{t(key)}</Button>)}
+              {ready.map(([key, draft]) => <Button key={key} {...only('manage')} onClick={() => setForm({ alarm: null, draft })}>{t(key)}</Button>)}
             </SpaceBetween>
           </Empty>
         }

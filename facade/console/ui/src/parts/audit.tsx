@@ -66,7 +66,7 @@ export function AuditTable({ service }: { service: boolean }) {
             <AsCode request={{ method: 'GET', path: auditRoot(service), query: { ...filter, limit: 100 } }} />
             <Button iconName="refresh" ariaLabel={t('action.refresh')} onClick={() => void found.refetch()} />
             <Button loading={busy} onClick={() => void verify()}>{t('audit.verify')}</Button>
-            <Button iconName="download" disabled={list.length === 0} onClick={() => download('audit.csv', 'text/csv', toCSV(list))}>{t('action.export')}</Button>
+            <Button iconName="download" disabled={list.length === 0} disabledReason={t('wrong.emptylist')} onClick={() => download('audit.csv', 'text/csv', toCSV(list))}>{t('action.export')}</Button>
           </SpaceBetween>
         }
       />

@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'react';
 import { useT } from '../i18n';
+import { copyText } from '../lib/browser';
 import { Button } from '../plain';
 
 interface Props {
@@ -17,10 +18,9 @@ export function Copy({ text, label, variant = 'icon' }: Props) {
     const timer = setTimeout(() => say(''), 2000);
     return () => clearTimeout(timer);
   }, [said]);
-  // Over plain HTTP browsers offer no clipboard.
   const copy = async () => {
     try {
-      await navigator.clipboard.writeText(text);
+      await copyText(text);
       say(t('state.copied'));
     } catch {
       say(t('state.copyfailed'));

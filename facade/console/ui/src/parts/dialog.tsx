@@ -1,4 +1,3 @@
-import Box from '@cloudscape-design/components/box';
 import Button from '@cloudscape-design/components/button';
 import FormField from '@cloudscape-design/components/form-field';
 import Input from '@cloudscape-design/components/input';
@@ -9,6 +8,7 @@ import { useT } from '../i18n';
 import { AsCode } from './code';
 import type { CodeProps } from './codeblock';
 import { Failure } from './states';
+import { Submit, type Blocked } from './submit';
 
 interface Props {
   title: string;
@@ -18,7 +18,7 @@ interface Props {
   /** A word that must be typed first. */
   word?: string;
   code?: CodeProps;
-  disabled?: boolean;
+  blocked?: Blocked;
   size?: 'medium' | 'large';
   /** An error is cleared when this changes. */
   subject?: unknown;
@@ -28,7 +28,7 @@ interface Props {
 }
 
 /** Dialog asks before something is done, does it, and says why not. */
-export function Dialog({ title, act, children, word, code, disabled, size, subject, run, onClose }: Props) {
+export function Dialog({ title, act, children, word, code, blocked, size, subject, run, onClose }: Props) {
   const t = useT();
   const [typed, setTyped] = useState('');
   const [busy, setBusy] = useState(false);
@@ -43,9 +43,9 @@ export function Dialog({ title, act, children, word, code, disabled, size, subje
     }, 50);
     return () => clearTimeout(soon);
   }, []);
-  const ready = !disabled && (word === undefined || typed.trim() === word);
+  const reason = blocked || (word !== undefined && typed.trim() !== word && t('confirm.missing'));
   const go = async () => {
-    if (!ready || busy) return;
+    if (reason || busy) return;
     setBusy(true);
     setError(null);
     try {
@@ -64,13 +64,11 @@ export function Dialog({ title, act, children, word, code, disabled, size, subje
       closeAriaLabel={t('action.close')}
       onDismiss={onClose}
       footer={
-        <Box float="right">
-          <SpaceBetween direction="horizontal" size="xs" alignItems="center">
-            {code && <AsCode {...code} />}
-            <Button variant="link" onClick={onClose}>{t('action.cancel')}</Button>
-            <Button variant="primary" loading={busy} disabled={!ready} onClick={() => void go()}>{act}</Button>
-          </SpaceBetween>
-        </Box>
+        <div className="form-footer">
+          {code && <AsCode {...code} />}
+          <Button variant="link" onClick={onClose}>{t('action.cancel')}</Button>
+          <Submit loading={busy} blocked={!busy && reason} onClick={() => void go()}>{act}</Submit>
+        </div>
       }
     >
       <form ref={form} onSubmit={(e) => (e.preventDefault(), void go())}>

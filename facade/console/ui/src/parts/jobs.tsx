@@ -11,6 +11,7 @@ import { useWho } from '../app/session';
 import { useFormat } from '../app/words';
 import { useT, type Key } from '../i18n';
 import { useLive } from '../live/live';
+import { useOnly } from './states';
 
 const recent = 10 * 60_000;
 
@@ -23,7 +24,8 @@ export function Jobs({ queue }: { queue?: string }) {
   const f = useFormat();
   const live = useLive();
   const client = useQueryClient();
-  const { can, project } = useWho();
+  const { project } = useWho();
+  const only = useOnly();
   const jobs = useQuery({ ...listJobs(project.id, queue), refetchInterval: (q) => (q.state.data?.jobs.some((j) => j.state === 'running') ? live.every(1000) : false) });
   const shown = (jobs.data?.jobs ?? []).filter((j) => j.state === 'running' || (!closed.has(j.id ?? '') && Date.now() - new Date(j.updated).getTime() < recent)).slice(0, 3);
   const [, renew] = useState(0);
@@ -58,7 +60,7 @@ export function Jobs({ queue }: { queue?: string }) {
                 {...(j.state === 'running' ? {} : { resultText: [j.problem, counts].filter(Boolean).join(' – ') })}
               />
               {j.state !== 'running' && <Button variant="icon" iconName="close" ariaLabel={t('job.close')} onClick={() => (closed.add(j.id ?? ''), renew((n) => n + 1))} />}
-              {j.state === 'running' && <Button disabled={!can('manage')} onClick={() => void cancel(j)}>{t('job.cancel')}</Button>}
+              {j.state === 'running' && <Button {...only('manage')} onClick={() => void cancel(j)}>{t('job.cancel')}</Button>}
             </div>
           );
         })}

@@ -9,15 +9,17 @@ import { useWho } from '../app/session';
 import { useT, type Key, type T } from '../i18n';
 import { secondsOf, units, type QueueForm, type Unit } from '../lib/queueform';
 import { isSQS, isTopic } from '../lib/queuekind';
+import { NumberField } from './numberfield';
 import { wrongDescription, wrongNumber } from './wrong';
 
 /** formErrors validates a form. Unchanged values pass, because another API may allow a wider range. */
 export function formErrors(t: T, before: QueueForm, form: QueueForm, sqs: boolean) {
   const unit = units[form.unit];
   const policyChanged = form.maxReceives !== before.maxReceives || form.deadLetterARN !== before.deadLetterARN;
+  const retention = wrongNumber(t, form.retention, Math.ceil((sqs ? units.minutes : units.hours) / unit), (14 * units.days) / unit) || (!sqs && secondsOf(form) % units.hours !== 0 ? t('wrong.hours') : '');
   return {
     description: wrongDescription(t, form.description),
-    retention: secondsOf(form) === secondsOf(before) ? '' : wrongNumber(t, form.retention, Math.ceil((sqs ? units.minutes : units.hours) / unit), (14 * units.days) / unit),
+    retention: secondsOf(form) === secondsOf(before) ? '' : retention,
     maxReceives: form.deadLettering && policyChanged ? wrongNumber(t, form.maxReceives, 1, form.deadLetterARN ? 1000 : 100) : '',
     visibility: wrongNumber(t, form.visibility, 0, 43_200),
     delay: wrongNumber(t, form.delay, 0, 900),
@@ -44,9 +46,7 @@ export function QueueFields({ form, errors, sqs, queue, onChange }: Props) {
   const unitOption = (unit: Unit) => ({ value: unit, label: t(`unit.${unit}`) });
   const offered: Unit[] = sqs ? ['seconds', 'minutes', 'hours', 'days'] : ['hours', 'days'];
   const number = (field: keyof Props['errors'], label: Key, hint = '') => (
-    <FormField label={t(label)} errorText={errors[field]} constraintText={errors[field] ? '' : hint}>
-      <Input type="number" inputMode="numeric" value={form[field]} disabled={disabled} onChange={(e) => onChange({ [field]: e.detail.value })} />
-    </FormField>
+    <NumberField label={t(label)} hint={hint} error={errors[field]} value={form[field]} disabled={disabled} onChange={(value) => onChange({ [field]: value })} />
   );
   return (
     <>

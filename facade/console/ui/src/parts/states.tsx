@@ -77,6 +77,13 @@ export function Needs({ permission, header, children }: { permission: Permission
   );
 }
 
+/** useOnly returns the props that disable a button or menu item, with the reason, for those who lack a permission. */
+export function useOnly() {
+  const t = useT();
+  const { can, project } = useWho();
+  return (permission: Permission) => (can(permission) ? {} : { disabled: true, disabledReason: t('state.needs', { permission: t(`perm.${permission}`), roles: project.roles.join(', ') || t('state.none') }) });
+}
+
 interface EmptyProps {
   title: string;
   text?: string;

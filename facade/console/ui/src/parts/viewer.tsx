@@ -15,6 +15,7 @@ import { useProject, useWho } from '../app/session';
 import { typing } from '../app/shortcuts';
 import { useFormat } from '../app/words';
 import { useT } from '../i18n';
+import { copyText } from '../lib/browser';
 import { curl } from '../lib/code';
 import { attributesOf, textOf } from '../lib/content';
 import { download } from '../lib/export';
@@ -40,7 +41,7 @@ function History({ queue, sequence }: { queue: Queue; sequence: number }) {
   return found.error ? <Failure error={found.error} retry={() => void found.refetch()} /> : <Skeleton />;
 }
 
-function Attributes({ json }: { json: string | undefined }) {
+export function Attributes({ json }: { json: string | undefined }) {
   const t = useT();
   return (
     <Table
@@ -84,7 +85,7 @@ export function Viewer({ queue, message, ownHistory, onStep, onClose, actions }:
     const down = (e: KeyboardEvent) => {
       if (typing(e) || e.ctrlKey || e.metaKey || e.altKey || (!shortcuts && e.key !== 'Escape')) return;
       if (e.key === 'y' || e.key === 'Y') {
-        void navigator.clipboard.writeText(e.key === 'y' ? body : curl(request)).then(
+        void copyText(e.key === 'y' ? body : curl(request)).then(
           () => flash({ type: 'success', content: t('state.copied') }),
           () => flash({ type: 'error', content: t('state.copyfailed') }),
         );
@@ -131,7 +132,7 @@ export function Viewer({ queue, message, ownHistory, onStep, onClose, actions }:
           {actions}
           <Copy variant="button" text={body} label={t('viewer.copy')} />
           <Button iconName="download" onClick={() => download(`message-${message.sequence}.json`, 'application/json', body)}>{t('viewer.download')}</Button>
-          {can('produce') && <Button iconName="redo" onClick={() => void go(`/queues/${queue.id}?tab=test`, { state: message })}>{t('viewer.again')}</Button>}
+          {can('produce') && <Button iconName="redo" onClick={() => void go(`/queues/${dead?.queue_id ?? queue.id}?tab=test`, { state: message })}>{t('viewer.again')}</Button>}
           <AsCode request={request} />
         </SpaceBetween>
         <Body

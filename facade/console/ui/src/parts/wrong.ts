@@ -15,6 +15,19 @@ export function wrongNumber(t: T, text: string, from: number, to: number): strin
   return /^\d+$/.test(text) && Number(text) >= from && Number(text) <= to ? '' : t('wrong.number', { from, to });
 }
 
+export function wrongDecimal(t: T, text: string, from: number, to: number): string {
+  return text !== '' && Number(text) >= from && Number(text) <= to ? '' : t('wrong.decimal', { from, to });
+}
+
+/** marked is the reason that blocks a form while one of its fields shows an error. */
+export const marked = (t: T, ...errors: unknown[]) => (errors.some(Boolean) ? t('wrong.marked') : '');
+
+/** unpreviewed is the reason that blocks an action until its dry run has succeeded, or if that affects no message. */
+export function unpreviewed(t: T, dry: { data: unknown; error: unknown }, affected?: number): string {
+  if (!dry.data) return t(dry.error ? 'wrong.nopreview' : 'wrong.waiting');
+  return affected === 0 ? t('wrong.nothing') : '';
+}
+
 export function wrongDescription(t: T, text: string): string {
   if (/[<>]/.test(text)) return t('wrong.angles');
   return text.length > 160 ? t('wrong.long', { n: text.length, most: 160 }) : '';

@@ -6,6 +6,7 @@ interface Props {
   iconName?: IconName;
   ariaLabel?: string;
   disabled?: boolean;
+  disabledReason?: string;
   loading?: boolean;
   fullWidth?: boolean;
   /** Makes it a link that looks like a button. */
@@ -15,7 +16,7 @@ interface Props {
   children?: ReactNode;
 }
 
-export function Button({ variant = 'normal', iconName, ariaLabel, disabled, loading, fullWidth, href, target, onClick, children }: Props) {
+export function Button({ variant = 'normal', iconName, ariaLabel, disabled, disabledReason, loading, fullWidth, href, target, onClick, children }: Props) {
   const look = { className: `button button-${variant}${fullWidth ? ' button-full' : ''}`, ...(ariaLabel ? { 'aria-label': ariaLabel } : {}) };
   const inside = (
     <>
@@ -24,7 +25,7 @@ export function Button({ variant = 'normal', iconName, ariaLabel, disabled, load
     </>
   );
   if (href) return <a {...look} href={href} {...(target ? { target, rel: 'noopener' } : {})} onClick={onClick}>{inside}</a>;
-  return <button {...look} type="button" disabled={disabled || loading} aria-busy={loading || undefined} onClick={onClick}>{inside}</button>;
+  return <button {...look} type="button" disabled={disabled || loading} title={disabledReason} aria-busy={loading || undefined} onClick={onClick}>{inside}</button>;
 }
 
 interface Choice {

@@ -7,11 +7,13 @@ import { json } from '../../api/http';
 import type { Project } from '../../api/types';
 import { useT, type Key } from '../../i18n';
 import { Dialog } from '../../parts/dialog';
-import { wrongNumber } from '../../parts/wrong';
+import { NumberField } from '../../parts/numberfield';
+import { marked, wrongDecimal, wrongNumber } from '../../parts/wrong';
 
 type Limit = keyof Project['limits'];
 
 const gib = 1024 ** 3;
+const mostGiB = 8_000_000; // its bytes are still an exact number
 const longestName = 64;
 
 /** The ranges of ProjectLimits in the API. */
@@ -33,7 +35,7 @@ export function EditProject({ project, all, onSaved, onClose }: { project: Proje
   const limits = Object.fromEntries((Object.entries(edits) as [Limit, string][]).filter(([, text]) => text !== '').map(([limit, text]) => [limit, Math.round(Number(text) * unit(limit))]));
   const fields = [
     ...counts.map(([limit, label, from, to]) => ({ limit, label, error: edits[limit] ? wrongNumber(t, edits[limit], from, to) : '' })),
-    { limit: 'stored_bytes', label: 'projects.gib', error: edits.stored_bytes && !(Number(edits.stored_bytes) >= 0.001) ? t('projects.toosmall') : '' } as const,
+    { limit: 'stored_bytes', label: 'projects.gib', error: edits.stored_bytes ? wrongDecimal(t, edits.stored_bytes, 0.001, mostGiB) : '' } as const,
   ];
   const body = { name, limits, first_key: project || !firstKey ? undefined : true };
   const request = { method: project ? 'PATCH' : 'POST', path: `/admin/v1/projects${project ? `/${project.id}` : ''}`, body: JSON.stringify(body) } as const;
@@ -43,17 +45,17 @@ export function EditProject({ project, all, onSaved, onClose }: { project: Proje
     onSaved(saved);
   };
   const current = (limit: Limit) => (project?.limits[limit] === undefined ? '' : String(Number((project.limits[limit] / unit(limit)).toFixed(3))));
+  // The API allows a project without a name, which can stay so.
+  const unnamed = name.trim() === '' && name !== project?.name;
   const tooLong = name.length > longestName;
   const taken = name !== '' && all.some((p) => p.name === name && p.id !== project?.id);
   return (
-    <Dialog title={project ? `${t('projects.change')} ${project.name}` : t('projects.create')} act={t(project ? 'action.save' : 'action.create')} disabled={tooLong || fields.some((f) => f.error)} code={{ request }} run={run} onClose={onClose}>
+    <Dialog title={project ? `${t('projects.change')} ${project.name}` : t('projects.create')} act={t(project ? 'action.save' : 'action.create')} blocked={unnamed ? t('wrong.empty') : marked(t, tooLong, ...fields.map((f) => f.error))} code={{ request }} run={run} onClose={onClose}>
       <FormField label={t('projects.name')} errorText={tooLong && t('wrong.long', { n: name.length, most: longestName })} warningText={taken && t('projects.nametaken')} stretch><Input value={name} onChange={(e) => setName(e.detail.value)} /></FormField>
       <fieldset className="quotas">
         <legend>{t('usage.quotas')}</legend>
         {fields.map(({ limit, label, error }) => (
-          <FormField key={limit} label={t(label)} errorText={error}>
-            <Input inputMode="decimal" autoComplete={false} value={edits[limit] ?? current(limit)} placeholder={current(limit) || t('delivery.default')} onChange={(e) => setEdits({ ...edits, [limit]: e.detail.value.trim() })} />
-          </FormField>
+          <NumberField key={limit} label={t(label)} error={error} value={edits[limit] ?? current(limit)} placeholder={current(limit) || t('delivery.default')} onChange={(value) => setEdits({ ...edits, [limit]: value })} />
         ))}
       </fieldset>
       {!project && <Checkbox checked={firstKey} description={t('projects.firstkeyhint')} onChange={(e) => setFirstKey(e.detail.checked)}>{t('projects.firstkey')}</Checkbox>}

@@ -104,7 +104,7 @@ function Delete({ project, onClose }: { project: Project; onClose: () => void })
     await client.invalidateQueries({ queryKey: ['projects'] });
   };
   return (
-    <Dialog title={t('projects.delete')} act={t('action.delete')} word={project.name || project.id} disabled={current.isPending} code={{ request }} run={run} onClose={onClose}>
+    <Dialog title={t('projects.delete')} act={t('action.delete')} word={project.name || project.id} blocked={current.isPending && t('wrong.waiting')} code={{ request }} run={run} onClose={onClose}>
       <span>{t('projects.deletetext')}</span>
       <span aria-live="polite">{usage ? t('projects.deletecount', { queues: usage.queues, bytes: f.bytes(usage.stored_bytes) }) : t(current.isPending ? 'redrive.counting' : 'delete.unknown')}</span>
     </Dialog>

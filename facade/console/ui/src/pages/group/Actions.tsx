@@ -1,10 +1,10 @@
 import ButtonDropdown from '@cloudscape-design/components/button-dropdown';
 import { useState } from 'react';
 import { useNavigate } from 'react-router';
-import { useWho } from '../../app/session';
 import { useT } from '../../i18n';
 import { isTopic } from '../../lib/queuekind';
 import { isPaused } from '../../lib/subscription';
+import { useOnly } from '../../parts/states';
 import { Reset } from '../Reset';
 import type { GroupProps } from './change';
 import { DeleteGroup } from './DeleteGroup';
@@ -16,7 +16,7 @@ import { SkipBacklog } from './SkipBacklog';
 export function GroupActions({ queue, group, inline, forQueue }: GroupProps & { inline?: boolean; forQueue?: boolean }) {
   const t = useT();
   const go = useNavigate();
-  const { can } = useWho();
+  const only = useOnly();
   const [open, setOpen] = useState('');
   const pause = usePause({ queue, group });
   const path = `/queues/${queue.id}`;
@@ -27,10 +27,10 @@ export function GroupActions({ queue, group, inline, forQueue }: GroupProps & { 
     { id: 'reset', text: t('groups.reset') },
     { id: 'purge', text: `${t('groups.purge')}…` },
     { id: 'delete', text: `${t(isTopic(queue) && group.target ? 'subscriptions.delete' : 'groups.delete')}…` },
-  ].map((item) => ({ ...item, disabled: !can('manage') }));
+  ].map((item) => ({ ...item, ...only('manage') }));
   const items = forQueue
     ? [...changes.slice(0, 2), { id: 'open', text: t('remedy.consumers') }, { id: 'groups', text: t('groups.manage') }]
-    : [...(group.target ? [] : [{ id: 'test', text: t('groups.test'), disabled: !can('consume') }]), ...changes];
+    : [...(group.target ? [] : [{ id: 'test', text: t('groups.test'), ...only('consume') }]), ...changes];
   const choose = (id: string) => {
     if (id === 'test') void go(`${path}?tab=test`, { state: { group: group.id } });
     else if (id === 'open') void go(`${path}/groups/${group.id}`);

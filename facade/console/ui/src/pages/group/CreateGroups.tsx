@@ -5,7 +5,7 @@ import { useState } from 'react';
 import type { Queue } from '../../api/types';
 import { useFlash } from '../../app/flash';
 import { useT } from '../../i18n';
-import { httpChange, httpForm, isComplete, newSecret } from '../../lib/httptarget';
+import { httpChange, httpForm, httpProblem, newSecret } from '../../lib/httptarget';
 import { groupName } from '../../lib/names';
 import { Dialog } from '../../parts/dialog';
 import { SegmentedControl } from '../../plain';
@@ -28,7 +28,7 @@ export function CreateGroups({ queue, onClose }: { queue: Queue; onClose: () => 
   const names = text.split('\n').map((n) => n.trim()).filter(Boolean);
   const bad = names.find((n) => !groupName.test(n));
   const target = receiver === 'queue' ? { queue_id: targetQueue } : receiver === 'url' ? httpChange(httpForm(), http) : undefined;
-  const incomplete = (receiver === 'queue' && !targetQueue) || (receiver === 'url' && !isComplete(http, true));
+  const problem = names.length === 0 ? 'wrong.empty' : bad ? 'wrong.marked' : receiver === 'url' ? httpProblem(http, true) : receiver === 'queue' && !targetQueue && 'wrong.noqueue';
   const groups = names.map((name) => ({ name, position: position && { to: position }, filter: filter.trim() || undefined, target }));
   const request = { method: 'POST', path: `/queues/${queue.id}/groups`, body: JSON.stringify({ groups }) } as const;
   const run = async () => {
@@ -36,7 +36,7 @@ export function CreateGroups({ queue, onClose }: { queue: Queue; onClose: () => 
     flash({ type: 'success', content: t('groups.created', { n: names.length }) });
   };
   return (
-    <Dialog title={t('groups.create')} act={t('action.create')} disabled={names.length === 0 || bad !== undefined || incomplete} code={{ request }} subject={request.body} run={run} onClose={onClose}>
+    <Dialog title={t('groups.create')} act={t('action.create')} blocked={problem && t(problem)} code={{ request }} subject={request.body} run={run} onClose={onClose}>
       <FormField label={t('groups.names')} constraintText={t('groups.nameshint')} errorText={bad ? t('groups.badname', { name: bad }) : ''} stretch>
         <Textarea value={text} rows={2} spellcheck={false} onChange={(e) => setText(e.detail.value)} placeholder={'billing\nshipping'} />
       </FormField>

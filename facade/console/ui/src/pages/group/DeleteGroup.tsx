@@ -22,7 +22,7 @@ export function DeleteGroup({ queue, group, onClose, onDeleted }: GroupDialogPro
     onDeleted?.();
   };
   return (
-    <Dialog title={t(`${kind}.delete`)} act={t('action.delete')} word={group.name} disabled={contents.isPending} code={{ request }} run={run} onClose={onClose}>
+    <Dialog title={t(`${kind}.delete`)} act={t('action.delete')} word={group.name} blocked={contents.isPending && t('wrong.waiting')} code={{ request }} run={run} onClose={onClose}>
       <span>{t(`${kind}.deletetext`)}</span>
       <span aria-live="polite">{counts ? t('groups.deletecount', { backlog: counts.available_messages, dead: ownDeadLetters(counts) }) : t(contents.isPending ? 'redrive.counting' : 'delete.unknown')}</span>
     </Dialog>

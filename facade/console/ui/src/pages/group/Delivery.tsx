@@ -1,20 +1,20 @@
 // A consumer group's delivery policy: pause, rate limit and backoff.
 import Button from '@cloudscape-design/components/button';
 import Container from '@cloudscape-design/components/container';
-import FormField from '@cloudscape-design/components/form-field';
 import Header from '@cloudscape-design/components/header';
-import Input from '@cloudscape-design/components/input';
 import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useState } from 'react';
 import type { Group } from '../../api/types';
 import { useFlash } from '../../app/flash';
-import { useWho } from '../../app/session';
 import { sentence, useFormat } from '../../app/words';
 import { useT, type Key } from '../../i18n';
 import { isValid, policyChange, policyForm, rangeOf, type PolicyForm } from '../../lib/delivery';
 import { isPaused } from '../../lib/subscription';
 import { Dialog } from '../../parts/dialog';
+import { NumberField } from '../../parts/numberfield';
+import { useOnly } from '../../parts/states';
+import { marked } from '../../parts/wrong';
 import { changeRequest, useGroupRequest, type GroupDialogProps, type GroupProps } from './change';
 
 /** usePause returns the action that pauses or resumes a group. */
@@ -50,15 +50,15 @@ function useLimits({ delivery, target }: Group) {
 
 export function Delivery(props: GroupProps) {
   const t = useT();
-  const { can } = useWho();
+  const only = useOnly();
   const [editing, setEditing] = useState(false);
   const pause = usePause(props);
   const { group } = props;
   const limits = useLimits(group);
   const actions = (
     <SpaceBetween direction="horizontal" size="xs">
-      <Button disabled={!can('manage')} onClick={() => void pause()}>{t(isPaused(group) ? 'delivery.resume' : 'delivery.pause')}</Button>
-      <Button disabled={!can('manage')} onClick={() => setEditing(true)}>{t('delivery.edit')}</Button>
+      <Button {...only('manage')} onClick={() => void pause()}>{t(isPaused(group) ? 'delivery.resume' : 'delivery.pause')}</Button>
+      <Button {...only('manage')} onClick={() => setEditing(true)}>{t('delivery.edit')}</Button>
     </SpaceBetween>
   );
   return (
@@ -79,14 +79,11 @@ export function EditDelivery(props: GroupDialogProps) {
   const valid = (Object.keys(form) as (keyof PolicyForm)[]).every((name) => isValid(form, name));
   const field = (name: keyof PolicyForm, label: string, hint: string) => {
     const [from, to] = rangeOf(form, name);
-    return (
-      <FormField label={label} constraintText={hint} errorText={!isValid(form, name) && t(name === 'rate' ? 'wrong.decimal' : 'wrong.number', { from, to })} stretch>
-        <Input inputMode="decimal" autoComplete={false} value={form[name]} onChange={(e) => setForm({ ...form, [name]: e.detail.value.trim() })} />
-      </FormField>
-    );
+    const error = isValid(form, name) ? '' : t(name === 'rate' ? 'wrong.decimal' : 'wrong.number', { from, to });
+    return <NumberField label={label} hint={hint} error={error} value={form[name]} onChange={(value) => setForm({ ...form, [name]: value })} />;
   };
   return (
-    <Dialog title={`${t('delivery.title')} – ${props.group.name}`} act={t('action.save')} disabled={!valid || Object.keys(delivery).length === 0} code={{ request }} run={() => send(request)} onClose={props.onClose}>
+    <Dialog title={`${t('delivery.title')} – ${props.group.name}`} act={t('action.save')} blocked={marked(t, !valid) || (Object.keys(delivery).length === 0 && t('wrong.unchanged'))} code={{ request }} run={() => send(request)} onClose={props.onClose}>
       <span className="muted">{t(props.group.target?.host ? 'delivery.targetlead' : 'delivery.lead')}</span>
       {field('rate', t('redrive.rate'), t('delivery.ratehint'))}
       {field('maxInFlight', t('delivery.maxInFlight'), t('delivery.inflighthint'))}

@@ -1,6 +1,6 @@
 import { useState } from 'react';
 import { useT } from '../../i18n';
-import { httpChange, httpForm, isComplete } from '../../lib/httptarget';
+import { httpChange, httpForm, httpProblem } from '../../lib/httptarget';
 import { Dialog } from '../../parts/dialog';
 import { EditSubscription } from '../topic/Subscribe';
 import { changeRequest, useGroupRequest, type GroupDialogProps } from './change';
@@ -24,9 +24,9 @@ function EditGroup(props: GroupDialogProps) {
   const target = Object.keys(changed).length > 0 ? changed : undefined;
   const request = changeRequest(props, { filter: filter?.trim(), target });
   const isHTTP = Boolean(group.target?.host);
-  const ready = (filter !== undefined || target) && (!isHTTP || isComplete(http, false));
+  const problem = (isHTTP && httpProblem(http, false)) || (filter === undefined && !target && 'wrong.unchanged');
   return (
-    <Dialog title={`${t('target.edit')} – ${group.name}`} act={t('action.save')} disabled={!ready} code={{ request }} subject={request.body} run={() => send(request)} onClose={onClose}>
+    <Dialog title={`${t('target.edit')} – ${group.name}`} act={t('action.save')} blocked={problem && t(problem)} code={{ request }} subject={request.body} run={() => send(request)} onClose={onClose}>
       <ExpressionField queue={queue} value={filter ?? group.filter ?? ''} onChange={setFilter} />
       {isHTTP && <HTTPFields form={http} creating={false} onChange={setHTTP} />}
       {group.target && !isHTTP && <TargetQueueField source={queue} value={targetQueue ?? group.target.queue_id ?? ''} onChange={setTargetQueue} />}

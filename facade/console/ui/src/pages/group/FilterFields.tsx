@@ -1,5 +1,4 @@
 // Editors for the two kinds of filter. Each can try its filter on a sample message.
-import Button from '@cloudscape-design/components/button';
 import ExpandableSection from '@cloudscape-design/components/expandable-section';
 import FormField from '@cloudscape-design/components/form-field';
 import Input from '@cloudscape-design/components/input';
@@ -16,7 +15,9 @@ import { hasTextBodies } from '../../lib/queuekind';
 import { problem } from '../../lib/rawjson';
 import type { PolicyScope } from '../../lib/subscription';
 import { Failure } from '../../parts/states';
+import { Submit } from '../../parts/submit';
 import { Visible } from '../../parts/text';
+import { marked } from '../../parts/wrong';
 import { SegmentedControl } from '../../plain';
 
 export function ExpressionField({ queue, value, onChange }: { queue: Queue; value: string; onChange: (value: string) => void }) {
@@ -81,7 +82,7 @@ function FilterTrial({ queue, filter }: { queue: Queue; filter: Record<string, s
         <FormField label={t('trial.body')} errorText={badBody && t('send.bad', { text: badBody })} stretch>
           <Textarea value={body} rows={2} spellcheck={false} onChange={(e) => setBody(e.detail.value)} />
         </FormField>
-        <Button formAction="none" loading={trial.isPending} disabled={Boolean(badAttributes || badBody)} onClick={() => trial.mutate(test)}>{t('trial.run')}</Button>
+        <Submit variant="normal" formAction="none" loading={trial.isPending} blocked={marked(t, badAttributes, badBody)} onClick={() => trial.mutate(test)}>{t('trial.run')}</Submit>
         <div aria-live="polite">
           {data && <StatusIndicator type={resultIcons[data.result]}>{t(`trial.${data.result}`)}</StatusIndicator>}
           {data?.reason && <div className="cell"><Visible text={data.reason} /></div>}

@@ -9,12 +9,13 @@ import { useQuery } from '@tanstack/react-query';
 import { useState, type ReactNode } from 'react';
 import { listQueues } from '../../api/queries';
 import type { Group, Target } from '../../api/types';
-import { useProject, useWho } from '../../app/session';
+import { useProject } from '../../app/session';
 import { useFormat } from '../../app/words';
 import { useT, type Key } from '../../i18n';
 import { countOf } from '../../lib/outcomes';
 import { isSharedName } from '../../lib/policy';
 import { endpointOf, filterOf } from '../../lib/subscription';
+import { useOnly } from '../../parts/states';
 import { Ago, To, Visible } from '../../parts/text';
 import type { GroupProps } from './change';
 import { EditRouting } from './EditRouting';
@@ -70,6 +71,7 @@ function useTargetFacts(group: Group): { label: string; value: ReactNode }[] {
     ['target.success', status?.last_success_at ? <Ago at={status.last_success_at} /> : countOf(group, 'acknowledged').n ? t('target.notime') : '–'],
     ['target.error', !isFailing(status) && status?.last_error && <><span className="cell"><Visible text={status.last_error} /></span> <div className="muted">{status.last_error_at && <Ago at={status.last_error_at} />}</div></>],
     ['http.authorization', target.has_authorization && t('http.authorizationset')],
+    ['target.format', target.raw && t('http.raw')],
     ['http.timeoutshort', target.timeout && f.duration(target.timeout)],
     ['subscribe.scope', subscription?.FilterPolicy && t(subscription.FilterPolicyScope === 'MessageBody' ? 'viewer.body' : 'viewer.attributes')],
     ['target.format', subscription && t(subscription.RawMessageDelivery === 'true' ? 'viewer.raw' : 'target.envelope')],
@@ -80,13 +82,13 @@ function useTargetFacts(group: Group): { label: string; value: ReactNode }[] {
 
 export function Routing(props: GroupProps) {
   const t = useT();
-  const { can } = useWho();
+  const only = useOnly();
   const [editing, setEditing] = useState(false);
   const { group } = props;
   const facts = useTargetFacts(group);
   const filter = filterOf(group) ? <span className="cell"><Visible text={filterOf(group)} /></span> : t('state.none');
   return (
-    <Container header={<Header actions={<Button disabled={!can('manage')} onClick={() => setEditing(true)}>{t('projects.change')}</Button>}>{t('target.title')}</Header>}>
+    <Container header={<Header actions={<Button {...only('manage')} onClick={() => setEditing(true)}>{t('projects.change')}</Button>}>{t('target.title')}</Header>}>
       <SpaceBetween size="s">
         {group.last_filter_error && <Alert type="warning">{t('target.filterfailed')} <span className="cell"><Visible text={group.last_filter_error.reason} /></span> <Ago at={group.last_filter_error.at} /></Alert>}
         <KeyValuePairs columns={group.target ? 4 : 1} minColumnWidth={130} items={[{ label: t('target.filter'), value: filter }, ...facts]} />

@@ -6,6 +6,7 @@ import { useWho } from '../../app/session';
 import { useT } from '../../i18n';
 import { Dialog } from '../../parts/dialog';
 import { Failure } from '../../parts/states';
+import { unpreviewed } from '../../parts/wrong';
 
 export function SkipBacklog({ queue, group, onClose }: { queue: string; group: { id: string; name: string }; onClose: () => void }) {
   const t = useT();
@@ -22,7 +23,7 @@ export function SkipBacklog({ queue, group, onClose }: { queue: string; group: {
     await client.invalidateQueries({ queryKey: ['groups'] });
   };
   return (
-    <Dialog title={`${t('groups.purge')} – ${group.name}`} act={t('settings.purge')} word={group.name} code={{ request }} disabled={!dry.data?.messages} run={run} onClose={onClose}>
+    <Dialog title={`${t('groups.purge')} – ${group.name}`} act={t('settings.purge')} word={group.name} code={{ request }} blocked={unpreviewed(t, dry, dry.data?.messages)} run={run} onClose={onClose}>
       {dry.error ? <Failure error={dry.error} retry={() => void dry.refetch()} /> : <span aria-live="polite">{dry.data ? t('settings.purgecount', { n: dry.data.messages }) : t('redrive.counting')}</span>}
     </Dialog>
   );

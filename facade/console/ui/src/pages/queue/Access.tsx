@@ -13,15 +13,16 @@ import { useState } from 'react';
 import { json, send } from '../../api/http';
 import { showQueue } from '../../api/queries';
 import type { PolicyTestResult, Queue } from '../../api/types';
-import { useProject, useWho } from '../../app/session';
+import { useProject } from '../../app/session';
 import { useT } from '../../i18n';
 import { grantTo, indented, isAccount, policyOf, policyRequest, withStatement, type SharedUse } from '../../lib/policy';
 import { displayName, isTopic } from '../../lib/queuekind';
 import { Choice } from '../../parts/choice';
 import { Dialog } from '../../parts/dialog';
-import { Failure } from '../../parts/states';
+import { Failure, useOnly } from '../../parts/states';
 import { Table } from '../../parts/table';
 import { Visible } from '../../parts/text';
+import { marked } from '../../parts/wrong';
 import { policyProblem } from '../group/FilterFields';
 import type { TabProps } from './tabprops';
 
@@ -41,13 +42,13 @@ export function usePolicy(queue: Queue) {
 
 export function Access({ queue }: TabProps) {
   const t = useT();
-  const { can } = useWho();
+  const only = useOnly();
   const [open, setOpen] = useState<'edit' | 'share'>();
   const policy = policyOf(queue);
   const actions = (
     <SpaceBetween direction="horizontal" size="xs">
-      <Button disabled={!can('manage')} onClick={() => setOpen('share')}>{t('access.share')}…</Button>
-      <Button disabled={!can('manage')} onClick={() => setOpen('edit')}>{t('access.edit')}…</Button>
+      <Button {...only('manage')} onClick={() => setOpen('share')}>{t('access.share')}…</Button>
+      <Button {...only('manage')} onClick={() => setOpen('edit')}>{t('access.edit')}…</Button>
     </SpaceBetween>
   );
   return (
@@ -83,7 +84,7 @@ function EditPolicy({ queue, onClose }: DialogProps) {
   const wrong = policyProblem(text);
   const compact = wrong || !text.trim() ? text : text.replace(/\n\s*/g, ''); // indentation counts towards the size limit
   return (
-    <Dialog title={`${t('access.edit')} – ${displayName(queue)}`} act={t('action.save')} size="large" disabled={Boolean(wrong)} code={{ request: policyRequest(queue, compact) }} subject={text} run={() => replace(compact)} onClose={onClose}>
+    <Dialog title={`${t('access.edit')} – ${displayName(queue)}`} act={t('action.save')} size="large" blocked={marked(t, wrong)} code={{ request: policyRequest(queue, compact) }} subject={text} run={() => replace(compact)} onClose={onClose}>
       <FormField label={t('access.title')} constraintText={t('access.edithint')} errorText={wrong && t('send.bad', { text: wrong })} stretch>
         <Textarea value={text} rows={16} spellcheck={false} disableBrowserAutocorrect onChange={(e) => setText(e.detail.value)} />
       </FormField>
@@ -99,7 +100,7 @@ function Share({ queue, onClose }: DialogProps) {
   const [uses, setUses] = useState(offered.slice(0, 1));
   const account = typed.trim();
   return (
-    <Dialog title={`${t('access.share')} – ${displayName(queue)}`} act={t('access.share')} disabled={!isAccount(account) || uses.length === 0} subject={account} run={() => allow(grantTo(account, uses))} onClose={onClose}>
+    <Dialog title={`${t('access.share')} – ${displayName(queue)}`} act={t('access.share')} blocked={account === '' ? t('access.badaccount') : marked(t, !isAccount(account), uses.length === 0)} subject={account} run={() => allow(grantTo(account, uses))} onClose={onClose}>
       <FormField label={t('access.account')} constraintText={t('access.accounthint')} errorText={account && !isAccount(account) && t('access.badaccount')} stretch>
         <Input value={typed} inputMode="numeric" autoComplete={false} onChange={(e) => setTyped(e.detail.value)} />
       </FormField>

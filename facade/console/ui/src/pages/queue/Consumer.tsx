@@ -4,7 +4,7 @@ import Container from '@cloudscape-design/components/container';
 import ExpandableSection from '@cloudscape-design/components/expandable-section';
 import FormField from '@cloudscape-design/components/form-field';
 import Header from '@cloudscape-design/components/header';
-import Input from '@cloudscape-design/components/input';
+import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import SegmentedControl from '@cloudscape-design/components/segmented-control';
 import Select from '@cloudscape-design/components/select';
 import SpaceBetween from '@cloudscape-design/components/space-between';
@@ -22,9 +22,14 @@ import { percentile } from '../../lib/percentile';
 import { oneLine } from '../../lib/visible';
 import { Body } from '../../parts/body';
 import { AsCode } from '../../parts/code';
+import { Copy } from '../../parts/copy';
+import { NumberField } from '../../parts/numberfield';
 import { Failure } from '../../parts/states';
+import { Submit } from '../../parts/submit';
 import { Time, To, Visible } from '../../parts/text';
-import { useConsuming, type AckMode, type Taken } from './consuming';
+import { Attributes } from '../../parts/viewer';
+import { marked, wrongNumber } from '../../parts/wrong';
+import { batchOf, useConsuming, type AckMode, type Taken } from './consuming';
 import type { TabProps } from './tabprops';
 
 const intervals = [3, 5, 10, 30];
@@ -41,6 +46,7 @@ export function Consumer({ queue, group: wanted }: TabProps & { group?: string |
   const [interval, setIntervalSeconds] = useState(3);
   const [ackWait, setAckWait] = useState('30');
   const [mode, setMode] = useState<AckMode>('hand');
+  const [more, setMore] = useState(false);
   const [now, setNow] = useState(Date.now);
   const moving = run.running || run.rows.some((r) => r.fate === 'held');
   const { lapse } = run;
@@ -56,13 +62,17 @@ export function Consumer({ queue, group: wanted }: TabProps & { group?: string |
 
   const options = (groups.data?.groups ?? []).filter((g) => !g.target).map((g) => ({ value: g.id, label: g.name, description: `${t('queues.backlog')}: ${f.count(g.available_messages)}` }));
   const group = options.some((o) => o.value === chosen) ? chosen : (options[0]?.value ?? '');
-  const count = Number(number);
-  const wait = Number(ackWait);
-  const ready = group !== '' && Number.isInteger(count) && count >= 1 && count <= 1000 && wait >= 15 && wait <= 300;
+  const errors = { number: wrongNumber(t, number, 1, 1000), ackWait: wrongNumber(t, ackWait, 15, 300) };
+  const count = errors.number ? 1 : Number(number);
+  const wait = errors.ackWait ? 30 : Number(ackWait);
+  const blocked = group === '' ? t('state.loading') : marked(t, errors.number, errors.ackWait);
   const dead = kind === 'dead';
-  const request = consumeRequest(queue.id, { group: group || 'GROUP_ID', dead, most: Math.min(Math.max(count || 1, 1), 10), wait: interval, ackWait: wait || 30 });
+  const request = consumeRequest(queue.id, { group: group || 'GROUP_ID', dead, most: batchOf(mode, count), wait: interval, ackWait: wait });
+  const { paused, max_in_flight: limited } = groups.data?.groups.find((g) => g.id === group)?.delivery ?? {};
+  const behind = run.rows.some((r) => r.fate === 'held') && (dead || limited || queue.queue_mode === 'FIFO');
+  const progress = t('consume.progress', { got: run.got, want: run.want });
 
-  if (groups.error) return <Failure error={groups.error} retry={() => void groups.refetch()} />;
+  if (groups.error && !groups.data) return <Failure error={groups.error} retry={() => void groups.refetch()} />;
   const times = run.rows.flatMap((r) => (r.meta?.delivery_count === 1 ? [Math.max(0, (r.received - new Date(r.meta.sent).getTime()) / 1000)] : []));
   const left = run.next === null ? 0 : Math.max(0, Math.ceil((run.next - now) / 1000));
   return (
@@ -71,42 +81,39 @@ export function Consumer({ queue, group: wanted }: TabProps & { group?: string |
         {groups.data && options.length === 0 ? (
           <Alert type="info" action={<To path={`/queues/${queue.id}?tab=groups`}>{t('groups.create')}</To>}>{t(groups.data.groups.length > 0 ? 'target.noconsumer' : 'consume.nogroups')}</Alert>
         ) : (
-          <form onSubmit={(e) => (e.preventDefault(), ready && !moving && void run.start({ group, dead, number: count, interval, ackWait: wait, mode }))}>
+          <form onSubmit={(e) => (e.preventDefault(), !blocked && !moving && void run.start({ group, dead, number: count, interval, ackWait: wait, mode }))}>
             <SpaceBetween size="m">
               <div className="pair">
                 <FormField label={t('consume.group')} stretch>
                   <Select selectedOption={options.find((o) => o.value === group) ?? null} options={options} onChange={(e) => setGroup(e.detail.selectedOption.value ?? '')} statusType={groups.isPending ? 'loading' : 'finished'} />
                 </FormField>
-                <FormField label={t('consume.number')}>
-                  <Input type="number" inputMode="numeric" value={number} onChange={(e) => setNumber(e.detail.value)} />
-                </FormField>
+                <NumberField label={t('consume.number')} error={errors.number} value={number} onChange={setNumber} />
               </div>
               <FormField label={<span id="consume-mode">{t('consume.mode')}</span>} stretch>
-                <SegmentedControl ariaLabelledby="consume-mode" selectedId={mode} onChange={(e) => setMode(e.detail.selectedId as AckMode)} options={(['hand', 'auto'] as const).map((m) => ({ id: m, text: t(`consume.${m}`), disabled: moving && m !== mode }))} />
+                <SegmentedControl ariaLabelledby="consume-mode" selectedId={mode} onChange={(e) => setMode(e.detail.selectedId as AckMode)} options={(['hand', 'auto'] as const).map((m) => ({ id: m, text: t(`consume.${m}`), disabled: moving && m !== mode, disabledReason: t('consume.busy') }))} />
               </FormField>
               <SpaceBetween direction="horizontal" size="xs" alignItems="center">
                 {/* Keys of their own: one element made of both would submit the form when it is stopped. */}
-                {moving ? <Button key="stop" iconName="status-stopped" formAction="none" onClick={() => run.stop()}>{t(mode === 'auto' ? 'consume.stop' : 'consume.stoprelease')}</Button> : <Button key="start" variant="primary" iconName="play" disabled={!ready}>{t(mode === 'auto' ? 'consume.startauto' : 'consume.start', { n: ready ? count : '' })}</Button>}
-                <Button formAction="none" disabled={run.rows.length === 0} onClick={run.clear}>{t('consume.clear')}</Button>
-                <Button formAction="none" iconName="download" disabled={run.rows.length === 0} ariaLabel={t('action.export')} onClick={() => download(`${queue.name}-consumed.ndjson`, 'application/x-ndjson', ndjson(run.rows.map((r) => ({ sequence: r.meta?.sequence ?? 0, sent: r.meta?.sent ?? '', labels: r.tags, group_key: r.group_key, body: r.body, ...(r.meta?.id ? { id: r.meta.id } : {}), ...(r.attributes ? { attributes: r.attributes } : {}) }))))} />
+                {moving ? <Button key="stop" iconName="status-stopped" formAction="none" onClick={() => run.stop()}>{t(mode === 'auto' ? 'consume.stop' : 'consume.stoprelease')}</Button> : <Submit key="start" iconName="play" blocked={blocked}>{t(mode === 'auto' ? 'consume.startauto' : 'consume.start', { n: errors.number ? '' : count })}</Submit>}
+                <Button formAction="none" disabled={run.rows.length === 0} disabledReason={t('wrong.emptylist')} onClick={run.clear}>{t('consume.clear')}</Button>
+                <Button formAction="none" iconName="download" disabled={run.rows.length === 0} disabledReason={t('wrong.emptylist')} ariaLabel={t('action.export')} onClick={() => download(`${queue.name}-consumed.ndjson`, 'application/x-ndjson', ndjson(run.rows.map((r) => ({ sequence: r.meta?.sequence ?? 0, sent: r.meta?.sent ?? '', labels: r.tags, group_key: r.group_key, body: r.body, ...(r.meta?.id ? { id: r.meta.id } : {}), ...(r.attributes ? { attributes: r.attributes } : {}) }))))} />
                 {run.running && (
                   <StatusIndicator type="in-progress">
-                    {t('consume.progress', { got: run.got, want: count })} · {run.asking ? t('consume.asking') : t('consume.nextin', { n: left })}
+                    {progress} · {run.asking ? t('consume.asking') : t('consume.nextin', { n: left })}
                   </StatusIndicator>
                 )}
               </SpaceBetween>
-              <ExpandableSection headerText={t('consume.more')}>
+              {run.running && run.empty && (paused || behind) && <Alert type="info">{t(paused ? 'delivery.retention' : 'consume.behind')}</Alert>}
+              <ExpandableSection headerText={t('consume.more')} expanded={more || errors.ackWait !== ''} onChange={(e) => setMore(e.detail.expanded)}>
                 <SpaceBetween size="m">
                   <FormField label={<span id="consume-kind">{t('consume.kind')}</span>} stretch>
-                    <SegmentedControl ariaLabelledby="consume-kind" selectedId={kind} onChange={(e) => setKind(e.detail.selectedId)} options={[{ id: 'normal', text: t('consume.normal') }, { id: 'dead', text: t('consume.dead'), disabled: queue.redrive_policy === 'disable' }]} />
+                    <SegmentedControl ariaLabelledby="consume-kind" selectedId={kind} onChange={(e) => setKind(e.detail.selectedId)} options={[{ id: 'normal', text: t('consume.normal') }, { id: 'dead', text: t('consume.dead'), disabled: queue.redrive_policy === 'disable', disabledReason: t('dead.off') }]} />
                   </FormField>
                   <div className="pair">
                     <FormField label={t('consume.interval')}>
                       <Select selectedOption={{ value: String(interval), label: t('consume.seconds', { n: interval }) }} options={intervals.map((n) => ({ value: String(n), label: t('consume.seconds', { n }) }))} onChange={(e) => setIntervalSeconds(Number(e.detail.selectedOption.value))} />
                     </FormField>
-                    <FormField label={t('consume.ackwait')}>
-                      <Input type="number" inputMode="numeric" value={ackWait} onChange={(e) => setAckWait(e.detail.value)} />
-                    </FormField>
+                    <NumberField label={t('consume.ackwait')} error={errors.ackWait} value={ackWait} onChange={setAckWait} />
                   </div>
                 </SpaceBetween>
               </ExpandableSection>
@@ -115,7 +122,7 @@ export function Consumer({ queue, group: wanted }: TabProps & { group?: string |
           </form>
         )}
       </Container>
-      <div aria-live="polite" className="quiet">{run.rows.length > 0 ? t('consume.progress', { got: run.got, want: count }) : ''}</div>
+      <div aria-live="polite" className="quiet">{run.rows.length > 0 ? progress : ''}</div>
       {times.length > 0 && <p className="muted waited">{t('consume.waited', { half: f.duration(percentile(times, 50)), most: f.duration(percentile(times, 95)), all: f.duration(percentile(times, 99)) })}</p>}
       {run.rows.length === 0 ? <p className="hint">{t('consume.empty')}</p> : (
         <ol className="taken">
@@ -129,6 +136,8 @@ export function Consumer({ queue, group: wanted }: TabProps & { group?: string |
 function Row({ row, queue, now, ackWait, settle }: { row: Taken; queue: string; now: number; ackWait: number; settle: (r: Taken, s: AckStatus) => Promise<void> }) {
   const t = useT();
   const f = useFormat();
+  const { failed } = row;
+  const tags = row.meta?.labels ?? row.tags;
   const left = Math.max(0, Math.ceil((row.deadline - Math.max(now, row.received)) / 1000));
   const { size, preview } = useMemo(() => ({ size: new TextEncoder().encode(textOf(row.body)).length, preview: oneLine(readable(row.body, false), 200) }), [row.body]);
   return (
@@ -158,9 +167,20 @@ function Row({ row, queue, now, ackWait, settle }: { row: Taken; queue: string; 
           </SpaceBetween>
         )}
       </div>
-      {row.error !== undefined && <Alert type="error">{sentence(t, row.error)}</Alert>}
+      {failed && <Alert type="error" action={row.fate === 'held' && <Button onClick={() => void settle(row, failed.status)}>{t('state.retry')}</Button>}>{sentence(t, failed.error)}</Alert>}
       <ExpandableSection headerText={<span className="cell"><Visible text={preview} /></span>}>
-        <Body body={row.body} queue={queue} />
+        <SpaceBetween size="s">
+          <Body body={row.body} queue={queue} />
+          <KeyValuePairs
+            columns={2}
+            minColumnWidth={150}
+            items={[
+              { label: t('viewer.id'), value: row.meta?.id ? <Copy variant="inline" text={row.meta.id} label={t('viewer.id')} /> : '–' },
+              { label: t('viewer.labels'), value: tags.join(', ') || '–' },
+            ]}
+          />
+          {row.attributes && <Attributes json={row.attributes} />}
+        </SpaceBetween>
       </ExpandableSection>
     </li>
   );

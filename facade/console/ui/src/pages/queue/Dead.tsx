@@ -21,7 +21,7 @@ import { BodyLine } from '../../parts/body';
 import { AsCode } from '../../parts/code';
 import { DeadLetterQueueLink } from '../../parts/deadletterqueue';
 import { Jobs } from '../../parts/jobs';
-import { AllClear, Empty, Failure, Needs } from '../../parts/states';
+import { AllClear, Empty, Failure, Needs, useOnly } from '../../parts/states';
 import { Ago, Line, Num, Time } from '../../parts/text';
 import { Trace } from '../../parts/trace';
 import { Viewer } from '../../parts/viewer';
@@ -60,6 +60,7 @@ function Letters({ queue, health }: HealthTabProps) {
   const f = useFormat();
   const live = useLive();
   const { can, project } = useWho();
+  const only = useOnly();
   const { preferences } = usePreferences();
   const narrow = useNarrow();
   const search = useSearch();
@@ -139,6 +140,9 @@ function Letters({ queue, health }: HealthTabProps) {
   const place = picked.length === 0 ? whole : places.length === 1 ? places[0] : undefined;
   const selection: Selection = { ...place, ...(picked.length > 0 ? { sequences: picked.map((m) => m.sequence) } : cause && { cause: cause.cause }) };
   const count = picked.length || cause?.count;
+  const ambiguous = list.length > 0 && !place && t(picked.some(holderOf) ? 'dead.oneplace' : 'dead.onegroup');
+  const reason = only('manage').disabledReason ?? (list.length === 0 ? t('wrong.emptylist') : ambiguous);
+  const unless = reason ? { disabled: true, disabledReason: reason } : {};
   // Whoever came to redrive gets to it at once, if it is clear which group is meant.
   const [asked, setAsked] = useState((useLocation().state as { redrive?: boolean } | null)?.redrive === true);
   useEffect(() => {
@@ -176,19 +180,14 @@ function Letters({ queue, health }: HealthTabProps) {
           header={
             <Header
               counter={list.length > 0 ? `(${f.count(list.length)}${found.hasNextPage ? '+' : ''})` : ''}
-              description={!narrow && t('dead.lead')}
+              description={(can('manage') && ambiguous) || (!narrow && t('dead.lead'))}
               actions={
                 <SpaceBetween direction="horizontal" size="xs" alignItems="center">
                   <AsCode request={lookRequest(queue.id, look)} />
                   <Button iconName="refresh" ariaLabel={t('action.refresh')} onClick={() => void Promise.all([found.refetch(), causes.refetch()])} />
                   <ExportMenu name={`${queue.name}-dead-letters`} loaded={list} selected={selected} />
-                  {count !== undefined && <Button disabled={!can('manage') || list.length === 0 || !place} onClick={() => setDeleting(selection)}>{t('dead.delete')}</Button>}
-                  <Button
-                    variant="primary"
-                    disabled={!can('manage') || list.length === 0 || !place}
-                    {...(list.length > 0 && !place ? { disabledReason: t(picked.some(holderOf) ? 'dead.oneplace' : 'dead.onegroup') } : {})}
-                    onClick={() => setRedriving(selection)}
-                  >
+                  {count !== undefined && <Button {...unless} onClick={() => setDeleting(selection)}>{t('dead.delete')}</Button>}
+                  <Button variant="primary" {...unless} onClick={() => setRedriving(selection)}>
                     {count ? t('dead.redriven', { n: f.count(count) }) : t('dead.redrive')}
                   </Button>
                 </SpaceBetween>

@@ -6,6 +6,7 @@ import { useProject } from '../../app/session';
 import { useT } from '../../i18n';
 import { Dialog } from '../../parts/dialog';
 import { Failure } from '../../parts/states';
+import { unpreviewed } from '../../parts/wrong';
 
 /** Dead letters of one consumer group, or without a group, of a dead-letter queue: those listed, those with a cause, or all. */
 export interface Selection {
@@ -35,7 +36,7 @@ export function DeleteLetters({ queue, selection: { queue: holder, ...selection 
       title={dry.data ? t('dead.deletetitle', { n: dry.data.messages }) : t('redrive.counting')}
       act={t('action.delete')}
       word={selection.sequences ? undefined : t('delete.word')}
-      disabled={!dry.data?.messages}
+      blocked={unpreviewed(t, dry, dry.data?.messages)}
       code={{ request }}
       run={run}
       onClose={onClose}

@@ -1,9 +1,8 @@
 import Button from '@cloudscape-design/components/button';
 import Header from '@cloudscape-design/components/header';
 import { useState } from 'react';
-import { useWho } from '../../app/session';
 import { useT } from '../../i18n';
-import { Empty, Failure } from '../../parts/states';
+import { Empty, Failure, useOnly } from '../../parts/states';
 import { Table } from '../../parts/table';
 import { anyFilter, useGroupColumns, useGroups } from '../group/columns';
 import { CreateGroups } from '../group/CreateGroups';
@@ -11,7 +10,7 @@ import type { HealthTabProps } from './tabprops';
 
 export default function Groups({ queue, health }: HealthTabProps) {
   const t = useT();
-  const { can } = useWho();
+  const only = useOnly();
   const groups = useGroups(queue);
   const c = useGroupColumns(queue, health);
   const [creating, setCreating] = useState(false);
@@ -25,7 +24,7 @@ export default function Groups({ queue, health }: HealthTabProps) {
         loading={groups.isPending}
         ariaLabels={{ tableLabel: t('queue.groups') }}
         header={
-          <Header counter={groups.data ? `(${list.length})` : ''} actions={<Button variant="primary" disabled={!can('manage')} onClick={() => setCreating(true)}>{t('groups.create')}</Button>}>
+          <Header counter={groups.data ? `(${list.length})` : ''} actions={<Button variant="primary" {...only('manage')} onClick={() => setCreating(true)}>{t('groups.create')}</Button>}>
             {t('queue.groups')}
           </Header>
         }

@@ -78,7 +78,7 @@ export function ExportMenu({ name, loaded, selected }: { name: string; loaded: M
     return download(`${name}.csv`, 'text/csv', csv(header, rows));
   };
   return (
-    <ButtonDropdown disabled={messages.length === 0} items={[{ id: 'ndjson', text: t('peek.exportnd') }, { id: 'csv', text: t('peek.exportcsv') }]} onItemClick={(e) => save(e.detail.id)}>
+    <ButtonDropdown disabled={messages.length === 0} disabledReason={t('wrong.emptylist')} items={[{ id: 'ndjson', text: t('peek.exportnd') }, { id: 'csv', text: t('peek.exportcsv') }]} onItemClick={(e) => save(e.detail.id)}>
       {messages.length > 0 ? t('peek.exportsome', { n: messages.length }) : t('action.export')}
     </ButtonDropdown>
   );

@@ -2,13 +2,13 @@ import { lazy, Suspense, useState } from 'react';
 import { holdsDeadLetters } from '../../api/health';
 import { listOf } from '../../app/nav';
 import { PageHeader } from '../../app/page';
-import { useWho } from '../../app/session';
 import { useFormat } from '../../app/words';
 import { useT } from '../../i18n';
 import { displayName, hasOnlySQSGroup, isDeadLetterQueue, isTopic, kinds } from '../../lib/queuekind';
 import { DeadLetterQueueLink, Sources } from '../../parts/deadletterqueue';
 import { HealthMark, Problem } from '../../parts/health';
 import { Jobs } from '../../parts/jobs';
+import { useOnly } from '../../parts/states';
 import { Tiles } from '../../parts/tiles';
 import { Button, SpaceBetween } from '../../plain';
 import { GroupActions } from '../group/Actions';
@@ -28,7 +28,7 @@ function SQSActions({ queue }: TabProps) {
 export function QueueHeader({ queue, health }: HealthTabProps) {
   const t = useT();
   const f = useFormat();
-  const { can } = useWho();
+  const only = useOnly();
   const [dialog, setDialog] = useState<'connect' | 'redrive' | null>(null);
   const [worst] = health.groups;
   const dlq = holdsDeadLetters(queue, health);
@@ -52,7 +52,7 @@ export function QueueHeader({ queue, health }: HealthTabProps) {
           <SpaceBetween direction="horizontal" size="xs">
             {hasOnlySQSGroup(queue, health.groups) && <SQSActions queue={queue} />}
             <Button onClick={() => setDialog('connect')}>{t('connect.title')}</Button>
-            {dlq && <Button variant="primary" disabled={!can('manage')} onClick={() => setDialog('redrive')}>{t('sqs.redrive')}</Button>}
+            {dlq && <Button variant="primary" {...only('manage')} onClick={() => setDialog('redrive')}>{t('sqs.redrive')}</Button>}
           </SpaceBetween>
         }
       />

@@ -21,8 +21,10 @@ import { isSQS, isTopic } from '../../lib/queuekind';
 import { AsCode } from '../../parts/code';
 import { Dialog } from '../../parts/dialog';
 import { formErrors, QueueFields } from '../../parts/queuefields';
-import { Failure } from '../../parts/states';
+import { Failure, useOnly } from '../../parts/states';
+import { Submit } from '../../parts/submit';
 import { Time, Visible } from '../../parts/text';
+import { marked, unpreviewed } from '../../parts/wrong';
 import { DeleteQueues } from '../DeleteQueues';
 import { Access } from './Access';
 import { SharedTopics } from './SharedTopics';
@@ -32,13 +34,13 @@ import type { TabProps } from './tabprops';
 export default function QueueSettings({ queue }: TabProps) {
   const t = useT();
   const go = useNavigate();
-  const { can } = useWho();
+  const only = useOnly();
   const [purging, setPurging] = useState(false);
   const [deleting, setDeleting] = useState(false);
   return (
     <SpaceBetween size="l">
       <General key={queue.id} queue={queue} />
-      <Container header={<Header variant="h2" description={t('settings.purgetext')} actions={<Button disabled={!can('manage')} onClick={() => setPurging(true)}>{t('settings.purge')}…</Button>}>{t('settings.purge')}</Header>} />
+      <Container header={<Header variant="h2" description={t('settings.purgetext')} actions={<Button {...only('manage')} onClick={() => setPurging(true)}>{t('settings.purge')}…</Button>}>{t('settings.purge')}</Header>} />
       {queue.warnings && <Alert type="warning">{queue.warnings.map((warning) => <div key={warning}>{warning}</div>)}</Alert>}
       {isSQS(queue) && queue.sqs_attributes && Object.keys(queue.sqs_attributes).length > 0 && (
         <Container header={<Header variant="h2">{t('settings.sqs')}</Header>}>
@@ -49,7 +51,7 @@ export default function QueueSettings({ queue }: TabProps) {
       {!isTopic(queue) && <SharedTopics queue={queue} />}
       <Tags queue={queue.id} />
       <div className="danger">
-        <Container header={<Header variant="h2" description={t(isTopic(queue) ? 'topics.deletetext' : 'settings.deletetext')} actions={<Button disabled={!can('manage')} onClick={() => setDeleting(true)}>{t('action.delete')}…</Button>}>{t(isTopic(queue) ? 'topics.delete' : 'settings.delete')}</Header>} />
+        <Container header={<Header variant="h2" description={t(isTopic(queue) ? 'topics.deletetext' : 'settings.deletetext')} actions={<Button {...only('manage')} onClick={() => setDeleting(true)}>{t('action.delete')}…</Button>}>{t(isTopic(queue) ? 'topics.delete' : 'settings.delete')}</Header>} />
       </div>
       {purging && <Purge queue={queue} onClose={() => setPurging(false)} />}
       {deleting && <DeleteQueues queues={[queue]} onClose={() => setDeleting(false)} onDeleted={() => void go(listOf(queue).path)} />}
@@ -59,7 +61,8 @@ export default function QueueSettings({ queue }: TabProps) {
 
 function General({ queue }: TabProps) {
   const t = useT();
-  const { can, project } = useWho();
+  const { project } = useWho();
+  const only = useOnly();
   const client = useQueryClient();
   const flash = useFlash();
   // Only edited fields are held here, so that saving does not revert another client's changes.
@@ -74,9 +77,9 @@ function General({ queue }: TabProps) {
   const restRequest: Request = { method: 'PATCH', path: `/queues/${queue.id}`, body: JSON.stringify(rest) };
   const sqsRequest: Request = { method: 'PATCH', path: `/queues/${queue.id}/sqs-attributes`, body: JSON.stringify({ attributes }) };
   const requests = [...(Object.keys(attributes).length > 0 ? [sqsRequest] : []), ...(Object.keys(rest).length > 0 ? [restRequest] : [])];
-  const ready = requests.length > 0 && Object.values(errors).every((e) => e === '');
+  const blocked = only('manage').disabledReason ?? (marked(t, ...Object.values(errors)) || (requests.length === 0 && t('wrong.unchanged')));
   const save = async () => {
-    if (!ready) return;
+    if (blocked) return;
     setBusy(true);
     setError(null);
     try {
@@ -94,7 +97,7 @@ function General({ queue }: TabProps) {
     <form onSubmit={(e) => (e.preventDefault(), void save())}>
       <Container
         header={<Header variant="h2" description={<>{t('queues.created')} <Time at={queue.created} /></>} actions={<AsCode request={requests[0] ?? restRequest} />}>{t('settings.general')}</Header>}
-        footer={<Button variant="primary" loading={busy} disabled={!ready || !can('manage')}>{t('action.save')}</Button>}
+        footer={<Submit loading={busy} blocked={blocked}>{t('action.save')}</Submit>}
       >
         <div className="fields">
           <QueueFields form={form} errors={errors} sqs={sqs} queue={queue} onChange={(edit) => setEdits({ ...edits, ...edit })} />
@@ -123,7 +126,7 @@ function Purge({ queue, onClose }: TabProps & { onClose: () => void }) {
     await client.invalidateQueries();
   };
   return (
-    <Dialog title={`${t('settings.purge')} – ${queue.name}`} act={t('settings.purge')} word={queue.name} code={{ request }} disabled={!dry.data || dry.data.messages === 0} run={run} onClose={onClose}>
+    <Dialog title={`${t('settings.purge')} – ${queue.name}`} act={t('settings.purge')} word={queue.name} code={{ request }} blocked={unpreviewed(t, dry, dry.data?.messages)} run={run} onClose={onClose}>
       <FormField label={t('settings.purgewhat')}>
         <RadioGroup
           value={source}

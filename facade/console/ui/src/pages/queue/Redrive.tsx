@@ -1,6 +1,5 @@
 import Checkbox from '@cloudscape-design/components/checkbox';
 import FormField from '@cloudscape-design/components/form-field';
-import Input from '@cloudscape-design/components/input';
 import RadioGroup from '@cloudscape-design/components/radio-group';
 import Select from '@cloudscape-design/components/select';
 import { useQuery, useQueryClient } from '@tanstack/react-query';
@@ -12,7 +11,9 @@ import { useFlash } from '../../app/flash';
 import { useProject } from '../../app/session';
 import { useT } from '../../i18n';
 import { Dialog } from '../../parts/dialog';
+import { NumberField } from '../../parts/numberfield';
 import { Failure } from '../../parts/states';
+import { marked, unpreviewed, wrongNumber } from '../../parts/wrong';
 import type { Selection } from './DeleteLetters';
 
 interface Props {
@@ -46,7 +47,9 @@ export function RedriveDialog({ queue, name, selection: { queue: holder, ...sele
     ...(Number(rate) > 0 ? { rate: Number(rate) } : {}),
     ...(stop ? { stop_on_failure: true } : {}),
   };
-  const ready = target !== 'other' || other !== '';
+  const wrongRate = rate && wrongNumber(t, rate, 0, 10_000);
+  const incomplete = target === 'other' && other === '' ? t('wrong.noqueue') : marked(t, wrongRate);
+  const ready = !incomplete;
   const path = `/queues/${holder ?? queue.id}/redrive`;
   const request = { method: 'POST', path, body: JSON.stringify(body) } as const;
   const dry = useQuery({
@@ -65,7 +68,7 @@ export function RedriveDialog({ queue, name, selection: { queue: holder, ...sele
   };
   const options = (queues.data?.queues ?? []).filter((q) => q.id !== queue.id).map((q) => ({ value: q.id, label: q.name }));
   return (
-    <Dialog title={`${t('redrive.title')} – ${name}`} act={t('redrive.start')} disabled={!ready || !moved} code={{ request }} run={run} onClose={onClose}>
+    <Dialog title={`${t('redrive.title')} – ${name}`} act={t('redrive.start')} blocked={incomplete || unpreviewed(t, dry, moved)} code={{ request }} run={run} onClose={onClose}>
       {partial && (
         <FormField label={t('redrive.which')}>
           <RadioGroup value={which} onChange={(e) => setWhich(e.detail.value)} items={[{ value: 'selected', label: t('redrive.selected') }, { value: 'all', label: t('redrive.all') }]} />
@@ -79,9 +82,7 @@ export function RedriveDialog({ queue, name, selection: { queue: holder, ...sele
           <Select selectedOption={options.find((o) => o.value === other) ?? null} options={options} filteringType="auto" onChange={(e) => setOther(e.detail.selectedOption.value ?? '')} />
         </FormField>
       )}
-      <FormField label={t('redrive.rate')} constraintText={t('redrive.ratehint')}>
-        <Input type="number" inputMode="numeric" value={rate} onChange={(e) => setRate(e.detail.value)} />
-      </FormField>
+      <NumberField label={t('redrive.rate')} hint={t('redrive.ratehint')} error={wrongRate} value={rate} onChange={setRate} />
       <Checkbox checked={stop} onChange={(e) => setStop(e.detail.checked)}>{t('redrive.stop')}</Checkbox>
       <div aria-live="polite">
         {dry.error ? <Failure error={dry.error} retry={() => void dry.refetch()} /> : ready && <strong>{moved === undefined ? t('redrive.counting') : t('redrive.wouldbe', { n: moved })}</strong>}

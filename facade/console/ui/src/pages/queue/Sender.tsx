@@ -13,15 +13,20 @@ import { outgoing, store } from '../../api/messages';
 import { useProject } from '../../app/session';
 import { useFormat } from '../../app/words';
 import { useT } from '../../i18n';
-import { attributesOf, textOf, typesAttribute } from '../../lib/content';
-import { hasTextBodies, isTopic } from '../../lib/queuekind';
-import { members, pretty, problem, skipSpace } from '../../lib/rawjson';
+import { attributeRows, attributesJSON, nameProblem, valueProblem } from '../../lib/attributes';
+import { randomID } from '../../lib/browser';
+import { textOf } from '../../lib/content';
+import { hasTextBodies, isDeadLetterQueue, isTopic } from '../../lib/queuekind';
+import { pretty, problem, skipSpace } from '../../lib/rawjson';
 import { firstBad } from '../../lib/utf8';
 import { AsCode } from '../../parts/code';
 import { Copy } from '../../parts/copy';
+import { NumberField } from '../../parts/numberfield';
 import { Failure } from '../../parts/states';
+import { Submit } from '../../parts/submit';
 import { To } from '../../parts/text';
-import { AttributeFields, type Pair } from './AttributeFields';
+import { marked, wrongDecimal, wrongNumber } from '../../parts/wrong';
+import { AttributeFields } from './AttributeFields';
 import type { TabProps } from './tabprops';
 
 export interface Draft {
@@ -33,22 +38,7 @@ export interface Draft {
 
 const label = /^[A-Za-z0-9_-]{1,64}$/;
 const largest = 524_288;
-
-// Attributes of a message that is sent again keep their JSON; what is typed is a text.
-function pairs(json: string | undefined): Pair[] {
-  return attributesOf(json).filter((a) => a.name !== 'AWS.MessageDeduplicationId');
-}
-
-function attributes(list: Pair[], original: string | undefined): string {
-  const before = new Map(original ? members(original).map((m) => [m.key, original.slice(m.start, m.end)]) : []);
-  const value = (p: Pair) => {
-    const was = before.get(p.name);
-    return was !== undefined && was === p.value ? was : JSON.stringify(p.value);
-  };
-  const types = before.get(typesAttribute);
-  const all = types && !list.some((p) => p.name === typesAttribute) ? [...list, { name: typesAttribute, value: types }] : list;
-  return `{${all.filter((p) => p.name !== '').map((p) => `${JSON.stringify(p.name)}: ${value(p)}`).join(', ')}}`;
-}
+const longestGroupKey = 128;
 
 export function Sender({ queue, draft, onSent }: TabProps & { draft: Draft | null; onSent?: (id: string | undefined) => void }) {
   const t = useT();
@@ -60,7 +50,7 @@ export function Sender({ queue, draft, onSent }: TabProps & { draft: Draft | nul
   const plain = hasTextBodies(queue);
   const [body, setBody] = useState(draft?.body === undefined ? '{"order_id": 4711, "total": 19.90}' : plain ? textOf(draft.body) : draft.body);
   const [groupKey, setGroupKey] = useState(draft?.group_key ?? '');
-  const [list, setList] = useState<Pair[]>(() => pairs(draft?.attributes));
+  const [list, setList] = useState(() => attributeRows(draft?.attributes));
   const [labels, setLabels] = useState((draft?.labels ?? []).join(', '));
   const [delay, setDelay] = useState('');
   const [repeat, setRepeat] = useState('1');
@@ -76,20 +66,25 @@ export function Sender({ queue, draft, onSent }: TabProps & { draft: Draft | nul
   const wrong = plain ? undefined : (notJSON ?? (body.trim() === 'null' ? 'null' : undefined));
   const size = new TextEncoder().encode(body).length;
   const names = labels.split(',').map((l) => l.trim()).filter(Boolean);
-  const badLabels = names.length > 3 || names.some((n) => !label.test(n)) ? t('send.badlabels') : '';
-  const count = Number(repeat);
-  const seconds = Number(delay);
-  const ready = body !== '' && !wrong && !badLabels && size <= largest && Number.isInteger(count) && count >= 1 && count <= 10 && seconds >= 0 && seconds <= 604_800;
-  const one = { body: plain ? JSON.stringify(body) : body, groupKey, tags: names, delay: delay === '' ? undefined : seconds, ...(list.some((p) => p.name) ? { attributes: attributes(list, draft?.attributes) } : {}) };
-  const request = outgoing(queue.id, Array.from({ length: ready ? count : 1 }, () => one), true);
+  const errors = {
+    body: size > largest ? t('error.10540011') : wrong && body.trim() !== '' ? t('send.bad', { text: wrong }) : '',
+    groupKey: [...groupKey].length > longestGroupKey ? t('wrong.long', { n: [...groupKey].length, most: longestGroupKey }) : '',
+    attributes: list.some((row) => nameProblem(row, list, plain) ?? valueProblem(row, plain)),
+    labels: names.length > 3 || names.some((n) => !label.test(n)) ? t('send.badlabels') : '',
+    repeat: wrongNumber(t, repeat, 1, 10),
+    delay: delay && wrongDecimal(t, delay, 0, 604_800),
+  };
+  const blocked = (plain ? body : body.trim()) === '' ? t('send.nobody') : marked(t, ...Object.values(errors));
+  const one = { body: plain ? JSON.stringify(body) : body, groupKey, tags: names, delay: delay === '' || errors.delay ? undefined : Number(delay), attributes: attributesJSON(list, plain) };
+  const request = outgoing(queue.id, Array.from({ length: blocked ? 1 : Number(repeat) }, () => one), true);
 
   const send = async () => {
-    if (!ready || busy) return;
+    if (blocked || busy) return;
     setBusy(true);
     setError(null);
     setResult(null);
     const start = performance.now();
-    if (key.current?.of !== request.body) key.current = { of: request.body!, key: crypto.randomUUID() };
+    if (key.current?.of !== request.body) key.current = { of: request.body!, key: randomID() };
     try {
       const answer = await store(project, request, key.current!.key);
       key.current = null;
@@ -112,14 +107,10 @@ export function Sender({ queue, draft, onSent }: TabProps & { draft: Draft | nul
     const text = new TextDecoder().decode(bytes);
     setBody(plain ? text : text.slice(skipSpace(text, 0)));
   };
-  const number = (text: string, value: string, set: (v: string) => void, placeholder?: string) => (
-    <FormField label={text}>
-      <Input type="number" inputMode="numeric" value={value} placeholder={placeholder} onChange={(e) => set(e.detail.value)} />
-    </FormField>
-  );
   const fifo = queue.queue_mode === 'FIFO';
+  const wrongOption = Boolean(errors.labels || errors.repeat || errors.delay || (!fifo && errors.groupKey) || (!topic && errors.attributes));
   const groupField = (
-    <FormField label={t('viewer.key')} constraintText={fifo && t('send.fifo')} stretch>
+    <FormField label={t('viewer.key')} constraintText={fifo && t('send.fifo')} errorText={errors.groupKey} stretch>
       <Input value={groupKey} spellcheck={false} autoComplete={false} onChange={(e) => setGroupKey(e.detail.value)} />
     </FormField>
   );
@@ -127,20 +118,21 @@ export function Sender({ queue, draft, onSent }: TabProps & { draft: Draft | nul
     <Container header={<Header variant="h2" actions={<AsCode request={request} />}>{t(topic ? 'topic.publish' : 'send.title')}</Header>}>
       <form onSubmit={(e) => (e.preventDefault(), void send())}>
         <SpaceBetween size="m">
+          {isDeadLetterQueue(queue) && <Alert type="warning">{t('send.todlq')}</Alert>}
           <FormField
             label={t('send.body')}
             stretch
             description={t(plain ? 'send.texthint' : 'send.bodyhint')}
-            errorText={size > largest ? t('error.10540011') : wrong && body.trim() !== '' ? t('send.bad', { text: wrong }) : ''}
+            errorText={errors.body}
             constraintText={wrong ? '' : notJSON ? f.bytes(size) : t('send.good', { size: f.bytes(size) })}
           >
             <Textarea value={body} rows={6} spellcheck={false} disableBrowserAutocorrect onChange={(e) => setBody(e.detail.value)} />
           </FormField>
           {fifo && groupField}
-          {topic && <AttributeFields list={list} onChange={setList} />}
+          {topic && <AttributeFields list={list} sqs={plain} onChange={setList} />}
           <SpaceBetween direction="horizontal" size="xs">
-            <Button variant="primary" iconName="send" loading={busy} disabled={!ready}>{t(topic ? 'topic.publish' : 'send.send')}</Button>
-            <Button formAction="none" disabled={!!notJSON} onClick={() => setBody(pretty(body))}>{t('send.pretty')}</Button>
+            <Submit iconName="send" loading={busy} blocked={blocked}>{t(topic ? 'topic.publish' : 'send.send')}</Submit>
+            <Button formAction="none" disabled={!!notJSON} disabledReason={t('send.notjson')} onClick={() => setBody(pretty(body))}>{t('send.pretty')}</Button>
             <Button formAction="none" iconName="upload" onClick={() => file.current?.click()}>{t('send.file')}</Button>
             {wrong && body.trim() !== '' && <Button formAction="none" onClick={() => setBody(JSON.stringify(body))}>{t('send.asText')}</Button>}
           </SpaceBetween>
@@ -155,17 +147,17 @@ export function Sender({ queue, draft, onSent }: TabProps & { draft: Draft | nul
             {result && result.failed > 0 && <Alert type="error">{t('send.failed', { n: result.failed, text: result.text })}</Alert>}
             {error !== null && <Failure error={error} retry={() => void send()} />}
           </div>
-          <ExpandableSection headerText={t('send.more')} expanded={more} onChange={(e) => setMore(e.detail.expanded)}>
+          <ExpandableSection headerText={t('send.more')} expanded={more || wrongOption} onChange={(e) => setMore(e.detail.expanded)}>
             <SpaceBetween size="m">
               {!fifo && groupField}
-              <FormField label={t('send.labels')} constraintText={t('send.labelshint')} errorText={badLabels} stretch>
+              <FormField label={t('send.labels')} constraintText={t('send.labelshint')} errorText={errors.labels} stretch>
                 <Input value={labels} spellcheck={false} autoComplete={false} onChange={(e) => setLabels(e.detail.value)} />
               </FormField>
               <div className="pair">
-                {number(t('send.repeat'), repeat, setRepeat)}
-                {number(t('send.delay'), delay, setDelay, queue.sqs_attributes?.DelaySeconds ?? '0')}
+                <NumberField label={t('send.repeat')} error={errors.repeat} value={repeat} onChange={setRepeat} />
+                <NumberField label={t('send.delay')} error={errors.delay} value={delay} placeholder={queue.sqs_attributes?.DelaySeconds ?? '0'} onChange={setDelay} />
               </div>
-              {!topic && <AttributeFields list={list} onChange={setList} />}
+              {!topic && <AttributeFields list={list} sqs={plain} onChange={setList} />}
             </SpaceBetween>
           </ExpandableSection>
         </SpaceBetween>

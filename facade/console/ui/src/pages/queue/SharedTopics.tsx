@@ -18,9 +18,10 @@ import type { Request } from '../../lib/code';
 import { grantToTopic, parseTopicARN } from '../../lib/policy';
 import { subscriptionChange, subscriptionForm } from '../../lib/subscription';
 import { Dialog } from '../../parts/dialog';
-import { Empty, Failure } from '../../parts/states';
+import { Empty, Failure, useOnly } from '../../parts/states';
 import { Table } from '../../parts/table';
 import { Visible } from '../../parts/text';
+import { marked } from '../../parts/wrong';
 import { policyProblem } from '../group/FilterFields';
 import { SubscriptionFields } from '../topic/Subscribe';
 import { usePolicy } from './Access';
@@ -39,6 +40,7 @@ export function SharedTopics({ queue }: TabProps) {
   const t = useT();
   const f = useFormat();
   const { can, project } = useWho();
+  const only = useOnly();
   const client = useQueryClient();
   const list = useQuery(listSharedTopics(project.id, queue.id));
   const [open, setOpen] = useState<{ topic?: SharedTopic; removing?: boolean }>();
@@ -52,7 +54,7 @@ export function SharedTopics({ queue }: TabProps) {
         trackBy="arn"
         loading={list.isPending}
         ariaLabels={{ tableLabel: t('shared.title') }}
-        header={<Header variant="h2" actions={<Button disabled={!can('manage')} onClick={() => setOpen({})}>{t('shared.subscribe')}…</Button>}>{t('shared.title')}</Header>}
+        header={<Header variant="h2" actions={<Button {...only('manage')} onClick={() => setOpen({})}>{t('shared.subscribe')}…</Button>}>{t('shared.title')}</Header>}
         columnDefinitions={[
           { id: 'topic', header: t('shared.topic'), isRowHeader: true, cell: (s) => <span className="breakable">{s.arn}</span> },
           {
@@ -106,7 +108,7 @@ function SubscribeQueue({ queue, topic, onChanged, onClose }: TabProps & { topic
     await onChanged();
   };
   return (
-    <Dialog title={`${t('shared.subscribe')} – ${queue.name}`} act={t(topic ? 'action.save' : 'subscribe.title')} disabled={!parsed || Boolean(policyProblem(form.policy))} code={{ request }} subject={request.path + request.body} run={run} onClose={onClose}>
+    <Dialog title={`${t('shared.subscribe')} – ${queue.name}`} act={t(topic ? 'action.save' : 'subscribe.title')} blocked={arn === '' ? t('shared.badarn') : marked(t, !parsed, policyProblem(form.policy))} code={{ request }} subject={request.path + request.body} run={run} onClose={onClose}>
       <FormField label={t('shared.arn')} errorText={arn && (!parsed ? t('shared.badarn') : refused === arn && t('shared.refused'))} stretch>
         <Input value={typed} readOnly={Boolean(topic)} placeholder="arn:aws:sns:local-1:111122223333:orders" spellcheck={false} autoComplete={false} onChange={(e) => setTyped(e.detail.value)} />
       </FormField>

@@ -21,6 +21,7 @@ export function Tags({ queue }: { queue: string }) {
   const tags = useQuery(queueTags(project.id, queue));
   const [key, setKey] = useState('');
   const [value, setValue] = useState('');
+  const [keyMissing, setKeyMissing] = useState(false);
   const [error, setError] = useState<unknown>(null);
   const request = { method: 'POST', path: `/queue/${queue}/tags`, body: JSON.stringify({ tag: { key, value } }) } as const;
   const act = async (run: () => Promise<unknown>) => {
@@ -49,10 +50,10 @@ export function Tags({ queue }: { queue: string }) {
           />
         )}
         {can('manage') && (
-          <form className="toolbar" onSubmit={(e) => (e.preventDefault(), key && void add())}>
-            <FormField label={t('settings.tagkey')}><Input value={key} onChange={(e) => setKey(e.detail.value)} /></FormField>
+          <form className="toolbar" onSubmit={(e) => (e.preventDefault(), setKeyMissing(key === ''), key && void add())}>
+            <FormField label={t('settings.tagkey')} errorText={keyMissing && key === '' && t('wrong.empty')}><Input value={key} onChange={(e) => setKey(e.detail.value)} /></FormField>
             <FormField label={t('settings.tagvalue')}><Input value={value} onChange={(e) => setValue(e.detail.value)} /></FormField>
-            <Button disabled={!key}>{t('settings.tagadd')}</Button>
+            <Button>{t('settings.tagadd')}</Button>
           </form>
         )}
         {error !== null && <Failure error={error} />}

@@ -2,6 +2,7 @@ import { useCallback, useEffect, useReducer, useRef } from 'react';
 import { useQueryClient } from '@tanstack/react-query';
 import { ackRequest, consume, settle as acknowledge, type AckStatus } from '../../api/messages';
 import type { Delivery } from '../../api/types';
+import { randomID } from '../../lib/browser';
 
 export type AckMode = 'auto' | 'hand';
 export type Fate = 'held' | 'acked' | 'failed' | 'released' | 'returns';
@@ -10,11 +11,14 @@ export interface Taken extends Delivery {
   key: string;
   dead: boolean;
   group: string;
+  /** Stops the run that received it. */
+  run: AbortController;
   /** Milliseconds since 1970. */
   received: number;
   deadline: number;
   fate: Fate;
-  error?: unknown;
+  /** The last attempt to settle it, if that failed. */
+  failed?: { status: AckStatus; error: unknown };
 }
 
 export interface Plan {
@@ -31,21 +35,28 @@ interface State {
   running: boolean;
   asking: boolean;
   got: number;
+  want: number;
+  /** The last poll returned nothing. */
+  empty: boolean;
   next: number | null;
   error: unknown;
 }
 
 type Change = Partial<State> | ((s: State) => Partial<State>);
 
-const idle: State = { rows: [], running: false, asking: false, got: 0, next: null, error: null };
+const idle: State = { rows: [], running: false, asking: false, got: 0, want: 0, empty: false, next: null, error: null };
 
 const fates = { success: 'acked', fail: 'failed', release: 'released' } as const;
 
 /** An expired visibility timeout counts as a failure, so held messages are released this many milliseconds earlier. */
 const releaseMargin = 3000;
 const pollSeconds = 1;
+const largestBatch = 10;
 
-/** useConsuming runs a consume test: one message at a time, at an interval, until there are enough. */
+/** batchOf is how many messages a poll asks for. Automatic mode deletes, so it takes one per interval and can be stopped in between. */
+export const batchOf = (mode: AckMode, wanted: number) => (mode === 'auto' ? 1 : Math.min(wanted, largestBatch));
+
+/** useConsuming runs a consume test: it polls until there are enough messages. */
 export function useConsuming(project: string, queue: string) {
   const client = useQueryClient();
   const [state, change] = useReducer((s: State, c: Change): State => ({ ...s, ...(typeof c === 'function' ? c(s) : c) }), idle);
@@ -55,53 +66,54 @@ export function useConsuming(project: string, queue: string) {
 
   const set = useCallback((key: string, more: Partial<Taken>) => change((s) => ({ rows: s.rows.map((r) => (r.key === key ? { ...r, ...more } : r)) })), []);
 
-  const settle = useCallback(
-    async (row: Taken, status: AckStatus, delay?: number) => {
-      if (!held.current.delete(row.key)) return;
-      try {
-        await acknowledge(project, ackRequest(queue, row.group, row.dead, [row.handler], status, delay), { keepalive: true });
-        set(row.key, { fate: fates[status], error: undefined });
-      } catch (error) {
-        const expired = Date.now() >= row.deadline;
-        if (!expired) held.current.set(row.key, row);
-        set(row.key, { error, fate: expired ? 'returns' : 'held' });
-      }
-      void client.invalidateQueries({ queryKey: ['groups', project, queue] });
-    },
-    [project, queue, set, client],
-  );
-
   const stopPolling = useCallback(() => {
     stopper.current?.abort();
     stopper.current = null;
     change({ running: false, asking: false, next: null });
   }, []);
 
+  const settle = useCallback(
+    async (row: Taken, status: AckStatus, delay?: number) => {
+      if (!held.current.delete(row.key)) return;
+      if (status === 'release' && row.run === stopper.current) stopPolling(); // the next poll would receive the message again
+      try {
+        await acknowledge(project, ackRequest(queue, row.group, row.dead, [row.handler], status, delay), { keepalive: true });
+        set(row.key, { fate: fates[status], failed: undefined });
+      } catch (error) {
+        const expired = Date.now() >= row.deadline;
+        if (!expired) held.current.set(row.key, row);
+        set(row.key, { failed: { status, error }, fate: expired ? 'returns' : 'held' });
+      }
+      void client.invalidateQueries({ queryKey: ['groups', project, queue] });
+    },
+    [project, queue, set, client, stopPolling],
+  );
+
   const start = useCallback(
     async (plan: Plan) => {
       stopPolling();
       const stopping = new AbortController();
       stopper.current = stopping;
-      change({ running: true, got: 0, error: null });
+      change({ running: true, got: 0, want: plan.number, empty: false, error: null });
       try {
         for (let got = 0; got < plan.number && !stopping.signal.aborted; ) {
           change({ asking: true, next: null });
           const asked = Date.now();
           // A poll is never aborted: a message that is already on its way would stay in flight until it times out.
-          const found = await consume(project, queue, { group: plan.group, dead: plan.dead, most: 1, wait: pollSeconds, ackWait: plan.ackWait });
+          const found = await consume(project, queue, { group: plan.group, dead: plan.dead, most: batchOf(plan.mode, plan.number - got), wait: pollSeconds, ackWait: plan.ackWait });
           // The service counts from before the message was taken.
-          const rows = found.map((d): Taken => ({ ...d, key: crypto.randomUUID(), dead: plan.dead, group: plan.group, received: Date.now(), deadline: Date.now() + plan.ackWait * 1000 - releaseMargin, fate: 'held' }));
+          const rows = found.map((d): Taken => ({ ...d, key: randomID(), dead: plan.dead, group: plan.group, run: stopping, received: Date.now(), deadline: Date.now() + plan.ackWait * 1000 - releaseMargin, fate: 'held' }));
           for (const row of rows) held.current.set(row.key, row);
           if (stopping.signal.aborted) {
             for (const row of rows) await settle(row, 'release');
             break;
           }
           got += rows.length;
-          change((s) => ({ rows: [...rows, ...s.rows], got, asking: false }));
+          change((s) => ({ rows: [...rows.toReversed(), ...s.rows], got, empty: rows.length === 0, asking: false }));
           if (plan.mode === 'auto') for (const row of rows) await settle(row, 'success');
           if (got >= plan.number) break;
           const next = asked + plan.interval * 1000;
-          if (rows.length > 0 || next > Date.now()) {
+          if (plan.mode === 'auto' || rows.length === 0) {
             change({ next });
             await pause(next - Date.now(), stopping.signal);
           }

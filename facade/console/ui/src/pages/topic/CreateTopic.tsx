@@ -14,7 +14,7 @@ import { useT } from '../../i18n';
 import { displayName, isTopic } from '../../lib/queuekind';
 import type { Request } from '../../lib/code';
 import { Dialog } from '../../parts/dialog';
-import { wrongName } from '../../parts/wrong';
+import { marked, wrongName } from '../../parts/wrong';
 
 const longestName = 256;
 const fifoSuffix = '.fifo';
@@ -45,7 +45,7 @@ export function CreateTopic({ topics, onClose }: { topics: Queue[]; onClose: () 
   };
   const close = () => (created.current ? void go(`/queues/${created.current.id}`, { replace: true }) : onClose());
   return (
-    <Dialog title={t('topics.create')} act={t('action.create')} disabled={wrong !== ''} code={{ request }} subject={request.body} run={run} onClose={close}>
+    <Dialog title={t('topics.create')} act={t('action.create')} blocked={text === '' ? wrong : marked(t, wrong)} code={{ request }} subject={request.body} run={run} onClose={close}>
       <FormField label={t('create.name')} constraintText={!(text && wrong) && t(fifo ? 'create.fifohint' : 'create.namehint', { most })} errorText={text && wrong} stretch>
         <Input value={text} spellcheck={false} autoComplete={false} onChange={(e) => setText(e.detail.value)} />
       </FormField>

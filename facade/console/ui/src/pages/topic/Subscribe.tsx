@@ -11,13 +11,13 @@ import { useFlash } from '../../app/flash';
 import { useProject } from '../../app/session';
 import { useT } from '../../i18n';
 import type { Request } from '../../lib/code';
-import { httpChange, httpForm, isComplete, newSecret } from '../../lib/httptarget';
+import { httpChange, httpForm, httpProblem, newSecret } from '../../lib/httptarget';
 import { isSharedName } from '../../lib/policy';
 import { displayName, isTopic } from '../../lib/queuekind';
 import { subscriptionForm, subscriptionRequest, type SubscriptionForm } from '../../lib/subscription';
 import { Choice, type Option } from '../../parts/choice';
 import { Dialog } from '../../parts/dialog';
-import { wrongName } from '../../parts/wrong';
+import { marked, wrongName } from '../../parts/wrong';
 import { useGroupRequest, type GroupDialogProps } from '../group/change';
 import { ExpressionField, PolicyField, policyProblem } from '../group/FilterFields';
 import { HTTPFields } from '../group/TargetFields';
@@ -43,7 +43,7 @@ export function Subscribe({ topic, groups, onClose }: { topic: Queue; groups: Gr
     flash({ type: 'success', content: t('subscribe.done', { name: form.queue }) });
   };
   return (
-    <Dialog title={`${t('subscribe.title')} – ${displayName(topic)}`} act={t('subscribe.title')} disabled={form.queue === '' || Boolean(policyProblem(form.policy))} code={{ request }} subject={request.body} run={run} onClose={onClose}>
+    <Dialog title={`${t('subscribe.title')} – ${displayName(topic)}`} act={t('subscribe.title')} blocked={form.queue === '' ? t('wrong.noqueue') : marked(t, policyProblem(form.policy))} code={{ request }} subject={request.body} run={run} onClose={onClose}>
       <FormField label={t('target.queue')} stretch>
         <Choice value={form.queue} options={queues} placeholder={t('subscribe.choose')} empty={t('subscribe.noqueues')} onChange={(queue) => setForm({ ...form, queue, deadLetterQueue: form.deadLetterQueue === queue ? '' : form.deadLetterQueue })} />
       </FormField>
@@ -60,13 +60,14 @@ export function AddWebhook({ topic, onClose }: { topic: Queue; onClose: () => vo
   const [filter, setFilter] = useState('');
   const [http, setHTTP] = useState(() => ({ ...httpForm(), secret: newSecret() }));
   const badName = wrongName(t, name, longestGroupName);
+  const problem = httpProblem(http, true);
   const request: Request = { method: 'POST', path: `/queues/${topic.id}/groups`, body: JSON.stringify({ groups: [{ name, filter: filter.trim() || undefined, target: httpChange(httpForm(), http) }] }) };
   const run = async () => {
     await send(request);
     flash({ type: 'success', content: t('subscribe.done', { name }) });
   };
   return (
-    <Dialog title={`${t('subscribe.webhook')} – ${displayName(topic)}`} act={t('action.create')} disabled={Boolean(badName) || !isComplete(http, true)} code={{ request }} subject={request.body} run={run} onClose={onClose}>
+    <Dialog title={`${t('subscribe.webhook')} – ${displayName(topic)}`} act={t('action.create')} blocked={name === '' ? badName : marked(t, badName) || (problem && t(problem))} code={{ request }} subject={request.body} run={run} onClose={onClose}>
       <FormField label={t('create.name')} errorText={name && badName} stretch>
         <Input value={name} spellcheck={false} autoComplete={false} onChange={(e) => setName(e.detail.value)} />
       </FormField>
@@ -83,7 +84,7 @@ export function EditSubscription({ queue: topic, group, onClose }: GroupDialogPr
   const [form, setForm] = useState(before);
   const request = subscriptionRequest(topic.id, before, form, group.id);
   return (
-    <Dialog title={`${t('target.edit')} – ${group.name}`} act={t('action.save')} disabled={form === before || Boolean(policyProblem(form.policy))} code={{ request }} subject={request.body} run={() => send(request)} onClose={onClose}>
+    <Dialog title={`${t('target.edit')} – ${group.name}`} act={t('action.save')} blocked={form === before ? t('wrong.unchanged') : marked(t, policyProblem(form.policy))} code={{ request }} subject={request.body} run={() => send(request)} onClose={onClose}>
       <SubscriptionFields topic={topic} form={form} savedDeadLetterQueue={before.deadLetterQueue} onChange={setForm} />
     </Dialog>
   );

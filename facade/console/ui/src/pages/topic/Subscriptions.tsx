@@ -2,10 +2,9 @@ import Button from '@cloudscape-design/components/button';
 import Header from '@cloudscape-design/components/header';
 import SpaceBetween from '@cloudscape-design/components/space-between';
 import { useState } from 'react';
-import { useWho } from '../../app/session';
 import { useT } from '../../i18n';
 import { countedOutcomes, countOf } from '../../lib/outcomes';
-import { Empty, Failure } from '../../parts/states';
+import { Empty, Failure, useOnly } from '../../parts/states';
 import { Table } from '../../parts/table';
 import { useGroupColumns, useGroups } from '../group/columns';
 import type { HealthTabProps } from '../queue/tabprops';
@@ -13,7 +12,7 @@ import { AddWebhook, Subscribe } from './Subscribe';
 
 export default function Subscriptions({ queue, health }: HealthTabProps) {
   const t = useT();
-  const { can } = useWho();
+  const only = useOnly();
   const groups = useGroups(queue);
   const c = useGroupColumns(queue, health);
   const [open, setOpen] = useState<'queue' | 'webhook'>();
@@ -21,8 +20,8 @@ export default function Subscriptions({ queue, health }: HealthTabProps) {
   if (groups.error && !groups.data) return <Failure error={groups.error} retry={() => void groups.refetch()} />;
   const actions = (
     <SpaceBetween direction="horizontal" size="xs">
-      <Button disabled={!can('manage')} onClick={() => setOpen('webhook')}>{t('subscribe.webhook')}</Button>
-      <Button variant="primary" disabled={!can('manage') || !groups.data} onClick={() => setOpen('queue')}>{t('subscribe.title')}</Button>
+      <Button {...only('manage')} onClick={() => setOpen('webhook')}>{t('subscribe.webhook')}</Button>
+      <Button variant="primary" loading={groups.isPending} disabled={!groups.data} disabledReason={t('state.failed')} {...only('manage')} onClick={() => setOpen('queue')}>{t('subscribe.title')}</Button>
     </SpaceBetween>
   );
   return (

@@ -14,7 +14,7 @@ import { displayName, isTopic } from '../../lib/queuekind';
 import { useHealth } from '../../live/health';
 import { useLive } from '../../live/live';
 import { HealthMark } from '../../parts/health';
-import { Empty, Failure } from '../../parts/states';
+import { Empty, Failure, useOnly } from '../../parts/states';
 import { Table } from '../../parts/table';
 import { Num, To } from '../../parts/text';
 import { rows, troubleFirst } from '../queues';
@@ -23,7 +23,8 @@ import { CreateTopic } from './CreateTopic';
 export default function Topics() {
   const t = useT();
   const f = useFormat();
-  const { can, project } = useWho();
+  const { project } = useWho();
+  const only = useOnly();
   const { pageSize } = usePreferences().preferences;
   const [params, setParams] = useSearchParams();
   const [find, setFind] = useState('');
@@ -50,7 +51,7 @@ export default function Topics() {
             title={t('nav.topics')}
             counter={queues.data ? `(${f.count(topics.length)})` : ''}
             description={t('topics.lead')}
-            actions={<Button variant="primary" disabled={!can('manage')} onClick={() => setCreating(true)}>{t('topics.create')}</Button>}
+            actions={<Button variant="primary" {...only('manage')} onClick={() => setCreating(true)}>{t('topics.create')}</Button>}
           />
         }
         items={list.slice((page - 1) * pageSize, page * pageSize)}
