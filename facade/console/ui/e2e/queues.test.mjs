@@ -119,7 +119,7 @@ describe('with mixed traffic', () => {
     const selected = new Promise((done) => (release = done));
     await page.route(/stuck_for/, (route) => selected.then(() => route.continue()));
     await choose(/^Metric/, 'Time stuck');
-    const threshold = role('spinbutton', 'Threshold');
+    const threshold = role('textbox', 'Threshold');
     await threshold.click({ clickCount: 3 });
     release();
     await shows(/would .*fire/i, dialog());

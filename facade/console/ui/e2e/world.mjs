@@ -15,7 +15,7 @@ const patience = 60_000;
 
 export const binary = process.env.DMS_BINARY ?? join(import.meta.dirname, '..', '..', '..', '..', 'bin', 'dms');
 
-export const launch = () => chromium.launch({ executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium', args: flags });
+export const launch = (more = []) => chromium.launch({ executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium', args: [...flags, ...more] });
 
 /** until polls a condition and says what it saw last when time is up. */
 export async function until(what, condition, ms = patience) {

@@ -107,7 +107,7 @@ export const messages = {
   'send.attrtwice': ['Another attribute has this name.', 'Un autre attribut porte ce nom.'],
   'send.badattrname': ['Use letters, digits, - and _, with single dots between them. AWS. and Amazon. are reserved.', 'Utilisez des lettres, des chiffres, - et _, avec un seul point entre eux. AWS. et Amazon. sont réservés.'],
   'send.noattrvalue': ['Enter a value.', 'Saisissez une valeur.'],
-  'send.badnumber': ['Enter a number such as 19.90.', 'Saisissez un nombre tel que 19.90, avec un point.'],
+  'send.badnumber': ['Enter a number like 19.90.', 'Saisissez un nombre tel que 19.90, avec un point.'],
   'send.badbinary': ['Enter the bytes in base64.', 'Saisissez les octets en base64.'],
   'send.nobody': ['Enter a body.', 'Saisissez un corps.'],
   'send.notjson': ['The body is not JSON.', 'Le corps n’est pas du JSON.'],

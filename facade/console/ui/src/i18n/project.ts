@@ -175,7 +175,7 @@ export const project = {
   'keys2.single': ['Selected queues', 'Files sélectionnées'],
   'keys2.queues': ['Queues', 'Files'],
   'keys2.prefixes': ['Name prefixes', 'Préfixes de nom'],
-  'keys2.prefixhint': ['Such as payments* or topic:payments*, separated by commas. A prefix also covers later queues.', 'Par exemple payments* ou topic:payments*, séparés par des virgules. Un préfixe couvre aussi les files à venir.'],
+  'keys2.prefixhint': ['For example payments* or topic:payments*, separated by commas. A prefix also covers later queues.', 'Par exemple payments* ou topic:payments*, séparés par des virgules. Un préfixe couvre aussi les files à venir.'],
   'keys2.badprefix': ['{prefix} is not the start of a name followed by one *.', '{prefix} n’est pas le début d’un nom suivi d’un seul *.'],
   'keys2.noqueues': ['Choose a queue or enter a prefix.', 'Choisissez une file ou saisissez un préfixe.'],
   'keys2.toomany': ['Choose at most {most} queues and prefixes.', 'Choisissez au plus {most} files et préfixes.'],
