@@ -231,7 +231,7 @@ test('08: in French no key shows, no English word of ours, and numbers are Frenc
   const { page, complaints, go, close } = await w.open({ user: 'operator', locale: 'fr' });
   const keys = new Set(sentences.map((s) => s.key));
   // What is written the same in both is no slip, and neither is what people or programs have named.
-  const ours = new Set(['demo', 'other', 'orders', 'late', 'operator', 'manager', 'first', 'readers', 'bodies', 'looked', 'keys', 'demo']);
+  const ours = new Set(['demo', 'other', 'orders', 'late', 'operator', 'manager', 'first', 'readers', 'bodies', 'looked', 'keys', 'account']);
   const whole = sentences.filter((s) => s.en !== s.fr && !s.en.includes('{') && s.en.length > 12).map((s) => s.en);
   await go('/');
   for (const route of routes({ queue, group })) {
