@@ -12,6 +12,7 @@ import (
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
+	"dms/tenancy/storage/jsclient"
 )
 
 const month = 30 * 24 * time.Hour
@@ -185,5 +186,23 @@ func TestCancelAgainstFallingDue(t *testing.T) {
 	}
 	if t.Logf("%d of %d were cancelled", cancelled, messages); cancelled == 0 || cancelled == messages {
 		t.Error("the cancellations did not race with the mover")
+	}
+}
+
+func TestATombstoneDoesNotSpeakForALaterMessageWithItsID(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, domain.NewQueue{})
+	s, _ := f.opened(t)
+	for key, want := range map[string]bool{"": true, "key": false} {
+		id := sendOne(t, f.b, f.queue, key, domain.Message{Payload: payload("a"), Delay: time.Minute})
+		stored, err := s.store.Account.Next(t.Context(), schema.DelayStream, schema.DelayedWithID(f.queue.Queue, id), 1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		d, _ := schema.NewDueMessage(*stored)
+		tombstone := jsclient.Message{Header: d.Tombstone().Header}
+		if soon, late := schema.Identifies(tombstone, d.Due), schema.Identifies(tombstone, d.Due.Add(3*time.Minute)); !soon || late != want {
+			t.Errorf("key %q: the tombstone counts when it is due: %v, and after the key has expired: %v", key, soon, late)
+		}
 	}
 }

@@ -42,9 +42,13 @@ func (b *Broker) MoveQueued(ctx context.Context, from domain.QueueRef, to domain
 		j.Request.Target = domain.ToOther
 	}
 	if caller, ok := tenancy.FromContext(ctx); ok && to == "" && !caller.Can(tenancy.Manage, from.Project) {
-		for queue := range caller.Grants[from.Project].Queues {
-			if caller.CanOn(tenancy.Manage, from.Project, queue) {
-				j.Request.Permitted = append(j.Request.Permitted, domain.QueueID(queue))
+		queues, err := s.store.ListQueues(ctx)
+		if err != nil {
+			return domain.Job{}, store.ToError(err)
+		}
+		for _, q := range queues {
+			if caller.CanOnNamed(tenancy.Manage, from.Project, string(q.Ref.Queue), func() string { return q.Name }) {
+				j.Request.Permitted = append(j.Request.Permitted, q.Ref.Queue)
 			}
 		}
 		if len(j.Request.Permitted) == 0 {

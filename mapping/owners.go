@@ -49,11 +49,13 @@ func (b *Broker) SetOwner(ctx context.Context, ref domain.GroupRef, owner string
 }
 
 // CountLoss counts the messages that the deletion of a group would lose, or of the queue if ref names no group: delayed, stored or
-// unsettled, redriven and dead ones. It counts in that order, in which messages move, so that none is missed.
-func (b *Broker) CountLoss(ctx context.Context, ref domain.GroupRef) (int64, error) {
-	n, err := b.Purge(ctx, ref.QueueRef, domain.Purge{Source: domain.InDelay, DryRun: true})
-	if err != nil {
-		return 0, err
+// unsettled, redriven and dead ones. It counts in that order, in which messages move, so that none is missed. A subscriber from
+// another project does not learn of delayed messages.
+func (b *Broker) CountLoss(ctx context.Context, ref domain.GroupRef, caller tenancy.ProjectID) (n int64, err error) {
+	if caller == ref.Project {
+		if n, err = b.Purge(ctx, ref.QueueRef, domain.Purge{Source: domain.InDelay, DryRun: true}); err != nil {
+			return 0, err
+		}
 	}
 	err = b.withRecord(ctx, ref.QueueRef, func(s *session, q *store.Queue, r *schema.Record) error {
 		_, state, err := s.store.ReadQueue(ctx, ref.QueueRef)

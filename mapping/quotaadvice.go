@@ -46,7 +46,14 @@ func (b *Broker) announceFreeing(id tenancy.ProjectID) (done func()) {
 // holds s.holder.lock.
 func (s *session) quotaAdvice(ctx context.Context) string {
 	caller, known := tenancy.FromContext(ctx)
-	visible := func(id domain.QueueID) bool { return !known || caller.CanOn(tenancy.Observe, s.store.ID, string(id)) }
+	visible := func(id domain.QueueID) bool {
+		return !known || caller.CanOnNamed(tenancy.Observe, s.store.ID, string(id), func() (name string) {
+			if q, err := s.store.Queue(ctx, id); err == nil {
+				name = q.Name
+			}
+			return name
+		})
+	}
 	advice := s.holder.advice
 	if advice == "" || !visible(s.holder.queue) {
 		advice = genericQuotaAdvice

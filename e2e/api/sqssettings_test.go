@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"dms/deploy/node/nodetest"
 	"dms/tenancy"
@@ -155,7 +156,10 @@ func (a twoAPIs) testRESTDeduplicationID() {
 		a.do("DeleteMessage", "QueueUrl", name, "ReceiptHandle", m.ReceiptHandle)
 	}
 
-	for _, fields := range []string{`""`, `"a","delay_time":1`, `"a","deduplication_id":"b"`, `"a"},{"body":2`, `"a"},{"body":2,"deduplication_id":"b"`} {
+	for _, fields := range []string{
+		`""`, `"a","delay_time":1`, `"a","deduplication_id":"b"`, `"a"},{"body":2`, `"a"},{"body":2,"deduplication_id":"b"`,
+		`"a","deliver_at":"` + time.Now().Add(time.Hour).Format(time.RFC3339) + `"`,
+	} {
 		a.rest.Must(400, "POST", path, fmt.Sprintf(`{"messages":[{"body":1,"source_id":%s}]}`, fields), nil)
 	}
 	const valid = `{"messages":[{"body":1,"deduplication_id":"5"}]}`

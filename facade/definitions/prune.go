@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"dms/facade/apierror"
+	"dms/facade/service"
 	"dms/mapping/domain"
 	"dms/mapping/policy"
 	"dms/tenancy/base/errcode"
@@ -78,7 +79,7 @@ func (p *plan) planDeletions() {
 			p.planGroupDeletion(q, g)
 		}
 		p.planUnsubscribes(q)
-		if q.unreadable {
+		if q.unreadable || slices.ContainsFunc(q.shared, func(t service.SharedTopic) bool { return t.Unavailable }) {
 			unreadable = fmt.Sprintf("the settings of %q cannot be read, and may refer to it", name)
 		}
 	}
@@ -180,7 +181,7 @@ func unlessGone(err error) error {
 func (p *plan) guarded(e *Extra, step func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		if e.holder.Queue != "" && !e.mayLose {
-			if n, err := p.Broker.CountLoss(ctx, e.holder); unlessGone(err) != nil {
+			if n, err := p.Broker.CountLoss(ctx, e.holder, p.ID); unlessGone(err) != nil {
 				return err
 			} else if n > 0 {
 				return errcode.Errorf(errcode.BadParameters, "it has got messages since the plan, and was not pruned")
@@ -203,7 +204,7 @@ func (p *plan) countMessages(ctx context.Context) error {
 	for _, e := range p.removals() {
 		if e.holder.Queue != "" {
 			counts.Go(func() (err error) {
-				e.Messages, err = p.Broker.CountLoss(ctx, e.holder)
+				e.Messages, err = p.Broker.CountLoss(ctx, e.holder, p.ID)
 				return unlessGone(err)
 			})
 		}

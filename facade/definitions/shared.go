@@ -107,7 +107,6 @@ func (it *item) subscribeToTopic(d SharedTopic, arn snstopic.ARN, label string, 
 	set, old := make(map[string]string), snstopic.SubscriptionOf(g.Routing)
 	if maps.Copy(set, d.Attributes); d.DeadLetterQueue != "" {
 		set[snstopic.RedrivePolicy] = snstopic.RedrivePolicyTo(sqsqueue.ARN(arn.Region, p.Accounts.Of(p.ID), d.DeadLetterQueue))
-		p.needed[d.DeadLetterQueue] = fmt.Sprintf("the %s of %q delivers to it", label, q.Name)
 	}
 	prefix, owner := p.sharedOwner()
 	if old == nil {
@@ -124,6 +123,7 @@ func (it *item) subscribeToTopic(d SharedTopic, arn snstopic.ARN, label string, 
 	if !it.check(label, err) {
 		return
 	}
+	p.needed[nameInARN(next.DeadLetterARN())] = fmt.Sprintf("the %s of %q delivers to it", label, q.Name)
 	changed := old.Differences(next)
 	for _, name := range changed {
 		changes(it, label+": "+name, old[name], next[name])

@@ -65,9 +65,9 @@ func (c *Call) bodyMemory(size int64) int64 {
 	return bodyCopies * size
 }
 
-// admitSend delays a send while its project or all projects are throttled, and returns an error if that lasts.
-func (g *Gate) admitSend(c *Call) error {
-	if err := g.config.Memory.Account(c.Project.ID).AdmitSend(c.Context()); err != nil {
+// admitSend delays a send while a project or all projects are throttled, and returns an error if that lasts.
+func (g *Gate) admitSend(c *Call, project tenancy.ProjectID) error {
+	if err := g.config.Memory.Account(project).AdmitSend(c.Context()); err != nil {
 		c.retryAfter(time.Second)
 		return &errcode.Error{
 			Code: errcode.TooManyRequests, Err: err,

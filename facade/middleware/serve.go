@@ -99,7 +99,7 @@ func (g *Gate) Execute(c *Call) error {
 		}
 	}
 	if rt.Class == Sends {
-		if err := g.admitSend(c); err != nil {
+		if err := g.admitSend(c, c.Project.ID); err != nil {
 			return err
 		}
 	}

@@ -33,6 +33,11 @@ func (c *Call) EnterShared(ref domain.QueueRef) error {
 	if err := checkBound(owner, c.Caller(), c.Signed); err != nil {
 		return err
 	}
+	if c.Route.Class == Sends { // the messages take the owner's memory
+		if err := c.gate.admitSend(c, ref.Project); err != nil {
+			return err
+		}
+	}
 	c.Queue, c.Info.owner = ref, ref.Project
 	c.Request = c.Request.WithContext(domain.WithCaller(c.Context(), domain.Caller{Actor: c.gate.accountActor(c.Project.ID)}))
 	return nil

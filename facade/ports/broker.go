@@ -36,7 +36,7 @@ type Queues interface {
 	Configurations(context.Context, tenancy.ProjectID) ([]domain.Configuration, error)
 	// SetOwner and CountLoss mean the queue if the reference names no group. CountLoss counts the messages that a deletion would lose.
 	SetOwner(ctx context.Context, ref domain.GroupRef, owner string) error
-	CountLoss(context.Context, domain.GroupRef) (int64, error)
+	CountLoss(_ context.Context, _ domain.GroupRef, caller tenancy.ProjectID) (int64, error)
 	// Flows returns the queues to which each queue of the project passes messages.
 	Flows(context.Context, tenancy.ProjectID) (domain.Flows, error)
 

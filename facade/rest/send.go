@@ -220,7 +220,7 @@ func parseMessage(in api.NewMessage) (m domain.Message, err error) {
 		return m, errcode.Errorf(errcode.BadRequest, "deliver_at must be %s", domain.ScheduleRule)
 	case in.Body == nil:
 		return m, errcode.Errorf(errcode.BadFields, "a message has no body")
-	case in.SourceID != nil && (!sqsqueue.IsID(*in.SourceID) || in.DeduplicationID != nil || delay > 0):
+	case in.SourceID != nil && (!sqsqueue.IsID(*in.SourceID) || in.DeduplicationID != nil || delay > 0 || in.DeliverAt != nil):
 		return m, errcode.Errorf(errcode.BadFields, "source_id must have 1 to 128 visible ASCII characters, and cannot be combined with a deduplication_id or a delay")
 	case in.DeduplicationID == nil:
 	case !sqsqueue.IsID(*in.DeduplicationID):

@@ -3,6 +3,7 @@ package delay
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"dms/mapping/domain"
@@ -164,7 +165,7 @@ func Find(ctx context.Context, a *jsclient.Account, queue domain.QueueID, id dom
 // WasCancelled reports whether a message has a tombstone. That is final only if the message is gone as well.
 func WasCancelled(ctx context.Context, a *jsclient.Account, queue domain.QueueID, id domain.MessageID) (bool, error) {
 	found, err := find(ctx, a, id, schema.TombstonesWithID(queue, id), func(r schema.Run) string { return r.Tombstones(queue) })
-	return len(found) > 0, err
+	return slices.ContainsFunc(found, func(m jsclient.Message) bool { return schema.Identifies(m, time.Now()) }), err
 }
 
 // find searches the subject of the ID's run, and then the ID's own. A run can span many storage blocks, so the search begins at the

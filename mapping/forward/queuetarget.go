@@ -72,7 +72,7 @@ func (t *QueueTarget) Deliver(ctx context.Context, b *Batch, s Selector, target 
 		return err
 	}
 	defer func() {
-		if isFull(err) && t.Source.IsTopic() {
+		if errors.Is(err, store.ErrQueueFull) && t.Source.IsTopic() {
 			err = t.shed(ctx, b, reasonFull)
 		}
 	}()
@@ -257,10 +257,13 @@ func (t *QueueTarget) letterOf(b *Batch, i int) schema.DeadLetter {
 func (t *QueueTarget) publish(ctx context.Context, to *store.Queue, out []*store.Outgoing) error {
 	p := t.Project
 	settleQueue, err := t.Notifier.AdmitCopies(ctx, to, store.StoredSize(out))
-	if err != nil {
+	if err == nil {
+		defer settleQueue()
+	} else if !isFull(err) {
 		return err
+	} else if seq, failed := p.FindDuplicate(ctx, to, out[0]); failed != nil || seq == 0 { // a retry must not go to another queue as well
+		return cmp.Or(failed, err)
 	}
-	defer settleQueue()
 	var settle func()
 	if t.sender == "" {
 		settle, err = p.Quota.ReserveForwarded(ctx, out)

@@ -42,10 +42,13 @@ func (t *QueueTarget) deliverShared(ctx context.Context, b *Batch, s Selector, t
 		return t.shed(ctx, b, reason)
 	}
 	err := t.storeShared(ctx, b, s, target, target.Queue, Delivered)
-	if store.Has(err, errcode.QueueNotFound) && target.DeadLetter.Project != "" {
-		b.TargetMissing = true
+	if missing := store.Has(err, errcode.QueueNotFound); (missing || isFull(err)) && target.DeadLetter.Project != "" {
+		reason := reasonFull
+		if b.TargetMissing = missing; missing {
+			reason = reasonNotShared
+		}
 		for i := range b.remaining {
-			b.Reasons[i] = reasonNotShared
+			b.Reasons[i] = reason
 		}
 		err = t.storeShared(ctx, b, s, target, target.DeadLetter, Redirected)
 	}
@@ -54,7 +57,7 @@ func (t *QueueTarget) deliverShared(ctx context.Context, b *Batch, s Selector, t
 		return nil
 	case store.Has(err, errcode.QueueNotFound):
 		return t.shed(ctx, b, reasonNotShared)
-	case store.Has(err, errcode.QuotaExceeded):
+	case store.Has(err, errcode.QuotaExceeded), errors.Is(err, store.ErrQueueFull):
 		return t.shed(ctx, b, reasonFull)
 	case errors.Is(err, tenancy.ErrFrozen):
 		return t.shed(ctx, b, reasonFrozen)
@@ -92,6 +95,9 @@ func (t *QueueTarget) storeShared(ctx context.Context, b *Batch, s Selector, tar
 	return t.Partners.WithSharedQueue(ctx, d, r, func(p *store.Project, n Notifier, q *store.Queue) error {
 		if target.CheckQueue(t.Source.Queue, q.Queue) != nil {
 			return &errcode.Error{Code: errcode.QueueNotFound}
+		}
+		if err := p.Memory.AdmitSend(ctx); err != nil {
+			return err
 		}
 		other := QueueTarget{Project: p, Notifier: n, Source: t.Source, Group: t.Group, sender: r.Account}
 		return other.store(ctx, b, s, q, result)

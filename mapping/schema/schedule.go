@@ -117,6 +117,16 @@ func (d *DueMessage) Tombstone() *nats.Msg {
 	}}
 }
 
+// Identifies reports whether a tombstone still concerns every message with its ID that can have fallen due. A repeat of a request whose
+// Idempotency-Key has expired stores another message under the same ID, unless that is the ID of a run.
+func Identifies(tombstone jsclient.Message, now time.Time) bool {
+	id := IDOf(tombstone)
+	parsed, _ := uuid.Parse(string(id))
+	_, inRun := RunOf(id)
+	due, _ := strconv.ParseInt(tombstone.Header.Get(HeaderDue), 10, 64)
+	return inRun || parsed.Version() != 8 || now.Before(time.UnixMilli(due).Add(dedupeWindow))
+}
+
 // CancelKey is the same for a delayed message and its tombstone, and empty for a seal. The due time separates messages with one ID.
 func CancelKey(m jsclient.Message) string { return m.Header.Get(HeaderID) + m.Header.Get(HeaderDue) }
 

@@ -94,6 +94,8 @@ func (s *Project) Publish(ctx context.Context, q *Queue, b Batch) error {
 		return s.storeShared(ctx, q, b)
 	case len(b.Messages) > 0 && b.Messages[0].fingerprint != "":
 		return s.storeOnce(ctx, q, b.Messages, now, later)
+	case b.Order != Independent && len(later) > 0:
+		return errcode.Errorf(errcode.Internal, "an ordered batch has delayed messages")
 	case b.Order == SkipRejected:
 		return s.storeInOrder(ctx, q, now)
 	case b.Order == StopAtError:
