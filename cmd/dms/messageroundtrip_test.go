@@ -67,7 +67,7 @@ func testRandomMessages(t *testing.T, seeds int) {
 					})
 					m["body"] = "BODY"
 					body := strings.Replace(jsonText(object{"messages": []object{m}}), `"BODY"`, c.jsonValue(3), 1)
-					return a.rest(http.MethodPost, "/queues/"+id+"/messages", json.RawMessage(body), nil)
+					return a.rest(http.MethodPost, "/queues/"+id+"/bulk/import", json.RawMessage(body), nil) // which accepts any attributes
 				},
 				"SQS": func(i int) error {
 					m := c.some(object{"MessageSystemAttributes": object{"AWSTraceHeader": object{"DataType": "String", "StringValue": c.text()}}})

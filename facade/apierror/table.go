@@ -74,7 +74,7 @@ func Rows() []Row {
 		{errcode.BadParameters, 400, 10540014, service, "a URL parameter has an invalid value"},
 		{errcode.MessageTooBig, 400, 10540011, service, "the messages are larger than 524288 bytes"},
 		{errcode.BadMessageTag, 400, 10240004, service, "a message can have at most 3 tags, each of 1 to 64 letters, digits, hyphens and underscores"},
-		{errcode.BadMessageTagMatch, 400, 10550035, service, `tag_type must be "or" or "and"`},
+		{errcode.BadMessageTagMatch, 400, 10550035, service, `tag_type must be "or", "and" or "group"`},
 		{errcode.BadMaxMessages, 400, 10240014, service, "max_msgs must be 1 to 10"},
 		{errcode.BadTimeWait, 400, 10240021, service, "time_wait must be 1 to 60 seconds"},
 		{errcode.BadAckWait, 400, 10542206, service, "ack_wait must be 0 to 43200 seconds (12h)"},

@@ -579,7 +579,7 @@ test('22: the definitions of a project are exported, and another one gets what i
   await page.getByRole('button', { name: 'More', exact: true }).click();
   await page.getByRole('menuitem', { name: 'Import definitions…' }).click();
   for (const [buffer, shown] of [
-    [Buffer.from('{"queues":[{"name":"a","description":"Café"}]}', 'latin1'), 'line 1: invalid text encoding'],
+    [Buffer.from('{"queues":[{"name":"a","description":"Café"}]}', 'latin1'), 'line 1: invalid UTF-8'],
     [Buffer.from('\ufeff{"queues":[{"name":"a"},{"name":"b"}]}', 'utf16le'), '2 to create'],
     [Buffer.from('queues:\n- a\n- {name: b, retention_hours: 720}'), 'line 3: queue "b": retention_hours'],
     [Buffer.from('{"queues":[{"name":"a","grops":[]}]}'), 'unknown field "grops"'],

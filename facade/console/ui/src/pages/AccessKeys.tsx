@@ -174,13 +174,13 @@ function CreateKey({ onClose, onCreated }: { onClose: () => void; onCreated: (k:
           {errors.rights && <StatusIndicator type="error">{errors.rights}</StatusIndicator>}
         </fieldset>
       ) : (
-        <>
+        <SpaceBetween size="m">
           <FormField label={t('keys2.queues')} errorText={errors.queues}><Multiselect filteringType="auto" selectedOptions={pick(queueOptions, chosenQueues)} options={queueOptions} onChange={(e) => setQueues(taken(e))} /></FormField>
           <FormField label={t('keys2.prefixes')} constraintText={t('keys2.prefixhint')} errorText={errors.prefixes}>
             <Input value={prefixText} placeholder="payments*" spellcheck={false} autoComplete={false} onChange={(e) => setPrefixText(e.detail.value)} />
           </FormField>
           <FormField label={t('keys2.permissions')} errorText={errors.rights}><Multiselect selectedOptions={pick(permissionOptions, chosen)} options={permissionOptions} onChange={(e) => setChosen(taken(e))} /></FormField>
-        </>
+        </SpaceBetween>
       )}
       <NumberField label={t('keys2.days')} hint={t('keys2.dayshint')} error={errors.days} value={days} onChange={setDays} />
       <Checkbox checked={basicAuth && basicAllowed} disabled={!basicAllowed} description={t('keys2.basichint')} onChange={(e) => setBasicAuth(e.detail.checked)}>{t('keys2.basic')}</Checkbox>
