@@ -79,6 +79,8 @@ export interface Outgoing {
   tags: string[];
   /** In seconds. Without it, the queue's delay applies. */
   delay?: number;
+  /** In RFC 3339, instead of a delay. */
+  at?: string;
   groupKey?: string;
 }
 
@@ -90,6 +92,7 @@ export function outgoing(queue: string, messages: Outgoing[], returnIds = false)
     (m.tags.length > 0 ? `, "tags": ${JSON.stringify(m.tags)}` : '') +
     (m.groupKey ? `, "group_key": ${JSON.stringify(m.groupKey)}` : '') +
     (m.delay !== undefined ? `, "delay_time": ${Math.round(m.delay * 1000)}` : '') +
+    (m.at ? `, "deliver_at": "${m.at}"` : '') +
     '}';
   return { method: 'POST', path: `/queues/${queue}/messages`, body: `{"messages": [${messages.map(one).join(', ')}]${returnIds ? ', "return_id": true' : ''}}` };
 }

@@ -146,6 +146,8 @@ export const queues = {
   'settings.tagvalue': ['Value', 'Valeur'],
   'settings.tagadd': ['Add tag', 'Ajouter une étiquette'],
   'settings.notags': ['No tags', 'Aucune étiquette'],
+  'settings.sizelimit': ['Size limit (MiB)', 'Taille maximale (Mio)'],
+  'settings.sizelimithint': ['Sends are rejected above it. If it is empty, only the project’s quota applies.', 'Au-delà, les envois sont refusés. Si elle est vide, seul le quota du projet s’applique.'],
   'unit.label': ['Unit', 'Unité'],
   'unit.seconds': ['seconds', 'secondes'],
   'unit.minutes': ['minutes', 'minutes'],

@@ -5,6 +5,8 @@ import { retentionSeconds } from './queuekind';
 export const units = { days: 86_400, hours: 3600, minutes: 60, seconds: 1 } as const;
 export type Unit = keyof typeof units;
 
+const mib = 1024 ** 2;
+
 export interface QueueForm {
   description: string;
   retention: string;
@@ -12,6 +14,8 @@ export interface QueueForm {
   untilConsumed: boolean;
   deadLettering: boolean;
   maxReceives: string;
+  /** In MiB. Empty means no limit. */
+  sizeLimit: string;
   /** SQS only, like the following fields. Empty if dead letters stay in the queue. */
   deadLetterARN: string;
   visibility: string;
@@ -20,7 +24,7 @@ export interface QueueForm {
 
 /** defaults returns the settings that the service gives a new queue. */
 export function defaults(sqs: boolean): QueueForm {
-  return { description: '', retention: sqs ? '4' : '3', unit: 'days', untilConsumed: sqs, deadLettering: false, maxReceives: '3', deadLetterARN: '', visibility: '30', delay: '0' };
+  return { description: '', retention: sqs ? '4' : '3', unit: 'days', untilConsumed: sqs, deadLettering: false, maxReceives: '3', sizeLimit: '', deadLetterARN: '', visibility: '30', delay: '0' };
 }
 
 export function formOf(queue: Queue): QueueForm {
@@ -34,6 +38,7 @@ export function formOf(queue: Queue): QueueForm {
     untilConsumed: queue.keep === 'until_consumed',
     deadLettering: queue.redrive_policy === 'enable',
     maxReceives: String(queue.max_consume_count ?? 3),
+    sizeLimit: queue.max_bytes ? String(Number((queue.max_bytes / mib).toFixed(6))) : '',
     deadLetterARN: (JSON.parse(RedrivePolicy || '{}') as { deadLetterTargetArn?: string }).deadLetterTargetArn ?? '',
     visibility: VisibilityTimeout,
     delay: DelaySeconds,
@@ -49,6 +54,7 @@ export function changes(before: QueueForm, after: QueueForm, sqs: boolean): { at
   const changed = (...fields: (keyof QueueForm)[]) => fields.some((field) => before[field] !== after[field]);
   if (changed('description')) rest.description = after.description;
   if (changed('untilConsumed')) rest.keep = after.untilConsumed ? 'until_consumed' : 'retention';
+  if (changed('sizeLimit')) rest.max_bytes = Math.round(Number(after.sizeLimit) * mib);
   if (changed('visibility')) attributes.VisibilityTimeout = after.visibility;
   if (changed('delay')) attributes.DelaySeconds = after.delay;
   if (secondsOf(before) !== secondsOf(after)) {

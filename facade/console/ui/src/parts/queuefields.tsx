@@ -10,7 +10,7 @@ import { useT, type Key, type T } from '../i18n';
 import { secondsOf, units, type QueueForm, type Unit } from '../lib/queueform';
 import { isSQS, isTopic } from '../lib/queuekind';
 import { NumberField } from './numberfield';
-import { wrongDescription, wrongNumber } from './wrong';
+import { wrongDecimal, wrongDescription, wrongNumber } from './wrong';
 
 /** formErrors validates a form. Unchanged values pass, because another API may allow a wider range. */
 export function formErrors(t: T, before: QueueForm, form: QueueForm, sqs: boolean) {
@@ -21,6 +21,7 @@ export function formErrors(t: T, before: QueueForm, form: QueueForm, sqs: boolea
     description: wrongDescription(t, form.description),
     retention: secondsOf(form) === secondsOf(before) ? '' : retention,
     maxReceives: form.deadLettering && policyChanged ? wrongNumber(t, form.maxReceives, 1, form.deadLetterARN ? 1000 : 100) : '',
+    sizeLimit: form.sizeLimit === before.sizeLimit || form.sizeLimit === '' ? '' : wrongDecimal(t, form.sizeLimit, 0.001, 1024 ** 3),
     visibility: wrongNumber(t, form.visibility, 0, 43_200),
     delay: wrongNumber(t, form.delay, 0, 900),
   };
@@ -59,6 +60,7 @@ export function QueueFields({ form, errors, sqs, queue, onChange }: Props) {
           <Select selectedOption={unitOption(form.unit)} options={offered.map(unitOption)} disabled={disabled} onChange={(e) => onChange({ unit: e.detail.selectedOption.value as Unit })} />
         </FormField>
       </div>
+      {number('sizeLimit', 'settings.sizelimit', t('settings.sizelimithint'))}
       {sqs && <div className="pair">{number('visibility', 'consume.ackwait')}{number('delay', 'sqs.delay')}</div>}
       <Checkbox checked={form.untilConsumed} disabled={disabled || isTopic(queue)} description={t('create.consumedhint')} onChange={(e) => onChange({ untilConsumed: e.detail.checked })}>{t('create.consumed')}</Checkbox>
       <Checkbox checked={form.deadLettering} disabled={disabled} onChange={(e) => onChange({ deadLettering: e.detail.checked })}>{t('create.keep')}</Checkbox>

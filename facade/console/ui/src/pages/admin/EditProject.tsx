@@ -22,6 +22,7 @@ const counts: [Limit, Key, from: number, to: number][] = [
   ['groups_per_queue', 'projects.groups', 1, 100],
   ['topics', 'nav.topics', 0, 5000],
   ['subscriptions_per_topic', 'projects.subscriptions', 0, 200],
+  ['alarms', 'nav.alarms', 1, 5000],
 ];
 
 /** EditProject sends only the quotas that were entered, so a new project gets the service's defaults for the others. */

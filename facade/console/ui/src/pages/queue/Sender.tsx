@@ -39,6 +39,7 @@ export interface Draft {
 const label = /^[A-Za-z0-9_-]{1,64}$/;
 const largest = 524_288;
 const longestGroupKey = 128;
+const longestDelay = 366 * 86_400;
 
 export function Sender({ queue, draft, onSent }: TabProps & { draft: Draft | null; onSent?: (id: string | undefined) => void }) {
   const t = useT();
@@ -53,6 +54,8 @@ export function Sender({ queue, draft, onSent }: TabProps & { draft: Draft | nul
   const [list, setList] = useState(() => attributeRows(draft?.attributes));
   const [labels, setLabels] = useState((draft?.labels ?? []).join(', '));
   const [delay, setDelay] = useState('');
+  // A time is checked when it is entered, so that a retry with the same key stays possible after it.
+  const [at, setAt] = useState({ text: '', bad: false });
   const [repeat, setRepeat] = useState('1');
   const [more, setMore] = useState((!topic && list.length > 0) || labels !== '' || (groupKey !== '' && queue.queue_mode !== 'FIFO'));
   const [busy, setBusy] = useState(false);
@@ -72,10 +75,11 @@ export function Sender({ queue, draft, onSent }: TabProps & { draft: Draft | nul
     attributes: list.some((row) => nameProblem(row, list, plain) ?? valueProblem(row, plain)),
     labels: names.length > 3 || names.some((n) => !label.test(n)) ? t('send.badlabels') : '',
     repeat: wrongNumber(t, repeat, 1, 10),
-    delay: delay && wrongDecimal(t, delay, 0, 604_800),
+    delay: delay && wrongDecimal(t, delay, 0, longestDelay),
+    at: at.bad ? t('send.badat') : at.text && delay && t('send.atordelay'),
   };
   const blocked = (plain ? body : body.trim()) === '' ? t('send.nobody') : marked(t, ...Object.values(errors));
-  const one = { body: plain ? JSON.stringify(body) : body, groupKey, tags: names, delay: delay === '' || errors.delay ? undefined : Number(delay), attributes: attributesJSON(list, plain) };
+  const one = { body: plain ? JSON.stringify(body) : body, groupKey, tags: names, delay: delay === '' || errors.delay ? undefined : Number(delay), at: at.text && !errors.at ? new Date(at.text).toISOString() : undefined, attributes: attributesJSON(list, plain) };
   const request = outgoing(queue.id, Array.from({ length: blocked ? 1 : Number(repeat) }, () => one), true);
 
   const send = async () => {
@@ -107,8 +111,12 @@ export function Sender({ queue, draft, onSent }: TabProps & { draft: Draft | nul
     const text = new TextDecoder().decode(bytes);
     setBody(plain ? text : text.slice(skipSpace(text, 0)));
   };
+  const schedule = ({ value, validity }: HTMLInputElement) => {
+    const ahead = (new Date(value).getTime() - Date.now()) / 1000;
+    setAt({ text: value, bad: validity.badInput || (value !== '' && !(ahead > 0 && ahead <= longestDelay)) });
+  };
   const fifo = queue.queue_mode === 'FIFO';
-  const wrongOption = Boolean(errors.labels || errors.repeat || errors.delay || (!fifo && errors.groupKey) || (!topic && errors.attributes));
+  const wrongOption = Boolean(errors.labels || errors.repeat || errors.delay || errors.at || (!fifo && errors.groupKey) || (!topic && errors.attributes));
   const groupField = (
     <FormField label={t('viewer.key')} constraintText={fifo && t('send.fifo')} errorText={errors.groupKey} stretch>
       <Input value={groupKey} spellcheck={false} autoComplete={false} onChange={(e) => setGroupKey(e.detail.value)} />
@@ -157,6 +165,9 @@ export function Sender({ queue, draft, onSent }: TabProps & { draft: Draft | nul
                 <NumberField label={t('send.repeat')} error={errors.repeat} value={repeat} onChange={setRepeat} />
                 <NumberField label={t('send.delay')} error={errors.delay} value={delay} placeholder={queue.sqs_attributes?.DelaySeconds ?? '0'} onChange={setDelay} />
               </div>
+              <FormField label={t('send.at')} constraintText={!errors.at && t('send.athint')} errorText={errors.at}>
+                <input type="datetime-local" className="datetime" value={at.text} aria-label={t('send.at')} aria-invalid={Boolean(errors.at)} onChange={(e) => schedule(e.target)} onBlur={(e) => schedule(e.target)} />
+              </FormField>
               {!topic && <AttributeFields list={list} sqs={plain} onChange={setList} />}
             </SpaceBetween>
           </ExpandableSection>
