@@ -25,8 +25,8 @@ func (b *Broker) DeadLetterQueues(ctx context.Context, ref domain.GroupRef) (all
 			if err != nil {
 				return err
 			}
-			if len(sources) > 0 {
-				all = append(all, domain.DeadLetterQueue{Holder: domain.Holder{Queue: ref.Queue}, Sources: sources})
+			if len(sources) > 0 || r.SharedDeadLetters { // another project must not be able to make all its messages dead letters
+				all = append(all, domain.DeadLetterQueue{Holder: domain.Holder{Queue: ref.Queue, Shared: len(sources) == 0}, Sources: sources})
 			}
 		}
 		for _, g := range r.Groups {

@@ -245,6 +245,10 @@ func (b *Broker) DeleteQueue(ctx context.Context, ref domain.QueueRef) error {
 		return err
 	}
 	audit.NotesOf(ctx).Name(string(ref.Queue), found.Name)
+	var before settings.Snapshot
+	if r, err := s.store.FreshRecord(ctx, &store.Queue{Queue: found}); err == nil { // an unreadable record must not prevent the deletion
+		before = settings.Of((&store.Queue{Queue: found}).Settings(r), r)
+	}
 	s.drainTargets(ctx, domain.GroupRef{QueueRef: ref})
 	defer b.announceFreeing(ref.Project)()
 	endCoordinator := func() {
@@ -254,6 +258,7 @@ func (b *Broker) DeleteQueue(ctx context.Context, ref domain.QueueRef) error {
 	if err := s.store.EndStreams(ctx, ref.Queue, endCoordinator); err != nil {
 		return store.ToError(fmt.Errorf("delete queue %s: %w", ref.Queue, err))
 	}
+	settings.RecordShared(audit.NotesOf(ctx), found, before, settings.Snapshot{})
 	_ = s.store.Host.Unreadable.Note("queue "+string(ref.Queue), nil) // clear any report that the queue's record is unreadable
 	// The queue is deleted. Its leftover data is unreachable, because IDs are never reused, so a failed cleanup only
 	// wastes space.

@@ -5,6 +5,7 @@ import (
 	"io"
 	"maps"
 	"path"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -45,6 +46,9 @@ func TestSharingBetweenProjects(t *testing.T) {
 	run("a subscription needs both sides", 16, 16, partners.testSubscription)
 	run("the topic's project subscribes a queue", 16, 16, partners.testOfferedSubscription)
 	run("a refusing subscriber cannot fill the topic's project", 8, 1, partners.testBacklogIsBounded)
+	run("nor a topic with max_bytes", 16, 16, partners.testTopicLimitIsNotFilled)
+	run("a grant to read needs the consume permission", 16, 16, partners.testGrantsFollowTheData)
+	run("the subscriber recovers its dead letters", 16, 16, partners.testSharedDeadLetters)
 	run("a frozen subscriber loses nothing", 16, 16, partners.testFrozenSubscriber)
 	run("definitions subscribe from both sides", 16, 16, partners.testDefinitions)
 	run("a copy inherits no grant", 16, 16, partners.testRestore)
@@ -299,6 +303,59 @@ func (p partners) testBacklogIsBounded() {
 		p.shop.Errorf("want discarded and waiting messages, got a backlog of %d and %+v", got.Backlog, got.Status)
 	}
 	p.analytics.equal("the subscriber's quota holds", p.analytics.storedBytes() <= 1<<20, true)
+}
+
+func (p partners) testTopicLimitIsNotFilled() {
+	topic := p.sharedEvents()
+	p.shop.rest.Must(200, "PATCH", p.shop.pathOf("topic:events"), `{"max_bytes":1048576}`, nil)
+	p.analytics.do("DeleteQueue", "QueueUrl", "inbox")
+	for range 12 {
+		p.shop.await("a publish", func() any {
+			return p.shop.snsResponse(p.shop.snsRequest("Publish", "TopicArn", topic, "Message", strings.Repeat("x", 200_000))).Code
+		}, "")
+	}
+	p.shop.contains("the topic's groups", p.shop.body(p.shop.pathOf("topic:events")+"/groups"), "half of the topic's max_bytes")
+
+	var plan struct{ Extra []struct{ Messages int } }
+	p.shop.rest.Must(200, "POST", "/definitions?dry_run=true&prune=plan", `{"owner":"o","topics":[{"name":"events"}]}`, &plan)
+	p.shop.equal("a reset of the policy loses messages", slices.ContainsFunc(plan.Extra, func(e struct{ Messages int }) bool { return e.Messages > 0 }), true)
+
+	p.shop.sns("DeleteTopic", "TopicArn", topic)
+	p.analytics.contains("the subscriber's trail", p.analytics.body("/audit"), `"field":"subscription of `+p.analytics.account()+`:inbox","to":"deleted"`)
+}
+
+func (p partners) testGrantsFollowTheData() {
+	p.shop.create("payments")
+	topic := p.shop.topic("events")
+	for permissions, allowed := range map[string]bool{" manage": false, " manage consume": true} {
+		key := p.shop.granted("payments"+permissions, "topic:events"+permissions)
+		sets := func(action string) bool {
+			return key.try("SetQueueAttributes", "QueueUrl", "payments", "Attributes", map[string]string{"Policy": grantTo(p.analytics, action)}).Error == ""
+		}
+		p.shop.await("a grant to send", func() any { return sets("sqs:SendMessage") }, true)
+		p.shop.equal("a grant to receive with"+permissions, sets("sqs:Receive*"), allowed)
+		p.shop.equal("a grant to subscribe with"+permissions,
+			key.snsSucceeds("SetTopicAttributes", "TopicArn", topic, "AttributeName", "Policy", "AttributeValue", grantTo(p.analytics, "sns:*")), allowed)
+	}
+}
+
+func (p partners) testSharedDeadLetters() {
+	topic, a := p.sharedEvents(), p.analytics
+	inbox, dead := a.pathOf("inbox"), a.create("dead", "Policy", grantToTopic(topic))
+	a.send("dead", "not a dead letter")
+	a.rest.Must(204, "PUT", inbox+"/shared-topics/"+topic, `{"dead_letter_queue":"dead"}`, nil)
+	a.send("inbox", "old")
+	a.rest.Must(200, "PATCH", inbox, `{"max_bytes":1}`, nil)
+	a.await("the limit on every node", func() any {
+		p.shop.sns("Publish", "TopicArn", topic, "Message", "refused")
+		return len(a.letters(dead, "")) > 0
+	}, true)
+	a.await("an empty backlog", func() any { return a.sharedTopic("inbox").Backlog }, int64(0))
+	recovered := a.create("recovered")
+	a.contains("the redrive", a.redrive(dead, `{"target":"other","target_queue_id":"`+path.Base(recovered)+`"}`), "done")
+	a.equal("recovered", a.take("recovered").Body, "refused")
+	a.awaitLetters(dead, "", "")
+	a.equal("the other message", a.take("dead").Body, "not a dead letter")
 }
 
 func (p partners) testFrozenSubscriber() {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"dms/mapping/domain"
 	"dms/mapping/policy"
 )
 
@@ -15,7 +16,7 @@ func (it *item) acceptPolicy(field string, next map[string]string, changes bool)
 	if it.Action == Create {
 		old = nil
 	}
-	if it.check(field, p.Service.AcceptPolicy(context.Background(), p.ID, q.Name, old, next)) {
+	if it.check(field, p.Service.AcceptPolicy(context.Background(), domain.QueueRef{Project: p.ID}, q.Name, old, next)) {
 		if !changes && old != nil {
 			next = old
 		}

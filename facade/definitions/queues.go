@@ -146,7 +146,7 @@ func (it *item) addQueue(q domain.NewQueue) {
 	it.queue.attributes, it.queue.isSQS = sqsqueue.Settings(it.queue.Queue), sqsqueue.Configured(it.queue.Queue)
 	p.queues[q.Name] = it.queue
 	it.do(putQueues, func(ctx context.Context) error {
-		if err := p.Service.AcceptPolicy(ctx, p.ID, q.Name, nil, q.SQS); err != nil {
+		if err := p.Service.AcceptPolicy(ctx, domain.QueueRef{Project: p.ID}, q.Name, nil, q.SQS); err != nil {
 			return err
 		}
 		created, err := p.Broker.CreateQueue(ctx, p.ID, q)

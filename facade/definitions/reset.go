@@ -174,9 +174,15 @@ func (it *item) compareTopic(d Topic) {
 	if d.External || it.Action == Create {
 		return
 	}
-	f, stored := it.queueFields(), snstopic.TopicOf(it.queue.NewQueue)
+	f, stored, listed := it.queueFields(), snstopic.TopicOf(it.queue.NewQueue), len(it.plan.extras)
 	if removed := f.resetAttributes(stored.Differences(snstopic.Topic{}), stored.Attributes, d.Attributes); len(removed) > 0 {
 		it.changeTopic(resetFields, slices.Collect(maps.Keys(removed)), removed, false)
+	}
+	granted := slices.ContainsFunc(it.queue.groups, func(g *domain.Group) bool { return g.Routing.Target != nil && g.Routing.Target.Subscriber != "" })
+	for _, e := range it.plan.extras[listed:] {
+		if granted && e.Field == sqsqueue.Policy { // without their grant, the backlogs of other projects are discarded
+			e.holder.QueueRef = it.queue.Ref
+		}
 	}
 	f.compareTags(d.Tags)
 }

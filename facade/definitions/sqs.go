@@ -183,7 +183,7 @@ func (it *item) sqsStep(wanted sqsqueue.Attributes, complete func(*domain.SQSCha
 			q.SQS = stored
 			change, err := sqsqueue.Change(q, wanted, time.Now())
 			if _, given := wanted[sqsqueue.Policy]; given && err == nil {
-				err = it.plan.Service.AcceptPolicy(ctx, it.plan.ID, q.Name, stored, change.Attributes)
+				err = it.plan.Service.AcceptPolicy(ctx, it.queue.Ref, q.Name, stored, change.Attributes)
 			}
 			if err == nil {
 				complete(&change)

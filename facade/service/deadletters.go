@@ -35,7 +35,7 @@ func (s *Service) Holders(c *middleware.Call, group domain.GroupID) (holders []d
 	return holders, err
 }
 
-// isItself reports whether the first dead-letter queue is the call's queue, with all its messages.
+// isItself reports whether the first dead-letter queue is the call's queue.
 func isItself(all []domain.DeadLetterQueue) bool { return len(all) > 0 && all[0].From == "" }
 
 // purgeParts returns one purge for each place that has dead letters of p, which is only p for another source.

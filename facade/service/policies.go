@@ -59,8 +59,9 @@ func (s *Service) ListedWarnings(c *middleware.Call, q domain.Queue) []string {
 }
 
 // AcceptPolicy validates the policy that a request sets, and puts its grants into effect in next. old and next are the stored
-// attributes of the named queue or topic before and after the request.
-func (s *Service) AcceptPolicy(ctx context.Context, project tenancy.ProjectID, name string, old, next map[string]string) error {
+// attributes of the named queue or topic before and after the request. ref has no queue while that is being created.
+func (s *Service) AcceptPolicy(ctx context.Context, ref domain.QueueRef, name string, old, next map[string]string) error {
+	project := ref.Project
 	before, after := s.PolicyOf(project, name, old), s.PolicyOf(project, name, next)
 	if err := after.Check(before); err != nil {
 		return awserr.Errorf(awserr.InvalidAttributeValue, "Invalid value for the parameter Policy. Reason: %s.", err)
@@ -68,8 +69,13 @@ func (s *Service) AcceptPolicy(ctx context.Context, project tenancy.ProjectID, n
 	if !s.enforcesPolicies() || next == nil {
 		return nil
 	}
+	caller, known := tenancy.FromContext(ctx)
+	mayConsume := !known || caller.CanOnNamed(tenancy.Consume, project, string(ref.Queue), func() string { return name })
 	var accounts []string
 	for _, g := range after.Grants() {
+		if g.Reveals() && !mayConsume {
+			return errcode.Errorf(errcode.AccessDenied, `a policy that lets another project receive or subscribe requires the "consume" permission on the queue`)
+		}
 		accounts = append(accounts, g.Account)
 	}
 	grantees, err := s.projectsOf(ctx, accounts...)

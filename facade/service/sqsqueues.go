@@ -37,7 +37,7 @@ func (s *Service) CreateSQSQueue(c *middleware.Call, name string, attributes sqs
 		err = s.Encryption.Check(c.Context(), nil, wanted.SQS)
 	}
 	if err == nil {
-		err = s.AcceptPolicy(c.Context(), c.Project.ID, name, nil, wanted.SQS)
+		err = s.AcceptPolicy(c.Context(), domain.QueueRef{Project: c.Project.ID}, name, nil, wanted.SQS)
 	}
 	if err == nil {
 		err = s.bindDeadLetterQueue(c, wanted.SQS, wanted)
@@ -107,7 +107,7 @@ func (s *Service) UpdateSQSQueue(c *middleware.Call, f func(sqsqueue.Attributes)
 			return change, err
 		}
 		if _, setsPolicy := wanted[sqsqueue.Policy]; setsPolicy {
-			if err := s.AcceptPolicy(c.Context(), c.Project.ID, q.Name, have, change.Attributes); err != nil {
+			if err := s.AcceptPolicy(c.Context(), q.Ref, q.Name, have, change.Attributes); err != nil {
 				return change, err
 			}
 		}
@@ -223,7 +223,7 @@ func (s *Service) StartMove(c *middleware.Call, to domain.QueueRef, name string,
 	if err != nil {
 		return domain.Job{}, err
 	}
-	ofSubscription := isItself(all) && slices.ContainsFunc(all[0].Sources, func(g domain.Group) bool { return g.Routing.Target != nil })
+	ofSubscription := isItself(all) && (all[0].Shared || slices.ContainsFunc(all[0].Sources, func(g domain.Group) bool { return g.Routing.Target != nil }))
 	if len(sources) == 0 && !ofSubscription {
 		return domain.Job{}, awserr.Errorf(awserr.InvalidParameterValue, "Source queue must be configured as a Dead Letter Queue.")
 	}

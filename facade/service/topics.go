@@ -48,7 +48,7 @@ func (s *Service) CreateTopic(c *middleware.Call, name string, attributes map[st
 		return false, err
 	}
 	wanted := topic.Queue()
-	if err := s.AcceptPolicy(c.Context(), c.Project.ID, wanted.Name, nil, wanted.SQS); err != nil {
+	if err := s.AcceptPolicy(c.Context(), domain.QueueRef{Project: c.Project.ID}, wanted.Name, nil, wanted.SQS); err != nil {
 		return false, err
 	}
 	if len(tags) > 0 {
@@ -175,7 +175,7 @@ func (s *Service) ChangeTopic(ctx context.Context, ref domain.QueueRef, name str
 		next, setsPolicy, err := change(snstopic.TopicOf(domain.NewQueue{Name: name, SQS: stored, MaxBytes: unchanged}), stored)
 		attributes := next.Stored(stored)
 		if err == nil && setsPolicy {
-			err = s.AcceptPolicy(ctx, ref.Project, domain.TopicPrefix+name, stored, attributes)
+			err = s.AcceptPolicy(ctx, ref, domain.TopicPrefix+name, stored, attributes)
 		}
 		if limit := next.MaxBytes(); limit != unchanged {
 			return domain.SQSChange{Attributes: attributes, MaxBytes: &limit}, err

@@ -51,10 +51,14 @@ type Holder struct {
 	// From is the name of the queue or topic whose dead letters are meant. "" means all messages, also those that clients have sent.
 	From         string  `json:"From,omitempty"`
 	Subscription GroupID `json:"Subscription,omitempty"` // narrows From to one subscription
+	Shared       bool    `json:"Shared,omitempty"`       // instead of From: only the dead letters of other projects' topics
 }
 
 // Selects reports whether the request means a message of the dead-letter queue.
 func (h Holder) Selects(l DeadLetter) bool {
+	if h.Shared {
+		return strings.Contains(l.QueueName, ":"+TopicPrefix)
+	}
 	return h.From == "" || l.QueueName == h.From && (h.Subscription == "" || l.Group == h.Subscription)
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/policy"
+	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
@@ -99,13 +100,30 @@ func (t *QueueTarget) storeShared(ctx context.Context, b *Batch, s Selector, tar
 		if err := p.Memory.AdmitSend(ctx); err != nil {
 			return err
 		}
+		if result == Redirected {
+			if err := markDeadLetterQueue(ctx, p, q); err != nil {
+				return err
+			}
+		}
 		other := QueueTarget{Project: p, Notifier: n, Source: t.Source, Group: t.Group, sender: r.Account}
 		return other.store(ctx, b, s, q, result)
 	})
 }
 
+func markDeadLetterQueue(ctx context.Context, p *store.Project, q *store.Queue) error {
+	r, err := p.RecordOf(ctx, q)
+	if err == nil && !r.SharedDeadLetters {
+		_, err = p.Change(ctx, q, func(r *schema.Record) error {
+			r.SharedDeadLetters = true
+			return nil
+		})
+	}
+	return err
+}
+
 // shed lets the remaining messages wait for a subscriber that refuses them for the given reason, and returns the error to show. So that
-// they cannot fill the topic's project, it discards the oldest while the backlog is larger than the project's free quota.
+// they cannot fill the topic's project, it discards the oldest while the backlog is larger than the project's free quota, or than
+// half of the topic's max_bytes.
 func (t *QueueTarget) shed(ctx context.Context, b *Batch, reason string) error {
 	refusal := errcode.Errorf(errcode.Unavailable, "%s", reason)
 	limit, err := t.Project.Quota.BacklogLimit(ctx)
@@ -116,11 +134,15 @@ func (t *QueueTarget) shed(ctx context.Context, b *Batch, reason string) error {
 	if err != nil {
 		return refusal
 	}
+	exceeded := "the free quota of the topic's project"
+	if maxBytes, _ := t.Project.MaxBytes(ctx, t.Source); maxBytes > 0 && maxBytes/2 < limit { // after an error, the quota still applies
+		limit, exceeded = maxBytes/2, "half of the topic's max_bytes"
+	}
 	meanSize := info.State.Bytes / max(info.State.Msgs, 1)
 	for i, m := range b.remaining {
 		if m.Seq <= info.State.LastSeq && int64((info.State.LastSeq-m.Seq+1)*meanSize) > limit {
 			b.Results[i], b.Reasons[i] = Discarded, reason
-			refusal.Message = reason + "; the oldest messages are discarded, because the backlog exceeds the free quota of the topic's project"
+			refusal.Message = reason + "; the oldest messages are discarded, because the backlog exceeds " + exceeded
 		}
 	}
 	if slices.Contains(b.Results, Undelivered) {

@@ -28,12 +28,19 @@ type Grant struct {
 	Actions []string
 }
 
+// Reveals reports whether the grant lets the other project read messages.
+func (g Grant) Reveals() bool {
+	return slices.ContainsFunc(g.Actions, func(a string) bool {
+		return strings.HasSuffix(a, "ReceiveMessage") || strings.HasSuffix(a, "Subscribe")
+	})
+}
+
 // Describe returns a sentence about the grant.
 func (g Grant) Describe(inEffect bool) string {
 	if inEffect {
 		return "Policy grants " + strings.Join(g.Actions, ", ") + " to account " + g.Account
 	}
-	return "Policy grants nothing to account " + g.Account + " until it is set again, while a project has that account and every Deny is enforced"
+	return "Policy grants nothing to account " + g.Account + " yet: set it again. A project must have that account, and every Deny must be enforceable"
 }
 
 // Grants returns the grants of a policy, sorted by account.

@@ -23,6 +23,8 @@ type Record struct {
 	Restored   *Restored  `json:"restored,omitempty"`
 	// SharedTopics has the ARNs of other projects' topics to which the queue is or was subscribed.
 	SharedTopics []string `json:"shared_topics,omitempty"`
+	// SharedDeadLetters is set once the queue has got a dead letter of a subscription to another project's topic.
+	SharedDeadLetters bool `json:"shared_dead_letters,omitempty"`
 
 	stored.UnknownFields
 }

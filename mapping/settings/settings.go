@@ -63,11 +63,20 @@ func Record(n *audit.Notes, q domain.Queue, before, after Snapshot) {
 			seen[id] = true
 			n.Name(string(id), g.Label())
 			n.Compare(audit.Subject{Queue: queue, Group: string(id), Subscription: g.Routing.Target.IsSubscription()}, before.groups[id], after.groups[id])
-			if t := g.Routing.Target; t != nil && t.Queue.Project != "" {
-				change := event("subscription of "+t.Queue.Name, before.groups[id], after.groups[id])
-				n.Share(t.Queue.Project, q.Name, change)
-				n.Share(q.Ref.Project, q.Name, change)
-			}
+		}
+	}
+	RecordShared(n, q, before, after)
+}
+
+// RecordShared adds the differences that concern other projects to the notes for their trails.
+func RecordShared(n *audit.Notes, q domain.Queue, before, after Snapshot) {
+	seen := make(map[domain.GroupID]bool)
+	for _, g := range slices.Concat(after.listed, before.listed) {
+		if id, t := g.Ref.Group, g.Routing.Target; !seen[id] && t != nil && t.Queue.Project != "" {
+			seen[id] = true
+			change := event("subscription of "+t.Queue.Name, before.groups[id], after.groups[id])
+			n.Share(t.Queue.Project, q.Name, change)
+			n.Share(q.Ref.Project, q.Name, change)
 		}
 	}
 	for account, project := range after.grantees {

@@ -32,7 +32,8 @@ func newExport() *cobra.Command {
 		return s.showDetails(file)
 	}, "dms export > definitions.yaml", "dms export -o json")
 	cmd.Long = `Print the project's definitions for "dms apply", as YAML unless --output is json.
-Messages, access keys and webhook secrets are not included.`
+Messages, access keys and webhook secrets are not included. URLs are, with any token
+in them, so review the file before you commit it.`
 	return cmd
 }
 

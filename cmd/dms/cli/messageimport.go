@@ -40,7 +40,7 @@ func newMessageImport() *cobra.Command {
 			defer f.Close() //nolint:errcheck // read only
 			in = f
 		}
-		var b sender
+		b := sender{queueLimit: int(q.MaxBytes)}
 		b.parse = func(text string) (client.Message, error) {
 			m, err := parseMessage(text)
 			m.GroupKey = cmp.Or(m.GroupKey, groupKey)

@@ -15,6 +15,7 @@ import (
 
 	"dms/facade/api"
 	"dms/facade/client"
+	"dms/facade/service/sqsqueue"
 	"dms/mapping/domain"
 
 	"github.com/spf13/cobra"
@@ -32,7 +33,8 @@ const (
 func newSend() *cobra.Command {
 	var b sender
 	var attributes, files []string
-	var dedupID, at string
+	var dedupID string
+	var schedule scheduleFlags
 	cmd := call("send QUEUE [BODY...]", "Send messages", func(s *session, args []string) (err error) {
 		if len(files) > 0 && len(args) > 1 {
 			return Usage("--file cannot be combined with BODY arguments")
@@ -49,16 +51,14 @@ func newSend() *cobra.Command {
 		if err := checkText(b.template.GroupKey, false); err != nil {
 			return Usage("--group-key: " + err.Error())
 		}
-		if s.changed("at") {
-			if b.template.DeliverAt, err = time.Parse(time.RFC3339, at); err != nil || s.changed("delay") {
-				return Usage("--at must be " + domain.ScheduleRule + ", and cannot be combined with --delay")
-			}
+		if err := schedule.apply(s, &b.template); err != nil {
+			return err
 		}
 		q, err := s.queue(args[0])
 		if err != nil {
 			return err
 		}
-		b.parse, b.template.NoDelay = b.parseBody, s.changed("delay")
+		b.parse, b.queueLimit = b.parseBody, int(q.MaxBytes)
 		b.send = func(ctx context.Context, batch []client.Message) ([]api.Sent, error) {
 			if len(batch) > 1 {
 				return s.SendBulk(context.WithoutCancel(ctx), q.ID, batch...)
@@ -85,12 +85,34 @@ the service confirmed, and the error names the input to resume from.`
 	f.StringArrayVar(&files, "file", nil, "send this `file` as one message (- for standard input); repeatable")
 	f.StringSliceVar(&b.template.MessageTags, "tag", nil, "message tag; repeatable")
 	f.StringVar(&b.template.GroupKey, "group-key", "", "group key; FIFO queues preserve order within a key")
-	f.DurationVar(&b.template.Delay, "delay", 0, "delay before the messages become visible, up to 366d, instead of a standard queue's own")
-	f.StringVar(&at, "at", "", "`time` at which the messages become visible, such as 2030-01-31T09:00:00+01:00")
+	schedule.addTo(cmd)
 	f.StringVar(&dedupID, "dedup-id", "", dedupUsage)
 	f.BoolVar(&b.printIDs, "ids", false, `also print the ID of each message, for "dms message show" and "dms message cancel"`)
 	f.BoolVar(&b.isJSON, "json", false, "treat bodies as JSON instead of text")
 	return cmd
+}
+
+// scheduleFlags say when messages become visible.
+type scheduleFlags struct {
+	delay time.Duration
+	at    string
+}
+
+func (o *scheduleFlags) addTo(cmd *cobra.Command) {
+	cmd.Flags().DurationVar(&o.delay, "delay", 0, "delay before the messages become visible, up to 366d, instead of a standard queue's own")
+	cmd.Flags().StringVar(&o.at, "at", "", "`time` at which the messages become visible, such as 2030-01-31T09:00:00+01:00")
+}
+
+func (o *scheduleFlags) apply(s *session, m *client.Message) (err error) {
+	if m.Attributes[sqsqueue.Delay] != nil || m.Attributes[sqsqueue.DeliverAt] != nil {
+		return Usage(sqsqueue.Delay + " and " + sqsqueue.DeliverAt + " schedule messages only in SQS and SNS: use --delay or --at")
+	}
+	if m.Delay, m.NoDelay = o.delay, s.changed("delay"); s.changed("at") {
+		if m.DeliverAt, err = time.Parse(time.RFC3339, o.at); err != nil || m.NoDelay {
+			return Usage("--at must be " + domain.ScheduleRule + ", and cannot be combined with --delay")
+		}
+	}
+	return nil
 }
 
 const dedupUsage = "store the message once if the command is repeated with this `ID` within two minutes (SQS and SNS FIFO: five)"
@@ -137,6 +159,8 @@ type sender struct {
 	parse func(text string) (client.Message, error)
 	// send lets a request finish after an interrupt, so that the count is exact.
 	send func(context.Context, []client.Message) ([]api.Sent, error)
+
+	queueLimit int // the queue's max_bytes, of which a batch takes at most a quarter; 0 if it has none
 
 	template client.Message
 	isJSON   bool
@@ -231,7 +255,7 @@ func (b *sender) add(ctx context.Context, in input) error {
 		return cmp.Or(b.flush(ctx), fmt.Errorf("%s: %w", in.origin, err))
 	}
 	// A message that may be too large starts a batch, so that its rejection spares the earlier ones.
-	if len(b.batch) == domain.MaxBulkSend || b.size+len(encoded) > maxBatchSize || len(encoded) > domain.MaxMessageSize {
+	if len(b.batch) == domain.MaxBulkSend || b.size+len(encoded) > min(cmp.Or(b.queueLimit/4, maxBatchSize), maxBatchSize) || len(encoded) > domain.MaxMessageSize {
 		if err := b.flush(ctx); err != nil {
 			return err
 		}

@@ -90,12 +90,12 @@ func newSharedTopics() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		table := [][]string{{"TOPIC", "STATE", "BACKLOG", "FILTER", "LAST ERROR"}}
+		table := [][]string{{"TOPIC", "STATE", "BACKLOG", "DEAD-LETTERED", "DISCARDED", "FILTER", "ERROR"}}
 		for _, t := range list.Topics {
 			status, state := api.Value(t.Status), "ok"
 			switch {
 			case t.Unavailable:
-				table = append(table, []string{t.ARN, "unavailable", "-", "-", "-"})
+				table = append(table, []string{t.ARN, "unavailable", "-", "-", "-", "-", "-"})
 				continue
 			case t.Paused:
 				state = "paused"
@@ -104,7 +104,13 @@ func newSharedTopics() *cobra.Command {
 			case status.Failing:
 				state = "failing"
 			}
-			table = append(table, []string{t.ARN, state, number(t.Backlog), cmp.Or(t.Attributes["FilterPolicy"], "-"), cmp.Or(status.LastError, "-")})
+			if !status.Failing && status.LastSuccess.After(status.LastErrorAt) {
+				status.LastError = ""
+			}
+			table = append(table, []string{
+				t.ARN, state, number(t.Backlog), number(status.DeadLettered), number(status.Discarded),
+				cmp.Or(t.Attributes["FilterPolicy"], "-"), cmp.Or(status.LastError, "-"),
+			})
 		}
 		return s.Show(list.Topics, table)
 	}), "dms topic shared analytics")

@@ -93,6 +93,7 @@ func onTopic(run func(s *session, topic api.Queue, args []string) error) func(*s
 
 func newPublish() *cobra.Command {
 	var message messageFlags
+	var schedule scheduleFlags
 	var subject, key string
 	cmd := call("publish TOPIC BODY", "Publish a message and print its ID", onTopic(func(s *session, t api.Queue, args []string) error {
 		m, err := message.parse(s, args[0])
@@ -107,6 +108,9 @@ func newPublish() *cobra.Command {
 			return Usage("--subject must be printable text")
 		case subject != "":
 			m.Attributes["AWS.Subject"] = subject
+		}
+		if err := schedule.apply(s, m); err != nil {
+			return err
 		}
 		ctx := context.WithoutCancel(s.cmd.Context()) // so that the result is known
 		ctx = deduplicate(ctx, t, m, key)
@@ -127,6 +131,7 @@ func newPublish() *cobra.Command {
 outcome in each subscription. The BODY "-" is all of standard input. To publish many
 messages, use "dms message send topic:TOPIC".`
 	message.addTo(cmd)
+	schedule.addTo(cmd)
 	cmd.Flags().StringVar(&subject, "subject", "", "Subject of the SNS envelope")
 	cmd.Flags().StringVar(&key, "dedup-id", "", dedupUsage)
 	allowEmpty(cmd, "subject")

@@ -62,6 +62,7 @@ export function SharedTopics({ queue }: TabProps) {
             cell: (s) => <><StatusIndicator type={stateOf(s)[0]}>{t(stateOf(s)[1])}</StatusIndicator>{s.status?.failing && <div className="muted breakable"><Visible text={s.status.last_error ?? ''} /></div>}</>,
           },
           { id: 'backlog', header: t('queues.backlog'), cell: (s) => f.count(s.unavailable ? undefined : s.backlog) },
+          { id: 'dead', header: t('queues.dead'), cell: (s) => f.count(s.status?.dead_lettered) },
           {
             id: 'change', header: t('alarms.actions'), wide: true,
             cell: (s) => can('manage') && !s.unavailable && (
