@@ -5,7 +5,6 @@ import (
 	"io"
 	"maps"
 	"path"
-	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -314,10 +313,10 @@ func (p partners) testTopicLimitIsNotFilled() {
 			return p.shop.snsResponse(p.shop.snsRequest("Publish", "TopicArn", topic, "Message", strings.Repeat("x", 200_000))).Code
 		}, "")
 	}
-	p.shop.contains("the topic's groups", p.shop.body(p.shop.pathOf("topic:events")+"/groups"), "half of the topic's max_bytes")
+	p.shop.equal("nothing discarded", strings.Contains(p.shop.body(p.shop.pathOf("topic:events")+"/groups"), `"discarded":0`), false)
 
 	var plan struct{ Extra []struct{ Messages int } }
-	p.shop.rest.Must(200, "POST", "/definitions?dry_run=true&prune=plan", `{"owner":"o","topics":[{"name":"events"}]}`, &plan)
+	p.shop.rest.Must(200, "POST", "/definitions?dry_run=true&prune=plan&adopt=none", `{"owner":"o","topics":[{"name":"events"}]}`, &plan)
 	p.shop.equal("a reset of the policy loses messages", slices.ContainsFunc(plan.Extra, func(e struct{ Messages int }) bool { return e.Messages > 0 }), true)
 
 	p.shop.sns("DeleteTopic", "TopicArn", topic)
@@ -352,7 +351,7 @@ func (p partners) testSharedDeadLetters() {
 	}, true)
 	a.await("an empty backlog", func() any { return a.sharedTopic("inbox").Backlog }, int64(0))
 	recovered := a.create("recovered")
-	a.contains("the redrive", a.redrive(dead, `{"target":"other","target_queue_id":"`+path.Base(recovered)+`"}`), "done")
+	a.contains("the redrive", a.redrive(dead, `{"target":"other","queue_id":"`+path.Base(recovered)+`"}`), "done")
 	a.equal("recovered", a.take("recovered").Body, "refused")
 	a.awaitLetters(dead, "", "")
 	a.equal("the other message", a.take("dead").Body, "not a dead letter")
