@@ -2768,7 +2768,7 @@ paths:
           schema: {type: integer, minimum: 1}
         - name: from_time
           in: query
-          description: The time to start at (RFC 3339).
+          description: The time to start at (RFC 3339). With `order=newest`, the list continues with earlier messages.
           schema: {type: string, format: date-time}
         - name: limit
           in: query
@@ -4497,7 +4497,7 @@ components:
     Action:
       name: action
       in: query
-      description: Only records with this operationId.
+      description: Only records with one of these comma-separated operationIds.
       schema: {type: string}
     Actor:
       name: actor
@@ -6524,6 +6524,7 @@ components:
               no_data_since: {type: [integer, 'null']}
               value: {type: [number, 'null'], description: The metric value when the status changed.}
         notifications_waiting: {type: integer}
+        notification_errors: {type: array, items: {type: string}, description: The error of each webhook whose last notification attempt failed. Tests do not count.}
         queue_name: {type: string, description: 'If the queue is deleted, the alarm follows a new or restored queue of this name, and `queue_id` changes.'}
         group_name: {type: string, description: The alarm follows a recreated group likewise.}
         missing: {type: string, enum: [queue, group], description: 'Present while the queue or group does not exist. The alarm then watches nothing, whatever its `status` is.'}

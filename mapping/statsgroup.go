@@ -42,7 +42,7 @@ func (f *statsCollector) group(ctx context.Context, q *store.Queue, g schema.Gro
 	return out, err
 }
 
-// addTarget adds the condition of a group's target to its statistics. The counts in out must already include redriven messages.
+// addTarget adds the condition of a group's target to its statistics.
 func (f *statsCollector) addTarget(g schema.Group, a coordinator.Activity, out *domain.GroupStats) {
 	t := g.Routing().Target
 	if t == nil {
@@ -51,11 +51,9 @@ func (f *statsCollector) addTarget(g schema.Group, a coordinator.Activity, out *
 	_, held := f.s.b.Host.Projects.Suspended(f.s.store.ID)
 	out.HasTarget, out.HTTPTarget = true, t.IsHTTP()
 	out.Unconfirmed, out.Held, out.FailingSince = t.Unconfirmed(), held && t.IsHTTP(), timeOrZero(a.FailingSince)
-	if out.Available > 0 {
-		var status domain.TargetStatus
-		f.s.recordMissingSecrets(t, &status)
-		out.NeedsSecret = status.NeedsSecret || status.NeedsAuthorization
-	}
+	var status domain.TargetStatus
+	f.s.recordMissingSecrets(t, &status)
+	out.NeedsSecret = status.NeedsSecret || status.NeedsAuthorization
 }
 
 // countTagged counts the messages in a consumer group's backlog that match its tag filter. If any messages were acknowledged

@@ -60,6 +60,7 @@ type Alarm struct {
 	Status  string        `json:"status"`
 	Targets []AlarmTarget `json:"targets"` // only targets whose status is not ok
 	Waiting int           `json:"notifications_waiting"`
+	Errors  []string      `json:"notification_errors,omitempty"`
 
 	QueueName string        `json:"queue_name,omitempty"`
 	GroupName string        `json:"group_name,omitempty"`

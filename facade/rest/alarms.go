@@ -178,7 +178,7 @@ func (a *monitoringAPI) newAlarmItem(r alarm.Rule, s alarm.State) api.Alarm {
 		ID: r.ID, Name: r.Name, Description: r.Description, Metric: r.Metric, Comparison: r.Comparison, Threshold: r.Threshold,
 		For: r.For.Seconds(), ResolveThreshold: r.Resolve, ResolveFor: r.ResolveFor.Seconds(), Severity: r.Severity, Enabled: !r.Disabled,
 		Created: r.Created.UnixMilli(), Changed: r.Changed.UnixMilli(), Webhooks: make([]api.Webhook, len(r.Webhooks)),
-		Targets: []api.AlarmTarget{}, Status: string(alarm.OK), Waiting: len(s.Outbox),
+		Targets: []api.AlarmTarget{}, Status: string(alarm.OK), Waiting: len(s.Outbox), Errors: slices.Sorted(maps.Values(s.Errors)),
 	}
 	if r.Queue != "" {
 		item.QueueID, item.QueueName, item.Missing = &r.Queue, r.QueueName, s.Missing

@@ -51,7 +51,7 @@ type GroupStats struct {
 	HTTPTarget   bool
 	Unconfirmed  bool      // an SNS subscription that its endpoint has not confirmed
 	Held         bool      // an HTTP target of a held project
-	NeedsSecret  bool      // an HTTP target with a backlog, whose secret or Authorization value cannot be opened
+	NeedsSecret  bool      // an HTTP target whose secret or Authorization value cannot be opened
 	FailingSince time.Time // zero unless every attempt to deliver to the target fails
 
 	Paused    bool      // by its delivery policy

@@ -103,6 +103,7 @@ type State struct {
 	Targets map[string]Target `json:"targets,omitempty"`
 	Outbox  []Notice          `json:"outbox,omitempty"` // notifications that were not delivered yet, oldest first
 	Missing Missing           `json:"missing,omitempty"`
+	Errors  map[string]string `json:"errors,omitempty"` // by URL, of the webhooks whose last attempt failed
 
 	stored.UnknownFields
 }
@@ -130,7 +131,10 @@ type Change struct {
 // store targets with the status OK, so the state of an alarm over many queues stays small.
 func (s State) Evaluate(r Rule, f sample.Frame) (State, []Change) {
 	next := s
-	next.Targets, next.Outbox = maps.Clone(s.Targets), slices.Clone(s.Outbox)
+	next.Targets, next.Outbox, next.Errors = maps.Clone(s.Targets), slices.Clone(s.Outbox), maps.Clone(s.Errors)
+	maps.DeleteFunc(next.Errors, func(url, _ string) bool {
+		return !slices.ContainsFunc(r.Webhooks, func(w Webhook) bool { return w.URL == url })
+	})
 	if next.Targets == nil {
 		next.Targets = make(map[string]Target)
 	}
@@ -307,6 +311,11 @@ func (s State) Sent(n Notice, err error, now time.Time) (next State, givenUp boo
 	i := slices.IndexFunc(next.Outbox, func(o Notice) bool { return o.ID == n.ID && o.Webhook == n.Webhook })
 	if i < 0 {
 		return next, false
+	}
+	next.Errors = make(map[string]string)
+	maps.Copy(next.Errors, s.Errors)
+	if delete(next.Errors, n.Webhook); err != nil {
+		next.Errors[n.Webhook] = err.Error()
 	}
 	o := &next.Outbox[i]
 	o.Attempts++

@@ -229,6 +229,16 @@ func TestNoticesGoOutInOrderUntilTheyArriveOrAreGivenUp(t *testing.T) {
 	if s, given = s.Sent(due[1], nil, now); given || len(s.Outbox) != 1 {
 		t.Errorf("%d notices are left, want the last one", len(s.Outbox))
 	}
+	if len(s.Errors) != 1 || s.Errors[r.Webhooks[1].URL] != "refused" {
+		t.Errorf("errors = %v, want that of the second webhook", s.Errors)
+	}
+	if sent, _ := s.Sent(s.Outbox[0], nil, now); len(sent.Errors) > 0 {
+		t.Errorf("errors after a success = %v", sent.Errors)
+	}
+	r.Webhooks = r.Webhooks[:1]
+	if s, _ = s.Evaluate(r, sample.Frame{At: now}); len(s.Errors) > 0 {
+		t.Errorf("errors of a removed webhook = %v", s.Errors)
+	}
 }
 
 func TestAnOutboxDoesNotGrowForEver(t *testing.T) {

@@ -12,6 +12,8 @@ func TestQuerySelectsByKindAndQueue(t *testing.T) {
 		"no filter":             {Query{}, browsed, true},
 		"the kind":              {Query{Kind: Use}, browsed, true},
 		"another kind":          {Query{Kind: Change}, browsed, false},
+		"one of two actions":    {Query{Action: "a,b"}, Record{Kind: Change, Action: "b"}, true},
+		"another action":        {Query{Action: "a,b"}, Record{Kind: Change, Action: "ab"}, false},
 		"a browsed queue":       {Query{Queue: "q"}, browsed, true},
 		"a changed queue":       {Query{Queue: "q"}, Record{Kind: Change, Object: Object{Queue: "q"}}, true},
 		"one of several queues": {Query{Queue: "q"}, Record{Kind: Change, Object: Object{Queues: []string{"p", "q"}}}, true},

@@ -99,12 +99,15 @@ type Record struct {
 	Counts []Count    `json:"counts,omitempty"`
 }
 
-// Matches reports whether the record has the action and the actor. Empty means any.
-func (r Record) Matches(action, actor string) bool {
-	if r.Kind == Change {
-		return (action == "" || r.Action == action) && (actor == "" || r.Actor.Is(actor))
+// Matches reports whether the record has one of the comma-separated actions, and the actor. Empty means any.
+func (r Record) Matches(actions, actor string) bool {
+	matches := func(c Count) bool {
+		return (actions == "" || slices.Contains(strings.Split(actions, ","), c.Action)) && (actor == "" || c.Actor.Is(actor))
 	}
-	return slices.ContainsFunc(r.Counts, func(c Count) bool { return (action == "" || c.Action == action) && (actor == "" || c.Actor.Is(actor)) })
+	if r.Kind == Change {
+		return matches(Count{Action: r.Action, Actor: r.Actor})
+	}
+	return slices.ContainsFunc(r.Counts, matches)
 }
 
 const maxText = 256 // bytes of each text that a caller or an identity provider chooses

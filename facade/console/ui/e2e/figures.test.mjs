@@ -46,7 +46,7 @@ async function measured(page, queue, group) {
     const body = await answer.json();
     const metrics = new URL(route.request().url()).searchParams.get('metric').split(',');
     const at = Array.from({ length: Math.floor((body.to - body.from) / 1000 / body.step) }, (_, i) => body.from + i * body.step * 1000);
-    const middle = (t) => Math.abs(t - (body.from + body.to) / 2) < (body.to - body.from) / 24;
+    const middle = (t) => body.to - body.from > 3_600_000 && Math.abs(t - (body.from + body.to) / 2) < (body.to - body.from) / 24;
     body.series = metrics.filter((m) => m !== 'produced_messages' && m !== 'stored_bytes').map((metric) => ({ metric, unit: 'count', queue_id: queue, group_id: group, points: at.map((timestamp) => ({ timestamp, value: metric === 'oldest_message_age' ? 3100 : middle(timestamp) ? 900 : 20 })) }));
     await route.fulfill({ response: answer, json: body });
   });

@@ -65,13 +65,15 @@ export interface Range extends Span {
   metrics: string[];
   /** About how many points there are; 180 unless it says another number. */
   points?: number;
+  /** Seconds between points, instead of a number of points. */
+  step?: number;
   queue?: string;
   group?: string;
 }
 
 /** over asks for what was measured during a range. */
 export function over(project: string, r: Range, o?: Options): Promise<Metrics> {
-  const step = Math.max(10, Math.ceil(r.seconds / (r.points ?? 180) / 10) * 10);
+  const step = r.step ?? Math.max(10, Math.ceil(r.seconds / (r.points ?? 180) / 10) * 10);
   const to = r.to ?? Math.floor(Date.now() / (step * 1000)) * step * 1000;
   return json(project, { method: 'GET', path: '/metrics', query: { metric: r.metrics.join(','), from: to - r.seconds * 1000, to, step, queue: r.queue, group: r.group } }, o);
 }

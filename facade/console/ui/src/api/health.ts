@@ -16,8 +16,12 @@ export interface GroupHealth extends GroupStatus {
 
 export interface QueueHealth {
   health: Health;
-  /** Worst first. Every group receives every message, so a queue shows the counts of the first and not their sum. */
+  /** Worst first. */
   groups: GroupHealth[];
+  /** Every group receives every message, so a queue has the largest figure of any group and not their sum. */
+  backlog: number | null;
+  inFlight: number | null;
+  oldest: number | null;
   delayed: number | null;
   /** The part of delayed that was sent with a delay and has not entered the queue yet. */
   scheduled: number | null;
@@ -25,6 +29,13 @@ export interface QueueHealth {
 }
 
 export const worstFirst = (a: GroupHealth, b: GroupHealth) => severity[a.health] - severity[b.health] || b.available_messages - a.available_messages;
+
+export type Figure = 'available_messages' | 'in_flight_messages' | 'delayed_messages' | 'oldest';
+
+/** leader returns the first of the groups with the largest figure. */
+export const leader = (groups: GroupHealth[], figure: Figure) => groups.reduce<GroupHealth | undefined>((first, g) => (first && (first[figure] ?? -1) >= (g[figure] ?? -1) ? first : g), undefined);
+
+export const largest = (groups: GroupHealth[], figure: Figure) => leader(groups, figure)?.[figure] ?? null;
 
 /** summarize indexes a report by queue. If the report is not fresh, healthy groups become unknown. */
 export function summarize(report: HealthReport | undefined, fresh: boolean, now: number): (queue: Queue) => QueueHealth {
@@ -44,7 +55,10 @@ export function summarize(report: HealthReport | undefined, fresh: boolean, now:
     return {
       health: missing && !groups[0]?.needs_attention ? 'unknown' : (groups[0]?.health ?? 'idle'),
       groups,
-      delayed: groups[0]?.delayed_messages ?? scheduled.get(queue.id) ?? null,
+      backlog: largest(groups, 'available_messages'),
+      inFlight: largest(groups, 'in_flight_messages'),
+      oldest: largest(groups, 'oldest'),
+      delayed: largest(groups, 'delayed_messages') ?? scheduled.get(queue.id) ?? null,
       scheduled: scheduled.get(queue.id) ?? null,
       dead: missing ? null : groups.reduce((n, g) => n + g.dead_letters, 0),
     };

@@ -11,6 +11,7 @@ export interface Preferences {
   /** Shortcuts of a single key can disturb those who speak to their computer. */
   shortcuts: boolean;
   pageSize: number;
+  queueColumns?: readonly string[];
 }
 
 const key = 'dms.preferences';

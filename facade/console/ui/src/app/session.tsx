@@ -2,6 +2,8 @@ import { createContext, useCallback, useContext, useEffect, useMemo, useRef, use
 import { useLocation, useNavigate, useSearchParams } from 'react-router';
 import { onExpired } from '../api/http';
 import type { Provider, Role, Session } from '../api/types';
+import { useT } from '../i18n';
+import { useFlash } from './flash';
 import { base, placeOf } from './nav';
 
 export type Permission = 'observe' | 'produce' | 'consume' | 'inspect' | 'manage' | 'operate';
@@ -71,6 +73,8 @@ interface Props {
 }
 
 export function SessionProvider({ session, look, children }: Props) {
+  const t = useT();
+  const flash = useFlash();
   const [params, setParams] = useSearchParams();
   const at = useLocation();
   const named = params.get('project');
@@ -84,6 +88,8 @@ export function SessionProvider({ session, look, children }: Props) {
   const project = find(named) ?? find(chosen) ?? session.projects[0]!;
   // The address names the project, so that others see the same page with it.
   const name = session.projects.filter((p) => p.name === project.name).length === 1 && project.name ? project.name : project.id;
+  const denied = named && !find(named) ? t('session.otherproject', { wanted: named, shown: name }) : '';
+  useEffect(() => void (denied && flash({ type: 'warning', content: denied })), [denied, flash]);
   useEffect(() => {
     set(project.id);
     localStorage.setItem(remembered, project.id);
@@ -111,11 +117,12 @@ export function SessionProvider({ session, look, children }: Props) {
       },
       signOut: async () => {
         const response = await fetch('/console/session', { method: 'DELETE', credentials: 'same-origin' }).catch(() => null);
-        const ended = (await response?.json().catch(() => null)) as { logout_url?: string | null } | null | undefined;
+        if (!response?.ok) return flash({ type: 'error', content: t('session.signoutfailed') });
+        const ended = (await response.json().catch(() => null)) as { logout_url?: string | null } | null;
         location.assign(ended?.logout_url ?? '/console/');
       },
     }),
-    [session, project, expired, look, go],
+    [session, project, expired, look, go, flash, t],
   );
   return <Context value={value}>{children}</Context>;
 }

@@ -1,20 +1,23 @@
 import { useMemo } from 'react';
 import { ApiError } from '../api/http';
-import { known, useLocale, type T } from '../i18n';
+import { known, translate, useLocale, type T } from '../i18n';
 import * as format from '../lib/format';
 import { usePreferences } from './preferences';
 
-/** sentence says in words what went wrong. */
+const letters = (text: string) => text.toLowerCase().replace(/\W/g, '');
+
+/** sentence says in words what went wrong. The service's English message follows, unless an English sentence says as much. */
 export function sentence(t: T, err: unknown): string {
   if (!(err instanceof ApiError)) return t('error.other', { text: err instanceof Error ? err.message : String(err) });
   if (err.status === 0) return t('error.network');
   const [, statement, action] = /^statement "(.*)" in the policy of .* denies (\S+) to /.exec(err.message) ?? [];
   if (statement && action) return t('error.policy', { statement, action });
-  const number = 'error.' + (/\d{8}$/.exec(err.code)?.[0] ?? '');
-  if (known(number)) return t(number);
-  const status = 'error.' + (err.status >= 502 && err.status <= 504 ? 503 : err.status);
-  if (known(status)) return t(status);
-  return t('error.other', { text: err.message });
+  const code = /\d{8}$/.exec(err.code)?.[0] ?? '';
+  const key = [`rejected.${code}`, `error.${code}`, `error.${err.status >= 502 && err.status <= 504 ? 503 : err.status}`].find(known);
+  if (!key) return t('error.other', { text: err.message });
+  const text = t(key);
+  const complete = key.startsWith('error.') ? text === translate('en', key) : letters(text) === letters(err.message);
+  return complete || !err.message ? text : t('error.detail', { sentence: text, text: err.message });
 }
 
 /** useFormat writes figures and times as the user wants them. */

@@ -55,6 +55,8 @@ export const frame = {
   'session.slow': ['The service is responding slowly. This page will load automatically.', 'Le service répond lentement. Cette page se chargera automatiquement.'],
   'session.loading': ['Checking your session', 'Vérification de la session'],
   'session.noprojects': ['You are signed in as {name}, but have no role in any project. Contact a project manager.', 'Vous êtes connecté en tant que {name}, mais aucun projet ne vous donne de rôle. Adressez-vous au responsable d’un projet.'],
+  'session.otherproject': ['The link is for project “{wanted}”, which does not exist or is not open to you. This is project “{shown}”.', 'Le lien désigne le projet « {wanted} », qui n’existe pas ou ne vous est pas accessible. Vous êtes dans le projet « {shown} ».'],
+  'session.signoutfailed': ['Sign-out failed, so you may still be signed in. Check your connection and try again.', 'La déconnexion a échoué : votre session est peut-être encore ouverte. Vérifiez votre connexion puis réessayez.'],
   'session.ends': ['Your session expires in {time}. Sign in again to continue; your input is preserved.', 'Votre session expire dans {time}. Reconnectez-vous pour continuer ; votre saisie est conservée.'],
   'session.ended': ['Your session has expired', 'Votre session a expiré'],
   'session.endedtext': ['Sign in again in a new tab, then return here. Your input is preserved.', 'Reconnectez-vous dans un nouvel onglet, puis revenez ici. Votre saisie est conservée.'],

@@ -24,6 +24,7 @@ export const groups = {
   'groups.test': ['Test consumer', 'Consommateur de test'],
   'groups.reset': ['Reset position…', 'Repositionner…'],
   'groups.purge': ['Skip backlog', 'Ignorer l’arriéré'],
+  'groups.purgecount': ['{n, plural, =0 {The backlog is empty.} one {# message will be skipped. Other receivers are not affected.} other {# messages will be skipped. Other receivers are not affected.}}', '{n, plural, =0 {L’arriéré est vide.} one {# message sera ignoré. Les autres destinataires ne sont pas affectés.} other {# messages seront ignorés. Les autres destinataires ne sont pas affectés.}}'],
   'groups.purged': ['{n, plural, =0 {Nothing was skipped.} one {# message was skipped.} other {# messages were skipped.}}', '{n, plural, =0 {Aucun message ignoré} one {# message ignoré} other {# messages ignorés}}.'],
   'groups.deletecount': ['It has a backlog of {backlog, plural, one {# message} other {# messages}} and {dead, plural, one {# dead letter} other {# dead letters}}.', 'Il a un arriéré de {backlog, plural, one {# message} other {# messages}} et {dead, plural, one {# lettre morte} other {# lettres mortes}}.'],
   'groups.backlog': ['View backlog', 'Voir l’arriéré'],

@@ -29,6 +29,7 @@ export const health = {
   'flow.rates': ['{in}/s in, {out}/s out', '{in}/s en entrée, {out}/s en sortie'],
   'flow.consumers': ['{n, plural, =0 {no consumer} one {# consumer} other {# consumers}}', '{n, plural, =0 {aucun consommateur} one {# consommateur} other {# consommateurs}}'],
   'reason.target_failing': ['Every request to the target fails', 'Toutes les requêtes vers la cible échouent'],
+  'reason.needs_secret': ['Nothing is delivered until the target’s secret or Authorization header is set', 'Rien n’est livré tant que le secret ou l’en-tête Authorization de la cible n’est pas défini'],
   'reason.paused': ['Delivery is paused with a backlog', 'La livraison est en pause avec un arriéré'],
   'reason.not_confirmed': ['The endpoint has not confirmed the subscription, so it misses every message', 'Le destinataire n’a pas confirmé l’abonnement et manque donc tous les messages'],
   'reason.project_held': ['The project is held, so its HTTP targets send nothing', 'Le projet est retenu, donc ses cibles HTTP n’envoient rien'],

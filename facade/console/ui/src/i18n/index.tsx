@@ -23,6 +23,8 @@ export function known(key: string): key is Key {
   return key in messages;
 }
 
+export const keysOf = (prefix: string) => Object.keys(messages).filter((key): key is Key => key.startsWith(prefix));
+
 const Context = createContext<{ t: T; locale: Locale }>({ t: (k, v) => translate('en', k, v), locale: 'en' });
 
 export function Language({ locale, children }: { locale: Locale; children: ReactNode }) {

@@ -4,6 +4,7 @@ export const outcomes = {
   'outcomes.noqueue': ['The subscribed queue was missing, full or not allowed.', 'La file abonnée était introuvable, pleine ou non autorisée.'],
   'outcomes.discarded': ['Messages are discarded while the subscribed queue is missing. To keep them, recreate the queue or set a dead-letter queue.', 'Les messages sont abandonnés tant que la file abonnée est introuvable. Pour les conserver, recréez la file ou définissez une file de lettres mortes.'],
   'outcome.delivered': ['Delivered', 'Livré'],
+  'outcome.taken': ['Redriven or consumed', 'Relancé ou consommé'],
   'outcome.filtered': ['Filtered out', 'Exclu par le filtre'],
   'outcome.dead_lettered': ['Dead-lettered', 'Mis en lettre morte'],
   'outcome.discarded': ['Discarded', 'Abandonné'],

@@ -96,6 +96,7 @@ export const queues = {
   'queue.settings': ['Settings', 'Paramètres'],
   'queue.copyid': ['Copy ID', 'Copier l’ID'],
   'queue.deleted': ['This queue was deleted.', 'Cette file a été supprimée.'],
+  'queue.gone': ['deleted queue {id}', 'file supprimée {id}'],
   'chart.flow': ['In and out per second', 'Entrées et sorties par seconde'],
   'chart.outcomes': ['Outcomes per second', 'Résultats par seconde'],
   'chart.in': ['in', 'entrées'],

@@ -1,6 +1,7 @@
 export const sqs = {
   'sqs.dlq': ['Dead-letter queue', 'File de lettres mortes'],
   'sqs.nodlq': ['None (keep in this queue)', 'Aucune (garder dans cette file)'],
+  'sqs.dlqmissing': ['This queue was deleted, so dead letters stay here. Recreate it, or choose another.', 'Cette file a été supprimée : les lettres mortes restent ici. Recréez-la, ou choisissez-en une autre.'],
   'sqs.dlqtext': ['SQS messages move there after {n, plural, one {# receive} other {# receives}}.', 'Les messages SQS y sont déplacés après {n, plural, one {# réception} other {# réceptions}}.'],
   'sqs.sources': ['Dead-letter queue of', 'File de lettres mortes de'],
   'sqs.depth': ['{n, number} in {name}', '{n, number} dans {name}'],

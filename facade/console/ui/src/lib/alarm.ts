@@ -14,15 +14,29 @@ export function holds(value: number, comparison: string, threshold: number): boo
   return comparison === '<' ? value < threshold : value <= threshold;
 }
 
-/** firings says how often an alarm would have fired on one series, and whether it would be firing at its end. Times without data do not count. */
-export function firings(points: { timestamp: number; value: number | null }[], rule: Rule): { times: number; now: boolean } {
-  const step = points.length > 1 ? (points[1]!.timestamp - points[0]!.timestamp) / 1000 : 0;
+interface Point {
+  timestamp: number;
+  value: number | null;
+}
+
+/** samples drops the points without data, and gives each other one the seconds since its predecessor. A gap counts as one usual interval. */
+function samples(points: Point[]): { value: number; step: number }[] {
+  const known = points.filter((p) => p.value !== null);
+  const gaps = known.slice(1).map((p, i) => (p.timestamp - known[i]!.timestamp) / 1000);
+  const usual = gaps.toSorted((a, b) => a - b)[(gaps.length - 1) >> 1] ?? 0;
+  return known.map((p, i) => ({ value: p.value!, step: Math.min(gaps[i - 1] ?? usual, usual) }));
+}
+
+/**
+ * firings says how often an alarm would have fired on one series, and whether it would be firing at its end. The series can
+ * continue with later points of another resolution.
+ */
+export function firings(points: Point[], rule: Rule, later: Point[] = []): { times: number; now: boolean } {
   let times = 0;
   let now = false;
   let bad: number | null = null;
   let good: number | null = null;
-  for (const { value } of points) {
-    if (value === null) continue;
+  for (const { value, step } of [...samples(points), ...samples(later)]) {
     if (holds(value, rule.comparison, rule.threshold)) {
       good = null;
       bad = bad === null ? 0 : bad + step;
@@ -39,13 +53,15 @@ export function firings(points: { timestamp: number; value: number | null }[], r
   return { times, now };
 }
 
-/** worst is the highest value of several series at each point, or the lowest for an alarm on low values. */
-export function worst(series: { points: { value: number | null }[] }[], comparison: string): (number | null)[] {
+/** worst is the highest value of several series in each step of a range, or the lowest for an alarm on low values. Later values join the last step. */
+export function worst(series: { points: Point[] }[], comparison: string, { from, to, step }: { from: number; to: number; step: number }): (number | null)[] {
   const pick = comparison.startsWith('>') ? Math.max : Math.min;
-  return (series[0]?.points ?? []).map((_, i) => series.reduce<number | null>((w, s) => {
-    const v = s.points[i]?.value ?? null;
-    return v === null ? w : w === null ? v : pick(w, v);
-  }, null));
+  const values = Array.from<unknown, number | null>({ length: Math.ceil((to - from) / 1000 / step) }, () => null);
+  for (const { timestamp, value } of series.flatMap((s) => s.points)) {
+    const i = Math.min(values.length - 1, Math.floor((timestamp - from) / 1000 / step));
+    if (value !== null) values[i] = pick(values[i] ?? value, value);
+  }
+  return values;
 }
 
 /** round gives a number that people would choose: with two digits that count. */

@@ -4,6 +4,9 @@ import { kindAt, member, members, pretty, problem } from './rawjson';
 /** textOf returns the content of a JSON string, and any other JSON value unchanged. */
 export const textOf = (json: string) => (json.startsWith('"') ? (JSON.parse(json) as string) : json);
 
+/** sizeOf returns the bytes of a body as it was sent. The API's size of a message includes its envelope in storage. */
+export const sizeOf = (body: string) => new TextEncoder().encode(textOf(body)).length;
+
 /** documentOf returns the JSON of a body, unwrapping an object or array inside a string. It returns null for plain text. */
 export function documentOf(body: string): string | null {
   if (!body.startsWith('"')) return body;

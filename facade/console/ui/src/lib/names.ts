@@ -19,8 +19,10 @@ export function suggest(prefix: string, random: () => number = Math.random): str
   return `${prefix}-${Math.floor(random() * 36 ** 5).toString(36).padStart(5, '0')}`;
 }
 
+export const isUUID = (text: string) => /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(text);
+
 /** messageId returns the text in the form that the API accepts, or null if it is not a message ID. */
 export function messageId(text: string): string | null {
   const id = text.trim().toLowerCase();
-  return /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(id) ? id : null;
+  return isUUID(id) ? id : null;
 }

@@ -16,3 +16,6 @@ export function countOf({ outcomes }: Pick<Group, 'outcomes'>, outcome: CountedO
   const exact = outcome === 'unknown' || (outcomes.complete && outcomes.redriven.complete);
   return { n: exact || n > 0 ? n : null, lowerBound: !exact && n > 0 };
 }
+
+/** outcomeKey returns the label of an outcome. A redrive acknowledges the messages of a dead-letter queue as a consumer does. */
+export const outcomeKey = (outcome: Outcome, inDeadLetterQueue = false) => `outcome.${inDeadLetterQueue && outcome === 'acknowledged' ? 'taken' : outcomeWord(outcome)}` as const;

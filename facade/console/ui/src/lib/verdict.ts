@@ -24,7 +24,8 @@ export function standing(c: Cluster): Standing {
 
 /** verdict is the sentence that says so. */
 export function verdict(c: Cluster): [Key, Values] {
-  return [`cluster.${standing(c)}`, { up: c.up, size: c.size, lose: c.can_lose, n: behind(c) }];
+  const how = standing(c);
+  return [`cluster.${how === 'none' && c.up === c.size ? 'alone' : how}`, { up: c.up, size: c.size, lose: c.can_lose, n: behind(c) }];
 }
 
 /** fullness is the part of a disk that is used, of what may be used at all. */

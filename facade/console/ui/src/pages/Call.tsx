@@ -12,6 +12,7 @@ import type { Request } from '../lib/code';
 import { Submit } from '../parts/submit';
 import { notes, sample, shape, typeName, type Document, type Operation, type Parameter } from './openapi';
 import { pretty } from '../lib/rawjson';
+import { displayName } from '../lib/queuekind';
 import { Text } from '../parts/bodytext';
 import { CodeTabs } from '../parts/codetabs';
 import { Failure } from '../parts/states';
@@ -96,7 +97,7 @@ function Value({ parameter: p, queue, value, onChange }: { parameter: Parameter;
   const project = useProject();
   const queues = useQuery({ ...listQueues(project), enabled: p.name === 'queue_id' });
   const groups = useQuery({ ...listGroups(project, queue), enabled: p.name === 'group_id' && queue !== '' });
-  const options = (p.name === 'queue_id' ? queues.data?.queues : p.name === 'group_id' ? groups.data?.groups : undefined)?.map((x) => ({ value: x.id, label: x.name }));
+  const options = (p.name === 'queue_id' ? queues.data?.queues : p.name === 'group_id' ? groups.data?.groups : undefined)?.map((x) => ({ value: x.id, label: displayName(x) }));
   return (
     <FormField label={<span lang="en">{p.name}</span>}>
       {options

@@ -31,7 +31,7 @@ export function Consumers({ queue, group }: { queue: string; group: string }) {
           loading={found.isPending}
           ariaLabels={{ tableLabel: t('consumers.title') }}
           columnDefinitions={[
-            { id: 'who', header: t('audit.who'), cell: (c) => <><Visible text={who(c.actor)} />{c.user_agent && <div className="cell one muted" title={c.user_agent}>{c.user_agent}</div>}</>, isRowHeader: true, minWidth: 130 },
+            { id: 'who', header: t('audit.who'), cell: (c) => <><Visible text={who(t, c.actor)} />{c.user_agent && <div className="cell one muted" title={c.user_agent}>{c.user_agent}</div>}</>, isRowHeader: true, minWidth: 130 },
             ...(list.some((c) => c.address) ? [{ id: 'address', header: t('audit.from'), cell: (c: (typeof list)[number]) => c.address ?? '–', width: 150 }] : []),
             { id: 'polled', header: t('consumers.polled'), cell: (c) => (c.waiting_polls > 0 ? <StatusIndicator type="in-progress">{t('consumers.waits')}</StatusIndicator> : <Time at={c.last_poll} />), width: 200 },
             { id: 'acked', header: t('consumers.acked'), cell: (c) => <Time at={c.last_ack} />, width: 200 },

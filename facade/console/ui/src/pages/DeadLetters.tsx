@@ -8,7 +8,7 @@ import { PageHeader } from '../app/page';
 import { useProject, useWho } from '../app/session';
 import { useFormat } from '../app/words';
 import { useT } from '../i18n';
-import { isDeadLetterQueue } from '../lib/queuekind';
+import { displayName, isDeadLetterQueue } from '../lib/queuekind';
 import { useHealth } from '../live/health';
 import { Sources } from '../parts/deadletterqueue';
 import { Jobs } from '../parts/jobs';
@@ -51,9 +51,9 @@ export default function DeadLetters() {
         enableKeyboardNavigation
         ariaLabels={{ tableLabel: t('nav.dead') }}
         columnDefinitions={[
-          { id: 'name', header: t('queues.name'), isRowHeader: true, cell: (r) => <To path={`/queues/${r.queue.id}?tab=dead`}>{r.queue.name}</To> },
+          { id: 'name', header: t('queues.name'), isRowHeader: true, cell: (r) => <To path={`/queues/${r.queue.id}?tab=dead`}>{displayName(r.queue)}</To> },
           { id: 'dead', header: t('queues.dead'), cell: (r) => <Num of={r.dead}>{f.count(r.dead)}</Num> },
-          { id: 'cause', header: t('deadall.cause'), cell: (r) => (isDeadLetterQueue(r.queue) ? <Sources queue={r.queue} /> : r.dead && can('inspect') ? <Newest queue={r.queue.id} /> : '–') },
+          { id: 'cause', header: t('deadall.cause'), wide: true, cell: (r) => <>{r.dead && can('inspect') ? <Newest queue={r.queue.id} /> : '–'}{isDeadLetterQueue(r.queue) && <div><Sources queue={r.queue} /></div>}</> },
           { id: 'max', header: t('deadall.max'), cell: (r) => <Num>{f.count(r.queue.max_consume_count)}</Num> },
         ]}
         empty={<AllClear answers={[queues, health.answer]} complete={health.answer.data?.complete ?? false} title={t('dead.none')} />}

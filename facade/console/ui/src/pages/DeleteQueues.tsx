@@ -65,9 +65,9 @@ export function DeleteQueues({ queues, onClose, onDeleted }: { queues: Queue[]; 
             const result = results.get(queue.id);
             return (
               <div key={queue.id}>
-                <Box variant="strong">{queue.name}</Box>{' '}
+                <Box variant="strong">{displayName(queue)}</Box>{' '}
                 <Box variant="span" color="text-body-secondary">{describe(queue)}</Box>{' '}
-                {isDeadLetterQueue(queue) && <div><StatusIndicator type="warning">{t('sqs.sources')} {queue.dead_letter_sources?.map((s) => s.name).join(', ')}</StatusIndicator></div>}
+                {isDeadLetterQueue(queue) && <div><StatusIndicator type="warning">{t('sqs.sources')} {queue.dead_letter_sources?.map(displayName).join(', ')}</StatusIndicator></div>}
                 {result === null && <StatusIndicator type="success">{t('delete.deleted')}</StatusIndicator>}
                 {result && <StatusIndicator type="error">{sentence(t, result)}</StatusIndicator>}
               </div>

@@ -97,7 +97,7 @@ function Details({ queue, group, above }: { queue: Queue; group: Group; above: C
       {(group.target || group.filter) && <Routing queue={queue} group={group} />}
       <div className="two even">
         <Delivery queue={queue} group={group} />
-        <Outcomes group={group} />
+        <Outcomes group={group} inDeadLetterQueue={status?.dead_letter_queue} />
       </div>
       {!group.target && <Consumers queue={queue.id} group={group.id} />}
       <div><Charts queue={queue} health={health} group={group.id} /></div>

@@ -1,17 +1,20 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { lazy, Suspense, useMemo, useState } from 'react';
 import { useNavigate } from 'react-router';
-import { auditPage, listAlarms, listQueues, showLatest, showQuota } from '../api/queries';
+import { largest } from '../api/health';
+import { auditPage, listAlarms, listQueues, showLatest, showUsage } from '../api/queries';
 import type { AuditRecord } from '../api/types';
 import { PageHeader } from '../app/page';
 import { useWho } from '../app/session';
 import { useFormat } from '../app/words';
 import { known, useT } from '../i18n';
-import { actionKey, changesOf, isCreation, queuesOf } from '../lib/audit';
-import { displayName } from '../lib/queuekind';
+import { who } from '../lib/actor';
+import { changesOf, isCreation, labelKey, nameIn, queuesOf, type Names } from '../lib/audit';
+import { pressure, quotasOf } from '../lib/quota';
 import { useHealth } from '../live/health';
 import { useLive } from '../live/live';
 import { Button, Container, Header, SpaceBetween, StatusIndicator } from '../plain';
+import { useQueueName } from '../parts/queuename';
 import { AllClear, Empty, Failure, Skeleton, useOnly } from '../parts/states';
 import { Ago, Line, To, Visible } from '../parts/text';
 import { Tiles } from '../parts/tiles';
@@ -32,15 +35,14 @@ export default function Overview() {
   const queues = useQuery(listQueues(project.id));
   const latest = useQuery({ ...showLatest(project.id), refetchInterval: live.every(10_000) });
   const alarms = useQuery(listAlarms(project.id));
-  const quota = useQuery(showQuota(project.id));
+  const quota = useQuery({ ...showUsage(project.id), refetchInterval: live.every(10_000) });
   const health = useHealth();
   // Whoever begins with the guide keeps it until it is closed.
   const [guided, setGuided] = useState<boolean | null>(null);
 
   const all = useMemo(() => rows(queues.data?.queues ?? [], health.of, latest.data, alarms.data?.alarms), [queues.data, health.of, latest.data, alarms.data]);
-  const limit = quota.data?.quotas.resources.find((r) => r.type === 'queue');
   const list = useMemo(() => concerns(all), [all]);
-  const nearQuota = limit !== undefined && limit.quota > 0 && limit.used > limit.quota * 0.9;
+  const tight = quotasOf(quota.data).filter(pressure);
   const unavailable = [health.answer, latest, alarms].some((q) => q.isError || (q.isPending && q.errorUpdateCount > 0));
   const unknown = all.filter((r) => r.health === 'unknown').length;
 
@@ -75,8 +77,8 @@ export default function Overview() {
       )}
       <Tiles
         items={[
-          { label: t('queues.backlog'), value: f.short(sum(({ groups: [worst] }) => (worst?.dead_letter_queue ? 0 : worst?.available_messages))) },
-          { label: t('queues.inflight'), value: f.short(sum((r) => r.groups[0]?.in_flight_messages)) },
+          { label: t('queues.backlog'), value: f.short(sum((r) => (r.backlog === null ? null : (largest(r.groups.filter((g) => !g.dead_letter_queue), 'available_messages') ?? 0)))) },
+          { label: t('queues.inflight'), value: f.short(sum((r) => r.inFlight)) },
           { label: t('queues.delayed'), value: f.short(sum((r) => r.delayed)) },
           { label: t('queues.dead'), value: f.short(all.some((r) => r.dead === null) ? null : sum((r) => r.dead)) },
           { label: t('overview.oldest'), value: f.duration(oldest) },
@@ -90,8 +92,11 @@ export default function Overview() {
           {list.length > 0 && <Attention concerns={list} />}
           {!unavailable && health.answer.data && (unknown > 0
             ? <StatusIndicator type="unknown">{t('overview.unknown', { n: unknown })}</StatusIndicator>
-            : list.length === 0 && !nearQuota && <AllClear answers={[queues, health.answer, latest, alarms]} complete={health.answer.data.complete} title={t('overview.calm')} />)}
-          {nearQuota && <div className="problem"><StatusIndicator type="warning">{t('overview.quota', { used: limit.used, quota: limit.quota })}</StatusIndicator> <To path="/usage">{t('nav.usage')}</To></div>}
+            : list.length === 0 && tight.length === 0 && <AllClear answers={[queues, health.answer, latest, alarms, quota]} complete={health.answer.data.complete} title={t('overview.calm')} />)}
+          {tight.map((q) => {
+            const write = q.kind === 'storage' ? f.bytes : f.count;
+            return <div key={q.kind} className="problem"><StatusIndicator type={pressure(q)!}>{t(`overview.quota.${q.kind}`, { used: write(q.used), quota: write(q.quota) })}</StatusIndicator> <To path="/usage">{t('nav.usage')}</To></div>;
+          })}
         </SpaceBetween>
       </Container>
       <div className="wide-left">
@@ -100,18 +105,18 @@ export default function Overview() {
             <Top rows={all} />
           </Suspense>
         )}
-        {can('manage') && <Recent names={new Map(queues.data.queues.map((q) => [q.id, displayName(q)]))} />}
+        {can('manage') && <Recent queues={all.length} />}
       </div>
     </SpaceBetween>
   );
 }
 
-function Activity({ record, names }: { record: AuditRecord; names: Map<string, string> }) {
+function Activity({ record, names }: { record: AuditRecord; names: Names }) {
   const t = useT();
-  const key = actionKey(record.action);
+  const key = labelKey(record);
   const queues = queuesOf(record, names);
   const objects = queues.length > 0 ? queues : Object.values(record.object?.names ?? {});
-  const changes = isCreation(record) ? [] : changesOf(record);
+  const changes = isCreation(record) ? [] : changesOf(record, nameIn(record, names));
   return (
     <div>
       {known(key) ? t(key) : <span className="cell">{record.action}</span>} <strong><Visible text={objects.slice(0, 3).join(', ')} />{objects.length > 3 && '…'}</strong>
@@ -120,10 +125,12 @@ function Activity({ record, names }: { record: AuditRecord; names: Map<string, s
   );
 }
 
-function Recent({ names }: { names: Map<string, string> }) {
+/** Recent reloads when the number of queues changes. */
+function Recent({ queues }: { queues: number }) {
+  const names = useQueueName();
   const t = useT();
   const { project } = useWho();
-  const found = useQuery({ queryKey: ['audit', project.id, 'recent', names.size], placeholderData: keepPreviousData, refetchInterval: useLive().every(15_000), queryFn: () => auditPage(project.id, false, { kind: 'change' }), select: (p) => p.records.filter((r) => r.kind === 'change' && !r.dry_run && !r.object?.unchanged && (r.status ?? 0) < 400 && !/^sign(In|Out)/i.test(r.action ?? '')).slice(0, 8) });
+  const found = useQuery({ queryKey: ['audit', project.id, 'recent', queues], placeholderData: keepPreviousData, refetchInterval: useLive().every(15_000), queryFn: () => auditPage(project.id, false, { kind: 'change' }), select: (p) => p.records.filter((r) => r.kind === 'change' && !r.dry_run && !r.object?.unchanged && (r.status ?? 0) < 400 && !/^sign(In|Out)/i.test(r.action ?? '')).slice(0, 8) });
   return (
     <Container header={<Header variant="h2" actions={<To path="/audit">{t('nav.audit')}</To>}>{t('overview.recent')}</Header>}>
       {found.error && <Failure error={found.error} retry={() => void found.refetch()} />}
@@ -133,7 +140,7 @@ function Recent({ names }: { names: Map<string, string> }) {
         <ul className="attention" aria-label={t('overview.recent')}>
           {found.data.map((r) => (
             <li key={r.sequence}>
-              <div className="grow"><Activity record={r} names={names} /><small className="muted">{r.actor?.subject ?? r.actor?.key_id ?? '–'}</small></div>
+              <div className="grow"><Activity record={r} names={names} /><small className="muted">{who(t, r.actor)}</small></div>
               <small className="muted"><Ago at={r.time} /></small>
             </li>
           ))}

@@ -79,7 +79,7 @@ export default function Queues() {
       flash({ type: 'error', content: sentence(t, err) });
     }
   };
-  const [shown, setShown] = useState<readonly string[]>(usual);
+  const shown = preferences.queueColumns ?? usual;
 
   const queues = useQuery(listQueues(project.id));
   const latest = useQuery({ ...showLatest(project.id), refetchInterval: live.every(10_000) });
@@ -118,21 +118,20 @@ export default function Queues() {
   });
 
   const all = useMemo(() => rows(queues.data?.queues.filter((q) => !isTopic(q)) ?? [], health.of, latest.data, alarms.data?.alarms, tags.data), [queues.data, health.of, latest.data, alarms.data, tags.data]);
+  // One click for what people look for most. Its word selects exactly these rows, and not all that contain the word.
+  const quick = useMemo(() => {
+    const groups = new Map<Key, Row[]>();
+    for (const r of all) {
+      for (const key of [...problems(r), ...kinds(r.queue).filter((k) => k !== 'mode.NORMAL')]) (groups.get(key) ?? groups.set(key, []).get(key)!).push(r);
+    }
+    const tagged = usualTags(all).map(({ word }) => ({ word, members: all.filter((r) => r.tags.includes(word)) }));
+    return [...[...groups].sort(([a], [b]) => a.localeCompare(b)).map(([key, members]) => ({ word: t(key), members })), ...tagged];
+  }, [all, t]);
   const found = useMemo(() => {
     const found = finder(text);
-    const some = text.trim() === '' ? all : all.filter((r) => found(r, [`health.${r.health}` as const, ...problems(r)].map((k) => t(k)).join(' '), kinds(r.queue).map((k) => t(k)).join(' ')));
+    const some = text.trim() === '' ? all : (quick.find((q) => q.word === text)?.members ?? all.filter((r) => found(r, [`health.${r.health}` as const, ...problems(r)].map((k) => t(k)).join(' '), kinds(r.queue).map((k) => t(k)).join(' '))));
     return by ? sorted(some, by, down) : troubleFirst(some);
-  }, [all, text, by, down, t]);
-  // One click for what people look for most, with how many there are.
-  const quick = useMemo(() => {
-    const counts = new Map<Key, number>();
-    const count = (key: Key) => counts.set(key, (counts.get(key) ?? 0) + 1);
-    for (const r of all) {
-      problems(r).forEach(count);
-      kinds(r.queue).filter((k) => k !== 'mode.NORMAL').forEach(count);
-    }
-    return [...[...counts].sort(([a], [b]) => a.localeCompare(b)).map(([key, n]) => ({ word: t(key), n })), ...usualTags(all)];
-  }, [all, t]);
+  }, [all, quick, text, by, down, t]);
   const size = preferences.pageSize;
   const pages = Math.max(1, Math.ceil(found.length / size));
   const page = Math.min(pages, Number(params.get('page') ?? 1) || 1);
@@ -152,9 +151,9 @@ export default function Queues() {
     ),
     state: (r) => <HealthMark health={r.health} reason={r.groups[0]?.health_reason} alarms={[...new Set(r.alarms.map((a) => a.name))]} />,
     messages: (r) => <Num of={r.queue.produced_messages}>{f.count(r.queue.produced_messages)}</Num>,
-    backlog: (r) => <span className="with-hour"><Num of={r.groups[0]?.available_messages}>{f.count(r.groups[0]?.available_messages)}</Num><Hour queue={r.queue.id} /></span>,
-    inflight: (r) => <Num of={r.groups[0]?.in_flight_messages}>{f.count(r.groups[0]?.in_flight_messages)}</Num>,
-    oldest: (r) => <Num of={r.groups[0]?.oldest}>{f.duration(r.groups[0]?.oldest)}</Num>,
+    backlog: (r) => <span className="with-hour"><Num of={r.backlog}>{f.count(r.backlog)}</Num><Hour queue={r.queue.id} /></span>,
+    inflight: (r) => <Num of={r.inFlight}>{f.count(r.inFlight)}</Num>,
+    oldest: (r) => <Num of={r.oldest}>{f.duration(r.oldest)}</Num>,
     sent: (r) => <Num of={r.sent}>{f.short(r.sent)}</Num>,
     settled: (r) => <Num of={r.settled}>{f.short(r.settled)}</Num>,
     delayed: (r) => <Num of={r.delayed}>{f.count(r.delayed)}</Num>,
@@ -221,8 +220,8 @@ export default function Queues() {
       />
       {narrow && <SortBy by={by} onChange={set} />}
       <div className="causes" role="group" aria-label={t('queues.quick')}>
-        {quick.map(({ word, n }) => (
-          <button key={word} type="button" aria-pressed={text === word} onClick={() => setText(text === word ? '' : word)}>{word} {f.count(n)}</button>
+        {quick.map(({ word, members }) => (
+          <button key={word} type="button" aria-pressed={text === word} onClick={() => setText(text === word ? '' : word)}>{word} {f.count(members.length)}</button>
         ))}
       </div>
     </div>
@@ -243,10 +242,7 @@ export default function Queues() {
       preferences={{ pageSize: size, visibleContent: shown }}
       pageSizePreference={{ title: t('queues.pagesize'), options: sizes.map((n) => ({ value: n, label: String(n) })) }}
       visibleContentPreference={{ title: t('queues.columns'), options: [{ label: '', options: columns.map((c) => ({ id: c, label: t(`queues.${c}`), editable: c !== 'name' })) }] }}
-      onConfirm={(e) => {
-        change({ pageSize: e.detail.pageSize ?? size });
-        setShown(e.detail.visibleContent ?? usual);
-      }}
+      onConfirm={(e) => change({ pageSize: e.detail.pageSize ?? size, queueColumns: e.detail.visibleContent })}
     />
   );
   const labels = {

@@ -1,11 +1,11 @@
 import type { Latest, Sampled } from '../api/figures';
-import { severity, type QueueHealth } from '../api/health';
+import { leader, severity, type QueueHealth } from '../api/health';
 import type { Alarm, Queue } from '../api/types';
 
 export interface Row extends QueueHealth {
   queue: Queue;
   figures: Sampled | null;
-  /** Messages per second into and out of the worst group. A sum over groups would hide a growing backlog. */
+  /** Messages per second into and out of the group with the largest backlog. A sum over groups would hide a growing backlog. */
   sent: number | null;
   settled: number | null;
   /** Firing alarms, each with its group unless it applies to the whole queue. */
@@ -17,9 +17,9 @@ export interface Row extends QueueHealth {
 export function rows(queues: Queue[], healthOf: (queue: Queue) => QueueHealth, latest?: Latest, alarms: Alarm[] = [], tags?: Map<string, string[]>): Row[] {
   const row = (queue: Queue): Row => {
     const health = healthOf(queue);
-    const [worst] = health.groups;
+    const slowest = leader(health.groups, 'available_messages');
     const figures = latest?.get(queue.id) ?? null;
-    return { ...health, queue, figures, sent: worst?.in_per_second ?? figures?.sent ?? null, settled: worst?.out_per_second ?? null, alarms: [], tags: tags?.get(queue.id) ?? [] };
+    return { ...health, queue, figures, sent: slowest?.in_per_second ?? figures?.sent ?? null, settled: slowest?.out_per_second ?? null, alarms: [], tags: tags?.get(queue.id) ?? [] };
   };
   const all = new Map(queues.map((queue) => [queue.id, row(queue)]));
   for (const { name, status, targets } of alarms) {
@@ -43,10 +43,10 @@ export function value(r: Row, c: Column): string | number {
     case 'name': return r.queue.name.toLowerCase();
     case 'state': return rank(r);
     case 'messages': return r.queue.produced_messages;
-    case 'backlog': return n(r.groups[0]?.available_messages);
-    case 'inflight': return n(r.groups[0]?.in_flight_messages);
+    case 'backlog': return n(r.backlog);
+    case 'inflight': return n(r.inFlight);
     case 'delayed': return n(r.delayed);
-    case 'oldest': return n(r.groups[0]?.oldest);
+    case 'oldest': return n(r.oldest);
     case 'sent': return n(r.sent);
     case 'settled': return n(r.settled);
     case 'dead': return n(r.dead);
@@ -70,7 +70,7 @@ export function sorted(list: Row[], by: Column, down: boolean): Row[] {
 
 /** troubleFirst is the usual order: what is wrong, then where most waits, then busy queues, then by name. */
 export function troubleFirst(list: Row[]): Row[] {
-  return [...list].sort((a, b) => rank(a) - rank(b) || (b.groups[0]?.available_messages ?? 0) - (a.groups[0]?.available_messages ?? 0) || Number(Boolean(b.sent)) - Number(Boolean(a.sent)) || (a.queue.name.toLowerCase() < b.queue.name.toLowerCase() ? -1 : 1));
+  return [...list].sort((a, b) => rank(a) - rank(b) || (b.backlog ?? 0) - (a.backlog ?? 0) || Number(Boolean(b.sent)) - Number(Boolean(a.sent)) || (a.queue.name.toLowerCase() < b.queue.name.toLowerCase() ? -1 : 1));
 }
 
 const mostTags = 6;

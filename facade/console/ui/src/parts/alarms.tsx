@@ -8,7 +8,7 @@ import StatusIndicator, { type StatusIndicatorProps } from '@cloudscape-design/c
 import { useQuery, useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import { json, send } from '../api/http';
-import { alarmHistory, listAlarms, listQueues } from '../api/queries';
+import { alarmHistory, listAlarms } from '../api/queries';
 import type { Alarm, NewAlarm, Queue } from '../api/types';
 import { useFlash } from '../app/flash';
 import { PageHeader } from '../app/page';
@@ -16,14 +16,17 @@ import { useWho } from '../app/session';
 import { sentence, useFormat } from '../app/words';
 import { useT, type Key } from '../i18n';
 import { download } from '../lib/export';
+import { displayName } from '../lib/queuekind';
+import { useLive } from '../live/live';
 import { AlarmForm, metricName } from './alarmform';
 import { Dialog } from './dialog';
-import { GroupName } from './groupname';
+import { Place } from './groupname';
+import { useQueueName } from './queuename';
 import { Empty, Failure, Skeleton, useOnly } from './states';
 import { Table } from './table';
 import { Time, To, Visible } from './text';
 
-const looks: Record<Alarm['status'], StatusIndicatorProps.Type> = { ok: 'success', pending: 'pending', firing: 'error', muted: 'stopped', disabled: 'stopped' };
+const looks: Record<Exclude<Alarm['status'], 'muted'>, StatusIndicatorProps.Type> = { ok: 'success', pending: 'pending', firing: 'error', disabled: 'stopped' };
 
 const ready: [Key, NewAlarm][] = [
   ['alarms.suggest4', { name: 'needs-attention', metric: 'needs_attention', comparison: '>', threshold: 0, for_seconds: 600, severity: 'major' }],
@@ -31,6 +34,23 @@ const ready: [Key, NewAlarm][] = [
   ['alarms.suggest2', { name: 'dead-letters', metric: 'dead_avail_messages', comparison: '>', threshold: 0, for_seconds: 0, severity: 'minor' }],
   ['alarms.suggest3', { name: 'no-consumer', metric: 'growing_without_consumer', comparison: '>=', threshold: 1, for_seconds: 600, severity: 'critical' }],
 ];
+
+/** AlarmState is green only if the alarm would notify: it is not muted, and no webhook is failing. */
+function AlarmState({ alarm: a }: { alarm: Alarm }) {
+  const t = useT();
+  const f = useFormat();
+  if (!a.enabled) return <StatusIndicator type="stopped">{t('alarm.disabled')}</StatusIndicator>;
+  const errors = [...new Set(a.notification_errors)];
+  const status = a.status === 'muted' ? 'firing' : a.status;
+  const silent = a.muted_until !== null || errors.length > 0;
+  return (
+    <>
+      {a.missing ? <StatusIndicator type="warning">{t(`alarm.missing.${a.missing}`)}</StatusIndicator> : <StatusIndicator type={silent && status === 'ok' ? 'info' : looks[status]}>{t(`alarm.${status}`)}</StatusIndicator>}
+      {a.muted_until !== null && <div><StatusIndicator type="stopped">{t('alarm.muted', { at: f.moment(a.muted_until) })}</StatusIndicator></div>}
+      {errors.map((text) => <div key={text}><StatusIndicator type="warning">{t('alarms.testfailed', { text })}</StatusIndicator></div>)}
+    </>
+  );
+}
 
 /** AlarmTable shows the alarms of the project, or those that concern a queue. */
 export function AlarmTable({ queue }: { queue?: Queue }) {
@@ -40,12 +60,11 @@ export function AlarmTable({ queue }: { queue?: Queue }) {
   const client = useQueryClient();
   const { project } = useWho();
   const only = useOnly();
-  const alarms = useQuery(listAlarms(project.id));
-  const queues = useQuery(listQueues(project.id));
+  const alarms = useQuery({ ...listAlarms(project.id), refetchInterval: useLive().every(10_000) });
+  const queueName = useQueueName();
   const [form, setForm] = useState<{ alarm: Alarm | null; draft: NewAlarm | null } | null>(null);
   const [deleting, setDeleting] = useState<Alarm | null>(null);
   const [history, setHistory] = useState<Alarm | null>(null);
-  const names = new Map((queues.data?.queues ?? []).map((q) => [q.id, q.name]));
   const list = (alarms.data?.alarms ?? []).filter((a) => !queue || a.queue_id === null || a.queue_id === queue.id);
   const renew = () => client.invalidateQueries({ queryKey: ['alarms'] });
   const value = (a: Alarm) => (/_age$|^time_|_for$/.test(a.metric) ? f.duration(a.threshold) : a.metric.endsWith('bytes') ? f.bytes(a.threshold) : f.count(a.threshold));
@@ -106,17 +125,17 @@ export function AlarmTable({ queue }: { queue?: Queue }) {
             id: 'state', header: t('alarms.state'), minWidth: 150, wide: true,
             cell: (a) => (
               <>
-                {a.missing && a.enabled ? <StatusIndicator type="warning">{t(`alarm.missing.${a.missing}`)}</StatusIndicator> : <StatusIndicator type={looks[a.status]}>{t(`alarm.${a.status}`)}</StatusIndicator>}
+                <AlarmState alarm={a} />
                 {a.targets.slice(0, 3).map((x) => (
                   <div key={x.queue_id + (x.group_id ?? '')}>
-                    <To path={`/queues/${x.queue_id}`}>{x.queue_name}{x.group_id && x.group_name && <> / <GroupName queue={x.queue_id} group={{ id: x.group_id, name: x.group_name }} /></>}</To> <Box variant="span" color="text-body-secondary">{t('alarms.since', { at: f.time(x.since) })}</Box>
+                    <To path={`/queues/${x.queue_id}`}><Place {...x} /></To> <Box variant="span" color="text-body-secondary">{t('alarms.since', { at: f.time(x.since) })}</Box>
                   </div>
                 ))}
               </>
             ),
           },
           { id: 'condition', header: t('alarms.condition'), minWidth: 220, wide: true, cell: (a) => t(a.for_seconds > 0 ? 'alarms.for' : 'alarms.now', { metric: metricName(t, a.metric), comparison: a.comparison, value: value(a), time: f.duration(a.for_seconds) }) },
-          { id: 'scope', header: t('alarms.scope'), cell: (a) => (a.queue_id ? (names.get(a.queue_id) ?? a.queue_id) : t('alarms.all')) },
+          { id: 'scope', header: t('alarms.scope'), cell: (a) => (a.queue_id ? (a.queue_name ? displayName({ name: a.queue_name }) : queueName(a.queue_id)) : t('alarms.all')) },
           { id: 'severity', header: t('alarms.severity'), cell: (a) => t(`severity.${a.severity}`) },
           {
             id: 'actions', header: t('alarms.actions'), minWidth: 120,
@@ -146,7 +165,7 @@ export function AlarmTable({ queue }: { queue?: Queue }) {
         }
       />
       {form && <AlarmForm alarm={form.alarm} draft={form.draft} queue={queue} onClose={() => setForm(null)} />}
-      {history && <History alarm={history} onClose={() => setHistory(null)} />}
+      {history && <History alarm={list.find((a) => a.id === history.id) ?? history} onClose={() => setHistory(null)} />}
       {deleting && (
         <Dialog
           title={t('alarms.delete')}
@@ -171,12 +190,13 @@ function History({ alarm, onClose }: { alarm: Alarm; onClose: () => void }) {
   const { project } = useWho();
   const found = useQuery(alarmHistory(project.id, alarm.id));
   const what = (h: NonNullable<typeof found.data>['history'][number]) => {
-    if (h.change) return `${h.change.queue_name}${h.change.group_name ? ` / ${h.change.group_name}` : ''} – ${t('alarms.change', { from: t(`alarm.${h.change.from}`), to: t(`alarm.${h.change.to}`), reason: h.change.reason })}`;
-    if (h.delivery) return t(h.delivery.success ? 'alarms.delivered' : 'alarms.undelivered', { url: h.delivery.url, error: h.delivery.error });
+    if (h.change) return <><Place {...h.change} /> – {t(`alarm.${h.change.from}`)} → {t(`alarm.${h.change.to}`)}{h.change.reason && ` (${h.change.reason})`}</>;
+    if (h.delivery) return <Visible text={t(h.delivery.success ? 'alarms.delivered' : 'alarms.undelivered', { url: h.delivery.url, error: h.delivery.error })} />;
     return '';
   };
   return (
     <Modal visible size="large" header={`${t('alarms.history')} – ${alarm.name}`} closeAriaLabel={t('action.close')} onDismiss={onClose}>
+      <Box padding={{ bottom: 's' }}><AlarmState alarm={alarm} /></Box>
       {found.error && <Failure error={found.error} retry={() => void found.refetch()} />}
       {found.isPending && <Skeleton />}
       {found.data && (
@@ -186,7 +206,7 @@ function History({ alarm, onClose }: { alarm: Alarm; onClose: () => void }) {
           ariaLabels={{ tableLabel: t('alarms.history') }}
           columnDefinitions={[
             { id: 'at', header: t('alarms.when'), cell: (h) => <Time at={h.at} />, isRowHeader: true, width: 200 },
-            { id: 'what', header: t('alarms.event'), cell: (h) => <Visible text={what(h)} /> },
+            { id: 'what', header: t('alarms.event'), cell: what },
             { id: 'value', header: t('alarms.value'), cell: (h) => f.count(h.change?.value), width: 110 },
           ]}
           empty={t('alarms.nohistory')}

@@ -9,7 +9,7 @@ import type { AuditRecord, AuditReport } from '../api/types';
 import { PageHeader } from '../app/page';
 import { useProject } from '../app/session';
 import { useFormat } from '../app/words';
-import { useT } from '../i18n';
+import { useT, type T } from '../i18n';
 import { changesOf } from '../lib/audit';
 import { csv, download } from '../lib/export';
 import { AuditFilterForm } from './auditfilter';
@@ -20,12 +20,12 @@ import { Table } from './table';
 import { Time } from './text';
 
 /** An export keeps the IDs and operation names of the records. */
-function toCSV(records: AuditRecord[]): string {
+function toCSV(t: T, records: AuditRecord[]): string {
   const action = (r: AuditRecord) => (r.kind === 'change' ? (r.action ?? '') : (r.counts ?? []).map((c) => [c.calls, c.code, c.action].filter(Boolean).join(' ')).join('; '));
   const object = (r: AuditRecord) => [...Object.entries(r.object ?? {}).map(([k, v]) => `${k} ${k === 'changes' ? changesOf(r).join('; ') : Array.isArray(v) ? v.join(', ') : k === 'names' ? JSON.stringify(v) : v}`), ...new Set((r.counts ?? []).flatMap((c) => (c.queue ? [`queue ${c.queue}`] : [])))].join(' · ');
   return csv(
     ['sequence', 'time', 'kind', 'actor', 'action', 'object', 'source', 'status', 'code', 'request_id', 'hash', 'dry_run'],
-    records.map((r) => [r.sequence, r.time, r.kind, actorsOf(r).join(', '), action(r), object(r), sourcesOf(r).join(', '), r.status ?? '', r.code ?? '', r.request_id ?? '', r.hash, String(r.dry_run ?? false)]),
+    records.map((r) => [r.sequence, r.time, r.kind, actorsOf(t, r).join(', '), action(r), object(r), sourcesOf(r).join(', '), r.status ?? '', r.code ?? '', r.request_id ?? '', r.hash, String(r.dry_run ?? false)]),
   );
 }
 
@@ -33,7 +33,6 @@ export function AuditTable({ service }: { service: boolean }) {
   const t = useT();
   const f = useFormat();
   const project = useProject();
-  const names = useNames(service);
   const [filter, setFilter] = useState<AuditFilter>({ kind: 'change' });
   const [report, setReport] = useState<AuditReport | null>(null);
   const [error, setError] = useState<unknown>(null);
@@ -45,6 +44,7 @@ export function AuditTable({ service }: { service: boolean }) {
     getNextPageParam: (last) => last.next,
   });
   const list = useMemo(() => found.data?.pages.flatMap((p) => p.records) ?? [], [found.data]);
+  const names = useNames(service, list);
   const verify = async () => {
     setBusy(true);
     setError(null);
@@ -66,7 +66,7 @@ export function AuditTable({ service }: { service: boolean }) {
             <AsCode request={{ method: 'GET', path: auditRoot(service), query: { ...filter, limit: 100 } }} />
             <Button iconName="refresh" ariaLabel={t('action.refresh')} onClick={() => void found.refetch()} />
             <Button loading={busy} onClick={() => void verify()}>{t('audit.verify')}</Button>
-            <Button iconName="download" disabled={list.length === 0} disabledReason={t('wrong.emptylist')} onClick={() => download('audit.csv', 'text/csv', toCSV(list))}>{t('action.export')}</Button>
+            <Button iconName="download" disabled={list.length === 0} disabledReason={t('wrong.emptylist')} onClick={() => download('audit.csv', 'text/csv', toCSV(t, list))}>{t('action.export')}</Button>
           </SpaceBetween>
         }
       />
@@ -80,11 +80,10 @@ export function AuditTable({ service }: { service: boolean }) {
         ariaLabels={{ tableLabel: t('nav.audit') }}
         filter={<AuditFilterForm service={service} filter={filter} onChange={setFilter} />}
         columnDefinitions={[
-          { id: 'time', header: t('audit.when'), isRowHeader: true, width: 200, cell: (r) => <span className="number"><Time at={r.time} /></span> },
-          { id: 'what', header: t('audit.what'), width: 240, wide: true, cell: (r) => <Action record={r} /> },
-          { id: 'object', header: t('audit.object'), wide: true, cell: (r) => <Resource record={r} names={names} /> },
-          { id: 'who', header: t('audit.who'), width: 150, cell: (r) => <Some values={actorsOf(r)} /> },
-          { id: 'source', header: t('audit.from'), width: 130, cell: (r) => <Some values={sourcesOf(r)} /> },
+          { id: 'time', header: t('audit.when'), isRowHeader: true, width: 170, cell: (r) => <span className="number"><Time at={r.time} /></span> },
+          { id: 'what', header: t('audit.what'), width: 190, wide: true, cell: (r) => <Action record={r} /> },
+          { id: 'object', header: t('audit.object'), minWidth: 260, wide: true, cell: (r) => <Resource record={r} names={names} /> },
+          { id: 'who', header: t('audit.who'), width: 160, cell: (r) => <><Some values={actorsOf(t, r)} />{sourcesOf(r).length > 0 && <div className="muted" title={t('audit.from')}><Some values={sourcesOf(r)} /></div>}</> },
           { id: 'result', header: t('audit.result'), width: 100, cell: (r) => (r.status === undefined ? '–' : <StatusIndicator type={r.status < 400 ? 'success' : r.status >= 500 ? 'warning' : 'error'}>{r.status}</StatusIndicator>) },
         ]}
         empty={<Empty title={t('audit.none')} text={t(found.hasNextPage ? 'audit.older' : 'audit.nonetext')} />}

@@ -6,27 +6,33 @@ import { useState } from 'react';
 import { listQueues, type AuditFilter } from '../api/queries';
 import { useProject } from '../app/session';
 import { useFormat } from '../app/words';
-import { useT } from '../i18n';
+import { keysOf, useT } from '../i18n';
+import { operationsFor } from '../lib/audit';
 import { displayName } from '../lib/queuekind';
 import { Choice } from './choice';
 
 const kinds = ['change', 'refusal', 'use'] as const;
 const periods = [3600, 86_400, 7 * 86_400, 30 * 86_400];
 
-/** AuditFilterForm applies a selection at once, and the text fields when it is submitted. */
+/** AuditFilterForm applies a selection or a cleared field at once, and a text when it is submitted. */
 export function AuditFilterForm({ service, filter, onChange }: { service: boolean; filter: AuditFilter; onChange: (filter: AuditFilter) => void }) {
   const t = useT();
   const f = useFormat();
   const queues = useQuery({ ...listQueues(useProject()), enabled: !service }).data?.queues ?? [];
   const [text, setText] = useState({ action: '', actor: '' });
   const [period, setPeriod] = useState('');
-  const apply = (change: AuditFilter) => onChange({ ...filter, action: text.action.trim(), actor: text.actor.trim(), ...change });
+  const apply = (change: AuditFilter, { action, actor } = text) =>
+    onChange({ ...filter, action: operationsFor(action.trim(), keysOf('did.').map((key) => [key, t(key)])), actor: actor.replace(`(${t('shared.other')})`, '').trim(), ...change });
+  const edit = (next: typeof text, cleared: boolean) => {
+    setText(next);
+    if (cleared) apply({}, next);
+  };
   const choosePeriod = (seconds: string) => {
     setPeriod(seconds);
     apply({ from: seconds && new Date(Date.now() - Number(seconds) * 1000).toISOString() });
   };
   const input = (name: keyof typeof text, placeholder?: string) => (
-    <Input type="search" value={text[name]} placeholder={placeholder} clearAriaLabel={t('action.clear')} onChange={(e) => setText({ ...text, [name]: e.detail.value })} />
+    <Input type="search" value={text[name]} placeholder={placeholder} clearAriaLabel={t('action.clear')} onChange={(e) => edit({ ...text, [name]: e.detail.value }, e.detail.value === '')} />
   );
   const all = { value: '', label: t('audit.all') };
   return (
@@ -42,7 +48,7 @@ export function AuditFilterForm({ service, filter, onChange }: { service: boolea
           <Choice value={filter.queue ?? ''} options={[all, ...queues.map((q) => ({ value: q.id, label: displayName(q) }))]} onChange={(queue) => apply({ queue })} />
         </FormField>
       )}
-      <div data-filter><FormField label={t('audit.action')}>{input('action', 'createQueue')}</FormField></div>
+      <div data-filter><FormField label={t('audit.what')}>{input('action', t('did.createQueue'))}</FormField></div>
       <FormField label={t('audit.actor')}>{input('actor')}</FormField>
       <Button iconName="filter">{t('action.apply')}</Button>
     </form>

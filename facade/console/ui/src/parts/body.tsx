@@ -5,8 +5,9 @@ import SpaceBetween from '@cloudscape-design/components/space-between';
 import Tabs from '@cloudscape-design/components/tabs';
 import { useQuery } from '@tanstack/react-query';
 import { lazy, Suspense, useMemo, useState } from 'react';
+import { useFormat } from '../app/words';
 import { useT, type Key } from '../i18n';
-import { documentOf, readable } from '../lib/content';
+import { documentOf, readable, sizeOf } from '../lib/content';
 import { asText, encoded, isBase64, unwrap } from '../lib/decode';
 import { hexRows } from '../lib/hex';
 import { isKept } from '../lib/protobuf/kept';
@@ -19,6 +20,10 @@ import { Line } from './text';
 const Protobuf = lazy(() => import('./protobuf'));
 
 const hexFirst = 4096;
+
+export function BodySize({ body }: { body: string }) {
+  return useFormat().bytes(useMemo(() => sizeOf(body), [body]));
+}
 
 /** BodyLine is the start of a body, for a table cell. */
 export function BodyLine({ body }: { body: string }) {

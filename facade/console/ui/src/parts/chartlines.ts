@@ -4,6 +4,7 @@ import type { GroupHealth } from '../api/health';
 import { total } from '../api/series';
 import type { Metrics, Series } from '../api/types';
 import type { Key, T } from '../i18n';
+import { outcomeKey } from '../lib/outcomes';
 import type { Line } from './chart';
 
 export interface ChartedGroup {
@@ -49,8 +50,8 @@ const outcomes: (Style & { metric: string; label: Key })[] = [
 export const outcomeMetrics = outcomes.map((o) => o.metric);
 
 /** outcomeLines returns the rates of one group's outcomes and failed attempts, except those that are zero throughout. */
-export function outcomeLines(t: T, m: Metrics | undefined): Line[] {
+export function outcomeLines(t: T, m: Metrics | undefined, inDeadLetterQueue = false): Line[] {
   return outcomes
-    .map(({ metric, label, ...style }) => ({ name: t(label), values: total(m, metric, false, growth), ...style }))
+    .map(({ metric, label, ...style }) => ({ name: t(metric === 'outcome_acknowledged' ? outcomeKey('acknowledged', inDeadLetterQueue) : label), values: total(m, metric, false, growth), ...style }))
     .filter((line) => line.values.some(Boolean));
 }

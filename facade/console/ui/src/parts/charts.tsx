@@ -73,7 +73,7 @@ export function Charts({ queue, health, group }: Props) {
   const backlog: Line[] = single || charted.length === 0
     ? [{ name: t('chart.waiting'), values: lines.waiting, now: now((x) => x.available_messages), fill: true }, { name: t('chart.inflight'), values: lines.flying, now: now((x) => x.in_flight_messages), dash: true }]
     : backlogLines(g, charted);
-  const results = single ? outcomeLines(t, outcomes.data) : [];
+  const results = single ? outcomeLines(t, outcomes.data, shown[0]?.dead_letter_queue) : [];
   if (groups.error && !g) return <Failure error={groups.error} retry={() => void groups.refetch()} />;
   return (
     <>

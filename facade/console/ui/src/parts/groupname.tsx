@@ -1,6 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { subscriptionNames } from '../api/queries';
 import { useProject } from '../app/session';
+import { displayName } from '../lib/queuekind';
 import { hasGeneratedName } from '../lib/subscription';
 
 interface Named {
@@ -16,4 +17,16 @@ export function useGroupNames(queue: string, groups: Named[]): (group: Named) =>
 
 export function GroupName({ queue, group }: { queue: string; group: Named }) {
   return useGroupNames(queue, [group])(group);
+}
+
+interface PlaceProps {
+  queue_id?: string;
+  queue_name?: string;
+  group_id?: string;
+  group_name?: string;
+}
+
+/** Place names a queue or topic and one of its groups, as alarms and dead letters record them. */
+export function Place({ queue_id: queue, queue_name: name = '–', group_id: id, group_name: group }: PlaceProps) {
+  return <>{displayName({ name })}{group && <> / {queue && id ? <GroupName queue={queue} group={{ id, name: group }} /> : group}</>}</>;
 }

@@ -10,6 +10,7 @@ import type { Job } from '../api/types';
 import { useWho } from '../app/session';
 import { useFormat } from '../app/words';
 import { useT, type Key } from '../i18n';
+import { displayName } from '../lib/queuekind';
 import { useLive } from '../live/live';
 import { useOnly } from './states';
 
@@ -78,5 +79,5 @@ function Where({ job }: { job: Job }) {
   const queue = queues.data?.queues.find((q) => q.id === job.queue_id);
   const groups = useQuery({ ...listGroups(project.id, job.queue_id), enabled: queue !== undefined });
   if (queues.data && !queue) return t('job.gone', { at: f.time(job.created) });
-  return t('job.when', { queue: queue?.name ?? '…', group: groups.data?.groups.find((g) => g.id === job.group_id)?.name ?? '…', at: f.time(job.created) });
+  return t('job.when', { queue: queue ? displayName(queue) : '…', group: groups.data?.groups.find((g) => g.id === job.group_id)?.name ?? '…', at: f.time(job.created) });
 }

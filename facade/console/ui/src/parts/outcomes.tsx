@@ -1,8 +1,9 @@
 import StatusIndicator, { type StatusIndicatorProps } from '@cloudscape-design/components/status-indicator';
 import type { GroupHistory, Queue } from '../api/types';
 import { useT } from '../i18n';
-import { outcomeWord, type Outcome } from '../lib/outcomes';
-import { isTopic } from '../lib/queuekind';
+import { outcomeKey, outcomeWord, type Outcome } from '../lib/outcomes';
+import { displayName, isTopic } from '../lib/queuekind';
+import { useHealth } from '../live/health';
 import { useGroupNames } from './groupname';
 import { SettleActions } from './settle';
 import { Table } from './table';
@@ -18,10 +19,10 @@ const outcomeIcons: Record<ReturnType<typeof outcomeWord>, StatusIndicatorProps.
 const outcomeOf: Partial<Record<State, Outcome>> = { not_selected: 'filtered', dead: 'dead_lettered', skipped: 'skipped', acked: 'unknown' };
 
 /** MessageState shows a message's outcome in a group or, while it is in the backlog, whether it is ready or in flight. */
-export function MessageState({ state, outcome }: Pick<GroupHistory, 'state' | 'outcome'>) {
+export function MessageState({ state, outcome, inDeadLetterQueue }: Pick<GroupHistory, 'state' | 'outcome'> & { inDeadLetterQueue?: boolean }) {
   const t = useT();
   const final = outcome === 'pending' ? undefined : (outcome ?? outcomeOf[state ?? 'acked']);
-  if (final) return <StatusIndicator type={outcomeIcons[outcomeWord(final)]}>{t(`outcome.${outcomeWord(final)}`)}</StatusIndicator>;
+  if (final) return <StatusIndicator type={outcomeIcons[outcomeWord(final)]}>{t(outcomeKey(final, inDeadLetterQueue))}</StatusIndicator>;
   if (state === 'in_flight' || state === 'delivered') return <StatusIndicator type="in-progress">{t('state.in_flight')}</StatusIndicator>;
   return <StatusIndicator type="pending">{t(state === 'waiting' ? 'state.waiting' : 'queues.backlog')}</StatusIndicator>;
 }
@@ -44,7 +45,7 @@ function Details({ queue, history: g }: { queue: Queue; history: GroupHistory })
       {g.dead_letter_sequence !== undefined && <div><To path={`/queues/${queue.id}?tab=dead&group=${g.group_id}&at=${g.dead_letter_sequence}`}>{t('dead.title', { n: g.dead_letter_sequence })}</To></div>}
       {[g.copy, g.dead_letter_copy].map((copy) => copy && (
         <div key={copy.queue_id}>
-          <To path={`/messages/${copy.message_id}?queue=${copy.queue_id}`}>{t(!copy.confirmed ? 'trace.maybe' : copy === g.copy ? 'trace.copy' : 'trace.deadcopy', { queue: copy.queue_name })}</To>
+          <To path={`/messages/${copy.message_id}?queue=${copy.queue_id}`}>{t(!copy.confirmed ? 'trace.maybe' : copy === g.copy ? 'trace.copy' : 'trace.deadcopy', { queue: displayName({ name: copy.queue_name }) })}</To>
         </div>
       ))}
       {g.redriven && <div>{t('trace.redriven')} <MessageState {...g.redriven} /></div>}
@@ -57,6 +58,7 @@ export function OutcomeTable({ queue, sequence, groups }: { queue: Queue; sequen
   const t = useT();
   const named = groups.map((g) => ({ ...g, id: g.group_id }));
   const name = useGroupNames(queue.id, named);
+  const holder = useHealth(queue.id).answer.data?.groups.find((g) => g.dead_letter_queue)?.id;
   return (
     <Table
       variant="embedded"
@@ -69,7 +71,7 @@ export function OutcomeTable({ queue, sequence, groups }: { queue: Queue; sequen
           id: 'outcome', header: t('trace.outcome'), wide: true,
           cell: (g) => (
             <div className="outcome">
-              <MessageState state={g.state} outcome={g.outcome} />
+              <MessageState state={g.state} outcome={g.outcome} inDeadLetterQueue={g.id === holder} />
               <Details queue={queue} history={g} />
               {sequence !== undefined && isUnsettled(g.state) && <SettleActions queue={queue} group={{ id: g.id, name: name(g) }} sequence={sequence} inline />}
             </div>

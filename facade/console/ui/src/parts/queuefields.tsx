@@ -44,6 +44,8 @@ export function QueueFields({ form, errors, sqs, queue, onChange }: Props) {
   const queues = useQuery({ ...listQueues(project.id), enabled: sqs });
   const candidates = (queues.data?.queues ?? []).filter((q) => isSQS(q) && q.id !== queue.id && q.queue_mode === queue.queue_mode);
   const targets = [{ value: '', label: t('sqs.nodlq') }, ...candidates.map((q) => ({ value: q.sqs_arn, label: q.name }))];
+  const deadLetterQueue = form.deadLetterARN.split(':').at(-1);
+  const missing = deadLetterQueue && queues.data?.queues.every((q) => q.name !== deadLetterQueue);
   const unitOption = (unit: Unit) => ({ value: unit, label: t(`unit.${unit}`) });
   const offered: Unit[] = sqs ? ['seconds', 'minutes', 'hours', 'days'] : ['hours', 'days'];
   const number = (field: keyof Props['errors'], label: Key, hint = '') => (
@@ -68,9 +70,9 @@ export function QueueFields({ form, errors, sqs, queue, onChange }: Props) {
         <div className="pair">
           {number('maxReceives', 'create.max')}
           {sqs && (
-            <FormField label={t('sqs.dlq')}>
+            <FormField label={t('sqs.dlq')} warningText={missing && t('sqs.dlqmissing')}>
               <Select
-                selectedOption={targets.find((o) => o.value === form.deadLetterARN) ?? { value: form.deadLetterARN, label: form.deadLetterARN.split(':').at(-1) }}
+                selectedOption={targets.find((o) => o.value === form.deadLetterARN) ?? { value: form.deadLetterARN, label: deadLetterQueue }}
                 options={targets}
                 filteringType="auto"
                 disabled={disabled}

@@ -19,12 +19,13 @@ import { copyText } from '../lib/browser';
 import { curl } from '../lib/code';
 import { attributesOf, textOf } from '../lib/content';
 import { download } from '../lib/export';
-import { displayName, hasTextBodies } from '../lib/queuekind';
+import { displayName, hasTextBodies, isTopic } from '../lib/queuekind';
 import { useLive } from '../live/live';
-import { Body } from './body';
+import { Body, BodySize } from './body';
 import { AsCode } from './code';
 import { Copy } from './copy';
 import { Difference } from './difference';
+import { GroupName, Place } from './groupname';
 import { isPending, MessageState, OutcomeTable } from './outcomes';
 import { Failure, Skeleton } from './states';
 import { Time, To, Visible } from './text';
@@ -96,9 +97,10 @@ export function Viewer({ queue, message, ownHistory, onStep, onClose, actions }:
     document.addEventListener('keydown', down);
     return () => document.removeEventListener('keydown', down);
   }, [onStep, onClose, body, request, flash, shortcuts, t]);
+  const ofTopic = isTopic({ name: dead?.queue_name ?? '' });
   const pairs = [
-    { label: t('viewer.sent'), value: <Time at={message.sent} /> },
-    { label: t('viewer.size'), value: f.bytes(message.size) },
+    { label: t(dead ? 'viewer.firstsent' : 'viewer.sent'), value: <Time at={message.sent} /> },
+    { label: t('viewer.size'), value: <BodySize body={message.body} /> },
     { label: t('viewer.id'), value: message.id ? <Copy variant="inline" text={message.id} label={t('viewer.id')} /> : '–' },
     { label: t('viewer.labels'), value: message.labels.length > 0 ? <SpaceBetween direction="horizontal" size="xxs">{message.labels.map((l) => <Badge key={l}>{l}</Badge>)}</SpaceBetween> : '–' },
     ...(message.group_key ? [{ label: t('viewer.key'), value: <Visible text={message.group_key} /> }] : []),
@@ -106,11 +108,11 @@ export function Viewer({ queue, message, ownHistory, onStep, onClose, actions }:
     ...(message.state ? [{ label: t('viewer.state'), value: <MessageState state={message.state} /> }] : []),
     ...(dead
       ? [
-          { label: t('viewer.failures'), value: String(dead.failures) },
+          { label: t('viewer.failures'), value: f.count(dead.failures || (dead.queue_name ? 0 : null)) },
           ...(dead.first_received ? [{ label: t('viewer.received'), value: <Time at={dead.first_received} /> }] : []),
           { label: t('viewer.died'), value: <Time at={dead.died} /> },
-          ...(dead.queue_name ? [{ label: t('viewer.sourcequeue'), value: dead.queue_id ? <To path={`/queues/${dead.queue_id}`}>{displayName({ name: dead.queue_name })}</To> : dead.queue_name }] : []),
-          ...(dead.queue_id && dead.group_id ? [{ label: t('viewer.sourcegroup'), value: <To path={`/queues/${dead.queue_id}/groups/${dead.group_id}`}>{dead.group_name ?? dead.group_id}</To> }] : []),
+          ...(dead.queue_name ? [{ label: t(ofTopic ? 'viewer.sourcetopic' : 'viewer.sourcequeue'), value: dead.queue_id ? <To path={`/queues/${dead.queue_id}`}>{displayName({ name: dead.queue_name })}</To> : <Place queue_name={dead.queue_name} /> }] : []),
+          ...(dead.group_name ? [{ label: t(ofTopic ? 'topic.subscription' : 'viewer.sourcegroup'), value: dead.queue_id && dead.group_id ? <To path={`/queues/${dead.queue_id}/groups/${dead.group_id}`}><GroupName queue={dead.queue_id} group={{ id: dead.group_id, name: dead.group_name }} /></To> : dead.group_name }] : []),
           { label: t('viewer.source'), value: dead.source_sequence ? <To path={`/queues/${dead.queue_id ?? queue.id}?tab=messages&at=${dead.source_sequence}`}>{t('viewer.title', { n: f.count(dead.source_sequence) })}</To> : '–' },
         ]
       : []),
@@ -127,7 +129,7 @@ export function Viewer({ queue, message, ownHistory, onStep, onClose, actions }:
       }
     >
       <SpaceBetween size="m">
-        {message.dead?.reason && <pre className="reason" aria-label={t('viewer.reason')} tabIndex={0} role="region"><Visible text={message.dead.reason} /></pre>}
+        {dead && <pre className="reason" aria-label={t('viewer.reason')} tabIndex={0} role="region"><Visible text={dead.reason || t('dead.noreason')} /></pre>}
         <SpaceBetween direction="horizontal" size="xs" alignItems="center">
           {actions}
           <Copy variant="button" text={body} label={t('viewer.copy')} />

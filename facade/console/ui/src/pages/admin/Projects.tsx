@@ -10,6 +10,7 @@ import type { Project } from '../../api/types';
 import { PageHeader } from '../../app/page';
 import { useFormat } from '../../app/words';
 import { useT } from '../../i18n';
+import { pressure } from '../../lib/quota';
 import { Dialog } from '../../parts/dialog';
 import { KeySecret } from '../../parts/keysecret';
 import { Empty, Failure, Needs } from '../../parts/states';
@@ -89,7 +90,7 @@ function Used({ project, quota }: { project: Project; quota: 'queues' | 'topics'
   const f = useFormat();
   const usage = useQuery(showProjectUsage(project.id)).data?.usage;
   const write = quota === 'stored_bytes' ? f.bytes : f.count;
-  return <Num>{t('usage.of', { used: write(usage?.[quota]), quota: write(project.limits[quota]) })}</Num>;
+  return <Num bad={Boolean(pressure({ used: usage?.[quota] ?? 0, quota: project.limits[quota] ?? 0 }))}>{t('usage.of', { used: write(usage?.[quota]), quota: write(project.limits[quota]) })}</Num>;
 }
 
 function Delete({ project, onClose }: { project: Project; onClose: () => void }) {

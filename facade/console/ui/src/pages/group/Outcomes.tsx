@@ -4,7 +4,7 @@ import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import type { Group } from '../../api/types';
 import { useFormat } from '../../app/words';
 import { useT } from '../../i18n';
-import { countedOutcomes, countOf, outcomeWord, type CountedOutcome } from '../../lib/outcomes';
+import { countedOutcomes, countOf, outcomeKey, type CountedOutcome } from '../../lib/outcomes';
 import { Num } from '../../parts/text';
 
 /** OutcomeCount marks lost messages, and counts that are only a lower bound. */
@@ -14,7 +14,7 @@ export function OutcomeCount({ group, outcome }: { group: Group; outcome: Counte
   return <Num of={n} bad={Boolean(n) && (outcome === 'discarded' || outcome === 'expired')}>{lowerBound && '≥ '}{f.count(n)}</Num>;
 }
 
-export function Outcomes({ group }: { group: Group }) {
+export function Outcomes({ group, inDeadLetterQueue }: { group: Group; inDeadLetterQueue?: boolean }) {
   const t = useT();
   const shown = countedOutcomes.filter((o) => o === 'acknowledged' || countOf(group, o).n);
   return (
@@ -22,7 +22,7 @@ export function Outcomes({ group }: { group: Group }) {
       <KeyValuePairs
         columns={3}
         minColumnWidth={130}
-        items={shown.map((o) => ({ label: t(`outcome.${outcomeWord(o)}`), value: <OutcomeCount group={group} outcome={o} /> }))}
+        items={shown.map((o) => ({ label: t(outcomeKey(o, inDeadLetterQueue)), value: <OutcomeCount group={group} outcome={o} /> }))}
       />
       {Boolean(countOf(group, 'discarded').n) && <p className="muted">{t('outcomes.discarded')}</p>}
     </Container>

@@ -5,6 +5,7 @@ import Container from '@cloudscape-design/components/container';
 import Header from '@cloudscape-design/components/header';
 import KeyValuePairs from '@cloudscape-design/components/key-value-pairs';
 import SpaceBetween from '@cloudscape-design/components/space-between';
+import StatusIndicator from '@cloudscape-design/components/status-indicator';
 import { useQuery } from '@tanstack/react-query';
 import { useState, type ReactNode } from 'react';
 import { listQueues } from '../../api/queries';
@@ -25,7 +26,8 @@ function QueueLink({ id, name }: { id?: string; name: string }) {
   const t = useT();
   const queues = useQuery(listQueues(useProject())).data?.queues;
   const queue = queues?.find((q) => (id ? q.id === id : q.name === name));
-  return queue ? <To path={`/queues/${queue.id}`}>{name}</To> : <>{name} {queues && <span className="muted">({t(isSharedName(name) ? 'shared.other' : 'target.missing')})</span>}</>;
+  if (isSharedName(name)) return <>{name} <span className="muted">({t('shared.other')})</span></>;
+  return queue ? <To path={`/queues/${queue.id}`}>{name}</To> : <>{name} {queues && <StatusIndicator type="warning">{t('target.missing')}</StatusIndicator>}</>;
 }
 
 export function TargetLink({ target }: { target: Target }) {

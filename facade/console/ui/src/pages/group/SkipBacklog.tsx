@@ -23,8 +23,8 @@ export function SkipBacklog({ queue, group, onClose }: { queue: string; group: {
     await client.invalidateQueries({ queryKey: ['groups'] });
   };
   return (
-    <Dialog title={`${t('groups.purge')} – ${group.name}`} act={t('settings.purge')} word={group.name} code={{ request }} blocked={unpreviewed(t, dry, dry.data?.messages)} run={run} onClose={onClose}>
-      {dry.error ? <Failure error={dry.error} retry={() => void dry.refetch()} /> : <span aria-live="polite">{dry.data ? t('settings.purgecount', { n: dry.data.messages }) : t('redrive.counting')}</span>}
+    <Dialog title={`${t('groups.purge')} – ${group.name}`} act={t('settle.skip')} word={group.name} code={{ request }} blocked={unpreviewed(t, dry, dry.data?.messages)} run={run} onClose={onClose}>
+      {dry.error ? <Failure error={dry.error} retry={() => void dry.refetch()} /> : <span aria-live="polite">{dry.data ? t('groups.purgecount', { n: dry.data.messages }) : t('redrive.counting')}</span>}
     </Dialog>
   );
 }

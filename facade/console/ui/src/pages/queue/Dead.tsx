@@ -19,10 +19,11 @@ import { displayName, isTopic, sqsGroup } from '../../lib/queuekind';
 import { useLive } from '../../live/live';
 import { BodyLine } from '../../parts/body';
 import { AsCode } from '../../parts/code';
-import { DeadLetterQueueLink } from '../../parts/deadletterqueue';
+import { DeadFacts, DeadLetterQueueLink } from '../../parts/deadletterqueue';
+import { Place } from '../../parts/groupname';
 import { Jobs } from '../../parts/jobs';
 import { AllClear, Empty, Failure, Needs, useOnly } from '../../parts/states';
-import { Ago, Line, Num, Time } from '../../parts/text';
+import { Ago, Line, Num } from '../../parts/text';
 import { Trace } from '../../parts/trace';
 import { Viewer } from '../../parts/viewer';
 import { CauseFilter } from './Causes';
@@ -185,7 +186,7 @@ function Letters({ queue, health }: HealthTabProps) {
                 <SpaceBetween direction="horizontal" size="xs" alignItems="center">
                   <AsCode request={lookRequest(queue.id, look)} />
                   <Button iconName="refresh" ariaLabel={t('action.refresh')} onClick={() => void Promise.all([found.refetch(), causes.refetch()])} />
-                  <ExportMenu name={`${queue.name}-dead-letters`} loaded={list} selected={selected} />
+                  <ExportMenu name={`${displayName(queue)}-dead-letters`} loaded={list} selected={selected} />
                   {count !== undefined && <Button {...unless} onClick={() => setDeleting(selection)}>{t('dead.delete')}</Button>}
                   <Button variant="primary" {...unless} onClick={() => setRedriving(selection)}>
                     {count ? t('dead.redriven', { n: f.count(count) }) : t('dead.redrive')}
@@ -197,14 +198,14 @@ function Letters({ queue, health }: HealthTabProps) {
             </Header>
           }
           columnDefinitions={fitColumns(narrow || Boolean(shown), ['sequence', 'reason', ...(narrow ? [] : ['body'])], [
-            { id: 'sequence', header: t('peek.sequence'), isRowHeader: true, width: narrow ? 80 : 110, cell: (m) => <span className="number" data-shown={isAt(m) || undefined}><Button variant="inline-link" wrapText={false} ariaLabel={t('dead.title', { n: m.sequence })}>{f.count(m.sequence)}</Button></span> },
-            { id: 'reason', header: t('viewer.reason'), cell: (m) => <Line text={m.dead?.reason.split('\n')[0] || '–'} />, minWidth: 200 },
-            { id: 'body', header: t('peek.body'), cell: (m) => <BodyLine body={m.body} />, minWidth: 240 },
+            { id: 'sequence', header: t('peek.sequence'), isRowHeader: true, width: 80, cell: (m) => <span className="number" data-shown={isAt(m) || undefined}><Button variant="inline-link" wrapText={false} ariaLabel={t('dead.title', { n: m.sequence })}>{f.count(m.sequence)}</Button></span> },
+            { id: 'reason', header: t('viewer.reason'), cell: (m) => <><Line text={m.dead?.reason.split('\n')[0] || '–'} />{narrow && <DeadFacts message={m} />}</>, minWidth: 160 },
+            { id: 'body', header: t('peek.body'), cell: (m) => <BodyLine body={m.body} />, minWidth: 160 },
             ...groupKeyColumn(t, queue, list),
-            ...(queue.group_count > 1 ? [{ id: 'group', header: t('peek.group'), cell: (m: Message) => names.get(m.dead?.group_id ?? '') ?? m.dead?.group_name ?? '–', width: 150 }] : []),
-            ...(holds ? [{ id: 'source', header: t('viewer.sourcequeue'), cell: (m: Message) => displayName({ name: m.dead?.queue_name ?? '–' }), width: 150 }] : []),
-            { id: 'failures', header: t('viewer.failures'), cell: (m) => <Num>{f.count(m.dead?.failures)}</Num>, width: 100 },
-            { id: 'died', header: t('viewer.died'), cell: (m) => <Num>{m.dead?.died ? <Ago at={m.dead.died} /> : <Time at={m.sent} />}</Num>, width: 160 },
+            { id: 'source', header: t('viewer.origin'), cell: (m) => <div className="dead-facts"><Place {...m.dead} /></div>, width: 160, minWidth: 120 },
+            { id: 'failures', header: t('viewer.failures'), cell: (m) => <Num>{f.count(m.dead?.failures || (m.dead?.queue_name ? 0 : null))}</Num>, width: 90 },
+            { id: 'sent', header: t('viewer.firstsent'), cell: (m) => <Num><Ago at={m.sent} /></Num>, width: 130 },
+            { id: 'died', header: t('viewer.died'), cell: (m) => <Num>{m.dead?.died ? <Ago at={m.dead.died} /> : '–'}</Num>, width: 130 },
           ])}
           empty={filtered && found.isSuccess ? <Empty title={t('palette.none')} /> : <AllClear answers={[found]} complete={!found.hasNextPage && health.dead === 0} title={t('dead.none')} />}
           footer={found.hasNextPage && <Button loading={found.isFetchingNextPage} onClick={() => void found.fetchNextPage()}>{t('action.more')}</Button>}

@@ -19,7 +19,7 @@ const fields = {
   label: { label: 'peek.label', example: 'eu' },
   attribute: { label: 'peek.attribute', example: 'priority=high' },
   from_time: { label: 'peek.from', example: '2026-01-31T12:00:00Z' },
-  from_sequence: { label: 'reset.sequence', example: '1' },
+  from_sequence: { label: 'peek.fromnumber', example: '1' },
 } as const;
 
 export interface Search {
@@ -36,8 +36,10 @@ export function useSearch(initial: Search = { by: 'text', text: '' }) {
     setApplied(search);
   };
   const active = applied.text.trim() !== '';
+  // The API starts its scan at a time or number, so only a scan in this order finds the later messages.
+  const order = applied.by === 'from_time' || applied.by === 'from_sequence' ? { order: 'oldest' } : {};
   // Spaces are significant in a message group ID.
-  const look: Look = active ? { [applied.by]: applied.by === 'group_key' ? applied.text : applied.text.trim() } : {};
+  const look: Look = active ? { [applied.by]: applied.by === 'group_key' ? applied.text : applied.text.trim(), ...order } : {};
   // A body can also contain a UUID, so the text search still runs.
   const id = applied.by === 'text' ? messageId(applied.text) : null;
   return { draft, edit, apply, active, look, id };

@@ -15,11 +15,12 @@ import { useNarrow, usePreferences } from '../../app/preferences';
 import { useProject } from '../../app/session';
 import { useFormat } from '../../app/words';
 import { useT } from '../../i18n';
-import { deletesConsumed, isSQS, sqsGroup } from '../../lib/queuekind';
+import { deletesConsumed, displayName, isSQS, sqsGroup } from '../../lib/queuekind';
 import { useLive } from '../../live/live';
-import { BodyLine } from '../../parts/body';
+import { BodyLine, BodySize } from '../../parts/body';
 import { CancelMessage } from '../../parts/cancel';
 import { AsCode } from '../../parts/code';
+import { DeadFacts } from '../../parts/deadletterqueue';
 import { MessageState } from '../../parts/outcomes';
 import { SettleActions } from '../../parts/settle';
 import { Empty, Failure, Needs } from '../../parts/states';
@@ -52,9 +53,10 @@ function Browse({ queue, health }: HealthTabProps) {
   const [following, setFollowing] = useState(false);
   const [own, setOwn] = useState<Message | null>(null);
   const [chosen, setChosen] = useState<Message[]>([]);
-  const [order, setOrder] = useState<'newest' | 'oldest'>('newest');
+  const [chosenOrder, setOrder] = useState<'newest' | 'oldest'>('newest');
   const key = params.get('key');
   const search = useSearch(key ? { by: 'group_key', text: key } : undefined);
+  const order = search.look.order ? 'oldest' : chosenOrder;
   const groups = useQuery(listGroups(project, queue.id));
   // Messages deleted over SQS stay in storage for a while, so an SQS queue opens on its backlog.
   const sqs = isSQS(queue) ? groups.data?.groups.find((g) => g.name === sqsGroup) : undefined;
@@ -78,13 +80,13 @@ function Browse({ queue, health }: HealthTabProps) {
   });
   const list = useMemo(() => found.data?.pages.flatMap((p) => p.messages) ?? [], [found.data]);
   const scanned = found.data?.pages.reduce((n, p) => n + p.scanned, 0) ?? 0;
-  const newest = source === 'queue' && order === 'newest' && !search.active && found.data ? (list[0]?.sequence ?? 0) : undefined;
+  const newest = (source === 'queue' || (source === 'backlog' && !following)) && order === 'newest' && !search.active && found.data ? (list[0]?.sequence ?? 0) : undefined;
   // How many came since the list was made.
   const ahead = useQuery({
-    queryKey: ['latest', project, queue.id, 'ahead', newest ?? 0],
-    queryFn: async ({ signal }) => (await peek(project, queue.id, { order: 'newest', limit: 1 }, { signal })).messages[0]?.sequence ?? 0,
+    queryKey: ['latest', project, queue.id, 'ahead', look, newest ?? 0],
+    queryFn: async ({ signal }) => (await peek(project, queue.id, { ...look, limit: 1 }, { signal })).messages[0]?.sequence ?? 0,
     enabled: newest !== undefined,
-    refetchInterval: following && live.every(1000),
+    refetchInterval: live.every(following ? 1000 : 5000),
   });
   const fresh = newest === undefined || !ahead.data ? 0 : Math.max(0, ahead.data - newest);
   const { refetch } = found;
@@ -143,7 +145,7 @@ function Browse({ queue, health }: HealthTabProps) {
   const picked = list.filter((m) => numbers.has(m.sequence));
   const delayed = source === 'delayed' ? 0 : health.scheduled;
   const showDelayed = delayed ? <Button onClick={() => view('source', 'delayed')}>{t('peek.showdelayed', { n: delayed })}</Button> : null;
-  const body: TableProps.ColumnDefinition<Message> = { id: 'body', header: t('peek.body'), cell: (m) => <BodyLine body={m.body} />, minWidth: 260 };
+  const body: TableProps.ColumnDefinition<Message> = { id: 'body', header: t('peek.body'), cell: (m) => <><BodyLine body={m.body} />{m.dead && <DeadFacts message={m} withReason />}</>, minWidth: 260 };
   const groupOptions = (groups.data?.groups ?? []).map((g) => ({ value: g.id, label: g.name }));
   return (
     <>
@@ -156,6 +158,7 @@ function Browse({ queue, health }: HealthTabProps) {
           )}
           <Select
             ariaLabel={t('peek.order')}
+            disabled={search.look.order !== undefined}
             selectedOption={{ value: order, label: t(`peek.${order}`) }}
             options={(['newest', 'oldest'] as const).map((o) => ({ value: o, label: t(`peek.${o}`) }))}
             onChange={(e) => setOrder(e.detail.selectedOption.value as 'newest' | 'oldest')}
@@ -184,10 +187,10 @@ function Browse({ queue, health }: HealthTabProps) {
               actions={
                 <SpaceBetween direction="horizontal" size="xs" alignItems="center">
                   <Button iconName={following ? 'status-in-progress' : 'play'} onClick={() => setFollowing(!following)} ariaExpanded={following}>{t(following ? 'peek.following' : 'peek.follow')}</Button>
-                  {fresh > 0 && !following && <Button iconName="refresh" onClick={() => void found.refetch()}>{newest === 0 || deletesConsumed(queue) ? t('peek.arrived') : t('peek.newer', { n: fresh })}</Button>}
+                  {fresh > 0 && !following && <Button iconName="refresh" onClick={() => void found.refetch()}>{newest === 0 || ofGroup || deletesConsumed(queue) ? t('peek.arrived') : t('peek.newer', { n: fresh })}</Button>}
                   <AsCode request={lookRequest(queue.id, look)} />
                   <Button iconName="refresh" ariaLabel={t('action.refresh')} onClick={() => void found.refetch()} />
-                  <ExportMenu name={`${queue.name}-messages`} loaded={list} selected={picked} />
+                  <ExportMenu name={`${displayName(queue)}-messages`} loaded={list} selected={picked} />
                 </SpaceBetween>
               }
             >
@@ -199,7 +202,7 @@ function Browse({ queue, health }: HealthTabProps) {
             body,
             ...groupKeyColumn(t, queue, list),
             { id: 'sent', header: t('viewer.sent'), cell: (m) => <span className="number"><Time at={m.sent} /></span>, width: 190 },
-            { id: 'size', header: t('viewer.size'), cell: (m) => <Num>{f.bytes(m.size)}</Num>, width: 100 },
+            { id: 'size', header: t('viewer.size'), cell: (m) => <Num><BodySize body={m.body} /></Num>, width: 100 },
             ...(ofGroup ? [{ id: 'state', header: t('viewer.state'), cell: (m: Message) => (m.state ? <MessageState state={m.state} /> : '–'), width: 140, minWidth: 140 }] : []),
             ...(source === 'delayed' ? [{ id: 'due', header: t('viewer.due'), cell: (m: Message) => <Time at={m.due} />, width: 190 }] : []),
             ...(list.some((m) => m.labels.length > 0) ? [{ id: 'labels', header: t('viewer.labels'), cell: (m: Message) => (m.labels.length > 0 ? <SpaceBetween direction="horizontal" size="xxs">{m.labels.map((l) => <Badge key={l}>{l}</Badge>)}</SpaceBetween> : '–'), width: 150 }] : []),

@@ -9,7 +9,7 @@ import { showQueue } from '../../api/queries';
 import { PageHeader } from '../../app/page';
 import { useProject, useWho } from '../../app/session';
 import { SubscriptionWording, useT, type Key } from '../../i18n';
-import { hasOnlySQSGroup, isTopic } from '../../lib/queuekind';
+import { displayName, hasOnlySQSGroup, isTopic } from '../../lib/queuekind';
 import { useHealth } from '../../live/health';
 import { Failure, failureTitle, Skeleton } from '../../parts/states';
 import { Alert } from '../../plain';
@@ -47,7 +47,7 @@ export default function QueuePage() {
   if (failure instanceof ApiError && failure.status === 404) {
     return (
       <SpaceBetween size="l">
-        <PageHeader title={found.data.name} above={above} />
+        <PageHeader title={displayName(found.data)} above={above} />
         <Alert type="warning">{t('queue.deleted')}</Alert>
       </SpaceBetween>
     );
@@ -76,7 +76,7 @@ function Details({ queue }: TabProps) {
       <QueueHeader queue={queue} health={health} />
       <Tabs
         activeTabId={tab}
-        ariaLabel={queue.name}
+        ariaLabel={displayName(queue)}
         keyboardActivationMode="manual" // a tab that is passed asks for nothing, and takes no focus when it comes late
         onChange={(e) => open(e.detail.activeTabId)}
         tabs={tabs.filter(([tabId]) => !hidden[tabId] || tab === tabId).map(([tabId, key, Content]) => ({

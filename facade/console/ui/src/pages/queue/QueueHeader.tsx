@@ -1,11 +1,12 @@
 import { lazy, Suspense, useState } from 'react';
-import { holdsDeadLetters } from '../../api/health';
+import { holdsDeadLetters, leader, type Figure } from '../../api/health';
 import { listOf } from '../../app/nav';
 import { PageHeader } from '../../app/page';
 import { useFormat } from '../../app/words';
 import { useT } from '../../i18n';
 import { displayName, hasOnlySQSGroup, isDeadLetterQueue, isTopic, kinds } from '../../lib/queuekind';
 import { DeadLetterQueueLink, Sources } from '../../parts/deadletterqueue';
+import { GroupName } from '../../parts/groupname';
 import { HealthMark, Problem } from '../../parts/health';
 import { Jobs } from '../../parts/jobs';
 import { useOnly } from '../../parts/states';
@@ -24,7 +25,7 @@ function SQSActions({ queue }: TabProps) {
   return group && <GroupActions queue={queue} group={group} forQueue />;
 }
 
-/** QueueHeader shows a queue's type and the state and counts of its worst group. */
+/** QueueHeader shows a queue's type, the state of its worst group, and the largest counts of its groups. */
 export function QueueHeader({ queue, health }: HealthTabProps) {
   const t = useT();
   const f = useFormat();
@@ -33,11 +34,17 @@ export function QueueHeader({ queue, health }: HealthTabProps) {
   const [worst] = health.groups;
   const dlq = holdsDeadLetters(queue, health);
   const dead = queue.dead_letter_queue ? <>{health.dead ? `${f.short(health.dead)} + ` : ''}<DeadLetterQueueLink {...queue.dead_letter_queue} /></> : f.short(health.dead);
+  // A figure names its group, unless all groups have it.
+  const ofGroup = (text: string, figure: Figure) => {
+    const group = leader(health.groups, figure);
+    const differs = group && health.groups.some((g) => g[figure] !== group[figure]);
+    return <>{text}{differs && <small className="muted breakable"> (<GroupName queue={queue.id} group={group} />)</small>}</>;
+  };
   const counts = [
-    { label: t('queues.backlog'), value: f.short(worst?.available_messages) },
-    { label: t('queues.inflight'), value: f.short(worst?.in_flight_messages) },
-    { label: t('queues.delayed'), value: f.short(health.delayed) },
-    { label: t('queues.oldest'), value: f.duration(worst?.oldest) },
+    { label: t('queues.backlog'), value: ofGroup(f.short(health.backlog), 'available_messages') },
+    { label: t('queues.inflight'), value: ofGroup(f.short(health.inFlight), 'in_flight_messages') },
+    { label: t('queues.delayed'), value: ofGroup(f.short(health.delayed), 'delayed_messages') },
+    { label: t('queues.oldest'), value: ofGroup(f.duration(health.oldest), 'oldest') },
     { label: t('queues.dead'), value: dead },
     { label: t('queues.messages'), value: f.short(queue.produced_messages) },
   ];
@@ -60,7 +67,7 @@ export function QueueHeader({ queue, health }: HealthTabProps) {
       {!isTopic(queue) && <Tiles inline items={counts} />}
       {dlq && <Jobs queue={queue.id} />}
       {dialog === 'connect' && <Connect queue={queue} onClose={() => setDialog(null)} />}
-      {dialog === 'redrive' && <Suspense><RedriveDialog queue={queue} name={queue.name} selection={{}} onClose={() => setDialog(null)} /></Suspense>}
+      {dialog === 'redrive' && <Suspense><RedriveDialog queue={queue} name={displayName(queue)} selection={{}} onClose={() => setDialog(null)} /></Suspense>}
     </SpaceBetween>
   );
 }

@@ -17,7 +17,7 @@ import { useProject, useWho } from '../../app/session';
 import { useT } from '../../i18n';
 import type { Request } from '../../lib/code';
 import { changes, formOf, type QueueForm } from '../../lib/queueform';
-import { isSQS, isTopic } from '../../lib/queuekind';
+import { displayName, isSQS, isTopic } from '../../lib/queuekind';
 import { AsCode } from '../../parts/code';
 import { Dialog } from '../../parts/dialog';
 import { formErrors, QueueFields } from '../../parts/queuefields';
@@ -126,7 +126,7 @@ function Purge({ queue, onClose }: TabProps & { onClose: () => void }) {
     await client.invalidateQueries();
   };
   return (
-    <Dialog title={`${t('settings.purge')} – ${queue.name}`} act={t('settings.purge')} word={queue.name} code={{ request }} blocked={unpreviewed(t, dry, dry.data?.messages)} run={run} onClose={onClose}>
+    <Dialog title={`${t('settings.purge')} – ${displayName(queue)}`} act={t('settings.purge')} word={displayName(queue)} code={{ request }} blocked={unpreviewed(t, dry, dry.data?.messages)} run={run} onClose={onClose}>
       <FormField label={t('settings.purgewhat')}>
         <RadioGroup
           value={source}

@@ -10,6 +10,7 @@ import type { Job, Queue, Redrive } from '../../api/types';
 import { useFlash } from '../../app/flash';
 import { useProject } from '../../app/session';
 import { useT } from '../../i18n';
+import { displayName } from '../../lib/queuekind';
 import { Dialog } from '../../parts/dialog';
 import { NumberField } from '../../parts/numberfield';
 import { Failure } from '../../parts/states';
@@ -66,7 +67,7 @@ export function RedriveDialog({ queue, name, selection: { queue: holder, ...sele
     await client.invalidateQueries({ queryKey: ['jobs'] });
     void client.invalidateQueries({ queryKey: ['groups'] });
   };
-  const options = (queues.data?.queues ?? []).filter((q) => q.id !== queue.id).map((q) => ({ value: q.id, label: q.name }));
+  const options = (queues.data?.queues ?? []).filter((q) => q.id !== queue.id).map((q) => ({ value: q.id, label: displayName(q) }));
   return (
     <Dialog title={`${t('redrive.title')} – ${name}`} act={t('redrive.start')} blocked={incomplete || unpreviewed(t, dry, moved)} code={{ request }} run={run} onClose={onClose}>
       {partial && (

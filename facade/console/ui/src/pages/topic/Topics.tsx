@@ -66,7 +66,7 @@ export default function Topics() {
           { id: 'type', header: t('queues.type'), cell: (r) => t(`mode.${r.queue.queue_mode}`) },
           { id: 'subscriptions', header: t('topic.subscriptions'), cell: (r) => <Num of={r.queue.group_count}>{f.count(r.queue.group_count)}</Num> },
           { id: 'published', header: t('queues.sent'), cell: (r) => <Num of={r.sent}>{f.short(r.sent)}</Num> },
-          { id: 'backlog', header: t('queues.backlog'), cell: (r) => <Num of={r.groups[0]?.available_messages}>{f.count(r.groups[0]?.available_messages)}</Num> },
+          { id: 'backlog', header: t('queues.backlog'), cell: (r) => <Num of={r.backlog}>{f.count(r.backlog)}</Num> },
         ]}
         empty={queues.error ? <Failure error={queues.error} retry={() => void queues.refetch()} /> : topics.length > 0 ? <Empty title={t('palette.none')} /> : <Empty title={t('topics.none')} text={t('topics.nonetext')} />}
       />
