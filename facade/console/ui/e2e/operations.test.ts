@@ -124,7 +124,7 @@ test('a subscription that discards its messages needs attention', async () => {
   await role('link', 'View target: lossy doomed').click();
   await shows('3 messages were discarded in the last 15 minutes');
   await shows(/Delivered0.*Discarded3/);
-  await shows('doomed (not found)');
+  await shows('doomed not found');
 });
 
 test('a URL is subscribed, and gets the matching messages with a signature', async () => {

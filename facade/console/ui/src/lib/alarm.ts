@@ -1,3 +1,5 @@
+import { bytes, count, duration, type Locale } from './format';
+
 export interface Rule {
   comparison: string;
   threshold: number;
@@ -7,6 +9,9 @@ export interface Rule {
   resolve?: number | null;
   calm?: number;
 }
+
+/** writeValue writes a value in the unit of its metric. */
+export const writeValue = (metric: string, value: number | null | undefined, locale: Locale) => (/_age$|^time_|_for$/.test(metric) ? duration : metric.endsWith('bytes') ? bytes : count)(value, locale);
 
 export function holds(value: number, comparison: string, threshold: number): boolean {
   if (comparison === '>') return value > threshold;

@@ -11,8 +11,11 @@ export function quotasOf(list: QuotaList | undefined): Quota[] {
   return (['queues', 'storage', 'topics'] as const).flatMap((kind) => (found[kind] ? [{ kind, used: found[kind].used, quota: found[kind].quota }] : []));
 }
 
-/** pressure tells a quota that is used up from one that is more than 90% used. A large send is rejected before storage is used up. */
-export function pressure({ used, quota }: Omit<Quota, 'kind'>): 'error' | 'warning' | undefined {
-  if (quota === 0 || used <= quota * 0.9) return undefined;
-  return used >= quota ? 'error' : 'warning';
+const largestSend = 512 << 10;
+
+/** pressure is "error" for a quota that is used up, and "warning" above 90% or if the largest send would be rejected. */
+export function pressure({ kind, used, quota }: Quota): 'error' | 'warning' | undefined {
+  if (quota === 0) return undefined;
+  if (used >= quota) return 'error';
+  return used > quota * 0.9 || (kind === 'storage' && used + largestSend > quota) ? 'warning' : undefined;
 }

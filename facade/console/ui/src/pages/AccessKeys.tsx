@@ -15,11 +15,14 @@ import type { AccessKey, AccessKeyWithSecret, NewAccessKey, Role } from '../api/
 import { PageHeader } from '../app/page';
 import { useProject, useWho } from '../app/session';
 import { useT } from '../i18n';
-import { sendsOnly } from '../lib/accesskey';
+import { hasExpired, sendsOnly } from '../lib/accesskey';
 import { randomID } from '../lib/browser';
+import { displayName } from '../lib/queuekind';
+import { useLive } from '../live/live';
 import { Dialog } from '../parts/dialog';
 import { KeySecret } from '../parts/keysecret';
 import { NumberField } from '../parts/numberfield';
+import { useQueueName } from '../parts/queuename';
 import { Empty, Failure, Needs } from '../parts/states';
 import { Table } from '../parts/table';
 import { Time, Visible } from '../parts/text';
@@ -38,12 +41,11 @@ function Keys() {
   const t = useT();
   const client = useQueryClient();
   const { project } = useWho();
-  const keys = useQuery(listKeys(project.id));
-  const queues = useQuery(listQueues(project.id));
-  const [open, setOpen] = useState<{ what: 'create' | 'rotate' | 'delete'; key?: AccessKey } | null>(null);
+  const keys = useQuery({ ...listKeys(project.id), refetchInterval: useLive().every(10_000) });
+  const queueName = useQueueName();
+  const [open, setOpen] = useState<{ what: 'create' | 'extend' | 'rotate' | 'delete'; key?: AccessKey } | null>(null);
   const [secret, setSecret] = useState<AccessKeyWithSecret | null>(null);
-  const names = new Map((queues.data?.queues ?? []).map((q) => [q.id, q.name]));
-  const may = (k: AccessKey) => (k.queues.length > 0 ? k.queues.map((q) => `${names.get(q.queue_id) ?? q.queue_id}: ${q.permissions.map((p) => t(`perm.${p}`)).join(', ')}`).join('; ') : k.roles.join(', '));
+  const may = (k: AccessKey) => (k.queues.length > 0 ? k.queues.map((q) => `${queueName(q.queue_id)}: ${q.permissions.map((p) => t(`perm.${p}`)).join(', ')}`).join('; ') : k.roles.join(', '));
   const renew = () => client.invalidateQueries({ queryKey: ['keys'] });
   const path = (k: AccessKey | undefined) => `/access-keys/${k?.id}`;
   return (
@@ -61,11 +63,12 @@ function Keys() {
           { id: 'may', header: t('keys2.may'), minWidth: 160, cell: (k) => <>{may(k)}{k.basic_auth && <Box color="text-body-secondary">{t('keys2.basic')}</Box>}</> },
           { id: 'created', header: t('keys2.created'), minWidth: 170, cell: (k) => (k.deletable ? <><Time at={k.created_at} /> <Box color="text-body-secondary">{t('keys2.by', { name: k.created_by })}</Box></> : t('keys2.fixed')) },
           { id: 'used', header: t('keys2.used'), minWidth: 150, cell: (k) => <Time at={k.last_used_at} /> },
-          { id: 'expires', header: t('keys2.expires'), minWidth: 150, cell: (k) => (k.expires_at ? <Time at={k.expires_at} /> : t('keys2.never')) },
+          { id: 'expires', header: t('keys2.expires'), minWidth: 150, cell: (k) => (k.expires_at ? <>{hasExpired(k, keys.dataUpdatedAt) && <div><StatusIndicator type="error">{t('keys2.expired')}</StatusIndicator></div>}<Time at={k.expires_at} /></> : t('keys2.never')) },
           {
             id: 'actions', header: t('alarms.actions'), minWidth: 190,
             cell: (k) => k.deletable && (
               <SpaceBetween direction="horizontal" size="m">
+                {k.expires_at && <Button variant="inline-link" ariaLabel={`${t('keys2.extend')} ${k.id}`} onClick={() => setOpen({ what: 'extend', key: k })}>{t('keys2.extend')}</Button>}
                 <Button variant="inline-link" ariaLabel={`${t('keys2.rotate')} ${k.id}`} onClick={() => setOpen({ what: 'rotate', key: k })}>{t('keys2.rotate')}</Button>
                 <Button variant="inline-link" ariaLabel={`${t('action.delete')} ${k.id}`} onClick={() => setOpen({ what: 'delete', key: k })}>{t('action.delete')}</Button>
               </SpaceBetween>
@@ -75,20 +78,7 @@ function Keys() {
         empty={<Empty title={t('keys2.none')} text={t('keys2.nonetext')}><Button variant="primary" onClick={() => setOpen({ what: 'create' })}>{t('keys2.create')}</Button></Empty>}
       />
       {open?.what === 'create' && <CreateKey onClose={() => setOpen(null)} onCreated={setSecret} />}
-      {open?.what === 'rotate' && (
-        <Dialog
-          title={`${t('keys2.rotate')} ${open.key?.id}`}
-          act={t('keys2.rotate')}
-          code={{ request: { method: 'POST', path: path(open.key) + '/rotate' } }}
-          run={async () => {
-            setSecret(await json<AccessKeyWithSecret>(project.id, { method: 'POST', path: path(open.key) + '/rotate' }));
-            await renew();
-          }}
-          onClose={() => setOpen(null)}
-        >
-          {t('keys2.rotatetext')}
-        </Dialog>
-      )}
+      {(open?.what === 'extend' || open?.what === 'rotate') && <RenewKey accessKey={open.key!} rotate={open.what === 'rotate'} onRotated={setSecret} onClose={() => setOpen(null)} />}
       {open?.what === 'delete' && (
         <Dialog
           title={t('keys2.delete')}
@@ -109,6 +99,42 @@ function Keys() {
   );
 }
 
+/** useExpiry is the field for a key's lifetime from now on. */
+function useExpiry() {
+  const t = useT();
+  const [days, setDays] = useState('90');
+  const [now] = useState(Date.now);
+  const error = days && wrongDecimal(t, days, 0.001, 3650);
+  const at = days && !error ? new Date(now + Number(days) * 86_400_000).toISOString() : null;
+  return { at, error, field: <NumberField label={t('keys2.days')} hint={t('keys2.dayshint')} error={error} value={days} onChange={setDays} /> };
+}
+
+/** RenewKey extends a key or rotates its secret. An expired key is extended after its rotation, which keeps the old secret invalid. */
+function RenewKey({ accessKey, rotate, onRotated, onClose }: { accessKey: AccessKey; rotate: boolean; onRotated: (k: AccessKeyWithSecret) => void; onClose: () => void }) {
+  const t = useT();
+  const project = useProject();
+  const client = useQueryClient();
+  const expiry = useExpiry();
+  const [expired] = useState(() => hasExpired(accessKey, Date.now()));
+  const extend = !rotate || expired;
+  const path = `/access-keys/${accessKey.id}`;
+  const rotation = { method: 'POST', path: `${path}/rotate`, ...(expired ? { body: JSON.stringify({ overlap_seconds: 0 }) } : {}) } as const;
+  const extension = { method: 'PATCH', path, body: JSON.stringify({ expires_at: expiry.at }) } as const;
+  const run = async () => {
+    const rotated = rotate && (await json<AccessKeyWithSecret>(project, rotation));
+    if (extend) await json(project, extension);
+    if (rotated) onRotated(rotated);
+    await client.invalidateQueries({ queryKey: ['keys'] });
+  };
+  const act = t(rotate ? 'keys2.rotate' : 'keys2.extend');
+  return (
+    <Dialog title={`${act} ${accessKey.id}`} act={act} blocked={marked(t, expiry.error)} code={{ request: rotate ? rotation : extension }} run={run} onClose={onClose}>
+      <span>{t(!rotate ? 'keys2.extendtext' : expired ? 'keys2.rotateexpired' : 'keys2.rotatetext')}</span>
+      {extend && expiry.field}
+    </Dialog>
+  );
+}
+
 const roles = ['viewer', 'producer', 'consumer', 'manager'] as const;
 const permissions = ['observe', 'produce', 'consume', 'inspect', 'manage'] as const;
 const namePrefix = /^(topic:[\w.-]{0,80}|[\w.-]{1,80})\*$/;
@@ -125,9 +151,8 @@ function CreateKey({ onClose, onCreated }: { onClose: () => void; onCreated: (k:
   const [chosenQueues, setQueues] = useState<readonly string[]>([]);
   const [prefixText, setPrefixText] = useState('');
   const [chosen, setChosen] = useState<readonly string[]>(['produce']);
-  const [days, setDays] = useState('90');
+  const expiry = useExpiry();
   const [basicAuth, setBasicAuth] = useState(false);
-  const [now] = useState(Date.now);
   // With this key, a retry after a lost answer gets the access key that the first attempt has created.
   const [idempotencyKey] = useState(randomID);
   const prefixes = [...new Set(prefixText.split(/[\s,]+/).filter(Boolean))];
@@ -138,19 +163,19 @@ function CreateKey({ onClose, onCreated }: { onClose: () => void; onCreated: (k:
     rights: (scope === 'project' ? chosenRoles : chosen).length === 0 && t('keys2.chooseone'),
     queues: scope === 'queues' && granted.length > mostQueues && t('keys2.toomany', { most: mostQueues }),
     prefixes: scope === 'queues' && badPrefix && t('keys2.badprefix', { prefix: badPrefix }),
-    days: days && wrongDecimal(t, days, 0.001, 3650),
+    days: expiry.error,
   };
   const blocked = marked(t, ...Object.values(errors)) || (scope === 'queues' && granted.length === 0 && t('keys2.noqueues'));
   const basicAllowed = sendsOnly(scope === 'project' ? chosenRoles : chosen);
   const body: NewAccessKey = {
     ...(description ? { description } : {}),
     ...(scope === 'project' ? { roles: chosenRoles as Role[] } : { queues: granted.map((queue_id) => ({ queue_id, permissions: chosen as (typeof permissions)[number][] })) }),
-    ...(days && !errors.days ? { expires_at: new Date(now + Number(days) * 86_400_000).toISOString() } : {}),
+    ...(expiry.at ? { expires_at: expiry.at } : {}),
     ...(basicAuth && basicAllowed ? { basic_auth: true } : {}),
   };
   const request = { method: 'POST', path: '/access-keys', body: JSON.stringify(body) } as const;
   const option = (value: string, label: string) => ({ value, label });
-  const queueOptions = (queues.data?.queues ?? []).map((q) => option(q.id, q.name));
+  const queueOptions = (queues.data?.queues ?? []).map((q) => option(q.id, displayName(q)));
   const permissionOptions = permissions.map((p) => option(p, t(`perm.${p}`)));
   const pick = (options: { value: string; label: string }[], values: readonly string[]) => options.filter((o) => values.includes(o.value));
   const taken = (e: { detail: { selectedOptions: readonly { value?: string }[] } }) => e.detail.selectedOptions.map((o) => o.value ?? '');
@@ -182,7 +207,7 @@ function CreateKey({ onClose, onCreated }: { onClose: () => void; onCreated: (k:
           <FormField label={t('keys2.permissions')} errorText={errors.rights}><Multiselect selectedOptions={pick(permissionOptions, chosen)} options={permissionOptions} onChange={(e) => setChosen(taken(e))} /></FormField>
         </SpaceBetween>
       )}
-      <NumberField label={t('keys2.days')} hint={t('keys2.dayshint')} error={errors.days} value={days} onChange={setDays} />
+      {expiry.field}
       <Checkbox checked={basicAuth && basicAllowed} disabled={!basicAllowed} description={t('keys2.basichint')} onChange={(e) => setBasicAuth(e.detail.checked)}>{t('keys2.basic')}</Checkbox>
     </Dialog>
   );

@@ -22,7 +22,7 @@ function Bar({ kind, used, quota }: Quota) {
   const t = useT();
   const f = useFormat();
   const write = kind === 'storage' ? f.bytes : f.count;
-  const level = pressure({ used, quota });
+  const level = pressure({ kind, used, quota });
   return (
     <div className={level ? `used status-${level}` : 'used'}>
       <strong>{t(labels[kind])}</strong>

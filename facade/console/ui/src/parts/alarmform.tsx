@@ -8,15 +8,17 @@ import StatusIndicator from '@cloudscape-design/components/status-indicator';
 import { useQuery, useQueryClient } from '@tanstack/react-query';
 import { useState } from 'react';
 import { json } from '../api/http';
-import { listGroups, listQueues, showRange } from '../api/queries';
+import { listGroups, listQueues } from '../api/queries';
 import type { Alarm, NewAlarm, Queue } from '../api/types';
 import { useFlash } from '../app/flash';
 import { useProject } from '../app/session';
 import { useFormat } from '../app/words';
-import { known, useT, type T } from '../i18n';
-import { firings, round, worst } from '../lib/alarm';
+import { known, translate, useLocale, useT, type T } from '../i18n';
+import { round, writeValue } from '../lib/alarm';
+import type { Locale } from '../lib/format';
 import { isSecret, isURL, newSecret } from '../lib/httptarget';
-import { useLive } from '../live/live';
+import { displayName } from '../lib/queuekind';
+import { useAlarmPreview } from './alarmpreview';
 import { Dialog } from './dialog';
 import { NumberField } from './numberfield';
 import { SecretField } from './secretfield';
@@ -27,6 +29,16 @@ export function metricName(t: T, id: string): string {
   const key = `metric.${id}`;
   return known(key) ? t(key) : id;
 }
+
+/** generatedName describes a condition within the length of a name. */
+function generatedName(locale: Locale, queue: string | undefined, { metric, comparison, threshold }: Pick<Alarm, 'metric' | 'comparison' | 'threshold'>): string {
+  const t: T = (key) => translate(locale, key);
+  const name = `${queue ? displayName({ name: queue }) : t('alarms.all')}: ${metricName(t, metric)} ${comparison} ${writeValue(metric, threshold, locale)}`;
+  return name.length > 64 ? name.slice(0, 63) + '…' : name;
+}
+
+/** A generated name follows the condition when the alarm is edited, in whichever language it was created. */
+const hasGeneratedName = (alarm: Alarm) => (['en', 'fr'] as const).some((locale) => displayName(alarm) === generatedName(locale, alarm.queue_name, alarm));
 
 const metrics = ['available_messages', 'needs_attention', 'oldest_message_age', 'dead_avail_messages', 'in_flight_messages', 'time_to_drain', 'stuck_for', 'blocked_for', 'growing_for', 'growing_without_consumer', 'queued_messages', 'stored_bytes'];
 /** These are measured of a queue, and the others of each group. */
@@ -48,12 +60,13 @@ interface Props {
 export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
   const t = useT();
   const f = useFormat();
+  const locale = useLocale();
   const project = useProject();
   const client = useQueryClient();
   const flash = useFlash();
   const queues = useQuery(listQueues(project));
   const from = alarm ?? draft;
-  const [named, setName] = useState(from?.name);
+  const [named, setName] = useState(alarm && hasGeneratedName(alarm) ? undefined : from?.name);
   const [metric, setMetric] = useState(from?.metric ?? 'available_messages');
   const [comparison, setComparison] = useState<NewAlarm['comparison']>((from?.comparison as NewAlarm['comparison'] | undefined) ?? '>');
   const [typed, setThreshold] = useState(from?.threshold === undefined ? undefined : String(from.threshold));
@@ -72,20 +85,16 @@ export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
   const grouped = where !== '' && !ofQueues.includes(metric);
   const groups = useQuery({ ...listGroups(project, where), enabled: grouped });
   const scope = { metrics: [metric], ...(where ? { queue: where } : {}), ...(grouped && group ? { group } : {}) };
-  const range = useQuery(showRange(project, { ...scope, seconds: day, points: where ? 1440 : 180 }));
-  // The day's points are minutes apart, so the present needs a finer range of its own.
-  const tail = useQuery({ ...showRange(project, { ...scope, seconds: Math.min(day, Math.max(0, Math.round(Number(seconds)) || 0)) + 120 }), refetchInterval: useLive().every(10_000) });
-  const series = range.data?.series.filter((s) => s.metric === metric) ?? [];
-  const recent = tail.data?.series.filter((s) => s.metric === metric) ?? [];
-  const curve = [...worst(series, comparison), worst(recent, comparison).findLast((v) => v !== null) ?? null];
-  const usual = yesOrNo.includes(metric) ? '0' : range.isPending ? '' : String(round(Math.max(metric.endsWith('bytes') ? 1 << 30 : 10, ...curve.map((v) => (v ?? 0) * 1.5))));
+  const preview = useAlarmPreview(scope, comparison);
+  const { curve } = preview;
+  const usual = yesOrNo.includes(metric) ? '0' : preview.pending ? '' : String(round(Math.max(metric.endsWith('bytes') ? 1 << 30 : 10, ...curve.map((v) => (v ?? 0) * 1.5))));
   // A suggestion that changed in the focused field would drop the selection, and typing would append to it.
   const [pinned, pin] = useState<{ subject: string; value: string }>();
   const subject = JSON.stringify([scope, comparison]);
   const threshold = typed ?? (pinned?.subject === subject ? pinned.value : usual);
-  const show = (v: number) => (/_age$|^time_|_for$/.test(metric) ? f.duration(v) : metric.endsWith('bytes') ? f.bytes(v) : f.count(v));
-  const proposed = `${queues.data?.queues.find((q) => q.id === where)?.name ?? t('alarms.all')}: ${metricName(t, metric)} ${comparison} ${show(Number(threshold))}`;
-  const name = named ?? (proposed.length > 64 ? proposed.slice(0, 63) + '…' : proposed);
+  const show = (v: number) => writeValue(metric, v, locale);
+  const queueName = queues.data?.queues.find((q) => q.id === where)?.name ?? (where ? alarm?.queue_name : undefined);
+  const name = named ?? generatedName(locale, queueName, { metric, comparison, threshold: Number(threshold) });
 
   const others = alarm?.webhooks.slice(1) ?? [];
   const body: NewAlarm = {
@@ -119,10 +128,8 @@ export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
     flash({ type: 'success', content: t('alarms.saved') });
   };
   const rule = { comparison, threshold: body.threshold, hold: body.for_seconds ?? 0, resolve: body.resolve_threshold ?? null, calm: body.resolve_for_seconds ?? 0 };
-  const fired = series.map((s) => firings(s.points, rule));
-  const times = fired.reduce((n, s) => n + s.times, 0);
-  const now = recent.filter((s) => firings(s.points, rule).now).length;
-  const places = [{ value: '', label: t('alarms.all') }, ...(queues.data?.queues ?? []).map((q) => ({ value: q.id, label: q.name }))];
+  const { times, now } = preview.count(rule);
+  const places = [{ value: '', label: t('alarms.all') }, ...(queues.data?.queues ?? []).map((q) => ({ value: q.id, label: displayName(q) }))];
   const groupOptions = [{ value: '', label: t('alarms.allgroups') }, ...(groups.data?.groups ?? []).map((g) => ({ value: g.id, label: g.name }))];
   return (
     <Dialog title={t(alarm ? 'alarms.edit' : 'alarms.create')} act={t(alarm ? 'action.save' : 'action.create')} size="large" blocked={suggesting ? t('wrong.waiting') : marked(t, ...Object.values(errors))} code={{ request: shown }} run={run} onClose={onClose}>
@@ -153,13 +160,14 @@ export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
       {curve.some((v) => v !== null) ? (
         <>
           <Threshold values={curve} threshold={errors.threshold ? 0 : Number(threshold)} write={show} onChange={(n) => setThreshold(String(n))} />
-          {!errors.threshold && tail.isSuccess && (
+          {!errors.threshold && preview.ready && (
             <StatusIndicator type={now > 0 ? 'warning' : 'info'}>
               {now > 0 ? t(ofQueues.includes(metric) ? 'alarms.nowqueues' : 'alarms.nowgroups', { n: now }) : t('alarms.wouldhave', { n: times })}
             </StatusIndicator>
           )}
+          {preview.earlierStep !== undefined && rule.hold < preview.earlierStep && <Box color="text-body-secondary">{t('alarms.coarse', { step: f.duration(preview.earlierStep) })}</Box>}
         </>
-      ) : <Box color="text-body-secondary">{t(range.isPending ? 'state.loading' : range.isError ? 'state.failed' : 'alarms.nodata')}</Box>}
+      ) : <Box color="text-body-secondary">{t(preview.pending ? 'state.loading' : preview.failed ? 'state.failed' : 'alarms.nodata')}</Box>}
       <FormField label={<>{t('alarms.webhook')} <i>– {t('create.optional')}</i></>} constraintText={t('alarms.webhookhint')} errorText={errors.url}>
         <Input type="url" value={url} placeholder="https://hooks.example.org/dms" onChange={(e) => setURL(e.detail.value.trim())} />
       </FormField>

@@ -37,6 +37,7 @@ export function useAlarmPreview(scope: Pick<Range, 'metrics' | 'queue' | 'group'
     count,
     /** Seconds between the points before the last hour, if there are any. */
     earlierStep: earlier.some((s) => s.points.some((p) => p.value !== null)) ? day.data?.step : undefined,
+    pending: day.isPending || (day.isSuccess && recent.isPending),
     failed: day.isError || recent.isError,
     ready: [day, recent].every((q) => q.isSuccess && !q.isPlaceholderData),
   };

@@ -14,7 +14,8 @@ import { useFlash } from '../app/flash';
 import { PageHeader } from '../app/page';
 import { useWho } from '../app/session';
 import { sentence, useFormat } from '../app/words';
-import { useT, type Key } from '../i18n';
+import { useLocale, useT, type Key } from '../i18n';
+import { writeValue } from '../lib/alarm';
 import { download } from '../lib/export';
 import { displayName } from '../lib/queuekind';
 import { useLive } from '../live/live';
@@ -56,6 +57,7 @@ function AlarmState({ alarm: a }: { alarm: Alarm }) {
 export function AlarmTable({ queue }: { queue?: Queue }) {
   const t = useT();
   const f = useFormat();
+  const locale = useLocale();
   const flash = useFlash();
   const client = useQueryClient();
   const { project } = useWho();
@@ -67,7 +69,6 @@ export function AlarmTable({ queue }: { queue?: Queue }) {
   const [history, setHistory] = useState<Alarm | null>(null);
   const list = (alarms.data?.alarms ?? []).filter((a) => !queue || a.queue_id === null || a.queue_id === queue.id);
   const renew = () => client.invalidateQueries({ queryKey: ['alarms'] });
-  const value = (a: Alarm) => (/_age$|^time_|_for$/.test(a.metric) ? f.duration(a.threshold) : a.metric.endsWith('bytes') ? f.bytes(a.threshold) : f.count(a.threshold));
 
   const act = async (a: Alarm, what: string) => {
     try {
@@ -134,7 +135,7 @@ export function AlarmTable({ queue }: { queue?: Queue }) {
               </>
             ),
           },
-          { id: 'condition', header: t('alarms.condition'), minWidth: 220, wide: true, cell: (a) => t(a.for_seconds > 0 ? 'alarms.for' : 'alarms.now', { metric: metricName(t, a.metric), comparison: a.comparison, value: value(a), time: f.duration(a.for_seconds) }) },
+          { id: 'condition', header: t('alarms.condition'), minWidth: 220, wide: true, cell: (a) => t(a.for_seconds > 0 ? 'alarms.for' : 'alarms.now', { metric: metricName(t, a.metric), comparison: a.comparison, value: writeValue(a.metric, a.threshold, locale), time: f.duration(a.for_seconds) }) },
           { id: 'scope', header: t('alarms.scope'), cell: (a) => (a.queue_id ? (a.queue_name ? displayName({ name: a.queue_name }) : queueName(a.queue_id)) : t('alarms.all')) },
           { id: 'severity', header: t('alarms.severity'), cell: (a) => t(`severity.${a.severity}`) },
           {
@@ -186,7 +187,7 @@ export function AlarmTable({ queue }: { queue?: Queue }) {
 
 function History({ alarm, onClose }: { alarm: Alarm; onClose: () => void }) {
   const t = useT();
-  const f = useFormat();
+  const locale = useLocale();
   const { project } = useWho();
   const found = useQuery(alarmHistory(project.id, alarm.id));
   const what = (h: NonNullable<typeof found.data>['history'][number]) => {
@@ -207,7 +208,7 @@ function History({ alarm, onClose }: { alarm: Alarm; onClose: () => void }) {
           columnDefinitions={[
             { id: 'at', header: t('alarms.when'), cell: (h) => <Time at={h.at} />, isRowHeader: true, width: 200 },
             { id: 'what', header: t('alarms.event'), cell: what },
-            { id: 'value', header: t('alarms.value'), cell: (h) => f.count(h.change?.value), width: 110 },
+            { id: 'value', header: t('alarms.value'), cell: (h) => writeValue(alarm.metric, h.change?.value, locale), width: 110 },
           ]}
           empty={t('alarms.nohistory')}
         />

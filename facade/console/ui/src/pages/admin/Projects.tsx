@@ -90,7 +90,7 @@ function Used({ project, quota }: { project: Project; quota: 'queues' | 'topics'
   const f = useFormat();
   const usage = useQuery(showProjectUsage(project.id)).data?.usage;
   const write = quota === 'stored_bytes' ? f.bytes : f.count;
-  return <Num bad={Boolean(pressure({ used: usage?.[quota] ?? 0, quota: project.limits[quota] ?? 0 }))}>{t('usage.of', { used: write(usage?.[quota]), quota: write(project.limits[quota]) })}</Num>;
+  return <Num bad={Boolean(pressure({ kind: quota === 'stored_bytes' ? 'storage' : quota, used: usage?.[quota] ?? 0, quota: project.limits[quota] ?? 0 }))}>{t('usage.of', { used: write(usage?.[quota]), quota: write(project.limits[quota]) })}</Num>;
 }
 
 function Delete({ project, onClose }: { project: Project; onClose: () => void }) {

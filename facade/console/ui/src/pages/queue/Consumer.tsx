@@ -16,11 +16,11 @@ import { listGroups } from '../../api/queries';
 import { useProject } from '../../app/session';
 import { sentence, useFormat } from '../../app/words';
 import { useT } from '../../i18n';
-import { readable, textOf } from '../../lib/content';
+import { readable } from '../../lib/content';
 import { ndjson, download } from '../../lib/export';
 import { percentile } from '../../lib/percentile';
 import { oneLine } from '../../lib/visible';
-import { Body } from '../../parts/body';
+import { Body, BodySize } from '../../parts/body';
 import { AsCode } from '../../parts/code';
 import { Copy } from '../../parts/copy';
 import { NumberField } from '../../parts/numberfield';
@@ -139,12 +139,12 @@ function Row({ row, queue, now, ackWait, settle }: { row: Taken; queue: string; 
   const { failed } = row;
   const tags = row.meta?.labels ?? row.tags;
   const left = Math.max(0, Math.ceil((row.deadline - Math.max(now, row.received)) / 1000));
-  const { size, preview } = useMemo(() => ({ size: new TextEncoder().encode(textOf(row.body)).length, preview: oneLine(readable(row.body, false), 200) }), [row.body]);
+  const preview = useMemo(() => oneLine(readable(row.body, false), 200), [row.body]);
   return (
     <li data-fate={row.fate}>
       <div className="taken-head">
         <span className="number">{t('viewer.sent')} <Time at={row.meta?.sent} /></span>
-        <span className="number">{t('viewer.size')} {f.bytes(size)}</span>
+        <span className="number">{t('viewer.size')} <BodySize body={row.body} /></span>
         {row.group_key && <span>{t('viewer.key')} <Visible text={row.group_key} /></span>}
         {row.meta && <span>{t('viewer.title', { n: f.count(row.meta.sequence) })}, {t('consume.nth', { n: row.meta.delivery_count })}</span>}
         <span className="grow" />
