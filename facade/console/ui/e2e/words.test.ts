@@ -104,7 +104,7 @@ test('dead letters show their source, attempts, reason and times, also in a dead
     await row(new RegExp(`${reason}.* ${source} / ${group} \\d+ (now|.* ago) (now|.* ago)$`));
     for (const tab of id === queue ? ['dead'] : ['messages', 'dead']) {
       await visit(phone.page, `/queues/${id}?tab=${tab}`);
-      await phone.shows(new RegExp(`^${source} / ${group} · \\d+ failed attempts?First sent \\d.* · Dead-lettered `));
+      await phone.shows(new RegExp(`${source} / ${group} · \\d+ failed attempts?First sent \\d.* · Dead-lettered `));
       expect(await pageWidth(phone)).toBeLessThanOrEqual(390);
     }
     await phone.click(/^Dead letter \d/);

@@ -15,7 +15,7 @@ test('the verdict says how many may be lost', () => {
   const said = (c: Cluster) => translate('en', ...verdict(c));
   expect(said(cluster(3))).toBe('3 of 3 servers are up. The cluster tolerates 1 failure.');
   expect(said(cluster(2))).toBe('2 of 3 servers are up. The cluster cannot tolerate another failure.');
-  expect(said(cluster(1, { size: 1, stores: true }))).toMatch(/^The only server is up\. .* a failure\.$/);
+  expect(said(cluster(1, { size: 1, stores: true }))).toMatch(/^The only server is up\. .* a node failure\.$/);
   expect(said(cluster(1))).toMatch(/^Servers up: 1 of 3\. There is no quorum/);
   expect(said(cluster(3, { can_lose: 0 }, 1))).toMatch(/^3 of 3 servers are up, but 3 replicas are catching up/);
   expect(standing(cluster(3, { stores: false }))).toBe('full');

@@ -25,7 +25,7 @@ export function standing(c: Cluster): Standing {
 /** verdict is the sentence that says so. */
 export function verdict(c: Cluster): [Key, Values] {
   const how = standing(c);
-  return [`cluster.${how === 'none' && c.up === c.size ? 'alone' : how}`, { up: c.up, size: c.size, lose: c.can_lose, n: behind(c) }];
+  return [`cluster.${how === 'none' && c.up === c.size ? 'alone' : how}`, { up: c.up, size: c.size, nodes: c.nodes.length, lose: c.can_lose, n: behind(c) }];
 }
 
 /** fullness is the part of a disk that is used, of what may be used at all. */

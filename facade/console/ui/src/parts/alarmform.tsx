@@ -18,7 +18,7 @@ import { round, writeValue } from '../lib/alarm';
 import type { Locale } from '../lib/format';
 import { isSecret, isURL, newSecret } from '../lib/httptarget';
 import { displayName } from '../lib/queuekind';
-import { useAlarmPreview } from './alarmpreview';
+import { useAlarmPreview, useRecordedFirings } from './alarmpreview';
 import { Dialog } from './dialog';
 import { NumberField } from './numberfield';
 import { SecretField } from './secretfield';
@@ -128,7 +128,10 @@ export function AlarmForm({ alarm, draft, queue, onClose }: Props) {
     flash({ type: 'success', content: t('alarms.saved') });
   };
   const rule = { comparison, threshold: body.threshold, hold: body.for_seconds ?? 0, resolve: body.resolve_threshold ?? null, calm: body.resolve_for_seconds ?? 0 };
-  const { times, now } = preview.count(rule);
+  const { times: estimated, now } = preview.count(rule);
+  const recorded = useRecordedFirings(alarm);
+  const unchanged = (['metric', 'comparison', 'threshold', 'for_seconds', 'queue_id', 'group_id'] as const).every((field) => (body[field] ?? null) === alarm?.[field]);
+  const times = unchanged ? Math.max(estimated, recorded) : estimated;
   const places = [{ value: '', label: t('alarms.all') }, ...(queues.data?.queues ?? []).map((q) => ({ value: q.id, label: displayName(q) }))];
   const groupOptions = [{ value: '', label: t('alarms.allgroups') }, ...(groups.data?.groups ?? []).map((g) => ({ value: g.id, label: g.name }))];
   return (

@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import type { Range } from '../api/figures';
-import { showRange } from '../api/queries';
-import type { Series } from '../api/types';
+import { alarmHistory, showRange } from '../api/queries';
+import type { Alarm, Series } from '../api/types';
 import { useProject } from '../app/session';
 import { firings, worst, type Rule } from '../lib/alarm';
 import { useLive } from '../live/live';
@@ -41,4 +41,11 @@ export function useAlarmPreview(scope: Pick<Range, 'metrics' | 'queue' | 'group'
     failed: day.isError || recent.isError,
     ready: [day, recent].every((q) => q.isSuccess && !q.isPlaceholderData),
   };
+}
+
+/** useRecordedFirings counts an alarm's firings of the last day since its last change. The stored metrics can miss short ones. */
+export function useRecordedFirings(alarm: Alarm | null): number {
+  const { data, dataUpdatedAt } = useQuery({ ...alarmHistory(useProject(), alarm?.id ?? ''), enabled: alarm !== null });
+  const since = Math.max(alarm?.changed ?? 0, dataUpdatedAt - 24 * hour * 1000);
+  return data?.history.filter((h) => h.change?.to === 'firing' && h.at >= since).length ?? 0;
 }

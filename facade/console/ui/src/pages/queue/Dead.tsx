@@ -16,6 +16,7 @@ import { useWho } from '../../app/session';
 import { useFormat } from '../../app/words';
 import { useT } from '../../i18n';
 import { displayName, isTopic, sqsGroup } from '../../lib/queuekind';
+import { oneLine } from '../../lib/visible';
 import { useLive } from '../../live/live';
 import { BodyLine } from '../../parts/body';
 import { AsCode } from '../../parts/code';
@@ -23,7 +24,7 @@ import { DeadFacts, DeadLetterQueueLink } from '../../parts/deadletterqueue';
 import { Place } from '../../parts/groupname';
 import { Jobs } from '../../parts/jobs';
 import { AllClear, Empty, Failure, Needs, useOnly } from '../../parts/states';
-import { Ago, Line, Num } from '../../parts/text';
+import { Ago, Num, Visible } from '../../parts/text';
 import { Trace } from '../../parts/trace';
 import { Viewer } from '../../parts/viewer';
 import { CauseFilter } from './Causes';
@@ -199,7 +200,7 @@ function Letters({ queue, health }: HealthTabProps) {
           }
           columnDefinitions={fitColumns(narrow || Boolean(shown), ['sequence', 'reason', ...(narrow ? [] : ['body'])], [
             { id: 'sequence', header: t('peek.sequence'), isRowHeader: true, width: 80, cell: (m) => <span className="number" data-shown={isAt(m) || undefined}><Button variant="inline-link" wrapText={false} ariaLabel={t('dead.title', { n: m.sequence })}>{f.count(m.sequence)}</Button></span> },
-            { id: 'reason', header: t('viewer.reason'), cell: (m) => <><Line text={m.dead?.reason.split('\n')[0] || '–'} />{narrow && <DeadFacts message={m} />}</>, minWidth: 160 },
+            { id: 'reason', header: t('viewer.reason'), cell: (m) => <><span className="cell clamped dead-facts"><Visible text={oneLine(m.dead?.reason.split('\n')[0] || '–', 200)} /></span>{narrow && <DeadFacts message={m} />}</>, minWidth: 160 },
             { id: 'body', header: t('peek.body'), cell: (m) => <BodyLine body={m.body} />, minWidth: 160 },
             ...groupKeyColumn(t, queue, list),
             { id: 'source', header: t('viewer.origin'), cell: (m) => <div className="dead-facts"><Place {...m.dead} /></div>, width: 160, minWidth: 120 },
