@@ -9,10 +9,10 @@ interface Named {
   name: string;
 }
 
-/** useGroupNames names the groups of health reports and message histories, which lack the endpoints of subscriptions. */
+/** useGroupNames looks up the groups that have a generated name, as subscriptions in health reports do, or none, as in dead letters. */
 export function useGroupNames(queue: string, groups: Named[]): (group: Named) => string {
-  const { data } = useQuery(subscriptionNames(useProject(), queue, groups.filter(hasGeneratedName).map((g) => g.id)));
-  return (group) => data?.groups.find((g) => g.id === group.id)?.name ?? group.name;
+  const { data } = useQuery(subscriptionNames(useProject(), queue, groups.filter((g) => !g.name || hasGeneratedName(g)).map((g) => g.id)));
+  return (group) => data?.groups.find((g) => g.id === group.id)?.name ?? (group.name || '–');
 }
 
 export function GroupName({ queue, group }: { queue: string; group: Named }) {
@@ -27,6 +27,6 @@ interface PlaceProps {
 }
 
 /** Place names a queue or topic and one of its groups, as alarms and dead letters record them. */
-export function Place({ queue_id: queue, queue_name: name = '–', group_id: id, group_name: group }: PlaceProps) {
-  return <>{displayName({ name })}{group && <> / {queue && id ? <GroupName queue={queue} group={{ id, name: group }} /> : group}</>}</>;
+export function Place({ queue_id: queue, queue_name: name = '–', group_id: id, group_name: group = '' }: PlaceProps) {
+  return <>{displayName({ name })}{queue && id ? <> / <GroupName queue={queue} group={{ id, name: group }} /></> : group && ` / ${group}`}</>;
 }

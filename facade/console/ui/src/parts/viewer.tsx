@@ -112,7 +112,7 @@ export function Viewer({ queue, message, ownHistory, onStep, onClose, actions }:
           ...(dead.first_received ? [{ label: t('viewer.received'), value: <Time at={dead.first_received} /> }] : []),
           { label: t('viewer.died'), value: <Time at={dead.died} /> },
           ...(dead.queue_name ? [{ label: t(ofTopic ? 'viewer.sourcetopic' : 'viewer.sourcequeue'), value: dead.queue_id ? <To path={`/queues/${dead.queue_id}`}>{displayName({ name: dead.queue_name })}</To> : <Place queue_name={dead.queue_name} /> }] : []),
-          ...(dead.group_name ? [{ label: t(ofTopic ? 'topic.subscription' : 'viewer.sourcegroup'), value: dead.queue_id && dead.group_id ? <To path={`/queues/${dead.queue_id}/groups/${dead.group_id}`}><GroupName queue={dead.queue_id} group={{ id: dead.group_id, name: dead.group_name }} /></To> : dead.group_name }] : []),
+          ...(dead.group_name || (dead.queue_id && dead.group_id) ? [{ label: t(ofTopic ? 'topic.subscription' : 'viewer.sourcegroup'), value: dead.queue_id && dead.group_id ? <To path={`/queues/${dead.queue_id}/groups/${dead.group_id}`}><GroupName queue={dead.queue_id} group={{ id: dead.group_id, name: dead.group_name ?? '' }} /></To> : dead.group_name }] : []),
           { label: t('viewer.source'), value: dead.source_sequence ? <To path={`/queues/${dead.queue_id ?? queue.id}?tab=messages&at=${dead.source_sequence}`}>{t('viewer.title', { n: f.count(dead.source_sequence) })}</To> : '–' },
         ]
       : []),

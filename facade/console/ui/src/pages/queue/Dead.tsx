@@ -203,7 +203,7 @@ function Letters({ queue, health }: HealthTabProps) {
             { id: 'reason', header: t('viewer.reason'), cell: (m) => <><span className="cell clamped dead-facts"><Visible text={oneLine(m.dead?.reason.split('\n')[0] || '–', 200)} /></span>{narrow && <DeadFacts message={m} />}</>, minWidth: 160 },
             { id: 'body', header: t('peek.body'), cell: (m) => <BodyLine body={m.body} />, minWidth: 160 },
             ...groupKeyColumn(t, queue, list),
-            { id: 'source', header: t('viewer.origin'), cell: (m) => <div className="dead-facts"><Place {...m.dead} /></div>, width: 160, minWidth: 120 },
+            { id: 'source', header: t('viewer.origin'), cell: (m) => <div className="dead-facts"><Place {...(holderOf(m) ? {} : { queue_id: queue.id, queue_name: queue.name })} {...m.dead} /></div>, width: 160, minWidth: 120 },
             { id: 'failures', header: t('viewer.failures'), cell: (m) => <Num>{f.count(m.dead?.failures || (m.dead?.queue_name ? 0 : null))}</Num>, width: 90 },
             { id: 'sent', header: t('viewer.firstsent'), cell: (m) => <Num><Ago at={m.sent} /></Num>, width: 130 },
             { id: 'died', header: t('viewer.died'), cell: (m) => <Num>{m.dead?.died ? <Ago at={m.dead.died} /> : '–'}</Num>, width: 130 },
