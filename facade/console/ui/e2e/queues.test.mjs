@@ -224,7 +224,7 @@ test('the test consumer deletes nothing by default', async () => {
   await page.getByLabel('Visibility timeout (s)').fill('300');
   for (const leave of [button('Stop and release'), role('tab', 'Alarms')]) {
     await button('Receive 5').click();
-    assert.match(await page.locator('.taken > [data-fate=held]').textContent(), /Sent .*\d:\d\d.*Size 7\sB.*\{"n":0\}/);
+    assert.match(await page.locator('.taken > [data-fate=held]').textContent(), /Sent .*\d:\d\d.*Body size 7\sB.*\{"n":0\}/);
     await hasCounts(w, made, { in_flight_messages: 1 });
     await accessible();
     await leave.click();
