@@ -277,6 +277,11 @@ bench-rabbitmq: tools
 	@.ci/packages --check rabbitmq
 	cd e2e && go run ./rabbitmq
 
+ROUNDS ?= 21
+.PHONY: bench-builds
+bench-builds: tools
+	cd e2e && go run ./rabbitmq -against "$$(git rev-parse --verify -q '$(AGAINST)^{commit}' || echo '$(abspath $(AGAINST))')" -rounds $(ROUNDS) -each 1s -only "$(ONLY)"
+
 QUEUES ?= 1000
 AWAKE ?= 0
 NODES ?= 3

@@ -15,10 +15,15 @@ import (
 // dmsCluster is DMS with its default settings, called through the REST API.
 type dmsCluster struct{ *cluster.Cluster }
 
-func startDMS(ctx context.Context, o options) (broker, error) {
-	c, err := cluster.Start(ctx, cluster.Options{
-		Network: "127.79.0", Projects: 1, Queues: o.idleQueues + 100, Stored: 8 << 30, Settings: map[string]any{"queues": map[string]any{}},
-	})
+func startDMS(ctx context.Context, o options) (broker, error) { return startBuild(ctx, o, 0, "") }
+
+// startBuild starts cluster number i with a program, or with the source if binary is empty.
+func startBuild(ctx context.Context, o options, i int, binary string) (broker, error) {
+	wanted := cluster.Options{Network: fmt.Sprint("127.79.", i), Projects: 1, Queues: o.idleQueues + 100, Stored: 8 << 30, Binary: binary}
+	if binary == "" {
+		wanted.Settings = map[string]any{"queues": map[string]any{}}
+	}
+	c, err := cluster.Start(ctx, wanted)
 	return dmsCluster{c}, err
 }
 

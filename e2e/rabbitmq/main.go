@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 
 type options struct {
 	prefix             string // of the RabbitMQ installation
+	against, only      string
 	rounds, idleQueues int
 	each               time.Duration
 }
@@ -29,6 +31,8 @@ func main() {
 	flag.IntVar(&o.rounds, "rounds", 3, "measurements of each workload and broker")
 	flag.DurationVar(&o.each, "each", 4*time.Second, "duration of a measurement")
 	flag.IntVar(&o.idleQueues, "idle", 1000, "number of empty queues with a consumer")
+	flag.StringVar(&o.against, "against", "", "compare with this build of DMS instead: a program, or the full hash of a commit")
+	flag.StringVar(&o.only, "only", "", "measure only the rows whose names contain this text")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := compare(ctx, o, os.Stdout)
@@ -44,11 +48,19 @@ func compare(ctx context.Context, o options, out io.Writer) error {
 	if o.rounds < 1 || o.idleQueues < 1 || o.each < 100*time.Millisecond {
 		return errors.New("-rounds and -idle must be positive, and -each at least 100ms")
 	}
+	if o.only != "" && !slices.ContainsFunc(append(loadRows, idleRow), o.wants) {
+		return fmt.Errorf("no row has %q in its name", o.only)
+	}
+	if o.against != "" {
+		return compareBuilds(ctx, o, out)
+	}
 	fmt.Fprintf(out, "%-56s %-24s %-24s %s\n", "Median (range)", "DMS", "RabbitMQ", "Ratio")
 	err := withBroker(ctx, o, startDMS, func(dms broker) error {
-		return withBroker(ctx, o, startRabbitMQ, func(rabbit broker) error { return compareLoad(ctx, o, out, [2]broker{dms, rabbit}) })
+		return withBroker(ctx, o, startRabbitMQ, func(rabbit broker) error {
+			return compareLoad(ctx, o, []broker{dms, rabbit}, func(r row, all results) { all.print(out, r.name, r.figures) })
+		})
 	})
-	if err != nil {
+	if err != nil || !o.wants(idleRow) {
 		return err
 	}
 	var results results
@@ -61,6 +73,8 @@ func compare(ctx context.Context, o options, out io.Writer) error {
 	return nil
 }
 
+func (o options) wants(r row) bool { return strings.Contains(r.name, o.only) }
+
 type starter func(context.Context, options) (broker, error)
 
 func withBroker(ctx context.Context, o options, start starter, use func(broker) error) error {
@@ -72,8 +86,11 @@ func withBroker(ctx context.Context, o options, start starter, use func(broker) 
 }
 
 // compareLoad lets the brokers take turns, and changes which of them is first.
-func compareLoad(ctx context.Context, o options, out io.Writer, brokers [2]broker) error {
+func compareLoad(ctx context.Context, o options, brokers []broker, report func(row, results)) error {
 	for _, r := range loadRows {
+		if !o.wants(r) {
+			continue
+		}
 		var results results
 		for round := range o.rounds {
 			for turn := range brokers {
@@ -84,13 +101,13 @@ func compareLoad(ctx context.Context, o options, out io.Writer, brokers [2]broke
 				workload.Pause(ctx, o.each/3) // the broker deletes its queues
 			}
 		}
-		results.print(out, r.name, r.figures)
+		report(r, results)
 	}
 	return nil
 }
 
 // results are the measurements of one row, by figure and broker.
-type results [2][2][]float64
+type results [2][3][]float64
 
 func (all *results) add(ctx context.Context, o options, r row, side int, b broker) error {
 	figures, err := r.measure(ctx, b, o)
@@ -107,7 +124,7 @@ func (all *results) print(out io.Writer, name string, labels [2]string) {
 	for i, sides := range all {
 		var medians [2]float64
 		fmt.Fprintf(out, "%-56s", name+": "+labels[i])
-		for side, values := range sides {
+		for side, values := range sides[:len(medians)] {
 			slices.Sort(values)
 			medians[side] = values[len(values)/2]
 			fmt.Fprintf(out, " %-24s", fmt.Sprintf("%.5g (%.5g-%.5g)", medians[side], values[0], values[len(values)-1]))

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"dms/e2e/workload"
+
+	"golang.org/x/sync/errgroup"
 )
 
 const (
@@ -48,20 +50,25 @@ var idleRow = row{"empty queues with a consumer", [2]string{"MiB", "% of a core"
 // withQueues runs a measurement on n new queues that each have received a message, so that no workload waits for their start.
 func withQueues(ctx context.Context, b broker, n int, measure func([]queue) ([2]float64, error)) (figures [2]float64, err error) {
 	queues := make([]queue, n)
+	var calls errgroup.Group
+	calls.SetLimit(8)
 	for i := range queues {
-		// A third of the producers share their node with the leader, which RabbitMQ places where the queue is created.
-		if queues[i], err = b.createQueue(ctx, i/nodes); err != nil {
-			return figures, err
-		}
-		if err := fill(ctx, queues[i], 1, 1); err != nil {
-			return figures, err
-		}
+		calls.Go(func() (err error) {
+			// A third of the producers share their node with the leader, which RabbitMQ places where the queue is created.
+			if queues[i], err = b.createQueue(ctx, i/nodes); err != nil {
+				return err
+			}
+			return fill(ctx, queues[i], 1, 1)
+		})
+	}
+	if err := calls.Wait(); err != nil {
+		return figures, err
 	}
 	figures, err = measure(queues)
 	for _, q := range queues {
-		err = errors.Join(err, q.delete(ctx))
+		calls.Go(func() error { return q.delete(ctx) })
 	}
-	return figures, err
+	return figures, errors.Join(err, calls.Wait())
 }
 
 // fill sends at least that many messages.
