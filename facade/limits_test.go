@@ -1,6 +1,7 @@
 package facade_test
 
 import (
+	"context"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 	"dms/facade"
 	"dms/facade/middleware"
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/ratelimit"
 	"dms/tenancy/base/testkit"
@@ -214,6 +216,38 @@ func TestABusyNodeIsSharedEvenly(t *testing.T) {
 	for range 8 {
 		if got := <-responses; got.status != 200 {
 			t.Errorf("a waiting poll: %d %s", got.status, got.body)
+		}
+	}
+}
+
+func TestSendsThatWaitForAStreamLeaveTheirSlotsToOthers(t *testing.T) {
+	var waiting atomic.Int64
+	created, f := make(chan struct{}), populated()
+	f.send = func(ctx context.Context, _ domain.QueueRef, s domain.Send) ([]domain.Sent, error) {
+		if strings.Contains(string(s.Messages[0].Payload), "cold") {
+			domain.NotifyStreamWait(ctx)
+			domain.NotifyStreamWait(ctx)
+			waiting.Add(1)
+			<-created
+		}
+		return make([]domain.Sent, 1), nil
+	}
+	s := serve(t, f, func(o *facade.Options, _ *http.Server) { o.Capacity.Sends = 4 })
+	send := func(body string) int {
+		return s.do("POST", queuePath+"/messages", `{"messages":[{"body":"`+body+`"}]}`).status
+	}
+	statuses := make(chan int, 10)
+	for i := range int64(cap(statuses)) {
+		go func() { statuses <- send("cold") }() // received below
+		testkit.Eventually(t, func() (string, bool) { return "the send is not waiting", waiting.Load() > i })
+	}
+	if status := send("warm"); status != 201 {
+		t.Errorf("a send beside them: %d", status)
+	}
+	close(created)
+	for range cap(statuses) {
+		if status := <-statuses; status != 201 {
+			t.Errorf("a send that has waited: %d", status)
 		}
 	}
 }

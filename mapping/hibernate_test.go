@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -83,6 +84,20 @@ func streamsOf(t testing.TB, b *Broker, ref domain.QueueRef) []string {
 		t.Fatal(err)
 	}
 	return names
+}
+
+func TestOnlyTheFirstSendReportsAWaitForTheStream(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	b := threeNodes(t, p)[0]
+	queue, _ := newQueue(t, b, p, domain.NewQueue{Name: "orders"})
+	for _, want := range []bool{true, false} {
+		var waited atomic.Bool
+		ctx := domain.OnStreamWait(t.Context(), func() { waited.Store(true) })
+		if _, err := b.Send(ctx, queue, domain.Send{Messages: []domain.Message{{Payload: payload("a")}}}); err != nil || waited.Load() != want {
+			t.Errorf("error %v, waited %v; want %v", err, waited.Load(), want)
+		}
+	}
 }
 
 func TestHibernatedQueueIsVisibleAndResumes(t *testing.T) {

@@ -129,6 +129,34 @@ func (p *pool) leave(project tenancy.ProjectID) {
 	}
 }
 
+// waitingSends is the size of the pool for sends that wait for the stream of a new or hibernated queue.
+const waitingSends = 1024
+
+// A slot is a request's place in a pool.
+type slot struct {
+	holder tenancy.ProjectID
+
+	mu   sync.Mutex
+	pool *pool // nil after leave
+}
+
+// moveTo exchanges the slot for one in another pool, if that has room.
+func (s *slot) moveTo(other *pool, now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.pool != nil && s.pool != other && other.enter(s.holder, now) == nil {
+		s.pool.leave(s.holder)
+		s.pool = other
+	}
+}
+
+func (s *slot) leave() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.pool.leave(s.holder)
+	s.pool = nil
+}
+
 // Load counts the running requests of one class, and those that the node has rejected since it started.
 type Load struct {
 	Class                         string

@@ -106,6 +106,7 @@ type Gate struct {
 	config      Config
 	protocol    Protocol // for requests that have none of their own, such as those for unknown URLs
 	pools       pools
+	waiting     *pool // see waitingSends
 	limiters    limiters
 	rejections  rejectionLog
 	crossOrigin *http.CrossOriginProtection // for requests that authenticate with a cookie
@@ -120,7 +121,7 @@ func New(deps *ports.Deps, o Config, defaultProtocol Protocol) (*Gate, error) {
 	if o.CheckDisks == nil {
 		o.CheckDisks = func() error { return nil }
 	}
-	g := &Gate{deps: deps, config: o, protocol: defaultProtocol, pools: newPools(o.Capacity, o.Limits), limiters: newLimiters(o.Limits, o.Memory), crossOrigin: http.NewCrossOriginProtection()}
+	g := &Gate{deps: deps, config: o, protocol: defaultProtocol, pools: newPools(o.Capacity, o.Limits), waiting: newPool(waitingSends), limiters: newLimiters(o.Limits, o.Memory), crossOrigin: http.NewCrossOriginProtection()}
 	if public, err := url.Parse(deps.PublicURL); err == nil {
 		g.publicHost = public.Host
 	}

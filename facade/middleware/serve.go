@@ -5,6 +5,7 @@ import (
 	"context"
 	"net/http"
 
+	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 )
@@ -112,7 +113,11 @@ func (g *Gate) Execute(c *Call) error {
 		if err != nil {
 			return err
 		}
-		defer pool.leave(holder)
+		held := &slot{holder: holder, pool: pool}
+		defer held.leave()
+		if rt.Class == Sends { // first sends to many queues must not take the slots of the others
+			c.Request = c.Request.WithContext(domain.OnStreamWait(c.Context(), func() { held.moveTo(g.waiting, g.deps.Now()) }))
+		}
 	}
 	project, source := c.Project.ID, c.Info.source
 	switch rt.Class {

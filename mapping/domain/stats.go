@@ -136,6 +136,21 @@ func CallerOf(ctx context.Context) (Caller, bool) {
 	return c, ok
 }
 
+type waitKey struct{}
+
+// OnStreamWait returns a context for a request that wants to know when it has to wait for its queue's stream. notify can be called
+// several times, concurrently, and after the request has ended.
+func OnStreamWait(ctx context.Context, notify func()) context.Context {
+	return context.WithValue(ctx, waitKey{}, notify)
+}
+
+// NotifyStreamWait calls the function of OnStreamWait, if there is one.
+func NotifyStreamWait(ctx context.Context) {
+	if notify, ok := ctx.Value(waitKey{}).(func()); ok {
+		notify()
+	}
+}
+
 // Consumer is what is remembered of a caller who consumes from a group. Unknown times are zero.
 type Consumer struct {
 	Caller

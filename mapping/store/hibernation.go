@@ -92,6 +92,7 @@ func (s *Project) Use(ctx context.Context, id domain.QueueID) (done func(), err 
 	if u.isRegistered(s) {
 		return done, nil
 	}
+	domain.NotifyStreamWait(ctx)
 	registered := false
 	defer func() {
 		if !registered {
