@@ -63,6 +63,8 @@ type Broker struct {
 	base       context.Context
 	background sync.WaitGroup
 
+	readying chan struct{} // held while a poll creates the stream of a new queue
+
 	failedSamples      panics.Backoff // by queue ID
 	settlementObserver atomic.Pointer[func(context.Context, domain.Settlement)]
 
@@ -87,7 +89,7 @@ func New(o Options) (*Broker, error) {
 	}
 	b := &Broker{
 		sealer: schema.Sealer{Sealer: boxes}, log: o.Log.With("component", "mapping"), consumers: consumers.New(),
-		drainFor: defaultDrain, sessions: make(map[tenancy.ProjectID]*session),
+		drainFor: defaultDrain, sessions: make(map[tenancy.ProjectID]*session), readying: make(chan struct{}, 1),
 	}
 	b.base, b.stop = context.WithCancelCause(context.Background())
 	targets := coordinator.Targets{CompileSubscription: o.CompileSubscription, Partners: b, Pushing: pushing, Forwarded: b.reportForwarded}

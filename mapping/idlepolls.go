@@ -61,17 +61,29 @@ func (s *session) awaitResume(ctx context.Context, q *store.Queue, ref domain.Gr
 	}
 	timer := time.NewTimer(time.Until(end))
 	defer timer.Stop()
-	select {
-	case <-poll.Changed:
-		q.Invalidate()
-		return true, nil
-	case <-req.Until:
-		return false, nil
-	case <-s.store.Base.Done():
-		return false, nil
-	case <-ctx.Done():
-		return false, emptyPollError(ctx)
-	case <-timer.C:
+	var readying chan struct{}
+	if r := q.CachedRecord(); wait >= trustedFor && r != nil && r.Stream.NeverWoken() && s.b.Host.Capacity.PlentyOfStreams() {
+		readying = s.b.readying
+	}
+	for waiting := true; waiting; {
+		select {
+		case readying <- struct{}{}:
+			if readying = nil; s.makeReady(ctx, q, end) {
+				q.Invalidate()
+				return true, nil
+			}
+		case <-poll.Changed:
+			q.Invalidate()
+			return true, nil
+		case <-req.Until:
+			return false, nil
+		case <-s.store.Base.Done():
+			return false, nil
+		case <-ctx.Done():
+			return false, emptyPollError(ctx)
+		case <-timer.C:
+			waiting = false
+		}
 	}
 	trusted := wait >= trustedFor && time.Since(time.UnixMilli(s.idlePolls.checked.Load())) < trustedFor
 	if wait <= 0 || trusted && rand.IntN(rereadOneIn) > 0 {
@@ -83,6 +95,22 @@ func (s *session) awaitResume(ctx context.Context, q *store.Queue, ref domain.Gr
 	}
 	s.idlePolls.Wake(ref.Queue)
 	return true, nil
+}
+
+// makeReady creates the stream of a new queue, so that its first message need not wait for that. It releases Broker.readying. After a
+// failure, the first message tries again.
+func (s *session) makeReady(ctx context.Context, q *store.Queue, end time.Time) bool {
+	defer func() { <-s.b.readying }()
+	if !s.b.Host.Capacity.PlentyOfStreams() {
+		return false
+	}
+	ctx, cancel := context.WithDeadline(ctx, end)
+	defer cancel()
+	done, err := s.store.Use(ctx, q.Ref.Queue)
+	if err == nil {
+		done()
+	}
+	return err == nil
 }
 
 // resumeForDeadLetters resumes a hibernated queue if the poll could get a dead letter or a redriven message. These are stored

@@ -144,6 +144,9 @@ const (
 	evictPercent   = 90
 	crowdedPercent = 95
 
+	// Below readyPercent, new queues get their streams when they are polled.
+	readyPercent = 5
+
 	evictEvery = 2 * time.Second
 	// evictAge protects a queue that has just resumed.
 	evictAge = 10 * time.Second
@@ -205,6 +208,9 @@ func (h *Hibernator) allHoldMessages(ctx context.Context, since time.Time) bool 
 func (h *Hibernator) NearStreamLimit() bool {
 	return !h.Enabled() && servers.AtStreamLimit(h.Servers, crowdedPercent)
 }
+
+// PlentyOfStreams implements store.Capacity.
+func (h *Hibernator) PlentyOfStreams() bool { return !servers.AtStreamLimit(h.Servers, readyPercent) }
 
 // StartEviction keeps some streams free, so that requests rarely wait for one.
 func (h *Hibernator) StartEviction() (wait func()) {

@@ -107,6 +107,10 @@ func (c brokerCapacity) Hibernates() bool                         { return c.n.h
 func (c brokerCapacity) Overloaded() bool                         { return servers.Load(c.n.storage).Overloaded }
 func (c brokerCapacity) MemoryPressure() bool                     { return c.n.slowsAllTargets() }
 
+func (c brokerCapacity) PlentyOfStreams() bool {
+	return c.n.hibernator.PlentyOfStreams() && !c.Overloaded() && !c.MemoryPressure()
+}
+
 func (c brokerCapacity) MaxUsage(ctx context.Context, id tenancy.ProjectID) (int64, error) {
 	return c.n.usage.MaxUsage(ctx, id)
 }

@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"net/http"
 	"path"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -106,6 +108,35 @@ func TestWaitingAndLookingKeepNoQueueAwake(t *testing.T) {
 	if len(got) != 1 || got[0].Message.Body != "a" {
 		t.Errorf("got %+v, want a", got)
 	}
+}
+
+func TestPollsMakeNewQueuesReadyWhileStreamsArePlentiful(t *testing.T) {
+	t.Parallel()
+	c := nodetest.Start(t, func(c *config.Config) { c.Queues.MaxActive = 400 }) // 5% are a few more than the control streams
+	via := c.Manager(t, 0)
+	var queues []string
+	var polls sync.WaitGroup
+	for i := range 20 {
+		var q nodetest.Created
+		var created struct{ Groups []nodetest.Created }
+		via.Must(201, "POST", "/queues", fmt.Sprintf(`{"name":"q%d"}`, i), &q)
+		via.Must(201, "POST", "/queues/"+q.ID+"/groups", `{"groups":[{"name":"g"}]}`, &created)
+		queues = append(queues, "/queues/"+q.ID)
+		polls.Go(func() {
+			var got []struct{ Handler string }
+			if status := via.Do("GET", "/queues/"+q.ID+"/groups/"+created.Groups[0].ID+"/messages?time_wait=60", "", &got); len(got) != 1 {
+				t.Errorf("poll %d: status %d, %d messages", i, status, len(got))
+			}
+		})
+	}
+	nodetest.WaitWithin(t, nodetest.Recovery, "a ready queue", func() (string, bool) { return "it has no stream", hasStream(t, c, queues[0]) })
+	if !slices.ContainsFunc(queues, func(q string) bool { return !hasStream(t, c, q) }) {
+		t.Error("all queues are ready")
+	}
+	for _, q := range queues {
+		via.Must(201, "POST", q+"/messages", `{"messages":[{"body":"a"}]}`, nil)
+	}
+	polls.Wait()
 }
 
 func TestTheLimitOfActiveQueuesCountsOnlyQueuesWithMessages(t *testing.T) {

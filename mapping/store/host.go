@@ -62,6 +62,8 @@ type Capacity interface {
 	EvictStream(context.Context, tenancy.ProjectID) error
 	// NearStreamLimit reports whether the remaining streams are reserved for resuming hibernated queues.
 	NearStreamLimit() bool
+	// PlentyOfStreams reports whether a new queue may get its stream before its first message.
+	PlentyOfStreams() bool
 	// Hibernates reports whether new queues have no stream until their first use.
 	Hibernates() bool
 	// Overloaded reports whether the node must create fewer streams concurrently.

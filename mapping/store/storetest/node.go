@@ -46,6 +46,7 @@ func (Node) MaxUsage(context.Context, tenancy.ProjectID) (int64, error) {
 func (Node) HasSpace(int64) bool                                  { return true }
 func (Node) EvictStream(context.Context, tenancy.ProjectID) error { return nil }
 func (Node) NearStreamLimit() bool                                { return false }
+func (Node) PlentyOfStreams() bool                                { return false }
 func (Node) Hibernates() bool                                     { return false }
 func (Node) Overloaded() bool                                     { return false }
 func (Node) MemoryPressure() bool                                 { return false }
