@@ -146,7 +146,7 @@ func testInvalidDefinitions(t *testing.T) {
 		{"- {name: b, grops: [g]}", `line 3: unknown field "grops"`},
 		{"- a", "already defined on line 2"},
 		{"- b c", `queue "b c": name:`},
-		{"- {name: orders, groups: [x, y, z]}", "the limit is 3"},
+		{"- {name: orders, groups: [" + strings.Join(strings.Split("abcdefghijklmnopqrstu", ""), ", ") + "]}", "the limit is 20"},
 		{"- {name: b, sqs_attributes: {VisibilityTimeout: -1}}", "VisibilityTimeout"},
 		{"- {name: b, sqs_attributes: {dms.forgot: x}}", "Unknown Attribute"},
 		{"- {name: b, dead_letter_queue: c, max_consume_count: 1}", `"c" is neither in the file nor in the project`},

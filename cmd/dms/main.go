@@ -92,8 +92,8 @@ Queues, topics, groups, alarms and projects can be given by name or ID. Duration
 like 30s, 5m, 7d or 1d12h. Destructive client commands ask for confirmation only on a
 terminal. Scripts should use --output json or yaml.
 
-The exit status is 0 on success, 1 on failure (including partial failure), and 2
-for an invalid command line.`,
+The exit status is 0 on success, 1 on failure (including partial failure), 2
+for an invalid command line, and 3 if "dms apply --check" finds differences.`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          cli.NoArgs,

@@ -122,7 +122,7 @@ func (w *world) FinishRestore(ctx context.Context, id tenancy.ProjectID, _ []bac
 	return 0, ctx.Err()
 }
 
-func must(t *testing.T, err error) {
+func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)

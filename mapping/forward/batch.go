@@ -20,7 +20,7 @@ const (
 	Filtered                    // it does not match the filter
 	Undeliverable               // it becomes a dead letter of the group
 	Redirected                  // the subscription's dead-letter queue has it
-	Discarded                   // the subscription has neither its queue nor a dead-letter queue
+	Discarded                   // the subscription has no usable queue, is revoked, or has too large a backlog
 )
 
 // Outcome returns the outcome with which a message is settled. It does not apply to Undelivered and Undeliverable.

@@ -105,7 +105,7 @@ func TestBulkIDsAgreeAcrossLeaderChanges(t *testing.T) {
 	wantMessageCount(t, s, q, rounds*n)
 }
 
-// The expected sizes are those in development/storage-formats.md, minus the 11 bytes of JSON around a body.
+// The expected sizes are those in operations/sizing.md, minus the 11 bytes of JSON around a body.
 func TestStoredOverheadOfBulkMessages(t *testing.T) {
 	t.Parallel()
 	s, q := open(t, domain.NewQueue{Mode: domain.Normal})
