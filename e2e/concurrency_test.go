@@ -84,8 +84,8 @@ func TestGroupsAndTagsMadeTogetherKeepTheirLimits(t *testing.T) {
 	var list struct{ Groups, Tags []struct{ Name, Key string } }
 	c.must(http.StatusOK, &list, "GET", "/queues/"+queue+"/groups", "")
 	c.must(http.StatusOK, &list, "GET", "/queue/"+queue+"/tags", "")
-	if len(list.Groups) != 3 || len(list.Tags) != 10 {
-		t.Errorf("there are %d groups and %d tags, want 3 and 10", len(list.Groups), len(list.Tags))
+	if len(list.Groups) != 20 || len(list.Tags) != 10 {
+		t.Errorf("there are %d groups and %d tags, want 20 and 10", len(list.Groups), len(list.Tags))
 	}
 }
 

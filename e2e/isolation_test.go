@@ -49,13 +49,15 @@ func newVictim(c customer) victim {
 // onTopic reports whether the queue and the group in the template of a path are a topic and a subscription.
 func onTopic(template string) bool { return strings.Contains(template, "/topics/") }
 
+const noTopicARN = "arn:aws:sns:local-1:000000000000:events"
+
 // fill puts IDs into the template of a path.
 func (v victim) fill(t *testing.T, template, project string) string {
 	t.Helper()
 	if onTopic(template) {
 		v.queue, v.group = v.topic, v.subscription
 	}
-	path := strings.NewReplacer("{project_id}", project, "{queue_id}", v.queue, "{group_id}", v.group, "{key}", v.key, "{access_key_id}", v.accessKey, "{alarm_id}", v.alarm, "{message_id}", "019a8c2e-5b1a-7c3e-9f00-1a2b3c4d5e6f", "{sequence}", "1", "{job_id}", v.job, "{member}", "dms-1").Replace(template)
+	path := strings.NewReplacer("{project_id}", project, "{queue_id}", v.queue, "{group_id}", v.group, "{key}", v.key, "{access_key_id}", v.accessKey, "{alarm_id}", v.alarm, "{message_id}", "019a8c2e-5b1a-7c3e-9f00-1a2b3c4d5e6f", "{sequence}", "1", "{job_id}", v.job, "{member}", "dms-1", "{topic_arn}", noTopicARN).Replace(template)
 	if strings.Contains(path, "{") {
 		t.Fatalf("%s has a parameter that this test does not know: give it a value that must not be reached", template)
 	}
@@ -201,6 +203,9 @@ func reaches() map[string]reach {
 		"subscribe":                 {body: fixed(`{"queue":"intruder"}`)},
 		"setSubscriptionAttributes": {body: fixed(`{"attributes":{"RawMessageDelivery":"true"}}`)},
 		"unsubscribe":               {},
+		"listSharedTopics":          {},
+		"subscribeQueue":            {body: fixed(`{}`)},
+		"unsubscribeQueue":          {},
 	}
 }
 

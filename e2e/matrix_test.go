@@ -385,7 +385,7 @@ func (m *matrix) try(op Operation, row reach, prefix string, s stranger, at targ
 	if onTopic(op.Path) && at.topic != "" {
 		at.queue, at.group = at.topic, at.subscription
 	}
-	path := prefix + strings.NewReplacer("{project_id}", at.project, "{queue_id}", at.queue, "{group_id}", at.group, "{key}", at.key, "{access_key_id}", at.accessKey, "{alarm_id}", at.alarm, "{job_id}", at.job, "{message_id}", "019a8c2e-5b1a-7c3e-9f00-1a2b3c4d5e6f", "{sequence}", "1").Replace(op.Path)
+	path := prefix + strings.NewReplacer("{topic_arn}", noTopicARN, "{project_id}", at.project, "{queue_id}", at.queue, "{group_id}", at.group, "{key}", at.key, "{access_key_id}", at.accessKey, "{alarm_id}", at.alarm, "{job_id}", at.job, "{message_id}", "019a8c2e-5b1a-7c3e-9f00-1a2b3c4d5e6f", "{sequence}", "1").Replace(op.Path)
 	body := ""
 	if row.body != nil {
 		body = row.body(v)

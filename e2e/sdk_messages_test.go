@@ -17,7 +17,7 @@ func TestSDKConsumesWhatItSent(t *testing.T) {
 		group := c.groups(queue, "g")[0]
 		object := map[string]any{"foo": "test02", "nested": map[string]any{"list": []any{1.0, nil, true, "x"}}}
 		sent := []model.SendMessageEntity{
-			{Body: new(any("hello <b>&\u2028 ünï")), Attributes: new(any(map[string]any{"a": " v ", "n": 1.5, "": ""})), Tags: new(any([]string{"t1", "t-2_"}))},
+			{Body: new(any("hello <b>&\u2028 ünï")), Attributes: new(any(map[string]any{"a": " v ", "n": 1.5, "e": ""})), Tags: new(any([]string{"t1", "t-2_"}))},
 			{Body: new(any(object)), DelayTime: new(any(0))},
 			{Body: new(any([]any{1.0, "two"}))},
 			{Body: new(any(12.25)), Attributes: new(any(map[string]any{}))},

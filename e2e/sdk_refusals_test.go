@@ -228,6 +228,15 @@ func TestSDKCannotExceedTheQuotaOfQueues(t *testing.T) {
 	if len(*list.Queues) != len(ids) || !slices.IsSortedFunc(*list.Queues, newestFirst) {
 		t.Errorf("%d queues are listed in this order: %v", len(*list.Queues), *list.Queues)
 	}
+	const quota = 1000
+	var others []string
+	for i := len(ids); i < quota; i++ {
+		others = append(others, fmt.Sprintf(`"q%d"`, i))
+	}
+	waitFor(t, func() (bool, string) { // a slow import has to be repeated
+		a := customerOf(t, own, 1).call("POST", "/definitions", `{"queues":[`+strings.Join(others, ",")+`]}`)
+		return c.used() == quota, a.String()
+	})
 	if id, err := create(); !isRefusal(err, 400, "DMS.10240020") {
 		t.Fatalf("the queue %s beyond the quota: %v", id, err)
 	}
@@ -237,8 +246,8 @@ func TestSDKCannotExceedTheQuotaOfQueues(t *testing.T) {
 	if _, err := create(); err != nil {
 		t.Errorf("a queue in place of a deleted one: %v", err)
 	}
-	if got := c.used(); got != 30 {
-		t.Errorf("%d queues are in use, want 30", got)
+	if got := c.used(); got != quota {
+		t.Errorf("%d queues are in use, want %d", got, quota)
 	}
 }
 

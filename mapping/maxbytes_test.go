@@ -46,7 +46,7 @@ func TestAFullQueueRejectsSendsUntilItIsConsumed(t *testing.T) {
 		send(t, f.b, other, tenKB)
 
 		acknowledge(t, f.b, f.group, domain.Live, acks(receiveExactly(t, f.b, f.group, 5)), 5)
-		send(t, f.b, f.queue, tenKB)
+		sendWhenThereIsRoom(t, f.b, f.queue, domain.Message{Payload: payload(tenKB)})
 	})
 }
 
