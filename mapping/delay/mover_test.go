@@ -213,9 +213,11 @@ func TestATakeoverAfterMonthsDoesNotReadEveryHour(t *testing.T) {
 		time.Sleep(300 * day)
 		m.Resume(t.Context())
 		synctest.Wait()
+		s.mu.Lock()
 		if s.reads > 100 || s.moved["overdue"].IsZero() {
 			t.Errorf("%d reads have moved %v", s.reads, s.moved)
 		}
+		s.mu.Unlock()
 		time.Sleep(2 * day)
 		synctest.Wait()
 		if got := s.moved["late"].Sub(begin); got != 301*day+7*time.Minute {
