@@ -40,7 +40,7 @@ func sendingFaults() []fault {
 		flags: untilFailure,
 	}, {
 		name:  "a mover ignores tombstones",
-		patch: swap("mapping/delay/timetable.go", "{ return d.Cancelled }", "{ return false }"),
+		patch: swap("mapping/delay/cancel.go", "c.cancelled[schema.CancelKey(d.Message)]", "false"),
 		test:  "TestMoverPublishesMessagesWhenDue",
 		want:  "unless they have a tombstone",
 	}, {
