@@ -186,7 +186,7 @@ func TestCancelAgainstFallingDue(t *testing.T) {
 		}
 	}
 	if t.Logf("%d of %d were cancelled", cancelled, messages); cancelled == 0 || cancelled == messages {
-		t.Skip("the answers were true, but the machine is too busy for a race with the mover")
+		t.Error("the cancellations did not race with the mover")
 	}
 }
 
