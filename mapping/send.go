@@ -15,17 +15,12 @@ import (
 
 // Send stores messages in a queue. A FIFO queue stores the undelayed messages atomically. If the result for any message
 // is unknown and no message was rejected, the whole call fails. A retry with the same Idempotency-Key is safe.
-func (b *Broker) Send(ctx context.Context, ref domain.QueueRef, req domain.Send) (_ []domain.Sent, err error) {
+func (b *Broker) Send(ctx context.Context, ref domain.QueueRef, req domain.Send) ([]domain.Sent, error) {
 	s, q, release, err := b.openQueue(ctx, ref, (*store.Project).CachedQueue)
 	if err != nil {
 		return nil, err
 	}
 	defer release()
-	defer func() {
-		if err != nil && req.Rejection == nil && store.Has(err, errcode.BadMessageTag) {
-			err = cmp.Or(s.checkNoneConsumed(ctx, q), err)
-		}
-	}()
 	if len(req.Messages) > domain.MaxBatch {
 		done, err := q.AdmitBulk(ctx)
 		if err != nil {
@@ -38,6 +33,12 @@ func (b *Broker) Send(ctx context.Context, ref domain.QueueRef, req domain.Send)
 		return nil, err
 	}
 	sent, err := s.send(ctx, q, req, delay)
+	if req.Rejection == nil && store.Has(err, errcode.BadMessageTag) {
+		if err := s.checkNoneConsumed(ctx, q); err != nil {
+			return nil, err
+		}
+		sent, err = s.send(ctx, q, req, delay) // consumed messages may have been deleted since the first count
+	}
 	if errors.Is(err, store.ErrOtherStream) && q.Mode != domain.FIFO && store.TakesQueueDelay(req.Messages[0]) {
 		return s.send(ctx, q, req, store.OtherDelay(delay)) // which compares the request with the stored one
 	}
@@ -83,9 +84,12 @@ func withDelay(messages []domain.Message, delay time.Duration) []domain.Message 
 	return messages
 }
 
-// checkNoneConsumed returns an error that clients retry if the queue's stream still holds consumed messages that await deletion.
+// checkNoneConsumed returns an error that clients retry if the queue's stream may hold consumed messages that await deletion.
 // Their tag combinations count towards the limit until then.
 func (s *session) checkNoneConsumed(ctx context.Context, q *store.Queue) error {
+	if q.Trims.Load() && time.Now().Before(s.b.Node.Freeing.Until(s.store.ID)) { // the retained range may lag behind an acknowledgement
+		return store.ErrTagSetsUncertain
+	}
 	info, err := s.store.PresentInfo(ctx, q.Ref.Queue)
 	if err != nil {
 		return store.ToError(err)
