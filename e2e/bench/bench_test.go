@@ -38,7 +38,7 @@ func TestDiskRowsCountAndDelayFsyncs(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", row.name, err)
 		}
-		if r.p50 < o.fsyncDelay || r.raftFsyncs == 0 || r.fsyncs < r.raftFsyncs {
+		if r.p50 < 1000*o.fsyncDelay.Seconds() || r.raftFsyncs == 0 || r.fsyncs < r.raftFsyncs {
 			t.Errorf("%s: %+v; want a latency of at least one delay, and fsyncs of Raft logs", row.name, r)
 		}
 	}

@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"sync/atomic"
+
+	"dms/cmd/dms/load"
 )
 
 const (
@@ -25,7 +27,7 @@ func restDrain(poll string, size int64) measurement {
 			var requested atomic.Int64
 			return s.onLines(ctx, consumers, func(l *line) (int64, error) {
 				if requested.Add(size) > int64(s.options.backlog) {
-					return 0, errDone
+					return 0, load.ErrDone
 				}
 				return l.consumeWith(group, poll)
 			})

@@ -7,9 +7,9 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"strings"
-	"sync/atomic"
 	"time"
 
+	"dms/cmd/dms/load"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/google/uuid"
@@ -19,18 +19,11 @@ import (
 
 // fill stores enough messages for a measurement of consuming.
 func (s *service) fill(ctx context.Context, queue string, n int, body func(int) []byte) error {
-	var requests atomic.Int64
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	_, err := workers(ctx, connections, func(ctx context.Context, _ int) (int64, error) {
-		if requests.Add(1) > int64(n/batch) {
-			return 0, errDone
-		}
-		return batch, s.call(ctx, http.MethodPost, queue+"/messages", body(batch), nil)
+	_, err := load.Each(ctx, n/batch, connections, func(ctx context.Context, _ int) error {
+		return s.call(ctx, http.MethodPost, queue+"/messages", body(batch), nil)
 	})
-	if onlyDone(err) {
-		return nil
-	}
 	return err
 }
 
@@ -55,7 +48,7 @@ func rawConsume(ctx context.Context, s *service) (result, error) {
 		if err != nil {
 			return 0, err
 		}
-		return workers(ctx, consumers, func(ctx context.Context, _ int) (int64, error) {
+		return load.Run(ctx, consumers, func(ctx context.Context, _ int) (int64, error) {
 			got, err := c.Fetch(batch, jetstream.FetchMaxWait(time.Second))
 			if err != nil {
 				return 0, err
@@ -68,7 +61,7 @@ func rawConsume(ctx context.Context, s *service) (result, error) {
 				n++
 			}
 			if n == 0 {
-				return 0, errDone
+				return 0, load.ErrDone
 			}
 			return n, nil
 		})
@@ -114,7 +107,7 @@ func (s *service) onLines(ctx context.Context, n int, f func(*line) (int64, erro
 		return 0, err
 	}
 	defer closeLines()
-	return workers(ctx, n, func(_ context.Context, i int) (int64, error) { return f(lines[i]) })
+	return load.Run(ctx, n, func(_ context.Context, i int) (int64, error) { return f(lines[i]) })
 }
 
 // consumers take batches and acknowledge them.
@@ -155,7 +148,7 @@ func (l *line) consumeWith(group, poll string) (int64, error) {
 		n++
 	}
 	if n == 0 {
-		return 0, errDone
+		return 0, load.ErrDone
 	}
 	_, err = l.call(http.MethodPost, group+"/ack", append(acks, `]}`...))
 	return n, err
@@ -168,7 +161,7 @@ func rawCursor(ctx context.Context, s *service) (result, error) {
 		subject := "$KV.ctl.bench." + uuid.NewString()
 		value := []byte(strings.Repeat("x", 200))
 		var floor, rev uint64
-		return workers(ctx, 1, func(ctx context.Context, _ int) (int64, error) {
+		return load.Run(ctx, 1, func(ctx context.Context, _ int) (int64, error) {
 			var last *nats.Msg
 			sub, err := s.conn.SubscribeSync(s.conn.NewInbox())
 			if err != nil {
@@ -207,7 +200,7 @@ func rawCursor(ctx context.Context, s *service) (result, error) {
 				n++
 			}
 			if last == nil {
-				return 0, errDone
+				return 0, load.ErrDone
 			}
 			if _, err := fmt.Sscan(last.Header.Get("Nats-Sequence"), &floor); err != nil {
 				return 0, err

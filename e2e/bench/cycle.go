@@ -6,17 +6,19 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+
+	"dms/cmd/dms/load"
 )
 
 // cycling measures clients that each send one message, receive one and delete it. finish does the last two steps, and
-// returns errDone if no message arrived.
+// returns load.ErrDone if no message arrived.
 func cycling(ctx context.Context, s *service, lines []*line, send, finish func(*line) error) (result, error) {
 	cycle := func(ctx context.Context, i int) (int64, error) {
 		if err := send(lines[i]); err != nil {
 			return 0, err
 		}
 		for ctx.Err() == nil {
-			if err := finish(lines[i]); !errors.Is(err, errDone) {
+			if err := finish(lines[i]); !errors.Is(err, load.ErrDone) {
 				return 1, err
 			}
 		}
@@ -69,7 +71,7 @@ func sqsCycle(ctx context.Context, s *service, lines []*line, url string) (resul
 		}
 		_, rest, found := bytes.Cut(got, []byte(`"ReceiptHandle":"`))
 		if !found {
-			return errDone
+			return load.ErrDone
 		}
 		handle, _, _ := bytes.Cut(rest, []byte(`"`))
 		_, err = s.sqs(l, "DeleteMessage", fmt.Appendf(nil, `{"QueueUrl":%q,"ReceiptHandle":"%s"}`, url, handle))

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"dms/cmd/dms/load"
 	"dms/tenancy/base/tick"
 
 	"golang.org/x/sync/errgroup"
@@ -75,32 +76,32 @@ func (o options) inSeries(r result) string {
 	if o.fsyncDelay == 0 {
 		return "-"
 	}
-	return fmt.Sprintf("%.1f", float64(r.p50)/float64(o.fsyncDelay))
+	return fmt.Sprintf("%.1f", r.p50/1000/o.fsyncDelay.Seconds())
 }
 
 // spacedOut repeats step, which moves one message and returns its latency. The pauses are random, so that the steps keep
 // no phase with a timer of the service, and long enough for the queue to count as quiet.
 func spacedOut(ctx context.Context, s *service, step func(n int) (time.Duration, error)) (result, error) {
 	const pause = 250 * time.Millisecond
-	var latencies []time.Duration
-	r, err := s.measure(func() (int64, error) {
-		for end := time.Now().Add(s.options.length); len(latencies) == 0 || time.Now().Before(end); {
+	var latencies load.Latencies
+	r, err := s.measure(func() (n int64, _ error) {
+		for end := time.Now().Add(s.options.length); n == 0 || time.Now().Before(end); n++ {
 			if !tick.Sleep(ctx, pause+rand.N(pause)) {
 				return 0, ctx.Err()
 			}
-			took, err := step(len(latencies))
+			took, err := step(int(n))
 			if err != nil {
 				return 0, err
 			}
-			latencies = append(latencies, took)
+			latencies.Add(took)
 		}
-		return int64(len(latencies)), nil
+		return n, nil
 	})
-	return r.withLatencies(latencies), err
+	return r.withLatencies(&latencies), err
 }
 
 // oneAtATime lets the senders take turns, with a pause before each send.
-func oneAtATime(ctx context.Context, s *service, senders int, send sendFunc) (result, error) {
+func oneAtATime(ctx context.Context, s *service, senders int, send load.Step) (result, error) {
 	return spacedOut(ctx, s, func(n int) (time.Duration, error) {
 		start := time.Now()
 		_, err := send(ctx, n%senders)

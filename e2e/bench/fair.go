@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"dms/cmd/dms/load"
 	"dms/tenancy/storage/jsclient"
 )
 
@@ -30,20 +31,20 @@ func fair(ctx context.Context, s *service) error {
 	if err != nil {
 		return err
 	}
-	fmt.Printf("fair: a message of a quiet key waits p50 %v p99 %v, and beside a key with %d messages p50 %v p99 %v\n",
-		alone[len(alone)/2], alone[len(alone)*99/100], s.options.backlog, beside[len(beside)/2], beside[len(beside)*99/100])
+	fmt.Printf("fair: a message of a quiet key waits p50 %v ms, p99 %v ms, and beside a key with %d messages p50 %v ms, p99 %v ms\n",
+		alone.P50, alone.P99, s.options.backlog, beside.P50, beside.P99)
 	return nil
 }
 
-// quietKeys returns how long messages waited after they were stored, in order.
-func (s *service) quietKeys(ctx context.Context, backlog int) ([]time.Duration, error) {
+// quietKeys returns how long messages waited after they were stored.
+func (s *service) quietKeys(ctx context.Context, backlog int) (p load.Percentiles, err error) {
 	queue, group, _, err := s.queue(ctx, "NORMAL")
 	if err != nil {
-		return nil, err
+		return p, err
 	}
 	defer s.remove(queue)
 	if err := s.fill(ctx, queue, backlog, func(n int) []byte { return withKey(n, "noisy", "") }); err != nil {
-		return nil, err
+		return p, err
 	}
 	ctx, stop := context.WithTimeout(ctx, 2*s.options.length)
 	defer stop()
@@ -90,7 +91,7 @@ func (s *service) quietKeys(ctx context.Context, backlog int) ([]time.Duration, 
 		})
 	}
 	work.Wait()
-	var waits []time.Duration
+	var waits load.Latencies
 	for name, at := range stored {
 		if at.Sub(begun) < s.options.length { // the backlog is still being read
 			continue
@@ -99,13 +100,12 @@ func (s *service) quietKeys(ctx context.Context, backlog int) ([]time.Duration, 
 		if !ok { // it waits still
 			got, _ = ctx.Deadline()
 		}
-		waits = append(waits, max(got.Sub(at), 0))
+		waits.Add(got.Sub(at))
 	}
-	if len(waits) == 0 {
-		return nil, fmt.Errorf("no message of a quiet key was stored")
+	if p = waits.Percentiles(); p.Samples == 0 {
+		return p, fmt.Errorf("no message of a quiet key was stored")
 	}
-	slices.Sort(waits)
-	return waits, nil
+	return p, nil
 }
 
 // withKey is a request of messages with one group key.

@@ -1,15 +1,12 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
 	"time"
 
-	"dms/tenancy/base/tick"
-
-	"golang.org/x/sync/errgroup"
+	"dms/cmd/dms/load"
 )
 
 // latencyPairs compare single sends to one queue at fixed arrival rates: through the minimal handler and over REST.
@@ -48,39 +45,22 @@ func arrivals(gap func() time.Duration) schedule {
 
 // openLoop sends on a schedule, regardless of the responses. Latency counts from the scheduled time,
 // so it includes the wait for a free connection.
-func openLoop(plan schedule) load {
-	return func(ctx context.Context, s *service, senders int, send sendFunc) (result, error) {
-		times := plan(s.options.length)
-		latencies := make([]time.Duration, len(times))
+func openLoop(plan schedule) driver {
+	return func(ctx context.Context, s *service, senders int, send load.Step) (result, error) {
+		times := append(plan(s.options.length), s.options.length)
+		var latencies load.Latencies
 		r, err := s.measure(func() (int64, error) {
-			start := time.Now()
-			scheduled := func(n int) time.Time { return start.Add(times[n]) }
-			due := make(chan int, len(latencies))
-			all, ctx := errgroup.WithContext(ctx)
-			all.Go(func() error {
-				defer close(due)
-				for n := range latencies {
-					if wait := time.Until(scheduled(n)); wait > 0 && !tick.Sleep(ctx, wait) {
-						break
-					}
-					due <- n
+			requests := load.Schedule{Start: time.Now(), Length: s.options.length, Due: func(n int64) time.Duration { return times[min(int(n), len(times)-1)] }}
+			return load.Run(ctx, senders, func(ctx context.Context, sender int) (n int64, err error) {
+				due, err := requests.Next(ctx)
+				if err == nil {
+					n, err = send(ctx, sender)
+					latencies.Add(time.Since(requests.Start) - due)
 				}
-				return ctx.Err()
+				return n, err
 			})
-			for sender := range senders {
-				all.Go(func() error {
-					for n := range due {
-						if _, err := send(ctx, sender); err != nil || ctx.Err() != nil {
-							return cmp.Or(err, ctx.Err())
-						}
-						latencies[n] = time.Since(scheduled(n))
-					}
-					return nil
-				})
-			}
-			return int64(len(latencies)), all.Wait()
 		})
-		return r.withLatencies(latencies), err
+		return r.withLatencies(&latencies), err
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"time"
 	"unicode"
 
+	"dms/cmd/dms/load"
 	"dms/e2e/seccomp"
 )
 
@@ -24,21 +25,24 @@ type measurement func(context.Context, *service) (result, error)
 type result struct {
 	rate     float64       // messages a second
 	cpu      time.Duration // per message, for the whole process: three servers, the API and the clients
-	p50, p99 time.Duration // latency; not measured under closed-loop load
+	p50, p99 float64       // latency in milliseconds; not measured under closed-loop load
 	// fsyncs and raftFsyncs are per message, for all three servers. They are 0 unless fsyncs are intercepted.
 	fsyncs, raftFsyncs float64
 }
 
-// withLatencies returns r with the percentiles of the latencies, which it sorts.
-func (r result) withLatencies(latencies []time.Duration) result {
-	if len(latencies) > 0 {
-		slices.Sort(latencies)
-		r.p50, r.p99 = latencies[len(latencies)/2], latencies[len(latencies)*99/100]
-	}
+func (r result) withLatencies(latencies *load.Latencies) result {
+	p := latencies.Percentiles()
+	r.p50, r.p99 = p.P50, p.P99
 	return r
 }
 
-func milliseconds(d time.Duration) string { return fmt.Sprintf("%.1f", 1000*d.Seconds()) }
+func milliseconds(ms float64) string { return fmt.Sprintf("%.1f", ms) }
+
+// inParallel calls f for each number below n, eight at a time, and returns the first error.
+func inParallel(n int, f func(int) error) error {
+	_, err := load.Each(context.Background(), n, 8, func(_ context.Context, i int) error { return f(i) })
+	return err
+}
 
 // heading names the columns of a result.
 func (o options) heading(side string) string {
@@ -96,11 +100,7 @@ func timed(ctx context.Context, s *service, f func(context.Context) (int64, erro
 	return s.measure(func() (int64, error) {
 		ctx, cancel := context.WithTimeout(ctx, s.options.length)
 		defer cancel()
-		n, err := f(ctx)
-		if onlyDone(err) {
-			err = nil // all was moved before the time was over
-		}
-		return n, err
+		return f(ctx)
 	})
 }
 
@@ -148,8 +148,8 @@ func medians(all []result) result {
 	return result{
 		rate: median(all, func(r result) float64 { return r.rate }),
 		cpu:  median(all, func(r result) time.Duration { return r.cpu }),
-		p50:  median(all, func(r result) time.Duration { return r.p50 }),
-		p99:  median(all, func(r result) time.Duration { return r.p99 }),
+		p50:  median(all, func(r result) float64 { return r.p50 }),
+		p99:  median(all, func(r result) float64 { return r.p99 }),
 
 		fsyncs:     median(all, func(r result) float64 { return r.fsyncs }),
 		raftFsyncs: median(all, func(r result) float64 { return r.raftFsyncs }),

@@ -8,9 +8,10 @@ import (
 	"math/rand/v2"
 	"strconv"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"time"
 
+	"dms/cmd/dms/load"
 	"dms/tenancy/base/tick"
 
 	"golang.org/x/sync/errgroup"
@@ -45,27 +46,27 @@ func quietSQS(ctx context.Context, s *service) (result, error) {
 	defer stop()
 	clients, ctx := errgroup.WithContext(ctx)
 	context.AfterFunc(ctx, closeLines) // ends the long polls
-	var received latencyLog
+	var received atomic.Pointer[load.Latencies]
+	received.Store(new(load.Latencies)) // of the warm-up
 	for i, url := range urls {
 		// Each queue has its own slot. With random phases, the number of journal writes that queues share would differ between runs.
 		phase := time.Duration(i) * quietInterval / quietQueues
 		clients.Go(func() error { return s.sendRarely(ctx, lines[i], url, phase) })
 		clients.Go(func() error { return s.receiveAndDelete(lines[quietQueues+i], url, &received) })
 	}
-	var latencies []time.Duration
+	var latencies load.Latencies
 	tick.Sleep(ctx, s.options.quietWarmUp)
 	r, err := s.measure(func() (int64, error) {
-		received.take()
+		received.Store(&latencies)
 		tick.Sleep(ctx, s.options.quietLength)
-		latencies = received.take()
-		return int64(len(latencies)), context.Cause(ctx)
+		return latencies.Percentiles().Samples, context.Cause(ctx)
 	})
 	stop()
 	_ = clients.Wait() // an earlier failure was the context's cause; later ones come from closing the connections
-	if err == nil && len(latencies) == 0 {
+	if err == nil && r.rate == 0 {
 		err = errors.New("no message was received during the measurement")
 	}
-	return r.withLatencies(latencies), err
+	return r.withLatencies(&latencies), err
 }
 
 // sendRarely sends one message in each quietInterval, at a random time within the queue's slot. The body starts with that time.
@@ -87,7 +88,7 @@ func (s *service) sendRarely(ctx context.Context, l *line, url string, phase tim
 }
 
 // receiveAndDelete consumes the messages of sendRarely until a request fails.
-func (s *service) receiveAndDelete(l *line, url string, received *latencyLog) error {
+func (s *service) receiveAndDelete(l *line, url string, received *atomic.Pointer[load.Latencies]) error {
 	for {
 		answer, err := s.sqs(l, "ReceiveMessage", fmt.Appendf(nil, `{"QueueUrl":%q,"WaitTimeSeconds":20}`, url))
 		if err != nil {
@@ -105,31 +106,10 @@ func (s *service) receiveAndDelete(l *line, url string, received *latencyLog) er
 			if err != nil {
 				return err
 			}
-			received.add(time.Since(time.Unix(0, sent)))
+			received.Load().Add(time.Since(time.Unix(0, sent)))
 			if _, err := s.sqs(l, "DeleteMessage", fmt.Appendf(nil, `{"QueueUrl":%q,"ReceiptHandle":%q}`, url, m.ReceiptHandle)); err != nil {
 				return err
 			}
 		}
 	}
-}
-
-// latencyLog collects the latencies of concurrent clients.
-type latencyLog struct {
-	mu  sync.Mutex
-	all []time.Duration
-}
-
-func (l *latencyLog) add(d time.Duration) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.all = append(l.all, d)
-}
-
-// take returns the latencies that were added since its last call.
-func (l *latencyLog) take() []time.Duration {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	all := l.all
-	l.all = nil
-	return all
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"dms/cmd/dms/load"
+
 	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -31,7 +33,7 @@ func publishOne(ctx context.Context, js jetstream.JetStream, subject string, pay
 }
 
 // rawAsync publishes ten messages and then waits for their acknowledgements.
-func rawAsync(_ context.Context, s *service, queues []testQueue, _ int) (sendFunc, func(), error) {
+func rawAsync(_ context.Context, s *service, queues []testQueue, _ int) (load.Step, func(), error) {
 	to := subjects(queues)
 	return func(ctx context.Context, sender int) (int64, error) {
 		var acks [batch]jetstream.PubAckFuture
@@ -55,7 +57,7 @@ func rawAsync(_ context.Context, s *service, queues []testQueue, _ int) (sendFun
 }
 
 // rawSync gives each publisher a TCP connection of its own, as REST clients have.
-func rawSync(ctx context.Context, s *service, queues []testQueue, senders int) (sendFunc, func(), error) {
+func rawSync(ctx context.Context, s *service, queues []testQueue, senders int) (load.Step, func(), error) {
 	var conns []*nats.Conn
 	disconnect := func() {
 		for _, conn := range conns {
@@ -81,7 +83,7 @@ func rawSync(ctx context.Context, s *service, queues []testQueue, senders int) (
 }
 
 // rawShared puts all publishers on one connection inside the process, which costs no system calls.
-func rawShared(_ context.Context, s *service, queues []testQueue, _ int) (sendFunc, func(), error) {
+func rawShared(_ context.Context, s *service, queues []testQueue, _ int) (load.Step, func(), error) {
 	to := subjects(queues)
 	return func(ctx context.Context, i int) (int64, error) {
 		return publishOne(ctx, s.js, to[i%len(to)], rawPayload)
@@ -89,7 +91,7 @@ func rawShared(_ context.Context, s *service, queues []testQueue, _ int) (sendFu
 }
 
 // rawHandler is the floor for single sends over HTTP: a handler that only publishes the request body to the subject in its path.
-func rawHandler(ctx context.Context, s *service, queues []testQueue, senders int) (sendFunc, func(), error) {
+func rawHandler(ctx context.Context, s *service, queues []testQueue, senders int) (load.Step, func(), error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, nil, err

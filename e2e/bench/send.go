@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"dms/cmd/dms/load"
 )
 
 var kilobyte = strings.Repeat("x", 1024-len(`{"body":""}`))
@@ -29,27 +31,24 @@ func sendBody(n int) []byte {
 	return []byte(`{"messages":[` + strings.TrimSuffix(strings.Repeat(one+",", n), ",") + `]}`)
 }
 
-// A sendFunc sends one request for the sender with this number, and returns the number of messages that it stored.
-type sendFunc func(ctx context.Context, sender int) (int64, error)
-
 // A sendPath connects senders to queues. Sender i uses queue i modulo their number.
-type sendPath func(ctx context.Context, s *service, queues []testQueue, senders int) (send sendFunc, disconnect func(), err error)
+type sendPath func(ctx context.Context, s *service, queues []testQueue, senders int) (send load.Step, disconnect func(), err error)
 
-// A load drives senders and measures them.
-type load func(ctx context.Context, s *service, senders int, send sendFunc) (result, error)
+// A driver runs senders and measures them.
+type driver func(ctx context.Context, s *service, senders int, send load.Step) (result, error)
 
 // closedLoop lets each sender send again as soon as it has a response. Sends that are in flight when the time is over
 // are completed and counted, because their CPU time is.
-func closedLoop(ctx context.Context, s *service, senders int, send sendFunc) (result, error) {
+func closedLoop(ctx context.Context, s *service, senders int, send load.Step) (result, error) {
 	sendCtx, cancel := context.WithTimeout(ctx, s.options.length+time.Minute)
 	defer cancel()
 	return timed(ctx, s, func(ctx context.Context) (int64, error) {
-		return workers(ctx, senders, func(_ context.Context, i int) (int64, error) { return send(sendCtx, i) })
+		return load.Run(ctx, senders, func(_ context.Context, i int) (int64, error) { return send(sendCtx, i) })
 	})
 }
 
 // sending measures a path under a load, on new queues.
-func sending(path sendPath, queueCount, senders int, drive load) measurement {
+func sending(path sendPath, queueCount, senders int, drive driver) measurement {
 	return func(ctx context.Context, s *service) (result, error) {
 		queues, remove, err := s.queues(ctx, queueCount)
 		if err != nil {
@@ -81,7 +80,7 @@ func restSend(n int) measurement { return saturated(overREST("/messages", n), 1)
 
 // overREST posts n messages at a time to a route below the queue.
 func overREST(route string, n int) sendPath {
-	return func(ctx context.Context, s *service, queues []testQueue, senders int) (sendFunc, func(), error) {
+	return func(ctx context.Context, s *service, queues []testQueue, senders int) (load.Step, func(), error) {
 		lines, closeLines, err := s.lines(ctx, senders)
 		var paths []string
 		for _, q := range queues {
@@ -92,7 +91,7 @@ func overREST(route string, n int) sendPath {
 }
 
 // posting gives each sender a connection and a path, to which it posts n messages at a time.
-func posting(lines []*line, paths []string, n int) sendFunc {
+func posting(lines []*line, paths []string, n int) load.Step {
 	body := sendBody(n)
 	return func(_ context.Context, i int) (int64, error) {
 		_, err := lines[i].call(http.MethodPost, paths[i%len(paths)], body)

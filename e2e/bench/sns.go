@@ -9,11 +9,11 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
+	"dms/cmd/dms/load"
 	"dms/tenancy/base/tick"
-
-	"golang.org/x/sync/errgroup"
 )
 
 const subscribers = 10
@@ -98,7 +98,7 @@ func snsPublish(ctx context.Context, s *service) (result, error) {
 	}
 	defer remove()
 	return timed(ctx, s, func(ctx context.Context) (int64, error) {
-		return workers(ctx, len(lines), func(_ context.Context, i int) (int64, error) {
+		return load.Run(ctx, len(lines), func(_ context.Context, i int) (int64, error) {
 			_, err := lines[i].exchange("PublishBatch", requests[0])
 			return batch, err
 		})
@@ -141,16 +141,15 @@ func fanOut(distribute distributor) measurement {
 func (s *service) fillTopic(ctx context.Context, lines []*line, requests [][]byte, queueURLs []string, want int64) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
-	var senders errgroup.Group
-	for first, l := range lines {
-		senders.Go(func() (err error) {
-			for i := first; i < len(requests) && err == nil; i += len(lines) {
-				_, err = l.exchange("fan-out", requests[i])
-			}
-			return err
-		})
-	}
-	if err := senders.Wait(); err != nil {
+	var claimed atomic.Int64
+	if _, err := load.Run(ctx, len(lines), func(_ context.Context, worker int) (int64, error) {
+		i := int(claimed.Add(1)) - 1
+		if i >= len(requests) {
+			return 0, load.ErrDone
+		}
+		_, err := lines[worker].exchange("fan-out", requests[i])
+		return 0, err
+	}); err != nil {
 		return err
 	}
 	for _, queue := range queueURLs {

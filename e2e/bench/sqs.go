@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"dms/cmd/dms/load"
 	"dms/tenancy"
 	"dms/tenancy/auth/accesskey"
 )
@@ -104,7 +105,7 @@ func (s *service) sqsSending(ctx context.Context, lines []*line, url string) (in
 	if err != nil {
 		return 0, err
 	}
-	return workers(ctx, len(lines), func(_ context.Context, i int) (int64, error) {
+	return load.Run(ctx, len(lines), func(_ context.Context, i int) (int64, error) {
 		_, err := lines[i].exchange("SendMessageBatch", request)
 		return batch, err
 	})
@@ -130,7 +131,7 @@ func sqsConsume(ctx context.Context, s *service, lines []*line, url string) (res
 		return result{}, err
 	}
 	return timed(ctx, s, func(ctx context.Context) (int64, error) {
-		return workers(ctx, consumers, func(_ context.Context, i int) (int64, error) { return s.sqsReceive(lines[i], url, receive) })
+		return load.Run(ctx, consumers, func(_ context.Context, i int) (int64, error) { return s.sqsReceive(lines[i], url, receive) })
 	})
 }
 
@@ -156,7 +157,7 @@ func (s *service) sqsReceive(l *line, url string, receive []byte) (int64, error)
 		n++
 	}
 	if n == 0 {
-		return 0, errDone
+		return 0, load.ErrDone
 	}
 	_, err = s.sqs(l, "DeleteMessageBatch", append(entries, `]}`...))
 	return int64(n), err

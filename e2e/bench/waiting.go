@@ -6,12 +6,11 @@ import (
 	"fmt"
 	"net/http"
 	"runtime"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
+	"dms/cmd/dms/load"
 )
 
 // wake measures how long after a send its message reaches a waiting poll.
@@ -21,7 +20,7 @@ func wake(ctx context.Context, s *service) error {
 		if err != nil {
 			return err
 		}
-		var late []time.Duration
+		var late load.Latencies
 		for range s.options.wakes {
 			woken := make(chan error, 1)
 			var at time.Time
@@ -42,10 +41,10 @@ func wake(ctx context.Context, s *service) error {
 			if err := <-woken; err != nil {
 				return err
 			}
-			late = append(late, at.Sub(stored))
+			late.Add(at.Sub(stored))
 		}
-		slices.Sort(late)
-		fmt.Printf("wake %-7s after the send's answer: p50 %v p99 %v\n", mode, late[len(late)/2], late[len(late)*99/100])
+		p := late.Percentiles()
+		fmt.Printf("wake %-7s after the send's answer: p50 %v ms, p99 %v ms\n", mode, p.P50, p.P99)
 	}
 	return nil
 }
@@ -109,11 +108,8 @@ func parked(ctx context.Context, s *service) error {
 }
 
 func (s *service) pollAll(ctx context.Context, polls []string, wait string) error {
-	var all errgroup.Group
-	for _, p := range polls {
-		all.Go(func() error { return s.call(ctx, http.MethodGet, p+wait, nil, nil) })
-	}
-	return all.Wait()
+	_, err := load.Each(ctx, len(polls), len(polls), func(ctx context.Context, i int) error { return s.call(ctx, http.MethodGet, polls[i]+wait, nil, nil) })
+	return err
 }
 
 // committed returns how many entries all Raft logs of the project have.

@@ -1,6 +1,9 @@
 package main
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // nodes is the size of each cluster. Methods take any node number, and use it modulo nodes.
 const nodes = 3
@@ -15,6 +18,8 @@ type broker interface {
 	pids() []int
 	// createQueue creates an empty queue with three replicas.
 	createQueue(ctx context.Context, node int) (queue, error)
+	// profile starts CPU profiles of the nodes, if the options ask for them. wait returns once they are saved.
+	profile(ctx context.Context, d time.Duration) (wait func() error)
 	close() error
 }
 

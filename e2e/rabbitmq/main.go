@@ -20,6 +20,7 @@ import (
 type options struct {
 	prefix             string // of the RabbitMQ installation
 	against, only      string
+	profiles           string
 	rounds, idleQueues int
 	each               time.Duration
 }
@@ -33,6 +34,7 @@ func main() {
 	flag.IntVar(&o.idleQueues, "idle", 1000, "number of empty queues with a consumer")
 	flag.StringVar(&o.against, "against", "", "compare with this build of DMS instead: a program, or the full hash of a commit")
 	flag.StringVar(&o.only, "only", "", "measure only the rows whose names contain this text")
+	flag.StringVar(&o.profiles, "profiles", "", "write CPU profiles of the source's three nodes under each throughput row to this `folder`")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := compare(ctx, o, os.Stdout)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 )
@@ -32,6 +33,10 @@ func startRabbitMQ(ctx context.Context, o options) (broker, error) {
 }
 
 func (*rabbitCluster) name() string { return "RabbitMQ" }
+
+func (*rabbitCluster) profile(context.Context, time.Duration) func() error {
+	return func() error { return nil }
+}
 
 // close also ends the connections, which notice that their nodes are gone.
 func (c *rabbitCluster) close() error { return c.stop() }

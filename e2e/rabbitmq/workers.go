@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"dms/cmd/dms/load"
 )
 
 // workers repeat steps concurrently until they are stopped, or one of them fails.
@@ -27,18 +29,16 @@ func startWorkers(ctx context.Context, n int, open func(ctx context.Context, i i
 			return w
 		}
 	}
-	for _, next := range steps {
-		w.running.Go(func() {
-			for w.ctx.Err() == nil {
-				messages, err := next()
-				if err != nil {
-					w.cancel(err)
-					return
-				}
+	w.running.Go(func() {
+		_, err := load.Run(w.ctx, n, func(_ context.Context, i int) (int64, error) {
+			messages, err := steps[i]()
+			if err == nil {
 				w.messages.Add(int64(messages))
 			}
+			return 0, err
 		})
-	}
+		w.cancel(err)
+	})
 	return w
 }
 

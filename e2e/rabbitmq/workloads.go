@@ -5,15 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
+	"dms/cmd/dms/load"
 	"dms/e2e/workload"
-
-	"golang.org/x/sync/errgroup"
 )
 
 const (
@@ -50,25 +47,19 @@ var idleRow = row{"empty queues with a consumer", [2]string{"MiB", "% of a core"
 // withQueues runs a measurement on n new queues that each have received a message, so that no workload waits for their start.
 func withQueues(ctx context.Context, b broker, n int, measure func([]queue) ([2]float64, error)) (figures [2]float64, err error) {
 	queues := make([]queue, n)
-	var calls errgroup.Group
-	calls.SetLimit(8)
-	for i := range queues {
-		calls.Go(func() (err error) {
-			// A third of the producers share their node with the leader, which RabbitMQ places where the queue is created.
-			if queues[i], err = b.createQueue(ctx, i/nodes); err != nil {
-				return err
-			}
-			return fill(ctx, queues[i], 1, 1)
-		})
-	}
-	if err := calls.Wait(); err != nil {
+	_, err = load.Each(ctx, n, 8, func(ctx context.Context, i int) (err error) {
+		// A third of the producers share their node with the leader, which RabbitMQ places where the queue is created.
+		if queues[i], err = b.createQueue(ctx, i/nodes); err != nil {
+			return err
+		}
+		return fill(ctx, queues[i], 1, 1)
+	})
+	if err != nil {
 		return figures, err
 	}
 	figures, err = measure(queues)
-	for _, q := range queues {
-		calls.Go(func() error { return q.delete(ctx) })
-	}
-	return figures, errors.Join(err, calls.Wait())
+	_, deletion := load.Each(ctx, n, 8, func(ctx context.Context, i int) error { return queues[i].delete(ctx) })
+	return figures, errors.Join(err, deletion)
 }
 
 // fill sends at least that many messages.
@@ -90,13 +81,14 @@ func throughput(b broker, w *workers, d time.Duration, messages int64) (figures 
 	warmUp := w.wait(d/8, messages/8)
 	cpuBefore, errBefore := cpuOf(b)
 	begin, before := time.Now(), w.messages.Load()
+	profiled := b.profile(w.ctx, d)
 	err = w.wait(d, messages)
 	took, done := time.Since(begin), float64(w.messages.Load()-before)
 	cpu, errAfter := cpuOf(b)
 	if done == 0 && err == nil {
 		err = fmt.Errorf("no message was completed in %v", d)
 	}
-	return [2]float64{done / took.Seconds(), float64((cpu - cpuBefore).Microseconds()) / done}, errors.Join(warmUp, errBefore, err, errAfter)
+	return [2]float64{done / took.Seconds(), float64((cpu - cpuBefore).Microseconds()) / done}, errors.Join(warmUp, errBefore, err, errAfter, profiled())
 }
 
 func sending(batch, queues int) func(context.Context, broker, options) ([2]float64, error) {
@@ -126,14 +118,11 @@ func consuming(ctx context.Context, b broker, o options) ([2]float64, error) {
 func latency(ctx context.Context, b broker, o options) ([2]float64, error) {
 	const interval, waiting, stampLength = 10 * time.Millisecond, 4, 19
 	return withQueues(ctx, b, 1, func(all []queue) (figures [2]float64, err error) {
-		var mu sync.Mutex
-		var times []float64
+		var times load.Latencies
 		receivers := startWorkers(ctx, waiting, func(ctx context.Context, _ int) (step, error) {
 			return all[0].consumer(ctx, 1, func(body string) {
 				if sent, err := strconv.ParseInt(body[:stampLength], 10, 64); err == nil { // the queue's first messages have no time
-					mu.Lock()
-					defer mu.Unlock()
-					times = append(times, time.Since(time.Unix(0, sent)).Seconds()*1000)
+					times.Add(time.Since(time.Unix(0, sent)))
 				}
 			})
 		})
@@ -151,19 +140,15 @@ func latency(ctx context.Context, b broker, o options) ([2]float64, error) {
 			<-tick.C
 			_, err = send()
 		}
-		arrived := func() int {
-			mu.Lock()
-			defer mu.Unlock()
-			return len(times)
-		}
+		arrived := func() int { return int(times.Percentiles().Samples) }
 		for end := time.Now().Add(patience); err == nil && arrived() < total && time.Now().Before(end); {
 			err = receivers.wait(interval, unlimited)
 		}
-		if receivers.stop(); err != nil || len(times) != total {
-			return figures, errors.Join(fmt.Errorf("%d of %d messages arrived", len(times), total), err)
+		if receivers.stop(); err != nil || arrived() != total {
+			return figures, errors.Join(fmt.Errorf("%d of %d messages arrived", arrived(), total), err)
 		}
-		slices.Sort(times)
-		return [2]float64{times[total/2], times[total*99/100]}, nil
+		p := times.Percentiles()
+		return [2]float64{p.P50, p.P99}, nil
 	})
 }
 

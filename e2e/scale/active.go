@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"dms/cmd/dms/load"
 	"dms/e2e/cluster"
 )
 
@@ -19,7 +20,7 @@ func checkActive(ctx context.Context, o options) error {
 	}
 	defer nodes.Close()
 	c, queues := scaled{nodes}, make([]string, o.active)
-	took, err := each(ctx, o.active, callers, func(ctx context.Context, i int) (err error) {
+	took, err := load.Each(ctx, o.active, callers, func(ctx context.Context, i int) (err error) {
 		if queues[i], err = c.makeQueue(ctx, i); err != nil {
 			return err
 		}
@@ -33,7 +34,7 @@ func checkActive(ctx context.Context, o options) error {
 		row(what, "%d after %.0f s, %d MiB a node", o.active, took.Seconds(), memory/int64(len(c.Nodes))>>20)
 	}
 	report("queues that hold a message")
-	if took, err = each(ctx, o.active, callers, func(ctx context.Context, i int) error { return c.expectOwnPath(ctx, i, queues[i]) }); err != nil {
+	if took, err = load.Each(ctx, o.active, callers, func(ctx context.Context, i int) error { return c.expectOwnPath(ctx, i, queues[i]) }); err != nil {
 		return err
 	}
 	report("queues that delivered it")

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dms/cmd/dms/load"
 	"dms/e2e/cluster"
 )
 
@@ -168,7 +169,7 @@ func (r *backlogRun) purge(ctx context.Context) (string, error) {
 	var took, freed time.Duration
 	others, err := r.whileSending(ctx, func() (err error) {
 		begin := time.Now()
-		took, err = each(ctx, r.o.queues, 4, func(ctx context.Context, i int) error {
+		took, err = load.Each(ctx, r.o.queues, 4, func(ctx context.Context, i int) error {
 			q := r.state.Queues[i]
 			q.Stored, q.Unconfirmed = 0, 0
 			return r.call(ctx, 0, q, request{path: q.Path + "/purge", body: `{"source":"queue"}`}, nil)

@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"os"
 	"time"
+
+	"dms/cmd/dms/load"
 )
 
 // request is by default a GET, or a POST if it has a body.
@@ -79,7 +81,7 @@ func (r *backlogRun) retry(ctx context.Context, limit time.Duration, attempt fun
 // createQueues creates the queues of the backlog and the short queue, with one group each.
 func (r *backlogRun) createQueues(ctx context.Context) (string, error) {
 	r.state.Queues = make([]*backlogQueue, r.o.queues+1)
-	took, err := each(ctx, len(r.state.Queues), 16, func(ctx context.Context, i int) (err error) {
+	took, err := load.Each(ctx, len(r.state.Queues), 16, func(ctx context.Context, i int) (err error) {
 		q, name := &backlogQueue{Number: i}, fmt.Sprint("q", i)
 		r.state.Queues[i] = q
 		q.Path, err = r.ensure(ctx, q, "/v2/"+r.Projects[i%len(r.Projects)].ID+"/queues", name, `{"name":"`+name+`"}`)

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dms/cmd/dms/load"
 	"dms/e2e"
 	"dms/mapping/domain"
 )
@@ -56,7 +57,7 @@ func (r *backlogRun) drain(ctx context.Context) (string, error) {
 		return "", err
 	}
 	text := fmt.Sprintf("%s; in the first queue, %s; space free %.0f s after the lagging group skipped; %s", throughput, all[0].ledger, freed.Seconds(), others)
-	_, err = each(ctx, len(all), len(all), func(ctx context.Context, i int) error { return r.acknowledgeFirst(ctx, all[i]) })
+	_, err = load.Each(ctx, len(all), len(all), func(ctx context.Context, i int) error { return r.acknowledgeFirst(ctx, all[i]) })
 	return text, err
 }
 
@@ -86,7 +87,7 @@ func (r *backlogRun) drainQueue(ctx context.Context, q *backlogQueue) (d drained
 	first := oldest.Messages[0].Sequence
 	d.ledger = newLedger(first, q.Stored-first+1)
 	var complete atomic.Bool
-	_, err = each(ctx, drainers+1, drainers+1, func(ctx context.Context, i int) (err error) {
+	_, err = load.Each(ctx, drainers+1, drainers+1, func(ctx context.Context, i int) (err error) {
 		for !complete.Load() && err == nil {
 			if i == drainers {
 				_, err = r.consumeBatch(ctx, 0, q, 100)

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dms/cmd/dms/load"
 	"dms/mapping/domain"
 )
 
@@ -81,7 +82,7 @@ func (r *backlogRun) fill(ctx context.Context, queues []*backlogQueue, total int
 		return 0, err
 	}
 	rounds := slices.Max(missing)/domain.MaxBulkSend + 1
-	return each(ctx, rounds*len(queues), senders, func(ctx context.Context, i int) error {
+	return load.Each(ctx, rounds*len(queues), senders, func(ctx context.Context, i int) error {
 		round, queue := i/len(queues), i%len(queues)
 		if n := min(missing[queue]-round*domain.MaxBulkSend, domain.MaxBulkSend); n > 0 {
 			return r.sendBatch(ctx, i, queues[queue], n)
@@ -108,20 +109,20 @@ func (r *backlogRun) throughput(took, cpuBefore time.Duration) string {
 
 // timeSends sends single messages while more returns true, and describes their latency.
 func (r *backlogRun) timeSends(ctx context.Context, q *backlogQueue, more func(sent int) bool) (string, error) {
-	var all []time.Duration
-	for len(all) == 0 || more(len(all)) {
+	var all load.Latencies
+	for sent := 0; sent == 0 || more(sent); sent++ {
 		begin := time.Now()
 		q.Unconfirmed++
-		if err := r.sendBatch(ctx, len(all), q, 1); err != nil {
+		if err := r.sendBatch(ctx, sent, q, 1); err != nil {
 			return "", err
 		}
-		all = append(all, time.Since(begin).Round(time.Millisecond))
+		all.Add(time.Since(begin))
 		if err := pause(ctx, 50*time.Millisecond); err != nil {
 			return "", err
 		}
 	}
-	slices.Sort(all)
-	return fmt.Sprintf("median %v, longest %v of %d", all[len(all)/2], all[len(all)-1], len(all)), nil
+	p := all.Percentiles()
+	return fmt.Sprintf("median %.0f ms, longest %.0f ms of %d", p.P50, p.Max, p.Samples), nil
 }
 
 func (r *backlogRun) consumeBacklog(ctx context.Context) (string, error) {
@@ -151,7 +152,7 @@ func (r *backlogRun) consumeSample(ctx context.Context, queues []*backlogQueue) 
 	cpu, _ := r.usage()
 	begin := time.Now()
 	var first atomic.Int64
-	took, err := each(ctx, r.o.sample/size, consumers, func(ctx context.Context, i int) error {
+	took, err := load.Each(ctx, r.o.sample/size, consumers, func(ctx context.Context, i int) error {
 		if time.Since(begin) > r.o.idle && r.moved.Load() > 0 {
 			return nil
 		}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"time"
+
+	"dms/cmd/dms/load"
 )
 
 const (
@@ -16,7 +18,7 @@ const (
 
 // verify checks the count of every queue and samples its contents, through one node.
 func (r *backlogRun) verify(ctx context.Context, node int) error {
-	_, err := each(ctx, len(r.state.Queues), 8, func(ctx context.Context, i int) error {
+	_, err := load.Each(ctx, len(r.state.Queues), 8, func(ctx context.Context, i int) error {
 		q := r.state.Queues[i]
 		if err := r.retry(ctx, countsLag, func() (bool, error) { return true, r.verifyCount(ctx, node, q) }); err != nil || q.Stored == 0 {
 			return err

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"dms/cmd/dms/load"
 	"dms/e2e/cluster"
 )
 
@@ -68,7 +69,7 @@ func (c scaled) usage() (processor time.Duration, memory int64) {
 // groupsOf returns the path of the group of each queue.
 func (c scaled) groupsOf(ctx context.Context, queues []string) ([]string, error) {
 	groups := make([]string, len(queues))
-	_, err := each(ctx, len(queues), 16, func(ctx context.Context, i int) error {
+	_, err := load.Each(ctx, len(queues), 16, func(ctx context.Context, i int) error {
 		var found struct{ Groups []struct{ ID string } }
 		if err := c.Do(ctx, i%len(c.Nodes), i%len(c.Projects), http.MethodGet, queues[i]+"/groups", "", http.StatusOK, &found); err != nil {
 			return err

@@ -8,10 +8,10 @@ import (
 	"os/signal"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"time"
 
+	"dms/cmd/dms/load"
 	"dms/e2e/cluster"
 )
 
@@ -97,7 +97,7 @@ func measure(ctx context.Context, o options) (err error) {
 	}
 
 	awake := queues[:o.awake]
-	took, err := each(ctx, o.awake-o.old, 64, func(ctx context.Context, i int) error { return c.send(ctx, 0, o.old+i, awake[o.old+i]) })
+	took, err := load.Each(ctx, o.awake-o.old, 64, func(ctx context.Context, i int) error { return c.send(ctx, 0, o.old+i, awake[o.old+i]) })
 	if err != nil {
 		return err
 	}
@@ -124,7 +124,7 @@ func (c scaled) makeQueues(ctx context.Context, queues []string, from, callers i
 		numbers[i] = from + i
 	}
 	timed := func(what string, some []int) error {
-		took, err := each(ctx, len(some), callers, func(ctx context.Context, i int) (err error) {
+		took, err := load.Each(ctx, len(some), callers, func(ctx context.Context, i int) (err error) {
 			queues[some[i]], err = c.makeQueue(ctx, some[i])
 			return err
 		})
@@ -146,30 +146,6 @@ func row(what, format string, args ...any) {
 }
 
 func rate(n int, took time.Duration) float64 { return float64(n) / took.Seconds() }
-
-// each calls do for each number below n, at most atOnce at a time, until one fails.
-func each(ctx context.Context, n, atOnce int, do func(context.Context, int) error) (took time.Duration, err error) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	begin := time.Now()
-	var next atomic.Int64
-	var all sync.WaitGroup
-	for range min(atOnce, n) {
-		all.Go(func() {
-			for ctx.Err() == nil {
-				i := int(next.Add(1)) - 1
-				if i >= n {
-					return
-				}
-				if err := do(ctx, i); err != nil {
-					cancel(err)
-				}
-			}
-		})
-	}
-	all.Wait()
-	return time.Since(begin), context.Cause(ctx)
-}
 
 // killOne ends a node while all queues are sent to through another one, and returns the longest pause of each
 // queue, the shortest first. A pause lasts from a request, or from the death if that came while the sender rested, to the stored message.

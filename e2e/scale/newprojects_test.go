@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"dms/cmd/dms/load"
 	"dms/e2e/cluster"
 )
 
@@ -24,7 +25,7 @@ func TestTheFirstQueuesOfManyNewProjectsAreThereAtOnce(t *testing.T) {
 		}
 	}()
 	c := scaled{nodes}
-	if _, err := each(t.Context(), projects*queues, 64, func(ctx context.Context, i int) error {
+	if _, err := load.Each(t.Context(), projects*queues, 64, func(ctx context.Context, i int) error {
 		_, err := c.makeQueue(ctx, i)
 		return err
 	}); err != nil {

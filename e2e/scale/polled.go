@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"slices"
 	"sync"
 	"time"
 
+	"dms/cmd/dms/load"
 	"dms/e2e"
 	"dms/e2e/cluster"
 	"dms/e2e/workload"
@@ -55,7 +55,7 @@ func measurePolled(ctx context.Context, o options) error {
 		transport: &http.Transport{MaxIdleConnsPerHost: o.queues}, failures: make(map[string]int),
 	}
 	_, empty := p.usage()
-	took, err := each(ctx, o.queues, o.callers, p.create)
+	took, err := load.Each(ctx, o.queues, o.callers, p.create)
 	if err != nil {
 		return err
 	}
@@ -205,11 +205,11 @@ func (p *polled) report(killed bool) error {
 	missing := p.missing()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	var latencies []time.Duration
+	var latencies load.Latencies
 	late := 0
 	for _, m := range p.messages {
 		if m.resumes && !m.received.IsZero() {
-			latencies = append(latencies, m.received.Sub(m.sent).Round(time.Millisecond))
+			latencies.Add(m.received.Sub(m.sent))
 		}
 		// A message that the killed node had just leased returns after its visibility timeout.
 		mayBeLeased := m.sent.Before(p.killed) && p.killed.Sub(m.stored) < time.Second
@@ -217,13 +217,11 @@ func (p *polled) report(killed bool) error {
 			late++
 		}
 	}
-	if slices.Sort(latencies); len(latencies) > 0 {
-		n := len(latencies)
-		row("send to receipt on a hibernated queue", "p50 %v, p99 %v, longest %v, of %d", latencies[n/2], latencies[n*99/100], latencies[n-1], n)
-	}
+	first := latencies.Percentiles()
+	row("send to receipt on a hibernated queue", "p50 %.0f ms, p99 %.0f ms, longest %.0f ms, of %d", first.P50, first.P99, first.Max, first.Samples)
 	row("messages", "%d sent, %d missing, %d later than %v", len(p.messages), missing, late, lateAfter)
 	row("failed requests", "%v", p.failures)
-	if len(latencies) == 0 || missing+late > 0 || !killed && len(p.failures) > 0 {
+	if first.Samples == 0 || missing+late > 0 || !killed && len(p.failures) > 0 {
 		return fmt.Errorf("%d messages are missing and %d were late; failed requests: %v", missing, late, p.failures)
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"dms/cmd/dms/load"
 	"dms/e2e/cluster"
 )
 
@@ -38,7 +39,7 @@ func TestAnUpgradedClusterWithManyQueuesMakesNewOnesAsleep(t *testing.T) {
 		found, err := filepath.Glob(filepath.Join(folder, "n*/member/store/jetstream/*/streams/q_"+strings.ReplaceAll(q.ID, "-", "")+"*"))
 		return len(found) > 0, err
 	}
-	if _, err := each(t.Context(), old, 4, func(ctx context.Context, i int) error {
+	if _, err := load.Each(t.Context(), old, 4, func(ctx context.Context, i int) error {
 		has, err := hasStream(ctx, i)
 		if err == nil && !has {
 			err = fmt.Errorf("the stream of queue %d of the first release is not found", i)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"dms/cmd/dms/load"
 	"dms/facade/api"
 	"dms/facade/client"
 	"dms/mapping/domain"
@@ -92,7 +93,7 @@ func (o benchOptions) validate() error {
 
 func (o benchOptions) run(s *session) (err error) {
 	ctx := s.cmd.Context()
-	l := &load{benchOptions: o, storage: s.storageQuota, maxBacklog: maxBenchBacklog}
+	l := &benchRun{benchOptions: o, storage: s.storageQuota, maxBacklog: maxBenchBacklog}
 	if l.client, err = s.pooledClient(o.Producers + o.Consumers); err != nil {
 		return err
 	}
@@ -179,14 +180,14 @@ func (s *session) deleteBenchQueue(name string) error {
 // benchResult is the report of a run.
 type benchResult struct {
 	benchOptions
-	Seconds       float64     `json:"seconds"`
-	Sent          int64       `json:"sent"`
-	Received      int64       `json:"received"`
-	Failed        int64       `json:"failed_requests"`
-	SentPerSecond float64     `json:"sent_per_second"`
-	ReceivedRate  float64     `json:"received_per_second"`
-	Send          percentiles `json:"send_latency_ms"`
-	EndToEnd      percentiles `json:"end_to_end_latency_ms"`
+	Seconds       float64          `json:"seconds"`
+	Sent          int64            `json:"sent"`
+	Received      int64            `json:"received"`
+	Failed        int64            `json:"failed_requests"`
+	SentPerSecond float64          `json:"sent_per_second"`
+	ReceivedRate  float64          `json:"received_per_second"`
+	Send          load.Percentiles `json:"send_latency_ms"`
+	EndToEnd      load.Percentiles `json:"end_to_end_latency_ms"`
 }
 
 func (r benchResult) table() [][]string {
@@ -196,6 +197,6 @@ func (r benchResult) table() [][]string {
 	return [][]string{
 		throughput("Sent:", r.Sent, r.SentPerSecond), throughput("Received:", r.Received, r.ReceivedRate),
 		{fmt.Sprintf("%-9s %s", "Failed:", Counted(r.Failed, "request"))}, {},
-		{"LATENCY", "P50", "P90", "P99", "P99.9", "MAX"}, r.Send.row("send"), r.EndToEnd.row("end to end"),
+		{"LATENCY", "P50", "P90", "P99", "P99.9", "MAX"}, latencyRow("send", r.Send), latencyRow("end to end", r.EndToEnd),
 	}
 }

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -53,19 +52,6 @@ func TestAuditRowsAreReadable(t *testing.T) {
 	} {
 		if got := strings.Join(table[i+1][1:], "|"); got != want {
 			t.Errorf("got %q, want %q", got, want)
-		}
-	}
-}
-
-func TestPercentilesAreWithinOnePercent(t *testing.T) {
-	var h histogram
-	for ms := range 1000 {
-		h.add(time.Duration(ms+1) * time.Millisecond)
-	}
-	p := h.percentiles()
-	for want, got := range map[float64]float64{500: p.P50, 900: p.P90, 990: p.P99, 999: p.P999, 1000: p.Max} {
-		if math.Abs(got-want) > want/100 {
-			t.Errorf("got %v ms, want %v", got, want)
 		}
 	}
 }
