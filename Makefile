@@ -277,6 +277,11 @@ bench-rabbitmq: tools
 	@.ci/packages --check rabbitmq
 	cd e2e && go run ./rabbitmq
 
+FACTOR ?= 10
+.PHONY: bench-features
+bench-features: tools
+	cd e2e && go run ./sweep -factor $(FACTOR) -only "$(ONLY)"
+
 ROUNDS ?= 21
 .PHONY: bench-builds
 bench-builds: tools

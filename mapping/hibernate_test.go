@@ -29,16 +29,7 @@ func tryHibernate(ctx context.Context, b *Broker, ref domain.QueueRef) (bool, er
 		return false, err
 	}
 	defer release()
-	info, hibernated, err := s.store.FindStream(ctx, ref.Queue, nil)
-	if err == nil && info.State.Msgs > 0 {
-		return false, endDeduplicationWindow(ctx, s, ref)
-	}
-	if hibernated != nil || jsclient.NoStream(err) {
-		return hibernated != nil, nil
-	}
-	if err == nil {
-		err = s.hibernate(ctx, ref, info.Config, 0)
-	}
+	err = s.hibernateNow(ctx, ref)
 	if errors.Is(err, errQueueInUse) {
 		return false, nil
 	}
@@ -378,20 +369,4 @@ func sendDuringHibernation(t *testing.T, rounds int) {
 		}
 	}
 	t.Logf("of %d messages %d met a queue that slept or was falling asleep", i, hibernated)
-}
-
-// endDeduplicationWindow purges the consumed messages that a stream keeps only for their deduplication ids.
-func endDeduplicationWindow(ctx context.Context, s *session, ref domain.QueueRef) error {
-	q, r, err := s.store.QueueAndRecord(ctx, ref.Queue)
-	if err != nil {
-		return err
-	}
-	e, err := s.coordinators.RetainedRangeOf(ctx, q.Queue, r)
-	if err != nil || e.Removed == 0 || e.Count > 0 {
-		return err
-	}
-	if err := s.store.Account.Purge(ctx, schema.StreamName(ref.Queue), "", e.Removed+1); err != nil {
-		return err
-	}
-	return s.skipPurged(ctx, q, domain.Purge{Source: domain.InQueue}, e.Removed)
 }

@@ -232,6 +232,18 @@ func (s *session) knownQueue(ctx context.Context, id domain.QueueID) (q *store.Q
 
 // DeleteQueue removes the queue with its messages, groups and dead letters.
 func (b *Broker) DeleteQueue(ctx context.Context, ref domain.QueueRef) error {
+	return b.deleteQueue(ctx, ref, func(s *session, q *store.Queue) error {
+		s.drainTargets(ctx, domain.GroupRef{QueueRef: ref})
+		b.Node.Freeing.Announce(ref.Project)
+		return s.store.EndStreams(ctx, ref.Queue, func() {
+			s.coordinators.EndCoordinator(ctx, q)
+			s.store.Drop(ref.Queue)
+		})
+	})
+}
+
+// deleteQueue calls end, which deletes the queue's stream and record, and then removes the rest of the queue.
+func (b *Broker) deleteQueue(ctx context.Context, ref domain.QueueRef, end func(*session, *store.Queue) error) error {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
 		return err
@@ -249,13 +261,8 @@ func (b *Broker) DeleteQueue(ctx context.Context, ref domain.QueueRef) error {
 	if r, err := s.store.FreshRecord(ctx, &store.Queue{Queue: found}); err == nil { // an unreadable record must not prevent the deletion
 		before = settings.Of((&store.Queue{Queue: found}).Settings(r), r)
 	}
-	s.drainTargets(ctx, domain.GroupRef{QueueRef: ref})
-	defer b.announceFreeing(ref.Project)()
-	endCoordinator := func() {
-		s.coordinators.EndCoordinator(ctx, &store.Queue{Queue: found})
-		s.store.Drop(ref.Queue)
-	}
-	if err := s.store.EndStreams(ctx, ref.Queue, endCoordinator); err != nil {
+	defer b.Node.Freeing.Announce(ref.Project)
+	if err := end(s, &store.Queue{Queue: found}); err != nil {
 		return store.ToError(fmt.Errorf("delete queue %s: %w", ref.Queue, err))
 	}
 	settings.RecordShared(audit.NotesOf(ctx), found, before, settings.Snapshot{})

@@ -146,15 +146,18 @@ func (p *plan) planQueueDeletion(q *queueState, needed string) {
 	if p.owns(q.Owner) {
 		e.Reason = needed
 	}
-	p.delete(p.addExtra(e, q.Owner), q, deleteQueues, policy.Delete, func(ctx context.Context) error {
+	listed := p.addExtra(e, q.Owner)
+	p.delete(listed, q, deleteQueues, policy.Delete, func(ctx context.Context) error {
 		groups, err := p.Broker.Routes(ctx, q.Ref)
 		switch {
 		case err != nil:
 			return err
 		case len(groups) > 1 || len(groups) == 1 && (q.sqsGroup == nil || groups[0].Ref != q.sqsGroup.Ref):
 			return errcode.Errorf(errcode.BadParameters, "it has a new consumer group, and was not deleted")
+		case listed.mayLose:
+			return p.Broker.DeleteQueue(ctx, q.Ref)
 		}
-		return p.Broker.DeleteQueue(ctx, q.Ref)
+		return p.Broker.DeleteEmptyQueue(ctx, q.Ref)
 	})
 }
 

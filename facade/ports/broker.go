@@ -56,6 +56,8 @@ type Queues interface {
 	// Purge returns how many messages it has removed, or would remove.
 	Purge(context.Context, domain.QueueRef, domain.Purge) (int64, error)
 	DeleteQueue(context.Context, domain.QueueRef) error
+	// DeleteEmptyQueue fails instead of losing a message, even one that arrives during the call.
+	DeleteEmptyQueue(context.Context, domain.QueueRef) error
 }
 
 // Groups manages consumer groups with their positions, filters and targets.

@@ -99,7 +99,7 @@ func (h *Coordinator) runRounds() {
 			failed = errors.Join(failed, step(ctx))
 			cancel()
 		}
-		if failed != nil && h.base.Err() == nil {
+		if failed != nil && h.base.Err() == nil && !jsclient.NoStream(failed) { // the queue is being deleted
 			h.s.Store.LimitedLog.Warn(h.base, "cannot free the space of consumed messages; retrying", store.ErrAttr(failed))
 		}
 		if !tick.Sleep(h.base, removeEvery) {

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -261,6 +262,21 @@ func (s *Project) EndStreams(ctx context.Context, id domain.QueueID, endCoordina
 		}
 		return err
 	}
+}
+
+// EndHibernated clears the record of a hibernated queue if check returns nil. It returns ErrConflict if the queue is not hibernated,
+// or if its record changes meanwhile.
+func (s *Project) EndHibernated(ctx context.Context, id domain.QueueID, check func() error) error {
+	r, revision, err := s.Records.Of(ctx, id)
+	if err != nil || !r.Stream.Hibernated() {
+		return cmp.Or(err, ErrConflict)
+	}
+	if err := cmp.Or(s.RemoveStreams(ctx, id, r.Stream.Number), check()); err != nil {
+		return err
+	}
+	defer s.Drop(id)
+	_, err = s.Records.Put(ctx, schema.RecordKey(id), []byte(emptyRecord), revision, time.Minute)
+	return err
 }
 
 // EndStream deletes one stream of a queue, and waits until no server lists it or responds for it.
