@@ -81,7 +81,7 @@ func (q queue) consume(n, size, clients int, status string) {
 		return e2e.Fields(poll.rest(http.MethodGet, fmt.Sprint(q.group, route, "?time_wait=20&max_msgs=", size), "", nil), "handler")
 	}, func(handles []string) {
 		acks := list(len(handles), func(i int) string { return `{"handler":"` + handles[i] + `","status":"` + status + `"}` })
-		q.expect("rejected acknowledgements", number(first(q.rest(http.MethodPost, q.group+"/ack", `{"message":[`+acks+`]}`, nil), "fail")), 0)
+		q.expect("acknowledgements", number(first(q.rest(http.MethodPost, q.group+"/ack", `{"message":[`+acks+`]}`, nil), status)), len(handles))
 	})
 }
 
