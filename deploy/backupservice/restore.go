@@ -226,11 +226,12 @@ const replicaTimeout = 30 * time.Second
 
 // awaitReplicas waits until check confirms all replicas or, after replicaTimeout, a quorum.
 func awaitReplicas(ctx context.Context, check func(least int) error) error {
+	backoff := tick.NewBackoff(jsclient.FirstPause, jsclient.LongestPause)
 	for began, least := time.Now(), config.Replicas; ; {
 		if time.Since(began) > replicaTimeout {
 			least = config.Replicas/2 + 1
 		}
-		if err := check(least); err == nil || !tick.Sleep(ctx, jsclient.LongestPause) {
+		if err := check(least); err == nil || !backoff.Wait(ctx) {
 			return err
 		}
 	}

@@ -27,19 +27,24 @@ type coldStart struct {
 	size      int // number of configured servers
 	elections failover
 	announce  func()
-	starting  sync.Map // server IDs of the peers that have announced their start
+	voters    func(group string) int // counts the connected servers that have opened a group
+	peers     []route                // as of the last poll
+	starting  sync.Map               // server IDs of the peers that have announced their start
 
 	majoritySince time.Time // since when a majority is connected and starting; zero if it is not
 	decidedAt     time.Time // when this server detected a cold start, or saw a leader
 	detected      bool
+	needed        int                 // number of replicas that must have opened a group before its election
+	won           map[voter]time.Time // when this server won each recent election
 }
 
 // newColdStart returns a coldStart that campaigns in the groups that followers lists. It considers each group only once, so it
 // does not interfere with later leadership transfers.
-func newColdStart(self string, size int, followers func() (map[string]voter, error)) *coldStart {
+func newColdStart(self string, size int, followers func() (map[string]voter, error), voters func(group string) int) *coldStart {
 	listed := make(map[string]bool)
-	return &coldStart{size: size, elections: failover{
-		self: self, log: slog.New(slog.DiscardHandler), cold: true,
+	c := &coldStart{size: size, voters: voters, won: make(map[voter]time.Time)}
+	c.elections = failover{
+		self: self, log: slog.New(slog.DiscardHandler), cold: c,
 		groups: func() (map[string]voter, error) {
 			groups, err := followers()
 			for group := range groups {
@@ -50,7 +55,8 @@ func newColdStart(self string, size int, followers func() (map[string]voter, err
 			}
 			return groups, err
 		},
-	}}
+	}
+	return c
 }
 
 // connect exchanges announcements with the peers until the caller closes the returned connection.
@@ -81,12 +87,26 @@ func (c *coldStart) poll(ctx context.Context, now time.Time, peers []route, led 
 	if !c.detected {
 		return deciding
 	}
-	c.elections.poll(ctx, now, &failureDetector{}, true, true) // streams start one by one, so every poll searches for new groups
+	if c.peers, c.needed = peers, min(replicas, 1+len(peers)); now.Sub(c.decidedAt) >= turnFor {
+		c.needed = replicas/2 + 1
+	}
+	for _, v := range c.elections.poll(ctx, now, &failureDetector{}, true, true) { // streams start one by one, so every poll searches
+		c.won[v.node] = now
+	}
+	for node, at := range c.won { // a follower that had to catch up is current only after another heartbeat
+		if node.heartbeat(); now.Sub(at) >= turnPause {
+			delete(c.won, node)
+		}
+	}
 	return now.Sub(c.decidedAt) < coldStartFor
 }
 
+func (c *coldStart) isAbsent(id string) bool {
+	return id != c.elections.self && !slices.ContainsFunc(c.peers, func(r route) bool { return raftID(r.name) == id })
+}
+
 // allStarting reports whether a majority is connected, and all its servers are starting. It waits one turn for absent servers,
-// which are the first candidates of some groups.
+// so that they also get leaderships.
 func (c *coldStart) allStarting(now time.Time, peers []route) bool {
 	silent := slices.ContainsFunc(peers, func(r route) bool {
 		_, announced := c.starting.Load(r.serverID)

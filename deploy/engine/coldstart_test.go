@@ -11,6 +11,7 @@ import (
 
 func TestColdStartCampaignsOnlyIfNoPeerCanLead(t *testing.T) {
 	const running, absent = -1, time.Hour
+	const opened = 200 * time.Millisecond // when the peers have opened the groups
 	for _, row := range []struct {
 		name   string
 		starts [3]time.Duration // running: the server was up before, and announces nothing
@@ -19,7 +20,7 @@ func TestColdStartCampaignsOnlyIfNoPeerCanLead(t *testing.T) {
 	}{
 		{"all start together", [3]time.Duration{}, 7, 500 * time.Millisecond},
 		{"one starts a moment later", [3]time.Duration{0, 0, 400 * time.Millisecond}, 7, 900 * time.Millisecond},
-		{"one stays down", [3]time.Duration{0, 0, absent}, 7, 3500 * time.Millisecond},
+		{"one stays down", [3]time.Duration{0, 0, absent}, 7, 1500 * time.Millisecond},
 		{"one restarts beside running peers", [3]time.Duration{0, running, running}, 7, 0},
 		{"two restart beside a running peer", [3]time.Duration{0, 0, running}, 7, 0},
 		{"one starts alone", [3]time.Duration{0, absent, absent}, 7, 0},
@@ -49,6 +50,11 @@ func TestColdStartCampaignsOnlyIfNoPeerCanLead(t *testing.T) {
 						own[e.group] = e.all[i]
 					}
 					return own, nil
+				}, func(string) int {
+					if clock.Sub(begin) < opened {
+						return 1
+					}
+					return replicas
 				})
 				starts[i].announce = func() {
 					for j, other := range starts {
@@ -82,6 +88,11 @@ func TestColdStartCampaignsOnlyIfNoPeerCanLead(t *testing.T) {
 				campaigned := slices.ContainsFunc(e.all, func(v *fakeVoter) bool { return len(v.triggered) > 0 })
 				if leader := e.leader(); row.within == 0 && campaigned || leader != nil && leader.term > 5 {
 					t.Errorf("%s had needless elections", e.group)
+				} else if leader != nil && !slices.ContainsFunc(e.all, func(v *fakeVoter) bool { return v.heartbeats > 1 }) {
+					t.Errorf("the leader of %s left its followers to the regular heartbeat", e.group)
+				}
+				if slices.ContainsFunc(e.all, func(v *fakeVoter) bool { return len(v.triggered) > 0 && v.triggered[0].Sub(begin) < opened }) {
+					t.Errorf("%s had a campaign before its peers could vote", e.group)
 				}
 			}
 		})

@@ -51,7 +51,7 @@ func (m *Server) runFailover(ctx context.Context) {
 	quorums := quorumWatch{groups: nodes.leaders}
 	reelect := reelection{groups: nodes.leaders}
 	routes := routeList{server: m.server}
-	start := newColdStart(s.self, detector.size, nodes.followers)
+	start := newColdStart(s.self, detector.size, nodes.followers, m.voters)
 	start.elections.paced = p.owns
 	announcements, err := start.connect(m)
 	if err != nil {
@@ -59,7 +59,7 @@ func (m *Server) runFailover(ctx context.Context) {
 		start = nil
 	}
 	defer announcements.Close() // accepts nil
-	t := time.NewTimer(routesEvery)
+	began, t := time.Now(), time.NewTimer(urgentEvery)
 	defer t.Stop()
 	for {
 		select {
@@ -83,7 +83,11 @@ func (m *Server) runFailover(ctx context.Context) {
 		reelect.add(s.poll(ctx, now, &detector, majority, len(died) > 0))
 		quorums.poll(now, len(died) > 0)
 		reelect.poll(now, majority, detector.disconnected())
-		t.Reset(s.pollInterval(now, &detector) - time.Since(now))
+		interval := s.pollInterval(now, &detector)
+		if start != nil && now.Sub(began) < turnFor && nodes.Count() <= maxElections {
+			interval = urgentEvery
+		}
+		t.Reset(interval - time.Since(now))
 		switch {
 		case (s.backlogged() || p.backlogged()) && s.requested == nil:
 			s.requested = m.trackRequests(ctx)
@@ -107,7 +111,7 @@ type failover struct {
 	log          *slog.Logger
 	groups       func() (map[string]voter, error) // lists the Raft groups that this server does not lead
 	paced        func(group string) bool          // optional; reports whether the Raft group has rate-limited elections
-	cold         bool                             // true for the elections of a cold start, when no group has a leader
+	cold         *coldStart                       // set for the elections of a cold start, when no group has a leader
 	failedAt     time.Time                        // when a peer last failed, or this server last reconnected to a majority
 	hadMajority  bool                             // whether this server has ever been connected to a majority
 	lostMajority bool                             // whether this server had a majority and is now without one
@@ -146,11 +150,16 @@ func (s *failover) poll(ctx context.Context, now time.Time, detector *failureDet
 			}
 			continue
 		}
+		if s.cold != nil {
+			v.candidates = slices.DeleteFunc(v.candidates, s.cold.isAbsent)
+		}
 		v.idle = s.isIdle(v)
 		needed = needed || !v.idle
 		switch {
 		case v.unconfirmed:
 			v.node.heartbeat()
+		case v.cold && s.cold.voters(group) < s.cold.needed:
+			v.changedAt = now // the turns begin when a vote request cannot be lost
 		case v.isTurn(s.self, now):
 			due = append(due, v)
 		case now.Sub(v.campaignedAt) < turnFor:
@@ -225,7 +234,7 @@ func (s *failover) search(ctx context.Context, now time.Time) {
 	}
 	for group, node := range groups {
 		if s.leaderless[group] == nil {
-			s.leaderless[group] = &leaderlessGroup{group: group, node: node, late: !now.Equal(s.failedAt), cold: s.cold}
+			s.leaderless[group] = &leaderlessGroup{group: group, node: node, late: !now.Equal(s.failedAt), cold: s.cold != nil}
 		}
 	}
 }

@@ -14,17 +14,21 @@ import (
 // fakeVoter is a simulated Raft node that votes as nats-server does.
 type fakeVoter struct {
 	raftView
-	id        string
-	log       int       // length of the node's Raft log
-	ready     time.Time // when the node finishes applying its log
-	elect     time.Time // when the node's election timer fires
-	triggered []time.Time
-	votes     int
+	id         string
+	log        int       // length of the node's Raft log
+	ready      time.Time // when the node finishes applying its log
+	elect      time.Time // when the node's election timer fires
+	triggered  []time.Time
+	votes      int
+	heartbeats int
 	// caughtUp is when this leader's lagging follower has caught up, and can confirm the next heartbeat.
 	caughtUp time.Time
 }
 
-func (b *fakeVoter) heartbeat() { b.unconfirmed = b.unconfirmed && b.now().Before(b.caughtUp) }
+func (b *fakeVoter) heartbeat() {
+	b.heartbeats++
+	b.unconfirmed = b.unconfirmed && b.now().Before(b.caughtUp)
+}
 
 func (b *fakeVoter) view() (raftView, bool) { return b.raftView, true }
 

@@ -11,7 +11,7 @@ import (
 
 func TestOneOptionDisablesAllRaftOptimizations(t *testing.T) {
 	optional := map[string]bool{
-		"runFailover": true, "repairDivergedLogs": true, "batchHeartbeats": true, "closeSilentRoutes": true,
+		"runFailover": true, "repairDivergedLogs": true, "batchHeartbeats": true, "closeSilentRoutes": true, "hastenNewGroups": true,
 		"watch": false, "announceCapacity": false, "awaitLearners": false,
 	}
 	for _, disabled := range []bool{false, true} {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,9 +19,13 @@ import (
 // it at startup and not per request.
 func (m *Server) Ready(ctx context.Context) error { return m.await(ctx, m.healthy) }
 
+// strandedAfter is how long ReadyToServe waits for a leaderless stream with a replica on a server that is down. Its election
+// may need that server, which can stay down for days.
+const strandedAfter = turnFor
+
 // ReadyToServe is like Ready, but also waits until no leader reports that this server is behind. Once patience has elapsed,
-// it ignores leaderless streams, whose other replicas may be down for days, and lagging logs, because a slow disk may never
-// catch up. It always waits for replicas that are copying a stream's messages.
+// it ignores all leaderless streams, and lagging logs, because a slow disk may never catch up. It always waits for replicas
+// that are copying a stream's messages.
 func (m *Server) ReadyToServe(ctx context.Context, patience time.Duration) error {
 	system, err := m.SystemConn()
 	if err != nil {
@@ -28,7 +33,8 @@ func (m *Server) ReadyToServe(ctx context.Context, patience time.Duration) error
 	}
 	defer system.Close()
 	defer m.lagging.Store(0)
-	due := time.Now().Add(patience)
+	begin := time.Now()
+	due := begin.Add(min(patience, strandedAfter))
 	return m.await(ctx, func() error {
 		if err := m.joined(); err != nil {
 			return err
@@ -42,8 +48,12 @@ func (m *Server) ReadyToServe(ctx context.Context, patience time.Duration) error
 		if err = cmp.Or(unhealthy, err); err == nil || time.Now().Before(due) {
 			return err
 		}
+		late := time.Since(begin) >= patience
+		if !late && (behind > 0 || 1+len(m.routes()) >= len(m.opts.Routes)) {
+			return err
+		}
 		due = time.Now().Add(recheckInterval)
-		leaderless, err := m.healthyWhereLed(true)
+		leaderless, err := m.healthyWhereLed(late, !late)
 		if err == nil && leaderless > 0 {
 			m.log.LogAttrs(ctx, slog.LevelWarn, "serving requests although some streams have no leader", slog.Int("streams", leaderless))
 		}
@@ -127,8 +137,9 @@ func (m *Server) healthy() error {
 const laggingLog = "group node unhealthy"
 
 // healthyWhereLed checks the health of the local replicas whose streams have a leader. With mayLag, it accepts those that only
-// lack log entries. It returns the number of leaderless streams.
-func (m *Server) healthyWhereLed(mayLag bool) (int, error) {
+// lack log entries. With onlyStranded, it also checks the leaderless streams whose servers are all connected. It returns the
+// number of streams that it has left out.
+func (m *Server) healthyWhereLed(mayLag, onlyStranded bool) (int, error) {
 	if err := m.joined(); err != nil {
 		return 0, err
 	}
@@ -141,8 +152,12 @@ func (m *Server) healthyWhereLed(mayLag bool) (int, error) {
 		return 0, err
 	}
 	leaderless := make(map[[2]string]bool)
+	routes := m.routes()
+	down := func(p *server.PeerInfo) bool {
+		return !slices.ContainsFunc(routes, func(r route) bool { return r.name == p.Name })
+	}
 	for _, r := range all {
-		if r.Cluster.Leader == "" {
+		if r.Cluster.Leader == "" && (!onlyStranded || slices.ContainsFunc(r.Cluster.Replicas, down)) {
 			leaderless[[2]string{r.account, r.Name}] = true
 		}
 	}

@@ -63,13 +63,13 @@ func TestAMemberServesAlthoughAStreamHasLostTwoReplicas(t *testing.T) {
 	}
 
 	back := run(holders[0])
-	if err := back.ReadyToServe(ctx, time.Second); err != nil {
+	if err := back.ReadyToServe(ctx, time.Hour); err != nil {
 		t.Fatal(err)
 	}
 	short, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	if err := back.ReadyToServe(short, time.Hour); !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("it does not wait for the stream at first: %v", err)
+	if err := back.Ready(short); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("Ready does not wait for the stream: %v", err)
 	}
 	run(holders[1])
 	if err := back.Ready(ctx); err != nil {

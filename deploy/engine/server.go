@@ -181,6 +181,7 @@ func (m *Server) run(so *server.Options) error {
 	}
 	m.watcher.Go(func() { m.runFailover(ctx) })
 	m.watcher.Go(func() { m.repairDivergedLogs(ctx, diverged) })
+	m.watcher.Go(func() { m.hastenNewGroups(ctx) })
 	m.watcher.Go(func() { m.batchHeartbeats(ctx) })
 	m.watcher.Go(func() { m.closeSilentRoutes(ctx) })
 	return nil

@@ -85,7 +85,7 @@ func (m *Server) StuckInRecovery() ([]StuckReplica, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := m.healthyWhereLed(false); err != nil {
+	if _, err := m.healthyWhereLed(false, false); err != nil {
 		return nil, err
 	}
 	var stuck []StuckReplica

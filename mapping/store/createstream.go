@@ -18,7 +18,7 @@ import (
 )
 
 // Each NATS server creates streams sequentially. Excess requests would queue there, time out and be retried, which adds work
-// for all servers. The node therefore limits concurrent stream creations.
+// for all servers. The node therefore limits concurrent stream creations. More slots would only delay other projects.
 
 const (
 	// nodeCreateSlots limits concurrent stream creations on a node, and projectCreateSlots limits them for one project.
