@@ -1,8 +1,6 @@
 package engine
 
 import (
-	"context"
-	"log/slog"
 	"time"
 
 	"dms/deploy/engine/internal/natspriv"
@@ -19,17 +17,13 @@ const assignmentsTimeout = 10 * time.Second
 // start, and nats-server never closes its Raft log. That log would write to the data directory of the next server in this
 // process. Source: nats-server v2.15.3, server/jetstream_cluster.go, createRaftGroup; server/raft.go, initRaftNode.
 func (m *Server) finishAssignments() {
-	nodes, err := raftNodesOf(m.server)
-	if err != nil {
-		return // the error was logged at startup
-	}
-	node := nodes.Of(metaGroup)
+	node := m.nodes.Of(metaGroup)
 	if node == nil {
 		return
 	}
 	decided, err := natspriv.OpenApplyQueue(node)
 	if err != nil {
-		m.log.LogAttrs(context.Background(), slog.LevelWarn, "cannot read the nats-server apply queue; Raft logs may stay open after shutdown", slog.Any("err", err))
+		m.warn("cannot read the nats-server apply queue; Raft logs may stay open after shutdown", err)
 		return
 	}
 	t := time.NewTicker(pollEvery)

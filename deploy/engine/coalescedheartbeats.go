@@ -43,24 +43,15 @@ type heartbeatCoalescer struct {
 	sent      int
 }
 
-// startCoalescer returns a heartbeatCoalescer that responds to the peers' combined Raft heartbeats until the caller closes its
-// connection.
-func (m *Server) startCoalescer(nodes raftNodes) (*heartbeatCoalescer, error) {
-	conn, err := m.SystemConn(nats.NoEcho())
-	if err != nil {
-		return nil, err
-	}
-	r := &heartbeatCoalescer{self: m.server.Node(), others: m.server.NumRemotes, nodes: nodes, conn: conn, inbox: conn.NewInbox()}
+// startCoalescer returns a heartbeatCoalescer that responds to the peers' coalesced heartbeats until conn closes.
+func (m *Server) startCoalescer(conn *nats.Conn) (r *heartbeatCoalescer, err error) {
+	r = &heartbeatCoalescer{self: m.server.Node(), others: m.server.NumRemotes, nodes: m.nodes, conn: conn, inbox: conn.NewInbox()}
 	if r.responses, err = conn.SubscribeSync(r.inbox + ".*"); err == nil {
 		_, err = conn.Subscribe(coalescedSubject, func(call *nats.Msg) {
 			_ = call.Respond(r.respond(string(call.Data))) // if the response is lost, the leader sends individual heartbeats
 		})
 	}
-	if err != nil {
-		conn.Close()
-		return nil, err
-	}
-	return r, nil
+	return r, err
 }
 
 func (r *heartbeatCoalescer) respond(call string) []byte {

@@ -32,10 +32,6 @@ const (
 
 // repairDivergedLogs makes followers with diverged Raft logs retry a catch-up request as soon as it seems lost.
 func (m *Server) repairDivergedLogs(ctx context.Context, groups <-chan string) {
-	nodes, err := raftNodesOf(m.server)
-	if err != nil {
-		return // runFailover logs the error, which means an incompatible nats-server
-	}
 	watched := make(map[string]*divergence)
 	var tick <-chan time.Time // nil while no group is monitored
 	for {
@@ -43,7 +39,7 @@ func (m *Server) repairDivergedLogs(ctx context.Context, groups <-chan string) {
 		case <-ctx.Done():
 			return
 		case group := <-groups:
-			if node, err := openRaftNode(nodes.Of(group)); err == nil && watched[group] == nil {
+			if node, err := openRaftNode(m.nodes.Of(group)); err == nil && watched[group] == nil {
 				watched[group] = &divergence{node: node}
 			}
 		case now := <-tick:

@@ -29,10 +29,7 @@ func (m *Server) GroupOf(account, stream string) string {
 
 // Suspect makes the server treat the named healthy peers as failed for the duration d.
 func (m *Server) Suspect(ctx context.Context, names []string, d time.Duration) error {
-	nodes, err := raftNodesOf(m.server)
-	if err != nil {
-		return err
-	}
+	nodes := m.nodes
 	detector := failureDetector{size: len(m.opts.Routes)}
 	s := failover{self: m.server.Node(), log: m.log, groups: nodes.followers}
 	warmUp(&detector, time.Now().Add(-reconnectGrace-2*routesEvery), m.routes())
@@ -51,10 +48,7 @@ func (m *Server) Suspect(ctx context.Context, names []string, d time.Duration) e
 // TakeNoStreams stops the server from applying stream assignments until resume is called. It fails while the server is
 // the meta leader.
 func (m *Server) TakeNoStreams() (resume func(), err error) {
-	nodes, err := raftNodesOf(m.server)
-	if err != nil {
-		return nil, err
-	}
+	nodes := m.nodes
 	node := nodes.Of(metaGroup)
 	_ = node.StepDown() // fails harmlessly on a follower
 	return node.ResumeApply, node.PauseApply()
@@ -151,8 +145,7 @@ func fieldOf[T any](of reflect.Value, name string) (*T, error) {
 
 // ClusterTerm returns the server's term in the meta Raft group.
 func (m *Server) ClusterTerm() uint64 {
-	nodes, _ := raftNodesOf(m.server)
-	return nodes.Of(metaGroup).Term()
+	return m.nodes.Of(metaGroup).Term()
 }
 
 // LogCatchupRetry logs the lines with which the server gives up a replica's catch-up, and replays its snapshot.

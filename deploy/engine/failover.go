@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"dms/tenancy/base/tick"
+
 	"github.com/nats-io/nats-server/v2/server"
 )
 
@@ -36,12 +38,9 @@ const (
 // runFailover detects failed peers, and immediately starts elections in the Raft groups that they led. Each group would
 // otherwise wait for its election timeout of 4 to 9 s.
 func (m *Server) runFailover(ctx context.Context) {
-	nodes, err := raftNodesOf(m.server)
-	if err == nil {
-		_, err = nodes.followers()
-	}
-	if err != nil {
-		m.log.LogAttrs(ctx, slog.LevelWarn, "fast failover unavailable: cannot read nats-server Raft state; using the 4-9 s election timeout", slog.Any("err", err))
+	nodes := m.nodes
+	if _, err := nodes.followers(); err != nil || nodes.Count() == 0 {
+		m.warn("fast failover unavailable: cannot read nats-server Raft state; using the 4-9 s election timeout", err)
 		return
 	}
 	detector := failureDetector{size: len(m.opts.Routes)}
@@ -55,18 +54,11 @@ func (m *Server) runFailover(ctx context.Context) {
 	start.elections.paced = p.owns
 	announcements, err := start.connect(m)
 	if err != nil {
-		m.log.LogAttrs(ctx, slog.LevelWarn, "cannot announce the start to peers; elections may take 4-9 s", slog.Any("err", err))
+		m.warn("cannot announce the start to peers; elections may take 4-9 s", err)
 		start = nil
 	}
 	defer announcements.Close() // accepts nil
-	began, t := time.Now(), time.NewTimer(urgentEvery)
-	defer t.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-		}
+	for began, pause := time.Now(), urgentEvery; tick.Sleep(ctx, pause); {
 		now := time.Now()
 		connected := routes.members(now)
 		p.poll(ctx, now, connected, time.Duration(m.delay.Load()))
@@ -87,7 +79,7 @@ func (m *Server) runFailover(ctx context.Context) {
 		if start != nil && now.Sub(began) < turnFor && nodes.Count() <= maxElections {
 			interval = urgentEvery
 		}
-		t.Reset(interval - time.Since(now))
+		pause = interval - time.Since(now)
 		switch {
 		case (s.backlogged() || p.backlogged()) && s.requested == nil:
 			s.requested = m.trackRequests(ctx)

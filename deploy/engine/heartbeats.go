@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"dms/tenancy/base/tick"
 
 	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
 )
 
 const (
@@ -31,27 +31,21 @@ const (
 
 // batchHeartbeats sends the heartbeats of the idle Raft groups that this server leads in batches, which share system
 // calls and wakeups. nats-server would send each one separately, and resumes doing so if this loop ends.
-func (m *Server) batchHeartbeats(ctx context.Context) {
-	nodes, err := raftNodesOf(m.server)
+func (m *Server) batchHeartbeats(ctx context.Context, system *nats.Conn) error {
+	coalescer, err := m.startCoalescer(system)
 	if err != nil {
-		m.log.LogAttrs(ctx, slog.LevelWarn, "cannot read nats-server Raft state; idle queues will use more CPU", slog.Any("err", err))
-		return
+		return err
 	}
-	coalescer, err := m.startCoalescer(nodes)
-	if err != nil {
-		m.log.LogAttrs(ctx, slog.LevelWarn, "failed to start coalesced heartbeats; idle queues will use more CPU", slog.Any("err", err))
-		return
-	}
-	defer coalescer.conn.Close()
 	var beating atomic.Bool
 	for range tick.Every(ctx, heartbeatInterval) {
 		if beating.CompareAndSwap(false, true) {
 			go func() { // ends with the server; may block while a disk hangs
 				defer beating.Store(false)
-				heartbeatRound(ctx, nodes.Led(), coalescer.send)
+				heartbeatRound(ctx, m.nodes.Led(), coalescer.send)
 			}()
 		}
 	}
+	return nil
 }
 
 // heartbeatRound sends one combined heartbeat for the long-idle Raft groups in led, and spreads the other groups' heartbeats
@@ -75,12 +69,8 @@ func heartbeatRound(ctx context.Context, led []server.RaftNode, coalesce func(co
 func sendHeartbeats(ctx context.Context, due []server.RaftNode) {
 	pause := heartbeatInterval / 2 / time.Duration(len(due)/maxHeartbeatBatch+1)
 	for i, n := range due {
-		if i > 0 && i%maxHeartbeatBatch == 0 {
-			select {
-			case <-ctx.Done():
-				return
-			case <-time.After(pause):
-			}
+		if i > 0 && i%maxHeartbeatBatch == 0 && !tick.Sleep(ctx, pause) {
+			return
 		}
 		n.SendHeartbeat()
 	}

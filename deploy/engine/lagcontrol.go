@@ -235,7 +235,7 @@ func (w *lagWatch) serveRequests() error {
 	self := w.member.server.Node()
 	_, err := w.conn.Subscribe(positionPrefix+self, func(m *nats.Msg) {
 		group := string(m.Data)
-		node := w.nodes.Of(group)
+		node := w.member.nodes.Of(group)
 		if node == nil {
 			return
 		}

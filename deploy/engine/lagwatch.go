@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -33,7 +32,6 @@ const (
 // whose follower falls behind.
 type lagWatch struct {
 	member  *Server
-	nodes   raftNodes
 	conn    *nats.Conn
 	names   streamNames
 	polled  atomic.Int64 // number of Raft groups that are being polled
@@ -42,25 +40,16 @@ type lagWatch struct {
 }
 
 // watchLag runs the lagWatch until ctx ends.
-func (m *Server) watchLag(ctx context.Context) {
-	w := &lagWatch{member: m}
+func (m *Server) watchLag(ctx context.Context, system *nats.Conn) error {
+	w := &lagWatch{member: m, conn: system}
 	w.names.list = func() ([]replica, error) { return m.replicas(server.JSzOptions{Accounts: true, RaftGroups: true}) }
-	var err error
-	if w.nodes, err = raftNodesOf(m.server); err == nil {
-		w.conn, err = m.SystemConn()
-	}
-	if err == nil {
-		defer w.conn.Close()
-		err = w.serveRequests()
-	}
-	if err != nil {
-		m.log.LogAttrs(ctx, slog.LevelWarn, "cannot measure the lag of replicas; a slow disk can delay a failover", slog.Any("err", err))
-		return
+	if err := w.serveRequests(); err != nil {
+		return err
 	}
 	swept := time.Now()
 	for range tick.Every(ctx, lagSweepEvery) {
 		now := time.Now()
-		for _, node := range w.nodes.Led() {
+		for _, node := range m.nodes.Led() {
 			if natspriv.LastAppend(node, now).Before(swept.Add(-lagSweepEvery)) {
 				continue
 			}
@@ -73,6 +62,7 @@ func (m *Server) watchLag(ctx context.Context) {
 		}
 		swept = now
 	}
+	return nil
 }
 
 // watch polls one Raft group until its followers are current, or this server no longer leads it.
@@ -88,10 +78,8 @@ func (w *lagWatch) watch(ctx context.Context, node server.RaftNode) {
 	defer w.member.lags.Delete(node.Group())
 	for announced := false; !c.settled() && node.Leader(); {
 		w.member.lags.Store(node.Group(), lagsOf(&c))
-		select {
-		case <-ctx.Done():
+		if !tick.Sleep(ctx, lagPollEvery*time.Duration(1+w.polled.Load()/manyLagWatches)+time.Duration(w.member.delay.Load())) {
 			return
-		case <-time.After(lagPollEvery*time.Duration(1+w.polled.Load()/manyLagWatches) + time.Duration(w.member.delay.Load())):
 		}
 		before := index
 		if index, positions = followerPositions(node); index > before {
@@ -137,9 +125,6 @@ func (m *Server) FollowerLag(group, peer string) (lag time.Duration, catchingUp 
 	if all, ok := m.lags.Load(group); ok {
 		lag = all.(map[string]measuredLag)[peer].age
 	}
-	if nodes, err := raftNodesOf(m.server); err == nil {
-		node := nodes.Of(group)
-		catchingUp = node != nil && !node.IsFollowerCaughtUp(peer)
-	}
-	return lag, catchingUp
+	node := m.nodes.Of(group)
+	return lag, node != nil && !node.IsFollowerCaughtUp(peer)
 }

@@ -56,7 +56,6 @@ func (m *Server) HandOver(ctx context.Context) error {
 
 // raftGroup is the Raft group of a replicated stream or consumer.
 type raftGroup struct {
-	account  string
 	name     string
 	stepDown func() error
 }
@@ -145,9 +144,9 @@ func (m *Server) replicated() (map[string][]raftGroup, error) {
 	found, err := m.replicas(server.JSzOptions{Accounts: true, Consumer: true, RaftGroups: true})
 	all := make(map[string][]raftGroup)
 	for _, s := range found {
-		all[s.account] = append(all[s.account], raftGroup{s.account, s.RaftGroup, func() error { return m.StepDown(s.account, s.Name) }})
+		all[s.account] = append(all[s.account], raftGroup{s.RaftGroup, func() error { return m.StepDown(s.account, s.Name) }})
 		for _, c := range s.ConsumerRaftGroups {
-			all[s.account] = append(all[s.account], raftGroup{s.account, c.RaftGroup, func() error { return m.StepDownConsumer(s.account, s.Name, c.Name) }})
+			all[s.account] = append(all[s.account], raftGroup{c.RaftGroup, func() error { return m.StepDownConsumer(s.account, s.Name, c.Name) }})
 		}
 	}
 	return all, err

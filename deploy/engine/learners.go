@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"log/slog"
 	"sync"
 	"time"
 
@@ -23,36 +22,16 @@ const (
 	// learnersEvery is how often this package refreshes the last-contact time of a silent learner (a new, non-voting Raft
 	// replica). nats-server expires that time after 3 s.
 	learnersEvery = time.Second
+	noLearners    = "cannot track Raft learners; a moving queue may briefly have only two replicas"
 )
 
 // awaitLearners makes the local stream leaders treat servers outside their Raft groups as lagging learners (replicas that do
 // not count towards a quorum), until those servers report their progress.
-func (m *Server) awaitLearners(ctx context.Context) {
-	var once sync.Once
-	warn := func(err error) {
-		once.Do(func() {
-			m.log.LogAttrs(ctx, slog.LevelWarn, "cannot track Raft learners; a moving queue may briefly have only two replicas", slog.Any("err", err))
-		})
-	}
-	nodes, err := raftNodesOf(m.server)
-	if err != nil {
-		warn(err)
-		return
-	}
+func (m *Server) awaitLearners(ctx context.Context, system *nats.Conn) error {
+	var warned sync.Once
 	moves := make(chan struct{}, 1)
-	system, err := m.SystemConn()
-	if err == nil {
-		defer system.Close()
-		_, err = system.Subscribe(moveSubject, func(*nats.Msg) {
-			select {
-			case moves <- struct{}{}:
-			default:
-			}
-		})
-	}
-	if err != nil {
-		warn(err)
-		return
+	if _, err := system.Subscribe(moveSubject, func(*nats.Msg) { offer(moves, struct{}{}) }); err != nil {
+		return err
 	}
 	t := time.NewTicker(learnersEvery)
 	defer t.Stop()
@@ -61,7 +40,7 @@ func (m *Server) awaitLearners(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
-			return
+			return nil
 		case <-moves:
 		case now := <-t.C:
 			if len(routes.members(now)) < 3 {
@@ -72,7 +51,7 @@ func (m *Server) awaitLearners(ctx context.Context) {
 		for _, r := range routes.members(time.Now()) {
 			others = append(others, raftID(r.name))
 		}
-		for _, node := range nodes.Led() {
+		for _, node := range m.nodes.Led() {
 			if node.Group() == metaGroup {
 				continue
 			}
@@ -82,7 +61,7 @@ func (m *Server) awaitLearners(ctx context.Context) {
 			go func() { // blocks on the Raft node's lock while a disk hangs
 				defer locking.Delete(node)
 				if err := natspriv.ExpectLearners(node, others, learnersEvery); err != nil {
-					warn(err)
+					warned.Do(func() { m.warn(noLearners, err) })
 				}
 			}()
 		}

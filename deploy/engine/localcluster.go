@@ -50,46 +50,35 @@ const portAttempts = 8
 
 // StartThree starts three servers in this process, and returns when all are listening.
 func StartThree(o LocalClusterOptions) (*LocalCluster, error) {
+	c := &LocalCluster{opts: o}
+	if err := c.startAll(func(i int, o Options) (err error) { c.members[i], err = Start(o); return err }, c.Abort); err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// startAll picks ports, and calls start for the three servers concurrently. If one fails, it calls abort.
+func (c *LocalCluster) startAll(start func(int, Options) error, abort func()) (err error) {
 	for attempt := 1; ; attempt++ {
-		// Each attempt uses a new cluster, so that it does not report the failures of earlier attempts.
-		c := &LocalCluster{opts: o, failed: make(chan error, replicas)}
-		err := c.start()
-		if err == nil {
-			return c, nil
+		c.failed = make(chan error, replicas) // without the failures of earlier attempts
+		for i := range c.addrs {
+			if c.addrs[i], err = freeAddr(c.addrs[:i]); err != nil {
+				return err
+			}
+		}
+		var starts sync.WaitGroup
+		errs := make([]error, replicas)
+		for i := range errs {
+			starts.Go(func() { errs[i] = start(i, c.options(i)) })
+		}
+		starts.Wait()
+		if err = errors.Join(errs...); err != nil {
+			abort()
 		}
 		if !errors.Is(err, ErrPortTaken) || attempt == portAttempts {
-			return nil, err
-		}
-	}
-}
-
-func (c *LocalCluster) start() error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if err := c.choosePorts(); err != nil {
-		return err
-	}
-	var wg sync.WaitGroup
-	errs := make([]error, replicas)
-	for i := range replicas {
-		options := c.options(i)
-		wg.Go(func() { c.members[i], errs[i] = Start(options) })
-	}
-	wg.Wait()
-	err := errors.Join(errs...)
-	if err != nil {
-		c.abortLocked()
-	}
-	return err
-}
-
-func (c *LocalCluster) choosePorts() (err error) {
-	for i := range c.addrs {
-		if c.addrs[i], err = freeAddr(c.addrs[:i]); err != nil {
 			return err
 		}
 	}
-	return nil
 }
 
 func (c *LocalCluster) options(i int) Options {
@@ -107,19 +96,12 @@ func (c *LocalCluster) options(i int) Options {
 		RouteAddr: c.addrs[i], Routes: append([]string(nil), c.addrs[:]...), Peers: peers,
 		MaxStore: c.opts.MaxStore, MinStore: c.opts.MinStore, MaxAssets: c.opts.MaxAssets, SharedBy: replicas, Accounts: c.opts.Accounts, Encrypted: c.opts.Encrypted, Prepare: c.opts.Prepare, Log: c.opts.Log,
 		CatchUpWindow:            c.opts.CatchUpWindow,
-		DisableRaftOptimizations: c.opts.DisableRaftOptimizations, siblingDirs: siblingDirs, onFail: c.fail,
+		DisableRaftOptimizations: c.opts.DisableRaftOptimizations, siblingDirs: siblingDirs, onFail: func(err error) { offer(c.failed, err) },
 	}
 }
 
 // LocalName returns the name of server i, counted from 0, in a single-process cluster.
 func LocalName(i int) string { return "dms-" + strconv.Itoa(i+1) }
-
-func (c *LocalCluster) fail(err error) {
-	select {
-	case c.failed <- err:
-	default: // the channel is full of unread failures; drop this one
-	}
-}
 
 // Failed delivers an error for each server that stops unexpectedly.
 func (c *LocalCluster) Failed() <-chan error { return c.failed }
@@ -154,13 +136,7 @@ func (c *LocalCluster) Server(i int) *Server {
 func (c *LocalCluster) Servers() []*Server {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var out []*Server
-	for _, m := range c.members {
-		if m != nil {
-			out = append(out, m)
-		}
-	}
-	return out
+	return slices.DeleteFunc(slices.Clone(c.members[:]), func(m *Server) bool { return m == nil })
 }
 
 // Ready waits until all running servers are ready.
@@ -253,10 +229,6 @@ func (p memberAt) InProcessConn() (net.Conn, error) {
 func (c *LocalCluster) Abort() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.abortLocked()
-}
-
-func (c *LocalCluster) abortLocked() {
 	var wg sync.WaitGroup
 	for i, m := range c.members {
 		if m != nil {

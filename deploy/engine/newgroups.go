@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"log/slog"
 	"slices"
 	"time"
 
@@ -37,25 +36,19 @@ type assignment struct {
 }
 
 // hastenNewGroups shortens the first election of new streams, and the replication of restored ones, until ctx ends.
-func (m *Server) hastenNewGroups(ctx context.Context) {
-	conn, err := m.SystemConn(nats.NoEcho())
+func (m *Server) hastenNewGroups(ctx context.Context, conn *nats.Conn) error {
 	messages := make(chan *nats.Msg, 256)
-	if err == nil {
-		defer conn.Close()
-		if _, err = conn.ChanSubscribe(metaLogSubject, messages); err == nil {
-			_, err = conn.ChanSubscribe("$JSC.SYNC.*", messages)
+	for _, subject := range []string{metaLogSubject, "$JSC.SYNC.*"} {
+		if _, err := conn.ChanSubscribe(subject, messages); err != nil {
+			return err
 		}
-	}
-	if err != nil {
-		m.log.LogAttrs(ctx, slog.LevelWarn, "cannot watch new streams; first sends and restores will be slower", slog.Any("err", err))
-		return
 	}
 	self, restores := m.server.Node(), make(map[string]assignment) // by Sync
 	for {
 		var msg *nats.Msg
 		select {
 		case <-ctx.Done():
-			return
+			return nil
 		case msg = <-messages:
 		}
 		if a, ok := restores[msg.Subject]; ok && bytes.Contains(msg.Data, []byte(self)) {
@@ -81,12 +74,11 @@ func (m *Server) hastenNewGroups(ctx context.Context) {
 // electFirstLeader starts the election of a new Raft group as soon as its replicas can vote. The preferred leader, which this
 // server is, would wait 50 ms for them.
 func (m *Server) electFirstLeader(ctx context.Context, group string) {
-	nodes, err := raftNodesOf(m.server) // runFailover logs the error, which means an incompatible nats-server
-	for begin := time.Now(); err == nil && time.Since(begin) < turnFor && tick.Sleep(ctx, time.Millisecond+time.Since(begin)/16); {
+	for begin := time.Now(); time.Since(begin) < turnFor && tick.Sleep(ctx, time.Millisecond+time.Since(begin)/16); {
 		if m.voters(group) < min(replicas, 1+m.server.NumRemotes()) {
 			continue
 		}
-		if node, err := openRaftNode(nodes.Of(group)); err == nil {
+		if node, err := openRaftNode(m.nodes.Of(group)); err == nil {
 			if view, ok := node.view(); ok && (view.term > 0 || node.postpone(view, 0)) {
 				return
 			}

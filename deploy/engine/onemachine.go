@@ -6,45 +6,32 @@ import (
 	"net"
 	"sync"
 
+	"dms/deploy/keyring"
+
 	"github.com/nats-io/nats.go"
 )
 
 // OneMachine is a cluster of three supervised servers in one process. Connections use the first running server.
 type OneMachine struct {
-	opts   LocalClusterOptions
+	keys   *keyring.Set
 	all    []*Supervisor
 	failed chan error
 }
 
 // SuperviseThree starts three servers as StartThree does, and restarts them when they fail.
 func SuperviseThree(o LocalClusterOptions) (*OneMachine, error) {
-	for attempt := 1; ; attempt++ {
-		m := &OneMachine{opts: o, all: make([]*Supervisor, replicas), failed: make(chan error, replicas)}
-		err := m.start()
-		if err == nil {
-			return m, nil
-		}
-		m.Abort()
-		if !errors.Is(err, ErrPortTaken) || attempt == portAttempts {
-			return nil, err
-		}
-	}
-}
-
-func (m *OneMachine) start() error {
-	c := &LocalCluster{opts: m.opts}
-	if err := c.choosePorts(); err != nil {
+	m := &OneMachine{keys: o.Keys, all: make([]*Supervisor, replicas)}
+	c := &LocalCluster{opts: o}
+	err := c.startAll(func(i int, o Options) (err error) {
+		o.onFail, o.failed = nil, c.failed // report only the failures that the supervisor cannot handle
+		m.all[i], err = Supervise(o)
 		return err
+	}, m.Abort)
+	if err != nil {
+		return nil, err
 	}
-	var starts sync.WaitGroup
-	errs := make([]error, replicas)
-	for i := range m.all {
-		o := c.options(i)
-		o.onFail, o.failed = nil, m.failed // report only the failures that the supervisor cannot handle
-		starts.Go(func() { m.all[i], errs[i] = Supervise(o) })
-	}
-	starts.Wait()
-	return errors.Join(errs...)
+	m.failed = c.failed
+	return m, nil
 }
 
 // Supervisors returns the supervisor of each server.
@@ -124,7 +111,7 @@ func (m *OneMachine) Conn(opts ...nats.Option) (*nats.Conn, error) { return dial
 // SystemConn returns an in-process connection to the NATS system account. It reconnects to a running server when its server
 // stops.
 func (m *OneMachine) SystemConn(opts ...nats.Option) (*nats.Conn, error) {
-	return dialSystem(m, m.opts.Keys, opts)
+	return dialSystem(m, m.keys, opts)
 }
 
 // Abort stops all servers concurrently. It transfers no leadership, because no server remains to take over.

@@ -2,12 +2,13 @@ package engine
 
 import (
 	"context"
-	"errors"
-	"log/slog"
 	"slices"
 	"time"
 
 	"dms/deploy/engine/internal/natspriv"
+	"dms/tenancy/base/tick"
+
+	"github.com/nats-io/nats.go"
 )
 
 const (
@@ -20,39 +21,26 @@ const (
 // announceCapacity broadcasts the server's storage capacity whenever a peer connects. nats-server discards a peer's capacity
 // when their connection closes, and places no streams there until the next report. Reports come every 10 s, and immediately
 // only for restarted peers. This loop also registers offline peers with JetStream's metadata leader.
-func (m *Server) announceCapacity(ctx context.Context) {
-	system, err := m.SystemConn()
-	if err != nil {
-		m.log.LogAttrs(ctx, slog.LevelWarn, "cannot announce capacity; queue creation may fail for up to 10 s after a partition", slog.Any("err", err))
-		return
-	}
-	defer system.Close()
-	t := time.NewTicker(announceEvery)
-	defer t.Stop()
+func (m *Server) announceCapacity(ctx context.Context, system *nats.Conn) error {
 	routes := routeList{server: m.server}
 	var newest, noticed time.Time
 	var rosterErr error // set once nats-server's peer table proves unreadable
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case now := <-t.C:
-			if rosterErr == nil {
-				if rosterErr = m.registerOfflinePeers(&routes); rosterErr != nil {
-					m.log.LogAttrs(ctx, slog.LevelWarn, "cannot read the nats-server member list; queues may not resume while a node has been down since startup", slog.Any("err", rosterErr))
-				}
+	for range tick.Every(ctx, announceEvery) {
+		if rosterErr == nil {
+			if rosterErr = m.registerOfflinePeers(&routes); rosterErr != nil {
+				m.warn("cannot read the nats-server member list; queues may not resume while a node has been down since startup", rosterErr)
 			}
-			if created := routes.newest(now); created.After(newest) {
-				newest, noticed = created, now
-			}
-			if now.Sub(noticed) > announceFor {
-				continue
-			}
-			// A STATSZ request without a reply subject makes the server broadcast its statistics. A failure only delays
-			// the announcement.
+		}
+		now := time.Now()
+		if created := routes.newest(now); created.After(newest) {
+			newest, noticed = created, now
+		}
+		if now.Sub(noticed) <= announceFor {
+			// A STATSZ request without a reply subject makes the server broadcast its statistics. A failure only delays that.
 			_ = system.Publish("$SYS.REQ.SERVER."+m.server.ID()+".STATSZ", nil)
 		}
 	}
+	return nil
 }
 
 // JetStream's metadata leader can place a new replica on an offline server, but only if that server has reported its
@@ -66,13 +54,12 @@ func (m *Server) registerOfflinePeers(routes *routeList) error {
 	if !m.server.JetStreamIsLeader() {
 		return nil
 	}
-	known, noRoster := natspriv.RosterOf(m.server)
-	nodes, noNodes := raftNodesOf(m.server)
-	if err := errors.Join(noRoster, noNodes); err != nil {
+	known, err := natspriv.RosterOf(m.server)
+	if err != nil {
 		return err
 	}
 	own, err := known.Get(raftID(m.opts.Name))
-	cluster := nodes.Of(metaGroup)
+	cluster := m.nodes.Of(metaGroup)
 	if err != nil || !own.Reported || cluster == nil {
 		return err
 	}

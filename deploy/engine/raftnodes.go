@@ -16,11 +16,6 @@ const metaGroup = "_meta_"
 // raftNodes gives access to the server's local node in each Raft group.
 type raftNodes struct{ natspriv.RaftNodes }
 
-func raftNodesOf(s *server.Server) (raftNodes, error) {
-	nodes, err := natspriv.RaftNodesOf(s)
-	return raftNodes{nodes}, err
-}
-
 // followers returns the local Raft nodes that are not leaders, by group name.
 func (n raftNodes) followers() (map[string]voter, error) { return n.open(false) }
 

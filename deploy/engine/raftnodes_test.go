@@ -92,10 +92,7 @@ func testCampaign(t *testing.T, like server.RaftNode) {
 // clusterNode returns the server's node in the meta Raft group.
 func clusterNode(t *testing.T, m *Server) server.RaftNode {
 	t.Helper()
-	nodes, err := raftNodesOf(m.server)
-	if err != nil {
-		t.Fatal(err)
-	}
+	nodes := m.nodes
 	node := nodes.Of(metaGroup)
 	if node == nil {
 		t.Fatalf("%s has no group %s", m.Name(), metaGroup)

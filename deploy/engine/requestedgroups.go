@@ -3,7 +3,6 @@ package engine
 import (
 	"context"
 	"encoding/json"
-	"log/slog"
 	"strings"
 	"sync"
 
@@ -28,20 +27,12 @@ func (a *requestedGroups) has(group string) bool {
 func (m *Server) trackRequests(ctx context.Context) *requestedGroups {
 	a := &requestedGroups{}
 	ctx, a.stop = context.WithCancel(ctx)
-	m.watcher.Go(func() {
-		if err := m.recordRequests(ctx, a); err != nil {
-			m.log.LogAttrs(ctx, slog.LevelWarn, "cannot observe stream requests; failover will not prioritize requested queues", slog.Any("err", err))
-		}
-	})
+	m.goWithSystem(ctx, func(ctx context.Context, system *nats.Conn) error { return m.recordRequests(ctx, system, a) },
+		"cannot observe stream requests; failover will not prioritize requested queues")
 	return a
 }
 
-func (m *Server) recordRequests(ctx context.Context, a *requestedGroups) error {
-	system, err := m.SystemConn()
-	if err != nil {
-		return err
-	}
-	defer system.Close()
+func (m *Server) recordRequests(ctx context.Context, system *nats.Conn, a *requestedGroups) error {
 	groups := sync.OnceValue(m.groupsOfStreams) // called lazily by the subscriptions, because it blocks while a disk hangs
 	record := func(request *nats.Msg) {
 		var caller server.ClientInfo

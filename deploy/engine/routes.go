@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"log/slog"
 	"regexp"
 	"slices"
 	"strings"
@@ -126,7 +125,7 @@ func (m *Server) closeSilentRoutes(ctx context.Context) {
 	for range tick.Every(ctx, silentCheckEvery) {
 		peers, err := natspriv.RoutesOf(m.server)
 		if err != nil {
-			m.log.LogAttrs(ctx, slog.LevelWarn, "cannot read nats-server route state; a hung peer is detected after 12 s", slog.Any("err", err))
+			m.warn("cannot read nats-server route state; a hung peer is detected after 12 s", err)
 			return
 		}
 		if m.Load().Overloaded {

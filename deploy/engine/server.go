@@ -11,7 +11,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dms/deploy/engine/internal/natspriv"
+
 	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
 )
 
 const (
@@ -31,6 +34,7 @@ type Server struct {
 	opts          Options
 	log           *slog.Logger
 	server        *server.Server
+	nodes         raftNodes
 	knownAccounts map[string]bool // public keys of the accounts that were present at startup
 	lostAccounts  map[string]bool // accounts that were missing at startup although they have local streams
 	failed        chan error
@@ -142,6 +146,9 @@ func (m *Server) run(so *server.Options) error {
 		return fmt.Errorf("create embedded server: %w", err)
 	}
 	m.server, m.replayed.server, m.logLimiter.log = s, s, m.log
+	if m.nodes.RaftNodes, err = natspriv.RaftNodesOf(s); err != nil {
+		m.warn("cannot list the Raft groups of nats-server; the workarounds that need them are off", err)
+	}
 	diverged := make(chan string, maxDiverged)
 	logger := serverLogger{
 		started: time.Now(),
@@ -172,19 +179,37 @@ func (m *Server) run(so *server.Options) error {
 	m.stop = cancel
 	m.watcher.Go(func() { m.watch(ctx) })
 	m.watcher.Go(func() { m.measureDelay(ctx) })
-	m.watcher.Go(func() { m.announceCapacity(ctx) })
-	m.watcher.Go(func() { m.awaitLearners(ctx) })
-	m.watcher.Go(func() { m.watchLag(ctx) })
+	m.goWithSystem(ctx, m.announceCapacity, "cannot announce capacity; queue creation may fail for up to 10 s after a partition")
+	m.goWithSystem(ctx, m.awaitLearners, noLearners)
+	m.goWithSystem(ctx, m.watchLag, "cannot measure the lag of replicas; a slow disk can delay a failover")
 	if m.opts.DisableRaftOptimizations {
 		m.log.LogAttrs(ctx, slog.LevelInfo, "Raft optimizations are disabled; failover takes 4-9 s")
 		return nil
 	}
 	m.watcher.Go(func() { m.runFailover(ctx) })
 	m.watcher.Go(func() { m.repairDivergedLogs(ctx, diverged) })
-	m.watcher.Go(func() { m.hastenNewGroups(ctx) })
-	m.watcher.Go(func() { m.batchHeartbeats(ctx) })
+	m.goWithSystem(ctx, m.hastenNewGroups, "cannot watch new streams; first sends and restores will be slower")
+	m.goWithSystem(ctx, m.batchHeartbeats, "failed to start coalesced heartbeats; idle queues will use more CPU")
 	m.watcher.Go(func() { m.closeSilentRoutes(ctx) })
 	return nil
+}
+
+// goWithSystem runs task in the background, with a connection to the system account. It logs failure if the task cannot run.
+func (m *Server) goWithSystem(ctx context.Context, task func(context.Context, *nats.Conn) error, failure string) {
+	m.watcher.Go(func() {
+		system, err := m.SystemConn(nats.NoEcho())
+		if err == nil {
+			defer system.Close()
+			err = task(ctx, system)
+		}
+		if err != nil {
+			m.warn(failure, err)
+		}
+	})
+}
+
+func (m *Server) warn(text string, err error) {
+	m.log.LogAttrs(context.Background(), slog.LevelWarn, text, slog.Any("err", err))
 }
 
 // awaitListeners waits until the server listens. Store recovery has no time limit: after a crash it takes minutes for

@@ -69,16 +69,18 @@ func (b serverLogger) Warnf(format string, v ...any) {
 		b.replayed.observeWarning(text)
 	}
 	if m := divergedLine.FindStringSubmatch(text); m != nil {
-		select {
-		case b.diverged <- m[1]:
-		default: // safe to drop: the server repeats the warning
-		}
+		offer(b.diverged, m[1]) // the server repeats the warning
 	}
 	if m := cannotOpen.FindStringSubmatch(text); m != nil {
-		select {
-		case b.openFailures <- corruptStream{m[1], m[2]}:
-		default: // safe to drop: the warning recurs after the next restart
-		}
+		offer(b.openFailures, corruptStream{m[1], m[2]}) // the warning recurs after the next restart
+	}
+}
+
+// offer sends v unless the channel is full or nil.
+func offer[T any](c chan<- T, v T) {
+	select {
+	case c <- v:
+	default:
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"runtime"
 	"time"
+
+	"dms/tenancy/base/tick"
 )
 
 const (
@@ -43,16 +45,7 @@ func (m *Server) Load() Load {
 // measureDelay estimates how long goroutines wait for a CPU from the lateness of a periodic timer, until ctx ends.
 func (m *Server) measureDelay(ctx context.Context) {
 	var s starvation
-	t := time.NewTimer(delayEvery)
-	defer t.Stop()
-	for {
-		due := time.Now().Add(delayEvery)
-		t.Reset(delayEvery)
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-		}
+	for due := time.Now().Add(delayEvery); tick.Sleep(ctx, delayEvery); due = time.Now().Add(delayEvery) {
 		runtime.Gosched() // yield, because a goroutine woken by a timer skips the run queue
 		s.add(time.Since(due))
 		m.delay.Store(int64(s.delay))

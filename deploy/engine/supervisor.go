@@ -64,12 +64,7 @@ type job struct {
 // Supervise starts a server as Start does, and restarts it when it fails.
 func Supervise(o Options) (*Supervisor, error) {
 	unreadable := make(chan string, maxUnreadable)
-	o.onUnreadable = func(stream string) {
-		select {
-		case unreadable <- stream:
-		default: // The channel is full, so drop this corruption report. nats-server will report the corruption again.
-		}
-	}
+	o.onUnreadable = func(stream string) { offer(unreadable, stream) } // nats-server repeats a dropped report
 	o.openFailures = make(chan corruptStream, maxUnreadable)
 	m, err := Start(o)
 	if err != nil {

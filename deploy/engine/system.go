@@ -84,11 +84,8 @@ func (m *Server) Full() bool { return m.Fuller(100) }
 // Fuller reports whether the server uses at least the given percentage of its limit on replicated streams and
 // consumers.
 func (m *Server) Fuller(percent int) bool {
-	nodes, err := raftNodesOf(m.server) // Varz also counts Raft groups, but is much more expensive
-	if err != nil || m.storage() != nil {
-		return false
-	}
-	return 100*(nodes.Count()-1) >= percent*m.opts.maxAssets() // JetStream's metadata group does not count towards the stream limit
+	groups := m.nodes.Count() - 1 // without JetStream's metadata group; Varz also counts them, but is much more expensive
+	return m.storage() == nil && 100*groups >= percent*m.opts.maxAssets()
 }
 
 // Raftz returns the state of one NATS account's Raft groups on this server, keyed by account and then by group name. account

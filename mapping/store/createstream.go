@@ -116,8 +116,7 @@ func acquireCreateSlot(ctx context.Context, project, node *semaphore.Weighted, o
 	}, nil
 }
 
-// ensure creates a stream unless it exists. Like Create, it returns once the stream is listed by the JetStream meta leader
-// (the server that manages the cluster's streams).
+// ensure creates a stream unless it exists. Like Create, it returns once the stream is listed.
 func (s *Project) ensure(ctx context.Context, c jetstream.StreamConfig) error {
 	err := jsclient.RetryDuringElection(ctx, func(ctx context.Context) error {
 		_, err := s.JS.Stream(ctx, c.Name)
@@ -170,16 +169,14 @@ func (n *lazyStream) Ensure(ctx context.Context) error {
 	return err
 }
 
-// CheckExists returns QueueNotFound if JetStream no longer has the queue. Callers use it when the queue's stream does not
-// respond, to distinguish a deletion, possibly through another node, from a leader election. If the queue is hibernating
-// (idle and without a stream), CheckExists creates a stream for it.
+// CheckExists returns QueueNotFound if JetStream no longer has the queue. When a stream does not respond, that distinguishes a
+// deletion, possibly through another node, from a leader election. It resumes a hibernated queue.
 func (s *Project) CheckExists(ctx context.Context, id domain.QueueID) error {
 	_, err := s.StreamInfo(ctx, id, nil)
 	return ToError(err)
 }
 
-// StreamInfo returns a queue's stream info from the stream leader. If the queue is hibernating (idle and without a stream),
-// it first creates the stream. request is the JSON body of the JetStream info request, or nil for the defaults.
+// StreamInfo is like FindStream, but resumes a hibernated queue.
 func (s *Project) StreamInfo(ctx context.Context, id domain.QueueID, request []byte) (jetstream.StreamInfo, error) {
 	for {
 		info, hibernated, err := s.FindStream(ctx, id, request)
@@ -194,8 +191,7 @@ func (s *Project) StreamInfo(ctx context.Context, id domain.QueueID, request []b
 	}
 }
 
-// PresentInfo returns the JetStream info of the queue's current stream. If the queue is hibernating (idle and without a
-// stream), it builds the info from the queue's metadata record and creates no stream.
+// PresentInfo is like FindStream, but describes a hibernated queue as the empty stream that it would get.
 func (s *Project) PresentInfo(ctx context.Context, id domain.QueueID) (jetstream.StreamInfo, error) {
 	info, hibernated, err := s.FindStream(ctx, id, nil)
 	if hibernated == nil || err != nil {
@@ -204,17 +200,14 @@ func (s *Project) PresentInfo(ctx context.Context, id domain.QueueID) (jetstream
 	return hibernatedInfo(hibernated)
 }
 
-// hibernatedInfo builds the info of an empty stream from r, the metadata record of a queue that is hibernating (idle and
-// without a stream).
 func hibernatedInfo(r *schema.Record) (info jetstream.StreamInfo, err error) {
 	info.Config, err = r.Stream.NextConfig()
 	info.State.FirstSeq, info.State.LastSeq = info.Config.FirstSeq, info.Config.FirstSeq-1
 	return info, err
 }
 
-// FindStream returns a queue's stream info from the stream leader. If the queue is hibernating (idle and without a stream),
-// the result "hibernated" holds the queue's metadata record instead. Otherwise hibernated is nil. request is the optional JSON body
-// of the info request.
+// FindStream returns a queue's stream info from the stream leader or, if the queue is hibernated and so has no stream, its
+// metadata record. request is the optional JSON body of the info request.
 func (s *Project) FindStream(ctx context.Context, id domain.QueueID, request []byte) (info jetstream.StreamInfo, hibernated *schema.Record, err error) {
 	if q, ok := s.KnownQueue(id); ok && q.hibernating.Load() { // the queue probably still has no stream, so check its record first
 		if r, _, err := s.Records.Of(ctx, id); err == nil && r.Stream.Hibernated() {

@@ -15,6 +15,7 @@ import (
 	"dms/deploy/keyring"
 	"dms/tenancy"
 	"dms/tenancy/accounts"
+	"dms/tenancy/base/tick"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -49,22 +50,8 @@ func StartCarrying(t testing.TB, assets int) *Cluster {
 	return c
 }
 
-// Open runs a cluster for all tests of a package, in a directory of its own. Call it in
-// TestMain, and Stop before the process exits:
-//
-//	func TestMain(m *testing.M) {
-//		c, err := enginetest.Open()
-//		if err != nil {
-//			fmt.Fprintln(os.Stderr, err)
-//			os.Exit(1)
-//		}
-//		cluster = c
-//		code := m.Run()
-//		c.Stop()
-//		os.Exit(code)
-//	}
-//
-// Tests keep apart by using a project each: see NewProject.
+// Open runs a cluster in a directory of its own, until Stop. Main does that for all tests of a package, which keep apart by
+// using a project each: see NewProject.
 func Open() (*Cluster, error) { return OpenSized(maxStore, false) }
 
 // OpenSized is like Open, but sets each server's storage limit and whether its data is encrypted.
@@ -96,33 +83,33 @@ func open(o engine.LocalClusterOptions) (*Cluster, error) {
 		return nil, err
 	}
 	c := &Cluster{local: local, dir: o.Dir, keys: set}
-	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
-	defer cancel()
-	if err := local.Ready(ctx); err != nil {
-		c.Stop()
-		return nil, err
-	}
-	for i := range c.accounts {
-		// Each request about an account allocates a queue for its responses, by default of 512 KiB.
-		if c.systems[i], err = local.SystemConn(i, nats.SyncQueueLen(256)); err != nil {
-			c.Stop()
-			return nil, err
-		}
-		c.accounts[i], err = accounts.New(accounts.Options{
-			System: c.systems[i], Signing: set.OperatorSigning(), Master: set.Master(),
-			Nodes: local.Size(), Node: fmt.Sprintf("n%d", i+1),
-			Dial: func(o ...nats.Option) (*nats.Conn, error) { return local.Conn(i, o...) },
-		})
-		if err != nil {
-			c.Stop()
-			return nil, err
-		}
-	}
-	if err := c.awaitPlacement(ctx); err != nil {
+	if err := c.connect(); err != nil {
 		c.Stop()
 		return nil, err
 	}
 	return c, nil
+}
+
+func (c *Cluster) connect() error {
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
+	defer cancel()
+	err := c.local.Ready(ctx)
+	for i := 0; i < len(c.accounts) && err == nil; i++ {
+		// Each request about an account allocates a queue for its responses, by default of 512 KiB.
+		if c.systems[i], err = c.local.SystemConn(i, nats.SyncQueueLen(256)); err == nil {
+			c.accounts[i], err = c.newAccounts(i, fmt.Sprintf("n%d", i+1), func(o ...nats.Option) (*nats.Conn, error) { return c.local.Conn(i, o...) })
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return c.awaitPlacement(ctx)
+}
+
+func (c *Cluster) newAccounts(i int, node string, dial func(...nats.Option) (*nats.Conn, error)) (*accounts.Accounts, error) {
+	return accounts.New(accounts.Options{
+		System: c.systems[i], Signing: c.keys.OperatorSigning(), Master: c.keys.Master(), Nodes: c.local.Size(), Node: node, Dial: dial,
+	})
 }
 
 // awaitPlacement waits until a stream with three replicas can be created. Placement needs each server's capacity, which
@@ -161,12 +148,7 @@ func retry(ctx context.Context, ask func(context.Context) error) error {
 		attempt, cancel := context.WithTimeout(ctx, 5*time.Second)
 		err := ask(attempt)
 		cancel()
-		if err == nil {
-			return nil
-		}
-		select {
-		case <-time.After(20 * time.Millisecond):
-		case <-ctx.Done():
+		if err == nil || !tick.Sleep(ctx, 20*time.Millisecond) {
 			return err
 		}
 	}
@@ -234,10 +216,7 @@ func (c *Cluster) ConnTCP(ctx context.Context, id tenancy.ProjectID) (*nats.Conn
 		return nil, fmt.Errorf("find the listener: %w", err)
 	}
 	url := fmt.Sprintf("nats://127.0.0.1:%d", about.Port)
-	outside, err := accounts.New(accounts.Options{
-		System: c.systems[0], Signing: c.keys.OperatorSigning(), Master: c.keys.Master(), Nodes: c.local.Size(), Node: "outside",
-		Dial: func(o ...nats.Option) (*nats.Conn, error) { return nats.Connect(url, o...) },
-	})
+	outside, err := c.newAccounts(0, "outside", func(o ...nats.Option) (*nats.Conn, error) { return nats.Connect(url, o...) })
 	if err != nil {
 		return nil, err
 	}

@@ -267,3 +267,18 @@ func TestServerRecoversFromCorruptConsumerState(t *testing.T) {
 		return ""
 	})
 }
+
+// WaitConsumerLeader waits until a running server leads the consumer, and returns that server's index.
+func (c *Cluster) WaitConsumerLeader(t testing.TB, id tenancy.ProjectID, stream, consumer string) int {
+	t.Helper()
+	account := c.account(t, id)
+	return c.waitLeader(t, "consumer "+consumer, func(m *engine.Server) bool {
+		return m.LeadsConsumer(account, stream, consumer)
+	})
+}
+
+// WaitClusterLeader waits until a running server is the meta leader, and returns that server's index.
+func (c *Cluster) WaitClusterLeader(t testing.TB) int {
+	t.Helper()
+	return c.waitLeader(t, "cluster", (*engine.Server).IsClusterLeader)
+}

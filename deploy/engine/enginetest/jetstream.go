@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"dms/tenancy/base/tick"
+
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -32,13 +34,8 @@ func repeated[T any](ctx context.Context, do func() (T, error)) (created T, err 
 	for end := time.Now().Add(5 * time.Second); ; {
 		created, err = do()
 		api, ok := errors.AsType[*jetstream.APIError](err)
-		if !ok || api.ErrorCode != noPeers || time.Now().After(end) {
+		if !ok || api.ErrorCode != noPeers || time.Now().After(end) || !tick.Sleep(ctx, 20*time.Millisecond) {
 			return created, err
-		}
-		select {
-		case <-ctx.Done():
-			return created, err
-		case <-time.After(20 * time.Millisecond):
 		}
 	}
 }

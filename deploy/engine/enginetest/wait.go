@@ -17,29 +17,17 @@ func Wait(t testing.TB, condition func() (problem string)) {
 // WaitStreamLeader waits until a running server leads the project's stream, and returns that server's index.
 func (c *Cluster) WaitStreamLeader(t testing.TB, id tenancy.ProjectID, stream string) int {
 	t.Helper()
-	account, err := c.accounts[0].ID(id)
-	if err != nil {
-		t.Fatalf("account of project: %v", err)
-	}
+	account := c.account(t, id)
 	return c.waitLeader(t, "stream "+stream, func(m *engine.Server) bool { return m.LeadsStream(account, stream) })
 }
 
-// WaitConsumerLeader waits until a running server leads the consumer, and returns that server's index.
-func (c *Cluster) WaitConsumerLeader(t testing.TB, id tenancy.ProjectID, stream, consumer string) int {
+func (c *Cluster) account(t testing.TB, id tenancy.ProjectID) string {
 	t.Helper()
 	account, err := c.accounts[0].ID(id)
 	if err != nil {
 		t.Fatalf("account of project: %v", err)
 	}
-	return c.waitLeader(t, "consumer "+consumer, func(m *engine.Server) bool {
-		return m.LeadsConsumer(account, stream, consumer)
-	})
-}
-
-// WaitClusterLeader waits until a running server is the meta leader, and returns that server's index.
-func (c *Cluster) WaitClusterLeader(t testing.TB) int {
-	t.Helper()
-	return c.waitLeader(t, "cluster", (*engine.Server).IsClusterLeader)
+	return account
 }
 
 func (c *Cluster) waitLeader(t testing.TB, what string, leads func(*engine.Server) bool) int {
@@ -60,10 +48,7 @@ func (c *Cluster) waitLeader(t testing.TB, what string, leads func(*engine.Serve
 // StepDown makes the leader of the project's stream step down.
 func (c *Cluster) StepDown(t testing.TB, id tenancy.ProjectID, stream string) {
 	t.Helper()
-	account, err := c.accounts[0].ID(id)
-	if err != nil {
-		t.Fatalf("account of project: %v", err)
-	}
+	account := c.account(t, id)
 	leader := c.WaitStreamLeader(t, id, stream)
 	m := c.local.Server(leader)
 	if m == nil {

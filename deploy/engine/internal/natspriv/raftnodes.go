@@ -18,12 +18,15 @@ type RaftNodes struct {
 	all  *map[string]server.RaftNode // keyed by Raft group name
 }
 
-// RaftNodesOf locates the server's table of Raft nodes by reflection.
+// RaftNodesOf locates the server's table of Raft nodes by reflection. If that fails, it also returns an empty table.
 func RaftNodesOf(s *server.Server) (RaftNodes, error) {
 	v := reflect.ValueOf(s).Elem()
 	lock, noLock := fieldOf[sync.RWMutex](v, "rnMu")
 	all, none := fieldOf[map[string]server.RaftNode](v, "raftNodes")
-	return RaftNodes{lock, all}, errors.Join(noLock, none)
+	if err := errors.Join(noLock, none); err != nil {
+		return RaftNodes{new(sync.RWMutex), new(map[string]server.RaftNode)}, err
+	}
+	return RaftNodes{lock, all}, nil
 }
 
 // Of returns the server's node in a group, or nil.
