@@ -76,7 +76,7 @@ func TestASealedMessageCannotBeCancelled(t *testing.T) {
 	m.Schedule(time.Now().Add(time.Minute).Format(time.RFC3339))
 	sealed, earlier := sendOne(t, f.b, f.queue, "", m), sendOne(t, f.b, f.queue, "", m)
 	s, _ := f.opened(t)
-	stored, err := s.store.Account.Next(t.Context(), schema.DelayStream, schema.DelayedWithID(f.queue.Queue, earlier), 1)
+	stored, err := s.store.Account.Next(t.Context(), schema.DelayStream, schema.DelayedWithID(f.queue.Queue, earlier)[0], 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -196,7 +196,7 @@ func TestATombstoneDoesNotSpeakForALaterMessageWithItsID(t *testing.T) {
 	s, _ := f.opened(t)
 	for key, want := range map[string]bool{"": true, "key": false} {
 		id := sendOne(t, f.b, f.queue, key, domain.Message{Payload: payload("a"), Delay: time.Minute})
-		stored, err := s.store.Account.Next(t.Context(), schema.DelayStream, schema.DelayedWithID(f.queue.Queue, id), 1)
+		stored, err := s.store.Account.Next(t.Context(), schema.DelayStream, schema.DelayedWithID(f.queue.Queue, id)[0], 1)
 		if err != nil {
 			t.Fatal(err)
 		}

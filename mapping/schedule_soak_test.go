@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"runtime"
 	"slices"
-	"syscall"
 	"testing"
 	"time"
 
@@ -49,13 +48,8 @@ func TestCancelAmongAMillion(t *testing.T) {
 			}
 			t.Logf("%d subjects, %d MiB stored, %d KiB of heap", info.State.NumSubjects, info.State.Bytes>>20, (heap()-before)>>10)
 
-			cpu := func() time.Duration {
-				var u syscall.Rusage
-				_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u)
-				return time.Duration(u.Utime.Nano() + u.Stime.Nano())
-			}
 			var took []time.Duration
-			used := cpu()
+			used := cpuTime()
 			for _, i := range rand.Perm(len(ids))[:100] {
 				began := time.Now()
 				if err := b.CancelMessage(t.Context(), queue, ids[i]); err != nil {
@@ -65,7 +59,7 @@ func TestCancelAmongAMillion(t *testing.T) {
 			}
 			cold := took[0]
 			slices.Sort(took)
-			t.Logf("a cancellation takes %v at first, %v at the median, %v at p90, and at most %v, with %v of CPU", cold, took[50], took[90], took[99], (cpu()-used)/100)
+			t.Logf("a cancellation takes %v at first, %v at the median, %v at p90, and at most %v, with %v of CPU", cold, took[50], took[90], took[99], (cpuTime()-used)/100)
 
 			due := time.Now().Add(2 * time.Second)
 			sendOne(t, b, queue, "", domain.Message{Payload: payload("soon"), Delay: 2 * time.Second})

@@ -44,6 +44,11 @@ func sendingFaults() []fault {
 		test:  "TestMoverPublishesMessagesWhenDue",
 		want:  "unless they have a tombstone",
 	}, {
+		name:  "a bucket is purged although one of its messages is unknown",
+		patch: swap("mapping/delay/buckets.go", "len(ids) == len(members)", "len(ids) > 0"),
+		test:  "TestAPurgeSparesADelayedMessageThatTheMoverHasNotSeen",
+		want:  "3 purges and",
+	}, {
 		name:  "a due message is moved without a deduplication ID",
 		patch: insert("mapping/schema/delayed.go", "past := LineageOf(d.Message)", "m.Header.Del(jetstream.MsgIDHeader)"),
 		test:  "TestDelayedMessageMovedTwiceIsStoredOnce",

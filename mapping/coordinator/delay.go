@@ -22,7 +22,7 @@ type DelayRequest struct {
 func (h *Coordinator) newMover() *delay.Mover {
 	s := h.s
 	return delay.NewMover(delay.Config{
-		Queue: h.Q, Storage: delay.StorageOf(s.Store), Memory: s.Store.Memory, Log: s.Store.Log, Warn: s.Store.LimitedLog,
+		Queue: h.Q, Storage: delay.StorageOf(s.Store), Memory: s.Store.Memory, Warn: s.Store.LimitedLog,
 		Spawn: h.spawn, ReadBySeq: s.readMessages, OnStored: s.NotifyStored, Transfer: s.Transfer,
 	})
 }

@@ -296,7 +296,11 @@ func (s *Manager) readMessages(ctx context.Context, stream, filter string, seqs 
 		first, last = min(first, seq), max(last, seq)
 	}
 	has := make(map[uint64]bool)
-	if last-first < maxReadSpan && stream != schema.DelayStream { // there, a batch costs time in proportion to the stream
+	atOnce := last-first < maxReadSpan
+	if stream == schema.DelayStream { // there, a batch costs time in proportion to the stream, and more so with a filter
+		atOnce, filter = len(seqs) > maxReadSpan && last-first < 2*uint64(len(seqs)), ">"
+	}
+	if atOnce {
 		got, err = s.Store.Account.Scan(ctx, stream, filter, first, int(last-first)+1, domain.MaxMessageSize)
 		if err != nil && !jsclient.NoStream(err) {
 			return nil, err

@@ -13,7 +13,7 @@ import (
 
 const (
 	// entryCost is the heap size of a delayed message without its header and payload, and headerCost that of its header.
-	entryCost  = 160
+	entryCost  = 192
 	headerCost = 800
 	// minEntries is how many messages a timetable may always hold.
 	minEntries = 2000

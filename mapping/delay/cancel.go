@@ -159,38 +159,38 @@ func cancel(ctx context.Context, p *store.Project, m jsclient.Message) error {
 
 // Find returns a queue's delayed messages with an ID. There are several only if a request was repeated after its Idempotency-Key expired.
 func Find(ctx context.Context, a *jsclient.Account, queue domain.QueueID, id domain.MessageID) ([]jsclient.Message, error) {
-	return find(ctx, a, id, schema.DelayedWithID(queue, id), func(r schema.Run) string { return r.Subject(queue) })
+	return find(ctx, a, id, func(r schema.Run) string { return r.Filter(queue) }, schema.DelayedWithID(queue, id)...)
 }
 
 // WasCancelled reports whether a message has a tombstone. That is final only if the message is gone as well.
 func WasCancelled(ctx context.Context, a *jsclient.Account, queue domain.QueueID, id domain.MessageID) (bool, error) {
-	found, err := find(ctx, a, id, schema.TombstonesWithID(queue, id), func(r schema.Run) string { return r.Tombstones(queue) })
+	found, err := find(ctx, a, id, func(r schema.Run) string { return r.Tombstones(queue) }, schema.TombstonesWithID(queue, id))
 	return slices.ContainsFunc(found, func(m jsclient.Message) bool { return schema.Identifies(m, time.Now()) }), err
 }
 
 // find searches the subject of the ID's run, and then the ID's own. A run can span many storage blocks, so the search begins at the
 // send time. That is only a hint: clocks differ, and the restore of a queue changes the times.
-func find(ctx context.Context, a *jsclient.Account, id domain.MessageID, own string, ofRun func(schema.Run) string) ([]jsclient.Message, error) {
-	search := func(filter string, from uint64, all bool) (found []jsclient.Message, _ error) {
+func find(ctx context.Context, a *jsclient.Account, id domain.MessageID, ofRun func(schema.Run) string, own ...string) (found []jsclient.Message, _ error) {
+	search := func(filter string, from uint64, all bool) error {
 		for all || len(found) == 0 {
 			got, err := a.ScanToEnd(ctx, schema.DelayStream, filter, from, 1, 1) // for a filtered batch, JetStream would count the rest
 			if jsclient.NoStream(err) {
 				break
 			} else if len(got) == 0 {
-				return found, err
+				return err
 			}
-			subject := got[0].Subject
-			if schema.IDOf(got[0]) != id { // the rest of a run often follows closely
+			subject, queue := got[0].Subject, schema.QueueInSubject(got[0].Subject) // a tombstone has no queue
+			if schema.IDOf(got[0]) != id {                                          // the rest of a run often follows closely
 				more, _ := a.Scan(ctx, schema.DelayStream, ">", got[0].Seq+1, nearMessages, nearBytes) // only a shortcut
 				got = append(got, more...)
 			}
 			for _, m := range got {
-				if from = m.Seq + 1; m.Subject == subject && schema.IDOf(m) == id {
+				if from = m.Seq + 1; schema.IDOf(m) == id && (m.Subject == subject || queue != "" && schema.QueueInSubject(m.Subject) == queue) {
 					found = append(found, m)
 				}
 			}
 		}
-		return found, nil
+		return nil
 	}
 	if run, ok := schema.RunOf(id); ok {
 		first, err := a.Find(ctx, schema.DelayStream, map[string]any{"start_time": run.Sent.Add(-sendSkew).UTC(), "next_by_subj": ofRun(run)})
@@ -198,10 +198,15 @@ func find(ctx context.Context, a *jsclient.Account, id domain.MessageID, own str
 			return nil, err
 		}
 		for _, from := range []uint64{max(first.Seq, 1), 1} {
-			if found, err := search(ofRun(run), from, false); err != nil || len(found) > 0 {
+			if err := search(ofRun(run), from, false); err != nil || len(found) > 0 {
 				return found, err
 			}
 		}
 	}
-	return search(own, 1, true)
+	for _, filter := range own {
+		if err := search(filter, 1, true); err != nil {
+			return found, err
+		}
+	}
+	return found, nil
 }

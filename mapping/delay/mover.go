@@ -2,7 +2,6 @@ package delay
 
 import (
 	"context"
-	"log/slog"
 	"sync"
 	"time"
 
@@ -22,7 +21,6 @@ type Config struct {
 	Queue   *store.Queue
 	Storage Storage
 	Memory  *tenancy.MemoryAccount
-	Log     *slog.Logger
 	Warn    Logger
 	// Spawn starts a goroutine. It must not block.
 	Spawn func(func())

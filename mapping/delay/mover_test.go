@@ -109,6 +109,10 @@ func (s *memoryStorage) Remove(_ context.Context, _ string, seqs []uint64) error
 	return nil
 }
 
+func (s *memoryStorage) Purge(context.Context, string, string, uint64) error {
+	return errors.New("no test here fills a bucket")
+}
+
 type discardWarnings struct{}
 
 func (discardWarnings) Warn(context.Context, string, ...slog.Attr) {}

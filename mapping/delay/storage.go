@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"dms/mapping/domain"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
@@ -14,8 +15,8 @@ import (
 )
 
 const (
-	// batchSize is how many messages are moved at once.
-	batchSize = 100
+	// batchSize and batchBytes limit the messages that are moved at once.
+	batchSize, batchBytes = domain.MaxBulkSend, 4 << 20
 	// readSize and readBytes limit one read. They are large, because JetStream counts all subjects of the stream for each read.
 	readSize  = 10_000
 	readBytes = 2 << 20
@@ -39,6 +40,7 @@ type Storage interface {
 	// Append stores an entry in the delay stream under a deduplication ID, and returns its sequence.
 	Append(ctx context.Context, m *nats.Msg, id string) (uint64, error)
 	Remove(ctx context.Context, stream string, seqs []uint64) error
+	Purge(ctx context.Context, stream, filter string, before uint64) error
 }
 
 // StorageOf returns the Storage of a connected project.
@@ -100,11 +102,4 @@ func earliestDue(ctx context.Context, s Storage, filter string, stored time.Time
 		}
 	}
 	return first, err
-}
-
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sort"
 	"time"
 
 	"dms/mapping/domain"
@@ -24,6 +25,7 @@ type timetable struct {
 	slots    map[time.Time]uint64 // the last sequence read from each slot that has not ended, by its start
 	hours    map[time.Time]uint64 // the same for hours that were read at once
 	knownDue time.Time            // when some stored message is due; until then the queue has delayed messages
+	failing  bool                 // batches are small, so that a FIFO queue of an almost full project takes them
 
 	budget    budget
 	decisions decisions
@@ -42,19 +44,21 @@ func (t *timetable) move(ctx context.Context) (next time.Time, err error) {
 	if err := t.load(ctx, now, ahead); err != nil {
 		return next, err
 	}
-	for len(t.waiting) > 0 && !t.waiting[0].Due.After(now) {
-		n := 1
-		for n < len(t.waiting) && n < batchSize && !t.waiting[n].Due.After(now) {
-			n++
-		}
+	due := sort.Search(len(t.waiting), func(i int) bool { return t.waiting[i].Due.After(now) })
+	for t.arrange(due); due > 0; {
+		n := t.batchOf(t.waiting[:due])
 		if err := t.config.transfer(ctx, func() error { return t.store(ctx, t.waiting[:n]) }); err != nil {
+			t.failing = true
 			t.waiting = slices.DeleteFunc(t.waiting, func(d *schema.DueMessage) bool { return d.Removed })
 			return next, err
 		}
 		clear(t.waiting[:n])
-		t.waiting = t.waiting[n:]
+		t.waiting, due = t.waiting[n:], due-n
+		if due > 0 && t.waiting[0].Due.Unix() == now.Unix() && time.Now().Unix() > now.Unix() {
+			break // the rest of this second has fallen due, and completes the buckets
+		}
 	}
-	if t.budget.overflow == nil {
+	if t.failing = false; t.budget.overflow == nil {
 		t.from = now.Truncate(schema.SlotLength)
 	} else if len(t.waiting) == 0 {
 		t.rewind()
@@ -81,7 +85,21 @@ func (t *timetable) move(ctx context.Context) (next time.Time, err error) {
 			t.knownDue = d.Due
 		}
 	}
-	return later(next, now.Truncate(schema.SlotHour).Add(schema.SlotHour-schema.SlotLength)), nil
+	return slices.MaxFunc([]time.Time{next, now.Truncate(schema.SlotHour).Add(schema.SlotHour - schema.SlotLength)}, time.Time.Compare), nil
+}
+
+// batchOf returns how many of the messages to move at once. It avoids splitting a bucket.
+func (t *timetable) batchOf(due []*schema.DueMessage) (n int) {
+	if t.failing {
+		due = due[:min(len(due), schema.BucketSize)]
+	}
+	for size := int32(0); n < min(len(due), batchSize) && size < batchBytes; n++ {
+		size += due[n].Size
+	}
+	for n > schema.BucketSize && n < len(due) && firstSeq(due[n]) == firstSeq(due[n-1]) {
+		n--
+	}
+	return n
 }
 
 // load reads the messages that are due before until. An hour that has ended, or has few messages, is read at once.
@@ -102,7 +120,7 @@ func (t *timetable) load(ctx context.Context, now, until time.Time) error {
 				length, filter, read = schema.SlotHour, schema.DelayHour(queue, at), t.hours
 			}
 		}
-		seq, err := t.readAll(ctx, filter, max(read[at], t.hours[hour], t.purged)+1)
+		seq, err := scan(ctx, t.config.Storage, t.config.Warn, filter, max(read[at], t.hours[hour], t.purged)+1, t.add)
 		if err != nil {
 			return err
 		}
@@ -124,11 +142,6 @@ func (t *timetable) readsWholeHour(ctx context.Context, hour, now time.Time) (bo
 	return n <= maxBulkRead, err
 }
 
-// readAll adds the messages that match the filter, starting at from, and returns the last sequence.
-func (t *timetable) readAll(ctx context.Context, filter string, from uint64) (last uint64, err error) {
-	return scan(ctx, t.config.Storage, t.config.Warn, filter, from, t.add)
-}
-
 // store publishes messages to the queue, and then deletes them from the delay stream. They keep their IDs, so a crash in
 // between does not duplicate them.
 func (t *timetable) store(ctx context.Context, batch []*schema.DueMessage) error {
@@ -145,23 +158,18 @@ func (t *timetable) store(ctx context.Context, batch []*schema.DueMessage) error
 	for i, d := range pending {
 		out[i] = &store.Outgoing{Message: d.InQueue()}
 	}
-	err := c.Storage.Publish(ctx, c.Queue, store.Batch{Messages: out})
+	err := c.Storage.Publish(ctx, c.Queue, store.Batch{Messages: out, Order: store.Together})
 	for i, d := range pending {
 		if d.Moved = out[i].Stored; !d.Moved {
 			err = cmp.Or(err, out[i].Err, out[i].Last)
 		}
 	}
 	c.OnStored(t.queue(), out)
-	done := func(d *schema.DueMessage) bool { return d.Moved || d.Cancelled || d.Payload == nil } // without a payload, it was removed
-	var seqs []uint64
+	failed := remove(ctx, c.Storage, batch)
 	for _, d := range batch {
-		if done(d) {
-			seqs = append(seqs, d.Seq)
+		if d.Removed = failed == nil && (!isNeeded(d) || d.Payload == nil); d.Removed { // without a payload, the leader lacks it
+			d.Message = jsclient.Message{Seq: d.Seq} // its bucket refers to it
 		}
-	}
-	failed := c.Storage.Remove(ctx, schema.DelayStream, seqs)
-	for _, d := range batch {
-		d.Removed = failed == nil && done(d)
 	}
 	return errors.Join(err, failed)
 }
@@ -184,8 +192,9 @@ func (t *timetable) fetch(ctx context.Context, batch []*schema.DueMessage) error
 	if err != nil {
 		return err
 	}
+	slices.SortFunc(got, func(a, b jsclient.Message) int { return cmp.Compare(a.Seq, b.Seq) })
 	for _, d := range batch {
-		if i := slices.IndexFunc(got, func(m jsclient.Message) bool { return m.Seq == d.Seq }); d.Payload == nil && i >= 0 {
+		if i := sort.Search(len(got), func(i int) bool { return got[i].Seq >= d.Seq }); d.Payload == nil && i < len(got) && got[i].Seq == d.Seq {
 			d.Header, d.Subject = got[i].Header, got[i].Subject
 			d.Payload = append([]byte{}, got[i].Payload...) // never nil, which means purged
 		}

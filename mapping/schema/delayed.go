@@ -2,6 +2,7 @@ package schema
 
 import (
 	"fmt"
+	"hash/maphash"
 	"strconv"
 	"strings"
 	"time"
@@ -33,11 +34,12 @@ func Delayed(queue domain.QueueID, id domain.MessageID, target string, m domain.
 	} else if !m.At.IsZero() {
 		due = now
 	}
+	bucket := takePlace(queue, now, due)
 	if due.Sub(now) > ShortDelay {
-		id = newRunID(queue, now, due)
+		id = newRunID(bucket, now, due)
 	}
 	return &nats.Msg{
-		Subject: delayedSubject(queue, id, now, due),
+		Subject: delayedSubject(queue, bucket, id, now, due),
 		Data:    m.Payload,
 		Header: nats.Header{
 			jetstream.MsgIDHeader: {string(id)},
@@ -48,19 +50,25 @@ func Delayed(queue domain.QueueID, id domain.MessageID, target string, m domain.
 	}
 }
 
-func delayedSubject(queue domain.QueueID, id domain.MessageID, now, due time.Time) string {
+func delayedSubject(queue domain.QueueID, bucket uint64, id domain.MessageID, now, due time.Time) string {
+	last := string(id)
 	if run, ok := RunOf(id); ok && due.Sub(now) > ShortDelay && periodNumber(run.Period) == periodNumber(due) {
-		return run.Subject(queue)
+		last, due = run.Token, run.Period
 	}
-	return DelaySubject(queue, id, due)
+	return DelaySubject(queue, strconv.FormatUint(bucket, 36)+"."+last, due)
 }
 
 // DueMessage is a delayed message that is being moved from DelayStream to its queue.
 type DueMessage struct {
 	jsclient.Message
-	Queue                     domain.QueueID
-	Due                       time.Time
+	Queue domain.QueueID
+	Due   time.Time
+	// These describe the message also after its subject, header and payload have been dropped.
+	Bucket, IDHash uint64
+	Size           int32
+
 	Moved, Cancelled, Removed bool
+	Whole                     *[]*DueMessage // all messages of the bucket by sequence, if they are known
 }
 
 func NewDueMessage(f jsclient.Message) (*DueMessage, error) {
@@ -72,7 +80,10 @@ func NewDueMessage(f jsclient.Message) (*DueMessage, error) {
 	if !ok {
 		return nil, fmt.Errorf("delayed message %d is for the unknown subject %s", f.Seq, f.Header.Get(HeaderSubject))
 	}
-	return &DueMessage{Message: f, Queue: queue, Due: time.UnixMilli(at)}, nil
+	return &DueMessage{
+		Message: f, Queue: queue, Due: time.UnixMilli(at),
+		Bucket: bucketOf(f.Subject), IDHash: maphash.String(bucketSeed, string(IDOf(f))), Size: int32(len(f.Payload)),
+	}, nil
 }
 
 // AcceptedAt returns when DMS accepted a message of DelayStream, which precedes its storage if a migration has rewritten it.
@@ -86,9 +97,10 @@ func AcceptedAt(m jsclient.Message) time.Time {
 // Reschedule gives the message the subject and headers with which it is stored again for a queue. An overdue message becomes due
 // now, because a coordinator would miss a message whose due time is much earlier than its storage time.
 func (d *DueMessage) Reschedule(queue domain.QueueID) {
-	due := max(d.Due.UnixMilli(), time.Now().UnixMilli())
-	d.Subject = delayedSubject(queue, IDOf(d.Message), time.Now(), time.UnixMilli(due))
-	d.Header.Set(HeaderDue, strconv.FormatInt(due, 10))
+	now := time.Now()
+	due := time.UnixMilli(max(d.Due.UnixMilli(), now.UnixMilli()))
+	d.Subject = delayedSubject(queue, takePlace(queue, now, due), IDOf(d.Message), now, due)
+	d.Header.Set(HeaderDue, strconv.FormatInt(due.UnixMilli(), 10))
 	d.Header.Set(HeaderSubject, strings.Replace(d.Header.Get(HeaderSubject), QueueToken(d.Queue), QueueToken(queue), 1))
 }
 

@@ -317,9 +317,9 @@ func RedrivenGroup(subject string) domain.GroupID {
 
 func RedrivenQueueFilter(id domain.QueueID) string { return redrivenPrefix + QueueToken(id) + ".>" }
 
-// DelaySubject returns the subject under which a delayed message is stored until it is due.
-func DelaySubject(id domain.QueueID, msg domain.MessageID, due time.Time) string {
-	return strings.TrimSuffix(DelaySlot(id, due), ">") + string(msg)
+// DelaySubject returns the subject, with the given last tokens, under which a delayed message is stored until it is due.
+func DelaySubject(id domain.QueueID, end string, due time.Time) string {
+	return strings.TrimSuffix(DelaySlot(id, due), ">") + end
 }
 
 // DelaySlot returns the subject filter for the queue's delayed messages that are due in the same SlotLength interval as
@@ -361,9 +361,10 @@ func HourOfDelayed(subject string) time.Time {
 // DelayFilter returns the subject filter for all delayed messages of a queue.
 func DelayFilter(id domain.QueueID) string { return "dly.*.*." + QueueToken(id) + ".>" }
 
-// DelayedWithID returns the subject filter for one delayed message, regardless of its due time.
-func DelayedWithID(id domain.QueueID, msg domain.MessageID) string {
-	return strings.TrimSuffix(DelayFilter(id), ">") + string(msg)
+// DelayedWithID returns the subject filters for one delayed message, regardless of its due time: in a bucket, and without one.
+func DelayedWithID(id domain.QueueID, msg domain.MessageID) []string {
+	prefix := strings.TrimSuffix(DelayFilter(id), ">")
+	return []string{prefix + "*." + string(msg), prefix + string(msg)}
 }
 
 // AckSubject returns the JetStream subject for an ACK or NAK of a first delivery. JetStream uses the stream sequence for an ACK, and

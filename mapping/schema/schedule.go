@@ -3,10 +3,8 @@ package schema
 import (
 	"crypto/rand"
 	"encoding/binary"
-	"hash/maphash"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"dms/mapping/domain"
@@ -18,37 +16,15 @@ import (
 )
 
 // JetStream keeps every subject in memory. Messages with a long delay therefore share subjects: those of one queue that are due in one
-// Period form runs of runLength messages. A message's ID names its run, so finding it takes a few reads and no index.
+// Period form runs, one for each bucket. A message's ID names its run, so finding it takes a few reads and no index.
 const (
 	// ShortDelay is the longest delay of a message that has its own subject. It exceeds Period, so a run's slot is still ahead.
 	ShortDelay = 15 * time.Minute
 	Period     = 10 * time.Minute
-	runLength  = 64
 	runs       = 1 << 12
 )
 
 func periodNumber(t time.Time) int64 { return t.Unix() / int64(Period/time.Second) }
-
-// runCounts counts this node's messages by a hash of queue and period, which is in the upper half of an entry. A collision restarts a
-// count, which only lengthens a run.
-var (
-	runCounts [1 << 16]atomic.Uint64
-	runSeed   = maphash.MakeSeed()
-)
-
-func nextRun(queue domain.QueueID, period int64) uint16 {
-	hash := maphash.Comparable(runSeed, struct {
-		domain.QueueID
-		int64
-	}{queue, period})
-	entry := &runCounts[hash%uint64(len(runCounts))]
-	n := entry.Add(1)
-	if n>>32 != hash>>32 {
-		n = hash >> 32 << 32
-		entry.Store(n)
-	}
-	return uint16(n / runLength % runs)
-}
 
 // A Run says where a message with a long delay is stored.
 type Run struct {
@@ -57,11 +33,11 @@ type Run struct {
 }
 
 // newRunID returns a version 8 UUID with the send time, the run, the period and 38 random bits.
-func newRunID(queue domain.QueueID, now, due time.Time) domain.MessageID {
+func newRunID(bucket uint64, now, due time.Time) domain.MessageID {
 	var id uuid.UUID
 	period := periodNumber(due)
 	rand.Read(id[8:]) // crypto/rand.Read never returns an error
-	binary.BigEndian.PutUint64(id[:], uint64(now.UnixMilli())<<16|0x8000|uint64(nextRun(queue, period)))
+	binary.BigEndian.PutUint64(id[:], uint64(now.UnixMilli())<<16|0x8000|bucket%runs)
 	binary.BigEndian.PutUint32(id[8:], uint32(id[8]&0x3f|0x80)<<24|uint32(period))
 	return domain.MessageID(id.String())
 }
@@ -74,10 +50,8 @@ func RunOf(message domain.MessageID) (r Run, ok bool) {
 	return r, err == nil && id.Version() == 8 && r.Period.After(r.Sent) && r.Period.Sub(r.Sent) < 2*domain.MaxDelay
 }
 
-// Subject returns the subject of the run's messages.
-func (r Run) Subject(queue domain.QueueID) string {
-	return DelaySubject(queue, domain.MessageID(r.Token), r.Period)
-}
+// Filter returns the subject filter for the run's messages. Several buckets can have the same run.
+func (r Run) Filter(queue domain.QueueID) string { return DelaySubject(queue, "*."+r.Token, r.Period) }
 
 // Seals and tombstones decide between a cancellation and a move; see package delay. Their subjects have the hyphenated queue ID, so
 // QueueInSubject ignores them, and the restore of one queue leaves them out.

@@ -120,7 +120,7 @@ func (s *Project) checkOtherStream(ctx context.Context, q *Queue, first *Outgoin
 	if !s.Delays.Load() {
 		return nil
 	}
-	at, err := s.lookupDeduplicationID(ctx, schema.DelaySubject(q.Ref.Queue, first.keyedID, time.Unix(0, 0)), first.keyedID)
+	at, err := s.lookupDeduplicationID(ctx, schema.DelaySubject(q.Ref.Queue, string(first.keyedID), time.Unix(0, 0)), first.keyedID)
 	if at > 0 {
 		return ErrOtherStream
 	}

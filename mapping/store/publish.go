@@ -25,6 +25,8 @@ const (
 	SkipRejected
 	// StopAtError stores messages in order, and stops at the first error of any kind.
 	StopAtError
+	// Together is Independent after one attempt to store many undelayed messages atomically, which is faster.
+	Together
 )
 
 // Batch holds messages for one queue, ready to be published.
@@ -100,6 +102,10 @@ func (s *Project) Publish(ctx context.Context, q *Queue, b Batch) error {
 		return s.storeInOrder(ctx, q, now)
 	case b.Order == StopAtError:
 		return s.storePrefix(ctx, q, now)
+	case b.Order == Together && len(now) > domain.MaxBatch:
+		if s.tryAtomic(ctx, now); now[0].Stored {
+			return nil
+		}
 	}
 	return s.storeIndependent(ctx, q, now, later)
 }
