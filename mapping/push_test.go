@@ -16,8 +16,10 @@ import (
 	"testing"
 	"time"
 
+	"dms/mapping/coordinator"
 	"dms/mapping/domain"
 	"dms/mapping/push"
+	"dms/mapping/schema"
 	"dms/monitor/webhook"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/seal"
@@ -307,7 +309,7 @@ func TestPushKeepsFIFOOrderAcrossCoordinators(t *testing.T) {
 		journal, err := s.coordinators.ReadOfflineState(r.Context(), q, nil)
 		if err != nil {
 			t.Error(err)
-		} else if got := journal.Summaries(1)[0].Live; got.Floor != uint64(n-1) || got.Out != 1 {
+		} else if got := journal.SummariesOf(coordinator.Retained{First: 1})[0].Live; got.Floor != uint64(n-1) || got.Out != 1 {
 			t.Errorf("request %d began while the journal had %+v", n, got)
 		}
 		if n == 3 {
@@ -325,6 +327,25 @@ func TestPushKeepsFIFOOrderAcrossCoordinators(t *testing.T) {
 	got := h.want("1", "2", "3", "3", "4")
 	if first, second := got[2], got[3]; second.at.Sub(first.at) < timeout || second.Header.Get("Webhook-Id") != first.Header.Get("Webhook-Id") {
 		t.Errorf("the request was repeated after %v with the headers %v", second.at.Sub(first.at), second.Header)
+	}
+}
+
+// The settlement of a message shares its journal write with the lease of the next.
+func TestPushToAFIFOKeyCostsOneWriteForEachMessage(t *testing.T) {
+	const messages = 200
+	ps := newPushing(t)
+	h, source := newHook(t, nil), ps.queue("source", domain.FIFO)
+	g := ps.group(source, "g", h.targetOf(0, domain.HTTPTarget{}))
+	ps.pause(g, true)
+	for chunk := range slices.Chunk(series("", messages), domain.MaxBatch) {
+		send(t, ps.b, source, chunk...)
+	}
+	ps.pause(g, false)
+	h.want(series("", messages)...)
+	s, _ := ps.open(source)
+	info, err := s.store.Account.Info(t.Context(), schema.GroupsStream, nil)
+	if t.Logf("%d writes", info.State.LastSeq); err != nil || info.State.LastSeq > messages*3/2 {
+		t.Errorf("%d writes for %d messages, %v", info.State.LastSeq, messages, err)
 	}
 }
 

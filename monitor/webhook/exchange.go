@@ -42,20 +42,33 @@ func newPost(ctx context.Context, url string, body []byte) (*http.Request, error
 	return req, nil
 }
 
-// exchange sends a request with send. It also accepts an HTTP/1 response that net/http rejects for its headers, such as a repeated
+// exchange observes one request. It has all hooks, because net/http combines those of several traces by reflection, which is slow.
+type exchange struct {
+	getConn func(string)                // optional
+	gotConn func(httptrace.GotConnInfo) // optional
+	// peer is the connection's address. The host's name proves nothing, because it can resolve to another address at any time.
+	peer      netip.AddrPort
+	responded atomic.Bool
+}
+
+// do sends a request with send. It also accepts an HTTP/1 response that net/http rejects for its headers, such as a repeated
 // Transfer-Encoding: the status is still the endpoint's result. Such a response has no body, and its connection is closed.
-func exchange(req *http.Request, send func(*http.Request) (*http.Response, error)) (*http.Response, error) {
+func (e *exchange) do(req *http.Request, send func(*http.Request) (*http.Response, error)) (*http.Response, error) {
 	var conn *recordingConn
-	var responded atomic.Bool
 	res, err := send(req.WithContext(httptrace.WithClientTrace(req.Context(), &httptrace.ClientTrace{
+		GetConn: e.getConn,
 		GotConn: func(info httptrace.GotConnInfo) {
 			if conn, _ = info.Conn.(*recordingConn); conn != nil {
 				conn.take()
 			}
+			address, _ := info.Conn.RemoteAddr().(*net.TCPAddr)
+			if e.peer = address.AddrPort(); e.gotConn != nil {
+				e.gotConn(info)
+			}
 		},
-		GotFirstResponseByte: func() { responded.Store(true) },
+		GotFirstResponseByte: func() { e.responded.Store(true) },
 	})))
-	if err != nil && conn != nil && responded.Load() && req.Context().Err() == nil {
+	if err != nil && conn != nil && e.responded.Load() && req.Context().Err() == nil {
 		if res := parseHead(string(conn.take())); res != nil {
 			return res, nil
 		}
@@ -128,15 +141,6 @@ func parseHead(text string) *http.Response {
 
 // maxKept is how many bytes of a failed response a caller gets. It exceeds what is shown, because secrets and white space are removed.
 const maxKept = 2 << 10
-
-// recordPeer has a request set peer to the address of its connection. The host's name proves nothing, because it can resolve to another
-// address at any time.
-func recordPeer(ctx context.Context, peer *netip.AddrPort) context.Context {
-	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(info httptrace.GotConnInfo) {
-		address, _ := info.Conn.RemoteAddr().(*net.TCPAddr)
-		*peer = address.AddrPort()
-	}})
-}
 
 // keepResponse reads the start of a body. It returns nil if the body is empty or compressed.
 func (p *Pusher) keepResponse(req *http.Request, res *http.Response, peer netip.AddrPort) *domain.PushResponse {

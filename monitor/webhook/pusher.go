@@ -117,8 +117,7 @@ func (p *Pusher) CheckURL(raw string) error {
 func (p *Pusher) Push(ctx context.Context, r domain.PushRequest) domain.PushResult {
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
-	var peer netip.AddrPort
-	req, err := newPost(recordPeer(ctx, &peer), r.URL, r.Body)
+	req, err := newPost(ctx, r.URL, r.Body)
 	if err != nil {
 		return domain.PushResult{Reason: errNoAddress.Error()}
 	}
@@ -128,7 +127,8 @@ func (p *Pusher) Push(ctx context.Context, r domain.PushRequest) domain.PushResu
 	if r.ID != "" && len(r.Secret) > 0 {
 		setSignature(req.Header, r.Secret, r.ID, time.Now(), r.Body)
 	}
-	res, err := p.pool.send(req, r.Timeout)
+	var e exchange
+	res, err := p.pool.send(&e, req, r.Timeout)
 	if err != nil {
 		return domain.PushResult{Reason: reasonOf(ctx, err)}
 	}
@@ -137,7 +137,7 @@ func (p *Pusher) Push(ctx context.Context, r domain.PushRequest) domain.PushResu
 	if res.Body != http.NoBody && res.StatusCode != http.StatusSwitchingProtocols { // reading an upgraded connection ignores the context
 		defer time.AfterFunc(drainTimeout, cancel).Stop()
 		if r.KeepResponse && res.StatusCode/100 != 2 {
-			kept = p.keepResponse(req, res, peer)
+			kept = p.keepResponse(req, res, e.peer)
 		}
 		_, _ = io.CopyN(io.Discard, res.Body, maxResponse)
 	}

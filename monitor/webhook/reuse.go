@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"dms/mapping/domain"
@@ -44,26 +43,23 @@ func newPool(c *connector) *pool {
 }
 
 // send repeats the request once on a new connection if a reused one fails before any response. Both share the timeout.
-func (p *pool) send(req *http.Request, timeout time.Duration) (*http.Response, error) {
+func (p *pool) send(e *exchange, req *http.Request, timeout time.Duration) (*http.Response, error) {
 	var reused bool
 	var requested time.Time // precedes the measurement of IdleTime, so that a scheduling delay cannot make a connection seem newer
-	var responded atomic.Bool
 	began, host := time.Now(), req.URL.Host
-	res, err := exchange(req.WithContext(httptrace.WithClientTrace(req.Context(), &httptrace.ClientTrace{
-		GetConn: func(string) { reused, requested = false, time.Now() },
-		GotConn: func(info httptrace.GotConnInfo) {
-			if reused = info.Reused; info.WasIdle && p.failedAfter(host, requested.Add(-info.IdleTime)) {
-				_ = socketOf(info.Conn).Close() // nothing was written, so the request moves to another connection
-			} else if reused {
-				setAckTimeout(socketOf(info.Conn), min(maxAckWait, timeout/2))
-			}
-		},
-		GotFirstResponseByte: func() { responded.Store(true) },
-	})), p.reusing.RoundTrip)
+	e.getConn = func(string) { reused, requested = false, time.Now() }
+	e.gotConn = func(info httptrace.GotConnInfo) {
+		if reused = info.Reused; info.WasIdle && p.failedAfter(host, requested.Add(-info.IdleTime)) {
+			_ = socketOf(info.Conn).Close() // nothing was written, so the request moves to another connection
+		} else if reused {
+			setAckTimeout(socketOf(info.Conn), min(maxAckWait, timeout/2))
+		}
+	}
+	res, err := e.do(req, p.reusing.RoundTrip)
 	switch {
 	case reused && err == nil && res.StatusCode == http.StatusRequestTimeout && res.Close: // some servers end an idle connection this way
 		_ = res.Body.Close()
-	case !reused || err == nil || responded.Load():
+	case !reused || err == nil || e.responded.Load():
 		return res, err
 	}
 	p.recordFailure(host, began)
@@ -74,7 +70,8 @@ func (p *pool) send(req *http.Request, timeout time.Duration) (*http.Response, e
 	if again.Body, err = req.GetBody(); err != nil {
 		return nil, err
 	}
-	return exchange(again, p.fresh.RoundTrip)
+	*e = exchange{}
+	return e.do(again, p.fresh.RoundTrip)
 }
 
 func (p *pool) recordFailure(host string, began time.Time) {

@@ -83,7 +83,7 @@ func (s *Sender) Send(ctx context.Context, m Message) error {
 	if u.Scheme == "http" {
 		client = s.plain
 	}
-	res, err := exchange(req, client.Do)
+	res, err := new(exchange).do(req, client.Do)
 	switch {
 	case err == nil:
 	case errors.Is(err, ErrForbidden):
