@@ -24,6 +24,7 @@ func TestSQSAndRESTShareQueueRules(t *testing.T) {
 			test(twoAPIs{T: t, cluster: c, rest: rest, key: key})
 		})
 	}
+	run("a queue as its own dead-letter queue", 0, twoAPIs.testOwnDeadQueue)
 	run("FIFO dead letter can be sent back", 0, twoAPIs.testResentDeadLetter)
 	run("REST group keeps its dead letters", 0, twoAPIs.testRESTGroupDeadLetters)
 	run("redrive policy follows its ARN", 0, twoAPIs.testRecreatedDeadQueue)
@@ -47,6 +48,22 @@ func (a twoAPIs) testResentDeadLetter() {
 	a.equal("deduplication ID", m.Attributes["MessageDeduplicationId"], m.MessageID)
 	a.do("SendMessage", "QueueUrl", "resent.fifo", "MessageBody", m.Body, "MessageGroupId", "g", "MessageDeduplicationId", m.MessageID)
 	a.equal("body", a.receive("resent.fifo").Body, "x")
+}
+
+// A message that keeps failing goes to the end of the queue each time. Deduplication does not drop it, and it does not multiply.
+func (a twoAPIs) testOwnDeadQueue() {
+	for _, queue := range []string{"own", "own.fifo"} {
+		a.create(queue)
+		a.set(queue, "RedrivePolicy", a.policy(queue, 1))
+		a.deadLetter(queue, "x")
+		for range 3 {
+			m := a.receive(queue)
+			a.equal("body", m.Body, "x")
+			a.release(queue, m)
+		}
+		a.do("DeleteMessage", "QueueUrl", queue, "ReceiptHandle", a.receive(queue).ReceiptHandle)
+		a.awaitVisible(queue, 0)
+	}
 }
 
 func (a twoAPIs) testRESTGroupDeadLetters() {
