@@ -99,7 +99,7 @@ func TestDeliveryPolicy(t *testing.T) {
 			got := receiveExactly(t, ps.b, g, 2)
 			s, q := ps.open(g.QueueRef)
 			journal, err := s.coordinators.ReadOfflineState(t.Context(), q, nil)
-			if ps.check(err); journal.Summaries(1)[0].Live.Out != 2 {
+			if ps.check(err); journal.SummariesOf(coordinator.Retained{First: 1})[0].Live.Out != 2 {
 				t.Error("the poll was answered before the journal had its lease")
 			}
 			ps.restart()

@@ -157,12 +157,7 @@ type StateSummary struct {
 	Out     int    `json:"o,omitempty"` // messages in flight
 }
 
-// Summaries returns the progress of all groups. It ignores messages before first, the queue's first sequence.
-func (h *Coordinator) Summaries(first uint64) []GroupSummary {
-	return h.SummariesOf(Retained{First: first})
-}
-
-// SummariesOf is Summaries, and also counts the redriven messages that have expired.
+// SummariesOf returns the progress of all groups. It ignores messages that are not retained, and counts the expired redriven ones.
 func (h *Coordinator) SummariesOf(at Retained) (all []GroupSummary) {
 	first := at.First
 	h.mu.Lock()

@@ -18,7 +18,7 @@ func (n *Node) AnnounceUsage(id tenancy.ProjectID, bytes int64) {
 }
 
 func (n *Node) receiveUsage(id tenancy.ProjectID, bytes int64) {
-	if s := n.openProject(id); s != nil {
+	if s := n.managerOfProject(id); s != nil {
 		s.Store.Quota.RaiseEstimate(bytes)
 	}
 }
@@ -36,14 +36,8 @@ func (n *Node) AwaitRoom(ctx context.Context, id tenancy.ProjectID, try func() e
 	return n.Freeing.AwaitRoom(ctx, id, try)
 }
 
-func (n *Node) openProject(id tenancy.ProjectID) *Manager {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.projects[id]
-}
-
 func (n *Node) reclaimSpace(id tenancy.ProjectID) (freeing bool) {
-	s := n.openProject(id)
+	s := n.managerOfProject(id)
 	if s == nil {
 		return false
 	}

@@ -8,9 +8,6 @@ import "math/bits"
 // setting is not.
 func (l *State) SetBackoff(delay func(failures int) int64) { l.backoff = delay }
 
-// PreferFresh sets whether Next returns never-delivered messages before all others. The setting is not persisted.
-func (l *State) PreferFresh(on bool) { l.preferFresh = on }
-
 // backOff applies the consumer group's retry backoff after a visibility timeout. The operation o lists the timed-out messages
 // of batch b. If a message's timeout counts as a failed attempt, backOff requeues that message with a delay. The returned
 // operation lists the remaining messages, which the caller requeues without a delay.

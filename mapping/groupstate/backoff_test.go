@@ -115,34 +115,6 @@ func TestTimeoutsBackOff(t *testing.T) {
 	}
 }
 
-func TestPreferFreshPassesOverRetries(t *testing.T) {
-	l := backingOff(false, false)
-	deliver(t, l, firstKnownBatch, 0, 1, 1)
-	l.Fail(firstKnownBatch, 1, 0, "")
-	l.PreferFresh(true)
-	deliver(t, l, firstKnownBatch+1, 0, 9, 2, 3, 1)
-}
-
-func TestPreferFreshStarvesNoFailedMessage(t *testing.T) {
-	l, id := backingOff(false, false), uint64(firstKnownBatch)
-	deliver(t, l, id, 0, 3, 1, 2, 3)
-	for seq := range uint64(3) {
-		l.Fail(id, seq+1, 0, "")
-	}
-	l.PreferFresh(true)
-	var probed []uint64
-	for range 12 {
-		id++
-		seqs := l.Next(0, 1)
-		l.Lease(id, 0, 10, seqs)
-		l.Release(id, seqs[0], 0)
-		probed = append(probed, seqs[0])
-	}
-	if want := []uint64{1, 1, 1, 2, 2, 2, 3, 3, 3, 1, 2, 3}; !slices.Equal(probed, want) {
-		t.Errorf("probed %v, want %v", probed, want)
-	}
-}
-
 func TestPacedSurvivesReplayAndSeek(t *testing.T) {
 	l := backingOff(false, false)
 	l.Unsaved()

@@ -72,41 +72,25 @@ type timer struct {
 type timerHeap []timer
 
 func (m timer) compare(o timer) int { return cmp.Compare(m.at, o.at) }
-func (m timer) before(o timer) bool { return m.at < o.at }
 
-func (h *timerHeap) push(m timer) { push((*[]timer)(h), m, timer.before) }
-func (h *timerHeap) pop() timer   { return pop((*[]timer)(h), timer.before) }
-
-func push[T any](h *[]T, x T, less func(a, b T) bool) {
-	*h = append(*h, x)
-	a := *h
-	for i := len(a) - 1; i > 0; {
-		up := (i - 1) / 2
-		if !less(a[i], a[up]) {
-			return
-		}
-		a[i], a[up] = a[up], a[i]
-		i = up
+func (h *timerHeap) push(m timer) {
+	*h = append(*h, m)
+	for a, i := *h, len(*h)-1; a[i].at < a[(i-1)/2].at; i = (i - 1) / 2 { // the root is its own parent
+		a[i], a[(i-1)/2] = a[(i-1)/2], a[i]
 	}
 }
 
-func pop[T any](h *[]T, less func(a, b T) bool) T {
-	a := *h
-	top, last := a[0], len(a)-1
-	a[0] = a[last]
-	a = a[:last]
-	*h = a
-	for i := 0; ; {
-		low := i
-		for _, down := range [2]int{2*i + 1, 2*i + 2} {
-			if down < len(a) && less(a[down], a[low]) {
-				low = down
-			}
+func (h *timerHeap) pop() timer {
+	a, top, last := *h, (*h)[0], len(*h)-1
+	a[0], *h = a[last], a[:last]
+	for i, child := 0, 1; child < last; i, child = child, 2*child+1 {
+		if child+1 < last && a[child+1].at < a[child].at {
+			child++
 		}
-		if low == i {
-			return top
+		if a[i].at <= a[child].at {
+			break
 		}
-		a[i], a[low] = a[low], a[i]
-		i = low
+		a[i], a[child] = a[child], a[i]
 	}
+	return top
 }

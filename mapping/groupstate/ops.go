@@ -135,7 +135,7 @@ func (l *State) Apply(o Op) {
 		*l = State{
 			ordered: l.ordered, perMessage: l.perMessage, limit: l.limit, started: true, tagFilter: l.tagFilter, pause: l.pause, thresholds: l.thresholds, ops: l.ops, gen: o.Gen, floor: o.Floor, read: o.Floor,
 			delay: l.delay, unlimited: l.unlimited, now: l.now, ticket: l.ticket, retryOwed: l.retryOwed, peer: l.peer, redriven: l.redriven, ledger: l.ledger,
-			backoff: l.backoff, preferFresh: l.preferFresh, paced: l.paced, pacedUnsaved: l.pacedUnsaved,
+			backoff: l.backoff, paced: l.paced, pacedUnsaved: l.pacedUnsaved,
 		}
 		l.resetMaps()
 		if l.peer != nil {

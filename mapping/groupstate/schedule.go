@@ -24,21 +24,16 @@ const (
 // messages. In a group with SQS semantics (see CountEach), a message loses that priority with the first such event.
 const promptStrikes = 3
 
-// Next returns the sequence numbers of the messages to deliver at now (Unix milliseconds), in order. most is the maximum
-// number to return. The messages stay scheduled until they are passed to Lease.
+// Next returns the sequence numbers of the messages to deliver at now (Unix milliseconds), in order and at most limit.
+// The messages stay scheduled until they are passed to Lease.
 func (l *State) Next(now int64, limit int) []uint64 {
-	switch {
-	case l.preferFresh:
-		return l.nextFrom(now, limit, fresh, prompt, retry) // retries go last: they rejoin their list after each failure, and could starve the others
-	case l.retryOwed:
+	if l.retryOwed {
 		return l.nextFrom(now, limit, prompt, retry, fresh)
 	}
 	return l.nextFrom(now, limit, prompt, fresh, retry)
 }
 
-// nextFrom returns the sequence numbers of the messages to deliver. The parameter "order" names the lists of waiting
-// messages to search, and "most" limits the number of results. nextFrom returns nil if delivery is paused or no message is
-// ready.
+// nextFrom is Next for the given lists of waiting messages. It returns nil if delivery is paused or no message is ready.
 func (l *State) nextFrom(now int64, limit int, order ...listID) []uint64 {
 	if l.Held(now) {
 		return nil

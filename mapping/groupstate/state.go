@@ -29,8 +29,7 @@ type State struct {
 	unlimited bool  // the persisted state has no limit on delivery attempts, so dead-lettering is disabled
 
 	backoff      func(failures int) int64 // returns the redelivery delay after a visibility timeout, in milliseconds; may be nil
-	preferFresh  bool
-	paced        int64 // time of the latest delivery under the group's rate limit, in Unix milliseconds
+	paced        int64                    // time of the latest delivery under the group's rate limit, in Unix milliseconds
 	pacedUnsaved bool
 
 	now       int64 // time passed to the latest Tick or Next, in Unix milliseconds
