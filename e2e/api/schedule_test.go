@@ -59,13 +59,13 @@ func (a twoAPIs) testScheduleAttributes() {
 	out := a.try("SendMessage", "QueueUrl", "scheduled.fifo", "MessageBody", "x", "MessageGroupId", "g", "MessageAttributes", with("DMS.Delay", "5"))
 	a.equal(out.Message, strings.Contains(out.Message, "not valid for FIFO"), true)
 
-	topic, due := a.topic("later"), time.Now().Add(3*time.Second)
+	topic := a.topic("later")
 	a.subscribeRaw(topic, "scheduled")
+	path, due := a.pathOf("topic:later"), time.Now().Add(5*time.Second)
 	publish := func(body string) string {
 		const entry = "MessageAttributes.entry.1."
 		return a.sns("Publish", "TopicArn", topic, "Message", body, entry+"Name", "DMS.DeliverAt", entry+"Value.DataType", "String", entry+"Value.StringValue", due.Format(time.RFC3339Nano)).MessageID
 	}
-	path := a.pathOf("topic:later")
 	a.rest.Must(204, "DELETE", path+"/delayed/"+publish("cancelled"), "", nil)
 	publish("kept")
 	a.equal("body", a.take("scheduled").Body, "kept")
