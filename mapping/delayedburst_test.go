@@ -170,7 +170,7 @@ func TestALongDelayIsFoundAmongTheBucketsOfItsRun(t *testing.T) {
 	f := newFixture(t, domain.NewQueue{})
 	s, _ := f.opened(t)
 	storeDelayed(t, s, f.queue.Queue, time.Now().Add(month), "creates-the-stream")
-	now := time.Now()
+	now := time.Now() // the first messages of a period all have run 0
 	var id domain.MessageID
 	for _, bucket := range []string{"a", "b", "c"} {
 		m := schema.Delayed(f.queue.Queue, "", schema.MessageSubject(f.queue.Queue, nil), domain.Message{Payload: payload("a"), Delay: month}, now)

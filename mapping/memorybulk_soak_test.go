@@ -34,7 +34,7 @@ func TestDelayedMessagesBeyondTheBudgetAreMovedInOrder(t *testing.T) {
 	var out []*store.Outgoing
 	for i, body := range slices.Backward(want) {
 		due := last.Add(time.Duration(i-messages) * time.Millisecond)
-		out = append(out, &store.Outgoing{Message: schema.Delayed(queue.Queue, domain.MessageID(body), schema.MessageSubject(queue.Queue, nil), domain.Message{Payload: payload(body)}, due)})
+		out = append(out, &store.Outgoing{Delayed: true, Message: schema.Delayed(queue.Queue, domain.MessageID(body), schema.MessageSubject(queue.Queue, nil), domain.Message{Payload: payload(body)}, due)})
 	}
 	for chunk := range slices.Chunk(out, 500) {
 		m.check(s.store.Publish(t.Context(), q, store.Batch{Messages: chunk}))

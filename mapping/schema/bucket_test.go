@@ -25,6 +25,9 @@ func TestABucketFilterMatchesAtMostBucketSizeMessages(t *testing.T) {
 		}
 		sends.Wait()
 		for _, d := range all[:each] {
+			if d.Bucket == 0 && delay > ShortDelay {
+				continue
+			}
 			matched := 0
 			for _, other := range all {
 				if matches := subjectMatches(d.BucketFilter(), other.Subject); matches != (d.Bucket == other.Bucket) {
