@@ -148,7 +148,6 @@ func ParsePermissions(names map[string][]string) (map[string][]Permission, error
 	return queues, nil
 }
 
-// NewAccessKey is a request for a new key.
 type NewAccessKey struct {
 	Description string
 	KeyScope

@@ -17,21 +17,12 @@ func ThumbprintOf(der []byte) Thumbprint { return sha256.Sum256(der) }
 // ParseThumbprint reads the form that tokens have: base64url without padding. It ignores the unused
 // bits of the last letter, because the example in the RFC has some.
 func ParseThumbprint(s string) (Thumbprint, error) {
-	if strings.ContainsAny(s, "\r\n") { // which the decoder ignores
-		return Thumbprint{}, errBadThumbprint
-	}
 	b, err := base64.RawURLEncoding.DecodeString(s)
-	if err != nil || len(b) != sha256.Size {
-		return Thumbprint{}, errBadThumbprint
+	if err != nil || len(b) != sha256.Size || Thumbprint(b).IsZero() || strings.ContainsAny(s, "\r\n") { // the decoder ignores line breaks
+		return Thumbprint{}, errors.New("malformed thumbprint: expected the SHA-256 of a certificate in base64url")
 	}
-	t := Thumbprint(b)
-	if t.IsZero() {
-		return Thumbprint{}, errBadThumbprint
-	}
-	return t, nil
+	return Thumbprint(b), nil
 }
-
-var errBadThumbprint = errors.New("malformed thumbprint: expected the SHA-256 of a certificate in base64url")
 
 func (t Thumbprint) IsZero() bool { return t == Thumbprint{} }
 

@@ -173,23 +173,11 @@ func (id Identity) Limited(project ProjectID) bool {
 	return len(g.Roles) == 0 && len(g.Queues) > 0
 }
 
-// Member reports whether the caller belongs to the project.
 func (id Identity) Member(project ProjectID) bool {
 	_, ok := id.Grants[project]
 	return ok
 }
 
-// Scoped returns the identity with the grant of one project only, and whether it has one.
-func (id Identity) Scoped(project ProjectID) (Identity, bool) {
-	g, ok := id.Grants[project]
-	if !ok {
-		return Identity{}, false
-	}
-	id.Grants = map[ProjectID]Grant{project: g}
-	return id, true
-}
-
-// Token is a verified bearer token.
 type Token struct {
 	Identity Identity
 	Issued   time.Time // zero if unknown
@@ -202,7 +190,6 @@ func NewContext(ctx context.Context, id Identity) context.Context {
 	return context.WithValue(ctx, identityKey{}, id)
 }
 
-// FromContext returns the caller that NewContext has stored.
 func FromContext(ctx context.Context) (Identity, bool) {
 	id, ok := ctx.Value(identityKey{}).(Identity)
 	return id, ok

@@ -86,27 +86,6 @@ func TestAnIdentityMayDoWhatItsGrantsSay(t *testing.T) {
 	}
 }
 
-func TestAScopedIdentityKnowsOneProject(t *testing.T) {
-	id := Identity{Issuer: "i", Subject: "ada", Name: "Ada", KeyID: "k", Grants: map[ProjectID]Grant{
-		projectA: {Name: "a", Roles: []Role{Manager}},
-		projectB: {Name: "b", Roles: []Role{Viewer}},
-	}}
-	got, ok := id.Scoped(projectB)
-	want := Identity{Issuer: "i", Subject: "ada", Name: "Ada", KeyID: "k", Grants: map[ProjectID]Grant{projectB: {Name: "b", Roles: []Role{Viewer}}}}
-	if d := cmp.Diff(want, got); !ok || d != "" {
-		t.Errorf("scoped: %t (-want +got):\n%s", ok, d)
-	}
-	if got.Member(projectA) || got.Can(Observe, projectA) {
-		t.Error("a scoped identity reaches another project")
-	}
-	if len(id.Grants) != 2 {
-		t.Errorf("scoping took grants from the identity itself: %v", id.Grants)
-	}
-	if got, ok := got.Scoped(projectA); ok || got.Grants != nil || got.Subject != "" {
-		t.Errorf("scoped to a project it is no member of: %+v, %t", got, ok)
-	}
-}
-
 func TestTheContextCarriesTheCaller(t *testing.T) {
 	if id, ok := FromContext(t.Context()); ok || id.Subject != "" {
 		t.Errorf("a context without a caller gives %+v", id)

@@ -73,7 +73,6 @@ type MemoryLedger struct {
 	accounts sync.Map // *MemoryAccount by ProjectID
 }
 
-// NewMemoryLedger returns the ledger of a node whose memory budget has the given number of bytes.
 func NewMemoryLedger(nodeBudget int64) *MemoryLedger { return &MemoryLedger{budget: nodeBudget} }
 
 // Account returns the project's account, which callers may keep. The project must be authenticated, because accounts are never removed.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"dms/tenancy/base/tick"
 )
 
 // The behavior of a node's ledger under memory pressure.
@@ -33,12 +35,10 @@ func (a *MemoryAccount) AdmitSend(ctx context.Context) error {
 		return nil
 	}
 	a.ledger.delayed.Add(1)
-	for timeout := time.After(reserveWait); a.Throttled(); {
-		select {
-		case <-time.After(reserveWait / 20):
-		case <-timeout:
-			return ErrMemoryBudget
-		case <-ctx.Done():
+	ctx, cancel := context.WithTimeout(ctx, reserveWait)
+	defer cancel()
+	for a.Throttled() {
+		if !tick.Sleep(ctx, reserveWait/20) {
 			return ErrMemoryBudget
 		}
 	}

@@ -29,7 +29,6 @@ const Control ProjectID = "control"
 // when they start.
 const Layout = 2
 
-// Project is a tenant.
 type Project struct {
 	ID     ProjectID
 	Name   string // as the identity provider or the operator names it; may be empty
@@ -159,7 +158,6 @@ func (o OptionalLimit) decode(byDefault int) int {
 	return int(o)
 }
 
-// TopicLimit returns the configured limit of topics.
 func (l Limits) TopicLimit() int { return l.Topics.decode(MaxTopics) }
 
 // AllowedTopics returns how many topics the project may have. A project that may have no queues gets no topics either.

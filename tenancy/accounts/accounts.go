@@ -84,10 +84,7 @@ func New(o Options) (*Accounts, error) {
 // ID returns the cluster's name for the project's account.
 func (a *Accounts) ID(id tenancy.ProjectID) (string, error) {
 	k, err := a.derive(id)
-	if err != nil {
-		return "", err
-	}
-	return k.public, nil
+	return k.public, err
 }
 
 // Close closes all connections that Connect has returned.

@@ -56,15 +56,7 @@ func (a *Accounts) pair(info string) (nkeys.KeyPair, error) {
 	if err != nil {
 		return nil, fmt.Errorf("derive account key: %w", err)
 	}
-	seed, err := nkeys.EncodeSeed(nkeys.PrefixByteAccount, raw)
-	if err != nil {
-		return nil, fmt.Errorf("derive account key: %w", err)
-	}
-	pair, err := nkeys.FromSeed(seed)
-	if err != nil {
-		return nil, fmt.Errorf("derive account key: %w", err)
-	}
-	return pair, nil
+	return nkeys.FromRawSeed(nkeys.PrefixByteAccount, raw)
 }
 
 // Token returns the account of a project as Provision creates it, and the cluster's name for it. It

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"dms/tenancy"
+	"dms/tenancy/base/tick"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
@@ -70,8 +71,6 @@ const renewAfter = 500 * time.Millisecond
 // repeat calls f until its result is final, or ctx ends. If f returns errNotYet for some time, repeat
 // sends the account to all nodes again.
 func (a *Accounts) repeat(ctx context.Context, id tenancy.ProjectID, f func() (final bool, err error)) error {
-	t := time.NewTicker(pollEvery)
-	defer t.Stop()
 	renew := time.Now().Add(renewAfter)
 	for {
 		final, err := f()
@@ -84,10 +83,8 @@ func (a *Accounts) repeat(ctx context.Context, id tenancy.ProjectID, f func() (f
 				return err
 			}
 		}
-		select {
-		case <-ctx.Done():
+		if !tick.Sleep(ctx, pollEvery) {
 			return fmt.Errorf("%w: %w", ErrUnavailable, err)
-		case <-t.C:
 		}
 	}
 }

@@ -36,7 +36,7 @@ func (a *Accounts) Delete(ctx context.Context, id tenancy.ProjectID) error {
 	if err != nil {
 		return fmt.Errorf("delete account: %w", err)
 	}
-	a.closeAll(id)
+	a.Disconnect(id)
 	known, nodes, err := a.lookup(ctx, k.public)
 	if err != nil {
 		return fmt.Errorf("delete account of project %s: %w", id, err)
@@ -59,7 +59,8 @@ func (a *Accounts) Delete(ctx context.Context, id tenancy.ProjectID) error {
 	return nil
 }
 
-func (a *Accounts) closeAll(id tenancy.ProjectID) {
+// Disconnect closes this node's connections to a project's account. Their users discard what they have cached and reconnect.
+func (a *Accounts) Disconnect(id tenancy.ProjectID) {
 	a.mu.Lock()
 	conns := slices.Collect(maps.Keys(a.conns[id]))
 	a.mu.Unlock()
@@ -88,7 +89,7 @@ func (a *Accounts) purge(ctx context.Context, id tenancy.ProjectID, public strin
 		if err := a.requestPurge(ctx, public); err != nil {
 			return false, err
 		}
-		left, nodes, err := a.replicas(ctx, public)
+		left, nodes, err := a.replicas(ctx, id)
 		switch {
 		case err != nil:
 			return false, err
@@ -122,11 +123,12 @@ type replica struct {
 
 // replicas lists the account's replicas of streams on the nodes that respond, and counts these nodes. It fails if less than a
 // majority responds.
-func (a *Accounts) replicas(ctx context.Context, public string) (all []replica, nodes int, err error) {
-	request, err := json.Marshal(map[string]any{"account": public, "streams": true})
+func (a *Accounts) replicas(ctx context.Context, id tenancy.ProjectID) (all []replica, nodes int, err error) {
+	public, err := a.ID(id)
 	if err != nil {
-		return nil, 0, fmt.Errorf("list streams: %w", err)
+		return nil, 0, err
 	}
+	request := fmt.Appendf(nil, `{"account":%q,"streams":true}`, public)
 	var bad error
 	silent := 0
 	nodes, err = a.request(ctx, subjectJsz, request, a.majority(), func(m *nats.Msg) {

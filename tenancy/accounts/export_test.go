@@ -24,10 +24,6 @@ func (a *Accounts) Forged(account, signer tenancy.ProjectID) ([]nats.Option, err
 
 // Streams is how many replicas of streams a deletion sees in the project, on all nodes.
 func (a *Accounts) Streams(ctx context.Context, id tenancy.ProjectID) (int, error) {
-	k, err := a.derive(id)
-	if err != nil {
-		return 0, err
-	}
-	left, _, err := a.replicas(ctx, k.public)
+	left, _, err := a.replicas(ctx, id)
 	return len(left), err
 }

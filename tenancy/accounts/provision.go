@@ -1,6 +1,7 @@
 package accounts
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -81,11 +82,7 @@ func (a *Accounts) nodes() int {
 
 // fromNonMember reports whether a response names a server that is not a member, such as a retired one that still runs.
 func (a *Accounts) fromNonMember(m *nats.Msg) bool {
-	var r struct {
-		Server struct {
-			Name string `json:"name"`
-		} `json:"server"`
-	}
+	var r struct{ Server struct{ Name string } }
 	return a.opts.Members != nil && json.Unmarshal(m.Data, &r) == nil && r.Server.Name != "" && !slices.Contains(a.opts.Members(), r.Server.Name)
 }
 
@@ -110,12 +107,10 @@ func (a *Accounts) notify(ctx context.Context, subject string, data []byte, enou
 			done++
 		}
 	})
-	switch {
-	case err != nil:
+	if err := cmp.Or(err, bad); err != nil {
 		return err
-	case bad != nil:
-		return bad
-	case done < enough:
+	}
+	if done < enough {
 		return fmt.Errorf("%w: %d of %d, want %d", ErrUnavailable, n, a.nodes(), enough)
 	}
 	return nil
@@ -152,12 +147,10 @@ func (a *Accounts) lookup(ctx context.Context, public string) (known []*jwt.Acco
 		}
 		known = append(known, c)
 	})
-	switch {
-	case err != nil:
+	if err := cmp.Or(err, bad); err != nil {
 		return nil, 0, err
-	case bad != nil:
-		return nil, 0, bad
-	case nodes < a.majority():
+	}
+	if nodes < a.majority() {
 		return nil, 0, fmt.Errorf("%w: %d of %d", ErrUnavailable, nodes, a.nodes())
 	}
 	return known, nodes, nil
@@ -198,10 +191,7 @@ func (a *Accounts) request(ctx context.Context, subject string, data []byte, eno
 		if err != nil {
 			return n, fmt.Errorf("%w: %w", ErrUnavailable, err)
 		}
-		if m.Header.Get("Status") == "503" {
-			continue // this node does not serve the subject
-		}
-		if a.fromNonMember(m) {
+		if m.Header.Get("Status") == "503" || a.fromNonMember(m) { // with 503, the node does not serve the subject
 			continue
 		}
 		n++
@@ -210,16 +200,9 @@ func (a *Accounts) request(ctx context.Context, subject string, data []byte, eno
 	return n, nil
 }
 
-// Disconnect closes this node's connections to a project's account. Their users discard what they have cached and reconnect.
-func (a *Accounts) Disconnect(id tenancy.ProjectID) { a.closeAll(id) }
-
 // StreamReplicated returns nil if at least the given number of replicas of a stream have reached the sequence.
 func (a *Accounts) StreamReplicated(ctx context.Context, id tenancy.ProjectID, stream string, last uint64, least int) error {
-	k, err := a.derive(id)
-	if err != nil {
-		return err
-	}
-	all, _, err := a.replicas(ctx, k.public)
+	all, _, err := a.replicas(ctx, id)
 	if err != nil {
 		return err
 	}
@@ -238,11 +221,7 @@ func (a *Accounts) StreamReplicated(ctx context.Context, id tenancy.ProjectID, s
 // Replicated returns nil if each stream of a project has that many replicas with the same messages. The project must be
 // idle. JetStream itself reports a replica as current before it begins to copy a restored stream.
 func (a *Accounts) Replicated(ctx context.Context, id tenancy.ProjectID, least int) error {
-	k, err := a.derive(id)
-	if err != nil {
-		return err
-	}
-	all, _, err := a.replicas(ctx, k.public)
+	all, _, err := a.replicas(ctx, id)
 	if err != nil {
 		return err
 	}

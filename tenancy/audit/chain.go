@@ -30,7 +30,6 @@ func NewChain(secret []byte, project tenancy.ProjectID) (*Chain, error) {
 	return &Chain{key: key}, nil
 }
 
-// sealed is a stored record.
 type sealed struct {
 	Record   json.RawMessage `json:"record"`
 	Previous []byte          `json:"previous"` // hash of the record before
@@ -154,9 +153,7 @@ func (v *Verifier) Report(first, last uint64) Report {
 	r := v.report
 	switch {
 	case r.Broken != nil:
-	case r.Records == 0 && last >= first && last > 0:
-		r.Broken = &Break{Sequence: first, Reason: "the record is missing"}
-	case r.Records > 0 && r.First > max(first, 1):
+	case r.Records == 0 && last >= first && last > 0, r.Records > 0 && r.First > max(first, 1):
 		r.Broken = &Break{Sequence: first, Reason: "the record is missing"}
 	case r.Records > 0 && r.Last < last:
 		r.Broken = &Break{Sequence: r.Last + 1, Reason: "the record is missing"}

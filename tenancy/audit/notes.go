@@ -62,7 +62,6 @@ type noted struct {
 
 type notesKey struct{}
 
-// WithNotes returns a context with empty notes.
 func WithNotes(ctx context.Context) context.Context {
 	return context.WithValue(ctx, notesKey{}, &Notes{names: make(map[string]string), shared: make(map[tenancy.ProjectID][]FieldChange)})
 }
@@ -73,7 +72,6 @@ func NotesOf(ctx context.Context) *Notes {
 	return n
 }
 
-// Name records the name of an object.
 func (n *Notes) Name(id, name string) {
 	if n == nil || id == "" || name == "" {
 		return

@@ -125,7 +125,6 @@ func Clip(s string) string {
 	return strings.ToValidUTF8(s[:cut], "\uFFFD")
 }
 
-// Origin is the source of a request.
 type Origin struct {
 	Source    string // address of the client
 	Network   string // rejections are counted together for each network
@@ -138,7 +137,6 @@ func WithOrigin(ctx context.Context, o Origin) context.Context {
 	return context.WithValue(ctx, originKey{}, o)
 }
 
-// OriginOf returns the origin that WithOrigin has stored.
 func OriginOf(ctx context.Context) Origin {
 	o, _ := ctx.Value(originKey{}).(Origin)
 	return o
@@ -170,7 +168,6 @@ func (r Record) namesQueue(id string) bool {
 		slices.ContainsFunc(r.Counts, func(c Count) bool { return c.Queue == id })
 }
 
-// Entry is a stored record.
 type Entry struct {
 	Sequence uint64
 	Record   Record

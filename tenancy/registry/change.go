@@ -319,9 +319,6 @@ func (r *Registry) resume(ctx context.Context, id tenancy.ProjectID) error {
 	})
 }
 
-// Committed returns the sum of the footprints of all projects.
-func (r *Registry) Committed() int64 { return r.used() }
-
 // maxCommitted limits that sum.
 func (r *Registry) maxCommitted() int64 {
 	factor := int64(max(r.opts.Overcommit, 1))
@@ -339,10 +336,10 @@ func (r *Registry) checkRoom(e entry) error {
 		return &tenancy.NoRoomError{Detail: fmt.Sprintf(
 			"a quota of %d MiB and its reserves exceed the %d MiB available to projects; lower it (--stored, tenants.limits.stored) or raise disk.limit",
 			wanted.StoredBytes>>20, r.opts.TotalBytes>>20)}
-	case r.used() > r.maxCommitted():
+	case r.Committed() > r.maxCommitted():
 		return &tenancy.NoRoomError{Detail: fmt.Sprintf(
 			"all quotas and their reserves would total %d MiB and the maximum is %d MiB; lower quotas (--stored, tenants.limits.stored), or raise tenants.overcommit or disk.limit",
-			r.used()>>20, r.maxCommitted()>>20)}
+			r.Committed()>>20, r.maxCommitted()>>20)}
 	}
 	return nil
 }

@@ -299,7 +299,7 @@ func TestProjectsNeverPromiseMoreThanThereIs(t *testing.T) {
 		if got := len(r.All()); got > room {
 			t.Errorf("node %d: there are %d projects, room is for %d", i, got, room)
 		}
-		if used := r.used(); used > room*footprint {
+		if used := r.Committed(); used > room*footprint {
 			t.Errorf("node %d: projects may hold %d bytes, room is for %d", i, used, room*footprint)
 		}
 	}

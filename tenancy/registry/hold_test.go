@@ -11,7 +11,7 @@ func TestHoldAllIncludesAnUnfinishedRestore(t *testing.T) {
 	one, two := s.open(t, 0, nil), s.open(t, 1, nil)
 	inUse, restoring := newID(), tenancy.Project{ID: newID(), Limits: small()}
 	mustAdmit(t, two, inUse)
-	if err := two.BeginRestore(t.Context(), restoring); err != nil {
+	if err := two.StartRestore(t.Context(), restoring.ID, restoreAs(restoring)); err != nil {
 		t.Fatal(err)
 	}
 	if n, err := one.HoldAll(t.Context()); n != 2 || err != nil {

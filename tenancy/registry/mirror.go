@@ -138,8 +138,8 @@ func (r *Registry) refresh(ctx context.Context) {
 	}
 }
 
-// used returns how many bytes all projects together may hold.
-func (r *Registry) used() int64 {
+// Committed returns the sum of the footprints of all projects.
+func (r *Registry) Committed() int64 {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	var sum int64

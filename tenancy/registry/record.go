@@ -105,19 +105,14 @@ func (e entry) fits() bool {
 }
 
 // project returns the project with the limits that it has now.
-func (e entry) project(id tenancy.ProjectID) tenancy.Project {
-	return tenancy.Project{
-		ID: id, Name: e.rec.Name, Limits: e.rec.Applied.known(), BoundOnly: e.rec.BoundOnly,
-		PubSub: e.rec.Applied.PubSub,
-		Frozen: e.rec.Freeze != "", Held: e.rec.Held, Move: e.rec.Move,
-	}
-}
+func (e entry) project(id tenancy.ProjectID) tenancy.Project { return e.with(id, *e.rec.Applied) }
 
 // wanted returns the project with the limits that it is to have.
-func (e entry) wanted(id tenancy.ProjectID) tenancy.Project {
+func (e entry) wanted(id tenancy.ProjectID) tenancy.Project { return e.with(id, e.rec.Limits) }
+
+func (e entry) with(id tenancy.ProjectID, l limits) tenancy.Project {
 	return tenancy.Project{
-		ID: id, Name: e.rec.Name, Limits: e.rec.Limits.known(), BoundOnly: e.rec.BoundOnly,
-		PubSub: e.rec.Limits.PubSub,
+		ID: id, Name: e.rec.Name, Limits: l.known(), BoundOnly: e.rec.BoundOnly, PubSub: l.PubSub,
 		Frozen: e.rec.Freeze != "", Held: e.rec.Held, Move: e.rec.Move,
 	}
 }

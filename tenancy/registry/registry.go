@@ -34,7 +34,6 @@ const (
 // ErrFull means that the disks have no room for the project's quota.
 var ErrFull = tenancy.ErrNoRoom
 
-// Options configure a registry.
 type Options struct {
 	// Conn is a connection to the service's own account. The registry does not close it.
 	Conn *nats.Conn

@@ -56,7 +56,7 @@ func (r *Registry) StartRestore(ctx context.Context, id tenancy.ProjectID, steps
 		if err := r.scan(ctx); err != nil {
 			return err
 		}
-		target := e.restoreTarget(id, r.maxCommitted()-r.used())
+		target := e.restoreTarget(id, r.maxCommitted()-r.Committed())
 		target.MaxFootprint = r.opts.TotalBytes
 		p, kept, err := steps.Plan(ctx, target)
 		if err != nil {
@@ -118,21 +118,6 @@ func confirmClosed(ctx context.Context, steps Restore) error {
 	return steps.Confirm(ctx)
 }
 
-// BeginRestore is StartRestore for a project that keeps nothing: it deletes everything that the project has stored.
-func (r *Registry) BeginRestore(ctx context.Context, p tenancy.Project) error {
-	err := r.StartRestore(ctx, p.ID, Restore{Plan: func(context.Context, RestoreTarget) (tenancy.Project, Kept, error) { return p, Kept{}, nil }})
-	if err == nil {
-		err = r.opts.Remove(ctx, p.ID)
-	}
-	if err == nil {
-		err = r.opts.Provision(ctx, p)
-	}
-	if err != nil {
-		return fmt.Errorf("restore project %s: %w", p.ID, explain(err))
-	}
-	return nil
-}
-
 // EndRestore lets callers use a project that was restored.
 func (r *Registry) EndRestore(ctx context.Context, id tenancy.ProjectID) error {
 	err := r.editAny(ctx, id, func(ctx context.Context, e entry) error {
@@ -155,12 +140,6 @@ func (r *Registry) EndRestore(ctx context.Context, id tenancy.ProjectID) error {
 		return fmt.Errorf("finish the restore of project %s: %w", id, explain(err))
 	}
 	return nil
-}
-
-// Restoring reports whether the project is being restored, according to this node's cache.
-func (r *Registry) Restoring(id tenancy.ProjectID) bool {
-	e := r.get(id)
-	return e.rec != nil && e.rec.Restoring
 }
 
 // RestoreState reads from the leader whether the project is being restored, and what it keeps.

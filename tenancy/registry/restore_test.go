@@ -8,12 +8,25 @@ import (
 	"dms/tenancy"
 )
 
+func restoreAs(p tenancy.Project) Restore {
+	return Restore{Plan: func(context.Context, RestoreTarget) (tenancy.Project, Kept, error) { return p, Kept{}, nil }}
+}
+
+func restoring(t *testing.T, r *Registry, id tenancy.ProjectID) bool {
+	t.Helper()
+	_, restoring, err := r.RestoreState(t.Context(), id)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return restoring
+}
+
 func TestNobodyUsesAProjectThatIsBeingRestored(t *testing.T) {
 	s := newService()
 	one, two := s.open(t, 0, nil), s.open(t, 1, nil)
 	p := tenancy.Project{ID: newID(), Name: "shop", Limits: small(), BoundOnly: true}
 	mustAdmit(t, two, p.ID) // callers come before the restore begins
-	if err := one.BeginRestore(t.Context(), p); err != nil {
+	if err := one.StartRestore(t.Context(), p.ID, restoreAs(p)); err != nil {
 		t.Fatal(err)
 	}
 	for i, r := range []*Registry{one, two} {
@@ -23,11 +36,11 @@ func TestNobodyUsesAProjectThatIsBeingRestored(t *testing.T) {
 		if err := r.Put(t.Context(), p); !errors.Is(err, ErrRestoring) {
 			t.Errorf("node %d changes the project: %v", i, err)
 		}
-		if err := r.Resume(t.Context()); err != nil || !r.Restoring(p.ID) || len(r.All()) > 0 {
+		if err := r.Resume(t.Context()); err != nil || !restoring(t, r, p.ID) || len(r.All()) > 0 {
 			t.Errorf("node %d ends the restore: %v", i, err)
 		}
 	}
-	if err := two.BeginRestore(t.Context(), p); err != nil { // the first attempt was interrupted
+	if err := two.StartRestore(t.Context(), p.ID, restoreAs(p)); err != nil { // the first attempt was interrupted
 		t.Fatal(err)
 	}
 	for range 2 {
@@ -45,7 +58,7 @@ func TestARestoreThatIsGivenUpCanBeDeleted(t *testing.T) {
 	s := newService()
 	r := s.open(t, 0, nil)
 	p := tenancy.Project{ID: newID(), Limits: small()}
-	if err := r.BeginRestore(t.Context(), p); err != nil {
+	if err := r.StartRestore(t.Context(), p.ID, restoreAs(p)); err != nil {
 		t.Fatal(err)
 	}
 	if err := r.Delete(t.Context(), p.ID); err != nil {
@@ -55,10 +68,10 @@ func TestARestoreThatIsGivenUpCanBeDeleted(t *testing.T) {
 		t.Errorf("the restore of a deleted project ends with %v", err)
 	}
 	p.Limits.StoredBytes = 1 << 50
-	if err := r.BeginRestore(t.Context(), p); !errors.Is(err, ErrFull) {
+	if err := r.StartRestore(t.Context(), p.ID, restoreAs(p)); !errors.Is(err, ErrFull) {
 		t.Errorf("a project is restored that has no room: %v", err)
 	}
-	if r.Restoring(p.ID) {
+	if restoring(t, r, p.ID) {
 		t.Error("the project without room is there")
 	}
 }

@@ -168,7 +168,6 @@ func (l *projectTrail) seal(first *pendingRecord) error {
 	return nil
 }
 
-// message returns the message that stores a sealed record.
 func (l *projectTrail) message(p *pendingRecord, data []byte) *nats.Msg {
 	m := &nats.Msg{Subject: subject, Data: data, Header: nats.Header{jetstream.ExpectedStreamHeader: {streamName}}}
 	if l.t.nodes != nil {

@@ -72,7 +72,6 @@ func (l *projectTrail) disconnect() {
 	l.account, l.streamMade, l.endKnown = nil, false, false
 }
 
-// connected reports whether there is a connection that is not closed.
 func (l *projectTrail) connected() bool { return l.account != nil && !l.account.Conn.IsClosed() }
 
 // open connects to the account and creates the stream, unless that was done before.
@@ -86,7 +85,7 @@ func (l *projectTrail) open(ctx context.Context) error {
 		announced, err := listen(conn)
 		if err == nil {
 			l.announced.Store(announced)
-			l.account, err = openAccount(conn)
+			l.account, err = jsclient.Open(conn, nil, func(string) string { return "" })
 		}
 		if err != nil {
 			conn.Close()

@@ -163,7 +163,7 @@ func (l *projectTrail) page(ctx context.Context, account *jsclient.Account, q au
 				return page, nil // all other records are older
 			}
 			scanned++
-			if e, ok := l.openSelected(m, q); ok {
+			if e, _, err := l.chain.Open(m.Seq, m.Payload); err == nil && q.Selects(e.Record) { // Verify reports a record that was tampered with
 				page.Entries = append(page.Entries, e)
 			}
 			if (len(page.Entries) == q.Limit || scanned == maxScan) && m.Seq != end {
@@ -173,14 +173,4 @@ func (l *projectTrail) page(ctx context.Context, account *jsclient.Account, q au
 		}
 	}
 	return page, nil
-}
-
-// openSelected returns the record if the query selects it. A record that was tampered with is left
-// out here; Verify reports it.
-func (l *projectTrail) openSelected(m jsclient.Message, q audit.Query) (audit.Entry, bool) {
-	e, _, err := l.chain.Open(m.Seq, m.Payload)
-	if err != nil || !q.Selects(e.Record) {
-		return audit.Entry{}, false
-	}
-	return e, true
 }

@@ -9,7 +9,6 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/storage/jsclient"
 
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
 
@@ -44,11 +43,6 @@ func streamConfig(keep time.Duration) jetstream.StreamConfig {
 		RePublish:          &jetstream.RePublish{Source: subject, Destination: announcedTo},
 		AllowDirect:        true, // any replica may respond when many records are read at once
 	}
-}
-
-// openAccount takes over a connection to the account of a project.
-func openAccount(conn *nats.Conn) (*jsclient.Account, error) {
-	return jsclient.Open(conn, nil, func(string) string { return "" })
 }
 
 // bounds returns the first and the last sequence of the stream, as its leader knows them.

@@ -120,15 +120,8 @@ func (t *Trail) Close(ctx context.Context) {
 	lost := t.flush(ending, true)
 	t.mu.Lock()
 	t.closed = true
-	var open []*projectTrail
-	for id, l := range t.projects {
-		delete(t.projects, id)
-		open = append(open, l)
-	}
 	t.mu.Unlock()
-	for _, l := range open {
-		l.close()
-	}
+	t.closeTrails(func(*projectTrail) bool { return true })
 	if lost > 0 {
 		t.log.LogAttrs(ctx, slog.LevelWarn, "failed to flush audit records before shutdown", slog.Int("records", lost))
 	}

@@ -4,19 +4,19 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"sync"
 	"time"
 
 	"dms/tenancy"
 	"dms/tenancy/base/tick"
+
+	"golang.org/x/sync/errgroup"
 )
 
-// write writes due records until the trail is closed.
 func (t *Trail) write() {
 	defer close(t.done)
 	for range tick.Every(t.base, tickEvery) {
 		t.flush(t.base, false)
-		t.closeIdle()
+		t.closeTrails(func(l *projectTrail) bool { return l.users == 0 && time.Since(l.lastUse) > idleAfter })
 	}
 }
 
@@ -31,16 +31,12 @@ func (t *Trail) flush(ctx context.Context, all bool) int {
 	t.pending = make(map[tenancy.ProjectID][]*pendingRecord)
 	t.mu.Unlock()
 
-	var flushes sync.WaitGroup
-	free := make(chan struct{}, maxFlushes)
+	var flushes errgroup.Group
+	flushes.SetLimit(maxFlushes)
 	for project, entries := range work {
-		free <- struct{}{}
-		flushes.Go(func() { // awaited below
-			defer func() { <-free }()
-			t.flushProject(ctx, project, entries)
-		})
+		flushes.Go(func() error { t.flushProject(ctx, project, entries); return nil })
 	}
-	flushes.Wait()
+	_ = flushes.Wait() // flushProject keeps what has failed
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.waiting
@@ -76,12 +72,12 @@ func (t *Trail) flushProject(ctx context.Context, project tenancy.ProjectID, ent
 	}
 }
 
-// closeIdle closes the connections of idle projects.
-func (t *Trail) closeIdle() {
+// closeTrails closes the connections of the projects that which selects under t.mu.
+func (t *Trail) closeTrails(which func(*projectTrail) bool) {
 	t.mu.Lock()
 	var idle []*projectTrail
 	for id, l := range t.projects {
-		if l.users == 0 && time.Since(l.lastUse) > idleAfter {
+		if which(l) {
 			delete(t.projects, id)
 			idle = append(idle, l)
 		}

@@ -260,17 +260,6 @@ func TestSecretsDoNotPrintThemselves(t *testing.T) {
 	}
 }
 
-func TestIsTellsSignaturesFromOtherCredentials(t *testing.T) {
-	for header, want := range map[string]bool{
-		"SDK-HMAC-SHA256 Access=x": true, "V11-HMAC-SHA256 Credential=x": true,
-		"Bearer x": false, "": false, "SDK-HMAC-SHA2567 x": false,
-	} {
-		if got := Is(header); got != want {
-			t.Errorf("Is(%q) = %t, want %t", header, got, want)
-		}
-	}
-}
-
 func FuzzAuthorization(f *testing.F) {
 	f.Add("SDK-HMAC-SHA256 Access=A, SignedHeaders=host;x-sdk-date, Signature=" + strings.Repeat("0", 64))
 	f.Add("SDK-HMAC-SHA256 Credential=A/20261122///sdk_request, SignedHeaders=x-sdk-date, Signature=" + strings.Repeat("a", 64))

@@ -22,7 +22,6 @@ const (
 	tokenLetters = "abcdefghijklmnopqrstuvwxyz0123456789!#$%&'*+-.^_`|~"
 )
 
-// authorization is a parsed Authorization header.
 type authorization struct {
 	form      form
 	keyID     string
@@ -30,12 +29,6 @@ type authorization struct {
 	date      string   // first part of the scope, yyyymmdd
 	headers   []string // names of the signed headers: lower case, sorted
 	signature string   // 64 lower-case hexadecimal digits
-}
-
-// Is reports whether an Authorization header names an algorithm of this package.
-func Is(header string) bool {
-	name, _, _ := strings.Cut(header, " ")
-	return name == sdkAlgorithm || name == derivedAlgorithm || name == amazonAlgorithm
 }
 
 // parseAuthorization reads an Authorization header:

@@ -41,16 +41,12 @@ func newDraft(r *http.Request, hosts, signed []string, f form) (d draft, err err
 	if d.query, err = url.ParseQuery(r.URL.RawQuery); err != nil {
 		return d, errors.New("query is malformed")
 	}
-	headers, err := canonicalHeaders(r, r.Host, signed, f.quirks || f.amazon)
-	if err != nil {
-		return d, err
-	}
-	d.headers = append(d.headers, headers)
-	for _, host := range hosts {
-		if host == r.Host || !slices.Contains(signed, hostHeader) {
+	for i, host := range append([]string{r.Host}, hosts...) {
+		if i > 0 && (host == r.Host || !slices.Contains(signed, hostHeader)) {
 			continue
 		}
-		if headers, err = canonicalHeaders(r, host, signed, f.quirks || f.amazon); err != nil {
+		headers, err := canonicalHeaders(r, host, signed, f.quirks || f.amazon)
+		if err != nil {
 			return d, err
 		}
 		d.headers = append(d.headers, headers)
@@ -89,28 +85,13 @@ func (d draft) canonicals(body []byte) ([]string, error) {
 }
 
 func canonicalPath(path string) string {
-	if !strings.HasPrefix(path, "/") {
-		path = "/" + path
-	}
-	segments := strings.Split(path, "/")
-	for i, s := range segments {
-		segments[i] = escape(s)
-	}
-	path = strings.Join(segments, "/")
-	if !strings.HasSuffix(path, "/") {
-		path += "/"
-	}
-	return path
+	return strings.TrimSuffix(escapeSegments("/"+strings.TrimPrefix(path, "/")), "/") + "/"
 }
 
 // amazonPath is the path as it was sent, encoded once more.
-func amazonPath(u *url.URL) string {
-	segments := strings.Split(u.EscapedPath(), "/")
-	for i, s := range segments {
-		segments[i] = escape(s)
-	}
-	return cmp.Or(strings.Join(segments, "/"), "/")
-}
+func amazonPath(u *url.URL) string { return cmp.Or(escapeSegments(u.EscapedPath()), "/") }
+
+func escapeSegments(path string) string { return strings.ReplaceAll(escape(path), "%2F", "/") }
 
 func canonicalQuery(query url.Values) string {
 	for _, values := range query {

@@ -14,7 +14,6 @@ const (
 	amazonAlgorithm  = "AWS4-HMAC-SHA256"
 )
 
-// form is one way to sign.
 type form struct {
 	algorithm string
 	parameter string // name of the parameter with the key id

@@ -136,7 +136,6 @@ func NewSet(keys []Key) (Set, error) {
 	return set, nil
 }
 
-// AccessKey implements Keys.
 func (s Set) AccessKey(id string) (Key, bool) {
 	k, ok := s[id]
 	return k, ok

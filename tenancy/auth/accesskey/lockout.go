@@ -6,6 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"dms/tenancy/base/ratelimit"
+
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 )
 
@@ -92,11 +94,5 @@ func sourceOf(address string) string {
 		}
 		ip = port.Addr()
 	}
-	ip = ip.Unmap().WithZone("")
-	if ip.Is6() {
-		if network, err := ip.Prefix(64); err == nil {
-			return network.String()
-		}
-	}
-	return ip.String()
+	return ratelimit.Source(ip.Unmap()).String()
 }

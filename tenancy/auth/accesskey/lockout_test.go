@@ -144,7 +144,7 @@ func TestLongNamesAreNotRemembered(t *testing.T) {
 
 func TestSourcesAreWhatACallerCannotChangeAtWill(t *testing.T) {
 	for address, want := range map[string]string{
-		"192.0.2.1:1": "192.0.2.1", "192.0.2.1": "192.0.2.1", "[::ffff:192.0.2.1]:9": "192.0.2.1",
+		"192.0.2.1:1": "192.0.2.1/32", "192.0.2.1": "192.0.2.1/32", "[::ffff:192.0.2.1]:9": "192.0.2.1/32",
 		"[2001:db8:1:2:3:4:5:6]:80": "2001:db8:1:2::/64", "2001:db8:1:2::9": "2001:db8:1:2::/64",
 		"[fe80::1%eth0]:80": "fe80::/64", "": "", "@": "@", "[::1]:80": "::/64",
 	} {

@@ -166,7 +166,6 @@ func Describe(err error) string {
 	return err.Error()
 }
 
-// RuleResult is the outcome of one rule.
 type RuleResult struct {
 	Name       string // such as "rules[0]"
 	Expression string

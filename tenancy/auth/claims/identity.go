@@ -5,14 +5,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"unicode"
+
+	"dms/tenancy"
 
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/common/types/traits"
-
-	"dms/tenancy"
 )
 
 const (
@@ -83,12 +84,8 @@ func parse(payload []byte) (map[string]any, error) {
 	if claims == nil {
 		return nil, errors.New("claims: not an object")
 	}
-	for name, v := range claims {
-		n, err := numbers(v)
-		if err != nil {
-			return nil, fmt.Errorf("claims: %w", err)
-		}
-		claims[name] = n
+	if _, err := numbers(claims); err != nil {
+		return nil, fmt.Errorf("claims: %w", err)
 	}
 	return claims, nil
 }
@@ -140,10 +137,8 @@ func checkText(s string) error {
 	if len(s) > maxText {
 		return fmt.Errorf("result has %d bytes, more than %d", len(s), maxText)
 	}
-	for _, r := range s {
-		if unicode.IsControl(r) {
-			return errors.New("result has a control character")
-		}
+	if strings.ContainsFunc(s, unicode.IsControl) {
+		return errors.New("result has a control character")
 	}
 	return nil
 }
@@ -182,11 +177,7 @@ func (m *Mapping) grants(claims map[string]any) (map[tenancy.ProjectID]tenancy.G
 }
 
 // each calls f with the elements of a list or the keys of a map.
-func each(v ref.Val, f func(i int, v ref.Val) error) error {
-	iterable, ok := v.(traits.Iterable)
-	if !ok {
-		return errors.New("result is neither a list nor a map")
-	}
+func each(iterable traits.Iterable, f func(i int, v ref.Val) error) error {
 	i := 0
 	for it := iterable.Iterator(); it.HasNext() == types.True; i++ {
 		if i == maxProjects {

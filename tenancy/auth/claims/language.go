@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 
+	"dms/tenancy"
+
 	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/common/types"
 	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/ext"
-
-	"dms/tenancy"
 )
 
 const (
@@ -61,7 +61,6 @@ func ProjectID(text string) tenancy.ProjectID {
 	return tenancy.ProjectID(hex.EncodeToString(sum[:16]))
 }
 
-// expression is one compiled expression.
 type expression struct {
 	field   string
 	ast     *cel.Ast

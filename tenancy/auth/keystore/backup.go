@@ -22,14 +22,9 @@ func (s *Store) Records(ctx context.Context, project tenancy.ProjectID) (map[str
 	defer s.mu.RUnlock()
 	all := make(map[string][]byte)
 	for id, e := range s.mirror.keys {
-		if e.rec == nil || e.rec.Project != project {
-			continue
+		if e.rec != nil && e.rec.Project == project {
+			all[id] = jsclient.JSON(e.rec)
 		}
-		data, err := json.Marshal(e.rec)
-		if err != nil {
-			return nil, fmt.Errorf("access key %s: %w", id, err)
-		}
-		all[id] = data
 	}
 	return all, nil
 }
@@ -78,8 +73,8 @@ func (s *Store) Revocations(ctx context.Context) (map[string][]byte, error) {
 	defer s.mu.RUnlock()
 	all := make(map[string][]byte)
 	for id, r := range s.mirror.revoked {
-		if r.until.After(s.opts.Now()) {
-			all[id] = jsclient.JSON(revoked{Until: r.until, By: r.by, Project: r.project})
+		if r.Until.After(s.opts.Now()) {
+			all[id] = jsclient.JSON(r)
 		}
 	}
 	return all, nil
@@ -87,19 +82,14 @@ func (s *Store) Revocations(ctx context.Context) (map[string][]byte, error) {
 
 // RestoreRevocation stores a record from Revocations, unless its token has expired or is revoked already.
 func (s *Store) RestoreRevocation(ctx context.Context, tokenID string, data []byte) error {
-	var r revoked
+	var r revocation
 	if !isTokenID(tokenID) || json.Unmarshal(data, &r) != nil {
 		return fmt.Errorf("restore revocation of token %.80q: malformed record", tokenID)
 	}
 	if !r.Until.After(s.opts.Now()) || s.Revoked(tokenID) {
 		return nil
 	}
-	i, err := s.bucket.Overwrite(ctx, kindRevoked+tokenID, data, s.revokedLife(r.Until))
-	if err != nil {
-		return explain(fmt.Errorf("restore revocation: %w", err))
-	}
-	s.learn(i)
-	return nil
+	return s.overwrite(ctx, kindRevoked+tokenID, data, s.revokedLife(r.Until))
 }
 
 // Spend marks a single-use credential as used, on all nodes, for the given time. It returns false if it was used before. The ID

@@ -286,6 +286,16 @@ func (s *Store) remove(ctx context.Context, project tenancy.ProjectID, id string
 	return nil
 }
 
+// overwrite writes a record whatever its revision, also into the mirror.
+func (s *Store) overwrite(ctx context.Context, key string, value []byte, ttl time.Duration) error {
+	i, err := s.bucket.Overwrite(ctx, key, value, ttl)
+	if err != nil {
+		return explain(fmt.Errorf("write record %s: %w", key, err))
+	}
+	s.learn(i)
+	return nil
+}
+
 // learn puts a record that this node has written into the mirror. If a scan replaces the mirror
 // meanwhile, it reads the record from the bucket.
 func (s *Store) learn(i kv.Record) {

@@ -71,11 +71,9 @@ func (s *Store) flushUsage(ctx context.Context) error {
 	s.usage.mu.Unlock()
 	s.mu.RUnlock()
 	for id, at := range due {
-		i, err := s.bucket.Overwrite(ctx, kindUsed+id, strconv.AppendInt(nil, at.Unix(), 10), usageTTL)
-		if err != nil {
+		if err := s.overwrite(ctx, kindUsed+id, strconv.AppendInt(nil, at.Unix(), 10), usageTTL); err != nil {
 			return err
 		}
-		s.learn(i)
 	}
 	return nil
 }
@@ -83,11 +81,9 @@ func (s *Store) flushUsage(ctx context.Context) error {
 // sweepUsage removes the last-use records of deleted keys.
 func (s *Store) sweepUsage(ctx context.Context) error {
 	for _, id := range s.orphanedUsage() {
-		i, err := s.bucket.Overwrite(ctx, kindUsed+id, nil, sweptTTL)
-		if err != nil {
+		if err := s.overwrite(ctx, kindUsed+id, nil, sweptTTL); err != nil {
 			return err
 		}
-		s.learn(i)
 	}
 	return nil
 }

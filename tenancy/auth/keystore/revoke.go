@@ -10,31 +10,25 @@ import (
 
 	"dms/tenancy"
 	"dms/tenancy/auth/accesskey"
+	"dms/tenancy/storage/jsclient"
 	"dms/tenancy/storage/kv"
 )
 
+// revocation is the stored record of a revoked token.
 type revocation struct {
-	until   time.Time // the end of the token
-	by      string    // the revoking caller
-	project tenancy.ProjectID
-}
-
-// revoked is the stored record of a revocation.
-type revoked struct {
-	Until time.Time `json:"until"`
-	By    string    `json:"by"`
+	Until time.Time `json:"until"` // the end of the token
+	By    string    `json:"by"`    // the revoking caller
 	// Project is the project whose share holds the record. Earlier versions store none.
 	Project tenancy.ProjectID `json:"project,omitempty"`
 }
 
 // revocationOf reads a record. If that is impossible, the token is revoked until the record
 // expires.
-func revocationOf(i kv.Record) revocation {
-	var r revoked
+func revocationOf(i kv.Record) (r revocation) {
 	if i.Value == nil || json.Unmarshal(i.Value, &r) != nil {
-		return revocation{until: i.Ends}
+		return revocation{Until: i.Ends}
 	}
-	return revocation{until: r.Until, by: r.By, project: r.Project}
+	return r
 }
 
 // Revoke invalidates a token and all tokens that it was exchanged for. All nodes reject them
@@ -51,16 +45,8 @@ func (s *Store) Revoke(ctx context.Context, tokenID string, until time.Time, by 
 	if err != nil {
 		return err
 	}
-	data, err := json.Marshal(revoked{Until: until.UTC(), By: callerOf(by), Project: project})
-	if err != nil {
-		return fmt.Errorf("revoke token: %w", err)
-	}
-	i, err := s.bucket.Overwrite(ctx, kindRevoked+tokenID, data, s.revokedLife(until))
-	if err != nil {
-		return explain(fmt.Errorf("revoke token: %w", err))
-	}
-	s.learn(i)
-	return nil
+	data := jsclient.JSON(revocation{Until: until.UTC(), By: callerOf(by), Project: project})
+	return s.overwrite(ctx, kindRevoked+tokenID, data, s.revokedLife(until))
 }
 
 // revokedLife returns how long the record of a revocation must last. until is the end of the token.
@@ -76,7 +62,7 @@ func (s *Store) prolong(ctx context.Context) error {
 	s.short = nil
 	s.mu.Unlock()
 	for n, i := range short {
-		there, err := s.bucket.Write(ctx, i.Key, i.Value, i.Revision, s.revokedLife(revocationOf(i).until))
+		there, err := s.bucket.Write(ctx, i.Key, i.Value, i.Revision, s.revokedLife(revocationOf(i).Until))
 		if errors.Is(err, kv.ErrConflict) {
 			continue // another node was faster
 		}

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"math/big"
 
 	"dms/tenancy"
 	"dms/tenancy/auth/accesskey"
@@ -87,16 +88,10 @@ const (
 
 // random returns n random letters, each with the same probability.
 func random(letters string, n int) string {
-	out := make([]byte, 0, n)
-	var b [64]byte
-	fair := byte(256 / len(letters) * len(letters) % 256) // bytes from here on are not used
-	for len(out) < n {
-		rand.Read(b[:])
-		for _, c := range b {
-			if (fair == 0 || c < fair) && len(out) < n {
-				out = append(out, letters[int(c)%len(letters)])
-			}
-		}
+	out := make([]byte, n)
+	for i := range out {
+		at, _ := rand.Int(rand.Reader, big.NewInt(int64(len(letters)))) // the reader never fails
+		out[i] = letters[at.Int64()]
 	}
 	return string(out)
 }

@@ -24,7 +24,7 @@ func must(t *testing.T, err error) {
 
 // assumeRevoked adds revocations to one node's mirror.
 func assumeRevoked(s *Store, project tenancy.ProjectID, by tenancy.Identity, n int, until time.Time) {
-	data := jsclient.JSON(revoked{Until: until, By: callerOf(by), Project: project})
+	data := jsclient.JSON(revocation{Until: until, By: callerOf(by), Project: project})
 	for i := range n {
 		s.learn(kv.Record{Key: fmt.Sprint(kindRevoked, project, by.Subject, i), Value: data})
 	}
@@ -130,7 +130,7 @@ func TestABucketThatAnEarlierVersionFilledOpensWhole(t *testing.T) {
 	js, err := jetstream.New(conn, jetstream.WithPublishAsyncTimeout(time.Minute))
 	must(t, err)
 	end := s.now().Add(time.Hour)
-	data := jsclient.JSON(revoked{Until: end, By: callerOf(manager(p.ID))})
+	data := jsclient.JSON(revocation{Until: end, By: callerOf(manager(p.ID))})
 	var stored []string
 	for sent, full := 0, false; !full; {
 		batch := make(map[string]jetstream.PubAckFuture)

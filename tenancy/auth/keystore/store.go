@@ -41,7 +41,6 @@ const (
 	rereadEvery = 200 * time.Millisecond
 )
 
-// Options configure a store.
 type Options struct {
 	// Conn is a connection to the service's own account. The store does not close it.
 	Conn *nats.Conn
@@ -212,12 +211,10 @@ func (s *Store) Fresh() {
 	case s.wake <- struct{}{}:
 	default:
 	}
-	limit := time.NewTimer(freshWithin)
-	defer limit.Stop()
 	select {
 	case <-round:
 	case <-s.done:
-	case <-limit.C:
+	case <-time.After(freshWithin):
 	}
 }
 
@@ -292,8 +289,8 @@ func (s *Store) note(m *mirror, i kv.Record) {
 	case kindRevoked:
 		r := revocationOf(i)
 		m.revoked[id] = r
-		m.ledger.charge(i.Key, charge{share{kind, r.project, r.by}, r.until.Add(revokedSpare)})
-		if i.Ends.Before(r.until) && !i.Ends.IsZero() {
+		m.ledger.charge(i.Key, charge{share{kind, r.Project, r.By}, r.Until.Add(revokedSpare)})
+		if i.Ends.Before(r.Until) && !i.Ends.IsZero() {
 			s.short = append(s.short, i)
 		}
 	case kindUsed:
@@ -313,7 +310,7 @@ func (m *mirror) prune(now time.Time) {
 	maps.DeleteFunc(m.keys, func(_ string, e entry) bool {
 		return e.rec == nil && e.unusable == nil && now.Sub(e.written) > startOverAfter
 	})
-	maps.DeleteFunc(m.revoked, func(_ string, r revocation) bool { return now.After(r.until) })
+	maps.DeleteFunc(m.revoked, func(_ string, r revocation) bool { return now.After(r.Until) })
 }
 
 // AccessKey implements accesskey.Keys. It needs no I/O.

@@ -26,7 +26,6 @@ type Explanation struct {
 	Bearer, Exchange error
 }
 
-// Check is one step in the verification of a token.
 type Check struct {
 	Name   string `json:"name"`
 	Passed bool   `json:"passed"`

@@ -16,6 +16,7 @@ import (
 	"dms/tenancy"
 
 	gooidc "github.com/coreos/go-oidc/v3/oidc"
+	"golang.org/x/oauth2"
 )
 
 const (
@@ -170,6 +171,12 @@ func Scopes(configured, supported []string) []string {
 		scopes = append([]string{gooidc.ScopeOpenID}, scopes...)
 	}
 	return scopes
+}
+
+// IDToken returns the ID token in a provider's response, or "".
+func IDToken(t *oauth2.Token) string {
+	raw, _ := t.Extra("id_token").(string)
+	return raw
 }
 
 // IsRejection reports whether the HTTP status of a provider's response is an error that a retry will not fix.

@@ -18,7 +18,6 @@ func algorithms() []string {
 	}
 }
 
-// header has the fields of a token's header that are used.
 type header struct {
 	Algorithm string
 	KeyID     string

@@ -10,9 +10,10 @@ import (
 	"sync"
 	"time"
 
-	jose "github.com/go-jose/go-jose/v4"
-
 	"dms/tenancy"
+	"dms/tenancy/base/tick"
+
+	jose "github.com/go-jose/go-jose/v4"
 )
 
 // Unauthenticated callers can send any key name. These limits keep them from causing a fetch for each
@@ -79,7 +80,6 @@ type tokenSignature struct {
 	unavailable error   // why there were no keys to check it
 }
 
-// VerifySignature implements the interface KeySet of go-oidc.
 func (s *tokenSignature) VerifySignature(ctx context.Context, raw string) ([]byte, error) {
 	jws, err := jose.ParseSignedCompact(raw, []jose.SignatureAlgorithm{jose.SignatureAlgorithm(s.header.Algorithm)})
 	if err != nil {
@@ -205,24 +205,13 @@ func (k *keySet) lastFailure() error {
 // refresh fetches the keys regularly, so that a withdrawn key is evicted even if no client sends
 // tokens.
 func (k *keySet) refresh() {
-	timer := time.NewTimer(refreshEvery)
-	defer timer.Stop()
-	for {
-		select {
-		case <-k.ttl.Done():
-			return
-		case <-timer.C:
-		}
+	for next := refreshEvery; tick.Sleep(k.ttl, next); {
 		if _, wait := k.current(true); wait != nil {
-			<-wait // ends with life, or after fetchTimeout
+			<-wait // ends with k.ttl, or after fetchTimeout
 		}
-		k.mu.Lock()
-		next := refreshEvery
-		if k.failure != nil {
+		if next = refreshEvery; k.lastFailure() != nil {
 			next = retryEvery
 		}
-		k.mu.Unlock()
-		timer.Reset(next)
 	}
 }
 

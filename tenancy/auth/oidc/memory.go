@@ -32,7 +32,6 @@ func digest(p presented) tokenDigest {
 	return tokenDigest(h.Sum(nil))
 }
 
-// verified is the result for a valid token.
 type verified struct {
 	identity tenancy.Identity
 	expires  time.Time

@@ -69,7 +69,6 @@ type Options struct {
 	Now       func() time.Time // nil means time.Now
 }
 
-// Validate returns the error that New would return.
 func (o Options) Validate() error {
 	_, err := o.check()
 	return err
@@ -135,10 +134,8 @@ func New(o Options) (*Verifier, error) {
 // Close stops the fetching of keys and waits for its end.
 func (v *Verifier) Close() { v.keys.close() }
 
-// ID is the provider's name in this service.
 func (v *Verifier) ID() string { return v.o.ID }
 
-// Issuer is the provider's issuer URL.
 func (v *Verifier) Issuer() string { return v.o.Issuer }
 
 // Verify returns the identity and the expiry of an access token. ID tokens are rejected. If the identity
@@ -156,7 +153,6 @@ func (v *Verifier) VerifyIDToken(ctx context.Context, raw string) (tenancy.Ident
 	return v.recallOrVerify(ctx, presented{raw: raw, exchange: true})
 }
 
-// presented is a token and how it was presented.
 type presented struct {
 	raw      string
 	exchange bool   // ID tokens are accepted

@@ -84,11 +84,7 @@ func (s *Set) Verified() (recalled, verified int64) {
 
 // VerifyIDToken is Verifier.VerifyIDToken of the provider with the id.
 func (s *Set) VerifyIDToken(ctx context.Context, provider, raw string) (tenancy.Identity, time.Time, error) {
-	v, ok := s.byID[provider]
-	if !ok {
-		return reject(fmt.Errorf("no identity provider %.64q", provider))
-	}
-	return v.VerifyIDToken(ctx, raw)
+	return s.VerifyWithUserInfo(ctx, provider, raw, "")
 }
 
 func reject(err error) (tenancy.Identity, time.Time, error) {

@@ -27,7 +27,6 @@ const (
 	maxSeen = 10_000
 )
 
-// readSession is a session and when this node has read it.
 type readSession struct {
 	session tenancy.Session
 	at      time.Time

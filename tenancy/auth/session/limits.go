@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dms/tenancy"
+	"dms/tenancy/storage/jsclient"
 	"dms/tenancy/storage/kv"
 )
 
@@ -133,11 +134,7 @@ func (s *Store) changeIndex(ctx context.Context, project tenancy.ProjectID, f fu
 		if x, err = f(x); err != nil {
 			return err
 		}
-		data, err := json.Marshal(x)
-		if err != nil {
-			return err
-		}
-		_, err = s.bucket.Write(ctx, key, data, stored.Revision, s.ttl.Truncate(time.Second)+markTTL)
+		_, err = s.bucket.Write(ctx, key, jsclient.JSON(x), stored.Revision, s.ttl.Truncate(time.Second)+markTTL)
 		if !errors.Is(err, kv.ErrConflict) || ctx.Err() != nil {
 			return err
 		}

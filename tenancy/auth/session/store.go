@@ -35,7 +35,6 @@ const (
 	secretLength = 52
 )
 
-// Options configure a store.
 type Options struct {
 	// Conn is a connection to the service's own account. The store does not close it.
 	Conn *nats.Conn

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/google/uuid"
-
 	"dms/tenancy"
+
+	"github.com/google/uuid"
 )
 
 // claims are the content of a token. The names are short, because each request carries them.
@@ -41,14 +41,6 @@ type offer struct {
 	Queues  map[string][]string `json:"q,omitempty"`
 }
 
-func encode(id tenancy.Identity, issued, expires time.Time) ([]byte, error) {
-	c, err := newClaims(id, issued, expires)
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(c)
-}
-
 func newClaims(id tenancy.Identity, issued, expires time.Time) (claims, error) {
 	if id.Subject == "" || id.Issuer == "" {
 		return claims{}, errors.New("the identity has no issuer or no subject")
@@ -60,12 +52,8 @@ func newClaims(id tenancy.Identity, issued, expires time.Time) (claims, error) {
 	if len(id.Grants) != 1 && !unscoped {
 		return claims{}, fmt.Errorf("the identity holds %d projects, expected 1", len(id.Grants))
 	}
-	random, err := uuid.NewRandom()
-	if err != nil {
-		return claims{}, fmt.Errorf("token id: %w", err)
-	}
 	c := claims{
-		ID: random.String(), Origins: id.Origins, Issuer: id.Issuer, Subject: id.Subject, Name: id.Name,
+		ID: uuid.NewString(), Origins: id.Origins, Issuer: id.Issuer, Subject: id.Subject, Name: id.Name,
 		KeyID: id.KeyID, Generation: id.KeyGeneration, Unscoped: unscoped,
 		Certificate: id.Certificate.String(), Issued: issued.Unix(), Expires: expires.Unix(),
 	}
@@ -78,7 +66,7 @@ func newClaims(id tenancy.Identity, issued, expires time.Time) (claims, error) {
 		}
 		slices.SortFunc(c.Offers, func(a, b offer) int { return bytes.Compare([]byte(a.Project), []byte(b.Project)) })
 	}
-	_, err = c.read()
+	_, err := c.read()
 	return c, err
 }
 

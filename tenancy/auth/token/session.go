@@ -2,8 +2,6 @@ package token
 
 import (
 	"crypto/rand"
-	"encoding/base64"
-	"encoding/json"
 	"fmt"
 	"time"
 
@@ -39,13 +37,9 @@ func (s *Sealer) SealSession(id tenancy.Identity) (tenancy.TemporaryCredentials,
 		Client: id.Client, SessionName: id.Session.Name, ProjectCreated: id.Session.ProjectCreated,
 	}
 	c.ID = tenancy.NewTemporaryKeyID(c.Project)
-	plain, err := json.Marshal(c)
+	token, err := s.seal(sessionPrefix, c)
 	if err != nil {
 		return tenancy.TemporaryCredentials{}, fmt.Errorf("seal session token: %w", err)
-	}
-	token := sessionPrefix + base64.RawURLEncoding.EncodeToString(s.boxes.Append(nil, plain, []byte(sessionPrefix)))
-	if len(token) > maxToken {
-		return tenancy.TemporaryCredentials{}, fmt.Errorf("seal session token: %w", ErrTooLarge)
 	}
 	return tenancy.TemporaryCredentials{KeyID: c.ID, Secret: c.Secret, SessionToken: token, Expires: expires}, nil
 }

@@ -3,6 +3,7 @@ package token
 import (
 	"crypto/sha256"
 	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -42,7 +43,6 @@ func New(keys []seal.Key, now func() time.Time) (*Sealer, error) {
 // Is reports whether a bearer token has the form of a sealed one.
 func Is(token string) bool { return strings.HasPrefix(token, prefix) }
 
-// Opened is the content of a token.
 type Opened struct {
 	ID       string           // random; names the token in revocations
 	Identity tenancy.Identity // with one grant, or with offers only
@@ -59,10 +59,8 @@ type contents struct {
 // maxOrigins is how often a token can be exchanged for another one.
 const maxOrigins = 8
 
-// ErrTooOften means that the token was exchanged too often.
 var ErrTooOften = errors.New("the token was exchanged too often")
 
-// ErrTooLarge means that the identity does not fit into a token.
 var ErrTooLarge = errors.New("the token would be too large for a header")
 
 // Seal returns a token for an identity with one project, or with none and offers. The token expires at
@@ -79,15 +77,23 @@ func (s *Sealer) Seal(id tenancy.Identity, notAfter time.Time) (token string, ex
 	if !expires.After(now) {
 		return "", time.Time{}, fmt.Errorf("seal token: %w at %s", tenancy.ErrExpired, expires.Format(time.RFC3339))
 	}
-	plain, err := encode(id, now, expires)
+	c, err := newClaims(id, now, expires)
+	if err == nil {
+		token, err = s.seal(prefix, c)
+	}
 	if err != nil {
 		return "", time.Time{}, fmt.Errorf("seal token: %w", err)
 	}
-	token = prefix + base64.RawURLEncoding.EncodeToString(s.boxes.Append(nil, plain, []byte(prefix)))
-	if len(token) > maxToken {
-		return "", time.Time{}, fmt.Errorf("seal token: %w: it would have %d bytes, more than %d", ErrTooLarge, len(token), maxToken)
-	}
 	return token, expires, nil
+}
+
+func (s *Sealer) seal(prefix string, claims any) (string, error) {
+	plain, err := json.Marshal(claims)
+	token := prefix + base64.RawURLEncoding.EncodeToString(s.boxes.Append(nil, plain, []byte(prefix)))
+	if len(token) > maxToken {
+		err = fmt.Errorf("%w: it would have %d bytes, more than %d", ErrTooLarge, len(token), maxToken)
+	}
+	return token, err
 }
 
 // Open opens a token. The error wraps tenancy.ErrExpired if the token has expired, otherwise

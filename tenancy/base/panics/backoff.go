@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"dms/tenancy/base/tick"
 )
 
 const (
@@ -81,9 +83,7 @@ func Retrying(ctx context.Context, log *slog.Logger, work string, f func()) func
 	return func() {
 		var b Backoff
 		for b.Do(log, work, "", func() error { f(); return nil }) != nil {
-			select {
-			case <-time.After(b.Remaining("")):
-			case <-ctx.Done():
+			if !tick.Sleep(ctx, b.Remaining("")) {
 				return
 			}
 		}

@@ -90,10 +90,8 @@ func WithContext(ctx context.Context) (*Group, context.Context) {
 	return &Group{cancel: cancel}, ctx
 }
 
-// SetLimit limits the number of running goroutines.
 func (g *Group) SetLimit(n int) { g.group.SetLimit(n) }
 
-// Go runs f in a goroutine.
 func (g *Group) Go(f func() error) {
 	g.group.Go(func() error {
 		defer func() {

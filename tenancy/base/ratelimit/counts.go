@@ -67,7 +67,6 @@ type listener struct {
 	proxies Proxies
 }
 
-// Accept implements net.Listener.
 func (l *listener) Accept() (net.Conn, error) {
 	for {
 		c, err := l.Listener.Accept()
@@ -93,7 +92,6 @@ type counted struct {
 	leave func()
 }
 
-// Close implements net.Conn.
 func (c *counted) Close() error {
 	c.once.Do(c.leave)
 	return c.Conn.Close()

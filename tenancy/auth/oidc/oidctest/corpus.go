@@ -79,7 +79,7 @@ func (c *corpus) claims(name string, changes M) { c.add(name, c.p.Access(c.t, ch
 func (c *corpus) forms() {
 	valid := Forge(c.t, head, c.good())
 	parts := strings.Split(valid, ".")
-	for name, token := range ordered(
+	for name, token := range ordered[string](
 		"empty", "", "dot", ".", "dots", "..", "many dots", strings.Repeat(".", 10_000), "blank", " ",
 		"a word", "token", "null", "null", "empty object", "{}", "one part", parts[0],
 		"two parts", parts[0]+"."+parts[1], "four parts", valid+".x", "four parts, the last empty", valid+".",
@@ -109,7 +109,7 @@ func (c *corpus) forms() {
 func (c *corpus) spellings() {
 	parts := strings.Split(Forge(c.t, head, c.good()), ".")
 	for i, part := range []string{"header", "payload", "signature"} {
-		for name, change := range orderedBy[func(string) string](
+		for name, change := range ordered[func(string) string](
 			"padded", func(s string) string { return s + "=" },
 			"padded twice", func(s string) string { return s + "==" },
 			"with a plus", func(s string) string { return "+" + s[1:] },
@@ -134,19 +134,8 @@ func (c *corpus) spellings() {
 	c.add("spelling: spare bits", valid[:len(valid)-1]+string(valid[len(valid)-1]+1))
 }
 
-// ordered returns pairs in the order given.
-func ordered(pairs ...string) func(func(string, string) bool) {
-	return func(yield func(string, string) bool) {
-		for i := 0; i < len(pairs); i += 2 {
-			if !yield(pairs[i], pairs[i+1]) {
-				return
-			}
-		}
-	}
-}
-
-// orderedBy is ordered for values of another type.
-func orderedBy[T any](pairs ...any) func(func(string, T) bool) {
+// ordered returns pairs of a name and a value, in the order given.
+func ordered[T any](pairs ...any) func(func(string, T) bool) {
 	return func(yield func(string, T) bool) {
 		for i := 0; i < len(pairs); i += 2 {
 			name, _ := pairs[i].(string)

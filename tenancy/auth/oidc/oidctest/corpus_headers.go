@@ -15,7 +15,7 @@ func (c *corpus) headers() {
 		c.t.Fatal(err)
 	}
 	certificate := base64.StdEncoding.EncodeToString([]byte("no certificate"))
-	for name, values := range orderedBy[[]string](
+	for name, values := range ordered[[]string](
 		"jwk", []string{`{}`, `"x"`, `[]`},
 		"x5c", []string{`["` + certificate + `"]`, `"` + certificate + `"`, `[1]`},
 		"crit", []string{`["exp"]`, `["b64"]`, `[]`, `null`, `"exp"`, `["x"]`, `["alg"]`, `[1]`, `{}`},
@@ -28,7 +28,7 @@ func (c *corpus) headers() {
 		}
 	}
 	// A realistic attack: the attacker's own key, and a signature by it.
-	for name, member := range ordered("jwk", `"jwk":`+string(jwk), "jku", `"jku":"`+c.p.URL+`/attacker/keys"`, "x5c", `"x5c":["`+certificate+`"]`) {
+	for name, member := range ordered[string]("jwk", `"jwk":`+string(jwk), "jku", `"jku":"`+c.p.URL+`/attacker/keys"`, "x5c", `"x5c":["`+certificate+`"]`) {
 		token := Sign(c.t, "ES256", "mine", "at+jwt", c.keys.OtherEC, c.p.Claims(nil))
 		parts := strings.Split(token, ".")
 		c.add("header: signed by a stranger with "+name, B64(`{"alg":"ES256","kid":"mine","typ":"at+jwt",`+member+`}`)+"."+parts[1]+"."+parts[2])
@@ -72,7 +72,7 @@ func (c *corpus) types() {
 		}
 	}
 	// As in Keycloak, whose access tokens have the kind Bearer.
-	for name, claims := range orderedBy[M](
+	for name, claims := range ordered[M](
 		"says so", M{"typ": "ID"}, "says so and has a nonce", M{"typ": "ID", "nonce": "x"}, "has a hash", M{"typ": "Bearer", "at_hash": "x"},
 		"is of another kind", M{"typ": "Refresh", "nonce": "x"}, "is of several kinds", M{"typ": []string{"Bearer"}, "nonce": "x"},
 	) {
@@ -83,7 +83,7 @@ func (c *corpus) types() {
 
 // json are headers and payloads that are no JSON, or JSON that parsers read differently.
 func (c *corpus) json() {
-	for name, change := range orderedBy[func(string) string](
+	for name, change := range ordered[func(string) string](
 		"nothing but a blank", func(string) string { return " " }, "null", func(string) string { return "null" }, "true", func(string) string { return "true" },
 		"a number", func(string) string { return "1" }, "a string", func(string) string { return `"x"` }, "a word", func(string) string { return "x" },
 		"an empty list", func(string) string { return "[]" }, "in a list", func(s string) string { return "[" + s + "]" },
@@ -127,7 +127,7 @@ func (c *corpus) duplicates() {
 	}
 	for _, name := range []string{"iss", "sub", "aud", "exp", "nbf", "iat", "jti", "name", "dms_projects"} {
 		value := JSON(c.t, c.p.Claims(nil)[name])
-		for kind, spelled := range ordered("the same", name, "another case", strings.ToUpper(name[:1])+name[1:], "escaped", fmt.Sprintf(`\u%04x%s`, name[0], name[1:])) {
+		for kind, spelled := range ordered[string]("the same", name, "another case", strings.ToUpper(name[:1])+name[1:], "escaped", fmt.Sprintf(`\u%04x%s`, name[0], name[1:])) {
 			if kind == "another case" && (name == "name" || name == "dms_projects") {
 				continue // only registered claims are compared without regard to case
 			}

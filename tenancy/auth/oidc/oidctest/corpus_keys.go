@@ -1,6 +1,7 @@
 package oidctest
 
 import (
+	"bytes"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/ed25519"
@@ -93,7 +94,7 @@ func (c *corpus) publicKeysAsSecrets() {
 	jwk := must(Public("rsa", "", c.keys.RSA.Public()).MarshalJSON())
 	n := c.keys.RSA.N.Bytes()
 	edKey, _ := c.keys.Ed.Public().(ed25519.PublicKey)
-	for name, secret := range orderedBy[[]byte](
+	for name, secret := range ordered[[]byte](
 		"the key as PEM", block("PUBLIC KEY", spki),
 		"the key as PEM without its line break", []byte(strings.TrimSpace(string(block("PUBLIC KEY", spki)))),
 		"the key as DER", spki, "the key as PKCS1 in PEM", block("RSA PUBLIC KEY", pkcs1), "the key as PKCS1 in DER", pkcs1,
@@ -123,17 +124,17 @@ func (c *corpus) signatures() {
 	c.add("signature: under another payload", parts[0]+"."+B64(JSON(c.t, c.p.Claims(M{"sub": "bob"})))+"."+parts[2])
 	c.add("signature: under another header", B64(`{"alg":"PS256","kid":"rsa","typ":"at+jwt"}`)+"."+parts[1]+"."+parts[2])
 	n := c.keys.RSA.N
-	for name, s := range orderedBy[[]byte](
-		"zero", make([]byte, 256), "one", append(make([]byte, 255), 1), "all ones", fill(256, 0xff), "the modulus", n.Bytes(),
-		"one less than the modulus", new(big.Int).Sub(n, big.NewInt(1)).Bytes(), "one byte", []byte{1}, "too long", fill(512, 1), "a byte short", fill(255, 1),
+	for name, s := range ordered[[]byte](
+		"zero", make([]byte, 256), "one", append(make([]byte, 255), 1), "all ones", bytes.Repeat([]byte{0xff}, 256), "the modulus", n.Bytes(),
+		"one less than the modulus", new(big.Int).Sub(n, big.NewInt(1)).Bytes(), "one byte", []byte{1}, "too long", bytes.Repeat([]byte{1}, 512), "a byte short", bytes.Repeat([]byte{1}, 255),
 	) {
 		c.add("signature: RSA, "+name, input+B64(string(s)))
 	}
 	c.ecdsaSignatures()
 	ed := Sign(c.t, jose.EdDSA, "ed", "at+jwt", c.keys.Ed, c.p.Claims(nil))
 	at := strings.LastIndex(ed, ".") + 1
-	for name, s := range orderedBy[[]byte](
-		"zero", make([]byte, 64), "a small point", append([]byte{1}, make([]byte, 63)...), "all ones", fill(64, 0xff), "short", fill(32, 1), "long", fill(96, 1),
+	for name, s := range ordered[[]byte](
+		"zero", make([]byte, 64), "a small point", append([]byte{1}, make([]byte, 63)...), "all ones", bytes.Repeat([]byte{0xff}, 64), "short", bytes.Repeat([]byte{1}, 32), "long", bytes.Repeat([]byte{1}, 96),
 	) {
 		c.add("signature: Ed25519, "+name, ed[:at]+B64(string(s)))
 	}
@@ -155,21 +156,13 @@ func (c *corpus) ecdsaSignatures() {
 	c.add("signature: ECDSA in DER", input+"."+B64(string(der)))
 	order := elliptic.P256().Params().N.Bytes()
 	zero, one := make([]byte, 32), append(make([]byte, 31), 1)
-	for name, s := range orderedBy[[]byte](
+	for name, s := range ordered[[]byte](
 		"zero and zero", append(zero, zero...), "one and zero", append(one, zero...), "zero and one", append(append([]byte{}, zero...), one...),
 		"the order twice", append(append([]byte{}, order...), order...), "the order and one", append(append([]byte{}, order...), one...),
-		"one and one", append(append([]byte{}, one...), one...), "all ones", fill(64, 0xff), "of 63 bytes", fill(63, 1), "of 65 bytes", fill(65, 1), "of 96 bytes", fill(96, 1),
+		"one and one", append(append([]byte{}, one...), one...), "all ones", bytes.Repeat([]byte{0xff}, 64), "of 63 bytes", bytes.Repeat([]byte{1}, 63), "of 65 bytes", bytes.Repeat([]byte{1}, 65), "of 96 bytes", bytes.Repeat([]byte{1}, 96),
 	) {
 		c.add("signature: ECDSA, "+name, input+"."+B64(string(s)))
 	}
-}
-
-func fill(n int, b byte) []byte {
-	all := make([]byte, n)
-	for i := range all {
-		all[i] = b
-	}
-	return all
 }
 
 // encrypted are tokens that we could not read, or that wrap one.
@@ -184,7 +177,7 @@ func (c *corpus) encrypted() {
 		{jose.RSA_OAEP_256, jose.A256GCM, jose.NONE, c.keys.RSA.Public()},
 		{jose.RSA_OAEP_256, jose.A256GCM, jose.DEFLATE, c.keys.RSA.Public()},
 		{jose.ECDH_ES, jose.A128GCM, jose.NONE, c.keys.EC.Public()},
-		{jose.DIRECT, jose.A128GCM, jose.NONE, fill(16, 1)},
+		{jose.DIRECT, jose.A128GCM, jose.NONE, bytes.Repeat([]byte{1}, 16)},
 	} {
 		encrypter, err := jose.NewEncrypter(e.enc, jose.Recipient{Algorithm: e.key, Key: e.to, KeyID: "rsa"}, &jose.EncrypterOptions{Compression: e.zip})
 		if err != nil {

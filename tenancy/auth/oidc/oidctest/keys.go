@@ -33,7 +33,6 @@ var keys = sync.OnceValues(func() (PrivateKeys, error) {
 	return k, errors.Join(errs[:]...)
 })
 
-// Keys returns the keys of this process.
 func Keys(t testing.TB) PrivateKeys {
 	t.Helper()
 	k, err := keys()

@@ -74,7 +74,6 @@ func StartOP(t testing.TB, groups ...string) *OP {
 // SetDown makes the provider return 503 for every request, or recover.
 func (p *OP) SetDown(down bool) { p.down.Store(down) }
 
-// SetSlow makes the provider wait before each response.
 func (p *OP) SetSlow(wait time.Duration) { p.slow.Store(int64(wait)) }
 
 // Token signs a client in and returns its access token.

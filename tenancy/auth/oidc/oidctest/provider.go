@@ -45,7 +45,6 @@ func New(t testing.TB) *Provider {
 	}}
 }
 
-// Handler serves the provider's endpoints.
 func (p *Provider) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/.well-known/openid-configuration", func(w http.ResponseWriter, r *http.Request) {
@@ -69,7 +68,6 @@ func (p *Provider) Handler() http.Handler {
 	return mux
 }
 
-// Document is the provider's discovery document.
 func (p *Provider) Document() map[string]any {
 	return map[string]any{
 		"issuer": p.URL, "jwks_uri": p.URL + "/keys", "authorization_endpoint": p.URL + "/a", "token_endpoint": p.URL + "/t",
@@ -91,7 +89,6 @@ func (p *Provider) Set(change func(*Provider)) {
 	change(p)
 }
 
-// WriteJSON responds with a JSON value.
 func WriteJSON(w http.ResponseWriter, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	// The test sees a broken response.

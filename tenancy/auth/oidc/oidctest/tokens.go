@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	jose "github.com/go-jose/go-jose/v4"
-
 	"dms/tenancy"
+
+	jose "github.com/go-jose/go-jose/v4"
 )
 
 // Claim values of the tokens.
@@ -27,7 +27,6 @@ const (
 // Noon is when tokens become valid, unless their claims say otherwise. They expire an hour later.
 func Noon() time.Time { return time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC) }
 
-// M is a JSON object.
 type M = map[string]any
 
 // Raw goes into claims as it is.
@@ -92,7 +91,6 @@ func Forge(t testing.TB, header, payload string) string {
 // B64 is base64url without padding.
 func B64(s string) string { return base64.RawURLEncoding.EncodeToString([]byte(s)) }
 
-// JSON encodes a value.
 func JSON(t testing.TB, v any) string {
 	t.Helper()
 	b, err := json.Marshal(v)
@@ -108,5 +106,4 @@ func WithMember(t testing.TB, object M, member string) string {
 	return strings.TrimSuffix(JSON(t, object), "}") + "," + member + "}"
 }
 
-// Padding is a text of n letters.
 func Padding(n int) string { return strings.Repeat("a", n) }
