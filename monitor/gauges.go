@@ -159,7 +159,6 @@ func (t *Telemetry) Watch(w Watched) error {
 	})
 }
 
-// projectRow is a row and its project.
 type projectRow struct {
 	sample.Row
 	project string

@@ -11,7 +11,6 @@ import (
 	"go.opentelemetry.io/otel/metric"
 )
 
-// Request is a completed HTTP request.
 type Request struct {
 	Method   string
 	Route    string // pattern of the route, "" when the URL is unknown

@@ -208,12 +208,10 @@ func (t *Telemetry) Probes() (*Probes, error) {
 	return &Probes{sync: sync, commit: commit}, err
 }
 
-// Synced records how long the disk needed.
 func (p *Probes) Synced(ctx context.Context, took time.Duration) {
 	p.sync.Record(ctx, took.Seconds())
 }
 
-// Committed records how long the cluster needed.
 func (p *Probes) Committed(ctx context.Context, took time.Duration) {
 	p.commit.Record(ctx, took.Seconds())
 }

@@ -23,7 +23,6 @@ import (
 
 const DefaultSeries = 5000 // of one instrument
 
-// Options describe the node.
 type Options struct {
 	Node    string // service.instance.id
 	Version string // service.version
@@ -101,7 +100,6 @@ func (t *Telemetry) Stop(ctx context.Context) error {
 	return nil
 }
 
-// scrapeLog logs the errors of the Prometheus exporter.
 type scrapeLog struct{ log *slog.Logger }
 
 func (l scrapeLog) Println(v ...any) {

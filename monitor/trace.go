@@ -16,7 +16,6 @@ import (
 
 const lastPush = 3 * time.Second // that a stopping node waits for its collector
 
-// traces is where spans go.
 type traces struct {
 	provider trace.TracerProvider
 	on       bool

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"unicode"
 
 	"dms/monitor/sample"
 	"dms/tenancy"
@@ -15,7 +14,7 @@ import (
 // resolve. ResolveFor becomes keep_firing_for.
 func Prometheus(project tenancy.ProjectID, rules []Rule) []byte {
 	var b strings.Builder
-	fmt.Fprintf(&b, "groups:\n  - name: %s\n    rules:", quote("dms."+string(project)))
+	fmt.Fprintf(&b, "groups:\n  - name: %s\n    rules:", strconv.Quote("dms."+string(project)))
 	n := 0
 	for _, r := range rules {
 		m, _, ok := sample.Find(r.Metric)
@@ -36,13 +35,13 @@ func Prometheus(project tenancy.ProjectID, rules []Rule) []byte {
 		}
 		// For a moment two nodes may export the metrics of a queue.
 		expr := fmt.Sprintf("max by (%s) (%s{%s}) %s %s", by, m.Prometheus, selector, r.Comparison, strconv.FormatFloat(r.Threshold, 'g', -1, 64))
-		fmt.Fprintf(&b, "\n      - alert: %s\n        expr: %s\n        for: %ds", quote(r.AlertName()), quote(expr), int64(r.For.Seconds()))
+		fmt.Fprintf(&b, "\n      - alert: %s\n        expr: %s\n        for: %ds", strconv.Quote(r.AlertName()), strconv.Quote(expr), int64(r.For.Seconds()))
 		if s := int64(r.ResolveFor.Seconds()); s > 0 {
 			fmt.Fprintf(&b, "\n        keep_firing_for: %ds", s)
 		}
-		fmt.Fprintf(&b, "\n        labels:\n          severity: %s\n          alarm_id: %s", quote(string(r.Severity)), quote(string(r.ID)))
+		fmt.Fprintf(&b, "\n        labels:\n          severity: %s\n          alarm_id: %s", strconv.Quote(string(r.Severity)), strconv.Quote(string(r.ID)))
 		summary := cmp.Or(r.Description, m.Help)
-		fmt.Fprintf(&b, "\n        annotations:\n          summary: %s", quote(literal(summary)))
+		fmt.Fprintf(&b, "\n        annotations:\n          summary: %s", strconv.Quote(literal(summary)))
 	}
 	if n == 0 {
 		b.WriteString(" []")
@@ -62,22 +61,3 @@ func (r Rule) AlertName() string {
 
 // literal escapes a text of a tenant, because annotations are templates.
 func literal(s string) string { return strings.ReplaceAll(s, "{{", `{{"{{"}}`) }
-
-// quote writes a string for YAML, and escapes unprintable characters.
-func quote(s string) string {
-	var b strings.Builder
-	b.WriteByte('"')
-	for _, r := range s {
-		switch {
-		case r == '"' || r == '\\':
-			b.WriteByte('\\')
-			b.WriteRune(r)
-		case !unicode.IsPrint(r):
-			fmt.Fprintf(&b, `\U%08x`, r)
-		default:
-			b.WriteRune(r)
-		}
-	}
-	b.WriteByte('"')
-	return b.String()
-}

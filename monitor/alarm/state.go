@@ -11,7 +11,6 @@ import (
 	"dms/tenancy/base/stored"
 )
 
-// Status is the state of an alarm for one queue or group.
 type Status string
 
 const (
@@ -335,7 +334,6 @@ type Event struct {
 	Delivery *Delivery `json:"delivery,omitempty"`
 }
 
-// Delivery is an attempt to send a notification.
 type Delivery struct {
 	Notice  string `json:"notice"` // id of the notification
 	Webhook string `json:"webhook"`

@@ -67,7 +67,6 @@ type Scrub struct {
 	Repaired    int64      `json:"repaired"`
 }
 
-// Node is a node's report about itself.
 type Node struct {
 	Name     string    `json:"name"`
 	Version  string    `json:"version"`
@@ -82,7 +81,6 @@ type Node struct {
 	KeysDiffer []string `json:"keys_differ_from,omitempty"`
 }
 
-// State aggregates the nodes' reports.
 type State struct {
 	Verdict string   `json:"verdict"` // human-readable: how many members store data, and how many can be lost
 	Stores  bool     `json:"stores"`  // the service stores messages

@@ -48,7 +48,6 @@ func (h *History) Recorder() *Recorder {
 	return &Recorder{h: h, last: make(map[tenancy.ProjectID]time.Time)}
 }
 
-// Record stores a sample.
 func (r *Recorder) Record(ctx context.Context, f sample.Frame) error {
 	rows := slices.Concat(f.Rows, f.Carried)
 	if len(rows) == 0 {

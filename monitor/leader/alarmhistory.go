@@ -2,6 +2,7 @@ package leader
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"dms/monitor/webhook"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
+	"dms/tenancy/storage/jsclient"
 )
 
 const maxHistory = 500 // entries that History returns
@@ -42,7 +44,7 @@ func (r *Rules) TestAlarm(ctx context.Context, project tenancy.ProjectID, id ala
 	if err != nil {
 		return nil, err
 	}
-	notice := "test." + randomID()
+	notice := "test." + rand.Text()
 	all := make([]alarm.Delivery, len(rule.Webhooks))
 	for i, w := range rule.Webhooks {
 		all[i] = alarm.Delivery{Notice: notice, Webhook: w.URL, Attempt: 1}
@@ -57,7 +59,7 @@ func (r *Rules) TestAlarm(ctx context.Context, project tenancy.ProjectID, id ala
 			all[i].Error = err.Error()
 		}
 		h := alarm.Event{At: r.now().UTC(), Delivery: &all[i]}
-		if err := r.journal.Append(ctx, journalKey(project, id), fmt.Sprintf("%s.%d", notice, i), mustJSON(h)); err != nil {
+		if err := r.journal.Append(ctx, journalKey(project, id), fmt.Sprintf("%s.%d", notice, i), jsclient.JSON(h)); err != nil {
 			return nil, unavailable(err)
 		}
 	}
@@ -87,7 +89,7 @@ func cloudEvent(project tenancy.ProjectID, r alarm.Rule, id, kind string, t alar
 	if t.Group != "" {
 		subject += "/groups/" + string(t.Group)
 	}
-	return mustJSON(struct {
+	return jsclient.JSON(struct {
 		SpecVersion string    `json:"specversion"`
 		ID          string    `json:"id"`
 		Source      string    `json:"source"`

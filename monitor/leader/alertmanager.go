@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"dms/monitor/alarm"
+	"dms/tenancy/storage/jsclient"
 )
 
 // Alertmanager is a client of a Prometheus Alertmanager. It resends all firing alarms
@@ -75,7 +76,7 @@ func (m *Alertmanager) post(ctx context.Context, alarms map[string]*watchedAlarm
 	if len(all) == 0 {
 		return nil
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, m.url, bytes.NewReader(mustJSON(all)))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, m.url, bytes.NewReader(jsclient.JSON(all)))
 	if err != nil {
 		return fmt.Errorf("notify Alertmanager: %w", err)
 	}

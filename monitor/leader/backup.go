@@ -72,9 +72,6 @@ func (r *Rules) RestoreRule(ctx context.Context, project tenancy.ProjectID, valu
 	}
 }
 
-// CheckAlarm validates a rule as CreateAlarm does, without storing it.
-func (r *Rules) CheckAlarm(rule alarm.Rule) error { return r.check(rule) }
-
 // MaxAlarms returns how many alarms a project without its own quota may have.
 func (r *Rules) MaxAlarms() int { return r.limit }
 

@@ -14,7 +14,6 @@ import (
 	"dms/tenancy/base/panics"
 )
 
-// result is the result of an attempt to deliver a notification.
 type result struct {
 	a   *watchedAlarm
 	n   alarm.Notice

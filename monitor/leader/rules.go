@@ -17,6 +17,7 @@ import (
 	"dms/tenancy/audit"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/stored"
+	"dms/tenancy/storage/jsclient"
 	"dms/tenancy/storage/kv"
 )
 
@@ -32,7 +33,6 @@ func journalKey(project tenancy.ProjectID, id alarm.ID) string {
 	return string(project) + "." + string(id)
 }
 
-// splitKey splits the key of a rule or state.
 func splitKey(key string) (project tenancy.ProjectID, id alarm.ID, ok bool) {
 	parts := strings.Split(key, ".")
 	if len(parts) != 3 {
@@ -134,7 +134,7 @@ func (r *Rules) CreateAlarm(ctx context.Context, project tenancy.ProjectID, rule
 	rule.ID = alarm.NewID()
 	rule.Created = r.now().UTC().Truncate(time.Millisecond)
 	rule.Changed = rule.Created
-	if err := cmp.Or(r.check(rule), r.checkNewSecrets(project, rule, alarm.Rule{})); err != nil {
+	if err := cmp.Or(r.CheckAlarm(rule), r.checkNewSecrets(project, rule, alarm.Rule{})); err != nil {
 		return alarm.Rule{}, err
 	}
 	if err := r.admit(ctx, project); err != nil {
@@ -169,7 +169,7 @@ func (r *Rules) ReplaceAlarm(ctx context.Context, project tenancy.ProjectID, id 
 				next.Webhooks[i].Secret = alarm.Secret(secret)
 			}
 		}
-		if err := cmp.Or(r.check(next), r.checkNewSecrets(project, next, *old)); err != nil {
+		if err := cmp.Or(r.CheckAlarm(next), r.checkNewSecrets(project, next, *old)); err != nil {
 			return err
 		}
 		next.Changed = r.now().UTC().Truncate(time.Millisecond)
@@ -195,7 +195,7 @@ func (r *Rules) DeleteAlarm(ctx context.Context, project tenancy.ProjectID, id a
 		if err != nil && !errors.Is(err, stored.ErrUnreadable) { // such a rule can be deleted
 			return err
 		}
-		_, err = r.records.Put(ctx, record.Key, mustJSON(storedRule{Deleted: true}), record.Revision)
+		_, err = r.records.Put(ctx, record.Key, jsclient.JSON(storedRule{Deleted: true}), record.Revision)
 		if errors.Is(err, kv.ErrConflict) && ctx.Err() == nil {
 			continue
 		}
@@ -282,7 +282,7 @@ func (r *Rules) write(ctx context.Context, project tenancy.ProjectID, rule alarm
 	}
 	before := next
 	next.Rule, next.Deleted = rule, false
-	_, err = r.records.Put(ctx, ruleKey(project, rule.ID), mustJSON(next), old.Revision)
+	_, err = r.records.Put(ctx, ruleKey(project, rule.ID), jsclient.JSON(next), old.Revision)
 	if notes := audit.NotesOf(ctx); notes != nil && !errors.Is(err, kv.ErrConflict) {
 		notes.Name(string(rule.ID), rule.Name)
 		notes.Compare(audit.Subject{Alarm: string(rule.ID)}, r.auditFields(project, before), r.auditFields(project, next))
@@ -298,7 +298,8 @@ func withoutSecrets(rule alarm.Rule) alarm.Rule {
 	return rule
 }
 
-func (r *Rules) check(rule alarm.Rule) error {
+// CheckAlarm validates a rule without storing it.
+func (r *Rules) CheckAlarm(rule alarm.Rule) error {
 	if err := rule.Validate(); err != nil {
 		return errcode.Errorf(errcode.BadManageBody, "%s", err)
 	}
@@ -318,12 +319,4 @@ func unavailable(err error) error {
 		return own
 	}
 	return errcode.Wrap(errcode.Unavailable, err)
-}
-
-func mustJSON(v any) []byte {
-	b, err := json.Marshal(v)
-	if err != nil {
-		panic("watch: failed to encode a record: " + err.Error())
-	}
-	return b
 }

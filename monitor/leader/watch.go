@@ -2,6 +2,7 @@ package leader
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -102,7 +103,6 @@ func (w *Watch) LostPasses() int64 { return w.stats.lost.Load() }
 
 var errClosed = errors.New("the node is stopping")
 
-// New starts to watch.
 func New(o Options) (*Watch, error) {
 	if err := o.check(); err != nil {
 		return nil, err
@@ -159,7 +159,7 @@ func (w *Watch) run() {
 			return
 		}
 	}
-	l := &lease{records: w.o.Records, me: w.o.Node + "." + randomID(), every: w.o.LeaseEvery, log: w.log}
+	l := &lease{records: w.o.Records, me: w.o.Node + "." + rand.Text(), every: w.o.LeaseEvery, log: w.log}
 	tick := time.NewTicker(w.o.LeaseEvery)
 	defer tick.Stop()
 	var end func(cause error) // of the watcher; nil while there is none
@@ -224,7 +224,6 @@ type Project struct {
 	Err    error // why no data is available now
 }
 
-// Collected are the responses of all nodes.
 type Collected struct {
 	At       time.Time
 	Projects []Project

@@ -14,6 +14,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/base/stored"
+	"dms/tenancy/storage/jsclient"
 )
 
 // watcher takes samples and evaluates the alarms, on the node that holds the lease. It runs in one
@@ -322,14 +323,14 @@ func (r *watcher) evaluate(ctx context.Context, f sample.Frame) error {
 // save stores the state of an alarm if it has changed. If another node has stored one meanwhile, that
 // one counts and this evaluation is dropped.
 func (r *watcher) save(ctx context.Context, a *watchedAlarm, next alarm.State) error {
-	before, after := mustJSON(a.state), mustJSON(next)
+	before, after := jsclient.JSON(a.state), jsclient.JSON(next)
 	if string(before) == string(after) {
 		return nil
 	}
 	revision, err := r.w.o.Records.Put(ctx, stateKey(a.project, a.rule.ID), after, a.revision)
 	if err != nil {
 		// The state may have been stored despite the error, so it is read again.
-		if unread := r.readState(ctx, a, a.rule.ID); unread != nil || string(mustJSON(a.state)) != string(after) {
+		if unread := r.readState(ctx, a, a.rule.ID); unread != nil || string(jsclient.JSON(a.state)) != string(after) {
 			return errors.Join(err, unread)
 		}
 		return nil
@@ -339,7 +340,7 @@ func (r *watcher) save(ctx context.Context, a *watchedAlarm, next alarm.State) e
 }
 
 func (r *watcher) addHistory(ctx context.Context, a *watchedAlarm, id string, h alarm.Event) error {
-	return r.w.o.Journal.Append(ctx, journalKey(a.project, a.rule.ID), id, mustJSON(h))
+	return r.w.o.Journal.Append(ctx, journalKey(a.project, a.rule.ID), id, jsclient.JSON(h))
 }
 
 func (r *watcher) firing() []FiringCount {

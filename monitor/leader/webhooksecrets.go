@@ -2,7 +2,6 @@ package leader
 
 import (
 	"context"
-	"crypto/rand"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -79,5 +78,3 @@ func (r *Rules) Reseal(ctx context.Context) error {
 func sealedFor(project tenancy.ProjectID, id alarm.ID) []byte {
 	return []byte(string(project) + "." + string(id))
 }
-
-func randomID() string { return rand.Text() }

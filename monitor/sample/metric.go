@@ -2,7 +2,6 @@ package sample
 
 import "slices"
 
-// Level specifies whether a metric is about queues or groups.
 type Level string
 
 const (

@@ -35,7 +35,6 @@ var conditions = map[condition]Status{
 	targetFailing:    {State: "stuck", Reason: "target_failing"},
 }
 
-// Status is the state of a consumer group.
 type Status struct {
 	State, Reason string
 	Since         time.Time // zero if healthy or unknown

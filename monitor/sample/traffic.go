@@ -37,7 +37,6 @@ func (c Counts) since(o Counts) Counts {
 	}
 }
 
-// SeriesKey names a queue or group of a project.
 type SeriesKey struct {
 	Project tenancy.ProjectID `json:"p"`
 	Queue   domain.QueueID    `json:"q"`

@@ -25,10 +25,8 @@ type Allowed struct {
 
 // ParseAllowed reads "10.0.0.0/8", "10.1.2.3:8443" or "[fd00::]/8". "http://" before it sets Plain.
 func ParseAllowed(s string) (a Allowed, err error) {
-	rest := s
-	if cut, ok := strings.CutPrefix(rest, "http://"); ok {
-		a.Plain, rest = true, cut
-	}
+	rest, plain := strings.CutPrefix(s, "http://")
+	a.Plain = plain
 	if network, err := netip.ParsePrefix(strings.NewReplacer("[", "", "]", "").Replace(rest)); err == nil {
 		a.Network = network.Masked()
 		return a, nil
@@ -82,31 +80,20 @@ func (g guard) check(at netip.AddrPort, plain bool) error {
 	return nil
 }
 
-// special returns networks that are not part of the public Internet, although netip does not say so
-// (RFC 6890 and its successors).
-func special() []netip.Prefix {
-	var all []netip.Prefix
-	for _, s := range []string{
-		"0.0.0.0/8", "100.64.0.0/10", "192.0.0.0/24", "192.0.2.0/24", "192.31.196.0/24", "192.52.193.0/24",
-		"192.88.99.0/24", "192.175.48.0/24", "198.18.0.0/15", "198.51.100.0/24", "203.0.113.0/24", "240.0.0.0/4",
-		"64:ff9b::/96", "64:ff9b:1::/48", "100::/64", "2001::/23", "2001:db8::/32", "2002::/16", "3fff::/20", "5f00::/16", "fec0::/10",
-	} {
-		all = append(all, netip.MustParsePrefix(s))
-	}
-	return all
+// special are networks that are not part of the public Internet, although netip does not say so (RFC 6890 and its successors).
+var special = []string{
+	"0.0.0.0/8", "100.64.0.0/10", "192.0.0.0/24", "192.0.2.0/24", "192.31.196.0/24", "192.52.193.0/24",
+	"192.88.99.0/24", "192.175.48.0/24", "198.18.0.0/15", "198.51.100.0/24", "203.0.113.0/24", "240.0.0.0/4",
+	"64:ff9b::/96", "64:ff9b:1::/48", "100::/64", "2001::/23", "2001:db8::/32", "2002::/16", "3fff::/20", "5f00::/16", "fec0::/10",
 }
 
 func public(ip netip.Addr) bool {
-	if !ip.IsGlobalUnicast() || ip.IsPrivate() || ip.IsLoopback() || ip.IsLinkLocalUnicast() || ip.IsMulticast() || ip.Is4In6() {
+	in := func(network string) bool { return netip.MustParsePrefix(network).Contains(ip) }
+	if !ip.IsGlobalUnicast() || ip.IsPrivate() || ip.IsLoopback() || ip.IsLinkLocalUnicast() || ip.IsMulticast() || ip.Is4In6() || slices.ContainsFunc(special, in) {
 		return false
 	}
-	for _, p := range special() {
-		if p.Contains(ip) {
-			return false
-		}
-	}
 	// All public IPv6 addresses are in 2000::/3.
-	return ip.Is4() || netip.MustParsePrefix("2000::/3").Contains(ip)
+	return ip.Is4() || in("2000::/3")
 }
 
 // parse reads the URL of a webhook. It does not check the address.

@@ -34,7 +34,6 @@ const (
 	reasonConnection = "the connection failed"
 )
 
-// PushOptions configure a Pusher.
 type PushOptions struct {
 	Allowed []Allowed
 	// ShowResponses also keeps the responses of addresses that only Allowed opens.
@@ -66,7 +65,6 @@ func NewPusher(o PushOptions) *Pusher {
 	return &Pusher{guard: c.guard, pool: newPool(c), showInternal: o.ShowResponses}
 }
 
-// Close closes the idle connections.
 func (p *Pusher) Close() { p.pool.reusing.CloseIdleConnections() }
 
 // literalAddresses returns the addresses of a host that needs no resolver, or nil.

@@ -18,7 +18,6 @@ const (
 	MaxBody     = 64 << 10 // bytes of a notification
 )
 
-// Message is a notification for one address.
 type Message struct {
 	ID     string // the same for every attempt
 	URL    string
