@@ -74,7 +74,6 @@ func assemble(deps *ports.Deps, config middleware.Config) (_ *API, err error) {
 	return a, nil
 }
 
-// Handler returns the handler of the whole API.
 func (a *API) Handler() http.Handler { return a.handler }
 
 // Load returns the load of every request class.

@@ -6,8 +6,6 @@ import (
 	"net/http"
 	"sync"
 	"time"
-
-	"dms/facade/middleware"
 )
 
 const (
@@ -30,13 +28,6 @@ func NewServer(handler http.Handler, log *slog.Logger) *http.Server {
 		MaxHeaderBytes:    maxHeaderBytes,
 		ErrorLog:          slog.NewLogLogger(log.Handler(), slog.LevelDebug),
 	}
-}
-
-// LimitAnonymousConnections limits the server's connections on which no request has authenticated, according to the node's memory
-// budget in bytes. At the limit, a new connection replaces the oldest. Authenticated connections beyond their project's share of a
-// second total count as anonymous. It sets the server's ConnContext and ConnState.
-func LimitAnonymousConnections(s *http.Server, memoryBudget int64) {
-	middleware.LimitAnonymousConnections(s, memoryBudget)
 }
 
 // KeepIdle makes the server keep idle connections for the given time, before the first request
@@ -63,7 +54,6 @@ type idleListener struct {
 	idle time.Duration
 }
 
-// Accept implements net.Listener.
 func (l *idleListener) Accept() (net.Conn, error) {
 	c, err := l.Listener.Accept()
 	if err != nil {
@@ -83,7 +73,6 @@ type idleConn struct {
 	timeToRead time.Duration // read timeout to apply when data arrives; 0 keeps the current deadline
 }
 
-// SetReadDeadline implements net.Conn.
 func (c *idleConn) SetReadDeadline(t time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -97,7 +86,6 @@ func (c *idleConn) SetReadDeadline(t time.Time) error {
 	return c.Conn.SetReadDeadline(t)
 }
 
-// Read implements net.Conn.
 func (c *idleConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if n > 0 {

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"dms/facade"
+	"dms/facade/middleware"
 	"dms/tenancy"
 	"dms/tenancy/base/ratelimit"
 	"dms/tenancy/base/testkit"
@@ -243,7 +244,7 @@ func TestANewConnectionReplacesTheOldestAnonymousOne(t *testing.T) {
 		}
 		defer api.Close()
 		server, l := facade.NewServer(api.Handler(), slog.New(slog.DiscardHandler)), make(pipes, 1)
-		facade.LimitAnonymousConnections(server, 0)
+		middleware.LimitAnonymousConnections(server, 0)
 		go func() { _ = server.Serve(l) }()
 		defer server.Close()
 		defer close(l)

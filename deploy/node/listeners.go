@@ -15,6 +15,7 @@ import (
 	"dms/deploy/devidp"
 	"dms/deploy/node/servers"
 	"dms/facade"
+	"dms/facade/middleware"
 	"dms/tenancy/base/ratelimit"
 )
 
@@ -39,7 +40,7 @@ func (n *Node) listenAPI(ctx context.Context) (_ stop, err error) {
 	}
 	n.api = ratelimit.Listen(n.api, n.config.Limits.ConnectionsPerSource, n.config.API.TrustedProxies)
 	n.apiServer = facade.NewServer(http.HandlerFunc(n.serveAPI), n.log)
-	facade.LimitAnonymousConnections(n.apiServer, int64(servers.MemoryBudget(n.config)))
+	middleware.LimitAnonymousConnections(n.apiServer, int64(servers.MemoryBudget(n.config)))
 	n.api = facade.KeepIdle(n.apiServer, n.api, n.config.API.KeepIdle)
 	if n.tls != nil {
 		n.apiServer.TLSConfig = n.tls.config()

@@ -6,6 +6,7 @@
 package api
 
 import (
+	"bytes"
 	"encoding/json"
 
 	jsonv2 "github.com/go-json-experiment/json"
@@ -18,7 +19,6 @@ type Nullable[T any] struct {
 	Value *T // nil for null
 }
 
-// Set returns a field with a value.
 func Set[T any](value T) Nullable[T] { return Nullable[T]{true, &value} }
 
 // OrZero returns the value, or the zero value if the field is null or absent.
@@ -32,13 +32,20 @@ func (n Nullable[T]) Over(old T) T {
 	return old
 }
 
-// MarshalJSON writes the value or null.
 func (n Nullable[T]) MarshalJSON() ([]byte, error) { return json.Marshal(n.Value) }
 
-// UnmarshalJSONFrom reads a value or null.
 func (n *Nullable[T]) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	n.Given = true
 	return jsonv2.UnmarshalDecode(d, &n.Value)
+}
+
+// Marshal is json.Marshal without HTML escapes.
+func Marshal(v any) ([]byte, error) {
+	var b bytes.Buffer
+	e := json.NewEncoder(&b)
+	e.SetEscapeHTML(false)
+	err := e.Encode(v)
+	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), err
 }
 
 // Value returns the value of an optional field, or the zero value.
@@ -50,6 +57,14 @@ func ValueOr[T any](field *T, fallback T) T {
 		return fallback
 	}
 	return *field
+}
+
+// UnlessZero returns nil for the zero value, so that the field is omitted.
+func UnlessZero[T comparable](value T) *T {
+	if value == *new(T) {
+		return nil
+	}
+	return &value
 }
 
 // Ref identifies a queue, a topic or a consumer group.

@@ -10,7 +10,6 @@ import (
 // ReplacedFields maps the removed fields of a group to their replacements.
 var ReplacedFields = map[string]string{"target.paused": "delivery.paused", "target.concurrency": "delivery.max_in_flight"}
 
-// NewGroups is the request to create consumer groups.
 type NewGroups struct {
 	Groups []NewGroup `json:"groups"`
 }
@@ -22,19 +21,16 @@ type NewGroup struct {
 	GroupChange
 }
 
-// CreatedGroups is the response to NewGroups.
 type CreatedGroups struct {
 	Groups []Ref `json:"groups"`
 }
 
-// GroupChange is the request to update a group.
 type GroupChange struct {
 	Filter   *string                  `json:"filter,omitzero"` // a CEL expression; "" removes the filter
 	Target   *TargetChange            `json:"target,omitzero"`
 	Delivery Nullable[DeliveryChange] `json:"delivery,omitzero"` // null removes the policy
 }
 
-// TargetChange sets a target queue, or an HTTP target.
 type TargetChange struct {
 	QueueID       *string `json:"queue_id,omitzero"`
 	URL           *string `json:"url,omitzero"`
@@ -99,7 +95,6 @@ type GroupList struct {
 	Groups        []Group `json:"groups"`
 }
 
-// Group is a consumer group with its counters.
 type Group struct {
 	ID            string    `json:"id"`
 	Name          string    `json:"name"`
@@ -120,7 +115,6 @@ type GroupSettings struct {
 	Routing
 }
 
-// Routing has the filter, the target and the delivery policy of a group.
 type Routing struct {
 	Filter          string          `json:"filter,omitempty"`
 	Target          *GroupTarget    `json:"target,omitempty"`
@@ -182,13 +176,11 @@ type EffectiveSettings struct {
 	MaxAttempts EffectiveNumber `json:"max_attempts"`
 }
 
-// EffectiveNumber is the value of a setting, and its source.
 type EffectiveNumber struct {
 	Value  float64 `json:"value"`
 	Source string  `json:"source"`
 }
 
-// EffectiveRetry is a retry delay, and its source.
 type EffectiveRetry struct {
 	Retry
 	Source string `json:"source"`
@@ -228,7 +220,6 @@ type Seek struct {
 	DryRun bool `json:"dry_run,omitzero"`
 }
 
-// SeekResult is the response to a Seek.
 type SeekResult struct {
 	DryRun bool `json:"dry_run"`
 	SeekEffect
@@ -270,7 +261,6 @@ type BlockedKeys struct {
 	LastFailure *Failure     `json:"last_failure"`
 }
 
-// BlockedKey is a group key, and the message that blocks it.
 type BlockedKey struct {
 	Key       string     `json:"group_key"`
 	Sequence  uint64     `json:"sequence"`
@@ -283,7 +273,6 @@ type BlockedKey struct {
 	Next      *time.Time `json:"next_attempt"`
 }
 
-// Failure is a failed delivery.
 type Failure struct {
 	At     time.Time `json:"at"`
 	Reason string    `json:"reason"`

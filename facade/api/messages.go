@@ -50,7 +50,6 @@ type Delivery struct {
 	Meta    *Meta  `json:"meta"`
 }
 
-// Meta is the metadata of a delivered message.
 type Meta struct {
 	ID          string    `json:"id,omitempty"`
 	Sequence    uint64    `json:"sequence"`
@@ -66,7 +65,6 @@ type Acks struct {
 	Independent bool  `json:"independent,omitzero"`
 }
 
-// Ack settles one delivery.
 type Ack struct {
 	Handler string  `json:"handler"`
 	Status  *string `json:"status,omitzero"` // success (the default), fail or release
@@ -74,14 +72,12 @@ type Ack struct {
 	Reason  *string `json:"reason,omitzero"` // of a failure
 }
 
-// AckResult is the response to Acks.
 type AckResult struct {
 	Success int          `json:"success"`
 	Fail    int          `json:"fail"`
 	Results []AckOutcome `json:"results,omitzero"` // for independent entries
 }
 
-// AckOutcome is the result of one Ack.
 type AckOutcome struct {
 	Status  string `json:"status"` // success or fail
 	Code    string `json:"error_code,omitempty"`
@@ -93,7 +89,6 @@ type Extensions struct {
 	Entries []Extension `json:"message"`
 }
 
-// Extension extends the visibility timeout of one delivery.
 type Extension struct {
 	Handler string `json:"handler"`
 	AckWait int    `json:"ack_wait,omitzero"` // seconds from now
@@ -123,7 +118,6 @@ type Peeked struct {
 	GroupKey   string                     `json:"group_key"`
 }
 
-// MessageInfo is the metadata of a browsed message.
 type MessageInfo struct {
 	Sequence    uint64      `json:"sequence"`
 	ID          string      `json:"id,omitempty"`
@@ -168,7 +162,6 @@ type Location struct {
 	Message  *Peeked        `json:"message,omitempty"` // nil if it is not stored, or the caller may not inspect the queue
 }
 
-// GroupHistory is the state of a message in one group.
 type GroupHistory struct {
 	Group          string      `json:"group_id"`
 	Name           string      `json:"name"`
@@ -210,7 +203,6 @@ type FilterTest struct {
 	MessageID   *string         `json:"message_id,omitzero"`
 }
 
-// FilterResult is the response to a FilterTest.
 type FilterResult struct {
 	Result      string `json:"result"`    // match, no_match or error
 	Delivered   bool   `json:"delivered"` // a group with the filter gets the message
@@ -218,7 +210,6 @@ type FilterResult struct {
 	Unconfirmed bool   `json:"unconfirmed,omitempty"` // the group is a subscription that gets no message until it is confirmed
 }
 
-// Purge is the request to remove messages.
 type Purge struct {
 	Source    string           `json:"source"` // queue, backlog, dead_letters or delayed
 	Group     string           `json:"group_id,omitzero"`
@@ -228,7 +219,6 @@ type Purge struct {
 	DryRun    bool             `json:"dry_run,omitzero"`
 }
 
-// Purged is the response to a Purge.
 type Purged struct {
 	Source   string `json:"source"`
 	DryRun   bool   `json:"dry_run"`
@@ -240,7 +230,6 @@ type Withdrawal struct {
 	Reason string `json:"reason"`
 }
 
-// Causes counts dead letters by their cause.
 type Causes struct {
 	Causes   []Cause `json:"causes"`
 	Counted  int64   `json:"counted"`
@@ -290,7 +279,6 @@ type JobList struct {
 	Jobs []Job `json:"jobs"`
 }
 
-// Job is a redrive that runs or has ended.
 type Job struct {
 	ID           string       `json:"id,omitempty"` // absent for a dry run
 	Type         string       `json:"type"`

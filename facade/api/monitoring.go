@@ -9,7 +9,6 @@ import (
 	"dms/monitor/sample"
 )
 
-// NewAlarm is the request to create or replace an alarm.
 type NewAlarm struct {
 	Name             string           `json:"name"`
 	Description      string           `json:"description,omitzero"`
@@ -31,7 +30,6 @@ type Mute struct {
 	Seconds *int `json:"seconds"`
 }
 
-// AlarmList lists alarms.
 type AlarmList struct {
 	Total  int64   `json:"total"`
 	Alarms []Alarm `json:"alarms"`
@@ -85,7 +83,6 @@ type AlarmTarget struct {
 	Value     *float64       `json:"value"`
 }
 
-// Notifications is the response to a test of an alarm.
 type Notifications struct {
 	Deliveries []Notification `json:"deliveries"`
 }
@@ -100,7 +97,6 @@ type Notification struct {
 	GivenUp bool   `json:"given_up"`
 }
 
-// AlarmHistory lists the events of an alarm.
 type AlarmHistory struct {
 	History []AlarmEvent `json:"history"`
 }
@@ -112,7 +108,6 @@ type AlarmEvent struct {
 	Delivery *Notification `json:"delivery"`
 }
 
-// StatusChange is a status change of an AlarmTarget.
 type StatusChange struct {
 	QueueID   domain.QueueID `json:"queue_id"`
 	QueueName string         `json:"queue_name"`
@@ -124,12 +119,10 @@ type StatusChange struct {
 	Reason    string         `json:"reason"`
 }
 
-// MetricList lists the available metrics.
 type MetricList struct {
 	Metrics []sample.Metric `json:"metrics"`
 }
 
-// MetricData is the response to a metrics query.
 type MetricData struct {
 	From   int64          `json:"from"` // epoch milliseconds
 	To     int64          `json:"to"`
@@ -137,7 +130,6 @@ type MetricData struct {
 	Series []MetricSeries `json:"series"`
 }
 
-// MetricSeries is one metric of one queue or group.
 type MetricSeries struct {
 	Metric  string         `json:"metric"`
 	Unit    string         `json:"unit"`
@@ -146,13 +138,11 @@ type MetricSeries struct {
 	Points  []MetricPoint  `json:"points"`
 }
 
-// MetricPoint is the value for one step.
 type MetricPoint struct {
 	Time  int64    `json:"timestamp"` // epoch milliseconds, the beginning of the step
 	Value *float64 `json:"value"`     // null if there is no data
 }
 
-// Health has the counts and states of queues and consumer groups.
 type Health struct {
 	Complete  bool         `json:"complete"`
 	Threshold float64      `json:"threshold_seconds"`
@@ -160,7 +150,6 @@ type Health struct {
 	Groups    []GroupStats `json:"groups"`
 }
 
-// QueueStats has a queue's statistics.
 type QueueStats struct {
 	ID        domain.QueueID `json:"id"`
 	Name      string         `json:"name"`

@@ -16,25 +16,21 @@ type KeyChange struct {
 	BasicAuth   *bool            `json:"basic_auth,omitzero"`
 }
 
-// Rotation is the request to replace the secret of an access key.
 type Rotation struct {
 	Overlap *int `json:"overlap_seconds,omitzero"` // how long the old secret stays valid
 }
 
-// NewProject is the request to create a project.
 type NewProject struct {
 	ID       *string `json:"id,omitzero"`
 	FirstKey bool    `json:"first_key,omitzero"`
 	ProjectChange
 }
 
-// ProjectChange is the request to update a project.
 type ProjectChange struct {
 	Name   *string      `json:"name,omitzero"`
 	Limits LimitsChange `json:"limits,omitzero"`
 }
 
-// LimitsChange sets quotas of a project.
 type LimitsChange struct {
 	Queues                *int   `json:"queues,omitzero"`
 	GroupsPerQueue        *int   `json:"groups_per_queue,omitzero"`
@@ -44,13 +40,11 @@ type LimitsChange struct {
 	Alarms                *int   `json:"alarms,omitzero"`
 }
 
-// AccessKeyList lists access keys.
 type AccessKeyList struct {
 	AccessKeys []AccessKey `json:"access_keys"`
 	Total      int64       `json:"total"`
 }
 
-// AccessKey is an access key with its permissions.
 type AccessKey struct {
 	ID          string         `json:"id"`
 	Secret      string         `json:"secret,omitempty"` // only after creation or rotation
@@ -67,13 +61,11 @@ type AccessKey struct {
 	BasicAuth   bool           `json:"basic_auth,omitempty"`
 }
 
-// QueueGrant has the permissions of a key on one queue.
 type QueueGrant struct {
 	Queue       *string  `json:"queue_id"`
 	Permissions []string `json:"permissions"`
 }
 
-// ProjectList is a page of projects.
 type ProjectList struct {
 	Projects []Project `json:"projects"`
 	Next     string    `json:"next,omitempty"`
@@ -91,7 +83,6 @@ type Project struct {
 	AccessKey *AccessKey        `json:"access_key,omitempty"` // only when the project is created
 }
 
-// ProjectLimits are the quotas of a project.
 type ProjectLimits struct {
 	Queues                int   `json:"queues"`
 	GroupsPerQueue        int   `json:"groups_per_queue"`
@@ -101,7 +92,6 @@ type ProjectLimits struct {
 	Alarms                int   `json:"alarms,omitempty"` // absent for the default
 }
 
-// ProjectUsage is how much of its quotas a project uses.
 type ProjectUsage struct {
 	Queues      int   `json:"queues"`
 	Topics      int   `json:"topics"`
@@ -138,14 +128,12 @@ type Quota struct {
 	Used  int64 `json:"used"`
 }
 
-// TopicQuota is the quota of topics.
 type TopicQuota struct {
 	Quota                 int `json:"quota"`
 	Used                  int `json:"used"`
 	SubscriptionsPerTopic int `json:"subscriptions_per_topic"`
 }
 
-// AuditList is a page of audit records.
 type AuditList struct {
 	Records []AuditRecord `json:"records"`
 	Next    string        `json:"next,omitempty"`
@@ -158,7 +146,6 @@ type AuditRecord struct {
 	Hash []byte `json:"hash"`
 }
 
-// AuditReport is the result of verifying an audit trail.
 type AuditReport struct {
 	Intact  bool        `json:"intact"`
 	Records int64       `json:"records"`

@@ -2,7 +2,6 @@ package api
 
 import "time"
 
-// QueueChange is the request to update a queue.
 type QueueChange struct {
 	Description     *string `json:"description,omitzero"`
 	RedrivePolicy   *string `json:"redrive_policy,omitzero"` // enable or disable
@@ -55,20 +54,16 @@ type Queue struct {
 	DeadSources []Ref  `json:"dead_letter_sources,omitempty"`
 }
 
-// Retention is how long the queue keeps messages.
 func (q Queue) Retention() time.Duration { return time.Duration(q.Minutes) * time.Minute }
 
-// QueueDeletion is the request to delete several queues.
 type QueueDeletion struct {
 	Queues []string `json:"queues"`
 }
 
-// DeletedQueues is the response to a QueueDeletion.
 type DeletedQueues struct {
 	Queues []DeletedQueue `json:"queues"`
 }
 
-// DeletedQueue reports whether one queue was deleted.
 type DeletedQueue struct {
 	ID      string `json:"id"`
 	Deleted bool   `json:"deleted"`
@@ -93,18 +88,15 @@ type Tag struct {
 	Value *string `json:"value,omitzero"`
 }
 
-// NewTag is the request to add one tag.
 type NewTag struct {
 	Tag *Tag `json:"tag"`
 }
 
-// TagAction is the request to add or remove several tags.
 type TagAction struct {
 	Action string `json:"action"` // create or delete
 	Tags   []Tag  `json:"tags"`
 }
 
-// TagList lists the tags of a queue.
 type TagList struct {
 	Tags []Tag `json:"tags"`
 }
@@ -114,7 +106,6 @@ type TagValuesList struct {
 	Tags []TagValues `json:"tags"`
 }
 
-// TagValues is a tag key with several values.
 type TagValues struct {
 	Key    string   `json:"key"`
 	Values []string `json:"values"`
@@ -132,13 +123,11 @@ type TagSearch struct {
 	Matches []Tag       `json:"matches,omitzero"`
 }
 
-// FoundQueues is the response to a TagSearch.
 type FoundQueues struct {
 	Resources  []FoundQueue `json:"resources,omitzero"` // nil for a count
 	TotalCount int64        `json:"total_count"`
 }
 
-// FoundQueue is a queue that matches a TagSearch.
 type FoundQueue struct {
 	ID     string  `json:"resource_id"`
 	Name   string  `json:"resource_name"`
@@ -158,13 +147,11 @@ type NewSubscription struct {
 	SubscriptionChange
 }
 
-// SubscriptionChange is the request to update an SNS subscription.
 type SubscriptionChange struct {
 	Attributes      map[string]string `json:"attributes,omitzero"`
 	DeadLetterQueue *string           `json:"dead_letter_queue,omitzero"` // like Queue; "" removes it
 }
 
-// SubscriptionList lists the SNS subscriptions of a topic.
 type SubscriptionList struct {
 	Subscriptions []GroupSettings `json:"subscriptions"`
 }
@@ -205,7 +192,6 @@ type SharedTopic struct {
 	Status          *TargetStatus     `json:"status,omitzero"`
 }
 
-// PolicyResult is the decision on a PolicyTest.
 type PolicyResult struct {
 	Denied     bool              `json:"denied"`
 	Statement  string            `json:"statement,omitzero"` // that denies the request
@@ -214,7 +200,6 @@ type PolicyResult struct {
 	Statements []PolicyStatement `json:"statements"`
 }
 
-// PolicyStatement is the result of one statement.
 type PolicyStatement struct {
 	Name    string `json:"name"`
 	Effect  string `json:"effect"`

@@ -254,7 +254,6 @@ func CheckBatch[T any](all []T, id func(T) string) error {
 	return nil
 }
 
-// TooManyEntries returns the error for a batch of n entries.
 func TooManyEntries(n int) error {
 	return awserr.Errorf(awserr.TooManyEntriesInBatch, "Maximum number of entries per request are %d. You have sent %d.", MaxEntries, n)
 }
@@ -267,7 +266,6 @@ type Failed struct {
 	SenderFault bool
 }
 
-// Fail returns the result of a failed entry.
 func Fail(id string, e *awserr.Error) Failed {
 	return Failed{ID: id, Code: e.Code, Message: e.Message, SenderFault: e.Sender()}
 }

@@ -30,7 +30,6 @@ type Options struct {
 	HTTP *http.Client
 }
 
-// Fixed returns a Token that is always the same.
 func Fixed(token string) func(context.Context) (string, error) {
 	return func(context.Context) (string, error) { return token, nil }
 }
@@ -65,7 +64,6 @@ func New(o Options) (*Client, error) {
 	return &Client{root: root, base: root + "/v2/" + url.PathEscape(o.Project), token: o.Token, http: &own}, nil
 }
 
-// Error is an error that the service returns.
 type Error struct {
 	Status     int
 	Code       string // for example "DMS.10240401"
@@ -90,7 +88,6 @@ func (c *Client) Call(ctx context.Context, method, path string, in, out any) err
 	return c.call(ctx, method, path, nil, in, out)
 }
 
-// request is call with a response of type T.
 func request[T any](ctx context.Context, c *Client, method, path string, query url.Values, in any) (out T, err error) {
 	err = c.call(ctx, method, path, query, in, &out)
 	return out, err
@@ -159,11 +156,7 @@ func encode(v any) ([]byte, error) {
 	if raw, ok := v.(json.RawMessage); ok && raw != nil {
 		return raw, json.Unmarshal(raw, new(json.RawMessage))
 	}
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	err := e.Encode(v)
-	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), err
+	return api.Marshal(v)
 }
 
 func rejection(res *http.Response, response []byte) error {

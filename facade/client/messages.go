@@ -26,15 +26,8 @@ type Message struct {
 	DeduplicationID string
 }
 
-// Request converts the message for a request.
 func (m Message) Request() (out api.NewMessage, err error) {
-	out.Tags = m.MessageTags
-	if m.GroupKey != "" {
-		out.GroupKey = &m.GroupKey
-	}
-	if m.DeduplicationID != "" {
-		out.DeduplicationID = &m.DeduplicationID
-	}
+	out = api.NewMessage{Tags: m.MessageTags, GroupKey: api.UnlessZero(m.GroupKey), DeduplicationID: api.UnlessZero(m.DeduplicationID)}
 	if ms := m.Delay.Milliseconds(); ms != 0 || m.NoDelay {
 		out.Delay = new(float64(ms))
 	}
@@ -214,7 +207,6 @@ func (c *Client) Redrive(ctx context.Context, queue string, r api.Redrive) (api.
 	return request[api.Job](ctx, c, http.MethodPost, queuePath(queue)+"/redrive", nil, r)
 }
 
-// Job returns one job.
 func (c *Client) Job(ctx context.Context, id string) (api.Job, error) {
 	return request[api.Job](ctx, c, http.MethodGet, "/jobs/"+url.PathEscape(id), nil, nil)
 }

@@ -18,7 +18,6 @@ func groupPath(queue, group string) string {
 
 func withDead() url.Values { return url.Values{"include_deadletter": {"true"}} }
 
-// CreateQueue creates a queue and returns its ID.
 func (c *Client) CreateQueue(ctx context.Context, q api.NewQueue) (string, error) {
 	created, err := request[api.Ref](ctx, c, http.MethodPost, "/queues", nil, q)
 	return created.ID, err
@@ -38,7 +37,6 @@ func (c *Client) QueuesNamed(ctx context.Context, name string) ([]api.Queue, err
 	return list.Queues, err
 }
 
-// UpdateQueue changes a queue and returns it.
 func (c *Client) UpdateQueue(ctx context.Context, queue string, change api.QueueChange) (api.Queue, error) {
 	return request[api.Queue](ctx, c, http.MethodPatch, queuePath(queue), nil, change)
 }
@@ -48,7 +46,6 @@ func (c *Client) DeleteQueue(ctx context.Context, queue string) error {
 	return c.call(ctx, http.MethodDelete, queuePath(queue), nil, nil, nil)
 }
 
-// CreateGroup creates a consumer group and returns its ID.
 func (c *Client) CreateGroup(ctx context.Context, queue string, g api.NewGroup) (string, error) {
 	created, err := request[api.CreatedGroups](ctx, c, http.MethodPost, queuePath(queue)+"/groups", nil, api.NewGroups{Groups: []api.NewGroup{g}})
 	if len(created.Groups) == 0 {
@@ -71,7 +68,6 @@ func (c *Client) GroupsWithOutcomes(ctx context.Context, queue string) ([]api.Gr
 	return list.Groups, err
 }
 
-// UpdateGroup changes a group's filter, target or delivery policy.
 func (c *Client) UpdateGroup(ctx context.Context, queue, group string, change api.GroupChange) error {
 	return c.call(ctx, http.MethodPatch, groupPath(queue, group), nil, change, nil)
 }
@@ -97,12 +93,10 @@ func (c *Client) CreateTopic(ctx context.Context, t api.NewAWSQueue) (api.Ref, e
 	return request[api.Ref](ctx, c, http.MethodPost, "/topics", nil, t)
 }
 
-// Subscribe creates an SNS subscription.
 func (c *Client) Subscribe(ctx context.Context, topic string, s api.NewSubscription) error {
 	return c.call(ctx, http.MethodPost, "/topics/"+url.PathEscape(topic)+"/subscriptions", nil, s, nil)
 }
 
-// UpdateSubscription changes an SNS subscription.
 func (c *Client) UpdateSubscription(ctx context.Context, topic, group string, change api.SubscriptionChange) error {
 	return c.call(ctx, http.MethodPatch, "/topics/"+url.PathEscape(topic)+"/subscriptions/"+url.PathEscape(group), nil, change, nil)
 }

@@ -2,6 +2,7 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"embed"
 	"encoding/base64"
@@ -13,6 +14,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"dms/facade/middleware"
 )
 
 // "make console" builds the application before the program. Without it, the directory has only a
@@ -21,10 +24,9 @@ import (
 //go:embed all:dist
 var dist embed.FS
 
-func builtIn() (fs.FS, error) { return fs.Sub(dist, "dist") }
-
 const (
-	index = "index.html"
+	index    = "index.html"
+	htmlKind = "text/html; charset=utf-8"
 	// assets is the directory of files with a hash of their content in their names.
 	assets = "assets/"
 	// noncePlace is the placeholder in index.html for each response's nonce.
@@ -72,7 +74,7 @@ func newApplication(from fs.FS) (*application, error) {
 			a.page = bytes.Split(body, []byte(noncePlace))
 			return nil
 		}
-		f := file{kind: kindOf(name), immutable: hashedName.MatchString(name), plain: newVariant("", body)}
+		f := file{kind: cmp.Or(kinds[path.Ext(name)], "application/octet-stream"), immutable: hashedName.MatchString(name), plain: newVariant("", body)}
 		for _, packed := range []struct{ encoding, ending string }{{"br", ".br"}, {"gzip", ".gz"}} {
 			body, err := fs.ReadFile(from, name+packed.ending)
 			if errors.Is(err, fs.ErrNotExist) {
@@ -92,31 +94,11 @@ func newApplication(from fs.FS) (*application, error) {
 	return a, nil
 }
 
-// kindOf has its own table, because the types that the machine knows may differ.
-func kindOf(name string) string {
-	switch path.Ext(name) {
-	case ".js", ".mjs":
-		return "text/javascript; charset=utf-8"
-	case ".css":
-		return "text/css; charset=utf-8"
-	case ".html":
-		return "text/html; charset=utf-8"
-	case ".txt":
-		return "text/plain; charset=utf-8"
-	case ".json", ".map":
-		return "application/json"
-	case ".webmanifest":
-		return "application/manifest+json"
-	case ".svg":
-		return "image/svg+xml"
-	case ".png":
-		return "image/png"
-	case ".ico":
-		return "image/x-icon"
-	case ".woff2":
-		return "font/woff2"
-	}
-	return "application/octet-stream"
+// kinds replaces package mime, because the types that the machine knows may differ.
+var kinds = map[string]string{
+	".js": "text/javascript; charset=utf-8", ".mjs": "text/javascript; charset=utf-8", ".css": "text/css; charset=utf-8",
+	".html": htmlKind, ".txt": "text/plain; charset=utf-8", ".json": "application/json", ".map": "application/json",
+	".webmanifest": "application/manifest+json", ".svg": "image/svg+xml", ".png": "image/png", ".ico": "image/x-icon", ".woff2": "font/woff2",
 }
 
 // file serves the files of the application. All other paths get its only page.
@@ -135,13 +117,8 @@ func (c *Console) file(w http.ResponseWriter, r *http.Request) {
 			Hint:  "To get the console, install Node.js 20.19 or newer, run “make console” and then “make build”, and start the service again.",
 		})
 	default:
-		nonce := policy(w)
-		h := w.Header()
-		h.Set("Content-Type", kindOf(index))
-		h.Set("Cache-Control", "no-cache")
-		body := bytes.Join(c.app.page, []byte(nonce))
-		h.Set("Content-Length", strconv.Itoa(len(body)))
-		_, _ = w.Write(body) // a client that does not take it is no error of ours
+		w.Header().Set("Cache-Control", "no-cache")
+		_ = middleware.WriteBody(w, http.StatusOK, htmlKind, bytes.Join(c.app.page, []byte(policy(w)))) // the client may have disconnected
 	}
 }
 
@@ -171,8 +148,7 @@ func (f file) serve(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	h.Set("Content-Length", strconv.Itoa(len(v.body)))
-	_, _ = w.Write(v.body) // a client that does not take it is no error of ours
+	_ = middleware.WriteBody(w, http.StatusOK, f.kind, v.body) // the client may have disconnected
 }
 
 // accepts reports whether Accept-Encoding permits the encoding. It must name the encoding, or "*",

@@ -3,6 +3,7 @@ package console
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -86,7 +87,7 @@ func body(t *testing.T, r *http.Response) string {
 
 func TestPathsFindTheirFile(t *testing.T) {
 	c := newConsole(t, nil)
-	page := kindOf(index)
+	page := htmlKind
 	for path, want := range map[string][2]string{
 		"/console/":                                {"200", page},
 		"/console/index.html":                      {"200", page},
@@ -223,7 +224,7 @@ func TestEachPageHasANonceOfItsOwn(t *testing.T) {
 }
 
 func TestWithoutTheApplicationAPageSaysHowToGetIt(t *testing.T) {
-	built, err := builtIn()
+	built, err := fs.Sub(dist, "dist")
 	if err != nil {
 		t.Fatal(err)
 	}

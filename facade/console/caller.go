@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,8 @@ import (
 	"time"
 
 	"dms/tenancy"
+	"dms/tenancy/auth/oidc"
+	"dms/tenancy/base/tick"
 )
 
 const (
@@ -120,12 +123,8 @@ func (c *Console) renewed(ctx context.Context, secret string, one tenancy.Sessio
 		case now.Before(one.Refreshing) && left > 0:
 			return one, nil // another node is renewing it
 		case now.Before(one.Refreshing):
-			tick := time.NewTimer(refreshPoll)
-			select {
-			case <-ctx.Done():
-				tick.Stop()
+			if !tick.Sleep(ctx, refreshPoll) {
 				return one, fmt.Errorf("%w: the session is being renewed", tenancy.ErrUnavailable)
-			case <-tick.C:
 			}
 		default:
 			mine, err := c.o.Sessions.Change(ctx, secret, func(there tenancy.Session) (tenancy.Session, error) {
@@ -183,13 +182,7 @@ func (c *Console) renew(ctx context.Context, secret string, one tenancy.Session)
 	var next tenancy.Session
 	if err == nil {
 		next = one
-		next.Access = token.AccessToken
-		if token.RefreshToken != "" {
-			next.Refresh = token.RefreshToken
-		}
-		if id := idToken(token); id != "" {
-			next.ID = id
-		}
+		next.Access, next.Refresh, next.ID = token.AccessToken, cmp.Or(token.RefreshToken, one.Refresh), cmp.Or(oidc.IDToken(token), one.ID)
 		next, _, err = c.judge(ctx, p, next)
 	}
 	switch {
@@ -202,10 +195,7 @@ func (c *Console) renew(ctx context.Context, secret string, one tenancy.Session)
 				return there, nil
 			})
 		}
-		if stopped := c.o.Sessions.Stop(ctx, secret); stopped != nil {
-			err = errors.Join(err, stopped)
-		}
-		return one, fmt.Errorf("%w: %w", tenancy.ErrExpired, err)
+		return one, fmt.Errorf("%w: %w", tenancy.ErrExpired, errors.Join(err, c.o.Sessions.Stop(ctx, secret)))
 	case err != nil:
 		if next.Refresh != "" && next.Refresh != spent {
 			// The provider has rotated the refresh token, so the next attempt needs the new one.

@@ -16,20 +16,20 @@ import (
 	"html/template"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/url"
 	"regexp"
-	"strconv"
 	"strings"
 	"time"
 
+	"dms/facade/middleware"
 	"dms/tenancy"
 	"dms/tenancy/base/seal"
 
 	"golang.org/x/sync/semaphore"
 )
 
-// Path begins all paths of the console.
 const Path = "/console/"
 
 // Paths that are no files of the application.
@@ -67,7 +67,6 @@ type Tokens interface {
 	VerifyWithUserInfo(ctx context.Context, provider, token, userInfo string) (tenancy.Identity, time.Time, error)
 }
 
-// Options configure the console.
 type Options struct {
 	// Providers are the identity providers with which users can sign in.
 	Providers []Provider
@@ -128,11 +127,7 @@ func New(o Options) (*Console, error) {
 		o.ProjectName = func(tenancy.ProjectID) string { return "" }
 	}
 	if o.Files == nil {
-		built, err := builtIn()
-		if err != nil {
-			return nil, fmt.Errorf("console: %w", err)
-		}
-		o.Files = built
+		o.Files, _ = fs.Sub(dist, "dist") // the name is valid
 	}
 	o.Log = o.Log.With(slog.String("component", "console"))
 	c := &Console{o: o, foreign: http.NewCrossOriginProtection()}
@@ -175,7 +170,6 @@ func (c *Console) Route(path string) string {
 	return Path + "*"
 }
 
-// ServeHTTP serves the paths below Path.
 func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c.head(w)
 	switch r.URL.Path {
@@ -186,7 +180,9 @@ func (c *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case logoutPath:
 		c.only(w, r, http.MethodGet, c.logout)
 	case sessionPath:
-		switch {
+		switch changes := r.Method == http.MethodDelete || r.Method == http.MethodPost && c.o.AccessKeys != nil; {
+		case changes && c.foreign.Check(r) != nil:
+			c.problem(w, http.StatusForbidden, "foreign_origin", "cross-site request rejected", nil)
 		case r.Method == http.MethodDelete:
 			c.signOut(w, r)
 		case c.o.AccessKeys == nil:
@@ -248,17 +244,12 @@ func policy(w http.ResponseWriter) (nonce string) {
 	return nonce
 }
 
-// answer writes a JSON response.
 func answer(w http.ResponseWriter, status int, kind string, v any) {
 	body, err := json.Marshal(v)
 	if err != nil { // of types that are all ours
 		status, body = http.StatusInternalServerError, []byte("{}")
 	}
-	h := w.Header()
-	h.Set("Content-Type", kind)
-	h.Set("Content-Length", strconv.Itoa(len(body)))
-	w.WriteHeader(status)
-	_, _ = w.Write(body)
+	_ = middleware.WriteBody(w, status, kind, body) // the client may have disconnected
 }
 
 // problem writes an RFC 9457 error. more has additional fields.
@@ -267,10 +258,15 @@ func (c *Console) problem(w http.ResponseWriter, status int, code, detail string
 		"type": "about:blank", "title": http.StatusText(status), "status": status,
 		"detail": detail, "code": code, "request_id": w.Header().Get("X-Request-Id"),
 	}
-	for k, v := range more {
-		body[k] = v
-	}
+	maps.Copy(body, more)
 	answer(w, status, "application/problem+json", body)
+}
+
+// unavailable logs a failure, and asks the client to retry.
+func (c *Console) unavailable(ctx context.Context, w http.ResponseWriter, failure string, err error, detail string) {
+	c.o.Log.LogAttrs(ctx, slog.LevelWarn, failure, slog.Any("err", err))
+	w.Header().Set("Retry-After", "1")
+	c.problem(w, http.StatusServiceUnavailable, "unavailable", detail, nil)
 }
 
 //go:embed pages/message.html
@@ -306,8 +302,5 @@ func (c *Console) show(w http.ResponseWriter, status int, m message) {
 		// The provider may redirect the browser several times on the way back.
 		h.Set("Content-Security-Policy", strings.Replace(h.Get("Content-Security-Policy"), "form-action 'self'", "form-action *", 1))
 	}
-	h.Set("Content-Type", "text/html; charset=utf-8")
-	h.Set("Content-Length", strconv.Itoa(b.Len()))
-	w.WriteHeader(status)
-	_, _ = b.WriteTo(w) // a client that does not take it is no error of ours
+	_ = middleware.WriteBody(w, status, htmlKind, b.Bytes()) // the client may have disconnected
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"net/http"
 	"slices"
@@ -35,12 +34,7 @@ type AccessKeys interface {
 
 var errBoundOnly = fmt.Errorf("%w: the project is bound_only", tenancy.ErrUnauthenticated)
 
-// signInWithKey starts a session for the access key in the request body.
 func (c *Console) signInWithKey(w http.ResponseWriter, r *http.Request) {
-	if err := c.foreign.Check(r); err != nil {
-		c.problem(w, http.StatusForbidden, "foreign_origin", "cross-site request rejected", nil)
-		return
-	}
 	var key struct {
 		ID     string `json:"access_key"`
 		Secret string `json:"secret"`
@@ -72,9 +66,7 @@ func (c *Console) signInWithKey(w http.ResponseWriter, r *http.Request) {
 	case errors.Is(err, tenancy.ErrUnauthenticated), errors.Is(err, tenancy.ErrExpired):
 		reject(http.StatusUnauthorized, "invalid_key", "invalid access key ID or secret")
 	default:
-		c.o.Log.LogAttrs(ctx, slog.LevelWarn, "access key sign-in failed", slog.Any("err", err))
-		w.Header().Set("Retry-After", "1")
-		c.problem(w, http.StatusServiceUnavailable, "unavailable", "sign-in is temporarily unavailable: try again", nil)
+		c.unavailable(ctx, w, "access key sign-in failed", err, "sign-in is temporarily unavailable: try again")
 	}
 }
 
@@ -120,7 +112,6 @@ const (
 
 var errTooManySignIns = errors.New("too many sign-ins: try again in a minute")
 
-// ownerOf names the access key or user behind an identity.
 func ownerOf(id tenancy.Identity) string { return id.Issuer + " " + id.Subject }
 
 // signInCounter counts accepted sign-ins in windows of one minute.

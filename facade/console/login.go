@@ -18,10 +18,11 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/oauth2"
-
 	"dms/tenancy"
+	"dms/tenancy/auth/oidc"
 	"dms/tenancy/base/ratelimit"
+
+	"golang.org/x/oauth2"
 )
 
 const (
@@ -45,7 +46,6 @@ type trip struct {
 	At       time.Time `json:"t"`
 }
 
-// login sends the browser to the provider.
 func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
 	p := c.chosen(query.Get("provider"))
@@ -76,13 +76,8 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 		Provider: p.ID, State: rand.Text(), Nonce: rand.Text(), Verifier: oauth2.GenerateVerifier(),
 		Redirect: c.base(r) + callbackPath, Return: returnTo(query.Get("return")), At: c.o.Now().UTC(),
 	}
-	sealed, err := c.sealTrip(t)
-	if err != nil {
-		c.failed(w, r, err, Path)
-		return
-	}
 	// Lax, because the way back begins at another site.
-	c.setCookie(w, signInCookie, sealed, tripTTL, http.SameSiteLaxMode)
+	c.setCookie(w, signInCookie, c.sealTrip(t), tripTTL, http.SameSiteLaxMode)
 	http.Redirect(w, r, p.browserURL(p.authURL(e, t), c.base(r)), http.StatusFound)
 }
 
@@ -110,12 +105,9 @@ func returnTo(s string) string {
 	return (&url.URL{Path: u.Path, RawPath: u.RawPath, RawQuery: u.RawQuery, Fragment: u.Fragment}).String()
 }
 
-func (c *Console) sealTrip(t trip) (string, error) {
-	plain, err := json.Marshal(t)
-	if err != nil {
-		return "", err
-	}
-	return base64.RawURLEncoding.EncodeToString(c.boxes.Append(nil, plain, []byte(tripPlace))), nil
+func (c *Console) sealTrip(t trip) string {
+	plain, _ := json.Marshal(t) // strings and the present time cannot fail
+	return base64.RawURLEncoding.EncodeToString(c.boxes.Append(nil, plain, []byte(tripPlace)))
 }
 
 // openTrip returns the trip in a cookie. It returns false if this service has not sealed it, or if
@@ -193,10 +185,9 @@ func (c *Console) once(ctx context.Context, t trip) error {
 
 var errorCode = regexp.MustCompile(`^[a-z_]{1,40}$`)
 
-// begin creates a session from the tokens.
 func (c *Console) begin(ctx context.Context, w http.ResponseWriter, r *http.Request, p *provider, t trip, token *oauth2.Token) error {
 	one, id, err := c.judge(ctx, p, tenancy.Session{
-		Provider: p.ID, Access: token.AccessToken, ID: idToken(token), Refresh: token.RefreshToken,
+		Provider: p.ID, Access: token.AccessToken, ID: oidc.IDToken(token), Refresh: token.RefreshToken,
 	})
 	if err != nil {
 		return err
@@ -249,10 +240,9 @@ func (c *Console) reject(w http.ResponseWriter, r *http.Request, status int, bac
 
 func (c *Console) turnAway(w http.ResponseWriter, r *http.Request, status int, back, why, sentence string) {
 	c.o.Log.LogAttrs(r.Context(), slog.LevelInfo, "sign-in refused", slog.String("cause", why), slog.String("request_id", w.Header().Get("X-Request-Id")))
-	c.show(w, status, message{Title: "You are not signed in", Text: sentence, Again: again(back)})
+	c.show(w, status, message{Title: "You are not signed in", Text: sentence, Again: loginPath + "?" + url.Values{"return": {back}}.Encode()})
 }
 
-// failed responds after an error during a sign-in.
 func (c *Console) failed(w http.ResponseWriter, r *http.Request, err error, back string) {
 	why := fmt.Sprint(err)
 	none, nothing := errors.AsType[noProject](err)
@@ -271,9 +261,4 @@ func (c *Console) failed(w http.ResponseWriter, r *http.Request, err error, back
 		w.Header().Set("Retry-After", "5")
 		c.reject(w, r, http.StatusServiceUnavailable, back, why, "The identity provider or this service is temporarily unavailable.")
 	}
-}
-
-// again returns the URL of a new attempt.
-func again(back string) string {
-	return loginPath + "?" + url.Values{"return": {back}}.Encode()
 }

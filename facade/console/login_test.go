@@ -66,10 +66,7 @@ func TestTripsAreWhatThisServiceSealed(t *testing.T) {
 	now := time.Now()
 	c := newConsole(t, func(o *Options) { o.Now = func() time.Time { return now } })
 	want := trip{Provider: "dev", State: "s", Nonce: "n", Verifier: "v", Redirect: "u", Return: "/console/", At: now.UTC().Round(0)}
-	sealed, err := c.sealTrip(want)
-	if err != nil {
-		t.Fatal(err)
-	}
+	sealed := c.sealTrip(want)
 	if got, ok := c.openTrip(sealed); !ok || got != want {
 		t.Fatalf("opened %+v, %v, want %+v", got, ok, want)
 	}
@@ -149,10 +146,7 @@ func FuzzOpenTrip(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	sealed, err := c.sealTrip(trip{Provider: "dev", State: "s", At: now})
-	if err != nil {
-		f.Fatal(err)
-	}
+	sealed := c.sealTrip(trip{Provider: "dev", State: "s", At: now})
 	box, err := base64.RawURLEncoding.DecodeString(sealed)
 	if err != nil {
 		f.Fatal(err)

@@ -44,8 +44,7 @@ func (c *Console) leave(ctx context.Context, w http.ResponseWriter, r *http.Requ
 		return nil
 	}
 	c.setCookie(w, logoutCookie, secret, leaveWithin, http.SameSiteStrictMode)
-	s := c.base(r) + logoutPath
-	return &s
+	return new(c.base(r) + logoutPath)
 }
 
 // signOutURL returns a sign-out request without the ID token, or nil. The provider may ask the user to confirm it.

@@ -23,7 +23,6 @@ import (
 	"golang.org/x/sync/singleflight"
 )
 
-// Provider is an identity provider with which users can sign in.
 type Provider struct {
 	ID     string // as tokens and clients of the API know it
 	Name   string // for display; empty means the ID
@@ -55,7 +54,6 @@ const maxExchanges = 4
 
 var sourceSeed = maphash.MakeSeed()
 
-// provider is a Provider with its endpoints.
 type provider struct {
 	Provider
 	now func() time.Time
@@ -140,16 +138,9 @@ func (p *provider) browserURL(endpoint, base string) string {
 	return endpoint
 }
 
-// offers reports whether the provider has the scope. Some reject a request with a scope that they
-// do not have.
-func (e *endpoints) offers(scope string) bool {
-	return e.scopes == nil || slices.Contains(e.scopes, scope)
-}
-
-// authURL returns where users sign in.
 func (p *provider) authURL(e *endpoints, t trip) string {
 	o := []oauth2.AuthCodeOption{gooidc.Nonce(t.Nonce), oauth2.S256ChallengeOption(t.Verifier)}
-	if !e.offers(gooidc.ScopeOfflineAccess) {
+	if e.scopes != nil && !slices.Contains(e.scopes, gooidc.ScopeOfflineAccess) {
 		o = append(o, oauth2.AccessTypeOffline) // Google needs this, and others ignore it
 	}
 	config := p.config(e, t.Redirect)
@@ -195,7 +186,7 @@ var errRejected = errors.New("sign-in refused")
 
 // checkID checks the ID token, and that the access token belongs to it.
 func (p *provider) checkID(ctx context.Context, e *endpoints, token *oauth2.Token) (*gooidc.IDToken, error) {
-	raw := idToken(token)
+	raw := oidc.IDToken(token)
 	if raw == "" {
 		return nil, fmt.Errorf("%w: the provider returned no ID token", errRejected)
 	}
@@ -214,12 +205,6 @@ func (p *provider) checkID(ctx context.Context, e *endpoints, token *oauth2.Toke
 	return id, nil
 }
 
-func idToken(t *oauth2.Token) string {
-	raw, _ := t.Extra("id_token").(string)
-	return raw
-}
-
-// refresh uses the refresh token.
 func (p *provider) refresh(ctx context.Context, refresh string) (*oauth2.Token, error) {
 	e, err := p.discover(ctx)
 	if err != nil {
@@ -230,7 +215,7 @@ func (p *provider) refresh(ctx context.Context, refresh string) (*oauth2.Token, 
 	if err != nil {
 		return nil, rejection(err)
 	}
-	if idToken(token) != "" {
+	if oidc.IDToken(token) != "" {
 		if _, err := p.checkID(ctx, e, token); err != nil {
 			return nil, err
 		}

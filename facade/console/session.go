@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"net/http"
 	"slices"
@@ -14,7 +13,6 @@ import (
 	"dms/tenancy"
 )
 
-// sessionInfo describes the signed-in user.
 type sessionInfo struct {
 	Subject  string        `json:"subject"`
 	Name     string        `json:"name"`
@@ -55,21 +53,16 @@ func (c *Console) showSession(w http.ResponseWriter, r *http.Request) {
 	one, id, err := c.find(ctx, secret)
 	switch {
 	case err == nil:
+		answer(w, http.StatusOK, "application/json", c.info(one, id))
 	case errors.Is(err, tenancy.ErrExpired):
 		c.setCookie(w, sessionCookie, "", 0, http.SameSiteStrictMode)
 		c.nobody(w, "session_ended", "the session has ended: sign in again")
-		return
 	case errors.Is(err, tenancy.ErrUnauthenticated):
 		c.setCookie(w, sessionCookie, "", 0, http.SameSiteStrictMode)
 		c.nobody(w, "session_refused", "your credential is no longer valid: sign in again")
-		return
 	default:
-		c.o.Log.LogAttrs(ctx, slog.LevelWarn, "session lookup failed", slog.Any("err", err))
-		w.Header().Set("Retry-After", "1")
-		c.problem(w, http.StatusServiceUnavailable, "unavailable", "sessions are temporarily unavailable: try again", nil)
-		return
+		c.unavailable(ctx, w, "session lookup failed", err, "sessions are temporarily unavailable: try again")
 	}
-	answer(w, http.StatusOK, "application/json", c.info(one, id))
 }
 
 func (c *Console) info(one tenancy.Session, id tenancy.Identity) sessionInfo {
@@ -100,7 +93,6 @@ func (c *Console) info(one tenancy.Session, id tenancy.Identity) sessionInfo {
 	return info
 }
 
-// offered lists the providers with which users can sign in.
 func (c *Console) offered() []providerInfo {
 	all := make([]providerInfo, len(c.providers))
 	for i, p := range c.providers {
@@ -116,10 +108,6 @@ func (c *Console) nobody(w http.ResponseWriter, code, detail string) {
 
 // signOut ends the session here. It tells the browser where to end the session at the provider.
 func (c *Console) signOut(w http.ResponseWriter, r *http.Request) {
-	if err := c.foreign.Check(r); err != nil {
-		c.problem(w, http.StatusForbidden, "foreign_origin", "cross-site request rejected", nil)
-		return
-	}
 	ctx, cancel := context.WithTimeout(r.Context(), signInWithin)
 	defer cancel()
 	ended := struct {
@@ -136,9 +124,7 @@ func (c *Console) signOut(w http.ResponseWriter, r *http.Request) {
 			err = c.o.Sessions.Stop(ctx, secret)
 		}
 		if err != nil && !errors.Is(err, tenancy.ErrNoSession) {
-			c.o.Log.LogAttrs(ctx, slog.LevelWarn, "failed to delete a session", slog.Any("err", err))
-			w.Header().Set("Retry-After", "1")
-			c.problem(w, http.StatusServiceUnavailable, "unavailable", "sign-out failed: try again", nil)
+			c.unavailable(ctx, w, "failed to delete a session", err, "sign-out failed: try again")
 			return
 		}
 		c.record(ctx, signOut, who)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"dms/facade/api"
 	"dms/mapping/domain"
 	"dms/monitor/alarm"
 	"dms/tenancy"
@@ -21,7 +22,7 @@ const placeholder = "assigned when applied"
 
 func compareAlarms(a, b Alarm) int {
 	return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Queue, b.Queue), cmp.Compare(a.Group, b.Group),
-		cmp.Compare(a.Metric, b.Metric), cmp.Compare(valueOr(a.Threshold, 0), valueOr(b.Threshold, 0)))
+		cmp.Compare(a.Metric, b.Metric), cmp.Compare(api.ValueOr(a.Threshold, 0), api.ValueOr(b.Threshold, 0)))
 }
 
 // followNames binds a rule to its recreated queue or group. The monitor stores that only with its next sample.
@@ -101,22 +102,22 @@ func set[T comparable](it *item, name string, field *T, value T) {
 // mergeRule returns a rule with the settings of a definition, apart from its scope and webhooks.
 func (it *item) mergeRule(d Alarm, r alarm.Rule) alarm.Rule {
 	duration := func(seconds *float64, old time.Duration) time.Duration {
-		bounded := min(max(valueOr(seconds, old.Seconds()), -1), alarm.MaxFor.Seconds()+1) // still invalid, but cannot overflow
+		bounded := min(max(api.ValueOr(seconds, old.Seconds()), -1), alarm.MaxFor.Seconds()+1) // still invalid, but cannot overflow
 		return time.Duration(math.Round(bounded*1000)) * time.Millisecond
 	}
 	r.Name = d.Name
-	set(it, "description", &r.Description, valueOr(d.Description, r.Description))
+	set(it, "description", &r.Description, api.ValueOr(d.Description, r.Description))
 	set(it, "metric", &r.Metric, cmp.Or(d.Metric, r.Metric))
 	set(it, "comparison", &r.Comparison, cmp.Or(d.Comparison, r.Comparison))
-	set(it, "threshold", &r.Threshold, valueOr(d.Threshold, r.Threshold))
+	set(it, "threshold", &r.Threshold, api.ValueOr(d.Threshold, r.Threshold))
 	set(it, "for_seconds", &r.For, duration(d.ForSeconds, r.For))
 	set(it, "resolve_for_seconds", &r.ResolveFor, duration(d.ResolveForSeconds, r.ResolveFor))
 	set(it, "severity", &r.Severity, cmp.Or(d.Severity, r.Severity, alarm.Major))
-	if changes(it, "enabled", !r.Disabled, valueOr(d.Enabled, !r.Disabled)) {
+	if changes(it, "enabled", !r.Disabled, api.ValueOr(d.Enabled, !r.Disabled)) {
 		r.Disabled = !r.Disabled
 	}
 	if d.ResolveThreshold != nil {
-		changes(it, "resolve_threshold", valueOr(r.Resolve, r.Threshold), *d.ResolveThreshold)
+		changes(it, "resolve_threshold", api.ValueOr(r.Resolve, r.Threshold), *d.ResolveThreshold)
 		r.Resolve = d.ResolveThreshold
 	}
 	return r
@@ -234,7 +235,7 @@ func (p *plan) newCopies(ctx context.Context, rule alarm.Rule) ([]alarm.Rule, er
 // settingsOf returns a text that is equal for rules with equal settings, apart from their scopes and secrets.
 func settingsOf(r alarm.Rule) string {
 	text := fmt.Sprintf("%q %q %q %q %v %v %v %v %q %v", r.Name, r.Description, r.Metric, r.Comparison, r.Threshold, r.For,
-		valueOr(r.Resolve, r.Threshold), r.ResolveFor, r.Severity, r.Disabled)
+		api.ValueOr(r.Resolve, r.Threshold), r.ResolveFor, r.Severity, r.Disabled)
 	for _, w := range r.Webhooks {
 		text += fmt.Sprintf(" %q", w.URL)
 	}

@@ -15,7 +15,6 @@ import (
 	"dms/tenancy/base/panics"
 )
 
-// Options control Apply.
 type Options struct {
 	DryRun bool
 	// Prune, unless empty, removes the owner's extras. It is the Result.Prune of the last request; a dry run accepts any value.

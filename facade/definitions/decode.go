@@ -204,7 +204,6 @@ func (d *decoder) object(name string, node *yaml.Node, into reflect.Value) {
 	})
 }
 
-// fieldList holds the names that a struct has in files.
 type fieldList struct {
 	names   []string
 	indexes []int

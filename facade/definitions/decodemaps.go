@@ -2,12 +2,12 @@ package definitions
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"reflect"
 	"regexp"
 	"strings"
 
+	"dms/facade/api"
 	"dms/facade/service/sqsqueue"
 	"dms/tenancy/base/yamlfile"
 
@@ -158,10 +158,7 @@ func (p *policyWriter) scalar(node *yaml.Node) {
 }
 
 func (p *policyWriter) quote(text string) {
-	before := p.Len()
-	e := json.NewEncoder(&p.Buffer)
-	e.SetEscapeHTML(false)
-	_ = e.Encode(text) // a string cannot fail
-	p.Truncate(p.Len() - len("\n"))
-	p.spend(0, p.Len()-before-len(text), 0) // for its escapes
+	quoted, _ := api.Marshal(text) // a string cannot fail
+	p.Write(quoted)
+	p.spend(0, len(quoted)-len(text), 0) // for its escapes
 }

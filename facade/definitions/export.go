@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"dms/facade/api"
 	"dms/facade/service/snstopic"
 	"dms/facade/service/sqsqueue"
 	"dms/mapping/domain"
@@ -54,8 +55,8 @@ func (p Project) Export(ctx context.Context, manager bool) (File, error) {
 
 func (f *File) addQueue(q *queueState) {
 	d := Queue{
-		Name: q.Name, Mode: q.Mode, Description: unlessZero(valueOr(q.Description, "")), Keep: cmp.Or(string(q.Keep), keepRetained),
-		MaxConsumeCount: &q.MaxConsumeCount, DeadLetterQueue: q.deadLetterQueue, Tags: q.tags, MaxBytes: unlessZero(q.MaxBytes),
+		Name: q.Name, Mode: q.Mode, Description: api.UnlessZero(api.ValueOr(q.Description, "")), Keep: cmp.Or(string(q.Keep), keepRetained),
+		MaxConsumeCount: &q.MaxConsumeCount, DeadLetterQueue: q.deadLetterQueue, Tags: q.tags, MaxBytes: api.UnlessZero(q.MaxBytes),
 	}
 	if q.isSQS {
 		d.SQSAttributes = q.exportedAttributes()
@@ -92,9 +93,7 @@ func (f *File) addAlarm(s state, r alarm.Rule, manager bool) {
 		Name: r.Name, Metric: r.Metric, Comparison: r.Comparison, Threshold: &r.Threshold, ForSeconds: new(r.For.Seconds()),
 		ResolveThreshold: r.Resolve, ResolveForSeconds: new(r.ResolveFor.Seconds()), Severity: r.Severity, Enabled: new(!r.Disabled),
 	}
-	if r.Description != "" {
-		d.Description = &r.Description
-	}
+	d.Description = api.UnlessZero(r.Description)
 	if d.Queue, d.Group = s.scopeOf(r); r.Queue != "" && d.Queue == "" || r.Group != "" && d.Group == "" {
 		f.omit("alarm %q, whose queue or consumer group was deleted or is not exported", r.Name)
 		return

@@ -36,7 +36,6 @@ type position struct{ line int }
 
 func (p *position) setLine(line int) { p.line = line }
 
-// Queue describes a REST or SQS queue.
 type Queue struct {
 	position
 	Name            string              `json:"name"`
@@ -59,7 +58,6 @@ type Queue struct {
 	SubscribesTo []SharedTopic `json:"subscribes_to,omitempty"`
 }
 
-// Group describes a consumer group.
 type Group struct {
 	position
 	Name     string    `json:"name"`
@@ -68,7 +66,6 @@ type Group struct {
 	Delivery *Delivery `json:"delivery,omitempty"`
 }
 
-// Alarm describes an alarm rule.
 type Alarm struct {
 	position
 	Name              string           `json:"name"`
@@ -86,24 +83,7 @@ type Alarm struct {
 	Webhooks          []Webhook        `json:"webhooks,omitempty"`
 }
 
-// Webhook describes a receiver of alarm notifications.
 type Webhook struct {
 	URL    string       `json:"url"`
 	Secret alarm.Secret `json:"secret,omitempty"`
-}
-
-// unlessZero returns nil for the zero value, which an export omits.
-func unlessZero[T comparable](value T) *T {
-	if value == *new(T) {
-		return nil
-	}
-	return &value
-}
-
-// valueOr returns the value of an optional field.
-func valueOr[T any](field *T, omitted T) T {
-	if field == nil {
-		return omitted
-	}
-	return *field
 }

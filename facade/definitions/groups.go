@@ -38,15 +38,9 @@ func (it *item) addGroups(w wantedQueue) {
 		seen[d.Name] = true
 	}
 	if len(plain) > 0 {
-		it.do(putQueues, func(ctx context.Context) error {
-			created, err := p.Broker.CreateGroupsAt(ctx, q.Ref, plain)
-			for _, g := range created {
-				q.group(g.Name).Ref = g.Ref
-			}
-			return err
-		})
+		it.do(putQueues, func(ctx context.Context) error { return it.createGroups(ctx, plain...) })
 	}
-	if q.sqsGroup == nil && valueOr(w.SQSGroup, w.isSQS() || w.SQSGroupName != "") {
+	if q.sqsGroup == nil && api.ValueOr(w.SQSGroup, w.isSQS() || w.SQSGroupName != "") {
 		it.addSQSGroup(w.SQSGroupName)
 	}
 	for _, d := range routed {
@@ -58,6 +52,15 @@ func (it *item) addGroups(w wantedQueue) {
 	if len(q.groups)-q.targets() > limit {
 		it.reject("too many consumer groups: the limit is %d, including the group of SQS clients; ask the operator to raise it", p.Limits.GroupsPerQueue)
 	}
+}
+
+// createGroups gives planned groups their IDs.
+func (it *item) createGroups(ctx context.Context, all ...domain.NewGroup) error {
+	created, err := it.plan.Broker.CreateGroupsAt(ctx, it.queue.Ref, all)
+	for _, g := range created {
+		it.queue.group(g.Name).Ref = g.Ref
+	}
+	return err
 }
 
 func (it *item) newGroup(name string) *domain.Group {
@@ -103,7 +106,7 @@ func (d *Delivery) replace(old domain.DeliveryPolicy) (p domain.DeliveryPolicy, 
 	if d == nil {
 		return old, nil
 	}
-	p = domain.DeliveryPolicy{Paused: valueOr(d.Paused, old.Paused), Rate: d.Rate, MaxInFlight: d.MaxInFlight}
+	p = domain.DeliveryPolicy{Paused: api.ValueOr(d.Paused, old.Paused), Rate: d.Rate, MaxInFlight: d.MaxInFlight}
 	if p.Retry, err = d.Retry.Backoff(); err != nil {
 		return old, err
 	}

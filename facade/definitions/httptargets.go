@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"dms/facade/api"
 	"dms/facade/service/snstopic"
 	"dms/mapping/domain"
 )
@@ -15,7 +16,7 @@ const setSecret = `set secret: "${NAME}", and list the environment variable NAME
 
 // describeHTTP leaves out the secret, the Authorization value, and the settings that follow their defaults.
 func describeHTTP(t *domain.HTTPTarget) *Target {
-	return &Target{URL: t.URL, Timeout: unlessZero(int(t.Timeout / time.Second)), MaxAttempts: unlessZero(t.MaxAttempts), Raw: unlessZero(t.Raw)}
+	return &Target{URL: t.URL, Timeout: api.UnlessZero(int(t.Timeout / time.Second)), MaxAttempts: api.UnlessZero(t.MaxAttempts), Raw: api.UnlessZero(t.Raw)}
 }
 
 // omitHTTPTargets says that secrets are not exported. It removes the groups from the snapshot unless the caller may see their URLs.
@@ -45,10 +46,10 @@ func (d *Target) hasHTTPFields() bool {
 
 // mergeHTTP applies the definition to a target, which is nil for a new group.
 func (d *Target) mergeHTTP(old *domain.HTTPTarget) *domain.HTTPTarget {
-	t := valueOr(old, domain.HTTPTarget{})
+	t := api.ValueOr(old, domain.HTTPTarget{})
 	t.URL, t.Secret = cmp.Or(d.URL, t.URL), d.Secret
-	t.MaxAttempts, t.Raw = valueOr(d.MaxAttempts, t.MaxAttempts), valueOr(d.Raw, t.Raw)
-	t.Timeout = time.Duration(valueOr(d.Timeout, int(t.Timeout/time.Second))) * time.Second
+	t.MaxAttempts, t.Raw = api.ValueOr(d.MaxAttempts, t.MaxAttempts), api.ValueOr(d.Raw, t.Raw)
+	t.Timeout = time.Duration(api.ValueOr(d.Timeout, int(t.Timeout/time.Second))) * time.Second
 	if t.Authorization = d.Authorization; d.RemoveAuthorization {
 		t.Authorization = new(domain.TargetSecret)
 	}
@@ -67,7 +68,7 @@ func (it *item) checkHTTPTarget(field string, d *Target, g *domain.Group) (chang
 	if !it.check(field, cmp.Or(domain.CheckTargetNumbers(d.Timeout, d.MaxAttempts), p.Broker.CheckHTTPTarget(old, &domain.GroupTarget{HTTP: next}))) {
 		return false
 	}
-	was := valueOr(old.HTTP, domain.HTTPTarget{})
+	was := api.ValueOr(old.HTTP, domain.HTTPTarget{})
 	if changed = next.URL != was.URL; was.URL == "" {
 		it.note("push %s to %s", g.Name, visibleURL(next.URL, ""))
 	} else if changed {

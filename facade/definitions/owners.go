@@ -73,11 +73,7 @@ func (it *item) claimGroup(what, name string) *domain.Group {
 	if g == nil {
 		return nil
 	}
-	routing, planned := it.routes[name]
-	if !planned {
-		routing = g.Routing
-	}
-	switch it.plan.named[g] = &routing; {
+	switch it.plan.named[g] = new(plannedRouting(g, it.routes)); {
 	case g.Ref.Group == "":
 		return nil
 	case g == q.sqsGroup:

@@ -73,7 +73,6 @@ func scan(data []byte) (source, error) {
 // maxProblems is how many problems one error lists.
 const maxProblems = 20
 
-// problems collects the errors of a file.
 type problems struct {
 	listed []string
 	more   int

@@ -21,7 +21,6 @@ const (
 	Differs = "differs"
 )
 
-// Change is the effect of a file on one object.
 type Change struct {
 	Kind    string   `json:"kind"`
 	Name    string   `json:"name"`
@@ -133,17 +132,17 @@ func (it *item) do(when phase, step func(context.Context) error) {
 	}
 }
 
-// newPlan validates a file against the project, including its limits.
 func newPlan(ctx context.Context, project Project, f File, o Options, m *meter, none problems) (_ *plan, err error) {
-	named := make(map[string]bool)
+	queues, topics := make(map[string]bool), make(map[string]bool)
 	for _, q := range f.Queues {
-		named[q.Name] = true
+		queues[q.Name] = true
 	}
 	for _, t := range f.Topics {
-		named[domain.TopicPrefix+t.Name] = true
+		topics[domain.TopicPrefix+t.Name] = true
 	}
+	watched := make(map[string]bool)
 	for _, a := range f.Alarms {
-		named[a.Queue] = true
+		watched[a.Queue] = true
 	}
 	p := &plan{
 		Project: project, problems: none, warnings: warnings{texts: slices.Clone(f.warnings)}, owner: f.Owner, adopt: o.Adopt, prune: o.Prune != "",
@@ -151,10 +150,11 @@ func newPlan(ctx context.Context, project Project, f File, o Options, m *meter, 
 		named: make(map[*domain.Group]*domain.Routing), namedAlarms: make(map[alarm.ID]bool), needed: make(map[string]string),
 	}
 	p.checkOwner(f)
-	if p.state, err = project.read(ctx, func(name string) bool { return named[name] }); err != nil {
+	if p.state, err = project.read(ctx, func(name string) bool { return queues[name] || topics[name] || watched[name] }); err != nil {
 		return nil, err
 	}
-	if p.checkQuotas(f); p.err() != nil { // before the costly checks
+	p.checkQuota("queue", len(p.queues)-p.topics(), p.Limits.Queues, queues)
+	if p.checkQuota("topic", p.topics(), p.Limits.AllowedTopics(), topics); p.err() != nil { // before the costly checks
 		return nil, p.err()
 	}
 	if err := m.charge(f.planMemory()); err != nil {
@@ -192,21 +192,10 @@ func newPlan(ctx context.Context, project Project, f File, o Options, m *meter, 
 	return p, p.enforcePolicies()
 }
 
-// checkQuotas rejects a file that would take the project above its number of queues or topics.
-func (p *plan) checkQuotas(f File) {
-	check := func(kind string, existing, limit int, added map[string]bool) {
-		maps.DeleteFunc(added, func(name string, _ bool) bool { return p.queues[name] != nil })
-		if n := existing + len(added); n > max(existing, limit) {
-			p.add(0, "the project's %s limit is %d, but the file needs %d: ask the operator to raise it", kind, limit, n)
-		}
+// checkQuota rejects a file that would take the project above its number of queues or topics.
+func (p *plan) checkQuota(kind string, existing, limit int, named map[string]bool) {
+	maps.DeleteFunc(named, func(name string, _ bool) bool { return p.queues[name] != nil })
+	if n := existing + len(named); n > max(existing, limit) {
+		p.add(0, "the project's %s limit is %d, but the file needs %d: ask the operator to raise it", kind, limit, n)
 	}
-	queues, topics := make(map[string]bool), make(map[string]bool)
-	for _, q := range f.Queues {
-		queues[q.Name] = true
-	}
-	for _, t := range f.Topics {
-		topics[domain.TopicPrefix+t.Name] = true
-	}
-	check("queue", len(p.queues)-p.topics(), p.Limits.Queues, queues)
-	check("topic", p.topics(), p.Limits.AllowedTopics(), topics)
 }

@@ -52,7 +52,6 @@ func (q *queueState) group(name string) *domain.Group {
 	return nil
 }
 
-// state is a snapshot of a project.
 type state struct {
 	queues map[string]*queueState // by name
 	alarms []alarm.Rule

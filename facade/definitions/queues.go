@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"dms/facade/api"
 	"dms/facade/service/sqsqueue"
 	"dms/mapping/domain"
 	"dms/mapping/policy"
@@ -96,7 +97,7 @@ func (it *item) normalize(d Queue) wantedQueue {
 	default:
 		it.reject(`keep must be "retention" or "until_consumed"`)
 	}
-	if name := d.SQSGroupName; name != "" && (name != sqsGroupName && name != sqsGroupFallback || !valueOr(d.SQSGroup, true)) {
+	if name := d.SQSGroupName; name != "" && (name != sqsGroupName && name != sqsGroupFallback || !api.ValueOr(d.SQSGroup, true)) {
 		it.reject("sqs_group_name must be %q or %q, and cannot be combined with sqs_group: false", sqsGroupName, sqsGroupFallback)
 	}
 	it.normalizeAttributes(&w)
@@ -105,7 +106,7 @@ func (it *item) normalize(d Queue) wantedQueue {
 	case "disable":
 		w.MaxConsumeCount = new(0)
 	case "enable":
-		if valueOr(w.MaxConsumeCount, 0) == 0 {
+		if api.ValueOr(w.MaxConsumeCount, 0) == 0 {
 			it.reject(`max_consume_count is required when redrive_policy is "enable"`)
 		}
 	default:
@@ -132,9 +133,9 @@ func (it *item) createQueue(w wantedQueue) {
 	default:
 		it.check("name", q.Validate())
 	}
-	q.Keep, q.KeepFor = valueOr(w.keep, q.Keep), cmp.Or(w.retention, q.KeepFor)
-	q.MaxBytes = valueOr(w.MaxBytes, 0)
-	q.MaxConsumeCount = min(valueOr(w.MaxConsumeCount, 0), maxRESTConsumes)
+	q.Keep, q.KeepFor = api.ValueOr(w.keep, q.Keep), cmp.Or(w.retention, q.KeepFor)
+	q.MaxBytes = api.ValueOr(w.MaxBytes, 0)
+	q.MaxConsumeCount = min(api.ValueOr(w.MaxConsumeCount, 0), maxRESTConsumes)
 	it.addQueue(q)
 }
 
@@ -163,7 +164,7 @@ func (it *item) updateQueue(w wantedQueue) {
 	if w.Mode != "" && w.Mode != q.Mode {
 		it.keeps("queue_mode", q.Mode, immutable)
 	}
-	if w.Description != nil && changes(it, "description", valueOr(q.Description, ""), *w.Description) {
+	if w.Description != nil && changes(it, "description", api.ValueOr(q.Description, ""), *w.Description) {
 		rest.Description = w.Description
 	}
 	lossy := func(field string, value any) {
@@ -171,12 +172,12 @@ func (it *item) updateQueue(w wantedQueue) {
 			it.keeps(field, value, deletesMessages)
 		}
 	}
-	if keep := valueOr(w.keep, q.Keep); keep != q.Keep && keep == domain.KeepUnread {
+	if keep := api.ValueOr(w.keep, q.Keep); keep != q.Keep && keep == domain.KeepUnread {
 		lossy("keep", keepRetained)
 	} else if changes(it, "keep", cmp.Or(q.Keep, keepRetained), cmp.Or(keep, keepRetained)) {
 		rest.Keep = &keep
 	}
-	if changes(it, "max_bytes", q.MaxBytes, valueOr(w.MaxBytes, q.MaxBytes)) {
+	if changes(it, "max_bytes", q.MaxBytes, api.ValueOr(w.MaxBytes, q.MaxBytes)) {
 		rest.MaxBytes = w.MaxBytes
 	}
 	switch retention := cmp.Or(w.retention, q.Retention); {
@@ -192,7 +193,7 @@ func (it *item) updateQueue(w wantedQueue) {
 	if q.isSQS || w.isSQS() {
 		limit = maxSQSConsumes
 	}
-	switch count := valueOr(w.MaxConsumeCount, q.MaxConsumeCount); {
+	switch count := api.ValueOr(w.MaxConsumeCount, q.MaxConsumeCount); {
 	case count < 0 || count > limit:
 		it.reject("max_consume_count must be 0 to %d", limit)
 	case !changes(it, "max_consume_count", q.MaxConsumeCount, count):

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"dms/facade/api"
 	"dms/facade/service/snstopic"
 	"dms/facade/service/sqsqueue"
 	"dms/mapping/domain"
@@ -59,12 +60,12 @@ func (it *item) compareQueue(w wantedQueue) {
 		return
 	}
 	if g := q.sqsGroup; g != nil && it.plan.named[g] == nil {
-		if q.dropsSQSGroup = !valueOr(w.SQSGroup, true); !q.dropsSQSGroup {
+		if q.dropsSQSGroup = !api.ValueOr(w.SQSGroup, true); !q.dropsSQSGroup {
 			it.compareGroups([]Group{{Name: g.Name}})
 		}
 	}
 	var change domain.QueueChange
-	if description := valueOr(q.Description, ""); f.resets(w.Description == nil && description != "", "description", description) {
+	if description := api.ValueOr(q.Description, ""); f.resets(w.Description == nil && description != "", "description", description) {
 		change.Description = new("")
 	}
 	if f.resets(w.MaxConsumeCount == nil && w.DeadLetterQueue == "" && q.DeadLetters(), "max_consume_count", q.MaxConsumeCount) {
@@ -76,7 +77,7 @@ func (it *item) compareQueue(w wantedQueue) {
 	if change != (domain.QueueChange{}) {
 		it.do(resetFields, it.update(change))
 	}
-	if to := q.attributes.Redrive().Target; w.DeadLetterQueue == "" && to != "" && valueOr(w.MaxConsumeCount, 1) != 0 {
+	if to := q.attributes.Redrive().Target; w.DeadLetterQueue == "" && to != "" && api.ValueOr(w.MaxConsumeCount, 1) != 0 {
 		if f.resets(true, "dead_letter_queue", nameInARN(to)) {
 			it.changeSQS(resetFields, sqsqueue.Attributes{sqsqueue.RedrivePolicy: ""}, func(c *domain.SQSChange) { c.MaxConsumeCount = nil })
 		}
@@ -100,7 +101,7 @@ func (f fields) compareRetention(w wantedQueue) {
 		keep, retention = q.Keep, q.Retention
 		f.list("sqs_attributes", "{}", "an SQS queue stays one")
 	}
-	keep, retention = valueOr(w.keep, keep), cmp.Or(w.retention, retention)
+	keep, retention = api.ValueOr(w.keep, keep), cmp.Or(w.retention, retention)
 	reset := func(extra, loses bool, field string, value any, step func(context.Context) error) {
 		if !extra {
 			return
@@ -281,7 +282,7 @@ func (it *item) resetRule(d Alarm, r alarm.Rule) alarm.Rule {
 	if f.resets(d.Enabled == nil && r.Disabled, "enabled", false) {
 		r.Disabled = false
 	}
-	if f.resets(d.ResolveThreshold == nil && r.Resolve != nil, "resolve_threshold", valueOr(r.Resolve, 0)) {
+	if f.resets(d.ResolveThreshold == nil && r.Resolve != nil, "resolve_threshold", api.ValueOr(r.Resolve, 0)) {
 		r.Resolve = nil
 	}
 	if f.resets(d.Webhooks == nil && len(r.Webhooks) > 0, "webhooks", len(r.Webhooks)) {

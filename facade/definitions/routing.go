@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"dms/facade/api"
 	"dms/mapping/domain"
 )
 
@@ -33,10 +34,7 @@ func (q *queueState) targets() (n int) {
 }
 
 func describeGroup(g *domain.Group) Group {
-	d := Group{Name: g.Name, Delivery: describeDelivery(g.Routing.Delivery)}
-	if g.Routing.Filter != "" {
-		d.Filter = &g.Routing.Filter
-	}
+	d := Group{Name: g.Name, Filter: api.UnlessZero(g.Routing.Filter), Delivery: describeDelivery(g.Routing.Delivery)}
 	if t := g.Routing.Target; t != nil {
 		if d.Target = (&Target{Name: t.Queue.Name}); t.IsHTTP() {
 			d.Target = describeHTTP(t.HTTP)
@@ -80,11 +78,7 @@ func (it *item) routeGroup(d Group) {
 			return
 		}
 		it.do(addRoutes, func(ctx context.Context) error {
-			created, err := p.Broker.CreateGroupsAt(ctx, q.Ref, []domain.NewGroup{{Name: d.Name, Owner: p.owner, Routing: p.mergeRouting(d, g.Routing)}})
-			if err == nil {
-				g.Ref = created[0].Ref
-			}
-			return err
+			return it.createGroups(ctx, domain.NewGroup{Name: d.Name, Owner: p.owner, Routing: p.mergeRouting(d, g.Routing)})
 		})
 	})
 }
@@ -139,11 +133,7 @@ func (it *item) checkRoutingSize() {
 	}
 	groups := make([]domain.NewGroup, len(it.queue.groups))
 	for i, g := range it.queue.groups {
-		routing, planned := it.routes[g.Name]
-		if !planned {
-			routing = g.Routing
-		}
-		groups[i] = domain.NewGroup{Name: g.Name, Routing: routing}
+		groups[i] = domain.NewGroup{Name: g.Name, Routing: plannedRouting(g, it.routes)}
 	}
 	if err := it.plan.Broker.CheckRoutingSize(groups); err != nil {
 		it.reject("%s", reason(err))
@@ -153,7 +143,7 @@ func (it *item) checkRoutingSize() {
 // mergeRouting applies a definition. The target has no ID until its queue has been created.
 func (p *plan) mergeRouting(d Group, r domain.Routing) domain.Routing {
 	d.Delivery.applyTo(&r)
-	if r.Filter = valueOr(d.Filter, r.Filter); d.Target != nil {
+	if r.Filter = api.ValueOr(d.Filter, r.Filter); d.Target != nil {
 		t := *r.Target
 		if to := p.queues[d.Target.Name]; to != nil {
 			t.Queue = domain.Destination{ID: to.Ref.Queue, Name: d.Target.Name}
@@ -177,13 +167,16 @@ func (s state) nameOf(d domain.Destination) string {
 func (s state) flowOf(q *queueState, planned map[string]domain.Routing) domain.Flow {
 	flow := domain.Flow{DeadLetterQueue: q.deadLetterQueue}
 	for _, g := range q.groups {
-		routing, ok := planned[g.Name]
-		if !ok {
-			routing = g.Routing
-		}
-		flow.AddRouting(routing, s.nameOf)
+		flow.AddRouting(plannedRouting(g, planned), s.nameOf)
 	}
 	return flow
+}
+
+func plannedRouting(g *domain.Group, planned map[string]domain.Routing) domain.Routing {
+	if routing, ok := planned[g.Name]; ok {
+		return routing
+	}
+	return g.Routing
 }
 
 // checkHop checks a new link once all links are planned, so that the order in the file does not matter.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"dms/facade/api"
 	"dms/facade/service/sqsqueue"
 	"dms/mapping/domain"
 )
@@ -132,7 +133,7 @@ func (it *item) updateAttributes(w wantedQueue) {
 // linkDeadLetterQueue plans the redrive policy. It is set after all queues exist, so their order does not matter.
 func (it *item) linkDeadLetterQueue(w wantedQueue) {
 	p, q := it.plan, it.queue
-	target, count := p.queues[w.DeadLetterQueue], valueOr(w.MaxConsumeCount, q.MaxConsumeCount)
+	target, count := p.queues[w.DeadLetterQueue], api.ValueOr(w.MaxConsumeCount, q.MaxConsumeCount)
 	switch {
 	case w.DeadLetterQueue == "":
 		if count == 0 {

@@ -86,16 +86,9 @@ func (it *item) putSubscriptions(all []Subscription) {
 	if q.targets() > limit {
 		it.reject("too many subscriptions: the limit is %d; ask the operator to raise it", it.plan.Limits.SubscriptionLimit())
 	}
-	if len(added) == 0 {
-		return
+	if len(added) > 0 {
+		it.do(addRoutes, func(ctx context.Context) error { return it.createGroups(ctx, added...) })
 	}
-	it.do(addRoutes, func(ctx context.Context) error {
-		created, err := it.plan.Broker.CreateGroupsAt(ctx, q.Ref, added)
-		for _, g := range created {
-			q.group(g.Name).Ref = g.Ref
-		}
-		return err
-	})
 }
 
 // normalizeSubscription turns a RedrivePolicy into a dead_letter_queue. Its ARN may come from another project.

@@ -12,7 +12,6 @@ import (
 	"dms/mapping/domain"
 )
 
-// Topic describes an SNS topic.
 type Topic struct {
 	position
 	Name          string              `json:"name"`

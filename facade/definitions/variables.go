@@ -1,13 +1,14 @@
 package definitions
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
 	"reflect"
 	"regexp"
 	"slices"
+
+	"dms/facade/api"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -59,11 +60,7 @@ func Resolve(ctx context.Context, file []byte, lookup func(Variable) (string, er
 	if d.err() != nil {
 		return nil, fmt.Errorf("%s", reason(d.err()))
 	}
-	var body bytes.Buffer
-	e := json.NewEncoder(&body)
-	e.SetEscapeHTML(false)
-	err = e.Encode(template{string(file), values})
-	return body.Bytes(), err
+	return api.Marshal(template{string(file), values})
 }
 
 // unwrap reverses Resolve.

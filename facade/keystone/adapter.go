@@ -1,8 +1,8 @@
 package keystone
 
 import (
+	"fmt"
 	"net/http"
-	"strconv"
 	"strings"
 
 	"dms/facade/apierror"
@@ -16,7 +16,6 @@ type Adapter struct {
 	deps *ports.Deps
 }
 
-// New returns an adapter whose requests pass g.
 func New(g *middleware.Gate, deps *ports.Deps) *Adapter { return &Adapter{gate: g, deps: deps} }
 
 // Protocol writes errors in Keystone's format.
@@ -25,26 +24,15 @@ type Protocol struct{}
 // Matches reports whether a request's path is below /v3.
 func Matches(r *http.Request) bool { return strings.HasPrefix(r.URL.Path+"/", "/v3/") }
 
-// WriteError implements middleware.Protocol.
 func (Protocol) WriteError(w http.ResponseWriter, _ *http.Request, err error) {
 	row, message := apierror.Lookup(err)
 	middleware.SetErrorHeaders(w.Header(), row.Status)
-	_ = middleware.WriteJSON(w, row.Status, errorBody(row.Status, message)) // the client may have disconnected
-}
-
-// errorBody returns the error body that Keystone clients read.
-func errorBody(status int, message string) []byte {
-	body := strconv.AppendInt([]byte(`{"error":{"code":`), int64(status), 10)
-	body = append(body, `,"message":`...)
-	body = middleware.AppendJSONString(body, message)
-	body = append(body, `,"title":`...)
-	body = middleware.AppendJSONString(body, http.StatusText(status))
-	return append(body, `}}`...)
+	body := middleware.AppendJSONString(fmt.Appendf(nil, `{"error":{"code":%d,"message":`, row.Status), message)
+	_ = middleware.WriteJSON(w, row.Status, fmt.Appendf(body, `,"title":%q}}`, http.StatusText(row.Status))) // the client may have disconnected
 }
 
 const tokenBody = 64 << 10
 
-// Routes returns the routes of the Keystone API.
 func (a *Adapter) Routes() []middleware.Route {
 	const federation = "/v3/OS-FEDERATION/identity_providers/{idp}/protocols/{protocol}/auth"
 	get, post, del := http.MethodGet, http.MethodPost, http.MethodDelete
@@ -56,10 +44,10 @@ func (a *Adapter) Routes() []middleware.Route {
 		{Method: get, Pattern: "/v3/auth/tokens", CallerOnly: true, MaxBody: middleware.NoBody, Handler: a.showToken},
 		{Method: del, Pattern: "/v3/auth/tokens", CallerOnly: true, MaxBody: middleware.NoBody, Handler: a.revokeToken},
 		{Method: get, Pattern: "/v3/auth/catalog", CallerOnly: true, MaxBody: middleware.NoBody, Handler: a.showCatalog},
-		{Method: get, Pattern: "/v3/auth/projects", CallerOnly: true, MaxBody: middleware.NoBody, Handler: a.listOwnProjects},
-		{Method: get, Pattern: "/v3/projects", CallerOnly: true, MaxBody: middleware.NoBody, Handler: a.listOwnProjects},
-		{Method: get, Pattern: "/v3/auth/domains", CallerOnly: true, MaxBody: middleware.NoBody, Handler: a.listDomains},
-		{Method: get, Pattern: "/v3/users", CallerOnly: true, MaxBody: middleware.NoBody, Handler: a.listUsers},
+		{Method: get, Pattern: "/v3/auth/projects", CallerOnly: true, MaxBody: middleware.NoBody, Handler: listing(a, "projects", a.ownProjects)},
+		{Method: get, Pattern: "/v3/projects", CallerOnly: true, MaxBody: middleware.NoBody, Handler: listing(a, "projects", a.ownProjects)},
+		{Method: get, Pattern: "/v3/auth/domains", CallerOnly: true, MaxBody: middleware.NoBody, Handler: listing(a, "domains", a.domains)},
+		{Method: get, Pattern: "/v3/users", CallerOnly: true, MaxBody: middleware.NoBody, Handler: listing(a, "users", users)},
 		{Method: get, Pattern: federation, Public: true, Login: true, MaxBody: middleware.NoBody, Handler: a.federate},
 		{Method: post, Pattern: federation, Public: true, Login: true, MaxBody: middleware.NoBody, Handler: a.federate},
 	}

@@ -50,9 +50,8 @@ func (a *Adapter) showCatalog(c *middleware.Call) error {
 	caller := c.Caller()
 	if claimed := tenancy.ProjectID(c.Request.Header.Get("X-Project-Id")); caller.Member(claimed) {
 		project = claimed
-	} else if len(caller.Grants) == 1 {
-		for project = range caller.Grants {
-		}
+	} else if id, only := middleware.OnlyProject(caller); only {
+		project = id
 	}
 	return c.JSON(http.StatusOK, catalogList{a.catalog(c.Request, project)})
 }

@@ -16,7 +16,6 @@ const (
 	methodKey      = "application_credential"
 )
 
-// authRequest is the parsed body of POST /v3/auth/tokens.
 type authRequest struct {
 	method string
 	user   string // access key ID
@@ -24,22 +23,16 @@ type authRequest struct {
 	scope  scope
 }
 
-// entity names a user, a project, a domain or a key. Domains and the owners of keys are ignored.
-type entity struct {
-	ID   string `json:"id"`
-	Name string `json:"name"`
-}
-
+// entityInDomain names a user or a project. Domains and the owners of keys are ignored.
 type entityInDomain struct {
-	entity
-	Domain entity `json:"domain"`
+	namedItem
+	Domain namedItem `json:"domain"`
 }
 
-type tokenRef struct {
+type idRef struct {
 	ID string `json:"id"`
 }
 
-// authBody is the body of POST /v3/auth/tokens.
 type authBody struct {
 	Auth struct {
 		Identity struct {
@@ -50,9 +43,9 @@ type authBody struct {
 					Password string `json:"password"`
 				} `json:"user"`
 			} `json:"password"`
-			Token *tokenRef `json:"token"`
+			Token *idRef `json:"token"`
 			Key   *struct {
-				entity
+				namedItem
 				Secret string         `json:"secret"`
 				User   entityInDomain `json:"user"`
 			} `json:"application_credential"`
@@ -69,15 +62,15 @@ func parseAuth(body []byte) (authRequest, error) {
 	}
 	methods := identity.Methods
 	var given []string
-	var key entity // clients send the access key ID as "id" or as "name"
+	var key namedItem // clients send the access key ID as "id" or as "name"
 	if p := identity.Password; p != nil {
-		given, key, req.secret = append(given, methodPassword), p.User.entity, p.User.Password
+		given, key, req.secret = append(given, methodPassword), p.User.namedItem, p.User.Password
 	}
 	if t := identity.Token; t != nil {
 		given, req.secret = append(given, methodToken), t.ID
 	}
 	if k := identity.Key; k != nil {
-		given, key, req.secret = append(given, methodKey), k.entity, k.Secret
+		given, key, req.secret = append(given, methodKey), k.namedItem, k.Secret
 	}
 	if req.user = cmp.Or(key.ID, key.Name); key.Name != "" && key.Name != req.user {
 		return req, errcode.Errorf(errcode.BadManageBody, "id and name refer to different access keys")
@@ -103,8 +96,8 @@ func parseAuth(body []byte) (authRequest, error) {
 func parseExchange(body []byte) (idToken string, s scope, err error) {
 	in, err := decode.Body[struct {
 		Auth struct {
-			IDToken tokenRef `json:"id_token"`
-			Scope   scope    `json:"scope"`
+			IDToken idRef `json:"id_token"`
+			Scope   scope `json:"scope"`
 		} `json:"auth"`
 	}](body)
 	if err != nil {

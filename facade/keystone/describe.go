@@ -2,9 +2,9 @@ package keystone
 
 import (
 	"net/http"
-	"slices"
 	"time"
 
+	"dms/facade/middleware"
 	"dms/tenancy"
 )
 
@@ -20,41 +20,30 @@ type namedItem struct {
 }
 
 type tokenUser struct {
-	namedItem
-	Domain     namedItem   `json:"domain"`
+	entityInDomain
 	Federation *federation `json:"OS-FEDERATION,omitempty"`
 }
 
 type federation struct {
 	Groups           []namedItem `json:"groups"`
-	IdentityProvider struct {
-		ID string `json:"id"`
-	} `json:"identity_provider"`
-	Protocol struct {
-		ID string `json:"id"`
-	} `json:"protocol"`
-}
-
-type tokenProject struct {
-	namedItem
-	Domain namedItem `json:"domain"`
+	IdentityProvider idRef       `json:"identity_provider"`
+	Protocol         idRef       `json:"protocol"`
 }
 
 type issuedToken struct {
 	Token struct {
-		ExpiresAt string         `json:"expires_at"`
-		IssuedAt  string         `json:"issued_at"`
-		Methods   []string       `json:"methods"`
-		AuditIDs  []string       `json:"audit_ids,omitempty"`
-		User      tokenUser      `json:"user"`
-		Project   *tokenProject  `json:"project,omitempty"`
-		Domain    *namedItem     `json:"domain,omitempty"`
-		Roles     []namedItem    `json:"roles"`
-		Catalog   []catalogEntry `json:"catalog"`
+		ExpiresAt string          `json:"expires_at"`
+		IssuedAt  string          `json:"issued_at"`
+		Methods   []string        `json:"methods"`
+		AuditIDs  []string        `json:"audit_ids,omitempty"`
+		User      tokenUser       `json:"user"`
+		Project   *entityInDomain `json:"project,omitempty"`
+		Domain    *namedItem      `json:"domain,omitempty"`
+		Roles     []namedItem     `json:"roles"`
+		Catalog   []catalogEntry  `json:"catalog"`
 	} `json:"token"`
 }
 
-// tokenInfo is the input of describeToken.
 type tokenInfo struct {
 	id                 tenancy.Identity // with one grant, or with offers
 	domain             bool             // scoped to the domain instead of a project
@@ -63,31 +52,27 @@ type tokenInfo struct {
 	issued, expires    time.Time
 }
 
-// describeToken returns the description of a token.
 func (a *Adapter) describeToken(r *http.Request, i tokenInfo) issuedToken {
 	var t issuedToken
 	t.Token.ExpiresAt = i.expires.UTC().Format(tokenTime)
 	t.Token.IssuedAt = i.issued.UTC().Format(tokenTime)
 	t.Token.Methods = []string{i.method}
-	t.Token.User = tokenUser{namedItem: userOf(i.id), Domain: a.domain()}
+	t.Token.User = tokenUser{entityInDomain: entityInDomain{userOf(i.id), a.domain()}}
 	if i.id.TokenID != "" {
 		t.Token.AuditIDs = []string{i.id.TokenID}
 	}
 	if i.id.KeyID == "" {
-		f := &federation{Groups: []namedItem{}}
-		f.IdentityProvider.ID, f.Protocol.ID = i.provider, i.protocol
-		t.Token.User.Federation = f
+		t.Token.User.Federation = &federation{[]namedItem{}, idRef{i.provider}, idRef{i.protocol}}
 	}
 	t.Token.Roles = []namedItem{}
 	var project tenancy.ProjectID
-	for id, grant := range i.id.Grants {
-		if len(i.id.Grants) > 1 {
-			break // an identity provider's token may cover several projects
+	if id, only := middleware.OnlyProject(i.id); only { // an identity provider's token may cover several projects
+		project, t.Token.Project = id, &entityInDomain{namedItem{string(id), a.projectName(id, i.id.Grants[id])}, a.domain()}
+		for _, role := range i.id.Grants[id].Roles {
+			t.Token.Roles = append(t.Token.Roles, namedItem{string(role), string(role)})
 		}
-		project = id
-		t.Token.Project = &tokenProject{namedItem: namedItem{ID: string(id), Name: a.projectName(id, grant)}, Domain: a.domain()}
-		for _, role := range rolesOf(grant) {
-			t.Token.Roles = append(t.Token.Roles, namedItem{ID: role, Name: role})
+		if len(i.id.Grants[id].Queues) > 0 { // queue permissions appear as a pseudo-role
+			t.Token.Roles = append(t.Token.Roles, namedItem{"queues", "queues"})
 		}
 	}
 	if i.domain {
@@ -95,16 +80,4 @@ func (a *Adapter) describeToken(r *http.Request, i tokenInfo) issuedToken {
 	}
 	t.Token.Catalog = a.catalog(r, project)
 	return t
-}
-
-// rolesOf lists the roles of a grant. Queue permissions appear as the pseudo-role "queues".
-func rolesOf(g tenancy.Grant) []string {
-	var names []string
-	for _, r := range g.Roles {
-		names = append(names, string(r))
-	}
-	if len(g.Queues) > 0 {
-		names = append(names, "queues")
-	}
-	return slices.Clip(names)
 }

@@ -2,6 +2,8 @@ package keystone
 
 import (
 	"cmp"
+	"encoding/json"
+	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -14,15 +16,20 @@ const domainID = "default"
 
 func (a *Adapter) domain() namedItem { return namedItem{ID: domainID, Name: a.deps.Domain} }
 
-// listLinks marks a list as complete for clients that paginate.
-type listLinks struct {
-	Self     string  `json:"self"`
-	Previous *string `json:"previous"`
-	Next     *string `json:"next"`
-}
-
-func (a *Adapter) links(c *middleware.Call) listLinks {
-	return listLinks{Self: a.gate.BaseURL(c.Request) + c.Request.URL.EscapedPath()}
+// listing serves a list that the parameter "name" can filter. Its links mark it as complete for clients that paginate.
+func listing[T any](a *Adapter, field string, list func(caller tenancy.Identity, name string) []T) func(*middleware.Call) error {
+	return func(c *middleware.Call) error {
+		name := c.Query.Single("name")
+		if c.Query.Err != nil {
+			return c.Query.Err
+		}
+		items, err := json.Marshal(append([]T{}, list(c.Caller(), name)...))
+		if err != nil {
+			return err
+		}
+		self := middleware.AppendJSONString(nil, a.gate.BaseURL(c.Request)+c.Request.URL.EscapedPath())
+		return c.JSON(http.StatusOK, json.RawMessage(fmt.Appendf(nil, `{%q:%s,"links":{"self":%s,"previous":null,"next":null}}`, field, items, self)))
+	}
 }
 
 type ownProject struct {
@@ -32,11 +39,6 @@ type ownProject struct {
 	Description string `json:"description"`
 	Enabled     bool   `json:"enabled"`
 	IsDomain    bool   `json:"is_domain"`
-}
-
-type ownProjectList struct {
-	Projects []ownProject `json:"projects"`
-	Links    listLinks    `json:"links"`
 }
 
 // usableProjects returns the projects that the caller can use or get a token for. Their names come from the credential, or else
@@ -61,23 +63,16 @@ func (a *Adapter) projectName(id tenancy.ProjectID, grant tenancy.Grant) string 
 	return cmp.Or(a.deps.ProjectName(id), grant.Name, string(id))
 }
 
-// listOwnProjects lists the caller's projects, optionally filtered by name.
-func (a *Adapter) listOwnProjects(c *middleware.Call) error {
-	name := c.Query.Single("name")
-	if c.Query.Err != nil {
-		return c.Query.Err
-	}
-	all := a.usableProjects(c.Caller())
-	list := ownProjectList{Projects: []ownProject{}, Links: a.links(c)}
-	for id, grant := range all {
+func (a *Adapter) ownProjects(caller tenancy.Identity, name string) (list []ownProject) {
+	all := a.usableProjects(caller)
+	for _, id := range slices.Sorted(maps.Keys(all)) {
 		if name == "" || a.namesProject(name, id, all) {
-			list.Projects = append(list.Projects, ownProject{
-				namedItem: namedItem{ID: string(id), Name: a.projectName(id, grant)}, DomainID: domainID, ParentID: domainID, Enabled: true,
+			list = append(list, ownProject{
+				namedItem: namedItem{ID: string(id), Name: a.projectName(id, all[id])}, DomainID: domainID, ParentID: domainID, Enabled: true,
 			})
 		}
 	}
-	slices.SortFunc(list.Projects, func(a, b ownProject) int { return cmp.Compare(a.ID, b.ID) })
-	return c.JSON(http.StatusOK, list)
+	return list
 }
 
 type domainItem struct {
@@ -86,21 +81,8 @@ type domainItem struct {
 	Enabled     bool   `json:"enabled"`
 }
 
-type domainList struct {
-	Domains []domainItem `json:"domains"`
-	Links   listLinks    `json:"links"`
-}
-
-func (a *Adapter) listDomains(c *middleware.Call) error {
-	name := c.Query.Single("name")
-	if c.Query.Err != nil {
-		return c.Query.Err
-	}
-	d := domainItem{namedItem: a.domain(), Enabled: true}
-	if name != "" {
-		d.Name = name
-	}
-	return c.JSON(http.StatusOK, domainList{[]domainItem{d}, a.links(c)})
+func (a *Adapter) domains(_ tenancy.Identity, name string) []domainItem {
+	return []domainItem{{namedItem: namedItem{ID: domainID, Name: cmp.Or(name, a.deps.Domain)}, Enabled: true}}
 }
 
 type userItem struct {
@@ -109,23 +91,12 @@ type userItem struct {
 	Enabled  bool   `json:"enabled"`
 }
 
-type userList struct {
-	Users []userItem `json:"users"`
-	Links listLinks  `json:"links"`
-}
-
-// listUsers lists only the caller.
-func (a *Adapter) listUsers(c *middleware.Call) error {
-	name := c.Query.Single("name")
-	if c.Query.Err != nil {
-		return c.Query.Err
+// users lists only the caller.
+func users(caller tenancy.Identity, name string) []userItem {
+	if u := userOf(caller); name == "" || name == u.Name || name == u.ID {
+		return []userItem{{namedItem: u, DomainID: domainID, Enabled: true}}
 	}
-	list := userList{Users: []userItem{}, Links: a.links(c)}
-	u := userOf(c.Caller())
-	if name == "" || name == u.Name || name == u.ID {
-		list.Users = append(list.Users, userItem{namedItem: u, DomainID: domainID, Enabled: true})
-	}
-	return c.JSON(http.StatusOK, list)
+	return nil
 }
 
 func userOf(id tenancy.Identity) namedItem {

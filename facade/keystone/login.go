@@ -1,6 +1,7 @@
 package keystone
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"strings"
@@ -107,9 +108,7 @@ func (a *Adapter) issueToken(c *middleware.Call, i tokenInfo, s scope) error {
 		if err != nil {
 			return err
 		}
-		if admitted.Name != "" {
-			grant.Name = admitted.Name
-		}
+		grant.Name = cmp.Or(admitted.Name, grant.Name)
 		i.id.Grants, i.id.Offers = map[tenancy.ProjectID]tenancy.Grant{project: grant}, nil
 	}
 	sealed, expires, err := a.deps.Credentials.Issue(i.id, i.expires)

@@ -123,7 +123,7 @@ func (s *scope) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	}
 	var in struct {
 		Project  *entityInDomain `json:"project"`
-		Domain   *entity         `json:"domain"`
+		Domain   *namedItem      `json:"domain"`
 		Unscoped *struct{}       `json:"unscoped"`
 	}
 	if err := jsonv2.UnmarshalDecode(d, &in); err != nil {

@@ -45,6 +45,7 @@ type anonymousConn struct {
 type authenticatedKey struct{}
 
 // LimitAnonymousConnections makes a server close its oldest anonymous connection when it has too many for its memory budget.
+// Authenticated connections beyond their project's share of a second total count as anonymous. It sets ConnContext and ConnState.
 func LimitAnonymousConnections(s *http.Server, budget int64) {
 	a := &anonymousConns{
 		limit: int(max(budget/budgetPerConnection, minConnections)), left: make(chan struct{}, 1), byConn: make(map[net.Conn]*list.Element),

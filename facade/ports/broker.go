@@ -112,7 +112,6 @@ type Messages interface {
 	DeadLetterCauses(context.Context, domain.QueueRef, domain.GroupID, ...domain.Holder) (domain.Causes, error)
 }
 
-// Tags manages the resource tags of queues.
 type Tags interface {
 	QueueTags(context.Context, domain.QueueRef) ([]domain.Tag, error)
 	PutTags(context.Context, domain.QueueRef, []domain.Tag) error

@@ -53,7 +53,6 @@ type Cluster interface {
 	RetireMember(ctx context.Context, name string) error
 }
 
-// Audit writes and reads the audit trail.
 type Audit interface {
 	// Ready returns an error while nothing can be written to the project's trail.
 	Ready(context.Context, tenancy.ProjectID) error

@@ -24,19 +24,12 @@ const defaultOverlap = 24 * time.Hour
 
 func newAccessKeyItem(k tenancy.AccessKey, secret accesskey.Secret) api.AccessKey {
 	item := api.AccessKey{
-		ID: k.ID, Secret: string(secret), Description: k.Description, Roles: k.Roles, Queues: []api.QueueGrant{},
+		ID: k.ID, Secret: string(secret), Description: k.Description, Roles: append([]tenancy.Role{}, k.Roles...), Queues: []api.QueueGrant{},
 		Created: timeOrNil(k.Created), CreatedBy: k.CreatedBy, Expires: timeOrNil(k.Expires), LastUsed: timeOrNil(k.LastUsed),
 		Rotated: timeOrNil(k.Rotated), OverlapEnds: timeOrNil(k.OverlapEnd), Deletable: !k.Configured, BasicAuth: k.BasicAuth,
 	}
-	if item.Roles == nil {
-		item.Roles = []tenancy.Role{}
-	}
 	for queue, permissions := range k.Queues {
-		p := api.QueueGrant{Queue: &queue}
-		for _, permission := range permissions {
-			p.Permissions = append(p.Permissions, permission.String())
-		}
-		item.Queues = append(item.Queues, p)
+		item.Queues = append(item.Queues, api.QueueGrant{Queue: &queue, Permissions: convert(permissions, tenancy.Permission.String)})
 	}
 	slices.SortFunc(item.Queues, func(a, b api.QueueGrant) int { return strings.Compare(*a.Queue, *b.Queue) })
 	return item
@@ -47,11 +40,8 @@ func (a *projectAPI) listAccessKeys(c *middleware.Call) error {
 	if err != nil {
 		return apierror.Unavailable(err)
 	}
-	list := api.AccessKeyList{AccessKeys: make([]api.AccessKey, len(keys)), Total: count(len(keys))}
-	for i, k := range keys {
-		list.AccessKeys[i] = newAccessKeyItem(k, "")
-	}
-	return c.JSON(http.StatusOK, list)
+	items := convert(keys, func(k tenancy.AccessKey) api.AccessKey { return newAccessKeyItem(k, "") })
+	return c.JSON(http.StatusOK, api.AccessKeyList{AccessKeys: items, Total: count(len(keys))})
 }
 
 func (a *projectAPI) showAccessKey(c *middleware.Call) error {

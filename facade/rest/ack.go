@@ -96,7 +96,6 @@ func parseAck(in api.Ack) (domain.Ack, error) {
 	return entry, nil
 }
 
-// extend extends the visibility timeout of deliveries.
 func (a *messageAPI) extend(c *middleware.Call, kind domain.Kind) error {
 	req, err := decode.MessageBody[api.Extensions](c.Body)
 	switch {

@@ -6,6 +6,7 @@ import (
 
 	"dms/facade/api"
 	"dms/facade/apierror"
+	"dms/facade/decode"
 	"dms/facade/definitions"
 	"dms/facade/middleware"
 	"dms/facade/ports"
@@ -67,7 +68,6 @@ type definitionsAPI struct {
 // Protocol writes errors in the format of the REST API, or as problem details for the admin API.
 type Protocol struct{}
 
-// WriteError implements middleware.Protocol.
 func (Protocol) WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	row, message := apierror.Lookup(err)
 	writeError(w, r, row, message)
@@ -95,4 +95,23 @@ func writeProblem(w http.ResponseWriter, row apierror.Row, message, requestID st
 	_ = middleware.WriteBody(w, row.Status, "application/problem+json", mustJSON(api.Problem{
 		Type: "about:blank", Title: http.StatusText(row.Status), Status: row.Status, Detail: message, Code: string(row.Code), RequestID: requestID,
 	}))
+}
+
+// withBody passes the decoded body of a management operation to a handler.
+func withBody[T any](handle func(*middleware.Call, T) error) func(*middleware.Call) error {
+	return func(c *middleware.Call) error {
+		req, err := decode.Body[T](c.Body)
+		if err != nil {
+			return err
+		}
+		return handle(c, req)
+	}
+}
+
+// noContent responds with 204, unless there is an error.
+func noContent(c *middleware.Call, err error) error {
+	if err != nil {
+		return err
+	}
+	return c.NoContent()
 }

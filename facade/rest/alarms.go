@@ -9,14 +9,13 @@ import (
 	"time"
 
 	"dms/facade/api"
-	"dms/facade/decode"
 	"dms/facade/middleware"
 	"dms/monitor/alarm"
 	"dms/tenancy/base/errcode"
 )
 
-func (a *monitoringAPI) createAlarm(c *middleware.Call) error {
-	rule, err := parseRule(c)
+func (a *monitoringAPI) createAlarm(c *middleware.Call, req api.NewAlarm) error {
+	rule, err := parseRule(c, req)
 	if err != nil {
 		return err
 	}
@@ -56,7 +55,6 @@ func (a *monitoringAPI) showAlarm(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, a.newAlarmItem(visibleRule(c, rule), state))
 }
 
-// visibleRule returns the part of a rule that the caller may see.
 func visibleRule(c *middleware.Call, r alarm.Rule) alarm.Rule {
 	if c.ManagesProject() {
 		return r
@@ -64,8 +62,8 @@ func visibleRule(c *middleware.Call, r alarm.Rule) alarm.Rule {
 	return redactWebhooks(r)
 }
 
-func (a *monitoringAPI) replaceAlarm(c *middleware.Call) error {
-	rule, err := parseRule(c)
+func (a *monitoringAPI) replaceAlarm(c *middleware.Call, req api.NewAlarm) error {
+	rule, err := parseRule(c, req)
 	if err != nil {
 		return err
 	}
@@ -76,18 +74,11 @@ func (a *monitoringAPI) replaceAlarm(c *middleware.Call) error {
 }
 
 func (a *monitoringAPI) deleteAlarm(c *middleware.Call) error {
-	if err := a.Alarms.DeleteAlarm(c.Context(), c.Project.ID, c.Alarm); err != nil {
-		return err
-	}
-	return c.NoContent()
+	return noContent(c, a.Alarms.DeleteAlarm(c.Context(), c.Project.ID, c.Alarm))
 }
 
 // muteAlarm stops the notifications of an alarm for some seconds; 0 turns them on again.
-func (a *monitoringAPI) muteAlarm(c *middleware.Call) error {
-	req, err := decode.Body[api.Mute](c.Body)
-	if err != nil {
-		return err
-	}
+func (a *monitoringAPI) muteAlarm(c *middleware.Call, req api.Mute) error {
 	seconds := api.ValueOr(req.Seconds, -1)
 	if maximum := int(alarm.MaxMute / time.Second); seconds < 0 || seconds > maximum {
 		return invalidf("seconds must be 0 to %d (%dd)", maximum, alarm.MaxMute/(24*time.Hour))
@@ -115,19 +106,13 @@ func (a *monitoringAPI) alarmHistory(c *middleware.Call) error {
 	if err != nil {
 		return err
 	}
-	list := api.AlarmHistory{History: make([]api.AlarmEvent, len(all))}
-	for i, h := range all {
-		list.History[i] = newHistoryItem(h, !c.ManagesProject())
-	}
-	return c.JSON(http.StatusOK, list)
+	events := convert(all, func(h alarm.Event) api.AlarmEvent { return newHistoryItem(h, !c.ManagesProject()) })
+	return c.JSON(http.StatusOK, api.AlarmHistory{History: events})
 }
 
 // parseRule parses a rule and checks the types of its fields. Package alarm validates their values.
-func parseRule(c *middleware.Call) (r alarm.Rule, _ error) {
-	req, err := decode.Body[api.NewAlarm](c.Body)
+func parseRule(c *middleware.Call, req api.NewAlarm) (r alarm.Rule, err error) {
 	switch {
-	case err != nil:
-		return r, err
 	case min(req.For, req.ResolveFor) < 0 || max(req.For, req.ResolveFor) > alarm.MaxFor.Seconds():
 		return r, invalidf("for_seconds and resolve_for_seconds must be 0 to %d (1d)", int(alarm.MaxFor.Seconds()))
 	case len(req.Webhooks) > alarm.MaxWebhooks:

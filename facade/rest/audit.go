@@ -27,10 +27,9 @@ func (a *projectAPI) listAudit(c *middleware.Call) error {
 	if err != nil {
 		return apierror.Unavailable(err)
 	}
-	list := api.AuditList{Records: make([]api.AuditRecord, len(page.Entries))}
-	for i, e := range page.Entries {
-		list.Records[i] = api.AuditRecord{Sequence: e.Sequence, Record: e.Record, Hash: e.Hash}
-	}
+	list := api.AuditList{Records: convert(page.Entries, func(e audit.Entry) api.AuditRecord {
+		return api.AuditRecord{Sequence: e.Sequence, Record: e.Record, Hash: e.Hash}
+	})}
 	if page.Next > 0 {
 		list.Next = auditCursor(q.OldestFirst, page.Next)
 	}

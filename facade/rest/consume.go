@@ -16,21 +16,16 @@ const (
 	minAckWait, maxAckWait = 0, int(domain.MaxHold / time.Second)
 )
 
-// consume delivers messages of the group to the client.
 func (a *messageAPI) consume(c *middleware.Call, kind domain.Kind) error {
 	rec, err := parseReceive(c, kind)
 	if err != nil {
 		return err
 	}
 	return a.svc.Deliver(c, rec, func(all []domain.Delivery) error {
-		if len(all) == 0 {
-			return middleware.WriteJSON(c.Writer, http.StatusOK, []byte(`[]`)) // clients need the empty array
-		}
 		return middleware.WriteJSON(c.Writer, http.StatusOK, appendDeliveries(all, kind))
 	})
 }
 
-// parseReceive parses the parameters of a consume request.
 func parseReceive(c *middleware.Call, kind domain.Kind) (domain.Receive, error) {
 	q := &c.Query
 	fallback, limit := domain.DefaultMax, domain.MaxBatch

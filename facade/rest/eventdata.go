@@ -35,17 +35,13 @@ const (
 )
 
 func encodeUpdate(u live.Update, redacted bool) []byte {
-	e := api.UpdateEvent{Full: u.Full, Changed: make([]json.RawMessage, len(u.Changed)), Removed: make([]string, len(u.Removed))}
-	for i, item := range u.Changed {
-		e.Changed[i] = item.Data
+	changed := convert(u.Changed, func(item live.Item) json.RawMessage {
 		if redacted && item.Less != nil {
-			e.Changed[i] = item.Less
+			return item.Less
 		}
-	}
-	for i, item := range u.Removed {
-		e.Removed[i] = item.ID
-	}
-	return mustJSON(e)
+		return item.Data
+	})
+	return mustJSON(api.UpdateEvent{Full: u.Full, Changed: changed, Removed: convert(u.Removed, func(item live.Item) string { return item.ID })})
 }
 
 // projectReader returns a function that reads the state of a project, once for all its event streams.
@@ -106,7 +102,6 @@ func (a *monitoringAPI) readProject(ctx context.Context, project tenancy.Project
 	return l
 }
 
-// projectState is the result of readProject.
 type projectState struct {
 	seen       live.Seen
 	incomplete map[domain.QueueID]bool // queues whose groups are not all known

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"net/http"
+	"slices"
 	"time"
 
 	"dms/facade/api"
@@ -85,7 +86,6 @@ func (a *monitoringAPI) streamEvents(c *middleware.Call) error {
 	}
 }
 
-// streamLifetime returns the maximum duration of the stream.
 func streamLifetime(c *middleware.Call) (time.Duration, error) {
 	maximum := maxStreamTime
 	if c.Signed {
@@ -100,13 +100,8 @@ func visibleUpdates(c *middleware.Call, updates []live.Update) []live.Update {
 	if !c.QueueScoped {
 		return updates
 	}
-	keep := func(items []live.Item) (kept []live.Item) {
-		for _, i := range items {
-			if c.May(tenancy.Observe, domain.QueueID(i.Owner)) {
-				kept = append(kept, i)
-			}
-		}
-		return kept
+	keep := func(items []live.Item) []live.Item {
+		return slices.DeleteFunc(slices.Clone(items), func(i live.Item) bool { return !c.May(tenancy.Observe, domain.QueueID(i.Owner)) })
 	}
 	var out []live.Update
 	for _, u := range updates {

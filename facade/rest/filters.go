@@ -7,14 +7,13 @@ import (
 	"strings"
 
 	"dms/facade/api"
-	"dms/facade/decode"
 	"dms/facade/middleware"
 	"dms/facade/service/snstopic"
 	"dms/mapping/domain"
 )
 
-func (a *messageAPI) testFilter(c *middleware.Call) error {
-	test, err := parseFilterTest(c.Body)
+func (a *messageAPI) testFilter(c *middleware.Call, req api.FilterTest) error {
+	test, err := parseFilterTest(req)
 	if err != nil {
 		return err
 	}
@@ -37,11 +36,7 @@ func (a *messageAPI) testFilter(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, out)
 }
 
-func parseFilterTest(body []byte) (test domain.FilterTest, err error) {
-	req, err := decode.Body[api.FilterTest](body)
-	if err != nil {
-		return test, err
-	}
+func parseFilterTest(req api.FilterTest) (test domain.FilterTest, err error) {
 	var errs [4]error
 	test.Routing.Filter = req.Filter
 	test.Group, errs[0] = optionalGroup(req.Group)

@@ -13,8 +13,8 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-func (a *queueAPI) createGroups(c *middleware.Call) error {
-	wanted, err := parseNewGroups(c, c.Project.Limits.GroupsPerQueue)
+func (a *queueAPI) createGroups(c *middleware.Call, req api.NewGroups) error {
+	wanted, err := parseNewGroups(c, req, c.Project.Limits.GroupsPerQueue)
 	if err != nil {
 		return err
 	}
@@ -39,11 +39,7 @@ func (a *queueAPI) createGroups(c *middleware.Call) error {
 func groupRef(g domain.Group) api.Ref { return api.Ref{ID: string(g.Ref.Group), Name: g.Name} }
 
 // parseNewGroups parses the groups of a create request. At most maximum of them may be without a target.
-func parseNewGroups(c *middleware.Call, maximum int) ([]domain.NewGroup, error) {
-	req, err := decode.Body[api.NewGroups](c.Body)
-	if err != nil {
-		return nil, err
-	}
+func parseNewGroups(c *middleware.Call, req api.NewGroups, maximum int) ([]domain.NewGroup, error) {
 	if len(req.Groups) == 0 {
 		return nil, invalidf("groups must name at least one consumer group")
 	}
@@ -106,10 +102,7 @@ func (a *queueAPI) listGroups(c *middleware.Call) error {
 }
 
 func (a *queueAPI) deleteGroup(c *middleware.Call) error {
-	if err := a.Broker.DeleteGroup(c.Context(), c.Group); err != nil {
-		return err
-	}
-	return c.NoContent()
+	return noContent(c, a.Broker.DeleteGroup(c.Context(), c.Group))
 }
 
 // listConsumers lists the consumers of a group. Only operators and the queue's managers see their addresses and programs.
@@ -132,15 +125,11 @@ func (a *messageAPI) listConsumers(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, list)
 }
 
-func (a *queueAPI) updateGroup(c *middleware.Call) error {
-	req, err := decode.Body[api.GroupChange](c.Body)
-	if err != nil {
-		return err
-	}
+func (a *queueAPI) updateGroup(c *middleware.Call, req api.GroupChange) error {
 	target, delivery := api.Value(req.Target), req.Delivery.OrZero()
 	setsTarget, setsDelivery := target != api.TargetChange{}, req.Delivery.Given && (req.Delivery.Value == nil || delivery != api.DeliveryChange{})
 	onlyPauses := delivery.Paused.OrZero() && delivery == api.DeliveryChange{Paused: delivery.Paused}
-	_, err = changeDelivery(domain.DeliveryPolicy{}, req.Delivery)
+	_, err := changeDelivery(domain.DeliveryPolicy{}, req.Delivery)
 	if err := cmp.Or(checkTarget(c, target), err); err != nil {
 		return err
 	}

@@ -56,7 +56,6 @@ func (a *messageAPI) sendLines(c *middleware.Call) error {
 // that shippers retry.
 type shipperProtocol struct{}
 
-// WriteError implements middleware.Protocol.
 func (shipperProtocol) WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	row, message := apierror.Lookup(err)
 	switch {

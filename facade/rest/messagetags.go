@@ -76,9 +76,7 @@ func stripMessageTags(payload []byte) []byte {
 		}
 		rest = rest[:i]
 		if before, ok := bytes.CutSuffix(rest, []byte(tagsStart)); ok {
-			stripped := make([]byte, 0, len(before)+1)
-			stripped = append(stripped, before...)
-			return append(stripped, '}')
+			return append(slices.Clip(before), '}')
 		}
 		if rest, ok = bytes.CutSuffix(rest, []byte(`","`)); !ok {
 			return payload

@@ -19,8 +19,7 @@ import (
 const (
 	maxMetrics = 10
 	maxQueues  = 100
-	minStep    = time.Second
-	maxStep    = 24 * time.Hour
+	maxStep    = 86400 // seconds
 	// defaultPoints is the approximate number of points if the query has no step.
 	defaultPoints = 120
 )
@@ -50,7 +49,6 @@ func (a *monitoringAPI) showMetrics(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, data)
 }
 
-// parseMetricQuery parses the parameters of a metrics query.
 func parseMetricQuery(c *middleware.Call, now time.Time) (q history.Query, err error) {
 	p := &c.Query
 	for _, value := range p.Values["metric"] {
@@ -86,7 +84,7 @@ func parseMetricQuery(c *middleware.Call, now time.Time) (q history.Query, err e
 	q.Step = max((span / defaultPoints).Truncate(10*time.Second), 10*time.Second)
 	if v := p.Single("step"); v != "" {
 		n, err := strconv.Atoi(v)
-		if err != nil || n < int(minStep/time.Second) || n > int(maxStep/time.Second) {
+		if err != nil || n < 1 || n > maxStep {
 			p.Reject(errcode.Errorf(errcode.BadParameters, "step must be 1 to 86400 seconds (1d)"))
 		}
 		q.Step = time.Duration(n) * time.Second

@@ -45,7 +45,6 @@ func (a *messageAPI) peekMessages(c *middleware.Call) error {
 	return nil
 }
 
-// parsePeek reads the parameters of peekMessages.
 func parsePeek(c *middleware.Call) (domain.Peek, error) {
 	q := &c.Query
 	p := domain.Peek{

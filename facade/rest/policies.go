@@ -5,7 +5,6 @@ import (
 	"net/netip"
 
 	"dms/facade/api"
-	"dms/facade/decode"
 	"dms/facade/middleware"
 	"dms/facade/service"
 	"dms/facade/service/sqsqueue"
@@ -13,8 +12,8 @@ import (
 	"dms/tenancy"
 )
 
-func (a *queueAPI) testPolicy(c *middleware.Call) error {
-	test, err := parsePolicyTest(c.Body)
+func (a *queueAPI) testPolicy(c *middleware.Call, req api.PolicyTest) error {
+	test, err := parsePolicyTest(req)
 	if err != nil {
 		return err
 	}
@@ -32,11 +31,8 @@ func (a *queueAPI) testPolicy(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, api.PolicyResult{Denied: !v.Allowed, Statement: v.Statement, Action: v.Action, Principal: v.Principal, Statements: steps})
 }
 
-func parsePolicyTest(body []byte) (t service.PolicyTest, _ error) {
-	req, err := decode.Body[api.PolicyTest](body)
+func parsePolicyTest(req api.PolicyTest) (t service.PolicyTest, err error) {
 	switch {
-	case err != nil:
-		return t, err
 	case len(req.Principal)+len(req.Source)+len(req.Endpoint) > service.MaxPolicyFact || len(req.Roles) > 4:
 		return t, invalidf("principal, source and endpoint must have at most %d bytes together, and roles at most 4 elements", service.MaxPolicyFact)
 	case req.Account != "" && !sqsqueue.IsAccount(req.Account):

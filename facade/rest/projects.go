@@ -23,7 +23,6 @@ import (
 	"github.com/go-chi/chi/v5"
 )
 
-// maxProjectName is how many characters the name of a project may have.
 const maxProjectName = 64
 
 func newProjectItem(p tenancy.Project) api.Project {
@@ -52,10 +51,7 @@ func (a *projectAPI) listProjects(c *middleware.Call) error {
 			at++
 		}
 	}
-	list := api.ProjectList{Projects: []api.Project{}}
-	for _, p := range all[at:min(at+size, len(all))] {
-		list.Projects = append(list.Projects, newProjectItem(p))
-	}
+	list := api.ProjectList{Projects: convert(all[at:min(at+size, len(all))], newProjectItem)}
 	if at+size < len(all) {
 		list.Next = string(all[at+size-1].ID)
 	}
@@ -65,11 +61,7 @@ func (a *projectAPI) listProjects(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, list)
 }
 
-func (a *projectAPI) showProject(c *middleware.Call) error {
-	id, err := projectOfURL(c)
-	if err != nil {
-		return err
-	}
+func (a *projectAPI) showProject(c *middleware.Call, id tenancy.ProjectID) error {
 	p, err := a.Tenants.Project(id)
 	if err != nil {
 		return projectError(err)
@@ -81,11 +73,7 @@ func (a *projectAPI) showProject(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, items[0])
 }
 
-func (a *projectAPI) createProject(c *middleware.Call) error {
-	req, err := decode.Body[api.NewProject](c.Body)
-	if err != nil {
-		return err
-	}
+func (a *projectAPI) createProject(c *middleware.Call, req api.NewProject) error {
 	var random [16]byte
 	rand.Read(random[:])
 	id, err := tenancy.ParseProjectID(api.ValueOr(req.ID, hex.EncodeToString(random[:])))
@@ -129,11 +117,7 @@ func (a *projectAPI) createFirstKey(c *middleware.Call, p tenancy.Project) (api.
 	return newAccessKeyItem(key, secret), a.gate.WriteAuditRecord(c, p.ID, http.StatusCreated, "")
 }
 
-func (a *projectAPI) changeProject(c *middleware.Call) error {
-	id, err := projectOfURL(c)
-	if err != nil {
-		return err
-	}
+func (a *projectAPI) changeProject(c *middleware.Call, id tenancy.ProjectID) error {
 	var before audit.Fields
 	p, err := a.Tenants.Change(c.Context(), id, func(p tenancy.Project) (tenancy.Project, error) {
 		before = projectFields(p)
@@ -151,28 +135,23 @@ func (a *projectAPI) changeProject(c *middleware.Call) error {
 }
 
 // deleteProject is idempotent, so that a client can retry it until it succeeds.
-func (a *projectAPI) deleteProject(c *middleware.Call) error {
-	id, err := projectOfURL(c)
-	if err != nil {
-		return err
-	}
+func (a *projectAPI) deleteProject(c *middleware.Call, id tenancy.ProjectID) error {
 	if p, err := a.Tenants.Project(id); err == nil {
 		audit.NotesOf(c.Context()).Name(string(id), p.Name)
 	}
-	if err := a.Tenants.Delete(c.Context(), id); err != nil {
-		return projectError(err)
-	}
-	return c.NoContent()
+	return noContent(c, projectError(a.Tenants.Delete(c.Context(), id)))
 }
 
-// projectOfURL parses the project ID in the URL of an admin route.
-func projectOfURL(c *middleware.Call) (tenancy.ProjectID, error) {
-	id, err := tenancy.ParseProjectID(chi.URLParam(c.Request, "project"))
-	if err != nil {
-		return "", errcode.Wrap(errcode.BadProjectID, err)
+// onProject passes the project ID in the URL of an admin route to a handler.
+func onProject(handle func(*middleware.Call, tenancy.ProjectID) error) func(*middleware.Call) error {
+	return func(c *middleware.Call) error {
+		id, err := tenancy.ParseProjectID(chi.URLParam(c.Request, "project"))
+		if err != nil {
+			return errcode.Wrap(errcode.BadProjectID, err)
+		}
+		c.Info.Object.Project = id
+		return handle(c, id)
 	}
-	c.Info.Object.Project = id
-	return id, nil
 }
 
 // projectError adds a code to an error of Tenants.
@@ -219,28 +198,24 @@ func (a *projectAPI) showState(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, api.ProjectState{Frozen: c.Project.Frozen, Held: c.Project.Held})
 }
 
-func (a *projectAPI) freezeProject(c *middleware.Call) error {
-	return a.changeState(c, a.ProjectStates.Freeze)
+func (a *projectAPI) freezeProject(c *middleware.Call, id tenancy.ProjectID) error {
+	return a.changeState(c, id, a.ProjectStates.Freeze)
 }
 
-func (a *projectAPI) activateProject(c *middleware.Call) error {
-	return a.changeState(c, a.ProjectStates.Activate)
+func (a *projectAPI) activateProject(c *middleware.Call, id tenancy.ProjectID) error {
+	return a.changeState(c, id, a.ProjectStates.Activate)
 }
 
-func (a *projectAPI) unfreezeProject(c *middleware.Call) error {
+func (a *projectAPI) unfreezeProject(c *middleware.Call, id tenancy.ProjectID) error {
 	force := c.Query.Flag("force", false)
 	if c.Query.Err != nil {
 		return c.Query.Err
 	}
-	return a.changeState(c, func(ctx context.Context, id tenancy.ProjectID) error { return a.ProjectStates.Unfreeze(ctx, id, force) })
+	return a.changeState(c, id, func(ctx context.Context, id tenancy.ProjectID) error { return a.ProjectStates.Unfreeze(ctx, id, force) })
 }
 
 // changeState applies a change to the project of the URL, and responds with the project.
-func (a *projectAPI) changeState(c *middleware.Call, change func(context.Context, tenancy.ProjectID) error) error {
-	id, err := projectOfURL(c)
-	if err != nil {
-		return err
-	}
+func (a *projectAPI) changeState(c *middleware.Call, id tenancy.ProjectID, change func(context.Context, tenancy.ProjectID) error) error {
 	before, _ := a.Tenants.Project(id) // change reports a missing project
 	if err := change(c.Context(), id); err != nil {
 		return projectError(err)

@@ -9,7 +9,6 @@ import (
 
 	"dms/facade/api"
 	"dms/facade/apierror"
-	"dms/facade/decode"
 	"dms/facade/middleware"
 	"dms/facade/service"
 	"dms/facade/service/snstopic"
@@ -20,8 +19,8 @@ import (
 	"dms/tenancy/base/panics"
 )
 
-func (a *queueAPI) createQueue(c *middleware.Call) error {
-	q, err := parseNewQueue(c.Body)
+func (a *queueAPI) createQueue(c *middleware.Call, req api.NewQueue) error {
+	q, err := parseNewQueue(req)
 	if err != nil {
 		return err
 	}
@@ -33,11 +32,7 @@ func (a *queueAPI) createQueue(c *middleware.Call) error {
 	return c.JSON(http.StatusCreated, queueRef(created))
 }
 
-func parseNewQueue(body []byte) (domain.NewQueue, error) {
-	req, err := decode.Body[api.NewQueue](body)
-	if err != nil {
-		return domain.NewQueue{}, err
-	}
+func parseNewQueue(req api.NewQueue) (_ domain.NewQueue, err error) {
 	q := domain.NewQueue{Name: req.Name, Mode: domain.Mode(api.ValueOr(req.Mode, string(domain.Normal))), Description: req.Description, Keep: api.Value(keepOf(req.Keep))}
 	q.MaxBytes = api.Value(req.MaxBytes)
 	if strings.HasPrefix(string(q.Mode), "KAFKA_") {
@@ -55,9 +50,8 @@ func parseNewQueue(body []byte) (domain.NewQueue, error) {
 	return q, nil
 }
 
-// updateQueue changes settings of a queue.
-func (a *queueAPI) updateQueue(c *middleware.Call) error {
-	change, err := parseQueueChange(c.Body)
+func (a *queueAPI) updateQueue(c *middleware.Call, req api.QueueChange) error {
+	change, err := parseQueueChange(req)
 	if err != nil {
 		return err
 	}
@@ -68,11 +62,7 @@ func (a *queueAPI) updateQueue(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, a.newQueueItem(c, q, true))
 }
 
-func parseQueueChange(body []byte) (change domain.QueueChange, err error) {
-	req, err := decode.Body[api.QueueChange](body)
-	if err != nil {
-		return change, err
-	}
+func parseQueueChange(req api.QueueChange) (change domain.QueueChange, err error) {
 	change = domain.QueueChange{Description: req.Description, MaxConsumeCount: req.MaxConsumeCount, Keep: keepOf(req.Keep), MaxBytes: req.MaxBytes}
 	if api.ValueOr(req.MaxConsumeCount, 1) < 1 {
 		return change, &errcode.Error{Code: errcode.BadMaxConsume}
@@ -125,10 +115,7 @@ func (a *queueAPI) listQueues(c *middleware.Call) error {
 	if err != nil {
 		return err
 	}
-	list := api.QueueList{Total: count(len(queues)), Queues: make([]api.Queue, len(queues))}
-	for i, q := range queues {
-		list.Queues[i] = a.newQueueItem(c, q, dead)
-	}
+	list := api.QueueList{Total: count(len(queues)), Queues: convert(queues, func(q domain.Queue) api.Queue { return a.newQueueItem(c, q, dead) })}
 	if links && c.Query.Values.Get("name") != "" {
 		if queues, err = a.linkedQueues(c, queues...); err != nil {
 			return err
@@ -221,10 +208,7 @@ func (a *queueAPI) sourcesOf(c *middleware.Call, name string, queues []domain.Qu
 }
 
 func (a *queueAPI) deleteQueue(c *middleware.Call) error {
-	if err := a.svc.DeleteQueue(c); err != nil {
-		return err
-	}
-	return c.NoContent()
+	return noContent(c, a.svc.DeleteQueue(c))
 }
 
 // newQueueItem describes a queue with masked attributes. It includes the dead-letter settings only if deadLetters is set.
@@ -276,11 +260,7 @@ const (
 )
 
 // deleteQueues deletes several queues and reports the result of each.
-func (a *queueAPI) deleteQueues(c *middleware.Call) error {
-	req, err := decode.Body[api.QueueDeletion](c.Body)
-	if err != nil {
-		return err
-	}
+func (a *queueAPI) deleteQueues(c *middleware.Call, req api.QueueDeletion) error {
 	if len(req.Queues) == 0 || len(req.Queues) > maxDeletes {
 		return invalidf("queues must have 1 to %d elements", maxDeletes)
 	}

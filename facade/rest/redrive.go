@@ -91,7 +91,6 @@ func parseSequences(given bool, all []uint64) ([]uint64, error) {
 	return decode.Each("sequences", all, checkSequence)
 }
 
-// checkRedrive checks a redrive of the dead letters of a group of the call's queue.
 func (a *messageAPI) checkRedrive(c *middleware.Call, group domain.GroupID, req domain.Redrive) error {
 	if err := a.svc.EnforceMove(c, c.Queue.Queue); err != nil {
 		return err

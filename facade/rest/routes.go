@@ -53,12 +53,12 @@ func (a *Adapter) versionedRoutes() []middleware.Route {
 		key   = keys + "/{access_key}"
 	)
 	return []middleware.Route{
-		{Method: post, Pattern: "/{project}/queues", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Stores: true, Handler: a.queues.createQueue},
+		{Method: post, Pattern: "/{project}/queues", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Stores: true, Handler: withBody(a.queues.createQueue)},
 		{Method: get, Pattern: "/{project}/queues", Needs: tenancy.Observe, QueueScoped: true, MaxBody: middleware.NoBody, Handler: a.queues.listQueues},
 		{Method: get, Pattern: queue, Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.queues.showQueue},
 		{Method: del, Pattern: queue, Needs: tenancy.Manage, MaxBody: middleware.NoBody, Handler: a.queues.deleteQueue},
 
-		{Method: post, Pattern: queue + "/groups", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Stores: true, Handler: a.queues.createGroups},
+		{Method: post, Pattern: queue + "/groups", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Stores: true, Handler: withBody(a.queues.createGroups)},
 		{Method: get, Pattern: queue + "/groups", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.queues.listGroups},
 		// One client does not expand its URL template, and sends this placeholder.
 		{Method: get, Pattern: queue + "/resourcePathGroups", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.queues.listGroups},
@@ -73,15 +73,15 @@ func (a *Adapter) versionedRoutes() []middleware.Route {
 		{Method: get, Pattern: "/{project}/quotas/dms", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.projects.showQuotas},
 		{Method: get, Pattern: "/{project}/quotas", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.projects.showQuotas},
 
-		{Method: post, Pattern: tags + "/action", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: a.queues.changeTags},
+		{Method: post, Pattern: tags + "/action", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: withBody(a.queues.changeTags)},
 		{Method: get, Pattern: tags, Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.queues.queueTags},
-		{Method: post, Pattern: tags, Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: a.queues.addTag},
+		{Method: post, Pattern: tags, Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: withBody(a.queues.addTag)},
 		{Method: del, Pattern: tags + "/{key}", Needs: tenancy.Manage, MaxBody: middleware.NoBody, Handler: a.queues.deleteTag},
 		{Method: del, Pattern: tags + "/", Needs: tenancy.Manage, MaxBody: middleware.NoBody, Handler: a.queues.deleteTag},
 		{Method: get, Pattern: "/{project}/queue/tags", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.queues.projectTags},
 		{Method: get, Pattern: "/{project}/audit", Needs: tenancy.Manage, MaxBody: middleware.NoBody, Handler: a.projects.listAudit},
 		{Method: get, Pattern: "/{project}/audit/verify", Needs: tenancy.Manage, MaxBody: middleware.NoBody, Handler: a.projects.verifyAudit},
-		{Method: post, Pattern: "/{project}/queue/resource_instances/action", Needs: tenancy.Observe, MaxBody: middleware.ManageBody, Handler: a.queues.findQueues},
+		{Method: post, Pattern: "/{project}/queue/resource_instances/action", Needs: tenancy.Observe, MaxBody: middleware.ManageBody, Handler: withBody(a.queues.findQueues)},
 
 		{Method: get, Pattern: keys, Needs: tenancy.Manage, MaxBody: middleware.NoBody, Handler: a.projects.listAccessKeys},
 		{Method: post, Pattern: keys, Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: a.projects.createAccessKey},
@@ -115,11 +115,11 @@ func (a *Adapter) monitoringRoutes() []middleware.Route {
 	return []middleware.Route{
 		{Method: get, Pattern: "/v2/{project}/metrics", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.monitoring.showMetrics},
 		{Method: get, Pattern: alarms, Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.monitoring.listAlarms},
-		{Method: post, Pattern: alarms, Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: a.monitoring.createAlarm},
+		{Method: post, Pattern: alarms, Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: withBody(a.monitoring.createAlarm)},
 		{Method: get, Pattern: alarms + "/{alarm}", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.monitoring.showAlarm},
-		{Method: put, Pattern: alarms + "/{alarm}", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: a.monitoring.replaceAlarm},
+		{Method: put, Pattern: alarms + "/{alarm}", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: withBody(a.monitoring.replaceAlarm)},
 		{Method: del, Pattern: alarms + "/{alarm}", Needs: tenancy.Manage, MaxBody: middleware.NoBody, Handler: a.monitoring.deleteAlarm},
-		{Method: post, Pattern: alarms + "/{alarm}/mute", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: a.monitoring.muteAlarm},
+		{Method: post, Pattern: alarms + "/{alarm}/mute", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: withBody(a.monitoring.muteAlarm)},
 		{Method: post, Pattern: alarms + "/{alarm}/test", Needs: tenancy.Manage, MaxBody: middleware.NoBody, Handler: a.monitoring.testAlarm},
 		{Method: get, Pattern: alarms + "/{alarm}/history", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.monitoring.alarmHistory},
 	}
@@ -141,20 +141,20 @@ func (a *Adapter) managementRoutes() []middleware.Route {
 		group   = queue + "/groups/{group}"
 	)
 	return []middleware.Route{
-		{Method: patch, Pattern: queue, Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: a.queues.updateQueue},
-		{Method: patch, Pattern: group, Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: a.queues.updateGroup},
-		{Method: post, Pattern: project + "/queues/delete", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: a.queues.deleteQueues},
+		{Method: patch, Pattern: queue, Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: withBody(a.queues.updateQueue)},
+		{Method: patch, Pattern: group, Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: withBody(a.queues.updateGroup)},
+		{Method: post, Pattern: project + "/queues/delete", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: withBody(a.queues.deleteQueues)},
 
 		{Method: get, Pattern: queue + "/messages", Needs: tenancy.Inspect, MaxBody: middleware.NoBody, Handler: a.messages.peekMessages},
 		{Method: get, Pattern: queue + "/messages/{sequence}", Needs: tenancy.Inspect, MaxBody: middleware.NoBody, Handler: a.messages.showMessage},
 		{Method: get, Pattern: queue + "/messages/by-id/{message_id}", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.messages.locateMessage},
 		{Method: del, Pattern: queue + "/delayed/{message_id}", Needs: tenancy.Produce, Class: middleware.Acks, MaxBody: middleware.NoBody, Handler: a.messages.cancelMessage},
-		{Method: post, Pattern: queue + "/filter-test", Needs: tenancy.Observe, MaxBody: sendBody, Handler: a.messages.testFilter},
-		{Method: post, Pattern: queue + "/policy-test", Needs: tenancy.Observe, MaxBody: middleware.ManageBody, Handler: a.queues.testPolicy},
+		{Method: post, Pattern: queue + "/filter-test", Needs: tenancy.Observe, MaxBody: sendBody, Handler: withBody(a.messages.testFilter)},
+		{Method: post, Pattern: queue + "/policy-test", Needs: tenancy.Observe, MaxBody: middleware.ManageBody, Handler: withBody(a.queues.testPolicy)},
 		{Method: post, Pattern: queue + "/purge", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: a.messages.purgeQueue},
 		{Method: post, Pattern: queue + "/redrive", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Stores: true, Handler: a.messages.redriveDeadLetters},
 		{Method: get, Pattern: group + "/consumers", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.messages.listConsumers},
-		{Method: post, Pattern: group + "/position", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: a.queues.seekGroup},
+		{Method: post, Pattern: group + "/position", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: withBody(a.queues.seekGroup)},
 		{Method: post, Pattern: group + "/extend", Needs: tenancy.Consume, Class: middleware.Acks, Messages: true, MaxBody: ackBody, Handler: forKind(domain.Live, a.messages.extend)},
 		{Method: post, Pattern: group + "/deadletters/extend", Needs: tenancy.Consume, Class: middleware.Acks, Messages: true, MaxBody: ackBody, Handler: forKind(domain.Dead, a.messages.extend)},
 
@@ -165,9 +165,9 @@ func (a *Adapter) managementRoutes() []middleware.Route {
 		{Method: post, Pattern: group + "/messages/{sequence}/skip", Needs: tenancy.Manage, MaxBody: middleware.NoBody, Handler: a.messages.skipMessage},
 		{Method: post, Pattern: group + "/messages/{sequence}/dead-letter", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: a.messages.deadLetterMessage},
 
-		{Method: post, Pattern: project + "/sqs-queues", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Stores: true, Handler: a.queues.createSQSQueue},
+		{Method: post, Pattern: project + "/sqs-queues", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Stores: true, Handler: withBody(a.queues.createSQSQueue)},
 		{Method: patch, Pattern: queue + "/sqs-attributes", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: a.queues.updateSQSAttributes},
-		{Method: post, Pattern: queue + "/redrive-to-source", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Stores: true, Handler: a.queues.redriveToSource},
+		{Method: post, Pattern: queue + "/redrive-to-source", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Stores: true, Handler: withBody(a.queues.redriveToSource)},
 
 		{Method: get, Pattern: project + "/jobs", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.messages.listJobs},
 		{Method: get, Pattern: project + "/jobs/{job}", Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: a.messages.showJob},
@@ -185,16 +185,16 @@ func (a *Adapter) topicRoutes() []middleware.Route {
 	q := a.queues
 	return []middleware.Route{
 		{Method: get, Pattern: topics, Needs: tenancy.Observe, QueueScoped: true, MaxBody: middleware.NoBody, Handler: q.listTopics},
-		{Method: post, Pattern: topics, Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Stores: true, Handler: q.createTopic},
+		{Method: post, Pattern: topics, Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Stores: true, Handler: withBody(q.createTopic)},
 		{Method: get, Pattern: topic, Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: q.onTopic(q.showTopic)},
 		{Method: patch, Pattern: topic, Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: q.updateTopic},
 		{Method: del, Pattern: topic, Needs: tenancy.Manage, MaxBody: middleware.NoBody, Handler: q.onTopic(q.deleteQueue)},
 		{Method: get, Pattern: subscriptions, Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: q.onTopic(q.listSubscriptions)},
-		{Method: post, Pattern: subscriptions, Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Stores: true, Handler: q.subscribe},
-		{Method: patch, Pattern: subscriptions + "/{group}", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: q.updateSubscription},
+		{Method: post, Pattern: subscriptions, Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Stores: true, Handler: withBody(q.subscribe)},
+		{Method: patch, Pattern: subscriptions + "/{group}", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Handler: withBody(q.updateSubscription)},
 		{Method: del, Pattern: subscriptions + "/{group}", Needs: tenancy.Manage, MaxBody: middleware.NoBody, Handler: q.unsubscribe},
 		{Method: get, Pattern: shared, Needs: tenancy.Observe, MaxBody: middleware.NoBody, Handler: q.listSharedTopics},
-		{Method: put, Pattern: shared + "/{topic_arn}", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Stores: true, Handler: q.subscribeQueue},
+		{Method: put, Pattern: shared + "/{topic_arn}", Needs: tenancy.Manage, MaxBody: middleware.ManageBody, Stores: true, Handler: withBody(q.subscribeQueue)},
 		{Method: del, Pattern: shared + "/{topic_arn}", Needs: tenancy.Manage, MaxBody: middleware.NoBody, Handler: q.unsubscribeQueue},
 	}
 }
@@ -210,13 +210,13 @@ func (a *Adapter) eventRoutes() []middleware.Route {
 func (a *Adapter) AdminRoutes() []middleware.Route {
 	return []middleware.Route{
 		{Method: get, Pattern: "/admin/v1/projects", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Handler: a.projects.listProjects},
-		{Method: post, Pattern: "/admin/v1/projects", Needs: tenancy.Operate, MaxBody: middleware.ManageBody, Stores: true, Handler: a.projects.createProject},
-		{Method: get, Pattern: "/admin/v1/projects/{project}", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Handler: a.projects.showProject},
-		{Method: patch, Pattern: "/admin/v1/projects/{project}", Needs: tenancy.Operate, MaxBody: middleware.ManageBody, Handler: a.projects.changeProject},
-		{Method: del, Pattern: "/admin/v1/projects/{project}", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Handler: a.projects.deleteProject},
-		{Method: post, Pattern: "/admin/v1/projects/{project}/freeze", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Timeout: freezeTimeout, Handler: a.projects.freezeProject},
-		{Method: post, Pattern: "/admin/v1/projects/{project}/unfreeze", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Handler: a.projects.unfreezeProject},
-		{Method: post, Pattern: "/admin/v1/projects/{project}/activate", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Handler: a.projects.activateProject},
+		{Method: post, Pattern: "/admin/v1/projects", Needs: tenancy.Operate, MaxBody: middleware.ManageBody, Stores: true, Handler: withBody(a.projects.createProject)},
+		{Method: get, Pattern: "/admin/v1/projects/{project}", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Handler: onProject(a.projects.showProject)},
+		{Method: patch, Pattern: "/admin/v1/projects/{project}", Needs: tenancy.Operate, MaxBody: middleware.ManageBody, Handler: onProject(a.projects.changeProject)},
+		{Method: del, Pattern: "/admin/v1/projects/{project}", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Handler: onProject(a.projects.deleteProject)},
+		{Method: post, Pattern: "/admin/v1/projects/{project}/freeze", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Timeout: freezeTimeout, Handler: onProject(a.projects.freezeProject)},
+		{Method: post, Pattern: "/admin/v1/projects/{project}/unfreeze", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Handler: onProject(a.projects.unfreezeProject)},
+		{Method: post, Pattern: "/admin/v1/projects/{project}/activate", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Handler: onProject(a.projects.activateProject)},
 		{Method: get, Pattern: "/admin/v1/cluster", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Handler: a.projects.showCluster},
 		{Method: del, Pattern: "/admin/v1/cluster/members/{member}", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Handler: a.projects.removeMember},
 		{Method: post, Pattern: "/admin/v1/cluster/members/{member}/retire", Needs: tenancy.Operate, MaxBody: middleware.NoBody, Handler: a.projects.retireMember},

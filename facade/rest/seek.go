@@ -13,11 +13,7 @@ import (
 )
 
 // seekGroup resets the position of a group, or previews the effect.
-func (a *queueAPI) seekGroup(c *middleware.Call) error {
-	req, err := decode.Body[api.Seek](c.Body)
-	if err != nil {
-		return err
-	}
+func (a *queueAPI) seekGroup(c *middleware.Call, req api.Seek) error {
 	p, err := parsePosition(req.Position)
 	if err != nil {
 		return err
@@ -33,8 +29,7 @@ func (a *queueAPI) seekGroup(c *middleware.Call) error {
 	if !req.DryRun {
 		c.RecordChange("position", strconv.FormatUint(m.From, 10), strconv.FormatUint(m.To, 10))
 	}
-	effect := api.SeekEffect{From: m.From, To: m.To, Skipped: m.Skipped, Repeated: m.Repeated, Exact: m.Exact}
-	return c.JSON(http.StatusOK, api.SeekResult{DryRun: req.DryRun, SeekEffect: effect})
+	return c.JSON(http.StatusOK, api.SeekResult{DryRun: req.DryRun, SeekEffect: api.SeekEffect(m)})
 }
 
 func parsePosition(in api.Position) (*domain.Position, error) {
@@ -50,7 +45,6 @@ func parsePosition(in api.Position) (*domain.Position, error) {
 	return p, cmp.Or(err, p.Validate())
 }
 
-// checkSeek checks a seek of the call's group.
 func (a *queueAPI) checkSeek(c *middleware.Call, to domain.Position) error {
 	g, err := groupToCheck(c, a.Broker, c.Group.Group)
 	switch selective := g.Routing.Filter != "" || len(g.MessageTags) > 0; {

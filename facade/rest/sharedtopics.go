@@ -4,7 +4,6 @@ import (
 	"net/http"
 
 	"dms/facade/api"
-	"dms/facade/decode"
 	"dms/facade/middleware"
 	"dms/facade/service"
 	"dms/facade/service/snstopic"
@@ -22,11 +21,8 @@ func (a *queueAPI) listSharedTopics(c *middleware.Call) error {
 	if err != nil {
 		return err
 	}
-	list := api.SharedTopicList{Topics: []api.SharedTopic{}}
-	for _, t := range all {
-		list.Topics = append(list.Topics, a.newSharedTopic(c, t))
-	}
-	return c.JSON(http.StatusOK, list)
+	topics := convert(all, func(t service.SharedTopic) api.SharedTopic { return a.newSharedTopic(c, t) })
+	return c.JSON(http.StatusOK, api.SharedTopicList{Topics: topics})
 }
 
 func (a *queueAPI) newSharedTopic(c *middleware.Call, t service.SharedTopic) api.SharedTopic {
@@ -56,11 +52,7 @@ func (a *queueAPI) sharedTopic(c *middleware.Call) (topic snstopic.ARN, queue st
 	return topic, q.Name, err
 }
 
-func (a *queueAPI) subscribeQueue(c *middleware.Call) error {
-	req, err := decode.Body[api.SubscriptionChange](c.Body)
-	if err != nil {
-		return err
-	}
+func (a *queueAPI) subscribeQueue(c *middleware.Call, req api.SubscriptionChange) error {
 	attributes, err := a.subscriptionAttributes(c, req)
 	if err != nil {
 		return err
@@ -69,10 +61,7 @@ func (a *queueAPI) subscribeQueue(c *middleware.Call) error {
 	if err == nil {
 		err = a.svc.SubscribeQueue(c, topic, queue, attributes, "")
 	}
-	if err != nil {
-		return err
-	}
-	return c.NoContent()
+	return noContent(c, err)
 }
 
 func (a *queueAPI) unsubscribeQueue(c *middleware.Call) error {
@@ -80,8 +69,5 @@ func (a *queueAPI) unsubscribeQueue(c *middleware.Call) error {
 	if err == nil {
 		err = a.svc.UnsubscribeQueue(c, topic, c.Queue, queue)
 	}
-	if err != nil {
-		return err
-	}
-	return c.NoContent()
+	return noContent(c, err)
 }

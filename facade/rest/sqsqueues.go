@@ -14,11 +14,7 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-func (a *queueAPI) createSQSQueue(c *middleware.Call) error {
-	req, err := decode.Body[api.NewAWSQueue](c.Body)
-	if err != nil {
-		return err
-	}
+func (a *queueAPI) createSQSQueue(c *middleware.Call, req api.NewAWSQueue) error {
 	if sqsqueue.CheckName(req.Name, strings.HasSuffix(req.Name, sqsqueue.FIFO)) == nil {
 		if _, err := a.Broker.QueueNamed(c.Context(), c.Project.ID, req.Name, true); err == nil {
 			return &errcode.Error{Code: errcode.QueueExists}
@@ -54,11 +50,7 @@ func parseAttributesChange(body []byte) (map[string]string, error) {
 	return req.Attributes, err
 }
 
-func (a *queueAPI) redriveToSource(c *middleware.Call) error {
-	req, err := decode.Body[api.RedriveToSource](c.Body)
-	if err != nil {
-		return err
-	}
+func (a *queueAPI) redriveToSource(c *middleware.Call, req api.RedriveToSource) error {
 	other, err := optional(req.Other, c.ParseQueueID)
 	if err := cmp.Or(err, checkRate(req.Rate, service.MaxMoveRate)); err != nil {
 		return err

@@ -34,11 +34,7 @@ func (a *queueAPI) projectTags(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, list)
 }
 
-func (a *queueAPI) addTag(c *middleware.Call) error {
-	req, err := decode.Body[api.NewTag](c.Body)
-	if err != nil {
-		return err
-	}
+func (a *queueAPI) addTag(c *middleware.Call, req api.NewTag) error {
 	if req.Tag == nil {
 		return invalidf("tag is missing")
 	}
@@ -46,10 +42,7 @@ func (a *queueAPI) addTag(c *middleware.Call) error {
 	if err := tag.Validate(); err != nil {
 		return err
 	}
-	if err := a.Broker.PutTags(c.Context(), c.Queue, []domain.Tag{tag}); err != nil {
-		return err
-	}
-	return c.NoContent()
+	return noContent(c, a.Broker.PutTags(c.Context(), c.Queue, []domain.Tag{tag}))
 }
 
 func (a *queueAPI) deleteTag(c *middleware.Call) error {
@@ -67,11 +60,7 @@ func (a *queueAPI) deleteTag(c *middleware.Call) error {
 }
 
 // changeTags adds or removes several tags. Removing a missing tag succeeds.
-func (a *queueAPI) changeTags(c *middleware.Call) error {
-	req, err := decode.Body[api.TagAction](c.Body)
-	if err != nil {
-		return err
-	}
+func (a *queueAPI) changeTags(c *middleware.Call, req api.TagAction) error {
 	action := policy.Tag
 	if req.Action == "delete" {
 		action = policy.Untag
@@ -101,10 +90,7 @@ func (a *queueAPI) changeTags(c *middleware.Call) error {
 	default:
 		_, err = a.Broker.RemoveTags(c.Context(), c.Queue, convert(req.Tags, func(t api.Tag) domain.TagRemoval { return domain.TagRemoval(t) }))
 	}
-	if err != nil {
-		return err
-	}
-	return c.NoContent()
+	return noContent(c, err)
 }
 
 // tagToStore returns the tag to store; a tag without a value has an empty one.
@@ -114,11 +100,7 @@ func tagToStore(t api.Tag) domain.Tag { return domain.Tag{Key: t.Key, Value: api
 const maxPage = 1000
 
 // findQueues searches queues by their tags and names, or counts them.
-func (a *queueAPI) findQueues(c *middleware.Call) error {
-	req, err := decode.Body[api.TagSearch](c.Body)
-	if err != nil {
-		return err
-	}
+func (a *queueAPI) findQueues(c *middleware.Call, req api.TagSearch) error {
 	query, err := parseTagQuery(req)
 	limit := api.ValueOr(req.Limit, maxPage)
 	switch {

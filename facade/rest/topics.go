@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"dms/facade/api"
-	"dms/facade/decode"
 	"dms/facade/middleware"
 	"dms/facade/service"
 	"dms/facade/service/snstopic"
@@ -38,11 +37,7 @@ func (a *queueAPI) listTopics(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, list)
 }
 
-func (a *queueAPI) createTopic(c *middleware.Call) error {
-	req, err := decode.Body[api.NewAWSQueue](c.Body)
-	if err != nil {
-		return err
-	}
+func (a *queueAPI) createTopic(c *middleware.Call, req api.NewAWSQueue) error {
 	attributes := make(map[string]string)
 	if strings.HasSuffix(req.Name, sqsqueue.FIFO) {
 		attributes[snstopic.FifoTopic] = "true"
@@ -96,12 +91,9 @@ func (a *queueAPI) listSubscriptions(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, api.SubscriptionList{Subscriptions: settings})
 }
 
-func (a *queueAPI) subscribe(c *middleware.Call) error {
-	req, err := decode.Body[api.NewSubscription](c.Body)
-	if err != nil {
-		return err
-	}
+func (a *queueAPI) subscribe(c *middleware.Call, req api.NewSubscription) error {
 	wanted := service.NewSubscription{Endpoint: req.URL, Exclusive: true}
+	var err error
 	switch wanted.Attributes, err = a.subscriptionAttributes(c, req.SubscriptionChange); {
 	case err != nil:
 		return err
@@ -117,11 +109,7 @@ func (a *queueAPI) subscribe(c *middleware.Call) error {
 	return c.JSON(http.StatusCreated, a.newGroupSettings(c, g))
 }
 
-func (a *queueAPI) updateSubscription(c *middleware.Call) error {
-	req, err := decode.Body[api.SubscriptionChange](c.Body)
-	if err != nil {
-		return err
-	}
+func (a *queueAPI) updateSubscription(c *middleware.Call, req api.SubscriptionChange) error {
 	attributes, err := a.subscriptionAttributes(c, req)
 	if err != nil {
 		return err
@@ -158,8 +146,5 @@ func (a *queueAPI) queueARN(c *middleware.Call, queue string) string {
 }
 
 func (a *queueAPI) unsubscribe(c *middleware.Call) error {
-	if err := a.svc.Unsubscribe(c); err != nil {
-		return err
-	}
-	return c.NoContent()
+	return noContent(c, a.svc.Unsubscribe(c))
 }

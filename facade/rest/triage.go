@@ -54,10 +54,7 @@ func (a *messageAPI) cancelMessage(c *middleware.Call) error {
 	if err == nil {
 		err = a.Broker.CancelMessage(c.Context(), c.Queue, id)
 	}
-	if err != nil {
-		return err
-	}
-	return c.NoContent()
+	return noContent(c, err)
 }
 
 func (a *messageAPI) skipMessage(c *middleware.Call) error {
@@ -65,10 +62,7 @@ func (a *messageAPI) skipMessage(c *middleware.Call) error {
 	if err != nil {
 		return err
 	}
-	if err := a.Broker.SkipMessage(c.Context(), c.Group, seq); err != nil {
-		return err
-	}
-	return c.NoContent()
+	return noContent(c, a.Broker.SkipMessage(c.Context(), c.Group, seq))
 }
 
 func (a *messageAPI) deadLetterMessage(c *middleware.Call) error {
@@ -83,10 +77,7 @@ func (a *messageAPI) deadLetterMessage(c *middleware.Call) error {
 	if err := c.CheckData(middleware.MovesMessages, c.Queue.Queue, "dead-lettering a message"); err != nil {
 		return err
 	}
-	if err := a.Broker.DeadLetterMessage(c.Context(), c.Group, seq, req.Reason); err != nil {
-		return err
-	}
-	return c.NoContent()
+	return noContent(c, a.Broker.DeadLetterMessage(c.Context(), c.Group, seq, req.Reason))
 }
 
 // parseWithdrawal reads the optional body, and adds the sequence in the URL to the audit record.

@@ -15,7 +15,6 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// defaultPage is how many records or projects a page has by default.
 const defaultPage = 50
 
 // maxSafeInteger is the largest whole number that every client can write in JSON.

@@ -12,7 +12,6 @@ import (
 	"net/url"
 	"regexp"
 	"strconv"
-	"strings"
 
 	"dms/facade/middleware"
 	"dms/facade/ports"
@@ -86,8 +85,8 @@ func (s *Service) inOwnAccount(c *middleware.Call, attributes map[string]string)
 
 // QueueOfARN returns the name of the queue that an ARN means in the caller's project.
 func (s *Service) QueueOfARN(c *middleware.Call, arn string) (name string, ok bool) {
-	if parts := strings.SplitN(arn, ":", 6); len(parts) == 6 && parts[4] != "" && s.OwnsAccount(c, parts[4]) {
-		return sqsqueue.QueueOfARN(parts[4], arn)
+	if account := sqsqueue.AccountOfARN(arn); account != "" && s.OwnsAccount(c, account) {
+		return sqsqueue.QueueOfARN(account, arn)
 	}
 	return "", false
 }

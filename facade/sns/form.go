@@ -21,7 +21,6 @@ type form []parameter
 
 type parameter struct{ name, value string }
 
-// newForm returns the form of a request.
 func newForm(values url.Values) form {
 	f := make(form, 0, len(values))
 	for name := range values {
@@ -74,7 +73,6 @@ func (f form) elements(name string) ([]form, error) {
 	return all, nil
 }
 
-// Strings returns a list of strings.
 func (f form) Strings(name string) (all []string, err error) {
 	elements, err := f.elements(name)
 	for _, e := range elements {
@@ -136,22 +134,18 @@ type List[T any] struct {
 	Members []T `xml:"member"`
 }
 
-// Add appends an element.
 func (l *List[T]) Add(member T) { l.Members = append(l.Members, member) }
 
 // TopicResult is the result of CreateTopic, and an element of TopicList.
 type TopicResult struct{ TopicArn string }
 
-// TopicList is the result of ListTopics.
 type TopicList struct {
 	Topics    List[TopicResult]
 	NextToken string `xml:",omitempty"`
 }
 
-// SubscribeResult is the result of Subscribe.
 type SubscribeResult struct{ SubscriptionArn string }
 
-// ListedSubscription is an element of SubscriptionList.
 type ListedSubscription struct{ SubscriptionArn, TopicArn, Owner, Protocol, Endpoint string }
 
 // SubscriptionList is the result of ListSubscriptions and ListSubscriptionsByTopic.
@@ -160,10 +154,8 @@ type SubscriptionList struct {
 	NextToken     string `xml:",omitempty"`
 }
 
-// Tag is an element of TagList.
 type Tag struct{ Key, Value string }
 
-// TagList is the result of ListTagsForResource.
 type TagList struct{ Tags List[Tag] }
 
 // PublishResult is the result of Publish, and an element of BatchResult.
@@ -173,7 +165,6 @@ type PublishResult struct {
 	SequenceNumber string `xml:",omitempty"`
 }
 
-// BatchResult is the result of PublishBatch.
 type BatchResult struct {
 	Successful List[PublishResult]
 	Failed     List[aws.Failed]

@@ -107,10 +107,7 @@ func (a adapter) storeInTopic(c *middleware.Call, parse func(snstopic.Topic) ([]
 	return entries, sent, nil
 }
 
-const (
-	maxSubject = 100 // characters
-	maxID      = 128 // bytes of a message group ID or a deduplication ID
-)
+const maxSubject = 100 // characters
 
 // Entry is a validated message.
 type Entry struct {
@@ -217,8 +214,8 @@ func setIDs(t snstopic.Topic, c *sqsqueue.Content, f form) (err error) {
 
 func (f form) id(name string) (string, error) {
 	id, given := f.lookup(name)
-	if given && (id == "" || len(id) > maxID || strings.ContainsFunc(id, func(r rune) bool { return r <= ' ' || r > '~' })) {
-		return "", awserr.Invalid(name, "must have 1 to %d ASCII letters, digits or punctuation marks", maxID)
+	if given && !sqsqueue.IsID(id) {
+		return "", awserr.Invalid(name, "must have 1 to 128 ASCII letters, digits or punctuation marks")
 	}
 	return id, nil
 }

@@ -18,7 +18,6 @@ import (
 
 type adapter struct{ svc *service.Service }
 
-// New returns the SNS API.
 func New(s *service.Service) aws.API {
 	a := adapter{s}
 	return aws.API{Name: "SNS", Translate: translate, Actions: map[string]aws.Action{

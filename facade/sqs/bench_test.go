@@ -45,7 +45,7 @@ func cycle(b *testing.B, send, remove aws.Request) {
 			b.Fatal(err)
 		}
 	}
-	var batch SendBatch
+	var batch BatchInput[SendInput]
 	must(decode(send, &batch))
 	must(aws.CheckBatch(batch.Entries, func(e SendInput) string { return e.ID }))
 	var response ReceivedMessages

@@ -54,7 +54,7 @@ func fuzzDecoder(f *testing.F, isJSON bool, seeds [][3]string) {
 	}
 	f.Fuzz(func(t *testing.T, head, repeated, tail string, size uint32) {
 		body := []byte(head + strings.Repeat(repeated, int(size%(3<<20))/max(len(repeated), 1)) + tail)
-		for _, in := range []any{new(SendInput), new(SendBatch), new(BatchInput[HandleInput]), new(QueueInput), new(PermissionInput), new(MoveInput)} {
+		for _, in := range []any{new(SendInput), new(BatchInput[SendInput]), new(BatchInput[HandleInput]), new(QueueInput), new(PermissionInput), new(MoveInput)} {
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
 			err := decodeBody(isJSON, body, in)
@@ -109,7 +109,7 @@ func FuzzForms(f *testing.F) {
 }
 
 func TestLargestBatchDecodesAlikeInBothProtocols(t *testing.T) {
-	var want SendBatch
+	var want BatchInput[SendInput]
 	form := "Action=SendMessageBatch"
 	for i := 1; i <= aws.MaxEntries+1; i++ {
 		delay, prefix := sqsqueue.Int(i), fmt.Sprintf("&SendMessageBatchRequestEntry.%d.", i)
@@ -125,7 +125,7 @@ func TestLargestBatchDecodesAlikeInBothProtocols(t *testing.T) {
 			t.Fatal(err)
 		}
 		for isJSON, body := range map[bool][]byte{true: asJSON, false: []byte(form)} {
-			var got SendBatch
+			var got BatchInput[SendInput]
 			err := decodeBody(isJSON, body, &got)
 			if i > aws.MaxEntries {
 				if err == nil || !strings.Contains(err.Error(), "You have sent 11.") {

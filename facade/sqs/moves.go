@@ -60,10 +60,7 @@ func (a adapter) findQueueByARN(c *middleware.Call, parameter, arn string) (stri
 }
 
 func taskHandle(j domain.Job, source string) string {
-	text, err := json.Marshal(moveHandle{Task: string(j.ID), Source: source})
-	if err != nil { // encoding strings cannot fail
-		return ""
-	}
+	text, _ := json.Marshal(moveHandle{Task: string(j.ID), Source: source}) // strings cannot fail
 	return base64.StdEncoding.EncodeToString(text)
 }
 

@@ -83,7 +83,7 @@ func (a adapter) storeMessages(c *middleware.Call, q domain.Queue, all []*outgoi
 	return nil
 }
 
-func (a adapter) sendMessageBatch(c *middleware.Call, in SendBatch) (any, error) {
+func (a adapter) sendMessageBatch(c *middleware.Call, in BatchInput[SendInput]) (any, error) {
 	if err := aws.CheckBatch(in.Entries, func(e SendInput) string { return e.ID }); err != nil {
 		return nil, err
 	}

@@ -16,7 +16,6 @@ import (
 
 type adapter struct{ svc *service.Service }
 
-// New returns the SQS API.
 func New(s *service.Service) aws.API {
 	a := adapter{s}
 	return aws.API{Name: "SQS", Actions: map[string]aws.Action{

@@ -15,7 +15,6 @@ type OfQueue struct {
 // URL is the URL of the queue, "" if the request does not name one.
 func (q OfQueue) URL() string { return q.QueueURL }
 
-// CreateQueueInput has the fields of CreateQueue.
 type CreateQueueInput struct {
 	QueueName  string
 	Attributes sqsqueue.Attributes
@@ -33,7 +32,6 @@ type QueueInput struct {
 	Account        string `json:"QueueOwnerAWSAccountId"`
 }
 
-// ListInput has the fields of requests that list queues.
 type ListInput struct {
 	OfQueue
 	QueueNamePrefix string
@@ -41,29 +39,24 @@ type ListInput struct {
 	NextToken       string
 }
 
-// QueueURL is the response that names a queue.
 type QueueURL struct {
 	QueueUrl string //nolint:revive,staticcheck // as clients know it
 }
 
-// QueueList is the response to ListQueues.
 type QueueList struct {
 	QueueUrls []string `json:",omitempty" xml:"QueueUrl"`
 	NextToken string   `json:",omitempty" xml:",omitempty"`
 }
 
-// SourceList is the response to ListDeadLetterSourceQueues.
 type SourceList struct {
 	QueueUrls []string `json:"queueUrls" xml:"QueueUrl"`
 	NextToken string   `json:",omitempty" xml:",omitempty"`
 }
 
-// QueueAttributes is the response to GetQueueAttributes.
 type QueueAttributes struct {
 	Attributes sqsqueue.Attributes `json:",omitempty" xml:"Attribute"`
 }
 
-// QueueTags is the response to ListQueueTags.
 type QueueTags struct {
 	Tags sqsqueue.Tags `json:",omitempty" xml:"Tag"`
 }
@@ -80,13 +73,6 @@ type SendInput struct {
 	DeduplicationID         *string `json:"MessageDeduplicationId"`
 }
 
-// SendBatch has the fields of SendMessageBatch.
-type SendBatch struct {
-	OfQueue
-	Entries []SendInput
-}
-
-// SentMessage is the response for a message that was sent.
 type SentMessage struct {
 	ID                           string `json:"Id,omitempty" xml:"Id,omitempty"`
 	MessageID                    string `json:"MessageId" xml:"MessageId"`
@@ -96,7 +82,6 @@ type SentMessage struct {
 	SequenceNumber               string `json:",omitempty" xml:",omitempty"`
 }
 
-// ReceiveInput has the fields of ReceiveMessage.
 type ReceiveInput struct {
 	OfQueue
 	MaxNumberOfMessages         *sqsqueue.Int
@@ -108,12 +93,10 @@ type ReceiveInput struct {
 	AttemptID                   string `json:"ReceiveRequestAttemptId"`
 }
 
-// ReceivedMessages is the response to ReceiveMessage.
 type ReceivedMessages struct {
 	Messages []ReceivedMessage `json:",omitempty" xml:"Message"`
 }
 
-// ReceivedMessage is one message of it.
 type ReceivedMessage struct {
 	MessageID              string `json:"MessageId" xml:"MessageId"`
 	ReceiptHandle          string
@@ -143,19 +126,16 @@ type Done struct {
 	ID string `json:"Id" xml:"Id"`
 }
 
-// SendResult is the response to SendMessageBatch.
 type SendResult struct {
 	Successful []SentMessage `json:",omitempty" xml:"SendMessageBatchResultEntry"`
 	Failed     []aws.Failed  `json:",omitempty" xml:"BatchResultErrorEntry"`
 }
 
-// DeleteResult is the response to DeleteMessageBatch.
 type DeleteResult struct {
 	Successful []Done       `json:",omitempty" xml:"DeleteMessageBatchResultEntry"`
 	Failed     []aws.Failed `json:",omitempty" xml:"BatchResultErrorEntry"`
 }
 
-// ChangeResult is the response to ChangeMessageVisibilityBatch.
 type ChangeResult struct {
 	Successful []Done       `json:",omitempty" xml:"ChangeMessageVisibilityBatchResultEntry"`
 	Failed     []aws.Failed `json:",omitempty" xml:"BatchResultErrorEntry"`
@@ -177,7 +157,6 @@ type MoveInput struct {
 	MaxResults                   *sqsqueue.Int
 }
 
-// TaskHandle names such a task.
 type TaskHandle struct {
 	TaskHandle string
 }
@@ -187,12 +166,10 @@ type MovedMessages struct {
 	Moved int64 `json:"ApproximateNumberOfMessagesMoved" xml:"ApproximateNumberOfMessagesMoved"`
 }
 
-// MoveTasks is the response to ListMessageMoveTasks.
 type MoveTasks struct {
 	Results []MoveTask `json:",omitempty" xml:"ListMessageMoveTasksResultEntry"`
 }
 
-// MoveTask is one task.
 type MoveTask struct {
 	TaskHandle       string `json:",omitempty" xml:",omitempty"`
 	Status           string

@@ -39,7 +39,6 @@ var (
 
 type adapter struct{ svc *service.Service }
 
-// New returns the STS API.
 func New(s *service.Service) aws.API {
 	a := adapter{s}
 	return aws.API{Name: "STS", Translate: translate, Actions: map[string]aws.Action{
@@ -56,7 +55,6 @@ func translate(action string, err error) *awserr.Error {
 	return translated
 }
 
-// exchangeRequest has the parameters of AssumeRoleWithWebIdentity.
 type exchangeRequest struct {
 	account, role, sessionName, token string
 	duration                          time.Duration

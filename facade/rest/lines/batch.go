@@ -32,7 +32,6 @@ func Memory(size int64) int64 {
 	return 2*min(maxExpansion*size, int64(maxPartBytes)) + min(size, domain.MaxBulkSend)*messageMemory
 }
 
-// Options describe a body.
 type Options struct {
 	ContentType string
 	SplitArrays bool // each element of a JSON array becomes a message; implies JSON

@@ -20,7 +20,6 @@ const maxWaits = 5
 // everything again.
 const maxGone = 1000
 
-// Item is one thing of a topic.
 type Item struct {
 	ID    string // within its topic
 	Owner string // the object that it belongs to, for clients with restricted access

@@ -7,7 +7,6 @@ import (
 	"time"
 )
 
-// Options configure a hub.
 type Options struct {
 	// Look begins to read a subject. One goroutine calls the function that it returns
 	// repeatedly. That function returns the current items, and must end with its context.
@@ -36,7 +35,6 @@ type watched struct {
 	left      time.Time // when the last one left
 }
 
-// NewHub returns a hub without feeds.
 func NewHub(o Options) (*Hub, error) {
 	if o.Look == nil || o.Every <= 0 || o.Linger < 0 {
 		return nil, errors.New("live: an option is missing or out of range")

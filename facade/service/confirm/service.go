@@ -18,6 +18,7 @@ import (
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/base/seal"
+	"dms/tenancy/base/tick"
 
 	"github.com/google/uuid"
 )
@@ -130,7 +131,7 @@ func (s *Service) deliver(c *confirmation, slots chan struct{}, host string) {
 		}
 		began := time.Now()
 		retry, err := s.attempt(c)
-		s.sleep(slotTime - time.Since(began))
+		tick.Sleep(s.ctx, slotTime-time.Since(began))
 		<-slots
 		switch {
 		case err == nil || s.ctx.Err() != nil:
@@ -140,7 +141,7 @@ func (s *Service) deliver(c *confirmation, slots chan struct{}, host string) {
 				"project", c.group.Project, "queue", c.group.Queue, "group", c.group.Group, "host", host, "err", err)
 			return
 		}
-		s.sleep(retryAfter)
+		tick.Sleep(s.ctx, retryAfter)
 	}
 }
 
@@ -203,13 +204,6 @@ func (s *Service) record(group domain.GroupRef, failure *snstopic.ConfirmationFa
 	})
 	if err != nil {
 		s.deps.Log.Info("failed to store the result of an SNS subscription confirmation", "project", group.Project, "queue", group.Queue, "group", group.Group, "err", err)
-	}
-}
-
-func (s *Service) sleep(d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-s.ctx.Done():
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/seal"
+	"dms/tenancy/base/tick"
 )
 
 // fixture has one subscription in each project, and records requests instead of sending them.
@@ -57,7 +58,7 @@ func (f *fixture) Push(_ context.Context, r domain.PushRequest) domain.PushResul
 	f.mu.Lock()
 	f.at, f.bodies = append(f.at, time.Since(f.began)), append(f.bodies, string(r.Body))
 	f.mu.Unlock()
-	f.sleep(f.latency)
+	tick.Sleep(f.ctx, f.latency)
 	return domain.PushResult{Status: f.status}
 }
 

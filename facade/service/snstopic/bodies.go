@@ -44,7 +44,6 @@ func SplitBodies(message string) (body string, others map[string]string, err err
 // onlyString decodes a JSON string, and ignores any other value.
 type onlyString string
 
-// UnmarshalJSONFrom implements json.UnmarshalerFrom.
 func (s *onlyString) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	if d.PeekKind() != '"' {
 		return d.SkipValue()

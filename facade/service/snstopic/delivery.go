@@ -177,9 +177,6 @@ func newNotification(m domain.Published, c sqsqueue.Content, topicARN, unsubscri
 
 // jsonText encodes a value of this package, which cannot fail.
 func jsonText(v any) string {
-	var text strings.Builder
-	e := json.NewEncoder(&text)
-	e.SetEscapeHTML(false)
-	_ = e.Encode(v)
-	return escapeForXML.Replace(strings.TrimSuffix(text.String(), "\n"))
+	text, _ := sqsqueue.Marshal(v)
+	return escapeForXML.Replace(string(text))
 }

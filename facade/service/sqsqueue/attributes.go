@@ -1,6 +1,7 @@
 package sqsqueue
 
 import (
+	"cmp"
 	"encoding/json"
 	"encoding/xml"
 	"maps"
@@ -17,7 +18,6 @@ import (
 // Attributes are the attributes of a queue, a topic or a received message.
 type Attributes map[string]string
 
-// MarshalXML implements xml.Marshaler.
 func (a Attributes) MarshalXML(e *xml.Encoder, start xml.StartElement) error {
 	return encodeMap(e, start, a, "Name")
 }
@@ -25,7 +25,6 @@ func (a Attributes) MarshalXML(e *xml.Encoder, start xml.StartElement) error {
 // Tags are the resource tags of a queue or a topic.
 type Tags map[string]string
 
-// MarshalXML implements xml.Marshaler.
 func (t Tags) MarshalXML(e *xml.Encoder, start xml.StartElement) error {
 	return encodeMap(e, start, t, "Key")
 }
@@ -33,16 +32,13 @@ func (t Tags) MarshalXML(e *xml.Encoder, start xml.StartElement) error {
 // encodeMap writes an element with a name and a value for each entry.
 func encodeMap[V any](e *xml.Encoder, start xml.StartElement, all map[string]V, key string) error {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		if err := e.EncodeToken(start); err != nil {
-			return err
-		}
-		if err := e.EncodeElement(name, xml.StartElement{Name: xml.Name{Local: key}}); err != nil {
-			return err
-		}
-		if err := e.EncodeElement(all[name], xml.StartElement{Name: xml.Name{Local: "Value"}}); err != nil {
-			return err
-		}
-		if err := e.EncodeToken(start.End()); err != nil {
+		err := cmp.Or(
+			e.EncodeToken(start),
+			e.EncodeElement(name, xml.StartElement{Name: xml.Name{Local: key}}),
+			e.EncodeElement(all[name], xml.StartElement{Name: xml.Name{Local: "Value"}}),
+			e.EncodeToken(start.End()),
+		)
+		if err != nil {
 			return err
 		}
 	}
@@ -361,7 +357,6 @@ func checkAttributeSize(name, value, stored string) error {
 // Int is a whole number, which the Query protocol sends as text.
 type Int int
 
-// UnmarshalJSON implements json.Unmarshaler.
 func (n *Int) UnmarshalJSON(b []byte) error {
 	return n.Parse(strings.Trim(string(b), `"`))
 }

@@ -205,7 +205,6 @@ func textOf(raw jsontext.Value) string {
 // storedText decodes with textOf, without first copying the value. null is the empty text.
 type storedText string
 
-// UnmarshalJSONFrom implements json.UnmarshalerFrom.
 func (t *storedText) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	raw, err := d.ReadValue()
 	if err == nil && raw.Kind() != 'n' {

@@ -36,7 +36,6 @@ func (a MessageAttribute) MarshalXML(e *xml.Encoder, start xml.StartElement) err
 // MessageAttributes are those of one message.
 type MessageAttributes map[string]MessageAttribute
 
-// MarshalXML implements xml.Marshaler.
 func (a MessageAttributes) MarshalXML(e *xml.Encoder, start xml.StartElement) error {
 	return encodeMap(e, start, a, "Name")
 }
@@ -154,7 +153,6 @@ func (a MessageAttributes) Select(names []string) MessageAttributes {
 // base64Text is a blob, as it stands in XML.
 type base64Text []byte
 
-// MarshalText implements encoding.TextMarshaler.
 func (b base64Text) MarshalText() ([]byte, error) {
 	return base64.StdEncoding.AppendEncode(nil, b), nil
 }

@@ -111,10 +111,10 @@ func (p policy) find(label string) int {
 }
 
 func (p policy) text() (_ string, err error) {
-	if p.fields["Statement"], err = marshalPolicy(p.statements); err != nil {
+	if p.fields["Statement"], err = Marshal(p.statements); err != nil {
 		return "", err
 	}
-	text, err := marshalPolicy(p.fields)
+	text, err := Marshal(p.fields)
 	return string(text), err
 }
 
@@ -126,8 +126,8 @@ func oneOrAll(all []string) any {
 	return all
 }
 
-// marshalPolicy is json.Marshal without HTML escapes.
-func marshalPolicy(value any) ([]byte, error) {
+// Marshal is json.Marshal without HTML escapes.
+func Marshal(value any) ([]byte, error) {
 	var out bytes.Buffer
 	e := json.NewEncoder(&out)
 	e.SetEscapeHTML(false)
