@@ -33,7 +33,6 @@ func (r *reached) flags(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&r.InsecurePlaintext, "insecure-plaintext", false, "allow plain HTTP to another machine; all data is sent unencrypted")
 }
 
-// trustedCAs returns the file of --ca, or else that of DMS_CA_FILE.
 func trustedCAs(flag string) string { return cmp.Or(flag, os.Getenv("DMS_CA_FILE")) }
 
 // keysDir returns the keys directory that the flags name, or "" if they name none.
@@ -159,7 +158,6 @@ s3:DeleteObject.`,
 	return cmd
 }
 
-// projectsOfService returns the IDs of the projects with these names or IDs.
 func projectsOfService(ctx context.Context, client *backup.Client, names []string) ([]tenancy.ProjectID, error) {
 	if len(names) == 0 {
 		return nil, nil

@@ -18,7 +18,6 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// withTokenCheck adds --token to "dms check".
 func withTokenCheck(cmd *cobra.Command) *cobra.Command {
 	checkNode := cmd.RunE
 	file := cmd.Flags().String("token", "", "explain why the identity provider's token in this `file` (- for standard input) is accepted or rejected")

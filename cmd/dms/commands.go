@@ -88,14 +88,6 @@ func configuredBy(load func(string) (config.Config, error), name, short string, 
 }
 
 func newKeys() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:     "keys",
-		Aliases: []string{"cluster-keys"},
-		Short:   "Create and rotate the cluster's encryption keys",
-		Long:    `Create and rotate the cluster's encryption keys. For the access keys of clients, see "dms key".`,
-		Args:    cli.NoArgs,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
 	var dir, secret string
 	var unlessThere bool
 	initKeys := &cobra.Command{
@@ -125,7 +117,8 @@ func newKeys() *cobra.Command {
 	initKeys.Flags().StringVar(&dir, "dir", "", "key directory; created if it does not exist")
 	initKeys.Flags().StringVar(&secret, "secret", "", "also write a new access key secret to this file")
 	initKeys.Flags().BoolVar(&unlessThere, "unless-there", false, "do nothing if the directory already has keys")
-	cmd.AddCommand(initKeys, newRotate())
+	cmd := cli.Family("keys", "Create and rotate the cluster's encryption keys", initKeys, newRotate())
+	cmd.Aliases, cmd.Long = []string{"cluster-keys"}, cmd.Short+`. For the access keys of clients, see "dms key".`
 	return cmd
 }
 
@@ -199,23 +192,17 @@ func explainSealing(w io.Writer, dir string, id byte) error {
 
 func newVersion() *cobra.Command {
 	var asJSON bool
-	cmd := &cobra.Command{
-		Use:     "version",
-		Short:   "Show version information",
-		Example: cli.Example("dms version -o json"),
-		Args:    cli.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			b := deploy.Build()
-			if asJSON {
-				return json.NewEncoder(cmd.OutOrStdout()).Encode(b)
-			}
-			p, err := cli.NewPrinter(cmd)
-			if err != nil {
-				return err
-			}
-			return p.Show(b, [][]string{{fmt.Sprintf("dms %s (%s, nats-server %s)", b.Version, b.Go, b.Storage)}})
-		},
-	}
+	cmd := cli.Command("version", "Show version information", func(cmd *cobra.Command, _ []string) error {
+		b := deploy.Build()
+		if asJSON {
+			return json.NewEncoder(cmd.OutOrStdout()).Encode(b)
+		}
+		p, err := cli.NewPrinter(cmd)
+		if err != nil {
+			return err
+		}
+		return p.Show(b, [][]string{{fmt.Sprintf("dms %s (%s, nats-server %s)", b.Version, b.Go, b.Storage)}})
+	}, "dms version -o json")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON on one line")
 	return cli.UsesGlobal(cmd, "output")
 }

@@ -37,7 +37,6 @@ func main() {
 	os.Exit(run(ctx, os.Args[1:], os.Stdout, os.Stderr))
 }
 
-// run executes a command line and returns the exit code.
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	return runRoot(ctx, newRoot(stdout, stderr), args)
 }
@@ -73,10 +72,8 @@ func runRoot(ctx context.Context, root *cobra.Command, args []string) int {
 }
 
 func newRoot(stdout, stderr io.Writer) *cobra.Command {
-	root := &cobra.Command{
-		Use:   "dms",
-		Short: "Self-hosted, multi-tenant message queue with REST, Amazon SQS and SNS APIs",
-		Long: `DMS is a self-hosted, multi-tenant message queue with REST, Amazon SQS and SNS APIs.
+	root := cli.Family("dms", "Self-hosted, multi-tenant message queue with REST, Amazon SQS and SNS APIs")
+	root.Long = `DMS is a self-hosted, multi-tenant message queue with REST, Amazon SQS and SNS APIs.
 
 Client commands connect with the first of these:
 
@@ -93,14 +90,8 @@ like 30s, 5m, 7d or 1d12h. Destructive client commands ask for confirmation only
 terminal. Scripts should use --output json or yaml.
 
 The exit status is 0 on success, 1 on failure (including partial failure), 2
-for an invalid command line, and 3 if "dms apply --check" finds differences.`,
-		SilenceErrors: true,
-		SilenceUsage:  true,
-		Args:          cli.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return cmd.Help()
-		},
-	}
+for an invalid command line, and 3 if "dms apply --check" finds differences.`
+	root.SilenceErrors, root.SilenceUsage = true, true
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	addGroup(root, "Server commands:", newDev(), newServe(), withReadyCheck(withTokenCheck(newCheck())), newKeys(), newBackup(), newRestore(), newSupportBundle(), newVersion())

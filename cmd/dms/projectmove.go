@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// moveOptions are the flags of dms project move.
 type moveOptions struct {
 	from               backup.Address
 	toURL, toKeys, via string

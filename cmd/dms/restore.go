@@ -17,7 +17,6 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// restoreOptions are the flags of dms restore.
 type restoreOptions struct {
 	to                      reached
 	from, as, queue, rename string
@@ -111,15 +110,18 @@ func (o *restoreOptions) run(cmd *cobra.Command) error {
 	if err := index.CheckManifests(); err != nil && o.verify && len(o.projects) == 0 {
 		return err
 	}
-	if o.verify && index.Key != nil && key == nil {
-		return o.verifyChecksums(cmd, store, projects)
-	}
 	if o.verify {
-		verified, err := o.verifyAll(cmd, store, projects)
-		if err == nil {
-			o.previewVerified(cmd, projects, verified)
-			err = printVerified(cmd, store)
+		sealed := index.Key != nil && key == nil
+		verified, err := o.verifyAll(cmd, store, projects, sealed)
+		if err != nil {
+			return err
 		}
+		if sealed {
+			cmd.PrintErrln("the backup is encrypted; add --keys to check that your keys decrypt it")
+		} else {
+			o.previewVerified(cmd, projects, verified)
+		}
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "Verified %s: all checksums of the selected data match\n", store)
 		return err
 	}
 	client, err := o.to.client(cmd)
@@ -130,7 +132,7 @@ func (o *restoreOptions) run(cmd *cobra.Command) error {
 	if index.Key == nil {
 		cmd.PrintErrln("the backup is not encrypted, so the keys cannot confirm that it is authentic")
 	}
-	verified, err := o.verifyAll(cmd, store, projects)
+	verified, err := o.verifyAll(cmd, store, projects, false)
 	if backup.IsCorrupt(err) {
 		return fmt.Errorf("%w\nnothing was changed; use --project or --queue to restore the intact parts", err)
 	}
@@ -180,37 +182,20 @@ func (o *restoreOptions) open(cmd *cobra.Command, store backupstore.Store) (_ *b
 	return index, key, err
 }
 
-// verifyChecksums verifies an encrypted backup without its key.
-func (o *restoreOptions) verifyChecksums(cmd *cobra.Command, store backupstore.Store, projects []*backup.Project) error {
-	var failed []error
-	for _, p := range projects {
-		cmd.PrintErrf("project %s: verifying the backup of %s\n", p.ID, p.AsOf().Format(time.RFC3339))
-		failed = append(failed, backup.VerifyChecksums(cmd.Context(), store, p, o.queue, func(line string) { cmd.PrintErrln(line) }))
-		if slices.ContainsFunc(failed, isUnresponsive) {
-			break
-		}
-	}
-	if err := errors.Join(failed...); err != nil {
-		return err
-	}
-	cmd.PrintErrln("the backup is encrypted; add --keys to check that your keys decrypt it")
-	return printVerified(cmd, store)
-}
-
-func printVerified(cmd *cobra.Command, store backupstore.Store) error {
-	_, err := fmt.Fprintf(cmd.OutOrStdout(), "Verified %s: all checksums of the selected data match\n", store)
-	return err
-}
-
 func (o *restoreOptions) target(p *backup.Project) tenancy.ProjectID {
 	return cmp.Or(tenancy.ProjectID(strings.TrimSpace(o.as)), p.ID)
 }
 
-func (o *restoreOptions) verifyAll(cmd *cobra.Command, store backupstore.Store, projects []*backup.Project) ([]*backup.Verified, error) {
+// verifyAll checks only the checksums of a backup that is sealed, which means encrypted with a key that is not at hand.
+func (o *restoreOptions) verifyAll(cmd *cobra.Command, store backupstore.Store, projects []*backup.Project, sealed bool) ([]*backup.Verified, error) {
 	verified, failed := make([]*backup.Verified, len(projects)), make([]error, len(projects))
 	for i, p := range projects {
 		cmd.PrintErrf("project %s: verifying the backup of %s\n", p.ID, p.AsOf().Format(time.RFC3339))
-		verified[i], failed[i] = backup.Verify(cmd.Context(), store, p, o.queue, func(line string) { cmd.PrintErrln(line) })
+		if notify := func(line string) { cmd.PrintErrln(line) }; sealed {
+			failed[i] = backup.VerifyChecksums(cmd.Context(), store, p, o.queue, notify)
+		} else {
+			verified[i], failed[i] = backup.Verify(cmd.Context(), store, p, o.queue, notify)
+		}
 		if isUnresponsive(failed[i]) {
 			break
 		}

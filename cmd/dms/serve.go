@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 	"syscall"
 	"time"
 
+	"dms/cmd/dms/cli"
 	"dms/deploy/config"
 	"dms/deploy/node"
 
@@ -65,18 +67,31 @@ func withReadyCheck(cmd *cobra.Command) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-		client := http.Client{Transport: &http.Transport{}, CheckRedirect: stay, Timeout: 8 * time.Second} // without a proxy
-		response, err := client.Get("http://" + c.Admin.Listen + "/readyz")
+		status, reason, err := readAdminPage(cmd.Context(), c, "readyz", 4<<10, 8*time.Second)
 		if err != nil {
 			return err
 		}
-		defer response.Body.Close()
-		if reason, _ := io.ReadAll(io.LimitReader(response.Body, 4<<10)); response.StatusCode != http.StatusOK {
+		if status != http.StatusOK {
 			return fmt.Errorf("not ready: %s", strings.TrimSpace(string(reason)))
 		}
 		_, err = fmt.Fprintln(cmd.OutOrStdout(), "ready")
 		return err
 	}
 	return cmd
+}
+
+// readAdminPage returns up to limit bytes of a page of the node's admin listener.
+func readAdminPage(ctx context.Context, c config.Config, page string, limit int64, timeout time.Duration) (status int, body []byte, _ error) {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+c.Admin.Listen+"/"+page, nil)
+	if err != nil {
+		return 0, nil, err
+	}
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, CheckRedirect: cli.NoRedirect, Timeout: timeout} // without a proxy
+	response, err := client.Do(r)
+	if err != nil {
+		return 0, nil, err
+	}
+	defer response.Body.Close() //nolint:errcheck // read only
+	body, err = io.ReadAll(io.LimitReader(response.Body, limit))
+	return response.StatusCode, body, err
 }

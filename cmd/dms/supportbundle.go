@@ -11,14 +11,11 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"time"
 
-	"dms/cmd/dms/cli"
 	"dms/deploy"
 	"dms/deploy/config"
 	"dms/deploy/node"
@@ -86,7 +83,8 @@ func (b *bundle) collect(ctx context.Context, path string, c config.Config) {
 	text, err := os.ReadFile(path)
 	b.add("dms.yaml", text, err) // secrets are in files of their own
 	for _, page := range []string{"readyz", "livez", "metrics"} {
-		b.ask(ctx, c.Admin.Listen, page)
+		_, data, err := readAdminPage(ctx, c, page, bundleLimit, 10*time.Second)
+		b.add(page+".txt", data, err)
 	}
 	b.add("files.txt", []byte(sizes(c.DataDir)), nil)
 	for name, command := range map[string][]string{
@@ -126,33 +124,6 @@ func readLog(ctx context.Context, path string) ([]byte, error) {
 	defer f.Close()                         //nolint:errcheck // read only
 	_, _ = f.Seek(-bundleLimit, io.SeekEnd) // fails for pipes and shorter files, which are read from the start
 	return io.ReadAll(io.LimitReader(f, bundleLimit))
-}
-
-// ask adds a page of the admin listener.
-func (b *bundle) ask(ctx context.Context, listen, page string) {
-	host, port, err := net.SplitHostPort(listen)
-	if err != nil {
-		b.add(page+".txt", nil, err)
-		return
-	}
-	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
-		host = "127.0.0.1"
-	}
-	soon, cancel := context.WithTimeout(ctx, 10*time.Second)
-	defer cancel()
-	r, err := http.NewRequestWithContext(soon, http.MethodGet, "http://"+net.JoinHostPort(host, port)+"/"+page, http.NoBody)
-	if err != nil {
-		b.add(page+".txt", nil, err)
-		return
-	}
-	response, err := (&http.Client{CheckRedirect: cli.NoRedirect}).Do(r)
-	if err != nil {
-		b.add(page+".txt", nil, err)
-		return
-	}
-	defer response.Body.Close() //nolint:errcheck // it is only read
-	data, err := io.ReadAll(io.LimitReader(response.Body, bundleLimit))
-	b.add(page+".txt", data, err)
 }
 
 // sizes lists the files in a folder, and none of what they hold.

@@ -54,7 +54,7 @@ func newKey() *cobra.Command {
 		return s.delete(keyPath(args[0]), newDeletion("access key %q", args[0]))
 	}, `dms key delete "$KEY"`)
 	Destructive(remove)
-	cmd := family("key", "Manage the access keys of clients", list, show, create, update, rotate, remove)
+	cmd := Family("key", "Manage the access keys of clients", list, show, create, update, rotate, remove)
 	cmd.Aliases = []string{"access-key"}
 	cmd.Long = `Manage the access keys of clients. For the cluster's encryption keys, see "dms keys".`
 	return cmd

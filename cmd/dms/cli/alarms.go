@@ -35,11 +35,7 @@ func newAlarm() *cobra.Command {
 		return s.showResponse(http.MethodGet, path, nil)
 	}), "dms alarm show backlog")
 	create := call("create FILE", "Create an alarm from a JSON definition", func(s *session, args []string) error {
-		body, err := s.readRequest(args[0])
-		if err != nil {
-			return err
-		}
-		return s.showResponse(http.MethodPost, "/alarms", body)
+		return s.sendFile(http.MethodPost, "/alarms", args[0])
 	}, "dms alarm create backlog.json")
 	create.Long = `Create an alarm from a JSON file (- for standard input), such as:
 
@@ -48,11 +44,7 @@ func newAlarm() *cobra.Command {
 
 See NewAlarm in /openapi.yaml for all fields, and "dms api GET /metrics" for the metrics.`
 	replace := call("replace ALARM FILE", "Replace an alarm's definition", onAlarm(func(s *session, path string, args []string) error {
-		body, err := s.readRequest(args[1])
-		if err != nil {
-			return err
-		}
-		return s.showResponse(http.MethodPut, path, body)
+		return s.sendFile(http.MethodPut, path, args[1])
 	}), "dms alarm replace backlog backlog.json")
 	var muteFor time.Duration
 	mute := call("mute ALARM", "Mute or unmute an alarm's notifications", onAlarm(func(s *session, path string, _ []string) error {
@@ -70,7 +62,7 @@ See NewAlarm in /openapi.yaml for all fields, and "dms api GET /metrics" for the
 		return s.delete(path, newDeletion("alarm %q", args[0]))
 	}), "dms alarm delete backlog")
 	Destructive(remove)
-	return family("alarm", "Manage alarms", list, show, create, replace, mute, history, test, remove)
+	return Family("alarm", "Manage alarms", list, show, create, replace, mute, history, test, remove)
 }
 
 // alarmTable lists alarms. One that has nothing to watch is not shown as "ok".

@@ -12,24 +12,22 @@ import (
 
 func newAPI() *cobra.Command {
 	var file string
-	cmd := call("api METHOD PATH [JSON]", "Send an authenticated request to the REST API", func(s *session, args []string) (err error) {
-		var body any
-		switch {
+	cmd := call("api METHOD PATH [JSON]", "Send an authenticated request to the REST API", func(s *session, args []string) error {
+		if s.format == "table" {
+			s.format = "json"
+		}
+		switch method := strings.ToUpper(args[0]); {
 		case !strings.HasPrefix(args[1], "/"):
 			return Usage(`PATH must start with "/", such as /queues or /admin/v1/cluster`)
 		case len(args) == 3 && file != "":
 			return Usage("--file cannot be combined with a JSON argument")
 		case len(args) == 3 && args[2] != "-":
-			body = json.RawMessage(args[2])
+			return s.showResponse(method, args[1], json.RawMessage(args[2]))
 		case len(args) == 3 || file != "":
-			if body, err = s.readRequest(cmp.Or(file, "-")); err != nil {
-				return err
-			}
+			return s.sendFile(method, args[1], cmp.Or(file, "-"))
+		default:
+			return s.showResponse(method, args[1], nil)
 		}
-		if s.format == "table" {
-			s.format = "json"
-		}
-		return s.showResponse(strings.ToUpper(args[0]), args[1], body)
 	}, "dms api GET /quotas", `dms api POST /queues '{"name":"orders"}'`)
 	cmd.Long = `Send an authenticated request and print the JSON response. PATH is relative to
 /v2/PROJECT_ID, unless it starts with /admin/.`
@@ -37,18 +35,17 @@ func newAPI() *cobra.Command {
 	return cmd
 }
 
-// readRequest reads a JSON request body.
-func (s *session) readRequest(path string) (json.RawMessage, error) {
-	text, err := interruptible(s.cmd.Context(), func() (string, error) { return readFile(path, s.cmd.InOrStdin()) })
+// sendFile is showResponse with the JSON in a file as the body.
+func (s *session) sendFile(method, path, file string) error {
+	text, err := interruptible(s.cmd.Context(), func() (string, error) { return readFile(file, s.cmd.InOrStdin()) })
 	if err != nil {
-		return nil, fmt.Errorf("file %s: %w", path, err)
+		return fmt.Errorf("file %s: %w", file, err)
 	}
 	var body json.RawMessage
-	err = json.Unmarshal([]byte(text), &body)
-	if e, ok := errors.AsType[*json.SyntaxError](err); ok {
-		err = fmt.Errorf("file %s: line %d: invalid JSON: %w", path, 1+strings.Count(text[:max(e.Offset-1, 0)], "\n"), err)
+	if e, ok := errors.AsType[*json.SyntaxError](json.Unmarshal([]byte(text), &body)); ok {
+		return fmt.Errorf("file %s: line %d: invalid JSON: %w", file, 1+strings.Count(text[:max(e.Offset-1, 0)], "\n"), e)
 	}
-	return body, err
+	return s.showResponse(method, path, body)
 }
 
 func newToken() *cobra.Command {

@@ -62,14 +62,11 @@ func newAudit() *cobra.Command {
 			query.Set("queue", queue)
 		}
 		all, err := s.records(path(), query, "records", limit)
-		if err != nil {
-			return err
-		}
-		if s.format != "table" {
+		if err == nil && s.format != "table" {
 			return s.Show(all, nil)
 		}
-		var records []audit.Record
-		if err := decodeRecords(all, &records); err != nil {
+		records, err := decodeRecords[audit.Record](all, err)
+		if err != nil {
 			return err
 		}
 		return s.Show(nil, auditTable(records, s.auditNames()))
@@ -99,5 +96,5 @@ all kinds by default.`
 	for _, cmd := range []*cobra.Command{list, verify} {
 		cmd.Flags().BoolVar(&service, "service", false, "use the service's trail instead of the project's (operator role)")
 	}
-	return family("audit", "Read and verify the audit trail", list, verify)
+	return Family("audit", "Read and verify the audit trail", list, verify)
 }

@@ -41,8 +41,7 @@ func (n *auditNames) name(path, field, id string) string {
 		for _, r := range all {
 			n.byID[cell(r, "id")] = cell(r, "name")
 		}
-		var groups []api.Group
-		if field == "groups" && decodeRecords(all, &groups) == nil {
+		if groups, err := decodeRecords[api.Group](all, nil); field == "groups" && err == nil {
 			for _, g := range groups {
 				n.byID[g.ID] = groupLabel(g, groups)
 			}
@@ -66,7 +65,6 @@ func queuesOf(o audit.Object) []string {
 	return o.Queues
 }
 
-// auditTable has one row for each record.
 func auditTable(records []audit.Record, n *auditNames) [][]string {
 	for _, r := range records {
 		for id, name := range r.Object.Names {

@@ -37,7 +37,6 @@ func SetUpFlags(root *cobra.Command) {
 	completeFlags(root)
 }
 
-// ErrUsage marks an invalid command line.
 var ErrUsage = errors.New("usage")
 
 // NoArgs rejects arguments with a usage error.
@@ -83,11 +82,10 @@ func Command(use, short string, run func(cmd *cobra.Command, args []string) erro
 	}
 }
 
-// Example formats the examples of a command.
 func Example(lines ...string) string { return "  " + strings.Join(lines, "\n  ") }
 
-// family puts commands about one kind of thing below a common one.
-func family(use, short string, commands ...*cobra.Command) *cobra.Command {
+// Family puts commands about one kind of thing below a common one.
+func Family(use, short string, commands ...*cobra.Command) *cobra.Command {
 	cmd := &cobra.Command{Use: use, Short: short, Args: NoArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
 	cmd.AddCommand(commands...)
 	return cmd

@@ -31,12 +31,8 @@ func newCluster() *cobra.Command {
 		}
 		table := [][]string{{"NODE", "READY", "VERSION", "UPTIME", "DISK FREE", ""}}
 		for _, n := range state.Nodes {
-			ready := "yes"
-			if !n.Ready {
-				ready = "no"
-			}
 			free := number(n.Disk.Free>>30) + " GiB"
-			table = append(table, []string{n.Name, ready, n.Version, durationText(time.Duration(n.Uptime) * time.Second), free, remarks(n)})
+			table = append(table, []string{n.Name, yesNo(n.Ready), n.Version, durationText(time.Duration(n.Uptime) * time.Second), free, remarks(n)})
 		}
 		for _, name := range state.Silent {
 			table = append(table, []string{name, "no", "-", "-", "-", "not responding"})
@@ -90,7 +86,6 @@ func backupsLine(b cluster.Backups) string {
 	return line
 }
 
-// remarks are what else there is to say of a node.
 func remarks(n cluster.Node) string {
 	var all []string
 	if n.Why != "" {
@@ -129,5 +124,5 @@ func newNode() *cobra.Command {
 		return s.showResponse(http.MethodDelete, path+url.PathEscape(args[0]), nil)
 	}, "dms node remove dms-2")
 	Destructive(retire, remove)
-	return family("node", "Retire and remove nodes (operator role)", retire, remove)
+	return Family("node", "Retire and remove nodes (operator role)", retire, remove)
 }

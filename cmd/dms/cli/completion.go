@@ -20,7 +20,6 @@ var flagChoices = map[string][]string{
 	"log-level":    {"debug", "info", "warn", "error"},
 }
 
-// completeFlags registers the completion of flag values for a command and its subcommands.
 func completeFlags(cmd *cobra.Command) {
 	register := func(flag string, complete cobra.CompletionFunc) {
 		if cmd.Flags().Lookup(flag) != nil || cmd.PersistentFlags().Lookup(flag) != nil {

@@ -87,7 +87,9 @@ func (c *consumer) consume(ctx context.Context, queue, group string) error {
 				return err
 			}
 			c.printed += len(batch)
-			if err := c.acknowledge(queue, group, batch); err != nil {
+		}
+		if len(batch) > 0 && c.ack {
+			if err := c.settle(queue, group, c.request.Dead, acksOf(batch)); err != nil {
 				return fmt.Errorf("printed messages may be redelivered: %w", err)
 			}
 		}
@@ -97,15 +99,11 @@ func (c *consumer) consume(ctx context.Context, queue, group string) error {
 	}
 }
 
-func (c *consumer) acknowledge(queue, group string, batch []api.Delivery) error {
-	if !c.ack {
-		return nil
+func acksOf(batch []api.Delivery) (acks []api.Ack) {
+	for _, d := range batch {
+		acks = append(acks, api.Ack{Handler: d.Handler})
 	}
-	acks := make([]api.Ack, len(batch))
-	for i, d := range batch {
-		acks[i].Handler = d.Handler
-	}
-	return c.settle(queue, group, c.request.Dead, acks)
+	return acks
 }
 
 var errRawFormat = Usage("--raw cannot be combined with --output")
@@ -192,7 +190,7 @@ func newSettle(name, short, status string) *cobra.Command {
 	cmd := call(name+" QUEUE GROUP HANDLE...", short, onGroup(func(s *session, q string, g api.Group, args []string) error {
 		var acks []api.Ack
 		for _, handle := range args[2:] {
-			acks = append(acks, api.Ack{Handler: handle, Status: &status, Delay: unlessZero(client.Seconds(delay)), Reason: unlessZero(reason)})
+			acks = append(acks, api.Ack{Handler: handle, Status: &status, Delay: api.UnlessZero(client.Seconds(delay)), Reason: api.UnlessZero(reason)})
 		}
 		return s.settle(q, g.ID, dead, acks)
 	}), "dms message "+name+` orders billing "$HANDLE"`)

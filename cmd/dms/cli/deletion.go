@@ -130,7 +130,6 @@ func (s *session) findTargets(d *deletion, source api.Ref, q api.Queue) {
 	}
 }
 
-// findAlarms adds the alarms whose field has the ID.
 func (s *session) findAlarms(d *deletion, field, id string) {
 	alarms, err := s.records("/alarms", url.Values{}, "alarms", math.MaxInt)
 	d.found("alarms", err)

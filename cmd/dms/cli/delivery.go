@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// deliveryFlags set the delivery policy of a group.
 type deliveryFlags struct {
 	rate               float64
 	maxInFlight        int
@@ -38,7 +37,7 @@ func (f *deliveryFlags) change(cmd *cobra.Command) (c api.DeliveryChange, _ erro
 		c.MaxInFlight = api.Set(f.maxInFlight)
 	}
 	if c.Retry.Given = f.noRetry; given("retry-min") || given("retry-max") {
-		c.Retry = api.Set(api.Retry{MinSeconds: unlessZero(int(f.retryMin / time.Second)), MaxSeconds: unlessZero(int(f.retryMax / time.Second))})
+		c.Retry = api.Set(api.Retry{MinSeconds: api.UnlessZero(int(f.retryMin / time.Second)), MaxSeconds: api.UnlessZero(int(f.retryMax / time.Second))})
 	}
 	for name, d := range map[string]time.Duration{"retry-min": f.retryMin, "retry-max": f.retryMax} {
 		switch {

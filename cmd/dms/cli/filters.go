@@ -31,7 +31,6 @@ func (m *messageFlags) addTo(cmd *cobra.Command) {
 	f.BoolVar(&m.isJSON, "json", false, "treat the body as JSON instead of text")
 }
 
-// matchFlags describe a filter and a message.
 type matchFlags struct {
 	messageFlags
 	test     api.FilterTest
@@ -79,7 +78,7 @@ func (f *matchFlags) run(s *session, args []string) (err error) {
 	if err != nil {
 		return err
 	}
-	f.test.Sequence = unlessZero(f.sequence)
+	f.test.Sequence = api.UnlessZero(f.sequence)
 	q, err := s.queue(args[0])
 	if err == nil && f.group != "" {
 		var g api.Group
@@ -102,7 +101,7 @@ func (f *matchFlags) findMessage(s *session, queue string) error {
 		return Usage("--id must be the ID that a send returned")
 	}
 	found, _, err := s.locate(queue, string(id), url.Values{})
-	if f.test.Sequence = unlessZero(found.Sequence); found.Sequence == 0 {
+	if f.test.Sequence = api.UnlessZero(found.Sequence); found.Sequence == 0 {
 		f.test.MessageID = new(string(id))
 	}
 	return cmp.Or(err, notFound(found, f.id))

@@ -77,7 +77,6 @@ func (v *singleValue) Set(text string) (err error) {
 	return v.Value.Set(text)
 }
 
-// enforceFlagRules applies the rules to all commands.
 func enforceFlagRules(root *cobra.Command) {
 	wrapValues(root)
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) (err error) {
@@ -134,14 +133,12 @@ func checkFlag(cmd *cobra.Command, f *pflag.Flag) error {
 	return nil
 }
 
-const day = textfile.Day
-
 // durationText is the inverse of textfile.ParseDuration for whole seconds. It leaves out units that are zero.
 func durationText(d time.Duration) (text string) {
 	if d < time.Second {
 		return d.String()
 	}
-	for i, unit := range []time.Duration{day, time.Hour, time.Minute, time.Second} {
+	for i, unit := range []time.Duration{textfile.Day, time.Hour, time.Minute, time.Second} {
 		if d >= unit {
 			text += fmt.Sprintf("%d%c", d/unit, "dhms"[i])
 			d %= unit

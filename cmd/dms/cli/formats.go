@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"bytes"
-	"cmp"
 	"encoding/json"
 	"time"
 
@@ -127,9 +125,7 @@ type jobFormat struct {
 
 // format copies the fields of a decoded response into an output format, by their JSON names.
 func format[T any](response any) (out T) {
-	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	_ = cmp.Or(e.Encode(response), json.Unmarshal(b.Bytes(), &out)) // a decoded value can be encoded, and the fields' types match
+	text, _ := api.Marshal(response) // a decoded value can be encoded
+	_ = json.Unmarshal(text, &out)   // the fields' types match
 	return out
 }

@@ -22,7 +22,8 @@ func newGroup() *cobra.Command {
 			groupFormat
 			groupHealth
 		}
-		health, all := s.health(q.ID), []listed{}
+		all := []listed{}
+		health, _ := s.health(q.ID)
 		table := [][]string{slices.Concat([]string{"NAME"}, healthHeader, backlogHeader, []string{"CONSUMED", "DELIVERY"})}
 		for _, g := range groups {
 			h := health(g.ID)
@@ -59,7 +60,7 @@ func newGroup() *cobra.Command {
 	}), "dms group delete orders billing")
 	Destructive(remove)
 	consumers := call("consumers QUEUE GROUP", "List a group's recent consumers", onGroup(listConsumers), "dms group consumers orders billing")
-	return family("group", "Manage consumer groups", list, create, newGroupUpdate(), newGroupPause(), newGroupResume(), newGroupTargets(), newGroupOutcomes(), consumers, newBlocked(), newSeek(), remove)
+	return Family("group", "Manage consumer groups", list, create, newGroupUpdate(), newGroupPause(), newGroupResume(), newGroupTargets(), newGroupOutcomes(), consumers, newBlocked(), newSeek(), remove)
 }
 
 func listConsumers(s *session, q string, g api.Group, _ []string) error {

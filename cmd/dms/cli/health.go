@@ -83,14 +83,9 @@ func rateCell(perSecond *float64) string {
 }
 
 // health returns a lookup by group ID, for one queue or, with "", all. A failure is only a warning, so that the
-// counts are still shown while the statistics are unavailable.
-func (s *session) health(queue string) func(group string) groupHealth {
-	lookup, _ := s.healthReport(queue)
-	return lookup
-}
-
-// healthReport is health, and also tells whether the report proves that a listed queue has no backlog and needs no attention.
-func (s *session) healthReport(queue string) (lookup func(group string) groupHealth, idle func(api.Queue) bool) {
+// counts are still shown while the statistics are unavailable. idle reports whether a listed queue is known to have no backlog and
+// to need no attention.
+func (s *session) health(queue string) (lookup func(group string) groupHealth, idle func(api.Queue) bool) {
 	var report struct {
 		Queues []api.QueueStats
 		Groups []struct {

@@ -89,7 +89,6 @@ type issuedToken struct {
 	Project struct{ ID, Name string }
 }
 
-// signIn exchanges the access key for a token.
 func (p profile) signIn(ctx context.Context, c *http.Client) (issuedToken, error) {
 	var result struct{ Token issuedToken }
 	header, err := p.callService(ctx, c, "/v3/auth/tokens", object{"auth": object{"identity": object{

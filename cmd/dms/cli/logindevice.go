@@ -22,7 +22,6 @@ import (
 // pollFailures is the number of transient errors after which the device flow gives up.
 const pollFailures = 5
 
-// loginProvider is an identity provider that the service offers to the CLI.
 type loginProvider struct {
 	ID, Issuer string
 	ClientID   string `json:"client_id"`
@@ -154,11 +153,11 @@ func (p *profile) loginWithDeviceFlow(cmd *cobra.Command, c *http.Client, provid
 		return fmt.Errorf("sign-in at %s failed: %w", provider.Issuer, err)
 	}
 	projects, err := p.projectsOf(ctx, c, token.AccessToken)
-	if hasStatus(err, http.StatusUnauthorized) && idTokenOf(token) != "" {
+	if hasStatus(err, http.StatusUnauthorized) && oidc.IDToken(token) != "" {
 		// The access token is opaque, or for another audience.
 		p.OIDC.Exchange = true
 		var unscoped string
-		if unscoped, err = p.exchange(ctx, c, idTokenOf(token), false); err == nil {
+		if unscoped, err = p.exchange(ctx, c, oidc.IDToken(token), false); err == nil {
 			projects, err = p.projectsOf(ctx, c, unscoped)
 		}
 	}

@@ -28,7 +28,6 @@ const (
 	assumedLifetime = 5 * time.Minute
 )
 
-// oidcLogin is a user's sign-in at an identity provider.
 type oidcLogin struct {
 	Provider      string `yaml:"provider"`
 	ClientID      string `yaml:"client_id"`
@@ -70,11 +69,6 @@ func providerError(err error) error {
 	return err
 }
 
-func idTokenOf(t *oauth2.Token) string {
-	raw, _ := t.Extra("id_token").(string)
-	return raw
-}
-
 // lifetimeOf returns exp minus iat of a JWT, which does not depend on the local clock, or 0.
 func lifetimeOf(jwt string) time.Duration {
 	_, rest, _ := strings.Cut(jwt, ".")
@@ -93,13 +87,13 @@ func (p profile) accept(ctx context.Context, c *http.Client, t *oauth2.Token) (e
 	l.RefreshToken = cmp.Or(t.RefreshToken, l.RefreshToken)
 	token, lifetime := t.AccessToken, cmp.Or(max(t.Expiry.Sub(now), 0), lifetimeOf(t.AccessToken))
 	if l.Exchange {
-		if idTokenOf(t) == "" {
+		if oidc.IDToken(t) == "" {
 			return errors.New("the identity provider returned no ID token")
 		}
-		if token, err = p.exchange(ctx, c, idTokenOf(t), true); err != nil {
+		if token, err = p.exchange(ctx, c, oidc.IDToken(t), true); err != nil {
 			return err
 		}
-		lifetime = min(lifetimeOf(idTokenOf(t)), maxTokenLifetime) // a DMS token does not outlive the ID token
+		lifetime = min(lifetimeOf(oidc.IDToken(t)), maxTokenLifetime) // a DMS token does not outlive the ID token
 	}
 	lifetime = cmp.Or(lifetime, assumedLifetime)
 	l.Token, l.ExpiresAt = token, now.Add(lifetime).UTC()

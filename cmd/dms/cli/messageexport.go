@@ -52,7 +52,7 @@ func newMessageExport() *cobra.Command {
 		if consume {
 			err = e.drain(s.cmd.Context(), q, from, g)
 		} else {
-			err = e.browse(s.cmd.Context(), q, from, g)
+			err = e.browse(s.cmd.Context(), q, from, g.ID)
 		}
 		e.progress.clear()
 		if err = errors.Join(err, e.commit()); err != nil {
@@ -108,25 +108,19 @@ func (e *messageExport) browse(ctx context.Context, queue string, from source, g
 	}
 }
 
-func (e *messageExport) drain(ctx context.Context, queue string, from source, group string) error {
-	groups, err := e.Groups(ctx, queue)
-	if err != nil {
-		return err
-	}
+func (e *messageExport) drain(ctx context.Context, queue string, from source, g api.Group) error {
 	req := client.Consume{Dead: from.dead, Meta: true, AckWait: 2 * time.Minute}
-	for _, g := range groups {
-		if g.ID == group && !from.dead { // a poll must repeat the group's filter
-			req.MessageTags, req.AllOf = g.Tags, g.TagType == "and"
-		}
+	if !from.dead { // a poll must repeat the group's filter
+		req.MessageTags, req.AllOf = g.Tags, g.TagType == "and"
 	}
 	for lastPoll := false; ; {
 		// A poll is not retried: a lost batch would stay in flight, and the export would seem complete without it.
-		batch, err := e.ConsumeBulk(ctx, queue, group, req)
+		batch, err := e.ConsumeBulk(ctx, queue, g.ID, req)
 		if err != nil {
 			return err
 		}
 		if len(batch) == 0 {
-			switch left, err := e.unsettled(ctx, queue, group, from.dead); {
+			switch left, err := e.unsettled(ctx, queue, g.ID, from.dead); {
 			case err != nil || left == 0:
 				return err
 			case lastPoll:
@@ -137,19 +131,17 @@ func (e *messageExport) drain(ctx context.Context, queue string, from source, gr
 			continue
 		}
 		lastPoll = false
-		acks := make([]api.Ack, len(batch))
-		for i, d := range batch {
+		for _, d := range batch {
 			m := d.Message
 			out := client.Message{Body: m.Body, Attributes: anyValues(m.Attributes), MessageTags: append(m.MessageTags, d.Meta.MessageTags...), GroupKey: m.GroupKey}
 			if err := e.write(d.Meta.ID, d.Meta.Sent, out); err != nil {
 				return err
 			}
-			acks[i].Handler = d.Handler
 		}
 		if err := e.commit(); err != nil {
 			return err
 		}
-		if err := e.settle(queue, group, from.dead, acks); err != nil {
+		if err := e.settle(queue, g.ID, from.dead, acksOf(batch)); err != nil {
 			return fmt.Errorf("exported messages may be redelivered: %w", err)
 		}
 	}

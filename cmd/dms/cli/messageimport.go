@@ -91,10 +91,7 @@ func retryTransient[T any](ctx context.Context, request func() (T, error)) (T, e
 		} else if transient = e.Status == http.StatusTooManyRequests; unknown != nil {
 			err = fmt.Errorf("%w; the retry failed: %v", unknown, err)
 		}
-		if !transient || time.Until(end) < wait {
-			return result, err
-		}
-		if !tick.Sleep(ctx, wait) {
+		if !transient || time.Until(end) < wait || !tick.Sleep(ctx, wait) {
 			return result, err
 		}
 	}

@@ -20,7 +20,7 @@ const (
 )
 
 func newMessage() *cobra.Command {
-	return family("message", "Send, browse, consume and redrive messages",
+	return Family("message", "Send, browse, consume and redrive messages",
 		newSend(), newList(), newShowMessage(), newTail(), newConsume(), newRedrive("group"),
 		newMatch(), newCauses(), newCancel(), newSkip(), newDeadLetter(),
 		newMessageImport(), newMessageExport(),
@@ -29,12 +29,10 @@ func newMessage() *cobra.Command {
 		newSettle("release", "Requeue messages without counting a failed attempt", "release"))
 }
 
-// row previews a browsed message on one line.
 func row(m api.Peeked) []string {
 	return []string{number(m.Sequence), moment(m.Sent), preview(m.Body)}
 }
 
-// preview returns the start of a body.
 func preview(raw json.RawMessage) string {
 	body := []rune(bodyOf(raw))
 	if len(body) > 100 {
@@ -102,19 +100,18 @@ func (o source) name() string {
 	return "queue"
 }
 
-func (o source) resolve(s *session, queue string) (queueID, groupID string, err error) {
+func (o source) resolve(s *session, queue string) (queueID string, g api.Group, err error) {
 	if o.delayed && (o.dead || o.group != "") {
-		return "", "", Usage("--delayed cannot be combined with --dead or --group")
+		return "", g, Usage("--delayed cannot be combined with --dead or --group")
 	}
 	if o.group != "" {
-		q, g, err := s.group(queue, o.group)
-		return q, g.ID, err
+		return s.group(queue, o.group)
 	}
 	q, err := s.queue(queue)
 	if delay := sqsqueue.Attributes(q.SQS).Seconds(sqsqueue.DelaySeconds); o.delayed && q.Mode == string(domain.FIFO) && delay > 0 {
 		fmt.Fprintf(s.cmd.ErrOrStderr(), "dms: messages that wait for this FIFO queue's own delay of %s are already in the queue, and --delayed leaves them out\n", durationText(delay))
 	}
-	return q.ID, "", err
+	return q.ID, g, err
 }
 
 func searchFlags(cmd *cobra.Command, search *client.Search) {
@@ -140,7 +137,7 @@ func newList() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		p.Source, p.Group, p.Limit = from.name(), g, min(limit, pageSize)
+		p.Source, p.Group, p.Limit = from.name(), g.ID, min(limit, pageSize)
 		var all []api.Peeked
 		for m, err := range s.search(q, p) {
 			if err != nil {

@@ -159,10 +159,7 @@ func newTail() *cobra.Command {
 			if t.searches { // a page without a match has a cursor if the search is unfinished
 				request.Cursor = page.Next
 			}
-			if len(page.Messages) > 0 || request.Cursor != "" {
-				continue
-			}
-			if !tick.Sleep(ctx, pollInterval) {
+			if len(page.Messages) == 0 && request.Cursor == "" && !tick.Sleep(ctx, pollInterval) {
 				return nil
 			}
 		}

@@ -16,7 +16,7 @@ import (
 )
 
 func newMigrate() *cobra.Command {
-	return family("migrate", "Move queues, topics and messages in from Amazon SQS and SNS", newMigrateDefinitions(), newMigrateMessages())
+	return Family("migrate", "Move queues, topics and messages in from Amazon SQS and SNS", newMigrateDefinitions(), newMigrateMessages())
 }
 
 // fromSource creates a command that reads an SQS and SNS account.

@@ -21,13 +21,11 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Printer writes results in the format selected by --output.
 type Printer struct {
 	out    io.Writer
 	format string
 }
 
-// NewPrinter validates --output.
 func NewPrinter(cmd *cobra.Command) (Printer, error) {
 	p := Printer{cmd.OutOrStdout(), cmd.Flag("output").Value.String()}
 	if p.format != "table" && p.format != "json" && p.format != "yaml" {
@@ -242,7 +240,6 @@ func showView[T any](s *session, method, path string, body any, describe func(T)
 	return s.Show(response, describe(decoded))
 }
 
-// byteSize returns a size in binary units, such as "1.5 MiB".
 func byteSize(n int64) string { return textfile.FormatBytes(n) }
 
 func yesNo(b bool) string {

@@ -39,7 +39,7 @@ func newPolicy() *cobra.Command {
 	remove := call("delete QUEUE", "Remove an access policy", onQueue(func(s *session, q api.Queue, _ []string) error {
 		return s.setPolicy(q, "")
 	}), "dms policy delete orders")
-	cmd := family("policy", "Manage and test the access policies of queues and topics", newListPolicies(), show, set, remove, newTestPolicy())
+	cmd := Family("policy", "Manage and test the access policies of queues and topics", newListPolicies(), show, set, remove, newTestPolicy())
 	cmd.Long = `Manage and test the access policies of queues and topics. For a topic, QUEUE is "topic:NAME".`
 	return cmd
 }

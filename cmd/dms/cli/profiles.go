@@ -10,12 +10,12 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"syscall"
 	"time"
 
 	"dms/deploy/config"
 	"dms/tenancy/base/files"
 
+	"github.com/gofrs/flock"
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
 )
@@ -79,9 +79,9 @@ func updateProfiles(ctx context.Context, change func(*profiles) error) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
-	lock, err := lockFile(ctx, path+".lock")
-	if err != nil {
-		return err
+	lock := flock.New(path+".lock", flock.SetFlag(os.O_RDWR|os.O_CREATE))
+	if _, err := lock.TryLockContext(ctx, 20*time.Millisecond); err != nil {
+		return fmt.Errorf("lock %s: %w", lock.Path(), cmp.Or(context.Cause(ctx), err))
 	}
 	defer lock.Close() //nolint:errcheck // nothing is written to it
 	all, err := readProfiles()
@@ -99,24 +99,6 @@ func updateProfiles(ctx context.Context, change func(*profiles) error) error {
 		return err
 	}
 	return files.Replace(path, text)
-}
-
-// lockFile waits for an exclusive lock, which lasts until the file is closed.
-func lockFile(ctx context.Context, path string) (*os.File, error) {
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
-		return nil, err
-	}
-	for {
-		err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-		if err == nil {
-			return f, nil
-		}
-		if !errors.Is(err, syscall.EWOULDBLOCK) || ctx.Err() != nil {
-			return nil, errors.Join(fmt.Errorf("lock %s: %w", path, cmp.Or(context.Cause(ctx), err)), f.Close())
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
 }
 
 // useProfile changes the profiles, makes one the current profile, and reports whether commands will use it.
@@ -175,7 +157,7 @@ func newProfile() *cobra.Command {
 		return useProfile(cmd, args[0], func(all *profiles) error { return all.check(args[0]) })
 	}, "dms profile use production")
 	remove := Command("delete PROFILE", "Delete a profile and revoke its refresh token; an access key stays valid", deleteProfile, "dms profile delete production")
-	return family("profile", "Manage connection profiles", UsesGlobal(list, "output"), use, remove)
+	return Family("profile", "Manage connection profiles", UsesGlobal(list, "output"), use, remove)
 }
 
 func listProfiles(cmd *cobra.Command, _ []string) error {

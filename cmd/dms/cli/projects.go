@@ -7,9 +7,9 @@ import (
 	"net/http"
 	"net/url"
 
-	"dms/deploy/config"
 	"dms/facade/api"
 	"dms/tenancy"
+	"dms/tenancy/base/textfile"
 
 	"github.com/spf13/cobra"
 )
@@ -19,14 +19,11 @@ const projectsPath = "/admin/v1/projects"
 func newProject() *cobra.Command {
 	list := call("list", "List projects with their quotas and usage", func(s *session, _ []string) error {
 		all, err := s.records(projectsPath, url.Values{"include_usage": {"true"}}, "projects", math.MaxInt)
+		projects, err := decodeRecords[api.Project](all, err)
 		if err != nil {
 			return err
 		}
-		table, err := projectTable(all)
-		if err != nil {
-			return err
-		}
-		return s.Show(all, table)
+		return s.Show(all, projectTable(projects))
 	}, "dms project list")
 	show := call("show PROJECT", "Show a project's quotas and usage", func(s *session, args []string) error {
 		path, _, err := s.find(projectsPath, "project", args[0])
@@ -94,7 +91,7 @@ A name that another project has is rejected, unless --id is set.`
 		return s.delete(path, newDeletion("project %q (%s) and all its data", cell(p, "name"), cell(p, "id")))
 	}, "dms project delete shop")
 	Destructive(remove)
-	return family("project", "Manage projects (operator role)", list, show, create, update, remove, newFreeze(), newUnfreeze(), newActivate())
+	return Family("project", "Manage projects (operator role)", list, show, create, update, remove, newFreeze(), newUnfreeze(), newActivate())
 }
 
 var errProjectName = errors.New("the name is taken")
@@ -125,11 +122,11 @@ func (o *projectOptions) request(s *session) (api.ProjectChange, error) {
 		Alarms: ifChanged(s, "alarms", o.alarms),
 	}}
 	if s.changed("stored") {
-		size, err := config.ParseBytes(o.stored)
+		size, err := textfile.ParseBytes(o.stored)
 		if err != nil {
 			return body, Usage("--stored: " + err.Error())
 		}
-		body.Limits.StoredBytes = new(int64(size))
+		body.Limits.StoredBytes = &size
 	}
 	return body, nil
 }

@@ -7,6 +7,7 @@ import (
 	"math"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 
 	"dms/facade/api"
@@ -30,10 +31,7 @@ node does not respond, the command fails, but the project stays frozen on the ot
 func newUnfreeze() *cobra.Command {
 	var force bool
 	cmd := call("unfreeze PROJECT", "Reopen a frozen project", func(s *session, args []string) error {
-		if force {
-			return s.changeProjectState(args[0], "/unfreeze?force=true")
-		}
-		return s.changeProjectState(args[0], "/unfreeze")
+		return s.changeProjectState(args[0], "/unfreeze?force="+strconv.FormatBool(force))
 	}, "dms project unfreeze shop")
 	cmd.Long = `Reopen a frozen project. This also abandons an interrupted move that has not handed the
 project over. The source of a finished move and the copy of an unfinished one need --force,
@@ -60,7 +58,6 @@ paused. First make sure that no other cluster serves the project. A frozen proje
 	return cmd
 }
 
-// heldProject identifies a held project in the output of commands.
 type heldProject struct {
 	ID   string `json:"id"`
 	Name string `json:"name"`
@@ -71,12 +68,8 @@ type heldProject struct {
 func (p heldProject) String() string { return cmp.Or(p.Name, p.ID) }
 
 func (s *session) heldProjects() ([]heldProject, error) {
-	all, err := s.records(projectsPath, url.Values{}, "projects", math.MaxInt)
+	projects, err := decodeRecords[api.Project](s.records(projectsPath, url.Values{}, "projects", math.MaxInt))
 	if err != nil {
-		return nil, err
-	}
-	var projects []api.Project
-	if err := decodeRecords(all, &projects); err != nil {
 		return nil, err
 	}
 	held := []heldProject{}
@@ -113,14 +106,11 @@ func (s *session) activateAll() error {
 			failed = errors.Join(failed, fmt.Errorf(`project %s stays held: its move is unfinished; repeat "dms project move"`, p))
 			continue
 		}
-		var details []api.Project
 		r, err := retryTransient(ctx, func() (r record, err error) {
 			err = s.Call(ctx, http.MethodPost, projectsPath+"/"+p.ID+"/activate", nil, &r)
 			return r, err
 		})
-		if err == nil {
-			err = decodeRecords([]record{r}, &details)
-		}
+		details, err := decodeRecords[api.Project]([]record{r}, err)
 		if err != nil {
 			failed = errors.Join(failed, fmt.Errorf("activate project %s: %w", p, err))
 			continue

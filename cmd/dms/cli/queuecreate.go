@@ -14,7 +14,6 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// createQueueFlags describe a new REST or SQS queue.
 type createQueueFlags struct {
 	queueFlags
 	name        string
@@ -71,7 +70,7 @@ func (o *createQueueFlags) createREST(s *session) (id string, rest api.QueueChan
 	if o.fifo {
 		q.Mode = new(string(domain.FIFO))
 	}
-	rest.RetentionHours, q.RetentionHours, q.Description = q.RetentionHours, nil, unlessZero(o.description)
+	rest.RetentionHours, q.RetentionHours, q.Description = q.RetentionHours, nil, api.UnlessZero(o.description)
 	id, err = s.CreateQueue(s.cmd.Context(), q)
 	return id, rest, err
 }

@@ -34,7 +34,7 @@ func newQueue() *cobra.Command {
 	show := call("show QUEUE", "Show a queue's settings", onQueue(func(s *session, q api.Queue, _ []string) error {
 		return s.showQueue(q.ID)
 	}), "dms queue show orders")
-	return family("queue", "Manage queues", list, show, newCreateQueue(), newUpdateQueue(), newQueueTag(), newPurge(), newRedriveQueue(), remove)
+	return Family("queue", "Manage queues", list, show, newCreateQueue(), newUpdateQueue(), newQueueTag(), newPurge(), newRedriveQueue(), remove)
 }
 
 // withPrefix returns the queues whose names have a prefix, sorted by name. Only a prefix with "topic:" selects such names.
@@ -61,7 +61,7 @@ func newPurge() *cobra.Command {
 		what := map[string]string{
 			"queue": "all messages", "delayed": "the delayed messages", "dead_letters": "the dead letters", "backlog": "the backlog",
 		}[from.name()]
-		if g != "" {
+		if g.ID != "" {
 			what += fmt.Sprintf(" of group %q", from.group)
 		}
 		if cause != "" {
@@ -79,7 +79,7 @@ func newPurge() *cobra.Command {
 		}
 		var total int64
 		for _, name := range sources {
-			purged, err := s.Purge(s.cmd.Context(), q, api.Purge{Source: name, Group: g, Cause: selector(cause), Filter: selector(filter), DryRun: dryRun})
+			purged, err := s.Purge(s.cmd.Context(), q, api.Purge{Source: name, Group: g.ID, Cause: selector(cause), Filter: selector(filter), DryRun: dryRun})
 			if err != nil {
 				return fmt.Errorf("after %s: %w", Counted(total, "message"), err)
 			}
@@ -106,7 +106,7 @@ func newQueueTag() *cobra.Command {
 	list := call("list QUEUE", "List a queue's tags", onQueue(func(s *session, q api.Queue, _ []string) error {
 		return s.showList("/queue/"+q.ID+"/tags", "tags", "key", "value")
 	}), "dms queue tag list orders")
-	return family("tag", "Manage queue tags", list,
+	return Family("tag", "Manage queue tags", list,
 		call("set QUEUE KEY=VALUE...", "Add or replace queue tags", changeTags("create"), "dms queue tag set orders team=shop"),
 		call("delete QUEUE KEY...", "Delete queue tags", changeTags("delete"), "dms queue tag delete orders team"))
 }

@@ -45,9 +45,7 @@ func describeQueue(q api.Queue) (v view) {
 	v.add("Name", name)
 	v.add("ID", q.ID)
 	v.add("Type", kind)
-	if q.Description != nil {
-		v.add("Description", *q.Description)
-	}
+	v.add("Description", api.Value(q.Description))
 	v.add("Created", moment(time.UnixMilli(q.CreatedMillis)))
 	v.add("URL", q.URL)
 	v.add("ARN", q.ARN)

@@ -69,15 +69,11 @@ func describeProject(p api.Project) (v view) {
 	return v
 }
 
-func projectTable(all []record) ([][]string, error) {
-	var projects []api.Project
-	if err := decodeRecords(all, &projects); err != nil {
-		return nil, err
-	}
+func projectTable(projects []api.Project) [][]string {
 	table := [][]string{{"ID", "NAME", "STORAGE", "QUEUES", "TOPICS", "STATE"}}
 	for _, p := range projects {
 		storage, queues, topics := usageCells(p)
 		table = append(table, []string{string(p.ID), p.Name, storage, queues, topics, stateOf(p)})
 	}
-	return table, nil
+	return table
 }

@@ -140,5 +140,5 @@ func newJob() *cobra.Command {
 	cancel := call("cancel JOB", "Cancel a redrive job; moved messages stay moved", func(s *session, args []string) error {
 		return s.showResponse(http.MethodPost, "/jobs/"+url.PathEscape(args[0])+"/cancel", nil)
 	}, `dms job cancel "$JOB"`)
-	return family("job", "Manage redrive jobs", list, show, cancel)
+	return Family("job", "Manage redrive jobs", list, show, cancel)
 }

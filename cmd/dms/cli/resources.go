@@ -52,12 +52,11 @@ func (s *session) showList(path, field string, columns ...string) error {
 	return s.Show(all, tableOf(all, columns...))
 }
 
-// tableOf selects fields as columns. "a.b" is field b of object a.
+// tableOf selects fields as columns.
 func tableOf(records []record, columns ...string) [][]string {
 	table := make([][]string, len(records)+1)
 	for _, column := range columns {
-		title := column[strings.LastIndex(column, ".")+1:]
-		table[0] = append(table[0], strings.ToUpper(strings.ReplaceAll(title, "_", " ")))
+		table[0] = append(table[0], strings.ToUpper(strings.ReplaceAll(column, "_", " ")))
 		for i, r := range records {
 			table[i+1] = append(table[i+1], cell(r, column))
 		}
@@ -66,13 +65,6 @@ func tableOf(records []record, columns ...string) [][]string {
 }
 
 func cell(r record, column string) string {
-	if outer, inner, ok := strings.Cut(column, "."); ok {
-		var nested record
-		if json.Unmarshal(r[outer], &nested) != nil {
-			return ""
-		}
-		return cell(nested, inner)
-	}
 	var list []string
 	if json.Unmarshal(r[column], &list) == nil {
 		return strings.Join(list, ",")
@@ -105,14 +97,14 @@ func (s *session) find(path, kind, name string) (string, record, error) {
 	return "", nil, fmt.Errorf("%d %ss are named %q; use the ID", len(matches), kind, name)
 }
 
-// decodeRecords fills a slice of structs from records.
-func decodeRecords(all []record, into any) error {
-	text, err := json.Marshal(all)
-	if err == nil {
-		err = json.Unmarshal(text, into)
-	}
+// decodeRecords converts a result of records to structs.
+func decodeRecords[T any](all []record, err error) (decoded []T, _ error) {
 	if err != nil {
-		return fmt.Errorf("decode the response: %w", err)
+		return nil, err
 	}
-	return nil
+	text, _ := json.Marshal(all) // it has been decoded
+	if err := json.Unmarshal(text, &decoded); err != nil {
+		return nil, fmt.Errorf("decode the response: %w", err)
+	}
+	return decoded, nil
 }

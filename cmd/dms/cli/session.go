@@ -62,7 +62,6 @@ func open(cmd *cobra.Command) (_ *session, err error) {
 	return s, err
 }
 
-// changed reports whether the flag is on the command line.
 func (s *session) changed(flag string) bool { return s.cmd.Flags().Changed(flag) }
 
 var errNoChange = Usage("nothing to update: set at least one flag")
@@ -142,15 +141,7 @@ func ifChanged[T any](s *session, flag string, value T) *T {
 	return nil
 }
 
-// unlessZero returns nil for the zero value, so that a request omits the field.
-func unlessZero[T comparable](value T) *T {
-	if value == *new(T) {
-		return nil
-	}
-	return &value
-}
-
 // selector returns a field that is absent if it is empty.
 func selector(value string) api.Nullable[string] {
-	return api.Nullable[string]{Given: value != "", Value: unlessZero(value)}
+	return api.Nullable[string]{Given: value != "", Value: api.UnlessZero(value)}
 }

@@ -69,7 +69,7 @@ func (s *session) statusLines() ([]statusLine, error) {
 	if err != nil {
 		return nil, err
 	}
-	health, idle := s.healthReport("")
+	health, idle := s.health("")
 	all := []statusLine{}
 	for _, q := range slices.DeleteFunc(queues, idle) {
 		groups, err := s.Groups(s.cmd.Context(), q.ID)

@@ -105,15 +105,12 @@ func (s *session) subscription(topic api.Queue, endpoint string) (api.Group, err
 func newSubscriptions() *cobra.Command {
 	cmd := call("subscriptions TOPIC", "List a topic's subscriptions with their outcomes", onTopic(func(s *session, t api.Queue, _ []string) error {
 		all, err := s.records("/queues/"+t.ID+"/groups", url.Values{"include_outcomes": {"true"}}, "groups", math.MaxInt)
+		all = slices.DeleteFunc(all, func(r record) bool { return cell(r, "target") == "" })
+		groups, err := decodeRecords[api.Group](all, err)
 		if err != nil {
 			return err
 		}
-		all = slices.DeleteFunc(all, func(r record) bool { return cell(r, "target") == "" })
-		var groups []api.Group
-		if err := decodeRecords(all, &groups); err != nil {
-			return err
-		}
-		health := s.health(t.ID)
+		health, _ := s.health(t.ID)
 		table := [][]string{{"ENDPOINT", "HEALTH", "BACKLOG", "DELIVERED", "FILTERED OUT", "DEAD-LETTERED", "DISCARDED", "SKIPPED", "RAW", "FILTER", "DELIVERY", "LAST ERROR"}}
 		for _, g := range groups {
 			row := subscriptionRow(g, health(g.ID))
@@ -142,7 +139,6 @@ func subscriptionRow(g api.Group, h groupHealth) []string {
 
 func filterOf(g api.Group) string { return cmp.Or(g.Filter, g.Target.Subscription["FilterPolicy"]) }
 
-// subscribeFlags describe a new subscription.
 type subscribeFlags struct {
 	queue, policy, scope, deadQueue string
 	raw, sns                        bool
@@ -264,7 +260,7 @@ func (o *subscribeFlags) subscribeURL(s *session, topic api.Queue) error {
 	case o.secretFile == "":
 		return Usage("--url requires --secret-file, or --sns")
 	}
-	r := api.GroupChange{Filter: ifChanged(s, "filter", o.filter), Target: &api.TargetChange{URL: &o.url, Raw: unlessZero(o.raw)}}
+	r := api.GroupChange{Filter: ifChanged(s, "filter", o.filter), Target: &api.TargetChange{URL: &o.url, Raw: api.UnlessZero(o.raw)}}
 	if err := readTargetSecrets(s.cmd, o.secretFile, o.authorizationFile, r.Target); err != nil {
 		return err
 	}

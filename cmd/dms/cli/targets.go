@@ -38,7 +38,7 @@ func (f *routingFlags) routing(s *session) (r api.GroupChange, _ error) {
 		q, err = s.queue(f.target)
 		target.QueueID = &q.ID
 	}
-	if r.Filter, r.Target = ifChanged(s, "filter", f.filter), unlessZero(target); delivery != (api.DeliveryChange{}) {
+	if r.Filter, r.Target = ifChanged(s, "filter", f.filter), api.UnlessZero(target); delivery != (api.DeliveryChange{}) {
 		r.Delivery = api.Set(delivery)
 	}
 	return r, err
@@ -191,7 +191,7 @@ func (f *httpTargetFlags) applyTo(cmd *cobra.Command, t *api.TargetChange) error
 	if given("raw") {
 		t.Raw = &f.raw
 	}
-	t.URL, t.Timeout, t.MaxAttempts = unlessZero(f.url), unlessZero(int(f.timeout/time.Second)), unlessZero(f.maxAttempts)
+	t.URL, t.Timeout, t.MaxAttempts = api.UnlessZero(f.url), api.UnlessZero(int(f.timeout/time.Second)), api.UnlessZero(f.maxAttempts)
 	return readTargetSecrets(cmd, f.secretFile, f.authorizationFile, t)
 }
 

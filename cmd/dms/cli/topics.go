@@ -40,7 +40,7 @@ func newTopic() *cobra.Command {
 		return s.deleteQueue("/topics/", t)
 	}), "dms topic delete events")
 	Destructive(remove)
-	cmd := family("topic", "Manage topics and subscriptions, and publish messages", list, show, newCreateTopic(), newSubscribe(),
+	cmd := Family("topic", "Manage topics and subscriptions, and publish messages", list, show, newCreateTopic(), newSubscribe(),
 		newSubscriptions(), newSharedTopics(), newTopicFilter(), newTopicTest(), newPublish(), newUnsubscribe(), remove)
 	cmd.Long = `Manage topics and subscriptions, and publish messages. SNS clients see the same topics.
 The queue, group and message commands accept a topic as topic:NAME, and a subscription's
@@ -68,7 +68,6 @@ func newCreateTopic() *cobra.Command {
 	return cmd
 }
 
-// topic finds a topic by its name or ID.
 func (s *session) topic(name string) (api.Queue, error) {
 	var list api.TopicList
 	if err := s.Call(s.cmd.Context(), http.MethodGet, "/topics?name="+url.QueryEscape(strings.TrimPrefix(name, domain.TopicPrefix)), nil, &list); err != nil {

@@ -11,7 +11,7 @@ import (
 )
 
 func TestDurationsAcceptDays(t *testing.T) {
-	for text, want := range map[string]time.Duration{"7d": 7 * day, "1d12h": 36 * time.Hour, "1m30s": 90 * time.Second, "0s": 0} {
+	for text, want := range map[string]time.Duration{"7d": 7 * textfile.Day, "1d12h": 36 * time.Hour, "1m30s": 90 * time.Second, "0s": 0} {
 		if got, err := textfile.ParseDuration(text); err != nil || got != want || durationText(got) != text {
 			t.Errorf("%s: %v (%s), %v", text, got, durationText(got), err)
 		}
