@@ -31,7 +31,6 @@ type Ages struct {
 	cached   atomic.Pointer[backupTimes]
 }
 
-// NewAges returns the Ages of a cluster.
 func NewAges(store *kv.Bucket, projects *registry.Registry) *Ages {
 	return &Ages{control: store, projects: projects}
 }

@@ -105,7 +105,6 @@ const firstMember = "dms-1"
 // OneMachine reports whether this node is the whole cluster.
 func (c Config) OneMachine() bool { return len(c.Cluster.Peers) == 0 }
 
-// Members returns the number of cluster members.
 func (c Config) Members() int { return max(len(c.Cluster.Peers), Replicas) }
 
 // DiskOptions limit what the node stores.
@@ -124,7 +123,6 @@ type DiskOptions struct {
 	Reserve Bytes `yaml:"reserve"`
 }
 
-// MemoryOptions limit the node's memory.
 type MemoryOptions struct {
 	Budget Bytes `yaml:"budget"` // 0 means the cgroup's limit, or else 75% of the machine's memory
 }
@@ -195,7 +193,6 @@ type RequestLimits struct {
 	StreamsPerProject    int   `yaml:"streams_per_project"`    // 0 means three quarters of the node's limit
 }
 
-// AuditOptions set the retention of the audit trail.
 type AuditOptions struct {
 	Keep time.Duration `yaml:"keep"` // 64 MiB of a project are kept at most
 }
@@ -255,7 +252,6 @@ type AccessKey struct {
 	BasicAuth   bool              `yaml:"basic_auth"` // allows HTTP Basic authentication; the key must only be able to send
 }
 
-// ShutdownOptions limit how long a stop takes.
 type ShutdownOptions struct {
 	// Drain is how long the node keeps serving while /readyz reports draining, so that load balancers notice. It is at most
 	// half of the limit.
@@ -263,7 +259,6 @@ type ShutdownOptions struct {
 	Limit time.Duration `yaml:"limit"` // how long the whole stop may take
 }
 
-// LogOptions configure logging to standard error.
 type LogOptions struct {
 	Level  string `yaml:"level"`  // debug, info, warn or error
 	Format string `yaml:"format"` // text or json
@@ -324,30 +319,17 @@ func (o TargetOptions) Allowed() (all []webhook.Allowed, err error) {
 	return all, err
 }
 
-func (o TargetOptions) validate() error {
-	_, err := o.Allowed()
-	return err
-}
-
 // Bytes is a size. In a file it is a whole number, which may have the unit KiB, MiB, GiB or TiB.
 type Bytes int64
 
-// ParseBytes reads a size such as "20GiB" or "20 GiB". It rejects negative sizes, fractions and
-// sizes that are too large.
-func ParseBytes(s string) (Bytes, error) {
-	n, err := textfile.ParseBytes(s)
-	return Bytes(n), err
-}
-
-// UnmarshalYAML reads a size from a scalar.
 func (b *Bytes) UnmarshalYAML(node *yaml.Node) error {
-	v, err := ParseBytes(node.Value)
-	if node.Kind != yaml.ScalarNode || err != nil {
-		if err == nil {
-			err = fmt.Errorf("expected a size such as 512MiB")
-		}
+	v, err := textfile.ParseBytes(node.Value)
+	if err == nil && node.Kind != yaml.ScalarNode {
+		err = errors.New("expected a size such as 512MiB")
+	}
+	if err != nil {
 		return fmt.Errorf("line %d: %w", node.Line, err)
 	}
-	*b = v
+	*b = Bytes(v)
 	return nil
 }

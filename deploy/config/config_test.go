@@ -10,6 +10,7 @@ import (
 
 	"dms/tenancy"
 	"dms/tenancy/auth/claims"
+	"dms/tenancy/base/textfile"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -246,15 +247,15 @@ func TestEnvironmentConfiguresNothing(t *testing.T) {
 }
 
 func TestSizes(t *testing.T) {
-	good := map[string]Bytes{"0": 0, "17": 17, "1KiB": 1 << 10, "20GiB": 20 << 30, "20 GiB": 20 << 30, "3MiB": 3 << 20, "2TiB": 2 << 40,
+	good := map[string]int64{"0": 0, "17": 17, "1KiB": 1 << 10, "20GiB": 20 << 30, "20 GiB": 20 << 30, "3MiB": 3 << 20, "2TiB": 2 << 40,
 		"9223372036854775807": 1<<63 - 1}
 	for text, want := range good {
-		if got, err := ParseBytes(text); err != nil || got != want {
+		if got, err := textfile.ParseBytes(text); err != nil || got != want {
 			t.Errorf("ParseBytes(%q) = %d, %v, want %d", text, got, err, want)
 		}
 	}
 	for _, text := range []string{"", "GiB", "-1", "1.5GiB", "1GB", "1 G", "1  GiB", "+1", "0x10", "1_000", "9223372036854775808", "8388608TiB", "1GiB "} {
-		if got, err := ParseBytes(text); err == nil {
+		if got, err := textfile.ParseBytes(text); err == nil {
 			t.Errorf("ParseBytes(%q) = %d, want an error", text, got)
 		}
 	}

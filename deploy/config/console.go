@@ -1,7 +1,6 @@
 package config
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -9,7 +8,6 @@ import (
 	"dms/tenancy/auth/session"
 )
 
-// ConsoleOptions configure console sign-in and sessions.
 type ConsoleOptions struct {
 	SessionIdle time.Duration `yaml:"session_idle"` // without doing anything; 1s to 24h
 	SessionTTL  time.Duration `yaml:"session_life"` // at most; up to 168h
@@ -37,31 +35,25 @@ func defaultConsole() ConsoleOptions {
 	return ConsoleOptions{SessionIdle: session.DefaultIdle, SessionTTL: session.DefaultTTL, AccessKeySignIn: "auto"}
 }
 
-func (c Config) validateConsole() error {
-	var errs []error
-	if d := c.Console.SessionIdle; d < time.Second || d > 24*time.Hour {
-		errs = append(errs, fmt.Errorf("console.session_idle: %s, expected 1s to 24h", d))
-	}
-	if d := c.Console.SessionTTL; d < c.Console.SessionIdle || d > 168*time.Hour {
-		errs = append(errs, fmt.Errorf("console.session_life: %s, expected session_idle to 168h", d))
-	}
+func (c Config) validateConsole(p *problems) {
+	inRange(p, "console.session_idle", c.Console.SessionIdle, time.Second, 24*time.Hour, "1s to 24h")
+	inRange(p, "console.session_life", c.Console.SessionTTL, c.Console.SessionIdle, 168*time.Hour, "session_idle to 168h")
 	if s := c.Console.AccessKeySignIn; s != "" && s != "auto" && s != "true" && s != "false" {
-		errs = append(errs, fmt.Errorf("console.access_key_sign_in: %q, expected auto, true or false", s))
+		p.add("console.access_key_sign_in: %q, expected auto, true or false", s)
 	}
-	for i, p := range c.IdentityProviders {
-		if p.Console == nil {
+	for i, provider := range c.IdentityProviders {
+		if provider.Console == nil {
 			continue
 		}
 		at := fmt.Sprintf("identity_providers[%d].console", i)
-		errs = append(errs, validateClient(at, p.Console.ClientID, p.Console.Scopes)...)
-		if s := p.Console.SignOut; s != "" && s != "post" && s != "get" && s != "get_no_return" {
-			errs = append(errs, fmt.Errorf("%s.sign_out: %q, expected post, get or get_no_return", at, s))
+		validateClient(p, at, provider.Console.ClientID, provider.Console.Scopes)
+		if s := provider.Console.SignOut; s != "" && s != "post" && s != "get" && s != "get_no_return" {
+			p.add("%s.sign_out: %q, expected post, get or get_no_return", at, s)
 		}
 		if !c.SecureBrowsers() && !IsLoopback(c.API.Listen) {
-			errs = append(errs, fmt.Errorf("%s: session cookies would be sent in plain text; set tls_cert_file and tls_key_file, or set api.public_url to the https URL of your TLS proxy", at))
+			p.add("%s: session cookies would be sent in plain text; set tls_cert_file and tls_key_file, or set api.public_url to the https URL of your TLS proxy", at)
 		}
 	}
-	return errors.Join(errs...)
 }
 
 // SecureBrowsers reports whether browsers reach the service by TLS.

@@ -19,27 +19,22 @@ import (
 // ReadAccessKeys returns the configured access keys with their secrets.
 func (c Config) ReadAccessKeys() ([]accesskey.Key, error) {
 	out := make([]accesskey.Key, 0, len(c.AccessKeys))
-	var errs []error
+	var p problems
 	for i, k := range c.AccessKeys {
 		at := fmt.Sprintf("access_keys[%d].secret_file", i)
 		secret, err := ReadSecret(k.SecretFile)
-		if err != nil {
-			errs = append(errs, fmt.Errorf("%s: %w", at, err))
+		if !p.check(at, err) {
 			continue
 		}
 		key := accesskey.Key{
 			ID: k.ID, Secret: accesskey.Secret(secret),
 			Project: k.Project, ProjectName: k.ProjectName, Roles: k.Roles, BasicAuth: k.BasicAuth,
 		}
-		if err := (tenancy.KeyScope{Roles: k.Roles}).CheckBasicAuth(k.BasicAuth); err != nil {
-			errs = append(errs, fmt.Errorf("access_keys[%d]: %w", i, err))
-		}
-		if err := key.Validate(); err != nil {
-			errs = append(errs, fmt.Errorf("%s: %w", at, err))
-		}
+		p.check(fmt.Sprintf("access_keys[%d]", i), tenancy.KeyScope{Roles: k.Roles}.CheckBasicAuth(k.BasicAuth))
+		p.check(at, key.Validate())
 		out = append(out, key)
 	}
-	return out, errors.Join(errs...)
+	return out, errors.Join(p...)
 }
 
 // maxSecret bounds a secret file, in bytes.
@@ -70,7 +65,6 @@ func ReadSecret(path string) (string, error) {
 	return string(secret), nil
 }
 
-// maxCAFile bounds a file of certificate authorities.
 const maxCAFile = 4 << 20
 
 // ReadAuthorities reads certificates in PEM.

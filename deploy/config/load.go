@@ -16,7 +16,6 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// maxConfigFile bounds what Load reads.
 const maxConfigFile = 1 << 20
 
 // Load reads a configuration file over the defaults and checks it. The error names every problem, with its line.

@@ -1,8 +1,8 @@
 package config
 
 import (
-	"errors"
 	"fmt"
+	"math"
 	"net/url"
 	"time"
 
@@ -10,7 +10,6 @@ import (
 	"dms/monitor/webhook"
 )
 
-// MonitoringOptions configure sampling and alarms.
 type MonitoringOptions struct {
 	SampleEvery time.Duration `yaml:"sample_every"` // 200ms to 10m; alarms are evaluated as often
 	LeaseEvery  time.Duration `yaml:"lease_every"`  // renewals of the monitoring leader's lease, 100ms to 1m
@@ -32,35 +31,21 @@ func defaultMonitoring() MonitoringOptions {
 	}
 }
 
-func (o MonitoringOptions) validate() error {
-	var errs []error
-	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf("monitoring."+format, args...)) }
-	if o.SampleEvery < 200*time.Millisecond || o.SampleEvery > 10*time.Minute {
-		bad("sample_every: %s, expected 200ms to 10m", o.SampleEvery)
-	}
-	if o.LeaseEvery < 100*time.Millisecond || o.LeaseEvery > time.Minute {
-		bad("lease_every: %s, expected 100ms to 1m", o.LeaseEvery)
-	}
-	if o.HistoryLimit != 0 && o.HistoryLimit < leastHistory {
-		bad("history_limit: %d, expected at least %d", o.HistoryLimit, leastHistory)
-	}
-	if o.SeriesLimit < 100 || o.SeriesLimit > 1_000_000 {
-		bad("series_limit: %d, expected 100 to 1000000", o.SeriesLimit)
-	}
-	if o.AlarmsPerProject < 1 || o.AlarmsPerProject > 1000 {
-		bad("alarms_per_project: %d, expected 1 to 1000", o.AlarmsPerProject)
-	}
+func (o MonitoringOptions) validate(p *problems) {
+	inRange(p, "monitoring.sample_every", o.SampleEvery, 200*time.Millisecond, 10*time.Minute, "200ms to 10m")
+	inRange(p, "monitoring.lease_every", o.LeaseEvery, 100*time.Millisecond, time.Minute, "100ms to 1m")
+	inRangeOrZero(p, "monitoring.history_limit", o.HistoryLimit, leastHistory, math.MaxInt64, fmt.Sprint("at least ", leastHistory))
+	inRange(p, "monitoring.series_limit", o.SeriesLimit, 100, 1_000_000, "100 to 1000000")
+	inRange(p, "monitoring.alarms_per_project", o.AlarmsPerProject, 1, 1000, "1 to 1000")
 	for i, s := range o.WebhookAllow {
-		if _, err := webhook.ParseAllowed(s); err != nil {
-			bad("webhook_allow[%d]: %w", i, err)
-		}
+		_, err := webhook.ParseAllowed(s)
+		p.check(fmt.Sprintf("monitoring.webhook_allow[%d]", i), err)
 	}
 	if s := o.AlertmanagerURL; s != "" {
 		if u, err := url.Parse(s); err != nil || u.Host == "" || u.User != nil || u.Scheme != "http" && u.Scheme != "https" {
-			bad("alertmanager_url: %q must be a URL without credentials", s)
+			p.add("monitoring.alertmanager_url: %q must be a URL without credentials", s)
 		}
 	}
-	return errors.Join(errs...)
 }
 
 const (

@@ -1,10 +1,12 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
 	"net/url"
+	"slices"
 	"strings"
 
 	"dms/deploy/devidp"
@@ -19,52 +21,37 @@ type CLIClient struct {
 }
 
 // validateClient checks the settings that all OAuth clients have.
-func validateClient(at, clientID string, scopes []string) (errs []error) {
+func validateClient(p *problems, at, clientID string, scopes []string) {
 	if clientID == "" {
-		errs = append(errs, fmt.Errorf("%s.client_id: missing", at))
+		p.add("%s.client_id: missing", at)
 	}
 	for _, s := range scopes {
 		if s == "" || strings.ContainsAny(s, " \t\r\n") {
-			errs = append(errs, fmt.Errorf("%s.scopes: %q must be a single scope", at, s))
+			p.add("%s.scopes: %q must be a single scope", at, s)
 		}
 	}
-	return errs
 }
 
-func (c Config) validateProviders() error {
-	var errs []error
-	ids := make(map[string]bool)
-	for i, p := range c.IdentityProviders {
-		at := fmt.Sprintf("identity_providers[%d]", i)
-		before := len(errs)
-		if !validName(p.ID) {
-			errs = append(errs, fmt.Errorf("%s.id: %q must be 1 to 32 lower-case letters, digits and hyphens", at, p.ID))
-		} else if ids[p.ID] {
-			errs = append(errs, fmt.Errorf("%s.id: %s is given twice", at, p.ID))
+func (c Config) validateProviders(p *problems) {
+	ids := make(unique)
+	for i, provider := range c.IdentityProviders {
+		at, before := fmt.Sprintf("identity_providers[%d]", i), len(*p)
+		p.check(at+".id", cmp.Or(checkName(provider.ID), ids.add(provider.ID)))
+		p.check(at+".issuer", checkIssuer(provider.Issuer))
+		if len(provider.Audience) == 0 {
+			p.add("%s.audience: missing: without it, tokens issued for any other service would be accepted", at)
 		}
-		ids[p.ID] = true
-		if err := checkIssuer(p.Issuer); err != nil {
-			errs = append(errs, fmt.Errorf("%s.issuer: %w", at, err))
-		}
-		if len(p.Audience) == 0 {
-			errs = append(errs, fmt.Errorf("%s.audience: missing: without it, tokens issued for any other service would be accepted", at))
-		}
-		for _, a := range p.Audience {
-			if a == "" {
-				errs = append(errs, fmt.Errorf("%s.audience: values must not be empty", at))
-			}
+		if slices.Contains(provider.Audience, "") {
+			p.add("%s.audience: values must not be empty", at)
 		}
 		// The errors above are more specific than those of the verifier, so they come first.
-		if len(errs) == before {
-			if err := p.VerifierOptions().Validate(); err != nil {
-				errs = append(errs, fmt.Errorf("%s: %w", at, err))
-			}
+		if len(*p) == before {
+			p.check(at, provider.VerifierOptions().Validate())
 		}
-		if p.CLI != nil {
-			errs = append(errs, validateClient(at+".cli", p.CLI.ClientID, p.CLI.Scopes)...)
+		if provider.CLI != nil {
+			validateClient(p, at+".cli", provider.CLI.ClientID, provider.CLI.Scopes)
 		}
 	}
-	return errors.Join(errs...)
 }
 
 // checkIssuer accepts https URLs, and http on this machine only. It rejects the development
@@ -76,7 +63,7 @@ func checkIssuer(issuer string) error {
 		return errors.New("missing")
 	case err != nil || u.Host == "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil:
 		return fmt.Errorf("%q is not a valid issuer URL", issuer)
-	case isDevelopmentIssuer(u):
+	case strings.TrimRight(u.Path, "/") == devidp.Path:
 		return fmt.Errorf("%s is the insecure development identity provider of dms dev and cannot be used here", issuer)
 	case u.Scheme == "https":
 		return nil
@@ -84,11 +71,6 @@ func checkIssuer(issuer string) error {
 		return nil
 	}
 	return fmt.Errorf("%s: must use https", issuer)
-}
-
-// isDevelopmentIssuer knows the issuer of dms dev by its path.
-func isDevelopmentIssuer(u *url.URL) bool {
-	return strings.TrimRight(u.Path, "/") == devidp.Path
 }
 
 // VerifierOptions returns the options of a verifier of its tokens, without the settings that come from files.

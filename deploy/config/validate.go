@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"net/netip"
 	"net/url"
@@ -25,135 +26,128 @@ const Replicas = 3
 
 // Validate returns everything that is wrong with the configuration, not only the first error.
 func (c Config) Validate() error {
-	return errors.Join(
-		c.validateNode(),
-		c.validateListeners(),
-		c.validateCluster(),
-		c.validateTenants(),
-		c.validateRequests(),
-		c.validateProviders(),
-		c.validateAccessKeys(),
-		c.validateLog(),
-		c.Monitoring.validate(),
-		c.Targets.validate(),
-		c.validateConsole(),
-	)
+	var p problems
+	c.validateNode(&p)
+	c.validateListeners(&p)
+	c.validateCluster(&p)
+	c.validateTenants(&p)
+	c.validateRequests(&p)
+	c.validateProviders(&p)
+	c.validateAccessKeys(&p)
+	c.validateLog(&p)
+	c.Monitoring.validate(&p)
+	_, err := c.Targets.Allowed()
+	p = append(p, err)
+	c.validateConsole(&p)
+	return errors.Join(p...)
 }
 
-func (c Config) validateNode() error {
-	var errs []error
-	if !validName(c.Node) {
-		errs = append(errs, fmt.Errorf("node: %q must be 1 to 32 lower-case letters, digits and hyphens", c.Node))
+// problems are errors that each begin with the name of their setting.
+type problems []error
+
+func (p *problems) add(format string, args ...any) { *p = append(*p, fmt.Errorf(format, args...)) }
+
+// check adds the error of a setting, if there is one, and reports whether there is none.
+func (p *problems) check(name string, err error) bool {
+	if err != nil {
+		p.add("%s: %w", name, err)
 	}
+	return err == nil
+}
+
+func inRange[T cmp.Ordered](p *problems, name string, value, least, most T, expected string) {
+	if value < least || value > most {
+		p.add("%s: %v, expected %s", name, value, expected)
+	}
+}
+
+// inRangeOrZero is inRange for a setting in which 0 has a meaning of its own.
+func inRangeOrZero[T cmp.Ordered](p *problems, name string, value, least, most T, expected string) {
+	inRange(p, name, cmp.Or(value, least), least, most, expected)
+}
+
+func (c Config) validateNode(p *problems) {
+	p.check("node", checkName(c.Node))
 	if c.DataDir == "" {
-		errs = append(errs, errors.New("data_folder: missing"))
+		p.add("data_folder: missing")
 	}
 	if c.KeysDir == "" {
-		errs = append(errs, errors.New("keys_folder: missing"))
+		p.add("keys_folder: missing")
 	}
-	if c.Stop.Limit < time.Second || c.Stop.Limit > 10*time.Minute {
-		errs = append(errs, fmt.Errorf("stop.limit: %s, expected 1s to 10m", c.Stop.Limit))
-	}
-	if c.Stop.Drain < 0 || c.Stop.Drain > 5*time.Minute {
-		errs = append(errs, fmt.Errorf("stop.drain: %s, expected 0s to 5m", c.Stop.Drain))
-	}
-	if s := c.Queues.SleepAfter; s != 0 && (s < time.Second || s > 8760*time.Hour) {
-		errs = append(errs, fmt.Errorf("queues.sleep_after: %s, expected 1s to 8760h, or 0s for never", s))
-	}
-	if n := c.Queues.MaxActive; n != 0 && (n < 20 || n > 50_000) {
-		errs = append(errs, fmt.Errorf("queues.max_active: %d, expected 20 to 50000, or 0 to derive it from memory.budget", n))
-	}
-	if b := c.Memory.Budget; b != 0 && (b < 256<<20 || b > 64<<40) {
-		errs = append(errs, fmt.Errorf("memory.budget: %d, expected 256MiB to 64TiB, or 0 to detect it", b))
-	}
-	if s := c.Scrub.AtStart; s < 0 || s > 10*time.Minute {
-		errs = append(errs, fmt.Errorf("scrub.at_start: %s, expected 0s to 10m", s))
-	}
-	if e := c.Scrub.Every; e < time.Second || e > time.Hour {
-		errs = append(errs, fmt.Errorf("scrub.every: %s, expected 1s to 1h", e))
-	}
-	if e := c.Scrub.ReadEvery; e < time.Second || e > 720*time.Hour {
-		errs = append(errs, fmt.Errorf("scrub.read_every: %s, expected 1s to 720h", e))
-	}
-	if b := c.Scrub.BytesPerSecond; b < 64<<10 {
-		errs = append(errs, fmt.Errorf("scrub.bytes_per_second: %d, expected at least 64 KiB", b))
-	}
-	return errors.Join(errs...)
+	inRange(p, "stop.limit", c.Stop.Limit, time.Second, 10*time.Minute, "1s to 10m")
+	inRange(p, "stop.drain", c.Stop.Drain, 0, 5*time.Minute, "0s to 5m")
+	inRangeOrZero(p, "queues.sleep_after", c.Queues.SleepAfter, time.Second, 8760*time.Hour, "1s to 8760h, or 0s for never")
+	inRangeOrZero(p, "queues.max_active", c.Queues.MaxActive, 20, 50_000, "20 to 50000, or 0 to derive it from memory.budget")
+	inRangeOrZero(p, "memory.budget", c.Memory.Budget, 256<<20, 64<<40, "256MiB to 64TiB, or 0 to detect it")
+	inRange(p, "scrub.at_start", c.Scrub.AtStart, 0, 10*time.Minute, "0s to 10m")
+	inRange(p, "scrub.every", c.Scrub.Every, time.Second, time.Hour, "1s to 1h")
+	inRange(p, "scrub.read_every", c.Scrub.ReadEvery, time.Second, 720*time.Hour, "1s to 720h")
+	inRange(p, "scrub.bytes_per_second", c.Scrub.BytesPerSecond, 64<<10, math.MaxInt64, "at least 64 KiB")
 }
 
-func (c Config) validateListeners() error {
-	var errs []error
+func (c Config) validateListeners(p *problems) {
 	tls := c.API.TLSCertFile != "" && c.API.TLSKeyFile != ""
 	if (c.API.TLSCertFile == "") != (c.API.TLSKeyFile == "") {
-		errs = append(errs, errors.New("api: tls_cert_file and tls_key_file must be set together"))
+		p.add("api: tls_cert_file and tls_key_file must be set together")
 	}
 	if c.API.ClientCAFile != "" && !tls {
-		errs = append(errs, errors.New("api.client_ca_file: client certificates need tls_cert_file and tls_key_file"))
+		p.add("api.client_ca_file: client certificates need tls_cert_file and tls_key_file")
 	}
-	if err := CheckAddress(c.API.Listen, true); err != nil {
-		errs = append(errs, fmt.Errorf("api.listen: %w", err))
-	} else if !tls && !c.API.InsecurePlaintext && !IsLoopback(c.API.Listen) {
-		errs = append(errs, fmt.Errorf("api.listen: %s is reachable from outside without TLS: set tls_cert_file and tls_key_file, or insecure_plaintext: true if a proxy protects the traffic", c.API.Listen))
+	if p.check("api.listen", CheckAddress(c.API.Listen, true)) && !tls && !c.API.InsecurePlaintext && !IsLoopback(c.API.Listen) {
+		p.add("api.listen: %s is reachable from outside without TLS: set tls_cert_file and tls_key_file, or insecure_plaintext: true if a proxy protects the traffic", c.API.Listen)
 	}
-	if err := CheckAddress(c.Admin.Listen, true); err != nil {
-		errs = append(errs, fmt.Errorf("admin.listen: %w", err))
-	}
+	p.check("admin.listen", CheckAddress(c.Admin.Listen, true))
 	if u, err := url.Parse(c.API.PublicURL); c.API.PublicURL != "" && (err != nil || u.Scheme != "https" && u.Scheme != "http" ||
 		u.Host == "" || u.Path != "" || u.RawQuery != "" || u.Fragment != "" || u.User != nil) {
-		errs = append(errs, fmt.Errorf("api.public_url: %q must be a scheme and host without a path, such as https://dms.example.com", c.API.PublicURL))
+		p.add("api.public_url: %q must be a scheme and host without a path, such as https://dms.example.com", c.API.PublicURL)
 	}
-	if !word(c.API.Region) {
-		errs = append(errs, fmt.Errorf("api.region: %q must be 1 to 64 letters, digits, hyphens and underscores", c.API.Region))
-	}
+	p.check("api.region", checkWord(c.API.Region))
 	if n := len(c.API.Domain); n < 1 || n > 64 {
-		errs = append(errs, fmt.Errorf("api.domain: %d characters, expected 1 to 64", n))
+		p.add("api.domain: %d characters, expected 1 to 64", n)
 	}
-	if d := c.API.KeepIdle; d < 75*time.Second || d > time.Hour {
-		errs = append(errs, fmt.Errorf("api.keep_idle: %s, expected 75s to 1h", d))
-	}
-	return errors.Join(errs...)
+	inRange(p, "api.keep_idle", c.API.KeepIdle, 75*time.Second, time.Hour, "75s to 1h")
 }
 
-func (c Config) validateCluster() error {
+func (c Config) validateCluster(p *problems) {
 	if c.OneMachine() {
-		return nil
+		return
 	}
-	var errs []error
-	if err := CheckAddress(c.Cluster.Listen, false); err != nil {
-		errs = append(errs, fmt.Errorf("cluster.listen: %w", err))
-	}
+	p.check("cluster.listen", CheckAddress(c.Cluster.Listen, false))
 	if n := len(c.Cluster.Peers); n < Replicas {
-		errs = append(errs, fmt.Errorf("cluster.peers: %d peers, expected %d or more: every message is stored on %d nodes", n, Replicas, Replicas))
+		p.add("cluster.peers: %d peers, expected %d or more: every message is stored on %d nodes", n, Replicas, Replicas)
 	}
-	names, addresses := make(map[string]bool), make(map[string]bool)
-	for i, p := range c.Cluster.Peers {
-		if !validName(p.Name) {
-			errs = append(errs, fmt.Errorf("cluster.peers[%d].name: %q must be 1 to 32 lower-case letters, digits and hyphens", i, p.Name))
-		} else if names[p.Name] {
-			errs = append(errs, fmt.Errorf("cluster.peers[%d].name: %s is given twice", i, p.Name))
-		}
-		if err := CheckAddress(p.Address, false); err != nil {
-			errs = append(errs, fmt.Errorf("cluster.peers[%d].address: %w", i, err))
-		} else if addresses[p.Address] {
-			errs = append(errs, fmt.Errorf("cluster.peers[%d].address: %s is given twice", i, p.Address))
-		}
-		names[p.Name], addresses[p.Address] = true, true
+	names, addresses := make(unique), make(unique)
+	for i, peer := range c.Cluster.Peers {
+		at := fmt.Sprintf("cluster.peers[%d]", i)
+		p.check(at+".name", cmp.Or(checkName(peer.Name), names.add(peer.Name)))
+		p.check(at+".address", cmp.Or(CheckAddress(peer.Address, false), addresses.add(peer.Address)))
 	}
-	if c.Node != "" && len(names) > 0 && !names[c.Node] {
-		errs = append(errs, fmt.Errorf("cluster.peers: this node, %s, is not listed", c.Node))
+	if c.Node != "" && !names[c.Node] {
+		p.add("cluster.peers: this node, %s, is not listed", c.Node)
 	}
-	return errors.Join(append(errs, c.validateZones())...)
+	*p = append(*p, c.validateZones())
+}
+
+// unique holds the values of a setting that must differ in all entries of a list.
+type unique map[string]bool
+
+func (u unique) add(value string) error {
+	if u[value] {
+		return fmt.Errorf("%s is given twice", value)
+	}
+	u[value] = true
+	return nil
 }
 
 func (c Config) validateZones() error {
 	zones := make(map[string]bool)
 	var without []string
 	for i, p := range c.Cluster.Peers {
-		switch {
+		switch err := checkName(p.Zone); {
 		case p.Zone == "":
 			without = append(without, p.Name)
-		case !validName(p.Zone):
-			return fmt.Errorf("cluster.peers[%d].zone: %q must be 1 to 32 lower-case letters, digits and hyphens", i, p.Zone)
+		case err != nil:
+			return fmt.Errorf("cluster.peers[%d].zone: %w", i, err)
 		default:
 			zones[p.Zone] = true
 		}
@@ -169,39 +163,27 @@ func (c Config) validateZones() error {
 	return nil
 }
 
-func (c Config) validateTenants() error {
+func (c Config) validateTenants(p *problems) {
 	l := tenancy.Limits{
 		Queues:         c.Tenants.Limits.Queues,
 		GroupsPerQueue: c.Tenants.Limits.GroupsPerQueue,
 		StoredBytes:    int64(c.Tenants.Limits.Stored),
 	}.WithTopics(c.Tenants.Limits.Topics, c.Tenants.Limits.SubscriptionsPerTopic)
 	l.StoredBytes = cmp.Or(l.StoredBytes, tenancy.DefaultLimits().StoredBytes)
-	var errs []error
-	if err := l.Validate(); err != nil {
-		errs = append(errs, fmt.Errorf("tenants.limits: %w", err))
-	}
-	if f := c.Tenants.Overcommit; f < 0 || f > 1000 {
-		errs = append(errs, fmt.Errorf("tenants.overcommit: %d, expected 1 to 1000", f))
-	}
+	p.check("tenants.limits", l.Validate())
+	inRange(p, "tenants.overcommit", c.Tenants.Overcommit, 0, 1000, "1 to 1000")
 	for id, only := range c.Tenants.BoundOnly {
-		if _, err := tenancy.ParseProjectID(string(id)); err != nil {
-			errs = append(errs, fmt.Errorf("tenants.bound_only: %w", err))
-		}
+		_, err := tenancy.ParseProjectID(string(id))
+		p.check("tenants.bound_only", err)
 		if only && c.API.ClientCAFile == "" {
-			errs = append(errs, fmt.Errorf("tenants.bound_only: project %s would be unreachable: api.client_ca_file is missing", id))
+			p.add("tenants.bound_only: project %s would be unreachable: api.client_ca_file is missing", id)
 		}
 	}
-	if ttl := c.Tenants.AccessKeyTTL; ttl < 0 || ttl > 0 && ttl < time.Hour {
-		errs = append(errs, fmt.Errorf("tenants.access_key_life: %s, expected at least 1h, or 0 for no limit", ttl))
-	}
-	if ttl := c.Tenants.MaxTemporaryLife(); ttl < 5*time.Second || ttl > tenancy.MaxRoleSession {
-		errs = append(errs, fmt.Errorf("tenants.temporary_credentials_life: %s, expected 5s to 12h", ttl))
-	}
-	return errors.Join(errs...)
+	inRangeOrZero(p, "tenants.access_key_life", c.Tenants.AccessKeyTTL, time.Hour, math.MaxInt64, "at least 1h, or 0 for no limit")
+	inRange(p, "tenants.temporary_credentials_life", c.Tenants.MaxTemporaryLife(), 5*time.Second, tenancy.MaxRoleSession, "5s to 12h")
 }
 
-func (c Config) validateRequests() error {
-	var errs []error
+func (c Config) validateRequests(p *problems) {
 	for name, n := range map[string]int64{
 		"requests_per_second": int64(c.Limits.RequestsPerSecond), "bytes_per_second": int64(c.Limits.BytesPerSecond),
 		"failures_per_second": int64(c.Limits.FailuresPerSecond), "connections_per_source": int64(c.Limits.ConnectionsPerSource),
@@ -209,73 +191,61 @@ func (c Config) validateRequests() error {
 		"uploads_per_source": int64(c.Limits.UploadsPerSource),
 		"streams_per_source": int64(c.Limits.StreamsPerSource), "streams_per_project": int64(c.Limits.StreamsPerProject),
 	} {
-		if n < 0 {
-			errs = append(errs, fmt.Errorf("limits.%s: %d, expected 0 or more", name, n))
-		}
+		inRange(p, "limits."+name, n, 0, math.MaxInt64, "0 or more")
 	}
-	if c.Audit.Keep < 24*time.Hour || c.Audit.Keep > 10*365*24*time.Hour {
-		errs = append(errs, fmt.Errorf("audit.keep: %s, expected a day to ten years", c.Audit.Keep))
-	}
-	return errors.Join(errs...)
+	inRange(p, "audit.keep", c.Audit.Keep, 24*time.Hour, 10*365*24*time.Hour, "a day to ten years")
 }
 
-func (c Config) validateAccessKeys() error {
-	var errs []error
-	ids := make(map[string]bool)
+func (c Config) validateAccessKeys(p *problems) {
+	ids := make(unique)
 	for i, k := range c.AccessKeys {
 		at := fmt.Sprintf("access_keys[%d]", i)
-		if !word(k.ID) {
-			errs = append(errs, fmt.Errorf("%s.id: %q must be 1 to 64 letters, digits, hyphens and underscores", at, k.ID))
-		} else if ids[k.ID] {
-			errs = append(errs, fmt.Errorf("%s.id: %s is given twice", at, k.ID))
-		}
-		ids[k.ID] = true
+		p.check(at+".id", cmp.Or(checkWord(k.ID), ids.add(k.ID)))
 		if k.SecretFile == "" {
-			errs = append(errs, fmt.Errorf("%s.secret_file: missing", at))
+			p.add("%s.secret_file: missing", at)
 		}
-		if _, err := tenancy.ParseProjectID(string(k.Project)); err != nil {
-			errs = append(errs, fmt.Errorf("%s.project: %w", at, err))
-		}
+		_, err := tenancy.ParseProjectID(string(k.Project))
+		p.check(at+".project", err)
 		if len(k.Roles) == 0 {
-			errs = append(errs, fmt.Errorf("%s.roles: missing", at))
+			p.add("%s.roles: missing", at)
 		}
 		for _, r := range k.Roles {
-			if _, err := tenancy.ParseRole(string(r)); err != nil {
-				errs = append(errs, fmt.Errorf("%s.roles: %w", at, err))
-			}
+			_, err := tenancy.ParseRole(string(r))
+			p.check(at+".roles", err)
 		}
 	}
-	return errors.Join(errs...)
 }
 
-func (c Config) validateLog() error {
+func (c Config) validateLog(p *problems) {
 	_, err := c.Log.SlogLevel()
+	*p = append(*p, err)
 	if c.Log.Format != "text" && c.Log.Format != "json" {
-		err = errors.Join(err, fmt.Errorf("log.format: %q, expected text or json", c.Log.Format))
+		p.add("log.format: %q, expected text or json", c.Log.Format)
 	}
-	return err
 }
 
-// SlogLevel returns the level for slog.
+var logLevels = map[string]slog.Level{"debug": slog.LevelDebug, "info": slog.LevelInfo, "warn": slog.LevelWarn, "error": slog.LevelError}
+
 func (o LogOptions) SlogLevel() (slog.Level, error) {
-	switch o.Level {
-	case "debug":
-		return slog.LevelDebug, nil
-	case "info":
-		return slog.LevelInfo, nil
-	case "warn":
-		return slog.LevelWarn, nil
-	case "error":
-		return slog.LevelError, nil
+	if level, ok := logLevels[o.Level]; ok {
+		return level, nil
 	}
 	return 0, fmt.Errorf("log.level: %q, expected debug, info, warn or error", o.Level)
 }
 
-func validName(s string) bool {
-	return regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,30}[a-z0-9])?$`).MatchString(s)
-}
+var (
+	checkName = matching(`^[a-z0-9]([a-z0-9-]{0,30}[a-z0-9])?$`, "1 to 32 lower-case letters, digits and hyphens")
+	checkWord = matching(`^[A-Za-z0-9_-]{1,64}$`, "1 to 64 letters, digits, hyphens and underscores")
+)
 
-func word(s string) bool { return regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`).MatchString(s) }
+func matching(pattern, description string) func(string) error {
+	return func(s string) error {
+		if !regexp.MustCompile(pattern).MatchString(s) {
+			return fmt.Errorf("%q must be %s", s, description)
+		}
+		return nil
+	}
+}
 
 // CheckAddress accepts host:port with a number as port. Port 0 is accepted if zero is true.
 func CheckAddress(address string, zero bool) error {

@@ -44,7 +44,6 @@ const (
 	reserveFile  = "reserve"
 )
 
-// Options specify the disk to watch.
 type Options struct {
 	Dir      string // directory on the disk; the reserve is a file in it
 	KeepFree int64  // bytes below which the disk is full; 0 is 8 % of it, 64 MiB to 4 GiB

@@ -32,11 +32,8 @@ func parse(files map[string][]byte) (*Set, string, error) {
 		{fileSystem, nkeys.PrefixByteAccount, &s.system},
 	} {
 		seed := []byte(strings.TrimSpace(string(files[k.name])))
-		prefix, _, err := nkeys.DecodeSeed(seed)
-		if err != nil || prefix != k.prefix {
-			return nil, k.name, fmt.Errorf("it is not a seed of kind %s", k.prefix)
-		}
-		if *k.into, err = nkeys.FromSeed(seed); err != nil {
+		prefix, _, _ := nkeys.DecodeSeed(seed) // FromSeed returns its error
+		if *k.into, err = nkeys.FromSeed(seed); err != nil || prefix != k.prefix {
 			return nil, k.name, fmt.Errorf("it is not a seed of kind %s", k.prefix)
 		}
 	}

@@ -122,7 +122,6 @@ func (s *Set) LogValue() slog.Value {
 // String shows the cluster and nothing else, whatever the verb.
 func (s *Set) String() string { return "keys of cluster " + s.clusterID.String() }
 
-// GoString shows the cluster and nothing else.
 func (s *Set) GoString() string { return s.String() }
 
 // Fingerprints identify the keys that can be rotated, by names such as "sealing 2". They do not reveal the keys.

@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"dms/deploy/engine"
@@ -36,17 +35,16 @@ const (
 
 // Hibernator removes the streams of idle queues.
 type Hibernator struct {
-	After       time.Duration // 0 disables hibernation
-	StreamLimit int
-	Nodes       *noderpc.Endpoint
-	Records     *kv.Bucket // the control records
-	Servers     servers.Set
-	Accounts    *accounts.Accounts
-	Broker      *mapping.Broker
-	Tasks       *task.Group
+	After    time.Duration // 0 disables hibernation
+	Nodes    *noderpc.Endpoint
+	Records  *kv.Bucket // the control records
+	Servers  servers.Set
+	Accounts *accounts.Accounts
+	Broker   *mapping.Broker
+	Tasks    *task.Group
 
-	failed       panics.Backoff // by queue ID
-	projectTurns sync.Map       // a *jsclient.Turn for each project that has waited for room
+	failed       panics.Backoff                    // by queue ID
+	projectTurns jsclient.Turns[tenancy.ProjectID] // of the requests that wait for room
 
 	turn         jsclient.Turn // guards the fields below
 	tried        map[domain.QueueRef]time.Time
@@ -169,11 +167,11 @@ func (h *Hibernator) EvictStream(ctx context.Context, id tenancy.ProjectID) erro
 		defer cancel()
 	}
 	asked := time.Now()
-	turn, _ := h.projectTurns.LoadOrStore(id, new(jsclient.Turn))
-	if turn.(*jsclient.Turn).Take(ctx) != nil {
+	endTurn, err := h.projectTurns.Take(ctx, id)
+	if err != nil {
 		return errRoomSoon
 	}
-	defer turn.(*jsclient.Turn).End()
+	defer endTurn()
 	for servers.AtStreamLimit(h.Servers, 100) && !h.evictOne(ctx, 100, false) {
 		if !h.Enabled() || h.allHoldMessages(ctx, asked) && servers.AtStreamLimit(h.Servers, 100) {
 			return store.ErrNoRoom

@@ -138,7 +138,7 @@ type sealingReport struct {
 	Node string `json:"node"`
 	// Key identifies the active sealing key. Two keys can have one ID, if they were created in two copies of the directory.
 	Key string `json:"key"`
-	// Opens identifies all sealing keys in the same way. Version 0.4 reports neither it nor Fingerprints.
+	// Opens identifies all sealing keys in the same way.
 	Opens        []string          `json:"opens,omitempty"`
 	Fingerprints map[string]string `json:"fingerprints,omitempty"`
 }
@@ -164,7 +164,7 @@ func (r sealingReport) conflicts(other sealingReport) bool {
 			return true
 		}
 	}
-	return !slices.Contains(r.Opens, other.Key) || other.Opens != nil && !slices.Contains(other.Opens, r.Key)
+	return !slices.Contains(r.Opens, other.Key) || !slices.Contains(other.Opens, r.Key)
 }
 
 // compareKeys periodically finds the nodes whose keys conflict with this node's, and logs each change.

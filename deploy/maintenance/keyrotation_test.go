@@ -103,7 +103,4 @@ func TestOnlyAWrongRotationIsAKeyConflict(t *testing.T) {
 			t.Errorf("%s: %t and %t, want %t", tt.name, a.conflicts(b), b.conflicts(a), tt.want)
 		}
 	}
-	if own := report("1a 2a"); own.conflicts(sealingReport{Key: "2a"}) || !own.conflicts(sealingReport{Key: "2b"}) {
-		t.Error("a node that reports only its active key must conflict exactly if that key is unknown")
-	}
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dms/tenancy/base/files"
+	"dms/tenancy/storage/jsclient"
 	"dms/tenancy/storage/kv"
 )
 
@@ -41,20 +42,14 @@ func readDepartures(ctx context.Context, store *kv.Bucket) (departures, uint64, 
 }
 
 // changeDepartures changes the record by a function, which may be called several times.
-func changeDepartures(ctx context.Context, store *kv.Bucket, change func(departures) error) error {
+func changeDepartures(ctx context.Context, store *kv.Bucket, change func(departures)) error {
 	for {
 		all, revision, err := readDepartures(ctx, store)
 		if err != nil {
 			return err
 		}
-		if err := change(all); err != nil {
-			return err
-		}
-		text, err := json.Marshal(all)
-		if err != nil {
-			return err
-		}
-		if _, err = store.Put(ctx, departuresKey, text, revision); !errors.Is(err, kv.ErrConflict) {
+		change(all)
+		if _, err = store.Put(ctx, departuresKey, jsclient.JSON(all), revision); !errors.Is(err, kv.ErrConflict) {
 			return err
 		}
 	}

@@ -34,7 +34,6 @@ const (
 	apiTimeout      = 5 * time.Second
 )
 
-// MoverOptions configure a Mover.
 type MoverOptions struct {
 	Store      *kv.Bucket
 	Supervisor *engine.Supervisor // of this node's embedded server
@@ -102,7 +101,7 @@ func (m *Mover) leave(ctx context.Context, member *engine.Server) error {
 	if m.empty++; m.empty < 3 {
 		return nil
 	}
-	if err := changeDepartures(ctx, m.o.Store, func(d departures) error { d.leave(m.o.Node); return nil }); err != nil {
+	if err := changeDepartures(ctx, m.o.Store, func(d departures) { d.leave(m.o.Node) }); err != nil {
 		return err
 	}
 	m.o.Log.LogAttrs(ctx, slog.LevelWarn, "this node has left the cluster; all its replicas have moved to other nodes")
@@ -177,13 +176,9 @@ func (m *Mover) removeDeparted(ctx context.Context, member *engine.Server, all d
 
 // requestJetStream calls the JetStream API. Without a leader the request times out.
 func requestJetStream(ctx context.Context, conn *nats.Conn, subject string, request any) error {
-	text, err := json.Marshal(request)
-	if err != nil {
-		return err
-	}
 	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
 	defer cancel()
-	m, err := conn.RequestWithContext(ctx, subject, text)
+	m, err := conn.RequestWithContext(ctx, subject, jsclient.JSON(request))
 	if err != nil {
 		return err
 	}

@@ -33,7 +33,6 @@ var clusterTopic = noderpc.Topic[noderpc.Raw, report]{
 	Name: "cluster", Timeout: reportTimeout, Failure: "failed to report the node's state", Level: slog.LevelWarn,
 }
 
-// TrackerOptions configure a Tracker.
 type TrackerOptions struct {
 	Nodes   *noderpc.Endpoint
 	Records *kv.Bucket      // the control records
@@ -77,7 +76,6 @@ type diskReport struct {
 	version   string
 }
 
-// NewTracker returns a tracker that has no reports yet.
 func NewTracker(o TrackerOptions) *Tracker {
 	return &Tracker{o: o, disks: make(map[string]diskReport), encrypted: make(map[string]bool)}
 }
@@ -204,7 +202,7 @@ func (p *Tracker) RemoveMember(ctx context.Context, name string) error {
 	if err := p.removePeer(ctx, name); err != nil {
 		return err
 	}
-	return changeDepartures(ctx, p.o.Records, func(d departures) error { d.leave(name); return nil })
+	return changeDepartures(ctx, p.o.Records, func(d departures) { d.leave(name) })
 }
 
 // RetireMember implements ports.Cluster.
@@ -212,11 +210,10 @@ func (p *Tracker) RetireMember(ctx context.Context, name string) error {
 	if err := p.checkDeparture(ctx, name, cluster.State.MayRetire); err != nil {
 		return err
 	}
-	return changeDepartures(ctx, p.o.Records, func(d departures) error {
+	return changeDepartures(ctx, p.o.Records, func(d departures) {
 		if _, leaves := d[name]; !leaves {
 			d[name] = departure{Since: time.Now().UTC()}
 		}
-		return nil
 	})
 }
 

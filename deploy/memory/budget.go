@@ -85,28 +85,23 @@ func TuneCollector(b Budget) (restore func()) {
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(b.runtimeLimit())
 	}
-	stop := make(chan struct{})
+	ctx, stop := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	if os.Getenv("GOGC") == "" {
-		running.Go(func() { followHeap(b, stop) })
+		running.Go(func() { followHeap(ctx, b) })
 	}
 	return func() {
-		close(stop)
+		stop()
 		running.Wait()
 		debug.SetMemoryLimit(previous)
 	}
 }
 
-func followHeap(b Budget, stop <-chan struct{}) {
+func followHeap(ctx context.Context, b Budget) {
 	percent := b.gcPercent(Live())
 	previous := debug.SetGCPercent(percent)
 	defer debug.SetGCPercent(previous)
-	for tick := time.Tick(time.Second); ; {
-		select {
-		case <-stop:
-			return
-		case <-tick:
-		}
+	for range tick.Every(ctx, time.Second) {
 		if next := b.gcPercent(Live()); next != percent { // setting it stops the world
 			percent = next
 			debug.SetGCPercent(percent)
@@ -138,7 +133,6 @@ type Guard struct {
 	critical atomic.Bool
 }
 
-// NewGuard returns a guard that reports no pressure until it runs.
 func NewGuard(b Budget, log *slog.Logger) *Guard {
 	return &Guard{budget: b, log: log, live: Live, collect: runtime.GC}
 }

@@ -65,7 +65,6 @@ func (g *Governor) Report() Report {
 	return g.own
 }
 
-// OnReport takes the report of another node.
 func (g *Governor) OnReport(node string, r Report) { g.hear(time.Now(), node, r) }
 
 func (g *Governor) hear(now time.Time, node string, r Report) {

@@ -159,7 +159,7 @@ func (n *Node) openControl(ctx context.Context) (stop, error) {
 	}
 	n.usage = space.Usage{Servers: n.storage, Disks: n.disks, Accounts: all, Nodes: n.nodes, Limit: n.maxStore}
 	n.hibernator = maintenance.Hibernator{
-		After: n.config.Queues.SleepAfter, StreamLimit: servers.StreamLimit(n.config),
+		After: n.config.Queues.SleepAfter,
 		Nodes: n.nodes, Records: n.control, Servers: n.storage, Accounts: all, Tasks: n.background,
 	}
 	return nil, task.Retry(ctx, n.log, "check the data format", func(ctx context.Context) error {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dms/tenancy/base/tick"
+	"dms/tenancy/storage/jsclient"
 	"dms/tenancy/storage/kv"
 )
 
@@ -24,29 +25,27 @@ const (
 type clusterLock struct {
 	store     *kv.Bucket
 	node, run string
-	local     chan struct{} // full while a goroutine of this server uses the record; guards released
+	local     jsclient.Turn // held while a goroutine of this server uses the record; guards released
 	released  bool          // the record is known not to name this server
 }
 
 func newClusterLock(store *kv.Bucket, node, run string) *clusterLock {
-	return &clusterLock{store: store, node: node, run: run, local: make(chan struct{}, 1)}
+	return &clusterLock{store: store, node: node, run: run}
 }
 
 // acquire waits until this server may repair.
 func (l *clusterLock) acquire(ctx context.Context) (release func() error, err error) {
-	select {
-	case l.local <- struct{}{}:
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
+	if err := l.local.Take(ctx); err != nil {
+		return nil, err
 	}
 	l.released = false // a write that fails may still have been stored
 	held, err := l.claim(ctx)
 	if err != nil {
-		<-l.local
+		l.local.End()
 		return nil, err
 	}
 	return func() error {
-		defer func() { <-l.local }()
+		defer l.local.End()
 		return l.free(context.WithoutCancel(ctx), held)
 	}, nil
 }
@@ -90,12 +89,10 @@ func (l *clusterLock) free(ctx context.Context, revision uint64) error {
 // releaseAbandoned frees a lock that this server held when it crashed, or failed to release. Other nodes would wait for
 // repairStale. After it has succeeded once, it makes no request until the next failure.
 func (l *clusterLock) releaseAbandoned(ctx context.Context) error {
-	select {
-	case l.local <- struct{}{}:
-		defer func() { <-l.local }()
-	default: // a repair is in progress
+	if !l.local.TryTake() { // a repair is in progress
 		return nil
 	}
+	defer l.local.End()
 	if l.released {
 		return nil
 	}

@@ -56,7 +56,6 @@ func (b *scrubbing) rebuild(ctx context.Context, k scrub.Key, ready, done func(c
 	return nil
 }
 
-// discard deletes the quarantined files of a replica.
 func (b *scrubbing) discard(k scrub.Key) error { return os.RemoveAll(b.quarantineDir(k)) }
 
 // quarantineRoot returns the directory of all quarantined replicas.

@@ -18,7 +18,6 @@ import (
 	"dms/tenancy/storage/noderpc"
 )
 
-// Options configure a Repairer.
 type Options struct {
 	Supervisors []*engine.Supervisor // of the embedded servers in this process; none in dms dev
 	Members     noderpc.Members      // all embedded servers of the cluster

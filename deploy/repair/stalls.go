@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dms/deploy/engine"
+	"dms/tenancy/storage/jsclient"
 	"dms/tenancy/storage/noderpc"
 
 	"github.com/nats-io/nats.go"
@@ -168,11 +169,7 @@ func (s *stalls) intactReplicas(request []byte) []engine.Whole {
 func (s *stalls) respond(m *nats.Msg) {
 	w := s.report()
 	w.Whole = s.intactReplicas(m.Data)
-	text, err := json.Marshal(w)
-	if err == nil {
-		err = m.Respond(text)
-	}
-	if err != nil {
+	if err := m.Respond(jsclient.JSON(w)); err != nil {
 		s.log.Debug("failed to report stalled streams", "err", err)
 	}
 }
@@ -266,11 +263,7 @@ func (s *stalls) ask(ctx context.Context, requests <-chan *nats.Msg) (map[string
 		return nil, err
 	}
 	defer sub.Unsubscribe() //nolint:errcheck // it ends with the connection at the latest
-	request, err := json.Marshal(s.report())
-	if err == nil {
-		err = s.conn.PublishRequest(stallsSubject, inbox, request)
-	}
-	if err != nil {
+	if err := s.conn.PublishRequest(stallsSubject, inbox, jsclient.JSON(s.report())); err != nil {
 		return nil, err
 	}
 	timer := time.NewTimer(stallsTimeout)

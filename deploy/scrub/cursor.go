@@ -108,11 +108,8 @@ func (c *cursor) save() {
 		return
 	}
 	c.savedAt = time.Now()
-	text, err := json.Marshal(c.at)
-	if err == nil {
-		err = files.Replace(c.path, text)
-	}
-	if err != nil {
+	text, _ := json.Marshal(c.at) // strings and numbers cannot fail
+	if err := files.Replace(c.path, text); err != nil {
 		c.log.Warn("failed to save the scrub position", "err", err)
 	}
 }

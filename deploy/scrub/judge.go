@@ -2,6 +2,7 @@ package scrub
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -63,30 +64,18 @@ type suspicion struct {
 // suspect compares a replica with those of all other nodes. Replicas that are only behind are not
 // suspect. Clocks may differ by slack.
 func suspect(own Replica, others []Replica, now time.Time, slack time.Duration) (suspicion, bool) {
-	for _, o := range others {
-		if o.Created != own.Created {
-			return suspicion{}, false // the name has been given to a new stream
-		}
+	if slices.ContainsFunc(others, func(o Replica) bool { return o.Created != own.Created }) {
+		return suspicion{}, false // the name has been given to a new stream
 	}
 	if own.Whole && own.holes() > 0 {
-		for _, o := range others {
-			if o.holes() > 0 {
-				return suspicion{}, false
-			}
+		if slices.ContainsFunc(others, func(o Replica) bool { return o.holes() > 0 }) {
+			return suspicion{}, false
 		}
 		return suspicion{what: fmt.Sprintf("the replica lacks %d messages that the other replicas have", own.holes()), checks: 2}, true
 	}
-	if own.Whole {
-		// A purge reaches one replica before the others, but not for long.
-		late := 0
-		for _, o := range others {
-			if own.lacksFront(o, now, slack) {
-				late++
-			}
-		}
-		if late == len(others) {
-			return suspicion{what: fmt.Sprintf("the replica lacks the messages before %d, which the other replicas have", own.First), checks: 4}, true
-		}
+	// A purge reaches one replica before the others, but not for long.
+	if own.Whole && !slices.ContainsFunc(others, func(o Replica) bool { return !own.lacksFront(o, now, slack) }) {
+		return suspicion{what: fmt.Sprintf("the replica lacks the messages before %d, which the other replicas have", own.First), checks: 4}, true
 	}
 	// Replicas remove expired messages at different times, and a deleted message leaves the last
 	// sequence as it is. So replicas are compared only at the same sequences, and several times.

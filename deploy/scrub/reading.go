@@ -179,7 +179,6 @@ func (s *Scrubber) examine(ctx context.Context, stream string) error {
 	return s.confirmAll(ctx, damage{r, bad})
 }
 
-// damage is a replica and a description of its corruption.
 type damage struct {
 	Replica
 	bad string

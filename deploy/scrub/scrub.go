@@ -140,7 +140,6 @@ type since struct {
 	at   time.Time
 }
 
-// Start begins to scrub.
 func Start(o Options) (*Scrubber, error) {
 	if o.Replicas == nil || o.Others == nil || o.StepDown == nil || o.Rebuild == nil || o.Store == "" || o.Nodes == nil {
 		return nil, errors.New("scrub: an option is missing")

@@ -20,6 +20,7 @@ import (
 
 	"dms/tenancy/base/seal"
 	"dms/tenancy/base/tick"
+	"dms/tenancy/storage/jsclient"
 	"dms/tenancy/storage/kv"
 )
 
@@ -58,13 +59,13 @@ type Store struct {
 	records Records
 	sealer  *seal.Sealer
 	cached  atomic.Pointer[state]
-	turn    chan struct{} // held while the record is read or written
+	turn    jsclient.Turn // held while the record is read or written
 }
 
 // New returns a Store. It does no I/O.
 func New(records Records, keys []seal.Key) (*Store, error) {
 	sealer, err := seal.New(keys)
-	s := &Store{records: records, sealer: sealer, turn: make(chan struct{}, 1)}
+	s := &Store{records: records, sealer: sealer}
 	s.cached.Store(&state{})
 	return s, err
 }
@@ -100,12 +101,10 @@ func (s *Store) update(ctx context.Context, suffices, needsKey func(*state) bool
 	if st := s.cached.Load(); suffices(st) {
 		return st, nil
 	}
-	select {
-	case s.turn <- struct{}{}:
-		defer func() { <-s.turn }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := s.turn.Take(ctx); err != nil {
+		return nil, err
 	}
+	defer s.turn.End()
 	for {
 		st := s.cached.Load()
 		if suffices(st) {
@@ -176,11 +175,7 @@ func (s *Store) replace(ctx context.Context, old *state) (*state, error) {
 		Key:          s.sealer.Append(nil, x509.MarshalPKCS1PrivateKey(key), nil),
 		Certificates: append([][]byte{der}, old.Certificates[:min(len(old.Certificates), maxCertificates-1)]...),
 	}
-	value, err := json.Marshal(r)
-	if err != nil {
-		return nil, err
-	}
-	revision, err := s.records.Put(ctx, recordKey, value, old.revision)
+	revision, err := s.records.Put(ctx, recordKey, jsclient.JSON(r), old.revision)
 	if err != nil {
 		return nil, err
 	}
