@@ -35,7 +35,7 @@ func newAccessKeyItem(k tenancy.AccessKey, secret accesskey.Secret) api.AccessKe
 	return item
 }
 
-func (a *projectAPI) listAccessKeys(c *middleware.Call) error {
+func (a *Adapter) listAccessKeys(c *middleware.Call) error {
 	keys, err := a.AccessKeys.List(c.Context(), c.Project.ID)
 	if err != nil {
 		return apierror.Unavailable(err)
@@ -44,7 +44,7 @@ func (a *projectAPI) listAccessKeys(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, api.AccessKeyList{AccessKeys: items, Total: count(len(keys))})
 }
 
-func (a *projectAPI) showAccessKey(c *middleware.Call) error {
+func (a *Adapter) showAccessKey(c *middleware.Call) error {
 	keys, err := a.AccessKeys.List(c.Context(), c.Project.ID)
 	if err != nil {
 		return apierror.Unavailable(err)
@@ -57,7 +57,7 @@ func (a *projectAPI) showAccessKey(c *middleware.Call) error {
 	return &errcode.Error{Code: errcode.AccessKeyNotFound}
 }
 
-func (a *projectAPI) createAccessKey(c *middleware.Call) error {
+func (a *Adapter) createAccessKey(c *middleware.Call) error {
 	change, err := parseKeyChange(c)
 	if err != nil {
 		return err
@@ -79,7 +79,7 @@ func (a *projectAPI) createAccessKey(c *middleware.Call) error {
 	return c.JSON(http.StatusCreated, newAccessKeyItem(k, secret))
 }
 
-func (a *projectAPI) changeAccessKey(c *middleware.Call) error {
+func (a *Adapter) changeAccessKey(c *middleware.Call) error {
 	change, err := parseKeyChange(c)
 	if err != nil {
 		return err
@@ -93,7 +93,7 @@ func (a *projectAPI) changeAccessKey(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, newAccessKeyItem(k, ""))
 }
 
-func (a *projectAPI) rotateAccessKey(c *middleware.Call) error {
+func (a *Adapter) rotateAccessKey(c *middleware.Call) error {
 	overlap, err := parseRotation(c.Body)
 	if err != nil {
 		return err
@@ -107,7 +107,7 @@ func (a *projectAPI) rotateAccessKey(c *middleware.Call) error {
 }
 
 // deleteAccessKey also revokes temporary credentials, by their access key ID.
-func (a *projectAPI) deleteAccessKey(c *middleware.Call) error {
+func (a *Adapter) deleteAccessKey(c *middleware.Call) error {
 	err := a.AccessKeys.Delete(c.Context(), c.Project.ID, c.Item)
 	if apierror.Is(err, errcode.AccessKeyNotFound) && c.Project.ID.OwnsTemporaryKey(c.Item) {
 		err = a.Credentials.RevokeTemporary(c.Context(), c.Item, c.Caller())

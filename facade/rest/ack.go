@@ -19,7 +19,7 @@ const maxAcks = domain.MaxBulkReceive
 
 // acknowledge settles deliveries. The response counts the leading entries that were settled; the rest count as failed. With
 // "independent", it has a result for each entry.
-func (a *messageAPI) acknowledge(c *middleware.Call, kind domain.Kind) error {
+func (a *Adapter) acknowledge(c *middleware.Call, kind domain.Kind) error {
 	entries, independent, err := parseAcks(c.Body)
 	if err != nil {
 		return err
@@ -37,7 +37,7 @@ func (a *messageAPI) acknowledge(c *middleware.Call, kind domain.Kind) error {
 	return c.JSON(http.StatusOK, api.AckResult{Success: settled, Fail: len(entries) - settled})
 }
 
-func (a *messageAPI) acknowledgeEach(c *middleware.Call, kind domain.Kind, entries []domain.Ack) error {
+func (a *Adapter) acknowledgeEach(c *middleware.Call, kind domain.Kind, entries []domain.Ack) error {
 	response := api.AckResult{Results: make([]api.AckOutcome, len(entries))}
 	if len(entries) > 0 {
 		rejected, err := a.Broker.AcknowledgeEach(c.Context(), c.Group, kind, entries)
@@ -96,7 +96,7 @@ func parseAck(in api.Ack) (domain.Ack, error) {
 	return entry, nil
 }
 
-func (a *messageAPI) extend(c *middleware.Call, kind domain.Kind) error {
+func (a *Adapter) extend(c *middleware.Call, kind domain.Kind) error {
 	req, err := decode.MessageBody[api.Extensions](c.Body)
 	switch {
 	case err != nil:

@@ -14,56 +14,24 @@ import (
 	"dms/facade/service"
 )
 
-// An Adapter serves the REST API. Its handlers are grouped by subject.
+// An Adapter serves the REST API.
 type Adapter struct {
-	queues      *queueAPI
-	messages    *messageAPI
-	monitoring  *monitoringAPI
-	projects    *projectAPI
-	definitions *definitionsAPI
+	*ports.Deps
+	gate  *middleware.Gate
+	svc   *service.Service
+	hub   *live.Hub
+	turns definitions.Turns
 }
 
 // New returns an adapter. The caller must close it.
 func New(s *service.Service) (a *Adapter, err error) {
-	b := backend{Deps: s.Deps, gate: s.Gate, svc: s}
-	a = &Adapter{&queueAPI{b}, &messageAPI{b}, &monitoringAPI{backend: b}, &projectAPI{b}, &definitionsAPI{backend: b}}
-	a.monitoring.hub, err = live.NewHub(live.Options{Look: a.monitoring.projectReader, Every: refreshInterval, Linger: refreshLinger})
-	if err != nil {
-		return nil, err
-	}
-	return a, nil
+	a = &Adapter{Deps: s.Deps, gate: s.Gate, svc: s}
+	a.hub, err = live.NewHub(live.Options{Look: a.projectReader, Every: refreshInterval, Linger: refreshLinger})
+	return a, err
 }
 
 // Close stops the readers of event streams and waits for them. No request may be running.
-func (a *Adapter) Close() { a.monitoring.hub.Close() }
-
-// backend is what every handler uses.
-type backend struct {
-	*ports.Deps
-	gate *middleware.Gate
-	svc  *service.Service
-}
-
-// queueAPI serves queues, consumer groups and resource tags.
-type queueAPI struct{ backend }
-
-// messageAPI sends, delivers, inspects and redrives messages.
-type messageAPI struct{ backend }
-
-// monitoringAPI serves metrics, alarms, health reports and event streams.
-type monitoringAPI struct {
-	backend
-	hub *live.Hub
-}
-
-// projectAPI serves access keys, quotas, the audit trail and the admin API.
-type projectAPI struct{ backend }
-
-// definitionsAPI exports and applies definitions files.
-type definitionsAPI struct {
-	backend
-	turns definitions.Turns
-}
+func (a *Adapter) Close() { a.hub.Close() }
 
 // Protocol writes errors in the format of the REST API, or as problem details for the admin API.
 type Protocol struct{}

@@ -14,7 +14,7 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-func (a *monitoringAPI) createAlarm(c *middleware.Call, req api.NewAlarm) error {
+func (a *Adapter) createAlarm(c *middleware.Call, req api.NewAlarm) error {
 	rule, err := parseRule(c, req)
 	if err != nil {
 		return err
@@ -27,7 +27,7 @@ func (a *monitoringAPI) createAlarm(c *middleware.Call, req api.NewAlarm) error 
 	return c.JSON(http.StatusCreated, a.newAlarmItem(created, alarm.State{}))
 }
 
-func (a *monitoringAPI) listAlarms(c *middleware.Call) error {
+func (a *Adapter) listAlarms(c *middleware.Call) error {
 	format := c.Query.Choice("format", "json", "prometheus")
 	if c.Query.Err != nil {
 		return c.Query.Err
@@ -47,7 +47,7 @@ func (a *monitoringAPI) listAlarms(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, list)
 }
 
-func (a *monitoringAPI) showAlarm(c *middleware.Call) error {
+func (a *Adapter) showAlarm(c *middleware.Call) error {
 	rule, state, err := a.Alarms.Alarm(c.Context(), c.Project.ID, c.Alarm)
 	if err != nil {
 		return err
@@ -62,7 +62,7 @@ func visibleRule(c *middleware.Call, r alarm.Rule) alarm.Rule {
 	return redactWebhooks(r)
 }
 
-func (a *monitoringAPI) replaceAlarm(c *middleware.Call, req api.NewAlarm) error {
+func (a *Adapter) replaceAlarm(c *middleware.Call, req api.NewAlarm) error {
 	rule, err := parseRule(c, req)
 	if err != nil {
 		return err
@@ -73,12 +73,12 @@ func (a *monitoringAPI) replaceAlarm(c *middleware.Call, req api.NewAlarm) error
 	return a.showAlarm(c)
 }
 
-func (a *monitoringAPI) deleteAlarm(c *middleware.Call) error {
+func (a *Adapter) deleteAlarm(c *middleware.Call) error {
 	return noContent(c, a.Alarms.DeleteAlarm(c.Context(), c.Project.ID, c.Alarm))
 }
 
 // muteAlarm stops the notifications of an alarm for some seconds; 0 turns them on again.
-func (a *monitoringAPI) muteAlarm(c *middleware.Call, req api.Mute) error {
+func (a *Adapter) muteAlarm(c *middleware.Call, req api.Mute) error {
 	seconds := api.ValueOr(req.Seconds, -1)
 	if maximum := int(alarm.MaxMute / time.Second); seconds < 0 || seconds > maximum {
 		return invalidf("seconds must be 0 to %d (%dd)", maximum, alarm.MaxMute/(24*time.Hour))
@@ -90,7 +90,7 @@ func (a *monitoringAPI) muteAlarm(c *middleware.Call, req api.Mute) error {
 	return a.showAlarm(c)
 }
 
-func (a *monitoringAPI) testAlarm(c *middleware.Call) error {
+func (a *Adapter) testAlarm(c *middleware.Call) error {
 	if c.Project.Held {
 		return errcode.Errorf(errcode.ProjectState, "the project is held, and calls no webhook until an operator activates it")
 	}
@@ -101,7 +101,7 @@ func (a *monitoringAPI) testAlarm(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, api.Notifications{Deliveries: convert(results, newDeliveryItem)})
 }
 
-func (a *monitoringAPI) alarmHistory(c *middleware.Call) error {
+func (a *Adapter) alarmHistory(c *middleware.Call) error {
 	all, err := a.Alarms.History(c.Context(), c.Project.ID, c.Alarm)
 	if err != nil {
 		return err
@@ -158,7 +158,7 @@ func hostOf(address string) string {
 	return u.Scheme + "://" + u.Host + "/..."
 }
 
-func (a *monitoringAPI) newAlarmItem(r alarm.Rule, s alarm.State) api.Alarm {
+func (a *Adapter) newAlarmItem(r alarm.Rule, s alarm.State) api.Alarm {
 	item := api.Alarm{
 		ID: r.ID, Name: r.Name, Description: r.Description, Metric: r.Metric, Comparison: r.Comparison, Threshold: r.Threshold,
 		For: r.For.Seconds(), ResolveThreshold: r.Resolve, ResolveFor: r.ResolveFor.Seconds(), Severity: r.Severity, Enabled: !r.Disabled,

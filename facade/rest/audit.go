@@ -18,7 +18,7 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-func (a *projectAPI) listAudit(c *middleware.Call) error {
+func (a *Adapter) listAudit(c *middleware.Call) error {
 	q, err := parseAuditQuery(c)
 	if err != nil {
 		return err
@@ -36,7 +36,7 @@ func (a *projectAPI) listAudit(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, list)
 }
 
-func (a *projectAPI) verifyAudit(c *middleware.Call) error {
+func (a *Adapter) verifyAudit(c *middleware.Call) error {
 	r, err := a.Audit.Verify(c.Context(), c.AuditTrail())
 	if err != nil {
 		return apierror.Unavailable(err)
@@ -157,7 +157,7 @@ func recordKey(c *middleware.Call, before audit.Fields, k tenancy.AccessKey) {
 }
 
 // keyBefore returns the settings of the key in the URL. They are empty if the key cannot be read, which must not prevent a change.
-func (a *projectAPI) keyBefore(c *middleware.Call) audit.Fields {
+func (a *Adapter) keyBefore(c *middleware.Call) audit.Fields {
 	keys, _ := a.AccessKeys.List(c.Context(), c.Project.ID)
 	if i := slices.IndexFunc(keys, func(k tenancy.AccessKey) bool { return k.ID == c.Item }); i >= 0 {
 		return keyFields(keys[i])

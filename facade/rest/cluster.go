@@ -10,7 +10,7 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-func (a *projectAPI) showCluster(c *middleware.Call) error {
+func (a *Adapter) showCluster(c *middleware.Call) error {
 	s, err := a.Cluster.Cluster(c.Context())
 	if err != nil {
 		return errcode.Wrap(errcode.Unavailable, err)
@@ -18,11 +18,11 @@ func (a *projectAPI) showCluster(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, s)
 }
 
-func (a *projectAPI) removeMember(c *middleware.Call) error {
+func (a *Adapter) removeMember(c *middleware.Call) error {
 	return changeMember(c, a.Cluster.RemoveMember)
 }
 
-func (a *projectAPI) retireMember(c *middleware.Call) error {
+func (a *Adapter) retireMember(c *middleware.Call) error {
 	return changeMember(c, a.Cluster.RetireMember)
 }
 

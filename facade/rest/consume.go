@@ -16,7 +16,7 @@ const (
 	minAckWait, maxAckWait = 0, int(domain.MaxHold / time.Second)
 )
 
-func (a *messageAPI) consume(c *middleware.Call, kind domain.Kind) error {
+func (a *Adapter) consume(c *middleware.Call, kind domain.Kind) error {
 	rec, err := parseReceive(c, kind)
 	if err != nil {
 		return err

@@ -24,11 +24,11 @@ const (
 	maxAuditedQueues = 100
 )
 
-func (a *definitionsAPI) definitionsOf(c *middleware.Call, p tenancy.Project, baseURL string) definitions.Project {
+func (a *Adapter) definitionsOf(c *middleware.Call, p tenancy.Project, baseURL string) definitions.Project {
 	return definitions.Project{Project: p, Call: c, Deps: a.Deps, Service: a.svc, Turns: &a.turns, BaseURL: baseURL}
 }
 
-func (a *definitionsAPI) exportDefinitions(c *middleware.Call) error {
+func (a *Adapter) exportDefinitions(c *middleware.Call) error {
 	f, err := a.definitionsOf(c, c.Project, "").Export(c.Context(), c.ManagesProject())
 	if err != nil {
 		return err
@@ -36,7 +36,7 @@ func (a *definitionsAPI) exportDefinitions(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, f)
 }
 
-func (a *definitionsAPI) applyDefinitions(c *middleware.Call) error {
+func (a *Adapter) applyDefinitions(c *middleware.Call) error {
 	o := definitions.Options{
 		DryRun: c.Query.Flag("dry_run", false), Prune: c.Query.Values.Get("prune"), DeleteMessages: c.Query.Flag("delete_messages", false),
 		Adopt: c.Query.Values.Get("adopt"), Budget: applyBudget,
@@ -77,14 +77,14 @@ func (a *definitionsAPI) applyDefinitions(c *middleware.Call) error {
 
 // Preload applies a definitions file without authentication or an audit record. It logs the settings that were not applied.
 func (a *Adapter) Preload(ctx context.Context, project tenancy.Project, file []byte) error {
-	result, err := a.definitions.definitionsOf(nil, project, "").Apply(ctx, file, definitions.Options{})
+	result, err := a.definitionsOf(nil, project, "").Apply(ctx, file, definitions.Options{})
 	for _, c := range result.Changes {
 		if c.Action == definitions.Differs {
 			result.Warnings = append(result.Warnings, fmt.Sprintf("%s %q: %s", c.Kind, c.Name, strings.Join(c.Kept, "; ")))
 		}
 	}
 	for _, warning := range result.Warnings {
-		a.definitions.Log.WarnContext(ctx, "definition not fully applied", "warning", warning)
+		a.Log.WarnContext(ctx, "definition not fully applied", "warning", warning)
 	}
 	return err
 }

@@ -45,7 +45,7 @@ func encodeUpdate(u live.Update, redacted bool) []byte {
 }
 
 // projectReader returns a function that reads the state of a project, once for all its event streams.
-func (a *monitoringAPI) projectReader(subject string) func(context.Context) live.Seen {
+func (a *Adapter) projectReader(subject string) func(context.Context) live.Seen {
 	turn := 0 // calls until alarms and jobs are read again
 	var latest latestSample
 	var failed panics.Backoff
@@ -65,7 +65,7 @@ func (a *monitoringAPI) projectReader(subject string) func(context.Context) live
 }
 
 // readProject reads the statistics of queues and groups and, if stored is true, alarms and jobs.
-func (a *monitoringAPI) readProject(ctx context.Context, project tenancy.ProjectID, stored bool, latest *latestSample) *projectState {
+func (a *Adapter) readProject(ctx context.Context, project tenancy.ProjectID, stored bool, latest *latestSample) *projectState {
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 	l := &projectState{seen: live.Seen{Topics: make(map[string][]live.Item)}, incomplete: make(map[domain.QueueID]bool)}

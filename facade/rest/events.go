@@ -31,7 +31,7 @@ const (
 
 // streamEvents sends the changes of a project as they happen, as server-sent events (HTML,
 // section 9.2).
-func (a *monitoringAPI) streamEvents(c *middleware.Call) error {
+func (a *Adapter) streamEvents(c *middleware.Call) error {
 	lifetime, err := streamLifetime(c)
 	if err != nil {
 		return err
@@ -120,7 +120,7 @@ func visibleUpdates(c *middleware.Call, updates []live.Update) []live.Update {
 
 // recheckStream checks whether the caller may still read the stream, and returns the final event if not. If the check itself
 // fails, the stream continues.
-func (a *monitoringAPI) recheckStream(c *middleware.Call, request *http.Request) (why api.CloseEvent, bye bool) {
+func (a *Adapter) recheckStream(c *middleware.Call, request *http.Request) (why api.CloseEvent, bye bool) {
 	caller, err := a.gate.CurrentCaller(c)
 	// If the caller's scope has changed, the stream must restart.
 	if may := caller.Can(tenancy.Observe, c.Project.ID); err == nil && (may == c.QueueScoped || !may && !caller.Limited(c.Project.ID)) {

@@ -12,7 +12,7 @@ import (
 	"dms/mapping/domain"
 )
 
-func (a *messageAPI) testFilter(c *middleware.Call, req api.FilterTest) error {
+func (a *Adapter) testFilter(c *middleware.Call, req api.FilterTest) error {
 	test, err := parseFilterTest(req)
 	if err != nil {
 		return err

@@ -13,7 +13,7 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-func (a *queueAPI) createGroups(c *middleware.Call, req api.NewGroups) error {
+func (a *Adapter) createGroups(c *middleware.Call, req api.NewGroups) error {
 	wanted, err := parseNewGroups(c, req, c.Project.Limits.GroupsPerQueue)
 	if err != nil {
 		return err
@@ -64,7 +64,7 @@ func parseNewGroups(c *middleware.Call, req api.NewGroups, maximum int) ([]domai
 	})
 }
 
-func (a *queueAPI) listGroups(c *middleware.Call) error {
+func (a *Adapter) listGroups(c *middleware.Call) error {
 	outcomes := c.Query.Flag("include_outcomes", false)
 	dead, counters := c.Query.Flag("include_deadletter", false), c.Query.Flag("include_messages_num", true)
 	if c.Query.Err != nil {
@@ -101,12 +101,12 @@ func (a *queueAPI) listGroups(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, list)
 }
 
-func (a *queueAPI) deleteGroup(c *middleware.Call) error {
+func (a *Adapter) deleteGroup(c *middleware.Call) error {
 	return noContent(c, a.Broker.DeleteGroup(c.Context(), c.Group))
 }
 
 // listConsumers lists the consumers of a group. Only operators and the queue's managers see their addresses and programs.
-func (a *messageAPI) listConsumers(c *middleware.Call) error {
+func (a *Adapter) listConsumers(c *middleware.Call) error {
 	found, err := a.Broker.Consumers(c.Context(), c.Group)
 	if err != nil {
 		return err
@@ -125,7 +125,7 @@ func (a *messageAPI) listConsumers(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, list)
 }
 
-func (a *queueAPI) updateGroup(c *middleware.Call, req api.GroupChange) error {
+func (a *Adapter) updateGroup(c *middleware.Call, req api.GroupChange) error {
 	target, delivery := api.Value(req.Target), req.Delivery.OrZero()
 	setsTarget, setsDelivery := target != api.TargetChange{}, req.Delivery.Given && (req.Delivery.Value == nil || delivery != api.DeliveryChange{})
 	onlyPauses := delivery.Paused.OrZero() && delivery == api.DeliveryChange{Paused: delivery.Paused}
@@ -164,6 +164,6 @@ func (a *queueAPI) updateGroup(c *middleware.Call, req api.GroupChange) error {
 	return c.JSON(http.StatusOK, a.newGroupSettings(c, g))
 }
 
-func (a *queueAPI) newGroupSettings(c *middleware.Call, g domain.Group) api.GroupSettings {
+func (a *Adapter) newGroupSettings(c *middleware.Call, g domain.Group) api.GroupSettings {
 	return api.GroupSettings{Ref: groupRef(g), Routing: newRoutingItem(c, a.svc.MaskGroup(c, g))}
 }

@@ -27,7 +27,7 @@ type latestSample struct {
 }
 
 // recentRows returns the rows of the project's groups, or nil if no recent sample can be read.
-func (a *monitoringAPI) recentRows(ctx context.Context, project tenancy.ProjectID, latest *latestSample) map[domain.GroupID]sample.Row {
+func (a *Adapter) recentRows(ctx context.Context, project tenancy.ProjectID, latest *latestSample) map[domain.GroupID]sample.Row {
 	if a.Now().Sub(latest.at) >= a.SampleEvery {
 		ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 		defer cancel()
@@ -65,7 +65,7 @@ func newGroupEvent(now time.Time, q domain.QueueStats, g domain.GroupStats, late
 }
 
 // showHealth lists the counts and states of the consumer groups that the caller may observe.
-func (a *monitoringAPI) showHealth(c *middleware.Call) error {
+func (a *Adapter) showHealth(c *middleware.Call) error {
 	only := queryQueue(c, "queue_id")
 	if c.Query.Err != nil {
 		return c.Query.Err

@@ -21,7 +21,7 @@ func newJobItem(j domain.Job) api.Job {
 }
 
 // listJobs lists the project's jobs, newest first.
-func (a *messageAPI) listJobs(c *middleware.Call) error {
+func (a *Adapter) listJobs(c *middleware.Call) error {
 	ref := domain.QueueRef{Project: c.Project.ID, Queue: queryQueue(c, "queue_id")}
 	if c.Query.Err != nil {
 		return c.Query.Err
@@ -33,17 +33,17 @@ func (a *messageAPI) listJobs(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, api.JobList{Jobs: convert(jobs, newJobItem)})
 }
 
-func (a *messageAPI) showJob(c *middleware.Call) error { return a.withJob(c, a.Broker.Job) }
+func (a *Adapter) showJob(c *middleware.Call) error { return a.withJob(c, a.Broker.Job) }
 
 // cancelJob stops a job. It does not undo the moves so far.
-func (a *messageAPI) cancelJob(c *middleware.Call) error {
+func (a *Adapter) cancelJob(c *middleware.Call) error {
 	return a.withJob(c, func(_ context.Context, project domain.QueueRef, id domain.JobID) (domain.Job, error) {
 		return a.svc.CancelJob(c, project, id)
 	})
 }
 
 // withJob calls act with the job in the URL, and responds with the result.
-func (a *messageAPI) withJob(c *middleware.Call, act func(context.Context, domain.QueueRef, domain.JobID) (domain.Job, error)) error {
+func (a *Adapter) withJob(c *middleware.Call, act func(context.Context, domain.QueueRef, domain.JobID) (domain.Job, error)) error {
 	id, err := domain.ParseJobID(c.Item)
 	if err != nil {
 		return err
@@ -56,7 +56,7 @@ func (a *messageAPI) withJob(c *middleware.Call, act func(context.Context, domai
 }
 
 // purgeQueue removes messages, or counts them in a dry run.
-func (a *messageAPI) purgeQueue(c *middleware.Call) error {
+func (a *Adapter) purgeQueue(c *middleware.Call) error {
 	p, err := parsePurge(c.Body)
 	if err != nil {
 		return err

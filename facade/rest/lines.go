@@ -17,7 +17,7 @@ import (
 const linesTimeout = 2 * time.Minute
 
 // sendLines sends each line of the body as a message. Log shippers read only the status, so one failed message fails the request.
-func (a *messageAPI) sendLines(c *middleware.Call) error {
+func (a *Adapter) sendLines(c *middleware.Call) error {
 	key, err := idempotencyKey(c.Request.Header)
 	if err != nil {
 		return err

@@ -36,7 +36,7 @@ func groupHistories(c *middleware.Call, all []domain.GroupHistory) []api.GroupHi
 
 // explain adds why groups have filtered out or skipped a message. A reason can quote the message, so the caller must be allowed to
 // test filters on it.
-func (a *messageAPI) explain(c *middleware.Call, seq uint64, groups []api.GroupHistory) error {
+func (a *Adapter) explain(c *middleware.Call, seq uint64, groups []api.GroupHistory) error {
 	for i := range groups {
 		g, outcome := &groups[i], domain.Outcome(groups[i].Outcome)
 		if outcome == domain.OutcomeSkipped && g.State == string(domain.Skipped) {
@@ -63,7 +63,7 @@ func (a *messageAPI) explain(c *middleware.Call, seq uint64, groups []api.GroupH
 
 // locateMessage finds a message by its ID. Only a caller that may inspect the queue gets its contents, because a consumer could not
 // otherwise read a settled message.
-func (a *messageAPI) locateMessage(c *middleware.Call) error {
+func (a *Adapter) locateMessage(c *middleware.Call) error {
 	if err := c.CheckData(middleware.ReadsContents, c.Queue.Queue, "finding a message"); err != nil {
 		return err
 	}

@@ -25,7 +25,7 @@ const (
 )
 
 // showMetrics lists the available metrics, or returns the data of those that the query names.
-func (a *monitoringAPI) showMetrics(c *middleware.Call) error {
+func (a *Adapter) showMetrics(c *middleware.Call) error {
 	if !c.Query.Has("metric") {
 		return c.JSON(http.StatusOK, api.MetricList{Metrics: sample.All()})
 	}

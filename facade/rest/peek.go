@@ -13,7 +13,7 @@ import (
 )
 
 // peekMessages shows messages without consuming them.
-func (a *messageAPI) peekMessages(c *middleware.Call) error {
+func (a *Adapter) peekMessages(c *middleware.Call) error {
 	withLast := c.Query.Flag("include_last_sequence", false)
 	p, err := parsePeek(c)
 	if err == nil && p.Source == domain.InDead {
@@ -82,7 +82,7 @@ func newDeadItem(d *domain.DeadLetter) *api.DeadLetter {
 }
 
 // appendPeeked appends an api.Peeked. It copies the body and the attributes from the stored payload unchanged.
-func (a *messageAPI) appendPeeked(c *middleware.Call, dst []byte, m domain.Peeked) []byte {
+func (a *Adapter) appendPeeked(c *middleware.Call, dst []byte, m domain.Peeked) []byte {
 	info := mustJSON(api.MessageInfo{
 		Sequence: m.Sequence, ID: string(m.ID), Sent: timestamp(m.Sent), Size: len(m.Payload), MessageTags: append([]string{}, m.MessageTags...),
 		State: string(m.State), Until: timestamp(m.Until), Due: timestamp(m.Due), Dead: newDeadItem(a.svc.MaskDeadLetter(c, m.Dead)),
@@ -94,7 +94,7 @@ func (a *messageAPI) appendPeeked(c *middleware.Call, dst []byte, m domain.Peeke
 func appendFields(open, object []byte) []byte { return append(append(open, ','), object[1:]...) }
 
 // showMessage shows one message, and its state and outcome in every group.
-func (a *messageAPI) showMessage(c *middleware.Call) error {
+func (a *Adapter) showMessage(c *middleware.Call) error {
 	seq, err := parseSequence("the sequence in the URL", c.Item)
 	explain := c.Query.Flag("explain", false)
 	if err := cmp.Or(err, c.Query.Err); err != nil {

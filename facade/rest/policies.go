@@ -12,7 +12,7 @@ import (
 	"dms/tenancy"
 )
 
-func (a *queueAPI) testPolicy(c *middleware.Call, req api.PolicyTest) error {
+func (a *Adapter) testPolicy(c *middleware.Call, req api.PolicyTest) error {
 	test, err := parsePolicyTest(req)
 	if err != nil {
 		return err

@@ -33,7 +33,7 @@ func newProjectItem(p tenancy.Project) api.Project {
 	}}
 }
 
-func (a *projectAPI) listProjects(c *middleware.Call) error {
+func (a *Adapter) listProjects(c *middleware.Call) error {
 	size, cursor := c.Query.Int("limit", defaultPage, 1, audit.MaxPage, errcode.BadParameters), c.Query.Single("cursor")
 	if c.Query.Err != nil {
 		return c.Query.Err
@@ -61,7 +61,7 @@ func (a *projectAPI) listProjects(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, list)
 }
 
-func (a *projectAPI) showProject(c *middleware.Call, id tenancy.ProjectID) error {
+func (a *Adapter) showProject(c *middleware.Call, id tenancy.ProjectID) error {
 	p, err := a.Tenants.Project(id)
 	if err != nil {
 		return projectError(err)
@@ -73,7 +73,7 @@ func (a *projectAPI) showProject(c *middleware.Call, id tenancy.ProjectID) error
 	return c.JSON(http.StatusOK, items[0])
 }
 
-func (a *projectAPI) createProject(c *middleware.Call, req api.NewProject) error {
+func (a *Adapter) createProject(c *middleware.Call, req api.NewProject) error {
 	var random [16]byte
 	rand.Read(random[:])
 	id, err := tenancy.ParseProjectID(api.ValueOr(req.ID, hex.EncodeToString(random[:])))
@@ -102,7 +102,7 @@ func (a *projectAPI) createProject(c *middleware.Call, req api.NewProject) error
 
 // createFirstKey creates a manager key in the project that this request has just created, and records that in the project's own
 // audit trail. Like any key, it expires no later than the access key that creates it.
-func (a *projectAPI) createFirstKey(c *middleware.Call, p tenancy.Project) (api.AccessKey, error) {
+func (a *Adapter) createFirstKey(c *middleware.Call, p tenancy.Project) (api.AccessKey, error) {
 	scope := tenancy.KeyScope{Roles: []tenancy.Role{tenancy.Manager}}
 	by := c.Caller()
 	by.Grants = map[tenancy.ProjectID]tenancy.Grant{p.ID: scope.Grant(p.Name)}
@@ -117,7 +117,7 @@ func (a *projectAPI) createFirstKey(c *middleware.Call, p tenancy.Project) (api.
 	return newAccessKeyItem(key, secret), a.gate.WriteAuditRecord(c, p.ID, http.StatusCreated, "")
 }
 
-func (a *projectAPI) changeProject(c *middleware.Call, id tenancy.ProjectID) error {
+func (a *Adapter) changeProject(c *middleware.Call, id tenancy.ProjectID) error {
 	var before audit.Fields
 	p, err := a.Tenants.Change(c.Context(), id, func(p tenancy.Project) (tenancy.Project, error) {
 		before = projectFields(p)
@@ -135,7 +135,7 @@ func (a *projectAPI) changeProject(c *middleware.Call, id tenancy.ProjectID) err
 }
 
 // deleteProject is idempotent, so that a client can retry it until it succeeds.
-func (a *projectAPI) deleteProject(c *middleware.Call, id tenancy.ProjectID) error {
+func (a *Adapter) deleteProject(c *middleware.Call, id tenancy.ProjectID) error {
 	if p, err := a.Tenants.Project(id); err == nil {
 		audit.NotesOf(c.Context()).Name(string(id), p.Name)
 	}
@@ -194,19 +194,19 @@ func applyProjectChange(p tenancy.Project, change api.ProjectChange) (tenancy.Pr
 // freezeTimeout outlasts the slowest request to an HTTP target.
 const freezeTimeout = 3 * time.Minute
 
-func (a *projectAPI) showState(c *middleware.Call) error {
+func (a *Adapter) showState(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, api.ProjectState{Frozen: c.Project.Frozen, Held: c.Project.Held})
 }
 
-func (a *projectAPI) freezeProject(c *middleware.Call, id tenancy.ProjectID) error {
+func (a *Adapter) freezeProject(c *middleware.Call, id tenancy.ProjectID) error {
 	return a.changeState(c, id, a.ProjectStates.Freeze)
 }
 
-func (a *projectAPI) activateProject(c *middleware.Call, id tenancy.ProjectID) error {
+func (a *Adapter) activateProject(c *middleware.Call, id tenancy.ProjectID) error {
 	return a.changeState(c, id, a.ProjectStates.Activate)
 }
 
-func (a *projectAPI) unfreezeProject(c *middleware.Call, id tenancy.ProjectID) error {
+func (a *Adapter) unfreezeProject(c *middleware.Call, id tenancy.ProjectID) error {
 	force := c.Query.Flag("force", false)
 	if c.Query.Err != nil {
 		return c.Query.Err
@@ -215,7 +215,7 @@ func (a *projectAPI) unfreezeProject(c *middleware.Call, id tenancy.ProjectID) e
 }
 
 // changeState applies a change to the project of the URL, and responds with the project.
-func (a *projectAPI) changeState(c *middleware.Call, id tenancy.ProjectID, change func(context.Context, tenancy.ProjectID) error) error {
+func (a *Adapter) changeState(c *middleware.Call, id tenancy.ProjectID, change func(context.Context, tenancy.ProjectID) error) error {
 	before, _ := a.Tenants.Project(id) // change reports a missing project
 	if err := change(c.Context(), id); err != nil {
 		return projectError(err)

@@ -19,7 +19,7 @@ import (
 	"dms/tenancy/base/panics"
 )
 
-func (a *queueAPI) createQueue(c *middleware.Call, req api.NewQueue) error {
+func (a *Adapter) createQueue(c *middleware.Call, req api.NewQueue) error {
 	q, err := parseNewQueue(req)
 	if err != nil {
 		return err
@@ -50,7 +50,7 @@ func parseNewQueue(req api.NewQueue) (_ domain.NewQueue, err error) {
 	return q, nil
 }
 
-func (a *queueAPI) updateQueue(c *middleware.Call, req api.QueueChange) error {
+func (a *Adapter) updateQueue(c *middleware.Call, req api.QueueChange) error {
 	change, err := parseQueueChange(req)
 	if err != nil {
 		return err
@@ -105,7 +105,7 @@ func keepOf(given *string) *domain.Keep {
 	return new(domain.Keep(cmp.Or(*given, "nothing"))) // Validate rejects "nothing" and lists the valid values
 }
 
-func (a *queueAPI) listQueues(c *middleware.Call) error {
+func (a *Adapter) listQueues(c *middleware.Call) error {
 	dead, links := c.Query.Flag("include_deadletter", false), c.Query.Flag("include_sqs", false)
 	c.Query.Flag("include_messages_num", false) // only validated: the counts are always included
 	if c.Query.Err != nil {
@@ -129,7 +129,7 @@ func (a *queueAPI) listQueues(c *middleware.Call) error {
 
 // visibleQueues returns the queues that the caller may observe. The parameter "name" selects those with this ID or, after
 // prefix, this name, at a cost that does not depend on the others.
-func (a *queueAPI) visibleQueues(c *middleware.Call, prefix string) (queues []domain.Queue, err error) {
+func (a *Adapter) visibleQueues(c *middleware.Call, prefix string) (queues []domain.Queue, err error) {
 	name := c.Query.Values.Get("name")
 	var ref domain.QueueRef
 	if _, notID := domain.ParseQueueID(name); name != "" && notID != nil {
@@ -155,7 +155,7 @@ func (a *queueAPI) visibleQueues(c *middleware.Call, prefix string) (queues []do
 }
 
 // linkedQueues returns some queues with their possible dead-letter queues and sources. It finds them in cached settings.
-func (a *queueAPI) linkedQueues(c *middleware.Call, some ...domain.Queue) ([]domain.Queue, error) {
+func (a *Adapter) linkedQueues(c *middleware.Call, some ...domain.Queue) ([]domain.Queue, error) {
 	links := func(from, to domain.Queue) bool {
 		return from.SQS[domain.SQSDeadQueue] == string(to.Ref.Queue) || from.DeadQueueName() == to.Name
 	}
@@ -165,7 +165,7 @@ func (a *queueAPI) linkedQueues(c *middleware.Call, some ...domain.Queue) ([]dom
 	})
 }
 
-func (a *queueAPI) showQueue(c *middleware.Call) error {
+func (a *Adapter) showQueue(c *middleware.Call) error {
 	dead, links := c.Query.Flag("include_deadletter", false), c.Query.Flag("include_sqs", false)
 	sources := c.Query.Flag("include_sources", false)
 	if c.Query.Err != nil {
@@ -197,7 +197,7 @@ func (a *queueAPI) showQueue(c *middleware.Call) error {
 }
 
 // sourcesOf returns those of the queues and topics that deliver to a queue and that the caller may observe.
-func (a *queueAPI) sourcesOf(c *middleware.Call, name string, queues []domain.Queue) (sources []api.Ref, _ error) {
+func (a *Adapter) sourcesOf(c *middleware.Call, name string, queues []domain.Queue) (sources []api.Ref, _ error) {
 	flows, err := a.Broker.Flows(c.Context(), c.Project.ID)
 	for _, q := range queues {
 		if slices.Contains(flows[q.Name].Destinations, name) && c.MayObserve(q.Ref.Queue) {
@@ -207,12 +207,12 @@ func (a *queueAPI) sourcesOf(c *middleware.Call, name string, queues []domain.Qu
 	return sources, err
 }
 
-func (a *queueAPI) deleteQueue(c *middleware.Call) error {
+func (a *Adapter) deleteQueue(c *middleware.Call) error {
 	return noContent(c, a.svc.DeleteQueue(c))
 }
 
 // newQueueItem describes a queue with masked attributes. It includes the dead-letter settings only if deadLetters is set.
-func (a *queueAPI) newQueueItem(c *middleware.Call, q domain.Queue, deadLetters bool) api.Queue {
+func (a *Adapter) newQueueItem(c *middleware.Call, q domain.Queue, deadLetters bool) api.Queue {
 	item := api.Queue{
 		ID: string(q.Ref.Queue), Name: q.Name, Description: q.Description, Mode: string(q.Mode),
 		Minutes: int64(cmp.Or(q.Retention, domain.Retention) / time.Minute), CreatedMillis: q.Created.Unix() * 1000, EffDate: q.Created.Unix() * 1000,
@@ -260,7 +260,7 @@ const (
 )
 
 // deleteQueues deletes several queues and reports the result of each.
-func (a *queueAPI) deleteQueues(c *middleware.Call, req api.QueueDeletion) error {
+func (a *Adapter) deleteQueues(c *middleware.Call, req api.QueueDeletion) error {
 	if len(req.Queues) == 0 || len(req.Queues) > maxDeletes {
 		return invalidf("queues must have 1 to %d elements", maxDeletes)
 	}
@@ -286,7 +286,7 @@ func (a *queueAPI) deleteQueues(c *middleware.Call, req api.QueueDeletion) error
 	return c.JSON(http.StatusOK, api.DeletedQueues{Queues: results})
 }
 
-func (a *queueAPI) deleteOne(c *middleware.Call, text string) (_ api.DeletedQueue, name string) {
+func (a *Adapter) deleteOne(c *middleware.Call, text string) (_ api.DeletedQueue, name string) {
 	id, err := c.ParseQueueID(text)
 	if err == nil {
 		err = c.Enforce(id, policy.Delete)

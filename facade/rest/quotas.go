@@ -21,7 +21,7 @@ const (
 	usageTimeout = 20 * time.Second // for one page of projects
 )
 
-func (a *projectAPI) showQuotas(c *middleware.Call) error {
+func (a *Adapter) showQuotas(c *middleware.Call) error {
 	withStorage := c.Query.Flag("include_storage", false)
 	withTopics := c.Query.Flag("include_topics", false)
 	if c.Query.Err != nil {
@@ -45,7 +45,7 @@ func (a *projectAPI) showQuotas(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, list)
 }
 
-func (a *projectAPI) readUsage(ctx context.Context, id tenancy.ProjectID, withStorage bool) (api.ProjectUsage, error) {
+func (a *Adapter) readUsage(ctx context.Context, id tenancy.ProjectID, withStorage bool) (api.ProjectUsage, error) {
 	queues, err := a.Broker.Queues(ctx, id)
 	topics := domain.CountTopics(queues)
 	used := api.ProjectUsage{Queues: len(queues) - topics, Topics: topics}
@@ -59,7 +59,7 @@ func (a *projectAPI) readUsage(ctx context.Context, id tenancy.ProjectID, withSt
 }
 
 // addUsage fills in the usage of projects if the request asks for it. An unavailable project gets none, and does not fail the list.
-func (a *projectAPI) addUsage(c *middleware.Call, projects []api.Project) error {
+func (a *Adapter) addUsage(c *middleware.Call, projects []api.Project) error {
 	if !c.Query.Flag("include_usage", false) {
 		return c.Query.Err
 	}

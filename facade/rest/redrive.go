@@ -12,7 +12,7 @@ import (
 )
 
 // redriveDeadLetters starts to move dead letters, or counts them.
-func (a *messageAPI) redriveDeadLetters(c *middleware.Call) error {
+func (a *Adapter) redriveDeadLetters(c *middleware.Call) error {
 	group, req, err := parseRedrive(c)
 	if err != nil {
 		return err
@@ -91,7 +91,7 @@ func parseSequences(given bool, all []uint64) ([]uint64, error) {
 	return decode.Each("sequences", all, checkSequence)
 }
 
-func (a *messageAPI) checkRedrive(c *middleware.Call, group domain.GroupID, req domain.Redrive) error {
+func (a *Adapter) checkRedrive(c *middleware.Call, group domain.GroupID, req domain.Redrive) error {
 	if err := a.svc.EnforceMove(c, c.Queue.Queue); err != nil {
 		return err
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // seekGroup resets the position of a group, or previews the effect.
-func (a *queueAPI) seekGroup(c *middleware.Call, req api.Seek) error {
+func (a *Adapter) seekGroup(c *middleware.Call, req api.Seek) error {
 	p, err := parsePosition(req.Position)
 	if err != nil {
 		return err
@@ -45,7 +45,7 @@ func parsePosition(in api.Position) (*domain.Position, error) {
 	return p, cmp.Or(err, p.Validate())
 }
 
-func (a *queueAPI) checkSeek(c *middleware.Call, to domain.Position) error {
+func (a *Adapter) checkSeek(c *middleware.Call, to domain.Position) error {
 	g, err := groupToCheck(c, a.Broker, c.Group.Group)
 	switch selective := g.Routing.Filter != "" || len(g.MessageTags) > 0; {
 	case err != nil:

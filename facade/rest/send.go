@@ -22,16 +22,16 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-func (a *messageAPI) sendMessages(c *middleware.Call) error { return a.send(c, parseSend) }
+func (a *Adapter) sendMessages(c *middleware.Call) error { return a.send(c, parseSend) }
 
-func (a *messageAPI) sendBulk(c *middleware.Call) error { return a.send(c, parseBulkSend) }
+func (a *Adapter) sendBulk(c *middleware.Call) error { return a.send(c, parseBulkSend) }
 
 // importMessages checks neither the size nor the attributes of a message, so that it accepts all that an export can contain.
-func (a *messageAPI) importMessages(c *middleware.Call) error {
+func (a *Adapter) importMessages(c *middleware.Call) error {
 	return a.send(c, func(body []byte) (sendRequest, error) { return parseMessages(body, domain.MaxBulkSend, nil) })
 }
 
-func (a *messageAPI) send(c *middleware.Call, parse func([]byte) (sendRequest, error)) error {
+func (a *Adapter) send(c *middleware.Call, parse func([]byte) (sendRequest, error)) error {
 	key, err := idempotencyKey(c.Request.Header)
 	if err != nil {
 		return err
@@ -59,7 +59,7 @@ func (a *messageAPI) send(c *middleware.Call, parse func([]byte) (sendRequest, e
 
 // checkForSQS rejects an empty body or an invalid attribute for a topic, or for a queue that SQS clients use. SQS and SNS have no
 // such messages, so their clients do not expect them.
-func (a *messageAPI) checkForSQS(c *middleware.Call, req sendRequest) error {
+func (a *Adapter) checkForSQS(c *middleware.Call, req sendRequest) error {
 	i := slices.IndexFunc(req.messages, func(m domain.Message) bool { return bytes.HasPrefix(m.Payload, []byte(`{"body":""`)) })
 	if i < 0 && req.notSQS == nil {
 		return nil
@@ -75,7 +75,7 @@ func (a *messageAPI) checkForSQS(c *middleware.Call, req sendRequest) error {
 }
 
 // deduplicate makes the deduplication IDs of a request, if it has any, take effect as those of SQS and SNS do.
-func (a *messageAPI) deduplicate(c *middleware.Call, req sendRequest, key string) error {
+func (a *Adapter) deduplicate(c *middleware.Call, req sendRequest, key string) error {
 	switch {
 	case len(req.deduplicationIDs) == 0:
 		return nil

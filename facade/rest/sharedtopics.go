@@ -12,7 +12,7 @@ import (
 
 // These routes manage the subscriptions of a queue to topics of other projects.
 
-func (a *queueAPI) listSharedTopics(c *middleware.Call) error {
+func (a *Adapter) listSharedTopics(c *middleware.Call) error {
 	q, _, err := a.Broker.CurrentSQSQueue(c.Context(), c.Queue)
 	if err != nil {
 		return err
@@ -25,7 +25,7 @@ func (a *queueAPI) listSharedTopics(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, api.SharedTopicList{Topics: topics})
 }
 
-func (a *queueAPI) newSharedTopic(c *middleware.Call, t service.SharedTopic) api.SharedTopic {
+func (a *Adapter) newSharedTopic(c *middleware.Call, t service.SharedTopic) api.SharedTopic {
 	item := api.SharedTopic{ARN: t.ARN.String(), Unavailable: t.Unavailable, Revoked: t.Revoked}
 	if t.Unavailable {
 		return item
@@ -40,7 +40,7 @@ func (a *queueAPI) newSharedTopic(c *middleware.Call, t service.SharedTopic) api
 }
 
 // sharedTopic returns the topic in the URL, and the name of the call's queue.
-func (a *queueAPI) sharedTopic(c *middleware.Call) (topic snstopic.ARN, queue string, _ error) {
+func (a *Adapter) sharedTopic(c *middleware.Call) (topic snstopic.ARN, queue string, _ error) {
 	topic, _, err := snstopic.ParseARN("topic_arn", c.Item)
 	if err != nil {
 		return topic, "", errcode.Errorf(errcode.BadParameters, "the topic must be given as arn:aws:sns:REGION:ACCOUNT:TOPIC")
@@ -52,7 +52,7 @@ func (a *queueAPI) sharedTopic(c *middleware.Call) (topic snstopic.ARN, queue st
 	return topic, q.Name, err
 }
 
-func (a *queueAPI) subscribeQueue(c *middleware.Call, req api.SubscriptionChange) error {
+func (a *Adapter) subscribeQueue(c *middleware.Call, req api.SubscriptionChange) error {
 	attributes, err := a.subscriptionAttributes(c, req)
 	if err != nil {
 		return err
@@ -64,7 +64,7 @@ func (a *queueAPI) subscribeQueue(c *middleware.Call, req api.SubscriptionChange
 	return noContent(c, err)
 }
 
-func (a *queueAPI) unsubscribeQueue(c *middleware.Call) error {
+func (a *Adapter) unsubscribeQueue(c *middleware.Call) error {
 	topic, queue, err := a.sharedTopic(c)
 	if err == nil {
 		err = a.svc.UnsubscribeQueue(c, topic, c.Queue, queue)

@@ -14,7 +14,7 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-func (a *queueAPI) createSQSQueue(c *middleware.Call, req api.NewAWSQueue) error {
+func (a *Adapter) createSQSQueue(c *middleware.Call, req api.NewAWSQueue) error {
 	if sqsqueue.CheckName(req.Name, strings.HasSuffix(req.Name, sqsqueue.FIFO)) == nil {
 		if _, err := a.Broker.QueueNamed(c.Context(), c.Project.ID, req.Name, true); err == nil {
 			return &errcode.Error{Code: errcode.QueueExists}
@@ -27,7 +27,7 @@ func (a *queueAPI) createSQSQueue(c *middleware.Call, req api.NewAWSQueue) error
 	return c.JSON(http.StatusCreated, api.Ref{ID: string(id), Name: req.Name})
 }
 
-func (a *queueAPI) updateSQSAttributes(c *middleware.Call) error {
+func (a *Adapter) updateSQSAttributes(c *middleware.Call) error {
 	changed, err := parseAttributesChange(c.Body)
 	if err != nil {
 		return err
@@ -50,7 +50,7 @@ func parseAttributesChange(body []byte) (map[string]string, error) {
 	return req.Attributes, err
 }
 
-func (a *queueAPI) redriveToSource(c *middleware.Call, req api.RedriveToSource) error {
+func (a *Adapter) redriveToSource(c *middleware.Call, req api.RedriveToSource) error {
 	other, err := optional(req.Other, c.ParseQueueID)
 	if err := cmp.Or(err, checkRate(req.Rate, service.MaxMoveRate)); err != nil {
 		return err
@@ -69,7 +69,7 @@ func (a *queueAPI) redriveToSource(c *middleware.Call, req api.RedriveToSource) 
 }
 
 // addSQSLinks links the items to those of the queues that the caller may observe.
-func (a *queueAPI) addSQSLinks(c *middleware.Call, items []api.Queue, queues []domain.Queue) {
+func (a *Adapter) addSQSLinks(c *middleware.Call, items []api.Queue, queues []domain.Queue) {
 	targets, sources := domain.DeadQueues(queues), make(map[domain.QueueID][]api.Ref)
 	for _, q := range queues {
 		if target, ok := targets[q.Ref.Queue]; ok && c.MayObserve(q.Ref.Queue) {

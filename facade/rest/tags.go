@@ -14,7 +14,7 @@ import (
 
 func newTagItem(t domain.Tag) api.Tag { return api.Tag{Key: t.Key, Value: &t.Value} }
 
-func (a *queueAPI) queueTags(c *middleware.Call) error {
+func (a *Adapter) queueTags(c *middleware.Call) error {
 	tags, err := a.Broker.QueueTags(c.Context(), c.Queue)
 	if err != nil {
 		return err
@@ -22,7 +22,7 @@ func (a *queueAPI) queueTags(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, api.TagList{Tags: convert(tags, newTagItem)})
 }
 
-func (a *queueAPI) projectTags(c *middleware.Call) error {
+func (a *Adapter) projectTags(c *middleware.Call) error {
 	tags, err := a.Broker.ProjectTags(c.Context(), c.Project.ID)
 	if err != nil {
 		return err
@@ -34,7 +34,7 @@ func (a *queueAPI) projectTags(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, list)
 }
 
-func (a *queueAPI) addTag(c *middleware.Call, req api.NewTag) error {
+func (a *Adapter) addTag(c *middleware.Call, req api.NewTag) error {
 	if req.Tag == nil {
 		return invalidf("tag is missing")
 	}
@@ -45,7 +45,7 @@ func (a *queueAPI) addTag(c *middleware.Call, req api.NewTag) error {
 	return noContent(c, a.Broker.PutTags(c.Context(), c.Queue, []domain.Tag{tag}))
 }
 
-func (a *queueAPI) deleteTag(c *middleware.Call) error {
+func (a *Adapter) deleteTag(c *middleware.Call) error {
 	if err := domain.ValidateTagKey(c.Item); err != nil {
 		return err
 	}
@@ -60,7 +60,7 @@ func (a *queueAPI) deleteTag(c *middleware.Call) error {
 }
 
 // changeTags adds or removes several tags. Removing a missing tag succeeds.
-func (a *queueAPI) changeTags(c *middleware.Call, req api.TagAction) error {
+func (a *Adapter) changeTags(c *middleware.Call, req api.TagAction) error {
 	action := policy.Tag
 	if req.Action == "delete" {
 		action = policy.Untag
@@ -100,7 +100,7 @@ func tagToStore(t api.Tag) domain.Tag { return domain.Tag{Key: t.Key, Value: api
 const maxPage = 1000
 
 // findQueues searches queues by their tags and names, or counts them.
-func (a *queueAPI) findQueues(c *middleware.Call, req api.TagSearch) error {
+func (a *Adapter) findQueues(c *middleware.Call, req api.TagSearch) error {
 	query, err := parseTagQuery(req)
 	limit := api.ValueOr(req.Limit, maxPage)
 	switch {

@@ -169,7 +169,7 @@ func parseNewRouting(c *middleware.Call, in api.GroupChange) (r domain.Routing, 
 }
 
 // checkNewRouting is CheckRouting for the groups of a create request.
-func (a *queueAPI) checkNewRouting(c *middleware.Call, wanted []domain.NewGroup) error {
+func (a *Adapter) checkNewRouting(c *middleware.Call, wanted []domain.NewGroup) error {
 	for _, g := range wanted {
 		if g.Routing.Delivery != (domain.DeliveryPolicy{}) {
 			auditDelivery(c, g.Routing.Delivery)

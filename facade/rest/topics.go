@@ -16,14 +16,14 @@ import (
 
 // A topic is a queue, and a subscription one of its groups. The routes of queues therefore publish, and set delivery policies.
 
-func (a *queueAPI) newTopicItem(c *middleware.Call, q domain.Queue) api.Queue {
+func (a *Adapter) newTopicItem(c *middleware.Call, q domain.Queue) api.Queue {
 	item := a.newQueueItem(c, q, true)
 	item.Name = strings.TrimPrefix(q.Name, domain.TopicPrefix)
 	item.ARN = a.svc.TopicARN(c, item.Name).String()
 	return item
 }
 
-func (a *queueAPI) listTopics(c *middleware.Call) error {
+func (a *Adapter) listTopics(c *middleware.Call) error {
 	queues, err := a.visibleQueues(c, domain.TopicPrefix)
 	if err != nil {
 		return err
@@ -37,7 +37,7 @@ func (a *queueAPI) listTopics(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, list)
 }
 
-func (a *queueAPI) createTopic(c *middleware.Call, req api.NewAWSQueue) error {
+func (a *Adapter) createTopic(c *middleware.Call, req api.NewAWSQueue) error {
 	attributes := make(map[string]string)
 	if strings.HasSuffix(req.Name, sqsqueue.FIFO) {
 		attributes[snstopic.FifoTopic] = "true"
@@ -54,7 +54,7 @@ func (a *queueAPI) createTopic(c *middleware.Call, req api.NewAWSQueue) error {
 }
 
 // onTopic runs a handler only if the queue in the URL is a topic.
-func (a *queueAPI) onTopic(handle func(*middleware.Call) error) func(*middleware.Call) error {
+func (a *Adapter) onTopic(handle func(*middleware.Call) error) func(*middleware.Call) error {
 	return func(c *middleware.Call) error {
 		if _, err := a.svc.Topic(c); err != nil {
 			return err
@@ -63,7 +63,7 @@ func (a *queueAPI) onTopic(handle func(*middleware.Call) error) func(*middleware
 	}
 }
 
-func (a *queueAPI) showTopic(c *middleware.Call) error {
+func (a *Adapter) showTopic(c *middleware.Call) error {
 	q, err := a.Broker.Queue(c.Context(), c.Queue)
 	if err != nil {
 		return err
@@ -71,7 +71,7 @@ func (a *queueAPI) showTopic(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, a.newTopicItem(c, q))
 }
 
-func (a *queueAPI) updateTopic(c *middleware.Call) error {
+func (a *Adapter) updateTopic(c *middleware.Call) error {
 	changed, err := parseAttributesChange(c.Body)
 	if err != nil {
 		return err
@@ -82,7 +82,7 @@ func (a *queueAPI) updateTopic(c *middleware.Call) error {
 	return a.showTopic(c)
 }
 
-func (a *queueAPI) listSubscriptions(c *middleware.Call) error {
+func (a *Adapter) listSubscriptions(c *middleware.Call) error {
 	groups, err := a.svc.Subscriptions(c, c.Queue)
 	if err != nil {
 		return err
@@ -91,7 +91,7 @@ func (a *queueAPI) listSubscriptions(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, api.SubscriptionList{Subscriptions: settings})
 }
 
-func (a *queueAPI) subscribe(c *middleware.Call, req api.NewSubscription) error {
+func (a *Adapter) subscribe(c *middleware.Call, req api.NewSubscription) error {
 	wanted := service.NewSubscription{Endpoint: req.URL, Exclusive: true}
 	var err error
 	switch wanted.Attributes, err = a.subscriptionAttributes(c, req.SubscriptionChange); {
@@ -109,7 +109,7 @@ func (a *queueAPI) subscribe(c *middleware.Call, req api.NewSubscription) error 
 	return c.JSON(http.StatusCreated, a.newGroupSettings(c, g))
 }
 
-func (a *queueAPI) updateSubscription(c *middleware.Call, req api.SubscriptionChange) error {
+func (a *Adapter) updateSubscription(c *middleware.Call, req api.SubscriptionChange) error {
 	attributes, err := a.subscriptionAttributes(c, req)
 	if err != nil {
 		return err
@@ -122,7 +122,7 @@ func (a *queueAPI) updateSubscription(c *middleware.Call, req api.SubscriptionCh
 }
 
 // subscriptionAttributes returns the SNS attributes of a request, with its dead-letter queue as the RedrivePolicy.
-func (a *queueAPI) subscriptionAttributes(c *middleware.Call, req api.SubscriptionChange) (map[string]string, error) {
+func (a *Adapter) subscriptionAttributes(c *middleware.Call, req api.SubscriptionChange) (map[string]string, error) {
 	if req.DeadLetterQueue == nil {
 		return req.Attributes, nil
 	}
@@ -138,13 +138,13 @@ func (a *queueAPI) subscriptionAttributes(c *middleware.Call, req api.Subscripti
 }
 
 // queueARN returns the ARN of a queue that a request names by its name or its ARN.
-func (a *queueAPI) queueARN(c *middleware.Call, queue string) string {
+func (a *Adapter) queueARN(c *middleware.Call, queue string) string {
 	if sqsqueue.AccountOfARN(queue) != "" {
 		return queue
 	}
 	return a.svc.QueueARN(c, queue)
 }
 
-func (a *queueAPI) unsubscribe(c *middleware.Call) error {
+func (a *Adapter) unsubscribe(c *middleware.Call) error {
 	return noContent(c, a.svc.Unsubscribe(c))
 }

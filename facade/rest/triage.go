@@ -10,7 +10,7 @@ import (
 	"dms/mapping/domain"
 )
 
-func (a *messageAPI) listBlockedKeys(c *middleware.Call) error {
+func (a *Adapter) listBlockedKeys(c *middleware.Call) error {
 	found, err := a.Broker.BlockedKeys(c.Context(), c.Group)
 	if err != nil {
 		return err
@@ -28,7 +28,7 @@ func (a *messageAPI) listBlockedKeys(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, list)
 }
 
-func (a *messageAPI) listCauses(c *middleware.Call) error {
+func (a *Adapter) listCauses(c *middleware.Call) error {
 	group := queryGroup(c, "group_id")
 	if c.Query.Err != nil {
 		return c.Query.Err
@@ -49,7 +49,7 @@ func (a *messageAPI) listCauses(c *middleware.Call) error {
 	return c.JSON(http.StatusOK, list)
 }
 
-func (a *messageAPI) cancelMessage(c *middleware.Call) error {
+func (a *Adapter) cancelMessage(c *middleware.Call) error {
 	id, err := parseMessageID(c.Item)
 	if err == nil {
 		err = a.Broker.CancelMessage(c.Context(), c.Queue, id)
@@ -57,7 +57,7 @@ func (a *messageAPI) cancelMessage(c *middleware.Call) error {
 	return noContent(c, err)
 }
 
-func (a *messageAPI) skipMessage(c *middleware.Call) error {
+func (a *Adapter) skipMessage(c *middleware.Call) error {
 	seq, _, err := parseWithdrawal[struct{}](c)
 	if err != nil {
 		return err
@@ -65,7 +65,7 @@ func (a *messageAPI) skipMessage(c *middleware.Call) error {
 	return noContent(c, a.Broker.SkipMessage(c.Context(), c.Group, seq))
 }
 
-func (a *messageAPI) deadLetterMessage(c *middleware.Call) error {
+func (a *Adapter) deadLetterMessage(c *middleware.Call) error {
 	seq, req, err := parseWithdrawal[api.Withdrawal](c)
 	if err != nil {
 		return err
