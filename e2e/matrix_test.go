@@ -105,10 +105,7 @@ func TestTheIsolationMatrix(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	sealing, err := set.Sealing("token")
-	if err != nil {
-		t.Fatal(err)
-	}
+	sealing := set.Sealing("token")
 	sealer, err := token.New(sealing, nil)
 	if err != nil {
 		t.Fatal(err)

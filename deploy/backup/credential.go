@@ -44,10 +44,7 @@ type Credential struct {
 
 // NewCredential derives the credential from the keys of a cluster.
 func NewCredential(set *keyring.Set) (*Credential, error) {
-	sealing, err := set.Sealing("backup")
-	if err != nil {
-		return nil, err
-	}
+	sealing := set.Sealing("backup")
 	boxes, err := seal.New(sealing)
 	if err != nil {
 		return nil, fmt.Errorf("backup credential: %w", err)

@@ -44,11 +44,8 @@ func LoadKey(dir string) (*Key, error) {
 	return newKey(set)
 }
 
-func newKey(set *keyring.Set) (*Key, error) {
-	encryption, authentication, err := set.Backup()
-	if err != nil {
-		return nil, err
-	}
+func newKey(set *keyring.Set) (_ *Key, err error) {
+	encryption, authentication := set.Backup()
 	k, passphrase := &Key{macKey: authentication}, hex.EncodeToString(encryption)
 	if k.recipient, err = age.NewScryptRecipient(passphrase); err != nil {
 		return nil, err

@@ -158,10 +158,7 @@ func share(disk int64, members int) int64 {
 // Preflight checks a server's data directory and storage limit as Start would, and returns the limit in bytes. It changes
 // nothing, and is safe while the server runs.
 func Preflight(o Options) (limit int64, err error) {
-	all, err := o.Keys.Store()
-	if err != nil {
-		return 0, err
-	}
+	all := o.Keys.Store()
 	have, err := identity{Cluster: o.Keys.ClusterID().String(), Name: o.Name, Encrypted: o.Encrypted}.match(o.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = checkEmpty(o.Dir)

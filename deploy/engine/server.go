@@ -112,10 +112,7 @@ func Start(o Options) (*Server, error) {
 // claim verifies or creates the identity file of the data directory. It returns the identity and the directory's
 // encryption key.
 func (o Options) claim() (have identity, storeKey string, err error) {
-	all, err := o.Keys.Store()
-	if err != nil {
-		return have, "", err
-	}
+	all := o.Keys.Store()
 	want := identity{Cluster: o.Keys.ClusterID().String(), Name: o.Name, Encrypted: o.Encrypted}
 	if o.Encrypted {
 		want.Key = all[0].ID

@@ -190,10 +190,7 @@ func TestLoadRefusesWhatIsNotWhole(t *testing.T) {
 
 func TestNothingSecretIsPrinted(t *testing.T) {
 	dir, set := made(t)
-	sealing, err := set.Sealing("handle")
-	if err != nil {
-		t.Fatal(err)
-	}
+	sealing := set.Sealing("handle")
 	var out bytes.Buffer
 	log := slog.New(slog.NewTextHandler(&out, nil))
 	log.Info("x", "set", set, "key", sealing[0], "keys", sealing)
@@ -229,14 +226,8 @@ func TestSealingKeysDifferByPurposeAndKeepTheirOrder(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	handle, err := set.Sealing("handle")
-	if err != nil {
-		t.Fatal(err)
-	}
-	token, err := set.Sealing("token")
-	if err != nil {
-		t.Fatal(err)
-	}
+	handle := set.Sealing("handle")
+	token := set.Sealing("token")
 	if diff := cmp.Diff([]byte{7, 3}, []byte{handle[0].ID, handle[1].ID}); diff != "" {
 		t.Errorf("ids (-want +got):\n%s", diff)
 	}
@@ -247,10 +238,7 @@ func TestSealingKeysDifferByPurposeAndKeepTheirOrder(t *testing.T) {
 		}
 		seen[k.Secret] = true
 	}
-	again, err := set.Sealing("handle")
-	if err != nil {
-		t.Fatal(err)
-	}
+	again := set.Sealing("handle")
 	if again[0].Secret != handle[0].Secret {
 		t.Error("the same purpose gives another key")
 	}
@@ -308,22 +296,20 @@ func FuzzSealingKeys(f *testing.F) {
 
 func TestRotatedKeysOfTheStoreComeFirst(t *testing.T) {
 	dir, set := made(t)
-	derived, err := set.Store()
-	if err != nil || len(derived) != 1 || derived[0].ID != 0 {
-		t.Fatalf("before a rotation there are %v, %v", derived, err)
+	derived := set.Store()
+	if len(derived) != 1 || derived[0].ID != 0 {
+		t.Fatalf("before a rotation there are %v", derived)
 	}
 	for want := range byte(2) {
 		if id, err := Rotate(dir, Store); err != nil || id != want+1 {
 			t.Fatalf("rotation %d gives key %d, %v", want, id, err)
 		}
 	}
-	if set, err = Load(dir); err != nil {
-		t.Fatal(err)
-	}
-	all, err := set.Store()
+	set, err := Load(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
+	all := set.Store()
 	if len(all) != 3 || all[0].ID != 2 || all[1].ID != 1 || all[2] != derived[0] || all[0].Secret == all[1].Secret {
 		t.Errorf("the keys of the store are %v, want 2, 1 and the derived one as it was", all)
 	}

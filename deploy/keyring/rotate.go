@@ -61,9 +61,7 @@ func Rotate(dir string, what Rotated) (id byte, err error) {
 	}
 	known := s.sealing
 	if what == Store {
-		if known, err = s.Store(); err != nil {
-			return 0, err
-		}
+		known = s.Store()
 	}
 	if id, ok = following(known); !ok {
 		return 0, fmt.Errorf("%s: no free key ID: remove the keys that are no longer needed", path)

@@ -21,10 +21,7 @@ func sealerOf(t *testing.T, dir string) *seal.Sealer {
 	if err != nil {
 		t.Fatal(err)
 	}
-	all, err := set.Sealing("handle")
-	if err != nil {
-		t.Fatal(err)
-	}
+	all := set.Sealing("handle")
 	s, err := seal.New(all)
 	if err != nil {
 		t.Fatal(err)

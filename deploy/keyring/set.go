@@ -49,36 +49,32 @@ func (s *Set) Master() []byte { return append([]byte(nil), s.master...) }
 // Store returns the secrets with which servers encrypt their stores, newest first. A new data
 // directory uses the first one. An older directory has the id of its key. The last key has the id 0, is
 // derived from the master secret, and is always there.
-func (s *Set) Store() ([]seal.Key, error) {
-	first, err := hkdf.Key(sha256.New, s.master, nil, "dms store", secretLen)
-	if err != nil {
-		return nil, fmt.Errorf("derive the disk encryption key: %w", err)
-	}
-	return append(slices.Clone(s.store), seal.Key{Secret: [32]byte(first)}), nil
+func (s *Set) Store() []seal.Key {
+	return append(slices.Clone(s.store), seal.Key{Secret: [secretLen]byte(derive(s.master, "dms store", secretLen))})
 }
 
 // Backup returns the secrets that encrypt and authenticate backups. They derive from the master secret, which no rotation changes.
-func (s *Set) Backup() (encryption, authentication []byte, err error) {
-	both, err := hkdf.Key(sha256.New, s.master, nil, "dms backup", 2*secretLen)
-	if err != nil {
-		return nil, nil, fmt.Errorf("derive the backup key: %w", err)
-	}
-	return both[:secretLen], both[secretLen:], nil
+func (s *Set) Backup() (encryption, authentication []byte) {
+	both := derive(s.master, "dms backup", 2*secretLen)
+	return both[:secretLen], both[secretLen:]
 }
 
 // Sealing returns the keys for one purpose, newest first. Seal with the first one; open with the
 // one whose id is in the text. A text that was sealed for one purpose cannot be opened for another.
-func (s *Set) Sealing(purpose string) ([]seal.Key, error) {
+func (s *Set) Sealing(purpose string) []seal.Key {
 	out := make([]seal.Key, len(s.sealing))
 	for i, k := range s.sealing {
-		sub, err := hkdf.Key(sha256.New, k.Secret[:], nil, "dms sealing "+purpose, secretLen)
-		if err != nil {
-			return nil, fmt.Errorf("derive sealing key for %s: %w", purpose, err)
-		}
-		out[i].ID = k.ID
-		copy(out[i].Secret[:], sub)
+		out[i] = seal.Key{ID: k.ID, Secret: [secretLen]byte(derive(k.Secret[:], "dms sealing "+purpose, secretLen))}
 	}
-	return out, nil
+	return out
+}
+
+func derive(secret []byte, purpose string, length int) []byte {
+	key, err := hkdf.Key(sha256.New, secret, nil, purpose, length)
+	if err != nil { // only for a short secret or a length of several KiB
+		panic(err)
+	}
+	return key
 }
 
 // Operator returns the claims that every node trusts.

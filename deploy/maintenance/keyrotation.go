@@ -40,11 +40,9 @@ type KeyRotation struct {
 // Start reports this node's keys. While there are older ones, it calls reseal to seal stored secrets with the newest.
 func (s *KeyRotation) Start(c config.Config, reseal func(context.Context) error) (stop func(), err error) {
 	_, older := s.Keys.SealingIDs()
-	own, err := newSealingReport(s.Nodes.Name, s.Keys)
-	if err == nil {
-		s.activeKey = own.Key
-		stop, err = sealingTopic.Serve(s.Nodes, func(struct{}) (sealingReport, error) { return own, nil })
-	}
+	own := newSealingReport(s.Nodes.Name, s.Keys)
+	s.activeKey = own.Key
+	stop, err = sealingTopic.Serve(s.Nodes, func(struct{}) (sealingReport, error) { return own, nil })
 	if err == nil && s.Nodes.Count() > 1 {
 		s.compareKeys(own)
 	}
@@ -143,17 +141,13 @@ type sealingReport struct {
 	Fingerprints map[string]string `json:"fingerprints,omitempty"`
 }
 
-func newSealingReport(node string, set *keyring.Set) (sealingReport, error) {
-	derived, err := set.Sealing("comparison of nodes")
-	if err != nil {
-		return sealingReport{}, err
-	}
+func newSealingReport(node string, set *keyring.Set) sealingReport {
 	r := sealingReport{Node: node, Fingerprints: set.Fingerprints()}
-	for _, k := range derived {
+	for _, k := range set.Sealing("comparison of nodes") {
 		r.Opens = append(r.Opens, hex.EncodeToString(k.Secret[:8]))
 	}
 	r.Key = r.Opens[0]
-	return r, nil
+	return r
 }
 
 // conflicts reports whether one node cannot open what the other seals, or they have different keys under one ID. Neither happens

@@ -41,10 +41,7 @@ func (n *Node) createAPI(context.Context) (stop, error) {
 	if err != nil {
 		return nil, err
 	}
-	tokenKeys, err := n.keys.Sealing("sns confirmation")
-	if err != nil {
-		return nil, err
-	}
+	tokenKeys := n.keys.Sealing("sns confirmation")
 	projects, api := n.tenants.registry, n.config.API
 	n.facade, err = facade.New(facade.Options{
 		Deps: ports.Deps{
@@ -141,11 +138,8 @@ func (n *Node) drain(ctx context.Context) error {
 	return nil
 }
 
-func (n *Node) openSigningKeys(context.Context) (stop, error) {
-	sealing, err := n.keys.Sealing("sns signing")
-	if err == nil {
-		n.snsKeys, err = snskey.New(n.control, sealing)
-	}
+func (n *Node) openSigningKeys(context.Context) (_ stop, err error) {
+	n.snsKeys, err = snskey.New(n.control, n.keys.Sealing("sns signing"))
 	return nil, err
 }
 

@@ -37,15 +37,9 @@ func (n *Node) connectNodes(ctx context.Context) (stop, error) {
 }
 
 // startBroker creates the broker, which stores queues, consumer groups and messages in streams.
-func (n *Node) startBroker(context.Context) (stop, error) {
-	sealing, err := n.keys.Sealing("handle")
-	if err != nil {
-		return nil, err
-	}
-	targetKeys, err := n.keys.Sealing("targets")
-	if err != nil {
-		return nil, err
-	}
+func (n *Node) startBroker(context.Context) (_ stop, err error) {
+	sealing := n.keys.Sealing("handle")
+	targetKeys := n.keys.Sealing("targets")
 	if n.pusher, err = n.newPusher(); err != nil {
 		return nil, err
 	}

@@ -18,10 +18,7 @@ import (
 
 // openSessions opens the store of the console's sessions.
 func (n *Node) openSessions(ctx context.Context) (stop, error) {
-	sealing, err := n.keys.Sealing("console session")
-	if err != nil {
-		return nil, err
-	}
+	sealing := n.keys.Sealing("console session")
 	return nil, task.Retry(ctx, n.log, "open sessions", func(ctx context.Context) (err error) {
 		n.sessions, err = session.Open(ctx, session.Options{
 			Conn: n.controlConn, Sealing: sealing, Idle: n.config.Console.SessionIdle, TTL: n.config.Console.SessionTTL,
@@ -31,11 +28,8 @@ func (n *Node) openSessions(ctx context.Context) (stop, error) {
 }
 
 // createConsole creates the web console without contacting the identity providers.
-func (n *Node) createConsole(context.Context) (stop, error) {
-	sealing, err := n.keys.Sealing("console sign-in")
-	if err != nil {
-		return nil, err
-	}
+func (n *Node) createConsole(context.Context) (_ stop, err error) {
+	sealing := n.keys.Sealing("console sign-in")
 	base := n.config.API.PublicURL
 	o := console.Options{
 		Sessions: n.sessions, Tokens: n.credentials, Trail: n.trail, Sealing: sealing, BaseURL: base,

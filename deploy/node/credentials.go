@@ -15,11 +15,7 @@ import (
 
 // NewSealer returns a token.Sealer, which issues and verifies the service's own access tokens with the keys in set.
 func NewSealer(set *keyring.Set) (*token.Sealer, error) {
-	sealing, err := set.Sealing("token")
-	if err != nil {
-		return nil, err
-	}
-	return token.New(sealing, nil)
+	return token.New(set.Sealing("token"), nil)
 }
 
 func (n *Node) openCredentials(context.Context) (stop, error) {

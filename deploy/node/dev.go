@@ -177,10 +177,7 @@ func (d *Dev) addCredentials(log *slog.Logger) error {
 	projects := devProjects()
 	for i, p := range projects {
 		id := fmt.Sprintf("DMSDEMOKEY%d", i+1)
-		secret, err := d.keys.Sealing("development access key " + id)
-		if err != nil {
-			return err
-		}
+		secret := d.keys.Sealing("development access key " + id)
 		d.accessKeys = append(d.accessKeys, accesskey.Key{
 			ID: id, Secret: accesskey.Secret(hex.EncodeToString(secret[0].Secret[:])),
 			Project: p.ID, ProjectName: p.Name, Roles: []tenancy.Role{tenancy.Manager},

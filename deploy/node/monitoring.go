@@ -28,10 +28,7 @@ func (n *Node) startAlarms(ctx context.Context) (stop, error) {
 	if err != nil {
 		return nil, err
 	}
-	keys, err := n.keys.Sealing("alarm webhook")
-	if err != nil {
-		return nil, err
-	}
+	keys := n.keys.Sealing("alarm webhook")
 	sender, err := n.newSender()
 	if err != nil {
 		return nil, err

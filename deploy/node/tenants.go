@@ -168,11 +168,8 @@ func (n *Node) openControl(ctx context.Context) (stop, error) {
 }
 
 // openAccessKeys opens the store of access keys, both configured and created through the API.
-func (n *Node) openAccessKeys(ctx context.Context) (stop, error) {
-	sealing, err := n.keys.Sealing("access key")
-	if err != nil {
-		return nil, err
-	}
+func (n *Node) openAccessKeys(ctx context.Context) (_ stop, err error) {
+	sealing := n.keys.Sealing("access key")
 	err = task.Retry(ctx, n.log, "open access keys", func(ctx context.Context) (err error) {
 		n.keystore, err = keystore.Open(ctx, keystore.Options{
 			Conn: n.controlConn, Sealing: sealing, Configured: n.accessKeys, MaxTTL: n.config.Tenants.AccessKeyTTL, Unreadable: n.unreadable, Log: n.log,
