@@ -46,7 +46,7 @@ func TestDelayedMessagesBeyondTheBudgetAreMovedInOrder(t *testing.T) {
 		info, err := s.store.StreamInfo(t.Context(), queue.Queue, nil)
 		return fmt.Sprint("not all are moved: ", err), err == nil && info.State.Msgs >= messages
 	})
-	if m.wantStored(queue, want...); limit == 0 || limit > 500<<10 {
+	if m.wantStored(queue, want...); limit == 0 || limit > 600<<10 {
 		t.Errorf("the timetable held %d bytes", limit)
 	}
 }

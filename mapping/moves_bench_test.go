@@ -17,13 +17,14 @@ import (
 // the last message at its destination. Run it with -benchtime 100000x.
 func BenchmarkMoves(b *testing.B) {
 	var bulk, bulkCPU time.Duration
+	sent := 1
 	b.Run("bulk send", func(b *testing.B) {
 		f := newMoveFixture(b, domain.NewQueue{})
 		b.ResetTimer()
 		used := cpuTime()
 		f.fill(b, nil)
 		f.drain(b, f.group, true)
-		bulk, bulkCPU = b.Elapsed(), cpuTime()-used
+		bulk, bulkCPU, sent = b.Elapsed(), cpuTime()-used, b.N
 	})
 	b.Run("backlog", func(b *testing.B) {
 		f := newMoveFixture(b, domain.NewQueue{})
@@ -44,7 +45,7 @@ func BenchmarkMoves(b *testing.B) {
 				}
 			}
 			send(f.queue, domain.MaxDelay) // it stays at the front of the stream
-			due := time.Now().Add(2*time.Second + max(time.Duration(b.N)*400*time.Microsecond, 8*bulk))
+			due := time.Now().Add(2*time.Second + max(time.Duration(b.N)*300*time.Microsecond, 5*bulk*time.Duration(b.N)/time.Duration(sent)))
 			f.fill(b, func(m *domain.Message) { m.Schedule(due.Add(rand.N(c.spread)).Format(time.RFC3339Nano)) })
 			// Another queue's message falls due during the burst.
 			other, group := newQueue(b, f.b, f.p, domain.NewQueue{Name: "other"})

@@ -296,12 +296,12 @@ func (s *Manager) readMessages(ctx context.Context, stream, filter string, seqs 
 		first, last = min(first, seq), max(last, seq)
 	}
 	has := make(map[uint64]bool)
-	atOnce := last-first < maxReadSpan
+	atOnce, limit := last-first < maxReadSpan, domain.MaxMessageSize
 	if stream == schema.DelayStream { // there, a batch costs time in proportion to the stream, and more so with a filter
-		atOnce, filter = len(seqs) > maxReadSpan && last-first < 2*uint64(len(seqs)), ">"
+		atOnce, filter, limit = len(seqs) > maxReadSpan && last-first < 2*uint64(len(seqs)), ">", 4*limit
 	}
 	if atOnce {
-		got, err = s.Store.Account.Scan(ctx, stream, filter, first, int(last-first)+1, domain.MaxMessageSize)
+		got, err = s.Store.Account.Scan(ctx, stream, filter, first, int(last-first)+1, limit)
 		if err != nil && !jsclient.NoStream(err) {
 			return nil, err
 		}

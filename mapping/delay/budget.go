@@ -12,13 +12,12 @@ import (
 // budget, and reads the others again after it has moved those.
 
 const (
-	// entryCost is the heap size of a delayed message without its header and payload, and headerCost that of its header.
-	entryCost  = 192
-	headerCost = 800
+	// entryCost is the heap size of a delayed message without its subject, header and payload.
+	entryCost = 224
 	// minEntries is how many messages a timetable may always hold.
 	minEntries = 2000
 	// maxCachedBytes limits a timetable's headers and payloads. Other payloads are read again when they are due.
-	maxCachedBytes = 16 << 20
+	maxCachedBytes = 64 << 20
 )
 
 // budget limits the memory of a timetable.
@@ -35,10 +34,7 @@ func compareDue(a, b *schema.DueMessage) int {
 }
 
 func bodyCost(d *schema.DueMessage) int {
-	if d.Payload == nil {
-		return 0
-	}
-	return len(d.Payload) + headerCost
+	return cap(d.Payload) + cap(d.PackedHeader) + len(d.Subject)
 }
 
 // updateBudget takes half of the memory that the project's groups and other timetables leave.
@@ -52,8 +48,9 @@ func (t *timetable) add(d *schema.DueMessage) {
 	if t.budget.overflow != nil && compareDue(d, t.budget.overflow) >= 0 {
 		return
 	}
+	d.PackedHeader, d.Header, d.Payload = slices.Clone(d.StoredHeader()), nil, slices.Clone(d.Payload) // which frees the map and the reply
 	if t.size+bodyCost(d) > t.budget.bytes {
-		d.Payload, d.Header, d.Subject = nil, nil, ""
+		d.Payload, d.PackedHeader, d.Subject = nil, nil, ""
 	}
 	t.size += bodyCost(d)
 	if t.waiting = append(t.waiting, d); t.budget.entries > 0 && len(t.waiting) > t.budget.entries+t.budget.entries/4 {

@@ -13,6 +13,8 @@ import (
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
+
+	"github.com/nats-io/nats.go"
 )
 
 // timetable holds a queue's delayed messages that are due soon, and tracks which slots were read. One goroutine owns it.
@@ -168,14 +170,14 @@ func (t *timetable) store(ctx context.Context, batch []*schema.DueMessage) error
 	failed := remove(ctx, c.Storage, batch)
 	for _, d := range batch {
 		if d.Removed = failed == nil && (!isNeeded(d) || d.Payload == nil); d.Removed { // without a payload, the leader lacks it
-			d.Message = jsclient.Message{Seq: d.Seq} // its bucket refers to it
+			d.Message, d.PackedHeader = jsclient.Message{Seq: d.Seq}, nil // its bucket refers to it
 		}
 	}
 	return errors.Join(err, failed)
 }
 
-// fetch reads the payloads that were not kept in memory.
-func (t *timetable) fetch(ctx context.Context, batch []*schema.DueMessage) error {
+// fetch unpacks the headers, and reads the messages that were not kept in memory.
+func (t *timetable) fetch(ctx context.Context, batch []*schema.DueMessage) (err error) {
 	var missing []uint64
 	for _, d := range batch {
 		if time.Since(d.Due) > schema.TombstoneTTL/2 { // as after a freeze: it may be cancelled, and its tombstone gone
@@ -183,6 +185,10 @@ func (t *timetable) fetch(ctx context.Context, batch []*schema.DueMessage) error
 		}
 		if d.Payload == nil {
 			missing = append(missing, d.Seq)
+		} else if d.Header == nil {
+			if d.Header, err = nats.DecodeHeadersMsg(d.PackedHeader); err != nil {
+				return err
+			}
 		}
 	}
 	if len(missing) == 0 {

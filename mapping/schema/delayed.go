@@ -68,6 +68,7 @@ type DueMessage struct {
 	Size           int32
 
 	Moved, Cancelled, Removed bool
+	PackedHeader              []byte         // replaces Header while the message waits
 	Whole                     *[]*DueMessage // all messages of the bucket by sequence, if they are known
 }
 
