@@ -35,7 +35,6 @@ func createHibernated(t *testing.T, s *Project, name string) (domain.QueueID, er
 
 func TestAnnouncedRecordSavesAReadAndLosesNoUpdate(t *testing.T) {
 	s, _ := open(t, domain.NewQueue{Mode: domain.Normal})
-	s.Dropped = func(domain.QueueID) {}
 	id, err := createHibernated(t, s, "asleep")
 	if err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/tick"
 	"dms/tenancy/storage/jsclient"
@@ -144,4 +145,11 @@ func TestLazyStreamWaitersShareOneFailure(t *testing.T) {
 		}
 		all.Wait()
 	})
+}
+
+func TestAProjectWithoutCoordinatorsReportsADeletedQueue(t *testing.T) {
+	s, _ := open(t, domain.NewQueue{Mode: domain.Normal})
+	if _, err := s.PresentInfo(t.Context(), domain.NewQueueID()); !jsclient.NoStream(err) {
+		t.Errorf("got %v, want a missing stream", err)
+	}
 }

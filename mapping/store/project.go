@@ -72,6 +72,7 @@ func New(base context.Context, h *Host, id tenancy.ProjectID, log *slog.Logger) 
 	s := &Project{
 		Host: h, ID: id, Log: log, LimitedLog: newLimitedLog(log), queues: make(map[domain.QueueID]*Queue),
 		createSlots: semaphore.NewWeighted(projectCreateSlots), Memory: h.Memory.Account(id),
+		Dropped: func(domain.QueueID) {}, // a migration has no coordinators
 	}
 	s.DeadStore, s.DelayStore, s.GroupsStore = newLazyStream(s, schema.DeadConfig), newLazyStream(s, schema.DelayConfig), newLazyStream(s, schema.GroupsConfig)
 	s.longDeadStore = &lazyStream{create: s.lengthenDeadStore}
