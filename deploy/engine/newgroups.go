@@ -26,13 +26,16 @@ const (
 
 // assignment places the Raft group of a stream on its servers.
 type assignment struct {
-	Client server.ClientInfo
-	Stream struct{ Name string }
-	Group  struct {
-		Name, Preferred string
-		ScaleUp         bool `json:"scale_up"` // only the preferred leader has the messages, as in a restore
-	}
-	Sync string // the subject on which followers request missing messages
+	Client server.ClientInfo `json:"client"`
+	Stream struct {
+		Name string `json:"name"`
+	} `json:"stream"`
+	Group struct {
+		Name      string `json:"name"`
+		Preferred string `json:"preferred"`
+		ScaleUp   bool   `json:"scale_up"` // only the preferred leader has the messages, as in a restore
+	} `json:"group"`
+	Sync string `json:"sync"` // the subject on which followers request missing messages
 }
 
 // hastenNewGroups shortens the first election of new streams, and the replication of restored ones, until ctx ends.
@@ -100,12 +103,12 @@ func (m *Server) repeatSyncRequest(ctx context.Context, conn *nats.Conn, request
 	defer responses.Unsubscribe() //nolint:errcheck // it fails after a response
 	idle := func(p *server.PeerInfo) bool { return p.Name == m.opts.Name && p.Current && p.Lag == 0 }
 	for wait, idleBefore := pollEvery, false; wait < time.Second && tick.Sleep(ctx, wait); wait += wait / 2 {
-		var info struct{ Cluster server.ClusterInfo }
+		var info server.StreamInfo
 		reply, err := conn.Request(infoSubject, nil, time.Second)
 		if _, none := responses.NextMsg(0); none == nil || m.server.SystemAccount().Interest(request.Reply) < 2 {
 			return // the catch-up has begun, or the follower no longer listens
 		}
-		idleNow := err == nil && json.Unmarshal(reply.Data, &info) == nil && slices.ContainsFunc(info.Cluster.Replicas, idle)
+		idleNow := err == nil && json.Unmarshal(reply.Data, &info) == nil && info.Cluster != nil && slices.ContainsFunc(info.Cluster.Replicas, idle)
 		if idleNow && idleBefore {
 			_ = conn.PublishRequest(request.Subject, request.Reply, request.Data) // fails only when the connection is closed
 		}
