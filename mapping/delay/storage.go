@@ -17,6 +17,8 @@ import (
 const (
 	// batchSize and batchBytes limit the messages that are moved at once.
 	batchSize, batchBytes = domain.MaxBulkSend, 4 << 20
+	// maxDeletes limits those of them that are deleted singly, because all other writes to the delay stream wait for that.
+	maxDeletes = 100
 	// readSize and readBytes limit one read. They are large, because JetStream counts all subjects of the stream for each read.
 	readSize  = 10_000
 	readBytes = 2 << 20

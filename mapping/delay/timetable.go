@@ -92,11 +92,12 @@ func (t *timetable) move(ctx context.Context) (next time.Time, err error) {
 
 // batchOf returns how many of the messages to move at once. It avoids splitting a bucket.
 func (t *timetable) batchOf(due []*schema.DueMessage) (n int) {
-	if t.failing {
-		due = due[:min(len(due), schema.BucketSize)]
-	}
-	for size := int32(0); n < min(len(due), batchSize) && size < batchBytes; n++ {
-		size += due[n].Size
+	latest := slices.MaxFunc(due[:min(len(due), batchSize)], compareDue).Due
+	isLater := func(d *schema.DueMessage) bool { return d.Due.After(latest) }
+	for size, deletes := int32(0), 0; n < min(len(due), batchSize) && size < batchBytes && deletes < maxDeletes; n++ {
+		if size += due[n].Size; t.failing || due[n].Whole == nil || slices.ContainsFunc(*due[n].Whole, isLater) {
+			deletes++
+		}
 	}
 	for n > schema.BucketSize && n < len(due) && firstSeq(due[n]) == firstSeq(due[n-1]) {
 		n--
