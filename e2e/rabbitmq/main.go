@@ -31,7 +31,7 @@ func main() {
 	o := options{prefix: installation()}
 	flag.IntVar(&o.rounds, "rounds", 3, "measurements of each workload and broker")
 	flag.DurationVar(&o.each, "each", 4*time.Second, "duration of a measurement")
-	flag.IntVar(&o.idleQueues, "idle", 1000, "number of empty queues with a consumer")
+	flag.IntVar(&o.idleQueues, "idle", 1000, "number of queues in the idle rows")
 	flag.StringVar(&o.against, "against", "", "compare with this build of DMS instead: a program, or the full hash of a commit")
 	flag.StringVar(&o.only, "only", "", "measure only the rows whose names contain this text")
 	flag.StringVar(&o.profiles, "profiles", "", "write CPU profiles of the source's three nodes under each throughput row to this `folder`")
@@ -50,7 +50,7 @@ func compare(ctx context.Context, o options, out io.Writer) error {
 	if o.rounds < 1 || o.idleQueues < 1 || o.each < 100*time.Millisecond {
 		return errors.New("-rounds and -idle must be positive, and -each at least 100ms")
 	}
-	if o.only != "" && !slices.ContainsFunc(append(loadRows, idleRow), o.wants) {
+	if o.only != "" && !slices.ContainsFunc(slices.Concat(loadRows, idleRows), o.wants) {
 		return fmt.Errorf("no row has %q in its name", o.only)
 	}
 	if o.against != "" {
@@ -62,16 +62,21 @@ func compare(ctx context.Context, o options, out io.Writer) error {
 			return compareLoad(ctx, o, []broker{dms, rabbit}, func(r row, all results) { all.print(out, r.name, r.figures) })
 		})
 	})
-	if err != nil || !o.wants(idleRow) {
+	if err != nil {
 		return err
 	}
-	var results results
-	for side, start := range []starter{startDMS, startRabbitMQ} { // one at a time, so that neither pays for the other's start
-		if err := withBroker(ctx, o, start, func(b broker) error { return results.add(ctx, o, idleRow, side, b) }); err != nil {
-			return err
+	for _, r := range idleRows {
+		if !o.wants(r) {
+			continue
 		}
+		var results results
+		for side, start := range []starter{startDMS, startRabbitMQ} { // one at a time, so that neither pays for the other's start
+			if err := withBroker(ctx, o, start, func(b broker) error { return results.add(ctx, o, r, side, b) }); err != nil {
+				return err
+			}
+		}
+		results.print(out, fmt.Sprint(o.idleQueues, " ", r.name), r.figures)
 	}
-	results.print(out, fmt.Sprint(o.idleQueues, " ", idleRow.name), idleRow.figures)
 	return nil
 }
 

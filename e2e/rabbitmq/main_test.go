@@ -16,7 +16,7 @@ func TestTheComparisonMeasuresBothBrokers(t *testing.T) {
 	}
 	t.Log("\n" + out.String())
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")[1:]
-	if want := 2 * (len(loadRows) + 1); len(lines) != want {
+	if want := 2 * (len(loadRows) + len(idleRows)); len(lines) != want {
 		t.Errorf("the report has %d figures, want %d", len(lines), want)
 	}
 	for _, line := range lines {

@@ -42,7 +42,15 @@ var loadRows = []row{
 	{"send to receipt at 100/s", [2]string{"ms at p50", "ms at p99"}, latency},
 }
 
-var idleRow = row{"empty queues with a consumer", [2]string{"MiB", "% of a core"}, idle}
+// The idle rows each measure a whole new cluster.
+var idleRows = []row{
+	{"empty queues with a consumer", [2]string{"MiB", "% of a core"}, idle(func(ctx context.Context, q queue, node int) (step, error) {
+		return q.consumer(ctx, node, func(string) {})
+	})},
+	{"queues that hold a message", [2]string{"MiB", "% of a core"}, idle(func(ctx context.Context, q queue, _ int) (step, error) {
+		return func() (int, error) { <-ctx.Done(); return 0, nil }, fill(ctx, q, 1, 1)
+	})},
+}
 
 // withQueues runs a measurement on n new queues that each have received a message, so that no workload waits for their start.
 func withQueues(ctx context.Context, b broker, n int, measure func([]queue) ([2]float64, error)) (figures [2]float64, err error) {
@@ -152,20 +160,22 @@ func latency(ctx context.Context, b broker, o options) ([2]float64, error) {
 	})
 }
 
-// idle measures a whole new cluster whose queues have never had a message. Each has one waiting consumer.
-func idle(ctx context.Context, b broker, o options) (figures [2]float64, err error) {
-	w := startWorkers(ctx, o.idleQueues, func(ctx context.Context, i int) (step, error) {
-		q, err := b.createQueue(ctx, i)
-		if err != nil {
-			return nil, err
-		}
-		return q.consumer(ctx, i, func(string) {})
-	})
-	defer w.stop()
-	window := 10 * o.each // by default two whole long polls
-	settling := w.wait(window, unlimited)
-	before, errBefore := usageOf(b)
-	err = w.wait(window, unlimited)
-	after, errAfter := usageOf(b)
-	return [2]float64{float64(after.memory >> 20), 100 * (after.cpu - before.cpu).Seconds() / window.Seconds()}, errors.Join(settling, errBefore, err, errAfter)
+// idle measures the memory and CPU time of new queues, for each of which use returns a step.
+func idle(use func(ctx context.Context, q queue, node int) (step, error)) func(context.Context, broker, options) ([2]float64, error) {
+	return func(ctx context.Context, b broker, o options) ([2]float64, error) {
+		w := startWorkers(ctx, o.idleQueues, func(ctx context.Context, i int) (step, error) {
+			q, err := b.createQueue(ctx, i)
+			if err != nil {
+				return nil, err
+			}
+			return use(ctx, q, i)
+		})
+		defer w.stop()
+		window := 10 * o.each // by default two whole long polls
+		settling := w.wait(window, unlimited)
+		before, errBefore := usageOf(b)
+		err := w.wait(window, unlimited)
+		after, errAfter := usageOf(b)
+		return [2]float64{float64(after.memory >> 20), 100 * (after.cpu - before.cpu).Seconds() / window.Seconds()}, errors.Join(settling, errBefore, err, errAfter)
+	}
 }
