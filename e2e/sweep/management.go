@@ -35,10 +35,9 @@ func managementRows() []row {
 		{"look up a queue, CLI", queues, cliLookup, among(command("queue", "show", "q0"))},
 		{"status, CLI", queues, cliLookup, among(command("status"))},
 		{"list policies, CLI", queues, cliLookup, among(command("policy", "list"))},
-		{"verify the audit trail, CLI", queues, cliLookup, among(command("audit", "verify"))},
+		{"list the audit trail, CLI", queues, cliLookup, among(command("audit", "list"))},
 		{"quotas, REST", queues, restList, among(get("/quotas"))},
 		{"health, REST", queues, restList, among(get("/health"))},
-		{"state for the console, REST", queues, restList, among(get("/state"))},
 		{"metrics, Prometheus", queues, restList, among(scrape)},
 	}
 }
