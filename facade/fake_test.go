@@ -3,6 +3,7 @@ package facade_test
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -21,7 +22,7 @@ type fake struct {
 	queues          func(context.Context, tenancy.ProjectID) ([]domain.Queue, error)
 	queue           func(context.Context, domain.QueueRef) (domain.Queue, error)
 	deleteQueue     func(context.Context, domain.QueueRef) error
-	createGroups    func(context.Context, domain.QueueRef, []string) ([]domain.Group, error)
+	createGroups    func(context.Context, domain.QueueRef, []domain.NewGroup) ([]domain.Group, error)
 	groups          func(context.Context, domain.QueueRef, domain.GroupView) (domain.Queue, []domain.Group, error)
 	deleteGroup     func(context.Context, domain.GroupRef) error
 	send            func(context.Context, domain.QueueRef, domain.Send) ([]domain.Sent, error)
@@ -111,11 +112,14 @@ func (f *fake) DeleteQueue(ctx context.Context, ref domain.QueueRef) error {
 	return f.deleteQueue(ctx, ref)
 }
 
-func (f *fake) CreateGroups(ctx context.Context, ref domain.QueueRef, names []string) ([]domain.Group, error) {
-	if err := f.note("CreateGroups"); f.createGroups == nil {
+func (f *fake) CreateGroupsAt(ctx context.Context, ref domain.QueueRef, wanted []domain.NewGroup) ([]domain.Group, error) {
+	if slices.ContainsFunc(wanted, func(g domain.NewGroup) bool { return g != domain.NewGroup{Name: g.Name} }) {
+		return f.workbench.CreateGroupsAt(ctx, ref, wanted)
+	}
+	if err := f.note("CreateGroupsAt"); f.createGroups == nil {
 		return nil, err
 	}
-	return f.createGroups(ctx, ref, names)
+	return f.createGroups(ctx, ref, wanted)
 }
 
 func (f *fake) Groups(ctx context.Context, ref domain.QueueRef, v domain.GroupView) (domain.Queue, []domain.Group, error) {

@@ -44,8 +44,8 @@ func populated() *fake {
 		},
 		queue:       func(context.Context, domain.QueueRef) (domain.Queue, error) { return described, nil },
 		deleteQueue: func(context.Context, domain.QueueRef) error { return nil },
-		createGroups: func(_ context.Context, ref domain.QueueRef, names []string) ([]domain.Group, error) {
-			return groups[:len(names)], nil
+		createGroups: func(_ context.Context, ref domain.QueueRef, wanted []domain.NewGroup) ([]domain.Group, error) {
+			return groups[:len(wanted)], nil
 		},
 		groups: func(_ context.Context, _ domain.QueueRef, v domain.GroupView) (domain.Queue, []domain.Group, error) {
 			shown := append([]domain.Group(nil), groups...)

@@ -235,7 +235,7 @@ func TestServiceErrorsReachTheClient(t *testing.T) {
 	f.queues = func(context.Context, tenancy.ProjectID) ([]domain.Queue, error) { return nil, fail }
 	f.queue = func(context.Context, domain.QueueRef) (domain.Queue, error) { return domain.Queue{}, fail }
 	f.deleteQueue = func(context.Context, domain.QueueRef) error { return fail }
-	f.createGroups = func(context.Context, domain.QueueRef, []string) ([]domain.Group, error) { return nil, fail }
+	f.createGroups = func(context.Context, domain.QueueRef, []domain.NewGroup) ([]domain.Group, error) { return nil, fail }
 	f.groups = func(context.Context, domain.QueueRef, domain.GroupView) (domain.Queue, []domain.Group, error) {
 		return domain.Queue{}, nil, fail
 	}

@@ -23,10 +23,9 @@ type ackEntry struct {
 	err     error     // why the entry was rejected, or nil
 }
 
-// Acknowledge acknowledges deliveries in order. It stops at the first delivery that is marked as failed or is out of
-// order, and requeues that delivery and all later ones. Deliveries marked as failed count as failed attempts. settled is
-// the number of deliveries acknowledged. An invalid receipt handle fails the whole call without any effect. On return, a
-// quorum of nodes has the acknowledgements on disk.
+// Acknowledge acknowledges deliveries in order, on a quorum's disks, and returns how many. It stops at the first one that is out of order
+// or marked as failed, and requeues it and all later ones. Only those marked as failed count as failed attempts. An invalid receipt handle
+// fails the whole call without effect.
 func (b *Broker) Acknowledge(ctx context.Context, ref domain.GroupRef, kind domain.Kind, acks []domain.Ack) (settled int, err error) {
 	var repeated int
 	defer b.reportSettlement(ctx, ref, kind, time.Now(), &repeated, func(s *domain.Settlement) { s.CountPrefix(acks, settled, err) })
@@ -40,8 +39,7 @@ func (b *Broker) Acknowledge(ctx context.Context, ref domain.GroupRef, kind doma
 		}
 		stopped := false
 		for len(rest) > 0 {
-			// Redriven dead letters and ordinary messages are tracked separately, so each run of consecutive entries of one
-			// kind needs its own request.
+			// Redriven and live messages are tracked separately, so each run of one kind needs its own request.
 			run := rest[:sameKind(rest)]
 			rest = rest[len(run):]
 			did, err := s.settle(ctx, q, ref, run, stopped, false, &repeated)
@@ -64,8 +62,7 @@ func (b *Broker) Acknowledge(ctx context.Context, ref domain.GroupRef, kind doma
 	return settled, err
 }
 
-// AcknowledgeEach applies each positive or negative acknowledgement independently, in any order. rejected holds the rejection
-// of each delivery, or nil if it succeeded. err is set if the request failed as a whole.
+// AcknowledgeEach applies each acknowledgement independently, and returns an error or nil for each. err fails the whole request.
 func (b *Broker) AcknowledgeEach(ctx context.Context, ref domain.GroupRef, kind domain.Kind, acks []domain.Ack) (rejected []error, err error) {
 	var repeated int
 	defer b.reportSettlement(ctx, ref, kind, time.Now(), &repeated, func(s *domain.Settlement) { s.CountEach(acks, rejected, err) })
@@ -100,15 +97,12 @@ func (b *Broker) AcknowledgeEach(ctx context.Context, ref domain.GroupRef, kind 
 
 // withGroup checks that a consumer group exists, and calls f with its project's session and its queue.
 func (b *Broker) withGroup(ctx context.Context, ref domain.GroupRef, f func(*session, *store.Queue) error) error {
-	s, q, release, err := b.openQueue(ctx, ref.QueueRef, (*store.Project).CachedQueue)
-	if err != nil {
-		return err
-	}
-	defer release()
-	if _, err := s.store.Group(ctx, q, ref.Group); err != nil {
-		return err
-	}
-	return f(s, q)
+	return b.withQueue(ctx, ref.QueueRef, (*store.Project).CachedQueue, func(s *session, q *store.Queue) error {
+		if _, err := s.store.Group(ctx, q, ref.Group); err != nil {
+			return err
+		}
+		return f(s, q)
+	})
 }
 
 // openHandles decrypts all receipt handles, and sets an error on each entry that is invalid for this request.
@@ -159,7 +153,6 @@ func validEntries(all []*ackEntry, has func(*ackEntry) bool) (some []*ackEntry) 
 	return some
 }
 
-// sameKind returns the number of leading entries with the same Kind.
 func sameKind(all []*ackEntry) int {
 	for i, e := range all {
 		if e.Kind != all[0].Kind {
@@ -169,10 +162,9 @@ func sameKind(all []*ackEntry) int {
 	return len(all)
 }
 
-// settle sends acknowledgements of one Kind to the node that coordinates the queue. It returns how many were applied
-// before the first failure. The stopped flag means that an earlier entry has failed: the coordinator then requeues all
-// these messages. The flag named each applies the entries independently: settle then stores the results in their err
-// fields and returns 0. It adds to repeated the number of messages that were already settled.
+// settle sends entries of one Kind to the coordinator, and returns how many were applied before the first failure. With stopped, an earlier
+// entry has failed, and all are requeued. With each, the results go to the entries' err fields, and settle returns 0. It adds the messages
+// that were already settled to repeated.
 func (s *session) settle(ctx context.Context, q *store.Queue, ref domain.GroupRef, run []*ackEntry, stopped, each bool, repeated *int) (int, error) {
 	w := coordinator.SettleRequest{Group: ref.Group, Kind: run[0].Kind, Each: each, Stopped: stopped, All: settlementOf(run)}
 	out, err := coordinator.Call(ctx, s.coordinators, q, coordinator.MethodSettle, w)
@@ -197,15 +189,13 @@ func settlementOf(run []*ackEntry) []coordinator.Delivery {
 	return all
 }
 
-// ObserveSettlements registers a callback, which must not block. This node calls it after every request that acknowledges
-// or fails deliveries. That covers REST acknowledgements, SQS deletes and visibility changes, move tasks, and batches
-// forwarded to target queues or URLs.
+// ObserveSettlements registers a callback, which must not block. This node calls it after every request that acknowledges or fails
+// deliveries, through any API, a move task or a target.
 func (b *Broker) ObserveSettlements(observe func(context.Context, domain.Settlement)) {
 	b.settlementObserver.Store(&observe)
 }
 
-// reportSettlement reports a finished acknowledgement request to the function set by ObserveSettlements, if any. count adds
-// the request's results to the report. The repeated acknowledgements among them succeed, but settle nothing.
+// reportSettlement calls the function of ObserveSettlements. count adds the results, of which the repeated ones settle nothing.
 func (b *Broker) reportSettlement(ctx context.Context, ref domain.GroupRef, kind domain.Kind, begin time.Time, repeated *int, count func(*domain.Settlement)) {
 	if observe := b.settlementObserver.Load(); observe != nil {
 		s := domain.Settlement{Group: ref, Kind: kind, Begin: begin}
@@ -221,9 +211,8 @@ func (b *Broker) reportForwarded(s domain.Settlement) {
 	}
 }
 
-// Extend sets new visibility timeouts, counted from now, and returns a new receipt handle for each delivery. The old
-// handles keep their original expiry. Nothing is extended if any handle is invalid, or if a message would be in flight
-// for longer than domain.MaxHold in total.
+// Extend sets visibility timeouts from now, and returns new receipt handles; the old ones keep their expiry. It extends nothing if a handle
+// is invalid, or if a message would be in flight for longer than domain.MaxHold in total.
 func (b *Broker) Extend(ctx context.Context, ref domain.GroupRef, kind domain.Kind, wanted []domain.Extend) ([]domain.Handle, error) {
 	handles := make([]domain.Handle, len(wanted))
 	err := b.withGroup(ctx, ref, func(s *session, q *store.Queue) error {
@@ -250,7 +239,6 @@ func (b *Broker) Extend(ctx context.Context, ref domain.GroupRef, kind domain.Ki
 	return handles, nil
 }
 
-// prepareExtensions decrypts the receipt handles and sets each entry's new visibility deadline.
 func (b *Broker) prepareExtensions(ref domain.GroupRef, kind domain.Kind, wanted []domain.Extend, now time.Time) ([]*ackEntry, error) {
 	acks := make([]domain.Ack, len(wanted))
 	for i, w := range wanted {
@@ -269,7 +257,6 @@ func (b *Broker) prepareExtensions(ref domain.GroupRef, kind domain.Kind, wanted
 	return all, firstRejection(all)
 }
 
-// extend sends the entries' new visibility deadlines to the queue coordinator.
 func (s *session) extend(ctx context.Context, q *store.Queue, ref domain.GroupRef, all []*ackEntry) error {
 	x := coordinator.ExtendRequest{Group: ref.Group, Kind: all[0].Kind, All: settlementOf(all)}
 	for i, e := range all {

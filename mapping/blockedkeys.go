@@ -13,12 +13,10 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// maxBlockedKeyReads limits concurrent message reads when blocked keys are listed. The messages must be read because the
-// coordinator knows only hashes of their keys.
+// maxBlockedKeyReads limits the concurrent message reads of a listing, which needs them because the coordinator knows only key hashes.
 const maxBlockedKeyReads = 4
 
-// BlockedKeys returns the FIFO keys that a failed message blocks in a consumer group, and the group's last failure. It
-// resumes a hibernating queue only if the group has redriven messages.
+// BlockedKeys returns a group's blocked FIFO keys and last failure. It resumes a hibernating queue only for redriven messages.
 func (b *Broker) BlockedKeys(ctx context.Context, ref domain.GroupRef) (out domain.Blocked, err error) {
 	err = b.withGroup(ctx, ref, func(s *session, q *store.Queue) error {
 		g, err := s.store.Group(ctx, q, ref.Group)
@@ -64,8 +62,7 @@ func (s *session) describeBlocked(ctx context.Context, q *store.Queue, found coo
 	}, err
 }
 
-// describeKey reads the first message of a blocked key to fill in its details. It returns the zero value if that
-// message no longer exists.
+// describeKey reads the first message of a blocked key. It returns the zero value if that message no longer exists.
 func (s *session) describeKey(ctx context.Context, q *store.Queue, k coordinator.BlockedKey) (_ domain.BlockedKey, err error) {
 	var m jsclient.Message
 	found, seq := true, k.Seq

@@ -20,6 +20,7 @@ import (
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/base/seal"
+	"dms/tenancy/base/tick"
 
 	"github.com/nats-io/nats.go"
 )
@@ -31,15 +32,12 @@ type Options struct {
 	Log         *slog.Logger
 	// PeerConn is the inter-node connection, or nil for a single node. The Broker does not close it.
 	PeerConn *nats.Conn
-	// CompileSubscription compiles the settings of an SNS subscription for delivery. If it is nil, subscriptions cannot be
-	// created, and existing ones deliver nothing.
+	// CompileSubscription compiles an SNS subscription. If it is nil, none can be created, and existing ones deliver nothing.
 	CompileSubscription domain.SubscriptionCompiler
-	// Pusher, if set, sends messages to the HTTP endpoints (targets) of consumer groups. It requires TargetKeys, the keys
-	// that encrypt the endpoints' secrets, listed newest first and identical on all nodes.
+	// Pusher, if set, sends messages to HTTP targets. It requires TargetKeys for their secrets: newest first, the same on all nodes.
 	Pusher     domain.Pusher
 	TargetKeys []seal.Key
-	// CompileEndpoint, if set, compiles the settings of an SNS subscription to an HTTP endpoint. If it is nil, such
-	// subscriptions are rejected.
+	// CompileEndpoint compiles an SNS subscription to an HTTP endpoint. If it is nil, such subscriptions are rejected.
 	CompileEndpoint domain.EndpointCompiler
 }
 
@@ -105,8 +103,7 @@ func New(o Options) (*Broker, error) {
 	return b, nil
 }
 
-// Close ends all waiting polls, requeues undelivered messages, and closes every connection. Later calls return
-// Unavailable.
+// Close ends waiting polls, requeues undelivered messages, and closes every connection. Later calls return Unavailable.
 func (b *Broker) Close(ctx context.Context) error {
 	b.mu.Lock()
 	if b.closed {
@@ -135,14 +132,13 @@ func (b *Broker) Close(ctx context.Context) error {
 	}
 }
 
-// session returns this node's connection and cached state for a project, opening it at first use. The caller calls the
-// returned function when it is done. It fails for a frozen project.
+// session returns a project's session, opened at first use, and a function that releases it. It fails for a frozen project.
 func (b *Broker) session(ctx context.Context, id tenancy.ProjectID) (*session, func(), error) {
 	return b.useSession(ctx, id, 1)
 }
 
 // openQueue is session, and also looks up a queue with find: CachedQueue, ExistingQueue or ActiveQueue.
-func (b *Broker) openQueue(ctx context.Context, ref domain.QueueRef, find func(*store.Project, context.Context, domain.QueueRef) (*store.Queue, error)) (*session, *store.Queue, func(), error) {
+func (b *Broker) openQueue(ctx context.Context, ref domain.QueueRef, find finder) (*session, *store.Queue, func(), error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
 		return nil, nil, nil, err
@@ -154,6 +150,41 @@ func (b *Broker) openQueue(ctx context.Context, ref domain.QueueRef, find func(*
 	}
 	return s, q, release, nil
 }
+
+// inSession calls f with a project's session, which open provides: Broker.session or Broker.readingSession.
+func inSession[T any](ctx context.Context, open opener, id tenancy.ProjectID, f func(*session) (T, error)) (none T, _ error) {
+	s, release, err := open(ctx, id)
+	if err != nil {
+		return none, err
+	}
+	defer release()
+	return f(s)
+}
+
+// inQueue is inSession for openQueue.
+func inQueue[T any](ctx context.Context, b *Broker, ref domain.QueueRef, find finder, f queueFunc[T]) (result T, err error) {
+	err = b.withQueue(ctx, ref, find, func(s *session, q *store.Queue) (err error) {
+		result, err = f(s, q)
+		return err
+	})
+	return result, err
+}
+
+// withQueue is inQueue without a result.
+func (b *Broker) withQueue(ctx context.Context, ref domain.QueueRef, find finder, f func(*session, *store.Queue) error) error {
+	s, q, release, err := b.openQueue(ctx, ref, find)
+	if err != nil {
+		return err
+	}
+	defer release()
+	return f(s, q)
+}
+
+type (
+	queueFunc[T any] func(*session, *store.Queue) (T, error)
+	opener           func(context.Context, tenancy.ProjectID) (*session, func(), error)
+	finder           func(*store.Project, context.Context, domain.QueueRef) (*store.Queue, error)
+)
 
 // readingSession is session for a caller that changes nothing. It also works in a frozen project.
 func (b *Broker) readingSession(ctx context.Context, id tenancy.ProjectID) (*session, func(), error) {
@@ -204,8 +235,7 @@ func (b *Broker) useSession(ctx context.Context, id tenancy.ProjectID, writers i
 	return s, release, nil
 }
 
-// CoalesceWrites makes this node release its writes to one of a project's streams only once per period, for two seconds.
-// A period of 0 ends that. It does nothing if the project is not in use on this node.
+// CoalesceWrites makes this node release its writes to a stream of an open project once per period, for two seconds; 0 ends that.
 func (b *Broker) CoalesceWrites(id tenancy.ProjectID, stream string, period time.Duration) {
 	if s := b.existingSession(id); s != nil && s.opened() {
 		s.store.Account.Calls.CoalesceWrites(stream, period)
@@ -241,14 +271,7 @@ func (b *Broker) evictOne() bool {
 
 // closeIdle periodically closes sessions that have been idle for idleClose, and those of deleted projects.
 func (b *Broker) closeIdle() {
-	tick := time.NewTicker(30 * time.Second)
-	defer tick.Stop()
-	for {
-		select {
-		case <-b.base.Done():
-			return
-		case <-tick.C:
-		}
+	for range tick.Every(b.base, 30*time.Second) {
 		b.mu.Lock()
 		for id, s := range b.sessions {
 			if s.users == 0 && (s.broken() || time.Since(s.lastUse) > idleClose && !s.busy()) {

@@ -204,7 +204,7 @@ func TestTagsSelectMessages(t *testing.T) {
 		_, err = f.b.Receive(t.Context(), f.group, live(1, time.Second))
 		wantCode(t, err, errcode.ConsumeFailed)
 
-		groups, err := f.b.CreateGroups(t.Context(), f.queue, []string{"any"})
+		groups, err := f.b.CreateGroupsAt(t.Context(), f.queue, []domain.NewGroup{{Name: "any"}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,8 +11,7 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-// searchSlots returns how many filter expressions a project's requests and jobs may compile or evaluate at once. The
-// limit applies per node.
+// searchSlots is how many filters a project's requests and jobs may compile or evaluate at once on a node.
 func searchSlots() int64 { return cores.Share(4) }
 
 // Peek returns messages without consuming them. It reads them directly from a replica, not through a consumer group.
@@ -20,24 +19,21 @@ func (b *Broker) Peek(ctx context.Context, ref domain.QueueRef, p domain.Peek) (
 	if err := p.Validate(); err != nil {
 		return domain.Page{}, err
 	}
-	s, release, err := b.session(ctx, ref.Project)
-	if err != nil {
-		return domain.Page{}, err
-	}
-	defer release()
-	wanted, err := s.reader.Compile(ctx, p.Search)
-	if err != nil {
-		return domain.Page{}, err
-	}
-	q, err := s.store.Queue(ctx, ref.Queue)
-	if err != nil {
-		return domain.Page{}, err
-	}
-	page, err := s.reader.Peek(ctx, q, p, wanted)
-	for _, m := range page.Messages {
-		s.addNames(ctx, q, m.Dead)
-	}
-	return page, store.ToError(err)
+	return inSession(ctx, b.session, ref.Project, func(s *session) (domain.Page, error) {
+		wanted, err := s.reader.Compile(ctx, p.Search)
+		if err != nil {
+			return domain.Page{}, err
+		}
+		q, err := s.store.Queue(ctx, ref.Queue)
+		if err != nil {
+			return domain.Page{}, err
+		}
+		page, err := s.reader.Peek(ctx, q, p, wanted)
+		for _, m := range page.Messages {
+			s.addNames(ctx, q, m.Dead)
+		}
+		return page, store.ToError(err)
+	})
 }
 
 // addNames completes a dead letter that a group of q stores. It accepts nil, and the dead letters of a dead-letter queue.
@@ -81,26 +77,19 @@ func (b *Broker) Locate(ctx context.Context, ref domain.QueueRef, req domain.Loc
 
 // Message returns one message of the queue, with its state and outcome in every group.
 func (b *Broker) Message(ctx context.Context, ref domain.QueueRef, seq uint64) (domain.History, error) {
-	s, q, release, err := b.openQueue(ctx, ref, (*store.Project).ExistingQueue)
-	if err != nil {
-		return domain.History{}, err
-	}
-	defer release()
-	h, err := s.reader.History(ctx, q, seq)
-	s.addAllNames(ctx, q, &h.Message, h.Groups)
-	return h, store.ToError(err)
+	return inQueue(ctx, b, ref, (*store.Project).ExistingQueue, func(s *session, q *store.Queue) (domain.History, error) {
+		h, err := s.reader.History(ctx, q, seq)
+		s.addAllNames(ctx, q, &h.Message, h.Groups)
+		return h, store.ToError(err)
+	})
 }
 
-// DeadLetterCauses counts the unacknowledged dead letters of a group by failure cause, scanning the oldest first. An empty
-// group means all groups. It adds the dead letters of the holders.
+// DeadLetterCauses counts by cause the unacknowledged dead letters of a group ("" for all) and of the holders, oldest first.
 func (b *Broker) DeadLetterCauses(ctx context.Context, ref domain.QueueRef, group domain.GroupID, holders ...domain.Holder) (domain.Causes, error) {
-	s, q, release, err := b.openQueue(ctx, ref, (*store.Project).CachedQueue)
-	if err != nil {
-		return domain.Causes{}, err
-	}
-	defer release()
-	causes, err := s.reader.CountCauses(ctx, q, group, domain.MaxCauseLetters, holders...)
-	return causes, store.ToError(err)
+	return inQueue(ctx, b, ref, (*store.Project).CachedQueue, func(s *session, q *store.Queue) (domain.Causes, error) {
+		causes, err := s.reader.CountCauses(ctx, q, group, domain.MaxCauseLetters, holders...)
+		return causes, store.ToError(err)
+	})
 }
 
 // TestFilter evaluates a filter or subscription on one message, as a group of the queue would, and explains the result. It changes nothing.
@@ -131,8 +120,7 @@ func (b *Broker) TestFilter(ctx context.Context, ref domain.QueueRef, test domai
 	return v, store.ToError(err)
 }
 
-// checkRouting validates a consumer group's new filter or SNS subscription. The limits on new filters apply only if the
-// filter has changed.
+// checkRouting validates a group's filter or SNS subscription. The limits on new filters apply only to a changed filter.
 func (s *session) checkRouting(ctx context.Context, group domain.GroupRef, source domain.Mode, old, next domain.Routing) error {
 	if next.Filter != old.Filter {
 		if _, err := s.reader.Compile(ctx, domain.Search{Filter: next.Filter}); err != nil {

@@ -23,8 +23,7 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// Receive waits for messages of the group, or for its dead letters. An empty batch
-// means that none arrived in time.
+// Receive waits for messages of the group, or for its dead letters. An empty batch means that none arrived in time.
 func (b *Broker) Receive(ctx context.Context, ref domain.GroupRef, req domain.Receive) (domain.Batch, error) {
 	by, known := domain.CallerOf(ctx)
 	if !known || req.Kind != domain.Live {
@@ -48,35 +47,30 @@ func (b *Broker) Receive(ctx context.Context, ref domain.GroupRef, req domain.Re
 
 // receive implements Receive, but does not record the caller as an active consumer of the group.
 func (b *Broker) receive(ctx context.Context, ref domain.GroupRef, req domain.Receive) (domain.Batch, error) {
-	s, release, err := b.session(ctx, ref.Project)
-	if err != nil {
-		return domain.Batch{}, err
-	}
-	defer release()
-	q, _, err := s.store.QueueAndRecord(ctx, ref.Queue)
-	if err != nil {
-		return domain.Batch{}, err
-	}
-	req.MessageTags = slices.Compact(slices.Sorted(slices.Values(req.MessageTags)))
-	if req.Kind == domain.Dead {
-		// Reread the queue's record, because no later step would detect that another node deleted the group or the queue.
-		q.Invalidate()
-		if _, err := s.store.Group(ctx, q, ref.Group); err != nil {
+	return inSession(ctx, b.session, ref.Project, func(s *session) (domain.Batch, error) {
+		q, _, err := s.store.QueueAndRecord(ctx, ref.Queue)
+		if err != nil {
 			return domain.Batch{}, err
 		}
-		if !q.DeadLetters() {
-			// The queue cannot have dead letters. Wait anyway, or an idle client would poll in a busy loop.
-			return domain.Batch{}, s.idle(ctx, req)
+		req.MessageTags = slices.Compact(slices.Sorted(slices.Values(req.MessageTags)))
+		if req.Kind == domain.Dead {
+			// Reread the queue's record, because no later step would detect that another node deleted the group or the queue.
+			q.Invalidate()
+			if _, err := s.store.Group(ctx, q, ref.Group); err != nil {
+				return domain.Batch{}, err
+			}
+			if !q.DeadLetters() {
+				// The queue cannot have dead letters. Wait anyway, or an idle client would poll in a busy loop.
+				return domain.Batch{}, s.idle(ctx, req)
+			}
 		}
-	}
-	return s.consume(ctx, q, ref, req)
+		return s.consume(ctx, q, ref, req)
+	})
 }
 
 func (s *session) idle(ctx context.Context, req domain.Receive) error {
-	timer := time.NewTimer(req.Wait)
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(req.Wait):
 	case <-req.Until:
 	case <-s.store.Base.Done():
 	case <-ctx.Done():
@@ -85,7 +79,6 @@ func (s *session) idle(ctx context.Context, req domain.Receive) error {
 	return nil
 }
 
-// consume polls the queue coordinator for messages.
 func (s *session) consume(ctx context.Context, q *store.Queue, ref domain.GroupRef, req domain.Receive) (domain.Batch, error) {
 	end := time.Now().Add(req.Wait)
 	batch := coordinator.RandomBatch()
@@ -144,8 +137,7 @@ func (s *session) consume(ctx context.Context, q *store.Queue, ref domain.GroupR
 
 var errEmptyPoll = errors.New("the poll ended without messages")
 
-// emptyPollError returns the error for a poll that ended without messages: nil if the wait elapsed or the node is stopping,
-// and Unavailable if the caller cancelled it.
+// emptyPollError returns nil if a poll's wait has elapsed or the node is stopping, and Unavailable if the caller has cancelled it.
 func emptyPollError(ctx context.Context) error {
 	cause := context.Cause(ctx)
 	if errors.Is(cause, errEmptyPoll) || errors.Is(cause, coordinator.ErrStopping) {
@@ -154,8 +146,7 @@ func emptyPollError(ctx context.Context) error {
 	return errcode.Wrap(errcode.Unavailable, cause)
 }
 
-// await requests messages from the queue coordinator. If the caller cancels, any messages leased to the request are
-// requeued. It returns idle.ErrHibernated unless the queue is known to have a stream.
+// await polls the coordinator, and requeues the messages if the caller cancels. Without a known stream it returns idle.ErrHibernated.
 func (s *session) await(ctx context.Context, q *store.Queue, want coordinator.ConsumeRequest, req domain.Receive) (coordinator.LeasedBatch, error) {
 	if r := q.CachedRecord(); r == nil || r.Stream.Hibernated() {
 		return coordinator.LeasedBatch{}, idle.ErrHibernated
@@ -182,8 +173,7 @@ func (s *session) await(ctx context.Context, q *store.Queue, want coordinator.Co
 	return coordinator.LeasedBatch{}, emptyPollError(ctx)
 }
 
-// cancelPoll asynchronously requests that the coordinator cancel a poll, or requeue the messages that it has already
-// assigned to that poll.
+// cancelPoll makes the coordinator cancel a poll or requeue its messages, in the background.
 func (s *session) cancelPoll(q *store.Queue, want coordinator.ConsumeRequest) {
 	s.store.Spawn(func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(s.store.Base), jsclient.FailoverTimeout)

@@ -8,17 +8,16 @@ import (
 	"dms/mapping/consumers"
 	"dms/mapping/domain"
 	"dms/mapping/store"
+	"dms/tenancy/base/tick"
 )
 
 const (
-	// shareConsumersEvery is how often a node broadcasts which deliveries its clients have acknowledged, failed or
-	// extended. The node evicts inactive consumers once per evictConsumersEvery such intervals.
+	// A node broadcasts delivery updates every shareConsumersEvery, and evicts inactive consumers every evictConsumersEvery times.
 	shareConsumersEvery = time.Second
 	evictConsumersEvery = 10
 )
 
-// recordAcknowledged updates the list of active consumers after a client has acknowledged or failed the given deliveries.
-// If whole is set, the other messages of the same batches also stop counting as in flight.
+// recordAcknowledged tracks that a client has acknowledged or failed deliveries. With whole, the rest of their batches ends too.
 func (b *Broker) recordAcknowledged(ctx context.Context, run []*ackEntry, whole bool) {
 	by, known := domain.CallerOf(ctx)
 	if !known || len(run) == 0 || run[0].Kind == domain.Dead {
@@ -50,14 +49,12 @@ func (b *Broker) recordReturned(batch string, size int) {
 	}
 }
 
-// updateFor returns a blank update for the list of active consumers. The update covers a block of domain.MaxBatch
-// deliveries, including e. The second result is the bit for e in the update's Indexes mask.
+// updateFor returns a blank update for the block of domain.MaxBatch deliveries that includes e, and e's bit in its Indexes.
 func updateFor(e *ackEntry) (consumers.Update, uint16) {
 	bit := e.Index % domain.MaxBatch
 	return consumers.Update{Batch: e.BatchKey(), Offset: int(e.Index - bit)}, 1 << bit
 }
 
-// recordExtended updates consumer tracking with the new visibility deadlines of deliveries.
 func (b *Broker) recordExtended(all []*ackEntry) {
 	for _, e := range all {
 		if e.Kind != domain.Dead {
@@ -75,15 +72,9 @@ func endsWholeBatch(q *store.Queue, e *ackEntry) bool {
 
 // shareConsumers periodically broadcasts delivery updates and evicts inactive consumers, until the broker is closed.
 func (b *Broker) shareConsumers() {
-	tick := time.NewTicker(shareConsumersEvery)
-	defer tick.Stop()
-	for n := 1; ; n++ {
-		select {
-		case <-b.base.Done():
-			return
-		case <-tick.C:
-		}
-		if n%evictConsumersEvery == 0 {
+	n := 0
+	for range tick.Every(b.base, shareConsumersEvery) {
+		if n++; n%evictConsumersEvery == 0 {
 			b.consumers.Forget()
 		}
 		if news := b.consumers.News(); len(news) > 0 {
@@ -97,26 +88,22 @@ func (b *Broker) LocalConsumers(ref domain.GroupRef) domain.Consumers {
 	return b.consumers.Consumers(ref)
 }
 
-// OnConsumerUpdates applies another node's updates to this node's list of active consumers. The updates identify deliveries that
-// have ended or been extended.
+// OnConsumerUpdates applies another node's reports of ended and extended deliveries.
 func (b *Broker) OnConsumerUpdates(updates []consumers.Update) { b.consumers.OnReport(updates) }
 
 // Consumers returns the group's active consumers on all nodes.
 func (b *Broker) Consumers(ctx context.Context, ref domain.GroupRef) (domain.Consumers, error) {
-	s, release, err := b.session(ctx, ref.Project)
-	if err != nil {
-		return domain.Consumers{}, err
-	}
-	defer release()
-	if _, err := s.store.GroupNow(ctx, ref); err != nil {
-		return domain.Consumers{}, store.ToError(err)
-	}
-	all, err := b.Host.Cluster.QueryConsumers(ctx, ref)
-	if err != nil {
-		s.store.LimitedLog.Warn(ctx, "failed to query other nodes for consumers; the list is incomplete", slog.Any("err", err))
-	}
-	if len(all) == 0 {
-		all = append(all, b.LocalConsumers(ref))
-	}
-	return consumers.Merge(all, b.Host.Cluster.NodeCount()), nil
+	return inSession(ctx, b.session, ref.Project, func(s *session) (domain.Consumers, error) {
+		if _, err := s.store.GroupNow(ctx, ref); err != nil {
+			return domain.Consumers{}, store.ToError(err)
+		}
+		all, err := b.Host.Cluster.QueryConsumers(ctx, ref)
+		if err != nil {
+			s.store.LimitedLog.Warn(ctx, "failed to query other nodes for consumers; the list is incomplete", slog.Any("err", err))
+		}
+		if len(all) == 0 {
+			all = append(all, b.LocalConsumers(ref))
+		}
+		return consumers.Merge(all, b.Host.Cluster.NodeCount()), nil
+	})
 }

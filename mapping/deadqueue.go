@@ -16,8 +16,7 @@ import (
 
 // This file finds dead-letter queues, and has the parts of a redrive or purge that are specific to them.
 
-// DeadLetterQueues returns the dead-letter queues of a group. Without a group, it returns those of all groups of the queue, and first
-// the queue itself if it is a dead-letter queue.
+// DeadLetterQueues returns those of a group. Without a group, it returns those of the queue, led by the queue itself if it is one.
 func (b *Broker) DeadLetterQueues(ctx context.Context, ref domain.GroupRef) (all []domain.DeadLetterQueue, err error) {
 	err = b.withRecord(ctx, ref.QueueRef, func(s *session, q *store.Queue, r *schema.Record) error {
 		if ref.Group == "" && !q.IsTopic() {

@@ -42,8 +42,7 @@ func (b *Broker) DeleteEmptyQueue(ctx context.Context, ref domain.QueueRef) erro
 	})
 }
 
-// hibernateNow hibernates a queue that is empty, however recently it was used. It purges the consumed messages that the stream
-// keeps for their deduplication IDs, after which a further call can succeed.
+// hibernateNow hibernates an empty queue at once. It purges the messages kept only for deduplication, so that a retry can succeed.
 func (s *session) hibernateNow(ctx context.Context, ref domain.QueueRef) error {
 	info, hibernated, err := s.store.FindStream(ctx, ref.Queue, nil)
 	switch {

@@ -27,8 +27,7 @@ func (b *Broker) DrainProject(ctx context.Context, id tenancy.ProjectID) error {
 	return nil
 }
 
-// CloseProject ends a frozen project's coordinators and long polls on this node, and closes its connection. Afterwards this node
-// confirms no change of the project.
+// CloseProject ends a frozen project's coordinators, polls and connection on this node, which then confirms no change of it.
 func (b *Broker) CloseProject(ctx context.Context, id tenancy.ProjectID) {
 	s := b.existingSession(id)
 	if s == nil {

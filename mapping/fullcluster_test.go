@@ -48,7 +48,7 @@ func TestFullClusterRejectsNewQueues(t *testing.T) {
 		}
 		others = others[1:]
 	}
-	groups, err := b.CreateGroups(t.Context(), queue, []string{"second"})
+	groups, err := b.CreateGroupsAt(t.Context(), queue, []domain.NewGroup{{Name: "second"}})
 	if err != nil {
 		t.Fatal(err)
 	}

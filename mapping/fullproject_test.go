@@ -30,7 +30,7 @@ func projectWithQuota(t testing.TB, quota int64) tenancy.Project {
 
 func addGroup(t testing.TB, b *Broker, queue domain.QueueRef, name string) domain.GroupRef {
 	t.Helper()
-	created, err := b.CreateGroups(t.Context(), queue, []string{name})
+	created, err := b.CreateGroupsAt(t.Context(), queue, []domain.NewGroup{{Name: name}})
 	if err != nil {
 		t.Fatal(err)
 	}

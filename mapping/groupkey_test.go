@@ -158,7 +158,7 @@ func TestConsumedMessagesAreDeletedIfConfigured(t *testing.T) {
 	t.Parallel()
 	modes(t, func(t *testing.T, mode domain.Mode) {
 		a, b, queue, group := twoBrokers(t, domain.NewQueue{Mode: mode, Keep: domain.KeepUnread})
-		others, err := b.CreateGroups(t.Context(), queue, []string{"others"})
+		others, err := b.CreateGroupsAt(t.Context(), queue, []domain.NewGroup{{Name: "others"}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -175,7 +175,7 @@ func TestConsumedMessagesAreDeletedIfConfigured(t *testing.T) {
 		acknowledge(t, a, group, domain.Live, acks(receiveExactly(t, a, group, 3)), 3)
 		acknowledge(t, b, others[0].Ref, domain.Live, acks(receiveExactly(t, b, others[0].Ref, 2)), 2)
 		stored(1)
-		late, err := b.CreateGroups(t.Context(), queue, []string{"late"})
+		late, err := b.CreateGroupsAt(t.Context(), queue, []domain.NewGroup{{Name: "late"}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"log/slog"
 	"reflect"
 	"time"
 
@@ -16,18 +15,7 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-// CreateGroups atomically adds consumer groups to the queue. It writes the queue's metadata record once, however many groups
-// there are.
-func (b *Broker) CreateGroups(ctx context.Context, ref domain.QueueRef, names []string) ([]domain.Group, error) {
-	wanted := make([]domain.NewGroup, len(names))
-	for i, name := range names {
-		wanted[i].Name = name
-	}
-	return b.CreateGroupsAt(ctx, ref, wanted)
-}
-
-// CreateGroupsAt is like CreateGroups, but each consumer group can have a start position, a filter and a target queue or
-// URL.
+// CreateGroupsAt atomically adds consumer groups to the queue, with one write of its record.
 func (b *Broker) CreateGroupsAt(ctx context.Context, ref domain.QueueRef, wanted []domain.NewGroup) ([]domain.Group, error) {
 	for _, w := range wanted {
 		if err := domain.ValidateGroupName(w.Name); err != nil {
@@ -81,8 +69,7 @@ func (b *Broker) CreateGroupsAt(ctx context.Context, ref domain.QueueRef, wanted
 	return groups, nil
 }
 
-// checkGroupCounts returns an error if a request would create more consumer groups than the project allows per queue. It
-// ignores existing groups. This cheap check runs before the request compiles filters and looks up targets.
+// checkGroupCounts applies the project's limits to the new groups alone. It is cheap, so it precedes compiling and looking up.
 func checkGroupCounts(wanted []domain.NewGroup, limits tenancy.Limits) error {
 	groups := make([]schema.Group, len(wanted))
 	for i, w := range wanted {
@@ -100,23 +87,10 @@ func (b *Broker) Groups(ctx context.Context, ref domain.QueueRef, view domain.Gr
 		return domain.Queue{}, nil, err
 	}
 	defer release()
-	found, state, err := s.store.ReadQueue(ctx, ref)
+	found, q, r, state, err := s.readQueue(ctx, ref)
 	if err != nil {
 		return domain.Queue{}, nil, err
 	}
-	q, err := s.store.Queue(ctx, ref.Queue)
-	if err != nil {
-		return domain.Queue{}, nil, err
-	}
-	r, err := s.store.FreshRecord(ctx, q)
-	if err != nil {
-		return domain.Queue{}, nil, err
-	}
-	if state, err = s.coordinators.VisibleState(ctx, q, state); err != nil {
-		return domain.Queue{}, nil, err
-	}
-	found.Messages, found.Groups = int64(state.Msgs), len(r.Groups)
-	r.Attributes.Apply(&found)
 	groups := make([]domain.Group, len(r.Groups))
 	var report coordinator.RouteReport
 	if view.Counters && r.HasRouting() {
@@ -145,36 +119,32 @@ func (b *Broker) Groups(ctx context.Context, ref domain.QueueRef, view domain.Gr
 
 // DeleteGroup removes the group and its dead letters. The queue's messages stay.
 func (b *Broker) DeleteGroup(ctx context.Context, ref domain.GroupRef) error {
-	s, q, release, err := b.openQueue(ctx, ref.QueueRef, (*store.Project).ExistingQueue)
-	if err != nil {
+	return b.withQueue(ctx, ref.QueueRef, (*store.Project).ExistingQueue, func(s *session, q *store.Queue) error {
+		s.drainTargets(ctx, ref)
+		defer b.announceFreeing(ref.Project)()
+		var hadTargets bool
+		r, err := s.store.Change(ctx, q, func(r *schema.Record) error {
+			hadTargets = r.HasTargets()
+			return r.RemoveGroup(ref.Group)
+		})
+		if err != nil {
+			return err
+		}
+		if hadTargets {
+			err = s.announceRoutes(ctx, q, r, false)
+		}
+		s.coordinators.DeleteDurable(ref)
+		s.coordinators.StartRemoving(ctx, q, r)
+		// If the purge fails, the dead letters and redriven messages stay unreachable, because group IDs are never reused.
+		purge := func(filter string) error { return s.store.Account.Purge(ctx, schema.DeadStream, filter, 0) }
+		if err := errors.Join(purge(schema.DeadFilter(ref)), purge(schema.RedrivenFilter(ref))); err != nil {
+			s.store.Log.WarnContext(ctx, "failed to clean up a deleted group; some of its data remains", "group", string(ref.Group), "err", err)
+		}
 		return err
-	}
-	defer release()
-	s.drainTargets(ctx, ref)
-	defer b.announceFreeing(ref.Project)()
-	var hadTargets bool
-	r, err := s.store.Change(ctx, q, func(r *schema.Record) error {
-		hadTargets = r.HasTargets()
-		return r.RemoveGroup(ref.Group)
 	})
-	if err != nil {
-		return err
-	}
-	if hadTargets {
-		err = s.announceRoutes(ctx, q, r, false)
-	}
-	s.coordinators.DeleteDurable(ref)
-	s.coordinators.StartRemoving(ctx, q, r)
-	// The group is now deleted, so purge its dead letters and redriven messages. If that fails, they stay unreachable,
-	// because group IDs are never reused.
-	if err := errors.Join(s.store.Account.Purge(ctx, schema.DeadStream, schema.DeadFilter(ref), 0), s.store.Account.Purge(ctx, schema.DeadStream, schema.RedrivenFilter(ref), 0)); err != nil {
-		s.store.Log.LogAttrs(ctx, slog.LevelWarn, "failed to clean up a deleted group; some of its data remains", slog.String("group", string(ref.Group)), slog.Any("err", err))
-	}
-	return err
 }
 
-// lockTagFilter sets or checks a group's tag filter. After a group's creation or a seek, the first consume request sets
-// the filter. Later requests with a different filter get an error.
+// lockTagFilter sets a group's tag filter at the first receive after its creation or a seek. It then rejects other filters.
 func (s *session) lockTagFilter(ctx context.Context, q *store.Queue, id domain.GroupID, tags []string, match domain.Match) (schema.Group, error) {
 	g, err := s.store.Group(ctx, q, id)
 	if err != nil {
@@ -200,9 +170,8 @@ func groupOf(queue domain.QueueRef, g schema.Group) domain.Group {
 	return domain.Group{Ref: domain.GroupRef{QueueRef: queue, Group: g.ID}, Name: g.Name, Owner: g.Owner.Of(string(g.ID)), MessageTags: g.MessageTags, Match: g.Match, Routing: g.Routing()}
 }
 
-// UpdateGroup changes a group's filter, target or delivery policy. The change callback edits a deep copy of these
-// settings, and may run several times. UpdateGroup returns the callback's error as is. After UpdateGroup returns, all new
-// messages use the new filter and target, and all new deliveries use the new policy.
+// UpdateGroup changes a group's routing. change edits a deep copy, may run several times, and its error is returned as it is. All later
+// messages use the new filter and target, and all later deliveries the new policy.
 func (b *Broker) UpdateGroup(ctx context.Context, ref domain.GroupRef, change func(*domain.Routing) error) (updated domain.Group, err error) {
 	err = b.withRecord(ctx, ref.QueueRef, func(s *session, q *store.Queue, current *schema.Record) error {
 		s.beforeUpdate(ctx, q, current, ref, change)
@@ -239,9 +208,8 @@ func (b *Broker) UpdateGroup(ctx context.Context, ref domain.GroupRef, change fu
 	return updated, err
 }
 
-// beforeUpdate gives a forwarding consumer group time to deliver its backlog before an update changes the filter or
-// destination queue. It skips the wait if only the delivery policy changes, or if the update pauses or reconfigures an
-// HTTP target.
+// beforeUpdate lets a group deliver its backlog before its filter or destination queue changes. It does not wait if only the delivery
+// policy changes, or if an HTTP target is paused or reconfigured.
 func (s *session) beforeUpdate(ctx context.Context, q *store.Queue, r *schema.Record, ref domain.GroupRef, change func(*domain.Routing) error) {
 	g := r.Find(ref.Group)
 	if g == nil {
@@ -257,8 +225,7 @@ func (s *session) beforeUpdate(ctx context.Context, q *store.Queue, r *schema.Re
 	switch {
 	case err != nil, reflect.DeepEqual(old, next):
 	case old.Target.IsHTTP() && *old.Target.HTTP != *next.Target.HTTP:
-		// Send the old settings to the coordinator first. It can then detect the change of URL or secret, and cancel
-		// pending retry delays. If this call fails, the delays expire normally.
+		// With the old settings, the coordinator detects a new URL or secret and cancels retry delays. Otherwise they expire.
 		ctx, cancel := context.WithTimeout(ctx, s.b.drainFor)
 		defer cancel()
 		_ = s.announceRoutes(ctx, q, r, g.Redriven)

@@ -18,8 +18,7 @@ import (
 
 // This file hibernates idle queues; store/hibernation.go resumes them. store/DESIGN.md explains why no message is lost.
 
-// CheckIdle reports whether this node agrees that an idle queue may hibernate (give up its stream). The caller fills in the
-// result's Replicas.
+// CheckIdle reports whether this node agrees that a queue hibernates. The caller fills in Replicas.
 func (b *Broker) CheckIdle(q schema.IdleCheckRequest) schema.IdleCheckResponse {
 	r := schema.IdleCheckResponse{User: schema.User{Node: b.Host.Node, Process: b.Node.Name()}}
 	if !q.Replicas {
@@ -40,39 +39,34 @@ func (b *Broker) CheckIdle(q schema.IdleCheckRequest) schema.IdleCheckResponse {
 // coordinatorStopTimeout is how long a hibernation check waits for the queue's coordinator to stop.
 const coordinatorStopTimeout = 200 * time.Millisecond
 
-// errQueueInUse aborts a hibernation attempt because the queue is in use.
 var errQueueInUse = errors.New("the queue is used")
 
-// Hibernate hibernates a queue, which deletes the queue's stream until the next use. It acts only if the queue is empty
-// and has been unused on all nodes for the given duration. It reports whether the queue is hibernating.
+// Hibernate hibernates a queue that is empty and has been unused on all nodes for that long. It reports whether the queue hibernates.
 func (b *Broker) Hibernate(ctx context.Context, ref domain.QueueRef, unused time.Duration) (bool, error) {
 	if frozen, _ := b.Host.Projects.Suspended(ref.Project); frozen {
 		return false, nil
 	}
-	s, release, err := b.session(ctx, ref.Project)
-	if err != nil {
-		return false, err
-	}
-	defer release()
-	info, hibernated, err := s.store.FindStream(ctx, ref.Queue, nil)
-	if hibernated != nil || jsclient.NoStream(err) {
-		return hibernated != nil, nil
-	}
-	if err != nil {
-		return false, store.ToError(err)
-	}
-	since, long := info.Created, unused
-	if info.State.LastTime.After(since) {
-		since, long = info.State.LastTime, max(unused, info.Config.Duplicates) // keep the stream until the deduplication window of its last message has passed
-	}
-	if info.State.Msgs > 0 || time.Since(since) < long {
-		return false, nil
-	}
-	err = s.hibernate(ctx, ref, info.Config, unused)
-	if errors.Is(err, errQueueInUse) {
-		return false, nil
-	}
-	return err == nil, store.ToError(err)
+	return inSession(ctx, b.session, ref.Project, func(s *session) (bool, error) {
+		info, hibernated, err := s.store.FindStream(ctx, ref.Queue, nil)
+		if hibernated != nil || jsclient.NoStream(err) {
+			return hibernated != nil, nil
+		}
+		if err != nil {
+			return false, store.ToError(err)
+		}
+		since, long := info.Created, unused
+		if info.State.LastTime.After(since) {
+			since, long = info.State.LastTime, max(unused, info.Config.Duplicates) // outlast the last deduplication window
+		}
+		if info.State.Msgs > 0 || time.Since(since) < long {
+			return false, nil
+		}
+		err = s.hibernate(ctx, ref, info.Config, unused)
+		if errors.Is(err, errQueueInUse) {
+			return false, nil
+		}
+		return err == nil, store.ToError(err)
+	})
 }
 
 func (s *session) hibernate(ctx context.Context, ref domain.QueueRef, config jetstream.StreamConfig, unused time.Duration) error {
@@ -154,14 +148,12 @@ func (s *session) finishHibernation(ctx context.Context, q *store.Queue, r *sche
 	return err
 }
 
-// hasDelayed reports whether the queue has delayed messages.
 func (s *session) hasDelayed(ctx context.Context, id domain.QueueID) (bool, error) {
 	m, err := s.store.Account.Next(ctx, schema.DelayStream, schema.DelayFilter(id), 1)
 	return m != nil, err
 }
 
-// confirmIdle checks with all nodes whether a queue may hibernate. users lists the processes that have registered to use the
-// queue's stream. The result is errQueueInUse unless each of them agrees or has exited.
+// confirmIdle returns errQueueInUse unless each registered user of the queue's stream agrees to hibernation or has exited.
 func (s *session) confirmIdle(ctx context.Context, ref domain.QueueRef, users []schema.User, unused time.Duration) error {
 	responses, err := s.b.Host.Cluster.CheckIdle(ctx, schema.IdleCheckRequest{Queue: ref, Unused: unused})
 	if err != nil {
@@ -178,8 +170,7 @@ func (s *session) confirmIdle(ctx context.Context, ref domain.QueueRef, users []
 	return nil
 }
 
-// lastSequence returns the last sequence of an empty queue. All replicas must confirm that it is empty, because the stream's
-// leader may be corrupt or stale.
+// lastSequence returns that of an empty queue. All replicas must confirm that it is empty, because the leader may be corrupt or stale.
 func (s *session) lastSequence(ctx context.Context, ref domain.QueueRef) (uint64, error) {
 	info, err := s.store.Account.Info(ctx, schema.StreamName(ref.Queue), nil)
 	if err != nil {

@@ -158,7 +158,7 @@ func TestHibernatedQueueIsVisibleAndResumes(t *testing.T) {
 		if _, err := nodes[2].UpdateQueue(t.Context(), queue, domain.QueueChange{Retention: new(time.Duration(round+1) * time.Hour)}); err != nil {
 			t.Errorf("a retention is refused: %v", err)
 		}
-		more, err := nodes[0].CreateGroups(t.Context(), queue, []string{"more"})
+		more, err := nodes[0].CreateGroupsAt(t.Context(), queue, []domain.NewGroup{{Name: "more"}})
 		if err != nil {
 			t.Fatalf("a group is refused: %v", err)
 		}

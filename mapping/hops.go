@@ -9,18 +9,14 @@ import (
 	"dms/tenancy"
 )
 
-// A message may be forwarded to a target only once. The checks in this file reject configurations with a second hop. They
-// read other queues without a lock, so two concurrent changes can still create a second hop. The forwarder then
-// dead-letters the messages.
+// A message may be forwarded only once, so this file rejects configurations with a second hop. It reads other queues without a lock, so
+// concurrent changes can still create one. The forwarder then dead-letters the messages.
 
 // Flows returns where each queue and topic automatically sends messages: its targets and dead-letter queues.
 func (b *Broker) Flows(ctx context.Context, id tenancy.ProjectID) (domain.Flows, error) {
-	s, release, err := b.session(ctx, id)
-	if err != nil {
-		return nil, err
-	}
-	defer release()
-	return s.flows(ctx)
+	return inSession(ctx, b.session, id, func(s *session) (domain.Flows, error) {
+		return s.flows(ctx)
+	})
 }
 
 func (s *session) flows(ctx context.Context) (domain.Flows, error) {
@@ -28,11 +24,9 @@ func (s *session) flows(ctx context.Context) (domain.Flows, error) {
 	if err != nil {
 		return nil, err
 	}
-	queues, names := make([]domain.Queue, len(listed)), make(map[domain.QueueID]string, len(listed))
-	for i, q := range listed {
-		if queues[i], names[q.Ref.Queue] = q.Queue, q.Name; q.Record != nil {
-			q.Record.Attributes.Apply(&queues[i])
-		}
+	names := make(map[domain.QueueID]string, len(listed))
+	for _, q := range listed {
+		names[q.Ref.Queue] = q.Name
 	}
 	nameOf := func(d domain.Destination) string {
 		if d.ByName {
@@ -40,7 +34,7 @@ func (s *session) flows(ctx context.Context) (domain.Flows, error) {
 		}
 		return names[d.ID]
 	}
-	flows, deadLetterQueues := make(domain.Flows, len(listed)), domain.DeadQueues(queues)
+	flows, deadLetterQueues := make(domain.Flows, len(listed)), domain.DeadQueues(currentSettings(listed))
 	for _, q := range listed {
 		if q.Record == nil {
 			continue
@@ -108,8 +102,7 @@ func (s *session) checkHopDestination(ctx context.Context, to *store.Queue) erro
 	return flows.Hops().CheckDestination(to.Name)
 }
 
-// checkHopRedrive checks the redrive policy in a queue's new SQS attributes. It returns an error if forwarded messages
-// could reach the dead-letter queue and be forwarded again from there.
+// checkHopRedrive rejects a new redrive policy if forwarded messages could be forwarded again from its dead-letter queue.
 func (s *session) checkHopRedrive(ctx context.Context, name string, old, next map[string]string) error {
 	if next[domain.SQSDeadQueue] == old[domain.SQSDeadQueue] {
 		return nil

@@ -24,8 +24,7 @@ func newPushConfig(o Options) (c push.Config, err error) {
 	return c, err
 }
 
-// CheckHTTPTarget validates a new or changed HTTP target. old is the previous target, or nil. An unchanged URL is not
-// checked again, so a user can still pause a target after the operator has disallowed its URL.
+// CheckHTTPTarget validates next; old may be nil. It skips an unchanged URL, so that a target with a disallowed one can be paused.
 func (b *Broker) CheckHTTPTarget(old, next *domain.GroupTarget) error {
 	switch t := next.HTTP; {
 	case b.Node.Targets.Pushing.Pusher == nil, next.IsSubscription() && b.Node.Targets.Pushing.Compile == nil:
@@ -39,8 +38,7 @@ func (b *Broker) CheckHTTPTarget(old, next *domain.GroupTarget) error {
 	}
 }
 
-// checkNewOrigin returns an error if an update changes an HTTP target's scheme, host or port but keeps the stored
-// Authorization value, because that would reveal the value to another server.
+// checkNewOrigin rejects a new scheme, host or port that keeps the stored Authorization value, which would reveal it to that server.
 func checkNewOrigin(old *domain.GroupTarget, next *domain.HTTPTarget) error {
 	keepsValue := old.IsHTTP() && old.HTTP.SealedAuthorization != "" && next.Authorization == nil
 	if keepsValue && push.CanonicalOrigin(old.HTTP.URL) != push.CanonicalOrigin(next.URL) {
@@ -54,15 +52,13 @@ func (b *Broker) HasTargetSecret(id tenancy.ProjectID, t *domain.HTTPTarget, sec
 	return secret != "" && subtle.ConstantTimeCompare(b.Node.Targets.Pushing.Secrets.Open(id, t.Sealed), []byte(secret)) == 1
 }
 
-// HasTargetAuthorization reports whether value is the Authorization header value that is stored, encrypted, in the HTTP
-// target t.
+// HasTargetAuthorization is HasTargetSecret for the Authorization value.
 func (b *Broker) HasTargetAuthorization(id tenancy.ProjectID, t *domain.HTTPTarget, value domain.TargetSecret) bool {
 	stored, _ := b.Node.Targets.Pushing.Secrets.OpenAuthorization(id, t)
 	return value != "" && subtle.ConstantTimeCompare([]byte(stored), []byte(value)) == 1
 }
 
-// sealTarget validates a change of a consumer group's target from old to next. Either can be nil. For an HTTP target, it
-// returns a copy with encrypted secrets. It returns any other target unchanged.
+// sealTarget validates a change of target; either can be nil. It returns next, or for an HTTP target a copy with encrypted secrets.
 func (s *session) sealTarget(old, next *domain.GroupTarget) (*domain.GroupTarget, error) {
 	if old != nil && old.IsHTTP() != next.IsHTTP() {
 		return nil, errcode.Errorf(errcode.BadManageBody, "a target cannot change between a queue and a URL; create another group")
@@ -94,8 +90,7 @@ func (s *session) sealTarget(old, next *domain.GroupTarget) (*domain.GroupTarget
 	return &target, nil
 }
 
-// reserveSealed writes a placeholder into the stored target for each secret of t. A placeholder has the length of the
-// encrypted secret, so the caller can check the target's final size.
+// reserveSealed stores a placeholder of the encrypted length for each secret of t, so that the caller can check the final size.
 func reserveSealed(stored *schema.HTTPTarget, t *domain.HTTPTarget) {
 	placeholder := func(value domain.TargetSecret) string {
 		if value == "" {
@@ -108,8 +103,7 @@ func reserveSealed(stored *schema.HTTPTarget, t *domain.HTTPTarget) {
 	}
 }
 
-// recordMissingSecrets flags an HTTP target's missing secrets in status. A secret from another project or cluster cannot be
-// decrypted, so it also counts as missing.
+// recordMissingSecrets flags the secrets that are missing or cannot be decrypted, such as those of another project or cluster.
 func (s *session) recordMissingSecrets(t *domain.GroupTarget, status *domain.TargetStatus) {
 	if t.IsHTTP() {
 		status.NeedsSecret = !t.IsSubscription() && s.b.Node.Targets.Pushing.Secrets.Open(s.store.ID, t.HTTP.Sealed) == nil
@@ -154,8 +148,7 @@ func (b *Broker) ResealTargets(ctx context.Context, id tenancy.ProjectID) error 
 	return err
 }
 
-// reseal re-encrypts the secrets of a group's HTTP target with the newest key, and reports whether it changed the
-// group.
+// reseal re-encrypts the secrets of a group's HTTP target with the newest key.
 func (s *session) reseal(g *schema.Group) (changed bool) {
 	r := g.Routing()
 	if !r.Target.IsHTTP() {
@@ -167,9 +160,8 @@ func (s *session) reseal(g *schema.Group) (changed bool) {
 	return changed
 }
 
-// reviseSubscriptions increments the revision of each SNS subscription that signs messages or delivers over HTTP. It
-// reports whether r has such a subscription. These subscriptions depend on the topic's attributes. The topic's
-// coordinator rereads the attributes only when a revision changes.
+// reviseSubscriptions increments the revision of each SNS subscription that signs messages or delivers over HTTP. These depend on the
+// topic's attributes, which the coordinator rereads only when a revision changes.
 func reviseSubscriptions(r *schema.Record) (revised bool) {
 	for i := range r.Groups {
 		if routing := r.Groups[i].Routing(); routing.Target.IsSubscription() && (routing.Target.IsHTTP() || routing.Target.SNS["SignMessages"] == "true") {

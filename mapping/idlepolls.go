@@ -97,8 +97,7 @@ func (s *session) awaitResume(ctx context.Context, q *store.Queue, ref domain.Gr
 	return true, nil
 }
 
-// makeReady creates the stream of a new queue, so that its first message need not wait for that. It releases Broker.readying. After a
-// failure, the first message tries again.
+// makeReady creates a new queue's stream ahead of its first message, which retries after a failure. It releases Broker.readying.
 func (s *session) makeReady(ctx context.Context, q *store.Queue, end time.Time) bool {
 	defer func() { <-s.b.readying }()
 	if !s.b.Host.Capacity.PlentyOfStreams() {
@@ -113,8 +112,7 @@ func (s *session) makeReady(ctx context.Context, q *store.Queue, end time.Time) 
 	return err == nil
 }
 
-// resumeForDeadLetters resumes a hibernated queue if the poll could get a dead letter or a redriven message. These are stored
-// outside the queue's stream, but only a coordinator delivers them.
+// resumeForDeadLetters resumes a queue for its dead or redriven messages, which need no stream but only a coordinator delivers.
 func (s *session) resumeForDeadLetters(ctx context.Context, q *store.Queue, ref domain.GroupRef, kind domain.Kind) (resumed bool, err error) {
 	if kind == domain.Live {
 		if g, err := s.store.Group(ctx, q, ref.Group); err != nil || !g.Redriven {
@@ -129,8 +127,7 @@ func (s *session) resumeForDeadLetters(ctx context.Context, q *store.Queue, ref 
 	return true, s.store.CheckExists(ctx, ref.Queue)
 }
 
-// watchRecords wakes all polls if a notification may have been lost. It runs while polls wait, and costs one request per check,
-// however many they are.
+// watchRecords wakes all polls if a notification may have been lost. It runs while any poll waits, and costs one request per check.
 func (s *session) watchRecords() {
 	for tick.Sleep(s.store.Base, recordCheckEvery) && s.idlePolls.KeepWatching() {
 		ctx, cancel := context.WithTimeout(s.store.Base, trustedFor)
@@ -148,8 +145,7 @@ func (s *session) watchRecords() {
 // consumersPerEntry keeps an entry of idleConsumers well below the size of a message between nodes.
 const consumersPerEntry = 500
 
-// idleConsumers reports the consumers that wait for hibernated queues. Those have no stream, so the entries name the stream of
-// the project's records.
+// idleConsumers reports the consumers of hibernated queues. Those have no stream, so the entries name the stream of records.
 func (s *session) idleConsumers() (entries []StreamStats) {
 	waiting := s.idlePolls.Consumers()
 	for groups := range slices.Chunk(slices.Collect(maps.Keys(waiting)), consumersPerEntry) {

@@ -19,8 +19,7 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// jobs tracks a project's running redrive jobs, on this node and on others. It takes over another node's job when the job's
-// record stops changing.
+// jobs tracks a project's running jobs on all nodes. It takes over another node's job when its record stops changing.
 type jobs struct {
 	s        *session
 	starting jsclient.Turn // serializes checking the job limits and adding a job
@@ -38,8 +37,7 @@ type seenRevision struct {
 }
 
 const (
-	// jobTakeoverAfter is how long a job's record must stay unchanged before another node takes the job over. The node that
-	// runs the job updates the record at least every jobStep.
+	// A job is taken over once its record is unchanged for jobTakeoverAfter. Its node updates the record at least every jobStep.
 	jobTakeoverAfter = 15 * time.Second
 	jobStep          = 8 * time.Second
 	jobCheckInterval = 2 * time.Second
@@ -79,8 +77,7 @@ func (js *jobs) changed(id domain.JobID) {
 	}
 }
 
-// watch periodically checks the redrive jobs of other nodes, and takes over those that have stalled. It returns when no such
-// job remains to be checked.
+// watch periodically takes over the stalled jobs of other nodes. It returns when those run no job.
 func (js *jobs) watch() {
 	tick := time.NewTicker(jobCheckInterval)
 	defer tick.Stop()
@@ -163,7 +160,6 @@ func (js *jobs) start(id domain.JobID, j schema.Job, revision uint64) {
 // jobRetention is how long the record of a finished redrive job is retained.
 const jobRetention = 7 * 24 * time.Hour
 
-// jobOf converts a job's record to its API form.
 func (s *session) jobOf(id domain.JobID, j schema.Job) domain.Job {
 	j.Request.Target = cmp.Or(j.Returns, j.Request.Target)
 	return domain.Job{
@@ -240,67 +236,56 @@ func (s *session) readJobs(ctx context.Context, skip map[domain.JobID]bool) (map
 	return jobs, nil
 }
 
-// Jobs returns the redrive jobs of the project, newest first: those that run, and those that have ended within a week. If
-// ref names a queue, only its jobs are returned.
+// Jobs returns the jobs of the project, or of the queue in ref, that run or have ended within a week, newest first.
 func (b *Broker) Jobs(ctx context.Context, ref domain.QueueRef) ([]domain.Job, error) {
-	s, release, err := b.session(ctx, ref.Project)
-	if err != nil {
-		return nil, err
-	}
-	defer release()
-	jobs, err := s.readJobs(ctx, nil)
-	if err != nil {
-		return nil, store.ToError(err)
-	}
-	var all []domain.Job
-	for id, j := range jobs {
-		if ref.Queue == "" || ref.Queue == j.Queue {
-			all = append(all, s.jobOf(id, j))
+	return inSession(ctx, b.session, ref.Project, func(s *session) ([]domain.Job, error) {
+		jobs, err := s.readJobs(ctx, nil)
+		if err != nil {
+			return nil, store.ToError(err)
 		}
-	}
-	slices.SortFunc(all, func(a, b domain.Job) int {
-		return cmp.Or(b.Created.Compare(a.Created), cmp.Compare(a.ID, b.ID))
+		var all []domain.Job
+		for id, j := range jobs {
+			if ref.Queue == "" || ref.Queue == j.Queue {
+				all = append(all, s.jobOf(id, j))
+			}
+		}
+		slices.SortFunc(all, func(a, b domain.Job) int {
+			return cmp.Or(b.Created.Compare(a.Created), cmp.Compare(a.ID, b.ID))
+		})
+		return all, nil
 	})
-	return all, nil
 }
 
 var errNoJob = errcode.Errorf(errcode.JobNotFound, "the project has no job with this ID")
 
 // Job returns the redrive job or SQS move task with the given ID. Only the project in ref is used.
 func (b *Broker) Job(ctx context.Context, ref domain.QueueRef, id domain.JobID) (domain.Job, error) {
-	s, release, err := b.session(ctx, ref.Project)
-	if err != nil {
-		return domain.Job{}, err
-	}
-	defer release()
-	j, revision, err := s.readJob(ctx, id)
-	if err != nil || revision == 0 {
-		return domain.Job{}, cmp.Or[error](store.ToError(err), errNoJob)
-	}
-	return s.jobOf(id, j), nil
-}
-
-// CancelJob stops a redrive job or SQS move task. Messages that it has moved are not moved back. A finished job is left
-// unchanged.
-func (b *Broker) CancelJob(ctx context.Context, ref domain.QueueRef, id domain.JobID) (domain.Job, error) {
-	s, release, err := b.session(ctx, ref.Project)
-	if err != nil {
-		return domain.Job{}, err
-	}
-	defer release()
-	for {
+	return inSession(ctx, b.session, ref.Project, func(s *session) (domain.Job, error) {
 		j, revision, err := s.readJob(ctx, id)
 		if err != nil || revision == 0 {
 			return domain.Job{}, cmp.Or[error](store.ToError(err), errNoJob)
 		}
-		if j.Ended() {
-			return s.jobOf(id, j), nil
+		return s.jobOf(id, j), nil
+	})
+}
+
+// CancelJob stops a job or move task, unless it has ended. Moved messages are not moved back.
+func (b *Broker) CancelJob(ctx context.Context, ref domain.QueueRef, id domain.JobID) (domain.Job, error) {
+	return inSession(ctx, b.session, ref.Project, func(s *session) (domain.Job, error) {
+		for {
+			j, revision, err := s.readJob(ctx, id)
+			if err != nil || revision == 0 {
+				return domain.Job{}, cmp.Or[error](store.ToError(err), errNoJob)
+			}
+			if j.Ended() {
+				return s.jobOf(id, j), nil
+			}
+			j.State = domain.JobCancelled
+			_, err = s.writeJob(ctx, id, &j, revision)
+			if errors.Is(err, store.ErrConflict) && ctx.Err() == nil {
+				continue
+			}
+			return s.jobOf(id, j), store.ToError(err)
 		}
-		j.State = domain.JobCancelled
-		_, err = s.writeJob(ctx, id, &j, revision)
-		if errors.Is(err, store.ErrConflict) && ctx.Err() == nil {
-			continue
-		}
-		return s.jobOf(id, j), store.ToError(err)
-	}
+	})
 }

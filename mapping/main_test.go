@@ -196,7 +196,7 @@ func newQueue(t testing.TB, b *Broker, p tenancy.Project, q domain.NewQueue) (do
 	if err != nil {
 		t.Fatalf("create queue: %v", err)
 	}
-	groups, err := b.CreateGroups(t.Context(), created.Ref, []string{"readers"})
+	groups, err := b.CreateGroupsAt(t.Context(), created.Ref, []domain.NewGroup{{Name: "readers"}})
 	if err != nil {
 		t.Fatalf("create group: %v", err)
 	}

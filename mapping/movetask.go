@@ -18,9 +18,8 @@ import (
 // SQS uses dead-letter queues instead of per-group dead letters. A move task is a job that empties such a queue: it
 // receives messages as a client would, stores them at their destination, and deletes them.
 
-// MoveQueued starts an SQS message move task. The task moves the messages that SQS clients would receive from a queue. If
-// the destination ID is empty, messages return to their source queues. A caller (in ctx) with only per-queue permissions
-// can return messages only to queues that it manages. rate is in messages per second; 0 means no limit.
+// MoveQueued starts a move task. If to is empty, messages return to their source queues, but only to those that the caller in ctx manages.
+// rate is in messages per second; 0 means no limit.
 func (b *Broker) MoveQueued(ctx context.Context, from domain.QueueRef, to domain.QueueID, name string, rate int) (domain.Job, error) {
 	s, release, err := b.session(ctx, from.Project)
 	if err != nil {
@@ -42,7 +41,7 @@ func (b *Broker) MoveQueued(ctx context.Context, from domain.QueueRef, to domain
 		j.Request.Target = domain.ToOther
 	}
 	if caller, ok := tenancy.FromContext(ctx); ok && to == "" && !caller.Can(tenancy.Manage, from.Project) {
-		queues, err := s.store.ListQueues(ctx)
+		queues, err := s.store.List(ctx)
 		if err != nil {
 			return domain.Job{}, store.ToError(err)
 		}
@@ -55,15 +54,13 @@ func (b *Broker) MoveQueued(ctx context.Context, from domain.QueueRef, to domain
 			return domain.Job{}, &errcode.Error{Code: errcode.AccessDenied}
 		}
 	}
-	// In a FIFO queue, in-flight messages must be moved before later ones with the same key, so the task's total
-	// includes them.
+	// In a FIFO queue, in-flight messages must be moved before later ones with their key, so the total includes them.
 	if j.Total = counts.Available; mode != domain.FIFO {
 		j.Total -= counts.OutstandingNow
 	}
 	return s.startJob(ctx, j)
 }
 
-// backlogOf returns the counters of a group and the mode of its queue.
 func (b *Broker) backlogOf(ctx context.Context, ref domain.GroupRef) (domain.Mode, domain.Counters, error) {
 	q, groups, err := b.Groups(ctx, ref.QueueRef, domain.GroupView{Counters: true})
 	if err != nil {
@@ -83,24 +80,20 @@ const (
 	movePoll = 2 * time.Second
 	// maxUnroutable is how many messages without a destination an SQS move task skips before it gives up.
 	maxUnroutable = 1000
-	// maxUnconfirmed limits the length of moveTask.unconfirmed, the list of copied messages whose deletion returned an
-	// error. Messages beyond the limit may count as skipped instead of moved.
+	// maxUnconfirmed limits moveTask.unconfirmed. Further messages may count as skipped instead of moved.
 	maxUnconfirmed = 1000
 	// maxQuotaWait is how long a move task waits for free quota before it fails.
 	maxQuotaWait = 30 * time.Second
 )
 
-// moveTask is the in-memory state of an SQS message move task. A node that takes the task over rebuilds this state as it
-// goes.
+// moveTask is the in-memory state of a move task, which a node rebuilds after a takeover.
 type moveTask struct {
-	// unroutable maps the sequence of each message without a destination queue to a function that requeues it. The task
-	// keeps these messages in flight to reach those behind them.
+	// unroutable has a requeue function for each sequence without a destination. These stay in flight, to reach those behind them.
 	unroutable map[uint64]func()
 	heldSince  time.Time // lower bound on when the unroutable messages were received
 	overQuota  time.Time // when the storage quota began to block the task; zero while the task is not blocked
 	waiting    string    // why the last step found nothing to move
-	// unconfirmed lists the sequences of copied messages whose deletion from the source queue returned an error. The
-	// deletion may still have succeeded. If the task does not receive such a message again, the message counts as moved.
+	// unconfirmed lists copied messages whose deletion returned an error. Unless they are received again, they count as moved.
 	unconfirmed []uint64
 }
 
@@ -151,8 +144,7 @@ func (r *redrive) moveQueued(ctx context.Context) (moved int, err error) {
 
 func (r *redrive) leftToMove() int64 { return r.Total - r.Moved - r.Skipped - r.Failed }
 
-// awaitQuota returns the QuotaExceeded error for a move task that the storage quota blocks. It also marks the task as failed
-// once it has been blocked for maxQuotaWait.
+// awaitQuota returns QuotaExceeded, and fails the task once the quota has blocked it for maxQuotaWait.
 func (r *redrive) awaitQuota() error {
 	if r.task.overQuota.IsZero() {
 		r.task.overQuota = time.Now()
@@ -163,8 +155,7 @@ func (r *redrive) awaitQuota() error {
 	return errcode.Errorf(errcode.QuotaExceeded, domain.ProblemOverQuota)
 }
 
-// checkRemaining runs after a move task's poll has returned nothing. If the task can no longer receive its remaining
-// messages, checkRemaining counts them as moved, skipped or failed.
+// checkRemaining follows an empty poll. It counts the messages that the task can no longer receive as moved, skipped or failed.
 func (r *redrive) checkRemaining(ctx context.Context) error {
 	mode, counts, err := r.s.b.backlogOf(ctx, r.ref)
 	switch {
@@ -250,8 +241,7 @@ func (r *redrive) deleteMoved(ctx context.Context, moved []domain.Delivery) (fir
 	return first
 }
 
-// destinationOf returns the queue that a message moves to. It returns QueueNotFound if there is none, or if the move task
-// may not use it.
+// destinationOf returns the queue that a message moves to, or QueueNotFound if there is none that the task may use.
 func (r *redrive) destinationOf(ctx context.Context, d domain.Delivery) (_ *store.Queue, err error) {
 	id := r.Request.Other
 	if id == "" && d.Meta.DeadFrom != "" {

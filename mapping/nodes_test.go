@@ -290,7 +290,7 @@ func TestAForeignProjectsHandleAndIDsAreUnknown(t *testing.T) {
 		wantCode(t, err, errcode.QueueNotFound)
 		_, err = theirs.b.Send(t.Context(), foreign.QueueRef, domain.Send{Messages: []domain.Message{{Payload: payload("x")}}})
 		wantCode(t, err, errcode.QueueNotFound)
-		other, err := mine.b.CreateGroups(t.Context(), mine.queue, []string{"other"})
+		other, err := mine.b.CreateGroupsAt(t.Context(), mine.queue, []domain.NewGroup{{Name: "other"}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -12,8 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// addOutcomes sets each group's message counts by outcome (acknowledged, expired and so on). groups must have the same
-// order as r.Groups. The call does not resume a hibernating queue.
+// addOutcomes sets the outcome counts of groups, which must be in the order of r.Groups. It does not resume a hibernating queue.
 func (s *session) addOutcomes(ctx context.Context, q *store.Queue, r *schema.Record, state jetstream.StreamState, groups []domain.Group) error {
 	at := coordinator.Retained{First: state.FirstSeq, Last: state.LastSeq}
 	redriven := make(map[domain.GroupID]int64)
@@ -43,16 +42,14 @@ func (s *session) addOutcomes(ctx context.Context, q *store.Queue, r *schema.Rec
 	return store.ToError(err)
 }
 
-// recordOrigin records the starting sequence for the outcome counts (acknowledged, expired and so on) of the new consumer
-// group g. The caller must set g.Start first.
+// recordOrigin records the sequence at which a new group's outcome counts begin. The caller must set g.Start first.
 func (s *session) recordOrigin(ctx context.Context, q *store.Queue, wanted domain.NewGroup, g *schema.Group) {
 	if g.DefaultStart = g.Target != nil && wanted.Position == nil && !q.IsTopic(); g.Start > 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, jsclient.AttemptFor)
 	defer cancel()
-	// A group can be created while the stream has no leader. Messages missing from the front of the stream then get the
-	// outcome "unknown".
+	// A group can be created while the stream has no leader. Messages missing from its front then get the outcome "unknown".
 	info, err := s.store.PresentInfo(ctx, q.Ref.Queue)
 	if err == nil {
 		info.State, err = s.coordinators.VisibleState(ctx, q, info.State)
@@ -62,7 +59,6 @@ func (s *session) recordOrigin(ctx context.Context, q *store.Queue, wanted domai
 	}
 }
 
-// announcePurge tells the coordinator that the queue's messages will be purged.
 func (s *session) announcePurge(ctx context.Context, q *store.Queue, state jetstream.StreamState) error {
 	r, err := s.store.FreshRecord(ctx, q)
 	if err == nil {
@@ -71,7 +67,6 @@ func (s *session) announcePurge(ctx context.Context, q *store.Queue, state jetst
 	return err
 }
 
-// announceRedrivenPurge notifies the coordinator that a group's redriven messages will be purged.
 func (s *session) announceRedrivenPurge(ctx context.Context, q *store.Queue, g schema.Group) {
 	if info, err := s.store.Account.Info(ctx, schema.DeadStream, nil); err == nil { // on an error, the purge itself will fail too
 		s.coordinators.AnnounceRemoval(ctx, q, []schema.Group{g}, coordinator.Removal{Kind: domain.Redriven, First: info.State.FirstSeq, Through: info.State.LastSeq})

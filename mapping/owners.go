@@ -14,24 +14,21 @@ import (
 
 // Configurations lists all queues of a project with their groups and tags, without counters.
 func (b *Broker) Configurations(ctx context.Context, id tenancy.ProjectID) ([]domain.Configuration, error) {
-	s, release, err := b.readingSession(ctx, id)
-	if err != nil {
-		return nil, err
-	}
-	defer release()
-	listed, err := s.store.List(ctx)
-	all := make([]domain.Configuration, len(listed))
-	for i, q := range currentSettings(listed) {
-		r := listed[i].Record
-		if all[i].Queue, all[i].Unreadable = q, r == nil; r == nil {
-			continue
+	return inSession(ctx, b.readingSession, id, func(s *session) ([]domain.Configuration, error) {
+		listed, err := s.store.List(ctx)
+		all := make([]domain.Configuration, len(listed))
+		for i, q := range currentSettings(listed) {
+			r := listed[i].Record
+			if all[i].Queue, all[i].Unreadable = q, r == nil; r == nil {
+				continue
+			}
+			all[i].SQSGroup, all[i].Tags, all[i].HasSharedTopics = sqsGroupID(r), r.AllTags(), len(r.SharedTopics) > 0
+			for _, g := range r.Groups {
+				all[i].Groups = append(all[i].Groups, groupOf(q.Ref, g))
+			}
 		}
-		all[i].SQSGroup, all[i].Tags, all[i].HasSharedTopics = sqsGroupID(r), r.AllTags(), len(r.SharedTopics) > 0
-		for _, g := range r.Groups {
-			all[i].Groups = append(all[i].Groups, groupOf(q.Ref, g))
-		}
-	}
-	return all, err
+		return all, err
+	})
 }
 
 // SetOwner changes the owner of a group, or of the queue if ref names no group.

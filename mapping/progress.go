@@ -10,8 +10,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// counters computes a group's counters from the stream state and the group's progress. They are exact if no message is
-// in flight.
+// counters computes a group's counters from the stream state and its progress. They are exact if no message is in flight.
 func (s *session) counters(ctx context.Context, q *store.Queue, g schema.Group, state jetstream.StreamState, view domain.GroupView) (c domain.Counters, err error) {
 	ref := domain.GroupRef{QueueRef: q.Ref, Group: g.ID}
 	if view.Counters {

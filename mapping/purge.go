@@ -22,9 +22,8 @@ import (
 
 // Purge removes the messages that exist when the call starts, and returns their number. A dry run only counts them.
 //
-// Purging a queue removes its messages for all groups. An in-flight message can still be acknowledged, but is not
-// redelivered. Purging one group's backlog seeks the group to the end, and the queue keeps the messages. Both also
-// remove redriven messages.
+// Purging a queue affects all groups; an in-flight message can still be acknowledged, but is not redelivered. Purging a backlog seeks that
+// group to the end, and the queue keeps the messages. Both also remove redriven messages.
 func (b *Broker) Purge(ctx context.Context, ref domain.QueueRef, p domain.Purge) (int64, error) {
 	if err := p.Validate(); err != nil {
 		return 0, err
@@ -42,12 +41,9 @@ func (b *Broker) Purge(ctx context.Context, ref domain.QueueRef, p domain.Purge)
 
 // CancelMessage removes one delayed message; see delay.Cancel.
 func (b *Broker) CancelMessage(ctx context.Context, ref domain.QueueRef, id domain.MessageID) error {
-	s, _, release, err := b.openQueue(ctx, ref, (*store.Project).CachedQueue)
-	if err != nil {
-		return err
-	}
-	defer release()
-	return store.ToError(delay.Cancel(ctx, s.store, ref.Queue, id))
+	return b.withQueue(ctx, ref, (*store.Project).CachedQueue, func(s *session, _ *store.Queue) error {
+		return store.ToError(delay.Cancel(ctx, s.store, ref.Queue, id))
+	})
 }
 
 // purgeSource implements Purge, but does not remove a group's redriven messages.
@@ -120,8 +116,7 @@ func (b *Broker) purgeSource(ctx context.Context, ref domain.QueueRef, p domain.
 	return n, nil
 }
 
-// purgeSelected removes selected dead letters, or those in a dead-letter queue, except those in flight. Like a redrive, it pauses
-// their delivery meanwhile.
+// purgeSelected removes the selected dead letters that are not in flight. Like a redrive, it pauses their delivery meanwhile.
 func (s *session) purgeSelected(ctx context.Context, q *store.Queue, p domain.Purge) (n int64, err error) {
 	wanted, err := s.reader.Compile(ctx, p.Search())
 	if err != nil {
@@ -163,8 +158,7 @@ func (s *session) purgeMatching(ctx context.Context, ref domain.GroupRef, p doma
 	return n, nil
 }
 
-// purgeBatch removes the next batch of selected dead letters. It returns their number. Delivery of the group's dead letters
-// is paused meanwhile, and the call times out before that pause expires.
+// purgeBatch removes and counts the next selected dead letters. It pauses their delivery, and times out before that pause expires.
 func (r *redrive) purgeBatch(ctx context.Context, dryRun bool) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, jobStep)
 	defer cancel()
@@ -192,7 +186,6 @@ func (r *redrive) purgeBatch(ctx context.Context, dryRun bool) (int, error) {
 	return len(seqs), nil
 }
 
-// countDeadLetters counts the dead letters of one group, or of all, that are not acknowledged.
 func (s *session) countDeadLetters(ctx context.Context, q *store.Queue, group domain.GroupID) (n int64, err error) {
 	r, err := s.store.FreshRecord(ctx, q)
 	if err != nil {
@@ -233,9 +226,8 @@ func (s *session) skipPurged(ctx context.Context, q *store.Queue, p domain.Purge
 	return failed
 }
 
-// purgeUpTo removes the stream's current messages that match the filter, or only counts them if count is set. It returns
-// their number and the stream's last sequence. It counts before purging, because a purge that is retried after a lost
-// response would report zero.
+// purgeUpTo removes the matching messages, unless count is set, and returns their number and the stream's last sequence. It counts first,
+// because a purge that is retried after a lost response would report zero.
 func (s *session) purgeUpTo(ctx context.Context, stream, filter string, count bool) (purged int64, last uint64, err error) {
 	info, err := s.store.Account.Info(ctx, stream, nil)
 	if err != nil {
@@ -254,8 +246,7 @@ func (s *session) purgeUpTo(ctx context.Context, stream, filter string, count bo
 	return int64(n), info.State.LastSeq, nil
 }
 
-// purgeRedriven removes the redriven messages of one group, or of all groups, and returns how many of them were still
-// waiting to be consumed or acknowledged.
+// purgeRedriven removes the redriven messages of one group or of all, and returns how many of them were unsettled.
 func (b *Broker) purgeRedriven(ctx context.Context, ref domain.QueueRef, p domain.Purge) (n int64, err error) {
 	s, q, release, err := b.openQueue(ctx, ref, (*store.Project).CachedQueue)
 	if err != nil {

@@ -12,20 +12,17 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// A project's queue count omits queues that are still being created. A node therefore runs fewer creations at once as the
-// project nears its queue limit. The last few creations take a cluster-wide lock. The project can still exceed the limit
-// if another node finishes a creation that began while there was more room.
+// A queue count omits queues that are being created. Near its limit, a project therefore gets fewer concurrent creations, and the last few
+// take a cluster-wide lock. A creation that began on another node while there was more room can still exceed the limit.
 
 const (
 	maxConcurrentCreates = 16                           // concurrent queue creations per project and node, far from the queue limit
 	createSlotTimeout    = 2 * jsclient.FailoverTimeout // longest wait for a creation slot; the slots' holders may be busy creating shared streams
-	// countTTL is how long a cached queue count stays valid after the latest metadata change notification. That
-	// notification's sequence number proves that no earlier one was lost. The count always expires after maxCountAge,
-	// because creating a queue together with its stream sends no notification.
+	// A cached count is valid for countTTL after the latest record notification, whose sequence proves that none was lost. It always
+	// expires after maxCountAge, because creating a queue with its stream sends no notification.
 	countTTL    = 2 * time.Second
 	maxCountAge = 30 * time.Second
-	// countHeadroom is a safety margin, in queues per node. A node trusts its cached queue count only if the project is
-	// at least this far below its limit. The margin covers new queues whose notifications have not arrived yet.
+	// A cached count is trusted only countHeadroom queues per node below the limit, because notifications may be in transit.
 	countHeadroom = 4
 )
 
@@ -43,13 +40,11 @@ func (l queueLimit) kind() string {
 	return "queues"
 }
 
-// exceeded returns the error for an attempt to create more queues or topics than the project may have.
 func (l queueLimit) exceeded() error {
 	return errcode.Errorf(errcode.QuotaExceeded, "the project may have at most %d %s; an operator can raise the limit with \"dms project update --%[2]s\"", l.limit, l.kind())
 }
 
-// limitFor returns the project's topic limit if q is a topic, and its queue limit otherwise. A project that may have no
-// queues gets no topics either.
+// limitFor returns the limit that applies to q. A project that may have no queues gets no topics either.
 func limitFor(q domain.NewQueue, l tenancy.Limits) queueLimit {
 	if q.IsTopic() && l.Queues > 0 {
 		return queueLimit{l.TopicLimit(), true}
@@ -57,8 +52,7 @@ func limitFor(q domain.NewQueue, l tenancy.Limits) queueLimit {
 	return queueLimit{limit: l.Queues}
 }
 
-// recentCount caches a project's queue count, so that creating many hibernated queues does not list all queues each
-// time.
+// recentCount caches a project's queue count, so that creating many hibernated queues does not list all queues each time.
 type recentCount struct {
 	mu              sync.Mutex
 	notified        int       // number of notifications in this session that a queue was created or first hibernated
@@ -87,8 +81,7 @@ func (c *recentCount) recordQueue() {
 	c.notified++
 }
 
-// take returns an upper bound on the number of queues, or 0 if the cached count is invalid. It then adds one for the
-// queue that the caller will create.
+// take returns an upper bound on the number of queues, or 0 if the count is invalid. It then counts the caller's new queue.
 func (c *recentCount) take() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -112,8 +105,7 @@ func (c *recentCount) begin() (end func(counted int)) {
 	}
 }
 
-// countBeforeCreate acquires one of the project's slots for concurrent queue creation, and returns the current number of
-// queues. done releases the slot.
+// countBeforeCreate acquires a creation slot, which done releases, and counts the queues.
 func (s *session) countBeforeCreate(ctx context.Context, limit queueLimit, hibernated bool) (existing int, done func(), err error) {
 	waiting, cancel := context.WithTimeout(ctx, createSlotTimeout)
 	defer cancel()
@@ -139,8 +131,7 @@ func (s *session) countBeforeCreate(ctx context.Context, limit queueLimit, hiber
 	}
 }
 
-// countUnderLock takes the cluster-wide lock for queue creation, and counts the queues again. done releases the lock
-// and calls endTurn, which releases the caller's local slot.
+// countUnderLock counts the queues again under the cluster-wide lock. done unlocks, and releases the caller's slot with endTurn.
 func (s *session) countUnderLock(ctx context.Context, limit queueLimit, endTurn func()) (existing int, done func(), err error) {
 	unlock, err := s.store.Lock(ctx, "queues")
 	if err != nil {
@@ -158,9 +149,8 @@ func (s *session) countUnderLock(ctx context.Context, limit queueLimit, endTurn 
 	return existing, done, nil
 }
 
-// countQueues returns an upper bound on the number of the project's queues. If the bound reaches the limit, countQueues
-// counts exactly: it excludes deleted queues and separates topics from queues. hibernated means that new queues start in
-// hibernation. Every creation then sends a notification, so a cached count suffices except near the limit.
+// countQueues returns an upper bound on the number of queues, or at the limit the exact number of queues or topics. If new queues start
+// hibernated, every creation sends a notification, so a cached count suffices except near the limit.
 func (s *session) countQueues(ctx context.Context, limit queueLimit, hibernated bool) (int, error) {
 	if hibernated { // concurrent calls share the first call's count, unless counting takes too long
 		waiting, cancel := context.WithTimeout(ctx, jsclient.LongestPause)
@@ -183,7 +173,8 @@ func (s *session) countQueues(ctx context.Context, limit queueLimit, hibernated 
 	if n < limit.limit {
 		return n, nil
 	}
-	all, err := s.store.ListQueues(ctx)
+	listed, err := s.store.List(ctx)
+	all := currentSettings(listed)
 	if limit.topics {
 		return domain.CountTopics(all), err
 	}

@@ -72,8 +72,7 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q domain
 			return domain.Queue{}, store.ToError(err)
 		}
 	}
-	// The ID and the creation time are chosen once, so internal retries are idempotent. Only a queue with the same name
-	// and a different ID is a conflict.
+	// The ID and time are chosen once, so internal retries are idempotent. Only the same name with another ID is a conflict.
 	created := domain.Queue{
 		NewQueue: q, Ref: domain.QueueRef{Project: id, Queue: domain.NewQueueID()},
 		Created: time.Now().Truncate(time.Millisecond), Retention: cmp.Or(q.KeepFor, domain.Retention),
@@ -91,7 +90,6 @@ func (b *Broker) CreateQueue(ctx context.Context, id tenancy.ProjectID, q domain
 	return created, nil
 }
 
-// createWithStream creates a queue together with its stream.
 func (s *session) createWithStream(ctx context.Context, id domain.QueueID, name string, config jetstream.StreamConfig) error {
 	for end := time.Now().Add(nameListingTimeout); ; {
 		if err := s.store.CheckNameFree(ctx, name); err != nil {
@@ -103,8 +101,7 @@ func (s *session) createWithStream(ctx context.Context, id domain.QueueID, name 
 		err := s.store.Create(ctx, config)
 		switch {
 		case err == nil:
-			// Check the name again. Another queue with this name may have hibernated meanwhile, and released the NATS
-			// subject that reserves the name.
+			// Another queue with this name may have hibernated meanwhile, and released the subject that reserves the name.
 			if owner, err := s.store.OwnerOfName(ctx, name); err != nil || owner != "" {
 				return errors.Join(cmp.Or(err, store.NameTaken(name)), s.store.EndStream(ctx, id, config.Name))
 			}
@@ -121,8 +118,7 @@ func (s *session) createWithStream(ctx context.Context, id domain.QueueID, name 
 	}
 }
 
-// prepareJournals ensures that the project has a stream for consumer-group progress. The stream is created with the
-// project's first queue, because no queue can be consumed without it.
+// prepareJournals creates the stream of journals with a project's first queue, because no queue can be consumed without it.
 func (s *session) prepareJournals(ctx context.Context, first bool) error {
 	if first {
 		if err := migrate.MarkNew(ctx, s.store); err != nil {
@@ -137,31 +133,24 @@ const nameListingTimeout = 2 * time.Second
 
 // Queues lists all queues of a project, newest first.
 func (b *Broker) Queues(ctx context.Context, id tenancy.ProjectID) ([]domain.Queue, error) {
-	s, release, err := b.readingSession(ctx, id)
-	if err != nil {
-		return nil, err
-	}
-	defer release()
-	all, err := s.store.List(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.countVisible(ctx, all); err != nil {
-		return nil, err
-	}
-	return currentSettings(all), nil
+	return inSession(ctx, b.readingSession, id, func(s *session) ([]domain.Queue, error) {
+		all, err := s.store.List(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if err := s.countVisible(ctx, all); err != nil {
+			return nil, err
+		}
+		return currentSettings(all), nil
+	})
 }
 
-// SelectQueues returns the first queues by name that wanted accepts, at most limit of them, without message counts. Unlike
-// Queues, it costs in proportion to its result.
+// SelectQueues returns the first limit queues by name that wanted accepts, without message counts. Its cost depends on its result.
 func (b *Broker) SelectQueues(ctx context.Context, id tenancy.ProjectID, limit int, wanted func(id domain.QueueID, name string) bool) ([]domain.Queue, error) {
-	s, release, err := b.session(ctx, id)
-	if err != nil {
-		return nil, err
-	}
-	defer release()
-	selected, err := s.store.Select(ctx, limit, wanted)
-	return currentSettings(selected), err
+	return inSession(ctx, b.session, id, func(s *session) ([]domain.Queue, error) {
+		selected, err := s.store.Select(ctx, limit, wanted)
+		return currentSettings(selected), err
+	})
 }
 
 // currentSettings applies each queue's record to the settings that the queue was created with.
@@ -179,46 +168,45 @@ func currentSettings(all []store.Listed) []domain.Queue {
 
 // Queue returns one queue with its current counters.
 func (b *Broker) Queue(ctx context.Context, ref domain.QueueRef) (domain.Queue, error) {
-	s, release, err := b.session(ctx, ref.Project)
-	if err != nil {
-		return domain.Queue{}, err
+	return inSession(ctx, b.session, ref.Project, func(s *session) (domain.Queue, error) {
+		found, _, _, _, err := s.readQueue(ctx, ref)
+		return found, err
+	})
+}
+
+// readQueue bypasses the caches. It returns a queue with its current settings and counters, and the visible state of its stream.
+func (s *session) readQueue(ctx context.Context, ref domain.QueueRef) (
+	found domain.Queue, q *store.Queue, r *schema.Record, state jetstream.StreamState, err error,
+) {
+	if found, state, err = s.store.ReadQueue(ctx, ref); err == nil {
+		q, err = s.store.Queue(ctx, ref.Queue)
 	}
-	defer release()
-	found, state, err := s.store.ReadQueue(ctx, ref)
-	if err != nil {
-		return domain.Queue{}, err
+	if err == nil {
+		r, err = s.store.FreshRecord(ctx, q)
 	}
-	q, err := s.store.Queue(ctx, ref.Queue)
-	if err != nil {
-		return domain.Queue{}, err
+	if err == nil {
+		state, err = s.coordinators.VisibleState(ctx, q, state)
 	}
-	r, err := s.store.FreshRecord(ctx, q)
 	if err != nil {
-		return domain.Queue{}, err
-	}
-	if state, err = s.coordinators.VisibleState(ctx, q, state); err != nil {
-		return domain.Queue{}, err
+		return domain.Queue{}, nil, nil, state, err
 	}
 	found.Messages, found.Groups = int64(state.Msgs), len(r.Groups)
 	r.Attributes.Apply(&found)
-	return found, nil
+	return found, q, r, state, nil
 }
 
 // Policy returns the access policy of a queue or topic, or nil if none is enforced. Unless current is set, it may be cached.
 func (b *Broker) Policy(ctx context.Context, ref domain.QueueRef, current bool) (*policy.Policy, error) {
-	s, release, err := b.readingSession(ctx, ref.Project)
-	if err != nil {
-		return nil, err
-	}
-	defer release()
-	q, err := s.knownQueue(ctx, ref.Queue)
-	if err != nil {
-		return nil, err
-	}
-	if current {
-		return s.store.CurrentPolicy(ctx, q)
-	}
-	return s.store.Policy(ctx, q)
+	return inSession(ctx, b.readingSession, ref.Project, func(s *session) (*policy.Policy, error) {
+		q, err := s.knownQueue(ctx, ref.Queue)
+		if err != nil {
+			return nil, err
+		}
+		if current {
+			return s.store.CurrentPolicy(ctx, q)
+		}
+		return s.store.Policy(ctx, q)
+	})
 }
 
 // knownQueue does no I/O for a queue that this node has used, although it may have been deleted since.
@@ -267,8 +255,7 @@ func (b *Broker) deleteQueue(ctx context.Context, ref domain.QueueRef, end func(
 	}
 	settings.RecordShared(audit.NotesOf(ctx), found, before, settings.Snapshot{})
 	_ = s.store.Host.Unreadable.Note("queue "+string(ref.Queue), nil) // clear any report that the queue's record is unreadable
-	// The queue is deleted. Its leftover data is unreachable, because IDs are never reused, so a failed cleanup only
-	// wastes space.
+	// Leftover data is unreachable, because IDs are never reused, so a failed cleanup only wastes space.
 	err = errors.Join(
 		s.store.Records.Purge(ctx, schema.QueueCtlKeys(ref.Queue)...),
 		s.store.ReleaseName(ctx, found.Name, ref.Queue),
@@ -284,8 +271,7 @@ func (b *Broker) deleteQueue(ctx context.Context, ref domain.QueueRef, end func(
 	return nil
 }
 
-// CachedNames returns the names of a queue and its group if this node has them in memory, as it does after a request that
-// used them. A name that is not known is empty. The call does no I/O.
+// CachedNames returns the names of a queue and its group without I/O. They are empty unless a request has used them on this node.
 func (b *Broker) CachedNames(ref domain.GroupRef) (queue, group string) {
 	s := b.existingSession(ref.Project)
 	if s == nil {
@@ -298,8 +284,7 @@ func (b *Broker) CachedNames(ref domain.GroupRef) (queue, group string) {
 	return q.Name, q.CachedGroupName(ref.Group)
 }
 
-// UpdateQueue changes a queue's attributes. It writes the queue's metadata record first, and then updates the stream's
-// retention. If the node crashes in between, the next update of the queue applies the retention.
+// UpdateQueue writes the queue's record, and then the stream's retention. After a crash in between, the next update applies that.
 func (b *Broker) UpdateQueue(ctx context.Context, ref domain.QueueRef, c domain.QueueChange) (domain.Queue, error) {
 	if err := c.Validate(); err != nil {
 		return domain.Queue{}, err
@@ -320,8 +305,7 @@ func (b *Broker) UpdateQueue(ctx context.Context, ref domain.QueueRef, c domain.
 	r, err := s.store.Change(ctx, q, func(r *schema.Record) error {
 		r.Attributes.Change(c)
 		if now := q.Settings(r); !now.DeadLetters() && now.SQS[domain.SQSDeadQueue] != "" {
-			// Drop the redrive policy. Otherwise a caller could re-enable dead-lettering, and so use the old dead-letter
-			// queue without permission.
+			// Otherwise a caller could re-enable dead-lettering, and so use the old dead-letter queue without permission.
 			r.Attributes.SQS = maps.Clone(now.SQS)
 			for _, name := range []string{domain.SQSRedrivePolicy, domain.SQSDeadQueue, domain.SQSDeadQueueARN} {
 				delete(r.Attributes.SQS, name)

@@ -16,8 +16,7 @@ import (
 )
 
 const (
-	// holderTTL is how long a node caches which queue uses most of a project's storage. Finding the slowest group costs one
-	// request per group. It is found again sooner if storage has been freed.
+	// holderTTL is how long the largest queue is cached, unless storage is freed. Finding its slowest group costs a request per group.
 	holderTTL     = 10 * time.Second
 	holderTimeout = 2 * time.Second
 
@@ -42,8 +41,7 @@ func (b *Broker) announceFreeing(id tenancy.ProjectID) (done func()) {
 	return func() { b.Node.Freeing.Announce(id) }
 }
 
-// quotaAdvice says how to free storage, and lists the largest queues. It names only queues that the caller may observe. The caller
-// holds s.holder.lock.
+// quotaAdvice says how to free storage, and lists the largest queues that the caller may observe. The caller holds s.holder.lock.
 func (s *session) quotaAdvice(ctx context.Context) string {
 	caller, known := tenancy.FromContext(ctx)
 	visible := func(id domain.QueueID) bool {
@@ -85,8 +83,7 @@ func (s *session) findHolder(ctx context.Context) (spaceHolder, error) {
 	return s.sharedHolder(ctx, stream)
 }
 
-// queueHolder returns advice on freeing a queue's storage. If the queue deletes consumed messages, the advice also names
-// the group that is furthest behind.
+// queueHolder returns advice on freeing a queue's storage. If consumed messages are deleted, it names the group furthest behind.
 func (s *session) queueHolder(ctx context.Context, id domain.QueueID) (spaceHolder, error) {
 	q, r, err := s.store.QueueAndRecord(ctx, id)
 	if err != nil {
@@ -110,8 +107,7 @@ func (s *session) queueHolder(ctx context.Context, id domain.QueueID) (spaceHold
 	return spaceHolder{id, fmt.Sprintf("queue %q uses the most space and %s", q.Name, advice)}, nil
 }
 
-// sharedHolder returns advice on freeing storage in a project-wide stream. The advice names the owner of the stream's
-// oldest message: a queue and, if there is one, a consumer group.
+// sharedHolder returns advice on freeing a project-wide stream. It names the queue and group of the oldest message.
 func (s *session) sharedHolder(ctx context.Context, stream string) (spaceHolder, error) {
 	filter := ">"
 	if stream == schema.DelayStream {

@@ -64,7 +64,7 @@ func testUnreadableRecord(t *testing.T, hibernated, woken bool) {
 	}
 	s.store.Invalidate(bad.Queue)
 
-	_, created := b.CreateGroups(t.Context(), bad, []string{"more"})
+	_, created := b.CreateGroupsAt(t.Context(), bad, []domain.NewGroup{{Name: "more"}})
 	_, shown := b.Queue(t.Context(), bad)
 	tagged := b.PutTags(t.Context(), bad, []domain.Tag{{Key: "a"}})
 	for what, err := range map[string]error{"create groups": created, "show": shown, "tag": tagged} {

@@ -29,9 +29,8 @@ const dryRunFor = 10 * time.Second
 // With req.Holder, it moves those in that dead-letter queue, and uses only the project of ref.
 // The job covers the unacknowledged dead letters that exist when it starts.
 //
-// Each message is stored at its destination before its dead letter is removed, under an ID derived from the job and the
-// sequence. A retry within two minutes is deduplicated. If a node fails and the job resumes later than that, a message
-// may be delivered twice.
+// Each message is stored at its destination before its dead letter is removed, under an ID derived from the job and the sequence. A job
+// that resumes after the two minutes of deduplication may deliver a message twice.
 func (b *Broker) Redrive(ctx context.Context, ref domain.GroupRef, req domain.Redrive) (domain.Job, error) {
 	if err := req.Validate(); err != nil {
 		return domain.Job{}, err
@@ -117,7 +116,6 @@ func (s *session) startJob(ctx context.Context, j schema.Job) (domain.Job, error
 	return s.jobOf(id, j), nil
 }
 
-// checkJobLimits returns an error if the project has reached its limit of running or recorded jobs.
 func (s *session) checkJobLimits(ctx context.Context) error {
 	ids, err := s.jobIDs(ctx)
 	if err != nil {
@@ -149,8 +147,7 @@ type redrive struct {
 	revision uint64
 	wanted   *filter.Filter
 	target   *store.Queue // the destination queue; nil for domain.ToGroup and domain.ToSources
-	// unremoved lists the dead letters that are stored at their destination and counted as moved, but whose removal is
-	// not confirmed. A failed removal may have deleted some of them.
+	// unremoved lists the dead letters that are stored at their destination and counted as moved, but whose removal is unconfirmed.
 	unremoved []uint64
 	task      moveTask  // state of an SQS move task; used only if Request.Queued is set without a holder
 	held      heldState // used only with Request.Holder
@@ -207,8 +204,7 @@ func (r *redrive) measure(ctx context.Context) error {
 	return err
 }
 
-// count performs a dry run: it counts the dead letters that the job would move, as far as the request's time limit
-// allows.
+// count performs a dry run, for at most dryRunFor.
 func (r *redrive) count(ctx context.Context) error {
 	if len(r.Request.Sequences) == 0 && r.Request.Search.Empty() && r.Request.Holder == nil {
 		_, leased, err := r.s.coordinators.Left(ctx, r.q, r.ref, domain.Dead)
@@ -259,8 +255,7 @@ func (r *redrive) scan(ctx context.Context) (batch []jsclient.Message, c coordin
 	return batch, c, err
 }
 
-// choose reads the next dead letters and returns those that the redrive job must move. It sets r.Through to the last
-// sequence read, and updates r.Skipped and r.Moved.
+// choose reads the next dead letters, and returns those to move. It advances r.Through, r.Skipped and r.Moved.
 func (r *redrive) choose(ctx context.Context) ([]jsclient.Message, error) {
 	batch, c, err := r.scan(ctx)
 	if err != nil {
@@ -331,7 +326,6 @@ func (r *redrive) selects(ctx context.Context, f jsclient.Message, c coordinator
 	return to.problem == "", err
 }
 
-// recordFailed counts a dead letter that cannot be moved.
 func (r *redrive) recordFailed(problem string) {
 	r.Failed++
 	if r.Problem = problem; r.Request.Stop {
@@ -381,8 +375,7 @@ func (r *redrive) run(ctx context.Context) error {
 	return nil
 }
 
-// failed records the error of a step, and fails the job if the error is permanent or the request is set to stop on
-// errors.
+// failed records the error of a step, and fails the job if the error is permanent or the request stops on errors.
 func (r *redrive) failed(err error) {
 	r.s.store.Log.LogAttrs(r.s.store.Base, slog.LevelWarn, "redrive step failed", slog.String("job", string(r.id)), slog.Any("err", err))
 	own, known := errors.AsType[*errcode.Error](store.ToError(err))

@@ -44,7 +44,7 @@ func TestRedriveToGroupAffectsOnlyThatGroup(t *testing.T) {
 		p := newProject(t)
 		a, b := newBroker(t, p, 0, 2), newBroker(t, p, 1, 2)
 		queue, group := newQueue(t, a, p, domain.NewQueue{Mode: mode, MaxConsumeCount: 1})
-		others, err := a.CreateGroups(t.Context(), queue, []string{"others"})
+		others, err := a.CreateGroupsAt(t.Context(), queue, []domain.NewGroup{{Name: "others"}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -157,9 +157,8 @@ func sequencesOf(out []*store.Outgoing) (stored groupstate.SeqRanges) {
 	return stored
 }
 
-// holdDeadLetters pauses delivery of the group's dead letters, and locks them against other jobs. The returned function
-// ends the pause and the lock. If its halfway argument is true, it renews them instead, so that the job can retry a
-// partly moved batch.
+// holdDeadLetters pauses delivery of the group's dead letters, and locks them against other jobs. release ends both, or with halfway renews
+// them, so that the job can retry a partly moved batch.
 func (r *redrive) holdDeadLetters(ctx context.Context) (release func(halfway bool, moved, redriven groupstate.SeqRanges), err error) {
 	hold := coordinator.HoldRequest{Group: r.ref.Group, Job: r.id, For: jobStep + time.Second, Live: r.Request.Holder != nil}
 	hold.Redriven = r.target == nil && !hold.Live
@@ -185,7 +184,6 @@ func (r *redrive) holdDeadLetters(ctx context.Context) (release func(halfway boo
 	}, nil
 }
 
-// store publishes the messages to their destination.
 func (r *redrive) store(ctx context.Context, to destination, out []*store.Outgoing) error {
 	if to.group != "" {
 		defer store.Cancel(out)
@@ -246,8 +244,7 @@ func redriveID(job domain.JobID, seq uint64) domain.MessageID {
 	return store.DerivedID(fmt.Appendf(nil, "redrive\n%s\n%d", job, seq))
 }
 
-// markRedriven flags the group in the queue's record as having redriven messages. It must be called before the first
-// one is stored, so that the coordinator reads them.
+// markRedriven flags a group in the queue's record before its first redriven message is stored, so that the coordinator reads them.
 func (s *session) markRedriven(ctx context.Context, q *store.Queue, ref domain.GroupRef) error {
 	if err := s.store.PrepareDeadLetters(ctx, q.Retains()); err != nil {
 		return err

@@ -31,8 +31,7 @@ type QueueBackup struct {
 	// Load creates the queue's stream from the backed-up messages, and waits until the stream is replicated. It applies
 	// rewrite to each message. RestoreQueue skips Load if State has no messages.
 	Load func(ctx context.Context, a *jsclient.Account, c jetstream.StreamConfig, rewrite func(*jsclient.Message)) error
-	// Related yields the queue's journal (its log of consumer-group progress), followed by its entries in the other
-	// project-wide streams, such as dead letters and delayed messages. It is read after Load.
+	// Related yields the queue's journal, and then its entries in the other project-wide streams. It is read after Load.
 	Related iter.Seq2[jsclient.Message, error]
 }
 
@@ -45,19 +44,16 @@ type RestoredQueue struct {
 // RestoreQueue adds a backed-up queue to a live project. The queue appears complete or not at all. It and its groups get new IDs,
 // so no cache, receipt handle or deduplication entry of the original applies to them.
 func (b *Broker) RestoreQueue(ctx context.Context, id tenancy.ProjectID, from QueueBackup) (RestoredQueue, error) {
-	s, release, err := b.session(ctx, id)
-	if err != nil {
-		return RestoredQueue{}, err
-	}
-	defer release()
-	r, err := newQueueRestore(s, from)
-	if err != nil {
-		return RestoredQueue{}, err
-	}
-	if err := r.run(ctx); err != nil {
-		return RestoredQueue{}, store.ToError(err)
-	}
-	return r.result, nil
+	return inSession(ctx, b.session, id, func(s *session) (RestoredQueue, error) {
+		r, err := newQueueRestore(s, from)
+		if err != nil {
+			return RestoredQueue{}, err
+		}
+		if err := r.run(ctx); err != nil {
+			return RestoredQueue{}, store.ToError(err)
+		}
+		return r.result, nil
+	})
 }
 
 type queueRestore struct {

@@ -31,13 +31,10 @@ func (b *Broker) seekGroup(ctx context.Context, ref domain.GroupRef, to seek) (d
 	if err := to.Validate(); err != nil {
 		return domain.Move{}, err
 	}
-	s, q, release, err := b.openQueue(ctx, ref.QueueRef, (*store.Project).ActiveQueue)
-	if err != nil {
-		return domain.Move{}, err
-	}
-	defer release()
-	m, err := s.seek(ctx, q, ref, to)
-	return m, store.ToError(err)
+	return inQueue(ctx, b, ref.QueueRef, (*store.Project).ActiveQueue, func(s *session, q *store.Queue) (domain.Move, error) {
+		m, err := s.seek(ctx, q, ref, to)
+		return m, store.ToError(err)
+	})
 }
 
 func (s *session) seek(ctx context.Context, q *store.Queue, ref domain.GroupRef, to seek) (domain.Move, error) {
@@ -147,8 +144,7 @@ func (s *session) seekTo(ctx context.Context, q *store.Queue, ref domain.GroupRe
 	return err
 }
 
-// refreshCoordinator passes a changed queue record to the queue's coordinator. The coordinator drops deleted groups and
-// applies changed settings. The call does nothing unless this node coordinates the queue.
+// refreshCoordinator makes a queue's coordinator on this node, if any, drop deleted groups and apply changed settings.
 func (s *session) refreshCoordinator(id domain.QueueID) {
 	q, known := s.store.KnownQueue(id)
 	h := s.coordinators.CoordinatorOf(id)
@@ -219,8 +215,7 @@ func (b *Broker) withdraw(ctx context.Context, ref domain.GroupRef, r coordinato
 	}))
 }
 
-// locateLive reports whether message r.Seq is in the queue and still in the backlog of r.Group. If so, it fills in the
-// remaining fields of r.
+// locateLive reports whether message r.Seq is in the queue and in the backlog of r.Group. If so, it completes r.
 func (s *session) locateLive(ctx context.Context, q *store.Queue, r *coordinator.WithdrawRequest) (bool, error) {
 	m, found, err := s.visibleMessage(ctx, q, r.Seq)
 	if err != nil || !found {

@@ -16,33 +16,30 @@ import (
 // Send stores messages in a queue. A FIFO queue stores the undelayed messages atomically. If the result for any message
 // is unknown and no message was rejected, the whole call fails. A retry with the same Idempotency-Key is safe.
 func (b *Broker) Send(ctx context.Context, ref domain.QueueRef, req domain.Send) ([]domain.Sent, error) {
-	s, q, release, err := b.openQueue(ctx, ref, (*store.Project).CachedQueue)
-	if err != nil {
-		return nil, err
-	}
-	defer release()
-	if len(req.Messages) > domain.MaxBatch {
-		done, err := q.AdmitBulk(ctx)
+	return inQueue(ctx, b, ref, (*store.Project).CachedQueue, func(s *session, q *store.Queue) ([]domain.Sent, error) {
+		if len(req.Messages) > domain.MaxBatch {
+			done, err := q.AdmitBulk(ctx)
+			if err != nil {
+				return nil, err
+			}
+			defer done()
+		}
+		delay, err := s.store.SendDelay(ctx, q, req)
 		if err != nil {
 			return nil, err
 		}
-		defer done()
-	}
-	delay, err := s.store.SendDelay(ctx, q, req)
-	if err != nil {
-		return nil, err
-	}
-	sent, err := s.send(ctx, q, req, delay)
-	if req.Rejection == nil && store.Has(err, errcode.BadMessageTag) {
-		if err := s.checkNoneConsumed(ctx, q); err != nil {
-			return nil, err
+		sent, err := s.send(ctx, q, req, delay)
+		if req.Rejection == nil && store.Has(err, errcode.BadMessageTag) {
+			if err := s.checkNoneConsumed(ctx, q); err != nil {
+				return nil, err
+			}
+			sent, err = s.send(ctx, q, req, delay) // consumed messages may have been deleted since the first count
 		}
-		sent, err = s.send(ctx, q, req, delay) // consumed messages may have been deleted since the first count
-	}
-	if errors.Is(err, store.ErrOtherStream) && q.Mode != domain.FIFO && store.TakesQueueDelay(req.Messages[0]) {
-		return s.send(ctx, q, req, store.OtherDelay(delay)) // which compares the request with the stored one
-	}
-	return sent, err
+		if errors.Is(err, store.ErrOtherStream) && q.Mode != domain.FIFO && store.TakesQueueDelay(req.Messages[0]) {
+			return s.send(ctx, q, req, store.OtherDelay(delay)) // which compares the request with the stored one
+		}
+		return sent, err
+	})
 }
 
 // send stores a request, with the given delay for the messages that name none.
@@ -101,8 +98,7 @@ func (s *session) checkNoneConsumed(ctx context.Context, q *store.Queue) error {
 	return err
 }
 
-// publish stores a batch that has passed the limit and quota checks, notifies the queue's coordinator, and returns the result for
-// each message.
+// publish stores a batch that has passed the limit and quota checks, and notifies the coordinator.
 func (s *session) publish(ctx context.Context, q *store.Queue, batch store.Batch) ([]domain.Sent, error) {
 	out := batch.Messages
 	now, later := batch.Split()
@@ -126,8 +122,7 @@ func (s *session) publish(ctx context.Context, q *store.Queue, batch store.Batch
 	return sent, nil
 }
 
-// admitSend checks a send against the limits of its queue and project, and reserves storage quota for it. The caller calls
-// settle when the send has ended, to release the reservation.
+// admitSend checks a send against the limits of its queue and project, and reserves quota until the caller calls settle.
 func (s *session) admitSend(ctx context.Context, q *store.Queue, req domain.Send, out []*store.Outgoing) (settle func(), err error) {
 	if req.Rejection != nil {
 		return nil, req.Rejection
@@ -171,14 +166,12 @@ func (s *session) reserve(ctx context.Context, q *store.Queue, size int64, inPro
 	return func() { settleQueue(); settleProject() }, nil
 }
 
-// mayBeRetry reports whether a rejected send could be the retry of a stored one. If so, the caller looks for the stored
-// messages first, because a rejection tells the client that nothing is stored.
+// mayBeRetry reports whether a rejected send could repeat a stored one. The caller must check: a rejection means nothing is stored.
 func mayBeRetry(req domain.Send, rejection error) bool {
 	return req.Deduplicated() && (req.Rejection != nil || store.NoSpace(rejection) || store.Has(rejection, errcode.BadMessageTag))
 }
 
-// resolveDuplicates builds the response to a rejected send whose messages have their own deduplication IDs. Messages
-// that are already stored succeed, and the others get the rejection. If none is stored, the send fails as a whole.
+// resolveDuplicates lets the stored messages of a rejected send succeed, by their deduplication IDs. Without any, the send fails.
 func (s *session) resolveDuplicates(ctx context.Context, q *store.Queue, out []*store.Outgoing, rejection error) ([]domain.Sent, error) {
 	sent, found := make([]domain.Sent, len(out)), false
 	for i, o := range out {
@@ -197,8 +190,7 @@ func (s *session) resolveDuplicates(ctx context.Context, q *store.Queue, out []*
 	return sent, nil
 }
 
-// awaitQuota calls reserve, and repeats it while the project's storage is being written or freed. It extends a final
-// quota error with the queue that uses the most storage, and advice on freeing space.
+// awaitQuota retries reserve while the project's storage is being written or freed. It adds advice to a final quota error.
 func (s *session) awaitQuota(ctx context.Context, reserve func() error) error {
 	called := time.Now()
 	err := s.b.Node.AwaitRoom(ctx, s.store.ID, reserve)

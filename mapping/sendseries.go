@@ -11,16 +11,14 @@ import (
 	"dms/tenancy/base/panics"
 )
 
-// A series is a large send request that is stored in parts. These constants estimate its storage overhead in bytes. The
-// general estimate, store.RecordOverhead, allows for message tags and more headers. For a request of short lines, it
-// would be three times too high.
+// The storage overhead of a domain.Series, in bytes. store.RecordOverhead allows for message tags and more headers, and would be three
+// times too high for short lines.
 const (
 	seriesOverhead = 152 // bytes per message for JetStream's framing, the subject and the batch headers
 	traceOverhead  = 72
 	partOverhead   = 4 * store.RecordOverhead // generous allowance in bytes for the deduplication headers of each batch into which a large request is split
 )
 
-// seriesSize estimates how many bytes of storage the given parts of a multi-part send request need.
 func seriesSize(req domain.Send, parts []domain.PartSize) (size int64) {
 	overhead := seriesOverhead
 	if req.Messages[0].Delay > 0 {
@@ -35,9 +33,8 @@ func seriesSize(req domain.Send, parts []domain.PartSize) (size int64) {
 	return size
 }
 
-// partKey returns the idempotency key of one part of a multi-part send request. The first part uses the request's own
-// key, so that a reused key is detected. Later parts add a digest of the request's content. Their deduplication IDs thus
-// identify this request even after a purge of the messages.
+// partKey returns the idempotency key of a part. The first uses the request's own key, so that a reused key is detected. Later parts add
+// the request's digest, so their deduplication IDs identify it even after a purge.
 func partKey(req domain.Send, part int) string {
 	if req.Key == "" || part == 0 {
 		return req.Key
@@ -45,7 +42,6 @@ func partKey(req domain.Send, part int) string {
 	return fmt.Sprintf("%s\n%s\n%d", req.Key, req.Series.Digest, part) // a client's key has no line break
 }
 
-// sendPart stores one part of a send request that was split into several parts (a domain.Series).
 func (s *session) sendPart(ctx context.Context, q *store.Queue, req domain.Send) ([]domain.Sent, error) {
 	if req.Part == 0 {
 		if err := s.admitSeries(ctx, q, req); err != nil {
@@ -75,8 +71,7 @@ func (s *session) sendPart(ctx context.Context, q *store.Queue, req domain.Send)
 	return sent, err
 }
 
-// admitSeries reserves storage quota for the parts of a multi-part send request that are not stored yet, and registers the
-// request in the session until ctx ends.
+// admitSeries reserves quota for the parts that are not stored yet, and registers the request in the session until ctx ends.
 func (s *session) admitSeries(ctx context.Context, q *store.Queue, req domain.Send) error {
 	stored, err := s.countStoredParts(ctx, q, req)
 	if err != nil {

@@ -73,12 +73,10 @@ func newSession(b *Broker, id tenancy.ProjectID) *session {
 
 func (s *session) opened() bool { return s.isOpen.Load() }
 
-// broken reports whether the connection is permanently closed, which happens only when the project's account is
-// deleted.
+// broken reports whether the connection is closed for good, which happens only when the project's account is deleted.
 func (s *session) broken() bool { return s.opened() && s.store.Account.Conn.IsClosed() }
 
-// open connects the session once, and all callers share the result. It ignores the caller's cancellation, because
-// others may be waiting for the same connection.
+// open connects the session once. It ignores the caller's cancellation, because all callers share the result.
 func (s *session) open(ctx context.Context) error {
 	s.once.Do(func() {
 		defer func() {
@@ -93,10 +91,7 @@ func (s *session) open(ctx context.Context) error {
 			s.isOpen.Store(true)
 		}
 	})
-	if s.err != nil {
-		return store.ToError(s.err)
-	}
-	return nil
+	return store.ToError(s.err)
 }
 
 func (s *session) connect(ctx context.Context) (err error) {
@@ -115,8 +110,7 @@ func (s *session) connect(ctx context.Context) (err error) {
 	return nil
 }
 
-// resume takes over the work of stopped nodes. It resumes their jobs, and starts missing coordinators for queues with
-// in-flight or delayed messages.
+// resume takes over the jobs of stopped nodes, and starts missing coordinators for queues with in-flight or delayed messages.
 func (s *session) resume() {
 	if _, err := s.store.Account.Info(s.store.Base, schema.DelayStream, nil); err == nil {
 		s.store.Delays.Store(true)
@@ -162,8 +156,7 @@ func (s *session) handleNotification(m *nats.Msg) {
 	}
 }
 
-// ctlChanged handles a change in the project's key-value bucket of metadata, given the tokens of the record's key and its
-// new value.
+// ctlChanged handles a changed record, given the tokens of its key.
 func (s *session) ctlChanged(tokens []string, value []byte, revision uint64) {
 	if len(tokens) != 2 || len(tokens[1]) != 32 {
 		return
@@ -188,8 +181,7 @@ func (s *session) ctlChanged(tokens []string, value []byte, revision uint64) {
 // busy reports whether jobs or coordinators require the session to stay open without requests.
 func (s *session) busy() bool { return s.opened() && (s.jobs.busy() || s.coordinators.Busy()) }
 
-// close stops the session's background work, requeues undelivered messages, and closes the connection. It waits for all
-// of that to finish.
+// close stops the background work, requeues undelivered messages, and closes the connection. It waits for all of that.
 func (s *session) close() {
 	s.store.Stop(coordinator.ErrStopping)
 	// Wait for a concurrent open to finish, and prevent a later one.

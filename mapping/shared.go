@@ -21,9 +21,8 @@ import (
 // maxSharedFinds limits the lookups of all other projects in one project, so that they cannot delay its own.
 const maxSharedFinds = 4
 
-// FindShared finds the queue or topic of owner whose policy allows a request of another project. With orSubscribed, a subscription
-// of that project's queue suffices. Otherwise the error is QueueNotFound, whatever the reason. It also works in a frozen project,
-// so that only a partner learns of the freeze.
+// FindShared finds the queue or topic of owner whose policy, or with orSubscribed a subscription, admits another project's request.
+// Otherwise the error is always QueueNotFound. It works in a frozen project, so that only a partner learns of the freeze.
 func (b *Broker) FindShared(ctx context.Context, owner tenancy.ProjectID, name string, r policy.Request, orSubscribed, uncached bool) (domain.QueueRef, error) {
 	notFound := &errcode.Error{Code: errcode.QueueNotFound}
 	if _, err := b.Host.Projects.Project(ctx, owner); err != nil || r.From == "" || r.From == owner {

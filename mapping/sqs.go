@@ -20,22 +20,17 @@ import (
 
 // This file has the operations that only the SQS API uses.
 
-// sqsGroupNames are the candidate names for the consumer group that all SQS clients of a queue share. The second is
-// used if the first is taken.
+// sqsGroupNames are the names for the group that a queue's SQS clients share. The second is used if the first is taken.
 var sqsGroupNames = [...]string{"sqs", "sqs-clients"}
 
 // maxConcurrentFinds limits a project's lookups by name, so that thousands of starting consumers cannot fill the servers' request queues.
 const maxConcurrentFinds = 32
 
-// QueueNamed finds a queue by name. Unless sure is set, it may return a cached result for a queue that has since been
-// deleted.
+// QueueNamed finds a queue by name. Unless sure is set, the result may be cached, and the queue deleted.
 func (b *Broker) QueueNamed(ctx context.Context, id tenancy.ProjectID, name string, sure bool) (domain.QueueRef, error) {
-	s, release, err := b.session(ctx, id)
-	if err != nil {
-		return domain.QueueRef{}, err
-	}
-	defer release()
-	return s.queueNamed(ctx, s.finding, name, sure)
+	return inSession(ctx, b.session, id, func(s *session) (domain.QueueRef, error) {
+		return s.queueNamed(ctx, s.finding, name, sure)
+	})
 }
 
 // queueNamed is QueueNamed. A lookup without the cache takes one of the slots.
@@ -59,8 +54,7 @@ func (s *session) queueNamed(ctx context.Context, slots *semaphore.Weighted, nam
 	return domain.QueueRef{Project: id, Queue: queue}, nil
 }
 
-// SQSQueue returns a queue's cached settings, and the consumer group that its SQS clients share, or "" if there is
-// none.
+// SQSQueue returns a queue's cached settings, and the group that its SQS clients share, or "".
 func (b *Broker) SQSQueue(ctx context.Context, ref domain.QueueRef) (found domain.Queue, group domain.GroupID, err error) {
 	s, release, err := b.session(ctx, ref.Project)
 	if err != nil {
@@ -76,16 +70,11 @@ func (b *Broker) SQSQueue(ctx context.Context, ref domain.QueueRef) (found domai
 
 // CurrentSQSQueue is SQSQueue without the cache. It also confirms that the queue still exists.
 func (b *Broker) CurrentSQSQueue(ctx context.Context, ref domain.QueueRef) (found domain.Queue, group domain.GroupID, err error) {
-	s, q, release, err := b.openQueue(ctx, ref, (*store.Project).ExistingQueue)
-	if err != nil {
-		return found, "", err
-	}
-	defer release()
-	r, err := s.store.FreshRecord(ctx, q)
-	if err != nil {
-		return found, "", err
-	}
-	return q.Settings(r), sqsGroupID(r), nil
+	err = b.withRecord(ctx, ref, func(_ *session, q *store.Queue, r *schema.Record) error {
+		found, group = q.Settings(r), sqsGroupID(r)
+		return nil
+	})
+	return found, group, err
 }
 
 func sqsGroupID(r *schema.Record) domain.GroupID {
@@ -95,74 +84,67 @@ func sqsGroupID(r *schema.Record) domain.GroupID {
 	return ""
 }
 
-// CreateSQSGroup creates the consumer group that a queue's SQS clients share, unless it exists. The group starts at the
-// oldest message.
+// CreateSQSGroup creates the group that a queue's SQS clients share, unless it exists. It starts at the oldest message.
 func (b *Broker) CreateSQSGroup(ctx context.Context, ref domain.QueueRef) (domain.GroupID, error) {
 	return b.CreateSQSGroupNamed(ctx, ref, sqsGroupNames[:]...)
 }
 
 // CreateSQSGroupNamed is like CreateSQSGroup, but uses the first of names that is not taken. All names must be valid.
 func (b *Broker) CreateSQSGroupNamed(ctx context.Context, ref domain.QueueRef, names ...string) (domain.GroupID, error) {
-	s, q, release, err := b.openQueue(ctx, ref, (*store.Project).ExistingQueue)
-	if err != nil {
-		return "", err
-	}
-	defer release()
-	limits, err := b.Host.Projects.Project(ctx, ref.Project)
-	if err != nil {
-		return "", store.ToError(err)
-	}
-	g := schema.NewGroup("", time.Now())
-	g.SQS = true
-	s.recordOrigin(ctx, q, domain.NewGroup{}, &g)
-	r, err := s.store.Change(ctx, q, func(r *schema.Record) (err error) {
-		if r.SQSGroup() != nil {
-			return nil // another node created the group first
+	return inQueue(ctx, b, ref, (*store.Project).ExistingQueue, func(s *session, q *store.Queue) (domain.GroupID, error) {
+		limits, err := b.Host.Projects.Project(ctx, ref.Project)
+		if err != nil {
+			return "", store.ToError(err)
 		}
-		for _, g.Name = range names {
-			if err = r.AddGroupsWithin([]schema.Group{g}, limits.Limits); !store.Has(err, errcode.GroupExists) {
-				return err
+		g := schema.NewGroup("", time.Now())
+		g.SQS = true
+		s.recordOrigin(ctx, q, domain.NewGroup{}, &g)
+		r, err := s.store.Change(ctx, q, func(r *schema.Record) (err error) {
+			if r.SQSGroup() != nil {
+				return nil // another node created the group first
 			}
+			for _, g.Name = range names {
+				if err = r.AddGroupsWithin([]schema.Group{g}, limits.Limits); !store.Has(err, errcode.GroupExists) {
+					return err
+				}
+			}
+			return cmp.Or[error](err, errcode.Errorf(errcode.BadManageBody, "the group of SQS clients needs a name"))
+		})
+		if err != nil {
+			return "", err
 		}
-		return cmp.Or[error](err, errcode.Errorf(errcode.BadManageBody, "the group of SQS clients needs a name"))
+		return r.SQSGroup().ID, nil
 	})
-	if err != nil {
-		return "", err
-	}
-	return r.SQSGroup().ID, nil
 }
 
 // ChangeSQS updates a queue's SQS attributes. f receives the current attributes, and may be called several times.
 func (b *Broker) ChangeSQS(ctx context.Context, ref domain.QueueRef, f func(map[string]string) (domain.SQSChange, error)) error {
-	s, q, release, err := b.openQueue(ctx, ref, (*store.Project).ExistingQueue)
-	if err != nil {
-		return err
-	}
-	defer release()
-	var revised bool
-	r, err := s.store.Change(ctx, q, func(r *schema.Record) error {
-		old := q.Settings(r).SQS
-		change, err := f(old)
-		if err == nil {
-			err = s.checkHopRedrive(ctx, q.Name, old, change.Attributes)
-		}
-		if err == nil {
-			r.Attributes.ChangeSQS(change)
-			revised = reviseSubscriptions(r)
-		}
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	q.Learn(r)
-	if revised {
-		if err := s.announceRoutes(ctx, q, r, false); err != nil {
+	return b.withQueue(ctx, ref, (*store.Project).ExistingQueue, func(s *session, q *store.Queue) error {
+		var revised bool
+		r, err := s.store.Change(ctx, q, func(r *schema.Record) error {
+			old := q.Settings(r).SQS
+			change, err := f(old)
+			if err == nil {
+				err = s.checkHopRedrive(ctx, q.Name, old, change.Attributes)
+			}
+			if err == nil {
+				r.Attributes.ChangeSQS(change)
+				revised = reviseSubscriptions(r)
+			}
+			return err
+		})
+		if err != nil {
 			return err
 		}
-	}
-	defer b.announceFreeing(ref.Project)() // the retention period may be shorter now
-	return store.ToError(s.store.ApplyRetention(ctx, q))
+		q.Learn(r)
+		if revised {
+			if err := s.announceRoutes(ctx, q, r, false); err != nil {
+				return err
+			}
+		}
+		defer b.announceFreeing(ref.Project)() // the retention period may be shorter now
+		return store.ToError(s.store.ApplyRetention(ctx, q))
+	})
 }
 
 // resetDeduplication starts a new scope for the SQS deduplication IDs of a FIFO queue, so that purged messages can be sent again.
@@ -183,9 +165,8 @@ func (b *Broker) PutSQSTags(ctx context.Context, ref domain.QueueRef, tags []dom
 	return b.changeRecord(ctx, ref, func(r *schema.Record) error { return r.PutTagsUpTo(tags, domain.MaxSQSTags) })
 }
 
-// UseHandles deletes messages or changes their visibility timeouts. rejected holds the rejection of each entry, or nil
-// if it succeeded. err is set if no entry is known to have succeeded. The codes are HandleOfOther for a receipt handle
-// that does not belong to the group, HandleInvalid for an expired one, and BadAckWait for a timeout that is too long.
+// UseHandles deletes messages or changes their visibility, and returns an error or nil for each: HandleOfOther for a foreign handle,
+// HandleInvalid for an expired one, BadAckWait for too long a timeout. err is set if no entry is known to have succeeded.
 func (b *Broker) UseHandles(ctx context.Context, ref domain.GroupRef, uses []domain.HandleUse) (rejected []error, err error) {
 	var repeated int
 	defer b.reportSettlement(ctx, ref, domain.Live, time.Now(), &repeated, func(s *domain.Settlement) { s.CountUses(uses, rejected, err) })

@@ -21,18 +21,14 @@ import (
 // maxAgeReads limits how many messages one statistics pass reads to determine their age.
 const maxAgeReads = 200
 
-// Stats computes a project's queue statistics from queue metadata and stream statistics. logs holds the stream
-// statistics of all nodes. Stats reads only data that has changed since the last call, so an idle queue costs no
-// request.
+// Stats computes a project's queue statistics from the records and the stream statistics of all nodes. It reads only what has changed since
+// the last call, so an idle queue costs no request.
 func (b *Broker) Stats(ctx context.Context, project tenancy.ProjectID, logs []StreamStats) ([]domain.QueueStats, error) {
-	s, release, err := b.session(ctx, project)
-	if err != nil {
-		return nil, err
-	}
-	defer release()
-	all, err := s.stats.collect(ctx, mergeStreamStats(logs))
-	addIdleConsumers(all, logs)
-	return all, err
+	return inSession(ctx, b.session, project, func(s *session) ([]domain.QueueStats, error) {
+		all, err := s.stats.collect(ctx, mergeStreamStats(logs))
+		addIdleConsumers(all, logs)
+		return all, err
+	})
 }
 
 // statsCollector computes a project's queue statistics, and caches data between sampling passes.
@@ -57,15 +53,13 @@ type statsCollector struct {
 	hibernatedStale bool
 }
 
-// cachedJournal caches a queue's journal (its stored consumer-group progress) while no node serves the queue. It also
-// keeps the queue record that was current when the journal was read.
+// cachedJournal is the journal of a queue without a coordinator, with the record that was current when it was read.
 type cachedJournal struct {
 	journal *coordinator.OfflineState
 	record  *schema.Record
 	first   uint64 // the stream's first sequence before the journal was read
 }
 
-// deadLetterCounts holds a group's counts of dead letters and redriven messages.
 type deadLetterCounts struct {
 	total, waiting, redriven int64
 	at                       [2]coordinator.StateSummary
@@ -94,15 +88,13 @@ func newStatsCollector(s *session) *statsCollector {
 	}
 }
 
-// deadChanged invalidates a group's cached dead-letter counts. The arguments are the subject tokens of the queue and
-// the group.
+// deadChanged invalidates a group's cached dead-letter counts, given the subject tokens of the queue and the group.
 func (f *statsCollector) deadChanged(_, group string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.dirty[group] = true
 }
 
-// hibernatedChanged invalidates the cached list of queues that have hibernated.
 func (f *statsCollector) hibernatedChanged() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -214,15 +206,13 @@ func (f *statsCollector) queue(ctx context.Context, q *store.Queue, log *StreamS
 	if err != nil {
 		return out, err
 	}
-	now := q.Queue
-	r.Attributes.Apply(&now)
+	now := q.Settings(r)
 	f.settings[q.Ref.Queue] = queueSettings{now, r}
 	out.Retention, out.Keep, out.MaxBytes = now.Retention, now.Keep, now.MaxBytes
 	standings := log.Groups
 	if log.Coordinated {
 		delete(f.journals, q.Ref.Queue)
 	} else {
-		var err error
 		if standings, err = f.withoutCoordinator(ctx, q, r, log.First, again.journal); err != nil {
 			return out, store.ToError(err)
 		}
@@ -264,8 +254,7 @@ func (f *statsCollector) queue(ctx context.Context, q *store.Queue, log *StreamS
 	return out, nil
 }
 
-// withoutCoordinator returns the progress of a queue's groups while no node serves the queue. It reads the queue's stored
-// progress log (journal). The groups are idle, so it rereads the journal only occasionally.
+// withoutCoordinator returns the progress of a queue's groups from its journal. They are idle, so it rereads that only occasionally.
 func (f *statsCollector) withoutCoordinator(ctx context.Context, q *store.Queue, r *schema.Record, first uint64, refresh bool) ([]coordinator.GroupSummary, error) {
 	if r.Stream.NeverWoken() {
 		return nil, nil

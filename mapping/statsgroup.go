@@ -14,7 +14,6 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// group returns the statistics of one consumer group.
 func (f *statsCollector) group(ctx context.Context, q *store.Queue, g schema.Group, stream *StreamStats, at coordinator.GroupSummary) (out domain.GroupStats, err error) {
 	l, log := at.Live, stream.visible()
 	if !l.Started {
@@ -42,7 +41,6 @@ func (f *statsCollector) group(ctx context.Context, q *store.Queue, g schema.Gro
 	return out, err
 }
 
-// addTarget adds the condition of a group's target to its statistics.
 func (f *statsCollector) addTarget(g schema.Group, a coordinator.Activity, out *domain.GroupStats) {
 	t := g.Routing().Target
 	if t == nil {
@@ -56,8 +54,7 @@ func (f *statsCollector) addTarget(g schema.Group, a coordinator.Activity, out *
 	out.NeedsSecret = status.NeedsSecret || status.NeedsAuthorization
 }
 
-// countTagged counts the messages in a consumer group's backlog that match its tag filter. If any messages were acknowledged
-// out of order, it has to query the queue's coordinator.
+// countTagged counts a group's backlog by its tag filter. After acknowledgements out of order, it has to query the coordinator.
 func (f *statsCollector) countTagged(ctx context.Context, q *store.Queue, g schema.Group, l coordinator.StateSummary, log *StreamStats) (int64, error) {
 	if l.Done == 0 {
 		n, err := f.s.coordinators.CountTagged(ctx, q, g, l.Floor+1)
@@ -90,9 +87,8 @@ func (f *statsCollector) leftIn(ctx context.Context, q *store.Queue, ref domain.
 	return n, err
 }
 
-// oldest returns when the oldest message in the group's backlog was stored, or the zero time if there is none. While the
-// group is advancing, the time is interpolated between the queue's first and last message. The message itself is read when
-// the group stalls, which is when its age matters.
+// oldest returns when the oldest message of the group's backlog was stored, or zero. While the group advances, the time is interpolated
+// between the queue's first and last message. The message is read when the group stalls, and its age matters.
 func (f *statsCollector) oldest(ctx context.Context, q *store.Queue, g schema.Group, now domain.GroupStats, log *StreamStats) (time.Time, error) {
 	visible := log.visible()
 	if log.RetainedRange.Removed > 0 {
@@ -134,8 +130,7 @@ func (f *statsCollector) oldest(ctx context.Context, q *store.Queue, g schema.Gr
 	return h.at, nil
 }
 
-// storedAt returns the storage time of the first message at or after sequence from that matches the group's tags, or
-// zero if there is none.
+// storedAt returns when the first message from a sequence on that matches the group's tags was stored, or zero.
 func (f *statsCollector) storedAt(ctx context.Context, q *store.Queue, g schema.Group, from uint64) (first time.Time, err error) {
 	filters := schema.TagFilters(q.Ref.Queue, g.MessageTags, g.Match)
 	if len(filters) == 0 {
@@ -156,8 +151,7 @@ func (f *statsCollector) storedAt(ctx context.Context, q *store.Queue, g schema.
 	return first, nil
 }
 
-// addActivity adds the counts of delayed and retrying messages and blocked keys to a group's statistics. The counts in
-// out must already include redriven messages.
+// addActivity adds the counts of delayed and retrying messages and blocked keys. out must already include redriven messages.
 func (f *statsCollector) addActivity(ctx context.Context, q *store.Queue, log *StreamStats, a coordinator.Activity, out *domain.GroupStats) (err error) {
 	if out.Available == 0 {
 		return nil

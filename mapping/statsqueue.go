@@ -23,12 +23,10 @@ type scheduledCount struct {
 	notBefore time.Time
 }
 
-// countPauseFactor is the pause after counting delayed messages, as a multiple of the time that the count took. Counting
-// is slow in a large stream.
+// countPauseFactor is the pause after counting delayed messages, which can be slow, as a multiple of the time that it took.
 const countPauseFactor = 10
 
-// countScheduled returns the number of a queue's delayed messages, or the last known number if they cannot be counted
-// now.
+// countScheduled returns the number of a queue's delayed messages, or the last known one if they cannot be counted now.
 func (f *statsCollector) countScheduled(ctx context.Context, id domain.QueueID, queue, delayed *StreamStats) int64 {
 	if delayed == nil || delayed.Led && delayed.Messages == 0 || queue.Coordinated && !queue.Delays {
 		delete(f.scheduled, id)
@@ -54,15 +52,13 @@ func (f *statsCollector) countScheduled(ctx context.Context, id domain.QueueID, 
 	return have.messages
 }
 
-// queueSettings caches a queue's settings across sampling passes, so that a dead-letter queue is still recognized while its
-// source queue's stream has no leader.
+// queueSettings outlasts a sampling pass, so that a dead-letter queue is recognized while its source's stream has no leader.
 type queueSettings struct {
 	domain.Queue
 	record *schema.Record
 }
 
-// markDeadQueues counts the backlog of each dead-letter queue as dead letters. This includes the dead-letter queues of
-// subscriptions. The count goes to the dead-letter queue's SQS consumer group, or else to its first group.
+// markDeadQueues counts the backlog of each dead-letter queue, also of a subscription, as dead letters of its SQS or first group.
 func (f *statsCollector) markDeadQueues(all []domain.QueueStats) {
 	queues := make([]domain.Queue, 0, len(f.settings))
 	for _, s := range f.settings {
@@ -93,8 +89,7 @@ func (f *statsCollector) markDeadQueues(all []domain.QueueStats) {
 	}
 }
 
-// StreamStats holds the statistics of one stream, as reported by one NATS server. Only the stream leader's statistics
-// are current.
+// StreamStats holds one server's statistics of a stream. Only those of the leader are current.
 type StreamStats struct {
 	Project       tenancy.ProjectID          `json:"p"`
 	Name          string                     `json:"n"`
@@ -111,8 +106,7 @@ type StreamStats struct {
 	Delays        bool                       `json:"d,omitempty"` // the queue may have delayed messages; set by the coordinator
 }
 
-// OfQuota reports whether the stream counts towards the project's quota. All do, except the audit trail and the stream of
-// consumer-group progress.
+// OfQuota reports whether the stream counts towards the project's quota.
 func (l StreamStats) OfQuota() bool { return schema.CountsTowardsQuota(l.Name) }
 
 // QueueOfStream returns the queue that owns the named stream, or "" for a project-wide stream.
@@ -121,8 +115,7 @@ func QueueOfStream(name string) domain.QueueID {
 	return id
 }
 
-// mergeStreamStats merges the stream statistics of all nodes. Stream values come from the stream's leader, and group values
-// from the queue coordinator. Led is false if a stream has no leader.
+// mergeStreamStats takes stream values from the leader, and group values from the coordinator. Led is false without a leader.
 func mergeStreamStats(logs []StreamStats) map[string]*StreamStats {
 	merged := make(map[string]*StreamStats, len(logs))
 	for _, l := range logs {
@@ -141,8 +134,7 @@ func mergeStreamStats(logs []StreamStats) map[string]*StreamStats {
 	return merged
 }
 
-// NotifyGroups adds consumer-group progress to this node's stream statistics, for the queues that it coordinates. It appends
-// entries for the consumers that wait for hibernated queues.
+// NotifyGroups adds the group progress of this node's coordinators, and the consumers of hibernated queues, to its stream statistics.
 func (b *Broker) NotifyGroups(logs []StreamStats) []StreamStats {
 	here := make(map[tenancy.ProjectID]map[string]*coordinator.Coordinator)
 	for _, h := range b.Node.AllCoordinators() {
@@ -183,15 +175,13 @@ func (b *Broker) addProgress(l *StreamStats, h *coordinator.Coordinator, deadFir
 	}, "project", string(l.Project))
 }
 
-// sampledStream holds the stream statistics that a sampling pass uses for a queue. A hibernating queue has an empty
-// placeholder.
+// sampledStream is a queue's stream in a sampling pass. A hibernating queue has an empty placeholder.
 type sampledStream struct {
 	*StreamStats
 	hibernating bool
 }
 
-// selectStreams returns the current stream of each queue. A sampling pass selects them only once, because a queue that
-// resumes meanwhile gets a new stream.
+// selectStreams returns each queue's current stream. A pass calls it only once, because a queue that resumes gets a new stream.
 func (f *statsCollector) selectStreams(ctx context.Context, logs map[string]*StreamStats, listAgain bool) (selected map[domain.QueueID]sampledStream, err error) {
 	if listAgain || f.schedule.listsHibernated() {
 		if f.hibernated, err = f.s.store.Hibernated(ctx); err != nil {
@@ -222,17 +212,15 @@ func (f *statsCollector) selectStreams(ctx context.Context, logs map[string]*Str
 		case r.Stream.Hibernated() && first > 0:
 			selected[id] = sampledStream{&StreamStats{Name: name, Led: true, First: first, Last: first - 1}, true}
 		case r.Stream.Hibernated() || r.Stream.Number > 0:
-			// The queue resumed after the nodes listed their streams. Report its statistics as unknown, so that it does
-			// not appear deleted.
+			// The queue resumed after the nodes listed their streams. Report it as unknown, so that it does not appear deleted.
 			selected[id] = sampledStream{StreamStats: &StreamStats{Name: name}}
 		}
 	}
 	return selected, nil
 }
 
-// learnStreams caches each queue's current stream number. The number changes when a queue resumes from hibernation. An
-// unfinished restore also has a numbered stream, which must stay invisible. learnStreams therefore takes the number from
-// the queue's record unless the queue is known to have hibernated.
+// learnStreams caches each queue's current stream number. An unfinished restore also has a numbered stream, which must stay invisible, so
+// the number comes from the record unless the queue is known to have hibernated.
 func (f *statsCollector) learnStreams(ctx context.Context, logs map[string]*StreamStats) error {
 	hibernated := make(map[domain.QueueID]bool, len(f.hibernated))
 	for _, id := range f.hibernated {

@@ -10,20 +10,15 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// The statistics collector updates its cache from change notifications, which can be lost. It therefore also checks each
-// stream's last sequence and message count. If either has changed, the collector rereads all its cached data of that stream.
-// It spreads these reads over several sampling passes.
+// The statistics collector follows change notifications, which can be lost. So if a stream's last sequence or message count has changed, it
+// also rereads all its cached data of that stream, spread over several sampling passes.
 
 const (
-	// activeRefreshPasses is how many sampling passes the statistics collector takes to refresh its cache of all active
-	// queues.
+	// activeRefreshPasses is how many passes it takes to refresh all active queues.
 	activeRefreshPasses = 6
-	// hibernatedRefreshPasses is how many sampling passes the statistics collector takes to refresh its cache of all
-	// hibernating queues. The number can be high: most such queues change only by resuming, and a resumed queue appears
-	// in the list of streams.
+	// hibernatedRefreshPasses can be high: most such queues change only by resuming, which shows in the list of streams.
 	hibernatedRefreshPasses = 60
-	// maxCachedPasses is the number of statistics sampling passes after which an unchanged stream is reread anyway, in case
-	// a stale stream leader served the last read.
+	// After maxCachedPasses an unchanged stream is reread anyway, in case a stale leader served the last read.
 	maxCachedPasses = 360
 )
 
@@ -33,8 +28,7 @@ type refreshSchedule struct {
 	records, journals, dead streamChange
 
 	gaps gapDetector
-	// trustedFrom is the first sampling pass that relied on change notifications to keep the records of hibernating
-	// queues current. It is 0 until a pass does so.
+	// trustedFrom is the first pass that relied on notifications for the records of hibernating queues, or 0.
 	trustedFrom int
 }
 
@@ -44,8 +38,7 @@ type streamChange struct {
 	last, messages uint64
 }
 
-// rereads selects which of a queue's cached data the statistics collector reads again: metadata, consumer-group progress or
-// dead-letter counts.
+// rereads selects which of a queue's cached data is read again.
 type rereads struct{ record, journal, dead bool }
 
 // begin starts the next sampling pass, and checks which shared streams have changed.
@@ -53,8 +46,7 @@ func (r *refreshSchedule) begin(ctx context.Context, s *session, logs map[string
 	r.pass++
 	r.checkRecords(logs[schema.CtlStream])
 	r.dead.update(r.pass, logs[schema.DeadStream])
-	// The nodes' statistics omit the stream of consumer-group progress. Request its state only if that can save more than
-	// one read.
+	// The nodes' statistics omit the stream of journals. Request its state only if that can save more than one read.
 	var journals *StreamStats
 	if len(logs) > 2*activeRefreshPasses {
 		asking, cancel := context.WithTimeout(ctx, jsclient.AttemptFor)
@@ -65,9 +57,7 @@ func (r *refreshSchedule) begin(ctx context.Context, s *session, logs map[string
 	r.journals.update(r.pass, journals)
 }
 
-// checkRecords looks for changes in the project's metadata stream, given that stream's statistics. It schedules a reread
-// of the hibernating queues' records in two cases: a change notification may have been lost, or maxCachedPasses passes
-// have elapsed.
+// checkRecords schedules a reread of the hibernating queues' records if a notification may be lost, or after maxCachedPasses.
 func (r *refreshSchedule) checkRecords(log *StreamStats) {
 	r.records.update(r.pass, log)
 	switch {
@@ -101,9 +91,8 @@ func (r *refreshSchedule) invalidateAll() {
 	}
 }
 
-// due reports whether this sampling pass must refresh a queue's cached data after the stream change c. Queues take turns
-// in a cycle: round is the cycle's length in passes, and part selects this queue's turn. Active queues are refreshed
-// twice, because a replica may lag.
+// due reports whether this pass must refresh a queue after the change c. Queues take turns in a cycle of round passes, in which part
+// selects this queue's turn. Active queues are refreshed twice, because a replica may lag.
 func (r *refreshSchedule) due(c streamChange, part, round int) bool {
 	return part%round == r.pass%round && r.pass-c.pass < round+activeRefreshPasses
 }
@@ -139,9 +128,8 @@ func (h *gapDetector) observe(sequence uint64) {
 	h.last = max(h.last, sequence)
 }
 
-// missed reports whether a change notification was lost since the previous call, given the last sequence of the project's
-// metadata stream. A notification in transit has until the next call to arrive. Changes before the first call are ignored,
-// because all records are read then.
+// missed reports whether a notification was lost since the previous call, given the last sequence of the stream of records. One in transit
+// has until the next call to arrive. Changes before the first call are ignored, because all records are read then.
 func (h *gapDetector) missed(stored uint64) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

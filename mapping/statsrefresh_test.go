@@ -75,7 +75,7 @@ func TestStatsFollowQueueActiveOnlyBetweenPasses(t *testing.T) {
 		})
 	}
 	await(1, 0)
-	more, err := nodes[0].CreateGroups(t.Context(), queue, []string{"more"})
+	more, err := nodes[0].CreateGroupsAt(t.Context(), queue, []domain.NewGroup{{Name: "more"}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -28,7 +28,7 @@ func (b *Broker) PutTags(ctx context.Context, ref domain.QueueRef, tags []domain
 			return err
 		}
 	}
-	return b.changeRecord(ctx, ref, func(r *schema.Record) error { return r.PutTags(tags) })
+	return b.changeRecord(ctx, ref, func(r *schema.Record) error { return r.PutTagsUpTo(tags, domain.MaxTags) })
 }
 
 // RemoveTags removes queue tags and returns how many of them existed.
@@ -41,13 +41,10 @@ func (b *Broker) RemoveTags(ctx context.Context, ref domain.QueueRef, tags []dom
 }
 
 func (b *Broker) changeRecord(ctx context.Context, ref domain.QueueRef, f func(*schema.Record) error) error {
-	s, q, release, err := b.openQueue(ctx, ref, (*store.Project).ExistingQueue)
-	if err != nil {
+	return b.withQueue(ctx, ref, (*store.Project).ExistingQueue, func(s *session, q *store.Queue) (err error) {
+		_, err = s.store.Change(ctx, q, f)
 		return err
-	}
-	defer release()
-	_, err = s.store.Change(ctx, q, f)
-	return err
+	})
 }
 
 // ProjectTags returns all tag keys of the project's queues with their values, sorted.
@@ -76,23 +73,20 @@ func (b *Broker) FindQueues(ctx context.Context, id tenancy.ProjectID, query dom
 	if err := query.Validate(); err != nil {
 		return nil, err
 	}
-	s, release, err := b.session(ctx, id)
-	if err != nil {
-		return nil, err
-	}
-	defer release()
-	queues, err := s.store.List(ctx)
-	if err != nil {
-		return nil, err
-	}
-	var found []domain.TaggedQueue
-	for _, q := range queues {
-		if q.Record == nil {
-			continue // the record is unreadable, so the tags are unknown
+	return inSession(ctx, b.session, id, func(s *session) ([]domain.TaggedQueue, error) {
+		queues, err := s.store.List(ctx)
+		if err != nil {
+			return nil, err
 		}
-		if tags := q.Record.AllTags(); query.Matches(q.Name, tags) {
-			found = append(found, domain.TaggedQueue{Queue: q.Ref.Queue, Name: q.Name, Tags: tags})
+		var found []domain.TaggedQueue
+		for _, q := range queues {
+			if q.Record == nil {
+				continue // the record is unreadable, so the tags are unknown
+			}
+			if tags := q.Record.AllTags(); query.Matches(q.Name, tags) {
+				found = append(found, domain.TaggedQueue{Queue: q.Ref.Queue, Name: q.Name, Tags: tags})
+			}
 		}
-	}
-	return found, nil
+		return found, nil
+	})
 }

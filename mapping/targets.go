@@ -15,12 +15,10 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// defaultDrain limits the wait for a backlog to reach its target queues and URLs. This wait precedes the update or
-// deletion of a consumer group or queue.
+// defaultDrain limits the wait for a backlog to reach its targets before a group or queue is updated or deleted.
 const defaultDrain = 5 * time.Second
 
-// Routes lists the queue's consumer groups with their filters and targets, but without message counters. It does not resume
-// a hibernating queue.
+// Routes lists the queue's groups without counters. It does not resume a hibernating queue.
 func (b *Broker) Routes(ctx context.Context, ref domain.QueueRef) (groups []domain.Group, err error) {
 	err = b.withRecord(ctx, ref, func(_ *session, _ *store.Queue, r *schema.Record) error {
 		for _, g := range r.Groups {
@@ -33,16 +31,13 @@ func (b *Broker) Routes(ctx context.Context, ref domain.QueueRef) (groups []doma
 
 // withRecord calls f with an existing queue and its metadata record, read from storage and not from the cache.
 func (b *Broker) withRecord(ctx context.Context, ref domain.QueueRef, f func(*session, *store.Queue, *schema.Record) error) error {
-	s, q, release, err := b.openQueue(ctx, ref, (*store.Project).ExistingQueue)
-	if err != nil {
-		return err
-	}
-	defer release()
-	r, err := s.store.FreshRecord(ctx, q)
-	if err != nil {
-		return err
-	}
-	return f(s, q, r)
+	return b.withQueue(ctx, ref, (*store.Project).ExistingQueue, func(s *session, q *store.Queue) error {
+		r, err := s.store.FreshRecord(ctx, q)
+		if err != nil {
+			return err
+		}
+		return f(s, q, r)
+	})
 }
 
 // CheckRouting validates a new filter or subscription.
@@ -50,8 +45,7 @@ func (b *Broker) CheckRouting(group domain.GroupRef, source domain.Mode, r domai
 	return forward.Validate(group, source, r, b.Node.Targets.CompileSubscription)
 }
 
-// CheckRoutingSize returns an error if the filters and targets of these consumer groups are too large to store in one new
-// queue.
+// CheckRoutingSize fails if the filters and targets of these groups are too large for one new queue.
 func (*Broker) CheckRoutingSize(groups []domain.NewGroup) error {
 	var r schema.Record
 	for _, wanted := range groups {
@@ -67,8 +61,7 @@ func (*Broker) CheckRoutingSize(groups []domain.NewGroup) error {
 	return r.CheckRoutingSize()
 }
 
-// setRouting validates a filter, a target and a delivery policy, and sets them in g. It does not check unchanged
-// destinations, so a group whose target queue was deleted can still be paused.
+// setRouting validates next and sets it in g. It skips unchanged destinations, so a group with a deleted target can be paused.
 func (s *session) setRouting(ctx context.Context, q *store.Queue, g *schema.Group, next domain.Routing) (err error) {
 	old := g.Routing()
 	if next.Target, err = s.sealTarget(old.Target, next.Target); err != nil || reflect.DeepEqual(old, next) {
@@ -124,8 +117,7 @@ func (s *session) enableRouting(ctx context.Context) error {
 	return store.ToError(s.store.Host.Projects.EnablePubSub(ctx, s.store.ID))
 }
 
-// announceRoutes makes the queue's coordinator apply the filters and targets in the stored queue record r. It skips a
-// hibernating queue, unless that queue needs a coordinator for redriven messages.
+// announceRoutes makes the coordinator apply the stored record r. It skips a hibernating queue, unless that has redriven messages.
 func (s *session) announceRoutes(ctx context.Context, q *store.Queue, r *schema.Record, redriven bool) error {
 	if r.Stream.Hibernated() && !redriven {
 		return nil
@@ -163,9 +155,8 @@ func (s *session) drainTargets(ctx context.Context, ref domain.GroupRef) {
 	}
 }
 
-// ResumeDelivery ensures that a queue is delivering messages to its target queues and URLs. It reports whether delivery
-// has reached the sequence given in last. For an empty stream, last is 0 and the call only opens the project. Opening a
-// project resumes any work that its stored progress logs flag.
+// ResumeDelivery ensures that a queue delivers to its targets, and reports whether delivery has reached sequence last. For an empty stream,
+// last is 0 and the call only opens the project, which resumes the work that its journals flag.
 func (b *Broker) ResumeDelivery(ctx context.Context, ref domain.QueueRef, last uint64) (caughtUp bool, err error) {
 	caughtUp = true
 	err = b.withRecord(ctx, ref, func(s *session, q *store.Queue, r *schema.Record) error {

@@ -9,6 +9,7 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/schema"
+	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
 )
@@ -180,7 +181,7 @@ func TestTargetsAndTopicsHaveTheirOwnLimits(t *testing.T) {
 	wantCode(t, err, errcode.QuotaExceeded)
 
 	var groups []domain.NewGroup
-	for _, name := range series("g", domain.MaxTargetGroups+1) {
+	for _, name := range series("g", tenancy.DefaultSubscriptionsPerTopic+1) {
 		groups = append(groups, domain.NewGroup{Name: name, Routing: subscribing("absent", "")})
 	}
 	_, err = ps.b.CreateGroupsAt(t.Context(), source, groups[1:])
@@ -190,7 +191,7 @@ func TestTargetsAndTopicsHaveTheirOwnLimits(t *testing.T) {
 	_, err = ps.b.CreateSQSGroup(t.Context(), source)
 	ps.check(err)
 
-	for _, name := range series("t", domain.MaxTopics-2) {
+	for _, name := range series("t", tenancy.MaxTopics-2) {
 		ps.create(newTopic(name))
 	}
 	_, err = ps.b.CreateQueue(t.Context(), p.ID, newTopic("extra"))

@@ -14,12 +14,10 @@ import (
 // If a queue deletes consumed messages, its stream may still hold some of them, and unacknowledged messages may exist only
 // as copies in a separate stream; see coordinator.RetainedRange. These helpers return the queue as users see it.
 
-// maxRetainedReads limits the concurrent reads of progress logs (journals) during a queue listing. The listing needs the
-// journals to correct its message counts.
+// maxRetainedReads limits the concurrent journal reads of countVisible.
 const maxRetainedReads = 32
 
-// countVisible corrects the message counts in a queue listing. It subtracts consumed messages that await deletion. It
-// adds unacknowledged messages that were moved to a separate stream.
+// countVisible corrects a listing's message counts: it subtracts consumed messages that await deletion, and adds copies.
 func (s *session) countVisible(ctx context.Context, all []store.Listed) error {
 	readers, ctx := panics.WithContext(ctx)
 	readers.SetLimit(maxRetainedReads)
@@ -60,8 +58,7 @@ func (s *session) visibleMessage(ctx context.Context, q *store.Queue, seq uint64
 	return copies[0], true, nil
 }
 
-// purgeQueue deletes a queue's messages, or only counts them if dryRun is set. It returns their number and the queue's last
-// sequence.
+// purgeQueue deletes a queue's messages, unless dryRun is set. It returns their number and the queue's last sequence.
 func (s *session) purgeQueue(ctx context.Context, q *store.Queue, dryRun bool) (n int64, last uint64, err error) {
 	info, err := s.visibleInfo(ctx, q)
 	n, last = int64(info.State.Msgs), info.State.LastSeq

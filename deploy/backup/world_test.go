@@ -160,7 +160,7 @@ func newWorld(t *testing.T, cluster *enginetest.Cluster) *world {
 			return domain.SQSChange{Attributes: map[string]string{domain.SQSDeadQueue: string(to)}}, nil
 		}))
 	}
-	groups, err := w.broker.CreateGroups(t.Context(), create("rest"), []string{"readers"})
+	groups, err := w.broker.CreateGroupsAt(t.Context(), create("rest"), []domain.NewGroup{{Name: "readers"}})
 	must(t, err)
 	w.rest = groups[0].Ref
 	return w

@@ -63,7 +63,7 @@ func BenchmarkFullPass(b *testing.B) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		groups, err := broker.CreateGroups(b.Context(), q.Ref, []string{"a", "b", "c"})
+		groups, err := broker.CreateGroupsAt(b.Context(), q.Ref, []domain.NewGroup{{Name: "a"}, {Name: "b"}, {Name: "c"}})
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -131,7 +131,7 @@ func BenchmarkDataPath(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	groups, err := s.Broker.CreateGroups(b.Context(), q.Ref, []string{"a"})
+	groups, err := s.Broker.CreateGroupsAt(b.Context(), q.Ref, []domain.NewGroup{{Name: "a"}})
 	if err != nil {
 		b.Fatal(err)
 	}

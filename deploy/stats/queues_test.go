@@ -20,7 +20,7 @@ import (
 func TestReportPartsFitIntoMessages(t *testing.T) {
 	const topics, largestPart = 250, 1 << 20
 	group := coordinator.GroupSummary{ID: domain.NewGroupID(), Live: coordinator.StateSummary{Started: true, Floor: 1e9}, Totals: &coordinator.Totals{}}
-	logs := slices.Repeat([]mapping.StreamStats{{Groups: slices.Repeat([]coordinator.GroupSummary{group}, domain.MaxTargetGroups)}}, topics)
+	logs := slices.Repeat([]mapping.StreamStats{{Groups: slices.Repeat([]coordinator.GroupSummary{group}, tenancy.DefaultSubscriptionsPerTopic)}}, topics)
 	n := 0
 	for i, p := range splitReport("run", logs, nil) {
 		encoded, err := json.Marshal(p)

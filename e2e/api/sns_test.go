@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"dms/deploy/node/nodetest"
-	"dms/mapping/domain"
 	"dms/tenancy"
 )
 
@@ -248,7 +247,7 @@ func (a twoAPIs) testSNSPages() {
 	want := []string{a.subscribeRaw(a.topic("page-1"), "absent")}
 	topic := a.topic("page-2")
 	var many []string
-	for i := range domain.MaxTargetGroups {
+	for i := range tenancy.DefaultSubscriptionsPerTopic {
 		many = append(many, fmt.Sprintf(`{"queue":"absent-%d"}`, i))
 	}
 	// A slow machine cannot create them all in one request. The next continues.

@@ -62,9 +62,7 @@ type Queues interface {
 
 // Groups manages consumer groups with their positions, filters and targets.
 type Groups interface {
-	// CreateGroups creates all the groups or none, and returns them in request order.
-	CreateGroups(context.Context, domain.QueueRef, []string) ([]domain.Group, error)
-	// CreateGroupsAt is CreateGroups with positions, filters and targets.
+	// CreateGroupsAt creates all the groups or none, and returns them in request order.
 	CreateGroupsAt(context.Context, domain.QueueRef, []domain.NewGroup) ([]domain.Group, error)
 	CreateSQSGroup(context.Context, domain.QueueRef) (domain.GroupID, error)
 	CreateSQSGroupNamed(context.Context, domain.QueueRef, ...string) (domain.GroupID, error)

@@ -3,7 +3,6 @@ package rest
 import (
 	"cmp"
 	"net/http"
-	"slices"
 
 	"dms/facade/api"
 	"dms/facade/decode"
@@ -21,12 +20,7 @@ func (a *Adapter) createGroups(c *middleware.Call, req api.NewGroups) error {
 	if err := a.checkNewRouting(c, wanted); err != nil {
 		return err
 	}
-	var created []domain.Group
-	if slices.ContainsFunc(wanted, func(g domain.NewGroup) bool { return g != domain.NewGroup{Name: g.Name} }) {
-		created, err = a.Broker.CreateGroupsAt(c.Context(), c.Queue, wanted)
-	} else {
-		created, err = a.Broker.CreateGroups(c.Context(), c.Queue, convert(wanted, func(g domain.NewGroup) string { return g.Name }))
-	}
+	created, err := a.Broker.CreateGroupsAt(c.Context(), c.Queue, wanted)
 	if err != nil {
 		return err
 	}

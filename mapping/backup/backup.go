@@ -25,12 +25,14 @@ const (
 	maxStreamReads = 100
 )
 
-// Stream describes one copied stream; see mapping.BackedUp.
+// Stream describes one stream in a backup.
 type Stream struct {
-	Config                       jetstream.StreamConfig
-	First, Last, Messages, Bytes uint64
-	Started, Created             time.Time
-	Exact                        Exact
+	Config          jetstream.StreamConfig
+	First, Last     uint64    // message sequences; First is Last+1 if there are no messages
+	Messages, Bytes uint64    // approximate, because the stream changes during the backup
+	Started         time.Time // when the backup began to read the stream; for a queue, in the backup's final attempt
+	Created         time.Time // when the stream was created or restored
+	Exact           Exact     // set by Run.Changes, for the streams that all queues share
 }
 
 // ReadJobs returns a project's readable redrive jobs, except those that are true in skip.

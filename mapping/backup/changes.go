@@ -15,25 +15,25 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// End describes the end of an earlier copy of a stream; see mapping.CopiedStream.
+// End describes the end of an earlier copy of a stream.
 type End struct {
-	Last    uint64
-	Stored  int64
-	Created time.Time
-	Exact   Exact
+	Last    uint64    `json:"last"`
+	Stored  int64     `json:"stored,omitempty"` // time of message Last in Unix nanoseconds; 0 if unknown
+	Created time.Time `json:"created,omitzero"` // zero if unknown
+	Exact   Exact     `json:"exact,omitzero"`
 }
 
-// Exact is the last moment at which a copy had no removed message; see mapping.ExactCopy.
+// Exact is the last moment at which a copy had no message that was removed from its stream.
 type Exact struct {
-	At      time.Time
-	Removed uint64
+	At      time.Time `json:"at"`
+	Removed uint64    `json:"removed"` // messages that had ever been removed from the stream by then
 }
 
-// Changes is the result of an incremental pass; see mapping.BackupChanges.
+// Changes is the result of an incremental pass.
 type Changes struct {
 	Streams     []Stream
 	Fingerprint string
-	Unchanged   bool
+	Unchanged   bool // the earlier copy is current, and Streams is empty
 }
 
 // Changes continues the copy whose streams end at base. previous is the fingerprint of the pass that completed it, or empty.

@@ -6,23 +6,20 @@ import (
 	"dms/mapping/domain"
 )
 
-// Update is a change of a batch in flight. If this node did not deliver the batch, it notifies the
-// other nodes.
+// Update is a change of a batch in flight. Unless this node delivered the batch, it notifies the others.
 type Update struct {
 	Batch   string `json:"batch"`
 	Indexes uint16 `json:"places"` // in the batch, as bits
 	// Offset is the index of the lowest bit, a multiple of domain.MaxBatch.
 	Offset int `json:"offset,omitempty"`
-	// Until is when the messages are redelivered, in Unix milliseconds. 0 means that the caller
-	// does not have them any more.
+	// Until is when the messages are redelivered, in Unix milliseconds, or 0 if they are no longer in flight.
 	Until int64 `json:"until,omitempty"`
 }
 
 // Whole means all indexes that one Update covers.
 const Whole = 1<<domain.MaxBatch - 1
 
-// maxNews is how many changes are kept for the other nodes. They get all of them every second, in
-// one message of about 300 KiB at most.
+// maxNews limits the changes for the other nodes, which get them every second in one message of at most about 300 KiB.
 const maxNews = 5_000
 
 // Notify records a change that was made through this node.

@@ -16,8 +16,7 @@ const (
 	// maxOfGroup and most are how many callers are remembered. Who was active last stays.
 	maxOfGroup = 100
 	most       = 10_000
-	// maxHeldOfGroup and maxHeld are how many batches in flight are remembered. A group may have
-	// at most 10,000 messages in flight.
+	// maxHeldOfGroup and maxHeld limit the tracked batches. A group may have at most 10,000 messages in flight.
 	maxHeldOfGroup = 2_000
 	maxHeld        = 20_000
 )
@@ -60,7 +59,6 @@ type hold struct {
 	until []int64 // by index, in Unix milliseconds; 0 is settled or released
 }
 
-// New returns an empty memory.
 func New() *Memory {
 	return &Memory{
 		started: time.Now(), groups: make(map[domain.GroupRef]*group), recent: list.New(), held: make(map[string]*hold),
@@ -84,8 +82,7 @@ func (m *Memory) Polls(ref domain.GroupRef, by domain.Caller) *Poll {
 	return &Poll{m, c}
 }
 
-// Gets ends a poll with a batch of n messages, or with none. until is when their time to
-// acknowledge ends.
+// Gets ends a poll with a batch of n messages, or none, whose visibility timeout ends at until.
 func (p *Poll) Gets(batch string, n int, until time.Time) {
 	now := time.Now()
 	p.m.mu.Lock()
@@ -113,8 +110,7 @@ func (m *Memory) Acknowledges(ref domain.GroupRef, by domain.Caller) {
 	m.meet(ref, by, now).acked = now
 }
 
-// meet returns the caller, and marks it active. It frees a slot for a new one. m.mu must be held for
-// this method and those below.
+// meet returns the caller and marks it active; a new one may evict another. This method and those below need m.mu.
 func (m *Memory) meet(ref domain.GroupRef, by domain.Caller, now time.Time) *caller {
 	by = keyOf(by)
 	g := m.groups[ref]
@@ -198,8 +194,7 @@ func (m *Memory) release(batch string, h *hold) {
 	h.by.group.held--
 }
 
-// inFlight returns how many messages of the batch are in flight, and until when, in Unix
-// milliseconds.
+// inFlight returns how many messages of the batch are in flight, and until which Unix millisecond.
 func (h *hold) inFlight(now time.Time) (n int, until int64) {
 	for _, t := range h.until {
 		if t > now.UnixMilli() {
@@ -256,8 +251,7 @@ func (m *Memory) Consumers(ref domain.GroupRef) domain.Consumers {
 	return out
 }
 
-// Merge combines the lists of all nodes. The most recently active consumer comes first. If a node has not
-// responded, the result is not complete.
+// Merge combines the lists of all nodes, most recently active consumer first. It is incomplete if a node has not responded.
 func Merge(told []domain.Consumers, nodes int) domain.Consumers {
 	out := domain.Consumers{Complete: len(told) >= nodes}
 	all := make(map[domain.Caller]*domain.Consumer)
@@ -294,11 +288,4 @@ func add(known *domain.Consumer, c domain.Consumer) {
 	}
 }
 
-func latest(times ...time.Time) (last time.Time) {
-	for _, t := range times {
-		if t.After(last) {
-			last = t
-		}
-	}
-	return last
-}
+func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }

@@ -12,6 +12,7 @@ import (
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/mapping/store/storetest"
+	"dms/tenancy"
 	"dms/tenancy/accounts"
 
 	"github.com/nats-io/nats.go"
@@ -65,7 +66,9 @@ func twoNodes(t *testing.T, q domain.NewQueue) (a, b testNode) {
 		}
 		known, err := s.Store.Queue(t.Context(), id)
 		if err == nil && i == 0 {
-			_, err = s.Store.Change(t.Context(), known, func(r *schema.Record) error { return r.AddGroups([]schema.Group{group}, 1) })
+			_, err = s.Store.Change(t.Context(), known, func(r *schema.Record) error {
+				return r.AddGroupsWithin([]schema.Group{group}, tenancy.Limits{GroupsPerQueue: 1})
+			})
 		}
 		if err != nil {
 			t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"dms/mapping/push"
 	"dms/mapping/schema"
 	"dms/monitor/webhook"
+	"dms/tenancy"
 	"dms/tenancy/base/seal"
 	"dms/tenancy/base/testkit"
 )
@@ -29,7 +30,9 @@ func (s testNode) addHTTPTarget(t *testing.T, name string, hold func(*http.Reque
 	g := schema.NewGroup(name, time.Now())
 	sealed := s.n.Targets.Pushing.Secrets.Seal(s.Store.ID, []byte("a secret of the endpoint"))
 	g.SetRouting(domain.Routing{Target: &domain.GroupTarget{HTTP: &domain.HTTPTarget{URL: server.URL, Sealed: sealed, Timeout: time.Minute}}})
-	r, err := s.Store.Change(t.Context(), s.q, func(r *schema.Record) error { return r.AddGroups([]schema.Group{g}, 3) })
+	r, err := s.Store.Change(t.Context(), s.q, func(r *schema.Record) error {
+		return r.AddGroupsWithin([]schema.Group{g}, tenancy.Limits{GroupsPerQueue: 3})
+	})
 	if err == nil {
 		_, err = s.SyncRoutes(t.Context(), s.q, r, 0)
 	}

@@ -7,6 +7,7 @@ import (
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/domain"
 	"dms/mapping/schema"
+	"dms/tenancy"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -15,7 +16,9 @@ import (
 func (s testNode) addGroup(t *testing.T) testNode {
 	t.Helper()
 	g := schema.NewGroup("second", time.Now())
-	if _, err := s.Store.Change(t.Context(), s.q, func(r *schema.Record) error { return r.AddGroups([]schema.Group{g}, 2) }); err != nil {
+	if _, err := s.Store.Change(t.Context(), s.q, func(r *schema.Record) error {
+		return r.AddGroupsWithin([]schema.Group{g}, tenancy.Limits{GroupsPerQueue: 2})
+	}); err != nil {
 		t.Fatal(err)
 	}
 	s.group = g.ID

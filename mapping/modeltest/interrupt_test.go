@@ -29,7 +29,7 @@ func newShop(t *testing.T, mode domain.Mode, messages int) shop {
 	if err != nil {
 		t.Fatal(err)
 	}
-	groups, err := s.w.nodes[0].CreateGroups(t.Context(), q.Ref, []string{"readers"})
+	groups, err := s.w.nodes[0].CreateGroupsAt(t.Context(), q.Ref, []domain.NewGroup{{Name: "readers"}})
 	if err != nil {
 		t.Fatal(err)
 	}

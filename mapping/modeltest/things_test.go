@@ -45,7 +45,11 @@ func (w *world) createGroup(t *rapid.T) {
 	q := w.queue(t)
 	names := rapid.SliceOfN(rapid.SampledFrom([]string{"one", "two", "three", "four"}), 1, 2).Draw(t, "names")
 	b, i := w.node(t)
-	created, err := b.CreateGroups(w.ctx, q.Ref, names)
+	wanted := make([]domain.NewGroup, len(names))
+	for i, name := range names {
+		wanted[i].Name = name
+	}
+	created, err := b.CreateGroupsAt(w.ctx, q.Ref, wanted)
 	w.note("node %d: create groups %s %v -> %v", i, q.Name, names, err)
 	want := make(map[errcode.Code]bool)
 	for j, name := range names {
