@@ -7,9 +7,8 @@ import (
 	"dms/mapping/domain"
 )
 
-// The leader of the control bucket (the project's key-value store of metadata) broadcasts every record that it stores. Each
-// node caches these broadcasts, called announcements, so that it need not read a record that has just changed. An
-// announcement can be lost, so the cache may be stale; a write based on a stale revision fails its compare-and-set.
+// The leader of the control bucket announces every record that it stores, and each node caches that to save a read. An announcement can be
+// lost, so the cache may be stale; a write based on a stale revision fails its compare-and-set.
 
 const (
 	maxAnnouncements     = 1024    // maximum number of broadcast queue records that a node caches per project
@@ -17,8 +16,7 @@ const (
 	announcementTTL      = time.Minute
 )
 
-// announcementCache caches the recently changed metadata records of a project's queues. JetStream broadcasts ("announces")
-// each new revision of a record to all nodes.
+// announcementCache caches the recently announced records of a project's queues.
 type announcementCache struct {
 	mu      sync.Mutex
 	last    map[domain.QueueID]announcement
@@ -47,8 +45,7 @@ func (a *announcementCache) add(id domain.QueueID, value []byte, revision uint64
 	a.last[id], a.newest = announcement{value, revision, a.latest}, max(a.newest, revision)
 }
 
-// get returns the most recently broadcast version of the metadata record of queue id. ok is false if none is cached or it is
-// older than announcementTTL.
+// get returns a queue's latest announcement, unless it is older than announcementTTL.
 func (a *announcementCache) get(id domain.QueueID) (last announcement, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -82,8 +79,7 @@ func (a *announcementCache) dropValuesLocked() {
 	}
 }
 
-// changedAfter reports whether this node may have received a broadcast of the queue's metadata record that is newer than
-// revision. It can return a false positive after cache evictions.
+// changedAfter reports whether a newer revision may have been announced. Evictions can cause a false positive.
 func (a *announcementCache) changedAfter(id domain.QueueID, revision uint64) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()

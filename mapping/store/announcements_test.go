@@ -7,6 +7,7 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/schema"
+	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -47,7 +48,7 @@ func TestAnnouncedRecordSavesAReadAndLosesNoUpdate(t *testing.T) {
 	}
 	add := func(name string) (*schema.Record, error) {
 		return s.ChangeExisting(t.Context(), q, func(r *schema.Record) error {
-			return r.AddGroups([]schema.Group{schema.NewGroup(name, time.Now())}, 3)
+			return r.AddGroupsWithin([]schema.Group{schema.NewGroup(name, time.Now())}, tenancy.Limits{GroupsPerQueue: 3})
 		})
 	}
 	if _, err := add("first"); err != nil || *reads > 0 {

@@ -19,8 +19,7 @@ type atomicBatch struct {
 	attempts int
 }
 
-// store makes one attempt to store the batch, and records the result in each message of t.out. Deduplication IDs are the
-// same in every attempt, so a retry after a lost response is rejected as a duplicate, which proves that the batch is stored.
+// store makes one attempt. Deduplication IDs stay the same, so the rejection of a retry as a duplicate proves that the batch is stored.
 func (t *atomicBatch) store(ctx context.Context) {
 	if t.oneByOne {
 		t.storeOneByOne(ctx)
@@ -37,8 +36,7 @@ func (t *atomicBatch) store(ctx context.Context) {
 			o.Stored, o.storedBy = true, last.Sequence
 		}
 	case jsclient.Code(err) == jsclient.CodeBatchDuplicate:
-		// Publish the messages individually, in order. JetStream confirms a stored message as a duplicate, and stores
-		// any that was not in the earlier batch.
+		// JetStream confirms each stored message as a duplicate, and stores, in order, any that was not in the earlier batch.
 		t.oneByOne = true
 		t.storeOneByOne(ctx)
 	case mayBeStored(ctx, err), isOutdated(err, t.out...):
@@ -52,9 +50,8 @@ func (t *atomicBatch) store(ctx context.Context) {
 	}
 }
 
-// storeOneByOne publishes each message of the batch individually. With an Idempotency-Key, it waits until the first message
-// is stored, because that message reserves the key. If the first message fails, the others get its error and are not
-// published.
+// storeOneByOne publishes each message individually. With an Idempotency-Key, the first message claims the key, so the others wait for it.
+// If it fails, they get its error and are not published.
 func (t *atomicBatch) storeOneByOne(ctx context.Context) {
 	if first := t.out[0]; first.fingerprint != "" && !first.Stored {
 		if t.s.StoreEach(ctx, t.out[:1]); !first.Stored {
@@ -67,8 +64,7 @@ func (t *atomicBatch) storeOneByOne(ctx context.Context) {
 	t.s.StoreEach(ctx, t.out)
 }
 
-// publish publishes or republishes the batch, and waits for JetStream's response to this or an earlier attempt. The response
-// describes the batch's last message. The parameter "into" receives the decoded response, and may be nil.
+// publish publishes the batch, and waits for the response to any attempt. That describes the last message; into may be nil.
 func (t *atomicBatch) publish(ctx context.Context, into any) error {
 	if t.call == nil {
 		t.call = t.s.Account.Calls.Expect()
@@ -91,7 +87,6 @@ func (t *atomicBatch) put(all []*nats.Msg) error {
 	return t.call.PutBatch(t.id.Header(t.attempts), all)
 }
 
-// release stops waiting for JetStream's response to the published batch.
 func (t *atomicBatch) release() {
 	if t.call != nil {
 		t.call.Cancel()

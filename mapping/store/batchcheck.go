@@ -10,7 +10,6 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-// BatchCheck validates messages that will be stored in a queue together.
 type BatchCheck struct {
 	s       *Project
 	q       *Queue
@@ -18,11 +17,9 @@ type BatchCheck struct {
 	delays  map[string]time.Duration // longest delivery delay for each combination of tags, keyed by the tag part of the subject
 }
 
-// CheckBatch returns a BatchCheck with which to validate messages that will be stored together in queue q.
 func (s *Project) CheckBatch(q *Queue) *BatchCheck { return &BatchCheck{s: s, q: q} }
 
-// Message validates m as the next message of the batch. It returns an error if m is too large, or if the queue would have
-// too many tag sets (distinct combinations of message tags).
+// Message admits m as the next message of the batch, unless it is too large or the queue would have too many tag sets.
 func (b *BatchCheck) Message(ctx context.Context, m domain.Message) error {
 	// Whitespace inside a body is stored, but does not count towards the documented size limit.
 	if len(m.Payload) > schema.LargestPayload {
@@ -39,8 +36,7 @@ func (b *BatchCheck) Message(ctx context.Context, m domain.Message) error {
 	return nil
 }
 
-// MessageTags returns an error if a message with the given tags would exceed the queue's limit on tag sets (distinct
-// combinations of message tags). Batches that are checked concurrently can together exceed that limit.
+// MessageTags fails if these tags would exceed the queue's limit on tag sets. Concurrent batches can together exceed it.
 func (b *BatchCheck) MessageTags(ctx context.Context, tags []string) error {
 	if len(tags) == 0 {
 		return nil

@@ -18,8 +18,7 @@ const (
 	queueCost    = 1 << 10
 	tagSetCost   = 256
 	tagCountCost = 400
-	// smallRecord is a size in bytes. A queue's metadata record of at most this size stays cached under memory pressure, because
-	// the memory saved would not justify another read.
+	// A record of up to smallRecord bytes stays cached under memory pressure, because the saving would not justify another read.
 	smallRecord = 4 << 10
 )
 
@@ -31,8 +30,7 @@ type cacheCharge struct {
 
 func recordCost(r *schema.Record) int { return 2 * len(jsclient.JSON(r)) }
 
-// TrimCaches measures this node's caches for the project (queue metadata, tag combinations and message counts) and counts
-// their size against the project's memory budget. It evicts entries if the budget is exceeded.
+// TrimCaches charges the project's caches to its memory budget, and evicts entries if that is exceeded.
 func (s *Project) TrimCaches() {
 	s.caches.mu.Lock()
 	defer s.caches.mu.Unlock()
@@ -71,8 +69,7 @@ func (q *Queue) cacheSize() int {
 	return bytes + q.policy.size()
 }
 
-// dropCaches evicts the queue's cached tag combinations and metadata record if they are large. It keeps the cached message
-// counts per tag filter, which are small and expensive to recompute.
+// dropCaches evicts the queue's large cache entries. It keeps the counts by tag filter, which are small and expensive to recompute.
 func (q *Queue) dropCaches() {
 	q.tagSets.drop()
 	q.mu.Lock()
@@ -85,8 +82,7 @@ func (q *Queue) dropCaches() {
 	}
 }
 
-// chargeWrite counts a published message of any kind against the project's memory budget, because it uses memory on
-// every replica.
+// chargeWrite charges any published message to the project's memory budget, because it uses memory on every replica.
 func (s *Project) chargeWrite(m *nats.Msg) {
 	s.Memory.RecordWrite(len(m.Data), m.Header[jetstream.MsgIDHeader] != nil)
 }

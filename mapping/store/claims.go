@@ -16,18 +16,15 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// A claim reserves storage quota for one request across the whole cluster. An ordinary reservation (quota.Reserve)
-// multiplies the size by the number of nodes, so no request could fill the rest of a quota. A claim counts only
-// once: all claims of a project are in one metadata record, which is replaced by compare-and-set and broadcast to every
+// A claim reserves quota for one request on all nodes. quota.Reserve multiplies a size by the number of nodes, so no request could fill the
+// rest of a quota. A claim counts once: a project's claims are one record, which is replaced by compare-and-set and announced to every
 // node.
 
 const (
-	// claimTTL is the lifetime of a claim (a cluster-wide reservation of storage quota). A claim expires if its node stops
-	// renewing it, for example after a crash. claimTTL exceeds claimRenewal plus the time to store one batch of a large request.
+	// claimTTL ends the claim of a crashed node. It exceeds claimRenewal plus the time to store one batch of a large request.
 	claimTTL     = 20 * time.Second
 	claimRenewal = 5 * time.Second
-	// unclaimedRoom is the free storage quota, in bytes, above which a large request needs no cluster-wide reservation. It
-	// is several times the size of the largest request.
+	// unclaimedRoom is the free quota, several times the largest request, above which a large request needs no claim.
 	unclaimedRoom = 1 << 30
 )
 
@@ -38,12 +35,10 @@ type claim struct {
 	Expires time.Time `json:"expires"`
 }
 
-// claims holds a project's cluster-wide reservations of storage quota for large requests, by reservation ID. It is stored as
-// one metadata record.
+// claims is the record of a project's claims, by ID.
 type claims map[string]claim
 
-// parseClaims decodes the JSON record of a project's storage quota reservations, and returns those that have not expired. An
-// unreadable record counts as empty, because it would expire within claimTTL.
+// parseClaims returns the unexpired claims. An unreadable record counts as empty, because it would expire within claimTTL.
 func parseClaims(record []byte) claims {
 	var all claims
 	if json.Unmarshal(record, &all) != nil || all == nil {
@@ -66,8 +61,7 @@ func (all *claims) bytes() (sum int64) {
 	return sum
 }
 
-// receiveClaims updates this node's copy of the project's storage quota reservations from m, the broadcast that is sent
-// whenever they change.
+// receiveClaims updates this node's copy of the claims from their announcement.
 func (q *quota) receiveClaims(m *nats.Msg) {
 	defer panics.Recover(q.s.Log, "quota", nil)
 	all := parseClaims(m.Data)
@@ -76,8 +70,7 @@ func (q *quota) receiveClaims(m *nats.Msg) {
 	q.claims = &all
 }
 
-// putClaim adds or replaces the cluster-wide reservation id, which holds size bytes of storage quota for ttl. If admit is
-// not nil, it is first called with the bytes already reserved, and can reject the reservation by returning an error.
+// putClaim adds or replaces a claim. admit, if set, first gets the bytes already claimed, and can reject it.
 func (q *quota) putClaim(ctx context.Context, id string, size int64, ttl time.Duration, admit func(claimed int64) error) error {
 	ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
 	defer cancel()
@@ -105,10 +98,8 @@ func (q *quota) putClaim(ctx context.Context, id string, size int64, ttl time.Du
 	}
 }
 
-// ReserveSeries reserves size bytes of storage quota for a large request that is stored in several batches (a domain.Series).
-// The caller must call settle when the write has ended. resumed means that an earlier attempt stored some of the batches.
-// The rest may then use an eighth of the headroom above the quota, because the request must complete while deduplication
-// still recognizes the stored batches.
+// ReserveSeries reserves quota for a domain.Series until the caller calls settle. If an earlier attempt has stored some parts, the resumed
+// request may use an eighth of the reserve, because it must complete while deduplication still recognizes them.
 func (q *quota) ReserveSeries(ctx context.Context, size int64, resumed bool) (settle func(), err error) {
 	if err := q.checkSpace(size); err != nil {
 		return nil, err
@@ -147,8 +138,7 @@ func (q *quota) claim(ctx context.Context, size, eighths int64) (settle func(), 
 	return sync.OnceFunc(func() { close(ended) }), nil
 }
 
-// keepClaim renews the storage quota reservation id until ended is closed. It then keeps the reservation for usageLag
-// longer, until JetStream's reported usage includes the stored bytes. If renewals fail, the reservation expires.
+// keepClaim renews a claim until ended is closed, and then for usageLag, until JetStream reports the bytes. Without renewal it expires.
 func (q *quota) keepClaim(id string, size int64, ended <-chan struct{}) {
 	for {
 		select {
@@ -163,9 +153,8 @@ func (q *quota) keepClaim(id string, size int64, ended <-chan struct{}) {
 	}
 }
 
-// CheckPart fails if storing the next size bytes of a multi-batch request would endanger the space reserved
-// for consumer-group state and metadata. That can happen despite the request's reservation if the quota was lowered, or if a
-// node missed the reservation.
+// CheckPart fails if the next size bytes of a series would endanger the space for journals and records. That can happen despite its
+// reservation if the quota was lowered, or if a node missed the claim.
 func (q *quota) CheckPart(ctx context.Context, size int64) error {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -9,16 +9,14 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// Most of the time of a send is spent waiting for replication. While one send to a queue is in progress, the node
-// therefore collects the next ones, and then stores them as one atomic batch. A lone request never waits. If a batch is
-// rejected or times out, each request is retried separately with the same IDs.
+// A send mostly waits for replication. Meanwhile the node collects the next sends to that queue, and stores them as one atomic batch. A
+// lone request never waits. If a batch is rejected or times out, each request is retried separately with the same IDs.
 
 const (
 	maxCombined      = 1000    // maximum number of messages in an atomic batch that combines several send requests
 	maxCombinedBytes = 1 << 20 // approximate maximum payload bytes in an atomic batch that combines several send requests
 )
 
-// sendCombiner combines this node's concurrent sends to one queue into atomic batches.
 type sendCombiner struct {
 	mu      sync.Mutex
 	busy    bool
@@ -29,7 +27,6 @@ type sendCombiner struct {
 	gathered chan struct{} // closed when enough send requests have arrived for the next batch; nil unless a batch is waiting
 }
 
-// waitingSend is a send request that waits to be stored in one atomic batch with other sends to the same queue.
 type waitingSend struct {
 	out      []*Outgoing
 	mustLead chan bool // receives true if this request must write the next batch, or false if another request's batch included it
@@ -42,8 +39,7 @@ func (p *waitingSend) size() (n int) {
 	return n
 }
 
-// store makes one attempt to store the messages in one atomic batch together with concurrent sends to the same queue, and
-// reports whether all messages in out were stored.
+// store makes one attempt to store out together with concurrent sends, and reports whether all of out was stored.
 func (j *sendCombiner) store(ctx context.Context, s *Project, out []*Outgoing) bool {
 	p := &waitingSend{out: out, mustLead: make(chan bool, 1)}
 	j.mu.Lock()
@@ -71,8 +67,7 @@ func (j *sendCombiner) store(ctx context.Context, s *Project, out []*Outgoing) b
 	return !slices.ContainsFunc(out, func(o *Outgoing) bool { return !o.Stored })
 }
 
-// leave removes the cancelled send request p from the waiting list. If p is already part of a batch being written, leave
-// waits for that write. If p was chosen to write the next batch, leave chooses another writer.
+// leave withdraws a cancelled request. If p is being written, leave waits. If p was to write the next batch, another request does.
 func (j *sendCombiner) leave(p *waitingSend) {
 	j.mu.Lock()
 	i := slices.Index(j.waiting, p)
@@ -85,8 +80,7 @@ func (j *sendCombiner) leave(p *waitingSend) {
 	}
 }
 
-// lead stores the caller's send request (own) and the waiting requests as one atomic batch. It then makes a request that
-// arrived meanwhile the writer of the next batch.
+// lead stores own and the waiting requests as one atomic batch, and then chooses the next writer.
 func (j *sendCombiner) lead(s *Project, own *waitingSend) {
 	defer j.next()
 	j.gather()
@@ -127,8 +121,7 @@ func (j *sendCombiner) lead(s *Project, own *waitingSend) {
 	}
 }
 
-// gather briefly delays the next batch so that more send requests can join it. It returns when the expected number of
-// requests has arrived, or when the wait times out. The expected number derives from the previous batch.
+// gather delays the next batch until the expected number of requests has arrived, or the wait times out; see groupCommit.
 func (j *sendCombiner) gather() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -149,9 +142,7 @@ func (j *sendCombiner) gather() {
 	j.commit.recordWait(1 + len(j.waiting))
 }
 
-// take fills one batch with the caller's send request (own) and the waiting requests that fit. It removes those requests
-// from the waiting list. It returns all messages of that batch, the removed requests, and whether any request was left
-// waiting for lack of room.
+// take fills one batch with own and the waiting requests that fit, which it removes from the list. full means that some did not fit.
 func (j *sendCombiner) take(own *waitingSend) (all []*Outgoing, others []*waitingSend, full bool) {
 	all, size := slices.Clone(own.out), own.size()
 	j.mu.Lock()
@@ -166,8 +157,7 @@ func (j *sendCombiner) take(own *waitingSend) (all []*Outgoing, others []*waitin
 	return all, others, len(j.waiting) > 0
 }
 
-// OncePerBatch calls f once per atomic batch, even if several send requests share the batch. out holds the messages of one
-// request. If that request was stored alone, OncePerBatch always calls f. Every caller waits until f has returned.
+// OncePerBatch calls f once for all requests that share the atomic batch of out, if any do. Every caller waits until f has returned.
 func OncePerBatch(out []*Outgoing, f func()) {
 	if len(out) > 0 && out[0].batch != nil {
 		out[0].batch.Do(f)
@@ -192,11 +182,9 @@ func (j *sendCombiner) next() {
 const (
 	// minGroup is the number of concurrent send requests that a queue needs before a write waits for more to join its batch.
 	minGroup = 4
-	// maxGroupWait caps how long a write is delayed so that more sends can join its batch. The delay is otherwise as long as
-	// the previous write took, which can be long during a failover.
+	// maxGroupWait caps the delay, which is otherwise as long as the previous write took. That can be long during a failover.
 	maxGroupWait = 10 * time.Millisecond
-	// maxSkippedWaits limits how many consecutive batches skip the wait for more sends. Batches skip that wait after an earlier
-	// wait has collected too few sends.
+	// maxSkippedWaits limits how many consecutive batches skip the wait after one that has collected too few sends.
 	maxSkippedWaits = 32
 )
 
@@ -213,14 +201,12 @@ type groupCommit struct {
 	skip      int       // number of upcoming batches to write without waiting for more sends
 }
 
-// recordBatch records a completed write of a batch that was not full, in order to plan the next one. answered is the number of
-// send requests in the batch, behind is the number that are waiting now, and started and ended are the times of the write.
+// recordBatch records the write of a batch that was not full, with the numbers of requests in it and waiting behind it.
 func (g *groupCommit) recordBatch(answered, behind int, started, ended time.Time) {
 	g.completed, g.behind, g.until = answered, behind, ended.Add(min(ended.Sub(started), maxGroupWait))
 }
 
-// plan returns how many send requests the next batch should wait for, and for how long at most. present is the number that
-// have already arrived. A wait of 0 means that the batch should be written at once.
+// plan returns how many requests the next batch should wait for, and for how long at most; 0 means not at all.
 func (g *groupCommit) plan(present int, now time.Time) (expected int, wait time.Duration) {
 	expected, wait = g.completed+g.behind, g.until.Sub(now)
 	g.until = time.Time{}
@@ -234,9 +220,8 @@ func (g *groupCommit) plan(present int, now time.Time) (expected int, wait time.
 	return expected, wait
 }
 
-// recordWait records the result of a batch's wait for more send requests. present is the number of requests at the end of the
-// wait. The wait was worthwhile if three quarters of the previous batch's senders sent again. If it was not, a growing
-// number of later batches skip the wait.
+// recordWait takes the number of requests at the end of a wait. The wait was worthwhile if three quarters of the previous batch's senders
+// sent again. Otherwise a growing number of batches skip it.
 func (g *groupCommit) recordWait(present int) {
 	if 4*(present-g.behind) >= 3*g.completed {
 		g.penalty = max(g.penalty-1, 0)

@@ -12,16 +12,13 @@ import (
 	"github.com/google/uuid"
 )
 
-// A message that a consumer group still needs prevents the purge of later messages. This file copies such messages to a
-// separate stream, schema.SpillStream, so that the queue's stream can be purged. The queue's journal (the stored log of
-// consumer-group state changes) records which copies are valid.
+// A message that a group still needs prevents the purge of later ones. This file copies such messages to schema.SpillStream, so that the
+// queue's stream can be purged. The queue's journal records which copies are valid.
 
-// ErrNoCopy means that neither the nearest replica nor the leader of schema.SpillStream has the requested message. That
-// stream holds copies of still-needed messages that were purged from their queues.
+// ErrNoCopy means that neither the nearest replica nor the leader of schema.SpillStream has the message.
 var ErrNoCopy = errors.New("the copy of the message was not found")
 
-// StoredCopies lists the messages of one queue that were copied to schema.SpillStream so that the queue's own stream could
-// be purged.
+// StoredCopies lists one queue's messages in schema.SpillStream.
 type StoredCopies struct {
 	Exists   bool              // whether the project has the stream of message copies, schema.SpillStream
 	Epoch    string            // ID of the latest restore of schema.SpillStream from a backup; "" if never restored
@@ -29,8 +26,7 @@ type StoredCopies struct {
 	End      uint64            // last sequence number of schema.SpillStream, the stream of message copies
 }
 
-// ListCopies lists the messages of a queue that were copied to schema.SpillStream so that the originals could be purged. It
-// queries that stream's leader, and returns the zero value if the stream does not exist.
+// ListCopies queries the leader of schema.SpillStream. It returns the zero value if that stream does not exist.
 func (s *Project) ListCopies(ctx context.Context, id domain.QueueID) (StoredCopies, error) {
 	info, err := s.Account.Info(ctx, schema.SpillStream, jsclient.JSON(map[string]string{"subjects_filter": schema.CopiesFilter(id)}))
 	if jsclient.NoStream(err) {
@@ -48,8 +44,7 @@ func (s *Project) ListCopies(ctx context.Context, id domain.QueueID) (StoredCopi
 	return c, nil
 }
 
-// PrepareCopies creates the project's stream of message copies (schema.SpillStream) if necessary. epoch identifies that
-// stream's latest restore from a backup, and is "" if there was none.
+// PrepareCopies creates schema.SpillStream if necessary, and returns its schema.SpillEpoch.
 func (s *Project) PrepareCopies(ctx context.Context) (epoch string, err error) {
 	info, err := s.Account.Info(ctx, schema.SpillStream, nil)
 	if !jsclient.NoStream(err) {
@@ -62,8 +57,7 @@ func (s *Project) PrepareCopies(ctx context.Context) (epoch string, err error) {
 	return schema.SpillEpoch(info.Config), err
 }
 
-// StoreCopy copies message m of queue id to schema.SpillStream, so that the original can be purged. It returns nil once a
-// quorum of replicas has the copy, from this call or an earlier one.
+// StoreCopy copies m to schema.SpillStream. It returns nil once a quorum has the copy, from this call or an earlier one.
 func (s *Project) StoreCopy(ctx context.Context, id domain.QueueID, m jsclient.Message) error {
 	settle, err := s.Quota.ReserveMove(ctx, int64(len(m.Payload))+RecordOverhead)
 	if err != nil {
@@ -72,15 +66,13 @@ func (s *Project) StoreCopy(ctx context.Context, id domain.QueueID, m jsclient.M
 	defer settle()
 	_, err = s.Account.Publish(ctx, schema.CopyOf(id, m), uuid.NewString())
 	if jsclient.WrongSequence(err) {
-		// A conflict does not prove that the copy exists: JetStream also reports one for a write that is only proposed and
-		// may never be committed. Read the copy to be sure.
+		// A conflict does not prove that the copy exists: JetStream also reports one for a proposed write that may never be committed.
 		_, err = s.ReadCopy(ctx, id, m.Seq)
 	}
 	return err
 }
 
-// ReadCopy reads the copy of the queue's message seq from schema.SpillStream, and returns the message as the queue stored
-// it. The error wraps ErrNoCopy if there is no copy.
+// ReadCopy returns a copied message as its queue stored it. The error wraps ErrNoCopy if there is no copy.
 func (s *Project) ReadCopy(ctx context.Context, id domain.QueueID, seq uint64) (jsclient.Message, error) {
 	got, err := s.Account.ScanToEnd(ctx, schema.SpillStream, schema.CopyFilter(id, seq), 1, 1, 1)
 	if err != nil && !jsclient.NoStream(err) {

@@ -13,9 +13,8 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// StoreDeadLetterIn moves a failed message to a dead-letter queue. target is that queue's ID, l
-// describes the failure, and f is the stored message. StoreDeadLetterIn falls back to the consumer group's own dead letters if target
-// no longer exists or has reached its limit on tag sets (distinct combinations of message tags).
+// StoreDeadLetterIn moves the failed message f to the dead-letter queue target. It falls back to the group's own dead letters if target no
+// longer exists or has reached its limit on tag sets.
 func (s *Project) StoreDeadLetterIn(ctx context.Context, target domain.QueueID, l schema.DeadLetter, f jsclient.Message) error {
 	done, err := s.Use(ctx, target)
 	if err == nil {
@@ -44,12 +43,11 @@ func (s *Project) checkDeadLetterTags(ctx context.Context, target domain.QueueID
 	if err != nil {
 		return err
 	}
-	return s.CheckMessageTags(ctx, q, tags)
+	return s.CheckBatch(q).MessageTags(ctx, tags)
 }
 
-// StoreDeadLetter dead-letters a message by storing it among its consumer group's dead letters. It is idempotent, because JetStream
-// accepts only one message under the dead letter's subject. The caller must mark the original message as finished only after
-// StoreDeadLetter succeeds.
+// StoreDeadLetter stores a message among its group's dead letters. It is idempotent, because the subject takes only one message. The caller
+// must settle the original only after it succeeds.
 func (s *Project) StoreDeadLetter(ctx context.Context, l schema.DeadLetter) error {
 	if err := s.PrepareDeadLetters(ctx, l.Retention); err != nil {
 		return err
@@ -75,8 +73,7 @@ func (s *Project) publishDeadLetter(ctx context.Context, m *nats.Msg, id string)
 	return err
 }
 
-// DeadQueueOf returns the ID of the dead-letter queue for a consumer group of q, or "" if the group stores its own dead
-// letters. Only the group that serves SQS clients can have a dead-letter queue. The SQS redrive policy names that queue.
+// DeadQueueOf returns the queue that the redrive policy names, or "" if the group stores its own dead letters, as all but the SQS group do.
 func (s *Project) DeadQueueOf(ctx context.Context, q *Queue, group domain.GroupID) (domain.QueueID, error) {
 	r, err := s.RecordOf(ctx, q)
 	if err != nil {
@@ -104,9 +101,8 @@ func (s *Project) DeadQueueOf(ctx context.Context, q *Queue, group domain.GroupI
 	return target, err
 }
 
-// rebindDeadQueue is called when the dead-letter queue of q has been deleted. It looks for a new queue with the same name,
-// stores that queue's ID in the metadata record of q, and returns the ID, or "" if no queue qualifies. source holds the
-// current settings of q.
+// rebindDeadQueue replaces the deleted dead-letter queue in q's record by a new queue of that name, and returns its ID, or "" if none
+// qualifies. source has the current settings of q.
 func (s *Project) rebindDeadQueue(ctx context.Context, q *Queue, source domain.Queue) (domain.QueueID, error) {
 	name := source.DeadQueueName()
 	if name == "" {

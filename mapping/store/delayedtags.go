@@ -13,13 +13,11 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// A queue has a limit on its tag sets (distinct combinations of message tags). A delayed message cannot be rejected when it
-// comes due, so its tag set must count towards that limit from the time it is sent. The queue's stream does not contain that
-// set yet, so a metadata record lists each such set until its last message is due.
+// A delayed message cannot be rejected when it comes due, so its tag set counts towards the queue's limit from the send on. The queue's
+// stream does not contain that set yet, so a record lists it until its last message is due.
 
 const (
-	// delayedTagsSlack is how long a delayed message's tag combination stays registered after the message is due. An eighth of
-	// the delay is added as well, so that few sends have to extend the registration.
+	// A tag set stays registered after its due time for delayedTagsSlack and an eighth of the delay, so that few sends extend it.
 	delayedTagsSlack = time.Minute
 	// delayedTagsTTL is how long a node caches the stored list of the tag combinations that a queue's delayed messages use.
 	delayedTagsTTL = 10 * time.Second
@@ -27,9 +25,7 @@ const (
 	delayedScanBatches = 20
 )
 
-// delayedTagSets maps each tag combination of a queue's delayed messages to an expiry time in Unix seconds. Until then, the
-// combination counts towards the queue's limit on distinct combinations. The key is the message subject without the queue
-// prefix.
+// delayedTagSets has the Unix second at which each tag set expires. The key is the message subject without the queue prefix.
 type delayedTagSets map[string]int64
 
 // ErrTagSetsUncertain rejects a new tag combination while the count at the limit may include messages that have left the queue.
@@ -58,8 +54,7 @@ func (s *Project) readDelayedTagSets(ctx context.Context, q *Queue) (delayedTagS
 	return all, revision, nil
 }
 
-// addDelayedSubjects adds the subjects of q's tagged, delayed messages to the given set. These are the subjects that the
-// messages will have in the queue when they are due.
+// addDelayedSubjects adds the subjects that q's tagged, delayed messages will have when they are due.
 func (s *Project) addDelayedSubjects(ctx context.Context, q *Queue, subjects map[string]struct{}) error {
 	all, _, err := s.readDelayedTagSets(ctx, q)
 	for set := range all {
@@ -68,8 +63,7 @@ func (s *Project) addDelayedSubjects(ctx context.Context, q *Queue, subjects map
 	return ToError(err)
 }
 
-// scanDelayedSubjects is addDelayedSubjects, but reads the messages themselves, and stops when the set has limit subjects. If there are
-// too many messages to read, it returns an error that clients retry.
+// scanDelayedSubjects is addDelayedSubjects by reading messages, up to limit subjects. Too many messages give a retryable error.
 func (s *Project) scanDelayedSubjects(ctx context.Context, q *Queue, subjects map[string]struct{}, limit int) error {
 	untagged, from := schema.MessageSubject(q.Ref.Queue, nil), uint64(1)
 	for range delayedScanBatches {
@@ -90,8 +84,7 @@ func (s *Project) scanDelayedSubjects(ctx context.Context, q *Queue, subjects ma
 	return ErrTagSetsUncertain
 }
 
-// extend keeps each tag combination of delays in d until at least now plus the combination's delay. It reports whether d
-// changed.
+// extend keeps each tag set for at least its delay from now.
 func (d delayedTagSets) extend(delays map[string]time.Duration) (changed bool) {
 	now := time.Now()
 	for set, delay := range delays {
@@ -110,8 +103,7 @@ func (d delayedTagSets) lifetime() time.Duration {
 	return time.Until(time.Unix(last, 0))
 }
 
-// RecordDelayed stores the tag combinations of the batch's delayed messages, so that every node counts them towards the
-// queue's limit on distinct combinations. The caller may store the messages only after RecordDelayed succeeds.
+// RecordDelayed registers the tag sets of the batch's delayed messages for all nodes. It must succeed before they are stored.
 func (b *BatchCheck) RecordDelayed(ctx context.Context) error {
 	if len(b.delays) == 0 {
 		return nil
@@ -144,8 +136,7 @@ func (b *BatchCheck) RecordDelayed(ctx context.Context) error {
 	}
 }
 
-// dropUnused removes from all the tag combinations that neither the batch nor a stored delayed message has. It returns an error if
-// too many remain.
+// dropUnused removes the tag sets that neither the batch nor a stored delayed message has. It fails if too many remain.
 func (b *BatchCheck) dropUnused(ctx context.Context, all delayedTagSets) error {
 	prefix, used := subjectPrefix(b.q), make(map[string]struct{})
 	for set := range b.delays {
@@ -161,8 +152,7 @@ func (b *BatchCheck) dropUnused(ctx context.Context, all delayedTagSets) error {
 	return nil
 }
 
-// ForgetDelayedTags deletes the stored list of tag combinations that the queue's delayed messages use, so that these no
-// longer count towards the queue's limit on distinct combinations. Call it after purging the delayed messages.
+// ForgetDelayedTags deletes the registered tag sets. Call it after purging the queue's delayed messages.
 func (s *Project) ForgetDelayedTags(ctx context.Context, q *Queue) error {
 	if err := q.tagSets.lock.Take(ctx); err != nil {
 		return err

@@ -60,8 +60,7 @@ func Has(err error, c errcode.Code) bool {
 	return ok && own.Code == c
 }
 
-// Read decodes value, the JSON of a stored metadata record. about describes that record in error messages. If decoding
-// fails, the error wraps stored.ErrUnreadable, and the caller must not overwrite the record.
+// Read decodes a record, which about names in errors. After a stored.ErrUnreadable, the caller must not overwrite the record.
 func (s *Project) Read(about string, value []byte, into any) error {
 	err := json.Unmarshal(value, into)
 	if err != nil {

@@ -17,25 +17,22 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// A corrupt replica silently omits the messages that it cannot read. A queue's stream loses messages only from the
-// front, so a gap in the sequence numbers reveals the corruption. The missing messages are then read from another
-// replica.
+// A corrupt replica silently omits the messages that it cannot read. A queue's stream loses messages only from the front, so a gap in the
+// sequences reveals the corruption. The missing messages are then read from another replica.
 
 const (
 	// maxGapRead limits how many missing messages are fetched from other replicas at a time.
 	maxGapRead       = 100
 	gapRetryInterval = 500 * time.Millisecond
-	// maxStepDowns limits the requests that ask a stream's leader to step down. A new leader may have the missing messages.
-	// stepDownTimeout is the timeout of each such request, because a restarting server does not respond.
+	// maxStepDowns limits the requests for a new leader, which may have the messages. A restarting server does not respond to one.
 	maxStepDowns    = 4
 	stepDownTimeout = 2 * time.Second
 )
 
 var errMissing = errors.New("no queried replica has all the messages")
 
-// FillGap looks for sequence gaps, which a corrupt replica can cause. got holds the messages that were read from a queue,
-// starting at sequence number from. FillGap returns the messages before the first gap. If the gap is at the start, it
-// returns the missing messages instead, read from another replica.
+// FillGap takes messages that were read from a sequence on, and returns those before the first gap. If the gap is at the start, it returns
+// the missing messages instead, read from another replica.
 func (s *Project) FillGap(ctx context.Context, queue domain.QueueRef, from uint64, got []jsclient.Message) ([]jsclient.Message, error) {
 	for i, f := range got {
 		if f.Seq == from+uint64(i) {
@@ -56,8 +53,7 @@ func (s *Project) FillGap(ctx context.Context, queue domain.QueueRef, from uint6
 	return got, nil
 }
 
-// ReadFromOthers fetches the queue's messages in the sequence range [from, to] from other replicas, after one replica failed
-// to return them. The result is in sequence order.
+// ReadFromOthers fetches the messages in [from, to], in order, after one replica has failed to return them.
 func (s *Project) ReadFromOthers(ctx context.Context, queue domain.QueueRef, from, to uint64) ([]jsclient.Message, error) {
 	all := make(map[uint64]jsclient.Message)
 	err := s.readRange(ctx, queue, from, to, all)
@@ -71,8 +67,7 @@ func (s *Project) ReadFromOthers(ctx context.Context, queue domain.QueueRef, fro
 	return got, nil
 }
 
-// AddMissing completes got, the stream leader's response to a read of the sequence numbers in wanted. It reads the missing
-// messages from other replicas, and returns got with them appended. It skips expired and purged messages.
+// AddMissing appends the wanted messages that the leader's response lacks, from other replicas. It skips expired and purged ones.
 func (s *Project) AddMissing(ctx context.Context, queue domain.QueueRef, wanted []uint64, got []jsclient.Message) ([]jsclient.Message, error) {
 	missing := slices.DeleteFunc(slices.Clone(wanted), func(seq uint64) bool {
 		return slices.ContainsFunc(got, func(f jsclient.Message) bool { return f.Seq == seq })
@@ -97,8 +92,7 @@ func (s *Project) AddMissing(ctx context.Context, queue domain.QueueRef, wanted 
 	return got, nil
 }
 
-// readRange reads the queue's messages in the sequence range [from, to] into the given map, and retries until none is
-// missing. A stream leader that lacks some may be the corrupt replica, so readRange transfers leadership between attempts.
+// readRange retries until [from, to] is complete. The leader may be the corrupt replica, so it transfers leadership between attempts.
 func (s *Project) readRange(ctx context.Context, queue domain.QueueRef, from, to uint64, into map[uint64]jsclient.Message) error {
 	var gone error // describes the messages that the latest attempt did not find
 	for attempt := 0; ; attempt++ {
@@ -109,8 +103,7 @@ func (s *Project) readRange(ctx context.Context, queue domain.QueueRef, from, to
 		if err == nil {
 			gone = fmt.Errorf("%w: %d of %d to %d are missing", errMissing, missing, from, to)
 		}
-		// Messages may have expired or been purged between two requests, so report corruption only from the second
-		// attempt on.
+		// Messages may have expired or been purged between two requests, so only a further attempt suggests corruption.
 		if attempt > 0 {
 			s.Host.Cluster.SuspectCorruption()
 		}
@@ -125,8 +118,7 @@ func (s *Project) readRange(ctx context.Context, queue domain.QueueRef, from, to
 	}
 }
 
-// tryReadRange reads the queue's messages in the sequence range [from, to] from the nearest replica and from the stream
-// leader, adds them to the map, and returns how many are still missing. Expired messages do not count as missing.
+// tryReadRange reads [from, to] from the nearest replica and from the leader, and returns how many unexpired messages are missing.
 func (s *Project) tryReadRange(ctx context.Context, queue domain.QueueRef, from, to uint64, into map[uint64]jsclient.Message) (missing int, err error) {
 	stream := schema.StreamName(queue.Queue)
 	for next := from; next <= to; { // read repeatedly, because each response has a size limit

@@ -20,12 +20,10 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// An empty, unused queue hibernates: its stream is deleted. That must not happen during a publish. The queue's metadata
-// record therefore lists every process that may use the stream, and the stream is deleted only after each process has
-// confirmed that the stream is unused.
+// An empty, unused queue hibernates: its stream is deleted. That must not happen during a publish, so the queue's record lists every
+// process that may use the stream, and each must first confirm that the stream is unused.
 
-// streamUses tracks the queues whose streams this process has registered to use. A queue cannot hibernate (have its idle
-// stream deleted) without the consent of each registered process.
+// streamUses tracks the queues whose streams this process has registered to use.
 type streamUses struct {
 	mu  sync.Mutex
 	all map[domain.QueueID]*streamUse
@@ -34,9 +32,8 @@ type streamUses struct {
 type streamUse struct {
 	users int       // number of callers in this process that are using the queue's stream; guarded by streamUses.mu
 	ended time.Time // when a caller in this process last finished using the queue's stream
-	// registered tracks the registrations of this process as a user of the stream. It maps a project ID to a weak pointer to the
-	// Project that wrote the registration to the queue's metadata record. The queue ID alone is not enough: a restore from a
-	// backup replaces the Project and the record, and a restored copy of a project has the same queue IDs.
+	// registered maps a project ID to a weak pointer to the Project that wrote the registration. The queue ID is not enough: a restore
+	// replaces the Project and the record, and a restored copy of a project has the same queue IDs.
 	registered  sync.Map
 	registering chan struct{} // semaphore held while a caller registers this process in the queue's metadata record
 }
@@ -65,8 +62,7 @@ func (u *streamUses) end(one *streamUse) {
 	u.mu.Unlock()
 }
 
-// release reports whether this process has left the queue's stream unused for the given duration. If so, the process must
-// register in the queue's metadata record again before it next uses the stream.
+// release reports whether the stream has been unused for that long. If so, the process must register again before its next use.
 func (u *streamUses) release(id domain.QueueID, unused time.Duration) bool {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -78,15 +74,13 @@ func (u *streamUses) release(id domain.QueueID, unused time.Duration) bool {
 	return true
 }
 
-// ReleaseStream reports whether this node agrees to the deletion of an idle queue's stream (hibernation). The parameter
-// "unused" is a minimum duration: the node agrees if it has run that long without using the stream. After agreeing, the node
-// must register in the queue's metadata record again before it uses the stream.
+// ReleaseStream reports whether this node agrees to hibernation, which it does if it has run for the given time without using the stream.
+// It must then register again before its next use.
 func (h *Host) ReleaseStream(id domain.QueueID, unused time.Duration) bool {
 	return time.Since(h.started) >= unused && h.uses.release(id, unused)
 }
 
-// Use makes sure that the queue has a stream, and prevents the stream from being deleted as idle (hibernation) until done is
-// called. All code that publishes to the queue or manages its deliveries must call Use.
+// Use gives the queue a stream, and prevents hibernation until done is called. All publishing and delivering code must call it.
 func (s *Project) Use(ctx context.Context, id domain.QueueID) (done func(), err error) {
 	u := s.Host.uses.begin(id)
 	done = func() { s.Host.uses.end(u) }
@@ -117,8 +111,7 @@ func (s *Project) Use(ctx context.Context, id domain.QueueID) (done func(), err 
 
 var errHibernating = errors.New("the queue is hibernated")
 
-// register adds this process to the users of the queue's stream, which the queue's metadata record lists. If the queue is
-// hibernating (idle and without a stream), it first creates the stream.
+// register adds this process to the stream's users in the queue's record. It resumes a hibernating queue.
 func (s *Project) register(ctx context.Context, id domain.QueueID, u *streamUse) error {
 	for !u.isRegistered(s) {
 		r, revision, err := s.Records.Of(ctx, id)
@@ -149,8 +142,7 @@ func (s *Project) register(ctx context.Context, id domain.QueueID, u *streamUse)
 	return nil
 }
 
-// addSelf adds this process to the users of a queue's stream, which the queue's metadata record r lists. It returns
-// errHibernating if the queue is hibernating (idle and without a stream).
+// addSelf adds this process to the stream's users in r, or returns errHibernating.
 func (s *Project) addSelf(r *schema.Record) error {
 	if r.Stream.Hibernated() {
 		return errHibernating
@@ -159,9 +151,8 @@ func (s *Project) addSelf(r *schema.Record) error {
 	return nil
 }
 
-// resume creates a new stream for a queue that is hibernating (idle and without a stream), and registers this process as the
-// stream's user. It takes the queue's metadata record r and returns the updated record. If several nodes do so concurrently,
-// one creates the stream and the others find it.
+// resume creates the next stream of a hibernating queue, registers this process, and returns the updated record. Of several nodes, one
+// creates the stream and the others find it.
 func (s *Project) resume(ctx context.Context, id domain.QueueID, r *schema.Record) (*schema.Record, error) {
 	number := r.Stream.Number
 	config, err := r.Stream.NextConfig()
@@ -175,8 +166,7 @@ func (s *Project) resume(ctx context.Context, id domain.QueueID, r *schema.Recor
 		if err = s.Create(ctx, config); jsclient.Code(err) != jsclient.CodeSubjectsOverlap {
 			break
 		}
-		// Another stream has the queue's subjects. Record r may have come from a replaced leader of the metadata store, so
-		// read it again linearizably.
+		// Another stream has the queue's subjects. r may have come from a replaced leader, so read it again linearizably.
 		now, _, err := s.Records.latest(ctx, id)
 		if err == nil && (now.Stream.Number != number || !now.Stream.Hibernated()) {
 			err = errHibernating
@@ -219,8 +209,7 @@ func (s *Project) resume(ctx context.Context, id domain.QueueID, r *schema.Recor
 	return r, s.ApplyRetention(ctx, q)
 }
 
-// RemoveStreams deletes a queue's obsolete streams. The parameter "number" is the highest name suffix to delete. A name
-// without a suffix counts as 0.
+// RemoveStreams deletes a queue's streams up to the given number; see schema.NumberedStream.
 func (s *Project) RemoveStreams(ctx context.Context, id domain.QueueID, number uint32) error {
 	names, err := s.Account.Names(ctx, schema.QueueSubjects(id))
 	if err != nil {
@@ -236,9 +225,8 @@ func (s *Project) RemoveStreams(ctx context.Context, id domain.QueueID, number u
 	return nil
 }
 
-// EndStreams deletes a queue's stream and clears the queue's metadata record, so that no node can recreate the stream.
-// Another node may create or delete a stream for the queue meanwhile, so EndStreams retries if the record has changed.
-// Before clearing the record it calls endCoordinator, which must stop the queue's deliveries and notify waiting requests.
+// EndStreams deletes a queue's stream and clears its record, so that no node can recreate the stream. It retries if another node changes
+// the record meanwhile. endCoordinator runs before the clearing, and must stop deliveries and notify waiting requests.
 func (s *Project) EndStreams(ctx context.Context, id domain.QueueID, endCoordinator func()) error {
 	for {
 		r, revision, err := s.Records.Of(ctx, id)
@@ -250,8 +238,7 @@ func (s *Project) EndStreams(ctx context.Context, id domain.QueueID, endCoordina
 			return err
 		}
 		s.LearnStream(id, r.Stream.Number)
-		// Clear the queue's metadata record last. While the stream or the queue's coordinator still exists, a missing record
-		// would make the deleted queue look like a queue without groups.
+		// Clear the record last. While the stream or the coordinator exists, the queue would otherwise look like one without groups.
 		if err := s.EndStream(ctx, id, s.PresentStream(id)); err != nil {
 			return err
 		}
@@ -264,8 +251,7 @@ func (s *Project) EndStreams(ctx context.Context, id domain.QueueID, endCoordina
 	}
 }
 
-// EndHibernated clears the record of a hibernated queue if check returns nil. It returns ErrConflict if the queue is not hibernated,
-// or if its record changes meanwhile.
+// EndHibernated clears a queue's record if check returns nil. It returns ErrConflict unless the queue hibernates and stays unchanged.
 func (s *Project) EndHibernated(ctx context.Context, id domain.QueueID, check func() error) error {
 	r, revision, err := s.Records.Of(ctx, id)
 	if err != nil || !r.Stream.Hibernated() {
@@ -298,8 +284,7 @@ func (s *Project) DeleteStream(ctx context.Context, name string) error {
 	return err
 }
 
-// LearnStream caches the numeric suffix in the name of a queue's current stream, which grows each time the stream is
-// recreated. It ignores a number lower than the cached one.
+// LearnStream caches the number of a queue's current stream, unless the cached one is higher.
 func (s *Project) LearnStream(id domain.QueueID, number uint32) {
 	for number > 0 {
 		known, found := s.streamNumbers.LoadOrStore(id, number)
@@ -310,8 +295,7 @@ func (s *Project) LearnStream(id domain.QueueID, number uint32) {
 	}
 }
 
-// resolveStream maps the name of a queue's initial stream to that of its current stream, which differs once the stream has
-// been deleted as idle and recreated. It returns other names unchanged.
+// resolveStream maps the name of a queue's initial stream to that of its current one. It returns other names unchanged.
 func (s *Project) resolveStream(stream string) string {
 	if !s.hasStreamNumbers.Load() {
 		return stream
@@ -331,8 +315,7 @@ func (s *Project) PresentStream(id domain.QueueID) string {
 	return schema.StreamName(id)
 }
 
-// expectCurrentStream sets a header so that only the queue's current stream accepts the message. A lagging server may still
-// have an older stream of the queue, which was deleted while the queue was idle.
+// expectCurrentStream makes only the queue's current stream accept the message. A lagging server may still have an older one.
 func (s *Project) expectCurrentStream(id domain.QueueID, m *nats.Msg) {
 	first, _ := s.firstStreamNumbers.Load(id)
 	if number, ok := s.streamNumbers.Load(id); ok && number != first {
@@ -340,8 +323,7 @@ func (s *Project) expectCurrentStream(id domain.QueueID, m *nats.Msg) {
 	}
 }
 
-// isOutdated reports whether err means that valid messages reached an obsolete stream of the queue, or one whose settings are
-// about to be migrated. A retry can succeed.
+// isOutdated reports whether valid messages reached an obsolete stream, or one that is about to be migrated. A retry can succeed.
 func isOutdated(err error, out ...*Outgoing) bool {
 	if jsclient.Code(err) == jsclient.CodeTooLarge {
 		return !slices.ContainsFunc(out, func(o *Outgoing) bool { return o.Message.Size() > schema.MaxStored })

@@ -36,8 +36,7 @@ type Cluster interface {
 	NodeCount() int
 	// SuspectCorruption reports that a stream replica appears to be corrupt. It must not block.
 	SuspectCorruption()
-	// ReplicaFirstSeqs returns the first sequence of each replica of a queue, or 0 for an empty one. Nodes that do not respond are
-	// omitted.
+	// ReplicaFirstSeqs returns the first sequence of each responding replica of a queue, or 0 for an empty one.
 	ReplicaFirstSeqs(context.Context, domain.QueueRef) ([]uint64, error)
 	// CheckIdle collects all nodes' responses to a request.
 	CheckIdle(context.Context, schema.IdleCheckRequest) ([]schema.IdleCheckResponse, error)
@@ -57,8 +56,7 @@ type Capacity interface {
 	MaxUsage(context.Context, tenancy.ProjectID) (int64, error)
 	// HasSpace reports whether the disks can take size more bytes of messages or dead letters.
 	HasSpace(size int64) bool
-	// EvictStream is called when the cluster has rejected a new stream, and returns nil once another attempt may succeed. Its error
-	// says why no stream can be freed.
+	// EvictStream follows the rejection of a new stream. It returns nil once a retry may succeed, or why no stream can be freed.
 	EvictStream(context.Context, tenancy.ProjectID) error
 	// NearStreamLimit reports whether the remaining streams are reserved for resuming hibernated queues.
 	NearStreamLimit() bool

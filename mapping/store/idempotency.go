@@ -20,13 +20,11 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// A request with an Idempotency-Key is stored once, however often it is sent. Each message's deduplication ID, which
-// JetStream keeps for two minutes, derives from the key and the message's index in the request. A header carries the
-// request's fingerprint (a hash of its content), so that a different request with the same key is rejected. The first
-// message claims the key: no other message is stored before it.
+// A request with an Idempotency-Key is stored once. Each message's deduplication ID, which JetStream keeps for two minutes, derives from
+// the key and the message's index. A header carries the request's fingerprint, so that a different request with that key is rejected. The
+// first message claims the key: no other is stored before it.
 
-// RequestOf returns a request's fingerprint: a hash of all its stored content except the trace context. It
-// distinguishes requests that use the same Idempotency-Key, and is empty if there is no key.
+// RequestOf returns a request's fingerprint: a hash of its stored content except the trace context, or "" without a key.
 func RequestOf(req domain.Send) string {
 	if req.Key == "" {
 		return ""
@@ -42,11 +40,8 @@ func RequestOf(req domain.Send) string {
 	return base64.RawURLEncoding.EncodeToString(h.Sum(nil)[:16])
 }
 
-// newIdempotent prepares message m of a request with an Idempotency-Key for publishing. keyedID is the deduplication ID,
-// derived from the key and the message's index, and request is the hash of the request's content.
-//
-// keyedID is usually the message ID too. A delayed message gets a different ID, because a client may reuse the key before the
-// message is due.
+// newIdempotent prepares a message of a request with an Idempotency-Key and the fingerprint request. The deduplication ID keyedID is also
+// the message ID, except for a delayed message, because a client may reuse the key before that is due.
 func newIdempotent(q *Queue, m domain.Message, keyedID domain.MessageID, request string) *Outgoing {
 	id := keyedID
 	if m.Delay > 0 {
@@ -59,8 +54,7 @@ func newIdempotent(q *Queue, m domain.Message, keyedID domain.MessageID, request
 	return o
 }
 
-// storeOnce stores the messages of a request with an Idempotency-Key. now and later are the two parts of out. A repeated request
-// stores nothing new. It returns KeyReused if a different request has used the key.
+// storeOnce stores a keyed request, whose parts are now and later. A repeat stores nothing, and a different request gets KeyReused.
 func (s *Project) storeOnce(ctx context.Context, q *Queue, out, now, later []*Outgoing) error {
 	defer Cancel(out)
 	first := out[0]
@@ -106,9 +100,8 @@ func (s *Project) storeOnce(ctx context.Context, q *Queue, out, now, later []*Ou
 // Its cause keeps errors.Is from matching other errors with that code.
 var ErrOtherStream error = errcode.Wrap(errcode.KeyReused, errors.New("the key is in the other stream"))
 
-// checkOtherStream returns ErrOtherStream if a request has used the same Idempotency-Key in a different stream. Delayed and
-// immediate messages are in separate streams, and JetStream deduplicates per stream. The parameter "first" is this request's
-// first message, and determines which stream to check.
+// checkOtherStream returns ErrOtherStream if the key of a request's first message was used in the other stream. Delayed and immediate
+// messages are in separate streams, and JetStream deduplicates per stream.
 func (s *Project) checkOtherStream(ctx context.Context, q *Queue, first *Outgoing) error {
 	if first.Delayed {
 		at, err := s.lookupDeduplicationID(ctx, schema.MessageSubject(q.Ref.Queue, nil), first.keyedID)
@@ -130,9 +123,8 @@ func (s *Project) checkOtherStream(ctx context.Context, q *Queue, first *Outgoin
 	return nil // ignore other errors: sends without a delay must work while the stream of delayed messages has no leader
 }
 
-// lookupDeduplicationID returns the sequence of the message stored under a deduplication ID, or 0 if there is none in the
-// deduplication window. It publishes a probe message to subject. The stream rejects the probe or reports it as a duplicate,
-// so nothing is stored.
+// lookupDeduplicationID returns the sequence that holds a deduplication ID, or 0. It publishes a probe to subject, which the stream rejects
+// or reports as a duplicate, so nothing is stored.
 func (s *Project) lookupDeduplicationID(ctx context.Context, subject string, id domain.MessageID) (at uint64, err error) {
 	c, err := s.Account.Calls.Start(&nats.Msg{Subject: subject, Header: nats.Header{
 		jetstream.MsgIDHeader:           {string(id)},
@@ -150,8 +142,7 @@ func (s *Project) lookupDeduplicationID(ctx context.Context, subject string, id 
 	return ack.Sequence, err
 }
 
-// awaitIdempotent waits for the publish acknowledgement of a message with an Idempotency-Key. It returns KeyReused if a
-// different request has used the key.
+// awaitIdempotent waits for the acknowledgement of a keyed message. It returns KeyReused if a different request has used the key.
 func (s *Project) awaitIdempotent(ctx context.Context, o *Outgoing) error {
 	var ack jsclient.Ack
 	if err := o.call.Committed(ctx, &ack); err != nil || !ack.Duplicate {
@@ -161,12 +152,10 @@ func (s *Project) awaitIdempotent(ctx context.Context, o *Outgoing) error {
 	return s.compareStored(ctx, o, ack.Stream, ack.Sequence)
 }
 
-// ErrKeyPurged is returned when a request repeats an Idempotency-Key, but the earlier request's messages have been purged,
-// so that DMS cannot check whether the two requests are the same.
+// ErrKeyPurged means that an Idempotency-Key is repeated, but the earlier request's messages are purged and cannot be compared.
 var ErrKeyPurged = errcode.Errorf(errcode.KeyReused, "a request with this Idempotency-Key was accepted in the last two minutes, but its messages have been purged and cannot be compared; nothing new was stored")
 
-// compareStored returns nil if the message stored at the given sequence number came from the same send request as the
-// outgoing message o. It returns KeyReused if that message came from a different request or no longer exists.
+// compareStored returns KeyReused unless the message at a sequence exists and came from the same request as o.
 func (s *Project) compareStored(ctx context.Context, o *Outgoing, stream string, at uint64) error {
 	m, err := s.storedOrCopy(ctx, stream, at)
 	switch {
@@ -191,8 +180,7 @@ func (s *Project) storedOrCopy(ctx context.Context, stream string, at uint64) (j
 	return m, err
 }
 
-// adoptStored sets o.ID to the ID of the stored message f if o and f came from the same send request. Otherwise it returns
-// KeyReused, the error for a reused Idempotency-Key.
+// adoptStored gives o the ID of f if both came from the same request, and otherwise returns KeyReused.
 func (o *Outgoing) adoptStored(f jsclient.Message) error {
 	if !o.sameRequest(f) {
 		return &errcode.Error{Code: errcode.KeyReused}
@@ -201,8 +189,7 @@ func (o *Outgoing) adoptStored(f jsclient.Message) error {
 	return nil
 }
 
-// sameRequest reports whether a stored message came from the same send request as o, by comparing the hashes of the
-// requests' content. Earlier DMS versions store no such hash, so their messages are compared by subject and payload.
+// sameRequest compares fingerprints. Messages of earlier versions have none, and are compared by subject and payload.
 func (o *Outgoing) sameRequest(f jsclient.Message) bool {
 	if request := f.Header.Get(schema.HeaderRequest); request != "" {
 		return request == o.fingerprint
@@ -211,10 +198,8 @@ func (o *Outgoing) sameRequest(f jsclient.Message) bool {
 		bytes.Equal(f.Payload, o.Message.Data)
 }
 
-// compareMoved checks whether the delayed message o repeats an earlier request with the same Idempotency-Key. It handles the
-// case in which the earlier message has already come due. It returns nil if it finds a matching message. A replaced stream
-// leader could miss that message, so after a miss compareMoved confirms the leaders and searches again. A second miss
-// returns KeyReused, because a different request's message has a different ID.
+// compareMoved is compareStored for a delayed message that has come due. A replaced leader could miss it, so after a miss it confirms the
+// leaders and searches again. A second miss is KeyReused, because a different request's message has a different ID.
 func (s *Project) compareMoved(ctx context.Context, o *Outgoing) error {
 	if err := s.compareDue(ctx, o); !errors.Is(err, errNotDue) {
 		return err
@@ -237,8 +222,7 @@ func (s *Project) compareMoved(ctx context.Context, o *Outgoing) error {
 
 var errNotDue = errors.New("no message with the id has come due")
 
-// compareDue returns errNotDue unless the queue has a message with the ID of the delayed message o. That ID derives from the request's
-// content, so a match proves that the request is the same.
+// compareDue returns errNotDue unless the queue has o's ID. That derives from the content, so a match proves the same request.
 func (s *Project) compareDue(ctx context.Context, o *Outgoing) error {
 	at, err := s.lookupDeduplicationID(ctx, o.Message.Header.Get(schema.HeaderSubject), o.ID)
 	if err == nil && at == 0 {
@@ -247,8 +231,7 @@ func (s *Project) compareDue(ctx context.Context, o *Outgoing) error {
 	return err
 }
 
-// FindDuplicate returns the sequence number of the message that was stored under the deduplication ID of o within the
-// deduplication window, or 0 if there is none. It stores nothing, and does not create a stream for a hibernating queue.
+// FindDuplicate returns the sequence that holds o's deduplication ID, or 0. It stores nothing, and resumes no hibernating queue.
 func (s *Project) FindDuplicate(ctx context.Context, q *Queue, o *Outgoing) (seq uint64, err error) {
 	id, err := s.presentID(ctx, q, o, cmp.Or(o.Message.Header.Get(jetstream.MsgIDHeader), string(o.keyedID)))
 	if err != nil {

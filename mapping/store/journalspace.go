@@ -11,17 +11,14 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// These thresholds decide when a node remeasures a project's journals (the stored logs of consumer-group state changes). A
-// write triggers a measurement if the node has written journalRefreshBytes since the last one, or if the last one is older
-// than journalRefreshAge.
+// A write makes a node remeasure a project's journals once it has written journalRefreshBytes, or after journalRefreshAge.
 const (
 	journalRefreshBytes = 128 << 10
 	journalRefreshAge   = 10 * time.Second
 )
 
-// journalSpace tracks the size of a project's journals, the stored logs of consumer-group state changes. A project has
-// storage headroom above its quota, half of which is for journals and metadata records. Once the journals fill an eighth of
-// the headroom they are "tight": they store only delivery state, and are compacted sooner.
+// journalSpace tracks the size of a project's journals. Once they fill an eighth of the reserve (see reserve.go) they are "tight": they
+// store only delivery state, and are compacted sooner.
 type journalSpace struct {
 	s *Project
 
@@ -33,16 +30,13 @@ type journalSpace struct {
 	measuring bool
 }
 
-// room returns how many more bytes this node may write to the project's journals (the stored logs of consumer-group state
-// changes) within their soft size limit. It assumes that every other node writes as many. The result is negative if the
-// limit is exceeded.
+// room returns the bytes that this node may write before the journals are tight, if every node writes as many. It can be negative.
 func (j *journalSpace) room() int64 {
 	reserve := tenancy.Limits{StoredBytes: j.quota}.Footprint() - tenancy.AuditBytes - j.quota
 	return (reserve/8-j.stored)/int64(j.s.Host.Cluster.NodeCount()) - j.written
 }
 
-// JournalsTight reports whether the project's journals (the stored logs of consumer-group state changes) have reached their
-// soft size limit, so that writers must keep them small.
+// JournalsTight reports whether writers must keep the project's journals small.
 func (q *quota) JournalsTight() bool {
 	j := &q.journals
 	j.mu.Lock()
@@ -50,8 +44,7 @@ func (q *quota) JournalsTight() bool {
 	return j.room() <= 0
 }
 
-// ReserveJournal reserves space for nonessential content in a journal (the stored log of consumer-group state changes). It
-// returns the number of bytes granted, from 0 to wanted.
+// ReserveJournal grants up to wanted bytes for nonessential content in a journal.
 func (q *quota) ReserveJournal(wanted int) (granted int) {
 	j := &q.journals
 	j.mu.Lock()
@@ -61,8 +54,7 @@ func (q *quota) ReserveJournal(wanted int) (granted int) {
 	return granted
 }
 
-// CountJournal adds bytes to this node's count of data written to the project's journals (the stored logs of consumer-group
-// state changes). The caller must leave out bytes that ReserveJournal granted, which are already counted.
+// CountJournal counts bytes that this node has written to a journal. The caller must leave out those that ReserveJournal granted.
 func (q *quota) CountJournal(bytes int) {
 	j := &q.journals
 	j.mu.Lock()
@@ -75,9 +67,7 @@ func (q *quota) CountJournal(bytes int) {
 	}
 }
 
-// measure reads the current size of the project's consumer-group state logs from JetStream. counted is the value that
-// j.written had before the read; the new size includes those bytes, so they are subtracted from j.written. After an error
-// the counters are unchanged.
+// measure reads the size of the journals. That includes counted, the value of j.written before the read. An error changes no counter.
 func (j *journalSpace) measure(counted int64) {
 	info, err := j.s.Account.Info(j.s.Base, schema.GroupsStream, nil)
 	var p tenancy.Project

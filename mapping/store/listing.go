@@ -19,16 +19,14 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// Listed is an entry of a queue listing. Record is the queue's metadata record, or nil if the record cannot be decoded. A
-// queue with neither a readable record nor a stream is listed under its ID, because its name is unknown.
+// Listed is a queue in a listing. Record is nil if it is unreadable; without a stream the queue's ID then stands for its name.
 type Listed struct {
 	domain.Queue // the attributes that the queue was created with, and its current message count
 	Record       *schema.Record
 	LastSeq      uint64 // last sequence of the queue's stream
 }
 
-// List returns all queues, newest first. It queries each stream's leader, because JetStream's own listing takes seconds
-// while any stream has no leader, for example during its creation.
+// List returns all queues, newest first. It queries each leader, because JetStream's listing takes seconds while a stream has none.
 func (s *Project) List(ctx context.Context) ([]Listed, error) {
 	all, err := s.readCatalog(ctx)
 	if err != nil {
@@ -74,8 +72,7 @@ func (s *Project) describe(ctx context.Context, names []string, infos []*jetstre
 	return queues, nil
 }
 
-// listed returns a queue's attributes and message count for a listing, and its last sequence number. info is nil if the
-// queue has no stream, and r is nil if the queue's metadata record cannot be decoded.
+// listed returns a queue for a listing, and its last sequence. info is nil without a stream, and r if the record is unreadable.
 func (s *Project) listed(ctx context.Context, ref domain.QueueRef, info *jetstream.StreamInfo, r *schema.Record) (q domain.Queue, last uint64, err error) {
 	var state jetstream.StreamState
 	switch {
@@ -96,18 +93,6 @@ func (s *Project) listed(ctx context.Context, ref domain.QueueRef, info *jetstre
 	return q, state.LastSeq, ToError(err)
 }
 
-// ListQueues returns all queues of the project, newest first, without their mutable metadata (consumer groups, tags and
-// updated attributes).
-func (s *Project) ListQueues(ctx context.Context) ([]domain.Queue, error) {
-	all, err := s.List(ctx)
-	queues := make([]domain.Queue, len(all))
-	for i, q := range all {
-		queues[i] = q.Queue
-	}
-	return queues, err
-}
-
-// ReadQueue queries JetStream for the queue's attributes and the state of its stream.
 func (s *Project) ReadQueue(ctx context.Context, ref domain.QueueRef) (domain.Queue, jetstream.StreamState, error) {
 	info, err := s.PresentInfo(ctx, ref.Queue)
 	if err != nil {
@@ -124,8 +109,7 @@ func parseInfo(ref domain.QueueRef, info jetstream.StreamInfo) (domain.Queue, je
 	return q, info.State, ToError(err)
 }
 
-// Hibernated returns the IDs of the queues that have ever been hibernating (idle and without a stream). Some may since have
-// become active again or been deleted.
+// Hibernated returns the queues that have ever hibernated. Some may since have resumed or been deleted.
 func (s *Project) Hibernated(ctx context.Context) (ids []domain.QueueID, err error) {
 	info, err := s.Account.Info(ctx, schema.CtlStream, jsclient.JSON(map[string]any{"subjects_filter": schema.CtlPrefix + schema.HibernatedPrefix + "*"}))
 	if jsclient.NoStream(err) {
@@ -139,10 +123,8 @@ func (s *Project) Hibernated(ctx context.Context) (ids []domain.QueueID, err err
 	return ids, err
 }
 
-// AwaitListed waits until JetStream lists the stream under subject. If exists is false, it waits until the stream is no
-// longer listed. The list comes from the meta leader, the server that manages the cluster's streams. That server can lag
-// behind the stream's replicas, and meanwhile reports a new stream as missing, or a deleted stream's name as taken.
-// AwaitListed gives up silently after an error or listingTimeout.
+// AwaitListed waits until the stream is listed under subject, or unless exists until it is not. The meta leader can lag behind the
+// replicas, and report a new stream as missing or a deleted name as taken. It gives up silently after an error or listingTimeout.
 func (s *Project) AwaitListed(ctx context.Context, stream, subject string, exists bool) {
 	ctx, cancel := context.WithTimeout(ctx, listingTimeout)
 	defer cancel()
@@ -157,8 +139,7 @@ func (s *Project) AwaitListed(ctx context.Context, stream, subject string, exist
 	}
 }
 
-// AwaitDeleted waits until no server responds for a deleted stream. A server that has not applied the deletion may
-// briefly remain the stream's leader.
+// AwaitDeleted waits until no server responds for a deleted stream. One that has not applied the deletion may briefly lead it.
 func (s *Project) AwaitDeleted(ctx context.Context, stream string) {
 	ctx, cancel := context.WithTimeout(ctx, listingTimeout)
 	defer cancel()
@@ -169,6 +150,5 @@ func (s *Project) AwaitDeleted(ctx context.Context, stream string) {
 	}
 }
 
-// listingTimeout is how long to wait for a stream's creation or deletion to show in JetStream's list of streams. One server,
-// the meta leader, applies these changes for all projects sequentially.
+// listingTimeout is how long a stream's creation or deletion may take to be listed. One server applies those of all projects in turn.
 const listingTimeout = 10 * time.Second

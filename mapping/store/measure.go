@@ -114,7 +114,6 @@ func (q *quota) lastMeasurement() measurement {
 	return q.measured
 }
 
-// StreamSize is the measured size of a stream.
 type StreamSize struct {
 	Name  string
 	Bytes int64
@@ -135,8 +134,7 @@ func (q *quota) Pressed() bool {
 // replicaUsageTimeout limits how long a send waits for nodes to report their storage usage.
 const replicaUsageTimeout = 300 * time.Millisecond
 
-// replicaUsage caches a project's storage usage as measured on its largest replicas. The nodes are queried directly when
-// JetStream's account usage may be too low.
+// replicaUsage caches a project's usage on its largest replicas, for when JetStream's account usage may be too low.
 type replicaUsage struct {
 	s *Project
 
@@ -145,17 +143,15 @@ type replicaUsage struct {
 	until  time.Time // when the cached storage usage expires
 }
 
-// mayMissReplica reports whether a project may use significantly more storage than a third of JetStream's total for the
-// three replicas. The total omits a node that is down, and includes the low usage of one that is still catching up. If every
-// node has all replicas, either case shows as a difference between the local usage (own) and a third of the total (all).
-// limit is the project's quota; all three values are in bytes.
+// mayMissReplica reports whether a project may use significantly more than a third of all, JetStream's total for three replicas. That omits
+// a node that is down, and includes the low usage of one that is catching up. If every node has all replicas, either case shows as a
+// difference from own, the local usage. limit is the quota.
 func mayMissReplica(all, own, limit int64, nodes int) bool {
 	differs := all/schema.Replicas - own
 	return all/(schema.Replicas-1) > limit/2 && (nodes > schema.Replicas || max(differs, -differs) > limit/16)
 }
 
-// get returns the project's storage usage in bytes, as the nodes report it, and caches the result. Failures are cached too,
-// so that sends do not wait for a timeout each time.
+// get returns the usage that the nodes report. Failures are cached too, so that sends do not wait for a timeout each time.
 func (f *replicaUsage) get() int64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -178,8 +174,7 @@ const usageLag = 2 * time.Second
 // recentSlot is the width of the time buckets in which recently sent bytes are counted.
 const recentSlot = usageLag / 8
 
-// recentBytes counts the bytes that this node has sent during the last usageLag, which JetStream's reported storage usage
-// may not include yet.
+// recentBytes counts what this node has sent during the last usageLag, which JetStream's report may not include yet.
 type recentBytes struct {
 	slots [usageLag/recentSlot + 1]int64
 	last  int64 // index of the latest time bucket: the time since the Unix epoch divided by recentSlot

@@ -15,8 +15,6 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// This file keeps queue names unique within a project.
-
 // CheckNameFree returns an error if a queue with the name exists or is being created.
 func (s *Project) CheckNameFree(ctx context.Context, name string) error {
 	if err := s.CheckNoStreamHas(ctx, name); err != nil {
@@ -25,8 +23,7 @@ func (s *Project) CheckNameFree(ctx context.Context, name string) error {
 	return s.checkUnclaimed(ctx, name)
 }
 
-// checkUnclaimed returns an error if a metadata record assigns the name to an existing queue. Only queues that have ever
-// been hibernating (idle and without a stream) have such a record.
+// checkUnclaimed fails if a record assigns the name to an existing queue; see OwnerOfName.
 func (s *Project) checkUnclaimed(ctx context.Context, name string) error {
 	owner, err := s.OwnerOfName(ctx, name)
 	if err != nil || owner == "" {
@@ -35,8 +32,7 @@ func (s *Project) checkUnclaimed(ctx context.Context, name string) error {
 	return cmp.Or(ToError(s.ensureListed(ctx, owner)), NameTaken(name))
 }
 
-// CheckNoStreamHas returns QueueExists if an existing stream reserves the queue name through its subjects (see
-// schema.NameSubject). A name is reserved in that way while its queue still has the stream that it was created with.
+// CheckNoStreamHas returns QueueExists if a stream reserves the name by its schema.NameSubject, as only a queue's initial stream does.
 func (s *Project) CheckNoStreamHas(ctx context.Context, name string) error {
 	for end := time.Now().Add(listingTimeout); ; {
 		taken, err := s.Account.Names(ctx, schema.NameSubject(name))
@@ -76,9 +72,8 @@ func (s *Project) CountQueues(ctx context.Context) (int, error) {
 // maxNameReads limits how many uncached queues one call of streamMayHave loads to learn their names.
 const maxNameReads = 16
 
-// streamMayHave reports whether a stream subject may reserve the queue name. It ignores names that metadata records reserve.
-// It considers the queues seen by the last CountQueues, and returns true if any of their names is not cached. Each call
-// loads some of the uncached queues in the background.
+// streamMayHave reports whether a stream subject may reserve the name. It considers the queues of the last CountQueues, and returns true if
+// any of their names is not cached. Each call loads some of those in the background.
 func (s *Project) streamMayHave(name string) bool {
 	unclaimed := s.unclaimed.Load()
 	if unclaimed == nil {
@@ -107,8 +102,7 @@ func (s *Project) streamMayHave(name string) bool {
 	return len(unknown) > 0
 }
 
-// FindByName returns the ID of the queue with the given name, or QueueNotFound. It does not create a stream for a
-// hibernating queue.
+// FindByName returns the ID of the named queue, or QueueNotFound. It does not resume a hibernating queue.
 func (s *Project) FindByName(ctx context.Context, name string) (domain.QueueID, error) {
 	found, err := s.Account.Names(ctx, schema.NameSubject(name))
 	if err != nil {
@@ -128,9 +122,8 @@ func (s *Project) FindByName(ctx context.Context, name string) (domain.QueueID, 
 	return owner, ToError(err)
 }
 
-// OwnerOfName reads the metadata record that assigns the name to a queue, and returns that queue's ID. It returns "" if the
-// record or the queue does not exist. Only queues that have ever been hibernating (idle and without a stream) have such a
-// record, so "" does not prove that the name is free.
+// OwnerOfName returns the existing queue to which a record assigns the name, or "". Only queues that have hibernated have such a record, so
+// "" does not prove that the name is free.
 func (s *Project) OwnerOfName(ctx context.Context, name string) (domain.QueueID, error) {
 	owner, _, err := s.claimOf(ctx, name)
 	if err != nil || owner == "" {
@@ -142,8 +135,7 @@ func (s *Project) OwnerOfName(ctx context.Context, name string) (domain.QueueID,
 	return owner, err
 }
 
-// claimOf reads the metadata record that assigns a name to a queue. owner is "" if the name is unassigned, and may be a
-// queue that was since deleted. revision is 0 if there is no record.
+// claimOf reads a name's record. owner is "" if the name is unassigned, and may be a deleted queue. revision is 0 without a record.
 func (s *Project) claimOf(ctx context.Context, name string) (owner domain.QueueID, revision uint64, err error) {
 	value, revision, err := s.Records.Get(ctx, schema.NameKey(name))
 	if err == nil && revision > 0 {
@@ -158,8 +150,7 @@ func (s *Project) ReleaseName(ctx context.Context, name string, id domain.QueueI
 	if err != nil || claimed != id {
 		return err
 	}
-	// Overwrite the name's record by compare-and-set instead of purging it, because another queue may have taken the name
-	// meanwhile.
+	// Use compare-and-set instead of a purge, because another queue may have taken the name meanwhile.
 	_, err = s.Records.Put(ctx, schema.NameKey(name), jsclient.JSON(""), revision, namePlaceholderTTL)
 	if errors.Is(err, ErrConflict) {
 		return nil
@@ -167,13 +158,11 @@ func (s *Project) ReleaseName(ctx context.Context, name string, id domain.QueueI
 	return err
 }
 
-// namePlaceholderTTL is the lifetime of a placeholder record, which marks a queue name as recently used but assigns it to no
-// queue. The lifetime far exceeds both a stream's creation time and the time for which nodes cache their queue count.
+// namePlaceholderTTL is how long a record marks a name as recently used. It far exceeds a stream's creation and a cached count's life.
 const namePlaceholderTTL = 5 * time.Minute
 
-// MarkName writes a temporary metadata record for a queue name, and must be called before a queue is created with a stream.
-// The record lasts until every node has seen the new stream in CountQueues. CreateHibernated, which creates queues without
-// streams, relies on this: it need not search for a new stream if the name has no record.
+// MarkName writes a placeholder, and must precede the creation of a queue with a stream. It lasts until every node has seen that stream in
+// CountQueues, so CreateHibernated need not search for a new stream if the name has no record.
 func (s *Project) MarkName(ctx context.Context, name string) error {
 	for revision := uint64(0); ; {
 		if _, err := s.Records.Put(ctx, schema.NameKey(name), jsclient.JSON(""), revision, namePlaceholderTTL); !errors.Is(err, ErrConflict) {
@@ -190,8 +179,7 @@ func (s *Project) MarkName(ctx context.Context, name string) error {
 	}
 }
 
-// CreateHibernated creates a queue that has no stream until its first use. first is the configuration for that stream. CountQueues
-// must have been called recently, because the check for a duplicate name relies on the queues that it saw.
+// CreateHibernated creates a queue that gets the stream first at its first use. Its name check relies on a recent CountQueues.
 func (s *Project) CreateHibernated(ctx context.Context, q domain.Queue, first jetstream.StreamConfig) error {
 	id, name := q.Ref.Queue, q.Name
 	if s.streamMayHave(name) {
@@ -219,8 +207,7 @@ func (s *Project) CreateHibernated(ctx context.Context, q domain.Queue, first je
 	return err
 }
 
-// ListHibernated writes the metadata record that marks a queue as having been hibernating (idle and without a stream). Listings
-// find queues without a stream through these markers (see Hibernated).
+// ListHibernated writes the marker by which listings find a queue without a stream; see Hibernated.
 func (s *Project) ListHibernated(ctx context.Context, id domain.QueueID) error {
 	_, err := s.Records.Put(ctx, schema.HibernatedKey(id), []byte("{}"), 0, 0)
 	if errors.Is(err, ErrConflict) {
@@ -229,8 +216,7 @@ func (s *Project) ListHibernated(ctx context.Context, id domain.QueueID) error {
 	return err
 }
 
-// ensureListed writes the queue's marker record if an interrupted creation left it out. Listings need the marker to find a
-// queue without a stream. A client that retries the creation gets "already exists", so the queue must appear in listings.
+// ensureListed writes the marker if an interrupted creation left it out. A retry gets "already exists", so the queue must be listed.
 func (s *Project) ensureListed(ctx context.Context, id domain.QueueID) error {
 	_, revision, err := s.Records.Get(ctx, schema.HibernatedKey(id))
 	if err != nil || revision > 0 {
@@ -239,8 +225,7 @@ func (s *Project) ensureListed(ctx context.Context, id domain.QueueID) error {
 	return s.ListHibernated(ctx, id)
 }
 
-// ClaimName writes a metadata record that reserves the name for queue id. A queue needs this record when it has no stream
-// whose subjects reserve the name. It returns QueueExists if another queue has the name.
+// ClaimName reserves the name by a record, for a queue without a stream that does. It returns QueueExists if another queue has it.
 func (s *Project) ClaimName(ctx context.Context, name string, id domain.QueueID) error {
 	return s.claimName(ctx, name, id, func(w write) error {
 		_, err := s.Records.Put(ctx, w.key, w.value, w.revision, 0)
@@ -248,8 +233,7 @@ func (s *Project) ClaimName(ctx context.Context, name string, id domain.QueueID)
 	})
 }
 
-// claimName calls put to write the metadata record that assigns a name to a queue, and retries when put returns ErrConflict.
-// It returns QueueExists if another queue has the name.
+// claimName is ClaimName with put as the write, which it retries after ErrConflict.
 func (s *Project) claimName(ctx context.Context, name string, id domain.QueueID, put func(write) error) error {
 	for revision := uint64(0); ; { // assume at first that the name has no record
 		if err := put(write{schema.NameKey(name), jsclient.JSON(id), revision}); !errors.Is(err, ErrConflict) {

@@ -50,8 +50,7 @@ func (s *Project) Policy(ctx context.Context, q *Queue) (*policy.Policy, error) 
 	return cached.compiled, nil
 }
 
-// CurrentPolicy is Policy after JetStream has confirmed the record, and that the queue exists, within the last confirmEvery. Callers
-// share the confirmation, so that denied requests cannot load JetStream.
+// CurrentPolicy is Policy with the record and the queue confirmed within confirmEvery. Denied requests share that, to spare JetStream.
 func (s *Project) CurrentPolicy(ctx context.Context, q *Queue) (*policy.Policy, error) {
 	q.mu.Lock()
 	if last := q.confirmation; last == nil || !last.ended.IsZero() && time.Since(last.started) >= confirmEvery {

@@ -20,8 +20,7 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// Project is a node's connection to one project's (tenant's) streams and metadata records, with its caches. All of its state
-// can be discarded and reloaded.
+// Project is a node's connection to one project's streams and records, with its caches. All its state can be discarded and reloaded.
 type Project struct {
 	Account    *jsclient.Account // access to the streams in the project's NATS account; nil until Connect is called
 	Host       *Host

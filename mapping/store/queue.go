@@ -13,8 +13,7 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-// Queue is a node's cached state of a queue. The queue's metadata record is reread after another node changes it, or when a
-// requested consumer group is missing from it.
+// Queue is a node's cached state of a queue. Its record is reread after a change, or when a requested group is missing from it.
 type Queue struct {
 	domain.Queue // the attributes that the queue was created with; message counts are not filled in
 	tagSets      tagSets
@@ -40,11 +39,9 @@ type Queue struct {
 	record     *schema.Record // the queue's cached metadata record; nil if not cached
 	recordCost int            // estimated heap size of the cached metadata record, in bytes
 	policy     cachedPolicy
-	// version counts the invalidations of the queue's cached metadata record. A read is cached only if version did not
-	// change meanwhile, so an outdated record is never cached.
+	// version counts the record's invalidations. A read is cached only if there was none meanwhile, so it is never outdated.
 	version uint64
-	// settingsVersion keeps an older read from overwriting the cached queue settings. It holds the value of the version field
-	// from the start of the read that supplied those settings.
+	// settingsVersion is the version at which the read of the cached settings began. It keeps an older read from overwriting them.
 	settingsVersion uint64
 	// readVersion is the highest version at which a successful read of the record began. It is valid if wasRead is set.
 	readVersion          uint64
@@ -64,15 +61,13 @@ func (s *Project) Queue(ctx context.Context, id domain.QueueID) (*Queue, error) 
 	return s.cacheQueue(found, &schema.Record{}), nil
 }
 
-// QueueAndRecord returns a queue and its metadata record. It is optimized for a queue that is probably hibernating (idle and
-// without a stream). The record then has all attributes, which saves a stream lookup.
+// QueueAndRecord returns a queue and its record. It saves the stream lookup for a hibernating queue, whose record has all attributes.
 func (s *Project) QueueAndRecord(ctx context.Context, id domain.QueueID) (*Queue, *schema.Record, error) {
 	if _, known := s.KnownQueue(id); !known {
 		if r, revision, err := s.Records.recent(ctx, id); err == nil && r.Stream.Hibernated() {
 			info, err := hibernatedInfo(r)
 			if found, _, unparsed := parseInfo(domain.QueueRef{Project: s.ID, Queue: id}, info); err == nil && unparsed == nil {
-				// Cache the record only if no newer revision was broadcast. Until now the queue had no cache entry, so a broadcast could not
-				// invalidate it.
+				// The queue had no cache entry that an announcement could invalidate, so check for a newer revision.
 				if q := s.cacheQueue(found, r); !s.Records.announcements.changedAfter(id, revision) {
 					q.cacheRecord(r, 0)
 				}
@@ -99,7 +94,6 @@ func (s *Project) cacheQueue(found domain.Queue, r *schema.Record) *Queue {
 	return q
 }
 
-// KnownQueue returns a queue from this node's cache, or nil and false if the queue is not cached.
 func (s *Project) KnownQueue(id domain.QueueID) (*Queue, bool) {
 	s.queuesMu.Lock()
 	defer s.queuesMu.Unlock()
@@ -107,8 +101,7 @@ func (s *Project) KnownQueue(id domain.QueueID) (*Queue, bool) {
 	return q, ok
 }
 
-// MaxConsume returns the cached number of failed attempts after which a message is dead-lettered, or 0 if
-// dead-lettering is disabled.
+// MaxConsume returns the cached number of failed attempts after which a message is dead-lettered; 0 means never.
 func (q *Queue) MaxConsume() int { return int(q.maxAttempts.Load()) }
 
 // Retains returns the cached retention of the queue's messages.
@@ -117,24 +110,21 @@ func (q *Queue) Retains() time.Duration { return time.Duration(q.KeptFor.Load())
 // DeadLetters reports whether the queue may have dead letters. Disabling dead-lettering keeps the existing ones.
 func (q *Queue) DeadLetters() bool { return q.hadLimit.Load() }
 
-// Settings returns the queue's current attributes: those it was created with, overridden by the updates in its metadata
-// record r.
+// Settings returns the queue's current attributes: those it was created with, overridden by its record.
 func (q *Queue) Settings(r *schema.Record) domain.Queue {
 	now := q.Queue
 	r.Attributes.Apply(&now)
 	return now
 }
 
-// Learn updates the settings cached in q, such as the retention period and the attempt limit, from the queue's metadata
-// record r.
+// Learn updates the settings cached in q from its record.
 func (q *Queue) Learn(r *schema.Record) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.applySettings(r, q.version)
 }
 
-// applySettings updates the settings cached in q from the queue's metadata record r. version is the value that q.version had
-// when the read of r began. The call does nothing if a later read has already been applied. The caller holds q.mu.
+// applySettings is Learn for a read that began at version, unless a later one has been applied. The caller holds q.mu.
 func (q *Queue) applySettings(r *schema.Record, version uint64) {
 	if version < q.settingsVersion {
 		return
@@ -164,18 +154,15 @@ func (q *Queue) applySettings(r *schema.Record, version uint64) {
 // DeadQueue returns the ID of the dead-letter queue, or "" if each group stores its own dead letters.
 func (q *Queue) DeadQueue() domain.QueueID { return q.deadQueue.Load().(domain.QueueID) }
 
-// NextSequence returns the sequence number that the queue's next message will get, provided that the queue was hibernating
-// (idle and without a stream) when its metadata was last read. 0 means unknown.
+// NextSequence returns the next message's sequence if the queue was hibernating when its record was last read. 0 means unknown.
 func (q *Queue) NextSequence() uint64 { return q.next.Load() }
 
-// RecordChanged handles the notification that a queue's metadata record has changed. It keeps the record's new JSON (value)
-// and revision for later reads, and invalidates the decoded record that is cached for the queue.
+// RecordChanged caches the announcement of a queue's record, and invalidates the decoded record.
 func (s *Project) RecordChanged(id domain.QueueID, value []byte, revision uint64) {
 	s.Records.announcements.add(id, value, revision)
 	s.Invalidate(id)
 }
 
-// Invalidate removes the queue's metadata record from this node's cache, so that the next use reads it again.
 func (s *Project) Invalidate(id domain.QueueID) {
 	if q, ok := s.KnownQueue(id); ok {
 		q.Invalidate()
@@ -196,8 +183,7 @@ func (s *Project) Drop(id domain.QueueID) {
 	s.Dropped(id)
 }
 
-// FreshRecord reads the queue's metadata record from the leader of the stream that stores it, bypassing the cache. A leader
-// that was just replaced may return a stale record.
+// FreshRecord reads the queue's record from the leader, bypassing the cache. A leader that was just replaced may return a stale one.
 func (s *Project) FreshRecord(ctx context.Context, q *Queue) (*schema.Record, error) {
 	q.mu.Lock()
 	version := q.version
@@ -210,9 +196,8 @@ func (s *Project) FreshRecord(ctx context.Context, q *Queue) (*schema.Record, er
 	return r, nil
 }
 
-// cacheRecord caches the queue's metadata record r, unless the cache was invalidated while r was being read. version is the
-// value of q.version before that read. The queue settings in r are applied even after an invalidation, because the cached
-// settings are even older. They start as the queue's creation-time settings.
+// cacheRecord caches r, whose read began at version, unless it was invalidated meanwhile. Its settings are applied even then, because the
+// cached ones are older still: they start as those of the queue's creation.
 func (q *Queue) cacheRecord(r *schema.Record, version uint64) {
 	cost := recordCost(r)
 	q.mu.Lock()
@@ -225,8 +210,7 @@ func (q *Queue) cacheRecord(r *schema.Record, version uint64) {
 	q.applySettings(r, version)
 }
 
-// RecordOf returns the queue's metadata record (consumer groups, tags and updated attributes) from the cache, or else reads
-// it from JetStream.
+// RecordOf returns the queue's record from the cache, or else reads it.
 func (s *Project) RecordOf(ctx context.Context, q *Queue) (*schema.Record, error) {
 	if r := q.CachedRecord(); r != nil {
 		return r, nil
@@ -234,8 +218,7 @@ func (s *Project) RecordOf(ctx context.Context, q *Queue) (*schema.Record, error
 	return s.FreshRecord(ctx, q)
 }
 
-// Group returns the stored settings of a consumer group of q, or GroupNotFound. It rereads the queue's metadata record if
-// the cached record lacks the group.
+// Group returns a group of q, or GroupNotFound. It rereads the record if the cached one lacks the group.
 func (s *Project) Group(ctx context.Context, q *Queue, id domain.GroupID) (schema.Group, error) {
 	if r := q.CachedRecord(); r != nil {
 		if g := r.Find(id); g != nil {
@@ -262,15 +245,13 @@ func (s *Project) Group(ctx context.Context, q *Queue, id domain.GroupID) (schem
 	return schema.Group{}, errcode.Errorf(errcode.GroupNotFound, "the consumer group does not exist")
 }
 
-// LatestRecord is a linearizable read of the queue's metadata record: the result is current even if a replaced leader of the
-// metadata store responds. It costs a write.
+// LatestRecord is a linearizable read of the queue's record, even if a replaced leader responds. It costs a write.
 func (s *Project) LatestRecord(ctx context.Context, q *Queue) (*schema.Record, error) {
 	r, _, err := s.Records.latest(ctx, q.Ref.Queue)
 	return r, ToError(err)
 }
 
-// Change applies f to the queue's metadata record, stores and returns the result, and invalidates the cached record. f may
-// be called more than once, for example after a concurrent update.
+// Change applies f to the queue's record, stores and returns the result, and invalidates the cache. f may be called several times.
 func (s *Project) Change(ctx context.Context, q *Queue, f func(*schema.Record) error) (*schema.Record, error) {
 	r, err := s.changeAudited(ctx, q, f)
 	if Has(err, errcode.GroupNotFound) {
@@ -287,8 +268,7 @@ func (s *Project) Change(ctx context.Context, q *Queue, f func(*schema.Record) e
 	return r, nil
 }
 
-// ChangeExisting updates the queue's metadata record with f, as Change does, but first checks that the queue still exists. A
-// queue that is hibernating (idle and without a stream) needs no stream lookup, because its record proves that it exists.
+// ChangeExisting is Change after a check that the queue exists. The record of a hibernating queue proves that without a stream lookup.
 func (s *Project) ChangeExisting(ctx context.Context, q *Queue, f func(*schema.Record) error) (*schema.Record, error) {
 	asked := !q.hibernating.Load()
 	if asked {
@@ -311,8 +291,7 @@ func (s *Project) CachedQueue(ctx context.Context, ref domain.QueueRef) (*Queue,
 	return s.Queue(ctx, ref.Queue)
 }
 
-// ExistingQueue returns the queue after confirming with JetStream that it exists. It does not create a stream for a
-// hibernating queue.
+// ExistingQueue returns the queue after confirming with JetStream that it exists. It does not resume a hibernating queue.
 func (s *Project) ExistingQueue(ctx context.Context, ref domain.QueueRef) (*Queue, error) {
 	if _, err := s.PresentInfo(ctx, ref.Queue); err != nil {
 		return nil, ToError(err)
@@ -320,8 +299,7 @@ func (s *Project) ExistingQueue(ctx context.Context, ref domain.QueueRef) (*Queu
 	return s.Queue(ctx, ref.Queue)
 }
 
-// ActiveQueue returns the queue after confirming with JetStream that it exists. If the queue is hibernating (idle and without
-// a stream), it creates the stream, for callers that need one.
+// ActiveQueue is ExistingQueue, but resumes a hibernating queue.
 func (s *Project) ActiveQueue(ctx context.Context, ref domain.QueueRef) (*Queue, error) {
 	if err := s.CheckExists(ctx, ref.Queue); err != nil {
 		return nil, err
@@ -339,20 +317,14 @@ func (s *Project) GroupNow(ctx context.Context, ref domain.GroupRef) (schema.Gro
 	return s.Group(ctx, q, ref.Group)
 }
 
-// CachedGroupName returns a consumer group's name from the queue's cached metadata record, or "" if that record is not
-// cached or lacks the group.
+// CachedGroupName returns a group's name from the cached record, or "".
 func (q *Queue) CachedGroupName(id domain.GroupID) string {
-	r := q.CachedRecord()
-	if r == nil {
-		return ""
-	}
-	if g := r.Find(id); g != nil {
-		return g.Name
+	if r := q.CachedRecord(); r != nil && r.Find(id) != nil {
+		return r.Find(id).Name
 	}
 	return ""
 }
 
-// CachedRecord returns the queue's metadata record from this node's cache, or nil if the record is not cached.
 func (q *Queue) CachedRecord() *schema.Record {
 	q.mu.Lock()
 	defer q.mu.Unlock()

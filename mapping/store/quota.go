@@ -14,12 +14,10 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// RecordOverhead is the maximum number of bytes that JetStream stores in addition to a message's payload: the record header,
-// a subject with three tags, and the headers for the message ID, the request hash and the trace context.
+// RecordOverhead bounds what JetStream stores besides a payload: framing, a subject with three tags, and ID, request and trace headers.
 const RecordOverhead = 576
 
-// framingBytes is about what JetStream stores besides a message's subject, payload and own headers: the record's framing, and
-// the headers of an atomic batch.
+// framingBytes is about what JetStream's framing and the headers of an atomic batch add to a message.
 const framingBytes = 112
 
 // StoredSize returns the bytes that the messages will use. It is exact to within 70 bytes for each.
@@ -37,17 +35,15 @@ func StoredSize(out []*Outgoing) (size int64) {
 
 const raiseQuota = `an operator can raise it with "dms project update --stored"`
 
-// A project's cached storage usage is refreshed in the background once it is older than usageRefreshAge. A send waits for
-// the refresh if the cached usage is older than maxUsageAge or leaves no room for the send.
+// The cached usage is refreshed in the background after usageRefreshAge. A send waits for that after maxUsageAge, or if it has no room.
 const (
 	usageRefreshAge = time.Second
 	maxUsageAge     = 30 * time.Second
 )
 
-// quota keeps a project within its storage quota. Its estimate adds the bytes that this node has sent since the last usage
-// refresh, multiplied by the node count, because each other node may have sent as much. Only a measurement can reject a write;
-// see measure.go. The JetStream account limit is higher than the quota, which leaves headroom for dead letters and internal
-// state; see reserve.go.
+// quota keeps a project within its storage quota. Its estimate adds the bytes that this node has sent since the last refresh, times the
+// node count, because each node may have sent as much. Only a measurement can reject a write; see measure.go. The account's limit is higher
+// than the quota; see reserve.go.
 type quota struct {
 	s        *Project
 	replicas replicaUsage
@@ -79,8 +75,7 @@ func newQuota(s *Project) *quota {
 	return &quota{s: s, replicas: replicaUsage{s: s}, journals: journalSpace{s: s}}
 }
 
-// Reserve reserves size bytes of the project's storage quota for a send. The caller must call settle when the send has ended.
-// While ample quota is left, Reserve does not wait for fresh usage data from JetStream. See admit for the errors.
+// Reserve reserves quota for a send until the caller calls settle. With ample quota it does no I/O. See admit for the errors.
 func (q *quota) Reserve(ctx context.Context, size int64) (settle func(), err error) {
 	nodes := int64(q.s.Host.Cluster.NodeCount())
 	if err := q.checkSpace(size * nodes); err != nil {
@@ -180,9 +175,8 @@ func (q *quota) unlocked(f func() error) error {
 	return f()
 }
 
-// refresh reloads the project's storage usage and quota. The usage that JetStream reports may not include recent and
-// in-flight sends, so they remain counted locally. Reading it visits every stream of the project and every write near the quota needs it,
-// so a result is reused for recentSlot.
+// refresh reloads the usage and the quota. JetStream's report may lack recent and in-flight sends, so they remain counted locally. Reading
+// it visits every stream, and every write near the quota needs it, so a result is reused for recentSlot.
 func (q *quota) refresh(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
 	defer cancel()
@@ -238,8 +232,7 @@ func (q *quota) refresh(ctx context.Context) error {
 	return nil
 }
 
-// readExempt returns the total size in bytes of the project's audit trail and consumer-group state logs. Neither counts
-// towards the storage quota.
+// readExempt returns the size of the audit trail and the journals, which do not count towards the quota.
 func (q *quota) readExempt(ctx context.Context) (all int64, err error) {
 	for _, stream := range []string{schema.AuditStream, schema.GroupsStream} {
 		info, err := q.s.Account.Info(ctx, stream, nil)
@@ -284,8 +277,7 @@ func (q *quota) BacklogLimit(ctx context.Context) (int64, error) {
 	return max(q.limit-q.used, q.limit/100), ToError(err)
 }
 
-// CountPurgedEarly adds n to the node's count of messages that were purged before their deduplication window ended, because
-// their project was short of storage.
+// CountPurgedEarly adds to PurgedEarly.
 func (h *Host) CountPurgedEarly(n uint64) { h.purgedEarly.Add(n) }
 
 // PurgedEarly returns the number of messages that were purged within their deduplication window to free space.

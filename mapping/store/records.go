@@ -20,11 +20,8 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// records accesses the project's control bucket, a key-value store of metadata. Reads go to the leader of the bucket's
-// stream, never to a lagging follower. Writes use compare-and-set on the record's revision.
-//
-// Each write has a deduplication ID, and is retried with that ID while the bucket has no leader. The caller therefore learns
-// whether its own write succeeded.
+// records accesses the project's control bucket. Reads go to the leader, never to a lagging follower. Writes use compare-and-set, and are
+// retried under one deduplication ID while there is no leader, so the caller learns whether its own write succeeded.
 type records struct {
 	s             *Project
 	bucket        *lazyStream
@@ -57,8 +54,7 @@ func (c *records) Get(ctx context.Context, key string) (value []byte, revision u
 	return m.Payload, m.Seq, err
 }
 
-// Put stores value under key if the key's current revision equals revision; 0 means that the key must not exist. It returns
-// the new revision, or ErrConflict on a mismatch. A ttl of 0 means no expiry.
+// Put stores value if the key is at revision (0 for a new key), and otherwise returns ErrConflict. A ttl of 0 means no expiry.
 func (c *records) Put(ctx context.Context, key string, value []byte, revision uint64, ttl time.Duration) (next uint64, err error) {
 	id := uuid.NewString()
 	err = jsclient.CompareAndSet(ctx, func() (err error) {
@@ -99,8 +95,7 @@ func (w write) message() *nats.Msg {
 	return m
 }
 
-// putAtomic applies all writes atomically. If any record is not at the revision that its write expects, it applies none and
-// returns ErrConflict.
+// putAtomic applies all writes, or none with ErrConflict if any record is at another revision.
 func (c *records) putAtomic(ctx context.Context, writes ...write) error {
 	if err := c.bucket.Ensure(ctx); err != nil {
 		return err
@@ -190,12 +185,10 @@ func (c *records) latest(ctx context.Context, id domain.QueueID) (*schema.Record
 	}
 }
 
-// maxConcurrentReads is how many of a project's records a node reads at the same time. When thousands of consumers connect at once,
-// further reads would time out in the servers' request queues, and their retries would keep these full.
+// maxConcurrentReads limits a project's record reads on a node. With thousands of new consumers, more would time out, and be retried.
 const maxConcurrentReads = 64
 
-// OfEach reads the metadata records of many queues concurrently, and returns them in the order of ids. A record that cannot
-// be decoded is nil in the result.
+// OfEach reads the records of many queues concurrently, in the order of ids. An unreadable record is nil.
 func (c *records) OfEach(ctx context.Context, ids []domain.QueueID) ([]*schema.Record, error) {
 	all := make([]*schema.Record, len(ids))
 	readers, ctx := panics.WithContext(ctx)
@@ -211,16 +204,14 @@ func (c *records) OfEach(ctx context.Context, ids []domain.QueueID) ([]*schema.R
 	return all, readers.Wait()
 }
 
-// announced returns a queue's metadata record and its revision from the cache of recently broadcast changes. ok is false if
-// the record is not in that cache or cannot be decoded.
+// announced returns a queue's recently announced record, unless that is unreadable.
 func (c *records) announced(id domain.QueueID) (r *schema.Record, revision uint64, ok bool) {
 	last, ok := c.announcements.get(id)
 	r = &schema.Record{}
 	return r, last.revision, ok && json.Unmarshal(last.value, r) == nil
 }
 
-// recent returns a queue's metadata record and its revision. It prefers the cache of recently broadcast changes, which may
-// be stale, and otherwise reads from JetStream.
+// recent is Of, but prefers an announced record, which may be stale.
 func (c *records) recent(ctx context.Context, id domain.QueueID) (*schema.Record, uint64, error) {
 	if r, revision, ok := c.announced(id); ok {
 		return r, revision, nil
@@ -228,8 +219,7 @@ func (c *records) recent(ctx context.Context, id domain.QueueID) (*schema.Record
 	return c.Of(ctx, id)
 }
 
-// Of reads a queue's metadata record and its revision from JetStream. If the queue has no record, it returns an empty one
-// and revision 0.
+// Of reads a queue's record and its revision. If there is none, it returns an empty one and 0.
 func (c *records) Of(ctx context.Context, id domain.QueueID) (*schema.Record, uint64, error) {
 	value, revision, err := c.Get(ctx, schema.RecordKey(id))
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/schema"
+	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -18,7 +19,9 @@ func TestStaleRecordDoesNotHideAGroup(t *testing.T) {
 	first, second := schema.NewGroup("first", time.Now()), schema.NewGroup("second", time.Now())
 	add := func(g schema.Group) {
 		t.Helper()
-		if _, err := s.Change(t.Context(), q, func(r *schema.Record) error { return r.AddGroups([]schema.Group{g}, 2) }); err != nil {
+		if _, err := s.Change(t.Context(), q, func(r *schema.Record) error {
+			return r.AddGroupsWithin([]schema.Group{g}, tenancy.Limits{GroupsPerQueue: 2})
+		}); err != nil {
 			t.Fatal(err)
 		}
 	}

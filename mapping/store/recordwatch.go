@@ -42,10 +42,7 @@ type recordWatch struct {
 func newRecordWatch(s *Project) *recordWatch {
 	return &recordWatch{invalidate: s.invalidateAll, spawn: s.Spawn, base: s.Base, lastSequence: func(ctx context.Context) (uint64, error) {
 		info, err := s.Account.Info(ctx, schema.CtlStream, nil)
-		if err != nil {
-			return 0, err
-		}
-		return info.State.LastSeq, nil
+		return info.State.LastSeq, err
 	}}
 }
 

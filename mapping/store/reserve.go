@@ -10,10 +10,9 @@ import (
 	"dms/tenancy/base/tick"
 )
 
-// A project's NATS account may store more than the project's quota; this headroom is called the reserve. Dead letters may
-// fill the first quarter of it. Moves, such as redrives, free as much space as they use. They may fill the first half, so
-// that dead letters cannot block their own redrive. The second half is for consumer-group state logs and metadata records,
-// without which nothing can be consumed, acknowledged or purged.
+// A project's account may store more than its quota; this headroom is the reserve. Dead letters may fill a quarter of it. Moves, such as
+// redrives, free as much as they use, and may fill half, so that dead letters cannot block their own redrive. The rest is for journals and
+// records, without which nothing can be consumed, acknowledged or purged.
 const (
 	forwardEighths    = 1
 	deadLetterEighths = 2
@@ -45,8 +44,7 @@ func NoSpace(err error) bool {
 	return Has(err, errcode.QuotaExceeded) || errors.Is(err, errcode.ErrNoSpaceYet) || errors.Is(err, errDisksFull) || errors.Is(err, ErrQueueFull)
 }
 
-// checkSpace fails if the disks have no room for size bytes. With overcommitted quotas, the disks can fill up before a
-// project reaches its quota.
+// checkSpace fails if the disks have no room for size bytes, which overcommitted quotas allow before a project is full.
 func (q *quota) checkSpace(size int64) error {
 	if !q.s.Host.Capacity.HasSpace(size) {
 		return errDisksFull
@@ -54,9 +52,8 @@ func (q *quota) checkSpace(size int64) error {
 	return nil
 }
 
-// ReserveMove reserves size bytes of storage for copies of messages whose originals are deleted afterwards. It can succeed
-// even if the project's quota is used up, but may then wait until the originals of earlier moves are deleted. The
-// caller must call settle when the write has ended.
+// ReserveMove reserves storage, until the caller calls settle, for copies whose originals are deleted afterwards. It can succeed beyond the
+// quota, but may then wait until the originals of earlier moves are deleted.
 func (q *quota) ReserveMove(ctx context.Context, size int64) (settle func(), err error) {
 	for end := time.Now().Add(2 * usageLag); ; {
 		settle, err = q.reserveAbove(ctx, size, moveEighths)

@@ -16,9 +16,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// A queue is restored from a backup under a new ID that no client can see, and then made visible by one atomic write.
-// Meanwhile a marker record holds that ID, so that the next restore of the same queue name can remove the data that a
-// crashed restore has left.
+// A queue is restored under a new ID that no client can see, and then made visible by one atomic write. Meanwhile a marker record holds
+// that ID, so that the next restore of that name can remove what a crashed one has left.
 
 // ErrRestoreReplaced means that another restore of the same queue name has started.
 var ErrRestoreReplaced = errcode.Errorf(errcode.QueueExists, "another restore of this queue has started")
@@ -26,8 +25,7 @@ var ErrRestoreReplaced = errcode.Errorf(errcode.QueueExists, "another restore of
 // errUsedEarly means that a node wrote a queue's metadata record while the queue was still being restored from a backup.
 var errUsedEarly = errcode.Errorf(errcode.Unavailable, "a node opened the queue before its restore was complete; repeat the restore")
 
-// MarkRestore writes a marker record which says that the named queue is being restored from a backup under id, and returns
-// that record's revision. It first deletes the data of any unfinished restore of the same name.
+// MarkRestore writes the marker, and returns its revision. It first deletes the data of an unfinished restore of that name.
 func (s *Project) MarkRestore(ctx context.Context, name string, id domain.QueueID) (revision uint64, err error) {
 	value, revision, err := s.Records.Get(ctx, schema.RestoringKey(name))
 	var unfinished domain.QueueID
@@ -51,9 +49,8 @@ func (s *Project) putMarker(ctx context.Context, name string, id domain.QueueID,
 	return revision, err
 }
 
-// DiscardRestore deletes the data of an unfinished restore of a queue from a backup. The marker record that MarkRestore
-// wrote must still be at revision. DiscardRestore rewrites that record first, which guarantees that the restore has not
-// completed and never will, and returns the record's new revision.
+// DiscardRestore deletes the data of an unfinished restore whose marker is still at revision. It first rewrites the marker, which
+// guarantees that the restore has not completed and never will, and returns the new revision.
 func (s *Project) DiscardRestore(ctx context.Context, name string, id domain.QueueID, revision uint64) (uint64, error) {
 	revision, err := s.putMarker(ctx, name, id, revision)
 	if err != nil {
@@ -74,8 +71,7 @@ func (s *Project) DeleteUnpublished(ctx context.Context, id domain.QueueID) erro
 	)
 }
 
-// PublishRestore makes a queue that was restored from a backup visible to clients, with r as its metadata record. revision
-// is the result of MarkRestore. It fails if the name is taken, or if another restore of the name has started since.
+// PublishRestore makes the queue visible with record r, unless its name is taken or a restore has started since MarkRestore's revision.
 func (s *Project) PublishRestore(ctx context.Context, name string, id domain.QueueID, r *schema.Record, revision uint64) error {
 	if err := s.CheckNoStreamHas(ctx, name); err != nil {
 		return err

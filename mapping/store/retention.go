@@ -13,9 +13,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// ApplyRetention sets the retention period of the queue's stream to the value in the queue's metadata record. Another node
-// may concurrently write a stale value, so ApplyRetention rereads the record and the stream's configuration until they
-// agree.
+// ApplyRetention gives the queue's stream the retention in its record. Another node may concurrently write a stale value, so it rereads
+// both until they agree.
 func (s *Project) ApplyRetention(ctx context.Context, q *Queue) error {
 	for range retentionTries {
 		r, err := s.FreshRecord(ctx, q)
@@ -78,7 +77,6 @@ func (s *Project) lengthenDeadStore(ctx context.Context) error {
 	return s.UpdateStream(ctx, info.Config)
 }
 
-// UpdateStream replaces a stream's configuration.
 func (s *Project) UpdateStream(ctx context.Context, c jetstream.StreamConfig) error {
 	return jsclient.RetryDuringElection(ctx, func(ctx context.Context) error {
 		_, err := s.JS.UpdateStream(ctx, c)
@@ -96,13 +94,11 @@ const (
 	expiryGrace = 3 * time.Second
 	// forceExpiryEvery is the minimum interval between two forced deletions of expired messages, per node and queue.
 	forceExpiryEvery = time.Minute
-	// forceExpiryUpTo is a message count. DMS does not force the deletion of expired messages in a larger stream, because that
-	// deletion delays all other metadata changes in the cluster.
+	// forceExpiryUpTo is the most messages for a forced expiry, which delays all other metadata changes in the cluster.
 	forceExpiryUpTo = 10_000
 )
 
-// forceExpiry makes the NATS server delete messages that have outlived their retention period, and reports whether it
-// triggered the deletion successfully.
+// forceExpiry makes the server delete messages that have outlived their retention, and reports whether it has done so.
 func (s *Project) forceExpiry(ctx context.Context, id domain.QueueID, info *jetstream.StreamInfo) bool {
 	if info.Config.MaxAge == 0 || info.State.Msgs == 0 || info.State.Msgs > forceExpiryUpTo || info.State.FirstTime.IsZero() ||
 		info.TimeStamp.Sub(info.State.FirstTime) < info.Config.MaxAge+expiryGrace {
@@ -119,8 +115,7 @@ func (s *Project) forceExpiry(ctx context.Context, id domain.QueueID, info *jets
 	update, cancelUpdate := context.WithTimeout(ctx, jsclient.AttemptFor)
 	defer cancelUpdate()
 	err := s.UpdateStream(update, info.Config)
-	// The stream update may have overwritten a concurrent change of the retention, so apply the stored retention again, even
-	// if ctx is cancelled.
+	// The update may have overwritten a concurrent change of the retention, so apply the stored one again, even if ctx is cancelled.
 	correction, cancel := context.WithTimeout(context.WithoutCancel(ctx), jsclient.FailoverTimeout)
 	defer cancel()
 	return s.ApplyRetention(correction, q) == nil && err == nil

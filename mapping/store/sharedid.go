@@ -22,9 +22,8 @@ import (
 // maxSharedPayload is the largest payload, in bytes, of a message in an atomic batch that has a single deduplication ID.
 const maxSharedPayload = domain.MaxMessageSize + 60<<10
 
-// canShareID reports whether the request's messages can be stored as one atomic batch under a single deduplication ID. The result
-// depends on the request alone, and must not differ from the previous release, so that all retries with an Idempotency-Key are
-// stored in the same way.
+// canShareID reports whether the messages can be one atomic batch under one deduplication ID. The result depends on the request alone, and
+// must not differ from the previous release, so that all retries with an Idempotency-Key are stored in the same way.
 func canShareID(req domain.Send) bool {
 	if len(req.Messages) < 2 || req.InOrder || req.Key != "" && len(req.Messages) <= domain.MaxBatch {
 		return false
@@ -34,9 +33,8 @@ func canShareID(req domain.Send) bool {
 	})
 }
 
-// shareID rewrites the headers of the messages so that the whole batch has only one deduplication ID. The batch uses the
-// first message's ID, which derives from the request's Idempotency-Key if there is one. The last message carries that ID,
-// because JetStream stores and removes that message last.
+// shareID leaves the batch one deduplication ID: the first message's ID, which derives from the Idempotency-Key if there is one. The last
+// message carries it, because JetStream stores and removes that message last.
 func shareID(out []*Outgoing) {
 	for _, o := range out {
 		h := o.Message.Header
@@ -109,9 +107,8 @@ func (b *sharedBatch) attempt(ctx context.Context) error {
 	return nil
 }
 
-// adoptStored handles a repeated request: it gives b's messages the IDs under which the earlier request with the same
-// Idempotency-Key stored them. seq is the sequence number of that request's last message. The IDs may derive from its batch
-// ID or from the key. It returns KeyReused if the two requests differ.
+// adoptStored gives the messages the IDs of the earlier request with the same key, whose last message is at seq. Those may derive from its
+// batch ID or from the key. It returns KeyReused if the requests differ.
 func (b *sharedBatch) adoptStored(ctx context.Context, seq uint64) error {
 	last := b.out[len(b.out)-1]
 	if err := b.s.compareStored(ctx, last, schema.StreamName(b.q.Ref.Queue), seq); err != nil {
@@ -128,9 +125,8 @@ func (b *sharedBatch) adoptStored(ctx context.Context, seq uint64) error {
 	return nil
 }
 
-// submit publishes the batch and waits for JetStream's acknowledgement. On a retry, a batch of more than domain.MaxBatch
-// messages is published again only if the stream leader does not know its deduplication ID. A repeated batch would overload
-// a leader that is merely slow.
+// submit publishes the batch and waits for the acknowledgement. A batch of more than domain.MaxBatch messages is published again only if
+// the leader does not know its deduplication ID, because a repeat would overload a leader that is merely slow.
 func (b *sharedBatch) submit(ctx context.Context) (ack jsclient.Ack, err error) {
 	if b.call != nil && len(b.out) > domain.MaxBatch {
 		last := b.out[len(b.out)-1].Message
@@ -149,15 +145,13 @@ func (b *sharedBatch) submit(ctx context.Context) (ack jsclient.Ack, err error) 
 	return ack, err
 }
 
-// bulkID identifies a large send request that is stored as one atomic batch. Its message IDs are computed from the batch's ID and
-// each message's position, so the messages need no ID header.
+// bulkID identifies a large atomic batch. Its message IDs derive from the batch's ID and their positions, so they need no header.
 type bulkID struct {
 	id  schema.BatchID
 	key string // the request's Idempotency-Key, or "" if it has none
 }
 
-// newBulk is NewBatch for a request that satisfies canShareID and has more than domain.MaxBatch messages. The batch gets the
-// deduplication ID that shareID would give it.
+// newBulk is NewBatch for more than domain.MaxBatch messages that canShareID. The deduplication ID is the same as with shareID.
 func newBulk(q *Queue, req domain.Send, fingerprint string) Batch {
 	b := Batch{Messages: make([]*Outgoing, len(req.Messages)), shared: true, bulk: &bulkID{schema.NewBatchID(time.Now()), req.Key}}
 	untagged := schema.MessageSubject(q.Ref.Queue, nil)
@@ -191,8 +185,7 @@ type bulkSlots struct {
 	taken chan struct{}
 }
 
-// AdmitBulk waits until this node has fewer than maxConcurrentBulk large sends to q in progress, or returns Unavailable
-// after a timeout. The caller must call release when its send has ended.
+// AdmitBulk takes one of the maxConcurrentBulk slots until the caller calls release, or returns Unavailable after a timeout.
 func (q *Queue) AdmitBulk(ctx context.Context) (release func(), err error) {
 	q.bulk.once.Do(func() { q.bulk.taken = make(chan struct{}, maxConcurrentBulk) })
 	select {

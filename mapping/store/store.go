@@ -39,7 +39,6 @@ type Outgoing struct {
 	strict          bool  // see domain.Send.Strict
 }
 
-// storeIndependent publishes the messages in now to the queue, and those in later to the stream of delayed messages.
 func (s *Project) storeIndependent(ctx context.Context, q *Queue, now, later []*Outgoing) error {
 	if len(now) == 0 && len(later) > 0 { // the stream of delayed messages would accept them even if the queue was deleted
 		later = append(later, newExistenceProbe(q))
@@ -64,8 +63,7 @@ func (s *Project) storeIndependent(ctx context.Context, q *Queue, now, later []*
 	})
 }
 
-// useFor prevents the queue's stream from being deleted as idle until done is called, and marks the messages so that only
-// the queue's current stream accepts them. It also identifies those that repeat a restored message.
+// useFor is Use, and also makes only the current stream accept the messages, and identifies those that repeat a restored message.
 func (s *Project) useFor(ctx context.Context, q *Queue, out []*Outgoing) (done func(), err error) {
 	done, err = s.Use(ctx, q.Ref.Queue)
 	if err != nil {
@@ -95,8 +93,7 @@ func (s *Project) retrySend(ctx context.Context, q *Queue, attempt func(context.
 	}))
 }
 
-// Unknown finds the first message whose result is still unknown (neither stored nor permanently rejected), and returns the
-// error of its latest publish attempt. It returns nil if there is no such message.
+// Unknown returns the latest error of the first message that is neither stored nor rejected, or nil if there is none.
 func Unknown(out []*Outgoing) error {
 	for _, o := range out {
 		if !o.Stored && o.Err == nil {
@@ -106,8 +103,7 @@ func Unknown(out []*Outgoing) error {
 	return nil
 }
 
-// LastSequence returns an upper bound on the sequence numbers of those messages in out that were stored, or 0 if no bound is
-// known.
+// LastSequence returns an upper bound on the sequences of the stored messages, or 0 if none is known.
 func LastSequence(out []*Outgoing) (last uint64) {
 	for _, o := range out {
 		seq := max(o.Sequence, o.storedBy)
@@ -119,9 +115,8 @@ func LastSequence(out []*Outgoing) (last uint64) {
 	return last
 }
 
-// StoreEach publishes, individually, each message in out that is not yet stored or rejected. It then waits for JetStream's
-// acknowledgements and records the result in each message. The caller must eventually call Cancel(out) to stop listening for
-// late responses.
+// StoreEach individually publishes the messages that are neither stored nor rejected, and records their results. The caller must eventually
+// call Cancel(out), to stop listening for late responses.
 func (s *Project) StoreEach(ctx context.Context, out []*Outgoing) {
 	for _, o := range out {
 		if o.Stored || o.Err != nil {
@@ -140,7 +135,6 @@ func (s *Project) StoreEach(ctx context.Context, out []*Outgoing) {
 	}
 }
 
-// awaitStored waits for the acknowledgement of a published message, and records the result in o.
 func (s *Project) awaitStored(ctx context.Context, o *Outgoing) {
 	var err error
 	switch {
@@ -168,13 +162,11 @@ func (s *Project) awaitStored(ctx context.Context, o *Outgoing) {
 	}
 }
 
-// mayBeStored reports whether a message may have been stored despite err. Only a rejection by JetStream is a definite
-// failure. If the wait ends without a response, as during shutdown, the result is unknown.
+// mayBeStored reports whether the result is unknown despite err, as during shutdown. Only a rejection by JetStream is definite.
 func mayBeStored(ctx context.Context, err error) bool {
 	return jsclient.IsTransient(err) || errors.Is(err, nats.ErrConnectionClosed) || ctx.Err() != nil && errors.Is(err, context.Cause(ctx))
 }
 
-// Cancel stops waiting for the publish acknowledgements of the messages.
 func Cancel(out []*Outgoing) {
 	for _, o := range out {
 		if o.call != nil {
@@ -200,9 +192,8 @@ func NewOutgoing(q *Queue, m domain.Message, id domain.MessageID) *Outgoing {
 	return o
 }
 
-// newExistenceProbe returns a probe message that tests whether the queue exists. The probe names a wrong expected stream, so the
-// leader of the queue's stream rejects it; a deleted queue has no responders. A stream info request would also work, but
-// takes seconds with many senders, because each server has only two API workers.
+// newExistenceProbe returns a message that names a wrong stream, so the leader rejects it; a deleted queue has no responders. A stream info
+// request takes seconds with many senders, because each server has only two API workers.
 func newExistenceProbe(q *Queue) *Outgoing {
 	return &Outgoing{isProbe: true, Message: &nats.Msg{
 		Subject: schema.MessageSubject(q.Ref.Queue, nil),
@@ -210,8 +201,7 @@ func newExistenceProbe(q *Queue) *Outgoing {
 	}}
 }
 
-// setOptionalHeaders adds headers to o for the hash of m's group key (like an SQS MessageGroupId) and for m's trace context, if m has
-// them. The trace context lets a consumer's trace link to the sender's.
+// setOptionalHeaders adds m's sender, trace context and group key hash, if it has them.
 func (o *Outgoing) setOptionalHeaders(m domain.Message) {
 	schema.Lineage{Sender: m.Sender}.Put(o.Message.Header)
 	if m.Trace != "" {
@@ -222,15 +212,10 @@ func (o *Outgoing) setOptionalHeaders(m domain.Message) {
 	}
 }
 
-// MessageID returns a random message ID if key is empty. Otherwise it derives the ID from that Idempotency-Key and the
-// message's index in the request, so a retry gets the same IDs on every node.
+// MessageID derives an ID from an Idempotency-Key and an index, the same for a retry on any node. Without a key it is random.
 func MessageID(ref domain.QueueRef, key string, index int) domain.MessageID {
 	if key == "" {
-		id, err := uuid.NewV7()
-		if err != nil {
-			panic("mapping: no randomness: " + err.Error())
-		}
-		return domain.MessageID(id.String())
+		return domain.MessageID(uuid.Must(uuid.NewV7()).String())
 	}
 	return DerivedID(fmt.Appendf(nil, "%s\n%s\n%d\n%s", ref.Project, ref.Queue, index, key))
 }

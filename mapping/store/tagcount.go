@@ -13,13 +13,11 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// To count the messages with given subjects from a position in the middle of a stream, JetStream reads every storage block
-// between that position and the nearer end of the stream, and blocks writes meanwhile. A node therefore caches such a count,
-// and updates it by reading only the messages that were sent or consumed since.
+// To count subjects from the middle of a stream, JetStream reads every block up to the nearer end, and blocks writes meanwhile. A node
+// therefore caches such a count, and updates it by reading only the messages that were sent or consumed since.
 
 const (
-	// cheapCount is the amount of stream data, in bytes, that is considered cheap to scan when counting messages by tag. Within
-	// this amount, the node counts without the cache, or reads the messages to update a cached count.
+	// cheapCount is how many bytes of a stream are cheap to scan, for a count without the cache or for an update of a cached one.
 	cheapCount = 16 << 20
 	// maxTagCounts limits a node's cached message counts per queue. Each count is for one tag filter.
 	maxTagCounts = 32
@@ -34,8 +32,7 @@ type tagCount struct {
 	exact        bool // whether the message count is exact; false if sends during the counting may have skewed it
 }
 
-// distance returns how many messages must be read to turn the cached message count c into a count for the sequence range
-// [to.from, to.end).
+// distance returns how many messages must be read to turn c into a count for the range of to.
 func (c tagCount) distance(to tagCount) uint64 {
 	return max(c.from, to.from) - min(c.from, to.from) + to.end - c.end
 }
@@ -46,9 +43,7 @@ type tagCounts struct {
 	all []tagCount
 }
 
-// near returns the newest cached message count that is close to want. A close count has the same tag filter, and needs at
-// most limit message reads to cover want's sequence range. near ignores counts that start before first, the stream's first
-// sequence number. It returns false if no count qualifies.
+// near returns the newest count with want's filter that is at most limit reads away, and does not start before the sequence first.
 func (t *tagCounts) near(want tagCount, first, limit uint64) (tagCount, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -67,8 +62,7 @@ func (t *tagCounts) len() int {
 	return len(t.all)
 }
 
-// put caches the message count c, replacing any earlier count for the same consumer group. It evicts the oldest count if the
-// cache is full.
+// put caches c in place of its group's earlier count. A full cache evicts the oldest.
 func (t *tagCounts) put(c tagCount) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -76,8 +70,7 @@ func (t *tagCounts) put(c tagCount) {
 	t.all = t.all[max(0, len(t.all)-maxTagCounts):]
 }
 
-// CountTagged counts the messages in queue q that match the tag filter of consumer group g, starting at sequence number
-// from.
+// CountTagged counts the messages from a sequence on that match the tag filter of g.
 func (s *Project) CountTagged(ctx context.Context, q *Queue, g schema.Group, from uint64) (uint64, error) {
 	if from <= 1 {
 		return s.countAtServer(ctx, q, g, from)
@@ -111,8 +104,7 @@ func (s *Project) countCached(ctx context.Context, q *Queue, g schema.Group, fro
 	return c.n, nil
 }
 
-// recount has JetStream count all messages that match c's tag filter, starting at sequence number c.from. before is the
-// stream's state before the call. exact is true if no message was sent shortly before or during the count.
+// recount has JetStream count c, given the stream's state before. exact means that no message was sent shortly before or meanwhile.
 func (s *Project) recount(ctx context.Context, q *Queue, c tagCount, before jetstream.StreamState) (n uint64, exact bool, err error) {
 	idle := time.Since(before.LastTime) > replicaLag
 	if n, err = s.countAtServer(ctx, q, c.filter, c.from); err != nil || !idle {
@@ -122,8 +114,7 @@ func (s *Project) recount(ctx context.Context, q *Queue, c tagCount, before jets
 	return n, after.State.LastSeq == before.LastSeq, err
 }
 
-// updateCount computes the number of messages in c's sequence range that match c's tag filter, by adjusting the cached count
-// old. It returns false if a read fails.
+// updateCount computes c from the cached count old. It returns false if a read fails.
 func (s *Project) updateCount(ctx context.Context, q *Queue, old, c tagCount) (uint64, bool) {
 	sent, ok1 := s.countByReading(ctx, q, c.filter, old.end, c.end)
 	rewound, ok2 := s.countByReading(ctx, q, c.filter, c.from, old.from)
@@ -132,9 +123,8 @@ func (s *Project) updateCount(ctx context.Context, q *Queue, old, c tagCount) (u
 	return total - min(passed, total), ok1 && ok2 && ok3
 }
 
-// countByReading counts the messages in the sequence range [from, end) that match the tag filter of consumer group g. It
-// filters locally, because a filtered read makes JetStream do an expensive count. It returns false if a message cannot be
-// read.
+// countByReading counts the matching messages in [from, end), or returns false if one cannot be read. It filters locally, because a
+// filtered read makes JetStream do an expensive count.
 func (s *Project) countByReading(ctx context.Context, q *Queue, g schema.Group, from, end uint64) (n uint64, ok bool) {
 	for from < end {
 		got, err := s.Account.ScanToEnd(ctx, schema.StreamName(q.Ref.Queue), ">", from, int(min(end-from, 500)), 1<<20)
@@ -154,9 +144,8 @@ func (s *Project) countByReading(ctx context.Context, q *Queue, g schema.Group, 
 	return n, true
 }
 
-// countAtServer has JetStream count the messages that match the tag filter of consumer group g, starting at sequence number
-// from. The subject filters for "has all of these tags" are disjoint, so their counts are added. Those for different tags
-// overlap, so "has any of these tags" is computed by inclusion-exclusion.
+// countAtServer is CountTagged without the cache. The subject filters for "all of these tags" are disjoint, so their counts are added.
+// Those for different tags overlap, so "any of these tags" is computed by inclusion-exclusion.
 func (s *Project) countAtServer(ctx context.Context, q *Queue, g schema.Group, from uint64) (uint64, error) {
 	if g.Match == domain.AllTags {
 		return s.countAll(ctx, q, g.MessageTags, from)

@@ -25,9 +25,8 @@ type tagSets struct {
 }
 
 const (
-	// A queue has a limit on its tag sets (distinct combinations of message tags). Reading the current tag sets from the stream
-	// is expensive. For tagSetsTTL after a read, a node therefore accepts new tag sets without reading again. It accepts at most
-	// 1/tagSetShares of the remaining allowance in this way.
+	// Reading a queue's tag sets is expensive. For tagSetsTTL after a read, a node therefore accepts new ones without another, up to
+	// 1/tagSetShares of the remaining allowance.
 	tagSetShares = 16
 	tagSetsTTL   = time.Second
 )
@@ -41,15 +40,7 @@ func (l *tagSets) drop() {
 	}
 }
 
-// CheckMessageTags returns an error if one message with the given tags would exceed the queue's limit on tag sets
-// (distinct combinations of message tags).
-func (s *Project) CheckMessageTags(ctx context.Context, q *Queue, tags []string) error {
-	return s.CheckBatch(q).MessageTags(ctx, tags)
-}
-
-// admitTagSet returns an error if subject encodes a new combination of message tags, and the queue already has the maximum
-// number of combinations (schema.MaxTagSets). pending lists the subjects of accepted messages that are not stored yet,
-// which count too.
+// admitTagSet fails if subject is a new tag set beyond schema.MaxTagSets. The subjects of pending messages count too.
 func (s *Project) admitTagSet(ctx context.Context, q *Queue, subject string, pending []string) error {
 	end := time.Now().Add(jsclient.FailoverTimeout) // start the timeout before waiting for the lock; earlier lock holders time out sooner
 	if err := q.tagSets.lock.Take(ctx); err != nil {

@@ -20,7 +20,7 @@ func TestSendTimesOutWhileTagSetsAreLocked(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		begin := time.Now()
-		if err := new(Project).CheckMessageTags(ctx, q, []string{"red"}); !Has(err, errcode.Unavailable) || time.Since(begin) != time.Second {
+		if err := new(Project).CheckBatch(q).MessageTags(ctx, []string{"red"}); !Has(err, errcode.Unavailable) || time.Since(begin) != time.Second {
 			t.Errorf("it ends after %v with %v", time.Since(begin), err)
 		}
 	})
