@@ -16,8 +16,7 @@ const (
 	SQSDeadQueueARN = "dms.dead-letter-arn"
 )
 
-// DeadQueueName returns the name under which the redrive policy finds a recreated dead-letter queue. It returns "" if the
-// policy is bound to one queue ID.
+// DeadQueueName returns the name by which the redrive policy finds a recreated dead-letter queue, or "" if it is bound to an ID.
 func (q NewQueue) DeadQueueName() string {
 	var policy struct {
 		DeadLetterTargetArn string `json:"DeadLetterTargetArn"`

@@ -22,7 +22,6 @@ type Meter struct {
 	err            error
 }
 
-// NewMeter returns a meter that allows MaxFilterSteps.
 func NewMeter(ctx context.Context) *Meter { return &Meter{ctx: ctx} }
 
 // Spend charges for work that is about to be done, and reports whether it may be done. After the first false, every call returns false.
@@ -53,9 +52,6 @@ func (m *Meter) SpendOnNumber(text string) bool {
 	}
 	return m.Spend(steps)
 }
-
-// Spent returns the steps charged so far.
-func (m *Meter) Spent() int { return m.spent }
 
 // Err returns ErrFilterCost or the context's cause once Spend has returned false.
 func (m *Meter) Err() error { return m.err }

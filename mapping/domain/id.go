@@ -9,8 +9,7 @@ import (
 	"github.com/google/uuid"
 )
 
-// QueueID is a random UUID with 36 lower-case characters. An id is never used again for another
-// queue.
+// QueueID is a random UUID of 36 lower-case characters. It is never reused.
 type QueueID string
 
 // GroupID is "g-" and a random UUID with 36 lower-case characters.
@@ -22,13 +21,11 @@ type Handle string
 // MessageID is the id of a stored message. A send returns it if the producer wants that.
 type MessageID string
 
-// QueueRef names a queue of a project.
 type QueueRef struct {
 	Project tenancy.ProjectID `json:"Project"`
 	Queue   QueueID           `json:"Queue"`
 }
 
-// GroupRef names a consumer group of a queue.
 type GroupRef struct {
 	QueueRef
 	Group GroupID `json:"Group"`

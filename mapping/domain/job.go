@@ -40,15 +40,13 @@ const (
 type Redrive struct {
 	Target Target  `json:"Target"`
 	Other  QueueID `json:"Other"` // for ToOther
-	// Sequences identify the chosen dead letters, as a peek has returned them. If there
-	// are none, the search chooses.
+	// Sequences selects dead letters as a peek has returned them. Without any, Search does.
 	Sequences []uint64 `json:"Sequences"`
 	Search    Search   `json:"Search"`
 	Rate      int      `json:"Rate"`   // messages in a second at most; 0 means no limit
 	Stop      bool     `json:"Stop"`   // at the first message that cannot be moved
 	DryRun    bool     `json:"DryRun"` // only count
-	// Queued says that messages are moved that SQS clients would receive, and no dead letters of a group. OtherName is the name
-	// of Other then.
+	// Queued moves the messages that SQS clients would receive, not a group's dead letters. OtherName is then the name of Other.
 	Queued    bool   `json:"Queued,omitempty"`
 	OtherName string `json:"OtherName,omitempty"`
 	// Permitted lists the queues that the starter of a job with the target ToSources manages. Empty means all queues.
@@ -61,7 +59,6 @@ type Redrive struct {
 // ProblemOverQuota is the Problem of a move task that lacks storage.
 const ProblemOverQuota = "the project's storage quota is exhausted: consume or purge messages, or raise the quota"
 
-// Validate checks all that needs no look-up.
 func (r Redrive) Validate() error {
 	switch r.Target {
 	case ToGroup, ToQueue:
@@ -84,7 +81,6 @@ func (r Redrive) Validate() error {
 	return r.Search.Validate()
 }
 
-// JobState is how far a job is.
 type JobState string
 
 const (

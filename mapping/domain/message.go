@@ -20,30 +20,26 @@ const (
 
 // Message is one message to send.
 type Message struct {
-	// Payload is the JSON object that consumers get as "message": body, attributes and tags. The
-	// values are byte for byte as they were sent. If there are tags, they are the last field,
-	// without white space.
+	// Payload is the JSON object that consumers get as "message": body, attributes and tags, each byte for byte as sent. Tags are the last
+	// field, without whitespace.
 	Payload     []byte
 	MessageTags []string // at most 3, each 1 to 64 letters, digits, "-" and "_"
-	// GroupKey is the key of messages that belong together, at most MaxGroupKey characters. It is
-	// also in the payload. A FIFO queue keeps the order of each key. A NORMAL queue delivers
-	// round-robin across keys.
+	// GroupKey, of at most MaxGroupKey characters, is also in the payload. A FIFO queue keeps the order of each key. A NORMAL queue
+	// delivers round-robin across keys.
 	GroupKey string
 	Delay    time.Duration // 0 to MaxDelay; the message is invisible until it has passed
 	At       time.Time     // when the delay ends, if the sender has given a time; see Schedule
 	NoDelay  bool          // a Delay of 0 is meant; otherwise a send replaces it with the queue's SendDelay
 	Trace    string        // W3C traceparent of the send, kept beside the payload; "" unless it is sampled
 	Sender   string        // the sender's account, if it is another project's
-	// Once, if set, is stored once in a FIFO queue within OnceFor. The response to a later message with the same text is that
-	// to the first.
+	// Once, if set, deduplicates the message in a FIFO queue for OnceFor. A duplicate gets the response of the first.
 	Once string
 }
 
 // ScheduleRule describes the times that Schedule accepts.
 const ScheduleRule = "a time such as 2030-01-31T09:00:00Z, at most 366d ahead"
 
-// Schedule delays the message until a time in RFC 3339, and reports whether that is valid. A time that has passed still gives a delay,
-// so that a late retry is deduplicated in the same stream as its first attempt.
+// Schedule delays the message until a valid RFC 3339 time. A past one still gives a delay, so that a late retry finds its first attempt.
 func (m *Message) Schedule(at string) bool {
 	var err error
 	m.At, err = time.Parse(time.RFC3339, at)
@@ -62,11 +58,9 @@ func ValidateMessageTag(s string) error {
 	return nil
 }
 
-// Send is one request to store messages.
 type Send struct {
 	Messages []Message // 1 to MaxBulkSend
-	// Key makes the request repeatable. Within two minutes, messages with the same key and index
-	// get the same id and are stored once. Empty means no key.
+	// Key, if set, makes the request idempotent: for two minutes, messages with the same key and index get one ID and are stored once.
 	Key string
 	// InOrder stores the messages in their order, each with an outcome of its own. They must not be delayed.
 	InOrder bool
@@ -104,9 +98,6 @@ const (
 	Redriven                 // dead letters that a redrive gave back to the group; consumed with the queue's messages
 )
 
-// Again is another name of Redriven.
-const Again = Redriven
-
 // Match says how a filter combines its tags.
 type Match uint8
 
@@ -117,7 +108,6 @@ const (
 	GroupsTags
 )
 
-// Receive is one request to consume.
 type Receive struct {
 	Kind        Kind
 	Max         int           // 1 to MaxBulkReceive
@@ -131,15 +121,13 @@ type Receive struct {
 	// Attempt, if set, names the request; Max is then at most MaxBatch. Within AttemptFor, a request with the same name gets the same
 	// deliveries and restarts their visibility timeout, provided that all are in flight and none was extended.
 	Attempt string
-	// Until ends the wait early when it is closed. If the queue or group does not exist, that is
-	// still an error.
+	// Until ends the wait when it is closed. A missing queue or group is still an error.
 	Until <-chan struct{}
 }
 
 // AttemptFor is for how long a receive can be repeated, from its first delivery.
 const AttemptFor = 5 * time.Minute
 
-// Delivery is one message handed to a consumer.
 type Delivery struct {
 	Payload []byte // as stored; see Message.Payload
 	Handle  Handle
@@ -153,8 +141,7 @@ type Meta struct {
 	Sequence    uint64    // its sequence number in the store it was read from
 	Sent        time.Time // when it became visible; for a dead letter of earlier versions, when it died
 	MessageTags []string  // only for a dead letter, because its message has no tags
-	// Deliveries is how often the message was offered to the group, with this time. In NORMAL
-	// queues this includes offers to consumers who had stopped waiting.
+	// Deliveries counts the deliveries to the group, including this one, and in NORMAL queues those to polls that had ended.
 	Deliveries int
 	First      time.Time // when it was first delivered; zero if that is not on record
 	DeadFrom   string    // the name of the queue whose dead letter it is, if it was moved from there
@@ -163,9 +150,8 @@ type Meta struct {
 	Sender     string    // see Message.Sender
 }
 
-// Batch has the deliveries for one request, in the order in which they must be acknowledged. If the
-// consumer cannot be sent them, call Return. They then go back to the queue at once, and do not
-// count as failed.
+// Batch has the deliveries of one request, in the order in which they must be acknowledged. If they cannot be sent to the consumer, Return
+// requeues them at once without counting a failure.
 type Batch struct {
 	ID         string // the same on all nodes
 	Deliveries []Delivery
@@ -178,9 +164,8 @@ type Ack struct {
 	Success bool
 	// Released gives the message back and counts no failure. Success is false then.
 	Released bool
-	// Delay is how long a failed message stays hidden, 0 to MaxHold. The messages behind it return
-	// at once, on a FIFO queue together with it. Reason is why the message failed, at most
-	// MaxReason characters. It is for failures only, and is kept with the dead letter.
+	// Delay, up to MaxHold, hides a failed message. Those behind it return at once, or with it in a FIFO queue. Reason, of at most
+	// MaxReason characters, says why it failed, and is kept with the dead letter.
 	Delay  time.Duration
 	Reason string
 }
@@ -199,7 +184,6 @@ type HandleUse struct {
 	Hide time.Duration
 }
 
-// Extend is a request to extend the visibility timeout of a delivery.
 type Extend struct {
 	Handle  Handle
 	AckWait time.Duration // from now; at most MaxHold from when it was delivered

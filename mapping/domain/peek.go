@@ -11,8 +11,7 @@ import (
 const (
 	MaxPeek     = 200 // messages of one page
 	DefaultPeek = 100
-	// MaxSearchText is the largest size of the text, the filter and each attribute of a search, in
-	// bytes.
+	// MaxSearchText limits the bytes of the text, the filter and each attribute of a search.
 	MaxSearchText = 1024
 	// MaxSearchAttributes is how many attributes one search may specify.
 	MaxSearchAttributes = 10
@@ -40,14 +39,12 @@ type Search struct {
 	Filter      string      `json:"Filter"`     // a CEL expression that is true
 }
 
-// Attribute is an attribute of a message and its value. A value that is no JSON string is written
-// as JSON.
+// Attribute is a message attribute. A value that is not a JSON string is written as JSON.
 type Attribute struct {
 	Name  string `json:"Name"`
 	Value string `json:"Value"`
 }
 
-// Validate checks one attribute of a search.
 func (a Attribute) Validate() error {
 	if a.Name == "" || len(a.Name)+len(a.Value) > MaxSearchText {
 		return errcode.Errorf(errcode.BadParameters, "an attribute must have a name, and at most %d bytes with its value", MaxSearchText)
@@ -92,8 +89,7 @@ type Peek struct {
 	Source Source  `json:"Source"`
 	Group  GroupID `json:"Group"`  // "" unless the source is that of a group
 	Newest bool    `json:"Newest"` // newest first
-	// FromSequence and FromTime say where to begin. Only one may be given. Without them, the peek
-	// begins at the oldest or newest message.
+	// At most one of FromSequence and FromTime sets the start. The default is the oldest or newest message.
 	FromSequence uint64    `json:"FromSequence"`
 	FromTime     time.Time `json:"FromTime"`
 	Limit        int       `json:"Limit"`  // 1 to MaxPeek
@@ -102,7 +98,6 @@ type Peek struct {
 	Holders      []Holder  `json:"Holders,omitempty"` // for InDead: their dead letters follow those that the groups store
 }
 
-// Validate checks all that needs no look-up.
 func (p Peek) Validate() error {
 	switch p.Source {
 	case InQueue, InDelay:
@@ -126,9 +121,7 @@ func (p Peek) Validate() error {
 	return p.Search.Validate()
 }
 
-// Page is what a peek has found. One page looks only at a limited number of messages and bytes, for
-// a limited time. So it may have fewer messages than wanted although there are more. Then Next is
-// set.
+// Page is the result of a peek. Its scan is limited in messages, bytes and time, so it may be short although Next is set.
 type Page struct {
 	Messages     []Peeked
 	Next         string // cursor of the following page; "" when there is nothing more
@@ -152,8 +145,7 @@ const (
 
 // Peeked is one message that was looked at.
 type Peeked struct {
-	// Sequence is the sequence number of the message in its store. For dead letters and delayed messages that
-	// is the project's, otherwise the queue's. Sequence numbers grow and are never reused.
+	// Sequence is that in the queue, or for dead letters and delayed messages in the project. Sequences grow and are never reused.
 	Sequence    uint64
 	ID          MessageID // "" for dead letters of earlier versions, which did not keep it
 	Sent        time.Time // when it became visible, or was sent with a delay; see Meta.Sent

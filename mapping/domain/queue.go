@@ -34,14 +34,12 @@ type NewQueue struct {
 	Name        string
 	Description *string // nil if none was ever given, which is not the same as ""
 	Mode        Mode
-	// MaxConsumeCount is how often a message may fail in a group before it becomes a dead letter, 1
-	// to 100. 0 means that the queue has no dead letters.
+	// MaxConsumeCount is how often a message may fail in a group before it is dead-lettered, 1 to 100; 0 means never.
 	MaxConsumeCount int
 	Keep            Keep
 	KeepFor         time.Duration // 0 is Retention
 	MaxBytes        int64         // above which the queue rejects sends; 0 is no limit
-	// SQS is what clients of Amazon SQS have set, letter for letter; nil is that the queue is not one of theirs. Names that
-	// begin with "dms." are ours.
+	// SQS has the attributes exactly as SQS clients have set them, and is nil for other queues. Names that start with "dms." are internal.
 	SQS map[string]string
 	// Owner is that of the definitions file that has created or adopted the queue, or "".
 	Owner string
@@ -86,7 +84,6 @@ func (k Keep) validate() error {
 // DeadLetters reports whether messages become dead letters after MaxConsumeCount failures.
 func (q NewQueue) DeadLetters() bool { return q.MaxConsumeCount > 0 }
 
-// Validate checks all that needs no look-up.
 func (q NewQueue) Validate() error {
 	if err := validateMaxBytes(&q.MaxBytes); err != nil {
 		return err
@@ -163,7 +160,6 @@ type QueueChange struct {
 	MaxBytes        *int64
 }
 
-// Validate checks all that needs no look-up.
 func (c QueueChange) Validate() error {
 	if c == (QueueChange{}) {
 		return errcode.Errorf(errcode.BadManageBody, "the update is empty: set description, redrive_policy, max_consume_count, retention_hours, keep or max_bytes")
@@ -200,7 +196,6 @@ type Purge struct {
 // Search returns the conditions on the dead letters' contents.
 func (p Purge) Search() Search { return Search{Filter: p.Filter}.Where("cause", p.Cause) }
 
-// Validate checks all that needs no look-up.
 func (p Purge) Validate() error {
 	if (len(p.Sequences) > 0 || !p.Search().Empty()) && p.Source != InDead {
 		return errcode.Errorf(errcode.BadManageBody, `sequences, cause and filter require source "dead_letters"`)
@@ -238,7 +233,6 @@ const (
 	AtSequence PositionKind = "sequence"
 )
 
-// Validate checks all that needs no look-up.
 func (p Position) Validate() error {
 	switch p.To {
 	case AtBegin, AtEnd:
@@ -303,12 +297,7 @@ func (q Queue) SendDelay() time.Duration {
 }
 
 func plainName(s string) bool {
-	for i := range len(s) {
-		switch c := s[i]; {
-		case c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z', c >= '0' && c <= '9', c == '-', c == '_':
-		default:
-			return false
-		}
-	}
-	return true
+	return !strings.ContainsFunc(s, func(c rune) bool {
+		return !(c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '-' || c == '_')
+	})
 }

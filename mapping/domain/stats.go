@@ -7,8 +7,7 @@ import (
 	"dms/tenancy/audit"
 )
 
-// QueueStats is the state of a queue and its groups at one moment, for the monitoring. Unknown
-// values are omitted. So if a group is not in Groups, it may still exist.
+// QueueStats is the state of a queue and its groups at one moment. Unknown values are omitted, so a group may exist unlisted.
 type QueueStats struct {
 	Ref  QueueRef
 	Name string
@@ -88,7 +87,6 @@ type OutcomeCounts struct {
 	Unknown      int64 `json:"Unknown"`
 }
 
-// Sum is the number of messages with any outcome.
 func (c OutcomeCounts) Sum() int64 {
 	return c.Acknowledged + c.DeadLettered + c.Filtered + c.Discarded + c.Skipped + c.Expired + c.Unknown
 }
@@ -125,7 +123,6 @@ type Caller struct {
 
 type callerKey struct{}
 
-// WithCaller returns a context with the caller.
 func WithCaller(ctx context.Context, c Caller) context.Context {
 	return context.WithValue(ctx, callerKey{}, c)
 }

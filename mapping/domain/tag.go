@@ -27,7 +27,6 @@ type TagValues struct {
 	Values []string
 }
 
-// Validate checks a tag that is to be stored.
 func (t Tag) Validate() error {
 	if err := ValidateTagKey(t.Key); err != nil {
 		return err
@@ -64,8 +63,7 @@ type TagQuery struct {
 	NameContains             string
 }
 
-// Validate checks the limits of a search: at most 10 keys with at most 10 values in each list, keys
-// of at most 127 and values of at most 255 characters.
+// Validate checks the limits of a search, and that no list has a key twice.
 func (q TagQuery) Validate() error {
 	for _, list := range [][]TagValues{q.All, q.Any, q.NotAll, q.NotAny} {
 		if len(list) > MaxTags {
@@ -85,7 +83,6 @@ func (q TagQuery) Validate() error {
 	return nil
 }
 
-// Validate checks one key of a search, and its values.
 func (t TagValues) Validate() error {
 	if n := utf8.RuneCountInString(t.Key); n < 1 || n > maxSearchTagKey {
 		return errcode.Errorf(errcode.BadTagKey, "a tag key of a search must have 1 to 127 characters")

@@ -14,17 +14,14 @@ const TopicPrefix = "topic:"
 
 // Limits of topics, filters and targets.
 const (
-	MaxTopics       = tenancy.MaxTopics                    // per project, by default
-	MaxTargetGroups = tenancy.DefaultSubscriptionsPerTopic // per queue, by default, in addition to the groups that consumers poll
-	MaxFilterPolicy = 16 << 10                             // bytes of a subscription's filter policy
-	MaxRoutingBytes = 256 << 10                            // of all groups of a queue, as stored
+	MaxFilterPolicy = 16 << 10  // bytes of a subscription's filter policy
+	MaxRoutingBytes = 256 << 10 // of all groups of a queue, as stored
 	maxTopicName    = 256
 
 	MaxSharedTopics        = 100 // of other projects that one queue lists
 	MaxSharedSubscriptions = 10  // that one project can create on a topic of another
 )
 
-// IsTopic reports whether the queue stores an SNS topic.
 func (q NewQueue) IsTopic() bool { return strings.HasPrefix(q.Name, TopicPrefix) }
 
 // CountTopics returns how many of the queues are topics.

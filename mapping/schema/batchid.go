@@ -13,26 +13,22 @@ import (
 	"github.com/google/uuid"
 )
 
-// BatchID identifies one bulk send request, which is stored as a JetStream atomic batch. JetStream stores the batch ID and
-// the position in the batch with every message. Message IDs are computed from those two values, so they need no header of
-// their own. This requires version 6 of the DMS data format.
+// BatchID identifies a bulk send, which is stored as an atomic batch. JetStream stores the batch ID and the position with every message, so
+// message IDs derive from those and need no header. This requires data format 6.
 //
 // The first six bytes hold the time in Unix milliseconds, and the other five are random.
 type BatchID [11]byte
 
-// batchHeaderLength is the length in characters of an encoded BatchID. It distinguishes a BatchID from the IDs of other
-// atomic batches, which have up to 13 characters, or 36 in earlier DMS versions.
+// batchHeaderLength distinguishes a BatchID from the IDs of other batches, which have up to 13 characters, or 36 in earlier versions.
 const batchHeaderLength = 16
 
-// NewBatchID returns a new, partly random ID for a bulk send request that arrives at the given time.
 func NewBatchID(now time.Time) (b BatchID) {
 	binary.BigEndian.PutUint64(b[:], uint64(now.UnixMilli())<<16)
 	rand.Read(b[6:]) // crypto/rand.Read never returns an error
 	return b
 }
 
-// Header returns the JetStream batch ID for one publish attempt. Each attempt needs its own ID, because the stream
-// leader may still buffer the first messages of an earlier attempt.
+// Header returns the batch ID for one attempt. Each needs its own, because the leader may still buffer messages of an earlier one.
 func (b BatchID) Header(attempt int) string {
 	return base64.RawURLEncoding.EncodeToString(append(b[:], byte(attempt)))
 }
@@ -57,8 +53,7 @@ func BatchIDOf(message domain.MessageID) (b BatchID, ok bool) {
 	return b, true
 }
 
-// HasBatchID reports whether a stored message was sent in a bulk request, so that its message ID is computed from the
-// BatchID in its headers.
+// HasBatchID reports whether a stored message's ID derives from a BatchID in its headers.
 func HasBatchID(m jsclient.Message) bool {
 	_, ok := idFromBatch(m)
 	return ok

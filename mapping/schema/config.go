@@ -13,8 +13,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// This file defines the configuration of every stream in a project's NATS account. A golden test checks these
-// configurations, because a change here changes the on-disk format.
+// This file configures every stream of a project. A golden test checks it, because a change here changes the on-disk format.
 
 const (
 	Replicas     = 3
@@ -22,13 +21,11 @@ const (
 	// MaxStored is the maximum size in bytes of a stored message. SQS clients send up to 1 MiB of text, which JSON escaping
 	// may double. The rest is for the JSON envelope, tags and headers.
 	MaxStored = 2<<20 + 64<<10
-	// LargestPayload is the maximum payload size in bytes. It leaves room within MaxStored for the headers of a delayed
-	// message.
+	// LargestPayload leaves room within MaxStored for the headers of a delayed message.
 	LargestPayload = MaxStored - 4<<10
 )
 
-// Keys under which the metadata of a queue's stream stores the attributes that the queue was created with. The values never
-// change.
+// Keys of the stream metadata that holds the attributes that a queue was created with. The values never change.
 const (
 	metaName        = "dms.name"
 	metaMode        = "dms.mode"
@@ -41,8 +38,7 @@ const (
 	metaCreated     = "dms.created" // key of the creation time in Unix milliseconds, by which queue listings are sorted
 )
 
-// baseConfig returns the base configuration of all streams: three replicas on disk, a message size limit, and
-// discarding of the oldest messages when a limit is reached.
+// baseConfig returns the configuration that all streams start from.
 func baseConfig(name string, subjects ...string) jetstream.StreamConfig {
 	return jetstream.StreamConfig{
 		Name:              name,
@@ -61,8 +57,7 @@ func baseConfig(name string, subjects ...string) jetstream.StreamConfig {
 	}
 }
 
-// QueueConfig returns the configuration of a queue's stream. The stream holds only the queue's messages, and they
-// expire from the front, so its sequence numbers have no gaps.
+// QueueConfig configures a queue's stream. It holds only messages, which expire from the front, so its sequences have no gaps.
 func QueueConfig(id domain.QueueID, q domain.NewQueue, created time.Time) jetstream.StreamConfig {
 	c := baseConfig(StreamName(id), QueueSubjects(id), NameSubject(q.Name))
 	c.AllowAtomicPublish = true
@@ -101,8 +96,7 @@ func QueueConfig(id domain.QueueID, q domain.NewQueue, created time.Time) jetstr
 	return c
 }
 
-// WithRetention returns the queue stream configuration c with the given message retention period. It also sets the
-// deduplication window, because JetStream rejects a window longer than the retention period.
+// WithRetention sets a queue stream's retention, and its deduplication window, which JetStream does not allow to be longer.
 func WithRetention(c jetstream.StreamConfig, retention time.Duration) jetstream.StreamConfig {
 	window := dedupeWindow
 	if _, sqs := c.Metadata[metaSQS]; sqs && c.Metadata[metaMode] == string(domain.FIFO) {
@@ -112,8 +106,7 @@ func WithRetention(c jetstream.StreamConfig, retention time.Duration) jetstream.
 	return c
 }
 
-// ParseQueueConfig reads a queue's attributes from the stream configuration that QueueConfig built. It returns an error if
-// the stream's metadata is malformed.
+// ParseQueueConfig is the inverse of QueueConfig. It fails if the stream's metadata is malformed.
 func ParseQueueConfig(ref domain.QueueRef, c jetstream.StreamConfig) (domain.Queue, error) {
 	created, err := strconv.ParseInt(c.Metadata[metaCreated], 10, 64)
 	if err != nil {
@@ -141,9 +134,8 @@ func ParseQueueConfig(ref domain.QueueRef, c jetstream.StreamConfig) (domain.Que
 	return q, nil
 }
 
-// CtlConfig returns the configuration of a project's control bucket: a key-value stream of metadata records that are updated
-// by compare-and-set. It has no age limit, because records must outlive messages. Direct reads are off, because a follower
-// may return a stale record.
+// CtlConfig configures the control bucket, the key-value stream of a project's records. It has no age limit, because records must outlive
+// messages. Direct reads are off, because a follower may return a stale record.
 func CtlConfig() jetstream.StreamConfig {
 	c := baseConfig(CtlStream, CtlPrefix+">")
 	c.MaxMsgSize = 0
@@ -158,8 +150,7 @@ func CtlConfig() jetstream.StreamConfig {
 	return c
 }
 
-// DeadConfig returns the configuration of the stream that stores the dead letters of all groups of a project. Package store
-// raises its retention when a queue needs that.
+// DeadConfig configures the stream of all dead letters of a project. Package store raises its retention when a queue needs that.
 func DeadConfig() jetstream.StreamConfig {
 	c := baseConfig(DeadStream, "dead.>")
 	c.MaxAge = domain.Retention
@@ -167,8 +158,7 @@ func DeadConfig() jetstream.StreamConfig {
 	return c
 }
 
-// DelayConfig returns the configuration of the stream that stores delayed messages until they are due. It has no age
-// limit: a delay may exceed the retention period, which starts when the message enters its queue.
+// DelayConfig configures the stream of delayed messages. It has no age limit, because retention starts only when a message is due.
 func DelayConfig() jetstream.StreamConfig {
 	c := baseConfig(DelayStream, "dly.>", "due.>")
 	c.AllowMsgTTL = true
@@ -176,8 +166,7 @@ func DelayConfig() jetstream.StreamConfig {
 	return c
 }
 
-// GroupsConfig returns the configuration of the stream that stores the consumer-group journals of all queues of a project. A
-// journal is the log of state changes, such as deliveries and acknowledgements, of a queue's consumer groups.
+// GroupsConfig configures the stream of a project's journals. A journal logs the state changes of one queue's consumer groups.
 func GroupsConfig() jetstream.StreamConfig {
 	c := baseConfig(GroupsStream, JournalPrefix+"*")
 	c.Discard = jetstream.DiscardNew

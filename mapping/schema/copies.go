@@ -15,8 +15,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// SpillStream is the name of the stream that holds copies of unfinished messages: those that a consumer group still needs.
-// The copies let DMS purge the originals from the queue's stream, along with the finished messages around them.
+// SpillStream holds copies of messages that a group still needs, so that they and the settled ones around them can be purged.
 const SpillStream = "aside"
 
 const (
@@ -26,13 +25,11 @@ const (
 	metaEpoch    = "dms.epoch"
 )
 
-// SpillConfig returns the configuration of SpillStream, which holds copies of unfinished messages from all queues of a
-// project. The stream has no age limit, because each queue has its own retention period.
+// SpillConfig configures SpillStream. It has no age limit, because each queue has its own retention.
 func SpillConfig() jetstream.StreamConfig { return baseConfig(SpillStream, spillPrefix+">") }
 
-// RestoredSpill returns c with a new random restore ID, called the epoch. c is the configuration of SpillStream, the stream
-// of message copies. A changed epoch tells nodes that the stream comes from a backup. A backup captures the copies and the
-// consumer-group state at different times.
+// RestoredSpill gives the configuration of SpillStream a new random epoch. That tells nodes that the stream comes from a backup, which
+// captures the copies and the journals at different times.
 func RestoredSpill(c jetstream.StreamConfig) jetstream.StreamConfig {
 	metadata := make(map[string]string)
 	maps.Copy(metadata, c.Metadata)
@@ -41,8 +38,7 @@ func RestoredSpill(c jetstream.StreamConfig) jetstream.StreamConfig {
 	return c
 }
 
-// SpillEpoch returns the random ID that the latest restore from a backup wrote to c, the configuration of SpillStream. It
-// returns "" if that stream was never restored.
+// SpillEpoch returns the epoch that RestoredSpill has set, or "" if the stream was never restored.
 func SpillEpoch(c jetstream.StreamConfig) string { return c.Metadata[metaEpoch] }
 
 // CopiesFilter returns the subject filter for all copies of a queue's messages in SpillStream.
@@ -55,8 +51,7 @@ func copyPrefix(id domain.QueueID, seq uint64) string {
 	return spillPrefix + QueueToken(id) + "." + strconv.FormatUint(seq, 10) + "."
 }
 
-// ParseCopySubject parses the subject of a message copy in SpillStream, and returns the sequence number and subject of the
-// original message. ok is false for any other subject.
+// ParseCopySubject returns the sequence and subject of a copy's original. ok is false for any other subject.
 func ParseCopySubject(subject string) (seq uint64, original string, ok bool) {
 	rest, ok := strings.CutPrefix(subject, spillPrefix)
 	tokens := strings.SplitN(rest, ".", 3)
@@ -67,8 +62,7 @@ func ParseCopySubject(subject string) (seq uint64, original string, ok bool) {
 	return seq, "q." + tokens[0] + "." + tokens[2], err == nil
 }
 
-// CopyOf returns a copy of queue message m for publishing to SpillStream. A header makes JetStream reject the publish if
-// that stream already has a copy of m.
+// CopyOf returns the copy of m for SpillStream. JetStream rejects it if the stream already has one.
 func CopyOf(id domain.QueueID, m jsclient.Message) *nats.Msg {
 	c := nats.NewMsg(copyPrefix(id, m.Seq) + strings.TrimPrefix(m.Subject, "q."+QueueToken(id)+"."))
 	c.Data = m.Payload

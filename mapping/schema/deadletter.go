@@ -30,8 +30,7 @@ type DeadLetter struct {
 	Retention            time.Duration // of its queue
 }
 
-// InQueue builds the message that stores l in the dead-letter queue target, and returns it with its deduplication ID. m is the failed
-// message as it is stored.
+// InQueue returns the message that stores l in a dead-letter queue, and its deduplication ID. m is the failed message as stored.
 func (l DeadLetter) InQueue(target domain.QueueID, m jsclient.Message) (letter *nats.Msg, id string) {
 	letter, id = l.Message()
 	letter.Subject = MessageSubject(target, l.Tags(m))
@@ -102,14 +101,7 @@ func MarkedGroupKey(f jsclient.Message) string {
 }
 
 // FirstReceived returns when a dead letter was first delivered, before it failed. It is zero for other messages.
-func FirstReceived(f jsclient.Message) time.Time {
-	if text := f.Header.Get(headerReceived); text != "" {
-		if at, err := strconv.ParseInt(text, 10, 64); err == nil {
-			return time.Unix(0, at)
-		}
-	}
-	return time.Time{}
-}
+func FirstReceived(f jsclient.Message) time.Time { return headerTime(f, headerReceived) }
 
 // HolderGroup returns the group whose backlog is the content of a dead-letter queue: its SQS group, or else its first, or else "".
 func (r *Record) HolderGroup() domain.GroupID {
@@ -122,8 +114,7 @@ func (r *Record) HolderGroup() domain.GroupID {
 	return ""
 }
 
-// FailedElsewhere returns the source queue's name and the failure count of a message in a dead-letter queue. For other
-// messages it returns "" and 0.
+// FailedElsewhere returns the source queue's name and the failure count of a message in a dead-letter queue, or else "" and 0.
 func FailedElsewhere(f jsclient.Message) (queue string, failures int) {
 	if queue = f.Header.Get(headerDeadFrom); queue != "" {
 		failures, _ = strconv.Atoi(f.Header.Get(headerFailures)) // DeadLetter.Message always writes a valid number
@@ -131,8 +122,7 @@ func FailedElsewhere(f jsclient.Message) (queue string, failures int) {
 	return queue, failures
 }
 
-// redriveSuffix returns the subject and ID suffix for a redriven message that failed again. The suffix keeps the new dead
-// letter from being a duplicate of the earlier one. redriveSuffix returns "" if the message was never redriven.
+// redriveSuffix keeps the dead letter of a redriven message from being a duplicate of the earlier one, by subject or by ID.
 func (l DeadLetter) redriveSuffix() string {
 	if l.RedrivenSeq == 0 {
 		return ""
@@ -140,8 +130,7 @@ func (l DeadLetter) redriveSuffix() string {
 	return "-again-" + strconv.FormatUint(l.RedrivenSeq, 10)
 }
 
-// Message returns l as a message to publish to the project's dead-letter stream, and its deduplication ID. JetStream rejects
-// a second message with the same subject.
+// Message returns l as a message for DeadStream, and its deduplication ID. JetStream rejects a second one with that subject.
 func (l DeadLetter) Message() (m *nats.Msg, id string) {
 	m = &nats.Msg{
 		Subject: DeadSubject(l.At, l.Seq) + l.redriveSuffix(),
@@ -157,8 +146,7 @@ func (l DeadLetter) Message() (m *nats.Msg, id string) {
 	return m, id
 }
 
-// DeadLetterOf returns the facts of a dead letter that a group or a dead-letter queue stores. ok is false for other messages. The
-// result for a group has no names.
+// DeadLetterOf returns the facts of a dead letter in a group, which has no names, or in a dead-letter queue. ok is false otherwise.
 func DeadLetterOf(f jsclient.Message) (l domain.DeadLetter, ok bool) {
 	if l.Group, l.Sequence, ok = ParseDeadSubject(f.Subject); ok {
 		l.Queue = QueueInSubject(f.Subject)

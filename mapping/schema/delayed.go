@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"fmt"
 	"hash/maphash"
 	"strconv"
@@ -24,9 +25,8 @@ const (
 // HeaderDue names the header that holds the time at which a delayed message becomes visible, in Unix milliseconds.
 const HeaderDue = "Dms-Due"
 
-// Delayed builds the message that holds m in DelayStream until m.Delay has passed. target is the queue subject to which the
-// message is then moved. The message ID is also stored in HeaderID, because the deduplication ID differs from the message ID
-// if the request has an Idempotency-Key. A message with a long delay gets an ID that names its Run.
+// Delayed builds the message that holds m in DelayStream until it is moved to the subject target. HeaderID has the message ID, because an
+// Idempotency-Key changes the deduplication ID. A message with a long delay gets an ID that names its Run.
 func Delayed(queue domain.QueueID, id domain.MessageID, target string, m domain.Message, now time.Time) *nats.Msg {
 	due := now.Add(m.Delay)
 	if m.At.After(now) {
@@ -88,15 +88,9 @@ func NewDueMessage(f jsclient.Message) (*DueMessage, error) {
 }
 
 // AcceptedAt returns when DMS accepted a message of DelayStream, which precedes its storage if a migration has rewritten it.
-func AcceptedAt(m jsclient.Message) time.Time {
-	if at := LineageOf(m).Accepted; !at.IsZero() {
-		return at
-	}
-	return m.Stored
-}
+func AcceptedAt(m jsclient.Message) time.Time { return cmp.Or(headerTime(m, headerAccepted), m.Stored) }
 
-// Reschedule gives the message the subject and headers with which it is stored again for a queue. An overdue message becomes due
-// now, because a coordinator would miss a message whose due time is much earlier than its storage time.
+// Reschedule prepares the message for storing again. An overdue one becomes due now, because a coordinator would otherwise miss it.
 func (d *DueMessage) Reschedule(queue domain.QueueID) {
 	now := time.Now()
 	due := time.UnixMilli(max(d.Due.UnixMilli(), now.UnixMilli()))

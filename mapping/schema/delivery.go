@@ -9,8 +9,7 @@ import (
 	"dms/tenancy/base/stored"
 )
 
-// Delivery is the JSON form in which a consumer group's domain.DeliveryPolicy is stored: pause state, rate limit, in-flight
-// limit and retry backoff.
+// Delivery is the stored form of domain.DeliveryPolicy.
 type Delivery struct {
 	Paused      bool    `json:"paused,omitempty"`
 	Rate        float64 `json:"rate,omitempty"`
@@ -21,8 +20,7 @@ type Delivery struct {
 	stored.UnknownFields
 }
 
-// policy converts the stored settings d to a domain.DeliveryPolicy. If d is nil, it returns the zero policy, which imposes no
-// limits.
+// policy returns the zero policy if d is nil.
 func (d *Delivery) policy() domain.DeliveryPolicy {
 	if d == nil {
 		return domain.DeliveryPolicy{}
@@ -31,8 +29,7 @@ func (d *Delivery) policy() domain.DeliveryPolicy {
 	return domain.DeliveryPolicy{Paused: d.Paused, Rate: d.Rate, MaxInFlight: d.MaxInFlight, Retry: retry}
 }
 
-// with returns the stored form of policy p, keeping any unknown JSON fields of d, which may be nil. It returns nil if p is
-// the zero policy and there are no such fields.
+// with returns the stored form of p with the unknown fields of d, which may be nil. The result is nil if it would be empty.
 func (d *Delivery) with(p domain.DeliveryPolicy) *Delivery {
 	next := Delivery{Paused: p.Paused, Rate: p.Rate, MaxInFlight: p.MaxInFlight, RetryMin: int(p.Retry.Min / time.Second), RetryMax: int(p.Retry.Max / time.Second)}
 	if d != nil {
@@ -44,8 +41,7 @@ func (d *Delivery) with(p domain.DeliveryPolicy) *Delivery {
 	return &next
 }
 
-// HTTPTarget is the stored form of domain.HTTPTarget, the endpoint to which a consumer group pushes its messages. The signing
-// secret and the Authorization header value are stored only in encrypted ("sealed") form.
+// HTTPTarget is the stored form of domain.HTTPTarget. The signing secret and the Authorization value are stored only encrypted.
 type HTTPTarget struct {
 	URL         string `json:"url"`
 	Sealed      string `json:"secret,omitempty"`
@@ -69,8 +65,7 @@ func (t *HTTPTarget) get() *domain.HTTPTarget {
 	}
 }
 
-// with returns a copy of t with the given settings, preserving unknown JSON fields. The parameter "to" holds the settings;
-// if it is nil, so is the result.
+// with returns the stored form of to with the unknown fields of t. If to is nil, so is the result.
 func (t *HTTPTarget) with(to *domain.HTTPTarget) *HTTPTarget {
 	if to == nil {
 		return nil
@@ -85,8 +80,7 @@ func (t *HTTPTarget) with(to *domain.HTTPTarget) *HTTPTarget {
 	return &next
 }
 
-// EverRouted reports whether any consumer group of the queue has or once had a message filter, a target (a queue or HTTP
-// endpoint to which DMS pushes its messages) or a delivery policy.
+// EverRouted reports whether any group has or once had a filter, a target or a delivery policy.
 func (r *Record) EverRouted() bool {
 	return r.HasRouting() || slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Revision > 0 })
 }

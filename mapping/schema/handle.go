@@ -12,17 +12,15 @@ import (
 	"dms/tenancy/base/seal"
 )
 
-// A receipt handle is an encrypted record of one delivery. Any node can decrypt it, and clients cannot forge or modify
-// it. It is valid in one project only, because the project ID is authenticated with it. The format, with sizes in
-// bytes:
+// A receipt handle is an encrypted record of one delivery, which any node can decrypt and no client can forge. It is valid in one project
+// only, because the project ID is authenticated with it. The format, with sizes in bytes:
 //
 //	version 1 | key ID 1 | nonce 24 | sealed: queue 16, group 16, kind 1, index 1, size 1,
 //	batch 16, node 8, deliveries 4, sequence 8, consumer sequence 8, deadline 8
 //
 // The encoding is unpadded base64url. Decoding is strict, so each handle has exactly one valid spelling.
 //
-// Version 2 appends the group's generation (4) and the origin (8). It is used only if one of them is nonzero, so that
-// nodes of earlier versions can decrypt all other handles.
+// Version 2 appends the generation (4) and the origin (8), only if one is nonzero, so that earlier versions can open other handles.
 const (
 	handleVersion  = 1
 	handleVersion2 = 2
@@ -45,8 +43,7 @@ type Receipt struct {
 	origin      time.Time // when the queue was last restored, or zero; in earlier DMS versions, when an extended delivery began
 }
 
-// version returns the lowest handle format version that can encode r, and the size in bytes of r in that format before
-// encryption.
+// version returns the lowest format version that can encode r, and its size before encryption.
 func (r Receipt) version() (version byte, size int) {
 	if r.Gen == 0 && r.origin.IsZero() {
 		return handleVersion, receiptSize
@@ -56,7 +53,6 @@ func (r Receipt) version() (version byte, size int) {
 
 func (r Receipt) BatchKey() string { return hex.EncodeToString(r.Batch[:]) }
 
-// Sealer encrypts and decrypts receipt handles.
 type Sealer struct{ *seal.Sealer }
 
 var handleEncoding = base64.RawURLEncoding.Strict()
@@ -109,8 +105,7 @@ func appendHex(b []byte, s string) []byte {
 
 var errHandle = errors.New("the receipt handle does not belong to this project")
 
-// Open decrypts a receipt handle. It returns errHandle unless Seal created the handle for this project. The caller
-// checks the deadline, queue and group.
+// Open returns errHandle unless Seal created the handle for this project. The caller checks the deadline, queue and group.
 func (s Sealer) Open(project tenancy.ProjectID, h domain.Handle) (Receipt, error) {
 	const whole = 1 + seal.Overhead + receiptSize
 	const whole2 = 1 + seal.Overhead + receiptSize2

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
@@ -10,17 +11,14 @@ import (
 	"strings"
 	"time"
 
-	"github.com/google/uuid"
-	"github.com/nats-io/nats.go/jetstream"
-
 	"dms/mapping/domain"
 	"dms/tenancy/storage/jsclient"
+
+	"github.com/google/uuid"
+	"github.com/nats-io/nats.go/jetstream"
 )
 
-// Accessors for the headers of stored messages.
-
-// TraceOf returns the message's W3C traceparent header, or "" if it has none, as is usual. It is cheap, because headers
-// are already parsed.
+// TraceOf returns the message's W3C traceparent header, or "".
 func TraceOf(f jsclient.Message) string {
 	if v := f.Header[HeaderTrace]; len(v) == 1 {
 		return v[0]
@@ -28,9 +26,8 @@ func TraceOf(f jsclient.Message) string {
 	return ""
 }
 
-// IDOf returns the ID of a stored message. Batched messages, delayed messages and dead letters carry the ID in the HeaderID
-// header. Messages of bulk requests derive the ID from their BatchID. Messages with an SQS deduplication ID derive the ID
-// from their sequence number. All other messages use their JetStream deduplication ID.
+// IDOf returns a stored message's ID: HeaderID for batched, delayed and dead messages, one derived from the BatchID of a bulk request or
+// from the sequence of a message with an SQS deduplication ID, and otherwise its JetStream deduplication ID.
 func IDOf(f jsclient.Message) domain.MessageID {
 	if id := f.Header.Get(HeaderID); id != "" {
 		return domain.MessageID(id)
@@ -54,26 +51,28 @@ func OnceID(text string) string {
 	return OncePrefix + hex.EncodeToString(sum[:])
 }
 
-// SequenceID derives a message ID from the queue and sequence number. It is used for messages with an SQS deduplication ID.
-// That ID cannot identify a message, because a client may reuse it. A duplicate send gets the same message ID, because
-// JetStream reports the original's sequence.
+// SequenceID returns the ID of a message with an SQS deduplication ID, which cannot identify it because a client may reuse it. A duplicate
+// send gets the same message ID, because JetStream reports the original's sequence.
 func SequenceID(queue domain.QueueID, seq uint64) domain.MessageID {
 	return domain.MessageID(uuid.NewSHA1(uuid.NameSpaceOID, fmt.Appendf(nil, "%s %d", queue, seq)).String())
 }
 
-// OriginOf returns the time at which a message was originally sent. Dead letters carry that time in a header. For other
-// messages, and dead letters of earlier versions, OriginOf returns the time at which f was stored.
-func OriginOf(f jsclient.Message) time.Time {
-	if at, err := strconv.ParseInt(f.Header.Get(HeaderOrigin), 10, 64); err == nil {
-		return time.Unix(0, at)
+// OriginOf returns a dead letter's original send time. For other messages, and dead letters of earlier versions, it is f.Stored.
+func OriginOf(f jsclient.Message) time.Time { return cmp.Or(headerTime(f, HeaderOrigin), f.Stored) }
+
+// headerTime decodes a header that OriginHeader has encoded. It returns the zero time if there is none.
+func headerTime(m jsclient.Message, name string) time.Time {
+	if text := m.Header.Get(name); text != "" { // the parser's error would allocate
+		if at, err := strconv.ParseInt(text, 10, 64); err == nil {
+			return time.Unix(0, at)
+		}
 	}
-	return f.Stored
+	return time.Time{}
 }
 
 func OriginHeader(sent time.Time) []string { return []string{strconv.FormatInt(sent.UnixNano(), 10)} }
 
-// GroupKeyHash returns the 64-bit hash of the message's group key (like an SQS MessageGroupId), read from the HeaderKey header. It
-// returns 0 if the message has no such header.
+// GroupKeyHash returns the hash in the message's HeaderKey, or 0 if it has none.
 func GroupKeyHash(f jsclient.Message) uint64 {
 	text := f.Header[HeaderKey]
 	if len(text) != 1 {
@@ -86,12 +85,10 @@ func GroupKeyHash(f jsclient.Message) uint64 {
 // A message's group key is stored in its payload. A header carries a 64-bit hash of the key, which the queue
 // coordinator uses to distinguish keys. Two keys with the same hash would be ordered as one key.
 
-// GroupKeyHeader returns the hash of a message's group key (like an SQS MessageGroupId) in hexadecimal, for use as the value of the
-// HeaderKey header.
+// GroupKeyHeader returns the value of HeaderKey for a group key.
 func GroupKeyHeader(key string) string { return strconv.FormatUint(hashKey(key), 16) }
 
-// PayloadKeyHash returns the hash of the group key (like an SQS MessageGroupId) in a message's JSON payload, or 0 if there is no key.
-// It is for messages stored without HeaderKey.
+// PayloadKeyHash is GroupKeyHash for a message that is stored without HeaderKey.
 func PayloadKeyHash(payload []byte) uint64 {
 	if key := GroupKeyOf(payload); key != "" {
 		return hashKey(key)

@@ -35,8 +35,7 @@ type Job struct {
 	stored.UnknownFields
 }
 
-// JobRequest holds the immutable parameters of a redrive job. It preserves the original JSON, because a node of an older
-// version may take over the job. That node would otherwise drop unknown fields.
+// JobRequest holds a job's immutable parameters. It keeps the original JSON, because an older node that takes over would drop fields.
 type JobRequest struct {
 	domain.Redrive
 	text string
@@ -54,5 +53,4 @@ func (r JobRequest) MarshalJSON() ([]byte, error) {
 	return json.Marshal(r.Redrive)
 }
 
-// Ended reports whether the job is no longer running.
 func (j Job) Ended() bool { return j.State != domain.JobRunning }

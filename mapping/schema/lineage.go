@@ -2,7 +2,6 @@ package schema
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -21,31 +20,21 @@ const (
 // maxFormerIDs limits the number of previous message IDs in the header of a message that is redriven repeatedly.
 const maxFormerIDs = 4
 
-// Lineage is the history (send time and previous IDs) that a message keeps when it is stored again, for example as a dead
-// letter.
+// Lineage is the history that a message keeps when it is stored again, for example as a dead letter.
 type Lineage struct {
 	Accepted time.Time // when DMS accepted the message from its sender; zero unless the message was delayed
-	// FormerIDs lists the IDs that the message had before it was forwarded or redriven to a queue, oldest first, separated
-	// by commas.
+	// FormerIDs lists its IDs before it was forwarded or redriven to a queue, oldest first, separated by commas.
 	FormerIDs string
 	Sender    string // see domain.Message.Sender
 }
 
-// LineageOf reads a stored message's history (the send time of a delayed message, and previous message IDs) from its
-// headers. Missing headers give zero fields.
+// LineageOf reads a stored message's history from its headers. Missing ones give zero fields.
 func LineageOf(m jsclient.Message) Lineage {
-	l := Lineage{FormerIDs: m.Header.Get(headerFormerIDs), Sender: m.Header.Get(headerSender)}
-	if text := m.Header.Get(headerAccepted); text != "" {
-		if at, err := strconv.ParseInt(text, 10, 64); err == nil {
-			l.Accepted = time.Unix(0, at)
-		}
-	}
-	return l
+	return Lineage{Accepted: headerTime(m, headerAccepted), FormerIDs: m.Header.Get(headerFormerIDs), Sender: m.Header.Get(headerSender)}
 }
 
-// Renamed returns the history for a copy of a message that gets a new ID. It appends the previous ID to l.FormerIDs. If the
-// list then exceeds maxFormerIDs, the third ID is dropped. The two oldest IDs stay because the producer and the first
-// consumer know them.
+// Renamed returns the history for a copy that gets a new ID. Beyond maxFormerIDs the third ID is dropped, because the producer and the
+// first consumer know the two oldest.
 func (l Lineage) Renamed(previous domain.MessageID) Lineage {
 	ids := strings.FieldsFunc(l.FormerIDs+","+string(previous), func(r rune) bool { return r == ',' })
 	if len(ids) > maxFormerIDs {
@@ -73,8 +62,7 @@ func (l Lineage) Put(h nats.Header) {
 	}
 }
 
-// HasID reports whether id is the current ID of message m, or an ID that m had before it was forwarded or redriven. id must
-// be a complete UUID.
+// HasID reports whether m has or had id, which must be a complete UUID.
 func HasID(m jsclient.Message, id domain.MessageID) bool {
 	return IDOf(m) == id || strings.Contains(m.Header.Get(headerFormerIDs), string(id))
 }

@@ -11,8 +11,7 @@ import (
 	"dms/mapping/domain"
 )
 
-// This file builds all stream names and subjects. The only tenant-supplied text in them is message tags, whose
-// characters are validated.
+// This file builds all stream names and subjects. Their only text from tenants is message tags, whose characters are validated.
 
 const (
 	CtlStream     = "KV_ctl" // stream of a project's metadata records; the "KV_" prefix makes it a JetStream key-value bucket
@@ -57,12 +56,10 @@ func Hyphenate(key string) string {
 	return key[:8] + "-" + key[8:12] + "-" + key[12:16] + "-" + key[16:20] + "-" + key[20:]
 }
 
-// StreamName returns the name of a queue's initial stream. An idle queue's stream may be deleted and later recreated under
-// another name. Package store resolves the initial name to the queue's current stream.
+// StreamName returns the name of a queue's initial stream, which package store resolves to the current one.
 func StreamName(id domain.QueueID) string { return queuePrefix + QueueToken(id) }
 
-// NumberedStream returns the name of one of a queue's streams. The initial stream has number 0, and the number grows by one
-// each time the queue resumes from hibernation.
+// NumberedStream returns the name of one of a queue's streams. The initial one has number 0, and each resumption adds one.
 func NumberedStream(id domain.QueueID, number uint32) string {
 	if number == 0 {
 		return StreamName(id)
@@ -70,15 +67,13 @@ func NumberedStream(id domain.QueueID, number uint32) string {
 	return StreamName(id) + "_" + strconv.FormatUint(uint64(number), 10)
 }
 
-// ParseStreamName returns the ID of the queue whose stream is named s. It returns false if s is not the name of a queue's
-// stream.
+// ParseStreamName returns the queue that owns the named stream, if one does.
 func ParseStreamName(s string) (domain.QueueID, bool) {
 	id, _, ok := ParseNumberedStream(s)
 	return id, ok
 }
 
-// ParseNumberedStream extracts the queue ID and the numeric suffix (0 if absent) from a stream name that NumberedStream
-// built. ok is false for any other name.
+// ParseNumberedStream is the inverse of NumberedStream. ok is false for any other name.
 func ParseNumberedStream(s string) (id domain.QueueID, number uint32, ok bool) {
 	key, ok := strings.CutPrefix(s, queuePrefix)
 	key, suffix, numbered := strings.Cut(key, "_")
@@ -95,9 +90,8 @@ func ParseNumberedStream(s string) (id domain.QueueID, number uint32, ok bool) {
 	return id, number, err == nil
 }
 
-// GroupGeneration identifies a consumer group during the period between two seeks (resets of its read position). A seek ends
-// all deliveries and resets all failure counts, so a message can be dead-lettered again. Dead-letter subjects and IDs
-// therefore include the generation, which is the number of seeks so far, unless it is 0.
+// GroupGeneration identifies a group between two seeks. A seek ends all deliveries and resets all failure counts, so a message can be
+// dead-lettered again. Dead-letter subjects and IDs therefore include the generation, unless it is 0.
 type GroupGeneration struct {
 	domain.GroupRef
 	Gen uint32 // generation: how often the consumer group's read position has been reset
@@ -111,9 +105,8 @@ func (at GroupGeneration) Suffix(mark string) string {
 	return mark + strconv.FormatUint(uint64(at.Gen), 10)
 }
 
-// NameSubject returns the subject by which a queue's stream reserves the queue's name. Nothing is published to it.
-// JetStream rejects streams with overlapping subjects, so only one of two concurrent creations with the same name
-// succeeds.
+// NameSubject returns the subject by which a queue's stream reserves its name. Nothing is published to it. JetStream rejects streams with
+// overlapping subjects, so only one of two concurrent creations with a name succeeds.
 func NameSubject(name string) string { return "n." + nameHash(name) }
 
 func nameHash(name string) string {
@@ -123,8 +116,7 @@ func nameHash(name string) string {
 
 func QueueSubjects(id domain.QueueID) string { return "q." + QueueToken(id) + ".>" }
 
-// MessageSubject returns the subject for a message with the given tags. The tags are sorted, deduplicated and padded
-// with "~", so each distinct tag set has its own subject.
+// MessageSubject returns the subject of a tag set: the distinct tags of a message, sorted and padded with "~".
 func MessageSubject(id domain.QueueID, tags []string) string {
 	sorted := slices.Compact(slices.Sorted(slices.Values(tags)))
 	for len(sorted) < domain.MaxMessageTags {
@@ -158,8 +150,7 @@ func SubjectTags(subject string) []string {
 	return tags
 }
 
-// TagFilters returns the subject filters that implement a consumer group's tag filter, or nil if there are no tags.
-// JetStream delivers a message once even if it matches several filters.
+// TagFilters returns the subject filters of a tag filter, or nil without tags. JetStream delivers a message once even if several match.
 func TagFilters(id domain.QueueID, tags []string, match domain.Match) []string {
 	if len(tags) == 0 {
 		return nil
@@ -175,9 +166,8 @@ func TagFilters(id domain.QueueID, tags []string, match domain.Match) []string {
 	return filters
 }
 
-// TagSubjects returns subject filters for the queue's messages that have all the given tags. The tags must be sorted. The
-// last three tokens of a message's subject hold its sorted tags. Each filter covers one way to place the given tags in those
-// tokens. No message matches two filters.
+// TagSubjects returns disjoint subject filters for the messages that have all of the sorted tags. Each filter is one way to place those in
+// the last three tokens of a subject.
 func TagSubjects(id domain.QueueID, sorted []string) []string {
 	var filters []string
 	places := make([]string, domain.MaxMessageTags)
@@ -201,43 +191,29 @@ func TagSubjects(id domain.QueueID, sorted []string) []string {
 	return filters
 }
 
-// MatchesTags reports whether a message's tags include any or all of the tags in filter, as match specifies. An
-// empty filter matches every message.
+// MatchesTags reports whether tags include any or all of filter, as match specifies. An empty filter matches every message.
 func MatchesTags(filter []string, match domain.Match, tags []string) bool {
-	if len(filter) == 0 {
-		return true
+	has := func(tag string) bool { return slices.Contains(tags, tag) }
+	if match == domain.AllTags {
+		return !slices.ContainsFunc(filter, func(tag string) bool { return !has(tag) })
 	}
-	for _, f := range filter {
-		has := slices.Contains(tags, f)
-		if has && match == domain.AnyTag {
-			return true
-		}
-		if !has && match == domain.AllTags {
-			return false
-		}
-	}
-	return match == domain.AllTags
+	return len(filter) == 0 || match == domain.AnyTag && slices.ContainsFunc(filter, has)
 }
 
-// Keys in the control bucket, the key-value store for a project's metadata.
-
-// RecordPrefix is the key prefix of the per-queue records in the control bucket (the project's key-value store of metadata).
+// RecordPrefix starts the keys of the queues' records in the control bucket.
 const RecordPrefix = "queue."
 
 func RecordKey(id domain.QueueID) string { return RecordPrefix + QueueToken(id) }
 
-// NameKey returns the key of the metadata record that maps a queue name to a queue ID. A queue gets this record when it
-// first hibernates (gives up its stream because it is idle).
+// NameKey returns the key of the record that maps a queue name to its ID. A queue gets this record when it first hibernates.
 func NameKey(name string) string { return "name." + nameHash(name) }
 
-// HibernatedPrefix is the key prefix of the marker records of queues that have ever been hibernating (idle and without a stream).
-// The markers allow queues without a stream to be listed.
+// HibernatedPrefix starts the keys of the markers of queues that have ever hibernated, by which those are listed.
 const HibernatedPrefix = "slept."
 
 func HibernatedKey(id domain.QueueID) string { return HibernatedPrefix + QueueToken(id) }
 
-// ParseHibernatedSubject returns the queue ID in the subject of a hibernation marker record (see HibernatedPrefix). It returns false
-// for any other subject.
+// ParseHibernatedSubject returns the queue ID in the subject of such a marker, and false for any other subject.
 func ParseHibernatedSubject(subject string) (domain.QueueID, bool) {
 	key, ok := strings.CutPrefix(subject, CtlPrefix+HibernatedPrefix)
 	if !ok || len(key) != 32 {
@@ -247,29 +223,24 @@ func ParseHibernatedSubject(subject string) (domain.QueueID, bool) {
 	return id, err == nil
 }
 
-// QueueCtlKeys returns the keys of all of a queue's records in the control bucket (the project's key-value store
-// of metadata), except the record that maps the queue's name to its ID.
+// QueueCtlKeys returns the keys of all records of a queue, except its NameKey.
 func QueueCtlKeys(id domain.QueueID) []string {
 	return []string{RecordKey(id), HibernatedKey(id), DelayedTagsKey(id)}
 }
 
-// DelayedTagsKey returns the key of the metadata record that lists the tag sets (distinct combinations of message tags) of
-// a queue's delayed messages.
+// DelayedTagsKey returns the key of the record that lists the tag sets of a queue's delayed messages.
 func DelayedTagsKey(id domain.QueueID) string { return "delayedtags." + QueueToken(id) }
 
-// LockKey returns the key of the record that implements the named cluster-wide lock.
 func LockKey(name string) string { return "lock." + name }
 
 // Subjects of dead letters and delayed messages.
 
-// DeadSubject returns the subject under which a consumer group stores queue message seq as a dead letter. The subject holds
-// at most one message, because a group dead-letters a message only once between two resets of its read position.
+// DeadSubject returns the subject of a group's dead letter. It holds one message at most, because that dies once per generation.
 func DeadSubject(at GroupGeneration, seq uint64) string {
 	return deadFilterPrefix(at.GroupRef) + strconv.FormatUint(seq, 10) + at.Suffix("-")
 }
 
-// ParseDeadSubject returns the group and the message sequence in a subject built by DeadSubject. It ignores a suffix after a
-// hyphen, such as that of a redriven message that failed again. ok is false for any other subject.
+// ParseDeadSubject is the inverse of DeadSubject, but ignores a suffix after a hyphen. ok is false for any other subject.
 func ParseDeadSubject(subject string) (group domain.GroupID, seq uint64, ok bool) {
 	tokens := strings.Split(subject, ".")
 	if len(tokens) != 4 || tokens[0] != "dead" || len(tokens[2]) != 32 {
@@ -292,8 +263,7 @@ func deadFilterPrefix(ref domain.GroupRef) string {
 
 func DeadQueueFilter(id domain.QueueID) string { return "dead." + QueueToken(id) + ".>" }
 
-// redrivenPrefix is the subject prefix of dead letters that were redriven to their own consumer group. They stay in the
-// dead-letter stream. In the queue's stream, every group would read them.
+// redrivenPrefix is for dead letters redriven to their group. They stay in DeadStream, because every group reads the queue's stream.
 const redrivenPrefix = "dead.again."
 
 func redrivenFilterPrefix(ref domain.GroupRef) string {
@@ -306,8 +276,7 @@ func RedrivenSubject(ref domain.GroupRef, seq uint64) string {
 	return redrivenFilterPrefix(ref) + strconv.FormatUint(seq, 10)
 }
 
-// RedrivenGroup returns the ID of the consumer group to which a dead letter was redriven, given the redriven message's
-// subject. It returns "" if the subject has another form.
+// RedrivenGroup returns the group in the subject of a redriven message, or "" for another subject.
 func RedrivenGroup(subject string) domain.GroupID {
 	if tokens := strings.Split(subject, "."); len(tokens) == 5 && len(tokens[3]) == 32 {
 		return domain.GroupID("g-" + Hyphenate(tokens[3]))
@@ -322,8 +291,7 @@ func DelaySubject(id domain.QueueID, end string, due time.Time) string {
 	return strings.TrimSuffix(DelaySlot(id, due), ">") + end
 }
 
-// DelaySlot returns the subject filter for the queue's delayed messages that are due in the same SlotLength interval as
-// due.
+// DelaySlot returns the subject filter for the queue's delayed messages in the same SlotLength interval as due.
 func DelaySlot(id domain.QueueID, due time.Time) string {
 	return delaySlots(due) + QueueToken(id) + ".>"
 }
@@ -333,14 +301,12 @@ func delaySlots(due time.Time) string {
 	return delayHours(due) + strconv.Itoa(int(within/SlotLength)) + "."
 }
 
-// AllOfSlot returns the subject filter for the delayed messages of all queues that are due in the same SlotLength
-// interval as due.
+// AllOfSlot is DelaySlot for all queues.
 func AllOfSlot(due time.Time) string { return delaySlots(due) + ">" }
 
 // AllOfHour returns the subject filter for the delayed messages of all queues that are due in the same hour as due.
 func AllOfHour(due time.Time) string { return delayHours(due) + ">" }
 
-// AllDelayed is the subject filter for the delayed messages of all queues.
 const AllDelayed = "dly.>"
 
 // DelayHour returns the subject filter for the queue's delayed messages that are due in the same hour as due.
@@ -375,30 +341,25 @@ func AckSubject(stream, consumer string, streamSeq, consumerSeq uint64) string {
 
 // StreamOf returns the name of the stream that stores a subject, or "" if there is none.
 func StreamOf(subject string) string {
-	first, rest, _ := strings.Cut(subject, ".")
-	switch first {
-	case "q":
+	switch first, rest, _ := strings.Cut(subject, "."); {
+	case first == "q":
 		key, _, _ := strings.Cut(rest, ".")
 		return queuePrefix + key
-	case "dead":
+	case first == "dead":
 		return DeadStream
-	case "dly", "due":
+	case first == "dly", first == "due":
 		return DelayStream
-	}
-	if strings.HasPrefix(subject, CtlPrefix) {
+	case strings.HasPrefix(subject, CtlPrefix):
 		return CtlStream
-	}
-	if strings.HasPrefix(subject, spillPrefix) {
+	case strings.HasPrefix(subject, spillPrefix):
 		return SpillStream
-	}
-	if strings.HasPrefix(subject, JournalPrefix) {
+	case strings.HasPrefix(subject, JournalPrefix):
 		return GroupsStream
 	}
 	return ""
 }
 
-// OwnSubject returns a subject filter that matches only the given queue stream. Callers look the filter up to check whether
-// the stream still exists. It returns "" for streams that do not belong to a queue, because those are never deleted.
+// OwnSubject returns a filter that matches only this queue stream, to check that it exists. Other streams are never deleted, and get "".
 func OwnSubject(stream string) string {
 	if id, ok := ParseStreamName(stream); ok {
 		return QueueSubjects(id)
@@ -406,8 +367,7 @@ func OwnSubject(stream string) string {
 	return ""
 }
 
-// QueueInSubject returns the queue ID in the subject of a dead letter, a delayed message or a message copy in SpillStream.
-// It returns "" if the subject contains no queue ID.
+// QueueInSubject returns the queue ID in the subject of a dead letter, a delayed message or a copy, or else "".
 func QueueInSubject(subject string) domain.QueueID {
 	for token := range strings.SplitSeq(subject, ".") {
 		if len(token) == 32 {

@@ -12,8 +12,7 @@ import (
 	"dms/tenancy/base/stored"
 )
 
-// Record holds a queue's mutable metadata: consumer groups, tags and updated attributes. It is written by
-// compare-and-set, so concurrent updates are not lost. A queue without a record has no groups and no tags.
+// Record holds a queue's groups, tags and updated attributes; a queue without one has none. It is written by compare-and-set.
 type Record struct {
 	Groups []Group     `json:"groups,omitempty"`
 	Tags   []tagRecord `json:"tags,omitempty"`
@@ -29,8 +28,7 @@ type Record struct {
 	stored.UnknownFields
 }
 
-// Attributes holds the queue attributes that were updated after creation. A nil field means that the attribute still has its
-// creation-time value.
+// Attributes holds the queue attributes that were updated after creation. A nil field still has its original value.
 type Attributes struct {
 	Description *string           `json:"description,omitempty"`
 	MaxConsume  *int              `json:"max_consume_count,omitempty"` // failed attempts before a message is dead-lettered; 0 means never
@@ -124,34 +122,27 @@ type Group struct {
 	ID      domain.GroupID `json:"id"`
 	Name    string         `json:"name"`
 	Created int64          `json:"created"` // creation time of the consumer group, in Unix milliseconds
-	// Used is set by the consumer group's first consume request. That request also fixes the group's tag filter, which
-	// cannot change until the group's read position is reset.
+	// Used is set by the group's first receive, which also fixes its tag filter until the next seek.
 	Used        bool         `json:"used,omitempty"`
 	MessageTags []string     `json:"labels,omitempty"` // the message tags by which the group filters, sorted
 	Match       domain.Match `json:"match,omitempty"`
-	// Freed counts how often the group's tag filter was unlocked. A reset of the read position unlocks the filter, so that the
-	// next consume request can set a new one. The same count is kept by the queue coordinator (the node that manages the queue's
-	// deliveries). The coordinator compares the two counts to detect a node with a stale copy of this record.
+	// Freed counts how often a seek has unlocked the tag filter. The coordinator keeps the same count, and compares the two to detect a
+	// node with a stale copy of this record.
 	Freed uint32 `json:"freed,omitempty"`
-	// Gen is a legacy field: how often the read position of a NORMAL (non-FIFO) queue's group was reset. Start is the
-	// sequence number at which the group starts reading; 0 and 1 both mean the beginning of the queue.
+	// Gen (legacy) counts the seeks of a NORMAL queue's group. Start is its first sequence; 0 and 1 both mean the beginning.
 	Gen   uint32 `json:"gen,omitempty"`
 	Start uint64 `json:"start,omitempty"`
-	// Since is the sequence number of the queue's oldest message at the time the group was created, or 0 if unknown. It applies
-	// to groups without a Start position. That oldest message is the first one in the group's outcome counters (messages
-	// acknowledged, expired and so on).
+	// Since is the queue's oldest sequence when the group was created, or 0 if unknown. The outcome counts of a group without a Start begin
+	// there.
 	Since uint64 `json:"since,omitempty"`
-	// DefaultStart means that the group was created with a target (a queue or HTTP endpoint to which DMS pushes its
-	// messages) and no explicit start position. Messages before sequence number Start then do not count as consumed, so the
-	// group does not cause their deletion.
+	// DefaultStart means that the group was created with a target and no start position. Messages before Start then do not count as
+	// consumed, so the group does not cause their deletion.
 	DefaultStart bool `json:"default_start,omitempty"`
 	// Redriven is set once dead letters have been redriven to this group.
 	Redriven bool `json:"again,omitempty"`
-	// SQS marks the group from which SQS clients receive. In this group, a message's failed attempts are counted
-	// independently of the other messages that were delivered with it.
+	// SQS marks the group of SQS clients, in which a message's failures are counted independently of the rest of its batch.
 	SQS bool `json:"sqs,omitempty"`
-	// Revision counts the changes to the group's Filter, Target and Delivery fields. The queue coordinator compares revisions,
-	// so it never replaces newer settings with older ones.
+	// Revision counts the changes of Filter, Target and Delivery, so that the coordinator never returns to older settings.
 	Revision uint32    `json:"revision,omitempty"`
 	Filter   string    `json:"filter,omitempty"`
 	Target   *Target   `json:"target,omitempty"`
@@ -171,25 +162,16 @@ func (r *Record) Find(id domain.GroupID) *Group {
 	return nil
 }
 
-// AddGroups adds all the consumer groups to the queue's record, or none if it returns an error. limit is the maximum number
-// of groups from which clients consume. Groups that push to a queue or HTTP endpoint have a separate, default maximum.
-func (r *Record) AddGroups(groups []Group, limit int) error {
-	return r.AddGroupsWithin(groups, tenancy.Limits{GroupsPerQueue: limit})
-}
-
-// AddGroupsWithin adds all the consumer groups to the queue's record, or none if a name is taken or there would be too many
-// groups. It skips a group whose ID exists, so it is idempotent. Groups that push to a queue or HTTP endpoint are limited
-// separately from other groups, and an excess of one kind does not block the other.
+// AddGroupsWithin adds all the groups, or none if a name is taken or there would be too many. It skips existing IDs, so it is idempotent.
+// Groups with and without a target have separate limits, and an excess of one kind does not block the other.
 func (r *Record) AddGroupsWithin(groups []Group, limits tenancy.Limits) error {
 	added := slices.Clone(r.Groups)
 	for _, g := range groups {
 		if r.Find(g.ID) != nil {
 			continue
 		}
-		for _, have := range added {
-			if have.Name == g.Name {
-				return errcode.Errorf(errcode.GroupExists, "a consumer group named %s already exists", g.Name)
-			}
+		if slices.ContainsFunc(added, func(have Group) bool { return have.Name == g.Name }) {
+			return errcode.Errorf(errcode.GroupExists, "a consumer group named %s already exists", g.Name)
 		}
 		added = append(added, g)
 	}
@@ -223,8 +205,7 @@ func (r *Record) RemoveGroup(id domain.GroupID) error {
 	return nil
 }
 
-// LockTags sets the tag filter (tags and match) of consumer group id when the group is first used. Later calls return an
-// error unless they pass the same filter.
+// LockTags sets a group's tag filter at its first use. Later calls fail unless they pass the same filter.
 func (r *Record) LockTags(id domain.GroupID, tags []string, match domain.Match) error {
 	g := r.Find(id)
 	if g == nil {
@@ -237,8 +218,7 @@ func (r *Record) LockTags(id domain.GroupID, tags []string, match domain.Match) 
 	return nil
 }
 
-// CheckMessageTags returns an error unless tags and match equal the consumer group's tag filter. tags must be
-// sorted.
+// CheckMessageTags fails unless the sorted tags and match are the group's tag filter.
 func (g *Group) CheckMessageTags(tags []string, match domain.Match) error {
 	// With a single tag, "any" and "all" are equivalent.
 	if slices.Equal(g.MessageTags, tags) && (g.Match == match || len(tags) < 2) {
@@ -250,11 +230,7 @@ func (g *Group) CheckMessageTags(tags []string, match domain.Match) error {
 	return errcode.Errorf(errcode.ConsumeFailed, "the consumer group filters by the tags %s; reset its position to change them", strings.Join(g.MessageTags, ", "))
 }
 
-// PutTags adds queue tags, and overwrites the values of existing keys.
-func (r *Record) PutTags(tags []domain.Tag) error { return r.PutTagsUpTo(tags, domain.MaxTags) }
-
-// PutTagsUpTo adds queue tags, and overwrites the values of existing keys. The parameter "most" limits the resulting number
-// of tags; exceeding it is an error.
+// PutTagsUpTo adds queue tags, and overwrites the values of existing keys. It fails if more than limit result.
 func (r *Record) PutTagsUpTo(tags []domain.Tag, limit int) error {
 	for _, t := range tags {
 		i := slices.IndexFunc(r.Tags, func(have tagRecord) bool { return have.Key == t.Key })

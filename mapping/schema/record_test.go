@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"dms/mapping/domain"
+	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 
 	"github.com/google/go-cmp/cmp"
@@ -46,7 +47,7 @@ func TestGroupsAreAddedAllOrNone(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := &Record{Groups: row.have}
-			err := r.AddGroups(row.add, row.limit)
+			err := r.AddGroupsWithin(row.add, tenancy.Limits{GroupsPerQueue: row.limit})
 			if row.code == "" && err != nil || row.code != "" && !errors.Is(err, &errcode.Error{Code: row.code}) {
 				t.Errorf("error is %v, want code %q", err, row.code)
 			}
@@ -66,7 +67,7 @@ func TestAGroupIsRemovedOnce(t *testing.T) {
 	if r.Find("g-a") != nil || r.Find("g-b") == nil {
 		t.Errorf("groups are %+v, want g-b alone", r.Groups)
 	}
-	if err := r.AddGroups([]Group{groupNamed("g-c", "a")}, 2); err != nil {
+	if err := r.AddGroupsWithin([]Group{groupNamed("g-c", "a")}, tenancy.Limits{GroupsPerQueue: 2}); err != nil {
 		t.Errorf("the name of a removed group is not free: %v", err)
 	}
 }
@@ -146,10 +147,10 @@ func TestTagsArePutInOrderUpToTheirLimit(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := &Record{}
-			if err := r.PutTags(row.have); err != nil {
+			if err := r.PutTagsUpTo(row.have, domain.MaxTags); err != nil {
 				t.Fatal(err)
 			}
-			err := r.PutTags(row.put)
+			err := r.PutTagsUpTo(row.put, domain.MaxTags)
 			if row.code != "" {
 				wantCode(t, err, row.code) // callers discard the modified record after an error
 				return

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"maps"
 	"strconv"
 	"strings"
@@ -24,17 +25,14 @@ type Restored struct {
 	stored.UnknownFields
 }
 
-// Stamp writes the time of the queue's restore from a backup into receipt, to mark the receipt handle as issued after that
-// restore. It does nothing if r is nil, which means that the queue was never restored.
+// Stamp marks a receipt as issued after the restore. r is nil if the queue was never restored.
 func (r *Restored) Stamp(receipt *Receipt) {
 	if r != nil {
 		receipt.origin = time.UnixMilli(r.At)
 	}
 }
 
-// Outdates reports whether the queue's restore from a backup has invalidated a receipt handle. A handle is invalid if it
-// predates the restore and its sequence number may now belong to another message. Outdates returns false if r is nil (never
-// restored).
+// Outdates reports whether a receipt predates the restore, and its sequence may now belong to another message. r may be nil.
 func (r *Restored) Outdates(receipt Receipt) bool {
 	return r != nil && receipt.origin.UnixMilli() != r.At && (receipt.Kind != domain.Live || receipt.Seq > r.Last)
 }
@@ -42,19 +40,12 @@ func (r *Restored) Outdates(receipt Receipt) bool {
 // HeaderFirstStored holds the time at which a message was stored before a restore moved its timestamp, in Unix nanoseconds.
 const HeaderFirstStored = "Dms-First-Stored"
 
-// FirstStored returns the time at which m got its sequence number. Unlike m.Stored, it stays the same in every restore, so IDs can
-// derive from it.
+// FirstStored returns when m got its sequence. Unlike m.Stored, that is the same in every restore, so IDs can derive from it.
 func FirstStored(m jsclient.Message) time.Time {
-	if text := m.Header.Get(HeaderFirstStored); text != "" {
-		if at, err := strconv.ParseInt(text, 10, 64); err == nil {
-			return time.Unix(0, at)
-		}
-	}
-	return m.Stored
+	return cmp.Or(headerTime(m, HeaderFirstStored), m.Stored)
 }
 
-// QueueOfRecord returns the ID of the queue whose metadata record is stored under subject. It returns false for any other
-// subject.
+// QueueOfRecord returns the queue whose record is stored under subject, and false for any other subject.
 func QueueOfRecord(subject string) (domain.QueueID, bool) {
 	token, ok := strings.CutPrefix(subject, CtlPrefix+RecordPrefix)
 	if !ok {
@@ -63,8 +54,7 @@ func QueueOfRecord(subject string) (domain.QueueID, bool) {
 	return ParseStreamName(queuePrefix + token)
 }
 
-// DeadLetterSource returns the consumer group that dead-lettered m, and the sequence number that m had in its source queue. m
-// may be from DeadStream or from a dead-letter queue. ok is false if m is not a dead letter.
+// DeadLetterSource returns the group and the original sequence of a dead letter in DeadStream or in a dead-letter queue.
 func DeadLetterSource(m jsclient.Message) (group domain.GroupID, seq uint64, ok bool) {
 	parts := strings.SplitN(m.Header.Get(jetstream.MsgIDHeader), "-", 4)
 	if len(parts) < 3 || parts[0] != "dead" || len(parts[1]) != 32 {
@@ -76,8 +66,7 @@ func DeadLetterSource(m jsclient.Message) (group domain.GroupID, seq uint64, ok 
 
 const restoredSuffix = "-restored"
 
-// Detach removes the deduplication ID of a message that is being restored from a backup, so that later messages are not
-// discarded as its duplicates. The message ID that clients see does not change.
+// Detach removes a restored message's deduplication ID, so that later messages are not its duplicates. Its message ID stays.
 func Detach(m *jsclient.Message) {
 	if id := IDOf(*m); id != "" {
 		m.Header.Set(HeaderID, string(id))
@@ -88,19 +77,16 @@ func Detach(m *jsclient.Message) {
 	}
 }
 
-// HasClientID reports whether the message is deduplicated by an ID that its sender may use again: an Idempotency-Key or an
-// SQS deduplication ID.
+// HasClientID reports whether the deduplication ID is one that the sender may reuse: an Idempotency-Key, or that of SQS.
 func HasClientID(m jsclient.Message) bool {
 	return m.Header.Get(HeaderRequest) != "" || strings.HasPrefix(m.Header.Get(jetstream.MsgIDHeader), OncePrefix)
 }
 
-// RestoringKey returns the key of the marker record for a restore of the named queue from a backup. The record holds the
-// queue's new ID during the restore.
+// RestoringKey returns the key of the marker that holds a queue's new ID while it is being restored.
 func RestoringKey(name string) string { return "restoring." + nameHash(name) }
 
-// RestoredConfig returns the stream configuration for restoring a queue under a new ID and name. The stream's name has the
-// suffix "_1", which nodes learn only from the queue's metadata record, so the queue is invisible until that record is
-// written.
+// RestoredConfig returns the configuration for restoring a queue under a new ID and name. The stream has number 1, which nodes learn only
+// from the queue's record, so the queue is invisible until that is written.
 func RestoredConfig(c jetstream.StreamConfig, id domain.QueueID, name string) jetstream.StreamConfig {
 	c.Name, c.Subjects, c.FirstSeq, c.Placement = NumberedStream(id, 1), []string{QueueSubjects(id)}, 0, nil
 	c.MaxMsgSize, c.Metadata = MaxStored, maps.Clone(c.Metadata)
@@ -112,9 +98,8 @@ func RestoredConfig(c jetstream.StreamConfig, id domain.QueueID, name string) je
 	return c
 }
 
-// A restore or move stores a message with a later time, so JetStream would keep its deduplication ID for too long, and discard
-// a new message that reuses it. The restored message therefore gets an alias of that ID, and a header with the end of the
-// original window. A send uses the alias until then.
+// A restore or move stores a message with a later time, so JetStream would keep its deduplication ID too long, and discard a new message
+// that reuses it. The message therefore gets an alias of that ID, which sends use until the original window ends.
 
 const (
 	aliasSuffix    = "~restored"
@@ -140,10 +125,7 @@ func AliasClientID(m *jsclient.Message, window time.Duration, began time.Time) {
 }
 
 // AliasIsValid reports whether a restored message is still within its original deduplication window.
-func AliasIsValid(m jsclient.Message) bool {
-	end, err := strconv.ParseInt(m.Header.Get(headerIDExpiry), 10, 64)
-	return err == nil && time.Now().UnixNano() < end
-}
+func AliasIsValid(m jsclient.Message) bool { return time.Now().Before(headerTime(m, headerIDExpiry)) }
 
 // MayHaveAliases reports whether the restore is so recent that AliasIsValid can be true for a message. r may be nil.
 func (r *Restored) MayHaveAliases() bool {

@@ -14,8 +14,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// HeaderForwarded is the header that a consumer group adds when it forwards a message to another queue. Such a message is
-// not forwarded again, which prevents forwarding loops.
+// HeaderForwarded marks a message that a group has forwarded to another queue. It is not forwarded again, which prevents loops.
 const HeaderForwarded = "Dms-Forwarded"
 
 // Target is the stored form of domain.GroupTarget: the queue or HTTP endpoint to which a consumer group pushes its messages.
@@ -30,8 +29,7 @@ type Target struct {
 	stored.UnknownFields
 }
 
-// Destination is the stored form of domain.Destination: a reference, by ID or by name, to a queue that receives forwarded
-// messages.
+// Destination is the stored form of domain.Destination.
 type Destination struct {
 	ID      domain.QueueID    `json:"id,omitempty"`
 	Name    string            `json:"name,omitempty"`
@@ -49,8 +47,7 @@ func (d *Destination) set(to domain.Destination) {
 	d.ID, d.Name, d.ByName, d.Project = to.ID, to.Name, to.ByName, to.Project
 }
 
-// Routing returns a deep copy of the group's message filter, target (a queue or HTTP endpoint to which DMS pushes its
-// messages) and delivery policy.
+// Routing returns a deep copy of the group's filter, target and delivery policy.
 //
 // Releases up to 0.7.0 also store a pause and a concurrency in the target, even while they run beside this one. Both become part of
 // the policy here, and SetRouting stores them there. A target in another project is always stored as paused, because 0.7.0 would
@@ -67,8 +64,7 @@ func (g *Group) Routing() domain.Routing {
 	return r
 }
 
-// SetRouting sets the consumer group's message filter, push target and delivery policy from r, and increments g.Revision. If
-// r.Target is nil, the group keeps its current target.
+// SetRouting stores r, and increments g.Revision. If r.Target is nil, the group keeps its target.
 func (g *Group) SetRouting(r domain.Routing) {
 	old := g.Routing()
 	if !r.Delivery.Paused {
@@ -92,8 +88,7 @@ func (g *Group) SetRouting(r domain.Routing) {
 	g.Target = &t
 }
 
-// HasTargets reports whether any consumer group of the queue has a target (a queue or HTTP endpoint to which DMS pushes its
-// messages).
+// HasTargets reports whether any group has a target.
 func (r *Record) HasTargets() bool { return countTargets(r.Groups) > 0 }
 
 // Forwards reports whether any consumer group of the queue has a target that may forward copies of messages to a queue.
@@ -101,8 +96,7 @@ func (r *Record) Forwards() bool {
 	return slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Routing().Target.Forwards() })
 }
 
-// HasRouting reports whether any consumer group of the queue has a message filter, a target (a queue or HTTP endpoint to
-// which DMS pushes its messages) or a delivery policy.
+// HasRouting reports whether any group has a filter, a target or a delivery policy.
 func (r *Record) HasRouting() bool {
 	return slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Filter != "" || g.Target != nil || g.Delivery != nil })
 }
@@ -116,9 +110,7 @@ func countTargets(groups []Group) (n int) {
 	return n
 }
 
-// CheckRoutingSize returns QuotaExceeded if the JSON of the queue's consumer groups exceeds domain.MaxRoutingBytes. The limit
-// applies only if a group has a filter, a push target or a delivery policy. The size is limited because every change of r is
-// sent to all nodes.
+// CheckRoutingSize limits the JSON of groups with routing to domain.MaxRoutingBytes, because every change is sent to all nodes.
 func (r *Record) CheckRoutingSize() error {
 	if !r.HasRouting() {
 		return nil
@@ -129,8 +121,7 @@ func (r *Record) CheckRoutingSize() error {
 	return nil
 }
 
-// IsTopicStream reports whether the stream with configuration c belongs to a publish/subscribe topic rather than an ordinary
-// queue.
+// IsTopicStream reports whether a stream stores a topic.
 func IsTopicStream(c jetstream.StreamConfig) bool {
 	return domain.NewQueue{Name: c.Metadata[metaName]}.IsTopic()
 }
