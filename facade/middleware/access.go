@@ -12,9 +12,8 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-// Authorize decides whether the caller may perform the call's action, Route.Action, on a queue or topic. Every API passes each queue
-// that a request names through it, by ParseQueueID or by service.FindQueue. A queue that the caller may not observe is reported as
-// not found.
+// Authorize checks Route.Action on a queue or topic. Every API passes each queue that a request names through it, by ParseQueueID or
+// service.FindQueue. A queue that the caller may not observe is reported as not found.
 func (c *Call) Authorize(queue domain.QueueID) error {
 	if !c.QueueScoped { // authorizeMember has checked the permissions on the whole project
 		return nil
@@ -31,8 +30,7 @@ func (c *Call) Authorize(queue domain.QueueID) error {
 	return &errcode.Error{Code: errcode.QueueNotFound}
 }
 
-// ParseQueueID parses a queue ID from the URL, the query or the body, and calls Authorize. Handlers must not parse queue IDs in any
-// other way, so that the check is never forgotten.
+// ParseQueueID parses a queue ID and calls Authorize. Handlers must parse queue IDs in no other way, so that none skips the check.
 func (c *Call) ParseQueueID(text string) (domain.QueueID, error) {
 	id, err := domain.ParseQueueID(text)
 	if err == nil {
@@ -52,7 +50,6 @@ func (c *Call) checkQueueScope() error {
 	return nil
 }
 
-// May reports whether the caller has a permission on a queue of the call's project.
 func (c *Call) May(p tenancy.Permission, queue domain.QueueID) bool {
 	return c.Grants(c.Caller(), p, queue)
 }
@@ -120,8 +117,7 @@ func (c *Call) CheckDataPermission(use DataUse, source domain.QueueID, operation
 	return errcode.Errorf(errcode.AccessDenied, `%s requires the "consume" permission on the source queue`, operation)
 }
 
-// CheckRouting checks that the caller may set, change or replay a filter and a target. A filter counts as a move, because it
-// decides which messages the group's consumers receive.
+// CheckRouting authorizes setting or replaying a filter and a target. A filter counts as a move: it decides what consumers receive.
 func (c *Call) CheckRouting(source domain.QueueID, r domain.Routing) error {
 	if err := c.checkRoutingPermissions(source, r); err != nil {
 		return err

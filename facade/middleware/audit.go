@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"time"
@@ -71,8 +72,7 @@ func (g *Gate) WriteAuditRecord(c *Call, trail tenancy.ProjectID, status int, co
 // nameTimeout limits the lookup of the names for an audit record.
 const nameTimeout = 2 * time.Second
 
-// namedObject returns the call's object with its changes and names. It looks up the names that no change has noted, and leaves out
-// those that it cannot read.
+// namedObject returns the call's object with its changes and names. It looks up the names that no change has noted, if it can.
 func (g *Gate) namedObject(c *Call) audit.Object {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.Context()), nameTimeout)
 	defer cancel()
@@ -101,8 +101,7 @@ func (g *Gate) namedObject(c *Call) audit.Object {
 	return notes.Complete(o)
 }
 
-// RecordChange adds a field of the call's object to the audit record, unless its value is the same. The layers below note the settings
-// of queues, groups and alarms themselves.
+// RecordChange adds a changed field to the audit record. Lower layers record the settings of queues, groups and alarms.
 func (c *Call) RecordChange(field, from, to string) {
 	audit.NotesOf(c.Context()).Compare(audit.Subject{}, audit.Fields{field: {Shown: from}}, audit.Fields{field: {Shown: to}})
 }
@@ -151,22 +150,18 @@ func (g *Gate) countCall(info *Info, status int) {
 	}
 }
 
-// bufferedResponse holds a response in memory until it can be sent.
 type bufferedResponse struct {
 	header http.Header
 	status int
 	body   []byte
 }
 
-// Header implements http.ResponseWriter.
 func (h *bufferedResponse) Header() http.Header { return h.header }
 
-// WriteHeader implements http.ResponseWriter.
 func (h *bufferedResponse) WriteHeader(status int) {
 	h.status = cmp.Or(h.status, status)
 }
 
-// Write implements http.ResponseWriter.
 func (h *bufferedResponse) Write(p []byte) (int, error) {
 	h.WriteHeader(http.StatusOK)
 	h.body = append(h.body, p...)
@@ -174,9 +169,7 @@ func (h *bufferedResponse) Write(p []byte) (int, error) {
 }
 
 func (h *bufferedResponse) sendTo(w http.ResponseWriter) {
-	for name, values := range h.header {
-		w.Header()[name] = values
-	}
+	maps.Copy(w.Header(), h.header)
 	w.WriteHeader(max(h.status, http.StatusOK))
 	_, _ = w.Write(h.body) // the client may have disconnected
 }

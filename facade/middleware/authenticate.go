@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,8 +17,7 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-// authenticate verifies the first credential that it finds, in this order: X-Auth-Token, a signature, bearer token or
-// Basic credentials in Authorization, the console's cookie.
+// authenticate verifies the first of these: X-Auth-Token, Authorization (signature, bearer or Basic), the console's cookie.
 func (g *Gate) authenticate(ctx context.Context, c *Call) (tenancy.Identity, error) {
 	h := c.Request.Header
 	if len(h.Values("X-Auth-Token")) > 1 || len(h.Values("Authorization")) > 1 {
@@ -81,8 +81,7 @@ func (g *Gate) VerifyToken(ctx context.Context, r *http.Request, token string) (
 	return id, expires, nil
 }
 
-// TokenError adds a code to a verifier's error. Unless the error says that the token is invalid, the verifier could not check it,
-// and the client should retry.
+// TokenError adds a code to a verifier's error. Unless the token is invalid, it could not be checked, and the client should retry.
 func TokenError(err error) error {
 	switch {
 	case err == nil:
@@ -125,8 +124,7 @@ func (g *Gate) SkipSignature(c *Call) error {
 	return g.ReadBody(c)
 }
 
-// checkBodySigned rejects UNSIGNED-PAYLOAD where the body selects the action or its object. The routes that send and acknowledge
-// messages name both in the URL.
+// checkBodySigned rejects UNSIGNED-PAYLOAD where the body selects the action or its object. Message routes name both in the URL.
 func (c *Call) checkBodySigned() error {
 	if accesskey.BodyUnsigned(c.Request.Header) && (c.Route.SignedBody || c.Route.Class == Admin && len(c.Body) > 0) {
 		return errcode.Errorf(errcode.SignatureBad, "UNSIGNED-PAYLOAD is not accepted for this operation: sign the request body")
@@ -134,16 +132,9 @@ func (c *Call) checkBodySigned() error {
 	return nil
 }
 
-// signedHosts returns the host names that the client may have signed before a proxy replaced the Host header: the one that a trusted
-// proxy reports, and the public one.
+// signedHosts returns the hosts that the client may have signed before a proxy replaced Host: the forwarded and the public one.
 func (g *Gate) signedHosts(c *Call) []string {
-	var all []string
-	for _, host := range []string{c.Info.forwardedHost, g.publicHost} {
-		if host != "" {
-			all = append(all, host)
-		}
-	}
-	return all
+	return slices.DeleteFunc([]string{c.Info.forwardedHost, g.publicHost}, func(host string) bool { return host == "" })
 }
 
 // SetCaller stores the authenticated identity for the log, the audit trail and the handler.
@@ -153,7 +144,6 @@ func (g *Gate) SetCaller(c *Call, caller tenancy.Identity) {
 	c.Request = c.Request.WithContext(tenancy.NewContext(c.Context(), caller))
 }
 
-// Caller returns the authenticated identity, or one without permissions.
 func (c *Call) Caller() tenancy.Identity {
 	id, _ := tenancy.FromContext(c.Context())
 	return id

@@ -11,8 +11,7 @@ import (
 	"github.com/go-chi/chi/v5"
 )
 
-// authorize authenticates the caller and checks the route's requirements. The response never says what exactly was wrong with a
-// credential; the log does.
+// authorize authenticates the caller and checks the route's requirements. Only the log says what was wrong with a credential.
 func (g *Gate) authorize(c *Call) error {
 	ctx, cancel := context.WithTimeout(c.Context(), authTimeout)
 	defer cancel()
@@ -102,8 +101,7 @@ func (g *Gate) authorizeOperator(ctx context.Context, c *Call) error {
 	return g.checkRate(c, tenancy.Control)
 }
 
-// mayOperate checks that the caller is an operator in a project that accepts this kind of credential. If a project rejects unbound
-// tokens, such a token must not operate the service either.
+// mayOperate requires an operator in a project that accepts this kind of credential, so that binding also protects the service.
 func (g *Gate) mayOperate(caller tenancy.Identity, signed bool) error {
 	var rejected error = &errcode.Error{Code: errcode.AccessDenied}
 	for id := range caller.Grants {

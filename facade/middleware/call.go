@@ -76,7 +76,6 @@ func (c *Call) SetTimeout(d time.Duration) (cancel context.CancelFunc, err error
 	return cancel, nil
 }
 
-// parseURL parses the path parameters and the query.
 func (c *Call) parseURL() error {
 	object := &c.Info.Object
 	for _, key := range chi.RouteContext(c.Context()).URLParams.Keys {
@@ -158,8 +157,7 @@ func IsLoopback(host string) bool {
 	return err == nil && address.IsLoopback() || name == "localhost" || strings.HasSuffix(name, ".localhost")
 }
 
-// ClaimedScope returns the access key ID, the region and the service that a request's signature claims, without verifying them.
-// Parts that are missing are empty.
+// ClaimedScope returns the access key ID, region and service that a signature claims, unverified. Missing parts are empty.
 func ClaimedScope(r *http.Request) (keyID, region, service string) {
 	_, credential, _ := strings.Cut(r.Header.Get("Authorization"), "Credential=")
 	if credential == "" {

@@ -31,7 +31,6 @@ func (c Capacity) validate() error {
 // Class is a kind of request that has its own pool of concurrency slots.
 type Class uint8
 
-// The request classes.
 const (
 	Admin Class = iota // every request that is in no other class
 	Polls
@@ -107,8 +106,7 @@ func (p *pool) wait() time.Duration {
 	return p.retries.nextRetry(p.size / turnoverDivisor)
 }
 
-// allowance is how many requests the project can have running. When three quarters of the pool
-// are in use, each active project gets an equal share.
+// allowance limits a project's running requests. Once three quarters of the pool are in use, active projects get equal shares.
 func (p *pool) allowance(project tenancy.ProjectID) int {
 	if p.total < p.size-p.size/4 {
 		return p.share
@@ -164,7 +162,6 @@ type Load struct {
 	RejectedNode, RejectedProject int64
 }
 
-// Load returns the load of every request class.
 func (g *Gate) Load() []Load {
 	all := make([]Load, 0, len(g.pools))
 	for c, p := range g.pools {

@@ -110,8 +110,7 @@ func (g *Gate) CheckCertificate(r *http.Request, id tenancy.Identity) error {
 	return nil
 }
 
-// checkBound rejects an unbound credential if the project accepts only certificate-bound ones. It is the last check, because only
-// members may learn this setting.
+// checkBound rejects an unbound credential if the project requires binding. It comes last, because only members may learn that.
 func checkBound(p tenancy.Project, caller tenancy.Identity, signed bool) error {
 	if !p.BoundOnly || caller.Bound() {
 		return nil

@@ -139,11 +139,9 @@ func (g *Gate) chargeRequest(info *Info, status int, sent int64) {
 const (
 	// maxRetryAfter is the longest Retry-After, in seconds.
 	maxRetryAfter = 30
-	// minAdmittedPerRetry is the number of admitted requests for each retry that is scheduled in the same second. Rejecting also
-	// costs time, so there should be fewer rejections than admissions.
+	// minAdmittedPerRetry is the number of admissions for each retry that is scheduled in a second. Rejections also cost time.
 	minAdmittedPerRetry = 2
-	// maxAdmittedPerRetry is that number while most retries are rejected again, which happens when served callers return
-	// immediately and take the free slots.
+	// maxAdmittedPerRetry applies while most retries are rejected again, because served callers return at once and take the slots.
 	maxAdmittedPerRetry = 8
 	// A pool is assumed to admit at least its size divided by turnoverDivisor requests per second.
 	turnoverDivisor = 16
@@ -191,8 +189,7 @@ func (c *retrySchedule) advance(now time.Time) {
 	c.second, c.admitted, c.rejected = next, 0, 0
 }
 
-// nextRetry returns how long a rejected caller should wait. minimum is the assumed admission rate per second, even if the recent
-// rate was lower.
+// nextRetry returns how long a rejected caller should wait, assuming at least minimum admissions per second.
 func (c *retrySchedule) nextRetry(minimum int) time.Duration {
 	c.rejected++
 	// The first second of a burst has no average yet, only the admissions so far.

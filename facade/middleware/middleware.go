@@ -10,6 +10,7 @@ import (
 	"context"
 	"net/http"
 	"net/netip"
+	"strings"
 	"time"
 
 	"dms/tenancy"
@@ -43,7 +44,6 @@ func (g *Gate) Wrap(next http.Handler) http.Handler {
 	})
 }
 
-// setHeaders sets the headers of every response.
 func setHeaders(h http.Header, requestID string) {
 	h.Set("X-Request-Id", requestID)
 	h.Set("X-Content-Type-Options", "nosniff")
@@ -52,15 +52,11 @@ func setHeaders(h http.Header, requestID string) {
 
 // requestID returns the client's request ID if it is safe to echo, and generates one otherwise.
 func requestID(given string) string {
-	if len(given) < 8 || len(given) > 64 {
-		return uuid.NewString()
+	unsafe := func(c rune) bool {
+		return !(c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '.' || c == '_' || c == '-')
 	}
-	for i := range len(given) {
-		switch c := given[i]; {
-		case c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z', c >= '0' && c <= '9', c == '.', c == '_', c == '-':
-		default:
-			return uuid.NewString()
-		}
+	if len(given) < 8 || len(given) > 64 || strings.ContainsFunc(given, unsafe) {
+		return uuid.NewString()
 	}
 	return given
 }
@@ -82,7 +78,6 @@ func (g *Gate) recoverPanic(w *recorder, r *http.Request) {
 	WriteError(w, r, err)
 }
 
-// recorder records the status and size of a response.
 type recorder struct {
 	http.ResponseWriter
 	head   bool // the body is not sent

@@ -22,7 +22,6 @@ func (c *Call) JSON(status int, v any) error {
 	return nil
 }
 
-// NoContent responds with 204.
 func (c *Call) NoContent() error {
 	c.Writer.WriteHeader(http.StatusNoContent)
 	return nil
@@ -33,7 +32,6 @@ func WriteJSON(w http.ResponseWriter, status int, body []byte) error {
 	return WriteBody(w, status, "application/json", body)
 }
 
-// WriteBody writes a complete response.
 func WriteBody(w http.ResponseWriter, status int, contentType string, body []byte) error {
 	h := w.Header()
 	h.Set("Content-Type", contentType)
@@ -47,10 +45,7 @@ func WriteBody(w http.ResponseWriter, status int, contentType string, body []byt
 func AppendJSONString(dst []byte, s string) []byte {
 	for i := range len(s) {
 		if c := s[i]; c < 0x20 || c > 0x7e || c == '"' || c == '\\' {
-			quoted, err := json.Marshal(s)
-			if err != nil { // encoding a string cannot fail
-				return append(dst, `""`...)
-			}
+			quoted, _ := json.Marshal(s) // encoding a string cannot fail
 			return append(dst, quoted...)
 		}
 	}

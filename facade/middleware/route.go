@@ -74,8 +74,7 @@ func (rt Route) Validate() error {
 	return nil
 }
 
-// audited reports whether each call of the route gets its own audit record. Calls that change queues, groups, keys or projects do.
-// Calls that move messages are only counted.
+// audited reports whether each call gets an audit record, as changes do. Calls that move messages are only counted.
 func (rt Route) audited() bool {
 	return (rt.Needs == tenancy.Manage || rt.Needs == tenancy.Operate || rt.CallerOnly) && rt.Method != http.MethodGet
 }
@@ -113,7 +112,6 @@ type Gate struct {
 	publicHost  string
 }
 
-// New validates the configuration and returns a gate.
 func New(deps *ports.Deps, o Config, defaultProtocol Protocol) (*Gate, error) {
 	if err := cmp.Or(o.Capacity.validate(), o.Limits.validate()); err != nil {
 		return nil, err

@@ -171,8 +171,7 @@ func (g *Gate) CheckRoom(c *Call) error {
 	return nil
 }
 
-// enterPool takes a concurrency slot for a project in the pool of the call's class. The caller must leave the pool for the same
-// project.
+// enterPool takes a slot in the pool of the call's class. The caller must leave the pool for the same holder.
 func (g *Gate) enterPool(c *Call, holder tenancy.ProjectID) (*pool, error) {
 	pool := g.pools[c.Route.Class]
 	if err := pool.enter(holder, g.deps.Now()); err != nil {

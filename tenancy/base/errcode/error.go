@@ -6,8 +6,7 @@ import (
 	"strconv"
 )
 
-// Code identifies an error. Package facade has one row for each code, with its HTTP status, number
-// and text.
+// Code identifies an error. Package facade has the HTTP status, number and text of each.
 type Code string
 
 const (

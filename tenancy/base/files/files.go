@@ -1,5 +1,4 @@
-// Package files writes small files that only their owner can read. The data is on disk
-// when a function returns.
+// Package files writes small files that only their owner can read. The data is on disk when a function returns.
 package files
 
 import (
@@ -11,8 +10,7 @@ import (
 	"syscall"
 )
 
-// Write writes a file in place. It keeps the blocks that the file has, so that it also works on a disk
-// that is full.
+// Write writes a file in place. It keeps the file's blocks, so that it also works on a full disk.
 func Write(path string, data []byte) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o600)
 	if err != nil {

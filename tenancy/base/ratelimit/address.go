@@ -10,21 +10,17 @@ import (
 // Proxies are the networks of trusted proxies. Only they may name the client of a request.
 type Proxies []netip.Prefix
 
-// Trusted reports whether the address is that of a trusted proxy.
 func (p Proxies) Trusted(a netip.Addr) bool {
 	return slices.ContainsFunc(p, func(network netip.Prefix) bool { return network.Contains(a) })
 }
 
-// Client returns the address of the client: that of the connection or, if this is a trusted proxy,
-// the last address in X-Forwarded-For that is no trusted proxy. It is the zero address if the
-// connection has none.
+// Client returns the connection's address, which may be zero. For a trusted proxy it is the last untrusted one in X-Forwarded-For.
 func (p Proxies) Client(r *http.Request) netip.Addr {
 	peer := Peer(r.RemoteAddr)
 	if len(p) == 0 || !p.Trusted(peer) {
 		return peer
 	}
-	// Each proxy adds at the end the address from which it got the request. So the list is read
-	// from its end. Entries before the first untrusted address may be forged.
+	// Each proxy appends its peer, so read from the end. Entries before the first untrusted address may be forged.
 	said := r.Header.Values("X-Forwarded-For")
 	for i := len(said) - 1; i >= 0; i-- {
 		for rest := said[i]; ; {
@@ -45,8 +41,7 @@ func (p Proxies) Client(r *http.Request) netip.Addr {
 	return peer
 }
 
-// Host returns the host in X-Forwarded-Host if the request comes from a trusted proxy, and ""
-// otherwise. The first one counts, because later proxies add theirs behind it.
+// Host returns the first host in a trusted proxy's X-Forwarded-Host, because later proxies append theirs, and otherwise "".
 func (p Proxies) Host(r *http.Request) string {
 	if len(p) == 0 || !p.Trusted(Peer(r.RemoteAddr)) {
 		return ""
@@ -73,27 +68,20 @@ func parseForwarded(s string) (netip.Addr, bool) {
 
 // Peer reads the address of a connection, as host:port.
 func Peer(remote string) netip.Addr {
-	ap, err := netip.ParseAddrPort(remote)
-	if err != nil {
-		return netip.Addr{}
-	}
+	ap, _ := netip.ParseAddrPort(remote) // zero after an error
 	return plain(ap.Addr())
 }
 
 // plain returns the shortest form of an address.
 func plain(a netip.Addr) netip.Addr { return a.Unmap().WithZone("") }
 
-// Source returns the addresses that are counted together: one IPv4 address, or the /64 of an IPv6
-// address, because a customer gets at least that.
+// Source returns the addresses that count together: one IPv4 address, or the /64 of IPv6, because a customer gets at least that.
 func Source(a netip.Addr) netip.Prefix {
 	bits := 64
 	if a.Is4() {
 		bits = 32
 	}
-	network, err := a.Prefix(bits)
-	if err != nil {
-		return netip.Prefix{}
-	}
+	network, _ := a.Prefix(bits) // zero after an error
 	return network
 }
 

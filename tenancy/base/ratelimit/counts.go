@@ -6,8 +6,7 @@ import (
 	"sync"
 )
 
-// Counts limits how many of something each source may have at a time. Several goroutines may use
-// it.
+// Counts limits how many of something each source may have at a time. It is safe for concurrent use.
 type Counts struct {
 	limit int
 
@@ -21,39 +20,32 @@ func NewCounts(limit int) *Counts {
 }
 
 // Enter counts one more, if the limit permits it. The caller then calls Leave.
-func (c *Counts) Enter(source netip.Prefix) bool { return c.Take(source, 1) }
-
-// Leave undoes a successful Enter.
-func (c *Counts) Leave(source netip.Prefix) { c.Return(source, 1) }
-
-// Take counts n more, if the limit permits it. The caller then calls Return.
-func (c *Counts) Take(source netip.Prefix, n int) bool {
+func (c *Counts) Enter(source netip.Prefix) bool {
 	if c.limit == 0 {
 		return true
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.held[source]+n > c.limit {
+	if c.held[source] >= c.limit {
 		return false
 	}
-	c.held[source] += n
+	c.held[source]++
 	return true
 }
 
-// Return undoes a successful Take.
-func (c *Counts) Return(source netip.Prefix, n int) {
+// Leave undoes a successful Enter.
+func (c *Counts) Leave(source netip.Prefix) {
 	if c.limit == 0 {
 		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.held[source] -= n; c.held[source] <= 0 {
+	if c.held[source]--; c.held[source] <= 0 {
 		delete(c.held, source)
 	}
 }
 
-// Listen returns a listener that closes connections above the limit of their source. Connections of
-// trusted proxies are not counted.
+// Listen returns a listener that closes connections above the limit of their source. Trusted proxies are exempt.
 func Listen(l net.Listener, limit int, proxies Proxies) net.Listener {
 	if limit == 0 {
 		return l
@@ -85,7 +77,6 @@ func (l *listener) Accept() (net.Conn, error) {
 	}
 }
 
-// counted is a connection that is counted until it is closed.
 type counted struct {
 	net.Conn
 	once  sync.Once

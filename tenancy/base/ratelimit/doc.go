@@ -1,4 +1,2 @@
-// Package ratelimit keeps callers from taking more than their share. It counts requests, bytes, failed
-// credentials and connections, and reports whether more are allowed. Package facade chooses the
-// response.
+// Package ratelimit counts requests, bytes, failed credentials and connections, and reports whether more are allowed.
 package ratelimit

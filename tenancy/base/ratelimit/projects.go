@@ -13,8 +13,7 @@ import (
 // maxProjects is how many projects are kept. The least recently used one is evicted first.
 const maxProjects = 10_000
 
-// Projects limits the requests and bytes of each project on this node. Several goroutines may use
-// it.
+// Projects limits the requests and bytes of each project on this node. It is safe for concurrent use.
 type Projects struct {
 	requests, bytes int // per second, and at once; 0 is no limit
 	policy          string
@@ -23,8 +22,7 @@ type Projects struct {
 
 type buckets struct{ requests, bytes *rate.Limiter }
 
-// NewProjects allows the given requests and bytes per second. A project may use a second's worth at
-// once. 0 means no limit.
+// NewProjects allows the given requests and bytes per second, and a second's worth at once. 0 means no limit.
 func NewProjects(requests, bytes int) *Projects {
 	cache, _ := lru.New[tenancy.ProjectID, buckets](maxProjects) // the size is valid
 	return &Projects{requests: requests, bytes: bytes, policy: `"project";q=` + strconv.Itoa(requests) + `;w=1`, buckets: cache}
@@ -57,8 +55,7 @@ func (p *Projects) Admit(id tenancy.ProjectID, now time.Time) Verdict {
 	return Verdict{OK: true, Remaining: max(int(b.requests.TokensAt(now)), 0)}
 }
 
-// Charge counts the bytes of a request and its response. They are known only at the end, so a project
-// may use more than its limit, and then has to wait.
+// Charge counts the bytes of a request and its response. They are known only at the end, so a project can overdraw, and then waits.
 func (p *Projects) Charge(id tenancy.ProjectID, bytes int64, now time.Time) {
 	if p.bytes == 0 || bytes <= 0 {
 		return
@@ -78,17 +75,12 @@ func (p *Projects) Policy() string {
 	return p.policy
 }
 
-// Field returns the value of RateLimit, "" if requests have no limit. Both are defined in
-// draft-ietf-httpapi-ratelimit-headers-11.
+// Field returns the value of RateLimit, or "" without a limit; see draft-ietf-httpapi-ratelimit-headers-11.
 func (p *Projects) Field(v Verdict) string {
 	if p.requests == 0 {
 		return ""
 	}
-	b := make([]byte, 0, 32)
-	b = append(b, `"project";r=`...)
-	b = strconv.AppendInt(b, int64(v.Remaining), 10)
-	b = append(b, `;t=`...)
-	return string(strconv.AppendInt(b, max(Seconds(v.Wait), 1), 10))
+	return `"project";r=` + strconv.Itoa(v.Remaining) + ";t=" + strconv.FormatInt(max(Seconds(v.Wait), 1), 10)
 }
 
 // Seconds returns a time in whole seconds, rounded up.

@@ -1,5 +1,4 @@
-// Package seal encrypts small values that only the nodes of a cluster can open, such as tokens and
-// stored secrets.
+// Package seal encrypts small values that only the nodes of a cluster can open, such as tokens and stored secrets.
 package seal
 
 import (
@@ -26,15 +25,13 @@ func (k Key) String() string { return fmt.Sprintf("sealing key %d", k.ID) }
 
 func (k Key) GoString() string { return k.String() }
 
-// Sealer seals with its first key and opens with all. So a key can be replaced while values that it
-// has sealed are in use. It is safe for concurrent use.
+// Sealer seals with its first key and opens with all, so a key can be replaced while in use. It is safe for concurrent use.
 type Sealer struct {
 	newest byte
 	aeads  map[byte]cipher.AEAD
 }
 
-// New returns a sealer. It needs at least one key. The keys must have different ids, and none may
-// be all zeros.
+// New needs at least one key. The keys must have different IDs, and none may be all zeros.
 func New(keys []Key) (*Sealer, error) {
 	if len(keys) == 0 {
 		return nil, errors.New("no sealing key")
@@ -61,8 +58,7 @@ const head = 1 + chacha20poly1305.NonceSizeX
 // Overhead is how many bytes longer a box is than its plaintext.
 const Overhead = head + chacha20poly1305.Overhead
 
-// Append seals plain into a box, appends the box to dst and returns the result. Open needs the same
-// associated data.
+// Append seals plain into a box, and appends that to dst. Open needs the same associated data.
 //
 //	key id 1 | nonce 24 | XChaCha20-Poly1305 over plain, with associated and key id
 func (s *Sealer) Append(dst, plain, associated []byte) []byte {

@@ -1,3 +1,2 @@
-// Package stored reads records that another version of the service has written. It keeps the fields that a
-// newer version has added, and lists the records that this version cannot read.
+// Package stored reads records of other versions. It keeps unknown fields, and lists the records that it cannot read.
 package stored

@@ -15,9 +15,8 @@ import (
 // ErrUnreadable means that a record exists but this version cannot read it.
 var ErrUnreadable = errors.New("the record is unreadable: it is corrupt or was written by a newer version")
 
-// Unreadable lists the records that this node has found and cannot read, because they are corrupt
-// or of a newer version. They are never overwritten, and their objects cannot be used. It is safe
-// for concurrent use. A nil Unreadable lists nothing.
+// Unreadable lists the records that this node cannot read, because they are corrupt or of a newer version. They are never overwritten, and
+// their objects cannot be used. It is safe for concurrent use, and may be nil.
 type Unreadable struct {
 	log *slog.Logger
 
@@ -33,12 +32,10 @@ func NewUnreadable(log *slog.Logger) *Unreadable {
 	return &Unreadable{log: log, all: make(map[string]time.Time)}
 }
 
-// Note takes the result of reading a record, such as "project 8f14…", and returns it. It is for
-// callers that read the record after every change.
+// Note takes and returns the result of reading a record, such as "project 8f14…". It is for callers that read after every change.
 func (u *Unreadable) Note(record string, err error) error { return u.note(record, err, 0) }
 
-// Met is Note for callers that read a record only when they need it. They do not notice when it is
-// deleted, so it is listed for an hour.
+// Met is Note for callers that read on demand. They do not notice a deletion, so the record is listed for an hour.
 func (u *Unreadable) Met(record string, err error) error { return u.note(record, err, metFor) }
 
 func (u *Unreadable) note(record string, err error, ttl time.Duration) error {

@@ -1,5 +1,4 @@
-// Package testkit has test helpers that several packages share: a fake clock, a log buffer,
-// waiting for conditions, and speed bounds. It is for tests only.
+// Package testkit has the test helpers that several packages share.
 package testkit
 
 import (

@@ -57,8 +57,7 @@ func Wait(t testing.TB, condition func() (problem string)) {
 	})
 }
 
-// Context returns the test's context with the default limit as its deadline. It replaces a client's
-// short default timeout in the setup of a test.
+// Context returns the test's context with the default limit, to replace a client's short default timeout in a test's setup.
 func Context(t testing.TB) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
 	t.Cleanup(cancel)
