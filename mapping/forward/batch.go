@@ -11,7 +11,6 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// Result is the result of an attempt to deliver one message.
 type Result uint8
 
 const (
@@ -126,7 +125,6 @@ func (t *Totals) Add(r Result, n int64, status *domain.TargetStatus) {
 	}
 }
 
-// Snapshot returns the current values.
 func (t *Totals) Snapshot() domain.RoutingTotals {
 	return domain.RoutingTotals{
 		Delivered: t.delivered.Load(), Filtered: t.filtered.Load(), Discarded: t.discarded.Load(), DeadLettered: t.deadLettered.Load(),

@@ -37,7 +37,6 @@ type Slots struct {
 	memory                       *tenancy.MemoryAccount
 }
 
-// NewSlots returns the slots of a project.
 func NewSlots(node *semaphore.Weighted, memory *tenancy.MemoryAccount) *Slots {
 	return &Slots{
 		node: node, memory: memory, project: semaphore.NewWeighted(projectSlots), retry: semaphore.NewWeighted(retrySlots),
@@ -75,8 +74,7 @@ func acquire(ctx context.Context, slots *semaphore.Weighted) (release func(), er
 	return func() { slots.Release(1) }, nil
 }
 
-// FilterPrefix evaluates the first n messages: all of them unless that takes too long, and at least one. It returns the
-// sequences of those that do not match.
+// FilterPrefix evaluates the first n messages: at least one, and all unless that takes too long. It returns the rejected sequences.
 func (s *Slots) FilterPrefix(ctx context.Context, by Selector, all []jsclient.Message) (n int, rejected map[uint64]bool, err error) {
 	if len(all) == 0 || by.passesAll() {
 		return len(all), nil, nil
@@ -90,8 +88,7 @@ func (s *Slots) FilterPrefix(ctx context.Context, by Selector, all []jsclient.Me
 	}
 }
 
-// filterSome evaluates messages for one time slice, at least the first, and returns the rest. It adds the sequences of
-// those that do not match to rejected.
+// filterSome evaluates messages for one time slice, at least the first, and returns the rest. It adds the mismatches to rejected.
 func (s *Slots) filterSome(ctx context.Context, by Selector, all []jsclient.Message, rejected map[uint64]bool) (rest []jsclient.Message, err error) {
 	if err := s.filter.Acquire(ctx, 1); err != nil {
 		return all, err

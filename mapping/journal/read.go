@@ -81,8 +81,7 @@ func newReader(p *store.Project, queue domain.QueueID, snapshot, end uint64) *re
 	return &reader{source: p.Account, onCorrupt: p.Host.Cluster.SuspectCorruption, subject: subjectOf(queue), end: end, next: max(snapshot, 1)}
 }
 
-// readAll reads from the nearest replica, and from the leader where that lacks a page. It returns ErrFenced if it finds a
-// page after the end.
+// readAll reads from the nearest replica, and from the leader where that lacks a page. A page after the end yields ErrFenced.
 func (r *reader) readAll(ctx context.Context) ([]Page, error) {
 	for r.last < r.end {
 		batch, err := r.source.Scan(ctx, schema.GroupsStream, r.subject, r.next, readPages, readBytes)

@@ -1,6 +1,8 @@
 package journal
 
 import (
+	"slices"
+
 	"dms/mapping/groupstate"
 	"dms/tenancy/storage/jsclient"
 )
@@ -53,11 +55,8 @@ func reasonBytes(lines map[string][]groupstate.Op) (total int) {
 func dropReasons(lines map[string][]groupstate.Op, budget int) {
 	var failing [][]groupstate.Op
 	for _, ops := range lines {
-		for _, o := range ops {
-			if o.Reason != "" {
-				failing = append(failing, ops)
-				break
-			}
+		if slices.ContainsFunc(ops, func(o groupstate.Op) bool { return o.Reason != "" }) {
+			failing = append(failing, ops)
 		}
 	}
 	for _, ops := range failing {

@@ -18,8 +18,7 @@ import (
 )
 
 const (
-	// ExclusiveFor is how long after the start of a successful write no other coordinator can be serving, because
-	// TakeOver waits that long.
+	// ExclusiveFor is how long after the start of a successful write no other coordinator serves, because TakeOver waits that long.
 	ExclusiveFor = 100 * time.Millisecond
 
 	// timePerPage extends the timeout of a write for each of its pages.
@@ -68,11 +67,9 @@ func (w *Writer) Claim(ctx context.Context, last Page, seq uint64) error {
 	return w.put(ctx, []Page{{Pending: last.Pending, RetainedRange: last.RetainedRange}}, false)
 }
 
-// TakeOver returns all pages since the latest snapshot. It must follow Claim, because the previous coordinator can write
-// until then.
-//
-// If that coordinator may still be serving, TakeOver also waits until it can no longer deliver ahead of the journal. Its
-// last write began before the claim, so ExclusiveFor since the claim is enough.
+// TakeOver returns all pages since the latest snapshot. It must follow Claim, because the previous coordinator can write until then. If
+// that may still be serving, TakeOver also waits until it can no longer deliver ahead of the journal: ExclusiveFor since the claim, because
+// its last write began earlier.
 func (w *Writer) TakeOver(ctx context.Context, predecessorMayServe bool) ([]Page, error) {
 	pages, err := w.awaitPages(ctx)
 	if err == nil && predecessorMayServe && !tick.Sleep(ctx, ExclusiveFor-time.Since(w.claimed)) {
@@ -99,8 +96,7 @@ func (w *Writer) awaitPages(ctx context.Context) ([]Page, error) {
 	}
 }
 
-// Write stores the operations atomically, in pages that have the other fields of header. It may remove failure reasons
-// from group states.
+// Write stores the operations atomically, in pages that have the other fields of header. It may remove their failure reasons.
 func (w *Writer) Write(ctx context.Context, lines map[string][]groupstate.Op, header Page) error {
 	reserved, before := w.limitReasons(lines, header.Snapshot), w.size.growth
 	if err := w.put(ctx, splitPages(lines, header), header.Snapshot); err != nil {
@@ -117,8 +113,7 @@ func (w *Writer) Write(ctx context.Context, lines map[string][]groupstate.Op, he
 // HasGrown reports whether any page follows the latest snapshot.
 func (w *Writer) HasGrown() bool { return w.size.growth > 0 }
 
-// SnapshotDue reports whether the next write should be a snapshot. That happens sooner while the project's journals are
-// large.
+// SnapshotDue reports whether the next write should be a snapshot, which is sooner while the project's journals are large.
 func (w *Writer) SnapshotDue() bool {
 	s := w.size
 	if s.growth > max(minGrowth/8, s.snapshot/2) && w.project.Quota.JournalsTight() {

@@ -26,8 +26,7 @@ const (
 	hiddenText = "[hidden]"
 )
 
-// Excerpt returns the start of a response as one line of printable text, without the secrets of its request. DESIGN.md lists the
-// encodings in which it finds them.
+// Excerpt returns the start of a response as one printable line, without the request's secrets in the encodings that DESIGN.md lists.
 func Excerpt(request domain.PushRequest, response domain.PushResponse) string {
 	var p patterns
 	for _, secret := range secretsOf(request, response) {

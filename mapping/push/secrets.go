@@ -22,7 +22,6 @@ func NewSecrets(keys []seal.Key) (Secrets, error) {
 	return Secrets{sealer}, err
 }
 
-// Seal returns the stored form of a signing secret.
 func (s Secrets) Seal(project tenancy.ProjectID, secret []byte) string {
 	return s.seal(string(project), secret)
 }

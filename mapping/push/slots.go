@@ -37,7 +37,6 @@ type Slots struct {
 	waiting list.List // of *Share of projects with waiting groups, longest first
 }
 
-// NewSlots returns the slots of a node.
 func NewSlots(l Limits) *Slots { return &Slots{limits: l} }
 
 // Share is what a project or a group holds. The zero value holds nothing.
@@ -97,7 +96,6 @@ func (s *Slots) Acquire(ctx context.Context, project, group *Share, bytes int64,
 	}
 }
 
-// InFlight returns the number of slots that are held.
 func (s *Slots) InFlight() int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
