@@ -53,5 +53,5 @@ func (b *Broker) withBackupRun(ctx context.Context, id tenancy.ProjectID, take T
 		return err
 	}
 	defer release()
-	return store.ToError(f(backup.NewRun(s.coordinators, s.readJobs, take)))
+	return store.ToError(f(backup.NewRun(s.store, s.readJobs, take)))
 }

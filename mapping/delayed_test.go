@@ -12,6 +12,7 @@ import (
 
 	"dms/deploy/engine/enginetest"
 	"dms/mapping/coordinator"
+	"dms/mapping/delay"
 	"dms/mapping/domain"
 	"dms/mapping/schema"
 	"dms/tenancy/base/testkit"
@@ -144,7 +145,7 @@ func TestPurgedDelayedMessagesOnLaggingReplicaAreNotDelivered(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := coordinator.Call(t.Context(), s.coordinators, q, coordinator.MethodDelay, coordinator.DelayRequest{Purged: true, PurgedTo: last}); err != nil {
+	if _, err := coordinator.Call(t.Context(), s.coordinators, q, coordinator.MethodDelay, delay.Notice{Purged: true, PurgedTo: last}); err != nil {
 		t.Fatal(err)
 	}
 	later.Payload = payload("b")

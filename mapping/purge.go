@@ -103,7 +103,7 @@ func (b *Broker) purgeSource(ctx context.Context, ref domain.QueueRef, p domain.
 		return n, store.ToError(err)
 	}
 	if p.Source == domain.InDelay {
-		_, err := coordinator.Call(ctx, s.coordinators, q, coordinator.MethodDelay, coordinator.DelayRequest{Purged: true, PurgedTo: last})
+		_, err := coordinator.Call(ctx, s.coordinators, q, coordinator.MethodDelay, delay.Notice{Purged: true, PurgedTo: last})
 		if err == nil {
 			err = s.store.ForgetDelayedTags(ctx, q)
 		}

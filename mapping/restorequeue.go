@@ -9,7 +9,9 @@ import (
 	"strings"
 
 	"dms/mapping/coordinator"
+	"dms/mapping/delay"
 	"dms/mapping/domain"
+	"dms/mapping/journal"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy"
@@ -62,7 +64,7 @@ type queueRestore struct {
 	old     domain.QueueID
 	groups  map[domain.GroupID]domain.GroupID // maps old group IDs to new ones
 	tokens  *strings.Replacer                 // replaces the old queue and group IDs in subjects
-	journal *coordinator.JournalImport
+	journal *journal.Importer
 	result  RestoredQueue
 }
 
@@ -101,7 +103,7 @@ func newQueueRestore(s *session, from QueueBackup) (*queueRestore, error) {
 	if kept, changed := r.Record.Attributes.KeptFor(); changed {
 		r.Config = schema.WithRetention(r.Config, kept)
 	}
-	r.tokens, r.journal = strings.NewReplacer(tokens...), s.coordinators.ImportJournal(r.result.ID, r.groups)
+	r.tokens, r.journal = strings.NewReplacer(tokens...), journal.NewImporter(s.store, r.result.ID, s.b.Node.Name(), r.groups)
 	return r, nil
 }
 
@@ -126,7 +128,7 @@ func (r *queueRestore) run(ctx context.Context) error {
 	}
 	q, err := s.store.Queue(ctx, id)
 	if err == nil {
-		_, err = coordinator.Call(ctx, s.coordinators, q, coordinator.MethodDelay, coordinator.DelayRequest{})
+		_, err = coordinator.Call(ctx, s.coordinators, q, coordinator.MethodDelay, delay.Notice{})
 	}
 	if err != nil {
 		s.store.Log.LogAttrs(ctx, slog.LevelWarn, "failed to start the coordinator of a restored queue; its delayed messages may be late", store.ErrAttr(err))

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"dms/mapping/coordinator"
 	"dms/mapping/domain"
+	"dms/mapping/forward"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/storage/jsclient"
@@ -22,7 +22,7 @@ func TestRestoredMessagesKeepTheirIDs(t *testing.T) {
 	saved.record.Groups = []schema.Group{{ID: ref.Group, Target: &schema.Target{}, Redriven: true}}
 	v := &Verified{project: &Project{Ended: time.Now().Add(-age)}, queues: map[domain.QueueID]*savedQueue{ref.Queue: saved}}
 
-	id := func(m jsclient.Message) domain.MessageID { return coordinator.CopyID(ref.Group, 0, domain.Live, m, "") }
+	id := func(m jsclient.Message) domain.MessageID { return forward.CopyID(ref.Group, 0, domain.Live, m, "") }
 	releasedID := func(m jsclient.Message) domain.MessageID { // as 0.5.0 derives it
 		return store.DerivedID(fmt.Appendf(nil, "forward\n%s\n0\n%d\n%d\n%d\n", ref.Group, domain.Live, m.Seq, m.Stored.UnixNano()))
 	}

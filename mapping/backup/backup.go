@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"dms/mapping/coordinator"
 	"dms/mapping/domain"
 	"dms/mapping/schema"
 	"dms/mapping/store"
@@ -40,13 +39,12 @@ type ReadJobs func(ctx context.Context, skip map[domain.JobID]bool) (map[domain.
 
 // Run is the state of one running backup of a project.
 type Run struct {
-	store        *store.Project
-	coordinators *coordinator.Manager
-	readJobs     ReadJobs
-	take         func(stream string, restart bool, all []jsclient.Message) error
-	last         map[string]uint64  // the last sequence read, by stream
-	copied       map[string]*Stream // metadata of the copied streams, by name
-	gone         map[string]bool    // queue streams that were deleted during the backup
+	store    *store.Project
+	readJobs ReadJobs
+	take     func(stream string, restart bool, all []jsclient.Message) error
+	last     map[string]uint64  // the last sequence read, by stream
+	copied   map[string]*Stream // metadata of the copied streams, by name
+	gone     map[string]bool    // queue streams that were deleted during the backup
 
 	// The fields below are reset for each round of the backup.
 	queues      []string                          // names of the queue streams
@@ -58,8 +56,8 @@ type Run struct {
 }
 
 // NewRun prepares one call of Full or Changes. take receives the messages; see mapping.TakeMessages.
-func NewRun(h *coordinator.Manager, jobs ReadJobs, take func(string, bool, []jsclient.Message) error) *Run {
-	return &Run{store: h.Store, coordinators: h, readJobs: jobs, take: take, last: make(map[string]uint64), copied: make(map[string]*Stream), gone: make(map[string]bool)}
+func NewRun(p *store.Project, jobs ReadJobs, take func(string, bool, []jsclient.Message) error) *Run {
+	return &Run{store: p, readJobs: jobs, take: take, last: make(map[string]uint64), copied: make(map[string]*Stream), gone: make(map[string]bool)}
 }
 
 // Full copies the whole project, except each queue stream's messages up to the sequence in have.

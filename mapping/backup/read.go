@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/journal"
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
@@ -86,7 +87,7 @@ func (c *Run) readExisting(ctx context.Context, name string) (missed bool, err e
 	one.Config, one.Created, one.Messages, one.Bytes = info.Config, info.Created, info.State.Msgs, info.State.Bytes
 	switch name {
 	case schema.GroupsStream:
-		one.Last, err = c.coordinators.CopyJournals(ctx, func(all []jsclient.Message) error { return c.take(name, false, all) })
+		one.Last, err = journal.Export(ctx, c.store, func(all []jsclient.Message) error { return c.take(name, false, all) })
 	case schema.CtlStream:
 		one.Last, err = c.readRecords(ctx)
 		c.recordsAsOf = max(one.Last, info.State.LastSeq)

@@ -8,6 +8,7 @@ import (
 	"dms/mapping/browse/proof"
 	"dms/mapping/coordinator"
 	"dms/mapping/domain"
+	"dms/mapping/forward"
 	"dms/mapping/groupstate"
 	"dms/mapping/schema"
 	"dms/mapping/store"
@@ -222,7 +223,7 @@ func (h *groupHistory) addCopies(ctx context.Context) (err error) {
 		follow(again, id)
 	case first.Outcome != h.Outcome:
 	case target != nil && h.t.inQueue():
-		follow(first, coordinator.CopyID(h.g.ID, first.Gen, domain.Live, h.t.message, first.Destination))
+		follow(first, forward.CopyID(h.g.ID, first.Gen, domain.Live, h.t.message, first.Destination))
 	default:
 		follow(first, id)
 	}

@@ -6,6 +6,7 @@ import (
 	"dms/mapping/coordinator"
 	"dms/mapping/domain"
 	"dms/mapping/filter"
+	"dms/mapping/forward"
 	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 )
@@ -83,7 +84,7 @@ func (t *trace) describe() *domain.Peeked {
 func (t *trace) filterable() filter.Message {
 	m := t.describe()
 	if m == nil || t.inQueue() {
-		return coordinator.Filterable(t.message)
+		return forward.Filterable(t.message)
 	}
 	return filter.Message{Sequence: t.seq, ID: string(m.ID), Sent: m.Sent, MessageTags: m.MessageTags, Payload: m.Payload}
 }

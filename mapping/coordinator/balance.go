@@ -11,16 +11,14 @@ import (
 	"dms/tenancy/base/tick"
 )
 
-// The first node to get a request for a queue becomes its coordinator, so a restarted node has none. Nodes therefore
-// announce how many queues they coordinate, and an overloaded node hands some over to the nodes whose clients poll them.
-// Idle coordinators stop too.
+// The first node to get a request for a queue becomes its coordinator, so a restarted node has none. An overloaded node therefore hands
+// some queues over to the nodes whose clients poll them.
 
 const (
 	// balanceEvery is how often a node announces its load and hands queues over.
 	balanceEvery = 20 * time.Second
 	// yieldFor is how long a node leaves a queue to the others after such a handover. Its own clients would otherwise take it back.
-	yieldFor = 500 * time.Millisecond
-	// idleTimeout is how long a coordinator may be idle.
+	yieldFor    = 500 * time.Millisecond
 	idleTimeout = 5 * time.Minute
 )
 
@@ -76,8 +74,7 @@ func (n *Node) rebalance(all []*Coordinator, excess int) (started int) {
 	return started
 }
 
-// yieldToRemotePoll reports whether a client of another node is waiting for messages, and if so gives that node precedence as the
-// successor. The caller holds h.mu.
+// yieldToRemotePoll reports whether another node's client polls, and then gives that node precedence. The caller holds h.mu.
 func (h *Coordinator) yieldToRemotePoll() bool {
 	for _, g := range h.groups {
 		for _, polls := range g.polls {
@@ -87,7 +84,6 @@ func (h *Coordinator) yieldToRemotePoll() bool {
 	return h.yields
 }
 
-// AllCoordinators returns the coordinators on this node.
 func (n *Node) AllCoordinators() (all []*Coordinator) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -142,8 +142,7 @@ func (g *servedGroup) startRefill(v *readBuffer) {
 	}
 }
 
-// refill caches the next evicted messages. Any that the replica lacks are read by sequence when they are due. The caller
-// holds h.mu, which is released during the read.
+// refill caches the next evicted messages, without h.mu during the read. Any that the replica lacks are read by sequence when due.
 func (g *servedGroup) refill(v *readBuffer) error {
 	position, from := v.refillFrom, max(v.refillFrom, v.Floor()+1)
 	var got []jsclient.Message

@@ -21,7 +21,7 @@ func TestGroupsShareTheNodeBudgetAndReturnIt(t *testing.T) {
 		g := h.group(domain.NewGroupID())
 		for v := g.buffer(domain.Live); v.ReadFrom() < 60; {
 			seq := v.ReadFrom()
-			v.Read(seq, 0, true)
+			v.Read(seq, 0, true, 0)
 			v.cache([]jsclient.Message{{Seq: seq, Payload: payload}})
 		}
 		if g.evict(); g.cached > groupBudget {

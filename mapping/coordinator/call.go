@@ -21,10 +21,20 @@ import (
 
 var errNoCoordinator = errors.New("timed out waiting for a queue coordinator")
 
-// response is the result of a handler.
 type response[A any] struct {
 	value A
 	err   error
+}
+
+// firstResponse returns a callback that never blocks, although a failed coordinator also rejects the requests that it has just served.
+func firstResponse[A any]() (<-chan response[A], func(A, error)) {
+	responses := make(chan response[A], 1)
+	return responses, func(a A, err error) {
+		select {
+		case responses <- response[A]{a, err}:
+		default:
+		}
+	}
 }
 
 // Call sends a request to the queue's coordinator, on any node, and starts one if there is none. It retries after a failover
@@ -86,13 +96,7 @@ func isRetryable(err error, located bool) bool {
 
 // callLocal makes one attempt at a coordinator on this node. It returns false if ctx ends first.
 func callLocal[Q, A any](ctx context.Context, h *Coordinator, m method[Q, A], request Q) (r response[A], responded bool) {
-	responses := make(chan response[A], 1)
-	respond := func(a A, err error) {
-		select {
-		case responses <- response[A]{a, err}:
-		default: // a response is already waiting
-		}
-	}
+	responses, respond := firstResponse[A]()
 	if !h.try(func() { m.handle(h, request, respond) }) {
 		return response[A]{err: errPanicked}, true
 	}
@@ -150,7 +154,6 @@ func (n *Node) listen(conn *nats.Conn) (err error) {
 	return err
 }
 
-// Disconnect disconnects this node from the other nodes.
 func (n *Node) Disconnect() {
 	if n.peers != nil {
 		_ = n.requestSub.Unsubscribe() // fails only on a closed connection
@@ -162,8 +165,7 @@ func (n *Node) Disconnect() {
 // isPeer reports whether the name is that of another node, and this node can send requests.
 func (n *Node) isPeer(name string) bool { return n.peers != nil && name != "" && name != n.Name() }
 
-// dispatch passes the request of another node to the queue's coordinator. One goroutine dispatches all requests, so it
-// must not block.
+// dispatch passes another node's request to the queue's coordinator. It must not block: one goroutine dispatches all requests.
 func (n *Node) dispatch(in peer.Incoming) {
 	project, queue := in.Queue.Project, in.Queue.Queue
 	changing := n.isOpening(project, queue) // checked first, because the coordinator may finish opening meanwhile

@@ -35,14 +35,9 @@ type pendingConfirmation struct {
 	at time.Time
 }
 
-// ConfirmDeliveryLater confirms to the queue's coordinator, within about a second, that a batch has reached its client.
-// Calling cancel first prevents that.
+// ConfirmDeliveryLater confirms to the coordinator within about a second, unless cancelled, that a batch has reached its client.
 func (s *Manager) ConfirmDeliveryLater(q *store.Queue, b Batch, ackWait time.Duration) (cancel func()) {
-	return s.confirmer.add(q, b, min(confirmAfter, ackWait/4))
-}
-
-// add adds a batch, and returns a function that removes it.
-func (r *deliveryConfirmer) add(q *store.Queue, b Batch, after time.Duration) (cancel func()) {
+	r, after := &s.confirmer, min(confirmAfter, ackWait/4)
 	id := string(b.Batch)
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -13,8 +13,6 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// Counting and browsing the messages of a queue through its RetainedRange, on any node.
-
 // retainedRequest requests the list of copies. It also wakes the journal writer, and so starts a round of removal.
 type retainedRequest struct {
 	PurgedTo uint64 `json:"purged_to,omitempty"` // the stream was purged up to this sequence, and copies must go too
@@ -85,7 +83,6 @@ type Contents struct {
 	q *store.Queue
 }
 
-// ContentsOf returns the current contents of a queue.
 func (s *Manager) ContentsOf(ctx context.Context, q *store.Queue) (Contents, error) {
 	e, err := s.retainedRangeOf(ctx, q)
 	if err == nil && e.Count > 0 {

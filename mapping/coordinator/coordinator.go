@@ -16,8 +16,7 @@ import (
 	"dms/tenancy/base/panics"
 )
 
-// Coordinator is the coordinator of one queue, and serves all its consumer groups. The coordinator is the node that wrote to the
-// queue's journal last. It changes the state of a group in memory first, and responds once the journal has the change.
+// Coordinator serves all consumer groups of one queue. It changes their state in memory, and responds once the journal has the change.
 type Coordinator struct {
 	// These fields do not change once the coordinator is open.
 	s             *Manager
@@ -76,8 +75,7 @@ func (h *Coordinator) isExclusive(now time.Time) bool {
 // ClocksApart is added to visibility timeouts after a takeover, because the new coordinator's clock may be ahead.
 const ClocksApart = 5 * time.Second
 
-// openCoordinator makes this node the queue's coordinator. It fails if another node has written to the journal since last,
-// which is stored at seq.
+// openCoordinator makes this node the queue's coordinator. It fails unless last, stored at seq, is still the journal's last page.
 func (s *Manager) openCoordinator(ctx context.Context, q *store.Queue, last journal.Page, seq uint64) (*Coordinator, error) {
 	if seq == 0 {
 		if err := s.Store.GroupsStore.Ensure(ctx); err != nil {
@@ -200,8 +198,7 @@ func (h *Coordinator) apply(pages []journal.Page) error {
 	return nil
 }
 
-// readGroups applies the queue's record: it marks the groups that have redriven messages or serve SQS clients, and removes
-// those that were deleted while the queue had no coordinator.
+// readGroups applies the record's flags to the groups, and removes those that were deleted while the queue had no coordinator.
 func (h *Coordinator) readGroups(ctx context.Context, r *schema.Record) error {
 	h.locked(func() {
 		for _, g := range r.Groups {

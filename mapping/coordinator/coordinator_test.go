@@ -168,11 +168,11 @@ func TestPollFailsAtInFlightLimit(t *testing.T) {
 	v, now := h.group(a.group).buffer(domain.Live), time.Now()
 	var seqs []uint64
 	for seq := uint64(1); seq <= groupstate.MaxKnown; seq++ {
-		v.Read(seq, 0, true)
+		v.Read(seq, 0, true, 0)
 		seqs = append(seqs, seq)
 	}
 	for part := range slices.Chunk(seqs, domain.MaxBulkReceive) {
-		v.Lease(part[0], now.UnixMilli(), now.Add(time.Minute).UnixMilli(), part)
+		v.Lease(0, part[0], now.UnixMilli(), now.Add(time.Minute).UnixMilli(), part)
 	}
 	h.mu.Unlock()
 	wantAtLimit := func(when string, want bool) {
@@ -199,8 +199,8 @@ func TestPollFailsAtInFlightLimit(t *testing.T) {
 	use(Use{Seq: 2, Delete: true})
 	wantAtLimit("after a deletion", false)
 	a.withLine(func(v *readBuffer) {
-		v.Read(groupstate.MaxKnown+1, 0, true)
-		v.Lease(groupstate.MaxKnown+1, now.UnixMilli(), now.Add(time.Minute).UnixMilli(), []uint64{groupstate.MaxKnown + 1})
+		v.Read(groupstate.MaxKnown+1, 0, true, 0)
+		v.Lease(0, groupstate.MaxKnown+1, now.UnixMilli(), now.Add(time.Minute).UnixMilli(), []uint64{groupstate.MaxKnown + 1})
 	})
 	wantAtLimit("after another delivery", true)
 	a.seekTo(t, 1)

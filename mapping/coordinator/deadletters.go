@@ -16,14 +16,10 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// Dead-lettering of messages that have used up their attempts.
-
-// A journal write covers deadLetterConcurrency dead letters, which are stored at once, except that those of one FIFO key are stored one
-// after another, at most deadLettersInOrder.
+// One journal write covers deadLetterConcurrency concurrent dead letters. A FIFO key stores up to deadLettersInOrder, one by one.
 const deadLetterConcurrency, deadLettersInOrder = 256, 16
 
-// deadLetterBytes limits the messages that all groups of a project read at once to dead-letter them. Each counts as
-// minDeadLetterCost or more.
+// deadLetterBytes limits the messages that a project reads at once to dead-letter them. Each counts as at least minDeadLetterCost.
 const (
 	deadLetterBytes   = 16 << 20
 	minDeadLetterCost = 32 << 10

@@ -11,14 +11,6 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// DelayRequest reports a change to a queue's delayed messages. The zero value means that some are about to be stored.
-type DelayRequest struct {
-	Due    int64 `json:"due,omitempty"`    // when the first stored message is due, Unix milliseconds
-	Purged bool  `json:"purged,omitempty"` // all delayed messages were purged
-	// PurgedTo is the last purged sequence. A lagging replica still returns those messages.
-	PurgedTo uint64 `json:"purged_to,omitempty"`
-}
-
 func (h *Coordinator) newMover() *delay.Mover {
 	s := h.s
 	return delay.NewMover(delay.Config{
@@ -28,8 +20,8 @@ func (h *Coordinator) newMover() *delay.Mover {
 }
 
 // delay activates the mover, and responds once the journal shows that the queue has pending work.
-func (h *Coordinator) delay(d DelayRequest, respond func(struct{}, error)) {
-	h.mover.Notify(h.base, delay.Notice(d))
+func (h *Coordinator) delay(n delay.Notice, respond func(struct{}, error)) {
+	h.mover.Notify(h.base, n)
 	h.whenJournaled(func(err error) { respond(struct{}{}, err) })
 }
 
@@ -43,13 +35,13 @@ func (s *Manager) PrepareDelay(ctx context.Context, q *store.Queue) error {
 		return err
 	}
 	s.Store.Delays.Store(true)
-	_, err := Call(ctx, s, q, MethodDelay, DelayRequest{})
+	_, err := Call(ctx, s, q, MethodDelay, delay.Notice{})
 	return err
 }
 
 // NotifyDelayed reports to the queue's coordinator, in the background, when the first of the stored messages is due.
 func (s *Manager) NotifyDelayed(q *store.Queue, later []*store.Outgoing) {
-	d := DelayRequest{}
+	d := delay.Notice{}
 	for _, o := range later {
 		at, _ := strconv.ParseInt(o.Message.Header.Get(schema.HeaderDue), 10, 64)
 		if d.Due == 0 || at < d.Due {
@@ -65,11 +57,10 @@ func (s *Manager) NotifyDelayed(q *store.Queue, later []*store.Outgoing) {
 	})
 }
 
-// notifyMover delivers a notice to the queue's mover, on any node.
 func (s *Manager) notifyMover(ctx context.Context, id domain.QueueID, n delay.Notice) error {
 	q, err := s.Store.Queue(ctx, id)
 	if err == nil {
-		_, err = Call(ctx, s, q, MethodDelay, DelayRequest(n))
+		_, err = Call(ctx, s, q, MethodDelay, n)
 	}
 	return err
 }

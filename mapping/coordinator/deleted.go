@@ -11,8 +11,6 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-// Deletion of groups and queues.
-
 // ForgetDeleted removes the groups that the record lacks, after it has confirmed their deletion with the latest record.
 func (h *Coordinator) ForgetDeleted(ctx context.Context, r *schema.Record) error {
 	missing := h.GroupsNotIn(r)
@@ -26,8 +24,7 @@ func (h *Coordinator) ForgetDeleted(ctx context.Context, r *schema.Record) error
 	return err
 }
 
-// GroupsNotIn returns the groups served here that the queue's record lacks. They were deleted, or created after the record
-// was read.
+// GroupsNotIn returns the groups served here that the record lacks. They were deleted, or created after it was read.
 func (h *Coordinator) GroupsNotIn(r *schema.Record) (missing []domain.GroupID) {
 	h.mu.Lock()
 	defer h.unlock()
@@ -39,7 +36,6 @@ func (h *Coordinator) GroupsNotIn(r *schema.Record) (missing []domain.GroupID) {
 	return missing
 }
 
-// ForgetGroups removes deleted groups.
 func (h *Coordinator) ForgetGroups(deleted []domain.GroupID) {
 	h.mu.Lock()
 	defer h.unlock()
@@ -57,8 +53,7 @@ func (h *Coordinator) ForgetGroups(deleted []domain.GroupID) {
 	h.wakeWriter() // which removes messages that only they had not settled
 }
 
-// EndCoordinator stops the coordinator of a deleted queue if it is on another node. If the request is lost, the coordinator stops
-// at its next write.
+// EndCoordinator stops a deleted queue's coordinator on another node. After a lost request, its next write stops it.
 func (s *Manager) EndCoordinator(ctx context.Context, q *store.Queue) {
 	last, _, err := s.lastPage(ctx, q.Ref.Queue)
 	node := last.Node()
@@ -72,7 +67,6 @@ func (s *Manager) EndCoordinator(ctx context.Context, q *store.Queue) {
 
 var errQueueDeleted = errcode.Errorf(errcode.QueueNotFound, "the queue does not exist")
 
-// deleted stops the coordinator of a deleted queue.
 func (h *Coordinator) deleted(_ struct{}, respond func(struct{}, error)) {
 	h.end(errQueueDeleted)
 	respond(struct{}{}, nil)

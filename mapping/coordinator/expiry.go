@@ -53,9 +53,8 @@ func (v *readBuffer) nextExpiryCheck() (seq uint64, at time.Time) {
 	return seq, at
 }
 
-// skipExpired drops the messages that have expired according to both the clock and the stream's leader, and reports whether
-// there were any. It does not query the other replicas: with a node down that takes so long that the next messages expire
-// meanwhile. The caller holds h.mu, which is released during the request.
+// skipExpired drops the messages that both the clock and the stream's leader show as expired, and reports whether there were any. With a
+// node down, querying the other replicas would take so long that the next messages expire. It releases h.mu during the request.
 func (g *servedGroup) skipExpired(v *readBuffer) (skipped bool, err error) {
 	oldest, stored := v.Oldest()
 	if v.kind != domain.Live || stored == 0 || time.Since(time.UnixMilli(stored)) <= v.retentionPeriod() {
@@ -82,9 +81,8 @@ func (g *servedGroup) skipExpired(v *readBuffer) (skipped bool, err error) {
 	return true, nil
 }
 
-// skipUnreadExpired runs when a read has found no more messages. An in-flight message that the group state knows only from the
-// journal has then expired before this coordinator could read it, and would block the redriven messages of its key. The
-// caller holds h.mu, which is released during the request.
+// skipUnreadExpired runs when a read has found no more messages. An in-flight message that is known only from the journal has then expired
+// unread, and would block the redriven messages of its key. It releases h.mu during the request.
 func (g *servedGroup) skipUnreadExpired(v *readBuffer) error {
 	if v.kind != domain.Live || !v.Ordered() || v.Out() == 0 || v.LastKnown() < v.ReadFrom() {
 		return nil

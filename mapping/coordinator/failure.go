@@ -50,7 +50,6 @@ func (h *Coordinator) unlock() {
 	h.mu.Unlock()
 }
 
-// locked calls f with h.mu held.
 func (h *Coordinator) locked(f func()) {
 	h.mu.Lock()
 	defer h.unlock()

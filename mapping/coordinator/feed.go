@@ -68,8 +68,7 @@ func (s *Manager) DeleteDurable(ref domain.GroupRef) {
 	s.Store.Spawn(func() { s.durableOf(ref).Delete(s.Store.Base) })
 }
 
-// useFeed records a poll for live messages, and opens the feed if necessary. Beyond its project's budget for consumers, a
-// group reads directly. The caller holds h.mu.
+// useFeed records a poll for live messages, and opens the feed if the project's budget allows. Otherwise the group reads directly.
 func (g *servedGroup) useFeed(now time.Time) {
 	if g.feed == nil {
 		if !g.h.s.Store.Memory.TryAdd(tenancy.MemoryConsumers, consumerCost) {
@@ -315,8 +314,7 @@ func (f *feed) accept(got pull.Result, verdicts filtered) {
 	}
 }
 
-// await requests messages, and waits briefly if some are known to be stored. It reports whether the group state has advanced. The
-// caller holds h.mu, which is released during the wait.
+// await requests messages, waits briefly without h.mu if some are known to be stored, and reports whether the state has advanced.
 func (f *feed) await() bool {
 	v, h, from, timeout := f.v, f.v.g.h, f.v.ReadFrom(), newPullTimeout
 	if f.pulling() && from+readAhead > v.lastStored {

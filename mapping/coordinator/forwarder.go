@@ -47,7 +47,6 @@ type forwarder struct {
 	http   *pusher             // nil unless the target is an HTTP endpoint, in which case it replaces run
 }
 
-// RoutingTotals returns the totals of this node's coordinators.
 func (n *Node) RoutingTotals() domain.RoutingTotals {
 	t := n.routed.Snapshot()
 	t.PushRequests, t.PushFailures, t.PushInFlight = n.pushed.Load(), n.pushFailures.Load(), n.pushSlots.InFlight()
@@ -208,8 +207,7 @@ func (f *forwarder) forwardNext() (*forward.Batch, error) {
 	return b, err
 }
 
-// deliver sets the results of a batch. It loads the route after the lease, so no message meets a route that was replaced before the
-// message was sent.
+// deliver sets a batch's results. It loads the route after the lease, so no message meets a route that was replaced before its send.
 func (f *forwarder) deliver(b *forward.Batch) error {
 	r := f.g.route.Load()
 	s, err := r.Selector()
@@ -225,8 +223,7 @@ func (f *forwarder) deliver(b *forward.Batch) error {
 	return f.target.Deliver(f.ctx, b, s, r.Target)
 }
 
-// awaitRead waits for a read that has outlasted its poll, so that the read runs within the forwarder's slot. It reports whether
-// messages are cached.
+// awaitRead keeps a read that has outlasted its poll within the forwarder's slot. It reports whether messages are cached.
 func (f *forwarder) awaitRead() bool {
 	h := f.g.h
 	h.mu.Lock()
@@ -249,15 +246,10 @@ func (f *forwarder) awaitRead() bool {
 // startPoll starts a short poll for at most maxCount messages. The caller holds h.mu.
 func (f *forwarder) startPoll(maxCount int, lease time.Duration) (*poll, <-chan response[LeasedBatch]) {
 	g, id, now := f.g, RandomBatch(), time.Now()
-	responses := make(chan response[LeasedBatch], 1)
+	responses, respond := firstResponse[LeasedBatch]()
 	p := &poll{
 		request: ConsumeRequest{Kind: domain.Live, Batch: id[:], Limit: maxCount, AckWait: lease}, arrivedAt: now, until: now,
-		respond: func(got LeasedBatch, err error) {
-			select {
-			case responses <- response[LeasedBatch]{got, err}:
-			default: // a failed coordinator also rejects the polls that it has just served
-			}
-		},
+		respond: respond,
 	}
 	if g.hasRedriven {
 		g.buffer(domain.Redriven).begin(origin{})
@@ -355,11 +347,16 @@ func (f *forwarder) recordResult(b *forward.Batch, err error) {
 	}
 	h.s.n.routed.FailedAttempts.Add(1)
 	h.s.Store.LimitedLog.Warn(f.ctx, "failed to deliver to a target queue; retrying", slog.String("group", string(f.g.ref.Group)), store.ErrAttr(err))
-	f.status.LastError, f.status.LastErrorAt = "the target queue is temporarily unavailable", now
+	reason := "the target queue is temporarily unavailable"
 	if own, ok := errors.AsType[*errcode.Error](err); ok && own.Message != "" {
-		f.status.LastError = own.Message
+		reason = own.Message
 	}
-	if f.status.FailingSince.IsZero() {
+	f.recordFailure(reason, now)
+}
+
+// recordFailure needs h.mu.
+func (f *forwarder) recordFailure(reason string, now time.Time) {
+	if f.status.LastError, f.status.LastErrorAt = reason, now; f.status.FailingSince.IsZero() {
 		f.status.FailingSince = now
 	}
 }

@@ -26,9 +26,8 @@ const (
 	sweepAtOnce = 16
 )
 
-// purgeRemoved purges removed messages from the queue's stream. A restarted replica rebuilds its deduplication IDs from the
-// stored messages, and users search them by ID. They therefore stay for the deduplication window, counted from their
-// removal, unless space is tight.
+// purgeRemoved purges removed messages from the queue's stream. Unless space is tight, they stay for a deduplication window after their
+// removal: a restarted replica rebuilds its deduplication IDs from them, and users search them by ID.
 func (h *Coordinator) purgeRemoved(ctx context.Context) error {
 	var due bool
 	h.locked(func() { due = h.space.purged < h.space.retained.Removed })

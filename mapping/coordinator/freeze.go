@@ -106,8 +106,7 @@ func (s *Manager) Drain(ctx context.Context) error {
 	return nil
 }
 
-// StopCoordinators ends the project's coordinators after their next write. Their waiting polls look for a successor, and fail if the
-// project is frozen.
+// StopCoordinators ends the project's coordinators after their next write. Their polls seek a successor, and fail in a frozen project.
 func (s *Manager) StopCoordinators() {
 	for _, h := range s.coordinators() {
 		h.try(h.handOverNow)

@@ -106,5 +106,3 @@ func (t *gate) throttle(now time.Time, inFlight int) domain.Throttle {
 
 // needsJournal reports whether a successor must know of every lease. At a higher rate, a takeover lasts longer than the wait for a token.
 func (t *gate) needsJournal() bool { return t.policy.MaxInFlight > 0 || 0 < t.rate() && t.rate() < 10 }
-
-func (t *gate) backoff() domain.Backoff { return t.policy.Retry }

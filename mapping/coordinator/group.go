@@ -81,7 +81,6 @@ func (g *servedGroup) buffersFor(p *poll) []*readBuffer {
 	return []*readBuffer{g.buffer(domain.Live)}
 }
 
-// applySettings passes the queue's current settings to a group state.
 func (g *servedGroup) applySettings(v *readBuffer) {
 	if kept := v.retentionPeriod(); kept != v.retention {
 		v.retention = kept

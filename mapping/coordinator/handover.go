@@ -174,7 +174,6 @@ func (s *Manager) endingCoordinator(queue domain.QueueID) *Coordinator {
 	return s.ending[queue]
 }
 
-// isHandingOver reports whether a queue's coordinator on this node is writing its last page.
 func (n *Node) isHandingOver(project tenancy.ProjectID, queue domain.QueueID) bool {
 	s := n.managerOfProject(project)
 	return s != nil && s.endingCoordinator(queue) != nil

@@ -29,8 +29,7 @@ func (s *Manager) checkActive(ctx context.Context, q *store.Queue) error {
 	return nil
 }
 
-// LetGoUnused stops the queue's coordinator if it is on this node, has been idle for the given time, and has no work. Waiting
-// polls and requests that change nothing do not count.
+// LetGoUnused stops the queue's coordinator on this node if it has no work and has not written for the given time. Polls may wait.
 func (n *Node) LetGoUnused(ref domain.QueueRef, unused time.Duration) {
 	if h := n.coordinatorOf(ref.Project, ref.Queue); h != nil {
 		h.handOverIf(func(h *Coordinator) bool { return time.Since(h.lastWrite) > unused && !h.hasPendingWorkLocked() })

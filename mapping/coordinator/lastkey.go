@@ -16,16 +16,14 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// When all known group keys of a FIFO queue are busy, a poll scans ahead for another key. Most queues have no other key, so
-// every group and every new coordinator would read the backlog twice. The coordinator therefore tracks the keys of the
-// messages that JetStream announces or that groups read, and journals them. It reads only the few messages that it has
-// missed.
+// When all known keys of a FIFO queue are busy, a poll scans ahead for another. Most queues have none, so every group and every new
+// coordinator would read the backlog twice. The coordinator therefore journals the keys of the messages that JetStream announces or that
+// groups read, and reads only the few that it has missed.
 
 // maxKeyRuns limits the number of ranges. The oldest are dropped.
 const maxKeyRuns = 16
 
-// keyRuns are ranges at the end of a FIFO queue whose messages all have the same group key, or none. Such a fact never
-// becomes false, so it may be journaled late or not at all.
+// keyRuns never become false, so they may be journaled late or not at all.
 type keyRuns journal.KeyRuns
 
 // last returns the highest sequence about which anything is known.
@@ -62,7 +60,6 @@ type lastKey struct {
 	reading  bool      // a gap is being read
 }
 
-// note records the key of a message.
 func (k *lastKey) note(seq, key uint64) {
 	if key != k.Key && seq > k.last() {
 		k.discardThrough(k.last())
@@ -94,8 +91,7 @@ func (k *lastKey) toStore(snapshot bool) *journal.KeyRuns {
 	return &journal.KeyRuns{Key: k.Key, Ranges: slices.Clone(k.Ranges), After: k.After}
 }
 
-// OnMessage processes JetStream's announcement of a message, if the queue's coordinator is on this node. queue is the
-// queue's token in subjects.
+// OnMessage processes JetStream's announcement of a message at a local coordinator. queue is the queue's token in subjects.
 func (s *Manager) OnMessage(queue string, header nats.Header) {
 	seq, err := strconv.ParseUint(header.Get(jetstream.SequenceHeader), 10, 64)
 	if err != nil || len(queue) != 32 {
@@ -139,8 +135,7 @@ func (h *Coordinator) canSkipScan(v *readBuffer, now time.Time) bool {
 	return true
 }
 
-// readKeys reads messages whose announcements were lost, or were sent while the queue had no coordinator. If that fails, the
-// groups scan.
+// readKeys reads messages whose announcements were lost, or reached no coordinator. If that fails, the groups scan.
 func (h *Coordinator) readKeys(from uint64) {
 	ctx, cancel := context.WithTimeout(h.base, jsclient.FailoverTimeout)
 	defer cancel()

@@ -95,8 +95,7 @@ func (s *Manager) lastPage(ctx context.Context, queue domain.QueueID) (journal.P
 	return journal.LastPage(ctx, s.Store, queue)
 }
 
-// register makes a coordinator visible to requests. It fails if the coordinator has already ended, because nothing would
-// unregister it.
+// register makes a coordinator visible to requests. It rejects one that has ended, because nothing would unregister it.
 func (s *Manager) register(h *Coordinator) error {
 	h.mu.Lock()
 	defer h.unlock()
@@ -127,7 +126,6 @@ func (s *Manager) CoordinatorOf(id domain.QueueID) *Coordinator {
 	return s.all[id]
 }
 
-// coordinatorOf is CoordinatorOf for a queue of any project.
 func (n *Node) coordinatorOf(project tenancy.ProjectID, queue domain.QueueID) *Coordinator {
 	if s := n.managerOfProject(project); s != nil {
 		return s.CoordinatorOf(queue)
@@ -135,7 +133,6 @@ func (n *Node) coordinatorOf(project tenancy.ProjectID, queue domain.QueueID) *C
 	return nil
 }
 
-// isOpening reports whether this node is taking the queue over.
 func (n *Node) isOpening(project tenancy.ProjectID, queue domain.QueueID) bool {
 	s := n.managerOfProject(project)
 	if s == nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dms/mapping/coordinator/peer"
+	"dms/mapping/delay"
 	"dms/mapping/domain"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
@@ -22,7 +23,7 @@ func TestCallerWaitsForTakeoverInProgress(t *testing.T) {
 	search.node.Store(a.n.Name())
 	for _, takesOver := range []bool{true, false} {
 		a.lookupOf(q.Ref.Queue).takingOver.Store(takesOver)
-		_, err := callNode(t.Context(), b.Manager, q, a.n.Name(), MethodDelay, DelayRequest{}, "once")
+		_, err := callNode(t.Context(), b.Manager, q, a.n.Name(), MethodDelay, delay.Notice{}, "once")
 		if kept := search.cachedNode() != ""; !errors.Is(err, peer.ErrNotApplied) || kept != takesOver {
 			t.Errorf("a coordinator opens: %t; its node is asked next: %t, %v", takesOver, kept, err)
 		}
@@ -41,7 +42,7 @@ func TestRequestTimesOutDuringAnotherLookup(t *testing.T) {
 	defer search.turn.End()
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if _, err := Call(ctx, a.Manager, q, MethodDelay, DelayRequest{}); !store.Has(err, errcode.Unavailable) {
+	if _, err := Call(ctx, a.Manager, q, MethodDelay, delay.Notice{}); !store.Has(err, errcode.Unavailable) {
 		t.Errorf("it ends with %v", err)
 	}
 }

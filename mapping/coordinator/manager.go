@@ -44,7 +44,6 @@ type Manager struct {
 	ending  map[domain.QueueID]*Coordinator // coordinators that are writing their last page
 }
 
-// New returns the coordinators of a project on a node, of which there are none yet.
 func New(n *Node, p *store.Project) *Manager {
 	s := &Manager{Store: p, n: n, all: make(map[domain.QueueID]*Coordinator), lookups: make(map[domain.QueueID]*coordinatorLookup)}
 	s.ending = make(map[domain.QueueID]*Coordinator)
@@ -108,8 +107,7 @@ func (s *Manager) WakeCoordinator(key string) {
 	}
 }
 
-// WakeGroup makes a group read its new dead letters or redriven messages, if its coordinator is on this node. queue and
-// group are their tokens in subjects.
+// WakeGroup makes a group at a local coordinator read new dead letters or redriven messages. queue and group are subject tokens.
 func (s *Manager) WakeGroup(queue, group string, kind domain.Kind) {
 	if len(queue) != 32 || len(group) != 32 {
 		return
@@ -126,7 +124,6 @@ func (s *Manager) WakeGroup(queue, group string, kind domain.Kind) {
 	}
 }
 
-// StreamName is the name of the queue's stream.
 func (h *Coordinator) StreamName() string { return h.s.Store.PresentStream(h.Q.Ref.Queue) }
 
 // Busy reports whether a coordinator has work even without requests, such as in-flight or delayed messages.

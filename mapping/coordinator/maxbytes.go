@@ -42,8 +42,7 @@ type queueSize struct {
 	mostly       string // the kind of messages that uses most of them
 }
 
-// AdmitBytes checks that a queue has room for size more bytes. The error of a full queue wraps store.ErrQueueFull. The caller calls
-// settle when its write has ended.
+// AdmitBytes fails with store.ErrQueueFull unless the queue has room for size more bytes. The caller calls settle after its write.
 func (s *Manager) AdmitBytes(ctx context.Context, q *store.Queue, size int64) (settle func(), _ error) {
 	return s.admitBytes(ctx, q, size, size)
 }

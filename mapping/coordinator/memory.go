@@ -161,10 +161,7 @@ func (s *Manager) nearLimit() bool {
 
 func (s *Manager) reclaim() {
 	s.Store.TrimCaches()
-	s.mu.Lock()
-	coordinators := slices.Collect(maps.Values(s.all))
-	s.mu.Unlock()
-	for _, h := range coordinators {
+	for _, h := range s.coordinators() {
 		short := s.Store.Memory.Free(tenancy.MemoryGroups) < 0
 		h.reclaim(short)
 		if short || s.Store.Memory.UnderPressure() && s.Store.Memory.Throttled() {

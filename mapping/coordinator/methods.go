@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"dms/mapping/coordinator/peer"
+	"dms/mapping/delay"
 	"dms/tenancy/storage/jsclient"
 )
 
-// A method is a kind of request to a coordinator. Its name, and the encoding of Q and A, are exchanged between nodes of
-// different versions.
+// A method is a kind of request to a coordinator. Nodes of different versions exchange its name and the encodings of Q and A.
 type method[Q, A any] struct {
 	name string
 	// handle must not block. It may respond later, from any goroutine, and with Coordinator.mu held.
@@ -64,10 +64,8 @@ var (
 	// MethodHold pauses or resumes the delivery of a group's dead letters.
 	MethodHold = method[HoldRequest, bool]{name: "hold", handle: whileOpen((*Coordinator).hold), once: true}
 	// MethodDelay reports a change to the queue's delayed messages.
-	MethodDelay = method[DelayRequest, struct{}]{name: "delay", handle: whileOpen((*Coordinator).delay)}
-	// MethodProgress returns a group's progress.
-	MethodProgress = method[ProgressRequest, Progress]{name: "look", handle: whileOpen((*Coordinator).progress)}
-	// MethodListBlocked returns a group's blocked keys.
+	MethodDelay       = method[delay.Notice, struct{}]{name: "delay", handle: whileOpen((*Coordinator).delay)}
+	MethodProgress    = method[ProgressRequest, Progress]{name: "look", handle: whileOpen((*Coordinator).progress)}
 	MethodListBlocked = method[BlockedRequest, Blocked]{name: "blocked", handle: whileOpen((*Coordinator).listBlocked)}
 
 	methodConfirmDelivery = method[[]Batch, struct{}]{name: "reach", handle: whileOpen((*Coordinator).confirmDelivery)}

@@ -91,7 +91,6 @@ func (n *Node) MessagesRead() (consumer, direct int64) {
 // Name identifies this run of the node among its peers.
 func (n *Node) Name() string { return hex.EncodeToString(n.Key[:]) }
 
-// RandomBatch returns a new batch ID.
 func RandomBatch() (id [16]byte) {
 	rand.Read(id[:])
 	return id

@@ -10,8 +10,7 @@ import (
 	"dms/mapping/store"
 )
 
-// The node that samples a project caches the journals of all its queues without a coordinator. For a large journal it keeps
-// only the summaries.
+// The node that samples a project caches the journals of its queues without a coordinator, but only the summaries of large ones.
 
 const (
 	// maxOfflineStateBytes is how many bytes of group state are kept for such a queue.
@@ -27,8 +26,7 @@ type OfflineState struct {
 	kept *keptSummaries // nil while the state is kept
 }
 
-// ReadOfflineState reads the journal of a queue that has no coordinator. It returns known, which may be nil, if nothing was written since
-// that was read.
+// ReadOfflineState reads the journal of a queue without a coordinator. It returns known, which may be nil, if that is still current.
 func (s *Manager) ReadOfflineState(ctx context.Context, q *store.Queue, known *OfflineState) (*OfflineState, error) {
 	var knownSeq uint64
 	if known != nil {

@@ -18,8 +18,8 @@ func TestOnlySummariesOfALargeUnservedJournalAreKept(t *testing.T) {
 		v := u.group(r.Groups[0].ID).buffer(domain.Live)
 		v.Begin(0, 1)
 		for seq := uint64(1); seq <= failed; seq++ {
-			v.Read(seq, 0, true)
-			v.Lease(1<<40+seq, 1, 2, []uint64{seq})
+			v.Read(seq, 0, true, 0)
+			v.Lease(0, 1<<40+seq, 1, 2, []uint64{seq})
 			v.Fail(1<<40+seq, seq, 0, "")
 		}
 		for range 2 {

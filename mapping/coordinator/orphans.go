@@ -18,11 +18,9 @@ import (
 	"dms/tenancy/base/tick"
 )
 
-// A queue with pending work needs a coordinator even without requests: visibility timeouts must expire, and delayed messages
-// must become due.
+// A queue with pending work needs a coordinator even without requests: timeouts must expire, and delayed messages become due.
 
-// ResumeCoordinators periodically takes over queues that have pending work but no coordinator, and reports overdue delayed
-// messages, until ctx ends.
+// ResumeCoordinators periodically takes over orphaned queues with pending work, and reports overdue delayed messages, until ctx ends.
 func (s *Manager) ResumeCoordinators(ctx context.Context) {
 	idleAt, overdue := uint64(0), delay.OverdueScanner{Storage: delay.StorageOf(s.Store), Warn: s.Store.LimitedLog, Notify: s.notifyMover}
 	for s.awaitThaw(ctx) {
@@ -41,11 +39,9 @@ func (s *Manager) ResumeCoordinators(ctx context.Context) {
 	}
 }
 
-// orphanScanEvery is how often ResumeCoordinators scans.
 const orphanScanEvery = 20 * time.Second
 
-// resumeOrphans checks the last page of every journal, unless the journals' stream still ends at quiet. It returns the
-// stream's last sequence if no queue had pending work, and otherwise 0.
+// resumeOrphans checks every journal's last page, unless their stream still ends at idleAt. It returns that end, or 0 if work is pending.
 func (s *Manager) resumeOrphans(ctx context.Context, idleAt uint64) (uint64, error) {
 	if s.orphaned.Swap(false) { // a failed coordinator writes no last page
 		idleAt = 0
@@ -72,9 +68,7 @@ func (s *Manager) resumeOrphans(ctx context.Context, idleAt uint64) (uint64, err
 	return idleAt, err
 }
 
-// Topics and queues with targets need a coordinator although no consumer polls them.
-
-// NeedsCoordinator reports whether a queue needs a coordinator even without polls.
+// NeedsCoordinator reports whether a queue needs a coordinator although no consumer polls it.
 func NeedsCoordinator(q *store.Queue, r *schema.Record) bool { return q.IsTopic() || r.HasTargets() }
 
 // startCheckEvery is how often a node that stores messages checks that such a queue has a coordinator.
@@ -105,8 +99,7 @@ func (c *startChecks) take() (last uint64, due bool) {
 	return c.last, c.running
 }
 
-// startIfNeeded starts a coordinator in the background if the queue needs one. It only saves time: the leader of the stream checks
-// periodically as well.
+// startIfNeeded starts a needed coordinator in the background. It only saves time: the stream's leader also checks periodically.
 func (s *Manager) startIfNeeded(id domain.QueueID, last uint64) {
 	if q, known := s.Store.KnownQueue(id); known {
 		if r := q.CachedRecord(); r != nil && !NeedsCoordinator(q, r) {
@@ -146,11 +139,7 @@ func (h *Coordinator) removeUnsubscribed(ctx context.Context) error {
 	if err != nil || len(r.Groups) > 0 {
 		return err
 	}
-	h.mu.Lock()
-	defer h.unlock()
-	if h.endedBy == nil {
-		h.removeThrough(info.State.LastSeq, groupstate.Absent)
-	}
+	h.removeIfServing(info.State.LastSeq, groupstate.Absent)
 	return nil
 }
 

@@ -42,8 +42,7 @@ func originsOf(groups []schema.Group) map[domain.GroupID]origin {
 	return all
 }
 
-// Outcomes returns the outcomes of a queue's groups. It reads the journal unless a coordinator responds: starting one would
-// keep the queue from hibernating.
+// Outcomes reads the journal unless a coordinator responds, because starting one would keep the queue from hibernating.
 func (s *Manager) Outcomes(ctx context.Context, q *store.Queue, r *schema.Record, at Retained) (map[domain.GroupID]domain.GroupOutcomes, error) {
 	req := reportRequest{Groups: originsOf(r.Groups), Retained: at}
 	if report := s.reportIfServed(ctx, q, req); report.Outcomes != nil || len(r.Groups) == 0 {
@@ -194,7 +193,6 @@ type Totals struct {
 	FilterErrors uint64            `json:"e,omitempty"`
 }
 
-// Stats converts the totals to their form in metrics.
 func (t Totals) Stats() domain.OutcomeTotals {
 	return domain.OutcomeTotals{Known: true, OutcomeCounts: countsOf(t.Outcomes), FilterErrors: int64(t.FilterErrors)}
 }

@@ -11,8 +11,7 @@ import (
 	"dms/tenancy"
 )
 
-// Counting the outcomes of a group's messages. The counters are part of the group's state; see
-// groupstate/outcomes.go.
+// Counting the outcomes of a group's messages. The counters are part of the group's state; see groupstate/outcomes.go.
 
 // origin is where a group's counts begin. The fields are those of schema.Group.
 type origin struct {
@@ -90,8 +89,7 @@ func (v *readBuffer) countRemoved(last uint64, o groupstate.Outcome) {
 	v.g.h.recordChange(v)
 }
 
-// seek resets a group's position. The messages that it passes are skipped, and the counts since the last seek restart unless
-// m purges the backlog. The caller holds h.mu.
+// seek resets a group's position, and counts the messages that it passes as skipped. The counts restart unless m purges the backlog.
 func (v *readBuffer) seek(m MoveRequest) {
 	v.openCounters(origin{Start: m.Seq})
 	if v.countRemoved(m.Seq-1, groupstate.Skipped); m.Skip {
@@ -112,8 +110,7 @@ func (g *servedGroup) expectRedriven(stored groupstate.SeqRanges) {
 	}
 }
 
-// A coordinator caches the outcomes of its latest settlements, at about one byte for each message and group. They are not
-// journaled, and are lost with the coordinator.
+// A coordinator caches the outcomes of its latest settlements, at about one byte for each message and group. They are not journaled.
 
 const (
 	blockSequences = 512
@@ -223,13 +220,10 @@ func (o *recentOutcomes) lookup(group domain.GroupID, kind domain.Kind, seq uint
 	return b.results[b.codes[seq%blockSequences]-1]
 }
 
-// release empties the buffer.
 func (o *recentOutcomes) release(account *tenancy.MemoryAccount) {
 	account.Add(tenancy.MemoryCaches, -int64(len(o.order))*blockBytes)
 	*o = recentOutcomes{}
 }
-
-// Recording and reporting the outcome of a single message.
 
 // MessageOutcome is what a coordinator knows about one sequence of its queue in one group.
 type MessageOutcome struct {

@@ -28,19 +28,19 @@ func (g *servedGroup) applyPolicy(p domain.DeliveryPolicy) {
 // applyBackoff has a group state delay the messages that time out.
 func (g *servedGroup) applyBackoff(v *readBuffer) {
 	if v.SetBackoff(nil); v.backsOff() {
-		v.SetBackoff(func(failures int) int64 { return g.gate.backoff().Delay(failures, rand.Float64()).Milliseconds() })
+		v.SetBackoff(func(failures int) int64 { return g.gate.policy.Retry.Delay(failures, rand.Float64()).Milliseconds() })
 	}
 }
 
 // backsOff reports whether the policy delays the group state's failures. A forwarder applies the policy's delays itself.
 func (v *readBuffer) backsOff() bool {
-	return v.kind != domain.Dead && v.g.gate.backoff() != domain.Backoff{} && v.g.route.Load().Target == nil
+	return v.kind != domain.Dead && v.g.gate.policy.Retry != domain.Backoff{} && v.g.route.Load().Target == nil
 }
 
 // retryAt returns when a message that a client fails is deliverable again. A positive delay replaces the backoff.
 func (v *readBuffer) retryAt(seq uint64, now time.Time, delay time.Duration, random float64) int64 {
 	if delay <= 0 && v.backsOff() {
-		delay = v.g.gate.backoff().Delay(v.FailuresOf(seq)+1, random)
+		delay = v.g.gate.policy.Retry.Delay(v.FailuresOf(seq)+1, random)
 	}
 	return now.Add(delay).UnixMilli()
 }
@@ -54,7 +54,6 @@ func (g *servedGroup) inFlight() (n int) {
 	return n
 }
 
-// paused reports whether the policy pauses the group.
 func (g *servedGroup) paused() bool { return g.route.Load().paused() }
 
 // paused needs no lock, and accepts nil.

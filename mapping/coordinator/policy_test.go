@@ -23,8 +23,8 @@ func TestPollEndsEmptyWhenBackoffFillsTheGroup(t *testing.T) {
 		g, now := groupWithRouting(domain.Routing{Delivery: domain.DeliveryPolicy{Retry: retry}}), time.Now()
 		v := g.buffers[domain.Live]
 		v.SetCapacity(1)
-		v.Read(1, 0, true)
-		v.Lease(1, now.UnixMilli(), now.UnixMilli(), v.Next(now.UnixMilli(), 1))
+		v.Read(1, 0, true, 0)
+		v.Lease(0, 1, now.UnixMilli(), now.UnixMilli(), v.Next(now.UnixMilli(), 1))
 		v.Fail(1, 1, v.retryAt(1, now, time.Minute, 0), "")
 		if err := g.emptyPollError(&poll{request: ConsumeRequest{Kind: domain.Live}}); err != want {
 			t.Errorf("with the backoff %v: got %v, want %v", retry, err, want)
@@ -57,9 +57,9 @@ func TestRemovalDeadLettersNothingWhileTheCoordinatorOpens(t *testing.T) {
 	h.opening = true
 	v := h.group(a.group).buffer(domain.Live)
 	v.Begin(0, 1)
-	v.Read(1, 0, true)
-	v.Read(2, 0, true)
-	v.Lease(1, 0, 1, []uint64{2})
+	v.Read(1, 0, true, 0)
+	v.Read(2, 0, true, 0)
+	v.Lease(0, 1, 0, 1, []uint64{2})
 	v.Fail(1, 2, 0, "")
 	if h.removeThrough(1, groupstate.Expired); !v.Waits(2) || v.IsDying(2) {
 		t.Errorf("the failed message: waiting is %v, dying is %v", v.Waits(2), v.IsDying(2))

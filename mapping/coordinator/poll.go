@@ -151,8 +151,7 @@ func (g *servedGroup) addPoll(request ConsumeRequest, respond func(LeasedBatch, 
 	g.recheck() // a short poll sets no timer that would do so
 }
 
-// repeatAttempt responds with the batch that an earlier poll with the same attempt has leased, and restarts its visibility
-// timeout. It returns false if there is no such batch. The caller holds h.mu.
+// repeatAttempt responds with the batch that the poll's attempt has leased, if there is one, and restarts its visibility timeout.
 func (g *servedGroup) repeatAttempt(p *poll, now time.Time) bool {
 	if p.request.Attempt == 0 {
 		return false

@@ -17,7 +17,6 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// ProgressRequest requests a group's progress with one kind of message.
 type ProgressRequest struct {
 	Group  domain.GroupID `json:"group"`
 	Kind   domain.Kind    `json:"kind"`
@@ -101,7 +100,6 @@ func (h *Coordinator) progress(l ProgressRequest, respond func(Progress, error))
 	g.startReading(v)
 }
 
-// Settled reports whether the group has settled the message.
 func (c Progress) Settled(seq uint64) bool { return seq <= c.Floor || c.Ranges.Has(seq) }
 
 // Covers reports whether Settled and View know the message, which they do not beyond the end of a truncated result.
@@ -158,8 +156,7 @@ func (s *Manager) progressInJournal(ctx context.Context, q *store.Queue, request
 	return p, err
 }
 
-// Backlog returns how many messages the group has not settled, how many of them are in flight or hidden, and how many of
-// those are hidden by the delay of a FIFO queue.
+// Backlog counts the group's unsettled messages, those of them that are in flight or hidden, and those that a FIFO delay hides.
 func (s *Manager) Backlog(ctx context.Context, q *store.Queue, g schema.Group, state jetstream.StreamState) (available, outstanding, delayed uint64, err error) {
 	l, err := Call(ctx, s, q, MethodProgress, ProgressRequest{Group: g.ID, Kind: domain.Live, First: state.FirstSeq, Exact: len(g.MessageTags) > 0})
 	if err != nil {
@@ -208,8 +205,7 @@ func (s *Manager) UnreadDelayed(ctx context.Context, q *store.Queue, read, last 
 	return last - min(last, max(read, first.Seq-1)), nil
 }
 
-// Left returns how many of the group's dead letters or redriven messages are not settled, and how many of them are in
-// flight.
+// Left counts the group's unsettled dead letters or redriven messages, and those of them that are in flight.
 func (s *Manager) Left(ctx context.Context, q *store.Queue, ref domain.GroupRef, kind domain.Kind) (left, outstanding int64, err error) {
 	filter := schema.DeadFilter(ref)
 	if kind == domain.Redriven {

@@ -160,8 +160,7 @@ func (p *pusher) dispatch() (started bool, wake time.Time) {
 	return true, wake
 }
 
-// admits reports whether a handover, a freeze or hold, the concurrency, the breaker, the project's memory and the delivery policy allow
-// another request. wake is when time alone may allow more, or zero. The caller holds h.mu.
+// admits reports whether another request may start. wake is when time alone may allow more, or zero. The caller holds h.mu.
 func (p *pusher) admits(endpoint domain.Endpoint) (ok bool, wake time.Time) {
 	now, running := time.Now(), p.concurrent()
 	if p.isDraining() || !p.g.h.s.mayPush() {
@@ -235,13 +234,6 @@ func (p *pusher) recordOwnFailure(err error) {
 	p.recordFailure(reason, now)
 }
 
-// recordFailure needs h.mu.
-func (p *pusher) recordFailure(reason string, now time.Time) {
-	if p.status.LastError, p.status.LastErrorAt = reason, now; p.status.FailingSince.IsZero() {
-		p.status.FailingSince = now
-	}
-}
-
 // Before a planned handover or a graceful stop, the running requests to HTTP targets finish, so that no successor repeats them. The
 // slowest endpoints stop getting new requests first. Faster ones are served until they are the slowest.
 
@@ -254,8 +246,7 @@ const (
 	longestLease = domain.MaxTargetTimeout + pushLeaseMargin
 )
 
-// FinishPushRequests waits until no request to an HTTP target is running on this node, or ctx ends. The node starts no further ones
-// afterwards. A graceful stop calls it first.
+// FinishPushRequests begins a graceful stop: it waits for the node's requests to HTTP targets. The node starts none afterwards.
 func (n *Node) FinishPushRequests(ctx context.Context) {
 	limit := func(latency time.Duration) { n.stoppingLimit.Store(&latency) }
 	limit(0)

@@ -100,14 +100,8 @@ func (r *pushRequest) awaitOrder() bool {
 	if r.journaled || r.g.h.Q.Mode != domain.FIFO {
 		return true
 	}
-	written := make(chan error, 1)
-	r.g.h.flush(func(err error) { written <- err })
-	select {
-	case err := <-written:
-		return err == nil
-	case <-r.ctx.Done():
-		return false
-	}
+	_, err := r.g.h.journaledRetained(r.ctx, false)
+	return err == nil
 }
 
 // send returns the function that settles the message under h.mu, or nil if it has sent no request.

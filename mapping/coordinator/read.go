@@ -15,8 +15,6 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// Reading messages ahead of the polls that need them.
-
 const (
 	// readAhead is how many messages are read at once, and so about how many are cached for each active group.
 	readAhead = 200
@@ -78,7 +76,8 @@ func (g *servedGroup) readWhileNeeded(v *readBuffer) {
 		}
 		if v.readFailed = err != nil; v.readFailed {
 			h.s.Store.LimitedLog.Warn(h.s.Store.Base, "failed to read messages for a consumer group", slog.String("group", string(g.ref.Group)), store.ErrAttr(err))
-			g.failPolls(v, readError(err))
+			v.withoutBody, v.wantsMore = nil, false
+			g.failPolls(v.pollKind(), readError(err))
 			return
 		}
 		h.recordChange(v)
@@ -109,8 +108,7 @@ func (g *servedGroup) readNext(v *readBuffer) error {
 	return g.readDirectly(v)
 }
 
-// readDirectly is readNext without the durable consumer, which may deliver the same messages meanwhile. It also releases
-// h.mu.
+// readDirectly is readNext without the durable consumer, which may deliver the same messages meanwhile. It also releases h.mu.
 func (g *servedGroup) readDirectly(v *readBuffer) error {
 	h, from, limit, started := g.h, v.ReadFrom(), v.directLimit(), time.Now()
 	var got []jsclient.Message
@@ -166,7 +164,7 @@ func (g *servedGroup) admit(v *readBuffer, got []jsclient.Message, verdicts filt
 	g.applySettings(v)
 	v.skipUnconfirmed(got, verdicts)
 	for _, f := range got {
-		v.ReadDelayed(f.Seq, v.keyOf(f), v.kind != domain.Live || wantsTags(v, f) && !verdicts.rejected[f.Seq], v.dueOf(f, started))
+		v.Read(f.Seq, v.keyOf(f), v.kind != domain.Live || wantsTags(v, f) && !verdicts.rejected[f.Seq], v.dueOf(f, started))
 	}
 	v.recordReplacedFilter(verdicts)
 	v.cache(got)
@@ -177,8 +175,7 @@ func (g *servedGroup) admit(v *readBuffer, got []jsclient.Message, verdicts filt
 	}
 }
 
-// readBodies reads known messages that are not cached, about as many as fit into two responses. The caller holds h.mu, which
-// is released during the read.
+// readBodies reads known messages that are not cached, about as many as fit into two responses. It releases h.mu during the read.
 func (g *servedGroup) readBodies(v *readBuffer) error {
 	h, gen, started := g.h, v.Gen(), time.Now()
 	wanted := slices.Clone(v.withoutBody[:min(len(v.withoutBody), bodiesAtOnce, 1+2*domain.MaxMessageSize/(v.meanSize+1))])
@@ -207,8 +204,7 @@ func (g *servedGroup) readBodies(v *readBuffer) error {
 	return nil
 }
 
-// cache keeps the messages that wait for delivery. The next serve enforces the budget. It skips those that were admitted before
-// the group had its tag filter, and do not match.
+// cache keeps waiting messages, except those admitted before a tag filter that rejects them. The next serve enforces the budget.
 func (v *readBuffer) cache(got []jsclient.Message) {
 	if len(got) == 0 {
 		return
@@ -221,7 +217,7 @@ func (v *readBuffer) cache(got []jsclient.Message) {
 		case v.kind != domain.Live || wantsTags(v, f):
 			v.keepBody(body{f, now})
 		default:
-			v.WithdrawAs(f.Seq, groupstate.Filtered)
+			v.Withdraw(f.Seq, groupstate.Filtered)
 		}
 	}
 }
@@ -262,18 +258,15 @@ func wantsTags(v *readBuffer, f jsclient.Message) bool {
 	return len(l.MessageTags) == 0 || schema.MatchesTags(l.MessageTags, match, schema.SubjectTags(f.Subject))
 }
 
-// failPolls responds with an error to the polls that wait for an unreadable stream.
-func (g *servedGroup) failPolls(v *readBuffer, err error) {
-	v.withoutBody, v.wantsMore = nil, false
-	kind := v.pollKind()
+// failPolls responds to the polls of one kind with an error.
+func (g *servedGroup) failPolls(kind domain.Kind, err error) {
 	for _, p := range g.polls[kind] {
 		p.respond(LeasedBatch{}, err)
 	}
 	delete(g.polls, kind)
 }
 
-// readError converts a read error for the client. An internal error becomes retryable, because another replica has the
-// messages.
+// readError converts a read error for the client. An internal error becomes retryable, because another replica has the messages.
 func readError(err error) error {
 	if err = store.ToError(err); store.Has(err, errcode.Internal) {
 		return errcode.Wrap(errcode.Unavailable, err)
@@ -291,10 +284,7 @@ func (g *servedGroup) readBySeq(ctx context.Context, v *readBuffer, seqs []uint6
 
 // readMessages reads messages of a stream by sequence. It omits those that were deleted, and may add neighbours.
 func (s *Manager) readMessages(ctx context.Context, stream, filter string, seqs []uint64) (got []jsclient.Message, err error) {
-	first, last := seqs[0], seqs[0]
-	for _, seq := range seqs {
-		first, last = min(first, seq), max(last, seq)
-	}
+	first, last := slices.Min(seqs), slices.Max(seqs)
 	has := make(map[uint64]bool)
 	atOnce, limit := last-first < maxReadSpan, domain.MaxMessageSize
 	if stream == schema.DelayStream { // there, a batch costs time in proportion to the stream, and more so with a filter

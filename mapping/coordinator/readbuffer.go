@@ -9,7 +9,8 @@ import (
 	"dms/mapping/store"
 )
 
-// readBuffer is a group's state for one kind of message, with the messages that were read ahead for it. Coordinator.mu guards it.
+// readBuffer is a group's state for one kind of message, with the messages that were read ahead for it. Coordinator.mu guards it, and its
+// methods expect the caller to hold that lock unless they say otherwise.
 type readBuffer struct {
 	*groupstate.State
 	g      *servedGroup
@@ -54,7 +55,6 @@ func (v *readBuffer) isRoundRobin() bool {
 	return v.Keyed() && v.kind == domain.Live && v.q.Mode == domain.Normal && v.g.forwarder == nil && v.Capacity() > minCapacity
 }
 
-// pollKind is the kind of the polls that the group state serves.
 func (v *readBuffer) pollKind() domain.Kind {
 	if v.kind == domain.Dead {
 		return domain.Dead
@@ -62,15 +62,13 @@ func (v *readBuffer) pollKind() domain.Kind {
 	return domain.Live
 }
 
-// canReadMore reports whether the stream may have unread messages and the group state has capacity for them.
 func (v *readBuffer) canReadMore() bool { return v.mayHaveUnread() && !v.Full() }
 
 func (v *readBuffer) mayHaveUnread() bool {
 	return v.endSeen.IsZero() || v.ReadFrom() <= v.lastStored
 }
 
-// isScanning reports whether the group state has nothing for the poll yet, and has not reached the end of the stream since the poll
-// arrived.
+// isScanning reports whether the poll has no messages yet, and no read has reached the end of the stream since it arrived.
 func (v *readBuffer) isScanning(p *poll) bool {
 	return v.wantsMore && len(v.next) == 0 && v.lastEnd.Before(p.arrivedAt)
 }

@@ -164,10 +164,6 @@ func (h *Coordinator) expireCopies(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	h.mu.Lock()
-	defer h.unlock()
-	if h.endedBy == nil {
-		h.removeThrough(last, groupstate.Expired)
-	}
+	h.removeIfServing(last, groupstate.Expired)
 	return nil
 }

@@ -132,8 +132,7 @@ func (h *Coordinator) removeBeforeWrite(ctx context.Context) {
 	_ = h.removeSettled(ctx, h.settledByAll(), copied{}) // the next round retries, and logs its error
 }
 
-// settledMore reports whether all groups have raised their floor since the previous call. removeNow reports
-// whether the floor of a quiet queue has risen. cached is the queue's record, or nil.
+// settledMore reports whether all floors have risen since the last call, and whether a quiet queue's floor has. cached may be nil.
 func (h *Coordinator) settledMore(cached *schema.Record) (more, removeNow bool) {
 	h.mu.Lock()
 	defer h.unlock()
@@ -280,10 +279,6 @@ func (h *Coordinator) expireSpared(ctx context.Context) error {
 	if err != nil || first <= removed+1 {
 		return err
 	}
-	h.mu.Lock()
-	defer h.unlock()
-	if h.endedBy == nil {
-		h.removeThrough(min(first-1, spared), groupstate.Expired)
-	}
+	h.removeIfServing(min(first-1, spared), groupstate.Expired)
 	return nil
 }

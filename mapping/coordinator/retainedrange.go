@@ -28,7 +28,6 @@ func (e RetainedRange) withCopies(copies groupstate.SeqRanges) RetainedRange {
 	return e
 }
 
-// summary omits the list of copies.
 func (e RetainedRange) summary() RetainedRange {
 	e.Copies = nil
 	return e
@@ -163,6 +162,15 @@ func (h *Coordinator) removeThrough(last uint64, o groupstate.Outcome) {
 	}
 }
 
+// removeIfServing is removeThrough for a caller that does not hold h.mu. An ended coordinator removes nothing.
+func (h *Coordinator) removeIfServing(last uint64, o groupstate.Outcome) {
+	h.mu.Lock()
+	defer h.unlock()
+	if h.endedBy == nil {
+		h.removeThrough(last, o)
+	}
+}
+
 // recordPurged records that the queue's stream was purged up to last. The caller holds h.mu.
 func (h *Coordinator) recordPurged(last uint64) {
 	if h.Q.Trims.Load() || h.space.retained.Removed > 0 {
@@ -201,10 +209,7 @@ func (h *Coordinator) openRetained(ctx context.Context, r *schema.Record, last j
 	if err != nil || !stored.Exists {
 		return err
 	}
-	var have groupstate.SeqRanges
-	for _, seq := range slices.Sorted(maps.Keys(stored.Subjects)) {
-		have.Add(seq, seq)
-	}
+	have := groupstate.RangesOf(slices.Sorted(maps.Keys(stored.Subjects)))
 	next := e
 	if e.Epoch != stored.Epoch {
 		next = e.withCopies(e.Copies.Intersect(have))

@@ -62,9 +62,8 @@ type filtered struct {
 	rejected map[uint64]bool
 }
 
-// filterRead applies the filter of a group to the first n messages. The other messages must be read again. A group with a target
-// queue filters after the lease instead, so that a change covers its whole backlog.
-// The caller does not hold h.mu.
+// filterRead applies a group's filter to the first n messages; the others must be read again. A group with a target queue filters after the
+// lease instead, so that a change covers its whole backlog. The caller does not hold h.mu.
 func (v *readBuffer) filterRead(got []jsclient.Message) (n int, f filtered, err error) {
 	r := v.g.route.Load()
 	f.route = r
@@ -82,7 +81,6 @@ func (v *readBuffer) filterRead(got []jsclient.Message) (n int, f filtered, err 
 }
 
 // skipUnconfirmed counts the messages that an unconfirmed subscription has rejected as skipped, because no filter has seen them.
-// The caller holds h.mu.
 func (v *readBuffer) skipUnconfirmed(got []jsclient.Message, f filtered) {
 	if f.route == nil || !f.route.Target.Unconfirmed() {
 		return
@@ -96,8 +94,7 @@ func (v *readBuffer) skipUnconfirmed(got []jsclient.Message, f filtered) {
 	v.FinishAs(missed, groupstate.Skipped)
 }
 
-// recordReplacedFilter keeps the counters from crediting the current filter with messages that its predecessor has decided on. The
-// caller holds h.mu, and has just added them to the group state.
+// recordReplacedFilter keeps the counters from crediting the current filter with messages that its predecessor has just decided on.
 func (v *readBuffer) recordReplacedFilter(f filtered) {
 	if r := v.g.route.Load(); v.kind == domain.Live && r != f.route && (f.route == nil || f.route.filterSum != r.filterSum) {
 		v.RecordFilter(0, false)
@@ -112,12 +109,4 @@ func (n *Node) TestRouting(ctx context.Context, group domain.GroupRef, source do
 		return domain.Verdict{}, err
 	}
 	return s.Evaluate(ctx, m, true)
-}
-
-// Filterable returns a message of a queue as a group's filter sees it.
-func Filterable(m jsclient.Message) filter.Message { return forward.Filterable(m) }
-
-// CopyID returns the ID under which a group forwards a message to a queue.
-func CopyID(group domain.GroupID, gen uint32, kind domain.Kind, m jsclient.Message, to domain.QueueID) domain.MessageID {
-	return forward.CopyID(group, gen, kind, m, to)
 }

@@ -40,10 +40,7 @@ func (h *Coordinator) move(m MoveRequest, respond func(struct{}, error)) {
 		g.closeFeed() // nothing may be read until the next poll has chosen the tags
 		v.seek(m)
 		v.Choose(groupstate.MessageTags{Chosen: m.Chosen})
-		for _, p := range g.polls[domain.Live] {
-			p.respond(LeasedBatch{}, ErrMoved)
-		}
-		delete(g.polls, domain.Live)
+		g.failPolls(domain.Live, ErrMoved)
 	}
 	v.dropCache()
 	h.changed[v.name] = v.State

@@ -22,8 +22,7 @@ const (
 	reasonFailed  = "the consumer failed it"
 )
 
-// serve expires visibility timeouts, and delivers messages to the waiting polls. It follows every change that can make a
-// message deliverable. The caller holds h.mu.
+// serve expires visibility timeouts, and delivers to the waiting polls. It follows every change that can make a message deliverable.
 func (g *servedGroup) serve() {
 	if g.h.endedBy != nil || g.h.opening {
 		return
@@ -101,7 +100,7 @@ func (g *servedGroup) deliverTo(p *poll, now time.Time) bool {
 		}
 		g.ackSpeed.prompt = false
 		deadline := now.Add(p.request.AckWait).UnixMilli()
-		v.LeaseTo(p.request.Attempt, p.request.id(), now.UnixMilli(), deadline, seqs)
+		v.Lease(p.request.Attempt, p.request.id(), now.UnixMilli(), deadline, seqs)
 		out := g.grantBatch(v, p, deadline)
 		needsJournal := g.chargeLease(v, p, len(seqs), now)
 		if !needsJournal && v.kind == domain.Live && (g.h.Q.Mode == domain.Normal || g.forwarder != nil) && g.h.isExclusive(now) && !g.h.writesThrough() {
@@ -128,8 +127,7 @@ func (g *servedGroup) deliverTo(p *poll, now time.Time) bool {
 	return false
 }
 
-// prefetchFresh reads ahead when only retries are deliverable. They may fill every batch, and then no poll would trigger a
-// read.
+// prefetchFresh reads ahead when only retries are deliverable. They may fill every batch, and then no poll would trigger a read.
 func (g *servedGroup) prefetchFresh(now time.Time) {
 	if v := g.buffer(domain.Live); v.NeedsFresh() && v.canReadMore() && !g.h.canSkipScan(v, now) {
 		v.prefetch = true
@@ -145,7 +143,6 @@ func (g *servedGroup) awaitsRead(p *poll) bool {
 	})
 }
 
-// hasOverduePoll reports whether a poll has outlasted its timeout.
 func (g *servedGroup) hasOverduePoll() bool {
 	now := time.Now()
 	for _, polls := range g.polls {
@@ -234,8 +231,7 @@ func (g *servedGroup) recheck() {
 	g.serve()
 }
 
-// newMessages records that there are new messages of some kinds. Frequent calls keep the timer from firing, so it rechecks
-// the other kinds too.
+// newMessages records that some kinds have new messages. Frequent calls keep the timer from firing, so it rechecks the others too.
 func (g *servedGroup) newMessages(kinds ...domain.Kind) {
 	now := time.Now()
 	for kind, v := range g.buffers {
@@ -255,7 +251,6 @@ func (g *servedGroup) newMessages(kinds ...domain.Kind) {
 	}
 }
 
-// hasPolls reports whether clients are waiting for messages.
 func (g *servedGroup) hasPolls() bool { return g.waitingConsumers()+len(g.polls[domain.Dead]) > 0 }
 
 // endPolls responds to all polls with an error, closes the feed and frees the cache.
@@ -274,11 +269,8 @@ func (g *servedGroup) endPolls(err error) {
 	if g.timer != nil {
 		g.timer.Stop()
 	}
-	for kind, polls := range g.polls {
-		for _, p := range polls {
-			p.respond(LeasedBatch{}, err)
-		}
-		delete(g.polls, kind)
+	for kind := range g.polls {
+		g.failPolls(kind, err)
 	}
 }
 

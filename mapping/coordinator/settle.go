@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"cmp"
+	"context"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -42,7 +43,6 @@ type Delivery struct {
 	Reason  string        `json:"reason,omitempty"`
 }
 
-// settleResults are the results for the deliveries of a request.
 type settleResults struct {
 	Settled  int         `json:"settled"`
 	Rejected []rejection `json:"refused,omitempty"` // one for each delivery
@@ -206,9 +206,8 @@ func (v *readBuffer) fail(all []Delivery) {
 	}
 }
 
-// settleUpToFailure acknowledges deliveries of an unordered group state, up to the first one that the client has failed or that
-// does not follow the previous one in its batch. The rest are requeued. Only those that the client has failed count as
-// failed attempts.
+// settleUpToFailure acknowledges deliveries of an unordered state, up to the first that the client has failed or that does not follow the
+// previous one in its batch. The rest are requeued, and only those that the client has failed count as failures.
 func (v *readBuffer) settleUpToFailure(w SettleRequest, inFlight []bool) (n int) {
 	n = w.consecutive(false)
 	for _, o := range w.All[:n] {
@@ -285,17 +284,12 @@ func (h *Coordinator) respondAfterDeadLetters(v *readBuffer, w SettleRequest, re
 			return
 		}
 		h.spawn(func() {
-			timer := time.NewTimer(deadLetterWait)
-			defer timer.Stop()
+			ctx, cancel := context.WithTimeout(h.s.Store.Base, deadLetterWait)
+			defer cancel()
 			for range left {
 				select {
 				case <-done:
-				case <-timer.C:
-					respond(nil)
-					return
-				case <-h.s.Store.Base.Done():
-					respond(nil)
-					return
+				case <-ctx.Done():
 				}
 			}
 			respond(nil)

@@ -30,15 +30,13 @@ const (
 	copyRetry = 10 * time.Second
 )
 
-// copied is the result of copying unsettled messages.
 type copied struct {
 	seqs    groupstate.SeqRanges // confirmed by a quorum
 	expired groupstate.SeqRanges // no replica has these any more
 	epoch   string
 }
 
-// longestPrefix returns the end of the longest prefix up to last that has ratio settled messages for each unsettled one, and
-// how many are settled. Both are 0 if there is none.
+// longestPrefix returns the end and the settled count of the longest prefix up to last with ratio settled messages per copy, or zeros.
 func (e RetainedRange) longestPrefix(settled groupstate.SeqRanges, last, ratio uint64) (end, freed uint64) {
 	var done uint64
 	for _, run := range settled.Within(e.Removed+1, last) {

@@ -29,14 +29,12 @@ type RouteReport struct {
 	Outcomes map[domain.GroupID]domain.GroupOutcomes `json:"outcomes,omitempty"` // instead of the others; see reportRequest
 }
 
-// TargetReport is the progress of one group.
 type TargetReport struct {
 	Status domain.TargetStatus `json:"status"`
 	Behind bool                `json:"behind"` // it is not paused, and may have undelivered messages up to the requested sequence
 }
 
-// SyncRoutes starts the queue's coordinator if necessary, and returns once that applies r or a later record. It also announces messages
-// up to last, which is 0 if unknown.
+// SyncRoutes starts a coordinator if necessary, and waits until it applies r or a later record. It also announces last; see syncRequest.
 func (s *Manager) SyncRoutes(ctx context.Context, q *store.Queue, r *schema.Record, last uint64) (RouteReport, error) {
 	req := syncRequest{Revisions: make(map[domain.GroupID]uint32), Last: last}
 	for _, g := range r.Groups {

@@ -10,7 +10,6 @@ import (
 
 // A node that finds a project full checks with all coordinators whether space is about to be freed, and shares its measurements.
 
-// AnnounceUsage reports a project's measured storage usage to the other nodes.
 func (n *Node) AnnounceUsage(id tenancy.ProjectID, bytes int64) {
 	if n.peers != nil {
 		n.peers.AnnounceUsage(id, bytes)
@@ -53,8 +52,7 @@ func (n *Node) reclaimSpace(id tenancy.ProjectID) (freeing bool) {
 	return freeing
 }
 
-// announceIfWanted announces space that can be freed while a node may still rely on a measurement that found none. The caller
-// holds h.mu.
+// announceIfWanted announces freeable space while a node may rely on a measurement that found none. The caller holds h.mu.
 func (h *Coordinator) announceIfWanted() {
 	if h.s.Store.Quota.Pressed() && h.canFreeSpace() {
 		h.s.n.Freeing.Announce(h.s.Store.ID)

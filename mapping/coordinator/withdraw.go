@@ -9,8 +9,7 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-// WithdrawRequest skips or dead-letters a message. The sender must have read the message: settling an unused sequence would
-// drop a future one.
+// WithdrawRequest skips or dead-letters a message. The sender must have read it: settling an unused sequence would drop a future one.
 type WithdrawRequest struct {
 	Group      domain.GroupID `json:"group"`
 	Kind       domain.Kind    `json:"kind"`
@@ -66,7 +65,7 @@ func (g *servedGroup) settleWithdrawn(v *readBuffer, r WithdrawRequest, o groups
 		done(errWithdrawReset)
 		return
 	}
-	v.WithdrawAs(r.Seq, o)
+	v.Withdraw(r.Seq, o)
 	v.dropBody(r.Seq)
 	g.h.changed[v.name] = v.State
 	g.h.whenJournaled(done)

@@ -42,8 +42,7 @@ func (h *Coordinator) wakeWriterSoon() {
 	}
 }
 
-// runWriter journals the operations of the group states, one write at a time, until the coordinator ends. Operations that arise
-// during a write are batched into the next.
+// runWriter journals the operations, one write at a time, until the coordinator ends. Those that arise during a write join the next.
 func (h *Coordinator) runWriter(ctx context.Context) {
 	defer close(h.writerDone)
 	h.try(func() { h.writeUntilEnd(ctx) })
@@ -90,9 +89,8 @@ func (h *Coordinator) writeUntilEnd(ctx context.Context) {
 	}
 }
 
-// takeChanges returns the operations to write, the other fields of the pages, and whether a write is due. It moves the callbacks
-// that wait for them to h.inWrite. For the coordinator's last write it returns a snapshot, if the journal has grown
-// since the previous one.
+// takeChanges returns the operations to write, the pages' other fields, and whether a write is due. It moves the waiting callbacks to
+// h.inWrite. The last write is a snapshot if the journal has grown since the previous one.
 func (h *Coordinator) takeChanges(last bool) (lines map[string][]groupstate.Op, pageHeader journal.Page, due bool) {
 	h.mu.Lock()
 	defer h.unlock()

@@ -21,9 +21,9 @@ func TestSuccessorKnowsAllInFlightMessages(t *testing.T) {
 			h.mu.Lock()
 			v, now := h.group(a.group).buffer(domain.Live), time.Now()
 			for first := uint64(1); first < out; first += 2 {
-				v.Read(first, 0, true)
-				v.Read(first+1, 0, true)
-				v.Lease(1<<40+first, now.UnixMilli(), now.Add(time.Hour).UnixMilli(), []uint64{first, first + 1})
+				v.Read(first, 0, true, 0)
+				v.Read(first+1, 0, true, 0)
+				v.Lease(0, 1<<40+first, now.UnixMilli(), now.Add(time.Hour).UnixMilli(), []uint64{first, first + 1})
 			}
 			h.recordChange(v)
 			h.whenJournaled(func(err error) { stored <- err })

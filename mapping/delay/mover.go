@@ -39,11 +39,11 @@ func (c *Config) transfer(ctx context.Context, move func() error) error {
 	return c.Transfer(ctx, move)
 }
 
-// Notice reports a change to a queue's delayed messages. The zero value means that some are about to be stored.
+// Notice reports a change to a queue's delayed messages, also to another node. The zero value means that some are about to be stored.
 type Notice struct {
-	Due      int64  // when the first stored message is due, Unix milliseconds
-	Purged   bool   // all delayed messages were purged
-	PurgedTo uint64 // the last purged sequence; a lagging replica still returns those messages
+	Due      int64  `json:"due,omitempty"`       // when the first stored message is due, Unix milliseconds
+	Purged   bool   `json:"purged,omitempty"`    // all delayed messages were purged
+	PurgedTo uint64 `json:"purged_to,omitempty"` // the last purged sequence; a lagging replica still returns those messages
 }
 
 // A Mover publishes one queue's delayed messages when they become due. It publishes before it deletes, under the message's
@@ -61,7 +61,6 @@ type Mover struct {
 	purgedTo    uint64
 }
 
-// NewMover returns an inactive mover.
 func NewMover(c Config) *Mover { return &Mover{config: c, wake: make(chan struct{}, 1)} }
 
 // Active reports whether the queue may have delayed messages.
@@ -132,8 +131,7 @@ func (m *Mover) scanFrom(ctx context.Context, from time.Time) {
 	}
 }
 
-// run moves messages until ctx ends or none are left. In the first case the mover stays Active, so the coordinator's last
-// journal page requests a successor.
+// run moves messages until none are left. If ctx ends first, the mover stays Active, so the last journal page requests a successor.
 func (m *Mover) run(ctx context.Context) {
 	t := newTimetable(&m.config, time.Time{})
 	defer t.release()

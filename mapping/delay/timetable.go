@@ -145,8 +145,7 @@ func (t *timetable) readsWholeHour(ctx context.Context, hour, now time.Time) (bo
 	return n <= maxBulkRead, err
 }
 
-// store publishes messages to the queue, and then deletes them from the delay stream. They keep their IDs, so a crash in
-// between does not duplicate them.
+// store publishes messages, and then deletes them from the delay stream. They keep their IDs, so a crash in between duplicates none.
 func (t *timetable) store(ctx context.Context, batch []*schema.DueMessage) error {
 	c := t.config
 	if err := t.fetch(ctx, batch); err != nil {

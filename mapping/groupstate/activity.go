@@ -6,18 +6,15 @@ import (
 	"slices"
 )
 
-// Failure is a failed delivery attempt.
 type Failure struct {
 	At     int64  `json:"at"`
 	Reason string `json:"reason"`
 }
 
-// LastFailure returns the consumer group's latest failed delivery attempt, or the zero Failure if there is none. Failure
-// times are not persisted, so At is 0 if the failure was loaded from storage.
+// LastFailure returns the latest failed attempt, if any. Its time is not journaled, so At is 0 after a replay.
 func (l *State) LastFailure() Failure { return l.lastFailure }
 
-// ReasonOf returns the reason for the last failed delivery of message seq, or "" if the message has not failed or the group
-// has finished with it.
+// ReasonOf returns the reason for the last failure of an unsettled message, or "".
 func (l *State) ReasonOf(seq uint64) string {
 	if m := l.tracked[seq]; m != nil {
 		return m.reason
@@ -25,8 +22,7 @@ func (l *State) ReasonOf(seq uint64) string {
 	return ""
 }
 
-// Activity counts a consumer group's unfinished messages and FIFO group keys by state, to explain why they are still
-// pending.
+// Activity counts a group's unsettled messages and FIFO keys by state, to explain why they are pending.
 type Activity struct {
 	Delayed      int   `json:"d,omitempty"`
 	Retrying     int   `json:"r,omitempty"` // number of messages in flight after an earlier failure
@@ -37,8 +33,7 @@ type Activity struct {
 	LastFailure  int64 `json:"f,omitempty"`
 }
 
-// AddActivity adds l's counts to a: delayed messages, retrying messages, and FIFO keys by state. It ignores messages with a
-// sequence number below first. now is in Unix milliseconds.
+// AddActivity adds the counts for the messages from sequence first on to a.
 func (l *State) AddActivity(a *Activity, now int64, first uint64) {
 	a.LastFailure = max(a.LastFailure, l.lastFailure.At)
 	for seq, m := range l.tracked {
@@ -79,8 +74,7 @@ type BlockedKey struct {
 	Next     int64  `json:"next"` // end of the message's delay or visibility timeout, in Unix milliseconds; 0 if deliverable now
 }
 
-// BlockedKeys yields, in no particular order, the FIFO keys whose first message has failed. It ignores messages before
-// sequence first. now is in Unix milliseconds.
+// BlockedKeys yields the blocked keys in no particular order. It ignores messages before sequence first.
 func (l *State) BlockedKeys(now int64, first uint64) iter.Seq[BlockedKey] {
 	return func(yield func(BlockedKey) bool) {
 		for m := range l.keyHeads(first) {
@@ -114,8 +108,7 @@ func (l *State) countOfKey(key uint64) uint64 {
 	return n
 }
 
-// keyHeads yields, for each FIFO group key, the earliest unfinished message that l holds in memory. It ignores sequence
-// numbers below first.
+// keyHeads yields the earliest tracked message of each FIFO key, from sequence first on.
 func (l *State) keyHeads(first uint64) iter.Seq[*message] {
 	first = max(first, l.purged+1)
 	return func(yield func(*message) bool) {

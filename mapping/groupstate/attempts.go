@@ -5,8 +5,7 @@ import "slices"
 // A client can name a receive request (SQS: ReceiveRequestAttemptId), and repeat it after a lost response. The hash of that name,
 // the attempt, is part of the batch. It is therefore journaled with the lease, and takes memory only while the batch is in flight.
 
-// Repeatable returns the batch that the attempt has leased, if that was after since, in Unix milliseconds. All its messages must
-// still be in flight, with the visibility timeout of the receive.
+// Repeatable returns the batch that the attempt leased after since, if it is wholly in flight with its original timeout.
 func (l *State) Repeatable(attempt uint64, since int64) (id uint64, ok bool) {
 	b := l.attempts[attempt]
 	if b == nil || b.delivered <= since || b.inFlight != fullMask(len(b.seqs)) || len(b.extended) > 0 || slices.Min(b.seqs) <= l.purged {

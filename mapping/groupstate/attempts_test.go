@@ -15,13 +15,13 @@ func TestAttemptIsRepeatableWhileItsBatchIsUnchanged(t *testing.T) {
 		"expired":   {func(l *State) { l.Repeat(id, 150); l.Tick(150, "") }, 0, false},
 		"deleted":   {func(l *State) { l.Settle(id, 1) }, 0, false},
 		"settled":   {func(l *State) { l.Settle(id, 1); l.Settle(id, 2) }, 0, false},
-		"skipped":   {func(l *State) { l.Withdraw(1); l.Withdraw(2) }, 0, false},
+		"skipped":   {func(l *State) { l.Withdraw(1, Skipped); l.Withdraw(2, Skipped) }, 0, false},
 		"extended":  {func(l *State) { l.Extend(id, 2, 200) }, 0, false},
 		"released":  {func(l *State) { l.Fail(id, 1, 0, "") }, 0, false},
 		"reset":     {func(l *State) { l.Begin(1, 1) }, 0, false},
 	} {
 		l := newPerMessage(t)
-		l.LeaseTo(attempt, id, 100, 200, l.Next(100, 2))
+		l.Lease(attempt, id, 100, 200, l.Next(100, 2))
 		c.change(l)
 		for source, ops := range map[string][]Op{"memory": nil, "snapshot": l.Snapshot(), "journal": l.Unsaved()} {
 			state := l

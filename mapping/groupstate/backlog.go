@@ -4,8 +4,7 @@ package groupstate
 // other keys. Only the first messages of such a key are tracked individually. The rest are kept as sequence ranges: the
 // key's backlog. Backlogs are not journaled, because rereading the stream rebuilds them.
 
-// MaxBacklog limits how many waiting messages a consumer group may keep in compact form, as sequence ranges per message group
-// key. The ranges are not persisted, so a node that takes over the queue must reread all these messages to learn their keys.
+// MaxBacklog limits the messages in a group's backlogs, because a new coordinator must reread them all to learn their keys.
 const MaxBacklog = 2_000_000
 
 // backlogs holds, for each group key, the sequence ranges of the waiting messages that are not tracked individually.
@@ -15,25 +14,20 @@ type backlogs struct {
 	messages uint64
 }
 
-// backlogThresholds decides when a message group key starts a backlog. A backlog saves memory: it holds the key's further
-// messages as sequence ranges instead of one entry each. It starts only when both thresholds are reached.
+// backlogThresholds must both be reached before a key starts a backlog.
 type backlogThresholds struct {
 	tracked int // threshold for the number of messages in memory, over all keys
 	perKey  int // threshold for the number of waiting messages of one key
 }
 
-// HasBacklog reports whether any group key has waiting messages that are kept only as sequence ranges.
 func (l *State) HasBacklog() bool { return l.backlogs.runs > 0 }
 
-// joinsBacklog reports whether the next message of the given group key goes into the key's backlog (compact sequence ranges)
-// instead of getting its own entry. Backlogs leave memory for reading ahead to other keys, so a queue without keys has no
-// backlog.
+// joinsBacklog reports whether the key's next message goes into its backlog. Without keys, reading further would gain nothing.
 func (l *State) joinsBacklog(key uint64) bool {
 	return l.backlogs.byKey[key] != nil || l.keyed && len(l.tracked) >= min(l.thresholds.tracked, l.Capacity()/2) && l.waitingBefore(key, l.read) >= l.thresholds.perKey
 }
 
-// waitingBefore returns how many messages with the given message group key have an entry in memory and await delivery. In a FIFO
-// group, only those before seq count.
+// waitingBefore counts the key's tracked messages that await delivery. In a FIFO group, only those before seq count.
 func (l *State) waitingBefore(key, seq uint64) int {
 	if k := l.orderedKeys[key]; k != nil {
 		return k.waitingBefore(seq)
@@ -44,13 +38,10 @@ func (l *State) waitingBefore(key, seq uint64) int {
 	return 0
 }
 
-// refillFromBacklogs moves waiting messages from backlogs (compact sequence ranges) to individual entries, so that they can
-// be delivered. It refills each message group key that has few entries left. batch is the number of messages that the next
-// delivery needs.
+// refillFromBacklogs tracks backlog messages of each key that has few left, and at least enough for a batch of the given size.
 func (l *State) refillFromBacklogs(batch int) {
 	for key, runs := range l.backlogs.byKey {
-		// A FIFO group skips the capacity check: a key has only one batch in flight, so it never needs more entries than
-		// when its backlog began.
+		// A FIFO key needs no capacity check: with one batch in flight, it never needs more entries than when its backlog began.
 		for len(runs) > 0 && l.waitingBefore(key, runs[0][0]) < max(l.thresholds.perKey, batch) && (l.ordered || len(l.tracked) < MaxKnown && len(l.tracked)-len(l.ahead) < l.Capacity()) {
 			seq := runs[0][0]
 			l.backlogs.removeOf(key, Run{seq, seq})
@@ -60,7 +51,6 @@ func (l *State) refillFromBacklogs(batch int) {
 	}
 }
 
-// add adds sequence number seq to the ranges of waiting messages with the given message group key.
 func (b *backlogs) add(key, seq uint64) {
 	if b.byKey == nil {
 		b.byKey = make(map[uint64]SeqRanges)
@@ -89,7 +79,6 @@ func (b *backlogs) removeOf(key uint64, r Run) {
 	}
 }
 
-// countFrom returns the number of backlog messages with a sequence of at least first.
 func (b *backlogs) countFrom(first uint64) (n uint64) {
 	for _, runs := range b.byKey {
 		n += runs.Count(first)

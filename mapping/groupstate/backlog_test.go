@@ -22,7 +22,7 @@ func withLargeBacklog(t *testing.T, ordered bool) (l *State, others []uint64) {
 	t.Helper()
 	l = New(ordered)
 	l.Begin(0, 1)
-	l.Read(1, noisy, true)
+	l.Read(1, noisy, true, 0)
 	deliver(t, l, firstKnownBatch, 0, 1, 1)
 	l.Fail(firstKnownBatch, 1, 100, "")
 	for seq := uint64(2); seq <= 1_000_000; seq++ {
@@ -33,7 +33,7 @@ func withLargeBacklog(t *testing.T, ordered bool) (l *State, others []uint64) {
 		if seq%100 == 0 {
 			key, others = quiet, append(others, seq)
 		}
-		l.Read(seq, key, true)
+		l.Read(seq, key, true, 0)
 	}
 	return l, others
 }
@@ -46,7 +46,7 @@ func drain(l *State, now int64, batches int) (all []uint64) {
 			break
 		}
 		id := firstKnownBatch + 1 + seqs[0]
-		l.Lease(id, now, now+10, seqs)
+		l.Lease(0, id, now, now+10, seqs)
 		for _, seq := range seqs {
 			l.Settle(id, seq)
 		}
@@ -106,7 +106,7 @@ func TestBacklogsAreBounded(t *testing.T) {
 		l.Begin(0, 1)
 		read := uint64(0)
 		for ; !l.Full() && read <= c.want; read++ {
-			l.Read(1+read*c.step, noisy, true)
+			l.Read(1+read*c.step, noisy, true, 0)
 		}
 		if read != c.want {
 			t.Errorf("%s: the line is full after %d messages, want %d", name, read, c.want)
@@ -121,7 +121,7 @@ func TestBacklogDeliveryRespectsTrackingLimit(t *testing.T) {
 		if len(seqs) == 0 {
 			break
 		}
-		l.Lease(id, 0, 10, seqs)
+		l.Lease(0, id, 0, 10, seqs)
 	}
 	if l.Out() != MaxKnown-1 { // one tracked message has failed and is not in flight
 		t.Errorf("%d are handed out", l.Out())
@@ -132,10 +132,10 @@ func TestADelayedMessageDoesNotOvertakeTheBacklogOfItsKey(t *testing.T) {
 	l := NewCrowded(true)
 	l.Begin(0, 1)
 	for seq := uint64(1); seq <= 5; seq++ {
-		l.Read(seq, noisy, true)
+		l.Read(seq, noisy, true, 0)
 	}
-	l.ReadDelayed(6, noisy, true, 100)
-	l.Read(7, noisy, true)
+	l.Read(6, noisy, true, 100)
+	l.Read(7, noisy, true, 0)
 	if got, want := drain(l, 99, 10), []uint64{1, 2, 3, 4, 5}; !slices.Equal(got, want) {
 		t.Errorf("before its time come %v, want %v", got, want)
 	}
@@ -177,7 +177,7 @@ func BenchmarkFirstOfMany(b *testing.B) {
 	l.Begin(0, 1)
 	for b.Loop() {
 		for !l.Full() {
-			l.Read(l.ReadFrom(), 0, true)
+			l.Read(l.ReadFrom(), 0, true, 0)
 		}
 		drain(l, 0, 1)
 	}

@@ -2,15 +2,11 @@ package groupstate
 
 import "math/bits"
 
-// SetBackoff sets the function that computes the redelivery delay after a visibility timeout. The function applies only if
-// the timeout counts as a failed attempt. delay receives the message's number of failures, including that timeout, and
-// returns milliseconds. A nil delay means immediate redelivery. The resulting redelivery times are persisted, but this
-// setting is not.
+// SetBackoff sets the redelivery delay after a timeout that counts as a failure; nil means none. failures includes that timeout. The
+// resulting times are journaled, but the setting is not.
 func (l *State) SetBackoff(delay func(failures int) int64) { l.backoff = delay }
 
-// backOff applies the consumer group's retry backoff after a visibility timeout. The operation o lists the timed-out messages
-// of batch b. If a message's timeout counts as a failed attempt, backOff requeues that message with a delay. The returned
-// operation lists the remaining messages, which the caller requeues without a delay.
+// backOff delays those timed-out messages of o whose timeout counts as a failure, and returns the operation for the others.
 func (l *State) backOff(b *batch, o Op, now int64) Op {
 	if l.backoff == nil {
 		return o
@@ -37,35 +33,28 @@ func (l *State) backOff(b *batch, o Op, now int64) Op {
 	return o
 }
 
-// only returns a copy of the requeue operation o that affects only the messages selected by places. Bit i of places selects
-// message i of the batch.
+// only restricts a requeue operation to the messages in a mask.
 func (o Op) only(places uint16) Op {
 	o.Indexes, o.Charged, o.Late = o.Indexes&places, o.Charged&places, o.Late&places
 	return o
 }
 
-// HasDelayed reports whether any message is scheduled for later delivery because its delivery delay or retry delay has not
-// ended.
+// HasDelayed reports whether a message waits for the end of its delivery delay or retry delay.
 func (l *State) HasDelayed() bool { return l.has(delayed) }
 
-// RecordPaced records a delivery under the group's rate limit. now is the delivery time in Unix milliseconds. The latest such
-// time is persisted, so that a node that takes over the queue knows when the next delivery is allowed.
+// RecordPaced journals the time of a delivery under the group's rate limit, so that a successor knows when the next is allowed.
 func (l *State) RecordPaced(now int64) { l.paced, l.pacedUnsaved = max(l.paced, now), true }
 
-// Paced returns the time of the latest delivery that was subject to the group's rate limit, in Unix milliseconds, or 0 if
-// there was none.
+// Paced returns the latest time passed to RecordPaced, or 0.
 func (l *State) Paced() int64 { return l.paced }
 
 // A consumer group that pushes to an HTTP endpoint limits the rate of retries separately from that of first attempts. Its
 // States use GiveUpOnly as their attempt limit, and put every failed message in the retry list.
 
-// hasFailed reports whether an attempt to deliver the message has failed, even one that only set a retry time and did not
-// raise the failure count. It uses only persisted fields, so the result survives a reload of the state.
+// hasFailed includes attempts that only set a retry time. It uses only journaled fields, so the result survives a replay.
 func (m *message) hasFailed() bool { return m.failures > 0 || m.notBefore != 0 }
 
-// NextOf returns the sequence number of at most one message to deliver at now (Unix milliseconds). If retries is true, it
-// picks a message that has failed before. Otherwise it picks a message that has never failed. The result is empty if no such
-// message is ready.
+// NextOf is Next for at most one message: one that has failed before if retries is true, and otherwise one that has not.
 func (l *State) NextOf(now int64, retries bool) []uint64 {
 	if retries {
 		return l.nextFrom(now, 1, retry)
@@ -73,9 +62,8 @@ func (l *State) NextOf(now int64, retries bool) []uint64 {
 	return l.nextFrom(now, 1, prompt, fresh)
 }
 
-// RetryState describes the retry of message seq. retrying means that the message has failed before, and is in flight or
-// scheduled for another attempt. due means that it was ready for delivery at the latest Tick. A message that is blocked
-// behind redriven dead letters does not count as scheduled.
+// RetryState reports whether a message that has failed is in flight or scheduled, and whether it was deliverable at the latest Tick. A
+// message that is blocked behind redriven messages is not scheduled.
 func (l *State) RetryState(seq uint64) (retrying, due bool) {
 	m := l.tracked[seq]
 	if m == nil || !m.hasFailed() {
@@ -94,8 +82,7 @@ func (l *State) RetryNow(now int64) {
 	}
 }
 
-// NewestUntried returns the highest sequence among the deliverable messages that have been read and never delivered, or 0 if there is
-// none. It takes time in proportion to the number of messages in memory.
+// NewestUntried returns the highest deliverable sequence that was never delivered, or 0. It visits all tracked messages.
 func (l *State) NewestUntried() (newest uint64) {
 	for seq, m := range l.tracked {
 		if m.list == fresh {

@@ -15,7 +15,7 @@ func backingOff(ordered, each bool) *State {
 	l.SetBackoff(func(failures int) int64 { return 100 * int64(failures) })
 	l.Begin(0, 1)
 	for seq := range uint64(3) {
-		l.Read(seq+1, 7, true)
+		l.Read(seq+1, 7, true, 0)
 	}
 	return l
 }
@@ -34,7 +34,7 @@ func wantDue(t *testing.T, l *State, now int64, want ...uint64) {
 			next.Apply(o)
 		}
 		for seq := range uint64(3) {
-			next.Read(seq+1, 7, true)
+			next.Read(seq+1, 7, true, 0)
 		}
 		lines[name] = next
 	}

@@ -29,12 +29,10 @@ type window struct {
 	reasons  int    // total bytes of the tracked messages' failure reasons
 }
 
-// SetCapacity sets how many entries (single messages, or ranges of waiting messages) l may hold in memory before Full returns
-// true. Lowering the number evicts nothing.
+// SetCapacity sets the value of Tracked at which the state is Full. Lowering it evicts nothing.
 func (l *State) SetCapacity(entries int) { l.window.capacity = max(entries, 1) }
 
-// Capacity returns how many entries (single messages, or ranges of waiting messages) l may hold in memory: the value given to
-// SetCapacity, with MaxKnown as the default and the maximum.
+// Capacity returns the value of SetCapacity. MaxKnown is the default and the maximum.
 func (l *State) Capacity() int {
 	if l.window.capacity == 0 {
 		return MaxKnown
@@ -42,9 +40,8 @@ func (l *State) Capacity() int {
 	return min(l.window.capacity, MaxKnown)
 }
 
-// Tracked returns the number of entries (single messages, or ranges of waiting messages) that count against l's memory
-// capacity. It excludes messages that were loaded from saved state and lie beyond the stream read position. If those filled
-// the capacity, a FIFO group could never read far enough to deliver them.
+// Tracked counts the messages and backlog ranges that use capacity. It excludes journaled messages beyond the read position: if those
+// filled the capacity, a FIFO group could never read up to them.
 func (l *State) Tracked() int { return len(l.tracked) - len(l.ahead) + l.backlogs.runs }
 
 // Pinned estimates how many messages cannot be evicted from memory, because they are in flight or were requeued.
@@ -77,10 +74,8 @@ func (m *message) evictable() bool {
 	return m.batch == nil && m.ticket == 0 && m.failures == 0 && m.notBefore == 0
 }
 
-// Shed frees memory by evicting never-delivered messages, and moves the stream read position back so that they are read
-// again later. keep is the maximum number of evictable entries (messages or ranges of them) to retain. It reports whether
-// anything was evicted. Redriven dead letters are never evicted, because they must keep blocking the queue's messages with
-// the same message group key.
+// Shed evicts all but keep of the never-delivered messages and ranges, moves the read position back, and reports whether it evicted any. It
+// never evicts redriven messages, which must keep blocking the live messages of their keys.
 func (l *State) Shed(keep int) bool {
 	if l.redriven || l.ledger.Shared || l.Tracked() <= keep {
 		return false
@@ -124,12 +119,10 @@ func (l *State) rewind(to uint64) {
 	l.read, l.window.scanned = to, max(l.window.scanned, l.read)
 }
 
-// Scanned returns the sequence number up to which the stream has been examined. Every message up to it is settled
-// (acknowledged or otherwise finished), is held in memory, or was read and then evicted by Shed.
+// Scanned returns the sequence up to which every message is settled, is in memory, or was evicted by Shed.
 func (l *State) Scanned() uint64 { return l.nextUnsettled(max(l.read, l.window.scanned)) - 1 }
 
-// ShedFrom counts the messages that Shed evicted from memory and that have not been read from the stream again. It ignores
-// sequence numbers below first.
+// ShedFrom counts the messages from sequence first on that Shed has evicted and that have not been read again.
 func (l *State) ShedFrom(first uint64) int {
 	from, to := max(first, l.read+1, l.floor+1, l.purged+1), l.window.scanned
 	if from > to {
@@ -140,8 +133,7 @@ func (l *State) ShedFrom(first uint64) int {
 	return int(to-from+1-l.settled.Count(from)+l.settled.Count(to+1)) - (j - i)
 }
 
-// ForgetBatches frees the state kept about delivered batches, provided that no message is in flight. That state serves to
-// check receipt handles, so call it only for consumer groups that issue none.
+// ForgetBatches frees all batches if none is in flight. They serve to check receipt handles, so the group must issue none.
 func (l *State) ForgetBatches() {
 	if l.inFlight == 0 && len(l.timers) > 0 {
 		clear(l.batches)

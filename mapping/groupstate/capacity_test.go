@@ -41,8 +41,8 @@ func TestTheFootprintFollowsTheHeap(t *testing.T) {
 		base, l := liveHeap(), groupstate.New(c.ordered)
 		l.Begin(0, 1)
 		for seq := uint64(1); seq <= n; seq++ {
-			if l.Read(seq, seq%c.keys, true); c.lease {
-				l.Lease(1<<40+seq, 1, 2, l.Next(1, 1))
+			if l.Read(seq, seq%c.keys, true, 0); c.lease {
+				l.Lease(0, 1<<40+seq, 1, 2, l.Next(1, 1))
 				l.Unsaved()
 			}
 		}
@@ -65,8 +65,8 @@ func TestReplayedFailuresDoNotUseUpCapacity(t *testing.T) {
 	old := groupstate.New(true)
 	old.Begin(0, 1)
 	for seq := uint64(1); seq <= n; seq++ {
-		old.Read(seq, seq, true)
-		old.Lease(1<<40+seq, 1, 100, []uint64{seq})
+		old.Read(seq, seq, true, 0)
+		old.Lease(0, 1<<40+seq, 1, 100, []uint64{seq})
 		old.Fail(1<<40+seq, seq, 0, "")
 	}
 	l := groupstate.New(true)
@@ -77,10 +77,10 @@ func TestReplayedFailuresDoNotUseUpCapacity(t *testing.T) {
 	var got []uint64
 	for range n {
 		for seq := l.ReadFrom(); seq <= n && !l.Full(); seq = l.ReadFrom() {
-			l.Read(seq, seq, true)
+			l.Read(seq, seq, true, 0)
 		}
 		for _, seq := range l.Next(2, 1) {
-			l.Lease(2<<40+seq, 2, 100, []uint64{seq})
+			l.Lease(0, 2<<40+seq, 2, 100, []uint64{seq})
 			l.Settle(2<<40+seq, seq)
 			got = append(got, seq)
 		}
@@ -93,9 +93,9 @@ func TestReplayedFailuresDoNotUseUpCapacity(t *testing.T) {
 func TestFailureReasonsCountUntilTheirMessagesAreSettled(t *testing.T) {
 	l := groupstate.New(false)
 	l.Begin(0, 1)
-	l.Read(1, 0, true)
+	l.Read(1, 0, true, 0)
 	for i, reason := range []string{"a long reason", "short"} {
-		l.Lease(1<<40+uint64(i), 1, 100, []uint64{1})
+		l.Lease(0, 1<<40+uint64(i), 1, 100, []uint64{1})
 		if l.Fail(1<<40+uint64(i), 1, 0, reason); l.ReasonBytes() != int64(len(reason)) {
 			t.Errorf("%q counts as %d bytes", reason, l.ReasonBytes())
 		}
@@ -104,7 +104,7 @@ func TestFailureReasonsCountUntilTheirMessagesAreSettled(t *testing.T) {
 	for _, o := range l.Snapshot() {
 		successor.Apply(o)
 	}
-	if l.Withdraw(1); l.ReasonBytes() != 0 || successor.ReasonBytes() != 5 {
+	if l.Withdraw(1, groupstate.Skipped); l.ReasonBytes() != 0 || successor.ReasonBytes() != 5 {
 		t.Errorf("reasons take %d bytes after settling, and %d after a replay", l.ReasonBytes(), successor.ReasonBytes())
 	}
 }
@@ -114,15 +114,15 @@ func TestBlockedKeyLeavesCapacityForOtherKeys(t *testing.T) {
 	l := groupstate.New(true)
 	l.Begin(0, 1)
 	l.SetCapacity(1000)
-	l.Read(1, blocked, true)
-	l.Lease(1<<40, 1, 100, l.Next(1, 1))
+	l.Read(1, blocked, true, 0)
+	l.Lease(0, 1<<40, 1, 100, l.Next(1, 1))
 	for seq := uint64(2); seq < n && !l.Full(); seq++ {
-		l.Read(seq, blocked, true)
+		l.Read(seq, blocked, true, 0)
 	}
 	if l.Full() {
 		t.Fatalf("the line is full at %d", l.ReadFrom())
 	}
-	if l.Read(n, other, true); !slices.Equal(l.Next(2, 10), []uint64{n}) {
+	if l.Read(n, other, true, 0); !slices.Equal(l.Next(2, 10), []uint64{n}) {
 		t.Errorf("the next batch is %v", l.Next(2, 10))
 	}
 }

@@ -4,30 +4,28 @@ import (
 	"slices"
 )
 
-// Lease marks the messages seqs as in flight in a new batch with the given id. now is the delivery time and until is the end
-// of the visibility timeout, both in Unix milliseconds. seqs must be the result of Next, or a prefix of that result.
-func (l *State) Lease(id uint64, now, until int64, seqs []uint64) { l.LeaseTo(0, id, now, until, seqs) }
-
-// LeaseTo is Lease for a request that can be repeated; see Repeatable. Unless attempt is 0, seqs has at most 16 messages.
-func (l *State) LeaseTo(attempt, id uint64, now, until int64, seqs []uint64) {
+// Lease puts seqs, a prefix of the result of Next, in flight as batch id. until is the end of the visibility timeout. Unless
+// attempt is 0, the request is Repeatable, and seqs has at most 16 messages.
+func (l *State) Lease(attempt, id uint64, now, until int64, seqs []uint64) {
 	l.advance(seqs)
 	for part := range slices.Chunk(seqs, partSize) {
-		l.leasePart(attempt, id, now, until, part)
+		keys := l.keysOf(part)
+		l.do(Op{Do: opLease, Batch: id, At: now, Until: until, Seqs: part, Keys: keys, DeliveryConfirmed: l.perMessage, Attempt: attempt})
 		id = partID(id, 1)
 	}
 }
 
-func (l *State) leasePart(attempt, id uint64, now, until int64, seqs []uint64) {
-	o := Op{Do: opLease, Batch: id, At: now, Until: until, Seqs: seqs, DeliveryConfirmed: l.perMessage, Attempt: attempt}
+// keysOf returns Op.Keys for the messages.
+func (l *State) keysOf(seqs []uint64) (keys []uint64) {
 	for i, seq := range seqs {
-		if key := l.tracked[seq].key; key != 0 {
-			if o.Keys == nil {
-				o.Keys = make([]uint64, len(seqs))
+		if m := l.tracked[seq]; m != nil && m.key != 0 {
+			if keys == nil {
+				keys = make([]uint64, len(seqs))
 			}
-			o.Keys[i] = key
+			keys[i] = m.key
 		}
 	}
-	l.do(o)
+	return keys
 }
 
 // Delivery describes an in-flight message.
@@ -37,8 +35,7 @@ type Delivery struct {
 	First    int64  `json:"First"`    // time of the message's first delivery, in Unix milliseconds
 }
 
-// Leased returns the messages delivered in batch id, and the end of their visibility timeout in Unix milliseconds. It
-// returns nil and 0 if the batch is unknown or any of its messages is no longer in flight.
+// Leased returns the messages of a batch and the end of their visibility timeout, or nothing unless all are in flight.
 func (l *State) Leased(id uint64) (all []Delivery, until int64) {
 	if l.batches[id] == nil {
 		return nil, 0
@@ -63,8 +60,7 @@ func (l *State) Given(id, seq uint64) int64 {
 	return 0
 }
 
-// BatchOf returns the ID of the delivered batch in which message seq is in flight, or 0 and false if the message is not in
-// flight.
+// BatchOf returns the ID of the batch in which a message is in flight.
 func (l *State) BatchOf(seq uint64) (id uint64, inFlight bool) {
 	if m := l.tracked[seq]; m != nil && m.batch != nil {
 		return m.batch.id, true
@@ -84,9 +80,8 @@ const (
 	Failed              // the client reported a failure or released the message for redelivery
 )
 
-// find looks up the delivery of message seq in batch id. It returns the batch and the mask 1<<i, where i is the message's
-// index in the batch. The mask is 0 if there is no such delivery. Deliveries migrated from earlier DMS versions are found by
-// seq alone, because their batch IDs are unknown.
+// find returns the batch of a delivery and the message's bit in its masks, which is 0 if there is no such delivery. Migrated deliveries are
+// found by seq alone, because their batch IDs are unknown.
 func (l *State) find(id, seq uint64) (*batch, uint16) {
 	for offset := range maxParts {
 		if b := l.batches[partID(id, offset)]; b != nil {
@@ -102,7 +97,6 @@ func (l *State) find(id, seq uint64) (*batch, uint16) {
 	return b, 0
 }
 
-// Fate returns the status of the delivery of message seq in batch id.
 func (l *State) Fate(id, seq uint64) Fate {
 	b, bit := l.find(id, seq)
 	switch {
@@ -120,8 +114,7 @@ func (l *State) Fate(id, seq uint64) Fate {
 	return Settled
 }
 
-// Knows reports whether l still has state for the delivered batch id. A batch is dropped as soon as all its messages are
-// acknowledged with the receipt handles issued for that batch.
+// Knows reports whether a batch is in memory. A batch is dropped once its own receipt handles have acknowledged all its messages.
 func (l *State) Knows(id uint64) bool {
 	for range l.parts(id) {
 		return true
@@ -135,9 +128,8 @@ func (l *State) First(id, seq uint64) bool {
 	return m != nil && m.seq == seq
 }
 
-// CanSettleUnknown reports whether message seq can be acknowledged although l does not know batch id, in which it was
-// delivered. It returns true only if the group is non-FIFO and the message is waiting for delivery. Unknown batches come
-// from an earlier DMS version, or from a node that crashed before saving the delivery.
+// CanSettleUnknown reports whether an unknown batch can acknowledge a message: it must be waiting in an unordered group. Such batches come
+// from an earlier version, or from a node that crashed before it journaled the lease.
 func (l *State) CanSettleUnknown(id, seq uint64) bool {
 	m := l.tracked[seq]
 	return !l.ordered && m != nil && m.batch == nil && !l.isExhausted(m) && !l.Knows(id)
@@ -162,8 +154,7 @@ func (l *State) FirstDeliveryOf(seq uint64) int64 {
 // Settle acknowledges the delivery of message seq in batch id.
 func (l *State) Settle(id, seq uint64) { l.SettleAs(id, seq, Acknowledged) }
 
-// SettleAs finishes message seq, delivered in batch id, so that it is not delivered again. The group's statistics count the
-// message under outcome o.
+// SettleAs is Settle with another outcome.
 func (l *State) SettleAs(id, seq uint64, o Outcome) {
 	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
 		l.do(Op{Do: opSettle, Batch: b.id, Indexes: bit, outcome: o})
@@ -172,32 +163,28 @@ func (l *State) SettleAs(id, seq uint64, o Outcome) {
 	}
 }
 
-// Fail records a client's failure report for message seq in batch id. The message can be redelivered at time from, in Unix
-// milliseconds.
+// Fail records a failure that the client has reported. The message can be redelivered at time from.
 func (l *State) Fail(id, seq uint64, from int64, reason string) {
 	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
 		l.do(Op{Do: opRequeue, Batch: b.id, Indexes: bit, Charged: bit, Reported: bit, From: from, Reason: reason})
 	}
 }
 
-// Return requeues message seq, which is in flight in batch id, without counting a failed attempt. It is for deliveries that
-// did not reach a client, or that the client did not report as failed.
+// Return requeues an in-flight message that reached no client, or that the client did not fail. It counts no failure.
 func (l *State) Return(id, seq uint64) {
 	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
 		l.do(Op{Do: opRequeue, Batch: b.id, Indexes: bit})
 	}
 }
 
-// Release requeues the in-flight message seq of batch id at the client's request. It counts no failed attempt. The message
-// can be redelivered at time from, in Unix milliseconds.
+// Release requeues an in-flight message at the client's request, for redelivery at time from. It counts no failure.
 func (l *State) Release(id, seq uint64, from int64) {
 	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
 		l.do(Op{Do: opRequeue, Batch: b.id, Indexes: bit, Reported: bit, From: from})
 	}
 }
 
-// ReturnAll requeues all in-flight messages of batch id, without counting failed attempts. It does nothing unless message
-// seq was delivered in that batch.
+// ReturnAll is ReturnBatch if message seq was delivered in batch id.
 func (l *State) ReturnAll(id, seq uint64) {
 	if b, bit := l.find(id, seq); bit != 0 {
 		l.ReturnBatch(b.id)
@@ -213,16 +200,14 @@ func (l *State) ReturnBatch(id uint64) {
 	}
 }
 
-// Extend sets a new visibility deadline for the in-flight message seq of batch id. until is the deadline in Unix
-// milliseconds.
+// Extend sets the visibility deadline of an in-flight message.
 func (l *State) Extend(id, seq uint64, until int64) {
 	if b, bit := l.find(id, seq); bit != 0 && b.inFlight&bit != 0 {
 		l.do(Op{Do: opExtend, Batch: b.id, Indexes: bit, Until: until})
 	}
 }
 
-// Hide postpones the delivery of message seq. from is the earliest delivery time, in Unix milliseconds. Hide does nothing
-// unless the message is waiting for delivery.
+// Hide postpones the delivery of a waiting message until time from.
 func (l *State) Hide(seq uint64, from int64) {
 	if m := l.tracked[seq]; m != nil && m.batch == nil {
 		o := m.state()
@@ -233,9 +218,8 @@ func (l *State) Hide(seq uint64, from int64) {
 	}
 }
 
-// DeliveryConfirmed records that the client has received batch id, so that its visibility timeouts count as failed attempts. Timeouts
-// that have already expired are counted now, with the given failure reason. It returns false if the batch is unknown or was
-// already marked as received.
+// DeliveryConfirmed records that the client has received a batch, so its timeouts count as failures. Earlier ones are counted now, with the
+// given reason. It returns false if the batch is unknown or was already confirmed.
 func (l *State) DeliveryConfirmed(id uint64, reason string) bool {
 	changed := false
 	for b := range l.parts(id) {
@@ -247,21 +231,15 @@ func (l *State) DeliveryConfirmed(id uint64, reason string) bool {
 	return changed
 }
 
-// Withdraw removes message seq from the consumer group's pending messages and counts it as Skipped, without needing a
-// receipt handle. The message may be unread, waiting or in flight.
-func (l *State) Withdraw(seq uint64) { l.WithdrawAs(seq, Skipped) }
-
-// WithdrawAs removes message seq from the consumer group's pending messages, without needing a receipt handle, and counts it
-// under outcome o.
-func (l *State) WithdrawAs(seq uint64, o Outcome) {
+// Withdraw settles an unread, waiting or in-flight message without a receipt handle.
+func (l *State) Withdraw(seq uint64, o Outcome) {
 	if m := l.tracked[seq]; m != nil && m.batch != nil {
 		m.batch.withdrawn |= 1 << slices.Index(m.batch.seqs, seq)
 	}
 	l.FinishAs(SeqRanges{{seq, seq}}, o)
 }
 
-// Withdrawn reports whether Withdraw removed message seq while it was in flight in batch id. This fact is kept only in
-// memory.
+// Withdrawn reports whether Withdraw settled a message while it was in flight in batch id. That is not journaled.
 func (l *State) Withdrawn(id, seq uint64) bool {
 	b, bit := l.find(id, seq)
 	return bit != 0 && b.withdrawn&bit != 0

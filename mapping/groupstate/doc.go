@@ -6,6 +6,6 @@
 // the queue's deliveries. The coordinator supplies the time, and the stream's messages in order. It stores the State's
 // operations in a log, the journal. Another node can rebuild the same state from the journal.
 //
-// Messages are identified by their stream sequence. In exported names, "done" means settled. A "place" is a zero-based
-// index in a batch.
+// Messages are identified by their stream sequence. "Done" and "finished" mean settled. A "place" is a zero-based index in a batch, and bit
+// i of a mask selects place i. Times are Unix milliseconds, and durations are milliseconds.
 package groupstate

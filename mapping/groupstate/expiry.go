@@ -5,8 +5,7 @@ import (
 	"slices"
 )
 
-// Tick advances l's clock to now, in Unix milliseconds. It requeues deliveries whose visibility timeout has expired, and
-// records reason as their failure reason. Messages become deliverable if their delay has ended.
+// Tick advances the clock. It ends the delays that are over, and requeues timed-out deliveries with the given failure reason.
 func (l *State) Tick(now int64, reason string) {
 	l.now = now
 	l.pruneEnded()
@@ -33,10 +32,8 @@ func (l *State) Tick(now int64, reason string) {
 	l.endGrace(l.grace.due(now))
 }
 
-// A batch has ended when it has nothing in flight. A State keeps ended batches only to respond to retried requests and to
-// reject used receipt handles. The latest minEnded batches stay until their handles expire. Older ones stay for keepEnded
-// milliseconds. At most maxEnded batches are kept, or proportionally fewer if SetCapacity has lowered the State's memory
-// capacity.
+// A batch without messages in flight has ended, and is kept only for retried requests and to reject used receipt handles. The latest
+// minEnded stay until their handles expire, and older ones for keepEnded. The limit maxEnded shrinks with the capacity.
 const (
 	minEnded = 256
 	maxEnded = 10_000
@@ -65,8 +62,7 @@ func (l *State) pruneEnded() {
 // minTimersToPrune is the number of timer entries below which removing the obsolete ones is not worthwhile.
 const minTimersToPrune = 1000
 
-// pruneTimers reduces the timer heap to one entry per batch whenever the heap has doubled in size since the last pruning.
-// Obsolete entries could otherwise stay for up to twelve hours.
+// pruneTimers leaves one timer for each batch whenever the heap has doubled. Obsolete ones could otherwise stay for twelve hours.
 func (l *State) pruneTimers() {
 	if len(l.timers) < 2*l.keptTimers+minTimersToPrune {
 		return
@@ -93,8 +89,7 @@ func (l *State) Wakes() (at int64) {
 	return at
 }
 
-// timedOut returns a bitmask of the batch's in-flight messages whose visibility timeout has expired at now (Unix
-// milliseconds). Bit i stands for message i of the batch.
+// timedOut returns the mask of the in-flight messages whose visibility timeout has expired.
 func (b *batch) timedOut(now int64) (places uint16) {
 	for i := range b.seqs {
 		if bit := uint16(1) << i; b.inFlight&bit != 0 && b.deadline(i) <= now {
@@ -111,8 +106,7 @@ func (b *batch) deadline(index int) int64 {
 	return b.until
 }
 
-// nextTimer returns the batch's next visibility deadline or, if nothing is in flight, the time at which the batch can be
-// dropped from memory. The result is in Unix milliseconds.
+// nextTimer returns the next visibility deadline or, if nothing is in flight, when the batch can be dropped.
 func (b *batch) nextTimer() int64 {
 	if b.inFlight == 0 {
 		return b.lastDeadline() + keepEnded
@@ -135,10 +129,8 @@ func (b *batch) lastDeadline() int64 {
 	return last
 }
 
-// failedOnTimeout returns a mask of the messages whose timeout counts as a failed attempt. The mask "over" selects all
-// timed-out messages. In both masks, bit i stands for message i of batch b. In a FIFO group without SQS semantics only the
-// first message of each message group key counts, because the client never got to the others. seen collects the keys already
-// met, across all batches of one consume response.
+// failedOnTimeout returns the part of the mask over whose timeouts count as failures. In a FIFO group without SQS semantics that is only
+// the first message of each key, because the client never got to the others. seen collects the keys across the parts of a lease.
 func (l *State) failedOnTimeout(b *batch, over uint16, seen map[uint64]bool) uint16 {
 	if !l.ordered || l.perMessage {
 		return over
@@ -157,12 +149,7 @@ func (l *State) failedOnTimeout(b *batch, over uint16, seen map[uint64]bool) uin
 	return over
 }
 
-// Dying returns the messages that have exhausted their delivery attempts and are no longer delivered. The caller
-// dead-letters them and then calls DeadLettered for each.
-func (l *State) Dying() []Dying { return l.FirstDying(len(l.exhausted)) }
-
-// FirstDying returns the first messages that have exhausted their delivery attempts and await dead-lettering. most is the
-// maximum number to return.
+// FirstDying returns up to limit messages that have exhausted their attempts. The caller dead-letters them, and calls DeadLettered.
 func (l *State) FirstDying(limit int) (all []Dying) {
 	for len(l.exhausted) > 0 && !l.IsDying(l.exhausted[0]) {
 		l.exhausted = l.exhausted[1:]
@@ -171,8 +158,7 @@ func (l *State) FirstDying(limit int) (all []Dying) {
 		if len(all) == limit {
 			break
 		}
-		// Skip duplicates: a message is appended each time it becomes available, for example when it is read after a
-		// journal replay.
+		// A message is listed each time it becomes available, for example when it is read after a replay.
 		if m := l.tracked[seq]; l.IsDying(seq) && !slices.ContainsFunc(all, func(d Dying) bool { return d.Seq == seq }) {
 			all = append(all, Dying{m.seq, m.failures, m.reason})
 		}
@@ -199,12 +185,10 @@ type Dying struct {
 // DeadLettered records that message seq has been stored as a dead letter, so the consumer group has finished with it.
 func (l *State) DeadLettered(seq uint64) { l.finishWaiting(seq, DeadLettered) }
 
-// GiveUpOnly is an attempt limit for SetLimit that no message can reach. With this limit, only a call of GiveUp dead-letters
-// a message.
+// GiveUpOnly is a limit for SetLimit that no message reaches, so that only GiveUp dead-letters a message.
 const GiveUpOnly = 1 << 30
 
-// GiveUp fails the delivery of message seq in batch id permanently: the message will be dead-lettered regardless of its
-// failure count. The caller must have called SetLimit(GiveUpOnly).
+// GiveUp fails a delivery, and exhausts the message's attempts. The limit must be GiveUpOnly.
 func (l *State) GiveUp(id, seq uint64, reason string) {
 	if l.Fate(id, seq) != Held {
 		return
@@ -217,9 +201,8 @@ func (l *State) GiveUp(id, seq uint64, reason string) {
 	}
 }
 
-// Purged records that the stream has no messages up to sequence last. In-flight messages among them unblock their FIFO keys
-// and are never redelivered, but their receipt handles stay valid. The messages count as expired unless ExpectPurge
-// announced their removal beforehand.
+// Purged records that the stream has no messages up to last. They count as expired unless ExpectPurge has announced them. Those in flight
+// unblock their FIFO keys and are never redelivered, but their receipt handles stay valid.
 func (l *State) Purged(last uint64) {
 	l.ReadTo(last)
 	gone := l.backlogs.upTo(last)
@@ -248,8 +231,7 @@ func (l *State) applyPurged(last uint64) {
 	}
 }
 
-// RecordStored records that message seq was stored in the stream at the given time, in Unix milliseconds. It reports whether
-// the message is waiting for delivery, as opposed to in flight or unknown.
+// RecordStored records when the stream stored a message, and reports whether the message is tracked and not in flight.
 func (l *State) RecordStored(seq uint64, at int64) (waits bool) {
 	m := l.tracked[seq]
 	if m == nil {
@@ -261,8 +243,7 @@ func (l *State) RecordStored(seq uint64, at int64) (waits bool) {
 	return m.batch == nil
 }
 
-// Oldest returns the sequence number of the first message that has been read and is neither finished nor purged, or 0 if
-// there is none. stored is when the stream stored that message, in Unix milliseconds, or 0 if unknown.
+// Oldest returns the first read message that is neither settled nor purged, or 0, and when it was stored, or 0 if unknown.
 func (l *State) Oldest() (seq uint64, stored int64) {
 	seq = l.nextUnsettled(l.purged)
 	if m := l.tracked[seq]; m != nil && seq <= l.read {
@@ -271,8 +252,7 @@ func (l *State) Oldest() (seq uint64, stored int64) {
 	return 0, 0
 }
 
-// LastStoredBefore returns the highest sequence number among the messages in memory that are known to have been stored
-// before at (Unix milliseconds). It returns 0 if there is none.
+// LastStoredBefore returns the highest tracked sequence that is known to have been stored before the time, or 0.
 func (l *State) LastStoredBefore(at int64) (last uint64) {
 	for seq, m := range l.tracked {
 		if m.stored != 0 && m.stored < at {
@@ -282,8 +262,7 @@ func (l *State) LastStoredBefore(at int64) (last uint64) {
 	return last
 }
 
-// SetDelay sets how many milliseconds must pass between storing a message and its first delivery. The delay also applies to
-// messages that are already waiting.
+// SetDelay sets the time between storing a message and its first delivery, also for messages that are already waiting.
 func (l *State) SetDelay(delay int64) {
 	if l.delay == delay {
 		return

@@ -64,7 +64,6 @@ func (l *State) startGrace(b *batch, o Op, now int64) Op {
 	return o.only(^last)
 }
 
-// InGrace reports whether a message is in its grace period.
 func (l *State) InGrace() bool { return len(l.grace.until) > 0 }
 
 // EndGrace ends the grace period of the messages that a poll could receive at now, if they had attempts left.
@@ -81,11 +80,7 @@ func (l *State) EndGrace(now int64) {
 func (l *State) endGrace(seqs []uint64) {
 	slices.Sort(seqs)
 	for part := range slices.Chunk(seqs, maxMerged) {
-		var ended SeqRanges
-		for _, seq := range part {
-			ended.Add(seq, seq)
-		}
-		l.do(Op{Do: opFinish, GraceEnded: ended})
+		l.do(Op{Do: opFinish, GraceEnded: RangesOf(part)})
 	}
 }
 

@@ -6,9 +6,9 @@ import "testing"
 func timedOutOnce(ordered bool, timeout int64) *State {
 	l := withOneAttempt(ordered, nil)
 	l.Begin(0, 1)
-	l.Read(1, 0, true)
-	l.Read(2, 0, true)
-	l.Lease(firstKnownBatch, 0, timeout, l.Next(0, 2))
+	l.Read(1, 0, true, 0)
+	l.Read(2, 0, true, 0)
+	l.Lease(0, firstKnownBatch, 0, timeout, l.Next(0, 2))
 	l.Tick(timeout, "late")
 	return l
 }
@@ -28,12 +28,12 @@ func TestGracePeriodEndsByTime(t *testing.T) {
 		l := timedOutOnce(false, timeout)
 		for name, l := range map[string]*State{"coordinator": l, "replay": withOneAttempt(false, l.Unsaved()), "snapshot": withOneAttempt(false, l.Snapshot())} {
 			end := timeout + grace
-			if l.Tick(end-1, ""); len(l.Dying()) > 0 || len(l.Next(end-1, 2)) > 0 || l.Wakes() != end {
-				t.Fatalf("%s: before %d, dying %v, waking at %d", name, end, l.Dying(), l.Wakes())
+			if l.Tick(end-1, ""); len(l.FirstDying(MaxKnown)) > 0 || len(l.Next(end-1, 2)) > 0 || l.Wakes() != end {
+				t.Fatalf("%s: before %d, dying %v, waking at %d", name, end, l.FirstDying(MaxKnown), l.Wakes())
 			}
 			l.Finish(SeqRanges{{1, 1}})
-			if l.Tick(end, ""); len(l.Dying()) != 1 || l.Dying()[0] != (Dying{2, 1, "late"}) || l.InGrace() {
-				t.Errorf("%s: at %d, dying %v", name, end, l.Dying())
+			if l.Tick(end, ""); len(l.FirstDying(MaxKnown)) != 1 || l.FirstDying(MaxKnown)[0] != (Dying{2, 1, "late"}) || l.InGrace() {
+				t.Errorf("%s: at %d, dying %v", name, end, l.FirstDying(MaxKnown))
 			}
 		}
 	}
@@ -45,21 +45,21 @@ func TestPollEndsGracePeriodOfVisibleMessages(t *testing.T) {
 	l.EndGrace(2000)
 	for name, l := range map[string]*State{"coordinator": l, "replay": withOneAttempt(false, l.Unsaved())} {
 		if l.Tick(100_000+minGrace-1, ""); !l.IsDying(1) || l.IsDying(2) {
-			t.Errorf("%s: dying %v, want only message 1", name, l.Dying())
+			t.Errorf("%s: dying %v, want only message 1", name, l.FirstDying(MaxKnown))
 		}
-		if l.Tick(100_000+minGrace, ""); len(l.Dying()) != 2 {
-			t.Errorf("%s: dying %v, want both", name, l.Dying())
+		if l.Tick(100_000+minGrace, ""); len(l.FirstDying(MaxKnown)) != 2 {
+			t.Errorf("%s: dying %v, want both", name, l.FirstDying(MaxKnown))
 		}
 	}
 }
 
 func TestGracePeriodDelaysNothingElse(t *testing.T) {
-	if l := timedOutOnce(true, 1000); len(l.Dying()) != 2 {
-		t.Errorf("FIFO: dying %v", l.Dying())
+	if l := timedOutOnce(true, 1000); len(l.FirstDying(MaxKnown)) != 2 {
+		t.Errorf("FIFO: dying %v", l.FirstDying(MaxKnown))
 	}
 	l := timedOutOnce(false, 1000)
 	l.SetLimit(2)
-	if l.Lease(firstKnownBatch+1, 1000, 9000, l.Next(1000, 2)); l.Out() != 2 {
+	if l.Lease(0, firstKnownBatch+1, 1000, 9000, l.Next(1000, 2)); l.Out() != 2 {
 		t.Fatalf("%d in flight after the limit was raised", l.Out())
 	}
 	if l.Fail(firstKnownBatch+1, 1, 0, "failed"); !l.IsDying(1) {

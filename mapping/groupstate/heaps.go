@@ -6,15 +6,13 @@ import (
 	"slices"
 )
 
-// messageHeap is a min-heap of scheduled messages, ordered by their rank field and then by sequence. Each message stores its
-// heap index, so any of them can be removed.
+// messageHeap is a min-heap by rank and then by sequence. Each message stores its index, so any of them can be removed.
 type messageHeap []*message
 
 func (h *messageHeap) add(m *message)    { heap.Push(h, m) }
 func (h *messageHeap) remove(m *message) { heap.Remove(h, int(m.index)) }
 
-// ascending yields the messages in order without modifying the heap. It is efficient only if the caller stops after a few
-// messages.
+// ascending yields the messages in order without modifying the heap. It is efficient only for the first few.
 func (h messageHeap) ascending(yield func(*message) bool) {
 	if len(h) == 0 {
 		return
@@ -60,15 +58,13 @@ func (h *messageHeap) Pop() any {
 	return m
 }
 
-// timer is a time at which Tick has work to do: a delivered batch times out or can be forgotten, or a pause of delivery
-// ends.
+// timer is a time at which Tick has work: a batch times out or can be dropped, or a pause ends.
 type timer struct {
 	at      int64
 	batchID uint64 // ID of the delivered batch to check when the timer fires; 0 for the end of a pause
 	batch   bool
 }
 
-// timerHeap is a min-heap of timers, earliest first.
 type timerHeap []timer
 
 func (m timer) compare(o timer) int { return cmp.Compare(m.at, o.at) }

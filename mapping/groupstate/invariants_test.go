@@ -94,7 +94,7 @@ func (s *simulation) run() {
 func (s *simulation) send(line int, key uint64, poison bool) {
 	m := &simMessage{line: line, seq: uint64(len(s.sent[line]) + 1), key: key, poison: poison}
 	s.sent[line], s.unsettled = append(s.sent[line], m), append(s.unsettled, m)
-	s.lines[line].Read(m.seq, key, true)
+	s.lines[line].Read(m.seq, key, true, 0)
 }
 
 func (s *simulation) remove(m *simMessage) {
@@ -122,7 +122,7 @@ func (s *simulation) takeOver() {
 			l.CountEach()
 		}
 		for _, m := range s.sent[i] {
-			l.Read(m.seq, m.key, true)
+			l.Read(m.seq, m.key, true, 0)
 			m.returned = m.strikes > 0
 		}
 	}
@@ -190,7 +190,7 @@ func (s *simulation) poll(limit int) {
 			s.Fatalf("%+v comes before %+v", *first, *m)
 		}
 	}
-	s.lines[b.messages[0].line].Lease(b.id, s.now, twelveHours, seqs)
+	s.lines[b.messages[0].line].Lease(0, b.id, s.now, twelveHours, seqs)
 	for _, m := range b.messages {
 		m.inFlight = true
 	}

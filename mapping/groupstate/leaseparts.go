@@ -16,8 +16,7 @@ const (
 
 func partID(id uint64, offset int) uint64 { return id + uint64(offset)*partStride }
 
-// parts yields the batches of one Lease call in order. Lease splits its messages into batches of up to 16. id is the ID of
-// any of these batches. Batches that are no longer in memory are skipped.
+// parts yields, in order, the remaining batches of the lease that batch id is part of.
 func (l *State) parts(id uint64) iter.Seq[*batch] {
 	return func(yield func(*batch) bool) {
 		for offset := 1 - maxParts; offset < maxParts; offset++ {
@@ -28,8 +27,7 @@ func (l *State) parts(id uint64) iter.Seq[*batch] {
 	}
 }
 
-// firstOfKey returns the first in-flight message with the same message group key as message seq. It searches the messages
-// delivered under batch ID id, including seq. It returns nil if seq is no longer in flight under that ID.
+// firstOfKey returns the first in-flight message of lease id that has the key of message seq, or nil unless seq is in flight there.
 func (l *State) firstOfKey(id, seq uint64) *message {
 	own, bit := l.find(id, seq)
 	if bit == 0 || own.inFlight&bit == 0 {
@@ -46,8 +44,7 @@ func (l *State) firstOfKey(id, seq uint64) *message {
 	return nil
 }
 
-// timeOut requeues the timed-out messages that were delivered under batch ID id, and records reason as their failure reason.
-// now is in Unix milliseconds.
+// timeOut requeues the timed-out messages of a lease, with the given failure reason.
 func (l *State) timeOut(id uint64, now int64, reason string) {
 	seenKeys := make(map[uint64]bool, 1)
 	for b := range l.parts(id) {

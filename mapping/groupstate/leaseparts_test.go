@@ -18,9 +18,9 @@ func TestLeaseInParts(t *testing.T) {
 			original, replayed := New(true), New(true)
 			original.Begin(0, 1)
 			for seq := range uint64(size) {
-				original.ReadDelayed(seq+1, 7, true, 0)
+				original.Read(seq+1, 7, true, 0)
 			}
-			original.Lease(id, 1, until, original.Next(1, size))
+			original.Lease(0, id, 1, until, original.Next(1, size))
 			if all, _ := original.Leased(id); len(all) != size {
 				t.Fatalf("leased %d messages", len(all))
 			}
@@ -31,7 +31,7 @@ func TestLeaseInParts(t *testing.T) {
 				replayed.Apply(o)
 			}
 			for seq := replayed.ReadFrom(); seq <= size; seq++ {
-				replayed.ReadDelayed(seq, 7, true, 0)
+				replayed.Read(seq, 7, true, 0)
 			}
 			for _, l := range []*State{original, replayed} {
 				for seq := uint64(1); seq <= size; seq++ {

@@ -4,8 +4,7 @@ import (
 	"slices"
 )
 
-// firstKnownBatch separates real batch IDs from placeholders. A delivery from an earlier DMS version may have no known batch
-// ID. Migrate then assigns an ID below this value.
+// firstKnownBatch is the lowest real batch ID. Migrate assigns lower ones to deliveries whose batch ID is unknown.
 const firstKnownBatch = 1 << 32
 
 // EarlierState is the consumer-group state that DMS releases up to commit ca962f0 stored.
@@ -52,8 +51,7 @@ func (l *State) Migrate(now int64, p EarlierState) {
 	}
 }
 
-// Failures returns the operation that restores the failure count and last failure reason of message seq, for use in
-// EarlierState.Failed. first is the time of the message's first delivery, in Unix milliseconds.
+// Failures returns the operation that restores a message's failures, for EarlierState.Failed. first is its first delivery.
 func Failures(seq uint64, count int, first int64, reason string) Op {
 	return Op{Do: opMessageState, Seqs: []uint64{seq}, Count: count, At: first, Reason: reason}
 }

@@ -29,13 +29,13 @@ func TestSettledMessagesUseNoMemory(t *testing.T) {
 	l.SetLimit(1)
 	l.Begin(0, 1)
 	for seq := uint64(1); seq <= messages; seq++ {
-		l.Read(seq, 0, true)
-		l.Lease(firstKnownBatch+seq, 0, long, l.Next(0, 1))
+		l.Read(seq, 0, true, 0)
+		l.Lease(0, firstKnownBatch+seq, 0, long, l.Next(0, 1))
 		switch {
 		case seq == 1: // this message stays in flight
 		case seq%100 == 0:
 			l.Fail(firstKnownBatch+seq, seq, 0, "")
-			l.DeadLettered(l.Dying()[0].Seq)
+			l.DeadLettered(l.FirstDying(MaxKnown)[0].Seq)
 		default:
 			l.Settle(firstKnownBatch+seq, seq)
 		}

@@ -5,8 +5,7 @@ import (
 	"slices"
 )
 
-// Op is one change of a consumer group's state, as stored in the group's log of changes (the journal). Applying all
-// operations in order rebuilds the state, except for messages that were read but never delivered.
+// Op is one journaled change. Applying all in order rebuilds the state, except for messages that were never delivered.
 type Op struct {
 	Do                string       `json:"do"`
 	Batch             uint64       `json:"batch,omitempty"`
@@ -30,8 +29,7 @@ type Op struct {
 	Longer            []Longer     `json:"longer,omitempty"`
 	Pause             *Pause       `json:"pause,omitempty"`
 
-	// Earlier versions reject unknown operations but ignore unknown fields, so the fields below extend existing
-	// operations.
+	// Earlier versions reject unknown operations but ignore unknown fields, so the fields below extend existing operations.
 	Purged     uint64    `json:"purged,omitempty"`      // the stream has deleted all messages up to this sequence number
 	Unlimited  *bool     `json:"unlimited,omitempty"`   // true disables dead-lettering, false enables it, nil changes nothing
 	Exempt     int       `json:"exempt,omitempty"`      // how many of the Count failures do not count towards dead-lettering
@@ -46,8 +44,7 @@ type Op struct {
 	outcome Outcome // how the messages that this operation finishes are counted; only the totals in Counters are persisted
 }
 
-// Longer is an extended visibility deadline (Until, in Unix milliseconds) for the message at Index in a delivered
-// batch.
+// Longer is the changed visibility deadline of one message of a batch.
 type Longer struct {
 	Index int   `json:"place"`
 	Until int64 `json:"until"`
@@ -99,8 +96,7 @@ func (l *State) Unsaved() []Op {
 	return ops
 }
 
-// withoutSettled removes a batch's operations from ops if the batch was both delivered and completely finished since the
-// last save. Only the sequence numbers of such a batch need to be stored, so withoutSettled adds them to l.skipped.
+// withoutSettled moves the batches that were both leased and wholly settled since the last save from ops to l.skipped.
 func (l *State) withoutSettled(ops []Op) []Op {
 	settled := make(map[uint64]bool)
 	for _, o := range ops {
@@ -113,8 +109,7 @@ func (l *State) withoutSettled(ops []Op) []Op {
 	}
 	whole := make(map[uint64]bool)
 	return slices.DeleteFunc(ops, func(o Op) bool {
-		// A missing batch does not prove that its messages are settled: batches are also dropped by a seek, and some
-		// time after they expire.
+		// A missing batch does not prove that its messages are settled: a seek or its expiry also drops it.
 		if o.Do == opLease && settled[o.Batch] && !slices.ContainsFunc(o.Seqs, func(seq uint64) bool { return !l.Done(seq) }) {
 			whole[o.Batch] = true
 			for _, seq := range o.Seqs {
@@ -188,8 +183,7 @@ func (l *State) Apply(o Op) {
 	l.ledger.apply(o)
 }
 
-// applyFinish marks all messages in sequence range r as finished, including those in flight, and counts them under outcome
-// o.
+// applyFinish settles a range of messages, including those in flight.
 func (l *State) applyFinish(r Run, o Outcome) {
 	if r[0] == r[1] || len(l.tracked) > 0 {
 		for _, seq := range l.trackedIn(r) {
@@ -218,7 +212,6 @@ func (l *State) trackedIn(r Run) []uint64 {
 	return some
 }
 
-// untrack removes a message from all in-memory tracking.
 func (l *State) untrack(seq uint64) {
 	m := l.tracked[seq]
 	if m == nil {
@@ -329,8 +322,7 @@ func (l *State) applyTo(b *batch, o Op) {
 	}
 }
 
-// markReceived records that the client received a batch. Its deliveries that have already timed out now count as failed
-// attempts.
+// markReceived records that the client received a batch, and counts its earlier timeouts as failures.
 func (l *State) markReceived(b *batch, reason string) {
 	b.received = true
 	for i, seq := range b.seqs {
@@ -377,15 +369,7 @@ func (l *State) Snapshot() []Op {
 	for _, id := range slices.Sorted(maps.Keys(l.batches)) {
 		b := l.batches[id]
 		o := Op{Do: opBatchState, Batch: id, At: b.delivered, Until: b.until, Seqs: b.seqs, Indexes: b.inFlight, Ended: b.requeued, Reported: b.reported, Late: b.late, DeliveryConfirmed: b.received, Reason: b.lateReason}
-		o.Attempt, o.Repeated = b.attempt, b.repeated
-		for i, seq := range b.seqs {
-			if m := l.tracked[seq]; m != nil && m.key != 0 {
-				if o.Keys == nil {
-					o.Keys = make([]uint64, len(b.seqs))
-				}
-				o.Keys[i] = m.key
-			}
-		}
+		o.Keys, o.Attempt, o.Repeated = l.keysOf(b.seqs), b.attempt, b.repeated
 		for _, index := range slices.Sorted(maps.Keys(b.extended)) {
 			o.Longer = append(o.Longer, Longer{index, b.extended[index]})
 		}
@@ -424,12 +408,10 @@ func (m *message) state() Op {
 	return o
 }
 
-// maxMerged limits how many messages share one operation in a state snapshot, because an operation must fit into a single
-// stored page of the journal (the stored log of consumer-group state changes).
+// maxMerged limits the messages of one operation, which must fit into a journal page.
 const maxMerged = 1000
 
-// appendState appends one operation to the snapshot ops. That operation (state) restores one message's failures and delay.
-// Consecutive messages that failed together share one operation, and so one copy of their failure reason.
+// appendState adds a message's state to a snapshot. Consecutive messages that failed together share one operation and one reason.
 func appendState(ops []Op, state Op) []Op {
 	last := &ops[len(ops)-1]
 	if last.Do != opMessageState || len(last.Seqs) == maxMerged || (last.Keys == nil) != (state.Keys == nil) || last.Count != state.Count ||

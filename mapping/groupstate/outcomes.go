@@ -5,13 +5,10 @@ import (
 	"slices"
 )
 
-// Every message gets one outcome, such as Acknowledged or Expired, when the consumer group finishes with it. The journal is
-// the stored log of consumer-group state changes. If a journal write finishes messages, it includes the totals per outcome.
-// During a replay, a finished message counts as Unknown until the next stored totals replace the counts. Only messages
-// finished by a node that wrote no totals stay Unknown.
+// Every message gets one outcome when it is settled, and the journal write that settles it includes the totals. A replay counts settled
+// messages as Unknown until the next totals replace the counts, so only those of a node that wrote no totals stay Unknown.
 
-// Outcome is the way in which a consumer group finished with a message, such as acknowledgement or expiry. Its numeric value
-// is an index into Counts, which is persisted.
+// Outcome is how a group settled a message. Its value is an index into Counts, which is journaled.
 type Outcome uint8
 
 const (
@@ -37,38 +34,32 @@ type Counts [outcomeCount]uint64
 type Counters struct {
 	Total  Counts `json:"total"`            // number of messages per outcome since the consumer group was created
 	AtSeek Counts `json:"at_seek,omitzero"` // value of Total when the group's read position was last reset
-	// Counted is the sequence number up to which all messages are accounted for in the totals and must not be counted again,
-	// even if they are still in flight or unread.
+	// Counted is the sequence up to which all messages are in the totals, even if they are still in flight or unread.
 	Counted uint64 `json:"counted,omitempty"`
-	// Purge is the sequence number up to which messages missing from the stream count as purged (outcome Skipped) rather
-	// than expired.
+	// Purge is the sequence up to which missing messages count as Skipped rather than Expired.
 	Purge uint64 `json:"purge,omitempty"`
-	// Unsure means that the sequence number of the consumer group's first message is unknown: messages missing from the
-	// front of the stream may have been removed before the group was created.
+	// Unsure means that the group's first sequence is unknown: missing messages at the front may predate the group.
 	Unsure bool `json:"unsure,omitempty"`
 	// Shared means that the stream also holds other consumer groups' messages, so the length of a sequence range is not a count
 	// of this group's messages. If a range has no recorded outcome, the State then sets Partial to mark the totals as incomplete.
 	Shared  bool `json:"shared,omitempty"`
 	Partial bool `json:"partial,omitempty"`
 
-	// Spared applies to a group that started at the end of the queue by default. It is the sequence number of the last message
-	// before that start, or 0 if there is none. The messages up to that number do not count as consumed by the group.
+	// Spared is the last sequence before a default start at the end of the queue, or 0. The group has not consumed those messages.
 	Spared uint64 `json:"spared,omitempty"`
 
 	FilterErrors uint64 `json:"filter_errors,omitempty"`
 
 	// Earlier versions drop the fields below when they store the counters, so a zero value proves nothing.
 
-	// Highest has the highest sequence number that was dead-lettered, discarded, skipped or counted as Unknown. It is 0 if
-	// that is not known.
+	// Highest has the highest sequence that was dead-lettered, discarded, skipped or counted as Unknown; 0 if not known.
 	Highest Counts `json:"highest,omitzero"`
 	// FilterSum identifies the filter that has decided on every finished message after sequence number FilterAfter.
 	FilterSum   uint64 `json:"filter,omitempty"`
 	FilterAfter uint64 `json:"filter_after,omitempty"`
 }
 
-// SinceSeek returns the number of messages per outcome since the consumer group's read position was last reset or, if it
-// never was, since the group was created.
+// SinceSeek returns the counts since the last seek, or else since the group's creation.
 func (t Counters) SinceSeek() (c Counts) {
 	for o := range c {
 		c[o] = t.Total[o] - t.AtSeek[o]
@@ -76,12 +67,10 @@ func (t Counters) SinceSeek() (c Counts) {
 	return c
 }
 
-// maxExpected limits the sequence ranges that State.Expect keeps for the group's statistics. The ranges hold redriven
-// messages (dead letters sent back to the group). Messages in further ranges are counted only after they have been read.
+// maxExpected limits the ranges that State.Expect keeps. Messages in further ranges are counted only once they have been read.
 const maxExpected = 1000
 
-// ledger holds a consumer group's outcome counters (messages acknowledged, expired and so on) and the in-memory state that
-// maintains them.
+// ledger holds the Counters, and the in-memory state that maintains them.
 type ledger struct {
 	Counters
 	open, unsaved bool
@@ -89,14 +78,11 @@ type ledger struct {
 	observer      func(Run, Outcome)
 }
 
-// Observe registers f to be called whenever a range of messages is counted as acknowledged, expired and so on. f receives
-// the sequence range and that outcome.
+// Observe makes the state call f for each range of messages that it counts.
 func (l *State) Observe(f func(Run, Outcome)) { l.ledger.observer = f }
 
-// OpenCounters starts the group's outcome counters (messages acknowledged, expired and so on) at sequence number first, unless
-// they already exist. Messages that are already finished count as Unknown. If sure is false, first may be lower than the
-// number of the group's real first message. If spare is true, messages before first do not count as consumed by the group
-// (see Counters.Spared).
+// OpenCounters starts counting at sequence first, unless the counters exist. Messages that are already settled count as Unknown. Unless
+// sure is set, the group's real first sequence may be higher. spare sets Counters.Spared.
 func (l *State) OpenCounters(first uint64, sure, spare bool) {
 	if l.ledger.open {
 		return
@@ -116,12 +102,10 @@ func (l *State) OpenCounters(first uint64, sure, spare bool) {
 	l.ledger.Counters, l.ledger.open, l.ledger.unsaved = t, true, true
 }
 
-// Spared returns the sequence number of the last message before the group's start, if the group started at the end of the
-// queue by default. The group has not consumed that message. Spared returns 0 if there is no such message.
+// Spared returns Counters.Spared.
 func (l *State) Spared() uint64 { return l.ledger.Spared }
 
-// OpenSharedCounters starts the outcome counters (messages acknowledged, expired and so on) of a State that tracks redriven dead
-// letters, whose stream also holds other groups' messages. It does nothing if the counters exist.
+// OpenSharedCounters is OpenCounters for redriven messages; see Counters.Shared.
 func (l *State) OpenSharedCounters() {
 	if !l.ledger.open {
 		l.ledger.Counters = Counters{Shared: true, Partial: l.floor > 0 || len(l.settled) > 0}
@@ -129,8 +113,7 @@ func (l *State) OpenSharedCounters() {
 	}
 }
 
-// Expect records the sequence numbers of newly stored redriven messages (dead letters sent back to the group), so that the
-// group's statistics include them even if they expire or are purged before they are read.
+// Expect records newly stored redriven messages, so that they are counted even if they expire or are purged unread.
 func (l *State) Expect(stored SeqRanges) {
 	var left SeqRanges
 	for _, r := range stored {
@@ -141,8 +124,7 @@ func (l *State) Expect(stored SeqRanges) {
 	}
 }
 
-// CountFilterErrors adds n to the number of times that the group's message filter could not be evaluated. The count is
-// persisted with the next state change.
+// CountFilterErrors counts n failed evaluations of the group's filter. The count is journaled with the next change.
 func (l *State) CountFilterErrors(n int) {
 	if n > 0 {
 		l.ledger.FilterErrors += uint64(n)
@@ -162,8 +144,7 @@ func (l *State) RecordFilter(sum uint64, first bool) {
 	}
 }
 
-// ExpectPurge records that the messages up to sequence number last are about to be purged, so a read that misses them does
-// not count them as expired.
+// ExpectPurge announces a purge up to last, so that a read that misses those messages does not count them as expired.
 func (l *State) ExpectPurge(last uint64) {
 	if l.ledger.open && last > l.ledger.Purge {
 		l.ledger.Purge = last
@@ -171,16 +152,14 @@ func (l *State) ExpectPurge(last uint64) {
 	}
 }
 
-// CountRemoved adds the unfinished messages up to sequence number last to the group's counter for outcome o, except the
-// messages in absent. It changes only the statistics, not which messages are delivered.
+// CountRemoved counts the unsettled messages up to last, except those in absent. It does not affect delivery.
 func (l *State) CountRemoved(last uint64, absent SeqRanges, o Outcome) {
 	if l.countThrough(last, absent, o) {
 		l.SaveCounters()
 	}
 }
 
-// countThrough adds the messages up to sequence number last to the group's counter for outcome o, except those already
-// counted or listed in absent. It reports whether the counters' state changed and must be saved.
+// countThrough is CountRemoved without the operation that saves the counters. It reports whether they have changed.
 func (l *State) countThrough(last uint64, absent SeqRanges, o Outcome) bool {
 	if !l.ledger.open || last <= max(l.ledger.Counted, l.floor) {
 		return false
@@ -192,17 +171,14 @@ func (l *State) countThrough(last uint64, absent SeqRanges, o Outcome) bool {
 	return true
 }
 
-// SaveCounters makes the next call of Unsaved include the group's outcome counters (messages acknowledged, expired and so on),
-// even if no message was finished.
+// SaveCounters makes the next Unsaved include the counters, even if no message was settled.
 func (l *State) SaveCounters() {
 	l.ledger.unsaved = true
 	l.do(Op{Do: opFinish})
 }
 
-// Account returns the group's outcome counters (messages acknowledged, expired and so on) and its number of pending
-// messages. first and last are the sequence numbers that bound the stream's contents, and absent lists numbers to ignore.
-// Unfinished messages before first count as expired, even if no read has detected that yet. ok is false if counting has not
-// started.
+// Account returns the counters and the number of pending messages, given the stream's first and last sequence. It ignores those in absent,
+// and counts unsettled messages before first as expired, even if no read has shown that. ok is false before OpenCounters.
 func (l *State) Account(first, last uint64, absent SeqRanges) (t Counters, backlog uint64, ok bool) {
 	first = max(first, 1)
 	preview := ledger{Counters: l.ledger.Counters}
@@ -212,8 +188,7 @@ func (l *State) Account(first, last uint64, absent SeqRanges) (t Counters, backl
 	return preview.Counters, l.backlogIn(first, last, absent).Count(0), l.ledger.open
 }
 
-// HasUncountedDelivery reports whether any message up to sequence number last has been delivered but not yet counted as
-// finished, so it may still be acknowledged.
+// HasUncountedDelivery reports whether a delivered message up to last has no outcome yet, and so may still be acknowledged.
 func (l *State) HasUncountedDelivery(last uint64) bool {
 	counted := max(l.floor, l.ledger.Counted)
 	if !l.ledger.open || last <= counted {
@@ -227,9 +202,7 @@ func (l *State) HasUncountedDelivery(last uint64) bool {
 	return false
 }
 
-// SkipTo discards the group's pending messages by moving its read position forward to sequence number from. gen is the
-// group's new count of position resets. Unlike Begin, SkipTo does not restart the outcome counters (messages acknowledged,
-// expired and so on), and later messages that are already finished stay finished.
+// SkipTo is Begin for discarding the messages before from. The counts continue, and later settled messages stay settled.
 func (l *State) SkipTo(gen uint32, from uint64) {
 	before, later := l.ledger.Counters, l.Settled(len(l.settled)).Within(max(from, 1), l.LastKnown())
 	l.Begin(gen, from)
@@ -237,26 +210,20 @@ func (l *State) SkipTo(gen uint32, from uint64) {
 	l.FinishAs(later, Absent)
 }
 
-// backlogIn returns the group's messages in the sequence range [from, to] that have not yet been counted as acknowledged,
-// expired and so on. absent lists sequence numbers to leave out.
+// backlogIn returns the group's messages in [from, to] that have no outcome yet, except those in absent.
 func (l *State) backlogIn(from, to uint64, absent SeqRanges) (all SeqRanges) {
 	all = slices.Collect(l.uncounted(from, to))
 	switch {
 	case len(all) == 0:
 	case l.ledger.Shared:
-		var known SeqRanges
-		for _, seq := range l.trackedIn(Run{from, to}) {
-			known.Add(seq, seq)
-		}
-		all = all.Intersect(known.Union(l.ledger.expected))
+		all = all.Intersect(RangesOf(l.trackedIn(Run{from, to})).Union(l.ledger.expected))
 	case len(absent) > 0:
 		all = all.Intersect(absent.Gaps(from, to))
 	}
 	return all
 }
 
-// uncounted yields the sequence ranges within [from, to] whose messages are neither finished nor included in the group's
-// outcome counters (messages acknowledged, expired and so on).
+// uncounted yields the ranges within [from, to] that are neither settled nor counted.
 func (l *State) uncounted(from, to uint64) iter.Seq[Run] {
 	return func(yield func(Run) bool) {
 		from := max(from, l.floor+1, l.ledger.Counted+1)
@@ -275,8 +242,7 @@ func (l *State) uncounted(from, to uint64) iter.Seq[Run] {
 	}
 }
 
-// count adds the messages in the sequence range [from, to], which are about to be marked as finished, to the group's counter
-// for outcome o. It skips those already counted.
+// count gives an outcome to the uncounted messages in [from, to], which are about to be settled.
 func (l *State) count(from, to uint64, o Outcome) {
 	g := &l.ledger
 	for r := range l.uncounted(from, to) {
@@ -295,8 +261,7 @@ func (l *State) count(from, to uint64, o Outcome) {
 	g.expected.remove(Run{from, to})
 }
 
-// add adds the messages in sequence range r to the total for outcome o. Missing messages count as Skipped instead of Expired
-// if they were purged. All counting goes through this method.
+// add does all counting. Missing messages count as Skipped instead of Expired if they were purged.
 func (g *ledger) add(r Run, o Outcome) {
 	if o == Absent {
 		return
@@ -323,15 +288,13 @@ func (g *ledger) add(r Run, o Outcome) {
 	}
 }
 
-// afterSeek returns the outcome counters (messages acknowledged, expired and so on) for a group whose read position has just
-// been reset to sequence number floor+1.
+// afterSeek returns the ledger after a seek to floor+1.
 func (g ledger) afterSeek(floor uint64) ledger {
 	g.AtSeek, g.Counted, g.Spared, g.Unsure, g.unsaved = g.Total, floor, 0, false, true
 	g.FilterAfter = 0 // the messages after floor are read again
 	return g
 }
 
-// apply updates the group's outcome counters (messages acknowledged, expired and so on) from o.Counters and o.Expected.
 func (g *ledger) apply(o Op) {
 	for _, r := range o.Expected {
 		g.expected.Add(r[0], r[1])
@@ -343,17 +306,14 @@ func (g *ledger) apply(o Op) {
 	g.expected = g.expected[:min(len(g.expected), maxExpected)]
 }
 
-// appendTo attaches the group's outcome counters (messages acknowledged, expired and so on) to the last operation in ops, if
-// the counters have unsaved changes.
+// appendTo attaches the counters to the last operation, if they have unsaved changes.
 func (g *ledger) appendTo(ops []Op) {
 	if g.open && g.unsaved && len(ops) > 0 {
 		ops[len(ops)-1].Counters, g.unsaved = new(g.Counters), false
 	}
 }
 
-// CountersSnapshot returns operations that restore only the outcome counters (messages acknowledged, expired and so on) of a
-// State for redriven dead letters. They contain no sequence numbers, so they remain valid for a stream whose messages are
-// renumbered.
+// CountersSnapshot restores only the counters of redriven messages. It has no sequences, so it survives their renumbering.
 func (l *State) CountersSnapshot() []Op {
 	l.OpenSharedCounters()
 	t := l.ledger.Counters

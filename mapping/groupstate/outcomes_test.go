@@ -76,10 +76,10 @@ func (c *countedLine) work(r *rand.Rand, acknowledged, filtered groupstate.Outco
 		if !wanted(seq) {
 			c.settle(seq, seq, filtered)
 		}
-		c.Read(seq, seq%3, wanted(seq))
+		c.Read(seq, seq%3, wanted(seq), 0)
 	}
 	if seqs := slices.Clone(c.Next(1, 1+r.IntN(4))); len(seqs) > 0 {
-		c.Lease(1<<32+r.Uint64N(1<<60), 1, 1000, seqs)
+		c.Lease(0, 1<<32+r.Uint64N(1<<60), 1, 1000, seqs)
 	}
 	views, _ := c.Views()
 	for _, v := range views {
@@ -110,7 +110,7 @@ func TestEveryMessageHasOneOutcome(t *testing.T) {
 				c.Purged(some)
 			case 3:
 				c.settle(some, some, groupstate.Skipped)
-				c.Withdraw(some)
+				c.Withdraw(some, groupstate.Skipped)
 			case 4:
 				c.settle(1, some, groupstate.Skipped)
 				c.CountRemoved(some, nil, groupstate.Skipped)
@@ -163,10 +163,10 @@ func TestCountingAddsNoOperation(t *testing.T) {
 		}
 		l.Begin(0, 1)
 		for seq := range (groupstate.SeqRanges{{1, 20}}).All() {
-			l.Read(seq, 0, true)
+			l.Read(seq, 0, true, 0)
 			l.CountFilterErrors(1)
 			journals[i] = append(journals[i], l.Unsaved()...)
-			l.Lease(1<<32+seq, 1, 1000, []uint64{seq})
+			l.Lease(0, 1<<32+seq, 1, 1000, []uint64{seq})
 			journals[i] = append(journals[i], l.Unsaved()...)
 			l.Settle(1<<32+seq, seq)
 			journals[i] = append(journals[i], l.Unsaved()...)
@@ -181,8 +181,8 @@ func TestMessagesBeforeAnUnknownStartHaveNotExpired(t *testing.T) {
 	l := groupstate.New(false)
 	l.OpenCounters(0, false, false)
 	l.Begin(0, 0)
-	l.Read(11, 0, true)
-	l.Read(14, 0, true)
+	l.Read(11, 0, true, 0)
+	l.Read(14, 0, true, 0)
 	if got, _, _ := l.Account(11, 14, nil); got.Total != (groupstate.Counts{groupstate.Unknown: 10, groupstate.Expired: 2}) {
 		t.Errorf("the counts are %v, want 10 unknown and 2 expired", got.Total)
 	}
@@ -192,18 +192,18 @@ func TestMessagesBeforeAnUnknownStartHaveNotExpired(t *testing.T) {
 func TestReplayRestoresTheTallyAfterEachOperation(t *testing.T) {
 	const batch = 1 << 32
 	deliver := func(l *groupstate.State) {
-		l.Read(7, 0, true)
-		l.Lease(batch, 1, 1000, []uint64{7})
+		l.Read(7, 0, true, 0)
+		l.Lease(0, batch, 1, 1000, []uint64{7})
 	}
 	for name, steps := range map[string][]func(*groupstate.State){
 		"read past a gap":  {deliver, func(l *groupstate.State) { l.Settle(batch, 7) }},
 		"read to the end":  {func(l *groupstate.State) { l.ReadTo(5) }, func(l *groupstate.State) { l.ReadTo(9) }},
-		"filter":           {func(l *groupstate.State) { l.Read(7, 0, false) }},
+		"filter":           {func(l *groupstate.State) { l.Read(7, 0, false, 0) }},
 		"finish as absent": {func(l *groupstate.State) { l.FinishAs(groupstate.SeqRanges{{1, 2}, {4, 5}}, groupstate.Absent) }},
 		"remove as absent": {func(l *groupstate.State) { l.CountRemoved(5, nil, groupstate.Absent) }, deliver},
 		"purge":            {func(l *groupstate.State) { l.Purged(3) }, deliver, func(l *groupstate.State) { l.Purged(9) }, func(l *groupstate.State) { l.ReturnBatch(batch) }},
-		"expire":           {func(l *groupstate.State) { l.Read(7, 0, true) }, func(l *groupstate.State) { l.Expired(7) }},
-		"withdraw":         {func(l *groupstate.State) { l.Withdraw(7) }, func(l *groupstate.State) { l.SkipTo(1, 3) }},
+		"expire":           {func(l *groupstate.State) { l.Read(7, 0, true, 0) }, func(l *groupstate.State) { l.Expired(7) }},
+		"withdraw":         {func(l *groupstate.State) { l.Withdraw(7, groupstate.Skipped) }, func(l *groupstate.State) { l.SkipTo(1, 3) }},
 	} {
 		for _, redriven := range []bool{false, true} {
 			l, replayed := groupstate.New(false), groupstate.New(false)

@@ -12,7 +12,7 @@ func newPerMessage(t *testing.T) *State {
 	l.CountEach()
 	l.Begin(0, 1)
 	for seq := range uint64(4) {
-		l.Read(seq+1, 7, true)
+		l.Read(seq+1, 7, true, 0)
 	}
 	return l
 }
@@ -25,7 +25,7 @@ func deliver(t *testing.T, l *State, id uint64, now int64, limit int, want ...ui
 		t.Fatalf("%v are next, want %v", got, want)
 	}
 	if len(got) > 0 {
-		l.Lease(id, now, now+10, got)
+		l.Lease(0, id, now, now+10, got)
 	}
 }
 
@@ -85,7 +85,7 @@ func TestKeyIsDeliverableUpToItsFirstInFlightMessage(t *testing.T) {
 			o.CountEach()
 			o.SetLimit(l.limit)
 			for seq := o.ReadFrom(); seq <= 4; seq++ {
-				o.Read(seq, 7, true)
+				o.Read(seq, 7, true, 0)
 			}
 			if want, got := l.Next(50, 9), o.Next(50, 9); !slices.Equal(want, got) {
 				t.Errorf("the next home offers %v, want %v", got, want)
@@ -97,8 +97,8 @@ func TestKeyIsDeliverableUpToItsFirstInFlightMessage(t *testing.T) {
 func TestDelayedFIFOMessageWaits(t *testing.T) {
 	l := New(true)
 	l.Begin(0, 1)
-	l.ReadDelayed(1, 7, true, 10)
-	l.ReadDelayed(2, 7, true, 20)
+	l.Read(1, 7, true, 10)
+	l.Read(2, 7, true, 20)
 	deliver(t, l, firstKnownBatch, 9, 9)
 	l.Tick(10, "")
 	deliver(t, l, firstKnownBatch, 10, 9, 1)

@@ -12,12 +12,19 @@ type Run [2]uint64
 // SeqRanges is a set of message sequence numbers, stored as sorted ranges that neither overlap nor touch.
 type SeqRanges []Run
 
+// RangesOf returns the set of the sequences. It is fastest if they are in order.
+func RangesOf(seqs []uint64) (r SeqRanges) {
+	for _, seq := range seqs {
+		r.Add(seq, seq)
+	}
+	return r
+}
+
 // after returns the index of the first range that ends at or after seq, or len(r) if there is none.
 func (r SeqRanges) after(seq uint64) int {
 	return sort.Search(len(r), func(i int) bool { return r[i][1] >= seq })
 }
 
-// Has reports whether the set contains seq.
 func (r SeqRanges) Has(seq uint64) bool {
 	i := r.after(seq)
 	return i < len(r) && r[i][0] <= seq
@@ -71,15 +78,13 @@ func (r SeqRanges) Count(first uint64) (n uint64) {
 	return n
 }
 
-// Settled returns the sequence numbers of the messages that the group has finished with: the unbroken range that starts at
-// 1, followed by the ranges finished out of order. most limits the number of those later ranges.
+// Settled returns the settled sequences: the range from 1 to the floor, and at most limit later ranges.
 func (l *State) Settled(limit int) SeqRanges {
 	var all SeqRanges
 	all.Add(1, l.floor)
 	return append(all, l.settled[:min(limit, len(l.settled))]...)
 }
 
-// Intersect returns the sequences that are in both r and other.
 func (r SeqRanges) Intersect(other SeqRanges) (both SeqRanges) {
 	for len(r) > 0 && len(other) > 0 {
 		both.Add(max(r[0][0], other[0][0]), min(r[0][1], other[0][1]))
@@ -92,7 +97,6 @@ func (r SeqRanges) Intersect(other SeqRanges) (both SeqRanges) {
 	return both
 }
 
-// Union returns the sequences that are in r or other.
 func (r SeqRanges) Union(other SeqRanges) (all SeqRanges) {
 	for len(r)+len(other) > 0 {
 		if len(r) == 0 || len(other) > 0 && other[0][0] < r[0][0] {

@@ -3,8 +3,7 @@ package groupstate
 // ReadFrom returns the sequence number of the next message that the caller must read from the stream and pass to Read.
 func (l *State) ReadFrom() uint64 { return l.nextUnsettled(l.read) }
 
-// nextUnsettled returns the first sequence number after seq whose message is not settled (acknowledged or otherwise
-// finished).
+// nextUnsettled returns the first unsettled sequence after seq.
 func (l *State) nextUnsettled(seq uint64) uint64 {
 	next := max(seq, l.floor) + 1
 	if i := l.settled.after(next); i < len(l.settled) && l.settled[i][0] <= next {
@@ -13,14 +12,9 @@ func (l *State) nextUnsettled(seq uint64) uint64 {
 	return next
 }
 
-// Read adds the stream's next message to l. seq is its sequence number, and key is its group key hash (0 for none). wanted
-// is false if the group's filter rejects the message. Sequence numbers skipped since the previous message are marked as
-// finished: those messages have expired or are not for this group.
-func (l *State) Read(seq, key uint64, wanted bool) { l.ReadDelayed(seq, key, wanted, 0) }
-
-// ReadDelayed adds the stream's next message to l, as Read does. It is for delayed FIFO messages: due is the earliest
-// delivery time in Unix milliseconds. A due of 0 means no delay.
-func (l *State) ReadDelayed(seq, key uint64, wanted bool, due int64) {
+// Read adds the stream's next message. key is the hash of its group key, and due the end of its delay; 0 means none. wanted is false
+// if the group's filter rejects it. Sequences skipped since the previous message are settled: they have expired or are not the group's.
+func (l *State) Read(seq, key uint64, wanted bool, due int64) {
 	if seq <= l.read {
 		return
 	}
@@ -45,8 +39,7 @@ func (l *State) ReadDelayed(seq, key uint64, wanted bool, due int64) {
 	}
 }
 
-// ReadTo advances the stream read position to sequence number last. Call it when the stream has no unread messages for the
-// group up to that number.
+// ReadTo advances the read position to last. The stream must have no unread messages for the group up to there.
 func (l *State) ReadTo(last uint64) {
 	at := max(l.read, l.floor) + 1
 	if last < at {
@@ -62,8 +55,7 @@ func (l *State) ReadTo(last uint64) {
 	l.skip(at, last, unread)
 }
 
-// reachTracked is called when the stream read position reaches message seq. It reports whether l already had that message
-// from saved state. In a FIFO group, such a message becomes deliverable only with this call.
+// reachTracked reports whether the message just read was known from the journal. In a FIFO group, it becomes deliverable only now.
 func (l *State) reachTracked(seq uint64) bool {
 	if len(l.ahead) == 0 || l.ahead[0] != seq {
 		return false
@@ -75,8 +67,7 @@ func (l *State) reachTracked(seq uint64) bool {
 	return true
 }
 
-// skip finishes the messages in the sequence range [from, to] with outcome o. The group will not receive them. The change
-// need not be persisted immediately, because a node that takes over the queue would skip them again.
+// skip settles messages that the group will not receive. Journaling that can wait, because a successor would skip them again.
 func (l *State) skip(from, to uint64, o Outcome) {
 	if from > to {
 		return
@@ -99,8 +90,7 @@ func (l *State) finish(from, to uint64, o Outcome) {
 	}
 }
 
-// Expired marks the waiting message seq as finished and counts it as expired. Call it when the stream no longer has the
-// message.
+// Expired settles a waiting message that the stream no longer has.
 func (l *State) Expired(seq uint64) { l.finishWaiting(seq, Expired) }
 
 func (l *State) finishWaiting(seq uint64, o Outcome) {
@@ -112,8 +102,7 @@ func (l *State) finishWaiting(seq uint64, o Outcome) {
 // Finish marks the messages in the given sequence ranges as acknowledged, including those in flight.
 func (l *State) Finish(all SeqRanges) { l.FinishAs(all, Acknowledged) }
 
-// FinishAs marks the messages in the given sequence ranges as finished, including those in flight, and counts them under
-// outcome o.
+// FinishAs is Finish with another outcome.
 func (l *State) FinishAs(all SeqRanges, o Outcome) {
 	if len(all) > 0 {
 		l.do(Op{Do: opFinish, Ranges: all, outcome: o})

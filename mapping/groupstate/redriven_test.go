@@ -6,7 +6,7 @@ func TestARedrivenMessageJournaledWithoutItsKeyBlocksThatKey(t *testing.T) {
 	live, redriven := drive(true, false, "ab"), drive(true, false, "")
 	redriven.Apply(Op{Do: opLease, Batch: firstKnownBatch, Until: twelveHours, Seqs: []uint64{1}})
 	Link(live.State, redriven.State)
-	redriven.Read(1, 'a', true)
+	redriven.Read(1, 'a', true, 0)
 	live.want(t, 10, "b")
 	redriven.settle(1)
 	live.want(t, 10, "a")

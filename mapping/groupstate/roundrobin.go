@@ -36,8 +36,7 @@ func (r *keyRing) remove(m *message) {
 
 func (r *keyRing) moveToBack(key uint64) { r.order.MoveToBack(r.byKey[key].element) }
 
-// fill appends message sequence numbers to seqs, taking one from each key in turn, until len(seqs) reaches most or none are
-// left. It returns the extended slice, and does not modify the ring.
+// fill appends one sequence from each key in turn, until seqs has limit elements. It does not modify the ring.
 func (r *keyRing) fill(seqs []uint64, limit int) []uint64 {
 	for round, found := 0, true; found; round++ {
 		found = false
@@ -50,8 +49,7 @@ func (r *keyRing) fill(seqs []uint64, limit int) []uint64 {
 	return seqs
 }
 
-// sortedSeqs is a set of sequence numbers in ascending order. Adding a new highest number and removing the lowest take
-// constant time.
+// sortedSeqs is an ascending set. Adding a new highest sequence and removing the lowest take constant time.
 type sortedSeqs []uint64
 
 func (s *sortedSeqs) add(seq uint64) {

@@ -7,8 +7,7 @@ package groupstate
 // retry (the rest). If a batch took fresh messages and left all retries waiting, the next batch takes retries before fresh
 // messages. The order is not stored: it is rebuilt from the saved failures and sequence numbers.
 
-// listID identifies one of the lists (prompt, fresh, retry, delayed) into which a State sorts waiting messages by delivery
-// priority.
+// listID identifies a list of waiting messages.
 type listID uint8
 
 const (
@@ -20,12 +19,10 @@ const (
 	listCount
 )
 
-// promptStrikes is how many failures, releases or timeouts a message may have and still be redelivered ahead of new
-// messages. In a group with SQS semantics (see CountEach), a message loses that priority with the first such event.
+// promptStrikes is how many strikes a message may have and still precede fresh ones. With CountEach, it may have none.
 const promptStrikes = 3
 
-// Next returns the sequence numbers of the messages to deliver at now (Unix milliseconds), in order and at most limit.
-// The messages stay scheduled until they are passed to Lease.
+// Next returns up to limit messages to deliver, in order. They stay scheduled until they are passed to Lease.
 func (l *State) Next(now int64, limit int) []uint64 {
 	if l.retryOwed {
 		return l.nextFrom(now, limit, prompt, retry, fresh)
@@ -61,8 +58,7 @@ func (l *State) nextFrom(now int64, limit int, order ...listID) []uint64 {
 	return seqs
 }
 
-// prepare readies l for selecting a batch. most is the maximum batch size. prepare ends the delays that have expired at now
-// (Unix milliseconds), and gives entries to waiting messages that were kept only as sequence ranges.
+// prepare ends the delays that are over, and refills from the backlogs, for a batch of up to limit messages.
 func (l *State) prepare(now int64, limit int) {
 	l.now = now
 	l.endDelays(now)
@@ -73,8 +69,7 @@ func (l *State) has(id listID) bool {
 	return len(l.lists[id]) > 0 || id == fresh && len(l.ring.byKey) > 0
 }
 
-// fill appends the sequence numbers of deliverable messages from list id to seqs, until len(seqs) reaches most or the list
-// ends. It returns the extended slice.
+// fill appends the deliverable messages of a list, until seqs has limit elements.
 func (l *State) fill(seqs []uint64, id listID, limit int) []uint64 {
 	if id == fresh && !l.ordered {
 		return l.ring.fill(seqs, limit)
@@ -96,8 +91,7 @@ func (l *State) fill(seqs []uint64, id listID, limit int) []uint64 {
 	return seqs
 }
 
-// advance updates the fairness state for the messages seqs, which are about to be delivered: the round-robin order of keys,
-// and whether retries go first next time.
+// advance updates the round-robin order and retryOwed for messages that are about to be delivered.
 func (l *State) advance(seqs []uint64) {
 	var took [listCount]bool
 	for _, seq := range seqs {
@@ -147,8 +141,7 @@ func (l *State) scheduleKey(key uint64, k *orderedKey) {
 	}
 }
 
-// keyChanged recomputes a FIFO key's place in the delivery order after one of its messages was added, removed or delivered.
-// It does the same in l.peer, the consumer group's other State (see Link).
+// keyChanged reschedules a FIFO key, also in l.peer, after one of its messages was added, removed or delivered.
 func (l *State) keyChanged(key uint64, k *orderedKey) {
 	l.scheduleKey(key, k)
 	if len(k.waiting)+len(k.inFlight) == 0 {
@@ -161,8 +154,7 @@ func (l *State) keyChanged(key uint64, k *orderedKey) {
 	}
 }
 
-// classify returns the list of waiting messages in which m belongs, and m's sort key in that list. Messages with equal sort
-// keys are ordered by sequence number. classify returns unlisted if m is in flight or has exhausted its attempts.
+// classify returns the list in which a message belongs, and its rank there.
 func (l *State) classify(m *message) (listID, int64) {
 	switch {
 	case m.batch != nil || l.isExhausted(m):
@@ -205,8 +197,7 @@ func (l *State) unlist(m *message) {
 	m.list, m.rank = unlisted, 0
 }
 
-// endDelays makes delayed messages deliverable if they are due by the given time (Unix milliseconds). The caller must not
-// pass a time after l.now.
+// endDelays makes the messages deliverable that are due by a time, which must not be after l.now.
 func (l *State) endDelays(by int64) {
 	for l.has(delayed) && l.lists[delayed][0].rank <= by {
 		m := l.lists[delayed][0]
@@ -217,8 +208,7 @@ func (l *State) endDelays(by int64) {
 	}
 }
 
-// recordRequeue updates the position of the requeued message m in the retry order. strike means that m failed, was released or
-// timed out; m then moves to the back. Otherwise m keeps its position, ahead of any message that caused the requeue.
+// recordRequeue moves a message to the back of the retry order after a strike. Otherwise it stays ahead of the one that failed.
 func (l *State) recordRequeue(m *message, strike bool) {
 	if strike {
 		m.strikes = min(m.strikes, promptStrikes) + 1
@@ -236,9 +226,8 @@ func (l *State) nextTicket() int64 {
 	return l.ticket
 }
 
-// OutOfTurn records that a client responded to message seq of batch id, but skipped an earlier message of that batch with
-// the same message group key. The skipped message loses scheduling priority as if it had failed. Otherwise a client that always
-// skips it would receive the same batch forever.
+// OutOfTurn records that a client responded to message seq, but skipped an earlier one of its key in the batch. That one gets a strike, or
+// a client that always skips it would receive the same batch forever.
 func (l *State) OutOfTurn(id, seq uint64) {
 	if m := l.firstOfKey(id, seq); m != nil && m.seq != seq {
 		l.recordRequeue(m, true)

@@ -27,7 +27,7 @@ func drive(ordered, each bool, keys string) *driver {
 
 func (d *driver) readAll() {
 	for i, key := range d.keys {
-		d.Read(uint64(i+1), uint64(key), true)
+		d.Read(uint64(i+1), uint64(key), true, 0)
 	}
 }
 
@@ -36,7 +36,7 @@ func (d *driver) poll(limit int) (keys string) {
 	seqs := d.Next(0, limit)
 	if len(seqs) > 0 {
 		d.batch++
-		d.Lease(d.batch, 0, twelveHours, seqs)
+		d.Lease(0, d.batch, 0, twelveHours, seqs)
 	}
 	for _, seq := range seqs {
 		keys += d.keys[seq-1 : seq]
@@ -149,11 +149,11 @@ func TestNewKeysDoNotStarveEarlierMessages(t *testing.T) {
 			t.Fatalf("message %d still waits after two rounds", d.Floor()+1)
 		}
 		for len(d.tracked) < backlog {
-			d.Read(d.ReadFrom(), 1000+d.ReadFrom(), true)
+			d.Read(d.ReadFrom(), 1000+d.ReadFrom(), true, 0)
 		}
 		seqs := d.Next(0, 1)
 		d.batch++
-		d.Lease(d.batch, 0, 1, seqs)
+		d.Lease(0, d.batch, 0, 1, seqs)
 		d.settle(seqs[0])
 	}
 }
@@ -194,7 +194,7 @@ func TestFailuresBeforeDeadLetteringWasEnabledDoNotCount(t *testing.T) {
 				d.want(t, 1, "x")
 				d.fail(1)
 			}
-			if got := d.Dying(); !slices.Equal(got, []Dying{{Seq: 1, Failures: 5}}) {
+			if got := d.FirstDying(MaxKnown); !slices.Equal(got, []Dying{{Seq: 1, Failures: 5}}) {
 				t.Errorf("to be dead-lettered: %v", got)
 			}
 		}

@@ -5,17 +5,14 @@ import (
 	"slices"
 )
 
-// MaxKnown limits the number of unfinished messages that a State tracks in memory: those that are in flight, have failed, or
-// wait behind others with the same group key. Consecutive waiting messages that are kept as a single sequence range count as
-// one.
+// MaxKnown limits the unsettled messages that a State tracks. A range in a backlog counts as one.
 const MaxKnown = 120_000
 
 // keepEnded is how many milliseconds a partly unacknowledged batch is kept after its visibility deadline. Otherwise a node
 // with a slow clock could accept the batch's expired receipt handles.
 const keepEnded = 60_000
 
-// State is the state of one consumer group in one stream: the ranges of messages that are settled (acknowledged or otherwise
-// finished), in-flight messages and failure counts. Times are Unix milliseconds.
+// State is the state of one consumer group in one stream: settled ranges, in-flight messages and failure counts.
 type State struct {
 	ordered    bool
 	perMessage bool // treat each message independently of its batch, as SQS does; see CountEach
@@ -149,27 +146,23 @@ func (l *State) CountEach() {
 // Ordered reports whether messages are delivered in FIFO order within each group key.
 func (l *State) Ordered() bool { return l.ordered }
 
-// Begin resets the consumer group's read position so that delivery starts at sequence number from. gen is the group's new
-// generation, which counts such resets. Begin ends all in-flight deliveries and clears all failure counts.
+// Begin seeks to sequence from, as generation gen. It ends all deliveries, and clears all failure counts.
 func (l *State) Begin(gen uint32, from uint64) {
 	l.do(Op{Do: opSeek, Gen: gen, Floor: max(from, 1) - 1})
 }
 
-// Choose sets the tag filter that selects which messages the consumer group receives.
 func (l *State) Choose(c MessageTags) { l.do(Op{Do: opSetTags, MessageTags: &c}) }
 
 // Started reports whether the consumer group has a read position: Begin has set one, or a message has been delivered.
 func (l *State) Started() bool { return l.started }
 
-// Pause describes a suspension of a consumer group's deliveries. For identifies the background job that requested it, and
-// Until is its end in Unix milliseconds.
+// Pause suspends a group's deliveries. For identifies the job that requested it.
 type Pause struct {
 	For   string `json:"for,omitempty"`
 	Until int64  `json:"until,omitempty"`
 }
 
-// Hold pauses the group's deliveries until p.Until, while the background job p.For moves messages. It returns false if
-// another job's pause is still active at now. A p.Until in the past resumes delivery. Times are in Unix milliseconds.
+// Hold pauses delivery, or resumes it if p.Until has passed. It returns false while another job's pause is active.
 func (l *State) Hold(now int64, p Pause) bool {
 	if l.pause.Until > now && l.pause.For != p.For {
 		return false
@@ -183,9 +176,8 @@ func (l *State) Hold(now int64, p Pause) bool {
 // Held reports whether delivery is paused (see Hold) at now, in Unix milliseconds.
 func (l *State) Held(now int64) bool { return l.pause.Until > now }
 
-// SetLimit sets the number of failed attempts after which a message is dead-lettered; 0 means never. When the limit changes
-// from 0 to a positive number, earlier failures do not count towards it. They do count in a group with SQS semantics (see
-// CountEach), because SQS compares the total receive count.
+// SetLimit sets the failures after which a message is dead-lettered; 0 means never. After a change from 0, earlier failures count only with
+// CountEach, because SQS compares the total receive count.
 func (l *State) SetLimit(n int) {
 	if l.unlimited != (n == 0) && !l.perMessage {
 		l.do(Op{Do: opFinish, Unlimited: new(n == 0)})
@@ -217,7 +209,6 @@ func (l *State) applyUnlimited(unlimited bool) {
 // Gen returns the consumer group's generation: a counter that grows each time the group's read position is reset.
 func (l *State) Gen() uint32 { return l.gen }
 
-// Chosen returns the tag filter, set by Choose, that selects which messages the consumer group receives.
 func (l *State) Chosen() MessageTags { return l.tagFilter }
 
 // Floor returns the sequence number up to which all messages are settled (acknowledged or otherwise finished).
@@ -229,12 +220,10 @@ func (l *State) Out() int { return l.inFlight }
 // Done reports whether message seq is settled (acknowledged or otherwise finished).
 func (l *State) Done(seq uint64) bool { return seq <= l.floor || l.settled.Has(seq) }
 
-// DoneFrom counts the messages that the group finished out of order, that is, after a message that is still pending. It
-// ignores sequence numbers below first.
+// DoneFrom counts the settled messages above the floor, from sequence first on.
 func (l *State) DoneFrom(first uint64) uint64 { return l.settled.Count(first) }
 
-// LastKnown returns the highest message sequence number that l knows of, whether the message was read from the stream, is
-// finished, or was loaded from saved state.
+// LastKnown returns the highest sequence that was read, is settled, or is known from the journal.
 func (l *State) LastKnown() uint64 {
 	top := max(l.read, l.floor)
 	if n := len(l.settled); n > 0 {
@@ -246,8 +235,7 @@ func (l *State) LastKnown() uint64 {
 	return top
 }
 
-// GiveMoreTime postpones the visibility deadline of every in-flight batch. more is the extension in milliseconds. No
-// deadline is moved beyond now (Unix milliseconds) plus the length of the batch's visibility timeout.
+// GiveMoreTime postpones the deadline of every in-flight batch by more, but not beyond a whole visibility timeout from now.
 func (l *State) GiveMoreTime(now, more int64) {
 	for _, b := range l.batches {
 		if b.inFlight != 0 {
@@ -257,8 +245,7 @@ func (l *State) GiveMoreTime(now, more int64) {
 	}
 }
 
-// KnownFrom counts the unfinished messages in memory whose sequence number is at least first. known is their total number,
-// and out is how many of them are in flight.
+// KnownFrom counts the unsettled messages in memory from sequence first on, and those of them that are in flight.
 func (l *State) KnownFrom(first uint64) (known, out int) {
 	if first = max(first, l.purged+1); first <= l.floor+1 {
 		return len(l.tracked) + int(l.backlogs.messages), l.inFlight
@@ -276,8 +263,7 @@ func (l *State) KnownFrom(first uint64) (known, out int) {
 	return known, out
 }
 
-// Hidden returns the numbers of waiting messages whose delivery delay, or whose retry delay, has not ended at now (Unix
-// milliseconds).
+// Hidden counts the waiting messages whose delivery delay, or whose retry delay, has not ended.
 func (l *State) Hidden(now int64) (delayed, retrying int) {
 	for _, m := range l.tracked {
 		switch {
@@ -300,14 +286,12 @@ func (l *State) KeyWaits(key uint64) bool {
 // Keyed reports whether any message that l has seen so far had a group key (like an SQS MessageGroupId).
 func (l *State) Keyed() bool { return l.keyed }
 
-// Full reports whether l has reached its capacity for messages in memory. The caller should then stop reading from the
-// stream.
+// Full reports whether the state has reached its capacity. The caller should then stop reading.
 func (l *State) Full() bool {
 	return l.AtLimit() || l.Tracked() >= l.Capacity()
 }
 
-// AtLimit reports whether l has reached MaxKnown or MaxBacklog, the fixed limits on messages in memory. Raising the capacity
-// with SetCapacity then does not help.
+// AtLimit reports whether the state has reached MaxKnown or MaxBacklog, so that a higher capacity would not help.
 func (l *State) AtLimit() bool {
 	return len(l.tracked)+l.backlogs.runs >= MaxKnown || l.backlogs.messages >= MaxBacklog
 }
@@ -319,8 +303,7 @@ type View struct {
 	Failures int    `json:"failures,omitempty"`
 }
 
-// Views returns the in-flight and failed messages in sequence order. done holds the sequence ranges that the group finished
-// out of order, after its first pending message.
+// Views returns the in-flight and failed messages in order, and the settled ranges above the floor.
 func (l *State) Views() (all []View, done SeqRanges) {
 	for _, m := range l.tracked {
 		if m.batch == nil && m.failures == 0 {
@@ -370,8 +353,7 @@ func (l *State) checkFailures(m *message) {
 	}
 }
 
-// deliverableAt returns the earliest time at which the message can be delivered, in Unix milliseconds, or 0 if it has no
-// delay.
+// deliverableAt returns the end of the message's delay, or 0 if it has none.
 func (m *message) deliverableAt() int64 {
 	if m.ticket != 0 {
 		return m.notBefore
@@ -390,13 +372,11 @@ func (l *State) orderedKey(key uint64) *orderedKey {
 	return n
 }
 
-// canFollow reports whether message seq of FIFO key k may be delivered: either no message of k is in flight, or the group
-// has SQS semantics and seq precedes all in-flight messages of k.
+// canFollow reports whether a message of key k may be delivered, given the key's in-flight messages; see CountEach.
 func (l *State) canFollow(k *orderedKey, seq uint64) bool {
 	return len(k.inFlight) == 0 || l.perMessage && seq < k.inFlight[0]
 }
 
-// waitingBefore returns the number of the key's waiting messages with a sequence below seq.
 func (k *orderedKey) waitingBefore(seq uint64) int {
 	n, _ := slices.BinarySearch(k.waiting, seq)
 	return n

@@ -24,7 +24,7 @@ func (s store) feed(l *groupstate.State, limit int) {
 			l.ReadTo(uint64(len(s)))
 			return
 		}
-		l.Read(at, s[at-1], wanted(at))
+		l.Read(at, s[at-1], wanted(at), 0)
 	}
 }
 
@@ -101,7 +101,7 @@ func play(t *testing.T, r *rand.Rand, newLine func(bool) *groupstate.State, orde
 			}
 		}
 		batches++
-		l.Lease(batches, now, now+100, seqs)
+		l.Lease(0, batches, now, now+100, seqs)
 		for _, seq := range seqs {
 			handles = append(handles, handle{batches, seq, now + 100})
 		}
@@ -113,7 +113,7 @@ func play(t *testing.T, r *rand.Rand, newLine func(bool) *groupstate.State, orde
 	for range 400 {
 		now += r.Int64N(30)
 		l.Tick(now, "time")
-		for _, d := range l.Dying() {
+		for _, d := range l.FirstDying(groupstate.MaxKnown) {
 			if d.Failures < limit {
 				t.Fatalf("%d dies after %d failures", d.Seq, d.Failures)
 			}
@@ -175,14 +175,14 @@ func play(t *testing.T, r *rand.Rand, newLine func(bool) *groupstate.State, orde
 	for range 10_000 {
 		now += 10
 		l.Tick(now, "time")
-		for _, d := range l.Dying() {
+		for _, d := range l.FirstDying(groupstate.MaxKnown) {
 			dead[d.Seq] = true
 			l.DeadLettered(d.Seq)
 		}
 		messages.feed(l, 100)
 		if seqs := l.Next(now, 10); len(seqs) > 0 {
 			batches++
-			l.Lease(batches, now, now+100, seqs)
+			l.Lease(0, batches, now, now+100, seqs)
 			for _, seq := range seqs {
 				if done[seq] || dead[seq] {
 					t.Fatalf("%d comes again", seq)
@@ -232,7 +232,7 @@ func same(t *testing.T, a, b *groupstate.State) {
 	of := func(l *groupstate.State) state {
 		s := state{Floor: l.Floor(), Done: l.DoneFrom(0), Out: l.Out()}
 		s.Known, s.Ranges = l.Views()
-		s.Dying = l.Dying()
+		s.Dying = l.FirstDying(groupstate.MaxKnown)
 		slices.SortFunc(s.Dying, func(a, b groupstate.Dying) int { return int(a.Seq) - int(b.Seq) })
 		return s
 	}
@@ -249,7 +249,7 @@ func TestKeysAreServedRoundRobin(t *testing.T) {
 	arrives := func(key uint64, n int) {
 		for range n {
 			seq++
-			l.Read(seq, key, true)
+			l.Read(seq, key, true, 0)
 		}
 	}
 	arrives(1, 1000)
@@ -259,7 +259,7 @@ func TestKeysAreServedRoundRobin(t *testing.T) {
 			got = l.Next(0, n)
 		}
 		batch++
-		l.Lease(batch, 0, 100, got)
+		l.Lease(0, batch, 0, 100, got)
 		for _, s := range got {
 			l.Settle(batch, s)
 		}
@@ -288,11 +288,11 @@ func BenchmarkNext(b *testing.B) {
 			for b.Loop() {
 				for range 10 {
 					seq++
-					l.Read(seq, seq%keys, true)
+					l.Read(seq, seq%keys, true, 0)
 				}
 				got := l.Next(0, 10)
 				batch++
-				l.Lease(batch, 0, 100, got)
+				l.Lease(0, batch, 0, 100, got)
 				for _, s := range got {
 					l.Settle(batch, s)
 				}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dms/mapping/domain"
+	"dms/mapping/groupstate"
 )
 
 // These tests check the table under "When the endpoint is down" in deploy/docs/reference/delivery.md.
@@ -289,7 +290,7 @@ func TestSkippedSuspectIsReplaced(t *testing.T) {
 		s.send(0, i, true)
 	}
 	s.run(3500 * time.Millisecond)
-	s.line.Withdraw(s.charged[0].seq)
+	s.line.Withdraw(s.charged[0].seq, groupstate.Skipped)
 	if s.run(20 * time.Second); s.open != 7 {
 		t.Errorf("%d dead letters, want 1", 8-s.open)
 	}

@@ -115,7 +115,7 @@ func (s *simulation) send(at time.Duration, key int, bad bool) *simulated {
 func (s *simulation) run(until time.Duration) {
 	for s.open > 0 && s.now < until {
 		for ; s.read < len(s.messages) && s.messages[s.read].arrives <= s.now; s.read++ {
-			s.line.Read(s.messages[s.read].seq, s.messages[s.read].key, true)
+			s.line.Read(s.messages[s.read].seq, s.messages[s.read].key, true, 0)
 		}
 		s.line.Tick(epoch.Add(s.now).UnixMilli(), "")
 		for len(s.running) > 0 && s.running[0].ends <= s.now {
@@ -167,7 +167,7 @@ func (s *simulation) start(now time.Time, m *simulated) {
 	m.requests++
 	result := s.respond(m)
 	r := request{batch: 1<<62 | s.requests<<16, ends: s.now + maxLatency - time.Duration(s.random.Int64N(int64(maxLatency/2)))}
-	s.line.Lease(r.batch, now.UnixMilli(), now.Add(time.Minute).UnixMilli(), []uint64{m.seq})
+	s.line.Lease(0, r.batch, now.UnixMilli(), now.Add(time.Minute).UnixMilli(), []uint64{m.seq})
 	r.Attempt = Attempt{
 		Message: Message{Kind: domain.Live, Seq: m.seq}, Failures: s.line.FailuresOf(m.seq), Began: now,
 		Status: result.Status, Class: s.rules.Endpoint.Classify(result), RetryAfter: result.RetryAfter,

@@ -65,7 +65,6 @@ func (p Poll) Confirm() {
 	p.queue.confirmed = true
 }
 
-// End unregisters the poll.
 func (p Poll) End() {
 	p.polls.mu.Lock()
 	defer p.polls.mu.Unlock()

@@ -21,8 +21,7 @@ const (
 	sendingHeader = "Sending"
 )
 
-// AnnounceStored notifies a queue's coordinator that messages are stored up to last, which is 0 if unknown. The
-// coordinator also checks periodically.
+// AnnounceStored notifies a queue's coordinator, which also checks periodically, of messages up to last; 0 means unknown.
 func (c *Client) AnnounceStored(queue domain.QueueID, last uint64) {
 	_ = c.calls.Conn.Publish(storedPrefix+schema.QueueToken(queue), strconv.AppendUint(nil, last, 10))
 }
@@ -59,7 +58,6 @@ type Load struct {
 	Queues int    `json:"homes"`
 }
 
-// AnnounceLoad sends this node's load to all nodes.
 func (c *Client) AnnounceLoad(l Load) { _ = c.calls.Conn.Publish(loadSubject, jsclient.JSON(l)) }
 
 // OnLoad calls f for each AnnounceLoad, including this node's own.

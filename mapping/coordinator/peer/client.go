@@ -32,7 +32,6 @@ func NewClient(base context.Context, conn *nats.Conn, node string) (*Client, err
 	return &Client{base: base, calls: calls, watched: make(map[string]*watch)}, nil
 }
 
-// Close stops receiving responses.
 func (c *Client) Close() { c.calls.Close() }
 
 // Request is a call to the coordinator of a queue.
@@ -55,8 +54,7 @@ func (r Request) message(node string) *nats.Msg {
 	return &nats.Msg{Subject: Subject(node), Data: r.Body, Header: header}
 }
 
-// Call sends a request once, and returns the body of the response. If stale is true, the node may not be the queue's
-// coordinator any more, and the caller should look that up again.
+// Call sends a request once, and returns the response's body. If stale is true, the caller should look the coordinator up again.
 func (c *Client) Call(ctx context.Context, node string, r Request) (body []byte, stale bool, err error) {
 	m, err := c.awaitResponse(ctx, node, r)
 	switch {

@@ -100,13 +100,11 @@ const (
 	reclaimTimeout = time.Second
 )
 
-// AnnounceUsage sends a project's measured storage usage to all nodes.
 func (c *Client) AnnounceUsage(id tenancy.ProjectID, bytes int64) {
 	_ = c.calls.Conn.Publish(usagePrefix+string(id), strconv.AppendInt(nil, bytes, 10))
 }
 
-// Reclaim makes all nodes delete a project's consumed messages at once. It reports whether any node has some, or may have
-// because too few responded.
+// Reclaim makes all nodes delete a project's consumed messages at once. It returns true if a node has some, or too few responded.
 func (c *Client) Reclaim(ctx context.Context, id tenancy.ProjectID, nodes int) bool {
 	responses, err := c.calls.Conn.SubscribeSync(reclaimSubject + "." + rand.Text())
 	if err != nil {

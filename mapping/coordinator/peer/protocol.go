@@ -42,8 +42,7 @@ var (
 	ErrElsewhere = errors.New("another node coordinates the queue")
 	// ErrNotApplied is ErrElsewhere for a request that had no effect.
 	ErrNotApplied = fmt.Errorf("%w; the request was not applied", ErrElsewhere)
-	// ErrStarting is ErrNotApplied from a node that is taking the queue over or finishing a handover. The caller should
-	// retry there, and must not take over.
+	// ErrStarting is ErrNotApplied during a takeover or a handover. The caller should retry at that node, and must not take over.
 	ErrStarting = fmt.Errorf("%w", ErrNotApplied)
 	// ErrNodeDown means that the coordinator's node failed, possibly after it applied the request.
 	ErrNodeDown = fmt.Errorf("%w: the previous coordinator is down", ErrElsewhere)

@@ -57,7 +57,6 @@ func (s *Server) Receive(m *nats.Msg) {
 	}
 }
 
-// Incoming is a request from another node.
 type Incoming struct {
 	Queue  domain.QueueRef
 	Method string // empty in a probe; see Client.Coordinates
@@ -73,14 +72,12 @@ func (in Incoming) Sender() (node string, known bool) {
 	return node, known
 }
 
-// Respond sends a successful response.
 func (in Incoming) Respond(body []byte) { in.server.respond(in, &nats.Msg{Data: body}, true) }
 
 // Reject sends an error. It is not cached, so a retry reaches the handler again.
 func (in Incoming) Reject(err error) { in.server.respond(in, rejectionOf(err), false) }
 
-// isRetry registers a request that has an ID, and reports whether it was known. The response then goes to the retry's
-// reply subject: at once, or when the handler responds.
+// isRetry registers a request with an ID, and reports whether it was known. The response then goes to the retry's reply subject.
 func (s *Server) isRetry(in Incoming) bool {
 	if in.id == "" {
 		return false
@@ -116,8 +113,7 @@ func (s *Server) respond(in Incoming, response *nats.Msg, cache bool) {
 	}
 }
 
-// RejectPending rejects a queue's requests that have an ID and no response yet. Their retries would otherwise wait for a handler
-// that has failed.
+// RejectPending rejects a queue's requests that have an ID and no response, whose retries would wait for a failed handler.
 func (s *Server) RejectPending(queue domain.QueueRef, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -32,10 +32,8 @@ type Consumer struct {
 	Creating     *Throttle // the project's share
 }
 
-// Name returns the name of a group's consumer.
 func Name(group domain.GroupID) string { return NamePrefix + schema.GroupToken(group) }
 
-// Config returns the consumer's configuration.
 func (c Consumer) Config() jetstream.ConsumerConfig {
 	return jetstream.ConsumerConfig{
 		Durable: c.Name, Replicas: 1, MemoryStorage: true, InactiveThreshold: inactiveAfter,
@@ -47,8 +45,7 @@ func (c Consumer) api(verb string) string {
 	return "$JS.API.CONSUMER." + verb + "." + c.Stream + "." + c.Name
 }
 
-// Create succeeds if the consumer already exists. With replace it deletes the consumer first, so that JetStream chooses a
-// node for it again.
+// Create succeeds if the consumer exists. With replace it deletes the consumer first, so that JetStream chooses a node again.
 func (c Consumer) Create(ctx context.Context, replace bool) error {
 	if err := c.Creating.Acquire(ctx); err != nil {
 		return err
@@ -61,8 +58,7 @@ func (c Consumer) Create(ctx context.Context, replace bool) error {
 	return err
 }
 
-// Delete ignores errors: it takes effect without a reply if the consumer's node is down, and an unused consumer expires
-// anyway.
+// Delete ignores errors: it takes effect without a reply if the consumer's node is down, and an unused consumer expires anyway.
 func (c Consumer) Delete(ctx context.Context) { _ = c.JS.DeleteConsumer(ctx, c.Stream, c.Name) }
 
 // Reset makes the consumer continue at seq, and returns how many messages it has from there on. It retries quickly,

@@ -149,7 +149,6 @@ func (t *Throttle) Acquire(ctx context.Context) error {
 	return err
 }
 
-// Release ends a creation.
 func (t *Throttle) Release() {
 	if t.node != nil {
 		t.node.Release()
