@@ -21,8 +21,7 @@ const RunbookPath = "/runbook"
 
 var linkToFile = regexp.MustCompile(`\[([^\]]+)\]\([^)#][^)]*\)`)
 
-// runbookPage renders the runbook as HTML. It removes links to other documentation files, which the node does not
-// serve.
+// runbookPage renders the runbook as HTML, without links to other documentation files, which the node does not serve.
 var runbookPage = sync.OnceValues(func() ([]byte, error) {
 	text := linkToFile.ReplaceAllStringFunc(runbookText, func(link string) string {
 		if strings.Contains(link, "](http") {

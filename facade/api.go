@@ -51,7 +51,6 @@ func New(o Options) (*API, error) {
 	return a, nil
 }
 
-// assemble builds the gate, the service layer, the protocol adapters and the router.
 func assemble(deps *ports.Deps, config middleware.Config) (_ *API, err error) {
 	s := &service.Service{Deps: deps}
 	if s.Gate, err = middleware.New(deps, config, rest.Protocol{}); err != nil {
@@ -79,8 +78,7 @@ func (a *API) Handler() http.Handler { return a.handler }
 // Load returns the load of every request class.
 func (a *API) Load() []middleware.Load { return a.service.Gate.Load() }
 
-// Preload applies a definitions file before the API serves requests, without authentication or an audit record. It logs the
-// settings that were not applied.
+// Preload applies a definitions file before the API serves, without authentication or an audit record. It logs unapplied settings.
 func (a *API) Preload(ctx context.Context, project tenancy.Project, file []byte) error {
 	return a.rest.Preload(ctx, project, file)
 }

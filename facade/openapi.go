@@ -24,8 +24,7 @@ func serveOpenAPI(c *middleware.Call) error {
 	return nil
 }
 
-// operationNames returns the operationId of every operation in openapi.yaml, by method and pattern without the version prefix. The
-// audit trail uses these names.
+// operationNames returns each operationId in openapi.yaml, by method and pattern without the version prefix, for the audit trail.
 var operationNames = sync.OnceValues(func() (map[string]string, error) {
 	var doc struct {
 		Paths map[string]map[string]yaml.Node

@@ -75,7 +75,6 @@ func routedPath(r *http.Request) string {
 	return cmp.Or(r.URL.RawPath, r.URL.Path)
 }
 
-// allowedMethods lists the methods that the request's URL supports.
 func allowedMethods(mux *chi.Mux, r *http.Request) []string {
 	path := cmp.Or(chi.RouteContext(r.Context()).RoutePath, routedPath(r))
 	var methods []string

@@ -16,8 +16,7 @@ const (
 	maxHeaderBytes = 32 << 10
 )
 
-// NewServer returns a server with timeouts, so that a slow client cannot hold a connection forever. The caller listens, serves and
-// shuts it down.
+// NewServer returns a server with timeouts against slow clients. The caller listens, serves and shuts it down.
 func NewServer(handler http.Handler, log *slog.Logger) *http.Server {
 	return &http.Server{
 		Handler:           handler,
@@ -30,12 +29,8 @@ func NewServer(handler http.Handler, log *slog.Logger) *http.Server {
 	}
 }
 
-// KeepIdle makes the server keep idle connections for the given time, before the first request
-// too. It returns the listener that the server must use.
-//
-// Proxies and busy clients open connections before they need them. net/http alone counts the time
-// for the first request from the start of the connection. It could close a connection just when
-// the client begins to use it.
+// KeepIdle sets the idle timeout, also before the first request, and returns the listener that the server must use. Proxies and busy
+// clients connect early, and net/http alone times the first request from the connect, so it could close a connection at its first use.
 func KeepIdle(s *http.Server, l net.Listener, idle time.Duration) net.Listener {
 	s.IdleTimeout = idle
 	next := s.Handler

@@ -63,8 +63,7 @@ func (i *instruments) register(f metric.Callback) error {
 	return nil
 }
 
-// instrumentOf returns the unit of a metric, and its name without the unit, which the exporter
-// adds.
+// instrumentOf returns the unit of a metric, and its name without the unit, which the exporter adds.
 func instrumentOf(m sample.Metric) (name, unit string) {
 	name = strings.TrimSuffix(m.Prometheus, "_total")
 	switch m.Unit {
@@ -76,9 +75,8 @@ func instrumentOf(m sample.Metric) (name, unit string) {
 	return strings.Replace(name, "_", ".", 2), unit
 }
 
-// Watch exports the metrics of queues and groups, and of sampling and alarm evaluation. Only the
-// monitoring leader exports them, so none occurs twice. If there are more queues or groups than the
-// limit of series, it exports those with the most messages.
+// Watch exports the metrics of queues, groups, sampling and alarm evaluation, only on the monitoring leader, so none occurs twice. Above
+// the series limit, it exports the queues and groups with the most messages.
 func (t *Telemetry) Watch(w Watched) error {
 	i := &instruments{meter: t.provider.Meter("dms/monitor")}
 	stats := make(map[sample.Level][]metric.Int64Observable)

@@ -48,14 +48,12 @@ func (t *Telemetry) durations(name, help string, boundaries ...float64) (metric.
 	return h, nil
 }
 
-// Record adds a request. Each attribute has a limited number of values, because each value creates a new
-// series.
+// Record adds a request. Each attribute has a limited number of values, because each value creates a new series.
 func (r *Requests) Record(ctx context.Context, q Request) {
 	series := requestSeries{method: knownMethod(q.Method), route: q.Route, code: q.Code, status: q.Status, tls: q.TLS}
 	r.duration.Record(ctx, q.Duration.Seconds(), r.series.get(series)...)
 }
 
-// requestSeries is the part of a Request that selects its series.
 type requestSeries struct {
 	method, route, code string
 	status              int

@@ -22,8 +22,7 @@ import (
 
 const system = "dms"
 
-// A MessageMeter measures and traces sends, receives and settlements according to OpenTelemetry's conventions, and counts them for
-// the samples.
+// A MessageMeter measures and traces sends, receives and settlements by OpenTelemetry's conventions, and counts them for the samples.
 type MessageMeter struct {
 	traffic *sample.Traffic
 	tracer  trace.Tracer
@@ -139,7 +138,6 @@ func (m *MessageMeter) count(ref domain.GroupRef, c sample.Counts, now time.Time
 	m.traffic.Add(sample.SeriesKey{Project: ref.Project, Queue: ref.Queue, Group: ref.Group}, c, now)
 }
 
-// end measures a call, and ends its span if it has one.
 func (m *MessageMeter) end(ctx context.Context, span trace.Span, name, kind string, begin time.Time, err error) {
 	reason := ""
 	if err != nil {
@@ -173,8 +171,7 @@ func (s operationSeries) attributes() []attribute.KeyValue {
 	return attrs
 }
 
-// describe names a span, which may be nil, after its queue. It runs after the call, which loads the names. An ID stands in for
-// a name that is not known, such as that of a queue that does not exist.
+// describe names a span, which may be nil, after its queue, or its ID if the name is unknown. It runs after the call has loaded names.
 func (m *MessageMeter) describe(span trace.Span, operation, kind string, ref domain.GroupRef, messages int) {
 	if span == nil || !span.IsRecording() {
 		return

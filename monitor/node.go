@@ -27,8 +27,7 @@ type Node struct {
 	StoreUsed, StoreLimit    int64
 	StoreCommitted           int64 // sum of all quotas and their reserves
 	DiskFree                 int64 // bytes on the disk of the data directory; negative means unknown
-	// ClockBehind is how far the node's clock is behind the median of all nodes, to half a second.
-	// Negative is ahead; nil is not known.
+	// ClockBehind is the node's lag behind the median clock, to half a second. Negative is ahead; nil is unknown.
 	ClockBehind *time.Duration
 	// SchedulingDelay is how long runnable work has recently waited for a CPU.
 	SchedulingDelay time.Duration
@@ -191,8 +190,7 @@ func observeProjects(o metric.Observer, gauge metric.Int64Observable, ids []stri
 	}
 }
 
-// Probes measure the storage of a node with very small requests. So a slow disk or cluster can be
-// distinguished from a busy one.
+// Probes measure a node's storage with tiny requests, to distinguish a slow disk or cluster from a busy one.
 type Probes struct {
 	sync, commit metric.Float64Histogram
 }

@@ -34,8 +34,7 @@ func newTraces(p *sdktrace.TracerProvider, continues bool) traces {
 
 func (t *Telemetry) tracer() trace.Tracer { return t.traces.provider.Tracer("dms") }
 
-// Trace puts each request into a span, which continues the trace that the request names. End adds
-// the attributes.
+// Trace puts each request into a span, which continues the trace that the request names. End adds the attributes.
 func (t *Telemetry) Trace(next http.Handler) http.Handler {
 	if !t.traces.on {
 		return next
@@ -71,8 +70,7 @@ func (q Request) End(ctx context.Context) {
 	}
 }
 
-// traceparent returns the span in the form that is stored with a message, or "" if the span is not
-// sampled.
+// traceparent returns the span in the form that is stored with a message, or "" if the span is not sampled.
 func traceparent(ctx context.Context) string {
 	c := trace.SpanContextFromContext(ctx)
 	if !c.IsValid() || !c.IsSampled() {
@@ -88,8 +86,7 @@ func linkTo(parent string) (trace.Link, bool) {
 	return trace.Link{SpanContext: c}, c.IsValid()
 }
 
-// TraceLog adds the ids of the trace and the span to log lines, so that a line and its trace can be
-// found.
+// TraceLog adds the ids of the trace and the span to log lines, so that a line and its trace can be found.
 func TraceLog(h slog.Handler) slog.Handler { return traceLog{h} }
 
 type traceLog struct{ slog.Handler }

@@ -37,8 +37,7 @@ type KeyScope struct {
 	Queues map[string][]Permission
 }
 
-// Validate returns the first mistake in the scope. It does not check whether the queues exist. A
-// permission on a queue that does not exist permits nothing.
+// Validate returns the first mistake in the scope. It does not check that the queues exist: a missing one permits nothing.
 func (s KeyScope) Validate() error {
 	switch {
 	case len(s.Roles) > 0 && len(s.Queues) > 0:
@@ -72,8 +71,7 @@ func (s KeyScope) Validate() error {
 	return nil
 }
 
-// Within reports whether the caller has all permissions of the scope in the project, and so may
-// grant them to others.
+// Within reports whether the caller has all permissions of the scope in the project, and so may grant them to others.
 func (s KeyScope) Within(id Identity, project ProjectID) bool {
 	for _, r := range s.Roles {
 		for p := Observe; p <= Inspect; p++ {
@@ -115,8 +113,7 @@ func (s KeyScope) Grant(name string) Grant {
 	return Grant{Name: name, Roles: s.Roles, Queues: s.Queues}
 }
 
-// PermissionNames returns permissions on queues in their stored form. It has names instead of numbers,
-// so that a later version can change the numbers.
+// PermissionNames returns queue permissions as they are stored: by name, so that a later version can change the numbers.
 func PermissionNames(queues map[string][]Permission) map[string][]string {
 	if len(queues) == 0 {
 		return nil

@@ -8,14 +8,12 @@ import (
 	"strings"
 )
 
-// Thumbprint is the SHA-256 of a certificate in DER form. A token that is bound to a certificate
-// has it (RFC 8705, section 3.1). The zero value stands for no certificate.
+// Thumbprint is the SHA-256 of a DER certificate, as in a bound token (RFC 8705, section 3.1). Zero means no certificate.
 type Thumbprint [sha256.Size]byte
 
 func ThumbprintOf(der []byte) Thumbprint { return sha256.Sum256(der) }
 
-// ParseThumbprint reads the form that tokens have: base64url without padding. It ignores the unused
-// bits of the last letter, because the example in the RFC has some.
+// ParseThumbprint reads unpadded base64url. It ignores the last character's unused bits, because the RFC's example sets some.
 func ParseThumbprint(s string) (Thumbprint, error) {
 	b, err := base64.RawURLEncoding.DecodeString(s)
 	if err != nil || len(b) != sha256.Size || Thumbprint(b).IsZero() || strings.ContainsAny(s, "\r\n") { // the decoder ignores line breaks

@@ -38,8 +38,7 @@ func (p Permission) String() string {
 	return permissionNames[p]
 }
 
-// ParseQueuePermission reads the name of a permission that can be given for a single queue: all but
-// operate.
+// ParseQueuePermission reads the name of a permission that can be given for a single queue: all but operate.
 func ParseQueuePermission(s string) (Permission, error) {
 	for _, p := range []Permission{Observe, Produce, Consume, Manage, Inspect} {
 		if s == p.String() {
@@ -68,8 +67,7 @@ func ParseRole(s string) (Role, error) {
 	return "", fmt.Errorf("unknown role %q: expected viewer, producer, consumer, manager or operator", s)
 }
 
-// Allows reports whether the role includes the permission. A manager may do everything inside the
-// project. An operator may not read or send messages.
+// Allows reports whether the role includes the permission. A manager has all in the project; an operator cannot read or send messages.
 func (r Role) Allows(p Permission) bool {
 	switch r {
 	case Viewer:
@@ -94,8 +92,7 @@ type Grant struct {
 	Queues map[string][]Permission
 }
 
-// On returns the permissions on a queue. It calls name only if it needs it; "" matches no prefix. A topic's name has a colon, and
-// so must a prefix that matches it.
+// On returns the permissions on a queue. It calls name only if needed; "" matches no prefix. A prefix needs a colon to match a topic.
 func (g Grant) On(queue string, name func() string) []Permission {
 	all := slices.Clip(g.Queues[queue])
 	for key, permissions := range g.Queues {
@@ -116,19 +113,15 @@ type Identity struct {
 	KeyID   string // the access key that was used; may be empty
 	Client  string // the program that got the token; may be empty
 	Grants  map[ProjectID]Grant
-	// Certificate is the client certificate to which the credential is bound, or zero. The caller
-	// must have it (RFC 8705).
+	// Certificate is the client certificate to which the credential is bound, or zero. The caller must have it (RFC 8705).
 	Certificate Thumbprint
 
-	// KeyGeneration is the generation of the secret that was used: how often the key had been
-	// rotated.
+	// KeyGeneration is the generation of the secret that was used: how often the key had been rotated.
 	KeyGeneration int
-	// TokenID names the token in the audit trail and in revocations; it is not secret. Origins name
-	// the tokens that were exchanged for this one, the first one first.
+	// TokenID names the token in audit records and revocations, and is not secret. Origins name those exchanged for it, oldest first.
 	TokenID string
 	Origins []string
-	// Offers are the projects for which a token without a project can be exchanged. They permit
-	// nothing else. For other tokens Offers is nil.
+	// Offers are the projects that a token without a project can be exchanged for, and permit nothing else. Other tokens have nil.
 	Offers map[ProjectID]Grant
 	// Session is set for temporary credentials. TokenID is then their access key ID, and KeyID is empty.
 	Session *RoleSession
@@ -152,8 +145,7 @@ func (id Identity) Operates() bool {
 	return false
 }
 
-// CanOn reports whether the caller has the permission on the queue, by a role or for this queue
-// alone. Every permission on a queue includes observe.
+// CanOn reports whether the caller has the permission on the queue, by a role or directly. Every queue permission includes observe.
 func (id Identity) CanOn(p Permission, project ProjectID, queue string) bool {
 	return id.CanOnNamed(p, project, queue, func() string { return "" })
 }
@@ -204,8 +196,7 @@ type Session struct {
 	Access   string `json:"Access"`   // access token
 	ID       string `json:"ID"`       // ID token
 	Refresh  string `json:"Refresh"`  // "" if the provider gave none
-	// ByID means that the ID token identifies the caller. Then the access token is for the
-	// provider only.
+	// ByID means that the ID token identifies the caller. Then the access token is for the provider only.
 	ByID    bool      `json:"ByID"`
 	Expires time.Time `json:"Expires"` // of the token that identifies the caller
 	// Received is when the tokens were received. It is zero in sessions of older nodes.
@@ -214,8 +205,7 @@ type Session struct {
 	UserInfo string    `json:"UserInfo,omitempty"`
 	Started  time.Time `json:"Started"`
 	Used     time.Time `json:"Used"` // when it was last used, to about a minute
-	// Refreshing is until when a node may be renewing the tokens. Other nodes must not use the
-	// refresh token until then.
+	// Refreshing is until when a node may be renewing the tokens. Other nodes must not use the refresh token until then.
 	Refreshing time.Time `json:"Refreshing"`
 	// The session counts against the limits of Owner, an access key or user, and of Project.
 	Owner   string    `json:"Owner,omitempty"`

@@ -45,8 +45,7 @@ func (a *MemoryAccount) AdmitSend(ctx context.Context) error {
 	return nil
 }
 
-// budgetPerPacedWrite is how many bytes of the node's budget allow a throttled project one write per second. The deduplication IDs of
-// those writes take about 4% of the budget.
+// budgetPerPacedWrite is the node's budget in bytes per write per second of a throttled project. Their deduplication IDs take about 4%.
 const budgetPerPacedWrite = 512 << 10
 
 // Pace returns how long background work of a throttled project has to wait after it has stored some messages.

@@ -5,8 +5,7 @@ import (
 	"fmt"
 )
 
-// ProjectID is the id of a project: 32 lower-case hexadecimal digits. Everything that a project has
-// is stored and looked up below its id.
+// ProjectID is 32 lower-case hexadecimal digits. All data of a project is stored and looked up under its ID.
 type ProjectID string
 
 func ParseProjectID(s string) (ProjectID, error) {
@@ -21,12 +20,10 @@ func ParseProjectID(s string) (ProjectID, error) {
 	return ProjectID(s), nil
 }
 
-// Control stands for the service's own account. It is no valid id of a project, so no caller can be
-// admitted to it.
+// Control stands for the service's own account. It is no valid id of a project, so no caller can be admitted to it.
 const Control ProjectID = "control"
 
-// Layout is the version of a project's storage. If it is raised, nodes provision all projects again
-// when they start.
+// Layout is the version of a project's storage. If it is raised, nodes provision all projects again when they start.
 const Layout = 2
 
 type Project struct {
@@ -74,8 +71,7 @@ type NoRoomError struct{ Detail string }
 func (e *NoRoomError) Error() string { return ErrNoRoom.Error() + ": " + e.Detail }
 func (e *NoRoomError) Unwrap() error { return ErrNoRoom }
 
-// DefaultLimits returns the published limits of the service. A node with a small disk lowers
-// StoredBytes.
+// DefaultLimits returns the published limits of the service. A node with a small disk lowers StoredBytes.
 func DefaultLimits() Limits {
 	return Limits{Queues: 1000, GroupsPerQueue: 20, StoredBytes: 10 << 30}
 }
@@ -83,9 +79,8 @@ func DefaultLimits() Limits {
 // AuditBytes is the size of a project's audit trail. It does not count towards the project's quota.
 const AuditBytes = 64 << 20
 
-// Footprint returns how many bytes the project's account may hold, counted once and not per
-// replica: the quota, the audit trail, and a reserve. With the reserve, records, dead letters and
-// acknowledgements can still be written when the quota is used up.
+// Footprint returns the bytes that the project's account may hold, not counting replicas: the quota, the audit trail, and a reserve for
+// records, dead letters and acknowledgements once the quota is used up.
 func (l Limits) Footprint() int64 {
 	return l.StoredBytes + max(l.StoredBytes/10, 64<<20) + AuditBytes
 }
@@ -113,8 +108,7 @@ var (
 	ErrFrozen          = errors.New("the project is frozen")
 	ErrUnauthenticated = errors.New("not authenticated")
 	ErrExpired         = errors.New("credential expired")
-	// ErrUnavailable means that no decision is possible at the moment, for example because a provider's
-	// keys or the project's storage are missing. A later attempt may succeed.
+	// ErrUnavailable means that no decision is possible now, as without a provider's keys or the project's storage. A retry may succeed.
 	ErrUnavailable = errors.New("temporarily unavailable")
 )
 

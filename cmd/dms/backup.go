@@ -179,7 +179,6 @@ func projectsOfService(ctx context.Context, client *backup.Client, names []strin
 	return ids, nil
 }
 
-// projectNames has the name of each project in a service or a backup.
 type projectNames map[tenancy.ProjectID]string
 
 // find returns the project with this ID or else this name. Its errors name the place, and how to list the projects there.

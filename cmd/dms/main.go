@@ -1,6 +1,5 @@
-// Command dms is the command line. "dms dev" runs the service on one machine for
-// development, "dms serve" as one node of a cluster; package node does the work. Package
-// cli has the client commands, such as "dms queue".
+// Command dms is the command line. "dms dev" runs the service on one machine for development, "dms serve" as one node of a cluster; package
+// node does the work. Package cli has the client commands, such as "dms queue".
 package main
 
 import (
@@ -31,8 +30,7 @@ const (
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	// The first signal stops the service in order. Then the handler is gone, and a second signal
-	// ends the process at once.
+	// The first signal shuts down gracefully and removes the handler, so a second one exits at once.
 	defer context.AfterFunc(ctx, stop)()
 	os.Exit(run(ctx, os.Args[1:], os.Stdout, os.Stderr))
 }
@@ -109,8 +107,7 @@ func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 	}
 }
 
-// startAgain replaces this process with a new one of the same program, with the same arguments. It
-// returns only if it cannot.
+// startAgain re-execs the program with the same arguments. It returns only on failure.
 func startAgain() error {
 	path, err := os.Executable()
 	if err == nil {

@@ -80,7 +80,6 @@ func withReadyCheck(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-// readAdminPage returns up to limit bytes of a page of the node's admin listener.
 func readAdminPage(ctx context.Context, c config.Config, page string, limit int64, timeout time.Duration) (status int, body []byte, _ error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+c.Admin.Listen+"/"+page, nil)
 	if err != nil {

@@ -157,8 +157,7 @@ type ClusterKeys struct {
 	Nodes *noderpc.Endpoint
 }
 
-// Change changes a key, and has all nodes read it, so that a new permission or expiry applies when the call returns. A node that
-// does not respond reads it within seconds.
+// Change changes a key, effective on all nodes when it returns. An unresponsive node follows within seconds.
 func (k ClusterKeys) Change(ctx context.Context, p tenancy.ProjectID, id string, by tenancy.Identity, c tenancy.KeyChange) (tenancy.AccessKey, error) {
 	key, err := k.Store.Change(ctx, p, id, by, c)
 	if err == nil {

@@ -37,14 +37,12 @@ func (c *Credentials) IssueTemporary(id tenancy.Identity, sessionName string, no
 	return c.sealer.SealSession(id)
 }
 
-// RevokeTemporary implements ports.Credentials. The expiry of the credentials is not known, so the revocation lasts as long as any
-// credentials can.
+// RevokeTemporary implements ports.Credentials. The expiry is unknown, so the revocation lasts for the maximum lifetime.
 func (c *Credentials) RevokeTemporary(ctx context.Context, keyID string, by tenancy.Identity) error {
 	return c.store.Revoke(ctx, keyID, time.Now().Add(tenancy.MaxRoleSession), by)
 }
 
-// checkProject checks that the project of temporary credentials is still the one for which they were issued. Otherwise they could
-// enter a later project with the same ID.
+// checkProject keeps temporary credentials out of a later project with the same ID.
 func (c *Credentials) checkProject(id tenancy.Identity) error {
 	for project := range id.Grants {
 		created, err := c.projects.Created(project)

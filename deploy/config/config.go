@@ -18,10 +18,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Config is the configuration of one node, as in dms.yaml. Settings that are not in the file have
-// the values of Default. Secrets are never in the file itself: settings that end in _file name a
-// file with a secret. Relative paths begin at the directory of the configuration file. Environment
-// variables set nothing.
+// Config is one node's dms.yaml; omitted settings have the values of Default. Secrets are only in the files that *_file settings name.
+// Relative paths start at the configuration file's directory. Environment variables set nothing.
 type Config struct {
 	Node    string `yaml:"node"`        // this node's name; never change it once the node has data
 	DataDir string `yaml:"data_folder"` // messages and cluster state
@@ -48,34 +46,27 @@ type Config struct {
 	AccessKeys        []AccessKey        `yaml:"access_keys"`
 }
 
-// APIListener is where clients connect. Without a certificate, the address must be a loopback
-// address, unless InsecurePlaintext declares that something else protects the traffic. The node reads
-// the files again when they change.
+// APIListener is where clients connect. Without a certificate, the address must be loopback, unless InsecurePlaintext declares other
+// protection. The node reloads the files when they change.
 type APIListener struct {
 	Listen      string `yaml:"listen"` // host:port; port 0 lets the system choose
 	TLSCertFile string `yaml:"tls_cert_file"`
 	TLSKeyFile  string `yaml:"tls_key_file"`
-	// ClientCAFile has the CAs of client certificates, in PEM. With it, clients are asked
-	// for a certificate. They need one only if their token is bound to it.
+	// ClientCAFile has the PEM CAs of client certificates, which are then requested. Only bound tokens require one.
 	ClientCAFile      string `yaml:"client_ca_file"`
 	InsecurePlaintext bool   `yaml:"insecure_plaintext"`
-	// TrustedProxies are the networks of proxies. The service trusts their
-	// X-Forwarded-For and X-Forwarded-Host: the source of a request and the host to which it was
-	// sent. Otherwise it uses the address of the connection and Host.
+	// TrustedProxies are the networks whose X-Forwarded-For and X-Forwarded-Host replace the connection's address and Host.
 	TrustedProxies []netip.Prefix `yaml:"trusted_proxies"`
-	// PublicURL is where clients find the API, as a scheme and a host. The service advertises it to
-	// clients in its catalog, and accepts requests that are signed for it although a proxy has
-	// changed their host. Empty means the host that each request was sent to.
+	// PublicURL is the API's scheme and host; empty means each request's host. The catalog advertises it, and signatures for it are
+	// accepted even if a proxy has changed the host.
 	PublicURL string `yaml:"public_url"`
 	Region    string `yaml:"region"` // the one region, as catalogs name it
 	Domain    string `yaml:"domain"` // the one domain, as clients may check its name
-	// KeepIdle is how long an idle connection is kept, 75s to 1h. It must be longer than load
-	// balancers keep theirs. Otherwise they may use a connection that is just being closed.
+	// KeepIdle is the idle timeout, 75s to 1h. It must exceed that of load balancers, or they may use a closing connection.
 	KeepIdle time.Duration `yaml:"keep_idle"`
 }
 
-// AdminListener serves only /metrics, /livez and /readyz. It requires no credentials, so only
-// operators should reach it.
+// AdminListener serves only /metrics, /livez and /readyz, without credentials, so only operators should reach it.
 type AdminListener struct {
 	Listen string `yaml:"listen"`
 	Pprof  bool   `yaml:"pprof"`
@@ -93,13 +84,11 @@ type ClusterOptions struct {
 type Peer struct {
 	Name    string `yaml:"name"`
 	Address string `yaml:"address"` // host:port
-	// Zone is the member's failure domain: a room, a power supply.
-	// The replicas of a queue lie in three zones. All members have one, or none.
+	// Zone is the member's failure domain. A queue's replicas are in three zones. All members have one, or none.
 	Zone string `yaml:"zone"`
 }
 
-// firstMember is the default name of the node of a single-machine cluster. It can keep that name
-// when others join it.
+// firstMember is the default node name of a single-machine cluster. The node can keep it when others join.
 const firstMember = "dms-1"
 
 // OneMachine reports whether this node is the whole cluster.
@@ -110,16 +99,13 @@ func (c Config) Members() int { return max(len(c.Cluster.Peers), Replicas) }
 // DiskOptions limit what the node stores.
 type DiskOptions struct {
 	Limit Bytes `yaml:"limit"` // of messages; 0 means 65 % of the disk that holds the data directory
-	// KeepFree is how much of the disk stays free. With less, sends are rejected with 503, and all
-	// other operations continue. 0 means 8 % of the disk, 64 MiB to 4 GiB.
+	// KeepFree is the free space below which sends, and only sends, get 503. 0 means 8 % of the disk, 64 MiB to 4 GiB.
 	KeepFree Bytes `yaml:"keep_free"`
-	// Encrypted encrypts all stored data, with a key from the keys directory. A new data directory uses
-	// the newest key. The setting and the key never change for a data directory.
+	// Encrypted encrypts all stored data. A new data directory uses the newest key, and never changes the setting or the key.
 	Encrypted bool `yaml:"encrypted"`
 	// EncryptedVolume declares that the volumes under the data directory are encrypted.
 	EncryptedVolume bool `yaml:"encrypted_volume"`
-	// Reserve is the size of a file that is removed when other programs take what was kept free. 0
-	// means 5 % of the disk, at most 1 GiB.
+	// Reserve sizes a file that is removed when other programs take the free space. 0 means 5 % of the disk, at most 1 GiB.
 	Reserve Bytes `yaml:"reserve"`
 }
 
@@ -137,9 +123,8 @@ type ScrubOptions struct {
 
 // QueueOptions are for the queues of all projects.
 type QueueOptions struct {
-	// SleepAfter is the idle time after which an empty queue hibernates: it gives up its stream, which costs memory and
-	// CPU on three nodes. The next use recreates the stream, and a new queue has none until it is used. 0 means that all
-	// queues always have one; else 1s to 8760h.
+	// SleepAfter is the idle time, 1s to 8760h, after which an empty queue drops its stream to save memory and CPU on three nodes. The next
+	// use creates the stream, also for a new queue. 0 disables hibernation.
 	SleepAfter time.Duration `yaml:"sleep_after"`
 	// MaxActive limits the stream replicas on a node. 0 derives it from the memory budget.
 	MaxActive int `yaml:"max_active"`
@@ -147,20 +132,17 @@ type QueueOptions struct {
 
 // TenantOptions define the projects and their limits.
 type TenantOptions struct {
-	// AutoProvision creates a project when a caller with a valid credential for it first calls.
-	// Otherwise only the projects of the configuration exist, and those that operators create.
+	// AutoProvision creates a project at its first valid call. Otherwise only the configuration and operators create projects.
 	AutoProvision bool         `yaml:"auto_provision"`
 	Limits        TenantLimits `yaml:"limits"`
 	// StartHeld holds all projects when the cluster starts.
 	StartHeld bool `yaml:"start_held"`
 	// Overcommit is the factor by which the sum of all storage quotas may exceed the disk limit. 0 means 1.
 	Overcommit int `yaml:"overcommit"`
-	// BoundOnly specifies per project whether it admits only tokens that are bound to a client
-	// certificate, and so no access keys. It is set at each start. A missing project is
-	// created.
+	// BoundOnly lists per project whether it admits only certificate-bound tokens, and so no access keys. Each start applies it, and
+	// creates missing projects.
 	BoundOnly map[tenancy.ProjectID]bool `yaml:"bound_only"`
-	// AccessKeyTTL is the maximum lifetime of an access key that is created through the API. 0 means that
-	// such keys need not expire.
+	// AccessKeyTTL is the maximum lifetime of access keys created through the API. 0 means no limit.
 	AccessKeyTTL time.Duration `yaml:"access_key_life"`
 	// TemporaryCredentialsTTL is the longest lifetime of credentials from AssumeRoleWithWebIdentity, 5s to 12h. 0 means 1h.
 	TemporaryCredentialsTTL time.Duration `yaml:"temporary_credentials_life"`
@@ -202,8 +184,7 @@ type IdentityProvider struct {
 	ID       string   `yaml:"id"` // as clients name it in X-Idp-Id
 	Issuer   string   `yaml:"issuer"`
 	Audience []string `yaml:"audience"` // a token must be for one of these
-	// CAFile has the CAs of the issuer's certificate, in PEM. Empty means those of the
-	// system.
+	// CAFile has the CAs of the issuer's certificate, in PEM. Empty means those of the system.
 	CAFile string `yaml:"ca_file"`
 	// JWKSFile has the signing keys as a JSON Web Key Set. If it is set, tokens are verified without calling the issuer.
 	JWKSFile string `yaml:"jwks_file"`
@@ -211,8 +192,7 @@ type IdentityProvider struct {
 	DiscoveryTokenFile string `yaml:"discovery_token_file"`
 	// ClientIDAsAudience compares client_id with Audience if a token has no aud claim.
 	ClientIDAsAudience bool `yaml:"client_id_as_audience"`
-	// RequireAccessType rejects bearer tokens without the type at+jwt. Set it for every issuer that
-	// writes the type.
+	// RequireAccessType rejects bearer tokens without the type at+jwt. Set it for every issuer that writes the type.
 	RequireAccessType bool             `yaml:"require_access_type"`
 	ClockSkew         time.Duration    `yaml:"clock_skew"`   // 1s to 5m; 0 means 1m
 	MaxLifetime       time.Duration    `yaml:"max_lifetime"` // of a token, 1m to 720h; 0 means 24h
@@ -224,8 +204,7 @@ type IdentityProvider struct {
 	CLI *CLIClient `yaml:"cli"`
 }
 
-// ClaimExpressions are CEL expressions for the claims of a token. The defaults are those of
-// claims.Default.
+// ClaimExpressions are CEL expressions for the claims of a token. The defaults are those of claims.Default.
 type ClaimExpressions struct {
 	Subject  string      `yaml:"subject"`
 	Name     string      `yaml:"name"`
@@ -253,8 +232,7 @@ type AccessKey struct {
 }
 
 type ShutdownOptions struct {
-	// Drain is how long the node keeps serving while /readyz reports draining, so that load balancers notice. It is at most
-	// half of the limit.
+	// Drain is how long the node serves while /readyz reports draining to load balancers; at most half of the limit.
 	Drain time.Duration `yaml:"drain"`
 	Limit time.Duration `yaml:"limit"` // how long the whole stop may take
 }
@@ -268,8 +246,7 @@ type LogOptions struct {
 	RequestsTo io.Writer `yaml:"-"`
 }
 
-// Default returns the default configuration. It lacks the settings without a default: the node's
-// name, the peers, and the credentials of callers.
+// Default returns the default configuration, which lacks the node's name, the peers, and callers' credentials.
 func Default() Config {
 	limits := tenancy.DefaultLimits()
 	return Config{

@@ -15,8 +15,7 @@ type ConsoleOptions struct {
 	AccessKeySignIn string `yaml:"access_key_sign_in"`
 }
 
-// ConsoleClient is the console as a client of an identity provider. Its redirect URL there is <the
-// service>/console/callback.
+// ConsoleClient is the console as a client of an identity provider. Its redirect URL there is <the service>/console/callback.
 type ConsoleClient struct {
 	Name     string `yaml:"name"` // of the provider, for display; its id if empty
 	ClientID string `yaml:"client_id"`

@@ -40,8 +40,7 @@ func (c Config) ReadAccessKeys() ([]accesskey.Key, error) {
 // maxSecret bounds a secret file, in bytes.
 const maxSecret = 4096
 
-// ReadSecret returns the text of a file without white space around it. It rejects a file that other
-// users can read. Its errors never quote the file.
+// ReadSecret returns a file's trimmed text. It rejects a file that other users can read. Its errors never quote the file.
 func ReadSecret(path string) (string, error) {
 	f, err := open(path)
 	if err != nil {

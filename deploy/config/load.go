@@ -23,8 +23,7 @@ func Load(path string) (Config, error) {
 	return Check(path, func(Config) error { return nil })
 }
 
-// Check is Load with a further check, which is done if the file itself can be parsed. Its errors should begin with the
-// name of a setting, as the errors of Validate do.
+// Check is Load with a further check of a file that parses. The check's errors should start with a setting's name, like Validate's.
 func Check(path string, further func(Config) error) (Config, error) {
 	data, err := ReadBounded(path, maxConfigFile)
 	if err != nil {
@@ -66,7 +65,6 @@ func lineIn(fault string) (line int) {
 	return line
 }
 
-// apart returns the errors that errors.Join has put together.
 func apart(err error) []error {
 	joined, ok := err.(interface{ Unwrap() []error }) //nolint:errorlint // the outermost one is meant
 	if !ok {

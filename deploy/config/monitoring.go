@@ -13,8 +13,7 @@ import (
 type MonitoringOptions struct {
 	SampleEvery time.Duration `yaml:"sample_every"` // 200ms to 10m; alarms are evaluated as often
 	LeaseEvery  time.Duration `yaml:"lease_every"`  // renewals of the monitoring leader's lease, 100ms to 1m
-	// HistoryLimit is how much the samples may take. 0 means a fiftieth of the disk limit, at most
-	// 1 GiB.
+	// HistoryLimit is how much the samples may take. 0 means a fiftieth of the disk limit, at most 1 GiB.
 	HistoryLimit     Bytes `yaml:"history_limit"`
 	SeriesLimit      int   `yaml:"series_limit"` // of one metric, at each node; 100 to 1000000
 	AlarmsPerProject int   `yaml:"alarms_per_project"`

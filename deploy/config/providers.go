@@ -20,7 +20,6 @@ type CLIClient struct {
 	Scopes   []string `yaml:"scopes"` // in addition to openid; the default is that of ConsoleClient
 }
 
-// validateClient checks the settings that all OAuth clients have.
 func validateClient(p *problems, at, clientID string, scopes []string) {
 	if clientID == "" {
 		p.add("%s.client_id: missing", at)
@@ -54,8 +53,7 @@ func (c Config) validateProviders(p *problems) {
 	}
 }
 
-// checkIssuer accepts https URLs, and http on this machine only. It rejects the development
-// identity provider, because that gives tokens to any caller.
+// checkIssuer accepts https, and http on this machine. It rejects the development provider, which gives tokens to any caller.
 func checkIssuer(issuer string) error {
 	u, err := url.Parse(issuer)
 	switch {

@@ -98,7 +98,6 @@ func (f *faults) check(name string, node *yaml.Node, t reflect.Type) {
 	}
 }
 
-// checkMembers checks the fields of a group of settings.
 func (f *faults) checkMembers(name string, node *yaml.Node, t reflect.Type) {
 	inside := strings.TrimPrefix(name+".", ".")
 	for i := 0; i+1 < len(node.Content); i += 2 {
@@ -147,8 +146,7 @@ func keyOf(field reflect.StructField) string {
 
 var step = regexp.MustCompile(`^([a-z_]+)((?:\[[0-9]+\])*)$`)
 
-// lineOf returns the line of the setting that a sentence begins with, such as "api.listen: …" or "access_keys[0].id: …". If the
-// setting is missing, it is the line of the group around it, and 0 if there is none.
+// lineOf returns the line of the setting that starts a sentence ("access_keys[0].id: …"), else of its enclosing group, or 0.
 func lineOf(root *yaml.Node, sentence string) (line int) {
 	name, _, _ := strings.Cut(sentence, ": ")
 	node := root

@@ -273,8 +273,7 @@ func IsLoopback(address string) bool {
 	return host == "localhost" || err == nil && ip.IsLoopback()
 }
 
-// Warnings describes the probable mistakes in the file from which c was loaded, and in its secret files. They are not errors,
-// because a running node may depend on these values.
+// Warnings lists probable mistakes in c's file and secret files. They are not errors, because a running node may depend on them.
 func (c Config) Warnings(path string) []string {
 	var found faults
 	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() { // a pipe cannot be read again

@@ -39,7 +39,6 @@ func (s *store) GetDeviceAuthorizatonState(_ context.Context, client, deviceCode
 	}, nil
 }
 
-// approveDevice checks the password and signs in the device that shows the user code.
 func (s *store) approveDevice(userCode, name, password string) error {
 	if err := s.checkPassword(name, password); err != nil {
 		return err

@@ -24,8 +24,7 @@ import (
 )
 
 const (
-	// Path is where dms dev serves the provider. Services that are not for development reject an
-	// issuer that ends in it.
+	// Path is where dms dev serves the provider. Services that are not for development reject an issuer that ends in it.
 	Path = "/idp"
 	// ConsoleClient is the id of the console, a public client: it has no secret and must use PKCE.
 	ConsoleClient = "dms-console"
@@ -43,8 +42,7 @@ const (
 type Options struct {
 	// Development must be true, so that the calling code shows that this is not for production.
 	Development bool
-	// Issuer is a base URL followed by Path, or by another path if the provider is beside a
-	// service.
+	// Issuer is a base URL followed by Path, or by another path if the provider is beside a service.
 	Issuer string
 	// Users has at least one user.
 	Users []User
@@ -54,8 +52,7 @@ type Options struct {
 	LogoutRedirects []string
 	// Hint is shown below the form, such as a name and a password to try; it may be empty.
 	Hint string
-	// Dir keeps the signing key, so that tokens stay valid after a restart. If it is empty, the key
-	// is lost at the end.
+	// Dir stores the signing key, so that tokens survive a restart. If it is empty, the key is not stored.
 	Dir string
 	Log *slog.Logger     // nil discards
 	Now func() time.Time // nil means time.Now

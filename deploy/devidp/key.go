@@ -24,8 +24,7 @@ import (
 // keyFile has the signing key in PKCS #8. Only its owner can read it.
 const keyFile = "idp-signing-key.pem"
 
-// signingKey is op's SigningKey. Its name is the thumbprint of the key, so that two keys never have
-// the same name.
+// signingKey is op's SigningKey. Its name is the thumbprint of the key, so that two keys never have the same name.
 type signingKey struct {
 	id      string
 	private *ecdsa.PrivateKey
@@ -42,8 +41,7 @@ func (k publicKey) Algorithm() jose.SignatureAlgorithm { return jose.ES256 }
 func (k publicKey) Use() string                        { return "sig" }
 func (k publicKey) Key() any                           { return &k.private.PublicKey }
 
-// loadKey reads the key in the directory, or generates one there. Without a directory the key is not
-// stored.
+// loadKey reads the key in the directory, or generates one there. Without a directory the key is not stored.
 func loadKey(dir string) (signingKey, error) {
 	if dir == "" {
 		return newKey()

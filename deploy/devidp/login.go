@@ -35,7 +35,6 @@ func (l login) check(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, l.back(r.Context(), id), http.StatusSeeOther)
 }
 
-// page is the content of login.html.
 type page struct {
 	Action, Request, Message, Hint string
 	Device, Done                   bool // the page approves a device; it has been approved

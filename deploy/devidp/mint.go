@@ -16,14 +16,12 @@ import (
 // accessType is the type of access tokens by RFC 9068.
 const accessType = "at+jwt"
 
-// MintAccess creates an access token for a user, for scripts. It is for one project of the user, or
-// for all if project is empty. ttl is at most 24 hours.
+// MintAccess creates a user's access token for scripts: for one project, or for all if project is empty. ttl is at most 24 hours.
 func (p *Provider) MintAccess(user string, project tenancy.ProjectID, ttl time.Duration) (string, error) {
 	return p.store.mint(accessType, user, project, ttl)
 }
 
-// MintID creates an ID token in the same way. It has no nonce, so it is valid for the token exchange
-// and not for signing in.
+// MintID creates an ID token in the same way. It has no nonce, so it is valid for the token exchange and not for signing in.
 func (p *Provider) MintID(user string, project tenancy.ProjectID, ttl time.Duration) (string, error) {
 	return p.store.mint("JWT", user, project, ttl)
 }
@@ -50,8 +48,7 @@ func (s *store) mint(kind, name string, project tenancy.ProjectID, ttl time.Dura
 	return s.sign(kind, u, ConsoleClient, rand.Text(), audience, nil, s.now().Add(ttl))
 }
 
-// claims are the claims of the provider's own tokens. op creates the ID tokens of sign-ins, and userinfo.go adds
-// the projects.
+// claims are the claims of the provider's own tokens. op creates the ID tokens of sign-ins, and userinfo.go adds the projects.
 type claims struct {
 	Issuer   string       `json:"iss"`
 	Subject  string       `json:"sub"`

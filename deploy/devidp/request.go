@@ -8,8 +8,7 @@ import (
 	"github.com/zitadel/oidc/v3/pkg/op"
 )
 
-// session is one sign-in: op's AuthRequest until the code is exchanged, and then its
-// RefreshTokenRequest. It never changes after others can see it.
+// session is one sign-in: op's AuthRequest until the code is exchanged, then its RefreshTokenRequest. It is immutable once shared.
 type session struct {
 	id        string
 	client    string

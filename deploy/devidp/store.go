@@ -40,8 +40,7 @@ type store struct {
 	pending   map[string]pending  // access tokens to be signed, by id
 }
 
-// pending is an access token that is created but not signed yet. op requests it in two calls, one
-// right after the other.
+// pending is an access token that is created but not signed yet. op requests it in two calls, one right after the other.
 type pending struct {
 	user    string
 	client  string
@@ -102,8 +101,7 @@ func (s *store) live(all map[string]*session, key string) (*session, bool) {
 	return r, true
 }
 
-// put adds a session and removes those that have expired. If there are too many, it rejects new ones.
-// The caller holds mu.
+// put adds a session and removes those that have expired. If there are too many, it rejects new ones. The caller holds mu.
 func (s *store) put(all map[string]*session, key string, r *session) error {
 	for k, old := range all {
 		if !s.now().Before(old.ends) {
@@ -127,8 +125,7 @@ func (s *store) CreateAuthRequest(_ context.Context, r *oidc.AuthRequest, _ stri
 		// There is never an existing sign-in.
 		return nil, oidc.ErrLoginRequired()
 	}
-	// op itself would notice a missing challenge only when the code is exchanged, and would accept
-	// plain ones.
+	// op itself would notice a missing challenge only when the code is exchanged, and would accept plain ones.
 	if r.CodeChallenge == "" || r.CodeChallengeMethod != oidc.CodeChallengeMethodS256 {
 		return nil, oidc.ErrInvalidRequest().WithDescription("PKCE with S256 is required")
 	}
@@ -238,9 +235,8 @@ func (s *store) TokenRequestByRefreshToken(_ context.Context, token string) (op.
 	return &own, nil
 }
 
-// Encrypt returns a string that is opaque to clients. For a code it is random. For an access token,
-// op passes the id and the subject, and the text is a JWT of RFC 9068. op cannot create one, because
-// it gives all its JWTs the type of ID tokens.
+// Encrypt returns a random string for a code. For an access token, op passes the ID and the subject, and it returns an RFC 9068 JWT, which
+// op cannot create because it gives all its JWTs the type of ID tokens.
 func (s *store) Encrypt(text string) (string, error) {
 	id, _, isToken := strings.Cut(text, ":")
 	if !isToken {

@@ -72,8 +72,7 @@ func (s *store) TerminateSession(_ context.Context, user, client string) error {
 	return nil
 }
 
-// RevokeToken removes a refresh token. An access token cannot be revoked, because verifiers never query the
-// provider about it.
+// RevokeToken removes a refresh token. Access tokens cannot be revoked, because verifiers never query the provider.
 func (s *store) RevokeToken(_ context.Context, token, _, client string) *oidc.Error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

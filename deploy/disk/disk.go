@@ -67,18 +67,13 @@ type State struct {
 	Full     bool  // nothing more should be stored
 }
 
-// Watch watches one disk. A full disk has room again only when somewhat more is free, so that its
-// state does not change with every write.
-//
-// Other programs may take the space that was kept free. Then the reserve is given up, so that
-// JetStream can still write what it needs to settle, delete and elect. The reserve is taken again
-// when there is room.
+// Watch monitors one disk, with hysteresis on the full state. If other programs take the space that was kept free, it releases the reserve,
+// so that JetStream can still settle, delete and elect. It retakes the reserve when there is room.
 type Watch struct {
 	o    Options
 	stop context.CancelFunc
 	work sync.WaitGroup
-	// given is how much of the reserve was given up. It does not count as room, because it is taken
-	// again. Only the goroutine that runs poll uses it.
+	// given is the released part of the reserve. It will be retaken, so it is not free space. Only poll's goroutine uses it.
 	given int64
 
 	mu     sync.Mutex
@@ -196,8 +191,7 @@ func (w *Watch) poll() {
 
 func (w *Watch) path() string { return filepath.Join(w.o.Dir, reserveFile) }
 
-// reserve gives up the reserve or takes it, and returns its size after that. A full disk does not
-// get room by this.
+// reserve gives up the reserve or takes it, and returns its size after that. A full disk does not get room by this.
 func (w *Watch) reserve(held int64, now Space) int64 {
 	switch {
 	case held > 0 && (now.Free < w.o.KeepFree/4 || w.o.Reserve < 0):

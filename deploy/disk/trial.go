@@ -12,8 +12,7 @@ import (
 
 const (
 	defaultTryEvery = 2 * time.Second
-	// stuckAfter is how long a write may take before the disk counts as broken. JetStream waits as
-	// long.
+	// stuckAfter is how long a write may take before the disk counts as broken. JetStream waits as long.
 	stuckAfter = 15 * time.Second
 	trialFile  = "trial"
 	trialBytes = 4096
@@ -22,8 +21,7 @@ const (
 // ErrBroken means that the disk accepts no writes.
 var ErrBroken = errors.New("the disk is failing")
 
-// Broken returns an error that wraps ErrBroken while the disk takes no writes. A full disk is not
-// broken.
+// Broken returns an error that wraps ErrBroken while the disk takes no writes. A full disk is not broken.
 func (w *Watch) Broken() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()

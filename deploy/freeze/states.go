@@ -72,8 +72,7 @@ func (s *Service) FreezeSource(ctx context.Context, id tenancy.ProjectID) (regis
 	})
 }
 
-// HandOver commits a move: from now on only the named copy may be activated. It fails if the freeze has ended, because the copy may
-// then lack messages.
+// HandOver commits a move: only the named copy may be activated. It fails after the freeze has ended, as the copy may lack messages.
 func (s *Service) HandOver(ctx context.Context, id tenancy.ProjectID, freeze, copyID string) (registry.Status, error) {
 	return s.change(ctx, id, func(p *registry.Status) error {
 		switch {
@@ -158,8 +157,7 @@ func (t Tenants) Create(ctx context.Context, p tenancy.Project) error {
 	return err
 }
 
-// Change changes a project, and has all nodes read it, so that a raised limit applies when the call returns. A node that does not
-// respond reads it within seconds.
+// Change changes a project, effective on all nodes when it returns. An unresponsive node follows within seconds.
 func (t Tenants) Change(ctx context.Context, id tenancy.ProjectID, f func(tenancy.Project) (tenancy.Project, error)) (tenancy.Project, error) {
 	p, err := t.Registry.Change(ctx, id, f)
 	if err == nil {

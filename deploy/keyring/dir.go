@@ -18,8 +18,7 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// Errors of a keys directory. The errors of Init and Load wrap these, and name the
-// file.
+// Errors of a keys directory. The errors of Init and Load wrap these, and name the file.
 var (
 	ErrExists  = errors.New("key material already exists and is never overwritten")
 	ErrMissing = errors.New("key material is missing")
@@ -62,8 +61,7 @@ func Init(dir string) error {
 	if err != nil {
 		return err
 	}
-	// The id of the cluster comes last. Load rejects a directory without it, so that keys from an Init
-	// that a crash has interrupted are never used.
+	// The cluster ID comes last and Load requires it, so the keys of an interrupted Init are never used.
 	for i, name := range names() {
 		if err := writeNew(filepath.Join(dir, name), content[name]); err != nil {
 			for _, written := range names()[:i] {
@@ -138,8 +136,7 @@ func writeNew(path string, data []byte) error {
 	return nil
 }
 
-// Load reads the keys of a cluster. Its error wraps ErrMissing, ErrExposed or ErrCorrupt. It names
-// the file and never its content.
+// Load reads a cluster's keys. Its error wraps ErrMissing, ErrExposed or ErrCorrupt, and names the file but never its content.
 func Load(dir string) (*Set, error) {
 	info, err := os.Stat(dir)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -34,10 +34,8 @@ var (
 // knownAfter is how old a sealing key must be before it is used, so that an accidental second call is rejected.
 const knownAfter = time.Minute
 
-// Rotate does the next step of a rotation, and returns the id of the new key. A new key of the
-// store becomes the first at once. A new sealing key is at first the last one, so that every node
-// can open with it before any node seals with it. The next call makes it the first. Nothing is
-// removed.
+// Rotate runs the next step of a rotation, removes nothing, and returns the new key's ID. A new store key becomes the first at once. A new
+// sealing key is the last until the next call, so that every node can open with it before any node seals with it.
 func Rotate(dir string, what Rotated) (id byte, err error) {
 	name, ok := map[Rotated]string{Sealing: fileSealing, Store: fileStore}[what]
 	if !ok {
@@ -87,8 +85,7 @@ func following(known []seal.Key) (id byte, ok bool) {
 	return id, true
 }
 
-// announced reports whether the last key is newer than the first. Then the nodes know it, and do
-// not use it yet.
+// announced reports whether the last key is newer than the first. Then the nodes know it, and do not use it yet.
 func announced(sealing []seal.Key) bool {
 	last := len(sealing) - 1
 	if last == 0 {

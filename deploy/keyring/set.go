@@ -46,9 +46,8 @@ func (s *Set) System() nkeys.KeyPair { return s.system }
 // Master returns a copy of the secret from which account keys are derived.
 func (s *Set) Master() []byte { return append([]byte(nil), s.master...) }
 
-// Store returns the secrets with which servers encrypt their stores, newest first. A new data
-// directory uses the first one. An older directory has the id of its key. The last key has the id 0, is
-// derived from the master secret, and is always there.
+// Store returns the secrets that encrypt the stores, newest first. A new data directory uses the first; an older one records its key's ID.
+// The last key always exists, has ID 0, and is derived from the master secret.
 func (s *Set) Store() []seal.Key {
 	return append(slices.Clone(s.store), seal.Key{Secret: [secretLen]byte(derive(s.master, "dms store", secretLen))})
 }
@@ -59,8 +58,7 @@ func (s *Set) Backup() (encryption, authentication []byte) {
 	return both[:secretLen], both[secretLen:]
 }
 
-// Sealing returns the keys for one purpose, newest first. Seal with the first one; open with the
-// one whose id is in the text. A text that was sealed for one purpose cannot be opened for another.
+// Sealing returns the keys that work only for this purpose, newest first. Seal with the first; open with the one that the text names.
 func (s *Set) Sealing(purpose string) []seal.Key {
 	out := make([]seal.Key, len(s.sealing))
 	for i, k := range s.sealing {
@@ -103,8 +101,7 @@ func (s *Set) Operator() (*jwt.OperatorClaims, error) {
 	return jwt.DecodeOperatorClaims(token)
 }
 
-// RouteTLS returns the TLS configuration of the connections between nodes, and the pin of the one
-// certificate that they accept: the SHA-256 of its public key, in hexadecimal.
+// RouteTLS returns the TLS configuration between nodes, and the pin of its only certificate: the public key's SHA-256, in hex.
 func (s *Set) RouteTLS() (*tls.Config, string) { return s.routeTLS.Clone(), s.routePin }
 
 // LogValue shows the cluster and nothing else.

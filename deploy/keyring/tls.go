@@ -16,12 +16,10 @@ import (
 	"time"
 )
 
-// routeName is the name in the certificate of all nodes. Nodes are reached by address, and the pin
-// admits them.
+// routeName is the name in the certificate of all nodes. Nodes are reached by address, and the pin admits them.
 const routeName = "dms-node"
 
-// routeLifetime is long because the certificate is never renewed. The pin admits exactly one key, and
-// a date would only keep a cluster from starting.
+// routeLifetime is long: the certificate is never renewed, the pin admits only its key, and an expiry would only block a start.
 const routeLifetime = 30 * 365 * 24 * time.Hour
 
 type routeFiles struct{ caCert, caKey, cert, key []byte } // PEM
@@ -77,7 +75,6 @@ func keyPEM(key *ecdsa.PrivateKey) ([]byte, error) {
 	return pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der}), nil
 }
 
-// routeConfig returns the configuration and the pin of the node certificate.
 func routeConfig(f routeFiles) (*tls.Config, string, error) {
 	pair, err := tls.X509KeyPair(f.cert, f.key)
 	if err != nil {

@@ -36,7 +36,6 @@ const (
 	deliveryTurn     = 30 * time.Second
 )
 
-// ledStream is the state of a queue's stream on its leader.
 type ledStream struct {
 	queue   domain.QueueRef
 	created int64

@@ -83,8 +83,7 @@ func (s *KeyRotation) CheckAgreement(ctx context.Context) (bool, error) {
 	return err == nil && s.agree(r.All, s.activeKey, len(r.Missing), time.Now()), err
 }
 
-// agree reports whether all members seal with the newest key. A report of another key restarts the waiting period, but a missing
-// report does not.
+// agree reports whether all members seal with the newest key. Another key restarts the waiting period; a missing report does not.
 func (s *KeyRotation) agree(all []sealingReport, newest string, missing int, now time.Time) bool {
 	for _, a := range all {
 		if a.Key != newest {
@@ -102,8 +101,7 @@ func (s *KeyRotation) agree(all []sealingReport, newest string, missing int, now
 	return true
 }
 
-// freed reports whether the older keys have just become unnecessary: all stored secrets use the newest key, and all values that
-// clients hold have expired.
+// freed reports whether the older keys have just become unnecessary: stored secrets are resealed, and clients' values have expired.
 func (s *KeyRotation) freed(stored bool, now time.Time) bool {
 	free := stored && now.Sub(s.agreed) >= s.needed
 	return !s.free.Swap(free) && free
@@ -119,8 +117,7 @@ func (s *KeyRotation) OlderKeys() map[string]bool {
 	return all
 }
 
-// confirmationsSealedFor is how long a confirmation token may be valid, with an hour for clocks that differ. It is 0 if no project can
-// have issued one.
+// confirmationsSealedFor is a confirmation token's lifetime plus an hour of clock skew, or 0 if no project can have issued one.
 func confirmationsSealedFor(projects []tenancy.Project) time.Duration {
 	if slices.ContainsFunc(projects, func(p tenancy.Project) bool { return p.PubSub }) {
 		return domain.ConfirmationTTL + time.Hour
@@ -131,7 +128,6 @@ func confirmationsSealedFor(projects []tenancy.Project) time.Duration {
 // compareKeysEvery is how often a node compares its keys with those of the others.
 const compareKeysEvery = 20 * time.Second
 
-// sealingReport describes a node's keys to the other nodes.
 type sealingReport struct {
 	Node string `json:"node"`
 	// Key identifies the active sealing key. Two keys can have one ID, if they were created in two copies of the directory.
@@ -150,8 +146,7 @@ func newSealingReport(node string, set *keyring.Set) sealingReport {
 	return r
 }
 
-// conflicts reports whether one node cannot open what the other seals, or they have different keys under one ID. Neither happens
-// at any step of a correct rotation.
+// conflicts reports whether a node cannot open what the other seals, or one ID names two keys. A correct rotation causes neither.
 func (r sealingReport) conflicts(other sealingReport) bool {
 	for name, fingerprint := range other.Fingerprints {
 		if own, ok := r.Fingerprints[name]; ok && own != fingerprint {

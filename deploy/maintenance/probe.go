@@ -21,7 +21,6 @@ const (
 	probeFile    = "probe"
 )
 
-// prober measures the latency of small writes to the disks and to the cluster.
 type prober struct {
 	disks    space.Disks
 	key      string // of the record that is committed

@@ -35,8 +35,7 @@ const (
 	pendingInterval = 10 * time.Second
 )
 
-// Start creates the projects of access_keys and tenants.bound_only. Those that cannot be created do not stop
-// the node, and are retried in the background.
+// Start creates the projects of access_keys and tenants.bound_only. Failures do not stop the node, and are retried in the background.
 func (c *ConfiguredProjects) Start(ctx context.Context, tasks *task.Group, keys []accesskey.Key) error {
 	c.Want(keys)
 	err := c.CreatePending(ctx)
@@ -108,8 +107,7 @@ func closedProject(err error) bool {
 	return errors.Is(err, stored.ErrUnreadable) || errors.Is(err, registry.ErrRestoring)
 }
 
-// createAbsent creates a project that is missing from this node's cache. If the project exists, it is provisioned with its stored
-// limits.
+// createAbsent creates a project that this node's cache lacks. An existing one is provisioned with its stored limits.
 func createAbsent(ctx context.Context, reg *registry.Registry, p tenancy.Project) error {
 	err := reg.Create(ctx, p)
 	if errors.Is(err, tenancy.ErrExists) {

@@ -18,9 +18,8 @@ const (
 	currentEvery   = 100 * time.Millisecond
 )
 
-// balance moves replicas away if this node has more than its share and all replicas are current. JetStream places each on the
-// emptiest member that lacks the stream. So only streams that the emptiest member and its zone lack are moved; others would move
-// back.
+// balance moves replicas away if this node has more than its share and all replicas are current. JetStream places each on the emptiest
+// member that lacks the stream. So only streams that the emptiest member and its zone lack are moved; others would move back.
 func (m *Mover) balance(ctx context.Context, member *engine.Server) error {
 	m.balanced = time.Now()
 	info, err := member.Jsz(nil)

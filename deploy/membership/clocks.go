@@ -14,12 +14,10 @@ import (
 const (
 	// ClockEvery is the interval between calls of Clock.Compare.
 	ClockEvery = 10 * time.Second
-	// maxSkew is how far a clock may differ from two others that agree. Each node checks the expiry of receipt handles and tokens by
-	// its own clock.
+	// maxSkew is how far a clock may differ from two that agree. Each node expires receipt handles and tokens by its own clock.
 	maxSkew = 5 * time.Second
 )
 
-// clockReport is a node's current time.
 type clockReport struct {
 	Node string `json:"node"`
 	At   int64  `json:"at"` // nanoseconds of Unix time

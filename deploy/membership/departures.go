@@ -55,7 +55,6 @@ func changeDepartures(ctx context.Context, store *kv.Bucket, change func(departu
 	}
 }
 
-// leave records that a member has left.
 func (d departures) leave(name string) {
 	since := d[name].Since
 	if since.IsZero() {
@@ -64,7 +63,6 @@ func (d departures) leave(name string) {
 	d[name] = departure{Since: since, Left: true}
 }
 
-// anyLeaving reports whether a retirement is in progress.
 func (d departures) anyLeaving() bool {
 	for _, one := range d {
 		if !one.Left {
@@ -77,8 +75,7 @@ func (d departures) anyLeaving() bool {
 // ErrLeft stops a node that has left the cluster, and rejects its start.
 var ErrLeft = errors.New("this node has left the cluster permanently; to reuse the machine, start it with a new name and an empty data directory")
 
-// leftFile marks the data directory of a node that has left. Without it, the node would rejoin at each start before it is
-// rejected.
+// leftFile marks the data directory of a departed node, which would otherwise rejoin at each start before it is rejected.
 const leftFile = "left"
 
 // CheckNotLeft returns ErrLeft if MarkLeft has marked the data directory.

@@ -87,8 +87,7 @@ func (m *Mover) step(ctx context.Context) error {
 	return err
 }
 
-// leave moves all replicas away, and then stops the node. It waits for several empty checks, because a new replica may be placed
-// here meanwhile.
+// leave moves all replicas away and stops the node. It waits for several empty checks, as new replicas may still be placed here.
 func (m *Mover) leave(ctx context.Context, member *engine.Server) error {
 	have, err := member.Replicas()
 	if err != nil {
@@ -134,7 +133,6 @@ func (m *Mover) move(ctx context.Context, have []engine.Replica, limit int) erro
 	return errors.Join(errs...)
 }
 
-// evacuate asks JetStream to move a replica to another member.
 func (m *Mover) evacuate(ctx context.Context, r engine.Replica) error {
 	conn, err := m.o.Accounts.Connect(ctx, tenancy.ProjectID(r.Name))
 	if errors.Is(err, tenancy.ErrNoProject) {
@@ -151,8 +149,7 @@ func (m *Mover) evacuate(ctx context.Context, r engine.Replica) error {
 	return err
 }
 
-// removeDeparted removes departed members from the meta group. Only the meta leader calls it, because only it knows which peers
-// are unreachable.
+// removeDeparted removes departed members from the meta group. It runs on the meta leader, which alone knows the unreachable peers.
 func (m *Mover) removeDeparted(ctx context.Context, member *engine.Server, all departures) error {
 	info, err := member.Jsz(nil)
 	if err != nil || info.Meta == nil {

@@ -61,7 +61,6 @@ type Tracker struct {
 	encrypted map[string]bool       // by node, as last reported
 }
 
-// report is what a node sends to the trackers of other nodes.
 type report struct {
 	cluster.Node
 	memory.Report
@@ -164,15 +163,13 @@ func (p *Tracker) refreshMembers(ctx context.Context) (departures, error) {
 	return leaving, errors.Join(err, p.o.Servers.Refresh(ctx))
 }
 
-// checkDeparture returns the reason why a member may not leave now, if there is one. A departure cannot be undone, so it
-// also fails if the members cannot be determined.
+// checkDeparture returns why a member may not leave now. A departure is final, so it also fails if the members are unknown.
 func (p *Tracker) checkDeparture(ctx context.Context, name string, allowed func(cluster.State, string) error) error {
 	unknown := p.o.Servers.Refresh(ctx)
 	s, err := p.Cluster(ctx)
 	return cmp.Or(err, allowed(s, name), unknown)
 }
 
-// sum combines the reports of all nodes.
 func (p *Tracker) sum(ctx context.Context, leaving departures) (cluster.State, error) {
 	nodes, err := p.collect(ctx, "")
 	if err != nil && ctx.Err() != nil {
@@ -217,7 +214,6 @@ func (p *Tracker) RetireMember(ctx context.Context, name string) error {
 	})
 }
 
-// removePeer removes a member from the meta group.
 func (p *Tracker) removePeer(ctx context.Context, name string) error {
 	err := requestRemoval(ctx, p.o.System, name)
 	if jsclient.Code(err) == jsclient.CodeNotMember {

@@ -71,15 +71,13 @@ func (b Budget) criticalMarks() (begin, end int64) {
 	return b.runtimeLimit() * 82 / 100, b.runtimeLimit() * 77 / 100
 }
 
-// gcPercent lets a small heap grow further between collections than Go's default does. The extra room is limited, because
-// several nodes may share a machine.
+// gcPercent lets a small heap grow more than Go's default does, within a limit, because several nodes may share a machine.
 func (b Budget) gcPercent(live int64) int {
 	room := min(int64(b)/2, 512<<20)
 	return int(min(max(100*room/max(live, 1), 100), 400))
 }
 
-// TuneCollector fits the garbage collector of the whole process to the budget, until restore is called. GOMEMLIMIT and GOGC
-// in the environment take precedence.
+// TuneCollector fits the process's garbage collector to the budget until restore is called. GOMEMLIMIT and GOGC take precedence.
 func TuneCollector(b Budget) (restore func()) {
 	previous := debug.SetMemoryLimit(-1)
 	if os.Getenv("GOMEMLIMIT") == "" {
@@ -118,8 +116,7 @@ func Live() int64 {
 
 const (
 	checkEvery = 500 * time.Millisecond
-	// confirmations is how many collections free an unused block cache of nats-server: one runs its cleanup, which pools
-	// the buffer, and two empty the pool.
+	// confirmations is how many collections free an unused nats-server block cache: one pools the buffer, and two empty the pool.
 	confirmations = 3
 )
 

@@ -33,7 +33,6 @@ func newClusterLock(store *kv.Bucket, node, run string) *clusterLock {
 	return &clusterLock{store: store, node: node, run: run}
 }
 
-// acquire waits until this server may repair.
 func (l *clusterLock) acquire(ctx context.Context) (release func() error, err error) {
 	if err := l.local.Take(ctx); err != nil {
 		return nil, err

@@ -58,7 +58,6 @@ func (b *scrubbing) rebuild(ctx context.Context, k scrub.Key, ready, done func(c
 
 func (b *scrubbing) discard(k scrub.Key) error { return os.RemoveAll(b.quarantineDir(k)) }
 
-// quarantineRoot returns the directory of all quarantined replicas.
 func (b *scrubbing) quarantineRoot() string {
 	return filepath.Join(filepath.Dir(b.supervisor.Store()), "aside")
 }

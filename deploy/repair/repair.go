@@ -24,14 +24,12 @@ type Options struct {
 	Encrypted   bool                 // the stored files cannot be parsed
 	// Disk returns the state of the disk that holds a server's data.
 	Disk func(member string) disk.State
-	// Go runs work in the background. The work's context must end before a stop function of the
-	// Repairer is called.
+	// Go runs work in the background. The work's context must end before any stop function of the Repairer is called.
 	Go  func(work func(context.Context)) (wait func())
 	Log *slog.Logger
 }
 
-// Repairer repairs the replicas of one node. Its parts start as the node's start allows:
-// WatchStalls and YieldCorruptRecords before there is a quorum, StartScrub after.
+// Repairer repairs one node's replicas. WatchStalls and YieldCorruptRecords start before there is a quorum, StartScrub after.
 type Repairer struct {
 	o        Options
 	scrub    atomic.Pointer[[]serverScrub] // nil until StartScrub
@@ -70,8 +68,7 @@ const (
 	idLifetime = 2 * time.Minute
 )
 
-// BoundCatchUps restarts a server whose catch-up has filled the memory with expired deduplication IDs. The caller must call
-// stop even after an error.
+// BoundCatchUps restarts a server whose catch-up has filled memory with expired deduplication IDs. Call stop even after an error.
 func (r *Repairer) BoundCatchUps(guard *memory.Guard) (stop func(), err error) {
 	return r.startEach(func(one *engine.Supervisor) (func(), error) {
 		return r.o.Go(func(ctx context.Context) { r.boundCatchUp(ctx, one, guard) }), nil
@@ -120,8 +117,7 @@ const (
 	yieldFor   = 10 * time.Minute // by then the scrubber reads all files
 )
 
-// YieldCorruptRecords reads the files of the service's own records while the cluster elects its leaders.
-// account is the public key of the service's own account.
+// YieldCorruptRecords reads the files of the service's own records during leader election. account is the service account's public key.
 func (r *Repairer) YieldCorruptRecords(ctx context.Context, account string) error {
 	if r.o.Encrypted {
 		return nil

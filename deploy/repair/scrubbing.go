@@ -41,7 +41,6 @@ var (
 	suspectTopic = noderpc.Topic[noderpc.Raw, noderpc.Raw]{Name: "suspect", Timeout: scrubTimeout}
 )
 
-// scrubbing connects package scrub to the embedded server of this node, and to the other nodes.
 type scrubbing struct {
 	supervisor *engine.Supervisor
 	disk       func(member string) disk.State
@@ -61,8 +60,7 @@ type ScrubOptions struct {
 	Busy                      func() bool
 }
 
-// StartScrub compares the replicas with those of other servers and rebuilds corrupt ones. It also restarts a server
-// whose replicas are stuck in recovery mode. The caller must call stop even after an error.
+// StartScrub rebuilds corrupt replicas, and restarts a server whose replicas are stuck in recovery mode. Call stop even after an error.
 func (r *Repairer) StartScrub(o ScrubOptions) (stop func(), err error) {
 	var all []serverScrub
 	stop, err = r.startEach(func(one *engine.Supervisor) (func(), error) {
@@ -76,7 +74,6 @@ func (r *Repairer) StartScrub(o ScrubOptions) (stop func(), err error) {
 	return stop, err
 }
 
-// serverScrub compares and repairs the replicas of one server.
 type serverScrub struct {
 	member string
 	*scrub.Scrubber
@@ -124,7 +121,6 @@ func (r *Repairer) scrubMember(one *engine.Supervisor, o ScrubOptions) (*scrub.S
 	}, nil
 }
 
-// scrubReport is one part of a node's report on its replicas.
 type scrubReport struct {
 	Replicas []scrub.Replica `json:"r,omitempty"`
 	Sums     []scrub.Sum     `json:"s,omitempty"`
@@ -211,8 +207,7 @@ func (b *scrubbing) stepDown(k scrub.Key) error {
 	return m.StepAside(k.Account, k.Stream)
 }
 
-// Suspect asks all nodes to compare their replicas soon, because a reader has found something
-// wrong. It does not wait.
+// Suspect asks all nodes to compare their replicas soon, because a reader has found something wrong. It does not wait.
 func (r *Repairer) Suspect() {
 	select {
 	case r.suspects <- struct{}{}:
@@ -241,7 +236,6 @@ func (r *Repairer) forwardSuspicions(ctx context.Context, nodes *noderpc.Endpoin
 	}
 }
 
-// scrubbers returns the scrubbers of this node's servers.
 func (r *Repairer) scrubbers() []serverScrub {
 	if all := r.scrub.Load(); all != nil {
 		return *all

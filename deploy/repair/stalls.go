@@ -20,8 +20,7 @@ import (
 const (
 	stallsSubject = "dms.stalled"
 	stallsEvery   = 2 * time.Second
-	// stalledChecks is how many consecutive checks must find a replica stalled. The first is 5 s after startup, and an election takes
-	// up to 9 s.
+	// stalledChecks consecutive checks must find a replica stalled. The first is 5 s after startup; an election takes up to 9 s.
 	stalledChecks = 5
 	// aloneChecks is how many more checks it waits if both other replicas are intact: enough for three elections.
 	aloneChecks   = 15
@@ -43,10 +42,8 @@ type stalls struct {
 	seen map[stall]stallState
 }
 
-// stall names a stalled stream.
 type stall struct{ account, stream string }
 
-// stallState tracks one stalled replica.
 type stallState struct {
 	engine.Stalled
 	times   int
@@ -141,8 +138,7 @@ func (s *stalls) report() stallReport {
 	return w
 }
 
-// intactReplicas lists this node's intact replicas of the leaderless streams in a request. For each it reports the range that the
-// stalled replica lacks.
+// intactReplicas lists this node's intact replicas of a request's leaderless streams, with the range that the stalled replica lacks.
 func (s *stalls) intactReplicas(request []byte) []engine.Whole {
 	var other stallReport
 	m := s.supervisor.Server()
@@ -174,8 +170,7 @@ func (s *stalls) respond(m *nats.Msg) {
 	}
 }
 
-// compare collects the reports of all nodes. The most complete stalled replica of a stream resumes, unless another replica has
-// messages in its gap.
+// compare collects all nodes' reports. A stream's most complete stalled replica resumes, unless another has messages in its gap.
 func (s *stalls) compare(ctx context.Context, requests <-chan *nats.Msg) {
 	all, err := s.ask(ctx, requests)
 	if err != nil {
@@ -213,8 +208,7 @@ func (s *stalls) compare(ctx context.Context, requests <-chan *nats.Msg) {
 	}
 }
 
-// due reports whether the replica should resume now. Two intact replicas first get time to elect a leader, whose Raft log may fill
-// the gap.
+// due reports whether to resume now. Two intact replicas first get time to elect a leader, whose Raft log may fill the gap.
 func (l *stallState) due(all map[string]stallReport, peers []string) bool {
 	if !mayResume(all, peers, l.Stalled) {
 		l.allowed = 0
@@ -253,8 +247,7 @@ func mayResume(all map[string]stallReport, peers []string, own engine.Stalled) b
 	return len(hasNone) >= engine.Replicas && !slices.ContainsFunc(peers, func(id string) bool { return !hasNone[id] })
 }
 
-// ask returns the reports that arrive in time, by node. It serves requests meanwhile, because other nodes may ask at the same
-// time.
+// ask returns the timely reports by node. It serves requests meanwhile, because other nodes may ask at the same time.
 func (s *stalls) ask(ctx context.Context, requests <-chan *nats.Msg) (map[string]stallReport, error) {
 	responses := make(chan *nats.Msg, max(64, 2*len(s.nodes.Names())))
 	inbox := s.conn.NewInbox()

@@ -54,7 +54,6 @@ func NewClient(dir string) (*Client, error) {
 	}, nil
 }
 
-// statusError is an error response of the API server.
 type statusError struct {
 	code int
 	text string
@@ -115,7 +114,6 @@ func (c *Client) call(ctx context.Context, method, path string, body, out any) e
 	return json.Unmarshal(text, out)
 }
 
-// object is a JSON object in a request.
 type object = map[string]any
 
 type metadata struct {

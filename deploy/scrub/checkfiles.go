@@ -11,8 +11,7 @@ import (
 	"path/filepath"
 )
 
-// compressed begins a block that an earlier version has compressed. Its records cannot be read here.
-// Source: nats-server v2.15.3, server/filestore.go, MarshalMetadata.
+// compressed starts an earlier version's compressed block, unreadable here (nats-server v2.15.3, server/filestore.go, MarshalMetadata).
 var compressed = []byte("cmp\x01")
 
 // checkFiles is readSums for a stream with interior deletes. Each replica compacts its files independently, so
@@ -63,7 +62,6 @@ func Check(ctx context.Context, store string, k Key) (string, error) {
 	return firstBad(sums), err
 }
 
-// endOfHeaders is the empty line after the headers.
 var endOfHeaders = []byte("\r\n\r\n")
 
 // wrongHeaderLength returns the offset of a record's header length and the correct value, if the stored one is wrong. It is the one
@@ -82,7 +80,6 @@ func (r record) wrongHeaderLength() (at int, right uint32, wrong bool) {
 	return at, uint32(len(headers) + len(endOfHeaders)), found
 }
 
-// sequenceAt is where a record has its sequence.
 const sequenceAt = 4
 
 // rightSequence returns the sequence with which a corrupt record matches its checksum: the one that was expected, or its own except for one

@@ -31,8 +31,7 @@ func (s *Scrubber) compare(ctx context.Context) {
 	}
 }
 
-// compareAtStart compares the replicas as soon as all nodes report theirs. Messages that are
-// missing at the front of a stream do not show in its files.
+// compareAtStart compares replicas once all nodes report theirs, because files do not show messages missing at a stream's front.
 func (s *Scrubber) compareAtStart(ctx context.Context) {
 	if s.o.AtStart <= 0 {
 		return
@@ -74,8 +73,7 @@ func (s *Scrubber) pass(ctx context.Context) error {
 				continue
 			}
 			suspect, wrong := suspect(r, theirs, now, s.o.Slack)
-			// If the difference changes, it is not the same corruption, unless messages are missing in
-			// between.
+			// If the difference changes, it is not the same corruption, unless messages are missing in between.
 			if !wrong || check > 1 && suspect.checks > 2 && seen[r.Key].what != suspect.what {
 				continue
 			}
@@ -126,7 +124,6 @@ func (s *Scrubber) others(ctx context.Context, about *SumsRequest) ([]Report, er
 	return others, err
 }
 
-// otherReplicas is how many replicas of a stream there are beside the own one.
 const otherReplicas = 2
 
 // trustedReplicas returns the replicas of other nodes that these do not suspect.

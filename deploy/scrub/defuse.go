@@ -17,13 +17,10 @@ import (
 // takes about a second to iterate over that many sequences.
 const farAway = 1 << 24
 
-// TruncateCorrupt truncates files before corrupt sequences that would keep a server from ever starting. No server
-// may use the store. Before the server checks the checksum of a record, it iterates over all sequences
-// up to that of the record. If a high bit of a sequence is flipped, this never finishes.
-// TruncateCorrupt clears the length of such a record, so the server treats it as the end of the file, and the
-// rest is rebuilt. It also repairs smaller sequence errors and corrupt header lengths.
-// TruncateCorrupt reads the newest files first, until the timeout.
-// Source: nats-server v2.15.3, server/filestore.go, indexCacheBuf.
+// TruncateCorrupt repairs files, newest first, until the timeout. No server may use the store. The server iterates up to a record's
+// sequence before it checks the checksum, so a flipped high bit blocks its start forever. Clearing the record's length ends the file there,
+// and the rest is rebuilt. Smaller sequence errors and corrupt header lengths are repaired too. Source: nats-server v2.15.3,
+// server/filestore.go, indexCacheBuf.
 func TruncateCorrupt(store string, within time.Duration, log *slog.Logger) error {
 	end := time.Now().Add(within)
 	var paths []string

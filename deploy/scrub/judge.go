@@ -21,8 +21,7 @@ type Replica struct {
 	Last     uint64 `json:"l"`
 	Messages uint64 `json:"n"`
 	Bytes    uint64 `json:"b"`
-	// FirstAt is when the first message was stored, in nanoseconds of Unix time; 0 when there is
-	// none.
+	// FirstAt is when the first message was stored, in nanoseconds of Unix time; 0 when there is none.
 	FirstAt int64 `json:"t,omitempty"`
 	Led     bool  `json:"d,omitempty"` // by this node
 	// Whole streams lose messages only at their front, so that any gap is corruption.
@@ -42,8 +41,7 @@ func (r Replica) holes() uint64 {
 	return 0
 }
 
-// lacksFront reports whether the replica begins later than the other, although the first message of
-// the other is not about to expire. Clocks may differ by slack.
+// lacksFront reports whether the replica starts after the other's first message, which is not about to expire. slack is clock skew.
 func (r Replica) lacksFront(o Replica, now time.Time, slack time.Duration) bool {
 	if o.Messages == 0 || r.First <= o.First || o.FirstAt <= 0 {
 		return false
@@ -56,13 +54,11 @@ type suspicion struct {
 	what string
 	// checks is how often in a row the difference must be seen.
 	checks int
-	// A lasting difference must also be there, unchanged, for as long as clocks may differ. Each
-	// replica removes messages with their own TTL by its own clock.
+	// A lasting difference must stay unchanged for the maximum clock skew: each replica applies message TTLs by its own clock.
 	lasting bool
 }
 
-// suspect compares a replica with those of all other nodes. Replicas that are only behind are not
-// suspect. Clocks may differ by slack.
+// suspect compares a replica with all others. A replica that is only behind is not suspect. slack is the clock skew.
 func suspect(own Replica, others []Replica, now time.Time, slack time.Duration) (suspicion, bool) {
 	if slices.ContainsFunc(others, func(o Replica) bool { return o.Created != own.Created }) {
 		return suspicion{}, false // the name has been given to a new stream
@@ -93,8 +89,7 @@ func suspect(own Replica, others []Replica, now time.Time, slack time.Duration) 
 		own.Last, own.Messages, own.Bytes, a.Messages, a.Bytes), checks: 3, lasting: !own.Whole}, true
 }
 
-// differ describes the first range in which a replica differs from both others, or returns "".
-// Ranges that do not end alike are left out: they are being written, or expire.
+// differ describes the first range that differs from both others, or returns "". It skips ranges still being written or expiring.
 func differ(own []Sum, others [][]Sum) string {
 	theirs := make([]map[uint64]Sum, len(others))
 	for i, all := range others {

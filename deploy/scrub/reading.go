@@ -108,8 +108,7 @@ func (s *Scrubber) readAll(ctx context.Context, from *cursor) error {
 	return failed
 }
 
-// readAtStart reads as many streams as it has time for. The checksums in the files reveal corruption
-// without the other nodes. Those are then queried, too.
+// readAtStart reads as many streams as time allows. Local checksums reveal corruption; the other nodes are queried afterwards.
 func (s *Scrubber) readAtStart(ctx context.Context) error {
 	if s.o.AtStart <= 0 || s.o.Unreadable {
 		return nil
@@ -143,14 +142,12 @@ func (s *Scrubber) readAtStart(ctx context.Context) error {
 const rateAtStart = 256 << 20 // bytes a second
 
 const (
-	// confirmTries is how often the others are asked for their checksums of a stream, and confirmEvery
-	// the pause between.
+	// confirmTries is how often the others are asked for their checksums of a stream, and confirmEvery the pause between.
 	confirmTries = 10
 	confirmEvery = time.Second
 )
 
-// examine reads a stream that the server reports as corrupt. If files cannot be read, it trusts
-// that report.
+// examine reads a stream that the server reports as corrupt. If files cannot be read, it trusts that report.
 func (s *Scrubber) examine(ctx context.Context, stream string) error {
 	own, err := s.o.Replicas()
 	if err != nil {
@@ -237,8 +234,7 @@ func (s *Scrubber) readWanted(ctx context.Context, k Key) error {
 	return nil
 }
 
-// compareSums finds ranges that differ from both others. It reads the files again before it
-// reports them.
+// compareSums finds ranges that differ from both others. It reads the files again before it reports them.
 func (s *Scrubber) compareSums(ctx context.Context, own []Replica, p *throttle) error {
 	for _, r := range own {
 		s.mu.Lock()

@@ -33,7 +33,6 @@ const (
 	tombstone   = uint64(1) << 62
 )
 
-// record is one record of a block.
 type record struct {
 	seq  uint64
 	gone bool   // erased, or a mark that something was deleted
@@ -46,8 +45,7 @@ var (
 	errCorrupt = errors.New("a record is corrupt")
 )
 
-// checksums returns the hash for the records of one file. Its key is derived from the name of the
-// stream and the number of the file.
+// checksums returns the hash for one file's records, keyed by the stream's name and the file's number.
 func checksums(stream string, number uint64) (hash.Hash, error) {
 	key := sha256.Sum256(fmt.Appendf(nil, "%s-%d", stream, number))
 	h, err := highwayhash.NewDigest64(key[:])
@@ -57,8 +55,7 @@ func checksums(stream string, number uint64) (hash.Hash, error) {
 	return h, nil
 }
 
-// recordAt reads the record that begins at an offset of a block. It checks the checksum unless
-// check is nil. errCut may mean that the record is being written.
+// recordAt reads the record at an offset, and checks its checksum unless check is nil. errCut may mean a write in progress.
 func recordAt(block []byte, at int, check hash.Hash) (record, error) {
 	b := block[at:]
 	if len(b) < headLength {

@@ -15,8 +15,7 @@ const (
 	checkEvery   = 500 * time.Millisecond
 	// stepLimit is how long another replica may take to become the leader.
 	stepLimit = 20 * time.Second
-	// maxRebuilds is how often one stream is rebuilt by one process. If it differs even then, the
-	// cause is not disk corruption.
+	// maxRebuilds is how often one stream is rebuilt by one process. If it differs even then, the cause is not disk corruption.
 	maxRebuilds = 5
 )
 
@@ -70,7 +69,6 @@ func (s *Scrubber) finish(k Key) {
 	delete(s.removed, k)
 }
 
-// mark sets the state of the open finding of a stream.
 func (s *Scrubber) mark(k Key, state string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -91,9 +89,8 @@ var (
 	errHealthy = errors.New("a rebuild needs two healthy replicas")
 )
 
-// repair rebuilds a replica if both others are sound and this one does not lead. Then it waits
-// until the replica has all that the others have. It removes the files only once for each finding.
-// After that the replica catches up, however long it takes.
+// repair rebuilds a replica that does not lead, if both others are sound, and waits without a limit until it has caught up. It removes the
+// files only once for each finding.
 func (s *Scrubber) repair(ctx context.Context, k Key) error {
 	if s.removed[k] {
 		ctx, cancel := context.WithTimeout(ctx, stepLimit)
@@ -135,9 +132,8 @@ func (s *Scrubber) awaitEqual(ctx context.Context, k Key) error {
 	return until(ctx, func() error { return s.equal(ctx, k) })
 }
 
-// awaitSound waits until both others are intact, and each has all that either of them had a moment
-// before. Every confirmed message is on two of the three replicas, and so on at least one of these
-// two, and then on both. So this replica is not needed.
+// awaitSound waits until both others are intact, and each has all that either had a moment before. Every confirmed message is on two of
+// three replicas, so it is then on both, and this replica is not needed.
 func (s *Scrubber) awaitSound(ctx context.Context, k Key) error {
 	ctx, cancel := context.WithTimeout(ctx, stepLimit)
 	defer cancel()
@@ -173,8 +169,7 @@ func (s *Scrubber) theirs(ctx context.Context, k Key) ([]Replica, error) {
 	return theirs, nil
 }
 
-// sound returns why a replica cannot be rebuilt from the others, or nil. before and now are their
-// replicas a moment ago and now.
+// sound returns why a replica cannot be rebuilt from the others, given their earlier and current replicas, or nil.
 func sound(own Replica, before, now []Replica, at time.Time, slack time.Duration) error {
 	var last uint64
 	for _, r := range before {
@@ -226,8 +221,7 @@ func (s *Scrubber) follows(ctx context.Context, k Key) (Replica, error) {
 	}
 }
 
-// own returns this node's replica. The error is errGone if no node has one, and errAbsent if only
-// this node has none: that happens while a server starts, and after the files were removed.
+// own returns this node's replica, errGone if no node has one, or errAbsent if only this node lacks it (at a start, or once removed).
 func (s *Scrubber) own(ctx context.Context, k Key) (Replica, error) {
 	all, err := s.o.Replicas()
 	if err != nil {

@@ -16,8 +16,7 @@ import (
 	"dms/tenancy/base/tick"
 )
 
-// Report is a node's report on its replicas: their state or, if the request was about one
-// stream, that stream's checksums.
+// Report has the state of a node's replicas or, for a request about one stream, that stream's checksums.
 type Report struct {
 	Replicas []Replica
 	Sums     []Sum // nil if no stream was requested, or the node has not read it
@@ -37,16 +36,14 @@ type Options struct {
 	Replicas func() ([]Replica, error)
 	// Store is the directory of the store, below which streams have their files.
 	Store string
-	// Others queries the other nodes, for the checksums of a stream unless about is nil. Those that have a
-	// replica must respond before it is checked.
+	// Others queries the other nodes, for a stream's checksums unless about is nil. A check needs responses from all replicas.
 	Others func(ctx context.Context, about *SumsRequest) ([]Report, error)
 	Nodes  func() int // the current number of other nodes
 
 	// StepDown makes this node give up leadership of a stream and of its consumers.
 	StepDown func(Key) error
-	// Rebuild removes the replica, and returns when the server runs again. First it calls ready,
-	// which returns an error if the replica must stay. Afterwards it calls done, which returns when
-	// the replica is intact again. Meanwhile no other node rebuilds a replica.
+	// Rebuild calls ready, whose error keeps the replica, removes the replica, and calls done, which waits until it is intact. It returns
+	// when the server runs again. Meanwhile no other node rebuilds a replica.
 	Rebuild func(ctx context.Context, k Key, ready, done func(context.Context) error) error
 	// Discard deletes the files that Rebuild has removed. It is called when the new replica is complete.
 	Discard func(Key) error
@@ -55,8 +52,7 @@ type Options struct {
 	// CursorFile, if set, stores the position of the scheduled read, so that it resumes after a restart.
 	CursorFile string
 
-	// AtStart is for how long messages are read right after the start. They are read much faster
-	// than later, so that a corrupt replica does not lead first.
+	// AtStart is the duration of the fast read after a start, which keeps a corrupt replica from leading first.
 	AtStart        time.Duration
 	Every          time.Duration // between comparisons of the replicas' states; 0 is a minute
 	ReadEvery      time.Duration // between readings of all files; 0 is a day
@@ -74,8 +70,7 @@ const (
 	defaultReadEvery = 24 * time.Hour
 	defaultRate      = 5 << 20
 	defaultSlack     = 10 * time.Minute
-	// firstReading is when all files are read first. It is short, so that nodes which start often
-	// read them at all.
+	// firstReading is when all files are read first. It is short, so that nodes which start often read them at all.
 	firstReading = 10 * time.Minute
 	// again is the time between two checks of a suspicious replica.
 	again = 2 * time.Second
@@ -122,8 +117,7 @@ type Scrubber struct {
 	torn  chan string   // requests a check of the named stream
 	first chan struct{} // closed when replicas have been compared after the start
 
-	// Only the goroutine that compares uses these: how often replicas were removed, which of them
-	// are not intact yet, and differences that clocks may explain.
+	// Only the comparing goroutine uses these: rebuild counts, unfinished rebuilds, and differences that clock skew may explain.
 	rebuilds map[Key]int
 	removed  map[Key]bool
 	lasting  map[Key]since
@@ -160,8 +154,7 @@ func Start(o Options) (*Scrubber, error) {
 	return s, nil
 }
 
-// Close stops the scrubbing and waits for it. If a replica is being rebuilt, JetStream continues
-// the rebuild.
+// Close stops the scrubbing and waits for it. If a replica is being rebuilt, JetStream continues the rebuild.
 func (s *Scrubber) Close() {
 	s.stop()
 	s.work.Wait()

@@ -19,8 +19,7 @@ import (
 // rangeLength is how many sequences one checksum covers.
 const rangeLength = 4096
 
-// Sum is the checksum of at most 4096 consecutive messages, all within one range of that
-// length. Stored messages never change, so all replicas of a stream have the same checksums.
+// Sum is the checksum of consecutive messages in one range of 4096. Messages are immutable, so all replicas have the same sums.
 type Sum struct {
 	From uint64 `json:"f"`
 	To   uint64 `json:"e"`
@@ -63,13 +62,11 @@ func (p *throttle) read(ctx context.Context, n int) error {
 	return sleep(ctx, owed)
 }
 
-// settle is how long a file must stay the same before a truncated record counts as corrupt. Before that,
-// a write may be in progress.
+// settle is how long a file must stay unchanged before a truncated record counts as corrupt, not as a write in progress.
 const settle = 2 * time.Second
 
-// readSums reads all blocks of a stream and returns the checksums of its messages, from first on. If
-// messages up to last are missing, an entry reports that. A stream without blocks has no checksums, also if it
-// is being deleted. If it is interrupted, it returns the completed ranges with the error.
+// readSums returns the checksums of a stream's messages from first on; an entry reports those missing up to last. A stream without blocks,
+// as during its deletion, has none. If interrupted, it returns the completed ranges with the error.
 func readSums(ctx context.Context, stream, dir string, first, last uint64, p *throttle) ([]Sum, error) {
 	blocks, err := listBlocks(dir)
 	if err != nil {
@@ -99,7 +96,6 @@ func readSums(ctx context.Context, stream, dir string, first, last uint64, p *th
 	return s.all, nil
 }
 
-// blockFile is a file of a stream's messages.
 type blockFile struct {
 	number uint64
 	path   string
@@ -127,7 +123,6 @@ func listBlocks(dir string) ([]blockFile, error) {
 	return all, nil
 }
 
-// summing goes through the messages of a stream.
 type summing struct {
 	first   uint64 // earlier messages have expired
 	reached uint64 // the last message seen
@@ -164,9 +159,8 @@ func (s *summing) block(ctx context.Context, path string, check hash.Hash, newes
 	return p.read(ctx, len(data))
 }
 
-// readBlock reads a file up to the first record that cannot be read, and describes the fault in
-// it. In the newest file, that record may still be in progress. Then it counts only if it is still there when the
-// file is read again: truncated in a file that does not change any more, or corrupt.
+// readBlock reads a file up to the first unreadable record, and describes the fault. In the newest file a write may be in progress, so the
+// record counts only if a second read finds it corrupt, or truncated in an unchanged file.
 func readBlock(ctx context.Context, path string, check hash.Hash, newest bool) (data []byte, cut, err error) {
 	data, err = os.ReadFile(path)
 	if err != nil || isCompressed(data) {

@@ -18,7 +18,6 @@ type summed struct {
 	sums []Sum
 }
 
-// firstBad describes the first unreadable range.
 func firstBad(sums []Sum) string {
 	if i := slices.IndexFunc(sums, func(one Sum) bool { return one.Bad != "" }); i >= 0 {
 		return sums[i].Bad
@@ -26,7 +25,6 @@ func firstBad(sums []Sum) string {
 	return ""
 }
 
-// readFiles returns the checksums of a replica.
 func (s *Scrubber) readFiles(ctx context.Context, r Replica, p *throttle) ([]Sum, error) {
 	dir := filepath.Join(StreamDir(s.o.Store, r.Key), "msgs")
 	if !r.Whole {
@@ -41,8 +39,7 @@ func (s *Scrubber) checksumStream(ctx context.Context, r Replica, p *throttle) (
 	return bad, errors.Join(err, context.Cause(ctx))
 }
 
-// sumUpEach reads the files of the streams, until the context ends, and keeps the checksums. It reports
-// corruption to the callback, and returns how many streams it has read.
+// sumUpEach reads and keeps the streams' checksums until ctx ends, reports corruption to the callback, and returns how many it read.
 func (s *Scrubber) sumUpEach(ctx context.Context, own []Replica, p *throttle, corrupt func(Replica, string) error) (streams int, failed error) {
 	var read []summed
 	kept := time.Now()

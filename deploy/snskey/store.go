@@ -44,7 +44,6 @@ type record struct {
 	Certificates [][]byte `json:"certificates"` // DER; the first belongs to Key
 }
 
-// state is a decoded record.
 type state struct {
 	record
 	revision uint64

@@ -52,8 +52,7 @@ func WatchDisks(c config.Config, log *slog.Logger) (all Disks, err error) {
 	return all, nil
 }
 
-// groupByDisk takes each server's directory, and returns the servers by the directory in which their
-// disk is watched. That is root, unless the server's directory is on another device.
+// groupByDisk groups the servers by the directory in which their disk is watched: root, unless theirs is on another device.
 func groupByDisk(root string, dirs map[string]string, device func(string) (uint64, error)) (map[string][]string, error) {
 	rootDevice, err := device(root)
 	if err != nil {

@@ -21,8 +21,7 @@ var (
 	streamsTopic = noderpc.Topic[tenancy.ProjectID, map[string]int64]{Name: "held.streams"}
 )
 
-// Serve reports the usage of projects to other nodes. It serves both topics, because the number of members can change.
-// The caller must call a non-nil stop even after an error.
+// Serve reports project usage to other nodes on both topics, as the member count can change. Call a non-nil stop even after an error.
 func (u *Usage) Serve() (stop func(), err error) {
 	stopTotal, err := totalTopic.Serve(u.Nodes, u.heldSoFar)
 	if err != nil {
@@ -43,8 +42,7 @@ func (u *Usage) ProjectBytes(ctx context.Context, project tenancy.ProjectID) (in
 	return u.MaxUsage(ctx, project)
 }
 
-// MaxUsage returns how much a project stores, according to its most complete replicas. Every message is on at least two
-// nodes, so one member may fail to respond.
+// MaxUsage returns a project's size by its most complete replicas. Every message is on two nodes, so one member may fail to respond.
 func (u *Usage) MaxUsage(ctx context.Context, project tenancy.ProjectID) (int64, error) {
 	if u.Nodes.Count() > config.Replicas {
 		return u.sumStreams(ctx, project)
@@ -98,7 +96,6 @@ func (u *Usage) Held(project tenancy.ProjectID) (limit int64, err error) {
 	return limit, err
 }
 
-// heldByStream returns how much the project stores on this node, by stream.
 func (u *Usage) heldByStream(project tenancy.ProjectID) (map[string]int64, error) {
 	account, err := u.Accounts.ID(project)
 	if err != nil {

@@ -120,7 +120,6 @@ func (c *Queues) projectStats(ctx context.Context, id tenancy.ProjectID, streams
 	return all, err
 }
 
-// reportPart is a part of a node's report about its streams.
 type reportPart struct {
 	Run     string                `json:"run"`
 	Streams []mapping.StreamStats `json:"logs,omitempty"`
@@ -150,7 +149,6 @@ func splitReport(run string, streams []mapping.StreamStats, traffic []sample.Cou
 	return parts
 }
 
-// projectConcurrency is how many projects are read at the same time.
 const projectConcurrency = 4
 
 // forEachProject gives each project two thirds of the time that the sample has left. A slow project then gets a gap, and there is

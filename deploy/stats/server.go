@@ -38,8 +38,7 @@ func DescribeServer(p servers.State, to *cluster.Member) error {
 	return nil
 }
 
-// readServer returns a server's project streams from memory, for one account or for all. If state is not nil, it adds the server's
-// metrics to it.
+// readServer returns a server's project streams from memory, for one account or all. It adds the server's metrics to a non-nil state.
 func readServer(m *engine.Server, account string, state *monitor.Node) ([]mapping.StreamStats, error) {
 	info, err := m.Jsz(&server.JSzOptions{Account: account, Streams: true, Consumer: true, Limit: 1 << 20})
 	if err != nil {
@@ -88,7 +87,6 @@ func readServer(m *engine.Server, account string, state *monitor.Node) ([]mappin
 	return all, nil
 }
 
-// replicaLeader is the part of engine.Server that countReplicas uses.
 type replicaLeader interface {
 	Name() string
 	FollowerLag(group, peer string) (lag time.Duration, catchingUp bool)
@@ -135,8 +133,7 @@ func countReplicas(state *monitor.Node, c *server.ClusterInfo, member replicaLea
 	return true
 }
 
-// A follower that lacks only the latest writes is current, because confirmed writes are on two replicas and it can take over
-// promptly.
+// A follower that lacks only the latest writes is current: confirmed writes are on two replicas, and it can take over promptly.
 const (
 	maxLag     = time.Second
 	maxMissing = 1000 // log entries, or messages of a stream that is being copied

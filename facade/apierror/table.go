@@ -23,8 +23,7 @@ type Row struct {
 // Text returns the code in the form that current clients read, for example "DMS.10240017".
 func (r Row) Text() string { return r.prefix + r.digits() }
 
-// LegacyText returns the code in the form that older clients read: the number alone, or the whole code for gateway errors, whose
-// numbers are not unique.
+// LegacyText returns the code for older clients: the number alone, or the whole code for gateway errors, whose numbers are not unique.
 func (r Row) LegacyText() string {
 	if r.prefix == gateway {
 		return r.Text()

@@ -67,8 +67,7 @@ func (e *Endpoint) protocolOf(version string) Protocol {
 	return Protocol{version, e.SQS}
 }
 
-// recordAPI records the API of a finished request, for its span. It records none for an unknown action, so that clients cannot choose
-// span names.
+// recordAPI records a finished request's API for its span, unless the action is unknown: clients must not choose span names.
 func (p *Protocol) recordAPI(info *middleware.Info) {
 	if _, known := p.api.Actions[info.Action]; known {
 		info.AWSService = p.api.Name
@@ -86,8 +85,7 @@ var (
 	accountPath  = regexp.MustCompile(`^/[0-9]{12}/?$`)
 )
 
-// isRoot reports whether the path is that of the endpoint itself. Setups for emulators append an account number, which is ignored:
-// the credential selects the project.
+// isRoot matches the endpoint's path. It ignores the account number that emulator setups append: the credential selects the project.
 func isRoot(r *http.Request) bool { return r.URL.Path == "/" || accountPath.MatchString(r.URL.Path) }
 
 // Matches reports whether a request is for the AWS endpoint. No other route has these URLs.

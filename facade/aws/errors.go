@@ -56,7 +56,6 @@ func Translate(err error) *awserr.Error {
 	return &awserr.Error{Kind: kind, Message: message}
 }
 
-// sqsKind returns the SQS error kind for an error code.
 func sqsKind(code errcode.Code, err error) awserr.Kind {
 	switch code {
 	case errcode.QueueNotFound, errcode.GroupNotFound:
@@ -94,7 +93,6 @@ func sqsKind(code errcode.Code, err error) awserr.Kind {
 	return awserr.InvalidParameterValue
 }
 
-// xmlError is an error in the Query protocol.
 type xmlError struct {
 	XMLName   xml.Name `xml:"ErrorResponse"`
 	Namespace string   `xml:"xmlns,attr"`

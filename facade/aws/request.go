@@ -48,13 +48,11 @@ type Request struct {
 	Form url.Values // of the Query protocol
 }
 
-// isJSON reports whether a request is one of the JSON protocol. The content type decides, since some clients send the header of
-// that protocol with forms.
+// isJSON detects the JSON protocol by the content type, since some clients send that protocol's header with forms.
 func isJSON(r *http.Request) bool {
 	return strings.HasPrefix(strings.ToLower(r.Header.Get("Content-Type")), jsonType)
 }
 
-// unknown returns the error for an unknown action.
 func (r Request) unknown() error {
 	if r.JSON {
 		return awserr.ErrUnknownOperation

@@ -21,12 +21,10 @@ import (
 type Options struct {
 	Endpoint string // base URL of the service, for example https://dms.example.org
 	Project  string // id of the project, 32 hexadecimal digits
-	// Token returns the credential of a request. It is called for every request, so that it can
-	// renew the credential.
+	// Token returns the credential of a request. It is called for every request, so that it can renew the credential.
 	Token func(context.Context) (string, error)
-	// HTTP does the requests. nil means a client without a time limit, because consuming waits for
-	// up to a minute. Contexts limit the time of requests. New copies the client, and the copy follows
-	// no redirects, which would forward the token.
+	// HTTP sends the requests. nil means no time limit but the context's, because consuming waits for up to a minute. New copies the client
+	// and disables redirects, which would forward the token.
 	HTTP *http.Client
 }
 
@@ -80,7 +78,6 @@ func (e *Error) Error() string {
 	return text
 }
 
-// largestResponse is how many bytes of a response are read.
 const largestResponse = 64 << 20
 
 // Call does a request for which there is no function here. The path is below that of the project, or begins with /admin.

@@ -35,7 +35,6 @@ const (
 
 var hashedName = regexp.MustCompile(`^assets/(?:.*/)?[^/]+-[A-Za-z0-9_-]{8,}\.[a-z0-9.]+$`)
 
-// application is the built application, in memory.
 type application struct {
 	files map[string]file
 	page  [][]byte // index.html, split at the nonce placeholders; nil if nothing was built
@@ -151,8 +150,7 @@ func (f file) serve(w http.ResponseWriter, r *http.Request) {
 	_ = middleware.WriteBody(w, http.StatusOK, f.kind, v.body) // the client may have disconnected
 }
 
-// accepts reports whether Accept-Encoding permits the encoding. It must name the encoding, or "*",
-// with a weight that is not zero.
+// accepts reports whether Accept-Encoding permits the encoding. It must name the encoding, or "*", with a weight that is not zero.
 func accepts(values []string, encoding string) bool {
 	any := false
 	for _, value := range values {

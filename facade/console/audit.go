@@ -20,8 +20,7 @@ const (
 )
 
 const (
-	// recordWithin is how long a person waits for a record at most. After that, it is written
-	// later.
+	// recordWithin is how long a person waits for a record at most. After that, it is written later.
 	recordWithin = 5 * time.Second
 	// maxTrails is in how many projects one sign-in is recorded.
 	maxTrails = 50
@@ -29,15 +28,13 @@ const (
 
 // Trail records sign-ins and sign-outs.
 type Trail interface {
-	// Write returns when the record is on disk. If there is no such project, the error wraps
-	// tenancy.ErrNoProject.
+	// Write returns when the record is on disk. If there is no such project, the error wraps tenancy.ErrNoProject.
 	Write(context.Context, tenancy.ProjectID, audit.Record) error
 	// Note counts and does not wait.
 	Note(tenancy.ProjectID, audit.Kind, audit.Count)
 }
 
-// record writes a user's action to the audit trails of their projects. Users can sign in and
-// out even if that fails.
+// record writes a user's action to their projects' audit trails. A failure does not block signing in or out.
 func (c *Console) record(ctx context.Context, action string, id tenancy.Identity) {
 	if c.o.Trail == nil {
 		return

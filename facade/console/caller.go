@@ -16,17 +16,14 @@ import (
 )
 
 const (
-	// refreshBefore is how long before they expire tokens are renewed, at most half their lifetime.
-	// refreshFor is how long one node keeps the others from doing so.
+	// refreshBefore is how early tokens are renewed, at most half their lifetime. refreshFor is how long one node excludes the others.
 	refreshBefore = 2 * time.Minute
 	refreshFor    = 20 * time.Second
 	refreshPoll   = 200 * time.Millisecond
 )
 
-// Caller returns the identity of the session of the request's cookie, and false if there is
-// no cookie. If the session has ended, the error wraps tenancy.ErrExpired. If that cannot be known
-// now, it wraps tenancy.ErrUnavailable, and otherwise tenancy.ErrUnauthenticated. The caller must
-// check that the request comes from this site.
+// Caller returns the identity of the cookie's session, and false without a cookie. The error wraps tenancy.ErrExpired (session ended),
+// ErrUnavailable (unknown now) or ErrUnauthenticated. The caller must check that the request comes from this site.
 func (c *Console) Caller(r *http.Request) (tenancy.Identity, bool, error) {
 	secret := c.cookie(r, sessionCookie)
 	if secret == "" {
@@ -87,8 +84,7 @@ func (c *Console) verify(ctx context.Context, one tenancy.Session) (tenancy.Iden
 	return id, expires, err
 }
 
-// judge determines which token identifies the caller. It should be the access token, but some
-// providers issue access tokens that only they can read.
+// judge selects the token that identifies the caller: the access token, unless only the provider can read it.
 func (c *Console) judge(ctx context.Context, p *provider, one tenancy.Session) (tenancy.Session, tenancy.Identity, error) {
 	one.ByID, one.UserInfo, one.Received = false, "", c.o.Now().UTC()
 	id, end, err := c.verify(ctx, one)
@@ -109,8 +105,7 @@ func (c *Console) judge(ctx context.Context, p *provider, one tenancy.Session) (
 	return one, id, err
 }
 
-// renewed renews the tokens of a session that are about to end. Many refresh tokens work only once.
-// So one node does it, and the others use the old tokens meanwhile.
+// renewed renews expiring tokens. Many refresh tokens work only once, so one node renews while the others use the old tokens.
 func (c *Console) renewed(ctx context.Context, secret string, one tenancy.Session) (tenancy.Session, error) {
 	for {
 		now := c.o.Now()
@@ -168,7 +163,6 @@ func (c *Console) look(ctx context.Context, secret string) (one tenancy.Session,
 	return one, err
 }
 
-// renew uses the refresh token, and stores the new tokens.
 func (c *Console) renew(ctx context.Context, secret string, one tenancy.Session) (tenancy.Session, error) {
 	p := c.chosen(one.Provider)
 	if p == nil {

@@ -58,8 +58,7 @@ type Sessions interface {
 	End(tenancy.Session) time.Time
 }
 
-// Tokens verifies tokens. Its errors wrap tenancy.ErrExpired, tenancy.ErrUnauthenticated or
-// tenancy.ErrUnavailable.
+// Tokens verifies tokens. Its errors wrap tenancy.ErrExpired, tenancy.ErrUnauthenticated or tenancy.ErrUnavailable.
 type Tokens interface {
 	VerifyToken(ctx context.Context, token string) (tenancy.Identity, time.Time, error)
 	VerifyIDToken(ctx context.Context, provider, token string) (tenancy.Identity, time.Time, error)
@@ -76,17 +75,13 @@ type Options struct {
 	Tokens     Tokens
 	// Trail, if set, records sign-ins and sign-outs.
 	Trail Trail
-	// Sealing has the keys for the state that a browser carries to the provider and back. All nodes need the
-	// same.
+	// Sealing has the keys for the state that a browser carries to the provider and back. All nodes need the same.
 	Sealing []seal.Key
-	// BaseURL is where browsers find the service, as a scheme and a host. Empty means the host of
-	// each request.
+	// BaseURL is where browsers find the service, as a scheme and a host. Empty means the host of each request.
 	BaseURL string
-	// Secure means that browsers always use TLS. Without it, cookies have no protection, so that
-	// only this machine should reach the service.
+	// Secure means that browsers always use TLS. Otherwise cookies are unprotected, and only this machine should reach the service.
 	Secure bool
-	// Instance is a part of the cookies' names. It distinguishes this service from others on the same host,
-	// and must be the same on all its nodes. It may be empty if there is no other.
+	// Instance makes cookie names differ from those of other services on the host. It may be empty, and is the same on all nodes.
 	Instance string
 	// ProjectName, if set, returns a project's display name, or "".
 	ProjectName func(tenancy.ProjectID) string
@@ -262,7 +257,6 @@ func (c *Console) problem(w http.ResponseWriter, status int, code, detail string
 	answer(w, status, "application/problem+json", body)
 }
 
-// unavailable logs a failure, and asks the client to retry.
 func (c *Console) unavailable(ctx context.Context, w http.ResponseWriter, failure string, err error, detail string) {
 	c.o.Log.LogAttrs(ctx, slog.LevelWarn, failure, slog.Any("err", err))
 	w.Header().Set("Retry-After", "1")
@@ -272,8 +266,7 @@ func (c *Console) unavailable(ctx context.Context, w http.ResponseWriter, failur
 //go:embed pages/message.html
 var messagePage string
 
-// message is a page without the application: the application was not built, or a user signs in or
-// out.
+// message is a page without the application: the application was not built, or a user signs in or out.
 type message struct {
 	Title, Text, Hint string
 	Again             string // URL that tries again, "" without one

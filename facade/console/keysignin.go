@@ -122,8 +122,7 @@ type signInCounter struct {
 	projects map[tenancy.ProjectID]int
 }
 
-// allow counts a sign-in against the first of the caller's projects that has room, so that one busy project does not keep its
-// members out of their other projects.
+// allow counts a sign-in against the caller's first project with room, so that a busy project does not block the others.
 func (s *signInCounter) allow(id tenancy.Identity, now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

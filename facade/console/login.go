@@ -34,8 +34,7 @@ const (
 	tripPlace = "dms console sign-in 1"
 )
 
-// trip is the state that a browser carries to the provider and back. It is sealed, so that any node can continue
-// the sign-in.
+// trip is the state that a browser carries to the provider and back, sealed so that any node can continue the sign-in.
 type trip struct {
 	Provider string    `json:"p"`
 	State    string    `json:"s"`
@@ -58,8 +57,7 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 			Text: "No identity provider with that name is configured for console sign-in."})
 		return
 	}
-	// The provider sends the browser back to the public host, so the cookie must be set there. This
-	// is done once only, because a proxy may change the host of each request.
+	// Set the cookie on the public host, where the provider returns the browser. Redirect only once: a proxy may change every host.
 	if base, err := url.Parse(c.base(r)); err == nil && base.Host != r.Host && !query.Has("moved") {
 		query.Set("moved", "1")
 		http.Redirect(w, r, base.String()+loginPath+"?"+query.Encode(), http.StatusFound)
@@ -110,8 +108,7 @@ func (c *Console) sealTrip(t trip) string {
 	return base64.RawURLEncoding.EncodeToString(c.boxes.Append(nil, plain, []byte(tripPlace)))
 }
 
-// openTrip returns the trip in a cookie. It returns false if this service has not sealed it, or if
-// it is too old.
+// openTrip returns the trip in a cookie. It returns false if this service has not sealed it, or if it is too old.
 func (c *Console) openTrip(text string) (t trip, ok bool) {
 	if len(text) > 8<<10 {
 		return t, false
@@ -128,7 +125,6 @@ func (c *Console) openTrip(text string) (t trip, ok bool) {
 	return t, age < tripTTL && age > -time.Minute // clocks of nodes differ
 }
 
-// callback is where the provider sends the browser back to.
 func (c *Console) callback(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), signInWithin)
 	defer cancel()
@@ -173,8 +169,7 @@ func (c *Console) callback(w http.ResponseWriter, r *http.Request) {
 	http.Redirect(w, r, t.Return, http.StatusSeeOther)
 }
 
-// once rejects a sign-in that was used before, because some providers accept a code twice. It comes
-// after the sign-in limit, which therefore also bounds its records.
+// once rejects a reused sign-in, as some providers accept a code twice. It runs after the sign-in limit, which bounds its records.
 func (c *Console) once(ctx context.Context, t trip) error {
 	first, err := c.o.Sessions.Once(ctx, "state "+t.State, tripTTL+time.Minute)
 	if err == nil && !first {
@@ -216,8 +211,7 @@ func (c *Console) start(ctx context.Context, w http.ResponseWriter, r *http.Requ
 			c.o.Log.LogAttrs(ctx, slog.LevelWarn, "failed to delete a replaced session; it stays valid until it expires", slog.Any("err", err))
 		}
 	}
-	// Strict, so that no other site can cause a request with this cookie, not even by a link. The
-	// pages need no cookie, and their own requests come from this site.
+	// Strict keeps other sites from causing requests with this cookie, even by a link. The pages themselves need no cookie.
 	c.setCookie(w, sessionCookie, secret, c.o.Sessions.End(tenancy.Session{Started: c.o.Now()}).Sub(c.o.Now()), http.SameSiteStrictMode)
 	c.o.Log.LogAttrs(ctx, slog.LevelInfo, "signed in", slog.String("issuer", id.Issuer), slog.String("subject", id.Subject),
 		slog.String("request_id", w.Header().Get("X-Request-Id")))
@@ -230,7 +224,6 @@ type noProject struct{ who tenancy.Identity }
 
 func (noProject) Error() string { return "the caller has no project" }
 
-// reject responds to a browser whose sign-in is not valid.
 func (c *Console) reject(w http.ResponseWriter, r *http.Request, status int, back, why, sentence string) {
 	if status < http.StatusInternalServerError {
 		c.rejection(r.Context(), "refused", tenancy.Identity{})

@@ -24,9 +24,8 @@ const (
 // leaveWithin is how long the browser may take between signing out here and at the provider.
 const leaveWithin = time.Minute
 
-// leave returns where the browser signs out at the provider, or nil. The provider needs the ID
-// token. It must not be in a URL, because URLs are logged. So it is kept in a session of its own,
-// which cannot be used to sign in.
+// leave returns where the browser signs out at the provider, or nil. The provider needs the ID token, but URLs are logged, so the token is
+// kept in a separate session that cannot be used to sign in.
 func (c *Console) leave(ctx context.Context, w http.ResponseWriter, r *http.Request, one tenancy.Session) *string {
 	p, to := c.signOutAt(ctx, one)
 	if to == "" {
@@ -76,8 +75,7 @@ func (c *Console) signOutAt(ctx context.Context, one tenancy.Session) (*provider
 	return p, e.signOut
 }
 
-// logout returns a page that posts the ID token to the provider (OpenID Connect RP-Initiated Logout
-// 1.0). The provider then sends the browser back to the console.
+// logout returns a page that posts the ID token to the provider, which redirects back (OpenID Connect RP-Initiated Logout 1.0).
 func (c *Console) logout(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), signInWithin)
 	defer cancel()

@@ -27,8 +27,7 @@ type Provider struct {
 	ID     string // as tokens and clients of the API know it
 	Name   string // for display; empty means the ID
 	Issuer string // exact
-	// ClientID and Secret are those of the console at the provider. Without a secret, only PKCE
-	// protects it.
+	// ClientID and Secret are those of the console at the provider. Without a secret, only PKCE protects it.
 	ClientID string
 	Secret   Secret
 	Scopes   []string // beside openid; nil means profile and offline_access, if it offers them
@@ -46,7 +45,6 @@ type Provider struct {
 // Secret is a client secret. Logs and formatted output do not show it.
 type Secret = accesskey.Secret
 
-// discoverAfter is for how long the endpoints of a provider are kept.
 const discoverAfter = time.Hour
 
 // maxExchanges is half of the connections of oidc.NewTransport. Any client can start a code exchange, so renewals need the rest.
@@ -64,7 +62,6 @@ type provider struct {
 	turns     [1024]*semaphore.Weighted // by the hash of a client's address: one exchange at a time
 }
 
-// endpoints is the metadata that a provider publishes about itself.
 type endpoints struct {
 	auth     oauth2.Endpoint
 	verifier *gooidc.IDTokenVerifier
@@ -77,8 +74,7 @@ type endpoints struct {
 
 var errProvider = errors.New("the identity provider")
 
-// discover returns the provider's endpoints. If it cannot be reached, the earlier ones are used. Concurrent callers share one
-// request, which none of them can cancel.
+// discover returns the provider's endpoints, or the earlier ones if it is down. Concurrent callers share one uncancellable request.
 func (p *provider) discover(ctx context.Context) (*endpoints, error) {
 	if known := p.known.Load(); known != nil && p.now().Sub(known.fetched) < discoverAfter {
 		return known, nil
@@ -152,8 +148,7 @@ func (p *provider) authURL(e *endpoints, t trip) string {
 	return config.AuthCodeURL(t.State, o...)
 }
 
-// exchange exchanges a code for tokens, and checks that they belong to this sign-in. If they are
-// rejected, the error wraps errRejected. Otherwise the provider could not be reached.
+// exchange redeems a code and checks that the tokens belong to this sign-in. Only a rejection wraps errRejected.
 func (p *provider) exchange(ctx context.Context, source netip.Prefix, code string, t trip) (*oauth2.Token, error) {
 	turn := p.turns[maphash.Comparable(sourceSeed, source)%uint64(len(p.turns))]
 	for _, slots := range []*semaphore.Weighted{turn, p.exchanges} {
@@ -181,7 +176,6 @@ func (p *provider) exchange(ctx context.Context, source netip.Prefix, code strin
 	return token, nil
 }
 
-// errRejected means that something from the browser or the provider is not valid.
 var errRejected = errors.New("sign-in refused")
 
 // checkID checks the ID token, and that the access token belongs to it.

@@ -133,8 +133,7 @@ func (c *Console) signOut(w http.ResponseWriter, r *http.Request) {
 	answer(w, http.StatusOK, "application/json", ended)
 }
 
-// Names of cookies. With the prefix, browsers accept the cookie only over TLS and only from this
-// host. So another host of the same domain cannot set it.
+// Cookie names. With the prefix, browsers accept a cookie only over TLS and from this host, not from others in the domain.
 const (
 	hostOnly      = "__Host-"
 	sessionCookie = "dms-session"
@@ -142,8 +141,7 @@ const (
 	logoutCookie  = "dms-sign-out"
 )
 
-// cookieName returns the name of a cookie in browsers. They send a cookie to all ports of a host,
-// so services on the same host need different names.
+// cookieName differs between services on one host, because browsers send a cookie to all ports.
 func (c *Console) cookieName(name string) string {
 	if c.o.Instance != "" {
 		name += "-" + c.o.Instance
@@ -166,8 +164,7 @@ func (c *Console) setCookie(w http.ResponseWriter, name, value string, ttl time.
 	http.SetCookie(w, k)
 }
 
-// cookie returns the value of the cookie, or "". If there are two, a third party has set one, and
-// neither counts.
+// cookie returns the value of the cookie, or "". If there are two, a third party has set one, and neither counts.
 func (c *Console) cookie(r *http.Request, name string) string {
 	found := r.CookiesNamed(c.cookieName(name))
 	if len(found) != 1 {

@@ -78,8 +78,7 @@ func (q *Query) Seconds(name string, fallback time.Duration, minimum, maximum in
 	return time.Duration(q.Int(name, int(fallback/time.Second), minimum, maximum, code)) * time.Second
 }
 
-// Time reads an RFC 3339 time, or returns the zero time if it is absent. Many clients do not escape the plus of a time zone, which
-// then decodes as a space.
+// Time reads an RFC 3339 time, or zero if absent. It accepts a space for the zone's plus, which many clients do not escape.
 func (q *Query) Time(name string) time.Time {
 	v := q.Single(name)
 	if v == "" {
@@ -105,8 +104,7 @@ func (q *Query) UnixMillis(name string, fallback time.Time) time.Time {
 	return ClampTime(time.UnixMilli(ms))
 }
 
-// ClampTime returns the nearest time that JetStream can represent in Unix nanoseconds. Users write very early or late times to
-// mean the beginning or the end.
+// ClampTime returns the nearest time that fits JetStream's Unix nanoseconds. Users write extreme times for the start or the end.
 func ClampTime(t time.Time) time.Time {
 	first, last := time.Unix(0, 0), time.Unix(1<<32, 0) // in 2106
 	switch {

@@ -227,8 +227,7 @@ func fieldsOf(t reflect.Type) *fieldList {
 	return l
 }
 
-// checkValue reports a field whose value was probably lost. Null counts as omitted, but omitting these fields changes which
-// messages go where.
+// checkValue reports a probably lost value: null counts as omitted, and omitting these fields changes how messages are routed.
 func (d *decoder) checkValue(key, value *yaml.Node) {
 	switch key.Value {
 	case "sqs_attributes":
@@ -246,8 +245,7 @@ func (d *decoder) checkValue(key, value *yaml.Node) {
 	}
 }
 
-// checkEmpty warns of a setting that counts as omitted because it is empty, as after a template with an unset variable. In a
-// pointer field, "" is a value.
+// checkEmpty warns of an empty setting, as from an unset template variable. It counts as omitted, except in a pointer field.
 func (d *decoder) checkEmpty(key, value *yaml.Node, kind reflect.Kind) {
 	switch {
 	case kind == reflect.Slice, kind == reflect.Map, key.Value == "description":

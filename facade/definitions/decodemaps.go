@@ -43,7 +43,6 @@ func (d *decoder) textMap(name string, node *yaml.Node, into reflect.Value) {
 	})
 }
 
-// text decodes a value of a map.
 func (d *decoder) text(name string, key, value *yaml.Node) string {
 	d.checkComment(key, value)
 	if isNullWord(value) {

@@ -31,7 +31,6 @@ type File struct {
 	warnings []string // about its syntax
 }
 
-// position is where an object starts in the file.
 type position struct{ line int }
 
 func (p *position) setLine(line int) { p.line = line }

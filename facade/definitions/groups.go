@@ -15,7 +15,6 @@ const (
 	sqsGroupFallback = "sqs-clients"
 )
 
-// addGroups plans the consumer groups that a queue lacks.
 func (it *item) addGroups(w wantedQueue) {
 	p, q := it.plan, it.queue
 	limit := max(len(q.groups)-q.targets(), p.Limits.GroupsPerQueue)

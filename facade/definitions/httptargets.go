@@ -56,8 +56,7 @@ func (d *Target) mergeHTTP(old *domain.HTTPTarget) *domain.HTTPTarget {
 	return &t
 }
 
-// checkHTTPTarget validates the target of a group, and reports whether it changes. Its errors name only the host, because the rest
-// of a URL may be secret.
+// checkHTTPTarget validates a target, and reports whether it changes. Errors name only the host, as the rest may be secret.
 func (it *item) checkHTTPTarget(field string, d *Target, g *domain.Group) (changed bool) {
 	p, old := it.plan, g.Routing.Target
 	if d.Name != "" {

@@ -49,8 +49,7 @@ func (it *item) setOwner(ref domain.GroupRef, owner string) {
 	it.do(putQueues, func(ctx context.Context) error { return it.plan.Broker.SetOwner(ctx, ref, owner) })
 }
 
-// claimQueue is claim for a queue or topic, which need not exist. settings is its definition without the fields that an external
-// one may have.
+// claimQueue is claim for a queue or topic, which need not exist. settings omits the fields that an external one may have.
 func (it *item) claimQueue(external bool, settings any) {
 	switch q := it.queue; {
 	case external && q == nil:

@@ -70,7 +70,6 @@ func scan(data []byte) (source, error) {
 	return yamlfile.Scan(text)
 }
 
-// maxProblems is how many problems one error lists.
 const maxProblems = 20
 
 type problems struct {
@@ -108,7 +107,6 @@ func (p *problems) err() error {
 	return errcode.Errorf(errcode.BadManageBody, "%s", text)
 }
 
-// invalid returns the error of a file with one problem.
 func invalid(text string) error {
 	var p problems
 	p.add(0, "%s", text)

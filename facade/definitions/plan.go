@@ -58,7 +58,6 @@ type item struct {
 	needs   []policy.Action
 }
 
-// plan is a validated list of changes.
 type plan struct {
 	Project
 	state

@@ -16,7 +16,6 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-// concurrency is how many queues are counted or changed at a time.
 const concurrency = 4
 
 // Project gives access to the definitions of one project. The caller must have project-wide permissions.

@@ -139,7 +139,6 @@ func (it *item) createQueue(w wantedQueue) {
 	it.addQueue(q)
 }
 
-// addQueue plans the creation of a validated queue or topic.
 func (it *item) addQueue(q domain.NewQueue) {
 	p := it.plan
 	q.Owner = p.owner

@@ -54,8 +54,7 @@ func (f *File) planMemory() int64 {
 	return int64(objects*perObject + groups*perGroup)
 }
 
-// Turns lets each project read and validate one file at a time, which limits it to one core. Projects do not wait for each other.
-// The zero value is ready to use.
+// Turns limits each project, independently, to reading and validating one file at a time, and so to one core. The zero value works.
 type Turns struct {
 	running sync.Map // from a project's ID or alarmTurn to a channel that is closed when its turn ends
 }

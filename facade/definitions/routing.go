@@ -43,8 +43,7 @@ func describeGroup(g *domain.Group) Group {
 	return d
 }
 
-// routeGroup plans a group that has a filter, a target or a policy in the file. A new group gets them at creation, so that it never
-// delivers without them.
+// routeGroup plans a group's filter, target and policy. A new group gets them at creation, so it never delivers without them.
 func (it *item) routeGroup(d Group) {
 	p, q := it.plan, it.queue
 	g := q.group(d.Name)

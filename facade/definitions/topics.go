@@ -37,7 +37,6 @@ func (f *File) addTopic(q *queueState) {
 	}
 }
 
-// topics counts the queues that are topics.
 func (s state) topics() (n int) {
 	for _, q := range s.queues {
 		if q.IsTopic() {

@@ -5,7 +5,6 @@ import (
 	"regexp"
 )
 
-// maxAlike is how many warnings of one kind are listed.
 const maxAlike = 3
 
 // warnings collects warnings, and summarizes those of one kind.

@@ -26,8 +26,7 @@ type catalogList struct {
 	Catalog []catalogEntry `json:"catalog"`
 }
 
-// catalog lists the service's endpoints. Clients look for dms, dmsv1 or dmsv2, and use the URL unchanged, with its version and
-// project.
+// catalog lists the endpoints. Clients look for dms, dmsv1 or dmsv2, and use the URL unchanged, with its version and project.
 func (a *Adapter) catalog(r *http.Request, project tenancy.ProjectID) []catalogEntry {
 	base := a.gate.BaseURL(r)
 	entry := func(kind, url string) catalogEntry {

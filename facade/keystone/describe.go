@@ -11,7 +11,6 @@ import (
 // tokenTime is the format of times in tokens. Clients need the final Z.
 const tokenTime = "2006-01-02T15:04:05.000000Z"
 
-// subjectTokenHeader carries an issued token.
 const subjectTokenHeader = "X-Subject-Token"
 
 type namedItem struct {

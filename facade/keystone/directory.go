@@ -41,8 +41,7 @@ type ownProject struct {
 	IsDomain    bool   `json:"is_domain"`
 }
 
-// usableProjects returns the projects that the caller can use or get a token for. Their names come from the credential, or else
-// from the registry.
+// usableProjects returns the projects that the caller can use or get a token for, named by the credential or else the registry.
 func (a *Adapter) usableProjects(caller tenancy.Identity) map[tenancy.ProjectID]tenancy.Grant {
 	all := maps.Clone(caller.Offers)
 	if all == nil {

@@ -62,7 +62,6 @@ func (a *Adapter) federate(c *middleware.Call) error {
 	return a.exchange(c, raw, chi.URLParam(c.Request, "idp"), chi.URLParam(c.Request, "protocol"), scope{unscoped: true})
 }
 
-// exchangeToken exchanges an identity provider's ID token for a token of this service.
 func (a *Adapter) exchangeToken(c *middleware.Call) error {
 	idToken, scope, err := parseExchange(c.Body)
 	if err != nil {
@@ -71,7 +70,6 @@ func (a *Adapter) exchangeToken(c *middleware.Call) error {
 	return a.exchange(c, idToken, c.Request.Header.Get("X-Idp-Id"), "oidc", scope)
 }
 
-// exchange responds with a token of this service in exchange for an identity provider's token.
 func (a *Adapter) exchange(c *middleware.Call, raw, provider, protocol string, s scope) error {
 	if err := a.gate.CheckAuthFailures(c, middleware.Token(raw)); err != nil {
 		return err
@@ -87,7 +85,6 @@ func (a *Adapter) exchange(c *middleware.Call, raw, provider, protocol string, s
 	return a.issueToken(c, tokenInfo{id: id, method: "mapped", provider: provider, protocol: protocol, expires: notAfter}, s)
 }
 
-// issueToken responds with a token for the scope.
 func (a *Adapter) issueToken(c *middleware.Call, i tokenInfo, s scope) error {
 	c.Info.CountUse = true
 	project, err := a.chooseProject(s, a.usableProjects(i.id))

@@ -13,8 +13,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// showToken describes the token in X-Subject-Token. Any caller that has the token may inspect it, because that caller could also
-// use it.
+// showToken describes the token in X-Subject-Token. Any holder may inspect it, because the holder could also use it.
 func (a *Adapter) showToken(c *middleware.Call) error {
 	t, err := a.subjectToken(c)
 	if err != nil {

@@ -19,15 +19,13 @@ import (
 	"github.com/getkin/kin-openapi/routers"
 )
 
-// Transport passes requests on and fails those whose response is not as described: an
-// unknown URL, method or status, a missing header, a body of another shape.
+// Transport fails requests whose URL, method, status, response headers or response body do not match the description.
 type Transport struct {
 	base http.RoundTripper
 	doc  *openapi3.T
 }
 
-// NewTransport returns a transport over base, http.DefaultTransport if that is nil. It
-// fails if the description itself is not valid.
+// NewTransport returns a transport over base, http.DefaultTransport if that is nil. It fails if the description itself is not valid.
 func NewTransport(base http.RoundTripper) (*Transport, error) {
 	if base == nil {
 		base = http.DefaultTransport
@@ -39,8 +37,7 @@ func NewTransport(base http.RoundTripper) (*Transport, error) {
 	return &Transport{base: base, doc: doc}, nil
 }
 
-// Document returns the parsed and validated description. Reading it takes a second with
-// the race detector, so it is read once; callers must not modify it.
+// Document returns the validated description, which callers must not modify. It is read once: that takes 1 s with the race detector.
 var Document = sync.OnceValues(func() (*openapi3.T, error) {
 	doc, err := openapi3.NewLoader().LoadFromData(facade.OpenAPI())
 	if err != nil {
@@ -52,8 +49,7 @@ var Document = sync.OnceValues(func() (*openapi3.T, error) {
 	return doc, nil
 })
 
-// RoundTrip implements http.RoundTripper. The body of the response has been read to its
-// end when it returns.
+// RoundTrip implements http.RoundTripper. The body of the response has been read to its end when it returns.
 func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	return RoundTrip(t.base, req, t.check)
 }
@@ -95,8 +91,7 @@ func (t *Transport) check(req *http.Request, res *http.Response, body []byte) er
 	return openapi3filter.ValidateResponse(req.Context(), input.SetBodyBytes(body))
 }
 
-// Route returns the described operation of a call, or nil if there is none. Of several paths that fit, the one with
-// the fewest parameters counts.
+// Route returns the described operation of a call, or nil. The matching path with the fewest parameters wins.
 func Route(doc *openapi3.T, method, path string) (best *routers.Route) {
 	fewest := 0
 	for template, item := range doc.Paths.Map() {

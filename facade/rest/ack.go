@@ -13,8 +13,7 @@ import (
 	"dms/tenancy/base/errcode"
 )
 
-// maxAcks is how many deliveries one request may acknowledge. Consumers may settle several batches
-// at once.
+// maxAcks is how many deliveries one request may acknowledge. Consumers may settle several batches at once.
 const maxAcks = domain.MaxBulkReceive
 
 // acknowledge settles deliveries. The response counts the leading entries that were settled; the rest count as failed. With

@@ -65,7 +65,6 @@ func writeProblem(w http.ResponseWriter, row apierror.Row, message, requestID st
 	}))
 }
 
-// withBody passes the decoded body of a management operation to a handler.
 func withBody[T any](handle func(*middleware.Call, T) error) func(*middleware.Call) error {
 	return func(c *middleware.Call) error {
 		req, err := decode.Body[T](c.Body)
@@ -76,7 +75,6 @@ func withBody[T any](handle func(*middleware.Call, T) error) func(*middleware.Ca
 	}
 }
 
-// noContent responds with 204, unless there is an error.
 func noContent(c *middleware.Call, err error) error {
 	if err != nil {
 		return err

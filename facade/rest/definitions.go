@@ -17,8 +17,7 @@ import (
 )
 
 const (
-	// applyBudget is how long one request keeps starting changes. The rest of the request's timeout is for planning and a
-	// failover.
+	// applyBudget is how long a request keeps starting changes. The rest of its timeout is for planning and a failover.
 	applyBudget = 5 * time.Second
 	// maxAuditedQueues limits the size of an audit record.
 	maxAuditedQueues = 100

@@ -19,8 +19,7 @@ import (
 const (
 	// recheckInterval is how often an idle stream checks its credential. Every stream also checks it before it sends events.
 	recheckInterval = 5 * time.Second
-	// maxStreamTime is the maximum duration of a stream. Clients then reconnect, which spreads them over the nodes. Streams of
-	// signed requests end earlier.
+	// maxStreamTime ends a stream, so that reconnects spread clients over the nodes. Streams of signed requests end earlier.
 	maxStreamTime       = time.Hour
 	maxSignedStreamTime = 15 * time.Minute
 	// streamWriteTimeout is how long a client may take to receive one write.
@@ -29,8 +28,7 @@ const (
 	reconnectMillis = "2000"
 )
 
-// streamEvents sends the changes of a project as they happen, as server-sent events (HTML,
-// section 9.2).
+// streamEvents sends the changes of a project as they happen, as server-sent events (HTML, section 9.2).
 func (a *Adapter) streamEvents(c *middleware.Call) error {
 	lifetime, err := streamLifetime(c)
 	if err != nil {
@@ -118,8 +116,7 @@ func visibleUpdates(c *middleware.Call, updates []live.Update) []live.Update {
 	return out
 }
 
-// recheckStream checks whether the caller may still read the stream, and returns the final event if not. If the check itself
-// fails, the stream continues.
+// recheckStream returns the final event if the caller may no longer read the stream. If the check itself fails, the stream continues.
 func (a *Adapter) recheckStream(c *middleware.Call, request *http.Request) (why api.CloseEvent, bye bool) {
 	caller, err := a.gate.CurrentCaller(c)
 	// If the caller's scope has changed, the stream must restart.

@@ -52,8 +52,7 @@ func (a *Adapter) sendLines(c *middleware.Call) error {
 	return c.JSON(http.StatusCreated, batch.Counts)
 }
 
-// shipperProtocol is Protocol for log shippers, which discard a batch after a 400. Transient errors keep their codes, but get a status
-// that shippers retry.
+// shipperProtocol is Protocol for log shippers, which drop a batch after a 400. Transient errors keep their code, with a retryable status.
 type shipperProtocol struct{}
 
 func (shipperProtocol) WriteError(w http.ResponseWriter, r *http.Request, err error) {

@@ -34,8 +34,7 @@ func groupHistories(c *middleware.Call, all []domain.GroupHistory) []api.GroupHi
 	})
 }
 
-// explain adds why groups have filtered out or skipped a message. A reason can quote the message, so the caller must be allowed to
-// test filters on it.
+// explain adds why groups filtered out or skipped a message. Reasons can quote it, so the caller must be allowed to test filters.
 func (a *Adapter) explain(c *middleware.Call, seq uint64, groups []api.GroupHistory) error {
 	for i := range groups {
 		g, outcome := &groups[i], domain.Outcome(groups[i].Outcome)

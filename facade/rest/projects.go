@@ -142,7 +142,6 @@ func (a *Adapter) deleteProject(c *middleware.Call, id tenancy.ProjectID) error 
 	return noContent(c, projectError(a.Tenants.Delete(c.Context(), id)))
 }
 
-// onProject passes the project ID in the URL of an admin route to a handler.
 func onProject(handle func(*middleware.Call, tenancy.ProjectID) error) func(*middleware.Call) error {
 	return func(c *middleware.Call) error {
 		id, err := tenancy.ParseProjectID(chi.URLParam(c.Request, "project"))
@@ -154,7 +153,6 @@ func onProject(handle func(*middleware.Call, tenancy.ProjectID) error) func(*mid
 	}
 }
 
-// projectError adds a code to an error of Tenants.
 func projectError(err error) error {
 	if full, ok := errors.AsType[*tenancy.NoRoomError](err); ok {
 		return &errcode.Error{Code: errcode.QuotaExceeded, Message: full.Error(), Err: err}
@@ -214,7 +212,6 @@ func (a *Adapter) unfreezeProject(c *middleware.Call, id tenancy.ProjectID) erro
 	return a.changeState(c, id, func(ctx context.Context, id tenancy.ProjectID) error { return a.ProjectStates.Unfreeze(ctx, id, force) })
 }
 
-// changeState applies a change to the project of the URL, and responds with the project.
 func (a *Adapter) changeState(c *middleware.Call, id tenancy.ProjectID, change func(context.Context, tenancy.ProjectID) error) error {
 	before, _ := a.Tenants.Project(id) // change reports a missing project
 	if err := change(c.Context(), id); err != nil {

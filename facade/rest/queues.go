@@ -80,8 +80,7 @@ func parseQueueChange(req api.QueueChange) (change domain.QueueChange, err error
 	return change, change.Validate()
 }
 
-// maxConsumeCount returns how often a message may fail before it is dead-lettered, or 0 without dead letters. It ignores the given
-// count unless the policy is "enable".
+// maxConsumeCount returns the failures allowed before dead-lettering. For the policy "disable" it is 0, whatever the count.
 func maxConsumeCount(policy string, given int) (int, error) {
 	switch {
 	case policy == "disable":
@@ -259,7 +258,6 @@ const (
 	concurrentDeletes = 4
 )
 
-// deleteQueues deletes several queues and reports the result of each.
 func (a *Adapter) deleteQueues(c *middleware.Call, req api.QueueDeletion) error {
 	if len(req.Queues) == 0 || len(req.Queues) > maxDeletes {
 		return invalidf("queues must have 1 to %d elements", maxDeletes)

@@ -198,7 +198,6 @@ func (a *Adapter) AdminRoutes() []middleware.Route {
 	}
 }
 
-// forKind binds a handler to live messages or to dead letters.
 func forKind(kind domain.Kind, handle func(*middleware.Call, domain.Kind) error) func(*middleware.Call) error {
 	return func(c *middleware.Call) error { return handle(c, kind) }
 }

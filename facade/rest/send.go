@@ -57,8 +57,7 @@ func (a *Adapter) send(c *middleware.Call, parse func([]byte) (sendRequest, erro
 	return nil
 }
 
-// checkForSQS rejects an empty body or an invalid attribute for a topic, or for a queue that SQS clients use. SQS and SNS have no
-// such messages, so their clients do not expect them.
+// checkForSQS rejects an empty body or an invalid attribute for a topic or an SQS queue, whose clients do not expect them.
 func (a *Adapter) checkForSQS(c *middleware.Call, req sendRequest) error {
 	i := slices.IndexFunc(req.messages, func(m domain.Message) bool { return bytes.HasPrefix(m.Payload, []byte(`{"body":""`)) })
 	if i < 0 && req.notSQS == nil {
@@ -127,7 +126,6 @@ func newSendResult(sent []domain.Sent, ids bool) api.SendResult {
 	})}
 }
 
-// sendRequest is the parsed body of a send.
 type sendRequest struct {
 	messages         []domain.Message
 	returnIDs        bool
@@ -136,8 +134,7 @@ type sendRequest struct {
 	notSQS           error    // the first attribute that SQS would reject
 }
 
-// parseSend parses the body of a send. Bodies and attributes are copied into the payloads byte for byte, which preserves very large
-// numbers, duplicate fields and whitespace.
+// parseSend copies bodies and attributes byte for byte, which preserves very large numbers, duplicate fields and whitespace.
 func parseSend(body []byte) (sendRequest, error) {
 	total := 0
 	req, err := parseMessages(body, domain.MaxBatch, func(_ domain.Message, in api.NewMessage) error {

@@ -39,7 +39,6 @@ func (a *Adapter) newSharedTopic(c *middleware.Call, t service.SharedTopic) api.
 	return item
 }
 
-// sharedTopic returns the topic in the URL, and the name of the call's queue.
 func (a *Adapter) sharedTopic(c *middleware.Call) (topic snstopic.ARN, queue string, _ error) {
 	topic, _, err := snstopic.ParseARN("topic_arn", c.Item)
 	if err != nil {

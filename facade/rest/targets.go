@@ -216,8 +216,7 @@ func auditDelivery(c *middleware.Call, p domain.DeliveryPolicy) {
 		fmt.Sprintf("delivery=paused:%t rate:%s max_in_flight:%d retry:%s", p.Paused, strconv.FormatFloat(p.Rate, 'f', -1, 64), p.MaxInFlight, retry))
 }
 
-// groupToCheck returns a group of the call's queue. It returns the zero value if the group does not exist, or if the caller's roles
-// make the checks unnecessary.
+// groupToCheck returns the zero value if the call's queue has no such group, or if the caller's roles make the checks unnecessary.
 func groupToCheck(c *middleware.Call, targets ports.Groups, id domain.GroupID) (domain.Group, error) {
 	if c.ManagesProject() && c.May(tenancy.Consume, middleware.AllQueues) && c.MayRead(c.Queue.Queue) {
 		return domain.Group{}, nil

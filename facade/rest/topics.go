@@ -53,7 +53,6 @@ func (a *Adapter) createTopic(c *middleware.Call, req api.NewAWSQueue) error {
 	return c.JSON(http.StatusCreated, api.Ref{ID: string(c.Queue.Queue), Name: req.Name})
 }
 
-// onTopic runs a handler only if the queue in the URL is a topic.
 func (a *Adapter) onTopic(handle func(*middleware.Call) error) func(*middleware.Call) error {
 	return func(c *middleware.Call) error {
 		if _, err := a.svc.Topic(c); err != nil {

@@ -20,12 +20,10 @@ const defaultPage = 50
 // maxSafeInteger is the largest whole number that every client can write in JSON.
 const maxSafeInteger = 1<<53 - 1
 
-// invalidf returns the error for an invalid body of a management operation.
 func invalidf(format string, args ...any) error {
 	return errcode.Errorf(errcode.BadManageBody, format, args...)
 }
 
-// checkSequence validates the sequence number of a message in a body.
 func checkSequence(n uint64) (uint64, error) {
 	if n < 1 || n > maxSafeInteger {
 		return 0, invalidf("a sequence must be a whole number from 1 to %d", uint64(maxSafeInteger))

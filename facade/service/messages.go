@@ -149,8 +149,7 @@ var (
 	zeroID        = regexp.MustCompile(`-0{32}-|-0{16}-`)
 )
 
-// keepTrace stores the sender's trace context with its messages, so that it reaches HTTP targets even if the node exports no traces.
-// A node that does replaces it with its own span.
+// keepTrace stores the sender's trace context, so HTTP targets get it without trace export. An exporting node substitutes its span.
 func keepTrace(h http.Header, messages []domain.Message) {
 	if parent := h.Get("Traceparent"); parent != "" && sampledParent.MatchString(parent) && !zeroID.MatchString(parent) {
 		for i := range messages {

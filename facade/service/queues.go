@@ -75,8 +75,7 @@ func (s *Service) UpdateQueue(c *middleware.Call, change domain.QueueChange) (do
 	return s.Broker.UpdateQueue(c.Context(), c.Queue, change)
 }
 
-// checkMaxConsumeCount checks a new max_consume_count of the call's queue. A redrive policy inherits it as its maxReceiveCount, so
-// it needs the permissions for setting that policy.
+// checkMaxConsumeCount needs the permissions for setting a redrive policy, which inherits the count as its maxReceiveCount.
 func (s *Service) checkMaxConsumeCount(c *middleware.Call, count int) error {
 	if count == 0 || c.ManagesProject() && c.May(tenancy.Consume, middleware.AllQueues) { // 0 removes the policy
 		return nil

@@ -68,8 +68,7 @@ func (s *Service) OwnsAccount(c *middleware.Call, account string) bool {
 	return s.AnyCaller != nil || account == "" || account == s.Account(c)
 }
 
-// inOwnAccount prepares attributes for a comparison. If any account number means the caller's project, it puts the project's own
-// number into the redrive policies.
+// inOwnAccount normalizes redrive policies for a comparison: if any account number means the caller's project, it uses the real one.
 func (s *Service) inOwnAccount(c *middleware.Call, attributes map[string]string) map[string]string {
 	if s.AnyCaller == nil {
 		return attributes

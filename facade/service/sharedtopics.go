@@ -120,8 +120,7 @@ func (s *Service) indexOfQueue(c *middleware.Call, groups []domain.Group, name s
 	return slices.IndexFunc(groups, func(g domain.Group) bool { return g.Routing.Target != nil && g.Routing.Target.Queue == wanted })
 }
 
-// onSharedTopic returns a copy of the call whose queue is another project's topic, and whose group is the subscription of the named
-// queue, if it has one.
+// onSharedTopic returns a copy of the call for another project's topic, with the named queue's subscription, if any, as its group.
 func (s *Service) onSharedTopic(c *middleware.Call, operation string, topic snstopic.ARN, queue string) (*middleware.Call, error) {
 	shared := *c
 	shared.Info, shared.Queue, shared.Group = new(*c.Info), domain.QueueRef{}, domain.GroupRef{}

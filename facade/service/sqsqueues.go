@@ -62,8 +62,7 @@ func (s *Service) CreateSQSQueue(c *middleware.Call, name string, attributes sqs
 	return q.Ref.Queue, true, err
 }
 
-// matchQueue returns the ID of the queue that a client wants to create, or "" if it does not exist. It returns an error if the queue
-// exists with other attributes.
+// matchQueue returns the ID of a queue to be created, "" if it does not exist, or an error if it has other attributes.
 func (s *Service) matchQueue(c *middleware.Call, name string, attributes sqsqueue.Attributes) (domain.QueueID, error) {
 	var q domain.Queue
 	ref, err := s.Broker.QueueNamed(c.Context(), c.Project.ID, name, true)

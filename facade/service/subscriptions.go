@@ -65,7 +65,6 @@ func (s *Service) Subscribe(c *middleware.Call, in NewSubscription) (g domain.Gr
 	}
 }
 
-// newTarget validates a subscription, and returns the name and the target of its group.
 func (s *Service) newTarget(c *middleware.Call, in NewSubscription) (name string, target *domain.GroupTarget, _ error) {
 	topic, err := s.storedTopic(c)
 	if err := cmp.Or(snstopic.CheckEndpoint(in.Endpoint), err); err != nil {
@@ -130,8 +129,7 @@ func (s *Service) bindQueue(c *middleware.Call, parameter, arn string) (domain.D
 	return domain.Destination{ID: ref.Queue, Name: name}, err
 }
 
-// deleteExpired deletes the subscriptions of c.Queue that were not confirmed in time, and returns the remaining groups. A caller
-// of another project sees only its own.
+// deleteExpired deletes c.Queue's expired pending subscriptions, and returns the remaining groups. Another project sees only its own.
 func (s *Service) deleteExpired(c *middleware.Call) (remaining []domain.Group, err error) {
 	groups, err := s.Broker.Routes(c.Context(), c.Queue)
 	for _, g := range groups {

@@ -63,8 +63,7 @@ func newPublishResult(entry string, s domain.Sent) PublishResult {
 	return result
 }
 
-// storeInTopic stores each valid message once, in the topic c.Queue, and returns a result for each entry.
-// The topic's coordinator makes the copies for subscribers.
+// storeInTopic stores each valid message once in c.Queue, and returns a result per entry. The coordinator copies them to subscribers.
 func (a adapter) storeInTopic(c *middleware.Call, parse func(snstopic.Topic) ([]Entry, error)) ([]Entry, []domain.Sent, error) {
 	var topic snstopic.Topic
 	var entries []Entry
@@ -143,7 +142,6 @@ func parseBatch(t snstopic.Topic, f form) ([]Entry, error) {
 	return entries, nil
 }
 
-// parseMessage returns the message of Publish.
 func parseMessage(t snstopic.Topic, f form) (Entry, error) {
 	attributes, err := f.messageAttributes()
 	if err != nil {
@@ -188,7 +186,6 @@ func validSubject(s string) bool {
 	return s != "" && utf8.RuneCountInString(s) <= maxSubject && utf8.ValidString(s) && !strings.ContainsFunc(s, unicode.IsControl)
 }
 
-// setIDs sets the message group ID and the deduplication ID.
 func setIDs(t snstopic.Topic, c *sqsqueue.Content, f form) (err error) {
 	const group, deduplication = "MessageGroupId", "MessageDeduplicationId"
 	if c.GroupID, err = f.id(group); err != nil {

@@ -46,7 +46,6 @@ func New(s *service.Service) aws.API {
 	}}
 }
 
-// request holds the parameters of an action, and the topic that they name.
 type request struct {
 	form
 	topic snstopic.ARN
@@ -130,7 +129,6 @@ func idempotent(remove aws.Handler) aws.Handler {
 	}
 }
 
-// translate returns an error as SNS clients receive it.
 func translate(action string, err error) *awserr.Error {
 	out := *aws.Translate(err)
 	switch out.Kind {

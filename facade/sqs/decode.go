@@ -22,12 +22,10 @@ import (
 	jsonv1 "github.com/go-json-experiment/json/v1"
 )
 
-// requestOptions accept what clients send and Amazon accepts: names in any letter case, repeated names, half of a surrogate pair, and
-// line breaks in base64.
+// requestOptions accept what Amazon accepts: names in any case, repeated names, lone surrogates, and line breaks in base64.
 var requestOptions = json.JoinOptions(json.MatchCaseInsensitiveNames(true), jsonv1.MatchCaseSensitiveDelimiter(true),
 	jsontext.AllowDuplicateNames(true), jsonv1.MergeWithLegacySemantics(true), jsontext.AllowInvalidUTF8(true), jsonv1.ParseBytesWithLooseRFC4648(true))
 
-// jsonKinds name the kinds of JSON values in errors.
 var jsonKinds = map[jsontext.Kind]string{'"': "string", '0': "number", 't': "bool", 'f': "bool", '[': "array", '{': "object"}
 
 // decode reads the fields of a request in either protocol.
@@ -55,7 +53,6 @@ func decode(r aws.Request, into any) error {
 	return awserr.Errorf(awserr.InvalidParameterValue, "The request cannot be read: %v", err)
 }
 
-// maxDepth limits the nesting of JSON objects and arrays.
 const maxDepth = 8
 
 // checkJSONLimits checks the limits in one pass without allocating. Syntax errors are left to the decoder.

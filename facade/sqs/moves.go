@@ -45,7 +45,6 @@ func (a adapter) startMoveTask(c *middleware.Call, in MoveInput) (any, error) {
 	return TaskHandle{TaskHandle: taskHandle(job, in.SourceArn)}, nil
 }
 
-// findQueueByARN finds the queue that a parameter names, and returns its name.
 func (a adapter) findQueueByARN(c *middleware.Call, parameter, arn string) (string, error) {
 	missing := awserr.Errorf(awserr.ResourceNotFound, "The resource that you specified for the %s parameter doesn't exist.", parameter)
 	name, ok := a.svc.QueueOfARN(c, arn)

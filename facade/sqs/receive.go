@@ -225,7 +225,6 @@ func (a adapter) useHandlesOf(c *middleware.Call, group domain.GroupID, all []Ha
 	return rejected, nil
 }
 
-// handleError translates the error of a receipt handle for SQS clients.
 func handleError(in HandleInput, err error, remove bool) error {
 	switch {
 	case apierror.Is(err, errcode.HandleOfOther):

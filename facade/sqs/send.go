@@ -33,14 +33,12 @@ func (a adapter) sendMessage(c *middleware.Call, in SendInput) (any, error) {
 	return out.response, out.err
 }
 
-// outgoingMessage is one message of a send, with its result.
 type outgoingMessage struct {
 	message  domain.Message
 	response SentMessage
 	err      error
 }
 
-// prepareMessage validates a message against the queue's attributes, and builds its stored form.
 func prepareMessage(c *middleware.Call, q domain.Queue, attrs sqsqueue.Attributes, in SendInput) (*outgoingMessage, error) {
 	content, delay, err := accept(attrs, in)
 	if err != nil {
@@ -64,7 +62,6 @@ func prepareMessage(c *middleware.Call, q domain.Queue, attrs sqsqueue.Attribute
 	}}, nil
 }
 
-// storeMessages stores messages, and records the result of each.
 func (a adapter) storeMessages(c *middleware.Call, q domain.Queue, all []*outgoingMessage) error {
 	req := domain.Send{InOrder: q.Mode == domain.FIFO, Messages: make([]domain.Message, 0, len(all))}
 	for _, out := range all {
@@ -128,7 +125,6 @@ const largestBatch = 1 << 20
 // tooLong begins the error for a message that is too long. In a batch it has other words.
 const tooLong, tooLongInBatch = "One or more parameters are invalid.", "One or more parameters cannot be validated."
 
-// inBatch converts an error to its form in a batch response.
 func inBatch(err error) error {
 	own, ok := errors.AsType[*awserr.Error](err)
 	if !ok {
@@ -137,7 +133,6 @@ func inBatch(err error) error {
 	return &awserr.Error{Kind: own.Kind, Message: strings.Replace(own.Message, tooLong, tooLongInBatch, 1)}
 }
 
-// size is how many bytes of a message count.
 func (in SendInput) size() int { return len(in.MessageBody) + in.MessageAttributes.Size() }
 
 // accept checks a message for a queue with these attributes, and returns the content to store and its own delay.

@@ -46,7 +46,6 @@ func New(s *service.Service) aws.API {
 	}}
 }
 
-// withInput decodes the parameters of an action for its handler.
 func withInput[In any](handle func(*middleware.Call, In) (any, error)) aws.Handler {
 	return func(c *middleware.Call, request aws.Request) (any, error) {
 		var in In

@@ -167,8 +167,7 @@ func parseExchange(form url.Values) (exchangeRequest, error) {
 	return in, nil
 }
 
-// narrowToRole returns the identity with only the project and the roles that a role ARN names. Several roles are joined with "+".
-// The identity must have all their permissions.
+// narrowToRole limits the identity to a role ARN's project and roles, joined with "+". The identity must have all their permissions.
 func (a adapter) narrowToRole(id tenancy.Identity, account, name string) (tenancy.Identity, error) {
 	const denied = "Not authorized to perform sts:" + assumeRole + ": "
 	var projects []tenancy.ProjectID
@@ -202,8 +201,7 @@ func (a adapter) assumedRole(id tenancy.Identity, sessionName string) (arn, user
 	return arn, strings.Split(arn, "/")[1] + ":" + sessionName
 }
 
-// getCallerIdentity describes an access key as an IAM user, and temporary credentials as an assumed role. Tools call it to validate
-// credentials and to learn the account ID.
+// getCallerIdentity shows an access key as an IAM user, and temporary credentials as an assumed role. Tools use it to test credentials.
 func (a adapter) getCallerIdentity(c *middleware.Call, _ aws.Request) (any, error) {
 	caller := c.Caller()
 	arn, userID := a.svc.CallerARN(c), caller.Subject

@@ -12,8 +12,7 @@ import (
 	"dms/mapping/store"
 )
 
-// trackedCauses limits how many distinct failure causes one CountCauses call counts, which bounds the call's memory to
-// about 10 MiB.
+// trackedCauses limits how many distinct failure causes one CountCauses call counts, which bounds the call's memory to about 10 MiB.
 const trackedCauses = 5000
 
 // CountCauses counts at most limit unacknowledged dead letters by failure cause: those of a group, or of all groups if it is empty, and

@@ -37,8 +37,7 @@ func (s *Reader) History(ctx context.Context, q *store.Queue, seq uint64) (domai
 	return h, nil
 }
 
-// historyOf returns a message's history in one group, by combining the stored data in t with the queue coordinator's
-// state.
+// historyOf returns a message's history in one group, by combining the stored data in t with the queue coordinator's state.
 func (s *Reader) historyOf(ctx context.Context, q *store.Queue, g schema.Group, t trace) (domain.GroupHistory, error) {
 	h := groupHistory{s: s, q: q, g: g, t: t, ref: domain.GroupRef{QueueRef: q.Ref, Group: g.ID}}
 	h.GroupHistory = domain.GroupHistory{Group: g.ID, Name: g.Name, Outcome: domain.OutcomeUnknown}
@@ -61,7 +60,6 @@ func (s *Reader) historyOf(ctx context.Context, q *store.Queue, g schema.Group, 
 	return h.GroupHistory, nil
 }
 
-// groupHistory builds the history of one message in one group.
 type groupHistory struct {
 	domain.GroupHistory
 	s        *Reader
@@ -122,8 +120,7 @@ func (h *groupHistory) stateOr(s domain.State) domain.State {
 	return h.State
 }
 
-// addDeadLetter adds the message's dead letter to the history, if the group stores one. The outcome remains "dead-lettered"
-// even after a consumer acknowledges the dead letter.
+// addDeadLetter adds the group's stored dead letter, if any. The outcome stays "dead-lettered" after it is acknowledged.
 func (h *groupHistory) addDeadLetter(ctx context.Context) (err error) {
 	if h.State == domain.Waiting { // ignore any dead letter from before a seek that made the message available again
 		return nil
@@ -157,8 +154,7 @@ func (h *groupHistory) addDeadLetter(ctx context.Context) (err error) {
 	return nil
 }
 
-// addRedriven records the result of the message's latest redrive to this group. The redriven copy may be gone, because it
-// is deleted soon after the group settles it.
+// addRedriven records the result of the latest redrive to this group. The copy may be gone: it is deleted soon after it is settled.
 func (h *groupHistory) addRedriven(ctx context.Context) error {
 	recorded := h.progress.Message.Redriven.Outcome
 	f, stored := h.t.redriven[h.g.ID]
@@ -187,8 +183,7 @@ func (h *groupHistory) unrecorded() bool {
 	return h.Outcome == domain.OutcomeSettled || h.Outcome == domain.OutcomeUnknown
 }
 
-// addCopies records where this group forwarded or dead-lettered the message. If that is not recorded, addCopies lists the
-// possible destination queues as unconfirmed.
+// addCopies records where this group forwarded or dead-lettered the message, or else lists the possible queues as unconfirmed.
 func (h *groupHistory) addCopies(ctx context.Context) (err error) {
 	target, first, again := h.g.Routing().Target, h.progress.Message.First, h.progress.Message.Redriven
 	id := h.t.id
@@ -258,8 +253,7 @@ func (h *groupHistory) selects(ctx context.Context) (bool, error) {
 	return v.Delivers(), err
 }
 
-// hasAllLetters compares the group's stored dead letters with its count. It reads the count last, so that the count includes every
-// dead letter that was found.
+// hasAllLetters compares the stored dead letters with the group's count, read last so that it includes all that were found.
 func (h *groupHistory) hasAllLetters(ctx context.Context) (bool, error) {
 	stored, err := h.s.Store.Account.CountToEnd(ctx, schema.DeadStream, schema.DeadFilter(h.ref), 1)
 	if err != nil || stored == 0 {
@@ -275,8 +269,7 @@ type progress struct {
 	g schema.Group
 }
 
-// state returns the group's state for a message with the given tags, and its visibility deadline if it is in flight. It
-// does not consider dead letters.
+// state returns the group's state for a message with the tags, and its visibility deadline if in flight. It ignores dead letters.
 func (p progress) state(seq uint64, tags []string) (domain.State, time.Time) {
 	switch {
 	case !schema.MatchesTags(p.g.MessageTags, p.g.Match, tags):

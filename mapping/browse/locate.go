@@ -30,7 +30,6 @@ func (s *Reader) newLocator(q *store.Queue, r *schema.Record, req domain.Locate,
 	}
 }
 
-// findID collects the stored forms of the message with the requested ID.
 func (l *locator) findID(ctx context.Context) error {
 	if err := l.findMessage(ctx); err != nil {
 		return err
@@ -38,8 +37,7 @@ func (l *locator) findID(ctx context.Context) error {
 	return l.findLetters(ctx)
 }
 
-// findSequence finds the message with a sequence in the queue, also if it is consumed. Otherwise it finds its dead letters and
-// redriven copies.
+// findSequence finds a message in the queue, even if consumed, or else its dead letters and redriven copies.
 func (l *locator) findSequence(ctx context.Context, seq uint64) error {
 	t := &l.trace
 	l.seq, t.seq = seq, seq
@@ -96,8 +94,7 @@ func (s *Reader) Locate(ctx context.Context, q *store.Queue, r *schema.Record, r
 	return found, nil
 }
 
-// findMessage searches the queue and its delayed messages for the requested ID. It checks the delayed messages first,
-// because one may move into the queue during the search.
+// findMessage searches the delayed messages before the queue, because one may move into the queue during the search.
 func (l *locator) findMessage(ctx context.Context) error {
 	found, err := delay.Find(ctx, l.s.Store.Account, l.q.Ref.Queue, l.id)
 	var delayed jsclient.Message
@@ -168,9 +165,8 @@ func (l *locator) readSource(ctx context.Context) error {
 	return err
 }
 
-// findLetters searches the dead letters and the redriven messages for the requested ID. If the message is still in the
-// queue, findLetters searches only after a redrive or a seek. Without either, the message's dead letter can be read
-// directly by its NATS subject.
+// findLetters searches the dead letters and redriven messages for the ID. If the message is still in the queue, it searches only after a
+// redrive or a seek: otherwise the dead letter can be read by its NATS subject.
 func (l *locator) findLetters(ctx context.Context) error {
 	t := &l.trace
 	moved := slices.ContainsFunc(l.record.Groups, func(g schema.Group) bool { return g.Redriven || g.Freed > 0 })
@@ -198,8 +194,7 @@ func (l *locator) findLetters(ctx context.Context) error {
 	return l.readSource(ctx)
 }
 
-// searchDeadQueue searches the dead-letter queue for the message, to complete the SQS group's history when no outcome
-// is recorded.
+// searchDeadQueue searches the dead-letter queue for the message, to complete the SQS group's history when no outcome is recorded.
 func (l *locator) searchDeadQueue(ctx context.Context, one *domain.GroupHistory) error {
 	ref := one.DeadLetterCopy
 	if l.req.MayRead == nil || !l.req.MayRead(ref.Queue) {
@@ -233,8 +228,7 @@ func (l *locator) searchDeadQueue(ctx context.Context, one *domain.GroupHistory)
 	return err
 }
 
-// readableView returns a view of all messages that a queue still stores, including consumed ones, and the RetainedRange that
-// identifies the consumed ones.
+// readableView returns a view of all stored messages of a queue, and the RetainedRange that identifies the consumed ones.
 func (s *Reader) readableView(ctx context.Context, q *store.Queue) (*view, coordinator.RetainedRange, error) {
 	info, err := s.Store.PresentInfo(ctx, q.Ref.Queue)
 	if err != nil {
@@ -253,8 +247,7 @@ func (s *Reader) readableView(ctx context.Context, q *store.Queue) (*view, coord
 	return v, retained, nil
 }
 
-// MessageToTest returns the message for a filter dry run: a stored one, or the caller's sample with the current time,
-// no ID and sequence 0.
+// MessageToTest returns the message for a filter dry run: a stored one, or the caller's sample with the current time, no ID and sequence 0.
 func (s *Reader) MessageToTest(ctx context.Context, q *store.Queue, r *schema.Record, test domain.FilterTest) (filter.Message, error) {
 	if test.Sequence == 0 && test.ID == "" {
 		return filter.Message{Sent: time.Now(), MessageTags: test.Message.MessageTags, Payload: test.Message.Payload}, nil

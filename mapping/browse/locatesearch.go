@@ -17,8 +17,7 @@ import (
 	"github.com/google/uuid"
 )
 
-// The sources that a search by message ID scans. Each has its own position in the cursor, so a large one does not
-// starve the others.
+// The sources of a search by ID. Each has its own position in the cursor, so a large one does not starve the others.
 const (
 	partQueue = iota
 	partDelayed
@@ -38,8 +37,7 @@ type idSearch struct {
 	unfinished bool // true if the search stopped with older messages left to scan
 }
 
-// scan calls match for each message with the searched ID, newest first, until match returns false or the cost limits of
-// Peek are reached.
+// scan calls match for each message with the searched ID, newest first, until match returns false or the cost limits of Peek are reached.
 func (l *idSearch) scan(ctx context.Context, part int, v *view, match func(jsclient.Message) bool) error {
 	v.limit(true, l.cursor[part])
 	w := &walk{view: v, deadline: time.Now().Add(peekTime)}
@@ -72,7 +70,6 @@ func (l *idSearch) wants(m jsclient.Message) bool {
 	return SourceOfRedriven(m) == l.seq
 }
 
-// newest returns the newest message in v with the searched ID.
 func (l *idSearch) newest(ctx context.Context, part int, v *view) (first jsclient.Message, found bool, err error) {
 	err = l.scan(ctx, part, v, func(m jsclient.Message) bool {
 		first, found = m, true
@@ -81,15 +78,13 @@ func (l *idSearch) newest(ctx context.Context, part int, v *view) (first jsclien
 	return first, found, err
 }
 
-// Some message IDs contain a timestamp or derive from a sequence. Such an ID reveals the message's position, so one
-// Locate call can find the message even in a long queue.
+// Some IDs contain a timestamp or derive from a sequence, so one Locate call finds the message even in a long queue.
 const (
 	nearMessages = 8 * BatchMessages // number of messages to scan around the timestamp in an ID
 	hashedIDs    = 250_000           // number of recent sequences to hash when looking for a sequence-derived ID
 )
 
-// nearCreation searches the messages that were stored around the timestamp in the searched ID, if that is a version 7
-// UUID.
+// nearCreation searches the messages that were stored around the timestamp in the searched ID, if that is a version 7 UUID.
 func (l *idSearch) nearCreation(ctx context.Context, v *view) (m jsclient.Message, found bool, err error) {
 	id := uuid.MustParse(string(l.id))
 	if id.Version() != 7 || v.low > v.high {
@@ -131,8 +126,7 @@ func sequenceOfID(queue domain.QueueID, id domain.MessageID, last uint64) uint64
 	return 0
 }
 
-// LocateCursor holds, for each source of a search by ID, the highest sequence that remains to be scanned. Its encoding
-// starts with a checksum of the request, and contains nothing secret.
+// LocateCursor holds each source's highest unscanned sequence. Its encoding starts with a request checksum, and has nothing secret.
 type LocateCursor [locateParts]uint64
 
 const atNewest = math.MaxUint64

@@ -25,7 +25,6 @@ const (
 	initialScanWindow = uint64(BatchMessages) // most sequences that the first step of a newest-first scan covers
 )
 
-// view is a range of a stream that Peek reads.
 type view struct {
 	s        *Reader
 	q        *store.Queue
@@ -95,8 +94,7 @@ func (s *Reader) view(ctx context.Context, q *store.Queue, source domain.Source,
 	return v, nil
 }
 
-// cursor returns a group's progress through its dead letters. Peek needs it because acknowledged dead letters remain
-// stored.
+// cursor returns a group's progress through its dead letters. Peek needs it because acknowledged dead letters remain stored.
 func (v *view) cursor(ctx context.Context, group domain.GroupID) (*coordinator.Progress, error) {
 	if c, ok := v.cursors[group]; ok {
 		return c, nil
@@ -244,8 +242,7 @@ func (v *view) page(ctx context.Context, p domain.Peek, wanted *filter.Filter) (
 	return page, nil
 }
 
-// sequenceAt returns the sequence of the first message stored at or after the given time, or the last sequence plus one
-// if there is none.
+// sequenceAt returns the sequence of the first message stored at or after the time, or else the last sequence plus one.
 func (s *Reader) sequenceAt(ctx context.Context, stream string, at time.Time) (uint64, error) {
 	m, err := s.Store.Account.Find(ctx, stream, map[string]any{"start_time": at.UTC().Format(time.RFC3339Nano), "next_by_subj": ">"})
 	if err == nil {
@@ -261,8 +258,7 @@ func (s *Reader) sequenceAt(ctx context.Context, stream string, at time.Time) (u
 	return info.State.LastSeq + 1, err
 }
 
-// VisibleAt returns the sequence of the first user-visible message stored at or after the given time, including messages
-// that exist only as copies outside the queue's stream.
+// VisibleAt returns the sequence of the first user-visible message stored at or after the time, including copies outside the stream.
 func (s *Reader) VisibleAt(ctx context.Context, c coordinator.Contents, stream string, at time.Time) (uint64, error) {
 	seq, err := c.CopyAt(ctx, at)
 	if err != nil || seq > 0 {

@@ -61,8 +61,7 @@ func (s *Reader) Peek(ctx context.Context, q *store.Queue, p domain.Peek, wanted
 	return page, nil
 }
 
-// remainingParts returns the views that a peek has yet to read, in scan order. A peek covers v, the group's redriven messages and the
-// dead-letter queues. The result starts at the request's cursor.
+// remainingParts returns the views left from the cursor on, in scan order. They cover v, redriven messages and dead-letter queues.
 func (s *Reader) remainingParts(ctx context.Context, v *view, p domain.Peek) ([]*view, error) {
 	redriven, err := s.redrivenView(ctx, v.q, p)
 	if err != nil {
@@ -96,8 +95,7 @@ func (s *Reader) remainingParts(ctx context.Context, v *view, p domain.Peek) ([]
 	return parts[i:], nil
 }
 
-// redrivenView returns a view of the redriven dead letters that the group p.Group has yet to consume. The view is empty
-// unless p requests a group's backlog or in-flight messages.
+// redrivenView returns p.Group's unconsumed redriven messages. It is empty unless p requests a group's backlog or in-flight messages.
 func (s *Reader) redrivenView(ctx context.Context, q *store.Queue, p domain.Peek) (*view, error) {
 	v := &view{s: s, q: q, stream: schema.DeadStream, low: 1, part: redrivenCursor}
 	if !p.Source.NeedsGroup() {
@@ -139,8 +137,7 @@ func inPeekRange(p domain.Peek, seq uint64, sent time.Time) bool {
 	return order == 0 || (order < 0) == p.Newest
 }
 
-// FindRedriven returns the sequence in the dead-letter stream of a group's unsettled, redriven copy of message seq, or 0 if
-// it has none.
+// FindRedriven returns the sequence in the dead-letter stream of a group's unsettled, redriven copy of message seq, or 0 if it has none.
 func (s *Reader) FindRedriven(ctx context.Context, q *store.Queue, group domain.GroupID, seq uint64) (uint64, error) {
 	v, err := s.redrivenView(ctx, q, domain.Peek{Source: domain.InBacklog, Group: group})
 	if err != nil {

@@ -16,8 +16,7 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// walk scans a view and tracks how many messages and bytes it has scanned. The view's bounds shrink to cover only the
-// unscanned messages.
+// walk scans a view, and counts the scanned messages and bytes. The view shrinks to the unscanned messages.
 type walk struct {
 	*view
 	deadline        time.Time
@@ -59,7 +58,6 @@ func (w *walk) next(ctx context.Context, newest bool, limit int, all bool) ([]js
 	return batch, err
 }
 
-// read reads messages starting at sequence from, up to the end of the view.
 func (w *walk) read(ctx context.Context, from uint64, limit int) ([]jsclient.Message, error) {
 	if copies, err := w.contents.ScanCopies(ctx, from, w.high, limit); err != nil || len(copies) > 0 {
 		return copies, err
@@ -103,8 +101,7 @@ func (w *walk) readBackward(ctx context.Context, limit int, read func(context.Co
 			size += len(f.Payload)
 		}
 		if at <= w.high && (len(batch) > 4*BatchMessages || size > BatchBytes) {
-			// The window is too large, and only its older part has been read. Retry with a smaller one, because the
-			// newest messages must come first.
+			// Only the older part of the window was read, but the newest messages must come first: retry with a smaller one.
 			w.window = max((w.high-from+1)/8, 1)
 			return w.readBackward(ctx, limit, read)
 		}
@@ -137,12 +134,8 @@ func (v *view) all(ctx context.Context) iter.Seq2[jsclient.Message, error] {
 	}
 }
 
-// A peek cursor holds a stream sequence, so it stays valid as messages arrive and expire. A checksum binds it to its
-// request. The format, with sizes in bytes:
-//
-//	version 1 | checksum 8 | sequence 8
-//
-// The encoding is unpadded base64url. A cursor contains nothing secret and grants no access.
+// A peek cursor is version (1 byte) | checksum (8) | sequence (8), in unpadded base64url. The sequence stays valid as messages arrive and
+// expire; the checksum binds it to its request. A cursor contains nothing secret and grants no access.
 const (
 	peekCursorVersion = 1
 	peekCursorSize    = 1 + 8 + 8

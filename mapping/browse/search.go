@@ -20,8 +20,7 @@ type Reader struct {
 	Slots        *semaphore.Weighted // limits the filter expressions that requests and jobs compile or evaluate at once
 }
 
-// inSearchSlot runs work, which compiles or evaluates a filter expression, under the project's concurrency limit. Such
-// work can take a few hundred milliseconds.
+// inSearchSlot compiles or evaluates a filter, which can take a few hundred milliseconds, under the project's concurrency limit.
 func inSearchSlot[T any](ctx context.Context, s *Reader, work func() (T, error)) (none T, err error) {
 	if err := s.Slots.Acquire(ctx, 1); err != nil {
 		return none, err

@@ -26,8 +26,7 @@ func (t *trace) inQueue() bool {
 	return t.presence == domain.PresenceStored || t.presence == domain.PresenceConsumed
 }
 
-// setMessage records that m was found in its queue. The retained range e shows whether m is still visible, or has been consumed
-// and awaits deletion.
+// setMessage records that m was found in its queue. e shows whether m is visible, or consumed and awaiting deletion.
 func (t *trace) setMessage(m jsclient.Message, e coordinator.RetainedRange) {
 	t.presence, t.seq, t.message = domain.PresenceStored, m.Seq, m
 	if m.Seq <= e.Removed && !e.Copies.Has(m.Seq) {
@@ -35,9 +34,8 @@ func (t *trace) setMessage(m jsclient.Message, e coordinator.RetainedRange) {
 	}
 }
 
-// addLetter adds a dead letter or redriven copy to the trace. Callers pass these newest first. Two messages can share an
-// ID, for example after a redrive to the same queue. addLetter then ignores the copies of the earlier message. It always
-// returns true, to continue the scan.
+// addLetter adds a dead letter or redriven copy, passed newest first, and returns true to continue the scan. If two messages share an ID,
+// as after a redrive to the same queue, it ignores the copies of the earlier one.
 func (t *trace) addLetter(m jsclient.Message) bool {
 	into := &t.letters
 	group, seq, isLetter := schema.ParseDeadSubject(m.Subject)

@@ -61,15 +61,13 @@ func prepare(s domain.Search, compile func(string) (*expression.Program, error))
 // HasExpression reports whether the search includes a CEL expression.
 func (f *Filter) HasExpression() bool { return f.expr != nil }
 
-// parts are the fields of a payload.
 type parts struct {
 	Body       json.RawMessage            `json:"body"`
 	Attributes map[string]json.RawMessage `json:"attributes"`
 	GroupKey   string                     `json:"group_key"`
 }
 
-// Matches reports whether the search finds the message. Exceeding the cost limit is an error. Other failures of the expression count
-// as no match; Evaluate reports them.
+// Matches reports whether the search finds the message. Only the cost limit is an error; Evaluate reports other expression failures.
 func (f *Filter) Matches(ctx context.Context, m Message) (bool, error) {
 	v, err := f.Evaluate(ctx, m, false)
 	if v.OverLimit {
@@ -83,8 +81,7 @@ func OverLimit(sequence uint64) error {
 	return errcode.Errorf(errcode.BadParameters, "%v on message %d", domain.ErrFilterCost, sequence)
 }
 
-// Evaluate applies the search to a message, and returns an error only if the context ends. With explain, the verdict also says why
-// the expression did not match.
+// Evaluate applies the search to a message, and fails only if the context ends. With explain, the verdict says why it did not match.
 func (f *Filter) Evaluate(ctx context.Context, m Message, explain bool) (domain.Verdict, error) {
 	for _, l := range f.search.MessageTags {
 		if !slices.Contains(m.MessageTags, l) {

@@ -7,8 +7,7 @@ import (
 	"unicode/utf16"
 )
 
-// holds reports whether the body contains the text, which is in lower case. It looks at the body as
-// it is written, and without its escapes.
+// holds reports whether the body, as written or unescaped, contains the lower-case text.
 func holds(body json.RawMessage, lower string) bool {
 	s := text(body)
 	if strings.Contains(strings.ToLower(s), lower) {

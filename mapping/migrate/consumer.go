@@ -32,19 +32,16 @@ func consumerName(at schema.GroupGeneration) string {
 	return "g_" + schema.GroupToken(at.Group) + at.Suffix("_")
 }
 
-// failuresKey is the key of a message's failureRecord.
 func failuresKey(at schema.GroupGeneration, seq uint64) string {
 	return fmt.Sprintf("tally.%s.%s.%d%s", schema.QueueToken(at.Queue), schema.GroupToken(at.Group), seq, at.Suffix("-"))
 }
 
-// failureRecord lists the failed deliveries of one message to a group.
 type failureRecord struct {
 	Failed []uint32 `json:"charged"`
 	Reason string   `json:"reason"` // of the last failure
 	First  int64    `json:"first"`  // time of the first delivery, Unix milliseconds; 0 if unknown
 }
 
-// readConsumer reads a group's state from its consumer and its failure records.
 func readConsumer(ctx context.Context, p *store.Project, q *store.Queue, at schema.GroupGeneration) (s groupstate.EarlierState, found bool, err error) {
 	info, found, err := findConsumer(ctx, consumerName(at),
 		func() (jetstream.ConsumerInfo, error) {
@@ -104,7 +101,6 @@ func findConsumer(ctx context.Context, name string, get func() (jetstream.Consum
 	}
 }
 
-// consumerNames lists all consumers of a queue's stream.
 func consumerNames(ctx context.Context, p *store.Project, queue domain.QueueID) (all []string, err error) {
 	stream, err := p.JS.Stream(ctx, schema.StreamName(queue))
 	if err != nil {
@@ -178,7 +174,6 @@ type cursor struct {
 	Others   []messageState `json:"fates"` // messages above the floor other than the head, ascending
 }
 
-// lease is the batch that is in flight.
 type lease struct {
 	Batch   string        `json:"batch"`
 	AckWait time.Duration `json:"ack_wait"`
@@ -236,8 +231,7 @@ func (c cursor) state(now time.Time) groupstate.EarlierState {
 	return s
 }
 
-// batchNumber returns the first half of a 16-byte batch ID, as a coordinator does for a receipt handle. It returns 0 for
-// an ID of another form, which no handle has.
+// batchNumber returns the first half of a 16-byte batch ID, as a coordinator does for a handle, or 0 for a form that no handle has.
 func batchNumber(hexID string) uint64 {
 	if id, _ := hex.DecodeString(hexID); len(id) == 16 {
 		return binary.BigEndian.Uint64(id)

@@ -32,8 +32,7 @@ type progress struct {
 	Version int `json:"version,omitempty"`
 }
 
-// Run completes the steps that a project lacks, and gives its streams the current settings. A node runs it for each project when
-// it starts, and at the end of a restore.
+// Run completes a project's missing steps and updates its streams' settings. It runs at a node's start and at the end of a restore.
 func Run(ctx context.Context, p *store.Project) error {
 	version, revision, err := readVersion(ctx, p)
 	if err == nil {
@@ -65,8 +64,7 @@ func MarkNew(ctx context.Context, p *store.Project) error {
 	return err
 }
 
-// readVersion returns the project's version and the revision of its record. A project without data needs no step, and gets no
-// record, because that would take a stream.
+// readVersion returns the version and its record's revision. An empty project needs no step, and no record, which would take a stream.
 func readVersion(ctx context.Context, p *store.Project) (version int, revision uint64, err error) {
 	value, revision, err := p.Records.Get(ctx, progressKey)
 	if err != nil {

@@ -19,7 +19,6 @@ const (
 	allDue         = "due.>"
 )
 
-// readSize and readBytes limit one read of delayed messages.
 const readSize, readBytes = 10_000, 2 << 20
 
 // rewriteSchedules replaces scheduled messages with ordinary delayed ones. It reads the due ones last, because JetStream can move a

@@ -60,7 +60,6 @@ var (
 		sqs.bits["GetQueueUrl"] | sqs.bits["GetQueueAttributes"] | sns.bits["Publish"] | sns.bits["Subscribe"]
 )
 
-// matching returns the actions that an element of Action matches.
 func (s *service) matching(pattern string) (set actionSet) {
 	pattern = strings.ToLower(pattern)
 	for i, name := range s.folded {

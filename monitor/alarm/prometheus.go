@@ -10,8 +10,7 @@ import (
 	"dms/tenancy"
 )
 
-// Prometheus returns the rules as a rule file of Prometheus. Such a file has no second threshold to
-// resolve. ResolveFor becomes keep_firing_for.
+// Prometheus returns the rules as a Prometheus rule file, which has no resolve threshold. ResolveFor becomes keep_firing_for.
 func Prometheus(project tenancy.ProjectID, rules []Rule) []byte {
 	var b strings.Builder
 	fmt.Fprintf(&b, "groups:\n  - name: %s\n    rules:", strconv.Quote("dms."+string(project)))
@@ -50,8 +49,7 @@ func Prometheus(project tenancy.ProjectID, rules []Rule) []byte {
 	return []byte(b.String())
 }
 
-// AlertName returns the alertname label of the alarm. Names that start with "DMS" belong to the operator's alerts, so such a
-// name gets a prefix.
+// AlertName returns the alertname label. A name that starts with "DMS", reserved for the operator's alerts, gets a prefix.
 func (r Rule) AlertName() string {
 	if strings.HasPrefix(r.Name, "DMS") {
 		return "tenant:" + r.Name

@@ -108,8 +108,7 @@ type Rule struct {
 	Threshold   float64    `json:"threshold"`
 	// For is how long the metric must breach the threshold before the alarm fires.
 	For time.Duration `json:"for"`
-	// The alarm resolves when the metric has been on the healthy side of Resolve for ResolveFor. Nil means
-	// Threshold.
+	// The alarm resolves when the metric has been on the healthy side of Resolve for ResolveFor. Nil means Threshold.
 	Resolve    *float64       `json:"resolve,omitempty"`
 	ResolveFor time.Duration  `json:"resolve_for,omitempty"`
 	Queue      domain.QueueID `json:"queue,omitempty"` // "" selects all queues
@@ -200,8 +199,7 @@ func metricIDs() (ids []string) {
 
 func (r Rule) bad(v float64) bool { return r.Comparison.holds(v, r.Threshold) }
 
-// good reports whether a firing alarm can resolve with the value. A value between the two thresholds
-// is neither breaching nor healthy, so the alarm does not flap.
+// good reports whether the value can resolve a firing alarm. Values between the two thresholds cannot, which prevents flapping.
 func (r Rule) good(v float64) bool {
 	return !r.bad(v) && (r.Resolve == nil || r.Comparison.reaches(v, *r.Resolve))
 }
@@ -220,10 +218,8 @@ const (
 	MissingGroup Missing = "group"
 )
 
-// Follow returns the rule bound to the queue and group that it means in a sample: those with its IDs, or else those with its names.
-// Following a name is within the rights of the caller that set the alarm, because that needs "manage" on the whole project.
-//
-// known is false if the sample cannot tell whether anything is missing.
+// Follow binds the rule to a sample's queue and group by their IDs, or else by their names, which is safe because setting an alarm needs
+// "manage" on the whole project. known is false if the sample cannot tell whether anything is missing.
 func (r Rule) Follow(f sample.Frame) (_ Rule, _ Missing, known bool) {
 	if r.Queue == "" {
 		return r, "", true

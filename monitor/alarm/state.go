@@ -26,21 +26,18 @@ type Target struct {
 	GroupName string    `json:"group_name,omitempty"`
 	Status    Status    `json:"status"`
 	Since     time.Time `json:"since"` // begin of the status
-	// Bad is when the breach began, and Good when the metric recovered while the alarm fired. Times
-	// without data do not count, so they move Bad and Good.
+	// Bad is when the breach began, and Good when the metric recovered while firing. Periods without data shift both.
 	Bad    time.Time `json:"bad,omitzero"`
 	Good   time.Time `json:"good,omitzero"`
 	NoData time.Time `json:"no_data,omitzero"` // since then there is no data; the status stays
 	Value  *float64  `json:"value,omitempty"`  // when the status changed
-	// Told is the status in the last notification, and Turn the number of notifications. Together they
-	// identify a notification.
+	// Told is the last notification's status, and Turn the number of notifications. Together they identify a notification.
 	Told Status `json:"told,omitempty"`
 	Turn uint64 `json:"turn,omitempty"`
 
 	stored.UnknownFields
 }
 
-// id returns the key of a target in State.Targets.
 func id(k sample.Key) string { return string(k.Queue) + "/" + string(k.Group) }
 
 // step returns the target after a new value; nil means that there is none.
@@ -96,8 +93,7 @@ func (t Target) step(r Rule, v *float64, at time.Time) Target {
 	return t
 }
 
-// State is the stored state of an alarm between evaluations. It is one record that is changed by
-// compare-and-set, so the result of only one node counts.
+// State is an alarm's stored state between evaluations. It is one compare-and-set record, so only one node's result counts.
 type State struct {
 	Targets map[string]Target `json:"targets,omitempty"`
 	Outbox  []Notice          `json:"outbox,omitempty"` // notifications that were not delivered yet, oldest first
@@ -126,8 +122,7 @@ type Change struct {
 	Reason string   `json:"reason,omitempty"`
 }
 
-// Evaluate returns the state after a sample, and the changes. It does not change s. It does not
-// store targets with the status OK, so the state of an alarm over many queues stays small.
+// Evaluate returns the state after a sample, and the changes, without modifying s. It omits OK targets to keep the state small.
 func (s State) Evaluate(r Rule, f sample.Frame) (State, []Change) {
 	next := s
 	next.Targets, next.Outbox, next.Errors = maps.Clone(s.Targets), slices.Clone(s.Outbox), maps.Clone(s.Errors)
@@ -279,14 +274,12 @@ func (n Notice) Firing() bool { return n.Target.Status == Firing }
 
 const maxAttempts = 12 // to deliver one notification
 
-// backOff returns the pause after that many failed attempts: one second, then twice as long each time, ten
-// minutes at most. All pauses together are about half an hour.
+// backOff doubles from one second to at most ten minutes. All pauses add up to about half an hour.
 func backOff(attempts int) time.Duration {
 	return min(time.Second<<min(attempts-1, 20), 10*time.Minute)
 }
 
-// Due returns the notifications that can be sent now. For each webhook it is the oldest one only,
-// so that a resolution never arrives before its firing notification.
+// Due returns the notifications to send now: only each webhook's oldest, so that a resolution never precedes its firing.
 func (s State) Due(now time.Time) []Notice {
 	var due []Notice
 	first := make(map[string]bool)
@@ -302,8 +295,7 @@ func (s State) Due(now time.Time) []Notice {
 	return due
 }
 
-// Sent returns the state after an attempt to deliver the notification, and whether there will be no
-// other attempt.
+// Sent returns the state after an attempt to deliver the notification, and whether there will be no other attempt.
 func (s State) Sent(n Notice, err error, now time.Time) (next State, givenUp bool) {
 	next = s
 	next.Outbox = slices.Clone(s.Outbox)
@@ -326,8 +318,7 @@ func (s State) Sent(n Notice, err error, now time.Time) (next State, givenUp boo
 	return next, err != nil
 }
 
-// Event is an entry of an alarm's history: a change of a status, or an attempt to send a
-// notification.
+// Event is an entry of an alarm's history: a change of a status, or an attempt to send a notification.
 type Event struct {
 	At       time.Time `json:"at"`
 	Change   *Change   `json:"change,omitempty"`

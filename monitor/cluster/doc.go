@@ -1,3 +1,2 @@
-// Package cluster aggregates the nodes' reports: how many members store data, and how many can be lost.
-// It does no I/O.
+// Package cluster aggregates the nodes' reports: how many members store data, and how many can be lost. It does no I/O.
 package cluster

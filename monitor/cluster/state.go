@@ -56,8 +56,7 @@ type Finding struct {
 	State   string    `json:"state"` // found, repairing, repaired or failed
 }
 
-// Scrub counts how often a node has compared its replicas with those of the others, since its
-// process started.
+// Scrub counts how often a node has compared its replicas with those of the others, since its process started.
 type Scrub struct {
 	Comparisons int64      `json:"comparisons"` // of the numbers of messages
 	Compared    *time.Time `json:"last_comparison,omitempty"`
@@ -103,8 +102,7 @@ type Backups struct {
 	OldestAge     int64  `json:"oldest_age_seconds"`
 }
 
-// Sum returns the state of a cluster. names are its current members. full means that
-// messages are rejected because of the disks.
+// Sum returns the state of a cluster with the named members. full means that messages are rejected because of the disks.
 func Sum(names []string, nodes []Node, full bool) State {
 	s := State{Size: len(names), Nodes: slices.Clone(nodes), Silent: []string{}}
 	slices.SortFunc(s.Nodes, func(a, b Node) int { return cmp.Compare(a.Name, b.Name) })
@@ -176,11 +174,9 @@ func replicas(n int) string {
 	return fmt.Sprintf("%d replicas have", n)
 }
 
-// replicasOfQueue is on how many members each message is stored.
 const replicasOfQueue = 3
 
-// MayRemove returns why the member cannot be removed now, or nil. Without it, enough members must
-// store data.
+// MayRemove returns why the member cannot be removed now, or nil. Without it, enough members must store data.
 func (s State) MayRemove(name string) error {
 	var others []Member
 	for _, m := range s.Members() {
@@ -194,8 +190,7 @@ func (s State) MayRemove(name string) error {
 	return mayDoWithout(name, others)
 }
 
-// MayRetire returns why the member cannot leave the cluster now, or nil. Enough other members must be able to
-// store its data.
+// MayRetire returns why the member cannot leave now, or nil. Enough other members must be able to store its data.
 func (s State) MayRetire(name string) error {
 	found := false
 	var others []Member

@@ -26,9 +26,8 @@ import (
 // pointsPerRequest keeps a request of metrics below 4 MiB, which a collector accepts over gRPC by default.
 const pointsPerRequest = 4000
 
-// Providers creates the SDK's providers, and logs the problems of the settings. own has the resource attributes that the
-// variables can replace. The tracer provider is nil unless traces are pushed. A signal whose exporter cannot be created
-// is not pushed.
+// Providers creates the SDK's providers, and logs invalid settings. The variables can override the resource attributes in own. A signal
+// whose exporter cannot be created is not pushed. The tracer provider is nil unless traces are pushed.
 func (s Settings) Providers(own *resource.Resource, log *slog.Logger, options ...sdkmetric.Option) (meters *sdkmetric.MeterProvider, tracers *sdktrace.TracerProvider) {
 	for _, p := range s.Problems {
 		log.Warn("invalid or unsupported OpenTelemetry variable", "variable", p.Variable, "problem", p.Reason)

@@ -11,10 +11,8 @@ import (
 	"github.com/google/uuid"
 )
 
-// A stored frame has a version byte, the number of rows, and then for each row: the id of the queue
-// (16 bytes), a byte that is 1 for a group and followed by the group's id, the number of values,
-// and the values. Numbers are varints. A missing value is 0; any other value is its zig-zag form
-// plus 1.
+// A stored frame has a version byte, the row count, and per row: the queue ID (16 bytes), a byte that is 1 if a group ID follows, the value
+// count, and the values. Numbers are varints. A missing value is 0; any other is its zig-zag form plus 1.
 const version = 1
 
 // A corrupt frame could claim to have more rows or values. Real ones have far fewer.

@@ -1,5 +1,4 @@
-// Package history keeps samples for hours and days, and returns the metrics of a time range. It stores
-// bytes through an interface.
+// Package history keeps samples for hours and days, and returns the metrics of a time range. It stores bytes through an interface.
 package history
 
 import (
@@ -20,8 +19,7 @@ const (
 	coarse    = time.Minute
 )
 
-// Log stores entries and drops old ones. It returns the entries of a key in the order in which
-// they were added.
+// Log stores entries and drops old ones. It returns the entries of a key in the order in which they were added.
 type Log interface {
 	// Append stores an entry, once for each id.
 	Append(ctx context.Context, key, id string, value []byte) error
@@ -34,8 +32,7 @@ type History struct {
 	fine, coarse Log
 }
 
-// New returns a History. fine keeps every sample for a short time, coarse one sample a minute for
-// longer.
+// New returns a History. fine keeps every sample for a short time, coarse one sample a minute for longer.
 func New(fine, coarse Log) *History { return &History{fine: fine, coarse: coarse} }
 
 // Recorder stores samples. Only the monitoring leader has one. It is not safe for concurrent use.
@@ -73,8 +70,7 @@ func (r *Recorder) Record(ctx context.Context, f sample.Frame) error {
 	return nil
 }
 
-// Last returns the project's newest sample, without names. ok is false if there is none or it
-// cannot be read. Then all totals begin at 0.
+// Last returns the project's newest sample, without names. ok is false if it is missing or unreadable; totals then start at 0.
 func (h *History) Last(ctx context.Context, project tenancy.ProjectID) (sample.Frame, bool, error) {
 	at, value, ok, err := h.fine.Last(ctx, string(project))
 	if err != nil || !ok {
@@ -113,7 +109,6 @@ type Series struct {
 	Points []*float64
 }
 
-// cell aggregates the values of one point.
 type cell struct {
 	sum  float64
 	n    int

@@ -17,9 +17,7 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// Alertmanager is a client of a Prometheus Alertmanager. It resends all firing alarms
-// periodically, because the Alertmanager considers an alarm resolved if it gets no update for some
-// time.
+// Alertmanager is a Prometheus Alertmanager client. It resends firing alarms periodically, or they would count as resolved.
 type Alertmanager struct {
 	client *http.Client
 	url    string
@@ -37,8 +35,7 @@ type alert struct {
 
 const alertmanagerTimeout = 5 * time.Second
 
-// NewAlertmanager returns a client of the Alertmanager with the base URL. every is the time between
-// samples.
+// NewAlertmanager returns a client of the Alertmanager with the base URL. every is the time between samples.
 func NewAlertmanager(base string, every time.Duration) (*Alertmanager, error) {
 	u, err := url.Parse(base)
 	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {

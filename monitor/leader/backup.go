@@ -54,8 +54,7 @@ func (r *Rules) openRecord(project tenancy.ProjectID, value []byte) (storedRule,
 	return rule, err
 }
 
-// RestoreRule stores the record of an alarm. It returns false if the alarm is unusable here: it cannot be read, or secrets of its
-// webhooks are sealed with another cluster's keys.
+// RestoreRule stores an alarm's record. It returns false if that is unreadable, or has secrets sealed with another cluster's keys.
 func (r *Rules) RestoreRule(ctx context.Context, project tenancy.ProjectID, value []byte) (bool, error) {
 	rule, err := r.openRecord(project, value)
 	if err != nil {

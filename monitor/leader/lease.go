@@ -11,9 +11,8 @@ import (
 
 const leaseKey = "lease"
 
-// The node with the lease renews it regularly. If it cannot, it gives the lease up after fenceAfter
-// intervals. Another node takes the lease when it has not changed for takeAfter intervals. Each node
-// measures this with its own clock, so the clocks may differ.
+// A holder that cannot renew the lease gives it up after fenceAfter intervals. Another node takes it once it is unchanged for takeAfter
+// intervals. Each node uses its own clock, so clocks may differ.
 const (
 	fenceAfter = 3
 	takeAfter  = 5

@@ -20,9 +20,8 @@ type result struct {
 	err error
 }
 
-// send starts to deliver the notices that are due. A notice is stored before it is sent, and removed
-// after it was delivered. If another node takes over in between, it sends the notice again with the
-// same id.
+// send starts to deliver the due notices. A notice stays stored from before its send until its delivery, so after a failover it may be
+// resent with the same ID.
 func (r *watcher) send(ctx context.Context) {
 	now := r.w.o.Now()
 	unrecorded := r.unrecorded

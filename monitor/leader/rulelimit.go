@@ -17,11 +17,9 @@ func errLimit(limit int) error {
 	return errcode.Errorf(errcode.QuotaExceeded, `the project may have at most %d alarms; an operator can raise the limit with "dms project update --alarms"`, limit)
 }
 
-// spareDeletions is how many deleted rules a project may have beyond its limit of alarms. The monitoring leader removes them one by
-// one, between samples.
+// spareDeletions is how many deleted rules may exceed a project's alarm limit. The leader removes them one by one, between samples.
 const spareDeletions = 20
 
-// admit returns an error if the project may not create another rule now.
 func (r *Rules) admit(ctx context.Context, project tenancy.ProjectID) error {
 	records, err := r.records.List(ctx, ruleKey(project, "*"), 0)
 	if err != nil {
@@ -46,8 +44,7 @@ func (r *Rules) admit(ctx context.Context, project tenancy.ProjectID) error {
 	return nil
 }
 
-// undoIfOverLimit deletes a new rule if concurrent requests have reached the limit before it. The order of the writes decides, so
-// all nodes agree on the rules that stay.
+// undoIfOverLimit deletes a new rule if concurrent requests reached the limit first. Write order decides, so all nodes agree.
 func (r *Rules) undoIfOverLimit(ctx context.Context, project tenancy.ProjectID, id alarm.ID) error {
 	records, err := r.records.List(ctx, ruleKey(project, "*"), 0)
 	if err != nil {

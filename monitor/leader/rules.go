@@ -42,8 +42,7 @@ func splitKey(key string) (project tenancy.ProjectID, id alarm.ID, ok bool) {
 	return tenancy.ProjectID(parts[1]), id, ok
 }
 
-// storedRule is the stored record of a rule. The record of a deleted rule stays until the watcher
-// has seen it.
+// storedRule is the stored record of a rule. The record of a deleted rule stays until the watcher has seen it.
 type storedRule struct {
 	alarm.Rule
 	Deleted bool `json:"deleted,omitempty"`
@@ -82,8 +81,7 @@ type Rules struct {
 	now     func() time.Time
 }
 
-// Alarms returns the project's rules without their secrets, oldest first, and their states. It
-// leaves out alarms that cannot be read.
+// Alarms returns the project's rules without their secrets, oldest first, and their states. It leaves out alarms that cannot be read.
 func (r *Rules) Alarms(ctx context.Context, project tenancy.ProjectID) ([]alarm.Rule, []alarm.State, error) {
 	records, err := r.records.List(ctx, ruleKey(project, "*"), 0)
 	if err != nil {
@@ -223,8 +221,7 @@ func DeleteAlarms(ctx context.Context, records Records, project tenancy.ProjectI
 	return nil
 }
 
-// edit calls f with a rule, whose secrets are sealed, and stores the result. If the rule was changed
-// meanwhile, it does that again.
+// edit calls f with a rule, whose secrets are sealed, and stores the result. If the rule was changed meanwhile, it does that again.
 func (r *Rules) edit(ctx context.Context, project tenancy.ProjectID, id alarm.ID, f func(*alarm.Rule) error) (alarm.Rule, error) {
 	for {
 		rule, record, err := r.get(ctx, project, id)

@@ -92,8 +92,7 @@ type stats struct {
 	sent, failed, given, lost atomic.Int64
 }
 
-// Deliveries returns how many notifications were delivered, how many attempts failed, and how many
-// notifications were given up, by this node since it started.
+// Deliveries counts this node's delivered notifications, failed attempts and abandoned notifications since its start.
 func (w *Watch) Deliveries() (arrived, failed, givenUp int64) {
 	return w.stats.sent.Load(), w.stats.failed.Load(), w.stats.given.Load()
 }

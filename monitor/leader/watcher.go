@@ -17,8 +17,7 @@ import (
 	"dms/tenancy/storage/jsclient"
 )
 
-// watcher takes samples and evaluates the alarms, on the node that holds the lease. It runs in one
-// goroutine, which alone uses its fields.
+// watcher samples and evaluates alarms on the node with the lease. Only its one goroutine uses its fields.
 type watcher struct {
 	w            *Watch
 	recorder     *history.Recorder
@@ -69,8 +68,7 @@ const (
 	stateName = "state of alarm "
 )
 
-// run takes samples and evaluates alarms until ctx ends. Then it waits for the notifications that are
-// still being sent, for endWithin at most.
+// run samples and evaluates alarms until ctx ends, and then waits up to endWithin for notifications in flight.
 func (r *watcher) run(ctx context.Context) {
 	defer func() { // the next watcher reads these records again
 		r.w.o.Unreadable.Forget(ruleName)
@@ -103,8 +101,7 @@ func (r *watcher) run(ctx context.Context) {
 	}
 }
 
-// takeSample takes one sample of all projects, stores it, and evaluates the alarms. If something fails,
-// the history has a gap.
+// takeSample stores one sample of all projects, and evaluates the alarms. A failure leaves a gap in the history.
 func (r *watcher) takeSample(ctx context.Context) {
 	begin := time.Now()
 	// A sample that hangs must not delay the next one for long.
@@ -160,7 +157,6 @@ func (r *watcher) confine(work string, id tenancy.ProjectID, f func() error) err
 	return r.failed.Do(r.w.log, work, work+string(id), f, "project", string(id))
 }
 
-// sampleProject stores one project's sample, and adds it to latest.
 func (r *watcher) sampleProject(ctx context.Context, p Project, latest *Latest) error {
 	t, err := r.tracker(ctx, p.ID)
 	if err != nil {
@@ -176,8 +172,7 @@ func (r *watcher) sampleProject(ctx context.Context, p Project, latest *Latest) 
 	return r.recorder.Record(ctx, f)
 }
 
-// tracker returns the project's tracker. A new one continues with the totals of the last stored
-// sample.
+// tracker returns the project's tracker. A new one continues with the totals of the last stored sample.
 func (r *watcher) tracker(ctx context.Context, id tenancy.ProjectID) (*sample.Tracker, error) {
 	t := r.trackers[id]
 	if t != nil {
@@ -196,8 +191,7 @@ func (r *watcher) tracker(ctx context.Context, id tenancy.ProjectID) (*sample.Tr
 	return t, nil
 }
 
-// readRules reads the rules that have changed. The first time it also reads the states that the last
-// watcher has stored.
+// readRules reads the rules that have changed. The first time it also reads the states that the last watcher has stored.
 func (r *watcher) readRules(ctx context.Context) error {
 	records, err := r.w.o.Records.List(ctx, "rule.>", r.nextRevision)
 	if err != nil {
@@ -262,7 +256,6 @@ func (r *watcher) removeDeleted(ctx context.Context) {
 	}
 }
 
-// removeAlarm deletes the records and the history of an alarm.
 func (r *watcher) removeAlarm(ctx context.Context, project tenancy.ProjectID, id alarm.ID) error {
 	return errors.Join(
 		r.w.o.Records.Purge(ctx, stateKey(project, id)),
@@ -296,7 +289,6 @@ func (r *watcher) evaluateAll(ctx context.Context, frames []sample.Frame) (faile
 	return failed
 }
 
-// evaluate checks the alarms of a sample's project.
 func (r *watcher) evaluate(ctx context.Context, f sample.Frame) error {
 	var failed error
 	for _, a := range r.alarms {
@@ -320,8 +312,7 @@ func (r *watcher) evaluate(ctx context.Context, f sample.Frame) error {
 	return failed
 }
 
-// save stores the state of an alarm if it has changed. If another node has stored one meanwhile, that
-// one counts and this evaluation is dropped.
+// save stores an alarm's state if it has changed. If another node has stored one meanwhile, this evaluation is dropped.
 func (r *watcher) save(ctx context.Context, a *watchedAlarm, next alarm.State) error {
 	before, after := jsclient.JSON(a.state), jsclient.JSON(next)
 	if string(before) == string(after) {

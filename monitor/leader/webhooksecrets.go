@@ -12,7 +12,6 @@ import (
 	"dms/tenancy/storage/kv"
 )
 
-// sealer seals the stored secrets of webhooks.
 type sealer struct{ *seal.Sealer }
 
 // seal binds a secret to its project and alarm, so that it cannot be copied into another record.
@@ -32,8 +31,7 @@ func (s sealer) open(project tenancy.ProjectID, id alarm.ID, sealed alarm.Secret
 	return secret, nil
 }
 
-// Reseal seals all secrets of webhooks with the first key. All nodes must have that key before. If it
-// returns no error, no stored secret needs another key any more.
+// Reseal seals all webhook secrets with the first key, which all nodes must have. After a success, none needs another key.
 func (r *Rules) Reseal(ctx context.Context) error {
 	all, err := r.records.List(ctx, "rule.>", 0)
 	if err != nil {

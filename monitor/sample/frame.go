@@ -28,8 +28,7 @@ type Row struct {
 	Values    []int64
 }
 
-// Value returns the metric at the index, and false if it is not known. Rows of an earlier version
-// may have fewer metrics.
+// Value returns the metric at the index, and false if it is not known. Rows of an earlier version may have fewer metrics.
 func (r Row) Value(place int) (int64, bool) {
 	if place >= len(r.Values) || r.Values[place] == Missing {
 		return 0, false
@@ -42,11 +41,9 @@ type Frame struct {
 	Project tenancy.ProjectID
 	At      time.Time
 	Rows    []Row
-	// Partial are the queues whose groups are not all known. If a group of another queue is
-	// missing, it does not exist.
+	// Partial are the queues whose groups are not all known. If a group of another queue is missing, it does not exist.
 	Partial map[domain.QueueID]bool
-	// Carried are the totals of the queues and groups that exist and have no row. They are stored with the rows,
-	// so that the next monitoring leader continues from them.
+	// Carried are the totals of existing queues and groups without a row, stored so that the next monitoring leader continues them.
 	Carried []Row
 }
 

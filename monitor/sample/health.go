@@ -37,8 +37,7 @@ func Assess(at time.Time, q domain.QueueStats, g domain.GroupStats, latest Row) 
 	return h
 }
 
-// deliveryHealth returns the problem that keeps messages from being delivered, or the zero value. These problems are certain, so they
-// need neither a sample nor the threshold.
+// deliveryHealth returns the problem that blocks delivery, or zero. Such problems are certain, and need no sample or threshold.
 func deliveryHealth(g domain.GroupStats) Health {
 	switch {
 	case g.Unconfirmed:
@@ -81,8 +80,7 @@ func backlogHealth(at time.Time, q domain.QueueStats, g domain.GroupStats, lates
 	return h
 }
 
-// recentLoss returns "discarding" or "expiring" for a group that has lost messages within LossWindow. Otherwise known reports whether
-// a loss would have been noticed.
+// recentLoss returns "discarding" or "expiring" after a loss within LossWindow. Otherwise known reports whether one would be noticed.
 func recentLoss(latest Row, g domain.GroupStats) (health string, known bool) {
 	known = g.Outcomes.Known
 	for _, l := range []struct {

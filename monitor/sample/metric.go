@@ -30,8 +30,7 @@ type Metric struct {
 // Missing is the value of a metric that is not known. It is never shown as 0.
 const Missing = -1 << 63
 
-// NeverDrains is the time to drain, in seconds, of a group that does not catch up. It is above
-// every threshold.
+// NeverDrains is the time to drain, in seconds, of a group that does not catch up. It is above every threshold.
 const NeverDrains = 30 * 24 * 3600
 
 // Indexes of the metrics in a row. Rows are stored, so new metrics are only added at the end.

@@ -9,8 +9,7 @@ import (
 // Threshold is how long a problem must last before it changes a group's state, at the given sampling interval.
 func Threshold(every time.Duration) time.Duration { return max(6*every, 5*time.Second) }
 
-// condition is the value of the state metric. Values are stored and exported, so new ones go at the end. Releases up to
-// 0.7.0 used the value 8.
+// condition is the state metric's value. It is stored and exported, so new ones go at the end. Releases up to 0.7.0 used 8.
 type condition int64
 
 const (
@@ -84,8 +83,7 @@ func (s *stateTrack) resume(at time.Time, r Row) {
 	}
 }
 
-// expectsProgress reports whether the stuck clock runs. A recent failure bridges short retry delays, but one failure alone cannot
-// reach the threshold.
+// expectsProgress reports whether the stuck clock runs. A recent failure bridges short retry delays, but cannot reach the threshold.
 func (k *track) expectsProgress(at time.Time, g domain.GroupStats, threshold time.Duration) bool {
 	if g.Available == 0 || g.DeadQueue || g.Paused {
 		return false
@@ -100,7 +98,6 @@ func (k *track) expectsProgress(at time.Time, g domain.GroupStats, threshold tim
 	return deliverable || g.Retrying > 0 || at.Sub(g.LastFailure) < threshold/2
 }
 
-// updateState sets the state metrics in v.
 func (k *track) updateState(at time.Time, g domain.GroupStats, passed Counts, threshold time.Duration, v []int64) {
 	s := &k.state
 	if passed.Polls > 0 || passed.Delivered > 0 || g.Waiting > 0 {
@@ -125,8 +122,7 @@ func (k *track) updateState(at time.Time, g domain.GroupStats, passed Counts, th
 	v[BlockedFor], v[GrowingFor] = secondsSince(at, g.BlockedSince), secondsSince(at, s.growingSince)
 }
 
-// condition returns the first condition that applies, and when it began. A blocked key explains missing acknowledgements, so it
-// precedes them.
+// condition returns the first that applies, and its start. A blocked key explains missing acknowledgements, so it precedes them.
 func (k *track) condition(at time.Time, g domain.GroupStats, threshold time.Duration) (condition, time.Time) {
 	stuck := at.Sub(k.settles) >= threshold
 	switch {

@@ -19,7 +19,6 @@ type Tracker struct {
 	threshold time.Duration
 }
 
-// track is the tracker's state for a queue or group.
 type track struct {
 	totals Counts
 	// of a group
@@ -35,7 +34,6 @@ type track struct {
 	outcomes                   outcomeTrack
 }
 
-// point has the metrics of one time in the window.
 type point struct {
 	at        time.Time
 	totals    Counts
@@ -197,10 +195,8 @@ func (k *track) mayHaveExpired(at time.Time, q domain.QueueStats) bool {
 	return at.Sub(oldest) >= q.Retention/2
 }
 
-// expired returns how many messages have expired since the last sample that the group had not
-// settled. These are the messages that were stored and are neither available nor settled. There
-// cannot be more than the queue has lost above the group's floor. This limit matters when counts
-// arrive late.
+// expired counts the group's unsettled messages that expired since the last sample: stored, but neither available nor settled. Counts can
+// arrive late, so it is capped at what the queue has lost above the group's floor.
 func (k *track) expired(q domain.QueueStats, g domain.GroupStats, settled int64) int64 {
 	from := max(k.first, k.before.Floor+1)
 	if q.First <= from {

@@ -22,8 +22,7 @@ func (c Counts) plus(o Counts) Counts {
 	return Counts{c.Requests + o.Requests, c.Bytes + o.Bytes, c.Delivered + o.Delivered, c.Settled + o.Settled, c.Failed + o.Failed, c.Polls + o.Polls}
 }
 
-// since returns the increase after o. If a counter is smaller than in o, the node has
-// restarted.
+// since returns the increase after o. If a counter is smaller than in o, the node has restarted.
 func (c Counts) since(o Counts) Counts {
 	d := func(now, before uint64) uint64 {
 		if now < before {
@@ -53,8 +52,7 @@ type Counted struct {
 
 const forgetAfter = time.Hour // without traffic
 
-// Traffic counts the messages and requests of one node. It is safe for concurrent use. The zero value can
-// be used.
+// Traffic counts the messages and requests of one node. It is safe for concurrent use. The zero value can be used.
 type Traffic struct {
 	mu     sync.RWMutex
 	places map[SeriesKey]*counter
@@ -110,9 +108,8 @@ type Meters struct {
 	nodes map[string]map[SeriesKey]Counts // the last counts of each run of a node
 }
 
-// Advance returns the increase since the last call. runs has the counts of each run of a node.
-// For a new run only the counts after Counted.Before are added, because the previous monitoring
-// leader has added the others.
+// Advance returns the increase since the last call. runs has the counts of each run of a node. Of a new run, the previous monitoring leader
+// has already added the counts up to Counted.Before.
 func (m *Meters) Advance(runs map[string][]Counted) map[SeriesKey]Counts {
 	added := make(map[SeriesKey]Counts)
 	if m.nodes == nil {

@@ -15,8 +15,7 @@ import (
 // ErrForbidden means that notifications may not be sent to the address.
 var ErrForbidden = errors.New("the address is not allowed for webhooks (see monitoring.webhook_allow)")
 
-// Allowed is a range of addresses that the operator allows. Public addresses are always allowed on
-// port 443.
+// Allowed is a range of addresses that the operator allows. Public addresses are always allowed on port 443.
 type Allowed struct {
 	Network netip.Prefix
 	Port    uint16 // 0 is any
@@ -52,11 +51,9 @@ func (a Allowed) covers(port uint16, plain bool) bool {
 	return (a.Port == 0 || a.Port == port) && (a.Plain || !plain)
 }
 
-// guard decides which addresses the service may connect to.
 type guard struct{ allowed []Allowed }
 
-// control returns a function for net.Dialer, which calls it with the address after the name was
-// resolved. So it does not matter what the name resolves to at another time.
+// control returns a net.Dialer function that checks the resolved address, so other resolutions of the name do not matter.
 func (g guard) control(plain bool) func(network, address string, _ syscall.RawConn) error {
 	return func(_, address string, _ syscall.RawConn) error {
 		at, err := netip.ParseAddrPort(address)
@@ -105,8 +102,7 @@ func parse(raw string) (*url.URL, error) {
 	return u, nil
 }
 
-// Check rejects URLs to which nothing could ever be sent: http if it is not allowed, and forbidden
-// addresses written as numbers. A name is checked when the service connects.
+// Check rejects URLs that can never be used: disallowed http, and forbidden literal addresses. Names are checked on connect.
 func (s *Sender) Check(raw string) error {
 	u, err := parse(raw)
 	if err != nil {

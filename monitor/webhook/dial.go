@@ -23,8 +23,7 @@ var (
 	errHandshake = errors.New("the TLS handshake failed")
 )
 
-// connector opens connections to allowed addresses. It dials the IP address that it has checked, so a name cannot change its
-// meaning in between.
+// connector connects to allowed addresses. It dials the IP address that it has checked, which prevents DNS rebinding.
 type connector struct {
 	guard   guard
 	tls     *tls.Config

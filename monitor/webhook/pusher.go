@@ -165,8 +165,7 @@ func reasonOf(ctx context.Context, err error) string {
 	return reasonConnection
 }
 
-// parseRetryAfter reads seconds or a date, also with a fraction or in a date format that HTTP does not define. It returns 0 for an invalid
-// value or a date in the past.
+// parseRetryAfter reads seconds, also fractional, or a date, also in non-HTTP formats. It returns 0 for an invalid or past value.
 func parseRetryAfter(value string, now time.Time) time.Duration {
 	if strings.Trim(value, "0123456789.") == "" {
 		seconds, _ := strconv.ParseFloat(value, 64) // 0 if invalid, and infinite if too large

@@ -20,9 +20,8 @@ const (
 	maxAckWait = 2 * time.Second
 )
 
-// pool reuses connections, and hides the failures of those that broke while they were idle.
-//
-// Requests are not marked as idempotent, because net/http would then send a message that crashes its handler on every idle connection.
+// pool reuses connections, and hides the failures of those that broke while idle. Requests are not marked as idempotent, because net/http
+// would then send a message that crashes its handler on every idle connection.
 type pool struct {
 	reusing, fresh *http.Transport
 

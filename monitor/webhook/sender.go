@@ -62,8 +62,7 @@ func New(o Options) *Sender {
 	return s
 }
 
-// Send makes one attempt. Only a status of 200 to 299 is a success. Tenants read the error, so it
-// reveals nothing about what is behind the address.
+// Send makes one attempt; only 2xx is a success. Tenants read the error, so it reveals nothing about what is behind the address.
 func (s *Sender) Send(ctx context.Context, m Message) error {
 	u, err := parse(m.URL)
 	if err != nil {

@@ -13,12 +13,9 @@ import (
 // secretPrefix marks a secret whose key follows in base64.
 const secretPrefix = "whsec_"
 
-// Sign returns the Webhook-Signature header of Standard Webhooks: "v1," and, in base64, the HMAC-SHA-256 of
-//
-//	id.timestamp.body
-//
-// The key is the secret's bytes. A secret of the form whsec_BASE64 adds a second signature, after a space, whose key is
-// the decoded value. Receivers accept a request if any signature matches, so either reading of the secret verifies.
+// Sign returns the Webhook-Signature header of Standard Webhooks: "v1," and the base64 HMAC-SHA-256 of id.timestamp.body, keyed with the
+// secret's bytes. A whsec_BASE64 secret adds a second signature after a space, keyed with the decoded value. Receivers accept any matching
+// signature, so either reading of the secret verifies.
 func Sign(secret []byte, id, timestamp string, body []byte) string {
 	header := signature(secret, id, timestamp, body)
 	if key, ok := decodeSecret(secret); ok {

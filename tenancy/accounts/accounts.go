@@ -1,6 +1,5 @@
-// Package accounts gives each project its own account in JetStream. So a project cannot name, read
-// or fill up what another one stores. The package creates accounts and opens connections into them;
-// its callers decide what is stored there.
+// Package accounts gives each project its own account in JetStream. So a project cannot name, read or fill up what another one stores. The
+// package creates accounts and opens connections into them; its callers decide what is stored there.
 package accounts
 
 import (
@@ -25,8 +24,7 @@ import (
 const Control = tenancy.Control
 
 var (
-	// ErrUnavailable means that too few nodes responded. The request may have been applied.
-	// It is safe to retry.
+	// ErrUnavailable means that too few nodes responded. The request may have been applied. It is safe to retry.
 	ErrUnavailable = errors.New("too few cluster nodes responded")
 	// ErrRejected means that a node rejected the request, and would reject a retry.
 	ErrRejected = errors.New("the cluster rejected the request")
@@ -44,8 +42,7 @@ type Options struct {
 	Nodes int
 	// Members, if set, returns the server names of the current members. Requests to all nodes then wait for these instead.
 	Members func() []string
-	// Node is the name of this node. It must be one word, because it is part of the subjects for
-	// replies.
+	// Node is the name of this node. It must be one word, because it is part of the subjects for replies.
 	Node string
 	Log  *slog.Logger // nil discards
 }
@@ -101,5 +98,4 @@ func (a *Accounts) Close() {
 	}
 }
 
-// responseTimeout limits the time for one request to all nodes.
 const responseTimeout = 4 * time.Second

@@ -22,8 +22,7 @@ const (
 	maxPayload         = 2<<20 + 256<<10
 )
 
-// accountKeys are derived from the master secret and never stored. So every node can open every
-// account.
+// accountKeys are derived from the master secret and never stored. So every node can open every account.
 type accountKeys struct {
 	public  string
 	signing nkeys.KeyPair // signs users with the permissions in the account
@@ -59,9 +58,8 @@ func (a *Accounts) pair(info string) (nkeys.KeyPair, error) {
 	return nkeys.FromRawSeed(nkeys.PrefixByteAccount, raw)
 }
 
-// Token returns the account of a project as Provision creates it, and the cluster's name for it. It
-// sends nothing, so it can restore a lost account. It only uses the keys and the number of nodes of
-// the options.
+// Token returns a project's account as Provision creates it, and the cluster's name for it. It sends nothing, and uses only the options'
+// keys and node count, so it can restore a lost account.
 func Token(o Options, p tenancy.Project) (public, token string, err error) {
 	a := &Accounts{opts: o}
 	k, err := a.derive(p.ID)
@@ -100,8 +98,7 @@ func (a *Accounts) claims(p tenancy.Project, k accountKeys) (*jwt.AccountClaims,
 				Streams:     int64(maxStreams),
 				Consumer:    consumersPerStream, MaxAckPending: maxAckPending,
 			},
-			// Watches and ordered consumers always have one replica, also on a replicated stream. This
-			// tier admits them, but no streams, because it has no bytes.
+			// Watches and ordered consumers have one replica even on a replicated stream. This tier admits them, but no stream bytes.
 			"R1": {Streams: 1, Consumer: consumersPerStream, MaxAckPending: maxAckPending, MaxBytesRequired: true},
 		},
 	}

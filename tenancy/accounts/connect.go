@@ -25,9 +25,8 @@ const (
 	reconnectWait = 50 * time.Millisecond
 )
 
-// Connect opens a connection into the project's account. The caller closes it. If the connection
-// breaks, it is opened again through any node, until it is closed or the account is deleted. If
-// there is no such account, the error is tenancy.ErrNoProject.
+// Connect opens a connection to the project's account, or returns tenancy.ErrNoProject. It reconnects through any node until the caller
+// closes it or the account is deleted.
 func (a *Accounts) Connect(ctx context.Context, id tenancy.ProjectID) (*nats.Conn, error) {
 	k, err := a.derive(id)
 	if err != nil {
@@ -52,8 +51,7 @@ func (a *Accounts) Connect(ctx context.Context, id tenancy.ProjectID) (*nats.Con
 		nc.Close()
 		return nil, fmt.Errorf("connect to account of project %s: %w", id, nats.ErrConnectionClosed)
 	}
-	// Requests are rejected until the cluster's leader has loaded the account's storage. If that takes
-	// too long, the caller gets the connection all the same.
+	// Requests fail until the meta leader has loaded the account's storage. After a timeout, return the connection anyway.
 	settled, cancel := context.WithTimeout(ctx, storageWithin)
 	defer cancel()
 	if err := a.Settle(settled, id); err != nil && !errors.Is(ctx.Err(), context.Canceled) {
@@ -68,8 +66,7 @@ var errNotYet = errors.New("the node does not know the account yet")
 // renewAfter is how long a node may reject an account before it is sent to all nodes again.
 const renewAfter = 500 * time.Millisecond
 
-// repeat calls f until its result is final, or ctx ends. If f returns errNotYet for some time, repeat
-// sends the account to all nodes again.
+// repeat calls f until its result is final or ctx ends. If errNotYet persists, it resends the account to all nodes.
 func (a *Accounts) repeat(ctx context.Context, id tenancy.ProjectID, f func() (final bool, err error)) error {
 	renew := time.Now().Add(renewAfter)
 	for {
@@ -89,8 +86,7 @@ func (a *Accounts) repeat(ctx context.Context, id tenancy.ProjectID, f func() (f
 	}
 }
 
-// dial retries while the account exists and the node rejects its users. Then the node does not
-// know the account yet, or considers it expired (see DESIGN.md).
+// dial retries while the account exists but the node does not know it yet, or considers it expired (see DESIGN.md).
 func (a *Accounts) dial(ctx context.Context, id tenancy.ProjectID, options []nats.Option, end time.Time) (nc *nats.Conn, err error) {
 	err = a.repeat(ctx, id, func() (bool, error) {
 		timeout := nats.Timeout(max(time.Until(end), pollEvery))
@@ -134,8 +130,7 @@ func (a *Accounts) userOptions(id tenancy.ProjectID, k accountKeys) ([]nats.Opti
 	mint := func() (string, error) {
 		c := jwt.NewUserClaims(pub)
 		c.Name, c.IssuerAccount = a.opts.Node, k.public
-		// The permissions come from the account. The token does not expire. It is worthless without the
-		// key above, which never leaves this connection.
+		// The account sets the permissions. The token never expires, but is useless without the key, which stays in this connection.
 		c.UserPermissionLimits = jwt.UserPermissionLimits{}
 		return c.Encode(k.signing)
 	}
@@ -155,8 +150,7 @@ func (a *Accounts) userOptions(id tenancy.ProjectID, k accountKeys) ([]nats.Opti
 	}, nil
 }
 
-// explain classifies a connection failure. An in-process connection may also report a closed
-// pipe when the node rejects the credential or is stopping.
+// explain classifies a connection failure. In process, a closed pipe may also mean a rejected credential or a stopping node.
 func (a *Accounts) explain(ctx context.Context, id tenancy.ProjectID, err error) error {
 	if !errors.Is(err, nats.ErrAuthorization) && !errors.Is(err, io.ErrClosedPipe) {
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)

@@ -20,15 +20,12 @@ const (
 	subjectJsz   = "$SYS.REQ.SERVER.PING.JSZ"
 	pollEvery    = 20 * time.Millisecond
 	deleteWithin = 30 * time.Second
-	// purgeSeen is how long the deletion waits for nodes that do not respond. If a node still has
-	// streams when the project is created again, they are listed there.
+	// purgeSeen limits the wait for unresponsive nodes. Streams left on one are listed there if the project is recreated.
 	purgeSeen = 10 * time.Second
 )
 
-// Delete removes the project's account and everything that it stores. All nodes must confirm that,
-// because a node that still has the account gives it back to the others, without data. So if a node is
-// down, Delete removes the data, returns ErrUnavailable and must be called again. It is no error if
-// there is no account.
+// Delete removes the project's account, if any, and its data. All nodes must confirm, or one would restore the empty account to the others.
+// So if a node is down, Delete removes the data, returns ErrUnavailable and must be called again.
 func (a *Accounts) Delete(ctx context.Context, id tenancy.ProjectID) error {
 	ctx, cancel := context.WithTimeout(ctx, deleteWithin)
 	defer cancel()
@@ -69,8 +66,7 @@ func (a *Accounts) Disconnect(id tenancy.ProjectID) {
 	}
 }
 
-// lockOut closes all connections into the account on all nodes, so that nothing is stored
-// while the data is deleted.
+// lockOut closes all connections into the account on all nodes, so that nothing is stored while the data is deleted.
 func (a *Accounts) lockOut(ctx context.Context, id tenancy.ProjectID, k accountKeys) error {
 	c, err := a.claims(tenancy.Project{ID: id, Limits: tenancy.DefaultLimits()}, k)
 	if err != nil {
@@ -80,8 +76,7 @@ func (a *Accounts) lockOut(ctx context.Context, id tenancy.ProjectID, k accountK
 	return a.push(ctx, c)
 }
 
-// purge removes all streams, and waits until no node has one. It only waits for purgeSeen for nodes
-// that do not respond.
+// purge removes all streams, and waits until no node has one. It only waits for purgeSeen for nodes that do not respond.
 func (a *Accounts) purge(ctx context.Context, id tenancy.ProjectID, public string) error {
 	patience := time.Now().Add(purgeSeen)
 	return a.repeat(ctx, id, func() (bool, error) {
@@ -112,7 +107,6 @@ func (a *Accounts) requestPurge(ctx context.Context, public string) error {
 	return rejected(m)
 }
 
-// replica is one server's replica of a stream.
 type replica struct {
 	Name  string `json:"name"`
 	State struct {
@@ -121,8 +115,7 @@ type replica struct {
 	} `json:"state"`
 }
 
-// replicas lists the account's replicas of streams on the nodes that respond, and counts these nodes. It fails if less than a
-// majority responds.
+// replicas lists the account's stream replicas on the responding nodes, and counts those. It fails without a majority.
 func (a *Accounts) replicas(ctx context.Context, id tenancy.ProjectID) (all []replica, nodes int, err error) {
 	public, err := a.ID(id)
 	if err != nil {

@@ -20,17 +20,15 @@ const (
 	subjectUpdate = "$SYS.REQ.CLAIMS.UPDATE"
 	subjectDelete = "$SYS.REQ.CLAIMS.DELETE"
 	subjectLookup = "$SYS.REQ.ACCOUNT.%s.CLAIMS.LOOKUP"
-	// When enough nodes have responded, a request waits lastWithin for the others. If a node has not
-	// responded within the last silentFor, it is probably down, and a request only waits
-	// silentWithin.
+	// Once enough nodes have responded, a request waits lastWithin for the others. If a node has failed to respond within the last
+	// silentFor, it is probably down, and the wait is only silentWithin.
 	lastWithin   = time.Second
 	silentWithin = 100 * time.Millisecond
 	silentFor    = 10 * time.Second
 )
 
-// Provision creates the project's account, or gives it the project's limits. It returns when a
-// majority of the nodes has the account; the others fetch it when they need it. It sends nothing if
-// all nodes have the account as it should be.
+// Provision creates the project's account or updates its limits, and returns when a majority has it; the others fetch it on demand. It
+// sends nothing if all nodes are up to date.
 func (a *Accounts) Provision(ctx context.Context, p tenancy.Project) error {
 	if err := p.Limits.Validate(); err != nil {
 		return fmt.Errorf("provision account of project %s: %w", p.ID, err)
@@ -72,7 +70,6 @@ func (a *Accounts) Exists(ctx context.Context, id tenancy.ProjectID) (bool, erro
 	return len(known) > 0, nil
 }
 
-// nodes returns the current number of members.
 func (a *Accounts) nodes() int {
 	if a.opts.Members == nil {
 		return a.opts.Nodes
@@ -116,7 +113,6 @@ func (a *Accounts) notify(ctx context.Context, subject string, data []byte, enou
 	return nil
 }
 
-// rejected returns the error in a node's response, or nil.
 func rejected(m *nats.Msg) error {
 	var r struct {
 		Error *struct {
@@ -132,8 +128,7 @@ func rejected(m *nats.Msg) error {
 	return nil
 }
 
-// lookup queries all nodes for the account. It returns the account from each node that knows it, and the
-// number of nodes that responded. It fails if less than a majority responds.
+// lookup returns the account from each node that knows it, and the number of responding nodes. It fails without a majority.
 func (a *Accounts) lookup(ctx context.Context, public string) (known []*jwt.AccountClaims, nodes int, err error) {
 	var bad error
 	nodes, err = a.request(ctx, fmt.Sprintf(subjectLookup, public), nil, a.majority(), func(m *nats.Msg) {
@@ -156,8 +151,7 @@ func (a *Accounts) lookup(ctx context.Context, public string) (known []*jwt.Acco
 	return known, nodes, nil
 }
 
-// request sends a request to all nodes, calls each with every response, and returns the number of
-// responses. It returns when all nodes have responded, or some time after enough have.
+// request sends to all nodes, calls each per response, and returns the count once all have responded, or soon after enough have.
 func (a *Accounts) request(ctx context.Context, subject string, data []byte, enough int, each func(*nats.Msg)) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
@@ -248,10 +242,8 @@ const (
 	settleWithin = 5 * time.Second
 )
 
-// Settle returns when every node that responds can store data for the project. It must be called before a
-// stream is created: if one server cannot create its replica, the cluster's leader deletes the whole
-// stream, even if the others have stored messages in it. The error wraps ErrUnavailable if a node still
-// cannot store after some seconds.
+// Settle waits until every responding node can store the project's data, or returns ErrUnavailable after a few seconds. It must precede
+// creating a stream: if one server cannot create its replica, the meta leader deletes the whole stream, even with messages in it.
 func (a *Accounts) Settle(ctx context.Context, id tenancy.ProjectID) error {
 	k, err := a.derive(id)
 	if err != nil {
@@ -269,11 +261,9 @@ func (a *Accounts) Settle(ctx context.Context, id tenancy.ProjectID) error {
 	return nil
 }
 
-// usable asks all nodes whether they have loaded the account and its storage. Nodes without storage
-// do not count, because they get no replicas.
+// usable asks all nodes whether they have loaded the account and its storage. Nodes without storage get no replicas and do not count.
 func (a *Accounts) usable(ctx context.Context, public string) error {
-	// A node loads an account when it receives a request for the account's connections. The response is not needed,
-	// because a node handles the requests of one connection in order.
+	// A request for the account's connections loads it. No response is needed: a node handles a connection's requests in order.
 	load := fmt.Sprintf(subjectLoad, public)
 	if err := a.opts.System.PublishRequest(load, a.opts.System.NewInbox(), []byte(`{"limit":1}`)); err != nil {
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)

@@ -13,9 +13,8 @@ import (
 	"dms/tenancy"
 )
 
-// Chain seals the records of one project. A stored record has the hash of the record before, and a
-// hash over its sequence, that hash and its content. The hashes need a key, so write access
-// to the stream is not enough to forge a chain.
+// Chain seals one project's records. Each has its predecessor's hash, and a hash over its sequence, that hash and its content. The hashes
+// are keyed, so write access to the stream is not enough to forge a chain.
 type Chain struct{ key []byte }
 
 // NewChain derives the project's key from a secret of at least 32 bytes.
@@ -36,8 +35,7 @@ type sealed struct {
 	Hash     []byte          `json:"hash"`
 }
 
-// Seal returns the record as it is to be stored at the sequence. previous is the hash of the record
-// before; nil begins a chain.
+// Seal returns the record as it is to be stored at the sequence. previous is the hash of the record before; nil begins a chain.
 func (c *Chain) Seal(sequence uint64, previous []byte, r Record) (data, hash []byte, err error) {
 	if previous == nil {
 		previous = c.genesis()
@@ -54,8 +52,7 @@ func (c *Chain) Seal(sequence uint64, previous []byte, r Record) (data, hash []b
 	return data, hash, nil
 }
 
-// Open returns the record that was stored at the sequence. If anything in it was changed, the error
-// is a Break.
+// Open returns the record that was stored at the sequence. If anything in it was changed, the error is a Break.
 func (c *Chain) Open(sequence uint64, data []byte) (e Entry, previous []byte, err error) {
 	broken := func(why string) (Entry, []byte, error) {
 		return Entry{}, nil, &Break{Sequence: sequence, Reason: why}

@@ -10,8 +10,7 @@ import (
 )
 
 const (
-	// Calls are counted for a minute, and then written in one record. If rejections do not stop, this time
-	// grows up to longest, so that rejected calls cannot fill a trail.
+	// Calls are counted for a minute per record. Continuing rejections extend this up to longest, so they cannot fill a trail.
 	minute  = time.Minute
 	longest = time.Hour
 	// For each project, this many kinds of calls are counted separately. The others are counted together.

@@ -112,8 +112,7 @@ func (r Record) Matches(actions, actor string) bool {
 
 const maxText = 256 // bytes of each text that a caller or an identity provider chooses
 
-// Clip shortens a text that a caller or an identity provider has chosen, and replaces invalid
-// UTF-8.
+// Clip shortens a text that a caller or an identity provider has chosen, and replaces invalid UTF-8.
 func Clip(s string) string {
 	if len(s) <= maxText {
 		return strings.ToValidUTF8(s, "\uFFFD")
@@ -176,8 +175,7 @@ type Entry struct {
 
 type Page struct {
 	Entries []Entry
-	// Next is the After of the next page, or 0 if there is none. A page can have few or no records
-	// although there is a next one, because one search only scans a limited number.
+	// Next is the next page's After, or 0 at the end. A search scans a limited number of records, so any page can be short or empty.
 	Next uint64
 }
 
@@ -198,6 +196,5 @@ type Break struct {
 
 func (b *Break) Error() string { return b.Reason }
 
-// Service stands for the service's own trail. It has the calls of operators, and rejections of
-// callers that belong to no project.
+// Service stands for the service's own trail. It has the calls of operators, and rejections of callers that belong to no project.
 const Service = tenancy.Control

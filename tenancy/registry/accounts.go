@@ -8,8 +8,7 @@ import (
 	"dms/tenancy"
 )
 
-// OfAccount returns the project that has an AWS account number, from the mirror of this node. It returns "" if there is none, or if
-// two projects have ever had the number.
+// OfAccount returns the project with an AWS account number from the local mirror, or "" if none has it or two have ever had it.
 func (r *Registry) OfAccount(account string) tenancy.ProjectID {
 	r.mu.RLock()
 	defer r.mu.RUnlock()

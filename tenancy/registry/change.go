@@ -14,10 +14,8 @@ import (
 	"dms/tenancy/storage/kv"
 )
 
-// Put creates a project, or changes its name and limits. It returns when the project's storage has
-// the new limits. It does not change BoundOnly; SetBoundOnly does. If Put fails half-way, the next
-// Put or Resume continues, and a project that was in use stays in use with its old limits. If the
-// error wraps ErrFull, nothing was changed.
+// Put creates a project or changes its name and limits, but not BoundOnly, and waits until the storage has the limits. After a partial
+// failure the old limits stay in use, and the next Put or Resume continues. If the error wraps ErrFull, nothing has changed.
 func (r *Registry) Put(ctx context.Context, p tenancy.Project) error {
 	if _, err := tenancy.ParseProjectID(string(p.ID)); err != nil {
 		return fmt.Errorf("put project: %w", err)
@@ -32,8 +30,7 @@ func (r *Registry) Put(ctx context.Context, p tenancy.Project) error {
 	return nil
 }
 
-// Create creates a project. If it exists, also if it is only half created, the error wraps
-// tenancy.ErrExists.
+// Create creates a project. If it exists, also if it is only half created, the error wraps tenancy.ErrExists.
 func (r *Registry) Create(ctx context.Context, p tenancy.Project) error {
 	if _, err := tenancy.ParseProjectID(string(p.ID)); err != nil {
 		return fmt.Errorf("create project: %w", err)
@@ -50,9 +47,8 @@ func (r *Registry) Create(ctx context.Context, p tenancy.Project) error {
 	return nil
 }
 
-// Change changes a project that exists, otherwise it returns tenancy.ErrNoProject. f gets the project
-// with the limits that it has or will have soon. f is called again if another node changes the project
-// at the same time. Change returns an error of f as it is.
+// Change changes a project, or returns tenancy.ErrNoProject. f gets the project with its current or pending limits, and is called again
+// after a conflict with another node. Its error is returned unchanged.
 func (r *Registry) Change(ctx context.Context, id tenancy.ProjectID, f func(tenancy.Project) (tenancy.Project, error)) (tenancy.Project, error) {
 	var rejected error
 	p, err := r.change(ctx, id, func(e entry) (tenancy.Project, error) {
@@ -86,8 +82,7 @@ func (r *Registry) change(ctx context.Context, id tenancy.ProjectID, f func(entr
 	return p, err
 }
 
-// editAny calls f with the record of a project. Only one f at a time runs for a project on this node.
-// If another node has changed the record meanwhile, f returns kv.ErrConflict and is called again.
+// editAny calls f with a project's record, one f at a time per project on this node, and again if f returns kv.ErrConflict.
 func (r *Registry) editAny(ctx context.Context, id tenancy.ProjectID, f func(context.Context, entry) error) error {
 	ctx, cancel := context.WithTimeout(ctx, changeWithin)
 	defer cancel()
@@ -144,16 +139,14 @@ func (r *Registry) put(ctx context.Context, p tenancy.Project, e entry) error {
 	return err
 }
 
-// settle gives the project's storage the limits that its record wants, and records that in the record.
-// If another node changes the record meanwhile, settle continues with the new limits. If there is no
-// room for a new project, settle removes its record.
+// settle applies the record's wanted limits to the storage, follows concurrent changes, and records the result. It removes the record of a
+// new project that does not fit.
 func (r *Registry) settle(ctx context.Context, id tenancy.ProjectID, e entry) (entry, error) {
 	for {
 		if e.rec == nil || e.rec.Deleting {
 			return entry{}, tenancy.ErrNoProject
 		}
-		// Two nodes may create projects at the same time when there is room for one only. The node
-		// that has written its record last sees both records here.
+		// Two nodes may create projects concurrently with room for only one. The last writer sees both records here.
 		if err := r.scan(ctx); err != nil {
 			return entry{}, err
 		}
@@ -193,9 +186,8 @@ func (r *Registry) settle(ctx context.Context, id tenancy.ProjectID, e entry) (e
 	}
 }
 
-// SetBoundOnly sets BoundOnly of a project. This node uses the new value when SetBoundOnly returns,
-// the others two seconds later. The error wraps tenancy.ErrNoProject, or tenancy.ErrUnavailable if a
-// later attempt may succeed.
+// SetBoundOnly sets a project's BoundOnly, effective on this node at once and on the others two seconds later. The error wraps
+// tenancy.ErrNoProject, or tenancy.ErrUnavailable if a retry may succeed.
 func (r *Registry) SetBoundOnly(ctx context.Context, id tenancy.ProjectID, only bool) error {
 	_, err := tenancy.ParseProjectID(string(id))
 	if err != nil {
@@ -220,9 +212,8 @@ func (r *Registry) SetBoundOnly(ctx context.Context, id tenancy.ProjectID, only 
 	return nil
 }
 
-// Delete removes a project and everything that it stores. As soon as it begins, no request is admitted to
-// the project. If Delete fails half-way, the next Delete or Resume continues. It is no error if the
-// project does not exist.
+// Delete removes a project, if it exists, and all its data. From its start, no request is admitted. After a partial failure, the next
+// Delete or Resume continues.
 func (r *Registry) Delete(ctx context.Context, id tenancy.ProjectID) error {
 	if err := r.delete(ctx, id, false); err != nil {
 		return fmt.Errorf("delete project %s: %w", id, explain(err))
@@ -242,8 +233,7 @@ func (r *Registry) delete(ctx context.Context, id tenancy.ProjectID, started boo
 		started = e.rec.Deleting
 		rec := *e.rec
 		rec.Deleting = true
-		// The record is written each time, so that a node that is late gets a conflict. Otherwise it
-		// could remove the storage of a project that was created again.
+		// Always write the record, so that a late node gets a conflict instead of removing the storage of a recreated project.
 		e, err := r.write(ctx, id, e.revision, rec)
 		if err != nil {
 			return err
@@ -259,9 +249,8 @@ func (r *Registry) delete(ctx context.Context, id tenancy.ProjectID, started boo
 	})
 }
 
-// Finish calls Resume periodically until ctx ends. This is needed because a project cannot be
-// deleted while a node is down. After the first pass it skips records changed in the last
-// minute, because another node may be working on them.
+// Finish calls Resume periodically until ctx ends, because a project cannot be deleted while a node is down. After the first pass it skips
+// records changed in the last minute, on which another node may be working.
 func (r *Registry) Finish(ctx context.Context) { r.finish(ctx, finishEvery, changeWithin) }
 
 func (r *Registry) finish(ctx context.Context, every, started time.Duration) {
@@ -280,8 +269,7 @@ func (r *Registry) finish(ctx context.Context, every, started time.Duration) {
 	}
 }
 
-// Resume finishes the creations, changes and deletions of projects that this node or another one has
-// left half-way. It continues after an error, and returns all errors joined.
+// Resume finishes any node's incomplete creations, changes and deletions of projects. It continues after errors, and joins them.
 func (r *Registry) Resume(ctx context.Context) error { return r.resumeAll(ctx, 0) }
 
 // resumeAll resumes the projects whose records have not changed for the time.
@@ -325,8 +313,7 @@ func (r *Registry) maxCommitted() int64 {
 	return min(r.opts.TotalBytes, math.MaxInt64/factor) * factor
 }
 
-// checkRoom rejects a new or raised storage quota that does not fit. Other changes always pass, so that operators can lower
-// quotas after the limits have shrunk.
+// checkRoom rejects only a new or raised storage quota that does not fit, so operators can lower quotas after the limits have shrunk.
 func (r *Registry) checkRoom(e entry) error {
 	wanted := e.rec.Limits.known()
 	switch {

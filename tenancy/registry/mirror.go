@@ -25,8 +25,7 @@ func entryOf(i kv.Record) entry {
 	return e
 }
 
-// read reads a record from the bucket into the mirror. If the stored record cannot be read, it
-// returns both the entry and an error, so that the record is not overwritten by mistake.
+// read loads a record into the mirror. For an unreadable one it returns the entry and an error, so that it is not overwritten.
 func (r *Registry) read(ctx context.Context, id tenancy.ProjectID) (entry, error) {
 	i, err := r.bucket.Get(ctx, string(id))
 	if err != nil {
@@ -90,9 +89,8 @@ func (r *Registry) note(id tenancy.ProjectID, e entry) {
 	}
 }
 
-// reread reads a record again after a write has found another revision than old. The leader may
-// still return the old revision, because the other write is committed but not applied yet. A
-// new attempt would fail again, so reread waits for a new revision.
+// reread waits for a revision other than old after a write conflict. The leader may still return old while the other write is committed but
+// not applied, and a retry would fail again.
 func (r *Registry) reread(ctx context.Context, id tenancy.ProjectID, old uint64) (entry, error) {
 	end := time.Now().Add(rereadWithin)
 	for {
@@ -107,8 +105,7 @@ func (r *Registry) reread(ctx context.Context, id tenancy.ProjectID, old uint64)
 	}
 }
 
-// scan reads all changes since the last scan. Afterwards the mirror has every record that was in the
-// bucket when scan was called. Callers that wait at the same time share one scan.
+// scan brings the mirror up to date as of the call. Concurrent callers share one scan.
 func (r *Registry) scan(ctx context.Context) (err error) {
 	called := time.Now()
 	if err := r.scanning.Take(ctx); err != nil {
@@ -125,7 +122,6 @@ func (r *Registry) scan(ctx context.Context) (err error) {
 	return err
 }
 
-// refresh scans until ctx ends.
 func (r *Registry) refresh(ctx context.Context) {
 	defer close(r.done)
 	failing := false

@@ -9,16 +9,14 @@ import (
 	"dms/tenancy/base/stored"
 )
 
-// record is the stored record of a project, in JSON. A later version may add fields. They are
-// kept, and this version can ignore them.
+// record is a project's stored JSON. Fields of later versions are kept, and safe to ignore.
 type record struct {
 	Name     string  `json:"name,omitempty"`
 	Limits   limits  `json:"limits"`            // that the project is to have
 	Applied  *limits `json:"applied,omitempty"` // that its storage has; nil before there is storage
 	Layout   int     `json:"layout,omitempty"`  // tenancy.Layout when Applied was written
 	Deleting bool    `json:"deleting,omitempty"`
-	// BoundOnly is that of tenancy.Project. A version that does not know it would admit too many
-	// callers. So it may be set only when all nodes know it.
+	// BoundOnly is that of tenancy.Project. Set it only when all nodes know it: an older version would admit too many callers.
 	BoundOnly bool      `json:"bound_only,omitempty"`
 	Restoring bool      `json:"restoring,omitempty"`  // from a backup; no request is admitted until that has ended
 	RestoreID string    `json:"restore_id,omitempty"` // random, of the latest restore
@@ -42,7 +40,6 @@ type plainRecord record
 func (r *record) UnmarshalJSON(b []byte) error { return stored.Read(b, (*plainRecord)(r)) }
 func (r record) MarshalJSON() ([]byte, error)  { return stored.Write(plainRecord(r)) }
 
-// limits is the stored form of tenancy.Limits.
 type limits struct {
 	Queues         int   `json:"queues"`
 	GroupsPerQueue int   `json:"groups_per_queue"`
@@ -71,8 +68,7 @@ func (l limits) as(t tenancy.Limits) limits {
 	return l
 }
 
-// entry is a record at one revision. A deleted record leaves an entry without a record, so that an
-// older record cannot come back into the mirror.
+// entry is a record at one revision. A deletion leaves an empty entry, so that an older record cannot return to the mirror.
 type entry struct {
 	rec        *record
 	revision   uint64
@@ -93,8 +89,7 @@ func (e entry) usable() bool {
 	return e.rec != nil && !e.rec.Deleting && !e.rec.Restoring && e.rec.Applied != nil
 }
 
-// settled reports whether nothing is left to do for the record. A later version may have written a
-// higher layout, which has all that this version needs.
+// settled reports whether the record needs no more work. A later version's higher layout has all that this version needs.
 func (e entry) settled() bool {
 	return e.rec == nil || e.rec.Restoring && !e.rec.Deleting || e.fits() && e.rec.Layout >= tenancy.Layout
 }
@@ -117,8 +112,7 @@ func (e entry) with(id tenancy.ProjectID, l limits) tenancy.Project {
 	}
 }
 
-// footprint returns the most bytes that the project may hold, before or after a change of its
-// limits.
+// footprint returns the most bytes that the project may hold, before or after a change of its limits.
 func (e entry) footprint() int64 {
 	if e.rec == nil {
 		return 0

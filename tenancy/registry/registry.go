@@ -19,8 +19,7 @@ import (
 )
 
 const (
-	// refreshEvery is how long a node may use old data after another node has changed a project.
-	// Each refresh costs one small request to the leader.
+	// refreshEvery bounds how stale a node's view of a project can be. Each refresh costs one small request to the leader.
 	refreshEvery = 2 * time.Second
 	rereadEvery  = 5 * time.Millisecond
 	rereadWithin = time.Second
@@ -37,8 +36,7 @@ var ErrFull = tenancy.ErrNoRoom
 type Options struct {
 	// Conn is a connection to the service's own account. The registry does not close it.
 	Conn *nats.Conn
-	// Provision creates the project's storage, or gives it the limits of the project. It may be
-	// called again for a project that has them, and by several nodes at once.
+	// Provision creates the project's storage or updates its limits. It may be repeated, also by several nodes at once.
 	Provision func(context.Context, tenancy.Project) error
 	// Remove removes the project's storage with all data. It may be called again.
 	Remove func(context.Context, tenancy.ProjectID) error
@@ -80,8 +78,7 @@ type Registry struct {
 	accounts map[string][]tenancy.ProjectID
 }
 
-// Open reads the list of projects, and creates it if there is none. It tries until ctx ends, for a
-// minute at most.
+// Open reads the list of projects, and creates it if there is none. It tries until ctx ends, for a minute at most.
 func Open(ctx context.Context, o Options) (*Registry, error) {
 	switch {
 	case o.Conn == nil || o.Provision == nil || o.Remove == nil:
@@ -135,9 +132,8 @@ func (r *Registry) FenceOldNodes(ctx context.Context) error {
 	return nil
 }
 
-// Admit returns the project that a caller's credential names. It needs no I/O if the project is known
-// and in use. Otherwise it reads the record, and creates the project if AutoProvision is set. The error
-// wraps tenancy.ErrNoProject, or tenancy.ErrUnavailable if a later attempt may succeed.
+// Admit returns the project that a credential names, without I/O if it is known and in use. Otherwise it reads the record, and with
+// AutoProvision creates the project. The error wraps tenancy.ErrNoProject, or tenancy.ErrUnavailable if a retry may succeed.
 func (r *Registry) Admit(ctx context.Context, id tenancy.ProjectID, name string) (tenancy.Project, error) {
 	return r.admit(ctx, id, name, r.opts.AutoProvision)
 }
@@ -194,8 +190,7 @@ func (r *Registry) Refresh(ctx context.Context) error {
 	return nil
 }
 
-// Project returns a project that is in use, from the mirror of this node. The error wraps
-// tenancy.ErrNoProject, or tenancy.ErrUnavailable if the record cannot be read.
+// Project returns a project in use from the local mirror. The error wraps tenancy.ErrNoProject, or ErrUnavailable if it is unreadable.
 func (r *Registry) Project(id tenancy.ProjectID) (tenancy.Project, error) {
 	e := r.get(id)
 	if e.unreadable != nil {
@@ -221,8 +216,7 @@ func (r *Registry) All() []tenancy.Project {
 	return all
 }
 
-// Known returns every project that has a record, from the mirror of this node. It includes projects
-// that are being created or deleted, because they may have storage.
+// Known returns all projects in the local mirror, including those being created or deleted, which may have storage.
 func (r *Registry) Known() []tenancy.Project {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
@@ -240,8 +234,7 @@ func (r *Registry) Known() []tenancy.Project {
 	return all
 }
 
-// explain marks an error as tenancy.ErrUnavailable, unless it is one that a later attempt does not
-// change.
+// explain marks an error as tenancy.ErrUnavailable, unless it is one that a later attempt does not change.
 func explain(err error) error {
 	if errors.Is(err, tenancy.ErrNoProject) || errors.Is(err, ErrFull) || errors.Is(err, tenancy.ErrExists) || errors.Is(err, tenancy.ErrUnavailable) {
 		return err

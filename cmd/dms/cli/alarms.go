@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// onAlarm resolves a command's first argument to the path of an alarm.
 func onAlarm(run func(s *session, path string, args []string) error) func(*session, []string) error {
 	return func(s *session, args []string) error {
 		path, _, err := s.find("/alarms", "alarm", args[0])

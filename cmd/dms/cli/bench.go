@@ -31,7 +31,6 @@ const (
 	benchCleanup = 30 * time.Second
 )
 
-// benchOptions describe a load.
 type benchOptions struct {
 	Size      int `json:"size"`
 	Rate      int `json:"rate"`
@@ -142,7 +141,6 @@ func (o benchOptions) run(s *session) (err error) {
 	return errors.Join(s.Show(result, result.table()), err)
 }
 
-// pooledClient returns a client that keeps this many connections open.
 func (s *session) pooledClient(connections int) (*client.Client, error) {
 	c, err := s.profile.httpClient()
 	if err != nil {
@@ -177,7 +175,6 @@ func (s *session) deleteBenchQueue(name string) error {
 	}
 }
 
-// benchResult is the report of a run.
 type benchResult struct {
 	benchOptions
 	Seconds       float64          `json:"seconds"`

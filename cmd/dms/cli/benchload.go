@@ -26,7 +26,6 @@ const (
 	benchDrain    = 30 * time.Second       // how long consumers continue after the last send
 )
 
-// benchRun runs the producers and consumers of a benchmark on one queue.
 type benchRun struct {
 	benchOptions
 	client       *client.Client
@@ -196,7 +195,6 @@ func (l *benchRun) result() benchResult {
 	return r
 }
 
-// transient reports whether a request may succeed if it is retried.
 func transient(err error) bool {
 	e, ok := errors.AsType[*client.Error](err)
 	return !ok || e.Status == http.StatusTooManyRequests || e.Status >= http.StatusInternalServerError

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// flagChoices are the values of the flags that take one of a few words.
 var flagChoices = map[string][]string{
 	"output":       {"table", "json", "yaml"},
 	"role":         {"viewer", "producer", "consumer", "manager", "operator"},
@@ -50,8 +49,7 @@ func completeProfiles(*cobra.Command, []string, string) ([]string, cobra.ShellCo
 	return slices.Sorted(maps.Keys(saved.All)), cobra.ShellCompDirectiveNoFileComp
 }
 
-// complete returns the candidates for the next argument of a command whose arguments have these names. It ignores errors, because a
-// shell cannot show them.
+// complete returns the candidates for the next of the named arguments. It ignores errors, which a shell cannot show.
 func complete(cmd *cobra.Command, names, args []string) (found []string) {
 	s, err := open(cmd)
 	if err != nil || len(args) >= len(names) {

@@ -132,8 +132,7 @@ func (s *session) resolveProject(c *http.Client, wanted string) (string, error) 
 	return p.Project, err
 }
 
-// tokenFileSource reads the file for every request, because its owner replaces the token before it expires.
-// If the file is briefly missing or empty, it returns the previous token.
+// tokenFileSource rereads the file for every request, as its owner rotates it. A missing or empty file yields the previous token.
 func tokenFileSource(path string) func(context.Context) (string, error) {
 	var previous string
 	return func(context.Context) (string, error) {

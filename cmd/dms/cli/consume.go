@@ -182,7 +182,6 @@ func (s *session) settle(queue, group string, dead bool, acks []api.Ack) error {
 	return err
 }
 
-// newSettle creates the command ack, fail or release, which sends the status.
 func newSettle(name, short, status string) *cobra.Command {
 	var dead bool
 	var delay time.Duration

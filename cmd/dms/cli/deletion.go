@@ -53,7 +53,6 @@ func (s *session) delete(path string, d *deletion) error {
 	return s.Show(d, table)
 }
 
-// queueLabel names a queue or a topic.
 func queueLabel(name string) string {
 	if topic, ok := strings.CutPrefix(name, domain.TopicPrefix); ok {
 		return fmt.Sprintf("topic %q", topic)
@@ -61,7 +60,6 @@ func queueLabel(name string) string {
 	return fmt.Sprintf("queue %q", name)
 }
 
-// deleteQueue deletes a queue, or a topic by its name as a queue.
 func (s *session) deleteQueue(collection string, q api.Queue) error {
 	d := newDeletion("%s with %s and %s", queueLabel(q.Name), Counted(q.Messages, "stored message"), Counted(q.Groups, "group"))
 	var links api.Queue
@@ -140,7 +138,6 @@ func (s *session) findAlarms(d *deletion, field, id string) {
 	}
 }
 
-// deleteGroup deletes a consumer group or a subscription, which label names.
 func (s *session) deleteGroup(queueID string, g api.Group, label string) error {
 	d := newDeletion("%s with a backlog of %s and %s", label, Counted(g.Available, "message"), Counted(api.Value(g.DeadAvailable), "dead letter"))
 	if g.Target != nil && !isSNS(g) {

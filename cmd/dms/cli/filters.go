@@ -15,7 +15,6 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// messageFlags describe a message, apart from its body.
 type messageFlags struct {
 	message             client.Message
 	attributes, numbers []string

@@ -38,7 +38,6 @@ var (
 	backlogHeader = []string{"BACKLOG", "READY", "IN FLIGHT", "DELAYED", "DEAD LETTERS", "IN/S", "OUT/S"}
 )
 
-// healthCells returns the cells under healthHeader.
 func (h groupHealth) healthCells() []string {
 	var reasons []string
 	if h.Discarded != nil && *h.Discarded > 0 {
@@ -53,7 +52,6 @@ func (h groupHealth) healthCells() []string {
 	return []string{h.state(), cmp.Or(strings.Join(reasons, ", "), "-"), cmp.Or(moment(api.Value(h.HealthSince)), "-")}
 }
 
-// backlogCells returns the cells under backlogHeader.
 func (h groupHealth) backlogCells(backlog, deadLetters int64) []string {
 	cells := []string{number(backlog)}
 	for _, n := range []*int64{h.Ready, h.InFlight, h.Delayed} {
@@ -66,7 +64,6 @@ func (h groupHealth) backlogCells(backlog, deadLetters int64) []string {
 
 func (h groupHealth) state() string { return cmp.Or(h.Health, "unknown") }
 
-// worstFirst orders the health of groups.
 var worstFirst = []string{
 	"discarding", "expiring", "unconfirmed", "held", "paused", "failing", "stuck", "blocked", "expires_soon", "falling_behind", "dead_letters",
 	"unknown", "-", "healthy",
@@ -82,9 +79,8 @@ func rateCell(perSecond *float64) string {
 	return strconv.FormatFloat(*perSecond, 'f', -1, 64)
 }
 
-// health returns a lookup by group ID, for one queue or, with "", all. A failure is only a warning, so that the
-// counts are still shown while the statistics are unavailable. idle reports whether a listed queue is known to have no backlog and
-// to need no attention.
+// health returns a lookup by group ID, for one queue or, with "", all. A failure is only a warning, so that the counts are still shown
+// while the statistics are unavailable. idle reports whether a listed queue is known to have no backlog and to need no attention.
 func (s *session) health(queue string) (lookup func(group string) groupHealth, idle func(api.Queue) bool) {
 	var report struct {
 		Queues []api.QueueStats

@@ -148,7 +148,6 @@ func (p *profile) selectProject(cmd *cobra.Command, all []namedProject) error {
 	return nil
 }
 
-// login verifies the credential that the flags select, and completes the profile.
 func (p *profile) login(cmd *cobra.Command, provider string) (err error) {
 	if p.CA = caFile(cmd, cmp.Or(os.Getenv("DMS_CA_FILE"), p.CA)); p.CA != "" {
 		if p.CA, err = filepath.Abs(p.CA); err != nil {

@@ -137,7 +137,6 @@ func pollForToken(ctx context.Context, config *oauth2.Config, code *oauth2.Devic
 	}
 }
 
-// loginWithDeviceFlow signs the user in at an identity provider, and selects a project.
 func (p *profile) loginWithDeviceFlow(cmd *cobra.Command, c *http.Client, providerID string) error {
 	provider, err := p.findProvider(cmd.Context(), c, providerID)
 	if err != nil {

@@ -19,7 +19,6 @@ import (
 // exportPage is the largest page of a peek.
 const exportPage = 200
 
-// messageExport writes messages as JSON Lines, one batch at a time.
 type messageExport struct {
 	*session
 	lines    *bufio.Writer

@@ -41,8 +41,7 @@ func preview(raw json.RawMessage) string {
 	return string(body)
 }
 
-// listedMessage has a sequence only if that is its number in the queue, which is what other commands take. The API numbers dead
-// letters and delayed messages separately.
+// listedMessage has a sequence only if it is the queue's, as other commands need. Dead letters and delayed messages have their own.
 type listedMessage struct {
 	Sequence     uint64 `json:"sequence,omitempty"`
 	DeadSequence uint64 `json:"dead_letter_sequence,omitempty"`
@@ -87,7 +86,6 @@ func (o *source) flags(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&o.delayed, "delayed", false, "only delayed messages")
 }
 
-// name returns the API's name of the source.
 func (o source) name() string {
 	switch {
 	case o.dead:

@@ -18,7 +18,6 @@ import (
 // shownCharacters limits a body or a list of attributes in the table.
 const shownCharacters = 200
 
-// showMessageTable prints a message, and one row for each group.
 func (s *session) showMessageTable(q api.Queue, found api.Location) error {
 	groups, err := s.Groups(s.cmd.Context(), q.ID)
 	if err != nil {

@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// outcomeWord returns the word that people read for an outcome of the API.
 func outcomeWord(o domain.Outcome) string {
 	switch o {
 	case domain.OutcomeAcknowledged:

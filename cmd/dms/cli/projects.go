@@ -96,8 +96,7 @@ A name that another project has is rejected, unless --id is set.`
 
 var errProjectName = errors.New("the name is taken")
 
-// checkProjectName fails if a project other than the one with this ID has the name. The API allows equal names, because identity
-// providers assign them too.
+// checkProjectName fails if another project has the name. The API allows equal names, because identity providers assign them too.
 func (s *session) checkProjectName(name, id string) error {
 	all, err := s.records(projectsPath, url.Values{}, "projects", math.MaxInt)
 	for _, p := range all {

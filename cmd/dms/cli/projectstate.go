@@ -81,8 +81,7 @@ func (s *session) heldProjects() ([]heldProject, error) {
 	return held, nil
 }
 
-// activateAll continues after a failure, and shows the projects that it has activated. It skips both copies of a move, because
-// another cluster may serve the project.
+// activateAll continues after a failure. It skips both copies of a move, because another cluster may serve the project.
 func (s *session) activateAll() error {
 	ctx := s.cmd.Context()
 	held, err := s.heldProjects()

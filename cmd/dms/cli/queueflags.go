@@ -25,7 +25,6 @@ type queueFlags struct {
 	attributes                   []string
 }
 
-// sizeFlag is a number of bytes, such as 512MiB.
 type sizeFlag int64
 
 func (f *sizeFlag) String() string { return number(int64(*f)) }

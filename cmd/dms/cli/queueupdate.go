@@ -68,8 +68,7 @@ func (o *queueFlags) update(s *session, args []string) error {
 	return s.Show(format[queueFormat](q), nil)
 }
 
-// updates divides the command line between the two requests. It uses SQS attributes only for values that need them, because they
-// make a REST queue an SQS queue.
+// updates splits the flags between the two requests. SQS attributes make a REST queue an SQS queue, so it uses them only if needed.
 func (o *queueFlags) updates(s *session) (change api.QueueChange, attributes map[string]string, err error) {
 	change = o.change(s)
 	if attributes, err = o.sqsAttributes(s); err != nil {

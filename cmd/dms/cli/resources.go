@@ -15,7 +15,6 @@ type (
 	record = map[string]json.RawMessage
 )
 
-// showResponse sends a request and prints the response, if it has a body.
 func (s *session) showResponse(method, path string, body any) error {
 	var response json.RawMessage
 	if err := s.Call(s.cmd.Context(), method, path, body, &response); err != nil || response == nil {
@@ -52,7 +51,6 @@ func (s *session) showList(path, field string, columns ...string) error {
 	return s.Show(all, tableOf(all, columns...))
 }
 
-// tableOf selects fields as columns.
 func tableOf(records []record, columns ...string) [][]string {
 	table := make([][]string, len(records)+1)
 	for _, column := range columns {
@@ -97,7 +95,6 @@ func (s *session) find(path, kind, name string) (string, record, error) {
 	return "", nil, fmt.Errorf("%d %ss are named %q; use the ID", len(matches), kind, name)
 }
 
-// decodeRecords converts a result of records to structs.
 func decodeRecords[T any](all []record, err error) (decoded []T, _ error) {
 	if err != nil {
 		return nil, err

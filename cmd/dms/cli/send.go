@@ -92,7 +92,6 @@ the service confirmed, and the error names the input to resume from.`
 	return cmd
 }
 
-// scheduleFlags say when messages become visible.
 type scheduleFlags struct {
 	delay time.Duration
 	at    string
@@ -117,8 +116,7 @@ func (o *scheduleFlags) apply(s *session, m *client.Message) (err error) {
 
 const dedupUsage = "store the message once if the command is repeated with this `ID` within two minutes (SQS and SNS FIFO: five)"
 
-// deduplicate applies --dedup-id to the only message of a send. A FIFO queue shares these IDs with its SQS or SNS clients. Other
-// queues use an idempotency key.
+// deduplicate applies --dedup-id to a single message: as the SQS or SNS ID on a FIFO queue, else as an idempotency key.
 func deduplicate(ctx context.Context, q api.Queue, m *client.Message, id string) context.Context {
 	switch {
 	case id == "":
@@ -175,7 +173,6 @@ type sender struct {
 	ids     []string   // of those messages, if printIDs is set
 }
 
-// run sends all input and prints the count.
 func (b *sender) run(s *session, all iter.Seq[input]) error {
 	b.progress = newProgress(s.cmd)
 	err := b.sendAll(s.cmd.Context(), all)
@@ -264,7 +261,6 @@ func (b *sender) add(ctx context.Context, in input) error {
 	return nil
 }
 
-// await returns the error of the request under way.
 func (b *sender) await() (err error) {
 	if b.sending != nil {
 		err, b.sending = <-b.sending, nil

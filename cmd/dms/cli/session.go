@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// session is the connection and output of a client command.
 type session struct {
 	*client.Client
 	Printer
@@ -22,7 +21,6 @@ type session struct {
 	token   func(context.Context) (string, error)
 }
 
-// call creates a command that calls the service.
 func call(use, short string, run func(s *session, args []string) error, examples ...string) *cobra.Command {
 	cmd := Command(use, short, func(cmd *cobra.Command, args []string) error {
 		s, err := open(cmd)
@@ -78,7 +76,6 @@ func byIDOrName[T any](all []T, wanted string, keys func(T) (id, name string)) (
 	return found, ok
 }
 
-// queue finds a queue by its name or id.
 func (s *session) queue(name string) (api.Queue, error) {
 	queues, err := s.QueuesNamed(s.cmd.Context(), name)
 	if err != nil {
@@ -94,7 +91,6 @@ func (s *session) queue(name string) (api.Queue, error) {
 	return api.Queue{}, fmt.Errorf("queue %q not found", name)
 }
 
-// group finds a queue and one of its groups by their names or ids.
 func (s *session) group(queue, name string) (string, api.Group, error) {
 	q, err := s.queue(queue)
 	if err != nil {

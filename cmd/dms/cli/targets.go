@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// routingFlags set the filter, the target and the delivery policy of a group.
 type routingFlags struct {
 	filter, target string
 	http           httpTargetFlags

@@ -72,8 +72,7 @@ func (s *session) withdraw(args []string, verb, done string, body any) error {
 	return s.Show(object{"sequence": m.Sequence, "id": m.ID}, [][]string{{done + " " + what}})
 }
 
-// identify finds a message by its ID or sequence. The result has no body if the caller may not read the message, or if only a
-// redriven copy of it is left.
+// identify finds a message by ID or sequence. It omits the body if the caller may not read it, or only a redriven copy is left.
 func (s *session) identify(queue, message string) (api.Peeked, error) {
 	if sequence, err := strconv.ParseUint(message, 10, 64); err == nil {
 		h, err := s.Message(s.cmd.Context(), queue, sequence)

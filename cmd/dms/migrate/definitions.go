@@ -32,7 +32,6 @@ var derived = strings.Fields(`QueueArn CreatedTimestamp LastModifiedTimestamp Fi
 	SubscriptionsPending SubscriptionsDeleted EffectiveDeliveryPolicy BeginningArchiveTime SubscriptionArn SubscriptionPrincipal Protocol
 	Endpoint PendingConfirmation ConfirmationWasAuthenticated ReplayStatus`)
 
-// translator converts the objects of a source to the definitions of a project.
 type translator struct {
 	*Source
 	account    string   // of the project
@@ -43,8 +42,7 @@ type translator struct {
 	encrypted map[arn.ARN]bool
 }
 
-// Definitions describes the queues and topics whose names match a pattern, for the project with the given account number.
-// File.Omitted lists every setting that it could not translate.
+// Definitions describes the matching queues and topics for the account's project. File.Omitted lists untranslatable settings.
 func (s *Source) Definitions(ctx context.Context, patterns []string, account string) (f definitions.File, _ error) {
 	queues, names, err := s.queues(ctx, patterns)
 	if err != nil {
@@ -123,8 +121,7 @@ func reason(err error) string {
 	return err.Error()
 }
 
-// queueName returns the name of a queue that an object links to. It returns "" for a queue outside the source, whose name would
-// mean another queue in the project.
+// queueName returns "" for a link to a queue outside the source, whose name would mean another queue in the project.
 func (t *translator) queueName(link string, owner arn.ARN, queueARN string) string {
 	a, _ := arn.Parse(queueARN)
 	endpoint := aws.ToString(t.sqs.Options().BaseEndpoint)

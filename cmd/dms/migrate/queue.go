@@ -58,7 +58,6 @@ type lease struct {
 	since  time.Time
 }
 
-// batch holds the messages of one receive.
 type batch struct {
 	messages []*message
 	weight   int64
@@ -186,7 +185,6 @@ func (q *queueMove) receive(ctx context.Context, wait int32) (int, error) {
 	return len(b.messages), nil
 }
 
-// finish deletes the stored messages of a batch at the source.
 func (q *queueMove) finish(ctx context.Context, b batch) {
 	defer q.pending.Add(-1)
 	defer q.memory.Release(b.weight)

@@ -106,7 +106,6 @@ func backoff(attempt int) time.Duration {
 	return d + rand.N(d)
 }
 
-// queue is a queue of the source.
 type queue struct {
 	name, url  string
 	arn        arn.ARN
@@ -115,7 +114,6 @@ type queue struct {
 
 func (q *queue) fifo() bool { return strings.HasSuffix(q.name, sqsqueue.FIFO) }
 
-// selects reports whether a name matches one of the patterns.
 func selects(patterns []string, name string) bool {
 	return slices.ContainsFunc(patterns, func(pattern string) bool {
 		ok, _ := path.Match(pattern, name) // an invalid pattern matches nothing, which checkPatterns reports
@@ -123,7 +121,6 @@ func selects(patterns []string, name string) bool {
 	})
 }
 
-// checkPatterns rejects a pattern that matches none of the names.
 func (s *Source) checkPatterns(patterns, names []string) error {
 	for _, pattern := range patterns {
 		if !slices.ContainsFunc(names, func(name string) bool { return selects([]string{pattern}, name) }) {

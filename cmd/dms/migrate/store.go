@@ -26,7 +26,6 @@ import (
 // maxLeft is how many messages a queue's move leaves at the source, and keeps hidden there, before it stops.
 const maxLeft = 1000
 
-// message is a received message.
 type message struct {
 	id, key string
 	handle  *string

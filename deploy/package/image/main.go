@@ -84,7 +84,6 @@ func must(c *v1.ConfigFile, err error) *v1.ConfigFile {
 	return c
 }
 
-// pack creates a tar archive of the directory.
 func pack(root fs.FS, at time.Time) ([]byte, error) {
 	var b bytes.Buffer
 	w := tar.NewWriter(&b)

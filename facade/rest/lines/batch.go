@@ -18,8 +18,7 @@ const (
 )
 
 const (
-	// maxPartBytes keeps every request that version 0.5.0 accepted in one part, so that it stays atomic and either version
-	// recognizes its retry.
+	// maxPartBytes fits every request that 0.5.0 accepted, so that it stays atomic and either version recognizes its retry.
 	maxPartBytes = 2*domain.MaxBulkBytes + domain.MaxBulkSend*len(`{"body":,"attributes":}`)
 	// maxExpansion is how many bytes of a payload one byte of a line can become: an escape of six, and its base64.
 	maxExpansion = 8
@@ -89,8 +88,7 @@ func Parse(body []byte, o Options) (*Batch, error) {
 	return b, nil
 }
 
-// isJSON reports whether a media subtype declares JSON. Every other type means text, because shippers often leave the default of
-// their HTTP library.
+// isJSON reports whether a media subtype declares JSON. All others mean text: shippers often keep their HTTP library's default.
 func isJSON(subtype string) bool {
 	switch subtype {
 	case "ndjson", "json", "jsonl", "jsonlines", "json-lines":

@@ -62,7 +62,6 @@ func (c *converter) line(line []byte) bool {
 	return c.record(line)
 }
 
-// record converts a line or an array element.
 func (c *converter) record(text []byte) bool {
 	valid := utf8.Valid(text)
 	if !valid {
@@ -155,8 +154,7 @@ func escapedSize(r rune) int {
 	return utf8.RuneLen(r)
 }
 
-// isArray reports whether text, which starts with a bracket, is a complete array. Some of its elements may be invalid, but not all:
-// "[INFO]" is no array.
+// isArray reports whether text, which starts with a bracket, is a complete array, either empty or with a valid element: not "[INFO]".
 func isArray(text []byte) bool {
 	empty, anyValid := true, false
 	return eachElement(text, func(element []byte) bool {
@@ -165,8 +163,7 @@ func isArray(text []byte) bool {
 	}) && (empty || anyValid)
 }
 
-// eachElement passes the elements of an array to yield without validating them. It returns false if yield does, or if the array does
-// not end where the text ends.
+// eachElement yields an array's elements unvalidated. It returns false if yield does, or if the array and the text end differently.
 func eachElement(array []byte, yield func([]byte) bool) bool {
 	start, depth, inString := 1, 0, false
 	for i := 1; i < len(array); i++ {

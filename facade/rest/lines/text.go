@@ -121,8 +121,7 @@ func hasTextLines(body []byte) bool {
 	return plain*3 >= all
 }
 
-// looksWide reports whether a body has the byte order mark of UTF-16, or consists mostly of Latin, Greek, Cyrillic, Hebrew or Arabic
-// characters in that encoding.
+// looksWide detects UTF-16 by its byte order mark, or by mostly Latin, Greek, Cyrillic, Hebrew or Arabic characters.
 func looksWide(body []byte) bool {
 	if len(body)%2 == 0 && hasWideMark(body) && (slices.Contains(body, 0) || len(body) >= minEvidence && !utf8.Valid(body[2:])) {
 		return true

@@ -12,12 +12,10 @@ import (
 	"sync"
 )
 
-// maxWaits is how many incomplete reads of a new topic are ignored. After that, the result
-// counts as complete.
+// maxWaits is how many incomplete reads of a new topic are ignored. After that, the result counts as complete.
 const maxWaits = 5
 
-// maxGone is how many removed items a topic keeps. A client that was disconnected for longer gets
-// everything again.
+// maxGone is how many removed items a topic keeps. A client that was disconnected for longer gets everything again.
 const maxGone = 1000
 
 type Item struct {
@@ -86,8 +84,7 @@ func (f *feed) see(s Seen) {
 			continue
 		}
 		if t == nil {
-			// The first read is a change even if it has found nothing, because clients did not know
-			// that.
+			// The first read is a change even if it has found nothing, because clients did not know that.
 			t = &topic{items: make(map[string]*entry), floor: next}
 			f.topics[name] = t
 			changed = true
@@ -141,8 +138,7 @@ func (t *topic) forget() {
 	}
 }
 
-// since returns the changes after a count, ordered by id, and a channel that is closed at the next
-// change.
+// since returns the changes after a count, ordered by id, and a channel that is closed at the next change.
 func (f *feed) since(after uint64) (now uint64, updates []Update, more <-chan struct{}) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

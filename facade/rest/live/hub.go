@@ -8,12 +8,10 @@ import (
 )
 
 type Options struct {
-	// Look begins to read a subject. One goroutine calls the function that it returns
-	// repeatedly. That function returns the current items, and must end with its context.
+	// Look starts to read a subject. One goroutine polls the returned function for the current items; it must honor its context.
 	Look  func(subject string) func(context.Context) Seen
 	Every time.Duration // time between two reads
-	// Linger is how long a subject is still read after its last client has left. A client that
-	// reconnects in this time gets only what it has missed.
+	// Linger is how long a subject is still read without clients, so that one that reconnects gets only what it has missed.
 	Linger time.Duration
 }
 
@@ -60,8 +58,7 @@ type Onlooker struct {
 	at      uint64
 }
 
-// Join begins to follow a subject. mark is the last one that the client has. If it is "" or
-// unknown, the client gets everything.
+// Join begins to follow a subject. mark is the last one that the client has. If it is "" or unknown, the client gets everything.
 func (h *Hub) Join(subject, mark string) *Onlooker {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -85,8 +82,7 @@ func (o *Onlooker) Leave() {
 	}
 }
 
-// News returns the changes since the last call, the new mark, and a channel that is closed at the
-// next change.
+// News returns the changes since the last call, the new mark, and a channel that is closed at the next change.
 func (o *Onlooker) News() (mark string, updates []Update, more <-chan struct{}) {
 	o.at, updates, more = o.w.since(o.at)
 	return o.w.mark(o.at), updates, more

@@ -19,7 +19,6 @@ import (
 // maxAttribute limits the bytes of an attribute value, except for Policy and FilterPolicy.
 const maxAttribute = 2048
 
-// rule describes an attribute that clients can set.
 type rule struct {
 	choices     []string     // in any letter case; the first is the default
 	numbers     *numberRange // the value is a whole number
@@ -29,7 +28,6 @@ type rule struct {
 	unsupported bool         // it can only be empty
 }
 
-// numberRange describes a numeric attribute.
 type numberRange struct{ least, most, byDefault int }
 
 // of returns the number of a normalized value.
@@ -111,7 +109,6 @@ func (r rule) equal(a, b string) bool {
 	return false
 }
 
-// rules are the settable attributes of topics or of subscriptions.
 type rules map[string]rule
 
 // apply returns a copy of have with the changes.

@@ -13,8 +13,7 @@ import (
 
 const defaultBody = "default"
 
-// SplitBodies reads a message with one body per protocol. It returns the body for queues, and those that bodyFor needs in addition.
-// It ignores values that are not strings.
+// SplitBodies returns the queue body of a per-protocol message, and the others that bodyFor needs. It ignores non-string values.
 func SplitBodies(message string) (body string, others map[string]string, err error) {
 	var texts struct {
 		Default onlyString `json:"default"`

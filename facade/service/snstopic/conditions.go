@@ -12,7 +12,6 @@ import (
 // condition tests a string, a float64, a bool or nil. Its caller has paid for one pass over a string.
 type condition func(m *domain.Meter, value any) bool
 
-// add compiles one element of a key's array.
 func (l *leaf) add(element any) error {
 	switch element := element.(type) {
 	case []any:
@@ -101,7 +100,6 @@ func parseCIDR(operand any) (condition, error) {
 var errAnythingBut = errors.New(
 	"anything-but requires a string, a number or a non-empty array of those, or prefix, suffix, equals-ignore-case or wildcard with such strings")
 
-// parseExcluded compiles the operand of anything-but.
 func parseExcluded(operand any) (condition, error) {
 	if name, texts, ok := onlyField(operand); ok && textOperators[name] != nil {
 		return parseExcludedTexts(name, oneOrMany(texts))

@@ -13,7 +13,6 @@ import (
 	"dms/mapping/domain"
 )
 
-// delivery filters and formats the messages of one subscription.
 type delivery struct {
 	filter                   *filter // nil matches everything
 	raw, fifo, pending       bool

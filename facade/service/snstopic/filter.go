@@ -39,7 +39,6 @@ type leaf struct {
 	ifAbsent   bool // {"exists": false}
 }
 
-// pattern is a parsed part of a policy.
 type pattern struct {
 	branches     []branch
 	keys         int // of the longest branch
@@ -105,7 +104,6 @@ func (f *filter) parsePattern(object map[string]any, parents []string) (p patter
 	return p, nil
 }
 
-// require adds a part that must match as well.
 func (p *pattern) require(part pattern) error {
 	p.keys += part.keys
 	p.combinations *= part.combinations

@@ -49,8 +49,7 @@ func ParseARN(name, value string) (topic ARN, subscription domain.GroupID, err e
 	return ARN{Region: parts[3], Account: parts[4], Topic: parts[5]}, subscription, nil
 }
 
-// GroupName returns the name of the group that delivers to a queue. Group names are unique within a topic, which makes
-// concurrent Subscribe calls idempotent.
+// GroupName names the group that delivers to a queue. Names are unique in a topic, so concurrent Subscribe calls are idempotent.
 func GroupName(queue string) string {
 	sum := sha256.Sum256([]byte(queue))
 	return "sns-" + hex.EncodeToString(sum[:14])

@@ -30,7 +30,6 @@ func CertificateID(path string) string {
 	return ""
 }
 
-// signature holds the fields of a signed message.
 type signature struct {
 	SignatureVersion string `json:",omitempty"`
 	Signature        []byte `json:",omitempty"`

@@ -11,7 +11,6 @@ import (
 // textTest tests a string, and pays for it.
 type textTest func(m *domain.Meter, value string) bool
 
-// textOperator compiles the operand of an operator on strings.
 type textOperator func(operand string) (textTest, error)
 
 const ignoringCase = "equals-ignore-case"

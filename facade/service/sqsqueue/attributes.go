@@ -29,7 +29,6 @@ func (t Tags) MarshalXML(e *xml.Encoder, start xml.StartElement) error {
 	return encodeMap(e, start, t, "Key")
 }
 
-// encodeMap writes an element with a name and a value for each entry.
 func encodeMap[V any](e *xml.Encoder, start xml.StartElement, all map[string]V, key string) error {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		err := cmp.Or(
@@ -295,8 +294,7 @@ func (a Attributes) Select(names []string) (Attributes, error) {
 	return some, nil
 }
 
-// Differs returns an error if an existing queue does not have the attributes that CreateQueue requests. It compares values, not
-// their spelling.
+// Differs returns an error if a queue lacks the attributes that CreateQueue requests. It compares values, not their spelling.
 func (a Attributes) Differs(wanted Attributes) error {
 	base := maps.Clone(a)
 	delete(base, throughputLimit) // which restricts other attributes
@@ -312,7 +310,6 @@ func (a Attributes) Differs(wanted Attributes) error {
 	return nil
 }
 
-// same reports whether an attribute has the value that want gives it.
 func (a Attributes) same(want Attributes, name string) bool {
 	_, isNumber := numbers[name]
 	switch {

@@ -43,8 +43,7 @@ func IsID(id string) bool {
 	return id != "" && len(id) <= 128 && !strings.ContainsFunc(id, func(r rune) bool { return r <= ' ' || r > '~' })
 }
 
-// WithDeduplicationID adds a deduplication ID to the attributes of a REST message, which are a valid JSON object or nil. It
-// preserves their bytes.
+// WithDeduplicationID adds the ID to a REST message's attributes, a valid JSON object or nil, and preserves their bytes.
 func WithDeduplicationID(attributes []byte, id string) []byte {
 	out := []byte("{")
 	if len(attributes) > 0 {
@@ -94,8 +93,7 @@ func typesOf(attributes map[string]jsontext.Value) (types map[string]string) {
 // Payload is the message as it is stored.
 func (c Content) Payload() ([]byte, error) { return c.payload(c.Body) }
 
-// ObjectPayload is Payload for a body that is a JSON object. It stores the object itself, which needs no escapes. SQS clients
-// receive the same text.
+// ObjectPayload is Payload for a JSON object, which it stores without escapes. SQS clients receive the same text.
 func (c Content) ObjectPayload() ([]byte, error) { return c.payload(jsontext.Value(c.Body)) }
 
 // storedOptions accept what a REST client may have sent in a body or an attribute: repeated names, and half of a surrogate pair.
@@ -137,8 +135,7 @@ func (c Content) storedAttributes() map[string]any {
 	return attributes
 }
 
-// ReadContent reads a stored message. One of the REST API may have any JSON as its body and as the values of attributes, which
-// SQS clients get as text.
+// ReadContent reads a stored message. SQS clients get a REST message's JSON body and attribute values as text.
 func ReadContent(payload []byte) (c Content, err error) {
 	var stored struct {
 		Body       storedText                `json:"body"`

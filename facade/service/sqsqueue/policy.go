@@ -181,8 +181,7 @@ type Encryption struct {
 
 func (e Encryption) active() bool { return e.Active != nil && e.Active() }
 
-// Check rejects a request for encryption that the cluster lacks. stored are the present attributes of the queue or topic, whose
-// values a request may always repeat.
+// Check rejects a request for encryption that the cluster lacks. A request may always repeat the values in stored.
 func (e Encryption) Check(ctx context.Context, stored, wanted Attributes) error {
 	var name string
 	switch {
@@ -203,8 +202,7 @@ func (e Encryption) Check(ctx context.Context, stored, wanted Attributes) error 
 	return awserr.Errorf(awserr.InvalidAttributeValue, "%s requires encryption at rest, which this cluster lacks. Remove the attribute, or ask the operator to set disk.encrypted or disk.encrypted_volume on every node.", name)
 }
 
-// Effective returns the attributes without those that claim encryption which the cluster lacks. An earlier version or another
-// cluster may have accepted them.
+// Effective drops attributes that claim encryption which the cluster lacks, as accepted by an earlier version or another cluster.
 func (e Encryption) Effective(a Attributes) Attributes {
 	if e.Simulated || e.active() {
 		return a

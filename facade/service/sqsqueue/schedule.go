@@ -16,8 +16,7 @@ const (
 	Delay     = "DMS.Delay"     // seconds, or a duration such as 30d
 )
 
-// TakeSchedule applies a scheduling attribute of the content to m, and removes it, so that a consumer that sends the message on does
-// not delay it again.
+// TakeSchedule moves a scheduling attribute from the content to m, so that a consumer that resends the message does not delay it again.
 func (c *Content) TakeSchedule(m *domain.Message, fifo bool) error {
 	at, hasAt := c.Attributes[DeliverAt]
 	delay, hasDelay := c.Attributes[Delay]

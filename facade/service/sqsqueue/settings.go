@@ -13,8 +13,7 @@ import (
 // internalPrefix starts the stored entries that are not SQS attributes.
 const internalPrefix = "dms."
 
-// The retention and the dead-letter limit belong to the queue, and either API can change them. The stored SQS attributes only
-// preserve how a client has spelled them.
+// Retention and the dead-letter limit belong to the queue, for both APIs. The stored SQS attributes only keep a client's spelling.
 
 // StoredAttributes returns the stored attributes of a queue, without internal entries. Use Settings to show or compare them.
 func StoredAttributes(q domain.Queue) Attributes {

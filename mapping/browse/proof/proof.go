@@ -77,8 +77,7 @@ func (c Case) countsEverySequence() bool {
 	return !c.Moved && c.Settled == counted+max(c.Origin, 1)-1
 }
 
-// inSkippedPrefix reports whether the group has skipped every message from its origin through this one, as a subscription does
-// until it is confirmed.
+// inSkippedPrefix reports whether the group has skipped all messages from its origin through this one, as a pending subscription does.
 func (c Case) inSkippedPrefix() bool {
 	last := c.Counters.Highest[groupstate.Skipped]
 	return !c.Moved && 0 < c.Origin && c.Origin <= c.Seq && c.Seq <= last && c.Counters.Total[groupstate.Skipped] == last-c.Origin+1

@@ -14,7 +14,6 @@ import (
 	"cel.dev/cel-go/parser"
 )
 
-// kind is what a node does.
 type kind uint8
 
 const (

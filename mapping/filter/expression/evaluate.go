@@ -21,7 +21,6 @@ const (
 	copiedPerStep   = 4  // bytes that are allocated
 )
 
-// evaluation is one run of a program on one message.
 type evaluation struct {
 	*domain.Meter
 	program  *Program
@@ -49,8 +48,7 @@ func (e *evaluation) fail(f failure) any {
 	return &f
 }
 
-// worse returns the failure that decides an operation which needs both operands. Either can be nil. If a field is missing, the
-// message would not match whatever the other operand is.
+// worse returns the decisive one of two operands' failures, which can be nil. A missing field means no match, whatever the other is.
 func worse(a, b *failure) *failure {
 	if a == nil || !a.missing && b != nil && b.missing {
 		return b

@@ -13,7 +13,6 @@ import (
 	"cel.dev/cel-go/parser"
 )
 
-// text returns the source of a node.
 func (p *Program) text(n *node) string {
 	text, err := parser.Unparse(n.source, p.positions, parser.WrapOnOperators())
 	if err != nil {

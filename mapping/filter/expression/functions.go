@@ -20,7 +20,6 @@ const (
 	timeZoneSteps   = 2000 // a named zone is read from a file
 )
 
-// call runs a function or an operator.
 func (e *evaluation) call(n *node, args []any) any {
 	switch len(args) {
 	case 1:

@@ -33,7 +33,6 @@ type announcement struct {
 
 func (a *announcement) writer() string { return a.header.Get(writerHeader) }
 
-// announcements are those that one connection receives.
 type announcements struct {
 	conn   *nats.Conn
 	last   atomic.Pointer[announcement]

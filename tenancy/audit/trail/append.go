@@ -17,8 +17,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// Each record names the one before it, so a project has one write on its way at a time. The records that come meanwhile go with the
-// next one, as an atomic batch.
+// Each record names its predecessor, so a project has one write in flight. Records that arrive meanwhile form the next atomic batch.
 
 const (
 	maxTogether = 100
@@ -179,8 +178,7 @@ func (l *projectTrail) message(p *pendingRecord, data []byte) *nats.Msg {
 	return m
 }
 
-// learnOutcome determines the outcome of a batch whose attempt has failed. While its position is free it is neither stored nor
-// displaced, and has to be sent again as it is.
+// learnOutcome resolves a failed batch. While its position is free it is neither stored nor displaced, and must be resent unchanged.
 func (l *projectTrail) learnOutcome(ctx context.Context, b *sealedBatch) error {
 	if l.end.sequence <= b.after {
 		return nil

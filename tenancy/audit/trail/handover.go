@@ -68,7 +68,6 @@ type run struct {
 	end   chainEnd
 }
 
-// otherNodes is the connection to the other nodes.
 type otherNodes struct {
 	calls *jsclient.Client
 	sub   *nats.Subscription

@@ -15,7 +15,6 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// projectTrail reads and writes the trail of one project.
 type projectTrail struct {
 	t       *Trail
 	project tenancy.ProjectID
@@ -39,7 +38,6 @@ type projectTrail struct {
 	run        run // the latest
 }
 
-// chainEnd is the last record of a chain.
 type chainEnd struct {
 	sequence uint64
 	hash     []byte // nil if the record has expired, or there never was one

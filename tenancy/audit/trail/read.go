@@ -14,18 +14,15 @@ import (
 const (
 	// blockSize is how many records are read at once.
 	blockSize = 256
-	// behindTries is how often replicas are asked for records that only the leader has yet: for about
-	// 3 seconds.
+	// behindTries is how often replicas are asked for records that only the leader has yet: for about 3 seconds.
 	behindTries = 14
 	// maxScan is how many records are looked at for one page.
 	maxScan = 8192
-	// clockSkew is how far the clocks of nodes may differ. So the time in a record can be this much
-	// later than the time at which it was stored.
+	// clockSkew is how far node clocks may differ, and so how much a record's time may exceed the time at which it was stored.
 	clockSkew = time.Minute
 )
 
-// Page returns the records that the query selects, in the order in which they were stored. If a
-// project has no trail, the page is empty.
+// Page returns the records that the query selects, in the order in which they were stored. If a project has no trail, the page is empty.
 func (t *Trail) Page(ctx context.Context, project tenancy.ProjectID, q audit.Query) (audit.Page, error) {
 	var page audit.Page
 	err := t.withBounds(ctx, project, func(ctx context.Context, l *projectTrail, account *jsclient.Account, first, last uint64) (err error) {
@@ -71,8 +68,7 @@ func (t *Trail) Verify(ctx context.Context, project tenancy.ProjectID) (audit.Re
 	return report, nil
 }
 
-// withBounds calls f with the first and the last sequence of the trail. Other nodes can write while f
-// reads.
+// withBounds calls f with the first and the last sequence of the trail. Other nodes can write while f reads.
 func (t *Trail) withBounds(ctx context.Context, project tenancy.ProjectID, f func(ctx context.Context, l *projectTrail, account *jsclient.Account, first, last uint64) error) error {
 	l, err := t.acquire(project)
 	if err != nil {
@@ -101,8 +97,7 @@ func (t *Trail) withBounds(ctx context.Context, project tenancy.ProjectID, f fun
 	return f(ctx, l, account, first, last)
 }
 
-// nextBlock reads the next records, up to the sequence last, which the leader has. A replica that is
-// behind is retried. The result is empty if the records are missing.
+// nextBlock reads the next records up to last, which the leader has, retrying a lagging replica. Missing records yield nothing.
 func nextBlock(ctx context.Context, account *jsclient.Account, from, last uint64) (some []jsclient.Message, err error) {
 	tries := 0
 	err = retry(ctx, func(ctx context.Context) error {

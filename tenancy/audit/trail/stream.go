@@ -19,8 +19,7 @@ const (
 	maxRecord = 64 << 10 // bytes; counts of a minute are the largest
 )
 
-// streamConfig describes the stream of a trail. Its records cannot be deleted or purged. The
-// oldest ones are removed when they are too old, or when the stream is full.
+// streamConfig forbids deleting and purging records. The oldest are removed by age, or when the stream is full.
 func streamConfig(keep time.Duration) jetstream.StreamConfig {
 	return jetstream.StreamConfig{
 		Name:               streamName,
@@ -45,8 +44,7 @@ func streamConfig(keep time.Duration) jetstream.StreamConfig {
 	}
 }
 
-// bounds returns the first and the last sequence of the stream, as its leader knows them.
-// The first is one more than the last while the stream is empty.
+// bounds returns the stream's first and last sequence according to its leader. In an empty stream, first is last plus one.
 func bounds(ctx context.Context, a *jsclient.Account) (first, last uint64, err error) {
 	info, err := a.Info(ctx, streamName, nil)
 	return info.State.FirstSeq, info.State.LastSeq, err
@@ -58,8 +56,7 @@ const (
 	retryFor = 12 * time.Second
 )
 
-// retry calls f until it succeeds or the time is over. It gives up early only if the project
-// does not exist. Every other failure of the cluster may pass, and f stores nothing twice.
+// retry calls f, which stores nothing twice, until it succeeds or times out. Only a missing project is a permanent failure.
 func retry(ctx context.Context, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, retryFor)
 	defer cancel()

@@ -1,6 +1,5 @@
-// Package trail stores audit records. Each project has a replicated stream for them
-// in its own account, and the service has one in its account. Package audit defines the content of
-// a record.
+// Package trail stores audit records. Each project has a replicated stream for them in its own account, and the service has one in its
+// account. Package audit defines the content of a record.
 package trail
 
 import (
@@ -32,14 +31,11 @@ const (
 )
 
 type Options struct {
-	// Connect opens a connection into the account of a project or of the service. The trail closes
-	// it.
+	// Connect opens a connection into the account of a project or of the service. The trail closes it.
 	Connect func(context.Context, tenancy.ProjectID) (*nats.Conn, error)
-	// Nodes is a connection into the account of the service, through which nodes hand each other records.
-	// It may be nil. The caller closes it after the trail.
+	// Nodes, if not nil, connects to the service's account for handovers between nodes. The caller closes it after the trail.
 	Nodes *nats.Conn
-	// Secret is the same on all nodes, and has at least 32 bytes. The keys of the chains are
-	// derived from it.
+	// Secret is the same on all nodes, and has at least 32 bytes. The keys of the chains are derived from it.
 	Secret []byte
 	Node   string           // name of this node, for the records
 	Keep   time.Duration    // how long records are kept; 0 means DefaultKeep
@@ -47,8 +43,7 @@ type Options struct {
 	Now    func() time.Time // nil means time.Now
 }
 
-// Trail reads and writes the trails of all projects. Any number of nodes may do that at the same
-// time. It is safe for concurrent use. The caller must close it.
+// Trail reads and writes all projects' trails. It is safe for concurrent use, also by several nodes. The caller must close it.
 type Trail struct {
 	o     Options
 	log   *slog.Logger
@@ -106,9 +101,8 @@ func New(o Options) (*Trail, error) {
 	return t, nil
 }
 
-// Close writes the records that are still waiting, as long as ctx allows, and closes all connections.
-// If the other nodes are stopping, too, some records are lost: the counts of the last minute, and
-// records of changes whose callers got an error. The trail cannot be used afterwards.
+// Close writes the pending records while ctx allows, and closes the trail for good. If the other nodes are stopping too, it loses the last
+// minute's counts, and the records of changes whose callers got an error.
 func (t *Trail) Close(ctx context.Context) {
 	t.stop()
 	<-t.done
@@ -127,8 +121,7 @@ func (t *Trail) Close(ctx context.Context) {
 	}
 }
 
-// Ready returns an error if no record of the project can be written now. It creates the trail if
-// there is none.
+// Ready returns an error if no record of the project can be written now. It creates the trail if there is none.
 func (t *Trail) Ready(ctx context.Context, project tenancy.ProjectID) error {
 	t.mu.Lock()
 	full, known := t.shareFull(project), t.projects[project]
@@ -152,8 +145,7 @@ func (t *Trail) Ready(ctx context.Context, project tenancy.ProjectID) error {
 	return nil
 }
 
-// Write returns when a quorum of replicas has the record on disk. If that takes longer than ctx
-// allows, Write returns an error and the trail writes the record later, once.
+// Write returns when a quorum has the record on disk. If ctx ends first, it returns an error, and the record is written later, once.
 func (t *Trail) Write(ctx context.Context, project tenancy.ProjectID, r audit.Record) error {
 	r.Node = t.o.Node
 	e := &pendingRecord{record: r}

@@ -20,8 +20,7 @@ func (t *Trail) write() {
 	}
 }
 
-// flush writes the counts that are due, or all of them, and the records that could not be written
-// before. It returns how many records are still waiting.
+// flush writes the due counts, or all of them, and the pending records. It returns how many records are still pending.
 func (t *Trail) flush(ctx context.Context, all bool) int {
 	for _, d := range t.tally.Take(t.o.Now(), all) {
 		t.writeLater(d.Project, &pendingRecord{record: d.Record})

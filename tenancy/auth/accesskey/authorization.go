@@ -31,9 +31,7 @@ type authorization struct {
 	signature string   // 64 lower-case hexadecimal digits
 }
 
-// parseAuthorization reads an Authorization header:
-//
-//	<algorithm> <credential>=..., SignedHeaders=a;b, Signature=<hex>
+// parseAuthorization reads the Authorization header "<algorithm> <credential>=..., SignedHeaders=a;b, Signature=<hex>".
 func parseAuthorization(s string) (authorization, error) {
 	if len(s) > maxAuthorization {
 		return authorization{}, fmt.Errorf("authorization has %d bytes, more than %d", len(s), maxAuthorization)
@@ -82,8 +80,7 @@ func (a *authorization) readSignature(s string) error {
 	return nil
 }
 
-// readCredential reads "<key id>" or "<key id>/<date>/<region>/<service>[/<end>]". Several clients
-// leave region and service empty.
+// readCredential reads "<key id>" or "<key id>/<date>/<region>/<service>[/<end>]". Several clients leave region and service empty.
 func (a *authorization) readCredential(s string) error {
 	id, scope, scoped := strings.Cut(s, "/")
 	if !isKeyID(id) {
@@ -111,8 +108,7 @@ func (a *authorization) readCredential(s string) error {
 	return nil
 }
 
-// readHeaders reads the names of the signed headers. They must be sorted, so that none occurs
-// twice.
+// readHeaders reads the names of the signed headers. They must be sorted, so that none occurs twice.
 func (a *authorization) readHeaders(s string) error {
 	a.headers = strings.Split(s, ";")
 	if len(a.headers) > maxSignedHeaders {

@@ -17,7 +17,6 @@ const (
 	unsignedPayload = "UNSIGNED-PAYLOAD"
 )
 
-// canonicals returns the canonical requests that a client of the form may have signed.
 func canonicals(r *http.Request, body []byte, signed []string, f form) ([]string, error) {
 	d, err := newDraft(r, nil, signed, f)
 	if err != nil {
@@ -54,9 +53,8 @@ func newDraft(r *http.Request, hosts, signed []string, f form) (d draft, err err
 	return d, nil
 }
 
-// canonicals returns a canonical request for each host. Clients of the scoped form that send a POST
-// without a body sign the query as the body, unless they have an empty body object. So there are
-// two for each host then.
+// canonicals returns a canonical request for each host, or two for a scoped POST without a body: its clients sign the query as the body,
+// unless they have an empty body object.
 func (d draft) canonicals(body []byte) ([]string, error) {
 	payload, err := payloadHash(d.r.Header, d.form.contentHeader(), body)
 	if err != nil {
@@ -112,8 +110,7 @@ func quirkyQuery(query url.Values) string {
 	return strings.Join(keys, "&")
 }
 
-// canonicalHeaders returns the signed headers, one per line. The last line ends with a newline,
-// too, which makes the empty line of the canonical request.
+// canonicalHeaders returns the signed headers, one per line. The final newline makes the canonical request's empty line.
 func canonicalHeaders(r *http.Request, host string, signed []string, collapse bool) (string, error) {
 	var s strings.Builder
 	for _, name := range signed {
@@ -121,8 +118,7 @@ func canonicalHeaders(r *http.Request, host string, signed []string, collapse bo
 		if name == hostHeader {
 			values = []string{host}
 		}
-		// Clients do not agree on the canonical form of a header that occurs twice. And the service could
-		// read another value than the one that was signed.
+		// Clients disagree on a repeated header's canonical form, and the service could read another value than the signed one.
 		if len(values) != 1 {
 			return "", fmt.Errorf("signed header %.64q occurs %d times, want 1", name, len(values))
 		}
@@ -143,9 +139,8 @@ func collapseSpace(s string) string {
 	return strings.Join(strings.FieldsFunc(s, func(c rune) bool { return strings.ContainsRune(" \t\n\f\r", c) }), " ")
 }
 
-// payloadHash returns the hash of the body, or what the client has declared instead. A declared
-// hash must be that of the body. Otherwise an attacker who sees a signed request could add the header
-// with the old hash, and send another body.
+// payloadHash returns the body's hash, or the client's declaration. A declared hash must match the body, or an attacker who sees a signed
+// request could add the header with the old hash and send another body.
 func payloadHash(h http.Header, contentHeader string, body []byte) (string, error) {
 	sum := hashHex(body)
 	switch values := h.Values(contentHeader); {
@@ -167,10 +162,8 @@ func escape(s string) string { return strings.ReplaceAll(url.QueryEscape(s), "+"
 // selectingHeaders choose the action of a request or its object. Every signing scheme must cover those that are present.
 var selectingHeaders = []string{"x-amz-target", "x-subject-token"}
 
-// checkCoverage rejects a signature that leaves out a part of the request which selects the operation.
-//
-// The host is required only in Signature Version 4, because the official DMS SDKs do not sign it. The service in the scope is
-// not checked, because Perl's SQS client signs for "s3" on hosts that it does not know.
+// checkCoverage rejects a signature that omits a part which selects the operation. Only Signature Version 4 must cover the host, which the
+// official DMS SDKs do not sign. The scope's service is not checked: Perl's SQS client signs for "s3" on unknown hosts.
 func (a authorization) checkCoverage(h http.Header) error {
 	for _, name := range selectingHeaders {
 		if len(h.Values(name)) > 0 && !slices.Contains(a.headers, name) {

@@ -18,8 +18,7 @@ import (
 // Issuer is the issuer in the identities of signed requests.
 const Issuer = "access-key"
 
-// Secret is the secret of an access key. Logs and formatted texts show a placeholder; string(s) is
-// the real value.
+// Secret is the secret of an access key. Logs and formatted texts show a placeholder; string(s) is the real value.
 type Secret string
 
 const hidden = "[hidden]"
@@ -30,8 +29,7 @@ func (Secret) String() string { return hidden }
 
 func (Secret) GoString() string { return hidden }
 
-// Key is an access key of one project. It has roles in the project, or permissions on single
-// queues.
+// Key is an access key of one project. It has roles in the project, or permissions on single queues.
 type Key struct {
 	ID          string // 1 to 64 letters, digits, "-" and "_"; not secret
 	Secret      Secret // at least 16 bytes
@@ -71,8 +69,7 @@ func (k Key) Grant() tenancy.Grant {
 	return tenancy.Grant{Name: k.ProjectName, Roles: slices.Clone(k.Roles), Queues: k.Queues}
 }
 
-// Until returns when the secret of the generation expires; zero means never. ok is false if it has
-// expired. Everything that was issued for a secret expires with it.
+// Until returns when a generation's secret and its tokens expire; zero means never. ok is false if the secret has expired.
 func (k Key) Until(generation int, now time.Time) (until time.Time, ok bool) {
 	until = k.Expires
 	switch generation {
@@ -141,8 +138,7 @@ func (s Set) AccessKey(id string) (Key, bool) {
 	return k, ok
 }
 
-// signingKeys caches the keys that scoped forms derive from a secret. It takes at most 544 KiB, and a new key replaces the one
-// in its slot. See DESIGN.md.
+// signingKeys caches the keys that scoped forms derive, in at most 544 KiB. A new key replaces the one in its slot. See DESIGN.md.
 type signingKeys [4096]atomic.Pointer[signingKey]
 
 type signingKey struct {

@@ -14,25 +14,21 @@ import (
 const (
 	lockAfter = 5               // wrong signatures in a row
 	lockFor   = 5 * time.Minute // after the last of them
-	// maxSuspects limits the memory. Each suspect needs about 200 bytes. Wrong signatures for keys that
-	// do not exist are not counted, so that invented ids cannot fill the memory.
+	// maxSuspects limits memory, at about 200 bytes each. Unknown keys are not counted, so invented IDs cannot fill it.
 	maxSuspects = 16_384
 	maxHost     = 253 + len(":65535") // bytes of a host name with its port
 )
 
-// suspect is a key and the address from which it is tried. Only the pair is locked, so an attacker
-// cannot lock a key for its owner, who calls from another address.
+// suspect is a key and a source address. Only the pair is locked, so an attacker cannot lock out an owner at another address.
 type suspect struct{ key, source string }
 
 // tries counts the wrong signatures of a suspect in a row.
 type tries struct {
 	wrong int
 	last  time.Time
-	// host is the host that all of them were signed for, or "". A proxy may have replaced the host.
-	// Then the secret is right, and only signatures for this host are rejected.
+	// host is the host that all were signed for, or "". If a proxy replaced it, the secret is right, so only this host is locked.
 	host string
-	// right is the host of the last right signature. If a signature for this host is wrong, the
-	// secret is wrong.
+	// right is the host of the last right signature. If a signature for this host is wrong, the secret is wrong.
 	right string
 }
 
@@ -47,9 +43,8 @@ func newLockout() *lockout {
 	return &lockout{known: known}
 }
 
-// allow counts a right or wrong signature, and reports whether the request may pass. host is the
-// host that was signed, or "". While a suspect is locked, its requests are rejected and not counted.
-// A right signature sets the count to 0.
+// allow counts a signature for host, which may be "", and reports whether the request may pass. A right one resets the count. A locked
+// suspect's requests are rejected and not counted.
 func (l *lockout) allow(s suspect, host string, right bool, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -83,8 +78,7 @@ func (l *lockout) allow(s suspect, host string, right bool, now time.Time) bool 
 	return right
 }
 
-// sourceOf returns the part of an address that a caller cannot change at will: the whole IPv4
-// address, or the network of an IPv6 address.
+// sourceOf returns the part of an address that a caller cannot vary: the IPv4 address, or the IPv6 network.
 func sourceOf(address string) string {
 	ip, err := netip.ParseAddr(address)
 	if err != nil {

@@ -8,9 +8,8 @@ import (
 	"time"
 )
 
-// Sign signs a request like the official SDKs. It sets X-Sdk-Date and Authorization. It signs the
-// host, the date and, if they are set, the headers for content type, project, action, subject token and body hash.
-// Other headers may still change. The body must be sent byte for byte.
+// Sign sets X-Sdk-Date and Authorization like the official SDKs. It signs the host, the date and any headers for content type, project,
+// action, subject token and body hash. Other headers may still change. The body must be sent byte for byte.
 func Sign(r *http.Request, body []byte, id string, secret Secret, at time.Time) error {
 	f, _ := formOf(sdkAlgorithm, "Access")
 	return signAs(f, r, body, id, secret, "", at)

@@ -16,14 +16,12 @@ const securityToken = "X-Amz-Security-Token"
 // ErrSessionToken means that the session token of temporary credentials is missing, not authentic or of another access key.
 var ErrSessionToken = errors.New("invalid session token")
 
-// temporaryKey is the content of a session token.
 type temporaryKey struct {
 	identity tenancy.Identity
 	secret   Secret
 }
 
-// isTemporary reports whether a request claims temporary credentials. Only Signature Version 4 can, which keeps them out of the
-// APIs that issue credentials.
+// isTemporary reports a claim of temporary credentials. Only Signature Version 4 has one, so they cannot reach the issuing APIs.
 func (v *Verifier) isTemporary(c signedRequest) bool {
 	if v.o.OpenSession == nil || !c.form.amazon || !tenancy.IsTemporaryKeyID(c.keyID) {
 		return false
@@ -46,8 +44,7 @@ func (v *Verifier) openTemporary(r *http.Request, c signedRequest, signed time.T
 	return &temporaryKey{id, Secret(secret)}, nil
 }
 
-// verify checks the signature. There is no lockout: the secret is random, and any number of temporary keys could otherwise evict
-// the locks of real ones.
+// verify checks the signature without a lockout: the secret is random, and temporary keys could evict the locks of real ones.
 func (k *temporaryKey) verify(fits func(Secret) bool) (tenancy.Identity, error) {
 	if !fits(k.secret) {
 		return tenancy.Identity{}, fmt.Errorf("wrong signature of temporary access key %s", k.identity.TokenID)

@@ -14,24 +14,19 @@ import (
 
 const (
 	dateLayout = "20060102T150405Z"
-	// maxSkew is how far X-Sdk-Date may be before or after the local clock. A signed request can be replayed
-	// for that long. TLS hides the request from third parties, and a send can have an
-	// Idempotency-Key.
+	// maxSkew is how far X-Sdk-Date may differ from the local clock, and so how long a request can be replayed. TLS hides the request from
+	// third parties, and a send can have an Idempotency-Key.
 	maxSkew = 15 * time.Minute
 )
 
-// decoySecret is tried if the key does not exist, so that this takes as long as a wrong signature.
-// It never opens anything.
+// decoySecret, which never matches, makes an unknown key take as long as a wrong signature.
 const decoySecret Secret = "decoy-decoy-decoy-decoy-decoy-decoy-deco"
 
 type Options struct {
 	Keys Keys
-	// Used is called with the id of each key that was used with its secret; it may be nil. It must
-	// not block.
+	// Used is called with the id of each key that was used with its secret; it may be nil. It must not block.
 	Used func(keyID string)
-	// Fresh loads changes from other nodes; it may be nil. It is called before a request is
-	// rejected because of an unknown key or a wrong secret, since another node may just have changed
-	// the key.
+	// Fresh, if set, loads other nodes' changes before an unknown key or a wrong secret is rejected: the key may just have changed.
 	Fresh func()
 	// OpenSession returns the identity and the secret in the session token of temporary credentials; nil rejects them.
 	OpenSession func(token string) (id tenancy.Identity, secret string, err error)
@@ -63,8 +58,7 @@ func NewVerifier(o Options) (*Verifier, error) {
 	return &Verifier{o, newLockout(), new(signingKeys)}, nil
 }
 
-// New returns a verifier of fixed keys; see NewSet. Without keys it rejects every request. A nil
-// now means time.Now.
+// New returns a verifier of fixed keys; see NewSet. Without keys it rejects every request. A nil now means time.Now.
 func New(keys []Key, now func() time.Time) (*Verifier, error) {
 	set, err := NewSet(keys)
 	if err != nil {
@@ -73,8 +67,7 @@ func New(keys []Key, now func() time.Time) (*Verifier, error) {
 	return NewVerifier(Options{Keys: set, Now: now})
 }
 
-// DateError means that the date of a signed request is too far from the local clock. Any caller may read
-// it, because the time is no secret.
+// DateError means that a signed request's date is too far from the local clock. Any caller may read it: the time is no secret.
 type DateError struct {
 	Signed, Now time.Time
 	Expired     time.Time // when a presigned URL expired; zero for other errors
@@ -89,16 +82,14 @@ func (e *DateError) Error() string {
 		e.Signed.UTC().Format(time.RFC3339), e.Now.UTC().Format(time.RFC3339), int(maxSkew.Minutes()))
 }
 
-// VerifySignature returns the identity of the key that has signed the request. The body must be the
-// whole body as it was received. All errors wrap tenancy.ErrUnauthenticated. The caller may see the
-// reason only if it is a DateError.
+// VerifySignature returns the identity of the signing key. body must be the whole body as received. All errors wrap
+// tenancy.ErrUnauthenticated; the client may see the reason only of a DateError.
 func (v *Verifier) VerifySignature(r *http.Request, body []byte) (tenancy.Identity, error) {
 	return v.VerifyRequest(r, nil, func() ([]byte, error) { return body, nil })
 }
 
-// VerifyRequest is VerifySignature for a body that was not read yet. It calls body only if the key
-// exists and everything else is right, and returns an error of body as it is. hosts are other hosts
-// that the client may have signed, because proxies replace the host.
+// VerifyRequest is VerifySignature for an unread body. It calls body only if the key exists and all else is valid, and returns its error
+// unchanged. hosts are other hosts that the client may have signed, because proxies replace the host.
 func (v *Verifier) VerifyRequest(r *http.Request, hosts []string, body func() ([]byte, error)) (tenancy.Identity, error) {
 	c, err := v.read(r, hosts)
 	if err != nil {
@@ -115,9 +106,8 @@ func (v *Verifier) VerifyRequest(r *http.Request, hosts []string, body func() ([
 	return id, nil
 }
 
-// VerifySecret returns the identity of a key, and when the secret expires; zero means never. The
-// source is the address of the caller, with or without a port. The errors are those of
-// VerifySignature.
+// VerifySecret returns a key's identity, and the secret's expiry or zero. source is the caller's address, with or without a port. The
+// errors are those of VerifySignature.
 func (v *Verifier) VerifySecret(keyID, secret, source string) (tenancy.Identity, time.Time, error) {
 	given := sha256.Sum256([]byte(secret))
 	id, until, err := v.judge(keyID, source, "", func(s Secret) bool {
@@ -211,8 +201,7 @@ func (v *Verifier) verify(c signedRequest, body []byte) (tenancy.Identity, error
 	return id, err
 }
 
-// judge finds the key's matching secret, and returns the identity that it stands for.
-// host is the host that was signed, or "".
+// judge finds the key's matching secret, and returns the identity that it stands for. host is the host that was signed, or "".
 func (v *Verifier) judge(keyID, source, host string, fits func(Secret) bool) (tenancy.Identity, time.Time, error) {
 	who := suspect{keyID, sourceOf(source)}
 	key, known, generation, right := v.try(keyID, fits)
@@ -236,8 +225,7 @@ func (v *Verifier) judge(keyID, source, host string, fits func(Secret) bool) (te
 	return key.identity(generation), until, nil
 }
 
-// try tries two secrets unless the current one matches, so that the time of a failure does not reveal whether the key exists, or has
-// a former secret.
+// try tries two secrets unless the current one matches, so that timing does not reveal whether the key or a former secret exists.
 func (v *Verifier) try(keyID string, fits func(Secret) bool) (key Key, known bool, generation int, right bool) {
 	key, known = v.o.Keys.AccessKey(keyID)
 	current, former := key.Secret, key.Former

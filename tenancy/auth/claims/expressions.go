@@ -10,8 +10,7 @@ import (
 	"cel.dev/cel-go/cel"
 )
 
-// Expressions interpret the claims of a token. An empty one stands for its default. The
-// variable claims has all claims of the token; see newEnv for the functions.
+// Expressions interpret a token's claims, which are in the variable claims. An empty one means its default. See newEnv for functions.
 type Expressions struct {
 	// Subject is the caller's name, which never changes: a text of 1 to 255 bytes.
 	Subject string
@@ -38,8 +37,7 @@ type Rule struct {
 	Message    string // for the log
 }
 
-// Default returns the expressions that stand for empty ones. The claim dms_projects has the
-// projects and roles.
+// Default returns the expressions that stand for empty ones. The claim dms_projects has the projects and roles.
 func Default() Expressions {
 	return Expressions{
 		Subject:  `claims.sub`,
@@ -63,8 +61,7 @@ type rule struct {
 	message string
 }
 
-// Compile compiles all expressions and checks the types of their results. The error names each
-// mistake with its line and column.
+// Compile compiles all expressions and checks the types of their results. The error names each mistake with its line and column.
 func Compile(e Expressions) (*Mapping, error) {
 	if len(e.Rules) > maxRules {
 		return nil, fmt.Errorf("rules: there are %d, more than %d", len(e.Rules), maxRules)
@@ -105,9 +102,8 @@ func Compile(e Expressions) (*Mapping, error) {
 	return m, nil
 }
 
-// The functions below return "" if the type of a result is right, otherwise the type that is needed. They
-// accept the dynamic type, because the type of a claim is not known before there is a token. So the value
-// is checked again then.
+// The functions below return "" for a valid result type, or else the required type. They accept the dynamic type, because a claim's type is
+// unknown without a token; the value is checked at evaluation.
 
 func isText(t *cel.Type) string {
 	if dynamic(t) || t.Kind() == cel.StringKind {
@@ -172,8 +168,7 @@ type RuleResult struct {
 	Err        error // nil if the rule is true
 }
 
-// Explain evaluates every rule, and then maps the claims to an identity even if a rule has failed.
-// The result is for diagnosis only; use Identity to authenticate a caller.
+// Explain evaluates every rule, and maps the claims even if one fails. It is for diagnosis only; use Identity to authenticate.
 func (m *Mapping) Explain(payload []byte) ([]RuleResult, tenancy.Identity, error) {
 	claims, err := parse(payload)
 	if err != nil {

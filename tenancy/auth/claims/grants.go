@@ -13,7 +13,6 @@ import (
 	"dms/tenancy"
 )
 
-// projectGrants collects the projects that an expression yields.
 type projectGrants struct {
 	grants map[tenancy.ProjectID]tenancy.Grant
 	common func() ([]tenancy.Role, error) // roles of projects that have none in the expression

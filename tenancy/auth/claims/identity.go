@@ -21,8 +21,7 @@ const (
 	maxProjects = 1000
 )
 
-// Identity evaluates the expressions over the claims of a token. The claims are a JSON object in
-// which no name occurs twice. Any mistake in them is an error. The caller fills in the issuer.
+// Identity evaluates the expressions over claims, which must be a valid JSON object with unique names. The caller sets the issuer.
 func (m *Mapping) Identity(payload []byte) (tenancy.Identity, error) {
 	claims, err := parse(payload)
 	if err != nil {
@@ -117,7 +116,6 @@ func numbers(v any) (_ any, err error) {
 	return v, nil
 }
 
-// text evaluates an expression that yields a text.
 func (x *expression) text(claims map[string]any) (string, error) {
 	v, err := x.evaluate(claims)
 	if err != nil {

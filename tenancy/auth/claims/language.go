@@ -16,8 +16,7 @@ import (
 
 const (
 	maxExpression = 8 << 10 // characters of one expression
-	// maxCost limits one evaluation, in CEL's units of about ten nanoseconds. To read the 300
-	// groups that fit into a token costs about a quarter of it.
+	// maxCost limits one evaluation, in CEL units of about 10 ns. Reading the 300 groups that fit into a token costs about a quarter.
 	maxCost = 100_000
 	// maxSize limits the values that an evaluation creates, in elements and characters.
 	maxSize = 1 << 20
@@ -30,8 +29,7 @@ func newEnv() (*cel.Env, error) {
 		cel.Function("projectID", cel.Overload("projectID_string", []*cel.Type{cel.StringType}, cel.StringType,
 			cel.UnaryBinding(projectID))),
 		cel.OptionalTypes(),
-		// The versions are fixed, so that an update of the library does not change the meaning of an
-		// expression.
+		// The versions are fixed, so that an update of the library does not change the meaning of an expression.
 		ext.Strings(ext.StringsVersion(4)),
 		ext.Lists(ext.ListsVersion(3)),
 		ext.Bindings(ext.BindingsVersion(1)),
@@ -44,9 +42,8 @@ func newEnv() (*cel.Env, error) {
 	)
 }
 
-// projectID implements the function projectID, for providers that do not use our project ids. It
-// returns the first 32 hexadecimal digits of a text's SHA-256. The text should begin with something
-// that only this provider uses. Otherwise another provider could yield the same id.
+// projectID returns the first 32 hex digits of a text's SHA-256, for providers that do not use DMS project IDs. The text should have a
+// prefix unique to the provider, or another provider could yield the same ID.
 func projectID(v ref.Val) ref.Val {
 	s, ok := v.(types.String)
 	if !ok {
@@ -86,8 +83,7 @@ func compile(env *cel.Env, field, text string, yields func(*cel.Type) string) (*
 	return &expression{field, ast, program}, nil
 }
 
-// evaluate returns the value of the expression. An error names the position in the expression. It
-// leaves out the text of CEL's error, which may contain claims.
+// evaluate returns the expression's value. An error names the position but omits CEL's text, which may contain claims.
 func (x *expression) evaluate(claims map[string]any) (ref.Val, error) {
 	v, _, err := x.program.Eval(map[string]any{"claims": claims})
 	if err == nil {

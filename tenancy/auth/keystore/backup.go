@@ -92,8 +92,7 @@ func (s *Store) RestoreRevocation(ctx context.Context, tokenID string, data []by
 	return s.overwrite(ctx, kindRevoked+tokenID, data, s.revokedLife(r.Until))
 }
 
-// Spend marks a single-use credential as used, on all nodes, for the given time. It returns false if it was used before. The ID
-// consists of letters and digits.
+// Spend marks a single-use credential's alphanumeric ID as used on all nodes for the given time. It returns false if it already was.
 func (s *Store) Spend(ctx context.Context, id string, ttl time.Duration) (first bool, err error) {
 	// The random value lets a retried write recognise its own record.
 	_, err = s.bucket.Write(ctx, kindSpent+id, jsclient.JSON(rand.Text()), 0, ttl)

@@ -27,9 +27,8 @@ const changeAttempts = 10
 // repeatFor is for how long the repetition of a request gets the secret of the key that the request has created.
 const repeatFor = 2 * time.Minute
 
-// Create creates a key and returns its secret, which cannot be read later. The key may permit only
-// what the caller may do. If the caller uses an access key, the new key expires with that one at the
-// latest.
+// Create creates a key and returns its secret, which cannot be read later. The key cannot exceed the caller's permissions, nor outlive the
+// caller's access key.
 func (s *Store) Create(ctx context.Context, p tenancy.Project, by tenancy.Identity, n tenancy.NewAccessKey) (tenancy.AccessKey, accesskey.Secret, error) {
 	now := s.now()
 	if err := n.Validate(now); err != nil {
@@ -80,7 +79,6 @@ func (s *Store) Create(ctx context.Context, p tenancy.Project, by tenancy.Identi
 	return e.describe(id, time.Time{}), secret, nil
 }
 
-// room returns an error if the project has more than most keys.
 func (s *Store) room(ctx context.Context, project tenancy.ProjectID, limit int) error {
 	ids, err := s.keysOf(ctx, project)
 	if err == nil && len(ids) > limit {
@@ -89,7 +87,6 @@ func (s *Store) room(ctx context.Context, project tenancy.ProjectID, limit int) 
 	return err
 }
 
-// keysOf returns the ids of the project's keys.
 func (s *Store) keysOf(ctx context.Context, project tenancy.ProjectID) (ids []string, err error) {
 	if err := s.scan(ctx); err != nil {
 		return nil, explain(fmt.Errorf("find the access keys of a project: %w", err))
@@ -150,9 +147,8 @@ func (s *Store) Change(ctx context.Context, project tenancy.ProjectID, id string
 	return e.describe(id, s.lastUsed(id)), nil
 }
 
-// Rotate gives a key a new secret and returns it. The old secret stays valid for the overlap, or
-// until the key expires. Tokens that were issued for a secret expire with it. If an even older secret is
-// still valid from the rotation before, it expires now. A caller cannot rotate a key that outlives its own.
+// Rotate returns a key's new secret. The old one, with its tokens, stays valid for the overlap or until the key expires; an even older one
+// expires now. A caller cannot rotate a key that outlives its own.
 func (s *Store) Rotate(ctx context.Context, project tenancy.ProjectID, id string, by tenancy.Identity, overlap time.Duration) (tenancy.AccessKey, accesskey.Secret, error) {
 	if overlap < 0 || overlap > MaxOverlap {
 		return tenancy.AccessKey{}, "", errcode.Errorf(errcode.BadManageBody, "the overlap must be 0 to %d seconds (7d)", int(MaxOverlap/time.Second))
@@ -296,8 +292,7 @@ func (s *Store) overwrite(ctx context.Context, key string, value []byte, ttl tim
 	return nil
 }
 
-// learn puts a record that this node has written into the mirror. If a scan replaces the mirror
-// meanwhile, it reads the record from the bucket.
+// learn puts a record written by this node into the mirror. If a scan replaces the mirror meanwhile, it rereads the record.
 func (s *Store) learn(i kv.Record) {
 	s.mu.RLock()
 	m := s.mirror
@@ -307,7 +302,6 @@ func (s *Store) learn(i kv.Record) {
 
 func (s *Store) now() time.Time { return s.opts.Now().UTC().Truncate(time.Second) }
 
-// mayGive returns an error if the scope permits more than the caller may do.
 func mayGive(by tenancy.Identity, project tenancy.ProjectID, scope tenancy.KeyScope) error {
 	if scope.Within(by, project) {
 		return nil

@@ -27,8 +27,7 @@ type usage struct {
 
 func newUsage() usage { return usage{last: make(map[string]time.Time)} }
 
-// Used records that a key was used now. It needs no I/O: the time is stored later, and is lost if the
-// node stops first.
+// Used records that a key was used now. It needs no I/O: the time is stored later, and is lost if the node stops first.
 func (s *Store) Used(id string) {
 	now := s.opts.Now()
 	s.usage.mu.Lock()

@@ -13,8 +13,7 @@ import (
 	"dms/tenancy/storage/kv"
 )
 
-// record is the stored record of an access key, in JSON. A later version may add fields. They are
-// kept, and this version can ignore them.
+// record is an access key's stored JSON. Fields of later versions are kept, and safe to ignore.
 type record struct {
 	Project     tenancy.ProjectID   `json:"project"`
 	ProjectName string              `json:"project_name,omitempty"`
@@ -35,8 +34,7 @@ type record struct {
 }
 
 const (
-	// markTTL is how long the tombstone of a deleted key lasts. A node that got no responses for a shorter
-	// time still learns of the deletion; after a longer time it reads everything again.
+	// markTTL is a deleted key's tombstone lifetime. A node that got no responses for longer must read everything again.
 	markTTL = 25 * time.Hour
 	// revokedSpare is how much longer a revocation lasts than its token, because clocks differ.
 	revokedSpare = time.Hour
@@ -61,8 +59,7 @@ type plainRecord record
 func (r *record) UnmarshalJSON(b []byte) error { return stored.Read(b, (*plainRecord)(r)) }
 func (r record) MarshalJSON() ([]byte, error)  { return stored.Write(plainRecord(r)) }
 
-// entry is a record at one revision. A deleted record leaves an entry without a record, so that an
-// older record cannot come back into the mirror.
+// entry is a record at one revision. A deletion leaves an empty entry, so that an older record cannot return to the mirror.
 type entry struct {
 	rec      *record
 	scope    tenancy.KeyScope
@@ -73,8 +70,7 @@ type entry struct {
 	size     int64 // of the stored record
 }
 
-// entryOf reads a record. If the record is corrupt, or sealed with a key that is gone, it can still
-// be listed and deleted, but the key is unusable.
+// entryOf reads a record. If it is corrupt or its sealing key is gone, the key is unusable, but can be listed and deleted.
 func entryOf(boxes *seal.Sealer, id string, i kv.Record) entry {
 	e := entry{revision: i.Revision, written: i.Written, size: int64(len(i.Value))}
 	if i.Value == nil {
@@ -111,7 +107,6 @@ func entryOf(boxes *seal.Sealer, id string, i kv.Record) entry {
 	return e
 }
 
-// describe returns the user-visible fields of the key.
 func (e entry) describe(id string, used time.Time) tenancy.AccessKey {
 	k := tenancy.AccessKey{
 		ID: id, Project: e.rec.Project, Description: e.rec.Description, KeyScope: e.scope,

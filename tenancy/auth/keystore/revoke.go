@@ -14,7 +14,6 @@ import (
 	"dms/tenancy/storage/kv"
 )
 
-// revocation is the stored record of a revoked token.
 type revocation struct {
 	Until time.Time `json:"until"` // the end of the token
 	By    string    `json:"by"`    // the revoking caller
@@ -22,8 +21,7 @@ type revocation struct {
 	Project tenancy.ProjectID `json:"project,omitempty"`
 }
 
-// revocationOf reads a record. If that is impossible, the token is revoked until the record
-// expires.
+// revocationOf reads a record. If that is impossible, the token is revoked until the record expires.
 func revocationOf(i kv.Record) (r revocation) {
 	if i.Value == nil || json.Unmarshal(i.Value, &r) != nil {
 		return revocation{Until: i.Ends}
@@ -31,9 +29,8 @@ func revocationOf(i kv.Record) (r revocation) {
 	return r
 }
 
-// Revoke invalidates a token and all tokens that it was exchanged for. All nodes reject them
-// within seconds. The id has at most 64 letters, digits and hyphens. If the token has expired, Revoke
-// does nothing. The revocation counts against a project of the caller.
+// Revoke invalidates an unexpired token, and all that it was exchanged for, on all nodes within seconds. The ID has at most 64 letters,
+// digits and hyphens. The revocation counts against a project of the caller.
 func (s *Store) Revoke(ctx context.Context, tokenID string, until time.Time, by tenancy.Identity) error {
 	if !isTokenID(tokenID) {
 		return fmt.Errorf("revoke token: malformed id %.80q", tokenID)
@@ -54,8 +51,7 @@ func (s *Store) revokedLife(until time.Time) time.Duration {
 	return max(until.Sub(s.opts.Now()), 0) + revokedSpare
 }
 
-// prolong writes records again that would expire before their tokens. Nodes of an earlier version
-// write such records.
+// prolong writes records again that would expire before their tokens. Nodes of an earlier version write such records.
 func (s *Store) prolong(ctx context.Context) error {
 	s.mu.Lock()
 	short := s.short
@@ -89,8 +85,7 @@ func (s *Store) Revoked(tokenIDs ...string) bool {
 	return false
 }
 
-// Current returns the identity of a token with the permissions that it has now. A token that was
-// issued for an access key has the key's current permissions. It permits nothing after the key or
+// Current returns a token's identity with its current permissions: for an access key's token those of the key, and none after the key or
 // the secret has expired. The error wraps tenancy.ErrUnauthenticated.
 func (s *Store) Current(id tenancy.Identity) (tenancy.Identity, error) {
 	if s.Revoked(append(id.Origins[:len(id.Origins):len(id.Origins)], id.TokenID)...) {
@@ -133,8 +128,7 @@ func (s *Store) knownToHaveEnded(id tenancy.Identity) bool {
 	return s.mirror.keys[id.KeyID].revision > 0
 }
 
-// keyOf returns the access key for which a token was issued, if the key and the secret are still
-// valid.
+// keyOf returns the access key for which a token was issued, if the key and the secret are still valid.
 func (s *Store) keyOf(id tenancy.Identity) (accesskey.Key, error) {
 	k, ok := s.AccessKey(id.KeyID)
 	if !ok {

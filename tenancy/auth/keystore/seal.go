@@ -14,14 +14,12 @@ import (
 	"dms/tenancy/storage/kv"
 )
 
-// bound returns the associated data for sealing a secret. It names the secret's location, so a sealed
-// secret cannot be copied into another record. No part can contain the separator.
+// bound returns a secret's location as associated data, so it cannot be copied to another record. No part can contain the separator.
 func bound(project tenancy.ProjectID, id string, generation int) []byte {
 	return fmt.Appendf(nil, "dms access key 1\x00%s\x00%s\x00%d", project, id, generation)
 }
 
-// openSecret opens a sealed secret. The secret itself is stored and not a hash, because a signature
-// can only be checked with the secret.
+// openSecret opens a sealed secret. A hash would not do: checking a signature needs the secret itself.
 func openSecret(s *seal.Sealer, box, place []byte) (accesskey.Secret, error) {
 	plain, err := s.Open(box, place)
 	if err != nil {
@@ -30,8 +28,7 @@ func openSecret(s *seal.Sealer, box, place []byte) (accesskey.Secret, error) {
 	return accesskey.Secret(plain), nil
 }
 
-// Reseal seals all secrets with the first key. All nodes must have that key before. If it returns
-// no error, no stored secret needs another key any more.
+// Reseal seals all secrets with the first key, which all nodes must have. After a success, none needs another key.
 func (s *Store) Reseal(ctx context.Context) error {
 	if err := s.scan(ctx); err != nil {
 		return err

@@ -25,16 +25,14 @@ import (
 const (
 	// refreshEvery is how often a node polls the leader for changes.
 	refreshEvery = time.Second
-	// If callers present unknown keys, the node polls more often, but not more often than
-	// freshEvery. freshWithin is how long such a caller waits.
+	// Unknown keys cause extra polls, at most one per freshEvery. Their callers wait up to freshWithin.
 	freshEvery  = 100 * time.Millisecond
 	freshWithin = 2 * time.Second
 	// maintainWithin limits one round of background writes.
 	maintainWithin = 10 * time.Second
 	// pruneEvery is the interval between passes over the whole mirror, during which authentication waits.
 	pruneEvery = 10 * time.Second
-	// If a node got no responses for startOverAfter, it reads all records again. By then it may have
-	// missed tombstones of deleted keys. It is shorter than markTTL.
+	// After startOverAfter without responses, a node rereads all records, as it may have missed tombstones. It is below markTTL.
 	startOverAfter = time.Hour
 	openWithin     = time.Minute
 	// rereadEvery is the pause before a record is read again after a conflict.
@@ -83,7 +81,6 @@ type Store struct {
 	round   chan struct{} // closed after the next scan; guarded by waiting
 }
 
-// mirror is this node's copy of the bucket.
 type mirror struct {
 	next    uint64 // first revision that was not scanned yet; guarded by Store.scanning
 	keys    map[string]entry
@@ -97,8 +94,7 @@ func newMirror() *mirror {
 	return &mirror{next: 1, keys: make(map[string]entry), revoked: make(map[string]revocation), used: make(map[string]time.Time), ledger: newLedger()}
 }
 
-// Open reads all records, and creates the bucket if there is none. It tries until ctx ends, or the
-// cluster stops responding.
+// Open reads all records, and creates the bucket if there is none. It tries until ctx ends, or the cluster stops responding.
 func Open(ctx context.Context, o Options) (*Store, error) {
 	if o.Conn == nil {
 		return nil, errors.New("keystore needs a connection")
@@ -170,8 +166,7 @@ func (s *Store) Close() {
 	<-s.done
 }
 
-// scan reads all changes since the last scan. Afterwards the mirror has every record that was in
-// the bucket when scan was called. Callers that wait at the same time share one scan.
+// scan brings the mirror up to date as of the call. Concurrent callers share one scan.
 func (s *Store) scan(ctx context.Context) (err error) {
 	called := time.Now()
 	if err := s.scanning.Take(ctx); err != nil {
@@ -198,8 +193,7 @@ func (s *Store) scan(ctx context.Context) (err error) {
 	return nil
 }
 
-// Fresh refreshes the mirror and returns, after two seconds at most. Callers that wait at the same
-// time share one request to the leader. There are at most ten such requests a second.
+// Fresh refreshes the mirror, waiting at most two seconds. Concurrent callers share a request to the leader, at most ten a second.
 func (s *Store) Fresh() {
 	s.waiting.Lock()
 	if s.round == nil {
@@ -218,7 +212,6 @@ func (s *Store) Fresh() {
 	}
 }
 
-// refresh scans until ctx ends.
 func (s *Store) refresh(ctx context.Context) {
 	ticker := time.NewTicker(refreshEvery)
 	defer ticker.Stop()
@@ -302,8 +295,7 @@ func (s *Store) note(m *mirror, i kv.Record) {
 	}
 }
 
-// prune removes revocations of expired tokens, and tombstones of keys that were deleted long
-// ago.
+// prune removes revocations of expired tokens, and tombstones of keys that were deleted long ago.
 func (m *mirror) prune(now time.Time) {
 	m.pruned = now
 	m.ledger.prune(now)
@@ -332,8 +324,7 @@ func (s *Store) accessKeyLocked(id string) (accesskey.Key, bool) {
 	return e.key, true
 }
 
-// List returns the keys of the project: first the configured ones, then the others, oldest first.
-// It reads from the leader, so it includes keys that another node has just created.
+// List returns the project's configured keys, then the others, oldest first. It reads from the leader, so it sees new keys.
 func (s *Store) List(ctx context.Context, project tenancy.ProjectID) ([]tenancy.AccessKey, error) {
 	if err := s.scan(ctx); err != nil {
 		return nil, explain(fmt.Errorf("list access keys: %w", err))

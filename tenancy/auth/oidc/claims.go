@@ -10,8 +10,7 @@ import (
 	"dms/tenancy"
 )
 
-// isIDToken looks for claims that only ID tokens have. Keycloak names the type of a token in a
-// claim of its own. Before version 25 it also wrote a nonce into access tokens.
+// isIDToken looks for claims that only ID tokens have. Keycloak has a type claim; before version 25 its access tokens had a nonce.
 func (o object) isIDToken() bool {
 	for _, name := range []string{"at_hash", "c_hash", "s_hash"} {
 		if _, ok := o[name]; ok {
@@ -34,7 +33,6 @@ func (v *Verifier) checkAccessToken(h header, payload []byte, o object) error {
 	return nil
 }
 
-// audienceClaim returns the name of the claim that is compared with the configured audience.
 func (v *Verifier) audienceClaim(o object) string {
 	if o["aud"] == nil && v.o.ClientIDAsAudience {
 		return "client_id"
@@ -102,9 +100,8 @@ func (o object) told(name string) string {
 	return s
 }
 
-// readConfirmation returns the certificate that the token is bound to (RFC 8705), or zero if it is
-// not bound. A token that is bound to anything else is rejected, because the service cannot check
-// that the caller holds it.
+// readConfirmation returns the certificate that the token is bound to (RFC 8705), or zero. It rejects other bindings, whose possession the
+// service cannot check.
 func readConfirmation(raw json.RawMessage) (tenancy.Thumbprint, error) {
 	if raw == nil {
 		return tenancy.Thumbprint{}, nil
@@ -121,8 +118,7 @@ func readConfirmation(raw json.RawMessage) (tenancy.Thumbprint, error) {
 	return tenancy.ParseThumbprint(text)
 }
 
-// checkTimes returns until when the token is accepted. Begin and end may differ by the skew,
-// because clocks differ.
+// checkTimes returns until when the token is accepted. Begin and end may differ by the skew, because clocks differ.
 func (v *Verifier) checkTimes(o object, now time.Time) (time.Time, error) {
 	expires, ok, err := o.date("exp")
 	if err != nil {

@@ -58,8 +58,7 @@ func fetchKeys(ctx context.Context, client *http.Client, issuer string) ([]provi
 	return readKeys(body)
 }
 
-// NewClient returns a client for other requests to a provider. It follows no redirects, and limits
-// the time and size of the responses.
+// NewClient returns a client for other requests to a provider. It follows no redirects, and limits response time and size.
 func NewClient(transport http.RoundTripper) *http.Client {
 	return guardedClient(&http.Client{Transport: transport, CheckRedirect: rejectRedirect})
 }
@@ -80,8 +79,7 @@ func guardedClient(base *http.Client) *http.Client {
 	return &client
 }
 
-// NewTransport returns a transport to a provider, with limits on what a server can make it read and
-// keep. It trusts the system's CAs.
+// NewTransport returns a transport to a provider, with limits on what a server can make it read and keep. It trusts the system's CAs.
 func NewTransport() *http.Transport {
 	return &http.Transport{
 		Proxy:                  http.ProxyFromEnvironment,
@@ -118,9 +116,8 @@ func rejectRedirect(*http.Request, []*http.Request) error {
 	return errors.New("the identity provider returned a redirect, which is not followed")
 }
 
-// WithDiscoveryToken returns a copy of the client that sends a bearer token when it fetches the discovery document or the
-// signing keys. Those are the only GET requests to a provider that have no credential of their own. The token is read for
-// each request, so it can be rotated.
+// WithDiscoveryToken returns a copy of the client that sends a bearer token for discovery and signing keys, the only GET requests to a
+// provider without their own credential. The token is read for each request, so it can be rotated.
 func WithDiscoveryToken(client *http.Client, read func() (string, error)) *http.Client {
 	c := *guardedClient(client)
 	c.Transport = discoveryToken{bounded{c.Transport}, read}
@@ -156,8 +153,7 @@ func CheckEndpoint(endpoint string) error {
 	return checkURL(withoutQuery)
 }
 
-// Scopes returns the scopes to request, including openid. If configured is nil, it selects profile and offline_access, unless
-// the provider lists its supported scopes without them.
+// Scopes returns the scopes to request, including openid. nil selects profile and offline_access, unless the provider's list omits them.
 func Scopes(configured, supported []string) []string {
 	scopes := configured
 	if scopes == nil {
@@ -197,8 +193,7 @@ func (s *Set) VerifyWithUserInfo(ctx context.Context, provider, raw, userInfo st
 	return v.recallOrVerify(ctx, presented{raw: raw, exchange: true, userInfo: userInfo})
 }
 
-// withUserInfo adds the claims of a UserInfo response that the token lacks. Both must have the same subject
-// (OpenID Connect Core 1.0, section 5.3.2).
+// withUserInfo adds the UserInfo claims that the token lacks. The subjects must match (OpenID Connect Core 1.0, section 5.3.2).
 func withUserInfo(token object, userInfo string) ([]byte, error) {
 	if len(userInfo) > MaxUserInfo {
 		return nil, fmt.Errorf("larger than %d bytes", MaxUserInfo)

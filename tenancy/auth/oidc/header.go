@@ -73,11 +73,9 @@ func readHeader(raw string) (header, error) {
 	return h, nil
 }
 
-// isAccess reports whether the header declares an access token.
 func (h header) isAccess() bool { return h.Type == "at+jwt" }
 
-// checkType rejects tokens for other purposes, such as logout tokens. Providers sign them with the
-// same keys.
+// checkType rejects tokens for other purposes, such as logout tokens. Providers sign them with the same keys.
 func (h header) checkType(accessOnly bool) error {
 	if h.isAccess() {
 		return nil

@@ -19,8 +19,7 @@ import (
 
 const maxKeys = 1024 // of one provider
 
-// keyName names one key of a provider. It consists of the provider's name for the key, its
-// algorithm and the hash of the key.
+// keyName names one key of a provider. It consists of the provider's name for the key, its algorithm and the hash of the key.
 type keyName string
 
 // providerKey is a key that can verify tokens or, with unusable, only the ID of one that cannot.
@@ -131,7 +130,6 @@ func curveAlgorithm(curve elliptic.Curve) string {
 	return ""
 }
 
-// fits reports whether the key is for the algorithm.
 func fits(key jose.JSONWebKey, algorithm string) bool {
 	if key.Algorithm != "" && key.Algorithm != algorithm {
 		return false
@@ -147,8 +145,7 @@ func fits(key jose.JSONWebKey, algorithm string) bool {
 	return false
 }
 
-// choose returns the key that the header names. If the header names none, there must be only one
-// key. If two keys have the same name, the token is rejected.
+// choose returns the key that the header names, or the only key if it names none. An ambiguous name rejects the token.
 func choose(keys []providerKey, h header) (providerKey, error) {
 	var skipped []providerKey
 	if i := slices.IndexFunc(keys, func(key providerKey) bool { return key.unusable != nil }); i >= 0 {

@@ -16,8 +16,7 @@ import (
 	jose "github.com/go-jose/go-jose/v4"
 )
 
-// Unauthenticated callers can send any key name. These limits keep them from causing a fetch for each
-// token.
+// Unauthenticated callers can send any key name. These limits keep them from causing a fetch for each token.
 const (
 	fetchPause   = 30 * time.Second // least time between two fetches
 	firstPause   = 2 * time.Second  // the same before the first fetch has succeeded
@@ -28,10 +27,8 @@ const (
 	maxMissing   = 1000             // cached key names that were not found
 )
 
-// keySet has the keys of one provider. The key set of go-oidc fetches keys for each unknown name
-// and never evicts a key. This one evicts a key when the provider has withdrawn it, after
-// refreshEvery at most. If the provider is down, it continues with the old keys for the time of
-// stale.
+// keySet has one provider's keys. Unlike go-oidc's, which fetches for each unknown name and never evicts, it evicts a withdrawn key within
+// refreshEvery. While the provider is down, it uses the old keys for up to stale.
 type keySet struct {
 	issuer string
 	client *http.Client
@@ -96,8 +93,7 @@ func (s *tokenSignature) VerifySignature(ctx context.Context, raw string) ([]byt
 	return jws.Verify(key.Key)
 }
 
-// find returns the key that the header names. If there is no such key, it fetches the keys, unless
-// that was done a moment ago.
+// find returns the key that the header names. If there is no such key, it fetches the keys, unless that was done a moment ago.
 func (k *keySet) find(ctx context.Context, h header) (providerKey, error) {
 	keys, wait := k.current(false)
 	key, err := choose(keys, h)
@@ -127,8 +123,7 @@ func (k *keySet) find(ctx context.Context, h header) (providerKey, error) {
 	return key, err
 }
 
-// current returns the keys, and a channel that is closed when the running fetch ends. It starts a
-// fetch if the keys are old or if one is missing, unless the last fetch was a moment ago.
+// current returns the keys, and a channel that closes when the fetch ends. Old or missing keys start a fetch, unless one just ran.
 func (k *keySet) current(missing bool) ([]providerKey, <-chan struct{}) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -153,8 +148,7 @@ func (k *keySet) current(missing bool) ([]providerKey, <-chan struct{}) {
 	return k.keys, k.waiting
 }
 
-// holds reports whether the provider still has the key. It also refreshes old keys, because a cached
-// token causes no other call.
+// holds reports whether the provider still has the key. It also refreshes old keys, as a cached token causes no other call.
 func (k *keySet) holds(name keyName) bool {
 	keys, _ := k.current(false)
 	return slices.ContainsFunc(keys, func(key providerKey) bool { return key.name == name })
@@ -202,8 +196,7 @@ func (k *keySet) lastFailure() error {
 	return k.failure
 }
 
-// refresh fetches the keys regularly, so that a withdrawn key is evicted even if no client sends
-// tokens.
+// refresh fetches the keys regularly, so that a withdrawn key is evicted even if no client sends tokens.
 func (k *keySet) refresh() {
 	for next := refreshEvery; tick.Sleep(k.ttl, next); {
 		if _, wait := k.current(true); wait != nil {

@@ -16,8 +16,7 @@ const (
 	grantSize     = 128     // bytes for each project of an identity, roughly
 )
 
-// tokenDigest is the hash of a token and of how it was presented. Only a holder of the token
-// can compute it. So digests need not be compared in constant time.
+// tokenDigest hashes a token and how it was presented. Only the holder can compute it, so comparisons need not be constant-time.
 type tokenDigest [sha256.Size]byte
 
 func digest(p presented) tokenDigest {
@@ -39,10 +38,8 @@ type verified struct {
 	size     int     // bytes, roughly
 }
 
-// memory caches valid tokens, so that their signatures and claims are not checked for each
-// request. It has two generations. When the young one is full, it becomes the old one, and the old
-// one is dropped. A token that is used moves into the young generation. The caller checks whether
-// a cached token is still valid. The zero value is empty.
+// memory caches verified tokens in two generations: a full young one replaces the old one, and a used token moves to the young one. The
+// caller checks whether a cached token is still valid. The zero value is empty.
 type memory struct {
 	mu         sync.Mutex
 	young, old map[tokenDigest]verified

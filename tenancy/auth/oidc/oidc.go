@@ -46,23 +46,18 @@ type Options struct {
 	Audience []string // a token must name at least one, exactly
 	// ClientIDAsAudience compares client_id with Audience if a token has no aud claim.
 	ClientIDAsAudience bool
-	// ReadKeys, if set, returns the signing keys as a JSON Web Key Set, and the provider is never called.
-	// It is called as often as keys would be fetched.
+	// ReadKeys, if set, returns the signing keys as a JSON Web Key Set in place of each fetch. The provider is never called.
 	ReadKeys func() ([]byte, error)
-	// RequireAccessType rejects bearer tokens without the type at+jwt of RFC 9068. It should be set
-	// for each provider that can write the type. Without it, only the claims distinguish ID tokens from
-	// access tokens.
+	// RequireAccessType rejects bearer tokens without the type at+jwt (RFC 9068). Set it if the provider can write the type: otherwise only
+	// the claims distinguish ID tokens from access tokens.
 	RequireAccessType bool
 	// Claims interpret the claims of a token. The zero value stands for claims.Default.
 	Claims claims.Expressions
-	// Skew is how much the clocks of the provider and of the nodes may differ, up to MaxSkew. A
-	// token is accepted that long before and after its validity period. 0 means DefaultSkew.
+	// Skew extends a token's validity at both ends for clock differences, up to MaxSkew. 0 means DefaultSkew.
 	Skew time.Duration
-	// TTL is the maximum lifetime of a token, up to MaxTTL. It counts from iat, or from now if there
-	// is no iat. 0 means DefaultTTL.
+	// TTL is the maximum lifetime of a token, up to MaxTTL. It counts from iat, or from now if there is no iat. 0 means DefaultTTL.
 	TTL time.Duration
-	// StaleKeys is how long old keys are used when no new ones can be fetched: MinStaleKeys to
-	// MaxStaleKeys. 0 means MinStaleKeys.
+	// StaleKeys is how long old keys are used when no new ones can be fetched: MinStaleKeys to MaxStaleKeys. 0 means MinStaleKeys.
 	StaleKeys time.Duration
 	Client    *http.Client     // nil means a new one; redirects are never followed
 	Log       *slog.Logger     // nil discards
@@ -138,17 +133,14 @@ func (v *Verifier) ID() string { return v.o.ID }
 
 func (v *Verifier) Issuer() string { return v.o.Issuer }
 
-// Verify returns the identity and the expiry of an access token. ID tokens are rejected. If the identity
-// names a certificate, the token is bound to it, and the caller must check that the client has it. The
-// error wraps tenancy.ErrExpired, tenancy.ErrUnavailable if there are no keys to check the token, or
-// tenancy.ErrUnauthenticated. The reason in the error is for the log only. The identity's grants must not
-// be changed.
+// Verify returns the identity and expiry of an access token, and rejects ID tokens. If the identity names a certificate, the caller must
+// check that the client has it. The grants must not be modified. The error, whose reason is for the log only, wraps tenancy.ErrExpired,
+// tenancy.ErrUnavailable (no keys) or tenancy.ErrUnauthenticated.
 func (v *Verifier) Verify(ctx context.Context, raw string) (tenancy.Identity, time.Time, error) {
 	return v.recallOrVerify(ctx, presented{raw: raw})
 }
 
-// VerifyIDToken is Verify for the exchange of tokens. It accepts ID tokens, too, because the official
-// clients send them. keystoneauth usually sends access tokens.
+// VerifyIDToken is Verify for token exchange, and also accepts the official clients' ID tokens. keystoneauth usually sends access tokens.
 func (v *Verifier) VerifyIDToken(ctx context.Context, raw string) (tenancy.Identity, time.Time, error) {
 	return v.recallOrVerify(ctx, presented{raw: raw, exchange: true})
 }
@@ -167,8 +159,7 @@ func (v *Verifier) recallOrVerify(ctx context.Context, p presented) (tenancy.Ide
 	return v.verify(ctx, p, sum)
 }
 
-// recall returns the cached result for a token. The token must not have expired, and the provider
-// must still have its key.
+// recall returns the cached result for a token. The token must not have expired, and the provider must still have its key.
 func (v *Verifier) recall(sum tokenDigest) (tenancy.Identity, time.Time, bool) {
 	t, ok := v.memory.get(sum)
 	if !ok || !v.keys.holds(t.key) || !v.o.Now().Before(t.expires) {
@@ -225,7 +216,6 @@ func (v *Verifier) judge(ctx context.Context, p presented) (id tenancy.Identity,
 	return id, expires, key, err
 }
 
-// checkSignature returns the payload of a token and the key that has signed it.
 func (v *Verifier) checkSignature(ctx context.Context, raw string, h header) (payload json.RawMessage, key keyName, err error) {
 	signature := &tokenSignature{keys: v.keys, header: h}
 	token, err := gooidc.NewVerifier(v.o.Issuer, signature, &gooidc.Config{

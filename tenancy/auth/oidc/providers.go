@@ -17,8 +17,7 @@ type Set struct {
 	byIssuer map[string]*Verifier
 }
 
-// NewSet returns a set of verifiers with different ids and issuers. Close closes them. An empty set
-// rejects every token.
+// NewSet returns a set of verifiers with different ids and issuers. Close closes them. An empty set rejects every token.
 func NewSet(verifiers ...*Verifier) (*Set, error) {
 	s := &Set{byID: make(map[string]*Verifier), byIssuer: make(map[string]*Verifier)}
 	for _, v := range verifiers {
@@ -39,8 +38,7 @@ func (s *Set) Close() {
 	}
 }
 
-// Verify is Verifier.Verify of the provider that the token names as its issuer. That name is not
-// verified yet, so it only selects the verifier.
+// Verify calls Verifier.Verify of the token's issuer. That name is still unverified, so it only selects the verifier.
 func (s *Set) Verify(ctx context.Context, raw string) (tenancy.Identity, time.Time, error) {
 	if len(raw) > maxToken {
 		return reject(fmt.Errorf("token has %d bytes, more than %d", len(raw), maxToken))
@@ -59,7 +57,6 @@ func (s *Set) Verify(ctx context.Context, raw string) (tenancy.Identity, time.Ti
 	return v.verify(ctx, presented{raw: raw}, sum)
 }
 
-// issuerOf returns the verifier for the issuer that a token names.
 func (s *Set) issuerOf(raw string) (*Verifier, error) {
 	issuer := unverifiedIssuer(raw)
 	if issuer == "" {
@@ -72,8 +69,7 @@ func (s *Set) issuerOf(raw string) (*Verifier, error) {
 	return v, nil
 }
 
-// Verified returns how many tokens were found in the cache, and how many were verified, valid or not, since
-// the start.
+// Verified returns how many tokens were found in the cache, and how many were verified, valid or not, since the start.
 func (s *Set) Verified() (recalled, verified int64) {
 	for _, v := range s.byID {
 		recalled += v.memory.recalled.Load()

@@ -17,8 +17,7 @@ import (
 
 const maxDepth = 16 // of nested arrays and objects
 
-// object is a JSON object in which each name occurs once. In encoding/json the last of two equal
-// names counts, and "ISS" counts as "iss".
+// object is a JSON object with unique names. encoding/json would take the last duplicate, and read "ISS" as "iss".
 type object map[string]json.RawMessage
 
 // registeredNames may not occur in two spellings at the top level, because go-oidc decodes claims without regard to case.

@@ -10,17 +10,14 @@ import (
 )
 
 const (
-	// freshFor is how long a node uses a session without reading it again, because a page sends
-	// many requests at once. If another node has ended the session, it can be used here for that
-	// long.
+	// freshFor is how long a node caches a session, because a page sends many requests at once. A session that another node has ended works
+	// here for that long.
 	freshFor = 2 * time.Second
 	// staleFor is the same while the bucket has no leader. An election takes 4 to 9 seconds.
 	staleFor = 20 * time.Second
-	// findWithin is how long a node tries to read a session before it uses one that is older than
-	// freshFor.
+	// findWithin is how long a node tries to read a session before it uses one that is older than freshFor.
 	findWithin = time.Second
-	// The time of the last use is stored every useEvery. That may take useWithin; if it fails, the
-	// next use tries again.
+	// The time of the last use is stored every useEvery. That may take useWithin; if it fails, the next use tries again.
 	useEvery  = time.Minute
 	useWithin = time.Second
 	// maxSeen limits the sessions that a node caches.
@@ -32,8 +29,7 @@ type readSession struct {
 	at      time.Time
 }
 
-// Find returns the session with the secret. The error is tenancy.ErrNoSession if there is none, or
-// wraps tenancy.ErrUnavailable if that is not known.
+// Find returns the session with the secret, tenancy.ErrNoSession, or an error that wraps tenancy.ErrUnavailable.
 func (s *Store) Find(ctx context.Context, secret string) (tenancy.Session, error) {
 	if len(secret) != secretLength {
 		return tenancy.Session{}, tenancy.ErrNoSession
@@ -66,9 +62,7 @@ func (s *Store) Find(ctx context.Context, secret string) (tenancy.Session, error
 	return tenancy.Session{}, unavailable("find session", err)
 }
 
-// Use records that the session is in use, which keeps it from expiring. one is the session as Find has
-// returned it. Use stores the time about once a minute. It ignores errors, because a later use
-// stores the time again.
+// Use keeps a session from Find alive. It stores the time about once a minute, and ignores errors, because a later use retries.
 func (s *Store) Use(ctx context.Context, secret string, one tenancy.Session) {
 	now := s.now()
 	every := min(useEvery, s.idle/4)

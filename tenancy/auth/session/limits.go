@@ -35,7 +35,6 @@ type indexEntry struct {
 	current bool // Ends was read during this change
 }
 
-// kibOf rounds the size of a record up.
 func kibOf(bytes int) int { return (bytes + 1023) / 1024 }
 
 // usage totals the entries of each owner, and of all.
@@ -109,7 +108,6 @@ func (s *Store) charge(ctx context.Context, key string, one tenancy.Session, byt
 	})
 }
 
-// release removes a session from its project's index.
 func (s *Store) release(ctx context.Context, key string, project tenancy.ProjectID) error {
 	return s.changeIndex(ctx, project, func(x index) (index, error) {
 		return slices.DeleteFunc(x, func(e indexEntry) bool { return e.Key == key }), nil

@@ -60,8 +60,7 @@ type Store struct {
 	pruned time.Time              // when seen was last cleared of stale sessions
 }
 
-// Open opens the bucket, and creates it if there is none. It tries until ctx ends, for a minute at
-// most.
+// Open opens the bucket, and creates it if there is none. It tries until ctx ends, for a minute at most.
 func Open(ctx context.Context, o Options) (*Store, error) {
 	if o.Conn == nil || o.Idle < 0 || o.TTL < 0 {
 		return nil, errors.New("sessions require a connection and non-negative timeouts")
@@ -101,8 +100,7 @@ func (s *Store) ends(one tenancy.Session) time.Time {
 	return s.End(one)
 }
 
-// Start stores a new session and returns its secret. If that exceeds a limit of the session's owner or project, it ends other
-// sessions of theirs.
+// Start stores a new session and returns its secret. Above a limit of the owner or project, it ends other sessions of theirs.
 func (s *Store) Start(ctx context.Context, one tenancy.Session) (secret string, err error) {
 	end, err := s.turns.Take(ctx, one.Project)
 	if err != nil {
@@ -113,8 +111,7 @@ func (s *Store) Start(ctx context.Context, one tenancy.Session) (secret string, 
 	one.Used = one.Started
 	secret = rand.Text() + rand.Text()
 	key := keyOf(secret)
-	// The session comes first, because another node removes index entries that have none. A client cannot leave it uncharged by
-	// disconnecting.
+	// Store the session first: other nodes remove index entries without one. A client cannot evade the charge by disconnecting.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), startWithin)
 	defer cancel()
 	written, err := s.write(ctx, key, record{Session: one}, 0)
@@ -127,8 +124,7 @@ func (s *Store) Start(ctx context.Context, one tenancy.Session) (secret string, 
 	return secret, nil
 }
 
-// keyOf returns the key of the record. The time of a look-up may reveal something about this hash,
-// but that does not lead to the secret.
+// keyOf returns the key of the record. The time of a look-up may reveal something about this hash, but that does not lead to the secret.
 func keyOf(secret string) string {
 	sum := sha256.Sum256([]byte(secret))
 	return "s." + hex.EncodeToString(sum[:])
@@ -155,8 +151,7 @@ func (s *Store) write(ctx context.Context, key string, one record, at uint64) (k
 	return s.bucket.Write(ctx, key, s.boxes.Append(nil, plain, []byte(key)), at, ttl)
 }
 
-// read returns the session and its record, or tenancy.ErrNoSession if there is none or it has
-// ended.
+// read returns the session and its record, or tenancy.ErrNoSession if there is none or it has ended.
 func (s *Store) read(ctx context.Context, key string) (record, kv.Record, error) {
 	i, err := s.bucket.Get(ctx, key)
 	if err != nil {
@@ -179,8 +174,7 @@ func (s *Store) read(ctx context.Context, key string) (record, kv.Record, error)
 	return one, i, nil
 }
 
-// Change replaces the session by the one that f returns. f may be called several times. An error of
-// f aborts the change.
+// Change replaces the session by the one that f returns. f may be called several times. An error of f aborts the change.
 func (s *Store) Change(ctx context.Context, secret string, f func(tenancy.Session) (tenancy.Session, error)) (tenancy.Session, error) {
 	key := keyOf(secret)
 	for {

@@ -89,8 +89,7 @@ func decodeStrictly(plain []byte, into any) error {
 	return nil
 }
 
-// read checks the claims, before sealing and after opening. A token of a later version may have
-// roles that this version does not know.
+// read checks the claims before sealing and after opening. A later version's token may have unknown roles.
 func (c claims) read() (Opened, error) {
 	if c.Subject == "" || c.Issuer == "" {
 		return Opened{}, errors.New("no issuer or no subject")

@@ -27,8 +27,7 @@ type Sealer struct {
 	cache *cache
 }
 
-// New returns a sealer. The first key seals and all can open, so that tokens stay valid when a key
-// is replaced. A nil now means time.Now.
+// New returns a sealer. The first key seals and all open, so tokens survive a key rotation. A nil now means time.Now.
 func New(keys []seal.Key, now func() time.Time) (*Sealer, error) {
 	boxes, err := seal.New(keys)
 	if err != nil {
@@ -50,7 +49,6 @@ type Opened struct {
 	Expires  time.Time
 }
 
-// contents are the decoded claims of a token of either kind.
 type contents struct {
 	Opened
 	secret string // of temporary credentials
@@ -63,10 +61,8 @@ var ErrTooOften = errors.New("the token was exchanged too often")
 
 var ErrTooLarge = errors.New("the token would be too large for a header")
 
-// Seal returns a token for an identity with one project, or with none and offers. The token expires at
-// notAfter, or after MaxTTL if that is earlier. Seal returns this time, rounded down to a second.
-// It returns an error if the time has passed. The token gets an id of its own, and the identity's
-// Origins.
+// Seal returns a token, with its own ID and the identity's Origins, for one project, or for none with offers. It also returns the expiry:
+// notAfter, capped by MaxTTL and rounded down to a second. An expiry in the past is an error.
 func (s *Sealer) Seal(id tenancy.Identity, notAfter time.Time) (token string, expires time.Time, err error) {
 	now := s.now()
 	expires = now.Add(MaxTTL)

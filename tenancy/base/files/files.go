@@ -20,8 +20,7 @@ func Write(path string, data []byte) error {
 	return errors.Join(err, f.Truncate(int64(len(data))), f.Sync(), f.Close())
 }
 
-// Private reports whether only its owner can read a file. If that is root, a group may read it as well: that is how Kubernetes passes
-// secrets to non-root users.
+// Private reports whether only the owner can read a file, or a group if root owns it, as with Kubernetes secrets for non-root users.
 func Private(info fs.FileInfo) bool {
 	others := info.Mode().Perm() & 0o077
 	return others == 0 || others == 0o040 && ownedByRoot(info)
@@ -56,9 +55,8 @@ func NearestExisting(path string) string {
 	}
 }
 
-// Replace replaces a file atomically, also across a crash, which can leave path.new. One process may do so at a time.
-//
-// The file keeps its owner, group and mode. A new file, or one whose owner the caller may not set, is private to the caller.
+// Replace replaces a file atomically, also across a crash, which can leave path.new. One process may do so at a time. The file keeps its
+// owner, group and mode. A new file, or one whose owner the caller may not set, is private to the caller.
 func Replace(path string, data []byte) error {
 	return replace(path, data, func(f *os.File) error {
 		err := copyAccess(f, path)

@@ -77,8 +77,7 @@ func (b *Backoff) Do(log *slog.Logger, work, key string, f func() error, attrs .
 	return f()
 }
 
-// Retrying returns a function that calls f again after each panic, with growing pauses, until f returns or ctx ends. It is for
-// work that nothing else would start again.
+// Retrying wraps work that nothing else would restart: it calls f again after each panic, with backoff, until f returns or ctx ends.
 func Retrying(ctx context.Context, log *slog.Logger, work string, f func()) func() {
 	return func() {
 		var b Backoff

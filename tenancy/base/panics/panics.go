@@ -24,7 +24,6 @@ var count atomic.Int64
 // Count returns the number of panics that this process has recovered from.
 func Count() int64 { return count.Load() }
 
-// captured is a panic with its original stack.
 type captured struct {
 	value, stack string
 	logged       atomic.Bool

@@ -88,8 +88,7 @@ func Source(a netip.Addr) netip.Prefix {
 // forwardingHeaders show that a request has passed a proxy.
 var forwardingHeaders = []string{"X-Forwarded-For", "X-Forwarded-Host", "X-Real-Ip", "Forwarded", "Via"}
 
-// Confidential reports whether the client sent a request over TLS or a loopback connection. For a forwarded request, only a trusted
-// proxy can assert this, in X-Forwarded-Proto.
+// Confidential reports whether the client used TLS or loopback. If forwarded, only a trusted proxy's X-Forwarded-Proto can assert it.
 func (p Proxies) Confidential(r *http.Request) bool {
 	peer := Peer(r.RemoteAddr)
 	protocols := r.Header.Values("X-Forwarded-Proto")

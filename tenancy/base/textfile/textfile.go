@@ -1,6 +1,5 @@
-// Package textfile reads secret, token and key files as editors, shells and templates leave them. Rules for file modes and
-// pipes are left to the callers. It also has the rules for durations, numbers and quotes that all files and flags share. No
-// error quotes a file's content.
+// Package textfile reads secret, token and key files as editors, shells and templates leave them. Rules for file modes and pipes are left
+// to the callers. It also has the rules for durations, numbers and quotes that all files and flags share. No error quotes a file's content.
 package textfile
 
 import (
@@ -162,8 +161,7 @@ var (
 	errDuration = errors.New("expected a duration such as 30s, 5m, 12h, 7d or 1d12h")
 )
 
-// ParseDuration reads a duration in a flag, a definitions file or the configuration. It is time.ParseDuration with optional whole
-// days in front, as in 7d or 1d12h.
+// ParseDuration is time.ParseDuration with optional leading whole days, as in 7d or 1d12h, for flags, definitions and configuration.
 func ParseDuration(text string) (time.Duration, error) {
 	var days int64
 	if m := leadingDays.FindStringSubmatch(text); m != nil {

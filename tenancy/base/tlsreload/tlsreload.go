@@ -39,8 +39,7 @@ func unchanged(a, b os.FileInfo) bool {
 	return os.SameFile(a, b) && a.ModTime().Equal(b.ModTime()) && a.Size() == b.Size()
 }
 
-// Current returns the configuration, which the caller must not modify. While the files are invalid, as in the middle of a renewal,
-// it returns the last valid one.
+// Current returns the last valid configuration, even while the files are being renewed. The caller must not modify it.
 func (c *Config) Current() *tls.Config {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -114,8 +114,7 @@ func syntaxError(err error) error {
 	return fmt.Errorf("%s (indent with ordinary spaces, and put values with special characters in quotes)", text)
 }
 
-// checkAnchors rejects an alias inside its own anchor, and an unused anchor on an unquoted value. The latter is usually the first
-// word of that value, as in "description: &more".
+// checkAnchors rejects an alias inside its own anchor, and an unused anchor on an unquoted value: usually text, as in "description: &more".
 func checkAnchors(root *yaml.Node) (err error) {
 	var unquoted []*yaml.Node
 	open, used := make(map[*yaml.Node]bool), make(map[*yaml.Node]bool)

@@ -26,11 +26,9 @@ type corpus struct {
 	names  map[string]bool
 }
 
-// head is the header of the valid token.
 const head = `{"alg":"RS256","kid":"rsa","typ":"at+jwt"}`
 
-// BadTokens returns the corpus for a provider: every token is signed as well as its kind
-// allows, and for a verifier that takes the audience Audience at Noon.
+// BadTokens returns a provider's corpus. Each token is signed as well as its kind allows, for a verifier of Audience at Noon.
 func BadTokens(t testing.TB, p *Provider) []BadToken {
 	t.Helper()
 	c := &corpus{t: t, p: p, keys: Keys(t), names: make(map[string]bool)}
@@ -63,7 +61,6 @@ func (c *corpus) add(name, token string) {
 	c.tokens = append(c.tokens, BadToken{Name: name, Token: token})
 }
 
-// good is the payload of the valid token.
 func (c *corpus) good() string { return JSON(c.t, c.p.Claims(nil)) }
 
 // header adds a token with another header, which is signed correctly.
@@ -128,8 +125,7 @@ func (c *corpus) spellings() {
 			c.add("spelling: "+part+" "+name, strings.Join(changed, "."))
 		}
 	}
-	// Bits of the last letter that stand for nothing: an RSA signature of 256 bytes has
-	// four of them.
+	// Bits of the last letter that stand for nothing: an RSA signature of 256 bytes has four of them.
 	valid := strings.Join(parts, ".")
 	c.add("spelling: spare bits", valid[:len(valid)-1]+string(valid[len(valid)-1]+1))
 }

@@ -6,8 +6,7 @@ import (
 	"strings"
 )
 
-// headers try to have the token choose its own key or rules. All are signed with the
-// right key, so that only the header can be why they are rejected.
+// headers let the token choose its own key or rules. All are signed with the right key, so only the header can cause the rejection.
 func (c *corpus) headers() {
 	k := Public("mine", "ES256", c.keys.OtherEC.Public())
 	jwk, err := k.MarshalJSON()
@@ -35,8 +34,7 @@ func (c *corpus) headers() {
 	}
 }
 
-// keyNames are names of keys that do not exist, however much they look like one that
-// does. All are signed with the key called rsa.
+// keyNames name missing keys that resemble existing ones. All are signed with the key "rsa".
 func (c *corpus) keyNames() {
 	for _, kid := range []string{
 		"RSA", "Rsa", " rsa", "rsa ", "rsa\n", "rsa\x00", "rsa.", "./rsa", "rsa/../rsa", "r%73a", "rs\u0430", "\u200brsa", "rsa,ec", "rsa|ec", "weak", "enc",

@@ -22,8 +22,7 @@ import (
 	jose "github.com/go-jose/go-jose/v4"
 )
 
-// algorithms are names that are not accepted, or not for the key; the signature is right
-// for the key wherever it can be.
+// algorithms are names that are not accepted, or not for the key; the signature is right for the key wherever it can be.
 func (c *corpus) algorithms() {
 	for _, alg := range []string{
 		"none", "None", "NONE", "nOnE", " none", "none ", "none\x00", "", " ", "null", "rs256", "Rs256", "RS256 ", " RS256", "RS256\x00", "RS 256", "RS-256",
@@ -115,7 +114,6 @@ func (c *corpus) publicKeysAsSecrets() {
 	}
 }
 
-// signatures are wrong in themselves.
 func (c *corpus) signatures() {
 	parts := strings.Split(Forge(c.t, head, c.good()), ".")
 	input := parts[0] + "." + parts[1] + "."

@@ -13,8 +13,7 @@ import (
 	jose "github.com/go-jose/go-jose/v4"
 )
 
-// PrivateKeys are keys to sign with. RSA keys are slow to generate, so there is one set of
-// them in a process.
+// PrivateKeys are keys to sign with. RSA keys are slow to generate, so there is one set of them in a process.
 type PrivateKeys struct {
 	RSA, OtherRSA, WeakRSA *rsa.PrivateKey
 	EC, OtherEC            *ecdsa.PrivateKey

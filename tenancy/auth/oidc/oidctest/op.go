@@ -20,8 +20,7 @@ import (
 	"github.com/zitadel/oidc/v3/pkg/op"
 )
 
-// OP is an OpenID provider built from zitadel's op package and its example storage. Its
-// tokens are those that op writes: real time, type JWT, groups instead of projects.
+// OP is an OpenID provider on zitadel's op and its example storage. Its tokens have real time, type JWT, and groups, not projects.
 type OP struct {
 	Issuer  string
 	Fetches atomic.Int64 // number of key requests
@@ -32,8 +31,7 @@ type OP struct {
 	slow    atomic.Int64 // nanoseconds before each response
 }
 
-// StartOP runs a provider with one signing key. Every token is for Audience, of a client
-// that signs in with its secret and is in the groups.
+// StartOP runs a provider with one signing key. Every token is for Audience, and for a client with a secret that is in the groups.
 func StartOP(t testing.TB, groups ...string) *OP {
 	t.Helper()
 	groups = append([]string{}, groups...) // never null in a token

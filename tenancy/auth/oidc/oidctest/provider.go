@@ -22,9 +22,8 @@ type Provider struct {
 	JWKS      http.HandlerFunc // in place of the real response
 }
 
-// Start runs a provider with the public keys of Keys: "rsa", "ec" and "ed", which are
-// valid; "weak", which is too short; "rs-only", which is for RS256 alone; and "enc",
-// which is not for signatures.
+// Start runs a provider with the public keys of Keys: the valid "rsa", "ec" and "ed", "weak" (too short), "rs-only" (only RS256) and "enc"
+// (not for signatures).
 func Start(t testing.TB) *Provider {
 	t.Helper()
 	p := New(t)
@@ -33,8 +32,7 @@ func Start(t testing.TB) *Provider {
 	return p
 }
 
-// New is Start without a server: the caller serves Handler and sets URL. BadTokens want
-// it to be http on 127.0.0.1.
+// New is Start without a server: the caller serves Handler and sets URL. BadTokens want it to be http on 127.0.0.1.
 func New(t testing.TB) *Provider {
 	t.Helper()
 	k := Keys(t)

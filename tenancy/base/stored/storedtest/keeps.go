@@ -14,9 +14,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// Keeps fills every field of a record, adds an unknown field to each of its
-// objects, and checks that all of them survive being stored and read. The
-// record is a pointer to its zero value.
+// Keeps fills every field of a record, given as a pointer to its zero value, adds an unknown field to each of its objects, and checks that
+// all survive being stored and read.
 func Keeps(t *testing.T, record any) {
 	t.Helper()
 	full := reflect.ValueOf(record)

@@ -8,8 +8,7 @@ import (
 	"testing"
 )
 
-// The ports lie below those that the system assigns and those of engine.LocalCluster.
-// The console's tests take theirs from here too, in the same way.
+// The ports lie below the system's ephemeral ones and engine.LocalCluster's. The console's tests reserve theirs in the same way.
 const first, count = 10_100, 1_900
 
 // Address returns an address for a server that starts later, or stops and starts again.
