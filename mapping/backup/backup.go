@@ -17,8 +17,7 @@ import (
 )
 
 const (
-	// maxRounds limits how many rounds (attempts) a backup makes. A new round starts when messages have moved to new
-	// or changed queues.
+	// maxRounds limits the attempts of a backup. A new round starts when messages have moved to new or changed queues.
 	maxRounds = 30
 	// maxStreamReads limits how often one round of a backup reads the same stream.
 	maxStreamReads = 100
@@ -74,8 +73,7 @@ func (c *Run) Full(ctx context.Context, have map[string]uint64) ([]Stream, error
 	return c.rounds(ctx)
 }
 
-// errQueuesChanged restarts a backup round: messages may have moved to a stream that the copied queue records do not
-// describe.
+// errQueuesChanged restarts a round: messages may have moved to a stream that the copied queue records do not describe.
 var errQueuesChanged = errors.New("messages moved to new or changed queues")
 
 func (c *Run) rounds(ctx context.Context) ([]Stream, error) {
@@ -94,8 +92,7 @@ func (c *Run) restart(name string) error {
 	return c.take(name, true, nil)
 }
 
-// catchUp copies the new messages of all queues into the backup. It also updates the backup's record of each queue's
-// first sequence.
+// catchUp copies the new messages of all queues, and updates their first sequences.
 func (c *Run) catchUp(ctx context.Context) error {
 	names, err := c.store.Account.Names(ctx, schema.QueuePrefixSubject)
 	if err != nil {
@@ -116,11 +113,9 @@ func (c *Run) catchUp(ctx context.Context) error {
 
 // A backup reads these project-wide streams in the listed order. Any of them may be created during the backup.
 var (
-	// stateStreams names the streams that hold consumer-group progress and the project's metadata. Each round of a backup
-	// copies them in full.
+	// stateStreams hold consumer-group progress and the project's metadata. Each round copies them in full.
 	stateStreams = []string{schema.GroupsStream, schema.CtlStream}
-	// sharedStreams hold messages of all queues. They can be large, so later rounds of a backup read only their new
-	// messages.
+	// sharedStreams hold messages of all queues. They can be large, so later rounds read only their new messages.
 	sharedStreams = []string{schema.DelayStream, schema.SpillStream, schema.DeadStream, schema.AuditStream}
 )
 
@@ -156,8 +151,7 @@ func (c *Run) round(ctx context.Context) (all []Stream, err error) {
 	return all, nil
 }
 
-// selectQueues updates the backup's list of queue streams to match the copied queue records. It returns the streams that
-// are still unread.
+// selectQueues makes the list of queue streams match the copied records, and returns those that are still unread.
 func (c *Run) selectQueues() (unread []string) {
 	c.queues = slices.DeleteFunc(c.queues, func(name string) bool {
 		id, number, _ := schema.ParseNumberedStream(name)
@@ -180,8 +174,7 @@ func (c *Run) selectQueues() (unread []string) {
 	return unread
 }
 
-// follow copies the streams named in pending into the backup. If messages were removed before they could be copied, it also
-// rereads the streams that they may have moved to, until no stream is pending.
+// follow copies the pending streams. If messages were removed before they were copied, it rereads their possible destinations.
 func (c *Run) follow(ctx context.Context, pending []string) error {
 	reads := make(map[string]int)
 	for len(pending) > 0 {

@@ -49,9 +49,8 @@ func (c *Run) destinations(ctx context.Context, name string) (next []string, err
 	return append(next, targets...), err
 }
 
-// receivingStreams returns the streams that receive a queue's dead letters and forwarded messages. The queue's groups and
-// settings determine where those messages go, and whether a restore finds them. If the backup's copy of these groups and
-// settings is outdated, the error is errQueuesChanged.
+// receivingStreams returns the streams that receive a queue's dead letters and forwarded messages. It fails with errQueuesChanged if the
+// copied groups and settings are outdated, because they determine whether a restore finds those messages.
 func (c *Run) receivingStreams(ctx context.Context, id domain.QueueID) ([]string, error) {
 	q, err := c.store.ExistingQueue(ctx, domain.QueueRef{Project: c.store.ID, Queue: id})
 	var record *schema.Record
@@ -79,8 +78,7 @@ func (c *Run) receivingStreams(ctx context.Context, id domain.QueueID) ([]string
 	return append(next, schema.DeadStream), err
 }
 
-// routesChanged reports whether a queue's groups, routing or SQS attributes have changed since the backup copied its
-// record.
+// routesChanged reports whether a queue's groups, routing or SQS attributes have changed since its record was copied.
 func (c *Run) routesChanged(q *store.Queue, record *schema.Record) bool {
 	copied, then, now := cmp.Or(c.records[q.Ref.Queue], &schema.Record{}), q.Queue, q.Queue
 	copied.Attributes.Apply(&then)
@@ -91,8 +89,7 @@ func (c *Run) routesChanged(q *store.Queue, record *schema.Record) bool {
 	})
 }
 
-// queueStreams returns the streams in which a backup must look for messages that moved to the given queues. That includes
-// streams that are gone, whose messages may have moved on.
+// queueStreams returns the streams that may have received the queues' messages, including deleted ones, whose messages moved on.
 func (c *Run) queueStreams(ctx context.Context, queues ...domain.Destination) ([]string, error) {
 	if len(queues) > 0 && !c.watched {
 		return c.allStreams(ctx)
@@ -133,8 +130,7 @@ func (c *Run) checkListed(names []string) error {
 	return nil
 }
 
-// jobDestinations returns the streams to which the selected redrive jobs can have written during the current round of the
-// backup.
+// jobDestinations returns the streams to which the selected redrive jobs can have written during this round.
 func (c *Run) jobDestinations(ctx context.Context, selected func(schema.Job) bool) (next []string, err error) {
 	jobs, err := c.readJobs(ctx, c.oldJobs)
 	if err != nil {
@@ -163,8 +159,7 @@ func (c *Run) jobDestinations(ctx context.Context, selected func(schema.Job) boo
 	return next, nil
 }
 
-// jobGracePeriod is how long a redrive job can still move messages after it has ended: a cancelled job finishes its current
-// batch, and the nodes' clocks may differ.
+// jobGracePeriod is how long an ended redrive job can move messages: a cancelled one finishes its batch, and clocks differ.
 const jobGracePeriod = time.Minute
 
 // recordOldJobs marks the jobs that can no longer move messages, so that this backup round ignores them.

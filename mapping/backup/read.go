@@ -15,7 +15,6 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// batchMessages and batchBytes limit the messages and bytes in one read of a backup.
 const (
 	batchMessages = 1000
 	batchBytes    = 4 << 20
@@ -41,9 +40,8 @@ func streamIsGone(err error) bool {
 	return jsclient.NoStream(err) || store.Has(err, errcode.QueueNotFound)
 }
 
-// recordGone handles a queue stream that disappeared during the backup. If the queue was deleted, the backup drops it. If
-// the queue hibernated, the backup keeps the stream, because the copied queue record refers to one. It reports whether
-// the stream may have had messages that the backup lacks.
+// recordGone drops the vanished stream of a deleted queue. It keeps that of a hibernated one, because the copied record refers to it. It
+// reports whether the stream may have had messages that the backup lacks.
 func (c *Run) recordGone(ctx context.Context, id domain.QueueID, name string) (missed bool, err error) {
 	now, err := c.store.PresentInfo(ctx, id)
 	switch one := c.copied[name]; {
@@ -105,8 +103,7 @@ func (c *Run) readExisting(ctx context.Context, name string) (missed bool, err e
 	return missed, err
 }
 
-// readRecords copies the project's metadata records into the backup, and returns the last stream sequence that it read. A
-// record that changes meanwhile is found again at a later sequence.
+// readRecords copies the project's records, and returns the last sequence read. One that changes meanwhile is found again later.
 func (c *Run) readRecords(ctx context.Context) (last uint64, err error) {
 	for {
 		next, err := c.store.Account.Next(ctx, schema.CtlStream, ">", last+1)
@@ -125,8 +122,7 @@ func (c *Run) readRecords(ctx context.Context) (last uint64, err error) {
 	}
 }
 
-// readMessages copies the named stream into the backup, up to state.LastSeq. gapEnd is the highest sequence that was missing
-// from the stream, or 0 if none was.
+// readMessages copies a stream up to state.LastSeq. gapEnd is the highest missing sequence, or 0.
 func (c *Run) readMessages(ctx context.Context, name string, state jetstream.StreamState) (gapEnd uint64, err error) {
 	for c.last[name] < state.LastSeq {
 		got, err := c.readBatch(ctx, name, max(c.last[name]+1, state.FirstSeq), state.LastSeq)

@@ -71,8 +71,7 @@ func (h *queueHistory) addRecord(id domain.QueueID, r *schema.Record) {
 	}
 }
 
-// usesStream reports whether a queue has a JetStream stream, according to its record r. A queue always records its stream
-// before it stores a message.
+// usesStream reports whether a queue has a stream. A queue always records its stream before it stores a message.
 func usesStream(r *schema.Record) bool {
 	return !r.Stream.Hibernated() && (r.Stream.Number > 0 || len(r.Stream.Users) > 0)
 }
@@ -86,8 +85,7 @@ func decodeRecord(data []byte) *schema.Record {
 	return r
 }
 
-// recordWatch subscribes to changes of a project's records during one backup round. It tracks where a queue may have
-// sent its messages, even if the queue or its redrive policy has since been deleted.
+// recordWatch follows record changes during one round, to know where even a deleted queue or redrive policy sent messages.
 type recordWatch struct {
 	subscription *nats.Subscription
 
@@ -132,7 +130,6 @@ func (w *recordWatch) update(id domain.QueueID, change func(*queueHistory)) {
 	change(w.queues[id])
 }
 
-// history returns a queue's settings history.
 func (w *recordWatch) history(id domain.QueueID) (h queueHistory) {
 	w.update(id, func(known *queueHistory) { h = *known })
 	return h
@@ -150,8 +147,7 @@ func (w *recordWatch) streamsOf(queues []domain.Destination) (names []string) {
 	return names
 }
 
-// await reports whether the histories include every record with a sequence in (from, to]. A lost change notification
-// makes them incomplete.
+// await reports whether the histories include every record with a sequence in (from, to]. Notifications can be lost.
 func (w *recordWatch) await(ctx context.Context, from, to uint64) (complete bool) {
 	for deadline := time.Now().Add(jsclient.AttemptFor); to > from; {
 		w.mu.Lock()

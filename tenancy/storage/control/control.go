@@ -1,5 +1,4 @@
-// Package control stores the service's own cluster-wide state in its own account: a bucket of records, and append-only logs that
-// drop their oldest entries.
+// Package control stores the service's cluster-wide state: a bucket of records, and append-only logs that drop their oldest entries.
 package control
 
 import (
@@ -23,8 +22,7 @@ func Open(ctx context.Context, conn *nats.Conn) (*kv.Bucket, error) {
 	return kv.Open(ctx, conn, kv.Config{Name: "monitor", MaxRecord: maxRecord, WriteIDs: true})
 }
 
-// formatKey is the record of the format of the cluster's data. Data directories have it, too, but the directory
-// of a new node is empty.
+// formatKey is the record of the cluster's data format. Data directories have it too, but that of a new node is empty.
 const formatKey = "format"
 
 // ErrNewerData means that this build would misread the stored data.
@@ -38,9 +36,7 @@ type needs struct {
 
 func firstNeeds() needs { return needs{Format: 1, Engine: "2.15.2"} }
 
-// CheckFormat returns an error if this build cannot read the data. format is the newest format that
-// it reads, and engine the version of its JetStream server. It never raises the format, because an
-// older build may still run.
+// CheckFormat fails if the data needs a newer format or nats-server version. It never raises the format, as an older build may run.
 func CheckFormat(ctx context.Context, s *kv.Bucket, format int, engine string) error {
 	for {
 		r, err := s.Get(ctx, formatKey)
@@ -65,7 +61,6 @@ func CheckFormat(ctx context.Context, s *kv.Bucket, format int, engine string) e
 	}
 }
 
-// Format is the format that the data has.
 func Format(ctx context.Context, s *kv.Bucket) (int, error) {
 	r, err := s.Get(ctx, formatKey)
 	n := firstNeeds()

@@ -75,8 +75,7 @@ func OpenLog(ctx context.Context, conn *nats.Conn, o LogOptions) (*Log, error) {
 	return &Log{conn: conn, js: js, name: o.Name, bytes: o.Bytes}, nil
 }
 
-// Append stores an entry under the key. If it has the same id as another one of the last two
-// minutes, it is not stored again.
+// Append stores an entry under the key, unless one with the same id was stored within dedupeWindow.
 func (l *Log) Append(ctx context.Context, key, id string, value []byte) error {
 	err := jsclient.Retry(ctx, func(ctx context.Context) error {
 		_, err := l.js.Publish(ctx, logSubjects+l.name+"."+key, value, jetstream.WithMsgID(id))
@@ -89,8 +88,7 @@ func (l *Log) Append(ctx context.Context, key, id string, value []byte) error {
 	return nil
 }
 
-// Read calls f with the entries of the key since a time, oldest first, until f fails. The newest
-// entries may be missing.
+// Read calls f with the key's entries since a time, oldest first, until f fails. The newest entries may be missing.
 func (l *Log) Read(ctx context.Context, key string, from time.Time, f func(at time.Time, value []byte) error) error {
 	request := map[string]any{"next_by_subj": logSubjects + l.name + "." + key, "batch": readAtOnce, "max_bytes": readBytes}
 	if from.Unix() > 0 {
@@ -155,8 +153,7 @@ func (l *Log) Forget(ctx context.Context, pattern string) error {
 	return nil
 }
 
-// batch reads several entries at once. It returns the sequence of the last one, and whether there
-// may be more.
+// batch reads several entries. It returns the sequence of the last one, and whether there may be more.
 func (l *Log) batch(ctx context.Context, request map[string]any, f func(at time.Time, value []byte) error) (last uint64, more bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, readWithin)
 	defer cancel()

@@ -33,8 +33,7 @@ type Account struct {
 	Conn          *nats.Conn
 	Calls         *Client // requests and their single replies
 	RTTEstimators struct{ Sends, Writes ResponseTimes }
-	// subjectOf returns a subject that only this stream uses. With it, Account can verify a server's
-	// response that a stream does not exist; see confirmMissing. If it is empty, the response is trusted.
+	// subjectOf returns a subject that only this stream uses, for confirmMissing. If that is empty, the server is trusted.
 	subjectOf func(stream string) string
 	// Present, if set, returns the name that a stream has at present. All methods take the others, too.
 	Present func(stream string) string
@@ -47,8 +46,7 @@ func (a *Account) present(stream string) string {
 	return a.Present(stream)
 }
 
-// Open returns the account of a connection. streamOf returns the stream that stores the messages of
-// a subject.
+// Open returns the account of a connection. streamOf returns the stream that stores a subject.
 func Open(conn *nats.Conn, streamOf, subjectOf func(string) string) (*Account, error) {
 	calls, err := NewClient(conn, conn.NewInbox()+".", streamOf)
 	if err != nil {
@@ -62,8 +60,7 @@ func Open(conn *nats.Conn, streamOf, subjectOf func(string) string) (*Account, e
 	return a, nil
 }
 
-// requestEach sends n requests at once, then calls f with each reply or error. It leaves out a request that
-// is nil. It returns one of the errors of f.
+// requestEach sends n requests at once, skipping nil ones, and calls f with each reply or error. It returns one of f's errors.
 func (a *Account) requestEach(ctx context.Context, n int, request func(i int) *nats.Msg, f func(i int, m *nats.Msg, err error) error) (failed error) {
 	calls := make([]*Call, n)
 	for i := range calls {
@@ -85,8 +82,7 @@ func (a *Account) requestEach(ctx context.Context, n int, request func(i int) *n
 	return failed
 }
 
-// Names returns the names of the streams that use the subject. The leader of the cluster responds
-// from its own list, so the streams need no leaders.
+// Names returns the streams that use the subject. The metadata leader responds, so the streams need no leaders.
 func (a *Account) Names(ctx context.Context, subject string) (names []string, err error) {
 	type page struct {
 		Total   int      `json:"total"`
@@ -130,8 +126,7 @@ func (a *Account) Infos(ctx context.Context, names []string) ([]*jetstream.Strea
 	return infos, all.Wait()
 }
 
-// errLeaderless means that the responding server knows no leader of the stream. It reports its own state, which may
-// still be empty.
+// errLeaderless means that the responding server knows no leader of the stream. It reports its own state, which may be empty.
 var errLeaderless = fmt.Errorf("%w: only a leaderless replica responded", jetstream.ErrNoStreamResponse)
 
 func checkLeader(info *jetstream.StreamInfo) error {
@@ -155,9 +150,8 @@ func (a *Account) Info(ctx context.Context, stream string, request []byte) (info
 	return info, err
 }
 
-// confirmMissing checks the response that a stream does not exist against the list of the cluster. A
-// server of a new stream responds so until it has created its own replica, although the others
-// have already elected a leader. If the list has the stream, the request can be retried.
+// confirmMissing makes the response that a stream does not exist transient if the cluster lists the stream. A server responds so until it
+// has created its own replica, although the others may already have a leader.
 func (a *Account) confirmMissing(ctx context.Context, stream string, missing error) error {
 	subject := a.subjectOf(stream)
 	if subject == "" {
@@ -180,8 +174,7 @@ type Ack struct {
 	Duplicate bool   `json:"duplicate"`
 }
 
-// Publish stores one message, and repeats it while the stream has no leader. The id keeps it from
-// being stored twice.
+// Publish stores one message, and retries while the stream has no leader. The id keeps it from being stored twice.
 func (a *Account) Publish(ctx context.Context, m *nats.Msg, id string) (Ack, error) {
 	m.Header.Set(jetstream.MsgIDHeader, id)
 	var ack Ack
@@ -209,8 +202,7 @@ func (a *Account) publish(ctx context.Context, put func(*Call) error, into any) 
 	})
 }
 
-// Purge removes messages of a stream. An empty filter matches all subjects; before 0 means up to the
-// end. It is no error if the stream does not exist.
+// Purge removes the messages that match filter, or all, before a sequence, or 0 for the end. A missing stream is no error.
 func (a *Account) Purge(ctx context.Context, stream, filter string, before uint64) error {
 	subject, request := purgePrefix+a.present(stream), JSON(struct {
 		Filter string `json:"filter,omitempty"`
@@ -253,9 +245,8 @@ func (a *Account) Remove(ctx context.Context, stream string, places []uint64) er
 				err = Reply(m, nil)
 			}
 			if Code(err) == CodeDeleteFailed {
-				// JetStream gives this response when the message does not exist, and for other reasons,
-				// too. So the leader is asked which message it still has. One request usually covers
-				// all sequences. With one request for each, a retried call would never finish on a busy machine.
+				// This code has several causes besides a missing message, so ask the leader which message it still has. One request usually covers
+				// all sequences; with one for each, a retried call would never finish on a busy machine.
 				if places[i] < from || places[i] >= next {
 					found, failed := a.Next(ctx, stream, ">", places[i])
 					switch {
@@ -280,7 +271,6 @@ func (a *Account) Remove(ctx context.Context, stream string, places []uint64) er
 	})
 }
 
-// Usage returns the account's storage usage.
 func (a *Account) Usage(ctx context.Context) (jetstream.AccountInfo, error) {
 	return readAs[jetstream.AccountInfo](ctx, a.Calls, accountInfo, nil)
 }
@@ -296,8 +286,7 @@ func (a *Account) ConsumerInfo(ctx context.Context, stream, consumer string) (je
 	return readAs[jetstream.ConsumerInfo](ctx, a.Calls, consumerInfoPrefix+stream+"."+consumer, nil)
 }
 
-// JSON encodes a request or a record of the service. It panics if that is impossible, which is a
-// mistake in the code.
+// JSON encodes a request or a record of the service. A failure is a mistake in the code, so it panics.
 func JSON(v any) []byte {
 	b, err := json.Marshal(v)
 	if err != nil {

@@ -14,9 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// Client sends requests on one connection and passes each reply to the caller that waits for it. All
-// replies come through one subscription. So a request needs no subscription of its own, and a caller
-// can send many requests before it waits for the first reply.
+// Client sends requests on one connection. All replies share one subscription, so a caller can send many before it waits.
 type Client struct {
 	Conn *nats.Conn
 	// Published, if set before the client is used, is called with each message that it sends. It must not block.
@@ -34,16 +32,14 @@ type Client struct {
 
 var ErrClosed = errors.New("the connection is closed")
 
-// NewClient returns a client that receives its replies on subjects with the prefix. streamOf returns
-// the stream that stores the messages of a subject; it may be nil.
+// NewClient returns a client whose reply subjects have the prefix. streamOf, if set, returns the stream that stores a subject.
 func NewClient(conn *nats.Conn, prefix string, streamOf func(string) string) (*Client, error) {
 	w := &Client{Conn: conn, prefix: prefix, waiting: make(map[string]func(*nats.Msg)), leaders: leaderChanges{streamOf: streamOf}}
 	sub, err := conn.Subscribe(w.prefix+"*", w.handOver)
 	if err != nil {
 		return nil, err
 	}
-	// Callers limit how many requests they send, so the subscription needs no limit and never drops
-	// a reply.
+	// Callers limit their requests, so the subscription needs no limit and never drops a reply.
 	if err := sub.SetPendingLimits(-1, -1); err != nil {
 		return nil, errors.Join(err, sub.Unsubscribe())
 	}
@@ -51,10 +47,8 @@ func NewClient(conn *nats.Conn, prefix string, streamOf func(string) string) (*C
 	return w, nil
 }
 
-// Close ends the subscription for replies.
 func (w *Client) Close() { _ = w.sub.Unsubscribe() } // which fails only when the connection is gone
 
-// handOver gives a reply to the caller that waits for it.
 func (w *Client) handOver(m *nats.Msg) {
 	w.mu.Lock()
 	f := w.waiting[m.Subject[strings.LastIndexByte(m.Subject, '.')+1:]]
@@ -64,8 +58,7 @@ func (w *Client) handOver(m *nats.Msg) {
 	}
 }
 
-// expect registers f for the replies to the returned subject until forget is called.
-// f runs on the connection's reader and must not block.
+// expect registers f for the replies to a subject until forget is called. f runs on the connection's reader and must not block.
 func (w *Client) expect(f func(*nats.Msg)) (reply string, forget func()) {
 	token := strconv.FormatUint(w.next.Add(1), 36)
 	w.mu.Lock()
@@ -78,15 +71,13 @@ func (w *Client) expect(f func(*nats.Msg)) (reply string, forget func()) {
 	}
 }
 
-// Call is a request that waits for its reply. It can be sent several times. The first reply counts,
-// also if it is a late one to an earlier attempt.
+// Call is a request that can be sent several times. The first reply counts, also a late one to an earlier attempt.
 type Call struct {
 	client  *Client
 	subject string // of the replies
 	reply   chan *nats.Msg
 	Cancel  func()
-	// Immediate exempts the call from Client.CoalesceWrites. Set it if the stream will probably reject the message, because that
-	// creates no Raft log entry.
+	// Immediate exempts the call from CoalesceWrites. Set it if a rejection is likely, which creates no Raft log entry.
 	Immediate bool
 	held      atomic.Pointer[heldWrite] // changed under coalescer.mu
 	newLeader <-chan struct{}           // closed when the stream gets another leader than it had at the last Put
@@ -119,8 +110,7 @@ func (w *Client) Expect() *Call {
 	return c
 }
 
-// Put sends the request. It can be called again to repeat it. A write can leave the node after Put has returned; see
-// Client.CoalesceWrites.
+// Put sends or repeats the request. A write can leave the node after Put has returned; see Client.CoalesceWrites.
 func (c *Call) Put(m *nats.Msg) error {
 	m.Reply = c.subject
 	return c.send(m.Subject, func(yield func(*nats.Msg) bool) { yield(m) })
@@ -155,8 +145,7 @@ const (
 	batchCommit         = "Nats-Batch-Commit"
 )
 
-// PutTogether sends messages that JetStream stores all together or not at all. It does not change
-// the messages.
+// PutTogether sends messages that JetStream stores atomically. It does not change them.
 func (c *Call) PutTogether(all []*nats.Msg) error {
 	// The ID is stored with every message, and only has to differ from those of concurrent batches.
 	return c.PutBatch(strconv.FormatUint(rand.Uint64(), 36), all)
@@ -197,9 +186,7 @@ func (w *Client) Start(m *nats.Msg) (*Call, error) {
 	return c, nil
 }
 
-// NextReply returns the next reply, or the cause of the context if it ends first. If no server handles the
-// subject, the error is nats.ErrNoResponders. If the stream has got another leader since the last
-// Put, the error is errNewLeader, and the caller should Put again.
+// NextReply returns the next reply, the cause of ctx, or nats.ErrNoResponders. After errNewLeader, the caller should Put again.
 func (c *Call) NextReply(ctx context.Context) (*nats.Msg, error) {
 	err := errNewLeader
 	select {
@@ -218,16 +205,14 @@ func (c *Call) NextReply(ctx context.Context) (*nats.Msg, error) {
 	}
 }
 
-// Wait is OnReport followed by Cancel.
+// Wait is NextReply followed by Cancel.
 func (c *Call) Wait(ctx context.Context) (*nats.Msg, error) {
 	defer c.Cancel()
 	return c.NextReply(ctx)
 }
 
-// Committed waits until JetStream has stored a message, and decodes the reply like Reply. After a
-// repeated Put, JetStream may respond that the same message is already being stored. Committed ignores
-// that while a reply to an earlier Put is still missing. If none is missing, another sender has sent
-// the same message, and only that sender gets the final reply.
+// Committed waits until a message is stored, and decodes the reply like Reply. It ignores the response that the same message is being
+// stored while a reply to an earlier Put is missing. If none is, another sender has sent the message, and gets the final reply.
 func (c *Call) Committed(ctx context.Context, into any) error {
 	for {
 		m, err := c.NextReply(ctx)
@@ -240,8 +225,7 @@ func (c *Call) Committed(ctx context.Context, into any) error {
 	}
 }
 
-// checkServed returns nats.ErrNoResponders for the reply that the server itself sends when no subscriber
-// serves the subject.
+// checkServed returns nats.ErrNoResponders for the server's own reply that a subject has no subscriber.
 func checkServed(m *nats.Msg) (*nats.Msg, error) {
 	if len(m.Data) == 0 && m.Header.Get(statusHeader) == "503" {
 		return nil, nats.ErrNoResponders
@@ -249,7 +233,6 @@ func checkServed(m *nats.Msg) (*nats.Msg, error) {
 	return m, nil
 }
 
-// request sends a request and waits for the reply.
 func (w *Client) request(ctx context.Context, subject string, data []byte) (*nats.Msg, error) {
 	c, err := w.Start(&nats.Msg{Subject: subject, Data: data})
 	if err != nil {

@@ -13,9 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// A Raft follower syncs each log entry separately, and a leader puts the writes that arrive together into one entry. While a
-// follower lags, all nodes therefore hold back their writes to that stream, and release them at the same instants. See
-// deploy/engine/DESIGN.md, "Lagging followers".
+// While a follower lags, all nodes release their writes at the same instants; see deploy/engine/DESIGN.md, "Lagging followers".
 
 const (
 	// coalesceExpiry is how long a call of CoalesceWrites stays in effect, in case the stream's leader fails.
@@ -88,8 +86,7 @@ func (g *coalescer) attemptLimit(number int, left time.Duration) time.Duration {
 	return max(limit, min(limit+2*g.delay(), left-lastAttempt))
 }
 
-// hold keeps a copy of a call's messages for their stream's next release, in place of any that the call has there already.
-// If it returns false, the caller sends the messages.
+// hold keeps a copy of a call's messages for the next release, replacing its earlier ones. If it returns false, the caller sends them.
 func (g *coalescer) hold(c *Call, messages iter.Seq[*nats.Msg], subject string) bool {
 	if g.delay() == 0 || c.Immediate || c.client.Conn.IsClosed() {
 		return false
@@ -132,8 +129,7 @@ func (g *coalescer) hold(c *Call, messages iter.Seq[*nats.Msg], subject string) 
 	return true
 }
 
-// streamDeletedFrom returns the stream of a request that deletes or purges messages, and otherwise "". Such a request creates a Raft log
-// entry, as a message does.
+// streamDeletedFrom returns the stream of a delete or purge request, or "". Like a message, those create a Raft log entry.
 func streamDeletedFrom(subject string) string {
 	for _, prefix := range [...]string{msgDeletePrefix, purgePrefix} {
 		if stream, ok := strings.CutPrefix(subject, prefix); ok {

@@ -55,10 +55,8 @@ func Code(err error) jetstream.ErrorCode {
 	return 0
 }
 
-// IsTransient reports whether the same request may succeed a little later. Examples are a stream without
-// a leader, a lost reply, a server that has not loaded a new account yet, and a server that has just
-// joined and does not know the others. CodeNoPeers is among them: streams reserve no space, so there
-// is room on every known server.
+// IsTransient reports whether the same request may succeed a little later, for example after an election or once a server has loaded a new
+// account. That includes CodeNoPeers: streams reserve no space, so there is room on every known server.
 func IsTransient(err error) bool {
 	if _, ok := errors.AsType[transientError](err); ok {
 		return true
@@ -76,23 +74,19 @@ func IsTransient(err error) bool {
 	return false
 }
 
-// MarkTransient marks an error so that IsTransient and Retry treat it as transient, whatever
-// code JetStream has given it.
+// MarkTransient makes IsTransient and Retry treat an error as transient, whatever its code.
 func MarkTransient(err error) error { return transientError{err} }
 
 type transientError struct{ error }
 
-// Unwrap returns the error as it was before.
 func (e transientError) Unwrap() error { return e.error }
 
-// WrongSequence reports whether a message was rejected because the stream, or its subject, does
-// not end where the sender expected.
+// WrongSequence reports whether a message was rejected because its stream or subject does not end where the sender expected.
 func WrongSequence(err error) bool {
 	c := Code(err)
 	return c == CodeWrongSequence || c == CodeWrongSequence2
 }
 
-// NoStream reports whether an error means that the stream does not exist.
 func NoStream(err error) bool { return Code(err) == CodeNoStream }
 
 // Absent reports whether an error means that the requested data does not exist.

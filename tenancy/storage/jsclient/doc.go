@@ -1,3 +1,2 @@
-// Package jsclient is the JetStream client of the service: it reads and writes the streams of one
-// account. It retries a request until the leader of the stream responds.
+// Package jsclient reads and writes the JetStream streams of one account. It retries requests until a stream's leader responds.
 package jsclient

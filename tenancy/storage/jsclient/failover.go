@@ -12,31 +12,25 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// While a stream has no leader, RetryDuringElection retries a request for up to FailoverTimeout. A new leader is
-// elected soon after a node failure, or after 4 to 9 seconds if JetStream is left to itself. So the client gets
-// a late response instead of an error.
+// FailoverTimeout covers an election, which takes 4 to 9 s without fast failover, so clients get a late response, not an error.
 const (
 	FailoverTimeout = 12 * time.Second
 	AttemptFor      = 3 * time.Second
 	FirstPause      = 20 * time.Millisecond
 	LongestPause    = 250 * time.Millisecond
 	longestAttempt  = 1500 * time.Millisecond
-	// From electionsFrom on there may be a new leader at any moment. It does not respond to requests
-	// that were sent before, so the attempts are short then.
+	// From electionsFrom on, attempts are short: a new leader may appear at any moment, and does not respond to earlier requests.
 	electionsFrom   = 3500 * time.Millisecond
 	electionAttempt = 600 * time.Millisecond
 	leastAttempt    = 100 * time.Millisecond
 	lastAttempt     = AttemptFor + LongestPause // with the pause before it
 )
 
-// firstAttempts are the time limits of the first attempts. When a leader steps down, requests in
-// flight are lost and get no response. The next leader is elected soon, so these attempts are
-// short.
+// firstAttempts are short, because a leader that steps down loses the requests in flight, and its successor is elected soon.
 var firstAttempts = [...]time.Duration{300 * time.Millisecond, 300 * time.Millisecond, 600 * time.Millisecond, 1200 * time.Millisecond}
 
-// attemptLimit returns the time limit of an attempt. number counts from 0, and left is the remainder
-// of FailoverTimeout. The last attempt is long and begins when an election must be over. It succeeds if
-// storage has a leader and is only slow.
+// attemptLimit returns the time limit of an attempt. number counts from 0, and left is the remainder of FailoverTimeout. The last attempt
+// is long and begins when an election must be over, so it succeeds if storage is only slow.
 func attemptLimit(number int, left time.Duration) time.Duration {
 	switch {
 	case left < lastAttempt+leastAttempt:
@@ -60,8 +54,7 @@ func retryWith(ctx context.Context, limit func(number int, left time.Duration) t
 	end := time.Now().Add(FailoverTimeout)
 	pause := FirstPause
 	for number := 0; ; number++ {
-		// Only the attempts have a context with a deadline. Most requests need just one attempt, and
-		// a second context would cost time.
+		// Only the attempts have a deadline. Most requests need just one, and a second context would cost time.
 		attempt, done := context.WithTimeout(ctx, limit(number, time.Until(end)))
 		err := f(attempt)
 		done()
@@ -83,12 +76,10 @@ func retryWith(ctx context.Context, limit func(number int, left time.Duration) t
 	}
 }
 
-// responseTimeout is how long one attempt of Retry waits. A stream without a leader drops requests
-// without responding, so they must be sent again.
+// responseTimeout is how long one attempt of Retry waits. A stream without a leader drops requests silently.
 const responseTimeout = 2 * time.Second
 
-// Retry calls f until it succeeds, fails permanently, or ctx ends. Each attempt has a time limit of
-// its own. f may be called several times, so it must be safe to repeat.
+// Retry calls f, with a time limit for each attempt, until it succeeds, fails permanently, or ctx ends. f must be safe to repeat.
 func Retry(ctx context.Context, f func(context.Context) error) error {
 	return RetryEach(ctx, responseTimeout, f)
 }
@@ -148,8 +139,7 @@ func RetryEach(ctx context.Context, within time.Duration, f func(context.Context
 	}
 }
 
-// IsRetryable is IsTransient for callers that can wait longer. They can also wait until new servers
-// with free space have joined the cluster.
+// IsRetryable is IsTransient for callers that can also wait until servers with free space have joined.
 func IsRetryable(err error) bool { return IsTransient(err) || Code(err) == CodeServerFull }
 
 var errWriteInProgress = MarkTransient(errors.New("another write to the record is in progress"))

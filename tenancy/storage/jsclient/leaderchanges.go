@@ -8,9 +8,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// When the leader of a stream changes, requests to the former leader are lost and get no
-// response. The server publishes an event about each new leader. With that event a request can be sent
-// again at once, without waiting for the end of its time limit.
+// Requests to a former leader get no response. The server's event about a new leader lets callers resend them at once.
 
 // LedPrefix begins the subjects of these events. The name of the stream follows.
 // Source: nats-server v2.15.3, server/jetstream_api.go, JSAdvisoryStreamLeaderElectedPre.
@@ -19,13 +17,12 @@ const LedPrefix = "$JS.EVENT.ADVISORY.STREAM.LEADER_ELECTED."
 // errNewLeader ends the wait for a reply of the former leader.
 var errNewLeader = errors.New("the stream's leader has changed")
 
-// unled is an error that the next leader of a stream may end. Hold does not pause for longer than until then.
+// unled is an error that the next leader of a stream may end. retryWith pauses only until then.
 type unled struct {
 	error
 	newLeader <-chan struct{}
 }
 
-// Unwrap returns the error as it was before.
 func (e unled) Unwrap() error { return e.error }
 
 // untilLed marks an error as unled if it may pass.
@@ -47,8 +44,7 @@ type leaderChanges struct {
 	change map[string]chan struct{} // by the name of the stream
 }
 
-// streamAsked returns the stream whose leader serves a request to the subject. It is empty for
-// requests that must not be retried.
+// streamAsked returns the stream whose leader serves the subject, or "" for requests that must not be retried.
 func (l *leaderChanges) streamAsked(subject string) string {
 	for _, request := range [...]string{infoPrefix, msgGetPrefix} {
 		if stream, ok := strings.CutPrefix(subject, request); ok {
@@ -61,8 +57,7 @@ func (l *leaderChanges) streamAsked(subject string) string {
 	return l.streamOf(subject)
 }
 
-// nextChange returns a channel that is closed when another leader begins to serve requests to the
-// subject. It is nil for requests that must not be retried.
+// nextChange returns a channel that is closed when the subject's stream gets a new leader, or nil if streamAsked has none.
 func (l *leaderChanges) nextChange(subject string) <-chan struct{} {
 	stream := l.streamAsked(subject)
 	if stream == "" {
@@ -87,7 +82,6 @@ func (l *leaderChanges) nextChange(subject string) <-chan struct{} {
 	return c
 }
 
-// leaderElected handles the event that a stream has a new leader.
 func (l *leaderChanges) leaderElected(m *nats.Msg) {
 	stream := strings.TrimPrefix(m.Subject, LedPrefix)
 	l.mu.Lock()

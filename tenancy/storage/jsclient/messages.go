@@ -14,7 +14,6 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// Message is one message of a stream.
 type Message struct {
 	Seq     uint64      `json:"Seq"`
 	Subject string      `json:"Subject"`
@@ -86,8 +85,7 @@ type batchReply struct {
 	status   nats.Header
 }
 
-// expectBatch collects the replies to the returned subject, and sends them to whole when their status has come. No status
-// follows a single message.
+// expectBatch collects the replies to a subject, and sends them to whole with their status. No status follows a single message.
 func (w *Client) expectBatch(whole chan<- batchReply, single bool) (reply string, forget func()) {
 	var messages []*nats.Msg
 	return w.expect(func(m *nats.Msg) {
@@ -139,8 +137,7 @@ func (a *Account) readBatch(ctx context.Context, stream string, request []byte, 
 	return got, err
 }
 
-// Next reads from the leader the first message that matches the filter, beginning with the sequence
-// from. It returns nil if there is none.
+// Next reads from the leader the first message at or after from that matches the filter, or nil if there is none.
 func (a *Account) Next(ctx context.Context, stream, filter string, from uint64) (*Message, error) {
 	f, err := a.Find(ctx, stream, map[string]any{"seq": from, "next_by_subj": filter})
 	if Absent(err) {

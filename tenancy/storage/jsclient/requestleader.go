@@ -39,9 +39,7 @@ func readAs[T any](ctx context.Context, w *Client, subject string, data []byte) 
 	return response, err
 }
 
-// requestLeader sends a read-only request that only a leader serves. Other servers
-// drop it and send no reply. So the request is resent until a reply comes, which may
-// be a late one to an earlier attempt.
+// requestLeader sends a read-only request, which servers other than the leader drop, until any of its attempts gets a reply.
 func (w *Client) requestLeader(ctx context.Context, subject string, data []byte) (*nats.Msg, error) {
 	request := &nats.Msg{Subject: subject, Data: data}
 	c, err := w.Start(request)

@@ -6,10 +6,8 @@ import (
 	"time"
 )
 
-// ResponseTimes measures how long JetStream takes to confirm what it stores, for one project and one
-// kind of work on this node. Under load that takes long, and retrying requests too early would make
-// it worse. The estimate is the one that RFC 6298 has for retransmissions: a smoothed mean and a
-// smoothed deviation.
+// ResponseTimes estimates, as in RFC 6298, how long JetStream takes to confirm one project's writes of one kind on this node. Retrying too
+// early would make overload worse.
 type ResponseTimes struct {
 	mu           sync.Mutex
 	mean, spread time.Duration
@@ -48,9 +46,7 @@ func (p *ResponseTimes) longest() time.Duration {
 	return max(longestAttempt, time.Duration(p.running)*longestTurn)
 }
 
-// Observe adds a measured time. Calls that ran at the same time count together as much as one call, because their times
-// depend on each other.
-// Source: RFC 7323, appendix G.
+// Observe adds a measurement. Concurrent calls depend on each other, so they count as one. Source: RFC 7323, appendix G.
 func (p *ResponseTimes) Observe(took time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -64,8 +60,7 @@ func (p *ResponseTimes) Observe(took time.Duration) {
 	p.mean += (took - p.mean) / (8 * alike)
 }
 
-// usualMost returns the time within which nearly all replies come. After that a reply is probably
-// lost.
+// usualMost returns the time within which nearly all replies come. After that a reply is probably lost.
 func (p *ResponseTimes) usualMost() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -15,8 +15,7 @@ import (
 
 const (
 	restorePrefix = "$JS.API.STREAM.RESTORE."
-	// restoreChunk is how much of an archive one message carries. restoreAhead is how many are in flight: JetStream acknowledges
-	// each when it has stored it.
+	// restoreAhead is how many chunks of an archive are in flight. JetStream acknowledges each when it has stored it.
 	restoreChunk = 256 << 10
 	restoreAhead = 16
 )
@@ -78,8 +77,7 @@ func (a *Account) sendArchive(ctx context.Context, subject string, archive io.Re
 	}
 }
 
-// sendFirst sends the first chunk of an archive until a server receives it: other servers learn with a delay which one
-// restores the stream.
+// sendFirst resends the first chunk until a server receives it, because the others learn late which one restores the stream.
 func (a *Account) sendFirst(ctx context.Context, m *nats.Msg) error {
 	for end := time.Now().Add(FailoverTimeout); ; {
 		c, err := a.Calls.Start(m)

@@ -39,7 +39,6 @@ func (t *Turn) TryTake() bool {
 	}
 }
 
-// End leaves the turn to the next one.
 func (t *Turn) End() { <-t.held }
 
 // Turns has a Turn for each key that is in use. The zero value is empty.

@@ -20,8 +20,7 @@ const (
 	replicas      = 3
 	maxRecord     = 64 << 10        // bytes; see Config.MaxRecord
 	writtenWithin = 4 * time.Second // then a write is repeated
-	// operation is the header that marks a deleted record. NATS uses it in its key-value buckets,
-	// too.
+	// operation is the header that marks a deleted record, as in the key-value buckets of NATS.
 	operation = "KV-Operation"
 )
 
@@ -32,11 +31,9 @@ var (
 	ErrUnsafe = errors.New("the bucket has the wrong replication settings")
 )
 
-// Config describes a bucket.
 type Config struct {
 	Name        string // letters
 	Description string
-	MaxBytes    int64 // 0 is no limit, and removes the limit of an existing bucket
 	MaxRecord   int32 // bytes of one record in a new bucket; 0 means 64 KiB
 	Expiring    bool  // records can expire; see Bucket.Write
 	// WriteIDs gives each write an ID, so that JetStream recognizes its retry. The result of a write is then exact, even if
@@ -64,8 +61,7 @@ type Bucket struct {
 	writeIDs bool
 }
 
-// Open opens the bucket, or creates it. It tries again until ctx ends, because a cluster that has
-// just started has no leader for a while. It only gives up at once if the error wraps ErrUnsafe.
+// Open opens or creates the bucket. A starting cluster has no leader, so it retries until ctx ends, except after ErrUnsafe.
 func Open(ctx context.Context, conn *nats.Conn, c Config) (*Bucket, error) {
 	js, err := jetstream.New(conn)
 	if err != nil {
@@ -81,7 +77,6 @@ func Open(ctx context.Context, conn *nats.Conn, c Config) (*Bucket, error) {
 	return b, err
 }
 
-// Exists reports whether the bucket exists.
 func Exists(ctx context.Context, conn *nats.Conn, name string) (bool, error) {
 	js, err := jetstream.New(conn)
 	if err != nil {
@@ -108,7 +103,6 @@ func tryOpen(ctx context.Context, js jetstream.JetStream, c Config) (*Bucket, er
 		Replicas:          replicas,
 		MaxMsgsPerSubject: 1,
 		MaxMsgSize:        cmp.Or(c.MaxRecord, maxRecord),
-		MaxBytes:          c.MaxBytes,
 		Discard:           jetstream.DiscardNew,
 		DenyDelete:        true,
 		AllowRollup:       true,
@@ -125,7 +119,7 @@ func tryOpen(ctx context.Context, js jetstream.JetStream, c Config) (*Bucket, er
 	if got := stream.CachedInfo().Config; got.Replicas != replicas || got.AllowDirect || c.Expiring && !got.AllowMsgTTL {
 		return nil, fmt.Errorf("%w: %s has %d replicas, direct gets %t, record TTLs %t", ErrUnsafe, c.Name, got.Replicas, got.AllowDirect, got.AllowMsgTTL)
 	}
-	if got := stream.CachedInfo().Config; c.MaxBytes == 0 && got.MaxBytes > 0 {
+	if got := stream.CachedInfo().Config; got.MaxBytes > 0 {
 		got.MaxBytes = -1 // earlier versions accept this, and do not restore their limit
 		if stream, err = js.UpdateStream(ctx, got); err != nil {
 			return nil, err
@@ -135,9 +129,8 @@ func tryOpen(ctx context.Context, js jetstream.JetStream, c Config) (*Bucket, er
 	return b, nil
 }
 
-// FenceOldNodes keeps nodes that can only read data of format 1 from opening the bucket. They reject a
-// bucket whose records can expire, unless they need that themselves. JetStream cannot undo this
-// setting.
+// FenceOldNodes keeps nodes that read only format 1 from opening the bucket. They reject one whose records can expire, unless they need
+// that themselves. JetStream cannot undo this setting.
 func (b *Bucket) FenceOldNodes(ctx context.Context) error {
 	return jsclient.Retry(ctx, func(ctx context.Context) error {
 		info, err := b.stream.Info(ctx)
@@ -162,8 +155,7 @@ func (b *Bucket) Get(ctx context.Context, key string) (Record, error) {
 	return i, nil
 }
 
-// Next returns the first change at or after the revision; ok is false if there is none. It only
-// knows the latest change of each record.
+// Next returns the first change at or after the revision, if there is one. Only the latest change of each record is known.
 func (b *Bucket) Next(ctx context.Context, from uint64) (i Record, ok bool, err error) {
 	return b.next(ctx, ">", from) // the server matches no subjects for this filter
 }
@@ -221,10 +213,9 @@ func (b *Bucket) recordOf(m *jetstream.RawStreamMsg) Record {
 	return i
 }
 
-// Write replaces the record if it still has the revision at, otherwise it returns ErrConflict. Nil
-// data marks the record as deleted. Revision 0 means that there never was a record. The record
-// expires after its TTL; 0 means never. If no response comes, Write sends the request again until
-// ctx ends. Without Config.WriteIDs, a conflict of that retry counts as success if the record has the same value.
+// Write replaces the record if it still has the revision at, or 0 if it never existed, and otherwise returns ErrConflict. Nil data deletes
+// it, and a ttl of 0 never expires. Write retries until ctx ends. Without Config.WriteIDs, a conflict of a retry counts as success if the
+// record has the same value.
 func (b *Bucket) Write(ctx context.Context, key string, data []byte, at uint64, ttl time.Duration) (Record, error) {
 	return b.publish(ctx, key, data, "", ttl, &at)
 }

@@ -1,3 +1,2 @@
-// Package kv keeps small records that all nodes share. A record is changed by compare-and-set
-// and read from the leader. Nodes can also read all changes since a revision.
+// Package kv keeps small records that all nodes share. It changes them by compare-and-set, and reads them from the leader.
 package kv

@@ -22,7 +22,6 @@ const (
 	responseSubject = "node.answer."
 )
 
-// response is the reply of one node.
 type response struct {
 	Node  string
 	Parts [][]byte

@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// Tenants can trigger requests to all nodes. Both ends coalesce equal requests, so that a burst from one project does not
-// displace the requests of another.
+// Tenants can trigger requests to all nodes. Both ends coalesce equal ones, so that one project's burst displaces no others.
 const (
 	// maxBacklog limits the bytes of the requests that wait on one topic.
 	maxBacklog = 4 << 20
@@ -80,7 +79,6 @@ type round struct {
 	err       error
 }
 
-// rounds coalesces outgoing requests.
 type rounds struct {
 	mu   sync.Mutex
 	next map[roundKey]*round // has the key while run is active; the value is nil until a caller waits

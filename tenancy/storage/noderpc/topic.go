@@ -45,7 +45,6 @@ func (e *Endpoint) Among(names []string) *Endpoint {
 	return &Endpoint{Conn: e.Conn, Name: e.Name, Members: Fixed(names), Log: e.Log}
 }
 
-// Count returns the number of members.
 func (e *Endpoint) Count() int { return len(e.Members.Names()) }
 
 // Raw is a request or response that is sent as it is. All other types are sent as JSON.
@@ -107,7 +106,6 @@ type Responses[A any] struct {
 	Missing []string       // the members that did not respond
 }
 
-// Responded returns how many members responded.
 func (r Responses[A]) Responded() int { return r.Members - len(r.Missing) }
 
 // Call waits until every member has responded, or until the topic's timeout. A missing response is not an error.
