@@ -19,7 +19,6 @@ import (
 
 const stateEntry = "state.json"
 
-// writeArchive writes an archive with the messages that fill adds.
 func writeArchive(w io.Writer, state jetstream.StreamState, fill func(add func(jsclient.Message) error) error) error {
 	zip := s2.NewWriter(w, s2.WriterConcurrency(1))
 	out := archive.NewWriter(zip)

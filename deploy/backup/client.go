@@ -58,7 +58,6 @@ func (c *Client) withPatience() *Client {
 // unauthorized marks a credential that a node has rejected.
 type unauthorized struct{ error }
 
-// newRequest returns a signed request below Path.
 func (c *Client) newRequest(ctx context.Context, method, path string, body io.Reader) (*http.Request, error) {
 	r, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(c.URL, "/")+Path+path, body)
 	if err != nil {
@@ -73,7 +72,7 @@ func (c *Client) newRequest(ctx context.Context, method, path string, body io.Re
 
 func (c *Client) send(r *http.Request) (*http.Response, error) {
 	client := *c.HTTP // which the caller may have set
-	client.CheckRedirect = noRedirect
+	client.CheckRedirect = backupstore.NoRedirect
 	return client.Do(r)
 }
 
@@ -120,7 +119,6 @@ func (c *Client) ask(ctx context.Context, method, path string, in, out any) erro
 	return c.exchange(ctx, method, path, bytes.NewReader(body), out)
 }
 
-// exchange sends a request and decodes the JSON response.
 func (c *Client) exchange(ctx context.Context, method, path string, body io.Reader, out any) error {
 	response, err := c.do(ctx, method, path, body)
 	if err != nil {
@@ -130,12 +128,8 @@ func (c *Client) exchange(ctx context.Context, method, path string, body io.Read
 	return json.NewDecoder(response.Body).Decode(out)
 }
 
-// noRedirect keeps a client from sending credentials to the destination of a redirect.
-func noRedirect(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-
 // A restore moves the stored times of messages, but must not change the IDs that derive from them. See DESIGN.md.
 
-// hasTargets reports whether any group of the project has a target.
 func (v *Verified) hasTargets() bool {
 	for _, q := range v.queues {
 		if q.record.HasTargets() {

@@ -21,9 +21,8 @@ import (
 	"dms/tenancy/base/seal"
 )
 
-// The cluster's keys give access to all its data, so they are also the credential for backups. Each request carries a sealed box
-// that is bound to its method and path and is accepted once. The box holds the time, a random key that authenticates the
-// body, and the program's version. A node rejects any other version than its own, because both sides interpret stored data.
+// The cluster's keys give access to all its data, so they are also the credential for backups; see DESIGN.md, "Authentication". Each
+// request carries a sealed box with the time, a random key that authenticates the body, and the program's version.
 
 const (
 	scheme = "DMS-Backup "
@@ -42,7 +41,6 @@ type Credential struct {
 	version string
 }
 
-// NewCredential derives the credential from the keys of a cluster.
 func NewCredential(set *keyring.Set) (*Credential, error) {
 	sealing := set.Sealing("backup")
 	boxes, err := seal.New(sealing)

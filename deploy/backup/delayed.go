@@ -30,7 +30,6 @@ type delayedEntry struct {
 	moved       bool
 }
 
-// delayedID returns the message ID of an entry in schema.DelayStream.
 func delayedID(m jsclient.Message) string {
 	return cmp.Or(m.Header.Get(schema.HeaderID), m.Subject[strings.LastIndexByte(m.Subject, '.')+1:])
 }

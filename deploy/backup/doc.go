@@ -1,3 +1,2 @@
-// Package backup copies the data of a running service into a directory or an object store, and restores projects from
-// such a copy. DESIGN.md describes the format.
+// Package backup copies a running service into a directory or S3, and restores projects from there. DESIGN.md describes the format.
 package backup

@@ -12,8 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// Without the key, an encrypted index shows names, limits, sizes, times and checksums. Its MAC covers the checksums of all
-// manifests and parts, so none of them can be replaced, reordered or dropped.
+// Without the key, an encrypted index shows names, limits, sizes, times and checksums; see DESIGN.md, "Encryption".
 
 // outline returns the fields of streams that stay readable.
 func outline(all []*Stream) []*Stream {

@@ -19,7 +19,6 @@ import (
 )
 
 const (
-	// followedAtOnce is how many projects a follower copies at the same time.
 	followedAtOnce = 4
 	// firstPassLimit is how long the first index of a location waits for slow projects.
 	firstPassLimit = time.Minute
@@ -54,7 +53,6 @@ type follower struct {
 	workers sync.WaitGroup
 }
 
-// followed is the state of one project.
 type followed struct {
 	good *Project // the last complete copy; passes work on clones
 	// next is the copy that the next pass continues in place of good, after a failed pass.
@@ -99,8 +97,7 @@ func (c *Client) Follow(ctx context.Context, to backupstore.Store, version strin
 	}
 }
 
-// needsRestart reports whether retries cannot succeed with the CA files and credentials that the process read at its start, or
-// with its blocked store.
+// needsRestart is backupstore.NeedsRestart, and also covers the CA files that the process read at its start.
 func needsRestart(err error) bool {
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	return untrusted || backupstore.NeedsRestart(err)
@@ -358,8 +355,7 @@ func (f *follower) storeTimes(ctx context.Context) {
 	}
 }
 
-// A follower continues an unencrypted location, so that its copies never become stale. New parts are encrypted, compaction encrypts
-// the old ones, and the sweep deletes their files.
+// A follower continues an unencrypted location and encrypts it over time; see DESIGN.md, "Encryption".
 
 // hasPlainData reports whether the manifest or any part of a follower's copy is unencrypted.
 func (p *Project) hasPlainData() bool {

@@ -12,10 +12,8 @@ import (
 // dataFile matches the files that hold parts, and those that an interrupted write has left in a directory.
 var dataFile = regexp.MustCompile(`^messages-\d+(\.new)?$`)
 
-// partFiles collects the parts of all projects into files. It is safe for concurrent use.
-//
-// A file's number is the time of its first part in microseconds. No name is therefore used for two contents, and neither a late
-// write of a killed follower nor a second follower can corrupt a file that an index lists.
+// partFiles collects the parts of all projects into files. It is safe for concurrent use. A file's number is the time of its first part in
+// microseconds, so neither a killed follower's late write nor a second follower can corrupt a listed file.
 type partFiles struct {
 	to backupstore.Store
 

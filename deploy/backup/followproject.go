@@ -92,8 +92,7 @@ func (pp *projectPass) finish(ctx context.Context) (err error) {
 	return err
 }
 
-// compact merges small parts, moves parts out of sparse files, and encrypts plain parts. It continues in the next pass if its
-// time ends.
+// compact merges small parts, moves parts out of sparse files, and encrypts plain parts. The next pass continues it if time ends.
 func (pp *projectPass) compact(ctx context.Context) error {
 	deadline := time.Now().Add(pp.compactFor)
 	for _, s := range pp.project.Streams {

@@ -17,8 +17,7 @@ import (
 
 const (
 	sweepEvery = time.Minute
-	// A file stays for keepUnused after the last index that listed it, plus keepPerMB for each megabyte of the backup. A restore
-	// that has read that index can therefore finish.
+	// A file outlives its last index by keepUnused, plus keepPerMB for each MB of the backup, so that a running restore can finish.
 	keepUnused = 10 * time.Minute
 	keepPerMB  = time.Second
 	// minWaste is the unused space in listed files that is not worth moving parts for.

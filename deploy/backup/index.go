@@ -96,14 +96,12 @@ type Limits struct {
 	Alarms                int                   `json:"alarms,omitempty"`
 }
 
-// Setting is one record.
 type Setting struct {
 	Kind  string          `json:"kind"`
 	Key   string          `json:"key"`
 	Value json.RawMessage `json:"value"`
 }
 
-// Stream is a stream of a project.
 type Stream struct {
 	Config   jetstream.StreamConfig `json:"config"`
 	First    uint64                 `json:"first"` // messages before it are not there any more
@@ -143,7 +141,6 @@ func (p Part) contentID() string { return cmp.Or(p.Digest, p.Sum) }
 
 func fileName(n int) string { return fmt.Sprintf("messages-%06d", n) }
 
-// Project returns the project with the id, nil if there is none.
 func (x *Index) Project(id tenancy.ProjectID) *Project {
 	for _, p := range x.Projects {
 		if p.ID == id {
@@ -196,7 +193,6 @@ func (x *Index) encode(key *Key) (_ []byte, err error) {
 	return jsclient.JSON(stored), nil
 }
 
-// write stores the index under a name.
 func (x *Index) write(ctx context.Context, to backupstore.Store, name string, key *Key) error {
 	data, err := x.encode(key)
 	if err != nil {

@@ -35,7 +35,6 @@ type KeyID struct {
 // scryptWorkFactor is the minimum, because the passphrase has 256 random bits.
 const scryptWorkFactor = 1
 
-// LoadKey derives the backup key from a keys directory.
 func LoadKey(dir string) (*Key, error) {
 	set, err := keyring.Load(dir)
 	if err != nil {
@@ -78,10 +77,8 @@ func (k *Key) encrypt(out *bytes.Buffer, data []byte) error {
 	return errors.Join(err, w.Close())
 }
 
-// ErrNoKey means that an operation needs the key of an encrypted backup.
 var ErrNoKey = errors.New("the backup is encrypted, and no keys were given")
 
-// ErrWrongKey means that a backup is encrypted with the keys of another cluster.
 var ErrWrongKey = errors.New("the backup is encrypted with other keys")
 
 func (k *Key) decrypt(data []byte) ([]byte, error) {

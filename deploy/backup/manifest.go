@@ -59,7 +59,6 @@ func (p *Project) withoutManifest() *Project {
 	return &entry
 }
 
-// manifestsAtOnce limits the concurrent reads of manifests.
 const manifestsAtOnce = 16
 
 // readManifests completes the projects of a follower's index. A project whose manifest is lost becomes a missing project.

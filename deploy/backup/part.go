@@ -21,7 +21,6 @@ import (
 // maxPart is about how many bytes of messages a part has.
 var maxPart = 8 << 20
 
-// partWriter collects messages of one stream.
 type partWriter struct {
 	out     bytes.Buffer
 	zip     *s2.Writer
@@ -45,7 +44,6 @@ func (w *partWriter) add(m jsclient.Message) error {
 	return writeMessage(w.entries, m, header)
 }
 
-// finish returns the part.
 func (w *partWriter) finish() ([]byte, error) {
 	err := w.zip.Close()
 	return w.out.Bytes(), err

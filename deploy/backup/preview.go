@@ -25,7 +25,6 @@ type Preview struct {
 	Held bool
 }
 
-// namedCallers is how many callers of one host a Preview names.
 const namedCallers = 10
 
 // Preview asks the cluster what RestoreProject or, for a single queue, RestoreQueue would do. It changes nothing.
@@ -83,7 +82,6 @@ func (c *Client) Preview(ctx context.Context, v *Verified, id tenancy.ProjectID,
 	return p, nil
 }
 
-// consequence returns the result of a secret that cannot be decrypted.
 func (d dependent) consequence() string {
 	if d.Setting != nil {
 		return "will not be restored"

@@ -16,7 +16,6 @@ import (
 	"dms/deploy/keyring"
 )
 
-// Address locates a service.
 type Address struct {
 	URL     string
 	KeysDir string // of the cluster
@@ -70,7 +69,8 @@ func Reach(a Address) (*Client, error) {
 		}
 	}
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, TLSHandshakeTimeout: 10 * time.Second, IdleConnTimeout: time.Minute}
-	return &Client{URL: a.URL, HTTP: &http.Client{Transport: transport, CheckRedirect: noRedirect}, Credential: credential, Key: key, Notify: func(string) {}}, nil
+	client := &http.Client{Transport: transport, CheckRedirect: backupstore.NoRedirect}
+	return &Client{URL: a.URL, HTTP: client, Credential: credential, Key: key, Notify: func(string) {}}, nil
 }
 
 // trust adds the certificates of a file to those of the system. A service that is reached by an IP address may have a certificate

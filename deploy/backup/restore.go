@@ -79,7 +79,6 @@ func (c *Client) RestoreQueue(ctx context.Context, v *Verified, id tenancy.Proje
 	return restored, nil
 }
 
-// restoring is a restore in progress.
 type restoring struct {
 	*Client
 	*rewriter
@@ -196,7 +195,6 @@ func (r *restoring) request(later []*Verified) RestoreRequest {
 	return req
 }
 
-// differences lists where the project will differ from the backup.
 func (r *restoring) differences(plan RestorePlan) (lines []string) {
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
 	if plan.Name != "" && plan.Name != r.project.Name {

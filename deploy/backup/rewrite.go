@@ -92,7 +92,6 @@ func pauseHTTPTargets(record *schema.Record) {
 	}
 }
 
-// httpTargets counts the HTTP targets and subscriptions of the project.
 func (r *rewriter) httpTargets() (n int) {
 	for _, q := range r.queues {
 		for _, g := range q.record.Groups {

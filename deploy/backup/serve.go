@@ -85,7 +85,6 @@ type server struct {
 	followers  recentSet // runs and projects that are in the audit trails
 }
 
-// NewHandler serves the requests of a Client.
 func NewHandler(s Service, c *Credential, log *slog.Logger, g Guard) http.Handler {
 	h := &server{Guard: g, service: s, credential: c, log: log, failures: ratelimit.NewFailures(g.FailuresPerSecond)}
 	mux := http.NewServeMux()
@@ -126,7 +125,6 @@ func (h *server) route(action string, serve handler) http.HandlerFunc {
 	}
 }
 
-// maxRequest limits a JSON request body.
 const maxRequest = 64 << 20
 
 // readRequest decodes the JSON body of a request and returns the project that the URL names.
@@ -230,7 +228,6 @@ func (h *server) sendProject(w http.ResponseWriter, r *http.Request, id tenancy.
 	return nil
 }
 
-// frames writes the response.
 type frames struct {
 	w       http.ResponseWriter
 	control *http.ResponseController
@@ -279,7 +276,6 @@ func (f *frames) take(stream string, restart bool, all []jsclient.Message) error
 	return nil
 }
 
-// flush sends the messages that were collected.
 func (f *frames) flush() error {
 	if f.part.size == 0 {
 		return nil

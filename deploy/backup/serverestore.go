@@ -19,7 +19,6 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// RestoreRequest starts the restore of a project.
 type RestoreRequest struct {
 	Project                             // without streams and settings
 	Bytes   int64                       `json:"bytes"`              // of the data, without the audit trail
@@ -32,7 +31,6 @@ type RestoreRequest struct {
 	Move *IncomingMove `json:"move,omitempty"`
 }
 
-// RestorePlan is the node's response to a RestoreRequest.
 type RestorePlan struct {
 	Name          string `json:"name,omitempty"`
 	Limits        Limits `json:"limits"`
@@ -114,7 +112,6 @@ func readUpload(w http.ResponseWriter, r *http.Request, head any) (tenancy.Proje
 
 type storeStream func(ctx context.Context, id tenancy.ProjectID, s Stream, archive io.Reader) error
 
-// receiveStream returns the handler of a stream's upload.
 func receiveStream(store storeStream) handler {
 	return func(w http.ResponseWriter, r *http.Request) (any, error) {
 		var s Stream
@@ -178,7 +175,6 @@ func (h *server) restoreQueue(w http.ResponseWriter, r *http.Request) (any, erro
 	return restored, err
 }
 
-// PreviewRequest asks what a restore would do.
 type PreviewRequest struct {
 	Restore      *RestoreRequest `json:"restore,omitempty"` // nil for the restore of one queue
 	Dependencies []Dependency    `json:"dependencies,omitempty"`
@@ -190,7 +186,6 @@ type Dependency struct {
 	Target  *schema.Target `json:"target,omitempty"`
 }
 
-// PreviewResponse is the node's response to a PreviewRequest.
 type PreviewResponse struct {
 	Plan        RestorePlan `json:"plan"`
 	Rejection   string      `json:"rejection,omitempty"`

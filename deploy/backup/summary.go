@@ -22,7 +22,6 @@ type Summary struct {
 	Policies map[string]policy.Source `json:"-"`
 }
 
-// QueueNames returns the sorted names of the queues.
 func (s *Summary) QueueNames() []string { return slices.Sorted(maps.Keys(s.Queues)) }
 
 // Summarize returns the Summary of a project in a backup, without reading its messages.

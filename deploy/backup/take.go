@@ -27,7 +27,6 @@ const (
 	maxFrame     = 64 << 20
 )
 
-// taking is a backup that is being taken.
 type taking struct {
 	*Client
 	to    backupstore.Store
@@ -41,11 +40,8 @@ type taking struct {
 	inherited map[string]bool
 }
 
-// Take stores a backup of all projects, or of some. If the store holds an unfinished backup, Take reuses its messages and brings
-// every project up to date.
-//
-// If some projects fail, Take stores the others, and returns the index together with an ErrIncomplete. Calling it again adds the
-// missing projects.
+// Take stores a backup of all projects, or of some. It reuses the messages of an unfinished backup, and updates every project. If some
+// projects fail, it stores the others, and returns the index with an ErrIncomplete. Calling it again adds the missing ones.
 func (c *Client) Take(ctx context.Context, to backupstore.Store, version string, only []tenancy.ProjectID) (*Index, error) {
 	t := &taking{Client: c, to: to, index: &Index{Started: time.Now().UTC()}}
 	if err := t.resume(ctx); err != nil {
@@ -164,14 +160,12 @@ func readIfPresent(ctx context.Context, from backupstore.Store, name string) ([]
 	return nil, backupstore.ErrAbsent
 }
 
-// Projects returns the IDs and names of the service's projects.
 func (c *Client) Projects(ctx context.Context) (all []Project, err error) {
 	err = c.ask(ctx, "GET", "", nil, &all)
 	return all, err
 }
 
-// selectProjects returns the projects to copy, and makes the index list the wanted projects that exist now. When an incomplete
-// backup is completed, its projects stay as they are.
+// selectProjects lists the wanted projects in the index, and returns those to copy. Those of an incomplete backup stay as they are.
 func (t *taking) selectProjects(ctx context.Context, only []tenancy.ProjectID) (selected []*Project, err error) {
 	projects, err := t.Projects(ctx)
 	if err != nil {
@@ -346,7 +340,6 @@ func (t *taking) add(ctx context.Context, s *Stream, p Part, data []byte) error 
 	return t.index.write(ctx, t.to, unfinishedName, t.Key)
 }
 
-// writeFile stores the parts that were collected.
 func (t *taking) writeFile(ctx context.Context) error {
 	if t.file.Len() == 0 {
 		return nil

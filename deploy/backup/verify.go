@@ -29,7 +29,6 @@ type Verified struct {
 	preloaded []*Stream
 }
 
-// savedQueue is a queue in a backup.
 type savedQueue struct {
 	id     domain.QueueID
 	name   string
@@ -39,8 +38,7 @@ type savedQueue struct {
 	draining bool
 }
 
-// Verify reads all data of a project in a backup, checks the checksums, and decodes every message. If queue is not empty, it reads
-// only what the queue with that name needs. It reports progress to tell.
+// Verify checks the checksums and decodes every message of a project, or only of what the named queue needs.
 func Verify(ctx context.Context, from backupstore.Store, p *Project, queue string, notify func(string)) (*Verified, error) {
 	return verify(ctx, from, p, queue, nil, notify)
 }
@@ -90,7 +88,6 @@ func (v *Verified) stream(name string) *Stream {
 	return &Stream{}
 }
 
-// findQueues collects the queues from their streams and records.
 func (v *Verified) findQueues(ctx context.Context) error {
 	records, draining := make(map[domain.QueueID]schema.Record), make(map[domain.QueueID]bool)
 	err := v.each(ctx, v.stream(schema.CtlStream), func(int64) {}, func(m jsclient.Message) error {

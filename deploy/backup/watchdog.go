@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -97,21 +98,13 @@ func (c *Client) sendWatched(r *http.Request, patient bool) (*http.Response, err
 	}
 	response, err := c.send(r)
 	if err != nil {
-		err = causeOr(ctx, err)
+		err = cmp.Or(context.Cause(ctx), err)
 		cancel(nil)
 		return nil, err
 	}
 	w.setWaiting(false)
 	response.Body = watchedResponse{response.Body, w, ctx, cancel}
 	return response, nil
-}
-
-// causeOr returns the reason why ctx has ended, or else err.
-func causeOr(ctx context.Context, err error) error {
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
-	return err
 }
 
 // watchedRequest waits for the node between its reads.
@@ -139,7 +132,7 @@ func (b watchedResponse) Read(p []byte) (int, error) {
 	defer b.setWaiting(false)
 	n, err := b.ReadCloser.Read(p)
 	if err != nil && !errors.Is(err, io.EOF) {
-		err = causeOr(b.ctx, err)
+		err = cmp.Or(context.Cause(b.ctx), err)
 	}
 	return n, err
 }
@@ -189,7 +182,6 @@ func (p *progress) add(bytes int64) {
 
 func megabytes(n int64) string { return fmt.Sprintf("%.1f MB", float64(n)/1e6) }
 
-// counted returns a number with the singular or plural of its noun.
 func counted[N int | uint64](n N, one, many string) string {
 	if n == 1 {
 		return "1 " + one

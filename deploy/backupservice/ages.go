@@ -24,7 +24,6 @@ const (
 // backupTimes are Unix milliseconds.
 type backupTimes map[tenancy.ProjectID]int64
 
-// Ages keeps the time of each project's last backup.
 type Ages struct {
 	control  *kv.Bucket
 	projects *registry.Registry

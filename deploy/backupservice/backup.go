@@ -22,7 +22,6 @@ import (
 	"dms/tenancy/storage/kv"
 )
 
-// Service implements backup.Service.
 type Service struct {
 	*freeze.Service // performs the steps of a move
 	*mapping.Broker // reads the streams for backups
@@ -109,8 +108,7 @@ func (b Service) KnownProjects() (all []tenancy.ProjectID) {
 // instanceKey is the control record with the cluster's random ID. Backups do not contain it.
 const instanceKey = "instance"
 
-// Instance returns the ID of this cluster, and creates it on first use. The ID in the keys directory cannot serve: a second site and
-// a recreated cluster have the same keys.
+// Instance returns this cluster's ID, which it creates on first use. The keys cannot serve: a second or recreated site shares them.
 func (b Service) Instance(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, jsclient.FailoverTimeout)
 	defer cancel()

@@ -47,7 +47,6 @@ func (b Service) checkReplaceable(ctx context.Context, planner *restoreplan.Plan
 	return err
 }
 
-// incomingStatus returns registry.Restore.Incoming.
 func incomingStatus(move *backup.IncomingMove) *registry.Status {
 	if move == nil {
 		return nil
@@ -120,7 +119,6 @@ func appendTail(ctx context.Context, a *jsclient.Account, tail iter.Seq2[jsclien
 	return a.PublishTogether(ctx, batch)
 }
 
-// DiscardStream deletes a preloaded stream.
 func (b Service) DiscardStream(ctx context.Context, id tenancy.ProjectID, s backup.Stream, _ io.Reader) error {
 	return b.whileRestoring(ctx, id, s, func(a *jsclient.Account) error { return deleteStream(ctx, a, s.Config.Name) })
 }

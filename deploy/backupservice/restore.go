@@ -116,7 +116,6 @@ func (b Service) saveHistory(ctx context.Context, id tenancy.ProjectID, h restor
 	return nil
 }
 
-// withAccount calls f with a connection to the storage of a project.
 func (b Service) withAccount(ctx context.Context, id tenancy.ProjectID, f func(*jsclient.Account) error) error {
 	conn, err := b.Accounts.Connect(ctx, id)
 	if err != nil {

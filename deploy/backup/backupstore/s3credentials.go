@@ -15,13 +15,10 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
-// roleTimeout limits each request for the credentials of a role.
 const roleTimeout = 5 * time.Second
 
-// errNoCredentials explains why a store has denied an unsigned request.
 var errNoCredentials = errors.New("no AWS credentials were found; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, AWS_PROFILE, or the variables of a role")
 
-// credentialSource is one place that can hold AWS credentials.
 type credentialSource struct {
 	name string
 	credentials.Provider
@@ -45,7 +42,7 @@ func newCredentialChain(transport http.RoundTripper) *credentialChain {
 		{"shared credentials file", &sharedFile{}, os.Getenv("AWS_PROFILE") == ""},
 	}}
 	addRole := func(name, endpoint string) {
-		role := &credentials.IAM{Client: &http.Client{Transport: tokenDecoder{transport}, Timeout: roleTimeout, CheckRedirect: noRedirect}, Endpoint: endpoint}
+		role := &credentials.IAM{Client: &http.Client{Transport: tokenDecoder{transport}, Timeout: roleTimeout, CheckRedirect: NoRedirect}, Endpoint: endpoint}
 		c.sources = append(c.sources, credentialSource{name: name, Provider: role})
 	}
 	switch {
@@ -109,10 +106,10 @@ func (s credentialSource) retrieve(cc *credentials.CredContext) (credentials.Val
 // isAbsentProfile reports whether an error means that there is no home directory, no readable shared file, or no default
 // profile in it. The libraries have no error values for the first and the last.
 func isAbsentProfile(err error) bool {
-	_, noCoordinator := os.UserHomeDir()
+	_, noHome := os.UserHomeDir()
 	_, unreadable := errors.AsType[*fs.PathError](err)
-	return unreadable || noCoordinator != nil && err.Error() == noCoordinator.Error() || err.Error() == `section "default" does not exist`
+	return unreadable || noHome != nil && err.Error() == noHome.Error() || err.Error() == `section "default" does not exist`
 }
 
-// noRedirect keeps a client from sending a token to the destination of a redirect.
-func noRedirect(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+// NoRedirect keeps a client from sending a token to the destination of a redirect.
+func NoRedirect(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }

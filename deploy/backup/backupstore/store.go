@@ -31,20 +31,16 @@ type Store interface {
 // MaxSize is the size for a Read of a whole file.
 const MaxSize = 1 << 30
 
-// ErrAbsent means that a store has no such file.
 var ErrAbsent = errors.New("file not found")
 
-// ErrDenied means that an object store has denied access.
 var ErrDenied = errors.New("access denied")
 
-// errCredentialRejected means that an object store does not accept the credentials for a request.
 var errCredentialRejected = errors.New("the store rejected the credentials")
 
 // errInterrupted means that a download has ended early. It says nothing about the file.
 var errInterrupted = errors.New("the download was interrupted")
 
-// NeedsRestart reports whether retries cannot succeed with the credentials that the process read at its start, or with its
-// blocked store.
+// NeedsRestart reports whether retries are futile, because of the credentials that the process read at its start or a blocked store.
 func NeedsRestart(err error) bool {
 	return errors.Is(err, ErrDenied) || errors.Is(err, errNoCredentials) || errors.Is(err, errCredentialRejected) || errors.Is(err, errStuck)
 }

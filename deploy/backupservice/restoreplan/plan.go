@@ -11,7 +11,6 @@ import (
 	"dms/tenancy/registry"
 )
 
-// Planner plans the restore of one project.
 type Planner struct {
 	Request  backup.RestoreRequest
 	History  History           // of the existing project
