@@ -8,14 +8,12 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// assignmentsTimeout is how long a shutdown waits for streams that are still opening. nats-server uses the same
-// timeout.
+// assignmentsTimeout is how long a shutdown waits for streams that are still opening, as in nats-server.
 const assignmentsTimeout = 10 * time.Second
 
-// finishAssignments prepares the server for shutdown. It stops accepting new stream replicas from the cluster, and waits
-// until the accepted streams are open. If a shutdown interrupts the opening of a stream, the stream's Raft group fails to
-// start, and nats-server never closes its Raft log. That log would write to the data directory of the next server in this
-// process. Source: nats-server v2.15.3, server/jetstream_cluster.go, createRaftGroup; server/raft.go, initRaftNode.
+// finishAssignments stops accepting new replicas, and waits until the accepted ones are open. nats-server never closes the Raft log of a
+// stream whose opening a shutdown interrupts, and that log would write to the data directory of the next server in this process.
+// Source: nats-server v2.15.3, server/jetstream_cluster.go, createRaftGroup; server/raft.go, initRaftNode.
 func (m *Server) finishAssignments() {
 	node := m.nodes.Of(metaGroup)
 	if node == nil {

@@ -17,12 +17,9 @@ import (
 // peer's Raft ID, a newline, and one status byte per group.
 const (
 	coalescedSubject = "dms.rollcall"
-	// minCoalescedTimeout is the shortest wait for responses to a coalesced heartbeat (one message for many idle Raft
-	// groups). After a timeout, the leader sends individual heartbeats. These still arrive in time, because nats-server
-	// considers a replica current for 3 s.
+	// After this wait for responses, individual heartbeats still arrive in time: nats-server considers a replica current for 3 s.
 	minCoalescedTimeout = heartbeatGrace
-	// coalescedTimeoutPerGroup is how much each Raft group adds to the wait for responses to a coalesced heartbeat. Falling
-	// back to many individual heartbeats would saturate the CPU and delay later responses too.
+	// Each group extends the wait, because many individual heartbeats would saturate the CPU and delay later responses too.
 	coalescedTimeoutPerGroup = 3 * time.Millisecond
 	maxCoalescedTimeout      = 1500 * time.Millisecond
 
@@ -31,8 +28,7 @@ const (
 	statusNoReplica = '-' // the peer has no replica of the Raft group
 )
 
-// heartbeatCoalescer sends a server's coalesced heartbeats and responds to those of its peers. A coalesced heartbeat is one
-// message that replaces the heartbeats of many idle Raft groups.
+// heartbeatCoalescer sends a server's coalesced heartbeats and responds to those of its peers.
 type heartbeatCoalescer struct {
 	self      string // this server's Raft ID
 	others    func() int
@@ -71,8 +67,7 @@ func (r *heartbeatCoalescer) respond(call string) []byte {
 	return response
 }
 
-// send sends one coalesced heartbeat for idle Raft groups that this server leads. It returns the groups that still need an
-// individual heartbeat.
+// send sends one coalesced heartbeat for idle groups that this server leads. It returns those that still need their own.
 func (r *heartbeatCoalescer) send(ctx context.Context, idle []server.RaftNode) (left []server.RaftNode) {
 	var called []server.RaftNode
 	var positions []string
@@ -98,9 +93,8 @@ func (r *heartbeatCoalescer) send(ctx context.Context, idle []server.RaftNode) (
 	return left
 }
 
-// request broadcasts a coalesced heartbeat, and returns the responses by each peer's Raft ID. A response has one status
-// byte per Raft group. The result is nil unless all connected peers respond: the leader cannot know whether a silent peer
-// needs a heartbeat to join a group.
+// request broadcasts a coalesced heartbeat, and returns the status bytes by Raft ID. It returns nil unless all connected peers respond,
+// because a silent peer may need a heartbeat to join a group.
 func (r *heartbeatCoalescer) request(ctx context.Context, payload []byte, groups int) map[string]string {
 	ctx, cancel := context.WithTimeout(ctx, min(max(minCoalescedTimeout, time.Duration(groups)*coalescedTimeoutPerGroup), maxCoalescedTimeout))
 	defer cancel()
@@ -122,9 +116,7 @@ func (r *heartbeatCoalescer) request(ctx context.Context, payload []byte, groups
 	return all
 }
 
-// currentFollowers returns the peers that have an up-to-date replica of one Raft group. statuses holds the peers'
-// heartbeat responses, and group is an index into each response. ok is false if no peer is up to date, or if any replica
-// needs an individual heartbeat.
+// currentFollowers returns the peers that are current in the group at an index. ok is false if none is, or if any replica differs.
 func currentFollowers(statuses map[string]string, group int) (members []string, ok bool) {
 	for member, of := range statuses {
 		switch of[group] {

@@ -45,8 +45,8 @@ func TestContactIsRecordedOnlyAtTheSameLogPosition(t *testing.T) {
 		"another leader, by a leader":     natspriv.RecordLeaderContact(leader, followers[0], position),
 		"followers of an earlier call":    natspriv.RecordFollowerContact(leader, position+"0", followers),
 		"all followers, of which one is":  natspriv.RecordFollowerContact(leader, position, followers[:1]),
-		"a member that is about to join":  natspriv.RecordFollowerContact(leader, position, append(slices.Clone(followers), raftID("new"))),
-		"a stranger in a follower's seat": natspriv.RecordFollowerContact(leader, position, []string{followers[0], raftID("new")}),
+		"a member that is about to join":  natspriv.RecordFollowerContact(leader, position, append(slices.Clone(followers), PeerID("new"))),
+		"a stranger in a follower's seat": natspriv.RecordFollowerContact(leader, position, []string{followers[0], PeerID("new")}),
 		"followers, by a follower":        natspriv.RecordFollowerContact(follower, position, []string{leader.ID(), followers[0]}),
 	} {
 		if contact {

@@ -20,9 +20,8 @@ const (
 	coldStartFor = 4 * time.Second
 )
 
-// coldStart elects leaders at once when all servers have just started. Each Raft group would otherwise wait 4 to 9 s for a
-// leader that cannot exist. A server that restarts beside running peers must not campaign, because that would depose their
-// leaders. So starting servers announce themselves, and a single silent peer rules out a cold start.
+// coldStart elects leaders at once when all servers have just started; see DESIGN.md, "Starting". Starting servers announce themselves, and
+// a single silent peer rules out a cold start.
 type coldStart struct {
 	size      int // number of configured servers
 	elections failover
@@ -38,8 +37,7 @@ type coldStart struct {
 	won           map[voter]time.Time // when this server won each recent election
 }
 
-// newColdStart returns a coldStart that campaigns in the groups that followers lists. It considers each group only once, so it
-// does not interfere with later leadership transfers.
+// newColdStart considers each group that followers lists only once, so that it does not disturb later leadership transfers.
 func newColdStart(self string, size int, followers func() (map[string]voter, error), voters func(group string) int) *coldStart {
 	listed := make(map[string]bool)
 	c := &coldStart{size: size, voters: voters, won: make(map[voter]time.Time)}
@@ -73,8 +71,7 @@ func (c *coldStart) connect(m *Server) (*nats.Conn, error) {
 	return conn, nil
 }
 
-// poll announces the start and runs the elections. led is true if the cluster has a metadata leader. poll returns false when
-// no work remains.
+// poll announces the start, runs the elections, and reports whether work remains. led means that there is a metadata leader.
 func (c *coldStart) poll(ctx context.Context, now time.Time, peers []route, led bool) bool {
 	deciding := c.decidedAt.IsZero() || now.Sub(c.decidedAt) < announceStartFor
 	if deciding {
@@ -102,11 +99,10 @@ func (c *coldStart) poll(ctx context.Context, now time.Time, peers []route, led 
 }
 
 func (c *coldStart) isAbsent(id string) bool {
-	return id != c.elections.self && !slices.ContainsFunc(c.peers, func(r route) bool { return raftID(r.name) == id })
+	return id != c.elections.self && !slices.ContainsFunc(c.peers, func(r route) bool { return PeerID(r.name) == id })
 }
 
-// allStarting reports whether a majority is connected, and all its servers are starting. It waits one turn for absent servers,
-// so that they also get leaderships.
+// allStarting reports whether a connected majority is starting. It waits one turn for absent servers, so that they lead groups too.
 func (c *coldStart) allStarting(now time.Time, peers []route) bool {
 	silent := slices.ContainsFunc(peers, func(r route) bool {
 		_, announced := c.starting.Load(r.serverID)

@@ -28,7 +28,7 @@ func TestColdStartCampaignsOnlyIfNoPeerCanLead(t *testing.T) {
 	} {
 		t.Run(row.name, func(t *testing.T) {
 			names := []string{"a", "b", "c"}
-			ids := []string{raftID("a"), raftID("b"), raftID("c")}
+			ids := []string{PeerID("a"), PeerID("b"), PeerID("c")}
 			clock = time.Unix(1_000_000_000, 0)
 			begin := clock
 			var groups []*election

@@ -5,19 +5,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 )
 
 // Conn returns an in-process connection to the server. opts must include credentials.
 func (m *Server) Conn(opts ...nats.Option) (*nats.Conn, error) {
-	return dial(provider{m}, opts)
+	return dial(m, opts)
 }
-
-// provider opens in-process connections to one server for as long as that server runs.
-type provider struct{ member *Server }
-
-func (p provider) InProcessConn() (net.Conn, error) { return openInProcess(p.member.server) }
 
 // dial connects through p. The connection reconnects until it is closed.
 func dial(p nats.InProcessConnProvider, opts []nats.Option) (*nats.Conn, error) {
@@ -30,9 +24,8 @@ func dial(p nats.InProcessConnProvider, opts []nats.Option) (*nats.Conn, error) 
 // handshakeWrites is the number of writes that a NATS client makes before it first reads a response.
 const handshakeWrites = 2
 
-// asyncHandshakeConn is the client end of an in-process connection. It writes the handshake in the background, because
-// the pipe is unbuffered: a server that rejects a credential writes its error while the client is still writing. Both
-// would block for ten seconds, and the client would never see the error.
+// asyncHandshakeConn writes a client's handshake in the background. The in-process pipe is unbuffered, and a server that rejects a
+// credential writes while the client still does. Both would block for ten seconds, and the client would never see the error.
 type asyncHandshakeConn struct {
 	net.Conn
 	mu    sync.Mutex
@@ -40,8 +33,8 @@ type asyncHandshakeConn struct {
 	last  chan struct{} // closed when the latest background write has ended
 }
 
-func openInProcess(s *server.Server) (net.Conn, error) {
-	c, err := s.InProcessConn()
+func (m *Server) InProcessConn() (net.Conn, error) {
+	c, err := m.server.InProcessConn()
 	if err != nil {
 		return nil, wrapf(ErrStopped, "%v", err)
 	}

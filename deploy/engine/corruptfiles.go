@@ -15,9 +15,8 @@ import (
 	"slices"
 )
 
-// repair checks the store before startup, and quarantines corrupt files that would block startup and can be rebuilt. Files
-// from a newer nats-server may only appear corrupt, so repair leaves them in place and returns an error. engine is the
-// newest nats-server version that has written to the store.
+// repair quarantines corrupt files that would block startup and can be rebuilt. engine is the newest nats-server that has written to the
+// store. If that is newer than this one, files may only appear corrupt, so repair fails instead.
 func (o Options) repair(engine string) error {
 	later := newer(engine, Version)
 	corrupt, err := o.corruptFiles()
@@ -42,10 +41,9 @@ func (o Options) repair(engine string) error {
 
 // corruptFiles lists the files that would make the server fail to start, or start without some of its data.
 func (o Options) corruptFiles() ([]string, error) {
-	// A corrupt snapshot keeps its Raft group from running, so the server never becomes ready. Without the snapshot,
-	// the Raft log starts empty and is refilled by the leader. The recorded vote is kept.
+	// A corrupt snapshot keeps its Raft group from running. Without it, the leader refills the log, and the vote is kept.
 	snapshots, err := o.invalidFiles(filepath.Join("*", "_js_", "*", "snapshots", "snap.*"), func(path string, text []byte) (bool, error) {
-		return validSnapshot(filepath.Base(filepath.Dir(filepath.Dir(path))), text)
+		return validSnapshot(filepath.Base(filepath.Dir(filepath.Dir(path))), text), nil
 	})
 	if err != nil {
 		return nil, err
@@ -65,8 +63,7 @@ func (o Options) corruptFiles() ([]string, error) {
 	return slices.Concat(snapshots, consumers, indexes), err
 }
 
-// invalidFiles lists the files that match pattern and fail the check. The pattern is relative to the JetStream
-// directory.
+// invalidFiles lists the files that match pattern, relative to the JetStream directory, and fail the check.
 func (o Options) invalidFiles(pattern string, valid func(path string, text []byte) (bool, error)) (bad []string, err error) {
 	all, err := filepath.Glob(filepath.Join(o.storeDir(), "jetstream", pattern))
 	if err != nil {
@@ -217,7 +214,6 @@ func hidesRecords(index string, text []byte) (bool, error) {
 	return bytes.HasSuffix(records, zeros), err
 }
 
-// lastBlock returns the highest number of a block file in dir, or 0 if there is none.
 func lastBlock(dir string) (last uint32, err error) {
 	blocks, err := filepath.Glob(filepath.Join(dir, "*.blk"))
 	for _, path := range blocks {
@@ -229,18 +225,15 @@ func lastBlock(dir string) (last uint32, err error) {
 	return last, err
 }
 
-// cannotOpen matches the line that nats-server logs when it hits a corrupt record while recovering a stream. The server
-// continues without that replica, and never becomes ready.
-// Source: nats-server v2.15.3, server/jetstream_cluster.go, processClusterCreateStream; server/filestore.go,
-// recoverPerMessageState.
+// cannotOpen matches the line for a stream whose recovery hits a corrupt record. The server lacks that replica, and never becomes ready.
+// Source: nats-server v2.15.3, server/jetstream_cluster.go, processClusterCreateStream; server/filestore.go, recoverPerMessageState.
 var cannotOpen = regexp.MustCompile(`^Stream create failed for '(\w+) > ([\w-]+)': .*(malformed or corrupt message|corrupt state file)`)
 
 // corruptStream identifies a replica that failed to open because of a corrupt record.
 type corruptStream struct{ account, stream string }
 
-// reopen recovers streams that failed to open. For each stream, it quarantines the index, requests a check of all files,
-// and restarts the server. The server then verifies each record, as after a crash, and drops corrupt ones. Each stream
-// gets one attempt, because restarts disturb the healthy replicas.
+// reopen recovers streams that failed to open. It restarts the server without their index, so that it verifies each record and drops
+// corrupt ones. Each stream gets one attempt, because restarts disturb the healthy replicas.
 func (s *Supervisor) reopen(ctx context.Context, all <-chan corruptStream) {
 	tried := make(map[corruptStream]bool)
 	for {

@@ -7,26 +7,20 @@ import (
 	"time"
 )
 
-// A partitioned or crashed Raft leader may hold log entries that no other replica has. When it rejoins as a follower, it
-// discards one such entry per catch-up request. The rest of the new leader's response triggers another request. The
-// leader ignores that request because of its subject, so each entry costs a 2 s timeout. Meanwhile the group's quorum
-// depends on the other follower.
-// Source: nats-server v2.15.3, server/raft.go, processAppendEntry and runCatchup.
+// A former leader may hold log entries that no other replica has, and discards one per catch-up request. The rest of the response triggers
+// another request, which the new leader ignores because of its subject. Each entry thus costs a 2 s timeout, during which the quorum
+// depends on the other follower. Source: nats-server v2.15.3, server/raft.go, processAppendEntry and runCatchup.
 
-// divergedLine matches the warning that nats-server logs, at most once a second, when a follower's Raft log has
-// diverged.
+// divergedLine matches the warning that nats-server logs, at most once a second, when a follower's log has diverged.
 var divergedLine = regexp.MustCompile(`^RAFT \[\S+ - (\S+)\] Expected first catchup entry to be a snapshot`)
 
 const (
-	// maxDiverged limits how many Raft groups with a diverged log can be queued for repair. A dropped group is queued again
-	// with the server's next warning.
+	// maxDiverged limits the groups that are queued for repair. The server's next warning queues a dropped one again.
 	maxDiverged   = 1024
 	divergedEvery = 10 * time.Millisecond
-	// initialCatchupTimeout is the first timeout of a Raft follower's request for missing log entries. It doubles until a
-	// response arrives, to allow for a slow leader.
+	// initialCatchupTimeout doubles until a response arrives, to allow for a slow leader.
 	initialCatchupTimeout = 20 * time.Millisecond
-	// divergedFor is how long a Raft follower with a diverged log is monitored after it last discarded an entry. This time
-	// exceeds the heartbeat interval.
+	// divergedFor is how long a follower is monitored after it last discarded an entry.
 	divergedFor = 3 * heartbeatInterval
 )
 
@@ -66,8 +60,7 @@ type divergence struct {
 	timeout time.Duration
 }
 
-// poll retries a timed-out catch-up request, and reports whether the follower still needs monitoring. Monitoring ends once
-// the follower's log grows, because it then matches the Raft leader's log again.
+// poll retries a timed-out catch-up request. It returns false once the follower's log grows, and so matches the leader's again.
 func (d *divergence) poll(now time.Time) bool {
 	view, ok := d.node.view()
 	switch {

@@ -14,29 +14,22 @@ import (
 )
 
 const (
-	// turnFor is how long one replica may campaign for Raft leadership before the next replica takes its turn. No campaign
-	// starts in the final turnPause of a turn, because servers detect a failure at different times, and simultaneous
-	// campaigns can split the vote.
+	// turnFor is how long one replica may campaign before the next. No campaign starts in the final turnPause, because servers detect a
+	// failure at different times, and simultaneous campaigns can split the vote.
 	turnFor   = time.Second
 	turnPause = turnFor / 5
-	// campaignRetry is how long to wait before asking a Raft node again to start an election. A node ignores the request
-	// while it applies or catches up its log.
+	// campaignRetry is the pause before a node is asked again to campaign. It ignores that while it applies or catches up its log.
 	campaignRetry = 100 * time.Millisecond
-	// maxElections limits how many Raft elections a server runs concurrently, so that active Raft groups do not compete with
-	// all others for the disks.
+	// maxElections limits a server's concurrent elections, so that active groups do not compete with all others for the disks.
 	maxElections = 32
-	// maxIdleElections limits the concurrent elections of idle Raft groups while more than maxElections groups are
-	// leaderless. Each election writes to disk several times, which delays active queues.
+	// maxIdleElections applies to idle groups while more than maxElections are leaderless, because their fsyncs delay active queues.
 	maxIdleElections = 8
-	// After a peer fails, this server searches repeatedly for the Raft groups that the peer led. The first search may run
-	// before the peer's last messages are processed. searchEvery is the interval between searches, and searchFor is their
-	// total duration.
+	// The search for a failed peer's groups is repeated, because the first may run before the peer's last messages are processed.
 	searchEvery = time.Second
 	searchFor   = 3 * time.Second
 )
 
-// runFailover detects failed peers, and immediately starts elections in the Raft groups that they led. Each group would
-// otherwise wait for its election timeout of 4 to 9 s.
+// runFailover detects failed peers, and starts elections in their groups at once; see DESIGN.md, "Fast failover".
 func (m *Server) runFailover(ctx context.Context) {
 	nodes := m.nodes
 	if _, err := nodes.followers(); err != nil || nodes.Count() == 0 {
@@ -114,8 +107,7 @@ type failover struct {
 	campaigns    int                         // number of Raft groups in which this server has campaigned during this failover
 }
 
-// poll starts elections in the leaderless Raft groups where it is this server's turn. It returns the groups that this server
-// has won since the last poll.
+// poll campaigns in the leaderless groups where it is this server's turn. It returns those won since the last poll.
 func (s *failover) poll(ctx context.Context, now time.Time, detector *failureDetector, majority, died bool) (won []*leaderlessGroup) {
 	if !majority {
 		s.leaderless, s.lostMajority = nil, s.hadMajority
@@ -177,9 +169,8 @@ func (s *failover) poll(ctx context.Context, now time.Time, detector *failureDet
 	return won
 }
 
-// pollInterval returns the delay until the next check of peers and leaderless Raft groups. It is short around a failure,
-// because recovery takes several polls: to detect the failure, notice a denied vote and send the first heartbeat. With
-// hundreds of elections, faster polling does not help.
+// pollInterval is short around a failure, because it takes several polls to detect it, notice a denied vote and send the first heartbeat.
+// With hundreds of elections, faster polling does not help.
 func (s *failover) pollInterval(now time.Time, detector *failureDetector) time.Duration {
 	if detector.suspecting() || len(s.leaderless) > 0 && !s.backlogged() && now.Sub(s.failedAt) < turnFor {
 		return urgentEvery
@@ -189,8 +180,7 @@ func (s *failover) pollInterval(now time.Time, detector *failureDetector) time.D
 
 func (s *failover) backlogged() bool { return len(s.leaderless) > maxElections }
 
-// isIdle reports whether a Raft group had no writes for idleAfter before its leader failed, and no client has requested its
-// stream since.
+// isIdle reports whether a group had no writes for idleAfter before its leader failed, and no client has requested it since.
 func (s *failover) isIdle(v *leaderlessGroup) bool {
 	return v.group != metaGroup && s.failedAt.Sub(v.lastWrite) > idleAfter && !s.isRequested(v.group)
 }
@@ -199,9 +189,8 @@ func (s *failover) isRequested(group string) bool {
 	return s.requested != nil && s.requested.has(group)
 }
 
-// electionLimit returns the limit on concurrent elections that applies to Raft group v. needed is true while an active
-// group has no leader. Idle groups first wait for active groups, and then hold only a few elections at a time. Both
-// restrictions expire, since an election may never succeed.
+// electionLimit returns the limit on concurrent elections for v. needed means that an active group has no leader. The restrictions on idle
+// groups expire, since an election may never succeed.
 func (s *failover) electionLimit(v *leaderlessGroup, now time.Time, needed bool) int {
 	switch {
 	case !v.idle || !s.backlogged() || now.Sub(s.failedAt) >= searchFor:
@@ -212,8 +201,7 @@ func (s *failover) electionLimit(v *leaderlessGroup, now time.Time, needed bool)
 	return maxIdleElections
 }
 
-// search adds every Raft group that this server does not lead to the failover candidates. poll then removes those with a
-// live leader.
+// search adds every group that this server does not lead. poll then removes those with a live leader.
 func (s *failover) search(ctx context.Context, now time.Time) {
 	s.searched = now
 	groups, err := s.groups()
@@ -231,7 +219,6 @@ func (s *failover) search(ctx context.Context, now time.Time) {
 	}
 }
 
-// leaderlessGroup is the local failover state of a Raft group whose leader has failed.
 type leaderlessGroup struct {
 	group string
 	node  voter
@@ -299,9 +286,8 @@ func rank(group, id string) uint64 {
 	return h.Sum64()
 }
 
-// isTurn reports whether this server should start an election in the Raft group now. The first candidate campaigns
-// immediately, and the others follow one turn (turnFor) apart while the term is unchanged. Once an election has begun, all
-// wait one turn for its result.
+// isTurn reports whether this server should campaign now. The first candidate does so at once, and the others one turn apart while the term
+// is unchanged. Once an election has begun, all wait one turn for its result.
 func (v *leaderlessGroup) isTurn(self string, now time.Time) bool {
 	if !v.seen || 2*len(v.candidates) <= len(v.peers) || !slices.Contains(v.candidates, self) {
 		return false
@@ -317,8 +303,7 @@ func (v *leaderlessGroup) isTurn(self string, now time.Time) bool {
 	return v.candidates[turn%len(v.candidates)] == self
 }
 
-// denied reports whether this Raft node has denied its vote to a candidate with a shorter log. The node should then start an
-// election itself.
+// denied reports whether this node has denied its vote to a candidate with a shorter log, and should campaign itself.
 func (v raftView) denied() bool {
 	return v.role == server.Follower && v.leader == "" && v.vote == "" && v.term > 0
 }
@@ -326,8 +311,7 @@ func (v raftView) denied() bool {
 // denied is raftView.denied, but ignores a vote that was not cast before a cold start.
 func (v *leaderlessGroup) denied() bool { return !v.cold && v.raftView.denied() }
 
-// compare orders Raft groups by election priority: groups in which this node denied a vote, JetStream's metadata group,
-// active groups, idle groups. Within a class, the most recently written group comes first.
+// compare orders groups by election priority, and then the most recently written first.
 func (v *leaderlessGroup) compare(other *leaderlessGroup) int {
 	first := func(v *leaderlessGroup) int {
 		switch {

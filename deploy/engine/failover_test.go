@@ -151,7 +151,7 @@ func TestFailoverElectsALeaderInEveryGroup(t *testing.T) {
 				return time.Duration(rapid.IntRange(1, 30).Draw(t, "delay")) * time.Millisecond
 			}}
 			peers := rapid.Permutation(names[1:]).Draw(t, "peers")[:2]
-			ids := []string{raftID("a"), raftID(peers[0]), raftID(peers[1])}
+			ids := []string{PeerID("a"), PeerID(peers[0]), PeerID(peers[1])}
 			for _, id := range ids[1:] {
 				b := &fakeVoter{id: id, log: rapid.IntRange(7, 8).Draw(t, "log"), raftView: raftView{term: 3, leader: ids[0], vote: ids[0], peers: ids}}
 				if rapid.IntRange(0, 5).Draw(t, "behind") == 0 {
@@ -171,7 +171,7 @@ func TestFailoverElectsALeaderInEveryGroup(t *testing.T) {
 		earlier := rapid.IntRange(1, 3*len(names)).Draw(t, "earlier")
 		var members []*member
 		for _, name := range names[1:] {
-			id := raftID(name)
+			id := PeerID(name)
 			members = append(members, &member{
 				detector: failureDetector{size: len(names)},
 				next:     clock.Add(time.Duration(rapid.IntRange(0, 49).Draw(t, "phase")) * time.Millisecond),
@@ -238,7 +238,7 @@ func TestFailoverElectsALeaderInEveryGroup(t *testing.T) {
 
 // The meta group campaigns first, then the most recently written groups, up to the concurrency limit.
 func TestBusyGroupsHaveANewLeaderFirst(t *testing.T) {
-	self, other, dead := raftID("b"), raftID("c"), raftID("a")
+	self, other, dead := PeerID("b"), PeerID("c"), PeerID("a")
 	now := time.Now()
 	all := make(map[string]voter)
 	add := func(group string, wrote time.Duration) {
@@ -291,7 +291,7 @@ func TestBusyGroupsHaveANewLeaderFirst(t *testing.T) {
 }
 
 func TestIdleGroupsYieldToActiveOnesDuringFailover(t *testing.T) {
-	self, other, dead := raftID("b"), raftID("c"), raftID("a")
+	self, other, dead := PeerID("b"), PeerID("c"), PeerID("a")
 	detector := failureDetector{size: 3}
 	clock = warmUp(&detector, time.Now(), []route{{"a", "a"}, {"c", "c"}})
 	all := make(map[string]voter)
@@ -330,7 +330,7 @@ func TestIdleGroupsYieldToActiveOnesDuringFailover(t *testing.T) {
 
 // Failover must not start an election in a group whose leader is alive.
 func TestNoCampaignAgainstALiveLeader(t *testing.T) {
-	a, b, c := raftID("a"), raftID("b"), raftID("c")
+	a, b, c := PeerID("a"), PeerID("b"), PeerID("c")
 	for name, row := range map[string]struct {
 		view raftView
 		back string // server ID with which the failed peer reconnects; empty if it stays down
@@ -372,7 +372,7 @@ func TestNoCampaignAgainstALiveLeader(t *testing.T) {
 // Groups that lost their leaders with the majority elect new ones soon after it returns. A newly started server does
 // not campaign, because its peers already lead.
 func TestRegainedMajorityTriggersElections(t *testing.T) {
-	self, other, dead := raftID("b"), raftID("c"), raftID("a")
+	self, other, dead := PeerID("b"), PeerID("c"), PeerID("a")
 	for _, started := range []bool{false, true} {
 		node := &fakeVoter{id: self, raftView: raftView{term: 5, role: server.Candidate, vote: self, peers: []string{dead, self, other}}}
 		detector := failureDetector{size: 3}

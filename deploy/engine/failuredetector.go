@@ -3,34 +3,23 @@ package engine
 import "time"
 
 const (
-	// routesEvery is the interval at which a server checks its connections (NATS routes) to peers, to detect failures.
+	// Routes are polled every routesEvery, or every urgentEvery while a peer is suspected and during the first elections.
 	routesEvery = 50 * time.Millisecond
-	// urgentEvery is the shortened interval between checks of peer connections while a peer is suspected to be down, and
-	// during the first elections afterwards.
 	urgentEvery = 15 * time.Millisecond
-	// downAfterPolls is the number of consecutive failure-detector polls without a connection after which a peer counts as
-	// down. Polls are counted instead of time, because this process may have been paused.
+	// A peer is down after downAfterPolls without a route. Polls are counted instead of time, because this process may be paused.
 	downAfterPolls = 3
-	// restartedPolls is the number of failure-detector polls for which a peer counts as down if it restarted before its
-	// absence was detected. The peer cannot regain Raft leadership that soon.
+	// A peer that restarts before its absence is detected counts as down for restartedPolls. It cannot lead again that soon.
 	restartedPolls = 5
-	// maxPollGap is the longest pause between polls that the failure detector tolerates. During a longer pause, peers may
-	// have closed their connections. They reconnect one by one, so the detector then suspects no peer for reconnectGrace.
+	// In a pause above maxPollGap, peers may close their routes. Those return one by one, so none is suspected for reconnectGrace.
 	maxPollGap     = maxMissedPings * routePingInterval
 	reconnectGrace = 2 * time.Second
 
-	// routePingInterval is the interval between pings on a route (a connection between two servers). If two pings are
-	// unanswered when the third is due, the route closes. A hung or partitioned peer thus loses its route within 2.7 s.
-	// nats-server's defaults are 30 s and two pings.
+	// A route closes if two pings are unanswered when the third is due, so within 2.7 s. nats-server's defaults are 30 s and two.
 	routePingInterval = 900 * time.Millisecond
 	maxMissedPings    = 2
 )
 
-// failureDetector detects failed peers by their missing routes (server-to-server connections). The kernel closes the routes
-// of a crashed peer, and ping timeouts close those of a hung one.
-//
-// Only a server that is connected to a majority suspects its peers. A partitioned server suspects none, even while its
-// routes reconnect one by one.
+// failureDetector detects failed peers by their missing routes; see DESIGN.md, "Detection".
 type failureDetector struct {
 	size       int // number of servers in the cluster
 	polledAt   time.Time
@@ -42,8 +31,7 @@ type peerState struct {
 	name     string
 	serverID string // the peer's server ID, which changes with each start
 	missed   int    // consecutive polls without a connection to the peer
-	// previousID is the server ID that the peer had before a quick restart. downPolls is the number of further polls for
-	// which the restarted peer counts as down.
+	// After a quick restart, the peer counts as down with its previousID for another downPolls.
 	previousID string
 	downPolls  int
 }
@@ -51,8 +39,7 @@ type peerState struct {
 // route identifies a connected peer by its name and its server ID, which changes with each start.
 type route struct{ name, serverID string }
 
-// poll updates the detector with the current routes, one per peer. It returns the names of newly failed peers, and
-// whether this server has been connected to a majority for reconnectGrace.
+// poll takes one route per peer. It returns the newly failed peers, and whether a majority has been connected for reconnectGrace.
 func (n *failureDetector) poll(now time.Time, routes []route) (died []string, majority bool) {
 	paused := now.Sub(n.polledAt) > maxPollGap
 	n.polledAt = now
@@ -65,7 +52,7 @@ func (n *failureDetector) poll(now time.Time, routes []route) (died []string, ma
 	}
 	seen := make(map[string]bool)
 	for _, r := range routes {
-		id := raftID(r.name)
+		id := PeerID(r.name)
 		seen[id] = true
 		b := n.known[id]
 		if b == nil {
@@ -103,7 +90,6 @@ func (n *failureDetector) suspecting() bool {
 	return false
 }
 
-// disconnected returns the number of known peers that currently have no connection to this server.
 func (n *failureDetector) disconnected() (count int) {
 	for _, b := range n.known {
 		if b.missed > 0 {
@@ -113,8 +99,7 @@ func (n *failureDetector) disconnected() (count int) {
 	return count
 }
 
-// dead reports whether a peer counts as down. It also returns the peer's server ID, which changes with each start: the ID at
-// the time of the failure if the peer is down, and the current ID otherwise.
+// dead reports whether a peer counts as down. serverID is the one that it had when it failed, or else its current one.
 func (n *failureDetector) dead(id string) (serverID string, dead bool) {
 	b := n.known[id]
 	switch {

@@ -60,7 +60,7 @@ func TestPeerWithoutRoutesIsDetectedAsDown(t *testing.T) {
 				}
 			}
 			for _, member := range []string{"b", "c"} {
-				if _, dead := n.dead(raftID(member)); dead != slices.Contains(row.dead, member) {
+				if _, dead := n.dead(PeerID(member)); dead != slices.Contains(row.dead, member) {
 					t.Errorf("%s is dead in the end: %t", member, dead)
 				}
 			}

@@ -10,9 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// checkFileSystem warns unless fsync of a new file is known to persist its directory entry. The server relies on that: it
-// syncs a new message file at once, but the file's directory only at the interval syncStores. Source: nats-server v2.15.3,
-// server/filestore.go, newMsgBlockForWrite and syncBlocks.
+// checkFileSystem warns unless fsync of a new file is known to persist its directory entry; see WORKAROUNDS.md, "File systems".
+// Source: nats-server v2.15.3, server/filestore.go, newMsgBlockForWrite and syncBlocks.
 func (o Options) checkFileSystem() {
 	var s unix.Statfs_t
 	if unix.Statfs(o.Dir, &s) != nil {
@@ -33,11 +32,9 @@ const (
 	flagDirSync = 0x10000 // directory changes return when they are on disk
 )
 
-// enableSyncWrites makes writes to dir and its new files synchronous, like chattr +S +D. nats-server does not fsync the
-// account files that it stores there. An error means that the file system lacks this feature.
+// enableSyncWrites makes writes to dir and its new files synchronous, like chattr +S +D, if the file system supports that.
 func enableSyncWrites(dir string) error {
-	// Some file systems support only flagSync. That suffices for new files, whose directory entries are synced with
-	// them; flagDirSync also covers removals.
+	// Some file systems support only flagSync, which suffices for new files. flagDirSync also covers removals.
 	err := setFlags(dir, flagSync|flagDirSync)
 	if err != nil {
 		err = setFlags(dir, flagSync)

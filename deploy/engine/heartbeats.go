@@ -16,21 +16,17 @@ import (
 const (
 	// heartbeatInterval is nats-server's own Raft heartbeat interval.
 	heartbeatInterval = time.Second
-	// heartbeatGrace is the allowed delay of this package's batched Raft heartbeats. After a longer delay, nats-server
-	// sends its own heartbeat.
+	// heartbeatGrace is how late a batched heartbeat may be before nats-server sends its own.
 	heartbeatGrace = heartbeatInterval / 5
-	// maxHeartbeatBatch limits the number of Raft heartbeats that are sent in one burst, so that other work does not wait
-	// for the CPU.
+	// maxHeartbeatBatch limits one burst of heartbeats, so that other work does not wait for the CPU.
 	maxHeartbeatBatch = 200
-	// A Raft group is idle once it has had no writes for idleAfter. If a server leads more than manyLed groups, the idle
-	// ones get heartbeats at half the rate. nats-server tolerates that, because its own timer also skips some heartbeats.
-	// As a cost, a follower takes longer to notice that it missed a new group or an entry.
+	// If a server leads more than manyLed groups, those without writes for idleAfter get heartbeats at half the rate. nats-server tolerates
+	// that, as its own timer also skips some, but a follower takes longer to notice a missed group or entry.
 	manyLed   = 50
 	idleAfter = 10 * time.Second
 )
 
-// batchHeartbeats sends the heartbeats of the idle Raft groups that this server leads in batches, which share system
-// calls and wakeups. nats-server would send each one separately, and resumes doing so if this loop ends.
+// batchHeartbeats sends heartbeats in batches, which share system calls and wakeups. If it ends, nats-server sends its own again.
 func (m *Server) batchHeartbeats(ctx context.Context, system *nats.Conn) error {
 	coalescer, err := m.startCoalescer(system)
 	if err != nil {
@@ -48,8 +44,7 @@ func (m *Server) batchHeartbeats(ctx context.Context, system *nats.Conn) error {
 	return nil
 }
 
-// heartbeatRound sends one combined heartbeat for the long-idle Raft groups in led, and spreads the other groups' heartbeats
-// over half of heartbeatInterval.
+// heartbeatRound coalesces the heartbeats of long-idle groups, and spreads the others over half of heartbeatInterval.
 func heartbeatRound(ctx context.Context, led []server.RaftNode, coalesce func(context.Context, []server.RaftNode) (left []server.RaftNode)) {
 	var due, idle []server.RaftNode
 	for _, n := range led {
@@ -76,10 +71,8 @@ func sendHeartbeats(ctx context.Context, due []server.RaftNode) {
 	}
 }
 
-// holdHeartbeat suppresses nats-server's own heartbeat for a Raft group. The suppression ends when this package's next
-// batch of heartbeats is overdue. If held is true, the caller must send the heartbeat. held is false if the Raft node is
-// locked, or has recently sent a write or heartbeat. If the many flag is set and the group has long been idle, the
-// suppression lasts two intervals and idle is true.
+// holdHeartbeat suppresses nats-server's own heartbeat until the next batch is overdue. If held, the caller must send one. A node that is
+// locked or has just sent something is not held. With many, a long-idle group is held for two intervals, and idle is true.
 func holdHeartbeat(n server.RaftNode, now time.Time, many bool) (held, idle bool) {
 	active := now.Add(heartbeatGrace)
 	if idle = many && now.Sub(natspriv.LastAppend(n, now)) > idleAfter; idle {
@@ -89,14 +82,11 @@ func holdHeartbeat(n server.RaftNode, now time.Time, many bool) (held, idle bool
 	return held, held && idle
 }
 
-// A Raft follower notices that it lags only when the leader sends another entry. The follower then fetches the missing
-// entries. They count towards a quorum only after it confirms one more entry. If the other follower has failed, writers
-// are blocked and the leader has no entry to send. Both steps would then wait a second for a heartbeat, so quorumWatch
-// sends extra ones.
+// A follower notices that it lags only when the leader sends another entry, and the entries that it then fetches count towards a quorum
+// only after one more. If the other follower has failed, writers are blocked, so each step would wait a second for a heartbeat.
 // Source: nats-server v2.15.3, server/raft.go, processAppendEntry.
 
-// quorumWatch sends extra heartbeats after a peer failure, from local Raft leaders whose log entries are waiting for a
-// quorum.
+// quorumWatch sends extra heartbeats after a peer failure, from local leaders whose entries wait for a quorum.
 type quorumWatch struct {
 	groups   func() (map[string]voter, error) // lists the Raft groups that this server leads
 	failedAt time.Time
@@ -105,8 +95,7 @@ type quorumWatch struct {
 	waits    map[string]uint64 // first uncommitted log index at the last poll, by Raft group
 }
 
-// quorumFor is how long Raft leaders send extra heartbeats after a peer failure. It covers the 2 s after which a follower
-// requests lost entries again.
+// quorumFor is how long extra heartbeats are sent. It covers the 2 s after which a follower requests lost entries again.
 const quorumFor = 5 * time.Second
 
 func (q *quorumWatch) poll(now time.Time, died bool) {

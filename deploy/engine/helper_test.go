@@ -33,7 +33,7 @@ func start(t *testing.T) *LocalCluster {
 
 func startIn(t *testing.T, dir string, set *keyring.Set) *LocalCluster {
 	t.Helper()
-	cluster, err := StartThree(LocalClusterOptions{Dir: dir, Keys: set, MaxStore: 1 << 30})
+	cluster, err := StartThree(Options{Dir: dir, Keys: set, MaxStore: 1 << 30})
 	if err != nil {
 		t.Fatalf("start: %v", err)
 	}

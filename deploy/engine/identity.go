@@ -23,18 +23,14 @@ import (
 
 const identityFile = "member.json"
 
-// identity is the content of member.json, which ties a data directory to one server. If a server started on another's
-// data, the cluster would count one store as two replicas.
+// identity is the content of member.json, which ties a data directory to one server; see DESIGN.md, "The data directory".
 type identity struct {
 	Cluster string `json:"cluster"`
 	Name    string `json:"name"`
-	// Encrypted is true if the data is encrypted at rest. It is fixed for the lifetime of the directory. A server with a key
-	// would mix encrypted and plain files, and a server without one would discard encrypted files as corrupt.
+	// Encrypted and Key, the ID of the encryption key, are fixed for the lifetime of the directory.
 	Encrypted bool `json:"encrypted,omitempty"`
-	// Key is the ID of the directory's encryption key. It never changes; see DESIGN.md.
-	Key byte `json:"key,omitempty"`
-	// Format is the data format version, and Engine the newest nats-server version that has written to the directory. A
-	// missing format means 1.
+	Key       byte `json:"key,omitempty"`
+	// Format is the data format, 1 if missing. Engine is the newest nats-server version that has written to the directory.
 	Format int    `json:"format,omitempty"`
 	Engine string `json:"engine,omitempty"`
 
@@ -47,21 +43,22 @@ func (have *identity) UnmarshalJSON(b []byte) error { return stored.Read(b, (*pl
 
 func (have identity) MarshalJSON() ([]byte, error) { return stored.Write(plainIdentity(have)) }
 
-// claim verifies the identity file of dir, or creates it if dir is empty. It returns the stored identity, which may
-// name an older encryption key.
+// claim verifies the identity file, or creates it if dir is empty. The result may name an older encryption key.
 func (want identity) claim(dir string) (have identity, err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return have, fmt.Errorf("create data directory: %w", err)
 	}
 	have, err = want.match(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return want, want.create(dir)
+		if err := checkEmpty(dir); err != nil {
+			return want, err
+		}
+		return want, want.write(dir)
 	}
 	return have, err
 }
 
-// match reads the identity file of dir and checks it against want. If the file is missing, the error wraps
-// fs.ErrNotExist.
+// match checks the identity file of dir against want. If the file is missing, the error wraps fs.ErrNotExist.
 func (want identity) match(dir string) (have identity, err error) {
 	path := filepath.Join(dir, identityFile)
 	data, err := os.ReadFile(path)
@@ -100,21 +97,13 @@ func (have identity) storeKey(dir string, all []seal.Key) (string, error) {
 	return "", wrapf(ErrEncrypted, "%s is encrypted with key %d, which is missing from the keys directory", dir, have.Key)
 }
 
-func (want identity) create(dir string) error {
-	if err := checkEmpty(dir); err != nil {
-		return err
-	}
-	return want.write(dir)
-}
-
 func checkEmpty(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return fmt.Errorf("list data directory: %w", err)
 	}
 	for _, e := range entries {
-		// Ignore a temporary file left by a crash, a new file system's lost+found, and the files of the disk monitor,
-		// which starts first.
+		// A crash can leave the temporary file, and the disk monitor starts first.
 		if e.Name() != identityFile+".new" && e.Name() != "lost+found" && !disk.OwnsFile(e.Name()) {
 			return wrapf(ErrForeignData, "%s is not empty and has no member.json", dir)
 		}
@@ -133,9 +122,8 @@ func (want identity) write(dir string) error {
 	return nil
 }
 
-// budget returns the storage limit for streams in bytes: MaxStore, or else this server's share of 65% of the disk. The
-// rest of the disk holds Raft logs and snapshots, which nats-server does not count. It also provides spare space, because
-// full disks stop the cluster.
+// budget returns the storage limit for streams in bytes: MaxStore, or else this server's share of 65% of the disk. The rest is for Raft
+// logs and snapshots, and spare, because full disks stop the cluster.
 func (o Options) budget() (int64, error) {
 	least, budget := cmp.Or(o.MinStore, defaultMinStore), o.MaxStore
 	if budget == 0 {
@@ -155,8 +143,7 @@ func share(disk int64, members int) int64 {
 	return disk / 100 * 65 / int64(max(members, 1))
 }
 
-// Preflight checks a server's data directory and storage limit as Start would, and returns the limit in bytes. It changes
-// nothing, and is safe while the server runs.
+// Preflight runs Start's checks of the data directory, and returns the storage limit in bytes. It is safe while the server runs.
 func Preflight(o Options) (limit int64, err error) {
 	all := o.Keys.Store()
 	have, err := identity{Cluster: o.Keys.ClusterID().String(), Name: o.Name, Encrypted: o.Encrypted}.match(o.Dir)
@@ -171,19 +158,15 @@ func Preflight(o Options) (limit int64, err error) {
 	return o.budget()
 }
 
-// Format is the newest format version of a data directory that this build can read. The cluster's metadata has its own
-// format version, which is raised only when no node runs an older build. Package upgrade lists the metadata versions that
-// this build can read.
+// Format is the newest format of a data directory that this build reads. Package upgrade has that of the cluster's metadata.
 const Format = 3
 
-// Version is the version of the embedded nats-server.
 const Version = server.VERSION
 
 // newer reports whether nats-server version a is later than b. The empty version precedes all others.
 func newer(a, b string) bool { return semver.Compare("v"+a, "v"+b) > 0 }
 
-// checkVersion returns ErrNewerData if the directory has a newer data format, or was written by a newer major version
-// of nats-server.
+// checkVersion returns ErrNewerData for a newer data format, or a newer major version of nats-server.
 func (have identity) checkVersion(dir string) error {
 	if have.Format > Format {
 		return wrapf(ErrNewerData, "%s has data format %d, but this version supports up to %d; run the version that wrote it, or a newer one. Nothing was changed", dir, have.Format, Format)
@@ -194,8 +177,7 @@ func (have identity) checkVersion(dir string) error {
 	return nil
 }
 
-// recordVersion stores the data format and the nats-server version in the directory's identity file. It never lowers
-// either.
+// recordVersion raises the data format and the nats-server version in the identity file.
 func (have identity) recordVersion(dir string, log *slog.Logger) identity {
 	next := have
 	next.Format = max(have.Format, 1)

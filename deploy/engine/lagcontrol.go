@@ -11,8 +11,7 @@ import (
 )
 
 const (
-	// A follower is lagging when it lacks at least minLagEntries log entries, and the oldest of them is coalesceAbove old.
-	// Fewer entries are the writes in progress.
+	// A follower lags if it lacks minLagEntries, the oldest of them for coalesceAbove. Fewer entries are the writes in progress.
 	minLagEntries = 3
 	coalesceAbove = 200 * time.Millisecond
 	// maxCoalescePeriod is the longest delay that gathering adds to a write. All periods are this one, halved several times,
@@ -39,7 +38,6 @@ type followerPosition struct {
 	catchingUp bool   // it fetches missed entries, and does not count towards a quorum
 }
 
-// logMark records that the leader's log had reached an index at a time.
 type logMark struct {
 	at    time.Time
 	index uint64
@@ -62,8 +60,7 @@ func (f *followerLag) lagging() bool { return f.backlog >= minLagEntries && f.ag
 // behind reports whether the follower would delay a failover.
 func (f *followerLag) behind() bool { return f.lagging() || f.catchingUp && f.backlog > 0 }
 
-// lagControl measures the lag of one Raft group's followers, and chooses the period at which nodes release their writes. It
-// does no I/O.
+// lagControl measures the lag of one group's followers, and chooses the period at which nodes release their writes. It does no I/O.
 type lagControl struct {
 	followers map[string]*followerLag // by Raft ID
 	period    time.Duration           // 0 unless writes are gathered
@@ -74,8 +71,7 @@ type lagControl struct {
 	entryTime time.Duration // the follower's time per entry when the period was last raised
 }
 
-// observe takes the leader's last index and the positions of the followers that respond. It reports whether a decision
-// window has ended, and with it the period may have changed.
+// observe takes the leader's last index and the followers that respond. It reports whether a decision window has ended.
 func (c *lagControl) observe(now time.Time, index uint64, positions map[string]followerPosition) (decided bool) {
 	if len(c.marks) == 0 || c.marks[len(c.marks)-1].index < index {
 		c.marks = append(c.marks, logMark{now, index})
@@ -195,8 +191,7 @@ const (
 	coalesceSubject = "dms.lag.gather"
 	// positionPrefix is followed by a follower's Raft ID. The request is a Raft group, and the response its last index.
 	positionPrefix = "dms.lag.position."
-	// behindSubject asks all servers about one. The request is its Raft ID. Each response is the number of Raft groups in
-	// which it is behind.
+	// behindSubject asks all servers in how many Raft groups one of them is behind. The request is its Raft ID.
 	behindSubject = "dms.lag.behind"
 
 	lagResponseTimeout = 300 * time.Millisecond

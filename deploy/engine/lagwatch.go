@@ -28,8 +28,7 @@ const (
 	maxFollowerSilence = 3 * time.Second
 )
 
-// lagWatch measures the lag of the followers of this server's Raft groups, and has all nodes gather their writes to a stream
-// whose follower falls behind.
+// lagWatch measures the lag of followers, and has all nodes coalesce their writes to a stream whose follower falls behind.
 type lagWatch struct {
 	member  *Server
 	conn    *nats.Conn
@@ -39,7 +38,6 @@ type lagWatch struct {
 	asked   sync.Map     // set of the Raft groups for which a leader's request about this server's position is being handled
 }
 
-// watchLag runs the lagWatch until ctx ends.
 func (m *Server) watchLag(ctx context.Context, system *nats.Conn) error {
 	w := &lagWatch{member: m, conn: system}
 	w.names.list = func() ([]replica, error) { return m.replicas(server.JSzOptions{Accounts: true, RaftGroups: true}) }
@@ -105,7 +103,6 @@ func followerPositions(node server.RaftNode) (index uint64, positions map[string
 	return index, positions
 }
 
-// measuredLag is the latest measurement of one follower.
 type measuredLag struct {
 	age    time.Duration
 	behind bool

@@ -13,27 +13,22 @@ import (
 )
 
 const (
-	// transferTimeout is how long a stopping server waits for its Raft groups to get new leaders. nats-server itself
-	// waits one second, whatever the result. A group that is left without a leader needs an election, which takes 4 to
-	// 9 s.
+	// transferTimeout is how long a stopping server waits for new leaders. nats-server waits one second, whatever the result.
 	transferTimeout = busyAfter + 4*time.Second
 	// The pause between polls of a leadership transfer is four times the duration of a poll, within these bounds.
 	minTransferPause = 5 * time.Millisecond
 	maxTransferPause = 50 * time.Millisecond
-	// busyAfter is how long a leadership transfer waits for a Raft group's writes to pause. After that time, the transfer
-	// proceeds anyway. The group's log must stay unchanged for 1/quietShare of the remaining wait, initially 100 ms, to
-	// count as paused. The server keeps serving meanwhile.
+	// busyAfter is how long a transfer waits for a group's writes to pause, while the server keeps serving. A pause must last for
+	// 1/quietShare of the remaining wait, initially 100 ms.
 	busyAfter  = 5 * time.Second
 	quietShare = 50
 
-	// Leadership is transferred in batches, because concurrent transfers slow each other down. A batch has at least
-	// minTransferBatch groups, and grows so that maxTransferBatches batches cover all groups.
+	// Concurrent transfers slow each other down. A batch has at least minTransferBatch groups, and grows to fit maxTransferBatches.
 	minTransferBatch   = 4
 	maxTransferBatches = 20
 )
 
-// HandOver transfers this server's leadership of all streams and consumers to its peers, and waits several seconds for the
-// new leaders. This server may be elected again later.
+// HandOver transfers all leaderships of streams and consumers, and waits for the new leaders. This server may be elected again.
 func (m *Server) HandOver(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, transferTimeout)
 	defer cancel()
@@ -54,13 +49,11 @@ func (m *Server) HandOver(ctx context.Context) error {
 	}
 }
 
-// raftGroup is the Raft group of a replicated stream or consumer.
 type raftGroup struct {
 	name     string
 	stepDown func() error
 }
 
-// leaderTransfer tracks the transfer of a server's stream and consumer leaderships to its peers.
 type leaderTransfer struct {
 	member      *Server
 	all         map[string][]raftGroup // the local Raft groups, by account
@@ -69,14 +62,12 @@ type leaderTransfer struct {
 	busyFrom    time.Time
 }
 
-// logEnd records the last index of a Raft log, and when that index was first observed.
 type logEnd struct {
 	index uint64
 	since time.Time
 }
 
-// poll gives up this server's leadership in the next batch of Raft groups. It returns the number of groups that still lack a
-// new leader.
+// poll steps down in the next batch of groups. It returns how many still lack a new leader.
 func (h *leaderTransfer) poll() (left int, err error) {
 	var ready []raftGroup
 	own, inProgress := 0, 0 // groups that this server still leads, and transfers in progress
@@ -114,10 +105,9 @@ func (h *leaderTransfer) stepDown(g raftGroup) {
 	}
 }
 
-// shouldTransfer records the Raft group's last log index, and reports whether to give up its leadership now: either the log
-// is idle and fully replicated, or the wait for that has expired. The successor tries to campaign after 10 ms, and then
-// every 100 ms until it has applied the log. Source: nats-server v2.15.3, server/raft.go, xferCampaign and
-// switchToCandidate.
+// shouldTransfer reports whether the group's log is idle and fully replicated, or the wait for that has expired. The successor tries to
+// campaign after 10 ms, and then every 100 ms until it has applied the log.
+// Source: nats-server v2.15.3, server/raft.go, xferCampaign and switchToCandidate.
 func (h *leaderTransfer) shouldTransfer(group string, state server.RaftzGroup, now time.Time) bool {
 	left := h.busyFrom.Sub(now)
 	if left <= 0 {

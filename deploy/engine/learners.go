@@ -16,17 +16,14 @@ import (
 // still empty. Source: nats-server v2.15.3, server/jetstream_cluster.go, selectPeerToAdd; server/raft.go, trackPeer.
 
 const (
-	// moveSubject is the subject on which a stream leader reports the progress of a replica move. Every leader, even a newly
-	// elected one, reports before it adds the new, not yet voting replica (the learner).
+	// moveSubject carries the progress of a replica move. Every leader, even a new one, reports before it adds the learner.
 	moveSubject = "$SYS.JSC.STREAM.ASSIGNMENT.RECONCILE"
-	// learnersEvery is how often this package refreshes the last-contact time of a silent learner (a new, non-voting Raft
-	// replica). nats-server expires that time after 3 s.
+	// learnersEvery is how often a silent learner's last-contact time is refreshed. nats-server expires it after 3 s.
 	learnersEvery = time.Second
 	noLearners    = "cannot track Raft learners; a moving queue may briefly have only two replicas"
 )
 
-// awaitLearners makes the local stream leaders treat servers outside their Raft groups as lagging learners (replicas that do
-// not count towards a quorum), until those servers report their progress.
+// awaitLearners makes local stream leaders treat servers outside their groups as lagging learners, until those report progress.
 func (m *Server) awaitLearners(ctx context.Context, system *nats.Conn) error {
 	var warned sync.Once
 	moves := make(chan struct{}, 1)
@@ -49,7 +46,7 @@ func (m *Server) awaitLearners(ctx context.Context, system *nats.Conn) error {
 		}
 		var others []string
 		for _, r := range routes.members(time.Now()) {
-			others = append(others, raftID(r.name))
+			others = append(others, PeerID(r.name))
 		}
 		for _, node := range m.nodes.Led() {
 			if node.Group() == metaGroup {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"net"
 	"path/filepath"
@@ -12,32 +11,12 @@ import (
 	"strconv"
 	"sync"
 
-	"dms/deploy/keyring"
-
 	"github.com/nats-io/nats.go"
 )
 
-// LocalClusterOptions configures three embedded NATS servers in one process.
-type LocalClusterOptions struct {
-	Dir       string // parent of the servers' data directories
-	Keys      *keyring.Set
-	MaxStore  int64                                        // storage limit per server in bytes; 0 means a third of 65% of the disk
-	MinStore  int64                                        // smallest acceptable storage limit in bytes; 0 means 256 MiB
-	MaxAssets int                                          // limit on replicated streams and consumers per server; 0 means 2000
-	Accounts  func(bytes int64) (map[string]string, error) // returns the JWTs of built-in accounts; see Options.Accounts
-
-	Encrypted bool                     // enables encryption at rest; see Options.Encrypted
-	Prepare   func(string, bool) error // runs before each server starts; see Options.Prepare
-	Log       *slog.Logger
-
-	CatchUpWindow            int64 // limit on bytes in flight to lagging replicas; 0 means 64 MiB
-	DisableRaftOptimizations bool  // turns off fast failover and similar features; see Options
-}
-
-// LocalCluster is a three-server cluster in one process, connected over loopback. Each start picks new ports, since
-// stored data identifies servers only by name.
+// LocalCluster is a three-server cluster in one process, connected over loopback. Each start picks new ports.
 type LocalCluster struct {
-	opts   LocalClusterOptions
+	opts   Options
 	failed chan error
 
 	mu      sync.Mutex
@@ -48,8 +27,9 @@ type LocalCluster struct {
 // portAttempts limits the startup attempts when other programs take the chosen ports.
 const portAttempts = 8
 
-// StartThree starts three servers in this process, and returns when all are listening.
-func StartThree(o LocalClusterOptions) (*LocalCluster, error) {
+// StartThree starts three servers in this process, and returns when all are listening. o.Dir is the parent of their directories.
+// The options must not name a server, its addresses or its peers.
+func StartThree(o Options) (*LocalCluster, error) {
 	c := &LocalCluster{opts: o}
 	if err := c.startAll(func(i int, o Options) (err error) { c.members[i], err = Start(o); return err }, c.Abort); err != nil {
 		return nil, err
@@ -82,22 +62,17 @@ func (c *LocalCluster) startAll(start func(int, Options) error, abort func()) (e
 }
 
 func (c *LocalCluster) options(i int) Options {
-	name := LocalName(i)
-	var siblingDirs []string
-	var peers []Peer
+	o := c.opts
+	o.Name, o.Dir, o.SharedBy = LocalName(i), filepath.Join(c.opts.Dir, LocalName(i)), replicas
+	o.RouteAddr, o.Routes = c.addrs[i], slices.Clone(c.addrs[:])
+	o.onFail = func(err error) { offer(c.failed, err) }
 	for other := range replicas {
-		peers = append(peers, Peer{Name: LocalName(other)})
+		o.Peers = append(o.Peers, Peer{Name: LocalName(other)})
 		if other != i {
-			siblingDirs = append(siblingDirs, filepath.Join(c.opts.Dir, LocalName(other)))
+			o.siblingDirs = append(o.siblingDirs, filepath.Join(c.opts.Dir, LocalName(other)))
 		}
 	}
-	return Options{
-		Name: name, Dir: filepath.Join(c.opts.Dir, name), Keys: c.opts.Keys,
-		RouteAddr: c.addrs[i], Routes: append([]string(nil), c.addrs[:]...), Peers: peers,
-		MaxStore: c.opts.MaxStore, MinStore: c.opts.MinStore, MaxAssets: c.opts.MaxAssets, SharedBy: replicas, Accounts: c.opts.Accounts, Encrypted: c.opts.Encrypted, Prepare: c.opts.Prepare, Log: c.opts.Log,
-		CatchUpWindow:            c.opts.CatchUpWindow,
-		DisableRaftOptimizations: c.opts.DisableRaftOptimizations, siblingDirs: siblingDirs, onFail: func(err error) { offer(c.failed, err) },
-	}
+	return o
 }
 
 // LocalName returns the name of server i, counted from 0, in a single-process cluster.
@@ -106,8 +81,7 @@ func LocalName(i int) string { return "dms-" + strconv.Itoa(i+1) }
 // Failed delivers an error for each server that stops unexpectedly.
 func (c *LocalCluster) Failed() <-chan error { return c.failed }
 
-// freeAddr picks a free loopback port below the ephemeral range, so that no outgoing connection takes it while its
-// server restarts.
+// freeAddr picks a loopback port below the ephemeral range, so that no outgoing connection takes it during a restart.
 func freeAddr(taken []string) (string, error) {
 	var last error
 	for range 100 {
@@ -140,18 +114,13 @@ func (c *LocalCluster) Servers() []*Server {
 }
 
 // Ready waits until all running servers are ready.
-func (c *LocalCluster) Ready(ctx context.Context) error { return c.await(ctx, (*Server).Ready) }
+func (c *LocalCluster) Ready(ctx context.Context) error {
+	return each(ctx, c.Servers(), (*Server).Ready)
+}
 
 // Joined waits until all running servers have joined the cluster. Their replicas may still lag.
-func (c *LocalCluster) Joined(ctx context.Context) error { return c.await(ctx, (*Server).Joined) }
-
-func (c *LocalCluster) await(ctx context.Context, condition func(*Server, context.Context) error) error {
-	for _, m := range c.Servers() {
-		if err := condition(m, ctx); err != nil {
-			return err
-		}
-	}
-	return nil
+func (c *LocalCluster) Joined(ctx context.Context) error {
+	return each(ctx, c.Servers(), (*Server).Joined)
 }
 
 // Kill stops server i without transferring leadership.
@@ -205,8 +174,7 @@ func (c *LocalCluster) Conn(i int, opts ...nats.Option) (*nats.Conn, error) {
 	return dial(memberAt{c, i}, opts)
 }
 
-// SystemConn returns an in-process connection to the NATS system account on server i. It reconnects after that server
-// restarts.
+// SystemConn is Conn for the system account.
 func (c *LocalCluster) SystemConn(i int, opts ...nats.Option) (*nats.Conn, error) {
 	return dialSystem(memberAt{c, i}, c.opts.Keys, opts)
 }
@@ -222,7 +190,7 @@ func (p memberAt) InProcessConn() (net.Conn, error) {
 	if m == nil {
 		return nil, wrapf(ErrStopped, "member %d is down", p.index)
 	}
-	return openInProcess(m.server)
+	return m.InProcessConn()
 }
 
 // Abort stops all servers concurrently. It transfers no leadership, because no server remains to take over.

@@ -101,7 +101,7 @@ func TestClusterRestartsWithItsData(t *testing.T) {
 func TestDataOfAnotherClusterIsRejected(t *testing.T) {
 	dir := t.TempDir()
 	startIn(t, dir, newKeys(t)).Abort()
-	cluster, err := StartThree(LocalClusterOptions{Dir: dir, Keys: newKeys(t), MaxStore: 1 << 30})
+	cluster, err := StartThree(Options{Dir: dir, Keys: newKeys(t), MaxStore: 1 << 30})
 	if err == nil {
 		cluster.Abort()
 	}
@@ -118,7 +118,7 @@ func TestTwoClustersInOneProcessAreIsolated(t *testing.T) {
 		dir, set := t.TempDir(), newKeys(t)
 		wg.Go(func() {
 			var err error
-			if clusters[i], err = StartThree(LocalClusterOptions{Dir: dir, Keys: set, MaxStore: 1 << 30}); err != nil {
+			if clusters[i], err = StartThree(Options{Dir: dir, Keys: set, MaxStore: 1 << 30}); err != nil {
 				t.Errorf("start cluster %d: %v", i, err)
 			}
 		})

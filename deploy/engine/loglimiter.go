@@ -16,8 +16,7 @@ const (
 	maxKinds = 256
 )
 
-// logLimiter rate-limits and summarizes nats-server's warnings and errors, which it logs once per stream when a node or
-// the quorum is lost.
+// logLimiter limits and summarizes nats-server's warnings and errors, which it logs per stream when a node or the quorum is lost.
 type logLimiter struct {
 	log *slog.Logger
 
@@ -73,11 +72,9 @@ func (r *logLimiter) expire(now time.Time) {
 	}
 }
 
-// flush ends the rate-limit window early, and logs the counts of omitted lines.
 func (r *logLimiter) flush() { r.expire(time.Now().Add(repeatWindow)) }
 
-// plainWords returns a log line without its names, numbers and addresses, as a key for grouping similar lines. The line's
-// format string cannot be that key, because nats-server puts names into it.
+// plainWords drops names, numbers and addresses, to group similar lines. Format strings cannot serve, as they contain names.
 func plainWords(text string) string {
 	const longestWord = 20
 	var words strings.Builder

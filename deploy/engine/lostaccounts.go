@@ -16,8 +16,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// readAccounts returns the public keys of the accounts stored in dir. It quarantines files that a power cut left empty
-// or truncated, because nats-server would replicate them to its peers.
+// readAccounts returns the public keys of the accounts in dir. It quarantines truncated files, which nats-server would replicate.
 func readAccounts(dir string, log *slog.Logger) (map[string]bool, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -46,7 +45,6 @@ func readAccounts(dir string, log *slog.Logger) (map[string]bool, error) {
 	return known, nil
 }
 
-// validAccountToken reports whether token is a valid JWT of the account with the given public key.
 func validAccountToken(public, token string) bool {
 	claims, err := jwt.DecodeAccountClaims(token)
 	return err == nil && claims.Subject == public
@@ -67,10 +65,9 @@ func (o Options) lostAccounts(known map[string]bool) (map[string]bool, error) {
 // streamLoadTimeout is how long the server may take to load the streams of a restored NATS account before it is restarted.
 const streamLoadTimeout = 3 * time.Second
 
-// restore stores the NATS accounts that were missing at startup. tokens maps public keys to JWTs. restore reports whether
-// the server must restart, which has two possible causes. First, recovery abandons the streams of a missing account.
-// Second, the server registers an account twice if it fetches the account just as a peer announces it. The streams then
-// open in a registration that clients cannot reach, yet they look healthy and may become leaders.
+// restore stores the accounts that were missing at startup, and reports whether the server must restart. Recovery abandons the streams of a
+// missing account. The server also registers an account twice if a peer announces it during a fetch: its streams then look healthy and may
+// lead, but clients cannot reach them.
 func (m *Server) restore(ctx context.Context, tokens map[string]string) (restart bool, err error) {
 	if err := m.storage(); err != nil {
 		return false, err
@@ -118,8 +115,7 @@ func (m *Server) complete(account string) bool {
 	return h.Status == "ok" || h.StatusCode == 404 // 404 means that the account has no streams
 }
 
-// Restore stores the NATS accounts that were lost in a power cut; tokens maps their public keys to JWTs. It restarts the
-// server if those accounts have streams on disk, or if their assigned streams do not appear.
+// Restore stores the accounts that a power cut has lost, and restarts the server if needed. tokens maps public keys to JWTs.
 func (s *Supervisor) Restore(ctx context.Context, tokens map[string]string) error {
 	m := s.Server()
 	if m == nil {
@@ -137,8 +133,7 @@ func (s *Supervisor) reloadStreams(ctx context.Context) error {
 	return s.Work(ctx, func(string) error { return nil })
 }
 
-// awaitAccounts waits for a peer to supply a lost NATS account whose streams are still on disk. It then restarts the
-// server. Restore handles such accounts only at process startup, so awaitAccounts handles them after later server starts.
+// awaitAccounts restarts the server once a peer has supplied a lost account. Restore covers only the first start in a process.
 func (s *Supervisor) awaitAccounts(ctx context.Context, m *Server) {
 	for s.Server() == m {
 		for public := range m.lostAccounts {
@@ -154,8 +149,7 @@ func (s *Supervisor) awaitAccounts(ctx context.Context, m *Server) {
 	}
 }
 
-// Restore stores the NATS accounts lost in a power cut on all running servers, and restarts them if needed; see
-// Supervisor.Restore.
+// Restore is Supervisor.Restore for all running servers.
 func (c *LocalCluster) Restore(ctx context.Context, tokens map[string]string) error {
 	for i := range c.Size() {
 		m := c.Server(i)

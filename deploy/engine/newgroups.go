@@ -74,8 +74,7 @@ func (m *Server) hastenNewGroups(ctx context.Context, conn *nats.Conn) error {
 	}
 }
 
-// electFirstLeader starts the election of a new Raft group as soon as its replicas can vote. The preferred leader, which this
-// server is, would wait 50 ms for them.
+// electFirstLeader campaigns in a new group as soon as its replicas can vote. As the preferred leader, this server would wait 50 ms.
 func (m *Server) electFirstLeader(ctx context.Context, group string) {
 	for begin := time.Now(); time.Since(begin) < turnFor && tick.Sleep(ctx, time.Millisecond+time.Since(begin)/16); {
 		if m.voters(group) < min(replicas, 1+m.server.NumRemotes()) {

@@ -19,7 +19,7 @@ type OneMachine struct {
 }
 
 // SuperviseThree starts three servers as StartThree does, and restarts them when they fail.
-func SuperviseThree(o LocalClusterOptions) (*OneMachine, error) {
+func SuperviseThree(o Options) (*OneMachine, error) {
 	m := &OneMachine{keys: o.Keys, all: make([]*Supervisor, replicas)}
 	c := &LocalCluster{opts: o}
 	err := c.startAll(func(i int, o Options) (err error) {
@@ -34,10 +34,8 @@ func SuperviseThree(o LocalClusterOptions) (*OneMachine, error) {
 	return m, nil
 }
 
-// Supervisors returns the supervisor of each server.
 func (m *OneMachine) Supervisors() []*Supervisor { return m.all }
 
-// Servers returns the running servers.
 func (m *OneMachine) Servers() (running []*Server) {
 	for _, s := range m.all {
 		if member := s.Server(); member != nil {
@@ -47,25 +45,19 @@ func (m *OneMachine) Servers() (running []*Server) {
 	return running
 }
 
-// Joined waits until all servers have joined the cluster. Unlike Ready, it does not wait for their replicas to catch
-// up.
-func (m *OneMachine) Joined(ctx context.Context) error {
-	return m.each(func(s *Supervisor) error { return s.Joined(ctx) })
-}
+// Joined waits until all servers have joined the cluster. Their replicas may still lag.
+func (m *OneMachine) Joined(ctx context.Context) error { return each(ctx, m.all, (*Supervisor).Joined) }
 
-func (m *OneMachine) Ready(ctx context.Context) error {
-	return m.each(func(s *Supervisor) error { return s.Ready(ctx) })
-}
+func (m *OneMachine) Ready(ctx context.Context) error { return each(ctx, m.all, (*Supervisor).Ready) }
 
-// Restore stores the NATS accounts lost in a power cut on all three servers, and restarts a server if needed. tokens maps
-// the accounts' public keys to JWTs.
+// Restore is Supervisor.Restore for all three servers.
 func (m *OneMachine) Restore(ctx context.Context, tokens map[string]string) error {
-	return m.each(func(s *Supervisor) error { return s.Restore(ctx, tokens) })
+	return each(ctx, m.all, func(s *Supervisor, ctx context.Context) error { return s.Restore(ctx, tokens) })
 }
 
-func (m *OneMachine) each(f func(*Supervisor) error) error {
-	for _, s := range m.all {
-		if err := f(s); err != nil {
+func each[S any](ctx context.Context, all []S, f func(S, context.Context) error) error {
+	for _, s := range all {
+		if err := f(s, ctx); err != nil {
 			return err
 		}
 	}
@@ -92,7 +84,6 @@ func (m *OneMachine) Serving() error {
 // Failed delivers an error when a server is stuck and only a restart of the process can replace it.
 func (m *OneMachine) Failed() <-chan error { return m.failed }
 
-// InProcessConn implements nats.InProcessConnProvider.
 func (m *OneMachine) InProcessConn() (net.Conn, error) {
 	var errs []error
 	for _, s := range m.all {
@@ -108,8 +99,7 @@ func (m *OneMachine) InProcessConn() (net.Conn, error) {
 // Conn returns an in-process connection. It reconnects to a running server when its server stops.
 func (m *OneMachine) Conn(opts ...nats.Option) (*nats.Conn, error) { return dial(m, opts) }
 
-// SystemConn returns an in-process connection to the NATS system account. It reconnects to a running server when its server
-// stops.
+// SystemConn is Conn for the system account.
 func (m *OneMachine) SystemConn(opts ...nats.Option) (*nats.Conn, error) {
 	return dialSystem(m, m.keys, opts)
 }

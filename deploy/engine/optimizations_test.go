@@ -19,7 +19,7 @@ func TestOneOptionDisablesAllRaftOptimizations(t *testing.T) {
 			t.Parallel()
 			// The label tells this cluster's goroutines from those of other tests.
 			pprof.Do(t.Context(), pprof.Labels("test", t.Name()), func(context.Context) {
-				c, err := StartThree(LocalClusterOptions{Dir: t.TempDir(), Keys: newKeys(t), MaxStore: 1 << 30, DisableRaftOptimizations: disabled})
+				c, err := StartThree(Options{Dir: t.TempDir(), Keys: newKeys(t), MaxStore: 1 << 30, DisableRaftOptimizations: disabled})
 				if err != nil {
 					t.Fatal(err)
 				}

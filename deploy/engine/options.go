@@ -22,32 +22,27 @@ const (
 	replicas        = 3
 	defaultMinStore = 256 << 20
 	defaultAssets   = 2000
-	// maxPayload is the NATS message size limit in bytes. It fits the largest stored message plus the largest headers that
-	// nats-server accepts.
+	// maxPayload is the NATS message size limit. It fits the largest stored message plus the largest headers that nats-server accepts.
 	maxPayload = 2<<20 + 256<<10
 	// consumersPerStream limits a stream's JetStream consumers. It exceeds the limit on consumer groups per queue.
 	consumersPerStream = 320
 	maxAckPending      = 20_000
 	syncAccounts       = 10 * time.Second
-	// syncStores is how often the files of every stream, even an idle one, are synced and compacted. Confirmed writes
-	// do not depend on it: they stay in the synced Raft log until the stream's files are synced.
+	// syncStores is how often every stream's files are synced and compacted. Confirmed writes stay in the synced Raft log until then.
 	syncStores = time.Minute
-	// routeHandshake is the timeout of a handshake with another server or the node's own clients. A CPU-starved server needs
-	// seconds for each step, and a retry starts over.
+	// routeHandshake also applies to the node's own clients. A CPU-starved server needs seconds for each step, and a retry starts over.
 	routeHandshake = 15 * time.Second
 	// diskOperations limits the concurrent file operations, each of which blocks a thread. The server's default is 4,096.
 	diskOperations = 256
-	// storeSlack raises nats-server's storage limit by this many bytes, so that the server never reaches it. DMS enforces
-	// the real limit when clients send. nats-server's limit has two drawbacks: it also blocks acknowledgements, and it
-	// counts each stream's MaxBytes as used even if the stream is empty. Source: nats-server v2.15.3,
-	// server/jetstream.go, wouldExceedLimits and checkBytesLimits.
+	// storeSlack puts nats-server's storage limit out of reach, because it also blocks acknowledgements, and counts each stream's MaxBytes as
+	// used. DMS enforces the real limit when clients send.
+	// Source: nats-server v2.15.3, server/jetstream.go, wouldExceedLimits and checkBytesLimits.
 	storeSlack = 1 << 50
 	// zoneTag is the prefix of the server tag that names a server's zone.
 	zoneTag = "zone:"
 )
 
-// Options configures one embedded NATS server and its cluster. No option disables fsync or lowers the number of
-// replicas.
+// Options configures one embedded NATS server and its cluster. No option disables fsync or lowers the number of replicas.
 type Options struct {
 	Name string // permanent server name; peers treat a renamed server as a new one
 	Dir  string // data directory; created if missing
@@ -56,11 +51,9 @@ type Options struct {
 	RouteAddr string   // host:port on which this server listens for its peers
 	Advertise string   // host:port announced to peers; empty means RouteAddr
 	Routes    []string // host:port of all servers, including this one
-	// Zone is the server's failure domain. If it is set, each stream's replicas are placed in different zones, and
-	// every server needs a zone.
+	// Zone is the server's failure domain. If it is set, all servers need one, and each stream's replicas are in different zones.
 	Zone string
-	// Peers lists all servers, including this one. JetStream's metadata leader needs the list if a server was already
-	// down when the leader started. Without the list, no stream can be created until that server returns.
+	// Peers lists all servers. Without it, no stream can be created while one has been down since the metadata leader started.
 	Peers []Peer
 
 	MaxStore  int64 // storage limit for streams in bytes; 0 means 65% of the disk, divided by SharedBy
@@ -70,18 +63,13 @@ type Options struct {
 	// CatchUpWindow limits the bytes in flight to replicas that are catching up; 0 is 64 MiB.
 	CatchUpWindow int64
 
-	// Accounts, if set, returns the JWTs of built-in accounts by public key. The server stores the missing ones at
-	// startup. bytes is the server's storage limit.
+	// Accounts, if set, returns the JWTs of built-in accounts by public key, given the storage limit. Start stores the missing ones.
 	Accounts func(bytes int64) (map[string]string, error)
-	// Prepare, if set, is called with the store directory before each start. thorough is true after a corrupt file has
-	// stopped the server.
+	// Prepare, if set, is called with the store directory before each start. thorough is true after a corrupt file stopped the server.
 	Prepare func(store string, thorough bool) error
-	// Encrypted enables encryption at rest with a key from Keys. It cannot change later: Start rejects a data directory
-	// with the other setting.
+	// Encrypted enables encryption at rest with a key from Keys. Start rejects a data directory with the other setting.
 	Encrypted bool
-	// DisableRaftOptimizations turns off fast failover, rate-limited elections, fast log repair, coalesced heartbeats and
-	// the short timeout of peer connections. These are all the features that use nats-server's private state only to save
-	// time or CPU.
+	// DisableRaftOptimizations turns off the optional features of WORKAROUNDS.md, "Private state", which only save time or CPU.
 	DisableRaftOptimizations bool
 
 	Log *slog.Logger // nil disables logging
@@ -96,10 +84,8 @@ type Options struct {
 	failed          chan error          // the channel that Supervisor.Failed returns; created if nil
 }
 
-// Peer identifies a server of the cluster by its name and zone.
 type Peer struct{ Name, Zone string }
 
-// zoneTags returns the placement tags of a server in zone, or nil if zone is empty.
 func zoneTags(zone string) jwt.TagList {
 	if zone == "" {
 		return nil
@@ -134,8 +120,7 @@ func (o Options) check() error {
 	return nil
 }
 
-// serverOptions builds the nats-server options. budget is the storage limit for streams in bytes. An empty storeKey
-// disables encryption.
+// serverOptions builds the nats-server options. budget is the storage limit in bytes. An empty storeKey disables encryption.
 func (o Options) serverOptions(budget int64, resolver server.AccountResolver, storeKey string) (*server.Options, error) {
 	operator, err := o.Keys.Operator()
 	if err != nil {

@@ -11,37 +11,28 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// Every replica of a leaderless Raft group starts an election every 4 to 9 s, even without a connection (route) to a peer,
-// and each attempt replaces a synced file twice. A few thousand groups saturate the CPU that way. Votes and route handshakes
-// then time out, so the elections never end. The election timer also restarts before those writes, which hold the node's
-// lock. Once they take longer than the timeout, each node campaigns again as soon as it has written, and its lock is never
-// free. Source: nats-server v2.15.3, server/raft.go, switchToCandidate, requestVote and writeTermVote.
+// Thousands of leaderless groups saturate the CPU and the disk with elections that never end; see DESIGN.md, "Overload".
+// Source: nats-server v2.15.3, server/raft.go, switchToCandidate, requestVote and writeTermVote.
 
 const (
-	// paceAbove is the number of leaderless Raft groups above which their elections are paced, that is, started only a few
-	// at a time.
+	// paceAbove is the number of leaderless groups above which their elections are paced: started only a few at a time.
 	paceAbove   = 4 * maxElections
 	surveyEvery = time.Second
-	// maxPaced is how many rate-limited Raft elections a server runs at a time. Once the wait for a CPU exceeds idleDelay,
-	// the number falls in proportion, down to minPaced. Elections that saturate the CPU delay pings, and if a peer
-	// connection then closes, the newly elected leaders lose their leadership.
+	// A server runs maxPaced elections at a time. Above a scheduling delay of idleDelay, that falls in proportion, down to minPaced.
 	maxPaced  = 16
 	minPaced  = 4
 	idleDelay = 15 * time.Millisecond
 	// electionWait is nats-server's shortest Raft election timeout, and electionSpread the random part that it adds.
 	electionWait   = 4 * time.Second
 	electionSpread = 5 * time.Second
-	// noQuorumWait is the time between election attempts of a Raft group whose peers seem unreachable. The group keeps
-	// trying, because its list of peers may be outdated.
+	// noQuorumWait is the time between elections of a group whose peers seem unreachable. Its list of peers may be outdated.
 	noQuorumWait = time.Minute
-	// recoveryTime is how long a server still counts as overloaded after a large backlog of Raft elections. Returning to
-	// full load at once would make the new leaders lose their leadership.
+	// recoveryTime is how long a server stays overloaded after a backlog of elections. Full load at once would depose the new leaders.
 	recoveryTime = time.Minute
 	// maxSlack limits the time that a CPU-starved server adds to each election wait.
 	maxSlack = 30 * time.Second
-	// Urgent Raft elections get a head start in the election queue. deniedLead applies if this server denied another
-	// candidate its vote. requestedLead applies if a client is waiting. firstChoiceLead applies if this server is the
-	// preferred candidate. The head start is bounded, so other elections cannot starve.
+	// Elections get a head start in the queue if this server has denied its vote, if a client waits, or if it is the preferred candidate. The
+	// head start is bounded, so other elections cannot starve.
 	deniedLead      = time.Minute
 	requestedLead   = 30 * time.Second
 	firstChoiceLead = 10 * time.Second
@@ -55,13 +46,11 @@ type pacedNode interface {
 	postponeBusy(by time.Duration)
 }
 
-// pacer postpones the election timers of leaderless Raft groups while there are many, and starts a few of their elections at
-// a time. The timers only move a few seconds ahead, so nats-server resumes its own elections if the pacer stops.
+// pacer postpones the election timers of leaderless groups while there are many, and starts a few elections at a time.
 type pacer struct {
 	self string // this server's Raft ID
 	log  *slog.Logger
-	// list returns the names of the Raft groups without a leader. If followers is true, it adds those that another server
-	// leads. It omits JetStream's metadata group, whose elections are never delayed.
+	// list returns the leaderless groups, and with followers also those that a peer leads. It omits the metadata group.
 	list      func(followers bool) []string
 	open      func(group string) (pacedNode, bool)
 	requested func(group string) bool // reports whether a client is waiting for the Raft group's stream
@@ -76,7 +65,6 @@ type pacer struct {
 	since    time.Time // when the current period of rate-limited elections began
 }
 
-// pacedGroup is a leaderless Raft group whose elections are rate-limited by the pacer until the group has a leader.
 type pacedGroup struct {
 	name         string
 	node         pacedNode
@@ -95,12 +83,10 @@ func (p *pacer) owns(group string) bool { return p.paced[group] != nil }
 // backlogged reports whether more than paceAbove Raft groups are waiting for an election.
 func (p *pacer) backlogged() bool { return p.backlog > paceAbove }
 
-// recovering reports whether more than paceAbove Raft groups were waiting for an election at any time within the last
-// recoveryTime.
+// recovering reports whether the pacer was backlogged within the last recoveryTime.
 func (p *pacer) recovering(now time.Time) bool { return now.Sub(p.peaked) < recoveryTime }
 
-// poll updates the set of Raft groups whose elections are rate-limited, and starts the elections that are due. routes lists
-// the connected peers, and delay is how long goroutines have recently waited for a CPU.
+// poll updates the set of paced groups, and starts the elections that are due. delay is the recent scheduling delay.
 func (p *pacer) poll(ctx context.Context, now time.Time, routes []route, delay time.Duration) {
 	slack := min(4*delay, maxSlack)
 	p.running = slices.DeleteFunc(p.running, func(g *pacedGroup) bool {
@@ -127,10 +113,8 @@ func (p *pacer) poll(ctx context.Context, now time.Time, routes []route, delay t
 	}
 }
 
-// admit finds the Raft groups that had no leader in two consecutive checks. If there are more than paceAbove, it starts
-// to rate-limit their elections. alone means that this server has no connected peer. admit then immediately includes the
-// groups in which the server is a follower. Such a server cannot win, and its higher terms would depose the leaders when
-// it rejoins.
+// admit starts to pace the groups that had no leader in two consecutive checks, if there are more than paceAbove. A server that is alone
+// also paces its followers at once: it cannot win, and its higher terms would depose the leaders when it rejoins.
 func (p *pacer) admit(alone bool) {
 	var lasting []string
 	suspects := make(map[string]bool)
@@ -157,13 +141,12 @@ func (p *pacer) admit(alone bool) {
 	}
 }
 
-// survey stops rate-limiting the Raft groups that have a leader, postpones the election timers of the others, and queues
-// those whose election is due.
+// survey releases the groups that have a leader, postpones the timers of the others, and queues those that are due.
 func (p *pacer) survey(now time.Time, routes []route, slack time.Duration) {
 	p.surveyed, p.queue, p.backlog = now, nil, 0
 	connected := []string{p.self}
 	for _, r := range routes {
-		connected = append(connected, raftID(r.name))
+		connected = append(connected, PeerID(r.name))
 	}
 	for name, g := range p.paced {
 		view, ok := g.node.view()
@@ -211,8 +194,7 @@ func (p *pacer) report(ctx context.Context, now time.Time, before int) {
 	}
 }
 
-// update reschedules this server's next election attempt in the Raft group if an election has begun, or if the group has
-// gained or lost its quorum. connected[0] is this server's Raft ID.
+// update reschedules the next election if one has begun, or the group has gained or lost its quorum. connected[0] is this server.
 func (g *pacedGroup) update(now time.Time, view raftView, connected []string, slack time.Duration) {
 	reachable := slices.DeleteFunc(slices.Clone(view.peers), func(id string) bool { return !slices.Contains(connected, id) })
 	quorum, moved := 2*len(reachable) > len(view.peers), g.seen && view.term != g.term
@@ -227,8 +209,7 @@ func (g *pacedGroup) update(now time.Time, view raftView, connected []string, sl
 	}
 }
 
-// wait returns how long this server waits before it starts an election in the Raft group, so that a running election can
-// finish or an existing leader can make contact. slack is extra time for a busy CPU.
+// wait returns the delay before a campaign, in which a running election can finish or an existing leader can make contact.
 func (g *pacedGroup) wait(slack time.Duration) time.Duration {
 	switch {
 	case !g.quorum:

@@ -34,11 +34,11 @@ const electionTakes = 100 * time.Millisecond
 func newPacerSimulation(groups int, routes ...route) *pacerSimulation {
 	e := &pacerSimulation{now: time.Unix(1e9, 0), nodes: make(map[string]*simulatedNode), routes: routes}
 	for i := range groups {
-		view := raftView{term: 1, vote: raftID("b"), peers: []string{raftID("a"), raftID("b"), raftID("c")}}
+		view := raftView{term: 1, vote: PeerID("b"), peers: []string{PeerID("a"), PeerID("b"), PeerID("c")}}
 		e.nodes[fmt.Sprint(i)] = &simulatedNode{raftView: view, of: e, timer: e.now.Add(electionWait)}
 	}
 	e.pacer = pacer{
-		self: raftID("a"), log: discard(), requested: func(string) bool { return false },
+		self: PeerID("a"), log: discard(), requested: func(string) bool { return false },
 		open: func(group string) (pacedNode, bool) { return e.nodes[group], true },
 		list: func(followers bool) (groups []string) {
 			for group, n := range e.nodes {
@@ -138,7 +138,7 @@ func TestCampaignsThatCannotSucceedAreRare(t *testing.T) {
 		least, limit int
 	}{
 		"no route":                        {},
-		"no route to the present leader":  {leader: raftID("b")},
+		"no route to the present leader":  {leader: PeerID("b")},
 		"no route to a peer of the group": {routes: []route{{name: "d"}}},
 		"votes are lost":                  {routes: []route{routeToB}, least: groups, limit: seconds * maxPaced},
 		"the member is starved":           {routes: []route{routeToB}, delay: time.Second, least: minPaced, limit: seconds / 5 * minPaced},
@@ -194,7 +194,7 @@ func TestAReturningMemberWaitsForTheLeaders(t *testing.T) {
 	e.routes = []route{routeToB}
 	e.run(t, electionWait-routesEvery)
 	for _, n := range e.nodes {
-		n.leader = raftID("b")
+		n.leader = PeerID("b")
 	}
 	if e.run(t, 2*surveyEvery); e.campaigns > 0 || len(e.paced) > 0 {
 		t.Errorf("%d campaigns, and %d groups are still paced", e.campaigns, len(e.paced))

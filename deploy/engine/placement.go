@@ -13,8 +13,7 @@ import (
 
 const (
 	announceEvery = 100 * time.Millisecond
-	// announceFor is how long a server keeps announcing its storage capacity after a peer connects. Subscriptions may not
-	// have propagated at first.
+	// announceFor is how long announcements continue after a peer connects, because subscriptions may not have propagated at first.
 	announceFor = time.Second
 )
 
@@ -43,13 +42,11 @@ func (m *Server) announceCapacity(ctx context.Context, system *nats.Conn) error 
 	return nil
 }
 
-// JetStream's metadata leader can place a new replica on an offline server, but only if that server has reported its
-// capacity since the leader started. If two of three servers started alone, they could thus neither create a stream nor
-// resume a hibernated queue. DMS therefore registers the missing peer as if it had just stopped. The peer's own report
-// later replaces this registration.
+// The metadata leader places a replica on an offline server only if that has reported its capacity since the leader started. Two of three
+// servers that start alone could thus neither create a stream nor resume a queue. The missing peer is therefore registered as if it had
+// just stopped, until its own report replaces that.
 
-// registerOfflinePeers marks peers that have never reported to this server as known but offline, until enough servers are
-// known to place three replicas of a new stream. It does nothing unless this server is JetStream's metadata leader.
+// registerOfflinePeers makes the metadata leader register peers that have never reported, until three replicas can be placed.
 func (m *Server) registerOfflinePeers(routes *routeList) error {
 	if !m.server.JetStreamIsLeader() {
 		return nil
@@ -58,7 +55,7 @@ func (m *Server) registerOfflinePeers(routes *routeList) error {
 	if err != nil {
 		return err
 	}
-	own, err := known.Get(raftID(m.opts.Name))
+	own, err := known.Get(PeerID(m.opts.Name))
 	cluster := m.nodes.Of(metaGroup)
 	if err != nil || !own.Reported || cluster == nil {
 		return err
@@ -67,7 +64,7 @@ func (m *Server) registerOfflinePeers(routes *routeList) error {
 	entries := make(map[Peer]natspriv.RosterEntry)
 	var absent []Peer
 	for _, p := range m.opts.Peers {
-		entry, err := known.Get(raftID(p.Name))
+		entry, err := known.Get(PeerID(p.Name))
 		if err != nil {
 			return err
 		}
@@ -84,7 +81,7 @@ func (m *Server) registerOfflinePeers(routes *routeList) error {
 	}
 	joined, _ := node.view() // lists no peers while the Raft node is locked
 	for _, p := range absent {
-		if len(domains) >= replicas || domains[p.failureDomain()] || !slices.Contains(joined.peers, raftID(p.Name)) {
+		if len(domains) >= replicas || domains[p.failureDomain()] || !slices.Contains(joined.peers, PeerID(p.Name)) {
 			continue
 		}
 		if err := known.MarkOffline(entries[p], own, p.Name, zoneTags(p.Zone)); err != nil {
@@ -95,8 +92,7 @@ func (m *Server) registerOfflinePeers(routes *routeList) error {
 	return nil
 }
 
-// failureDomain returns a key that is equal for all peers in one zone. Each domain holds at most one replica of a
-// stream.
+// failureDomain returns a key that is equal for all peers in one zone. Each domain holds at most one replica of a stream.
 func (p Peer) failureDomain() Peer {
 	if p.Zone != "" {
 		p.Name = ""

@@ -1,10 +1,13 @@
 package engine
 
 import (
+	"context"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"dms/tenancy/base/tick"
 )
 
 // Parts of the lines that nats-server logs when the disk is full. Source: nats-server v2.15.3, server/jetstream.go,
@@ -14,19 +17,16 @@ const (
 	outOfSpaceLine = "resources, will be DISABLED"
 	// shutdownLine is logged when the JetStream shutdown begins.
 	shutdownLine = "Initiating JetStream Shutdown..."
-	// A log line with this prefix and suffix means that a stream received an entry after failing to store the previous
-	// one. nats-server then deletes the stream's Raft log.
+	// After a line with this prefix and suffix, nats-server deletes the Raft log of a stream that failed to store an entry.
 	applyErrorPrefix = "Error applying stream entries to "
 	mismatchSuffix   = ": last sequence mismatch"
 )
 
-// holdLimit limits how long a stream's goroutine is blocked while it waits for the JetStream shutdown, which normally
-// begins within 3 s.
+// holdLimit limits the wait for the JetStream shutdown, which normally begins within 3 s.
 const holdLimit = 15 * time.Second
 
-// raftLogGuard prevents nats-server from deleting Raft logs when the disk is full, since they hold the only local copy
-// of recently confirmed messages. It blocks the stream's goroutine inside the logger until JetStream has begun to shut
-// down, after which nothing is deleted.
+// raftLogGuard keeps nats-server from deleting Raft logs on a full disk, since they hold the only local copy of recent messages. It blocks
+// the stream's goroutine inside the logger until JetStream has begun to shut down, after which nothing is deleted.
 type raftLogGuard struct {
 	// accounts returns the number of accounts with JetStream enabled. A shutdown disables them one by one.
 	accounts func() int
@@ -34,15 +34,14 @@ type raftLogGuard struct {
 	off     atomic.Bool
 	once    sync.Once
 	started chan struct{} // closed when the server logs the start of the shutdown
-	open    int           // number of accounts when the shutdown began; read only after begun is closed
+	open    int           // number of accounts when the shutdown began; read only after started is closed
 }
 
 func newRaftLogGuard(accounts func() int) *raftLogGuard {
 	return &raftLogGuard{accounts: accounts, started: make(chan struct{})}
 }
 
-// observe receives each of the server's log lines synchronously. On a full disk, one line shows that the server is about
-// to delete a Raft log. observe then blocks until the JetStream shutdown has made the deletion impossible.
+// observe receives each of the server's log lines synchronously.
 func (g *raftLogGuard) observe(text string) {
 	switch {
 	case strings.Contains(text, outOfSpaceLine):
@@ -59,20 +58,13 @@ func (g *raftLogGuard) observe(text string) {
 
 // hold blocks until the JetStream shutdown has closed its first account, but at most for holdLimit.
 func (g *raftLogGuard) hold() {
-	limit := time.NewTimer(holdLimit)
-	defer limit.Stop()
+	ctx, cancel := context.WithTimeout(context.Background(), holdLimit)
+	defer cancel()
 	select {
 	case <-g.started:
-	case <-limit.C:
+	case <-ctx.Done():
 		return
 	}
-	t := time.NewTicker(time.Millisecond)
-	defer t.Stop()
-	for g.accounts() >= max(g.open, 1) {
-		select {
-		case <-t.C:
-		case <-limit.C:
-			return
-		}
+	for g.accounts() >= max(g.open, 1) && tick.Sleep(ctx, time.Millisecond) {
 	}
 }

@@ -13,13 +13,11 @@ import (
 // metaGroup is the name of JetStream's meta Raft group, which assigns streams to servers.
 const metaGroup = "_meta_"
 
-// raftNodes gives access to the server's local node in each Raft group.
 type raftNodes struct{ natspriv.RaftNodes }
 
-// followers returns the local Raft nodes that are not leaders, by group name.
+// followers and leaders return the local nodes in that role, by group name.
 func (n raftNodes) followers() (map[string]voter, error) { return n.open(false) }
 
-// leaders returns the local Raft nodes that are leaders, by group name.
 func (n raftNodes) leaders() (map[string]voter, error) { return n.open(true) }
 
 func (n raftNodes) open(leading bool) (map[string]voter, error) {
@@ -42,8 +40,7 @@ func (n raftNodes) hasMetaLeader() bool {
 	return meta != nil && !meta.Leaderless()
 }
 
-// leaderless lists the Raft groups without a leader, except JetStream's metadata group. If followers is set, it includes the
-// groups that a peer leads.
+// leaderless implements pacer.list.
 func (n raftNodes) leaderless(followers bool) (groups []string) {
 	for group, node := range n.All() {
 		if state := node.State(); group != metaGroup && state != server.Closed && (node.Leaderless() || followers && state != server.Leader) {
@@ -53,8 +50,7 @@ func (n raftNodes) leaderless(followers bool) (groups []string) {
 	return groups
 }
 
-// paced returns the local node of the named Raft group, for rate-limiting its elections. It reports false if the group no
-// longer exists.
+// paced implements pacer.open. It reports false if the group no longer exists.
 func (n raftNodes) paced(group string) (pacedNode, bool) {
 	node, err := openRaftNode(n.Of(group))
 	return node, err == nil
@@ -97,31 +93,26 @@ func (n *raftNode) view() (raftView, bool) {
 	return v, ok
 }
 
-// campaignDelay is the delay between asking a Raft node to start an election and the election's start. nats-server uses the
-// same delay for a leadership transfer. Its Campaign method waits 100 to 800 ms, in case several nodes are triggered.
+// campaignDelay is what nats-server uses for a leadership transfer. Its Campaign waits 100 to 800 ms, in case several nodes start.
 const campaignDelay = 10 * time.Millisecond
 
-// campaign starts a Raft election. It reports false if the node's lock is held, or if its term, leader or vote has changed
-// since the caller read seen.
+// campaign starts an election. It reports false if the node is locked, or its term, leader or vote differs from seen.
 func (n *raftNode) campaign(seen raftView) bool { return n.postpone(seen, campaignDelay) }
 
-// postpone sets the election timer to the given delay. It reports false if the node is locked or its election state
-// differs from seen. A message from a leader restores the normal timeout.
+// postpone is campaign with a chosen delay. A message from a leader restores the normal timeout.
 func (n *raftNode) postpone(seen raftView, by time.Duration) bool {
 	return n.private.Campaign(natspriv.Election{Term: seen.term, Leader: seen.leader, Vote: seen.vote}, by)
 }
 
-// postponeBusy sets the election timer of a Raft node whose lock another goroutine holds, without checking its election
-// state.
+// postponeBusy sets the election timer of a locked node, without checking its election state.
 func (n *raftNode) postponeBusy(by time.Duration) { n.private.DelayElection(by) }
 
 func (n *raftNode) giveUpCatchup(askedBefore time.Time) bool {
 	return n.private.GiveUpCatchup(askedBefore)
 }
 
-// heartbeat sends a heartbeat in the background, so that followers confirm their logs. A lagging follower receives a
-// new leader's first entry by catch-up, which does not count towards the quorum, and the regular heartbeat comes a
-// second later.
+// heartbeat makes followers confirm their logs, in the background. A lagging follower receives a new leader's first entry by catch-up,
+// which does not count towards the quorum, and the regular heartbeat comes a second later.
 // Source: nats-server v2.15.3, server/raft.go, switchToLeader and the end of processAppendEntry.
 func (n *raftNode) heartbeat() {
 	if n.beating.CompareAndSwap(false, true) {
@@ -132,13 +123,9 @@ func (n *raftNode) heartbeat() {
 	}
 }
 
-// PeerID returns the ID of a server in the JetStream API. Unlike the name, the ID also works on servers that have had
-// no contact with that peer since they started.
-func PeerID(member string) string { return raftID(member) }
-
-// raftID derives a server's Raft peer ID from its name, as nats-server does.
+// PeerID returns a server's ID in Raft and the JetStream API. Unlike the name, it also works on servers that have not met that peer.
 // Source: nats-server v2.15.3, server/events.go, getHash.
-func raftID(member string) string {
+func PeerID(member string) string {
 	const digits = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 	sum := sha256.Sum256([]byte(member))
 	id := sum[:8]

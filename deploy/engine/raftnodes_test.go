@@ -16,7 +16,7 @@ func TestPrivateRaftFieldsAreAccessible(t *testing.T) {
 	var follower *raftNode
 	var next *Server
 	for _, m := range cluster.Servers() {
-		if got, want := raftID(m.Name()), m.server.Node(); got != want {
+		if got, want := PeerID(m.Name()), m.server.Node(); got != want {
 			t.Errorf("%s is %s in Raft groups, and is taken for %s", m.Name(), want, got)
 		}
 		node := clusterNode(t, m)

@@ -15,17 +15,14 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// Ready waits until the cluster has a metadata leader and the local replicas are current. It checks every replica, so call
-// it at startup and not per request.
+// Ready waits until the cluster has a metadata leader and the local replicas are current. It is too slow to call per request.
 func (m *Server) Ready(ctx context.Context) error { return m.await(ctx, m.healthy) }
 
-// strandedAfter is how long ReadyToServe waits for a leaderless stream with a replica on a server that is down. Its election
-// may need that server, which can stay down for days.
+// strandedAfter limits the wait for a leaderless stream whose election may need a server that is down, possibly for days.
 const strandedAfter = turnFor
 
-// ReadyToServe is like Ready, but also waits until no leader reports that this server is behind. Once patience has elapsed,
-// it ignores all leaderless streams, and lagging logs, because a slow disk may never catch up. It always waits for replicas
-// that are copying a stream's messages.
+// ReadyToServe is Ready, and also waits until no leader reports that this server is behind. After patience, it ignores leaderless streams
+// and lagging logs, because a slow disk may never catch up. It always waits for replicas that are copying messages.
 func (m *Server) ReadyToServe(ctx context.Context, patience time.Duration) error {
 	system, err := m.SystemConn()
 	if err != nil {
@@ -70,11 +67,9 @@ func (m *Server) Lagging() int { return int(m.lagging.Load()) }
 // Joined waits until the server has joined the cluster. Its replicas may still lag.
 func (m *Server) Joined(ctx context.Context) error { return m.await(ctx, m.joined) }
 
-// maxPollInterval is the longest pause between two readiness checks.
 const maxPollInterval = 250 * time.Millisecond
 
-// await polls condition until it returns nil, the server fails or ctx ends. A check may visit every replica, so the pause is
-// nine times the duration of the last check, up to maxPollInterval.
+// await polls condition until it returns nil, the server fails or ctx ends. A check may visit every replica, so pauses grow with it.
 func (m *Server) await(ctx context.Context, condition func() error) error {
 	for {
 		begin := time.Now()
@@ -108,9 +103,8 @@ func (m *Server) joined() error {
 	return m.enoughJoined()
 }
 
-// enoughJoined returns an error until three servers have joined the cluster, because each stream needs three replicas. Two
-// servers of a new cluster can elect a leader without the third. Servers that are down still count. The configured size is
-// not used, because a growing cluster lists servers that have never run.
+// enoughJoined fails until three servers have joined, including those that are down: two of a new cluster can elect a leader, but cannot
+// place a stream. The configured size is not used, because a growing cluster lists servers that have never run.
 func (m *Server) enoughJoined() error {
 	info, err := m.server.Jsz(nil)
 	if err != nil {
@@ -136,9 +130,8 @@ func (m *Server) healthy() error {
 // Source: nats-server v2.15.3, server/jetstream_cluster.go, isStreamHealthy and isConsumerHealthy.
 const laggingLog = "group node unhealthy"
 
-// healthyWhereLed checks the health of the local replicas whose streams have a leader. With mayLag, it accepts those that only
-// lack log entries. With onlyStranded, it also checks the leaderless streams whose servers are all connected. It returns the
-// number of streams that it has left out.
+// healthyWhereLed checks the replicas whose streams have a leader, and returns how many streams it left out. mayLag accepts those that only
+// lack log entries. onlyStranded also checks the leaderless streams whose servers are all connected.
 func (m *Server) healthyWhereLed(mayLag, onlyStranded bool) (int, error) {
 	if err := m.joined(); err != nil {
 		return 0, err
@@ -169,8 +162,7 @@ func (m *Server) healthyWhereLed(mayLag, onlyStranded bool) (int, error) {
 	return len(leaderless), nil
 }
 
-// Serving returns nil if the server can accept writes now, and otherwise the reason. It is cheap. It also fails during the
-// election of JetStream's metadata leader, which takes 4 to 9 s.
+// Serving returns why the server cannot accept writes, or nil. It is cheap. It also fails during the election of a metadata leader.
 func (m *Server) Serving() error {
 	if err := m.failure(); err != nil {
 		return err

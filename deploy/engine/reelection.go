@@ -2,22 +2,18 @@ package engine
 
 import "time"
 
-// A hung or partitioned server campaigns repeatedly, raising its Raft term each time. When it rejoins, that term forces
-// the leaders of all its groups to step down. It cannot win the groups that were written to meanwhile, and no other
-// replica would campaign for 4 to 9 s.
+// A hung or partitioned server raises its term with each campaign, which deposes the leaders of all its groups when it rejoins. It cannot
+// win those that were written to meanwhile, and no other replica would campaign for 4 to 9 s.
 // Source: nats-server v2.15.3, server/raft.go, switchToCandidate and processAppendEntryResponse.
 
 const (
-	// listLedEvery is how often a server records the Raft groups that it leads while a peer is down. Once the peer has
-	// rejoined, the server may already have lost the leadership of those groups.
+	// listLedEvery is how often a server lists the groups that it leads while a peer is down. After the rejoin, it may be too late.
 	listLedEvery = time.Second
-	// rejoinWindow is how long this server tries to win back lost Raft leaderships after a peer rejoins. It gives the
-	// peer time to open its connections and receive a heartbeat.
+	// rejoinWindow is how long lost leaderships are won back. It lets the peer open its routes and receive a heartbeat.
 	rejoinWindow = 5 * time.Second
 )
 
-// reelection starts elections in the Raft groups that this server led until a rejoining peer forced it to step down. The
-// former leader has the longest log, so it can win.
+// reelection campaigns in the groups that this server led until a rejoining peer deposed it. It has the longest log, so it can win.
 type reelection struct {
 	groups       func() (map[string]voter, error) // lists the Raft groups that this server leads
 	led          map[string]voter
@@ -26,8 +22,7 @@ type reelection struct {
 	rejoinedAt   time.Time // when a peer last rejoined
 }
 
-// add records the Raft groups whose leadership this server has just won, because a disconnected peer may rejoin before the
-// next periodic listing.
+// add records groups that were just won, because a peer may rejoin before the next listing.
 func (d *reelection) add(won []*leaderlessGroup) {
 	for _, v := range won {
 		if d.led == nil {
@@ -37,9 +32,8 @@ func (d *reelection) add(won []*leaderlessGroup) {
 	}
 }
 
-// poll records which Raft groups this server leads while peers are disconnected. After a peer rejoins, it starts elections
-// in the groups that this server has lost. Without a majority it resets its state: this server is partitioned, and other
-// servers may have taken over.
+// poll lists the led groups while peers are disconnected, and campaigns in the lost ones after a rejoin. Without a majority it resets its
+// state, because other servers may have taken over.
 func (d *reelection) poll(now time.Time, majority bool, disconnected int) {
 	if !majority {
 		*d = reelection{groups: d.groups}

@@ -64,9 +64,7 @@ func (m *Server) replicasWith(o server.JSzOptions) ([]Replica, error) {
 // ErrBehind means that a local replica has not caught up with its leader.
 var ErrBehind = errors.New("the member has not caught up")
 
-// Held returns how many bytes a NATS account uses on this server. account is a public key, and the counts callback
-// selects the streams to include. If the error is ErrBehind, a replica is lagging and the result is a lower bound. Held
-// does not read the disk.
+// Held returns the sum of HeldByStream.
 func (m *Server) Held(account string, counts func(stream string) bool) (held int64, err error) {
 	all, err := m.HeldByStream(account, counts)
 	for _, bytes := range all {
@@ -75,8 +73,8 @@ func (m *Server) Held(account string, counts func(stream string) bool) (held int
 	return held, err
 }
 
-// HeldByStream returns how many bytes each stream of a NATS account uses on this server. The counts callback selects the
-// streams to include. If the error is ErrBehind, a replica is lagging and the sizes are lower bounds.
+// HeldByStream returns the local size in bytes of each stream that counts, without reading the disk. account is a public key. With
+// ErrBehind, the sizes are lower bounds.
 func (m *Server) HeldByStream(account string, counts func(stream string) bool) (held map[string]int64, err error) {
 	if err := m.storage(); err != nil {
 		return nil, err
@@ -125,10 +123,8 @@ func (m *Server) StepAside(account, stream string) error {
 	return nil
 }
 
-// Store returns the directory in which the server keeps its JetStream data.
 func (s *Supervisor) Store() string { return s.opts.storeDir() }
 
-// LogOf returns the name of the stream's Raft group.
 func (m *Server) LogOf(account, stream string) (string, error) {
 	all, err := m.replicas(server.JSzOptions{Account: account, RaftGroups: true})
 	if err != nil {
@@ -150,8 +146,7 @@ type CatchUp struct {
 	Reached         time.Time // when the last copied message was originally stored
 }
 
-// CatchUps lists the replicas that are copying missed messages from their stream's leader, and reports whether all others
-// are healthy. It checks every replica, so it is too slow to call for each request.
+// CatchUps lists the replicas that are copying missed messages, and reports whether all others are healthy. It is slow.
 func (m *Server) CatchUps() (all []CatchUp, othersHealthy bool, err error) {
 	if err := m.joined(); err != nil {
 		return nil, false, err

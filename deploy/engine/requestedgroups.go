@@ -22,8 +22,7 @@ func (a *requestedGroups) has(group string) bool {
 	return ok
 }
 
-// trackRequests collects the Raft groups of streams that clients request, until ctx ends or the result's stop function is
-// called.
+// trackRequests collects the groups of the streams that clients request, until ctx ends or stop is called.
 func (m *Server) trackRequests(ctx context.Context) *requestedGroups {
 	a := &requestedGroups{}
 	ctx, a.stop = context.WithCancel(ctx)
@@ -53,7 +52,6 @@ func (m *Server) recordRequests(ctx context.Context, system *nats.Conn, a *reque
 	return nil
 }
 
-// groupsOfStreams maps the account and stream of each local replica to the name of its Raft group.
 func (m *Server) groupsOfStreams() map[[2]string]string {
 	all, _ := m.replicas(server.JSzOptions{Accounts: true, RaftGroups: true}) // a server whose storage has failed has no replicas
 	groups := make(map[[2]string]string, len(all))

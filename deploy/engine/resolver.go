@@ -31,9 +31,8 @@ type resolver struct {
 
 var errDeleted = errors.New("the account was deleted")
 
-// Fetch returns an account's JWT, and fails immediately for a deleted account. nats-server would query its peers for up to 2
-// s, blocking stream placement and reads from peer connections, so late requests for a deleted project would delay all other
-// projects. If the account is recreated, peers send it within the interval syncAccounts.
+// Fetch fails at once for a deleted account. nats-server would query its peers for up to 2 s, blocking stream placement and route reads for
+// all projects. If the account is recreated, peers send it within syncAccounts.
 func (r resolver) Fetch(public string) (string, error) {
 	if token, err := r.LoadAcc(public); err == nil && token != "" {
 		return token, nil
@@ -46,8 +45,7 @@ func (r resolver) Fetch(public string) (string, error) {
 
 func (o Options) accountsDir() string { return filepath.Join(o.Dir, "accounts") }
 
-// openResolver opens the local account store and adds missing built-in accounts. It also returns the public keys of all
-// stored accounts.
+// openResolver opens the local account store and adds missing built-in accounts. It also returns all stored public keys.
 func openResolver(o Options, budget int64) (*resolver, map[string]bool, error) {
 	dir := o.accountsDir()
 	if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -108,9 +106,8 @@ func (o Options) builtinAccounts(budget int64) (map[string]string, error) {
 	return all, nil
 }
 
-// signUndated re-signs an account JWT with a fixed issue time, so that all servers generate the same token and any
-// other token is newer. Otherwise servers that start at different times would adopt each other's tokens, and update
-// accounts that are in use.
+// signUndated re-signs an account JWT with a fixed issue time, so that all servers generate the same token and any other is newer.
+// Otherwise servers would adopt each other's tokens, and update accounts that are in use.
 // Source: nats-server v2.15.3, server/dirstore.go, saveIfNewer.
 func signUndated(token string, signing nkeys.KeyPair) (string, error) {
 	parts := strings.Split(token, ".") // header, claims, signature

@@ -14,12 +14,10 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// routeCacheTTL is how long the list of routes (connections to peers) is cached while their number is unchanged. A closed
-// route is redialled after a second.
+// routeCacheTTL is how long the list of routes is cached while their number is unchanged. A closed route is redialled after 1 s.
 const routeCacheTTL = 500 * time.Millisecond
 
-// routeList caches the list of connections to peers (NATS routes) for frequent polling, because nats-server's Routez call is
-// slow. It is not safe for concurrent use.
+// routeList caches nats-server's slow Routez for frequent polling. It is not safe for concurrent use.
 type routeList struct {
 	server *server.Server
 	all    []*server.RouteInfo // cached routes, newest first
@@ -48,7 +46,6 @@ func (l *routeList) members(now time.Time) (all []route) {
 	return all
 }
 
-// newest returns when the most recent connection to a peer was opened, or the zero time if there is none.
 func (l *routeList) newest(now time.Time) time.Time {
 	if all := l.get(now); len(all) > 0 {
 		return all[0].Start
@@ -56,7 +53,6 @@ func (l *routeList) newest(now time.Time) time.Time {
 	return time.Time{}
 }
 
-// routes lists the currently connected peers.
 func (m *Server) routes() []route { return (&routeList{server: m.server}).members(time.Now()) }
 
 // rejectedRoutes records why a peer's connection (NATS route) was last rejected. nats-server reports that only in its log.
@@ -90,8 +86,7 @@ func (r *rejectedRoutes) observe(text string) {
 	}
 }
 
-// Neighbours returns the names of the connected peers, and the reason why a peer's connection was recently rejected, or ""
-// if none was.
+// Neighbours returns the names of the connected peers, and why a peer's route was recently rejected, if one was.
 func (m *Server) Neighbours() (names []string, rejected string) {
 	for _, r := range m.routes() {
 		names = append(names, r.name)
@@ -104,22 +99,18 @@ func (m *Server) Neighbours() (names []string, rejected string) {
 	return names, rejected
 }
 
-// A ping and its response wait behind all other data on their route (a connection between two servers), which takes seconds
-// under overload. Closing the route then loses its queued data, and deposes the Raft leaders whose heartbeats it carries.
-// nats-server is therefore configured to allow many unanswered pings, and this package closes the pooled routes to a peer
-// early only if all of them are silent.
+// A ping and its response wait behind all other data on their route, which takes seconds under overload. nats-server therefore allows many
+// unanswered pings, and only routes to a silent peer are closed early; see DESIGN.md, "Overload".
 
 const (
 	// maxPingsOut is the number of unanswered pings after which nats-server closes a connection to a peer.
 	maxPingsOut = 12
-	// silentChecks is the number of consecutive checks without data or a ping response after which a peer counts as
-	// unresponsive. Checks are counted instead of time, because this process may have been paused.
+	// A peer is silent after silentChecks without data or a ping response. They are counted, because this process may be paused.
 	silentChecks     = 4
 	silentCheckEvery = routePingInterval / silentChecks
 )
 
-// closeSilentRoutes closes the connections to hung or partitioned peers early, until ctx ends. While this server is
-// overloaded, only nats-server's longer ping timeout applies.
+// closeSilentRoutes closes the routes to hung or partitioned peers early, unless this server is overloaded.
 func (m *Server) closeSilentRoutes(ctx context.Context) {
 	var before map[uint64]routeHistory
 	for range tick.Every(ctx, silentCheckEvery) {
@@ -140,15 +131,12 @@ func (m *Server) closeSilentRoutes(ctx context.Context) {
 	}
 }
 
-// routeHistory is the activity of a connection to a peer (a NATS route) as of the last liveness check.
 type routeHistory struct {
 	received int64 // total bytes received on this connection to a peer
 	silent   int   // number of consecutive checks without data or a ping response from the peer
 }
 
-// expireIfSilent makes all connections (routes) to one peer time out early if the peer is silent. A peer is silent after
-// silentChecks checks without activity on any route. The first map holds the routes' previous history, and the second
-// receives the updated history.
+// expireIfSilent makes all routes to one peer time out early if none has been active for silentChecks. It fills now from before.
 func expireIfSilent[R routeConn](routes []R, before, now map[uint64]routeHistory) {
 	alive := false
 	for _, r := range routes {

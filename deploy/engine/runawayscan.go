@@ -12,15 +12,11 @@ import (
 )
 
 const (
-	// runawayPolls is the threshold for an endless scan while storage is unresponsive. This many consecutive polls must
-	// find a goroutine indexing the same JetStream message block. Polls are a second apart, and indexing usually takes
-	// 0.1 s.
+	// A scan is endless if this many consecutive polls, a second apart, find the same block being indexed. That usually takes 0.1 s.
 	runawayPolls = 3
-	// runawayPollsResponsive replaces runawayPolls while storage still responds. It is higher, because slow indexing is
-	// then more likely to mean a busy machine than an endless scan.
+	// runawayPollsResponsive applies while storage responds, when slow indexing more likely means a busy machine.
 	runawayPollsResponsive = 5
-	// heapStep is the growth of the heap, in bytes beyond its previous peak, that triggers a search for a goroutine that is
-	// endlessly scanning a corrupt file.
+	// heapStep is the growth beyond the heap's previous peak, in bytes, that triggers a search for an endless scan.
 	heapStep        = 64 << 20
 	maxDumpBytes    = 64 << 20 // size limit of a goroutine dump
 	maxSkippedPolls = 30       // the scan detector skips at most this many polls after a slow goroutine profile
@@ -36,9 +32,8 @@ type runawayScan struct {
 	skip     int            // for this many more polls, unresponsive storage triggers no goroutine inspection
 }
 
-// poll reports whether nats-server has been indexing one message block for too long. The check needs a goroutine dump,
-// which stops the world. poll therefore checks only after heap growth or while storage is unresponsive (silent). heap is
-// the current heap size in bytes.
+// poll reports whether one block has been indexed for too long. That needs a goroutine dump, which stops the world, so it checks only after
+// heap growth or while storage is silent.
 func (r *runawayScan) poll(silent bool, heap uint64) bool {
 	grown := heap >= r.peakHeap+heapStep
 	if grown {
@@ -49,8 +44,7 @@ func (r *runawayScan) poll(silent bool, heap uint64) bool {
 		if !grown && (!silent || r.skip > 0) {
 			return false
 		}
-		// A CPU-starved server is also unresponsive, and has tens of thousands of goroutines. Limit profiling to a
-		// tenth of the time.
+		// A CPU-starved server is also silent, and has tens of thousands of goroutines. Profile for at most a tenth of the time.
 		if begin := time.Now(); !anyBlockIndexing() {
 			if silent {
 				r.skip = min(int(10*time.Since(begin)/watchEvery), maxSkippedPolls)
@@ -69,7 +63,6 @@ func (r *runawayScan) poll(silent bool, heap uint64) bool {
 	return false
 }
 
-// heapSize returns the size in bytes of all heap objects, including uncollected garbage.
 func heapSize() uint64 {
 	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 	metrics.Read(heap)
@@ -86,8 +79,7 @@ func anyBlockIndexing() bool {
 	return bytes.Contains(profile.Bytes(), []byte(indexingFrame))
 }
 
-// indexingCalls returns the goroutine ID and block address of each goroutine in a dump that is indexing a message
-// block.
+// indexingCalls returns the goroutine ID and block address of each goroutine in a dump that is indexing a block.
 func indexingCalls(stacks []byte) (calls []string) {
 	for stack := range bytes.SplitSeq(stacks, []byte("\n\n")) {
 		_, call, found := bytes.Cut(stack, []byte(indexingFrame+"("))
@@ -111,12 +103,10 @@ func stacks() []byte {
 	}
 }
 
-// scanMarkerFile marks a data directory that may hold a file which would hang the server. It makes the next startup
-// check all files.
+// scanMarkerFile makes the next start check all files, because one of them may hang the server.
 const scanMarkerFile = "search"
 
-// requestFullScan marks the data directories of all servers in this process for a check of every file. A goroutine dump
-// does not show which server hit the corrupt file.
+// requestFullScan marks the directories of all servers in this process, because a dump does not show which one hit the file.
 func (o Options) requestFullScan() (err error) {
 	for _, dir := range append([]string{o.Dir}, o.siblingDirs...) {
 		err = errors.Join(err, os.WriteFile(filepath.Join(dir, scanMarkerFile), []byte("a file in the store may have a damaged sequence\n"), 0o600))
@@ -124,8 +114,7 @@ func (o Options) requestFullScan() (err error) {
 	return err
 }
 
-// prepare runs the o.Prepare hook before a server starts. It requests a thorough check of the store if scanMarkerFile
-// exists, and then removes that file.
+// prepare runs the Prepare hook, thoroughly if scanMarkerFile exists, and then removes that file.
 func (o Options) prepare() error {
 	mark := filepath.Join(o.Dir, scanMarkerFile)
 	_, err := os.Stat(mark)

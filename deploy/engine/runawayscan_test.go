@@ -100,7 +100,7 @@ func TestHeapSize(t *testing.T) {
 
 func TestFullScanCoversAllStoresOfTheProcess(t *testing.T) {
 	var searched []string
-	c := LocalCluster{opts: LocalClusterOptions{Dir: t.TempDir(), Prepare: func(store string, thorough bool) error {
+	c := LocalCluster{opts: Options{Dir: t.TempDir(), Prepare: func(store string, thorough bool) error {
 		if thorough {
 			searched = append(searched, store)
 		}

@@ -24,8 +24,7 @@ const (
 	// Source: nats-server v2.15.3, server/server.go, readyForConnections.
 	listenPoll = 100 * time.Millisecond
 	pollEvery  = 10 * time.Millisecond
-	// shutdownLimit is how long a server may take to stop after the leadership transfer. Closing storage takes seconds,
-	// so a server that exceeds the limit is considered deadlocked.
+	// shutdownLimit follows the leadership transfer. Closing storage takes seconds, so a server that exceeds it is deadlocked.
 	shutdownLimit = 30 * time.Second
 )
 
@@ -49,9 +48,7 @@ type Server struct {
 	lagging  atomic.Int64 // see Lagging
 	lags     sync.Map     // by Raft group, a map[string]measuredLag by follower; only for groups that a lagWatch is polling
 
-	// Load reports these four values. delay is the recent wait for a CPU, in nanoseconds. paced is the number of Raft
-	// groups with rate-limited elections. starved is true while the server lacks CPU. electing is true while many
-	// elections overload the server.
+	// See Load. The server is overloaded while it is starved or electing.
 	delay, paced      atomic.Int64
 	starved, electing atomic.Bool
 
@@ -60,8 +57,7 @@ type Server struct {
 	stopped bool
 }
 
-// Start starts an embedded server, and returns when it is listening. Use Ready to wait for its peers. If a startup
-// check fails, the error wraps one of this package's Err variables.
+// Start starts a server, and returns when it is listening. Use Ready to wait for its peers. A failed check wraps an Err variable.
 func Start(o Options) (*Server, error) {
 	if err := o.check(); err != nil {
 		return nil, err
@@ -109,8 +105,7 @@ func Start(o Options) (*Server, error) {
 	return m, nil
 }
 
-// claim verifies or creates the identity file of the data directory. It returns the identity and the directory's
-// encryption key.
+// claim verifies or creates the identity file, and returns it with the directory's encryption key.
 func (o Options) claim() (have identity, storeKey string, err error) {
 	all := o.Keys.Store()
 	want := identity{Cluster: o.Keys.ClusterID().String(), Name: o.Name, Encrypted: o.Encrypted}
@@ -135,8 +130,7 @@ func probePort(addr string) error {
 	return l.Close()
 }
 
-// run starts the server, verifies its settings and starts the background goroutines. On failure it leaves nothing
-// running.
+// run starts the server, verifies its settings and starts the background goroutines. On failure it leaves nothing running.
 func (m *Server) run(so *server.Options) error {
 	s, err := server.NewServer(so)
 	if err != nil {
@@ -209,8 +203,7 @@ func (m *Server) warn(text string, err error) {
 	m.log.LogAttrs(context.Background(), slog.LevelWarn, text, slog.Any("err", err))
 }
 
-// awaitListeners waits until the server listens. Store recovery has no time limit: after a crash it takes minutes for
-// hundreds of millions of messages, and an aborted recovery would start over.
+// awaitListeners has no limit for store recovery, which can take minutes after a crash and would start over if aborted.
 func (m *Server) awaitListeners(started <-chan struct{}) error {
 	begin, limit := time.Now(), cmp.Or(m.opts.listenTimeout, listenLimit)
 	due := time.NewTicker(limit)
@@ -266,15 +259,13 @@ func (m *Server) failure() error {
 	return m.cause
 }
 
-// Failed delivers one error if the server fails unexpectedly. A failed server does not recover: stop it and start a new
-// one.
+// Failed delivers one error if the server fails unexpectedly. It does not recover: stop it and start a new one.
 func (m *Server) Failed() <-chan error { return m.failed }
 
 func (m *Server) Name() string { return m.opts.Name }
 
-// Stop shuts down gracefully: it transfers leadership, closes connections and waits for the server to exit. If ctx ends
-// first, Stop skips the remaining graceful steps and returns the context's error. It returns ErrStuck if the server
-// does not exit. A stopped server cannot be reused.
+// Stop transfers leadership, closes connections and waits for the server to exit. If ctx ends first, it skips the remaining graceful steps
+// and returns the context's error. For ErrStuck, see Abort. A stopped server cannot be reused.
 func (m *Server) Stop(ctx context.Context) error {
 	if !m.markStopped() {
 		return m.shutdown(nil)
@@ -306,8 +297,7 @@ func (m *Server) Abort() error {
 	return m.shutdown(nil)
 }
 
-// shutdown stops the server and waits for it to exit. If the given channel is not nil, shutdown waits for it to close
-// too.
+// shutdown stops the server, and waits for it to exit and for also, if set, to close.
 func (m *Server) shutdown(also <-chan struct{}) error {
 	defer m.logLimiter.flush()
 	done := make(chan struct{})
@@ -323,20 +313,17 @@ func (m *Server) shutdown(also <-chan struct{}) error {
 			<-also
 		}
 	}()
-	limit := time.NewTimer(cmp.Or(m.opts.shutdownTimeout, shutdownLimit))
-	defer limit.Stop()
 	select {
 	case <-done:
 		return nil
-	case <-limit.C:
+	case <-time.After(cmp.Or(m.opts.shutdownTimeout, shutdownLimit)):
 		err := wrapf(ErrStuck, "member %s", m.opts.Name)
 		m.log.LogAttrs(context.Background(), slog.LevelError, "embedded server did not shut down", slog.Any("err", err))
 		return err
 	}
 }
 
-// markStopped records that the stop is intentional, and ends the background goroutines. It reports whether this was the
-// first call.
+// markStopped records that the stop is intentional, ends the background goroutines, and reports whether it is the first call.
 func (m *Server) markStopped() bool {
 	m.mu.Lock()
 	first := !m.stopped

@@ -13,8 +13,7 @@ import (
 	"time"
 )
 
-// serverLogger forwards nats-server's log to slog, and reacts to lines that signal faults. After a fatal line the
-// server keeps running but cannot work, so such lines are also passed to the fatal callback.
+// serverLogger forwards nats-server's log to slog, and reacts to faults. After a fatal line, the server runs on but cannot work.
 type serverLogger struct {
 	log   *slog.Logger
 	fatal func(error)
@@ -33,8 +32,7 @@ type serverLogger struct {
 // noLeaderLine is part of the line that nats-server logs every 5 s for a replica that has no leader to catch up from.
 const noLeaderLine = "catchup aborted, no leader"
 
-// cannotRead matches the line that nats-server logs when a consumer hits a corrupt message, and again after each
-// AckWait. The consumer skips that message for as long as its leader is unchanged.
+// cannotRead is logged after each AckWait for a corrupt message, which the consumer skips while its leader is unchanged.
 // Source: nats-server v2.15.3, server/consumer.go, loopAndGatherMsgs; server/filestore.go, errBadMsg.
 var cannotRead = regexp.MustCompile(`^Received an error looking up message .*for consumer '\S+ > (\S+) > \S+': malformed or corrupt message`)
 
@@ -43,9 +41,8 @@ var cannotRead = regexp.MustCompile(`^Received an error looking up message .*for
 // Source: nats-server v2.15.3, server/raft.go and server/filestore.go, setWriteErrLocked and setWriteErr.
 const cannotWrite = "Critical write error: "
 
-// isSystemFault reports whether a log argument is a disk or process error that warrants a server restart. Read errors do
-// not count, because one unreadable file would fail every restart. A full disk does not count either, because nats-server
-// then disables JetStream.
+// isSystemFault reports whether a log argument is a disk or process error that warrants a restart. Read errors do not, because one
+// unreadable file would fail every restart. Nor does a full disk, because nats-server then disables JetStream.
 func isSystemFault(arg any) bool {
 	err, _ := arg.(error)
 	if failed, ok := errors.AsType[*fs.PathError](err); ok && failed.Op == "read" {
@@ -141,12 +138,10 @@ func (b serverLogger) write(level slog.Level, format string, v []any) {
 	b.log.LogAttrs(ctx, level, "engine", slog.String("text", text))
 }
 
-// startupPeriod is how long the embedded server counts as starting. During this time, its routine log lines get a lower
-// level.
+// startupPeriod is how long routine log lines get a lower level.
 const startupPeriod = time.Minute
 
-// Routine log lines of a starting server.
-// Source: the log of nats-server v2.15.3 on a first start.
+// Routine log lines of a starting server. Source: the log of nats-server v2.15.3 on a first start.
 var (
 	leaderChange  = regexp.MustCompile(`new stream leader for |^Self is new JetStream cluster metadata leader`)
 	routineAtOpen = regexp.MustCompile(`^Waiting for routing to be established|^JetStream has not established contact with a meta leader|TTL state is outdated`)
@@ -156,8 +151,7 @@ var (
 	routeClosedByPeer = regexp.MustCompile(`^(127\.0\.0\.1)?\S* - rid:\d+ - Error flushing: .*: (?:broken pipe|connection reset by peer)`)
 )
 
-// startupLevel returns the log level for a line that nats-server logs during startup, lowering the level of routine lines.
-// Servers start one after another, so it is normal that each first finds no peer and no Raft leader.
+// startupLevel lowers the level of routine lines. Servers start one after another, so each first finds no peer and no leader.
 func startupLevel(level slog.Level, text string) slog.Level {
 	if level == slog.LevelInfo && !leaderChange.MatchString(text) || level == slog.LevelWarn && routineAtOpen.MatchString(text) {
 		return slog.LevelDebug

@@ -1,8 +1,8 @@
 package engine
 
 import (
-	"bytes"
 	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"os"
@@ -15,18 +15,9 @@ import (
 const minSnapshotSize = 28
 
 // validSnapshot verifies the trailing checksum of a Raft snapshot. The hash key derives from the group's name.
-func validSnapshot(group string, text []byte) (bool, error) {
-	if len(text) < minSnapshotSize {
-		return false, nil
-	}
-	key := sha256.Sum256([]byte(group))
-	sum, err := highwayhash.NewDigest64(key[:])
-	if err != nil {
-		return false, fmt.Errorf("check a snapshot: %w", err)
-	}
-	end := len(text) - highwayhash.Size64
-	sum.Write(text[:end])
-	return bytes.Equal(text[end:], sum.Sum(nil)), nil
+func validSnapshot(group string, text []byte) bool {
+	key, end := sha256.Sum256([]byte(group)), len(text)-highwayhash.Size64
+	return len(text) >= minSnapshotSize && binary.LittleEndian.Uint64(text[end:]) == highwayhash.Sum64(text[:end], key[:])
 }
 
 // MoveSnapshots moves a Raft group's snapshots out of a stopped server's store into the directory to, so that the replica is

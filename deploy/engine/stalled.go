@@ -12,13 +12,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
-
 	"dms/deploy/engine/internal/natspriv"
+
+	"github.com/nats-io/nats-server/v2/server"
 )
 
-// Stalled is a replica that cannot make progress: its Raft snapshot ends after its last message, and no leader exists
-// to send the missing ones. See DESIGN.md.
+// Stalled is a replica whose Raft snapshot ends after its last message, and that has no leader to send the missing ones.
 type Stalled struct {
 	Account  string `json:"account"`
 	Stream   string `json:"stream"`
@@ -26,12 +25,10 @@ type Stalled struct {
 	Snapshot uint64 `json:"snapshot"` // last sequence that the replica's Raft snapshot covers
 }
 
-// stallTTL is how long Server.Stalled keeps searching for stuck replicas after nats-server logs that a replica has no leader
-// to catch up from.
+// stallTTL is how long Server.Stalled keeps searching after nats-server logs noLeaderLine.
 const stallTTL = 30 * time.Second
 
-// Stalled lists the server's replicas that lack messages and have no stream leader to fetch them from. That requires reading
-// Raft snapshots, so it searches only if a catch-up recently failed for lack of a leader.
+// Stalled lists the stalled replicas. That reads snapshots, so it searches only if a catch-up recently found no leader.
 func (m *Server) Stalled() ([]Stalled, error) {
 	if time.Since(time.Unix(0, m.lastStall.Load())) > stallTTL {
 		return nil, nil
@@ -49,8 +46,7 @@ type Whole struct {
 	Last    uint64 `json:"last"`
 }
 
-// Leaderless lists the local replicas whose streams have no leader. Those in stalled lack messages that their Raft snapshot
-// covers, and those in whole lack none. It reads the snapshots from disk.
+// Leaderless lists the local replicas whose streams have no leader. It reads their snapshots from disk.
 func (m *Server) Leaderless() (stalled []Stalled, whole []Whole, err error) {
 	found, err := m.replicas(server.JSzOptions{Accounts: true, RaftGroups: true})
 	if err != nil {
@@ -86,8 +82,7 @@ func (o Options) raftDirs() ([]string, error) {
 	return dirs, nil
 }
 
-// snapshotLast returns the last sequence in the newest snapshot of a stream's Raft log, 0 if there
-// is none.
+// snapshotLast returns the last sequence in the newest snapshot of a stream's Raft log, or 0 if there is none.
 func snapshotLast(raftDirs []string, group string) (uint64, error) {
 	var all []string
 	for _, dir := range raftDirs {
@@ -106,11 +101,7 @@ func snapshotLast(raftDirs []string, group string) (uint64, error) {
 		if err != nil {
 			return 0, fmt.Errorf("read a snapshot: %w", err)
 		}
-		whole, err := validSnapshot(group, text)
-		if err != nil {
-			return 0, err
-		}
-		if !whole {
+		if !validSnapshot(group, text) {
 			continue
 		}
 		const head = 8 + 8 + 4 // term, index, length of the list of peers
@@ -127,8 +118,7 @@ func snapshotLast(raftDirs []string, group string) (uint64, error) {
 	return last, nil
 }
 
-// After returns w with First set to the replica's first message after the given sequence, or to Last+1 if there is none. If
-// the stream cannot be read, it returns w unchanged.
+// After sets First to the replica's first message after the sequence, or to Last+1. If the stream is unreadable, w is unchanged.
 func (m *Server) After(w Whole, sequence uint64) Whole {
 	s, err := natspriv.OpenStream(m.server, w.Account, w.Stream)
 	if err != nil {
@@ -143,9 +133,8 @@ func (m *Server) After(w Whole, sequence uint64) Whole {
 	return w
 }
 
-// PeersOf returns the PeerID of every server that may hold messages of a stream, including this server. It combines two
-// sets: the peers of the stream's Raft group, and the servers assigned to the stream. While a replica moves, the sets
-// differ and cover more than three servers.
+// PeersOf returns the PeerID of every server that may hold messages of a stream, including this one: the peers of its Raft group, and the
+// servers assigned to it. These differ while a replica moves.
 func (m *Server) PeersOf(account, stream string) ([]string, error) {
 	all, err := m.replicas(server.JSzOptions{Account: account})
 	if err != nil {
@@ -175,8 +164,7 @@ func (m *Server) PeersOf(account, stream string) ([]string, error) {
 // ErrNotStalled means that a replica has gained a leader or more messages since it was reported as stalled.
 var ErrNotStalled = errors.New("the replica is no longer stalled")
 
-// Forward unblocks stalled replicas. Such a replica lacks messages that its Raft snapshot covers, and Forward marks those
-// messages as deleted. Call it only if no other replica holds any of them.
+// Forward unblocks stalled replicas by marking their missing messages as deleted. Call it only if no other replica holds any.
 func (s *Supervisor) Forward(ctx context.Context, all []Stalled) error {
 	m := s.Server()
 	if m == nil {

@@ -11,13 +11,10 @@ import (
 
 const (
 	delayEvery = 250 * time.Millisecond
-	// delayWindow is the time over which the scheduling delay (how long goroutines wait for a CPU) is averaged.
 	delayWindow = 5 * time.Second
-	// maxDelaySample caps each measurement of the wait for a CPU, so that one long pause, such as a suspended machine, does
-	// not distort the average for minutes.
+	// maxDelaySample keeps one long pause, such as a suspended machine, from distorting the average for minutes.
 	maxDelaySample = 5 * time.Second
-	// starvedDelay is the average wait for a CPU at which a server counts as CPU-starved. The server stays in that state
-	// until the wait falls below half of this value.
+	// A server is starved of CPU from an average delay of starvedDelay, until that falls below half of it.
 	starvedDelay = 200 * time.Millisecond
 )
 
@@ -25,11 +22,9 @@ const (
 type Load struct {
 	// SchedulingDelay is how long a goroutine has recently waited for a CPU, in the kernel and in the Go runtime.
 	SchedulingDelay time.Duration
-	// PacedElections is the number of Raft groups whose election this server is delaying, so that only a few elections run
-	// at a time.
+	// PacedElections is the number of Raft groups whose election the pacer delays.
 	PacedElections int
-	// Overloaded is true while the server is starved of CPU or recovering from many Raft elections. Callers should defer
-	// work that is not urgent.
+	// Overloaded is true while the server is starved of CPU or recovers from many elections. Callers should defer non-urgent work.
 	Overloaded bool
 }
 

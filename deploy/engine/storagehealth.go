@@ -11,8 +11,7 @@ import (
 
 const watchEvery = time.Second
 
-// watch polls for failed or unresponsive storage. nats-server does not notify the embedding program, for example of a
-// full disk.
+// watch polls for failed or unresponsive storage. nats-server does not notify the embedding program, for example of a full disk.
 func (m *Server) watch(ctx context.Context) {
 	probe := storageProbe{probe: func() { _, _ = m.server.Jsz(nil) }} // Jsz visits every stream; only its completion matters
 	var reads runawayScan
@@ -35,8 +34,7 @@ func (m *Server) watch(ctx context.Context) {
 	}
 }
 
-// storage returns an error if the server has stopped or JetStream is disabled. Call it before querying the server,
-// because some nats-server methods panic in that state.
+// storage fails if the server has stopped or JetStream is disabled. Call it first: some nats-server methods panic in that state.
 func (m *Server) storage() error {
 	switch {
 	case !m.server.Running():
@@ -47,8 +45,7 @@ func (m *Server) storage() error {
 	return nil
 }
 
-// unresponsivePolls is how many polls a storage probe may stay pending. After that, storage counts as unresponsive, which
-// triggers a goroutine inspection. Polls are a second apart, and a probe normally takes milliseconds.
+// Storage is unresponsive once a probe, which normally takes milliseconds, has been pending for unresponsivePolls.
 const unresponsivePolls = 2
 
 // storageProbe measures how long storage has been unresponsive. A single stuck lock eventually blocks all storage. The
@@ -59,8 +56,7 @@ type storageProbe struct {
 	polls int           // number of polls since the pending probe started
 }
 
-// poll returns the number of polls for which the current probe has been pending. If that probe has finished, poll
-// starts another and returns 0.
+// poll returns for how many polls the probe has been pending. If it has finished, poll starts another and returns 0.
 func (s *storageProbe) poll() int {
 	if s.done != nil {
 		select {

@@ -6,14 +6,12 @@ import (
 	"time"
 )
 
-// streamGroupPrefix begins the name of every stream's Raft group. Source: nats-server v2.15.3, server/jetstream_cluster.go,
-// groupNameForStream.
+// streamGroupPrefix begins the name of a stream's group. Source: nats-server v2.15.3, server/jetstream_cluster.go, groupNameForStream.
 const streamGroupPrefix = "S-"
 
 type streamName struct{ account, stream string }
 
-// streamNames caches which stream each local Raft group replicates. nats-server reports that only in its list of all replicas,
-// which waits for every fsync in progress.
+// streamNames caches each group's stream, because nats-server's list of all replicas waits for every fsync in progress.
 type streamNames struct {
 	list func() ([]replica, error)
 
@@ -24,8 +22,7 @@ type streamNames struct {
 	took    time.Duration
 }
 
-// find returns the stream of a Raft group. If the group is new, find lists the replicas again, but spends at most a thirtieth
-// of the time on that, or half if the lookup is urgent.
+// find lists the replicas again for a new group, but spends at most a thirtieth of the time on that, or half if urgent.
 func (s *streamNames) find(group string, urgent bool) (streamName, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

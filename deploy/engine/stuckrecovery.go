@@ -17,8 +17,7 @@ import (
 // having applied an entry, because the snapshot is the first entry that a starting replica applies.
 // Source: nats-server v2.15.3, server/raft.go, DrainAndReplaySnapshot; server/jetstream_cluster.go, isRecovering in monitorStream.
 
-// replaysSnapshot matches the line that the server logs when it empties a Raft group's queue of committed entries that are
-// not applied yet.
+// replaysSnapshot matches the line that the server logs when it empties a group's apply queue.
 var replaysSnapshot = regexp.MustCompile(`^RAFT \[\S+ - (\S+)\] Draining and replaying snapshot`)
 
 // failsToApply matches the line that precedes replaysSnapshot for a stream. The server holds no lock while it logs this one.
@@ -58,24 +57,19 @@ func (g *replayedGroups) observeWarning(line string) {
 func (g *replayedGroups) list() map[string]bool {
 	all := make(map[string]bool)
 	for key := range g.names.Range {
-		if name, ok := key.(string); ok {
-			all[name] = true
-		}
+		all[key.(string)] = true
 	}
 	return all
 }
 
-// StuckReplica is a replica that has caught up, but may still be in nats-server's startup recovery mode, in which it never
-// compacts its Raft log. The server does not expose that mode, so a new replica also counts as stuck if it retried its first
-// catch-up.
+// StuckReplica has caught up, but may still be in recovery mode. The server does not expose that mode, so a new replica also counts as
+// stuck if it retried its first catch-up.
 type StuckReplica struct {
 	Stream string
 	Leader bool
 }
 
-// StuckInRecovery lists the replicas that may be stuck in nats-server's startup recovery mode, which only a server restart
-// ends. It returns an error while a restart would interrupt a catch-up. The call is cheap unless a replica has retried a
-// catch-up.
+// StuckInRecovery lists the stuck replicas. It fails while a restart would interrupt a catch-up, and is cheap unless one was retried.
 func (m *Server) StuckInRecovery() ([]StuckReplica, error) {
 	groups := m.replayed.list()
 	if len(groups) == 0 {

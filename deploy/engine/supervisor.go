@@ -23,21 +23,15 @@ const (
 	minRestartDelay = 500 * time.Millisecond
 	maxRestartDelay = 10 * time.Second
 	stableUptime    = time.Minute
-	// restartFree is the free space in bytes that a restart after a full disk requires. The server must store its last
-	// writes, and recovery also writes.
-	restartFree = 32 << 20
-	// maintenanceStopTimeout limits the graceful shutdown before maintenance of the store directory.
+	// restartFree is the free space in bytes that a restart requires, for the server's last writes and those of recovery.
+	restartFree            = 32 << 20
 	maintenanceStopTimeout = 10 * time.Second
-	// beforeWorkTimeout limits the BeforeWork hook, which runs before the server stops for maintenance.
-	beforeWorkTimeout = 3 * time.Second
-	// recheckInterval is the interval of slow checks, such as whether a failed server can restart.
-	recheckInterval = time.Second
-	// maxUnreadable is the capacity of the channels that report corrupt streams.
-	maxUnreadable = 16
+	beforeWorkTimeout      = 3 * time.Second
+	recheckInterval        = time.Second
+	maxUnreadable          = 16
 )
 
-// Supervisor keeps one embedded server running. After a failure it waits until the cause is resolved, and starts a new
-// server on the same data. Its connections always use the current server.
+// Supervisor replaces a failed server, on the same data, once the cause is resolved. Its connections follow the current server.
 type Supervisor struct {
 	opts Options
 	log  *slog.Logger
@@ -55,7 +49,6 @@ type Supervisor struct {
 	beforeWork func(context.Context) (end func()) // runs before the server stops for maintenance; set by BeforeWork
 }
 
-// job is a maintenance task that runs on the store directory while the server is stopped.
 type job struct {
 	f    func(store string) error
 	done chan error
@@ -125,8 +118,7 @@ func (s *Supervisor) run(ctx context.Context) {
 	}
 }
 
-// giveUp abandons a server that does not shut down. No replacement can run in this process, so giveUp sends the reason to
-// the Failed channel. It first waits until the disk is usable, because a new process could not start before then.
+// giveUp reports a server that does not shut down. It first waits until the disk is usable, or a new process could not start.
 func (s *Supervisor) giveUp(ctx context.Context, reason error) {
 	s.markDown(reason)
 	for s.opts.checkRestart() != nil {
@@ -140,7 +132,6 @@ func (s *Supervisor) giveUp(ctx context.Context, reason error) {
 // Failed delivers ErrStuck once, when the disk is usable but only a restart of the process can replace the server.
 func (s *Supervisor) Failed() <-chan error { return s.failed }
 
-// markDown records that no server is running, and the reason.
 func (s *Supervisor) markDown(reason error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -181,8 +172,7 @@ func (s *Supervisor) restart(ctx context.Context, backoff *tick.Backoff, atOnce 
 
 func (o Options) storeDir() string { return filepath.Join(o.Dir, "store") }
 
-// checkRestart returns an error if the data directory is not usable for a restart. A missing identity file means that
-// the disk is not mounted; starting on an empty directory would silently lose a replica.
+// checkRestart fails if the data directory is unusable. Starting on the empty directory of an unmounted disk would lose a replica.
 func (o Options) checkRestart() error {
 	if _, err := os.Stat(filepath.Join(o.Dir, identityFile)); err != nil {
 		return wrapf(ErrForeignData, "cannot read member.json; check that the disk is mounted: %v", err)
@@ -217,15 +207,13 @@ func (s *Supervisor) Down() error {
 	return s.down
 }
 
-// Restarts returns the number of times that the server has been restarted.
 func (s *Supervisor) Restarts() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.restarts
 }
 
-// Unreadable delivers the names of streams in which a consumer led by this server hit a corrupt message. A name is
-// repeated while the corruption lasts.
+// Unreadable delivers the streams in which a consumer led by this server hit a corrupt message, repeatedly while that lasts.
 func (s *Supervisor) Unreadable() <-chan string { return s.unreadable }
 
 // Serving returns nil if the server can accept writes, and otherwise the reason.
@@ -265,9 +253,8 @@ func (s *Supervisor) await(ctx context.Context, condition func(*Server, context.
 	}
 }
 
-// Work performs offline maintenance: it stops the server, calls f with the store directory, and triggers a restart. It
-// returns the error of f; use Ready to wait for the new server. If ctx ends before the job begins, f is not called. If
-// it ends later, Work still waits for f, so that the caller does not release a lock too early.
+// Work stops the server, returns the result of f for the store directory, and triggers a restart; use Ready to wait for that. If ctx ends
+// before the job begins, f is not called. Later, Work still waits for f, so that the caller does not release a lock too early.
 func (s *Supervisor) Work(ctx context.Context, f func(store string) error) error {
 	defer s.runBeforeWork(ctx)()
 	j := job{f: f, done: make(chan error, 1)}
@@ -279,8 +266,7 @@ func (s *Supervisor) Work(ctx context.Context, f func(store string) error) error
 	return <-j.done // the shutdown has a timeout, and f must limit its own duration
 }
 
-// BeforeWork registers a hook that runs before each stop for maintenance. The server keeps serving while the hook runs.
-// The hook must return when its context ends. The supervisor calls the hook's end function after the maintenance.
+// BeforeWork sets a hook that runs before Work stops the server, and must return when its context ends. end is called afterwards.
 func (s *Supervisor) BeforeWork(notice func(context.Context) (end func())) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -307,13 +293,12 @@ func (s *Supervisor) SystemConn(opts ...nats.Option) (*nats.Conn, error) {
 	return dialSystem(s, s.opts.Keys, opts)
 }
 
-// InProcessConn implements nats.InProcessConnProvider.
 func (s *Supervisor) InProcessConn() (net.Conn, error) {
 	m := s.Server()
 	if m == nil {
 		return nil, wrapf(ErrStopped, "member %s is down", s.opts.Name)
 	}
-	return openInProcess(m.server)
+	return m.InProcessConn()
 }
 
 // Abort stops the supervisor and its server without transferring leadership.
@@ -325,8 +310,7 @@ func (s *Supervisor) Abort() {
 	}
 }
 
-// Stop stops the supervisor and shuts its server down gracefully. If the server is starting, Stop waits until it has
-// recovered its store. If ctx ends first, the server stops as soon as it has started.
+// Stop shuts the server down gracefully. It waits for a starting server's recovery; if ctx ends first, that stops once it has started.
 func (s *Supervisor) Stop(ctx context.Context) error {
 	s.stop()
 	kept := make(chan struct{})

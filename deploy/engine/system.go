@@ -11,10 +11,9 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// SystemConn returns an in-process connection to the system account, which administers the other accounts. The caller
-// closes it.
+// SystemConn is Conn for the system account, which administers the other accounts. The caller closes the connection.
 func (m *Server) SystemConn(opts ...nats.Option) (*nats.Conn, error) {
-	return dialSystem(provider{m}, m.opts.Keys, opts)
+	return dialSystem(m, m.opts.Keys, opts)
 }
 
 func dialSystem(p nats.InProcessConnProvider, set *keyring.Set, opts []nats.Option) (*nats.Conn, error) {
@@ -34,7 +33,6 @@ func dialSystem(p nats.InProcessConnProvider, set *keyring.Set, opts []nats.Opti
 	return dial(p, append([]nats.Option{nats.UserJWT(mint, user.Sign), nats.Name("system")}, opts...))
 }
 
-// Jsz returns the server's JetStream statistics.
 func (m *Server) Jsz(o *server.JSzOptions) (*server.JSInfo, error) {
 	if err := m.storage(); err != nil {
 		return nil, err
@@ -46,7 +44,6 @@ func (m *Server) Jsz(o *server.JSzOptions) (*server.JSInfo, error) {
 	return info, err
 }
 
-// replica is a local stream replica with the account that owns it.
 type replica struct {
 	account string // public key of the NATS account that owns the stream
 	name    string // name of the NATS account that owns the stream
@@ -70,7 +67,6 @@ func (m *Server) replicas(o server.JSzOptions) (all []replica, err error) {
 	return all, nil
 }
 
-// Varz returns the server's general settings and statistics.
 func (m *Server) Varz() (*server.Varz, error) {
 	if err := m.storage(); err != nil {
 		return nil, err
@@ -78,18 +74,13 @@ func (m *Server) Varz() (*server.Varz, error) {
 	return m.server.Varz(nil)
 }
 
-// Full reports whether the server has reached its limit on replicated streams and consumers.
-func (m *Server) Full() bool { return m.Fuller(100) }
-
-// Fuller reports whether the server uses at least the given percentage of its limit on replicated streams and
-// consumers.
+// Fuller reports whether the server uses at least this percentage of its limit on replicated streams and consumers.
 func (m *Server) Fuller(percent int) bool {
 	groups := m.nodes.Count() - 1 // without JetStream's metadata group; Varz also counts them, but is much more expensive
 	return m.storage() == nil && 100*groups >= percent*m.opts.maxAssets()
 }
 
-// Raftz returns the state of one NATS account's Raft groups on this server, keyed by account and then by group name. account
-// is the account's public key.
+// Raftz returns the state of an account's local Raft groups, by account and then by group. account is a public key.
 func (m *Server) Raftz(account string) (server.RaftzStatus, error) {
 	if err := m.storage(); err != nil {
 		return nil, err
@@ -108,7 +99,6 @@ func (m *Server) LeadsStream(account, stream string) bool {
 	return m.storage() == nil && m.server.JetStreamIsStreamLeader(account, stream)
 }
 
-// LeadsConsumer reports whether this server is the consumer's leader.
 func (m *Server) LeadsConsumer(account, stream, consumer string) bool {
 	return m.storage() == nil && m.server.JetStreamIsConsumerLeader(account, stream, consumer)
 }
@@ -124,7 +114,6 @@ func (m *Server) StepDown(account, stream string) error {
 	return nil
 }
 
-// StepDownConsumer gives up the leadership of a consumer of the stream.
 func (m *Server) StepDownConsumer(account, stream, consumer string) error {
 	if err := m.storage(); err != nil {
 		return err

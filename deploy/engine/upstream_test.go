@@ -210,7 +210,7 @@ func TestUpstreamLosesInProcessAuthErrors(t *testing.T) {
 		told    bool
 	}{
 		"as the server has it":                {s, false},
-		"with the greeting in the background": {provider{&Server{server: s}}, true},
+		"with the greeting in the background": {&Server{server: s}, true},
 	} {
 		conn, err := nats.Connect("", nats.InProcessServer(c.through), nats.UserInfo("user", "wrong"))
 		if err == nil {

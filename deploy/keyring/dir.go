@@ -204,3 +204,13 @@ func read(path string) ([]byte, error) {
 	}
 	return data, nil
 }
+
+// LoadOrInit loads the keys, and generates them first if the directory is missing.
+func LoadOrInit(dir string) (*Set, error) {
+	if _, err := os.Stat(dir); errors.Is(err, os.ErrNotExist) {
+		if err := Init(dir); err != nil {
+			return nil, err
+		}
+	}
+	return Load(dir)
+}

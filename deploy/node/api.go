@@ -97,7 +97,6 @@ func (n *Node) requestLimits() middleware.Limits {
 	}
 }
 
-// observe returns the callback that records the telemetry of each API request.
 func observe(requests *monitor.Requests, tls bool) func(context.Context, middleware.Observation) {
 	return func(ctx context.Context, o middleware.Observation) {
 		r := monitor.Request{
@@ -109,8 +108,7 @@ func observe(requests *monitor.Requests, tls bool) func(context.Context, middlew
 	}
 }
 
-// enableAPI runs the optional n.preload function and starts serving API requests. The returned function shuts the API down
-// gracefully.
+// enableAPI runs n.preload, if set, and starts serving API requests.
 func (n *Node) enableAPI(ctx context.Context) (stop, error) {
 	if n.preload != nil {
 		if err := n.preload(ctx); err != nil {
@@ -122,8 +120,7 @@ func (n *Node) enableAPI(ctx context.Context) (stop, error) {
 	return n.drain, nil
 }
 
-// drain shuts the API down gracefully. It fails the readiness check, ends long polls, and gives the other requests three
-// fifths of the time until the deadline of ctx.
+// drain fails the readiness check, ends long polls, and gives other requests three fifths of the time left in ctx.
 func (n *Node) drain(ctx context.Context) error {
 	n.draining.Store(true)
 	n.facade.Drain()
@@ -151,7 +148,7 @@ func (n *Node) serveBackups(context.Context) (stop, error) {
 	}
 	n.backupAges = backupservice.NewAges(n.control, n.tenants.registry)
 	service := backupservice.Service{
-		Projects: n.tenants.registry, Accounts: n.tenants.accounts, Broker: n.broker, Keys: n.keystore, Alarms: n.alarms, Trail: n.trail,
+		Projects: n.tenants.registry, Accounts: n.tenants.Accounts, Broker: n.broker, Keys: n.keystore, Alarms: n.alarms, Trail: n.trail,
 		Control: n.control, Ages: n.backupAges, Defaults: n.projectLimits(), CheckFits: n.usage.CheckRestoreFits, CheckVersions: n.cluster.CheckVersions,
 		Service: n.freezer, DeleteSettings: n.deleteSettings, ClusterKeys: n.keys, ClientCertificates: n.config.API.ClientCAFile != "",
 	}

@@ -8,16 +8,14 @@ import (
 	"dms/deploy/engine"
 	"dms/deploy/maintenance"
 	"dms/deploy/node/servers"
-	"dms/deploy/node/task"
+	"dms/deploy/space"
 	"dms/deploy/stats"
 	"dms/facade"
 	"dms/facade/service/sqsqueue"
 	"dms/mapping"
-	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/monitor/webhook"
 	"dms/tenancy"
-	"dms/tenancy/accounts"
 	"dms/tenancy/base/panics"
 )
 
@@ -26,17 +24,9 @@ func (n *Node) connectNodes(ctx context.Context) (stop, error) {
 	if n.apiNodes == 1 {
 		return nil, nil
 	}
-	err := task.Retry(ctx, n.log, "connect to the other nodes", func(ctx context.Context) (err error) {
-		n.peerConn, err = n.tenants.accounts.Connect(ctx, accounts.Control)
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	return closing(n.peerConn.Close), nil
+	return n.connectControl(ctx, "connect to the other nodes", &n.peerConn)
 }
 
-// startBroker creates the broker, which stores queues, consumer groups and messages in streams.
 func (n *Node) startBroker(context.Context) (_ stop, err error) {
 	sealing := n.keys.Sealing("handle")
 	targetKeys := n.keys.Sealing("targets")
@@ -44,7 +34,7 @@ func (n *Node) startBroker(context.Context) (_ stop, err error) {
 		return nil, err
 	}
 	n.stats = stats.Queues{
-		Nodes: n.nodes, Servers: n.storage, Accounts: n.tenants.accounts, Projects: n.tenants.registry,
+		Nodes: n.nodes, Servers: n.storage, Accounts: n.tenants.Accounts, Projects: n.tenants.registry,
 		Traffic: &n.traffic, CatchingUp: n.catchingUp.Load,
 	}
 	denied, err := n.monitor.PolicyDenials()
@@ -58,7 +48,8 @@ func (n *Node) startBroker(context.Context) (_ stop, err error) {
 	subscriptions, endpoints := facade.NewCompilers(n.snsKeys, n.config.API.PublicURL, n.accountNumbers)
 	n.broker, err = mapping.New(mapping.Options{
 		Environment: store.Environment{
-			Node: n.config.Node, Projects: &n.tenants, Cluster: brokerCluster{&n.stats, n}, Capacity: brokerCapacity{n},
+			Node: n.config.Node, Projects: &n.tenants,
+			Cluster: brokerCluster{&n.stats, &n.hibernator, n}, Capacity: brokerCapacity{&n.usage, &n.hibernator, n},
 			Memory: n.ledger, Unreadable: n.unreadable, AccountOf: accountOf, Denied: denied,
 			CheckVersions: func(ctx context.Context) error { return n.cluster.CheckVersions(ctx) },
 		},
@@ -78,39 +69,27 @@ func (n *Node) startBroker(context.Context) (_ stop, err error) {
 	}, nil
 }
 
-// brokerCluster implements store.Cluster.
 type brokerCluster struct {
 	*stats.Queues
+	*maintenance.Hibernator
 	n *Node
 }
 
 func (c brokerCluster) NodeCount() int     { return max(c.n.nodes.Count(), 1) }
 func (c brokerCluster) SuspectCorruption() { c.n.repair.Suspect() }
 
-func (c brokerCluster) CheckIdle(ctx context.Context, r schema.IdleCheckRequest) ([]schema.IdleCheckResponse, error) {
-	return c.n.hibernator.CheckIdle(ctx, r)
+type brokerCapacity struct {
+	*space.Usage
+	*maintenance.Hibernator
+	n *Node
 }
 
-// brokerCapacity implements store.Capacity.
-type brokerCapacity struct{ n *Node }
-
-func (c brokerCapacity) Held(id tenancy.ProjectID) (int64, error) { return c.n.usage.Held(id) }
-func (c brokerCapacity) HasSpace(size int64) bool                 { return c.n.usage.HasSpace(size) }
-func (c brokerCapacity) NearStreamLimit() bool                    { return c.n.hibernator.NearStreamLimit() }
-func (c brokerCapacity) Hibernates() bool                         { return c.n.hibernator.Enabled() }
-func (c brokerCapacity) Overloaded() bool                         { return servers.Load(c.n.storage).Overloaded }
-func (c brokerCapacity) MemoryPressure() bool                     { return c.n.slowsAllTargets() }
+func (c brokerCapacity) Hibernates() bool     { return c.n.hibernator.Enabled() }
+func (c brokerCapacity) Overloaded() bool     { return servers.Load(c.n.storage).Overloaded }
+func (c brokerCapacity) MemoryPressure() bool { return c.n.slowsAllTargets() }
 
 func (c brokerCapacity) PlentyOfStreams() bool {
 	return c.n.hibernator.PlentyOfStreams() && !c.Overloaded() && !c.MemoryPressure()
-}
-
-func (c brokerCapacity) MaxUsage(ctx context.Context, id tenancy.ProjectID) (int64, error) {
-	return c.n.usage.MaxUsage(ctx, id)
-}
-
-func (c brokerCapacity) EvictStream(ctx context.Context, id tenancy.ProjectID) error {
-	return c.n.hibernator.EvictStream(ctx, id)
 }
 
 // migrateProjects migrates each project's data in the background, so that no project delays the start.
@@ -136,7 +115,6 @@ func (n *Node) scanDeliveries() (wait func()) {
 	return scan.Start(n.background)
 }
 
-// newPusher returns the HTTP client that pushes messages to the URLs of consumer groups and SNS subscriptions.
 func (n *Node) newPusher() (*webhook.Pusher, error) {
 	allowed, err := n.config.Targets.Allowed()
 	if err != nil {

@@ -13,8 +13,7 @@ import (
 
 const (
 	catchingUp = "catching up"
-	// A replica catch-up counts as long if at least longCatchUpMessages messages remain to be copied from other nodes, or if
-	// it has run for longer than longCatchUp.
+	// A catch-up is long if longCatchUpMessages remain to be copied, or it has run for longCatchUp.
 	longCatchUpMessages = 50_000
 	longCatchUp         = 15 * time.Second
 	catchUpPoll         = 500 * time.Millisecond
@@ -50,8 +49,7 @@ func (n *Node) awaitReplicas(ctx context.Context) error {
 	}
 }
 
-// afterCatchUp wraps a component that needs complete replicas. If the node is catching up, the wrapper postpones the
-// component's start until finishCatchUp.
+// afterCatchUp postpones a component that needs complete replicas until finishCatchUp, if the node is catching up.
 func (n *Node) afterCatchUp(p component) component {
 	return component{p.name, func(ctx context.Context) (stop, error) {
 		if !n.catchingUp.Load() {

@@ -8,8 +8,7 @@ import (
 	"time"
 )
 
-// component is one step of a node's startup. start returns a stop function or nil, and may return one together with an
-// error.
+// component is one step of a node's startup. start returns a stop function or nil, also together with an error.
 type component struct {
 	name  string
 	start func(context.Context) (stop, error)
@@ -17,9 +16,8 @@ type component struct {
 
 type stop func(context.Context) error
 
-// components returns two lists of the node's components, in startup order. Components stop in reverse order. New starts
-// the first list: the listeners are then open, and the API responds 503. Start starts the second list, whose "requests"
-// component enables the API.
+// components lists the components in startup order; they stop in reverse. New starts the first, after which the API responds 503. Start
+// starts the others, of which "requests" enables the API.
 func (n *Node) components() (first, others []component) {
 	first = []component{
 		{"dev directory", func(context.Context) (stop, error) { return n.unlock, nil }},
@@ -28,8 +26,7 @@ func (n *Node) components() (first, others []component) {
 		{"monitor", n.startMonitor},
 		{"memory", n.guardMemory},
 		{"disk", n.watchDisk}, // allocates the emergency reserve of disk space before any data is written
-		// The listeners start before storage, whose recovery reads all its files. Clients thus get an immediate 503 and
-		// can try another node.
+		// The listeners start before storage, whose recovery reads all files, so that clients get a 503 and can try another node.
 		{"admin listener", n.listenAdmin},
 		{"api listener", n.listenAPI},
 		{"storage", n.startStorage},
@@ -123,12 +120,10 @@ func (n *Node) start(ctx context.Context, components []component) error {
 	return nil
 }
 
-// closing adapts f to a stop function that never fails.
 func closing(f func()) stop { return func(context.Context) error { f(); return nil } }
 
-// service adapts a function for use as a component's start function. The function returns a plain stop function, or nil.
-// Do not pass a method value of one of Node's pointer fields: those fields are still nil when the component list is
-// built.
+// service adapts a start function that returns a plain stop function, or nil. Do not pass a method value of one of Node's pointer fields:
+// those are still nil when the list is built.
 func service(start func() (func(), error)) func(context.Context) (stop, error) {
 	return func(context.Context) (stop, error) {
 		end, err := start()
@@ -139,8 +134,7 @@ func service(start func() (func(), error)) func(context.Context) (stop, error) {
 	}
 }
 
-// periodic converts start, which launches a background task and cannot fail, to the start function of a component. Stopping
-// the component waits for the task to end.
+// periodic is service for a background task that cannot fail to start. Stopping the component waits for the task.
 func periodic(start func() (wait func())) func(context.Context) (stop, error) {
 	return service(func() (func(), error) { return start(), nil })
 }

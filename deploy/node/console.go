@@ -16,7 +16,6 @@ import (
 	"dms/tenancy/registry"
 )
 
-// openSessions opens the store of the console's sessions.
 func (n *Node) openSessions(ctx context.Context) (stop, error) {
 	sealing := n.keys.Sealing("console session")
 	return nil, task.Retry(ctx, n.log, "open sessions", func(ctx context.Context) (err error) {
@@ -56,9 +55,8 @@ func (n *Node) createConsole(context.Context) (_ stop, err error) {
 	return nil, err
 }
 
-// cookieInstance returns the part of the cookie names that distinguishes this cluster from others on the same host,
-// because browsers send cookies to all ports of a host. It returns "" for HTTPS on port 443, which is assumed to be the
-// host's only cluster.
+// cookieInstance distinguishes this cluster's cookies, because browsers send them to all ports of a host. It returns "" for HTTPS on port
+// 443, which is assumed to be the host's only cluster.
 func (n *Node) cookieInstance(base string) string {
 	address := n.config.API.Listen
 	if u, err := url.Parse(base); err == nil && u.Host != "" {
@@ -71,7 +69,6 @@ func (n *Node) cookieInstance(base string) string {
 	return hex.EncodeToString(id[:4])
 }
 
-// consoleProvider converts an identity provider's configuration to the console's sign-in settings.
 func consoleProvider(p config.IdentityProvider) (one console.Provider, err error) {
 	one = console.Provider{
 		ID: p.ID, Name: p.Console.Name, Issuer: p.Issuer, ClientID: p.Console.ClientID, Scopes: p.Console.Scopes,

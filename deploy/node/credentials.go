@@ -13,7 +13,6 @@ import (
 	"dms/tenancy/auth/token"
 )
 
-// NewSealer returns a token.Sealer, which issues and verifies the service's own access tokens with the keys in set.
 func NewSealer(set *keyring.Set) (*token.Sealer, error) {
 	return token.New(set.Sealing("token"), nil)
 }
@@ -29,8 +28,7 @@ func (n *Node) openCredentials(context.Context) (stop, error) {
 	return closing(n.credentials.Providers.Close), nil
 }
 
-// ExplainToken verifies a token as a node with this configuration would, and reports every check. It fetches the keys of the
-// token's provider, but does not need a running node.
+// ExplainToken verifies a token as a node with this configuration would, and reports every check. It contacts only the provider.
 func ExplainToken(ctx context.Context, c config.Config, token string) (oidc.Explanation, error) {
 	set, err := auth.NewProviders(c.IdentityProviders, nil)
 	if err != nil {
@@ -43,7 +41,6 @@ func ExplainToken(ctx context.Context, c config.Config, token string) (oidc.Expl
 // loginPath is the URL path that lists the identity providers that "dms login" can use. Requests for it need no credentials.
 const loginPath = "/.well-known/dms-login"
 
-// serveLoginProviders responds with the identity providers that have an OAuth client for the CLI.
 func (n *Node) serveLoginProviders(w http.ResponseWriter, r *http.Request) {
 	type provider struct {
 		ID       string   `json:"id"`

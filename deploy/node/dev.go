@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -23,8 +22,7 @@ import (
 	"dms/tenancy/base/files"
 )
 
-// DevOptions configures the development service. Listen, Admin and Data default to 127.0.0.1:8080, 127.0.0.1:9090 and
-// ./.dms.
+// DevOptions configures dms dev. Listen, Admin and Data default to 127.0.0.1:8080, 127.0.0.1:9090 and ./.dms.
 type DevOptions struct {
 	Listen string
 	Admin  string
@@ -37,8 +35,7 @@ type DevOptions struct {
 	Account string
 	// AllowRemote allows listening on all interfaces.
 	AllowRemote bool
-	// Definitions, if set, is the text of a definitions file (queues, topics and consumer groups) to apply to the "demo"
-	// project at startup.
+	// Definitions, if set, is the text of a definitions file to apply to the "demo" project at startup.
 	Definitions *string
 	// SampleEvery is the interval at which queue statistics are sampled. 0 means the default of monitoring.sample_every.
 	SampleEvery time.Duration
@@ -55,8 +52,7 @@ type Dev struct {
 
 // Fixed settings of the development service.
 const (
-	// sqsRegion is the region written to dev.env. SQS clients require a region, and DMS accepts any. The name is
-	// fictitious: with a real region, AWS CLI v1 would contact Amazon instead of AWS_ENDPOINT_URL.
+	// sqsRegion is fictitious, because with a real region AWS CLI v1 would contact Amazon instead of AWS_ENDPOINT_URL.
 	sqsRegion   = "local-1"
 	devProvider = "dev" // ID of the development identity provider, as sent in the X-Idp-Id header
 	devUser     = "demo"
@@ -72,8 +68,7 @@ func devProjects() [2]tenancy.Project {
 	}
 }
 
-// devUsers returns the users of dms dev: a manager of both demo projects, an operator, and a viewer of the first project.
-// Each password equals the user name.
+// devUsers returns a manager of both projects, an operator, and a viewer of the first. Each password equals the user name.
 func devUsers() []devidp.User {
 	in := func(projects []tenancy.Project, roles ...tenancy.Role) (all []devidp.Membership) {
 		for _, p := range projects {
@@ -99,7 +94,7 @@ func NewDev(ctx context.Context, o DevOptions, log *slog.Logger) (*Dev, error) {
 	if err != nil {
 		return nil, err
 	}
-	set, err := devKeys(c.KeysDir)
+	set, err := keyring.LoadOrInit(c.KeysDir)
 	if err != nil {
 		return nil, errors.Join(err, unlock(ctx))
 	}
@@ -136,8 +131,7 @@ func (o DevOptions) config() (config.Config, string, error) {
 	c.Disk.Limit = o.DiskLimit
 	// Use small reserves of free disk space, because a developer's disk may be nearly full.
 	c.Disk.KeepFree, c.Disk.Reserve = 256<<20, 16<<20
-	// Disable the per-address limit on failed requests: all clients share one address, and would be throttled for each
-	// other's errors.
+	// All clients share one address, and would be throttled for each other's errors.
 	c.Limits.FailuresPerSecond = 0
 	if !o.AllowRemote { // remote clients must not reach this machine's local services through HTTP targets or alarms
 		c.Targets.Allow, c.Targets.ShowResponses = []string{"http://127.0.0.0/8", "http://::1"}, true
@@ -161,18 +155,7 @@ func (o DevOptions) config() (config.Config, string, error) {
 	return c, dir, nil
 }
 
-// devKeys loads the cluster keys, and generates them first if they are missing.
-func devKeys(dir string) (*keyring.Set, error) {
-	if _, err := os.Stat(dir); errors.Is(err, os.ErrNotExist) {
-		if err := keyring.Init(dir); err != nil {
-			return nil, err
-		}
-	}
-	return keyring.Load(dir)
-}
-
-// addCredentials creates the demo access keys and the identity provider, which needs the listener's address. The
-// secrets derive from the cluster keys, so they survive restarts.
+// addCredentials needs the listener's address. The secrets derive from the cluster keys, so they survive restarts.
 func (d *Dev) addCredentials(log *slog.Logger) error {
 	projects := devProjects()
 	for i, p := range projects {
@@ -204,8 +187,7 @@ func devProviders(issuer string) []config.IdentityProvider {
 	}}
 }
 
-// DevTokenConfig returns the configuration that makes ExplainToken verify tokens as "dms dev" does. issuer is the URL of the
-// development identity provider.
+// DevTokenConfig returns the configuration with which ExplainToken verifies tokens as "dms dev" does.
 func DevTokenConfig(issuer string) (config.Config, error) {
 	if !strings.HasSuffix(issuer, devidp.Path) {
 		return config.Config{}, fmt.Errorf("%q is not the issuer of dms dev", issuer)
@@ -215,8 +197,7 @@ func DevTokenConfig(issuer string) (config.Config, error) {
 	return c, err
 }
 
-// WriteEnv writes dev.env, a shell script that exports the service's endpoints and credentials. Its tokens expire after
-// 24 hours.
+// WriteEnv writes dev.env, a shell script that exports the endpoints and credentials. Its tokens expire after 24 hours.
 func (d *Dev) WriteEnv() error {
 	p := devProjects()
 	idToken, err := d.provider.MintID(devUser, "", devTokenTTL)
@@ -270,8 +251,7 @@ func (d *Dev) WriteEnv() error {
 	return nil
 }
 
-// envFile formats variables as a shell script. Each assignment has its own line, so that simple parsers can read it
-// too.
+// envFile formats variables as a shell script, one assignment per line, so that simple parsers can read it too.
 func envFile(vars [][2]string) []byte {
 	var b strings.Builder
 	b.WriteString("# Credentials for the running dms dev. Rewritten at each start; tokens expire after 24 hours.\n")
@@ -284,12 +264,8 @@ func envFile(vars [][2]string) []byte {
 	return []byte(b.String())
 }
 
-// quoteShell quotes s for a POSIX shell.
 func quoteShell(s string) string {
-	plain := func(r rune) bool {
-		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("-_./:+=,@%", r)
-	}
-	if s != "" && !strings.ContainsFunc(s, func(r rune) bool { return !plain(r) }) {
+	if s != "" && strings.Trim(s, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:+=,@%") == "" {
 		return s
 	}
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"

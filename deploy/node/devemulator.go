@@ -11,7 +11,6 @@ import (
 	"dms/tenancy/base/tick"
 )
 
-// prepareDemo applies definitions, the optional text of a definitions file, to the demo project.
 func (d *Dev) prepareDemo(ctx context.Context, definitions *string) error {
 	if definitions == nil {
 		return nil
@@ -29,8 +28,7 @@ func isWildcard(address string) bool {
 	return err == nil && net.ParseIP(host).IsUnspecified()
 }
 
-// urlHost returns the host and port to use in URLs for a listen address. In dms dev it replaces a wildcard host with
-// 127.0.0.1, because the development identity provider requires a loopback URL.
+// urlHost replaces a wildcard host with 127.0.0.1 in dms dev, because its identity provider requires a loopback URL.
 func (n *Node) urlHost(address string) string {
 	if _, port, _ := net.SplitHostPort(address); n.localURL && isWildcard(address) {
 		return net.JoinHostPort("127.0.0.1", port)
@@ -40,8 +38,7 @@ func (n *Node) urlHost(address string) string {
 
 const devTokenRotation = time.Hour
 
-// tokenFile returns the path of the file that holds an access token of the demo user. The file stands in for the token that
-// Kubernetes mounts into a pod.
+// tokenFile holds an access token of the demo user. It stands in for the token that Kubernetes mounts into a pod.
 func (d *Dev) tokenFile() string { return filepath.Join(d.dir, "token") }
 
 func (d *Dev) writeTokenFile() error {

@@ -16,7 +16,7 @@ import (
 
 // ProjectStorage returns the node's broker, and a connection that bypasses it.
 func (n *Node) ProjectStorage(ctx context.Context, id tenancy.ProjectID) (*mapping.Broker, *nats.Conn, error) {
-	conn, err := n.tenants.accounts.Connect(ctx, id)
+	conn, err := n.tenants.Accounts.Connect(ctx, id)
 	return n.broker, conn, err
 }
 

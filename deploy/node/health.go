@@ -15,7 +15,6 @@ import (
 	"dms/monitor/cluster"
 )
 
-// watchStorage fails the node when its storage fails permanently.
 func (n *Node) watchStorage(context.Context) (stop, error) {
 	n.background.Go(func(ctx context.Context) {
 		select {
@@ -90,8 +89,7 @@ func (n *Node) watchHealth(context.Context) (stop, error) {
 	return nil, nil
 }
 
-// describe returns this node's entry in the cluster status. brief omits the results of replica checks, key conflicts and
-// per-server details.
+// describe returns this node's entry in the cluster status. brief omits findings, key conflicts and per-server details.
 func (n *Node) describe(brief bool) cluster.Node {
 	out := cluster.Node{
 		Name: n.config.Node, Version: deploy.Build().Version, Why: n.notReady(),

@@ -18,8 +18,7 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 )
 
-// Start waits for a cluster quorum and starts the API. It returns when the node serves requests, ctx ends or the node
-// fails. The API responds 503 until it has started.
+// Start waits for a quorum and starts the API. It returns when the node serves requests, ctx ends or the node fails.
 func (n *Node) Start(ctx context.Context) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -64,9 +63,8 @@ func (n *Node) Stop(ctx context.Context) error {
 	return errors.Join(n.stops.run(ctx), n.background.Wait())
 }
 
-// finishPushRequests waits for running requests to HTTP targets to finish. The node keeps serving meanwhile. The wait
-// takes at most three quarters of the time left in ctx. A failed node does not wait, because it may be unable to record
-// the results.
+// finishPushRequests waits for running requests to HTTP targets, for at most three quarters of the time left in ctx, while the node keeps
+// serving. A failed node does not wait, because it may be unable to record the results.
 func (n *Node) finishPushRequests(ctx context.Context) {
 	if failure := context.Cause(n.failure); n.handler.Load() == nil || n.broker == nil || failure != nil && !errors.Is(failure, membership.ErrLeft) {
 		return
@@ -106,8 +104,7 @@ func (n *Node) Run(ctx context.Context, ready func() error) error {
 	return errors.Join(err, n.Stop(stopping))
 }
 
-// announceShutdown keeps serving for d while /readyz reports draining, so that load balancers notice. Responses ask
-// clients to close their connections.
+// announceShutdown keeps serving for d while /readyz reports draining, and asks clients to close their connections.
 func (n *Node) announceShutdown(d time.Duration) error {
 	n.draining.Store(true)
 	n.notifySystemd(daemon.SdNotifyStopping)
@@ -143,15 +140,6 @@ func (n *Node) wait(ctx context.Context) error {
 
 // ErrStuck means that the embedded NATS server cannot be shut down. The process must exit, and can be restarted immediately.
 var ErrStuck = engine.ErrStuck
-
-// Run creates a node and runs it until ctx ends or the node fails.
-func Run(ctx context.Context, c config.Config, log *slog.Logger) error {
-	n, err := New(ctx, c, log)
-	if err != nil {
-		return err
-	}
-	return n.Run(ctx, func() error { return nil })
-}
 
 // permanentError is a failure to start that a restart by systemd cannot fix.
 type permanentError struct{ error }

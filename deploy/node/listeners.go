@@ -48,8 +48,7 @@ func (n *Node) listenAPI(ctx context.Context) (_ stop, err error) {
 	return n.serve("api listener", n.apiServer, n.api), nil
 }
 
-// serve runs an HTTP server in the background, and returns its stop function. If the server exits unexpectedly, the
-// node fails.
+// serve runs an HTTP server in the background, and returns its stop function. If it exits unexpectedly, the node fails.
 func (n *Node) serve(name string, s *http.Server, l net.Listener) stop {
 	n.background.Go(func(ctx context.Context) {
 		var err error
@@ -62,12 +61,7 @@ func (n *Node) serve(name string, s *http.Server, l net.Listener) stop {
 			n.fail(fmt.Errorf("%s: %w", name, err))
 		}
 	})
-	return closeServer(s, l)
-}
-
-// closeServer returns a function that closes s and its listener, even if s has not started serving.
-func closeServer(s *http.Server, l net.Listener) stop {
-	return func(context.Context) error {
+	return func(context.Context) error { // also closes the listener if s has not started serving
 		err := s.Close()
 		if closing := l.Close(); closing != nil && !errors.Is(closing, net.ErrClosed) {
 			err = errors.Join(err, closing)
@@ -76,8 +70,7 @@ func closeServer(s *http.Server, l net.Listener) stop {
 	}
 }
 
-// adminHandler serves health checks, metrics and optional profiles. It is unauthenticated, so it must serve nothing
-// else.
+// adminHandler serves health checks, metrics and optional profiles. It is unauthenticated, so it must serve nothing else.
 func (n *Node) adminHandler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "ok") })
@@ -89,9 +82,8 @@ func (n *Node) adminHandler() http.Handler {
 	return mux
 }
 
-// serveReady implements /readyz. With ?draining=404, it responds 404 instead of 503 during a graceful shutdown. HAProxy
-// can then let running requests finish on a draining node, and drop them on a node that is down. With ?catching_up=200, a
-// serving node counts as ready even while its replicas catch up.
+// serveReady implements /readyz. With ?draining=404, HAProxy can let requests finish on a draining node, and drop them on one that is down.
+// With ?catching_up=200, a serving node counts as ready while its replicas catch up.
 func (n *Node) serveReady(w http.ResponseWriter, r *http.Request) {
 	switch reason := n.notReady(); {
 	case reason == "":
@@ -135,8 +127,7 @@ func (n *Node) serveAPI(w http.ResponseWriter, r *http.Request) {
 	facade.Unavailable(w, r, reason)
 }
 
-// route wraps the API with the routes for backups, the runbook, "dms login" discovery and the optional development
-// identity provider.
+// route adds the routes for backups, the runbook, "dms login" and the development identity provider to the API.
 func (n *Node) route(api http.Handler) http.Handler {
 	// Avoid ServeMux: it redirects unclean paths, and API clients do not re-sign a redirected request.
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -155,8 +146,7 @@ func (n *Node) route(api http.Handler) http.Handler {
 	})
 }
 
-// isDiagnostic reports whether path belongs to sign-in or node inspection. Operators need these paths even while the node
-// is partitioned from its peers.
+// isDiagnostic reports whether path belongs to sign-in or node inspection, which operators also need on a partitioned node.
 func isDiagnostic(path string) bool {
 	return path == "/admin/v1/cluster" || path == deploy.RunbookPath || strings.HasPrefix(path, "/v3") || strings.HasPrefix(path, "/console")
 }

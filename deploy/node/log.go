@@ -12,8 +12,7 @@ import (
 
 // NewLogger returns the logger that the options describe. The options must be valid.
 func NewLogger(o config.LogOptions, w io.Writer) (*slog.Logger, error) {
-	var level slog.LevelVar
-	return newLogger(o, w, &level)
+	return newLogger(o, w, new(slog.LevelVar))
 }
 
 // newLogger is NewLogger with a level that can be changed.
@@ -39,8 +38,7 @@ func withUnit(_ []string, a slog.Attr) slog.Attr {
 	return a
 }
 
-// dedupHandler is a slog handler that keeps only the last value of each attribute key. A subsystem can thus override an
-// inherited attribute such as "component".
+// dedupHandler keeps only the last value of each attribute, so that a subsystem can override one such as "component".
 type dedupHandler struct {
 	next  slog.Handler
 	attrs []slog.Attr

@@ -10,13 +10,11 @@ import (
 	"dms/tenancy/base/tick"
 )
 
-// checkNotRetired fails startup if the data directory is marked as having left the cluster.
 func (n *Node) checkNotRetired(context.Context) (stop, error) {
 	return nil, membership.CheckNotLeft(n.config.DataDir)
 }
 
-// checkNotRemoved fails startup if this node was removed from the cluster while it was down. Otherwise it drops nodes that
-// have left the cluster from the member list.
+// checkNotRemoved fails if this node was removed while it was down. Otherwise it drops departed nodes from the member list.
 func (n *Node) checkNotRemoved(ctx context.Context) (stop, error) {
 	if n.apiNodes == 1 {
 		return nil, nil
@@ -30,8 +28,7 @@ func (n *Node) checkNotRemoved(ctx context.Context) (stop, error) {
 	return nil, err
 }
 
-// compareClocks starts the periodic check of this node's clock against its peers. The first check is synchronous, so a
-// node with a wrong clock never serves.
+// compareClocks checks this node's clock against its peers. The first check is synchronous, so a wrong clock never serves.
 func (n *Node) compareClocks(context.Context) (stop, error) {
 	if n.apiNodes == 1 {
 		return nil, nil
@@ -67,15 +64,14 @@ func (n *Node) startClusterState(context.Context) (stop, error) {
 	return closing(func() { wait(); end() }), nil
 }
 
-// startMoves starts the task that moves replicas when nodes join or retire. It does nothing if all servers run in this
-// process.
+// startMoves moves replicas when nodes join or retire, unless all servers run in this process.
 func (n *Node) startMoves(context.Context) (stop, error) {
 	one := servers.Sole(n.storage)
 	if one == nil {
 		return nil, nil
 	}
 	m := membership.NewMover(membership.MoverOptions{
-		Store: n.control, Supervisor: one, Accounts: n.tenants.accounts, Tracker: n.cluster, Node: n.config.Node, Log: n.log,
+		Store: n.control, Supervisor: one, Accounts: n.tenants.Accounts, Tracker: n.cluster, Node: n.config.Node, Log: n.log,
 		Left: func() {
 			if err := membership.MarkLeft(n.config.DataDir, n.config.Node); err != nil {
 				n.log.Error("failed to mark the data directory as retired", "err", err)
@@ -86,7 +82,6 @@ func (n *Node) startMoves(context.Context) (stop, error) {
 	return closing(n.background.Every(membership.MoveEvery, m.Step)), nil
 }
 
-// memberNames returns the names of the configured embedded servers.
 func (n *Node) memberNames() []string {
 	var names []string
 	for _, p := range n.config.Cluster.Peers {
@@ -100,7 +95,6 @@ func (n *Node) memberNames() []string {
 	return names
 }
 
-// memberZones returns the configured zone of each server, by name.
 func (n *Node) memberZones() map[string]string {
 	zones := make(map[string]string)
 	for _, p := range n.config.Cluster.Peers {

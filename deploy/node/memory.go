@@ -16,7 +16,6 @@ const (
 	// throttleFor is how long a send waits for memory pressure to end before it is rejected.
 	throttleFor  = 2 * time.Second
 	throttlePoll = 100 * time.Millisecond
-	// countStreamsEvery is how often a node counts the stream replicas of each project.
 	countStreamsEvery = 20 * time.Second
 )
 
@@ -44,16 +43,14 @@ func (n *Node) guardMemory(context.Context) (stop, error) {
 	)
 }
 
-// chargeStreams periodically reports each project's number of stream replicas to the memory governor, which counts them
-// towards the project's memory use.
+// chargeStreams periodically counts each project's stream replicas towards its memory use.
 func (n *Node) chargeStreams(context.Context) (stop, error) {
 	return closing(n.background.Every(countStreamsEvery, func(context.Context) {
 		n.governor.SetStreams(servers.StreamsByProject(n.storage))
 	})), nil
 }
 
-// memoryReport returns the memory state that this node shares with its peers. The report asks for no throttling while
-// replicas catch up, because the catch-up itself causes memory pressure.
+// memoryReport is what this node shares with its peers. It asks for no throttling during a catch-up, which itself causes pressure.
 func (n *Node) memoryReport() memory.Report {
 	r := n.governor.Report()
 	if n.catchingUp.Load() {
@@ -65,8 +62,7 @@ func (n *Node) memoryReport() memory.Report {
 // slowsAllTargets reports whether memory pressure requires slowing down message forwarding in all projects.
 func (n *Node) slowsAllTargets() bool { return n.governor.ThrottlesAll() && !n.catchingUp.Load() }
 
-// admitSend delays a send while memory pressure throttles all projects. It returns an error if the pressure lasts longer
-// than throttleFor.
+// admitSend delays a send while memory pressure throttles all projects, and fails after throttleFor.
 func (n *Node) admitSend(ctx context.Context) error {
 	for waited := time.Duration(0); n.governor.ThrottlesAll(); waited += throttlePoll {
 		if waited == 0 {

@@ -17,8 +17,7 @@ import (
 	"dms/monitor/webhook"
 )
 
-// startAlarms starts queue sampling and alarm evaluation. Both run on one node at a time: the holder of the cluster's
-// monitoring lease.
+// startAlarms starts queue sampling and alarm evaluation. Both run only on the holder of the cluster's monitoring lease.
 func (n *Node) startAlarms(ctx context.Context) (stop, error) {
 	var samples stats.Samples
 	err := task.Retry(ctx, n.log, "open the monitoring streams", func(ctx context.Context) (err error) {
@@ -89,7 +88,6 @@ func (n *Node) startMonitor(context.Context) (_ stop, err error) {
 	return n.monitor.Stop, nil
 }
 
-// nodeStateTTL is how long the node's state is cached between metric collections.
 const nodeStateTTL = time.Second
 
 func (n *Node) exportNode(context.Context) (stop, error) {

@@ -49,8 +49,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// Node is one DMS node: storage, API and admin listener. Create it with New or NewDev, call Start once, and always call
-// Stop.
+// Node is one DMS node: storage, API and admin listener. Create it with New or NewDev, call Start once, and always call Stop.
 type Node struct {
 	config              config.Config
 	variant             // settings that depend on the deployment mode
@@ -147,9 +146,8 @@ type variant struct {
 	unlock     stop // releases a directory lock that the caller already holds; may be nil
 }
 
-// New creates a cluster node or a single-machine cluster: it locks the data directory, opens the listeners and starts
-// storage. The listen addresses are then known, but the API responds 503 until Start enables it. On failure, New leaves
-// nothing running.
+// New locks the data directory, opens the listeners and starts storage. The addresses are then known, but the API responds 503 until Start.
+// On failure, New leaves nothing running.
 func New(ctx context.Context, c config.Config, log *slog.Logger) (*Node, error) {
 	if err := c.Validate(); err != nil {
 		return nil, err
@@ -192,13 +190,10 @@ func newNode(ctx context.Context, c config.Config, set *keyring.Set, log *slog.L
 	return n, nil
 }
 
-// Addr returns host:port of the API listener.
 func (n *Node) Addr() string { return n.api.Addr().String() }
 
-// AdminAddr returns host:port of the admin listener.
 func (n *Node) AdminAddr() string { return n.admin.Addr().String() }
 
-// URL returns the base URL of the API.
 func (n *Node) URL() string {
 	if n.tls != nil {
 		return "https://" + n.Addr()
@@ -206,7 +201,6 @@ func (n *Node) URL() string {
 	return "http://" + n.urlHost(n.Addr())
 }
 
-// AdminURL returns the base URL of the admin listener.
 func (n *Node) AdminURL() string { return "http://" + n.urlHost(n.AdminAddr()) }
 
 // Members returns the embedded NATS servers in this process, for operators and tests.

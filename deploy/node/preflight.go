@@ -22,9 +22,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Preflight checks a valid configuration against this machine and the current user. It returns the problems that would
-// prevent the node from starting or from creating its projects. Each error starts with the name of a setting. Preflight
-// changes nothing, and is safe while the node runs.
+// Preflight returns the problems that would keep a valid configuration from starting or creating its projects, on this machine and as this
+// user. Each error starts with the name of a setting. It changes nothing, and is safe while the node runs.
 func Preflight(c config.Config) error {
 	return errors.Join(checkFiles(c), checkListeners(c), checkStorage(c))
 }
@@ -52,8 +51,7 @@ func checkListeners(c config.Config) error {
 	return errors.Join(errs...)
 }
 
-// localAddress resolves address and checks that its IP is local. It binds a random port for that, because a running
-// node may hold the configured one.
+// localAddress resolves address and checks that its IP is local. It binds a random port, as a running node may hold this one.
 func localAddress(address string) (netip.AddrPort, error) {
 	a, err := net.ResolveTCPAddr("tcp", address)
 	if err != nil {
@@ -134,8 +132,7 @@ func checkQuotas(c config.Config, limit int64) error {
 	return nil
 }
 
-// Check loads a configuration and reads the files that it names. The error lists every problem in them that would
-// prevent startup.
+// Check loads a configuration and reads the files that it names. The error lists every problem that would prevent startup.
 func Check(path string) (config.Config, error) { return config.Check(path, checkFiles) }
 
 func checkFiles(c config.Config) error {

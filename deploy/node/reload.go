@@ -11,8 +11,7 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 )
 
-// reload rereads the configuration, applies the log level and access keys, and logs which other changes need a restart.
-// Certificates are reloaded independently.
+// reload applies the log level and access keys, and logs which other changes need a restart. Certificates reload by themselves.
 func (n *Node) reload(ctx context.Context, path string, level *slog.LevelVar) {
 	if n.handler.Load() == nil {
 		n.log.Warn("configuration reload ignored during startup")

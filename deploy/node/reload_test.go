@@ -35,7 +35,11 @@ func TestNodeCanBeEmbedded(t *testing.T) {
 	var log nodetest.Log
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
-	go func() { ended <- node.Run(ctx, c, slog.New(slog.NewJSONHandler(&log, nil))) }() // ends with the context
+	n, err := node.New(ctx, c, slog.New(slog.NewJSONHandler(&log, nil)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	go func() { ended <- n.Run(ctx, func() error { return nil }) }() // ends with the context
 	nodetest.WaitWithin(t, time.Minute, "ready", func() (string, bool) { return log.String(), strings.Contains(log.String(), `"msg":"ready"`) })
 	cancel()
 	if err := <-ended; err != nil {

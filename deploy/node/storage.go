@@ -64,15 +64,13 @@ func (n *Node) watchDisk(context.Context) (_ stop, err error) {
 	return closing(n.disks.Close), err
 }
 
-// ErrDirInUse means that another process has locked the data directory.
 var ErrDirInUse = errors.New("the directory is in use by another dms process")
 
 const lockFile = "lock"
 
 func (n *Node) lockDataDir(context.Context) (stop, error) { return lockDir(n.config.DataDir) }
 
-// lockDir creates a directory and locks it against other processes. It returns the unlock function. The lock is also
-// released when the process exits.
+// lockDir creates a directory and locks it against other processes, until the result is called or the process exits.
 func lockDir(path string) (stop, error) {
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
@@ -126,7 +124,6 @@ func (n *Node) startScrub(context.Context) (stop, error) {
 	return closing(end), err
 }
 
-// scrubbed returns the counters of the background check for corrupt replicas (the scrub), for export as metrics.
 func (n *Node) scrubbed() monitor.Scrubbed {
 	c := n.repair.Counts()
 	return monitor.Scrubbed{Passes: c.Passes, Readings: c.Readings, Bytes: c.Bytes, Found: c.Found, Repaired: c.Repaired}

@@ -27,37 +27,23 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// tenants gives the broker access to projects and their NATS accounts.
+// tenants implements store.Projects.
 type tenants struct {
-	accounts *accounts.Accounts
+	*accounts.Accounts
 	registry *registry.Registry
 }
 
-// Connect implements store.Projects. It opens a NATS connection to the project's account.
-func (t *tenants) Connect(ctx context.Context, id tenancy.ProjectID) (*nats.Conn, error) {
-	return t.accounts.Connect(ctx, id)
-}
-
-// Settle implements store.Projects. It waits until the servers can store streams of the project.
-func (t *tenants) Settle(ctx context.Context, id tenancy.ProjectID) error {
-	return t.accounts.Settle(ctx, id)
-}
-
-// Project implements store.Projects. It returns the project's name and limits from the registry.
 func (t *tenants) Project(_ context.Context, id tenancy.ProjectID) (tenancy.Project, error) {
 	return t.registry.Project(id)
 }
 
 // name returns a project's name, or "" if the project is unknown or unavailable.
 func (t *tenants) name(id tenancy.ProjectID) string {
-	p, err := t.registry.Project(id)
-	if err != nil {
-		return ""
-	}
+	p, _ := t.registry.Project(id)
 	return p.Name
 }
 
-// Suspended implements store.Projects. A project that is being restored counts as frozen.
+// Suspended counts a project that is being restored as frozen.
 func (t *tenants) Suspended(id tenancy.ProjectID) (frozen, held bool) {
 	s := t.registry.Status(id)
 	return s.Freeze != "" || s.Restoring, s.Held
@@ -68,7 +54,7 @@ func (t *tenants) alarmQuota(id tenancy.ProjectID) int {
 	return p.Limits.Alarms
 }
 
-// EnablePubSub implements store.Projects. It gives the account room for topics, and enables the delivery scan.
+// EnablePubSub gives the account room for topics, and enables the delivery scan.
 func (t *tenants) EnablePubSub(ctx context.Context, id tenancy.ProjectID) error {
 	if p, err := t.registry.Project(id); err == nil && p.PubSub {
 		return nil
@@ -98,16 +84,14 @@ func (n *Node) applyStartHold(ctx context.Context) (stop, error) {
 
 // connectSystem connects to the NATS system account, which administers accounts and servers.
 func (n *Node) connectSystem(ctx context.Context) (stop, error) {
-	var conn *nats.Conn
 	err := task.Retry(ctx, n.log, "connect to the system account", func(context.Context) (err error) {
-		conn, err = n.storage.SystemConn()
+		n.system, err = n.storage.SystemConn()
 		return err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("connect to the cluster: %w", err)
 	}
-	n.system = conn
-	return closing(conn.Close), nil
+	return closing(n.system.Close), nil
 }
 
 func (n *Node) openAccounts(ctx context.Context) (stop, error) {
@@ -118,7 +102,7 @@ func (n *Node) openAccounts(ctx context.Context) (stop, error) {
 	if err != nil {
 		return nil, err
 	}
-	n.tenants.accounts = all
+	n.tenants.Accounts = all
 	return closing(all.Close), task.Retry(ctx, n.log, "read the storage limit", func(context.Context) (err error) {
 		n.maxStore, err = n.storage.MaxStore()
 		return err
@@ -127,20 +111,24 @@ func (n *Node) openAccounts(ctx context.Context) (stop, error) {
 
 // connectControlAccount connects to the account that holds the service's own data. Every embedded server starts with it.
 func (n *Node) connectControlAccount(ctx context.Context) (stop, error) {
-	err := task.Retry(ctx, n.log, "connect to the control account", func(ctx context.Context) (err error) {
-		n.controlConn, err = n.tenants.accounts.Connect(ctx, accounts.Control)
+	return n.connectControl(ctx, "connect to the control account", &n.controlConn)
+}
+
+func (n *Node) connectControl(ctx context.Context, step string, conn **nats.Conn) (stop, error) {
+	err := task.Retry(ctx, n.log, step, func(ctx context.Context) (err error) {
+		*conn, err = n.tenants.Accounts.Connect(ctx, accounts.Control)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	return closing(n.controlConn.Close), nil
+	return closing((*conn).Close), nil
 }
 
 // provisionControlAccount applies the limits of this version and configuration.
 func (n *Node) provisionControlAccount(ctx context.Context) (stop, error) {
 	return nil, task.Retry(ctx, n.log, "provision the control account", func(ctx context.Context) error {
-		return n.tenants.accounts.Provision(ctx, servers.ControlProject(n.config, n.maxStore))
+		return n.tenants.Accounts.Provision(ctx, servers.ControlProject(n.config, n.maxStore))
 	})
 }
 
@@ -152,7 +140,7 @@ func (n *Node) openControl(ctx context.Context) (stop, error) {
 	if err != nil {
 		return nil, err
 	}
-	all := n.tenants.accounts
+	all := n.tenants.Accounts
 	n.nodes = &noderpc.Endpoint{Conn: n.controlConn, Name: n.config.Node, Members: n.members, Log: n.log}
 	if n.apiNodes == 1 {
 		n.nodes.Members = noderpc.Fixed{n.config.Node}
@@ -167,7 +155,6 @@ func (n *Node) openControl(ctx context.Context) (stop, error) {
 	})
 }
 
-// openAccessKeys opens the store of access keys, both configured and created through the API.
 func (n *Node) openAccessKeys(ctx context.Context) (_ stop, err error) {
 	sealing := n.keys.Sealing("access key")
 	err = task.Retry(ctx, n.log, "open access keys", func(ctx context.Context) (err error) {
@@ -194,7 +181,7 @@ func (n *Node) openProjects(ctx context.Context) (stop, error) {
 	var all *registry.Registry
 	err := task.Retry(ctx, n.log, "open the list of projects", func(ctx context.Context) (err error) {
 		all, err = registry.Open(ctx, registry.Options{
-			Conn: n.controlConn, Provision: n.tenants.accounts.Provision, Remove: n.removeProject, Invalidate: n.tenants.accounts.Disconnect,
+			Conn: n.controlConn, Provision: n.tenants.Accounts.Provision, Remove: n.removeProject, Invalidate: n.tenants.Accounts.Disconnect,
 			Defaults: n.projectLimits(), AutoProvision: n.config.Tenants.AutoProvision,
 			Overcommit: n.config.Tenants.Overcommit, BoundOnly: n.config.Tenants.BoundOnly, AccountOf: sqsqueue.Accounts(n.accountNumbers).Of,
 			TotalBytes: n.maxStore - n.config.Monitoring.HistoryBytes(n.maxStore), Unreadable: n.unreadable, Log: n.log,
@@ -217,8 +204,7 @@ func (n *Node) openProjects(ctx context.Context) (stop, error) {
 	return closing(all.Close), n.configured.Start(ctx, n.background, n.accessKeys)
 }
 
-// removeProject deletes a project's access keys, alarms and account. Otherwise a new project with the same ID would
-// accept the old keys, and leak information through the old alarms.
+// removeProject also deletes access keys and alarms, or a new project with the same ID would accept the keys and leak to the alarms.
 func (n *Node) removeProject(ctx context.Context, id tenancy.ProjectID) error {
 	if err := n.deleteSettings(ctx, id); err != nil {
 		return err
@@ -226,10 +212,9 @@ func (n *Node) removeProject(ctx context.Context, id tenancy.ProjectID) error {
 	if err := n.members.Refresh(ctx); err != nil { // every current server must confirm the deletion
 		return err
 	}
-	return n.tenants.accounts.Delete(ctx, id)
+	return n.tenants.Accounts.Delete(ctx, id)
 }
 
-// deleteSettings deletes a project's access keys and alarms.
 func (n *Node) deleteSettings(ctx context.Context, id tenancy.ProjectID) error {
 	if err := n.keystore.DeleteAll(ctx, id); err != nil {
 		return err
@@ -237,7 +222,6 @@ func (n *Node) deleteSettings(ctx context.Context, id tenancy.ProjectID) error {
 	return leader.DeleteAlarms(ctx, n.control, id)
 }
 
-// projectLimits returns the default limits of a new project.
 func (n *Node) projectLimits() tenancy.Limits { return newProjectLimits(n.config, n.maxStore) }
 
 func newProjectLimits(c config.Config, maxStore int64) tenancy.Limits {
@@ -249,10 +233,9 @@ func newProjectLimits(c config.Config, maxStore int64) tenancy.Limits {
 	}.WithTopics(c.Tenants.Limits.Topics, c.Tenants.Limits.SubscriptionsPerTopic)
 }
 
-// openTrail opens the audit trail.
 func (n *Node) openTrail(context.Context) (stop, error) {
 	t, err := trail.New(trail.Options{
-		Connect: n.tenants.accounts.Connect, Nodes: n.peerConn, Secret: n.keys.Master(),
+		Connect: n.tenants.Accounts.Connect, Nodes: n.peerConn, Secret: n.keys.Master(),
 		Node: n.config.Node, Keep: n.config.Audit.Keep, Log: n.log,
 	})
 	if err != nil {
@@ -262,9 +245,8 @@ func (n *Node) openTrail(context.Context) (stop, error) {
 	return func(ctx context.Context) error { t.Close(ctx); return nil }, nil
 }
 
-// restoreAccounts restores the projects' NATS accounts that the local servers have lost, and waits until their replicas are
-// ready. On some file systems a power cut can lose an account file, and a server with streams of that account would never
-// become ready.
+// restoreAccounts restores the accounts that the local servers have lost, and waits for their replicas. On some file systems a power cut
+// can lose an account file, and a server with streams of that account would never become ready.
 func (n *Node) restoreAccounts(ctx context.Context, reg *registry.Registry) error {
 	tokens := make(map[string]string)
 	for _, p := range reg.Known() {

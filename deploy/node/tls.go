@@ -19,14 +19,12 @@ import (
 )
 
 const (
-	// reloadEvery is how often the TLS files are reread. They are small, and checking modification times could miss two
-	// replacements within a second.
+	// reloadEvery is how often the TLS files are reread. Modification times could miss two replacements within a second.
 	reloadEvery = 2 * time.Second
 	maxTLSFile  = 1 << 20
 )
 
-// listenerTLS holds a listener's TLS configuration, and reloads it when its files change. Open connections are
-// unaffected.
+// listenerTLS holds a listener's TLS configuration, and reloads it when its files change. Open connections are unaffected.
 type listenerTLS struct {
 	certFile, keyFile string
 	clientCAFile      string // CA file for verifying client certificates; empty disables them
@@ -36,7 +34,6 @@ type listenerTLS struct {
 	current atomic.Pointer[tls.Config]
 }
 
-// watchCertificate reloads the API certificate when its files change.
 func (n *Node) watchCertificate(context.Context) (stop, error) {
 	if n.tls != nil {
 		n.background.Go(n.tls.watch)
@@ -104,8 +101,7 @@ func (t *listenerTLS) load() (changed bool, err error) {
 			return false, errors.New("api.client_ca_file: no PEM certificate found")
 		}
 		c.ClientAuth, c.ClientCAs = tls.VerifyClientCertIfGiven, pool
-		// Disable session resumption. A resumed session would accept a client certificate even after the removal of its
-		// CA.
+		// A resumed session would accept a client certificate even after the removal of its CA.
 		c.SessionTicketsDisabled = true
 	}
 	t.current.Store(c)

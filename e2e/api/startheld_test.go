@@ -63,6 +63,6 @@ func TestStartHeld(t *testing.T) {
 	held(true, 1)
 	activate()
 	c.StopAll(t)
-	c.StartWithout(t, 0)
+	c.StartAll(t, 0)
 	held(true, 1, 2)
 }

@@ -19,7 +19,7 @@ func TestQueuesWakeOnNodesThatWereStartedWithoutAnother(t *testing.T) {
 		t.Fatalf("a queue that was never used has a stream: %v", have)
 	}
 	c.StopAll(t)
-	c.StartWithout(t, 2)
+	c.StartAll(t, 2)
 	if status := send(c.Manager(t, 0), q.paths[0], 0); status != 201 {
 		t.Fatalf("two of three nodes answer the first message of a queue with %d", status)
 	}

@@ -63,7 +63,7 @@ func TestAnEncryptedStoreShowsNothingAndSurvivesACrashOfAll(t *testing.T) {
 			t.Errorf("%d of %d files of node %d hold messages as they are", holding, files, i)
 		}
 	}
-	c.RestartAll(t)
+	c.StartAll(t)
 	for n := range drain(t, via(2), group, messages-len(settled)) {
 		settled[n]++
 	}

@@ -90,7 +90,7 @@ func TestStuckLeaderRestartsWhileANodeIsDown(t *testing.T) {
 	for i := range nodetest.Size {
 		emptyReplica(t, c, i)
 	}
-	c.StartWithout(t, down)
+	c.StartAll(t, down)
 	purgeUnderEachLeader(t, c, queue)
 }
 

@@ -26,7 +26,6 @@ const (
 	waitTimeout = 60 * time.Second
 )
 
-// Cluster is a test cluster of three embedded NATS servers in this process, with their accounts.
 type Cluster struct {
 	local    *engine.LocalCluster
 	systems  [3]*nats.Conn
@@ -36,13 +35,12 @@ type Cluster struct {
 	remove   bool
 }
 
-// Start runs a cluster for one test and stops it at the test's end.
 func Start(t testing.TB) *Cluster { return StartCarrying(t, 0) }
 
 // StartCarrying is like Start, but limits each server to the given number of replicated streams and consumers.
 func StartCarrying(t testing.TB, assets int) *Cluster {
 	t.Helper()
-	c, err := open(engine.LocalClusterOptions{Dir: t.TempDir(), MaxStore: maxStore, MaxAssets: assets})
+	c, err := open(engine.Options{Dir: t.TempDir(), MaxStore: maxStore, MaxAssets: assets})
 	if err != nil {
 		t.Fatalf("start cluster: %v", err)
 	}
@@ -50,17 +48,13 @@ func StartCarrying(t testing.TB, assets int) *Cluster {
 	return c
 }
 
-// Open runs a cluster in a directory of its own, until Stop. Main does that for all tests of a package, which keep apart by
-// using a project each: see NewProject.
-func Open() (*Cluster, error) { return OpenSized(maxStore, false) }
-
-// OpenSized is like Open, but sets each server's storage limit and whether its data is encrypted.
+// OpenSized runs a cluster in a directory of its own, until Stop. bytes is each server's storage limit.
 func OpenSized(bytes int64, encrypted bool) (*Cluster, error) {
 	dir, err := os.MkdirTemp("", "dms-cluster-")
 	if err != nil {
 		return nil, fmt.Errorf("make folder of the cluster: %w", err)
 	}
-	c, err := open(engine.LocalClusterOptions{Dir: dir, MaxStore: bytes, Encrypted: encrypted})
+	c, err := open(engine.Options{Dir: dir, MaxStore: bytes, Encrypted: encrypted})
 	if err != nil {
 		return nil, fmt.Errorf("%w (remove folder: %w)", err, os.RemoveAll(dir))
 	}
@@ -68,12 +62,8 @@ func OpenSized(bytes int64, encrypted bool) (*Cluster, error) {
 	return c, nil
 }
 
-func open(o engine.LocalClusterOptions) (*Cluster, error) {
-	secrets := filepath.Join(o.Dir, "keys")
-	if err := keyring.Init(secrets); err != nil {
-		return nil, err
-	}
-	set, err := keyring.Load(secrets)
+func open(o engine.Options) (*Cluster, error) {
+	set, err := keyring.LoadOrInit(filepath.Join(o.Dir, "keys"))
 	if err != nil {
 		return nil, err
 	}
@@ -112,8 +102,7 @@ func (c *Cluster) newAccounts(i int, node string, dial func(...nats.Option) (*na
 	})
 }
 
-// awaitPlacement waits until a stream with three replicas can be created. Placement needs each server's capacity, which
-// the server announces shortly after it joins.
+// awaitPlacement waits until a stream with three replicas can be placed. Servers announce their capacity shortly after they join.
 func (c *Cluster) awaitPlacement(ctx context.Context) error {
 	p := NewProject()
 	if err := c.ProvisionVia(ctx, 0, p); err != nil {
@@ -154,7 +143,7 @@ func retry(ctx context.Context, ask func(context.Context) error) error {
 	}
 }
 
-// Stop stops the cluster, and removes its directory if Open created it.
+// Stop stops the cluster, and removes its directory if OpenSized created it.
 func (c *Cluster) Stop() {
 	for i := range c.accounts {
 		if c.accounts[i] != nil {
@@ -180,10 +169,8 @@ func NewProject() tenancy.Project {
 	return tenancy.Project{ID: tenancy.ProjectID(hex.EncodeToString(b[:])), Name: "test", Limits: limits}
 }
 
-// Local returns the underlying three-server cluster.
 func (c *Cluster) Local() *engine.LocalCluster { return c.local }
 
-// Servers returns the running servers.
 func (c *Cluster) Servers() []*engine.Server { return c.local.Servers() }
 
 // Replicas returns the replicas of the project's streams on all running servers.
@@ -202,14 +189,12 @@ func (c *Cluster) Replicas(id tenancy.ProjectID) (all []engine.Replica, err erro
 	return all, nil
 }
 
-// Accounts returns the account manager that is connected to the first server.
 func (c *Cluster) Accounts() *accounts.Accounts { return c.accounts[0] }
 
 // AccountsVia returns the account manager that is connected to server i, counted from 0.
 func (c *Cluster) AccountsVia(i int) *accounts.Accounts { return c.accounts[i] }
 
-// ConnTCP connects to the project's account through the first server's listener on
-// loopback, as a client in another process would. The caller closes the connection.
+// ConnTCP connects to the project's account over loopback, as another process would. The caller closes the connection.
 func (c *Cluster) ConnTCP(ctx context.Context, id tenancy.ProjectID) (*nats.Conn, error) {
 	about, err := c.local.Server(0).Varz()
 	if err != nil {
@@ -223,14 +208,12 @@ func (c *Cluster) ConnTCP(ctx context.Context, id tenancy.ProjectID) (*nats.Conn
 	return outside.Connect(ctx, id)
 }
 
-// Conn provisions the project with the limits of NewProject and connects to its account
-// through the first server. The connection is closed at the test's end.
+// Conn provisions the project with the limits of NewProject, and connects to it through the first server until the test ends.
 func (c *Cluster) Conn(t testing.TB, id tenancy.ProjectID) *nats.Conn {
 	t.Helper()
 	return c.ConnVia(t, 0, id)
 }
 
-// ConnVia is like Conn, but connects through server i.
 func (c *Cluster) ConnVia(t testing.TB, i int, id tenancy.ProjectID) *nats.Conn {
 	t.Helper()
 	p := NewProject()
@@ -251,7 +234,6 @@ func (c *Cluster) ConnVia(t testing.TB, i int, id tenancy.ProjectID) *nats.Conn 
 // Kill stops server i as if its process had crashed.
 func (c *Cluster) Kill(i int) { c.local.Kill(i) }
 
-// Restart starts server i again with its existing data, and waits until it is ready.
 func (c *Cluster) Restart(t testing.TB, i int) {
 	t.Helper()
 	if err := c.local.Restart(i); err != nil {
@@ -260,7 +242,6 @@ func (c *Cluster) Restart(t testing.TB, i int) {
 	c.WaitReady(t)
 }
 
-// WaitReady waits until all running servers are ready.
 func (c *Cluster) WaitReady(t testing.TB) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)

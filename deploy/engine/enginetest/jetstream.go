@@ -13,9 +13,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// JetStream returns a client that retries the creation of streams after placement errors, as the service does.
-// Placement fails briefly after a route reconnects, until the peer has announced its capacity; see
-// deploy/engine/placement.go.
+// JetStream returns a client that retries placement errors, as the service does. They occur briefly after a route reconnects.
 func JetStream(t testing.TB, nc *nats.Conn) jetstream.JetStream {
 	t.Helper()
 	js, err := jetstream.New(nc)
@@ -48,8 +46,7 @@ func (p retryingJetStream) CreateKeyValue(ctx context.Context, c jetstream.KeyVa
 	return repeated(ctx, func() (jetstream.KeyValue, error) { return p.JetStream.CreateKeyValue(ctx, c) })
 }
 
-// Fetch receives n messages from a consumer. It retries, because requests get no response until all servers know a new
-// consumer.
+// Fetch receives n messages. It retries, because requests get no response until all servers know a new consumer.
 func Fetch(t testing.TB, c jetstream.Consumer, n int) (got []jetstream.Msg) {
 	t.Helper()
 	Wait(t, func() string {

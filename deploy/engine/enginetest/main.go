@@ -9,17 +9,12 @@ import (
 	"testing"
 )
 
-// Main implements TestMain for a package whose tests share a cluster: it stores the cluster in *shared, runs the tests
-// and exits. Each test must use its own projects.
-func Main(m *testing.M, shared **Cluster) { runWith(m, shared, Open) }
+// Main is the TestMain of a package whose tests share a cluster. Each test must use its own projects; see NewProject.
+func Main(m *testing.M, shared **Cluster) { MainSized(m, shared, maxStore) }
 
 // MainSized is like Main, but sets each server's storage limit in bytes.
 func MainSized(m *testing.M, shared **Cluster, bytes int64) {
-	runWith(m, shared, func() (*Cluster, error) { return OpenSized(bytes, false) })
-}
-
-func runWith(m *testing.M, shared **Cluster, start func() (*Cluster, error)) {
-	c, err := start()
+	c, err := OpenSized(bytes, false)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "cannot start the engine:", err)
 		os.Exit(1)
@@ -30,8 +25,7 @@ func runWith(m *testing.M, shared **Cluster, start func() (*Cluster, error)) {
 	os.Exit(code)
 }
 
-// RunBeside sets the test parallelism to n unless -test.parallel was given, because cluster tests mostly wait. Call it
-// first in TestMain.
+// RunBeside sets the test parallelism unless -test.parallel was given, because cluster tests mostly wait. Call it first in TestMain.
 func RunBeside(n int) {
 	flag.Parse()
 	given := false

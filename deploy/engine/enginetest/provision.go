@@ -8,6 +8,7 @@ import (
 
 	"dms/tenancy"
 	"dms/tenancy/accounts"
+	"dms/tenancy/base/tick"
 )
 
 // Provision creates the project's account, or updates its limits.
@@ -18,26 +19,19 @@ func (c *Cluster) Provision(t testing.TB, p tenancy.Project) {
 	}
 }
 
-// ProvisionVia is like Provision, but uses server i. Like the service, it retries while too few servers respond: each
-// one fsyncs the account first, which can take seconds on a shared disk.
+// ProvisionVia is Provision through server i. Like the service, it retries while servers are slow to fsync the account.
 func (c *Cluster) ProvisionVia(ctx context.Context, i int, p tenancy.Project) error {
 	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	for {
 		err := c.accounts[i].Provision(ctx, p)
-		if !errors.Is(err, accounts.ErrUnavailable) {
-			return err
-		}
-		select {
-		case <-time.After(20 * time.Millisecond):
-		case <-ctx.Done():
+		if !errors.Is(err, accounts.ErrUnavailable) || !tick.Sleep(ctx, 20*time.Millisecond) {
 			return err
 		}
 	}
 }
 
-// TempProject provisions a new project and deletes it when the test ends. Without that, a shared
-// cluster collects hundreds of idle Raft groups, whose elections stall later tests on a busy machine.
+// TempProject provisions a project until the test ends. Otherwise the elections of hundreds of idle groups stall later tests.
 func (c *Cluster) TempProject(t testing.TB) tenancy.Project {
 	t.Helper()
 	p := NewProject()

@@ -20,7 +20,6 @@ type Caller struct {
 	Client *http.Client
 }
 
-// NewCaller has a token used for one project.
 func NewCaller(t testing.TB, url string, project tenancy.ProjectID, token string) *Caller {
 	return &Caller{t, url + "/v2/" + string(project), token, &http.Client{CheckRedirect: testkit.NoRedirect, Transport: &http.Transport{DisableKeepAlives: true}}}
 }
@@ -59,7 +58,6 @@ func (c *Caller) Must(want int, method, path, body string, out any) {
 	}
 }
 
-// Created is the response to a create request.
 type Created struct{ ID string }
 
 // CreateQueue creates a queue with a group, and returns their paths.

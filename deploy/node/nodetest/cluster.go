@@ -21,11 +21,9 @@ import (
 	"dms/deploy/node/servers"
 	"dms/tenancy"
 	"dms/tenancy/auth/accesskey"
-	"dms/tenancy/auth/token"
 	"dms/tenancy/base/testkit/porttest"
 )
 
-// Size is the number of nodes, unless a test asks for more.
 const Size = 3
 
 const (
@@ -47,8 +45,7 @@ type Cluster struct {
 	nodes   []*node.Node // nil while one is stopped
 }
 
-// Start runs three nodes below t.TempDir and stops them when the test ends. Options may
-// change the configuration of each node before it starts.
+// Start runs three nodes below t.TempDir until the test ends. Options change the configuration of each before it starts.
 func Start(t testing.TB, options ...func(*config.Config)) *Cluster {
 	t.Helper()
 	return StartNodes(t, Size, options...)
@@ -70,11 +67,8 @@ func start(t testing.TB, size int, log *slog.Logger, options []func(*config.Conf
 	t.Helper()
 	c := &Cluster{dir: t.TempDir(), log: log, configs: make([]config.Config, size), nodes: make([]*node.Node, size)}
 	keysDir := filepath.Join(c.dir, "keys")
-	if err := keyring.Init(keysDir); err != nil {
-		t.Fatal(err)
-	}
 	var err error
-	if c.keys, err = keyring.Load(keysDir); err != nil {
+	if c.keys, err = keyring.LoadOrInit(keysDir); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.configure(keysDir, porttest.Addresses(t, size), options); err != nil {
@@ -163,9 +157,7 @@ func (c *Cluster) startAll(t testing.TB, away ...int) error {
 		if err != nil {
 			return errors.Join(err, c.stopAll(true))
 		}
-		c.mu.Lock()
-		c.nodes[i] = n
-		c.mu.Unlock()
+		c.setNode(i, n)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), startLimit)
 	defer cancel()
@@ -209,6 +201,12 @@ func (c *Cluster) stopAll(discard bool) error {
 	return errors.Join(errs...)
 }
 
+func (c *Cluster) setNode(i int, n *node.Node) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.nodes[i] = n
+}
+
 // Node returns the node i, from 0. It is an error while the node is stopped.
 func (c *Cluster) Node(t testing.TB, i int) *node.Node {
 	t.Helper()
@@ -220,21 +218,15 @@ func (c *Cluster) Node(t testing.TB, i int) *node.Node {
 	return c.nodes[i]
 }
 
-// URL returns the base URL of the API of node i.
 func (c *Cluster) URL(t testing.TB, i int) string { t.Helper(); return c.Node(t, i).URL() }
 
-// Server returns the embedded server of node i.
 func (c *Cluster) Server(t testing.TB, i int) *engine.Server {
 	t.Helper()
 	return c.Node(t, i).Members()[0]
 }
 
 // DataDir is where node i keeps its data, whether it runs or not.
-func (c *Cluster) DataDir(i int) string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.configs[i].DataDir
-}
+func (c *Cluster) DataDir(i int) string { return c.Config(i).DataDir }
 
 // AccessKey returns the access key of one of the two projects, i from 0.
 func (c *Cluster) AccessKey(i int) accesskey.Key { return c.access[i] }
@@ -252,12 +244,7 @@ func (c *Cluster) TokenUntil(t testing.TB, end time.Time, project tenancy.Projec
 	if err != nil {
 		t.Fatal(err)
 	}
-	return seal(t, sealer, end, project, roles)
-}
-
-func seal(t testing.TB, s *token.Sealer, end time.Time, project tenancy.ProjectID, roles []tenancy.Role) string {
-	t.Helper()
-	sealed, _, err := s.Seal(tenancy.Identity{
+	sealed, _, err := sealer.Seal(tenancy.Identity{
 		Issuer: "test", Subject: "test", Grants: map[tenancy.ProjectID]tenancy.Grant{project: {Roles: roles}},
 	}, end)
 	if err != nil {
@@ -275,9 +262,7 @@ func (c *Cluster) Stop(t testing.TB, i int) {
 	if err := n.Stop(ctx); err != nil {
 		t.Errorf("stop node %d: %v", i, err)
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.nodes[i] = nil
+	c.setNode(i, nil)
 }
 
 // Restart runs the node i again on its data. The API may listen on another port.
@@ -287,9 +272,7 @@ func (c *Cluster) Restart(t testing.TB, i int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.mu.Lock()
-	c.nodes[i] = n
-	c.mu.Unlock()
+	c.setNode(i, n)
 	ctx, cancel := context.WithTimeout(t.Context(), startLimit)
 	defer cancel()
 	if err := n.Start(ctx); err != nil {
@@ -297,7 +280,6 @@ func (c *Cluster) Restart(t testing.TB, i int) {
 	}
 }
 
-// StopAll stops all nodes.
 func (c *Cluster) StopAll(t testing.TB) {
 	t.Helper()
 	if err := c.stopAll(false); err != nil {
@@ -305,11 +287,8 @@ func (c *Cluster) StopAll(t testing.TB) {
 	}
 }
 
-// StartAll runs all nodes again on their data, at once.
-func (c *Cluster) StartAll(t testing.TB) { t.Helper(); c.StartWithout(t) }
-
-// StartWithout is StartAll without the nodes in away.
-func (c *Cluster) StartWithout(t testing.TB, away ...int) {
+// StartAll runs all nodes except those in away again on their data, at once.
+func (c *Cluster) StartAll(t testing.TB, away ...int) {
 	t.Helper()
 	if err := c.startAll(t, away...); err != nil {
 		t.Fatalf("start the nodes again: %v", err)

@@ -15,36 +15,20 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// Crash stops node i at once: it transfers no leadership, finishes no request and cuts
-// every connection. Its data stays on disk, and Restart reuses it.
+// Crash stops node i at once: it transfers no leadership, finishes no request and cuts every connection. Restart reuses its data.
 func (c *Cluster) Crash(t testing.TB, i int) {
 	t.Helper()
 	n := c.Node(t, i)
 	for _, m := range n.Members() {
 		m.Abort()
 	}
-	// With no time left, the stop aborts every wait, and so returns an
-	// error by design.
+	// With no time left, the stop aborts every wait, and so returns an error by design.
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	_ = n.Stop(ctx)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.nodes[i] = nil
+	c.setNode(i, nil)
 }
 
-// RestartAll runs all nodes again, none of which runs, since one alone is not ready.
-func (c *Cluster) RestartAll(t testing.TB) {
-	t.Helper()
-	if len(c.Running()) > 0 {
-		t.Fatal("a node runs")
-	}
-	if err := c.startAll(t); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// Config returns the configuration with which node i was last started.
 func (c *Cluster) Config(i int) config.Config {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -65,32 +49,23 @@ func (c *Cluster) Change(t testing.TB, i int, f func(*config.Config)) {
 // Lose removes all that the node i, which is stopped, has on its disk.
 func (c *Cluster) Lose(t testing.TB, i int) {
 	t.Helper()
-	c.mu.Lock()
-	running := c.nodes[i] != nil
-	c.mu.Unlock()
-	if running {
-		t.Fatalf("node %d runs", i)
-	}
-	if err := os.RemoveAll(c.DataDir(i)); err != nil {
-		t.Fatal(err)
-	}
+	c.Change(t, i, func(o *config.Config) {
+		if err := os.RemoveAll(o.DataDir); err != nil {
+			t.Fatal(err)
+		}
+	})
 }
 
-// Replace puts a node of another name, with an empty disk, in the place of the node i,
-// which is stopped. Restart starts it. The others learn of it when it joins.
+// Replace puts a node with another name and an empty disk in the place of the stopped node i. Restart starts it.
 func (c *Cluster) Replace(t testing.TB, i int, name string) {
 	t.Helper()
 	address := porttest.Address(t)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.nodes[i] != nil {
-		t.Fatalf("node %d runs", i)
-	}
-	o := &c.configs[i]
-	o.Node, o.DataDir = name, filepath.Join(c.dir, name)
-	o.Cluster.Listen = address
-	o.Cluster.Peers = slices.Clone(o.Cluster.Peers)
-	o.Cluster.Peers[i] = config.Peer{Name: name, Address: address}
+	c.Change(t, i, func(o *config.Config) {
+		o.Node, o.DataDir = name, filepath.Join(c.dir, name)
+		o.Cluster.Listen = address
+		o.Cluster.Peers = slices.Clone(o.Cluster.Peers)
+		o.Cluster.Peers[i] = config.Peer{Name: name, Address: address}
+	})
 }
 
 // Grow turns a stopped single-machine cluster into three nodes. StartAll starts them.
@@ -119,8 +94,7 @@ func (c *Cluster) Grow(t testing.TB) {
 	}
 }
 
-// Add configures another node, with an empty disk and all others as its peers, and returns its number.
-// Restart starts it. The others learn of it when it comes.
+// Add configures another node, with an empty disk and all others as its peers, and returns its number. Restart starts it.
 func (c *Cluster) Add(t testing.TB, name string) int {
 	t.Helper()
 	address := porttest.Address(t)
@@ -134,8 +108,7 @@ func (c *Cluster) Add(t testing.TB, name string) int {
 	return len(c.nodes) - 1
 }
 
-// Running returns the embedded servers of the running nodes. Unlike the other methods
-// it may be called while a node is stopped or started.
+// Running returns the servers of the running nodes. Unlike the other methods, it may be called while a node stops or starts.
 func (c *Cluster) Running() []*engine.Server {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -154,7 +127,6 @@ type Lead struct {
 	Account, Stream, Consumer string // Consumer is empty when the stream is meant
 }
 
-// StepDown makes the server give up leadership.
 func (l Lead) StepDown() error {
 	if l.Consumer != "" {
 		return l.Server.StepDownConsumer(l.Account, l.Stream, l.Consumer)
@@ -162,8 +134,7 @@ func (l Lead) StepDown() error {
 	return l.Server.StepDown(l.Account, l.Stream)
 }
 
-// Leads returns all streams and replicated consumers of all accounts that the running servers
-// lead at the moment. Servers that are just starting or stopping are left out.
+// Leads returns the streams and replicated consumers that each server leads. It omits servers that are starting or stopping.
 func (c *Cluster) Leads() []Lead {
 	var out []Lead
 	for _, m := range c.Running() {

@@ -10,8 +10,7 @@ import (
 	"dms/tenancy/base/testkit"
 )
 
-// Recovery is how long tests wait for nodes that are restarted, replaced or repaired:
-// a start alone can take minutes on a busy machine.
+// Recovery is how long tests wait for a restart, replacement or repair. A start alone can take minutes on a busy machine.
 const Recovery = 3 * time.Minute
 
 // WaitWithin polls the condition, and fails the test with its last state when that takes too long.

@@ -14,11 +14,9 @@ import (
 )
 
 const (
-	// CheckEvery is the interval between calls of Observe.
 	CheckEvery = 500 * time.Millisecond
-	// leaderless is how long the cluster may be without a leader before the node is not ready. An
-	// election takes 4 to 9 s, and requests wait for it. If the nodes were not ready meanwhile,
-	// load balancers would have no node left.
+	// leaderless is how long the cluster may lack a leader before the node is not ready. Requests wait for an election, which takes 4 to 9 s,
+	// and load balancers would otherwise have no node left.
 	leaderless = 12 * time.Second
 	// isolationGrace is how long a node may be without routes. A broken route is redialed after a second.
 	isolationGrace = 2 * time.Second
@@ -44,8 +42,7 @@ func (h *Health) Observe(cause error, now time.Time) {
 	}
 }
 
-// Err returns why the node cannot store, or nil. Lost storage is reported at once, because it
-// does not come back by itself.
+// Err returns why the node cannot store, or nil. Lost storage is reported at once, because it does not recover by itself.
 func (h *Health) Err(now time.Time) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -69,8 +66,7 @@ func (h *Health) Err(now time.Time) error {
 
 var errIsolated = errcode.Errorf(errcode.Unavailable, "this node cannot reach any other node; retry on another node")
 
-// Isolation fails requests while the node has no route to any other. They would otherwise wait for a
-// leader that cannot be reached. The zero value fails none.
+// Isolation fails requests while the node has no route, as they would wait for an unreachable leader. The zero value fails none.
 type Isolation struct {
 	connected atomic.Pointer[context.Context] // canceled while the node is isolated
 

@@ -33,7 +33,6 @@ func (p *Progress) Set(log *slog.Logger, text string) {
 	}
 }
 
-// Clear marks the step as finished.
 func (p *Progress) Clear() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -50,8 +49,7 @@ func (p *Progress) Describe(state string) string {
 	return state + ": " + p.text
 }
 
-// ReportRecovery reports how much the process has read, until done is called. The server itself reports nothing while it
-// recovers a stream.
+// ReportRecovery reports how much the process has read until done is called, because the server is silent during recovery.
 func (p *Progress) ReportRecovery(tasks *task.Group, log *slog.Logger) (done func()) {
 	ctx, cancel := context.WithCancel(tasks.Context)
 	began, before := time.Now(), bytesRead()

@@ -19,8 +19,7 @@ import (
 
 // Set is the embedded servers of this process: one in a multi-node cluster, and three on a single machine.
 type Set interface {
-	// Joined waits until the servers have joined the cluster. Ready also waits until their replicas have caught up, but only for a limited
-	// time for streams without a leader, and for Raft logs that lag.
+	// Ready also waits for the replicas to catch up, but only for a limited time for leaderless streams and lagging Raft logs.
 	Joined(context.Context) error
 	Ready(context.Context) error
 	// Restore reinstalls lost accounts. tokens maps public keys to account JWTs.
@@ -42,7 +41,6 @@ type Set interface {
 	Failed() <-chan error
 }
 
-// State describes one embedded server.
 type State struct {
 	Name     string
 	Server   *engine.Server // nil while it is down
@@ -53,8 +51,7 @@ type State struct {
 // quickScanLimit limits the startup check of the most recently written files.
 const quickScanLimit = 2 * time.Second
 
-// fullScanLimit limits the startup check of all files, after a corrupt one has stopped the server. The other nodes serve
-// meanwhile.
+// fullScanLimit limits the check of all files after a corrupt one has stopped the server. The other nodes serve meanwhile.
 const fullScanLimit = 30 * time.Minute
 
 // clusterNode is the one server of a node in a multi-node cluster.
@@ -65,27 +62,19 @@ const leaderTimeout = 45 * time.Second
 
 func (m clusterNode) Ready(ctx context.Context) error { return m.ReadyToServe(ctx, leaderTimeout) }
 
-// StartServer starts the server of a node in a multi-node cluster.
 func StartServer(c config.Config, set *keyring.Set, log *slog.Logger) (Set, error) {
 	if err := CheckLayout(c); err != nil {
 		return nil, err
 	}
-	var routes []string
-	var peers []engine.Peer
-	advertise, zone := "", ""
+	o := engineOptions(c, set, log)
+	o.Name, o.Dir, o.RouteAddr = c.Node, filepath.Join(c.DataDir, serverDir), c.Cluster.Listen
 	for _, p := range c.Cluster.Peers {
-		routes, peers = append(routes, p.Address), append(peers, engine.Peer{Name: p.Name, Zone: p.Zone})
+		o.Routes, o.Peers = append(o.Routes, p.Address), append(o.Peers, engine.Peer{Name: p.Name, Zone: p.Zone})
 		if p.Name == c.Node {
-			advertise, zone = p.Address, p.Zone
+			o.Advertise, o.Zone = p.Address, p.Zone
 		}
 	}
-	m, err := engine.Supervise(engine.Options{
-		Name: c.Node, Dir: filepath.Join(c.DataDir, serverDir), Keys: set,
-		RouteAddr: c.Cluster.Listen, Advertise: advertise, Routes: routes, Zone: zone, Peers: peers,
-		MaxStore: int64(c.Disk.Limit), Encrypted: c.Disk.Encrypted, Accounts: controlAccount(c, set), Prepare: corruptionScan(c, log), Log: log,
-		MaxAssets: StreamLimit(c), CatchUpWindow: MemoryBudget(c).CatchUpWindow(),
-		DisableRaftOptimizations: c.Cluster.DisableRaftOptimizations,
-	})
+	m, err := engine.Supervise(o)
 	if err != nil {
 		return nil, fmt.Errorf("storage: %w", err)
 	}
@@ -136,22 +125,25 @@ func maxStore(m *engine.Server) (int64, error) {
 // singleMachine is the three supervised servers of a single-machine cluster.
 type singleMachine struct{ *engine.OneMachine }
 
-// StartOneMachine starts the three servers of a single-machine cluster.
 func StartOneMachine(c config.Config, set *keyring.Set, log *slog.Logger) (Set, error) {
 	if err := CheckLayout(c); err != nil {
 		return nil, err
 	}
-	m, err := engine.SuperviseThree(engine.LocalClusterOptions{
-		Dir: c.DataDir, Keys: set, MaxStore: int64(c.Disk.Limit), Encrypted: c.Disk.Encrypted,
-		Accounts: controlAccount(c, set), Prepare: corruptionScan(c, log), Log: log,
-		MaxAssets: StreamLimit(c), CatchUpWindow: MemoryBudget(c).CatchUpWindow(),
-		DisableRaftOptimizations: c.Cluster.DisableRaftOptimizations,
-	})
+	m, err := engine.SuperviseThree(engineOptions(c, set, log))
 	if err != nil {
 		return nil, fmt.Errorf("storage: %w", err)
 	}
 	log.Warn("all replicas are on this machine; there is no failover, and losing its disks loses all data")
 	return singleMachine{m}, nil
+}
+
+func engineOptions(c config.Config, set *keyring.Set, log *slog.Logger) engine.Options {
+	return engine.Options{
+		Dir: c.DataDir, Keys: set, MaxStore: int64(c.Disk.Limit), Encrypted: c.Disk.Encrypted,
+		Accounts: controlAccount(c, set), Prepare: corruptionScan(c, log), Log: log,
+		MaxAssets: StreamLimit(c), CatchUpWindow: MemoryBudget(c).CatchUpWindow(),
+		DisableRaftOptimizations: c.Cluster.DisableRaftOptimizations,
+	}
 }
 
 func (s singleMachine) States() (all []State) {
@@ -168,13 +160,12 @@ func (s singleMachine) Stop(ctx context.Context) error { return abort(ctx, s.Abo
 // devCluster is the three servers of dms dev. Connections use the first.
 type devCluster struct{ *engine.LocalCluster }
 
-// StartDev starts the three servers of dms dev.
 func StartDev(c config.Config, set *keyring.Set, log *slog.Logger) (Set, error) {
 	// Servers that start together log connection errors until all of them listen. Failed reports real failures.
 	if !log.Enabled(context.Background(), slog.LevelInfo) {
 		log = nil
 	}
-	t, err := engine.StartThree(engine.LocalClusterOptions{
+	t, err := engine.StartThree(engine.Options{
 		Dir: c.DataDir, Keys: set, MaxStore: int64(c.Disk.Limit), MaxAssets: StreamLimit(c), Accounts: controlAccount(c, set), Log: log,
 	})
 	if err != nil {

@@ -31,7 +31,6 @@ func Dirs(c config.Config) map[string]string {
 	return dirs
 }
 
-// exists reports whether the data directory has an entry with this name.
 func exists(c config.Config, name string) bool {
 	_, err := os.Stat(filepath.Join(c.DataDir, name))
 	return !errors.Is(err, fs.ErrNotExist)
@@ -64,7 +63,6 @@ func StreamLimit(c config.Config) int {
 	return cmp.Or(c.Queues.MaxActive, MemoryBudget(c).Streams(Count(c)))
 }
 
-// AccountOptions returns the options that accounts.Token needs.
 func AccountOptions(c config.Config, set *keyring.Set) accounts.Options {
 	return accounts.Options{Signing: set.OperatorSigning(), Master: set.Master(), Nodes: c.Members()}
 }
@@ -80,8 +78,7 @@ func ControlProject(c config.Config, total int64) tenancy.Project {
 	}}
 }
 
-// controlAccount returns a function that recreates the control account for a server that has lost it. That account stores the list
-// of all others.
+// controlAccount recreates the control account, which lists all others, for a server that has lost it.
 func controlAccount(c config.Config, set *keyring.Set) func(bytes int64) (map[string]string, error) {
 	return func(bytes int64) (map[string]string, error) {
 		public, token, err := accounts.Token(AccountOptions(c, set), ControlProject(c, bytes))

@@ -59,7 +59,6 @@ func ReplicasOf(s Set, ids *accounts.Accounts, queue domain.QueueRef) (all []eng
 	return all, nil
 }
 
-// QueueReplica is a replica of a queue's stream.
 type QueueReplica struct {
 	engine.Replica
 	Queue domain.QueueRef
@@ -80,7 +79,6 @@ func Queues(s Set) (all []QueueReplica, err error) {
 	return all, err
 }
 
-// StreamsByProject counts the stream replicas of each project.
 func StreamsByProject(s Set) map[tenancy.ProjectID]int {
 	counts := make(map[tenancy.ProjectID]int)
 	for _, m := range s.Servers() {

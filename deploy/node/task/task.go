@@ -28,7 +28,6 @@ type Group struct {
 	running sync.WaitGroup
 }
 
-// NewGroup returns a group whose context derives from ctx.
 func NewGroup(ctx context.Context) *Group {
 	g := &Group{}
 	g.Context, g.Cancel = context.WithCancelCause(ctx)

@@ -10,8 +10,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// ApplyQueue holds the committed entries of a Raft group until the server has applied them.
-// Source: nats-server v2.15.3, server/ipqueue.go, ipQueue.
+// ApplyQueue holds a group's committed entries until they are applied. Source: nats-server v2.15.3, server/ipqueue.go, ipQueue.
 type ApplyQueue struct {
 	lock    sync.Locker
 	entries *[]*server.CommittedEntry
@@ -19,7 +18,6 @@ type ApplyQueue struct {
 	taken   *int64 // number of entries being applied; accessed atomically
 }
 
-// OpenApplyQueue locates the apply queue of a Raft node by reflection.
 func OpenApplyQueue(n server.RaftNode) (ApplyQueue, error) {
 	q := ApplyQueue{lock: n.ApplyQ()}
 	v := reflect.ValueOf(n.ApplyQ()).Elem()
@@ -33,9 +31,7 @@ func OpenApplyQueue(n server.RaftNode) (ApplyQueue, error) {
 	return q, nil
 }
 
-// Empty reports whether all committed entries have been applied.
-//
-// Reads ipQueue.elts, pos and inprogress under the queue's lock.
+// Empty reports whether all committed entries are applied. It reads ipQueue.elts, pos and inprogress under the queue's lock.
 func (q ApplyQueue) Empty() bool {
 	q.lock.Lock()
 	defer q.lock.Unlock()

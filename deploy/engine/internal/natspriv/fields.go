@@ -16,15 +16,13 @@ func fieldOf[T any](of reflect.Value, name string) (*T, error) {
 	return (*T)(f.Addr().UnsafePointer()), nil
 }
 
-// fieldLocation is the cached reflection index of a struct field.
 type fieldLocation struct {
 	of    reflect.Type
 	name  string
 	index []int
 }
 
-// fieldCache holds the few fields that have been looked up. A coalesced heartbeat needs a dozen lookups per Raft group,
-// and scanning a list is faster than hashing a type.
+// fieldCache is a list, because scanning a few fields is faster than hashing a type, and a heartbeat needs a dozen per group.
 var fieldCache atomic.Value // holds a []fieldLocation
 
 // fieldNamed is a cached FieldByName, which would otherwise scan the ninety fields of a Raft node on each call.

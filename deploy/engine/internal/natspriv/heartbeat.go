@@ -42,9 +42,8 @@ func LastAppend(n server.RaftNode, now time.Time) time.Time {
 	return log.lastAppend(now)
 }
 
-// The position of an idle Raft node is its term and last log index. A node is idle if its whole log is committed and no
-// other operation is in progress. Between nodes at the same position, a heartbeat and its response only prove liveness.
-// This file records that contact in the same way as nats-server.
+// A node is idle if its whole log is committed and nothing is in progress. Its position is its term and last index. Between nodes at the
+// same position, a heartbeat and its response only prove liveness, and this file records that contact as nats-server does.
 // Source: nats-server v2.15.3, server/raft.go, processAppendEntry and trackPeer.
 
 // Bounds of the random election timeout, which restarts whenever a follower receives a heartbeat.
@@ -53,7 +52,6 @@ const (
 	maxElectionTimeout = 9 * time.Second
 )
 
-// idleNode is a locked Raft node whose log is fully committed and that has no operation in progress.
 type idleNode struct {
 	raftLock
 	fields   reflect.Value
@@ -101,8 +99,7 @@ func lockIdle(n server.RaftNode, role server.RaftState) (s idleNode, err error) 
 	return idleNode{lock, v, index, strconv.FormatUint(term, 10) + " " + strconv.FormatUint(index, 10)}, nil
 }
 
-// peer returns a pointer to the time of the last contact with a peer, and the last log index that the peer has
-// confirmed.
+// peer returns a pointer to the time of the last contact with a peer, and the last index that it has confirmed.
 func (s idleNode) peer(id string) (contact *time.Time, index uint64, ok bool) {
 	peers := fieldNamed(s.fields, "peers")
 	if peers.Kind() != reflect.Map || peers.Type().Key() != reflect.TypeFor[string]() {

@@ -10,9 +10,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// ExpectLearners makes a leader treat members as lagging learners if they are outside its group and
-// have not responded for the duration of silence.
-//
+// ExpectLearners makes a leader treat members outside its group as lagging learners if they have not responded for silence.
 // Reads raft.peers and pindex. Writes raft.observed and lps.ts, li and ci. Waits for the node's lock.
 // Source: nats-server v2.15.3, server/raft.go, trackPeer.
 func ExpectLearners(node server.RaftNode, members []string, silence time.Duration) error {

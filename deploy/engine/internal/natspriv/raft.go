@@ -10,8 +10,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// Raft is one Raft node. The server holds its lock for as long as a disk hangs, so the methods only
-// try to take it.
+// Raft is one Raft node. The server holds its lock for as long as a disk hangs, so the methods only try to take it.
 // Source: nats-server v2.15.3, server/raft.go, raft, campaign and resetElect.
 type Raft struct {
 	lock         raftLock
@@ -145,10 +144,7 @@ func (n *Raft) Campaign(seen Election, after time.Duration) bool {
 // Writes raft.elect.
 func (n *Raft) DelayElection(by time.Duration) { (*n.elect).Reset(by) }
 
-// GiveUpCatchup marks a catch-up as stalled if it has been idle since askedBefore, so that the node
-// retries. It reports whether that changed anything.
-//
-// Reads raft.catchup. Writes catchupState.pindex and active.
+// GiveUpCatchup is stallCatchup under the node's lock. It reads raft.catchup, and writes catchupState.pindex and active.
 func (n *Raft) GiveUpCatchup(askedBefore time.Time) bool {
 	if !n.lock.TryLock() {
 		return false

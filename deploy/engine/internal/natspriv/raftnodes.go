@@ -11,8 +11,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// RaftNodes lists a server's Raft nodes. Its methods read Server.raftNodes under Server.rnMu.
-// Source: nats-server v2.15.3, server/server.go, Server.
+// RaftNodes reads Server.raftNodes under Server.rnMu. Source: nats-server v2.15.3, server/server.go, Server.
 type RaftNodes struct {
 	lock *sync.RWMutex
 	all  *map[string]server.RaftNode // keyed by Raft group name
@@ -36,7 +35,6 @@ func (n RaftNodes) Of(group string) server.RaftNode {
 	return (*n.all)[group]
 }
 
-// Count returns the number of nodes.
 func (n RaftNodes) Count() int {
 	n.lock.RLock()
 	defer n.lock.RUnlock()
@@ -56,7 +54,6 @@ func (n RaftNodes) Led() (some []server.RaftNode) {
 	return some
 }
 
-// All returns the nodes by group.
 func (n RaftNodes) All() map[string]server.RaftNode {
 	n.lock.RLock()
 	defer n.lock.RUnlock()

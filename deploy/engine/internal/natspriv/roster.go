@@ -10,11 +10,9 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// Roster is a server's table of known cluster members, by Raft ID. It is Server.nodeToInfo, a sync.Map.
-// Source: nats-server v2.15.3, server/server.go, nodeInfo.
+// Roster is Server.nodeToInfo, the known cluster members by Raft ID. Source: nats-server v2.15.3, server/server.go, nodeInfo.
 type Roster struct{ all *sync.Map }
 
-// RosterOf locates the server's table of cluster members by reflection.
 func RosterOf(s *server.Server) (Roster, error) {
 	all, err := fieldOf[sync.Map](reflect.ValueOf(s).Elem(), "nodeToInfo")
 	return Roster{all}, err

@@ -10,8 +10,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// Route is the server's connection of one route.
-// Source: nats-server v2.15.3, server/client.go, client and processPingTimer.
+// Route is the server's connection of one route. Source: nats-server v2.15.3, server/client.go, client and processPingTimer.
 type Route struct {
 	lock       *sync.RWMutex
 	id         *uint64
@@ -19,9 +18,7 @@ type Route struct {
 	unanswered *int   // number of pings without a response
 }
 
-// RoutesOf returns the pooled routes, grouped by remote server.
-//
-// Reads Server.routes under Server.mu.
+// RoutesOf returns the pooled routes, grouped by remote server. It reads Server.routes under Server.mu.
 func RoutesOf(s *server.Server) (members [][]Route, err error) {
 	v := reflect.ValueOf(s).Elem()
 	lock, err := fieldOf[sync.RWMutex](v, "mu")

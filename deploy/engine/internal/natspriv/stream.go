@@ -9,8 +9,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// Stream points to the in-memory state of a local stream replica.
-// Source: nats-server v2.15.3, server/stream.go, stream and lookupStream.
+// Stream is the in-memory state of a local replica. Source: nats-server v2.15.3, server/stream.go, stream and lookupStream.
 type Stream struct {
 	lock  *sync.RWMutex // guards the values that the other fields point to
 	store *server.StreamStore
@@ -65,9 +64,7 @@ func (s Stream) Node() server.RaftNode {
 	return *s.node
 }
 
-// Next returns the first stored sequence after the given one, or server.ErrStoreEOF.
-//
-// Reads stream.store under stream.mu.
+// Next returns the first stored sequence after the given one, or server.ErrStoreEOF. It reads stream.store under stream.mu.
 func (s Stream) Next(after uint64) (uint64, error) {
 	s.lock.RLock()
 	defer s.lock.RUnlock()
