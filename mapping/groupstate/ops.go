@@ -58,7 +58,7 @@ const (
 	opFinish   = "finish"  // mark sequence ranges as finished; uses the Op fields Ranges, Purged and Unlimited
 	opLease    = "lease"   // deliver a batch; uses the Op fields Batch, At, Until, Seqs, Keys, Attempt
 	opSettle   = "settle"  // acknowledge deliveries; uses the Op fields Batch, Indexes
-	opRequeue  = "back"    // requeue deliveries; uses the Op fields Batch, Indexes, Charged, Told, Late, From, Reason
+	opRequeue  = "back"    // requeue deliveries; uses the Op fields Batch, Indexes, Charged, Reported, Late, From, Reason
 	opExtend   = "extend"  // change visibility timeouts; uses the Op fields Batch, Indexes, Until, Repeated
 	opReceived = "reached" // confirm that the client received a batch; uses the Op fields Batch, Reason
 	// The next two operations appear in snapshots and in state migrated from earlier versions.
