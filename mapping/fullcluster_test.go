@@ -20,7 +20,7 @@ func TestFullClusterRejectsNewQueues(t *testing.T) {
 	p := enginetest.NewProject()
 	c.Provision(t, p)
 	b := newBrokerOf(t, c, p, 0, 1)
-	nodeOf(b).full = c.Servers()[0].Full
+	nodeOf(b).full = func() bool { return c.Servers()[0].Fuller(100) }
 	var err error
 
 	queue, first := newQueue(t, b, p, domain.NewQueue{})

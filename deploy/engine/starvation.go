@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	delayEvery = 250 * time.Millisecond
+	delayEvery  = 250 * time.Millisecond
 	delayWindow = 5 * time.Second
 	// maxDelaySample keeps one long pause, such as a suspended machine, from distorting the average for minutes.
 	maxDelaySample = 5 * time.Second

@@ -14,8 +14,8 @@ import (
 
 const (
 	// throttleFor is how long a send waits for memory pressure to end before it is rejected.
-	throttleFor  = 2 * time.Second
-	throttlePoll = 100 * time.Millisecond
+	throttleFor       = 2 * time.Second
+	throttlePoll      = 100 * time.Millisecond
 	countStreamsEvery = 20 * time.Second
 )
 
