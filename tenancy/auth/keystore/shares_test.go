@@ -123,16 +123,11 @@ func TestLastUseIsRemovedWithItsKey(t *testing.T) {
 
 func TestABucketThatAnEarlierVersionFilledOpensWhole(t *testing.T) {
 	s, p := newService(), enginetest.NewProject()
-	conn := cluster.ConnVia(t, 0, s.account)
-	_, err := kv.Open(t.Context(), conn, bucket())
+	conn, earlier := cluster.ConnVia(t, 0, s.account), bucket()
+	earlier.MaxBytes = 2 << 20 // more records than one project may now have
+	_, err := kv.Open(t.Context(), conn, earlier)
 	must(t, err)
 	js, err := jetstream.New(conn, jetstream.WithPublishAsyncTimeout(time.Minute))
-	must(t, err)
-	stream, err := js.Stream(t.Context(), "KV_credentials")
-	must(t, err)
-	earlier := stream.CachedInfo().Config
-	earlier.MaxBytes = 2 << 20 // more records than one project may now have
-	_, err = js.UpdateStream(t.Context(), earlier)
 	must(t, err)
 	end := s.now().Add(time.Hour)
 	data := jsclient.JSON(revocation{Until: end, By: callerOf(manager(p.ID))})

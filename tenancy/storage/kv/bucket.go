@@ -35,6 +35,7 @@ type Config struct {
 	Name        string // letters
 	Description string
 	MaxRecord   int32 // bytes of one record in a new bucket; 0 means 64 KiB
+	MaxBytes    int64 // 0 is no limit, and removes the limit of an existing bucket
 	Expiring    bool  // records can expire; see Bucket.Write
 	// WriteIDs gives each write an ID, so that JetStream recognizes its retry. The result of a write is then exact, even if
 	// another one stores the same value or replaces it at once. Each ID costs memory for two minutes.
@@ -105,6 +106,7 @@ func tryOpen(ctx context.Context, js jetstream.JetStream, c Config) (*Bucket, er
 		MaxMsgSize:        cmp.Or(c.MaxRecord, maxRecord),
 		Discard:           jetstream.DiscardNew,
 		DenyDelete:        true,
+		MaxBytes:          c.MaxBytes,
 		AllowRollup:       true,
 		AllowMsgTTL:       c.Expiring,
 		AllowDirect:       false,
@@ -119,7 +121,7 @@ func tryOpen(ctx context.Context, js jetstream.JetStream, c Config) (*Bucket, er
 	if got := stream.CachedInfo().Config; got.Replicas != replicas || got.AllowDirect || c.Expiring && !got.AllowMsgTTL {
 		return nil, fmt.Errorf("%w: %s has %d replicas, direct gets %t, record TTLs %t", ErrUnsafe, c.Name, got.Replicas, got.AllowDirect, got.AllowMsgTTL)
 	}
-	if got := stream.CachedInfo().Config; got.MaxBytes > 0 {
+	if got := stream.CachedInfo().Config; c.MaxBytes == 0 && got.MaxBytes > 0 {
 		got.MaxBytes = -1 // earlier versions accept this, and do not restore their limit
 		if stream, err = js.UpdateStream(ctx, got); err != nil {
 			return nil, err
