@@ -31,7 +31,7 @@ func main() {
 	o := options{prefix: installation()}
 	flag.IntVar(&o.rounds, "rounds", 3, "measurements of each workload and broker")
 	flag.DurationVar(&o.each, "each", 4*time.Second, "duration of a measurement")
-	flag.IntVar(&o.idleQueues, "idle", 1000, "number of queues in the idle rows")
+	flag.IntVar(&o.idleQueues, "idle", 300, "number of queues in the idle rows")
 	flag.StringVar(&o.against, "against", "", "compare with this build of DMS instead: a program, or the full hash of a commit")
 	flag.StringVar(&o.only, "only", "", "measure only the rows whose names contain this text")
 	flag.StringVar(&o.profiles, "profiles", "", "write CPU profiles of the source's three nodes under each throughput row to this `folder`")
