@@ -76,9 +76,11 @@ func (m *Server) Varz() (*server.Varz, error) {
 
 // Fuller reports whether the server uses at least this percentage of its limit on replicated streams and consumers.
 func (m *Server) Fuller(percent int) bool {
-	groups := m.nodes.Count() - 1 // without JetStream's metadata group; Varz also counts them, but is much more expensive
-	return m.storage() == nil && 100*groups >= percent*m.opts.maxAssets()
+	return m.storage() == nil && 100*m.RaftGroups() >= percent*m.opts.maxAssets()
 }
+
+// RaftGroups returns the number of the server's replicated streams and consumers. Varz also counts them, but costs much more.
+func (m *Server) RaftGroups() int { return m.nodes.Count() - 1 } // without JetStream's metadata group
 
 // Raftz returns the state of an account's local Raft groups, by account and then by group. account is a public key.
 func (m *Server) Raftz(account string) (server.RaftzStatus, error) {

@@ -142,8 +142,8 @@ const (
 	evictPercent   = 90
 	crowdedPercent = 95
 
-	// Below readyPercent, new queues get their streams when they are polled.
-	readyPercent = 5
+	// Below readyPercent and readyStreams, new queues get their streams when they are polled. Each costs memory and CPU time while idle.
+	readyPercent, readyStreams = 5, 100
 
 	evictEvery = 2 * time.Second
 	// evictAge protects a queue that has just resumed.
@@ -208,7 +208,9 @@ func (h *Hibernator) NearStreamLimit() bool {
 }
 
 // PlentyOfStreams implements store.Capacity.
-func (h *Hibernator) PlentyOfStreams() bool { return !servers.AtStreamLimit(h.Servers, readyPercent) }
+func (h *Hibernator) PlentyOfStreams() bool {
+	return !slices.ContainsFunc(h.Servers.Servers(), func(m *engine.Server) bool { return m.Fuller(readyPercent) || m.RaftGroups() >= readyStreams })
+}
 
 // StartEviction keeps some streams free, so that requests rarely wait for one.
 func (h *Hibernator) StartEviction() (wait func()) {

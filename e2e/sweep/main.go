@@ -88,8 +88,9 @@ func sweep(ctx context.Context, o options, out, progress io.Writer) (err error) 
 	for _, r := range rows {
 		r.usual = max(r.usual/o.shrink, batch)
 		measured, failure := s.compare(ctx, r, o)
-		if ctx.Err() != nil {
-			return ctx.Err()
+		if ctx.Err() != nil { // report the rows so far
+			err = errors.Join(err, ctx.Err())
+			break
 		}
 		if failure != nil {
 			fmt.Fprintf(progress, "%s: %v\n", r.name, failure)
