@@ -43,8 +43,9 @@ func newTimedEndpoint(t *testing.T, perRound int64, confirm http.HandlerFunc) *t
 		if body, _ := io.ReadAll(r.Body); r.URL.Path != "/direct" {
 			e.body.Store(&body)
 			e.gate.RLock()
-			e.gate.RUnlock() //nolint:staticcheck // it only waits
-			if e.received.Add(1)%perRound == 0 {
+			n := e.received.Add(1)
+			e.gate.RUnlock()
+			if n%perRound == 0 {
 				e.ended <- struct{}{}
 			}
 		}

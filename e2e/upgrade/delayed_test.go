@@ -4,7 +4,6 @@ package upgrade
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 )
@@ -24,10 +23,8 @@ func TestDelayedMessagesSurviveAnUpgradeAndARollback(t *testing.T) {
 		for i := range 200 {
 			texts = append(texts, fmt.Sprint(round, "-", i))
 		}
-		begin := time.Now()
-		for batch := range slices.Chunk(texts, 10) {
-			user().send(paths["orders"], fmt.Sprint(`,"delay_time":`, delay.Milliseconds()), batch...)
-		}
+		sender, begin := user(), time.Now()
+		sender.send(paths["orders"]+"/bulk", fmt.Sprint(`,"delay_time":`, delay.Milliseconds()), texts...)
 		must(t, c.KillAll())
 		if time.Since(begin) >= delay {
 			t.Fatal("messages fell due before the version was replaced")
