@@ -153,7 +153,7 @@ func TestCancelAgainstFallingDue(t *testing.T) {
 		id := sendOne(t, a, queue, "", m)
 		cancels.Go(func() {
 			time.Sleep(time.Until(m.At.Add(time.Duration(rand.IntN(1500)-1400) * time.Millisecond)))
-			for first := true; first || store.Has(answers[i], errcode.Unavailable); first = false {
+			for first := true; first || store.Has(answers[i], errcode.Unavailable) && t.Context().Err() == nil; first = false {
 				answers[i] = []*Broker{a, b}[i%2].CancelMessage(t.Context(), queue, id)
 			}
 			if again := b.CancelMessage(t.Context(), queue, id); !store.Has(again, errcode.Unavailable) && (again == nil) != (answers[i] == nil) {
