@@ -146,6 +146,19 @@ func emptyPollError(ctx context.Context) error {
 	return errcode.Wrap(errcode.Unavailable, cause)
 }
 
+// endPollAt cancels ctx with errEmptyPoll when until is closed.
+func endPollAt(ctx context.Context, until <-chan struct{}, cancel context.CancelCauseFunc) {
+	if until != nil {
+		go func() { // exits when the caller cancels ctx
+			select {
+			case <-until:
+				cancel(errEmptyPoll)
+			case <-ctx.Done():
+			}
+		}()
+	}
+}
+
 // await polls the coordinator, and requeues the messages if the caller cancels. Without a known stream it returns idle.ErrHibernated.
 func (s *session) await(ctx context.Context, q *store.Queue, want coordinator.ConsumeRequest, req domain.Receive) (coordinator.LeasedBatch, error) {
 	if r := q.CachedRecord(); r == nil || r.Stream.Hibernated() {
@@ -154,17 +167,7 @@ func (s *session) await(ctx context.Context, q *store.Queue, want coordinator.Co
 	ctx, cancel := context.WithCancelCause(idle.Passive(ctx))
 	defer cancel(nil)
 	defer context.AfterFunc(s.store.Base, func() { cancel(coordinator.ErrStopping) })()
-	if req.Until != nil {
-		over := make(chan struct{})
-		defer close(over)
-		go func() { // exits when the enclosing call returns
-			select {
-			case <-req.Until:
-				cancel(errEmptyPoll)
-			case <-over:
-			}
-		}()
-	}
+	endPollAt(ctx, req.Until, cancel)
 	got, err := coordinator.Call(ctx, s.coordinators, q, coordinator.MethodReceive, want)
 	if ctx.Err() == nil {
 		return got, err

@@ -68,7 +68,7 @@ func (s *session) awaitResume(ctx context.Context, q *store.Queue, ref domain.Gr
 	for waiting := true; waiting; {
 		select {
 		case readying <- struct{}{}:
-			if readying = nil; s.makeReady(ctx, q, end) {
+			if readying = nil; s.makeReady(ctx, q, req.Until, end) {
 				q.Invalidate()
 				return true, nil
 			}
@@ -98,13 +98,16 @@ func (s *session) awaitResume(ctx context.Context, q *store.Queue, ref domain.Gr
 }
 
 // makeReady creates a new queue's stream ahead of its first message, which retries after a failure. It releases Broker.readying.
-func (s *session) makeReady(ctx context.Context, q *store.Queue, end time.Time) bool {
+func (s *session) makeReady(ctx context.Context, q *store.Queue, until <-chan struct{}, end time.Time) bool {
 	defer func() { <-s.b.readying }()
 	if !s.b.Host.Capacity.PlentyOfStreams() {
 		return false
 	}
 	ctx, cancel := context.WithDeadline(ctx, end)
 	defer cancel()
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	endPollAt(ctx, until, stop)
 	done, err := s.store.Use(ctx, q.Ref.Queue)
 	if err == nil {
 		done()
