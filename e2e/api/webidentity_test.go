@@ -9,7 +9,9 @@ import (
 	"net/http"
 	"net/url"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -343,16 +345,23 @@ func (w workload) testRevocation() {
 
 func (w workload) testFailureLimit() {
 	// With a TLS handshake for each request, a slow client could stay below the limit.
-	w.client.Transport.(*http.Transport).DisableKeepAlives = false
+	transport := w.client.Transport.(*http.Transport)
+	transport.DisableKeepAlives, transport.MaxIdleConnsPerHost = false, 16
 	defer w.client.CloseIdleConnections()
 	nodetest.WaitWithin(w.T, nodetest.Recovery, "throttling", func() (string, bool) {
-		var got awsResponse
-		for range 100 {
-			if got = w.exchange("not a token", "producer"); got.Code != "InvalidIdentityToken" {
-				break
-			}
+		responses := make([]awsResponse, 16) // on a busy machine, sequential requests can stay below the limit
+		var clients sync.WaitGroup
+		for i := range responses {
+			clients.Go(func() {
+				for range 10 {
+					if responses[i] = w.exchange("not a token", "producer"); responses[i].Code != "InvalidIdentityToken" {
+						break
+					}
+				}
+			})
 		}
-		return got.body, got.Code == "RequestThrottled"
+		clients.Wait()
+		return responses[0].body, slices.ContainsFunc(responses, func(r awsResponse) bool { return r.Code == "RequestThrottled" })
 	})
 }
 
