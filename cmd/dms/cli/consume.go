@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,7 +46,9 @@ func newConsume() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		c.session = s
+		if c.session = s; c.request.Dead {
+			c.noteDeadLetterQueue(q, g)
+		}
 		if err = c.consume(s.cmd.Context(), q, g.ID); err != nil && c.printed == 0 {
 			return err
 		}
@@ -67,6 +70,18 @@ JSON and YAML output also has the attributes, tags and receipt handle ("handler"
 	f.BoolVar(&c.raw, "raw", false, "print only the bodies, each followed by a newline")
 	f.BoolVarP(&c.follow, "follow", "f", false, "consume until interrupted")
 	return cmd
+}
+
+// noteDeadLetterQueue names the dead-letter queue of the group or its queue, because --dead does not reach it.
+func (c *consumer) noteDeadLetterQueue(queue string, g api.Group) {
+	q, _ := c.queue(queue) // consuming reports the error
+	name := deadLetterQueueOf(q)
+	if g.Target != nil {
+		name = cmp.Or(g.Target.DeadLetterQueue, name)
+	}
+	if name != "" {
+		c.cmd.PrintErrf("dms: --dead does not receive from the dead-letter queue %q; consume that queue instead\n", name)
+	}
 }
 
 func (c *consumer) consume(ctx context.Context, queue, group string) error {

@@ -88,13 +88,18 @@ func deadLettersCell(q api.Queue) string {
 	if q.MaxConsumeCount == 0 {
 		return "off"
 	}
-	var policy struct{ DeadLetterTargetArn string }
-	_ = json.Unmarshal([]byte(q.SQS[sqsqueue.RedrivePolicy]), &policy) // most queues have none
 	text := "after " + Counted(q.MaxConsumeCount, "failed attempt")
-	if target := cmp.Or(q.DeadQueue.Name, policy.DeadLetterTargetArn); target != "" {
+	if target := deadLetterQueueOf(q); target != "" {
 		text += ", to " + target
 	}
 	return text
+}
+
+// deadLetterQueueOf returns the name of the queue's dead-letter queue, or else its ARN.
+func deadLetterQueueOf(q api.Queue) string {
+	var policy struct{ DeadLetterTargetArn string }
+	_ = json.Unmarshal([]byte(q.SQS[sqsqueue.RedrivePolicy]), &policy) // most queues have none
+	return cmp.Or(q.DeadQueue.Name, policy.DeadLetterTargetArn)
 }
 
 // takeNumber removes a numeric attribute and returns its value.
