@@ -38,6 +38,7 @@ type session struct {
 	once   sync.Once
 	err    error
 	isOpen atomic.Bool
+	closed chan nats.Status // has an element once the connection is closed
 
 	notifications *nats.Subscription
 	failed        panics.Backoff // by job ID or notification subject
@@ -74,7 +75,8 @@ func newSession(b *Broker, id tenancy.ProjectID) *session {
 func (s *session) opened() bool { return s.isOpen.Load() }
 
 // broken reports whether the connection is closed for good, which happens only when the project's account is deleted.
-func (s *session) broken() bool { return s.opened() && s.store.Account.Conn.IsClosed() }
+// Callers hold Broker.mu, so Conn.IsClosed would make all projects wait for a blocked write of this one.
+func (s *session) broken() bool { return s.opened() && len(s.closed) > 0 }
 
 // open connects the session once. It ignores the caller's cancellation, because all callers share the result.
 func (s *session) open(ctx context.Context) error {
@@ -98,6 +100,7 @@ func (s *session) connect(ctx context.Context) (err error) {
 	if err := s.store.Connect(ctx); err != nil {
 		return err
 	}
+	s.closed = s.store.Account.Conn.StatusChanged(nats.CLOSED) // if it is closed already, Subscribe fails below
 	if err := migrate.Prepare(ctx, s.store); err != nil {
 		return errcode.Wrap(errcode.Unavailable, err)
 	}
