@@ -16,6 +16,7 @@ import (
 	"dms/mapping/store"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
+	"dms/tenancy/base/testkit"
 	"dms/tenancy/base/tick"
 	"dms/tenancy/storage/jsclient"
 
@@ -77,18 +78,30 @@ func streamsOf(t testing.TB, b *Broker, ref domain.QueueRef) []string {
 	return names
 }
 
-func TestOnlyTheFirstSendReportsAWaitForTheStream(t *testing.T) {
+func TestOnlyColdSendsReportAWait(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
-	b := threeNodes(t, p)[0]
-	queue, _ := newQueue(t, b, p, domain.NewQueue{Name: "orders"})
-	for _, want := range []bool{true, false} {
+	nodes := threeNodes(t, p)
+	queue, _ := newQueue(t, nodes[0], p, domain.NewQueue{Name: "orders"})
+	waits := func(call func(context.Context) error) bool {
 		var waited atomic.Bool
-		ctx := domain.OnStreamWait(t.Context(), func() { waited.Store(true) })
-		if _, err := b.Send(ctx, queue, domain.Send{Messages: []domain.Message{{Payload: payload("a")}}}); err != nil || waited.Load() != want {
-			t.Errorf("error %v, waited %v; want %v", err, waited.Load(), want)
+		if err := call(domain.OnStreamWait(t.Context(), func() { waited.Store(true) })); err != nil {
+			t.Fatal(err)
 		}
+		return waited.Load()
 	}
+	checkPolicy := func(ctx context.Context) error {
+		_, err := nodes[1].Policy(ctx, queue, false)
+		return err
+	}
+	send := func(ctx context.Context) error {
+		_, err := nodes[1].Send(ctx, queue, domain.Send{Messages: []domain.Message{{Payload: payload("a")}}})
+		return err
+	}
+	if !waits(checkPolicy) || !waits(send) {
+		t.Error("the first policy check or the first send reported no wait")
+	}
+	testkit.Eventually(t, func() (string, bool) { return "a warm send reports a wait", !waits(checkPolicy) && !waits(send) })
 }
 
 func TestHibernatedQueueIsVisibleAndResumes(t *testing.T) {

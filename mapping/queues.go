@@ -213,6 +213,7 @@ func (b *Broker) Policy(ctx context.Context, ref domain.QueueRef, current bool) 
 func (s *session) knownQueue(ctx context.Context, id domain.QueueID) (q *store.Queue, err error) {
 	q, known := s.store.KnownQueue(id)
 	if !known {
+		domain.NotifyStreamWait(ctx)
 		q, _, err = s.store.QueueAndRecord(ctx, id)
 	}
 	return q, err

@@ -135,8 +135,8 @@ func CallerOf(ctx context.Context) (Caller, bool) {
 
 type waitKey struct{}
 
-// OnStreamWait returns a context for a request that wants to know when it has to wait for its queue's stream. notify can be called
-// several times, concurrently, and after the request has ended.
+// OnStreamWait returns a context for a request that wants to know when it has to wait for its queue's stream or record.
+// notify can be called several times, concurrently, and after the request has ended.
 func OnStreamWait(ctx context.Context, notify func()) context.Context {
 	return context.WithValue(ctx, waitKey{}, notify)
 }

@@ -54,6 +54,7 @@ func (s *Project) Queue(ctx context.Context, id domain.QueueID) (*Queue, error) 
 	if q, ok := s.KnownQueue(id); ok {
 		return q, nil
 	}
+	domain.NotifyStreamWait(ctx)
 	found, _, err := s.ReadQueue(ctx, domain.QueueRef{Project: s.ID, Queue: id})
 	if err != nil {
 		return nil, err

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"dms/mapping/schema"
+
+	"dms/mapping/domain"
 )
 
 const (
@@ -70,6 +72,7 @@ func (w *recordWatch) check(ctx context.Context) {
 	running, wait := w.running, w.afterIdle && age < watchWait
 	w.mu.Unlock()
 	if running != nil && wait {
+		domain.NotifyStreamWait(ctx)
 		select {
 		case <-running:
 		case <-ctx.Done():

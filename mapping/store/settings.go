@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"dms/mapping/domain"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 )
@@ -50,6 +51,7 @@ func (s *Project) refreshSettings(ctx context.Context, q *Queue) error {
 	wanted, known, current := q.version, q.wasRead, q.readVersion == q.version
 	q.mu.Unlock()
 	if !known {
+		domain.NotifyStreamWait(ctx)
 		_, err := s.FreshRecord(ctx, q)
 		return err
 	}
@@ -58,6 +60,7 @@ func (s *Project) refreshSettings(ctx context.Context, q *Queue) error {
 		if wait <= 0 {
 			return nil
 		}
+		domain.NotifyStreamWait(ctx)
 		select {
 		case <-r.done:
 		case <-time.After(wait):
