@@ -14,7 +14,7 @@ data_folder: data
 # every node (mode 0700).
 keys_folder: keys
 
-# The REST API, the SQS API and the console.
+# The REST, SQS and SNS APIs, and the console.
 api:
   # Listen address, as host:port.
   listen: 127.0.0.1:8080
@@ -28,7 +28,7 @@ api:
   # Allow plain HTTP on a non-loopback address. Use it only if something else protects the
   # traffic, such as a proxy on the same host.
   # insecure_plaintext: true
-  # External scheme and host of the API, for the service catalog. Defaults to the request's host.
+  # External scheme and host of the API, for queue URLs and links. Defaults to the request's host.
   # Signatures for this host stay valid behind a proxy that rewrites the Host header.
   # public_url: https://dms.example.com
   # Region name in the service catalog.
