@@ -7,9 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"dms/mapping/schema"
-
 	"dms/mapping/domain"
+	"dms/mapping/schema"
 )
 
 const (
