@@ -114,6 +114,7 @@ func (h *server) reject(w http.ResponseWriter, r *http.Request, action string, e
 		}
 		h.Audit.Note(audit.Service, audit.Rejection, count)
 	}
+	r.ContentLength = 0 // Reject must not read the body: a failed restore may still be reading it
 	facade.Reject(w, r, err)
 }
 

@@ -44,7 +44,7 @@ func (g *Gate) ReadBody(c *Call) error {
 	c.upload = c.newUpload()
 	chunks, err := g.readChunks(c)
 	if !g.limiters.uploads.finishReading(c.upload) {
-		c.Info.interrupted, c.stalled = true, c.upload.stalled
+		c.Info.interrupted, c.Info.bodyEnded = true, c.upload.stalled
 		if c.Request.ProtoMajor == 1 {
 			c.Writer.Header().Set("Connection", "close")
 		}

@@ -43,7 +43,6 @@ type Call struct {
 	gate         *Gate
 	upload       *upload            // nil unless the body is pending
 	cancel       context.CancelFunc // nil without a body
-	stalled      bool               // the upload was closed after the client had stopped sending
 	checkPending bool               // see DeferAuthFailures
 	bodyRead     bool
 	gzipped      bool
@@ -192,6 +191,7 @@ type Info struct {
 	cause       error             // for operators only
 	clientGone  bool              // the client disconnected before the response
 	interrupted bool              // the node stopped reading the body, which net/http treats as a disconnect
+	bodyEnded   bool              // the body is complete, or the client has stopped sending it
 	received    int64             // bytes of the body
 
 	address       netip.Addr   // of the client

@@ -75,6 +75,7 @@ func WriteError(w http.ResponseWriter, r *http.Request, err error) {
 		w.Header().Set("Retry-After", defaultRetryAfter)
 	}
 	info.protocol.WriteError(w, r, err)
+	discardBody(w, r)
 }
 
 // Reject writes an error response to a request that does not reach a gate.
@@ -100,26 +101,28 @@ func SetErrorHeaders(h http.Header, status int) {
 }
 
 const (
-	// serverDiscards is how much of an unread request body net/http discards. With more left, it closes the connection.
+	// serverDiscards is how much of an unread request body net/http discards, unless the client has sent "Connection: close".
 	serverDiscards = 256 << 10
 	// discardBytes and discardTime limit the work for the body of a rejected request.
 	discardBytes = 256 << 20
 	discardTime  = 5 * time.Second
 )
 
-// reject writes an error response and then discards a large unread body. Many clients read the response only after they have
-// sent the whole request, and would see a connection reset instead. r is the original request: c.Request may have a canceled context.
+// reject writes the error of a call. r is the original request: c.Request may have a canceled context.
 func reject(c *Call, r *http.Request, err error) {
-	complete := c.Body != nil
+	c.Info.bodyEnded = c.Info.bodyEnded || c.Body != nil
 	c.Body, c.Route.Handler = nil, nil // no limit counts the body while a slow client reads the error
 	c.shortenReadTimeout()
 	WriteError(c.Writer, r, err)
-	small := r.ContentLength >= 0 && r.ContentLength <= serverDiscards
-	if small || complete || c.stalled || r.ContentLength > discardBytes || r.ProtoMajor != 1 || r.Header.Get("Expect") != "" {
+}
+
+// discardBody reads the rest of a rejected request. A client that reads only after sending would otherwise see a connection reset.
+func discardBody(w http.ResponseWriter, r *http.Request) {
+	small := r.ContentLength == 0 || r.ContentLength > 0 && r.ContentLength <= serverDiscards && !r.Close
+	if small || InfoOf(r.Context()).bodyEnded || r.ContentLength > discardBytes || r.ProtoMajor != 1 || r.Header.Get("Expect") != "" {
 		return
 	}
-	control := http.NewResponseController(c.Writer)
-	if control.SetReadDeadline(time.Now().Add(discardTime)) == nil && control.Flush() == nil {
+	if control := http.NewResponseController(w); control.SetReadDeadline(time.Now().Add(discardTime)) == nil && control.Flush() == nil {
 		_, _ = io.CopyN(io.Discard, r.Body, discardBytes) // the client may stop sending once it has the response
 	}
 }
