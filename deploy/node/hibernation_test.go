@@ -124,12 +124,16 @@ func TestPollsMakeNewQueuesReadyWhileStreamsArePlentiful(t *testing.T) {
 		queues = append(queues, "/queues/"+q.ID)
 		polls.Go(func() {
 			var got []struct{ Handler string }
-			if status := via.Do("GET", "/queues/"+q.ID+"/groups/"+created.Groups[0].ID+"/messages?time_wait=60", "", &got); len(got) != 1 {
-				t.Errorf("poll %d: status %d, %d messages", i, status, len(got))
+			for len(got) == 0 && !t.Failed() { // a poll that starts on an overloaded node makes no queue ready
+				if status := via.Do("GET", "/queues/"+q.ID+"/groups/"+created.Groups[0].ID+"/messages?time_wait=20", "", &got); status != 200 {
+					t.Errorf("poll %d: status %d", i, status)
+				}
 			}
 		})
 	}
-	nodetest.WaitWithin(t, nodetest.Recovery, "a ready queue", func() (string, bool) { return "it has no stream", hasStream(t, c, queues[0]) })
+	nodetest.WaitWithin(t, nodetest.Recovery, "a ready queue", func() (string, bool) {
+		return "no queue has a stream", slices.ContainsFunc(queues, func(q string) bool { return hasStream(t, c, q) })
+	})
 	if !slices.ContainsFunc(queues, func(q string) bool { return !hasStream(t, c, q) }) {
 		t.Error("all queues are ready")
 	}

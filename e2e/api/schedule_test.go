@@ -61,13 +61,20 @@ func (a twoAPIs) testScheduleAttributes() {
 
 	topic := a.topic("later")
 	a.subscribeRaw(topic, "scheduled")
-	path, due := a.pathOf("topic:later"), time.Now().Add(5*time.Second)
-	publish := func(body string) string {
+	publish := func(body string, due time.Time) string {
 		const entry = "MessageAttributes.entry.1."
 		return a.sns("Publish", "TopicArn", topic, "Message", body, entry+"Name", "DMS.DeliverAt", entry+"Value.DataType", "String", entry+"Value.StringValue", due.Format(time.RFC3339Nano)).MessageID
 	}
-	a.rest.Must(204, "DELETE", path+"/delayed/"+publish("cancelled"), "", nil)
-	publish("kept")
+	path := a.pathOf("topic:later")
+	var due time.Time
+	for delay, status := 5*time.Second, 0; status != 204; delay *= 2 { // on a busy machine, the message can be due before its cancellation
+		due = time.Now().Add(delay)
+		if status = a.rest.Do("DELETE", path+"/delayed/"+publish("cancelled", due), "", nil); status != 204 {
+			a.equal("status of a late cancellation", status, 409)
+			a.equal("body", a.take("scheduled").Body, "cancelled")
+		}
+	}
+	publish("kept", due)
 	a.equal("body", a.take("scheduled").Body, "kept")
 	a.equal("early", time.Now().Before(due.Add(-time.Millisecond)), false)
 }
