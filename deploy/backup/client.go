@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -131,12 +132,7 @@ func (c *Client) exchange(ctx context.Context, method, path string, body io.Read
 // A restore moves the stored times of messages, but must not change the IDs that derive from them. See DESIGN.md.
 
 func (v *Verified) hasTargets() bool {
-	for _, q := range v.queues {
-		if q.record.HasTargets() {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(slices.Collect(maps.Values(v.queues)), func(q *savedQueue) bool { return q.record.HasTargets() })
 }
 
 // drainedQueue returns the source queue if a record is that of a running SQS move task.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"net/netip"
+	"slices"
 
 	"dms/mapping/domain"
 )
@@ -127,12 +128,7 @@ func parseExcludedTexts(name string, operands []any) (_ condition, err error) {
 		}
 	}
 	return func(m *domain.Meter, value any) bool {
-		for _, c := range all {
-			if !m.Spend(1) || c(m, value) {
-				return true
-			}
-		}
-		return false
+		return slices.ContainsFunc(all, func(c condition) bool { return !m.Spend(1) || c(m, value) })
 	}, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -77,12 +78,7 @@ func (s *Store) prolong(ctx context.Context) error {
 func (s *Store) Revoked(tokenIDs ...string) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	for _, id := range tokenIDs {
-		if _, ok := s.mirror.revoked[id]; ok {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(tokenIDs, func(id string) bool { _, ok := s.mirror.revoked[id]; return ok })
 }
 
 // Current returns a token's identity with its current permissions: for an access key's token those of the key, and none after the key or
