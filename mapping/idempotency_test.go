@@ -158,6 +158,23 @@ func TestRetryIsNotRejectedByStaleLeader(t *testing.T) {
 	}
 }
 
+// With 20 ms for each read, a retry that reads its stored messages in series exceeds the time limit of a send.
+func TestRetryOfADelayedBulkSendSucceedsWithSlowReads(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, domain.NewQueue{})
+	s, _ := f.opened(t)
+	present := s.store.Account.Present
+	s.store.Account.Present = func(stream string) string {
+		time.Sleep(20 * time.Millisecond)
+		return present(stream)
+	}
+	req := domain.Send{Key: "bulk", Messages: numberedMessages(domain.MaxBulkSend, func(_ int, m *domain.Message) { m.Delay = time.Hour })}
+	first := sendAll(t, f.b, f.queue, req)
+	if d := cmp.Diff(first, sendAll(t, f.b, f.queue, req)); d != "" {
+		t.Errorf("the retry (-first +again):\n%s", d)
+	}
+}
+
 // An idempotent request can be retried after its delayed message has come due.
 func TestIdempotencyKeyOutlivesDelay(t *testing.T) {
 	t.Parallel()

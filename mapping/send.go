@@ -11,6 +11,7 @@ import (
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
+	"dms/tenancy/base/panics"
 )
 
 // Send stores messages in a queue. A FIFO queue stores the undelayed messages atomically. If the result for any message
@@ -173,19 +174,20 @@ func mayBeRetry(req domain.Send, rejection error) bool {
 
 // resolveDuplicates lets the stored messages of a rejected send succeed, by their deduplication IDs. Without any, the send fails.
 func (s *session) resolveDuplicates(ctx context.Context, q *store.Queue, out []*store.Outgoing, rejection error) ([]domain.Sent, error) {
-	sent, found := make([]domain.Sent, len(out)), false
+	sent := make([]domain.Sent, len(out))
+	lookups, ctx := panics.WithContext(ctx)
+	lookups.SetLimit(store.ParallelReads)
 	for i, o := range out {
-		switch seq, err := s.store.FindDuplicate(ctx, q, o); {
-		case err != nil:
-			return nil, err
-		case seq == 0:
-			sent[i].Err = rejection
-		default:
-			sent[i], found = domain.Sent{ID: schema.SequenceID(q.Ref.Queue, seq), Sequence: seq}, true
-		}
+		lookups.Go(func() error {
+			seq, err := s.store.FindDuplicate(ctx, q, o)
+			if sent[i].Err = rejection; seq > 0 {
+				sent[i] = domain.Sent{ID: schema.SequenceID(q.Ref.Queue, seq), Sequence: seq}
+			}
+			return err
+		})
 	}
-	if !found {
-		return nil, rejection
+	if err := lookups.Wait(); err != nil || !slices.ContainsFunc(sent, func(m domain.Sent) bool { return m.Err == nil }) {
+		return nil, cmp.Or(err, rejection)
 	}
 	return sent, nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/schema"
+	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/google/uuid"
@@ -128,22 +129,31 @@ func (s *Project) StoreEach(ctx context.Context, out []*Outgoing) {
 		}
 		o.Last = o.call.Put(o.Message)
 	}
+	var waits panics.Group
+	waits.SetLimit(ParallelReads)
 	for _, o := range out {
-		if !o.Stored && o.Err == nil && o.Last == nil {
+		switch {
+		case o.Stored || o.Err != nil || o.Last != nil:
+		case o.fingerprint != "" && len(out) > domain.MaxBatch: // a retry reads each stored message
+			waits.Go(func() error { s.awaitStored(ctx, o); return nil })
+		default:
 			s.awaitStored(ctx, o)
 		}
 	}
+	_ = waits.Wait() // the messages have the errors
 }
 
+// ParallelReads limits the concurrent lookups of one send. In series, those of a bulk send could exceed the time limit of every retry.
+const ParallelReads = 32
+
 func (s *Project) awaitStored(ctx context.Context, o *Outgoing) {
+	var ack jsclient.Ack
 	var err error
 	switch {
 	case o.needsSequence:
-		var ack jsclient.Ack
 		err = o.call.Committed(ctx, &ack)
 		o.Sequence = ack.Sequence
 	case o.fingerprint == "":
-		var ack jsclient.Ack
 		err = o.call.Committed(ctx, &ack)
 		o.storedBy = ack.Sequence
 	default:
