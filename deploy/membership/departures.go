@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"dms/tenancy/base/files"
@@ -64,12 +66,7 @@ func (d departures) leave(name string) {
 }
 
 func (d departures) anyLeaving() bool {
-	for _, one := range d {
-		if !one.Left {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(slices.Collect(maps.Values(d)), func(one departure) bool { return !one.Left })
 }
 
 // ErrLeft stops a node that has left the cluster, and rejects its start.

@@ -22,9 +22,9 @@ func crashes() []overlay.Change {
 	}
 	return []overlay.Change{
 		at(`Unlucky("send-before")`, "mapping/store/store.go", "	for _, o := range out {\n		if o.Stored || o.Err != nil {\n"),
-		at(`Unlucky("send-between")`, "mapping/store/store.go", "	}\n	for _, o := range out {\n		if !o.Stored && o.Err == nil && o.Last == nil {\n"),
+		at(`Unlucky("send-between")`, "mapping/store/store.go", "	}\n	var waits panics.Group\n"),
 		at(`Unlucky("send-between")`, "tenancy/storage/jsclient/client.go", "			if !yield(m) {\n"),
-		at(`Unlucky("send-after")`, "mapping/send.go", "	sent := make([]domain.Sent, len(out))\n"),
+		at(`Unlucky("send-after")`, "mapping/send.go", "	sent := make([]domain.Sent, len(out))\n	for i, o := range out {\n"),
 		at(`Unlucky("receive")`, "mapping/consume.go", "	back := coordinator.Batch{"),
 		at(`Unlucky("ack")`, "mapping/ack.go", "	if each {\n		return 0, nil\n"),
 		at(`Now("dead")`, "mapping/coordinator/deadletters.go", "		backoff.Reset()\n		for i, d := range exhausted {\n"),

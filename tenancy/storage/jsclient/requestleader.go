@@ -41,6 +41,9 @@ func readAs[T any](ctx context.Context, w *Client, subject string, data []byte) 
 
 // requestLeader sends a read-only request, which servers other than the leader drop, until any of its attempts gets a reply.
 func (w *Client) requestLeader(ctx context.Context, subject string, data []byte) (*nats.Msg, error) {
+	if ctx.Err() != nil { // the request would only delay those of the next attempt
+		return nil, context.Cause(ctx)
+	}
 	request := &nats.Msg{Subject: subject, Data: data}
 	c, err := w.Start(request)
 	if err != nil {

@@ -2,6 +2,7 @@ package jsclient
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -49,6 +50,21 @@ func TestALookIsRepeatedUntilSomebodyAnswers(t *testing.T) {
 	}
 	if _, err := w.requestLeader(patient, "node.nobody", nil); err != nats.ErrNoResponders {
 		t.Errorf("where nobody listens a look ends with %v", err)
+	}
+}
+
+// A bulk send with 1,000 unread messages would otherwise fill the queue of the API workers at the end of each attempt.
+func TestReadIsNotSentAfterItsDeadline(t *testing.T) {
+	t.Parallel()
+	w, err := NewClient(cluster.ConnVia(t, 0, accounts.Control), "node.late.", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.Published = func(m *nats.Msg) { t.Errorf("a request was sent to %s", m.Subject) }
+	ctx, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	if _, err := w.requestLeader(ctx, "node.nobody", nil); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("the error is %v, want the deadline", err)
 	}
 }
 
