@@ -22,7 +22,7 @@ const (
 	// as long as those requests took, and at least pausePerStream for each, but at most usageLag.
 	pauseFactor    = 4
 	pausePerStream = 2 * time.Millisecond
-	// pressedFor is how long space counts as tight after a write has found no room. It outlasts the measurement that follows.
+	// pressedFor is how long space counts as tight after a write has found no room.
 	pressedFor     = 4 * time.Second
 	largestStreams = 5
 )
@@ -41,10 +41,10 @@ type measurement struct {
 }
 
 // current reports whether a rejection may still rely on the measurement. It never does for longer than usageLag, which is less
-// than a send waits after storage was freed.
+// than a send waits after storage was freed, nor after pressedFor, when the coordinators stop announcing freeable space.
 func (m measurement) current() bool {
 	reuse := recentSlot + m.ended.Sub(m.began) + m.pause
-	return m.reclaimed && time.Since(m.ended) < min(reuse, usageLag)
+	return m.reclaimed && time.Since(m.ended) < min(reuse, usageLag) && time.Since(m.began) < pressedFor
 }
 
 // measure updates q.measured with a measurement that began after the given time. Concurrent calls share one. With reclaim,
