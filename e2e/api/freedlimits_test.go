@@ -373,7 +373,9 @@ func TestFreedRoomIsUsableAtOnce(t *testing.T) {
 		}
 		a.await("advice on the full queue", func() any { return strings.Contains(send().Message, `queue "full"`) }, true)
 		remove(a, queue)()
-		if got := send(); got.Error != "OverLimit" || strings.Contains(got.Message, `"full"`) {
+		var got sqsResponse
+		a.await("a retryable error", func() any { got = send(); return awsAttempt(got.Error) == retryable }, false)
+		if got.Error != "OverLimit" || strings.Contains(got.Message, `"full"`) {
 			t.Errorf("the error is %s: %s", got.Error, got.Message)
 		}
 	})

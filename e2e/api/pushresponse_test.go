@@ -42,8 +42,9 @@ func (s subscriberTest) testLastResponse() {
 	} {
 		caller := s
 		caller.rest = s.granted(grant).withToken()
-		caller.awaitText(queue+"/groups", "HTTP 410")
-		s.equal(grant+" reads the response", strings.Contains(caller.body(queue+"/groups"), "last_response"), may)
+		var groups string
+		s.await(grant+" reads the status", func() any { groups = caller.body(queue + "/groups"); return strings.Contains(groups, "HTTP 410") }, true)
+		s.equal(grant+" reads the response", strings.Contains(groups, "last_response"), may)
 	}
 	elsewhere := s.body("/health") + s.body("/audit") + s.body("/definitions") + s.log.String()
 	s.equal("the response is shown elsewhere", strings.Contains(elsewhere, shown), false)
