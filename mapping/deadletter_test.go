@@ -13,6 +13,7 @@ import (
 	"dms/mapping/filter"
 	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
+	"dms/tenancy/base/testkit"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -278,6 +279,10 @@ func TestDeadLettersOfEachKeyAreInOrder(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, domain.NewQueue{Mode: domain.FIFO, MaxConsumeCount: 1})
 	failAll(t, f, 200, 5)
+	testkit.Eventually(t, func() (string, bool) { // an acknowledgement waits only a few seconds for its dead letters
+		c := counters(t, f.b, f.group)
+		return fmt.Sprintf("%+v", c), c.DeadAvailable == 200
+	})
 	got, last := peekedBodies(peekAll(t, f.b, f.queue, domain.Peek{Source: domain.InDead, Limit: 100})), make(map[byte]string)
 	for _, body := range got {
 		if body <= last[body[0]] {
