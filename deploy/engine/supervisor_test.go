@@ -56,9 +56,12 @@ func TestServerRestartsWhenItsStorageRecovers(t *testing.T) {
 	all := supervised(t)
 	s := all[0]
 	waitSupervised(t, s)
-	if err := s.Serving(); err != nil {
-		t.Errorf("before the failure: %v", err)
-	}
+	wait(t, func() string { // a busy machine can interrupt the routes
+		if err := s.Serving(); err != nil {
+			return fmt.Sprintf("before the failure: %v", err)
+		}
+		return ""
+	})
 	conn, err := s.SystemConn(nats.Name("test"))
 	if err != nil {
 		t.Fatal(err)

@@ -153,7 +153,9 @@ func TestAQuestionThatNobodyHeardIsAskedAgain(t *testing.T) {
 	cluster.Kill(1)
 	cluster.Kill(2)
 	restart := sync.OnceFunc(func() {
-		cluster.Restart(t, 1)
+		if err := cluster.Local().Restart(1); err != nil { // a new stream may need all members for an election, so wait only once
+			t.Error(err)
+		}
 		cluster.Restart(t, 2)
 	})
 	defer restart()
