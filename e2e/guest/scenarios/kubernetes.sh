@@ -110,7 +110,7 @@ scale() {
 	upgrade --set replicas=4
 	settled 4
 	step "three nodes again"
-	dms node retire dms-3
+	await dms node retire dms-3 # four nodes can overload the emulated host, which causes a 503
 	await has "3 of 3" dms cluster
 	upgrade --set replicas=3
 	kubectl delete pvc data-dms-3
