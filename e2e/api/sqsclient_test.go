@@ -23,6 +23,7 @@ type twoAPIs struct {
 	key     accesskey.Key
 	host    string // replaces the Host header of SQS requests
 	awsNode int    // receives the SQS and SNS requests
+	retries int    // how often do repeats a request after a 503, as an SDK would
 }
 
 type sqsMessage struct {
@@ -102,6 +103,9 @@ func (a twoAPIs) try(action string, fields ...any) (out sqsResponse) {
 func (a twoAPIs) do(action string, fields ...any) sqsResponse {
 	a.Helper()
 	out := a.try(action, fields...)
+	for left := a.retries; left > 0 && awsAttempt(out.Error) == retryable; left-- {
+		out = a.try(action, fields...)
+	}
 	if out.Error != "" {
 		a.Fatalf("%s: %s: %s", action, out.Error, out.Message)
 	}
