@@ -29,9 +29,7 @@ const bundleLimit = 32 << 20
 func newSupportBundle() *cobra.Command {
 	var out, logFile string
 	cmd := configuredBy(node.Check, "support-bundle", "Collect this node's diagnostics, without secrets or messages", func(cmd *cobra.Command, path string, c config.Config) error {
-		if out == "" {
-			out = fmt.Sprintf("dms-%s-%s.tar.gz", c.Node, time.Now().UTC().Format("20060102-150405"))
-		}
+		out = cmp.Or(out, fmt.Sprintf("dms-%s-%s.tar.gz", c.Node, time.Now().UTC().Format("20060102-150405")))
 		file, err := os.OpenFile(out, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 		if err != nil {
 			return err

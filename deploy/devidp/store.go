@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"errors"
+	"maps"
 	"strings"
 	"sync"
 	"time"
@@ -103,16 +104,8 @@ func (s *store) live(all map[string]*session, key string) (*session, bool) {
 
 // put adds a session and removes those that have expired. If there are too many, it rejects new ones. The caller holds mu.
 func (s *store) put(all map[string]*session, key string, r *session) error {
-	for k, old := range all {
-		if !s.now().Before(old.ends) {
-			delete(all, k)
-		}
-	}
-	for code, id := range s.codes {
-		if _, ok := s.requests[id]; !ok {
-			delete(s.codes, code)
-		}
-	}
+	maps.DeleteFunc(all, func(_ string, old *session) bool { return !s.now().Before(old.ends) })
+	maps.DeleteFunc(s.codes, func(_, id string) bool { return s.requests[id] == nil })
 	if len(all) >= maxSessions {
 		return oidc.ErrServerError().WithDescription("too many concurrent sign-ins")
 	}
@@ -175,11 +168,7 @@ func (s *store) DeleteAuthRequest(_ context.Context, id string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.requests, id)
-	for code, request := range s.codes {
-		if request == id {
-			delete(s.codes, code)
-		}
-	}
+	maps.DeleteFunc(s.codes, func(_, request string) bool { return request == id })
 	return nil
 }
 
@@ -193,11 +182,7 @@ func (s *store) CreateAccessToken(_ context.Context, r op.TokenRequest) (string,
 // create prepares an access token. The caller holds mu.
 func (s *store) create(r op.TokenRequest) (id string, expires time.Time) {
 	now := s.now()
-	for id, p := range s.pending {
-		if !now.Before(p.expires) {
-			delete(s.pending, id)
-		}
-	}
+	maps.DeleteFunc(s.pending, func(_ string, p pending) bool { return !now.Before(p.expires) })
 	id, expires = rand.Text(), now.Add(tokenTTL)
 	s.pending[id] = pending{user: r.GetSubject(), client: sessionOf(r).client, scopes: r.GetScopes(), expires: expires}
 	return id, expires

@@ -3,6 +3,7 @@ package devidp
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	jose "github.com/go-jose/go-jose/v4"
@@ -64,11 +65,7 @@ func (s *store) GetClientByClientID(ctx context.Context, id string) (op.Client, 
 func (s *store) TerminateSession(_ context.Context, user, client string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for token, r := range s.refreshes {
-		if r.user == user && r.client == client {
-			delete(s.refreshes, token)
-		}
-	}
+	maps.DeleteFunc(s.refreshes, func(_ string, r *session) bool { return r.user == user && r.client == client })
 	return nil
 }
 

@@ -15,9 +15,7 @@ import (
 // Freeze freezes a project for an operator, and waits until all nodes have stopped its work. A move that fails does not end this freeze.
 func (s *Service) Freeze(ctx context.Context, id tenancy.ProjectID) error {
 	_, err := s.freeze(ctx, id, func(p *registry.Status) error {
-		if p.Freeze == "" {
-			p.Freeze = rand.Text()
-		}
+		p.Freeze = cmp.Or(p.Freeze, rand.Text())
 		if p.Move == tenancy.MoveOutgoing {
 			p.Move = ""
 		}

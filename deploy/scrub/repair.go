@@ -22,10 +22,7 @@ const (
 // repairAll rebuilds the corrupt replicas, one after the other.
 func (s *Scrubber) repairAll(ctx context.Context) {
 	for _, f := range s.Findings() {
-		if ctx.Err() != nil || f.State == Repaired {
-			continue
-		}
-		if s.rebuilds[f.Key] >= maxRebuilds && !s.removed[f.Key] {
+		if ctx.Err() != nil || f.State == Repaired || s.rebuilds[f.Key] >= maxRebuilds && !s.removed[f.Key] {
 			continue
 		}
 		began, reached := time.Now(), s.reached(f.Key)

@@ -1,6 +1,7 @@
 package middleware
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -177,9 +178,7 @@ func (c *retrySchedule) advance(now time.Time) {
 		c.admittedPerRetry = max(c.admittedPerRetry/2, minAdmittedPerRetry)
 	}
 	if next == c.second+1 {
-		if c.admittedPerSecond == 0 {
-			c.admittedPerSecond = c.admitted
-		}
+		c.admittedPerSecond = cmp.Or(c.admittedPerSecond, c.admitted)
 		// An average, because storage confirms many messages at once and then none for a while.
 		c.admittedPerSecond += (c.admitted - c.admittedPerSecond) / 4
 	}

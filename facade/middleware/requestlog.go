@@ -150,10 +150,8 @@ func (l *rejectionLog) admit(r rejection, now time.Time) (suppressed int, ok boo
 // logRejection logs why a credential was rejected, which the response does not say. Verifiers never put a token, a secret or a
 // claim's value into their errors.
 func (g *Gate) logRejection(ctx context.Context, info *Info, status int) {
-	if info.cause == nil || status >= http.StatusInternalServerError {
-		return
-	}
-	if status != http.StatusUnauthorized && !errors.Is(info.cause, tenancy.ErrUnauthenticated) && !errors.Is(info.cause, tenancy.ErrExpired) {
+	rejected := status == http.StatusUnauthorized || errors.Is(info.cause, tenancy.ErrUnauthenticated) || errors.Is(info.cause, tenancy.ErrExpired)
+	if !rejected || info.cause == nil || status >= http.StatusInternalServerError {
 		return
 	}
 	r := rejection{sourceText(info), fmt.Sprintf("%.500s", info.cause)}

@@ -1,6 +1,7 @@
 package browse
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/base64"
@@ -78,9 +79,7 @@ func (w *walk) read(ctx context.Context, from uint64, limit int) ([]jsclient.Mes
 // readBackward reads the last messages of the view, newest first. JetStream reads only forwards, so this reads a whole window
 // at the end of the view, and widens the next window if it finds few messages.
 func (w *walk) readBackward(ctx context.Context, limit int, read func(context.Context, uint64, int) ([]jsclient.Message, error)) ([]jsclient.Message, error) {
-	if w.window == 0 {
-		w.window = min(uint64(limit), initialScanWindow)
-	}
+	w.window = cmp.Or(w.window, min(uint64(limit), initialScanWindow))
 	from := w.low
 	if w.high-w.low >= w.window {
 		from = w.high - w.window + 1

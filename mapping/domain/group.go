@@ -1,8 +1,6 @@
 package domain
 
-import (
-	"dms/tenancy/base/errcode"
-)
+import "dms/tenancy/base/errcode"
 
 // NewGroup is a consumer group to make. It begins at Position. The default is AtBegin, or AtEnd for a group with a target.
 type NewGroup struct {

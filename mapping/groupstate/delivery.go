@@ -1,8 +1,6 @@
 package groupstate
 
-import (
-	"slices"
-)
+import "slices"
 
 // Lease puts seqs, a prefix of the result of Next, in flight as batch id. until is the end of the visibility timeout. Unless
 // attempt is 0, the request is Repeatable, and seqs has at most 16 messages.

@@ -1,8 +1,6 @@
 package groupstate
 
-import (
-	"slices"
-)
+import "slices"
 
 // firstKnownBatch is the lowest real batch ID. Migrate assigns lower ones to deliveries whose batch ID is unknown.
 const firstKnownBatch = 1 << 32

@@ -1,6 +1,7 @@
 package groupstate
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 )
@@ -250,9 +251,7 @@ func (l *State) applyLease(o Op, out uint16) *batch {
 			l.occupyKey(m)
 		}
 		m.batch = b
-		if m.firstDelivered == 0 {
-			m.firstDelivered = o.At
-		}
+		m.firstDelivered = cmp.Or(m.firstDelivered, o.At)
 		l.inFlight++
 	}
 	l.batches[b.id] = b

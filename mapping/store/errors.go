@@ -42,10 +42,8 @@ func ToError(err error) error {
 		// The project was just deleted, and its queues with it.
 		return errcode.Wrap(errcode.QueueNotFound, err)
 	}
-	if Unreadable(err) || errors.Is(err, tenancy.ErrUnavailable) {
-		return errcode.Wrap(errcode.Unavailable, err)
-	}
-	if errors.Is(err, context.Canceled) || errors.Is(err, jsclient.ErrClosed) || errors.Is(err, nats.ErrConnectionClosed) || jsclient.IsTransient(err) {
+	if Unreadable(err) || errors.Is(err, tenancy.ErrUnavailable) || errors.Is(err, context.Canceled) ||
+		errors.Is(err, jsclient.ErrClosed) || errors.Is(err, nats.ErrConnectionClosed) || jsclient.IsTransient(err) {
 		return errcode.Wrap(errcode.Unavailable, err)
 	}
 	return errcode.Wrap(errcode.Internal, err)

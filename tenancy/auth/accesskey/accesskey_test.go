@@ -291,3 +291,16 @@ func FuzzAuthorization(f *testing.F) {
 		}
 	})
 }
+
+func canonicals(r *http.Request, body []byte, signed []string, f form) ([]string, error) {
+	d, err := newDraft(r, nil, signed, f)
+	if err != nil {
+		return nil, err
+	}
+	return d.canonicals(body)
+}
+
+// sign returns the signature of a canonical request in hex.
+func (f form) sign(id string, secret Secret, scope, date, canonical string) string {
+	return f.signWithKey(f.key(id, secret, scope), scope, date, canonical)
+}

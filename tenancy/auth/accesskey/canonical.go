@@ -17,14 +17,6 @@ const (
 	unsignedPayload = "UNSIGNED-PAYLOAD"
 )
 
-func canonicals(r *http.Request, body []byte, signed []string, f form) ([]string, error) {
-	d, err := newDraft(r, nil, signed, f)
-	if err != nil {
-		return nil, err
-	}
-	return d.canonicals(body)
-}
-
 // draft is a canonical request without its body.
 type draft struct {
 	r       *http.Request

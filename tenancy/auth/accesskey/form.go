@@ -64,12 +64,7 @@ func formOf(algorithm, parameter string) (form, bool) {
 	return form{}, false
 }
 
-// sign returns the signature of a canonical request in hex.
-func (f form) sign(id string, secret Secret, scope, date, canonical string) string {
-	return f.signWithKey(f.key(id, secret, scope), scope, date, canonical)
-}
-
-// signWithKey is sign with a key that f.key has returned.
+// signWithKey returns the signature of a canonical request in hex. The key is from f.key.
 func (f form) signWithKey(key []byte, scope, date, canonical string) string {
 	head := f.algorithm + "\n" + date + "\n"
 	if f.scoped {

@@ -1,6 +1,7 @@
 package accesskey
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -25,9 +26,7 @@ func SignAmazon(r *http.Request, body []byte, id string, secret Secret, region, 
 func signAs(f form, r *http.Request, body []byte, id string, secret Secret, scope string, at time.Time) error {
 	date := at.UTC().Format(dateLayout)
 	r.Header.Set(f.dateHeader(), date)
-	if r.Host == "" {
-		r.Host = r.URL.Host
-	}
+	r.Host = cmp.Or(r.Host, r.URL.Host)
 	signed := []string{"host", f.dateHeader()}
 	for _, name := range []string{"content-type", "x-project-id", "x-amz-target", "x-subject-token", strings.ToLower(f.contentHeader())} {
 		if len(r.Header.Values(name)) > 0 {
@@ -35,7 +34,11 @@ func signAs(f form, r *http.Request, body []byte, id string, secret Secret, scop
 		}
 	}
 	slices.Sort(signed)
-	all, err := canonicals(r, body, signed, f)
+	d, err := newDraft(r, nil, signed, f)
+	if err != nil {
+		return fmt.Errorf("sign request: %w", err)
+	}
+	all, err := d.canonicals(body)
 	if err != nil {
 		return fmt.Errorf("sign request: %w", err)
 	}
@@ -44,6 +47,6 @@ func signAs(f form, r *http.Request, body []byte, id string, secret Secret, scop
 		credential += "/" + scope
 	}
 	r.Header.Set("Authorization", fmt.Sprintf("%s %s=%s, SignedHeaders=%s, Signature=%s",
-		f.algorithm, f.parameter, credential, strings.Join(signed, ";"), f.sign(id, secret, scope, date, all[0])))
+		f.algorithm, f.parameter, credential, strings.Join(signed, ";"), f.signWithKey(f.key(id, secret, scope), scope, date, all[0])))
 	return nil
 }

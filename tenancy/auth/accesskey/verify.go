@@ -1,6 +1,7 @@
 package accesskey
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"crypto/subtle"
 	"errors"
@@ -228,12 +229,9 @@ func (v *Verifier) judge(keyID, source, host string, fits func(Secret) bool) (te
 // try tries two secrets unless the current one matches, so that timing does not reveal whether the key or a former secret exists.
 func (v *Verifier) try(keyID string, fits func(Secret) bool) (key Key, known bool, generation int, right bool) {
 	key, known = v.o.Keys.AccessKey(keyID)
-	current, former := key.Secret, key.Former
+	current, former := key.Secret, cmp.Or(key.Former, decoySecret)
 	if current == "" {
 		current, known = decoySecret, false
-	}
-	if former == "" {
-		former = decoySecret
 	}
 	isCurrent := fits(current) && known
 	isFormer := !isCurrent && fits(former) && key.Former != ""
