@@ -372,6 +372,9 @@ func (h *Coordinator) ackJournaled() {
 			f.acks.journaled = f.acks.writing
 			f.scheduleAck()
 		}
+		if p := g.pusher(); p != nil {
+			p.stored = p.writing
+		}
 	}
 }
 

@@ -104,5 +104,5 @@ func (t *gate) throttle(now time.Time, inFlight int) domain.Throttle {
 	return t.reached
 }
 
-// needsJournal reports whether a successor must know of every lease. At a higher rate, a takeover lasts longer than the wait for a token.
-func (t *gate) needsJournal() bool { return t.policy.MaxInFlight > 0 || 0 < t.rate() && t.rate() < 10 }
+// isSlow reports whether the wait for a token can last longer than a takeover.
+func (t *gate) isSlow() bool { return 0 < t.rate() && t.rate() < 10 }

@@ -79,7 +79,7 @@ func (g *servedGroup) batchLimit(p *poll, now time.Time) int {
 	return min(n, p.request.limit())
 }
 
-// chargeLease accounts for a new lease of n messages, and reports whether the poll must wait for the journal.
+// chargeLease accounts for a new lease of n messages, and reports whether a successor must count it.
 func (g *servedGroup) chargeLease(v *readBuffer, p *poll, n int, now time.Time) (needsJournal bool) {
 	if !p.underPolicy() {
 		return false
@@ -87,7 +87,7 @@ func (g *servedGroup) chargeLease(v *readBuffer, p *poll, n int, now time.Time) 
 	if g.gate.take(n, now, g.inFlight()); g.gate.rate() > 0 {
 		v.RecordPaced(now.UnixMilli())
 	}
-	return g.gate.needsJournal()
+	return g.gate.policy.MaxInFlight > 0 || g.gate.isSlow()
 }
 
 // throttle returns the limit that holds the group's messages back, if it has any that are ready.

@@ -41,6 +41,8 @@ type pusher struct {
 	settled       int            // since the last afterBatch
 	response      *lastResponse
 	share         push.Share
+	// stored is of the last successful journal write, and writing of the last one that has begun.
+	stored, writing reservation
 	// deadLetterQueue has the latest dead letter of a subscription. It is empty if the group has kept that.
 	deadLetterQueue domain.QueueID
 }

@@ -103,7 +103,8 @@ func (g *servedGroup) deliverTo(p *poll, now time.Time) bool {
 		v.Lease(p.request.Attempt, p.request.id(), now.UnixMilli(), deadline, seqs)
 		out := g.grantBatch(v, p, deadline)
 		needsJournal := g.chargeLease(v, p, len(seqs), now)
-		if !needsJournal && v.kind == domain.Live && (g.h.Q.Mode == domain.Normal || g.forwarder != nil) && g.h.isExclusive(now) && !g.h.writesThrough() {
+		mayPrecede := v.kind == domain.Live && (g.h.Q.Mode == domain.Normal || g.forwarder != nil) && g.h.isExclusive(now) && !g.h.writesThrough()
+		if mayPrecede && (!needsJournal || g.useReservation(&out, now)) {
 			g.recordUnsavedLeases(v, len(seqs))
 			g.h.early.attempts = 0
 			g.ackSpeed.responded.Store(now.UnixMilli())

@@ -112,6 +112,9 @@ func (h *Coordinator) takeChanges(last bool) (lines map[string][]groupstate.Op, 
 		if g.feed != nil {
 			g.feed.acks.writing = g.feed.v.Floor()
 		}
+		if p := g.pusher(); p != nil {
+			p.writing = p.currentReservation()
+		}
 		for _, v := range g.buffers {
 			if snapshot {
 				lines[v.name] = v.Snapshot()

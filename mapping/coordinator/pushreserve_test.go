@@ -1,0 +1,53 @@
+package coordinator
+
+import (
+	"testing"
+	"time"
+
+	"dms/mapping/domain"
+	"dms/mapping/groupstate"
+	"dms/mapping/store"
+)
+
+func TestARequestUsesOnlyAReservationThatOutlastsIt(t *testing.T) {
+	const timeout = 15 * time.Second
+	now := time.UnixMilli(1e12)
+	leasedAgo := func(d time.Duration) int64 { return now.Add(timeout + pushLeaseMargin - d).UnixMilli() }
+	recent, older := reservation{2, leasedAgo(time.Millisecond)}, reservation{3, leasedAgo(time.Second)}
+	expiring, small := reservation{2, leasedAgo(pushLeaseMargin)}, reservation{1, recent.until}
+	for name, c := range map[string]struct {
+		stored, writing reservation
+		mode            domain.Mode
+		rate            float64
+		running         int
+		want            int64 // the grant's deadline, or 0 if it needs a write
+	}{
+		"within both":                 {stored: older, writing: recent, want: older.until},
+		"the running write is older":  {stored: recent, writing: older, want: older.until},
+		"a high rate":                 {stored: recent, writing: recent, rate: 10, want: recent.until},
+		"too few are stored":          {stored: small, writing: recent},
+		"too few are being written":   {stored: recent, writing: small},
+		"a stored lease expires":      {stored: expiring, writing: recent},
+		"a written lease expires":     {stored: recent, writing: expiring},
+		"a low rate":                  {stored: recent, writing: recent, rate: 9},
+		"a skipped message's request": {stored: recent, writing: recent, running: 2},
+		"FIFO":                        {stored: recent, writing: recent, mode: domain.FIFO},
+	} {
+		v := &readBuffer{State: groupstate.New(false)}
+		v.Read(1, 0, true, 0)
+		v.Read(2, 0, true, 0)
+		v.Lease(0, 1<<40, now.UnixMilli(), leasedAgo(0), []uint64{1, 2})
+		q := &store.Queue{}
+		if q.Mode = domain.Normal; c.mode == domain.FIFO {
+			q.Mode = c.mode
+		}
+		g := &servedGroup{h: &Coordinator{Q: q}, buffers: map[domain.Kind]*readBuffer{domain.Live: v}}
+		g.gate.configure(domain.DeliveryPolicy{MaxInFlight: 4, Rate: c.rate}, now)
+		g.forwarder = &forwarder{g: g, http: &pusher{stored: c.stored, writing: c.writing, current: &pushTarget{HTTPTarget: domain.HTTPTarget{Timeout: timeout}}}}
+		g.forwarder.http.requests = make([]*pushRequest, c.running)
+		grant := LeasedBatch{Deadline: leasedAgo(0)}
+		if used := g.useReservation(&grant, now); used != (c.want != 0) || used && grant.Deadline != c.want || !used && grant.Deadline != leasedAgo(0) {
+			t.Errorf("%s: used is %v, with the deadline %d; want %d", name, used, grant.Deadline, c.want)
+		}
+	}
+}
