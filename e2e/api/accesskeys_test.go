@@ -72,7 +72,7 @@ func TestAccessKeysAreSharedByAllNodes(t *testing.T) {
 	c := nodetest.Start(t)
 	project := c.AccessKey(0).Project
 	queues := "/v2/" + string(project) + "/queues"
-	owner := c.Manager(t, 0)
+	owner := patient(c.Manager(t, 0))
 	newKey := func(body string) (k madeKey) {
 		t.Helper()
 		owner.Must(201, "POST", "/access-keys", body, &k)
@@ -97,17 +97,17 @@ func TestAccessKeysAreSharedByAllNodes(t *testing.T) {
 			text, err := io.ReadAll(resp.Body)
 			followed <- fmt.Sprint(string(text), err)
 		}()
-		c.Manager(t, 1).Must(204, "DELETE", "/access-keys/"+k.ID, "", nil)
+		patient(c.Manager(t, 1)).Must(204, "DELETE", "/access-keys/"+k.ID, "", nil)
 		everywhere(t, c, "the deleted key", 401, queues, signedWith(t, k))
 	})
 	t.Run("a rotated secret is refused", func(t *testing.T) {
 		k := newKey(`{"roles":["viewer"]}`)
 		everywhere(t, c, "the new key", 200, queues, signedWith(t, k))
 		var next madeKey
-		c.Manager(t, 2).Must(200, "POST", "/access-keys/"+k.ID+"/rotate", `{"overlap_seconds":60}`, &next)
+		patient(c.Manager(t, 2)).Must(200, "POST", "/access-keys/"+k.ID+"/rotate", `{"overlap_seconds":60}`, &next)
 		everywhere(t, c, "the new secret", 200, queues, signedWith(t, next))
 		everywhere(t, c, "the former secret in its overlap", 200, queues, signedWith(t, k))
-		c.Manager(t, 2).Must(200, "POST", "/access-keys/"+k.ID+"/rotate", `{"overlap_seconds":0}`, &next)
+		patient(c.Manager(t, 2)).Must(200, "POST", "/access-keys/"+k.ID+"/rotate", `{"overlap_seconds":0}`, &next)
 		everywhere(t, c, "the former secret", 401, queues, signedWith(t, k))
 		everywhere(t, c, "the latest secret", 200, queues, signedWith(t, next))
 	})
@@ -180,7 +180,7 @@ func tokensDie(t *testing.T, c *nodetest.Cluster, newKey func(string) madeKey, q
 
 	last := exchange(0, byKey(k), byID)
 	everywhere(t, c, "another token", 200, queues, withToken(last))
-	c.Manager(t, 1).Must(204, "DELETE", "/access-keys/"+k.ID, "", nil)
+	patient(c.Manager(t, 1)).Must(204, "DELETE", "/access-keys/"+k.ID, "", nil)
 	everywhere(t, c, "the token of a deleted key", 401, queues, withToken(last))
 }
 

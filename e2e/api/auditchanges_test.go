@@ -193,8 +193,8 @@ func TestAuditRecordsNameTheirObjectsAndChanges(t *testing.T) {
 	defer endpoint.Close()
 	c := nodetest.Start(t, watched, allowLoopbackTargets)
 	key := c.AccessKey(0)
-	a := twoAPIs{T: t, cluster: c, key: key, rest: nodetest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Manager))}
-	operator := nodetest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Operator))
+	a := newTwoAPIs(t, c, key)
+	operator := patient(nodetest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Operator)))
 	operator.Base = c.URL(t, 0)
 
 	values := map[string]string{"endpoint": endpoint.URL}

@@ -31,7 +31,7 @@ func TestConsoleSignInWithAccessKey(t *testing.T) {
 		}
 		configured++
 	})
-	owner, project := c.Manager(t, 0), c.AccessKey(0).Project
+	owner, project := patient(c.Manager(t, 0)), c.AccessKey(0).Project
 	session := c.URL(t, 0) + "/console/session"
 	newKey := func() (k madeKey) {
 		owner.Must(http.StatusCreated, "POST", "/access-keys", `{"roles":["viewer"]}`, &k)

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"dms/deploy/node/nodetest"
-	"dms/tenancy"
 )
 
 func TestDeliveryPolicies(t *testing.T) {
@@ -17,7 +16,7 @@ func TestDeliveryPolicies(t *testing.T) {
 	c := nodetest.Start(t, watched)
 	key := c.AccessKey(0)
 	as := func(t *testing.T) twoAPIs {
-		return twoAPIs{T: t, cluster: c, key: key, rest: nodetest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Manager))}
+		return newTwoAPIs(t, c, key)
 	}
 	subtests := concurrently(t)
 	defer subtests.wait()

@@ -157,7 +157,7 @@ func (a twoAPIs) testRetriesWhenFull() {
 }
 
 func operatorOf(t *testing.T, c *nodetest.Cluster) *nodetest.Caller {
-	caller := c.Manager(t, 0)
+	caller := patient(c.Manager(t, 0))
 	caller.Base, caller.Token = c.URL(t, 0)+"/admin/v1", c.Token(t, c.AccessKey(0).Project, tenancy.Operator)
 	return caller
 }
@@ -171,7 +171,7 @@ func newLimitedProject(t *testing.T, c *nodetest.Cluster, limits string) (nodes 
 	operatorOf(t, c).Must(201, "POST", "/projects", `{"first_key":true,"limits":{`+limits+`}}`, &p)
 	key := accesskey.Key{ID: p.Key.ID, Secret: accesskey.Secret(p.Key.Secret), Project: p.ID}
 	for i := range 3 {
-		nodes = append(nodes, twoAPIs{T: t, cluster: c, key: key, rest: nodetest.NewCaller(t, c.URL(t, i), p.ID, c.Token(t, p.ID, tenancy.Manager))})
+		nodes = append(nodes, twoAPIs{T: t, cluster: c, key: key, rest: patient(nodetest.NewCaller(t, c.URL(t, i), p.ID, c.Token(t, p.ID, tenancy.Manager)))})
 	}
 	return nodes
 }

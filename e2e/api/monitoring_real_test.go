@@ -197,7 +197,7 @@ func TestMonitoringWithPrometheusAlertmanagerAndOTLP(t *testing.T) {
 	})
 	project := c.AccessKey(0).Project
 	token := c.Token(t, project, tenancy.Manager)
-	via := func(i int) *nodetest.Caller { return nodetest.NewCaller(t, c.URL(t, i), project, token) }
+	via := func(i int) *nodetest.Caller { return patient(nodetest.NewCaller(t, c.URL(t, i), project, token)) }
 	queue, group := via(0).CreateQueue()
 	h := newHook(t)
 	var alarm nodetest.Created
@@ -282,7 +282,7 @@ func TestMonitoringWithPrometheusAlertmanagerAndOTLP(t *testing.T) {
 // another node.
 func tracesGoThrough(t *testing.T, c *nodetest.Cluster, received *pushed, logged *nodetest.Log, project tenancy.ProjectID, token string) {
 	const trace = "0af7651916cd43dd8448eb211c80319c"
-	caller := nodetest.NewCaller(t, c.URL(t, 0), project, token)
+	caller := patient(nodetest.NewCaller(t, c.URL(t, 0), project, token))
 	var q nodetest.Created
 	caller.Must(201, "POST", "/queues", `{"name":"traced"}`, &q)
 	var g struct{ Groups []nodetest.Created }
@@ -300,7 +300,7 @@ func tracesGoThrough(t *testing.T, c *nodetest.Cluster, received *pushed, logged
 	if err := res.Body.Close(); err != nil || res.StatusCode != http.StatusCreated {
 		t.Fatalf("the send answers %s, %v", res.Status, err)
 	}
-	drainAll(nodetest.NewCaller(t, c.URL(t, 1), project, token), "/queues/"+q.ID+"/groups/"+g.Groups[0].ID, 1)
+	drainAll(patient(nodetest.NewCaller(t, c.URL(t, 1), project, token)), "/queues/"+q.ID+"/groups/"+g.Groups[0].ID, 1)
 	within(t, "spans", func() (string, bool) {
 		server, send := received.find("POST /v2/{project}/queues/{queue}/messages", trace), received.find("send traced", trace)
 		receive := received.find("receive traced", "")

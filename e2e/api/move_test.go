@@ -83,13 +83,13 @@ func TestMoveChecksTheDestinationAndKeepsSettings(t *testing.T) {
 
 // on returns the same project in a cluster with the same keys.
 func (f freezeTest) on(c *nodetest.Cluster) freezeTest {
-	f.cluster, f.rest = c, nodetest.NewCaller(f.T, c.URL(f.T, 0), f.project, f.rest.Token)
+	f.cluster, f.rest = c, patient(nodetest.NewCaller(f.T, c.URL(f.T, 0), f.project, f.rest.Token))
 	f.admin = adminOf(f.T, c, f.project, f.admin.Token)
 	return f
 }
 
 func adminOf(t *testing.T, c *nodetest.Cluster, id tenancy.ProjectID, token string) *nodetest.Caller {
-	admin := nodetest.NewCaller(t, "", "", token)
+	admin := patient(nodetest.NewCaller(t, "", "", token))
 	admin.Base = c.URL(t, 0) + "/admin/v1/projects/" + string(id)
 	return admin
 }

@@ -150,7 +150,6 @@ func TestAChangeThroughAnotherNodeCausesNoFalseError(t *testing.T) {
 		cases.run(name, func(t *testing.T) {
 			nodes := newLimitedProject(t, c, "")
 			nodes[1].awsNode = 1
-			nodes[0].retries, nodes[1].retries = 2, 2 // a 503 is not final, and a busy machine causes some
 			run(nodes[0], nodes[1])
 		})
 	}

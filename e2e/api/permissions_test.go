@@ -28,7 +28,7 @@ func TestPermissionsAlarmsAndAudit(t *testing.T) {
 	run := func(name string, project int, test func(twoAPIs)) {
 		subtests.run(name, func(t *testing.T) {
 			key := c.AccessKey(project)
-			test(twoAPIs{T: t, cluster: c, key: key, rest: nodetest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Manager))})
+			test(newTwoAPIs(t, c, key))
 		})
 	}
 	run("no operation reveals messages or hidden queues", 0, twoAPIs.testNoOperationRevealsMessages)

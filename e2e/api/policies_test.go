@@ -15,7 +15,6 @@ import (
 	"dms/deploy/node/nodetest"
 	"dms/facade/api"
 	"dms/facade/service/sqsqueue"
-	"dms/tenancy"
 )
 
 func TestAccessPolicies(t *testing.T) {
@@ -23,7 +22,7 @@ func TestAccessPolicies(t *testing.T) {
 	c := nodetest.Start(t, func(c *config.Config) { c.Limits.FailuresPerSecond, c.Tenants.Limits.GroupsPerQueue = 0, 10 }, allowLoopbackTargets)
 	client := func(t *testing.T, project int) twoAPIs {
 		key := c.AccessKey(project)
-		return twoAPIs{T: t, cluster: c, key: key, rest: nodetest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Manager))}
+		return newTwoAPIs(t, c, key)
 	}
 	subtests := concurrently(t)
 	defer subtests.wait()

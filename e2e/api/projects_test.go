@@ -27,13 +27,13 @@ type adminProject struct {
 }
 
 func adminCaller(t *testing.T, c *nodetest.Cluster) *nodetest.Caller {
-	admin := nodetest.NewCaller(t, "", "", c.Token(t, c.AccessKey(0).Project, tenancy.Operator))
+	admin := patient(nodetest.NewCaller(t, "", "", c.Token(t, c.AccessKey(0).Project, tenancy.Operator)))
 	admin.Base = c.URL(t, 0) + "/admin/v1"
 	return admin
 }
 
 func tenantCaller(t *testing.T, c *nodetest.Cluster, id tenancy.ProjectID) *nodetest.Caller {
-	return nodetest.NewCaller(t, c.URL(t, 0), id, c.Token(t, id, tenancy.Manager))
+	return patient(nodetest.NewCaller(t, c.URL(t, 0), id, c.Token(t, id, tenancy.Manager)))
 }
 
 // createTenants returns the last of n new projects.

@@ -129,7 +129,7 @@ func (p pushTest) testSecrecy() {
 
 	p.awaitText("/audit", `"endpoints":["`+p.endpoint+`"]`)
 	viewer, consumer := p, p
-	viewer.rest = nodetest.NewCaller(p.T, p.cluster.URL(p.T, 1), p.project, p.cluster.Token(p.T, p.project, tenancy.Viewer))
+	viewer.rest = patient(nodetest.NewCaller(p.T, p.cluster.URL(p.T, 1), p.project, p.cluster.Token(p.T, p.project, tenancy.Viewer)))
 	consumer.rest = p.granted("orders consume").withToken()
 	viewer.awaitText(queue+"/groups", `"host":"`+p.endpoint+`","timeout"`)
 	viewer.awaitText("/definitions", "only managers can export")

@@ -34,7 +34,7 @@ func (s subscriberTest) testLastResponse() {
 	s.awaitText("/alarms/"+alarm.ID+"/history", "firing")
 
 	for node := range 3 {
-		s.rest = nodetest.NewCaller(s.T, s.cluster.URL(s.T, node), s.project, s.cluster.Token(s.T, s.project, tenancy.Manager))
+		s.rest = patient(nodetest.NewCaller(s.T, s.cluster.URL(s.T, node), s.project, s.cluster.Token(s.T, s.project, tenancy.Manager)))
 		s.awaitText(queue+"/groups", want)
 	}
 	for grant, may := range map[string]bool{

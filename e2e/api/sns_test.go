@@ -34,7 +34,7 @@ func TestSNS(t *testing.T) {
 	} {
 		subtests.run(name, func(t *testing.T) {
 			key := c.AccessKey(0)
-			test(twoAPIs{T: t, cluster: c, key: key, rest: nodetest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Manager))})
+			test(newTwoAPIs(t, c, key))
 		})
 	}
 }

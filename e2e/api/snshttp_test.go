@@ -331,7 +331,7 @@ func (s subscriberTest) testURLSecrecy() {
 		shown = append(shown, rest.body(groups))
 	}
 	viewer := s.pushTest
-	viewer.rest = nodetest.NewCaller(s.T, s.cluster.URL(s.T, 1), s.project, s.cluster.Token(s.T, s.project, tenancy.Viewer))
+	viewer.rest = patient(nodetest.NewCaller(s.T, s.cluster.URL(s.T, 1), s.project, s.cluster.Token(s.T, s.project, tenancy.Viewer)))
 	shown = append(shown, viewer.body("/definitions"))
 	s.sns("Unsubscribe", "SubscriptionArn", arn)
 	s.awaitText("/audit", `"endpoints":["`+s.endpoint+`"]`)

@@ -12,7 +12,7 @@ import (
 
 // inProject returns a manager's client for another project.
 func (a twoAPIs) inProject(id tenancy.ProjectID) twoAPIs {
-	a.rest = nodetest.NewCaller(a.T, a.cluster.URL(a.T, 0), id, a.cluster.Token(a.T, id, tenancy.Manager))
+	a.rest = patient(nodetest.NewCaller(a.T, a.cluster.URL(a.T, 0), id, a.cluster.Token(a.T, id, tenancy.Manager)))
 	return a.withKey(`{"roles":["manager"]}`)
 }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"dms/deploy/node/nodetest"
+	"dms/tenancy"
 	"dms/tenancy/auth/accesskey"
 )
 
@@ -23,7 +24,11 @@ type twoAPIs struct {
 	key     accesskey.Key
 	host    string // replaces the Host header of SQS requests
 	awsNode int    // receives the SQS and SNS requests
-	retries int    // how often do repeats a request after a 503, as an SDK would
+}
+
+// newTwoAPIs returns a manager of the key's project, on the first node.
+func newTwoAPIs(t *testing.T, c *nodetest.Cluster, key accesskey.Key) twoAPIs {
+	return twoAPIs{T: t, cluster: c, key: key, rest: patient(nodetest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Manager)))}
 }
 
 type sqsMessage struct {
@@ -103,9 +108,6 @@ func (a twoAPIs) try(action string, fields ...any) (out sqsResponse) {
 func (a twoAPIs) do(action string, fields ...any) sqsResponse {
 	a.Helper()
 	out := a.try(action, fields...)
-	for left := a.retries; left > 0 && awsAttempt(out.Error) == retryable; left-- {
-		out = a.try(action, fields...)
-	}
 	if out.Error != "" {
 		a.Fatalf("%s: %s: %s", action, out.Error, out.Message)
 	}

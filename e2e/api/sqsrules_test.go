@@ -20,7 +20,7 @@ func TestSQSAndRESTShareQueueRules(t *testing.T) {
 	run := func(name string, project int, test func(twoAPIs)) {
 		subtests.run(name, func(t *testing.T) {
 			key := c.AccessKey(project)
-			rest := nodetest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Manager))
+			rest := patient(nodetest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Manager)))
 			test(twoAPIs{T: t, cluster: c, rest: rest, key: key})
 		})
 	}

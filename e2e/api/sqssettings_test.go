@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"dms/deploy/node/nodetest"
-	"dms/tenancy"
 )
 
 func TestSettingsMeanTheSameInEveryAPI(t *testing.T) {
@@ -24,7 +23,7 @@ func TestSettingsMeanTheSameInEveryAPI(t *testing.T) {
 	} {
 		subtests.run(name, func(t *testing.T) {
 			key := c.AccessKey(0)
-			test(twoAPIs{T: t, cluster: c, key: key, rest: nodetest.NewCaller(t, c.URL(t, 0), key.Project, c.Token(t, key.Project, tenancy.Manager))})
+			test(newTwoAPIs(t, c, key))
 		})
 	}
 }
@@ -108,11 +107,7 @@ func (a twoAPIs) testQueueDelay() {
 	for _, seconds := range []string{"900", "800"} { // a retry is stored once, even if the delay has changed
 		a.set(name, "DelaySeconds", seconds)
 		a.equal("status", a.postWithKey(queue+"/messages", "one", `{"messages":[{"body":1}]}`), 201)
-		status := http.StatusServiceUnavailable
-		for attempt := 0; attempt < 5 && status == http.StatusServiceUnavailable; attempt++ { // a busy machine can exceed the time limit
-			status = a.postWithKey(queue+"/bulk/lines", "two-parts", strings.Repeat("1\n", 1001))
-		}
-		a.equal("status of lines", status, 201)
+		a.equal("status of lines", a.postWithKey(queue+"/bulk/lines", "two-parts", strings.Repeat("1\n", 1001)), 201)
 		a.await("counts after sends with a key", a.counts(name), "4 0 1018")
 	}
 }

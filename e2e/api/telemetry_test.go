@@ -12,12 +12,12 @@ import (
 func TestEveryNodeDropsTheSeriesOfDeletedQueues(t *testing.T) {
 	t.Parallel()
 	c := nodetest.Start(t, watched)
-	manager := c.Manager(t, 0)
+	manager := patient(c.Manager(t, 0))
 	var other nodetest.Created
 	manager.Must(201, "POST", "/queues", `{"name":"other"}`, &other)
 	queue, group := manager.CreateQueue()
 	for i := range nodetest.Size {
-		via := c.Manager(t, i)
+		via := patient(c.Manager(t, i))
 		fill(via, "/queues/"+other.ID, 1)
 		fill(via, queue, 1)
 		drainAll(via, group, 1)
