@@ -17,7 +17,7 @@ FAULTS_FOR ?= $(FOR)
 # TRIES is how often "make chaos" sends a message to a queue that is starting to hibernate.
 TRIES ?= 10000
 # P is the number of packages tested at once, besides two of e2e. On two cores, more would starve their clusters.
-P ?= 4
+P ?= 3
 # LONGEST are the packages that "make test" starts first, so that the others run while these wait.
 LONGEST := ./cmd/dms ./mapping ./deploy/backup ./mapping/coordinator ./deploy/node ./deploy/engine ./tenancy/accounts
 

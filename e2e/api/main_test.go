@@ -11,7 +11,7 @@ import (
 
 // TestMain fails if a test leaks a goroutine.
 func TestMain(m *testing.M) {
-	enginetest.RunBeside(4)
+	enginetest.RunBeside(3)
 	goleak.VerifyTestMain(m)
 }
 
