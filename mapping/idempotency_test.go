@@ -158,9 +158,9 @@ func TestRetryIsNotRejectedByStaleLeader(t *testing.T) {
 	}
 }
 
-// With 20 ms for each read, a retry that reads its stored messages in series exceeds the time limit of a send.
+// With 20 ms for each read, a retry that reads its stored messages in series exceeds the time limit of a send. The test is not
+// parallel, because the requests of other tests would count against that limit, too.
 func TestRetryOfADelayedBulkSendSucceedsWithSlowReads(t *testing.T) {
-	t.Parallel()
 	f := newFixture(t, domain.NewQueue{})
 	s, _ := f.opened(t)
 	present := s.store.Account.Present

@@ -40,15 +40,16 @@ func TestAMemberServesAlthoughAStreamHasLostTwoReplicas(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	js, _ := s.connect(t, members[0])
+	js, account := s.connect(t, members[0])
 	var holders []int
 	enginetest.Wait(t, func() string {
 		if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: streamName(0), Subjects: []string{"q.0.>"}, Replicas: 3}); err != nil {
 			return err.Error()
 		}
+		// A replica that restarts with an empty log cannot elect a leader with only one other.
 		holders = slices.DeleteFunc([]int{0, 1, 2, 3, 4}, func(i int) bool {
-			have, _ := members[i].Replicas()
-			return len(have) == 0
+			groups, _ := members[i].Raftz(account)
+			return groups[account][members[i].GroupOf(account, streamName(0))].Committed == 0
 		})
 		if _, err := js.Publish(t.Context(), "q.0.m", nil); err != nil || len(holders) < 3 {
 			return "the stream is not on three members"

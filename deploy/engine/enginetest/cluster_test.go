@@ -194,7 +194,7 @@ func TestServerRecoversFromCorruptSnapshots(t *testing.T) {
 		t.Fatalf("the snapshots of %v are damaged, want those of the stream and the cluster among them", cut)
 	}
 	c.Restart(t, victim)
-	c.WaitReady(t)
+	waitForLog(t, c.Local().Server(victim), c.account(t, p.ID))
 	c.Kill(1) // every quorum now needs the repaired server
 	c.WaitStreamLeader(t, p.ID, "q_1")
 	publish(t, js, messages)
@@ -205,6 +205,21 @@ func TestServerRecoversFromCorruptSnapshots(t *testing.T) {
 	if n := stream.CachedInfo().State.Msgs; n != 2*messages {
 		t.Errorf("%d messages are there, want %d", n, 2*messages)
 	}
+}
+
+// waitForLog waits until a server has entries of an account's only Raft group, without which its vote does not count. A server that
+// catches up with the meta group can be ready before it opens its replicas.
+func waitForLog(t *testing.T, m *engine.Server, account string) {
+	t.Helper()
+	Wait(t, func() string {
+		groups, err := m.Raftz(account)
+		for _, group := range groups[account] {
+			if group.Committed > 0 {
+				return ""
+			}
+		}
+		return fmt.Sprintf("%s has no log entry: %+v, %v", m.Name(), groups, err)
+	})
 }
 
 // A server with a truncated consumer state file becomes ready again, and recovers the acknowledgements from the Raft
