@@ -20,9 +20,10 @@ import (
 	"dms/tenancy/base/testkit"
 )
 
-// watched lets a cluster sample often, and notify on this machine.
+// watched lets a cluster sample often, and notify on this machine. It keeps the default lease, whose interval also limits each
+// renewal: with a shorter one, a busy cluster has no monitoring leader.
 func watched(o *config.Config) {
-	o.Monitoring.SampleEvery, o.Monitoring.LeaseEvery = 500*time.Millisecond, 300*time.Millisecond
+	o.Monitoring.SampleEvery = 500 * time.Millisecond
 	o.Monitoring.WebhookAllow = []string{"http://127.0.0.0/8"}
 }
 
@@ -144,11 +145,7 @@ func value(v *float64) string {
 // Alarms, histories and gauges go on through the death of the node that watches.
 func TestQueueMonitoringSurvivesANodeFailure(t *testing.T) {
 	t.Parallel()
-	c := nodetest.StartLogged(t, slog.New(slog.DiscardHandler), func(o *config.Config) {
-		watched(o)
-		// As in production. A slow sync ends a shorter lease, and the counts of the sample that is being taken go with it.
-		o.Monitoring.LeaseEvery = 3 * time.Second
-	})
+	c := nodetest.StartLogged(t, slog.New(slog.DiscardHandler), watched)
 	project := c.AccessKey(0).Project
 	token := c.Token(t, project, tenancy.Manager)
 	via := func(i int) *nodetest.Caller { return nodetest.NewCaller(t, c.URL(t, i), project, token) }
