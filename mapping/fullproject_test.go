@@ -15,6 +15,7 @@ import (
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/testkit"
+	"dms/tenancy/storage/jsclient"
 )
 
 // largeBody fills a small quota with few messages.
@@ -214,6 +215,68 @@ func TestASendGetsNoFinalErrorWhileStorageIsBeingFreed(t *testing.T) {
 	wantCode(t, err, errcode.Unavailable)
 }
 
+// connectedTo replaces the number of peers that have a route to a node.
+type connectedTo struct {
+	store.Cluster
+	peers int
+}
+
+func (c connectedTo) ConnectedPeers() int { return c.peers }
+
+// One node never responds. If it is connected, it may only be slow, and have consumed messages to delete.
+func TestASilentNodePreventsTheFinalErrorUnlessItIsDown(t *testing.T) {
+	t.Parallel()
+	p := projectWithQuota(t, 1<<20)
+	b := newBroker(t, p, 0, 2)
+	queue, _ := newQueue(t, b, p, domain.NewQueue{})
+	for range 2 {
+		sendWhenThereIsRoom(t, b, queue, domain.Message{Payload: payload(largeBody)})
+	}
+	awaitQuotaError(t, b, queue, "is exhausted")
+
+	b = newBroker(t, p, 1, 3)
+	b.Host.Cluster = connectedTo{b.Host.Cluster, 2}
+	_, err := b.Send(t.Context(), queue, domain.Send{Messages: []domain.Message{{Payload: payload(largeBody)}}})
+	wantCode(t, err, errcode.Unavailable)
+}
+
+// A message in flight pins a consumed one, and the first attempt to copy it times out.
+func TestATimeoutWhileFreeingStorageGivesNoFinalError(t *testing.T) {
+	t.Parallel()
+	f := fixture{p: projectWithQuota(t, 1<<20)}
+	f.b = newBroker(t, f.p, 0, 1)
+	f.queue, f.group = newQueue(t, f.b, f.p, domain.NewQueue{Keep: domain.KeepUnread})
+	s, _ := f.opened(t)
+	var armed atomic.Bool
+	present := s.store.Account.Present
+	s.store.Account.Present = func(stream string) string {
+		if stream == schema.SpillStream && armed.CompareAndSwap(true, false) {
+			time.Sleep(jsclient.FailoverTimeout)
+		}
+		return present(stream)
+	}
+	for _, body := range []string{"held", largeBody, largeBody} {
+		sendWhenThereIsRoom(t, f.b, f.queue, domain.Message{Payload: payload(body)})
+	}
+	receive(t, f.b, f.group, live(1, time.Hour))
+	consumed := receiveExactly(t, f.b, f.group, 1)
+	armed.Store(true)
+	acknowledge(t, f.b, f.group, domain.Live, acks(consumed), 1)
+	enginetest.Wait(t, func() string {
+		_, err := f.b.Send(t.Context(), f.queue, domain.Send{Messages: []domain.Message{{Payload: payload(largeBody)}}})
+		if err == nil {
+			return ""
+		}
+		if !store.Has(err, errcode.Unavailable) {
+			t.Fatalf("the send failed with a final error: %v", err)
+		}
+		return err.Error()
+	})
+	if armed.Load() {
+		t.Error("no copy was attempted")
+	}
+}
+
 // Far above its quota, a project has no room to copy the message that pins a consumed one, so nothing will be freed.
 func TestAPinnedMessageThatCannotBeFreedGivesTheFinalError(t *testing.T) {
 	t.Parallel()
@@ -239,4 +302,6 @@ type reclaimer struct {
 	reclaim func() bool
 }
 
-func (r reclaimer) ReclaimOnAll(context.Context, tenancy.ProjectID, int) bool { return r.reclaim() }
+func (r reclaimer) ReclaimOnAll(context.Context, tenancy.ProjectID, int, int) bool {
+	return r.reclaim()
+}

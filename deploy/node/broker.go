@@ -75,8 +75,9 @@ type brokerCluster struct {
 	n *Node
 }
 
-func (c brokerCluster) NodeCount() int     { return max(c.n.nodes.Count(), 1) }
-func (c brokerCluster) SuspectCorruption() { c.n.repair.Suspect() }
+func (c brokerCluster) NodeCount() int      { return max(c.n.nodes.Count(), 1) }
+func (c brokerCluster) ConnectedPeers() int { return len(c.n.connectedPeers()) }
+func (c brokerCluster) SuspectCorruption()  { c.n.repair.Suspect() }
 
 type brokerCapacity struct {
 	*space.Usage

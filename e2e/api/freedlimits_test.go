@@ -380,3 +380,15 @@ func TestFreedRoomIsUsableAtOnce(t *testing.T) {
 		}
 	})
 }
+
+// A node that is down frees nothing, so the others still reject a send for good.
+func TestAFullProjectIsRejectedWhileANodeIsDown(t *testing.T) {
+	t.Parallel()
+	c := nodetest.Start(t)
+	a := newLimitedProject(t, c, `"stored_bytes":1048576`)[0]
+	a.addBallast()
+	a.fillQuota("retention")
+	send := sendFillerREST(a)
+	c.Stop(t, 2)
+	a.equal("the send", a.untilFinal(send, ""), overLimit)
+}

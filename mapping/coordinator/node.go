@@ -24,7 +24,7 @@ type Node struct {
 	Key  [8]byte // random for each start of the node
 	base context.Context
 
-	Freeing *peer.Freeing // the projects whose storage is being freed
+	*peer.Freeing // the projects whose storage is being freed
 
 	// These are nil if there are no other nodes.
 	peers               *peer.Client

@@ -34,7 +34,7 @@ type space struct {
 	listUnsaved   bool   // the journal lacks the current list of copies
 	sweepDue      bool   // copies outside the retained range may be stored
 	unlisted      bool   // copies above RetainedRange.Removed may be stored
-	cannotCopy    bool   // the last attempt to copy unsettled messages found no room or no stream
+	cannotCopy    bool   // the last attempt to copy unsettled messages found no room for them or their stream
 	running       bool   // rounds are running
 	countsExpired bool   // see Coordinator.countExpired
 	written       bool   // the journal writer has run since the last round began
@@ -123,7 +123,6 @@ func (h *Coordinator) removeBeforeWrite(ctx context.Context) {
 	if more {
 		h.s.n.Freeing.Announce(h.s.Store.ID)
 	}
-	h.locked(h.announceIfWanted)
 	if !more || !removeNow {
 		return
 	}

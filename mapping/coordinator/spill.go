@@ -9,6 +9,7 @@ import (
 	"dms/mapping/schema"
 	"dms/mapping/store"
 	"dms/tenancy/base/panics"
+	"dms/tenancy/storage/jsclient"
 )
 
 // JetStream can purge only a prefix of a stream cheaply, so one unsettled message pins all later ones. The coordinator copies
@@ -71,7 +72,7 @@ func (h *Coordinator) spill(ctx context.Context) (pinned bool, err error) {
 	var c copied
 	if c.epoch, err = h.s.Store.PrepareCopies(ctx); err != nil {
 		state.nextCopy = time.Now().Add(copyRetry)
-		h.locked(func() { h.space.cannotCopy = true })
+		h.locked(func() { h.space.cannotCopy = !jsclient.IsTransient(err) })
 		return true, err
 	}
 	h.locked(func() { h.space.unlisted, h.space.sweepDue = true, true })

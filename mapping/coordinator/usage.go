@@ -22,17 +22,12 @@ func (n *Node) receiveUsage(id tenancy.ProjectID, bytes int64) {
 	}
 }
 
-// ReclaimOnAll makes a project's coordinators on all nodes delete its consumed messages at once, and reports whether there are any.
-func (n *Node) ReclaimOnAll(ctx context.Context, id tenancy.ProjectID, nodes int) bool {
+// ReclaimOnAll makes a project's coordinators on all nodes delete its consumed messages at once, and reports whether there may be any.
+func (n *Node) ReclaimOnAll(ctx context.Context, id tenancy.ProjectID, nodes, connectedPeers int) bool {
 	if n.peers == nil {
 		return n.reclaimSpace(id)
 	}
-	return n.peers.Reclaim(ctx, id, nodes)
-}
-
-// AwaitRoom returns the result of try, which it retries while a project's storage is being freed.
-func (n *Node) AwaitRoom(ctx context.Context, id tenancy.ProjectID, try func() error) error {
-	return n.Freeing.AwaitRoom(ctx, id, try)
+	return n.peers.Reclaim(ctx, id, nodes, connectedPeers)
 }
 
 func (n *Node) reclaimSpace(id tenancy.ProjectID) (freeing bool) {

@@ -61,6 +61,7 @@ func (h *Coordinator) writeUntilEnd(ctx context.Context) {
 		}
 		h.removeBeforeWrite(ctx)
 		lines, pageHeader, due := h.takeChanges(false)
+		h.locked(h.announceIfWanted) // after takeChanges, so that it covers every acknowledgement of this write
 		started := time.Now()
 		var err error
 		writes := due || pageHeader.Pending && !h.pendingJournaled

@@ -34,6 +34,8 @@ type Projects interface {
 type Cluster interface {
 	// NodeCount returns the current number of nodes, at least 1. It must not block.
 	NodeCount() int
+	// ConnectedPeers returns how many other nodes have a route to this one.
+	ConnectedPeers() int
 	// SuspectCorruption reports that a stream replica appears to be corrupt. It must not block.
 	SuspectCorruption()
 	// ReplicaFirstSeqs returns the first sequence of each responding replica of a queue, or 0 for an empty one.
@@ -74,8 +76,8 @@ type Capacity interface {
 type Coordinators interface {
 	// Name identifies this run of the node's process.
 	Name() string
-	// ReclaimOnAll makes the coordinators on all nodes delete a project's consumed messages, and reports whether there are any.
-	ReclaimOnAll(ctx context.Context, id tenancy.ProjectID, nodes int) bool
+	// ReclaimOnAll makes the coordinators on all nodes delete a project's consumed messages, and reports whether there may be any.
+	ReclaimOnAll(ctx context.Context, id tenancy.ProjectID, nodes, connectedPeers int) bool
 	// AnnounceUsage passes a project's measured storage usage to RaiseEstimate on the other nodes.
 	AnnounceUsage(tenancy.ProjectID, int64)
 	// AwaitRoom returns the result of evict, which it retries while the coordinators delete the project's consumed messages.

@@ -34,7 +34,7 @@ type measurement struct {
 	pause   time.Duration // until the next measurement
 	largest []StreamSize  // the largest streams, in descending order
 
-	// reclaimed means that the coordinators were first asked to delete consumed messages, and freeing that some had any.
+	// reclaimed means that the coordinators were first asked to delete consumed messages, and freeing that some may have any.
 	reclaimed, freeing bool
 
 	began, ended time.Time
@@ -64,7 +64,7 @@ func (q *quota) measure(ctx context.Context, after time.Time, reclaim bool) erro
 		return context.Cause(ctx)
 	}
 	m := measurement{began: time.Now(), reclaimed: reclaim}
-	m.freeing = reclaim && q.s.Host.Coordinators.ReclaimOnAll(ctx, q.s.ID, q.s.Host.Cluster.NodeCount())
+	m.freeing = reclaim && q.s.Host.Coordinators.ReclaimOnAll(ctx, q.s.ID, q.s.Host.Cluster.NodeCount(), q.s.Host.Cluster.ConnectedPeers())
 	q.mu.Lock()
 	included := q.since - q.inFlight
 	q.mu.Unlock()

@@ -96,7 +96,7 @@ func (f *Freeing) AwaitRoom(ctx context.Context, id tenancy.ProjectID, try func(
 const (
 	usagePrefix    = "node.usage."
 	reclaimSubject = "node.reclaim"
-	// reclaimTimeout is how long Reclaim waits for a node. A node that is down frees nothing.
+	// reclaimTimeout is how long Reclaim waits for a node. One that is down frees nothing, but a connected one may only be slow.
 	reclaimTimeout = time.Second
 )
 
@@ -104,8 +104,8 @@ func (c *Client) AnnounceUsage(id tenancy.ProjectID, bytes int64) {
 	_ = c.calls.Conn.Publish(usagePrefix+string(id), strconv.AppendInt(nil, bytes, 10))
 }
 
-// Reclaim makes all nodes delete a project's consumed messages at once. It returns true if a node has some, or too few responded.
-func (c *Client) Reclaim(ctx context.Context, id tenancy.ProjectID, nodes int) bool {
+// Reclaim makes all nodes delete a project's consumed messages at once. It returns false only if this node and its connected peers have none.
+func (c *Client) Reclaim(ctx context.Context, id tenancy.ProjectID, nodes, connectedPeers int) bool {
 	responses, err := c.calls.Conn.SubscribeSync(reclaimSubject + "." + rand.Text())
 	if err != nil {
 		return true
@@ -119,7 +119,7 @@ func (c *Client) Reclaim(ctx context.Context, id tenancy.ProjectID, nodes int) b
 	for responded := range nodes {
 		m, err := responses.NextMsgWithContext(ctx)
 		if err != nil {
-			return responded == 0
+			return responded < 1+connectedPeers
 		}
 		if string(m.Data) != "false" {
 			return true

@@ -27,6 +27,7 @@ func (Node) Suspended(tenancy.ProjectID) (frozen, held bool)       { return fals
 func (Node) EnablePubSub(context.Context, tenancy.ProjectID) error { return nil }
 
 func (n Node) NodeCount() int                                    { return max(n.Nodes, 1) }
+func (Node) ConnectedPeers() int                                 { return 0 }
 func (Node) SuspectCorruption()                                  {}
 func (Node) NotifyConsumers(context.Context, []consumers.Update) {}
 func (Node) QueryConsumers(context.Context, domain.GroupRef) ([]domain.Consumers, error) {
@@ -53,5 +54,5 @@ func (Node) MemoryPressure() bool                                 { return false
 
 func (Node) Name() string                                                             { return "test" }
 func (Node) AnnounceUsage(tenancy.ProjectID, int64)                                   {}
-func (Node) ReclaimOnAll(context.Context, tenancy.ProjectID, int) bool                { return false }
+func (Node) ReclaimOnAll(context.Context, tenancy.ProjectID, int, int) bool           { return false }
 func (Node) AwaitRoom(_ context.Context, _ tenancy.ProjectID, try func() error) error { return try() }
