@@ -223,7 +223,7 @@ type connectedTo struct {
 
 func (c connectedTo) ConnectedPeers() int { return c.peers }
 
-// One node never responds. If it is connected, it may only be slow, and have consumed messages to delete.
+// A node that does not respond but is connected may only be slow, and have consumed messages to delete.
 func TestASilentNodePreventsTheFinalErrorUnlessItIsDown(t *testing.T) {
 	t.Parallel()
 	p := projectWithQuota(t, 1<<20)
@@ -234,8 +234,9 @@ func TestASilentNodePreventsTheFinalErrorUnlessItIsDown(t *testing.T) {
 	}
 	awaitQuotaError(t, b, queue, "is exhausted")
 
-	b = newBroker(t, p, 1, 3)
-	b.Host.Cluster = connectedTo{b.Host.Cluster, 2}
+	const nodes = 1000 // the brokers of other tests respond too, because all share the control account
+	b = newBroker(t, p, 1, nodes)
+	b.Host.Cluster = connectedTo{b.Host.Cluster, nodes - 1}
 	_, err := b.Send(t.Context(), queue, domain.Send{Messages: []domain.Message{{Payload: payload(largeBody)}}})
 	wantCode(t, err, errcode.Unavailable)
 }
