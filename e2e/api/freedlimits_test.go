@@ -388,7 +388,20 @@ func TestAFullProjectIsRejectedWhileANodeIsDown(t *testing.T) {
 	a := newLimitedProject(t, c, `"stored_bytes":1048576`)[0]
 	a.addBallast()
 	a.fillQuota("retention")
-	send := sendFillerREST(a)
+	queue := a.create("other")
 	c.Stop(t, 2)
-	a.equal("the send", a.untilFinal(send, ""), overLimit)
+	var got sqsResponse
+	a.await("a retryable error", func() any {
+		got = a.try("SendMessage", "QueueUrl", "other", "MessageBody", quotaFiller)
+		return awsAttempt(got.Error) == retryable
+	}, false)
+	if got.Error != "OverLimit" || !strings.Contains(got.Message, "storage quota") {
+		t.Errorf("the error is %s: %s", got.Error, got.Message)
+	}
+	var status int
+	a.await("a retryable status", func() any {
+		status = a.rest.Do("POST", queue+"/messages", `{"messages":[{"body":"`+quotaFiller+`"}]}`, nil)
+		return status == http.StatusServiceUnavailable
+	}, false)
+	a.equal("the status", status, http.StatusBadRequest)
 }
