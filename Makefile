@@ -25,6 +25,8 @@ LONGEST := ./cmd/dms ./mapping ./deploy/backup ./mapping/coordinator ./deploy/no
 RELEASE := 9efd869845346db752267d7246033bd17ed447ea
 # TAGS are the build tags of all test tiers; see deploy/docs/development/testing.md.
 TAGS := compat,recorded,durability,soak,chaos,perf
+# An older Go downloads the toolchain that go.mod names, also where a distribution has turned that off.
+export GOTOOLCHAIN := auto
 # The binary, the tests and the programs that tests build use the same settings, and so share one build cache.
 export CGO_ENABLED := 0
 export GOFLAGS := $(filter-out -trimpath,$(shell go env GOFLAGS 2>/dev/null)) -trimpath

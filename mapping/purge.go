@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"uuid"
 
 	"dms/mapping/coordinator"
 	"dms/mapping/delay"
@@ -16,8 +17,6 @@ import (
 	"dms/mapping/store"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
-
-	"github.com/google/uuid"
 )
 
 // Purge removes the messages that exist when the call starts, and returns their number. A dry run only counts them.
@@ -143,7 +142,7 @@ func (s *session) purgeMatching(ctx context.Context, ref domain.GroupRef, p doma
 	if err != nil {
 		return 0, err
 	}
-	r.id, r.wanted = domain.JobID(uuid.NewString()), wanted
+	r.id, r.wanted = domain.JobID(uuid.New().String()), wanted
 	r.Request.Sequences, r.Request.Holder = slices.Compact(slices.Sorted(slices.Values(p.Sequences))), p.Holder
 	if err := r.measure(ctx); err != nil {
 		return 0, store.ToError(err)

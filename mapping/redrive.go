@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"time"
+	"uuid"
 
 	"dms/mapping/browse"
 	"dms/mapping/coordinator"
@@ -18,8 +19,6 @@ import (
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/tick"
 	"dms/tenancy/storage/jsclient"
-
-	"github.com/google/uuid"
 )
 
 // dryRunFor limits the scan of a dry run.
@@ -107,7 +106,7 @@ func (s *session) startJob(ctx context.Context, j schema.Job) (domain.Job, error
 	if err := s.checkJobLimits(ctx); err != nil {
 		return domain.Job{}, store.ToError(err)
 	}
-	id := domain.JobID(uuid.NewString())
+	id := domain.JobID(uuid.New().String())
 	revision, err := s.writeJob(ctx, id, &j, 0)
 	if err != nil {
 		return domain.Job{}, store.ToError(fmt.Errorf("job %s: %w", id, err))

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"uuid"
 
 	"dms/mapping/coordinator"
 	"dms/mapping/delay"
@@ -18,7 +19,6 @@ import (
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
 
-	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -235,7 +235,7 @@ func (r *queueRestore) storeRelated(ctx context.Context, m jsclient.Message) (er
 		return err
 	}
 	maps.DeleteFunc(m.Header, func(name string, _ []string) bool { return strings.HasPrefix(name, "Nats-") })
-	_, err = r.s.store.Account.Publish(ctx, &nats.Msg{Subject: r.tokens.Replace(m.Subject), Header: m.Header, Data: m.Payload}, uuid.NewString())
+	_, err = r.s.store.Account.Publish(ctx, &nats.Msg{Subject: r.tokens.Replace(m.Subject), Header: m.Header, Data: m.Payload}, uuid.New().String())
 	return err
 }
 

@@ -10,11 +10,11 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+	"uuid"
 
 	"dms/tenancy/base/files"
 	"dms/tenancy/base/textfile"
 
-	"github.com/google/uuid"
 	"github.com/nats-io/nkeys"
 )
 
@@ -104,7 +104,7 @@ func generate(now time.Time) (map[string][]byte, error) {
 		return nil, err
 	}
 	files[fileCA], files[fileCAKey], files[fileCert], files[fileCertKey] = route.caCert, route.caKey, route.cert, route.key
-	files[fileCluster] = []byte(uuid.NewString() + "\n")
+	files[fileCluster] = []byte(uuid.New().String() + "\n")
 	return files, nil
 }
 

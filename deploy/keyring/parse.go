@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"uuid"
 
 	"dms/tenancy/base/seal"
 
-	"github.com/google/uuid"
 	"github.com/nats-io/nkeys"
 )
 
@@ -18,7 +18,7 @@ import (
 func parse(files map[string][]byte) (*Set, string, error) {
 	s := &Set{}
 	id, err := uuid.Parse(strings.TrimSpace(string(files[fileCluster])))
-	if err != nil || id == uuid.Nil {
+	if err != nil || id == uuid.Nil() {
 		return nil, fileCluster, errors.New("it is not a UUID")
 	}
 	s.clusterID = id

@@ -8,10 +8,10 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"uuid"
 
 	"dms/tenancy/base/seal"
 
-	"github.com/google/uuid"
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
 )

@@ -8,11 +8,11 @@ import (
 	"net/http"
 	"strings"
 	"time"
+	"uuid"
 
 	"dms/cmd/dms/load"
 	"dms/tenancy/storage/jsclient"
 
-	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -158,7 +158,7 @@ func (l *line) consumeWith(group, poll string) (int64, error) {
 // position.
 func rawCursor(ctx context.Context, s *service) (result, error) {
 	return consuming(ctx, s, "FIFO", sendBody, func(ctx context.Context, _, stream string) (int64, error) {
-		subject := "$KV.ctl.bench." + uuid.NewString()
+		subject := "$KV.ctl.bench." + uuid.New().String()
 		value := []byte(strings.Repeat("x", 200))
 		var floor, rev uint64
 		return load.Run(ctx, 1, func(ctx context.Context, _ int) (int64, error) {

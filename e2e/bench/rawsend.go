@@ -7,10 +7,10 @@ import (
 	"net/http"
 	"strings"
 	"time"
+	"uuid"
 
 	"dms/cmd/dms/load"
 
-	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -28,7 +28,7 @@ func subjects(queues []testQueue) (all []string) {
 }
 
 func publishOne(ctx context.Context, js jetstream.JetStream, subject string, payload []byte) (int64, error) {
-	_, err := js.Publish(ctx, subject, payload, jetstream.WithMsgID(uuid.NewString()))
+	_, err := js.Publish(ctx, subject, payload, jetstream.WithMsgID(uuid.New().String()))
 	return 1, err
 }
 
@@ -39,7 +39,7 @@ func rawAsync(_ context.Context, s *service, queues []testQueue, _ int) (load.St
 		var acks [batch]jetstream.PubAckFuture
 		for i := range acks {
 			var err error
-			if acks[i], err = s.js.PublishAsync(to[sender%len(to)], rawPayload, jetstream.WithMsgID(uuid.NewString())); err != nil {
+			if acks[i], err = s.js.PublishAsync(to[sender%len(to)], rawPayload, jetstream.WithMsgID(uuid.New().String())); err != nil {
 				return 0, err
 			}
 		}

@@ -13,7 +13,7 @@ import (
 func TestPinnedVersionsAreUnchanged(t *testing.T) {
 	for file, pins := range map[string][]string{
 		"../../go.mod": {
-			"github.com/nats-io/nats-server/v2 v2.15.3\n",
+			"github.com/nats-io/nats-server/v2 v2.15.4\n",
 			"github.com/nats-io/nats.go v1.55.0\n",
 			"github.com/antithesishq/antithesis-sdk-go v0.9.0-default-no-op // indirect\n",
 		},

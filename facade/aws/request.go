@@ -2,6 +2,8 @@ package aws
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"encoding/xml"
 	"errors"
 	"maps"
@@ -12,9 +14,6 @@ import (
 	"strings"
 
 	"dms/facade/aws/awserr"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 const (

@@ -1,6 +1,8 @@
 package keystone
 
 import (
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"net/http"
 
@@ -8,9 +10,6 @@ import (
 	"dms/facade/middleware"
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-
-	jsonv2 "github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // showToken describes the token in X-Subject-Token. Any holder may inspect it, because the holder could also use it.

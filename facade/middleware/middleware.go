@@ -12,13 +12,12 @@ import (
 	"net/netip"
 	"strings"
 	"time"
+	"uuid"
 
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/base/ratelimit"
-
-	"github.com/google/uuid"
 )
 
 // Wrap gives every request an ID, the common headers, panic recovery, and one log line at the end.
@@ -56,7 +55,7 @@ func requestID(given string) string {
 		return !(c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '.' || c == '_' || c == '-')
 	}
 	if len(given) < 8 || len(given) > 64 || strings.ContainsFunc(given, unsafe) {
-		return uuid.NewString()
+		return uuid.New().String()
 	}
 	return given
 }

@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/base64"
+	jsonv1 "encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"maps"
 	"net/url"
@@ -16,10 +19,6 @@ import (
 	"dms/facade/aws"
 	"dms/facade/aws/awserr"
 	"dms/facade/service/sqsqueue"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
-	jsonv1 "github.com/go-json-experiment/json/v1"
 )
 
 // requestOptions accept what Amazon accepts: names in any case, repeated names, lone surrogates, and line breaks in base64.

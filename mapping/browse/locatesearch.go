@@ -13,8 +13,6 @@ import (
 	"dms/mapping/schema"
 	"dms/tenancy/base/errcode"
 	"dms/tenancy/storage/jsclient"
-
-	"github.com/google/uuid"
 )
 
 // The sources of a search by ID. Each has its own position in the cursor, so a large one does not starve the others.
@@ -86,11 +84,11 @@ const (
 
 // nearCreation searches the messages that were stored around the timestamp in the searched ID, if that is a version 7 UUID.
 func (l *idSearch) nearCreation(ctx context.Context, v *view) (m jsclient.Message, found bool, err error) {
-	id := uuid.MustParse(string(l.id))
-	if id.Version() != 7 || v.low > v.high {
+	sent, ok := schema.TimeOfID(l.id)
+	if !ok || v.low > v.high {
 		return m, false, nil
 	}
-	seq, err := l.s.VisibleAt(ctx, v.contents, v.stream, time.Unix(id.Time().UnixTime()))
+	seq, err := l.s.VisibleAt(ctx, v.contents, v.stream, sent)
 	if err != nil {
 		return m, false, err
 	}
@@ -115,7 +113,7 @@ func (l *idSearch) nearCreation(ctx context.Context, v *view) (m jsclient.Messag
 // sequenceOfID recovers the queue sequence of an SQS or SNS FIFO message from its ID, which is a hash of that sequence.
 // It tries at most hashedIDs sequences, counting down from last. It returns 0 if none matches.
 func sequenceOfID(queue domain.QueueID, id domain.MessageID, last uint64) uint64 {
-	if uuid.MustParse(string(id)).Version() != 5 {
+	if !schema.IsSequenceID(id) {
 		return 0
 	}
 	for seq := last; seq > 0 && last-seq < hashedIDs; seq-- {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"time"
+	"uuid"
 
 	"dms/mapping/domain"
 	"dms/mapping/schema"
@@ -13,8 +14,6 @@ import (
 	"dms/tenancy/base/panics"
 	"dms/tenancy/base/tick"
 	"dms/tenancy/storage/jsclient"
-
-	"github.com/google/uuid"
 )
 
 // The order of the delay stream decides between a cancellation and a move, so neither depends on a coordinator. A mover stores the seal
@@ -74,7 +73,7 @@ func (c *decisions) seal(ctx context.Context, s Storage, all []*schema.DueMessag
 	for i, d := range all {
 		if !c.sealed[d.Due.Unix()] && (i == 0 || d.Due.Unix() != all[i-1].Due.Unix()) {
 			writes.Go(func() (err error) {
-				seqs[i], err = s.Append(ctx, schema.Seal(d.Queue, d.Due), uuid.NewString())
+				seqs[i], err = s.Append(ctx, schema.Seal(d.Queue, d.Due), uuid.New().String())
 				return err
 			})
 		}

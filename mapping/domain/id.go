@@ -2,11 +2,10 @@ package domain
 
 import (
 	"strings"
+	"uuid"
 
 	"dms/tenancy"
 	"dms/tenancy/base/errcode"
-
-	"github.com/google/uuid"
 )
 
 // QueueID is a random UUID of 36 lower-case characters. It is never reused.
@@ -31,9 +30,9 @@ type GroupRef struct {
 	Group GroupID `json:"Group"`
 }
 
-func NewQueueID() QueueID { return QueueID(uuid.NewString()) }
+func NewQueueID() QueueID { return QueueID(uuid.New().String()) }
 
-func NewGroupID() GroupID { return GroupID("g-" + uuid.NewString()) }
+func NewGroupID() GroupID { return GroupID("g-" + uuid.New().String()) }
 
 // ParseQueueID accepts only the form of QueueID. Otherwise the error is BadQueueID.
 func ParseQueueID(s string) (QueueID, error) {

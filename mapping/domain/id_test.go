@@ -4,8 +4,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"dms/tenancy/base/errcode"
 )
@@ -65,7 +64,7 @@ func FuzzParseID(f *testing.F) {
 		if want := m != nil && m[1] != ""; (gerr == nil) != want || want && string(g) != s {
 			t.Errorf("ParseGroupID(%q) = %q, %v", s, g, gerr)
 		}
-		if qerr == nil && uuid.Validate(s) != nil {
+		if _, err := uuid.Parse(s); qerr == nil && err != nil {
 			t.Errorf("%q is taken for a UUID", s)
 		}
 	})

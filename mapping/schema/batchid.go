@@ -6,11 +6,10 @@ import (
 	"encoding/binary"
 	"strconv"
 	"time"
+	"uuid"
 
 	"dms/mapping/domain"
 	"dms/tenancy/storage/jsclient"
-
-	"github.com/google/uuid"
 )
 
 // BatchID identifies a bulk send, which is stored as an atomic batch. JetStream stores the batch ID and the position with every message, so

@@ -3,11 +3,11 @@ package schema
 import (
 	"testing"
 	"time"
+	"uuid"
 
 	"dms/mapping/domain"
 	"dms/tenancy/storage/jsclient"
 
-	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
 )
 
@@ -23,7 +23,7 @@ func TestMessageIDComesFromTheFirstHeaderThatHasOne(t *testing.T) {
 		"last of a bulk request":  {map[string]string{"Nats-Batch-Id": batch, "Nats-Batch-Sequence": "1000", "Nats-Msg-Id": deduplication}, "01a30000-0001-7000-8001-0203040503e7"},
 		"with an ID of its own":   {map[string]string{"Nats-Batch-Id": batch, "Nats-Batch-Sequence": "1", "Dms-Id": own}, own},
 		"combined sends":          {map[string]string{"Nats-Batch-Id": "3w5e11264sgsf", "Nats-Batch-Sequence": "1", "Nats-Msg-Id": deduplication}, deduplication},
-		"an earlier version":      {map[string]string{"Nats-Batch-Id": uuid.NewString(), "Nats-Batch-Sequence": "1", "Nats-Msg-Id": deduplication}, deduplication},
+		"an earlier version":      {map[string]string{"Nats-Batch-Id": uuid.New().String(), "Nats-Batch-Sequence": "1", "Nats-Msg-Id": deduplication}, deduplication},
 		"without a position":      {map[string]string{"Nats-Batch-Id": batch, "Nats-Msg-Id": deduplication}, deduplication},
 		"not base64":              {map[string]string{"Nats-Batch-Id": "................", "Nats-Batch-Sequence": "1", "Nats-Msg-Id": deduplication}, deduplication},
 	} {
@@ -50,8 +50,8 @@ func TestBatchIDGivesTimeOrderedUUIDs(t *testing.T) {
 		t.Errorf("the headers are %q and %q", b.Header(0), b.Header(1))
 	}
 	id := uuid.MustParse(string(b.MessageID(999)))
-	if at := time.Unix(id.Time().UnixTime()); id.Version() != 7 || id.Variant() != uuid.RFC4122 || !at.Equal(now) {
-		t.Errorf("%s has version %d, variant %s and time %s", id, id.Version(), id.Variant(), at)
+	if at, ok := TimeOfID(b.MessageID(999)); !ok || id[8]>>6 != 0b10 || !at.Equal(now) {
+		t.Errorf("%s has version %d, variant %b and time %s", id, versionOf(id), id[8]>>6, at)
 	}
 	if got, ok := BatchIDOf(b.MessageID(999)); !ok || got != b {
 		t.Errorf("the batch of a message is %v, want %v", got, b)

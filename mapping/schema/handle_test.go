@@ -8,12 +8,11 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"uuid"
 
 	"dms/mapping/domain"
 	"dms/tenancy"
 	"dms/tenancy/base/seal"
-
-	"github.com/google/uuid"
 )
 
 const (

@@ -14,7 +14,6 @@ import (
 	"dms/mapping/domain"
 	"dms/tenancy/storage/jsclient"
 
-	"github.com/google/uuid"
 	"github.com/nats-io/nats.go/jetstream"
 )
 
@@ -54,7 +53,7 @@ func OnceID(text string) string {
 // SequenceID returns the ID of a message with an SQS deduplication ID, which cannot identify it because a client may reuse it. A duplicate
 // send gets the same message ID, because JetStream reports the original's sequence.
 func SequenceID(queue domain.QueueID, seq uint64) domain.MessageID {
-	return domain.MessageID(uuid.NewSHA1(uuid.NameSpaceOID, fmt.Appendf(nil, "%s %d", queue, seq)).String())
+	return domain.MessageID(hashedUUID(fmt.Appendf(nil, "%s %d", queue, seq)).String())
 }
 
 // OriginOf returns a dead letter's original send time. For other messages, and dead letters of earlier versions, it is f.Stored.

@@ -6,11 +6,11 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"uuid"
 
 	"dms/mapping/domain"
 	"dms/tenancy/storage/jsclient"
 
-	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -47,7 +47,7 @@ func RunOf(message domain.MessageID) (r Run, ok bool) {
 	id, err := uuid.Parse(string(message))
 	head, period := binary.BigEndian.Uint64(id[:]), binary.BigEndian.Uint32(id[8:])&0xffffff
 	r = Run{time.UnixMilli(int64(head >> 16)), time.Unix(int64(period)*int64(Period/time.Second), 0), strconv.FormatUint(head%runs, 10)}
-	return r, err == nil && id.Version() == 8 && r.Period.After(r.Sent) && r.Period.Sub(r.Sent) < 2*domain.MaxDelay
+	return r, err == nil && versionOf(id) == versionDerived && r.Period.After(r.Sent) && r.Period.Sub(r.Sent) < 2*domain.MaxDelay
 }
 
 // Filter returns the subject filter for the run's messages. Several buckets can have the same run.
@@ -98,7 +98,7 @@ func Identifies(tombstone jsclient.Message, now time.Time) bool {
 	parsed, _ := uuid.Parse(string(id))
 	_, inRun := RunOf(id)
 	due, _ := strconv.ParseInt(tombstone.Header.Get(HeaderDue), 10, 64)
-	return inRun || parsed.Version() != 8 || now.Before(time.UnixMilli(due).Add(dedupeWindow))
+	return inRun || versionOf(parsed) != versionDerived || now.Before(time.UnixMilli(due).Add(dedupeWindow))
 }
 
 // CancelKey is the same for a delayed message and its tombstone, and empty for a seal. The due time separates messages with one ID.

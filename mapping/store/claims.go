@@ -7,12 +7,12 @@ import (
 	"maps"
 	"sync"
 	"time"
+	"uuid"
 
 	"dms/mapping/schema"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
 
-	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
 )
 
@@ -91,7 +91,7 @@ func (q *quota) putClaim(ctx context.Context, id string, size int64, ttl time.Du
 		}
 		all[id] = claim{size, time.Now().Add(ttl)}
 		// Reread at once if the record is being written. A node that waited would always lose to one that writes continuously.
-		_, err = q.s.Records.tryPut(ctx, uuid.NewString(), write{claimsKey, jsclient.JSON(all), revision}, claimTTL)
+		_, err = q.s.Records.tryPut(ctx, uuid.New().String(), write{claimsKey, jsclient.JSON(all), revision}, claimTTL)
 		if !jsclient.WrongSequence(err) {
 			return ToError(err)
 		}

@@ -4,12 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"uuid"
 
 	"dms/mapping/domain"
 	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
-
-	"github.com/google/uuid"
 )
 
 // A message that a group still needs prevents the purge of later ones. This file copies such messages to schema.SpillStream, so that the
@@ -64,7 +63,7 @@ func (s *Project) StoreCopy(ctx context.Context, id domain.QueueID, m jsclient.M
 		return err
 	}
 	defer settle()
-	_, err = s.Account.Publish(ctx, schema.CopyOf(id, m), uuid.NewString())
+	_, err = s.Account.Publish(ctx, schema.CopyOf(id, m), uuid.New().String())
 	if jsclient.WrongSequence(err) {
 		// A conflict does not prove that the copy exists: JetStream also reports one for a proposed write that may never be committed.
 		_, err = s.ReadCopy(ctx, id, m.Seq)

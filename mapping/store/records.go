@@ -6,6 +6,7 @@ import (
 	"errors"
 	"strconv"
 	"time"
+	"uuid"
 
 	"dms/mapping/domain"
 	"dms/mapping/schema"
@@ -14,7 +15,6 @@ import (
 	"dms/tenancy/base/tick"
 	"dms/tenancy/storage/jsclient"
 
-	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/semaphore"
@@ -56,7 +56,7 @@ func (c *records) Get(ctx context.Context, key string) (value []byte, revision u
 
 // Put stores value if the key is at revision (0 for a new key), and otherwise returns ErrConflict. A ttl of 0 means no expiry.
 func (c *records) Put(ctx context.Context, key string, value []byte, revision uint64, ttl time.Duration) (next uint64, err error) {
-	id := uuid.NewString()
+	id := uuid.New().String()
 	err = jsclient.CompareAndSet(ctx, func() (err error) {
 		next, err = c.tryPut(ctx, id, write{key, value, revision}, ttl)
 		return err
@@ -103,7 +103,7 @@ func (c *records) putAtomic(ctx context.Context, writes ...write) error {
 	all := make([]*nats.Msg, len(writes))
 	for i, w := range writes {
 		all[i] = w.message()
-		all[i].Header.Set(jetstream.MsgIDHeader, uuid.NewString())
+		all[i].Header.Set(jetstream.MsgIDHeader, uuid.New().String())
 	}
 	err := jsclient.CompareAndSet(ctx, func() error { return c.s.Account.PublishTogether(ctx, all) })
 	if jsclient.WrongSequence(err) {

@@ -9,13 +9,13 @@ import (
 	"fmt"
 	"sync"
 	"time"
+	"uuid"
 
 	"dms/mapping/domain"
 	"dms/mapping/schema"
 	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
 
-	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -225,7 +225,7 @@ func (o *Outgoing) setOptionalHeaders(m domain.Message) {
 // MessageID derives an ID from an Idempotency-Key and an index, the same for a retry on any node. Without a key it is random.
 func MessageID(ref domain.QueueRef, key string, index int) domain.MessageID {
 	if key == "" {
-		return domain.MessageID(uuid.Must(uuid.NewV7()).String())
+		return domain.MessageID(uuid.NewV7().String())
 	}
 	return DerivedID(fmt.Appendf(nil, "%s\n%s\n%d\n%s", ref.Project, ref.Queue, index, key))
 }

@@ -9,12 +9,11 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+	"uuid"
 
 	"dms/mapping/domain"
 	"dms/monitor/sample"
 	"dms/tenancy/base/stored"
-
-	"github.com/google/uuid"
 )
 
 const (

@@ -4,11 +4,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"uuid"
 
 	"dms/mapping/domain"
 	"dms/monitor/sample"
-
-	"github.com/google/uuid"
 )
 
 // A stored frame has a version byte, the row count, and per row: the queue ID (16 bytes), a byte that is 1 if a group ID follows, the value

@@ -6,10 +6,10 @@ import (
 	"net/url"
 	"slices"
 	"time"
+	"uuid"
 
 	"dms/tenancy/audit"
 
-	"github.com/google/uuid"
 	"github.com/spf13/cobra"
 )
 
@@ -52,7 +52,7 @@ func newAudit() *cobra.Command {
 			return Usage(`--kind must be "change", "refusal", "use" or "all"`)
 		}
 		if s.changed("queue") {
-			if uuid.Validate(queue) != nil { // only the ID finds a deleted queue
+			if _, err := uuid.Parse(queue); err != nil { // only the ID finds a deleted queue
 				q, err := s.queue(queue)
 				if err != nil {
 					return err

@@ -5,14 +5,13 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"fmt"
 	"slices"
 	"unicode/utf8"
 
 	"dms/facade/decode"
 	"dms/mapping/domain"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 const (

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync"
 	"time"
+	"uuid"
 
 	"dms/facade/ports"
 	"dms/facade/service/snstopic"
@@ -19,8 +20,6 @@ import (
 	"dms/tenancy/base/panics"
 	"dms/tenancy/base/seal"
 	"dms/tenancy/base/tick"
-
-	"github.com/google/uuid"
 )
 
 // Limits per project and node. They bound what a project can send to an endpoint that has not consented.
@@ -85,7 +84,7 @@ func (s *Service) Subscribe(project tenancy.ProjectID, store func() (domain.Grou
 	}
 	s.running.Go(func() {
 		defer s.release(project)
-		s.deliver(&confirmation{group: g.Ref, id: uuid.NewString(), created: s.deps.Now()}, slots, g.Routing.Target.HTTP.Origin())
+		s.deliver(&confirmation{group: g.Ref, id: uuid.New().String(), created: s.deps.Now()}, slots, g.Routing.Target.HTTP.Origin())
 	})
 	return g, nil
 }

@@ -3,12 +3,11 @@ package snstopic
 import (
 	"bytes"
 	"cmp"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 
 	"dms/facade/aws/awserr"
 	"dms/facade/service/sqsqueue"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 const defaultBody = "default"

@@ -4,13 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/base64"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"maps"
 	"strings"
 
 	"dms/tenancy/base/errcode"
-
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Content is what SQS clients send and receive. It is stored as messages of the REST API are, so that both read each other's:

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"strconv"
 	"time"
+	"uuid"
 
 	"dms/tenancy/audit"
 	"dms/tenancy/storage/jsclient"
 
-	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
@@ -143,7 +143,7 @@ func (l *projectTrail) tryAppend(ctx context.Context, p *pendingRecord) error {
 
 // seal seals a record for the end of the chain, and behind it those that others wait for.
 func (l *projectTrail) seal(first *pendingRecord) error {
-	b := &sealedBatch{id: uuid.NewString(), after: l.end.sequence, previous: l.end.hash, end: l.end}
+	b := &sealedBatch{id: uuid.New().String(), after: l.end.sequence, previous: l.end.hash, end: l.end}
 	l.t.mu.Lock()
 	all := slices.Concat([]*pendingRecord{first}, l.writing)
 	l.t.mu.Unlock()

@@ -7,10 +7,9 @@ import (
 	"fmt"
 	"slices"
 	"time"
+	"uuid"
 
 	"dms/tenancy"
-
-	"github.com/google/uuid"
 )
 
 // claims are the content of a token. The names are short, because each request carries them.
@@ -53,7 +52,7 @@ func newClaims(id tenancy.Identity, issued, expires time.Time) (claims, error) {
 		return claims{}, fmt.Errorf("the identity holds %d projects, expected 1", len(id.Grants))
 	}
 	c := claims{
-		ID: uuid.NewString(), Origins: id.Origins, Issuer: id.Issuer, Subject: id.Subject, Name: id.Name,
+		ID: uuid.New().String(), Origins: id.Origins, Issuer: id.Issuer, Subject: id.Subject, Name: id.Name,
 		KeyID: id.KeyID, Generation: id.KeyGeneration, Unscoped: unscoped,
 		Certificate: id.Certificate.String(), Issued: issued.Unix(), Expires: expires.Unix(),
 	}

@@ -1,8 +1,8 @@
 package stored
 
 import (
-	"github.com/go-json-experiment/json/jsontext"
-	json "github.com/go-json-experiment/json/v1"
+	"encoding/json"
+	"encoding/json/jsontext"
 )
 
 // UnknownFields keeps the fields of a stored JSON object that this version does not know. Every struct of a record that is read
