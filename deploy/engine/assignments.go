@@ -13,7 +13,7 @@ const assignmentsTimeout = 10 * time.Second
 
 // finishAssignments stops accepting new replicas, and waits until the accepted ones are open. nats-server never closes the Raft log of a
 // stream whose opening a shutdown interrupts, and that log would write to the data directory of the next server in this process.
-// Source: nats-server v2.15.3, server/jetstream_cluster.go, createRaftGroup; server/raft.go, initRaftNode.
+// Source: nats-server v2.15.4, server/jetstream_cluster.go, createRaftGroup; server/raft.go, initRaftNode.
 func (m *Server) finishAssignments() {
 	node := m.nodes.Of(metaGroup)
 	if node == nil {

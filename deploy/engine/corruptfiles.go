@@ -226,7 +226,7 @@ func lastBlock(dir string) (last uint32, err error) {
 }
 
 // cannotOpen matches the line for a stream whose recovery hits a corrupt record. The server lacks that replica, and never becomes ready.
-// Source: nats-server v2.15.3, server/jetstream_cluster.go, processClusterCreateStream; server/filestore.go, recoverPerMessageState.
+// Source: nats-server v2.15.4, server/jetstream_cluster.go, processClusterCreateStream; server/filestore.go, recoverPerMessageState.
 var cannotOpen = regexp.MustCompile(`^Stream create failed for '(\w+) > ([\w-]+)': .*(malformed or corrupt message|corrupt state file)`)
 
 // corruptStream identifies a replica that failed to open because of a corrupt record.

@@ -9,7 +9,7 @@ import (
 
 // A former leader may hold log entries that no other replica has, and discards one per catch-up request. The rest of the response triggers
 // another request, which the new leader ignores because of its subject. Each entry thus costs a 2 s timeout, during which the quorum
-// depends on the other follower. Source: nats-server v2.15.3, server/raft.go, processAppendEntry and runCatchup.
+// depends on the other follower. Source: nats-server v2.15.4, server/raft.go, processAppendEntry and runCatchup.
 
 // divergedLine matches the warning that nats-server logs, at most once a second, when a follower's log has diverged.
 var divergedLine = regexp.MustCompile(`^RAFT \[\S+ - (\S+)\] Expected first catchup entry to be a snapshot`)

@@ -1,30 +1,12 @@
 package engine
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 
 	"golang.org/x/sys/unix"
 )
-
-// checkFileSystem warns unless fsync of a new file is known to persist its directory entry; see WORKAROUNDS.md, "File systems".
-// Source: nats-server v2.15.3, server/filestore.go, newMsgBlockForWrite and syncBlocks.
-func (o Options) checkFileSystem() {
-	var s unix.Statfs_t
-	if unix.Statfs(o.Dir, &s) != nil {
-		return // a later startup step reports the unusable directory
-	}
-	switch kind := uint32(s.Type); kind {
-	case unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC:
-	default:
-		o.Log.LogAttrs(context.Background(), slog.LevelWarn,
-			"data directory is not on ext4, XFS or Btrfs; a power cut of several nodes may lose recently accepted messages",
-			slog.String("dir", o.Dir), slog.String("file_system", fmt.Sprintf("%#x", kind)))
-	}
-}
 
 // Inode flags from linux/fs.h.
 const (

@@ -84,7 +84,7 @@ func holdHeartbeat(n server.RaftNode, now time.Time, many bool) (held, idle bool
 
 // A follower notices that it lags only when the leader sends another entry, and the entries that it then fetches count towards a quorum
 // only after one more. If the other follower has failed, writers are blocked, so each step would wait a second for a heartbeat.
-// Source: nats-server v2.15.3, server/raft.go, processAppendEntry.
+// Source: nats-server v2.15.4, server/raft.go, processAppendEntry.
 
 // quorumWatch sends extra heartbeats after a peer failure, from local leaders whose entries wait for a quorum.
 type quorumWatch struct {

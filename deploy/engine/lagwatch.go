@@ -15,7 +15,7 @@ import (
 
 // A leader puts concurrent proposals into one log entry, but a follower syncs each entry separately from an unbounded inbox,
 // and responds to no vote request until that is empty. A quorum needs only the faster follower, so nothing slows the leader down for the
-// other one. Source: nats-server v2.15.3, server/raft.go, runAsLeader and processAppendEntries.
+// other one. Source: nats-server v2.15.4, server/raft.go, runAsLeader and processAppendEntries.
 
 const (
 	// lagSweepEvery is how often a server looks at the followers of the recently written Raft groups that it leads.

@@ -107,7 +107,7 @@ func (h *leaderTransfer) stepDown(g raftGroup) {
 
 // shouldTransfer reports whether the group's log is idle and fully replicated, or the wait for that has expired. The successor tries to
 // campaign after 10 ms, and then every 100 ms until it has applied the log.
-// Source: nats-server v2.15.3, server/raft.go, xferCampaign and switchToCandidate.
+// Source: nats-server v2.15.4, server/raft.go, xferCampaign and switchToCandidate.
 func (h *leaderTransfer) shouldTransfer(group string, state server.RaftzGroup, now time.Time) bool {
 	left := h.busyFrom.Sub(now)
 	if left <= 0 {

@@ -13,7 +13,7 @@ import (
 // A new replica starts as a learner, and counts towards the quorum once it has caught up. But if the learner does not
 // respond within 50 ms, nats-server counts it immediately, although its log is empty and it cannot vote. If the leader then
 // fails, the group stays leaderless until that leader returns. The outgoing replica is also removed while the new one is
-// still empty. Source: nats-server v2.15.3, server/jetstream_cluster.go, selectPeerToAdd; server/raft.go, trackPeer.
+// still empty. Source: nats-server v2.15.4, server/jetstream_cluster.go, selectPeerToAdd; server/raft.go, trackPeer.
 
 const (
 	// moveSubject carries the progress of a replica move. Every leader, even a new one, reports before it adds the learner.

@@ -15,7 +15,7 @@ import (
 )
 
 // nats-server has two fixed waits when it starts a stream. Both end by themselves, so a message that is missed here only costs time.
-// Source: nats-server v2.15.3, server/raft.go, CampaignImmediately; server/jetstream_cluster.go, processSnapshot and runCatchup.
+// Source: nats-server v2.15.4, server/raft.go, CampaignImmediately; server/jetstream_cluster.go, processSnapshot and runCatchup.
 
 const (
 	// metaLogSubject carries the log of JetStream's metadata group, which contains each assignment as JSON.

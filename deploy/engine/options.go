@@ -36,7 +36,7 @@ const (
 	diskOperations = 256
 	// storeSlack puts nats-server's storage limit out of reach, because it also blocks acknowledgements, and counts each stream's MaxBytes as
 	// used. DMS enforces the real limit when clients send.
-	// Source: nats-server v2.15.3, server/jetstream.go, wouldExceedLimits and checkBytesLimits.
+	// Source: nats-server v2.15.4, server/jetstream.go, wouldExceedLimits and checkBytesLimits.
 	storeSlack = 1 << 50
 	// zoneTag is the prefix of the server tag that names a server's zone.
 	zoneTag = "zone:"

@@ -12,7 +12,7 @@ import (
 )
 
 // Thousands of leaderless groups saturate the CPU and the disk with elections that never end; see DESIGN.md, "Overload".
-// Source: nats-server v2.15.3, server/raft.go, switchToCandidate, requestVote and writeTermVote.
+// Source: nats-server v2.15.4, server/raft.go, switchToCandidate, requestVote and writeTermVote.
 
 const (
 	// paceAbove is the number of leaderless groups above which their elections are paced: started only a few at a time.

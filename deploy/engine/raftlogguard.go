@@ -10,7 +10,7 @@ import (
 	"dms/tenancy/base/tick"
 )
 
-// Parts of the lines that nats-server logs when the disk is full. Source: nats-server v2.15.3, server/jetstream.go,
+// Parts of the lines that nats-server logs when the disk is full. Source: nats-server v2.15.4, server/jetstream.go,
 // handleOutOfSpace and shutdownJetStream; server/jetstream_cluster.go, monitorStream and resetClusteredState.
 const (
 	// outOfSpaceLine is logged when the disk is full and JetStream is about to shut down.

@@ -113,7 +113,7 @@ func (n *raftNode) giveUpCatchup(askedBefore time.Time) bool {
 
 // heartbeat makes followers confirm their logs, in the background. A lagging follower receives a new leader's first entry by catch-up,
 // which does not count towards the quorum, and the regular heartbeat comes a second later.
-// Source: nats-server v2.15.3, server/raft.go, switchToLeader and the end of processAppendEntry.
+// Source: nats-server v2.15.4, server/raft.go, switchToLeader and the end of processAppendEntry.
 func (n *raftNode) heartbeat() {
 	if n.beating.CompareAndSwap(false, true) {
 		go func() { // blocks on the Raft node's lock while a disk hangs
@@ -124,7 +124,7 @@ func (n *raftNode) heartbeat() {
 }
 
 // PeerID returns a server's ID in Raft and the JetStream API. Unlike the name, it also works on servers that have not met that peer.
-// Source: nats-server v2.15.3, server/events.go, getHash.
+// Source: nats-server v2.15.4, server/events.go, getHash.
 func PeerID(member string) string {
 	const digits = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 	sum := sha256.Sum256([]byte(member))

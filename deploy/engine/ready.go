@@ -127,7 +127,7 @@ func (m *Server) healthy() error {
 }
 
 // laggingLog is the end of nats-server's health error for a replica whose only fault is that it lacks Raft log entries.
-// Source: nats-server v2.15.3, server/jetstream_cluster.go, isStreamHealthy and isConsumerHealthy.
+// Source: nats-server v2.15.4, server/jetstream_cluster.go, isStreamHealthy and isConsumerHealthy.
 const laggingLog = "group node unhealthy"
 
 // healthyWhereLed checks the replicas whose streams have a leader, and returns how many streams it left out. mayLag accepts those that only

@@ -4,7 +4,7 @@ import "time"
 
 // A hung or partitioned server raises its term with each campaign, which deposes the leaders of all its groups when it rejoins. It cannot
 // win those that were written to meanwhile, and no other replica would campaign for 4 to 9 s.
-// Source: nats-server v2.15.3, server/raft.go, switchToCandidate and processAppendEntryResponse.
+// Source: nats-server v2.15.4, server/raft.go, switchToCandidate and processAppendEntryResponse.
 
 const (
 	// listLedEvery is how often a server lists the groups that it leads while a peer is down. After the rejoin, it may be too late.

@@ -1,16 +1,14 @@
 package engine
 
 import (
-	"bytes"
 	"context"
-	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
-	"strings"
+
+	"dms/tenancy/base/natsjwt"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats-server/v2/server"
@@ -99,7 +97,7 @@ func (o Options) builtinAccounts(budget int64) (map[string]string, error) {
 		return nil, fmt.Errorf("sign system account: %w", err)
 	}
 	for public, token := range all {
-		if all[public], err = signUndated(token, o.Keys.OperatorSigning()); err != nil {
+		if all[public], err = signUndated(public, token, o.Keys.OperatorSigning()); err != nil {
 			return nil, err
 		}
 	}
@@ -108,30 +106,7 @@ func (o Options) builtinAccounts(budget int64) (map[string]string, error) {
 
 // signUndated re-signs an account JWT with a fixed issue time, so that all servers generate the same token and any other is newer.
 // Otherwise servers would adopt each other's tokens, and update accounts that are in use.
-// Source: nats-server v2.15.3, server/dirstore.go, saveIfNewer.
-func signUndated(token string, signing nkeys.KeyPair) (string, error) {
-	parts := strings.Split(token, ".") // header, claims, signature
-	if len(parts) != 3 {
-		return "", errors.New("re-sign account: malformed JWT")
-	}
-	text, err := base64.RawURLEncoding.DecodeString(parts[1])
-	if err != nil {
-		return "", fmt.Errorf("re-sign account: %w", err)
-	}
-	var claims map[string]any
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.UseNumber() // account limits can exceed the precision of float64
-	if err := d.Decode(&claims); err != nil {
-		return "", fmt.Errorf("re-sign account: %w", err)
-	}
-	claims["iat"], claims["jti"] = 1, claims["sub"]
-	if text, err = json.Marshal(claims); err != nil {
-		return "", fmt.Errorf("re-sign account: %w", err)
-	}
-	signed := parts[0] + "." + base64.RawURLEncoding.EncodeToString(text)
-	signature, err := signing.Sign([]byte(signed))
-	if err != nil {
-		return "", fmt.Errorf("re-sign account: %w", err)
-	}
-	return signed + "." + base64.RawURLEncoding.EncodeToString(signature), nil
+// Source: nats-server v2.15.4, server/dirstore.go, saveUnlessOlder.
+func signUndated(public, token string, signing nkeys.KeyPair) (string, error) {
+	return natsjwt.Reissue(token, signing, 1, public)
 }

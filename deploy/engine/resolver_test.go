@@ -58,7 +58,7 @@ func TestBuiltinAccountsAreDeterministic(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	token, err := signUndated(created, set.OperatorSigning())
+	token, err := signUndated(public, created, set.OperatorSigning())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +74,7 @@ func TestBuiltinAccountsAreDeterministic(t *testing.T) {
 		t.Errorf("the account is another one (-want +got):\n%s", diff)
 	}
 	for _, broken := range []string{"", "a.b", "a.!.c", "a.ew.c"} {
-		if _, err := signUndated(broken, set.OperatorSigning()); err == nil {
+		if _, err := signUndated(public, broken, set.OperatorSigning()); err == nil {
 			t.Errorf("%q is signed", broken)
 		}
 	}

@@ -25,7 +25,7 @@ const (
 // runawayScan detects an endless scan caused by a corrupt sequence number. nats-server iterates up to a record's
 // sequence before it verifies the checksum, so a flipped high bit exhausts memory. Storage keeps responding until the
 // next write to that stream, which may take a minute, so heap growth also triggers a check.
-// Source: nats-server v2.15.3, server/filestore.go, indexCacheBuf.
+// Source: nats-server v2.15.4, server/filestore.go, indexCacheBuf.
 type runawayScan struct {
 	indexing map[string]int // for each message block being indexed, the number of consecutive polls that saw it
 	peakHeap uint64         // heap size in bytes when heap growth last triggered a goroutine inspection

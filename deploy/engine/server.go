@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,7 +22,7 @@ const (
 	// listenLimit is how long a server may take to listen after it has read its store.
 	listenLimit = time.Minute
 	// listenPoll is the timeout of each ReadyForConnections call. With 25 ms or less, that call busy-waits on a CPU.
-	// Source: nats-server v2.15.3, server/server.go, readyForConnections.
+	// Source: nats-server v2.15.4, server/server.go, readyForConnections.
 	listenPoll = 100 * time.Millisecond
 	pollEvery  = 10 * time.Millisecond
 	// shutdownLimit follows the leadership transfer. Closing storage takes seconds, so a server that exceeds it is deadlocked.
@@ -69,7 +70,9 @@ func Start(o Options) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.checkFileSystem()
+	if runtime.GOOS != "linux" {
+		o.Log.Warn("durability is tested only on Linux; do not use this system in production")
+	}
 	budget, err := o.budget()
 	if err != nil {
 		return nil, err

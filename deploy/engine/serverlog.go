@@ -33,12 +33,12 @@ type serverLogger struct {
 const noLeaderLine = "catchup aborted, no leader"
 
 // cannotRead is logged after each AckWait for a corrupt message, which the consumer skips while its leader is unchanged.
-// Source: nats-server v2.15.3, server/consumer.go, loopAndGatherMsgs; server/filestore.go, errBadMsg.
+// Source: nats-server v2.15.4, server/consumer.go, loopAndGatherMsgs; server/filestore.go, errBadMsg.
 var cannotRead = regexp.MustCompile(`^Received an error looking up message .*for consumer '\S+ > (\S+) > \S+': malformed or corrupt message`)
 
 // cannotWrite is part of the line that nats-server logs when a write error permanently stops a stream or Raft group.
 // The server keeps running, but the replica neither transfers leadership nor resumes when the disk recovers.
-// Source: nats-server v2.15.3, server/raft.go and server/filestore.go, setWriteErrLocked and setWriteErr.
+// Source: nats-server v2.15.4, server/raft.go and server/filestore.go, setWriteErrLocked and setWriteErr.
 const cannotWrite = "Critical write error: "
 
 // isSystemFault reports whether a log argument is a disk or process error that warrants a restart. Read errors do not, because one
@@ -141,13 +141,13 @@ func (b serverLogger) write(level slog.Level, format string, v []any) {
 // startupPeriod is how long routine log lines get a lower level.
 const startupPeriod = time.Minute
 
-// Routine log lines of a starting server. Source: the log of nats-server v2.15.3 on a first start.
+// Routine log lines of a starting server. Source: the log of nats-server v2.15.4 on a first start.
 var (
 	leaderChange  = regexp.MustCompile(`new stream leader for |^Self is new JetStream cluster metadata leader`)
 	routineAtOpen = regexp.MustCompile(`^Waiting for routing to be established|^JetStream has not established contact with a meta leader|TTL state is outdated`)
 	peerNotUpYet  = regexp.MustCompile(`^Error trying to connect to route \(attempt 1\): dial tcp (127\.0\.0\.1)?\S*: connect: connection refused$`)
 	// Two servers that dial each other close the duplicate route, possibly while the other end is writing to it.
-	// Source: nats-server v2.15.3, server/route.go, handleDuplicateRoute; server/client.go, flushOutbound.
+	// Source: nats-server v2.15.4, server/route.go, handleDuplicateRoute; server/client.go, flushOutbound.
 	routeClosedByPeer = regexp.MustCompile(`^(127\.0\.0\.1)?\S* - rid:\d+ - Error flushing: .*: (?:broken pipe|connection reset by peer)`)
 )
 

@@ -184,7 +184,7 @@ func (s *Supervisor) Forward(ctx context.Context, all []Stalled) error {
 
 // skipGap marks a replica's missing sequences as deleted, as nats-server does when a leader reports a deleted range.
 // Within 5 s the server rechecks the snapshot, finds nothing missing, and syncs the store.
-// Source: nats-server v2.15.3, server/jetstream_cluster.go, processCatchupMsg and processSnapshot.
+// Source: nats-server v2.15.4, server/jetstream_cluster.go, processCatchupMsg and processSnapshot.
 func (m *Server) skipGap(one Stalled) error {
 	s, err := natspriv.OpenStream(m.server, one.Account, one.Stream)
 	if err != nil {

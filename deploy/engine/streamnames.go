@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// streamGroupPrefix begins the name of a stream's group. Source: nats-server v2.15.3, server/jetstream_cluster.go, groupNameForStream.
+// streamGroupPrefix begins the name of a stream's group. Source: nats-server v2.15.4, server/jetstream_cluster.go, groupNameForStream.
 const streamGroupPrefix = "S-"
 
 type streamName struct{ account, stream string }

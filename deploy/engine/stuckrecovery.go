@@ -15,7 +15,7 @@ import (
 // deletes and purges. A restart after the catch-up ends this state.
 // A running replica retries in the same way, for example under overload, but has already left recovery mode. It differs in
 // having applied an entry, because the snapshot is the first entry that a starting replica applies.
-// Source: nats-server v2.15.3, server/raft.go, DrainAndReplaySnapshot; server/jetstream_cluster.go, isRecovering in monitorStream.
+// Source: nats-server v2.15.4, server/raft.go, DrainAndReplaySnapshot; server/jetstream_cluster.go, isRecovering in monitorStream.
 
 // replaysSnapshot matches the line that the server logs when it empties a group's apply queue.
 var replaysSnapshot = regexp.MustCompile(`^RAFT \[\S+ - (\S+)\] Draining and replaying snapshot`)

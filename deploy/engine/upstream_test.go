@@ -138,8 +138,7 @@ func TestWorkaroundsMatchUpstreamSource(t *testing.T) {
 		"resolver.go": {
 			{"jetstream_cluster.go", "acc, _ := js.srv.LookupAccount(result.Account)"},
 			{"jetstream_cluster.go", "acc, err := s.lookupOrFetchAccount(accName, isMember)"},
-			{"dirstore.go", `os.Rename(name, name+".deleted")`},
-
+			{"dirstore.go", `deletedSuffix = ".deleted"`},
 			{"dirstore.go", "existingJWT.IssuedAt > newJWT.IssuedAt"},
 		},
 		"testdata/race.supp": {

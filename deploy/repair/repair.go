@@ -61,7 +61,7 @@ func (r *Repairer) startEach(start func(*engine.Supervisor) (stop func(), err er
 // A replica that catches up caches the deduplication ID of every message it copies, however old, and sweeps them only once
 // per deduplication window. No option or request makes a follower sweep sooner. A restarted server loads only the IDs that
 // are still valid, and the copy continues where it stopped.
-// Source: nats-server v2.15.3, server/jetstream_cluster.go, processCatchupMsg; server/stream.go, rebuildDedupe.
+// Source: nats-server v2.15.4, server/jetstream_cluster.go, processCatchupMsg; server/stream.go, rebuildDedupe.
 
 const (
 	// idLifetime is the deduplication window of most queues.

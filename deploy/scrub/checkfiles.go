@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 )
 
-// compressed starts an earlier version's compressed block, unreadable here (nats-server v2.15.3, server/filestore.go, MarshalMetadata).
+// compressed starts an earlier version's compressed block, unreadable here (nats-server v2.15.4, server/filestore.go, MarshalMetadata).
 var compressed = []byte("cmp\x01")
 
 // checkFiles is readSums for a stream with interior deletes. Each replica compacts its files independently, so
@@ -66,7 +66,7 @@ var endOfHeaders = []byte("\r\n\r\n")
 
 // wrongHeaderLength returns the offset of a record's header length and the correct value, if the stored one is wrong. It is the one
 // field that the checksum does not cover: the server keeps such a record, and cannot read it, or reads a wrong payload.
-// Source: nats-server v2.15.3, server/filestore.go, msgFromBufEx.
+// Source: nats-server v2.15.4, server/filestore.go, msgFromBufEx.
 func (r record) wrongHeaderLength() (at int, right uint32, wrong bool) {
 	if r.gone || binary.LittleEndian.Uint32(r.same)&withHeaders == 0 {
 		return 0, 0, false
@@ -84,7 +84,7 @@ const sequenceAt = 4
 
 // rightSequence returns the sequence with which a corrupt record matches its checksum: the one that was expected, or its own except for one
 // bit. With a sequence that is out of order the server rereads the whole file for each of its messages.
-// Source: nats-server v2.15.3, server/filestore.go, loadMsgsWithLock.
+// Source: nats-server v2.15.4, server/filestore.go, loadMsgsWithLock.
 func rightSequence(corrupt []byte, expected uint64, check hash.Hash) (right uint64, found bool) {
 	trial, own := bytes.Clone(corrupt), binary.LittleEndian.Uint64(corrupt[sequenceAt:])
 	fits := func(seq uint64) bool {

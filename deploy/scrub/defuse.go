@@ -19,7 +19,7 @@ const farAway = 1 << 24
 
 // TruncateCorrupt repairs files, newest first, until the timeout. No server may use the store. The server iterates up to a record's
 // sequence before it checks the checksum, so a flipped high bit blocks its start forever. Clearing the record's length ends the file there,
-// and the rest is rebuilt. Smaller sequence errors and corrupt header lengths are repaired too. Source: nats-server v2.15.3,
+// and the rest is rebuilt. Smaller sequence errors and corrupt header lengths are repaired too. Source: nats-server v2.15.4,
 // server/filestore.go, indexCacheBuf.
 func TruncateCorrupt(store string, within time.Duration, log *slog.Logger) error {
 	end := time.Now().Add(within)

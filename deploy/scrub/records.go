@@ -21,7 +21,7 @@ import (
 //	checksum              8 bytes: of sequence, time, subject, headers and payload
 //
 // Sequence, time, subject, headers and payload are the same on every replica.
-// Source: nats-server v2.15.3, server/filestore.go, writeMsgRecordLocked.
+// Source: nats-server v2.15.4, server/filestore.go, writeMsgRecordLocked.
 const (
 	headLength = 22
 	tailLength = 8

@@ -43,7 +43,7 @@ func logEnds(data string) map[string]logEnd {
 }
 
 // lastRecord skips tombstones and erased records. A record starts with its length and its sequence number, whose highest bits
-// are flags. Source: nats-server v2.15.3, server/filestore.go, writeMsgRecordLocked.
+// are flags. Source: nats-server v2.15.4, server/filestore.go, writeMsgRecordLocked.
 func lastRecord(block []byte) (end logEnd) {
 	const header, hasHeaders, removed = 22, 1 << 31, 3 << 62
 	var last []byte

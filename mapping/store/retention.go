@@ -86,7 +86,7 @@ func (s *Project) UpdateStream(ctx context.Context, c jetstream.StreamConfig) er
 
 // After a crash, the NATS server rebuilds a stream from its Raft log. It applies the last entry only once a leader is
 // elected, when the other messages may have expired again. That entry's messages then stay for a whole retention period,
-// however old they are. Any update of the stream makes its replicas delete what has expired. Source: nats-server v2.15.3,
+// however old they are. Any update of the stream makes its replicas delete what has expired. Source: nats-server v2.15.4,
 // server/stream.go, prepareForWALReplay, and server/filestore.go, startAgeChk and UpdateConfig.
 
 const (

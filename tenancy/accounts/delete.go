@@ -162,9 +162,5 @@ func (a *Accounts) remove(ctx context.Context, public string) error {
 	// The server only accepts a claim about the signer itself.
 	c := jwt.NewGenericClaims(signer)
 	c.Data["accounts"] = []string{public}
-	token, err := c.Encode(a.opts.Signing)
-	if err != nil {
-		return fmt.Errorf("sign deletion: %w", err)
-	}
-	return a.notify(ctx, subjectDelete, []byte(token), a.nodes())
+	return a.command(ctx, subjectDelete, c, a.nodes())
 }

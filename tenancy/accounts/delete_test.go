@@ -178,3 +178,30 @@ func TestNobodyIsAskedForADeletedProject(t *testing.T) {
 		}
 	}
 }
+
+// nats-server rejects a change whose token is not newer than the last one, and compares whole seconds.
+func TestAProjectIsChangedDeletedAndRecreatedWhateverTheClocksShow(t *testing.T) {
+	t.Parallel()
+	for _, ahead := range []time.Duration{0, 5 * time.Second, 365 * 24 * time.Hour} {
+		p, a := enginetest.NewProject(), cluster.Accounts()
+		must := func(step string, err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatalf("%s after a node whose clock is %v ahead: %v", step, ahead, err)
+			}
+		}
+		must("create", a.ProvisionAt(t.Context(), p, time.Now().Add(ahead)))
+		p.Limits.StoredBytes *= 2
+		must("change", a.Provision(t.Context(), p))
+		for range 2 {
+			must("delete", a.Delete(t.Context(), p.ID))
+			if exists, err := a.Exists(t.Context(), p.ID); exists || err != nil {
+				t.Fatalf("the deleted account exists: %t, %v", exists, err)
+			}
+			must("recreate", a.Provision(t.Context(), p))
+			nc, err := a.Connect(t.Context(), p.ID)
+			must("connect", err)
+			nc.Close()
+		}
+	}
+}

@@ -2,8 +2,10 @@ package accounts
 
 import (
 	"context"
+	"time"
 
 	"dms/tenancy"
+	"dms/tenancy/base/natsjwt"
 
 	"github.com/nats-io/nats.go"
 )
@@ -26,4 +28,24 @@ func (a *Accounts) Forged(account, signer tenancy.ProjectID) ([]nats.Option, err
 func (a *Accounts) Streams(ctx context.Context, id tenancy.ProjectID) (int, error) {
 	left, _, err := a.replicas(ctx, id)
 	return len(left), err
+}
+
+// ProvisionAt stores a project's account as a node would whose clock shows the given time.
+func (a *Accounts) ProvisionAt(ctx context.Context, p tenancy.Project, clock time.Time) error {
+	k, err := a.derive(p.ID)
+	if err != nil {
+		return err
+	}
+	claims, err := a.claims(p, k)
+	if err != nil {
+		return err
+	}
+	token, err := claims.Encode(a.opts.Signing)
+	if err != nil {
+		return err
+	}
+	if token, err = natsjwt.Reissue(token, a.opts.Signing, clock.Unix(), "skewed"); err != nil {
+		return err
+	}
+	return a.notify(ctx, subjectUpdate, []byte(token), a.nodes())
 }

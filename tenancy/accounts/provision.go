@@ -86,11 +86,7 @@ func (a *Accounts) fromNonMember(m *nats.Msg) bool {
 func (a *Accounts) majority() int { return a.nodes()/2 + 1 }
 
 func (a *Accounts) push(ctx context.Context, c *jwt.AccountClaims) error {
-	token, err := c.Encode(a.opts.Signing)
-	if err != nil {
-		return fmt.Errorf("sign account: %w", err)
-	}
-	return a.notify(ctx, subjectUpdate, []byte(token), a.majority())
+	return a.command(ctx, subjectUpdate, c, a.majority())
 }
 
 // notify sends a command to all nodes. It fails unless enough nodes carry it out.

@@ -33,7 +33,7 @@ func TestDivergedLeaderCatchesUpAsAFollower(t *testing.T) {
 		return 0, 0
 	}
 	// A replica that restarts with an empty log has no vote while another replica is down, so each follower needs an entry.
-	// Source: nats-server v2.15.3, server/raft.go, runAsCandidate.
+	// Source: nats-server v2.15.4, server/raft.go, runAsCandidate.
 	for _, i := range others {
 		Wait(t, func() string {
 			if last, _ := entries(i); last == 0 {

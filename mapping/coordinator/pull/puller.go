@@ -82,7 +82,7 @@ func (p *Puller) handle(m *nats.Msg) {
 }
 
 // collect adds a delivery or status. Every pull ends with a status, unless it uses up its bytes exactly.
-// Source: nats-server v2.15.3, server/consumer.go, nextWaiting and loopAndGatherMsgs.
+// Source: nats-server v2.15.4, server/consumer.go, nextWaiting and loopAndGatherMsgs.
 func (p *Puller) collect(m *nats.Msg) {
 	meta, err := m.Metadata()
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 // Requests to a former leader get no response. The server's event about a new leader lets callers resend them at once.
 
 // LedPrefix begins the subjects of these events. The name of the stream follows.
-// Source: nats-server v2.15.3, server/jetstream_api.go, JSAdvisoryStreamLeaderElectedPre.
+// Source: nats-server v2.15.4, server/jetstream_api.go, JSAdvisoryStreamLeaderElectedPre.
 const LedPrefix = "$JS.EVENT.ADVISORY.STREAM.LEADER_ELECTED."
 
 // errNewLeader ends the wait for a reply of the former leader.

@@ -292,7 +292,7 @@ func (a *Account) countAtReplica(ctx context.Context, stream, filter string, fro
 
 // JetStream empties a stream by renaming a directory. If even one message remains, it instead reads every purged block while
 // holding the stream's lock, on all replicas at once. Health checks and statistics of the whole node wait for that lock.
-// Source: nats-server v2.15.3, server/filestore.go, compact.
+// Source: nats-server v2.15.4, server/filestore.go, compact.
 
 const (
 	purgeStepBytes = 64 << 20

@@ -10,7 +10,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// ApplyQueue holds a group's committed entries until they are applied. Source: nats-server v2.15.3, server/ipqueue.go, ipQueue.
+// ApplyQueue holds a group's committed entries until they are applied. Source: nats-server v2.15.4, server/ipqueue.go, ipQueue.
 type ApplyQueue struct {
 	lock    sync.Locker
 	entries *[]*server.CommittedEntry

@@ -15,7 +15,7 @@ import (
 // after idleSince. It reports whether it did.
 //
 // Writes raft.active. Tries the node's lock.
-// Source: nats-server v2.15.3, server/raft.go, notActive.
+// Source: nats-server v2.15.4, server/raft.go, notActive.
 func SetActive(n server.RaftNode, idleSince, active time.Time) bool {
 	lock, ok := n.(raftLock)
 	v := reflect.ValueOf(n)
@@ -44,7 +44,7 @@ func LastAppend(n server.RaftNode, now time.Time) time.Time {
 
 // A node is idle if its whole log is committed and nothing is in progress. Its position is its term and last index. Between nodes at the
 // same position, a heartbeat and its response only prove liveness, and this file records that contact as nats-server does.
-// Source: nats-server v2.15.3, server/raft.go, processAppendEntry and trackPeer.
+// Source: nats-server v2.15.4, server/raft.go, processAppendEntry and trackPeer.
 
 // Bounds of the random election timeout, which restarts whenever a follower receives a heartbeat.
 const (

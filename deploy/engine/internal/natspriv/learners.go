@@ -12,7 +12,7 @@ import (
 
 // ExpectLearners makes a leader treat members outside its group as lagging learners if they have not responded for silence.
 // Reads raft.peers and pindex. Writes raft.observed and lps.ts, li and ci. Waits for the node's lock.
-// Source: nats-server v2.15.3, server/raft.go, trackPeer.
+// Source: nats-server v2.15.4, server/raft.go, trackPeer.
 func ExpectLearners(node server.RaftNode, members []string, silence time.Duration) error {
 	n, err := OpenRaft(node)
 	if err != nil {

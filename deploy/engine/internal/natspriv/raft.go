@@ -11,7 +11,7 @@ import (
 )
 
 // Raft is one Raft node. The server holds its lock for as long as a disk hangs, so the methods only try to take it.
-// Source: nats-server v2.15.3, server/raft.go, raft, campaign and resetElect.
+// Source: nats-server v2.15.4, server/raft.go, raft, campaign and resetElect.
 type Raft struct {
 	lock         raftLock
 	node         server.RaftNode
@@ -54,7 +54,7 @@ func OpenRaft(n server.RaftNode) (*Raft, error) {
 }
 
 // raftLog points to the state of a node's Raft log. The file store and the memory store use the same field names.
-// Source: nats-server v2.15.3, server/filestore.go, fileStore, and server/memstore.go, memStore.
+// Source: nats-server v2.15.4, server/filestore.go, fileStore, and server/memstore.go, memStore.
 type raftLog struct {
 	lock  *sync.RWMutex
 	state *server.StreamState
@@ -155,7 +155,7 @@ func (n *Raft) GiveUpCatchup(askedBefore time.Time) bool {
 
 // stallCatchup marks a catch-up that has been idle since askedBefore as stalled, as nats-server would after 2 s. Until
 // then the node neither retries nor campaigns. It reports whether the state changed. The caller holds the lock.
-// Source: nats-server v2.15.3, server/raft.go, runAsFollower and catchupStalled.
+// Source: nats-server v2.15.4, server/raft.go, runAsFollower and catchupStalled.
 func (n *Raft) stallCatchup(askedBefore time.Time) bool {
 	catchup := fieldNamed(reflect.ValueOf(n.node).Elem(), "catchup")
 	if catchup.Kind() != reflect.Pointer || catchup.Elem().Kind() != reflect.Struct {

@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// RaftNodes reads Server.raftNodes under Server.rnMu. Source: nats-server v2.15.3, server/server.go, Server.
+// RaftNodes reads Server.raftNodes under Server.rnMu. Source: nats-server v2.15.4, server/server.go, Server.
 type RaftNodes struct {
 	lock *sync.RWMutex
 	all  *map[string]server.RaftNode // keyed by Raft group name

@@ -10,7 +10,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// Roster is Server.nodeToInfo, the known cluster members by Raft ID. Source: nats-server v2.15.3, server/server.go, nodeInfo.
+// Roster is Server.nodeToInfo, the known cluster members by Raft ID. Source: nats-server v2.15.4, server/server.go, nodeInfo.
 type Roster struct{ all *sync.Map }
 
 func RosterOf(s *server.Server) (Roster, error) {

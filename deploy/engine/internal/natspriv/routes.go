@@ -10,7 +10,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// Route is the server's connection of one route. Source: nats-server v2.15.3, server/client.go, client and processPingTimer.
+// Route is the server's connection of one route. Source: nats-server v2.15.4, server/client.go, client and processPingTimer.
 type Route struct {
 	lock       *sync.RWMutex
 	id         *uint64

@@ -9,7 +9,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// Stream is the in-memory state of a local replica. Source: nats-server v2.15.3, server/stream.go, stream and lookupStream.
+// Stream is the in-memory state of a local replica. Source: nats-server v2.15.4, server/stream.go, stream and lookupStream.
 type Stream struct {
 	lock  *sync.RWMutex // guards the values that the other fields point to
 	store *server.StreamStore
