@@ -22,7 +22,7 @@ P ?= 3
 LONGEST := ./cmd/dms ./mapping ./deploy/backup ./mapping/coordinator ./deploy/node ./deploy/engine ./tenancy/accounts
 
 # RELEASE is the last released commit, from which CI tests the upgrade.
-RELEASE := 9efd869845346db752267d7246033bd17ed447ea
+RELEASE := a3413859f1855e3837b15a9e2642ce3071b97dab
 # TAGS are the build tags of all test tiers; see deploy/docs/development/testing.md.
 TAGS := compat,recorded,durability,soak,chaos,perf
 # An older Go downloads the toolchain that go.mod names, also where a distribution has turned that off.

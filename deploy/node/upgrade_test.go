@@ -13,8 +13,8 @@ import (
 
 func TestOnlyThePreviousReleaseIsAccepted(t *testing.T) {
 	for version, accepted := range map[string]bool{
-		"(devel)": false, "v0.0.0-20260101000000-ca962f006579": false, "0.2.0": false, "0.6.0": false,
-		"0.7.0": true, "0.10.0": true, deploy.Build().Version: true,
+		"(devel)": false, "v0.0.0-20260101000000-ca962f006579": false, "0.2.0": false, "0.7.0": false,
+		"0.8.0": true, "0.10.0": true, deploy.Build().Version: true,
 	} {
 		if err := upgrade.CheckPeer("n2", version); errors.Is(err, upgrade.ErrOlderNode) == accepted {
 			t.Errorf("version %q: got %v, want accepted = %t", version, err, accepted)

@@ -58,7 +58,7 @@ func (m *Migration) isComplete(ctx context.Context) (bool, error) {
 }
 
 // previousRelease is the oldest release that may run in one cluster with this one.
-const previousRelease = "0.7.0"
+const previousRelease = "0.8.0"
 
 // absentFor is how long a member must be disconnected before it counts as stopped. A running one connects within seconds.
 const absentFor = 30 * time.Second

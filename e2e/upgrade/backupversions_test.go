@@ -30,5 +30,5 @@ func TestBackupsNeedTheProgramOfTheNodesVersion(t *testing.T) {
 	run(old, useSameVersion, "restore", "--from", saved)
 	run(present, "", "restore", "--from", saved)
 	run(present, "", "backup", "--unencrypted", "--to", unencrypted)
-	run(old, "has format 7", "restore", "--from", unencrypted)
+	run(old, useSameVersion, "restore", "--from", unencrypted)
 }

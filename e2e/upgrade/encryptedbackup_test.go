@@ -14,10 +14,10 @@ import (
 
 const useSameVersion = "use the dms program of the nodes' version"
 
-// The location of the last release's follower is continued and encrypted, and that release then leaves it alone.
-func TestAFollowerEncryptsTheLocationOfTheLastRelease(t *testing.T) {
+// The location of a 0.7.0 follower is continued and encrypted, and that release then leaves it alone.
+func TestAFollowerEncryptsTheLocationOfPlainBackups(t *testing.T) {
 	t.Parallel()
-	old, folder, location := released[lastRelease], t.TempDir(), t.TempDir()
+	old, folder, location := released[plainRelease], t.TempDir(), t.TempDir()
 	p, keys := startDev(t, old, folder), filepath.Join(folder, "keys")
 	c := firstCustomer(t, p)
 	orders := "/queues/" + c.create("/queues", `{"name":"orders","queue_mode":"FIFO"}`)
@@ -44,12 +44,12 @@ func TestAFollowerEncryptsTheLocationOfTheLastRelease(t *testing.T) {
 	must(t, p.Stop(t.Context()))
 	p = startDev(t, present, folder)
 	if out, err := exec.CommandContext(t.Context(), old, follow()...).CombinedOutput(); err == nil || !strings.Contains(string(out), useSameVersion) {
-		t.Errorf("the follower of the last release at an upgraded node: %v: %s", err, out)
+		t.Errorf("the follower of 0.7.0 at an upgraded node: %v: %s", err, out)
 	}
 	followUntil(present, "are encrypted")
 	for _, args := range [][]string{follow(), {"restore", "--verify", "--from", location}} {
 		if out, err := exec.CommandContext(t.Context(), old, args...).CombinedOutput(); err == nil || !strings.Contains(string(out), "has format 7") {
-			t.Errorf("dms %s of the last release: %v: %s", args[0], err, out)
+			t.Errorf("dms %s of 0.7.0: %v: %s", args[0], err, out)
 		}
 	}
 

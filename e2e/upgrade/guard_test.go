@@ -17,7 +17,7 @@ import (
 	"dms/e2e/cluster"
 )
 
-const olderNodeAdvice = "this version runs only beside 0.7.0 or later; upgrade all nodes to 0.7.0 first, or stop all nodes"
+const olderNodeAdvice = "this version runs only beside 0.8.0 or later; upgrade all nodes to 0.8.0 first, or stop all nodes"
 
 func TestANewNodeStopsBesideOlderNodes(t *testing.T) {
 	t.Parallel()
@@ -43,7 +43,7 @@ func TestANewNodeStopsBesideOlderNodes(t *testing.T) {
 			user.expect(false, group+"/messages"+usual, "before", "beside")
 			must(t, c.Replace(t.Context(), 0, before)) // it would refuse a raised format
 
-			if name == movingRelease { // the older node need not be one of the quorum
+			if name == plainRelease { // the older node need not be one of the quorum
 				must(t, c.Replace(t.Context(), 1, released[lastRelease]))
 				reject()
 				must(t, c.Replace(t.Context(), 0, before))

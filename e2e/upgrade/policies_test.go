@@ -22,7 +22,7 @@ func TestStoredPoliciesAreListedAndThenEnforced(t *testing.T) {
 		deny    = `{"Sid":"Guard","Effect":"Deny","Principal":"*","Action":["sqs:SendMessage","sns:Publish"]}`
 		unknown = `{"Sid":"Network","Effect":"Deny","Principal":"*","Action":"*","Condition":{"StringNotEquals":{"aws:sourceVpc":"a"}}}`
 	)
-	old := released[lastRelease]
+	old := released[plainRelease]
 	c := startCluster(t, old, nil)
 	user, url, project := customerAt(t, c, 0), "http://"+c.Nodes[0].Address, c.Projects[0]
 	partner := sqsqueue.Account(c.Projects[1].ID)
@@ -92,5 +92,5 @@ func TestStoredPoliciesAreListedAndThenEnforced(t *testing.T) {
 	user = customerAt(t, c, 0)
 	define("queues", "sqs_attributes", "shared", grant+","+deny)
 	restartWith(t, c, present, stopAll)
-	expectDormant("after the last release has replaced it", true)
+	expectDormant("after 0.7.0 has replaced it", true)
 }

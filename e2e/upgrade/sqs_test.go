@@ -67,7 +67,7 @@ func (u sqsUser) receive(queue *string, want string) (handle *string) {
 
 func TestSQSAndHibernatingQueuesOfAReleaseKeepWorking(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{sqsRelease, routingRelease, deliveryRelease, movingRelease, lastRelease} {
+	for _, name := range []string{sqsRelease, routingRelease, deliveryRelease, movingRelease, plainRelease, lastRelease} {
 		t.Run(name, func(t *testing.T) { upgradeSQSQueues(t, released[name]) })
 	}
 }

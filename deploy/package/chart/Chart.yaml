@@ -2,5 +2,5 @@ apiVersion: v2
 name: dms
 description: Replicated, multi-tenant message queue with REST, Amazon SQS and SNS APIs
 type: application
-version: 0.8.0
-appVersion: 0.8.0
+version: 0.9.0
+appVersion: 0.9.0

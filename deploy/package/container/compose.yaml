@@ -9,7 +9,7 @@
 # The API is on ports 8081 to 8083. Data survives "docker compose down"; add --volumes to delete it.
 name: dms
 x-node: &node
-  image: ${DMS:?set DMS to the image name, such as dms:0.8.0}
+  image: ${DMS:?set DMS to the image name, such as dms:0.9.0}
   configs: [{source: dms, target: /etc/dms/dms.yaml}]
   depends_on: {keys: {condition: service_completed_successfully}}
   read_only: true
@@ -19,7 +19,7 @@ x-node: &node
   stop_grace_period: 90s
 services:
   keys:
-    image: ${DMS:?set DMS to the image name, such as dms:0.8.0}
+    image: ${DMS:?set DMS to the image name, such as dms:0.9.0}
     command: [keys, init, --dir, /keys, --secret, /keys/firstkey, --unless-there]
     volumes: [keys:/keys]
     healthcheck: {disable: true}
