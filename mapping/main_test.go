@@ -38,11 +38,13 @@ type testNode struct {
 	hibernates, nearLimit, memoryPressure bool
 	frozen                                *atomic.Bool
 	hasSpace, full                        func() bool
+	connectedPeers                        int
 	pubSubErr                             error
 }
 
 func nodeOf(b *Broker) *testNode { return b.Host.Capacity.(*testNode) }
 
+func (n *testNode) ConnectedPeers() int   { return n.connectedPeers }
 func (n *testNode) Hibernates() bool      { return n.hibernates }
 func (n *testNode) NearStreamLimit() bool { return n.nearLimit }
 func (n *testNode) MemoryPressure() bool  { return n.memoryPressure }

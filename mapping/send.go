@@ -25,10 +25,11 @@ func (b *Broker) Send(ctx context.Context, ref domain.QueueRef, req domain.Send)
 			}
 			defer done()
 		}
-		delay, err := s.store.SendDelay(ctx, q, req)
+		delay, done, err := s.store.SendDelay(ctx, q, req)
 		if err != nil {
 			return nil, err
 		}
+		defer done()
 		sent, err := s.send(ctx, q, req, delay)
 		if req.Rejection == nil && store.Has(err, errcode.BadMessageTag) {
 			if err := s.checkNoneConsumed(ctx, q); err != nil {

@@ -78,6 +78,7 @@ func (s *session) admitSeries(ctx context.Context, q *store.Queue, req domain.Se
 		return err
 	}
 	begun := stored > 0
+	provenOwn := stored > 1 // only the keys of later parts include the request's digest
 	if begun && req.Messages[0].Delay > 0 {
 		stored-- // delayed messages are not stored atomically, so the last part may be incomplete
 	}
@@ -95,7 +96,7 @@ func (s *session) admitSeries(ctx context.Context, q *store.Queue, req domain.Se
 			return err
 		}
 	}
-	if stored == 1 {
+	if !provenOwn {
 		stored = 0 // resend the first part, to detect whether another request stored it under the same key
 	}
 	series := req.Series

@@ -128,7 +128,11 @@ func (b *Broker) ChangeSQS(ctx context.Context, ref domain.QueueRef, f func(map[
 				err = s.checkHopRedrive(ctx, q.Name, old, change.Attributes)
 			}
 			if err == nil {
+				wasDelayed := q.Settings(r).SendDelay() > 0
 				r.Attributes.ChangeSQS(change)
+				if isDelayed := q.Settings(r).SendDelay() > 0; isDelayed != wasDelayed {
+					r.Attributes.DelaySwitches++
+				}
 				revised = reviseSubscriptions(r)
 			}
 			return err

@@ -21,8 +21,8 @@ func crashes() []overlay.Change {
 		return overlay.Before(file, place, "if planted."+point+" { planted.Crash() }")
 	}
 	return []overlay.Change{
-		at(`Unlucky("send-before")`, "mapping/store/store.go", "	for _, o := range out {\n		if o.Stored || o.Err != nil {\n"),
-		at(`Unlucky("send-between")`, "mapping/store/store.go", "	}\n	var waits panics.Group\n"),
+		at(`Unlucky("send-before")`, "mapping/store/storeeach.go", "	for _, o := range out {\n		o.Last = s.put(o)\n"),
+		at(`Unlucky("send-between")`, "mapping/store/storeeach.go", "		o.Last = s.put(o)\n"),
 		at(`Unlucky("send-between")`, "tenancy/storage/jsclient/client.go", "			if !yield(m) {\n"),
 		at(`Unlucky("send-after")`, "mapping/send.go", "	sent := make([]domain.Sent, len(out))\n	for i, o := range out {\n"),
 		at(`Unlucky("receive")`, "mapping/consume.go", "	back := coordinator.Batch{"),

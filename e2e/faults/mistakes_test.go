@@ -10,7 +10,7 @@ import (
 func mistakes() []overlay.Change {
 	return []overlay.Change{
 		// A send is answered before it is stored.
-		overlay.Before("mapping/store/store.go", "	var err error\n	switch {\n	case o.needsSequence:\n",
+		overlay.Before("mapping/store/storeeach.go", "	err := o.call.Committed(ctx, &ack)\n",
 			`if planted.Now("answer-early") { o.Stored = true; return }`),
 		overlay.Before("mapping/store/atomicbatch.go", "	return t.call.Committed(ctx, ",
 			`if planted.Now("answer-early") { return nil }`),

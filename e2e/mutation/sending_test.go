@@ -9,7 +9,7 @@ func sendingFaults() []fault {
 		flags: untilFailure,
 	}, {
 		name:  "a cancelled send is reported as failed",
-		patch: swap("mapping/store/store.go", "errors.Is(err, context.Cause(ctx))", "false"),
+		patch: swap("mapping/store/storeeach.go", "errors.Is(err, context.Cause(ctx))", "false"),
 		test:  "TestUnconfirmedSendIsNotReportedAsFailed",
 		want:  "they have failed with",
 	}, {

@@ -150,6 +150,9 @@ func (n *Node) listen(conn *nats.Conn) (err error) {
 	if err := n.peers.OnUsage(n.base, n.receiveUsage, n.reclaimSpace); err != nil {
 		return err
 	}
+	if err := n.peers.OnDelaySwitch(n.base, n.finishSendsBefore); err != nil {
+		return err
+	}
 	n.loadSub, err = n.peers.OnLoad(n.recordLoad)
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strconv"
 
+	"dms/mapping/coordinator/peer"
 	"dms/mapping/delay"
 	"dms/mapping/domain"
 	"dms/mapping/schema"
@@ -63,4 +64,31 @@ func (s *Manager) notifyMover(ctx context.Context, id domain.QueueID, n delay.No
 		_, err = Call(ctx, s, q, MethodDelay, n)
 	}
 	return err
+}
+
+// AwaitSendsBefore waits until this node and its connected peers have finished the keyed sends that they began before a switch of the
+// queue's delay, but at most peer.SwitchTimeout.
+func (n *Node) AwaitSendsBefore(ctx context.Context, queue domain.QueueRef, count uint64, connectedPeers int) {
+	ctx, cancel := context.WithTimeout(ctx, peer.SwitchTimeout)
+	defer cancel()
+	if n.peers != nil {
+		n.peers.AwaitSendsBefore(ctx, peer.DelaySwitch{Project: queue.Project, Queue: queue.Queue, Count: count}, 1+connectedPeers)
+	} else if s := n.managerOfProject(queue.Project); s != nil {
+		s.Store.FinishSendsBefore(ctx, queue.Queue, count)
+	}
+}
+
+// finishSendsBefore serves AwaitSendsBefore. A node that opens the project later reads a record that has the switch.
+func (n *Node) finishSendsBefore(w peer.DelaySwitch, respond func()) {
+	s := n.managerOfProject(w.Project)
+	if s == nil {
+		respond()
+		return
+	}
+	s.Store.Spawn(func() {
+		defer respond()
+		ctx, cancel := context.WithTimeout(s.Store.Base, peer.SwitchTimeout)
+		defer cancel()
+		s.Store.FinishSendsBefore(ctx, w.Queue, w.Count)
+	})
 }

@@ -38,6 +38,8 @@ type Attributes struct {
 	MaxBytes    *int64            `json:"max_bytes,omitempty"`
 	SQS         map[string]string `json:"sqs,omitempty"`
 	Owner       *Owner            `json:"owner,omitempty"`
+	// DelaySwitches counts the changes that have turned a standard queue's delay on or off.
+	DelaySwitches uint64 `json:"delay_switches,omitempty"`
 
 	stored.UnknownFields
 }

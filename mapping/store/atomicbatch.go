@@ -2,7 +2,9 @@ package store
 
 import (
 	"context"
+	"errors"
 
+	"dms/mapping/domain"
 	"dms/mapping/schema"
 	"dms/tenancy/storage/jsclient"
 
@@ -28,14 +30,13 @@ func (t *atomicBatch) store(ctx context.Context) {
 	if t.out[0].Stored || t.out[0].Err != nil {
 		return
 	}
-	var last jsclient.Ack
-	err := t.publish(ctx, &last)
+	last, err := t.submit(ctx)
 	switch {
-	case err == nil:
+	case err == nil && !last.Duplicate:
 		for _, o := range t.out {
 			o.Stored, o.storedBy = true, last.Sequence
 		}
-	case jsclient.Code(err) == jsclient.CodeBatchDuplicate:
+	case err == nil, jsclient.Code(err) == jsclient.CodeBatchDuplicate:
 		// JetStream confirms each stored message as a duplicate, and stores, in order, any that was not in the earlier batch.
 		t.oneByOne = true
 		t.storeOneByOne(ctx)
@@ -62,6 +63,26 @@ func (t *atomicBatch) storeOneByOne(ctx context.Context) {
 		}
 	}
 	t.s.StoreEach(ctx, t.out)
+}
+
+// submit publishes the batch and waits for the acknowledgement. A batch of more than domain.MaxBatch messages is published again only if
+// the leader does not know its last deduplication ID, because a repeat would overload a leader that is merely slow.
+func (t *atomicBatch) submit(ctx context.Context) (ack jsclient.Ack, err error) {
+	if t.call != nil && len(t.out) > domain.MaxBatch {
+		last := t.out[len(t.out)-1]
+		at, err := t.s.lookupDeduplicationID(ctx, last.Message.Subject, last.deduplicationID())
+		switch {
+		case errors.Is(err, nats.ErrNoResponders):
+			return ack, err
+		case err != nil: // the batch is still being stored, or its state is unknown; wait for the response to an earlier attempt
+			err = t.call.Committed(ctx, &ack)
+			return ack, err
+		case at > 0:
+			return jsclient.Ack{Sequence: at, Duplicate: true}, nil
+		}
+	}
+	err = t.publish(ctx, &ack)
+	return ack, err
 }
 
 // publish publishes the batch, and waits for the response to any attempt. That describes the last message; into may be nil.

@@ -72,7 +72,7 @@ type Capacity interface {
 	MemoryPressure() bool
 }
 
-// Coordinators is the part of this node's queue coordinators that the quota needs.
+// Coordinators is the part of this node's queue coordinators that the quota and sends need.
 type Coordinators interface {
 	// Name identifies this run of the node's process.
 	Name() string
@@ -80,6 +80,8 @@ type Coordinators interface {
 	ReclaimOnAll(ctx context.Context, id tenancy.ProjectID, nodes, connectedPeers int) bool
 	// AnnounceUsage passes a project's measured storage usage to RaiseEstimate on the other nodes.
 	AnnounceUsage(tenancy.ProjectID, int64)
+	// AwaitSendsBefore waits a limited time for FinishSendsBefore on this node and on its connected peers.
+	AwaitSendsBefore(ctx context.Context, queue domain.QueueRef, count uint64, connectedPeers int)
 	// AwaitRoom returns the result of evict, which it retries while the coordinators delete the project's consumed messages.
 	AwaitRoom(ctx context.Context, id tenancy.ProjectID, evict func() error) error
 }

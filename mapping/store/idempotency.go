@@ -54,6 +54,15 @@ func newIdempotent(q *Queue, m domain.Message, keyedID domain.MessageID, request
 	return o
 }
 
+// hasDerivedID reports whether every attempt of a keyed request gives the message the same ID. A message with a long delay gets a random
+// one. The delay of a message with a due time was longer in an earlier attempt, by at most the deduplication window.
+func hasDerivedID(m domain.Message) bool {
+	if m.At.IsZero() {
+		return m.Delay <= schema.ShortDelay
+	}
+	return m.Delay <= schema.ShortDelay/2
+}
+
 // storeOnce stores a keyed request, whose parts are now and later. A repeat stores nothing, and a different request gets KeyReused.
 func (s *Project) storeOnce(ctx context.Context, q *Queue, out, now, later []*Outgoing) error {
 	defer Cancel(out)
@@ -140,16 +149,6 @@ func (s *Project) lookupDeduplicationID(ctx context.Context, subject string, id 
 		return 0, nil
 	}
 	return ack.Sequence, err
-}
-
-// awaitIdempotent waits for the acknowledgement of a keyed message. It returns KeyReused if a different request has used the key.
-func (s *Project) awaitIdempotent(ctx context.Context, o *Outgoing) error {
-	var ack jsclient.Ack
-	if err := o.call.Committed(ctx, &ack); err != nil || !ack.Duplicate {
-		o.storedBy = ack.Sequence
-		return err
-	}
-	return s.compareStored(ctx, o, ack.Stream, ack.Sequence)
 }
 
 // ErrKeyPurged means that an Idempotency-Key is repeated, but the earlier request's messages are purged and cannot be compared.

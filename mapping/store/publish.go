@@ -56,6 +56,9 @@ func NewBatch(q *Queue, req domain.Send, fingerprint string) Batch {
 			b.Messages[i] = newIdempotent(q, m, id, fingerprint)
 		}
 		b.Messages[i].strict = req.Strict
+		if fingerprint != "" && hasDerivedID(m) {
+			b.Messages[i].claim = b.Messages[0]
+		}
 	}
 	return b
 }
@@ -112,11 +115,9 @@ func (s *Project) Publish(ctx context.Context, q *Queue, b Batch) error {
 
 // storeInOrder implements SkipRejected. It returns an error only if the queue does not exist.
 func (s *Project) storeInOrder(ctx context.Context, q *Queue, out []*Outgoing) error {
-	if len(out) > 1 {
-		s.tryAtomic(ctx, out)
-	}
+	s.storeOrderedAtOnce(ctx, q, out)
 	for i, o := range out {
-		if !o.Stored {
+		if !o.isResolved() {
 			o.Err = s.storeSequenced(ctx, q, o)
 		}
 		switch {
@@ -136,18 +137,40 @@ func (s *Project) storeInOrder(ctx context.Context, q *Queue, out []*Outgoing) e
 
 // storePrefix implements StopAtError, so that no message overtakes an earlier one that the caller will retry.
 func (s *Project) storePrefix(ctx context.Context, q *Queue, out []*Outgoing) error {
-	if len(out) > 1 {
-		s.tryAtomic(ctx, out)
-	}
+	s.storeOrderedAtOnce(ctx, q, out)
 	for _, o := range out {
 		if o.Stored {
 			continue
+		}
+		if o.Err != nil {
+			return o.Err
 		}
 		if err := s.storeSequenced(ctx, q, o); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// storeOrderedAtOnce stores as many ordered messages as it can without a round trip for each. If the atomic batch fails, a large request
+// is probably a retry: the stored messages are looked up concurrently, and the others form a second atomic batch.
+func (s *Project) storeOrderedAtOnce(ctx context.Context, q *Queue, out []*Outgoing) {
+	if len(out) < 2 {
+		return
+	}
+	s.tryAtomic(ctx, out)
+	first, rest := out[0], out[1:]
+	if first.Stored || len(out) <= domain.MaxBatch {
+		return
+	}
+	first.Err = s.storeSequenced(ctx, q, first) // which waits for a leader, and for a batch that is only slow
+	if first.Err != nil {
+		return
+	}
+	s.findStored(ctx, rest)
+	if missing := slices.DeleteFunc(slices.Clone(rest), (*Outgoing).isResolved); len(missing) > 1 {
+		s.tryAtomic(ctx, missing)
+	}
 }
 
 // tryAtomic makes one attempt to store the messages as an atomic batch, which fails if any is a duplicate. If the

@@ -39,6 +39,7 @@ type Queue struct {
 	record     *schema.Record // the queue's cached metadata record; nil if not cached
 	recordCost int            // estimated heap size of the cached metadata record, in bytes
 	policy     cachedPolicy
+	switches   delaySwitches
 	// version counts the record's invalidations. A read is cached only if there was none meanwhile, so it is never outdated.
 	version uint64
 	// settingsVersion is the version at which the read of the cached settings began. It keeps an older read from overwriting them.
@@ -144,6 +145,7 @@ func (q *Queue) applySettings(r *schema.Record, version uint64) {
 	q.deadQueue.Store(domain.QueueID(now.SQS[domain.SQSDeadQueue]))
 	q.maxBytes.Store(now.MaxBytes)
 	q.sendDelay.Store(int64(now.SendDelay()))
+	q.switches.count = r.Attributes.DelaySwitches
 	if source := policy.SourceOf(q.Ref.Project, "", q.Name, now.SQS); source != q.policy.source {
 		q.policy = cachedPolicy{source: source}
 	}

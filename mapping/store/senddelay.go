@@ -3,15 +3,17 @@ package store
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"dms/mapping/domain"
 	"dms/mapping/schema"
+	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
 )
 
 // A queue's delay decides which stream stores a message, and each stream deduplicates on its own. A retry with an Idempotency-Key
-// must therefore be delayed if and only if its first attempt was, even if the queue's delay has changed or that node ignored it.
+// must therefore be delayed if and only if its first attempt was, even if the queue's delay has changed. delayswitch.go covers simultaneous attempts.
 
 // retryDelay is the delay of the messages that a retry adds to a delayed attempt, if the queue no longer has one.
 const retryDelay = time.Second
@@ -28,20 +30,27 @@ func OtherDelay(delay time.Duration) time.Duration {
 }
 
 // SendDelay returns the delay for the messages of a request that name none. If the first message is one of them, publishing may
-// return ErrOtherStream, and the caller must then try OtherDelay.
-func (s *Project) SendDelay(ctx context.Context, q *Queue, req domain.Send) (time.Duration, error) {
+// return ErrOtherStream, and the caller must then try OtherDelay. Unless it fails, the caller must call done after publishing.
+func (s *Project) SendDelay(ctx context.Context, q *Queue, req domain.Send) (delay time.Duration, done func(), err error) {
 	first := slices.IndexFunc(req.Messages, TakesQueueDelay)
 	if q.Mode == domain.FIFO || first < 0 {
-		return 0, nil
+		return 0, func() {}, nil
 	}
 	if err := s.refreshSettings(ctx, q); err != nil {
-		return 0, err
+		return 0, nil, err
 	}
-	delay := time.Duration(q.sendDelay.Load())
-	if req.Key == "" || first == 0 {
-		return delay, nil
+	if req.Key == "" {
+		return time.Duration(q.sendDelay.Load()), func() {}, nil
 	}
-	return s.earlierDelay(ctx, q, req, delay)
+	delay, done = s.beginKeyedSend(ctx, q)
+	if first > 0 {
+		delay, err = s.earlierDelay(ctx, q, req, delay)
+	}
+	if err != nil {
+		done()
+		return 0, nil, err
+	}
+	return delay, done, nil
 }
 
 // earlierDelay returns delay, or OtherDelay if an earlier attempt of the request has used that.
@@ -61,13 +70,21 @@ func (s *Project) earlierDelay(ctx context.Context, q *Queue, req domain.Send, d
 		}
 		return 0, nil
 	}
+	var found atomic.Bool
+	lookups, ctx := panics.WithContext(ctx)
+	lookups.SetLimit(ParallelReads)
 	for i, m := range req.Messages {
-		if !TakesQueueDelay(m) {
+		if !TakesQueueDelay(m) || found.Load() {
 			continue
 		}
-		if at, err := s.findKeyed(ctx, q, req.Key, i, OtherDelay(delay)); err != nil || at > 0 {
-			return OtherDelay(delay), err
-		}
+		lookups.Go(func() error {
+			at, err := s.findKeyed(ctx, q, req.Key, i, OtherDelay(delay))
+			found.CompareAndSwap(false, at > 0)
+			return err
+		})
+	}
+	if err := lookups.Wait(); err != nil || found.Load() {
+		return OtherDelay(delay), err
 	}
 	return delay, nil
 }

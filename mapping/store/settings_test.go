@@ -51,7 +51,7 @@ func TestSendsUseTheLastKnownSettingsWhileRecordsAreUnreadable(t *testing.T) {
 	for range 40 {
 		q.Invalidate()
 		p, err := s.Policy(t.Context(), q)
-		delay, failed := s.SendDelay(t.Context(), q, req)
+		delay, _, failed := s.SendDelay(t.Context(), q, req)
 		if p == nil || err != nil || delay != 5*time.Second || failed != nil {
 			t.Fatalf("policy %v, %v; delay %s, %v", p, err, delay, failed)
 		}
@@ -65,7 +65,7 @@ func TestSendsUseTheLastKnownSettingsWhileRecordsAreUnreadable(t *testing.T) {
 	s.Records.reading.Release(held)
 	testkit.Eventually(t, func() (string, bool) {
 		p, err := s.Policy(t.Context(), q)
-		delay, _ := s.SendDelay(t.Context(), q, req)
+		delay, _, _ := s.SendDelay(t.Context(), q, req)
 		return "the new settings", p == nil && err == nil && delay == 7*time.Second
 	})
 }

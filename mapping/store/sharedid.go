@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -123,26 +122,6 @@ func (b *sharedBatch) adoptStored(ctx context.Context, seq uint64) error {
 		}
 	}
 	return nil
-}
-
-// submit publishes the batch and waits for the acknowledgement. A batch of more than domain.MaxBatch messages is published again only if
-// the leader does not know its deduplication ID, because a repeat would overload a leader that is merely slow.
-func (b *sharedBatch) submit(ctx context.Context) (ack jsclient.Ack, err error) {
-	if b.call != nil && len(b.out) > domain.MaxBatch {
-		last := b.out[len(b.out)-1].Message
-		at, err := b.s.lookupDeduplicationID(ctx, last.Subject, domain.MessageID(last.Header.Get(jetstream.MsgIDHeader)))
-		switch {
-		case errors.Is(err, nats.ErrNoResponders):
-			return ack, err
-		case err != nil: // the batch is still being stored, or its state is unknown; wait for the response to an earlier attempt
-			err = b.call.Committed(ctx, &ack)
-			return ack, err
-		case at > 0:
-			return jsclient.Ack{Sequence: at, Duplicate: true}, nil
-		}
-	}
-	err = b.publish(ctx, &ack)
-	return ack, err
 }
 
 // bulkID identifies a large atomic batch. Its message IDs derive from the batch's ID and their positions, so they need no header.

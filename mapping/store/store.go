@@ -13,7 +13,6 @@ import (
 
 	"dms/mapping/domain"
 	"dms/mapping/schema"
-	"dms/tenancy/base/panics"
 	"dms/tenancy/storage/jsclient"
 
 	"github.com/nats-io/nats.go"
@@ -27,6 +26,8 @@ type Outgoing struct {
 	Delayed         bool
 	fingerprint     string           // hash of the send request's content; empty if the request has no Idempotency-Key
 	keyedID         domain.MessageID // deduplication ID, derived from the Idempotency-Key and the index in the request
+	claim           *Outgoing        // the first message of a request with an Idempotency-Key; nil if the message's ID can only be read
+	ack             jsclient.Ack     // JetStream's response to a message with an Idempotency-Key that was published on its own
 	call            *jsclient.Call   // receives JetStream's response to the message; nil until the first publish
 	isProbe         bool             // the message only tests whether the queue exists; the stream leader is expected to reject it
 	likelyDuplicate bool             // the atomic batch that contained the message was not confirmed
@@ -116,74 +117,8 @@ func LastSequence(out []*Outgoing) (last uint64) {
 	return last
 }
 
-// StoreEach individually publishes the messages that are neither stored nor rejected, and records their results. The caller must eventually
-// call Cancel(out), to stop listening for late responses.
-func (s *Project) StoreEach(ctx context.Context, out []*Outgoing) {
-	for _, o := range out {
-		if o.Stored || o.Err != nil {
-			continue
-		}
-		if o.call == nil {
-			o.call = s.Account.Calls.Expect()
-			o.call.Immediate = o.isProbe || o.likelyDuplicate
-		}
-		o.Last = o.call.Put(o.Message)
-	}
-	var waits panics.Group
-	waits.SetLimit(ParallelReads)
-	for _, o := range out {
-		switch {
-		case o.Stored || o.Err != nil || o.Last != nil:
-		case o.fingerprint != "" && len(out) > domain.MaxBatch: // a retry reads each stored message
-			waits.Go(func() error { s.awaitStored(ctx, o); return nil })
-		default:
-			s.awaitStored(ctx, o)
-		}
-	}
-	_ = waits.Wait() // the messages have the errors
-}
-
-// ParallelReads limits the concurrent lookups of one send. In series, those of a bulk send could exceed the time limit of every retry.
-const ParallelReads = 32
-
-func (s *Project) awaitStored(ctx context.Context, o *Outgoing) {
-	var ack jsclient.Ack
-	var err error
-	switch {
-	case o.needsSequence:
-		err = o.call.Committed(ctx, &ack)
-		o.Sequence = ack.Sequence
-	case o.fingerprint == "":
-		err = o.call.Committed(ctx, &ack)
-		o.storedBy = ack.Sequence
-	default:
-		err = s.awaitIdempotent(ctx, o)
-	}
-	if !o.isProbe && isOutdated(err, o) {
-		err = jsclient.MarkTransient(err)
-	}
-	switch {
-	case err == nil, o.isProbe && jsclient.Code(err) == jsclient.CodeOtherStream:
-		o.Stored = true
-	case mayBeStored(ctx, err):
-		o.Last = err
-	default:
-		o.Err = ToError(err)
-	}
-}
-
-// mayBeStored reports whether the result is unknown despite err, as during shutdown. Only a rejection by JetStream is definite.
-func mayBeStored(ctx context.Context, err error) bool {
-	return jsclient.IsTransient(err) || errors.Is(err, nats.ErrConnectionClosed) || ctx.Err() != nil && errors.Is(err, context.Cause(ctx))
-}
-
-func Cancel(out []*Outgoing) {
-	for _, o := range out {
-		if o.call != nil {
-			o.call.Cancel()
-			o.call = nil
-		}
-	}
+func (o *Outgoing) deduplicationID() domain.MessageID {
+	return domain.MessageID(o.Message.Header.Get(jetstream.MsgIDHeader))
 }
 
 func NewOutgoing(q *Queue, m domain.Message, id domain.MessageID) *Outgoing {

@@ -2,7 +2,9 @@ package peer
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
+	"iter"
 	"strconv"
 
 	"dms/mapping/domain"
@@ -68,4 +70,24 @@ func (c *Client) OnLoad(f func(Load)) (*nats.Subscription, error) {
 			f(l)
 		}
 	})
+}
+
+// askAll sends a request to all nodes, including this one. It yields their responses until each node has responded or ctx ends.
+func (c *Client) askAll(ctx context.Context, subject string, request []byte, nodes int) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		responses, err := c.calls.Conn.SubscribeSync(subject + "." + rand.Text())
+		if err != nil {
+			return
+		}
+		defer responses.Unsubscribe() //nolint:errcheck // fails only on a closed connection
+		if c.calls.Conn.PublishRequest(subject, responses.Subject, request) != nil {
+			return
+		}
+		for range nodes {
+			m, err := responses.NextMsgWithContext(ctx)
+			if err != nil || !yield(m.Data) {
+				return
+			}
+		}
+	}
 }

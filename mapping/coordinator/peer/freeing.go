@@ -2,7 +2,6 @@ package peer
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"strconv"
 	"strings"
@@ -106,26 +105,16 @@ func (c *Client) AnnounceUsage(id tenancy.ProjectID, bytes int64) {
 
 // Reclaim makes all nodes delete a project's consumed messages at once. It returns false only if this node and its connected peers have none.
 func (c *Client) Reclaim(ctx context.Context, id tenancy.ProjectID, nodes, connectedPeers int) bool {
-	responses, err := c.calls.Conn.SubscribeSync(reclaimSubject + "." + rand.Text())
-	if err != nil {
-		return true
-	}
-	defer responses.Unsubscribe() //nolint:errcheck // fails only on a closed connection
-	if c.calls.Conn.PublishRequest(reclaimSubject, responses.Subject, []byte(id)) != nil {
-		return true
-	}
 	ctx, cancel := context.WithTimeout(ctx, reclaimTimeout)
 	defer cancel()
-	for responded := range nodes {
-		m, err := responses.NextMsgWithContext(ctx)
-		if err != nil {
-			return responded < 1+connectedPeers
-		}
-		if string(m.Data) != "false" {
+	responded := 0
+	for freeing := range c.askAll(ctx, reclaimSubject, []byte(id), nodes) {
+		if string(freeing) != "false" {
 			return true
 		}
+		responded++
 	}
-	return false
+	return responded < min(nodes, 1+connectedPeers)
 }
 
 // OnUsage calls measured for each AnnounceUsage, and reclaim for each Reclaim, until ctx ends. Both include this node's own.

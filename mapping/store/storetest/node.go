@@ -55,4 +55,5 @@ func (Node) MemoryPressure() bool                                 { return false
 func (Node) Name() string                                                             { return "test" }
 func (Node) AnnounceUsage(tenancy.ProjectID, int64)                                   {}
 func (Node) ReclaimOnAll(context.Context, tenancy.ProjectID, int, int) bool           { return false }
+func (Node) AwaitSendsBefore(context.Context, domain.QueueRef, uint64, int)           {}
 func (Node) AwaitRoom(_ context.Context, _ tenancy.ProjectID, try func() error) error { return try() }

@@ -205,6 +205,9 @@ func (c *Call) NextReply(ctx context.Context) (*nats.Msg, error) {
 	}
 }
 
+// HasReply reports whether NextReply would return a reply without waiting.
+func (c *Call) HasReply() bool { return len(c.reply) > 0 }
+
 // Wait is NextReply followed by Cancel.
 func (c *Call) Wait(ctx context.Context) (*nats.Msg, error) {
 	defer c.Cancel()
