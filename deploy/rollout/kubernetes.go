@@ -117,10 +117,10 @@ func (c *Client) call(ctx context.Context, method, path string, body, out any) e
 type object = map[string]any
 
 type metadata struct {
-	Name, ResourceVersion string
-	Generation            int64
-	Labels, Annotations   map[string]string
-	DeletionTimestamp     *time.Time
+	Name, UID, ResourceVersion string
+	Generation                 int64
+	Labels                     map[string]string
+	DeletionTimestamp          *time.Time
 }
 
 type statefulSet struct {

@@ -2,64 +2,76 @@
 //
 // With podManagementPolicy Parallel, the StatefulSet controller deletes the outdated pod with the highest ordinal even if a lower
 // one is down, and it consults no disruption budget. OrderedReady would neither start a quorum nor replace a broken pod, and a
-// partition recreates pods below it at the old revision. So a hook before each upgrade sets the update strategy to OnDelete, and a
-// hook after it replaces the pods and restores RollingUpdate, which "kubectl rollout" needs. The chart leaves the strategy unset,
-// so that Helm does not own the field.
+// partition recreates pods below it at the old revision. So the chart declares the update strategy OnDelete, under which
+// Kubernetes replaces no pod, and a Deployment runs Control, which does.
+//
+// Control keeps no state and never writes the StatefulSet. If it does not run, no pod is replaced. It removes a ready pod only by
+// eviction, so the API server checks the disruption budget even if Control runs late or twice.
 package rollout
 
 import (
 	"context"
-	"crypto/rand"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
-	"strings"
 	"time"
 
 	"dms/tenancy/base/tick"
 )
 
-const (
-	// upgradeAnnotation has a random value for each upgrade, so that the job of an earlier one cannot end the pause of a later one.
-	upgradeAnnotation = "dms/upgrade"
-	revisionLabel     = "controller-revision-hash"
-	pollEvery         = time.Second
-)
+const pollEvery = 2 * time.Second
 
-var errSuperseded = errors.New("a later upgrade has taken over")
+// Control replaces outdated pods, one at a time, until ctx ends.
+func Control(ctx context.Context, c *Client, name string, log *slog.Logger) {
+	_ = poll(ctx, log, func() (progress string, done bool, err error) { // fails only when ctx ends
+		s, err := observe(ctx, c, name)
+		if err != nil {
+			return "", false, err
+		}
+		if s.replace == nil {
+			return s.String(), false, nil
+		}
+		return "replacing pod " + s.replace.Metadata.Name, false, remove(ctx, c, *s.replace)
+	})
+}
 
-// Pause stops the StatefulSet controller from replacing pods. It does nothing if the StatefulSet does not exist.
-func Pause(ctx context.Context, c *Client, name string) error {
-	err := c.call(ctx, http.MethodPatch, c.statefulSetPath(name), object{
-		"metadata": object{"annotations": object{upgradeAnnotation: rand.Text()}},
-		"spec":     object{"updateStrategy": object{"type": "OnDelete", "rollingUpdate": nil}},
-	}, nil)
+// Wait returns when all pods are up to date and available. It changes nothing.
+func Wait(ctx context.Context, c *Client, name string, log *slog.Logger) error {
+	return poll(ctx, log, func() (progress string, done bool, err error) {
+		s, err := observe(ctx, c, name)
+		if err != nil {
+			return "", false, err
+		}
+		return s.String(), s.complete(), nil
+	})
+}
+
+// Adopt sets the update strategy OnDelete on a StatefulSet that has another. Server-side apply cannot do so, because it leaves
+// the defaulted field rollingUpdate in place.
+func Adopt(ctx context.Context, c *Client, name string) error {
+	patch := object{"spec": object{"updateStrategy": object{"type": "OnDelete", "rollingUpdate": nil}}}
+	err := c.call(ctx, http.MethodPatch, c.statefulSetPath(name), patch, nil)
 	if hasStatus(err, http.StatusNotFound) {
-		return nil
+		return nil // Helm creates it
 	}
 	return err
 }
 
-// Run replaces the outdated pods of a paused StatefulSet, waits until all pods are available, and ends the pause. It retries
-// until ctx ends, unless the API server rejects its credentials.
-func Run(ctx context.Context, c *Client, name string, log *slog.Logger) error {
-	r := rollout{client: c, name: name}
-	for last := ""; ; {
-		progress, done, err := r.step(ctx)
-		switch {
-		case errors.Is(err, errSuperseded):
-			log.InfoContext(ctx, err.Error())
-			return nil
-		case hasStatus(err, http.StatusUnauthorized), hasStatus(err, http.StatusForbidden), hasStatus(err, http.StatusNotFound):
-			return err
-		case err != nil:
-			progress, done = "request failed; retrying: "+err.Error(), false
+// poll repeats step until it is done or ctx ends, and logs each change of its progress.
+func poll(ctx context.Context, log *slog.Logger, step func() (progress string, done bool, err error)) error {
+	logged := ""
+	for {
+		progress, done, err := step()
+		level := slog.LevelInfo
+		if err != nil {
+			level = slog.LevelWarn
+			progress = "request failed; retrying: " + err.Error()
 		}
-		if progress != last {
-			log.InfoContext(ctx, progress)
+		if progress != logged {
+			log.Log(ctx, level, progress)
+			logged = progress
 		}
-		if last = progress; done {
+		if done {
 			return nil
 		}
 		if !tick.Sleep(ctx, pollEvery) {
@@ -68,109 +80,36 @@ func Run(ctx context.Context, c *Client, name string, log *slog.Logger) error {
 	}
 }
 
-type rollout struct {
-	client   *Client
-	name     string
-	upgrade  *string // upgradeAnnotation at the first step
-	replaced bool    // a pod has been deleted
-}
-
-// step deletes at most one pod, or ends the pause. Both writes fail if their object has changed since it was read.
-func (r *rollout) step(ctx context.Context) (progress string, done bool, err error) {
-	c := r.client
+// observe reads the StatefulSet and its pods.
+func observe(ctx context.Context, c *Client, name string) (state, error) {
 	var set statefulSet
-	if err := c.call(ctx, http.MethodGet, c.statefulSetPath(r.name), nil, &set); err != nil {
-		return "", false, err
+	if err := c.call(ctx, http.MethodGet, c.statefulSetPath(name), nil, &set); err != nil {
+		return state{}, err
 	}
-	upgrade := set.Metadata.Annotations[upgradeAnnotation]
-	if r.upgrade == nil {
-		r.upgrade = &upgrade
-	}
-	switch {
-	case upgrade != *r.upgrade:
-		return "", false, errSuperseded
-	case set.Status.ObservedGeneration < set.Metadata.Generation:
-		return "waiting for the StatefulSet controller", false, nil
-	}
-	pods, err := r.readPods(ctx, set)
-	if err != nil {
-		return "", false, err
-	}
-	s := survey(set, pods, time.Now())
-	switch {
-	case s.replace != nil:
-		m := s.replace.Metadata
-		err := c.call(ctx, http.MethodDelete, c.podPath(m.Name), object{"preconditions": object{"resourceVersion": m.ResourceVersion}}, nil)
-		if hasStatus(err, http.StatusNotFound) {
-			err = nil
-		}
-		r.replaced = true
-		return "replacing pod " + m.Name, false, err
-	case s.outdated > 0, r.replaced && len(s.unavailable) > 0:
-		return "waiting for pod " + strings.Join(s.unavailable, ", ") + " to become available", false, nil
-	}
-	return "all pods are up to date", true, c.call(ctx, http.MethodPatch, c.statefulSetPath(r.name), object{
-		"metadata": object{"resourceVersion": set.Metadata.ResourceVersion},
-		"spec":     object{"updateStrategy": object{"type": "RollingUpdate", "rollingUpdate": object{"partition": 0}}},
-	}, nil)
-}
-
-// readPods returns the pods by ordinal. A missing pod has only its name.
-func (r *rollout) readPods(ctx context.Context, set statefulSet) ([]pod, error) {
 	pods := make([]pod, set.Spec.Replicas)
 	for i := range pods {
-		pods[i].Metadata.Name = fmt.Sprintf("%s-%d", r.name, i)
-		err := r.client.call(ctx, http.MethodGet, r.client.podPath(pods[i].Metadata.Name), nil, &pods[i])
+		pods[i].Metadata.Name = fmt.Sprintf("%s-%d", name, i) // all that a missing pod has
+		err := c.call(ctx, http.MethodGet, c.podPath(pods[i].Metadata.Name), nil, &pods[i])
 		if err != nil && !hasStatus(err, http.StatusNotFound) {
-			return nil, err
+			return state{}, err
 		}
 	}
-	return pods, nil
+	return survey(set, pods, time.Now()), nil
 }
 
-type state struct {
-	replace     *pod // nil if no pod may be deleted now
-	outdated    int
-	unavailable []string
-}
-
-// survey selects the next pod to replace. A ready pod is replaced only while all others are available. A pod that is not ready goes
-// first, because the upgrade may repair it. Such a pod can still be part of the quorum, for example while it catches up. So it is
-// replaced only if its container does not run, the available pods are a majority, or no pod has been ready for minReadySeconds.
-func survey(set statefulSet, pods []pod, now time.Time) (s state) {
-	var lastReady, lastUnready, stopped *pod
-	noQuorum := true
-	for i := range pods {
-		p := &pods[i]
-		ready, since := p.readiness()
-		settled := now.Sub(since) >= time.Duration(set.Spec.MinReadySeconds)*time.Second
-		present := p.Metadata.ResourceVersion != "" && p.Metadata.DeletionTimestamp == nil
-		if !present || !ready || !settled {
-			s.unavailable = append(s.unavailable, p.Metadata.Name)
-		}
-		if ready || !settled && p.running() {
-			noQuorum = false
-		}
-		if !present || p.Metadata.Labels[revisionLabel] == set.Status.UpdateRevision {
-			continue
-		}
-		s.outdated++
-		switch {
-		case ready:
-			lastReady = p
-		case p.running():
-			lastUnready = p
-		default:
-			stopped = p
-		}
+// remove evicts a ready pod. It deletes any other, unless the pod has changed since it was read: the disruption budget would
+// forbid the repair of a cluster with two broken pods.
+func remove(ctx context.Context, c *Client, p pod) error {
+	path := c.podPath(p.Metadata.Name)
+	if ready, _ := p.readiness(); !ready {
+		options := object{"preconditions": object{"resourceVersion": p.Metadata.ResourceVersion}}
+		return c.call(ctx, http.MethodDelete, path, options, nil)
 	}
-	switch {
-	case stopped != nil:
-		s.replace = stopped
-	case len(s.unavailable) == 0:
-		s.replace = lastReady
-	case 2*len(s.unavailable) < len(pods), noQuorum:
-		s.replace = lastUnready
+	eviction := object{
+		"apiVersion":    "policy/v1",
+		"kind":          "Eviction",
+		"metadata":      object{"name": p.Metadata.Name},
+		"deleteOptions": object{"preconditions": object{"uid": p.Metadata.UID}},
 	}
-	return s
+	return c.call(ctx, http.MethodPost, path+"/eviction", eviction, nil)
 }

@@ -90,7 +90,7 @@ func checkDefaultChart(t *testing.T, binary string) {
 		"Service queues|spec|ports|0|port":               "80",
 		"Service queues-nodes|spec|clusterIP":            "None",
 		"PodDisruptionBudget queues|spec|maxUnavailable": "1",
-		"StatefulSet queues|spec|updateStrategy":         "<nil>",
+		"StatefulSet queues|spec|updateStrategy|type":    "OnDelete",
 		"CronJob queues-backup":                          "<nil>",
 		"Deployment queues-follow":                       "<nil>",
 		nodeConfig:                                       "queues-2.queues-nodes.shop.svc:6222",
@@ -122,6 +122,12 @@ func checkChartValues(t *testing.T, binary string) {
 			values, want[pod+path] = append(values, prefix+value+"=extra"), "extra"
 		}
 	}
+	values = append(values, "updater.podAnnotations.mesh=off,updater.resources.limits.cpu=3,backup.podAnnotations.mesh=off")
+	for _, pod := range []string{"Deployment queues-updater|spec|template|", "Job queues-rollout|spec|template|"} {
+		want[pod+"metadata|annotations|mesh"] = "off"
+		want[pod+"spec|containers|0|resources|limits|cpu"] = "3"
+	}
+	want[backupPod+"metadata|annotations|mesh"] = "off"
 	render(t, values...).expect(t, want)
 
 	regrown := render(t, "replicas=4,nodes.3.name=queues-3b,nodes.0.zone=a,nodes.1.zone=b,nodes.2.zone=c,nodes.3.zone=a")

@@ -6,9 +6,13 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -24,6 +28,8 @@ import (
 type controlPlane struct {
 	bin, dir, address string
 	ca                []byte
+	token             string
+	client            *http.Client
 }
 
 func startControlPlane(t *testing.T) *controlPlane {
@@ -34,14 +40,18 @@ func startControlPlane(t *testing.T) *controlPlane {
 		t.Fatalf(`%v; run ".ci/packages kubernetes"`, err)
 	}
 	file := func(name string) string { return filepath.Join(k.dir, name) }
-	token := rand.Text()
+	k.token = rand.Text()
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(k.ca)
+	k.client = &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}}}
+	t.Cleanup(k.client.CloseIdleConnections)
 	certtest.Write(t, ca.Issue(t, "localhost"), file("api.crt"), file("api.key"))
 	certtest.WriteFile(t, file("ca.crt"), k.ca)
-	certtest.WriteFile(t, file("tokens"), []byte(token+",admin,admin,system:masters\n"))
+	certtest.WriteFile(t, file("tokens"), []byte(k.token+",admin,admin,system:masters\n"))
 	certtest.WriteFile(t, file("config"), fmt.Appendf(nil, `{"apiVersion": "v1", "kind": "Config", "current-context": "test",
 		"clusters": [{"name": "test", "cluster": {"server": "https://%s", "certificate-authority": %q}}],
 		"users": [{"name": "test", "user": {"token": %q}}],
-		"contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}]}`, k.address, file("ca.crt"), token))
+		"contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}]}`, k.address, file("ca.crt"), k.token))
 	host, port, _ := net.SplitHostPort(k.address)
 	etcd, peers := "http://"+addresses[1], "http://"+addresses[2]
 	k.daemon(t, "etcd", "--data-dir", file("etcd"), "--unsafe-no-fsync", "--listen-client-urls", etcd, "--advertise-client-urls", etcd,
@@ -55,7 +65,7 @@ func startControlPlane(t *testing.T) *controlPlane {
 		return out, err == nil
 	})
 	k.daemon(t, "kube-controller-manager", "--kubeconfig", file("config"), "--leader-elect=false", "--secure-port=0",
-		"--controllers", "statefulset,job,serviceaccount,garbagecollector")
+		"--controllers", "statefulset,deployment,replicaset,job,disruption,resourcequota,serviceaccount,garbagecollector")
 	return k
 }
 
@@ -108,9 +118,28 @@ type kubePod struct {
 	}
 }
 
+// request calls the API server directly, because starting kubectl for each poll would occupy a core. A body is a JSON merge patch.
+func (k *controlPlane) request(ctx context.Context, method, path, body string) ([]byte, error) {
+	r, err := http.NewRequestWithContext(ctx, method, "https://"+k.address+path, strings.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	r.Header.Set("Authorization", "Bearer "+k.token)
+	r.Header.Set("Content-Type", "application/merge-patch+json")
+	response, err := k.client.Do(r)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("%s %s: %s", method, path, response.Status)
+	}
+	return io.ReadAll(response.Body)
+}
+
 func (k *controlPlane) pods(ctx context.Context, namespace string) ([]kubePod, error) {
 	var list struct{ Items []kubePod }
-	out, err := k.command(ctx, "kubectl", "get", "--raw", "/api/v1/namespaces/"+namespace+"/pods").Output()
+	out, err := k.request(ctx, http.MethodGet, "/api/v1/namespaces/"+namespace+"/pods", "")
 	if err == nil {
 		err = json.Unmarshal(out, &list)
 	}
@@ -119,8 +148,8 @@ func (k *controlPlane) pods(ctx context.Context, namespace string) ([]kubePod, e
 
 // setStatus ignores errors, because the pod may have been deleted. A lost update makes the test time out.
 func (k *controlPlane) setStatus(ctx context.Context, namespace string, p kubePod, status string) {
-	_, _ = k.try(ctx, "kubectl", "-n", namespace, "patch", "pod", p.Metadata.Name, "--subresource=status", "--type=merge",
-		"-p", fmt.Sprintf(`{"metadata": {"uid": %q}, "status": %s}`, p.Metadata.UID, status))
+	patch := fmt.Sprintf(`{"metadata": {"uid": %q}, "status": %s}`, p.Metadata.UID, status)
+	_, _ = k.request(ctx, http.MethodPatch, "/api/v1/namespaces/"+namespace+"/pods/"+p.Metadata.Name+"/status", patch)
 }
 
 // runPod runs a pod's command with the binary, as the pod's service account.

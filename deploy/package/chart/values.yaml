@@ -57,6 +57,14 @@ volumeMounts: []
 serviceAccountName: ""
 automountServiceAccountToken: false
 
+# The pod that replaces outdated nodes, and the jobs of Helm's hooks.
+updater:
+  resources:
+    requests: {cpu: 10m, memory: 64Mi}
+    limits: {cpu: 200m, memory: 256Mi}
+  podAnnotations: {}
+  podLabels: {}
+
 # For the Prometheus Operator. Sets job="dms", which the example alert rules expect.
 podMonitor:
   enabled: false
@@ -84,5 +92,6 @@ backup:
   volumes: []
   volumeMounts: []
   serviceAccountName: ""
+  podAnnotations: {}
   resources:
     requests: {cpu: 100m, memory: 256Mi}

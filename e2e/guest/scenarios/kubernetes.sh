@@ -22,18 +22,24 @@ release() { helm "$@" 2>&1 | sed '/watch ended with error/d' | tee helm.log && f
 
 upgrade() {
 	release upgrade dms /in/new/*_chart.tgz --reset-then-reuse-values --timeout 30m "$@"
-	kubectl logs job/dms-rollout
+	kubectl logs deployment/dms-updater
+}
+
+rolled_out() {
+	local status
+	status=$(kubectl get statefulset dms -o 'jsonpath={.status.observedGeneration} {.status.updatedReplicas} {.status.availableReplicas}')
+	[[ $status == "$(kubectl get statefulset dms -o 'jsonpath={.metadata.generation}') $1 $1" ]]
 }
 
 # settled NODES waits for a rollout, and for three replicas of all data.
 settled() {
-	kubectl rollout status statefulset/dms --timeout 20m
+	await rolled_out "$1"
 	await has "$1 of $1" dms cluster
 	await has "can lose 1" dms cluster
 	serving
 }
 
-pods_running() { (($(kubectl get pods --field-selector status.phase=Running -o name | wc -l) == $1)); }
+pods_running() { (($(kubectl get pods -l app.kubernetes.io/name=dms --field-selector status.phase=Running -o name | wc -l) == $1)); }
 pods_at_least() { (($(kubectl -n "$1" get pods -o name | wc -l) >= $2)); }
 
 # The pods of this release are admitted, but no node matches them.
@@ -59,10 +65,11 @@ backup:
   follow: {to: s3://backups/current}
 END
 	release -n options install upgraded /in/old/*_chart.tgz -f options.yaml
-	release -n options upgrade upgraded /in/new/*_chart.tgz -f options.yaml --no-hooks # no node would run their jobs
-	release -n options install fresh /in/new/*_chart.tgz -f options.yaml
+	# No node would run the hooks' jobs. Without them, only a client-side apply can change the update strategy.
+	release -n options upgrade upgraded /in/new/*_chart.tgz -f options.yaml --no-hooks --server-side=false
+	release -n options install fresh /in/new/*_chart.tgz -f options.yaml --no-hooks
 	kubectl -n options create job now --from cronjob/fresh-backup
-	await pods_at_least options 9 # two releases with three nodes and a follower each, and the job
+	await pods_at_least options 11 # two releases with three nodes, an updater and a follower each, and the job
 	kubectl delete namespace options --wait=false
 }
 
@@ -74,6 +81,7 @@ install_previous() {
 	for tag in "$previous" "$version"; do ctr -n k8s.io images tag "docker.io/library/dms:$tag" "$repository:$tag"; done
 	cp /in/old/*_chart.tgz .
 	block $pages/kubernetes.md "## Install" | sed "s|^helm install.*|& ${small[*]}|" | follow "$previous"
+	await rolled_out 3 # the previous chart's installation does not wait
 	step "a first message through the manual's port-forward"
 	kubectl port-forward service/dms 8080:80 >/dev/null &
 	await follow_login

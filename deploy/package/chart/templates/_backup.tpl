@@ -8,6 +8,9 @@ metadata:
   labels:
     app.kubernetes.io/name: {{ .name }}
     app.kubernetes.io/instance: {{ $root.Release.Name }}
+  {{- with $backup.podAnnotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
 spec:
   restartPolicy: {{ .restartPolicy }}
   automountServiceAccountToken: false

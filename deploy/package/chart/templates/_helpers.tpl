@@ -40,7 +40,7 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{ if .Values.tlsSecret }}https{{ else }}http{{ end }}://{{ .Release.Name }}.{{ .Release.Namespace }}.svc
 {{- end }}
 
-{{- /* Settings shared by the nodes and the backup job. */ -}}
+{{- /* Settings shared by all pods. */ -}}
 {{- define "dms.pod" -}}
 enableServiceLinks: false
 {{- with .Values.imagePullSecrets }}

@@ -6,8 +6,11 @@ metadata:
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ .Release.Name }}-nodes
-  # Pods need a quorum to become ready, so they start together. rollout.yaml manages updateStrategy, so do not set it here.
+  # Pods need a quorum to become ready, so they start together.
   podManagementPolicy: Parallel
+  # Kubernetes would replace a healthy pod while another is down, so only the updater replaces pods.
+  # The null removes the default from an existing StatefulSet in a client-side apply.
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
   # Time for replicas to catch up before the next pod restarts.
   minReadySeconds: 20
   selector:
