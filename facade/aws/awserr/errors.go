@@ -3,7 +3,6 @@
 package awserr
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -104,7 +103,21 @@ func (e *Error) Unwrap() error {
 	if rest, ok := strings.CutPrefix(message, "Invalid parameter: "); ok {
 		message = strings.Replace(rest, " Reason: ", ": ", 1)
 	}
-	return &errcode.Error{Code: errcode.BadManageBody, Message: message, Err: errors.New(e.Error())}
+	return &errcode.Error{Code: errcode.BadManageBody, Message: message, Err: origin{e}}
+}
+
+// origin is the cause of an unwrapped Error. It keeps the kind available to errors.As after a lower layer has reduced the Error
+// to its errcode.Error. Unwrapping to the Error would form a cycle.
+type origin struct{ err *Error }
+
+func (o origin) Error() string { return o.err.Error() }
+
+func (o origin) As(target any) bool {
+	found, ok := target.(**Error)
+	if ok {
+		*found = o.err
+	}
+	return ok
 }
 
 // maxQuoted is how many bytes of a value an error message repeats.
