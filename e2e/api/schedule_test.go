@@ -60,6 +60,13 @@ func (a twoAPIs) testScheduleAttributes() {
 	a.equal(out.Message, strings.Contains(out.Message, "not valid for FIFO"), true)
 
 	topic := a.topic("later")
+	for _, name := range []string{"DMS.delay", "DMS.DeliveryAt", "dms.Delay"} {
+		const entry = "MessageAttributes.entry.1."
+		a.equal(name+" in SQS", a.try("SendMessage", "QueueUrl", "scheduled", "MessageBody", "x", "MessageAttributes", with(name, "5")).Error, "InvalidParameterValue")
+		published := a.snsResponse(a.snsRequest("Publish", "TopicArn", topic, "Message", "x", entry+"Name", name, entry+"Value.DataType", "String", entry+"Value.StringValue", "5"))
+		a.equal(name+" in SNS", strings.Contains(published.Message, "reserved"), true)
+		a.rest.Must(400, "POST", queue+"/messages", `{"messages": [{"body": "x", "attributes": {"`+name+`": "5"}}]}`, nil)
+	}
 	a.subscribeRaw(topic, "scheduled")
 	publish := func(body string, due time.Time) string {
 		const entry = "MessageAttributes.entry.1."

@@ -103,8 +103,10 @@ func (o *scheduleFlags) addTo(cmd *cobra.Command) {
 }
 
 func (o *scheduleFlags) apply(s *session, m *client.Message) (err error) {
-	if m.Attributes[sqsqueue.Delay] != nil || m.Attributes[sqsqueue.DeliverAt] != nil {
-		return Usage(sqsqueue.Delay + " and " + sqsqueue.DeliverAt + " schedule messages only in SQS and SNS: use --delay or --at")
+	for name := range m.Attributes {
+		if sqsqueue.IsReserved(name) {
+			return Usage("the attribute " + name + " has the reserved prefix DMS.; to schedule a message, use --delay or --at")
+		}
 	}
 	if m.Delay, m.NoDelay = o.delay, s.changed("delay"); s.changed("at") {
 		if m.DeliverAt, err = time.Parse(time.RFC3339, o.at); err != nil || m.NoDelay {

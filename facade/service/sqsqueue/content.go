@@ -54,8 +54,8 @@ func WithDeduplicationID(attributes []byte, id string) []byte {
 	return append(out, '}')
 }
 
-// CheckAttributes validates the attributes of a REST message, which are a valid JSON object. No queue accepts a missing or repeated
-// name. notSQS is why SQS and SNS clients could not have sent them, apart from their number.
+// CheckAttributes validates the attributes of a REST message, which are a valid JSON object. No queue accepts a missing, repeated
+// or reserved name. notSQS is why SQS and SNS clients could not have sent them, apart from their number.
 func CheckAttributes(attributes []byte) (notSQS, err error) {
 	all := make(map[string]jsontext.Value)
 	d := jsontext.NewDecoder(bytes.NewBuffer(attributes), storedOptions)
@@ -64,6 +64,9 @@ func CheckAttributes(attributes []byte) (notSQS, err error) {
 		name := token.String()
 		if name == "" || all[name] != nil {
 			return nil, errcode.Errorf(errcode.BadFields, "the attribute name %.64q is empty or given twice", name)
+		}
+		if IsReserved(name) {
+			return nil, errcode.Errorf(errcode.BadFields, "the attribute name %.64q has the reserved prefix DMS.; schedule a message with delay_time or deliver_at", name)
 		}
 		value, _ := d.ReadValue()
 		all[name] = value.Clone()

@@ -90,6 +90,9 @@ func (a MessageAttributes) Check() error {
 }
 
 func checkAttributeName(name string) error {
+	if IsReserved(name) && name != Delay && name != DeliverAt {
+		return awserr.Errorf(awserr.InvalidParameterValue, "The message attribute name %q is invalid: the prefix DMS. is reserved for %s and %s.", name, Delay, DeliverAt)
+	}
 	lower := strings.ToLower(name[:min(len(name), longestName)])
 	good := name != "" && len(name) <= longestName && !strings.HasPrefix(name, ".") && !strings.HasSuffix(name, ".") && !strings.Contains(name, "..") &&
 		!strings.HasPrefix(lower, "aws.") && !strings.HasPrefix(lower, "amazon.") &&

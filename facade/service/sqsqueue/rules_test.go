@@ -161,7 +161,7 @@ func TestAttributesOfRESTMessages(t *testing.T) {
 	for attributes, want := range map[string]string{
 		`{}`: "", `[ ]`: "", `{"a":1.5,"b":{"x":1,"x":2},"c":null,"AWS.Subject":"s"}`: "",
 		`{"n":"007","b":"AP8=","AWS.Types":{"n":"Number.int","b":"Binary"}}`: "",
-		`{"a":1,"\u0061":2}`: "never", `{"":1}`: "never",
+		`{"a":1,"\u0061":2}`: "never", `{"":1}`: "never", `{"DMS.Delay":"5"}`: "never", `{"dms.x":1}`: "never", `{"DMSx":1,"a.DMS.b":1}`: "",
 		`{"a b":1}`: "not SQS", `{"a":""}`: "not SQS",
 		`{"n":"abc","AWS.Types":{"n":"Number"}}`: "not SQS", `{"b":"!","AWS.Types":{"b":"Binary"}}`: "not SQS",
 	} {

@@ -3,6 +3,7 @@ package sqsqueue
 import (
 	"maps"
 	"strconv"
+	"strings"
 	"time"
 
 	"dms/facade/aws/awserr"
@@ -15,6 +16,15 @@ const (
 	DeliverAt = "DMS.DeliverAt" // a time in RFC 3339
 	Delay     = "DMS.Delay"     // seconds, or a duration such as 30d
 )
+
+// reservedPrefix starts the names of attributes that are instructions to DMS. Other names with it are rejected, in any case,
+// so that a misspelled instruction is not ignored.
+const reservedPrefix = "DMS."
+
+// IsReserved reports whether an attribute's name starts with "DMS.", in any case.
+func IsReserved(name string) bool {
+	return len(name) >= len(reservedPrefix) && strings.EqualFold(name[:len(reservedPrefix)], reservedPrefix)
+}
 
 // TakeSchedule moves a scheduling attribute from the content to m, so that a consumer that resends the message does not delay it again.
 func (c *Content) TakeSchedule(m *domain.Message, fifo bool) error {

@@ -109,6 +109,7 @@ export const messages = {
   'send.addattr': ['Add attribute', 'Ajouter un attribut'],
   'send.noattrs': ['No attributes', 'Aucun attribut'],
   'send.attrtwice': ['Another attribute has this name.', 'Un autre attribut porte ce nom.'],
+  'send.reservedattr': ['The prefix DMS. is reserved. Use the delay field to schedule a message.', 'Le préfixe DMS. est réservé. Utilisez le champ de délai pour planifier un message.'],
   'send.badattrname': ['Use letters, digits, - and _, with single dots between them. AWS. and Amazon. are reserved.', 'Utilisez des lettres, des chiffres, - et _, avec un seul point entre eux. AWS. et Amazon. sont réservés.'],
   'send.noattrvalue': ['Enter a value.', 'Saisissez une valeur.'],
   'send.badnumber': ['Enter a number like 19.90.', 'Saisissez un nombre tel que 19.90, avec un point.'],

@@ -25,6 +25,7 @@ const isSQSName = (name: string) => /^AWS\.(Subject|TraceHeader|Bodies)$/.test(n
 export function nameProblem(row: AttributeRow, all: AttributeRow[], sqs: boolean) {
   if (row.name === '') return isBlank(row) ? undefined : 'wrong.empty';
   if (all.find((other) => other.name === row.name) !== row) return 'send.attrtwice';
+  if (/^dms\./i.test(row.name)) return 'send.reservedattr';
   return row.name === typesAttribute || (sqs && !isSQSName(row.name)) ? 'send.badattrname' : undefined;
 }
 
