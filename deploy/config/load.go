@@ -125,11 +125,8 @@ func plainTypes(err error) (all faults) {
 	for _, text := range typed.Errors {
 		if m := wrongType.FindStringSubmatch(text); m != nil {
 			wanted := "text"
-			switch m[3] {
-			case "int", "int64":
+			if m[3] == "int" || m[3] == "int64" {
 				wanted = "a whole number"
-			case "bool":
-				wanted = "true or false"
 			}
 			text = fmt.Sprintf("%s: expected %s, not %q", m[1], wanted, m[2])
 		}

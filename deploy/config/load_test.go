@@ -26,6 +26,7 @@ func TestMisleadingYAMLIsRejected(t *testing.T) {
 		rule("! has(claims.guest)"):              "line 14: YAML reads \"!\"",
 		rule("!has(claims.guest)"):               "put the value in quotes",
 		"data_folder: &data\n":                   "line 8: YAML reads \"&\"",
+		"log: {requests: ture}\n":                `log.requests: expected true or false, not "ture"`,
 		"api: &a {<<: *a}\n":                     "refers to a value that contains it",
 		"limits: {failures_per_second: 0.5}\n":   `limits.failures_per_second: expected a whole number, not "0.5"`,
 		"api: {domain: Research, Development}\n": "has no value",
@@ -86,5 +87,13 @@ func TestTrustedProxiesAreAddressesOrNetworks(t *testing.T) {
 	}
 	if _, _, found := parse([]byte(`api: {trusted_proxies: [proxy.example]}`)); !strings.Contains(fmt.Sprint(found), "expected an IP address or a network") {
 		t.Errorf("got %q", found)
+	}
+}
+
+func TestABooleanMayBeQuotedLikeANumber(t *testing.T) {
+	for text, want := range map[string]bool{`"true"`: true, `'True'`: true, `"false"`: false, `yes`: true} {
+		if c, err := load(t, minimal+"log: {requests: "+text+"}\n"); err != nil || c.Log.Requests != want {
+			t.Errorf("%s: got %v and %v, want %v", text, c.Log.Requests, err, want)
+		}
 	}
 }

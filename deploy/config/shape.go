@@ -80,6 +80,13 @@ func (f *faults) check(name string, node *yaml.Node, t reflect.Type) {
 		} else if err == nil {
 			node.Tag, node.Style, node.Value = "", 0, strconv.FormatFloat(n, 'f', 0, 64)
 		}
+	case t.Kind() == reflect.Bool:
+		// The library would reject "true", which is how templates write a boolean.
+		if word := strings.ToLower(node.Value); word == "true" || word == "false" {
+			node.Tag, node.Style, node.Value = "!!bool", 0, word
+		} else if node.Decode(new(bool)) != nil {
+			refuse("%s: expected true or false, not %q", name, node.Value)
+		}
 	case t.Kind() == reflect.Pointer:
 		f.check(name, node, t.Elem())
 	case t.Kind() == reflect.Slice:
