@@ -102,8 +102,8 @@ Backups are encrypted with a key from the cluster's keys directory, which they d
 Keep a copy of that directory at another site: without it, no backup can be restored.
 
 For S3, set AWS_REGION and, for other providers, AWS_ENDPOINT_URL. Credentials come from
-AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, the shared credentials file, or a pod or task
-role. To use an EC2 instance role, set AWS_EC2_METADATA_SERVICE_ENDPOINT. The required
+the default chain of the AWS SDK: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile of
+the AWS configuration and credentials files, or a pod, task or instance role. The required
 permissions are s3:GetObject and s3:PutObject, and for --follow also s3:ListBucket and
 s3:DeleteObject.`,
 		Example: `  # Back up all projects, on a node

@@ -47,7 +47,9 @@ func TestBackupToARestrictedBucket(t *testing.T) {
 			t.Setenv(name, "")
 		}
 	}
-	t.Setenv("HOME", t.TempDir())
+	t.Setenv("AWS_CONFIG_FILE", os.DevNull)
+	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", os.DevNull)
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	t.Setenv("AWS_ENDPOINT_URL", s3.URL)
 	t.Setenv("AWS_REGION", "eu-west-0")
 	t.Setenv("AWS_CONTAINER_CREDENTIALS_FULL_URI", role.URL)

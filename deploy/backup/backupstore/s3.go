@@ -5,14 +5,11 @@ import (
 	"cmp"
 	"context"
 	"crypto/x509"
-	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"os"
 	"path"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"sync/atomic"
@@ -33,7 +30,7 @@ type bucket struct {
 }
 
 // Open opens a directory or s3://bucket/prefix. For S3 it takes the region, the endpoint and the CA bundle from the standard AWS
-// environment variables, and credentials from the environment, the shared credentials file, or a pod, task or instance role.
+// environment variables, and credentials from the default chain of the AWS SDK.
 // caFile is an optional PEM file of additional CA certificates.
 func Open(name, caFile string) (Store, error) {
 	if !strings.HasPrefix(name, "s3://") {
@@ -54,7 +51,10 @@ func Open(name, caFile string) (Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	chain := newCredentialChain(transport)
+	chain, err := newCredentialChain(transport)
+	if err != nil {
+		return nil, err
+	}
 	b := &bucket{credentials: chain, name: u.Host, prefix: strings.Trim(u.Path, "/")}
 	b.client, err = minio.New(endpoint.Host, &minio.Options{
 		Creds:     credentials.New(chain),
@@ -210,56 +210,4 @@ func AddCertificates(pool *x509.CertPool, file string) (_ *x509.CertPool, text [
 		err = fmt.Errorf("%s contains no PEM certificate", file)
 	}
 	return pool, text, err
-}
-
-// The S3 library reads credential files itself, and neither decodes nor checks them.
-
-const maxTokenFile = 64 << 10
-
-// tokenDecoder decodes the content of a token file in a request for a role's credentials.
-type tokenDecoder struct{ next http.RoundTripper }
-
-func (d tokenDecoder) RoundTrip(r *http.Request) (*http.Response, error) {
-	r = r.Clone(r.Context())
-	switch {
-	case r.Method == http.MethodPost: // to STS
-		if err := errors.Join(r.ParseForm(), r.Body.Close()); err != nil {
-			return nil, err
-		}
-		token, err := textfile.Read(strings.NewReader(r.PostForm.Get("WebIdentityToken")), maxTokenFile)
-		if err != nil {
-			return nil, fmt.Errorf("AWS_WEB_IDENTITY_TOKEN_FILE: %w", err)
-		}
-		r.PostForm.Set("WebIdentityToken", string(token))
-		form := r.PostForm.Encode()
-		r.Body, r.GetBody, r.ContentLength = io.NopCloser(strings.NewReader(form)), nil, int64(len(form))
-	case r.Header.Get("Authorization") != "":
-		token, err := textfile.Read(strings.NewReader(r.Header.Get("Authorization")), maxTokenFile)
-		if err != nil {
-			return nil, fmt.Errorf("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: %w", err)
-		}
-		r.Header.Set("Authorization", string(token))
-	}
-	return d.next.RoundTrip(r)
-}
-
-// sharedFile explains why the shared credentials file cannot be used.
-type sharedFile struct{ credentials.FileAWSCredentials }
-
-// iniSyntaxError matches the errors of the INI parser that quote a line, which may hold a secret.
-var iniSyntaxError = regexp.MustCompile(`key-value delimiter not found|empty key name|unclosed section|missing closing key quote`)
-
-func (f *sharedFile) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
-	value, err := f.FileAWSCredentials.RetrieveWithCredContext(cc)
-	if err == nil && value.AccessKeyID != "" {
-		return value, nil
-	}
-	path := cmp.Or(os.Getenv("AWS_SHARED_CREDENTIALS_FILE"), filepath.Join(os.Getenv("HOME"), ".aws", "credentials"))
-	if data, _ := os.ReadFile(path); bytes.IndexByte(data, 0) >= 0 { // err already has any read error
-		return value, fmt.Errorf("%s is UTF-16 or binary: save it as UTF-8", path)
-	}
-	if cause := iniSyntaxError.FindString(fmt.Sprint(err)); cause != "" {
-		err = errors.New("invalid syntax: " + cause)
-	}
-	return value, err
 }

@@ -1,114 +1,129 @@
 package backupstore
 
 import (
+	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net/http"
 	"os"
+	"strings"
 	"sync/atomic"
 	"time"
 
 	"dms/tenancy/base/textfile"
 
+	"github.com/aws/aws-sdk-go-v2/aws"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
+	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/credentials/ec2rolecreds"
+	"github.com/aws/smithy-go/logging"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 )
 
-const roleTimeout = 5 * time.Second
+const (
+	roleTimeout = 5 * time.Second
+	// renewBefore keeps temporary credentials from expiring between the signing of a request and its arrival.
+	renewBefore = time.Minute
+)
 
 var errNoCredentials = errors.New("no AWS credentials were found; set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, AWS_PROFILE, or the variables of a role")
 
-type credentialSource struct {
-	name string
-	credentials.Provider
-	// optional is set if the environment does not name the source, so that it may be absent.
-	optional bool
-}
-
-// credentialChain takes credentials from the first source that has some. If none has any, it returns the sources' errors,
-// which the chain of the S3 library would drop. Only if no source is configured are requests unsigned, for public buckets.
+// credentialChain gives the S3 library the credentials of the AWS SDK's default chain. If nothing is configured and the machine has
+// no instance role, requests are unsigned, for public buckets.
 type credentialChain struct {
-	sources []credentialSource
-	current credentials.Provider // guarded by the lock of credentials.Credentials
-	// unsigned is set while requests carry no credentials.
+	provider aws.CredentialsProvider
+	// optional is set while the provider is only the SDK's last resort, and has never had credentials. It is guarded by the lock
+	// of credentials.Credentials.
+	optional bool
+	// unsigned is set once requests carry no credentials.
 	unsigned atomic.Bool
 }
 
-// newCredentialChain uses a role only if the environment names its source, so machines outside AWS never wait for a metadata service.
-func newCredentialChain(transport http.RoundTripper) *credentialChain {
-	c := &credentialChain{sources: []credentialSource{
-		{"environment", &credentials.EnvAWS{}, true},
-		{"shared credentials file", &sharedFile{}, os.Getenv("AWS_PROFILE") == ""},
-	}}
-	addRole := func(name, endpoint string) {
-		role := &credentials.IAM{Client: &http.Client{Transport: tokenDecoder{transport}, Timeout: roleTimeout, CheckRedirect: NoRedirect}, Endpoint: endpoint}
-		c.sources = append(c.sources, credentialSource{name: name, Provider: role})
-	}
-	switch {
-	case os.Getenv("AWS_WEB_IDENTITY_TOKEN_FILE") != "":
-		addRole("web identity", cmp.Or(os.Getenv("AWS_ENDPOINT_URL_STS"), os.Getenv("AWS_ENDPOINT_URL")))
-	case os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") != "" || os.Getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI") != "":
-		addRole("container credentials", "")
-	case os.Getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT") != "":
-		addRole("instance role", os.Getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT"))
-	}
-	return c
+// responseError is the rejection by a credential service. That of a container's service may have no text.
+type responseError interface {
+	error
+	HTTPStatusCode() int
 }
 
-func (c *credentialChain) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
-	c.current = nil
-	var errs []error
-	for _, source := range c.sources {
-		value, err := source.retrieve(cc)
+// newCredentialChain reads the SDK's configuration. Its requests trust the CAs of transport, and use its proxy and dialer.
+func newCredentialChain(transport *http.Transport) (*credentialChain, error) {
+	client := awshttp.NewBuildableClient().WithTimeout(roleTimeout).WithTransportOptions(func(t *http.Transport) {
+		t.TLSClientConfig, t.Proxy, t.DialContext = transport.TLSClientConfig.Clone(), transport.Proxy, transport.DialContext
+	})
+	options := append(roleOptions(transport),
+		config.WithHTTPClient(client),
+		config.WithLogger(logging.Nop{}),
+		config.WithCredentialsCacheOptions(func(o *aws.CredentialsCacheOptions) { o.ExpiryWindow = renewBefore }),
+	)
+	if file := os.Getenv("AWS_CA_BUNDLE"); file != "" {
+		bundle, err := textfile.ReadPEMFile(file) // the SDK reads only plain UTF-8
 		if err != nil {
-			errs = append(errs, fmt.Errorf("%s: %w", source.name, err))
-		} else if value.AccessKeyID != "" {
-			c.current = source.Provider
-			c.unsigned.Store(false)
-			return value, nil
+			return nil, err
+		}
+		options = append(options, config.WithCustomCABundle(bytes.NewReader(bundle)))
+	}
+	cfg, err := config.LoadDefaultConfig(context.Background(), options...)
+	if err != nil {
+		return nil, fmt.Errorf("read the AWS configuration: %w", cmp.Or(ignoredSetting(), err))
+	}
+	isLastResort := aws.IsCredentialsProvider(cfg.Credentials, (*ec2rolecreds.Provider)(nil))
+	isNamed := cmp.Or(os.Getenv("AWS_PROFILE"), os.Getenv("AWS_EC2_METADATA_SERVICE_ENDPOINT")) != ""
+	return &credentialChain{provider: cfg.Credentials, optional: isLastResort && !isNamed}, nil
+}
+
+func (c *credentialChain) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
+	found, err := c.provider.Retrieve(context.Background())
+	if err != nil && c.optional {
+		if err = ignoredSetting(); err == nil {
+			c.unsigned.Store(true)
+			return credentials.Value{SignerType: credentials.SignatureAnonymous}, nil
 		}
 	}
-	if len(errs) > 0 {
-		return credentials.Value{}, fmt.Errorf("get AWS credentials: %w", errors.Join(errs...))
+	response, responded := errors.AsType[responseError](err)
+	switch {
+	case responded:
+		return credentials.Value{}, fmt.Errorf("get AWS credentials: status %d: %w", response.HTTPStatusCode(), err)
+	case err != nil:
+		return credentials.Value{}, fmt.Errorf("get AWS credentials: %w", err)
+	case !found.HasKeys():
+		return credentials.Value{}, fmt.Errorf("get AWS credentials: %s has no access key", found.Source)
+	case textfile.IsVariable(found.AccessKeyID) || textfile.IsVariable(found.SecretAccessKey):
+		return credentials.Value{}, errors.New("get AWS credentials: the access key is a template variable instead of its value")
 	}
-	c.unsigned.Store(true)
-	return credentials.Value{SignerType: credentials.SignatureAnonymous}, nil
+	c.optional = false
+	return credentials.Value{
+		AccessKeyID: found.AccessKeyID, SecretAccessKey: found.SecretAccessKey, SessionToken: found.SessionToken, SignerType: credentials.SignatureV4,
+	}, nil
 }
 
 func (c *credentialChain) Retrieve() (credentials.Value, error) {
 	return c.RetrieveWithCredContext(nil)
 }
 
-func (c *credentialChain) IsExpired() bool { return c.current == nil || c.current.IsExpired() }
+// IsExpired leaves caching to the SDK, except that a missing metadata service is waited for only once.
+func (c *credentialChain) IsExpired() bool { return !c.unsigned.Load() }
 
-// retrieve returns complete credentials, an error, or neither if an optional source is absent.
-func (s credentialSource) retrieve(cc *credentials.CredContext) (credentials.Value, error) {
-	value, err := s.RetrieveWithCredContext(cc)
-	if sts, ok := errors.AsType[credentials.ErrorResponse](err); ok && sts.STSError.Message != "" {
-		err = fmt.Errorf("%s: %w", sts.STSError.Code, err)
+// ignoredSetting names a mistake that makes the SDK skip credentials without an error, or returns nil.
+func ignoredSetting() error {
+	if (os.Getenv("AWS_ACCESS_KEY_ID") == "") != (os.Getenv("AWS_SECRET_ACCESS_KEY") == "") {
+		return errors.New("AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY must be set together")
 	}
+	path := cmp.Or(os.Getenv("AWS_SHARED_CREDENTIALS_FILE"), config.DefaultSharedCredentialsFilename())
+	data, _ := os.ReadFile(path) // the file is optional
+	text := string(data)
+	_, defaultProfile, _ := strings.Cut(text, "[default]")
+	defaultProfile, _, _ = strings.Cut(defaultProfile, "[")
 	switch {
-	case err != nil && s.optional && isAbsentProfile(err):
-		return credentials.Value{}, nil
-	case err != nil:
-		return credentials.Value{}, err
-	case (value.AccessKeyID == "") != (value.SecretAccessKey == ""):
-		return credentials.Value{}, errors.New("AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY must be set together")
-	case textfile.IsVariable(value.AccessKeyID) || textfile.IsVariable(value.SecretAccessKey):
-		return credentials.Value{}, errors.New("the access key is a template variable instead of its value")
-	case value.AccessKeyID == "" && !s.optional:
-		return credentials.Value{}, errors.New("it has no access key")
+	case strings.Contains(text, "\x00"), strings.HasPrefix(text, "\ufeff"):
+		return fmt.Errorf("%s is UTF-16 or has a byte order mark: save it as UTF-8 without one", path)
+	case strings.Contains(text, "=") && !strings.Contains(text, "["):
+		return fmt.Errorf("%s has no profile: add [default] as its first line", path)
+	case strings.Contains(strings.ToLower(defaultProfile), "aws_access_key_id"):
+		return fmt.Errorf("the profile default of %s needs a value for both aws_access_key_id and aws_secret_access_key", path)
 	}
-	return value, nil
-}
-
-// isAbsentProfile reports whether an error means that there is no home directory, no readable shared file, or no default
-// profile in it. The libraries have no error values for the first and the last.
-func isAbsentProfile(err error) bool {
-	_, noHome := os.UserHomeDir()
-	_, unreadable := errors.AsType[*fs.PathError](err)
-	return unreadable || noHome != nil && err.Error() == noHome.Error() || err.Error() == `section "default" does not exist`
+	return nil
 }
 
 // NoRedirect keeps a client from sending a token to the destination of a redirect.
